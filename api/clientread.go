@@ -95,6 +95,20 @@ func (c *Client) BackupWithKey(ctx context.Context, w io.Writer) (int64, error) 
 	return c.download(ctx, "/v1/backup?include_key=true", "the backup", w)
 }
 
+// BackupOptions select what a backup has besides the control state. An older manager ignores
+// those that it does not know.
+type BackupOptions struct {
+	// IncludeKey adds the cluster key, and IncludeTraffic the history of traffic.
+	IncludeKey, IncludeTraffic bool
+	// WithoutUsage leaves out the usage of consumers and the budgets.
+	WithoutUsage bool
+}
+
+// BackupWith is Backup with options.
+func (c *Client) BackupWith(ctx context.Context, o BackupOptions, w io.Writer) (int64, error) {
+	return c.download(ctx, fmt.Sprintf("/v1/backup?include_key=%t&include_traffic=%t&without_usage=%t", o.IncludeKey, o.IncludeTraffic, o.WithoutUsage), "the backup", w)
+}
+
 // download writes the body of an answer to w and returns its size. what names it
 // in errors. header, if given, gets the answer's header.
 func (c *Client) download(ctx context.Context, path, what string, w io.Writer, header ...*http.Header) (int64, error) {

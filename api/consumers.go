@@ -52,13 +52,14 @@ const (
 
 // ConsumerList answers GET /v1/consumers. It counts only requests with a verified consumer.
 type ConsumerList struct {
-	// Since and Until are the range that was read, which is widened to the steps that are kept.
+	// Since and Until are the range that was read, whose ends are moved back to steps that are kept.
 	Since time.Time `json:"since"`
 	Until time.Time `json:"until"`
 	// Step is the time that each row covers, in seconds, if the query has a step.
 	Step float64 `json:"step,omitempty"`
 	// IncompleteSince is set if counts of the range are late or lost. Those before it are whole.
 	IncompleteSince time.Time `json:"incomplete_since,omitzero"`
+	Finality
 	// Total sums the range, whatever Show, Search and Limit are.
 	Total ConsumerUsage `json:"total"`
 	// Consumers, Failing and New are the numbers of consumers in Total: all, those with failures,
@@ -118,6 +119,7 @@ type ConsumerExport struct {
 	Until           time.Time `json:"until"`
 	Step            float64   `json:"step,omitempty"`
 	IncompleteSince time.Time `json:"incomplete_since,omitzero"`
+	Finality
 	// Rows has all rows, the oldest step first.
 	Rows []ConsumerRow `json:"rows"`
 }
@@ -152,10 +154,19 @@ func (c *Client) Consumers(ctx context.Context, q ConsumerQuery) (ConsumerList, 
 // ExportConsumers calls GET /v1/consumers/export, and writes its response to w. format is json or
 // csv. It returns the time of HeaderIncompleteSince, or zero.
 func (c *Client) ExportConsumers(ctx context.Context, q ConsumerQuery, format string, w io.Writer) (incompleteSince time.Time, err error) {
+	p, err := c.ExportPeriod(ctx, q, format, w)
+	return p.IncompleteSince, err
+}
+
+// ExportPeriod is ExportConsumers, and returns what the export covers. An older manager tells only IncompleteSince.
+func (c *Client) ExportPeriod(ctx context.Context, q ConsumerQuery, format string, w io.Writer) (p Period, err error) {
 	var h http.Header
 	_, err = c.download(ctx, "/v1/consumers/export?format="+url.QueryEscape(format)+"&"+q.encode(), "the usage", w, &h)
-	incompleteSince, _ = time.Parse(time.RFC3339, h.Get(HeaderIncompleteSince)) // It is usually absent.
-	return incompleteSince, err
+	p.IncompleteSince, _ = time.Parse(time.RFC3339, h.Get(HeaderIncompleteSince)) // It is usually absent.
+	if text := h.Get(HeaderPeriod); text != "" && err == nil {
+		err = json.Unmarshal([]byte(text), &p)
+	}
+	return p, err
 }
 
 // EraseConsumer calls POST /v1/consumers/erase.

@@ -97,6 +97,9 @@ type Incident struct {
 type IncidentConsumer struct {
 	Name     string `json:"name"`
 	Requests uint64 `json:"requests"`
+	// Estimated says that Requests may follow from the consumer's usual rate, because requests that
+	// are missing or have an unknown credential carry no name.
+	Estimated bool `json:"estimated,omitempty"`
 }
 
 // IncidentEndpoint names an endpoint.

@@ -121,6 +121,8 @@ type BudgetExpense struct {
 	// Bad counts the failed and slow requests, and Spent is their share of the budget.
 	Bad   uint64  `json:"bad"`
 	Spent float64 `json:"spent"`
+	// Estimated says that other requests of the same time were bad too, so Bad is an estimate.
+	Estimated bool `json:"estimated,omitempty"`
 }
 
 // ConsumerBudget is the budget of one consumer's own requests.
@@ -128,6 +130,26 @@ type ConsumerBudget struct {
 	// Consumer is empty for all other requests, including those without a consumer.
 	Consumer string `json:"consumer"`
 	Budget
+}
+
+// PeriodBudget is the budget of an objective for a range, such as a month.
+type PeriodBudget struct {
+	ObjectiveID
+	// Target and Latency are the newest terms of the objective.
+	Target  float64 `json:"target"`
+	Latency float64 `json:"latency_seconds,omitempty"`
+	// State is idle, missed or met.
+	State ObjectiveState `json:"state"`
+	Period
+	Budget
+	// Unreported is the time in the range for which no node has reported the objective.
+	Unreported float64 `json:"unreported_seconds"`
+}
+
+// PeriodBudgets calls GET /v1/objectives/period.
+func (c *Client) PeriodBudgets(ctx context.Context, since, until time.Time) ([]PeriodBudget, error) {
+	list, err := call[List[PeriodBudget]](ctx, c, http.MethodGet, "/v1/objectives/period?"+rangeQuery(since, until, nil), nil)
+	return list.Items, err
 }
 
 // Objectives calls GET /v1/objectives.

@@ -27,7 +27,7 @@ func TestBackupWithKey(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	plain, whole := a.must("backup", "-"), a.must("backup", "--include-key", "-")
+	plain, whole := a.must("backup", "--without-usage", "-"), a.must("backup", "--include-key", "-")
 	if strings.Contains(whole, "PRIVATE KEY") {
 		t.Fatal("the backup has an unencrypted key")
 	}
@@ -45,7 +45,8 @@ func TestBackupWithKey(t *testing.T) {
 	restore("the cluster key is neither", plain, empty)
 	restore("--identity-file", whole, empty)
 	restore("cannot decrypt", whole, empty, "--identity-file", textFile(t, stranger.String()))
-	restore("not a complete snapshot", whole[:len(whole)-1], empty, key...)
+	restore("not a complete snapshot", plain[:len(plain)-1], empty)
+	restore("read the counts in the backup", whole[:len(whole)-1], empty, key...)
 	restore("has a quorum", whole, empty, append(key, "--join", a.nodeAPI)...)
 	if left, _ := os.ReadDir(empty); len(left) > 0 {
 		t.Errorf("refused restores left %v", left)

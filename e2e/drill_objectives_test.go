@@ -95,8 +95,8 @@ func TestDrillObjectives(t *testing.T) {
 		for _, row := range r.Consumers {
 			got[row.Consumer] = row.ObjectiveCounts
 		}
-		if !maps.Equal(got, kept) || r.Unreported > 0 || !r.IncompleteSince.IsZero() || len(r.Incidents) != 1 || len(r.Rollouts) != 1 {
-			return cmp.Or(err, fmt.Errorf("got %+v; want %v, one incident and one rollout", r, kept))
+		if !maps.Equal(got, kept) || r.Unreported > 0 || !r.IncompleteSince.IsZero() || len(r.Incidents) != 1 || len(r.Rollouts) != 0 {
+			return cmp.Or(err, fmt.Errorf("got %+v; want %v, one incident, and nothing for the harmless rollout", r, kept))
 		}
 		return nil
 	})

@@ -12,16 +12,27 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/internal/storage/backupfile"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/objectives"
+	"github.com/binnacle-project/binnacle/manager/revocations"
 )
 
 // openConsumers opens the count by consumer, and the budgets in it. Erasures hold before anything can be read.
 func (m *Manager) openConsumers(ctx context.Context) (err error) {
 	o := m.opts
+	if err := os.RemoveAll(filepath.Join(o.DataDir, downloadsFolder)); err != nil { // of a manager that was killed
+		return err
+	}
 	if m.consumers, err = consumers.Open(consumers.Options{
 		Dir: filepath.Join(o.DataDir, consumers.Folder), Retention: o.ConsumersRetention, Backups: o.backupDir(),
-		Undelivered:  func(g binnacle.Group) time.Time { return m.activity.IncompleteSince(g) },
+		Undelivered: func(g binnacle.Group) time.Time { return m.activity.IncompleteSince(g) },
+		Erasures:    filepath.Join(o.DataDir, revocations.Folder, "consumers", "erased.json"),
+		HasPeers:    func() bool { return len(m.group.Peers()) > 0 },
+		Node: func(id binnacle.NodeID) (string, bool) {
+			n, ok := m.registry.Get(id, time.Now())
+			return n.Name, !ok || n.State == api.Left
+		},
 		Observe:      m.observeUsage,
 		Unreplicated: m.replication.UsageMissingSince, Damaged: m.damaged, Log: o.Log,
 	}); err != nil {
@@ -49,6 +60,7 @@ func (m *Manager) observeUsage(from binnacle.Origin, r *usage.Report) {
 
 func (m *Manager) observeExport(x *tally.Export) {
 	m.objectives.Observe(x.Group, x.Node, x.Until, false)
+	m.consumers.Heard(x.Node, x.Until)
 	m.watched.export(x)
 }
 
@@ -60,4 +72,23 @@ func (m usageBackup) AddTo(backup string) {
 	if err := m.consumers.Snapshot(dir); err != nil {
 		m.log.Error("the backup lacks the usage of consumers", "err", errors.Join(err, os.RemoveAll(dir)))
 	}
+}
+
+// downloadsFolder holds the counts of the backups that are being downloaded, mostly as hard links.
+const downloadsFolder = "downloads"
+
+// backupCounts copies the counts that a download asks for into a new folder.
+func (m *Manager) backupCounts(o api.BackupOptions) (dir string, err error) {
+	parent := filepath.Join(m.opts.DataDir, downloadsFolder)
+	if err = os.MkdirAll(parent, 0o700); err == nil {
+		dir, err = os.MkdirTemp(parent, "")
+	}
+	if err == nil && !o.WithoutUsage {
+		err = m.consumers.Snapshot(filepath.Join(dir, backupfile.UsageFolder))
+	}
+	if err != nil {
+		m.log.Error("could not copy the counts for a backup", "err", errors.Join(err, os.RemoveAll(dir)))
+		return "", fmt.Errorf("copy the counts: %w", err)
+	}
+	return dir, nil
 }

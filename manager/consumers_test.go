@@ -1,10 +1,15 @@
 package manager
 
 import (
+	"bytes"
+	"errors"
+	"io"
 	"io/fs"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -119,5 +124,44 @@ func TestUsageIsRestoredWithoutTheErased(t *testing.T) {
 	list, err := restored.consumers.List(t.Context(), api.ConsumerQuery{}, nil)
 	if err != nil || list.Total.Requests != 2 || len(list.Rows) != 2 || !list.Rows[0].Others || list.Rows[1].Consumer != "acme" {
 		t.Errorf("got %+v, %v; want one request of the others, and one of acme", list, err)
+	}
+}
+
+func TestADownloadedBackupHasTheUsage(t *testing.T) {
+	m := startTest(t, nil)
+	callAs(t, m, "acme", 1)
+	callAs(t, m, "globex", 2)
+	server := httptest.NewServer(m.handler)
+	defer server.Close()
+	download := func(query string) []byte {
+		req, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, server.URL+"/v1/backup?"+query, nil)
+		req.Header.Set("Authorization", "Bearer "+newAPIToken(t, m, "admin").Secret)
+		resp, err := server.Client().Do(req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer resp.Body.Close()
+		b, _ := io.ReadAll(resp.Body) // The restore notices an error.
+		return b
+	}
+	backups := map[uint64][]byte{2: download("include_traffic=true"), 0: download("without_usage=true")}
+	if err := m.consumers.Erase(t.Context(), m.store, "globex"); err != nil {
+		t.Fatal(err)
+	}
+	for requests, b := range backups {
+		o := restore.Options{DataDir: t.TempDir(), NewCluster: true}
+		if _, err := restore.Backup(t.Context(), bytes.NewReader(b[:len(b)-1]), o); err == nil {
+			t.Fatal("a truncated backup was restored")
+		}
+		_, err := restore.Backup(t.Context(), bytes.NewReader(b), o)
+		if err := errors.Join(err, os.CopyFS(filepath.Join(o.DataDir, "revocations/consumers"), os.DirFS(filepath.Join(m.opts.DataDir, "revocations/consumers")))); err != nil {
+			t.Fatal(err)
+		}
+		restored := startTest(t, func(to *Options) { to.DataDir = o.DataDir })
+		list, err := restored.consumers.List(t.Context(), api.ConsumerQuery{}, nil)
+		if err != nil || list.Total.Requests != requests || slices.Contains(restored.consumers.Names(), "globex") ||
+			len(list.Gaps) != 1 || list.Gaps[0].Cause != api.GapRestored || list.IncompleteSince.Equal(list.Since) != (requests == 0) {
+			t.Errorf("got %+v, %v; want %d requests, no erased name, and a gap for what the backup lacks", list, err, requests)
+		}
 	}
 }

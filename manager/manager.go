@@ -374,7 +374,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		Cluster: m.authority.Cluster(), Name: m.name, Started: m.started, Flags: o.Flags,
 		Addresses: func() (string, string) { return m.HTTPAddr(), m.NodeAddr() },
 		Ready:     m.readyForQueries, Abandoned: m.abandoned, AuditLogs: m.auditLogs, Lease: m.nodeAPI.Lease, Drop: m.drop, WriteMetrics: m.writeMetrics,
-		Notifier: m.notifier, Silences: m.silences, Firing: m.alerts.Firing, Incidents: m.incidents, History: m.incidents, EncryptedKeys: o.keyEncrypter(),
+		Notifier: m.notifier, Silences: m.silences, Firing: m.alerts.Firing, Incidents: m.incidents, History: m.incidents, EncryptedKeys: o.keyEncrypter(), BackupCounts: m.backupCounts,
 		Senders: m.senders, Grafana: o.firstDashboard(), StrictTransport: o.TLSCert != "", Log: m.log,
 	})
 	m.operatorAPI.Add(m.features()...)

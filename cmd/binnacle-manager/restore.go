@@ -22,17 +22,18 @@ func newRestore() *cobra.Command {
 	var output *cli.Output
 	cmd := &cobra.Command{
 		Use:   "restore --data-dir DIR --from FILE",
-		Short: "Restore the control state and the keys from a backup",
+		Short: "Restore the control state, the keys and the counts from a backup",
 		Long: `Restore fills --data-dir from a backup. Stop the manager first, and move the old "state" directory away
-if there is one. Neither the state nor any key is ever overwritten.
+if there is one. No state, key or count is ever overwritten. Usage and budgets are marked as incomplete
+from the backup until the next start.
 
 The cluster key must be in the backup or in the "ca" directory of --data-dir. Restore exits with 1 if
 the key is missing, or if another manager of the cluster has a quorum.
 
 Nodes detect the restore and apply the restored configuration, even if it is older than theirs. Changes
 made after the backup are lost. Nodes that enrolled since then enroll again with their join token.
-Nodes return the revocations of JWTs and API keys. To keep those of tokens and nodes, copy your newest
-"revocations" directory into --data-dir.`,
+Nodes return the revocations of JWTs and API keys. To keep those of tokens and nodes, and the erasures
+of consumers, copy your newest "revocations" directory into --data-dir.`,
 		Example: `  binnacle-manager restore --data-dir data --from binnacle.backup --identity-file backup.key
   binnacle-manager restore --data-dir data --from /mnt/backups/20261128T175500Z`,
 		Args:    cobra.NoArgs,

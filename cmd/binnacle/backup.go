@@ -13,16 +13,17 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/storage/backupfile"
+	"github.com/binnacle-project/binnacle/internal/storage/tardir"
 	"github.com/binnacle-project/binnacle/state"
 )
 
 func newBackup(conn *connection) *cobra.Command {
-	var includeKey bool
+	var o api.BackupOptions
 	cmd := &cobra.Command{
 		Use:   "backup FILE",
 		Short: "Save a backup of the cluster while the manager runs",
-		Long: `Backup saves nodes, tokens, revisions, rollouts, the license and events, but no telemetry. It verifies
-the backup before it replaces FILE. The contents are secret, so the file has mode 0600.
+		Long: `Backup saves nodes, tokens, revisions, rollouts, the license, events, usage and budgets. It verifies
+the backup before it replaces FILE. It has secrets and the names of consumers, so the file has mode 0600.
 If FILE is -, the backup goes to standard output, and is complete only if the exit code is 0.
 
 A restore also needs the cluster key. --include-key adds it, with the license issuer's key and the
@@ -40,7 +41,7 @@ binnacle-manager restore reads the backup.`,
 				if f, ok := cmd.OutOrStdout().(*os.File); ok && term.IsTerminal(int(f.Fd())) {
 					return usageError{errors.New("standard output is a terminal: redirect it, or name a file")}
 				}
-				saved, err := copyBackup(cmd.Context(), client, includeKey, cmd.OutOrStdout())
+				saved, err := copyBackup(cmd.Context(), client, o, cmd.OutOrStdout(), cmd.ErrOrStderr())
 				if err == nil {
 					printf(cmd.ErrOrStderr(), "%s\n", saved)
 				}
@@ -53,7 +54,7 @@ binnacle-manager restore reads the backup.`,
 			}
 			defer os.Remove(next)
 			defer f.Close()
-			saved, err := copyBackup(cmd.Context(), client, includeKey, f)
+			saved, err := copyBackup(cmd.Context(), client, o, f, cmd.ErrOrStderr())
 			if err != nil {
 				return err
 			}
@@ -63,53 +64,72 @@ binnacle-manager restore reads the backup.`,
 			if err := os.Rename(next, args[0]); err != nil {
 				return err
 			}
-			return conn.done(cmd, result{"file": args[0], "entries": saved.Keys, "bytes": saved.size, "epoch": saved.Epoch, "includes_key": includeKey}, "%s: %s\n", args[0], saved)
+			return conn.done(cmd, result{
+				"file": args[0], "entries": saved.Keys, "bytes": saved.size, "epoch": saved.Epoch,
+				"includes_key": o.IncludeKey, "includes_usage": saved.withUsage, "includes_traffic": saved.withTraffic,
+			}, "%s: %s\n", args[0], saved)
 		},
 	}
-	cmd.Flags().BoolVar(&includeKey, "include-key", false, "include the cluster key, encrypted to the manager's --backup-recipient")
+	cmd.Flags().BoolVar(&o.IncludeKey, "include-key", false, "include the cluster key, encrypted to the manager's --backup-recipient")
+	cmd.Flags().BoolVar(&o.IncludeTraffic, "include-traffic", false, "include the history of traffic, which may be large")
+	cmd.Flags().BoolVar(&o.WithoutUsage, "without-usage", false, "leave out usage and budgets, so that the backup fits a Kubernetes Secret")
 	return cmd
 }
 
 // copyBackup downloads a backup to w, verifies it on the way, and describes it.
-func copyBackup(ctx context.Context, client *api.Client, includeKey bool, w io.Writer) (savedBackup, error) {
-	download := client.Backup
-	if includeKey {
-		download = client.BackupWithKey
-	}
+func copyBackup(ctx context.Context, client *api.Client, o api.BackupOptions, w, stderr io.Writer) (savedBackup, error) {
+	var counts map[string]int64
 	var info state.SnapshotInfo
 	verified := make(chan error, 1)
 	r, verifier := io.Pipe()
 	go func() {
 		keys, snapshot, err := backupfile.Split(r)
 		if err == nil {
-			info, err = state.ReadSnapshot(snapshot, func(state.KV) error { return nil })
+			info, err = backupfile.Read(snapshot, func(state.KV) error { return nil }, func(archive io.Reader) (err error) {
+				counts, err = tardir.Sizes(archive)
+				return err
+			})
 		}
 		if err != nil {
 			err = fmt.Errorf("the backup is damaged: %w", err)
-		} else if includeKey && keys == nil {
+		} else if o.IncludeKey && keys == nil {
 			err = errors.New("the backup lacks the cluster key: --include-key needs a manager of version 0.2.0 or later")
 		}
 		_, _ = io.Copy(io.Discard, r) // lets the download end
 		verified <- err
 	}()
-	size, err := download(ctx, io.MultiWriter(w, verifier))
+	size, err := client.BackupWith(ctx, o, io.MultiWriter(w, verifier))
 	verifier.Close()
 	if err := cmp.Or(err, <-verified); err != nil {
 		return savedBackup{}, err
 	}
-	return savedBackup{info, size, includeKey}, nil
+	_, withUsage := counts[backupfile.UsageFolder]
+	_, withTraffic := counts[backupfile.TrafficFolder]
+	if o.IncludeTraffic && !withTraffic {
+		return savedBackup{}, errors.New("the backup lacks the history of traffic: the manager is too old for --include-traffic, or stores no traffic")
+	}
+	if !o.WithoutUsage && !withUsage {
+		printf(stderr, "warning: the backup has no usage and no budgets: the manager is too old for that, or its log says why\n")
+	}
+	return savedBackup{info, size, o.IncludeKey, withUsage, withTraffic}, nil
 }
 
 type savedBackup struct {
 	state.SnapshotInfo
-	size    int64
-	withKey bool
+	size                            int64
+	withKey, withUsage, withTraffic bool
 }
 
 func (b savedBackup) String() string {
 	text := fmt.Sprintf("%d entries, %d bytes, epoch %d", b.Keys, b.size, b.Epoch)
 	if b.withKey {
 		text += ", with the cluster key"
+	}
+	if b.withUsage {
+		text += ", with usage and budgets"
+	}
+	if b.withTraffic {
+		text += ", with the history of traffic"
 	}
 	return text
 }

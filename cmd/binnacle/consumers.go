@@ -20,6 +20,7 @@ import (
 type consumersFlags struct {
 	query        api.ConsumerQuery
 	within       rangeFlags
+	period       periodFlags
 	step, export string
 	erase, yes   bool
 }
@@ -31,11 +32,12 @@ func newConsumers(conn *connection) *cobra.Command {
 		Short: "Show who calls what, and who is failing, new or quiet; export or erase usage",
 		Long: `Consumers lists the exact usage of verified callers, busiest first. With a NAME it lists the endpoints
 of that consumer. A consumer is the name of an API key, a Basic user, or the client of a JWT.
-The range is widened to the steps that are kept, and days are those of UTC.`,
+A month is exact in any time zone. The ends of other ranges move back to the steps that are kept, so
+adjacent ranges share no request. The days of --step are those of UTC.`,
 		Example: `  binnacle consumers --show failing --since 15m
   binnacle consumers acme --by total --step 1h
   binnacle consumers --route '/users/{id}' --since 7d
-  binnacle consumers --since 2026-11-01T00:00:00Z --until 2026-12-01T00:00:00Z --step 1d --export csv`,
+  binnacle consumers --month 2026-11 --time-zone Europe/Berlin --require-final --export csv`,
 		Args: maxArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 {
@@ -52,6 +54,7 @@ The range is widened to the steps that are kept, and days are those of UTC.`,
 	}
 	f, q := cmd.Flags(), &o.query
 	o.within.register(f, "24h before --until")
+	o.period.register(f)
 	f.StringVar(&q.Show, "show", "", "only `WHICH` consumers: failing, new, or quiet after calls in the 7 days before")
 	f.StringVar(&q.Search, "search", "", "only consumers whose name contains this `TEXT`")
 	f.StringVar(&q.By, "by", "", "tell rows apart by these `KEYS`: total, or some of consumer,group,endpoint,node,revision")
@@ -74,7 +77,9 @@ func (o *consumersFlags) check(cmd *cobra.Command, args []string) error {
 		return fmt.Errorf("--step %q: want a duration such as 5m, 1h or 1d", o.step)
 	case (o.erase || len(args) == 1) && o.query.Consumer == "":
 		return errors.New("want the name of a consumer")
-	case o.erase && (o.within.given() || o.query.Group != "" || o.query.Node != "" || o.query.Route != "" || o.query.Method != "" || o.export != ""):
+	case o.period.month != "" && o.within.given():
+		return errors.New("--month takes no --since or --until")
+	case o.erase && (o.within.given() || o.period != (periodFlags{}) || o.query.Group != "" || o.query.Node != "" || o.query.Route != "" || o.query.Method != "" || o.export != ""):
 		return errors.New("--erase erases all requests of a consumer, so it takes no range, filter or --export")
 	case o.export != "" && o.export != "csv" && o.export != "json":
 		return fmt.Errorf("--export %q: want csv or json", o.export)
@@ -112,22 +117,29 @@ func eraseConsumer(cmd *cobra.Command, conn *connection, o consumersFlags) error
 
 func showConsumers(ctx context.Context, cmd *cobra.Command, conn *connection, c *api.Client, o consumersFlags) (err error) {
 	q, list := o.query, api.ConsumerList{}
-	if q.Since, q.Until, err = o.within.times(); err != nil {
+	if q.Since, q.Until, err = o.period.times(); err == nil && o.within.given() {
+		q.Since, q.Until, err = o.within.times()
+	}
+	if err != nil {
 		return err
 	}
 	if q.Node, _, err = resolveNames(ctx, c, q.Node, ""); err != nil {
 		return err
 	}
+	var p api.Period
 	if o.export != "" { // It may take longer than ctx allows.
-		list.IncompleteSince, err = c.ExportConsumers(cmd.Context(), q, o.export, cmd.OutOrStdout())
+		p, err = c.ExportPeriod(cmd.Context(), q, o.export, cmd.OutOrStdout())
 	} else if list, err = c.Consumers(ctx, q); err == nil {
+		p = api.Period{Since: list.Since, Until: list.Until, IncompleteSince: list.IncompleteSince, Finality: list.Finality}
 		err = conn.print(cmd.OutOrStdout(), list, func(w io.Writer) { printConsumers(w, q, list, namesOfNodes(ctx, c)) })
 	}
-	if !list.IncompleteSince.IsZero() {
-		printf(cmd.ErrOrStderr(), "warning: the counts from %s on are incomplete, because reports of some nodes are late or lost\n",
-			list.IncompleteSince.Local().Format(time.DateTime))
+	if err != nil {
+		return err
 	}
-	return err
+	if _, relative := timerange.Duration(o.within.since); relative {
+		q.Since = time.Time{} // "30d" asks for no exact start.
+	}
+	return o.period.conclude(cmd.ErrOrStderr(), o.period.warnings(p, q.Since, q.Until))
 }
 
 func printConsumers(w io.Writer, q api.ConsumerQuery, list api.ConsumerList, names nodeNames) {

@@ -115,7 +115,7 @@ func harm(in *api.Incident) string {
 	var names []string
 	sentences := []string{in.Harm()}
 	for _, c := range in.Consumers {
-		names = append(names, fmt.Sprintf("%s (%d)", c.Name, c.Requests))
+		names = append(names, fmt.Sprintf("%s (%s)", c.Name, countText(c.Requests, c.Estimated)))
 	}
 	if len(names) > 0 {
 		sentences = append(sentences, "Worst hit: "+strings.Join(names, ", ")+".")
@@ -130,4 +130,11 @@ func harm(in *api.Incident) string {
 		sentences = append(sentences, "Silenced by "+words.And(in.SilencedBy)+".")
 	}
 	return strings.TrimSpace(strings.Join(sentences, " "))
+}
+
+func countText(n uint64, estimated bool) string {
+	if estimated {
+		return fmt.Sprint("about ", n)
+	}
+	return fmt.Sprint(n)
 }

@@ -20,14 +20,16 @@ import (
 func newObjectives(conn *connection) *cobra.Command {
 	var id api.ObjectiveID
 	var consumer string
+	var period periodFlags
 	cmd := &cobra.Command{
 		Use:   "objectives [service | [METHOD] ROUTE]",
 		Short: "Show the error budgets that are left, and what has spent them",
 		Long: `Objectives lists the objectives that configurations set with @objective. For one of them, it shows the
 incidents and rollouts that spent its budget, and the budget of each consumer.
-At a burn rate of 1, a budget lasts exactly for its window.`,
+At a burn rate of 1, a budget lasts exactly for its window. With --month, it shows the budgets of that month.`,
 		Example: `  binnacle objectives
   binnacle objectives service --group edge
+  binnacle objectives --month 2026-11 --time-zone Asia/Kolkata
   binnacle objectives GET '/orders/{id}' --consumer acme`,
 		Args: maxArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -38,7 +40,16 @@ At a burn rate of 1, a budget lasts exactly for its window.`,
 			} else if id.Name == "" && consumer != "" {
 				return usageError{errors.New("--consumer needs an objective, such as service or GET /orders")}
 			}
+			switch {
+			case period.month == "" && period != (periodFlags{}):
+				return usageError{errors.New("--time-zone and --require-final need --month")}
+			case period.month != "" && consumer != "":
+				return usageError{errors.New("a month has no budgets by consumer; `binnacle consumers NAME --month` shows its failures")}
+			}
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
+				if period.month != "" {
+					return showMonthBudgets(ctx, cmd, conn, c, id, period)
+				}
 				if id.Name != "" {
 					r, err := c.BudgetReport(ctx, id, consumer)
 					if err != nil {
@@ -59,7 +70,48 @@ At a burn rate of 1, a budget lasts exactly for its window.`,
 	}
 	cmd.Flags().StringVar((*string)(&id.Group), "group", "", "only this `GROUP`; for one objective, the default is the group default")
 	cmd.Flags().StringVar(&consumer, "consumer", "", "list only the consumer with this `NAME`")
+	period.register(cmd.Flags())
 	return conn.watchable(cmd)
+}
+
+func showMonthBudgets(ctx context.Context, cmd *cobra.Command, conn *connection, c *api.Client, id api.ObjectiveID, period periodFlags) error {
+	since, until, err := period.times()
+	if err != nil {
+		return err
+	}
+	list, err := c.PeriodBudgets(ctx, since, until)
+	if err != nil {
+		return err
+	}
+	list = slices.DeleteFunc(list, func(b api.PeriodBudget) bool {
+		return id.Group != "" && b.Group != id.Group || id.Name != "" && b.Name != id.Name
+	})
+	var warnings []string
+	if len(list) == 0 {
+		warnings = append(warnings, "no matching objective has counts of "+period.month)
+	}
+	for _, b := range list {
+		for _, text := range period.warnings(b.Period, since, until) {
+			warnings = append(warnings, "group "+string(b.Group)+": "+text)
+		}
+	}
+	if err := conn.print(cmd.OutOrStdout(), list, func(w io.Writer) {
+		fmt.Fprintln(w, "GROUP\tOBJECTIVE\tTARGET\tSTATE\tFINAL\tUNREPORTED\t"+budgetColumns)
+		for _, b := range list {
+			printf(w, "%s\t%s\t%s\t%s\t%t\t%v\t", b.Group, b.Name, targetText(b.Target, b.Latency), b.State, b.Final, time.Duration(b.Unreported)*time.Second)
+			printBudgetColumns(w, b.Budget)
+		}
+	}); err != nil {
+		return err
+	}
+	return period.conclude(cmd.ErrOrStderr(), warnings)
+}
+
+func targetText(target, latency float64) string {
+	if latency > 0 {
+		return fmt.Sprintf("%v%% in %s", target, duration(latency))
+	}
+	return fmt.Sprintf("%v%%", target)
 }
 
 func printObjectives(w io.Writer, list ...api.Objective) {
@@ -70,10 +122,7 @@ func printObjectives(w io.Writer, list ...api.Objective) {
 	}
 	fmt.Fprintln(w, "GROUP\tOBJECTIVE\tTARGET\tWINDOW\tSTATE\tBURN RATE\t"+budgetColumns)
 	for _, o := range list {
-		target, window, burn := fmt.Sprintf("%v%%", o.Target), fmt.Sprintf("%vh", o.Window/3600), dash
-		if o.Latency > 0 {
-			target += " in " + duration(o.Latency)
-		}
+		target, window, burn := targetText(o.Target, o.Latency), fmt.Sprintf("%vh", o.Window/3600), dash
 		if math.Mod(o.Window, 86400) == 0 {
 			window = fmt.Sprintf("%vd", o.Window/86400)
 		}
@@ -103,7 +152,7 @@ func printBudget(w io.Writer, r *api.BudgetReport, consumer string) {
 			fmt.Fprintln(w, "\n"+heading+"\tSTART\tBAD\tOF BUDGET\tWHAT")
 		}
 		for _, e := range list {
-			printf(w, "%s\t%s\t%d\t%.1f%%\t%s\n", e.ID, clock(e.Since), e.Bad, 100*e.Spent, e.Title)
+			printf(w, "%s\t%s\t%s\t%.1f%%\t%s\n", e.ID, clock(e.Since), countText(e.Bad, e.Estimated), 100*e.Spent, e.Title)
 		}
 	}
 	expenses("INCIDENT", r.Incidents)

@@ -285,7 +285,7 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 	a.exportOwn()
 	stopRelay()
 	<-relayDone
-	fctx, fcancel := context.WithTimeout(bg, 3*time.Second)
+	fctx, fcancel := context.WithTimeout(bg, flushTimeout)
 	if silent {
 		fcancel() // it goes to the spool at once
 	}
@@ -311,6 +311,10 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 // stopReportTimeout bounds each of the two reports at a stop. If the first one times
 // out, the second is skipped.
 const stopReportTimeout = 1500 * time.Millisecond
+
+// flushTimeout bounds the sending of telemetry at a stop. With the default times for draining, the
+// stop stays within a grace period of 30 s.
+const flushTimeout = 10 * time.Second
 
 // reportAtStop sends s directly, after the reporter has ended.
 func (a *Agent) reportAtStop(ctx context.Context, s api.Status) error {

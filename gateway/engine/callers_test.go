@@ -154,6 +154,7 @@ func TestAdviceOnCallersAndPaths(t *testing.T) {
 		"its own tier":     {"", with("GET /a", forward+`, "qos/ratelimit/tiered": {"tier_key": "X-Plan", "tiers": [{"tier_value": "gold"}]}`)},
 		"as public":        {"", shopEndpoint("GET /a", `"cache_ttl": "1m", "extra_config": {`+forward+`}`)},
 		"trusted_proxies":  {processors("redis", ""), with("GET /a", strings.Replace(charged("q", "small", ""), `"key": "X-Client"`, `"strategy": "ip", "@ipv6_prefix": 64`, 1))},
+		"skip_paths/1":     {processors("redis", "") + `, "telemetry/opentelemetry": {"skip_paths": ["/b", "/a/7"]}`, with("GET /a/{id}", strings.Replace(charged("q", "small", ""), `"key": "X-Client"`, `"strategy": "param", "key": "id"`, 1))},
 		"@description":     {`"auth/api-keys": {"keys": [{"key": "k1", "@description": "trial"}, {"key": "k2", "@description": "trial"}]}`, ""},
 		"GET /orders/{id}": {"", shopEndpoint("GET /__catchall /") + "," + with("GET /v2/{id} /orders/{id}", forward)},
 		"GET /users/me":    {"", shopEndpoint("GET /users/{id}") + "," + with("GET /users/me", forward)},

@@ -24,7 +24,7 @@ func TestObjectivesAreCounted(t *testing.T) {
 		defer s.mu.Unlock()
 		got, n := map[string][3]uint64{}, 0
 		for _, r := range s.verdicts {
-			n = len(r.Endpoints)
+			n = max(n, len(r.Endpoints))
 			for _, row := range r.Rows {
 				key := r.Endpoints[row.Endpoint].Route + " " + r.Consumers[row.Consumer]
 				sum := got[key]

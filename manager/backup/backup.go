@@ -157,11 +157,12 @@ func copyFolder(from, to, folder string) error {
 	return nil
 }
 
-// copyLists copies the credential lists, which are larger than key files. They may be appended
-// to meanwhile, and their reader skips a torn last line.
+// copyLists copies the credential lists and the erasures, which are larger than key files. A list may be appended
+// to meanwhile, and its reader skips a torn last line.
 func copyLists(from, to string) error {
 	paths, _ := fs.Glob(os.DirFS(from), "revocations/groups/*.log") // the pattern is valid
-	for _, path := range paths {
+	erasures, _ := fs.Glob(os.DirFS(from), "revocations/consumers/*.json")
+	for _, path := range append(paths, erasures...) {
 		b, err := os.ReadFile(filepath.Join(from, path))
 		if err == nil {
 			err = os.MkdirAll(filepath.Dir(filepath.Join(to, path)), 0o700)

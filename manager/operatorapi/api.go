@@ -131,6 +131,8 @@ type Options struct {
 
 	// EncryptedKeys returns the keys for a backup. It is nil if they have no recipient.
 	EncryptedKeys func() ([]byte, error)
+	// BackupCounts copies the counts for a backup into a new folder. It may be nil.
+	BackupCounts func(api.BackupOptions) (dir string, err error)
 
 	Log *slog.Logger
 }

@@ -63,6 +63,6 @@ func (a *API) addCore() {
 		incidents.Feature(),
 		group.Feature(),
 		keyrotation.API{ClusterKey: a.ClusterKey}.Feature(),
-		snapshot.API{Store: a.Store, Name: a.Name, EncryptedKeys: a.EncryptedKeys}.Feature(),
+		snapshot.API{Store: a.Store, Name: a.Name, EncryptedKeys: a.EncryptedKeys, Counts: a.BackupCounts}.Feature(),
 	)
 }

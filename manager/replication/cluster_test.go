@@ -172,7 +172,7 @@ func (m *member) start() {
 	c.must(err)
 	s.Activity, err = activity.Open(activity.Options{Dir: filepath.Join(m.dataDir, activityDir), Rollups: activity.OnStore(s.Metrics, log), Damaged: damaged, Log: log})
 	c.must(err)
-	m.usage, err = consumers.Open(consumers.Options{Dir: filepath.Join(m.dataDir, usageDir), Retention: time.Hour, Unreplicated: r.UsageMissingSince, Damaged: damaged, Log: log})
+	m.usage, err = consumers.Open(consumers.Options{Dir: filepath.Join(m.dataDir, usageDir), Retention: time.Hour, Unreplicated: r.UsageMissingSince, HasPeers: func() bool { return len(m.Peers()) > 0 }, Damaged: damaged, Log: log})
 	c.must(err)
 	s.Usage = m.usage
 	s.Local, s.Own = m.sink(s), m.sink(s)

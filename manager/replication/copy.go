@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"os"
@@ -14,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/binnacle-project/binnacle/internal/storage/tardir"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/peering"
@@ -22,10 +22,8 @@ import (
 )
 
 // A copy is a tar archive of the stores' folders and the progress file. While its
-// sender makes snapshots, it repeats the entry of the top folder as a sign of life. The
-// last entry is the empty file endOfCopy.
+// sender makes snapshots, it repeats the entry of the top folder as a sign of life.
 const (
-	endOfCopy = "complete"
 	// scratchDir holds copies that are being sent or received, copyDir a complete one.
 	scratchDir = "scratch"
 	copyDir    = "copy"
@@ -73,13 +71,10 @@ func (r *Replicator) serveCopy(w http.ResponseWriter, req *http.Request) error {
 	made()
 	wg.Wait()
 	if err == nil {
-		err = archive.AddFS(os.DirFS(dir))
-	}
-	if err == nil {
-		err = errors.Join(archive.WriteHeader(&tar.Header{Name: endOfCopy}), archive.Close())
+		err = tardir.Write(archive, dir)
 	}
 	if err != nil {
-		r.log.Error("could not send a copy of the telemetry to another manager", "err", err) // which misses endOfCopy
+		r.log.Error("could not send a copy of the telemetry to another manager", "err", err) // which misses its end
 	}
 	return nil
 }
@@ -150,50 +145,11 @@ func (r *Replicator) copyFrom(ctx context.Context, p peering.Peer) error {
 	began := time.Now()
 	var size int64
 	if err := r.call(ctx, p, http.MethodGet, copyPath, nil, copyPatience, func(answer io.Reader) (err error) {
-		size, err = extract(answer, dir)
+		size, err = tardir.Extract(answer, dir)
 		return err
 	}); err != nil {
 		return err
 	}
 	r.log.Info("copied the telemetry of another manager", "peer", p.Name, "bytes", size, "took", time.Since(began).Round(time.Millisecond))
 	return atomicfile.Rename(dir, filepath.Join(r.dir, copyDir))
-}
-
-// extract writes a copy into dir, durably, and returns the size of its files.
-func extract(from io.Reader, dir string) (size int64, err error) {
-	for archive := tar.NewReader(from); ; {
-		h, err := archive.Next()
-		if err != nil {
-			return size, fmt.Errorf("the copy is incomplete; see the sending manager's log: %w", err)
-		}
-		path := filepath.Join(dir, h.Name)
-		switch {
-		case h.Name == endOfCopy:
-			return size, nil
-		case !filepath.IsLocal(h.Name):
-			err = fmt.Errorf("%q is outside the copied directory", h.Name)
-		case h.Typeflag == tar.TypeDir:
-			err = os.MkdirAll(path, 0o700)
-		case h.Typeflag == tar.TypeReg:
-			err = extractFile(archive, path)
-			size += h.Size
-		default:
-			err = fmt.Errorf("%q is neither a file nor a folder", h.Name)
-		}
-		if err == nil {
-			err = atomicfile.SyncDir(filepath.Dir(path))
-		}
-		if err != nil {
-			return size, err
-		}
-	}
-}
-
-func extractFile(from io.Reader, path string) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(f, from)
-	return errors.Join(err, f.Sync(), f.Close())
 }

@@ -1,14 +1,10 @@
 package replication
 
 import (
-	"archive/tar"
-	"bytes"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
 	"net/url"
-	"os"
-	"path/filepath"
 	"reflect"
 	"testing"
 	"time"
@@ -60,28 +56,6 @@ func FuzzPageAndEntries(f *testing.F) {
 		}
 		if again, err := decodeEntries(encodeEntries(entries...)); err != nil || !reflect.DeepEqual(again, entries) {
 			t.Fatalf("round trip of %x: got %v, %v; want %v", b, again, err, entries)
-		}
-	})
-}
-
-func FuzzExtract(f *testing.F) {
-	for _, names := range [][]string{{"a", endOfCopy}, {"a"}, {"../a", endOfCopy}} {
-		var b bytes.Buffer
-		w := tar.NewWriter(&b)
-		for _, name := range names {
-			if err := w.WriteHeader(&tar.Header{Name: name}); err != nil {
-				f.Fatal(err)
-			}
-		}
-		f.Add(b.Bytes())
-	}
-	f.Fuzz(func(t *testing.T, b []byte) {
-		dir := t.TempDir()
-		if _, err := extract(bytes.NewReader(b), dir); err == nil && !bytes.Contains(b, []byte(endOfCopy)) {
-			t.Error("a copy without its end was taken")
-		}
-		if beside, _ := os.ReadDir(filepath.Dir(dir)); len(beside) != 1 {
-			t.Errorf("files outside of the folder: %v", beside)
 		}
 	})
 }

@@ -25,7 +25,8 @@ type follower struct {
 	peer peering.Peer
 	stop context.CancelFunc
 
-	status *status // nil while the peer does not answer; guarded by Replicator.mu
+	status *status    // nil while the peer does not answer; guarded by Replicator.mu
+	usage  comparison // likewise guarded
 }
 
 // follow applies the peer's log as it grows, from when live is closed.

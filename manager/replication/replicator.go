@@ -185,6 +185,7 @@ func (r *Replicator) Run(ctx context.Context) error {
 func (r *Replicator) trackPeers(ctx context.Context, live <-chan struct{}) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
+	store, compares := r.stores.Usage.(comparedUsage)
 	for {
 		peers := r.o.Group.Peers()
 		if len(peers) > 0 {
@@ -206,9 +207,15 @@ func (r *Replicator) trackPeers(ctx context.Context, live <-chan struct{}) {
 				r.peers[p.ID] = f
 				wg.Go(func() { f.pollStatus(ctx) })
 				wg.Go(func() { f.follow(ctx, live) })
+				if compares {
+					wg.Go(func() { f.compareUsage(ctx, store, live) })
+				}
 			}
 		}
 		r.mu.Unlock()
+		if compares {
+			store.Release(r.comparedByAll())
+		}
 		if sleep.For(ctx, time.Second) != nil {
 			return
 		}

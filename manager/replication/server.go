@@ -18,6 +18,9 @@ const (
 	statusPath = "/peer/v1/telemetry/status"
 	copyPath   = "/peer/v1/telemetry/copy"
 	queryPath  = "/peer/v1/telemetry/query/" // then the signal, and the path of the query
+
+	processesPath = "/peer/v1/usage/processes"
+	reportsPath   = "/peer/v1/usage/reports"
 )
 
 // holdEmptyPage is how long a read waits for a frame. It bounds the lag that an idle
@@ -37,6 +40,8 @@ func (r *Replicator) registerRoutes() {
 	handle("POST "+logPath, r.serveLog)
 	handle("GET "+statusPath, func(w http.ResponseWriter, _ *http.Request) error { return httpkit.WriteJSON(w, r.status()) })
 	handle("GET "+copyPath, r.whileRunning(r.serveCopy))
+	handle("POST "+processesPath, answering(r, r.serveProcesses))
+	handle("POST "+reportsPath, answering(r, comparedUsage.Reports))
 	for s := range numSignals {
 		handle(queryPath+s.String()+"/", r.whileRunning(r.serveQuery(s)))
 	}

@@ -61,13 +61,3 @@ func (r *Replicator) awaitsPeer(end diskqueue.Position) (reachable bool) {
 	}
 	return reachable
 }
-
-// UsageMissingSince returns the first time of a range from which this manager lacks a part of its
-// peers' logs, for good or for now. It returns zero if there is none.
-func (r *Replicator) UsageMissingSince(since, until time.Time) time.Time {
-	// Metrics also have holes where they only came too late, which does not matter to usage.
-	if lacks := r.status().missing(Traces, since, until, time.Now()); len(lacks) > 0 {
-		return lacks[0].From.UTC()
-	}
-	return time.Time{}
-}

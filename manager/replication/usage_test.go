@@ -50,5 +50,15 @@ func TestUsageOutlivesItsManager(t *testing.T) {
 		b.full.Store(false)
 		settle(30 * time.Second)
 		want(b, 5, true)
+
+		third := c.join("c")
+		settle(10 * time.Second)
+		third.stop()
+		report(a)
+		settle(10 * time.Second)
+		a.kill() // Its log had the report.
+		third.start()
+		settle(30 * time.Second)
+		want(third, 6, true)
 	})
 }

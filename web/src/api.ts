@@ -216,6 +216,8 @@ export interface BudgetExpense {
   bad: number;
   /** `bad` counts the failed and slow requests, and `spent` is their share of the budget. */
   spent: number;
+  /** `estimated` says that other requests of the same time were bad too, so `bad` is an estimate. */
+  estimated?: boolean;
 }
 
 /** BudgetReport says what has spent the budget of an objective. */
@@ -437,20 +439,32 @@ export interface ConsumerExport {
   until: string;
   step?: number;
   incomplete_since?: string;
+  /** `final` says that the range is over and still kept, and that no report of it is missing. */
+  final: boolean;
+  /** `gaps` lists the first 20 times that lack reports. `more_gaps` counts the others. */
+  gaps?: UsageGap[];
+  /** `gaps` lists the first 20 times that lack reports. `more_gaps` counts the others. */
+  more_gaps?: number;
   /** `rows` has all rows, the oldest step first. */
   rows: ConsumerRow[] | null;
 }
 
 /** ConsumerList answers GET /v1/consumers. It counts only requests with a verified consumer. */
 export interface ConsumerList {
-  /** `since` and `until` are the range that was read, which is widened to the steps that are kept. */
+  /** `since` and `until` are the range that was read, whose ends are moved back to steps that are kept. */
   since: string;
-  /** `since` and `until` are the range that was read, which is widened to the steps that are kept. */
+  /** `since` and `until` are the range that was read, whose ends are moved back to steps that are kept. */
   until: string;
   /** `step` is the time that each row covers, in seconds, if the query has a step. */
   step?: number;
   /** `incomplete_since` is set if counts of the range are late or lost. Those before it are whole. */
   incomplete_since?: string;
+  /** `final` says that the range is over and still kept, and that no report of it is missing. */
+  final: boolean;
+  /** `gaps` lists the first 20 times that lack reports. `more_gaps` counts the others. */
+  gaps?: UsageGap[];
+  /** `gaps` lists the first 20 times that lack reports. `more_gaps` counts the others. */
+  more_gaps?: number;
   /** `total` sums the range, whatever Show, Search and Limit are. */
   total: ConsumerUsage;
   /** `consumers`, `failing` and `new` are the numbers of consumers in `total`: all, those with failures, and those that are new. They are 0 unless the list is by consumer. */
@@ -822,6 +836,9 @@ export interface FieldDiff {
   after?: string;
 }
 
+/** GapCause says why reports are missing. */
+export type GapCause = "late" | "unclosed" | "missing" | "unreplicated" | "restored" | "damaged";
+
 /** GitLink is the body of PUT /v1/groups/{g}/git. */
 export interface GitLink {
   /** `url` is the web address where the group's configuration is changed. */
@@ -976,6 +993,8 @@ export interface IncidentChart {
 export interface IncidentConsumer {
   name: string;
   requests: number;
+  /** `estimated` says that `requests` may follow from the consumer's usual rate, because requests that are missing or have an unknown credential carry no name. */
+  estimated?: boolean;
 }
 
 /** IncidentDetail answers GET /v1/incidents/{id}. */
@@ -1548,6 +1567,44 @@ export interface Overview {
   backends: Backend[] | null;
   /** `recent` is the newest step of the charts, per Step seconds. */
   recent: Activity | null;
+}
+
+/** PeriodBudget is the budget of an objective for a range, such as a month. */
+export interface PeriodBudget {
+  group: string;
+  /** `name` is "service", or the method and route of an endpoint, such as "GET /orders/{id}". */
+  name: string;
+  /** `target` and `latency_seconds` are the newest terms of the objective. */
+  target: number;
+  /** `target` and `latency_seconds` are the newest terms of the objective. */
+  latency_seconds?: number;
+  /** `state` is idle, missed or met. */
+  state: ObjectiveState;
+  since: string;
+  until: string;
+  /** `incomplete_since` is the start of the first gap. */
+  incomplete_since?: string;
+  /** `final` says that the range is over and still kept, and that no report of it is missing. */
+  final: boolean;
+  /** `gaps` lists the first 20 times that lack reports. `more_gaps` counts the others. */
+  gaps?: UsageGap[];
+  /** `gaps` lists the first 20 times that lack reports. `more_gaps` counts the others. */
+  more_gaps?: number;
+  /** `requests` leaves out those that the gateway rejected. */
+  requests: number;
+  failed: number;
+  slow: number;
+  /** `allowed` is how many of the requests may be bad. */
+  allowed: number;
+  /** `left` is the share of `allowed` that is not spent. It is negative if the objective is missed, and null without requests. */
+  left: number | null;
+  /** `unreported_seconds` is the time in the range for which no node has reported the objective. */
+  unreported_seconds: number;
+}
+
+/** A list of PeriodBudget objects. */
+export interface PeriodBudgetList {
+  items: PeriodBudget[];
 }
 
 /** Phrase is a piece of a text: words, or a time that clients format in their own time zone. */
@@ -2416,6 +2473,19 @@ export interface UnverifiedRevocation {
   key?: string;
   revoked: string;
   expires?: string;
+}
+
+/** UsageGap is a time whose requests may be uncounted. */
+export interface UsageGap {
+  since: string;
+  until: string;
+  cause: GapCause;
+  /** `group`, `node` and `node_name` are empty if any node may be concerned. */
+  group?: string;
+  /** `group`, `node` and `node_name` are empty if any node may be concerned. */
+  node?: string;
+  /** `group`, `node` and `node_name` are empty if any node may be concerned. */
+  node_name?: string;
 }
 
 /** Verdict is what a gate found, with its evidence. */

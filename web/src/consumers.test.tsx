@@ -10,7 +10,7 @@ import { classify } from "./search";
 const usage = { requests: 5, failures: 0, reasons: [], latency: null };
 const row = (more: Partial<ConsumerRow>): ConsumerRow => ({ ...usage, last_request: iso(NOW), ...more });
 const list = (rows: ConsumerRow[], more: Partial<ConsumerList> = {}): ConsumerList =>
-  ({ since: iso(NOW - 25_000), until: iso(NOW), total: usage, consumers: rows.length, failing: 0, new: 0, rows, more: 0, ...more });
+  ({ since: iso(NOW - 25_000), until: iso(NOW), final: false, total: usage, consumers: rows.length, failing: 0, new: 0, rows, more: 0, ...more });
 const me = (role: Me["role"], ...rights: string[]) => ({ name: "someone", role, rights }) as Me;
 const draw = (path: string, who: Me, data = {}): string => page(path, overview([], []), NOW, who, data);
 const NO_QUERY = new URLSearchParams();
@@ -49,7 +49,7 @@ test("incomplete counts and cut lists are marked", () => {
 });
 
 test("a course has each step, also without requests", () => {
-  const points = courseOf(list([row({ time: iso(NOW - 15_000) })], { step: 10 }));
-  expect(points.map((p) => [Math.round(p.time - NOW / 1000) + 25, p.row?.requests ?? 0])).toEqual([[0, 0], [10, 0], [10, 5], [20, 5], [20, 0], [25, 0]]);
+  const points = courseOf(list([row({ time: iso(NOW - 20_000) })], { step: 10 }));
+  expect(points.map((p) => [Math.round(p.time - NOW / 1000) + 25, p.row?.requests ?? 0])).toEqual([[0, 0], [5, 0], [5, 5], [15, 5], [15, 0], [25, 0]]);
   expect([300, 86_400, 400 * 86_400].map((seconds) => courseStep({ kind: "live", seconds }))).toEqual([10, 900, 4 * 86_400]);
 });

@@ -43,6 +43,10 @@ export function courseStep(w: Window): number {
 export function courseOf(list: ConsumerList): { time: number; row: ConsumerRow | undefined }[] {
   const [from, to, step] = [(parseTime(list.since) ?? 0) / 1000, (parseTime(list.until) ?? 0) / 1000, list.step ?? 0];
   const rows = new Map((list.rows ?? []).map((r) => [(parseTime(r.time) ?? 0) / 1000, r]));
-  const starts = Array.from({ length: step > 0 ? Math.ceil((to - from) / step) : 0 }, (_, i) => from + i * step);
-  return starts.flatMap((start) => [start, Math.min(to, start + step) - 0.001].map((time) => ({ time, row: rows.get(start) })));
+  if (step <= 0) return [];
+  const first = from - (from % Math.min(step, DAY)); // The range may begin within its first step.
+  return Array.from({ length: Math.ceil((to - first) / step) }, (_, i) => first + i * step).flatMap((whole) => {
+    const start = Math.max(from, whole);
+    return [start, Math.min(to, whole + step) - 0.001].map((time) => ({ time, row: rows.get(start) }));
+  });
 }

@@ -3,7 +3,6 @@ package relay
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 )
 
@@ -172,39 +171,4 @@ func (r *Relay) moveToSpool(e export, d *delivery) bool {
 	}
 	d.noDisk = true
 	return false
-}
-
-// Flush is called after Run. It tries each export in memory once, until one fails or ctx
-// ends, and spools the rest. The error describes any loss.
-func (r *Relay) Flush(ctx context.Context) error {
-	defer r.spool.close()
-	var sendErr error
-	for {
-		e, id, ok, _ := r.queue.oldest()
-		if !ok {
-			return nil
-		}
-		if sendErr == nil {
-			var lost *permanentError
-			switch _, sendErr = r.send(ctx, e); {
-			case errors.As(sendErr, &lost):
-				sendErr = nil
-				r.refused.Inc()
-				r.queue.done(id)
-				continue
-			case sendErr == nil:
-				r.sent.Inc()
-				r.queue.done(id)
-				continue
-			}
-		}
-		if errors.Is(sendErr, errNotMember) {
-			return sendErr
-		}
-		if err := r.spool.put(e, r.Node()); err != nil {
-			n, _ := r.queue.size()
-			return fmt.Errorf("%d exports: %w", n, errors.Join(sendErr, err))
-		}
-		r.queue.done(id)
-	}
 }

@@ -205,7 +205,7 @@ func (p *metricPipeline) exportLocked(ctx context.Context, full bool) error {
 func (p *metricPipeline) shutdown(ctx context.Context) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	err := errors.Join(p.usage.export(ctx), p.exportLocked(ctx, true))
+	err := errors.Join(p.usage.close(ctx), p.exportLocked(ctx, true))
 	if stopErr := p.exporter.Shutdown(ctx); stopErr != nil {
 		return errors.Join(err, fmt.Errorf("stop the export of metrics: %w", stopErr))
 	}

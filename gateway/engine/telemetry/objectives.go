@@ -19,10 +19,18 @@ func (s *Scope) NewObjective(method, template string, o usage.Objective) Objecti
 	return one
 }
 
-// DeclareObjectives makes the objectives of s those that the node reports.
+// DeclareObjectives makes the objectives of s those that the node reports. It also opens the
+// sequences of reports that s needs.
 func (s *Scope) DeclareObjectives() {
-	if s.t.verdicts != nil {
-		s.t.verdicts.Declare(s.objectives)
+	if s.t.verdicts == nil {
+		return
+	}
+	s.t.verdicts.Declare(s.objectives)
+	if len(s.objectives) > 0 {
+		s.t.openCounter(s.t.verdicts)
+	}
+	if s.hasConsumers {
+		s.t.openCounter(s.t.usage)
 	}
 }
 

@@ -40,6 +40,7 @@ type Scope struct {
 	revision []byte
 	// objectives has all of the configuration, including ofService.
 	objectives, ofService Objectives
+	hasConsumers          bool // see ExpectConsumers
 }
 
 // ScopeOptions say how one configuration is measured.

@@ -20,6 +20,16 @@ func SetConsumer(w http.ResponseWriter, name string) {
 	}
 }
 
+// ExpectConsumers says that the configuration of s can name consumers. Call it while that is built.
+func (s *Scope) ExpectConsumers() { s.hasConsumers = true }
+
+// openCounter begins the reports of c at once, so that the manager misses even a process that is soon lost.
+func (t *Telemetry) openCounter(c *usage.Counter) {
+	if c.Open() {
+		t.usage.Hurry() // Both counters are exported together.
+	}
+}
+
 // countConsumer counts a finished request that has a consumer.
 func (s *Scope) countConsumer(rec *recorder, o outcome, took time.Duration, end time.Time) {
 	if rec.consumer == "" || s.t.usage == nil {
@@ -47,6 +57,19 @@ func (x *usageExporter) export(ctx context.Context) error {
 		return nil
 	}
 	x.pending = slices.Concat(x.pending, x.counter.Take(), x.verdicts.Take())
+	return x.sendPending(ctx)
+}
+
+// close is the last export.
+func (x *usageExporter) close(ctx context.Context) error {
+	if x == nil {
+		return nil
+	}
+	x.pending = slices.Concat(x.pending, x.counter.Close(), x.verdicts.Close())
+	return x.sendPending(ctx)
+}
+
+func (x *usageExporter) sendPending(ctx context.Context) error {
 	size := 0
 	for _, report := range x.pending {
 		size += len(report)

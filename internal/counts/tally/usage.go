@@ -22,8 +22,8 @@ const DetailAge = 3 * time.Hour
 // expired, or have too many rows.
 var ErrUsageQuery = errors.New("invalid query")
 
-// UsageQuery says what to read. The range is [Since, Until), and a zero Until means now. It is
-// widened to the finest steps that are still kept.
+// UsageQuery says what to read. The range is [Since, Until), and a zero Until means now. Both
+// ends move back to the finest steps that are still kept, but a step of ten seconds that has begun is included.
 type UsageQuery struct {
 	// Scope selects by Group, Revision, Nodes, Method and Route. The revision is the one that
 	// served a request.

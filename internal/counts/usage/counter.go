@@ -80,11 +80,38 @@ func (c *Counter) Add(r Request) {
 	c.cells[k]++
 	c.mu.Unlock()
 	if size == fullAt {
-		select {
-		case c.full <- struct{}{}:
-		default:
-		}
+		c.Hurry()
 	}
+}
+
+// Hurry makes Full receive.
+func (c *Counter) Hurry() {
+	select {
+	case c.full <- struct{}{}:
+	default:
+	}
+}
+
+// Open makes Take report each step, also without requests, until Close. The manager can then tell
+// an idle process from a lost one. It reports whether this is the first call.
+func (c *Counter) Open() bool {
+	c.taking.Lock()
+	defer c.taking.Unlock()
+	was := c.header.State
+	c.header.State = max(was, Open)
+	return was == Unstated
+}
+
+// Close is the last Take. If the Counter is open, a further report says that none follows.
+func (c *Counter) Close() [][]byte {
+	reports := c.Take()
+	c.taking.Lock()
+	defer c.taking.Unlock()
+	if c.header.State != Open {
+		return reports
+	}
+	c.header.State = Closed
+	return append(reports, c.report(stepOf(time.Now()), nil, nil).Append(nil))
 }
 
 // Full receives when Take should be called before its time.
@@ -99,8 +126,8 @@ func (c *Counter) Take() (reports [][]byte) {
 	c.cells, c.spare = c.spare, cells
 	c.mu.Unlock()
 	defer clear(cells)
-	if len(cells) == 0 && len(c.declared) > 0 {
-		return [][]byte{c.report(stepOf(time.Now()), nil, nil).Append(nil)}
+	if now := stepOf(time.Now()); len(cells) == 0 && (len(c.declared) > 0 || c.header.State == Open && now != stepOf(c.header.Time)) {
+		return [][]byte{c.report(now, nil, nil).Append(nil)}
 	}
 
 	keys := slices.AppendSeq(make([]cell, 0, len(cells)), maps.Keys(cells))
@@ -119,9 +146,9 @@ func (c *Counter) Take() (reports [][]byte) {
 // report returns the next report, of cells that have one step.
 func (c *Counter) report(step uint32, keys []cell, cells map[cell]uint64) *Report {
 	c.header.Sequence++
-	r := c.header
 	start := time.Unix(int64(step)*int64(Step/time.Second), 0)
-	r.Time = start.Add(min(max(time.Since(start), 0), Step-time.Millisecond))
+	c.header.Time = start.Add(min(max(time.Since(start), 0), Step-time.Millisecond))
+	r := c.header
 	consumers, endpoints, rows := map[string]int{}, map[Endpoint]int{}, map[[2]int]int{}
 	for _, k := range keys {
 		of := [2]int{indexOf(consumers, k.consumer, &r.Consumers, k.consumer), indexOf(endpoints, *k.endpoint, &r.Endpoints, *k.endpoint)}

@@ -39,6 +39,18 @@ type Endpoint struct {
 	Objective Objective
 }
 
+// State says what follows a report.
+type State uint8
+
+// The states. Their numbers are sent and stored.
+const (
+	// Unstated is the state of an older worker, which reports only when it has counted something.
+	Unstated State = iota
+	// Open promises a report for each step, until one is Closed.
+	Open
+	Closed
+)
+
 // Report has requests that ended within one step of ten seconds, and that no other report has.
 //
 //	report    kind, process, sequence, started, time, [consumer], [endpoint], [row]
@@ -47,6 +59,8 @@ type Endpoint struct {
 //	counts    [status, reason, requests], [latency bucket, requests]
 //
 // Numbers are uvarints, and times are in Unix milliseconds. Lists and strings begin with their length.
+// The state is the number of empty consumers that end the list and have no row. Older managers
+// accept those, and pass them on to their peers.
 type Report struct {
 	// Objectives says that the report has verdicts in place of statuses, also for requests without
 	// a consumer. Such reports have a Process of their own.
@@ -54,6 +68,7 @@ type Report struct {
 	// Process is random. Sequence numbers its reports from 1, so a repeated one is recognized and
 	// a lost one is noticed.
 	Process, Sequence uint64
+	State             State
 	// Started is when the process began, and Time when the report's last request had ended.
 	Started, Time time.Time
 	// Consumers has the empty name for the others.
@@ -95,9 +110,12 @@ func (r *Report) Append(b []byte) []byte {
 	if r.Objectives {
 		kind = kindObjectives
 	}
-	b = AppendNumbers(b, kind, r.Process, r.Sequence, uint64(r.Started.UnixMilli()), uint64(r.Time.UnixMilli()), uint64(len(r.Consumers)))
+	b = AppendNumbers(b, kind, r.Process, r.Sequence, uint64(r.Started.UnixMilli()), uint64(r.Time.UnixMilli()), uint64(len(r.Consumers))+uint64(r.State))
 	for _, name := range r.Consumers {
 		b = AppendString(b, name)
+	}
+	for range r.State {
+		b = AppendString(b, "")
 	}
 	b = AppendNumbers(b, uint64(len(r.Endpoints)))
 	for _, e := range r.Endpoints {
@@ -221,11 +239,16 @@ func (r *Report) Decode(b []byte) error {
 			r.Endpoints[i].Objective = d.objective()
 		}
 	}
+	counted := 0 // the consumers up to the last that has a row
 	for i := range resize(&r.Rows, d.length(maxItems)) {
 		row := &r.Rows[i]
 		row.Consumer, row.Endpoint = d.below(len(r.Consumers)), d.below(len(r.Endpoints))
 		row.Reset()
 		d.AddTo(&row.Counts)
+		counted = max(counted, row.Consumer+1)
+	}
+	for r.State = Unstated; r.State < Closed && len(r.Consumers) > counted && r.Consumers[len(r.Consumers)-1] == ""; r.State++ {
+		r.Consumers = r.Consumers[:len(r.Consumers)-1]
 	}
 	if len(d.Rest) > 0 {
 		d.fail("bytes follow its end")

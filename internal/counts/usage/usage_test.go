@@ -65,6 +65,10 @@ func FuzzDecode(f *testing.F) {
 	c = NewObjectiveCounter()
 	c.Declare([]*Endpoint{{Objective: Objective{99.9, time.Second, MaxWindow}}})
 	f.Add(c.Take()[0])
+	c.Open()
+	for _, report := range c.Close() {
+		f.Add(report)
+	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var r, again Report
 		if r.Decode(b) != nil {

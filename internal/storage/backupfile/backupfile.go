@@ -1,4 +1,4 @@
-// Package backupfile frames a backup that includes the cluster key:
+// Package backupfile frames a backup with the cluster key and the counts:
 //
 //	+----------------+
 //	| "BNSTATE2"     |  8 bytes
@@ -8,8 +8,11 @@
 //	+----------------+
 //	| snapshot       |  see package state
 //	+----------------+
+//	| "BNCOUNT1"     |  8 bytes
+//	| counts         |  folders of the data directory (see package tardir), in gzip
+//	+----------------+
 //
-// A backup without the key is a plain snapshot, which earlier versions read too. The
+// The first and the last part are optional. Earlier versions ignore the last. The
 // package does not decrypt anything, so the command line can verify a backup.
 package backupfile
 

@@ -71,7 +71,7 @@ function Harm({ incident: i }: { incident: Incident }) {
     <p class="harm" data-testid="harm">
       {counts && `Affected: ${counts}.`}
       {i.consumers?.map((c, n, all) => (
-        <span key={c.name}>{n === 0 ? " Worst hit: " : ", "}<a href={consumerHref(c.name)}><bdi>{c.name}</bdi></a> ({exact(c.requests)}){n === all.length - 1 && "."}</span>
+        <span key={c.name}>{n === 0 ? " Worst hit: " : ", "}<a href={consumerHref(c.name)}><bdi>{c.name}</bdi></a> ({c.estimated && "about "}{exact(c.requests)}){n === all.length - 1 && "."}</span>
       ))}
       {i.returns ? ` The cause returned ${i.returns === 1 ? "once" : plural(i.returns, "time")}.` : null}
     </p>

@@ -64,7 +64,7 @@ function Report({ store, i, now }: { store: Store; i: IncidentDetail; now: numbe
       <div class="parts">
         {i.consumer_count && (
           <Part title="Consumers hit worst">
-            {i.consumers?.map((c) => <li key={c.name}><a href={then(consumerHref(c.name))}><bdi>{c.name}</bdi></a><span>{plural(c.requests, "request")}</span></li>)}
+            {i.consumers?.map((c) => <li key={c.name}><a href={then(consumerHref(c.name))}><bdi>{c.name}</bdi></a><span>{c.estimated && "about "}{plural(c.requests, "request")}</span></li>)}
             {i.consumers ? <More count={i.consumer_count - i.consumers.length} /> : (
               <li class="aside">{mayReadConsumers(store.state.me) ? "Their names are not available." : "Their names need the role operator or the right consumers:read."}</li>
             )}

@@ -140,7 +140,7 @@ function Expenses({ kind, list, path, now }: { kind: string; list: readonly Budg
   const columns: Column<BudgetExpense>[] = [
     { key: "title", label: kind, wrap: true, sort: (e) => e.title, cell: (e) => e.title },
     { key: "since", label: "Start", num: true, sort: (e) => e.since, cell: (e) => <Time at={parseTime(e.since)} now={now} /> },
-    { key: "bad", label: "Bad", num: true, sort: (e) => e.bad, cell: (e) => exact(e.bad) },
+    { key: "bad", label: "Bad", num: true, sort: (e) => e.bad, cell: (e) => (e.estimated ? "about " : "") + exact(e.bad) },
     { key: "spent", label: "Of budget", num: true, sort: (e) => e.spent, cell: (e) => percent(e.spent) },
   ];
   return list.length === 0 ? null : (

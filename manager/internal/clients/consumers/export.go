@@ -11,17 +11,15 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 )
 
-// Export is all rows of a query. Its Usage has no rows.
+// Export is all rows of a query.
 type Export struct {
-	tally.Usage
+	plan
 	store *Store
 	query tally.UsageQuery
 }
@@ -29,21 +27,16 @@ type Export struct {
 // Export checks a query like List.
 func (s *Store) Export(q api.ConsumerQuery, groups []binnacle.Group) (*Export, error) {
 	uq, p, err := s.planList(q, groups)
-	if err == nil {
-		err = s.use(false, func(*pebble.DB) error { return nil }) // finds the gaps
-	}
-	p.IncompleteSince = s.incompleteSince(kindProcess, uq, p.Since, p.Until)
-	return &Export{p.Usage, s, uq}, err
+	return &Export{p, s, uq}, err
 }
 
 func (e *Export) each(ctx context.Context, f func(api.ConsumerRow) error) error {
-	_, err := e.store.Scan(ctx, e.query, func(row tally.UsageRow) error { return f(rowOf(row, e.query.By, e.Since)) })
-	return err
+	return e.store.scan(ctx, e.query, e.plan, func(row tally.UsageRow) error { return f(rowOf(row, e.query.By, e.Since)) })
 }
 
 // WriteJSON writes an api.ConsumerExport.
 func (e *Export) WriteJSON(ctx context.Context, to io.Writer) error {
-	empty, err := json.Marshal(api.ConsumerExport{Since: e.Since, Until: e.Until, Step: e.Every.Seconds(), IncompleteSince: e.IncompleteSince, Rows: []api.ConsumerRow{}})
+	empty, err := json.Marshal(api.ConsumerExport{Since: e.Since, Until: e.Until, Step: e.Every.Seconds(), IncompleteSince: e.IncompleteSince, Finality: e.Finality, Rows: []api.ConsumerRow{}})
 	if err != nil {
 		return err
 	}
@@ -63,7 +56,7 @@ func (e *Export) WriteJSON(ctx context.Context, to io.Writer) error {
 // WriteCSV writes a line of column names, and a line for each row.
 func (e *Export) WriteCSV(ctx context.Context, to io.Writer) error {
 	w := bufio.NewWriter(to)
-	fmt.Fprint(w, "since,until,consumer,others,group,method,route,node,revision,requests,served,failed,rejected,abandoned,p50_seconds,p95_seconds,p99_seconds\r\n")
+	fmt.Fprint(w, "since,until,consumer,others,group,method,route,node,revision,requests,served,failed,rejected,abandoned,p50_seconds,p95_seconds,p99_seconds,final,incomplete_since\r\n")
 	if err := e.each(ctx, func(row api.ConsumerRow) error {
 		_, err := w.WriteString(strings.Join(e.record(row), ",") + "\r\n")
 		return err
@@ -76,7 +69,7 @@ func (e *Export) WriteCSV(ctx context.Context, to io.Writer) error {
 func (e *Export) record(r api.ConsumerRow) []string {
 	since, until, revision := e.Since, e.Until, ""
 	if e.Every > 0 {
-		since, until = r.Time, earlier(r.Time.Add(e.Every), later(until, r.Time))
+		since, until = r.Time, earlier(e.stepEnd(r.Time), later(until, r.Time))
 	}
 	if e.query.By&tally.ByRevision != 0 {
 		revision = r.Revision.String()
@@ -93,9 +86,15 @@ func (e *Export) record(r api.ConsumerRow) []string {
 		fields = append(fields, strconv.FormatUint(n, 10))
 	}
 	if l := r.Latency; l != nil {
-		return append(fields, fmt.Sprintf("%.6f", l.P50), fmt.Sprintf("%.6f", l.P95), fmt.Sprintf("%.6f", l.P99))
+		fields = append(fields, fmt.Sprintf("%.6f", l.P50), fmt.Sprintf("%.6f", l.P95), fmt.Sprintf("%.6f", l.P99))
+	} else {
+		fields = append(fields, "", "", "")
 	}
-	return append(fields, "", "", "")
+	incomplete := ""
+	if !e.IncompleteSince.IsZero() {
+		incomplete = e.IncompleteSince.Format(time.RFC3339)
+	}
+	return append(fields, strconv.FormatBool(e.Final), incomplete)
 }
 
 // converted matches what a spreadsheet may take for a formula, a number, a date or a truth value.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -12,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -76,16 +78,50 @@ func (s *Store) LoadErasures(ctx context.Context, control *state.Store) error {
 	return err
 }
 
-// eraseFromFiles removes erased names from the store's file, and from those of the backups.
-func (s *Store) eraseFromFiles() error {
-	s.mu.Lock()
-	err, none := s.names.tidy(s.o.Dir), len(s.erased) == 0
-	s.mu.Unlock()
-	if none {
-		return err
+// readErasures reads the copy of the erasures. The control state has them too, unless it was restored.
+func (s *Store) readErasures() {
+	b, err := os.ReadFile(s.o.Erasures)
+	if err == nil {
+		err = json.Unmarshal(b, &s.saved)
 	}
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		s.o.Log.Error("the copy of the erasures cannot be read; after a restore, repeat those made since the backup", "file", s.o.Erasures, "err", err)
+	}
+	maps.Copy(s.erased, s.saved)
+}
+
+// returnErasures gives the control state the erasures that a restore has taken from it.
+func (s *Store) returnErasures(ctx context.Context, control *state.Store) error {
+	s.mu.Lock()
+	erased := maps.Clone(s.erased)
+	s.mu.Unlock()
+	for d, until := range erased {
+		stored, _, err := state.GetJSON[time.Time](ctx, control, erasures+string(d))
+		if errors.Is(err, state.ErrNotFound) || err == nil && stored.Before(until) {
+			_, err = state.PutJSON(state.Urgent(ctx), control, erasures+string(d), until)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// eraseFromFiles saves the erasures. It removes erased names from the store's file, and from those of the backups.
+func (s *Store) eraseFromFiles() error {
 	s.erasing.Lock()
 	defer s.erasing.Unlock()
+	s.mu.Lock()
+	err, erased := s.names.tidy(s.o.Dir), maps.Clone(s.erased)
+	s.mu.Unlock()
+	if len(erased) == 0 {
+		return err
+	}
+	if s.o.Erasures != "" && !maps.EqualFunc(erased, s.saved, time.Time.Equal) {
+		if err = errors.Join(err, writeJSON(s.o.Erasures, erased)); err == nil {
+			s.saved = erased
+		}
+	}
 	backups, _ := os.ReadDir(s.o.Backups) // There may be none.
 	for _, b := range backups {
 		dir := filepath.Join(s.o.Backups, b.Name(), Folder)
@@ -101,21 +137,28 @@ func (s *Store) eraseFromFiles() error {
 	return nil
 }
 
-// Run follows the erasures of all managers, and deletes what has expired, until ctx ends.
+// Run follows the erasures of all managers, notices lost workers, and deletes what has expired, until ctx ends.
 func (s *Store) Run(ctx context.Context, control *state.Store) error {
-	follower, done := control.Follow(erasures), make(chan struct{})
-	go func() {
-		defer close(done)
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() {
+		for sleep.For(ctx, usage.Step) == nil {
+			if err := s.endSilent(time.Now()); err != nil {
+				s.o.Log.Warn("could not record the end of a lost worker; will retry", "err", err)
+			}
+		}
+	})
+	follower := control.Follow(erasures)
+	wg.Go(func() {
 		follower.Run(ctx, func(ctx context.Context, _ []state.Change) error {
 			err := s.LoadErasures(ctx, control)
 			s.warn(s.eraseFromFiles())
 			return err
 		})
-	}()
+	})
 	for {
-		s.warn(errors.Join(s.LoadErasures(ctx, control), s.expire(time.Now()), s.eraseFromFiles()))
+		s.warn(errors.Join(s.LoadErasures(ctx, control), s.expire(time.Now()), s.eraseFromFiles(), s.returnErasures(ctx, control)))
 		if sleep.For(ctx, expireEvery) != nil {
-			<-done
 			return nil
 		}
 	}
@@ -134,21 +177,21 @@ func (s *Store) expire(now time.Time) error {
 		defer s.writing.Unlock()
 		b := db.NewBatch()
 		defer b.Close()
-		for _, t := range tiers {
+		for _, t := range append([]tier{sliceTier}, tiers...) {
 			err = errors.Join(err, b.DeleteRange([]byte{t.kind}, t.key(now.Add(-min(t.keep+2*grace, s.o.Retention)).Truncate(t.step)), nil))
 		}
 		// Numbers and sequences stay for as long as a day has their counts.
 		oldest := now.Add(-s.o.Retention)
 		lastSeen := map[consumerID]time.Time{}
-		err = errors.Join(err, s.expireVerdicts(b, now), eachSeen(db, func(key []byte, id consumerID, _ string, seen sum) {
+		err = errors.Join(err, s.expireVerdicts(b, now), s.expireJournal(db, b, now), eachSeen(db, func(key []byte, id consumerID, _ string, seen sum) {
 			if lastSeen[id] = later(lastSeen[id], seen.last); seen.last.Before(oldest.Truncate(day)) {
 				_ = b.Delete(key, nil) // Only indexed batches fail.
 			}
 		}), eachProcess(db, func(key []byte, p process) {
-			if p.runs[len(p.runs)-1].to.Before(now.Add(-s.retention(key[0])).Truncate(day)) {
-				_ = b.Delete(key, nil)
+			if s.expired(key[0], p.Tail, now) {
+				_, _ = b.Delete(key, nil), b.Delete(tailKey(key), nil)
 				s.mu.Lock()
-				delete(s.gaps, string(key))
+				delete(s.unsettled, string(key))
 				s.mu.Unlock()
 			}
 		}))
@@ -164,6 +207,10 @@ func (s *Store) expire(now time.Time) error {
 		}
 		return b.Commit(pebble.NoSync)
 	})
+}
+
+func (s *Store) expired(kind byte, t Tail, now time.Time) bool {
+	return later(t.Time, t.Ended).Before(now.Add(-s.retention(kind)).Truncate(day))
 }
 
 // expire forgets the names that were last seen before oldest. If the table is still full, it also

@@ -62,7 +62,7 @@ func (s *Store) List(ctx context.Context, q api.ConsumerQuery, groups []binnacle
 	l := &listing{ConsumerQuery: q, since: p.Since}
 	var total usage.Counts
 	all, failing, fresh, active := map[string]bool{}, map[string]bool{}, map[string]bool{}, map[tally.UsageKey]bool{}
-	u, err := s.Scan(ctx, uq, func(row tally.UsageRow) error {
+	err = s.scan(ctx, uq, p, func(row tally.UsageRow) error {
 		total.Add(row.Counts)
 		if name := row.Consumer; name != "" {
 			all[name] = true
@@ -81,7 +81,7 @@ func (s *Store) List(ctx context.Context, q api.ConsumerQuery, groups []binnacle
 		return nil
 	})
 	if q.Show == api.ShowQuiet && err == nil {
-		uq.Since, uq.Until = u.Since.Add(-quietAfter), u.Since
+		uq.Since, uq.Until = p.Since.Add(-quietAfter), p.Since
 		_, err = s.Scan(ctx, uq, func(row tally.UsageRow) error {
 			if !active[row.UsageKey] && (row.Consumer != "" || uq.By&tally.ByConsumer == 0) {
 				l.add(row)
@@ -91,7 +91,7 @@ func (s *Store) List(ctx context.Context, q api.ConsumerQuery, groups []binnacle
 	}
 	l.cut()
 	list := api.ConsumerList{
-		Since: u.Since, Until: u.Until, Step: u.Every.Seconds(), IncompleteSince: u.IncompleteSince, Total: usageOf(total),
+		Since: p.Since, Until: p.Until, Step: p.Every.Seconds(), IncompleteSince: p.IncompleteSince, Finality: p.Finality, Total: usageOf(total),
 		Consumers: len(all), Failing: len(failing), New: len(fresh), Rows: make([]api.ConsumerRow, len(l.rows)), More: l.matches - len(l.rows),
 	}
 	for i, row := range l.rows {

@@ -137,3 +137,13 @@ func (s *Store) Names() []string {
 	defer s.mu.Unlock()
 	return slices.Collect(maps.Keys(s.names.byName))
 }
+
+func (s *Store) namesByID() map[consumerID]string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	names := make(map[consumerID]string, len(s.names.byName))
+	for name, e := range s.names.byName {
+		names[e.id] = name
+	}
+	return names
+}

@@ -1,6 +1,7 @@
 package consumers
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"encoding/json"
@@ -36,12 +37,15 @@ type Series struct {
 // The series. BadSteps leaves out reports with only good requests, so its Requests mean nothing.
 var (
 	Minutes       = Series{'M', time.Minute, 3 * time.Hour, 0}
-	Hours         = Series{'H', time.Hour, keepVerdicts, 0}
+	Hours         = Series{'H', time.Hour, DefaultRetention, 0}
 	BadSteps      = Series{'B', usage.Step, keepVerdicts, tally.ByRevision}
 	ConsumerHours = Series{'C', time.Hour, 2 * day, tally.ByConsumer}
 	ConsumerDays  = Series{'D', day, keepVerdicts, tally.ByConsumer}
 
-	allSeries = []Series{Minutes, Hours, BadSteps, ConsumerHours, ConsumerDays}
+	// quarters has only the days of sliceTier.
+	quarters = Series{'Q', 15 * time.Minute, DefaultRetention, 0}
+
+	allSeries = []Series{Minutes, Hours, quarters, BadSteps, ConsumerHours, ConsumerDays}
 )
 
 func objectiveKey(kind byte, id api.ObjectiveID) []byte {
@@ -63,6 +67,8 @@ type Objective struct {
 	Reported []Span
 	// Retired says that the nodes go on without the objective. Its counts stay in case it returns.
 	Retired bool
+	// KeptSince is the time before which an older version has deleted the Hours.
+	KeptSince time.Time
 }
 
 // Span is a range of time that includes its ends.
@@ -97,6 +103,7 @@ func (o *Objective) declare(e usage.Endpoint, at time.Time) (changed bool) {
 }
 
 func (s *Store) putObjectiveLocked(w pebble.Writer, o Objective) error {
+	o.KeptSince = cmp.Or(o.KeptSince, beginning)
 	value, err := json.Marshal(o)
 	if err != nil {
 		return err
@@ -109,6 +116,7 @@ func (s *Store) loadObjectiveLocked(_, value []byte) error {
 	var o Objective
 	err := json.Unmarshal(value, &o)
 	if err == nil && len(o.Reported) > 0 {
+		o.KeptSince = cmp.Or(o.KeptSince, time.Now().Add(-keepVerdicts))
 		s.objectives[o.ID] = o
 	}
 	return err
@@ -157,6 +165,9 @@ func (s *Store) addVerdicts(b *pebble.Batch, from binnacle.Origin, r *usage.Repo
 	for i, c := range totals {
 		add(Minutes, i, nil, c)
 		add(Hours, i, nil, c)
+		if _, ok := sliceAt(r.Time); ok {
+			add(quarters, i, nil, c)
+		}
 		if verdictsOf(c).Bad() > 0 {
 			add(BadSteps, i, usage.AppendNumbers(nil, uint64(r.Endpoints[i].Revision)), c)
 		}
@@ -177,12 +188,18 @@ func verdictsOf(c usage.Counts) api.ObjectiveCounts {
 	return v
 }
 
-// Objectives returns those that are not retired, in no order.
-func (s *Store) Objectives() (all []Objective, err error) {
+// Objectives returns those that are not retired and were reported within the longest window, in no order.
+func (s *Store) Objectives() ([]Objective, error) {
+	all, err := s.AllObjectives()
+	return slices.DeleteFunc(all, func(o Objective) bool { return o.Retired || time.Since(o.LastReport()) > keepVerdicts+day }), err
+}
+
+// AllObjectives also returns the former ones that still have counts.
+func (s *Store) AllObjectives() (all []Objective, err error) {
 	err = s.use(false, func(*pebble.DB) error {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		all = slices.DeleteFunc(slices.Collect(maps.Values(s.objectives)), func(o Objective) bool { return o.Retired })
+		all = slices.Collect(maps.Values(s.objectives))
 		return nil
 	})
 	return all, err
@@ -216,13 +233,9 @@ type Verdicts struct {
 
 // ScanVerdicts yields the sums of an objective from the step of since on, the oldest first.
 func (s *Store) ScanVerdicts(ctx context.Context, id api.ObjectiveID, of Series, since time.Time, yield func(Verdicts)) error {
-	names := map[consumerID]string{}
+	var names map[consumerID]string
 	if of.by == tally.ByConsumer {
-		s.mu.Lock()
-		for name, e := range s.names.byName {
-			names[e.id] = name
-		}
-		s.mu.Unlock()
+		names = s.namesByID()
 	}
 	return s.use(false, func(db *pebble.DB) error {
 		it, err := db.NewIter(nil)
@@ -254,7 +267,7 @@ func (s *Store) ScanVerdicts(ctx context.Context, id api.ObjectiveID, of Series,
 // VerdictsIncompleteSince returns the first time from since on for which reports of a group's
 // objectives are late or lost, or zero.
 func (s *Store) VerdictsIncompleteSince(g binnacle.Group, since time.Time) time.Time {
-	return s.incompleteSince(kindVerdictProcess, tally.UsageQuery{Scope: tally.Scope{Group: g}}, since, time.Now())
+	return s.period(kindVerdictProcess, &tally.UsageQuery{Scope: tally.Scope{Group: g}}, since, time.Now()).IncompleteSince
 }
 
 // expireVerdicts deletes old sums, and the objectives that have none left. Only the sums by
@@ -269,7 +282,7 @@ func (s *Store) expireVerdicts(b *pebble.Batch, now time.Time) (err error) {
 			}
 			err = errors.Join(err, b.DeleteRange(objectiveKey(series.kind, id), series.key(id, now.Add(-series.Keep)), nil))
 		}
-		if now.Sub(o.LastReport()) > keepVerdicts+day {
+		if now.Sub(o.LastReport()) > Hours.Keep+day {
 			delete(s.objectives, id)
 			err = errors.Join(err, b.Delete(objectiveKey(kindObjective, id), nil))
 		}

@@ -3,6 +3,7 @@ package consumers
 import (
 	"cmp"
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"slices"
 	"time"
@@ -10,7 +11,6 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
 )
 
@@ -22,6 +22,32 @@ type process struct {
 	group binnacle.Group
 	// runs are ordered and do not touch. The first begins with sequence 0, the process's start.
 	runs []run
+	// givenUp covers the gaps beyond maxRuns.
+	givenUp Span
+	Tail
+}
+
+// Tail is what the managers know of the newest report of a process. This one may lack the report.
+type Tail struct {
+	Sequence uint64      `json:"sequence"`
+	Time     time.Time   `json:"time"`
+	State    usage.State `json:"state"`
+	// Ended is when an open process was found to be gone.
+	Ended time.Time `json:"ended,omitzero"`
+	// NodeName outlives the record of the node.
+	NodeName string `json:"node_name,omitempty"`
+}
+
+// learn merges o into t, and reports whether t has changed. The order of the calls does not matter.
+func (t *Tail) learn(o Tail) bool {
+	was := *t
+	if o.Sequence > t.Sequence {
+		*t = o
+	} else if o.Sequence == t.Sequence {
+		t.State, t.Ended = max(t.State, o.State), earlier(t.Ended, o.Ended)
+	}
+	t.NodeName = cmp.Or(was.NodeName, o.NodeName)
+	return *t != was
 }
 
 // run is consecutive reports.
@@ -30,20 +56,21 @@ type run struct {
 	from, to    time.Time
 }
 
-// gap is a time from which reports are missing.
-type gap struct {
-	group    binnacle.Group
-	from, to time.Time
-}
+func (p *process) lastRun() run { return p.runs[len(p.runs)-1] }
+
+// nodeOffset is where the node begins in the key of a process.
+const nodeOffset = 9
 
 func processKey(kind byte, id uint64, node binnacle.NodeID) []byte {
 	return append(binary.BigEndian.AppendUint64([]byte{kind}, id), node...)
 }
 
+func tailKey(process []byte) []byte { return append([]byte{kindTail}, process...) }
+
 // retention returns how long the counts of a kind of process are kept.
 func (s *Store) retention(kind byte) time.Duration {
 	if kind == kindVerdictProcess {
-		return keepVerdicts
+		return Hours.Keep
 	}
 	return s.o.Retention
 }
@@ -57,6 +84,9 @@ func (p *process) add(sequence uint64, at time.Time) bool {
 	p.runs = slices.Insert(p.runs, i, run{sequence, sequence, at, at})
 	for j := len(p.runs) - 1; j > 0; j-- {
 		if a, b := &p.runs[j-1], p.runs[j]; a.last+1 == b.first || j == 1 && len(p.runs) > maxRuns {
+			if a.last+1 != b.first {
+				p.givenUp = Span{earlier(p.givenUp.From, a.to), b.from}
+			}
 			a.last, a.to = b.last, b.to
 			p.runs = slices.Delete(p.runs, j, j+1)
 		}
@@ -72,63 +102,87 @@ func (p *process) append(b []byte) []byte {
 	return b
 }
 
-func decodeProcess(value []byte) (process, error) {
+// storedTail has a key of its own, because older versions read the value of a process to its end.
+type storedTail struct {
+	Tail
+	GivenUp Span `json:"given_up,omitzero"`
+}
+
+// commit stores a process together with the rest of b. The caller holds s.writing.
+func (s *Store) commit(b *pebble.Batch, key []byte, p process) error {
+	tail, err := json.Marshal(storedTail{p.Tail, p.givenUp})
+	if err := errors.Join(err, b.Set(key, p.append(nil), nil), b.Set(tailKey(key), tail, nil)); err != nil {
+		return err
+	}
+	if err := b.Commit(pebble.NoSync); err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.noteLocked(key, p)
+	s.changed[string(key)] = time.Now()
+	return nil
+}
+
+func (s *Store) putProcess(db *pebble.DB, key []byte, p process) error {
+	b := db.NewBatch()
+	defer b.Close()
+	return s.commit(b, key, p)
+}
+
+// get returns nil for a key that does not exist.
+func get(db *pebble.DB, key []byte) ([]byte, error) {
+	value, closer, err := db.Get(key)
+	if errors.Is(err, pebble.ErrNotFound) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	defer closer.Close()
+	return slices.Clone(value), nil
+}
+
+func decodeProcess(db *pebble.DB, key, value []byte) (process, error) {
 	d := usage.Decoder{Rest: value}
 	p := process{group: binnacle.Group(d.Bytes())}
 	for len(p.runs) == 0 || len(d.Rest) > 0 {
 		p.runs = append(p.runs, run{d.Number(), d.Number(), d.Time(), d.Time()})
 	}
-	return p, d.Err
+	var stored storedTail
+	tail, err := get(db, tailKey(key))
+	if tail != nil {
+		err = json.Unmarshal(tail, &stored)
+	}
+	p.Tail, p.givenUp = stored.Tail, stored.GivenUp
+	p.learn(Tail{Sequence: p.lastRun().last, Time: p.lastRun().to}) // An older version may have counted further.
+	return p, errors.Join(d.Err, err)
 }
 
-// readProcess returns the process of a report.
-func readProcess(db *pebble.DB, key []byte, r *usage.Report) (process, error) {
-	value, closer, err := db.Get(key)
-	if errors.Is(err, pebble.ErrNotFound) {
-		return process{runs: []run{{from: r.Started, to: r.Started}}}, nil
-	} else if err != nil {
+// readProcess returns the process of a key, or a new one with this start.
+func readProcess(db *pebble.DB, key []byte, started time.Time) (process, error) {
+	value, err := get(db, key)
+	if err != nil {
 		return process{}, err
+	} else if value != nil {
+		return decodeProcess(db, key, value)
 	}
-	defer closer.Close()
-	return decodeProcess(value)
+	// If the node has enrolled again, the process answers for its earlier reports under the former ID.
+	id := key[:nodeOffset:nodeOffset]
+	err = eachBetween(db, id, append(id, 0xff), func(key, value []byte) error {
+		former, err := decodeProcess(db, key, value)
+		started = later(started, former.Time)
+		return err
+	})
+	return process{runs: []run{{from: started, to: started}}}, err
 }
 
 func eachProcess(db *pebble.DB, f func(key []byte, p process)) error {
 	decode := func(key, value []byte) error {
-		p, err := decodeProcess(value)
+		p, err := decodeProcess(db, key, value)
 		f(key, p)
 		return err
 	}
 	return errors.Join(each(db, kindProcess, decode), each(db, kindVerdictProcess, decode))
-}
-
-func (s *Store) noteGapsLocked(key []byte, p process) {
-	delete(s.gaps, string(key))
-	for i := 1; i < len(p.runs); i++ {
-		s.gaps[string(key)] = append(s.gaps[string(key)], gap{p.group, p.runs[i-1].to, p.runs[i].from})
-	}
-}
-
-// incompleteSince returns the first time of a range from which reports of some groups are missing.
-func (s *Store) incompleteSince(kind byte, q tally.UsageQuery, since, until time.Time) (first time.Time) {
-	if s.o.Undelivered != nil {
-		if from := s.o.Undelivered(q.Group); !from.IsZero() && from.Before(until) {
-			first = later(from, since).UTC()
-		}
-	}
-	if s.o.Unreplicated != nil {
-		first = earlier(first, s.o.Unreplicated(since, until))
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for key, gaps := range s.gaps {
-		for _, g := range gaps {
-			if key[0] == kind && selectsGroup(&q, g.group) && g.from.Before(until) && !g.to.Before(since) {
-				first = earlier(first, later(g.from, since)).UTC()
-			}
-		}
-	}
-	return first
 }
 
 // earlier ignores a zero time.

@@ -27,6 +27,7 @@ var errPartFull = errors.New("the part has too many rows")
 
 // Usage implements tally.Consumers. It fails beyond 100,000 rows, and Scan does not.
 func (s *Store) Usage(ctx context.Context, q tally.UsageQuery) (tally.Usage, error) {
+	q.Until = q.Until.Add(usage.Step - 1).Truncate(usage.Step) // Gates judge the newest requests too.
 	var rows []tally.UsageRow
 	u, err := s.Scan(ctx, q, func(row tally.UsageRow) error {
 		if rows = append(rows, row); len(rows) > maxRows {
@@ -44,12 +45,15 @@ func (s *Store) Scan(ctx context.Context, q tally.UsageQuery, yield func(tally.U
 	if err != nil {
 		return tally.Usage{}, err
 	}
+	return tally.Usage{Since: p.Since, Until: p.Until, Every: p.Every, IncompleteSince: p.IncompleteSince}, s.scan(ctx, q, p, yield)
+}
+
+func (s *Store) scan(ctx context.Context, q tally.UsageQuery, p plan, yield func(tally.UsageRow) error) error {
 	sc := &scan{UsageQuery: q, yield: yield, keyIndex: map[tally.UsageKey]int{}, stored: map[string]int{}}
-	err = s.use(false, func(db *pebble.DB) (err error) {
+	return s.use(false, func(db *pebble.DB) (err error) {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
 		defer context.AfterFunc(s.closing, cancel)()
-		p.IncompleteSince = s.incompleteSince(kindProcess, q, p.Since, p.Until)
 		if sc.it, err = db.NewIter(nil); err != nil {
 			return err
 		}
@@ -60,13 +64,12 @@ func (s *Store) Scan(ctx context.Context, q tally.UsageQuery, yield func(tally.U
 		for from := p.Since; from.Before(p.end) && err == nil; {
 			to := p.end
 			if p.Every > 0 {
-				sc.time, to = from, earlier(from.Add(p.Every), to)
+				sc.time, to = from, earlier(p.stepEnd(from), to)
 			}
 			err, from = sc.readPart(ctx, p.pieces(from, to), 0, 1), to
 		}
 		return err
 	})
-	return p.Usage, err
 }
 
 // prepare gives a scan the consumers that it needs. It returns false if it can have no rows.
@@ -93,71 +96,6 @@ func (s *Store) prepare(db *pebble.DB, sc *scan) (bool, error) {
 		}
 	})
 	return err == nil, err
-}
-
-// plan is the range of a query in whole steps.
-type plan struct {
-	tally.Usage
-	now time.Time
-	// end is Until. If that is now, end is later, for the nodes whose clocks are ahead.
-	end   time.Time
-	tiers []tier // that may be used
-}
-
-func (s *Store) plan(q tally.UsageQuery, now time.Time) (plan, error) {
-	p := plan{now: now, tiers: tiers}
-	if q.Until.IsZero() || q.Until.After(now) {
-		q.Until = now
-	}
-	if q.Since.After(q.Until) || q.Every < 0 {
-		return p, fmt.Errorf("%w: since is not before until", tally.ErrUsageQuery)
-	}
-	q.Since = later(q.Since, earlier(now.Add(-s.o.Retention-day), q.Until))
-	finest := slices.IndexFunc(tiers, func(t tier) bool {
-		p.Every = (q.Every + t.step - 1).Truncate(t.step)
-		p.Since = q.Since.Truncate(max(p.Every, t.step)).UTC()
-		return t.has(p.Since, now)
-	})
-	if q.By&(tally.ByNode|tally.ByRevision) != 0 || len(q.Nodes) > 0 || q.Revision != nil {
-		if p.tiers = tiers[:1]; finest != 0 {
-			return p, fmt.Errorf("%w: nodes and revisions are kept for %v hours; use a later start", tally.ErrUsageQuery, tally.DetailAge.Hours())
-		}
-	}
-	if p.Every > 0 && q.Until.Sub(p.Since)/p.Every > maxSteps {
-		return p, fmt.Errorf("%w: the range has more than %d steps", tally.ErrUsageQuery, maxSteps)
-	}
-	if q.Until.Equal(now) {
-		p.Until, p.end = now.UTC(), now.Add(maxAhead+usage.Step).Truncate(usage.Step)
-		return p, nil
-	}
-	for i, t := range tiers { // The end needs a tier from the last whole step of the next one on.
-		if p.end = q.Until.Add(t.step - 1).Truncate(t.step); i+1 == len(tiers) || t.has(later(p.Since, q.Until.Truncate(tiers[i+1].step)), now) {
-			break
-		}
-	}
-	p.Until = p.end.UTC()
-	return p, nil
-}
-
-// piece is one step of a tier. In the first tier, it may be several.
-type piece struct {
-	tier
-	from, to time.Time
-}
-
-// pieces covers a range with the coarsest steps that fit.
-func (p *plan) pieces(from, to time.Time) (all []piece) {
-	open := to.After(p.now.Add(maxAhead)) // Nothing is stored after it.
-	for from.Before(to) {
-		next := piece{tiers[0], from, earlier(from.Truncate(tiers[1].step).Add(tiers[1].step), to)}
-		for _, t := range p.tiers[1:] {
-			if end := from.Add(t.step); from.Truncate(t.step).Equal(from) && (open || !end.After(to)) {
-				next = piece{t, from, end}
-			}
-		}
-		all, from = append(all, next), next.to
-	}
-	return all
 }
 
 type consumer struct {

@@ -3,6 +3,7 @@ package consumers
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"log/slog"
 	"net/http"
 	"slices"
@@ -85,7 +86,8 @@ func consumerQueryOf(r *http.Request) (q api.ConsumerQuery, groups []binnacle.Gr
 			return q, nil, httpkit.Fail(http.StatusBadRequest, "step=%q: want a duration such as 5m, 1h or 1d", step)
 		}
 	}
-	if q.Since, q.Until, err = feature.Range(r, 24*time.Hour); get("until") == "" {
+	now := time.Now()
+	if q.Since, q.Until, err = feature.Range(r, 24*time.Hour); !q.Until.Before(now) {
 		q.Until = time.Time{}
 	}
 	return q, groups, err
@@ -129,7 +131,12 @@ func (a API) exportConsumers(w http.ResponseWriter, r *http.Request) error {
 	default:
 		return httpkit.Fail(http.StatusServiceUnavailable, "%d exports are running: try again later", maxExports)
 	}
+	period, err := json.Marshal(export.Period)
+	if err != nil {
+		return err
+	}
 	h := w.Header()
+	h.Set(api.HeaderPeriod, string(period))
 	h.Set("Content-Type", mediaType)
 	h.Set("Content-Disposition", `attachment; filename="binnacle-consumers.`+format+`"`)
 	h.Set("Cache-Control", "no-store")

@@ -7,11 +7,15 @@
 //	key                                            value
 //	'r' time process sequence                      group, node, the report with numbers for names
 //	'm'|'h'|'d' start consumer group method route  a sum of five minutes, an hour or a day
+//	's' start consumer group method route          the same, for a slice of a day at which a month turns
 //	'c' consumer group                             a sum without counts: first and last seen
 //	'p' process node                               the group, and the sequences that were counted
 //	'P' process node                               the same, for reports of objectives
+//	't' key of a process                           its Tail, as JSON
+//	'j' hour of arrival, key of a process, sequence  group, the report with numbers for names
 //	'O' group name                                 an Objective, as JSON
 //	'M'|'H' group name start                       a sum of its verdicts, for a minute or an hour
+//	'Q' group name start                           the same, for a quarter of an hour near the turn of a month
 //	'C'|'D' group name start consumer              the same of a consumer, for an hour or a day
 //	'B' group name start revision                  the same of a revision, for a step with bad requests
 //
@@ -58,6 +62,7 @@ const (
 
 	kindSeen, kindProcess             = 'c', 'p'
 	kindObjective, kindVerdictProcess = 'O', 'P'
+	kindTail, kindJournal             = 't', 'j'
 )
 
 // tier is one resolution. The first has the reports themselves.
@@ -84,6 +89,12 @@ type Options struct {
 	Retention time.Duration
 	// Backups is the folder of the scheduled backups, from which names are erased too. It may be empty.
 	Backups string
+	// Erasures is a file outside Dir that keeps the erasures through a restore. It may be empty.
+	Erasures string
+	// Node returns the name of a node, and whether it has left or was removed. It may be nil.
+	Node func(binnacle.NodeID) (name string, gone bool)
+	// HasPeers reports whether other managers may ask for reports. It may be nil.
+	HasPeers func() bool
 	// Undelivered returns the time since which nodes of a group owe telemetry, or zero. It may be nil.
 	Undelivered func(binnacle.Group) time.Time
 	// Unreplicated returns the first time of a range from which reports that other managers have
@@ -107,13 +118,22 @@ type Store struct {
 	opening sync.Mutex // guards db
 	db      *pebble.DB
 
-	writing sync.Mutex // orders the changes of the database
-	erasing sync.Mutex // orders the changes of backups
+	writing sync.Mutex           // orders the changes of the database
+	erasing sync.Mutex           // orders the changes of backups, and guards saved
+	saved   map[digest]time.Time // what Options.Erasures has
 
 	mu     sync.Mutex // guards what follows
 	names  names
 	erased map[digest]time.Time
-	gaps   map[string][]gap // by the key of their process
+
+	unsettled map[string]process            // by key; see noteLocked
+	unstated  map[binnacle.Group]time.Time  // the last report of an older worker
+	heard     map[binnacle.NodeID]time.Time // since the last endSilent
+	losses    []api.UsageGap
+
+	changed      map[string]time.Time // when a process has changed, by key
+	changedSince time.Time            // from when that is complete
+	peersHave    time.Time            // see Release
 
 	objectives map[api.ObjectiveID]Objective
 	tooMany    sync.Once
@@ -143,9 +163,21 @@ func Open(o Options) (*Store, error) {
 		o.fs = vfs.Default
 	}
 	o.Log = o.Log.With("component", "consumers")
-	s := &Store{o: o, erased: map[digest]time.Time{}, gaps: map[string][]gap{}, objectives: map[api.ObjectiveID]Objective{}}
+	if o.Node == nil {
+		o.Node = func(binnacle.NodeID) (string, bool) { return "", false }
+	}
+	s := &Store{
+		o: o, erased: map[digest]time.Time{}, objectives: map[api.ObjectiveID]Objective{},
+		unsettled: map[string]process{}, unstated: map[binnacle.Group]time.Time{}, heard: map[binnacle.NodeID]time.Time{},
+		changed: map[string]time.Time{}, changedSince: time.Now(),
+	}
 	s.closing, s.close = context.WithCancel(context.Background())
-	var err error
+	losses, err := readLosses(o.Dir)
+	if err != nil {
+		return nil, err
+	}
+	s.addLosses(losses...)
+	s.readErasures()
 	if s.names, err = readNames(o.Dir); errors.Is(err, errDamagedNames) {
 		o.Damaged.Report(o.Log, damage.Report{Store: Folder, File: namesFile, Err: err, Lost: "the earlier usage of some consumers is shown as others"})
 		s.names.dirty, err = true, nil
@@ -192,6 +224,7 @@ func (s *Store) open(create bool) (*pebble.DB, error) {
 			return nil, err
 		}
 		s.o.Damaged.Report(s.o.Log, damage.Report{Store: Folder, File: dbFolder, KeptAt: kept, Err: err, Lost: "the usage of consumers begins anew; the newest backup has a copy"})
+		s.addLosses(api.UsageGap{Cause: api.GapDamaged, Since: beginning})
 		db, err = s.openAndLoad(dir)
 	}
 	if err != nil {
@@ -227,7 +260,7 @@ func (s *Store) openAndLoad(dir string) (*pebble.DB, error) {
 	defer s.mu.Unlock()
 	// The number of an erased consumer must not be used again while it has counts.
 	if err := errors.Join(eachSeen(db, func(_ []byte, id consumerID, _ string, _ sum) { s.names.last = max(s.names.last, id) }),
-		eachProcess(db, func(key []byte, p process) { s.noteGapsLocked(key, p) }), each(db, kindObjective, s.loadObjectiveLocked)); err != nil {
+		eachProcess(db, func(key []byte, p process) { s.noteLocked(key, p) }), each(db, kindObjective, s.loadObjectiveLocked)); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
 	return db, nil
@@ -253,41 +286,6 @@ func (s *Store) Sync() error {
 	return err
 }
 
-// Snapshot makes dir a copy of the store, if that has anything. It links the files if it can.
-func (s *Store) Snapshot(dir string) error {
-	return s.use(false, func(db *pebble.DB) error {
-		if s.full() {
-			return errFull
-		}
-		if err := os.MkdirAll(dir, 0o700); err != nil {
-			return err
-		}
-		if err := db.Checkpoint(filepath.Join(dir, dbFolder), pebble.WithFlushedWAL()); err != nil {
-			return fmt.Errorf("copy the usage of consumers: %w", err)
-		}
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		return s.names.writeTo(dir)
-	})
-}
-
-// Restore copies the store from the folder of a backup, if that has one and dataDir has none.
-func Restore(backup, dataDir string) error {
-	from, to := filepath.Join(backup, Folder), filepath.Join(dataDir, Folder)
-	_, noCopy := os.Stat(from)
-	if _, noStore := os.Stat(to); noCopy != nil || noStore == nil {
-		return nil //nolint:nilerr // There is nothing to do.
-	}
-	err := errors.Join(os.RemoveAll(to+".new"), damage.Copy(from, to+".new"))
-	if err == nil {
-		err = damage.Move(to+".new", to)
-	}
-	if err != nil {
-		return fmt.Errorf("the control state is restored, but not the usage of consumers; copy %s into the data directory: %w", from, err)
-	}
-	return nil
-}
-
 // Close ends the reads that are under way, and writes everything to disk.
 func (s *Store) Close() error {
 	s.close()
@@ -302,11 +300,15 @@ func (s *Store) Close() error {
 
 // each calls f for the keys of one kind.
 func each(db *pebble.DB, kind byte, f func(key, value []byte) error) error {
+	return eachBetween(db, []byte{kind}, []byte{kind + 1}, f)
+}
+
+func eachBetween(db *pebble.DB, lower, upper []byte, f func(key, value []byte) error) error {
 	it, err := db.NewIter(nil)
 	if err != nil {
 		return err
 	}
-	return errors.Join(between(it, []byte{kind}, []byte{kind + 1}, f), it.Close())
+	return errors.Join(between(it, lower, upper, f), it.Close())
 }
 
 // between calls f for the keys from lower up to upper.

@@ -180,7 +180,7 @@ func (m *model) answer(q tally.UsageQuery, read tally.Usage) map[modelKey]uint64
 			}
 		}
 		if read.Every > 0 {
-			k.Time = r.Time.Truncate(read.Every).UTC()
+			k.Time = later(r.Time.Truncate(read.Every), read.Since).UTC()
 		}
 		want[k]++
 	}
@@ -227,7 +227,7 @@ func TestCountsAreExact(t *testing.T) {
 						got[modelKey{row.UsageKey, r.Reason}] += r.N
 					}
 				}
-				if want := m.answer(q, u); !maps.Equal(got, want) || u.Since.After(q.Since) || u.Until.Before(q.Until) || !u.IncompleteSince.IsZero() {
+				if want := m.answer(q, u); !maps.Equal(got, want) || u.Since.After(q.Since) || q.Until.Sub(u.Until) >= day || !u.IncompleteSince.IsZero() {
 					t.Fatalf("at %v, %+v read %v to %v, incomplete since %v:\ngot  %v\nwant %v", time.Now(), q, u.Since, u.Until, u.IncompleteSince, got, want)
 				}
 			}
@@ -340,7 +340,7 @@ func TestErase(t *testing.T) {
 		wantRequests(t, s, map[string]uint64{"acme": 1, "": 2, "globex": 1})
 
 		dataDir := t.TempDir()
-		must(t, Restore(elsewhere, dataDir))
+		must(t, Restore(filepath.Join(elsewhere, Folder), time.Now(), dataDir))
 		s = openStore(t, Options{Dir: filepath.Join(dataDir, Folder)})
 		must(t, s.LoadErasures(t.Context(), control))
 		wantRequests(t, s, map[string]uint64{"acme": 1, "": 1})

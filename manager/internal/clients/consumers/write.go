@@ -59,11 +59,16 @@ func (s *Store) write(from binnacle.Origin, report []byte) error {
 			return nil
 		}
 		key := processKey(kind, r.Process, from.Node)
-		p, err := readProcess(db, key, &r)
+		p, err := readProcess(db, key, r.Started)
 		if p.group = from.Group; err != nil || !p.add(r.Sequence, r.Time) {
 			return err
 		}
-		if s.o.Observe != nil {
+		p.learn(Tail{Sequence: r.Sequence, Time: r.Time, State: r.State})
+		if p.NodeName == "" {
+			p.NodeName, _ = s.o.Node(from.Node)
+		}
+		s.Heard(from.Node, r.Time)
+		if s.o.Observe != nil && len(r.Endpoints) > 0 {
 			s.o.Observe(from, &r)
 		}
 		if err := s.number(r.Consumers, r.Time); err != nil {
@@ -71,16 +76,10 @@ func (s *Store) write(from binnacle.Origin, report []byte) error {
 		}
 		b := db.NewBatch()
 		defer b.Close()
-		if err := errors.Join(b.Set(key, p.append(nil), nil), addSeen(b, from.Group, &r), add(b, from, &r, now)); err != nil {
+		if err := errors.Join(s.addToJournal(b, key, from.Group, &r, now), addSeen(b, from.Group, &r), add(b, from, &r, now)); err != nil {
 			return err
 		}
-		if err := b.Commit(pebble.NoSync); err != nil {
-			return err
-		}
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.noteGapsLocked(key, p)
-		return nil
+		return s.commit(b, key, p)
 	})
 }
 
@@ -98,13 +97,19 @@ func addSeen(b *pebble.Batch, group binnacle.Group, r *usage.Report) (err error)
 // addReport writes a report, whose consumers are numbers, to all tiers.
 func addReport(b *pebble.Batch, from binnacle.Origin, r *usage.Report, now time.Time) (err error) {
 	group := usage.AppendString(nil, string(from.Group))
-	if tiers[0].has(r.Time, now) {
+	if tiers[0].has(r.Time, now) && len(r.Rows) > 0 {
 		key := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(tiers[0].key(r.Time), r.Process), r.Sequence)
 		err = b.Set(key, r.Append(usage.AppendString(group[:len(group):len(group)], string(from.Node))), nil)
 	}
-	var key, value []byte
+	var starts [][]byte
 	for _, t := range tiers[1:] {
-		start := t.key(r.Time.Truncate(t.step))
+		starts = append(starts, t.key(r.Time.Truncate(t.step)))
+	}
+	if slice, ok := sliceAt(r.Time); ok {
+		starts = append(starts, slice.key(slice.from))
+	}
+	var key, value []byte
+	for _, start := range starts {
 		for _, row := range r.Rows {
 			e := r.Endpoints[row.Endpoint]
 			key = append(append(append(key[:0], start...), r.Consumers[row.Consumer]...), group...)

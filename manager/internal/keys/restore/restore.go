@@ -15,8 +15,8 @@ import (
 	"path/filepath"
 
 	"github.com/binnacle-project/binnacle/internal/storage/backupfile"
+	"github.com/binnacle-project/binnacle/internal/storage/tardir"
 	"github.com/binnacle-project/binnacle/licensing"
-	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
 	"github.com/binnacle-project/binnacle/manager/internal/keys/keyset"
 	"github.com/binnacle-project/binnacle/manager/peering"
 	"github.com/binnacle-project/binnacle/membership/pki"
@@ -54,8 +54,8 @@ type Options struct {
 	Log *slog.Logger
 }
 
-// Backup is Snapshot for any output of `binnacle backup`. It also restores the keys
-// that the data directory lacks. It changes nothing if the backup is damaged, if the result
+// Backup is Snapshot for any output of `binnacle backup`. It also restores the keys and
+// the counts that the data directory lacks. It changes nothing if the backup is damaged, if the result
 // would be another cluster, or if the cluster still has a quorum.
 func Backup(ctx context.Context, from io.Reader, o Options) (state.Restored, error) {
 	encrypted, from, err := backupfile.Split(from)
@@ -68,12 +68,22 @@ func Backup(ctx context.Context, from io.Reader, o Options) (state.Restored, err
 	}
 	defer snapshot.Close()
 	var origin peering.Origin
-	if _, err := state.ReadSnapshot(io.TeeReader(from, snapshot), func(kv state.KV) error {
+	counts := filepath.Join(o.DataDir, countsFolder)
+	if err := os.RemoveAll(counts); err != nil {
+		return state.Restored{}, err
+	}
+	defer os.RemoveAll(counts)
+	kept := &struct{ io.Writer }{snapshot}
+	if _, err := backupfile.Read(io.TeeReader(from, kept), func(kv state.KV) error {
 		origin.Add(kv)
 		if id, err := pki.ClusterOf(licensing.BoundFingerprint(kv)); err == nil {
 			origin.Cluster = cmp.Or(origin.Cluster, id) // older snapshots name their cluster only here
 		}
 		return nil
+	}, func(archive io.Reader) error {
+		kept.Writer = io.Discard // The snapshot has passed.
+		_, err := tardir.Extract(archive, counts)
+		return err
 	}); err != nil {
 		return state.Restored{}, err
 	}
@@ -96,10 +106,10 @@ func Backup(ctx context.Context, from io.Reader, o Options) (state.Restored, err
 	if err != nil {
 		return done, errors.Join(err, undo())
 	}
-	if o.KeysDir != "" {
-		err = consumers.Restore(o.KeysDir, o.DataDir)
+	if err := o.installCounts(counts, done.Snapshot.Taken); err != nil {
+		return done, fmt.Errorf("the control state is restored, but not the counts; remove the state and restore again: %w", err)
 	}
-	return done, err
+	return done, nil
 }
 
 // unnamedFile returns a file in dir that disappears when it is closed. A container may have

@@ -1,4 +1,4 @@
-// Package snapshot lets an admin download the control state. Package backup writes the regular
+// Package snapshot lets an admin download the control state and the counts. Package backup writes the regular
 // backups, and package restore reads both.
 package snapshot
 
@@ -6,9 +6,11 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
+	"os"
 	"strconv"
 	"time"
 
+	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/schema/openapi/spec"
 	"github.com/binnacle-project/binnacle/internal/storage/backupfile"
 	"github.com/binnacle-project/binnacle/manager/access"
@@ -22,6 +24,8 @@ type API struct {
 	Store         *state.Store
 	Name          string                 // of this manager
 	EncryptedKeys func() ([]byte, error) // nil if the keys have no recipient
+	// Counts copies the selected stores into a new folder, which the caller removes. It may be nil.
+	Counts func(api.BackupOptions) (dir string, err error)
 }
 
 // Feature declares the routes.
@@ -29,25 +33,61 @@ func (a API) Feature() feature.Feature {
 	return feature.Feature{Name: "snapshot", Routes: []feature.Route{{
 		Pattern: "GET /v1/backup", Role: access.Admin, Secret: true,
 		Audited: true, // it holds every secret
-		ID:      "getBackup", Tag: "managers", Summary: "Download a snapshot of the control state", Command: "backup FILE",
-		Params:  []spec.Param{spec.Query("include_key", spec.Boolean, "Adds the cluster key, encrypted to the manager's --backup-recipient.")},
+		ID:      "getBackup", Tag: "managers", Summary: "Download a backup of the control state, the usage and the budgets", Command: "backup FILE",
+		Params: []spec.Param{
+			spec.Query("include_key", spec.Boolean, "Adds the cluster key, encrypted to the manager's --backup-recipient."),
+			spec.Query("include_traffic", spec.Boolean, "Adds the history of traffic."),
+			spec.Query("without_usage", spec.Boolean, "Leaves out the usage of consumers and the budgets."),
+		},
 		Handler: feature.Handler{Serve: a.getBackup, Responses: spec.OKAs("application/octet-stream", spec.Binary)}, Errors: []int{409},
 	}}}
 }
 
-// backupTimeout bounds one backup: the control state of a large fleet is some
-// hundred MiB.
-const backupTimeout = 5 * time.Minute
+// writeTimeout bounds the sending of the control state, which is some hundred MiB in a large
+// fleet, and then each write of the counts.
+const writeTimeout = 5 * time.Minute
 
-// getBackup sends a snapshot of the control state. It ends with a checksum,
-// so that a cut download is found when it is restored.
+// patientWriter renews the deadline with each write.
+type patientWriter struct{ w http.ResponseWriter }
+
+func (p patientWriter) Write(b []byte) (int, error) {
+	if err := http.NewResponseController(p.w).SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
+		return 0, err
+	}
+	return p.w.Write(b)
+}
+
+func optionsOf(r *http.Request) (o api.BackupOptions, err error) {
+	for name, to := range map[string]*bool{"include_key": &o.IncludeKey, "include_traffic": &o.IncludeTraffic, "without_usage": &o.WithoutUsage} {
+		value := cmp.Or(r.URL.Query().Get(name), "false")
+		if *to, err = strconv.ParseBool(value); err != nil {
+			return o, httpkit.Fail(http.StatusBadRequest, "%s is %.32q: want true or false", name, value)
+		}
+	}
+	return o, nil
+}
+
+// getBackup sends a backup. Each part ends with a checksum, so that a cut download is found when
+// it is restored.
 func (a API) getBackup(w http.ResponseWriter, r *http.Request) error {
-	if err := http.NewResponseController(w).SetWriteDeadline(time.Now().Add(backupTimeout)); err != nil {
+	if err := http.NewResponseController(w).SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
 		return err
 	}
-	header, err := a.backupHeader(r)
+	o, err := optionsOf(r)
 	if err != nil {
 		return err
+	}
+	header, err := a.backupHeader(r, o.IncludeKey)
+	if err != nil {
+		return err
+	}
+	var counts string
+	if a.Counts != nil && (o.IncludeTraffic || !o.WithoutUsage) {
+		// The control state is worth having without the usage, as on a full disk. The command warns.
+		if counts, err = a.Counts(o); err != nil && o.IncludeTraffic {
+			return err
+		}
+		defer os.RemoveAll(counts)
 	}
 	h := w.Header()
 	h.Set("Content-Type", "application/octet-stream")
@@ -58,17 +98,16 @@ func (a API) getBackup(w http.ResponseWriter, r *http.Request) error {
 			return err
 		}
 	}
-	return a.Store.Snapshot(r.Context(), w)
+	if err := a.Store.Snapshot(r.Context(), w); err != nil || counts == "" {
+		return err
+	}
+	return backupfile.WriteCounts(patientWriter{w}, counts)
 }
 
 // backupHeader returns the encrypted keys that precede the snapshot, if the request asks for
 // them. The caller cannot choose the recipients, so an admin token does not yield the cluster key.
-func (a API) backupHeader(r *http.Request) ([]byte, error) {
-	value := cmp.Or(r.URL.Query().Get("include_key"), "false")
-	include, err := strconv.ParseBool(value)
+func (a API) backupHeader(r *http.Request, include bool) ([]byte, error) {
 	switch {
-	case err != nil:
-		return nil, httpkit.Fail(http.StatusBadRequest, "include_key is %.32q: want true or false", value)
 	case !include:
 		return nil, nil
 	case a.EncryptedKeys == nil:

@@ -80,6 +80,10 @@ func (w *Watcher) live() []record {
 // show returns the incident of a record, with the names of those consumers that are known.
 func (w *Watcher) show(r record) api.Incident {
 	r.Title = r.title()
+	estimated := false
+	for _, c := range r.Causes {
+		estimated = estimated || c.Rate > 0 || c.Symptom.ofCredentials() // see findLockedOut
+	}
 	for _, v := range r.WorstHit {
 		w.mu.Lock()
 		name := w.judge.nameOf(r.Groups, v.Digest)
@@ -88,7 +92,7 @@ func (w *Watcher) show(r record) api.Incident {
 			name = w.counted.nameOf(v.Digest, &w.o)
 		}
 		if name != "" && (w.o.Erased == nil || !w.o.Erased(name, r.Since)) {
-			r.Consumers = append(r.Consumers, api.IncidentConsumer{Name: name, Requests: v.Requests})
+			r.Consumers = append(r.Consumers, api.IncidentConsumer{Name: name, Requests: v.Requests, Estimated: estimated})
 		}
 	}
 	return r.Incident

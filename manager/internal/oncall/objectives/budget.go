@@ -59,9 +59,15 @@ func stateOf(o *api.Objective, now time.Time) api.ObjectiveState {
 		return api.ObjectiveUnreported
 	case isFast(o.Target, o.LastHour, minBadInHour) && isFast(o.Target, o.LastMinutes, minBadInMinutes):
 		return api.ObjectiveBurning
-	case o.Left == nil:
+	}
+	return stateOfBudget(o.Budget)
+}
+
+func stateOfBudget(b api.Budget) api.ObjectiveState {
+	switch {
+	case b.Left == nil:
 		return api.ObjectiveIdle
-	case *o.Left < 0:
+	case *b.Left < 0:
 		return api.ObjectiveMissed
 	}
 	return api.ObjectiveMet
@@ -70,7 +76,7 @@ func stateOf(o *api.Objective, now time.Time) api.ObjectiveState {
 // unreported returns the time between since and now that no span covers.
 func unreported(reported []consumers.Span, since, now time.Time) (d time.Duration) {
 	for _, s := range reported {
-		if s.To.After(since) {
+		if s.To.After(since) && !s.From.After(now) {
 			d, since = d+max(0, s.From.Sub(since)), s.To
 		}
 	}

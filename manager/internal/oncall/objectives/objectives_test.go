@@ -151,12 +151,12 @@ func TestStates(t *testing.T) {
 
 func TestWhatSpentTheBudget(t *testing.T) {
 	inLab(t, day, func(l *lab) {
-		l.rollouts = []api.Rollout{{Group: "edge", To: 2, Started: time.Now(), Ended: time.Now().Add(time.Minute)}}
+		l.rollouts = []api.Rollout{{ID: "r2", State: api.RolloutFailed, Group: "edge", To: 2, Started: time.Now(), Ended: time.Now().Add(time.Minute)}}
 		l.serve(1, "", 10, 1) // by the old revision
 		l.objective.Revision = 2
 		l.serve(1, "", 10, 2)
 		l.serve(6, "", 10, 0)
-		in := api.Incident{Kind: api.IncidentFailing, Groups: []binnacle.Group{"edge"}, Since: time.Now(), Until: time.Now().Add(1000 * time.Second)}
+		in := api.Incident{Kind: api.IncidentFailing, Rollout: "r2", Groups: []binnacle.Group{"edge"}, Since: time.Now(), Until: time.Now().Add(1000 * time.Second)}
 		l.incidents = []api.Incident{in, in, in}
 		l.incidents[1].Reason, l.incidents[2].Groups = "token_expired", []binnacle.Group{"shop"}
 		l.serve(100, "", 0, 1)
@@ -165,4 +165,30 @@ func TestWhatSpentTheBudget(t *testing.T) {
 		r := l.report()
 		l.want([]any{len(r.Incidents), r.Incidents[0].Bad, r.Rollouts[0].Bad, r.Unexplained}, "[1 100 102 5]")
 	})
+}
+
+// TestOneOutageHasOneSize has 300 failures after a rollout, and others beside them.
+func TestOneOutageHasOneSize(t *testing.T) {
+	f := func(failedBefore int, named string, lasts bool, want string) {
+		inLab(t, day, func(l *lab) {
+			l.serve(1, "", 10, failedBefore)
+			l.objective.Revision = 2
+			l.rollouts = []api.Rollout{{ID: "r2", State: api.RolloutCompleted, Group: "edge", To: 2, Started: time.Now(), Ended: time.Now()}}
+			l.serve(3, "", 10, 2)
+			l.incidents = []api.Incident{{Kind: api.IncidentFailing, Groups: []binnacle.Group{"edge"}, Since: time.Now(), Requests: 300, Rollout: named}}
+			if l.serve(3, "", 10, 102); !lasts {
+				l.incidents[0].Until = time.Now()
+			}
+			r, rollouts := l.report(), []uint64{}
+			for _, e := range r.Rollouts {
+				rollouts = append(rollouts, e.Bad)
+			}
+			l.want([]any{r.Incidents[0].Bad, r.Incidents[0].Estimated, r.Unexplained}, []any{300, true, 12 + failedBefore})
+			l.want(rollouts, want)
+		})
+	}
+	f(2, "r2", true, "[300]")
+	f(2, "", true, "[]")
+	f(2, "r2", false, "[]") // It ended by itself.
+	f(50, "r2", true, "[]") // The old revision failed too.
 }

@@ -4,22 +4,15 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
-	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/counts/usage"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
 )
 
-const (
-	// maxListed bounds each list of a report.
-	maxListed = 100
-	// aftermath is how long after its end a rollout answers for the requests of its revision.
-	aftermath = 10 * time.Minute
-)
+// maxListed bounds each list of a report.
+const maxListed = 100
 
 // ErrUnknown is the error for an objective that no node has.
 var ErrUnknown = errors.New("no such objective")
@@ -83,82 +76,4 @@ func consumerBudgets(o *api.Objective, named map[string]api.ObjectiveCounts, onl
 		list = append(list, api.ConsumerBudget{Budget: budgetOf(o.Target, rest)})
 	}
 	return list
-}
-
-// A suspect answers for the bad requests of some steps: those of one revision, or all if that is 0.
-type suspect struct {
-	api.BudgetExpense
-	consumers.Span
-	revision binnacle.Revision
-	list     *[]api.BudgetExpense
-}
-
-// suspects returns the incidents and rollouts that may have spent the budget of r, the oldest first.
-func suspects(r *api.BudgetReport, incidents []api.Incident, rollouts []api.Rollout, now time.Time) (all []*suspect) {
-	for i := range incidents {
-		if in := &incidents[i]; Concerns(in, &r.Objective) {
-			// An incident's ends are estimates, within a step.
-			span := consumers.Span{From: in.Since.Add(-usage.Step).Truncate(usage.Step), To: cmp.Or(in.Until, now).Add(usage.Step)}
-			all = append(all, &suspect{api.BudgetExpense{ID: in.ID, Title: in.Title, Since: in.Since}, span, 0, &r.Incidents})
-		}
-	}
-	ofIncidents := all
-	for i := range rollouts {
-		ro := &rollouts[i]
-		if ro.Group != r.Group || ro.State == api.RolloutQueued {
-			continue
-		}
-		own := consumers.Span{From: ro.Started.Truncate(usage.Step), To: cmp.Or(ro.Ended, now).Add(aftermath)}
-		span, title := own, fmt.Sprintf("Revision %d (%s)", ro.To, ro.State)
-		for _, in := range ofIncidents {
-			if own.Has(in.Since) {
-				span.To = later(span.To, in.To)
-			}
-		}
-		if ro.Strategy == "restart" {
-			title = fmt.Sprintf("Restart (%s)", ro.State)
-		}
-		all = append(all, &suspect{api.BudgetExpense{ID: ro.ID, Title: title, Since: ro.Started}, span, ro.To, &r.Rollouts})
-	}
-	slices.SortFunc(all, func(a, b *suspect) int { return a.From.Compare(b.From) })
-	return all
-}
-
-// explain fills in the incidents and rollouts of r.
-func (s *Service) explain(ctx context.Context, r *api.BudgetReport) error {
-	r.Incidents, r.Rollouts = []api.BudgetExpense{}, []api.BudgetExpense{}
-	if r.Bad() == 0 {
-		return nil
-	}
-	incidents, err := s.o.Incidents(ctx, r.Since, time.Time{})
-	if err != nil {
-		return err
-	}
-	rollouts, err := s.o.Rollouts(ctx)
-	if err != nil {
-		return err
-	}
-	all := suspects(r, incidents, rollouts, time.Now())
-	var open []*suspect
-	ahead := all
-	err = s.o.Store.ScanVerdicts(ctx, r.ObjectiveID, consumers.BadSteps, r.Since, func(v consumers.Verdicts) {
-		for len(ahead) > 0 && !ahead[0].From.After(v.Time) {
-			open, ahead = append(open, ahead[0]), ahead[1:]
-		}
-		open = slices.DeleteFunc(open, func(x *suspect) bool { return !x.Has(v.Time) })
-		unexplained := v.Bad()
-		for _, x := range open {
-			if x.revision == 0 || x.revision == v.Revision {
-				x.Bad, unexplained = x.Bad+v.Bad(), 0
-			}
-		}
-		r.Unexplained += unexplained
-	})
-	slices.SortStableFunc(all, func(a, b *suspect) int { return cmp.Compare(b.Bad, a.Bad) })
-	for _, x := range all {
-		if x.Spent = float64(x.Bad) / r.Allowed; x.Bad > 0 && len(*x.list) < maxListed {
-			*x.list = append(*x.list, x.BudgetExpense)
-		}
-	}
-	return err
 }

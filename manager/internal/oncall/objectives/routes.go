@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
@@ -26,6 +27,12 @@ func (a API) Feature() feature.Feature {
 		ID: "listObjectives", Tag: "traffic", Summary: "List the objectives with their error budgets", Command: "objectives",
 		Handler: feature.List(a.listObjectives),
 	}, {
+		Pattern: "GET /v1/objectives/period", Role: access.Viewer,
+		ID: "listPeriodBudgets", Tag: "traffic", Summary: "List the error budgets of a time range, such as a month", Command: "objectives --month 2026-11",
+		Details: "The default range is the last 30 days.",
+		Params:  []spec.Param{feature.SinceParam, feature.UntilParam},
+		Handler: feature.List(a.listPeriodBudgets),
+	}, {
 		Pattern: "GET /v1/objectives/budget", Role: access.Viewer,
 		ID: "getBudget", Tag: "traffic", Summary: "Get what has spent the budget of an objective", Command: "objectives service",
 		Params: []spec.Param{
@@ -39,6 +46,18 @@ func (a API) Feature() feature.Feature {
 
 func (a API) listObjectives(r *http.Request) ([]api.Objective, error) {
 	return feature.Search(r, a.Objectives.List)
+}
+
+func (a API) listPeriodBudgets(r *http.Request) ([]api.PeriodBudget, error) {
+	now := time.Now()
+	since, until, err := feature.Range(r, 30*24*time.Hour)
+	if err != nil {
+		return nil, err
+	}
+	if !until.Before(now) {
+		until = now.Add(time.Hour) // includes the step that has begun
+	}
+	return feature.Search(r, func(ctx context.Context) ([]api.PeriodBudget, error) { return a.Objectives.Period(ctx, since, until) })
 }
 
 func (a API) getBudget(r *http.Request) (api.BudgetReport, error) {

@@ -93,10 +93,10 @@ func check(s *module.Survey, path string, l module.Level, block any) {
 
 // byHeader takes the consumer from a header of a trusted proxy.
 func byHeader(env *module.Env, r *gin.Engine) {
-	n := Of(env)
-	if n.off || n.header == "" {
+	if n := namerOf(env); n.off || n.header == "" {
 		return
 	}
+	n := Of(env)
 	header := http.CanonicalHeaderKey(n.header)
 	proxies := routerblock.Config{TrustedProxies: routerblock.Of(env.Config.ExtraConfig).TrustedProxies}.Proxies()
 	r.Use(func(c *gin.Context) {

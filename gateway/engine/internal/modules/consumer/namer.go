@@ -30,8 +30,16 @@ type Namer struct {
 	pseudonyms map[string]string
 }
 
-// Of returns the Namer of a build.
+// Of returns the Namer of a build, for a module that names consumers or relies on them.
 func Of(env *module.Env) *Namer {
+	n := namerOf(env)
+	if !n.off && env.Scope != nil {
+		env.Scope.ExpectConsumers()
+	}
+	return n
+}
+
+func namerOf(env *module.Env) *Namer {
 	return module.Once(env, func(env *module.Env) *Namer {
 		return &Namer{settings: read(env.Config.ExtraConfig, func(string, krakendfile.Known) {})} // the survey reports faults
 	})

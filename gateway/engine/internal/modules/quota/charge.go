@@ -137,6 +137,7 @@ func charging(env *module.Env, e *config.EndpointConfig, next gin.HandlerFunc) g
 	for _, a := range slices.Concat(own, atBackends) {
 		a.warnIfChosen(env, e)
 	}
+	adviseOnSkipped(env, e)
 	return func(c *gin.Context) {
 		if request.IsRecheck(c) {
 			next(c)

@@ -1,0 +1,58 @@
+package api
+
+import (
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+)
+
+// Finality says whether the counts of a range are safe to bill.
+type Finality struct {
+	// Final says that the range is over and still kept, and that no report of it is missing.
+	Final bool `json:"final"`
+	// Gaps lists the first 20 times that lack reports. MoreGaps counts the others.
+	Gaps     []UsageGap `json:"gaps,omitempty"`
+	MoreGaps int        `json:"more_gaps,omitempty"`
+}
+
+// UsageGap is a time whose requests may be uncounted.
+type UsageGap struct {
+	Since time.Time `json:"since"`
+	Until time.Time `json:"until"`
+	Cause GapCause  `json:"cause"`
+	// Group, Node and NodeName are empty if any node may be concerned.
+	Group    binnacle.Group  `json:"group,omitempty"`
+	Node     binnacle.NodeID `json:"node,omitempty"`
+	NodeName string          `json:"node_name,omitempty"`
+}
+
+// GapCause says why reports are missing.
+type GapCause string
+
+// The causes of a gap. The first four end if the reports arrive after all.
+const (
+	// GapLate means that a node has stopped reporting, and may still be serving.
+	GapLate GapCause = "late"
+	// GapUnclosed means that a worker is gone, and its last reports have not arrived.
+	GapUnclosed GapCause = "unclosed"
+	// GapMissing means that a worker has made reports which this manager lacks.
+	GapMissing GapCause = "missing"
+	// GapUnreplicated means that this manager is behind the others.
+	GapUnreplicated GapCause = "unreplicated"
+	// GapRestored is the time that the backup of a restore did not have.
+	GapRestored GapCause = "restored"
+	// GapDamaged is the time before a damaged store began anew.
+	GapDamaged GapCause = "damaged"
+)
+
+// Period is the range that some counts cover.
+type Period struct {
+	Since time.Time `json:"since"`
+	Until time.Time `json:"until"`
+	// IncompleteSince is the start of the first gap.
+	IncompleteSince time.Time `json:"incomplete_since,omitzero"`
+	Finality
+}
+
+// HeaderPeriod has the Period of an export, as JSON.
+const HeaderPeriod = "Binnacle-Period"

@@ -1,0 +1,114 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+	_ "time/tzdata" // the image has no time zones
+
+	"github.com/spf13/pflag"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/usage"
+)
+
+// periodFlags select a month, and say whether its counts must be final.
+type periodFlags struct {
+	month, zone  string
+	requireFinal bool
+}
+
+var errNotFinal = errors.New("the period is not final")
+
+func (o *periodFlags) register(f *pflag.FlagSet) {
+	f.StringVar(&o.month, "month", "", "cover this calendar `MONTH`, such as 2026-11")
+	f.StringVar(&o.zone, "time-zone", "", "the `ZONE` of --month, such as Europe/Berlin or UTC (default the local one)")
+	f.BoolVar(&o.requireFinal, "require-final", false, "exit with 1 unless the period is over, lacks no report and is covered exactly")
+}
+
+// times returns the ends of the month in its zone, or zero times without --month.
+func (o *periodFlags) times() (since, until time.Time, err error) {
+	if o.month == "" {
+		if o.zone != "" {
+			err = usageError{errors.New("--time-zone needs --month")}
+		}
+		return since, until, err
+	}
+	zone, err := time.LoadLocation(cmp.Or(o.zone, "Local"))
+	if err != nil {
+		return since, until, usageError{fmt.Errorf("--time-zone %q: want a name such as Europe/Berlin or UTC", o.zone)}
+	}
+	first, err := time.Parse("2006-01", o.month)
+	if err != nil || first.Year() < 1971 {
+		return since, until, usageError{fmt.Errorf("--month %q: want a year and a month, such as 2026-11", o.month)}
+	}
+	if since, until = startOfMonth(first, zone), startOfMonth(first.AddDate(0, 1, 0), zone); since.After(time.Now()) {
+		err = usageError{fmt.Errorf("--month %s has not begun", o.month)}
+	}
+	return since, until, err
+}
+
+// startOfMonth returns when a month begins in a zone. time.Date would guess where daylight saving
+// skips or repeats that midnight.
+func startOfMonth(inUTC time.Time, zone *time.Location) time.Time {
+	t := inUTC.Add(-24 * time.Hour).In(zone)
+	for t.Month() != inUTC.Month() {
+		t = t.Add(15 * time.Minute)
+	}
+	return t
+}
+
+var gapTexts = map[api.GapCause]string{
+	api.GapLate:         "reports are late",
+	api.GapUnclosed:     "a worker is gone, and its last reports have not arrived",
+	api.GapMissing:      "this manager lacks some reports",
+	api.GapUnreplicated: "this manager may lack reports that others have",
+	api.GapRestored:     "the restored backup does not have this time",
+	api.GapDamaged:      "the store was damaged",
+}
+
+// warnings says how p falls short of the range that was asked for. A zero end is not compared.
+func (o *periodFlags) warnings(p api.Period, since, until time.Time) (all []string) {
+	at := func(t time.Time) string {
+		return t.In(cmp.Or(since, time.Now()).Location()).Format(time.DateTime + " MST")
+	}
+	moved := func(asked, read time.Time) bool {
+		return !asked.IsZero() && !read.IsZero() && asked.Before(time.Now()) && asked.Sub(read).Abs() >= usage.Step
+	}
+	if moved(since, p.Since) || moved(until, p.Until) {
+		all = append(all, fmt.Sprintf("the counts cover %s to %s, because the stored steps cannot give the exact range", at(p.Since), at(p.Until)))
+	}
+	switch {
+	case !p.IncompleteSince.IsZero():
+		text := "the counts from " + at(p.IncompleteSince) + " on are incomplete, because reports of some nodes are late or lost"
+		for _, g := range p.Gaps {
+			text += fmt.Sprintf("\n  %s to %s, %s: %s", at(g.Since), at(g.Until), cmp.Or(g.NodeName, string(g.Node), "any node"), cmp.Or(gapTexts[g.Cause], string(g.Cause)))
+		}
+		if p.MoreGaps > 0 {
+			text += fmt.Sprintf("\n  and %d more; a shorter range lists them", p.MoreGaps)
+		}
+		all = append(all, text)
+	case p.Final || o.month == "" && !o.requireFinal:
+	case time.Since(cmp.Or(p.Until, until, time.Now())) < time.Minute:
+		all = append(all, "the counts may still grow; a period is final 30 seconds after its end at the earliest")
+	default:
+		all = append(all, "the period begins before the counts that are kept, or the manager is too old to call it final")
+	}
+	return all
+}
+
+// conclude prints each warning once. With --require-final, any of them is an error.
+func (o *periodFlags) conclude(stderr io.Writer, warnings []string) error {
+	for i, text := range warnings {
+		if !slices.Contains(warnings[:i], text) {
+			printf(stderr, "warning: %s\n", text)
+		}
+	}
+	if o.requireFinal && len(warnings) > 0 {
+		return errNotFinal
+	}
+	return nil
+}

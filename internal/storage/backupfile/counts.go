@@ -1,0 +1,66 @@
+package backupfile
+
+import (
+	"archive/tar"
+	"bufio"
+	"bytes"
+	"compress/gzip"
+	"fmt"
+	"io"
+
+	"github.com/binnacle-project/binnacle/internal/storage/tardir"
+	"github.com/binnacle-project/binnacle/state"
+)
+
+const countsMagic = "BNCOUNT1"
+
+// The top folders of the counts.
+const (
+	UsageFolder   = "consumers"
+	TrafficFolder = "traffic"
+)
+
+// WriteCounts writes the part that follows the snapshot, from the folders in dir.
+func WriteCounts(w io.Writer, dir string) error {
+	if _, err := io.WriteString(w, countsMagic); err != nil {
+		return err
+	}
+	packed, _ := gzip.NewWriterLevel(w, gzip.BestSpeed) // the level is valid
+	if err := tardir.Write(tar.NewWriter(packed), dir); err != nil {
+		return err
+	}
+	return packed.Close()
+}
+
+// Read verifies what Split has left of a backup. It calls entry for the control state, and then
+// counts with their archive, if there is one. What they get is valid only if Read succeeds.
+func Read(r io.Reader, entry func(state.KV) error, counts func(archive io.Reader) error) (state.SnapshotInfo, error) {
+	buffered := bufio.NewReaderSize(r, 1<<20) // ReadSnapshot adds no buffer to a larger one, so it stops at its end.
+	info, err := state.ReadSnapshot(buffered, entry)
+	if err != nil {
+		return info, err
+	}
+	if err := readCounts(buffered, counts); err != nil {
+		return info, fmt.Errorf("read the counts in the backup: %w", err)
+	}
+	return info, nil
+}
+
+func readCounts(r io.Reader, counts func(io.Reader) error) error {
+	head, err := io.ReadAll(io.LimitReader(r, int64(len(countsMagic))))
+	if err != nil || len(bytes.TrimSpace(head)) == 0 { // Some stores of secrets add a newline.
+		return err
+	} else if string(head) != countsMagic {
+		return fmt.Errorf("they begin with %q, not %q", head, countsMagic)
+	}
+	archive, err := gzip.NewReader(r)
+	if err != nil {
+		return err
+	}
+	archive.Multistream(false)
+	if err := counts(archive); err != nil {
+		return err
+	}
+	_, err = io.Copy(io.Discard, archive) // verifies the checksum
+	return err
+}
