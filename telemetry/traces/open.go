@@ -8,35 +8,9 @@ import (
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/binnacle-project/binnacle/telemetry/traces/internal/block"
 )
-
-// errInUse says that another process has the store open.
-var errInUse = errors.New("another process uses it")
-
-// lenient lets Pebble open a database with truncated or missing tables.
-func lenient(o *pebble.Options) { o.DisableConsistencyCheck = true }
-
-func (s *Store) openDB(change ...func(*pebble.Options)) (*pebble.DB, error) {
-	opts := pebbleOptions(s.o, s.log, s.corruptions)
-	for _, f := range change {
-		f(opts)
-	}
-	opts.FS = vfs.OnDiskFull(s.o.fs, s.awaitSpace)
-	lock, err := pebble.LockDirectory(s.o.Dir, s.o.fs)
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", errInUse, err)
-	}
-	opts.Lock = lock
-	db, err := pebble.Open(s.o.Dir, opts)
-	if err != nil {
-		return nil, errors.Join(err, lock.Close())
-	}
-	s.lock = lock
-	return db, nil
-}
 
 // load restores the state in memory: partition bounds, service and operation names,
 // the next block number, parts and undecided blocks.

@@ -1,12 +1,11 @@
 package traces
 
 import (
-	"context"
-	"fmt"
-	"log/slog"
-
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
+
+	"github.com/binnacle-project/binnacle/internal/storage/pebbledir"
+	"github.com/binnacle-project/binnacle/state/damage"
 )
 
 const (
@@ -18,19 +17,26 @@ const (
 	memTables = 2
 )
 
-// pebbleFormat is pinned, so that upgrading Pebble never changes stored data by
-// itself. Raise it one release after Pebble can read the new format.
-const pebbleFormat = pebble.FormatValueSeparation
+// formatVersion is the store's format on disk. It covers the keys, the blocks and
+// Pebble's format.
+const formatVersion = 1
+
+func (s *Store) newDir() *pebbledir.Dir {
+	return pebbledir.New(pebbledir.Options{
+		Dir: s.o.Dir, FS: s.o.fs, Store: "traces", Content: "spans", Version: formatVersion,
+		Tuning:     func() *pebble.Options { return pebbleOptions(s.o) },
+		AwaitSpace: s.awaitSpace, Salvage: salvageAll, MinFreeBytes: s.o.MinFreeBytes, Now: s.o.now, Log: s.log,
+		Damaged: func(r damage.Report) {
+			s.meters.quarantined.Inc()
+			s.o.Damaged.Report(s.log, r)
+		},
+	})
+}
 
 // pebbleOptions tunes Pebble for few large values that are compressed already
 // and many small keys that are random.
-func pebbleOptions(o Options, log *slog.Logger, c corruptions) *pebble.Options {
+func pebbleOptions(o Options) *pebble.Options {
 	opts := &pebble.Options{
-		FS:     o.fs,
-		Logger: pebbleLogger{log},
-		// The default listener exits the process, and would do so at every start.
-		EventListener:               &pebble.EventListener{DataCorruption: c.report},
-		FormatMajorVersion:          pebbleFormat,
 		MemTableSize:                memTable,
 		MemTableStopWritesThreshold: memTables,
 		// Pebble subtracts its memtables from the cache size, so add them here. The rest mostly holds index pages.
@@ -47,28 +53,4 @@ func pebbleOptions(o Options, log *slog.Logger, c corruptions) *pebble.Options {
 	}
 	opts.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionBalanced })
 	return opts
-}
-
-// pebbleLogger passes Pebble's messages to slog. Its info messages are meant for its
-// developers, so they are logged at debug level.
-type pebbleLogger struct{ log *slog.Logger }
-
-// Infof implements pebble.Logger.
-func (l pebbleLogger) Infof(format string, args ...any) {
-	if l.log.Enabled(context.Background(), slog.LevelDebug) {
-		l.log.Debug("pebble", "message", fmt.Sprintf(format, args...))
-	}
-}
-
-// Errorf implements pebble.Logger.
-func (l pebbleLogger) Errorf(format string, args ...any) {
-	l.log.Warn("pebble", "message", fmt.Sprintf(format, args...))
-}
-
-// Fatalf implements pebble.Logger. Pebble's own exits the process; ours
-// panics, which Store.commit survives.
-func (l pebbleLogger) Fatalf(format string, args ...any) {
-	msg := fmt.Sprintf(format, args...)
-	l.log.Error("fatal error in pebble", "message", msg)
-	panic(msg)
 }

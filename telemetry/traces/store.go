@@ -10,6 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/binnacle-project/binnacle/internal/storage/pebbledir"
 	"github.com/binnacle-project/binnacle/telemetry/traces/internal/block"
 )
 
@@ -31,13 +32,10 @@ type Store struct {
 	o      Options
 	log    *slog.Logger
 	db     *pebble.DB
-	lock   *pebble.Lock
+	dir    *pebbledir.Dir
 	cache  *blockCache
 	names  *names
 	meters meters
-
-	corruptions corruptions
-	nextRepair  time.Time // the earliest next attempt; only Run uses it after Open
 
 	closing chan struct{} // closed when Close begins
 
@@ -87,17 +85,17 @@ func Open(o Options) (*Store, error) {
 		names: newNames(),
 		open:  block.New(),
 
-		gathering:   newGathering(block.New()),
-		closing:     make(chan struct{}),
-		halted:      make(chan struct{}),
-		verdicts:    newVerdicts(o.Sampling.Rules),
-		corruptions: make(corruptions, 64),
+		gathering: newGathering(block.New()),
+		closing:   make(chan struct{}),
+		halted:    make(chan struct{}),
+		verdicts:  newVerdicts(o.Sampling.Rules),
 	}
 	s.meters = newMeters(o.Metrics, s)
 	if err := o.fs.MkdirAll(o.Dir, 0o700); err != nil {
 		return nil, fmt.Errorf("open trace store: %w", err)
 	}
-	db, err := s.openRepaired()
+	s.dir = s.newDir()
+	db, err := s.dir.Open()
 	if err != nil {
 		return nil, fmt.Errorf("open trace store in %s: %w", o.Dir, err)
 	}

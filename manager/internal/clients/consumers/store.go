@@ -41,6 +41,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/internal/storage/pebbledir"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 	"github.com/binnacle-project/binnacle/state/atomicfile"
 	"github.com/binnacle-project/binnacle/state/damage"
@@ -193,7 +194,7 @@ func (s *Store) use(create bool, f func(*pebble.DB) error) (err error) {
 		return errClosed
 	}
 	defer func() {
-		if p := recover(); p != nil { // see logger.Fatalf
+		if p := recover(); p != nil { // see pebbledir.Logger.Fatalf
 			err = fmt.Errorf("the store of consumers failed: %v", p)
 		}
 	}()
@@ -239,7 +240,7 @@ func (s *Store) openAndLoad(dir string) (*pebble.DB, error) {
 		return nil, err
 	}
 	o := &pebble.Options{
-		FS: vfs.OnDiskFull(s.o.fs, s.awaitSpace), Logger: logger{s.o.Log}, Merger: sums, FormatMajorVersion: pebble.FormatValueSeparation,
+		FS: vfs.OnDiskFull(s.o.fs, s.awaitSpace), Logger: pebbledir.Logger{Log: s.o.Log}, Merger: sums, FormatMajorVersion: pebble.FormatValueSeparation,
 		// The default listener exits the process. The read that found the damage fails.
 		EventListener: &pebble.EventListener{DataCorruption: func(c pebble.DataCorruptionInfo) {
 			s.o.Log.Error("a file with the usage of consumers is damaged; the newest backup may have a copy", "file", c.Path, "err", c.Details)
@@ -325,16 +326,3 @@ func between(it *pebble.Iterator, lower, upper []byte, f func(key, value []byte)
 	}
 	return it.Error()
 }
-
-type logger struct{ log *slog.Logger }
-
-// Infof implements pebble.Logger.
-func (logger) Infof(string, ...any) {}
-
-// Errorf implements pebble.Logger.
-func (l logger) Errorf(format string, args ...any) {
-	l.log.Warn("pebble", "message", fmt.Sprintf(format, args...))
-}
-
-// Fatalf implements pebble.Logger. It must not return, and Pebble's own exits the process.
-func (logger) Fatalf(format string, args ...any) { panic(fmt.Sprintf(format, args...)) }

@@ -1,4 +1,4 @@
-package traces
+package pebbledir
 
 import (
 	"context"
@@ -13,7 +13,7 @@ import (
 )
 
 // Pebble's own remedy for a damaged table deletes its key range from all tables,
-// which can lose a whole hour of traces. Instead, we close the store briefly and
+// which can lose hours of data. Instead, we close the store briefly and
 // replace the table with its readable keys.
 
 // readTable calls point for each key of a table, in order. It skips everything
@@ -89,37 +89,37 @@ func firstAfterDamage(r *sstable.Reader) (key []byte, ok bool) {
 }
 
 // tableOptions are those with which Pebble reads and writes tables.
-func (s *Store) tableOptions() *pebble.Options {
-	o := pebbleOptions(s.o, s.log, s.corruptions)
+func (d *Dir) tableOptions() *pebble.Options {
+	o := d.options()
 	o.EnsureDefaults()
 	return o
 }
 
 // repairTable rewrites a table with its readable keys, if any. The store must be
 // closed.
-func (s *Store) repairTable(path string) (kept int, err error) {
-	o := s.tableOptions()
+func (d *Dir) repairTable(path string) (kept int, err error) {
+	o := d.tableOptions()
 	tmp := path + ".tmp" // which Pebble removes
-	f, err := s.o.fs.Create(tmp, vfs.WriteCategoryUnspecified)
+	f, err := d.o.FS.Create(tmp, vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return 0, err
 	}
 	w := sstable.NewRawWriter(objstorageprovider.NewFileWritable(f), o.MakeWriterOptions(0, o.FormatMajorVersion.MaxTableFormat()))
-	_, err = readTable(s.o.fs, path, o, func(k pebble.InternalKey, v []byte) error {
+	_, err = readTable(d.o.FS, path, o, func(k pebble.InternalKey, v []byte) error {
 		kept++
 		return w.Add(k, v, false)
 	})
 	if err == nil {
-		err = copyDeletions(s.o.fs, path, o, w)
+		err = copyDeletions(d.o.FS, path, o, w)
 	}
 	if err := errors.Join(err, w.Close()); err != nil {
-		return 0, errors.Join(fmt.Errorf("rewrite %s: %w", path, err), s.o.fs.Remove(tmp))
+		return 0, errors.Join(fmt.Errorf("rewrite %s: %w", path, err), d.o.FS.Remove(tmp))
 	}
-	return kept, s.o.fs.Rename(tmp, path)
+	return kept, d.o.FS.Rename(tmp, path)
 }
 
-// copyDeletions copies a table's range deletions, which are dropped hours. If they
-// are unreadable, retention drops those hours again.
+// copyDeletions copies a table's range deletions, which are expired data. If they
+// are unreadable, retention drops it again.
 func copyDeletions(fs vfs.FS, path string, o *pebble.Options, w sstable.RawWriter) error {
 	r, err := openTable(fs, path, o)
 	if err != nil {

@@ -1,4 +1,4 @@
-package traces
+package pebbledir
 
 import (
 	"encoding/binary"
@@ -18,8 +18,8 @@ import (
 // repairLogs rewrites each damaged log with its intact records, because Pebble
 // refuses to open one. A log that ends within a record counts as damaged only if
 // torn is true.
-func (s *Store) repairLogs(torn bool) (repaired int, _ error) {
-	names, err := s.o.fs.List(s.o.Dir)
+func (d *Dir) repairLogs(torn bool) (repaired int, _ error) {
+	names, err := d.o.FS.List(d.o.Dir)
 	if err != nil {
 		return 0, err
 	}
@@ -28,44 +28,44 @@ func (s *Store) repairLogs(torn bool) (repaired int, _ error) {
 		if !ok {
 			continue
 		}
-		path := filepath.Join(s.o.Dir, name)
-		found, err := readLog(s.o.fs, path, number, func([]byte) error { return nil })
+		path := filepath.Join(d.o.Dir, name)
+		found, err := readLog(d.o.FS, path, number, func([]byte) error { return nil })
 		if err != nil {
 			return repaired, err
 		}
 		if found.Places == 0 && (!torn || !found.Torn) {
 			continue
 		}
-		aside, err := s.quarantine(path)
+		aside, err := d.quarantine(path)
 		if err != nil {
 			return repaired, err
 		}
-		kept, err := s.repairLog(path, number)
+		kept, err := d.repairLog(path, number)
 		if err != nil {
 			return repaired, fmt.Errorf("rewrite %s: %w", path, err)
 		}
 		repaired++
-		s.reportDamage(path, aside, fmt.Sprintf("the spans of the damaged records are missing from queries, %d records are intact", kept), errors.New("checksums are wrong"))
+		d.reportDamage(path, aside, fmt.Sprintf("the %s of the damaged records are missing from queries, %d records are intact", d.o.Content, kept), errors.New("checksums are wrong"))
 	}
 	return repaired, nil
 }
 
-func (s *Store) repairLog(path string, number uint32) (kept int, err error) {
+func (d *Dir) repairLog(path string, number uint32) (kept int, err error) {
 	tmp := path + ".tmp"
-	f, err := s.o.fs.Create(tmp, vfs.WriteCategoryUnspecified)
+	f, err := d.o.FS.Create(tmp, vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return 0, err
 	}
 	w := record.NewWriter(f)
-	_, err = readLog(s.o.fs, path, number, func(b []byte) error {
+	_, err = readLog(d.o.FS, path, number, func(b []byte) error {
 		kept++
 		_, err := w.WriteRecord(b)
 		return err
 	})
 	if err := errors.Join(err, w.Close(), f.Sync(), f.Close()); err != nil {
-		return 0, errors.Join(err, s.o.fs.Remove(tmp))
+		return 0, errors.Join(err, d.o.FS.Remove(tmp))
 	}
-	return kept, s.o.fs.Rename(tmp, path)
+	return kept, d.o.FS.Rename(tmp, path)
 }
 
 // logNumber returns the number in the name of a log.
