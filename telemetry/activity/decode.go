@@ -3,12 +3,13 @@ package activity
 import (
 	"math"
 
+	"github.com/binnacle-project/binnacle/internal/counts/meaning"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
 // readExplicit reads a point into in.cur. It returns false if the point is
 // malformed.
-func (in *ingest) readExplicit(how metric, dp *wire.Point) bool {
+func (in *ingest) readExplicit(how meaning.Metric, dp *wire.Point) bool {
 	upper, n := dp.Bounds, dp.Counts.Len()
 	in.counts = in.counts[:0]
 	switch {
@@ -29,11 +30,11 @@ func (in *ingest) readExplicit(how metric, dp *wire.Point) bool {
 			in.counts = append(in.counts, c)
 		}
 	}
-	b, ok := in.layouts.get(upper, how.factor)
+	b, ok := in.layouts.get(upper, how.Factor)
 	if !ok {
 		return false
 	}
-	in.cur = point{n: in.counts, bounds: b, sum: seconds(dp.Sum, how.factor)}
+	in.cur = point{n: in.counts, bounds: b, sum: seconds(dp.Sum, how.Factor)}
 	in.times(dp.Start, dp.Time)
 	return true
 }
@@ -50,13 +51,13 @@ const minScale = -10
 
 // readExponential reads a point into in.cur. It returns false if the point is
 // malformed. Negative durations count as zero.
-func (in *ingest) readExponential(how metric, dp *wire.Point) bool {
+func (in *ingest) readExponential(how meaning.Metric, dp *wire.Point) bool {
 	exp, offset := int(dp.Scale), int(dp.Positive.Offset)
 	if exp < minScale || exp > 20 || len(dp.Positive.Counts) > maxBucketBytes || len(dp.Negative.Counts) > maxBucketBytes ||
 		dp.Positive.Counts.Len() > maxBuckets || dp.Negative.Counts.Len() > maxBuckets {
 		return false
 	}
-	p := point{zero: dp.Zero, sum: seconds(dp.Sum, how.factor)}
+	p := point{zero: dp.Zero, sum: seconds(dp.Sum, how.Factor)}
 	if p.zero > maxCount {
 		return false
 	}
@@ -67,7 +68,7 @@ func (in *ingest) readExponential(how metric, dp *wire.Point) bool {
 		}
 		p.zero += c
 	}
-	kept, first, shift := storedLayout(exp, offset, how.factor)
+	kept, first, shift := storedLayout(exp, offset, how.Factor)
 	var ok bool
 	if in.counts, ok = merged(in.counts[:0], dp.Positive.Counts, offset, shift); !ok {
 		return false

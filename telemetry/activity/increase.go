@@ -3,6 +3,7 @@ package activity
 import (
 	"cmp"
 
+	"github.com/binnacle-project/binnacle/internal/counts/meaning"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
@@ -22,12 +23,12 @@ func (in *ingest) known(dp *wire.Point) *stream {
 // advance is the fast path for an explicit cumulative point. It handles one that is
 // newer than the last, with the same start and layout and no lower count. For any
 // other it records nothing and returns false.
-func (in *ingest) advance(how metric, st *stream, dp *wire.Point) bool {
+func (in *ingest) advance(how meaning.Metric, st *stream, dp *wire.Point) bool {
 	n := dp.Counts.Len()
 	if st.bounds == nil || len(st.n) != n || n < 2 || n != dp.Bounds.Len()+1 || st.target == nil || st.revision != in.origin.Revision {
 		return false
 	}
-	if b, ok := in.layouts.get(dp.Bounds, how.factor); !ok || b != st.bounds {
+	if b, ok := in.layouts.get(dp.Bounds, how.Factor); !ok || b != st.bounds {
 		return false
 	}
 	in.times(dp.Start, dp.Time)
@@ -39,7 +40,7 @@ func (in *ingest) advance(how metric, st *stream, dp *wire.Point) bool {
 			return false
 		}
 	}
-	sum := seconds(dp.Sum, how.factor)
+	sum := seconds(dp.Sum, how.Factor)
 	inc := increase{buckets: in.scratch.buckets[:0], sum: max(0, sum-st.sum), coarser: st.bounds.coarser}
 	for j, before := range st.n {
 		if c := dp.Counts.Uint64(j); c > before {
@@ -54,11 +55,11 @@ func (in *ingest) advance(how metric, st *stream, dp *wire.Point) bool {
 
 // advanceExponential is the fast path for an exponential point with unchanged scale
 // and offset, as our own gateways nearly always send.
-func (in *ingest) advanceExponential(how metric, st *stream, dp *wire.Point) bool {
+func (in *ingest) advanceExponential(how meaning.Metric, st *stream, dp *wire.Point) bool {
 	if st.bounds != nil || len(st.n) == 0 || st.target == nil || st.revision != in.origin.Revision || len(dp.Negative.Counts) > 0 {
 		return false
 	}
-	exp, first, shift := storedLayout(int(dp.Scale), int(dp.Positive.Offset), how.factor)
+	exp, first, shift := storedLayout(int(dp.Scale), int(dp.Positive.Offset), how.Factor)
 	if exp != int(st.exp) || first != int(st.offset) || dp.Scale > 20 || dp.Zero < st.zero || dp.Zero > maxCount || len(dp.Positive.Counts) > maxBuckets {
 		return false
 	}
@@ -78,7 +79,7 @@ func (in *ingest) advanceExponential(how metric, st *stream, dp *wire.Point) boo
 	for len(st.n) < len(in.counts) {
 		st.n = append(st.n, 0)
 	}
-	sum := seconds(dp.Sum, how.factor)
+	sum := seconds(dp.Sum, how.Factor)
 	zero := dp.Zero - st.zero
 	inc := increase{count: zero, zero: zero, buckets: in.scratch.buckets[:0], sum: max(0, sum-st.sum), coarser: st.coarser()}
 	for j, c := range in.counts {
@@ -113,7 +114,7 @@ func (in *ingest) advanced(st *stream, sum float64, zero uint64, inc *increase) 
 
 // point is the general path for dp, which has been read into in.cur. st is its
 // stream, or nil if it must be looked up.
-func (in *ingest) point(how metric, m *wire.Metric, dp *wire.Point, st *stream) {
+func (in *ingest) point(how meaning.Metric, m *wire.Metric, dp *wire.Point, st *stream) {
 	delta, known := m.Temporality == wire.Delta, true
 	if st == nil || in.ofAnotherProcess(st, m) {
 		// A stream that changes its kind or temporality is another stream.

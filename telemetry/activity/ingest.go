@@ -6,6 +6,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
+	"github.com/binnacle-project/binnacle/internal/counts/meaning"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
@@ -59,10 +60,10 @@ type export struct {
 func (a *Aggregator) WriteMetrics(ctx context.Context, o binnacle.Origin, m *wire.Metrics) {
 	for i := range m.Resources {
 		rm := &m.Resources[i]
-		if service := strAttr(rm.Attrs, "service.name"); service != binnacle.ServiceManager {
+		if service := meaning.Text(rm.Attrs, "service.name"); service != binnacle.ServiceManager {
 			a.refillOnce(context.WithoutCancel(ctx)) // an increase must know what the store has of it
 			a.mu.Lock()
-			a.in.export, a.in.wall = export{origin: o, dialect: dialectOf(rm)}, a.now().UnixNano()
+			a.in.export, a.in.wall = export{origin: o, dialect: meaning.DialectOf(rm)}, a.now().UnixNano()
 			a.in.resource(rm, service)
 			a.mu.Unlock()
 		}
@@ -89,7 +90,7 @@ func (in *ingest) resource(rm *wire.Resource, service string) {
 		s.streams = make(map[uint64]*stream, min(points, 256))
 	}
 	in.observed.reset()
-	in.sender, in.procID = s, service+"\x00"+strAttr(attrs, binnacle.AttrProcess)
+	in.sender, in.procID = s, service+"\x00"+meaning.Text(attrs, binnacle.AttrProcess)
 	if in.process = s.processes[in.procID]; in.process == nil {
 		in.process = &process{}
 		s.processes[in.procID] = in.process
@@ -107,8 +108,8 @@ func (in *ingest) resource(rm *wire.Resource, service string) {
 	}
 	for i := range rm.Metrics {
 		m := &rm.Metrics[i]
-		if how, ok := metricOf(m.Name, m.Unit); ok {
-			in.metric(how.by(m.Scope), m)
+		if how, ok := meaning.Of(m.Name, m.Unit); ok {
+			in.metric(how.By(m.Scope), m)
 		}
 	}
 	in.productHistograms(rm)
@@ -137,7 +138,7 @@ func (in *ingest) finish() {
 func (in *ingest) survey(rm *wire.Resource) (n int, at int64, found bool) {
 	for i := range rm.Metrics {
 		m := &rm.Metrics[i]
-		_, read := metricOf(m.Name, m.Unit)
+		_, read := meaning.Of(m.Name, m.Unit)
 		read = read || in.ofProduct(m)
 		if len(m.Points) > 0 && (at == 0 || read && n == 0) {
 			in.times(0, m.Points[0].Time)
@@ -171,7 +172,7 @@ func (in *ingest) senderOf(attrs wire.Attrs, service string) *sender {
 	o := &in.origin
 	id := o.Node
 	if !o.Managed {
-		id = binnacle.NodeID(strAttr(attrs, "service.instance.id"))
+		id = binnacle.NodeID(meaning.Text(attrs, "service.instance.id"))
 		if id == "" {
 			id = binnacle.NodeID(service + "@" + o.Peer.String())
 		}
@@ -187,7 +188,7 @@ func (in *ingest) senderOf(attrs wire.Attrs, service string) *sender {
 	in.assignRole(s, service)
 	s.info.LastSeen = time.Unix(0, in.wall).UTC()
 	if !s.managed {
-		s.info.ID, s.info.Service, s.info.Version = id, service, strAttr(attrs, "service.version")
+		s.info.ID, s.info.Service, s.info.Version = id, service, meaning.Text(attrs, "service.version")
 		if o.Peer.IsValid() {
 			s.info.Peer = o.Peer.String()
 		}
@@ -196,8 +197,8 @@ func (in *ingest) senderOf(attrs wire.Attrs, service string) *sender {
 }
 
 // metric processes the points of one histogram or counter.
-func (in *ingest) metric(how metric, m *wire.Metric) {
-	if how.signal > tally.Calls {
+func (in *ingest) metric(how meaning.Metric, m *wire.Metric) {
+	if how.Signal > tally.Calls {
 		in.counter(how, m)
 		return
 	}

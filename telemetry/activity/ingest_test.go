@@ -6,6 +6,7 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/pmetric"
 
+	"github.com/binnacle-project/binnacle/internal/counts/meaning"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
@@ -67,27 +68,6 @@ func TestPlaces(t *testing.T) {
 	}
 }
 
-func TestMetricOf(t *testing.T) {
-	for _, tc := range []struct {
-		name, unit      string
-		ok, krakend     bool
-		client, seconds bool
-	}{
-		{"http.server.request.duration", "s", true, false, false, true},
-		{"http.client.request.duration", "s", true, false, true, true},
-		{"http.server.duration", "", true, true, false, true},
-		{"http.client.duration", "", true, true, true, true},
-		{"http.server.duration", "ms", true, false, false, false},
-		{"http.server.request.duration", "By", false, false, false, false},
-		{"krakend.backend.duration", "", false, false, false, false},
-	} {
-		m, ok := metricOf(tc.name, tc.unit)
-		if ok != tc.ok || ok && (m.krakend != tc.krakend || (m.signal == tally.Calls) != tc.client || (m.factor == 1) != tc.seconds) {
-			t.Errorf("metricOf(%s, %q): got %+v, %v", tc.name, tc.unit, m, ok)
-		}
-	}
-}
-
 // krakend-otel names port 80 whatever it is, under the newer names as well.
 func TestPortOfKrakend(t *testing.T) {
 	md := pmetric.NewMetrics()
@@ -100,9 +80,9 @@ func TestPortOfKrakend(t *testing.T) {
 		t.Fatal(err)
 	}
 	attrs := got.Resources[0].Metrics[0].Points[0].Key
-	how, _ := metricOf("http.client.request.duration", "s")
+	how, _ := meaning.Of("http.client.request.duration", "s")
 	for scope, want := range map[string]int{"io.krakend.krakend-otel": 0, "io.opentelemetry.http": 80} {
-		if got := placeOf(how.by(scope), attrs).port; got != want {
+		if got := placeOf(how.By(scope), attrs).port; got != want {
 			t.Errorf("port of a backend by %s: got %d; want %d", scope, got, want)
 		}
 	}

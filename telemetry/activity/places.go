@@ -2,6 +2,7 @@ package activity
 
 import (
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/meaning"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
@@ -13,7 +14,7 @@ type places struct {
 }
 
 type sentAttributes struct {
-	how   metric
+	how   meaning.Metric
 	attrs string
 }
 
@@ -27,7 +28,7 @@ type attributes struct {
 const maxSent, maxSentBytes = 4096, 512
 
 // attributesOf returns the cached entry of attrs, or a new one.
-func (ps *places) attributesOf(how metric, attrs wire.PointAttrs) *attributes {
+func (ps *places) attributesOf(how meaning.Metric, attrs wire.PointAttrs) *attributes {
 	if known := ps.sent[sentAttributes{how, string(attrs)}]; known != nil {
 		return known
 	}

@@ -3,8 +3,8 @@ package activity
 import (
 	"slices"
 
-	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
+	"github.com/binnacle-project/binnacle/internal/counts/meaning"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
@@ -12,16 +12,6 @@ import (
 // This file reads the products that have histograms of their own. Both those and the
 // conventions' are always followed, and the sender's role decides which of them count.
 // A declaration therefore counts from the next export on, and nothing from before it.
-
-// dialectOf returns the dialect of a resource.
-func dialectOf(rm *wire.Resource) *dialect.Dialect {
-	d := dialect.Conventions
-	for i := range rm.Metrics {
-		m := &rm.Metrics[i]
-		d = d.Or(dialect.OfMetric(m.Scope, m.Name, m.Unit))
-	}
-	return d
-}
 
 // assignRole updates the role and the group of s, and gives that group to the export.
 func (in *ingest) assignRole(s *sender, service string) {
@@ -44,12 +34,9 @@ func (in *ingest) ofProduct(m *wire.Metric) bool {
 func (in *ingest) productHistograms(rm *wire.Resource) {
 	for i := range in.dialect.Histograms {
 		h := &in.dialect.Histograms[i]
-		if h.Unless != "" && slices.ContainsFunc(rm.Metrics, func(m wire.Metric) bool { return m.Name == h.Unless }) {
+		how, ok := meaning.OfHistogram(h, rm)
+		if !ok {
 			continue
-		}
-		how := metric{factor: 1, histogram: h}
-		if h.Counts == dialect.Calls {
-			how.signal = tally.Calls
 		}
 		for _, m := range rm.Metrics {
 			if m.Name != h.Name {
@@ -64,19 +51,6 @@ func (in *ingest) productHistograms(rm *wire.Resource) {
 			in.metric(how, &m)
 		}
 	}
-}
-
-// productPlace is placeOf for a product's own histogram.
-func productPlace(m metric, attrs wire.PointAttrs) place {
-	h := m.histogram
-	p := place{
-		signal: m.signal, histogram: h, method: tally.Method(strAttr(attrs, h.Method)), status: min(max(intAttr(attrs, h.Status), 0), 999),
-		route: strAttr(attrs, h.Route), backend: binnacle.BackendID(strAttr(attrs, h.Backend)),
-	}
-	if p.outcome = binnacle.OutcomeOf(p.status, ""); m.signal == tally.Calls {
-		p.address = string(p.backend)
-	}
-	return p
 }
 
 // counted reports whether the sender's role counts the streams at p.

@@ -2,13 +2,14 @@ package activity
 
 import (
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/meaning"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
 // counter processes the points of a counter, as histograms of requests that took no time.
-func (in *ingest) counter(how metric, m *wire.Metric) {
-	in.process.sent = in.process.sent.With(how.signal)
+func (in *ingest) counter(how meaning.Metric, m *wire.Metric) {
+	in.process.sent = in.process.sent.With(how.Signal)
 	in.self.points.Add(len(m.Points))
 	for i := range m.Points {
 		dp := &m.Points[i]

@@ -1,0 +1,174 @@
+// Package meaning reads what the OTLP points of a gateway count, in each dialect. Live activity
+// and the store of traffic both ask it, so that they agree. Package dialect has the tables.
+package meaning
+
+import (
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/dialect"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/route"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/otlp/wire"
+)
+
+// Metric says how to interpret a duration histogram or a counter.
+type Metric struct {
+	Signal  tally.Signal
+	krakend bool // of krakend-otel: routes in gin's form, ports not to be trusted
+	// Factor turns its unit into seconds.
+	Factor float64
+	// Histogram is nil unless the metric is in the table of a product.
+	Histogram *dialect.Histogram
+}
+
+// Of recognizes the duration histograms and counters of both dialects. krakend-otel
+// sets no unit and means seconds; "ms" is what older OpenTelemetry SDKs sent
+// under the same names.
+//
+// Source: OpenTelemetry HTTP semantic conventions 1.23 and later; krakend-otel
+// v0.14.
+func Of(name, unit string) (Metric, bool) {
+	m := Metric{Factor: 1}
+	switch name {
+	case binnacle.MetricServerDuration:
+	case binnacle.MetricClientDuration:
+		m.Signal = tally.Calls
+	case binnacle.MetricKrakendServerDuration:
+		m.krakend = true
+	case binnacle.MetricKrakendClientDuration:
+		m.krakend, m.Signal = true, tally.Calls
+	default:
+		var ok bool
+		m.Signal, ok = tally.CounterOf(name)
+		return m, ok
+	}
+	switch unit {
+	case "s", "":
+	case "ms":
+		m.Factor = 1e-3
+		m.krakend = false
+	default:
+		return m, false
+	}
+	return m, true
+}
+
+// By adjusts m for the sending library. krakend-otel has the same quirks when it
+// uses the conventional metric names.
+func (m Metric) By(scope string) Metric {
+	m.krakend = m.krakend || dialect.OfScope(scope) == dialect.KrakenD
+	return m
+}
+
+// OfHistogram returns a row of a product's table, and false if another replaces it in rm.
+func OfHistogram(h *dialect.Histogram, rm *wire.Resource) (Metric, bool) {
+	m := Metric{Factor: 1, Histogram: h}
+	if h.Counts == dialect.Calls {
+		m.Signal = tally.Calls
+	}
+	return m, h.Unless == "" || !slices.ContainsFunc(rm.Metrics, func(m wire.Metric) bool { return m.Name == h.Unless })
+}
+
+// DialectOf returns the dialect of a resource.
+func DialectOf(rm *wire.Resource) *dialect.Dialect {
+	d := dialect.Conventions
+	for i := range rm.Metrics {
+		m := &rm.Metrics[i]
+		d = d.Or(dialect.OfMetric(m.Scope, m.Name, m.Unit))
+	}
+	return d
+}
+
+// Key reads the attributes of a point. The route of a call is the gateway's route that made it, and
+// the backend of a response the one to which its route leads, if the sender says so.
+func (m Metric) Key(attrs wire.PointAttrs) (k tally.Key) {
+	if h := m.Histogram; h != nil {
+		k = tally.Key{Method: Text(attrs, h.Method), Status: number(attrs, h.Status), Route: Text(attrs, h.Route), Backend: binnacle.BackendID(Text(attrs, h.Backend))}
+	} else {
+		k = m.conventionalKey(attrs)
+	}
+	k.Method, k.Outcome, k.Status = tally.Method(k.Method), binnacle.OutcomeOf(k.Status, k.ErrorType), min(max(k.Status, 0), 999)
+	return k
+}
+
+func (m Metric) conventionalKey(attrs wire.PointAttrs) tally.Key {
+	k := tally.Key{
+		Method: Text(attrs, "http.request.method", "http.method"), Route: route.Template(Text(attrs, "http.route")),
+		Status: number(attrs, "http.response.status_code", "http.status_code"), ErrorType: Text(attrs, "error.type"),
+		Reason: reason.Reason(Text(attrs, reason.Attribute)),
+	}
+	if !m.Signal.OfCalls() {
+		return k
+	}
+	if address, port := m.Host(attrs); address != "" {
+		k.Backend = binnacle.MakeBackendID(address, port)
+	}
+	// Our gateway names its own route; krakend-otel's http.route of a call is the backend's pattern.
+	if own := route.Template(Text(attrs, "krakend.endpoint.route")); own != "" || m.krakend {
+		k.Route = own
+	}
+	return k
+}
+
+// Host returns where a call went. An unknown port is 0.
+func (m Metric) Host(attrs wire.PointAttrs) (address string, port int) {
+	if m.Histogram != nil {
+		return Text(attrs, m.Histogram.Backend), 0
+	}
+	// krakend-otel v0.14 says 80 for whatever it cannot read, which is every
+	// port: an inverted test in its transport metrics.
+	if port = number(attrs, "server.port", "net.peer.port"); m.krakend && port == 80 || port < 0 || port > math.MaxUint16 {
+		port = 0
+	}
+	return Text(attrs, "server.address", "net.peer.name"), port
+}
+
+// maxAttribute limits the length of an attribute value, which a gateway's client may
+// control.
+const maxAttribute = 256
+
+// lookup is the attributes of a resource or a point.
+type lookup interface {
+	Get(key string) (wire.Value, bool)
+}
+
+// Text returns a bounded copy of the first of some attributes that is set.
+func Text[A lookup](attrs A, names ...string) string {
+	for _, name := range names {
+		if v, ok := attrs.Get(name); ok {
+			return strings.ToValidUTF8(clip(v.View()), "\uFFFD")
+		}
+	}
+	return ""
+}
+
+func clip(s string) string {
+	if len(s) > maxAttribute {
+		s = s[:maxAttribute]
+	}
+	return strings.Clone(s) // do not hold the request's buffer
+}
+
+func number(attrs wire.PointAttrs, names ...string) int {
+	for _, name := range names {
+		v, ok := attrs.Get(name)
+		if !ok {
+			continue
+		}
+		switch v.Type {
+		case wire.Int:
+			return int(v.Int())
+		case wire.Double:
+			return int(v.Double())
+		case wire.Str:
+			n, _ := strconv.Atoi(v.View())
+			return n
+		}
+	}
+	return 0
+}
