@@ -1,21 +1,21 @@
 package tally
 
 import (
+	"cmp"
 	"context"
-	"fmt"
-	"strings"
 	"time"
 
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/promql"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
 )
 
 // Step is the interval at which roll-ups are written and nodes export.
 const Step = 10 * time.Second
 
-// Metrics evaluates PromQL. It may also implement Sources, Local and Progress.
+// Metrics evaluates PromQL. It may also implement Stored, Sources, Local and Progress.
 type Metrics interface {
 	Query(ctx context.Context, expr string, at time.Time) (promql.Vector, error)
 	QueryRange(ctx context.Context, expr string, start, end time.Time, step time.Duration) (promql.Matrix, error)
@@ -47,9 +47,11 @@ const (
 	ByNode
 	ByEndpoint
 	ByBackend
-	// ByConsumer and ByRevision are for a UsageQuery.
+	// ByConsumer is only for a UsageQuery, and ByStatus and ByReason are not.
 	ByConsumer
 	ByRevision
+	ByStatus
+	ByReason
 )
 
 // Scope selects traffic. Empty fields select everything.
@@ -66,6 +68,9 @@ type Scope struct {
 	Calls         bool
 	Backend       binnacle.BackendID
 	Method, Route string
+	// Status and Reason select one of each.
+	Status int
+	Reason reason.Reason
 }
 
 // Query says what to read. The range is (Since, Until].
@@ -74,7 +79,7 @@ type Query struct {
 	By           By
 	Since, Until time.Time
 	// Reasons reads the failures. Blame does so with their nodes, and with the backends that are
-	// to blame; it does not select by revision.
+	// to blame.
 	Reasons, Blame bool
 	// AllStatuses adds the statuses below 400. Its cost grows with nodes times endpoints.
 	AllStatuses bool
@@ -89,6 +94,8 @@ type Reader struct {
 	Metrics Metrics
 	// Recent shares results among reads that end at the newest step. It may be nil.
 	Recent *Recent
+	// OfService says that the queries name a sender that is no gateway. Only its roll-ups have its requests.
+	OfService bool
 }
 
 // reading is one query while it is being answered.
@@ -108,33 +115,68 @@ func (r Reader) begin(q Query) *reading {
 }
 
 // Read returns exact counts, also over restarts and rollouts.
-func (r Reader) Read(ctx context.Context, q Query) (t Tally, err error) {
-	rd := r.begin(q)
+func (r Reader) Read(ctx context.Context, q Query) (Tally, error) {
 	if !q.Since.Before(q.Until) {
-		return t, nil
+		return Tally{}, nil
 	}
-	if p, ok := r.Metrics.(Progress); ok {
-		// It is asked first, and kept with the results that are shared.
-		since, err := shared(ctx, rd, "incomplete "+string(q.Group), func() (time.Time, error) { return p.IncompleteSince(q.Group), nil })
-		if err != nil {
-			return t, err
-		}
-		if since.Before(q.Until) {
-			t.IncompleteSince = since
-		}
+	steps, err := r.ReadSteps(ctx, q, []time.Time{q.Since, q.Until})
+	if err != nil {
+		return Tally{}, err
 	}
-	for _, part := range []struct {
-		wanted bool
-		read   func(context.Context) error
-	}{{true, rd.readTotals}, {q.Reasons || q.Blame, rd.readReasons}, {q.AllStatuses, rd.readSuccesses}, {q.Latency, rd.readLatency}} {
-		if part.wanted {
-			if err := part.read(ctx); err != nil {
-				return Tally{}, err
+	return steps[0], nil
+}
+
+// ReadSteps is Read for each range between two edges, in place of the range of q.
+func (r Reader) ReadSteps(ctx context.Context, q Query, edges []time.Time) ([]Tally, error) {
+	q.Since, q.Until = edges[0], edges[len(edges)-1]
+	asked, byReason := r.begin(q), q.By&ByReason != 0 || q.Reason != ""
+	if q.Reasons = q.Reasons || byReason; byReason && !q.Calls {
+		q.By |= ByStatus // Most statuses have one reason, which then has their latency.
+	}
+	// It is asked first, and kept with the results that are shared.
+	incomplete, err := shared(ctx, asked, "incomplete "+string(q.Group), func() (time.Time, error) { return r.incompleteSince(q.Group), nil })
+	if err != nil {
+		return nil, err
+	}
+	steps, readings := make([]Tally, len(edges)-1), make([]*reading, len(edges)-1)
+	for i := range steps {
+		readings[i] = r.begin(q)
+		if steps[i].Rows = readings[i].rows; incomplete.Before(edges[i+1]) {
+			steps[i].IncompleteSince = incomplete
+		}
+		for _, part := range r.elsewhere(edges[i], edges[i+1]) {
+			old := *readings[i]
+			if old.Since, old.Until = part[0], part[1]; !old.Until.Equal(q.Until) {
+				old.Recent = nil
 			}
+			if err := old.readSeries(ctx); err != nil {
+				return nil, err
+			}
+			totals, _ := old.rollups()
+			steps[i].NoRevisions = old.needsRevision() && (totals == "" || q.Calls && q.Blame) && len(old.rows) > 0
 		}
 	}
-	t.Rows = rd.rows
-	return t, nil
+	if store := r.Store(); store != nil {
+		if err := (stored{readings[0], store, readings, edges}).read(ctx); err != nil {
+			return nil, err
+		}
+	}
+	for i := 0; byReason && i < len(steps); i++ {
+		steps[i].Rows, steps[i].NoLatency = asked.splitByReason(steps[i].Rows)
+	}
+	return steps, nil
+}
+
+func (r Reader) incompleteSince(g binnacle.Group) (since time.Time) {
+	if p, ok := r.Metrics.(Progress); ok {
+		since = p.IncompleteSince(g)
+	}
+	if store := r.Store(); store != nil {
+		if waits := store.IncompleteSince(g); since.IsZero() || !waits.IsZero() && waits.Before(since) {
+			since = waits
+		}
+	}
+	return since
 }
 
 // Counter returns the increase of each series of a gateway's own counter within the scope and
@@ -157,6 +199,12 @@ func (r *reading) keyOf(k Key) (row Key) {
 	if r.By&ByBackend != 0 {
 		row.Backend = k.Backend
 	}
+	if r.By&ByRevision != 0 {
+		row.Revision = k.Revision
+	}
+	if r.By&ByStatus != 0 {
+		row.Status = k.Status
+	}
 	return row
 }
 
@@ -175,80 +223,9 @@ func (r *reading) needsEndpoint() bool {
 	return r.By&ByEndpoint != 0 || r.Route != "" || r.Method != "" && !r.Calls
 }
 
-// rollups returns the histogram and the counter that have the labels which the query needs.
-// Either is empty if there is none.
-func (r *reading) rollups() (totals, irregular string) {
-	switch {
-	case r.Calls && r.needsEndpoint():
-		return "", ""
-	case r.Calls && r.Smoothed && !r.needsNode():
-		return binnacle.RollupBackend, binnacle.RollupFailedCalls
-	case r.Calls:
-		return binnacle.RollupNodeBackend, binnacle.RollupFailedCalls
-	case r.needsNode() && r.needsEndpoint():
-	case r.needsNode():
-		totals, irregular = binnacle.RollupNode, binnacle.RollupNodeIrregular
-	default:
-		totals, irregular = binnacle.RollupEndpoint, binnacle.RollupEndpointIrregular
-	}
-	if r.Blame {
-		irregular = binnacle.RollupFailedRequests
-	}
-	return totals, irregular
-}
+func (r *reading) needsStatus() bool { return r.By&ByStatus != 0 || r.Status != 0 }
 
-func (r *reading) readTotals(ctx context.Context) (err error) {
-	var totals []Count
-	if rollup, _ := r.rollups(); rollup != "" {
-		totals, err = r.counts(ctx, r.Calls, rollup+"_count")
-	} else {
-		totals, err = r.own().responses(ctx, r.Calls)
-	}
-	for _, c := range totals {
-		if c.N > 0 {
-			r.row(c.Key).Outcomes[c.Outcome] += c.N
-		}
-	}
-	return err
-}
-
-func (r *reading) readSuccesses(ctx context.Context) error {
-	responses, err := r.own().responses(ctx, r.Calls)
-	for _, c := range responses {
-		if c.N > 0 && c.Status > 0 && c.Status < 400 {
-			r.row(c.Key).Statuses[c.Status] += c.N
-		}
-	}
-	return err
-}
-
-// readReasons reads the counters for the time that they cover, and explains the rest from the
-// gateways' own series.
-func (r *reading) readReasons(ctx context.Context) error {
-	_, rollup := r.rollups()
-	before, counted := r.own(), *r
-	if p, ok := r.Metrics.(Progress); ok && p.CountedSince().After(r.Since) {
-		counted.Since = p.CountedSince()
-	}
-	if rollup != "" && counted.Since.Before(r.Until) {
-		before.Until = counted.Since
-		counts, err := counted.counts(ctx, r.Calls, rollup)
-		if err != nil {
-			return err
-		}
-		var statuses []Count
-		if r.Calls {
-			if statuses, err = counted.counts(ctx, true, binnacle.RollupErrorStatuses); err != nil {
-				return err
-			}
-		}
-		r.addIrregular(counts, statuses)
-	}
-	if !before.Since.Before(before.Until) {
-		return nil
-	}
-	return before.explainOwn(ctx)
-}
+func (r *reading) needsRevision() bool { return r.By&ByRevision != 0 || r.Revision != nil }
 
 // addIrregular adds the results of a Report to the rows.
 func (r *reading) addIrregular(counts, callStatuses []Count) {
@@ -274,123 +251,11 @@ func (r *reading) addIrregular(counts, callStatuses []Count) {
 	}
 }
 
-// own returns the reading of the gateways' own series. It adds to the same rows.
-func (r *reading) own() *reading {
-	own := *r
-	if r.RevisionSince.After(r.Since) {
-		own.Since = r.RevisionSince
-	}
-	if own.Revision = nil; len(r.RevisionNodes) > 0 {
-		own.Nodes = r.RevisionNodes
-	}
-	return &own
-}
-
-// explainOwn does for the gateways' own series what package activity does for each export.
-func (r *reading) explainOwn(ctx context.Context) error {
-	type process struct {
-		Report
-		sent Signals
-	}
-	type call struct {
-		backend binnacle.BackendID
-		route   string
-	}
-	processes, called := map[Key]*process{}, map[call]bool{}
-	for s := range NumSignals {
-		// The reported reasons of calls have no route, so those of one route are derived.
-		if r.Calls && (!s.OfCalls() || s == FailedCalls && r.needsEndpoint()) {
-			continue
-		}
-		counts, err := r.signal(ctx, s)
-		if err != nil {
-			return err
-		}
-		for _, c := range counts {
-			id := Key{Node: c.Node, Process: c.Process}
-			if processes[id] == nil {
-				processes[id] = &process{}
-			}
-			processes[id].sent = processes[id].sent.With(s)
-			if processes[id].Add(s, c); s == Calls {
-				called[call{c.Backend, c.Route}] = true
-			}
-		}
-	}
-	for _, p := range processes {
-		p.Explain(p.sent, func(b binnacle.BackendID, route string) bool { return called[call{b, route}] })
-		if r.Calls {
-			r.addIrregular(p.FailedCalls, p.ErrorStatuses)
-		} else {
-			r.addIrregular(p.Irregular, nil)
-		}
-	}
-	return nil
-}
-
-func (r *reading) signal(ctx context.Context, s Signal) ([]Count, error) {
-	switch s {
-	case Responses:
-		return r.responses(ctx, false, LabelStatus+`!~"[12].."`, labelOldStatus+`!~"[12].."`)
-	case Calls:
-		return r.responses(ctx, true)
-	}
-	return r.counts(ctx, s.OfCalls(), counters[s].stored)
-}
-
-// readLatency adds histograms to the rows, from a roll-up or else from the gateways' own series.
-func (r *reading) readLatency(ctx context.Context) error {
-	rollup, _ := r.rollups()
-	selectors := []string{r.selector(r.Calls, rollup, binnacle.LabelOutcome+`!="`+binnacle.Limited.String()+`"`)}
-	if rollup == "" {
-		const served = labelErrorType + `!="` + binnacle.ErrorTypeLimit + `"`
-		ours, stock := durations(r.Calls)
-		r = r.own()
-		selectors = []string{r.selector(r.Calls, ours, OfGateways, served), r.selector(r.Calls, stock, OfGateways)}
-	}
-	// The window takes in the sample before the range. Only a bake begins between two steps,
-	// and it has a sample every two seconds.
-	window := r.length() + Step
-	if !r.Since.Truncate(Step).Equal(r.Since) {
-		window = r.length() + 2*time.Second
-	}
-	for _, selector := range selectors {
-		if len(r.rows) == 0 {
-			break
-		}
-		v, err := r.query(ctx, fmt.Sprintf("sum by (%s) (increase(%s[%s]))", r.latencyLabels(), selector, promDuration(window)))
-		if err != nil {
-			return err
-		}
-		for _, sample := range v {
-			k := keyOfLabels(sample.Metric)
-			if row := r.rows[r.keyOf(k)]; row != nil && sample.H != nil && r.selects(r.Calls, k) {
-				row.Latency = merge(row.Latency, sample.H)
-			}
-		}
-	}
-	return nil
-}
-
-// latencyLabels returns the labels that keyOf and selects need.
-func (r *reading) latencyLabels() string {
-	names := []string{binnacle.LabelGroup}
-	if r.By&ByNode != 0 {
-		names = append(names, binnacle.LabelInstance)
-	}
-	if r.Calls {
-		names = append(names, LabelAddress, LabelPort, LabelRoute, labelStockRoute)
-	} else if r.needsEndpoint() {
-		names = append(names, LabelMethod, labelOldMethod, LabelRoute)
-	}
-	return strings.Join(names, ",")
-}
-
-// merge adds two histograms, of which a may be nil. If their kinds of buckets differ, it returns
+// merge adds two histograms, which may be nil. If their kinds of buckets differ, it returns
 // the one with more requests.
 func merge(a, b *histogram.FloatHistogram) *histogram.FloatHistogram {
-	if a == nil {
-		return b
+	if a == nil || b == nil {
+		return cmp.Or(a, b)
 	}
 	if sum, _, _, err := a.Copy().Add(b); err == nil {
 		return sum

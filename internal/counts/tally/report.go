@@ -33,6 +33,17 @@ const (
 	NumSignals
 )
 
+// The signals that only a Store has. It stores the numbers of all signals.
+const (
+	// NoSignal marks what is not counted.
+	NoSignal Signal = 128 + iota
+	// ExplainedResponses and ExplainedCalls are Report.Irregular and Report.FailedCalls.
+	ExplainedResponses
+	ExplainedCalls
+	// AllResponses has no routes. What Responses lack of it had none.
+	AllResponses
+)
+
 // OfCalls reports whether s counts calls to backends, and not requests of clients.
 func (s Signal) OfCalls() bool { return s == Calls || s == FailedCalls || s >= Canceled }
 

@@ -99,7 +99,7 @@ func Method(s string) string {
 func (r *reading) selector(calls bool, metric string, matchers ...string) string {
 	if r.Group != "" {
 		matchers = append(matchers, equal(binnacle.LabelGroup, string(r.Group)))
-	} else if r.By == 0 && r.Nodes == nil && r.Route == "" && !r.Calls { // the total of the cluster
+	} else if r.ofCluster() {
 		matchers = append(matchers, dialect.NoProxies)
 	}
 	if r.Revision != nil && !slices.Contains(withoutRevision, metric) {
@@ -124,6 +124,9 @@ var withoutRevision = []string{binnacle.RollupFailedRequests, binnacle.RollupFai
 // selects reports whether k meets the conditions that selector leaves open. Calls without a
 // route pass, because the counter of failed calls has none.
 func (r *reading) selects(calls bool, k Key) bool {
+	if r.Status != 0 && k.Status != r.Status && calls == r.Calls {
+		return false
+	}
 	if !calls {
 		return r.Method == "" || k.Method == r.Method
 	}

@@ -2,10 +2,9 @@
 // their reasons and the backends to blame (Report), and reads the count for any scope and range
 // (Reader).
 //
-// Package activity explains each export as it arrives, and stores the result as roll-ups. The
-// Reader reads those. It reads the gateways' own series only for labels that no roll-up has,
-// and for the time before reasons were counted. The traffic API and gates use it, and
-// incidents get the same counts as they arrive (Export).
+// The Reader reads the store of traffic. For the time before that store, and without one, it reads
+// the roll-ups and the gateways' own series. The traffic API and gates use it, and incidents get
+// the same counts as they arrive (Export).
 package tally
 
 import (
@@ -68,6 +67,10 @@ type Tally struct {
 	// IncompleteSince is set while nodes have yet to deliver telemetry of the range. Counts
 	// before it are whole.
 	IncompleteSince time.Time
+	// NoRevisions says that some counts could not be selected or told apart by revision.
+	NoRevisions bool
+	// NoLatency says that some rows lack it, because their reason shares a status with another.
+	NoLatency bool
 }
 
 // Row is the traffic of one key.
@@ -80,7 +83,7 @@ type Row struct {
 	// Empty and Redirects are not read with Query.Blame.
 	Empty, Redirects float64
 	// Latency needs Query.Latency, and may be nil. It leaves out limited requests. Its
-	// proportions are right, but its counts are extrapolated.
+	// proportions are right, but its counts can be extrapolated.
 	Latency *histogram.FloatHistogram
 }
 

@@ -1,0 +1,187 @@
+package tally
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"time"
+
+	"github.com/prometheus/prometheus/model/histogram"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/dialect"
+)
+
+// Store is the store of traffic. See trafficdb.DB.
+type Store interface {
+	Sum(context.Context, Selection) ([]Sum, error)
+	Created() time.Time
+	Elsewhere(since, until time.Time) [][2]time.Time
+	Resolution(at time.Time) time.Duration
+	Reported(selects func(binnacle.Group, binnacle.NodeID) bool) time.Time
+	IncompleteSince(binnacle.Group) time.Time
+}
+
+// Stored is a Metrics with a Store.
+type Stored interface {
+	// Traffic may return nil.
+	Traffic() Store
+}
+
+// A Selection asks a Store for one signal, in each range between two edges.
+type Selection struct {
+	Signal Signal
+	Edges  []time.Time
+	// Selects chooses gateways. Sender gets their group, node and revision, and Place the other
+	// fields. Both return those that tell sums apart, and whether the key is selected.
+	Selects func(binnacle.Group, binnacle.NodeID) bool
+	Sender  func(k Key, managed bool) (Key, bool)
+	Place   func(Key) (Key, bool)
+	// Nodes and Endpoints say that these functions need them.
+	Nodes, Endpoints, Latency bool
+}
+
+// A Sum is the traffic of one key in one range of a Selection.
+type Sum struct {
+	Count
+	Step    int
+	Latency *histogram.FloatHistogram
+}
+
+// Store returns the store of traffic, or nil.
+func (r Reader) Store() Store {
+	if s, ok := r.Metrics.(Stored); ok && !r.OfService {
+		return s.Traffic()
+	}
+	return nil
+}
+
+// storedSince returns the time before which the store is not read. A remote engine has what was
+// before it, even if this manager has never seen that.
+func (r Reader) storedSince() (since time.Time) {
+	if _, remote := r.Metrics.(Sources); remote {
+		if store := r.Store(); store.Elsewhere(time.Unix(0, 0), store.Created()) == nil {
+			return store.Created().Truncate(Step)
+		}
+	}
+	return since
+}
+
+// elsewhere returns the parts of a range that the store does not have.
+func (r Reader) elsewhere(since, until time.Time) [][2]time.Time {
+	if r.Store() == nil || !until.After(r.storedSince()) {
+		return [][2]time.Time{{since, until}}
+	}
+	parts := r.Store().Elsewhere(since, until)
+	if from := r.storedSince(); since.Before(from) {
+		parts = append(parts, [2]time.Time{since, from})
+	}
+	return parts
+}
+
+// Selects reports whether q counts a gateway.
+func (q *Query) Selects(g binnacle.Group, id binnacle.NodeID) bool {
+	return (g == q.Group || q.Group == "" && !(dialect.IsProxy(g) && q.ofCluster())) && (q.Nodes == nil || slices.Contains(q.Nodes, id))
+}
+
+// ofCluster reports whether q would add a proxy's requests to those of the gateways behind it.
+func (q *Query) ofCluster() bool {
+	return q.By&(ByGroup|ByNode|ByEndpoint) == 0 && q.Nodes == nil && q.Route == "" && !q.Calls
+}
+
+// stored reads all steps of a query from a Store.
+type stored struct {
+	*reading
+	store Store
+	steps []*reading
+	edges []time.Time
+}
+
+func (s stored) read(ctx context.Context) error {
+	totals, explained, reasons := Responses, ExplainedResponses, s.Reasons || s.Blame
+	if s.Calls {
+		totals, explained = Calls, ExplainedCalls
+	}
+	sums, err := s.sums(ctx, totals, false)
+	for _, sum := range sums {
+		row := s.steps[sum.Step].row(sum.Key)
+		if row.Outcomes[sum.Outcome] += sum.N; sum.Outcome != binnacle.Limited {
+			row.Latency = merge(row.Latency, sum.Latency)
+		}
+		// The other statuses of requests come with their reasons.
+		if success := sum.Status > 0 && sum.Status < 400; success && s.AllStatuses || !success && s.Calls && reasons {
+			row.Statuses[sum.Status] += sum.N
+		}
+	}
+	if err != nil || !reasons {
+		return err
+	}
+	if s.Calls && (s.needsEndpoint() || s.needsStatus()) {
+		return s.deriveReasons(ctx)
+	}
+	sums, err = s.sums(ctx, explained, true)
+	for _, sum := range sums {
+		s.steps[sum.Step].addIrregular([]Count{sum.Count}, nil)
+	}
+	return err
+}
+
+// deriveReasons explains failed calls by their statuses, because reported reasons have neither
+// those nor routes.
+func (s stored) deriveReasons(ctx context.Context) error {
+	type source struct {
+		step int
+		node binnacle.NodeID
+	}
+	reports := map[source]*Report{}
+	for _, signal := range []Signal{Calls, StockTimeouts, StockCanceled} {
+		sums, err := s.sums(ctx, signal, true)
+		if err != nil {
+			return err
+		}
+		for _, sum := range sums {
+			from := source{sum.Step, sum.Node}
+			if reports[from] == nil {
+				reports[from] = new(Report)
+			}
+			reports[from].Add(signal, sum.Count)
+		}
+	}
+	for from, report := range reports {
+		report.explainCalls(false)
+		s.steps[from.step].addIrregular(report.FailedCalls, nil)
+	}
+	return nil
+}
+
+// sums reads totals, or failures with what explains them. Callers must not change the result.
+func (s stored) sums(ctx context.Context, signal Signal, failures bool) ([]Sum, error) {
+	blame := failures && s.Blame
+	sel := Selection{
+		Signal: signal, Edges: slices.Clone(s.edges), Selects: s.Selects,
+		Nodes: s.needsNode() || blame, Endpoints: s.needsEndpoint(), Latency: s.Latency && !failures,
+		Sender: func(k Key, managed bool) (Key, bool) {
+			key := s.keyOf(k)
+			if blame {
+				key.Node = k.Node
+			}
+			return key, s.Revision == nil || managed && k.Revision == *s.Revision
+		},
+		Place: func(k Key) (Key, bool) {
+			selected := s.selects(s.Calls, k) && (s.Route == "" || k.Route == s.Route || s.Calls && k.Route == "" && s.Backend != "")
+			key := s.keyOf(k)
+			if key.Outcome, key.Status = k.Outcome, k.Status; failures {
+				key.Backend, key.ErrorType, key.Reason, key.Derived, key.Empty = k.Backend, k.ErrorType, k.Reason, k.Derived, k.Empty
+			}
+			return key, selected && !(failures && signal == Calls && k.Outcome == binnacle.OK)
+		},
+	}
+	for i, from := 0, s.storedSince(); i < len(sel.Edges) && sel.Edges[i].Before(from); i++ {
+		sel.Edges[i] = from
+	}
+	id, err := json.Marshal([]any{signal, failures, len(s.edges), s.Query})
+	if err != nil {
+		return nil, err
+	}
+	return shared(ctx, s.reading, string(id), func() ([]Sum, error) { return s.store.Sum(ctx, sel) })
+}

@@ -1,0 +1,185 @@
+package trafficdb
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+)
+
+// What is kept for how long. Each is kept at least as long as the one before.
+const (
+	stepsKept  = iota // the smaller cubes of minutes; nothing older is written
+	detailKept        // minutes and five minutes
+	hoursKept
+	daysKept
+	numKept
+)
+
+const (
+	// minDetail covers the spools of nodes.
+	minDetail = 7 * hour
+	maxSteps  = 2 * day
+	// minHours covers a month in any time zone.
+	minHours = 35 * day
+)
+
+// expire deletes what is older than its retention at now.
+func (db *DB) expire(now int64) error {
+	detail := max(db.o.Retention.Milliseconds(), minDetail)
+	history := max(db.o.History.Milliseconds(), detail)
+	return db.deleteBefore([numKept]int64{now - min(detail, maxSteps), now - detail, now - min(max(detail, minHours), history), now - history})
+}
+
+// Shrink deletes the oldest tenth of the detail, to make room. When two hours of it are left, it
+// goes on with hours and days. It reports whether there was anything to delete.
+func (db *DB) Shrink(ctx context.Context) (shrunk bool, _ error) {
+	now := time.Now().UnixMilli()
+	for kind := detailKept; kind < numKept && !shrunk; kind++ {
+		before := db.currentMeta().kept
+		oldest, unit := max(before[kind], db.oldest()), day
+		if kind == detailKept {
+			unit = hour
+		}
+		var from [numKept]int64
+		for k := range kind + 1 {
+			from[k] = min(oldest+max((now-oldest)/10, unit), now-2*hour)
+		}
+		if err := db.deleteBefore(from); err != nil {
+			return false, err
+		}
+		shrunk = db.currentMeta().kept[kind] > oldest
+	}
+	if !shrunk {
+		return false, nil
+	}
+	return true, db.use(func() (err error) {
+		m := db.currentMeta()
+		for lower, upper := range m.expired {
+			err = cmp.Or(err, db.pebble.Compact(ctx, lower, upper, false))
+		}
+		return err
+	})
+}
+
+// oldest returns a time before all rows.
+func (db *DB) oldest() int64 {
+	db.mu.Lock()
+	defer db.mu.Unlock()
+	oldest := time.Now().UnixMilli()
+	for _, p := range db.processes {
+		if p != nil && !p.isCohort() {
+			oldest = min(oldest, p.oldest)
+		}
+	}
+	return oldest
+}
+
+// OldestDetail returns the time from which there are samples.
+func (db *DB) OldestDetail() time.Time {
+	return time.UnixMilli(max(db.oldest(), db.currentMeta().kept[detailKept]))
+}
+
+// expired yields the ranges of blocks that are not kept, but for totals.
+func (m *meta) expired(yield func(lower, upper []byte) bool) {
+	for t, kind := range [numTiers]int{detailKept, detailKept, hoursKept, daysKept} {
+		for c := range fresh {
+			from := m.kept[kind]
+			if tier(t) == minutes && c != full {
+				from = m.kept[stepsKept]
+			}
+			if from > 0 && !yield(firstKey(tier(t), c, 0), firstKey(tier(t), c, from)) {
+				return
+			}
+		}
+	}
+}
+
+// deleteBefore moves the times from which things are kept. It spares what a fold still needs.
+func (db *DB) deleteBefore(from [numKept]int64) error {
+	return db.change(func() error {
+		r, err := db.newReaderLocked(context.Background())
+		if err != nil {
+			return err
+		}
+		defer r.close()
+		kept := db.meta.kept
+		for kind, t := range [numKept]tier{hours, hours, days, days} {
+			if len(r.dirty[t]) > 0 {
+				from[kind] = min(from[kind], r.dirty[t][0])
+			}
+			kept[kind] = max(kept[kind], floor(from[kind], lengths[t]))
+		}
+		if kept == db.meta.kept && db.o.Full() {
+			return nil
+		}
+		// The oldest samples begin with these totals, so expiry changes none.
+		base, err := r.totalsBefore(kept[detailKept])
+		if err != nil {
+			return err
+		}
+		b := batch{db.pebble.NewBatch()}
+		if db.meta.exemplars > uint64(db.o.MaxExemplars) {
+			b.deleteRange([]byte{keyExemplar}, db.oldestExemplar(&db.meta))
+		}
+		if kept != db.meta.kept {
+			db.meta.kept = kept
+			for lower, upper := range db.meta.expired {
+				b.deleteRange(lower, upper)
+			}
+			if base.start > 0 {
+				b.deleteRange(firstKey(days, totals, 0), firstKey(days, totals, base.start))
+			}
+			db.expireNamesLocked(b)
+		}
+		return db.commitLocked(b)
+	})
+}
+
+// expireNamesLocked forgets the shapes and processes that no row has any more. Near the limit it
+// also forgets those that only the history has, because new traffic matters more.
+func (db *DB) expireNamesLocked(b batch) {
+	before := func(n int) int64 {
+		if n > db.o.MaxNames*9/10 {
+			return db.meta.kept[detailKept] - day
+		}
+		return db.meta.kept[daysKept] - day
+	}
+	old, from := db.shapes.byID, before(len(db.shapes.byIdentity))
+	if slices.ContainsFunc(old, func(s *Shape) bool { return s != nil && s.usedOn < from }) {
+		db.shapes = newShapes(uint32(len(old)))
+		clear(db.explained)
+		for _, s := range old {
+			if s != nil && s.usedOn < from {
+				b.delete(numberedKey(keyShape, s.id))
+			} else if s != nil {
+				db.shapes.add(s)
+			}
+		}
+	}
+	from = before(len(db.senders))
+	for id, p := range db.processes {
+		if p != nil && !p.isCohort() && p.live == nil && p.newest < from {
+			b.delete(numberedKey(keyProcess, p.id))
+			db.processes[id], db.meta.forgotten = nil, max(db.meta.forgotten, p.newest+1)
+		}
+	}
+	maps.DeleteFunc(db.senders, func(_ string, p *process) bool { return db.processes[p.id] == nil })
+}
+
+// Resolution returns the length of the finest steps that are kept of a time.
+func (db *DB) Resolution(at time.Time) time.Duration {
+	m := db.currentMeta()
+	return time.Duration(m.resolution(at.UnixMilli())) * time.Millisecond
+}
+
+func (m *meta) resolution(at int64) int64 {
+	switch {
+	case at >= m.kept[detailKept], m.created >= m.kept[stepsKept]: // Nothing has expired yet.
+		return step
+	case at >= m.kept[hoursKept]:
+		return hour
+	}
+	return day
+}

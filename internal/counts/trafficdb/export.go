@@ -1,0 +1,74 @@
+package trafficdb
+
+import (
+	"errors"
+	"math"
+
+	"github.com/binnacle-project/binnacle"
+)
+
+// Export describes what one process has sent at once.
+type Export struct {
+	Sender
+	Revision binnacle.Revision
+	// Time is that of its points, and Start the earliest of their start times, or 0.
+	Start, Time int64
+	// Readmitted is when the node got a new ID. What its streams had by then is counted under the old one.
+	Readmitted int64
+	Budget     Budget
+}
+
+// A Budget limits the streams of a sender. It must be comparable.
+type Budget interface {
+	// Admit returns an error if there is no room for one more.
+	Admit() error
+	// Add changes their number.
+	Add(streams int)
+}
+
+// Form says how a metric was exported.
+type Form struct {
+	// Sparse says that unchanged points are left out, and Delta that points are increases.
+	Sparse, Delta bool
+	// Hidden says that the TSDB has the points, so they are only counted. Delta requires it.
+	Hidden bool
+	// ExactStart says that another start time means another process. Replicas can share their labels.
+	ExactStart bool
+}
+
+// A Point is a data point.
+type Point struct {
+	Start, Time int64
+	// Stale says that the sender has no value.
+	Stale bool
+	Value
+}
+
+// Inherited is a point that was stored elsewhere.
+type Inherited struct {
+	Time int64
+	// Number is the value of a counter, or the sum of a histogram.
+	Number float64
+	packed
+}
+
+// SetHistogram sets the count and the buckets.
+func (p *Inherited) SetHistogram(v *Value) { p.packed = new(arena).pack(v) }
+
+// Units returns a sum or a counter as a Value has it, and whether that loses no more than Shape.Micro allows.
+func Units(v float64, micro bool) (n uint64, exact bool) {
+	if micro {
+		v = math.Round(v * 1e6)
+	}
+	if !(math.Abs(v) < 1<<62) {
+		return 0, false
+	}
+	return uint64(int64(v)), v == math.Trunc(v)
+}
+
+var (
+	// ErrCollision says that an export has two points for one series and time.
+	ErrCollision = errors.New("two points have the same series and time")
+	// ErrFull is wrapped by the error for a shape or process beyond Options.MaxNames.
+	ErrFull = errors.New("the store of traffic is at its limit")
+)

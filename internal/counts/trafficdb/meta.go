@@ -1,0 +1,147 @@
+package trafficdb
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// meta is what the store knows of itself. Each batch stores it.
+type meta struct {
+	created, alive int64 // when it was first and last open
+	// damaged is when it last lost rows. Processes whose newest export is before forgotten have no totals.
+	damaged, forgotten int64
+	kept               [numKept]int64
+	serial, exemplars  uint64
+	// IDs are not used again. Processes before firstProcess have missed exports, and get no more.
+	nextShape, nextProcess, firstProcess uint32
+	// elsewhere has the times whose traffic was stored without it, in order.
+	elsewhere [][2]int64
+}
+
+// switched returns when the store last took over, or 0 if it has all traffic.
+func (m *meta) switched() int64 {
+	if len(m.elsewhere) == 0 {
+		return 0
+	}
+	return m.elsewhere[len(m.elsewhere)-1][1]
+}
+
+// covers reports whether the store has all traffic of (from, to].
+func (m *meta) covers(from, to int64) bool {
+	return !slices.ContainsFunc(m.elsewhere, func(e [2]int64) bool { return e[0] < to && from < e[1] })
+}
+
+func (m *meta) encode(out output) output {
+	for _, t := range [...]int64{m.created, m.alive, m.damaged, m.forgotten} {
+		out.int(t)
+	}
+	for _, t := range m.kept {
+		out.int(t)
+	}
+	for _, n := range [...]uint64{m.serial, m.exemplars, uint64(m.nextShape), uint64(m.nextProcess), uint64(m.firstProcess), uint64(len(m.elsewhere))} {
+		out.uint(n)
+	}
+	for _, e := range m.elsewhere {
+		out.int(e[0])
+		out.int(e[1])
+	}
+	return out
+}
+
+func decodeMeta(b []byte) (meta, error) {
+	in := input{b: b}
+	m := meta{
+		created: in.int(), alive: in.int(), damaged: in.int(), forgotten: in.int(), kept: [...]int64{in.int(), in.int(), in.int(), in.int()},
+		serial: in.uint(), exemplars: in.uint(), nextShape: uint32(in.uint()), nextProcess: uint32(in.uint()), firstProcess: uint32(in.uint()),
+	}
+	for range in.len() {
+		m.elsewhere = append(m.elsewhere, [2]int64{in.int(), in.int()})
+	}
+	return m, in.err()
+}
+
+func (db *DB) currentMeta() meta {
+	db.mu.Lock()
+	defer db.mu.Unlock()
+	return db.meta
+}
+
+// Created returns when the store was first opened.
+func (db *DB) Created() time.Time { return time.UnixMilli(db.currentMeta().created) }
+
+// Seam returns the range in which series last moved to the store, or zeros. Those of a node that
+// was cut off have moved before the others.
+func (db *DB) Seam() (from, to int64) {
+	db.mu.Lock()
+	defer db.mu.Unlock()
+	from, to = db.meta.switched(), db.meta.switched()
+	for _, p := range db.processes[min(int(db.meta.firstProcess), len(db.processes)):] {
+		if p != nil && !p.isCohort() {
+			from = min(from, p.oldest)
+		}
+	}
+	return from, to
+}
+
+// Elsewhere returns the parts of (since, until] whose traffic was stored without this store.
+func (db *DB) Elsewhere(since, until time.Time) (parts [][2]time.Time) {
+	for _, e := range db.currentMeta().elsewhere {
+		if from, to := max(e[0], since.UnixMilli()), min(e[1], until.UnixMilli()); from < to {
+			parts = append(parts, [2]time.Time{time.UnixMilli(from), time.UnixMilli(to)})
+		}
+	}
+	return parts
+}
+
+// loadLocked reads all that is kept in memory, but for the streams.
+func (db *DB) loadLocked() error {
+	for p := range db.awake {
+		db.releaseLocked(p)
+	}
+	db.meta, db.shapes, db.processes = meta{}, newShapes(0), make([]*process, 1)
+	db.dirty, db.senders, db.explained = map[period]dirt{}, map[string]*process{}, map[Meaning]*Shape{}
+	load := func(key, stored []byte) (err error) {
+		switch {
+		case key[0] == keyDirty && len(key) == 10 && key[1] < byte(numTiers):
+			db.dirty[period{tier(key[1]), int64(bigEndian.Uint64(key[2:]))}] = dirt{}
+		case key[0] == keyMeta:
+			db.meta, err = decodeMeta(stored)
+			db.shapes, db.processes = newShapes(db.meta.nextShape), make([]*process, db.meta.nextProcess)
+		case key[0] == keyProcess && len(key) == 5:
+			var p *process
+			p, err = decodeProcess(stored)
+			p.id = bigEndian.Uint32(key[1:])
+			db.addProcessLocked(p)
+		case key[0] == keyShape && len(key) == 5:
+			var s *Shape
+			s, err = decodeShape(stored)
+			s.number(bigEndian.Uint32(key[1:]))
+			db.shapes.add(s)
+		}
+		return err
+	}
+	err := cmp.Or(eachKey(db.pebble, []byte{keyDirty}, []byte{keyDirty + 1}, load), eachKey(db.pebble, []byte{keyMeta}, nil, load))
+	if err == nil && db.repaired {
+		err = db.recoverLocked()
+	}
+	for _, p := range db.processes {
+		if err == nil && p != nil && p.live == nil && p.waits() {
+			err = db.restoreLocked(p)
+		}
+	}
+	return err
+}
+
+// takeOverLocked notes the time in which traffic was stored without the store: before it was
+// created, or while an older version ran.
+func (db *DB) takeOverLocked() {
+	m := &db.meta
+	if db.o.CountedUntil != nil {
+		if until := db.o.CountedUntil(m.alive); until > m.alive+outage {
+			m.elsewhere, m.firstProcess = append(m.elsewhere, [2]int64{m.alive, until}), uint32(len(db.processes))
+			clear(db.senders)
+		}
+	}
+	m.created = cmp.Or(m.created, db.opened)
+}

@@ -1,0 +1,297 @@
+package trafficdb
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/prometheus/prometheus/storage"
+
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
+	"github.com/binnacle-project/binnacle/state/damage"
+	"github.com/binnacle-project/binnacle/state/format"
+)
+
+func (g *gateway) serveMany(n int) {
+	for i := range n {
+		g.serve("/", 200, int32(-1500+i%50))
+	}
+}
+
+func TestSlowSendersAreSpread(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, begin := newSite(t), time.Now()
+		s.pass(5 * time.Second)
+		g := newGateway("stock", 0)
+		g.Managed = false
+		for range 3 {
+			g.serveMany(120)
+			s.pass(time.Minute)
+			s.write(g.export())
+		}
+		s.wantTotal(begin, begin.Add(tally.Step), 10)
+		for at := begin.Add(tally.Step); at.Before(begin.Add(3 * time.Minute)); at = at.Add(tally.Step) {
+			s.wantTotal(at, at.Add(tally.Step), 20)
+		}
+		if s.pass(40 * time.Second); !s.Reported(nil).Equal(begin.Add(3 * time.Minute)) {
+			t.Errorf("got reported until %v; want the step before the last export", s.Reported(nil))
+		}
+	})
+}
+
+func TestALostSpoolIsSpread(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, g := newSite(t), newGateway("a", 0)
+		g.serveMany(1)
+		s.pass(tally.Step)
+		s.write(g.export())
+		outage := time.Now()
+		g.serveMany(600)
+		s.pass(10 * time.Minute)
+		s.write(g.export())
+		if s.crash(100); !s.IncompleteSince("edge").Equal(outage) {
+			t.Errorf("got incomplete since %v; want %v", s.IncompleteSince("edge"), outage)
+		}
+		s.pass(2 * time.Minute)
+		s.wantTotal(outage, time.Now(), 600)
+		s.wantTotal(outage, outage.Add(time.Minute), 60)
+	})
+}
+
+func TestOneIdentity(t *testing.T) {
+	for name, replicas := range map[string]bool{"restarts": false, "replicas": true} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s, begin, want := newSite(t), time.Now(), 0.0
+				var running []*gateway
+				for n := range 12 {
+					if s.pass(time.Second); n%4 == 0 {
+						g := newGateway("stock", 0)
+						if g.Managed, g.form.ExactStart = false, replicas; !replicas {
+							running = nil
+						}
+						running = append(running, g)
+					}
+					for _, g := range running {
+						g.serveMany(1 + n*n)
+						want += float64(1 + n*n)
+						s.pass(3 * time.Second)
+						s.write(g.export())
+					}
+				}
+				s.wantTotal(begin, time.Now(), want)
+			})
+		})
+	}
+}
+
+func TestDeltasCountOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, begin := newSite(t), time.Now()
+		var sent []*gateway
+		for range 4 {
+			g := newGateway("a", 0)
+			g.form = Form{Delta: true, Hidden: true}
+			g.serveMany(5)
+			s.pass(tally.Step)
+			sent = append(sent, g.export())
+		}
+		for _, i := range []int{0, 0, 1, 3, 2, 2, 1, 3} {
+			s.write(sent[i])
+			s.crash(100)
+		}
+		s.wantTotal(begin, time.Now(), 20)
+		s.wantSamples(0, math.MaxInt64, nil)
+	})
+}
+
+func TestExpiryChangesNoValue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t, func(o *Options) { o.Retention, o.History = 24*time.Hour, 40*24*time.Hour })
+		g, gone, begin := newGateway("a", 0), newGateway("gone", 0), time.Now()
+		g.serve("/idle", 200, -1000)
+		gone.serve("/gone", 200, -1000)
+		s.pass(tally.Step)
+		s.write(gone.export())
+		var sent []*gateway
+		for range 45 * 2 {
+			for _, n := range []int{0, 0, 7} {
+				g.serveMany(n)
+				s.pass(tally.Step)
+				sent = append(sent, g.export())
+				s.write(sent[len(sent)-1])
+			}
+			s.pass(12*time.Hour - 3*tally.Step)
+		}
+		s.pass(5 * time.Minute)
+		end := begin.AddDate(0, 0, 45)
+		s.wantSamples(0, math.MaxInt64, sent[len(sent)-6:])
+		s.wantTotal(begin, end, 40*14)
+		s.wantTotal(end.AddDate(0, 0, -30), end.AddDate(0, 0, -30).Add(time.Hour), 7)
+		for age, want := range map[int]time.Duration{1: tally.Step, 35: time.Hour, 36: 24 * time.Hour} {
+			if got := s.Resolution(end.AddDate(0, 0, -age)); got != want {
+				t.Errorf("%d days ago: got steps of %v; want %v", age, got, want)
+			}
+		}
+		for k := range gone.streams {
+			if s.shapes.find(shapeOf(k)) != nil || s.senders[string(gone.identity(nil))] != nil {
+				t.Error("the names of expired rows are still kept")
+			}
+		}
+		if err := s.tryWrite(sent[0]); !errors.Is(err, storage.ErrTooOldSample) {
+			t.Errorf("an expired export: got %v; want ErrTooOldSample", err)
+		}
+		for s.OldestDetail().Before(end.Add(-2 * time.Hour)) {
+			if shrunk, err := s.Shrink(t.Context()); !shrunk || err != nil {
+				t.Fatalf("Shrink: got %v, %v; want true", shrunk, err)
+			}
+		}
+		s.wantTotal(begin, end, 40*14) // The history goes last.
+	})
+}
+
+func TestNamesAreBounded(t *testing.T) {
+	s, g := newSite(t, func(o *Options) { o.MaxNames = 10 }), newGateway("a", 0)
+	for i := range 20 {
+		g.serve(fmt.Sprint("/", i), 200, 0)
+	}
+	if err := s.tryWrite(g.export()); !errors.Is(err, ErrFull) || len(s.shapes.byIdentity) != 10 {
+		t.Errorf("got %v and %d shapes; want ErrFull and 10", err, len(s.shapes.byIdentity))
+	}
+}
+
+func TestANewerFormatIsLeftAlone(t *testing.T) {
+	dir := t.TempDir()
+	if err := format.Write(dir, formatVersion+1); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Open(Options{Dir: dir, Log: testkit.Log(t)}); !errors.Is(err, format.ErrNewer) {
+		t.Errorf("got %v; want ErrNewer", err)
+	}
+}
+
+// TestDamage spoils each file in turn. The store must open, count nothing twice, and go on counting.
+func TestDamage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		quiet := func(dir string) func(*Options) {
+			return func(o *Options) { o.Dir, o.fs, o.Log = dir, nil, slog.New(slog.DiscardHandler) }
+		}
+		s, g, begin, whole := newSite(t, quiet(t.TempDir())), newGateway("a", 0), time.Now(), filepath.Join(t.TempDir(), "whole")
+		const exports = 200
+		for n := range exports {
+			for i := range 10 {
+				g.serve(fmt.Sprint("/", (n+i)%40), 200, int32(-n*i))
+			}
+			s.pass(tally.Step)
+			if s.write(g.export()); n == exports-20 {
+				s.check(s.pebble.Flush())
+			}
+		}
+		s.check(s.Snapshot(whole))
+		files, err := os.ReadDir(whole)
+		s.check(err)
+		for _, file := range files {
+			for how, spoil := range map[string]func([]byte) []byte{
+				"flipped":   func(b []byte) []byte { b[len(b)/2] ^= 0xff; return b },
+				"truncated": func(b []byte) []byte { return b[:len(b)/2] },
+			} {
+				dir := filepath.Join(t.TempDir(), Folder)
+				s.check(damage.Copy(whole, dir))
+				content, err := os.ReadFile(filepath.Join(dir, file.Name()))
+				if s.check(err); len(content) == 0 {
+					continue
+				}
+				s.check(os.WriteFile(filepath.Join(dir, file.Name()), spoil(content), 0o600))
+				spoiled, again := newSite(t, quiet(dir)), g.export()
+				// Pebble retries a compaction of a damaged table without a pause, and so stops the bubble's clock.
+				s.check(spoiled.read(t.Context(), func(*reader) error { return eachKey(spoiled.pebble, nil, nil, func(_, _ []byte) error { return nil }) }))
+				spoiled.pass(tally.Step)
+				spoiled.write(again.export())
+				again.serveMany(3)
+				spoiled.pass(tally.Step)
+				spoiled.write(again.export())
+				until := time.Now()
+				spoiled.pass(2 * time.Minute)
+				spoiled.wantTotal(until.Add(-tally.Step), until, 3)
+				least := 0.75 * 10 * exports
+				if how == "truncated" && filepath.Ext(file.Name()) == ".sst" { // Its index is at its end.
+					least = 0
+				}
+				if got := spoiled.total(begin, until) - 3; got > 10*exports || got < least || got < 10*exports && len(spoiled.damaged) == 0 {
+					t.Errorf("%s %s: got %v of %d requests, and the reports %v", file.Name(), how, got, 10*exports, spoiled.damaged)
+				}
+			}
+		}
+	})
+}
+
+func TestConcurrentUse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, begin := newSite(t), time.Now()
+		ctx, stop := context.WithCancel(t.Context())
+		var maintenance, nodes sync.WaitGroup
+		maintenance.Go(func() { s.Run(ctx) })
+		for _, node := range []string{"a", "b", "c"} {
+			nodes.Go(func() {
+				g := newGateway(node, 0)
+				for n := 1.0; n <= 120; n++ {
+					g.serveMany(1)
+					time.Sleep(3 * time.Second)
+					s.write(g.export())
+					if got := s.count(tally.Responses, begin, time.Now(), true, false)[tally.Key{Node: g.Node, Revision: 1, Status: 200}]; got != n {
+						t.Errorf("%s: got %v requests; want %v", node, got, n)
+					}
+					s.samples(time.Now().UnixMilli()-step, math.MaxInt64)
+				}
+			})
+		}
+		nodes.Wait()
+		stop()
+		maintenance.Wait()
+	})
+}
+
+// FuzzDecode gives the same bytes to each decoder. What a block decodes to must encode to the same rows.
+func FuzzDecode(f *testing.F) {
+	compressor, err := newCompressor()
+	if err != nil {
+		f.Fatal(err)
+	}
+	one := row{slot{1e12, 3, 7}, 5, counted | chained, new(arena).pack(&Value{Count: 4, Sum: 9, Scale: 3, Offset: -80, Buckets: []uint64{1, 0, 3}})}
+	f.Add(new(encoder).encode([]row{one}))
+	f.Add((&encoder{zstd: compressor}).encode(slices.Repeat([]row{one}, 100)))
+	f.Add(shapeOf(tally.Key{Route: "/"}).encode())
+	f.Add([]byte((&process{Sender: newGateway("a", 0).Sender, holes: []hole{{1, 2, true}}}).encode(nil)))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		_, _ = decodeShape(b)
+		_, _ = decodeProcess(b)
+		_, _ = decodeGap(b)
+		_, _ = decodeMeta(b)
+		decode := func(b []byte) (rows []row, err error) {
+			var buckets arena
+			err = new(decoder).decode(b, true, func(r *row) {
+				if len(rows) < 1000 {
+					rows = append(rows, buckets.keep(*r))
+				}
+			})
+			return rows, err
+		}
+		rows, err := decode(b)
+		if condense(sortRows(rows), counted|chained); err != nil {
+			return
+		}
+		if again, err := decode(new(encoder).encode(rows)); err != nil || fmt.Sprint(again) != fmt.Sprint(rows) {
+			t.Errorf("got %v, %v; want %v", again, err, rows)
+		}
+	})
+}
