@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
+	"github.com/cespare/xxhash/v2"
 	"go.opentelemetry.io/otel/sdk/instrumentation"
 	sdkmetric "go.opentelemetry.io/otel/sdk/metric"
 	"go.opentelemetry.io/otel/sdk/metric/exemplar"
@@ -84,9 +85,12 @@ type metricPipeline struct {
 	mu   sync.Mutex // one export at a time, so that points leave in order
 	data metricdata.ResourceMetrics
 	// relay is the exporter's transport if that leads to the agent, and nil otherwise.
-	relay  *sparseTransport
-	usage  *usageExporter // nil unless relay leads to an agent
-	failed bool           // the last export did, so the receiver may lack its changes
+	relay *sparseTransport
+	usage *usageExporter // nil unless relay leads to an agent
+	// lag is the share of the interval by which a node sends its exports after it has collected them.
+	lag       float64
+	collected bool // data has not been sent
+	failed    bool // the last export did, so the receiver may lack its changes
 }
 
 // newMeterProvider returns a provider for what the process says of itself, and
@@ -133,28 +137,54 @@ func newMetricPipeline(exporter sdkmetric.Exporter, reader *sdkmetric.ManualRead
 	}
 }
 
+// lagOf spreads the sending of a fleet over a tenth of the interval.
+func lagOf(instance string) float64 { return 0.005 + float64(xxhash.Sum64String(instance)%900)/10_000 }
+
+// next returns when to collect after last. A node does that on the clock's marks, so each export
+// closes one step of the manager's counts.
+func (p *metricPipeline) next(last time.Time, interval time.Duration) time.Time {
+	if p.lag == 0 {
+		return last.Add(time.Since(last).Truncate(interval) + interval)
+	}
+	return time.Now().Truncate(interval).Add(interval)
+}
+
 // run exports at the interval until ctx ends.
 func (p *metricPipeline) run(ctx context.Context) {
-	ticker := time.NewTicker(p.first)
-	defer ticker.Stop()
+	interval := p.first
+	due := p.next(time.Now(), interval)
+	collect := time.NewTimer(time.Until(due))
+	defer collect.Stop()
+	var send <-chan time.Time
 	for {
+		var err error
 		select {
 		case <-ctx.Done():
 			return
-		case d := <-p.interval:
-			ticker.Reset(d)
+		case interval = <-p.interval:
+			due = p.next(time.Now(), interval)
+			collect.Reset(time.Until(due))
 		case <-p.usage.full():
 			ectx, cancel := context.WithTimeout(ctx, exportTimeout)
 			p.mu.Lock()
 			_ = p.usage.export(ectx) // The next periodic export tries again, and logs.
 			p.mu.Unlock()
 			cancel()
-		case <-ticker.C:
+		case <-collect.C:
+			p.mu.Lock()
+			err = p.collectLocked(ctx)
+			p.mu.Unlock()
+			due, send = p.next(due, interval), time.After(time.Duration(p.lag*float64(min(interval, DefaultInterval))))
+			collect.Reset(time.Until(due))
+		case <-send:
 			ectx, cancel := context.WithTimeout(ctx, exportTimeout)
-			if err := p.export(ectx); err != nil && ctx.Err() == nil {
-				p.log.Warn("metrics were not exported", "err", err)
-			}
+			p.mu.Lock()
+			err = errors.Join(p.usage.export(ectx), p.sendLocked(ectx, p.failed))
+			p.mu.Unlock()
 			cancel()
+		}
+		if err != nil && ctx.Err() == nil {
+			p.log.Warn("metrics were not exported", "err", err)
 		}
 	}
 }
@@ -177,17 +207,32 @@ func (p *metricPipeline) setInterval(d time.Duration) {
 func (p *metricPipeline) export(ctx context.Context) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return errors.Join(p.usage.export(ctx), p.exportLocked(ctx, p.failed))
+	return errors.Join(p.usage.export(ctx), p.exportLocked(ctx, false))
 }
 
+// exportLocked sends what waits, and then the values of now.
 func (p *metricPipeline) exportLocked(ctx context.Context, full bool) error {
-	if err := p.reader.Collect(ctx, &p.data); err != nil {
+	_ = p.sendLocked(ctx, p.failed) // The next one makes up for it.
+	if err := p.collectLocked(ctx); err != nil {
+		return err
+	}
+	return p.sendLocked(ctx, full || p.failed)
+}
+
+func (p *metricPipeline) collectLocked(ctx context.Context) error {
+	err := p.reader.Collect(ctx, &p.data)
+	if p.collected = err == nil && len(p.data.ScopeMetrics) > 0; err != nil {
 		p.fail.Inc()
 		return fmt.Errorf("collect metrics: %w", err)
 	}
-	if len(p.data.ScopeMetrics) == 0 {
+	return nil
+}
+
+func (p *metricPipeline) sendLocked(ctx context.Context, full bool) error {
+	if !p.collected {
 		return nil
 	}
+	p.collected = false
 	if p.relay != nil {
 		p.relay.prepare(&p.data, full)
 	}

@@ -241,6 +241,7 @@ func (t *Telemetry) receive(ctx context.Context, x Exporter, first bool, reader 
 		p := newMetricPipeline(e, reader, x.Interval, o.Metrics, log)
 		p.relay = relay
 		if first && t.managed {
+			p.lag = lagOf(cmp.Or(o.InstanceID, rand.Text()))
 			t.usage, t.verdicts = usage.NewCounter(), usage.NewObjectiveCounter()
 			p.usage = &usageExporter{counter: t.usage, verdicts: t.verdicts, url: x.Endpoint + usage.Path, transport: rt}
 		}
