@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"net/url"
+	"strconv"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -11,7 +12,8 @@ import (
 
 // TrafficQuery holds the parameters of GET /v1/traffic. Empty fields select everything.
 type TrafficQuery struct {
-	// By is cluster (the default), group, node, backend, "node,backend" or endpoint.
+	// By is cluster (the default), or a list of group, node, revision, endpoint, backend, status,
+	// reason and consumer, separated by commas.
 	By ActivityBy
 	// Since and Until bound the range. Until defaults to now, and Since to five minutes
 	// before Until.
@@ -23,19 +25,41 @@ type TrafficQuery struct {
 	// Method and Route select endpoints. Route is a template such as /users/{id}. With By
 	// backend, Route selects the calls that this route made.
 	Method, Route string
+	Revision      binnacle.Revision
+	Status        int
+	Reason        string
+	// Consumer, here or in By, needs the rights of GET /v1/consumers.
+	Consumer string
+	// Step, unless it is zero, also tells rows apart by time.
+	Step time.Duration
 }
 
 // TrafficList answers GET /v1/traffic.
 type TrafficList struct {
 	By ActivityBy `json:"by"`
-	// Since and Until are the range that was read. It is aligned to ten seconds.
+	// Since and Until are the range that was read. It is aligned to ten seconds, or to the hours or
+	// days that are kept of it.
 	Since time.Time `json:"since"`
 	Until time.Time `json:"until"`
 	// IncompleteSince is set while nodes have yet to deliver telemetry of the range, as after an
 	// outage of the manager. The counts from then on are too low until they have.
 	IncompleteSince time.Time `json:"incomplete_since,omitzero"`
-	// Rows has the busiest first. Keys without requests in the range have no row.
+	// Step is the length of the steps in seconds, if the query has them. The first and the last can be shorter.
+	Step float64 `json:"step,omitempty"`
+	// ReportedUntil is set if a gateway's next export will add to the range. Steps before it are whole.
+	ReportedUntil time.Time `json:"reported_until,omitzero"`
+	// Unsplit says what could not be selected or told apart as the query asks.
+	Unsplit []Unsplit `json:"unsplit,omitempty"`
+	// Rows is ordered by time, and then has the busiest first. Keys without requests in the range have no row.
 	Rows []TrafficRow `json:"rows"`
+}
+
+// Unsplit is a limit of a TrafficList.
+type Unsplit struct {
+	// What is latency, or a dimension such as revision.
+	What string `json:"what"`
+	// Text is a sentence for people.
+	Text string `json:"text"`
 }
 
 // TrafficRow is the traffic of one key in a range. Only the keys that the list is grouped by are set.
@@ -47,6 +71,14 @@ type TrafficRow struct {
 	Backend binnacle.BackendID `json:"backend,omitempty"`
 	Method  string             `json:"method,omitempty"`
 	Route   string             `json:"route,omitempty"`
+	// Revision is empty for a gateway that runs its own file, Status for calls without a response, Reason
+	// for requests that were served in full, and Consumer for the others of GET /v1/consumers.
+	Revision binnacle.Revision `json:"revision,omitempty"`
+	Status   int               `json:"status,omitempty"`
+	Reason   string            `json:"reason,omitempty"`
+	Consumer string            `json:"consumer,omitempty"`
+	// Time is the start of the row's step.
+	Time time.Time `json:"time,omitzero"`
 
 	// These fields mean the same as in Activity.
 	Requests          uint64   `json:"requests"`
@@ -63,9 +95,9 @@ type TrafficRow struct {
 	// Reasons has the most frequent first.
 	Reasons []ReasonCount `json:"reasons"`
 	// Statuses counts responses by status code; 0 is a call without a response. Codes from 100
-	// to 399 are included only if the query names a node, a backend or a route.
+	// to 399 are included only if the query names a node, a backend, a route, a status or a consumer.
 	Statuses map[int]uint64 `json:"statuses"`
-	// Split is set if the query is by endpoint and names a route, and its gateways report it.
+	// Split is set if the query is only by endpoint and names a route, and its gateways report it.
 	Split *LatencySplit `json:"split,omitempty"`
 }
 
@@ -125,9 +157,20 @@ type EndpointChanges struct {
 
 // Traffic calls GET /v1/traffic.
 func (c *Client) Traffic(ctx context.Context, q TrafficQuery) (TrafficList, error) {
-	return call[TrafficList](ctx, c, http.MethodGet, "/v1/traffic?"+rangeQuery(q.Since, q.Until, map[string]string{
+	params := map[string]string{
 		"by": string(q.By), "group": string(q.Group), "node": string(q.Node), "backend": string(q.Backend), "method": q.Method, "route": q.Route,
-	}), nil)
+		"reason": q.Reason, "consumer": q.Consumer,
+	}
+	if q.Revision != 0 {
+		params["revision"] = q.Revision.String()
+	}
+	if q.Status != 0 {
+		params["status"] = strconv.Itoa(q.Status)
+	}
+	if q.Step != 0 {
+		params["step"] = q.Step.String()
+	}
+	return call[TrafficList](ctx, c, http.MethodGet, "/v1/traffic?"+rangeQuery(q.Since, q.Until, params), nil)
 }
 
 // Reasons calls GET /v1/reasons.

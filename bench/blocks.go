@@ -29,6 +29,11 @@ func (s *server) metricsBytes() (store, block int64) {
 	for _, meta := range written {
 		block += int64(dirBytes(filepath.Dir(meta)))
 	}
+	// The store of traffic counts with its tables. Its log has up to 4 MiB more.
+	tables, _ := filepath.Glob(filepath.Join(dir, "traffic", "*.sst"))
+	for _, table := range tables {
+		block += int64(dirBytes(table))
+	}
 	return int64(dirBytes(dir)), block
 }
 

@@ -52,6 +52,9 @@ const (
 func TestDrillWideFleet(t *testing.T) {
 	vm.NewSet().NewSummary("first") // The first one starts a goroutine without end, which must not be in a bubble.
 	o := metrics.Options{Dir: cmp.Or(*wideDir, t.TempDir()), Query: metrics.QueryLimits{MaxSamples: wideSamples, Timeout: time.Hour}}
+	if *wideDays == 0 { // Only the TSDB can be tiled.
+		o.History = 400 * 24 * time.Hour
+	}
 	if files, _ := os.ReadDir(o.Dir); len(files) == 0 {
 		hour := o
 		if *wideDays > 0 {

@@ -58,7 +58,7 @@ func callAs(t *testing.T, m *Manager, name string, trace byte) {
 func TestWhoSeesAConsumer(t *testing.T) {
 	m := startTest(t, nil)
 	callAs(t, m, "globex", 1)
-	counts := []string{"/v1/consumers", "/v1/consumers/export", "/v1/consumers/export?format=csv&by=consumer,endpoint", "/v1/objectives/budget?group=edge&name=GET+/orders"}
+	counts := []string{"/v1/consumers", "/v1/traffic?by=consumer,status", "/v1/consumers/export", "/v1/consumers/export?format=csv&by=consumer,endpoint", "/v1/objectives/budget?group=edge&name=GET+/orders"}
 	spans := []string{"/v1/requests", "/v1/requests?trace_id=1", "/jaeger/api/traces", "/jaeger/api/traces/1", "/jaeger/api/v3/traces/1", "/api/traces"}
 	searches := []string{"/v1/requests?consumer=globex", "/jaeger/api/traces?tag=binnacle.consumer:globex"}
 	want := func(paths []string, text string, shown bool, rights ...string) {

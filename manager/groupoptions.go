@@ -154,6 +154,7 @@ func (o Options) sharedSettings() map[string]string {
 		"metrics-retention":   o.MetricsRetention.String(),
 		"metrics-histograms":  o.MetricsHistograms,
 		"metrics-max-series":  strconv.Itoa(o.MetricsMaxSeries),
+		"traffic-retention":   o.TrafficRetention.String(),
 		"traces-retention":    o.TracesRetention.String(),
 		"consumers-retention": o.ConsumersRetention.String(),
 		"traces-sample":       strconv.Quote(strings.Join(o.TracesSample, "; ")),

@@ -115,6 +115,9 @@ type Options struct {
 	ConsumersRetention time.Duration
 	// MetricsHistograms is native, classic or both.
 	MetricsHistograms string
+	// TrafficRetention is how long the counts of traffic are kept, by hour and then by day. They are
+	// kept for at least MetricsRetention, and not at all if that is 0.
+	TrafficRetention time.Duration
 	// MetricsMaxBytes and TracesMaxBytes bound what each takes on disk; the
 	// oldest goes first. 0 means no bound but the retention.
 	MetricsMaxBytes int64
@@ -212,6 +215,7 @@ func DefaultOptions() Options {
 		GossipAddr:       port(binnacle.PortGossip),
 		OTLPGRPCAddr:     port(binnacle.PortOTLPGRPC),
 		OTLPHTTPAddr:     port(binnacle.PortOTLPHTTP),
+		TrafficRetention: 400 * 24 * time.Hour,
 		MetricsRetention: 15 * 24 * time.Hour,
 		MetricsMaxSeries: defaultMaxSeries, MetricsMaxSeriesPerNode: 50_000,
 		QueryMaxSamples: 20_000_000, QueryTimeout: 30 * time.Second, QueryConcurrency: 8,
@@ -335,6 +339,7 @@ func (o Options) Validate() error {
 		n    int64
 		min  int64
 	}{
+		{"--traffic-retention", int64(o.TrafficRetention), 0},
 		{"--metrics-max-bytes", o.MetricsMaxBytes, 0},
 		{"--traces-max-bytes", o.TracesMaxBytes, 0},
 		{"--forward-otlp-bytes", o.ForwardBytes, 8 << 20},

@@ -216,13 +216,16 @@ func (m *Manager) evidence() rollout.Telemetry {
 		return struct {
 			traffic.Embedded
 			tally.Progress
-		}{traffic.Embedded{Store: m.metrics}, m.activity}
+			tally.Consumers
+		}{traffic.Embedded{Store: m.metrics}, m.activity, m.consumers}
 	}
 	return struct {
 		rollout.Telemetry
 		rollout.Sources
 		tally.Progress
-	}{m.metrics, m.remotes.metrics, m.activity}
+		tally.Stored
+		tally.Consumers
+	}{m.metrics, m.remotes.metrics, m.activity, m.metrics, m.consumers}
 }
 
 // mayStillServe reports whether a node that sends no telemetry can have requests to report later.

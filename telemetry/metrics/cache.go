@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/prometheus/otlptranslator"
+	"github.com/prometheus/prometheus/model/labels"
 
 	binnacle "github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/otlp/wire"
@@ -77,15 +78,17 @@ type resource struct {
 	base  []label // job, instance, group, process: on every series
 	info  []label // the labels of target_info; nil if it needs none
 
-	mu       sync.Mutex // guards the rest, while a batch is appended
-	families familySet
-	first    *family // the first of the newest batch
-	points   int     // of all families
-	room     pointArena
-	infoTo   *Series
-	infoAt   int64 // time of the last target_info sample, Unix ms
-	used     time.Time
-	gone     bool // swept out of the cache; repeat the lookup
+	mu         sync.Mutex // guards the rest, while a batch is appended
+	families   familySet
+	first      *family // the first of the newest batch
+	points     int     // of all families
+	room       pointArena
+	infoTo     *Series
+	infoAt     int64 // time of the last target_info sample, Unix ms
+	used       time.Time
+	sender     labels.Labels // base, once the store of traffic has needed it
+	hasTraffic bool
+	gone       bool // swept out of the cache; repeat the lookup
 }
 
 // familyKey identifies a metric within a resource. Its strings point into the

@@ -21,15 +21,15 @@ const (
 // one seen before, sorted by time: SDKs send the same ones with each export,
 // and the TSDB drops what is out of order. The result is valid until the next
 // call.
-func (w *writer) exemplars(src []wire.Exemplar, p *point, at int64) []exemplar.Exemplar {
+func (w *writer) exemplars(src []wire.Exemplar, seen *uint64, at int64) []exemplar.Exemplar {
 	w.exs = w.exs[:0]
 	if len(src) == 0 {
 		return nil
 	}
-	newest := p.exemplar
+	newest := *seen
 	for i := range src {
 		ex := &src[i]
-		if ex.Time <= p.exemplar && ex.Time != 0 {
+		if ex.Time <= *seen && ex.Time != 0 {
 			continue
 		}
 		newest = max(newest, ex.Time)
@@ -42,7 +42,7 @@ func (w *writer) exemplars(src []wire.Exemplar, p *point, at int64) []exemplar.E
 		}
 		w.exs = append(w.exs, e)
 	}
-	p.exemplar = newest
+	*seen = newest
 	slices.SortStableFunc(w.exs, func(a, b exemplar.Exemplar) int {
 		// By value within a millisecond: the TSDB takes only that order.
 		return cmp.Or(cmp.Compare(a.Ts, b.Ts), cmp.Compare(a.Value, b.Value))

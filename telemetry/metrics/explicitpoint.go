@@ -131,7 +131,7 @@ func (w *writer) classic(fam *family, p *point, t int64, start uint64, e *explic
 	// Exemplars go to the buckets they fall into; a native series, if there
 	// is one, takes them instead.
 	if w.s.opts.Histograms == Classic {
-		w.exemplars(dp.Exemplars, p, t)
+		w.exemplars(dp.Exemplars, &p.exemplar, t)
 	} else {
 		w.exs = w.exs[:0]
 	}

@@ -37,7 +37,7 @@ func (w *writer) unlockResource() {
 		return
 	}
 	w.locked = nil
-	if res.points == 0 {
+	if res.points == 0 && !res.hasTraffic {
 		res.gone = true
 		res.owner.refused.Store(w.now.UnixNano())
 		w.s.cache.forget(w.resKey, res)
@@ -204,6 +204,9 @@ func (w *writer) series(room *Series, res *resource, fam *family, name string, a
 	lbls, err := w.labels.series(name, fam.base, attrs, fam.key.kind, extra...)
 	if err != nil {
 		return nil, err
+	}
+	if w.tapOnly {
+		return w.s.table.intern(room, lbls, w.s.table.tapped)
 	}
 	return w.s.table.intern(room, lbls, res.owner)
 }

@@ -71,7 +71,7 @@ func (s *Store) recordLimitEvents(ctx context.Context, now time.Time) {
 func (s *Store) explainLimit(o *owner) (limitEvent, string) {
 	d := limitEvent{Sender: o.name, Series: o.series.Load(), Limit: o.max}
 	if o == s.table.all {
-		d.Series, d.Limit = int64(s.db.Head().NumSeries()), s.table.limit()
+		d.Series, d.Limit = s.table.inMemory(), s.table.limit()
 	}
 	of := ""
 	largest := s.table.largest(o)
@@ -190,6 +190,9 @@ func (t *table) largest(o *owner) *owner {
 // census counts the series of o. It holds the lock of their shard meanwhile.
 func (t *table) census(o *owner) *census {
 	c := &census{metrics: map[string]int{}, routes: map[string]int{}, values: map[string]map[string]map[string]struct{}{}}
+	if t.traffic != nil {
+		t.traffic.Streams(budget{t, o}, c.add)
+	}
 	sh := t.shardOf(o.instance)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()

@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/prometheus/rules"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 	"github.com/binnacle-project/binnacle/state/damage"
 )
 
@@ -34,6 +35,12 @@ type Options struct {
 	// Retention is how long samples are kept (default 15 days). Blocks are
 	// dropped whole, so data lives up to a tenth longer.
 	Retention time.Duration
+	// History, unless it is 0, moves the traffic of gateways to a store of its own, which keeps their
+	// counts for that long and their samples for Retention. Discard turns it off.
+	History time.Duration
+	// Declared names the services that count as gateways. It may be nil.
+	Declared dialect.Declared
+
 	// Discard makes WriteMetrics translate and check samples for a Tap, and store
 	// none. MaxSeries does not apply then; the limits of senders do.
 	Discard bool
@@ -140,6 +147,7 @@ func (o Options) withDefaults() (Options, error) {
 		v    int64
 	}{
 		{"retention", int64(o.Retention)},
+		{"history", int64(o.History)},
 		{"out-of-order window", int64(o.OutOfOrder)},
 		{"allowance for clocks ahead", int64(o.MaxAhead)},
 		{"series limit", int64(o.MaxSeries)},

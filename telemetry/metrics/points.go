@@ -31,7 +31,7 @@ func (w *writer) number(fam *family, p *point, dp *wire.Point, t int64) error {
 			}
 		}
 	}
-	return w.float(fam, s, t, v, storage.AppendV2Options{Exemplars: w.exemplars(dp.Exemplars, p, t)})
+	return w.float(fam, s, t, v, storage.AppendV2Options{Exemplars: w.exemplars(dp.Exemplars, &p.exemplar, t)})
 }
 
 // float appends one float sample.
@@ -88,7 +88,7 @@ func (w *writer) native(fam *family, p *point, t int64, start uint64, e nativeFo
 			return err
 		}
 	}
-	err = p.series.appendHistogram(w.app, t, &h.Histogram, storage.AppendV2Options{Exemplars: w.exemplars(exs, p, t)})
+	err = p.series.appendHistogram(w.app, t, &h.Histogram, storage.AppendV2Options{Exemplars: w.exemplars(exs, &p.exemplar, t)})
 	if err := w.stored(err); err != nil {
 		return err
 	}

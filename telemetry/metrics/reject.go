@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/prometheus/prometheus/storage"
+
+	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
 )
 
 // reason says why a data point was refused.
@@ -46,7 +48,7 @@ func reasonOf(err error) reason {
 		return duplicate
 	case errors.Is(err, errLateDelta):
 		return lateDelta
-	case errors.Is(err, errSeriesLimit):
+	case errors.Is(err, errSeriesLimit), errors.Is(err, trafficdb.ErrFull):
 		return seriesLimit
 	}
 	return invalid

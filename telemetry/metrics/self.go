@@ -77,7 +77,7 @@ func (m *selfMetrics) queryFailed(status int) {
 
 // registerGauges registers the gauges that read the store's state.
 func (m *selfMetrics) registerGauges(s *Store) {
-	m.set.GetOrCreateGauge("binnacle_metrics_series", func() float64 { return float64(s.db.Head().NumSeries()) })
+	m.set.GetOrCreateGauge("binnacle_metrics_series", func() float64 { return float64(s.table.inMemory()) })
 	m.set.GetOrCreateGauge("binnacle_metrics_cache_resources", func() float64 { return float64(s.cache.resources.Load()) })
 	m.set.GetOrCreateGauge("binnacle_metrics_cache_points", func() float64 { return float64(s.cache.points.Load()) })
 	m.set.GetOrCreateGauge("binnacle_metrics_series_unmanaged", func() float64 { return float64(s.table.unmanaged.series.Load()) })

@@ -3,17 +3,20 @@ package metrics
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"time"
+
+	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
 )
 
 // Sync brings all that was written before the call to disk.
 func (s *Store) Sync() error {
 	syncer := newLogSyncer(s.opts.Dir)
 	defer syncer.close()
-	return syncer.sync()
+	return errors.Join(syncer.sync(), s.syncTraffic())
 }
 
 // Snapshot makes dir a store with all samples that were written before the call, but
@@ -32,6 +35,11 @@ func (s *Store) Snapshot(ctx context.Context, dir string) error {
 	}
 	if err := s.db.Snapshot(dir, s.db.Head().NumSeries() > 0); err != nil {
 		return fmt.Errorf("snapshot of the metrics: %w", err)
+	}
+	if s.traffic != nil {
+		if err := s.traffic.Snapshot(filepath.Join(dir, trafficdb.Folder)); err != nil {
+			return fmt.Errorf("snapshot of the traffic: %w", err)
+		}
 	}
 	s.meta.mu.RLock()
 	meta, err := json.Marshal(s.meta.m)

@@ -7,6 +7,8 @@
 // per series. Afterwards a resource costs one map lookup, and a point one comparison
 // of bytes.
 //
+// The traffic of gateways goes to package trafficdb instead (traffic*.go), and queries read both.
+//
 // Package otlp identifies senders, telemetry/activity computes aggregates and writes
 // them back through Batch, and manager authorizes queries.
 package metrics
@@ -30,6 +32,7 @@ import (
 	"github.com/prometheus/prometheus/tsdb"
 	"github.com/prometheus/prometheus/util/compression"
 
+	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
 	"github.com/binnacle-project/binnacle/internal/storage/filelock"
 	"github.com/binnacle-project/binnacle/state/damage"
 	"github.com/binnacle-project/binnacle/state/format"
@@ -38,24 +41,28 @@ import (
 
 // Store is the metrics store. It is safe for concurrent use.
 type Store struct {
-	opts      Options
-	log       *slog.Logger
-	lock      *filelock.Lock
-	db        *tsdb.DB
-	reg       *prometheus.Registry // the TSDB's and the engine's own metrics
-	parser    parser.Parser
-	engine    *promql.Engine
-	ranges    *histsum.Engine    // in front of it
-	frontend  promql.QueryEngine // the entry point for queries, in front of both
-	wider     *View              // see SetView
-	repairer  *repairer
-	cache     *cache
-	table     *table
-	meta      *metaStore
-	bounds    boundsTable
-	names     names
-	retirer   retirer
-	compactor compactor
+	opts    Options
+	log     *slog.Logger
+	lock    *filelock.Lock
+	db      *tsdb.DB
+	traffic *trafficdb.DB // nil without Options.History
+	shapes  shapeCache
+	// dropBefore is the time (Unix ms) up to which blocks go, to keep both stores within MaxBytes.
+	dropBefore atomic.Int64
+	reg        *prometheus.Registry // the TSDB's and the engine's own metrics
+	parser     parser.Parser
+	engine     *promql.Engine
+	ranges     *histsum.Engine    // in front of it
+	frontend   promql.QueryEngine // the entry point for queries, in front of both
+	wider      *View              // see SetView
+	repairer   *repairer
+	cache      *cache
+	table      *table
+	meta       *metaStore
+	bounds     boundsTable
+	names      names
+	retirer    retirer
+	compactor  compactor
 	// knownSince is the time (Unix ms) beyond which all samples of senders came through
 	// the cache. Older ones may be from the replayed log, or markers of the retirer.
 	knownSince atomic.Int64
@@ -113,6 +120,9 @@ func Open(o Options) (*Store, error) {
 		}
 		s.damaged(filepath.Join(o.Dir, metaFile), aside, "metric types are unknown until their senders export again", err)
 	}
+	if err := s.openTraffic(); err != nil {
+		return nil, errors.Join(err, s.db.Close(), s.lock.Close())
+	}
 	s.engine = newEngine(o, s.parser, s.reg, s.log)
 	s.ranges = histsum.New(s.engine, s.parser, o.Query.Timeout, o.Query.MaxSamples, keptResults(o))
 	s.frontend = repairingEngine{s.ranges, s}
@@ -167,6 +177,9 @@ func (s *Store) dbOptions() *tsdb.Options {
 	o, d := s.opts, tsdb.DefaultOptions()
 	d.RetentionDuration = o.Retention.Milliseconds()
 	d.MaxBytes = o.MaxBytes
+	if o.MaxBytes > 0 && o.History > 0 {
+		d.BlocksToDelete = s.blocksToDelete
+	}
 	d.WALCompression = compression.Snappy
 	d.OutOfOrderTimeWindow = o.OutOfOrder.Milliseconds()
 	d.EnableExemplarStorage = true
@@ -203,6 +216,10 @@ func (s *Store) Run(ctx context.Context) error {
 	defer background.Wait()
 	background.Go(func() { s.inspectRegularly(ctx) })
 	background.Go(func() { s.retireRegularly(ctx) })
+	if s.traffic != nil {
+		background.Go(func() { s.traffic.Run(ctx) })
+		background.Go(func() { s.shrinkRegularly(ctx) })
+	}
 	for {
 		select {
 		case <-ctx.Done():
@@ -224,7 +241,10 @@ func (s *Store) Close() error {
 	s.closeOnce.Do(func() {
 		s.repairer.close()
 		s.saveMeta()
-		s.closeErr = errors.Join(s.engine.Close(), s.db.Close(), s.lock.Close())
+		if s.traffic != nil {
+			s.closeErr = s.traffic.Close()
+		}
+		s.closeErr = errors.Join(s.closeErr, s.engine.Close(), s.db.Close(), s.lock.Close())
 		if s.closeErr != nil {
 			s.closeErr = fmt.Errorf("close metrics store in %s: %w", s.opts.Dir, s.closeErr)
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -15,6 +16,7 @@ import (
 	"github.com/prometheus/prometheus/tsdb/chunks"
 
 	binnacle "github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
 )
 
 // errSeriesLimit is wrapped by the error of a point that would create a series
@@ -80,6 +82,11 @@ func (o *owner) addSeries(d int64) {
 type table struct {
 	head *tsdb.Head // for the total; set before the first use
 	all  *owner     // holds the limit of all series; head counts them
+
+	// tapped owns the series that only a Tap gets. The store of traffic has charged for them.
+	tapped  *owner
+	traffic *trafficdb.DB // may be nil
+	streams atomic.Int64  // that it has in memory
 
 	limited     atomic.Bool // some owner's limited is set
 	memoryShort atomic.Bool // see Options.MemoryShort
@@ -150,6 +157,7 @@ func (sh *tableShard) grow() {
 func newTable(o Options) *table {
 	t := &table{
 		all:       &owner{name: "all senders together", max: int64(o.MaxSeries)},
+		tapped:    &owner{own: true, max: math.MaxInt64},
 		perOwner:  int64(o.MaxSeriesPerInstance),
 		owners:    map[string]*owner{},
 		unmanaged: &owner{name: "all unmanaged senders together", max: int64(o.MaxSeriesUnmanaged)},
@@ -189,9 +197,22 @@ func (t *table) ownerOf(from binnacle.Origin, instance string) *owner {
 // limit returns how many series may be in memory.
 func (t *table) limit() int64 {
 	if t.memoryShort.Load() {
-		return min(t.all.max, int64(t.head.NumSeries()))
+		return min(t.all.max, t.inMemory())
 	}
 	return t.all.max
+}
+
+// inMemory returns the series of both stores.
+func (t *table) inMemory() int64 { return int64(t.head.NumSeries()) + t.streams.Load() }
+
+// admit returns an error if there is no room for another series of o.
+func (t *table) admit(o *owner) error {
+	if n := t.inMemory(); n >= t.limit() && !o.own {
+		t.all.limited.Store(true)
+		t.limited.Store(true)
+		return fmt.Errorf("%w: %d series are in memory, at most %d are allowed", errSeriesLimit, n, t.limit())
+	}
+	return t.checkLimit(o)
 }
 
 // intern returns the Series for lbls, and keeps lbls. A new series is charged to o
@@ -208,12 +229,7 @@ func (t *table) intern(room *Series, lbls labels.Labels, o *owner) (*Series, err
 			return s, nil
 		}
 	}
-	if n := int64(t.head.NumSeries()); n >= t.limit() && !o.own {
-		t.all.limited.Store(true)
-		t.limited.Store(true)
-		return nil, fmt.Errorf("%w: %d series are in memory, at most %d are allowed", errSeriesLimit, n, t.limit())
-	}
-	if err := t.checkLimit(o); err != nil {
+	if err := t.admit(o); err != nil {
 		return nil, err
 	}
 	room.lbls, room.owner, room.hash = lbls, o, hash
@@ -293,8 +309,8 @@ func (t *table) dropUnborn() {
 	}
 }
 
-// SeriesInMemory returns how many series the TSDB holds in memory, with the manager's own.
-func (s *Store) SeriesInMemory() int { return int(s.db.Head().NumSeries()) }
+// SeriesInMemory returns how many series are in memory, with the manager's own.
+func (s *Store) SeriesInMemory() int { return int(s.table.inMemory()) }
 
 // Sender is how many series a sender has in memory, and how many it may have.
 type Sender struct {

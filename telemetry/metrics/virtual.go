@@ -11,6 +11,8 @@ import (
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/tsdb"
 	"github.com/prometheus/prometheus/util/annotations"
+
+	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
 )
 
 // Dashboards written for classic histograms ask for NAME_count, NAME_sum and
@@ -24,14 +26,15 @@ import (
 
 // queryable serves the store with virtual classic series.
 type queryable struct {
-	db   *tsdb.DB
-	meta *metaStore
+	db      *tsdb.DB
+	traffic *trafficdb.DB // may be nil
+	meta    *metaStore
 	// cells bounds the bucket values that one selector may hold in memory.
 	cells int
 }
 
 func (s *Store) queryable() storage.SampleAndChunkQueryable {
-	return &queryable{db: s.db, meta: s.meta, cells: s.opts.Query.MaxSamples}
+	return &queryable{db: s.db, traffic: s.traffic, meta: s.meta, cells: s.opts.Query.MaxSamples}
 }
 
 // Querier returns a querier over both kinds of series.
@@ -40,11 +43,11 @@ func (q *queryable) Querier(mint, maxt int64) (storage.Querier, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &querier{Querier: inner, repeats: inner, q: q, mint: mint, maxt: maxt}, nil
+	return &querier{Querier: withTraffic(inner, q.traffic, mint, maxt), repeats: inner, q: q, mint: mint, maxt: maxt}, nil
 }
 
-// ChunkQuerier returns only stored series, because virtual ones have no chunks.
-func (q *queryable) ChunkQuerier(mint, maxt int64) (storage.ChunkQuerier, error) {
+// chunkQuerier returns the chunks of the TSDB.
+func (q *queryable) chunkQuerier(mint, maxt int64) (*repeatChunkQuerier, error) {
 	samples, err := newRepeatQuerier(q.db, mint, maxt)
 	if err != nil {
 		return nil, err
@@ -217,7 +220,7 @@ func (q *querier) classic(ctx context.Context, hints *storage.SelectHints, v vir
 	}
 	if lookup {
 		inner.Func = ""
-		inner.End = min(inner.End, q.q.db.Head().MaxTime()) // the range of all time is asked for mostly
+		inner.End = min(inner.End, q.q.newest()) // the range of all time is asked for mostly
 		inner.Start = max(inner.Start, inner.End-lookupRange)
 	}
 	if v.part == partBucket {
@@ -227,6 +230,7 @@ func (q *querier) classic(ctx context.Context, hints *storage.SelectHints, v vir
 	if err != nil {
 		return storage.ErrSeriesSet(err)
 	}
+	start := inner.Start
 	if marks != nil {
 		inner.Start = earlier(inner.Start)
 	}
@@ -235,7 +239,12 @@ func (q *querier) classic(ctx context.Context, hints *storage.SelectHints, v vir
 		return storage.ErrSeriesSet(err)
 	}
 	inner.DisableTrimming = true // it would re-encode the first and last chunk
-	return &scalarSet{ChunkSeriesSet: chunks.Select(ctx, true, &inner, matchers...), marks: marks, name: v.name, part: v.part, mint: inner.Start, maxt: inner.End}
+	stored := &scalarSet{ChunkSeriesSet: chunks.Select(ctx, true, &inner, matchers...), marks: marks, name: v.name, part: v.part, mint: inner.Start, maxt: inner.End}
+	if q.q.traffic == nil || len(q.q.traffic.Names(matchers...)) == 0 {
+		return stored
+	}
+	of := [...]trafficdb.Part{partCount: trafficdb.Counts, partSum: trafficdb.Sums}[v.part]
+	return storage.NewMergeSeriesSet([]storage.SeriesSet{stored, q.q.traffic.Select(ctx, start, inner.End, of, matchers...)}, 0, storage.ChainedSeriesMerge)
 }
 
 // LabelValues adds the names of virtual series, and their le values.

@@ -33,7 +33,7 @@ func (q *querier) allBounds(ctx context.Context, rest []*labels.Matcher) ([]stri
 			matchers = append(matchers, m)
 		}
 	}
-	end := min(q.maxt, q.q.db.Head().MaxTime())
+	end := min(q.maxt, q.q.newest())
 	start := earlier(max(q.mint, end-lookupRange))
 	inner, err := q.q.db.ChunkQuerier(start, end)
 	if err != nil {
@@ -74,6 +74,9 @@ func (q *querier) allBounds(ctx context.Context, rest []*labels.Matcher) ([]stri
 		if err := all.Err(); err != nil {
 			return nil, err
 		}
+	}
+	if err := q.q.trafficBounds(ctx, start, end, matchers, seen); err != nil {
+		return nil, err
 	}
 	var out []string
 next:

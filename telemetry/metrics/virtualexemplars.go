@@ -12,17 +12,20 @@ import (
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/tsdb"
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
+
+	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
 )
 
 // exemplarQueryable serves the exemplars of native histograms under the classic
 // names too.
 type exemplarQueryable struct {
-	db   *tsdb.DB
-	meta *metaStore
+	db      *tsdb.DB
+	traffic *trafficdb.DB
+	meta    *metaStore
 }
 
 func (s *Store) exemplarQueryable() storage.ExemplarQueryable {
-	return exemplarQueryable{s.db, s.meta}
+	return exemplarQueryable{s.db, s.traffic, s.meta}
 }
 
 // ExemplarQuerier returns a querier of the ring of exemplars.
@@ -31,15 +34,19 @@ func (q exemplarQueryable) ExemplarQuerier(ctx context.Context) (storage.Exempla
 	if err != nil {
 		return nil, err
 	}
-	return exemplarQuerier{ctx, inner, q.db, q.meta}, nil
+	if q.traffic != nil {
+		inner = trafficExemplars{ctx, inner, q.traffic}
+	}
+	return exemplarQuerier{ctx, inner, q.db, q.traffic, q.meta}, nil
 }
 
 // exemplarQuerier is one query, which ends with ctx.
 type exemplarQuerier struct {
-	ctx   context.Context
-	inner storage.ExemplarQuerier
-	db    *tsdb.DB
-	meta  *metaStore
+	ctx     context.Context
+	inner   storage.ExemplarQuerier
+	db      *tsdb.DB
+	traffic *trafficdb.DB
+	meta    *metaStore
 }
 
 // Select returns stored exemplars, and for NAME_bucket those of a native NAME
@@ -158,6 +165,13 @@ func (q exemplarQuerier) bounds(r exemplar.QueryResult, base string) (over bound
 		}
 		if err := it.Err(); err != nil {
 			return nil, err
+		}
+	}
+	if len(over) == 0 && q.traffic != nil {
+		if s := q.traffic.ShapeOf(r.SeriesLabels); s != nil && s.Kind == trafficdb.Explicit {
+			over = boundsOver{{math.MaxInt64, s.Bounds}}
+		} else if s != nil {
+			over = boundsOver{{math.MaxInt64, ClassicBounds(base)}}
 		}
 	}
 	return over, set.Err()

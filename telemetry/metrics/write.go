@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"slices"
 	"sync"
 	"time"
 
@@ -22,8 +23,8 @@ import (
 //
 // Points that are too old, over a limit or malformed are counted in rejected and
 // explained in message, for a partial success. The rest are readable and in the log
-// when WriteMetrics returns. After an error nothing is stored; an *Unavailable error
-// may be retried.
+// when WriteMetrics returns. An *Unavailable error may be retried, and nothing then
+// counts twice.
 //
 // WriteMetrics does not change md and keeps nothing of it. It is safe for
 // concurrent use; batches of one resource wait for each other.
@@ -48,7 +49,9 @@ func (s *Store) WriteMetrics(ctx context.Context, o binnacle.Origin, md *wire.Me
 	w.buckets.recycler.begin(len(md.Resources) == 1, now, s.knownSince.Load())
 	for i := range md.Resources {
 		w.unlockResource()
-		w.resource(&md.Resources[i])
+		if err := w.resource(&md.Resources[i]); err != nil {
+			return 0, "", err
+		}
 	}
 	if len(md.Resources) > 1 {
 		w.unlockResource()
@@ -92,6 +95,8 @@ type writer struct {
 	explicit   explicit
 	exs        []exemplar.Exemplar
 	unchanged  []unchangedPoint
+	taken      []int // the metrics of the resource that are traffic
+	tapOnly    bool  // see tap
 }
 
 var writers = sync.Pool{New: func() any { return new(writer) }}
@@ -112,7 +117,7 @@ func (w *writer) release() {
 	}
 	clear(w.exs)
 	w.buckets.recycler.endBatch(false)
-	*w = writer{resKey: w.resKey[:0], labels: w.labels, buckets: w.buckets, expo: w.expo, explicit: explicit{counts: w.explicit.counts}, exs: w.exs[:0], unchanged: w.unchanged}
+	*w = writer{resKey: w.resKey[:0], labels: w.labels, buckets: w.buckets, expo: w.expo, explicit: explicit{counts: w.explicit.counts}, exs: w.exs[:0], unchanged: w.unchanged, taken: w.taken}
 	w.labels.truncated = 0
 	clear(w.labels.list)
 	writers.Put(w)
@@ -143,21 +148,24 @@ func (w *writer) commit() error {
 }
 
 // resource appends all of one resource and leaves it locked.
-func (w *writer) resource(rm *wire.Resource) {
+func (w *writer) resource(rm *wire.Resource) error {
 	res := w.lockResource(rm.Attrs)
 	w.locked = res
 	res.used = w.now
-
-	newest := int64(math.MinInt64)
 	w.prevFamily = nil
+	newest, err := w.traffic(res, rm)
+	if err != nil {
+		return err
+	}
 	for i := range rm.Metrics {
-		if m := &rm.Metrics[i]; m.Name != sparse.MarkMetric || !w.origin.Managed {
+		if m := &rm.Metrics[i]; (m.Name != sparse.MarkMetric || !w.origin.Managed) && !slices.Contains(w.taken, i) {
 			newest = max(newest, w.metric(res, rm, m))
 		}
 	}
 	if newest != math.MinInt64 {
 		w.targetInfo(res, newest)
 	}
+	return nil
 }
 
 // metric appends the points of one metric and returns the newest time stored.

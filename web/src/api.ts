@@ -2302,14 +2302,20 @@ export interface Traffic {
 
 /** TrafficList answers GET /v1/traffic. */
 export interface TrafficList {
-  by: ActivityBy;
-  /** `since` and `until` are the range that was read. It is aligned to ten seconds. */
+  by: string;
+  /** `since` and `until` are the range that was read. It is aligned to ten seconds, or to the hours or days that are kept of it. */
   since: string;
-  /** `since` and `until` are the range that was read. It is aligned to ten seconds. */
+  /** `since` and `until` are the range that was read. It is aligned to ten seconds, or to the hours or days that are kept of it. */
   until: string;
   /** `incomplete_since` is set while nodes have yet to deliver telemetry of the range, as after an outage of the manager. The counts from then on are too low until they have. */
   incomplete_since?: string;
-  /** `rows` has the busiest first. Keys without requests in the range have no row. */
+  /** `step` is the length of the steps in seconds, if the query has them. The first and the last can be shorter. */
+  step?: number;
+  /** `reported_until` is set if a gateway's next export will add to the range. Steps before it are whole. */
+  reported_until?: string;
+  /** `unsplit` says what could not be selected or told apart as the query asks. */
+  unsplit?: Unsplit[];
+  /** `rows` is ordered by time, and then has the busiest first. Keys without requests in the range have no row. */
   rows: TrafficRow[] | null;
 }
 
@@ -2320,6 +2326,16 @@ export interface TrafficRow {
   backend?: string;
   method?: string;
   route?: string;
+  /** `revision` is empty for a gateway that runs its own file, `status` for calls without a response, `reason` for requests that were served in full, and `consumer` for the others of GET /v1/consumers. */
+  revision?: number;
+  /** `revision` is empty for a gateway that runs its own file, `status` for calls without a response, `reason` for requests that were served in full, and `consumer` for the others of GET /v1/consumers. */
+  status?: number;
+  /** `revision` is empty for a gateway that runs its own file, `status` for calls without a response, `reason` for requests that were served in full, and `consumer` for the others of GET /v1/consumers. */
+  reason?: string;
+  /** `revision` is empty for a gateway that runs its own file, `status` for calls without a response, `reason` for requests that were served in full, and `consumer` for the others of GET /v1/consumers. */
+  consumer?: string;
+  /** `time` is the start of the row's step. */
+  time?: string;
   /** These fields mean the same as in Activity. */
   requests: number;
   requests_per_second: number;
@@ -2331,9 +2347,9 @@ export interface TrafficRow {
   failures: number;
   /** `reasons` has the most frequent first. */
   reasons: ReasonCount[] | null;
-  /** `statuses` counts responses by status code; 0 is a call without a response. Codes from 100 to 399 are included only if the query names a node, a backend or a route. */
+  /** `statuses` counts responses by status code; 0 is a call without a response. Codes from 100 to 399 are included only if the query names a node, a backend, a route, a status or a consumer. */
   statuses: Record<string, number> | null;
-  /** `split` is set if the query is by endpoint and names a route, and its gateways report it. */
+  /** `split` is set if the query is only by endpoint and names a route, and its gateways report it. */
   split?: LatencySplit;
 }
 
@@ -2463,6 +2479,14 @@ export interface TryResult {
   example?: string;
   /** `example` is an item for the @examples of `endpoint` that expects this result, as JSON text. `variables` lists the environment variables that stand for credentials in it. */
   variables?: string[];
+}
+
+/** Unsplit is a limit of a TrafficList. */
+export interface Unsplit {
+  /** `what` is latency, or a dimension such as revision. */
+  what: string;
+  /** `text` is a sentence for people. */
+  text: string;
 }
 
 /** UnverifiedRevocation is a revocation that a node has returned after a restore, without a valid signature. It is not on the group's list. It has either `claim` and `value`, or `key`. */

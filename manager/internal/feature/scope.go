@@ -42,6 +42,9 @@ func SeesConsumers(p access.Principal) bool { return p.May(access.Operator, acce
 
 // ConsumersForbidden is the error for a caller who may not see the consumers of group g.
 func ConsumersForbidden(p access.Principal, g binnacle.Group) error {
+	if g == "" {
+		return httpkit.Fail(http.StatusForbidden, "%s may not see consumers: that needs the role operator or the right %s", p.Name, access.RightConsumersRead)
+	}
 	return httpkit.Fail(http.StatusForbidden, "%s may not see the consumers of group %s: that needs the right %s or %s",
 		p.Name, g, access.RightToOperate(g), access.RightConsumersRead)
 }

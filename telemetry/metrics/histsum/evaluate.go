@@ -21,6 +21,7 @@ import (
 type evaluator struct {
 	e                *Engine
 	from             storage.ChunkQueryable
+	traffic          trafficSource // may be nil
 	start, end, step int64
 	instant          bool
 	slice            int64 // see cacheKey
@@ -31,7 +32,14 @@ type evaluator struct {
 func (ev *evaluator) evalAll(ctx context.Context, parts []part) (map[string][]result, error) {
 	steps, groups := int((ev.end-ev.start)/ev.step)+1, 0
 	var all []*work
+	results := map[string][]result{}
 	for _, p := range parts {
+		if series, ok, err := ev.evalTraffic(ctx, p, steps); err != nil {
+			return nil, err
+		} else if ok {
+			results[p.name], groups = series, groups+len(series)
+			continue
+		}
 		start, end := ev.start-p.offset.Milliseconds(), ev.end-p.offset.Milliseconds()
 		q, err := ev.from.ChunkQuerier(start-p.window.Milliseconds()+1, end)
 		if err != nil {
@@ -47,7 +55,6 @@ func (ev *evaluator) evalAll(ctx context.Context, parts []part) (map[string][]re
 		}
 		all = append(all, &work{evaluator: ev, part: p, steps: steps, src: src})
 	}
-	results := map[string][]result{}
 	for i, w := range all {
 		var err error
 		if results[w.part.name], err = w.eval(ctx); err != nil {

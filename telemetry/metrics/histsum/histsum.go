@@ -14,6 +14,8 @@
 // of windows (samples.go), skips chunks between those (rows.go), sums groups in parallel (helpers.go), and caches
 // results of unchanged chunks (cache.go). It evaluates a long or wide query in slices of time (split.go).
 //
+// The store of traffic computes its own share of such a part (traffic.go).
+//
 // It does not evaluate x in "x and on () vector(a) < b" if a is not below b. Dashboards turn off a part of a query so.
 //
 // Results are bit-identical to the engine's, except for the rounding of a quantile over different
@@ -180,6 +182,7 @@ func (q *query) fast(ctx context.Context, start, end time.Time, length time.Dura
 		return nil, errUnsupported
 	}
 	ev := evaluator{e: q.e, from: from, start: start.UnixMilli(), end: end.UnixMilli(), step: q.interval.Milliseconds(), batch: math.MaxInt}
+	ev.traffic, _ = q.from.(trafficSource)
 	if length == longSlice {
 		ev.batch = q.e.batch
 	}

@@ -125,6 +125,9 @@ func (s *schemas) typeComment(t reflect.Type) string {
 	return comment
 }
 
+// lists are the fields that hold several values of their enumeration, and others, separated by commas.
+var lists = []string{"TrafficList.By"}
+
 // addFields adds the fields of t to out, including those of embedded structs.
 func (s *schemas) addFields(out *schema, t reflect.Type) {
 	for f := range t.Fields() {
@@ -137,6 +140,9 @@ func (s *schemas) addFields(out *schema, t reflect.Type) {
 			continue
 		}
 		field, id := s.ofType(f.Type), baseName(t)+"."+f.Name
+		if slices.Contains(lists, id) {
+			field = s.ofType(reflect.TypeFor[string]())
+		}
 		field.Enum = values[id]
 		omitted := strings.Contains(options, "omit")
 		if !omitted && !slices.Contains(optional, id) {

@@ -203,7 +203,7 @@ func playFleet(t *testing.T, dir string, w remote.Writer) {
 		stock.add("http.client.request.timedout.count", toItems, 2, 0)
 		backend.serve("/users/{id}", 500, "", 7, 0.005)
 
-		time.Sleep(2 * time.Second)
+		time.Sleep(9 * time.Second) // Each export covers one step.
 		for _, s := range []*sender{node, old, stock, backend} {
 			m, err := wire.FromPdata(s.export())
 			if err != nil {
@@ -214,13 +214,12 @@ func playFleet(t *testing.T, dir string, w remote.Writer) {
 			}
 			live.WriteMetrics(ctx, s.origin, m)
 		}
-		time.Sleep(7 * time.Second)
 	}
 	time.Sleep(time.Second)
 }
 
 func openStore(t *testing.T, dir string) *metrics.Store {
-	store, err := metrics.Open(metrics.Options{Dir: dir})
+	store, err := metrics.Open(metrics.Options{Dir: dir, History: 100 * 365 * 24 * time.Hour})
 	if err != nil {
 		t.Fatal(err)
 	}

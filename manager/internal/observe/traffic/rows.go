@@ -5,6 +5,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/promql"
@@ -42,31 +43,34 @@ func (t ranking[K]) top(n int) []K {
 	return keys[:min(n, len(keys))]
 }
 
-func sortedRows(q tally.Query, t tally.Tally, splits map[tally.Key]*api.LatencySplit) []api.TrafficRow {
-	rows := make([]api.TrafficRow, 0, len(t.Rows))
-	for k, w := range t.Rows {
-		out := api.TrafficRow{
-			Group: k.Group, Node: k.Node, Backend: k.Backend, Method: k.Method, Route: k.Route, Requests: whole(w.Requests()),
-			Errors: whole(w.Outcomes[binnacle.Error]), ClientErrors: whole(w.Outcomes[binnacle.ClientError]), Limited: whole(w.Outcomes[binnacle.Limited]),
-			Latency: quantiles(w.Latency), Split: splits[k], Reasons: sortedReasons(w.Failures, q.Calls), Statuses: map[int]uint64{},
-		}
-		for status, n := range w.Statuses {
-			out.Statuses[status] = whole(n)
-		}
-		for _, c := range out.Reasons {
-			out.Failures += c.Count
-		}
-		if !q.Calls { // a request that ends during an export can have its reason in that one, and its duration in the next
-			out.Requests = max(out.Requests, out.Failures)
-		}
-		out.RequestsPerSecond = float64(out.Requests) / q.Until.Sub(q.Since).Seconds()
-		rows = append(rows, out)
+// rowOf returns the traffic of a range of some length, as the API shows it.
+func rowOf(k tally.Key, w *tally.Row, calls bool, length time.Duration) api.TrafficRow {
+	out := api.TrafficRow{
+		Group: k.Group, Node: k.Node, Backend: k.Backend, Method: k.Method, Route: k.Route, Revision: k.Revision, Status: k.Status, Reason: string(k.Reason),
+		Requests: whole(w.Requests()), Errors: whole(w.Outcomes[binnacle.Error]), ClientErrors: whole(w.Outcomes[binnacle.ClientError]), Limited: whole(w.Outcomes[binnacle.Limited]),
+		Latency: quantiles(w.Latency), Reasons: sortedReasons(w.Failures, calls), Statuses: map[int]uint64{},
 	}
-	slices.SortFunc(rows, func(a, b api.TrafficRow) int {
-		return cmp.Or(cmp.Compare(b.Requests, a.Requests), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Node, b.Node),
-			cmp.Compare(a.Backend, b.Backend), cmp.Compare(a.Route, b.Route), cmp.Compare(a.Method, b.Method))
-	})
-	return rows
+	for status, n := range w.Statuses {
+		out.Statuses[status] = whole(n)
+	}
+	for _, c := range out.Reasons {
+		out.Failures += c.Count
+	}
+	out.RequestsPerSecond = float64(out.Requests) / length.Seconds()
+	return out
+}
+
+// coverFailures raises the requests of a row to its failures. A request that ends during an export
+// can have its reason in that one, and its duration in the next.
+func coverFailures(row *api.TrafficRow, length time.Duration) {
+	row.Requests = max(row.Requests, row.Failures)
+	row.RequestsPerSecond = float64(row.Requests) / length.Seconds()
+}
+
+func compareRows(a, b api.TrafficRow) int {
+	return cmp.Or(a.Time.Compare(b.Time), cmp.Compare(b.Requests, a.Requests), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Node, b.Node),
+		cmp.Compare(a.Backend, b.Backend), cmp.Compare(a.Route, b.Route), cmp.Compare(a.Method, b.Method), cmp.Compare(a.Revision, b.Revision),
+		cmp.Compare(a.Status, b.Status), cmp.Compare(a.Reason, b.Reason), cmp.Compare(a.Consumer, b.Consumer))
 }
 
 func quantiles(h *histogram.FloatHistogram) *api.Latency {
@@ -95,7 +99,10 @@ func sortedReasons(counts []tally.Count, calls bool) []api.ReasonCount {
 		}
 		f.n += c.N
 		f.statuses[c.Status] += c.N
-		if f.nodes[c.Node] += c.N; c.Backend != "" {
+		if c.Node != "" {
+			f.nodes[c.Node] += c.N
+		}
+		if c.Backend != "" {
 			f.backends[c.Backend] += c.N
 		}
 	}
@@ -103,7 +110,7 @@ func sortedReasons(counts []tally.Count, calls bool) []api.ReasonCount {
 	for c, f := range causes {
 		out := api.ReasonCount{
 			Reason: Describe(c.reason), Count: whole(f.n), Derived: c.derived,
-			NodeCount: len(f.nodes), Nodes: f.nodes.top(maxNamed), Backends: f.backends.top(maxNamed),
+			NodeCount: len(f.nodes), Nodes: append([]binnacle.NodeID{}, f.nodes.top(maxNamed)...), Backends: f.backends.top(maxNamed),
 		}
 		if !calls {
 			out.Status = f.statuses.top(1)[0]

@@ -7,24 +7,23 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/bits"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
 
+	"github.com/prometheus/prometheus/promql"
+
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/telemetry/metrics"
 )
 
-const (
-	step = tally.Step
-	// writeTime is allowed for storing the roll-ups of a step.
-	writeTime = time.Second
-)
-
 // ErrQuery is wrapped by the errors of queries that make no sense.
-var ErrQuery = errors.New("invalid query")
+var ErrQuery = tally.ErrUsageQuery
 
 // Embedded makes the embedded store a tally.Local. That is right only without a remote engine.
 type Embedded struct{ *metrics.Store }
@@ -41,85 +40,127 @@ func (e Embedded) Increases(ctx context.Context, selector string, since, until t
 
 // Reader reads traffic. It is safe for concurrent use.
 type Reader struct {
+	// Metrics must implement tally.Consumers for a query with consumers.
 	Metrics tally.Metrics
 	// Recent serves the calls of Read with a zero Until. It may be nil.
 	Recent *tally.Recent
+	// ConsumerGroups limits the groups whose consumers are read, unless it is nil.
+	ConsumerGroups []binnacle.Group
+
+	ofService bool // see tally.Reader
 }
 
 // Read returns the traffic that q selects. Since must be set, and a zero Until means now.
 //
-// The range is widened to whole steps of ten seconds, and ends no later than the newest
-// roll-ups. So a request counts 1 to 21 seconds after it ended, and adjacent ranges add up.
+// The range is widened to whole steps, and ends no later than the newest one. So adjacent ranges add up.
 func (r Reader) Read(ctx context.Context, q api.TrafficQuery) (api.TrafficList, error) {
-	if !q.Until.IsZero() {
-		r.Recent = nil
-	}
-	q.Since, q.Until = align(q.Since, q.Until, time.Now())
-	return r.read(ctx, q)
-}
-
-// align returns the range of whole steps that stands for since to until. A range that reaches
-// into the present keeps its length if that is a whole number of steps.
-func align(since, until, now time.Time) (from, to time.Time) {
-	if until.IsZero() || until.After(now) {
-		until = now
-	}
-	from, to = since.Truncate(step), until.Add(step-1).Truncate(step)
-	if newest := now.Add(-writeTime).Truncate(step); to.After(newest) {
-		to = newest
-		if length := until.Sub(since).Round(time.Second); length%step == 0 {
-			from = to.Add(-length)
-		}
-	}
-	if !from.Before(to) {
-		from = to.Add(-step)
-	}
-	return from, to
-}
-
-var dimensions = map[api.ActivityBy]tally.By{
-	api.ByCluster: 0, api.ByGroup: tally.ByGroup, api.ByNode: tally.ByNode, api.ByBackend: tally.ByBackend,
-	api.ByNodeBackend: tally.ByNode | tally.ByBackend, api.ByEndpoint: tally.ByGroup | tally.ByEndpoint,
-}
-
-func (r Reader) read(ctx context.Context, q api.TrafficQuery) (api.TrafficList, error) {
 	q.By = cmp.Or(q.By, api.ByCluster)
-	if err := check(q); err != nil {
+	asked, err := queryOf(q)
+	if err != nil {
 		return api.TrafficList{}, err
 	}
-	by := dimensions[q.By]
-	asked := tally.Query{
-		Scope: tally.Scope{Group: q.Group, Calls: by&tally.ByBackend != 0 || q.Backend != "", Backend: q.Backend, Method: q.Method, Route: q.Route},
-		By:    by, Since: q.Since, Until: q.Until,
-		Blame: true, AllStatuses: q.Node != "" || q.Backend != "" || q.Route != "", Latency: true,
+	read := r.readRequests
+	if hasConsumers(q) {
+		read = r.readConsumers
 	}
-	if q.Node != "" {
-		asked.Nodes = []binnacle.NodeID{q.Node}
-	}
-	reader := tally.Reader{Metrics: r.Metrics, Recent: r.Recent}
-	t, err := reader.Read(ctx, asked)
-	var splits map[tally.Key]*api.LatencySplit
-	if err == nil && q.By == api.ByEndpoint && q.Route != "" && len(t.Rows) > 0 {
-		splits, err = readSplits(ctx, reader, asked)
+	list, err := read(ctx, q, asked)
+	if _, tooMany := errors.AsType[promql.ErrTooManySamples](err); tooMany && (q.Step != 0 || bits.OnesCount8(uint8(asked.By)) > 2) || len(list.Rows) > maxRows {
+		err = fmt.Errorf("%w: it has too many rows; add a filter, group by less, or use a longer step", ErrQuery)
 	}
 	if err != nil {
 		return api.TrafficList{}, fmt.Errorf("read the traffic by %s: %w", q.By, err)
 	}
-	return api.TrafficList{
-		By: q.By, Since: q.Since.UTC(), Until: q.Until.UTC(), IncompleteSince: t.IncompleteSince.UTC(), Rows: sortedRows(asked, t, splits),
-	}, nil
+	list.By, list.Since, list.Until, list.IncompleteSince = q.By, list.Since.UTC(), list.Until.UTC(), list.IncompleteSince.UTC()
+	slices.SortFunc(list.Rows, compareRows)
+	return list, nil
 }
 
-func check(q api.TrafficQuery) error {
-	switch _, known := dimensions[q.By]; {
-	case !known:
-		return fmt.Errorf(`%w: by=%q: want cluster, group, node, backend, "node,backend" or endpoint`, ErrQuery, q.By)
-	case q.By == api.ByEndpoint && q.Backend != "":
-		return fmt.Errorf("%w: a list of endpoints cannot be filtered by backend; list the backends and filter them by route instead", ErrQuery)
-	case strings.ContainsRune(fmt.Sprintln(q.Group, q.Node, q.Backend, q.Route), utf8.RuneError):
-		return fmt.Errorf("%w: group, node, backend and route must be valid UTF-8", ErrQuery)
-	case q.Until.Sub(q.Since) < time.Millisecond:
-		return fmt.Errorf("%w: since is not before until", ErrQuery)
+// maxRows bounds an answer. It is twice the pairs of 10,000 nodes and ten backends.
+const maxRows = 200_000
+
+func (r Reader) readRequests(ctx context.Context, q api.TrafficQuery, asked tally.Query) (list api.TrafficList, err error) {
+	reader := tally.Reader{Metrics: r.Metrics, OfService: r.ofService}
+	if q.Until.IsZero() && q.Step == 0 {
+		reader.Recent = r.Recent
 	}
-	return nil
+	edges, err := plan(&list, q, reader.Store(), asked.Selects)
+	if err != nil {
+		return list, err
+	}
+	steps, err := reader.ReadSteps(ctx, asked, edges)
+	var splits map[tally.Key]*api.LatencySplit
+	if err == nil && q.By == api.ByEndpoint && q.Route != "" && q.Backend == "" && q.Revision == 0 && q.Status == 0 && q.Reason == "" && q.Step == 0 && len(steps[0].Rows) > 0 {
+		asked.Since, asked.Until = list.Since, list.Until
+		splits, err = readSplits(ctx, reader, asked)
+		if _, tooLong := errors.AsType[promql.ErrTooManySamples](err); tooLong {
+			err = nil
+			note(&list, noSplit)
+		}
+	}
+	list.Rows = []api.TrafficRow{}
+	for i, t := range steps {
+		for k, counted := range t.Rows {
+			row := rowOf(k, counted, asked.Calls, edges[i+1].Sub(edges[i]))
+			if row.Split = splits[k]; q.Step != 0 {
+				row.Time = edges[i].UTC()
+			} else if !asked.Calls { // Steps must add up.
+				coverFailures(&row, list.Until.Sub(list.Since))
+			}
+			list.Rows = append(list.Rows, row)
+		}
+		if list.IncompleteSince = t.IncompleteSince; t.NoLatency {
+			note(&list, noLatencyByReason)
+		}
+		if t.NoRevisions {
+			note(&list, noRevisions)
+		}
+	}
+	return list, err
+}
+
+var (
+	noLatencyByReason = api.Unsplit{What: "latency", Text: "Gateways measure latency by status, so a reason that shares its status with another has none."}
+	noSplit           = api.Unsplit{What: "latency", Text: "The range is too long to divide the latency between gateway and backends."}
+	noRevisions       = api.Unsplit{What: "revision", Text: "Part of the range is from before the store of traffic, or in a remote engine. These counts include all revisions there."}
+)
+
+func note(list *api.TrafficList, u api.Unsplit) {
+	if !slices.Contains(list.Unsplit, u) {
+		list.Unsplit = append(list.Unsplit, u)
+	}
+}
+
+var dimensions = map[string]tally.By{
+	"cluster": 0, "group": tally.ByGroup, "node": tally.ByNode, "revision": tally.ByGroup | tally.ByRevision, "endpoint": tally.ByGroup | tally.ByEndpoint,
+	"backend": tally.ByBackend, "status": tally.ByStatus, "reason": tally.ByReason, "consumer": tally.ByConsumer,
+}
+
+func hasConsumers(q api.TrafficQuery) bool {
+	return q.Consumer != "" || slices.Contains(strings.Split(string(q.By), ","), "consumer")
+}
+
+// queryOf returns q without its range and consumer.
+func queryOf(q api.TrafficQuery) (tally.Query, error) {
+	asked := tally.Query{
+		Scope: tally.Scope{Group: q.Group, Backend: q.Backend, Method: q.Method, Route: q.Route, Status: q.Status, Reason: reason.Reason(q.Reason)},
+		Blame: true, Latency: true,
+	}
+	for name := range strings.SplitSeq(string(q.By), ",") {
+		by, known := dimensions[name]
+		if asked.By |= by; !known {
+			return asked, fmt.Errorf("%w: by=%q: want cluster, or a list of group, node, revision, endpoint, backend, status, reason and consumer", ErrQuery, q.By)
+		}
+	}
+	if strings.ContainsRune(fmt.Sprintln(q.Group, q.Node, q.Backend, q.Route), utf8.RuneError) {
+		return asked, fmt.Errorf("%w: group, node, backend and route must be valid UTF-8", ErrQuery)
+	}
+	asked.Calls = asked.By&tally.ByBackend != 0 || q.Backend != ""
+	asked.AllStatuses = q.Node != "" || q.Backend != "" || q.Route != "" || q.Status != 0 || asked.By&tally.ByStatus != 0
+	if q.Node != "" {
+		asked.Nodes = []binnacle.NodeID{q.Node}
+	}
+	if q.Revision != 0 {
+		asked.Revision = &q.Revision
+	}
+	return asked, nil
 }

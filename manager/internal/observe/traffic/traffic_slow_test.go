@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -55,6 +56,7 @@ func TestRead(t *testing.T) {
 			defer store.Close()
 			if !classic {
 				t.Run("embedded", func(t *testing.T) { checkFleet(t, Reader{Metrics: Embedded{store}}, begin) })
+				t.Run("any grouping", func(t *testing.T) { checkGroupings(t, Reader{Metrics: Embedded{store}}, begin) })
 				t.Run("recipes of the manual", func(t *testing.T) { checkRecipes(t, store, begin) })
 				// A release that did not count by reason wrote the first minutes, or all.
 				for _, upgrade := range []time.Duration{250 * time.Second, time.Hour} {
@@ -113,6 +115,7 @@ type upgraded struct {
 	at time.Time
 }
 
+func (upgraded) Traffic() tally.Store                     { return nil }
 func (u upgraded) CountedSince() time.Time                { return u.at }
 func (upgraded) IncompleteSince(binnacle.Group) time.Time { return time.Time{} }
 
@@ -191,4 +194,40 @@ func describe(list api.TrafficList) string {
 		lines = append(lines, line)
 	}
 	return strings.Join(lines, "\n")
+}
+
+func checkGroupings(t *testing.T, r Reader, begin time.Time) {
+	for _, c := range []struct {
+		q    api.TrafficQuery
+		want string
+	}{
+		{api.TrafficQuery{By: "revision"}, "r2 744, r1 240"},
+		{api.TrafficQuery{By: "status,revision", Route: "/users/{id}"}, "r2 200 480, r1 200 240, r2 401 120"},
+		{api.TrafficQuery{By: "reason"}, "720 untimed, unknown_key 120, connection_refused 96, incomplete 48 untimed, unsplit latency"},
+		{api.TrafficQuery{By: "node,endpoint", Reason: "unknown_key"}, "new /users/{id} 120"},
+		{api.TrafficQuery{By: "endpoint", Status: 200, Revision: 2}, "/users/{id} 480, /home 48"},
+		{api.TrafficQuery{By: "endpoint", Backend: "orders:81"}, "/orders 96, /home 48"},
+		{api.TrafficQuery{By: "backend,reason"}, "users:81 768, orders:81 connection_refused 144"},
+		{api.TrafficQuery{Status: 500, Step: 5 * time.Minute}, "0s 12, 5m0s 60, 10m0s 24"},
+	} {
+		c.q.Group, c.q.Since, c.q.Until = "edge", begin, begin.Add(14*time.Minute)
+		list, err := r.Read(t.Context(), c.q)
+		var rows []string
+		for _, row := range list.Rows {
+			words := strings.Fields(fmt.Sprintln("r"+row.Revision.String(), row.Node, row.Route, row.Backend, row.Status, row.Reason, row.Requests))
+			if words = slices.DeleteFunc(words, func(w string) bool { return w == "r0" || w == "0" }); c.q.Step != 0 {
+				words = slices.Insert(words, 0, row.Time.Sub(begin).String())
+			}
+			if row.Latency == nil {
+				words = append(words, "untimed")
+			}
+			rows = append(rows, strings.Join(words, " "))
+		}
+		for _, u := range list.Unsplit {
+			rows = append(rows, "unsplit "+u.What)
+		}
+		if got := strings.Join(rows, ", "); err != nil || got != c.want {
+			t.Errorf("%+v: got %s, %v; want %s", c.q, got, err, c.want)
+		}
+	}
 }

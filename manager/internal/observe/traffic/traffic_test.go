@@ -25,7 +25,7 @@ func TestAlign(t *testing.T) {
 }
 
 func TestInvalidQueries(t *testing.T) {
-	for _, q := range []api.TrafficQuery{{By: api.ByRevision}, {By: api.ByEndpoint, Backend: "users:80"}, {Route: "/\xff"}} {
+	for _, q := range []api.TrafficQuery{{By: "node,"}, {By: "consumer", Backend: "users:80"}, {Step: time.Second}, {Route: "/\xff"}} {
 		if _, err := (Reader{}).Read(t.Context(), q); !errors.Is(err, ErrQuery) {
 			t.Errorf("%+v: got %v; want ErrQuery", q, err)
 		}

@@ -1,0 +1,164 @@
+package histsum
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/prometheus/prometheus/model/histogram"
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/model/value"
+	"github.com/prometheus/prometheus/promql"
+	"github.com/prometheus/prometheus/promql/parser/posrange"
+
+	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
+)
+
+// trafficSource is a Queryable whose chunks lack the series of the store of traffic.
+type trafficSource interface {
+	// Rates returns their share of a query, and whether the chunks must not be added to it.
+	Rates(context.Context, trafficdb.RateQuery) (_ []*trafficdb.Rate, whole bool, _ error)
+	// Seam returns when series moved from the chunks to that store, in Unix ms.
+	Seam() (from, to int64)
+}
+
+// seamWindow is the window below which the engine evaluates the steps around the seam. It joins
+// the two halves of a series, which matters little in a longer window.
+const seamWindow = 15 * time.Minute
+
+// stepsToSeam returns how many steps from start on are all before, around or after the seam.
+func (q *query) stepsToSeam(start time.Time) time.Duration {
+	if source, ok := q.from.(trafficSource); ok && q.longestWindow() < seamWindow {
+		var reach time.Duration
+		for _, p := range q.parts {
+			reach = max(reach, p.window+p.offset)
+		}
+		from, to := source.Seam()
+		for _, edge := range []time.Time{time.UnixMilli(from), time.UnixMilli(to).Add(reach)} {
+			if to != 0 && !start.After(edge) {
+				return edge.Sub(start)/q.interval + 1
+			}
+		}
+	}
+	return math.MaxInt64
+}
+
+// evalTraffic evaluates a part, if the store of traffic has a share in it.
+func (ev *evaluator) evalTraffic(ctx context.Context, p part, steps int) (_ []result, ok bool, _ error) {
+	if ev.traffic == nil || p.function == countOfSeries {
+		return nil, false, nil
+	}
+	q := trafficdb.RateQuery{
+		Matchers: p.matchers, By: p.by, Start: ev.start - p.offset.Milliseconds(), Step: ev.step, Window: p.window.Milliseconds(), Steps: steps,
+		Instant: ev.instant, PerSecond: p.rate, Histograms: p.function != sumOfCounters, Buckets: p.needsBuckets(),
+	}
+	rates, whole, err := ev.traffic.Rates(ctx, q)
+	if _, tooMany := errors.AsType[promql.ErrTooManySamples](err); tooMany {
+		err = errTooLarge
+	}
+	if err != nil || len(rates) == 0 {
+		return nil, whole, err
+	}
+	var ofChunks []result
+	if !whole {
+		if ofChunks, err = ev.evalAddend(ctx, p); err != nil {
+			return nil, false, err
+		}
+		if from, to := ev.traffic.Seam(); p.window < seamWindow && ev.start > from && q.Start-q.Window <= to {
+			return nil, false, errUnsupported
+		}
+	}
+	groups := map[string]*addends{}
+	for _, r := range rates {
+		groups[r.Labels.String()] = &addends{labels: r.Labels, traffic: r}
+	}
+	for _, r := range ofChunks {
+		key := r.labels.String()
+		groups[key] = cmp.Or(groups[key], &addends{labels: r.labels})
+		groups[key].chunks = r
+	}
+	var all []result
+	for _, key := range slices.Sorted(maps.Keys(groups)) {
+		r, err := groups[key].sum(ev, p, steps)
+		if err != nil {
+			return nil, false, err
+		}
+		if r.histograms != nil || r.numbers.any() {
+			all = append(all, r)
+		}
+	}
+	return all, true, nil
+}
+
+// evalAddend evaluates p on the chunks, up to the point at which more can be added.
+func (ev *evaluator) evalAddend(ctx context.Context, p part) ([]result, error) {
+	alone := *ev
+	if alone.traffic = nil; p.function == "histogram_quantile" || p.function == "histogram_avg" {
+		p.function = sumOfHistograms
+	}
+	results, err := alone.evalAll(ctx, []part{p})
+	return results[p.name], err
+}
+
+// addends are the two shares of one group. Either may be missing.
+type addends struct {
+	labels  labels.Labels
+	traffic *trafficdb.Rate
+	chunks  result
+}
+
+func (a *addends) sum(ev *evaluator, p part, steps int) (result, error) {
+	r := result{labels: a.labels}
+	var h histogram.FloatHistogram
+	for step := range steps {
+		seen, err := a.at(step, &h, p.needsBuckets())
+		if err != nil {
+			return r, err
+		}
+		n := number{ev.start + int64(step)*ev.step, h.Count}
+		switch {
+		case p.function == sumOfHistograms:
+			if r.histograms = append(r.histograms, promql.HPoint{T: n.t}); seen {
+				r.histograms[step].H = h.Copy()
+			}
+			continue
+		case !seen:
+			n.v = math.Float64frombits(value.StaleNaN)
+		case p.function == "histogram_sum":
+			n.v = h.Sum
+		case p.function == "histogram_avg":
+			n.v = h.Sum / h.Count
+		case p.function == "histogram_quantile":
+			n.v, _ = promql.HistogramQuantile(p.quantile, &h, "", posrange.PositionRange{})
+		}
+		r.numbers = append(r.numbers, n)
+	}
+	return r, nil
+}
+
+// at sets h to the sum at a step, and reports whether there is one.
+func (a *addends) at(step int, h *histogram.FloatHistogram, buckets bool) (seen bool, err error) {
+	if seen = a.traffic != nil && a.traffic.At(step, h); !seen {
+		h.Count, h.Sum = 0, 0
+	}
+	if a.chunks.numbers != nil && !value.IsStaleNaN(a.chunks.numbers[step].v) {
+		h.Count, h.Sum = h.Count+a.chunks.numbers[step].v, h.Sum+a.chunks.numbers[step].v // Only one of them is read.
+		return true, nil
+	}
+	if a.chunks.histograms == nil || a.chunks.histograms[step].H == nil {
+		return seen, nil
+	}
+	switch more := a.chunks.histograms[step].H; {
+	case !seen:
+		more.CopyTo(h)
+	case buckets:
+		_, _, _, err = h.Add(more)
+	default:
+		h.Count, h.Sum = h.Count+more.Count, h.Sum+more.Sum
+	}
+	return true, err
+}

@@ -1,0 +1,106 @@
+package metrics
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"strings"
+	"time"
+
+	"github.com/prometheus/prometheus/model/histogram"
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/storage"
+	"github.com/prometheus/prometheus/tsdb/chunkenc"
+	"github.com/prometheus/prometheus/tsdb/chunks"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
+)
+
+// This file tells the store of traffic what the TSDB had before it.
+
+// eachLastChunk calls f with the newest chunk of each matching series from a time on.
+func (s *Store) eachLastChunk(from int64, matchers []*labels.Matcher, f func(labels.Labels, chunks.Meta)) {
+	q, err := s.db.ChunkQuerier(from, math.MaxInt64)
+	if err == nil {
+		set := q.Select(context.Background(), false, &storage.SelectHints{Start: from, End: math.MaxInt64, DisableTrimming: true}, matchers...)
+		for set.Next() {
+			var last chunks.Meta
+			it := set.At().Iterator(nil)
+			for it.Next() {
+				last = it.At()
+			}
+			if err = cmp.Or(err, it.Err()); last.Chunk != nil {
+				f(set.At().Labels(), last)
+			}
+		}
+		err = cmp.Or(err, set.Err(), q.Close())
+	}
+	if err != nil {
+		s.log.Error("could not read the traffic from before the upgrade; counts around it may be wrong", "err", err)
+	}
+}
+
+// rolledUpUntil implements trafficdb.Options.CountedUntil.
+func (s *Store) rolledUpUntil(after int64) (until int64) {
+	matchers := []*labels.Matcher{labels.MustNewMatcher(labels.MatchEqual, nameLabel, binnacle.RollupNode)}
+	for _, from := range []int64{max(after, min(s.db.Head().MinTime(), time.Now().UnixMilli())), after} {
+		if s.eachLastChunk(from, matchers, func(_ labels.Labels, c chunks.Meta) { until = max(until, c.MaxTime) }); until != 0 {
+			break
+		}
+	}
+	return until
+}
+
+// lastPoints implements trafficdb.Options.Inherit.
+func (s *Store) lastPoints(sender labels.Labels, around int64) map[uint64]trafficdb.Inherited {
+	var matchers []*labels.Matcher
+	for _, name := range identityLabels {
+		matchers = append(matchers, labels.MustNewMatcher(labels.MatchEqual, name, sender.Get(name)))
+	}
+	points, classic := map[uint64]trafficdb.Inherited{}, false
+	s.eachLastChunk(around-s.opts.OutOfOrder.Milliseconds(), matchers, func(ls labels.Labels, c chunks.Meta) {
+		classic = classic || ls.Has(leLabel) && s.opts.Histograms == Classic
+		var p trafficdb.Inherited
+		var last *histogram.FloatHistogram
+		it := c.Chunk.Iterator(nil)
+		for kind := it.Next(); kind != chunkenc.ValNone; kind = it.Next() {
+			if kind == chunkenc.ValFloat {
+				if t, v := it.At(); !math.IsNaN(v) {
+					p.Time, p.Number = t, v
+				}
+			} else if t, h := it.AtFloatHistogram(nil); !isStale(h) {
+				p.Time, p.Number, last = t, h.Sum, h
+			}
+		}
+		if last != nil {
+			p.SetHistogram(new(valueOf(last)))
+		}
+		if p.Time != 0 && (last != nil || strings.HasSuffix(ls.Get(nameLabel), "_total")) && !strings.Contains(ls.Get(nameLabel), ":") {
+			points[labels.NewBuilder(ls).Del(identityLabels...).Labels().Hash()] = p
+		}
+	})
+	if classic { // Its histograms would look new, so it counts from its next export on.
+		clear(points)
+	}
+	return points
+}
+
+// valueOf returns the count and buckets of h.
+func valueOf(h *histogram.FloatHistogram) trafficdb.Value {
+	v := trafficdb.Value{Count: uint64(h.Count)}
+	for it := h.PositiveBucketIterator(); it.Next(); {
+		b := it.At()
+		if b.Count == 0 {
+			continue
+		}
+		if v.Buckets == nil {
+			v.Offset = b.Index
+		}
+		v.Buckets = append(append(v.Buckets, make([]uint64, int(b.Index-v.Offset)-len(v.Buckets))...), uint64(b.Count))
+	}
+	if !h.UsesCustomBuckets() {
+		v.Scale, v.Offset = int8(h.Schema), v.Offset-1
+	}
+	return v
+}

@@ -1,0 +1,251 @@
+package metrics
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/storage"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/dialect"
+	"github.com/binnacle-project/binnacle/internal/counts/meaning"
+	"github.com/binnacle-project/binnacle/internal/counts/sparse"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
+	"github.com/binnacle-project/binnacle/otlp/wire"
+)
+
+// This file gives the traffic of gateways to its own store.
+
+// trafficPrefixes begin the counters and histograms of gateways that follow their traffic.
+var trafficPrefixes = []string{"http.", "binnacle.gateway.", "krakend.", "traefik_"}
+
+func isTraffic(m *wire.Metric) bool {
+	k, _ := kindOf(m)
+	return len(m.Points) > 0 && (k == kindCounter || k == kindCounterDelta || k.nameRule() == histogramNames) &&
+		slices.ContainsFunc(trafficPrefixes, func(prefix string) bool { return strings.HasPrefix(m.Name, prefix) })
+}
+
+// traffic stores the traffic of a resource, if it is a gateway's, and lists those metrics in w.taken.
+// It returns the newest time stored.
+func (w *writer) traffic(res *resource, rm *wire.Resource) (newest int64, err error) {
+	w.taken, newest = w.taken[:0], math.MinInt64
+	if w.s.traffic == nil || res.owner.own {
+		return newest, nil
+	}
+	service, d := meaning.Text(rm.Attrs, attrServiceName), meaning.DialectOf(rm)
+	role, group := w.s.opts.Declared.RoleOf(w.origin, service, d)
+	if role == dialect.Service || service == binnacle.ServiceManager {
+		return newest, nil
+	}
+	x := w.survey(res, rm, service)
+	switch x.Group = group; {
+	case x.Time == 0: // The TSDB says what is wrong.
+		return newest, nil
+	case service == binnacle.ServiceAgent || len(w.taken) == 0:
+		w.taken = w.taken[:0]
+		w.s.traffic.Heard(x.Node, x.Time)
+		return newest, nil
+	}
+	accepted := w.points - w.rejected.total()
+	err = w.s.traffic.Write(x, func(to *trafficdb.Writer) {
+		for _, i := range w.taken {
+			w.trafficMetric(to, res, rm, &rm.Metrics[i], d)
+		}
+	})
+	switch {
+	case err != nil && reasonOf(err) == invalid:
+		w.s.self.commitErrors.Inc()
+		return newest, &Unavailable{After: retryAfter, Err: err}
+	case err != nil:
+		for _, i := range w.taken {
+			w.points += len(rm.Metrics[i].Points)
+			w.rejected.add(len(rm.Metrics[i].Points), rm.Metrics[i].Name, err)
+		}
+	case w.points-w.rejected.total() > accepted:
+		res.hasTraffic, newest = true, x.Time
+	}
+	return newest, nil
+}
+
+// survey describes the export of a gateway, and fills w.taken.
+func (w *writer) survey(res *resource, rm *wire.Resource, service string) trafficdb.Export {
+	if res.sender.IsEmpty() {
+		b := labels.NewBuilder(labels.EmptyLabels())
+		for _, l := range res.base {
+			b.Set(l.name, l.value)
+		}
+		res.sender = b.Labels()
+	}
+	o := &w.origin
+	x := trafficdb.Export{Sender: trafficdb.Sender{Labels: res.sender, Node: o.Node, Managed: o.Managed}, Revision: o.Revision, Budget: budget{w.s.table, res.owner}}
+	if !o.Managed {
+		if x.Node = binnacle.NodeID(meaning.Text(rm.Attrs, attrServiceInstance)); x.Node == "" {
+			x.Node = binnacle.NodeID(service + "@" + o.Peer.String())
+		}
+	} else if w.s.opts.ReadmittedAt != nil {
+		x.Readmitted = max(w.s.opts.ReadmittedAt(o.Node).UnixMilli(), 0)
+	}
+	for i := range rm.Metrics {
+		m := &rm.Metrics[i]
+		if len(m.Points) == 0 {
+			continue
+		}
+		t, err := w.trafficTime(&m.Points[0])
+		if err != nil {
+			continue
+		}
+		if len(w.taken) == 0 {
+			x.Time = t
+		}
+		if !isTraffic(m) {
+			continue
+		}
+		w.taken = append(w.taken, i)
+		for j := range m.Points {
+			if start := millis(m.Points[j].Start); start != 0 {
+				x.Start = min(cmp.Or(x.Start, t), start)
+			}
+		}
+	}
+	return x
+}
+
+// trafficTime is timestamp, with the TSDB's limit on age.
+func (w *writer) trafficTime(dp *wire.Point) (int64, error) {
+	t, err := w.timestamp(dp.Time)
+	if err == nil && t+w.s.opts.OutOfOrder.Milliseconds() < w.s.db.Head().MaxTime() {
+		err = storage.ErrTooOldSample
+	}
+	return t, err
+}
+
+// trafficMetric stores the points of one metric.
+func (w *writer) trafficMetric(to *trafficdb.Writer, res *resource, rm *wire.Resource, m *wire.Metric, d *dialect.Dialect) {
+	w.points += len(m.Points)
+	k, _ := kindOf(m)
+	fam, err := w.family(res, familyKey{m.Name, m.Unit, m.Scope, m.ScopeVersion, k}, m.Description)
+	if err != nil {
+		w.rejected.add(len(m.Points), m.Name, err)
+		return
+	}
+	var room [2]*shapeSet
+	sets := w.s.shapes.setsOf(room[:0], fam, len(res.base), rm, d)
+	form := trafficdb.Form{Delta: k.delta(), Hidden: !w.fits(m, k, sets[0].micro), ExactStart: !w.origin.Managed && dialect.OfScope(m.Scope) != dialect.Conventions}
+	mark, marked := sparse.Of(rm, m.Name)
+	form.Sparse = w.origin.Managed && marked && mark.Sparse()
+	w.prevPoint = nil
+	for i := range m.Points {
+		dp := &m.Points[i]
+		if form.Hidden {
+			if p := w.find(res, fam, dp); p != nil && w.store(res, fam, p, dp) && sets[0].how.Signal != tally.NoSignal {
+				_ = w.trafficPoint(to, fam, sets, form, dp) // The sender has nothing to correct.
+			}
+		} else if err := w.trafficPoint(to, fam, sets, form, dp); err != nil {
+			w.rejected.add(1, fam.name, err)
+		} else {
+			w.tap(res, fam, dp)
+		}
+	}
+	if form.Hidden && form.Sparse {
+		w.mark(fam, mark.Time, mark.Full)
+	}
+}
+
+// fits reports whether the store of traffic can give the points of m back as they are. Otherwise
+// the TSDB stores them, and they are only counted.
+func (w *writer) fits(m *wire.Metric, k kind, micro bool) bool {
+	for i := range m.Points {
+		dp := &m.Points[i]
+		_, exact := trafficdb.Units(dp.Sum+dp.Value, micro)
+		if millis(dp.Time) != millis(m.Points[0].Time) || !dp.NoValue && (!exact || dp.Value < 0 || dp.NoSum || dp.ZeroThreshold != 0 || len(dp.Negative.Counts) > 0) {
+			return false
+		}
+	}
+	return !k.delta() && (k != kindHistogram || w.s.opts.Histograms == Native)
+}
+
+// tap gives a point of traffic to the Tap, if there is one.
+func (w *writer) tap(res *resource, fam *family, dp *wire.Point) {
+	both, ok := w.app.(tapped)
+	if !ok {
+		return
+	}
+	app, exemplars := w.app, w.exemplarCount
+	w.app, w.tapOnly = tapped{discard{discardRef(w.now)}, both.tap}, true
+	defer func() { w.app, w.tapOnly, w.exemplarCount = app, false, exemplars }()
+	if p := w.find(res, fam, dp); p != nil {
+		w.store(res, fam, p, dp)
+	}
+}
+
+// trafficPoint stores dp in each of its meanings. Only the first is a series.
+func (w *writer) trafficPoint(to *trafficdb.Writer, fam *family, sets []*shapeSet, form trafficdb.Form, dp *wire.Point) error {
+	var p trafficdb.Point
+	bounds, err := w.load(&p, fam, dp, sets[0].micro)
+	if err != nil {
+		return err
+	}
+	for _, set := range sets {
+		shape, err := w.shape(to, set, dp, bounds)
+		if err != nil {
+			return err
+		}
+		cell, previous, err := to.Add(shape, form, &p)
+		if errors.Is(err, trafficdb.ErrCollision) {
+			return errCollision
+		} else if err != nil {
+			return err
+		}
+		if !form.Hidden && previous < p.Time && cell != nil {
+			dp.Cell = cell
+			for _, e := range w.exemplars(dp.Exemplars, new(uint64(previous)*1e6), p.Time) {
+				to.AddExemplar(shape, e)
+			}
+		}
+		form.Hidden = true
+	}
+	return nil
+}
+
+// maxCount bounds each count of a histogram, so that no total can overflow.
+const maxCount = 1 << 50
+
+// load sets p to dp, and returns its explicit bounds. The buckets are valid until the next call.
+func (w *writer) load(p *trafficdb.Point, fam *family, dp *wire.Point, micro bool) (bounds []float64, err error) {
+	p.Time, err = w.trafficTime(dp)
+	if p.Start, p.Stale = min(millis(dp.Start), p.Time), dp.NoValue; err != nil || p.Stale {
+		return nil, err
+	}
+	var negative []uint64
+	switch fam.key.kind {
+	case kindCounter, kindCounterDelta:
+		p.Count, _ = trafficdb.Units(max(dp.Value, 0), micro)
+		return nil, nil
+	case kindHistogram, kindHistogramDelta:
+		if err := w.explicit.load(dp, fam.bounds, &w.s.bounds); err != nil {
+			return nil, err
+		}
+		fam.bounds, bounds, p.Buckets = w.explicit.bounds, w.explicit.bounds.upper, w.explicit.counts
+	default:
+		if err := w.expo.load(dp); err != nil {
+			return nil, err
+		}
+		p.Scale, p.Offset, p.Buckets, negative = int8(w.expo.scale), w.expo.pos.offset, w.expo.pos.counts, w.expo.neg.counts
+	}
+	p.Sum, _ = trafficdb.Units(dp.Sum, micro)
+	for _, counts := range [...][]uint64{p.Buckets, negative, {dp.Zero}} {
+		for _, n := range counts {
+			p.Count += min(n, maxCount)
+		}
+	}
+	if p.Count != dp.Count || p.Count >= maxCount {
+		return nil, fmt.Errorf("histogram has a count of %d, and %d in its buckets: want the same number, below %d", dp.Count, p.Count, maxCount)
+	}
+	return bounds, nil
+}
