@@ -274,7 +274,7 @@ tidy: ## Check that go.mod and go.sum are tidy.
 	$(GO) mod verify
 
 .PHONY: check
-check: web/node_modules ## What CI runs: the check of web/dist, tidy, lint, test-e2e and race.
+check: web/node_modules ## What CI runs: the check of web/dist, tidy, lint, test, test-e2e and race.
 	@scripts/check
 
 .PHONY: clean

@@ -46,7 +46,7 @@ func (it *iterator) Next() chunkenc.ValueType {
 	switch {
 	case !it.cursor.next():
 		it.kind = chunkenc.ValNone
-	case it.series.part == Samples && it.series.shape.Kind != Counter && !it.cursor.stale:
+	case it.series.part == Samples && it.series.shape.Kind != Counter:
 		it.kind = chunkenc.ValFloatHistogram
 	default:
 		it.kind = chunkenc.ValFloat
@@ -82,7 +82,9 @@ func (it *iterator) AtFloatHistogram(h *histogram.FloatHistogram) (int64, *histo
 	if h == nil {
 		h = new(histogram.FloatHistogram)
 	}
-	if it.histogram.CopyTo(h); !it.cursor.changed {
+	if it.histogram.CopyTo(h); it.cursor.stale {
+		*h = histogram.FloatHistogram{Sum: math.Float64frombits(value.StaleNaN)}
+	} else if !it.cursor.changed {
 		h.CounterResetHint = histogram.NotCounterReset
 	}
 	return it.cursor.at, h
