@@ -37,9 +37,17 @@ func (x *exemplarList) store(db *DB, b batch, process uint32) {
 	}
 }
 
-// oldestExemplar returns the key from which exemplars are kept.
-func (db *DB) oldestExemplar(m *meta) []byte {
-	return exemplarKey(m.exemplars - min(m.exemplars, uint64(db.o.MaxExemplars)))
+// oldestExemplar returns the number from which exemplars are kept.
+func (db *DB) oldestExemplar(m *meta) uint64 {
+	return m.exemplars - min(m.exemplars, uint64(db.o.MaxExemplars))
+}
+
+// expireExemplarsLocked deletes in large ranges that do not overlap, because each slows down Pebble's readers.
+func (db *DB) expireExemplarsLocked(b batch) {
+	if oldest := db.oldestExemplar(&db.meta); oldest > db.deletedExemplars+uint64(db.o.MaxExemplars/10) {
+		b.deleteRange(exemplarKey(db.deletedExemplars), exemplarKey(oldest))
+		db.deletedExemplars = oldest
+	}
 }
 
 // Exemplars returns those from start to end of the series that match one of the selectors.
@@ -48,7 +56,7 @@ func (db *DB) Exemplars(ctx context.Context, start, end int64, selectors ...[]*l
 		found = nil
 		senders := r.senders(start, end)
 		places := map[[2]uint32]int{} // in found, or -1
-		return eachKey(db.pebble, db.oldestExemplar(&r.meta), []byte{keyExemplar + 1}, func(key, stored []byte) error {
+		return eachKey(db.pebble, exemplarKey(db.oldestExemplar(&r.meta)), []byte{keyExemplar + 1}, func(key, stored []byte) error {
 			in, process := input{b: stored}, bigEndian.Uint32(key[len(key)-4:])
 			for sender := senders[process]; sender != nil && in.more(); {
 				s, at, rest := get(r.shapes, uint32(in.uint())), in.int(), input{b: in.bytes()}

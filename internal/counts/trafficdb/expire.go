@@ -109,7 +109,8 @@ func (db *DB) deleteBefore(from [numKept]int64) error {
 			if len(r.dirty[t]) > 0 {
 				from[kind] = min(from[kind], r.dirty[t][0])
 			}
-			kept[kind] = max(kept[kind], floor(from[kind], lengths[t]))
+			// A clock that was once far ahead must not keep the store from taking exports.
+			kept[kind] = floor(min(max(kept[kind], from[kind]), time.Now().UnixMilli()-hour), lengths[t])
 		}
 		if kept == db.meta.kept && db.o.Full() {
 			return nil
@@ -120,9 +121,7 @@ func (db *DB) deleteBefore(from [numKept]int64) error {
 			return err
 		}
 		b := batch{db.pebble.NewBatch()}
-		if db.meta.exemplars > uint64(db.o.MaxExemplars) {
-			b.deleteRange([]byte{keyExemplar}, db.oldestExemplar(&db.meta))
-		}
+		db.expireExemplarsLocked(b)
 		if kept != db.meta.kept {
 			db.meta.kept = kept
 			for lower, upper := range db.meta.expired {
@@ -140,27 +139,27 @@ func (db *DB) deleteBefore(from [numKept]int64) error {
 // expireNamesLocked forgets the shapes and processes that no row has any more. Near the limit it
 // also forgets those that only the history has, because new traffic matters more.
 func (db *DB) expireNamesLocked(b batch) {
-	before := func(n int) int64 {
-		if n > db.o.MaxNames*9/10 {
-			return db.meta.kept[detailKept] - day
+	expired := func(at int64, managed bool, names int) bool {
+		if names > db.maxNames(managed)*9/10 {
+			return at < db.meta.kept[detailKept]-day
 		}
-		return db.meta.kept[daysKept] - day
+		return at < db.meta.kept[daysKept]-day
 	}
-	old, from := db.shapes.byID, before(len(db.shapes.byIdentity))
-	if slices.ContainsFunc(old, func(s *Shape) bool { return s != nil && s.usedOn < from }) {
+	old, names := db.shapes.byID, len(db.shapes.byIdentity)
+	gone := func(s *Shape) bool { return s != nil && expired(s.usedOn, s.managed, names) }
+	if slices.ContainsFunc(old, gone) {
 		db.shapes = newShapes(uint32(len(old)))
 		clear(db.explained)
 		for _, s := range old {
-			if s != nil && s.usedOn < from {
+			if gone(s) {
 				b.delete(numberedKey(keyShape, s.id))
 			} else if s != nil {
 				db.shapes.add(s)
 			}
 		}
 	}
-	from = before(len(db.senders))
 	for id, p := range db.processes {
-		if p != nil && !p.isCohort() && p.live == nil && p.newest < from {
+		if p != nil && !p.isCohort() && p.live == nil && expired(p.newest, p.Managed, len(db.senders)) {
 			b.delete(numberedKey(keyProcess, p.id))
 			db.processes[id], db.meta.forgotten = nil, max(db.meta.forgotten, p.newest+1)
 		}

@@ -29,7 +29,7 @@ func (w *Writer) explained(signal tally.Signal, counts []tally.Count) {
 			s = w.db.internLocked(&Shape{Labels: labels.FromStrings(nameLabel, explainedNames[signal]), Meaning: meaning})
 			w.db.explained[meaning] = s
 		}
-		w.db.touchLocked(w.batch, s, w.Time)
+		w.touch(s, w.Time)
 		w.row(s, w.Time, counted, packed{count: uint64(c.N)})
 	}
 }
@@ -62,7 +62,7 @@ func (w *Writer) countUnrouted() {
 			unrouted := *s
 			unrouted.Labels, unrouted.Signal = labels.FromStrings(nameLabel, Alias(s.name())), tally.Responses
 			s = w.db.internLocked(&unrouted)
-			w.db.touchLocked(w.batch, s, r.at)
+			w.touch(s, r.at)
 			w.count(s, r.at, w.from, hidden, w.arena.pack(&rest))
 		}
 	}

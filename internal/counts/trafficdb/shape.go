@@ -39,7 +39,10 @@ type Shape struct {
 	wider  uint32 // the shape in the cube byNode
 	family family
 	shard  uint8
-	usedOn int64 // the day of its newest point; guarded by DB.mu
+
+	// DB.mu guards the rest.
+	usedOn  int64 // the day of its newest point
+	managed bool  // a node has sent it
 }
 
 // Meaning says what a series counts, whatever its dialect.
@@ -113,6 +116,7 @@ func (s *Shape) identity() (out output) {
 
 func (s *Shape) encode() []byte {
 	out := s.identity()
+	out.bool(s.managed)
 	out.uint(uint64(s.wider))
 	out.int(s.usedOn / day)
 	return out
@@ -129,7 +133,7 @@ func decodeShape(b []byte) (*Shape, error) {
 	for range in.len() {
 		s.Bounds = append(s.Bounds, in.float())
 	}
-	if s.wider, s.usedOn = uint32(in.uint()), in.int()*day; s.Kind > Explicit || s.Key.Outcome >= binnacle.NumOutcomes {
+	if s.managed, s.wider, s.usedOn = in.bool(), uint32(in.uint()), in.int()*day; s.Kind > Explicit || s.Key.Outcome >= binnacle.NumOutcomes {
 		in.fail()
 	}
 	return s, in.err()
@@ -203,10 +207,10 @@ func (db *DB) internLocked(s *Shape) *Shape {
 	return s
 }
 
-// touchLocked stores a shape that is new, or not yet used on the day of at.
-func (db *DB) touchLocked(b batch, s *Shape, at int64) {
-	for ; s != nil && at >= s.usedOn+day; s = get(db.shapes.byID, s.wider) {
-		s.usedOn = floor(at, day)
-		b.set(numberedKey(keyShape, s.id), s.encode())
+// touch stores a shape that is new, or not yet used on the day of at.
+func (w *Writer) touch(s *Shape, at int64) {
+	for ; s != nil && (at >= s.usedOn+day || w.p.Managed && !s.managed); s = get(w.db.shapes.byID, s.wider) {
+		s.usedOn, s.managed = max(s.usedOn, floor(at, day)), s.managed || w.p.Managed
+		w.batch.set(numberedKey(keyShape, s.id), s.encode())
 	}
 }

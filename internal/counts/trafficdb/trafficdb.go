@@ -90,6 +90,8 @@ type DB struct {
 	awake     map[*process]bool
 	nodes     map[binnacle.NodeID]*node
 	writer    Writer
+
+	deletedExemplars uint64
 }
 
 var errUnavailable = errors.New("the store of traffic is closed, or waits for a repair")

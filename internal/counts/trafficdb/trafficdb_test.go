@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/prometheus/prometheus/model/exemplar"
 	"github.com/prometheus/prometheus/storage"
 
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
@@ -294,4 +295,23 @@ func FuzzDecode(f *testing.F) {
 			t.Errorf("got %v, %v; want %v", again, err, rows)
 		}
 	})
+}
+
+func TestOnlyTheNewestExemplarsAreKept(t *testing.T) {
+	s, g := newSite(t), newGateway("a", 0)
+	for n := range 250 {
+		s.check(s.Write(g.export().Export, func(w *Writer) {
+			shape, err := w.Intern(shapeOf(tally.Key{}))
+			s.check(err)
+			w.touch(shape, w.Time)
+			w.AddExemplar(shape, exemplar.Exemplar{Ts: w.Time, Value: float64(n)})
+		}))
+	}
+	s.check(s.Maintain(t.Context()))
+	s.options.MaxExemplars = 1000
+	s.crash(100)
+	found, err := s.Exemplars(t.Context(), 0, math.MaxInt64, nil)
+	if err != nil || len(found) != 1 || len(found[0].Exemplars) != 100 || found[0].Exemplars[0].Value != 150 {
+		t.Errorf("got %v, %v; want the last 100", found, err)
+	}
 }

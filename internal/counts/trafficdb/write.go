@@ -143,13 +143,17 @@ func (w *Writer) beginning(n *node) (from int64) {
 	return w.Start
 }
 
-// checkRoom returns an error if n is the limit. Half of it is reserved for nodes.
-func (w *Writer) checkRoom(n int, what string) error {
-	most := w.db.o.MaxNames
-	if !w.Managed {
-		most /= 2
+// maxNames returns the limit on shapes and on processes. Half of it is reserved for nodes.
+func (db *DB) maxNames(managed bool) int {
+	if managed {
+		return db.o.MaxNames
 	}
-	if n >= most {
+	return db.o.MaxNames / 2
+}
+
+// checkRoom returns an error if n is that limit.
+func (w *Writer) checkRoom(n int, what string) error {
+	if most := w.db.maxNames(w.Managed); n >= most {
 		return fmt.Errorf("%w of %d %s", ErrFull, most, what)
 	}
 	return nil
@@ -186,7 +190,7 @@ func (w *Writer) Add(s *Shape, form Form, p *Point) (_ *wire.Cell, previous int6
 	} else if st.at == p.Time {
 		return nil, 0, ErrCollision
 	}
-	w.db.touchLocked(w.batch, s, p.Time)
+	w.touch(s, p.Time)
 	switch previous = st.at; {
 	case p.Stale:
 		w.sample(m, s, p.Time, absent, packed{})
