@@ -183,6 +183,7 @@ func (s *Store) dbOptions() *tsdb.Options {
 	d.WALCompression = compression.Snappy
 	d.OutOfOrderTimeWindow = o.OutOfOrder.Milliseconds()
 	d.EnableExemplarStorage = true
+	d.MaxBlockChunkSegmentSize = chunkSegmentBytes
 	d.NoLockfile = true    // the store holds its own: the TSDB's stays locked after an Open that failed
 	d.StripeSize = 1 << 12 // of locks; each takes 350 bytes, and each round of the retirer visits all
 	d.MaxExemplars = int64(o.MaxExemplars)
@@ -214,6 +215,7 @@ func (s *Store) Run(ctx context.Context) error {
 	defer syncer.close()
 	var background sync.WaitGroup
 	defer background.Wait()
+	background.Go(func() { s.guardHead(ctx) })
 	background.Go(func() { s.inspectRegularly(ctx) })
 	background.Go(func() { s.retireRegularly(ctx) })
 	if s.traffic != nil {
