@@ -11,6 +11,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
 	"github.com/binnacle-project/binnacle/internal/storage/backupfile"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
@@ -82,6 +83,9 @@ func (m *Manager) backupCounts(o api.BackupOptions) (dir string, err error) {
 	parent := filepath.Join(m.opts.DataDir, downloadsFolder)
 	if err = os.MkdirAll(parent, 0o700); err == nil {
 		dir, err = os.MkdirTemp(parent, "")
+	}
+	if traffic, ok := m.metrics.Traffic().(*trafficdb.DB); err == nil && ok && o.IncludeTraffic {
+		err = traffic.Snapshot(filepath.Join(dir, backupfile.TrafficFolder))
 	}
 	if err == nil && !o.WithoutUsage {
 		err = m.consumers.Snapshot(filepath.Join(dir, backupfile.UsageFolder))

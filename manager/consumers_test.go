@@ -158,6 +158,9 @@ func TestADownloadedBackupHasTheUsage(t *testing.T) {
 			t.Fatal(err)
 		}
 		restored := startTest(t, func(to *Options) { to.DataDir = o.DataDir })
+		if same := restored.metrics.Traffic().Created().Equal(m.metrics.Traffic().Created()); same != (requests > 0) {
+			t.Errorf("the store of traffic is restored: %v; want %v", same, !same)
+		}
 		list, err := restored.consumers.List(t.Context(), api.ConsumerQuery{}, nil)
 		if err != nil || list.Total.Requests != requests || slices.Contains(restored.consumers.Names(), "globex") ||
 			len(list.Gaps) != 1 || list.Gaps[0].Cause != api.GapRestored || list.IncompleteSince.Equal(list.Since) != (requests == 0) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
 // periodFlags select a month, and say whether its counts must be final.
@@ -83,14 +84,17 @@ func (o *periodFlags) warnings(p api.Period, since, until time.Time) (all []stri
 	}
 	switch {
 	case !p.IncompleteSince.IsZero():
-		text := "the counts from " + at(p.IncompleteSince) + " on are incomplete, because reports of some nodes are late or lost"
+		all = append(all, "the counts from "+at(p.IncompleteSince)+" on are incomplete, because reports of some nodes are late or lost")
 		for _, g := range p.Gaps {
-			text += fmt.Sprintf("\n  %s to %s, %s: %s", at(g.Since), at(g.Until), cmp.Or(g.NodeName, string(g.Node), "any node"), cmp.Or(gapTexts[g.Cause], string(g.Cause)))
+			node := "any node"
+			if g.Node != "" {
+				node = "node " + cmp.Or(g.NodeName, string(g.Node))
+			}
+			all = append(all, fmt.Sprintf("%s to %s, %s: %s", at(g.Since), at(g.Until), node, cmp.Or(gapTexts[g.Cause], string(g.Cause))))
 		}
 		if p.MoreGaps > 0 {
-			text += fmt.Sprintf("\n  and %d more; a shorter range lists them", p.MoreGaps)
+			all = append(all, "and "+words.Count(p.MoreGaps, "more gap")+", which a shorter range lists")
 		}
-		all = append(all, text)
 	case p.Final || o.month == "" && !o.requireFinal:
 	case time.Since(cmp.Or(p.Until, until, time.Now())) < time.Minute:
 		all = append(all, "the counts may still grow; a period is final 30 seconds after its end at the earliest")
