@@ -151,6 +151,7 @@ func TestAdviceOnCallersAndPaths(t *testing.T) {
 	with := func(route, blocks string) string { return shopEndpoint(route, `"extra_config": {`+blocks+`}`) }
 	for want, c := range map[string][2]string{
 		"consumer_header":  {"", with("GET /a", forward+`, "qos/ratelimit/router": {"client_max_rate": 1, "strategy": "consumer"}`)},
+		"has a consumer":   {"", with("GET /a", `"qos/ratelimit/router": {"client_max_rate": 1, "strategy": "consumer"}`)},
 		"its own tier":     {"", with("GET /a", forward+`, "qos/ratelimit/tiered": {"tier_key": "X-Plan", "tiers": [{"tier_value": "gold"}]}`)},
 		"as public":        {"", shopEndpoint("GET /a", `"cache_ttl": "1m", "extra_config": {`+forward+`}`)},
 		"trusted_proxies":  {processors("redis", ""), with("GET /a", strings.Replace(charged("q", "small", ""), `"key": "X-Client"`, `"strategy": "ip", "@ipv6_prefix": 64`, 1))},

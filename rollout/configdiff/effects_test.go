@@ -35,6 +35,13 @@ func TestEffects(t *testing.T) {
 	f(filtered, e("/p/{n}", "/p/{n}", "", `"extra_config": {"proxy": {"flatmap_filter": [{"type": "del", "args": ["cost"]}]}},`), "")
 	f(guarded, guarded+","+e("/v2/me", "/me", "", ""), "protection_lost GET /v2/me")
 	f(guarded, guarded+","+e("/v2/me", "/me", token, ""), "")
+	bill := e("/k/{id}", "/bill/{id}", token, "")
+	f(bill, bill+","+e("/b/{n}", "/bill/{n}?v=2", "", ""), "protection_lost GET /b/{n}")
+	f(bill, bill+","+e("/c/*", "/bill", "", ""), "protection_lost GET /c/*")
+	f(bill, bill+","+e("/c/*", "/bill", token, ""), "")
+	f(bill, bill+","+e("/count", "/bill/count", "", ""), "")
+	action := e("/drop", "/api?do=drop", token, "")
+	f(action, action+","+e("/list", "/api?do=list", "", ""), "")
 	origins := func(list string) string { return e("/a", "/", `"security/cors": {"allow_origins": [`+list+`]}`, "") }
 	f(origins(`"https://a.test", "https://b.test"`), origins(`"https://a.test"`), "origin_lost https://b.test")
 	f(origins(`"https://a.test"`), origins(`"https://*.test"`), "")

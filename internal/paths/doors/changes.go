@@ -2,6 +2,7 @@ package doors
 
 import (
 	"fmt"
+	"net/url"
 	"slices"
 
 	"github.com/luraproject/lura/v2/config"
@@ -132,12 +133,11 @@ func (p *Plan) Exposures(before *Plan) (found []Exposure) {
 
 // lacks names the protections of the call was that a client avoids by a call of p.
 func (p *Plan) lacks(call, was *Door) []string {
-	_, narrower := was.Pattern.Compare(call.Pattern)
-	includes := narrower && was.Pattern.Meets(call.Pattern) && was.sharesHost(call) && (was.Method == call.Method || routing.IsCatchAll(call.Endpoint))
-	if !includes && !was.sameCall(call) || routing.IsShadow(was.Backend) || routing.IsShadow(call.Backend) {
+	if !call.includes(was) || routing.IsShadow(was.Backend) || routing.IsShadow(call.Backend) {
 		return nil
 	}
-	if includes && slices.ContainsFunc(p.guardedCalls, func(d *Door) bool { return d.sameCall(was) && d.avoidedBy(call.Endpoint.ExtraConfig) }) {
+	_, narrower := was.Pattern.Compare(call.Pattern)
+	if narrower && slices.ContainsFunc(p.guardedCalls, func(d *Door) bool { return d.sameCall(was) && d.avoidedBy(call.Endpoint.ExtraConfig) }) {
 		return nil // it is refused as a side door
 	}
 	checks := slices.Concat(Unmet(was.Endpoint, call.Endpoint.ExtraConfig), unmet(was.Backend.ExtraConfig, call.Backend.ExtraConfig, restrictsCalls))
@@ -147,4 +147,15 @@ func (p *Plan) lacks(call, was *Door) []string {
 		})
 	}
 	return slices.Concat(checks, was.lostFilters(call))
+}
+
+// includes reports whether a client can make the call other through the call d. A further pair in
+// the query makes no other call. A further literal in the path does: /users/count is not /users/{id}.
+func (d *Door) includes(other *Door) bool {
+	if !d.sharesHost(other) || d.Method != other.Method && !routing.IsCatchAll(d.Endpoint) || !d.Pattern.Meets(other.Pattern) {
+		return false
+	}
+	_, narrower := d.Pattern.Compare(other.Pattern)
+	_, wider := other.Pattern.Compare(d.Pattern)
+	return wider || !narrower && other.Fits(&url.URL{RawQuery: d.Query.Encode()})
 }

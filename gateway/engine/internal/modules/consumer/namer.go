@@ -48,6 +48,9 @@ func namerOf(env *module.Env) *Namer {
 // Off reports whether no request has a consumer.
 func (n *Namer) Off() bool { return n.off }
 
+// ReadsHeader reports whether a trusted proxy names the consumers.
+func (n *Namer) ReadsHeader() bool { return n.header != "" }
+
 // Name returns the consumer of an identity, or "" if there is none. It is one line of valid text.
 func (n *Namer) Name(identity string) string {
 	switch {

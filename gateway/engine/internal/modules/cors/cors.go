@@ -28,7 +28,7 @@ import (
 var Module = module.Module{
 	Namespaces: []module.Namespace{{
 		Name: "security/cors", Library: krakendcors.Namespace, Levels: module.AtService | module.AtEndpoint, TightenedAt: module.AtEndpoint, Shape: shape{}, Exact: true,
-		Note:    "an endpoint's block replaces the service's, also in the preflights that ask about its method and path. `debug` has no effect",
+		Note:    "an endpoint's block replaces the service's, also in the preflights that ask about its method and path. A `no-op` backend's own `Access-Control-Allow-Origin` reaches the origins that the block does not allow. `debug` has no effect",
 		Preview: module.Contained, Traits: module.Fast | module.ForBrowsers,
 		Untried: preflightSettings, Check: checkOrigins,
 	}},

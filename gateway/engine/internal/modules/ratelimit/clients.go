@@ -10,11 +10,13 @@ import (
 
 	"github.com/gin-gonic/gin"
 	ratelimit "github.com/krakend/krakend-ratelimit/v3"
+	"github.com/luraproject/lura/v2/config"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/consumer"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
 	"github.com/binnacle-project/binnacle/internal/lru"
+	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
 // allows reports whether a store with n clients may add one. Each store can always have
@@ -129,19 +131,33 @@ func NewIdentifier(env *module.Env, path, strategy, key string, ipv6Prefix int) 
 	return Identifier{}
 }
 
-// adviseOnCallers says if the limit at path cannot tell callers apart; see module.Auth.Doubt.
+// adviseOnCallers says if the limit at path cannot tell callers apart.
 func adviseOnCallers(env *module.Env, path, header string) {
 	for _, e := range env.Covered(path) {
-		for n := range env.Table.Blocks(e.ExtraConfig, module.AtEndpoint) {
-			if n.Auth == nil || n.Auth.Doubt == nil {
-				continue
-			}
+		if why := doubt(env, e, header); why != "" {
+			env.Advise(path, "this limit cannot tell callers apart: %s: found %s", why, module.EndpointPlace(e))
+			return
+		}
+	}
+}
+
+// doubt is module.Auth.Doubt for all blocks of e.
+func doubt(env *module.Env, e *config.EndpointConfig, header string) krakendfile.Known {
+	authenticates := false
+	for n := range env.Table.Blocks(e.ExtraConfig, module.AtEndpoint) {
+		if n.Auth == nil {
+			continue
+		}
+		if authenticates = true; n.Auth.Doubt != nil {
 			if why := n.Auth.Doubt(env, e, header); why != "" {
-				env.Advise(path, "this limit cannot tell callers apart: %s: found %s", why, module.EndpointPlace(e))
-				return
+				return why
 			}
 		}
 	}
+	if header == "" && !authenticates && !consumer.Of(env).ReadsHeader() {
+		return "no request has a consumer; authenticate the endpoint, or use the strategy ip"
+	}
+	return ""
 }
 
 // byHeader counts a header that has carried a credential by that credential, however it is spelled.
