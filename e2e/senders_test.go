@@ -22,7 +22,7 @@ import (
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/exporters/otlp/otlpmetric/otlpmetrichttp"
 	sdkmetric "go.opentelemetry.io/otel/sdk/metric"
-	"go.opentelemetry.io/otel/sdk/resource"
+	sdkresource "go.opentelemetry.io/otel/sdk/resource"
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/grafana"
@@ -163,7 +163,7 @@ func listens(addr string) func() error {
 // instrumentedBackend starts the service orders with OpenTelemetry's SDK, and returns its URL.
 func instrumentedBackend(t *testing.T, c *cluster) string {
 	exporter := must(otlpmetrichttp.New(t.Context(), otlpmetrichttp.WithEndpointURL(c.otlp+"/v1/metrics"), otlpmetrichttp.WithTemporalitySelector(sdkmetric.DeltaTemporalitySelector)))
-	provider := sdkmetric.NewMeterProvider(sdkmetric.WithResource(resource.NewSchemaless(attribute.String("service.name", "orders"))),
+	provider := sdkmetric.NewMeterProvider(sdkmetric.WithResource(sdkresource.NewSchemaless(attribute.String("service.name", "orders"))),
 		sdkmetric.WithReader(sdkmetric.NewPeriodicReader(exporter, sdkmetric.WithInterval(2*time.Second))))
 	mux := http.NewServeMux()
 	mux.Handle("/orders", otelhttp.NewHandler(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"id": 1}`) }), "orders", otelhttp.WithMeterProvider(provider)))
