@@ -139,6 +139,9 @@ func showConsumers(ctx context.Context, cmd *cobra.Command, conn *connection, c 
 	if _, relative := timerange.Duration(o.within.since); relative {
 		q.Since = time.Time{} // "30d" asks for no exact start.
 	}
+	if _, relative := timerange.Duration(o.within.until); relative {
+		q.Until = time.Time{}
+	}
 	return o.period.conclude(cmd.ErrOrStderr(), o.period.warnings(p, q.Since, q.Until))
 }
 

@@ -76,8 +76,12 @@ func (o *periodFlags) warnings(p api.Period, since, until time.Time) (all []stri
 	at := func(t time.Time) string {
 		return t.In(cmp.Or(since, time.Now()).Location()).Format(time.DateTime + " MST")
 	}
+	tolerance := usage.Step
+	if o.requireFinal {
+		tolerance = time.Millisecond
+	}
 	moved := func(asked, read time.Time) bool {
-		return !asked.IsZero() && !read.IsZero() && asked.Before(time.Now()) && asked.Sub(read).Abs() >= usage.Step
+		return !asked.IsZero() && !read.IsZero() && asked.Before(time.Now()) && asked.Sub(read).Abs() >= tolerance
 	}
 	if moved(since, p.Since) || moved(until, p.Until) {
 		all = append(all, fmt.Sprintf("the counts cover %s to %s, because the stored steps cannot give the exact range", at(p.Since), at(p.Until)))

@@ -32,6 +32,7 @@ func TestRequireFinal(t *testing.T) {
 		"":                              {Since: since, Until: until, Finality: api.Finality{Final: true}},
 		"cover 2024-10-31 01:00:00 CET": {Since: since.Truncate(24 * time.Hour), Until: until, Finality: api.Finality{Final: true}},
 		"gw-1: reports are late":        {IncompleteSince: since, Finality: api.Finality{Gaps: []api.UsageGap{{Node: "n-1", NodeName: "gw-1", Cause: api.GapLate}}}},
+		"cover 2024-10-31 23:59:57 CET": {Since: since.Add(-3 * time.Second), Until: until, Finality: api.Finality{Final: true}},
 		"too old":                       {},
 	} {
 		var stderr strings.Builder

@@ -117,6 +117,14 @@ func (p *process) arrive(at, now int64) (previous int64, missing bool) {
 	return 0, false
 }
 
+// expect adds a closed hole before the export of time to, unless that has one.
+func (p *process) expect(from, to int64) {
+	i, _ := slices.BinarySearchFunc(p.holes, to-sameExport, func(h hole, t int64) int { return cmp.Compare(h.to, t) })
+	if i == len(p.holes) || p.holes[i].to > to+sameExport {
+		p.holes = slices.Insert(p.holes, i, hole{from: from, to: to})
+	}
+}
+
 // overdueLocked reports whether the open holes of p have waited long enough.
 func (db *DB) overdueLocked(p *process, now int64) bool {
 	since, patience := p.waiting, reorderPatience

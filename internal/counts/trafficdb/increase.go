@@ -58,6 +58,13 @@ func (w *Writer) addDelta(m *metric, s *Shape, st *stream, p *Point) {
 	if p.Time <= st.at && !w.missing {
 		return
 	}
+	// The start of a delta shows whether exports before it are missing, however irregular they are.
+	if p.Start != 0 && w.p.newest == w.p.first {
+		w.p.expect(w.db.meta.switched(), w.p.first)
+	}
+	if w.previous != 0 && p.Start > w.previous+sameExport {
+		w.p.expect(w.previous, w.Time)
+	}
 	st.at = max(st.at, p.Time)
 	m.setAbsent(st, false)
 	// It is chained so that its time is restored.

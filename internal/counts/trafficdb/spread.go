@@ -36,10 +36,16 @@ func onMark(at int64) int64 {
 	return at
 }
 
-// countedElsewhere reports whether the roll-ups of a time that the store does not answer get the
-// step that ends at end. They get late increases at their own time, and others at their arrival.
+// countedElsewhere reports whether the roll-ups of a time that the store does not answer get an
+// increase's share of the step that ends at end. They spread an increase over an outage, get a late
+// one at the time of its export, and any other at its arrival.
 func (w *Writer) countedElsewhere(from, end int64) bool {
-	return end <= w.db.meta.switched() && max(w.Time-from, time.Now().UnixMilli()-w.Time) > max(outage, 2*w.p.patience())
+	switched := w.db.meta.switched()
+	if end > switched {
+		return false
+	}
+	limit := max(outage, 2*w.p.patience())
+	return w.Time-from > limit || time.Now().UnixMilli()-w.Time > limit && ceil(w.Time, step) <= switched
 }
 
 // spread divides r evenly among the steps of (from, to], in whole requests that add up to it.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -97,22 +98,43 @@ func TestOneIdentity(t *testing.T) {
 }
 
 func TestDeltasCountOnce(t *testing.T) {
+	for seed := range uint64(12) {
+		synctest.Test(t, func(t *testing.T) {
+			s, rng := newSite(t), rand.New(rand.NewPCG(seed, 0))
+			var sent []*gateway
+			for i := range 5 {
+				g := newGateway("a", 0)
+				g.Managed, g.form = false, Form{Delta: true, Hidden: true}
+				g.serveMany(1 << i)
+				s.pass(time.Duration(1+rng.IntN(6)) * tally.Step)
+				sent = append(sent, g.export())
+			}
+			order := rng.Perm(2 * len(sent))
+			t.Log("order:", order)
+			for _, i := range order {
+				s.write(sent[i/2])
+				s.crash(100)
+			}
+			for i, g := range sent {
+				s.wantTotal(time.UnixMilli(g.Start), time.UnixMilli(g.Time), float64(int(1)<<i))
+			}
+			s.wantSamples(0, math.MaxInt64, nil)
+		})
+	}
+}
+
+// The roll-ups get a late export at its own time, so one from after the switch counts here in full.
+func TestALateExportAcrossTheSwitch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, begin := newSite(t), time.Now()
-		var sent []*gateway
-		for range 4 {
-			g := newGateway("a", 0)
-			g.form = Form{Delta: true, Hidden: true}
-			g.serveMany(5)
-			s.pass(tally.Step)
-			sent = append(sent, g.export())
-		}
-		for _, i := range []int{0, 0, 1, 3, 2, 2, 1, 3} {
-			s.write(sent[i])
-			s.crash(100)
-		}
-		s.wantTotal(begin, time.Now(), 20)
-		s.wantSamples(0, math.MaxInt64, nil)
+		time.Sleep(5 * time.Second)
+		g, begin := newGateway("a", 0), time.Now().Truncate(tally.Step)
+		g.serveMany(100)
+		time.Sleep(tally.Step)
+		spooled := g.export()
+		time.Sleep(time.Minute)
+		s := newSite(t, func(o *Options) { o.CountedUntil = func(int64) int64 { return spooled.Time - 2*second } })
+		s.write(spooled)
+		s.wantTotal(begin, time.Now(), 100)
 	})
 }
 

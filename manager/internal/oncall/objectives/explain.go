@@ -29,7 +29,7 @@ type suspect struct {
 	list     *[]api.BudgetExpense
 	// size is the number of requests that its incidents have harmed, or 0 if that is not known.
 	size uint64
-	// failed marks a rollout that has failed, and doubted one that merely preceded an incident.
+	// failed marks a rollout that has failed, and doubted one that merely coincided with an incident.
 	failed, doubted bool
 	// peak has the most bad requests of one step, and othersPeak the same of the other revisions.
 	peak, othersPeak uint64
@@ -65,7 +65,10 @@ func suspectRollout(ro *api.Rollout, rollouts []api.Rollout, incidents []api.Inc
 		named, x.To, x.size, x.doubted = true, later(x.To, span.To), x.size+in.Requests, x.doubted && in.Revision != ro.To
 	}
 	if x.failed {
-		x.size, x.doubted = 0, false
+		// A gate also fails a harmless revision during an outage.
+		x.size, x.doubted = 0, x.doubted && slices.ContainsFunc(incidents, func(in api.Incident) bool {
+			return in.Since.Before(ro.Started.Add(-usage.Step)) && cmp.Or(in.Until, now).After(ro.Started)
+		})
 	} else if !named {
 		return nil
 	}

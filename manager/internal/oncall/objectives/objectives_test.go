@@ -167,6 +167,19 @@ func TestWhatSpentTheBudget(t *testing.T) {
 	})
 }
 
+func TestARolloutThatFailsDuringAnOutage(t *testing.T) {
+	for failed, charged := range map[int]int{10: 0, 100: 1} {
+		inLab(t, day, func(l *lab) {
+			l.incidents = []api.Incident{{Kind: api.IncidentFailing, Groups: []binnacle.Group{"edge"}, Since: time.Now()}}
+			l.serve(3, "", 100, 10)
+			l.objective.Revision = 2
+			l.rollouts = []api.Rollout{{ID: "r2", State: api.RolloutFailed, Group: "edge", To: 2, Started: time.Now(), Ended: time.Now().Add(time.Minute)}}
+			l.serve(2, "", 110-failed, failed)
+			l.want(len(l.report().Rollouts), charged)
+		})
+	}
+}
+
 // TestOneOutageHasOneSize has 300 failures after a rollout, and others beside them.
 func TestOneOutageHasOneSize(t *testing.T) {
 	f := func(failedBefore int, named string, lasts bool, want string) {
