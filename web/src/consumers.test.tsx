@@ -51,5 +51,6 @@ test("incomplete counts and cut lists are marked", () => {
 test("a course has each step, also without requests", () => {
   const points = courseOf(list([row({ time: iso(NOW - 20_000) })], { step: 10 }));
   expect(points.map((p) => [Math.round(p.time - NOW / 1000) + 25, p.row?.requests ?? 0])).toEqual([[0, 0], [5, 0], [5, 5], [15, 5], [15, 0], [25, 0]]);
+  expect(courseOf(list([row({ time: iso(NOW - 30_000) })], { step: 10 }))[0]?.row?.requests).toBe(5);
   expect([300, 86_400, 400 * 86_400].map((seconds) => courseStep({ kind: "live", seconds }))).toEqual([10, 900, 4 * 86_400]);
 });

@@ -47,6 +47,6 @@ export function courseOf(list: ConsumerList): { time: number; row: ConsumerRow |
   const first = from - (from % Math.min(step, DAY)); // The range may begin within its first step.
   return Array.from({ length: Math.ceil((to - first) / step) }, (_, i) => first + i * step).flatMap((whole) => {
     const start = Math.max(from, whole);
-    return [start, Math.min(to, whole + step) - 0.001].map((time) => ({ time, row: rows.get(start) }));
+    return [start, Math.min(to, whole + step) - 0.001].map((time) => ({ time, row: rows.get(whole) }));
   });
 }

@@ -69,7 +69,7 @@ func (e *Export) WriteCSV(ctx context.Context, to io.Writer) error {
 func (e *Export) record(r api.ConsumerRow) []string {
 	since, until, revision := e.Since, e.Until, ""
 	if e.Every > 0 {
-		since, until = r.Time, earlier(e.stepEnd(r.Time), later(until, r.Time))
+		since, until = later(since, r.Time), earlier(r.Time.Add(e.Every), later(until, r.Time))
 	}
 	if e.query.By&tally.ByRevision != 0 {
 		revision = r.Revision.String()

@@ -81,14 +81,9 @@ func (s *Store) moveBack(p *plan, t time.Time) (time.Time, error) {
 	return slice.from, nil
 }
 
-// stepEnd returns the end of the row that begins at from. Steps of up to a day end at their
-// multiples, so the first may be short. Longer ones count from the first UTC day.
-func (p *plan) stepEnd(from time.Time) time.Time {
-	if from.Equal(p.Since) {
-		from = from.Truncate(min(p.Every, day))
-	}
-	return from.Add(p.Every)
-}
+// firstStep returns the time of the first row, which lacks what precedes Since. Steps of up to a day
+// begin at their multiples. Longer ones count from the first UTC day.
+func (p *plan) firstStep() time.Time { return p.Since.Truncate(min(p.Every, day)) }
 
 // piece is one step of a tier. In the first tier, it may be several.
 type piece struct {

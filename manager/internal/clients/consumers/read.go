@@ -61,12 +61,12 @@ func (s *Store) scan(ctx context.Context, q tally.UsageQuery, p plan, yield func
 		if found, err := s.prepare(db, sc); !found {
 			return err
 		}
-		for from := p.Since; from.Before(p.end) && err == nil; {
+		for from := p.firstStep(); later(from, p.Since).Before(p.end) && err == nil; {
 			to := p.end
 			if p.Every > 0 {
-				sc.time, to = from, earlier(p.stepEnd(from), to)
+				sc.time, to = from, earlier(from.Add(p.Every), to)
 			}
-			err, from = sc.readPart(ctx, p.pieces(from, to), 0, 1), to
+			err, from = sc.readPart(ctx, p.pieces(later(from, p.Since), to), 0, 1), to
 		}
 		return err
 	})

@@ -180,7 +180,7 @@ func (m *model) answer(q tally.UsageQuery, read tally.Usage) map[modelKey]uint64
 			}
 		}
 		if read.Every > 0 {
-			k.Time = later(r.Time.Truncate(read.Every), read.Since).UTC()
+			k.Time = r.Time.Truncate(read.Every).UTC()
 		}
 		want[k]++
 	}
