@@ -214,3 +214,11 @@ func without(block any, at string, known []string) []string {
 	slices.Sort(out)
 	return out
 }
+
+// SkipPaths returns the service's skip_paths, and their place in the file.
+func SkipPaths(env *module.Env) (entries []any, path string) {
+	block, path, _ := env.Block(env.Config, nsTelemetry)
+	object, _ := block.(map[string]any)
+	entries, _ = object["skip_paths"].([]any)
+	return entries, path + "/skip_paths"
+}

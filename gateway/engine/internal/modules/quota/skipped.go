@@ -7,17 +7,17 @@ import (
 	"github.com/luraproject/lura/v2/config"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/otel"
 )
 
 // adviseOnSkipped names each entry of skip_paths that hides requests of e, which has a quota.
 func adviseOnSkipped(env *module.Env, e *config.EndpointConfig) {
-	block, _ := env.Config.ExtraConfig["telemetry/opentelemetry"].(map[string]any)
-	paths, _ := block["skip_paths"].([]any)
+	paths, place := otel.SkipPaths(env)
 	advised := module.Once(env, func(*module.Env) advisedPaths { return advisedPaths{} })
 	for i, entry := range paths {
 		if path, _ := entry.(string); !advised[i] && skips(path, e.Endpoint) {
 			advised[i] = true
-			env.Advise(fmt.Sprintf("/extra_config/telemetry~1opentelemetry/skip_paths/%d", i),
+			env.Advise(fmt.Sprintf("%s/%d", place, i),
 				"requests to this path are charged to a quota, but are missing from the usage of consumers and from budgets; remove it from skip_paths to bill them")
 		}
 	}
