@@ -20,6 +20,9 @@ import (
 // TestSteadyTrafficIsDrawnSteady draws a steady flow with the queries of the page and
 // of the dashboards, whatever the fleet does meanwhile. Each seed is another history.
 func TestSteadyTrafficIsDrawnSteady(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it checks values, and is too slow under the race detector")
+	}
 	page, dashboards := drawnByPage(t), drawnByDashboards(t)
 	for seed := range testkit.Size[uint64](30, 3) {
 		r := rand.New(rand.NewPCG(seed, 0))
@@ -107,6 +110,9 @@ func TestSteadyTrafficIsDrawnSteady(t *testing.T) {
 // TestNewestPointsAfterARestart looks at the charts while the manager comes back, not
 // afterwards.
 func TestNewestPointsAfterARestart(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it checks values, and is too slow under the race detector")
+	}
 	queries := append(drawnByPage(t), drawnByDashboards(t)...)
 	for _, c := range []struct {
 		killed   bool

@@ -237,6 +237,9 @@ func (y *season) check(s *Store, since, until time.Time, final bool) {
 
 // TestTwoMonthsOfBilling plays March and April, in which daylight saving begins. One of them loses requests.
 func TestTwoMonthsOfBilling(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it checks values, and is too slow under the race detector")
+	}
 	for seed := range uint64(2) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -24,6 +24,9 @@ import (
 // TestLateTelemetryIsNoStop watches the real live activity. Exports are delayed from the second
 // minute on, and the traffic really stops in the sixth.
 func TestLateTelemetryIsNoStop(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it checks values, and is too slow under the race detector")
+	}
 	const trouble, stop = 2 * time.Minute, 6 * time.Minute
 	during := func(at time.Duration) bool { return at > trouble && at < trouble+2*time.Minute }
 	for name, delay := range map[string]func(at time.Duration) time.Duration{
