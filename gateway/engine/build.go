@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"os"
 	"runtime/debug"
 	"slices"
 	"sync"
@@ -227,7 +228,11 @@ func buildNow(o buildOptions) (g *generation, err error) {
 		b.Transport.DialContext = refusals.Wrap(b.shared.lastAddresses.Wrap(b.Transport.DialContext))
 	}
 	b.Transport.DialContext = awaitingResponses(b.Transport.DialContext)
-	b.addresses = dnswatch.New(b.Transport)
+	aliases, err := dnswatch.ParseAliases(os.Getenv(dnswatch.AliasesEnv))
+	if err != nil {
+		b.Fault("", "%v", err)
+	}
+	b.addresses = dnswatch.New(b.Transport, aliases)
 	for _, m := range b.modules {
 		if m.Setup != nil {
 			m.Setup(b.Env)

@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -35,12 +36,17 @@ type Watcher struct {
 }
 
 // New returns a watcher, and changes base so that it reports the addresses it connects to.
-func New(base *http.Transport) *Watcher {
+// The names in aliases are never looked up.
+func New(base *http.Transport, aliases Aliases) *Watcher {
 	w := &Watcher{base: base, lookup: net.DefaultResolver.LookupNetIP, hosts: map[string]*host{}}
 	dial := base.DialContext
 	base.DialContext = func(ctx context.Context, network, addr string) (net.Conn, error) {
+		name, port, _ := net.SplitHostPort(addr)
+		if ip, ok := aliases[strings.ToLower(name)]; ok {
+			return dial(ctx, network, net.JoinHostPort(ip.String(), port))
+		}
 		conn, err := dial(ctx, network, addr)
-		if name, _, _ := net.SplitHostPort(addr); err == nil && w.hosts[name] != nil {
+		if err == nil && w.hosts[name] != nil {
 			w.hosts[name].connected(conn.RemoteAddr().(*net.TCPAddr).AddrPort().Addr())
 		}
 		return conn, err
@@ -125,7 +131,7 @@ func (h *host) connected(to netip.Addr) {
 	h.dialed[to.Unmap()] = true
 }
 
-// inUse is false for a host that has had no request, or is reached through a proxy.
+// inUse is false for a host that has had no request, has an alias, or is reached through a proxy.
 func (h *host) inUse() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -56,7 +56,7 @@ func testWatcher(t *testing.T, kind string) {
 		conn, err := net.DialTCP("tcp", nil, server.Listener.Addr().(*net.TCPAddr))
 		return namedConn{conn, (*records.Load())[0]}, err
 	}
-	w := New(base)
+	w := New(base, nil)
 	w.lookup = func(_ context.Context, _, name string) ([]netip.Addr, error) {
 		if name != "example.com" {
 			t.Errorf("%s was looked up, but has had no request", name)
