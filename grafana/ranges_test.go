@@ -23,8 +23,8 @@ import (
 // series. Panels of one title follow each other. Totals over the range are given per second.
 var known = map[string]map[string][]float64{
 	"overview.json": {
-		"Open incidents": {1}, "Not served in full": {11}, "Requests": {40}, "Errors": {0.05}, "Latency p99": {0.125}, "Serving nodes": {2},
-		"Incidents": {1}, "Running revisions": {2}, "Requests by group": {40}, "Error ratio by group": {0.05}, "Latency p99 by group": {0.125},
+		"Open incidents": {1}, "Served": {29}, "Rejected": {0}, "Failed": {11}, "Latency p99": {0.125}, "Serving nodes": {2},
+		"Incidents": {1}, "Running revisions": {2}, "Requests by group": {40}, "Failed by group": {0.275}, "Latency p99 by group": {0.125},
 	},
 	"fleet.json": {
 		"Requests": {40}, "Errors": {0.05}, "Latency p99": {0.125}, "Serving nodes": {2}, "Nodes lost": {0}, "Alerts": {1},
