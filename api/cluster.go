@@ -25,6 +25,8 @@ type Cluster struct {
 	Senders *SenderCounts `json:"senders,omitempty"`
 	// Grafana is the address of the first dashboard, if the manager has --grafana-url.
 	Grafana string `json:"grafana,omitempty"`
+	// Notice is the text of the manager's --notice, which the page shows above every view.
+	Notice string `json:"notice,omitempty"`
 	// Commit identifies the source of the manager's build. Version 0.1.0 reports none.
 	Commit string `json:"commit,omitempty"`
 }

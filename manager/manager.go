@@ -376,7 +376,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		Addresses: func() (string, string) { return m.HTTPAddr(), m.NodeAddr() },
 		Ready:     m.readyForQueries, Abandoned: m.abandoned, AuditLogs: m.auditLogs, Lease: m.nodeAPI.Lease, Drop: m.drop, WriteMetrics: m.writeMetrics,
 		Notifier: m.notifier, Silences: m.silences, Firing: m.alerts.Firing, Incidents: m.incidents, History: m.incidents, EncryptedKeys: o.keyEncrypter(), BackupCounts: m.backupCounts,
-		Senders: m.senders, Grafana: o.firstDashboard(), StrictTransport: o.TLSCert != "", Log: m.log,
+		Senders: m.senders, Grafana: o.firstDashboard(), Notice: o.Notice, StrictTransport: o.TLSCert != "", Log: m.log,
 	})
 	m.operatorAPI.Add(m.features()...)
 	m.handler = m.operatorAPI.Handler()

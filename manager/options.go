@@ -98,6 +98,8 @@ type Options struct {
 	OTLPAnonymous bool
 	// GrafanaURL is where browsers reach a Grafana with the dashboards. The page links to it. It may be empty.
 	GrafanaURL string
+	// Notice is a line that the page shows above every view. Text between backticks is code. It may be empty.
+	Notice string
 	// SSO is the OpenID Connect provider by which people log in. Without an issuer
 	// there is none.
 	SSO sso.Options

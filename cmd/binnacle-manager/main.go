@@ -119,6 +119,7 @@ admin.token, reader.token and otlp.token. With --credentials-dir it creates no t
 	f.StringArrayVar(&o.SSO.Params, "oidc-param", o.SSO.Params, "an additional parameter of the authorization request, as `NAME=VALUE`; repeatable. Some providers need prompt=consent or access_type=offline to issue refresh tokens")
 	f.StringVar(&o.SSO.URL, "oidc-url", o.SSO.URL, "external `URL` of this manager, if it is behind a proxy (default that of each request)")
 	f.StringVar(&o.GrafanaURL, "grafana-url", o.GrafanaURL, "`URL` at which browsers reach Grafana, for a link from the web UI to the dashboards")
+	f.StringVar(&o.Notice, "notice", o.Notice, "a line of `TEXT` that the web UI shows above every view; backticks mark code")
 	f.BoolVar(&o.OTLPAnonymous, "otlp-anonymous", o.OTLPAnonymous, "accept OTLP without a token from any address, not only from loopback")
 	f.StringVar(&o.TLSCert, "tls-cert", o.TLSCert, "PEM `FILE` with the TLS certificate for the web UI and the API")
 	f.StringVar(&o.TLSKey, "tls-key", o.TLSKey, "PEM `FILE` with the private key of the TLS certificate")

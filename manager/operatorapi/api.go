@@ -75,6 +75,8 @@ type Options struct {
 	Senders *senders.Service
 	// Grafana is the address of the first dashboard, or empty.
 	Grafana string
+	// Notice is the line above every view of the page, or empty.
+	Notice string
 	// Silences has the silences and acknowledgements; nil means that there are none.
 	Silences *silences.Store
 	// Firing returns the alerts that fire.

@@ -39,7 +39,7 @@ func (a *API) addCore() {
 	a.overview = overview.API{
 		View: view, Events: a.Events, Group: a.Group, Cluster: a.Cluster, Name: a.Name, Started: a.Started, Stopping: a.stopping,
 		Addresses: a.Addresses, Managers: group.Status, CutOffSince: a.cutOffSince, Alerts: firing.Current, Incidents: incidents.Current,
-		Troubles: a.troubles, Remotes: a.Remotes, Limits: a.Limits, Grafana: a.Grafana,
+		Troubles: a.troubles, Remotes: a.Remotes, Limits: a.Limits, Grafana: a.Grafana, Notice: a.Notice,
 	}
 	a.Add(
 		status.API{Name: a.Name, Flags: a.Flags, Ready: a.Ready, Abandoned: a.Abandoned, WriteMetrics: a.WriteMetrics}.Feature(),

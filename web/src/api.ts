@@ -351,6 +351,8 @@ export interface Cluster {
   senders?: SenderCounts;
   /** `grafana` is the address of the first dashboard, if the manager has --grafana-url. */
   grafana?: string;
+  /** `notice` is the text of the manager's --notice, which the page shows above every view. */
+  notice?: string;
   /** `commit` identifies the source of the manager's build. Version 0.1.0 reports none. */
   commit?: string;
 }

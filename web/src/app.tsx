@@ -5,6 +5,7 @@ import { useEffect } from "preact/hooks";
 import { anonymous, lacks } from "./access";
 import type { Node } from "./api";
 import { Incomplete } from "./components/incomplete";
+import { ManagerNotice } from "./components/managernotice";
 import { Menu, tabOf } from "./components/menu";
 import { NoRequests } from "./components/requests";
 import { NoConsumers } from "./components/usage";
@@ -62,6 +63,7 @@ export function App({ store }: { store: Store }) {
         <Status store={store} />
         <Visitor store={store} />
       </header>
+      <ManagerNotice store={store} />
       <Fresh store={store}>{view(store, route)}</Fresh>
       <Footer store={store} />
     </>

@@ -24,6 +24,7 @@ func (a API) cluster(nodes []api.Node) api.Cluster {
 		License:  a.Keeper.Summary(),
 		Rollouts: a.Rollout.Running(),
 		Grafana:  a.Grafana,
+		Notice:   a.Notice,
 	}
 	if a.Senders != nil {
 		c.Senders = a.Senders.Counts()

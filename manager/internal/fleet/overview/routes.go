@@ -28,6 +28,7 @@ type API struct {
 	Cluster  binnacle.ClusterID
 	Name     string // of this manager
 	Grafana  string // the address of the first dashboard, or empty
+	Notice   string // for the page, or empty
 	Started  time.Time
 	Stopping <-chan struct{} // closed when open streams are to end
 
