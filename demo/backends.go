@@ -18,8 +18,8 @@ import (
 
 // The behavior of the four backends.
 const (
-	billingFailShare = 0.03             // of requests answered with 500
-	stockPeriod      = time.Minute      // stock has one outage per period
+	billingFailShare = 0.03             // of requests answered with 500 during "flaky"
+	stockPeriod      = time.Minute      // stock has one outage per period during "flap"
 	stockAway        = 10 * time.Second // for so long
 	searchMedian     = 60 * time.Millisecond
 	searchTailAlpha  = 1.6 // Pareto shape: small means a long tail
@@ -54,12 +54,10 @@ func startBackends(at func(i int) string, s *scene) (stop func(), err error) {
 	var wg sync.WaitGroup
 	stop = func() { cancel(); wg.Wait() }
 	began := time.Now()
-	stockIsAway := func() bool { // never during an incident, which should stand out
-		return s.is(noIncident) && time.Since(began)%stockPeriod >= stockPeriod-stockAway
-	}
+	stockIsAway := func() bool { return s.is(flap) && time.Since(began)%stockPeriod >= stockPeriod-stockAway }
 	billing := http.NewServeMux()
 	billing.HandleFunc(keysPath, serveKeys)
-	billing.Handle("/", s.during(garbage, maintenancePage, failing(billingFailShare, answerAfter(fast))))
+	billing.Handle("/", s.during(garbage, maintenancePage, s.during(flaky, failing(billingFailShare, answerAfter(fast)), answerAfter(fast))))
 	backends := map[string]*backend{
 		"orders": {
 			handler: s.during(slow, answerAfter(func() time.Duration { return slowBy + fast() }), answerAfter(fast)),

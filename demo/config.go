@@ -42,6 +42,11 @@ func writeNodeConfig(o Options, l layout, i int) (path string, err error) {
 // Config returns a revision for the demo, without port or cluster block. backends
 // maps names to host:port.
 func Config(backends map[string]string) map[string]any {
+	return config(backends, backends["billing"])
+}
+
+// config is Config with the signing keys at another host:port.
+func config(backends map[string]string, keysAddr string) map[string]any {
 	be := func(name, pattern string, more ...func(map[string]any)) map[string]any {
 		m := map[string]any{"host": []string{"http://" + backends[name]}, "url_pattern": pattern, "method": "GET"}
 		for _, f := range more {
@@ -56,7 +61,7 @@ func Config(backends map[string]string) map[string]any {
 	account := ep("/account", be("orders", "/account"))
 	account["extra_config"] = map[string]any{
 		"@objective":           map[string]any{"target": 99.9, "latency": "800ms", "window": "30d"},
-		"auth/validator":       map[string]any{"alg": "EdDSA", "jwk_url": "http://" + backends["billing"] + keysPath, "disable_jwk_security": true, "cache": true},
+		"auth/validator":       map[string]any{"alg": "EdDSA", "jwk_url": "http://" + keysAddr + keysPath, "disable_jwk_security": true, "cache": true},
 		"qos/ratelimit/router": map[string]any{"client_max_rate": clientLimit, "strategy": "ip"},
 	}
 	return map[string]any{
@@ -73,15 +78,16 @@ func Config(backends map[string]string) map[string]any {
 		},
 		"extra_config": map[string]any{
 			"telemetry/opentelemetry": map[string]any{"service_name": binnacle.ServiceGateway},
-			"@objective":              map[string]any{"target": 95, "latency": "1s"}, // stock and billing often fail
+			"@objective":              map[string]any{"target": 95, "latency": "1s"},
 		},
 	}
 }
 
-// config is Config for the backends of this demo.
+// config is Config for the backends of this demo, which the nodes call by name.
 func (l layout) config() map[string]any {
-	return Config(map[string]string{
-		"orders": l.backend("orders"), "search": l.backend("search"),
-		"billing": l.backend("billing"), "stock": l.backend("stock"),
-	})
+	named := map[string]string{}
+	for i, name := range backendNames {
+		named[name] = name + ":" + strconv.Itoa(backendPort+i+l.offset)
+	}
+	return config(named, l.backend("billing"))
 }

@@ -1,10 +1,11 @@
 // Package demo runs a cluster with traffic on one machine, for `binnacle demo` and
 // `make run`. It starts a manager and a few gateways as real processes, and four
-// backends that behave differently. A load generator finds the gateways through the
+// healthy backends. A load generator finds the gateways through the
 // manager's discovery endpoint. Backends and traffic can play an incident on request.
 package demo
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -115,10 +116,11 @@ func Run(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	defer stopBackends()
-	say("backends    orders %s (healthy), search %s (slow, long tail), billing %s (3 %% fail), stock %s (away 10 s each minute)",
-		l.backend("orders"), l.backend("search"), l.backend("billing"), l.backend("stock"))
+	for _, name := range backendNames {
+		say("backend     %-8s http://%s", name, l.backend(name))
+	}
 
-	procs := newProcesses(filepath.Join(o.Dir, "logs"))
+	procs := newProcesses(filepath.Join(o.Dir, "logs"), environment(o))
 	defer func() {
 		say("stopping    nodes drain and leave, then the manager stops")
 		err = errors.Join(err, procs.stop())
@@ -175,7 +177,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	say("Ctrl-C stops everything. Try, in another terminal:")
 	say("    %s --manager %s --token-file %s nodes", filepath.Join(o.BinDir, "binnacle"), base, filepath.Join(l.tokensDir(o), "admin.token"))
 	say("    curl http://%s/home", l.node(0))
-	say("    %s demo incident --dir %s %s", filepath.Join(o.BinDir, "binnacle"), o.Dir, keys)
+	say("    %s", incidentCommand(o, outage))
 	if o.Incident != "" {
 		say("")
 		say("incident    %s starts after %.0f s of normal traffic", o.Incident, incidentDelay.Seconds())
@@ -192,6 +194,18 @@ func Run(ctx context.Context, o Options) (err error) {
 	case p := <-procs.manager():
 		return fmt.Errorf("the manager ended by itself (%v): see %s", p, procs.logFile("manager"))
 	}
+}
+
+// environment is that of managers and nodes. It has the page's notice, unless the user has set one,
+// and lets the nodes call the backends by name.
+func environment(o Options) []string {
+	aliases, direct := os.Getenv("BINNACLE_HOST_ALIASES"), cmp.Or(os.Getenv("NO_PROXY"), os.Getenv("no_proxy"))
+	for _, name := range backendNames {
+		aliases += "," + name + "=127.0.0.1"
+		direct += "," + name
+	}
+	env := append([]string{"BINNACLE_NOTICE=" + notice(o)}, os.Environ()...) // the last value of a name counts
+	return append(env, "BINNACLE_HOST_ALIASES="+aliases, "NO_PROXY="+direct)
 }
 
 // waitReady polls /readyz until the manager answers 200.

@@ -20,6 +20,9 @@ const (
 	hang    = "hang"
 	slow    = "slow"
 	garbage = "garbage"
+	flaky   = "flaky"
+	flap    = "flap"
+	expired = "expired"
 	keys    = "keys"
 	flood   = "flood"
 	silence = "silence"
@@ -32,6 +35,9 @@ var incidents = []struct{ name, text string }{
 	{hang, "the search backend stops responding"},
 	{slow, "the orders backend takes 800 ms longer"},
 	{garbage, "the billing backend responds with HTML instead of JSON"},
+	{flaky, "the billing backend fails 3 % of its calls"},
+	{flap, "the stock backend is down for ten seconds of each minute"},
+	{expired, "the consumer " + lateConsumer + " sends an expired token"},
 	{keys, "tokens are signed with a key that was never published"},
 	{flood, "one client exceeds its rate limit at /account, which harms nobody else"},
 	{silence, "no requests arrive"},

@@ -27,6 +27,7 @@ const stopTimeout = 20 * time.Second
 // leaves nothing running.
 type processes struct {
 	logs  string
+	env   []string
 	spawn chan func()
 
 	mu   sync.Mutex // guards list
@@ -41,8 +42,8 @@ type process struct {
 	err  error         // valid after done
 }
 
-func newProcesses(logs string) *processes {
-	p := &processes{logs: logs, spawn: make(chan func())}
+func newProcesses(logs string, env []string) *processes {
+	p := &processes{logs: logs, env: env, spawn: make(chan func())}
 	go func() {
 		runtime.LockOSThread() // never unlocked: the thread ends with the program
 		for f := range p.spawn {
@@ -62,7 +63,7 @@ func (p *processes) start(name, bin string, args ...string) error {
 		return err
 	}
 	cmd := exec.Command(bin, args...)
-	cmd.Stdout, cmd.Stderr = log, log
+	cmd.Env, cmd.Stdout, cmd.Stderr = p.env, log, log
 	ownGroup(cmd)
 	endWithParent(cmd.SysProcAttr)
 	errc := make(chan error)

@@ -23,11 +23,8 @@ const (
 // consumers has each consumer as often as its share of the requests with a token.
 var consumers = []string{"acme", "acme", "acme", "acme", "acme", "acme", "globex", "globex", "globex", "hooli", "hooli", "umbrella", lateConsumer}
 
-// lateConsumer renews its token too late, and is refused for lateFor in each period of lateEvery.
-const (
-	lateConsumer       = "initech"
-	lateFor, lateEvery = 30 * time.Second, 2 * time.Minute
-)
+// lateConsumer does not renew its token during the incident "expired".
+const lateConsumer = "initech"
 
 // wallet has the tokens of a consumer.
 type wallet struct{ good, unpublished, expired string }

@@ -71,7 +71,7 @@ func (t *traffic) run(ctx context.Context) {
 		default:
 		}
 	}
-	tokens, began := wallets(), time.Now()
+	tokens := wallets()
 	tick, floodTick := time.Tick(time.Duration(float64(time.Second)/t.rate)), time.Tick(time.Second/floodPerNode)
 	for n := 0; ; {
 		select {
@@ -95,7 +95,7 @@ func (t *traffic) run(ctx context.Context) {
 				r.path, r.token = "/account", tokens[consumer].good
 				if t.playing(keys) {
 					r.token = tokens[consumer].unpublished
-				} else if consumer == lateConsumer && time.Since(began)%lateEvery < lateFor {
+				} else if consumer == lateConsumer && t.playing(expired) {
 					r.token = tokens[consumer].expired
 				}
 			}
