@@ -5,7 +5,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-	"time"
+
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
 // ParseSteps reads the steps of a rollout with their bakes, such as
@@ -29,7 +30,7 @@ func parseStep(text string) (NewStep, error) {
 	if !ok {
 		return s, errors.New("want a number of nodes and a bake time, such as 1/2m or 10%/2m")
 	}
-	d, err := time.ParseDuration(bake)
+	d, err := timerange.ParseDuration(bake)
 	if err != nil || d < 0 {
 		return s, fmt.Errorf("%q is not a duration such as 90s or 2m", bake)
 	}

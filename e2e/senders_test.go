@@ -105,7 +105,7 @@ func TestExportersAlone(t *testing.T) {
 		t.Errorf("the page has %d gateways with %+v; want 2, and 100 requests", cl.Unmanaged, cl.Activity)
 	}
 	// A rate is extrapolated, but 200 or 257 requests would be far off.
-	expectPanel(t, c, "Requests", "%s", 100.0/120, 0.15)
+	expectPanel(t, c, "Served", "%s", 100.0/120, 0.15)
 	expectPanel(t, c, "Serving nodes", "%s", 1, 0)
 
 	legacy.Close()

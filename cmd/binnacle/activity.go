@@ -25,17 +25,17 @@ func newActivity(conn *connection) *cobra.Command {
 	var within rangeFlags
 	cmd := &cobra.Command{
 		Use:   "activity [cluster | group | node | backend | node,backend | endpoint | revision]",
-		Short: "Show live requests, errors and latency, busiest first",
-		Long: `Activity lists requests, errors and latency of a sliding window. "node,backend" is the matrix that
+		Short: "Show live request rates, 5xx responses and latency, busiest first",
+		Long: `Activity lists requests, 5xx responses (ERRORS) and latency of a sliding window. "node,backend" is the matrix that
 distinguishes a broken backend (all nodes fail) from a network problem (one node fails). With --since or
---until it shows that range as binnacle traffic does, with the reasons of failures.`,
+--until it shows that range as binnacle traffic does, with the reasons of rejected and failed requests.`,
 		Example:   "  binnacle activity endpoint --window 5m\n  binnacle activity node,backend --watch",
 		ValidArgs: []string{"cluster", "group", "node", "backend", "node,backend", "endpoint", "revision"},
 		Args:      maxArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			by := api.ByCluster
 			if len(args) == 1 {
-				by = api.ActivityBy(args[0])
+				by = api.ActivityBy(singularKeys(args[0]))
 			}
 			heading, ok := activityBy[by]
 			if !ok {

@@ -15,7 +15,7 @@ import (
 
 func newAlert(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "alert", Aliases: []string{"alerts"}, Short: "List firing alerts and their receivers; send a test alert; print the rules", Args: noArgs,
+		Use: "alert", Short: "List firing alerts and their receivers; send a test alert; print the rules", Args: noArgs,
 		RunE: printing(conn, func(ctx context.Context, c *api.Client, _ []string) (api.Alerts, error) {
 			return c.Alerts(ctx)
 		}, printAlerts),

@@ -40,6 +40,7 @@ adjacent ranges share no request. The days of --step are those of UTC.`,
   binnacle consumers --month 2026-11 --time-zone Europe/Berlin --require-final --export csv`,
 		Args: maxArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			o.query.By = singularKeys(o.query.By)
 			if len(args) == 1 {
 				o.query.Consumer, o.query.By = args[0], cmp.Or(o.query.By, "consumer,endpoint")
 			}

@@ -17,7 +17,7 @@ import (
 
 func newEndpoint(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "endpoint", Aliases: []string{"endpoints"}, Short: "List, add, change and remove single endpoints",
+		Use: "endpoint", Short: "List, add, change and remove single endpoints",
 		Long: `These commands work on the current revision of a group. Each change is validated and creates a new
 revision, in which all other lines are unchanged. No node is changed without --rollout. METHOD may be
 left out for GET.`,

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/krakendfile"
 	"github.com/binnacle-project/binnacle/krakendfile/endpoints"
 	"github.com/binnacle-project/binnacle/krakendfile/jsonedit"
@@ -29,19 +30,28 @@ type endpointSetting struct {
 }
 
 var endpointSettings = []endpointSetting{
-	{"timeout", "request timeout (`DURATION`)", nil, "timeout", asText, nil},
-	{"cache-ttl", "how long clients may cache responses (`DURATION`)", nil, "cache_ttl", asText, nil},
+	{"timeout", "request timeout (`DURATION`)", nil, "timeout", asDuration, nil},
+	{"cache-ttl", "how long clients may cache responses (`DURATION`)", nil, "cache_ttl", asDuration, nil},
 	{"headers", "headers to forward to the backends (`LIST`)", nil, "input_headers", asList, nil},
 	{"query-strings", "query parameters to forward to the backends (`LIST`)", nil, "input_query_strings", asList, nil},
 	{"rate-limit", "maximum requests per period (`NUMBER`)", &endpoints.RateLimit, "max_rate", asNumber, nil},
 	{"client-rate-limit", "maximum requests per period for each client address (`NUMBER`)", &endpoints.RateLimit, "client_max_rate", asNumber, object{"strategy": "ip"}},
 	{"rate-limit-scope", "whether --rate-limit applies to each node or to the whole group (`node|group`)", &endpoints.RateLimit, "@scope", asText, nil},
-	{"every", "period of both rate limits (`DURATION`; default 1s)", &endpoints.RateLimit, "every", asText, nil},
+	{"every", "period of both rate limits (`DURATION`; default 1s)", &endpoints.RateLimit, "every", asDuration, nil},
 	{"jwk-url", "validate JWTs with the keys at this `URL`; the default algorithm is RS256", &endpoints.Validator, "jwk_url", asText, object{"alg": "RS256", "cache": true}},
 	{"roles", "roles, at least one of which a token must have (`LIST`)", &endpoints.Validator, "roles", asList, object{"roles_key": "roles"}},
 }
 
 func asText(s string) (any, error) { return s, nil }
+
+// asDuration turns days, weeks and years into hours, because a configuration lacks those units.
+// Other text stays as it was typed, and the manager checks it.
+func asDuration(s string) (any, error) {
+	if d, err := timerange.ParseDuration(s); err == nil && strings.ContainsAny(s, "dwy") {
+		return d.String(), nil
+	}
+	return s, nil
+}
 
 func asList(s string) (any, error) { return strings.Fields(strings.ReplaceAll(s, ",", " ")), nil }
 

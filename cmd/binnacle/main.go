@@ -112,9 +112,10 @@ func newRoot() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "binnacle",
 		Short: "Inspect and control a cluster of API gateways",
-		Long: `Binnacle inspects and controls a cluster of API gateways through the manager's API.
-
-The manager's address comes from --manager, BINNACLE_MANAGER or the current context (binnacle context),
+		Example: `  binnacle status                                      # Is anything broken, and for whom?
+  binnacle traffic --by endpoint --compare yesterday   # What has changed?
+  binnacle config push krakend.json --rollout steps    # Ship a change, to one node first.`,
+		Long: `The manager's address comes from --manager, BINNACLE_MANAGER or the current context (binnacle context),
 in that order. The default is ` + defaultManager + `. Callers from loopback have read access without a token; everything else needs one (--token-file).
 
 With -o json or -o yaml, standard output holds only the result, and progress goes to standard error.
@@ -138,11 +139,14 @@ complete; 5 no manager responded; 6 a preview found breaking differences; 7 a pr
 			root.AddCommand(c)
 		}
 	}
-	group("see", "Inspect the cluster:",
-		newStatus(&conn), newIncidents(&conn), newTop(&conn), newNodes(&conn), newSenders(&conn), newBackends(&conn), newActivity(&conn), newTraffic(&conn), newRequests(&conn),
+	group("everyday", "Everyday commands:",
+		newStatus(&conn), newIncidents(&conn), newTraffic(&conn), newRequests(&conn), newNodes(&conn),
+		newConfig(&conn), newRollout(&conn), newRollback(&conn), newDemo(&conn))
+	group("see", "Look closer:",
+		newTop(&conn), newSenders(&conn), newBackends(&conn), newActivity(&conn),
 		newConsumers(&conn), newObjectives(&conn), newClients(&conn), newShares(&conn), newEvents(&conn), newLogs(&conn), newTraces(&conn), newQuery(&conn))
 	group("steer", "Change the cluster:",
-		newConfig(&conn), newEndpoint(&conn), newTry(&conn), newRollout(&conn), newRollback(&conn), newRestart(&conn),
+		newEndpoint(&conn), newTry(&conn), newRestart(&conn),
 		newDrain(&conn, "drain", "Move traffic away from a node without stopping it"),
 		newDrain(&conn, "undrain", "Send traffic to a drained node again"))
 	group("clients", "Control client access:", newRevocation(&conn), newAPIKey(&conn), newQuota(&conn))
@@ -150,10 +154,24 @@ complete; 5 no manager responded; 6 a preview found breaking differences; 7 a pr
 		newManagers(&conn), newClusterKey(&conn), newLicense(&conn), newToken(&conn), newBackup(&conn), newAudit(&conn), newAlert(&conn), newSilence(&conn), newGrafana(&conn), newDiscovery(&conn), newHealth(&conn),
 		newSupportBundle(&conn))
 	group("this", "Local settings and tools:",
-		newContext(&conn), newWhoami(&conn), newLogin(&conn), newAPI(&conn), newDemo(&conn))
+		newContext(&conn), newWhoami(&conn), newLogin(&conn), newAPI(&conn))
 	version.Add(root, "binnacle version", noArgs).GroupID = "this"
 	completions(root, &conn)
+	unifyNouns(root)
+	putExamplesFirst(root)
 	return root
+}
+
+// putExamplesFirst moves the long description of root to the end of its help.
+func putExamplesFirst(root *cobra.Command) {
+	usual := root.HelpFunc()
+	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
+		if cmd != root {
+			usual(cmd, args)
+			return
+		}
+		fmt.Fprintf(cmd.OutOrStdout(), "%s.\n\n%s\n%s\n", cmd.Short, cmd.UsageString(), cmd.Long)
+	})
 }
 
 // noArgs and exactArgs are cobra's checks as errors of usage.

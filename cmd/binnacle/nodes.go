@@ -88,7 +88,7 @@ new nodes and for anyone who has the machine.`,
 func newNodesShow(conn *connection) *cobra.Command {
 	var within rangeFlags
 	cmd := &cobra.Command{
-		Use: "show NODE", Short: "Show a node's revisions, lease, conditions, backend calls and failure reasons", Args: exactArgs(1),
+		Use: "show NODE", Short: "Show a node's revisions, lease, conditions, backend calls, and why requests fail", Args: exactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
 				id, err := nodeID(ctx, c, args[0])

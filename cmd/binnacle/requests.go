@@ -15,8 +15,8 @@ func newRequests(conn *connection) *cobra.Command {
 	var within rangeFlags
 	cmd := &cobra.Command{
 		Use:   "requests",
-		Short: "Find failed, slow and sampled requests, newest first",
-		Long: `Requests searches the requests that gateways have recorded: failed and unusually slow ones up to a rate
+		Short: "Find failed, rejected, slow and sampled requests, newest first",
+		Long: `Requests searches the requests that gateways have recorded: failed, rejected and unusually slow ones up to a rate
 limit, and a sample of the others. A request must meet all conditions. binnacle traces show TRACE prints
 its calls to backends.`,
 		Example: `  binnacle requests --failed --since 10:20 --until 10:25
@@ -53,7 +53,7 @@ its calls to backends.`,
 	f.StringVar(&q.Method, "method", "", "only with this `METHOD`")
 	f.StringVar(&q.Status, "status", "", "only with this `STATUS`, such as 401 or 5xx")
 	f.StringVar(&q.Reason, "reason", "", "only with this `REASON` (binnacle traffic reasons lists them)")
-	f.BoolVar(&q.Failed, "failed", false, "only requests that failed or were incomplete")
+	f.BoolVar(&q.Failed, "failed", false, "only requests that failed, were rejected, or lost their client")
 	f.BoolVar(&q.Slow, "slow", false, "only unusually slow requests")
 	f.StringVar((*string)(&q.Group), "group", "", "only requests of this `GROUP`")
 	f.StringVar((*string)(&q.Node), "node", "", "only requests of this `NODE`, by name or id")

@@ -50,7 +50,7 @@ func newRollout(conn *connection) *cobra.Command {
 	flags.register(start.Flags())
 	var evidence bool
 	status := &cobra.Command{
-		Use: "status [ROLLOUT]", Short: "List the rollouts, newest last, or show the steps of one", Args: maxArgs(1),
+		Use: "status [ROLLOUT]", Aliases: []string{"list"}, Short: "List the rollouts, newest last, or show the steps of one", Args: maxArgs(1),
 		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, args []string) error {
 			if len(args) == 1 {
 				ro, err := c.Rollout(ctx, args[0])

@@ -16,7 +16,7 @@ import (
 
 func newSenders(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "senders", Aliases: []string{"sender"}, Short: "List who sends telemetry and who is refused; declare a service a gateway", Args: noArgs,
+		Use: "senders", Short: "List who sends telemetry and who is refused; declare a service a gateway", Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
 				list, err := c.Senders(ctx)

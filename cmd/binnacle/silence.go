@@ -19,7 +19,7 @@ import (
 func newSilence(conn *connection) *cobra.Command {
 	var all bool
 	cmd := &cobra.Command{
-		Use: "silence", Aliases: []string{"silences"}, Short: "List, add and end silences of alerts and incidents", Args: noArgs,
+		Use: "silence", Short: "List, add and end silences of alerts and incidents", Args: noArgs,
 		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, _ []string) error {
 			list, err := c.Silences(ctx)
 			if err != nil {

@@ -7,10 +7,12 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
@@ -21,63 +23,127 @@ import (
 // trafficDefault describes the range of GET /v1/traffic without since.
 const trafficDefault = "5m before --until"
 
+// trafficFlags are the flags of binnacle traffic.
+type trafficFlags struct {
+	filter           api.TrafficQuery
+	within           rangeFlags
+	by               []string
+	endpoint, status string
+	order, compare   string
+}
+
+// Scripts read the table with FAILURES and ERRORS. It stays for the commands that have always
+// printed it: those with one of sharesBy, and none of breakdownFlags.
+var (
+	sharesBy       = []api.ActivityBy{api.ByEndpoint, api.ByCluster, api.ByGroup, api.ByNode, api.ByBackend, api.ByNodeBackend}
+	breakdownFlags = []string{"by", "compare", "sort", "endpoint", "revision", "consumer", "status", "reason"}
+)
+
 func newTraffic(conn *connection) *cobra.Command {
-	var q api.TrafficQuery
-	var within rangeFlags
+	var flags trafficFlags
 	cmd := &cobra.Command{
-		Use:   "traffic [endpoint [METHOD ROUTE] | cluster | group | node | backend | node,backend]",
-		Short: "Show requests, failures and their reasons in any time range; show one endpoint",
-		Long: `Traffic lists traffic by endpoint, or by the dimension that you name, busiest first. FAILURES counts all
-requests that were not served in full, and ERRORS those with a 5xx status. For one endpoint it also
+		Use:   "traffic [KEYS | endpoint METHOD ROUTE]",
+		Short: "Count served, rejected and failed requests; filter, group and compare them",
+		Long: `Traffic counts the requests that meet all filters, grouped as --by says. A request is served, rejected
+on purpose, or failed because the gateway or a backend could not do its work. With --compare, each
+figure is followed by its change, and the largest change comes first.
+
+With only a range, --group, --node, --backend, --method or --route, the table has shares instead: FAILURES
+are all requests that were not served, and ERRORS those with a 5xx status. For one endpoint it then also
 shows status codes, where the time went, the revisions that changed it, and recent failed requests.`,
-		Example: `  binnacle traffic --since 10:20 --until 10:40
-  binnacle traffic endpoint GET '/users/{id}' --since 2d
-  binnacle traffic backend --node gw-1`,
-		ValidArgs: []string{"endpoint", "cluster", "group", "node", "backend", "node,backend"},
+		Example: `  binnacle traffic --by endpoint --node gw-1 --sort failed
+  binnacle traffic --by consumer,status --endpoint 'GET /account' --since 10:20 --until 10:40
+  binnacle traffic --by backend --since 1h --compare yesterday
+  binnacle traffic endpoint GET '/users/{id}' --since 2d`,
+		ValidArgs: append(slices.Clone(trafficDimensions), string(api.ByNodeBackend)),
 		Args:      maxArgs(3),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			switch {
-			case len(args) > 0:
-				q.By = api.ActivityBy(args[0])
-			case q.Backend != "":
-				q.By = api.ByBackend
-			default:
-				q.By = api.ByEndpoint
+			q, err := flags.query(cmd.Flags(), args)
+			if err != nil {
+				return err
 			}
-			if !slices.Contains(cmd.ValidArgs, string(q.By)) {
-				return usageError{fmt.Errorf("traffic by %q: want one of %s", q.By, strings.Join(cmd.ValidArgs, ", "))}
-			}
-			if len(args) > 1 {
-				if q.Method, q.Route = endpointOf(args[1:]); q.By != api.ByEndpoint || route.Template(q.Route) == "" {
-					return usageError{errors.New("want one key, or an endpoint such as: binnacle traffic endpoint GET '/users/{id}'")}
-				}
+			options, err := parseBreakdown(flags.order, flags.compare)
+			if err != nil {
+				return err
 			}
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) (err error) {
 				q := q
 				if q.Node, q.Backend, err = resolveNames(ctx, c, q.Node, q.Backend); err != nil {
 					return err
 				}
-				if len(args) > 1 {
-					return conn.showEndpointTraffic(ctx, cmd, c, q, within)
+				switch {
+				case slices.ContainsFunc(breakdownFlags, cmd.Flags().Changed) || !slices.Contains(sharesBy, q.By):
+					return conn.showBreakdown(ctx, cmd, c, q, flags.within, options)
+				case len(args) > 1:
+					return conn.showEndpointTraffic(ctx, cmd, c, q, flags.within)
 				}
-				return conn.listTraffic(ctx, cmd, c, q, within)
+				return conn.listTraffic(ctx, cmd, c, q, flags.within)
 			})
 		},
 	}
-	f := cmd.Flags()
-	within.register(f, trafficDefault)
-	f.StringVar((*string)(&q.Group), "group", "", "only this `GROUP`")
-	f.StringVar((*string)(&q.Node), "node", "", "only this `NODE`, by name or id")
-	f.StringVar((*string)(&q.Backend), "backend", "", "count the calls to this `BACKEND` instead of requests")
-	f.StringVar(&q.Method, "method", "", "only requests with this `METHOD`")
-	f.StringVar(&q.Route, "route", "", "only this `ROUTE`, such as /users/{id}")
+	flags.register(cmd.Flags())
 	cmd.AddCommand(newReasons(conn))
 	return conn.watchable(cmd)
 }
 
+func (t *trafficFlags) register(f *pflag.FlagSet) {
+	q := &t.filter
+	t.within.register(f, trafficDefault)
+	f.StringSliceVar(&t.by, "by", nil, "group by one or more `KEYS`: "+strings.Join(trafficDimensions, ", "))
+	f.StringVar(&t.compare, "compare", "", "compare with an earlier `PERIOD`: before, yesterday, last-week, or a duration to go back")
+	f.StringVar(&t.order, "sort", "requests", "sort the table by this `COLUMN`, or by its change: requests, served, rejected, failed, p50 or p99")
+	f.StringVar((*string)(&q.Group), "group", "", "only this `GROUP`")
+	f.StringVar((*string)(&q.Node), "node", "", "only this `NODE`, by name or id")
+	f.Uint64Var((*uint64)(&q.Revision), "revision", 0, "only while nodes ran the revision with this `NUMBER`")
+	f.StringVar((*string)(&q.Backend), "backend", "", "count the calls to this `BACKEND` instead of requests")
+	f.StringVar(&t.endpoint, "endpoint", "", "only this `ENDPOINT`, such as 'POST /users'; a route alone means GET")
+	f.StringVar(&q.Method, "method", "", "only requests with this `METHOD`")
+	f.StringVar(&q.Route, "route", "", "only this `ROUTE`, such as /users/{id}")
+	f.StringVar(&q.Consumer, "consumer", "", "only the consumer with this `NAME`")
+	f.StringVar(&t.status, "status", "", "only responses with this status `CODE`, such as 401")
+	f.StringVar(&q.Reason, "reason", "", "only requests with this `REASON` (binnacle traffic reasons lists them)")
+}
+
+// query returns what flags and arguments ask for, without the range.
+func (t *trafficFlags) query(f *pflag.FlagSet, args []string) (q api.TrafficQuery, err error) {
+	q = t.filter
+	q.Status, _ = strconv.Atoi(t.status) // other text is out of range
+	switch {
+	case f.Changed("status") && (q.Status < 100 || q.Status > 999):
+		return q, usageError{fmt.Errorf("--status %q: want one code, such as 401; --by status lists them all", t.status)}
+	case f.Changed("revision") && q.Revision == 0:
+		return q, usageError{errors.New("--revision 0: want 1 or more; --by revision also lists the nodes' own files")}
+	case len(args) == 1 && len(t.by) > 0:
+		return q, usageError{fmt.Errorf("name all keys in one list: --by %s,%s", args[0], strings.Join(t.by, ","))}
+	case t.endpoint != "" && (len(args) > 1 || q.Method != "" || q.Route != ""):
+		return q, usageError{errors.New("--endpoint already names a method and a route; leave out the others")}
+	}
+	if t.endpoint != "" {
+		if q.Method, q.Route = endpointOf([]string{t.endpoint}); route.Template(q.Route) == "" {
+			return q, usageError{fmt.Errorf("--endpoint %q: want a method and a route, such as 'GET /users/{id}'", t.endpoint)}
+		}
+	}
+	if len(args) > 1 {
+		if q.Method, q.Route = endpointOf(args[1:]); singularKeys(args[0]) != "endpoint" || route.Template(q.Route) == "" {
+			return q, usageError{errors.New("want one key, or an endpoint such as: binnacle traffic endpoint GET '/users/{id}'")}
+		}
+	}
+	switch {
+	case len(t.by) > 0:
+		q.By, err = parseBy(strings.Join(t.by, ","))
+	case len(args) > 0:
+		q.By, err = parseBy(args[0])
+	case q.Backend != "":
+		q.By = api.ByBackend
+	default:
+		q.By = api.ByEndpoint
+	}
+	return q, err
+}
+
 func newReasons(conn *connection) *cobra.Command {
 	return &cobra.Command{
-		Use: "reasons", Short: "List the possible reasons for failed requests", Args: noArgs,
+		Use: "reasons", Short: "List the reasons for which a request is rejected or fails", Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
 				list, err := c.Reasons(ctx)
@@ -157,22 +223,14 @@ func rangeText(list api.TrafficList) string {
 }
 
 func printTraffic(w io.Writer, list api.TrafficList, names nodeNames) {
-	if heading := activityBy[list.By]; heading != "" {
-		fmt.Fprint(w, heading+"\t")
+	columns := keyColumns(list.By)
+	for _, column := range columns {
+		printf(w, "%s\t", column)
 	}
 	fmt.Fprintln(w, "REQUESTS\tRATE\tFAILURES\tERRORS\tP50\tP99\tREASONS")
 	for _, r := range list.Rows {
-		switch list.By {
-		case api.ByGroup:
-			printf(w, "%s\t", firstOf(string(r.Group), dash))
-		case api.ByNode:
-			printf(w, "%s\t", names.of(r.Node))
-		case api.ByBackend:
-			printf(w, "%s\t", r.Backend)
-		case api.ByNodeBackend:
-			printf(w, "%s\t%s\t", names.of(r.Node), r.Backend)
-		case api.ByEndpoint:
-			printf(w, "%s\t%s\t%s\t", firstOf(string(r.Group), dash), r.Method, firstOf(r.Route, "(no route)"))
+		for _, column := range columns {
+			printf(w, "%s\t", keyOfRow(r).cell(column, names))
 		}
 		latency := &api.Activity{Latency: r.Latency}
 		printf(w, "%d\t%s\t%s\t%s\t%s\t%s\t%s\n", r.Requests, perSecondText(r.RequestsPerSecond), shareOf(r.Failures, r.Requests), shareOf(r.Errors, r.Requests),

@@ -14,6 +14,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/telemetry/traces/internal/block"
 )
 
@@ -169,7 +170,7 @@ func parseCondition(word string) (condition, error) {
 }
 
 func durationCondition(op, value string) (condition, error) {
-	want, err := time.ParseDuration(value)
+	want, err := timerange.ParseDuration(value)
 	if err != nil || want < 0 {
 		return nil, fmt.Errorf("duration%s%s: want a time such as 500ms or 2s", op, value)
 	}

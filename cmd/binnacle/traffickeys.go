@@ -1,0 +1,99 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+)
+
+// trafficDimensions are what traffic can be grouped by.
+var trafficDimensions = []string{"endpoint", "cluster", "group", "node", "revision", "backend", "consumer", "status", "reason"}
+
+// singularKeys returns a list such as "nodes,statuses" in the singular. Unknown words stay.
+func singularKeys(list string) string {
+	keys := strings.Split(list, ",")
+	for i, key := range keys {
+		for _, name := range trafficDimensions {
+			if slices.Contains([]string{name, name + "s", name + "es"}, strings.TrimSpace(key)) {
+				keys[i] = name
+			}
+		}
+	}
+	return strings.Join(keys, ",")
+}
+
+// parseBy reads a list of dimensions.
+func parseBy(list string) (api.ActivityBy, error) {
+	list = singularKeys(list)
+	for key := range strings.SplitSeq(list, ",") {
+		if !slices.Contains(trafficDimensions, key) {
+			return "", usageError{fmt.Errorf("traffic by %q: want one or more of %s", key, strings.Join(trafficDimensions, ", "))}
+		}
+	}
+	return api.ActivityBy(list), nil
+}
+
+// keyColumns returns the headings of the columns that tell rows apart.
+func keyColumns(by api.ActivityBy) []string {
+	var columns []string
+	for key := range strings.SplitSeq(string(by), ",") {
+		headings, known := activityBy[api.ActivityBy(key)]
+		if !known {
+			headings = strings.ToUpper(key)
+		}
+		for heading := range strings.FieldsSeq(headings) {
+			if !slices.Contains(columns, heading) {
+				columns = append(columns, heading)
+			}
+		}
+	}
+	return columns
+}
+
+// trafficKey identifies a row of traffic.
+type trafficKey struct {
+	group                           binnacle.Group
+	node                            binnacle.NodeID
+	backend                         binnacle.BackendID
+	revision                        binnacle.Revision
+	status                          int
+	method, route, reason, consumer string
+}
+
+func keyOfRow(r api.TrafficRow) trafficKey {
+	return trafficKey{r.Group, r.Node, r.Backend, r.Revision, r.Status, r.Method, r.Route, r.Reason, r.Consumer}
+}
+
+// cell returns what k has in one of keyColumns.
+func (k trafficKey) cell(column string, names nodeNames) string {
+	switch column {
+	case "GROUP":
+		return firstOf(string(k.group), dash)
+	case "NODE":
+		return names.of(k.node)
+	case "BACKEND":
+		return firstOf(string(k.backend), dash)
+	case "METHOD":
+		return k.method
+	case "ENDPOINT":
+		return firstOf(k.route, "(no route)")
+	case "CONSUMER":
+		return firstOf(k.consumer, "(others)")
+	case "REASON":
+		return firstOf(k.reason, "(served)")
+	case "REVISION":
+		if k.revision == 0 {
+			return "(own file)"
+		}
+		return k.revision.String()
+	case "STATUS":
+		if k.status == 0 {
+			return "(no response)"
+		}
+		return fmt.Sprint(k.status)
+	}
+	return dash
+}
