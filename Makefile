@@ -51,8 +51,8 @@ test: build ## Run the unit and in-process tests, and one short run of the progr
 	@TEST_BUILT=1 scripts/test
 
 .PHONY: test-e2e
-test-e2e: build e2e/testdata/oidc-provider/node_modules e2e/testdata/openapi-client/node_modules ## Run all tests: also the slow ones, those with real processes, brokers and browsers, and those of packaging.
-	@scripts/test e2e
+test-e2e: test e2e/testdata/oidc-provider/node_modules e2e/testdata/openapi-client/node_modules ## Run all tests: also the slow ones, those with real processes, brokers and browsers, and those of packaging.
+	@TEST_BUILT=1 scripts/test e2e
 
 .PHONY: dist
 dist: web web/node_modules ## Build a release into dist/. ARCHS="amd64 arm64" and FORMATS="tar deb rpm image chart" choose parts.
@@ -73,6 +73,10 @@ test-kubernetes: binaries ## Install, change, scale, upgrade and restore the cha
 .PHONY: race
 race: ## Run the packages with shared state under the race detector; needs a C compiler.
 	@scripts/test race
+
+.PHONY: compile-race
+compile-race:
+	@scripts/test compile-race
 
 .PHONY: stress
 stress: ## Run the tests that a change touches 20 times beside busy loops. COUNT=n, BASE=commit and ALL=1 choose otherwise.

@@ -39,7 +39,7 @@ func inOwnNetwork(t *testing.T, body func()) {
 	if out, err := exec.Command("unshare", "-rn", "sh", "-c", setup, "true").CombinedOutput(); err != nil {
 		t.Skipf("this test needs unshare, ip and user namespaces: %v: %s", err, out)
 	}
-	mustRun(t, "env", marker+"=1", "unshare", "-rn", "sh", "-c", setup, must(os.Executable()), "-test.run=^"+t.Name()+"$", "-test.timeout=20m")
+	mustRun(t, "env", marker+"=1", "unshare", "-rn", "sh", "-c", setup, must(os.Executable()), "-test.run=^"+strings.ReplaceAll(t.Name(), "/", "$/^")+"$", "-test.timeout=20m")
 }
 
 // storedManager prepares a manager for the folder data of an unpacked archive.
@@ -72,11 +72,12 @@ func (c *cluster) awaitRecorded(commit string, sections ...string) {
 // package manager compares the manager's own data.
 func TestReleasedNodes(t *testing.T) {
 	testkit.Parallel(t)
-	inOwnNetwork(t, func() {
-		for _, commit := range released.Commits {
-			t.Run(commit, func(t *testing.T) { testReleasedNodes(t, commit) })
-		}
-	})
+	for _, commit := range released.Commits {
+		t.Run(commit, func(t *testing.T) {
+			testkit.Parallel(t)
+			inOwnNetwork(t, func() { testReleasedNodes(t, commit) })
+		})
+	}
 }
 
 func testReleasedNodes(t *testing.T, commit string) {

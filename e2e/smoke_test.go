@@ -15,6 +15,7 @@ import (
 // takes a revision, and shows on the page. Each step waits for a condition, and none
 // has to beat a timeout of the product.
 func TestSmoke(t *testing.T) {
+	testkit.Parallel(t)
 	testkit.DependOn(t, "..")
 	b, c := startBackends(t), startManager(t)
 	n := c.addNode("gw-1", b.config())

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -34,9 +35,12 @@ func mustRun(t *testing.T, name string, args ...string) string {
 // revision and deliver telemetry, and a node of the other version enrolls.
 func TestMixedVersions(t *testing.T) {
 	testkit.Parallel(t)
+	// These small clusters only wait for timers, so together they count as one parallel test.
+	var wg sync.WaitGroup
 	for _, commit := range released.Commits {
-		t.Run(commit, func(t *testing.T) { testMixedVersions(t, released.Build(t, commit)) })
+		wg.Go(func() { t.Run(commit, func(t *testing.T) { testMixedVersions(t, released.Build(t, commit)) }) })
 	}
+	wg.Wait()
 }
 
 func testMixedVersions(t *testing.T, old string) {
