@@ -178,7 +178,9 @@ func errorLevels() []Threshold {
 // groups of proxies, which alone have a colon, so that no sum counts a request twice.
 var groupVariable = func() Variable {
 	v := everyGroupVariable
-	v.AllValue = "[^:]*"
+	// This is ASCII without the colon. [^:] would take Prometheus milliseconds to parse in each
+	// selector, because it checks the case of every letter in Unicode.
+	v.AllValue = "[ -9;-~]*"
 	return v
 }()
 
