@@ -37,6 +37,12 @@ type RequestQuery struct {
 	Backend binnacle.BackendID
 	// Limit is the most requests to return: 50 by default, and at most 500.
 	Limit int
+	// Kind is served, or a Reason.Kind.
+	Kind string
+	// Revision is the number of the revision that served the request, or 0 for a node's own file.
+	Revision string
+	// MinDuration and MaxDuration are the parameters min and max.
+	MinDuration, MaxDuration time.Duration
 }
 
 // RequestList answers GET /v1/requests.
@@ -65,6 +71,8 @@ type KeptRequest struct {
 	Group     binnacle.Group  `json:"group,omitempty"`
 	Node      binnacle.NodeID `json:"node,omitempty"`
 	Slow      bool            `json:"slow,omitempty"`
+	// Kind is served, or the kind of Reason.
+	Kind string `json:"kind,omitempty"`
 	// Reason is empty if the request was served in full. ReasonText and Derived are as Text and
 	// Derived of ReasonCount.
 	Reason     string `json:"reason,omitempty"`
@@ -80,7 +88,12 @@ func (c *Client) Requests(ctx context.Context, q RequestQuery) (RequestList, err
 	params := map[string]string{
 		"trace_id": q.TraceID, "request_id": q.RequestID, "client": q.Client, "path": q.Path, "method": q.Method, "route": q.Route,
 		"status": q.Status, "reason": q.Reason, "group": string(q.Group), "node": string(q.Node), "backend": string(q.Backend),
-		"consumer": q.Consumer,
+		"consumer": q.Consumer, "kind": q.Kind, "revision": q.Revision,
+	}
+	for name, d := range map[string]time.Duration{"min": q.MinDuration, "max": q.MaxDuration} {
+		if d != 0 {
+			params[name] = d.String()
+		}
 	}
 	if q.Failed {
 		params["failed"] = "true"

@@ -32,6 +32,12 @@ type TrafficQuery struct {
 	Consumer string
 	// Step, unless it is zero, also tells rows apart by time.
 	Step time.Duration
+	// OwnFile selects revision 0, which is the traffic of nodes while they ran their own files.
+	OwnFile bool
+	// Calls counts the calls to backends, as any query with a backend does.
+	Calls bool
+	// Idle adds the endpoints or consumers that had requests only before the range. By must be one of the two.
+	Idle bool
 }
 
 // TrafficList answers GET /v1/traffic.
@@ -42,7 +48,7 @@ type TrafficList struct {
 	Since time.Time `json:"since"`
 	Until time.Time `json:"until"`
 	// IncompleteSince is set while nodes have yet to deliver telemetry of the range, as after an
-	// outage of the manager. The counts from then on are too low until they have.
+	// outage of the manager, or if this manager lacks some that its group has. The counts from then on are too low or estimated.
 	IncompleteSince time.Time `json:"incomplete_since,omitzero"`
 	// Step is the length of the steps in seconds, if the query has them. The first and the last can be shorter.
 	Step float64 `json:"step,omitempty"`
@@ -50,8 +56,10 @@ type TrafficList struct {
 	ReportedUntil time.Time `json:"reported_until,omitzero"`
 	// Unsplit says what could not be selected or told apart as the query asks.
 	Unsplit []Unsplit `json:"unsplit,omitempty"`
-	// Rows is ordered by time, and then has the busiest first. Keys without requests in the range have no row.
+	// Rows is ordered by time, and then has the busiest first. Keys without requests in the range have no row, unless the query asks for idle ones.
 	Rows []TrafficRow `json:"rows"`
+	// Total is the sum of Rows, with the latency of the whole range. It is set if the query is only by step.
+	Total *TrafficRow `json:"total,omitempty"`
 }
 
 // Unsplit is a limit of a TrafficList.
@@ -99,6 +107,11 @@ type TrafficRow struct {
 	Statuses map[int]uint64 `json:"statuses"`
 	// Split is set if the query is only by endpoint and names a route, and its gateways report it.
 	Split *LatencySplit `json:"split,omitempty"`
+	// LastRequest is set for consumers and idle endpoints. For an endpoint it is the start of a step,
+	// whose length grows with its age from ten seconds to a day.
+	LastRequest time.Time `json:"last_request,omitzero"`
+	// New says that a consumer's first request ever is in the range.
+	New bool `json:"new,omitempty"`
 }
 
 // LatencySplit divides the mean duration of an endpoint's requests, in seconds. Requests whose
@@ -157,11 +170,21 @@ type EndpointChanges struct {
 
 // Traffic calls GET /v1/traffic.
 func (c *Client) Traffic(ctx context.Context, q TrafficQuery) (TrafficList, error) {
+	return call[TrafficList](ctx, c, http.MethodGet, "/v1/traffic?"+q.encode(), nil)
+}
+
+func (q TrafficQuery) encode() string {
 	params := map[string]string{
 		"by": string(q.By), "group": string(q.Group), "node": string(q.Node), "backend": string(q.Backend), "method": q.Method, "route": q.Route,
 		"reason": q.Reason, "consumer": q.Consumer,
 	}
-	if q.Revision != 0 {
+	if q.Calls {
+		params["calls"] = "true"
+	}
+	if q.Idle {
+		params["idle"] = "true"
+	}
+	if q.Revision != 0 || q.OwnFile {
 		params["revision"] = q.Revision.String()
 	}
 	if q.Status != 0 {
@@ -170,7 +193,7 @@ func (c *Client) Traffic(ctx context.Context, q TrafficQuery) (TrafficList, erro
 	if q.Step != 0 {
 		params["step"] = q.Step.String()
 	}
-	return call[TrafficList](ctx, c, http.MethodGet, "/v1/traffic?"+rangeQuery(q.Since, q.Until, params), nil)
+	return rangeQuery(q.Since, q.Until, params)
 }
 
 // Reasons calls GET /v1/reasons.

@@ -24,6 +24,16 @@ const (
 	maxQueryBytes = 1 << 20
 )
 
+// MetricsMissingSince returns the first time of a range whose metrics this manager lacks, or zero. r may be nil.
+func (r *Replicator) MetricsMissingSince(since, until time.Time) time.Time {
+	if r != nil {
+		if holes := r.status().missing(Metrics, since, until, time.Now()); len(holes) > 0 {
+			return holes[0].From
+		}
+	}
+	return time.Time{}
+}
+
 // Queries wraps the Prometheus or Jaeger API of this manager. A query that touches a
 // hole goes whole to the peer that lacks least of its time, and peers pass theirs to
 // local. The caller must have checked who asks.

@@ -8,10 +8,14 @@
 package tally
 
 import (
+	"math"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/prometheus/prometheus/model/histogram"
+	"github.com/prometheus/prometheus/promql"
+	"github.com/prometheus/prometheus/promql/parser/posrange"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
@@ -93,4 +97,31 @@ func (r *Row) Requests() (n float64) {
 		n += v
 	}
 	return n
+}
+
+// Slower estimates how many requests took longer than some seconds. It needs a Latency.
+func (r *Row) Slower(seconds float64) float64 {
+	share, _ := promql.HistogramFraction(seconds, math.Inf(1), r.Latency, "", posrange.PositionRange{})
+	return share * (r.Requests() - r.Outcomes[binnacle.Limited])
+}
+
+// Total adds up all rows of some steps. It has no latency if a step lacks some.
+func Total(steps []Tally) *Row {
+	sum := &Row{Statuses: map[int]float64{}}
+	for _, t := range steps {
+		for _, row := range t.Rows {
+			for o, n := range row.Outcomes {
+				sum.Outcomes[o] += n
+			}
+			for status, n := range row.Statuses {
+				sum.Statuses[status] += n
+			}
+			sum.Empty, sum.Redirects = sum.Empty+row.Empty, sum.Redirects+row.Redirects
+			sum.Failures, sum.Latency = append(sum.Failures, row.Failures...), merge(sum.Latency, row.Latency)
+		}
+	}
+	if slices.ContainsFunc(steps, func(t Tally) bool { return t.NoLatency }) {
+		sum.Latency = nil
+	}
+	return sum
 }

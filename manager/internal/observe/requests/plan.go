@@ -50,14 +50,14 @@ func plan(q api.RequestQuery) (searches, fallback []tags) {
 		list.Slice().AppendEmpty().SetStr(q.RequestID)
 		return with(s, attrRequestID, list.AsString()), with(s, attrRequestID, q.RequestID)
 	}
-	s = with(with(s, attrClient, q.Client), usage.Attribute, q.Consumer)
+	s = with(with(with(s, attrClient, q.Client), usage.Attribute, q.Consumer), binnacle.AttrRevision, q.Revision)
 	if q.Path != "" {
 		s = append(with(s, attrPath, q.Path), with(s, attrURL, q.Path)...)
 	}
 	if q.Slow {
 		s = with(s, reason.AttributeSlow, "true")
 	}
-	if q.Backend != "" && q.Client == "" && q.Consumer == "" && q.Path == "" && !q.Slow {
+	if q.Backend != "" && q.Client == "" && q.Consumer == "" && q.Path == "" && !q.Slow && q.MinDuration == 0 {
 		return append(with(with(s, reason.AttributeBackend, string(q.Backend)), reason.Attribute, q.Reason), callsTo(ofNode, q)...), nil
 	}
 	class, isClass := strings.CutSuffix(q.Status, "xx")
@@ -66,14 +66,16 @@ func plan(q api.RequestQuery) (searches, fallback []tags) {
 	}
 	switch {
 	case q.Reason != "":
-		return with(s, reason.Attribute, q.Reason), derivedAs(s, reason.Reason(q.Reason))
+		return with(s, reason.Attribute, q.Reason), derivedAs(s, reason.Reason(q.Reason), "")
 	case q.Failed && (q.Status == "" || q.Status < "4"):
 		var all []string
 		for _, d := range reason.All {
-			all = append(all, string(d.Reason))
+			if is(reason.Kind(q.Kind), kindOf(d.Reason)) {
+				all = append(all, string(d.Reason))
+			}
 		}
 		if searches = with(s, reason.Attribute, all...); q.Status == "" {
-			searches = append(searches, derivedAs(s, "")...)
+			searches = append(searches, derivedAs(s, "", reason.Kind(q.Kind))...)
 		}
 		return searches, nil
 	case isClass && class != "2": // most requests are 2xx
@@ -96,18 +98,18 @@ func callsTo(ofNode []tags, q api.RequestQuery) []tags {
 	return s
 }
 
-// derivedAs returns searches for the requests for which a reason can be derived: r, or any if r
-// is empty.
-func derivedAs(s []tags, r reason.Reason) []tags {
+// derivedAs returns searches for the requests for which a reason can be derived: r, or any of
+// a kind. Both may be empty.
+func derivedAs(s []tags, r reason.Reason, kind reason.Kind) []tags {
 	var codes []string
 	for _, code := range codesOf("4") {
 		status, _ := strconv.Atoi(code)
-		if derived := reason.OfResponse(status, "", false); derived != reason.Unknown && (r == "" || r == derived) {
+		if derived := reason.OfResponse(status, "", false); derived != reason.Unknown && is(r, derived) && is(kind, kindOf(derived)) {
 			codes = append(codes, code)
 		}
 	}
 	searches := with(s, attrStatus, codes...)
-	if r == "" || r.Describe().Kind == reason.Failed {
+	if is(kind, reason.Failed) && (r == "" || r.Describe().Kind == reason.Failed) {
 		searches = append(searches, with(s, tagError, "true")...)
 	}
 	return searches

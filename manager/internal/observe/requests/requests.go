@@ -77,6 +77,19 @@ func normalize(q *api.RequestQuery) error {
 	if q.Reason != "" && !reasonForm.MatchString(q.Reason) { // newer nodes can have reasons that are not in the list
 		return fmt.Errorf("reason %q: want an identifier such as %s; `binnacle traffic reasons` lists them", q.Reason, reason.UnknownKey)
 	}
+	switch reason.Kind(q.Kind) {
+	case "", served:
+	case reason.Failed, reason.Rejected, reason.Abandoned:
+		q.Failed = true
+	default:
+		return fmt.Errorf("kind %q: want served, rejected, failed or abandoned", q.Kind)
+	}
+	if _, err := strconv.ParseUint(cmp.Or(q.Revision, "0"), 10, 64); err != nil {
+		return fmt.Errorf("revision %q: want its number", q.Revision)
+	}
+	if q.MaxDuration != 0 && q.MaxDuration < q.MinDuration {
+		return fmt.Errorf("no request is longer than %v and shorter than %v", q.MinDuration, q.MaxDuration)
+	}
 	if q.Client != "" {
 		addr, err := netip.ParseAddr(q.Client)
 		if err != nil {
@@ -133,6 +146,9 @@ func (f *finder) searchAll(ctx context.Context, searches []tags) error {
 func (f *finder) search(ctx context.Context, t tags) error {
 	q := jaegerapi.Query{Service: t[tagService], Tags: t, End: f.Until, Limit: f.Limit, ExcludeService: binnacle.ServiceManager}
 	delete(t, tagService)
+	if t[tagKind] == "server" { // A call can be much shorter than its request.
+		q.MinDuration, q.MaxDuration = f.MinDuration, f.MaxDuration
+	}
 	for range maxPages {
 		if q.Start = f.oldestWanted(); !q.End.IsZero() && !q.End.After(q.Start) {
 			return nil
@@ -210,9 +226,20 @@ func (f *finder) matches(r request) bool {
 	return is(f.RequestID, r.RequestID) && is(f.Client, r.Client) && is(f.Path, r.Path) && is(f.Method, r.Method) && (is(f.Route, r.Route) || f.Route == string(r.service)) &&
 		is(f.Consumer, r.Consumer) && is(f.Reason, r.Reason) && is(f.Group, r.Group) && is(f.Node, r.Node) &&
 		strings.HasPrefix(strconv.Itoa(r.Status), strings.TrimSuffix(f.Status, "xx")) &&
-		(!f.Failed || r.Reason != "") && (!f.Slow || r.Slow) &&
+		(!f.Failed || r.Reason != "") && (!f.Slow || r.Slow) && is(f.Kind, r.Kind) && is(f.Revision, r.revision) &&
+		r.Duration >= f.MinDuration.Seconds() && (f.MaxDuration == 0 || r.Duration <= f.MaxDuration.Seconds()) &&
 		(is(f.Backend, r.Backend) || slices.Contains(r.called, f.Backend)) &&
 		!r.Time.Before(f.Since) && (f.Until.IsZero() || !r.Time.After(f.Until))
+}
+
+const served reason.Kind = "served"
+
+// kindOf returns the RequestQuery.Kind of a request with a reason, which may be empty.
+func kindOf(r reason.Reason) reason.Kind {
+	if r == "" {
+		return served
+	}
+	return r.Describe().Kind
 }
 
 // is reports whether a value meets a condition, which may be empty.

@@ -38,6 +38,10 @@ func (a API) Feature() feature.Feature {
 			spec.Query("status", spec.Text, "A status code such as 401, or a class such as 5xx."),
 			spec.Query("reason", spec.Text, "One of the reasons that /v1/reasons lists."),
 			spec.Query("failed", spec.Boolean, "Selects requests that were not served in full."),
+			spec.Query("kind", spec.Text, "One of served, rejected, failed and abandoned."),
+			spec.Query("revision", &spec.Schema{Type: "integer"}, "The revision that served the request, or 0 for a node's own file."),
+			spec.Query("min", spec.Text, "The shortest duration, such as 250ms."),
+			spec.Query("max", spec.Text, "The longest duration."),
 			spec.Query("slow", spec.Boolean, "Selects unusually slow requests."),
 			feature.MethodParam, feature.RouteParam, feature.GroupParam, feature.NodeParam, feature.BackendParam, feature.SinceParam, feature.UntilParam, spec.Limit(50, 500),
 		},
@@ -72,13 +76,20 @@ func requestQueryOf(r *http.Request) (q api.RequestQuery, err error) {
 	get := r.URL.Query().Get
 	q = api.RequestQuery{
 		TraceID: get("trace_id"), RequestID: get("request_id"), Client: get("client"), Path: get("path"), Method: get("method"), Route: get("route"),
-		Status: get("status"), Reason: get("reason"), Consumer: get("consumer"),
+		Status: get("status"), Reason: get("reason"), Consumer: get("consumer"), Kind: get("kind"), Revision: get("revision"),
 		Group: binnacle.Group(get("group")), Node: binnacle.NodeID(get("node")), Backend: binnacle.BackendID(get("backend")),
 	}
 	for name, to := range map[string]*bool{"failed": &q.Failed, "slow": &q.Slow} {
 		if s := get(name); s != "" {
 			if *to, err = strconv.ParseBool(s); err != nil {
 				return q, httpkit.Fail(http.StatusBadRequest, "%s=%q: want true or false", name, s)
+			}
+		}
+	}
+	for name, to := range map[string]*time.Duration{"min": &q.MinDuration, "max": &q.MaxDuration} {
+		if s := get(name); s != "" {
+			if *to, err = time.ParseDuration(s); err != nil || *to < 0 {
+				return q, httpkit.Fail(http.StatusBadRequest, "%s=%q: want a duration such as 250ms or 1.5s", name, s)
 			}
 		}
 	}

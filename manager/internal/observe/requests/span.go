@@ -38,7 +38,8 @@ const maxDepth = 16
 // request is a kept request with the backends that it called.
 type request struct {
 	api.KeptRequest
-	called []binnacle.BackendID
+	revision string
+	called   []binnacle.BackendID
 	// service is the backend by the name that its gateway has for it, if any.
 	service binnacle.BackendID
 }
@@ -126,7 +127,7 @@ func requestsOf(td ptrace.Traces, declared dialect.Declared) (requests []request
 }
 
 func requestOf(s span, group binnacle.Group, below []span) request {
-	r := request{KeptRequest: api.KeptRequest{
+	r := request{revision: s.attr(binnacle.AttrRevision), KeptRequest: api.KeptRequest{
 		Time: s.StartTimestamp().AsTime(), TraceID: s.TraceID().String(), SpanID: s.SpanID().String(),
 		Duration: max(0, s.EndTimestamp().AsTime().Sub(s.StartTimestamp().AsTime()).Seconds()),
 		Method:   s.attr(attrMethod), Path: s.attr(attrPath), Route: route.Template(s.attr(attrRoute)), Status: s.status(), UserAgent: s.attr(attrUserAgent),
@@ -151,7 +152,7 @@ func requestOf(s span, group binnacle.Group, below []span) request {
 	if r.Reason == "" && r.Status != 0 {
 		r.derive(s, calls)
 	}
-	if r.Reason != "" {
+	if r.Kind = string(kindOf(reason.Reason(r.Reason))); r.Reason != "" {
 		r.ReasonText = reason.Reason(r.Reason).Describe().Text
 	}
 	return r

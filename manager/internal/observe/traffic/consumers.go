@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
@@ -17,38 +18,80 @@ var (
 )
 
 // readConsumers answers from the rows of consumers.
-func (r Reader) readConsumers(ctx context.Context, q api.TrafficQuery, asked tally.Query) (api.TrafficList, error) {
+func (r Reader) readConsumers(ctx context.Context, q api.TrafficQuery, asked tally.Query) (table, error) {
 	consumers, ok := r.Metrics.(tally.Consumers)
 	if !ok {
-		return api.TrafficList{}, fmt.Errorf("%w: this manager does not count consumers", ErrQuery)
+		return table{}, fmt.Errorf("%w: this manager does not count consumers", ErrQuery)
 	}
-	if q.Backend != "" {
-		return api.TrafficList{}, fmt.Errorf("%w: consumers are not counted by backend; select the endpoints that call it instead", ErrQuery)
+	if q.Backend != "" || q.Calls {
+		return table{}, fmt.Errorf("%w: consumers are not counted by backend; select the endpoints that call it instead", ErrQuery)
 	}
 	asked.Calls = false
-	u, err := consumers.Usage(ctx, tally.UsageQuery{
+	uq := tally.UsageQuery{
 		Scope: asked.Scope, Groups: r.ConsumerGroups, Consumer: q.Consumer, By: asked.By &^ (tally.ByBackend | tally.ByStatus | tally.ByReason),
 		Every: q.Step, Since: q.Since, Until: q.Until,
-	})
-	list := api.TrafficList{Since: u.Since, Until: u.Until, Step: u.Every.Seconds(), IncompleteSince: u.IncompleteSince, Rows: []api.TrafficRow{}}
+	}
+	u, err := consumers.Usage(ctx, uq)
+	// Both ends move back, so a range within one stored step is empty. It stands for that step.
+	for _, length := range []time.Duration{5 * time.Minute, time.Hour, 24 * time.Hour} {
+		if err == nil && !u.Since.Before(u.Until) {
+			uq.Until = u.Since.Add(length)
+			u, err = consumers.Usage(ctx, uq)
+		}
+	}
+	list := table{TrafficList: api.TrafficList{Since: u.Since, Until: u.Until, Step: u.Every.Seconds(), IncompleteSince: u.IncompleteSince}}
 	if q.Consumer == "" {
 		note(&list, onlyConsumers)
 	}
 	if asked.By&tally.ByBackend != 0 {
 		note(&list, noConsumerBackends)
 	}
+	var total tally.UsageRow
 	for _, used := range u.Rows {
-		for k, counted := range splitUsage(used, asked) {
-			row := rowOf(k, counted, false, cmp.Or(u.Every, u.Until.Sub(u.Since)))
-			if row.Consumer, row.Time = used.Consumer, used.Time.UTC(); row.Requests < used.Requests() {
-				note(&list, noLatencyByStatus)
-			} else if p50 := used.Quantile(0.5); p50 > 0 {
-				row.Latency = &api.Latency{P50: p50, P95: used.Quantile(0.95), P99: used.Quantile(0.99)}
-			}
-			list.Rows = append(list.Rows, row)
+		list.rows = append(list.rows, list.usageRows(used, asked, cmp.Or(u.Every, u.Until.Sub(u.Since)))...)
+		total.Add(used.Counts)
+	}
+	if q.Step != 0 && asked.By == 0 {
+		list.Total = new(rowOf(tally.Key{}, new(tally.Row), false, step))
+		for _, row := range list.usageRows(total, asked, u.Until.Sub(u.Since)) {
+			list.Total = &row.TrafficRow
 		}
 	}
+	if err == nil && q.Idle {
+		err = list.addQuiet(ctx, consumers, uq)
+	}
 	return list, err
+}
+
+// usageRows returns the rows of one key in a time of some length.
+func (t *table) usageRows(used tally.UsageRow, asked tally.Query, length time.Duration) (rows []timedRow) {
+	for k, counted := range splitUsage(used, asked) {
+		row := rowOf(k, counted, false, length)
+		row.Consumer, row.Time, row.New = used.Consumer, used.Time.UTC(), used.Consumer != "" && !used.FirstSeen.Before(t.Since)
+		if row.Requests < used.Requests() {
+			note(t, noLatencyByStatus)
+		} else if row.LastRequest = used.Last.UTC(); used.Quantile(0.5) > 0 {
+			row.Latency = &api.Latency{P50: used.Quantile(0.5), P95: used.Quantile(0.95), P99: used.Quantile(0.99)}
+		}
+		rows = append(rows, timedRow{row, func(seconds float64) float64 { return float64(used.Above(seconds)) }})
+	}
+	return rows
+}
+
+// addQuiet adds the consumers that have no row, but called in the week before the range.
+func (t *table) addQuiet(ctx context.Context, consumers tally.Consumers, q tally.UsageQuery) error {
+	listed := map[string]bool{"": true}
+	for _, row := range t.rows {
+		listed[row.Consumer] = true
+	}
+	q.Since, q.Until = t.Since.AddDate(0, 0, -7), t.Since
+	before, err := consumers.Usage(ctx, q)
+	for _, used := range before.Rows {
+		if !listed[used.Consumer] {
+			t.rows = append(t.rows, idleRow(tally.Key{}, used.Consumer, used.Last))
+		}
+	}
+	return err
 }
 
 // splitUsage selects and groups a row's requests by status and reason.

@@ -5,7 +5,7 @@ import (
 	"context"
 	"math"
 	"net/http"
-	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -28,20 +28,30 @@ type API struct {
 
 // Feature declares the routes.
 func (a API) Feature() feature.Feature {
+	filters := []spec.Param{
+		feature.SinceParam, feature.UntilParam, feature.GroupParam, feature.NodeParam, feature.BackendParam, feature.MethodParam, feature.RouteParam,
+		spec.Query("revision", &spec.Schema{Type: "integer"}, "Selects the traffic of nodes while they ran one revision, or their own files for 0."),
+		spec.Query("status", &spec.Schema{Type: "integer"}, "Selects a status code."),
+		spec.Query("reason", spec.Text, "Selects the failures with one reason."),
+		spec.Query("consumer", spec.Text, "The name of a consumer."),
+		spec.Query("calls", spec.Boolean, "Counts the calls to backends, as any query with a backend does."),
+	}
 	return feature.Feature{Name: "traffic", Routes: []feature.Route{{
 		Pattern: "GET /v1/traffic", Role: access.Viewer,
 		ID: "getTraffic", Tag: "traffic", Summary: "Get requests, latency, status codes and failure reasons for a time range", Command: "traffic",
 		Details: "The default range is the last five minutes. Selecting or grouping by consumer needs the rights of GET /v1/consumers.",
-		Params: []spec.Param{
+		Params: append([]spec.Param{
 			spec.Query("by", spec.Text, "What tells rows apart: cluster (the default), or a list of group, node, revision, endpoint, backend, status, reason and consumer, separated by commas."),
-			feature.SinceParam, feature.UntilParam, feature.GroupParam, feature.NodeParam, feature.BackendParam, feature.MethodParam, feature.RouteParam,
-			spec.Query("revision", &spec.Schema{Type: "integer"}, "Selects the traffic of nodes while they ran one revision."),
-			spec.Query("status", &spec.Schema{Type: "integer"}, "Selects a status code."),
-			spec.Query("reason", spec.Text, "Selects the failures with one reason."),
-			spec.Query("consumer", spec.Text, "The name of a consumer."),
 			spec.Query("step", spec.Text, "A duration such as 10s or 1d, which also tells rows apart by time."),
-		},
+			spec.Query("idle", spec.Boolean, "Adds the endpoints or consumers that had requests only before the range, with the time of the last one."),
+		}, filters...),
 		Handler: feature.OK(a.getTraffic),
+	}, {
+		Pattern: "GET /v1/traffic/differences", Role: access.Viewer,
+		ID: "getTrafficDifferences", Tag: "traffic", Summary: "Explain how a time range differs from the time before it",
+		Details: "Consumers are named only to callers with the rights of GET /v1/consumers.",
+		Params:  filters,
+		Handler: feature.OK(a.getDifferences),
 	}, {
 		Pattern: "GET /v1/reasons", Role: access.Viewer,
 		ID: "listReasons", Tag: "traffic", Summary: "List the reasons for which a request can fail", Command: "traffic reasons",
@@ -64,32 +74,42 @@ func parseQuery(r *http.Request) (q api.TrafficQuery, err error) {
 			return q, httpkit.Fail(http.StatusBadRequest, "step=%q: want a duration such as 10s, 5m or 1d", text)
 		}
 	}
+	for name, to := range map[string]*bool{"calls": &q.Calls, "idle": &q.Idle} {
+		var invalid error
+		if *to, invalid = strconv.ParseBool(cmp.Or(get(name), "false")); invalid != nil {
+			return q, httpkit.Fail(http.StatusBadRequest, "%s=%q: want true or false", name, get(name))
+		}
+	}
 	status, statusErr := httpkit.QueryInt(r, "status", 0, 100, 999)
-	revision, revisionErr := httpkit.QueryInt(r, "revision", 0, 1, math.MaxInt32)
-	q.Status, q.Revision = status, binnacle.Revision(revision)
+	revision, revisionErr := httpkit.QueryInt(r, "revision", 0, 0, math.MaxInt32)
+	q.Status, q.Revision, q.OwnFile = status, binnacle.Revision(revision), revision == 0 && get("revision") != ""
 	return q, cmp.Or(err, statusErr, revisionErr)
 }
 
-func (a API) getTraffic(r *http.Request) (api.TrafficList, error) {
+// search answers a request with a Reader that has the caller's rights.
+func search[T any](a API, r *http.Request, read func(Reader, context.Context, api.TrafficQuery) (T, error)) (result T, err error) {
 	q, err := parseQuery(r)
 	if err != nil {
-		return api.TrafficList{}, err
+		return result, err
 	}
-	if p := feature.Caller(r.Context()); hasConsumers(q) && !feature.SeesConsumers(p) {
-		if a.Reader.ConsumerGroups = p.Groups(); !p.OperatesSome() || q.Group != "" && !p.Operates(q.Group) {
-			return api.TrafficList{}, feature.ConsumersForbidden(p, q.Group)
+	reader := a.Reader
+	if p := feature.Caller(r.Context()); !feature.SeesConsumers(p) {
+		reader.ConsumerGroups, reader.hidesConsumers = p.Groups(), !p.OperatesSome() || q.Group != "" && !p.Operates(q.Group)
+		if reader.hidesConsumers && hasConsumers(q) {
+			return result, feature.ConsumersForbidden(p, q.Group)
 		}
 	}
-	services := a.Services()
-	a.Reader.ofService = services[q.Node]
-	list, err := feature.Search(r, func(ctx context.Context) (api.TrafficList, error) { return a.Reader.Read(ctx, q) })
-	if err != nil {
-		return api.TrafficList{}, feature.SearchProblem(err, ErrQuery)
+	reader.services = a.Services()
+	if result, err = feature.Search(r, func(ctx context.Context) (T, error) { return read(reader, ctx, q) }); err != nil {
+		err = feature.SearchProblem(err, ErrQuery)
 	}
-	if q.Node == "" {
-		list.Rows = slices.DeleteFunc(list.Rows, func(r api.TrafficRow) bool { return services[r.Node] })
-	}
-	return list, nil
+	return result, err
+}
+
+func (a API) getTraffic(r *http.Request) (api.TrafficList, error) { return search(a, r, Reader.Read) }
+
+func (a API) getDifferences(r *http.Request) (api.TrafficDifferences, error) {
+	return search(a, r, Reader.Differences)
 }
 
 func listReasons(*http.Request) ([]api.Reason, error) {

@@ -60,6 +60,13 @@ func rowOf(k tally.Key, w *tally.Row, calls bool, length time.Duration) api.Traf
 	return out
 }
 
+// idleRow returns the row of an endpoint or a consumer without requests.
+func idleRow(k tally.Key, consumer string, last time.Time) timedRow {
+	row := rowOf(k, new(tally.Row), false, step)
+	row.Consumer, row.LastRequest = consumer, last.UTC()
+	return timedRow{TrafficRow: row}
+}
+
 // coverFailures raises the requests of a row to its failures. A request that ends during an export
 // can have its reason in that one, and its duration in the next.
 func coverFailures(row *api.TrafficRow, length time.Duration) {

@@ -46,50 +46,77 @@ type Reader struct {
 	Recent *tally.Recent
 	// ConsumerGroups limits the groups whose consumers are read, unless it is nil.
 	ConsumerGroups []binnacle.Group
+	// MissingSince returns the first time of a range whose telemetry only other managers have, or zero. It may be nil.
+	MissingSince func(since, until time.Time) time.Time
 
-	ofService bool // see tally.Reader
+	services       map[binnacle.NodeID]bool // see API.Services
+	hidesConsumers bool
+}
+
+// A table is a list whose rows still have their durations.
+type table struct {
+	api.TrafficList // without Rows
+	rows            []timedRow
+}
+
+type timedRow struct {
+	api.TrafficRow
+	// slower counts the requests that took longer than some seconds. It needs a Latency.
+	slower func(seconds float64) float64
 }
 
 // Read returns the traffic that q selects. Since must be set, and a zero Until means now.
 //
 // The range is widened to whole steps, and ends no later than the newest one. So adjacent ranges add up.
 func (r Reader) Read(ctx context.Context, q api.TrafficQuery) (api.TrafficList, error) {
+	t, err := r.read(ctx, q)
+	if err != nil {
+		return api.TrafficList{}, err
+	}
+	t.Rows = make([]api.TrafficRow, len(t.rows))
+	for i, row := range t.rows {
+		t.Rows[i] = row.TrafficRow
+	}
+	slices.SortFunc(t.Rows, compareRows)
+	return t.TrafficList, nil
+}
+
+func (r Reader) read(ctx context.Context, q api.TrafficQuery) (table, error) {
 	q.By = cmp.Or(q.By, api.ByCluster)
 	asked, err := queryOf(q)
 	if err != nil {
-		return api.TrafficList{}, err
+		return table{}, err
 	}
 	read := r.readRequests
 	if hasConsumers(q) {
 		read = r.readConsumers
 	}
 	list, err := read(ctx, q, asked)
-	if _, tooMany := errors.AsType[promql.ErrTooManySamples](err); tooMany && (q.Step != 0 || bits.OnesCount8(uint8(asked.By)) > 2) || len(list.Rows) > maxRows {
+	if _, tooMany := errors.AsType[promql.ErrTooManySamples](err); tooMany && (q.Step != 0 || bits.OnesCount8(uint8(asked.By)) > 2) || len(list.rows) > maxRows {
 		err = fmt.Errorf("%w: it has too many rows; add a filter, group by less, or use a longer step", ErrQuery)
 	}
 	if err != nil {
-		return api.TrafficList{}, fmt.Errorf("read the traffic by %s: %w", q.By, err)
+		return table{}, fmt.Errorf("read the traffic by %s: %w", q.By, err)
 	}
 	list.By, list.Since, list.Until, list.IncompleteSince = q.By, list.Since.UTC(), list.Until.UTC(), list.IncompleteSince.UTC()
-	slices.SortFunc(list.Rows, compareRows)
 	return list, nil
 }
 
 // maxRows bounds an answer. It is twice the pairs of 10,000 nodes and ten backends.
 const maxRows = 200_000
 
-func (r Reader) readRequests(ctx context.Context, q api.TrafficQuery, asked tally.Query) (list api.TrafficList, err error) {
-	reader := tally.Reader{Metrics: r.Metrics, OfService: r.ofService}
+func (r Reader) readRequests(ctx context.Context, q api.TrafficQuery, asked tally.Query) (list table, err error) {
+	reader := tally.Reader{Metrics: r.Metrics, OfService: r.services[q.Node]}
 	if q.Until.IsZero() && q.Step == 0 {
 		reader.Recent = r.Recent
 	}
-	edges, err := plan(&list, q, reader.Store(), asked.Selects)
+	edges, err := plan(&list.TrafficList, q, reader.Store(), asked.Selects)
 	if err != nil {
 		return list, err
 	}
 	steps, err := reader.ReadSteps(ctx, asked, edges)
 	var splits map[tally.Key]*api.LatencySplit
-	if err == nil && q.By == api.ByEndpoint && q.Route != "" && q.Backend == "" && q.Revision == 0 && q.Status == 0 && q.Reason == "" && q.Step == 0 && len(steps[0].Rows) > 0 {
+	if err == nil && q.By == api.ByEndpoint && q.Route != "" && !asked.Calls && asked.Revision == nil && q.Status == 0 && q.Reason == "" && q.Step == 0 && len(steps[0].Rows) > 0 {
 		asked.Since, asked.Until = list.Since, list.Until
 		splits, err = readSplits(ctx, reader, asked)
 		if _, tooLong := errors.AsType[promql.ErrTooManySamples](err); tooLong {
@@ -97,22 +124,40 @@ func (r Reader) readRequests(ctx context.Context, q api.TrafficQuery, asked tall
 			note(&list, noSplit)
 		}
 	}
-	list.Rows = []api.TrafficRow{}
 	for i, t := range steps {
 		for k, counted := range t.Rows {
+			if q.Node == "" && r.services[k.Node] {
+				continue
+			}
 			row := rowOf(k, counted, asked.Calls, edges[i+1].Sub(edges[i]))
 			if row.Split = splits[k]; q.Step != 0 {
 				row.Time = edges[i].UTC()
 			} else if !asked.Calls { // Steps must add up.
 				coverFailures(&row, list.Until.Sub(list.Since))
 			}
-			list.Rows = append(list.Rows, row)
+			list.rows = append(list.rows, timedRow{row, counted.Slower})
 		}
 		if list.IncompleteSince = t.IncompleteSince; t.NoLatency {
 			note(&list, noLatencyByReason)
 		}
 		if t.NoRevisions {
 			note(&list, noRevisions)
+		}
+	}
+	if r.MissingSince != nil {
+		if since := r.MissingSince(list.Since, list.Until); !since.IsZero() && (list.IncompleteSince.IsZero() || since.Before(list.IncompleteSince)) {
+			list.IncompleteSince = since
+		}
+	}
+	if q.Step != 0 && asked.By == 0 {
+		list.Total = new(rowOf(tally.Key{}, tally.Total(steps), asked.Calls, list.Until.Sub(list.Since)))
+	}
+	if err == nil && q.Idle {
+		asked.Since = list.Since
+		var last map[tally.Key]time.Time
+		last, err = reader.LastRequests(ctx, asked, steps[0])
+		for k, at := range last {
+			list.rows = append(list.rows, idleRow(k, "", at))
 		}
 	}
 	return list, err
@@ -124,7 +169,7 @@ var (
 	noRevisions       = api.Unsplit{What: "revision", Text: "Part of the range is from before the store of traffic, or in a remote engine. These counts include all revisions there."}
 )
 
-func note(list *api.TrafficList, u api.Unsplit) {
+func note(list *table, u api.Unsplit) {
 	if !slices.Contains(list.Unsplit, u) {
 		list.Unsplit = append(list.Unsplit, u)
 	}
@@ -154,12 +199,15 @@ func queryOf(q api.TrafficQuery) (tally.Query, error) {
 	if strings.ContainsRune(fmt.Sprintln(q.Group, q.Node, q.Backend, q.Route), utf8.RuneError) {
 		return asked, fmt.Errorf("%w: group, node, backend and route must be valid UTF-8", ErrQuery)
 	}
-	asked.Calls = asked.By&tally.ByBackend != 0 || q.Backend != ""
+	if q.Idle && (q.Step != 0 || q.By != "consumer" && (q.By != api.ByEndpoint || q.Consumer != "") || q.Calls || q.Backend != "" || q.Node != "" || q.Revision != 0 || q.OwnFile || q.Status != 0 || q.Reason != "") {
+		return asked, fmt.Errorf("%w: idle needs by=endpoint or by=consumer, no step, and no filter but group, method and route", ErrQuery)
+	}
+	asked.Calls = q.Calls || asked.By&tally.ByBackend != 0 || q.Backend != ""
 	asked.AllStatuses = q.Node != "" || q.Backend != "" || q.Route != "" || q.Status != 0 || asked.By&tally.ByStatus != 0
 	if q.Node != "" {
 		asked.Nodes = []binnacle.NodeID{q.Node}
 	}
-	if q.Revision != 0 {
+	if q.Revision != 0 || q.OwnFile {
 		asked.Revision = &q.Revision
 	}
 	return asked, nil

@@ -24,13 +24,18 @@ func (s *Store) acknowledgement(in api.Incident) *api.Acknowledgement {
 	return nil
 }
 
-// Acknowledge sets or replaces the acknowledgement of an incident that lasts.
+// isOpen reports whether an incident lasts, or has ended so recently that its cause would reopen it.
+func isOpen(in api.Incident) bool {
+	return in.Until.IsZero() || in.Kind != api.IncidentAlert && in.Kind != api.IncidentOther && time.Since(in.Until) <= alerting.ReopenWithin
+}
+
+// Acknowledge sets or replaces the acknowledgement of an incident that lasts or may return.
 func (s *Store) Acknowledge(ctx context.Context, in api.Incident, by, note string) (api.Acknowledgement, error) {
 	ack := api.Acknowledgement{By: by, At: time.Now().UTC(), Note: strings.TrimSpace(note), Severity: in.Severity}
 	switch {
 	case len(ack.Note) > maxText:
 		return ack, httpkit.Fail(http.StatusBadRequest, "note: want at most %d bytes", maxText)
-	case !in.Until.IsZero():
+	case !isOpen(in):
 		return ack, httpkit.Fail(http.StatusConflict, "incident %s has ended, so there is nothing to acknowledge", in.ID)
 	}
 	s.mu.Lock()

@@ -68,7 +68,7 @@ func (s *Store) present(key string, ofTraffic bool) (api.Incident, bool) {
 
 // Mark sets Acknowledged and SilencedBy of an incident.
 func (s *Store) Mark(in *api.Incident) {
-	if in.Acknowledged = s.acknowledgement(*in); in.Until.IsZero() {
+	if in.Acknowledged = s.acknowledgement(*in); isOpen(*in) {
 		in.SilencedBy = s.Matching(s.pairs.Load().alerts[in.ID], *in, time.Now())
 	}
 }
