@@ -53,6 +53,7 @@ func Pages() []string {
 		"/{$}",
 		"/incidents",
 		"/incidents/{id}",
+		"/traffic",
 		"/endpoints",
 		"/endpoint",
 		"/requests",

@@ -35,8 +35,6 @@ const NEEDS: Partial<Record<Page, { role: Role; right?: string }>> = {
   rollout: { role: "operator" },
   requests: { role: "operator", right: "traces:read" },
   clients: { role: "operator", right: "traces:read" },
-  consumers: { role: "operator", right: "consumers:read" },
-  consumer: { role: "operator", right: "consumers:read" },
   traces: { role: "operator", right: "traces:read" },
   trace: { role: "operator", right: "traces:read" },
   tokens: { role: "admin" },

@@ -4,46 +4,40 @@ import type { ComponentChildren } from "preact";
 import { useEffect } from "preact/hooks";
 import { anonymous, lacks } from "./access";
 import type { Node } from "./api";
-import { Incomplete } from "./components/incomplete";
 import { ManagerNotice } from "./components/managernotice";
-import { Menu, tabOf } from "./components/menu";
-import { NoRequests } from "./components/requests";
-import { NoConsumers } from "./components/usage";
+import { Menu, tabOf, Tabs } from "./components/menu";
+import { NoAccess } from "./components/noaccess";
 import { buildOf, span } from "./format";
-import { AlertsPage } from "./pages/alerts";
 import { AuditPage } from "./pages/audit";
 import { ClientsPage } from "./pages/clients";
 import { ConfigPage } from "./pages/config";
-import { ConsumerPage } from "./pages/consumer";
-import { ConsumersPage } from "./pages/consumers";
 import { CredentialsPage } from "./pages/credentials";
-import { BackendPage, NodePage } from "./pages/details";
 import { DiffPage } from "./pages/diff";
 import { EditPage } from "./pages/edit";
-import { EndpointPage } from "./pages/endpoint";
-import { EndpointsPage } from "./pages/endpoints";
 import { EventsPage } from "./pages/events";
 import { GroupPage } from "./pages/group";
 import { GroupEndpointsPage } from "./pages/groupendpoints";
-import { IncidentPage, IncidentsPage } from "./pages/incident";
+import { IncidentPage } from "./pages/incident";
+import { IncidentsPage } from "./pages/incidents";
 import { LicensePage } from "./pages/license";
-import { BackendsPage, NodesPage } from "./pages/lists";
 import { ManagersPage } from "./pages/managers";
-import { MatrixPage } from "./pages/matrix";
+import { NodePage } from "./pages/node";
+import { NodesPage } from "./pages/nodes";
 import { ObjectivePage, ObjectivesPage } from "./pages/objectives";
 import { OverviewPage } from "./pages/overview";
 import { RequestsPage } from "./pages/requests";
 import { RolloutPage } from "./pages/rollout";
 import { SendersPage } from "./pages/senders";
 import { TokensPage } from "./pages/tokens";
-import { TracePage, TracesPage } from "./pages/traces";
+import { TracePage } from "./pages/trace";
+import { TrafficPage } from "./pages/traffic";
 import { UploadPage } from "./pages/upload";
 import { loginHref, type Route } from "./routes";
 import { staleFor, type Store, useNow, useStore } from "./store";
 
 /** What a tab, a bookmark and a screen reader call the view. */
 function titleOf({ page, id: pathID, query }: Route, nodes: readonly Node[]): string {
-  const id = page === "endpoint" ? query.get("route") : page === "consumer" ? query.get("name") : pathID;
+  const id = page === "traffic" ? (query.get("route") ?? query.get("consumer") ?? query.get("backend")) : pathID;
   const name = tabOf(page)?.label;
   return page === "overview" || !name ? "Binnacle" : `${id ? `${(page === "node" && nodes.find((n) => n.id === id)?.name) || id} · ` : ""}${name} · Binnacle`;
 }
@@ -63,6 +57,7 @@ export function App({ store }: { store: Store }) {
         <Status store={store} />
         <Visitor store={store} />
       </header>
+      <Tabs store={store} />
       <ManagerNotice store={store} />
       <Fresh store={store}>{view(store, route)}</Fresh>
       <Footer store={store} />
@@ -74,11 +69,11 @@ function view(store: Store, route: Route) {
   const { me } = store.state;
   const need = route.page && lacks(me, route.page);
   const tab = tabOf(route.page)?.href;
-  if (need && me && (tab === "/requests" || tab === "/consumers")) {
+  if (need && me && ["/requests", "/traces", "/clients"].includes(tab ?? "")) {
     return (
       <section class="gone" data-testid="refused">
-        <h1>You do not have permission to view {tab.slice(1)}</h1>
-        {tab === "/requests" ? <NoRequests me={me} /> : <NoConsumers me={me} />}
+        <h1>You do not have permission to view requests</h1>
+        <NoAccess me={me} to="requests" />
       </section>
     );
   }
@@ -97,11 +92,10 @@ function view(store: Store, route: Route) {
       return <IncidentsPage store={store} />;
     case "incident":
       return <IncidentPage store={store} id={route.id} key={route.id} />;
-    case "endpoints":
-      return <EndpointsPage store={store} />;
-    case "endpoint":
-      return <EndpointPage store={store} />;
+    case "traffic":
+      return <TrafficPage store={store} />;
     case "requests":
+    case "traces":
       return <RequestsPage store={store} />;
     case "clients":
       return <ClientsPage store={store} />;
@@ -109,22 +103,12 @@ function view(store: Store, route: Route) {
       return <ObjectivesPage store={store} />;
     case "objective":
       return <ObjectivePage store={store} />;
-    case "consumers":
-      return <ConsumersPage store={store} />;
-    case "consumer":
-      return <ConsumerPage store={store} name={route.query.get("name") ?? ""} />;
     case "nodes":
       return <NodesPage store={store} />;
     case "node":
       return <NodePage store={store} id={route.id} key={route.id} />;
     case "senders":
       return <SendersPage store={store} />;
-    case "backends":
-      return <BackendsPage store={store} />;
-    case "backend":
-      return <BackendPage store={store} id={route.id} key={route.id} />;
-    case "matrix":
-      return <MatrixPage store={store} />;
     case "config":
       return <ConfigPage store={store} />;
     case "group":
@@ -142,8 +126,6 @@ function view(store: Store, route: Route) {
       return <DiffPage store={store} id={route.id} />;
     case "rollout":
       return <RolloutPage store={store} id={route.id} key={route.id} />;
-    case "traces":
-      return <TracesPage store={store} />;
     case "trace":
       return <TracePage store={store} id={route.id} key={route.id} />;
     case "managers":
@@ -154,8 +136,6 @@ function view(store: Store, route: Route) {
       return <TokensPage store={store} />;
     case "events":
       return <EventsPage store={store} />;
-    case "alerts":
-      return <AlertsPage store={store} />;
     case "audit":
       return <AuditPage store={store} />;
     case undefined:
@@ -215,7 +195,6 @@ function Fresh({ store, children }: { store: Store; children: ComponentChildren 
           <strong>No longer live<span aria-hidden="true">: the data is {span(stale)} old</span>.</strong> {link.problem ? `${link.problem[0]?.toUpperCase()}${link.problem.slice(1)}` : "The manager is not responding"}; the nodes keep serving without it. Reconnecting…
         </p>
       )}
-      <Incomplete store={store} />
       <main id="main" tabIndex={-1} class={stale > 0 ? "stale" : undefined}>{children}</main>
     </>
   );

@@ -2,14 +2,13 @@
 
 import { and, plural } from "./format";
 import type { Sample } from "./resources";
+import { joinBackend } from "./search";
 
 /** The ids of the nodes that have ejected each host. */
 export type Ejections = ReadonlyMap<string, ReadonlySet<string>>;
 
 /** The backend that a series is about, named as the API names it. */
-export function backendOf({ metric: { server_address: address = "", server_port: port } }: Sample): string {
-  return port ? `${address.includes(":") ? `[${address}]` : address}:${port}` : address;
-}
+export const backendOf = ({ metric }: Sample): string => joinBackend(metric.server_address ?? "", metric.server_port);
 
 export function ejectionsIn(samples: readonly Sample[] = []): Ejections {
   const all = new Map<string, Set<string>>();

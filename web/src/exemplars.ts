@@ -1,9 +1,11 @@
-// Exemplars: single requests that a histogram remembers with their traces. Pure
-// functions from Prometheus's answer to the points on the latency chart.
+// Exemplars: single requests that a histogram remembers with their traces. They
+// are the points on the latency chart.
 
 import type { Node } from "./api";
-import type { Route } from "./routes";
-import { endpointMatchers, promAnyOf, promString, splitBackend } from "./series";
+import type { Need } from "./need";
+import { countsCalls, type Question } from "./question";
+import { pinned, withParams } from "./routes";
+import { type Search, splitBackend } from "./search";
 
 /** Answer of query_exemplars. */
 export interface ExemplarSeries {
@@ -27,31 +29,34 @@ const MOST_NODES = 20;
 /** One point for each of so many pieces of the window, the slowest there. */
 const SLOTS = 36;
 
-/** The series whose exemplars belong on a view's latency chart; undefined where there are none. */
-export function exemplarQuery({ page, id, query }: Route, nodes: readonly Node[]): string | undefined {
-  const server = "http_server_request_duration_seconds";
+/** The series whose exemplars belong on a latency chart; undefined where there are none. */
+export function exemplarQuery(f: Search, calls: boolean, nodes: readonly Node[]): string | undefined {
+  const p99 = (n: Node): number => n.activity?.latency?.p99 ?? 0;
   // Only the fleet's own series count: the manager and instrumented backends use the same names.
-  const of = (list: readonly Node[]): string => {
-    const p99 = (n: Node): number => n.activity?.latency?.p99 ?? 0;
-    return `instance=~${promAnyOf([...list].sort((a, b) => p99(b) - p99(a)).slice(0, MOST_NODES).map((n) => n.id))},`;
+  const slowest = nodes.filter((n) => (!f.node || n.id === f.node) && (!f.group || n.group === f.group)).sort((a, b) => p99(b) - p99(a)).slice(0, MOST_NODES);
+  if (slowest.length === 0 || f.consumer || f.reason || f.revision) return undefined;
+  const { address, port } = splitBackend(f.backend ?? "");
+  const labels = { http_route: f.route, http_request_method: f.method, http_response_status_code: f.status, server_address: address, server_port: port };
+  const matchers = Object.entries(labels).flatMap(([label, value]) => (value ? `${label}=${JSON.stringify(value)},` : []));
+  const instances = slowest.map((n) => n.id.replaceAll(/[\\^$.|?*+()[\]{}]/g, "\\$&")).join("|");
+  return `http_${calls ? "client" : "server"}_request_duration_seconds{${matchers.join("")}instance=~${JSON.stringify(instances)}}`;
+}
+
+/** Reads the exemplars of a question's window, and from then on the new ones. */
+export function exemplarsNeed(q: Question, nodes: () => readonly Node[]): Need<{ points: Exemplar[]; to: number }> {
+  return {
+    path: `exemplars ${JSON.stringify([q.filters, q.window, countsCalls(q)])}`, every: q.window.kind === "live" ? 15_000 : 0,
+    async read(get, now, last) {
+      const [{ from, to }, query] = [pinned(q.window, now), exemplarQuery(q.filters, countsCalls(q), nodes())];
+      let points = last?.points ?? [];
+      if (!query) return { points, to: 0 };
+      for (const [start, end] of spansToRead(from, to, last?.to ?? 0)) {
+        const answer = await get<{ data?: ExemplarSeries[] }>(withParams("/prometheus/api/v1/query_exemplars", { query, start: String(start), end: String(end) }));
+        points = pickExemplars(answer.data ?? [], from, to, points);
+      }
+      return { points, to };
+    },
   };
-  if (nodes.length === 0) return undefined;
-  switch (page) {
-    case "overview":
-      return `${server}{${of(nodes)}}`;
-    case "group":
-      return `${server}{group=${promString(id)},${of(nodes.filter((n) => n.group === id))}}`;
-    case "endpoint":
-      return `${server}{${endpointMatchers(query)}${of(nodes)}}`;
-    case "node":
-      return `${server}{instance=${promString(id)}}`;
-    case "backend": {
-      const { address, port } = splitBackend(id);
-      return `http_client_request_duration_seconds{server_address=${promString(address)},server_port=${promString(port)},${of(nodes)}}`;
-    }
-    default:
-      return undefined;
-  }
 }
 
 /** A window up to so long is read whole; of a longer one pieces. In seconds. */

@@ -1,7 +1,8 @@
 // What the manager's incidents say about nodes, backends and endpoints. The page
 // judges no traffic itself. Pure functions.
 
-import type { ActivityRow, Backend, Incident, Node, Severity } from "./api";
+import type { Alert, Incident, Node, Severity } from "./api";
+import type { Search } from "./search";
 
 /** bad needs a person now, warn soon; info is going on. */
 export type Tone = "bad" | "warn" | "info";
@@ -11,15 +12,24 @@ export const TONES: Record<Severity, Tone> = { critical: "bad", warning: "warn",
 /** A node whose lease ended has left the cluster, and serves on. */
 export const leaseEnded = (n: Node): boolean => n.state === "left" && (n.conditions ?? []).some((c) => c.kind === "lease_ended");
 
-/** The nodes that saw errors of a backend; an overview brings no others. */
-export const failingCells = (b: Pick<Backend, "nodes">): ActivityRow[] => (b.nodes ?? []).filter((r) => (r.activity?.errors ?? 0) > 0);
+/** Whether an incident is about the traffic that some filters select. It must name the narrowest of them. */
+export function concerns(i: Incident, f: Search): boolean {
+  if ((f.group && !i.groups?.includes(f.group)) || (f.node && i.nodes?.length && !i.nodes.includes(f.node))) return false;
+  if (f.route) return (i.endpoints ?? []).some((e) => e.route === f.route && (!f.method || e.method === f.method) && (!f.group || e.group === f.group));
+  if (f.backend) return i.backends?.includes(f.backend) ?? false;
+  if (f.consumer) return i.consumers?.some((c) => c.name === f.consumer) ?? false;
+  if (f.reason) return i.reason === f.reason;
+  return f.node ? Boolean(i.nodes?.length) : !f.revision || String(i.revision) === f.revision;
+}
 
-export const namesNode = (id: string) => (i: Incident): boolean => i.nodes?.includes(id) ?? false;
-export const namesBackend = (id: string) => (i: Incident): boolean => i.backends?.includes(id) ?? false;
+/** For ten minutes after its end, an incident's alert fires on, and its cause reopens it. */
+export const mayReturn = (i: Incident, now: number): boolean => !["alert", "other"].includes(i.kind) && now - Date.parse(i.until ?? "") < 600_000;
 
-/** Whether an incident lists an endpoint. An empty method or group stands for any. */
-export const affects = (i: Incident, e: { method?: string; route?: string; group?: string }): boolean =>
-  (i.endpoints ?? []).some((x) => x.route === e.route && (!e.method || x.method === e.method) && (!e.group || x.group === e.group));
+/** An alert's severity, as the manager reads its label. */
+export function severityOf({ labels }: Alert): Severity {
+  const word = (labels.severity ?? "").trim().toLowerCase();
+  return ["critical", "crit", "error", "page", "fatal", "emergency", "high"].includes(word) ? "critical" : word === "info" ? "info" : "warning";
+}
 
 /** The start and end of an incident in Unix seconds. One that lasts has no end. */
 export const periodOf = (i: Incident): [number, number] => [Date.parse(i.since) / 1000, i.until ? Date.parse(i.until) / 1000 : Infinity];

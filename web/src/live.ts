@@ -1,15 +1,12 @@
-// Keeps the store up to date: one event stream, the charts' history by PromQL,
-// the event log, and what else the view needs. Everything stops while nobody looks at the page, and comes
+// Keeps the store up to date: one event stream, the event log,
+// and what else the view needs. Everything stops while nobody looks at the page, and comes
 // back at once when somebody does.
 
-import { mayReadRequests } from "./access";
 import type { Event, Overview } from "./api";
-import { CallError, listEvents, queryExemplars, queryRange, send, whoAmI } from "./client";
-import { exemplarQuery, pickExemplars, spansToRead } from "./exemplars";
-import { LOADING, type Need, needs } from "./resources";
-import { parseWindow, sameWindow, type Window } from "./routes";
-import { chartData, chartFromRecent, failuresQuery, type Kept, type Matrix, queries, rangeOf, readOn, refreshEvery, type Scope, scopeOf } from "./series";
-import { managerNow, NO_CHARTS, type State, type Store } from "./store";
+import { CallError, listEvents, send, whoAmI } from "./client";
+import type { Get, Need } from "./need";
+import { LOADING, needs } from "./resources";
+import { managerNow, type State, type Store } from "./store";
 
 /** A stream that says nothing for so long is taken as dead: five steps. */
 const SILENCE_MS = 10_000;
@@ -20,8 +17,6 @@ const MAX_RETRY_MS = 15_000;
 const HIDDEN_MS = 30_000;
 /** The stream brings events; the log is asked this often for one that it lost. */
 const EVENTS_MS = 60_000;
-/** Exemplars are read at most so often. */
-const EXEMPLARS_MS = 15_000;
 /** Readings of stored metrics take at most a twentieth of the time, unless they would pause longer than MAX_PAUSE_MS. */
 const PAUSE_FACTOR = 20;
 const MAX_PAUSE_MS = 60_000;
@@ -50,16 +45,8 @@ export class Live {
   #watchdog: number | undefined;
   #hide: number | undefined;
   #paused = false;
-  #failures: Kept | undefined;
-  #chartsTimer: number | undefined;
   #eventsTimer: number | undefined;
-  #abortCharts = new AbortController();
   #abort = new AbortController();
-  #window: Window | undefined;
-  #scope: Scope | undefined;
-  #exemplarsAt = 0;
-  /** The end of the last reading, Unix seconds. */
-  #exemplarsTo = 0;
   readonly #readers = new Map<string, Reader>();
   #seen: Pick<State, "route" | "me" | "data" | "turn"> | undefined;
   #fleet = "";
@@ -68,7 +55,7 @@ export class Live {
     this.#store = store;
   }
 
-  /** Starts, and follows the store's route for the window of the charts. Called once. */
+  /** Starts, and follows the store's route. Called once. */
   start(): void {
     document.addEventListener("visibilitychange", () => this.#visibility());
     // A page that is left may be kept for the way back, its streams with it: a
@@ -84,22 +71,10 @@ export class Live {
   #follow(): void {
     if (this.#paused) return;
     const { route, me, data, turn } = this.#store.state;
-    const w = parseWindow(route.query);
-    const scope = scopeOf(route);
-    const another = this.#scope?.matchers !== scope?.matchers || this.#scope?.rollup !== scope?.rollup;
-    if (this.#window === undefined || !sameWindow(this.#window, w) || another) {
-      this.#window = w;
-      this.#scope = scope;
-      if (another) this.#store.set({ charts: NO_CHARTS });
-      this.#exemplarsAt = 0;
-      this.#exemplarsTo = 0;
-      void this.#readCharts(true);
-    }
-    void this.#readExemplars();
     // The size of the fleet and its incidents decide about a few needs; its traffic, about none.
     const { overview } = this.#store.state;
     const examples = overview?.cluster.health?.attention?.map((t) => t.incident?.examples).join(" ");
-    const fleet = `${overview?.nodes?.length ?? 0}/${(overview?.backends ?? []).reduce((n, b) => n + b.callers, 0)}/${examples}`;
+    const fleet = `${overview?.nodes?.length ?? 0}/${examples}`;
     const seen = this.#seen;
     if (seen && seen.route === route && seen.me === me && seen.data === data && seen.turn === turn && this.#fleet === fleet) return;
     this.#seen = { route, me, data, turn };
@@ -110,7 +85,7 @@ export class Live {
   /** Brings the readers in line with what the view needs; with again set all of them read at once. */
   #read(again: boolean): void {
     const s = this.#store.state;
-    const fleet = { nodes: s.overview?.nodes ?? [], backends: s.overview?.backends ?? [], troubles: s.overview?.cluster.health?.attention ?? [] };
+    const fleet = { nodes: () => this.#store.state.overview?.nodes ?? [], troubles: s.overview?.cluster.health?.attention ?? [] };
     const wanted = new Map(needs({ ...s, ...fleet }).map((n) => [n.path, n]));
     for (const [path, reader] of this.#readers) {
       if (wanted.has(path)) continue;
@@ -140,12 +115,10 @@ export class Live {
     if (this.#paused) return;
     this.#paused = true;
     this.#abort.abort();
-    this.#abortCharts.abort();
     this.#stream?.close();
     for (const r of this.#readers.values()) r.stop();
     this.#readers.clear();
-    for (const t of [this.#retry, this.#watchdog, this.#chartsTimer, this.#eventsTimer]) clearTimeout(t);
-    this.#window = undefined;
+    for (const t of [this.#retry, this.#watchdog, this.#eventsTimer]) clearTimeout(t);
     this.#seen = undefined;
   }
 
@@ -178,7 +151,6 @@ export class Live {
       this.#tries = 0;
       this.#watch();
       this.#store.takeOverview(overview, Date.now());
-      this.#drawSeen();
     });
     stream.addEventListener("event", (e: MessageEvent<string>) => {
       try {
@@ -219,85 +191,6 @@ export class Live {
     });
   }
 
-  // The charts' history.
-
-  async #readCharts(another: boolean): Promise<void> {
-    const w = this.#window;
-    this.#abortCharts.abort();
-    clearTimeout(this.#chartsTimer);
-    const scope = this.#scope;
-    if (w === undefined || scope === undefined) return;
-    const abort = new AbortController();
-    this.#abortCharts = abort;
-    const { charts, recent } = this.#store.state;
-    if (another) this.#store.set({ charts: { ...charts, state: "loading" } });
-    const now = managerNow(this.#store.state, Date.now()) / 1000;
-    const r = rangeOf(w, now);
-    const q = queries(r.step, scope);
-    const began = performance.now();
-    try {
-      let problem = "";
-      // The failures are read from the nodes' own series, which are many. The roll-ups are drawn without them.
-      const unread = (err: unknown): [] => {
-        problem = `The failures cannot be read: ${err instanceof Error ? err.message : String(err)}. The chart shows only server errors.`;
-        return [];
-      };
-      const read = (query: string) => queryRange(query, r, abort.signal);
-      const readFailures = async (query: string): Promise<Matrix[]> => {
-        this.#failures = await readOn(this.#failures, query, r, now, (part) => queryRange(query, part, abort.signal));
-        return [{ metric: {}, values: this.#failures.values }];
-      };
-      const [rates, quantiles, failures] = await Promise.all([read(q.rates), read(q.quantiles), readFailures(failuresQuery(r.step, scope)).catch(unread)]);
-      if (abort.signal.aborted) return;
-      const data = chartData(rates, quantiles, r, w, now, failures);
-      this.#store.set({ charts: { state: "ready", data, problem, exemplars: this.#store.state.charts.exemplars } });
-    } catch (err) {
-      if (abort.signal.aborted) return;
-      if (err instanceof CallError && err.status === 401) toLogin();
-      const problem = err instanceof Error ? err.message : String(err);
-      // While the manager is away the last charts stay, and the whole page says
-      // so; while only its history is, what the stream brought is drawn.
-      const away = err instanceof CallError && err.status === 0;
-      const data = away && charts.data ? charts.data : w.kind === "live" && scope.live ? chartFromRecent(recent, w.seconds, now) : undefined;
-      this.#store.set({ charts: { state: "failed", data, problem: away && data ? "" : problem, exemplars: [] } });
-    }
-    this.#chartsTimer = window.setTimeout(() => void this.#readCharts(false), pauseAfter(performance.now() - began, refreshEvery(w)));
-  }
-
-  /** Reads exemplars now and then, those of a fixed window once. A chart without them is whole. */
-  async #readExemplars(): Promise<void> {
-    const { route, me, overview, charts: { data, state } } = this.#store.state;
-    const w = this.#window;
-    // While another window is loading the data there are those of the last one.
-    if (!data || state !== "ready" || !overview || w === undefined || !mayReadRequests(me)) return;
-    const query = exemplarQuery(route, overview.nodes ?? []);
-    const read = this.#exemplarsAt > 0 && (w.kind === "fixed" || Date.now() - this.#exemplarsAt < EXEMPLARS_MS);
-    if (query === undefined || read) return;
-    this.#exemplarsAt = Date.now();
-    const scope = this.#scope;
-    const { from, to } = data;
-    try {
-      for (const [start, end] of spansToRead(from, to, this.#exemplarsTo)) {
-        const answer = await queryExemplars(query, start, end, this.#abort.signal);
-        if (scope !== this.#scope || !sameWindow(w, this.#window ?? w)) return;
-        const { charts } = this.#store.state;
-        this.#store.set({ charts: { ...charts, exemplars: pickExemplars(answer, from, to, charts.exemplars) } });
-      }
-      this.#exemplarsTo = to;
-    } catch {
-      // The next reading brings them.
-    }
-  }
-
-  /** Draws what the stream brings while the history cannot be read. */
-  #drawSeen(): void {
-    const { charts, recent } = this.#store.state;
-    const w = this.#window;
-    if (charts.state !== "failed" || charts.problem === "" || w?.kind !== "live" || !this.#scope?.live) return;
-    const now = managerNow(this.#store.state, Date.now()) / 1000;
-    this.#store.set({ charts: { ...charts, data: chartFromRecent(recent, w.seconds, now) } });
-  }
-
   // The event log.
 
   async #readEvents(): Promise<void> {
@@ -336,7 +229,8 @@ class Reader {
     const began = performance.now();
     const have = this.#store.state.data.get(path) ?? LOADING;
     try {
-      const body = await send<unknown>({ method: "GET", path, ...(text ? { text } : {}) }, abort.signal);
+      const get: Get = (address) => send({ method: "GET", path: address, ...(text ? { text } : {}) }, abort.signal);
+      const body = await (this.#need.read?.(get, managerNow(this.#store.state, Date.now()) / 1000, have.body) ?? get(path));
       if (abort.signal.aborted) return;
       this.#store.takeData(path, { state: "ready", body, problem: "", status: 200 });
     } catch (err) {

@@ -2,20 +2,20 @@
 // and one listener turns clicks on them into changes of the route.
 
 import { parseRoute, withOwnWindow, withSameWindow } from "./routes";
+import { filtersOf } from "./search";
 import { managerNow, type Store } from "./store";
 
 /** Goes to a path of the page; a mere query ("?w=1h", or "" for none) changes that of the current view. */
 export function navigate(store: Store, to: string, replace = false): void {
   const path = withOwnWindow(to === "" || to.startsWith("?") ? location.pathname + to : to, managerNow(store.state, Date.now()) / 1000);
-  const before = store.state.route.page;
+  const subject = (): string => JSON.stringify([store.state.route.page, filtersOf(store.state.route.query)]);
+  const [before, page] = [subject(), store.state.route.page];
   if (replace) history.replaceState(null, "", path);
   else history.pushState(null, "", path);
   store.set({ route: parseRoute(path) });
-  if (store.state.route.page !== before) {
-    scrollTo(0, 0);
-    // A screen reader goes on with the new view.
-    document.getElementById("main")?.focus({ preventScroll: true });
-  }
+  if (subject() !== before) scrollTo(0, 0);
+  // A screen reader goes on with the new view.
+  if (store.state.route.page !== page) document.getElementById("main")?.focus({ preventScroll: true });
 }
 
 /** Follows links, back and forward. Called once. */

@@ -5,32 +5,34 @@ import { between, windowName } from "./format";
 
 export type Page =
   | "incidents" | "incident"
-  | "overview" | "endpoints" | "endpoint" | "requests" | "clients" | "consumers" | "consumer" | "nodes" | "node" | "senders" | "backends" | "backend" | "matrix"
+  | "overview" | "traffic" | "requests" | "clients" | "nodes" | "node" | "senders"
   | "config" | "group" | "upload" | "edit" | "groupEndpoints" | "editEndpoint" | "credentials" | "diff" | "rollout" | "objectives" | "objective"
-  | "traces" | "trace" | "license" | "managers" | "tokens" | "events" | "audit" | "alerts";
+  | "traces" | "trace" | "license" | "managers" | "tokens" | "events" | "audit";
 
 /**
  * Patterns as Go's http.ServeMux has them. web.go's Pages lists the same ones,
  * so that a reload of any view is answered; a test there compares the two.
+ * Those with moved are the addresses of earlier releases, and it returns the changes to their query.
  */
-export const PATTERNS: readonly { pattern: string; page: Page }[] = [
+export const PATTERNS: readonly { pattern: string; page: Page; moved?: (id: string, query: URLSearchParams) => Record<string, string> }[] = [
   { pattern: "/{$}", page: "overview" },
   { pattern: "/incidents", page: "incidents" },
   { pattern: "/incidents/{id}", page: "incident" },
-  { pattern: "/endpoints", page: "endpoints" },
-  { pattern: "/endpoint", page: "endpoint" },
+  { pattern: "/traffic", page: "traffic" },
+  { pattern: "/endpoints", page: "traffic", moved: () => ({}) },
+  { pattern: "/endpoint", page: "traffic", moved: () => ({}) },
   { pattern: "/requests", page: "requests" },
   { pattern: "/clients", page: "clients" },
-  { pattern: "/consumers", page: "consumers" },
-  { pattern: "/consumer", page: "consumer" },
+  { pattern: "/consumers", page: "traffic", moved: (_, q) => ({ by: "consumer", w: q.get("w") ?? "24h" }) },
+  { pattern: "/consumer", page: "traffic", moved: (_, q) => ({ consumer: q.get("name") ?? "", name: "", w: q.get("w") ?? "24h" }) },
   { pattern: "/objectives", page: "objectives" },
   { pattern: "/objective", page: "objective" },
   { pattern: "/nodes", page: "nodes" },
   { pattern: "/nodes/{id}", page: "node" },
   { pattern: "/senders", page: "senders" },
-  { pattern: "/backends", page: "backends" },
-  { pattern: "/backends/{id}", page: "backend" },
-  { pattern: "/matrix", page: "matrix" },
+  { pattern: "/backends", page: "traffic", moved: () => ({ by: "backend" }) },
+  { pattern: "/backends/{id}", page: "traffic", moved: (backend) => ({ backend }) },
+  { pattern: "/matrix", page: "traffic", moved: () => ({ by: "node,backend" }) },
   { pattern: "/config", page: "config" },
   { pattern: "/config/{id}", page: "group" },
   { pattern: "/config/{id}/upload", page: "upload" },
@@ -47,7 +49,7 @@ export const PATTERNS: readonly { pattern: string; page: Page }[] = [
   { pattern: "/tokens", page: "tokens" },
   { pattern: "/events", page: "events" },
   { pattern: "/audit", page: "audit" },
-  { pattern: "/alerts", page: "alerts" },
+  { pattern: "/alerts", page: "incidents", moved: () => ({}) },
 ];
 
 export interface Route {
@@ -56,6 +58,7 @@ export interface Route {
   /** What {id} stands for, decoded; empty for pages without. */
   id: string;
   query: URLSearchParams;
+  moved?: true;
 }
 
 /** Finds the view of a path (with query). Never throws: a broken escape is no page. */
@@ -63,7 +66,7 @@ export function parseRoute(path: string): Route {
   const [pathname = "/", search = ""] = path.split(/\?(.*)/s);
   const query = new URLSearchParams(search);
   const have = pathname === "/" ? [] : pathname.slice(1).split("/");
-  for (const { pattern, page } of PATTERNS) {
+  for (const { pattern, page, moved } of PATTERNS) {
     const want = pattern === "/{$}" ? [] : pattern.slice(1).split("/");
     if (want.length !== have.length) continue;
     let id = "";
@@ -77,23 +80,27 @@ export function parseRoute(path: string): Route {
       }
       return id !== "";
     });
+    if (matches && moved) return { page, id: "", query: new URLSearchParams(withKeys(query, moved(id, query))), moved: true };
     if (matches) return { page, id, query };
   }
   return { page: undefined, id: "", query };
 }
 
-/** The page of an endpoint: /endpoint?method=GET&route=/orders/{id}. A group narrows it. */
-export function endpointHref(e: { method?: string; route?: string; group?: string }): string {
-  return `/endpoint${withKeys(new URLSearchParams(), { method: e.method ?? "", route: e.route ?? "", group: e.group ?? "" })}`;
+/** A path with those of the parameters that are not empty, and with a window if one is given. */
+export function withParams(path: string, params: Record<string, string>, w?: Window): string {
+  const search = withKeys(new URLSearchParams(), params);
+  return path + (w ? withWindow(new URLSearchParams(search), w) : search);
 }
-/** The requests that match the parameters of GET /v1/requests, such as /requests?reason=dns&since=10m. */
-export const requestsHref = (filter: Record<string, string>): string => `/requests${withKeys(new URLSearchParams(), filter)}`;
-/** The name is in the query, because a path cannot hold one such as "..". */
-export const consumerHref = (name: string): string => `/consumer?${new URLSearchParams({ name })}`;
+
+/** These two take the parameters of GET /v1/traffic and GET /v1/requests. */
+export const trafficHref = (params: Record<string, string>, w?: Window): string => withParams("/traffic", params, w);
+export const requestsHref = (params: Record<string, string>, w?: Window): string => withParams("/requests", params, w);
+export const endpointHref = ({ method = "", route = "", group = "" }: { method?: string; route?: string; group?: string }): string => trafficHref({ method, route, group });
+export const consumerHref = (consumer: string): string => trafficHref({ consumer });
 /** An incident that has no id yet leads to the view that shows most about it. */
 export const incidentHref = (i: { id?: string; link?: string }): string => (i.id ? `/incidents/${encodeURIComponent(i.id)}` : (i.link ?? "/"));
 export const nodeHref = (id: string): string => `/nodes/${encodeURIComponent(id)}`;
-export const backendHref = (id: string): string => `/backends/${encodeURIComponent(id)}`;
+export const backendHref = (id: string): string => trafficHref({ backend: id });
 export const groupHref = (name: string): string => `/config/${encodeURIComponent(name)}`;
 export const uploadHref = (name: string): string => `${groupHref(name)}/upload`;
 export const editHref = (name: string): string => `${groupHref(name)}/edit`;
@@ -107,31 +114,16 @@ export const requestHref = (r: { trace_id: string; span_id: string }): string =>
 /** The login, which leads back to a path. */
 export const loginHref = (next: string): string => `/login?next=${encodeURIComponent(next)}`;
 
-/**
- * The time that a view covers: live, its length in seconds ending now, or fixed, in Unix seconds.
- * The window NOW is that of an address without one.
- */
-export type Window = { kind: "live"; seconds: number; now?: true } | { kind: "fixed"; from: number; to: number };
+/** The time that a view covers: live, its length in seconds ending now, or fixed, in Unix seconds. */
+export type Window = { kind: "live"; seconds: number } | Fixed;
+export type Fixed = { kind: "fixed"; from: number; to: number };
 
-/** Charts cover five minutes. Tiles and tables cover the last minute, as the event stream does. */
-export const NOW: Window = { kind: "live", seconds: 300, now: true };
+export const fixed = (from: number, to: number): Fixed => ({ kind: "fixed", from, to });
+export const lengthOf = (w: Window): number => (w.kind === "fixed" ? w.to - w.from : w.seconds);
+export const pinned = (w: Window, now: number): Fixed => (w.kind === "fixed" ? w : fixed(now - w.seconds, now));
 
-export const isNow = (w: Window): boolean => w.kind === "live" && w.now === true;
-
-/** What tiles and tables cover in the window NOW, in seconds. */
-export const FIGURES_S = 60;
-
-/** Names the time that something covers in a window; in NOW that is atNow seconds. now is in milliseconds. */
-export function windowLabel(w: Window, now: number, atNow = FIGURES_S): string {
-  return w.kind === "fixed" ? between(w.from * 1000, w.to * 1000, now) : windowName(w.now ? atNow : w.seconds);
-}
-
-export const WINDOWS: readonly { window: Window; label: string }[] = [
-  { window: NOW, label: "Now" },
-  { window: { kind: "live", seconds: 300 }, label: "5 min" },
-  { window: { kind: "live", seconds: 3600 }, label: "1 h" },
-  { window: { kind: "live", seconds: 86400 }, label: "24 h" },
-];
+/** now is in milliseconds. */
+export const windowLabel = (w: Window, now: number): string => (w.kind === "fixed" ? between(w.from * 1000, w.to * 1000, now) : windowName(w.seconds));
 
 /** A zoom is at least this long, in seconds: below it there is less than one sample. */
 export const MIN_ZOOM = 10;
@@ -139,13 +131,13 @@ export const MIN_ZOOM = 10;
 /** The year 9999 in Unix seconds. A later time cannot be written in RFC 3339. */
 const LATEST = 253_370_764_800;
 
-const UNITS: Record<string, number> = { s: 1, m: 60, h: 3600, d: 86400 };
+const UNITS: Record<string, number> = { s: 1, m: 60, h: 3600, d: 86400, w: 7 * 86400 };
 /** Live windows are between a minute and this long, in seconds. */
-const LONGEST = 30 * 86400;
+const LONGEST = 400 * 86400;
 
 /** Reads a duration such as 90s or 1h30m, in seconds; undefined for anything else. */
 function parseDuration(text: string): number | undefined {
-  if (!/^(\d{1,7}[smhd])+$/.test(text)) return undefined;
+  if (!/^(\d{1,7}[smhdw])+$/.test(text)) return undefined;
   return [...text.matchAll(/(\d+)(\w)/g)].reduce((sum, m) => sum + Number(m[1]) * (UNITS[m[2] ?? ""] ?? 0), 0);
 }
 
@@ -167,54 +159,65 @@ export function formatLength(seconds: number): string {
 
 /** Views that show the window, or hand it on to the next view. In a diff, from and to are revisions. */
 const WINDOWED: readonly (Page | undefined)[] = [
-  "overview", "incidents", "endpoints", "endpoint", "backends", "backend", "matrix", "nodes", "node",
-  "requests", "clients", "consumers", "consumer", "traces", "trace", "alerts", "events", "config", "group", "rollout",
+  "overview", "incidents", "traffic", "nodes", "node", "requests", "clients", "traces", "trace", "events", "config", "group", "rollout",
 ];
 
 const WINDOW_KEYS = ["w", "from", "to"];
+
+/** Today's address of a path's view, with another query. */
+function withQuery(path: string, search: string): string {
+  const { page, moved } = parseRoute(path);
+  return (moved ? `/${page}` : path.split("?")[0]) + search;
+}
 
 /** Where a link leads from a view: it keeps that view's window, unless it names its own. */
 export function withSameWindow(path: string, from: Route): string {
   const to = parseRoute(path);
   const own = [...WINDOW_KEYS, "since", "until"].some((k) => to.query.has(k));
   if (own || !WINDOWED.includes(from.page) || !WINDOWED.includes(to.page)) return path;
-  return path.split("?")[0] + withKeys(to.query, Object.fromEntries(WINDOW_KEYS.map((k) => [k, from.query.get(k) ?? ""])));
+  const keys = Object.fromEntries(WINDOW_KEYS.map((k) => [k, from.query.get(k) ?? ""]));
+  // Counts and the requests behind them cover the same time, also if none was chosen.
+  if (!keys.w && [from.page, to.page].sort().join() === "requests,traffic") keys.w = formatLength(usualLength(from.page));
+  return withQuery(path, withKeys(to.query, keys));
 }
 
 /** A link with only a start covers this much more, in seconds, so that the start stays in view for a while. */
 const SINCE_MARGIN = 300;
 
 /**
- * Rewrites the API's since and until in a path as the page's window, so that both can stand in a link.
+ * Rewrites the API's since and until in a path as the page's window, so that both can stand in a link, and follows a moved view.
  * Each is a length of time before now, such as 10m, or a time in RFC 3339. now is in Unix seconds.
  */
 export function withOwnWindow(path: string, now: number): string {
-  const { query } = parseRoute(path);
+  const { query, moved } = parseRoute(path);
   const read = (text: string | null): number => (/^\d{4}-/.test(text ?? "") ? Date.parse(text ?? "") / 1000 : now - (parseDuration(text ?? "") ?? Number.NaN));
   const [since, until] = [read(query.get("since")), read(query.get("until"))];
-  if (!(since < now)) return path;
+  if (!(since < now)) return moved ? withQuery(path, withKeys(query, {})) : path;
   const length = parseDuration(query.get("since") ?? "") ?? Math.ceil((now - since + SINCE_MARGIN) / 60) * 60;
   const w: Window = until > since
     ? { kind: "fixed", from: Math.floor(since), to: Math.max(Math.ceil(until), Math.floor(since) + MIN_ZOOM) }
     : { kind: "live", seconds: Math.min(LONGEST, Math.max(60, length)) };
   query.delete("since");
   query.delete("until");
-  return path.split("?")[0] + withWindow(query, w);
+  return withQuery(path, withWindow(query, w));
 }
 
 /** The least time that is shown before and after an incident, in seconds. */
 const AROUND = 60;
 
-/** A path with the window around an incident, unless its view has none. Times are Unix seconds; until is undefined while it lasts. */
+/** The window around an incident. Times are Unix seconds; until is undefined while it lasts. */
+export function around(since: number, until: number | undefined, now: number): Window {
+  if (until === undefined) return { kind: "live", seconds: Math.min(LONGEST, Math.ceil((now - since + SINCE_MARGIN) / 60) * 60) };
+  const margin = Math.max(AROUND, (until - since) / 10);
+  return fixed(since - margin, until + margin);
+}
+
+/** A path with the window around an incident, unless its view has none. */
 export function aroundHref(path: string, since: number, until: number | undefined, now: number): string {
   const { page, query } = parseRoute(path);
   if (!WINDOWED.includes(page)) return path;
   for (const key of [...WINDOW_KEYS, "since", "until"]) query.delete(key);
-  const margin = Math.max(AROUND, ((until ?? now) - since) / 10);
-  const w: Window = until === undefined
-    ? { kind: "live", seconds: Math.min(LONGEST, Math.ceil((now - since + SINCE_MARGIN) / 60) * 60) }
-    : { kind: "fixed", from: since - margin, to: until + margin };
-  return path.split("?")[0] + withWindow(query, w);
+  return withQuery(path, withWindow(query, around(since, until, now)));
 }
 
 /** A node's name stands for its id, unless several have it. */
@@ -224,38 +227,35 @@ export function routeByName(route: Route, nodes: readonly { id: string; name: st
   return named && !another ? { ...route, id: named.id } : route;
 }
 
-/** Reads the window: ?w=1h, or ?from=&to= in Unix seconds; anything else is NOW. */
-export function parseWindow(query: URLSearchParams): Window {
-  const from = Number(query.get("from"));
-  const to = Number(query.get("to"));
-  if (from > 0 && to - from >= MIN_ZOOM && to < LATEST) return { kind: "fixed", from, to };
-  const seconds = parseLength(query.get("w") ?? "");
-  return seconds === undefined ? NOW : { kind: "live", seconds };
+const validRange = (from = 0, to = 0): Fixed | undefined => (from > 0 && to - from >= MIN_ZOOM && to < LATEST ? fixed(from, to) : undefined);
+
+/** What a view covers until a window is chosen, in seconds. */
+const usualLength = (page: Page | undefined): number => (page === "incidents" || page === "events" ? 30 * 86400 : page === "requests" || page === "traces" ? 3600 : 900);
+
+/** Reads the window: ?w=1h, or ?from=&to= in Unix seconds. */
+export function windowOf({ page, query }: Route): Window {
+  return validRange(Number(query.get("from")), Number(query.get("to"))) ?? { kind: "live", seconds: parseLength(query.get("w") ?? "") ?? usualLength(page) };
 }
+
+/** The time that is selected on the charts: ?select=FROM-TO. */
+export const selectionOf = (query: URLSearchParams): Fixed | undefined => validRange(...(query.get("select") ?? "").split("-").map(Number));
 
 /** The query with another window; what else it says is kept. w stays beside from and to, as where a zoom returns to. */
 export function withWindow(query: URLSearchParams, w: Window): string {
   const q = new URLSearchParams(query);
   q.delete("from");
   q.delete("to");
+  q.delete("select");
   if (w.kind === "fixed") {
     q.set("from", String(Math.round(w.from)));
     q.set("to", String(Math.round(w.to)));
-  } else {
-    q.delete("w");
-    if (!w.now) q.set("w", formatLength(w.seconds));
-  }
+  } else q.set("w", formatLength(w.seconds));
   const s = q.toString();
   return s === "" ? "" : `?${s}`;
 }
 
 /** The query that a double click on a zoomed chart returns to. */
-export function withoutZoom(query: URLSearchParams): string {
-  const q = new URLSearchParams(query);
-  q.delete("from");
-  q.delete("to");
-  return withWindow(q, parseWindow(q));
-}
+export const withoutZoom = (query: URLSearchParams): string => withKeys(query, { from: "", to: "", select: "" });
 
 /** The query with one key set, or removed by the empty value. */
 export function withKey(query: URLSearchParams, key: string, value: string): string {
@@ -274,9 +274,3 @@ export function withKeys(query: URLSearchParams, values: Record<string, string>)
 }
 
 export const objectiveHref = ({ group, name }: { group: string; name: string }): string => `/objective?${new URLSearchParams({ group, name })}`;
-
-/** Compares two windows by value. */
-export function sameWindow(a: Window, b: Window): boolean {
-  if (a.kind === "live") return b.kind === "live" && a.seconds === b.seconds && a.now === b.now;
-  return b.kind === "fixed" && a.from === b.from && a.to === b.to;
-}

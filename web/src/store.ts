@@ -3,11 +3,10 @@
 
 import { useEffect, useMemo, useReducer, useRef } from "preact/hooks";
 import type { Event, Fault, Me, Overview } from "./api";
-import type { Exemplar } from "./exemplars";
-import { parseTime } from "./format";
-import { eventsPath, type Loaded, loaded, type Path, SPARK } from "./resources";
-import { isNow, parseRoute, parseWindow, type Route, routeByName, type Window } from "./routes";
-import type { ChartData, RecentPoint } from "./series";
+import type { Path } from "./need";
+import { eventsPath, type Loaded, loaded } from "./resources";
+import { parseRoute, type Route, routeByName, type Window, windowOf } from "./routes";
+import type { Naming } from "./traffic";
 
 /** How the event stream stands. */
 export interface Link {
@@ -17,18 +16,6 @@ export interface Link {
   /** What went wrong, in words, while lost. */
   problem: string;
 }
-
-export interface Charts {
-  state: "loading" | "ready" | "failed";
-  /** Kept while newer data are loading or cannot be had. */
-  data: ChartData | undefined;
-  /** Why the history could not be read; when ready, a sentence about the part that is missing. */
-  problem: string;
-  /** Single slow requests with traces, for those who may read traces. */
-  exemplars: readonly Exemplar[];
-}
-
-export const NO_CHARTS: Charts = { state: "loading", data: undefined, problem: "", exemplars: [] };
 
 /** How an action goes, or went. */
 export interface Doing {
@@ -48,13 +35,11 @@ export interface State {
   /** The manager's clock less this machine's, in milliseconds. */
   skew: number;
   link: Link;
-  charts: Charts;
   /** Newest first, at most KEEP_EVENTS. */
   events: Event[];
   /** The log was read once: no events are none. */
   eventsRead: boolean;
   eventsProblem: string;
-  recent: RecentPoint[];
   route: Route;
   /** What views read beside the stream, by address. */
   data: ReadonlyMap<string, Loaded<unknown>>;
@@ -62,18 +47,11 @@ export interface State {
   turn: number;
   /** How actions go, by their key. */
   doing: ReadonlyMap<string, Doing>;
-  /** Requests per second of each node, one point for each SPARK.step seconds, the newest last. */
-  sparks: ReadonlyMap<string, readonly number[]>;
-  /** The step (Unix seconds over SPARK.step) of the newest point; when the first came. */
-  sparkStep: number;
-  opened: number;
 }
 
 const KEEP_EVENTS = 1000;
 /** Addresses whose answers are kept for the way back. */
-const KEEP_DATA = 40;
-/** Steps of the stream kept for charts without history: an hour of 2 s. */
-const KEEP_RECENT = 1800;
+const KEEP_DATA = 60;
 /** Clocks closer than this are taken as equal: an answer is as old as that, and tells whole seconds. */
 const SKEW_TOLERANCE_MS = 2000;
 
@@ -88,18 +66,13 @@ export class Store {
       received: 0,
       skew: 0,
       link: { state: "connecting", since: now, problem: "" },
-      charts: NO_CHARTS,
       events: [],
       eventsRead: false,
       eventsProblem: "",
-      recent: [],
       route: parseRoute(path),
       data: new Map(),
       turn: 0,
       doing: new Map(),
-      sparks: new Map(),
-      sparkStep: 0,
-      opened: now / 1000,
     };
   }
 
@@ -122,16 +95,7 @@ export class Store {
   /** Takes one event of the stream. */
   takeOverview(o: Overview, now: number): void {
     const s = this.#state;
-    const time = (parseTime(o.time) ?? now + s.skew) / 1000;
-    const newer = o.recent !== null && time > (s.recent.at(-1)?.time ?? 0);
-    const recent = newer && o.recent ? [...s.recent.slice(1 - KEEP_RECENT), { time, activity: o.recent }] : s.recent;
-    const step = Math.floor((now + s.skew) / 1000 / SPARK.step);
-    if (step !== s.sparkStep) {
-      // Nodes that are gone take their sparklines with them.
-      const sparks = new Map((o.nodes ?? []).map((n) => [n.id, [...(s.sparks.get(n.id) ?? []).slice(1 - SPARK.points), n.activity?.requests_per_second ?? 0]]));
-      this.#state = { ...this.#state, sparks, sparkStep: step };
-    }
-    this.set({ overview: o, received: now, recent, link: s.link.state === "live" ? s.link : { state: "live", since: now, problem: "" } });
+    this.set({ overview: o, received: now, link: s.link.state === "live" ? s.link : { state: "live", since: now, problem: "" } });
   }
 
   /** Takes who is looking, and the manager's clock as it was about now. */
@@ -163,6 +127,11 @@ export class Store {
   /** Has the view's data read again. */
   readAgain(): void {
     this.set({ turn: this.#state.turn + 1 });
+  }
+
+  /** Drops all answers, because those of other views may hold a name that was erased. */
+  forget(): void {
+    this.set({ data: new Map(), turn: this.#state.turn + 1 });
   }
 
   /** Says that the stream is gone; the last data stay. */
@@ -220,30 +189,32 @@ export function useData<T>(store: Store, path: Path<T> | undefined): Loaded<T> {
 
 /** The window of time that the URL names. */
 export function useWindow(store: Store): Window {
-  const query = useStore(store, (s) => s.route.query);
-  return useMemo(() => parseWindow(query), [query]);
+  const route = useStore(store, (s) => s.route);
+  return useMemo(() => windowOf(route), [route]);
 }
 
-/** Gives the name of a node, or its id where it has none or is not known. */
-export function useNodeNames(store: Store): (id: string) => string {
-  const nodes = useStore(store, (s) => s.overview?.nodes);
+/** Names nodes, or gives their ids. It stays the same while only their traffic changes. */
+export function useNaming(store: Store): Naming {
+  const fleet = useStore(store, (s) => s.overview?.nodes?.map((n) => n.id + n.name + n.group).join());
   return useMemo(() => {
-    const names = new Map((nodes ?? []).map((n) => [n.id, n.name]));
-    return (id) => names.get(id) || id;
-  }, [nodes]);
+    const nodes = store.state.overview?.nodes ?? [];
+    const names = new Map(nodes.map((n) => [n.id, n.name]));
+    return { node: (id) => names.get(id) || id, groups: new Set(nodes.map((n) => n.group)).size > 1 };
+  }, [fleet]);
 }
 
-/** The events of the window, newest first. In NOW they are the latest, however old. */
-export function useEvents(store: Store): readonly Event[] {
+export const useNodeNames = (store: Store): Naming["node"] => useNaming(store).node;
+
+/** The events of a range in Unix seconds, or else of the window, newest first. */
+export function useEvents(store: Store, range?: { from: number; to: number }): readonly Event[] {
   const w = useWindow(store);
   const live = useStore(store, (s) => s.events);
   const past = useData(store, eventsPath(w)).body?.items;
   return useMemo(() => {
-    if (isNow(w)) return live;
-    const [from, to] = w.kind === "fixed" ? [w.from * 1000, w.to * 1000] : [managerNow(store.state, Date.now()) - w.seconds * 1000, Infinity];
+    const { from, to } = range ?? (w.kind === "fixed" ? w : { from: managerNow(store.state, Date.now()) / 1000 - w.seconds, to: Infinity });
     const all = new Map([...(past ?? []), ...live].map((e) => [e.id, e]));
-    return [...all.values()].filter((e) => Date.parse(e.time) >= from && Date.parse(e.time) <= to).sort((a, b) => b.id - a.id);
-  }, [w, live, past]);
+    return [...all.values()].filter((e) => Date.parse(e.time) >= from * 1000 && Date.parse(e.time) <= to * 1000).sort((a, b) => b.id - a.id);
+  }, [w, live, past, range?.from, range?.to]);
 }
 
 /** The time now, by this machine's clock; renders again each second. */

@@ -2,7 +2,7 @@
 // Jaeger's JSON. Times and durations are microseconds.
 
 import type { JaegerSpan, JaegerTag, JaegerTrace } from "./jaeger";
-import { joinBackend } from "./series";
+import { joinBackend } from "./search";
 
 export interface SpanRow {
   span: JaegerSpan;

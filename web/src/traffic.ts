@@ -1,52 +1,119 @@
-// The rows of GET /v1/traffic in the shapes that tiles and tables draw. Pure functions.
+// The answers of GET /v1/traffic in the shapes that tiles, charts and tables draw. Pure functions;
+// times are Unix seconds.
 
-import type { Activity, ActivityRow, Backend, Node, ReasonCount, TrafficList, TrafficRow } from "./api";
-import { splitBackend } from "./series";
+import type { Latency, TrafficList, TrafficRow } from "./api";
+import { type Fixed, fixed } from "./routes";
+import type { Search } from "./search";
 
-/** A row as an activity. Its total is that of the window. */
-export function activityOf(r: TrafficRow | undefined): Activity | null {
-  if (!r) return null;
-  const { requests, requests_per_second, errors, client_errors, limited, latency } = r;
-  return {
-    window: requests_per_second > 0 ? requests / requests_per_second : 0, requests, requests_per_second, errors, client_errors, limited, latency,
-    error_ratio: requests > limited ? errors / (requests - limited) : null, requests_total: requests,
-  };
-}
+/** What can become of a request. Each has one color, the custom property of its name. */
+export const KINDS = ["served", "abandoned", "rejected", "failed"] as const;
+export type Kind = (typeof KINDS)[number];
 
-/** The share of requests that were not served in full. Both counts have their own rounding, so it is capped. */
-export const failureShare = (count: number, r: Pick<TrafficRow, "requests">): number => (count > 0 ? Math.min(1, count / r.requests) : 0);
+/** The kinds add up to requests. */
+export type Counts = Record<Kind | "requests", number> & { latency?: Partial<Latency> | null };
 
-/** The reasons of a row, the most frequent first. One that is both reported and derived is listed once. */
-export function reasonsOf(r: TrafficRow | undefined): ReasonCount[] {
-  const by = new Map<string, ReasonCount>();
-  for (const c of r?.reasons ?? []) {
-    const have = by.get(c.reason);
-    by.set(c.reason, have ? { ...have, count: have.count + c.count, node_count: have.node_count + c.node_count, derived: false } : c);
+/** These reasons of a backend stand for calls that were never made or never ended. */
+export const NO_CALLS = ["breaker_open", "client_gave_up"];
+
+export function countsOf(row: TrafficRow | undefined, calls = false): Counts {
+  const requests = row?.requests ?? 0;
+  const counts = { requests, served: requests, abandoned: 0, rejected: 0, failed: 0, latency: row?.latency ?? null };
+  for (const r of row?.reasons ?? []) {
+    if (calls && NO_CALLS.includes(r.reason)) continue;
+    counts[r.kind as Kind] += r.count;
+    counts.served -= r.count;
   }
-  return [...by.values()].sort((a, b) => b.count - a.count);
+  return counts;
 }
 
-/** The nodes with their traffic in a window, and those that served then and are forgotten now. */
-export function nodesIn(nodes: readonly Node[], list: TrafficList | undefined): Node[] {
-  const rows = new Map((list?.rows ?? []).map((r) => [r.node ?? "", r]));
-  const known = new Set(nodes.map((n) => n.id));
-  const forgotten = [...rows].filter(([id]) => !known.has(id)).map(([id, r]): Node => ({
-    id, name: "", group: r.group ?? "", address: "", version: "", managed: true, state: "left", state_cause: "removed from the cluster",
-    conditions: null, lease: null, ledger: null, activity: null,
-  }));
-  return [...nodes, ...forgotten].map((n) => ({ ...n, activity: activityOf(rows.get(n.id)) }));
+/** A reason can be reported a step before its request, so a share is capped. */
+export const shareOf = (c: Counts, kind: Kind): number | null => (c.requests > 0 ? Math.min(1, c[kind] / c.requests) : null);
+
+export const rangeOf = (list: { since: string; until: string }): Fixed => fixed(Date.parse(list.since) / 1000, Date.parse(list.until) / 1000);
+
+/** All divide a day, so that steps begin at their multiples. */
+const STEPS = [10, 30, 60, 300, 900, 1800, 3600, 7200, 21_600];
+
+/** The step of a chart of so many seconds. */
+export const stepFor = (seconds: number, most = 120): number => STEPS.find((step) => seconds / step <= most) ?? 86_400;
+
+export interface Step extends Counts {
+  from: number;
+  to: number;
+  /** The range cuts it, or telemetry of it is still to come. */
+  partial: boolean;
 }
 
-/** The backends that were called in a window. cells, if given, are the rows by node and backend. */
-export function backendsIn(list: TrafficList | undefined, cells: readonly ActivityRow[] = []): Backend[] {
-  const callers = new Map<string, number>();
-  for (const { backend = "" } of cells) callers.set(backend, (callers.get(backend) ?? 0) + 1);
-  return (list?.rows ?? []).map((r) => {
-    const id = r.backend ?? "";
-    return { id, address: splitBackend(id).address, activity: activityOf(r), callers: callers.get(id) ?? 0 };
-  });
+/** Every step of a list, also those without requests. rows has at most one for each. */
+export function stepsOf(list: TrafficList, rows = list.rows ?? [], calls = false): Step[] {
+  const [range, length] = [rangeOf(list), list.step ?? 0];
+  const byIndex = new Map(rows.map((r) => [Math.floor(Date.parse(r.time ?? "") / 1000 / length), r]));
+  const whole = Math.min(...[list.reported_until, list.incomplete_since].map((time) => Date.parse(time ?? list.until) / 1000));
+  const steps: Step[] = [];
+  for (let i = Math.floor(range.from / length); i * length < range.to; i++) {
+    const [from, to] = [Math.max(range.from, i * length), Math.min(range.to, (i + 1) * length)];
+    steps.push({ ...countsOf(byIndex.get(i), calls), from, to, partial: to - from < length || to > whole });
+  }
+  return steps;
 }
 
-/** The rows of a list by node, by backend or by both. */
-export const cellsIn = (list: TrafficList | undefined): ActivityRow[] =>
-  (list?.rows ?? []).map((r) => ({ node: r.node ?? "", backend: r.backend ?? "", activity: activityOf(r) }));
+export const DIMENSIONS = {
+  endpoint: "Endpoint", consumer: "Consumer", backend: "Backend", node: "Node", reason: "Reason", status: "Status", revision: "Revision", group: "Group",
+} as const;
+export type Dimension = keyof typeof DIMENSIONS;
+
+/** One value of a dimension. */
+export interface Value {
+  id: string;
+  name: string;
+  /** Selects it, if anything can. */
+  filter?: Search;
+}
+
+/** What naming a value needs. Groups are named only where there are several. */
+export interface Naming {
+  node: (id: string) => string;
+  groups: boolean;
+}
+
+export function valueOf(row: Partial<TrafficRow>, by: Dimension, naming: Naming): Value {
+  const { group = "", method = "", route = "", revision = 0 } = row;
+  const ofGroup = (name: string, filter: Search): Value =>
+    naming.groups && group ? { id: `${group} ${name}`, name: `${name} (${group})`, filter: { ...filter, group } } : { id: name, name, filter };
+  if (by === "endpoint") return route ? ofGroup(`${method} ${route}`.trim(), { method, route }) : ofGroup(`${method} (no route)`, { method, reason: "no_route" });
+  if (by === "revision") return ofGroup(revision ? `revision ${revision}` : "own file", { revision: String(revision) });
+  const id = String(row[by] ?? "");
+  if (id === "") return { id, name: { consumer: "other consumers", reason: "served", status: "no response", group: "no group", node: "unknown", backend: "unknown" }[by] };
+  return { id, name: by === "node" ? naming.node(id) : by === "reason" ? (row.reasons?.[0]?.text ?? id) : id, filter: { [by]: id } };
+}
+
+/** A row of a table. */
+export interface Line extends Counts {
+  id: string;
+  values: Value[];
+  row: Partial<TrafficRow>;
+  before: Counts;
+}
+
+/** Joins the rows of a range with those that it is compared with, and with others that have no traffic. */
+export function linesOf(by: readonly Dimension[], naming: Naming, calls: boolean, rows: TrafficRow[], before: TrafficRow[] = [], idle: Partial<TrafficRow>[] = []): Line[] {
+  const [lines, none] = [new Map<string, Line>(), countsOf(undefined)];
+  const lineOf = (row: Partial<TrafficRow>): Line => {
+    const values = by.map((d) => valueOf(row, d, naming));
+    const id = JSON.stringify(values.map((v) => v.id));
+    const line = lines.get(id) ?? { ...none, id, values, row: { ...row, reasons: [], new: false }, before: none };
+    lines.set(id, line);
+    return line;
+  };
+  for (const row of rows) Object.assign(lineOf(row), countsOf(row, calls), { row });
+  for (const row of before) lineOf(row).before = countsOf(row, calls);
+  for (const row of idle) lineOf(row);
+  return [...lines.values()];
+}
+
+/** What a total has beyond some of its parts. */
+export function restOf(total: Counts, parts: readonly Counts[]): Counts {
+  const rest = { ...total, latency: null };
+  for (const part of parts) for (const key of [...KINDS, "requests"] as const) rest[key] -= part[key];
+  return rest;
+}

@@ -1,6 +1,7 @@
 // The TLS certificates that a node has in use.
 
 import type { Certificate } from "../api";
+import { PlainTable } from "./table";
 import { hoverTime, NONE, parseTime, span } from "../format";
 
 /** From here on the alert BinnacleNodeCertificateEnds fires. */
@@ -19,7 +20,7 @@ export function Certificates({ list, now }: { list: readonly Certificate[]; now:
     <section aria-labelledby="certificates-title" data-testid="certificates">
       <header class="bar"><h2 id="certificates-title">Certificates</h2></header>
       {list.map((c) => c.problem && <p key={c.use + c.file} class="note"><strong class="tone-warn">The new content of {c.file} is ignored</strong>: {c.problem}</p>)}
-      <div class="tablebox scroll">
+      <PlainTable name="Certificates">
         <table class="rows">
           <thead>
             <tr>{["Names", "Use", "Expiry", "Issuer", "Serial", "File"].map((name) => <th key={name} scope="col">{name}</th>)}</tr>
@@ -37,7 +38,7 @@ export function Certificates({ list, now }: { list: readonly Certificate[]; now:
             ))}
           </tbody>
         </table>
-      </div>
+      </PlainTable>
     </section>
   );
 }

@@ -1,158 +1,88 @@
-// The three charts on one time axis: requests per second by outcome, error
-// ratio, latency. They share cursor, zoom and marks; each legend is a table
-// with the value under the cursor, or the newest one.
+// The three charts on one time axis: requests by what became of them, the share that failed, and
+// latency. Each legend has the step under the cursor, or else the whole range.
 
 import type { ComponentChildren } from "preact";
 import { useMemo, useState } from "preact/hooks";
-import type { Event } from "../api";
+import { extent, needsLog } from "../axis";
 import type { Exemplar } from "../exemplars";
-import { clock, rate, ratio, seconds, when } from "../format";
-import { mayReadRequests } from "../access";
-import { periodOf } from "../health";
-import { remoteNotice } from "../remote";
-import { parseWindow, traceHref, withoutZoom, withWindow } from "../routes";
-import { type ChartData, extent, needsLog, scopeOf, stack } from "../series";
+import { between, clock, exact, ratio, seconds, short, span, when } from "../format";
+import { traceHref } from "../routes";
 import { managerNow, type Store, useEvents, useStore } from "../store";
-import { navigate } from "../navigate";
+import { type Counts, KINDS, shareOf, type Step } from "../traffic";
 import { plain } from "../words";
-import { useIncidents } from "./incidents";
 import { useMedia, WALL } from "./media";
-import { type Dot, type Line, type Mark, Plot, PLOT_INSET } from "./plot";
+import { type Dot, type Line, type Mark, Plot, PLOT_INSET, type PlotProps } from "./plot";
 
-const RATE_LINES: readonly Line[] = [
-  { label: "ok", stroke: "ok", fill: "ok-fill" },
-  { label: "client error", stroke: "client-error", fill: "client-error-fill" },
-  { label: "server error", stroke: "error", fill: "error-fill" },
-  { label: "limited", stroke: "limited", fill: "limited-fill" },
-];
-const ERROR_LINES: readonly Line[] = [
-  { label: "not served", stroke: "client-error", dash: [4, 3] },
-  { label: "error ratio", stroke: "error", fill: "ratio-fill" },
-];
-export const LATENCY_LINES: readonly Line[] = [
-  { label: "p99", stroke: "p99", width: 1.5 },
-  { label: "p95", stroke: "p95" },
-  { label: "p50", stroke: "p50", dash: [4, 3] },
-];
+const BEFORE: Line = { label: "before", stroke: "before", width: 1 };
+const COUNT_LINES: readonly Line[] = [...KINDS.map((kind) => ({ label: kind, stroke: kind, bar: true })), BEFORE];
+const FAILED: Line = { label: "failed", stroke: "failed", bar: true };
+const FAILED_LINES = [FAILED, BEFORE];
+const QUANTILES = ["p99", "p95", "p50"] as const;
+const LATENCY_LINES: readonly Line[] = QUANTILES.map((q) => ({ label: q, stroke: q, ...(q === "p50" ? { dash: [4, 3] } : {}) }));
 
-/** Events drawn as lines: what changes the fleet. At most MOST_MARKS, the newest. */
-const MARKED = /^(rollout|node|license|revision|group)\./;
-const MOST_MARKS = 60;
+export interface ChartsProps extends Pick<PlotProps, "periods" | "selected" | "onSelect" | "onReset"> {
+  store: Store;
+  title: ComponentChildren;
+  noun: string;
+  steps: readonly Step[];
+  total: Counts;
+  /** The range that is compared. */
+  before?: { steps: readonly Step[]; total: Counts } | undefined;
+  exemplars?: readonly Exemplar[] | undefined;
+}
 
-/** A rate below 1/s fills no chart; an error ratio below 1 % is no wall; latency starts at 1 ms. */
-const LEAST = { rate: 1, ratio: 0.01, latency: 0.001 };
+/** The time axis of some steps. */
+export const axisOf = (steps: readonly Step[]) => ({ steps, from: steps[0]?.from ?? 0, to: steps.at(-1)?.to ?? 0 });
+export const middleOf = (s: Step): number => (s.from + s.to) / 2;
 
-export function Charts({ store }: { store: Store }) {
-  const charts = useStore(store, (s) => s.charts);
-  const route = useStore(store, (s) => s.route);
-  const events = useEvents(store);
-  const me = useStore(store, (s) => s.me);
-  const nodes = useStore(store, (s) => s.overview?.nodes);
-  const notice = useStore(store, (s) => remoteNotice(s.overview?.cluster.remotes, Date.now()));
-  const names = useMemo(() => new Map((nodes ?? []).map((n) => [n.id, n.name || n.id])), [nodes]);
+export function Charts({ store, title, noun, steps, total, before, exemplars, ...selection }: ChartsProps) {
   const [hover, setHover] = useState<number>();
-  const data = charts.data;
-  const w = parseWindow(route.query);
-
-  const periods = useIncidents(store).filter((i) => route.page === "overview" && i.requests).map(periodOf);
-  const marks = useMemo(() => marksOf(events, data), [events, data]);
-  const zoom = (from: number, to: number): void => navigate(store, withWindow(route.query, { kind: "fixed", from, to }));
-  const reset = (): void => {
-    if (w.kind === "fixed") navigate(store, withoutZoom(route.query));
-  };
-  const at = data && hover !== undefined ? data.time[hover] : undefined;
-  const last = data && lastKnown(data);
-  const newest = last === undefined ? undefined : data?.time[last];
-  const unread = `The history could not be loaded: ${charts.problem}.${data ? " Showing the data received so far." : ""}`;
-  const state = charts.problem && { loading: "", ready: charts.problem, failed: unread }[charts.state];
-
+  const axis = axisOf(steps);
+  const columns = useMemo(() => {
+    const [time, shift] = [steps.map(middleOf), axis.from - (before?.steps[0]?.from ?? 0)];
+    const then = time.map((t) => before?.steps.find((b) => b.to > t - shift));
+    // An earlier step can have another length.
+    const requestsThen = steps.map((s, i) => (then[i] ? (then[i].requests * (s.to - s.from)) / (then[i].to - then[i].from) : null));
+    const stacked = KINDS.map((_, k) => steps.map((s) => KINDS.slice(0, k + 1).reduce((sum, kind) => sum + Math.max(0, s[kind]), 0)));
+    return {
+      then,
+      counts: [time, ...stacked, requestsThen],
+      failed: [time, steps.map((s) => shareOf(s, "failed")), then.map((b) => (b ? shareOf(b, "failed") : null))],
+      latency: [time, ...QUANTILES.map((q) => steps.map((s) => s.latency?.[q] ?? null))],
+    };
+  }, [steps, before]);
+  const dots = useMemo(() => (exemplars ?? []).map(dotOf), [exemplars]);
+  const marks = useMarks(store, axis);
+  const scale = useMedia(WALL) ? 1.75 : 1;
+  const step = steps[hover ?? -1];
+  const [at, then] = step ? [step, columns.then[hover ?? -1]] : [total, before?.total];
+  const length = span(1000 * Math.max(...steps.map((s) => s.to - s.from)));
+  const shared = { ...axis, ...selection, marks, onHover: setHover };
+  const kinds = KINDS.filter((kind) => kind !== "abandoned" || total.abandoned > 0).map((kind) => ({ line: { label: kind, stroke: kind }, value: exact(Math.max(0, at[kind])) }));
+  const compared = (value: (c: Counts) => string) => (then ? [{ line: BEFORE, value: value(then) }] : []);
   return (
     <section class="charts" aria-labelledby="charts-title">
       <header class="bar">
-        <h2 id="charts-title">{scopeOf(route)?.calls ? "Calls" : "Traffic"}</h2>
-        <span class="cursor-time" aria-live="off">
-          {at !== undefined && data ? timeAt(at, data) : w.kind === "fixed" && data ? `${timeAt(data.from, data)} – ${timeAt(data.to, data)}` : newest !== undefined && data ? `values of ${timeAt(newest, data)}` : ""}
-        </span>
+        <h2 id="charts-title">{title}</h2>
+        <span class="aside">Drag over a spike to see what is different.{steps.some((s) => s.partial) && " Hatched steps are not complete."}</span>
+        <span class="cursor-time" data-testid="cursor-time">{between((step ?? axis).from * 1000, (step ?? axis).to * 1000, Date.now())}{step?.partial && ", not complete"}</span>
       </header>
-      {(notice || state) && <p class="problem" role="status">{notice || state}</p>}
-      {data ? (
-        <Three
-          slow={mayReadRequests(me)} route={route.query.get("route") ?? ""} exemplars={charts.exemplars} calls={scopeOf(route)?.calls ?? false}
-          data={data} hover={hover} setHover={setHover} marks={marks} periods={periods} events={events} names={names} zoom={zoom} reset={reset}
-          now={managerNow(store.state, Date.now())}
+      <Chart title={`${noun}, in steps of ${length}`} above={<Marks marks={marks} {...axis} />} legend={[...kinds.reverse(), ...compared((c) => exact(c.requests))]}>
+        <Plot
+          {...shared} testid="chart-requests" label={`${noun} in steps of ${length}: ${exact(total.requests)} in all`} lines={COUNT_LINES} columns={columns.counts}
+          atLeast={4} format={(n) => (Number.isInteger(n) ? short(n) : "")} height={120 * scale}
         />
-      ) : (
-        <p class="waiting">{charts.state === "failed" ? "No data yet." : "Loading the history…"}</p>
-      )}
+      </Chart>
+      <Chart title="Share" legend={[{ line: FAILED, value: ratio(shareOf(at, "failed")) }, ...compared((c) => ratio(shareOf(c, "failed")))]}>
+        <Plot {...shared} testid="chart-failed" label={`The share that failed: ${ratio(shareOf(total, "failed"))}`} lines={FAILED_LINES} columns={columns.failed} atLeast={0.01} format={ratio} height={72 * scale} />
+      </Chart>
+      <Chart title="Latency" legend={QUANTILES.map((q) => ({ line: { label: q, stroke: q }, value: seconds(at.latency?.[q]) }))}>
+        <Plot
+          {...shared} testid="chart-latency" label={`Latency: p95 ${seconds(total.latency?.p95)}`} lines={LATENCY_LINES} columns={columns.latency} dots={dots} withTimes
+          log={needsLog(extent([...columns.latency.slice(1), dots.map((d) => d.value)]))} atLeast={0.001} format={seconds} height={120 * scale}
+        />
+      </Chart>
     </section>
-  );
-}
-
-function timeAt(t: number, data: ChartData): string {
-  return data.to - data.from > 86400 ? when(t * 1000, Date.now()) : clock(t * 1000, data.to - data.from <= 3600);
-}
-
-/** The marks of the events within a span of time. */
-export function marksOf(events: readonly Event[], data: Pick<ChartData, "from" | "to"> | undefined): Mark[] {
-  if (!data) return [];
-  return events
-    .filter((e) => MARKED.test(e.kind))
-    .map((e) => ({ id: e.id, time: Date.parse(e.time) / 1000 }))
-    .filter((m) => m.time >= data.from && m.time <= data.to)
-    .slice(0, MOST_MARKS);
-}
-
-interface ThreeProps {
-  /** The visitor may look for traces. */
-  slow: boolean;
-  /** The endpoint that the view is about, if any. */
-  route: string;
-  exemplars: readonly Exemplar[];
-  calls: boolean;
-  data: ChartData;
-  hover: number | undefined;
-  setHover: (i: number | undefined) => void;
-  periods: [number, number][];
-  marks: readonly Mark[];
-  events: readonly Event[];
-  names: ReadonlyMap<string, string>;
-  zoom: (from: number, to: number) => void;
-  reset: () => void;
-  now: number;
-}
-
-function Three({ slow, route, exemplars, calls, data, hover, setHover, marks, periods, events, names, zoom, reset, now }: ThreeProps) {
-  const withLimited = data.limited.some((v) => v !== null && v > 0);
-  const lines = useMemo(() => (withLimited ? RATE_LINES : RATE_LINES.slice(0, 3)), [withLimited]);
-  const rates = useMemo(() => {
-    const columns = [data.ok, data.clientError, data.error, data.limited].slice(0, lines.length);
-    return { plain: columns, drawn: [data.time, ...stack(columns)] };
-  }, [data, lines]);
-  const errors = useMemo(() => [data.time, data.failedRatio, data.errorRatio], [data]);
-  const latency = useMemo(() => [data.time, data.p99, data.p95, data.p50], [data]);
-  const log = needsLog(extent([data.p50, data.p95, data.p99, exemplars.map((e) => e.value)]));
-  const scale = useMedia(WALL) ? 1.75 : 1;
-  const dots = useMemo(() => exemplars.map(dotOf), [exemplars]);
-  const i = hover ?? lastKnown(data);
-  const shared = { from: data.from, to: data.to, marks, periods, onHover: setHover, onZoom: zoom, onReset: reset };
-  const pick = (c: readonly (number | null)[]): number | null => (i === undefined ? null : (c[i] ?? null));
-  const total = rates.plain.reduce<number | null>((sum, c) => {
-    const v = pick(c);
-    return v === null ? sum : (sum ?? 0) + v;
-  }, null);
-
-  return (
-    <div class="three">
-      <Chart title={calls ? "Calls" : "Requests"} above={<Marks marks={marks} events={events} data={data} names={names} now={now} />} legend={[...lines.map((l, k) => ({ line: l, value: rate(pick(rates.plain[k] ?? [])) })), { value: rate(total), name: "all" }]}>
-        <Plot {...shared} testid="chart-rps" label={`${calls ? "Calls" : "Requests"} per second by outcome; now ${rate(total)}`} lines={lines} columns={rates.drawn} stacked atLeast={LEAST.rate} format={rate} height={132 * scale} withTimes={false} />
-      </Chart>
-      <Chart title="Errors" legend={[data.failedRatio, data.errorRatio].map((c, k) => ({ line: ERROR_LINES[k] as Line, value: ratio(pick(c)) }))}>
-        <Plot {...shared} testid="chart-errors" label={`Error ratio; now ${ratio(pick(data.errorRatio))}`} lines={ERROR_LINES} columns={errors} atLeast={LEAST.ratio} format={ratio} height={92 * scale} withTimes={false} />
-      </Chart>
-      <Chart title="Latency" below={slow && slowest(data, i, route)} legend={[data.p99, data.p95, data.p50].map((c, k) => ({ line: LATENCY_LINES[k] as Line, value: seconds(pick(c)) }))}>
-        <Plot {...shared} testid="chart-latency" label={`Latency; now p99 ${seconds(pick(data.p99))}, p50 ${seconds(pick(data.p50))}`} lines={LATENCY_LINES} columns={latency} log={log} atLeast={LEAST.latency} format={seconds} height={158 * scale} withTimes dots={dots} />
-      </Chart>
-    </div>
   );
 }
 
@@ -161,30 +91,7 @@ function dotOf(e: Exemplar): Dot {
   return { time: e.time, value: e.value, href: traceHref(e.trace), failed: e.failed, label: `${e.name}, ${seconds(e.value)} at ${clock(e.time * 1000, true)}${e.failed ? ", failed" : ""}: open its trace` };
 }
 
-/** A link to the traces of the window that took longer than p99 at index i. */
-function slowest(data: ChartData, i: number | undefined, route: string): ComponentChildren {
-  const p99 = i === undefined ? null : (data.p99[i] ?? null);
-  if (p99 === null || p99 <= 0) return null;
-  const q = new URLSearchParams({ service: "binnacle-gateway", min: `${Math.max(1, Math.floor(p99 * 1e6))}us`, from: String(Math.floor(data.from)), to: String(Math.ceil(data.to)) });
-  if (route) q.set("tags", `http.route="${route}"`);
-  return <a href={`/traces?${q}`}>Traces slower than {seconds(p99)}</a>;
-}
-
-/** The newest index at which anything is known. */
-function lastKnown(data: ChartData): number | undefined {
-  for (let i = data.time.length - 1; i >= 0; i--) {
-    if (data.ok[i] !== null && data.ok[i] !== undefined) return i;
-  }
-  return undefined;
-}
-
-interface Entry {
-  line?: Line;
-  name?: string;
-  value: string;
-}
-
-export function Chart({ title, legend, above, below, children }: { title: string; legend: readonly Entry[]; above?: ComponentChildren; below?: ComponentChildren; children: ComponentChildren }) {
+export function Chart({ title, legend, above, children }: { title: string; legend: readonly { line: Line; value: string }[]; above?: ComponentChildren; children: ComponentChildren }) {
   return (
     <figure class="chart">
       <div class="plotbox">
@@ -195,39 +102,42 @@ export function Chart({ title, legend, above, below, children }: { title: string
         <table>
           <caption>{title}</caption>
           <tbody>
-            {legend.map((e) => (
-              <tr key={e.line?.label ?? e.name}>
-                <th scope="row">
-                  <span class={`swatch swatch-${e.line?.stroke ?? "none"}`} aria-hidden="true" />
-                  {e.line?.label ?? e.name}
-                </th>
-                <td>{e.value}</td>
+            {legend.map(({ line, value }) => (
+              <tr key={line.label}>
+                <th scope="row"><span class={`swatch swatch-${line.stroke}`} aria-hidden="true" />{line.label}</th>
+                <td data-line={line.label}>{value}</td>
               </tr>
             ))}
           </tbody>
         </table>
-        {below && <p class="below">{below}</p>}
       </figcaption>
     </figure>
   );
 }
 
+/** Events drawn as lines: what changes the fleet. At most MOST_MARKS, the newest. */
+const MARKED = /^(rollout|node|license|revision|group)\./;
+const MOST_MARKS = 60;
+
+export function useMarks(store: Store, { from, to }: { from: number; to: number }): Mark[] {
+  const events = useEvents(store, { from, to });
+  const nodes = useStore(store, (s) => s.overview?.nodes);
+  return useMemo(() => {
+    const [names, now] = [new Map((nodes ?? []).map((n) => [n.id, n.name || n.id])), managerNow(store.state, Date.now())];
+    const marked = events.filter((e) => MARKED.test(e.kind)).slice(0, MOST_MARKS);
+    return marked.map((e) => ({ id: e.id, time: Date.parse(e.time) / 1000, words: `${when(Date.parse(e.time), now)} ${plain(e.message, names)}` }));
+  }, [events, nodes?.length]);
+}
+
 /** Small flags over the charts, one for each marked event, that say and link to it. */
-export function Marks({ marks, events, data, names, now }: { marks: readonly Mark[]; events: readonly Event[]; data: Pick<ChartData, "from" | "to">; names: ReadonlyMap<string, string>; now: number }) {
-  const byID = new Map(events.map((e) => [e.id, e]));
+export function Marks({ marks, from, to }: { marks: readonly Mark[]; from: number; to: number }) {
   return (
     <div class="marks" style={{ marginLeft: `${PLOT_INSET.left}px`, marginRight: `${PLOT_INSET.right}px` }}>
-      {marks.map((m) => {
-        const e = byID.get(m.id);
-        if (!e) return null;
-        const late = m.time - data.from > (data.to - data.from) / 2;
-        const words = `${when(m.time * 1000, now)} ${plain(e.message, names)}`;
-        return (
-          <a key={m.id} class={late ? "mark mark-late" : "mark"} href={`/events?id=${m.id}`} aria-label={words} style={{ left: `${(100 * (m.time - data.from)) / (data.to - data.from)}%` }}>
-            <span class="tip" role="tooltip">{words}</span>
-          </a>
-        );
-      })}
+      {marks.map((m) => (
+        <a key={m.id} class={m.time > (from + to) / 2 ? "mark mark-late" : "mark"} href={`/events?id=${m.id}`} aria-label={m.words} style={{ left: `${(100 * (m.time - from)) / (to - from)}%` }}>
+          <span class="tip" role="tooltip">{m.words}</span>
+        </a>
+      ))}
     </div>
   );
 }

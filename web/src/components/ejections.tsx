@@ -4,7 +4,6 @@ import { useMemo } from "preact/hooks";
 import { backendOf, ejectedBy, type Ejections, ejectionsIn } from "../ejections";
 import { plural } from "../format";
 import { ejectedPath, repeatedPath } from "../resources";
-import { isNow } from "../routes";
 import { type Store, useData, useNodeNames, useWindow } from "../store";
 
 /** The ejections in the view's window. */
@@ -23,12 +22,12 @@ export function EjectionNote({ store, backend }: { store: Store; backend: string
   const nodes = useEjections(store).get(backend);
   const [failovers, retries] = [useRepeated(store, backend, "failovers"), useRepeated(store, backend, "retries")];
   const nameOf = useNodeNames(store);
-  const now = isNow(useWindow(store));
+  const now = useWindow(store).kind === "live";
   if (!nodes && failovers + retries === 0) return null;
   return (
     <p class="note" data-testid="ejection">
       {nodes && <strong>This host {ejectedBy(nodes, nameOf, now)}. </strong>}
-      {failovers > 0 && `In this window, ${plural(failovers, "call")} could not connect and failed over to another host. `}
+      {failovers > 0 && `In this range, ${plural(failovers, "call")} could not connect and failed over to another host. `}
       {retries > 0 && `${plural(retries, "failed call was", "failed calls were")} retried.`}
     </p>
   );

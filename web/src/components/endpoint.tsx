@@ -1,96 +1,39 @@
-// One endpoint: its traffic, why requests failed, its backends, and the revisions that changed it.
+// The card of one endpoint: where its time goes, its form, and the revisions that changed it.
 
 import { Fragment } from "preact";
 import { useState } from "preact/hooks";
-import { mayReadConsumers, mayReadRequests } from "../access";
 import type { EndpointChange, Group } from "../api";
-import { Pending } from "../components/act";
-import { Charts } from "../components/charts";
-import { Fact, Facts, Quantiles } from "../components/facts";
-import { CallsTable } from "../components/fleet";
-import { Concerns } from "../components/incidents";
-import { Time } from "../components/marks";
-import { Reasons, Statuses } from "../components/reasons";
-import { NoRequests, RequestTable } from "../components/requests";
-import { type Column, Table } from "../components/table";
-import { NoConsumers, Range, UsageTable } from "../components/usage";
-import { WindowName, WindowPicker } from "../components/window";
-import { exact, NONE, parseTime, rate, ratio, seconds } from "../format";
-import { affects } from "../health";
-import { changesPath, type EndpointKey, endpointOf, endpointPaths, groupsOfEndpoint, REQUESTS_S, revisionsPath, takesForms } from "../resources";
-import { diffHref, editEndpointHref, editHref, requestsHref, windowLabel, withKeys } from "../routes";
-import { managerNow, type Store, useData, useStore, useWindow } from "../store";
-import { failureShare } from "../traffic";
+import { NONE, parseTime, seconds } from "../format";
+import type { Question } from "../question";
+import { changesPath, groupsOfEndpoint, revisionsPath, splitPath, takesForms } from "../resources";
+import { diffHref, editEndpointHref, editHref } from "../routes";
+import type { Search } from "../search";
+import { managerNow, type Store, useData, useStore } from "../store";
+import { Pending } from "./act";
+import { Time } from "./marks";
+import { type Column, Table } from "./table";
 
-export function EndpointPage({ store }: { store: Store }) {
-  const { route, me, data } = useStore(store, (s) => s);
-  const e = endpointOf(route.query);
-  const w = useWindow(store);
-  const paths = endpointPaths(e, w);
-  const traffic = useData(store, paths.traffic);
-  const calls = useData(store, paths.calls);
-  const failed = useData(store, paths.failed);
-  const consumers = useData(store, paths.consumers);
-  if (e.route === "") return <section class="gone"><h1>The URL does not specify an endpoint</h1><p><a href="/endpoints">All endpoints</a></p></section>;
-  const now = managerNow(store.state, Date.now());
-  const row = traffic.body?.rows?.[0];
-  const groups = groupsOfEndpoint(e, w, me, data);
-  const window = windowLabel(w, now);
+export function EndpointCard({ store, question }: { store: Store; question: Question }) {
+  const groups = groupsOfEndpoint(question, store.state.me, useStore(store, (s) => s.data));
+  const split = useData(store, splitPath(question)).body?.rows?.[0]?.split;
+  const [open, setOpen] = useState(false);
+  const e = question.filters;
   return (
-    <>
-      <section aria-labelledby="title">
-        <header class="bar">
-          <h1 id="title"><span class="crumb"><a href="/endpoints">Endpoints</a> / </span>{e.method} {e.route}</h1>
-          {e.group && <span class="aside">in group {e.group}</span>}
-          {groups.map((g) => <EditLink key={g.name} store={store} group={g} e={e} named={groups.length > 1} />)}
-          <WindowPicker store={store} />
-        </header>
-        <Concerns store={store} keep={(i) => affects(i, e)} />
-        {traffic.body && (
-          <Facts>
-            <Fact name={`Requests, ${window}`}>{rate(row?.requests_per_second ?? 0)}</Fact>
-            <Fact name="Total" testid="endpoint-total">{exact(row?.requests ?? 0)}</Fact>
-            <Fact name="Not served in full">{row ? ratio(failureShare(row.failures, row)) : NONE}</Fact>
-            <Quantiles latency={row?.latency} />
-            <Fact name="Mean time in the gateway" testid="split-gateway">{seconds(row?.split?.gateway)}</Fact>
-            <Fact name="Mean time in backends" testid="split-backends">{seconds(row?.split?.backends)}</Fact>
-          </Facts>
-        )}
-      </section>
-      <div class="whys">
-        <Reasons traffic={traffic} search={e} window={window} />
-        <Statuses row={row} search={e} window={window} />
-      </div>
-      <Charts store={store} />
-      <section aria-labelledby="failed-title">
-        <header class="bar">
-          <h2 id="failed-title">Recent failed requests</h2>
-          <span class="aside">{windowLabel(w, now, REQUESTS_S)}</span>
-          <a href={requestsHref({ ...e, failed: "true" })}>All failed</a>
-          <a href={requestsHref({ ...e, slow: "true" })}>Unusually slow</a>
-        </header>
-        {me && !mayReadRequests(me) ? <NoRequests me={me} /> : <RequestTable store={store} found={failed} empty="No failed requests were stored in this window." />}
-      </section>
-      <section aria-labelledby="consumers-title">
-        <header class="bar">
-          <h2 id="consumers-title">Consumers</h2>
-          <Range store={store} list={consumers.body} />
-          {mayReadConsumers(me, e.group) && <a href={`/consumers${withKeys(new URLSearchParams(), e)}`}>Search and export</a>}
-        </header>
-        {me && !mayReadConsumers(me, e.group) ? <NoConsumers me={me} /> : <UsageTable store={store} got={consumers} by="consumer" search={e} brief empty="No verified caller in this range." />}
-      </section>
-      <section aria-labelledby="calls-title">
-        <header class="bar"><h2 id="calls-title">Backends it calls</h2><WindowName store={store} /></header>
-        <CallsTable store={store} calls={calls} by="backend" search={e} />
-      </section>
-      {groups.map((g) => <Changes key={g.name} store={store} group={g.name} e={e} />)}
-    </>
+    <div class="panel card">
+      <strong>{e.method} {e.route}</strong>
+      {split && <span class="aside" data-testid="split">On average, its requests spend {seconds(split.gateway)} in the gateway and {seconds(split.backends)} in backends.</span>}
+      <span class="apart">
+        {groups.length > 0 && <button type="button" class="button" aria-expanded={open} onClick={() => setOpen(!open)} data-testid="show-changes">Revisions that changed it</button>}
+        {groups.map((g) => <EditLink key={g.name} store={store} group={g} e={e} named={groups.length > 1} />)}
+      </span>
+      {open && groups.map((g) => <Changes key={g.name} store={store} group={g.name} e={e} />)}
+    </div>
   );
 }
 
-function EditLink({ store, group, e, named }: { store: Store; group: Group; e: EndpointKey; named: boolean }) {
+function EditLink({ store, group, e, named }: { store: Store; group: Group; e: Search; named: boolean }) {
   const form = takesForms(useData(store, revisionsPath(group.name)).body, group.current);
-  const href = form ? editEndpointHref(group.name, { method: e.method, path: e.route }) : editHref(group.name);
+  const href = form ? editEndpointHref(group.name, { method: e.method ?? "", path: e.route ?? "" }) : editHref(group.name);
   return <a class="button" href={href} data-testid="edit-endpoint">{group.git ? "Configuration" : "Edit"}{named && ` in ${group.name}`}</a>;
 }
 
@@ -111,7 +54,7 @@ function Fields({ change: { change, fields = [] } }: { change: EndpointChange })
   );
 }
 
-function Changes({ store, group, e }: { store: Store; group: string; e: EndpointKey }) {
+function Changes({ store, group, e }: { store: Store; group: string; e: Search }) {
   const got = useData(store, changesPath(group, e));
   const revisions = useData(store, revisionsPath(group)).body?.items;
   const [sort, setSort] = useState("");

@@ -3,8 +3,8 @@
 import { useMemo, useState } from "preact/hooks";
 import type { Incident, Phrase } from "../api";
 import { and, exact, parseTime, plural, span, when } from "../format";
-import { TONES, worstOf } from "../health";
-import { examplePath, HISTORY_S, incidentsPath, WHOLE_HISTORY_S } from "../resources";
+import { mayReturn, TONES, worstOf } from "../health";
+import { examplePath, incidentsPath } from "../resources";
 import { consumerHref, incidentHref, requestHref, windowLabel } from "../routes";
 import { managerNow, type Store, useData, useNow, useStore, useWindow } from "../store";
 import { Pending } from "./act";
@@ -25,12 +25,12 @@ export function Phrases({ phrases, now, link = (href) => href }: { phrases: read
 
 export const sentenceOf = (i: Incident): Phrase[] => [...(i.summary ?? []), ...(i.change ?? [])];
 
-/** The unusual incidents of the traffic that color a view: those of a fixed window, or else the current ones. */
-export function useIncidents(store: Store): readonly Incident[] {
+/** The unusual incidents of the traffic that color a view: those of the window if it is fixed or with ended, and else the current ones. */
+export function useIncidents(store: Store, ended = false): readonly Incident[] {
   const w = useWindow(store);
   const current = useStore(store, (s) => s.overview?.cluster.health?.incidents);
   const past = useData(store, incidentsPath(w)).body?.items;
-  return useMemo(() => (w.kind === "fixed" ? (past ?? []).filter((i) => i.severity !== "info") : (current ?? [])), [w.kind, current, past]);
+  return useMemo(() => (w.kind === "fixed" || ended ? (past ?? []).filter((i) => i.severity !== "info") : (current ?? [])), [w.kind, current, past]);
 }
 
 const requestsOf = (i: Incident): string =>
@@ -53,7 +53,7 @@ export function IncidentList({ store, incidents }: { store: Store; incidents: re
         <li key={i.key + i.since}>
           <a href={incidentHref(i)} class={i.until ? undefined : `lasts lasts-${TONES[i.severity]}`} data-testid="incident">
             <span><strong>{i.title}</strong><small>{i.cause}</small></span>
-            <span><Shape tone={TONES[i.severity]} /> {i.severity}<small>{i.until ? "ended" : i.acknowledged ? "acknowledged" : i.silenced_by ? "silenced" : "ongoing"}</small></span>
+            <span><Shape tone={TONES[i.severity]} /> {i.severity}<small>{i.until && !mayReturn(i, now) ? "ended" : i.acknowledged ? "acknowledged" : i.silenced_by ? "silenced" : i.until ? "may return" : "ongoing"}</small></span>
             <span>{lasted(i, now)}<small>{i.until ? "from" : "since"} <Time at={parseTime(i.since)} now={now} /></small></span>
             <span>{whom(i)}<small>{requestsOf(i)}</small></span>
           </a>
@@ -97,7 +97,7 @@ export function Concerns({ store, keep }: { store: Store; keep: (i: Incident) =>
   return useWindow(store).kind === "fixed" ? null : <IncidentNotes store={store} incidents={incidents.filter(keep)} />;
 }
 
-export function IncidentNotes({ store, incidents }: { store: Store; incidents: readonly Incident[] }) {
+function IncidentNotes({ store, incidents }: { store: Store; incidents: readonly Incident[] }) {
   const now = managerNow(store.state, Date.now());
   return (
     <>
@@ -120,27 +120,26 @@ export function PastSentence({ store }: { store: Store }) {
   const now = managerNow(store.state, Date.now());
   return (
     <p class="sentence" data-testid="past-sentence">
-      {worst ? <Phrases phrases={sentenceOf(worst)} now={now} /> : got.body ? "No incident was recorded in this window." : "\u00a0"}
+      {worst ? <Phrases phrases={sentenceOf(worst)} now={now} /> : got.body ? "No incident was recorded in this range." : "\u00a0"}
       {all.length > 1 && <> <a href="#incidents-title">The history</a> has {exact(all.length - 1)} more.</>}
     </p>
   );
 }
 
-/** Beside other content the history begins with few rows. It grows by a page at a time. */
-const ROWS = { few: 8, page: 100 };
+/** The history begins with few rows. It grows by a page at a time. */
+const ROWS = { few: 10, page: 100 };
 
 /** The incidents, alerts and summary lines of the window. Those that last come first. */
-export function IncidentHistory({ store, whole = false }: { store: Store; whole?: boolean }) {
+export function IncidentHistory({ store }: { store: Store }) {
   const w = useWindow(store);
-  const atNow = whole ? WHOLE_HISTORY_S : HISTORY_S;
-  const got = useData(store, incidentsPath(w, atNow));
-  const [most, setMost] = useState(whole ? ROWS.page : ROWS.few);
+  const got = useData(store, incidentsPath(w));
+  const [most, setMost] = useState(ROWS.few);
   const all = [...(got.body?.items ?? [])].sort((a, b) => Number(!b.until) - Number(!a.until));
   return (
     <section aria-labelledby="incidents-title" data-testid="incidents">
-      <header class="bar"><h2 id="incidents-title">History</h2><span class="aside">{windowLabel(w, managerNow(store.state, Date.now()), atNow)}</span></header>
+      <header class="bar"><h2 id="incidents-title">History</h2><span class="aside">{windowLabel(w, managerNow(store.state, Date.now()))}</span></header>
       <Pending what="The incidents" state={got.state} problem={got.problem} has={got.body !== undefined}>
-        {all.length > 0 ? <IncidentList store={store} incidents={all.slice(0, most)} /> : <p class="calm">No incident or alert was recorded in this window.</p>}
+        {all.length > 0 ? <IncidentList store={store} incidents={all.slice(0, most)} /> : <p class="calm">No incident or alert was recorded in this range.</p>}
         {all.length > most && (
           <p class="aside below">{most} of {exact(all.length)} are shown. <button type="button" class="linkish" onClick={() => setMost(most + ROWS.page)}>Show more</button></p>
         )}

@@ -4,7 +4,7 @@ import { may } from "../access";
 import type { Node } from "../api";
 import { and, exact, parseTime } from "../format";
 import { nodeLogsPath } from "../resources";
-import { isNow, windowLabel } from "../routes";
+import { windowLabel } from "../routes";
 import { managerNow, type Store, useData, useStore, useWindow } from "../store";
 import { Pending } from "./act";
 import { Shape, Time } from "./marks";
@@ -17,7 +17,7 @@ export function NodeLog({ store, node }: { store: Store; node: Node }) {
   const lines = [...(got.body?.items ?? [])].reverse();
   return (
     <section aria-labelledby="log-title" data-testid="log">
-      <header class="bar"><h2 id="log-title">Warnings and errors</h2><span class="aside">{isNow(w) ? "most recent" : windowLabel(w, now)}</span></header>
+      <header class="bar"><h2 id="log-title">Warnings and errors</h2><span class="aside">{windowLabel(w, now)}</span></header>
       {!may(me, "operator", "", node.group) ? <p class="calm">You need the operator role to view a node's log.</p> : (
         <Pending what="The log" state={got.state} problem={got.problem} has={got.body !== undefined}>
           <Unreachable managers={got.body?.unreachable} />

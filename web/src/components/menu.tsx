@@ -1,8 +1,8 @@
-// The navigation: the views of daily work, and a menu with those of administration.
+// The navigation: six entries, of which some have several views.
 
-import { useEffect, useRef } from "preact/hooks";
 import { lacks } from "../access";
 import { type Page, withSameWindow } from "../routes";
+import { carried } from "../search";
 import { type Store, useStore } from "../store";
 
 interface Tab {
@@ -12,79 +12,55 @@ interface Tab {
   pages: readonly [Page, ...Page[]];
 }
 
-const DAILY: readonly Tab[] = [
-  { href: "/", label: "Overview", pages: ["overview"] },
-  { href: "/incidents", label: "Incidents", pages: ["incidents", "incident"] },
-  { href: "/endpoints", label: "Endpoints", pages: ["endpoints", "endpoint"] },
-  { href: "/consumers", label: "Consumers", pages: ["consumers", "consumer"] },
-  { href: "/backends", label: "Backends", pages: ["backends", "backend", "matrix"] },
-  { href: "/nodes", label: "Nodes", pages: ["nodes", "node", "senders"] },
-  { href: "/requests", label: "Requests", pages: ["requests", "clients", "traces", "trace"] },
-  { href: "/alerts", label: "Alerts", pages: ["alerts"] },
-  { href: "/objectives", label: "Objectives", pages: ["objectives", "objective"] },
-  { href: "/config", label: "Configuration", pages: ["config", "group", "upload", "edit", "groupEndpoints", "editEndpoint", "credentials", "diff", "rollout"] },
-  { href: "/events", label: "Events", pages: ["events"] },
-];
-
-const ADMINISTRATION: readonly Tab[] = [
-  { href: "/managers", label: "Managers", pages: ["managers"] },
-  { href: "/license", label: "License", pages: ["license"] },
-  { href: "/tokens", label: "Tokens", pages: ["tokens"] },
-  { href: "/audit", label: "Audit", pages: ["audit"] },
-];
+const ENTRIES: Record<string, readonly [Tab, ...Tab[]]> = {
+  Overview: [{ href: "/", label: "Overview", pages: ["overview"] }],
+  Incidents: [
+    { href: "/incidents", label: "Incidents and alerts", pages: ["incidents", "incident"] },
+    { href: "/objectives", label: "Objectives", pages: ["objectives", "objective"] },
+  ],
+  Traffic: [{ href: "/traffic", label: "Traffic", pages: ["traffic"] }],
+  Requests: [
+    { href: "/requests", label: "Requests", pages: ["requests", "trace"] },
+    { href: "/traces", label: "Traces", pages: ["traces"] },
+    { href: "/clients", label: "Top clients", pages: ["clients"] },
+  ],
+  Configuration: [{ href: "/config", label: "Configuration", pages: ["config", "group", "upload", "edit", "groupEndpoints", "editEndpoint", "credentials", "diff", "rollout"] }],
+  Cluster: [
+    { href: "/nodes", label: "Nodes", pages: ["nodes", "node"] },
+    { href: "/senders", label: "Senders", pages: ["senders"] },
+    { href: "/managers", label: "Managers", pages: ["managers"] },
+    { href: "/events", label: "Events", pages: ["events"] },
+    { href: "/license", label: "License", pages: ["license"] },
+    { href: "/tokens", label: "Tokens", pages: ["tokens"] },
+    { href: "/audit", label: "Audit", pages: ["audit"] },
+  ],
+};
 
 /** The tab that a view belongs to. */
-export const tabOf = (page: Page | undefined): Tab | undefined => [...DAILY, ...ADMINISTRATION].find((t) => page && t.pages.includes(page));
+export const tabOf = (page: Page | undefined): Tab | undefined => Object.values(ENTRIES).flat().find((t) => page && t.pages.includes(page));
 
-export function Menu({ store }: { store: Store }) {
+/** Filters stay on the way between these views. */
+const FILTERED: readonly (Page | undefined)[] = ["traffic", "requests", "traces"];
+
+function Links({ store, name, tabs }: { store: Store; name: string; tabs: readonly Tab[] }) {
   const route = useStore(store, (s) => s.route);
   const me = useStore(store, (s) => s.me);
-  const more = useRef<HTMLDetailsElement>(null);
-  const close = (): void => more.current?.removeAttribute("open");
-  useEffect(() => {
-    const click = (e: MouseEvent): void => {
-      if (!(e.target instanceof Element && e.target.closest(".more summary"))) close();
-    };
-    document.addEventListener("click", click);
-    return () => document.removeEventListener("click", click);
-  }, []);
-  const escape = (e: KeyboardEvent): void => {
-    if (e.key !== "Escape") return;
-    close();
-    more.current?.querySelector("summary")?.focus();
-  };
-  const leave = (e: FocusEvent): void => {
-    if (e.relatedTarget instanceof Node && !more.current?.contains(e.relatedTarget)) close();
-  };
-  const current = tabOf(route.page);
-  const links = (tabs: readonly Tab[]) =>
-    tabs
-      .filter((t) => lacks(me, t.pages[0]) === undefined)
-      .map((t) => <a key={t.href} href={withSameWindow(t.href, route)} aria-current={t === current ? "page" : undefined}>{t.label}</a>);
+  const href = (t: Tab): string =>
+    withSameWindow(t.pages[0] !== route.page && FILTERED.includes(route.page) && FILTERED.includes(t.pages[0]) ? carried(t.href, route.query) : t.href, route);
   return (
-    <nav aria-label="Views">
-      {links(DAILY)}
-      <details class="more" ref={more} onKeyDown={escape} onFocusOut={leave}>
-        <summary class={current && ADMINISTRATION.includes(current) ? "chosen" : undefined} data-testid="administration">Admin</summary>
-        <div>{links(ADMINISTRATION)}</div>
-      </details>
+    <nav aria-label={name}>
+      {tabs.filter((t) => !lacks(me, t.pages[0])).map((t) => <a key={t.href} href={href(t)} aria-current={t.pages.some((p) => p === route.page) ? "page" : undefined}>{t.label}</a>)}
     </nav>
   );
 }
 
-/** Links to the forms of one view, such as table and matrix. */
-function Forms({ forms, here }: { forms: Record<string, string>; here: string }) {
-  return (
-    <nav class="windows" aria-label="Other formats of this view">
-      {Object.entries(forms).map(([label, href]) => <a key={label} href={href} aria-current={label === here ? "page" : undefined}>{label}</a>)}
-    </nav>
-  );
-}
+const TOP = Object.entries(ENTRIES).map(([label, [first, ...others]]): Tab => ({ href: first.href, label, pages: [...first.pages, ...others.flatMap((t) => t.pages)] }));
 
-export const NodeForms = ({ here }: { here: "Nodes" | "Senders" }) => <Forms forms={{ Nodes: "/nodes", Senders: "/senders" }} here={here} />;
+export const Menu = ({ store }: { store: Store }) => <Links store={store} name="Views" tabs={TOP} />;
 
-export const BackendForms = ({ here }: { here: "Table" | "Matrix" }) => <Forms forms={{ Table: "/backends", Matrix: "/matrix" }} here={here} />;
-
-export function RequestForms({ here }: { here: "Requests" | "Clients" | "Traces" }) {
-  return <Forms forms={{ Requests: "/requests", Clients: "/clients", Traces: "/traces?service=binnacle-gateway" }} here={here} />;
+/** The views of the current entry, if it has several. */
+export function Tabs({ store }: { store: Store }) {
+  const current = tabOf(useStore(store, (s) => s.route.page));
+  const [name, tabs = []] = Object.entries(ENTRIES).find(([, all]) => current && all.includes(current)) ?? [];
+  return tabs.length > 1 ? <div class="tabs"><Links store={store} name={`Views of ${name}`} tabs={tabs} /></div> : null;
 }

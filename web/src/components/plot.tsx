@@ -1,17 +1,20 @@
-// One uPlot chart. It knows drawing, cursor and zoom; what the lines mean is
+// One uPlot chart. It knows drawing, cursor and selection; what the lines mean is
 // said by charts.tsx.
 
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import uPlot from "uplot";
 import "uplot/dist/uPlot.min.css";
-import { clock, when } from "../format";
-import { logTicks } from "../series";
+import { logTicks } from "../axis";
+import { clock, dayOf } from "../format";
+import type { Step } from "../traffic";
 
 /** A line of a chart. Colors are names of custom properties. */
 export interface Line {
   label: string;
   stroke: string;
-  /** Fills down to the line before it in a stack, or to zero. */
+  /** Draws a bar in each step, down to the line before it. */
+  bar?: boolean;
+  /** Fills down to zero. */
   fill?: string;
   width?: number;
   dash?: number[];
@@ -21,6 +24,7 @@ export interface Mark {
   /** Unix seconds. */
   time: number;
   id: number;
+  words: string;
 }
 
 /** A point laid over the chart, that leads somewhere. */
@@ -42,26 +46,28 @@ export interface PlotProps {
   columns: readonly (readonly (number | null)[])[];
   from: number;
   to: number;
-  /** Each line stands on the one before it. */
-  stacked?: boolean;
+  /** The time that each value covers, if it is not a moment. */
+  steps?: readonly Step[];
+  selected?: { from: number; to: number } | undefined;
   log?: boolean;
   /** The upper end of the axis is at least this. */
   atLeast: number;
   format: (v: number) => string;
   height: number;
   /** Whether times stand below. */
-  withTimes: boolean;
+  withTimes?: boolean;
   marks: readonly Mark[];
   /** The starts and ends of incidents, in Unix seconds. */
   periods?: readonly (readonly [number, number])[];
   dots?: readonly Dot[];
   /** The cursor is on the point with this index; undefined when it has left. */
   onHover: (index: number | undefined) => void;
-  onZoom: (from: number, to: number) => void;
-  onReset: () => void;
+  /** A time was selected, by a drag or a click on a step. It is widened to whole steps. */
+  onSelect?: (from: number, to: number) => void;
+  onReset?: () => void;
 }
 
-/** All charts of the page share cursor and zoom under this name. */
+/** All charts of the page share cursor and selection under this name. */
 const SYNC = "time";
 
 /** Width of the axis of values; equal in all charts, so that their times line up. */
@@ -71,7 +77,7 @@ const TIMES = 26;
 const RIGHT = 26;
 
 /** What may lie between two times on the axis, in seconds. */
-const TIME_STEPS = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10800, 21600, 43200, 86400, 172800, 604800];
+const TIME_STEPS = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10800, 21600, 43200, 86400, 172800, 604800, 30 * 86400, 60 * 86400, 120 * 86400, 365 * 86400];
 
 const highest = (dots: readonly Dot[] | undefined): number => (dots ?? []).reduce((m, d) => Math.max(m, d.value), 0);
 
@@ -81,20 +87,20 @@ function options(p: PlotProps, width: number, current: () => PlotProps, drawn: (
   const ink = color("ink-3");
   const font = `${color("chart-font")} ${color("font")}`;
   const grid = { stroke: color("grid"), width: 1 };
-  // In a stack only the lowest has a line: one of nothing would lie upon it.
-  const series: uPlot.Series[] = p.lines.map((l, i) => ({
+  const series: uPlot.Series[] = p.lines.map((l) => ({
     label: l.label,
     stroke: color(l.stroke),
-    width: p.stacked && i > 0 ? 0 : (l.width ?? 1.25),
-    spanGaps: false,
+    width: l.bar ? 0 : (l.width ?? 1.25),
     points: { show: false },
     ...(l.dash ? { dash: l.dash } : {}),
-    ...(l.fill && !p.stacked ? { fill: color(l.fill) } : {}),
+    ...(l.fill || l.bar ? { fill: color(l.fill ?? l.stroke) } : {}),
+    ...(p.steps ? { paths: (u: uPlot, i: number) => stepPaths(u, i, current().steps ?? [], l.bar ?? false) } : {}),
   }));
-  const first = p.lines[0];
-  // uPlot fills bands between two lines; the lowest fills down to zero.
-  const bands: uPlot.Band[] = p.stacked ? p.lines.slice(1).map((l, i) => ({ series: [i + 2, i + 1], fill: color(l.fill ?? l.stroke) })) : [];
-  if (p.stacked && first && series[0]) series[0].fill = color(first.fill ?? first.stroke);
+  const select = (u: uPlot, left: number, right: number): void => {
+    const [from, to] = [u.posToVal(left, "x"), u.posToVal(right, "x")];
+    const touched = (current().steps ?? [{ from, to }]).filter((s) => s.to > from && s.from <= to);
+    if (touched[0]) current().onSelect?.(touched[0].from, (touched.at(-1) ?? touched[0]).to);
+  };
   return {
     width,
     height: p.height,
@@ -103,9 +109,9 @@ function options(p: PlotProps, width: number, current: () => PlotProps, drawn: (
     cursor: {
       sync: { key: SYNC, setSeries: false },
       y: false,
-      points: { size: 6 },
-      drag: { x: true, y: false, setScale: false, dist: 5 },
-      bind: { dblclick: () => (() => { current().onReset(); return null; }) as uPlot.Cursor.MouseListener },
+      points: { show: false },
+      drag: { x: p.onSelect !== undefined, y: false, setScale: false, dist: 5 },
+      bind: { dblclick: () => (() => { current().onReset?.(); return null; }) as uPlot.Cursor.MouseListener },
     },
     scales: {
       x: { time: true, range: () => [current().from, current().to] },
@@ -119,16 +125,15 @@ function options(p: PlotProps, width: number, current: () => PlotProps, drawn: (
         size: p.withTimes ? TIMES : 0,
         space: 70,
         incrs: TIME_STEPS,
-        values: (_u, splits, _axis, _space, incr) => (p.withTimes ? splits.map((t) => (incr >= 86400 ? when(t * 1000, Date.now()) : clock(t * 1000, incr < 60))) : splits.map(() => "")),
+        values: (_u, splits, _axis, _space, incr) => (p.withTimes ? splits.map((t) => (incr >= 86400 || (incr >= 3600 && clock(t * 1000) === "00:00") ? dayOf(t * 1000) : clock(t * 1000, incr < 60))) : splits.map(() => "")),
       },
       {
-        stroke: ink, font, grid, ticks: { show: false }, size: AXIS, gap: 8, space: 28,
+        stroke: ink, font, grid, ticks: { show: false }, size: AXIS, gap: 8, space: 22,
         values: (_u, splits) => splits.map((v) => (v === null ? "" : p.format(v))),
         ...(p.log ? { splits: (_u: uPlot, _i: number, min: number, max: number) => logTicks(min, max, Math.max(2, Math.floor(p.height / 32))), filter: (_u: uPlot, s: number[]) => s } : {}),
       },
     ],
     series: [{}, ...series],
-    bands,
     hooks: {
       setCursor: [(u) => current().onHover(u.cursor.idx ?? undefined)],
       setSelect: [
@@ -136,25 +141,63 @@ function options(p: PlotProps, width: number, current: () => PlotProps, drawn: (
           const { left, width: w } = u.select;
           if (w < 5) return;
           u.setSelect({ left: 0, top: 0, width: 0, height: 0 }, false);
-          current().onZoom(u.posToVal(left, "x"), u.posToVal(left + w, "x"));
+          select(u, left, left + w);
         },
       ],
-      draw: [(u) => drawPeriods(u, current().periods), (u) => drawMarks(u, current().marks), drawn],
+      ready: [(u) => u.over.addEventListener("click", (e) => select(u, e.offsetX, e.offsetX))],
+      draw: [(u) => drawPartial(u, current().steps), (u) => drawPeriods(u, current().periods, "bad-mark", 0.06), (u) => drawSelection(u, current().selected), (u) => drawMarks(u, current().marks), drawn],
     },
   };
 }
 
+/** Draws each value over the whole of its step: as a bar, or as one of a flight of stairs. */
+function stepPaths(u: uPlot, index: number, steps: readonly Step[], bar: boolean): uPlot.Series.Paths {
+  const path = new Path2D();
+  const [x, y] = [(time: number) => u.valToPos(time, "x", true), (value: number) => Math.round(u.valToPos(value, "y", true))];
+  const gap = u.bbox.width / steps.length > 5 * devicePixelRatio ? devicePixelRatio : 0;
+  steps.forEach((s, i) => {
+    const [value, below] = [u.data[index]?.[i], index > 1 ? (u.data[index - 1]?.[i] ?? 0) : 0];
+    if (typeof value !== "number") return;
+    const [left, right] = [Math.round(x(s.from)), Math.round(x(s.to))];
+    if (!bar) {
+      path[typeof u.data[index]?.[i - 1] === "number" ? "lineTo" : "moveTo"](left, y(value));
+      path.lineTo(right, y(value));
+    } else if (value > below) path.rect(Math.min(left, right - gap - 1), y(below), Math.max(1, right - left - gap), Math.min(-1, y(value) - y(below)));
+  });
+  return bar ? { fill: path } : { stroke: path };
+}
+
+/** Hatches the steps that are not complete. */
+function drawPartial(u: uPlot, steps: readonly Step[] = []): void {
+  const { ctx, bbox: { left, top, width, height } } = u;
+  const [area, stripes] = [new Path2D(), new Path2D()];
+  for (const s of steps) if (s.partial) area.rect(u.valToPos(s.from, "x", true), top, u.valToPos(s.to, "x", true) - u.valToPos(s.from, "x", true), height);
+  for (let x = left - height; x < left + width; x += 6 * devicePixelRatio) {
+    stripes.moveTo(x, top + height);
+    stripes.lineTo(x + height, top);
+  }
+  ctx.save();
+  ctx.clip(area);
+  ctx.setLineDash([]);
+  ctx.strokeStyle = color("line");
+  ctx.lineWidth = 2 * devicePixelRatio;
+  ctx.stroke(stripes);
+  ctx.restore();
+}
+
+const drawSelection = (u: uPlot, s: PlotProps["selected"]): void => drawPeriods(u, s && [[s.from, s.to]], "accent", 0.16);
+
 /** Shades each period, between lines at its start and its end. */
-function drawPeriods(u: uPlot, periods: PlotProps["periods"] = []): void {
+function drawPeriods(u: uPlot, periods: PlotProps["periods"] = [], shade: string, opacity: number): void {
   const { ctx, bbox: { left, top, width, height } } = u;
   const x = (time: number): number => Math.min(left + width, Math.max(left, u.valToPos(time, "x", true)));
   ctx.save();
-  ctx.fillStyle = color("bad-mark");
+  ctx.fillStyle = color(shade);
   for (const [start, end] of periods) {
-    ctx.globalAlpha = 0.07;
+    ctx.globalAlpha = opacity;
     ctx.fillRect(x(start), top, x(end) - x(start), height);
     ctx.globalAlpha = 1;
-    for (const edge of [x(start), x(end)]) if (edge > left && edge < left + width) ctx.fillRect(edge, top, 1.5 * devicePixelRatio, height);
+    for (const edge of [x(start), x(end)]) if (edge > left && edge < left + width) ctx.fillRect(edge, top, devicePixelRatio, height);
   }
   ctx.restore();
 }
@@ -224,7 +267,7 @@ export function Plot(props: PlotProps) {
 
   useEffect(() => {
     plot.current?.redraw(false);
-  }, [props.marks, props.periods?.join()]);
+  }, [props.marks, props.periods?.join(), props.selected?.from, props.selected?.to]);
 
   useEffect(() => {
     if (props.dots) plot.current?.setData(props.columns as uPlot.AlignedData); // the scale covers them, too

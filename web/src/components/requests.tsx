@@ -1,67 +1,65 @@
-// Single requests: the table of those that were kept, and why a visitor may not see them.
+// What a search has found, as points and as a table.
 
-import { useState } from "preact/hooks";
-import { anonymous } from "../access";
-import type { KeptRequest, Me, RequestList } from "../api";
-import { NONE, parseTime, seconds } from "../format";
-import type { Loaded } from "../resources";
-import { backendHref, consumerHref, loginHref, nodeHref, requestHref, requestsHref } from "../routes";
+import type { KeptRequest } from "../api";
+import { exact, NONE, parseTime, seconds } from "../format";
+import { requestHref, traceHref, withKeys } from "../routes";
+import type { Search } from "../search";
 import { managerNow, type Store, useNodeNames } from "../store";
-import { Pending } from "./act";
-import { Time } from "./marks";
+import type { TraceView } from "../trace";
+import { useChoices } from "./choices";
+import { Shape, Time } from "./marks";
+import { Scatter } from "./scatter";
 import { type Column, Table } from "./table";
 
-export function NoRequests({ me }: { me: Me }) {
-  return (
-    <p data-testid="no-requests">
-      Individual requests show paths and client addresses, so viewing them requires the operator role or the <code>traces:read</code> permission.{" "}
-      {anonymous(me) ? "You are not logged in." : `${me.name} has the role ${me.role}.`}{" "}
-      <a href={loginHref(location.pathname + location.search)}>Log in</a> with a token that has this access.
-      You can still see counts and reasons under <a href="/endpoints">Endpoints</a>.
-    </p>
-  );
-}
-
-/** The color of a status code. */
-const statusTone = (status: number): string | undefined => (status >= 500 ? "tone-bad" : status >= 400 ? "tone-warn" : undefined);
-
-function Why({ r }: { r: KeptRequest }) {
-  if (!r.reason) return <span class="aside">{r.slow ? "served, but unusually slow" : "served"}</span>;
-  return (
-    <>
-      <strong>{r.reason_text}</strong>
-      {r.backend && <> at <a href={backendHref(r.backend)}>{r.backend}</a></>}
-      {r.error && <><br /><code class="errortext">{r.error}</code></>}
-    </>
-  );
-}
-
-const CONSUMER: Column<KeptRequest> = {
-  key: "consumer", label: "Consumer", sort: (r) => r.consumer,
-  cell: (r) => (r.consumer ? <a class="message" href={consumerHref(r.consumer)} title={r.consumer}><bdi>{r.consumer}</bdi></a> : NONE),
-};
-
-export function RequestTable({ store, found, empty }: { store: Store; found: Loaded<RequestList>; empty: string }) {
-  const [sort, setSort] = useState("");
-  const nameOf = useNodeNames(store);
-  const now = managerNow(store.state, Date.now());
+export function RequestTable({ store, requests, empty }: { store: Store; requests: readonly KeptRequest[]; empty: string }) {
+  const [choices, nameOf, now] = [useChoices(store, true), useNodeNames(store), managerNow(store.state, Date.now())];
+  const filter = (key: keyof Search, value: string | undefined, name = value) =>
+    value ? <a href={withKeys(store.state.route.query, { trace_id: "", request_id: "", [key]: value })} title="Add this filter"><bdi>{name}</bdi></a> : NONE;
+  const why = (r: KeptRequest) => (r.reason ? (
+    <>{filter("reason", r.reason, r.reason_text)}{r.backend && <> at {filter("backend", r.backend)}</>}{r.error && <> <code class="errortext">{r.error}</code></>}</>
+  ) : <span class="aside">{r.slow ? "served, but unusually slow" : "served"}</span>);
   const columns: Column<KeptRequest>[] = [
-    { key: "path", label: "Request", sort: (r) => r.path, cell: (r) => <span title={r.path}>{r.method} {r.path}</span> },
+    { key: "path", label: "Request", sort: (r) => r.path, cell: (r) => <span title={r.path}><span class={`swatch swatch-${r.kind}`} title={r.kind} />{r.method} {r.path}</span> },
     { key: "time", label: "Time", sort: (r) => parseTime(r.time), cell: (r) => <Time at={parseTime(r.time)} now={now} exact /> },
-    { key: "status", label: "Status", num: true, sort: (r) => r.status, cell: (r) => <span class={statusTone(r.status)}>{r.status || NONE}</span> },
-    { key: "duration", label: "Duration", num: true, sort: (r) => r.duration, cell: (r) => seconds(r.duration) },
-    { key: "reason", label: "Reason", wrap: true, sort: (r) => r.reason_text, cell: (r) => <Why r={r} /> },
-    ...(found.body?.items?.some((r) => r.consumer) ? [CONSUMER] : []),
-    { key: "client", label: "Client", sort: (r) => r.client, cell: (r) => (r.client ? <a href={requestsHref({ client: r.client })}>{r.client}</a> : NONE) },
-    { key: "node", label: "Node", sort: (r) => nameOf(r.node ?? ""), cell: (r) => (r.node ? <a href={nodeHref(r.node)}>{nameOf(r.node)}</a> : NONE) },
+    { key: "status", label: "Status", num: true, sort: (r) => r.status, cell: (r) => r.status || NONE },
+    { key: "duration", label: "Duration", num: true, sort: (r) => r.duration, raw: (r) => r.duration, cell: (r) => seconds(r.duration) },
+    { key: "reason", label: "Reason", wrap: true, sort: (r) => r.reason_text, cell: why },
+    { key: "consumer", label: "Consumer", sort: (r) => r.consumer, cell: (r) => <span class="message">{filter("consumer", r.consumer)}</span> },
+    { key: "client", label: "Client", sort: (r) => r.client, cell: (r) => filter("client", r.client) },
+    { key: "node", label: "Node", sort: (r) => nameOf(r.node ?? ""), cell: (r) => filter("node", r.node, nameOf(r.node ?? "")) },
   ];
   return (
-    <Pending what="The requests" state={found.state} problem={found.problem} has={found.body !== undefined}>
-      {(found.body?.warnings ?? []).map((w) => <p key={w} class="note">{w[0]?.toUpperCase()}{w.slice(1)}</p>)}
+    <div class="found">
+      <Scatter points={requests.map((r) => ({ name: `${r.method} ${r.path}`, href: requestHref(r), time: Date.parse(r.time), duration: r.duration, kind: r.kind ?? "served" }))} />
       <Table
-        caption="Requests" columns={columns} rows={found.body?.items ?? []} id={(r) => r.trace_id + r.span_id} testid={(r) => `request-row-${r.span_id}`}
-        href={requestHref} sort={sort} onSort={setSort} empty={empty}
+        {...choices} caption="Requests" columns={columns.filter((c) => c.key !== "consumer" || requests.some((r) => r.consumer))} rows={requests}
+        id={(r) => r.trace_id + r.span_id} testid={(r) => `request-row-${r.span_id}`} href={requestHref} empty={empty}
       />
-    </Pending>
+    </div>
   );
+}
+
+export function TraceTable({ store, traces, empty }: { store: Store; traces: readonly TraceView[]; empty: string }) {
+  return (
+    <div>
+      <Scatter points={traces.map((t) => ({ name: t.name, href: traceHref(t.id), time: t.start / 1000, duration: t.duration / 1e6, kind: t.errors > 0 ? "failed" : "served" }))} />
+      <Table
+        {...useChoices(store, true)} caption="Traces" columns={traceColumns(managerNow(store.state, Date.now()))} rows={traces} order={(a, b) => b.start - a.start}
+        id={(t) => t.id} testid={(t) => `trace-row-${t.id}`} href={(t) => traceHref(t.id)} empty={empty}
+      />
+    </div>
+  );
+}
+
+function traceColumns(now: number): Column<TraceView>[] {
+  return [
+    { key: "name", label: "Trace", sort: (t) => t.name, cell: (t) => <><Shape tone={t.errors > 0 ? "bad" : "good"} /> {t.name}</> },
+    { key: "service", label: "Service", sort: (t) => t.service, cell: (t) => t.service },
+    { key: "status", label: "Status", num: true, sort: (t) => Number(t.status), cell: (t) => <span class={Number(t.status) >= 500 ? "tone-bad" : undefined}>{t.status || "–"}</span> },
+    { key: "duration", label: "Duration", num: true, sort: (t) => t.duration, raw: (t) => t.duration / 1e6, cell: (t) => seconds(t.duration / 1e6) },
+    { key: "spans", label: "Spans", num: true, sort: (t) => t.rows.length, cell: (t) => exact(t.rows.length) },
+    { key: "errors", label: "Failed spans", num: true, sort: (t) => t.errors, cell: (t) => <span class={t.errors > 0 ? "tone-bad" : undefined}>{exact(t.errors)}</span> },
+    { key: "id", label: "Id", minor: true, sort: (t) => t.id, raw: (t) => t.id, cell: (t) => <code>{t.id.slice(0, 16)}</code> },
+    { key: "start", label: "Started", sort: (t) => t.start, cell: (t) => <Time at={t.start / 1000} now={now} exact /> },
+  ];
 }

@@ -1,8 +1,9 @@
 // The one table: sortable headers, a filter box, 32 px rows, only the visible
 // rows drawn when there are many, and cards on a phone (by the style sheet).
 
-import type { ComponentChildren } from "preact";
+import { type ComponentChildren, render } from "preact";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { saveCSV } from "../csv";
 import { exact } from "../format";
 import { type Fields, matches, parseFilter } from "../filter";
 
@@ -23,8 +24,8 @@ export interface Column<T> {
   /** What to sort by; null and undefined sort last either way. */
   sort: (row: T) => number | string | null | undefined;
   cell: (row: T) => ComponentChildren;
-  /** The exact number behind a rounded cell, for programs. */
-  raw?: (row: T) => number | null | undefined;
+  /** The exact value behind a cell, for exports. */
+  raw?: (row: T) => number | string | null | undefined;
 }
 
 export interface TableProps<T> {
@@ -110,6 +111,13 @@ export function Table<T>(p: TableProps<T>) {
   const above = many ? Math.min(range.from, rows.length) * row : 0;
   const below = many ? Math.max(0, rows.length - range.to) * row : 0;
   const sorted = parseSort(p.sort);
+  // Only the rows in view are on the page, so all are drawn once more beside it.
+  const save = (): void => {
+    const [table, columns] = [document.createElement("table"), p.columns.filter((c) => c.label !== "")];
+    render(<tbody><tr>{columns.map((c) => <th key={c.key}>{c.label}</th>)}</tr>{rows.map((r) => <Row key={p.id(r)} row={r} p={{ ...p, columns }} />)}</tbody>, table);
+    saveCSV(p.caption, table);
+    render(null, table);
+  };
 
   return (
     <div class={p.brief ? "tablebox brief" : "tablebox"}>
@@ -145,6 +153,22 @@ export function Table<T>(p: TableProps<T>) {
         </table>
       </div>
       {rows.length === 0 && <p class="none">{p.rows.length === 0 ? p.empty : "No row matches the filter."}</p>}
+      {rows.length > 0 && <Export name={p.caption} save={save} />}
+    </div>
+  );
+}
+
+function Export({ name, save }: { name: string; save: () => void }) {
+  return <button type="button" class="export" onClick={save} data-testid="export">Export CSV<span class="sr"> of {name}</span></button>;
+}
+
+/** The frame of a table that is written out by hand. */
+export function PlainTable({ name, children }: { name: string; children: ComponentChildren }) {
+  const box = useRef<HTMLDivElement>(null);
+  return (
+    <div class="tablebox">
+      <div class="scroll" ref={box}>{children}</div>
+      <Export name={name} save={() => saveCSV(name, box.current?.querySelector("table") as HTMLTableElement)} />
     </div>
   );
 }
@@ -156,7 +180,7 @@ export const FEW = 20;
 export function FilterBox(p: { what: string; hint: string | undefined; filter: string | undefined; onFilter: ((text: string) => void) | undefined; kept: number; all: number }) {
   return (
     <div class="filter">
-      <input type="search" aria-label={`Filter ${p.what}`} placeholder={p.hint ? `Filter, e.g. ${p.hint}` : "Filter"} value={p.filter} onInput={(e) => p.onFilter?.(e.currentTarget.value)} />
+      <input type="search" aria-label={`Filter ${p.what}`} placeholder={p.hint ? `Filter, e.g. ${p.hint}` : "Search the table"} value={p.filter} onInput={(e) => p.onFilter?.(e.currentTarget.value)} />
       <span class="count" role="status">{p.kept === p.all ? "" : `${exact(p.kept)} of ${exact(p.all)}`}</span>
     </div>
   );

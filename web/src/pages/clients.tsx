@@ -5,7 +5,6 @@ import type { ClientCount, ClientRanking } from "../api";
 import { Pending } from "../components/act";
 import { Unreachable } from "../components/logs";
 import { Time } from "../components/marks";
-import { RequestForms } from "../components/menu";
 import { type Column, Table } from "../components/table";
 import { exact, parseTime, plural, ratio } from "../format";
 import { clientsPath } from "../resources";
@@ -22,8 +21,7 @@ export function ClientsPage({ store }: { store: Store }) {
     <>
       <section aria-labelledby="title">
         <header class="bar">
-          <h1 id="title">Clients{node && <> of <a href={nodeHref(node)}>{nameOf(node)}</a></>}</h1>
-          <RequestForms here="Clients" />
+          <h1 id="title">Top clients{node && <> of <a href={nodeHref(node)}>{nameOf(node)}</a></>}</h1>
           {got.body && <span class="aside">since <Time at={parseTime(got.body.since)} now={now} />; earlier counts are not kept</span>}
         </header>
         <Unreachable managers={got.body?.unreachable} />
@@ -32,7 +30,7 @@ export function ClientsPage({ store }: { store: Store }) {
         {got.body && (
           <div class="halves">
             <Ranking name="Busiest" ranking={got.body.busiest} search={{ node }} />
-            <Ranking name="Most rejected" ranking={got.body.rejected} search={{ node, failed: "true" }} />
+            <Ranking name="Most rejected" ranking={got.body.rejected} search={{ node, kind: "rejected" }} />
           </div>
         )}
       </Pending>

@@ -33,7 +33,7 @@ export function ConfigPage({ store }: { store: Store }) {
     { key: "revisions", label: "Revisions", num: true, sort: (g) => g.revisions, raw: (g) => g.revisions, cell: (g) => exact(g.revisions) },
     { key: "format", label: "Format", minor: true, sort: (g) => g.format, cell: (g) => g.format },
     { key: "rate", label: "Requests", num: true, sort: (g) => g.activity?.requests_per_second, cell: (g) => rate(g.activity?.requests_per_second) },
-    { key: "ratio", label: "Error ratio", num: true, sort: (g) => g.activity?.error_ratio, cell: (g) => ratio(g.activity?.error_ratio) },
+    { key: "ratio", label: "5xx", num: true, sort: (g) => g.activity?.error_ratio, cell: (g) => ratio(g.activity?.error_ratio) },
     { key: "rollout", label: "Now", sort: (g) => running.get(g.name)?.started, cell: (g) => { const r = running.get(g.name); return r ? <RolloutMark r={r} /> : NONE; } },
   ];
   return (
@@ -60,7 +60,7 @@ export function ConfigPage({ store }: { store: Store }) {
 /** "12 nodes on 7, 1 node on 6". */
 function runs(nodes: readonly Node[], group: string): string {
   const s = spread(nodes, group);
-  return s.length === 0 ? NONE : s.map((x) => `${plural(x.nodes.length, "node")} on ${x.revision === 0 ? (x.nodes.length === 1 ? "its own file" : "their own files") : x.revision}`).join(", ");
+  return s.length === 0 ? NONE : s.map((x) => `${plural(x.nodes.length, "node")} on ${x.revision === 0 ? (x.nodes.length === 1 ? "its own file" : "their own files") : `revision ${x.revision}`}`).join(", ");
 }
 
 /** Rollouts shown at once. */

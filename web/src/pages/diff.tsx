@@ -5,7 +5,7 @@ import { useMemo, useState } from "preact/hooks";
 import type { Diff, EndpointDiff, FieldDiff } from "../api";
 import { Pending } from "../components/act";
 import { Impacts } from "../components/impacts";
-import { FEW, FilterBox } from "../components/table";
+import { FEW, FilterBox, PlainTable } from "../components/table";
 import { matches, parseFilter } from "../filter";
 import { exact, NONE, plural, rate, ratio } from "../format";
 import { hunks, layOut, pairLines } from "../linediff";
@@ -79,13 +79,13 @@ export function Structure({ d }: { d: Diff }) {
       {endpoints.length === 0 && service.length === 0 && !d.lines && <p class="none">No endpoints or settings differ.</p>}
       {endpoints.length > FEW && <FilterBox what="endpoints that differ" hint="/orders change:removed" filter={filter} onFilter={setFilter} kept={kept.length} all={endpoints.length} />}
       {shown.length > 0 && (
-        <div class="tablebox scroll">
+        <PlainTable name="Changed endpoints">
           <table class="rows difftable">
             <caption class="sr">Endpoints that differ</caption>
-            <thead><tr><th scope="col">Endpoint</th><th scope="col">Change</th><th scope="col" class="num">Requests, 24 h</th><th scope="col" class="num">Mean</th><th scope="col" class="num">Error ratio</th></tr></thead>
+            <thead><tr><th scope="col">Endpoint</th><th scope="col">Change</th><th scope="col" class="num">Requests, 24 h</th><th scope="col" class="num">Mean</th><th scope="col" class="num">5xx</th></tr></thead>
             <tbody>{shown.map((e) => <EndpointRow key={e.endpoint} e={e} />)}</tbody>
           </table>
-        </div>
+        </PlainTable>
       )}
       {shown.length < kept.length && <p class="aside">Not shown: {plural(kept.length - shown.length, "endpoint")} with the least traffic. The filter finds them, and <code>binnacle config diff</code> lists all.</p>}
       {service.length > 0 && (
@@ -109,7 +109,7 @@ function EndpointRow({ e }: { e: EndpointDiff }) {
         <td data-label="Change"><span class={lost ? "tone-bad" : undefined}>{e.change}{e.fields?.length ? `, ${plural(e.fields.length, "value")}` : ""}</span></td>
         <td class="num" data-label="Requests, 24 h">{traffic ? <span class={lost ? "tone-bad" : undefined}>{exact(traffic.requests)}</span> : NONE}</td>
         <td class="num" data-label="Mean">{traffic ? rate(traffic.requests_per_second) : NONE}</td>
-        <td class="num" data-label="Error ratio">{traffic ? ratio(traffic.error_ratio) : NONE}</td>
+        <td class="num" data-label="5xx">{traffic ? ratio(traffic.error_ratio) : NONE}</td>
       </tr>
       {(e.fields?.length ?? 0) > 0 && e.change === "changed" && (
         <tr class="detail"><td colSpan={5} class="wrap"><Fields fields={e.fields ?? []} /></td></tr>

@@ -1,23 +1,25 @@
 // One group: what it should run and what it runs, its revisions, its rollouts.
 
 import { useState } from "preact/hooks";
+import { may } from "../access";
 import { restartGroup, rollBack, startRollout } from "../actions";
 import type { Diff, NewStep, Node, Revision, Rollout } from "../api";
 import { Act, Pending, Progress } from "../components/act";
-import { Charts } from "../components/charts";
+import { Course, useAnswer } from "../components/course";
 import { Fact, Facts, Gone } from "../components/facts";
 import { Impacts } from "../components/impacts";
 import { Time } from "../components/marks";
+import { More } from "../components/more";
 import { Commit, GitNote } from "../components/revision";
 import { RolloutMark, RolloutProgress } from "../components/steps";
 import { type Column, Table } from "../components/table";
 import { WindowPicker } from "../components/window";
 import { bytes, exact, NONE, parseTime, plural, rate, span } from "../format";
 import { navigate } from "../navigate";
-import { groupsPath, loaded, revisionsPath, rolloutsPath, structuralDiffPath, trafficPath } from "../resources";
-import { diffHref, editHref, endpointsHref, groupHref, isNow, rolloutHref, uploadHref, windowLabel, withKey } from "../routes";
+import { groupsPath, loaded, revisionsPath, rolloutsPath, structuralDiffPath } from "../resources";
+import { diffHref, editHref, endpointsHref, groupHref, rolloutHref, uploadHref, withKey } from "../routes";
 import { DEFAULT_STEPS, reach, reaching, revisionName, spread, stepSize, stepsProblem, underWay } from "../rollouts";
-import { managerNow, type Store, useData, useStore, useWindow } from "../store";
+import { managerNow, type Store, useData, useStore } from "../store";
 import { RolloutList } from "./config";
 
 const NO_NODES: Node[] = [];
@@ -28,8 +30,7 @@ export function GroupPage({ store, id }: { store: Store; id: string }) {
   const rollouts = useData(store, rolloutsPath);
   const nodes = useStore(store, (s) => s.overview?.nodes) ?? NO_NODES;
   const query = useStore(store, (s) => s.route.query);
-  const w = useWindow(store);
-  const past = useData(store, trafficPath(w, { by: "group", group: id })).body?.rows?.[0];
+  const traffic = useAnswer(store);
   const g = groups.body?.items?.find((x) => x.name === id);
   if (!g) return groups.state === "failed" ? <Pending what="The groups" state="failed" problem={groups.problem} has={false}>{null}</Pending> : <Gone what="group" id={id} loading={groups.body === undefined} href="/config" all="All groups" />;
   const own = (rollouts.body?.items ?? []).filter((r) => r.group === id);
@@ -49,8 +50,7 @@ export function GroupPage({ store, id }: { store: Store; id: string }) {
         <GitNote group={g} />
         <Facts>
           <Fact name="Desired" testid="group-desired">{g.desired === 0 ? "own files" : `revision ${g.desired}`}</Fact>
-          <Fact name="Running">{runs.length === 0 ? NONE : runs.map((x) => <span key={x.revision} class={x.revision !== g.desired ? "tone-warn" : undefined}>{plural(x.nodes.length, "node")} on {x.revision === 0 ? "own file" : x.revision}{" "}</span>)}</Fact>
-          <Fact name={`Requests, ${windowLabel(w, managerNow(store.state, Date.now()))}`}>{rate((isNow(w) ? g.activity : past)?.requests_per_second)}</Fact>
+          <Fact name="Running">{runs.length === 0 ? NONE : runs.map((x) => <span key={x.revision} class={x.revision !== g.desired ? "tone-warn" : undefined}>{plural(x.nodes.length, "node")} on {x.revision === 0 ? "own file" : `revision ${x.revision}`}{" "}</span>)}</Fact>
           <Fact name="Format">{g.format}</Fact>
         </Facts>
         <div class="actions">
@@ -59,18 +59,22 @@ export function GroupPage({ store, id }: { store: Store; id: string }) {
             <a class="button" href={`${groupHref(id)}/credentials`} data-testid="credentials">Credentials</a>
             <a class="button" href={editHref(id)} data-testid="edit">{g.git ? "View the file" : "Edit the file"}</a>
             {!g.git && <a class="button" href={uploadHref(id)} data-testid="upload">Upload a revision</a>}
-            {back !== undefined && (
-              <Act
-                store={store} action={rollBack(id, g.desired)} label={`Roll back to ${back}`} danger testid="rollback"
-                effect={<p><strong>{plural(alive, "node")}</strong> of {id} will roll back from revision {g.desired} to <strong>{back}</strong>, the last working revision. The group serves {rate(g.activity?.requests_per_second)}.</p>}
-                after={(d) => d.state === "done" && navigate(store, rolloutHref((d.body as Rollout).id))}
-              />
+            {may(store.state.me, "operator", "", id) && (
+              <More label={back === undefined ? "Restart" : "Roll back or restart"} testid="actions">
+                {back !== undefined && (
+                  <Act
+                    store={store} action={rollBack(id, g.desired)} label={`Roll back to ${back}`} danger testid="rollback"
+                    effect={<p><strong>{plural(alive, "node")}</strong> of {id} will roll back from revision {g.desired} to <strong>{back}</strong>, the last working revision. The group serves {rate(g.activity?.requests_per_second)}.</p>}
+                    after={(d) => d.state === "done" && navigate(store, rolloutHref((d.body as Rollout).id))}
+                  />
+                )}
+                <Act
+                  store={store} action={restartGroup(id)} label={`Restart ${plural(alive, "node")}`} disabled={alive === 0 || running !== undefined} testid="restart-group"
+                  effect={<p>The workers of <strong>{plural(alive, "node")}</strong> are restarted one at a time. Each drains, restarts and becomes ready before the next. The group serves {rate(g.activity?.requests_per_second)}.</p>}
+                  after={(d) => d.state === "done" && (d.body as Rollout | undefined)?.id && navigate(store, rolloutHref((d.body as Rollout).id))}
+                />
+              </More>
             )}
-            <Act
-              store={store} action={restartGroup(id)} label={`Restart ${plural(alive, "node")}`} disabled={alive === 0 || running !== undefined} testid="restart-group"
-              effect={<p>The workers of <strong>{plural(alive, "node")}</strong> are restarted one at a time. Each drains, restarts and becomes ready before the next. The group serves {rate(g.activity?.requests_per_second)}.</p>}
-              after={(d) => d.state === "done" && (d.body as Rollout | undefined)?.id && navigate(store, rolloutHref((d.body as Rollout).id))}
-            />
           </div>
           <Progress store={store} of={rollBack(id, g.desired).key} />
           <Progress store={store} of={restartGroup(id).key} />
@@ -88,7 +92,7 @@ export function GroupPage({ store, id }: { store: Store; id: string }) {
           <RevisionTable store={store} group={id} revisions={revisions.body?.items ?? []} desired={g.desired} current={g.current} nodes={runs} />
         </Pending>
       </section>
-      <Charts store={store} />
+      <Course store={store} got={traffic} />
       <section aria-labelledby="rollouts-title">
         <header class="bar"><h2 id="rollouts-title">Rollouts</h2></header>
         <Pending what="The rollouts" state={rollouts.state} problem={rollouts.problem} has={rollouts.body !== undefined}>

@@ -8,7 +8,7 @@ import { NONE, plural, rate, ratio, seconds } from "../format";
 import { navigate } from "../navigate";
 import { endpointsPath, groupsPath, revisionsPath, takesForms } from "../resources";
 import { revisionName } from "../rollouts";
-import { editEndpointHref, editHref, groupHref, withKey } from "../routes";
+import { editEndpointHref, editHref, groupHref, trafficHref, withKey } from "../routes";
 import { type Store, useData, useStore } from "../store";
 import { Shares } from "./shares";
 
@@ -20,7 +20,7 @@ const COLUMNS: readonly Column<Endpoint>[] = [
   { key: "path", label: "Path", sort: (e) => e.path, cell: (e) => e.path },
   { key: "method", label: "Method", sort: (e) => e.method, cell: (e) => e.method },
   { key: "rate", label: "Requests", num: true, sort: (e) => e.activity?.requests_per_second, raw: (e) => e.activity?.requests_per_second, cell: (e) => rate(e.activity?.requests_per_second) },
-  { key: "ratio", label: "Error ratio", num: true, sort: (e) => e.activity?.error_ratio, cell: (e) => ratio(e.activity?.error_ratio) },
+  { key: "ratio", label: "5xx", num: true, sort: (e) => e.activity?.error_ratio, cell: (e) => ratio(e.activity?.error_ratio) },
   { key: "p99", label: "p99", num: true, sort: (e) => e.activity?.latency?.p99, cell: (e) => seconds(e.activity?.latency?.p99) },
   { key: "backends", label: "Backends", sort: (e) => e.backends?.[0]?.hosts?.[0], cell: (e) => cut(hosts(e).join(", ")) },
   { key: "limit", label: "Rate limit", title: "per node, unless stated otherwise", sort: (e) => e.rate_limit, cell: (e) => cut(e.rate_limit ?? "") },
@@ -43,6 +43,7 @@ export function GroupEndpointsPage({ store, id }: { store: Store; id: string }) 
         <header class="bar">
           <h1 id="title"><span class="crumb"><a href="/config">Configuration</a> / <a href={groupHref(id)}>{id}</a> / </span>Endpoints</h1>
           {list.body && <span class="aside">{plural(rows.length, "endpoint")} in revision {list.body.revision} · last minute</span>}
+          <a href={trafficHref({ group: id, w: "30d", show: "quiet" })}>Unused in 30 days</a>
           {group && (
             <span class="apart">
               {!group.git && list.body && !textOnly && <a class="button button-primary" href={editEndpointHref(id)} data-testid="add-endpoint">Add an endpoint</a>}

@@ -1,4 +1,4 @@
-// The list of incidents, and one incident in the order of its report.
+// One incident in the order of its report.
 
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
@@ -8,25 +8,15 @@ import type { Incident, IncidentDetail, KeptRequest, TimelineEntry } from "../ap
 import { Act, Pending, Progress } from "../components/act";
 import { Fact, Facts, Gone } from "../components/facts";
 import { IncidentCharts } from "../components/incidentchart";
-import { IncidentHistory, lasted, Phrases, sentenceOf } from "../components/incidents";
+import { lasted, Phrases, sentenceOf } from "../components/incidents";
 import { Shape, Time } from "../components/marks";
 import { SilenceButton } from "../components/silences";
-import { WindowPicker } from "../components/window";
 import { exact, NONE, parseTime, plural, seconds } from "../format";
-import { TONES } from "../health";
+import { mayReturn, TONES } from "../health";
 import { incidentPath, incidentRolloutPath } from "../resources";
 import { aroundHref, consumerHref, endpointHref, objectiveHref, requestHref } from "../routes";
 import { managerNow, type Store, useData, useNow, useStore } from "../store";
 import { TakeBack, TakeBackProgress } from "./rollout";
-
-export function IncidentsPage({ store }: { store: Store }) {
-  return (
-    <>
-      <header class="bar"><h1>Incidents</h1><span class="aside">kept for 13 months</span><WindowPicker store={store} /></header>
-      <IncidentHistory store={store} whole />
-    </>
-  );
-}
 
 export function IncidentPage({ store, id }: { store: Store; id: string }) {
   const got = useData(store, incidentPath(id));
@@ -60,7 +50,7 @@ function Report({ store, i, now }: { store: Store; i: IncidentDetail; now: numbe
       </section>
       <Respond store={store} i={i} now={now} />
       {i.warnings?.map((w) => <p key={w} class="problem">{w}</p>)}
-      {i.chart && <IncidentCharts store={store} incident={i} chart={i.chart} />}
+      {i.chart && <IncidentCharts store={store} incident={i} />}
       <div class="parts">
         {i.consumer_count && (
           <Part title="Consumers hit worst">
@@ -135,7 +125,7 @@ function Respond({ store, i, now }: { store: Store; i: Incident; now: number }) 
   const me = useStore(store, (s) => s.me);
   const rollout = useData(store, incidentRolloutPath(i, me)).body;
   const id = i.id ?? "";
-  const acts = !i.until && groupsOf(i).every((g) => may(me, "operator", "", g));
+  const acts = (!i.until || mayReturn(i, now)) && groupsOf(i).every((g) => may(me, "operator", "", g));
   return (
     <div class="respond">
       <div class="row">
@@ -144,7 +134,7 @@ function Respond({ store, i, now }: { store: Store; i: Incident; now: number }) 
         {rollout && <TakeBack store={store} r={rollout} />}
         <a class="button button-plain" href={`${incidentPath(id)}/report`} download data-testid="report">Download report</a>
         {i.acknowledged && <span data-testid="acknowledged">Acknowledged by <bdi>{i.acknowledged.by}</bdi>, <Time at={parseTime(i.acknowledged.at)} now={now} /></span>}
-        {i.silenced_by && <a href="/alerts" data-testid="silenced">Silenced</a>}
+        {i.silenced_by && <a href="/incidents" data-testid="silenced">Silenced</a>}
       </div>
       <Progress store={store} of={acknowledge(id).key} done={() => ""} />
       {rollout && <TakeBackProgress store={store} r={rollout} />}

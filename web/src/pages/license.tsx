@@ -50,7 +50,7 @@ function About({ store, l }: { store: Store; l: License }) {
         <Fact name="Seats"><span class={full ? "tone-warn" : undefined} data-testid="seats">{l.seats === 0 ? `${exact(l.seats_used)} used, no limit` : `${exact(l.seats_used)} of ${exact(l.seats)}`}</span></Fact>
         <Fact name="Expires">{expires === undefined ? "never" : <><Time at={expires} now={now} /> <span class={expires < now ? "tone-bad" : "aside"}>{expires < now ? `${span(now - expires)} ago` : `in ${span(expires - now)}`}</span></>}</Fact>
         <Fact name="Grace period">{l.grace > 0 ? span(l.grace * 1000) : "none"}</Fact>
-        <Fact name="Leases"><span class={leases.fallen ? "tone-bad" : leases.warning ? "tone-warn" : undefined} data-testid="leases">{`${exact(leases.valid ?? 0)} valid, ${exact(leases.warning ?? 0)} warning, ${exact(leases.fallen ?? 0)} fallen`}</span></Fact>
+        <Fact name="Leases"><span class={leases.fallen ? "tone-bad" : leases.warning ? "tone-warn" : undefined} data-testid="leases">{`${exact(leases.valid ?? 0)} valid, ${exact(leases.warning ?? 0)} overdue, ${exact(leases.fallen ?? 0)} expired`}</span></Fact>
         <Fact name="Without the manager, nodes serve">{`for ${span(l.lease_life * 1000)} as usual${l.fallback_rate === null ? "" : `, then with at most ${rate(l.fallback_rate)} each`}`}</Fact>
         <Fact name="Customer">{l.customer || NONE}</Fact>
         <Fact name="Features">{l.features?.length ? l.features.join(", ") : NONE}</Fact>

@@ -1,38 +1,35 @@
-// One node, one backend: its state, its traffic in the window, and why requests failed.
+// One node: its state, its traffic, its log and its history.
 
 import { useMemo } from "preact/hooks";
 import { may, mayReadRequests } from "../access";
 import { drainNode, forgetNode, restartNode, revokeNode, undrainNode } from "../actions";
 import type { Event, LedgerEntry, Node } from "../api";
 import { Act, Progress } from "../components/act";
+import { BriefTable } from "../components/breakdown";
 import { Certificates } from "../components/certificates";
-import { Charts } from "../components/charts";
-import { EjectionNote } from "../components/ejections";
-import { EndpointsTable } from "../components/endpoints";
-import { ActivityFacts, Fact, Facts, Gone } from "../components/facts";
-import { CallsTable } from "../components/fleet";
+import { Course, useAnswer } from "../components/course";
+import { Fact, Facts, Gone } from "../components/facts";
 import { Concerns } from "../components/incidents";
 import { NodeLog } from "../components/logs";
 import { StateMark, Time } from "../components/marks";
-import { Reasons } from "../components/reasons";
+import { More } from "../components/more";
 import { Ribbon } from "../components/ribbon";
-import { WindowName, WindowPicker } from "../components/window";
+import { WindowPicker } from "../components/window";
+import { PlainTable } from "../components/table";
 import { ago, buildOf, countdown, hoverTime, NONE, parseTime, plural, rate, span } from "../format";
 import { navigate } from "../navigate";
-import { leaseEnded, namesBackend, namesNode } from "../health";
+import { concerns, leaseEnded } from "../health";
 import { stretches } from "../membership";
-import { nodeEventsPath, trafficPath } from "../resources";
-import { groupHref, isNow, requestsHref, windowLabel } from "../routes";
-import { managerNow, type Store, useData, useNow, useStore, useWindow } from "../store";
-import { activityOf } from "../traffic";
+import { nodeEventsPath } from "../resources";
+import { groupHref } from "../routes";
+import { managerNow, type Store, useData, useNow, useStore } from "../store";
+import { rangeOf } from "../traffic";
 import { CopyBlock, joinBlock, managerAddress } from "../components/setup";
 import { EventList } from "./events";
 
 export function NodePage({ store, id }: { store: Store; id: string }) {
   const overview = useStore(store, (s) => s.overview);
-  const w = useWindow(store);
-  const traffic = useData(store, trafficPath(w, { by: "node", node: id }));
-  const calls = useData(store, trafficPath(w, { by: "backend", node: id }));
+  const got = useAnswer(store);
   const me = useStore(store, (s) => s.me);
   const now = managerNow(store.state, Date.now());
   const n = overview?.nodes?.find((x) => x.id === id);
@@ -44,9 +41,9 @@ export function NodePage({ store, id }: { store: Store; id: string }) {
           <h1 id="title">{n.name || n.id}</h1>
           <StateMark state={n.state} why={leaseEnded(n) ? "lease ended" : undefined} />
           <span class="aside">{n.state_cause}{parseTime(n.state_since) !== undefined && <> since <Time at={parseTime(n.state_since)} now={now} /></>}</span>
-          <WindowPicker store={store} />
+          <WindowPicker store={store} shown={got.body && rangeOf(got.body.course)} />
         </header>
-        <Concerns store={store} keep={namesNode(id)} />
+        <Concerns store={store} keep={(i) => concerns(i, { node: id })} />
         {!n.managed && n.group && <p class="note">This is <a href="/senders">a declared gateway</a>. The manager counts its requests, and does not configure it.</p>}
         {!n.managed && !n.group && (
           <div class="note" data-testid="unmanaged">
@@ -58,13 +55,12 @@ export function NodePage({ store, id }: { store: Store; id: string }) {
           <p key={c.kind} class="note"><strong>{c.kind.replaceAll("_", " ")}</strong>: {c.cause}, since <Time at={parseTime(c.since)} now={now} /></p>
         ))}
         {n.managed && <NodeActions store={store} n={n} />}
-        <ActivityFacts a={isNow(w) ? n.activity : activityOf(traffic.body?.rows?.[0])} window={windowLabel(w, now)} />
       </section>
-      <Reasons traffic={traffic} search={{ node: id }} window={windowLabel(w, now)} />
-      <Charts store={store} />
+      <Course store={store} got={got} />
+      <div class="pairs">{[0, 1].map((table) => got.body && <BriefTable key={table} store={store} answer={got.body} table={table} />)}</div>
       {n.managed && <NodeLog store={store} node={n} />}
       <section aria-labelledby="about-title">
-        <header class="bar"><h2 id="about-title">Details</h2></header>
+        <header class="bar"><h2 id="about-title">Details</h2>{mayReadRequests(me) && n.managed && <a href={`/clients?${new URLSearchParams({ node: id })}`}>Top clients</a>}</header>
         <Facts>
           <Fact name="Lease" testid="lease"><Lease n={n} now={now} /></Fact>
           <Fact name="Enrolled"><Time at={parseTime(n.enrolled)} now={now} /></Fact>
@@ -77,21 +73,6 @@ export function NodePage({ store, id }: { store: Store; id: string }) {
         </Facts>
       </section>
       <Certificates list={n.certificates ?? []} now={now} />
-      <div class="pairs">
-        <section aria-labelledby="endpoints-title">
-          <header class="bar">
-            <h2 id="endpoints-title">Endpoints</h2>
-            <WindowName store={store} />
-            {mayReadRequests(me) && <a href={requestsHref({ node: id })}>View requests</a>}
-            {mayReadRequests(me) && n.managed && <a href={`/clients?${new URLSearchParams({ node: id })}`}>View clients</a>}
-          </header>
-          <EndpointsTable store={store} whole={false} node={id} />
-        </section>
-        <section aria-labelledby="calls-title">
-          <header class="bar"><h2 id="calls-title">Backends it calls</h2><WindowName store={store} /></header>
-          <CallsTable store={store} calls={calls} by="backend" search={{ node: id }} />
-        </section>
-      </div>
       <div class="pairs">
         {n.ledger && <LedgerTable n={n} now={now} />}
         <History store={store} n={n} />
@@ -113,7 +94,7 @@ function NodeActions({ store, n }: { store: Store; n: Node }) {
   const gone = n.state === "down" || n.state === "left" || n.state === "unreachable";
   return (
     <div class="actions" data-testid="node-actions">
-      <div class="row">
+      <More label="Drain, restart or remove" testid="actions">
         {draining(n) ? (
           <Act store={store} action={undrainNode(n.id)} label={`Undrain ${name}`} effect={<p>{name} becomes ready, and load balancers send traffic to it again.</p>} testid="undrain" />
         ) : (
@@ -132,19 +113,19 @@ function NodeActions({ store, n }: { store: Store; n: Node }) {
           effect={<p>A new worker takes over the sockets of {name}, and the old one finishes its requests and exits. Its <strong>{traffic}</strong> continue, and no request should fail.</p>}
         />
         {may(me, "admin") && (
-          <span class="apart">
+          <>
             <Act
               store={store} action={forgetNode(n.id)} label={`Forget ${name}`} danger testid="forget" after={(d) => d.state === "done" && navigate(store, "/nodes")}
               effect={<p>{name} loses its identity{gone ? "" : ` and falls back to its own file and the fallback rate; it serves ${traffic} now`}. It can enroll again with a valid join token. The gossip key is rotated on all other nodes.</p>}
             />
             <Act
-              store={store} action={revokeNode(n.id)} label={`Bar ${name}`} danger after={(d) => d.state === "done" && navigate(store, "/nodes")}
+              store={store} action={revokeNode(n.id)} label={`Revoke ${name}`} danger after={(d) => d.state === "done" && navigate(store, "/nodes")}
               effect={<p>The key and ID of {name} are blocked <strong>permanently</strong>: it can never enroll with them again{gone ? "" : `. It serves ${traffic} now`}.</p>}
               testid="revoke"
             />
-          </span>
+          </>
         )}
-      </div>
+      </More>
       <Progress store={store} of={drainNode(n.id).key} done={() => (draining(n) ? `Draining: ${n.activity && n.activity.requests_per_second > 0 ? `${traffic} still arrive (mean of the last minute)` : "no more requests are arriving"}.` : `Requested ${begun === undefined ? "" : span(Date.now() - begun)} ago; waiting for ${name} to confirm.`)} />
       <Progress store={store} of={restartNode(n.id).key} done={(d) => restartWords(events, n.id, name, d.at)} />
       <Progress store={store} of={forgetNode(n.id).key} />
@@ -192,16 +173,18 @@ function History({ store, n }: { store: Store; n: Node }) {
 const always = (): boolean => true;
 
 function LedgerTable({ n, now }: { n: Node; now: number }) {
-  const lines: [string, LedgerEntry | null | undefined][] = [
+  const all: [string, LedgerEntry | null | undefined][] = [
     ["desired", n.ledger?.desired],
     ["attempted", n.ledger?.attempted],
     ["applied", n.ledger?.applied],
     ["last good", n.ledger?.last_good],
   ];
+  const settled = all.every(([, e]) => e?.sha256 === n.ledger?.applied?.sha256 && !e?.error);
+  const lines = all.filter(([name]) => !settled || name === "applied");
   return (
     <section aria-labelledby="ledger-title">
       <header class="bar"><h2 id="ledger-title">Configuration</h2></header>
-      <div class="tablebox scroll">
+      <PlainTable name="Configuration">
         <table class="rows">
           <thead>
             <tr><th scope="col">Configuration status</th><th scope="col" class="num">Revision</th><th scope="col">SHA-256</th><th scope="col">Time</th><th scope="col">Error</th></tr>
@@ -218,42 +201,7 @@ function LedgerTable({ n, now }: { n: Node; now: number }) {
             ))}
           </tbody>
         </table>
-      </div>
+      </PlainTable>
     </section>
   );
-}
-
-export function BackendPage({ store, id }: { store: Store; id: string }) {
-  const overview = useStore(store, (s) => s.overview);
-  const w = useWindow(store);
-  const traffic = useData(store, trafficPath(w, { by: "backend", backend: id }));
-  const calls = useData(store, trafficPath(w, { by: "node,backend", backend: id }));
-  const b = overview?.backends?.find((x) => x.id === id);
-  const row = traffic.body?.rows?.[0];
-  if (!b && !row) return <Gone what="backend" id={id} loading={!overview || traffic.state === "loading"} href="/backends" all="All backends" />;
-  const window = windowLabel(w, managerNow(store.state, Date.now()));
-  return (
-    <>
-      <section aria-labelledby="title">
-        <header class="bar"><h1 id="title">{id}</h1><WindowPicker store={store} /></header>
-        <Concerns store={store} keep={namesBackend(id)} />
-        <EjectionNote store={store} backend={id} />
-        <ActivityFacts a={b && isNow(w) ? b.activity : activityOf(row)} window={window} calls />
-        {b?.endpoints && b.endpoints.length > 0 && <CalledBy routes={b.endpoints} />}
-      </section>
-      <Reasons traffic={traffic} search={{ backend: id }} window={window} />
-      <Charts store={store} />
-      <section aria-labelledby="nodes-title">
-        <header class="bar"><h2 id="nodes-title">Seen from each node</h2><span class="aside">{window}</span></header>
-        <CallsTable store={store} calls={calls} by="node" search={{ backend: id }} />
-      </section>
-    </>
-  );
-}
-
-/** Names the endpoints that call a backend. Many are folded. */
-function CalledBy({ routes }: { routes: readonly string[] }) {
-  const list = routes.map((e, i) => <span key={e}>{i > 0 && ", "}<code>{e}</code></span>);
-  if (routes.length <= 8) return <p class="calledby">Called by {list}</p>;
-  return <details class="calledby"><summary>Called by {plural(routes.length, "endpoint")}</summary>{list}</details>;
 }

@@ -1,13 +1,17 @@
-// The views that are one table each.
+// All nodes.
 
-import { BackendsTable, NodesTable } from "../components/fleet";
-import { BackendForms, NodeForms } from "../components/menu";
-import { WindowName, WindowPicker } from "../components/window";
+import { Incomplete } from "../components/course";
+import { NodesTable } from "../components/fleet";
+import { WindowPicker } from "../components/window";
 import { exact } from "../format";
-import { type Store, useStore } from "../store";
+import { trafficPath } from "../question";
+import { sparklinesPath } from "../resources";
+import { type Store, useData, useStore, useWindow } from "../store";
 
 export function NodesPage({ store }: { store: Store }) {
   const overview = useStore(store, (s) => s.overview);
+  const w = useWindow(store);
+  const [traffic, steps] = [useData(store, trafficPath(w, { by: "node" })), useData(store, sparklinesPath(w))];
   const counts = Object.entries(overview?.cluster.nodes ?? {}).filter(([, n]) => n > 0);
   const unmanaged = overview?.cluster.unmanaged ?? 0;
   const states = [...counts.map(([state, n]) => `${exact(n)} ${state}`), ...(unmanaged > 0 ? [`${exact(unmanaged)} unmanaged`] : [])];
@@ -15,26 +19,12 @@ export function NodesPage({ store }: { store: Store }) {
     <section aria-labelledby="title">
       <header class="bar">
         <h1 id="title">Nodes</h1>
-        <NodeForms here="Nodes" />
         <span class="aside">{states.join(", ")}</span>
-        <WindowName store={store} />
         <WindowPicker store={store} />
       </header>
-      <NodesTable store={store} whole />
-    </section>
-  );
-}
-
-export function BackendsPage({ store }: { store: Store }) {
-  return (
-    <section aria-labelledby="title">
-      <header class="bar">
-        <h1 id="title">Backends</h1>
-        <BackendForms here="Table" />
-        <WindowName store={store} />
-        <WindowPicker store={store} />
-      </header>
-      <BackendsTable store={store} whole />
+      {traffic.problem && <p class="problem" role="status">The traffic could not be loaded: {traffic.problem}.</p>}
+      <Incomplete list={traffic.body} />
+      <NodesTable store={store} whole traffic={traffic.body} steps={steps.body} />
     </section>
   );
 }

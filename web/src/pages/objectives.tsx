@@ -9,7 +9,7 @@ import { Fact, Facts, Gone } from "../components/facts";
 import { Shape, Time } from "../components/marks";
 import { type Line, Plot } from "../components/plot";
 import { type Column, Table } from "../components/table";
-import { NoConsumers } from "../components/usage";
+import { NoAccess } from "../components/noaccess";
 import { exact, NONE, parseTime, plural, seconds, short, sig3, span, when } from "../format";
 import { budgetPath, objectivesPath } from "../resources";
 import { consumerHref, objectiveHref } from "../routes";
@@ -43,7 +43,7 @@ const BUDGET: Column<Budget>[] = [
   { key: "left", label: "Budget left", num: true, sort: (b) => b.left, cell: (b) => <Left left={b.left} /> },
   { key: "good", label: "Good", num: true, sort: (b) => -bad(b) / (b.requests || 1), cell: goodOf },
   { key: "requests", label: "Requests", num: true, sort: (b) => b.requests, cell: (b) => exact(b.requests) },
-  { key: "bad", label: "Bad", title: "failed or slow", num: true, sort: bad, cell: (b) => exact(bad(b)) },
+  { key: "bad", label: "Failed or slow", num: true, sort: bad, cell: (b) => exact(bad(b)) },
 ];
 
 /** Says what the counts lack. The objectives of a group mostly lack the same. */
@@ -119,12 +119,12 @@ export function ObjectivePage({ store }: { store: Store }) {
           <header class="bar"><h2 id="spent-title">What spent it</h2></header>
           <Expenses kind="Incident" list={r.incidents ?? []} path="/incidents/" now={now} />
           <Expenses kind="Rollout" list={r.rollouts ?? []} path={may(me, "operator", "", r.group) ? "/rollouts/" : ""} now={now} />
-          <p class="aside below">{plural(r.unexplained, "bad request was", "bad requests were")} outside all incidents and rollouts. Each of those has the bad requests of its time, so they can overlap.</p>
+          <p class="aside below">{plural(r.unexplained, "failed or slow request was", "failed or slow requests were")} outside all incidents and rollouts. Each of those has all such requests of its time, so they can overlap.</p>
         </section>
       )}
       <section aria-labelledby="consumers-title">
         <header class="bar"><h2 id="consumers-title">By consumer</h2><span class="aside">each against the budget of its own requests</span></header>
-        {me && !mayReadConsumers(me, r.group) ? <NoConsumers me={me} /> : (
+        {me && !mayReadConsumers(me, r.group) ? <NoAccess to="consumers" me={me} /> : (
           <Table
             caption="Budgets by consumer" columns={[consumer, ...BUDGET]} rows={r.consumers ?? []} brief sort={sort} onSort={setSort} empty="None of these requests has a consumer."
             id={(c) => c.consumer} testid={(c) => `budget-of-${c.consumer}`} href={(c) => c.consumer && consumerHref(c.consumer)}
@@ -140,7 +140,7 @@ function Expenses({ kind, list, path, now }: { kind: string; list: readonly Budg
   const columns: Column<BudgetExpense>[] = [
     { key: "title", label: kind, wrap: true, sort: (e) => e.title, cell: (e) => e.title },
     { key: "since", label: "Start", num: true, sort: (e) => e.since, cell: (e) => <Time at={parseTime(e.since)} now={now} /> },
-    { key: "bad", label: "Bad", num: true, sort: (e) => e.bad, cell: (e) => (e.estimated ? "about " : "") + exact(e.bad) },
+    { key: "bad", label: "Failed or slow", num: true, sort: (e) => e.bad, cell: (e) => (e.estimated ? "about " : "") + exact(e.bad) },
     { key: "spent", label: "Of budget", num: true, sort: (e) => e.spent, cell: (e) => percent(e.spent) },
   ];
   return list.length === 0 ? null : (
@@ -153,7 +153,7 @@ function Expenses({ kind, list, path, now }: { kind: string; list: readonly Budg
   );
 }
 
-const LINES: Line[] = [{ label: "bad", stroke: "error", fill: "ratio-fill" }, { label: "allowed", stroke: "p50", dash: [5, 4] }];
+const LINES: Line[] = [{ label: "failed or slow", stroke: "failed", fill: "ratio-fill" }, { label: "allowed", stroke: "p50", dash: [5, 4] }];
 const NO_MARKS: [] = [];
 
 /** Times, with the running sums of bad and of allowed requests. They stay level where there were no requests. */
@@ -181,10 +181,10 @@ function Course({ r, now }: { r: BudgetReport; now: number }) {
   const [from, to] = zoom ?? [sums[0][0] ?? 0, sums[0].at(-1) ?? 0];
   return (
     <section class="charts" aria-label="Course of the budget">
-      <Chart title="Bad requests so far" legend={LINES.map((line, i) => ({ line, value: exact(Math.floor(sums[i + 1]?.at(hover ?? -1) ?? 0)) }))}>
+      <Chart title="Requests so far" legend={LINES.map((line, i) => ({ line, value: exact(Math.floor(sums[i + 1]?.at(hover ?? -1) ?? 0)) }))}>
         <Plot
-          testid="chart-budget" label="Bad and allowed requests since the start of the window" lines={LINES} columns={sums} from={from} to={to} atLeast={4} height={160} withTimes
-          format={(n) => (Number.isInteger(n) ? short(n) : "")} marks={NO_MARKS} onHover={setHover} onZoom={(...range) => setZoom(range)} onReset={() => setZoom(undefined)}
+          testid="chart-budget" label="Failed or slow requests, and those allowed, since the start of the window" lines={LINES} columns={sums} from={from} to={to} atLeast={4} height={160} withTimes
+          format={(n) => (Number.isInteger(n) ? short(n) : "")} marks={NO_MARKS} onHover={setHover} onSelect={(...range) => setZoom(range)} onReset={() => setZoom(undefined)}
         />
       </Chart>
     </section>

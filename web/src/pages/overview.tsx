@@ -1,61 +1,74 @@
 // Is the fleet well? The incidents or the sentence, the three charts, what needs attention, the
 // tables; and, before the first gateway, how to add one.
 
-import type { ComponentChildren } from "preact";
-import type { Overview, Trouble } from "../api";
-import { Charts } from "../components/charts";
-import { EndpointsTable } from "../components/endpoints";
-import { BackendsTable, NodesTable } from "../components/fleet";
-import { Example, IncidentHistory, IncidentList, PastSentence, Phrases } from "../components/incidents";
+import type { Incident, Overview, Trouble } from "../api";
+import { BriefTable } from "../components/breakdown";
+import { Course, useAnswer } from "../components/course";
+import { NodesTable } from "../components/fleet";
+import { Example, IncidentHistory, IncidentList, PastSentence, Phrases, useIncidents } from "../components/incidents";
 import { Shape, toneWord } from "../components/marks";
 import { useMedia, WALL } from "../components/media";
-import { WindowName, WindowPicker } from "../components/window";
-import { exact, hoverTime, NONE, parseTime, plural, rate, ratio, seconds, when } from "../format";
-import { TONES } from "../health";
-import { trafficPath } from "../resources";
-import { isNow, windowLabel } from "../routes";
+import { WindowPicker } from "../components/window";
+import { exact, hoverTime, parseTime, plural, rate, ratio, seconds, when } from "../format";
+import { mayReturn, severityOf, TONES } from "../health";
+import { alertsPath } from "../resources";
 import { managerNow, type Store, useData, useNow, useStore, useWindow } from "../store";
-import { activityOf, failureShare } from "../traffic";
+import { rangeOf } from "../traffic";
 import { Empty } from "./empty";
 import { EventList } from "./events";
 
 export function OverviewPage({ store }: { store: Store }) {
   const overview = useStore(store, (s) => s.overview);
-  const w = useWindow(store);
+  const [w, got, past] = [useWindow(store), useAnswer(store), useIncidents(store, true)];
+  const troubles = useTroubles(store);
   if (!overview) return <Frame store={store} />;
-  if ((overview.nodes ?? []).length === 0 && isNow(w)) return <Empty store={store} />;
-  const troubles = overview.cluster.health?.attention ?? [];
-  const harmed = w.kind === "live" && (overview.cluster.health?.incidents ?? []).length > 0;
+  if (!overview.nodes?.length && !got.body?.course.total?.requests && w.kind === "live" && !troubles.some(isCritical)) return <Empty store={store} />;
   const lines = w.kind === "live" ? troubles.filter((t) => !t.incident) : [];
-  const table = (name: string, href: string, content: ComponentChildren) => (
-    <section aria-label={name}>
-      <header class="bar"><h2><a href={href}>{name}</a></h2><WindowName store={store} /></header>
-      {content}
-    </section>
-  );
+  const { activity, grafana = "/senders#grafana" } = overview.cluster;
   return (
     <>
       <section class="headline" aria-label="Summary">
-        <header class="bar"><h1>Overview</h1><a class="aside linkish" href={overview.cluster.grafana ?? "/senders#grafana"} data-testid="grafana">Grafana</a><Refusals overview={overview} />{w.kind === "fixed" && <Meanwhile troubles={troubles} />}<WindowPicker store={store} /></header>
-        {w.kind === "live" ? <Sentence store={store} overview={overview} /> : <PastSentence store={store} />}
-        {!harmed && <Tiles store={store} overview={overview} />}
+        <header class="bar">
+          <h1>Overview</h1>
+          <a class="aside linkish" href={grafana} data-testid="grafana">Grafana</a>
+          <Refusals overview={overview} />
+          {w.kind === "fixed" && <Meanwhile troubles={troubles} />}
+          <WindowPicker store={store} shown={got.body && rangeOf(got.body.course)} />
+        </header>
+        {w.kind === "live" ? <Sentence store={store} overview={overview} troubles={troubles} past={past} /> : <PastSentence store={store} />}
+        {got.state === "failed" && activity && <p class="recap">In the last minute: {rate(activity.requests_per_second)}, {ratio(activity.error_ratio)} with status 5xx, p95 {seconds(activity.latency?.p95)}.</p>}
       </section>
       <div class="upper">
-        <Charts store={store} />
+        <Course store={store} got={got} />
         <div class={lines.length > 0 ? "side" : "side alone"}>
           {lines.length > 0 && <Attention store={store} troubles={lines.filter((t) => t.severity !== "info")} notices={lines.filter((t) => t.severity === "info")} />}
           <Latest store={store} />
         </div>
       </div>
-      {harmed && <Tiles store={store} overview={overview} />}
-      {!isNow(w) && <IncidentHistory store={store} />}
-      {table("Endpoints", "/endpoints", <EndpointsTable store={store} whole={false} />)}
+      {(w.kind === "fixed" || past.some((i) => i.until)) && <IncidentHistory store={store} />}
+      {got.body && <BriefTable store={store} answer={got.body} table={0} />}
       <div class="pairs wall">
-        {table("Backends", "/backends", <BackendsTable store={store} whole={false} />)}
-        {table("Nodes", "/nodes", <NodesTable store={store} whole={false} />)}
+        {got.body && <BriefTable store={store} answer={got.body} table={1} />}
+        <section aria-label="Nodes">
+          <header class="bar"><h2>Nodes</h2><a href="/traffic?by=node">Open in Traffic</a></header>
+          <NodesTable store={store} whole={false} traffic={got.body?.tables[2]} />
+        </section>
       </div>
     </>
   );
+}
+
+const isCritical = (t: Trouble): boolean => t.severity === "critical";
+
+/** What needs attention. The summary leaves out alerts that an incident stands for, but they can fire without it, as between two outages. */
+function useTroubles(store: Store): readonly Trouble[] {
+  const known = useStore(store, (s) => s.overview?.cluster.health?.attention) ?? [];
+  const open = useData(store, alertsPath).body?.firing?.filter((a) => severityOf(a) === "critical" && !a.silenced_by) ?? [];
+  if (known.some(isCritical)) return known;
+  const alerts = open.map(({ labels, annotations, since }): Trouble => (
+    { key: JSON.stringify(labels), severity: "critical", subject: "Alert:", text: annotations.summary || (labels.alertname ?? ""), link: "/incidents", since }
+  ));
+  return [...alerts, ...known];
 }
 
 /** The page before the first data: the frame at once, words after a second (by the style sheet). */
@@ -79,17 +92,24 @@ const attentionWords = (troubles: readonly Trouble[]): string => {
 
 const MOST_INCIDENTS = 5;
 
-/** The incidents that last, with an example request of the worst. Without any, it is the manager's summary. */
-function Sentence({ store, overview }: { store: Store; overview: Overview }) {
-  const { summary = [], attention = [], incidents = [] } = overview.cluster.health ?? {};
-  const [worst] = incidents;
+const CALM = " Nothing needs attention.";
+
+/** The incidents that last or may return, with an example request of the worst, and the manager's summary. */
+function Sentence({ store, overview, troubles, past }: { store: Store; overview: Overview; troubles: readonly Trouble[]; past: readonly Incident[] }) {
+  const { summary = [], attention = [], incidents: current = [] } = overview.cluster.health ?? {};
+  const now = managerNow(store.state, Date.now());
+  const incidents = [...current, ...past.filter((i) => i.severity === "critical" && mayReturn(i, now) && !i.silenced_by && !current.some((c) => c.key === i.key))];
+  const [[worst], alerts] = [incidents, troubles.length - attention.length];
+  const unread = useData(store, alertsPath).state === "loading";
+  const phrases = summary.filter((p) => p.text !== CALM || !(worst || alerts > 0 || unread));
+  if (alerts > 0) phrases.unshift({ text: `${plural(alerts, "critical alert is", "critical alerts are")} open.`, severity: "critical", link: "/incidents" }, { text: " " });
   return (
     <>
       {worst && <IncidentList store={store} incidents={incidents.slice(0, MOST_INCIDENTS)} />}
       {incidents.length > MOST_INCIDENTS && <p><a href="/incidents">{plural(incidents.length - MOST_INCIDENTS, "more incident")}</a></p>}
-      <p class={worst ? "recap" : "sentence"} data-testid="sentence"><Phrases phrases={summary} now={managerNow(store.state, Date.now())} /></p>
+      <p class={worst ? "recap" : "sentence"} data-testid="sentence"><Phrases phrases={phrases} now={now} /></p>
       {worst && <Example store={store} incident={worst} />}
-      <p class="sr" role="status">{attentionWords(attention) || (overview.nodes?.length ? "Nothing needs attention" : "")}</p>
+      <p class="sr" role="status">{attentionWords(troubles) || (overview.nodes?.length && !unread && !worst ? "Nothing needs attention" : "")}</p>
     </>
   );
 }
@@ -104,40 +124,6 @@ function Refusals({ overview }: { overview: Overview }) {
 function Meanwhile({ troubles }: { troubles: readonly Trouble[] }) {
   const words = attentionWords(troubles);
   return words ? <a class="tone-warn linkish" href="/" data-sets-window>{words} now</a> : null;
-}
-
-function Tiles({ store, overview }: { store: Store; overview: Overview }) {
-  const w = useWindow(store);
-  const row = useData(store, trafficPath(w, { by: "cluster" })).body?.rows?.[0];
-  const a = isNow(w) ? overview.cluster.activity : activityOf(row);
-  // The stream is some seconds ahead of the stored traffic, and each of its errors is a failure too.
-  const failed = row && Math.max(failureShare(row.failures, row), a ? failureShare(a.errors, a) : 0);
-  const window = windowLabel(w, managerNow(store.state, Date.now()));
-  return (
-    <dl class="facts">
-      <Fact name={`Requests, ${window}`} value={rate(a?.requests_per_second)} raw={a?.requests_per_second} testid="cluster-requests-per-second" />
-      <Fact name="Not served in full" value={ratio(failed)} raw={failed} testid="cluster-failed" />
-      <Fact name="Error ratio" value={ratio(a?.error_ratio)} raw={a?.error_ratio} testid="cluster-error-ratio" />
-      <Fact name="Median" value={seconds(a?.latency?.p50)} raw={a?.latency?.p50} testid="cluster-p50" />
-      <Fact name="p99" value={seconds(a?.latency?.p99)} raw={a?.latency?.p99} testid="cluster-p99" />
-      <Fact name={isNow(w) ? "Since enrollment" : "Total"} value={a ? exact(a.requests_total) : NONE} raw={a?.requests_total} testid="cluster-requests-total" />
-      {w.kind === "live" && <Fact name="License" value={license(overview)} raw={undefined} testid="cluster-license" />}
-    </dl>
-  );
-}
-
-function license({ cluster: { license: l } }: Overview): string {
-  const seats = l.seats === 0 ? plural(l.seats_used, "seat used", "seats used") : `${exact(l.seats_used)} of ${plural(l.seats, "seat")}`;
-  return l.plan === "" ? l.state : `${l.plan}, ${seats}`;
-}
-
-function Fact({ name, value, raw, testid }: { name: string; value: string; raw: number | null | undefined; testid: string }) {
-  return (
-    <div>
-      <dt>{name}</dt>
-      <dd data-testid={testid} data-value={raw ?? undefined}>{value}</dd>
-    </div>
-  );
 }
 
 /** More lines than this are folded. */
@@ -180,7 +166,7 @@ function Latest({ store }: { store: Store }) {
   return (
     <section class="latest" aria-labelledby="latest-title">
       <header class="bar">
-        <h2 id="latest-title"><a href="/events">{isNow(useWindow(store)) ? "Latest events" : "Events"}</a></h2>
+        <h2 id="latest-title"><a href="/events">Events</a></h2>
       </header>
       <EventList store={store} keep={everything} most={most} />
     </section>

@@ -1,91 +1,77 @@
-// The search for single requests: one box for whatever is known of them, and filters.
+// The one search. It lists the requests that gateways have stored, or the traces of any service.
 
-import { useState } from "preact/hooks";
-import { RequestForms } from "../components/menu";
-import { RequestTable } from "../components/requests";
+import { useMemo } from "preact/hooks";
+import { Pending } from "../components/act";
+import { Choice, Select } from "../components/choices";
+import { Filters } from "../components/filters";
+import { RequestTable, TraceTable } from "../components/requests";
 import { WindowPicker } from "../components/window";
-import { exact } from "../format";
-import { navigate } from "../navigate";
-import { MOST_REQUESTS, reasonsPath, REQUESTS_S, requestsLimit, searchPaths } from "../resources";
-import { windowLabel, withKey, withKeys } from "../routes";
-import { addToSearch, byID, type Condition, CONDITIONS, searchOf } from "../search";
-import { managerNow, type Store, useData, useNodeNames, useStore, useWindow } from "../store";
+import { and, exact } from "../format";
+import { limitOf, MOST_REQUESTS, operationsPath, searchPaths, servicesPath, tracesPath } from "../resources";
+import { withKey } from "../routes";
+import { byID, carried, CONDITIONS, searchOf, spanTags } from "../search";
+import { type Store, useData, useStore } from "../store";
+import { viewTrace } from "../trace";
 
 export function RequestsPage({ store }: { store: Store }) {
-  const query = useStore(store, (s) => s.route.query);
-  const data = useStore(store, (s) => s.data);
-  const w = useWindow(store);
-  const paths = searchPaths(query, data);
-  const found = useData(store, paths.at(-1));
-  const search = searchOf(query);
-  const count = found.body?.items?.length ?? 0;
-  const limit = requestsLimit(query);
+  const { page, query } = useStore(store, (s) => s.route);
+  const { kind = "", service = "", operation = "", ...chips } = searchOf(query);
+  const traces = page === "traces";
+  const [services, operations] = [useData(store, servicesPath).body?.data, useData(store, operationsPath(service)).body?.data];
+  const options = (known: readonly string[] | null | undefined, chosen: string) => ({ chosen, options: Object.fromEntries(["", ...(known ?? []), chosen].map((name) => [name, name || "any"])) });
   return (
-    <section aria-labelledby="title">
-      <header class="bar">
-        <h1 id="title">Requests</h1>
-        <RequestForms here="Requests" />
-        <span class="aside">{byID(search) ? "all stored requests" : windowLabel(w, managerNow(store.state, Date.now()), REQUESTS_S)}</span>
-        <WindowPicker store={store} />
-      </header>
-      <SearchForm store={store} query={query} />
-      {paths.length > 1 && count > 0 && !byID(search) && <p class="note">No request failed with exactly this reason. These requests called the backend and failed.</p>}
-      <RequestTable store={store} found={found} empty="No stored request matches. Choose a longer window, or remove a filter." />
-      <p class="aside below">
-        {count >= limit && `These are the newest ${exact(count)}. `}
-        {count >= limit && limit < MOST_REQUESTS && <><a href={withKey(query, "limit", String(MOST_REQUESTS))}>Show {MOST_REQUESTS}</a>. </>}
-        Nodes keep failed and unusually slow requests up to a limit, and a sample of the others.
-      </p>
+    <section class="grouped" aria-labelledby="title">
+      <header class="bar"><h1 id="title">{traces ? "Traces" : "Requests"}</h1>{byID(chips) ? <span class="aside">An id is searched at any time.</span> : <WindowPicker store={store} />}</header>
+      <Filters store={store} search={chips} hint={`An id, a name, a path, a client address, 5xx, >500ms${traces ? " or key=value" : " or slow"}`}>
+        <Choice store={store} label="Outcome" name="kind" chosen={kind} options={{ "": "All", served: "Served", rejected: "Rejected", failed: "Failed" }} also={{ failed: "" }} />
+        {traces && <Select store={store} label="Service" name="service" {...options(services, service)} also={{ operation: "" }} />}
+        {traces && (service || operation) && <Select store={store} label="Operation" name="operation" {...options(operations, operation)} />}
+      </Filters>
+      {traces ? <Traces store={store} /> : <Requests store={store} />}
     </section>
   );
 }
 
-/** Conditions that have a control of their own. */
-const CHOSEN: readonly Condition[] = ["reason", "failed", "slow"];
-
-function SearchForm({ store, query }: { store: Store; query: URLSearchParams }) {
-  const [text, setText] = useState("");
-  const reasons = useData(store, reasonsPath).body?.items ?? [];
-  const nameOf = useNodeNames(store);
-  const search = searchOf(query);
-  const change = (values: Record<string, string>): void => navigate(store, withKeys(query, values));
-  const submit = (e: SubmitEvent): void => {
-    e.preventDefault();
-    if (text.trim() === "") store.readAgain();
-    else change(addToSearch(text));
-    setText("");
-  };
-  const filters = (Object.entries(search) as [Condition, string][]).filter(([key]) => !CHOSEN.includes(key));
+function Requests({ store }: { store: Store }) {
+  const route = useStore(store, (s) => s.route);
+  const paths = searchPaths(route, store.state.me, useStore(store, (s) => s.data));
+  const found = useData(store, paths.at(-1));
+  const [items, id] = [found.body?.items ?? [], byID(searchOf(route.query))];
   return (
-    <form class="panel search" role="search" onSubmit={submit}>
-      <label class="grow">Trace ID, X-Request-Id, client address, consumer, path or status
-        <input
-          value={text} onInput={(e) => setText(e.currentTarget.value)} placeholder="203.0.113.7, consumer:acme, /orders/42, 5xx" spellcheck={false}
-          data-testid="request-search"
-        />
-      </label>
-      <button type="submit" class="button button-primary" data-testid="request-find">Find</button>
-      <label>Reason
-        <select value={search.reason ?? ""} onChange={(e) => change({ reason: e.currentTarget.value })}>
-          <option value="">any</option>
-          {reasons.map((r) => <option key={r.reason} value={r.reason}>{r.text}</option>)}
-          {search.reason && !reasons.some((r) => r.reason === search.reason) && <option value={search.reason}>{search.reason}</option>}
-        </select>
-      </label>
-      {(["failed", "slow"] as const).map((key) => (
-        <label key={key} class="check">
-          <input type="checkbox" checked={search[key] === "true"} onChange={(e) => change({ [key]: e.currentTarget.checked ? "true" : "" })} /> Only {key}
-        </label>
-      ))}
-      {filters.length > 0 && (
-        <div class="chips">
-          {filters.map(([key, value]) => (
-            <button key={key} type="button" class="chip" onClick={() => change({ [key]: "" })} title="Remove this filter" data-testid={`filter-${key}`}>
-              <span class="sr">Remove </span>{CONDITIONS[key]} <strong>{key === "node" ? nameOf(value) : value}</strong> <span aria-hidden="true">×</span>
-            </button>
-          ))}
-        </div>
-      )}
-    </form>
+    <Pending what="The requests" state={found.state} problem={found.problem} has={found.body !== undefined}>
+      {paths.length > 1 && items.length > 0 && !id && <p class="note">No request failed with exactly this reason. These requests called the backend and failed.</p>}
+      <Found query={route.query} count={items.length} warnings={found.body?.warnings ?? []} />
+      <RequestTable store={store} requests={items} empty={id ? "No stored request has this id, and nothing has this name." : NOTHING} />
+    </Pending>
+  );
+}
+
+function Traces({ store }: { store: Store }) {
+  const route = useStore(store, (s) => s.route);
+  const found = useData(store, tracesPath(route));
+  const traces = useMemo(() => (found.body?.data ?? []).map(viewTrace), [found.body]);
+  const ignored = spanTags(searchOf(route.query)).ignored.map((key) => CONDITIONS[key]);
+  const warnings = [...(found.body?.data?.flatMap((t) => t.warnings ?? []).slice(0, 1) ?? []), ...(ignored.length > 0 ? [`This ${and(ignored)} filter applies only to the list of requests.`] : [])];
+  return (
+    <Pending what="The traces" state={found.state} problem={found.problem} has={found.body !== undefined}>
+      <Found query={route.query} count={traces.length} warnings={warnings} />
+      <TraceTable store={store} traces={traces} empty={NOTHING} />
+      <p class="aside">One span must match all filters. The manager's own traces are listed if you choose its service.</p>
+    </Pending>
+  );
+}
+
+const NOTHING = "Nothing stored matches. Choose a longer range, or remove a filter.";
+
+function Found({ query, count, warnings }: { query: URLSearchParams; count: number; warnings: readonly string[] }) {
+  const cut = count >= limitOf(query);
+  return (
+    <>
+      {warnings.map((w) => <p key={w} class="note">{w[0]?.toUpperCase()}{w.slice(1)}</p>)}
+      <p class="aside">
+        {cut ? `These are the newest ${exact(count)}.` : `${exact(count)} found.`} {cut && count < MOST_REQUESTS && <><a href={withKey(query, "limit", String(MOST_REQUESTS))}>Show {MOST_REQUESTS}</a>. </>}
+        Gateways store failed, rejected and unusually slow requests up to a limit, and a sample of the others. <a href={carried("/traffic", query)}>Traffic</a> counts them all.
+      </p>
+    </>
   );
 }

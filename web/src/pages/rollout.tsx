@@ -4,20 +4,22 @@
 import { useMemo, useState } from "preact/hooks";
 import { may } from "../access";
 import { rollBack, startRollout, steerRollout } from "../actions";
-import type { Comparison, ExactTest, History, Rollout, RolloutReport, Saturation, Verdict } from "../api";
+import type { Comparison, ExactTest, History, Rollout, RolloutReport, Saturation, TrafficList, Verdict } from "../api";
 import { Act, Pending, Progress } from "../components/act";
-import { Marks, marksOf } from "../components/charts";
+import { axisOf, Chart, Marks, middleOf, useMarks } from "../components/charts";
 import { Fact, Facts, Gone } from "../components/facts";
 import { Time } from "../components/marks";
 import { type Line, Plot } from "../components/plot";
 import { isOpen, RolloutMark, StepPath, VerdictMark } from "../components/steps";
+import { PlainTable } from "../components/table";
 import { and, bytes, exact, NONE, parseTime, plural, rate, ratio, seconds, sig3, span } from "../format";
 import { navigate } from "../navigate";
-import { evidencePaths, groupsPath, type Loaded, loaded, type Path, type PromAnswer, revisionsPath, rolloutPath, shownStep } from "../resources";
+import type { Path } from "../need";
+import { evidencePath, groupsPath, loaded, revisionsPath, rolloutPath, shownStep } from "../resources";
 import { diffHref, groupHref, nodeHref, rolloutHref, withKey } from "../routes";
 import { byBadness, evalue, nextWords, promoteLabel, question, reach, revisionName, share, stepSize, touched, underWay } from "../rollouts";
-import { type Matrix, needsLog, extent, onGrid, type Range } from "../series";
 import { managerNow, type Store, useData, useNow, useStore } from "../store";
+import { shareOf, type Step, stepsOf } from "../traffic";
 
 export function RolloutPage({ store, id }: { store: Store; id: string }) {
   const got = useData(store, rolloutPath(id));
@@ -68,7 +70,7 @@ export function RolloutPage({ store, id }: { store: Store; id: string }) {
           </ul>
         )}
       </section>
-      {step?.verdict && <Evidence store={store} v={step.verdict} open={isOpen(step)} name={shown === (r.steps?.length ?? 0) - 1 ? "all nodes" : stepSize(step)} now={now} nameOf={nameOf} />}
+      {step?.verdict && <Evidence store={store} r={r} v={step.verdict} open={isOpen(step)} name={shown === (r.steps?.length ?? 0) - 1 ? "all nodes" : stepSize(step)} now={now} nameOf={nameOf} />}
       {r.report && <Report report={r.report} now={now} />}
     </>
   );
@@ -156,11 +158,11 @@ export function TakeBackProgress({ store, r }: { store: Store; r: Rollout }) {
   return <><Progress store={store} of={steerRollout(r, "abort").key} /><Progress store={store} of={rollBack(r.group, r.to).key} /></>;
 }
 
-const ERROR_LINES: readonly Line[] = [{ label: "canary", stroke: "canary", width: 1.75 }, { label: "control", stroke: "control", dash: [4, 3] }];
+const SIDES: readonly Line[] = [{ label: "canary", stroke: "canary", width: 1.75 }, { label: "control", stroke: "control", dash: [4, 3] }];
 
 /** A verdict with what it rests on: two small charts and the numbers of the test. */
-function Evidence({ store, v, open, name, now, nameOf }: { store: Store; v: Verdict; open: boolean; name: string; now: number; nameOf: (id: string) => string }) {
-  const paths = evidencePaths(v);
+function Evidence({ store, r, v, open, name, now, nameOf }: { store: Store; r: Rollout; v: Verdict; open: boolean; name: string; now: number; nameOf: (id: string) => string }) {
+  const path = evidencePath(r.group, v);
   const list = (ids: readonly string[] | undefined): string => {
     const all = (ids ?? []).map(nameOf);
     return all.length === 0 ? NONE : all.length <= 5 ? all.join(", ") : `${all.slice(0, 4).join(", ")} and ${exact(all.length - 4)} more`;
@@ -181,12 +183,7 @@ function Evidence({ store, v, open, name, now, nameOf }: { store: Store; v: Verd
         <Fact name="Control">{v.control === "before" ? "the same nodes, before the step" : list(v.controls)}</Fact>
         {from !== undefined && at !== undefined && <Fact name="Window">{span(at - from)}</Fact>}
       </Facts>
-      {paths && (
-        <div class="twocharts">
-          <EvidenceChart store={store} title="Errors and incomplete responses" testid="evidence-errors" range={paths.range} canary={paths.canary.errors} control={paths.control?.errors} atLeast={0.01} format={ratio} />
-          <EvidenceChart store={store} title="p99" testid="evidence-p99" range={paths.range} canary={paths.canary.p99} control={paths.control?.p99} atLeast={0.001} format={seconds} />
-        </div>
-      )}
+      {path && <EvidenceCharts store={store} path={path} revisions={v.control === "before" ? [r.to] : [r.to, r.from]} />}
       <details class="statistics" data-testid="statistics">
         <summary>Statistical details</summary>
         {(v.comparisons?.length ?? 0) > 0 && <Comparisons list={v.comparisons ?? []} at={v.at} open={open} />}
@@ -199,51 +196,32 @@ function Evidence({ store, v, open, name, now, nameOf }: { store: Store; v: Verd
   );
 }
 
-function column(l: Loaded<PromAnswer<Matrix>>, r: Range): (number | null)[] | undefined {
-  const result = l.body?.data?.result;
-  if (!result) return undefined;
-  return [...onGrid(result, "", r).values()][0] ?? Array.from({ length: Math.floor((r.end - r.start) / r.step) + 1 }, () => null);
-}
+const EVIDENCE = [
+  { title: "Failed share", testid: "evidence-failed", of: (s: Step) => shareOf(s, "failed"), atLeast: 0.01, format: ratio },
+  { title: "p99", testid: "evidence-p99", of: (s: Step) => s.latency?.p99 ?? null, atLeast: 0.001, format: seconds },
+];
 
-function EvidenceChart({ store, title, testid, range, canary, control, atLeast, format }: { store: Store; title: string; testid: string; range: Range; canary: Path<PromAnswer<Matrix>>; control: Path<PromAnswer<Matrix>> | undefined; atLeast: number; format: (v: number) => string }) {
-  const a = useData(store, canary);
-  const b = useData(store, control);
-  const events = useStore(store, (s) => s.events);
-  const nodes = useStore(store, (s) => s.overview?.nodes);
-  const names = useMemo(() => new Map((nodes ?? []).map((n) => [n.id, n.name || n.id])), [nodes]);
-  const axis = { from: range.start, to: range.end };
-  const marks = useMemo(() => marksOf(events, axis), [events, range.start, range.end]);
+/** The traffic of the canary's revision, and of the control's if there is one. */
+function EvidenceCharts({ store, path, revisions }: { store: Store; path: Path<TrafficList>; revisions: number[] }) {
+  const { body: list, state, problem } = useData(store, path);
   const [hover, setHover] = useState<number>();
-  const data = useMemo(() => {
-    const [x, y] = [column(a, range), control ? column(b, range) : undefined];
-    if (!x || (control && !y)) return undefined;
-    const time = x.map((_, i) => range.start + i * range.step);
-    return { columns: [time, x, ...(y ? [y] : [])], lines: y ? ERROR_LINES : ERROR_LINES.slice(0, 1) };
-  }, [a.body, b.body, range.start, range.end]);
-  const failed = a.state === "failed" ? a.problem : control && b.state === "failed" ? b.problem : "";
-  const at = hover ?? (data ? data.columns[1]?.findLastIndex((v) => v !== null) : undefined);
+  const sides = [0, 1].map((side) => (list ? stepsOf(list, (list.rows ?? []).filter((row) => (row.revision ?? 0) === revisions[side])) : []));
+  const axis = axisOf(sides[0] ?? []);
+  const marks = useMarks(store, axis);
   return (
-    <figure class="chart small">
-      <div class="plotbox">
-        <Marks marks={marks} events={events} data={axis} names={names} now={managerNow(store.state, Date.now())} />
-        {data ? (
-          <Plot testid={testid} label={`${title} of canary and control`} lines={data.lines} columns={data.columns} from={range.start} to={range.end} log={format === seconds && needsLog(extent(data.columns.slice(1)))} atLeast={atLeast} format={format} height={120} withTimes marks={marks} onHover={setHover} onZoom={nothing} onReset={nothing} />
-        ) : (
-          <p class="waiting">{failed ? `Could not be loaded: ${failed}.` : "Loading…"}</p>
-        )}
+    <Pending what="The traffic" state={state} problem={problem} has={list !== undefined}>
+      <div class="twocharts">
+        {EVIDENCE.map(({ title, of, ...plot }) => {
+          const columns = sides.map((steps) => steps.map(of));
+          const legend = SIDES.slice(0, revisions.length).map((line, side) => ({ line, value: plot.format(columns[side]?.at(hover ?? -1)) }));
+          return (
+            <Chart key={title} title={title} legend={legend} above={<Marks marks={marks} {...axis} />}>
+              <Plot {...axis} {...plot} label={`${title} of canary and control`} lines={SIDES} columns={[axis.steps.map(middleOf), ...columns]} height={120} withTimes marks={marks} onHover={setHover} />
+            </Chart>
+          );
+        })}
       </div>
-      <figcaption>
-        <table>
-          <caption>{title}</caption>
-          <tbody>
-            {(data?.lines ?? []).map((l, i) => {
-              const v = at === undefined ? null : data?.columns[i + 1]?.[at];
-              return <tr key={l.label}><th scope="row"><span class={`swatch swatch-${l.stroke}`} aria-hidden="true" />{l.label}</th><td>{v === null || v === undefined ? NONE : format(v)}</td></tr>;
-            })}
-          </tbody>
-        </table>
-      </figcaption>
-    </figure>
+    </Pending>
   );
 }
 
@@ -263,8 +241,6 @@ function HistoryLine({ h }: { h: History }) {
   );
 }
 
-const nothing = (): void => undefined;
-
 /** How often the test at a milestone fails equally good canaries, and finds worse ones. */
 const exactWords = (x: ExactTest): string =>
   `False alarm rate: ${ratio(x.alpha)} (${ratio(x.ceiling)} in the worst case).${x.power ? ` Chance of detecting an error rate 2 points above the usual ${ratio(x.usual ?? 0)}: ${ratio(x.power)}.` : ""}`;
@@ -278,7 +254,7 @@ function Comparisons({ list, at, open }: { list: readonly Comparison[]; at: stri
   const sorted = useMemo(() => byBadness(list), [list]);
   const shown = all ? sorted : sorted.slice(0, Math.max(FIRST, sorted.filter((c) => c.result === "fail").length));
   return (
-    <div class="tablebox scroll">
+    <PlainTable name="Comparisons">
       <table class="rows" data-testid="comparisons">
         <caption class="sr">Comparisons of canary and control</caption>
         <thead><tr><th scope="col">Compared</th><th scope="col">Result</th><th scope="col" class="num">Canary</th><th scope="col" class="num">Control</th><th scope="col" class="num" title="Strength of the evidence that the canary is worse (e-value). The comparison fails when it reaches the limit.">Evidence</th><th scope="col" class="num" title="Upper confidence bound on how much worse the canary is, in percentage points">Worse by at most</th><th scope="col">Query</th></tr></thead>
@@ -297,7 +273,7 @@ function Comparisons({ list, at, open }: { list: readonly Comparison[]; at: stri
         </tbody>
       </table>
       {sorted.length > shown.length && <p class="none"><button type="button" class="linkish" onClick={() => setAll(true)}>{plural(sorted.length - shown.length, "comparison")} with weaker evidence</button></p>}
-    </div>
+    </PlainTable>
   );
 }
 
@@ -307,7 +283,7 @@ const cores = (v: number): string => `${sig3(v)} cores`;
 function SaturationTable({ list, at, open }: { list: readonly Saturation[]; at: string; open: boolean }) {
   const asked = (query: string, time: string): string => `/prometheus/api/v1/query?${new URLSearchParams({ query, time: String(Date.parse(time) / 1000) })}`;
   return (
-    <div class="tablebox scroll">
+    <PlainTable name="Saturation">
       <table class="rows" data-testid="saturation">
         <caption class="sr">CPU and memory of canary and control</caption>
         <thead><tr><th scope="col">Per node</th><th scope="col">Result</th><th scope="col" class="num" title="Minimum over the last 30 s">Canary</th><th scope="col" class="num" title="Maximum over the same period, or over the minutes before the step">Control</th><th scope="col" class="num">Limit</th><th scope="col">Query</th></tr></thead>
@@ -327,7 +303,7 @@ function SaturationTable({ list, at, open }: { list: readonly Saturation[]; at: 
           })}
         </tbody>
       </table>
-    </div>
+    </PlainTable>
   );
 }
 
@@ -340,17 +316,17 @@ function Report({ report, now }: { report: RolloutReport; now: number }) {
         <span class="aside"><Time at={parseTime(report.before_from)} now={now} /> – <Time at={parseTime(report.before_to)} now={now} /> against <Time at={parseTime(report.after_from)} now={now} /> – <Time at={parseTime(report.after_to)} now={now} /></span>
       </header>
       {report.note && <p class="note">{report.note}</p>}
-      <div class="tablebox scroll">
+      <PlainTable name="Before and after">
         <table class="rows">
           <caption class="sr">The group before and after the rollout</caption>
-          <thead><tr><th scope="col">Endpoint</th><th scope="col" class="num">Requests</th><th scope="col" class="num">Errors before</th><th scope="col" class="num">after</th><th scope="col" class="num">4xx before</th><th scope="col" class="num">after</th><th scope="col" class="num">p50 before</th><th scope="col" class="num">after</th><th scope="col" class="num">p99 before</th><th scope="col" class="num">after</th></tr></thead>
+          <thead><tr><th scope="col">Endpoint</th><th scope="col" class="num">Requests</th><th scope="col" class="num">5xx before</th><th scope="col" class="num">after</th><th scope="col" class="num">4xx before</th><th scope="col" class="num">after</th><th scope="col" class="num">p50 before</th><th scope="col" class="num">after</th><th scope="col" class="num">p99 before</th><th scope="col" class="num">after</th></tr></thead>
           <tbody>
             {lines.map((l, i) => (
               <tr key={l.endpoint || i}>
                 <td>{l.endpoint ? <code>{l.endpoint}</code> : "all traffic"}</td>
                 <td class="num" data-label="Requests">{exact(l.after.requests)}</td>
-                <td class="num" data-label="Errors before">{ratio(l.before.error_ratio)}</td>
-                <td class="num" data-label="Errors after">{ratio(l.after.error_ratio)}</td>
+                <td class="num" data-label="5xx before">{ratio(l.before.error_ratio)}</td>
+                <td class="num" data-label="5xx after">{ratio(l.after.error_ratio)}</td>
                 <td class="num" data-label="4xx before">{exact(l.before.client_errors)}</td>
                 <td class="num" data-label="4xx after">{exact(l.after.client_errors)}</td>
                 <td class="num" data-label="p50 before">{seconds(l.before.p50)}</td>
@@ -361,7 +337,7 @@ function Report({ report, now }: { report: RolloutReport; now: number }) {
             ))}
           </tbody>
         </table>
-      </div>
+      </PlainTable>
     </section>
   );
 }

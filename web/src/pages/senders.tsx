@@ -5,7 +5,6 @@ import { may } from "../access";
 import { declareGateway, undeclareGateway } from "../actions";
 import type { Declaration, RefusedSender, Sender } from "../api";
 import { Act, Pending, Progress } from "../components/act";
-import { NodeForms } from "../components/menu";
 import { Setup } from "../components/setup";
 import { type Column, Table } from "../components/table";
 import { ago, exact, NONE, parseTime } from "../format";
@@ -18,7 +17,7 @@ export function SendersPage({ store }: { store: Store }) {
   return (
     <>
       <section aria-labelledby="title">
-        <header class="bar"><h1 id="title">Senders</h1><NodeForms here="Senders" /></header>
+        <header class="bar"><h1 id="title">Senders</h1></header>
         <Pending what="The senders" state={got.state} problem={got.problem} has={got.body !== undefined}>
           {!got.body?.items?.length && <p class="none">No telemetry has arrived.</p>}
         </Pending>

@@ -1,5 +1,4 @@
-// Traces: a search, what it found as points and as a table, and one trace as a
-// waterfall with its attributes.
+// One trace as a waterfall with its attributes.
 
 import { Fragment } from "preact";
 import { useMemo, useState } from "preact/hooks";
@@ -8,91 +7,12 @@ import type { JaegerTag } from "../jaeger";
 import { Pending } from "../components/act";
 import { Fact, Facts } from "../components/facts";
 import { Shape, Time } from "../components/marks";
-import { RequestForms } from "../components/menu";
-import { Scatter } from "../components/scatter";
-import { type Column, Table } from "../components/table";
-import { WindowPicker } from "../components/window";
 import { exact, plural, seconds } from "../format";
 import { navigate } from "../navigate";
-import { hidesManager, MANAGER_SERVICE, operationsPath, parseTraceSearch, servicesPath, tracePath, traceRequestsPath, tracesPath } from "../resources";
-import { backendHref, endpointHref, nodeHref, requestsHref, traceHref, withKeys } from "../routes";
+import { tracePath, traceRequestsPath } from "../resources";
+import { backendHref, consumerHref, endpointHref, nodeHref, requestsHref, withKeys } from "../routes";
 import { managerNow, type Store, useData, useStore } from "../store";
 import { type SpanRow, tagOf, type TraceView, viewTrace } from "../trace";
-
-export function TracesPage({ store }: { store: Store }) {
-  const query = useStore(store, (s) => s.route.query);
-  const search = parseTraceSearch(query);
-  const services = useData(store, servicesPath);
-  const operations = useData(store, search.service ? operationsPath(search.service) : undefined);
-  const found = useData(store, tracesPath(query));
-  const now = managerNow(store.state, Date.now());
-  const traces = useMemo(() => (found.body?.data ?? []).map(viewTrace), [found.body]);
-  const warning = found.body?.data?.flatMap((t) => t.warnings ?? [])[0];
-  const sort = query.get("sort") ?? "";
-  const submit = (e: SubmitEvent): void => {
-    e.preventDefault();
-    const form = new FormData(e.currentTarget as HTMLFormElement);
-    const value = (k: string): string => String(form.get(k) ?? "").trim();
-    const to = withKeys(query, { service: value("service"), operation: value("operation"), tags: value("tags"), min: value("min"), max: value("max"), limit: value("limit") === "50" ? "" : value("limit") });
-    if (to === (location.search === "" ? "" : location.search)) store.readAgain();
-    else navigate(store, to);
-  };
-  return (
-    <section aria-labelledby="title">
-      <header class="bar">
-        <h1 id="title">Traces</h1>
-        <RequestForms here="Traces" />
-        <WindowPicker store={store} />
-      </header>
-      <form class="panel search" onSubmit={submit} key={query.toString()} data-testid="trace-search">
-        <label>Service
-          <select name="service" value={search.service} onChange={(e) => navigate(store, withKeys(query, { service: e.currentTarget.value, operation: "" }))}>
-            <option value="">any</option>
-            {options(services.body?.data, search.service).map((s) => <option key={s} value={s}>{s}</option>)}
-          </select>
-        </label>
-        <label>Operation
-          <input name="operation" defaultValue={search.operation} list="operations" placeholder="any" size={28} autocomplete="off" spellcheck={false} />
-          <datalist id="operations">{options(operations.body?.data, search.operation).map((s) => <option key={s} value={s} />)}</datalist>
-        </label>
-        <label class="grow">Attributes <input name="tags" value={search.tags} placeholder="http.route=/users/{id} http.response.status_code=500 error=true" spellcheck={false} data-testid="trace-tags" /></label>
-        <label>Longer than <input name="min" value={search.min} placeholder="100ms" size={8} pattern="[0-9.]+(ns|us|µs|ms|s|m)" title="a duration such as 100ms or 1.5s" data-testid="trace-min" /></label>
-        <label>Shorter than <input name="max" value={search.max} placeholder="2s" size={8} pattern="[0-9.]+(ns|us|µs|ms|s|m)" title="a duration such as 100ms or 1.5s" /></label>
-        <label>At most <input name="limit" type="number" min={1} max={500} value={search.limit} /></label>
-        <button type="submit" class="button button-primary" data-testid="trace-find">Find</button>
-        <a class="button button-plain" href={withKeys(query, { tags: "error=true" }) || "/traces"}>Only failed</a>
-      </form>
-      {services.state === "failed" && <p class="problem">The services cannot be read: {services.problem}.</p>}
-      <Pending what="The traces" state={found.state} problem={found.problem} has={found.body !== undefined}>
-        {warning && <p class="note">{warning[0]?.toUpperCase()}{warning.slice(1)}.</p>}
-        {traces.length >= search.limit && <p class="aside">These are the newest {exact(traces.length)} of the window; there are more.</p>}
-        {hidesManager(search) && services.body?.data?.includes(MANAGER_SERVICE) && <p class="aside"><a href={withKeys(query, { service: MANAGER_SERVICE })}>The manager's own traces</a> are not listed.</p>}
-        {traces.length > 0 && <Scatter traces={traces} />}
-        <Table
-          caption="Traces" columns={columns(now)} rows={traces} id={(t) => t.id} testid={(t) => `trace-row-${t.id}`} href={(t) => traceHref(t.id)}
-          sort={sort} onSort={(s) => navigate(store, withKeys(query, { sort: s }), true)} order={(a, b) => b.start - a.start}
-          empty="Nothing found. Choose a longer window, or remove a filter. Gateways keep only a sample of the requests that succeed."
-        />
-      </Pending>
-    </section>
-  );
-}
-
-/** The names known, and the one asked for although it is not. */
-const options = (known: readonly string[] | null | undefined, asked: string): readonly string[] => (asked !== "" && !known?.includes(asked) ? [...(known ?? []), asked] : (known ?? []));
-
-function columns(now: number): Column<TraceView>[] {
-  return [
-    { key: "name", label: "Trace", sort: (t) => t.name, cell: (t) => <><Shape tone={t.errors > 0 ? "bad" : "good"} /> {t.name}</> },
-    { key: "service", label: "Service", sort: (t) => t.service, cell: (t) => t.service },
-    { key: "status", label: "Status", num: true, sort: (t) => Number(t.status), cell: (t) => <span class={Number(t.status) >= 500 ? "tone-bad" : undefined}>{t.status || "–"}</span> },
-    { key: "duration", label: "Duration", num: true, sort: (t) => t.duration, raw: (t) => t.duration, cell: (t) => seconds(t.duration / 1e6) },
-    { key: "spans", label: "Spans", num: true, sort: (t) => t.rows.length, cell: (t) => exact(t.rows.length) },
-    { key: "errors", label: "Failed spans", num: true, sort: (t) => t.errors, cell: (t) => <span class={t.errors > 0 ? "tone-bad" : undefined}>{exact(t.errors)}</span> },
-    { key: "id", label: "Id", minor: true, sort: (t) => t.id, cell: (t) => <code>{t.id.slice(0, 16)}</code> },
-    { key: "start", label: "Started", sort: (t) => t.start, cell: (t) => <Time at={t.start / 1000} now={now} exact /> },
-  ];
-}
 
 const NO_NODES: Node[] = [];
 
@@ -123,6 +43,7 @@ export function TracePage({ store, id }: { store: Store; id: string }) {
           <Fact name="Failed spans">{exact(view.errors)}</Fact>
           <Fact name="Services">{view.services.join(", ")}</Fact>
           <Fact name="ID"><code>{view.id}</code></Fact>
+          {request?.consumer && <Fact name="Consumer"><a href={consumerHref(request.consumer)}><bdi>{request.consumer}</bdi></a></Fact>}
           {request?.client && <Fact name="Client"><a href={requestsHref({ client: request.client })}>{request.client}</a></Fact>}
           {request?.request_id && <Fact name="X-Request-Id"><code>{request.request_id}</code></Fact>}
         </Facts>
@@ -133,7 +54,7 @@ export function TracePage({ store, id }: { store: Store; id: string }) {
         {row && (
           <section class="panel spanbox" aria-labelledby="span-title" data-testid="span-details">
             <h2 id="span-title">{row.span.operationName}</h2>
-            <p class="aside">{row.service}{row.calls && <> calls <a href={backendHref(row.calls)}>{row.calls}</a></>} · {seconds(row.span.duration / 1e6)}, from {seconds((row.span.startTime - view.start) / 1e6)} on</p>
+            <p class="aside">{row.service}{row.calls && <> calls <a href={backendHref(row.calls)}>{row.calls}</a></>} · {seconds(row.span.duration / 1e6)}{row.span.startTime > view.start && `, starting after ${seconds((row.span.startTime - view.start) / 1e6)}`}</p>
             {(row.span.warnings ?? []).map((w) => <p key={w} class="note">{w}</p>)}
             <Tags name="Attributes" tags={row.span.tags} />
             {(row.span.logs ?? []).map((l, i) => <Tags key={i} name={`Event at ${seconds((l.timestamp - view.start) / 1e6)}`} tags={l.fields} />)}

@@ -1,4 +1,4 @@
-// The alerts that fire, the history of alerts and incidents, and the receivers of alerts.
+// The incidents, beside the alerts that fire, the silences and the receivers.
 
 import { useState } from "preact/hooks";
 import { sendTestAlert } from "../actions";
@@ -10,30 +10,33 @@ import { Silences } from "../components/silences";
 import { type Column, Table } from "../components/table";
 import { WindowPicker } from "../components/window";
 import { exact, parseTime, plural } from "../format";
+import { severityOf, TONES } from "../health";
 import { alertsPath } from "../resources";
 import { type Doing, managerNow, type Store, useData } from "../store";
 
-export function AlertsPage({ store }: { store: Store }) {
+export function IncidentsPage({ store }: { store: Store }) {
   const got = useData(store, alertsPath);
   const { firing = [], receivers = [] } = got.body ?? {};
   const now = managerNow(store.state, Date.now());
   return (
     <>
-      <section aria-labelledby="title">
-        <header class="bar"><h1 id="title">Alerts</h1><span class="aside">firing now</span><WindowPicker store={store} /></header>
+      <header class="bar"><h1>Incidents</h1><WindowPicker store={store} /></header>
+      <IncidentHistory store={store} />
+      <section aria-labelledby="alerts-title">
+        <header class="bar"><h2 id="alerts-title">Alerts</h2><span class="aside">firing now</span></header>
         <Pending what="The alerts" state={got.state} problem={got.problem} has={got.body !== undefined}>
           {firing.length === 0 ? <p class="calm">No alerts are firing.</p> : <ul class="attention alerts">{firing.map((a) => <Firing key={JSON.stringify(a.labels)} alert={a} now={now} />)}</ul>}
         </Pending>
       </section>
       <Silences store={store} now={now} />
-      <IncidentHistory store={store} />
       {got.body && <Receivers store={store} receivers={receivers} now={now} />}
     </>
   );
 }
 
-function Firing({ alert: { labels, annotations, since, redundant, silenced_by }, now }: { alert: Alert; now: number }) {
-  const tone = redundant || labels.severity === "info" ? "info" : labels.severity === "critical" ? "bad" : "warn";
+function Firing({ alert, now }: { alert: Alert; now: number }) {
+  const { labels, annotations, since, redundant, silenced_by } = alert;
+  const tone = silenced_by ? "info" : TONES[severityOf(alert)];
   const words = (annotations.description ?? "").split("`"); // commands stand between backticks
   return (
     <li data-testid="alert">

@@ -1,0 +1,139 @@
+// The one table of traffic, by one dimension or by two. A click on a value adds it to the filters.
+
+import { useMemo } from "preact/hooks";
+import type { TrafficRow } from "../api";
+import { change, exact, NONE, parseTime, plural, rate, ratio, seconds } from "../format";
+import { byTone, concerns, toneOf } from "../health";
+import { type Answer, countsCalls, sameRange } from "../question";
+import { trafficHref } from "../routes";
+import type { Search } from "../search";
+import { type Store, useNaming, useStore } from "../store";
+import { type Counts, countsOf, DIMENSIONS, type Line, linesOf, restOf, shareOf } from "../traffic";
+import { useChoices } from "./choices";
+import { useEjections } from "./ejections";
+import { useIncidents } from "./incidents";
+import { Mark, Time } from "./marks";
+import { Matrix } from "./matrix";
+import { arrange, type Column, FEW, Table } from "./table";
+
+/** The figures that every table of traffic has. With before, three of them get their change. */
+export function countColumns<T>(of: (row: T) => Counts, noun: string, before?: (row: T) => Counts): Column<T>[] {
+  type Figure = (c: Counts) => number | null | undefined;
+  const column = (key: string, label: string, figure: Figure, format: (n: number) => string, minor = false): Column<T> => {
+    const raw = (row: T) => figure(of(row));
+    return { key, label, num: true, minor, sort: raw, raw, cell: (row) => (raw(row) ? format(raw(row) ?? 0) : <span class="zero">{raw(row) ?? NONE}</span>) };
+  };
+  const compared = (key: string, label: string, figure: Figure, format: (n: number) => string): Column<T>[] => {
+    if (!before) return [column(key, label, figure, format)];
+    const raw = (row: T) => {
+      const difference = (figure(of(row)) ?? Number.NaN) - (figure(before(row)) ?? Number.NaN);
+      return Number.isNaN(difference) ? null : difference;
+    };
+    const cell = (row: T) => <span class="delta">{change(figure(of(row)), figure(before(row)), format)}</span>;
+    return [column(key, label, figure, format), { key: `${key}_change`, label: `${label} change`, num: true, sort: raw, raw, cell }];
+  };
+  return [
+    ...compared("requests", noun, (c) => c.requests, exact),
+    column("rejected", "Rejected", (c) => c.rejected, exact),
+    ...compared("failed", "Failed", (c) => c.failed, exact),
+    column("share", "Failed share", (c) => shareOf(c, "failed"), ratio),
+    ...(before ? [] : [column("p50", "p50", (c) => c.latency?.p50, seconds, true)]),
+    ...compared("p95", "p95", (c) => c.latency?.p95, seconds),
+    ...(before ? [] : [column("p99", "p99", (c) => c.latency?.p99, seconds, true)]),
+  ];
+}
+
+/** The lines of one table of an answer. A last one has what the total counts beyond them. */
+export function useLines(store: Store, answer: Answer | undefined, table: number, idle?: Partial<TrafficRow>[]): Line[] {
+  const naming = useNaming(store);
+  return useMemo(() => {
+    const [list, by] = [answer?.tables[table], answer?.question.tables[table]];
+    if (!answer || !list || !by) return [];
+    const [rows, before, calls] = [list.rows ?? [], answer.before?.tables[table]?.rows ?? [], countsCalls(answer.question, table)];
+    const lines = linesOf(by, { ...naming, groups: new Set([...rows, ...before, ...(idle ?? [])].map((r) => r.group)).size > 1 }, calls, rows, before, idle);
+    const rest = restOf(countsOf(answer.course.total, calls), lines);
+    if (table > 0 || !sameRange(list, answer.course) || rest.requests < 0 || (rest.requests === 0 && rest.failed <= 0)) return lines;
+    const values = by.map((d) => ({ id: "rest", name: d === "consumer" ? "no verified consumer" : by.length > 1 ? "any" : `unknown ${d}` }));
+    return [...lines, { ...rest, id: "rest", values, row: {}, before: restOf(countsOf(answer.before?.course.total, calls), lines.map((l) => l.before)) }];
+  }, [answer, naming, idle]);
+}
+
+const filterOf = (l: Line): Search => Object.assign({}, ...l.values.map((v) => v.filter));
+const FIELD_NAMES = ["path", "method", "group", "node", "backend", "reason"];
+
+/** A table beside others. */
+export function BriefTable({ store, answer, table }: { store: Store; answer: Answer; table: number }) {
+  const by = answer.question.tables[table]?.[0] ?? "endpoint";
+  return (
+    <section aria-label={`${DIMENSIONS[by]}s`}>
+      <header class="bar"><h2>{DIMENSIONS[by]}s</h2><a href={trafficHref({ ...answer.question.filters, by })}>Open in Traffic</a></header>
+      <Breakdown store={store} answer={answer} table={table} lines={useLines(store, answer, table)} />
+    </section>
+  );
+}
+
+export function Breakdown({ store, answer, table, lines }: { store: Store; answer: Answer; table: number; lines: readonly Line[] }) {
+  const whole = useStore(store, (s) => s.route.page === "traffic");
+  const [choices, incidents, ejections] = [useChoices(store, whole), useIncidents(store), useEjections(store)];
+  const { question } = answer;
+  const [by = [], noun] = [question.tables[table], countsCalls(question, table) ? "Calls" : "Requests"];
+  const href = (filter: Search): string => trafficHref({ ...question.filters, ...filter, compare: question.compare ?? "" });
+  const tone = (filter: Search | undefined) => filter && !filter.status ? toneOf(incidents, (i) => concerns(i, filter)) : undefined;
+  const isEjected = ({ row }: Line): boolean => {
+    const [nodes, node] = [ejections.get(row.backend ?? question.filters.backend ?? ""), row.node ?? question.filters.node];
+    return Boolean((row.backend || row.node) && nodes && (!node || nodes.has(node)));
+  };
+  const names = by.map((d, i): Column<Line> => ({
+    key: d, label: DIMENSIONS[d], sort: (l) => l.values[i]?.name, raw: (l) => l.values[i]?.name,
+    cell: (l) => {
+      const { name, filter } = l.values[i] ?? {};
+      const tag = i === by.length - 1 && (l.row.new ? "new" : isEjected(l) && "ejected");
+      return filter ? <><Mark tone={tone(filter)} /><bdi title={name}>{name}</bdi>{tag && <span class="tag">{tag}</span>}</> : <em>{name}</em>;
+    },
+  }));
+  const columns = [...names, ...countColumns((l: Line) => l, noun, answer.before && ((l) => l.before))];
+  if (!answer.before) {
+    columns.splice(by.length + 1, 0, { ...RATE, least: by.length > 1 || by[0] === "consumer" });
+    columns.push({ key: "why", label: by.includes("reason") ? "Details" : "Main reason", sort: (l) => l.row.reasons?.[0]?.text, cell: (l) => <Why line={l} href={href} named={by.includes("reason")} /> });
+  }
+  if (by.join() === "consumer" || (question.idle && lines.some((l) => l.requests === 0))) columns.push(LAST_REQUEST);
+  const fields = ({ row, values }: Line) => ({
+    name: values.map((v) => v.name), path: row.route ?? "", method: row.method ?? "", group: row.group ?? "", backend: row.backend ?? "",
+    node: [row.node ?? "", values[by.indexOf("node")]?.name ?? ""], reason: (row.reasons ?? []).flatMap((r) => [r.reason, r.text]),
+  });
+  const tones = new Map(lines.map((l) => [l, tone(l.values[0]?.filter)]));
+  const order = (a: Line, b: Line): number => Number(a.id === "rest") - Number(b.id === "rest") || byTone(tones.get(a), tones.get(b)) || b.requests - a.requests;
+  const shown = { ...choices, columns, rows: lines, order, ...(whole || lines.length > FEW ? { fields, fieldNames: FIELD_NAMES } : {}) };
+  const link = (l: Line): string => (l.values.some((v) => v.filter) ? href(filterOf(l)) : "");
+  return (
+    <>
+      {by.length > 1 && <Matrix store={store} lines={arrange(shown).filter((l) => l.id !== "rest")} noun={noun} href={href} tone={tone} isEjected={isEjected} />}
+      <Table
+        {...shown} caption={`${noun} by ${by.join(" and ")}`} brief={!whole} id={(l) => l.id} href={link} empty={`No ${by[0]} matches in this range.`}
+        testid={(l) => `${by.join("-")}-row-${l.values.map((v) => v.id).join("-")}`}
+      />
+    </>
+  );
+}
+
+const RATE: Column<Line> = {
+  key: "rate", label: "Rate", num: true, minor: true, sort: (l) => l.requests, raw: (l) => l.requests && l.row.requests_per_second, cell: (l) => rate(l.requests ? l.row.requests_per_second : null),
+};
+
+const LAST_REQUEST: Column<Line> = {
+  key: "last", label: "Last request", title: "An endpoint's time is rounded down, for old ones to the day in UTC.", num: true,
+  sort: (l) => parseTime(l.row.last_request) ?? (l.requests > 0 ? Number.MAX_VALUE : 0),
+  cell: (l) => (l.row.last_request ? <Time at={parseTime(l.row.last_request)} now={Date.now()} /> : l.requests > 0 ? <span class="zero">in this range</span> : "none stored"),
+};
+
+/** A line's most frequent reason. If the line is named after it, this says where it occurred. */
+function Why({ line, href, named }: { line: Line; href: (filter: Search) => string; named: boolean }) {
+  const [top, ...others] = line.row.reasons ?? [];
+  if (!top) return <span class="zero">{NONE}</span>;
+  if (named) {
+    const where = [top.status && `status ${top.status}`, top.node_count && plural(top.node_count, "node"), top.derived && "derived from the status"];
+    return <span class="aside">{[...where, ...(top.backends ?? []).slice(0, 2)].filter(Boolean).join(" · ")}</span>;
+  }
+  const more = others.length > 0 && <span class="aside" title={others.map((r) => r.text).join(", ")}>&nbsp;+{others.length}</span>;
+  return <><a href={href({ ...filterOf(line), reason: top.reason })}>{top.text}</a>{more}</>;
+}

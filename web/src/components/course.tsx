@@ -1,0 +1,102 @@
+// The traffic of a view over time: its tiles, its charts, and what is different in a selected time.
+
+import type { ComponentChildren } from "preact";
+import { useMemo, useRef } from "preact/hooks";
+import { mayReadRequests } from "../access";
+import type { TrafficList } from "../api";
+import { exemplarsNeed } from "../exemplars";
+import { asDuration, between, change, exact, parseTime, plural, rate, ratio, seconds, when } from "../format";
+import { concerns, periodOf } from "../health";
+import { navigate } from "../navigate";
+import { type Answer, answerNeed, countsCalls, type Question, questionOf } from "../question";
+import { remoteNotice } from "../remote";
+import type { Loaded } from "../resources";
+import { lengthOf, requestsHref, selectionOf, withKey, withoutZoom } from "../routes";
+import type { Search } from "../search";
+import { type Store, useData, useStore } from "../store";
+import { type Counts, countsOf, NO_CALLS, rangeOf, shareOf, stepsOf } from "../traffic";
+import { Pending } from "./act";
+import { Charts } from "./charts";
+import { Differences } from "./differences";
+import { useIncidents } from "./incidents";
+
+/** The answer to a view's question. The last one stays while the next is loading, so that nothing jumps. */
+export function useAnswer(store: Store, question?: Question): Loaded<Answer> {
+  const route = useStore(store, (s) => s.route);
+  const got = useData(store, answerNeed(question ?? questionOf(route)).path);
+  const last = useRef(got.body);
+  if (got.state !== "loading") last.current = got.body;
+  return { ...got, body: last.current };
+}
+
+export function Course({ store, got }: { store: Store; got: Loaded<Answer> }) {
+  const notice = useStore(store, (s) => remoteNotice(s.overview?.cluster.remotes, Date.now()));
+  return (
+    <div class="course" aria-busy={got.state === "loading"}>
+      {notice && <p class="problem" role="status">{notice}</p>}
+      <Pending what="The traffic" state={got.state} problem={got.problem} has={got.body !== undefined}>
+        {got.body && <Drawn store={store} answer={got.body} />}
+      </Pending>
+    </div>
+  );
+}
+
+export function Incomplete({ list }: { list: TrafficList | undefined }) {
+  const since = parseTime(list?.incomplete_since);
+  if (since === undefined) return null;
+  return <p class="note" role="status" data-testid="incomplete"><strong>Counts since {when(since, Date.now(), true)} are incomplete.</strong> This manager has not received all of that telemetry.</p>;
+}
+
+function Drawn({ store, answer }: { store: Store; answer: Answer }) {
+  const query = useStore(store, (s) => s.route.query);
+  const { question, course } = answer;
+  const [calls, selected] = [countsCalls(question), selectionOf(query)];
+  const { now, before } = useMemo(() => {
+    const drawn = (list: TrafficList) => ({ steps: stepsOf(list, undefined, calls), total: countsOf(list.total, calls) });
+    return { now: drawn(course), before: answer.before && drawn(answer.before.course) };
+  }, [answer]);
+  const exemplars = useData(store, exemplarsNeed(question, () => []).path).body?.points;
+  const periods = useIncidents(store, true).filter((i) => i.requests && concerns(i, question.filters)).map(periodOf);
+  const stopped = calls ? (course.total?.reasons ?? []).filter((r) => NO_CALLS.includes(r.reason)) : [];
+  const then = answer.before && rangeOf(answer.before.course);
+  return (
+    <>
+      <Incomplete list={course} />
+      <Tiles store={store} answer={answer} total={now.total} before={before?.total} />
+      {then && <p class="aside" data-testid="compared">Compared with {between(then.from * 1000, then.to * 1000, Date.now())}{before?.total.requests === 0 && ", of which no traffic is stored"}.</p>}
+      {stopped.length > 0 && <p class="aside">Not among these calls: {stopped.map((r) => `${plural(r.count, "attempt")} (${r.text})`).join(", ")}.</p>}
+      <Charts
+        store={store} title={calls ? "Calls to backends" : "Traffic"} noun={calls ? "Calls" : "Requests"} {...now} before={before} exemplars={exemplars} periods={periods} selected={selected}
+        onSelect={(from, to) => navigate(store, withKey(query, "select", `${from}-${to}`), selected !== undefined)} onReset={() => navigate(store, withoutZoom(query), true)}
+      />
+      {selected && <Differences store={store} question={question} selected={selected} />}
+    </>
+  );
+}
+
+/** Each tile leads to its requests. */
+function Tiles({ store, answer: { question, course }, total, before }: { store: Store; answer: Answer; total: Counts; before: Counts | undefined }) {
+  const linked = useStore(store, (s) => mayReadRequests(s.me));
+  const tile = (id: string, name: ComponentChildren, of: (c: Counts) => number | undefined, format: typeof seconds, detail: string, search: Search, link: string) => (
+    <div class="panel">
+      <dt>{name}</dt>
+      <dd><strong data-testid={`tile-${id}`} data-value={of(total)}>{format(of(total))}</strong> {before && <span class="delta" title={`before: ${format(of(before))}`}>{change(of(total), of(before), format)}</span>}</dd>
+      <dd class="aside" title={detail}>{detail}</dd>
+      {linked && Boolean(of(total)) && <dd class="to"><a href={requestsHref({ ...question.filters, ...search }, question.window)} data-testid={`requests-${id}`}>{link}</a></dd>}
+    </div>
+  );
+  const count = (n: number | null | undefined): string => exact(n ?? 0);
+  const unserved = (kind: "rejected" | "failed", name: string) => {
+    const detail = [ratio(shareOf(total, kind)), course.total?.reasons?.find((r) => r.kind === kind)?.text].filter(Boolean).join(" · ");
+    return tile(kind, <><span class={`swatch swatch-${kind}`} />{name}</>, (c) => c[kind], count, total[kind] > 0 ? detail : "none", { kind }, `List ${kind}`);
+  };
+  const { p50, p95 = 0, p99 } = total.latency ?? {};
+  return (
+    <dl class="tiles">
+      {tile("requests", countsCalls(question) ? "Calls" : "Requests", (c) => c.requests, count, `${rate(total.requests / lengthOf(rangeOf(course)))} · ${exact(Math.max(0, total.served))} served`, {}, "List requests")}
+      {unserved("rejected", "Rejected")}
+      {unserved("failed", "Failed")}
+      {tile("p95", "Latency, p95", (c) => c.latency?.p95, seconds, `p50 ${seconds(p50)} · p99 ${seconds(p99)}`, { min: asDuration(p95) }, "List slower")}
+    </dl>
+  );
+}

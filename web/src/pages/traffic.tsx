@@ -1,0 +1,90 @@
+// All traffic in one view: filters, tiles, charts, and a table that is grouped by choice.
+
+import { useMemo } from "preact/hooks";
+import { mayReadConsumers } from "../access";
+import { Breakdown, useLines } from "../components/breakdown";
+import { Choice, Select } from "../components/choices";
+import { ConsumerCard, UsageExports } from "../components/consumer";
+import { Course, useAnswer } from "../components/course";
+import { EjectionNote } from "../components/ejections";
+import { EndpointCard } from "../components/endpoint";
+import { Filters } from "../components/filters";
+import { NodeCard } from "../components/fleet";
+import { Concerns } from "../components/incidents";
+import { NoAccess } from "../components/noaccess";
+import { WindowPicker } from "../components/window";
+import { between, exact } from "../format";
+import { concerns } from "../health";
+import { type Answer, COMPARISONS, hasConsumers, type Question, questionOf, sameRange } from "../question";
+import { configuredNeed, type Loaded } from "../resources";
+import { type Store, useData, useStore } from "../store";
+import { type Dimension, DIMENSIONS, type Line, rangeOf } from "../traffic";
+
+export function TrafficPage({ store }: { store: Store }) {
+  const question = questionOf(useStore(store, (s) => s.route));
+  const me = useStore(store, (s) => s.me);
+  const got = useAnswer(store);
+  const { filters: f, compare = "" } = question;
+  return (
+    <>
+      <section aria-labelledby="title">
+        <header class="bar"><h1 id="title">Traffic</h1><WindowPicker store={store} shown={got.body && rangeOf(got.body.course)} /></header>
+        <Filters store={store} search={f} hint="Filter by endpoint, consumer, backend, node, reason, status or revision">
+          <Select store={store} label="Compare with" name="compare" chosen={compare} options={{ "": "nothing", ...COMPARISONS }} />
+        </Filters>
+        {f.node && <NodeCard store={store} id={f.node} />}
+        {f.route && <EndpointCard store={store} question={question} />}
+        {f.consumer && mayReadConsumers(me, f.group) && <ConsumerCard store={store} name={f.consumer} />}
+        {f.backend && <EjectionNote store={store} backend={f.backend} />}
+        {(f.node || f.route || f.consumer || f.backend) && <Concerns store={store} keep={(i) => concerns(i, f)} />}
+      </section>
+      {me && hasConsumers(question) && !mayReadConsumers(me, f.group) ? <NoAccess me={me} to="consumers" /> : <Course store={store} got={got} />}
+      <Grouped store={store} question={question} got={got} />
+    </>
+  );
+}
+
+/** The parts of a table that can be shown alone, by the key show. */
+const PARTS: Record<string, { label: string; keep: (l: Line) => boolean }> = {
+  failing: { label: "Failed or rejected", keep: (l) => l.served < l.requests },
+  new: { label: "New", keep: (l) => l.row.new === true },
+  quiet: { label: "Without requests", keep: (l) => l.requests === 0 },
+};
+
+function Grouped({ store, question, got: { body: answer, state } }: { store: Store; question: Question; got: Loaded<Answer> }) {
+  const show = useStore(store, (s) => s.route.query.get("show") ?? "");
+  const configured = useData(store, configuredNeed(answer?.question ?? question, store.state.me)?.path).body;
+  const all = useLines(store, answer, 0, configured);
+  const lines = useMemo(() => all.filter(PARTS[show]?.keep ?? Boolean), [all, show]);
+  const [{ filters: f }, by = []] = [question, question.tables[0]];
+  // Consumers are not counted by backend.
+  const fits = (d: Dimension, beside?: Dimension): boolean =>
+    d === "consumer" ? mayReadConsumers(store.state.me, f.group) && !f.backend && beside !== "backend" : d !== "backend" || (!f.consumer && beside !== "consumer");
+  const dimensions = Object.keys(DIMENSIONS) as Dimension[];
+  const firsts = dimensions.filter((d) => fits(d)).map((d) => [d, DIMENSIONS[d]]);
+  const seconds = dimensions.filter((d) => d !== by[0] && fits(d, by[0])).map((d) => [`${by[0]},${d}`, d]);
+  const parts = Object.entries(PARTS).filter(([key, p]) => key === show || all.some(p.keep) || (key === "quiet" && question.idle));
+  return (
+    <section class="grouped" aria-label="Table" aria-busy={state === "loading"}>
+      <div class="row">
+        <h2>Group by</h2>
+        <Choice store={store} label="Group by" name="by" chosen={by[0] ?? ""} options={Object.fromEntries(firsts)} also={{ show: "", q: "" }} />
+        <Select store={store} label="and" name="by" chosen={by.join()} options={Object.fromEntries([[by[0], "nothing"], ...seconds])} also={{ show: "" }} />
+        <span class="apart">
+          <Select store={store} label="Show" name="show" chosen={PARTS[show] ? show : ""} options={Object.fromEntries([["", `All (${exact(all.length)})`], ...parts.map(([key, p]) => [key, `${p.label} (${exact(all.filter(p.keep).length)})`])])} />
+        </span>
+      </div>
+      {answer && <Breakdown store={store} answer={answer} table={0} lines={lines} />}
+      {answer && limitsOf(answer, all).map((text) => <p key={text} class="aside">{text}</p>)}
+      {answer && hasConsumers(answer.question) && <UsageExports question={answer.question} />}
+    </section>
+  );
+}
+
+/** What the manager could not tell apart, and why a table may not add up. */
+function limitsOf({ course, tables: [table = course] }: Answer, lines: readonly Line[]): string[] {
+  const texts = [...(course.unsplit ?? []), ...(table.unsplit ?? [])].filter((u) => u.what !== "consumer").map((u) => u.text);
+  if (!sameRange(course, table)) texts.push(`The table covers ${between(Date.parse(table.since), Date.parse(table.until), Date.now())}, because its counts are kept in other steps.`);
+  if (new Set(lines.map((l) => l.row.group?.startsWith("proxy:") ?? false)).size > 1) texts.push("The tiles leave out proxies, because the gateways behind them count the same requests.");
+  return [...new Set(texts)];
+}
