@@ -48,7 +48,7 @@ func (a API) Feature() feature.Feature {
 		Handler: feature.OK(a.getTraffic),
 	}, {
 		Pattern: "GET /v1/traffic/differences", Role: access.Viewer,
-		ID: "getTrafficDifferences", Tag: "traffic", Summary: "Explain how a time range differs from the time before it",
+		ID: "getTrafficDifferences", Tag: "traffic", Summary: "Explain how a time range differs from the time before it", Command: spec.NoCommand,
 		Details: "Consumers are named only to callers with the rights of GET /v1/consumers.",
 		Params:  filters,
 		Handler: feature.OK(a.getDifferences),
