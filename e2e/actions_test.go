@@ -35,21 +35,21 @@ func clickActions(p *tab, c *cluster, b *backends, ids map[string]string) {
 
 	// A node: drain asks with numbers, shows how it goes, and is taken back.
 	nodePage("gw-1")
-	p.click("drain")
+	p.act("drain")
 	p.wait("the question is there", `document.querySelector('dialog[open]') !== null`)
 	p.do(chromedp.KeyEvent("\x1b")) // Escape
 	p.wait("Escape closes it", `document.querySelector('dialog[open]') === null`)
-	p.click("drain")
+	p.act("drain")
 	p.wait("the question is there again", `document.querySelector('dialog[open]') !== null`)
 	// A browser tells of a close a moment later: who asks again before that is asked.
 	eval[bool](p, `(() => { document.querySelector('dialog[open]').close(); document.querySelector('[data-testid="drain"]').click(); return true; })()`)
 	p.confirm("move to 2 nodes")
 	testkit.WaitFor(t, "gw-1 drains", func() error { return draining("gw-1") })
 	p.wait("the page shows it", shows("node-actions", "Draining"))
-	p.click("undrain")
+	p.act("undrain")
 	p.confirm("becomes ready")
 	p.wait("it serves again", `document.querySelector('[data-testid="drain"]') !== null`)
-	p.click("restart")
+	p.act("restart")
 	p.confirm("takes over the sockets")
 	p.wait("the restart is reported", shows("node-actions", "finished restarting"))
 	p.calm("actions of a node")
@@ -59,11 +59,11 @@ func clickActions(p *tab, c *cluster, b *backends, ids map[string]string) {
 
 	// Forgetting and barring end on the list of nodes.
 	nodePage("gw-3")
-	p.click("revoke")
+	p.act("revoke")
 	p.confirm("permanently")
 	p.wait("the list is there", `location.pathname === '/nodes' && document.querySelectorAll('[data-testid^="node-row-n-"]').length === 2`)
 	nodePage("gw-2")
-	p.click("forget")
+	p.act("forget")
 	p.confirm("can enroll again")
 	p.wait("the list is there", `location.pathname === '/nodes'`)
 	testkit.WaitFor(t, "gw-2 is forgotten", func() error {
@@ -131,7 +131,7 @@ func uploadAndRollOut(p *tab, c *cluster, b *backends) {
 	p.click("resume")
 	p.confirm("continues from step 1")
 	state(api.RolloutRunning)
-	p.wait("the gate's evidence is drawn", `document.querySelector('[data-testid="evidence-errors"] canvas') !== null && document.querySelectorAll('[data-testid="comparisons"] tbody tr').length > 0`)
+	p.wait("the gate's evidence is drawn", `document.querySelector('[data-testid="evidence-failed"] canvas') !== null && document.querySelectorAll('[data-testid="comparisons"] tbody tr').length > 0`)
 	p.accessible("a rollout under way")
 	p.click("promote")
 	p.confirm("skips the step's gate")
@@ -154,7 +154,7 @@ func uploadAndRollOut(p *tab, c *cluster, b *backends) {
 	}
 	p.open(c.base + "/config/default")
 	p.wait("3 is desired", shows("group-desired", "revision 3"))
-	p.click("rollback")
+	p.act("rollback")
 	p.confirm("3 nodes")
 	p.wait("the rollout's page is there", `location.pathname.startsWith('/rollouts/')`)
 	state(api.RolloutCompleted)
@@ -162,7 +162,7 @@ func uploadAndRollOut(p *tab, c *cluster, b *backends) {
 		t.Errorf("rolled back to %d; want 1", r.To)
 	}
 	p.open(c.base + "/config/default")
-	p.click("restart-group")
+	p.act("restart-group")
 	p.confirm("one at a time")
 	p.wait("the restart's page is there", `location.pathname.startsWith('/rollouts/') && document.querySelector('h1').textContent.includes('Restart')`)
 	p.click("abort") // it need not be waited for

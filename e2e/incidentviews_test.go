@@ -34,14 +34,14 @@ func followIncident(p *tab, c *cluster, b *backends, began time.Time) {
 		return len(must(c.client.Requests(p.t.Context(), api.RequestQuery{RequestID: "ticket-4711"})).Items) > 0
 	})
 	p.open(c.base + "/requests")
-	p.typeInto("request-search", "ticket-4711")
-	p.click("request-find")
+	p.typeInto("search", "ticket-4711")
+	p.click("find")
 	p.wait("the request is found by its id", `(rows => rows.length === 1 && rows[0].textContent.includes('/gone/quoted'))(document.querySelectorAll('tbody tr'))`)
 
 	window := fmt.Sprintf("?from=%d&to=%d", began.Add(-time.Minute).Unix(), time.Now().Unix())
 	p.open(c.base + "/" + window)
 	p.wait("the past has its incident and its figures", shows("past-sentence", cause)+" && "+shows("incidents", cause)+" && "+shows("endpoint-row-"+endpoint, cause))
 	p.clickOn(testid("endpoint-row-"+endpoint) + " a")
-	p.wait("the endpoint's page keeps the window", shows("reasons", cause)+fmt.Sprintf(" && location.search.endsWith(%q)", "&"+window[1:]))
+	p.wait("the endpoint's traffic keeps the window", shows("reason-row-connection_refused", cause)+fmt.Sprintf(" && location.search.endsWith(%q)", "&"+window[1:]))
 	p.calm("the way to the cause")
 }

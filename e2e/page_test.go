@@ -66,7 +66,7 @@ func checkPage(t *testing.T, c *cluster, b *backends) {
 			return err
 		}
 		for _, n := range nodes {
-			sel := fmt.Sprintf(`[data-testid="node-row-%s"] [data-col="requests_total"]`, n.ID)
+			sel := fmt.Sprintf(`[data-testid="node-row-%s"] [data-col="requests"]`, n.ID)
 			got, err := raw(sel)
 			if err != nil {
 				return err
@@ -82,7 +82,7 @@ func checkPage(t *testing.T, c *cluster, b *backends) {
 		byID := map[binnacle.BackendID]*api.Activity{}
 		for _, x := range list {
 			byID[x.ID] = x.Activity
-			got, err := raw(fmt.Sprintf(`[data-testid="backend-row-%s"] [data-col="requests_total"]`, x.ID))
+			got, err := raw(fmt.Sprintf(`[data-testid="backend-row-%s"] [data-col="requests"]`, x.ID))
 			if err != nil {
 				return err
 			}
@@ -99,14 +99,14 @@ func checkPage(t *testing.T, c *cluster, b *backends) {
 		if err != nil {
 			return err
 		}
-		got, err := raw(`[data-testid="cluster-requests-total"]`)
+		got, err := raw(`[data-testid="tile-requests"]`)
 		if err == nil && uint64(got) != cl.Activity.RequestsTotal {
 			err = fmt.Errorf("the page says %v requests in all, the API %d", got, cl.Activity.RequestsTotal)
 		}
 		return err
 	})
-	visible(`[data-testid="chart-rps"] canvas`)
-	visible(`[data-testid="chart-errors"] canvas`)
+	visible(`[data-testid="chart-requests"] canvas`)
+	visible(`[data-testid="chart-failed"] canvas`)
 	visible(`[data-testid="chart-latency"] canvas`)
 	sentence, err := chromedp.Run(ctx, chromedp.Text(`[data-testid="sentence"]`))
 	if err != nil {

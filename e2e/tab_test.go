@@ -66,7 +66,7 @@ func newTab(t *testing.T, browser context.Context, c *cluster) *tab {
 const isLive = `document.querySelector('[data-testid="link"]')?.textContent === 'live' && document.querySelector('main h1, main [data-testid="sentence"]') !== null`
 
 // settled is true when the view waits for nothing any more.
-const settled = isLive + ` && document.querySelector('main .waiting') === null`
+const settled = isLive + ` && document.querySelector('main .waiting, main [aria-busy="true"]') === null`
 
 func (p *tab) do(steps ...chromedp.Action[chromedp.Void]) {
 	p.t.Helper()
@@ -137,6 +137,13 @@ func shows(id, want string) string {
 func (p *tab) click(id string) {
 	p.t.Helper()
 	p.clickOn(testid(id))
+}
+
+// act opens the view's menu of actions, and clicks one of them.
+func (p *tab) act(id string) {
+	p.t.Helper()
+	p.clickOn("details:not([open]) > " + testid("actions"))
+	p.click(id)
 }
 
 // clickOn waits until an element is enabled, visible and not covered, and clicks its center.

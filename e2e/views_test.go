@@ -70,7 +70,7 @@ func TestViews(t *testing.T) {
 
 	browser := chromium.Start(t)
 	p := newTab(t, browser, c)
-	p.wait("the store has a history", `document.querySelectorAll('.exemplar').length > 0 && document.querySelector('[data-testid="cluster-p99"]').dataset.value > 0`)
+	p.wait("the store has a history", `document.querySelectorAll('.exemplar').length > 0 && document.querySelector('[data-testid="tile-p95"]').dataset.value > 0`)
 	p.calm("the first view")
 	p.open("about:blank") // a live view takes CPU time from the other tabs
 	// The manager notices this incident while the views are checked.
@@ -199,7 +199,7 @@ const overhang = `new Promise(done => {
 	look();
 })`
 
-// checkViews looks at every view in both themes at three widths: what axe says,
+// checkViews looks at every view in both themes and at three widths: what axe says,
 // what stands out sideways, what became markup, what the browser complains of.
 func checkViews(p *tab, c *cluster, b *backends, ids map[string]string, rollout string) {
 	at := func(parts ...string) string {
@@ -214,20 +214,19 @@ func checkViews(p *tab, c *cluster, b *backends, ids map[string]string, rollout 
 		shows string
 	}{
 		{"/", `document.querySelectorAll('[data-testid^="chart-"] canvas').length === 3 && document.querySelectorAll('.exemplar').length > 0`},
-		{"/?w=1h", `document.querySelector('[data-testid="incidents"] :is(.incidents, .calm)') !== null`},
-		{"/endpoints", shows("endpoint-row-GET /failing/{id}", "backend returned an error status")},
-		{"/endpoint?method=GET&route=/failing/{id}", `document.querySelector('[data-testid^="request-row-"]') !== null && ` + shows("statuses", "500")},
+		{"/endpoints?compare=previous", shows("endpoint-row-GET /failing/{id}", "+")},
+		{"/endpoint?method=GET&route=/failing/{id}", shows("reason-row-backend_status", "status 500")},
 		{"/requests", `document.querySelectorAll('[data-testid^="request-row-"]').length > 3`},
 		{"/clients", shows("Busiest", "127.0.0.1")},
 		{"/objectives", `document.body.textContent.includes('No node reports an objective')`},
-		{"/consumers", `document.body.textContent.includes('No consumer called')`},
+		{"/consumers", shows("consumer-row-rest", "no verified consumer")},
 		{"/nodes", `document.querySelectorAll('[data-testid^="node-row-"]').length === 4 && document.querySelector('.spark') !== null`},
 		{at("nodes", ids["gw-1"]), `document.querySelector('[data-testid="ribbon"]') !== null && ` + shows("lease", "expires in 4")},
 		{at("nodes", hostile), shows("unmanaged", "krakend.json")},
 		{"/backends", `document.querySelectorAll('[data-testid^="backend-row-"]').length >= 4`},
-		{at("backends", hostOf(b.failing.URL)), `document.querySelectorAll('[data-testid^="cell-row-"]').length === 3`},
-		{at("backends", hostile), `document.querySelector('h1').textContent.includes('<img src=x')`},
-		{"/matrix", shows("findings", "connection refused") + ` && document.querySelector("td.shade-bad") !== null`},
+		{at("backends", hostOf(b.failing.URL)), `document.querySelectorAll('[data-testid^="node-row-"]').length === 3`},
+		{at("backends", hostile), shows("filter-backend", "<img src=x")},
+		{"/matrix", `document.querySelector("td.shade-bad") !== null`},
 		{"/config", `document.querySelector('[data-testid="group-row-default"]') !== null`},
 		{"/config/default?rollout=2&w=1h", `document.querySelectorAll('[data-testid^="revision-row-"]').length === 2 && ` + shows("rollout-form", "Roll out revision 2")},
 		{"/config/default/upload", `document.querySelector('[data-testid="config-text"]') !== null`},
@@ -252,17 +251,15 @@ func checkViews(p *tab, c *cluster, b *backends, ids map[string]string, rollout 
 			p.wait(view.path+" is drawn", settled+` && (`+view.shows+`)`)
 		}
 		p.accessible(view.path + ", light")
+		p.theme("dark") // The themes differ only in colors.
 		for _, width := range []int64{1280, 390, 2560} {
-			for _, theme := range []string{"light", "dark"} {
-				p.theme(theme)
-				p.do(chromedp.EmulateViewport(width, 900))
-				if over := eval[int](p, overhang); over > 0 {
-					wide := eval[string](p, `[...document.querySelectorAll('body *')].filter(e => e.getBoundingClientRect().right > innerWidth + 1).map(e => e.tagName + '.' + e.className).slice(0, 8).join(' ')`)
-					p.t.Errorf("%s at %d px is %d px too wide: %s", view.path, width, over, wide)
-				}
-				if theme == "dark" && width == 390 {
-					p.accessible(view.path + ", dark, on a phone")
-				}
+			p.do(chromedp.EmulateViewport(width, 900))
+			if over := eval[int](p, overhang); over > 0 {
+				wide := eval[string](p, `[...document.querySelectorAll('body *')].filter(e => e.getBoundingClientRect().right > innerWidth + 1).map(e => e.tagName + '.' + e.className).slice(0, 8).join(' ')`)
+				p.t.Errorf("%s at %d px is %d px too wide: %s", view.path, width, over, wide)
+			}
+			if width == 390 {
+				p.accessible(view.path + ", dark, on a phone")
 			}
 		}
 		if n := eval[int](p, `document.querySelectorAll('main img:not([src="/favicon.svg"]), main script, main iframe').length`); n > 0 || eval[bool](p, `window.owned === 1`) {

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -60,21 +59,18 @@ func startAPI(t *testing.T, overview func() api.Overview) *fakeAPI {
 		_ = http.NewResponseController(w).Flush()
 		<-r.Context().Done()
 	})
-	mux.HandleFunc("GET /prometheus/api/v1/query_range", queryRange)
+	mux.HandleFunc("GET /v1/traffic", traffic)
 	mux.HandleFunc("GET /prometheus/api/v1/query", func(w http.ResponseWriter, _ *http.Request) {
 		writeTestJSON(w, map[string]any{"status": "success", "data": map[string]any{"resultType": "vector", "result": []any{}}})
 	})
 	mux.HandleFunc("GET /prometheus/api/v1/query_exemplars", func(w http.ResponseWriter, _ *http.Request) {
-		at := float64(time.Now().Add(-time.Minute).UnixMilli()) / 1000
+		at := float64(time.Now().Add(-2*time.Minute).UnixMilli()) / 1000
 		writeTestJSON(w, map[string]any{"status": "success", "data": []any{map[string]any{
 			"seriesLabels": map[string]string{"http_request_method": "GET", "http_route": hostile},
 			"exemplars":    []any{map[string]any{"labels": map[string]string{"trace_id": "abcd"}, "value": "0.5", "timestamp": at}},
 		}}})
 	})
-	mux.HandleFunc("GET /v1/activity", func(w http.ResponseWriter, r *http.Request) {
-		writeTestJSON(w, api.ActivityList{By: api.ActivityBy(r.URL.Query().Get("by")), Window: 60, Time: time.Now(), Rows: []api.ActivityRow{}})
-	})
-	for _, path := range []string{"/v1/senders", "/v1/traffic", "/v1/incidents", "/v1/nodes/{id}/logs"} {
+	for _, path := range []string{"/v1/senders", "/v1/traffic/differences", "/v1/alerts", "/v1/consumers", "/v1/reasons", "/v1/groups", "/v1/incidents", "/v1/nodes/{id}/logs"} {
 		mux.HandleFunc("GET "+path, func(w http.ResponseWriter, _ *http.Request) { writeTestJSON(w, struct{}{}) })
 	}
 	f.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -149,26 +145,13 @@ func (f *fakeAPI) stream(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// queryRange answers each query with one flat series.
-func queryRange(w http.ResponseWriter, r *http.Request) {
-	q := r.URL.Query()
-	number := func(key string) float64 {
-		v, err := strconv.ParseFloat(q.Get(key), 64)
-		if err != nil {
-			http.Error(w, "no "+key, http.StatusBadRequest)
-		}
-		return v
+// traffic answers each query with one row, in the first step of its range.
+func traffic(w http.ResponseWriter, r *http.Request) {
+	row := api.TrafficRow{
+		Node: "n-1", Backend: "billing.internal:8080", Route: hostile, Requests: 1234567, Latency: &api.Latency{P50: 0.004, P95: 0.02, P99: 0.11},
+		Time: time.Now().Add(-15 * time.Minute).Truncate(time.Minute), Reasons: []api.ReasonCount{{Reason: api.Reason{Reason: "dns", Kind: "failed", Text: hostile}, Count: 321}},
 	}
-	start, end, step := number("start"), number("end"), number("step")
-	metric, value := map[string]string{"outcome": "ok"}, "12.5"
-	if strings.Contains(q.Get("query"), "histogram_quantile") {
-		metric, value = map[string]string{"quantile": "p99"}, "0.25"
-	}
-	var values [][2]any
-	for t := start; t <= end; t += step {
-		values = append(values, [2]any{t, value})
-	}
-	writeTestJSON(w, map[string]any{"status": "success", "data": map[string]any{"resultType": "matrix", "result": []any{map[string]any{"metric": metric, "values": values}}}})
+	writeTestJSON(w, api.TrafficList{By: api.ActivityBy(r.FormValue("by")), Since: row.Time, Until: row.Time.Add(15 * time.Minute), Step: 10, Rows: []api.TrafficRow{row}, Total: &row})
 }
 
 // hostile is a name that must stay text.
@@ -299,9 +282,9 @@ func TestOverviewInBrowser(t *testing.T) {
 		return eval[string](p, fmt.Sprintf(`document.querySelector('[data-testid="%s"] [data-col="%s"]').dataset.value`, row, col))
 	}
 	for _, tt := range []struct{ what, got, want string }{
-		{"requests of the node", value("node-row-n-1", "requests_total"), "1234567"},
-		{"errors of the backend", value("backend-row-billing.internal:8080", "errors"), "321"},
-		{"requests of the cluster", eval[string](p, `document.querySelector('[data-testid="cluster-requests-total"]').dataset.value`), "1234567"},
+		{"requests of the node", value("node-row-n-1", "requests"), "1234567"},
+		{"failed calls of the backend", value("backend-row-billing.internal:8080", "failed"), "321"},
+		{"requests of the cluster", eval[string](p, `document.querySelector('[data-testid="tile-requests"]').dataset.value`), "1234567"},
 		{"the sentence", eval[string](p, `document.querySelector('[data-testid="sentence"]').textContent.split('.')[0]`), "1 of 2 nodes serving"},
 	} {
 		if tt.got != tt.want {
@@ -321,8 +304,8 @@ func TestOverviewInBrowser(t *testing.T) {
 		}
 	})
 
-	t.Run("the cursor reads all charts, a drag zooms, a double click returns", func(t *testing.T) {
-		box := eval[[]float64](p, `(() => { const r = document.querySelector('[data-testid="chart-rps"] .u-over').getBoundingClientRect(); return [r.left, r.top, r.width, r.height]; })()`)
+	t.Run("the cursor reads all charts, a drag selects a time to zoom in on, a double click returns", func(t *testing.T) {
+		box := eval[[]float64](p, `(() => { const r = document.querySelector('[data-testid="chart-requests"] .u-over').getBoundingClientRect(); return [r.left, r.top, r.width, r.height]; })()`)
 		x, y := box[0]+box[2]/2, box[1]+box[3]/2
 		if err := chromedp.Do(p.ctx, chromedp.MouseEvent(chromedp.MouseMoved, x, y)); err != nil {
 			t.Fatal(err)
@@ -331,6 +314,8 @@ func TestOverviewInBrowser(t *testing.T) {
 		if err := chromedp.Do(p.ctx, chromedp.DragAndDropXY(x, y, x+box[2]/4, y)); err != nil {
 			t.Fatal(err)
 		}
+		p.wait("the selection is explained", `document.querySelector('[data-testid="differences"] .parts') !== null`)
+		eval[chromedp.Void](p, `document.querySelector('[data-testid="zoom"]').click(); scrollTo(0, 0)`)
 		p.wait("the zoom is in the URL", `/[?&]from=\d+&to=\d+/.test(location.search)`)
 		if err := chromedp.Do(p.ctx, chromedp.MouseClickXY(x, y, chromedp.ClickCount(1)), chromedp.MouseClickXY(x, y, chromedp.ClickCount(2))); err != nil {
 			t.Fatal(err)
@@ -387,7 +372,7 @@ func TestKeyboard(t *testing.T) {
 	press(kb.Enter)
 	press(kb.Tab)
 	p.wait("what comes next is the view's own", `document.activeElement.matches('main .windows a')`)
-	press(strings.Repeat(kb.Tab, 8))
+	press(strings.Repeat(kb.Tab, 11))
 	p.wait("the filter follows the window of time", `document.activeElement.matches('main input[type="search"]')`)
 	press("gw")
 	p.wait("typing filters, in the URL too", `location.search === '?q=gw' && document.querySelectorAll('[data-testid^="node-row-"]').length === 1`)
@@ -408,16 +393,16 @@ func TestKeyboard(t *testing.T) {
 	p.calm()
 }
 
-// TestMenu opens and closes the administration's menu by keyboard, on a phone.
+// TestMenu opens and closes a node's menu of actions by keyboard, on a phone.
 func TestMenu(t *testing.T) {
-	p := open(t, openBrowser(t), startAPI(t, fleet).URL+"/nodes", 390, 844)
-	p.wait("the role is known", `document.querySelector('.more a[href="/audit"]') !== null`)
-	eval[chromedp.Void](p, `document.querySelector('.more summary').focus()`)
+	p := open(t, openBrowser(t), startAPI(t, fleet).URL+"/nodes/n-1", 390, 844)
+	p.wait("the role is known", `document.querySelector('[data-testid="revoke"]') !== null`)
+	eval[chromedp.Void](p, `document.querySelector('.actions .more summary').focus()`)
 	for _, step := range []struct{ keys, what, then string }{
-		{kb.Enter + kb.Tab, "the first entry has the focus", `document.activeElement.textContent === 'Managers'`},
-		{"", "the menu fits", `(r => r.left >= 0 && r.right <= innerWidth)(document.querySelector('.more div').getBoundingClientRect())`},
-		{kb.Escape, "Escape closes it", `!document.querySelector('.more').open && document.activeElement.matches('summary')`},
-		{kb.Enter + strings.Repeat(kb.Tab, 5), "leaving closes it", `!document.querySelector('.more').open && !document.activeElement.closest('.more')`},
+		{kb.Enter + kb.Tab, "the first entry has the focus", `document.activeElement.dataset.testid === 'drain'`},
+		{"", "the menu fits", `(r => r.left >= 0 && r.right <= innerWidth)(document.querySelector('.actions .more div').getBoundingClientRect())`},
+		{kb.Escape, "Escape closes it", `!document.querySelector('.actions .more').open && document.activeElement.matches('summary')`},
+		{kb.Enter + strings.Repeat(kb.Tab, 5), "leaving closes it", `!document.querySelector('.actions .more').open && !document.activeElement.closest('.more')`},
 	} {
 		if err := chromedp.Do(p.ctx, chromedp.KeyEvent(step.keys)); err != nil {
 			t.Fatal(err)

@@ -176,20 +176,21 @@ function makeOverview(sceneName, scene, started) {
   };
 }
 
-/** Rows of /v1/traffic from the last minute, whatever the range. Each backend has one endpoint. */
-function makeTraffic({ cluster, nodes, backends }, params) {
-  const row = (keys, a) => {
-    const reasons = a?.errors ? [{ reason: "connection_refused", kind: "failed", text: "connection refused", count: a.errors, node_count: 3 }] : [];
-    return a ? [{ ...keys, ...a, failures: a.errors, reasons, statuses: { 200: a.requests - a.errors, 500: a.errors } }] : [];
-  };
-  const rows = {
-    cluster: () => row({}, cluster.activity),
-    node: () => nodes.flatMap((n) => row({ node: n.id }, n.activity)),
-    backend: () => backends.flatMap((b) => row({ backend: b.id }, b.activity)),
-    endpoint: () => backends.flatMap((b) => row({ method: "GET", route: b.endpoints[0] }, b.activity)),
-    "node,backend": () => backends.flatMap((b) => b.nodes.flatMap((c) => row({ node: c.node, backend: b.id }, c.activity))),
-  }[params.get("by")]?.() ?? [];
-  return rows.filter((r) => ["node", "backend", "route"].every((key) => !params.get(key) || !r[key] || r[key] === params.get(key)));
+/** An answer of /v1/traffic. Each backend has one endpoint, and all rows get equal parts of the total. */
+function makeTraffic(scene, { nodes, backends }, params) {
+  const iso = (t) => new Date(t * 1000).toISOString();
+  const until = Math.floor((Date.parse(params.get("until")) || Date.now()) / 10_000) * 10;
+  const since = params.has("until") ? Date.parse(params.get("since")) / 1000 : until - Number.parseInt(params.get("since"));
+  const step = Number.parseInt(params.get("step") ?? "0");
+  const values = { node: nodes.map((n) => ({ node: n.id })), backend: backends.map((b) => ({ backend: b.id })), endpoint: backends.map((b) => ({ method: "GET", route: b.endpoints[0] })) };
+  const keys = (params.get("by") ?? "").split(",").reduce((all, by) => all.flatMap((k) => (values[by] ?? [{}]).map((v) => ({ ...k, ...v }))), [{}]);
+  const rows = (from, length) => keys.map((key) => {
+    const c = clusterAt(scene, from);
+    const [requests, count] = [c.ok + c.error, c.error].map((rate) => Math.ceil((rate * length) / keys.length));
+    return { ...key, time: iso(from), requests, requests_per_second: requests / length, latency: c, reasons: count ? [{ reason: "connection_refused", kind: "failed", text: "connection refused", count }] : [] };
+  });
+  const steps = Array.from({ length: step ? (until - since) / step : 1 }, (_, i) => rows(since + i * step, step || until - since));
+  return { since: iso(since), until: iso(until), step, rows: steps.flat(), total: rows(since, until - since)[0] };
 }
 
 function makeEvents(scene, started) {
@@ -206,27 +207,6 @@ function makeEvents(scene, started) {
     { id: 8, time: at(203), kind: "rollout.completed", group: "default", actor: "manager", message: "revision 7 is confirmed by all 3 nodes" },
     { id: 9, time: at(75), kind: "node.restarted", group: "default", node: node(2), actor: "admin", message: `${name(2)} was restarted` },
   ];
-}
-
-function matrix(scene, params) {
-  const [start, end, step] = ["start", "end", "step"].map((k) => Number(params.get(k)));
-  const query = params.get("query") ?? "";
-  if (query.includes("failures_total")) return [];
-  const names = query.includes("histogram_quantile") ? ["p50", "p95", "p99"] : ["ok", "client_error", ...(scene.broken ? ["error"] : [])];
-  const label = query.includes("histogram_quantile") ? "quantile" : "outcome";
-  return names.map((name) => {
-    const values = [];
-    for (let t = start; t <= end; t += step) {
-      // A rate is a mean over its range: sample it as one.
-      const n = 6;
-      const range = Math.max(30, 2 * step);
-      let sum = 0;
-      for (let i = 0; i < n; i++) sum += clusterAt(scene, t - (range * i) / n)[name];
-      const missing = t > end - 3600 * 9 && t < end - 3600 * 8.4; // a manager that was away, seen at 24 h
-      if (!missing) values.push([t, String(sum / n)]);
-    }
-    return { metric: { [label]: name }, values };
-  });
 }
 
 /** Makes a handler of node's http: it answers API requests, and returns false for the others. */
@@ -266,7 +246,15 @@ export function makeFake({ scene: sceneName = process.env.SCENE ?? "demo" }) {
       case "/v1/events":
         return json(res, { items: events.filter((e) => e.id > Number(url.searchParams.get("after") ?? 0)) });
       case "/v1/traffic":
-        return json(res, { rows: makeTraffic(makeOverview(sceneName, scene, started), url.searchParams) });
+        if (sceneName === "nohistory") return json(res, { detail: "the store is being repaired" }, 503);
+        return json(res, makeTraffic(scene, makeOverview(sceneName, scene, started), url.searchParams));
+      case "/v1/traffic/differences":
+      case "/v1/alerts":
+      case "/v1/consumers":
+      case "/v1/groups":
+      case "/v1/reasons":
+      case "/prometheus/api/v1/query":
+        return json(res, { items: [] });
       case "/v1/incidents":
         return json(res, { items: makeHealth(scene, [], Date.now()).incidents ?? [] });
       case "/v1/events/stream":
@@ -277,9 +265,6 @@ export function makeFake({ scene: sceneName = process.env.SCENE ?? "demo" }) {
         const exemplars = points.map((t) => ({ labels: { trace_id: sha(`trace${Math.round(t)}`).slice(0, 32) }, value: String(clusterAt(scene, t).p99 * (0.4 + 4 * noise(t, 9) ** 3)), timestamp: t }));
         return json(res, { status: "success", data: exemplars.length ? [{ seriesLabels: { http_request_method: "GET", http_route: "/v1/search" }, exemplars }] : [] });
       }
-      case "/prometheus/api/v1/query_range":
-        if (sceneName === "nohistory") return json(res, { status: "error", error: "the store is being repaired" }, 503);
-        return json(res, { status: "success", data: { resultType: "matrix", result: matrix(scene, url.searchParams) } });
     }
     if (url.pathname.startsWith("/v1/") || url.pathname.startsWith("/prometheus/")) return json(res, { title: "Not Found", status: 404, detail: `the fake has no ${url.pathname}` }, 404);
     return false;

@@ -668,6 +668,18 @@ export interface Diff {
   more_impacts?: number;
 }
 
+/** DifferingValue is a value of one dimension that explains a TrafficDifference. */
+export interface DifferingValue {
+  /** `by` is the dimension, and `row` the value's traffic in the range. A backend's counts are calls. */
+  by: string;
+  /** `by` is the dimension, and `row` the value's traffic in the range. A backend's counts are calls. */
+  row: TrafficRow;
+  expected: number;
+  count: number;
+  /** `share` is its part of the change, up to 1. */
+  share: number;
+}
+
 /** Edited answers an edit. */
 export interface Edited {
   number: number;
@@ -1133,6 +1145,8 @@ export interface KeptRequest {
   group?: string;
   node?: string;
   slow?: boolean;
+  /** `kind` is served, or the kind of `reason`. */
+  kind?: string;
   /** `reason` is empty if the request was served in full. `reason_text` and `derived` are as Text and `derived` of ReasonCount. */
   reason?: string;
   /** `reason` is empty if the request was served in full. `reason_text` and `derived` are as Text and `derived` of ReasonCount. */
@@ -2302,6 +2316,31 @@ export interface Traffic {
   last_seen?: string;
 }
 
+/** TrafficDifference is a count that has changed. */
+export interface TrafficDifference {
+  /** `what` is failed, rejected, abandoned, slow or requests. Only the last is also listed if it has fallen. */
+  what: string;
+  /** `slower_than` is the duration from which a request counts as slow, in seconds. */
+  slower_than?: number;
+  /** `expected` is the count of the time before, scaled to the length of the range. For slow requests it is scaled to the number of requests. */
+  expected: number;
+  count: number;
+  /** `values` have more of the change than their part of the traffic, the most telling first. There are none if it is spread evenly. */
+  values: DifferingValue[] | null;
+}
+
+/** TrafficDifferences answers GET /v1/traffic/differences. */
+export interface TrafficDifferences {
+  /** `since` and `until` are the range that was read. It is compared with the time from `before` to `since`. */
+  before: string;
+  /** `since` and `until` are the range that was read. It is compared with the time from `before` to `since`. */
+  since: string;
+  /** `since` and `until` are the range that was read. It is compared with the time from `before` to `since`. */
+  until: string;
+  /** `items` has the counts that have changed by more than chance. */
+  items: TrafficDifference[] | null;
+}
+
 /** TrafficList answers GET /v1/traffic. */
 export interface TrafficList {
   by: string;
@@ -2309,7 +2348,7 @@ export interface TrafficList {
   since: string;
   /** `since` and `until` are the range that was read. It is aligned to ten seconds, or to the hours or days that are kept of it. */
   until: string;
-  /** `incomplete_since` is set while nodes have yet to deliver telemetry of the range, as after an outage of the manager. The counts from then on are too low until they have. */
+  /** `incomplete_since` is set while nodes have yet to deliver telemetry of the range, as after an outage of the manager, or if this manager lacks some that its group has. The counts from then on are too low or estimated. */
   incomplete_since?: string;
   /** `step` is the length of the steps in seconds, if the query has them. The first and the last can be shorter. */
   step?: number;
@@ -2317,8 +2356,10 @@ export interface TrafficList {
   reported_until?: string;
   /** `unsplit` says what could not be selected or told apart as the query asks. */
   unsplit?: Unsplit[];
-  /** `rows` is ordered by time, and then has the busiest first. Keys without requests in the range have no row. */
+  /** `rows` is ordered by time, and then has the busiest first. Keys without requests in the range have no row, unless the query asks for idle ones. */
   rows: TrafficRow[] | null;
+  /** `total` is the sum of `rows`, with the latency of the whole range. It is set if the query is only by step. */
+  total?: TrafficRow;
 }
 
 /** TrafficRow is the traffic of one key in a range. Only the keys that the list is grouped by are set. An endpoint without a `route` stands for the requests that matched none. In a row of a backend, requests are the calls to it. */
@@ -2353,6 +2394,10 @@ export interface TrafficRow {
   statuses: Record<string, number> | null;
   /** `split` is set if the query is only by endpoint and names a route, and its gateways report it. */
   split?: LatencySplit;
+  /** `last_request` is set for consumers and idle endpoints. For an endpoint it is the start of a step, whose length grows with its age from ten seconds to a day. */
+  last_request?: string;
+  /** `new` says that a consumer's first request ever is in the range. */
+  new?: boolean;
 }
 
 /** Trouble is one thing that needs attention. */

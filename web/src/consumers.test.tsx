@@ -1,56 +1,42 @@
 import { expect, test } from "vitest";
-import type { ConsumerList, ConsumerRow, Me } from "./api";
-import { courseOf, courseStep } from "./consumers";
-import { iso, NOW, overview } from "./fixtures";
-import { page, tag } from "./fixtures.render";
-import { consumerPaths, consumersPath, quotasPath } from "./resources";
-import { consumerHref, parseRoute, parseWindow } from "./routes";
+import type { Me } from "./api";
+import { iso, node, NOW, overview, traffic, trafficRow } from "./fixtures";
+import { answered, page, tag } from "./fixtures.render";
+import { everPath, quotasPath } from "./resources";
+import { consumerHref, parseRoute } from "./routes";
 import { classify } from "./search";
 
-const usage = { requests: 5, failures: 0, reasons: [], latency: null };
-const row = (more: Partial<ConsumerRow>): ConsumerRow => ({ ...usage, last_request: iso(NOW), ...more });
-const list = (rows: ConsumerRow[], more: Partial<ConsumerList> = {}): ConsumerList =>
-  ({ since: iso(NOW - 25_000), until: iso(NOW), final: false, total: usage, consumers: rows.length, failing: 0, new: 0, rows, more: 0, ...more });
 const me = (role: Me["role"], ...rights: string[]) => ({ name: "someone", role, rights }) as Me;
-const draw = (path: string, who: Me, data = {}): string => page(path, overview([], []), NOW, who, data);
-const NO_QUERY = new URLSearchParams();
+const draw = (path: string, who: Me, data = {}): string => page(path, overview([node("n-1")]), NOW, who, data);
 
 test.each(["..", "a/b", "<b>x</b>", 'a"&b=c#?+%2F', "🚀"])("the name %s stays text", (consumer) => {
-  expect(parseRoute(consumerHref(consumer)).query.get("name")).toBe(consumer);
+  expect(parseRoute(consumerHref(consumer)).query.get("consumer")).toBe(consumer);
   expect(classify(`consumer:${consumer}`)).toEqual({ consumer });
-  const html = draw("/consumers", me("operator"), { [consumersPath(NO_QUERY)]: list([row({ consumer })]) });
+  const html = draw("/consumers", me("operator"), answered("/consumers", traffic(trafficRow({ consumer }))));
   expect(html).toContain(`href="${consumerHref(consumer)}"`);
   expect(html).not.toContain("<b>");
 });
 
+test("requests without a consumer make the table add up", () => {
+  const html = draw("/consumers", me("operator"), answered("/consumers", { ...traffic(trafficRow({ consumer: "acme", requests: 5 })), total: trafficRow({ requests: 12 }) }));
+  expect(html).toMatch(/no verified consumer<\/em><\/td><td[^>]*data-value="7"/);
+});
+
 test("only those with the right see consumers", () => {
-  for (const path of ["/consumers", "/consumer?name=acme", "/endpoint?method=GET&route=/a"]) {
+  for (const path of ["/consumers", "/consumer?name=acme", "/traffic?by=node,consumer"]) {
     expect(tag(draw(path, me("viewer", "traces:read")), "no-consumers")).not.toBe("");
     expect(tag(draw(path, me("viewer", "consumers:read")), "no-consumers")).toBe("");
   }
-  expect(tag(draw("/endpoint?method=GET&route=/a&group=core", me("viewer", "operator@edge")), "no-consumers")).not.toBe("");
+  expect(["edge", "core"].map((group) => tag(draw(`/traffic?group=${group}`, me("viewer", "operator@edge")), "by-consumer") !== "")).toEqual([true, false]);
 });
 
 test("operators reset quotas, and admins erase", () => {
   const data = {
-    [consumerPaths("acme", parseWindow(NO_QUERY)).ever]: list([row({ group: "edge" })]),
+    [everPath("acme")]: { total: { requests: 5 }, rows: [{ group: "edge" }] },
     [quotasPath("edge", "acme")]: { items: [{ quota: "plans", tier: "gold", unit: "day", amount: 100, used: 30, remaining: 70, refill: iso(NOW) }] },
   };
   const offers = (who: Me): string[] => ["quota-row-plans", "reset-quotas", "erase"].filter((id) => tag(draw("/consumer?name=acme&quotas=edge", who, data), id));
   expect(offers(me("viewer", "consumers:read"))).toEqual(["quota-row-plans"]);
   expect(offers(me("viewer", "operator@edge"))).toEqual(["quota-row-plans", "reset-quotas"]);
   expect(offers(me("admin"))).toEqual(["quota-row-plans", "reset-quotas", "erase"]);
-});
-
-test("incomplete counts and cut lists are marked", () => {
-  const marks = (l: ConsumerList): string[] => ["incomplete", "more"].filter((id) => tag(draw("/consumers", me("admin"), { [consumersPath(NO_QUERY)]: l }), id));
-  expect(marks(list([]))).toEqual([]);
-  expect(marks(list([], { incomplete_since: iso(NOW), more: 9800 }))).toEqual(["incomplete", "more"]);
-});
-
-test("a course has each step, also without requests", () => {
-  const points = courseOf(list([row({ time: iso(NOW - 20_000) })], { step: 10 }));
-  expect(points.map((p) => [Math.round(p.time - NOW / 1000) + 25, p.row?.requests ?? 0])).toEqual([[0, 0], [5, 0], [5, 5], [15, 5], [15, 0], [25, 0]]);
-  expect(courseOf(list([row({ time: iso(NOW - 30_000) })], { step: 10 }))[0]?.row?.requests).toBe(5);
-  expect([300, 86_400, 400 * 86_400].map((seconds) => courseStep({ kind: "live", seconds }))).toEqual([10, 900, 4 * 86_400]);
 });

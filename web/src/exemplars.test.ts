@@ -1,7 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { exemplarQuery, type ExemplarSeries, pickExemplars, spansToRead } from "./exemplars";
 import { activity, node } from "./fixtures";
-import { parseRoute } from "./routes";
 
 const series = (labels: Record<string, string>, ...points: [number, number, string][]): ExemplarSeries => ({
   seriesLabels: labels, exemplars: points.map(([timestamp, value, trace]) => ({ labels: trace === "" ? {} : { trace_id: trace }, value: String(value), timestamp })),
@@ -39,18 +38,15 @@ describe("what is read", () => {
 
 describe("what is asked", () => {
   const few = [node("n-1")];
-  test("by view", () => {
-    const of = (path: string) => exemplarQuery(parseRoute(path), few);
-    expect(of("/")).toBe('http_server_request_duration_seconds{instance=~"n-1",}'); // not the manager's own calls
-    expect(of("/nodes/n-1")).toBe('http_server_request_duration_seconds{instance="n-1"}');
-    expect(of("/config/default")).toBe('http_server_request_duration_seconds{group="default",instance=~"n-1",}');
-    expect(of("/backends/b%3A1")).toBe('http_client_request_duration_seconds{server_address="b",server_port="1",instance=~"n-1",}');
-    expect(of("/endpoint?method=GET&route=/a")).toBe('http_server_request_duration_seconds{http_route="/a",http_request_method="GET",instance=~"n-1",}');
-    expect(of("/events")).toBeUndefined();
+  test("by filter", () => {
+    expect(exemplarQuery({}, false, few)).toBe('http_server_request_duration_seconds{instance=~"n-1"}'); // not the manager's own calls
+    expect(exemplarQuery({ backend: "b:1", route: "/a" }, true, few)).toBe('http_client_request_duration_seconds{http_route="/a",server_address="b",server_port="1",instance=~"n-1"}');
+    expect(exemplarQuery({}, false, [node('a.b|"c')])).toContain(String.raw`instance=~"a\\.b\\|\"c"`);
+    for (const filters of [{ consumer: "acme" }, { node: "n-2" }, { group: "eu" }]) expect(exemplarQuery(filters, false, few)).toBeUndefined();
   });
   test("of a large fleet only the slowest nodes", () => {
     const many = Array.from({ length: 100 }, (_, i) => node(`n-${i}`, { activity: activity({ latency: { p50: 0, p95: 0, p99: i } }) }));
-    const q = exemplarQuery(parseRoute("/"), many) ?? "";
+    const q = exemplarQuery({}, false, many) ?? "";
     expect(q).toContain("n-99|n-98");
     expect(q.split("|").length).toBe(20);
   });

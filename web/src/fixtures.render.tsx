@@ -1,9 +1,11 @@
 // Draws the page as text, for tests.
 
 import { renderToString } from "preact-render-to-string";
-import type { Me, Overview } from "./api";
+import type { Me, Overview, TrafficList } from "./api";
 import { App } from "./app";
 import { NOW } from "./fixtures";
+import { answerNeed, questionOf } from "./question";
+import { parseRoute } from "./routes";
 import { Store } from "./store";
 
 export function page(path: string, o?: Overview, now = NOW, me?: Me, data: Record<string, unknown> = {}): string {
@@ -13,6 +15,12 @@ export function page(path: string, o?: Overview, now = NOW, me?: Me, data: Recor
   for (const [p, body] of Object.entries(data)) store.takeData(p, { state: "ready", body, problem: "", status: 200 });
   Object.assign(globalThis, { location: { pathname: path, search: "", hostname: "manager.example" }, matchMedia: () => ({ matches: false }) });
   return renderToString(<App store={store} />);
+}
+
+/** The data of a view whose chart and tables all got one list. Its first row is the total, unless it has one. */
+export function answered(path: string, list: TrafficList): Record<string, unknown> {
+  const question = questionOf(parseRoute(path));
+  return { [answerNeed(question).path]: { question, course: { step: 10, total: list.rows?.[0], ...list }, tables: question.tables.map(() => list) } };
 }
 
 /** The tag that has a test id, with its attributes. */

@@ -4,7 +4,7 @@ import { describe, expect, test } from "vitest";
 import type { Incident, KeptRequest, Me } from "./api";
 import { parseMatchers } from "./components/silences";
 import { activity, backend, iso, node, NOW, overview, reason, traffic, trafficRow } from "./fixtures";
-import { page, tag } from "./fixtures.render";
+import { answered, page, tag } from "./fixtures.render";
 import { needs } from "./resources";
 import { parseRoute } from "./routes";
 
@@ -28,7 +28,7 @@ const request: KeptRequest = {
   client: evil, request_id: evil, node: "n-1", reason: "unknown_key", reason_text: "unknown signing key", error: evil,
 };
 const row = trafficRow({
-  node: "n-1", backend: "b:1", method: "GET", route: "/account", requests: 777, failures: 700, statuses: { 401: 700 },
+  node: "n-1", backend: "b:1", method: "GET", route: "/account", reason: "unknown_key", requests: 777, failures: 700, statuses: { 401: 700 },
   reasons: [reason("unknown_key", 700, { text: evil, backends: [evil] })],
 });
 const ranking = { total: 9, items: [{ address: evil, count: 5 }], max_unlisted: 1 };
@@ -45,11 +45,11 @@ const RESPONSES: Record<string, unknown> = {
 };
 
 const read = (path: string, me: Me): string[] =>
-  needs({ route: parseRoute(path), me, data: new Map(), nodes: o.nodes ?? [], backends: o.backends ?? [], troubles, opened: 0 }).map((n) => n.path);
+  needs({ route: parseRoute(path), me, data: new Map(), nodes: () => o.nodes ?? [], troubles }).filter((n) => !n.read).map((n) => n.path);
 
 /** Draws a view with a response to each address that it needs. So a view that shows what it does not ask for stays empty. */
 const draw = (path: string, me = admin): string =>
-  page(path, o, NOW, me, Object.fromEntries(read(path, me).map((p) => [p, RESPONSES[p.split("?")[0] ?? ""] ?? {}])));
+  page(path, o, NOW, me, { ...answered(path, traffic(row)), ...Object.fromEntries(read(path, me).map((p) => [p, RESPONSES[p.split("?")[0] ?? ""] ?? {}])) });
 
 describe("during an incident", () => {
   test.each(["/", "/incidents/7", ENDPOINT, "/backends/b%3A1", "/nodes/n-1"])("%s links to an example request", (path) => {
@@ -57,9 +57,12 @@ describe("during an incident", () => {
   });
   test.each([
     [ENDPOINT, "method=GET&amp;route=%2Faccount"], ["/backends/b%3A1", "backend=b%3A1"], ["/nodes/n-1", "node=n-1"],
-  ])("%s links each reason to its requests", (path, search) => expect(draw(path)).toContain(`href="/requests?${search}&amp;reason=unknown_key"`));
-  test("the overview leads with who is harmed, and has the charts before the figures", () => {
-    expect(draw("/")).toMatch(/href="\/incidents\/7".*and 6\sothers.*1,234\srequests.*It is broken.*class="charts".*cluster-license/);
+  ])("%s keeps its filter on the way to a reason and to the requests", (path, filter) => {
+    expect(draw(path)).toMatch(new RegExp(`href="/traffic\\?${filter}[^"]*&amp;reason=unknown_key"`));
+    expect(draw(path)).toContain(`href="/requests?${filter}&amp;kind=failed&amp;w=15m"`);
+  });
+  test("the overview leads with who is harmed", () => {
+    expect(draw("/")).toMatch(/href="\/incidents\/7".*and 6\sothers.*1,234\srequests.*It is broken.*class="charts"/);
     expect(draw("/")).not.toContain('data-testid="attention"');
   });
   test("only its operators are offered to act", () => {
@@ -76,9 +79,23 @@ describe("during an incident", () => {
     expect(html.slice(0, html.indexOf('data-testid="waterfall"'))).toContain("got 401: <strong>unknown signing key</strong>");
   });
   test("a viewer sees reasons, and is told what single requests need", () => {
-    expect(draw(ENDPOINT, viewer)).toContain('data-testid="reason-unknown_key"');
-    for (const path of [ENDPOINT, "/requests", "/clients", "/traces/t1"]) expect(draw(path, viewer)).toContain("<code>traces:read</code>");
+    expect(draw(ENDPOINT, viewer)).toContain('data-testid="reason-row-unknown_key"');
+    for (const path of ["/requests", "/clients", "/traces/t1"]) expect(draw(path, viewer)).toContain("<code>traces:read</code>");
     for (const path of ["/", ENDPOINT, "/nodes/n-1"]) expect(read(path, viewer).filter((p) => /requests|logs|groups/.test(p))).toEqual([]);
+  });
+});
+
+describe("between two outages", () => {
+  const calm = overview([node("n-1")], [], { health: { summary: [{ text: " Nothing needs attention." }], attention: [] } });
+  test.each([[{}, false], [{ redundant: true }, false], [{ silenced_by: ["s"] }, true], [{ labels: { severity: "warning" } }, true]])("with the alert %j, calm is %s", (more, want) => {
+    const firing = [{ labels: { severity: "critical" }, annotations: {}, since: iso(NOW), ...more }];
+    expect(page("/", calm, NOW, admin, { "/v1/alerts": { firing } }).includes("Nothing needs attention")).toBe(want);
+  });
+  test.each([[1, true], [11, false]])("%d minutes after its end, an incident is on the overview and has its buttons: %s", (minutes, want) => {
+    const ended = { ...incident, until: iso(Date.now() - minutes * 60_000) };
+    const data = { "/v1/incidents/7": ended, "/v1/incidents?since=900s": { items: [ended] }, "/v1/alerts": {} };
+    for (const id of ["acknowledge", "silence"]) expect(tag(page("/incidents/7", calm, NOW, admin, data), id) !== "").toBe(want);
+    expect(/may return.*data-testid="sentence"/.test(page("/", calm, NOW, admin, data))).toBe(want);
   });
 });
 
@@ -88,13 +105,13 @@ describe("one judge", () => {
     overview([node("n-1", { activity: flaky })], [backend("b:1", { activity: flaky, nodes: [{ node: "n-1", activity: flaky }] })], { health: { summary, attention: [], incidents } });
   const colored = (html: string): boolean => /(tone|shape|named)-(bad|warn)|<td class="shade-(bad|warn)/.test(html);
 
-  test.each(["/", "/nodes", "/backends", "/matrix"])("errors alone leave %s calm", (path) => expect(colored(page(path, fleet([]), NOW, admin))).toBe(false));
+  test.each(["/", "/nodes", "/backends", "/matrix"])("errors alone leave %s calm", (path) => expect(colored(page(path, fleet([]), NOW, admin, answered(path, traffic(row))))).toBe(false));
   test.each(["/nodes", "/backends", "/matrix"])("%s marks what an incident names", (path) => {
-    expect(page(path, fleet([{ ...incident, kind: "slow", severity: "warning" }]), NOW, admin)).toContain("shape-warn");
+    expect(page(path, fleet([{ ...incident, kind: "slow", severity: "warning" }]), NOW, admin, answered(path, traffic(row)))).toContain("shape-warn");
   });
   test.each(["/nodes", "/backends", "/endpoints"])("%s follows the incidents of a past window", (path) => expect(draw(`${path}?${PAST}`)).toContain("shape-bad"));
   test.each([ENDPOINT, "/backends/b%3A1"])("%s says who is harmed", (path) => {
-    expect(draw(path)).toMatch(/1,234\srequests and 7\sconsumers.*?href="\/consumer\?name=%3Cimg[^>]*><bdi>&lt;img.*?900.*?2\stimes/);
+    expect(draw(path)).toMatch(/1,234\srequests and 7\sconsumers.*?href="\/traffic\?consumer=%3Cimg[^>]*><bdi>&lt;img.*?900.*?2\stimes/);
   });
 });
 
@@ -114,7 +131,7 @@ describe("a past window", () => {
   test("is summed up by its worst incident", () => {
     const other = (severity: Incident["severity"], requests: number): Incident => ({ ...incident, severity, requests, summary: [{ text: "Minor." }] });
     const items = [other("warning", 9999), other("critical", 5), { ...incident, summary: [{ text: "Major." }] }];
-    const html = page(`/?${PAST}`, o, NOW, admin, { [read(`/alerts?${PAST}`, admin)[1] ?? ""]: { items } });
+    const html = page(`/?${PAST}`, o, NOW, admin, { [read(`/alerts?${PAST}`, admin)[0] ?? ""]: { items } });
     expect(html).toMatch(/data-testid="past-sentence"><span>Major\.<\/span>.*?has 2 more/);
   });
   test("stays in the tabs", () => expect(draw(`/?${PAST}`)).toContain(`href="/requests?${PAST.replace("&", "&amp;")}"`));

@@ -5,12 +5,10 @@ import { renderToString } from "preact-render-to-string";
 import { describe, expect, test } from "vitest";
 import { arrange, compare } from "./components/table";
 import { App } from "./app";
-import { activity, backend, iso, node, NOW, overview, traffic } from "./fixtures";
-import { page, tag } from "./fixtures.render";
+import { activity, backend, iso, node, NOW, overview, reason, traffic, trafficRow } from "./fixtures";
+import { answered, page, tag } from "./fixtures.render";
 import { retryDelay } from "./live";
 import { joinBlock, managerAddress } from "./components/setup";
-import { trafficPath } from "./resources";
-import { parseWindow } from "./routes";
 import { Store } from "./store";
 import type { Me } from "./api";
 
@@ -28,15 +26,15 @@ describe("overview", () => {
       },
     },
   );
-  const html = page("/", o);
+  const html = page("/", o, NOW, undefined, answered("/", { ...traffic(trafficRow({ node: "n-1", backend: "billing:8080", requests: 1200, reasons: [reason("dns", 1034)] })), total: trafficRow({ requests: 2000 }) }));
 
   test("shows exact numbers beside rounded ones", () => {
-    expect(tag(html, "cluster-requests-total")).toContain('data-value="2000"');
-    expect(tag(html, "cluster-requests-total")).toContain("2,000");
+    expect(tag(html, "tile-requests")).toContain('data-value="2000"');
+    expect(tag(html, "tile-requests")).toContain("2,000");
     const n = html.slice(html.indexOf('data-testid="node-row-n-1"'));
-    expect(n.match(/<td[^>]*data-col="requests_total"[^>]*>[^<]*/)?.[0]).toMatch(/data-value="1200".*>1,200$/);
+    expect(n.match(/<td[^>]*data-col="requests"[^>]*>[^<]*/)?.[0]).toMatch(/data-value="1200".*>1,200$/);
     const b = html.slice(html.indexOf('data-testid="backend-row-billing:8080"'));
-    expect(b.match(/<td[^>]*data-col="errors"[^>]*>[^<]*/)?.[0]).toMatch(/data-value="1234".*>1,234$/);
+    expect(b.match(/<td[^>]*data-col="failed"[^>]*>[^<]*/)?.[0]).toMatch(/data-value="1034".*>1,034$/);
   });
   test("says what is wrong", () => {
     expect(html).toContain('<a href="/nodes" class="tone-bad">1 of 2 nodes</a>');
@@ -46,9 +44,8 @@ describe("overview", () => {
     expect(html).toContain("no data yet");
   });
   test("marks traffic that is still to come", () => {
-    const path = trafficPath(parseWindow(new URLSearchParams()), { by: "cluster" });
-    expect(tag(page("/", o, NOW, undefined, { [path]: traffic() }), "incomplete")).toBe("");
-    expect(tag(page("/", o, NOW, undefined, { [path]: { ...traffic(), incomplete_since: iso(NOW - 70_000) } }), "incomplete")).not.toBe("");
+    expect(tag(html, "incomplete")).toBe("");
+    expect(tag(page("/", o, NOW, undefined, answered("/", { ...traffic(), incomplete_since: iso(NOW - 70_000) })), "incomplete")).not.toBe("");
   });
   test("before the first answer there is a frame, later words", () => {
     expect(page("/")).toContain("Overview");
@@ -66,7 +63,7 @@ describe("hostile names stay text", () => {
     },
   );
   test.each(["/", "/nodes", "/backends", `/nodes/${encodeURIComponent(evil)}`, `/backends/${encodeURIComponent(evil)}`, "/events"])("on %s", (path) => {
-    const html = page(path, o);
+    const html = page(path, o, NOW, undefined, answered(path, traffic(trafficRow({ node: evil, backend: evil, route: evil }))));
     expect(html.includes("&lt;img src=x") || path === "/events").toBe(true);
     const markup = html.replaceAll(/"[^"]*"/g, '""'); // what is quoted is a value
     expect(markup.includes("<img src=x")).toBe(false);
@@ -111,12 +108,6 @@ describe("the store", () => {
     expect(store.state.skew).toBe(0);
     store.takeVisitor(me, undefined, NOW);
     expect(store.state.skew).toBe(0);
-  });
-  test("a step of the charts is kept once", () => {
-    const store = new Store("/", NOW);
-    store.takeOverview(overview([]), NOW);
-    store.takeOverview(overview([]), NOW + 100);
-    expect(store.state.recent.map((p) => p.time)).toEqual([NOW / 1000]);
   });
   test("a loss keeps its beginning", () => {
     const store = new Store("/", NOW);
@@ -167,11 +158,9 @@ describe("roles", () => {
   const me = (role: Me["role"], name: string = role): Me => ({ name, role, rights: [] });
   const links = (html: string): string[] => [...html.slice(html.indexOf("<nav"), html.indexOf("</nav>")).matchAll(/>([A-Z][a-z]+)</g)].map((m) => m[1] ?? "");
   test("what a role may not do is not offered", () => {
-    expect(links(page("/", o, NOW, me("viewer")))).toEqual(["Overview", "Incidents", "Endpoints", "Backends", "Nodes", "Alerts", "Objectives", "Events", "Admin", "Managers", "License"]);
-    expect(links(page("/", o, NOW, me("operator")))).toEqual(
-      ["Overview", "Incidents", "Endpoints", "Consumers", "Backends", "Nodes", "Requests", "Alerts", "Objectives", "Configuration", "Events", "Admin", "Managers", "License"],
-    );
-    expect(links(page("/", o, NOW, me("admin")))).toContain("Tokens");
+    expect(links(page("/", o, NOW, me("viewer")))).toEqual(["Overview", "Incidents", "Traffic", "Cluster"]);
+    expect(links(page("/", o, NOW, me("admin")))).toEqual(["Overview", "Incidents", "Traffic", "Requests", "Configuration", "Cluster"]);
+    expect([me("operator"), me("admin")].map((who) => page("/nodes", o, NOW, who).includes('href="/tokens"'))).toEqual([false, true]);
     expect(page("/nodes/n-1", o, NOW, me("viewer"))).not.toContain("node-actions");
     expect(page("/nodes/n-1", o, NOW, me("operator"))).toContain("Drain gw-1");
     expect(page("/nodes/n-1", o, NOW, me("operator"))).not.toContain("Forget gw-1");
@@ -246,6 +235,7 @@ describe("hostile values from other parts of the API stay text", () => {
     steps: [{ nodes: 1, bake: 60, state: "baking", added: ["n-1"], verdict: { result: "fail", reason: evil, at: iso(NOW), from: iso(NOW - 60_000), canaries: ["n-1"], looks: 1, test: evil, history: { from: iso(NOW - 21_600_000), to: iso(NOW), query: evil, spell_seconds: 120, spells: 3, sum: { requests: 300, bad: 1 }, worst: 0.01, used: false, note: evil }, comparisons: [{ what: evil, endpoint: evil, canary_query: evil, control_query: evil, canary: { requests: 1, bad: 1 }, control: { requests: 1, bad: 0 }, evidence: 1, needed: 2, result: "fail", note: evil, exact: { canary: { requests: 500, bad: 1 }, control: { requests: 520, bad: 0 }, fails_from: 5, alpha: 0.0092, ceiling: 0.0092, power: 0.97 } }], saturation: [{ what: evil, canary: 1, control: 1, limit: 1, canary_query: evil, control_query: evil, control_at: iso(NOW), result: "fail" }] } }],
   };
   const data = {
+    ...answered("/matrix", traffic(trafficRow({ node: "n-1", backend: evil }))),
     "/v1/groups": { items: [{ name: "eu", format: evil, desired: 1, revisions: 1, nodes: 1, activity: null }] },
     "/v1/rollouts": { items: [rollout] },
     "/v1/rollouts/r1": rollout,
@@ -254,7 +244,7 @@ describe("hostile values from other parts of the API stay text", () => {
     "/v1/configs/aa": `a\n${evil}`,
     "/v1/configs/bb": `b\n${evil}`,
     "/jaeger/api/services": { data: [evil] },
-    "/jaeger/api/traces?limit=50&excludeService=binnacle-manager&lookback=300s": { data: [{ traceID: "t1", processes: { p1: { serviceName: evil, tags: [] } }, spans: [{ spanID: "s1", operationName: evil, references: [], startTime: 1, duration: 2, tags: [{ key: evil, type: "string", value: evil }], processID: "p1" }], warnings: [evil] }] },
+    "/jaeger/api/traces?limit=50&excludeService=binnacle-manager&lookback=3600s": { data: [{ traceID: "t1", processes: { p1: { serviceName: evil, tags: [] } }, spans: [{ spanID: "s1", operationName: evil, references: [], startTime: 1, duration: 2, tags: [{ key: evil, type: "string", value: evil }], processID: "p1" }], warnings: [evil] }] },
     "/jaeger/api/traces/t1": { data: [{ traceID: "t1", processes: { p1: { serviceName: evil, tags: [{ key: evil, type: "string", value: evil }] } }, spans: [{ spanID: "s1", operationName: evil, references: [], startTime: 1, duration: 2, tags: [{ key: evil, type: "string", value: evil }], logs: [{ timestamp: 1, fields: [{ key: evil, type: "string", value: evil }] }], processID: "p1", warnings: [evil] }] }] },
     "/v1/managers": { writable: false, summary: evil, managers: [{ name: evil, address: evil, node_address: evil, version: evil, leader: true }], attention: [{ key: evil, severity: "warning", subject: evil, text: evil, link: "/managers" }] },
     "/v1/license": { plan: evil, state: "valid", seats: 1, seats_used: 1, id: evil, customer: evil, issuer: evil, features: [evil], grace: 1, fallback_rate: 5, problem: evil },
@@ -279,8 +269,8 @@ describe("long lists have a filter box", () => {
   });
 
   test("the matrix finds a backend beyond its columns", () => {
-    const o = overview([node("n-1", { activity: activity({}) })], Array.from({ length: 80 }, (_, i) => backend(`b${i}:80`)));
-    expect(page("/matrix", o)).not.toContain('title="b79:80"');
-    expect(page("/matrix?q=b79", o)).toContain('title="b79:80"');
+    const cells = answered("/matrix", traffic(...Array.from({ length: 80 }, (_, i) => trafficRow({ node: "n-1", backend: `b${i}:80` }))));
+    const drawn = (path: string): boolean => page(path, overview([node("n-1")]), NOW, undefined, cells).includes('title="b79:80"><span>');
+    expect(["/matrix", "/matrix?q=b79"].map(drawn)).toEqual([false, true]);
   });
 });

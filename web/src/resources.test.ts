@@ -1,14 +1,14 @@
 import { describe, expect, test } from "vitest";
 import type { Me } from "./api";
-import { backend, iso, node, NOW } from "./fixtures";
+import { iso, node, NOW } from "./fixtures";
 import { lacks, may } from "./access";
-import { cellsPath, evidencePaths, type Loaded, MOST_CELLS, needs, parseTags, rolloutPath, shownStep, tracesPath } from "./resources";
+import { type Loaded, needs, rolloutPath, shownStep, tracesPath } from "./resources";
 import { parseRoute } from "./routes";
 
 const me = (role: Me["role"], rights: string[] = []): Me => ({ name: "x", role, rights });
 const ready = (body: unknown): Loaded<unknown> => ({ state: "ready", body, problem: "", status: 200 });
 const of = (path: string, who: Me | undefined = me("admin"), data = new Map<string, Loaded<unknown>>()): string[] =>
-  needs({ route: parseRoute(path), me: who, data, nodes: [node("a")], backends: [backend("b:1", { callers: 3 })], troubles: [], opened: 1000 }).map((n) => n.path);
+  needs({ route: parseRoute(path), me: who, data, nodes: () => [node("a")], troubles: [] }).filter((n) => !n.read).map((n) => n.path);
 
 describe("roles", () => {
   test("include each other; a single right opens one thing", () => {
@@ -36,27 +36,17 @@ describe("what views read", () => {
   test("an id is looked for at any time, and as an X-Request-Id if no trace has it", () => {
     const id = "ab".repeat(16);
     const first = `/v1/requests?trace_id=${id}&limit=50`;
-    expect(of(`/requests?trace_id=${id}&w=1h`)).toEqual(["/v1/reasons", first]);
+    expect(of(`/requests?trace_id=${id}&w=1h`)).toEqual([first]);
     expect(of(`/requests?trace_id=${id}`, me("admin"), new Map([[first, ready({ items: [] })]])).at(-1)).toBe(`/v1/requests?request_id=${id}&limit=50`);
     expect(of("/requests?status=5xx&w=15m&limit=9999&sort=x").at(-1)).toBe("/v1/requests?status=5xx&limit=200&since=900s");
   });
   test("names are escaped", () => expect(of("/config/a%2Fb%3F")).toContain("/v1/groups/a%2Fb%3F/revisions"));
-  test("the whole matrix only while it is small", () => {
-    expect(of("/matrix")).toContain(cellsPath);
-    expect(needs({ route: parseRoute("/matrix"), me: me("viewer"), data: new Map(), nodes: [], backends: [backend("b:1", { callers: MOST_CELLS + 1 })], troubles: [], opened: 0 }).map((n) => n.path)).not.toContain(cellsPath);
-  });
   test("a rollout's evidence, once there is some", () => {
     const verdict = { result: "pass", reason: "", at: iso(NOW), from: iso(NOW - 60_000), canaries: ["n-1"], controls: ["n-2"], control: "nodes", looks: 3 };
     const r = { id: "r1", group: "eu", steps: [{ bake: 60, state: "passed", verdict }, { bake: 60, state: "waiting" }], step: 1 };
     const paths = of("/rollouts/r1", me("operator"), new Map([[rolloutPath("r1"), ready(r)]]));
-    expect(paths.filter((p) => p.startsWith("/prometheus/"))).toHaveLength(4);
-    expect(decodeURIComponent(paths.find((p) => p.startsWith("/prometheus/")) ?? "")).toContain('instance=~"n-1"');
+    expect(paths.at(-1)).toContain("/v1/traffic?by=revision&group=eu&step=10s");
   });
-});
-
-test("node ids are text in a query, also those of unmanaged senders", () => {
-  const p = evidencePaths({ result: "pass", reason: "", at: iso(NOW), from: iso(NOW - 60_000), canaries: ['a.b|"c'], looks: 1 });
-  expect(new URL(`http://x${p?.canary.p99}`).searchParams.get("query")).toContain(String.raw`instance=~"a\\.b\\|\"c"`);
 });
 
 test("the step whose evidence is shown", () => {
@@ -66,8 +56,7 @@ test("the step whose evidence is shown", () => {
 });
 
 test("searches for traces", () => {
-  expect(parseTags('http.route=/a error=true note="two words" loose')).toEqual({ "http.route": "/a", error: "true", note: "two words" });
-  const q = new URL(`http://x${tracesPath(new URLSearchParams("service=gw&min=100ms&tags=a=b&limit=9999&w=1h"))}`).searchParams;
-  expect(Object.fromEntries(q)).toEqual({ service: "gw", minDuration: "100ms", tags: '{"a":"b"}', limit: "50", lookback: "3600s" });
-  expect(tracesPath(new URLSearchParams("from=100&to=200"))).toContain("start=100000000&end=200000000");
+  const q = new URL(`http://x${tracesPath(parseRoute("/traces?service=gw&min=100ms&tags=a=%22b c%22 loose&node=n&limit=9999&w=1h"))}`).searchParams;
+  expect(Object.fromEntries(q)).toEqual({ service: "gw", minDuration: "100ms", tags: '{"service.instance.id":"n","a":"b c"}', limit: "500", lookback: "3600s" });
+  expect(tracesPath(parseRoute("/traces?from=100&to=200"))).toContain("start=100000000&end=200000000");
 });

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { addToSearch, classify, searchOf, secondSearch } from "./search";
+import { addToSearch, classify, searchOf, secondSearch, suggest } from "./search";
 import { withKeys } from "./routes";
 
 const TRACE = "0af7651916cd43dd8448eb211c80319c";
@@ -20,6 +20,10 @@ test.each([
   ["GET /orders/{id}", { method: "GET", route: "/orders/{id}" }],
   ["f47ac10b-58cc-4372-a567-0e02b2c3d479", { request_id: "f47ac10b-58cc-4372-a567-0e02b2c3d479" }],
   ["edge:7/abc", { request_id: "edge:7/abc" }],
+  ["> 1.5 s", { min: "1.5s" }],
+  ["<20ms", { max: "20ms" }],
+  ["revision 3", { revision: "3" }],
+  ["db.system=redis", { tags: "db.system=redis" }],
   ["4711", { request_id: "4711" }],
   ["X-Request-Id: 404", { request_id: "404" }],
 ])("the box reads %j", (text, want) => expect(classify(text)).toEqual(want));
@@ -29,9 +33,14 @@ test.each([
   ["status=401&reason=dns", "req-1", { request_id: "req-1" }],
   ["request_id=req-1", "5xx", { status: "5xx" }],
   ["method=GET&route=/a/{id}&node=n-1", "/b", { path: "/b", node: "n-1" }],
-])("%s and %s", (query, text, want) => expect(searchOf(new URLSearchParams(withKeys(new URLSearchParams(query), addToSearch(text))))).toEqual(want));
+])("%s and %s", (query, text, want) => expect(searchOf(new URLSearchParams(withKeys(new URLSearchParams(query), addToSearch(classify(text), {}))))).toEqual(want));
 
 test("a backend's reason falls back to its failed requests", () => {
-  expect(secondSearch({ backend: "b:1", reason: "dns" })).toEqual({ backend: "b:1", reason: "", failed: "true" });
-  expect(secondSearch({ reason: "dns" })).toBeUndefined();
+  expect(secondSearch({ backend: "b:1", reason: "dns" }, true)).toEqual({ backend: "b:1", reason: "", failed: "true" });
+  expect(secondSearch({ reason: "dns" }, true)).toBeUndefined();
+});
+
+test.each([["Globex", { consumer: "globex" }], ["glob", { consumer: "globex" }], ["node:gw-1", { node: "n-1" }], ["ticket-1", { request_id: "ticket-1" }]])("the box knows names: %s", (text, want) => {
+  const names = [{ kind: "consumer", name: "globex", search: { consumer: "globex" } }, { kind: "node", name: "gw-10", search: { node: "n-2" } }, { kind: "node", name: "gw-1", search: { node: "n-1" } }];
+  expect(suggest(text, names, false)[0]?.search).toEqual(want);
 });

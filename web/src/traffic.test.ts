@@ -1,27 +1,50 @@
 import { expect, test } from "vitest";
-import { node, reason, traffic, trafficRow } from "./fixtures";
-import { activityOf, backendsIn, cellsIn, failureShare, nodesIn, reasonsOf } from "./traffic";
+import type { TrafficList } from "./api";
+import { extent, logTicks, needsLog } from "./axis";
+import { csvField } from "./csv";
+import { iso, NOW, reason, traffic, trafficRow } from "./fixtures";
+import type { Get } from "./need";
+import { answerNeed, questionOf } from "./question";
+import { parseRoute } from "./routes";
+import { countsOf, linesOf, stepFor, stepsOf } from "./traffic";
 
-test("limited requests do not count in the error ratio", () => {
-  expect(activityOf(trafficRow({ requests: 100, errors: 10, limited: 50 }))).toMatchObject({ error_ratio: 0.2, requests_total: 100 });
-  expect(activityOf(trafficRow({ requests: 5, limited: 5 }))?.error_ratio).toBeNull();
+test("the kinds add up, and a call that a breaker stopped is none", () => {
+  const row = trafficRow({ requests: 100, reasons: [reason("dns", 5), reason("breaker_open", 7), reason("role", 3, { kind: "rejected" })] });
+  expect(countsOf(row)).toMatchObject({ served: 85, rejected: 3, failed: 12 });
+  expect(countsOf(row, true)).toMatchObject({ served: 92, rejected: 3, failed: 5 });
 });
 
-test("a share stays between 0 and 1", () => {
-  expect([[0, 0], [1, 4], [5, 4], [1, 0]].map(([count = 0, requests = 0]) => failureShare(count, { requests }))).toEqual([0, 0.25, 1, 1]);
+test("a chart has every step, and marks those that are cut or still to be reported", () => {
+  const list = { ...traffic(trafficRow({ time: iso(NOW - 100_000), requests: 4 }), trafficRow({ time: iso(NOW - 60_000), requests: 9 })), since: iso(NOW - 100_000), step: 30 };
+  const steps = (more: Partial<TrafficList>) => stepsOf({ ...list, ...more }).map((s) => `${s.to - s.from}s:${s.requests}${s.partial ? "?" : ""}`).join(" ");
+  expect(steps({})).toBe("10s:4? 30s:0 30s:9 30s:0");
+  expect(steps({ reported_until: iso(NOW - 10_000) })).toBe("10s:4? 30s:0 30s:9 30s:0?");
+  expect(steps({ incomplete_since: iso(NOW - 60_000) })).toBe("10s:4? 30s:0 30s:9? 30s:0?");
+  expect([300, 900, 86_400, 396 * 86_400].map((seconds) => stepFor(seconds))).toEqual([10, 10, 900, 86_400]);
 });
 
-test("a reason that is both reported and derived is listed once", () => {
-  const row = trafficRow({ reasons: [reason("dns", 5), reason("no_route", 4, { derived: true }), reason("no_route", 3)] });
-  expect(reasonsOf(row).map((c) => [c.reason, c.count, c.derived ?? false])).toEqual([["no_route", 7, false], ["dns", 5, false]]);
+test("a comparison keeps what has vanished, and what was never called", () => {
+  const row = (route: string, requests: number) => trafficRow({ method: "GET", route, requests });
+  const lines = linesOf(["endpoint"], { node: String, groups: false }, false, [row("/a", 5)], [row("/a", 2), row("/b", 3)], [row("/a", 0), row("/c", 0)]);
+  expect(lines.map((l) => [l.values[0]?.name, l.requests, l.before.requests])).toEqual([["GET /a", 5, 2], ["GET /b", 0, 3], ["GET /c", 0, 0]]);
 });
 
-test("nodes show the traffic of the window, never that of the last minute", () => {
-  const got = nodesIn([node("n-1"), node("n-new")], traffic(trafficRow({ node: "n-1", requests: 7 }), trafficRow({ node: "n-gone", requests: 9 })));
-  expect(got.map((n) => [n.id, n.state, n.activity?.requests])).toEqual([["n-1", "alive", 7], ["n-new", "alive", undefined], ["n-gone", "left", 9]]);
+test("chart and table get one range, although a step ends between their calls", async () => {
+  let now = NOW;
+  const get = (async (path: string) => {
+    const q = parseRoute(path).query;
+    now += 10_000;
+    return { ...traffic(), ...(q.has("until") ? { since: q.get("since"), until: q.get("until") } : { since: iso(now - 900_000), until: iso(now) }) };
+  }) as Get;
+  const answer = await answerNeed(questionOf(parseRoute("/traffic?compare=1d"))).read?.(get, NOW / 1000, undefined);
+  expect([answer?.course.until, answer?.tables[0]?.until, answer?.before?.tables[0]?.until]).toEqual([NOW + 10_000, NOW + 10_000, NOW + 10_000 - 86_400_000].map(iso));
 });
 
-test("a backend's callers are those of the window", () => {
-  const cells = cellsIn(traffic(trafficRow({ node: "n-1", backend: "a:80" }), trafficRow({ node: "n-2", backend: "a:80" })));
-  expect(backendsIn(traffic(trafficRow({ backend: "a:80" })), cells)).toMatchObject([{ id: "a:80", address: "a", callers: 2 }]);
+test("a field of an export stays one text", () => {
+  expect(["GET /a", 'a,"b"', "=1+1", "@x", "-12", "a\nb"].map(csvField)).toEqual(["GET /a", '"a,""b"""', "'=1+1", "'@x", "-12", '"a\nb"']);
+});
+
+test("an axis is logarithmic beyond a decade", () => {
+  expect([[0, 0.01, null, 0.05], [0.01, 0.5], []].map((column) => needsLog(extent([column])))).toEqual([false, true, false]);
+  expect([logTicks(0.01, 0.1), logTicks(0.001, 10)]).toEqual([[0.01, 0.02, 0.05, 0.1], [0.001, 0.01, 0.1, 1, 10]]);
 });

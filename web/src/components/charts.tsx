@@ -40,14 +40,14 @@ export function Charts({ store, title, noun, steps, total, before, exemplars, ..
   const axis = axisOf(steps);
   const columns = useMemo(() => {
     const [time, shift] = [steps.map(middleOf), axis.from - (before?.steps[0]?.from ?? 0)];
-    const then = time.map((t) => before?.steps.find((b) => b.to > t - shift));
+    const earlier = time.map((t) => before?.steps.find((b) => b.to > t - shift));
     // An earlier step can have another length.
-    const requestsThen = steps.map((s, i) => (then[i] ? (then[i].requests * (s.to - s.from)) / (then[i].to - then[i].from) : null));
+    const requestsThen = steps.map((s, i) => (earlier[i] ? (earlier[i].requests * (s.to - s.from)) / (earlier[i].to - earlier[i].from) : null));
     const stacked = KINDS.map((_, k) => steps.map((s) => KINDS.slice(0, k + 1).reduce((sum, kind) => sum + Math.max(0, s[kind]), 0)));
     return {
-      then,
+      earlier,
       counts: [time, ...stacked, requestsThen],
-      failed: [time, steps.map((s) => shareOf(s, "failed")), then.map((b) => (b ? shareOf(b, "failed") : null))],
+      failed: [time, steps.map((s) => shareOf(s, "failed")), earlier.map((b) => (b ? shareOf(b, "failed") : null))],
       latency: [time, ...QUANTILES.map((q) => steps.map((s) => s.latency?.[q] ?? null))],
     };
   }, [steps, before]);
@@ -55,11 +55,11 @@ export function Charts({ store, title, noun, steps, total, before, exemplars, ..
   const marks = useMarks(store, axis);
   const scale = useMedia(WALL) ? 1.75 : 1;
   const step = steps[hover ?? -1];
-  const [at, then] = step ? [step, columns.then[hover ?? -1]] : [total, before?.total];
+  const [at, earlier] = step ? [step, columns.earlier[hover ?? -1]] : [total, before?.total];
   const length = span(1000 * Math.max(...steps.map((s) => s.to - s.from)));
   const shared = { ...axis, ...selection, marks, onHover: setHover };
   const kinds = KINDS.filter((kind) => kind !== "abandoned" || total.abandoned > 0).map((kind) => ({ line: { label: kind, stroke: kind }, value: exact(Math.max(0, at[kind])) }));
-  const compared = (value: (c: Counts) => string) => (then ? [{ line: BEFORE, value: value(then) }] : []);
+  const compared = (value: (c: Counts) => string) => (earlier ? [{ line: BEFORE, value: value(earlier) }] : []);
   return (
     <section class="charts" aria-labelledby="charts-title">
       <header class="bar">

@@ -64,6 +64,7 @@ func addRequest(td ptrace.Traces, n int, sender string, spans ...string) {
 				s.Attributes().PutEmptySlice(attrRequestID).AppendEmpty().SetStr(value)
 			case "slow":
 				s.Attributes().PutBool("binnacle.slow", true)
+				s.SetEndTimestamp(s.StartTimestamp() + 2e9)
 			default:
 				s.Attributes().PutStr(key, value)
 			}
@@ -82,7 +83,7 @@ func openStore(t *testing.T) jaegerapi.Store {
 	addRequest(td, 4, "legacy/old", users+"status=500 error", toUsers+"error=lookup error.type=name_resolution_error")
 	addRequest(td, 5, "stock", "http.route=/users/:id url.full=/users/8 status=429")
 	addRequest(td, 6, "backend", users+"status=500 error")
-	addRequest(td, 7, "edge/b", "http.route=/pay status=200 slow", toBank+"status=200")
+	addRequest(td, 7, "edge/b", "http.route=/pay status=200 slow binnacle.revision=0", toBank+"status=200")
 	addRequest(td, 8, "edge/b", "http.route=/pay status=499 binnacle.reason=client_gave_up", toBank+"error.type=canceled")
 	for n := 100; n < 100+maxPages*laterPage; n++ {
 		addRequest(td, n, "edge/a", "http.route=/ok status=200")
@@ -128,6 +129,13 @@ func TestFind(t *testing.T) {
 		{api.RequestQuery{Reason: "dns"}, []int{4}},
 		{api.RequestQuery{Reason: "rate_limit"}, []int{5}},
 		{api.RequestQuery{Slow: true}, []int{7}},
+		{api.RequestQuery{Kind: "failed"}, []int{4, 3, 2}},
+		{api.RequestQuery{Kind: "rejected"}, []int{5, 1}},
+		{api.RequestQuery{Kind: "served", Route: "/pay"}, []int{7}},
+		{api.RequestQuery{Revision: "0"}, []int{7}},
+		{api.RequestQuery{MinDuration: time.Second}, []int{7}},
+		{api.RequestQuery{MinDuration: time.Second, Backend: "bank:81"}, []int{7}},
+		{api.RequestQuery{MaxDuration: time.Second, Backend: "bank:81"}, []int{8, 3, 2}},
 		{api.RequestQuery{Route: "/users/{id}", Method: "get"}, []int{5, 4, 1}},
 		{api.RequestQuery{Path: "/users/8?x=1"}, []int{5}},
 		{api.RequestQuery{Client: "2001:DB8:0::1"}, []int{1}},
@@ -148,7 +156,7 @@ func TestFind(t *testing.T) {
 	list, err := Find(t.Context(), store, api.RequestQuery{TraceID: "4"})
 	want := api.KeptRequest{
 		Time: at(4).UTC(), TraceID: fmt.Sprintf("%032x", 4), SpanID: "0100000000000000", Duration: 0.001, Method: "GET", Path: "/users/7", Route: "/users/{id}",
-		Status: 500, Group: "legacy", Node: "old", Reason: "dns", ReasonText: "DNS lookup failed", Derived: true, Error: "lookup", Backend: "users:81",
+		Status: 500, Group: "legacy", Node: "old", Kind: "failed", Reason: "dns", ReasonText: "DNS lookup failed", Derived: true, Error: "lookup", Backend: "users:81",
 	}
 	if err != nil || !slices.Equal(list.Items, []api.KeptRequest{want}) {
 		t.Errorf("got %+v, %v; want %+v", list.Items, err, want)
@@ -175,7 +183,7 @@ func TestSearchSaysThatItStopped(t *testing.T) {
 }
 
 func TestInvalidQueries(t *testing.T) {
-	for _, q := range []api.RequestQuery{{Status: "4x"}, {Status: "600"}, {Reason: "token expired"}, {Client: "gw-1"}, {TraceID: "xyz"}} {
+	for _, q := range []api.RequestQuery{{Status: "4x"}, {Status: "600"}, {Reason: "token expired"}, {Client: "gw-1"}, {TraceID: "xyz"}, {Kind: "bad"}, {Revision: "new"}} {
 		if _, err := Find(t.Context(), nil, q); !errors.Is(err, ErrQuery) {
 			t.Errorf("%+v: got %v; want ErrQuery", q, err)
 		}

@@ -1,0 +1,134 @@
+package traffic
+
+import (
+	"context"
+	"fmt"
+	"reflect"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/otlp/wire"
+)
+
+// playSteps stores a step of the nodes a and b for each function, which adds to their usual
+// traffic. It returns the start of each step.
+func playSteps(t *testing.T, steps ...func(a, b *sender)) (Reader, func(int) time.Time) {
+	store, begin := openStore(t, t.TempDir()), time.Now()
+	t.Cleanup(func() { _ = store.Close() })
+	a, b := newSender("a", "edge", "p2", binnacle.ScopeGateway), newSender("b", "edge", "p2", binnacle.ScopeGateway)
+	b.origin.Revision = 0
+	for _, more := range steps {
+		more(a, b)
+		time.Sleep(step)
+		for _, s := range []*sender{a, b} {
+			s.serve("/users", 200, "", 500, 0.01)
+			s.serve("/orders", 200, "", 500, 0.01)
+			m, err := wire.FromPdata(s.export())
+			if err == nil {
+				_, _, err = store.WriteMetrics(t.Context(), s.origin, m)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	time.Sleep(2 * time.Second)
+	return Reader{Metrics: Embedded{store}}, func(i int) time.Time { return begin.Add(time.Duration(i) * step) }
+}
+
+func usual(_, _ *sender) {}
+
+func ordersFail(a, b *sender) {
+	for _, s := range []*sender{a, b} {
+		s.serve("/orders", 500, reason.DNS, 20, 0.01)
+		s.call("/orders", "orders", "error.type=name_resolution_error", reason.DNS, 20, 0.01)
+	}
+}
+
+func TestDifferences(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, at := playSteps(t, usual, usual, ordersFail,
+			func(a, _ *sender) { a.serve("/report", 200, "", 30, 2) },
+			func(_, b *sender) { b.serve("/users", 200, "", 900, 0.01) },
+			usual)
+		for i, want := range []string{
+			"",
+			"failed 0 40: reason=dns backend=orders:81 endpoint=/orders status=",
+			"slow 0 30: endpoint=/report node=a revision=",
+			"requests 2030 2900: endpoint=/users node=b",
+			"requests 2900 2000: endpoint=/users node=b",
+		} {
+			list, err := r.Differences(t.Context(), api.TrafficQuery{Since: at(i + 1), Until: at(i + 2)})
+			var got strings.Builder
+			for _, d := range list.Items {
+				fmt.Fprintf(&got, "%s %d %d:", d.What, d.Expected, d.Count)
+				for _, v := range d.Values {
+					fmt.Fprintf(&got, " %s=%s%s%s%s", v.By, v.Row.Reason, v.Row.Backend, v.Row.Route, v.Row.Node)
+				}
+			}
+			if err != nil || got.String() != want {
+				t.Errorf("step %d: got %q, %v; want %q", i+1, &got, err, want)
+			}
+		}
+	})
+}
+
+// watchedUsage counts the queries for consumers.
+type watchedUsage struct {
+	Embedded
+	queries int
+}
+
+func (w *watchedUsage) Usage(_ context.Context, q tally.UsageQuery) (tally.Usage, error) {
+	w.queries++
+	return tally.Usage{Since: q.Since, Until: q.Until}, nil
+}
+
+func TestDifferencesHideConsumers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, at := playSteps(t, usual, ordersFail)
+		for _, hidden := range []bool{true, false} {
+			usage := &watchedUsage{Embedded: r.Metrics.(Embedded)}
+			_, err := Reader{Metrics: usage, hidesConsumers: hidden}.Differences(t.Context(), api.TrafficQuery{Since: at(1), Until: at(2)})
+			if err != nil || hidden != (usage.queries == 0) {
+				t.Errorf("hidden %v: got %d queries, %v", hidden, usage.queries, err)
+			}
+		}
+	})
+}
+
+func TestTotalsAndIdleEndpoints(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		rare := func(a, _ *sender) { a.serve("/rare", 200, "", 1, 2) }
+		r, at := playSteps(t, rare, rare, ordersFail, usual)
+		read := func(q api.TrafficQuery) api.TrafficList {
+			list, err := r.Read(t.Context(), q)
+			if err != nil || len(list.Rows) == 0 {
+				t.Fatalf("%+v: got %+v, %v", q, list, err)
+			}
+			return list
+		}
+		for requests, q := range map[uint64]api.TrafficQuery{8042: {}, 4020: {OwnFile: true}, 40: {Calls: true}} {
+			q.Since, q.Until = at(0), at(4)
+			want := read(q).Rows[0]
+			q.Step = step
+			if got := read(q).Total; got.Requests != requests || !reflect.DeepEqual(*got, want) {
+				t.Errorf("%+v: got the total %+v; want %d requests and %+v", q, got, requests, want)
+			}
+		}
+		rows := read(api.TrafficQuery{By: api.ByEndpoint, Idle: true, Since: at(3), Until: at(4)}).Rows
+		if len(rows) != 3 || rows[2].Route != "/rare" || rows[2].Requests != 0 || !rows[2].LastRequest.Equal(at(1)) {
+			t.Errorf("got %+v; want /rare last, with a request in the second step", rows)
+		}
+		r.MissingSince = func(_, _ time.Time) time.Time { return at(2) }
+		if got := read(api.TrafficQuery{Since: at(0), Step: step}).IncompleteSince; !got.Equal(at(2)) {
+			t.Errorf("with a hole: incomplete since %v; want %v", got, at(2))
+		}
+	})
+}
