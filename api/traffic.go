@@ -36,6 +36,10 @@ type TrafficQuery struct {
 	OwnFile bool
 	// Calls counts the calls to backends, as any query with a backend does.
 	Calls bool
+	// Blame needs a Reason. With it, a backend is the one to blame for a request, and rows count requests.
+	Blame bool
+	// Brief lets reasons leave out their nodes, which is much faster over a long range.
+	Brief bool
 	// Idle adds the endpoints or consumers that had requests only before the range. By must be one of the two.
 	Idle bool
 }
@@ -178,11 +182,10 @@ func (q TrafficQuery) encode() string {
 		"by": string(q.By), "group": string(q.Group), "node": string(q.Node), "backend": string(q.Backend), "method": q.Method, "route": q.Route,
 		"reason": q.Reason, "consumer": q.Consumer,
 	}
-	if q.Calls {
-		params["calls"] = "true"
-	}
-	if q.Idle {
-		params["idle"] = "true"
+	for name, set := range map[string]bool{"calls": q.Calls, "blame": q.Blame, "brief": q.Brief, "idle": q.Idle} {
+		if set {
+			params[name] = "true"
+		}
 	}
 	if q.Revision != 0 || q.OwnFile {
 		params["revision"] = q.Revision.String()

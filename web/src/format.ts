@@ -79,7 +79,7 @@ export function change(now: number | null | undefined, before: number | null | u
   if (now === before) return "±0";
   const [sign, amount] = [now > before ? "+" : "−", Math.abs(now - before)];
   const relative = amount >= 9 * before ? `×${sig3(now / before)}` : `${sign}${Math.round((100 * amount) / before)}${NBSP}%`;
-  return sign + format(amount) + (before > 0 ? ` (${relative})` : "");
+  return sign + format(amount) + (before > 0 && amount >= before / 200 ? ` (${relative})` : "");
 }
 
 /** Bytes in binary units: 512 B, 1.5 KiB. */

@@ -27,14 +27,23 @@ export interface Answer {
   before?: Answer;
 }
 
-export const countsCalls = (q: Question, table = 0): boolean => Boolean(q.filters.backend || q.tables[table]?.includes("backend"));
+const hasBackend = (q: Question, table = 0): boolean => Boolean(q.filters.backend || q.tables[table]?.includes("backend"));
+
+/** The reasons of calls have no endpoint or status. Such a question counts the requests for which a backend is to blame. */
+export function blames(q: Question): boolean {
+  const { reason, route, status } = q.filters;
+  const detailed = route || status || q.tables[0]?.some((d) => d === "endpoint" || d === "status");
+  return Boolean(hasBackend(q) && reason && reason !== "no_response" && (detailed || reason === "incomplete"));
+}
+
+export const countsCalls = (q: Question, table = 0): boolean => hasBackend(q, table) && !blames(q);
 export const hasConsumers = (q: Question): boolean => Boolean(q.filters.consumer || q.tables[0]?.includes("consumer"));
 
 /** Without a choice, a table tells apart the first thing that the filters leave open. */
 function groupingOf(query: URLSearchParams, f: Search): Dimension[] {
   const chosen = [...new Set(query.get("by")?.split(","))].filter((d): d is Dimension => Object.hasOwn(DIMENSIONS, d)).slice(0, 2);
   if (chosen.length > 0) return chosen;
-  return [f.backend && !f.node ? "node" : !f.route && !(f.backend && f.reason) ? "endpoint" : f.reason && !f.node && !f.consumer ? "node" : "reason"];
+  return [f.backend && !f.node ? "node" : !f.route ? "endpoint" : f.reason && !f.node && !f.consumer ? "node" : "reason"];
 }
 
 /** The question of the overview, of a group, of a node, or of the view Traffic. */
@@ -57,15 +66,16 @@ export function questionAbout(i: IncidentDetail): Question {
   return { filters, tables: [], window: around(Date.parse(i.since) / 1000, i.until ? Date.parse(i.until) / 1000 : undefined, now) };
 }
 
-export const trafficPath = (w: Window, params: Record<string, string>): Path<TrafficList> => during("/v1/traffic", w, params);
-const paramsOf = (q: Question): Record<string, string> => ({ ...q.filters, calls: countsCalls(q) ? "true" : "" });
+export const trafficPath = (w: Window, params: Record<string, string>): Path<TrafficList> => during("/v1/traffic", w, { ...params, brief: flag(params.by !== "reason") });
+const flag = (set: boolean | undefined): string => (set ? "true" : "");
+const paramsOf = (q: Question): Record<string, string> => ({ ...q.filters, calls: flag(countsCalls(q)), blame: flag(blames(q)) });
 export const sameRange = (a: TrafficList, b: TrafficList): boolean => a.since === b.since && a.until === b.until;
 const requestsIn = (list: TrafficList): number => (list.rows ?? []).reduce((sum, r) => sum + r.requests, 0);
 
 async function readRange(get: Get, question: Question, w: Window): Promise<Answer> {
   const readCourse = (range: Window) => get(trafficPath(range, { ...paramsOf(question), step: `${stepFor(lengthOf(question.window))}s` }));
   const readAll = (range: Window) =>
-    Promise.all([readCourse(range), ...question.tables.map((by) => get(trafficPath(range, { ...question.filters, by: by.join(), idle: question.idle ? "true" : "" })))]);
+    Promise.all([readCourse(range), ...question.tables.map((by) => get(trafficPath(range, { ...paramsOf(question), by: by.join(), idle: flag(question.idle) })))]);
   let [course, ...tables] = await readAll(w);
   const first = tables[0] ?? course;
   if (hasConsumers(question)) {

@@ -83,7 +83,7 @@ export function valueOf(row: Partial<TrafficRow>, by: Dimension, naming: Naming)
   if (by === "endpoint") return route ? ofGroup(`${method} ${route}`.trim(), { method, route }) : ofGroup(`${method} (no route)`, { method, reason: "no_route" });
   if (by === "revision") return ofGroup(revision ? `revision ${revision}` : "own file", { revision: String(revision) });
   const id = String(row[by] ?? "");
-  if (id === "") return { id, name: { consumer: "other consumers", reason: "served", status: "no response", group: "no group", node: "unknown", backend: "unknown" }[by] };
+  if (id === "") return { id, name: { consumer: "other consumers", reason: "served", status: "no response", group: "no group", node: "unknown", backend: "no backend" }[by] };
   return { id, name: by === "node" ? naming.node(id) : by === "reason" ? (row.reasons?.[0]?.text ?? id) : id, filter: { [by]: id } };
 }
 

@@ -1,7 +1,9 @@
 package tally
 
 import (
+	"context"
 	"slices"
+	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
@@ -72,4 +74,33 @@ func (r *Row) byReason() map[reason.Reason]*Row {
 		parts[""] = rest
 	}
 	return parts
+}
+
+// ReadBlamed is ReadSteps for failed requests, selected and told apart by the backend that is to
+// blame. They have no latency. q needs Blame.
+func (r Reader) ReadBlamed(ctx context.Context, q Query, edges []time.Time) ([]Tally, error) {
+	all := q
+	all.Backend, all.By, all.Latency = "", q.By&^ByBackend, false
+	steps, err := r.ReadSteps(ctx, all, edges)
+	for i, step := range steps {
+		rows := map[Key]*Row{}
+		for k, row := range step.Rows {
+			for _, f := range row.Failures {
+				if q.Backend != "" && f.Backend != q.Backend {
+					continue
+				}
+				if q.By&ByBackend != 0 {
+					k.Backend = f.Backend
+				}
+				if rows[k] == nil {
+					rows[k] = &Row{Statuses: map[int]float64{}}
+				}
+				rows[k].Outcomes[binnacle.OutcomeOf(f.Status, f.ErrorType)] += f.N
+				rows[k].Statuses[f.Status] += f.N
+				rows[k].Failures = append(rows[k].Failures, f)
+			}
+		}
+		steps[i].Rows = rows
+	}
+	return steps, err
 }

@@ -81,6 +81,8 @@ type Query struct {
 	// Reasons reads the failures. Blame does so with their nodes, and with the backends that are
 	// to blame.
 	Reasons, Blame bool
+	// Brief lets Blame leave out the nodes.
+	Brief bool
 	// AllStatuses adds the statuses below 400. Its cost grows with nodes times endpoints.
 	AllStatuses bool
 	Latency     bool

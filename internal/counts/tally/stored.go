@@ -156,7 +156,7 @@ func (s stored) deriveReasons(ctx context.Context) error {
 
 // sums reads totals, or failures with what explains them. Callers must not change the result.
 func (s stored) sums(ctx context.Context, signal Signal, failures bool) ([]Sum, error) {
-	blame := failures && s.Blame
+	blame := failures && s.Blame && !s.Brief
 	sel := Selection{
 		Signal: signal, Edges: slices.Clone(s.edges), Selects: s.Selects,
 		Nodes: s.needsNode() || blame, Endpoints: s.needsEndpoint(), Latency: s.Latency && !failures,

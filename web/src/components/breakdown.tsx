@@ -117,7 +117,7 @@ export function Breakdown({ store, answer, table, lines }: { store: Store; answe
 }
 
 const RATE: Column<Line> = {
-  key: "rate", label: "Rate", num: true, minor: true, sort: (l) => l.requests, raw: (l) => l.requests && l.row.requests_per_second, cell: (l) => rate(l.requests ? l.row.requests_per_second : null),
+  key: "rate", label: "Mean rate", num: true, minor: true, sort: (l) => l.requests, raw: (l) => l.requests && l.row.requests_per_second, cell: (l) => rate(l.requests ? l.row.requests_per_second : null),
 };
 
 const LAST_REQUEST: Column<Line> = {

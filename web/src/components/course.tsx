@@ -14,7 +14,7 @@ import type { Loaded } from "../resources";
 import { lengthOf, requestsHref, selectionOf, withKey, withoutZoom } from "../routes";
 import type { Search } from "../search";
 import { type Store, useData, useStore } from "../store";
-import { type Counts, countsOf, NO_CALLS, rangeOf, shareOf, stepsOf } from "../traffic";
+import { type Counts, countsOf, NO_CALLS, rangeOf, shareOf, type Step, stepsOf } from "../traffic";
 import { Pending } from "./act";
 import { Charts } from "./charts";
 import { Differences } from "./differences";
@@ -62,11 +62,11 @@ function Drawn({ store, answer }: { store: Store; answer: Answer }) {
   return (
     <>
       <Incomplete list={course} />
-      <Tiles store={store} answer={answer} total={now.total} before={before?.total} />
+      <Tiles store={store} answer={answer} total={now.total} last={question.window.kind === "live" ? now.steps.findLast((s) => !s.partial) : undefined} before={before?.total} />
       {then && <p class="aside" data-testid="compared">Compared with {between(then.from * 1000, then.to * 1000, Date.now())}{before?.total.requests === 0 && ", of which no traffic is stored"}.</p>}
       {stopped.length > 0 && <p class="aside">Not among these calls: {stopped.map((r) => `${plural(r.count, "attempt")} (${r.text})`).join(", ")}.</p>}
       <Charts
-        store={store} title={calls ? "Calls to backends" : "Traffic"} noun={calls ? "Calls" : "Requests"} {...now} before={before} exemplars={exemplars} periods={periods} selected={selected}
+        store={store} title={calls ? "Calls to backends" : "Requests over time"} noun={calls ? "Calls" : "Requests"} {...now} before={before} exemplars={exemplars} periods={periods} selected={selected}
         onSelect={(from, to) => navigate(store, withKey(query, "select", `${from}-${to}`), selected !== undefined)} onReset={() => navigate(store, withoutZoom(query), true)}
       />
       {selected && <Differences store={store} question={question} selected={selected} />}
@@ -75,7 +75,7 @@ function Drawn({ store, answer }: { store: Store; answer: Answer }) {
 }
 
 /** Each tile leads to its requests. */
-function Tiles({ store, answer: { question, course }, total, before }: { store: Store; answer: Answer; total: Counts; before: Counts | undefined }) {
+function Tiles({ store, answer: { question, course }, total, last, before }: { store: Store; answer: Answer; total: Counts; last: Step | undefined; before: Counts | undefined }) {
   const linked = useStore(store, (s) => mayReadRequests(s.me));
   const tile = (id: string, name: ComponentChildren, of: (c: Counts) => number | undefined, format: typeof seconds, detail: string, search: Search, link: string) => (
     <div class="panel">
@@ -87,13 +87,15 @@ function Tiles({ store, answer: { question, course }, total, before }: { store: 
   );
   const count = (n: number | null | undefined): string => exact(n ?? 0);
   const unserved = (kind: "rejected" | "failed", name: string) => {
-    const detail = [ratio(shareOf(total, kind)), course.total?.reasons?.find((r) => r.kind === kind)?.text].filter(Boolean).join(" · ");
+    const [top, ...others] = course.total?.reasons?.filter((r) => r.kind === kind) ?? [];
+    const detail = `${ratio(shareOf(total, kind))} · ${top?.text}${others.length > 0 ? ` +${others.length}` : ""}`;
     return tile(kind, <><span class={`swatch swatch-${kind}`} />{name}</>, (c) => c[kind], count, total[kind] > 0 ? detail : "none", { kind }, `List ${kind}`);
   };
+  const rates = `mean ${rate(total.requests / lengthOf(rangeOf(course)))}${last && last.to - last.from <= 60 ? ` · latest ${rate(last.requests / (last.to - last.from))}` : ""}`;
   const { p50, p95 = 0, p99 } = total.latency ?? {};
   return (
     <dl class="tiles">
-      {tile("requests", countsCalls(question) ? "Calls" : "Requests", (c) => c.requests, count, `${rate(total.requests / lengthOf(rangeOf(course)))} · ${exact(Math.max(0, total.served))} served`, {}, "List requests")}
+      {tile("requests", countsCalls(question) ? "Calls" : "Requests", (c) => c.requests, count, rates, {}, "List requests")}
       {unserved("rejected", "Rejected")}
       {unserved("failed", "Failed")}
       {tile("p95", "Latency, p95", (c) => c.latency?.p95, seconds, `p50 ${seconds(p50)} · p99 ${seconds(p99)}`, { min: asDuration(p95) }, "List slower")}

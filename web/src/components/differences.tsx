@@ -30,8 +30,9 @@ export function Differences({ store, question, selected }: { store: Store; quest
     <section class="panel differences" aria-labelledby="differences-title" data-testid="differences" ref={panel}>
       <header class="bar">
         <h2 id="differences-title">What is different in {between(selected.from * 1000, selected.to * 1000, Date.now())}</h2>
-        <span class="aside">against the {span(lengthOf(selected) * 1000)} before</span>
+        <span class="aside">against the {span(lengthOf(selected) * 1000)} before; bars show each value's part of the change</span>
         <span class="apart" data-sets-window>
+          {Object.keys(question.filters).length > 0 && <a class="button" href={`${trafficHref({}, question.window)}&select=${selected.from}-${selected.to}`} data-testid="unfiltered">Look in all traffic</a>}
           <a class="button" href={location.pathname + withWindow(query, selected)} data-testid="zoom">Zoom in</a>
           <a class="button" href={location.pathname + withKey(query, "select", "")}>Close</a>
         </span>
@@ -42,7 +43,7 @@ export function Differences({ store, question, selected }: { store: Store; quest
           {got.body?.items?.map((d) => (
             <div key={d.what} data-testid={`difference-${d.what}`}>
               <h3>{headline(d, countsCalls(question) ? "calls" : "requests")} <span class="aside">{exact(d.expected)} → {exact(d.count)}</span> {requests(d)}</h3>
-              {!d.values?.length && <p class="calm">No value has more than its usual part of them.</p>}
+              {!d.values?.length && <p class="calm">They are spread like the rest of this traffic.</p>}
               <ul class="shares">
                 {d.values?.map((v) => {
                   const { id, name, filter } = valueOf(v.row, v.by as Dimension, naming);

@@ -56,7 +56,7 @@ export function Matrix({ store, lines, noun, href, tone, isEjected }: MatrixProp
       <div class="row">
         <Choice store={store} label="Cells show" name="cells" chosen={chosen} options={{ requests: noun, failed: "Failed share", p95: "p95" }} />
         <span class="aside">
-          Darker is more, and color marks an incident. Hatched cells had no {noun.toLowerCase()}.{lines.some(isEjected) && " × marks an ejected host."}
+          A stronger shade is more, and color marks an incident. Hatched cells had no {noun.toLowerCase()}.{lines.some(isEjected) && " × marks an ejected host."}
           {(rows.length > MOST.rows || columns.length > MOST.columns) && ` Of ${exact(rows.length)} × ${exact(columns.length)}, the highest are drawn; the table's search finds the others.`}
         </span>
       </div>

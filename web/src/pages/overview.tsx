@@ -45,7 +45,7 @@ export function OverviewPage({ store }: { store: Store }) {
           <Latest store={store} />
         </div>
       </div>
-      {(w.kind === "fixed" || past.some((i) => i.until)) && <IncidentHistory store={store} />}
+      {(w.kind === "fixed" || past.some((i) => i.until && !mayReturn(i, Date.now()))) && <IncidentHistory store={store} />}
       {got.body && <BriefTable store={store} answer={got.body} table={0} />}
       <div class="pairs wall">
         {got.body && <BriefTable store={store} answer={got.body} table={1} />}
@@ -108,7 +108,7 @@ function Sentence({ store, overview, troubles, past }: { store: Store; overview:
       {worst && <IncidentList store={store} incidents={incidents.slice(0, MOST_INCIDENTS)} />}
       {incidents.length > MOST_INCIDENTS && <p><a href="/incidents">{plural(incidents.length - MOST_INCIDENTS, "more incident")}</a></p>}
       <p class={worst ? "recap" : "sentence"} data-testid="sentence"><Phrases phrases={phrases} now={now} /></p>
-      {worst && <Example store={store} incident={worst} />}
+      {current[0] && <Example store={store} incident={current[0]} />}
       <p class="sr" role="status">{attentionWords(troubles) || (overview.nodes?.length && !unread && !worst ? "Nothing needs attention" : "")}</p>
     </>
   );

@@ -15,7 +15,7 @@ import { NoAccess } from "../components/noaccess";
 import { WindowPicker } from "../components/window";
 import { between, exact } from "../format";
 import { concerns } from "../health";
-import { type Answer, COMPARISONS, hasConsumers, type Question, questionOf, sameRange } from "../question";
+import { type Answer, blames, COMPARISONS, countsCalls, hasConsumers, type Question, questionOf, sameRange } from "../question";
 import { configuredNeed, type Loaded } from "../resources";
 import { type Store, useData, useStore } from "../store";
 import { type Dimension, DIMENSIONS, type Line, rangeOf } from "../traffic";
@@ -82,8 +82,10 @@ function Grouped({ store, question, got: { body: answer, state } }: { store: Sto
 }
 
 /** What the manager could not tell apart, and why a table may not add up. */
-function limitsOf({ course, tables: [table = course] }: Answer, lines: readonly Line[]): string[] {
+function limitsOf({ question, course, tables: [table = course] }: Answer, lines: readonly Line[]): string[] {
   const texts = [...(course.unsplit ?? []), ...(table.unsplit ?? [])].filter((u) => u.what !== "consumer").map((u) => u.text);
+  if (countsCalls(question)) texts.push("This view counts the calls to backends, with their own statuses and reasons. A request can make several calls, or none.");
+  if (blames(question)) texts.push("This view counts requests, by the backend that is to blame for them.");
   if (!sameRange(course, table)) texts.push(`The table covers ${between(Date.parse(table.since), Date.parse(table.until), Date.now())}, because its counts are kept in other steps.`);
   if (new Set(lines.map((l) => l.row.group?.startsWith("proxy:") ?? false)).size > 1) texts.push("The tiles leave out proxies, because the gateways behind them count the same requests.");
   return [...new Set(texts)];

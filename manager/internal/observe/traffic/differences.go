@@ -36,7 +36,7 @@ type count struct {
 // Differences compares the range of q with as much time before it, and finds the values of each
 // dimension that explain what has changed.
 func (r Reader) Differences(ctx context.Context, q api.TrafficQuery) (api.TrafficDifferences, error) {
-	q.By, q.Step, q.Idle = api.ByCluster, 0, false
+	q.By, q.Step, q.Idle, q.Brief = api.ByCluster, 0, false, true
 	out, totals, err := r.readPairs(ctx, q)
 	if err != nil || len(totals) == 0 {
 		return out, err

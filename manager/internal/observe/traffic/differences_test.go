@@ -114,7 +114,7 @@ func TestTotalsAndIdleEndpoints(t *testing.T) {
 			}
 			return list
 		}
-		for requests, q := range map[uint64]api.TrafficQuery{8042: {}, 4020: {OwnFile: true}, 40: {Calls: true}} {
+		for requests, q := range map[uint64]api.TrafficQuery{8042: {}, 4020: {OwnFile: true}, 40: {Calls: true}, 20: {Blame: true, Backend: "orders:81", Reason: "dns", Status: 500, Node: "a"}} {
 			q.Since, q.Until = at(0), at(4)
 			want := read(q).Rows[0]
 			q.Step = step

@@ -35,6 +35,7 @@ func (a API) Feature() feature.Feature {
 		spec.Query("reason", spec.Text, "Selects the failures with one reason."),
 		spec.Query("consumer", spec.Text, "The name of a consumer."),
 		spec.Query("calls", spec.Boolean, "Counts the calls to backends, as any query with a backend does."),
+		spec.Query("blame", spec.Boolean, "Needs a reason. A backend is then the one to blame for a request, and rows count requests instead of calls."),
 	}
 	return feature.Feature{Name: "traffic", Routes: []feature.Route{{
 		Pattern: "GET /v1/traffic", Role: access.Viewer,
@@ -43,6 +44,7 @@ func (a API) Feature() feature.Feature {
 		Params: append([]spec.Param{
 			spec.Query("by", spec.Text, "What tells rows apart: cluster (the default), or a list of group, node, revision, endpoint, backend, status, reason and consumer, separated by commas."),
 			spec.Query("step", spec.Text, "A duration such as 10s or 1d, which also tells rows apart by time."),
+			spec.Query("brief", spec.Boolean, "Lets reasons leave out their nodes, which is much faster over a long range."),
 			spec.Query("idle", spec.Boolean, "Adds the endpoints or consumers that had requests only before the range, with the time of the last one."),
 		}, filters...),
 		Handler: feature.OK(a.getTraffic),
@@ -74,7 +76,7 @@ func parseQuery(r *http.Request) (q api.TrafficQuery, err error) {
 			return q, httpkit.Fail(http.StatusBadRequest, "step=%q: want a duration such as 10s, 5m or 1d", text)
 		}
 	}
-	for name, to := range map[string]*bool{"calls": &q.Calls, "idle": &q.Idle} {
+	for name, to := range map[string]*bool{"calls": &q.Calls, "blame": &q.Blame, "brief": &q.Brief, "idle": &q.Idle} {
 		var invalid error
 		if *to, invalid = strconv.ParseBool(cmp.Or(get(name), "false")); invalid != nil {
 			return q, httpkit.Fail(http.StatusBadRequest, "%s=%q: want true or false", name, get(name))

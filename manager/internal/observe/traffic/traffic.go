@@ -114,7 +114,11 @@ func (r Reader) readRequests(ctx context.Context, q api.TrafficQuery, asked tall
 	if err != nil {
 		return list, err
 	}
-	steps, err := reader.ReadSteps(ctx, asked, edges)
+	read := reader.ReadSteps
+	if q.Blame {
+		read = reader.ReadBlamed
+	}
+	steps, err := read(ctx, asked, edges)
 	var splits map[tally.Key]*api.LatencySplit
 	if err == nil && q.By == api.ByEndpoint && q.Route != "" && !asked.Calls && asked.Revision == nil && q.Status == 0 && q.Reason == "" && q.Step == 0 && len(steps[0].Rows) > 0 {
 		asked.Since, asked.Until = list.Since, list.Until
@@ -188,7 +192,7 @@ func hasConsumers(q api.TrafficQuery) bool {
 func queryOf(q api.TrafficQuery) (tally.Query, error) {
 	asked := tally.Query{
 		Scope: tally.Scope{Group: q.Group, Backend: q.Backend, Method: q.Method, Route: q.Route, Status: q.Status, Reason: reason.Reason(q.Reason)},
-		Blame: true, Latency: true,
+		Blame: true, Brief: q.Brief, Latency: true,
 	}
 	for name := range strings.SplitSeq(string(q.By), ",") {
 		by, known := dimensions[name]
@@ -202,7 +206,10 @@ func queryOf(q api.TrafficQuery) (tally.Query, error) {
 	if q.Idle && (q.Step != 0 || q.By != "consumer" && (q.By != api.ByEndpoint || q.Consumer != "") || q.Calls || q.Backend != "" || q.Node != "" || q.Revision != 0 || q.OwnFile || q.Status != 0 || q.Reason != "") {
 		return asked, fmt.Errorf("%w: idle needs by=endpoint or by=consumer, no step, and no filter but group, method and route", ErrQuery)
 	}
-	asked.Calls = q.Calls || asked.By&tally.ByBackend != 0 || q.Backend != ""
+	if q.Blame && (q.Reason == "" || q.Calls) {
+		return asked, fmt.Errorf("%w: blame needs a reason, and cannot count calls", ErrQuery)
+	}
+	asked.Calls = !q.Blame && (q.Calls || asked.By&tally.ByBackend != 0 || q.Backend != "")
 	asked.AllStatuses = q.Node != "" || q.Backend != "" || q.Route != "" || q.Status != 0 || asked.By&tally.ByStatus != 0
 	if q.Node != "" {
 		asked.Nodes = []binnacle.NodeID{q.Node}
