@@ -98,7 +98,7 @@ function Tiles({ store, answer: { question, course }, total, last, before }: { s
       {tile("requests", countsCalls(question) ? "Calls" : "Requests", (c) => c.requests, count, rates, {}, "List requests")}
       {unserved("rejected", "Rejected")}
       {unserved("failed", "Failed")}
-      {tile("p95", "Latency, p95", (c) => c.latency?.p95, seconds, `p50 ${seconds(p50)} · p99 ${seconds(p99)}`, { min: asDuration(p95) }, "List slower")}
+      {tile("p95", "Latency, p95", (c) => c.latency?.p95, seconds, `p50 ${seconds(p50)} · p99\u00a0${seconds(p99)}`, { min: asDuration(p95) }, "List slower")}
     </dl>
   );
 }

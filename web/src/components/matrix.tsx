@@ -43,7 +43,7 @@ export function Matrix({ store, lines, noun, href, tone, isEjected }: MatrixProp
     return [...all.values()].sort((a, b) => byTone(tone(a.filter), tone(b.filter)) || b.score - a.score || compare(a.name, b.name, false));
   });
   const cells = new Map(lines.map((l) => [l.id, l]));
-  const head = ({ name, filter }: Value) => <a href={href(filter ?? {})} title={name}><span><Mark tone={tone(filter)} />{name}</span></a>;
+  const head = ({ name, filter }: Value) => <a href={href(filter ?? {})} title={name}><span><Mark tone={tone(filter)} />{name.split(/(?=[:/])/).map((part, i) => [i > 0 && <wbr key={i} />, part])}</span></a>;
   const cell = (row: Value, column: Value) => {
     const [l, filter] = [cells.get(JSON.stringify([row.id, column.id])), { ...row.filter, ...column.filter }];
     if (!l) return <td key={column.id} class="shade-none"><span class="sr">none</span></td>;

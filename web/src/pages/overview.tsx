@@ -22,7 +22,7 @@ export function OverviewPage({ store }: { store: Store }) {
   const [w, got, past] = [useWindow(store), useAnswer(store), useIncidents(store, true)];
   const troubles = useTroubles(store);
   if (!overview) return <Frame store={store} />;
-  if (!overview.nodes?.length && !got.body?.course.total?.requests && w.kind === "live" && !troubles.some(isCritical)) return <Empty store={store} />;
+  if (!overview.nodes?.length && !store.state.route.query.has("w") && w.kind === "live" && !troubles.some(isCritical)) return <Empty store={store} />;
   const lines = w.kind === "live" ? troubles.filter((t) => !t.incident) : [];
   const { activity, grafana = "/senders#grafana" } = overview.cluster;
   return (

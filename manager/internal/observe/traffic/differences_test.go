@@ -42,6 +42,11 @@ func playSteps(t *testing.T, steps ...func(a, b *sender)) (Reader, func(int) tim
 	return Reader{Metrics: Embedded{store}}, func(i int) time.Time { return begin.Add(time.Duration(i) * step) }
 }
 
+func inBubble(t *testing.T, f func(*testing.T)) {
+	_ = openStore(t, t.TempDir()).Close() // The first store starts a goroutine that never ends.
+	synctest.Test(t, f)
+}
+
 func usual(_, _ *sender) {}
 
 func ordersFail(a, b *sender) {
@@ -52,7 +57,7 @@ func ordersFail(a, b *sender) {
 }
 
 func TestDifferences(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		r, at := playSteps(t, usual, usual, ordersFail,
 			func(a, _ *sender) { a.serve("/report", 200, "", 30, 2) },
 			func(_, b *sender) { b.serve("/users", 200, "", 900, 0.01) },
@@ -91,7 +96,7 @@ func (w *watchedUsage) Usage(_ context.Context, q tally.UsageQuery) (tally.Usage
 }
 
 func TestDifferencesHideConsumers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		r, at := playSteps(t, usual, ordersFail)
 		for _, hidden := range []bool{true, false} {
 			usage := &watchedUsage{Embedded: r.Metrics.(Embedded)}
@@ -104,7 +109,7 @@ func TestDifferencesHideConsumers(t *testing.T) {
 }
 
 func TestTotalsAndIdleEndpoints(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
 		rare := func(a, _ *sender) { a.serve("/rare", 200, "", 1, 2) }
 		r, at := playSteps(t, rare, rare, ordersFail, usual)
 		read := func(q api.TrafficQuery) api.TrafficList {
