@@ -64,6 +64,7 @@ export type Dimension = keyof typeof DIMENSIONS;
 
 /** One value of a dimension. */
 export interface Value {
+  /** A tab and the group follow where that tells values apart. */
   id: string;
   name: string;
   /** Selects it, if anything can. */
@@ -79,7 +80,7 @@ export interface Naming {
 export function valueOf(row: Partial<TrafficRow>, by: Dimension, naming: Naming): Value {
   const { group = "", method = "", route = "", revision = 0 } = row;
   const ofGroup = (name: string, filter: Search): Value =>
-    naming.groups && group ? { id: `${group} ${name}`, name: `${name} (${group})`, filter: { ...filter, group } } : { id: name, name, filter };
+    naming.groups && group ? { id: `${name}\t${group}`, name: `${name} (${group})`, filter: { ...filter, group } } : { id: name, name, filter };
   if (by === "endpoint") return route ? ofGroup(`${method} ${route}`.trim(), { method, route }) : ofGroup(`${method} (no route)`, { method, reason: "no_route" });
   if (by === "revision") return ofGroup(revision ? `revision ${revision}` : "own file", { revision: String(revision) });
   const id = String(row[by] ?? "");

@@ -51,6 +51,7 @@ export function Act(p: ActProps) {
     // Drawn first, then shown: what is hidden costs nothing.
     requestAnimationFrame(() => {
       opening.current = false;
+      dialog.current?.closest("details")?.setAttribute("open", ""); // A closed menu would hide it.
       dialog.current?.showModal();
     });
   };

@@ -110,7 +110,7 @@ export function Breakdown({ store, answer, table, lines }: { store: Store; answe
       {by.length > 1 && <Matrix store={store} lines={arrange(shown).filter((l) => l.id !== "rest")} noun={noun} href={href} tone={tone} isEjected={isEjected} />}
       <Table
         {...shown} caption={`${noun} by ${by.join(" and ")}`} brief={!whole} id={(l) => l.id} href={link} empty={`No ${by[0]} matches in this range.`}
-        testid={(l) => `${by.join("-")}-row-${l.values.map((v) => v.id).join("-")}`}
+        testid={(l) => `${by.join("-")}-row-${l.values.map((v) => v.id.split("\t")[0]).join("-")}`}
       />
     </>
   );
