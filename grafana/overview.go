@@ -16,7 +16,7 @@ func overview() Dashboard {
 	const noProxies = " Proxies in front of other gateways are left out."
 	// The manager writes these every 15 s, and the summary of an incident changes.
 	const incidents = "topk by (incident) (1, timestamp(binnacle_incident) > time() - 40)"
-	const showRequests = "Show rejected and failed requests"
+	const showRequests = "Show these requests"
 	var g grid
 	calm, none := Threshold{Color: colorOK}, Threshold{Color: colorLimited}
 	rejected := `binnacle_reason=~"` + reasonsOf(reason.Rejected) + `"`
@@ -29,9 +29,9 @@ func overview() Dashboard {
 		"clamp_min(("+perSecond(binnacle.RollupGroup, "{"+dialect.NoProxies+`,outcome="ok"}`, "")+" or vector(0)) - ("+
 			irregular(dialect.NoProxies+`,binnacle_reason!="",http_response_status_code=~"[123].."`, "")+" or vector(0)), 0)", none, above(1e-9, colorOK)), 4, 4)
 	g.add(stat("Rejected", "Requests per second that a gateway refused on purpose."+noProxies, "reqps",
-		irregular(dialect.NoProxies+","+rejected, "")+orZero, none, above(1e-9, colorClientError)).link(showRequests, pageURL+"/requests?failed=true"), 4, 4)
+		irregular(dialect.NoProxies+","+rejected, "")+orZero, none, above(1e-9, colorClientError)).link(showRequests, pageURL+"/requests?kind=rejected"), 4, 4)
 	g.add(stat("Failed", "Requests per second that a gateway or a backend could not serve, or only in part."+noProxies, "reqps",
-		irregular(dialect.NoProxies+","+failed, "")+orZero, none, above(1e-9, colorError)).link(showRequests, pageURL+"/requests?failed=true"), 4, 4)
+		irregular(dialect.NoProxies+","+failed, "")+orZero, none, above(1e-9, colorError)).link(showRequests, pageURL+"/requests?kind=failed"), 4, 4)
 	g.add(stat("Latency p99", "99th percentile of request duration."+noProxies, "s", quantileOf("0.99", binnacle.RollupGroup, total, "")), 4, 4)
 	g.add(servingNodes(total).link("Show the nodes", pageURL+"/nodes"), 4, 4)
 

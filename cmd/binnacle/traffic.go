@@ -94,7 +94,7 @@ func (t *trafficFlags) register(f *pflag.FlagSet) {
 	f.StringVar(&t.order, "sort", "requests", "sort the table by this `COLUMN`, or by its change: requests, served, rejected, failed, p50 or p99")
 	f.StringVar((*string)(&q.Group), "group", "", "only this `GROUP`")
 	f.StringVar((*string)(&q.Node), "node", "", "only this `NODE`, by name or id")
-	f.Uint64Var((*uint64)(&q.Revision), "revision", 0, "only while nodes ran the revision with this `NUMBER`")
+	f.Uint64Var((*uint64)(&q.Revision), "revision", 0, "only while nodes ran the revision with this `NUMBER`; 0 is their own file")
 	f.StringVar((*string)(&q.Backend), "backend", "", "count the calls to this `BACKEND` instead of requests")
 	f.StringVar(&t.endpoint, "endpoint", "", "only this `ENDPOINT`, such as 'POST /users'; a route alone means GET")
 	f.StringVar(&q.Method, "method", "", "only requests with this `METHOD`")
@@ -107,12 +107,11 @@ func (t *trafficFlags) register(f *pflag.FlagSet) {
 // query returns what flags and arguments ask for, without the range.
 func (t *trafficFlags) query(f *pflag.FlagSet, args []string) (q api.TrafficQuery, err error) {
 	q = t.filter
+	q.OwnFile = f.Changed("revision") && q.Revision == 0
 	q.Status, _ = strconv.Atoi(t.status) // other text is out of range
 	switch {
 	case f.Changed("status") && (q.Status < 100 || q.Status > 999):
 		return q, usageError{fmt.Errorf("--status %q: want one code, such as 401; --by status lists them all", t.status)}
-	case f.Changed("revision") && q.Revision == 0:
-		return q, usageError{errors.New("--revision 0: want 1 or more; --by revision also lists the nodes' own files")}
 	case len(args) == 1 && len(t.by) > 0:
 		return q, usageError{fmt.Errorf("name all keys in one list: --by %s,%s", args[0], strings.Join(t.by, ","))}
 	case t.endpoint != "" && (len(args) > 1 || q.Method != "" || q.Route != ""):

@@ -35,7 +35,7 @@ func TestTraffic(t *testing.T) {
 		switch back := noon.Sub(list.Since); {
 		case q.Get("consumer") == "acme" && q.Get("status") == "401" && q.Get("revision") == "2" && q.Get("reason") == "role" && q.Get("route") == "/a":
 			list.Rows = []api.TrafficRow{row("/a", 3, 3, "role", "rejected")}
-		case q.Has("reason"):
+		case q.Has("reason"), q.Get("revision") == "0":
 		case back == 0:
 			list.Rows = []api.TrafficRow{row("/a", 100, 10, "role", "rejected"), row("/b", 20, 5, "breaker_open", "failed")}
 		case back == 30*time.Minute:
@@ -60,6 +60,7 @@ func TestTraffic(t *testing.T) {
 	f("--by endpoints", 0, "SERVED REJECTED FAILED P50 P99 REASONS g GET /a 100 90 10 0 – – 10 x g GET /b 20 15 0 5")
 	f("--by revision,statuses --by endpoint", 0, "GROUP REVISION STATUS METHOD ENDPOINT REQUESTS")
 	f("reason", 0, "REASON REQUESTS SERVED")
+	f("--revision 0", 0, "No requests")
 	f("--sort failed", 0, "REASONS g GET /b")
 	f("--by endpoint --backend b:80", 0, "/b 25 20 0 5")
 	f("--consumer acme --status 401 --revision 2 --reason role --endpoint /a", 0, "/a 3 0 3 0")
@@ -68,7 +69,7 @@ func TestTraffic(t *testing.T) {
 	f("--compare 1w", 0, "scales its counts")
 	f("--compare yesterday", 0, "No requests are stored")
 	f("--compare before -o json", 0, `"before": { "by": "endpoint", "since": "2026-03-10T11:30:00Z"`)
-	for _, args := range []string{"--by color", "--compare 0s", "--compare soon", "--sort name", "--reason typo", "node --by status", "--status 5xx", "--revision 0", "--endpoint a", "--endpoint /a --route /b"} {
+	for _, args := range []string{"--by color", "--compare 0s", "--compare soon", "--sort name", "--reason typo", "node --by status", "--status 5xx", "--endpoint a", "--endpoint /a --route /b"} {
 		f(args, exitUsage, "binnacle: ")
 	}
 }
