@@ -118,8 +118,8 @@ bench: ## Run the Go benchmarks.
 	$(GO) test -run '^$$' -bench . -benchmem ./...
 
 .PHONY: score
-score: ## Score the incidents of the reference fleet in virtual time. SEEDS=1-4 chooses the seeds, and SCORE_ARGS takes the flags in score_test.go.
-	@$(GO) test -tags nomsgpack,slow -count=1 -timeout 0 -v -run '^TestScore$$' ./manager/internal/oncall/incident/score -score.seeds $(or $(SEEDS),1-4) $(SCORE_ARGS)
+score: ## Score the incidents of the reference fleet in virtual time. SEEDS=1-4 chooses the seeds, RECORDINGS=DIR replays real traffic too, and SCORE_ARGS takes the flags in score_test.go.
+	@$(GO) test -tags nomsgpack,slow -count=1 -timeout 0 -v -run '^Test(Score|Recordings)$$' ./manager/internal/oncall/incident/score -score.recordings '$(abspath $(RECORDINGS))' -score.seeds $(or $(SEEDS),1-4) $(SCORE_ARGS)
 
 .PHONY: bench-node
 bench-node: ## CPU per request of a whole gateway process by telemetry, beside a plain reverse proxy and krakend-otel.

@@ -30,7 +30,8 @@ const (
 	IncidentOther IncidentKind = "other"
 )
 
-// Incident is one problem with one cause, now or in the past.
+// Incident is one problem, now or in the past. If it has several episodes, its sentence and its cause are
+// those of the worst that lasts, or of the worst of all after its end.
 type Incident struct {
 	// ID is the same on all managers, and stays when the incident is reopened. It is empty until
 	// the leader has stored the incident.
@@ -61,6 +62,12 @@ type Incident struct {
 	// of them, the worst hit first. Readers without the right to see consumers do not get that list.
 	ConsumerCount int                `json:"consumer_count,omitempty"`
 	Consumers     []IncidentConsumer `json:"consumers,omitempty"`
+	// CausedBy is the consumer whose flood has used up a shared limit. It is shown as Consumers is.
+	CausedBy string `json:"caused_by,omitempty"`
+	// Episodes tells an incident of the traffic in order.
+	Episodes []IncidentEpisode `json:"episodes,omitempty"`
+	// UsualSince is set if it has ended because its level became usual, and not by a recovery.
+	UsualSince time.Time `json:"usual_since,omitzero"`
 	// Returns counts how often the cause came back within ten minutes of its end.
 	Returns int `json:"returns,omitempty"`
 	// Acknowledged is set while an acknowledgement holds. SilencedBy has the ids of the silences that match it now.
@@ -91,6 +98,43 @@ type Incident struct {
 	// path of the search for affected requests, if there can be any.
 	Link     string `json:"link,omitempty"`
 	Examples string `json:"examples,omitempty"`
+}
+
+// IncidentEpisode is a part of an incident with one cause and one extent. Episodes can overlap.
+// Its fields mean what those of Incident do.
+type IncidentEpisode struct {
+	Kind     IncidentKind `json:"kind"`
+	Severity Severity     `json:"severity"`
+	Summary  []Phrase     `json:"summary"`
+	Change   []Phrase     `json:"change,omitempty"`
+	Since    time.Time    `json:"since"`
+	Until    time.Time    `json:"until,omitzero"`
+	Cause    string       `json:"cause,omitempty"`
+	Reason   string       `json:"reason,omitempty"`
+	Rollout  string       `json:"rollout,omitempty"`
+	// Failed counts the requests that were not served in full, and Slow those that were served late.
+	// Missing estimates those that did not arrive.
+	Failed  uint64 `json:"failed"`
+	Slow    uint64 `json:"slow"`
+	Missing uint64 `json:"missing,omitempty"`
+	// Announced is when it was found to be another cause or much wider harm. That ends an
+	// acknowledgement, and receivers are told. It is zero for the first episode, and for one that repeats another.
+	Announced time.Time `json:"announced,omitzero"`
+}
+
+// Sentence writes Summary and Change as one text; moment writes times.
+func (e IncidentEpisode) Sentence(moment func(time.Time) string) string {
+	return (&Incident{Summary: e.Summary, Change: e.Change}).Sentence(moment)
+}
+
+// News returns the episode that was announced last, or zero.
+func (i *Incident) News() (last IncidentEpisode) {
+	for _, e := range i.Episodes {
+		if e.Announced.After(last.Announced) {
+			last = e
+		}
+	}
+	return last
 }
 
 // IncidentConsumer is a consumer that an incident has harmed.

@@ -51,7 +51,7 @@ type IncidentPoint struct {
 // TimelineEntry is something that the manager saw or a person did.
 type TimelineEntry struct {
 	Time time.Time `json:"time"`
-	// Kind is started, detected, escalated, updated, ended, reopened, note, acknowledged,
+	// Kind is started, detected, escalated, updated, episode, ended, reopened, usual, note, acknowledged,
 	// unacknowledged, silenced, unsilenced, notified, or the kind of an event.
 	Kind string `json:"kind"`
 	// Actor is empty for what the manager saw or did.
@@ -79,4 +79,9 @@ func (c *Client) IncidentReport(ctx context.Context, id string) (string, error) 
 // AddIncidentNote calls POST /v1/incidents/{id}/notes.
 func (c *Client) AddIncidentNote(ctx context.Context, id, text string) (TimelineEntry, error) {
 	return call[TimelineEntry](ctx, c, http.MethodPost, "/v1/incidents/"+url.PathEscape(id)+"/notes", IncidentNote{text})
+}
+
+// DeclareUsual calls POST /v1/incidents/{id}/usual. The incident ends within seconds.
+func (c *Client) DeclareUsual(ctx context.Context, id string) (TimelineEntry, error) {
+	return call[TimelineEntry](ctx, c, http.MethodPost, "/v1/incidents/"+url.PathEscape(id)+"/usual", nil)
 }

@@ -65,7 +65,8 @@ type Acknowledgement struct {
 	By   string    `json:"by"`
 	At   time.Time `json:"at"`
 	Note string    `json:"note,omitempty"`
-	// Severity is that of the incident at the time. A higher one ends the acknowledgement.
+	// Severity is that of the incident at the time. A higher one ends the acknowledgement, and so does
+	// an episode that is announced later.
 	Severity Severity `json:"severity"`
 }
 

@@ -32,12 +32,17 @@ type Size struct {
 	Nodes, Endpoints, Backends, Callers int
 	// Rate is the mean of a day, in requests a second for all nodes together.
 	Rate float64
+	// Office makes clients come in sessions, and go home at night and for the weekend. A slow job
+	// runs each hour. Rate is then that of the working hours.
+	Office bool
 }
 
-// The two reference sizes.
+// The reference sizes.
 var (
-	Wide  = Size{Nodes: 20, Endpoints: 1500, Backends: 80, Callers: 200, Rate: 400}
-	Small = Size{Nodes: 3, Endpoints: 24, Backends: 6, Callers: 8, Rate: 30}
+	Wide   = Size{Nodes: 20, Endpoints: 1500, Backends: 80, Callers: 200, Rate: 400}
+	Small  = Size{Nodes: 3, Endpoints: 24, Backends: 6, Callers: 8, Rate: 30}
+	Office = Size{Nodes: 3, Endpoints: 24, Backends: 6, Callers: 8, Rate: 5, Office: true}
+	Thin   = Size{Nodes: 2, Endpoints: 8, Backends: 6, Callers: 4, Rate: 1. / 60, Office: true}
 )
 
 // Fleet is one group of gateways, with all that is around it. Endpoints and callers are
@@ -57,6 +62,7 @@ type Fleet struct {
 
 	seed    uint64
 	rate    float64
+	office  bool
 	traffic weights // of Endpoints
 }
 
@@ -101,7 +107,7 @@ var (
 
 // New returns the fleet of a seed. One backend in ten is flaky, and one endpoint in ten has no traffic.
 func New(seed uint64, size Size) *Fleet {
-	f := &Fleet{seed: seed, rate: size.Rate}
+	f := &Fleet{seed: seed, rate: size.Rate, office: size.Office}
 	rng := rand.New(rand.NewPCG(seed, 0))
 	for i := range size.Nodes {
 		f.Nodes = append(f.Nodes, binnacle.NodeID(fmt.Sprintf("gw-%02d", i+1)))

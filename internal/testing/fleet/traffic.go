@@ -131,8 +131,12 @@ var (
 // swing is how far the rate is above its mean at the peak of the day, and below it at night.
 const swing = 0.6
 
-// Requests returns the traffic from the fleet's beginning, without end. Arrivals are a Poisson process.
+// Requests returns the traffic from the fleet's beginning, without end. Arrivals are a Poisson process,
+// unless the size is that of an office.
 func (f *Fleet) Requests() iter.Seq[*Request] {
+	if f.office {
+		return f.officeRequests
+	}
 	return func(yield func(*Request) bool) {
 		rng := rand.New(rand.NewPCG(f.seed, 1))
 		for at := time.Duration(0); ; {
@@ -149,6 +153,9 @@ func (f *Fleet) Requests() iter.Seq[*Request] {
 
 // Load returns the rate at a time, as a multiple of the day's mean.
 func (f *Fleet) Load(at time.Duration) float64 {
+	if f.office {
+		return officeLoad(at + f.Shift)
+	}
 	return 1 + swing*math.Sin(2*math.Pi*(at+f.Shift).Hours()/24)
 }
 

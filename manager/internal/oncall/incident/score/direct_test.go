@@ -19,6 +19,7 @@ import (
 
 const (
 	interval = 10 * time.Second // between a node's exports
+	lag      = time.Second / 2  // from counting to sending
 	never    = time.Duration(1 << 62)
 )
 
@@ -67,19 +68,23 @@ type row struct {
 func playDirect(t *testing.T, w *world, to observer) {
 	d := &direct{world: w, t: t, to: to, rows: map[row]int{}}
 	for i, id := range w.Nodes {
+		first := interval
+		if w.staggered {
+			first = interval * time.Duration(i+1) / time.Duration(len(w.Nodes))
+		}
 		d.nodes = append(d.nodes, &directNode{
 			Origin: binnacle.Origin{Managed: true, Cluster: "fleet", Node: id, Group: fleet.Group, Revision: 1},
-			next:   interval * time.Duration(i+1) / time.Duration(len(w.Nodes)), counter: usage.NewCounter(), endpoints: map[*fleet.Endpoint]*usage.Endpoint{},
+			next:   first, counter: usage.NewCounter(), endpoints: map[*fleet.Endpoint]*usage.Endpoint{},
 		})
 	}
 	steps, due := append(slices.Clip(w.steps), step{at: never}), time.Duration(0)
-	for r := range w.requests {
+	for r := range w.Script {
 		for due <= r.At {
 			n := slices.MinFunc(d.nodes, func(a, b *directNode) int { return cmp.Compare(a.next, b.next) })
-			if due = min(n.next, steps[0].at); due > r.At {
+			if due = min(n.next, steps[0].at); due > min(r.At, w.length) {
 				break
 			}
-			time.Sleep(time.Until(w.begin.Add(due)))
+			time.Sleep(time.Until(w.begin.Add(due + lag)))
 			if due == n.next {
 				d.flush(n, due)
 				n.next += interval
@@ -107,6 +112,9 @@ func (d *direct) take(s step) {
 		n.Revision, n.endpoints = s.revision, map[*fleet.Endpoint]*usage.Endpoint{}
 	default:
 		n.last, n.next, n.counter = s.at, s.at+interval, usage.NewCounter()
+		if !d.staggered {
+			n.next = n.next.Truncate(interval)
+		}
 	}
 }
 
@@ -144,7 +152,9 @@ func (d *direct) flush(n *directNode, now time.Duration) {
 	d.points = d.points[:0]
 	d.report.Explain(sent, d.calls)
 	x.Irregular, x.FailedCalls = d.report.Irregular, d.report.Suspects()
-	d.to.Observe(x)
+	if d.to.Observe(x); d.history != nil {
+		d.history.Add(x)
+	}
 }
 
 // add counts a request or a call in its series, unless a report would leave it out.

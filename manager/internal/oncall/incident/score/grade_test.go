@@ -14,6 +14,8 @@ import (
 )
 
 const (
+	// look is the time between two verdicts.
+	look = 2 * time.Second
 	// grace is the time after its end in which a fault can still be named.
 	grace = time.Minute
 	// lingers is the time after its fault's end from which an open incident is reported.
@@ -30,13 +32,13 @@ type identity struct {
 type episode struct {
 	identity
 	span
-	shown    []api.Incident // one for each second
+	shown    []*api.Incident // one for each look
 	critical bool
 }
 
 // at returns what was shown at the moment that is nearest to a time.
 func (e *episode) at(t time.Duration) *api.Incident {
-	return &e.shown[min(max(int((t-e.from)/time.Second), 0), len(e.shown)-1)]
+	return e.shown[min(max(int((t-e.from)/look), 0), len(e.shown)-1)]
 }
 
 // verdict is how one fault was reported.
@@ -139,7 +141,7 @@ func (r *result) grade(w *world, seen []*episode) {
 			falses[e.identity] = falses[e.identity] || e.critical
 			r.note(w, e.from, "FALSE", "during "+w.during(e.from), e.from, e)
 		}
-		if end := e.to + time.Second; w.faults == nil && end > shownUntil {
+		if end := e.to + look; w.faults == nil && end > shownUntil {
 			r.restless, shownUntil = r.restless+end-max(e.from, shownUntil), end
 		}
 	}

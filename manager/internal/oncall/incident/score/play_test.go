@@ -3,9 +3,11 @@
 package score
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"testing"
@@ -42,6 +44,12 @@ func watch(t *testing.T, w *world, via string) (seen []*episode) {
 		defer stop()
 		var live *activity.Aggregator
 		o := watcherOptions(t, w)
+		if w.history != nil {
+			o.Traffic = w.history
+		}
+		if w.rollouts == nil {
+			o.Endpoints = nil
+		}
 		o.Incomplete = func(g binnacle.Group) time.Time {
 			if live == nil {
 				return time.Time{}
@@ -140,22 +148,32 @@ func playReal(t *testing.T, w *world, live *activity.Aggregator, to observer) {
 	}
 }
 
-// follow looks at the first screen once a second, and returns its episodes in the order of their start.
+// follow looks at the first screen after each verdict, and returns its episodes in the order of their start.
 func follow(w *world, current func() []api.Incident) (all []*episode) {
-	open := map[identity]*episode{}
-	for at := time.Second / 4; at < w.length; at += time.Second {
+	open, known := map[identity]*episode{}, map[string]identity{}
+	for at := time.Second / 4; at < w.length; at += look {
 		time.Sleep(time.Until(w.begin.Add(at)))
-		for _, in := range current() {
+		list := current()
+		maps.DeleteFunc(known, func(key string, _ identity) bool {
+			return !slices.ContainsFunc(list, func(in api.Incident) bool { return in.Key == key })
+		})
+		for _, in := range list {
 			if !in.Until.IsZero() || in.Severity != api.Warning && in.Severity != api.Critical {
 				continue
 			}
-			id := identity{in.Key, in.Since.UnixNano()}
+			id := cmp.Or(known[in.Key], identity{in.Key, in.Since.UnixNano()}) // its start can be corrected
+			known[in.Key] = id
 			e := open[id]
-			if e == nil || e.to < at-time.Second {
+			if e == nil || e.to < at-look {
 				e = &episode{identity: id, span: span{from: at}}
 				open[id], all = e, append(all, e)
 			}
-			e.to, e.shown, e.critical = at, append(e.shown, in), e.critical || in.Severity == api.Critical
+			if n := len(e.shown); n > 0 && e.shown[n-1].Requests == in.Requests && e.shown[n-1].Severity == in.Severity && slices.Equal(e.shown[n-1].Summary, in.Summary) {
+				e.shown = append(e.shown, e.shown[n-1])
+			} else {
+				e.shown = append(e.shown, new(in))
+			}
+			e.to, e.critical = at, e.critical || in.Severity == api.Critical
 		}
 	}
 	return all

@@ -15,18 +15,20 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/internal/testing/fleet"
+	"github.com/binnacle-project/binnacle/internal/testing/tallytest"
 )
 
 var (
 	seedsFlag   = flag.String("score.seeds", "", "a seed or a range, such as 1-4; without it, a short run checks a floor")
-	sizesFlag   = flag.String("score.sizes", "small,wide", "the fleets")
+	sizesFlag   = flag.String("score.sizes", "small,wide", "the fleets: small, wide, office or thin; the last two have only healthy days")
+	staggerFlag = flag.Bool("score.staggered", false, "let the nodes report at different moments, as other gateways do")
 	faultsFlag  = flag.Int("score.incidents", 40, "the incidents of each seed; a lower number replays the first ones")
 	daysFlag    = flag.Float64("score.days", 0.25, "the healthy days of each seed")
 	familyFlag  = flag.String("score.family", "", "a regular expression that chooses families of incidents")
 	viaFlag     = flag.String("score.via", viaDirect, "real (workers' instruments, OTLP and activity), direct (much faster), or stock (direct, with what a stock KrakenD sends)")
 	verboseFlag = flag.Bool("score.v", false, "print a line for each missed, wrong, split, late, lingering and false incident")
 
-	sizes = map[string]fleet.Size{"small": fleet.Small, "wide": fleet.Wide}
+	sizes = map[string]fleet.Size{"small": fleet.Small, "wide": fleet.Wide, "office": fleet.Office, "thin": fleet.Thin}
 	// beyondStock matches the families whose cause is not in the telemetry of a stock KrakenD.
 	beyondStock = regexp.MustCompile(`^(consumer|user-agent|empty)-`)
 )
@@ -43,9 +45,15 @@ type run struct {
 
 func (o run) play(t *testing.T) *result {
 	r := &result{}
+	if o.size.Office {
+		o.faults = 0
+	}
 	for seed := o.first; seed <= o.last; seed++ {
 		for _, w := range []*world{newWorld(seed, o.size, o.faults, o.families, 0), newWorld(seed, o.size, 0, nil, o.healthy)} {
-			if w.stock = o.via == viaStock; w.length > 0 {
+			if o.via != viaReal && o.size != fleet.Wide { // that would take gigabytes
+				w.history = new(tallytest.Store)
+			}
+			if w.stock, w.staggered = o.via == viaStock, *staggerFlag || o.via == viaStock; w.length > 0 {
 				r.grade(w, watch(t, w, o.via))
 			}
 		}
@@ -72,7 +80,7 @@ func TestScore(t *testing.T) {
 	}
 	for name := range strings.SplitSeq(*sizesFlag, ",") {
 		if o.size = sizes[name]; o.size.Nodes == 0 {
-			t.Fatalf("-score.sizes: got %q; want small or wide", name)
+			t.Fatalf("-score.sizes: got %q; want small, wide, office or thin", name)
 		}
 		fmt.Printf("\nThe %s fleet, seeds %s, %s\n\n", name, *seedsFlag, o.via)
 		o.play(t).print(os.Stdout, *verboseFlag)

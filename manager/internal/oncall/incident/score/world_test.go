@@ -15,6 +15,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/testing/fleet"
+	"github.com/binnacle-project/binnacle/internal/testing/tallytest"
 )
 
 // world is a fleet with all that happens to it. It can be played once.
@@ -27,6 +28,10 @@ type world struct {
 	rng          dice // of the requests
 	// stock leaves out what a stock KrakenD does not send: reasons, consumers, and empty or incomplete responses.
 	stock bool
+	// staggered lets each node count from a moment of its own, and not from the clock's marks.
+	staggered bool
+	// history gets all that is exported directly, unless it is nil.
+	history *tallytest.Store
 
 	flows    []*flow
 	faults   []*fault
@@ -92,6 +97,9 @@ func newWorld(seed uint64, size fleet.Size, faults int, of []family, length time
 		cached: map[*fleet.Endpoint]float64{}, clumpy: map[*fleet.Backend]uint64{},
 	}
 	w.Shift, w.Script = time.Duration(d.Int64N(int64(24*time.Hour))), w.requests
+	if size.Office {
+		w.Shift = 0 // its days are those of the clock
+	}
 	for i, b := range w.Backends {
 		switch i % 10 {
 		case 4:
