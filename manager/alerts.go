@@ -61,6 +61,7 @@ func (m *Manager) openAlerts() (err error) {
 		// The history and the silences open later, since they read the rules.
 		Incident: func(a api.Alert, id string) (api.Incident, bool) { return m.silences.Incident(a, id) },
 		Silenced: func(a api.Alert, in api.Incident, at time.Time) bool { return m.silences.Matching(a, in, at) != nil },
+		Covered:  func(a api.Alert) bool { return m.incidents.Covers(a) },
 		Sent: func(ctx context.Context, id, text string) error {
 			return m.incidents.Append(ctx, id, api.TimelineEntry{Kind: "notified", Text: text})
 		},

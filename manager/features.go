@@ -19,6 +19,7 @@ func (m *Manager) features() []feature.Feature {
 		consumers.API{Consumers: m.consumers, Store: m.store, Log: m.log}.Feature(),
 		credentiallists.API{Credentials: m.credentials, Store: m.store, Registry: m.registry, Rollout: m.rollout, Started: m.started, Restored: m.restored}.Feature(),
 		diagnostics.API{Diagnostics: m.diagnostics, Registry: m.registry}.Feature(),
+		m.incidents.Feature(),
 		objectives.API{Objectives: m.objectives}.Feature(),
 		quotas.API{Quotas: m.quotas}.Feature(),
 		senders.API{Senders: m.senders}.Feature(),

@@ -3,7 +3,9 @@ package manager
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 
 	"github.com/binnacle-project/binnacle"
@@ -13,6 +15,7 @@ import (
 	"github.com/binnacle-project/binnacle/krakendfile/endpoints"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/requests"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident"
+	"github.com/binnacle-project/binnacle/rollout/configdiff"
 )
 
 // openIncidents connects the watcher to the traffic, the event log and the alert rules.
@@ -36,13 +39,34 @@ func (m *Manager) openIncidents(ctx context.Context) (err error) {
 			}
 			return endpoints.Summaries(config)
 		},
-		Rollouts: m.rollout.Rollouts, Budgets: m.objectives,
+		Rollouts: m.rollout.Rollouts, Spares: m.spares, Revoked: m.credentials.IsRevoked, Budgets: m.objectives,
 		Lines:  func(ctx context.Context) []api.Trouble { return m.operatorAPI.Attention(ctx) }, // it opens later
 		Firing: m.alerts.Firing, Alert: m.alerts.Wake,
 		Ready: m.readyForQueries, Leads: m.store.Leads, CutOff: m.group.CutOff, Log: m.opts.Log, Metrics: m.set,
 	})
 	m.watched.Store(m.incidents)
 	return err
+}
+
+// spares reports whether a rollout changes only other endpoints than some. It may change any if its
+// revisions cannot be compared.
+func (m *Manager) spares(ctx context.Context, r *api.Rollout, harmed []api.IncidentEndpoint) bool {
+	if r.From == 0 || r.From == r.To {
+		return false
+	}
+	_, before, errBefore := m.rollout.Revision(ctx, r.Group, r.From)
+	_, after, errAfter := m.rollout.Revision(ctx, r.Group, r.To)
+	changed, service, err := configdiff.JSON(before, after)
+	if errors.Join(errBefore, errAfter, err) != nil || len(service) > 0 || len(changed) == 0 {
+		return false
+	}
+	for _, c := range changed {
+		// A route that comes or goes can move requests to another.
+		if c.Change != configdiff.Changed || slices.ContainsFunc(harmed, func(e api.IncidentEndpoint) bool { return c.Endpoint == e.Method+" "+e.Route }) {
+			return false
+		}
+	}
+	return true
 }
 
 // watched passes telemetry to the watcher, which opens after the stores that feed it.

@@ -20,12 +20,12 @@ const (
 
 // chatLine is one line of a message for people.
 type chatLine struct {
-	state    string // a severity or "resolved"; empty for an explanation
+	state    string // a severity, "resolved" or "returned"; empty for an explanation
 	text     string
 	incident string // its id, if it has one
 }
 
-const stateResolved = "resolved"
+const stateResolved, stateReturned = "resolved", "returned"
 
 // lines lists the alerts. Alerts with the same description have it once, at their end.
 func (m message) lines() []chatLine {
@@ -33,22 +33,28 @@ func (m message) lines() []chatLine {
 	var lines []chatLine
 	shown := m.alerts[:min(len(m.alerts), maxChatAlerts)]
 	for i, e := range shown {
-		summary, since := short(e.Summary()), e.Since.UTC().Format(moment)
+		severity, sentence := e.says()
+		state, summary, since := string(severity), short(sentence), e.Since.UTC().Format(moment)
 		timed := alerting.IncidentOf(e.Alert) != "" // its sentence has its times, and its alert lags behind
-		if e.resolved() {
+		if e.resolved() || e.step == stepEnd {
 			if !timed {
 				summary += fmt.Sprintf(" (%s to %s)", since, e.Ended.UTC().Format(moment))
 			}
 			lines = append(lines, chatLine{stateResolved, summary + " " + e.outcome(), e.Incident.ID})
 			continue
 		}
-		if e.step == stepEscalation {
+		switch {
+		case e.step == stepEscalation:
 			summary = "Escalated: " + summary
+		case e.isNews():
+			summary = "New episode: " + summary
+		case e.step == stepReturn:
+			state = stateReturned
 		}
 		if !timed {
 			summary += " (since " + since + ")"
 		}
-		lines = append(lines, chatLine{string(e.Severity()), summary, e.Incident.ID})
+		lines = append(lines, chatLine{state, summary, e.Incident.ID})
 		description := e.Annotations["description"]
 		follows := i+1 < len(shown) && !shown[i+1].resolved() && shown[i+1].Annotations["description"] == description
 		if description != "" && !follows {
@@ -58,7 +64,7 @@ func (m message) lines() []chatLine {
 	if rest := m.alerts[len(shown):]; len(rest) > 0 {
 		resolved := 0
 		for _, e := range rest {
-			if e.resolved() {
+			if e.resolved() || e.step == stepEnd {
 				resolved++
 			}
 		}
@@ -129,7 +135,7 @@ func (m message) slack() any {
 }
 
 var teamsColors = map[string]string{
-	string(api.Critical): "attention", string(api.Warning): "warning", string(api.Info): "default", stateResolved: "good",
+	string(api.Critical): "attention", string(api.Warning): "warning", string(api.Info): "default", stateResolved: "good", stateReturned: "warning",
 }
 
 // teams is an Adaptive Card for a workflow of Microsoft Teams. It uses text runs,

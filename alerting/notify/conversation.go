@@ -43,6 +43,10 @@ type told struct {
 	// Worst is the highest severity of all messages.
 	Worst        api.Severity `json:"worst,omitempty"`
 	Acknowledged bool         `json:"acknowledged,omitempty"`
+	// News is when the latest episode that it has heard of was announced.
+	News time.Time `json:"news,omitzero"`
+	// Pages counts the further alerts that episodes have opened in PagerDuty.
+	Pages int `json:"pages,omitempty"`
 	// Closed is set if the message was the end.
 	Closed bool `json:"closed,omitempty"`
 	// DedupKey is the name under which PagerDuty knows the conversation.
@@ -59,12 +63,22 @@ func (e entry) resolved() bool { return !e.Ended.IsZero() }
 // over reports whether the incident has ended. Its alert fires for as long as it can be reopened.
 func (e entry) over() bool { return !e.Incident.Until.IsZero() }
 
+// recoveredAfter is how long an incident must be over before a chat hears of that. A cause that flaps
+// faster makes no messages.
+const recoveredAfter = 90 * time.Second
+
+// hasNews reports whether an episode was announced since the last message. Managers find one a moment apart.
+func (e entry) hasNews() bool { return e.Incident.News().Announced.After(e.News.Add(5 * time.Second)) }
+
 // A step is a kind of message. Its value is its name in a timeline.
 type step string
 
 const (
 	stepStart       step = "the start"
 	stepEscalation  step = "the escalation"
+	stepEpisode     step = "a new episode"
+	stepPage        step = "a new page"
+	stepReturn      step = "the return"
 	stepAcknowledge step = "the acknowledgement"
 	stepRepeat      step = "a repeat"
 	stepEnd         step = "the end"
@@ -85,17 +99,27 @@ func (e entry) next(format string, repeat time.Duration, now time.Time) step {
 			return ""
 		case e.resolved():
 			return stepEnd
+		case isChat(format) && e.Closed && e.Incident.Returns > 0 && !e.hasNews() && !alerting.Worse(e.Severity(), e.Worst):
+			return stepReturn
 		}
 		return stepStart
 	}
 	acknowledged := e.Incident.Acknowledged != nil
 	switch {
+	case isChat(format) && e.over() && now.Sub(e.Incident.Until) >= recoveredAfter:
+		return stepEnd
 	case forPeople(format) && !e.heldUntil.IsZero() && e.over() && now.Sub(e.Incident.Until) < alerting.ReopenWithin:
 		return "" // a restart has ended its alert early
 	case e.resolved():
 		return stepEnd
 	case format == formatAlertmanager: // it takes a pause for the end
 		repeat = alertmanagerRepeat
+	case !e.muted && e.hasNews():
+		// PagerDuty wakes nobody for an alert that it has paged for already.
+		if format == formatPagerDuty && e.Incident.News().Severity == api.Critical && (e.Worst == api.Critical || e.Acknowledged) {
+			return stepPage
+		}
+		return stepEpisode
 	case !e.muted && alerting.Worse(e.Severity(), e.Worst):
 		return stepEscalation
 	case format == formatPagerDuty && acknowledged && !e.Acknowledged:
@@ -115,10 +139,41 @@ func (n notice) taken(now time.Time) told {
 		now = n.Sent.Add(1)
 	}
 	t := told{Sent: now, Worst: n.Worst, Acknowledged: n.step == stepAcknowledge, Closed: n.step == stepEnd, DedupKey: n.dedupKey()}
-	if n.step == stepStart || n.step == stepEscalation {
+	t.News, t.Pages = n.Incident.News().Announced, n.page()
+	if severity, _ := n.says(); n.step == stepStart || n.step == stepEscalation {
 		t.Worst = n.Severity()
+	} else if n.isNews() && alerting.Worse(severity, t.Worst) {
+		t.Worst = severity
+	}
+	if t.Closed && t.Pages > 0 { // each page needs its end
+		t.Closed, t.Pages = false, t.Pages-1
 	}
 	return t
+}
+
+func (n notice) isNews() bool {
+	return n.step == stepEpisode || n.step == stepPage || n.step == stepStart && n.Closed && n.hasNews()
+}
+
+// says returns the severity and the sentence of a notice. The alert of an incident lags behind its episodes.
+func (n notice) says() (api.Severity, string) {
+	if e := n.Incident.News(); n.isNews() {
+		return e.Severity, e.Sentence(utcClock)
+	}
+	return n.Severity(), n.Summary()
+}
+
+func utcClock(t time.Time) string { return t.UTC().Format("15:04 UTC") }
+
+// page returns the number of the alert in PagerDuty that a notice is about, from 0.
+func (n notice) page() int {
+	switch n.step {
+	case stepStart:
+		return 0
+	case stepPage:
+		return n.Pages + 1
+	}
+	return n.Pages
 }
 
 // dedupKey is the cluster and the id of the incident. It stays the same while the conversation is open.

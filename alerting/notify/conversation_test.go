@@ -235,3 +235,56 @@ func TestExplanationQuotesNoSecret(t *testing.T) {
 		}
 	}
 }
+
+func announce(severity api.Severity) func(*api.Incident) {
+	return func(in *api.Incident) {
+		in.Until, in.Acknowledged = time.Time{}, nil
+		in.Episodes = []api.IncidentEpisode{{Severity: severity, Announced: time.Now(), Summary: []api.Phrase{{Text: "It is dead."}}}}
+	}
+}
+
+func TestCriticalEpisodePagesAgain(t *testing.T) {
+	withTrio(t, Settings{}, func(g *trio) {
+		g.fire(critical)
+		g.want(time.Minute, "trigger critical")
+		g.change(announce(api.Warning))
+		g.want(time.Minute, "trigger warning")
+		g.change(announce(api.Critical))
+		g.want(time.Minute, "/2trigger critical")
+		g.leader.Store(1)
+		g.change(ends)
+		g.want(5 * time.Minute)
+		g.fire()
+		g.want(time.Minute, "/2resolve critical", "resolve critical")
+	})
+}
+
+func TestChatHearsOfRecoveries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := entry{Alert: critical}
+		f := func(change func(*api.Incident), after time.Duration, want string) {
+			t.Helper()
+			change(&e.Incident)
+			time.Sleep(after)
+			var got string
+			if n := (notice{e, e.next(formatSlack, 0, time.Now())}); n.step != "" {
+				got, e.told = message{alerts: []notice{n}}.lines()[0].state, n.taken(time.Now())
+			}
+			if got != want {
+				t.Fatalf("got %q; want %q", got, want)
+			}
+		}
+		returns := func(in *api.Incident) { in.Until, in.Returns = time.Time{}, in.Returns+1 }
+		f(func(*api.Incident) {}, 0, "critical")
+		f(ends, time.Minute, "")
+		f(returns, 0, "")
+		f(ends, 100*time.Second, stateResolved)
+		f(returns, 0, stateReturned)
+		f(announce(api.Warning), 0, "warning")
+		f(ends, 100*time.Second, stateResolved)
+		f(announce(api.Critical), 0, "critical")
+		f(ends, 100*time.Second, stateResolved)
+		e.Ended = time.Now()
+		f(ends, time.Hour, "")
+	})
+}

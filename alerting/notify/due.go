@@ -129,6 +129,9 @@ func (r *receiver) lookUp(e *entry) {
 		}
 	}
 	e.muted = !e.open() && !r.filter.admits(e)
+	if covered := r.opts.Covered; covered != nil && forPeople(r.target.format) && !e.open() && covered(a) {
+		e.muted = true
+	}
 	if silenced := r.opts.Silenced; silenced != nil {
 		// What ended during a silence is not announced after it.
 		now := time.Now()
@@ -143,11 +146,14 @@ func (e *entry) take(in api.Incident) {
 	}
 	e.Incident = api.Incident{
 		ID: in.ID, Kind: in.Kind, Since: in.Since, Until: in.Until, Requests: in.Requests, ConsumerCount: in.ConsumerCount, Returns: in.Returns,
-		Groups: in.Groups, Backends: in.Backends, Nodes: in.Nodes, Acknowledged: in.Acknowledged,
+		Groups: in.Groups, Backends: in.Backends, Nodes: in.Nodes, Acknowledged: in.Acknowledged, UsualSince: in.UsualSince,
 	}
-	// No rule of this manager has seen the end, so the alert's sentence is still in the present.
-	if e.over() && !e.heldUntil.IsZero() {
-		e.annotate("summary", in.Sentence(func(t time.Time) string { return t.UTC().Format("15:04 UTC") }))
+	if news := in.News(); !news.Announced.IsZero() {
+		e.Incident.Episodes = []api.IncidentEpisode{news}
+	}
+	// No rule of this manager may have seen the end or the return, so the alert's sentence has the wrong tense.
+	if e.over() && !e.heldUntil.IsZero() || e.Closed && len(in.Episodes) > 0 {
+		e.annotate("summary", in.Sentence(utcClock))
 	}
 }
 

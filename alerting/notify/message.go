@@ -21,6 +21,8 @@ const (
 // get every alert by its labels.
 func forPeople(format string) bool { return format != formatAlertmanager && format != formatJSON }
 
+func isChat(format string) bool { return format == formatSlack || format == formatTeams }
+
 // formats make the JSON body of a request.
 var formats = map[string]func(message) any{
 	formatAlertmanager: message.alertmanager,
@@ -57,7 +59,11 @@ func (m message) link(id string) string {
 // outcome says how long a resolved alert has lasted, and what harm its incident has done.
 func (e entry) outcome() string {
 	lasted := cmp.Or(e.Incident.Until, e.Ended).Sub(cmp.Or(e.Incident.Since, e.Since))
-	return strings.TrimSpace("It lasted " + max(lasted.Round(time.Second), time.Second).String() + ". " + e.Incident.Harm())
+	text := "It lasted " + max(lasted.Round(time.Second), time.Second).String()
+	if !e.Incident.UsualSince.IsZero() {
+		text += ", and this level now counts as usual"
+	}
+	return strings.TrimSpace(text + ". " + e.Incident.Harm())
 }
 
 const (
@@ -80,6 +86,9 @@ type wireAlert struct {
 func (m message) wire(e notice) wireAlert {
 	if e.resolved() && e.over() {
 		e.annotate("outcome", e.outcome())
+	}
+	if _, summary := e.says(); e.isNews() {
+		e.annotate("summary", summary)
 	}
 	return wireAlert{Labels: e.Labels, Annotations: e.Annotations, StartsAt: e.Since, EndsAt: e.Ended, GeneratorURL: m.link(e.Incident.ID)}
 }

@@ -1,6 +1,6 @@
 // Package notify delivers alerts to Alertmanagers, to PagerDuty, and to webhooks for Slack,
 // Teams and plain JSON. It is told which alerts fire, and holds a conversation about each
-// with each receiver: a start, perhaps an escalation and repeats, and an end. Schedules and
+// with each receiver: a start, perhaps an escalation, episodes and repeats, and an end. Schedules and
 // chains of escalation are left to the receivers.
 //
 // Delivery is at least once. Each receiver has its own queue and goroutine, so one
@@ -56,6 +56,9 @@ type Options struct {
 	Incident func(a api.Alert, id string) (api.Incident, bool)
 	Sent     func(ctx context.Context, id, text string) error
 	Silenced func(a api.Alert, in api.Incident, at time.Time) bool
+	// Covered reports whether the conversation of an incident stands for an alert. People then do not
+	// get the alert. It may be nil.
+	Covered func(api.Alert) bool
 
 	// Transport makes the requests; nil means http.DefaultTransport.
 	Transport http.RoundTripper

@@ -3,6 +3,7 @@ package notify
 import (
 	"maps"
 	"slices"
+	"strconv"
 	"time"
 )
 
@@ -20,10 +21,15 @@ const (
 	pagerDutyPause = 500 * time.Millisecond
 )
 
-// pagerDuty is one event. An escalation is another trigger with the same key.
+// pagerDuty is one event. An escalation is another trigger with the same key, and a new page one
+// with a key of its own.
 func (m message) pagerDuty() any {
 	n := m.alerts[0]
-	action, summary := "trigger", n.Summary()
+	severity, summary := n.says()
+	action, key := "trigger", n.dedupKey()
+	if page := n.page(); page > 0 {
+		key += "/" + strconv.Itoa(page+1)
+	}
 	switch n.step {
 	case stepAcknowledge:
 		action = "acknowledge"
@@ -35,7 +41,7 @@ func (m message) pagerDuty() any {
 		details[short(name)] = short(n.Labels[name])
 	}
 	payload := object{
-		"summary": clip(summary, maxSummary), "severity": n.Severity(), "source": clip(m.title(), maxDedupKey),
+		"summary": clip(summary, maxSummary), "severity": severity, "source": clip(m.title(), maxDedupKey),
 		"timestamp": n.Since.UTC().Format(time.RFC3339), "class": short(n.Name()), "custom_details": details,
 	}
 	if payload["summary"] == "" { // PagerDuty would refuse it for ever
@@ -44,7 +50,7 @@ func (m message) pagerDuty() any {
 	if group := n.Labels["group"]; group != "" {
 		payload["group"] = short(group)
 	}
-	event := object{"routing_key": m.routingKey, "event_action": action, "dedup_key": n.dedupKey(), "payload": payload, "client": "Binnacle"}
+	event := object{"routing_key": m.routingKey, "event_action": action, "dedup_key": key, "payload": payload, "client": "Binnacle"}
 	if link := m.link(n.Incident.ID); link != "" {
 		event["client_url"], event["links"] = link, []object{{"href": link, "text": "Open in Binnacle"}}
 	}

@@ -11,7 +11,7 @@ import (
 func newAcknowledge(conn *connection) *cobra.Command {
 	var note string
 	cmd := &cobra.Command{
-		Use: "ack ID", Aliases: []string{"acknowledge"}, Short: "Acknowledge an incident, which stops repeats until it ends or gets worse", Args: exactArgs(1),
+		Use: "ack ID", Aliases: []string{"acknowledge"}, Short: "Acknowledge an incident, which stops repeats until it ends, gets worse or has another cause", Args: exactArgs(1),
 		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, args []string) error {
 			ack, err := c.Acknowledge(ctx, args[0], note)
 			if err != nil {

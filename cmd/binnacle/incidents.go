@@ -47,7 +47,7 @@ if you may see them.`,
 		},
 	}
 	when.register(cmd.Flags(), "24h before --until")
-	cmd.AddCommand(newIncidentShow(conn), newIncidentReport(conn), newIncidentNote(conn), newAcknowledge(conn), newUnacknowledge(conn))
+	cmd.AddCommand(newIncidentShow(conn), newIncidentReport(conn), newIncidentNote(conn), newIncidentUsual(conn), newAcknowledge(conn), newUnacknowledge(conn))
 	return conn.watchable(cmd)
 }
 
@@ -88,6 +88,21 @@ func newIncidentNote(conn *connection) *cobra.Command {
 	}
 }
 
+func newIncidentUsual(conn *connection) *cobra.Command {
+	return &cobra.Command{
+		Use: "usual ID", Short: "Declare the present level of an incident usual, which ends it", Args: exactArgs(1),
+		Long: `Usual ends an incident whose change is meant to stay, such as a slower backend, less traffic or a retired
+endpoint. The manager compares with the new level from then on. That most requests fail is never usual.`,
+		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, args []string) error {
+			entry, err := c.DeclareUsual(ctx, args[0])
+			if err != nil {
+				return err
+			}
+			return conn.done(cmd, entry, "The level of incident %s now counts as usual. It ends within seconds.\n", args[0])
+		}),
+	}
+}
+
 func printIncidents(w io.Writer, list []api.Incident, since, until time.Time) {
 	if len(list) == 0 {
 		end := "now"
@@ -119,6 +134,15 @@ func harm(in *api.Incident) string {
 	}
 	if len(names) > 0 {
 		sentences = append(sentences, "Worst hit: "+strings.Join(names, ", ")+".")
+	}
+	if in.CausedBy != "" {
+		sentences = append(sentences, "Caused by "+in.CausedBy+".")
+	}
+	if len(in.Episodes) > 1 {
+		sentences = append(sentences, "It has "+words.Count(len(in.Episodes), "episode")+".")
+	}
+	if !in.UsualSince.IsZero() {
+		sentences = append(sentences, "This level now counts as usual.")
 	}
 	if in.Returns > 0 {
 		sentences = append(sentences, "The cause returned "+words.Agree(in.Returns, "once", words.Count(in.Returns, "time"))+".")

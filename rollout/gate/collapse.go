@@ -44,6 +44,7 @@ func FindCollapse(l Look, stuck, length float64) Collapse {
 		out.Suspected = out.Suspected || e >= suspectEvidence
 	}
 	all := l.All
+	all.Canary.Errors = max(0, all.Canary.Errors-l.earlierErrors(""))
 	after := all.Canary.harmed(all).plus(Counts{stuck, stuck})
 	check(after, all.Baseline.harmed(all), "", all, 1)
 	if out.Reason != "" && stuck > after.Bad/2 {

@@ -154,6 +154,9 @@ func (g *State) Judge(l Look) api.Verdict {
 		if c.Result != api.VerdictPass && g.followsFromRepair(r, l) {
 			c.Result, c.Note = api.VerdictPass, "not blamed on the revision, because these requests used to fail"
 		}
+		if c.Result == api.VerdictFail && g.beganEarlier(r, l) {
+			c.Result, c.Note = api.VerdictInconclusive, "the revision cannot be judged, because unchanged endpoints began to fail in this way before it"
+		}
 		all = append(all, c)
 	}
 	watched, untested := g.watchChanges(l)

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/strangers"
 )
 
 // A last step has no control nodes, so a bot that has just come shows only on the canary. Earlier
@@ -25,10 +26,13 @@ func (g *State) rejectionsAreOnTop(endpoint string, l Look) bool {
 	if !(expected > 0) || math.IsInf(expected, 0) {
 		return false
 	}
-	// left is the part of its successful requests that would remain if the revision rejected clients.
-	left := (1 - s.Canary.of(whatAnyClient).Share()) / (1 - s.Baseline.of(whatAnyClient).Share())
-	chance := 3 * math.Sqrt(expected)
-	return got/expected > max(math.Sqrt(left), 0.5) || got > expected-chance && s.Canary.Client > expected+chance+3
+	sample := strangers.Sample{
+		Expected: expected, Admitted: got, Added: s.Canary.Client - s.Baseline.Client*expected/admitted(s.Baseline),
+		Variation: 1 / admitted(s.Baseline),
+	}
+	// Beside a flood, the test asks only whether nearly all clients are gone.
+	halved := got < min(expected/2, expected-3*math.Sqrt(expected))
+	return !halved && (sample.Displaced() < 0 || sample.Outnumbered())
 }
 
 // rejectionsAreConfined reports whether client errors are as usual, apart from requests without a

@@ -37,7 +37,8 @@ func Text(d *api.IncidentDetail, now time.Time) string {
 
 func (doc *document) incident(d *api.IncidentDetail, now time.Time) {
 	doc.heading(1, "Incident "+d.ID+": "+d.Title)
-	doc.paragraph(d.Sentence(func(t time.Time) string { return t.In(doc.zone).Format("15:04 MST") }))
+	clock := func(t time.Time) string { return t.In(doc.zone).Format("15:04 MST") }
+	doc.paragraph(d.Sentence(clock))
 	end := "ongoing"
 	if !d.Until.IsZero() {
 		end = doc.time(d.Until)
@@ -46,6 +47,14 @@ func (doc *document) incident(d *api.IncidentDetail, now time.Time) {
 		{string(d.Severity), doc.time(d.Since), end, cmp.Or(d.Until, now).Sub(d.Since).Round(time.Second).String()},
 	})
 	doc.paragraph(d.Harm())
+	if d.CausedBy != "" {
+		doc.paragraph("Caused by a flood of consumer " + d.CausedBy + ".")
+	}
+	if len(d.Episodes) > 1 {
+		doc.table("Episodes", []string{"Start", "Severity", "Failed", "Slow", "What"}, rows(d.Episodes, func(e api.IncidentEpisode) []string {
+			return []string{doc.time(e.Since), string(e.Severity), words.Exact(int(e.Failed)), words.Exact(int(e.Slow)), e.Sentence(clock)}
+		}))
+	}
 	for _, warning := range d.Warnings {
 		doc.paragraph(warning)
 	}

@@ -55,6 +55,18 @@ func (l *list) keysNamed(name string, now time.Time) (found []*entry) {
 	return found
 }
 
+// IsRevoked reports whether a key with a name, or any for "", was revoked since some time.
+func (s *Lists) IsRevoked(g binnacle.Group, name string, since time.Time) bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	for _, e := range s.listLocked(g).entries {
+		if e.Kind == api.CredentialKey && e.Revoked && e.Changed >= since.UnixMilli() && (name == "" || e.Key.Name == name) {
+			return true
+		}
+	}
+	return false
+}
+
 func checkNewKey(k api.NewAPIKey) error {
 	switch {
 	case !isText(k.Name, credentials.MaxName):

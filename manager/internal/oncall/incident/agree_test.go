@@ -13,7 +13,7 @@ func TestManagersAgreeOnAKey(t *testing.T) {
 	slowness := stored{record: record{Incident: api.Incident{Key: key}, Causes: []cause{{Symptom: symptom{Class: slow}}}}}
 	failing := &finding{cause: cause{Symptom: symptom{Class: failed}}, backends: []hit{{subject: subject{Backend: "db:80"}}}}
 
-	restarted := &Watcher{judge: newJudge(nil)}
+	restarted := &Watcher{judge: newJudge(nil), screened: map[int]screening{}}
 	if restarted.resume(slowness, time.Now()); restarted.incidentOf(failing) == nil {
 		t.Error("after a restart, the failures are another incident")
 	}

@@ -47,7 +47,6 @@ type stored struct {
 type archive struct {
 	store    *state.Store
 	follower *state.Follower
-	habits   *habits
 	log      *slog.Logger
 
 	// writing is held from the read of a record or a timeline to its write.
@@ -112,9 +111,6 @@ func (a *archive) applyLocked(c state.Change) {
 	s.ID, a.byID[id] = id, s
 	if other := a.byKey[s.Key]; other == nil || other.serial <= serial {
 		a.byKey[s.Key] = s
-	}
-	if s.ofTraffic() && !s.Until.IsZero() {
-		a.habits.add(&s.record)
 	}
 }
 

@@ -35,7 +35,7 @@ type burns struct {
 
 // isBurn reports whether an incident lasts only because budgets burn.
 func (in *incident) isBurn() bool {
-	return in.Kind == api.IncidentBurn && in.closed.IsZero() && len(in.findings) == 0
+	return in.Kind == api.IncidentBurn && in.closed.IsZero() && len(in.episodes) == 0
 }
 
 // followBurns gives each fast burn a critical incident, and ends the incidents whose burns are
@@ -63,8 +63,12 @@ func (w *Watcher) followBurns(ctx context.Context, now time.Time) (news bool) {
 			if news = true; in == nil {
 				in = w.startBurn(ctx, now, o)
 			} else {
-				in.Severity, in.worded = api.Critical, time.Time{}
-				w.word(ctx, now, in)
+				for _, e := range in.episodes {
+					if e.lasts() {
+						e.Severity, e.worded = api.Critical, time.Time{}
+					}
+				}
+				w.update(ctx, now, in)
 			}
 		}
 		if !slices.Contains(in.Objectives, o.ObjectiveID) {
@@ -109,10 +113,10 @@ func (w *Watcher) startBurn(ctx context.Context, now time.Time, o *api.Objective
 	in := newIncident(record{Group: o.Group, Incident: api.Incident{Key: burnKey(o.Group), Since: o.BurningSince, Groups: []binnacle.Group{o.Group}}})
 	if i := slices.IndexFunc(w.incidents, func(old *incident) bool { return old.Key == in.Key }); i >= 0 {
 		in = w.incidents[i]
-		in.closed, in.Until = time.Time{}, time.Time{}
+		in.closed, in.Until, in.episodes, in.Parts = time.Time{}, time.Time{}, nil, nil
 		in.Returns++
 	} else {
-		change := w.changeBefore(ctx, &in.Incident, in.Since.Add(time.Minute))
+		change := w.changeBefore(ctx, &in.Incident, beginning{seen: in.Since.Add(time.Minute)})
 		in.Change, in.Rollout, in.Since = change.phrases, change.rollout, latest(in.Since, change.at.UTC())
 		w.incidents = append(w.incidents, in)
 	}
@@ -131,7 +135,7 @@ func (w *Watcher) startBurn(ctx context.Context, now time.Time, o *api.Objective
 	in.Cause = fmt.Sprintf("%s %% of requests %s, and the objective allows %s %%",
 		words.Number(100*float64(o.LastMinutes.Bad())/float64(o.LastMinutes.Requests), 2), bad, words.Number(100-o.Target, 3))
 	in.Summary = in.Wording.phrases(&in.Incident)
-	in.worst, in.worded = in.record, now
+	in.opened = now
 	return in
 }
 
@@ -182,7 +186,7 @@ func (w *Watcher) harmOfBurns(ctx context.Context, in *incident) uint64 {
 // finding then takes that incident over. One that began after the incident was opened is another cause,
 // and must not hide in an incident that may be acknowledged.
 func (w *Watcher) explainsBurn(f *finding, in *incident) bool {
-	if !in.isBurn() || f.over || f.Onset.Add(-reportDelay).After(in.worded) {
+	if !in.isBurn() || f.over || f.Onset.Add(-reportDelay).After(in.opened) {
 		return false
 	}
 	found, _, _ := describe(cluster{*f}, w.names(), "")

@@ -13,8 +13,6 @@ const (
 	recoveryEvidence = 6
 	// acceptAfter is how long a cause that is not critical lasts before it counts as usual.
 	acceptAfter = 24 * time.Hour
-	// leastCritical is the number of harmed requests from which a cause can be critical.
-	leastCritical = 20
 )
 
 // A cause is one symptom at one place. While it lasts, it owns those requests: they raise no other
@@ -33,6 +31,14 @@ type cause struct {
 	// Rate is set only for a silence, and is that of the requests before it.
 	Rate float64 `json:"rate,omitempty"`
 
+	beginning beginning
+	// spread is when its harm began at its present place, and last is the end of the latest report with some.
+	spread, last time.Time
+	// flooder is the consumer that has used up a shared limit, or nil.
+	flooder *profile
+	// accepted says that it is over because it has become usual.
+	accepted bool
+
 	id      int
 	symptom *symptom
 	status  int
@@ -46,6 +52,8 @@ type cause struct {
 	lockout   lockout
 	// unseen is the time in seconds for which the manager was away. Its harm is estimated.
 	unseen float64
+	// earlier counts the harmed requests from before a restart.
+	earlier float64
 	// all and subjects have the requests of the place, over seconds.
 	all      ratio
 	subjects map[*profile]*ratio
@@ -54,6 +62,7 @@ type cause struct {
 
 	step, recent  ratio
 	recentSeconds float64
+	around        float64 // the recent requests of its group
 	recovery      float64 // evidence that it has ended
 	least, back   float64 // the lowest rate of the other requests, and the evidence that theirs is as before
 	idle          float64 // seconds without a request
@@ -65,6 +74,8 @@ type cause struct {
 
 func (c *cause) begin(s *symptom, now time.Time) {
 	c.symptom, c.reviewed, c.until, c.consumers = s, now, now, map[*profile]float64{}
+	c.beginning.since, c.beginning.seen = cmp.Or(c.beginning.since, c.Onset.Add(-reportDelay)), latest(c.beginning.seen, c.Onset)
+	c.spread = c.beginning.since
 	c.forget()
 }
 
@@ -79,10 +90,6 @@ func (c *cause) move(to part) {
 
 // count adds a row to the step, if it is of the place.
 func (c *cause) count(p *report, r *row) {
-	if c.Rate > 0 {
-		c.countSilence(p, r)
-		return
-	}
 	selected, harmed := c.Place.selects(p, r)
 	// A bot's rejections must not make an outage look partial.
 	if s := r.symptom; !selected || s != nil && s != c.symptom && (c.Symptom.ofCall() && s.ofCredentials() && r.backend == nil || r.ofStrangers()) {
@@ -98,6 +105,9 @@ func (c *cause) count(p *report, r *row) {
 			if r.backend != nil && c.harmed == r.n {
 				c.clumps = p.group.clumpShare(r.backend, c.symptom)
 			}
+		}
+		if p.since.Before(c.until) || c.recovery == 0 { // later ones are the usual failures
+			c.last = latest(c.last, p.until)
 		}
 		if c.Symptom.Class == slow {
 			c.octaves[r.endpoint] = c.octaves[r.endpoint].times(0.9).plus(ratio{r.n, r.n * float64(r.octave)})
@@ -120,6 +130,9 @@ func (c *cause) count(p *report, r *row) {
 func (c *cause) follow(g *group, now time.Time) {
 	step := c.step
 	c.step, c.seconds = ratio{}, c.seconds+g.seconds
+	if c.accepted {
+		return
+	}
 	if c.Rate > 0 {
 		c.followSilence(g, step, now)
 		return
@@ -129,11 +142,12 @@ func (c *cause) follow(g *group, now time.Time) {
 	}
 	left := max(decay(time.Duration(g.seconds*1e9), 15*time.Second), min(1, 10/max(c.recent.Harmed, 1e-9), 2000/max(c.recent.Requests, 1)))
 	c.recent, c.recentSeconds = c.recent.times(left).plus(step), c.recentSeconds*left+g.seconds
+	c.around = c.around*left + g.step.requests
 	harmful := min(max(c.Share/2, 2*c.Usual+0.005), 0.8, (1+c.Usual)/2)
 	harmful = max(harmful, c.Usual+(1-c.Usual)/100)
 	if c.recovery = max(0, c.recovery+step.evidence(c.Usual, harmful)); c.recovery == 0 && step.Requests > 0 {
 		c.until = now
-		c.assess()
+		c.assess(g)
 	}
 	// Strangers may go on being rejected when the clients are back.
 	if c.mayBeStrangers() && c.before > 0 && c.Share >= 0.5 {
@@ -174,36 +188,6 @@ func (c *cause) served() float64 {
 	return (c.recent.Requests - c.recent.Harmed) / max(c.recentSeconds, 1)
 }
 
-// assess updates the share and the severity. A cause is critical if clients lose a tenth of their
-// requests to failures, or half of them otherwise.
-func (c *cause) assess() {
-	if c.Share = c.recent.share(); c.least == 0 || c.served() < c.least {
-		c.least = max(c.served(), 1e-9)
-	}
-	share := c.Share * c.concentration()
-	least := 0.5
-	if c.Symptom.Class == failed {
-		least = min(max(0.1, 10*c.Usual), 0.5)
-	}
-	// Requests that come on top of the usual ones take nothing away.
-	lost := c.before == 0 || c.served() < c.before*(1-c.Share/3)
-	// An outage that is about to be critical begins so, and makes one message.
-	harmed := c.harmed
-	if share >= 0.8 {
-		harmed += blockLength.Seconds() * c.recent.Harmed / max(c.recentSeconds, 1)
-	}
-	if expected, served := c.before*c.seconds, c.all.Requests-c.all.Harmed; c.mayBeStrangers() && expected > 0 {
-		switch missing := expected - served; {
-		case c.all.Harmed > 2*missing: // beside strangers, only the missing requests are those of clients
-			harmed, lost = missing, lost && missing >= 0.8*expected
-		case share < 0.8 && len(c.consumers) == 0: // a stranger may have come in a lull
-			lost = lost && shortfall(served, expected) >= alarmEvidence
-		}
-	}
-	clump := c.Share <= c.clumps && (c.until.Sub(c.Onset) < blockLength || c.all.share()*c.seconds < 2*longClump.Seconds())
-	c.Critical = c.Critical || c.Symptom.Class != slow && share >= least && lost && harmed >= leastCritical && !clump
-}
-
 // expire ends a cause whose group has stopped reporting, and accepts one that has long been a warning.
 func (c *cause) expire(g *group, now time.Time) {
 	if len(g.senders) == 0 && now.Sub(c.reviewed) > 5*time.Minute {
@@ -211,7 +195,7 @@ func (c *cause) expire(g *group, now time.Time) {
 	}
 	mild := c.all.share() < c.Usual+mildShare && c.Share < 2*mildShare
 	c.over = c.over || mild && c.Rate == 0 && now.Sub(c.Onset) > min(max(c.Onset.Sub(g.First), established), time.Hour)
-	if c.over && !c.Critical && c.Rate == 0 && (mild || c.Share < 0.5 && c.until.Sub(c.Onset) < time.Minute) {
+	if c.over && !c.accepted && !c.Critical && c.Rate == 0 && (mild || c.Share < 0.5 && c.until.Sub(c.Onset) < time.Minute) {
 		c.teach()
 	}
 	if c.over && c.Rate == 0 && c.Symptom.ofCredentials() { // it accounts for the requests that consumers lack
@@ -219,18 +203,33 @@ func (c *cause) expire(g *group, now time.Time) {
 			p.Volume.fall = fall{}
 		}
 	}
-	if c.Critical || c.Rate > 0 || now.Sub(c.Onset) < acceptAfter {
+	if !c.Critical && c.Rate == 0 && now.Sub(c.Onset) >= acceptAfter {
+		c.accept(g)
+	}
+}
+
+// accept ends a cause, and makes its level usual.
+func (c *cause) accept(g *group) {
+	if c.over, c.accepted = true, true; c.Rate > 0 {
+		c.acceptSilence(g)
 		return
 	}
-	c.over = true
 	c.subjects[g.profile] = &c.all
 	for p, r := range c.subjects {
-		if t := p.tracker(c.symptom); t != nil {
-			t.Usual = momentsOf(r.times(min(1, 500/r.Requests)))
-		} else if r.Harmed > 0 {
-			p.Seen = moments{}
-		}
-		if p.Latency != nil && r.Harmed > 0 && c.Symptom.Class == slow {
+		switch {
+		case r.Harmed == 0:
+		case c.Symptom.Class != slow:
+			t := p.tracker(c.symptom)
+			if t == nil {
+				t = p.newTracker(c.symptom)
+				p.Trackers = append(p.Trackers, t)
+			}
+			all := ratio{max(r.Requests, p.Volume.Recent.perSecond()*c.seconds), r.Harmed * max(1, c.Share/c.all.share())}
+			t.Usual, t.rise = moments{Single: ratio{1, all.share()}.times(500)}, nil
+			if c.Symptom.Class.mayBeStrangers() {
+				p.Volume = volume{}
+			}
+		case p.Latency != nil && c.hits(r):
 			*p.Latency = latency{}
 		}
 	}
@@ -274,6 +273,15 @@ type finding struct {
 	cause
 	// share is that at the harmed endpoints.
 	share float64
+	// reach is the part of its group's requests that it harms.
+	reach    float64
+	harmless bool
+	// flood is the digest of the flooder, if there is one.
+	flood string
+	// limits has the durations from which the requests to the harmed endpoints are slow.
+	limits map[subject]float64
+	// change is set by the Watcher.
+	change change
 	// endpoints, backends and nodes have the harmed ones, the worst first.
 	endpoints, backends, nodes []hit
 	consumers                  map[string]float64 // by digest
@@ -290,15 +298,17 @@ type hit struct {
 }
 
 func (c *cause) finding(g *group) finding {
-	f := finding{share: min(1, c.Share*c.concentration()), consumers: map[string]float64{}, status: c.status}
+	f := finding{share: min(1, c.Share*c.concentration()), consumers: map[string]float64{}, status: c.status, harmless: c.isHarmless()}
 	f.cause = cause{
 		Place: c.Place, Symptom: c.Symptom, Usual: c.Usual, Onset: c.Onset, Share: c.Share, Critical: c.Critical, Rate: c.Rate,
-		id: c.id, harmed: c.harmed, until: c.until, over: c.over,
+		id: c.id, harmed: c.harmed, until: cmp.Or(c.last, c.until), over: c.over, accepted: c.accepted, beginning: c.beginning, spread: c.spread,
 	}
 	if c.Rate > 0 {
+		f.reach = min(1, c.Rate*c.Share/max(g.Volume.Level.perSecond(), c.Rate))
 		c.describeSilence(&f)
 		return f
 	}
+	f.reach, f.limits = ratio{c.around, c.recent.Harmed}.share(), map[subject]float64{}
 	f.harmed += c.unseen*c.all.excess(c.Usual)/max(c.seconds, 1) - min(c.harmed, c.all.Harmed-c.all.excess(c.Usual))
 	for p, r := range c.subjects {
 		if !c.hits(r) {
@@ -307,7 +317,7 @@ func (c *cause) finding(g *group) finding {
 		h := hit{p.Subject, r.times(1 / max(c.seconds, 1))}
 		switch {
 		case h.isEndpoint():
-			f.endpoints = append(f.endpoints, h)
+			f.endpoints, f.limits[h.subject] = append(f.endpoints, h), p.Latency.Limit
 		case h.Backend != "":
 			f.backends = append(f.backends, h)
 		case h.Node != "":
@@ -322,7 +332,10 @@ func (c *cause) finding(g *group) finding {
 	if f.backends = c.blamed(f.backends); len(f.nodes) >= len(g.senders) {
 		f.nodes = nil // none stands out
 	}
-	c.lockout.name(&f)
+	if c.lockout.name(&f); c.flooder != nil {
+		f.flood, f.harmed = c.flooder.Subject.Consumer, max(0, f.harmed-c.consumers[c.flooder])
+		delete(f.consumers, f.flood)
+	}
 	if len(f.endpoints) > 0 && c.Symptom.Class == slow {
 		if p := g.profiles[f.endpoints[0].subject]; p != nil && c.octaves[p].Requests > 0 {
 			f.took, f.usually = math.Exp2(c.octaves[p].Harmed/c.octaves[p].Requests), p.Latency.Median

@@ -1,11 +1,14 @@
 package incident
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"net/url"
 	"slices"
 	"time"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
@@ -15,6 +18,8 @@ const (
 	// rolloutsWithin and nodeChangesWithin are how long before an incident a change is named.
 	rolloutsWithin    = time.Hour
 	nodeChangesWithin = 5 * time.Minute
+	// promptly is how soon after a change the harm that is plainly its own begins.
+	promptly = time.Minute
 	// nodeEventPrefix begins the kinds of nodeChanges.
 	nodeEventPrefix = "node."
 )
@@ -30,34 +35,111 @@ type change struct {
 	at      time.Time // zero if nothing did
 	rollout string
 	phrases []api.Phrase
+	// prompt says that the rollout brought a new revision, and the harm followed at once.
+	prompt bool
 }
 
-// changeBefore returns the latest rollout in an incident's groups before it was first seen. For an
+// A beginning says when and under what a cause began.
+type beginning struct {
+	// since is the start of the first report with harm. The one that proved it began at proven, if that
+	// is known, and had arrived when it was seen.
+	since, proven, seen time.Time
+	// under has the revisions that had the harm by then.
+	under []binnacle.Revision
+}
+
+// beginningAt returns that of the harm at a part. Nodes report before and after each change, so no
+// report has requests of both sides.
+func (w *window) beginningAt(p part) (b beginning) {
+	var provenBy time.Time
+	sums := map[*profile]ratio{} // by revision
+	for _, report := range w.reports {
+		if !provenBy.IsZero() && !report.since.Before(provenBy) {
+			continue
+		}
+		var r ratio
+		for i := range report.rows {
+			row := &report.rows[i]
+			if selected, harmed := p.place.selects(report, row); selected {
+				if r.Requests += row.n; harmed && row.symptom == w.symptom {
+					r.Harmed += row.n
+				}
+			}
+		}
+		if r.share() <= p.usual {
+			continue
+		}
+		b.since, r = earliest(cmp.Or(b.since, report.since), report.since), r.plus(sums[report.revision])
+		if sums[report.revision] = r; r.Harmed < 3 || r.above(p.usual) < partEvidence/2 || r.share() < p.share()/10 {
+			continue
+		}
+		if provenBy.IsZero() {
+			b.proven, provenBy, b.seen = report.since, report.until, report.at
+		}
+		if of := report.revision; of != nil && !slices.Contains(b.under, of.Subject.Revision) {
+			b.under = append(b.under, of.Subject.Revision)
+		}
+	}
+	return b
+}
+
+// clears reports whether the harm was there without a rollout's move at some time.
+func (b beginning) clears(r *api.Rollout, at time.Time) bool {
+	switch {
+	case r.Strategy == "restart":
+		return !b.proven.IsZero() && b.proven.Before(r.Started.Truncate(time.Second))
+	case b.under == nil:
+		return false
+	case at.Equal(r.Ended):
+		return slices.Contains(b.under, r.To)
+	}
+	return !slices.Contains(b.under, r.To) || r.From != r.To && slices.Contains(b.under, r.From)
+}
+
+// changeBefore looks up the change before an incident. Both lists fail only when ctx ends.
+func (w *Watcher) changeBefore(ctx context.Context, in *api.Incident, b beginning) change {
+	rollouts, _ := w.o.Rollouts(ctx)
+	nodeEvents, _ := w.o.Events.List(ctx, events.Filter{Kind: nodeEventPrefix, Limit: 1000})
+	return changeBefore(in, b, rollouts, nodeEvents, func(r *api.Rollout) bool {
+		// A new route can take the requests of another, so missing ones clear nothing.
+		allKnown := in.EndpointCount > 0 && in.EndpointCount == len(in.Endpoints) && in.Kind != api.IncidentNoTraffic
+		return w.o.Spares != nil && allKnown && in.Revision == 0 && w.o.Spares(ctx, r, in.Endpoints)
+	})
+}
+
+// changeBefore returns the latest rollout in an incident's groups that can be its cause. For an
 // incident on some nodes, or one of missing traffic, a later change of a node takes its place.
-// nodeEvents is in order of time.
-func changeBefore(in *api.Incident, seen time.Time, rollouts []api.Rollout, nodeEvents []api.Event) change {
+// nodeEvents is in order of time. spares reports whether a rollout leaves the harmed endpoints alone.
+func changeBefore(in *api.Incident, b beginning, rollouts []api.Rollout, nodeEvents []api.Event, spares func(*api.Rollout) bool) change {
 	if len(in.Groups) == 1 && (in.Groups[0] == "" || dialect.IsProxy(in.Groups[0])) {
 		return change{} // the changes of unmanaged gateways are not known
 	}
-	c := change{phrases: []api.Phrase{{Text: " No rollout in the last hour."}}}
+	c, seen := change{phrases: []api.Phrase{{Text: " No rollout in the last hour."}}}, b.seen
 	for i := range rollouts {
 		r := &rollouts[i]
 		at, ok := lastMove(r, seen)
 		if !ok || !slices.Contains(in.Groups, r.Group) || seen.Sub(at) > rolloutsWithin || at.Before(c.at) {
 			continue
 		}
+		if b.clears(r, at) || spares(r) {
+			if c.at.IsZero() {
+				c.phrases[0].Text = " No rollout of the last hour can be the cause."
+			}
+			continue
+		}
+		prompt := r.From != 0 && r.From != r.To && !at.Equal(r.Ended) && b.since.Sub(at) < promptly
 		what, verb := fmt.Sprintf("Revision %d", r.To), " was rolled out at "
 		if r.Strategy == "restart" {
 			what, verb = "Group "+string(r.Group), " was restarted at "
 		} else if at.Equal(r.Ended) {
 			verb = " was rolled back at "
 		}
-		c = change{at, r.ID, []api.Phrase{{Text: " "}, {Text: what, Link: "/rollouts/" + url.PathEscape(r.ID)}, {Text: verb}, {Time: at}, {Text: "."}}}
+		c = change{at, r.ID, []api.Phrase{{Text: " "}, {Text: what, Link: "/rollouts/" + url.PathEscape(r.ID)}, {Text: verb}, {Time: at}, {Text: "."}}, prompt}
 	}
 	for _, e := range nodeEvents {
 		verb, ok := nodeChanges[e.Kind]
 		concerns := slices.Contains(in.Nodes, e.Node) ||
-			in.Kind == api.IncidentNoTraffic && slices.Contains(in.Groups, e.Group) && (e.Kind == events.NodeDrained || e.Kind == events.NodeLeft)
+			in.Kind == api.IncidentNoTraffic && slices.Contains(in.Groups, e.Group) && (e.Kind == events.NodeDrained || e.Kind == events.NodeLeft) && seen.Sub(e.Time) <= promptly
 		if ok && concerns && e.Time.After(c.at) && !e.Time.After(seen) && seen.Sub(e.Time) <= nodeChangesWithin {
 			c = change{at: e.Time, phrases: []api.Phrase{
 				{Text: " Node "}, {Text: e.NodeName, Link: "/nodes/" + url.PathEscape(string(e.Node))}, {Text: " " + verb + " at "}, {Time: e.Time}, {Text: "."},

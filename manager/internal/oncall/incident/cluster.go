@@ -35,8 +35,10 @@ func byWeight(a, b finding) int {
 	return cmp.Or(cmp.Compare(a.rank(), b.rank()), cmp.Compare(b.harmed, a.harmed), cmp.Compare(a.id, b.id))
 }
 
-func (f *finding) rank() int {
-	return slices.Index([]api.IncidentKind{api.IncidentFailing, api.IncidentSlow, api.IncidentNoTraffic}, f.kind())
+func (f *finding) rank() int { return rankOf(f.kind()) }
+
+func rankOf(kind api.IncidentKind) int {
+	return slices.Index([]api.IncidentKind{api.IncidentFailing, api.IncidentSlow, api.IncidentNoTraffic}, kind)
 }
 
 // what names a symptom. Backends that return an error status do not have that in common.
@@ -169,6 +171,14 @@ func (c cluster) share() float64 {
 	return cmp.Or(all.share(), c[0].share)
 }
 
+// reach returns the part of a group's requests that the findings harm. Silences and their rejections count once.
+func (c cluster) reach() (sum float64) {
+	for _, f := range c.deciding() {
+		sum += f.reach
+	}
+	return sum
+}
+
 func (c cluster) endpoints() []subject {
 	return distinct(c, func(f finding) []hit { return f.endpoints }, func(h hit) subject { return h.subject })
 }
@@ -240,8 +250,8 @@ func distinct[I any, T comparable](c cluster, items func(finding) []I, field fun
 
 // harm is what findings have done to requests and consumers.
 type harm struct {
-	requests  float64
-	consumers map[string]float64 // by digest
+	requests, slow float64            // the slow ones are among the requests
+	consumers      map[string]float64 // by digest
 }
 
 // plus returns h with the findings added. A silence and the rejections that it has become are the
@@ -250,7 +260,7 @@ func (h harm) plus(c cluster) harm {
 	if len(c) == 0 {
 		return h
 	}
-	sum := harm{h.requests, map[string]float64{}}
+	sum := harm{h.requests, h.slow, map[string]float64{}}
 	var silent, other float64
 	now := map[string]float64{}
 	for _, f := range c {
@@ -258,6 +268,9 @@ func (h harm) plus(c cluster) harm {
 			silent += f.harmed
 		} else {
 			other += f.harmed
+		}
+		if f.Symptom.Class == slow {
+			sum.slow += f.harmed
 		}
 		for digest, n := range f.consumers {
 			if f.Symptom.ofCredentials() {
@@ -274,18 +287,31 @@ func (h harm) plus(c cluster) harm {
 	return sum
 }
 
+// and returns h with a multiple of other harm.
+func (h harm) and(o harm, times float64) harm {
+	sum := harm{h.requests + times*o.requests, h.slow + times*o.slow, map[string]float64{}}
+	maps.Copy(sum.consumers, h.consumers)
+	for digest, n := range o.consumers {
+		sum.consumers[digest] += times * n
+	}
+	return sum
+}
+
 // A victim is a consumer with its harmed requests.
 type victim struct {
 	Digest   string `json:"digest"`
 	Requests uint64 `json:"requests"`
 }
 
-func (h harm) worstHit() (list []victim) {
+// victims returns the consumers, the worst hit first.
+func (h harm) victims() (list []victim) {
 	for digest, n := range h.consumers {
-		list = append(list, victim{digest, uint64(min(n, h.requests) + 0.5)})
+		if n = min(n, h.requests); n >= 0.5 {
+			list = append(list, victim{digest, uint64(n + 0.5)})
+		}
 	}
 	slices.SortFunc(list, func(a, b victim) int {
 		return cmp.Or(cmp.Compare(b.Requests, a.Requests), cmp.Compare(a.Digest, b.Digest))
 	})
-	return slices.Clone(list[:min(len(list), maxWorstHit)])
+	return list
 }

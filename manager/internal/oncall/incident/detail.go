@@ -37,6 +37,9 @@ func (w *Watcher) Detail(ctx context.Context, id string) (d api.IncidentDetail, 
 		d.IncidentEvidence = w.sources().Gather(ctx, &d.Incident, time.Now())
 	}
 	timeline, err := w.history.timeline(ctx, id)
+	if len(timeline) > 0 && timeline[0].Kind == "started" { // late reports may have moved it
+		timeline[0].Time = d.Since
+	}
 	d.Timeline = append(timeline, d.Timeline...)
 	slices.SortStableFunc(d.Timeline, func(a, b api.TimelineEntry) int { return a.Time.Compare(b.Time) })
 	return d, err

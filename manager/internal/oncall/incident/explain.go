@@ -131,7 +131,7 @@ func (j *judge) explainAll(g *group, alarms []alarm, now time.Time) {
 	budget := maxExplained
 	for _, a := range alarms {
 		// An alarm ends when a cause takes over its requests. Those that have to wait come again.
-		if (a.tracker.episode != nil || a.profile.isCrowdedOut()) && budget > 0 && len(g.causes) < maxCauses {
+		if (a.tracker.rise != nil || a.profile.isCrowdedOut()) && budget > 0 && len(g.causes) < maxCauses {
 			budget--
 			j.explainAlarm(g, a, now)
 		}
@@ -151,21 +151,26 @@ func (j *judge) explainAlarm(g *group, a alarm, now time.Time) {
 	}
 	chosen, ok := w.placeOf(a, now)
 	if ok && (w.isUsualAtBackend(chosen, a.tracker) || w.reportedFirst(chosen)) {
-		return // its episode goes on
+		return // its rise goes on
 	}
 	if ok {
 		j.blame(w, w.withKnownCause(chosen), a.onset, now)
 	}
-	a.tracker.episode = nil
+	a.tracker.rise = nil
 }
 
 // blame makes a part the place of a cause: of one that it holds, or else of a new one.
 func (j *judge) blame(w *window, p part, onset, now time.Time) {
-	if w.takeOver(p, now) || w.sum(p.place, withoutOwner) < w.sum(p.place, anyRow)/4 {
+	if heir := w.takeOver(p, now); heir != nil {
+		heir.spread = w.beginningAt(p).since
+		return
+	}
+	if w.sum(p.place, withoutOwner) < w.sum(p.place, anyRow)/4 {
 		return
 	}
 	j.causes++
 	c := &cause{id: j.causes, Place: p.place, Symptom: *w.symptom, Usual: p.usual, Onset: onset, before: p.rateBefore(w.symptom)}
+	c.beginning = w.beginningAt(p)
 	c.begin(w.symptom, now)
 	w.group.causes = append(w.group.causes, c)
 	w.claim(c, now)
@@ -210,8 +215,8 @@ func (w *window) placeOf(a alarm, now time.Time) (chosen part, ok bool) {
 		}
 	}
 	if chosen.isMild() || w.isMixOfUsual(chosen) {
-		if e := a.tracker.episode; e != nil {
-			a.tracker.Usual, a.tracker.episode = a.tracker.Usual.plus(e.held), nil
+		if e := a.tracker.rise; e != nil {
+			a.tracker.Usual, a.tracker.rise = a.tracker.Usual.plus(e.held), nil
 		}
 		return chosen, false
 	}
@@ -237,12 +242,14 @@ func (w *window) placeOf(a alarm, now time.Time) (chosen part, ok bool) {
 func (w *window) withoutBystanders(p part) part {
 	wider := p.place
 	wider.Node, wider.Revision = "", 0
+	// A revision that all nodes have taken is a change, and no place.
+	everywhere := p.place.Node == "" && p.place.Revision == w.group.revision && len(w.reports) > 0 && !w.group.isMixed(w.reports[len(w.reports)-1].at)
 	if wider == p.place {
 		return p
 	}
 	all, _ := w.requests(wider)
 	r := ratio{all, w.sum(wider, anyRow)}
-	if p.differs(r.minus(p.ratio)) < partEvidence/2 {
+	if everywhere || p.differs(r.minus(p.ratio)) < partEvidence/2 {
 		p, _ = w.rate(wider, r, cmp.Or(w.group.profiles[wider], p.profile))
 	}
 	return p
@@ -263,8 +270,11 @@ func (p *part) rateBefore(s *symptom) float64 {
 	if v.fall.sum > 0 {
 		rate = max(rate, v.fall.rate)
 	}
-	if t := p.profile.tracker(s); t != nil && t.episode != nil {
-		for _, c := range t.episode.charts {
+	if t := p.profile.tracker(s); t != nil && t.rise != nil {
+		if p.profile.isShutOut(t, t.rise.highest()) && (p.place.Consumer != "" || rate < v.Busy.perSecond()/4) {
+			return 0
+		}
+		for _, c := range t.rise.charts {
 			if c.sum > 0 {
 				rate = max(rate, c.rate)
 			}

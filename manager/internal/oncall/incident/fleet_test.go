@@ -3,6 +3,7 @@ package incident
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"math"
@@ -20,6 +21,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/internal/testing/tallytest"
 	"github.com/binnacle-project/binnacle/state"
 	"github.com/binnacle-project/binnacle/state/statetest"
 )
@@ -28,6 +30,8 @@ import (
 // score draws its scenes at random.
 type fleet struct {
 	store *state.Store
+	// traffic has all requests, also those that the Watcher has missed.
+	traffic *tallytest.Store
 
 	t        testing.TB
 	rand     *rand.Rand
@@ -47,6 +51,7 @@ type fleet struct {
 	started time.Time
 	follows bool
 	cutOff  bool
+	revoked string // a consumer
 	budgets budgets
 }
 
@@ -56,6 +61,7 @@ type simNode struct {
 	exported time.Time
 	pending  []request
 	silent   bool
+	delay    time.Duration     // of each request
 	canary   binnacle.Revision // replaces that of the fleet
 }
 
@@ -88,7 +94,7 @@ type request struct {
 const simGroup = "shop"
 
 func newFleet(t testing.TB, seed uint64, nodes int) *fleet {
-	f := &fleet{t: t, rand: rand.New(rand.NewPCG(seed, 1)), dir: t.TempDir(), store: statetest.Memory(t), interval: exportInterval}
+	f := &fleet{t: t, rand: rand.New(rand.NewPCG(seed, 1)), dir: t.TempDir(), store: statetest.Memory(t), interval: exportInterval, traffic: new(tallytest.Store)}
 	f.start = time.Date(2030, 1, 1, 10, 0, 0, 0, time.UTC)
 	f.now = f.start
 	for i := range nodes {
@@ -112,10 +118,13 @@ func (f *fleet) restart() {
 		f.stop()
 	}
 	w, err := open(f.t.Context(), f.now, Options{
-		Dir: f.dir, Incomplete: func(binnacle.Group) time.Time { return time.Time{} }, Events: f, Store: f.store,
+		Dir: f.dir, Incomplete: func(binnacle.Group) time.Time { return time.Time{} }, Events: f, Store: f.store, Traffic: f.traffic,
 		Node: func(id binnacle.NodeID) (Node, bool) { return Node{string(id), simGroup}, true },
 		Endpoints: func(context.Context, binnacle.Group, binnacle.Revision) ([]api.Endpoint, error) {
 			return f.declared, nil
+		},
+		Revoked: func(_ binnacle.Group, name string, _ time.Time) bool {
+			return f.revoked != "" && (name == "" || name == f.revoked)
 		},
 		Rollouts: func(context.Context) ([]api.Rollout, error) { return f.rollouts, nil },
 		Lines:    func(context.Context) []api.Trouble { return nil }, Firing: func() []api.Alert { return nil },
@@ -150,7 +159,7 @@ func (f *fleet) second() {
 	for _, r := range f.routes {
 		for at := f.rand.ExpFloat64(); at < r.rate; at += f.rand.ExpFloat64() {
 			node := f.rand.IntN(len(f.nodes))
-			req := request{route: r, seconds: r.latency.Seconds() * math.Exp(f.rand.NormFloat64()/2)}
+			req := request{route: r, seconds: f.nodes[node].delay.Seconds() + r.latency.Seconds()*math.Exp(f.rand.NormFloat64()/2)}
 			if r.fail != nil {
 				req.failure = r.fail(node)
 			}
@@ -161,16 +170,13 @@ func (f *fleet) second() {
 		if f.now.Before(n.next) || n.silent {
 			continue
 		}
-		if f.watcher != nil {
-			f.export(n)
-		}
+		f.export(n)
 		n.pending, n.exported, n.next = nil, f.now, f.now.Add(f.interval)
 	}
 	if f.watcher == nil || f.now.Unix()%2 != 0 {
 		return
 	}
-	f.watcher.detect(f.t.Context(), f.now)
-	if err := f.watcher.readEndpoints(f.t.Context()); err != nil {
+	if err := errors.Join(f.watcher.detect(f.t.Context(), f.now), f.watcher.recount(f.t.Context(), f.now), f.watcher.readEndpoints(f.t.Context())); err != nil {
 		f.t.Fatal(err)
 	}
 	if err := f.watcher.keep(f.t.Context(), f.now, f.started); err != nil {
@@ -211,6 +217,9 @@ func (f *fleet) export(n *simNode) {
 		if r.backend {
 			x.FailedCalls = append(x.FailedCalls, call)
 		}
+	}
+	if f.traffic.Add(x); f.watcher == nil {
+		return
 	}
 	for _, b := range counter.Take() {
 		var u usage.Report

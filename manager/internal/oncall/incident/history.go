@@ -56,9 +56,9 @@ type Events interface {
 	List(context.Context, events.Filter) ([]api.Event, error)
 }
 
-func newHistory(o *Options, habits *habits) *history {
+func newHistory(o *Options) *history {
 	return &history{
-		archive:       archive{store: o.Store, follower: o.Store.Follow(recordsPrefix), habits: habits, log: o.Log},
+		archive:       archive{store: o.Store, follower: o.Store.Follow(recordsPrefix), log: o.Log},
 		events:        o.Events,
 		trafficBudget: rate.NewLimiter(rate.Every(time.Minute), 4*maxOpen), lineBudget: rate.NewLimiter(rate.Every(2*time.Minute), maxLines),
 	}
@@ -80,28 +80,24 @@ func plan(open map[string]stored, current []record, now, started time.Time) (ent
 		switch {
 		case !r.Until.IsZero():
 			if isOpen && old.Since.Before(r.Until) {
-				// The history keeps the sentence of the worst moment.
-				if old.takeCounts(&r); r.replaces(&old.record) {
-					r.takeCounts(&old.record)
-					r.Since, old.record = old.Since, r
-				}
+				old.take(r)
 				old.end(r.Until)
 				entries = append(entries, entry{events.IncidentEnded, old.record})
 				delete(open, r.Key)
 			}
 			continue
-		case !isOpen && r.Returns > 0:
+		case !isOpen && (r.Returns > 0 || len(r.Parts) > 0 && !r.Parts[0].Until.IsZero()):
 			entries = append(entries, entry{events.IncidentUpdated, r})
 		case !isOpen:
 			entries = append(entries, entry{events.IncidentStarted, r})
 		case r.replaces(&old.record):
-			r.Since = old.Since // another manager may have seen it first
+			r.takeStart(&old.record) // another manager may have seen it first
 			entries = append(entries, entry{events.IncidentUpdated, r})
 		case now.Sub(old.Written) >= renewEvery:
-			old.takeCounts(&r)
+			old.take(r)
 			entries = append(entries, entry{events.IncidentUpdated, old.record})
-		case now.Sub(old.Written) >= countEvery && r.Requests > old.Requests+old.Requests/20:
-			old.takeCounts(&r)
+		case now.Sub(old.Written) >= countEvery && r.Requests > old.Requests+old.Requests/20, r.recounts(&old.record) && r.Since.Before(old.Since):
+			old.take(r)
 			entries = append(entries, entry{record: old.record})
 		}
 		present[r.Key] = true
@@ -110,6 +106,30 @@ func plan(open map[string]stored, current []record, now, started time.Time) (ent
 		if old := open[key]; !present[key] && (old.Written.After(started) || now.Sub(started) > startGrace) {
 			old.end(now)
 			entries = append(entries, entry{events.IncidentEnded, old.record})
+		}
+	}
+	return entries
+}
+
+// take brings a stored record up to date. It keeps the sentence of the worst moment.
+func (s *stored) take(r record) {
+	r.takeStart(&s.record)
+	if s.takeCounts(&r); r.replaces(&s.record) || len(r.Parts) > 0 && len(r.Parts) == len(s.Parts) {
+		r.takeCounts(&s.record)
+		s.record = r
+	} else if s.UsualSince = cmp.Or(s.UsualSince, r.UsualSince); r.Since.Before(s.Since) && len(s.Parts) == 0 {
+		s.Since, s.Change, s.Rollout = r.Since, r.Change, r.Rollout
+		s.Summary = s.Wording.phrases(&s.Incident)
+	}
+}
+
+// corrections returns the entries for incidents that have ended, and whose figures late reports have changed.
+func (h *history) corrections(current []record) (entries []entry) {
+	for _, r := range current {
+		if s := h.latest(r.Key); s != nil && !r.Until.IsZero() && !s.Until.IsZero() && r.continues(&s.record) && r.corrects(&s.record) {
+			corrected := *s
+			corrected.take(r)
+			entries = append(entries, entry{record: corrected.record})
 		}
 	}
 	return entries
@@ -132,6 +152,7 @@ func (h *history) write(ctx context.Context, now time.Time, entries []entry) (sk
 		if e.kind == "" {
 			continue
 		}
+		e.Parts, e.Scopes = nil, nil // an event is small
 		data, err := json.Marshal(e.record)
 		if err != nil {
 			return skipped, fmt.Errorf("encode incident %s: %w", e.Key, err)

@@ -10,7 +10,6 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/events"
 )
 
 const (
@@ -26,27 +25,35 @@ const (
 	maxWorstHit = 5
 )
 
-// An incident follows the causes that belong together.
+// An incident follows the causes that belong together. Its record sums up its episodes, unless it is
+// one of burns, which has none.
 type incident struct {
 	record
-	// findings has the latest of each cause that lasts. Those that are over are summed in past.
-	findings cluster
-	past     harm
-	// keys has those of all its causes so far.
+	episodes []*episode
+	// keys has those of all its causes so far, and the rollouts that brought them.
 	keys map[string]bool
 	// lockedOut has the digests of the consumers whose silence was among its causes.
 	lockedOut []string
-	// worst is the record of its worst moment.
-	worst record
 
-	worded time.Time
-	closed time.Time
+	opened, closed time.Time
 }
 
-func newIncident(r record) *incident { return &incident{record: r, worst: r, keys: map[string]bool{}} }
+func newIncident(r record) *incident { return &incident{record: r, keys: map[string]bool{}} }
+
+// findings returns those of the causes that last.
+func (in *incident) findings() (all cluster) {
+	for _, e := range in.episodes {
+		all = append(all, e.findings...)
+	}
+	return all
+}
+
+func (c cluster) has(f *finding) bool {
+	return slices.ContainsFunc(c, func(old finding) bool { return old.id == f.id })
+}
 
 // follow gives the findings of one tick to their incidents, starts new ones and ends the others.
-// It reports whether an incident has started or become critical.
+// It reports whether an incident has started, become critical or gained an episode.
 func (w *Watcher) follow(ctx context.Context, now time.Time, findings []finding) (news bool) {
 	w.incidents = slices.DeleteFunc(w.incidents, func(in *incident) bool { return !in.closed.IsZero() && now.Sub(in.closed) > reopenWithin })
 	slices.SortStableFunc(findings, byWeight)
@@ -57,19 +64,27 @@ func (w *Watcher) follow(ctx context.Context, now time.Time, findings []finding)
 				continue
 			}
 		}
-		in.findings = append(slices.DeleteFunc(in.findings, func(old finding) bool { return old.id == f.id }), f)
+		e := in.episodeOf(&f, now)
+		if !in.closed.IsZero() && !e.Announced.Equal(now) {
+			in.Returns++
+		}
+		e.add(f)
+		in.closed = time.Time{}
 		for _, key := range f.keys() {
 			in.keys[key] = true
+		}
+		if f.change.prompt {
+			in.keys[rolloutPrefix+f.change.rollout] = true
 		}
 		if c := f.Place.Consumer; c != "" && f.Rate > 0 && !slices.Contains(in.lockedOut, c) {
 			in.lockedOut = append(in.lockedOut, c)
 		}
 	}
 	for _, in := range w.incidents {
-		if len(in.findings) > 0 {
-			before := in.Severity
+		if len(in.episodes) > 0 {
+			severity, parts := in.Severity, len(in.Parts)
 			w.update(ctx, now, in)
-			news = news || in.Severity != before
+			news = news || in.Severity != severity || len(in.Parts) != parts
 		}
 	}
 	return news
@@ -83,13 +98,15 @@ func (w *Watcher) incidentOf(f *finding) *incident {
 	}
 	for _, fits := range []func(*incident) bool{
 		func(in *incident) bool {
-			return slices.ContainsFunc(in.findings, func(old finding) bool { return old.id == f.id })
+			return slices.ContainsFunc(in.episodes, func(e *episode) bool { return e.findings.has(f) })
 		},
-		func(in *incident) bool { return len(in.findings) > 0 && sharesKey(in) },
-		func(in *incident) bool { return in.findings.includes(f) },
+		func(in *incident) bool { return f.change.prompt && in.keys[rolloutPrefix+f.change.rollout] },
+		func(in *incident) bool { return sharesKey(in) && len(in.findings()) > 0 },
+		func(in *incident) bool { return in.findings().includes(f) },
 		func(in *incident) bool { return w.explainsBurn(f, in) },
 		func(in *incident) bool { // another consumer's invalid key is another cause
-			return sharesKey(in) && slices.ContainsFunc(in.worst.Causes, f.mayRepeat) && (in.lockedOut == nil || slices.ContainsFunc(in.lockedOut, func(c string) bool { return f.consumers[c] > 0 }))
+			return sharesKey(in) && slices.ContainsFunc(in.episodes, func(e *episode) bool { return slices.ContainsFunc(e.worst.Causes, f.mayRepeat) }) &&
+				(in.lockedOut == nil || slices.ContainsFunc(in.lockedOut, func(c string) bool { return f.consumers[c] > 0 }))
 		},
 	} {
 		if i := slices.IndexFunc(w.incidents, fits); i >= 0 {
@@ -99,7 +116,7 @@ func (w *Watcher) incidentOf(f *finding) *incident {
 	return nil
 }
 
-// mayRepeat reports whether a finding can be the return of a cause with its key. Rejections do not repeat
+// mayRepeat reports whether a finding can reopen the incident of a cause with its key. Rejections do not follow
 // failures, nor the gateway's rejections at another endpoint.
 func (f *finding) mayRepeat(c cause) bool {
 	elsewhere := f.Symptom.ofCredentials() && f.Place.isEndpoint() && c.Place.isEndpoint() && f.Place.Route != c.Place.Route && f.Place.Consumer == ""
@@ -111,7 +128,7 @@ func (f *finding) mayRepeat(c cause) bool {
 func (w *Watcher) start(f *finding) *incident {
 	open := 0
 	for _, in := range w.incidents {
-		if len(in.findings) > 0 {
+		if in.closed.IsZero() {
 			open++
 		}
 	}
@@ -122,73 +139,50 @@ func (w *Watcher) start(f *finding) *incident {
 	for n := 2; slices.ContainsFunc(w.incidents, func(in *incident) bool { return in.Key == key }); n++ {
 		key = keyPrefix + f.name() + "/" + strconv.Itoa(n)
 	}
-	in := newIncident(record{Group: f.Place.Group, Incident: api.Incident{Key: key, Since: f.Onset.Add(-reportDelay).UTC()}})
+	in := newIncident(record{Group: f.Place.Group, Incident: api.Incident{Key: key}})
 	w.incidents = append(w.incidents, in)
 	return in
 }
 
-// update takes over the findings of one tick.
+// update brings the episodes of an incident up to date, and sums them up.
 func (w *Watcher) update(ctx context.Context, now time.Time, in *incident) {
-	if !in.closed.IsZero() {
-		// A second try of a rollout is named. A cause that keeps returning needs no change to explain it.
-		if c := w.changeBefore(ctx, &in.Incident, now); in.Returns == 0 && c.at.After(in.closed) {
-			in.Change, in.Rollout = c.phrases, c.rollout
+	stored := w.history.latest(in.Key)
+	for i := 0; i < len(in.episodes); i++ {
+		e := in.episodes[i]
+		if len(e.findings) > 0 {
+			if next := w.advance(ctx, now, in, e); next != nil {
+				in.episodes = append(in.episodes, next)
+			}
 		}
-		in.closed, in.Until, in.worded = time.Time{}, time.Time{}, time.Time{}
-		in.Returns++
-	}
-	slices.SortStableFunc(in.findings, byWeight)
-	all := in.past.plus(in.findings)
-	in.Requests, in.ConsumerCount, in.WorstHit = uint64(all.requests+0.5), max(in.ConsumerCount, len(all.consumers)), all.worstHit()
-
-	var over cluster
-	in.findings = slices.DeleteFunc(in.findings, func(f finding) bool {
-		if f.over {
-			over = append(over, f)
+		if w.takeFigures(ctx, e); stored != nil && e.lasts() && stored.UsualSince.After(e.found()) {
+			w.accept(e.findings...)
 		}
-		return f.over
-	})
-	in.past = in.past.plus(over)
-	if len(in.findings) == 0 {
-		// The sentence stays that of the worst moment.
-		in.worst.takeCounts(&in.record)
-		in.record, in.closed = in.worst, now
-		in.end(slices.MaxFunc(over, func(a, b finding) int { return a.until.Compare(b.until) }).until)
-		return
 	}
-	w.word(ctx, now, in)
+	if in.sumUp(); in.closed.IsZero() && !in.Until.IsZero() {
+		in.closed = now
+	}
 }
 
-// word writes an incident's sentence anew if that is due.
-func (w *Watcher) word(ctx context.Context, now time.Time, in *incident) {
-	got, wording, size := describe(in.findings, w.names(), w.agents.of(in.Key))
-	switch {
-	case w.habits.has(&in.record, &got, size, now):
-		got.Severity = api.Info
-	case in.Severity == api.Critical: // going back would resolve its alert and fire another
-		got.Severity = api.Critical
+// found returns when an episode was known at the latest. A restart does not change that.
+func (e *episode) found() time.Time { return latest(e.Since, e.Announced) }
+
+// sumUp makes the record of an incident from its episodes.
+func (in *incident) sumUp() {
+	var all harm
+	var present, worst []record
+	for _, e := range in.episodes {
+		all, present, worst = all.and(e.harm, 1), append(present, e.record), append(worst, e.atWorst())
 	}
-	moved := got.Reason != in.Reason || !slices.Equal(got.Backends, in.Backends) || !slices.Equal(got.Nodes, in.Nodes) || wording.Where != in.Wording.Where ||
-		got.UserAgent != in.UserAgent
-	if got.Severity == in.Severity && !size.exceeds(in.Size) && (now.Sub(in.worded) < rewordEvery && !moved || len(got.Endpoints) == 0 && len(in.Endpoints) > 0 && !in.worded.IsZero()) {
-		return
+	r := present[0]
+	if len(present) > 1 {
+		r = combine(present)
+		r.Parts = worst
 	}
-	got.Key, got.Since, got.Change, got.Rollout = in.Key, in.Since, in.Change, in.Rollout
-	got.Requests, got.ConsumerCount, got.Returns, got.Objectives = in.Requests, in.ConsumerCount, in.Returns, in.Objectives
-	if len(in.Summary) == 0 {
-		change := w.changeBefore(ctx, &got, in.Since.Add(reportDelay))
-		got.Change, got.Rollout, got.Since = change.phrases, change.rollout, latest(got.Since, change.at.UTC())
-	}
-	in.harmed = setLinks(&got, in.findings.lead())
-	if !in.findings.mayShareAgent() {
-		in.harmed = api.RequestQuery{}
-	}
-	got.Summary = wording.phrases(&got)
-	in.Incident, in.Wording, in.Size, in.worded, in.Causes = got, wording, size, now, in.findings.causes()
-	// What is left after some causes have ended is no better explanation.
-	if in.record.replaces(&in.worst) && (in.past.requests == 0 || size.Endpoints >= in.worst.Size.Endpoints || got.Severity != in.worst.Severity) {
-		in.worst = in.record
-	}
+	r.Key, r.Group, r.Objectives, r.Returns = in.Key, in.Group, in.Objectives, in.Returns
+	count := r.ConsumerCount
+	r.setHarm(all)
+	r.ConsumerCount = max(r.ConsumerCount, count)
+	in.record = r
 }
 
 func (w *Watcher) names() names {
@@ -199,11 +193,4 @@ func (w *Watcher) names() names {
 		},
 		severalGroups: w.groups > 1,
 	}
-}
-
-// changeBefore looks up the change before an incident. Both lists fail only when ctx ends.
-func (w *Watcher) changeBefore(ctx context.Context, in *api.Incident, seen time.Time) change {
-	rollouts, _ := w.o.Rollouts(ctx)
-	nodeEvents, _ := w.o.Events.List(ctx, events.Filter{Kind: nodeEventPrefix, Limit: 1000})
-	return changeBefore(in, seen, rollouts, nodeEvents)
 }

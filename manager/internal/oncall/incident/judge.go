@@ -16,7 +16,7 @@ const (
 	// part of their group. maxSymptoms bounds the symptoms that are told apart.
 	maxProfiles, maxSymptoms = 50_000, 2000
 	// forgetAfter is how long a subject without requests is remembered.
-	forgetAfter = 26 * time.Hour
+	forgetAfter = 8 * day
 	// Explanations read the reports of the last keepRows, and of those the newest maxRows rows.
 	keepRows, maxRows = 15 * time.Minute, 150_000
 	// displacedEvidence is the log-likelihood ratio that tells strangers from clients who lose service.
@@ -47,7 +47,10 @@ type group struct {
 	senders   map[binnacle.NodeID]*sender
 	// weight sums those of the senders, and seconds is the time that the reports since the last tick cover.
 	weight, seconds float64
+	round           round
 	causes          []*cause
+	// recalled is the hour for which the stored history was last read.
+	recalled time.Time
 	// revision is the one that a node last began to run, and revised is when. newest is the highest of all.
 	revision, newest  binnacle.Revision
 	revised, compared time.Time
@@ -169,6 +172,7 @@ func (j *judge) observe(x *tally.Export, now time.Time) {
 	g := j.group(x.Group)
 	s := g.sender(x.Node, now)
 	p := &report{at: now, group: g, node: j.profile(g, subject{Node: x.Node})}
+	p.since, p.until = covered(x, now)
 	if x.Revision != s.revision && !s.until.IsZero() {
 		g.revision, g.revised = x.Revision, now
 	}
@@ -182,12 +186,7 @@ func (j *judge) observe(x *tally.Export, now time.Time) {
 		requests += p.rows[i].n
 	}
 	j.splitter.holdLatency()
-	if len(p.rows) > 0 {
-		j.reports, j.rows = append(j.reports, p), j.rows+len(p.rows)
-	}
-	for len(j.reports) > 0 && (j.rows > maxRows || now.Sub(j.reports[0].at) > keepRows) {
-		j.rows, j.reports[0], j.reports = j.rows-len(j.reports[0].rows), nil, j.reports[1:]
-	}
+	g.round.reports = append(g.round.reports, p)
 
 	seconds := max(0, x.Until.Sub(latest(x.Since, s.until)).Seconds())
 	if s.until.Sub(x.Until) > time.Minute { // its clock was set back
@@ -211,7 +210,14 @@ func (j *judge) observe(x *tally.Export, now time.Time) {
 // count adds a row to the step of its causes and subjects.
 func (g *group) count(p *report, r *row) {
 	for _, c := range g.causes {
-		c.count(p, r)
+		if c.Rate == 0 {
+			c.count(p, r)
+		}
+	}
+	for _, c := range g.causes { // these need to know the owner
+		if c.Rate > 0 {
+			c.countSilence(p, r)
+		}
 	}
 	if r.unmatched() {
 		return
@@ -258,7 +264,7 @@ type alarm struct {
 func (j *judge) judge(now time.Time, whole map[binnacle.Group]bool) (findings []finding) {
 	for _, name := range slices.Sorted(maps.Keys(j.groups)) {
 		g := j.groups[name]
-		if g.seconds > 0 || g.step.requests > 0 {
+		if j.closeRound(g, now) && (g.seconds > 0 || g.step.requests > 0) {
 			for _, c := range g.causes {
 				c.follow(g, now)
 			}
@@ -267,6 +273,7 @@ func (j *judge) judge(now time.Time, whole map[binnacle.Group]bool) (findings []
 			slices.SortStableFunc(alarms, func(a, b alarm) int { return cmp.Compare(b.evidence, a.evidence) })
 			j.explainAll(g, alarms, now)
 			j.compareRevisions(g, now)
+			j.compareNodes(g, now)
 			j.findSilences(g, now)
 			g.seconds = 0
 		}
@@ -299,10 +306,10 @@ func (g *group) test(now time.Time, whole bool) (alarms []alarm) {
 			if t.excused > 0 && p.isCrowdedOut() {
 				alarms = append(alarms, alarm{p, t, p.Volume.fall.onset, alarmEvidence, certain})
 			}
-			if t.step == 0 && t.episode == nil {
+			if t.step == 0 && t.rise == nil {
 				continue
 			}
-			if t.observe(p, seconds, now); t.episode == nil {
+			if t.observe(p, seconds, now); t.rise == nil {
 				continue
 			}
 			if c, evidence := t.alarm(now); c != nil {
@@ -311,6 +318,7 @@ func (g *group) test(now time.Time, whole bool) (alarms []alarm) {
 				}
 			}
 		}
+		p.Volume.Busy.add(p.step.admitted, seconds)
 		// The rate of a subject whose requests an incident rejects is neither tested nor learned.
 		p.displaced = ratio{p.displaced.Requests + p.step.requests, p.displaced.Harmed + p.step.owned}.times(1 - min(0.5, seconds/20))
 		if !whole || p.displaced.Harmed > 0.5 && p.displaced.share() > 0.1 {
@@ -331,11 +339,11 @@ func (p *profile) learn(length time.Duration, now time.Time) {
 	weight := p.Seen.weightOf(p.block)
 	p.Trackers = slices.DeleteFunc(p.Trackers, func(t *tracker) bool {
 		t.learn(p.block, weight, !p.harmed.Before(p.blockStart), length, now)
-		return t.episode == nil && t.excused == 0 && t.Usual.Single.Harmed < 0.05
+		return t.rise == nil && t.excused == 0 && t.Usual.Single.Harmed < 0.05
 	})
 	if p.Latency != nil {
-		i := slices.IndexFunc(p.Trackers, func(t *tracker) bool { return t.Symptom.Class == slow && t.episode != nil })
-		if i < 0 || now.Sub(p.Trackers[i].episode.began) > time.Minute && p.Latency.tentative() {
+		i := slices.IndexFunc(p.Trackers, func(t *tracker) bool { return t.Symptom.Class == slow && t.rise != nil })
+		if i < 0 || now.Sub(p.Trackers[i].rise.began) > time.Minute && p.Latency.tentative() {
 			p.Latency.learn()
 		}
 	}
@@ -411,6 +419,13 @@ func (j *judge) forget(g *group, p *profile) {
 
 func latest(a, b time.Time) time.Time {
 	if b.After(a) {
+		return b
+	}
+	return a
+}
+
+func earliest(a, b time.Time) time.Time {
+	if b.Before(a) {
 		return b
 	}
 	return a

@@ -2,6 +2,7 @@ package incident
 
 import (
 	"math"
+	"time"
 
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 )
@@ -35,13 +36,52 @@ type latency struct {
 
 	limitAt float64   // Requests when Limit was set
 	held    histogram // waits until its requests are known to be usual
+	// first has the held durations by node, until there is a limit.
+	first map[*profile]*histogram
 }
 
-// hold adds durations.
-func (l *latency) hold(buckets []tally.Bucket) {
-	for _, b := range buckets {
-		l.held[slotOf(b)] += float32(b.N)
+// await suspends the limit while an endpoint is too young for requests as long as some. Its first
+// reports have only those that end soon.
+func (l *latency) await(buckets []tally.Bucket, age time.Duration) {
+	if n := len(buckets); n > 0 && age < time.Hour && age.Seconds() < 2*math.Exp2(float64(buckets[n-1].Index)/tally.BucketsPerOctave) {
+		l.Limit, l.limitAt = 0, 0
 	}
+}
+
+// hold adds the durations of a node.
+func (l *latency) hold(node *profile, buckets []tally.Bucket) {
+	const maxCompared = 8
+	if l.Median == 0 && l.first == nil {
+		l.first = map[*profile]*histogram{}
+	}
+	if l.Median == 0 && l.first[node] == nil && len(l.first) < maxCompared {
+		l.first[node] = new(histogram)
+	}
+	own := l.first[node]
+	for _, b := range buckets {
+		if l.held[slotOf(b)] += float32(b.N); own != nil {
+			own[slotOf(b)] += float32(b.N)
+		}
+	}
+}
+
+// dropSlowNodes takes out the durations of nodes that are slow from the start, beside the fastest one.
+func (l *latency) dropSlowNodes() {
+	const enough = 5
+	fastest := math.Inf(1)
+	for _, h := range l.first {
+		if h.sum() >= enough {
+			fastest = min(fastest, upTo(h.quantile(1)))
+		}
+	}
+	for _, h := range l.first {
+		if h.sum() >= enough && upTo(h.quantile(1e-6)) > max(2*fastest, fastest+0.1) {
+			for i, n := range h {
+				l.Counts[i] = max(0, l.Counts[i]-n)
+			}
+		}
+	}
+	l.Requests = l.Counts.sum()
 }
 
 // tentative reports whether the limit rests on so few requests that it may have missed a slower
@@ -63,15 +103,20 @@ func (l *latency) learn() {
 		l.Requests += float64(n)
 	}
 	l.held = histogram{}
+	if l.first != nil && l.Requests >= 10 {
+		if l.dropSlowNodes(); l.Requests < 10 {
+			clear(l.first)
+		}
+	}
 	if l.Requests < 10 || l.Requests < 1.1*l.limitAt {
 		return
 	}
 	if l.Requests > latencyMemory {
 		l.keep(latencyMemory / 2)
 	}
-	l.Median, l.limitAt = upTo(l.quantile(0.5))*math.Exp2(-0.5/slotsPerOctave), l.Requests
+	l.Median, l.limitAt, l.first = upTo(l.Counts.quantile(0.5))*math.Exp2(-0.5/slotsPerOctave), l.Requests, nil
 	least := max(2*l.Median, l.Median+0.1)
-	l.Limit = max(upTo(l.quantile(slowQuantile)), math.Exp2(math.Round(math.Log2(least)*slotsPerOctave)/slotsPerOctave))
+	l.Limit = max(upTo(l.Counts.quantile(slowQuantile)), math.Exp2(math.Round(math.Log2(least)*slotsPerOctave)/slotsPerOctave))
 }
 
 // keep scales the counts down to a number of requests.
@@ -82,10 +127,17 @@ func (l *latency) keep(requests float64) {
 	l.Requests, l.limitAt = requests, requests
 }
 
-func (l *latency) quantile(q float64) (slot int) {
-	rank := q * l.Requests
+func (h *histogram) sum() (sum float64) {
+	for _, n := range h {
+		sum += float64(n)
+	}
+	return sum
+}
+
+func (h *histogram) quantile(q float64) (slot int) {
+	rank := q * h.sum()
 	for slot = range slots {
-		if rank -= float64(l.Counts[slot]); rank <= 0 {
+		if rank -= float64(h[slot]); rank <= 0 {
 			break
 		}
 	}
@@ -101,4 +153,17 @@ func slower(buckets []tally.Bucket, limit float64) (n, logs float64) {
 		}
 	}
 	return n, logs
+}
+
+// bucketsOf returns the durations of a row of the count.
+func bucketsOf(r *tally.Row) (buckets []tally.Bucket) {
+	if r.Latency == nil {
+		return nil
+	}
+	for it := r.Latency.PositiveBucketIterator(); it.Next(); {
+		if b := it.At(); b.Count > 0 && b.Upper > 0 {
+			buckets = append(buckets, tally.Bucket{Index: int(math.Round(math.Log2(min(b.Upper, 1e6))*tally.BucketsPerOctave)) - 1, N: uint64(b.Count + 0.5)})
+		}
+	}
+	return buckets
 }

@@ -80,22 +80,34 @@ func (w *Watcher) live() []record {
 // show returns the incident of a record, with the names of those consumers that are known.
 func (w *Watcher) show(r record) api.Incident {
 	r.Title = r.title()
+	r.tell()
 	estimated := false
 	for _, c := range r.Causes {
 		estimated = estimated || c.Rate > 0 || c.Symptom.ofCredentials() // see findLockedOut
 	}
 	for _, v := range r.WorstHit {
-		w.mu.Lock()
-		name := w.judge.nameOf(r.Groups, v.Digest)
-		w.mu.Unlock()
-		if name == "" && w.o.Consumers != nil {
-			name = w.counted.nameOf(v.Digest, &w.o)
-		}
-		if name != "" && (w.o.Erased == nil || !w.o.Erased(name, r.Since)) {
+		if name := w.nameOf(&r, v.Digest); name != "" {
 			r.Consumers = append(r.Consumers, api.IncidentConsumer{Name: name, Requests: v.Requests, Estimated: estimated})
 		}
 	}
+	if r.Flooder != "" {
+		r.CausedBy = w.nameOf(&r, r.Flooder)
+	}
 	return r.Incident
+}
+
+// nameOf returns the name of a record's consumer, or "" if that is not known or erased.
+func (w *Watcher) nameOf(r *record, digest string) string {
+	w.mu.Lock()
+	name := w.judge.nameOf(r.Groups, digest)
+	w.mu.Unlock()
+	if name == "" && w.o.Consumers != nil {
+		name = w.counted.nameOf(digest, &w.o)
+	}
+	if name != "" && w.o.Erased != nil && w.o.Erased(name, r.Since) {
+		return ""
+	}
+	return name
 }
 
 // digestOf returns what stands for a consumer's name in all that is stored.

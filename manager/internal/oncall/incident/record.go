@@ -1,6 +1,7 @@
 package incident
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -23,6 +24,15 @@ type record struct {
 	Size     size           `json:"size,omitzero"`
 	WorstHit []victim       `json:"worst_hit,omitempty"`
 	Causes   []cause        `json:"causes,omitempty"`
+	// Slow counts those of its requests that were only slow. Flooder is the digest of CausedBy.
+	Slow    uint64 `json:"slow,omitempty"`
+	Flooder string `json:"flooder,omitempty"`
+	// Scopes select its requests, and Counted is when they were read from the store.
+	Scopes  []scope   `json:"scopes,omitempty"`
+	Counted time.Time `json:"counted,omitzero"`
+	// Parts has its episodes, if there are several. Announced is set only in those.
+	Parts     []record  `json:"parts,omitempty"`
+	Announced time.Time `json:"announced,omitzero"`
 
 	// harmed selects its requests at any endpoint. It is zero if a user agent cannot be its cause.
 	harmed api.RequestQuery
@@ -46,9 +56,34 @@ func (r *record) succeed(last *record) *record {
 		r.Since = latest(r.Since, last.Until) // a line can come back with the start that it had
 		return nil
 	}
-	r.ID, r.Since = last.ID, last.Since
-	r.takeCounts(last)
+	r.ID = last.ID
+	r.takeStart(last)
+	if r.takeCounts(last); last.Until.IsZero() {
+		r.UsualSince = cmp.Or(r.UsualSince, last.UsualSince)
+	}
 	return last
+}
+
+// takeStart keeps the start that is stored, unless the count has shown an earlier one.
+func (r *record) takeStart(old *record) {
+	if r.Counted.IsZero() || old.Since.Before(r.Since) {
+		r.Since = old.Since
+	}
+}
+
+// describeAs takes from another record what is wrong and where.
+func (r *record) describeAs(o *record) {
+	r.Kind, r.Severity, r.Cause, r.Reason, r.Link, r.Examples = o.Kind, o.Severity, o.Cause, o.Reason, o.Link, o.Examples
+	r.Groups, r.Backends, r.Nodes, r.Revision, r.UserAgent = o.Groups, o.Backends, o.Nodes, o.Revision, o.UserAgent
+	r.Endpoints, r.EndpointCount = o.Endpoints, o.EndpointCount
+	r.Wording, r.Size, r.Causes, r.harmed = o.Wording, o.Size, o.Causes, o.harmed
+	r.Summary = r.Wording.phrases(&r.Incident)
+}
+
+func (r *record) setHarm(h harm) {
+	victims := h.victims()
+	r.Requests, r.Slow = uint64(max(0, h.requests)+0.5), uint64(max(0, h.slow)+0.5)
+	r.ConsumerCount, r.WorstHit = len(victims), slices.Clone(victims[:min(len(victims), maxWorstHit)])
 }
 
 // title says what is wrong and where, in words that stay true after the end.
@@ -87,21 +122,46 @@ func (s size) exceeds(o size) bool {
 // replaces reports whether the history should keep r instead of old: it is worse, or knows better
 // what the cause is.
 func (r *record) replaces(old *record) bool {
+	if len(r.Parts)+len(old.Parts) > 0 {
+		return r.tellsMore(old)
+	}
 	if r.Severity != old.Severity {
 		return old.Severity == "" || r.Severity == api.Critical || old.Severity == api.Info
 	}
+	if r.Kind != old.Kind && old.Kind != api.IncidentBurn {
+		return rankOf(r.Kind) < rankOf(old.Kind)
+	}
+	if len(r.Nodes) > 0 && len(r.Nodes) < len(old.Nodes) { // some have recovered
+		return false
+	}
 	milder := old.Size.Share > r.Size.Share+0.15 || old.Size.Seconds > 1.25*r.Size.Seconds
-	moved := r.Reason != old.Reason || r.Wording.Where != old.Wording.Where || r.UserAgent != old.UserAgent || !slices.Equal(r.Backends, old.Backends) || !slices.Equal(r.Nodes, old.Nodes)
+	moved := r.hasMoved(old)
 	spread := len(old.Causes) > 0 && old.Causes[0].Place.Consumer != "" && r.ConsumerCount > 2*old.ConsumerCount
 	return spread || !milder && (r.Size.exceeds(old.Size) || moved) || moved && r.Size.Endpoints > old.Size.Endpoints
 }
 
-// takeCounts copies the figures that only grow.
+func (r *record) hasMoved(old *record) bool {
+	return r.Reason != old.Reason || r.Wording.Where != old.Wording.Where || r.UserAgent != old.UserAgent || !slices.Equal(r.Backends, old.Backends) || !slices.Equal(r.Nodes, old.Nodes)
+}
+
+// corrects reports whether r has counted all of an earlier record again, with another result.
+func (r *record) corrects(old *record) bool {
+	return r.recounts(old) && (r.Requests != old.Requests || r.Since.Before(old.Since) || !slices.Equal(r.WorstHit, old.WorstHit))
+}
+
+func (r *record) recounts(old *record) bool {
+	return r.Counted.After(old.Counted) && r.Since.Sub(old.Since) < exportInterval && len(r.Parts) >= len(old.Parts)
+}
+
+// takeCounts copies the figures of a later count, and otherwise those that are higher.
 func (r *record) takeCounts(from *record) {
-	if from.Requests >= r.Requests {
-		r.Requests, r.WorstHit = from.Requests, from.WorstHit
+	if recounts := from.recounts(r); recounts || from.Requests >= r.Requests && !r.recounts(from) {
+		r.Requests, r.Slow, r.WorstHit, r.Counted = from.Requests, from.Slow, from.WorstHit, from.Counted
+		if r.ConsumerCount = max(r.ConsumerCount, from.ConsumerCount); recounts {
+			r.ConsumerCount, r.Scopes = from.ConsumerCount, from.Scopes
+		}
 	}
-	r.ConsumerCount, r.Returns = max(r.ConsumerCount, from.ConsumerCount), max(r.Returns, from.Returns)
+	r.Returns = max(r.Returns, from.Returns)
 	if len(from.Objectives) > len(r.Objectives) {
 		r.Objectives = from.Objectives
 	}
@@ -118,22 +178,47 @@ func (w *Watcher) resume(s stored, now time.Time) {
 	for _, key := range r.subjects() {
 		in.keys[key] = true
 	}
-	in.worded, in.past = now, harm{float64(r.Requests), map[string]float64{}}
-	for _, v := range r.WorstHit {
-		in.past.consumers[v.Digest] = float64(v.Requests)
+	in.opened, w.incidents = now, append(w.incidents, in)
+	if r.Kind == api.IncidentBurn {
+		return
 	}
-	for _, c := range r.Causes {
-		g := w.judge.group(c.Place.Group)
-		w.judge.causes++
-		c.id, c.Usual, c.unseen = w.judge.causes, max(c.Usual, 1e-6), now.Sub(s.Written).Seconds()
-		c.begin(w.judge.intern(c.Symptom), now)
-		// Its last share counts for ten requests.
-		if c.recent = (ratio{10, 10 * c.Share}); c.Rate > 0 {
-			c.recent, c.recentSeconds = ratio{10 * (1 - c.Share), 10}, 10/c.Rate
+	for _, p := range r.parts() {
+		e := episodeFrom(p, now)
+		if in.episodes = append(in.episodes, e); !e.lasts() {
+			continue
 		}
-		g.causes, in.findings = append(g.causes, &c), append(in.findings, c.finding(g))
+		for _, c := range p.Causes {
+			g := w.judge.group(c.Place.Group)
+			w.judge.causes++
+			c.id, c.Usual, c.unseen = w.judge.causes, max(c.Usual, 1e-6), now.Sub(s.Written).Seconds()
+			c.earlier = float64(p.Requests) / float64(len(p.Causes))
+			c.begin(w.judge.intern(c.Symptom), now)
+			// Its last share counts for ten requests.
+			if c.recent = (ratio{10, 10 * c.Share}); c.Rate > 0 {
+				c.recent, c.recentSeconds = ratio{10 * (1 - c.Share), 10}, 10/c.Rate
+			}
+			g.causes, e.findings, w.screened[c.id] = append(g.causes, &c), append(e.findings, c.finding(g)), screening{passed: true}
+		}
+		if len(e.findings) == 0 {
+			e.end(now)
+		}
 	}
-	w.incidents = append(w.incidents, in)
+}
+
+// episodeFrom returns the episode of a stored record.
+func episodeFrom(r record, now time.Time) *episode {
+	r.Parts, r.Counted = nil, time.Time{}
+	if r.Scopes == nil { // an earlier version has counted causes that it does not list
+		for _, c := range r.Causes {
+			r.Scopes = append(r.Scopes, scope{Place: c.Place, Symptom: c.Symptom, Estimated: true})
+		}
+	}
+	h := harm{float64(r.Requests), float64(r.Slow), map[string]float64{}}
+	for _, v := range r.WorstHit {
+		h.consumers[v.Digest] = float64(v.Requests)
+	}
+	// Its width shows only when the nodes report again.
+	return &episode{record: r, worst: r, past: h, seen: h, harm: h, floor: r.Since, detected: now.Add(blockLength), worded: now}
 }
 
 // subjects returns those keys of its findings that a record still shows.
@@ -149,16 +234,21 @@ func (r *record) subjects() []string {
 }
 
 // agree gives incidents the keys under which the leader has stored them. A key follows from the
-// first symptom, which may differ between managers.
+// first symptom, which may differ between managers. It also adds the episodes that this one has missed.
 func (w *Watcher) agree(open map[string]stored) {
 	for _, in := range w.incidents {
-		if _, ok := open[in.Key]; ok || !in.closed.IsZero() {
+		if s, ok := open[in.Key]; ok || !in.closed.IsZero() {
+			for _, p := range slices.Backward(s.Parts) {
+				if n := len(in.episodes); n > 0 && n < len(s.Parts) && !p.Until.IsZero() && p.Since.Before(in.episodes[0].Since.Add(-together)) {
+					in.episodes = slices.Insert(in.episodes, 0, episodeFrom(p, s.Written))
+				}
+			}
 			continue
 		}
 		for key, s := range open {
 			taken := slices.ContainsFunc(w.incidents, func(other *incident) bool { return other.Key == key })
 			if s.ofTraffic() && !taken && slices.ContainsFunc(s.subjects(), func(subject string) bool { return in.keys[subject] }) {
-				in.Key, in.Group, in.worst.Key, in.worst.Group = key, s.Group, key, s.Group
+				in.Key, in.Group = key, s.Group
 				break
 			}
 		}
@@ -168,7 +258,16 @@ func (w *Watcher) agree(open map[string]stored) {
 // end sets the end of an incident, and puts its sentence into the past.
 func (r *record) end(at time.Time) {
 	r.Until = latest(at.UTC(), r.Since.Add(time.Second))
-	r.Causes = nil
+	if r.Causes = nil; len(r.Parts) > 0 {
+		r.Parts = slices.Clone(r.Parts)
+		for i := range r.Parts {
+			r.Parts[i].end(cmp.Or(r.Parts[i].Until, at))
+		}
+		all := combine(r.Parts)
+		r.describeAs(&all)
+		r.Summary, r.Change, r.Rollout = all.Summary, all.Change, all.Rollout
+		return
+	}
 	if r.Wording == (wording{}) {
 		return
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/strangers"
 )
 
 // This file finds the silences whose requests arrive as something else: those of a removed endpoint
@@ -216,8 +217,8 @@ func (a *surroundings) replaces(cells []cell, lost counts, tries float64) (evide
 			// The usual rate is known to a tenth, and the consumers' to a fifth.
 			shape := 100 - 75*math.Pow(more/max(same+more, 1e-9), 2)
 			likelihood := func(mean float64) float64 {
-				withStranger := negativeBinomial(n, max(n, mean), shape)
-				return withStranger + math.Log(math.Exp(negativeBinomial(n, mean, shape)-withStranger)+math.Exp(-strangerEvidence))
+				withStranger := strangers.Likelihood(n, max(n, mean), shape)
+				return withStranger + math.Log(math.Exp(strangers.Likelihood(n, mean, shape)-withStranger)+math.Exp(-strangerEvidence))
 			}
 			evidence += likelihood(same+more) - likelihood(same)
 		}

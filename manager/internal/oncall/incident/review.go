@@ -63,9 +63,8 @@ func (w *window) isApart(place subject, here ratio) bool {
 }
 
 // takeOver moves the oldest cause whose harm a part holds to that part, and ends the other such causes.
-// It reports whether there was one.
-func (w *window) takeOver(p part, now time.Time) bool {
-	var heir *cause
+// It returns the one that has moved, or nil.
+func (w *window) takeOver(p part, now time.Time) (heir *cause) {
 	for _, c := range w.group.causes {
 		switch {
 		case c.symptom != w.symptom || c.over || c.Rate > 0 || !w.holds(p, c):
@@ -81,10 +80,10 @@ func (w *window) takeOver(p part, now time.Time) bool {
 		}
 		w.claim(heir, now)
 	}
-	return heir != nil
+	return heir
 }
 
-// claim gives a cause the rows of its place, and ends the episodes that they were part of.
+// claim gives a cause the rows of its place, and ends the rises that they were part of.
 func (w *window) claim(c *cause, now time.Time) {
 	c.forget()
 	calm := func(s *profile, harmed bool) {
@@ -92,7 +91,7 @@ func (w *window) claim(c *cause, now time.Time) {
 			s.Volume.fall = fall{}
 		}
 		if t := s.tracker(w.symptom); t != nil && harmed {
-			t.episode, t.block, s.harmed = nil, 0, now
+			t.rise, t.block, s.harmed = nil, 0, now
 			if s.Latency != nil {
 				s.Latency.held = histogram{}
 			}
@@ -116,5 +115,6 @@ func (w *window) claim(c *cause, now time.Time) {
 	if later := c.recent.minus(first); later.Harmed >= 5 {
 		c.recent, c.recentSeconds = later, c.seconds*later.Requests/c.recent.Requests
 	}
-	c.assess()
+	c.around = w.all() * c.recentSeconds / max(c.seconds, 1)
+	c.assess(w.group)
 }

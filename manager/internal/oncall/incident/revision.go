@@ -113,3 +113,28 @@ func (j *judge) beforeRevision(w *window, p part) (r ratio) {
 	})
 	return r
 }
+
+// compareNodes looks for a node that has had a symptom from a group's first reports on, which would
+// make it usual. Nearly all its requests must have it, since a stranger may keep to one node.
+func (j *judge) compareNodes(g *group, now time.Time) {
+	if age := now.Sub(g.First); age < exportInterval || age > 2*time.Minute || len(g.senders) < 2 {
+		return
+	}
+	for _, t := range g.Trackers {
+		w := j.window(g, t.symptom, g.First)
+		all, requests := w.requests(g.Subject)
+		harmed, whole := map[*profile]float64{}, ratio{Requests: all}
+		for _, r := range w.harmed {
+			harmed[r.node], whole.Harmed = harmed[r.node]+r.n, whole.Harmed+r.n
+		}
+		for node, n := range harmed {
+			here := ratio{requests[node], n}
+			others := whole.minus(here)
+			hasItsPart := here.Requests <= 1.5*all/float64(len(g.senders))
+			if node != nil && hasItsPart && here.share() >= 0.9 && others.share() < 0.1 && here.differs(others) >= 2*alarmEvidence && len(g.causes) < maxCauses &&
+				w.sum(node.Subject, withoutOwner) == n {
+				j.blame(w, part{place: node.Subject, ratio: here, profile: node, usual: max(others.share(), 0.01)}, g.First, now)
+			}
+		}
+	}
+}

@@ -56,6 +56,28 @@ func (a API) Feature() feature.Feature {
 	}}}
 }
 
+// Feature declares the route that changes what is usual.
+func (w *Watcher) Feature() feature.Feature {
+	return feature.Feature{Name: "usual", Routes: []feature.Route{{
+		Pattern: "POST /v1/incidents/{id}/usual", Role: access.Operator, Scope: feature.AnyGroup, Target: feature.Incident,
+		ID: "declareIncidentUsual", Tag: "events", Summary: "Declare the level of an incident usual, which ends it", Command: "incidents usual ID",
+		Handler: feature.OK(w.declareUsual),
+	}}}
+}
+
+func (w *Watcher) declareUsual(r *http.Request) (api.TimelineEntry, error) {
+	in, err := feature.PathIncident(r, w)
+	if err != nil {
+		return api.TimelineEntry{}, err
+	}
+	p := feature.Caller(r.Context())
+	if !p.May(access.Operator, "") && !feature.OperatesAll(p, in.Groups) {
+		return api.TimelineEntry{}, httpkit.Fail(http.StatusForbidden, "this needs the role operator for all groups of incident %s", in.ID)
+	}
+	e := api.TimelineEntry{Time: time.Now().UTC(), Kind: "usual", Actor: p.Name, Text: "Declared this level usual."}
+	return e, w.history.declareUsual(r.Context(), in.ID, e)
+}
+
 // Current returns the incidents of the traffic that last or have just ended.
 func (a API) Current() []api.Incident {
 	if a.Incidents == nil {

@@ -23,7 +23,8 @@ const (
 
 // A report holds the requests of one export.
 type report struct {
-	at             time.Time // of its arrival
+	at             time.Time // of its arrival, and then of its round
+	since, until   time.Time // of its requests
 	seconds        float64   // of its group's time
 	group          *group
 	node, revision *profile // either may be nil
@@ -206,6 +207,7 @@ func (s *splitter) addResponse(c *tally.Timed) {
 		return
 	}
 	e.all, e.latency = e.all+c.N, append(e.latency, c.Latency)
+	e.endpoint.Latency.await(c.Latency, s.report.at.Sub(cmp.Or(e.endpoint.First, s.report.at)))
 	if limit := e.endpoint.Latency.Limit; limit > 0 {
 		n, logs := slower(c.Latency, limit)
 		e.slow, e.logs = e.slow+n, e.logs+logs
@@ -270,7 +272,7 @@ func (s *splitter) addIrregular(c, call tally.Count) {
 // addSlow blames an endpoint's slow requests on the backends whose calls took most of that time.
 func (s *splitter) addSlow(e *served) {
 	left := min(e.slow, e.good)
-	if left == 0 {
+	if left == 0 || e.endpoint.Latency.Limit == 0 {
 		return
 	}
 	r := row{endpoint: e.endpoint, symptom: s.intern(symptom{Class: slow}), octave: float32(e.logs / e.slow)}
@@ -350,7 +352,7 @@ func (s *splitter) holdLatency() {
 	for _, e := range s.order {
 		for _, buckets := range e.latency {
 			if !e.endpoint.harmed.Equal(s.report.at) {
-				e.endpoint.Latency.hold(buckets)
+				e.endpoint.Latency.hold(s.report.node, buckets)
 			}
 		}
 	}

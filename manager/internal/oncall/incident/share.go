@@ -122,8 +122,8 @@ type chart struct {
 	peak   float64   // the most harmed requests within clumpTicks
 }
 
-// An episode lasts while a chart is above zero. Its requests are learned if it ends without an alarm.
-type episode struct {
+// A rise lasts while a chart is above zero. Its requests are learned if it ends without an alarm.
+type rise struct {
 	charts [3]chart
 	usual  float64
 	held   moments
@@ -149,13 +149,13 @@ type tracker struct {
 	like *tracker
 	// excused is the share that strangers cause at present.
 	excused float64
-	episode *episode
+	rise    *rise
 }
 
 // expected returns the highest share that the usual traffic makes plausible.
 func (t *tracker) expected() float64 {
-	if t.episode != nil {
-		return t.episode.usual
+	if t.rise != nil {
+		return t.rise.usual
 	}
 	first, least := t.Symptom.prior()
 	u := t.Usual.Single
@@ -181,7 +181,11 @@ func (t *tracker) mayClump() bool {
 // independent ones. Until there is enough history, a share is assumed to vary by its own size.
 func (t *tracker) dispersion(n float64, d time.Duration) float64 {
 	p := t.expected()
-	assumed := min(p, 0.05) * min(p, 0.05) * (0.2 + 20/(t.Usual.blocks()+10))
+	varies := min(p, 0.05)
+	if t.Symptom.ofCall() { // their prior is generous already
+		varies = min(varies, max(2*t.Usual.Single.share(), 0.015))
+	}
+	assumed := varies * varies * (0.2 + 20/(t.Usual.blocks()+10))
 	variance := t.Usual.variance()
 	if t.like != nil {
 		variance = max(variance, t.like.Usual.variance()*min(1, p/max(t.like.Usual.Single.share(), 1e-9)))
@@ -199,18 +203,18 @@ func (t *tracker) observe(p *profile, seconds float64, now time.Time) {
 	r := ratio{max(p.step.requests, t.step), t.step}
 	known, spread := t.known, t.spread
 	t.block, t.step, t.known, t.spread = t.block+t.step, 0, 0, 0
-	e := t.episode
+	e := t.rise
 	usual := t.expected()
 	if e == nil {
 		if r.share() <= usual {
 			return
 		}
-		e = &episode{usual: usual, began: now}
+		e = &rise{usual: usual, began: now}
 	}
 	clump := e.clump(now, r.Harmed)
 	large := usual + 0.8*(1-usual)
 	small := min(2.5*usual+0.01, (1+usual)/2)
-	t.episode = nil
+	t.rise = nil
 	for i, raised := range [...]float64{small, max(usual+0.2*(1-usual), (small+large)/2*min(1, 4*usual)), large} {
 		c := &e.charts[i]
 		if c.sum == 0 {
@@ -229,16 +233,16 @@ func (t *tracker) observe(p *profile, seconds float64, now time.Time) {
 				c.last = now
 			}
 			c.peak = max(c.peak, min(clump, c.Harmed))
-			t.episode = e
+			t.rise = e
 		}
 	}
-	if t.episode == nil {
+	if t.rise == nil {
 		t.Usual = t.Usual.plus(e.held)
 	}
 }
 
 // highest returns the chart with the highest sum.
-func (e *episode) highest() *chart {
+func (e *rise) highest() *chart {
 	c := &e.charts[0]
 	for i := range e.charts {
 		if e.charts[i].sum > c.sum {
@@ -249,7 +253,7 @@ func (e *episode) highest() *chart {
 }
 
 // clump adds a tick's harmed requests, and returns those of the last clumpTicks.
-func (e *episode) clump(now time.Time, harmed float64) (sum float64) {
+func (e *rise) clump(now time.Time, harmed float64) (sum float64) {
 	n := now.UnixNano() / int64(tick)
 	for i := max(e.lastTick+1, n-clumpTicks+1); i <= n; i++ {
 		e.ticks[i%clumpTicks] = 0
@@ -265,7 +269,7 @@ func (e *episode) clump(now time.Time, harmed float64) (sum float64) {
 func (t *tracker) learn(requests, weight float64, owned bool, length time.Duration, now time.Time) {
 	b := ratio{max(requests, t.block), t.block}
 	t.block = 0
-	switch e := t.episode; {
+	switch e := t.rise; {
 	case t.excused > 0 && owned:
 	case t.excused > 0:
 		// Once the strangers are gone, a rise to their share must be seen again.
@@ -276,7 +280,7 @@ func (t *tracker) learn(requests, weight float64, owned bool, length time.Durati
 		}
 	case e != nil:
 		if e.held = e.held.plus(momentsOf(b).weighted(weight)); now.Sub(e.began) > undecidedFor && e.held.Single.Requests > 100 {
-			t.Usual, t.episode = t.Usual.plus(e.held), nil
+			t.Usual, t.rise = t.Usual.plus(e.held), nil
 		}
 	default:
 		t.Usual = t.Usual.aged(length).plus(momentsOf(b).weighted(weight))
@@ -285,7 +289,7 @@ func (t *tracker) learn(requests, weight float64, owned bool, length time.Durati
 
 // alarm returns the chart with the most evidence, if that is enough and its harm matters.
 func (t *tracker) alarm(now time.Time) (best *chart, evidence float64) {
-	e := t.episode
+	e := t.rise
 	for i := range e.charts {
 		c := &e.charts[i]
 		if c.sum < alarmEvidence {
@@ -337,7 +341,7 @@ func (c *chart) lasts(span time.Duration, usual, dispersion float64) bool {
 // excuse takes a chart's share for the work of strangers.
 func (t *tracker) excuse(c *chart) {
 	later, others := c.telling(), 1-(c.whole.admitted+c.Harmed)/c.Requests
-	t.excused, t.episode = min(max(c.share(), 1-later.admitted/max(later.requests, 1)-others), 0.995), nil
+	t.excused, t.rise = min(max(c.share(), 1-later.admitted/max(later.requests, 1)-others), 0.995), nil
 }
 
 // decay returns the weight that is left to a value after d.

@@ -10,9 +10,9 @@ import (
 // arrive as something else (replaced.go).
 
 const (
-	// minRate is the rate in requests per second below which an endpoint's silence is ordinary.
-	minRate = 0.5
-	// established is how long a group's traffic must have flowed for its end to be critical.
+	// minRate is the rate in requests per second below which only a long silence counts: one that lacks leastDry requests.
+	minRate, leastDry = 0.5, 60
+	// established is how long it takes to know a group's traffic.
 	established = 10 * time.Minute
 )
 
@@ -43,7 +43,7 @@ func (j *judge) findSilences(g *group, now time.Time) {
 	if f := &g.Volume.fall; g.hasStopped(g.profile, now) && j.hasLostJob(g, now) {
 		g.Volume.lower(f.rate * f.loss())
 	}
-	if g.hasStopped(g.profile, now) && (len(endpoints) != 1 || endpoints[0].Volume.fall.lost() < 0.8*g.Volume.fall.lost()) {
+	if g.hasStopped(g.profile, now) && (len(endpoints) != 1 || !g.hasStopped(endpoints[0], now) || endpoints[0].Volume.fall.lost() < 0.8*g.Volume.fall.lost()) {
 		j.beginSilence(g, g.profile, symptom{Class: missing}, 0, now)
 		for _, p := range g.all {
 			p.Volume.fall = fall{}
@@ -61,12 +61,15 @@ func (j *judge) findSilences(g *group, now time.Time) {
 func (g *group) hasStopped(p *profile, now time.Time) bool {
 	v, least := &p.Volume, 0.55
 	f := &v.fall
+	if p == g.profile && v.hasDriedUp() && f.added(f.whole) < f.lost()/3 {
+		return true
+	}
 	if p != g.profile {
-		if least = 0.9; f.rate < minRate || now.Sub(p.harmed) < 2*time.Minute || g.isPassing(p, f.rate) {
+		if least = 0.9; now.Sub(p.harmed) < 2*time.Minute || g.isPassing(p, f.rate) {
 			return false
 		}
 	}
-	return f.sum >= alarmEvidence && max(f.loss(), 1-v.Recent.perSecond()/f.rate) >= least && f.lost() >= 20 && now.Sub(f.onset) >= exportInterval-tick && f.whole.seconds >= 1.5*exportInterval.Seconds() &&
+	return f.rate >= minRate && f.sum >= alarmEvidence && max(f.loss(), 1-v.Recent.perSecond()/f.rate) >= least && f.lost() >= 20 && now.Sub(f.onset) >= exportInterval-tick && f.whole.seconds >= 1.5*exportInterval.Seconds() &&
 		f.added(f.whole) < f.lost()/3 && f.telling().troubled <= f.telling().admitted/3 && p.Volume.isSteady() && v.fallen() >= alarmEvidence
 }
 
@@ -82,7 +85,7 @@ func (g *group) mayHaveRemoved(p *profile, now time.Time) bool {
 // isPassing reports whether a rate gives an endpoint a much larger part of its group's traffic than it had
 // in the last hours. Such traffic is that of a job, which ends.
 func (g *group) isPassing(p *profile, rate float64) bool {
-	return rate/g.Volume.Level.perSecond() > min(1.4, 1.1+3/math.Sqrt(p.Volume.Level.Count))*p.Volume.Day.Count/g.Volume.Day.Count
+	return rate > 1.5*p.Volume.usual && rate/g.Volume.Level.perSecond() > min(1.4, 1.1+3/math.Sqrt(p.Volume.Level.Count))*p.Volume.Day.Count/g.Volume.Day.Count
 }
 
 // hasLostJob reports whether a group's fall is the end of a job: its busiest endpoint had passing
@@ -125,7 +128,7 @@ func (j *judge) beginSilence(g *group, p *profile, s symptom, usual float64, now
 
 // countSilence counts the admitted requests of the place as Requests, and their replacements as Harmed.
 func (c *cause) countSilence(p *report, r *row) {
-	if selected, _ := c.Place.selects(p, r); selected && (r.symptom == nil || !r.symptom.Class.mayBeStrangers()) {
+	if selected, _ := c.Place.selects(p, r); selected && (r.symptom == nil || !r.symptom.Class.mayBeStrangers() || r.owner != nil && c.Symptom.Class == missing) {
 		c.step.Requests += r.n
 	} else if r.symptom == c.symptom && c.Place.mayBecome(r) {
 		c.step.Harmed += r.n
@@ -164,21 +167,21 @@ func (c *cause) followSilence(g *group, step ratio, now time.Time) {
 		limit = acceptAfter
 	}
 	if c.over = share < 0.35; p == nil || now.Sub(c.Onset) > min(max(c.Onset.Sub(p.First), established/2), limit) {
-		c.over = true
-		g.Volume.lower(c.Rate * c.Share)
-		for _, other := range g.all {
-			if other == p || c.Place.isGroup() {
-				other.Volume = volume{}
-			}
+		c.accept(g)
+	} else if pause := c.harmed / c.Rate; c.over && !c.Critical && c.Share >= 0.8 { // so that it is no news if it keeps happening
+		if p.Volume.addPause(pause); p != g.profile && c.Rate >= g.Volume.expected()*0.85 {
+			g.Volume.addPause(pause)
 		}
 	}
 }
 
-func (c *cause) assessSilence(g *group) {
-	if c.Symptom.Class == missing {
-		c.Critical = c.Critical || c.Rate*c.Share >= 0.85*g.Volume.Level.perSecond() && c.Onset.Sub(g.First) >= established
-	} else {
-		c.Critical = c.harmed >= leastCritical
+// acceptSilence stops expecting the requests that a silence lacks.
+func (c *cause) acceptSilence(g *group) {
+	g.Volume.lower(c.Rate * c.Share)
+	for _, p := range g.all {
+		if v := &p.Volume; p.Subject == c.Place || c.Place.isGroup() {
+			*v = volume{Busy: v.Busy, usual: v.usual, hasUsual: v.hasUsual}
+		}
 	}
 }
 

@@ -336,12 +336,12 @@ func TestStoppedTrafficOutlastsARestart(t *testing.T) {
 		f.await(1, 30*time.Second)
 		f.hold(1, time.Minute)
 		f.restart()
-		f.hold(1, 2*time.Minute)
+		f.hold(1, 6*time.Minute)
 		r.rate = 3
 		f.await(0, 30*time.Second)
 		f.hold(0, time.Minute)
-		if h := f.history(); len(h) != 1 || h[0].Severity != api.Critical || h[0].Until.IsZero() || h[0].Requests < 400 || h[0].Requests > 900 {
-			f.t.Errorf("got %+v; want one critical incident that has ended, with about 630 requests", h)
+		if h := f.history(); len(h) != 1 || h[0].Severity != api.Critical || h[0].Until.IsZero() || h[0].Requests < 1000 || h[0].Requests > 1700 {
+			f.t.Errorf("got %+v; want one critical incident that has ended, with about 1,350 requests", h)
 		}
 	})
 }
@@ -601,24 +601,6 @@ func TestOutageOfAnEvenlyFlakyBackendBeginsAsCritical(t *testing.T) {
 			f.t.Errorf("got %s; want critical", got)
 		}
 	})
-}
-
-func TestNightlyWarningBecomesUsual(t *testing.T) {
-	f := newFleet(t, 1, 1)
-	r := f.route("/a", 3)
-	for day, want := range []api.Severity{api.Warning, api.Warning, api.Info, api.Warning} {
-		f.run(5 * time.Minute)
-		if r.latency = time.Second; day == 3 {
-			r.latency = 5 * time.Second
-		}
-		f.run(2 * time.Minute)
-		r.latency = 20 * time.Millisecond
-		f.run(3 * time.Minute)
-		if h := f.history(); len(h) != day+1 || h[0].Severity != want {
-			t.Fatalf("day %d: got %+v; want the severity %s", day+1, h, want)
-		}
-		f.now = f.now.Add(24*time.Hour - 10*time.Minute)
-	}
 }
 
 func FuzzSaved(f *testing.F) {

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/internal/counts/reason"
 )
 
 // certain is evidence that nothing outweighs.
@@ -18,7 +17,10 @@ func (g *group) harms(p *profile, t *tracker, c *chart, now time.Time) (ofClient
 	if !t.Symptom.Class.mayBeStrangers() {
 		return certain, true
 	}
-	t.episode.held = moments{} // whoever causes them, they must not hide a later rise
+	t.rise.held = moments{} // whoever causes them, they must not hide a later rise
+	if p.isShutOut(t, c) {
+		return certain, true
+	}
 	needed, known := float64(displacedEvidence), c.known >= c.Harmed/2
 	if c.Harmed > 2*c.rate*c.whole.seconds { // strangers have come in any case
 		needed *= 1.25
@@ -28,7 +30,13 @@ func (g *group) harms(p *profile, t *tracker, c *chart, now time.Time) (ofClient
 	if needed >= displacedEvidence && c.share() < 0.3 { // the rate before is not known that well
 		needed += 2
 	}
-	evidence := p.Volume.displaced(c)
+	sample := p.Volume.sample(c)
+	evidence := sample.Displaced()
+	if retried := sample; t.Symptom.mayBeMistake() { // each lost request may have been sent three times
+		if retried.Added /= 3; retried.Displaced() > 1 {
+			evidence = max(evidence, retried.Displaced()-1)
+		}
+	}
 	switch silent := g.hasSilence(p); { // the admitted requests are then missing anyway
 	case silent && needed > 0:
 		evidence = -displacedEvidence
@@ -37,12 +45,11 @@ func (g *group) harms(p *profile, t *tracker, c *chart, now time.Time) (ofClient
 	case known && needed < 0 && g.Volume.Recent.perSecond() > 1.15*g.Volume.before(): // in a burst, everything comes on top
 		evidence = max(evidence, 0)
 	}
-	// Thin traffic cannot prove that it is still there.
-	outnumbered := evidence < 1 && c.later.seconds >= 2*exportInterval.Seconds() && c.Harmed > 5*max(c.rate*c.whole.seconds, 4)
+	outnumbered := c.later.seconds >= 2*exportInterval.Seconds() && sample.Outnumbered()
 	if evidence <= -displacedEvidence && c.later.seconds >= exportInterval.Seconds() || outnumbered || evidence < needed && now.Sub(c.onset) > min(undecidedFor/2, c.onset.Sub(p.First)+time.Minute) {
 		t.excuse(c)
 	}
-	ok = evidence >= needed && t.episode != nil
+	ok = evidence >= needed && t.rise != nil
 	switch {
 	case known:
 		return certain, ok
@@ -50,6 +57,24 @@ func (g *group) harms(p *profile, t *tracker, c *chart, now time.Time) (ofClient
 		return min(evidence, displacedEvidence), ok
 	}
 	return evidence, ok
+}
+
+// isShutOut reports whether a subject that used to be served now gets nothing. That needs
+// no rate of the last minutes, which a pause takes away. Requests without a consumer must come at the
+// pace of its clients and at their hours, and must not look like those of a scanner.
+func (p *profile) isShutOut(t *tracker, c *chart) bool {
+	s, v, later := t.symptom, &p.Volume, c.telling()
+	wasServed := t.Usual.Single.Requests >= 20 && t.Usual.Single.share() < 0.2 && t.excused == 0
+	if !wasServed || s.isEarned() || later.admitted > 0.02*later.requests || c.Harmed < leastHarmed {
+		return false
+	}
+	if p.Subject.Consumer != "" || p.Subject.isEndpoint() && c.known >= c.Harmed/2 {
+		return true
+	}
+	busy := max(v.Busy.perSecond(), v.usual)
+	paused, atTheirPace := c.rate < busy/4, later.requests <= 2*busy*later.seconds
+	atTheirHours := v.usual >= busy/5 || !v.hasUsual && s.Status != http.StatusNotFound
+	return p.Subject.Node == "" && paused && atTheirPace && atTheirHours && !s.lacksCredentials()
 }
 
 // isSpread reports whether the harmed requests beside the worst endpoint are more than the usual ones explain.
@@ -70,9 +95,8 @@ func (p *profile) isCrowdedOut() bool {
 // known says that they are of consumers, and spread that they are at several endpoints. Strangers
 // have no consumer, and those with a credential seldom follow the traffic.
 func (s *symptom) proof(known, spread bool) float64 {
-	missing := s.Reason == reason.TokenMissing || s.Reason == reason.APIKeyMissing || s.Reason == reason.CredentialsMissing
 	switch {
-	case s.Status != http.StatusTooManyRequests && (spread && !missing || known && s.Status != http.StatusNotFound):
+	case s.Status != http.StatusTooManyRequests && (spread && !s.lacksCredentials() || known && s.Status != http.StatusNotFound):
 		return -1.5
 	case known:
 		return displacedEvidence / 2
@@ -84,7 +108,7 @@ func (s *symptom) proof(known, spread bool) float64 {
 // excuses those that are clearly a stranger's.
 func (w *window) rulesOutStrangers(a alarm, place subject) bool {
 	if a.profile.Subject.isEndpoint() && w.symptom.Class.mayBeStrangers() && w.isOneOfMany(a.profile) {
-		if e := a.tracker.episode; e != nil {
+		if e := a.tracker.rise; e != nil {
 			a.tracker.excuse(e.highest())
 		}
 		return false
@@ -100,7 +124,7 @@ func (w *window) rulesOutStrangers(a alarm, place subject) bool {
 			evidence = min(evidence, 0)
 		}
 	}
-	if e := a.tracker.episode; e != nil && evidence < -alarmEvidence && place == a.profile.Subject {
+	if e := a.tracker.rise; e != nil && evidence < -alarmEvidence && place == a.profile.Subject {
 		a.tracker.excuse(e.highest())
 	}
 	return evidence >= 2
@@ -149,7 +173,7 @@ func (w *window) isOneOfMany(endpoint *profile) bool {
 	var alike, spared int
 	for p, n := range harmed {
 		if t := p.tracker(w.symptom); t != nil && p != endpoint && n >= 0.6*harmed[endpoint] {
-			if alike++; t.excused > 0 || t.episode != nil && p.Volume.displaced(t.episode.highest()) < 0 {
+			if alike++; t.excused > 0 || t.rise != nil && p.Volume.displaced(t.rise.highest()) < 0 {
 				spared++
 			}
 		}

@@ -14,6 +14,7 @@ const (
 	exportInterval = 10 * time.Second
 	// reportDelay is how long before a tick the requests may lie that it sees first.
 	reportDelay = exportInterval + tick
+	day         = 24 * time.Hour
 	// blockLength is the time within which requests are not taken to be independent.
 	blockLength = 30 * time.Second
 )
@@ -123,11 +124,11 @@ func (p *profile) suspects(s *symptom) bool {
 		return false
 	}
 	t := p.tracker(s)
-	if t == nil || t.episode == nil {
+	if t == nil || t.rise == nil {
 		return p.excuses(s)
 	}
-	c := t.episode.highest()
-	return c.Requests > 1.5*(c.rate+c.rejected)*c.whole.seconds+10 && p.Volume.displaced(c) < 2
+	c := t.rise.highest()
+	return c.Requests > 1.5*(c.rate+c.rejected)*c.whole.seconds+10 && p.Volume.displaced(c) < 2 && !p.isShutOut(t, c)
 }
 
 // count adds requests with a symptom to this step.
@@ -145,7 +146,7 @@ func (p *profile) count(r *row, g *profile) {
 	} else if t.like == nil && p.Subject.isEndpoint() && r.backend != nil {
 		t.like = r.backend.tracker(r.symptom)
 	}
-	if t.episode == nil && t.step == r.n {
+	if t.rise == nil && t.step == r.n {
 		t.votes = 0
 	}
 	if r.endpoint == t.lead {

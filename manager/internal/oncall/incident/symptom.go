@@ -84,6 +84,23 @@ func (s *symptom) ofCredentials() bool {
 	return s.Reason != reason.BackendStatus && (s.Status == http.StatusUnauthorized || s.Status == http.StatusForbidden)
 }
 
+func (s *symptom) lacksCredentials() bool {
+	return s.Reason == reason.TokenMissing || s.Reason == reason.APIKeyMissing || s.Reason == reason.CredentialsMissing
+}
+
+// isEarned reports whether a client is meant to be rejected: it is revoked, or over its own limit.
+func (s *symptom) isEarned() bool {
+	return s.Class == rejected && (s.Reason == reason.TokenRevoked || s.Reason == reason.QuotaExceeded || s.Status == http.StatusTooManyRequests)
+}
+
+// mayBeMistake reports whether a rejection is about the request, as a 400 or a 409 is, and not about its sender.
+func (s *symptom) mayBeMistake() bool {
+	return s.Class == rejected && !s.isEarned() && s.Status != http.StatusUnauthorized && s.Status != http.StatusForbidden
+}
+
+// ofSharedLimit reports whether one client can cause the rejections of all.
+func (s *symptom) ofSharedLimit() bool { return s.Class == refused && s.Reason != reason.TokenExpired }
+
 // prior returns the share that is plausible without any history, and the least that is ever assumed.
 func (s *symptom) prior() (first, least float64) {
 	switch s.Class {

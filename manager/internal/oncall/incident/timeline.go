@@ -5,10 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/state"
 )
 
@@ -23,18 +25,26 @@ func observations(old, r *record, now time.Time) (list []api.TimelineEntry) {
 	add := func(at time.Time, kind, text string) {
 		list = append(list, api.TimelineEntry{Time: at.UTC(), Kind: kind, Text: text})
 	}
-	what := sentence(r.title())
-	if w := r.Wording; w != (wording{}) {
-		what = sentence(w.Subject + " " + w.Past + w.Where + ": " + r.Cause)
-	}
+	what := r.observed()
 	if old == nil {
 		add(r.Since, "started", "The incident began.")
 	}
+	var known int
+	if old != nil {
+		known = len(old.parts())
+	}
+	for i, p := range r.Parts {
+		if i >= max(known, 1) {
+			add(p.Since, "episode", fmt.Sprintf("Episode %d began with the severity %s. %s", i+1, p.Severity, p.observed()))
+		}
+	}
 	switch {
+	case !r.Until.IsZero() && old != nil && !old.Until.IsZero(): // a correction
 	case !r.Until.IsZero():
 		add(r.Until, "ended", "The incident ended.")
 	case old == nil:
 		add(latest(now, r.Since), "detected", "Detected with the severity "+string(r.Severity)+". "+what)
+	case len(r.Parts) > known:
 	case !old.Until.IsZero():
 		add(now, "reopened", "The cause returned. "+what)
 	case r.Severity != old.Severity:
@@ -43,6 +53,14 @@ func observations(old, r *record, now time.Time) (list []api.TimelineEntry) {
 		add(now, "updated", what)
 	}
 	return list
+}
+
+// observed says what a record is about, without times.
+func (r *record) observed() string {
+	if w := r.Wording; w != (wording{}) {
+		return sentence(w.Subject + " " + w.Past + w.Where + ": " + r.Cause)
+	}
+	return sentence(r.title())
 }
 
 // extend adds entries to a timeline. Of the manager's own, it keeps the first and the latest.
@@ -90,4 +108,31 @@ func (w *Watcher) Append(ctx context.Context, id string, e api.TimelineEntry) er
 		_, err = state.PutJSON(ctx, h.store, keyOf(timelinesPrefix, id), timeline)
 	}
 	return err
+}
+
+// declareUsual stores that the present level of an incident is usual. Each manager then ends it.
+func (h *history) declareUsual(ctx context.Context, id string, e api.TimelineEntry) error {
+	h.writing.Lock()
+	defer h.writing.Unlock()
+	s := h.get(id)
+	isOutage := func(p record) bool {
+		return slices.ContainsFunc(p.Causes, func(c cause) bool { return c.Symptom.Class == failed && c.Share > 0.5 })
+	}
+	switch {
+	case s == nil || s.version == 0:
+		return fmt.Errorf("incident %s: %w", id, state.ErrNotFound)
+	case !s.Until.IsZero():
+		return httpkit.Fail(http.StatusConflict, "incident %s has ended, so it has no level to declare usual", id)
+	case !s.ofTraffic() || s.Kind == api.IncidentBurn:
+		return httpkit.Fail(http.StatusConflict, "incident %s does not compare traffic with what is usual; silence it instead", id)
+	case slices.ContainsFunc(s.parts(), isOutage):
+		return httpkit.Fail(http.StatusConflict, "most requests of incident %s fail, which is never usual; silence it instead", id)
+	}
+	timeline, err := h.timeline(ctx, id, e)
+	if err != nil {
+		return err
+	}
+	declared := *s
+	declared.UsualSince = e.Time
+	return h.put(ctx, declared, timelinesPrefix, timeline)
 }

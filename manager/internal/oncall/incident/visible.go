@@ -11,7 +11,7 @@ import (
 // HidesNames reports whether an incident names consumers that p may not see. The names do not tell
 // their groups, so p needs the right for all groups of the incident.
 func HidesNames(p access.Principal, in *api.Incident) bool {
-	return len(in.Consumers) > 0 && !feature.SeesConsumers(p) && !feature.OperatesAll(p, in.Groups)
+	return (len(in.Consumers) > 0 || in.CausedBy != "") && !feature.SeesConsumers(p) && !feature.OperatesAll(p, in.Groups)
 }
 
 // incidentsFor returns a copy of list as p may see it.
@@ -19,7 +19,7 @@ func incidentsFor(p access.Principal, list ...api.Incident) []api.Incident {
 	list = slices.Clone(list)
 	for i := range list {
 		if HidesNames(p, &list[i]) {
-			list[i].Consumers = nil
+			list[i].Consumers, list[i].CausedBy = nil, ""
 		}
 	}
 	return list

@@ -3,6 +3,8 @@ package incident
 import (
 	"math"
 	"time"
+
+	"github.com/binnacle-project/binnacle/internal/counts/strangers"
 )
 
 // A flow counts a subject's requests.
@@ -33,6 +35,16 @@ func (r *pace) add(n, seconds float64, constant time.Duration, least float64) {
 	r.Count, r.Seconds = r.Count*f+n, r.Seconds*f+seconds
 }
 
+// busy measures the rate that a typical request meets. Pauses do not change it.
+type busy struct{ Pairs, Seconds float64 }
+
+func (b *busy) add(n, seconds float64) {
+	left := 1 - min(n/2000, 0.1)
+	b.Pairs, b.Seconds = b.Pairs*left+n*max(0, n-1), b.Seconds*left+n*seconds
+}
+
+func (b busy) perSecond() float64 { return b.Pairs / max(b.Seconds, 1) }
+
 // volume follows the rate of a subject's admitted requests, and tests whether it has fallen.
 //
 // Its time is that which the group's reports cover. Missing telemetry is therefore not taken for
@@ -48,9 +60,13 @@ type volume struct {
 	Deviation, Weight, Blocks float64
 	// Pauses has the two longest recent times without a request, in seconds, that chance does not explain.
 	Pauses [2]float64
+	Busy   busy
 
-	block pace
-	fall  fall
+	// usual is the rate at this hour on earlier days like this one, if hasUsual is set.
+	usual    float64
+	hasUsual bool
+	block    pace
+	fall     fall
 }
 
 // A stretch is a subject's flow since an onset, and its rates before.
@@ -164,11 +180,25 @@ func (v *volume) variation() float64 {
 
 // isSteady reports whether the traffic seldom pauses, and is not mostly that of a passing job.
 func (v *volume) isSteady() bool {
-	return v.variation() < 0.25 && v.fall.rate <= 2*v.Day.perSecond() && v.fall.recent <= 5*v.fall.rate && !v.pauses()
+	return v.variation() < 0.25 && v.isEstablished() && !v.pauses()
+}
+
+func (v *volume) isEstablished() bool {
+	return v.fall.rate <= 2*max(v.Day.perSecond(), v.usual) && v.fall.recent <= 5*v.fall.rate
+}
+
+// hasDriedUp reports whether traffic that is thin or uneven has stayed away for longer than it pauses.
+func (v *volume) hasDriedUp() bool {
+	f := &v.fall
+	return f.rate*f.dry >= leastDry && f.dry >= min(max(2*v.Pauses[1], blockLength.Seconds()), established.Seconds()/2) && v.isEstablished()
 }
 
 // pauses reports whether the requests have stopped and come back more than once.
 func (v *volume) pauses() bool { return v.fall.rate*v.Pauses[1] >= pauseEvidence }
+
+func (v *volume) addPause(seconds float64) {
+	v.Pauses = [2]float64{max(v.Pauses[0], seconds), max(v.Pauses[1], min(v.Pauses[0], seconds))}
+}
 
 // isSilent reports whether most of the traffic is missing, and that is no pause.
 func (v *volume) isSilent() bool {
@@ -178,8 +208,12 @@ func (v *volume) isSilent() bool {
 // evidence is the log-likelihood ratio of n requests under a mean of a against one of b. Counts are
 // negative binomial, and the blocks of a long time count as three at most.
 func (v *volume) evidence(n, a, b, seconds float64) float64 {
-	k := 1 / (v.variation()/min(max(seconds/blockLength.Seconds(), 1), 3) + 1/max(v.Level.Count, v.Recent.Count, 1))
-	return negativeBinomial(n, a, k) - negativeBinomial(n, b, k)
+	k := 1 / v.variationOver(seconds)
+	return strangers.Likelihood(n, a, k) - strangers.Likelihood(n, b, k)
+}
+
+func (v *volume) variationOver(seconds float64) float64 {
+	return v.variation()/min(max(seconds/blockLength.Seconds(), 1), 3) + 1/max(v.Level.Count, v.Recent.Count, 1)
 }
 
 // shortfall returns the evidence that n requests at random times are fewer than expected.
@@ -188,12 +222,6 @@ func shortfall(n, expected float64) float64 {
 		return 0
 	}
 	return expected - n + n*math.Log(max(n, 1e-9)/expected)
-}
-
-// negativeBinomial returns the log-likelihood of a count, without the terms that are equal for all means.
-func negativeBinomial(n, mean, shape float64) float64 {
-	mean = max(mean, 1e-9)
-	return n*math.Log(mean/(mean+shape)) + shape*math.Log(shape/(mean+shape))
 }
 
 // fallen returns the evidence of the present fall.
@@ -221,7 +249,7 @@ func (v *volume) observe(step flow, seconds, left float64, now time.Time) {
 		f.dry += seconds
 	} else if dry := f.dry; dry > 0 {
 		if f.dry = 0; f.rate*dry >= pauseEvidence {
-			v.Pauses = [2]float64{max(v.Pauses[0], dry), max(v.Pauses[1], min(v.Pauses[0], dry))}
+			v.addPause(dry)
 		}
 	}
 	v.Recent.add(step.admitted, seconds, time.Minute, 60)
@@ -232,7 +260,7 @@ func (v *volume) observe(step flow, seconds, left float64, now time.Time) {
 		return
 	}
 	// A fall is not learned before it has had the time to raise an alarm.
-	if f.sum > 4 && (f.whole.seconds < 300 || f.rate*f.whole.seconds < 40) {
+	if f.sum > 4 && (f.whole.seconds < 300 || f.rate*f.whole.seconds < 40 || f.dry > blockLength.Seconds() && f.isRecent()) {
 		if len(f.held) < maxHeld {
 			f.held = append(f.held, v.block)
 		}
@@ -253,6 +281,10 @@ func (v *volume) learn(b pace) {
 	if back := min(v.Recent.perSecond(), v.Long.perSecond(), v.Day.perSecond()); back > 1.5*v.Level.perSecond() && v.fall.sum <= 4 {
 		v.Level.Count = back * v.Level.Seconds
 	}
+	// Nor is that of a morning.
+	if back := min(v.Recent.perSecond(), v.usual); back > 1.5*v.Level.perSecond() && v.fall.sum <= 4 {
+		v.expect(back)
+	}
 	n, expected := b.Count, v.Level.perSecond()*b.Seconds
 	if v.Level.Seconds >= blockLength.Seconds()/2 {
 		left := 1 - b.Seconds/(3*3600)
@@ -269,6 +301,12 @@ func (v *volume) learn(b pace) {
 	v.Day.add(n, b.Seconds, 6*time.Hour, 0)
 }
 
+// expect takes a rate for that of the last minutes.
+func (v *volume) expect(rate float64) {
+	v.Level = pace{rate * 2 * 60, 2 * 60}
+	v.Recent, v.Long = v.Level, v.Level
+}
+
 // lower stops expecting a rate of requests.
 func (v *volume) lower(rate float64) {
 	for _, r := range [...]*pace{&v.Recent, &v.Level, &v.Long} {
@@ -277,13 +315,13 @@ func (v *volume) lower(rate float64) {
 	v.fall = fall{}
 }
 
-// displaced returns the evidence that a chart's rejections took the place of admitted requests, and
-// did not come on top of them.
-func (v *volume) displaced(c *chart) float64 {
+// sample returns what tells whether a chart's rejections took the place of admitted requests.
+func (v *volume) sample(c *chart) strangers.Sample {
 	t := c.telling()
-	expected, added := c.rate*t.seconds, min(c.added(t), c.Harmed*t.requests/c.Requests*1.5)
-	if added <= 0 || expected == 0 {
-		return 0
+	return strangers.Sample{
+		Expected: c.rate * t.seconds, Admitted: t.admitted + t.owned, Added: min(c.added(t), c.Harmed*t.requests/c.Requests*1.5),
+		Variation: v.variationOver(t.seconds),
 	}
-	return v.evidence(t.admitted+t.owned, max(expected-added, 0.05*expected), expected, t.seconds)
 }
+
+func (v *volume) displaced(c *chart) float64 { return v.sample(c).Displaced() }

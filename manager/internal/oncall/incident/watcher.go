@@ -2,6 +2,7 @@ package incident
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -34,14 +35,19 @@ type Options struct {
 	Secret []byte
 	// Consumers returns the names of all consumers that have been counted.
 	Consumers func() []string
-	// Traffic has the roll-ups, for the charts of incidents.
+	// Traffic has the count, for what is usual and for the figures and charts of incidents. It may
+	// also be a tally.Consumers.
 	Traffic tally.Metrics
 	// Erased reports whether a consumer's name has been erased for the requests of some time.
 	Erased func(name string, at time.Time) bool
+	// Revoked reports whether an API key of a consumer, or any for "", was revoked since some time.
+	Revoked func(g binnacle.Group, name string, since time.Time) bool
 	// Requests searches the requests that gateways have kept.
 	Requests func(context.Context, api.RequestQuery) (api.RequestList, error)
 	// Endpoints lists those of a revision.
 	Endpoints func(context.Context, binnacle.Group, binnacle.Revision) ([]api.Endpoint, error)
+	// Spares reports whether a rollout is known to change nothing for some endpoints.
+	Spares func(context.Context, *api.Rollout, []api.IncidentEndpoint) bool
 	// Budgets tells which objectives burn fast.
 	Budgets Budgets
 
@@ -78,7 +84,11 @@ type Watcher struct {
 	current atomic.Pointer[[]record] // the oldest first
 	skipped *metrics.Counter
 
-	habits  habits
+	// detect asks, and recount answers.
+	questions atomic.Pointer[[]question]
+	figures   atomic.Pointer[map[*episode]figures]
+	asked     chan struct{} // wakes recount
+
 	agents  agents
 	counted countedNames
 	history *history
@@ -89,6 +99,7 @@ type Watcher struct {
 
 	// Only detect uses these.
 	incidents []*incident
+	screened  map[int]screening // by cause
 	burns     burns
 	groups    int // with gateways that report
 
@@ -103,9 +114,11 @@ func open(ctx context.Context, now time.Time, o Options) (*Watcher, error) {
 	o.Log = o.Log.With("component", "incidents")
 	w := &Watcher{
 		o: o, judge: newJudge(o.Secret), agents: agents{find: o.Requests}, news: make(chan struct{}, 1),
+		screened: map[int]screening{}, asked: make(chan struct{}, 1),
 		linesSeen: map[string]time.Time{}, skipped: o.Metrics.NewCounter("binnacle_incident_records_skipped_total"),
 	}
-	w.history = newHistory(&o, &w.habits)
+	w.figures.Store(new(map[*episode]figures))
+	w.history = newHistory(&o)
 	if err := w.load(now); err != nil {
 		return nil, err
 	}
@@ -144,10 +157,12 @@ func (w *Watcher) Run(ctx context.Context) error {
 			w.every(ctx, agentsEvery, nil, "the user agents of incidents are not known", func(now time.Time) error { return w.agents.update(ctx, *w.current.Load(), now) })
 		})
 	}
-	w.every(ctx, tick, nil, "", func(now time.Time) error {
-		w.detect(ctx, now)
-		return nil
-	})
+	if w.o.Traffic != nil {
+		wg.Go(func() {
+			w.every(ctx, tidyEvery, w.asked, "the figures of incidents are estimates, because the traffic cannot be read", func(now time.Time) error { return w.recount(ctx, now.Add(-tick)) })
+		})
+	}
+	w.every(ctx, tick, nil, "only recent traffic says what is usual, because the stored traffic cannot be read", func(now time.Time) error { return w.detect(ctx, now) })
 	wg.Wait()
 	if err := w.save(time.Now()); err != nil {
 		w.o.Log.Warn("what is usual for the traffic is not saved", "err", err)
@@ -190,14 +205,16 @@ func (w *Watcher) every(ctx context.Context, interval time.Duration, wake <-chan
 	}
 }
 
-// detect takes one tick.
-func (w *Watcher) detect(ctx context.Context, now time.Time) {
+// detect takes one tick, also if it returns an error of the store.
+func (w *Watcher) detect(ctx context.Context, now time.Time) (err error) {
 	w.mu.Lock()
-	groups := slices.Collect(maps.Keys(w.judge.groups))
+	groups := slices.Collect(maps.Values(w.judge.groups))
 	w.mu.Unlock()
 	whole, seesAll := map[binnacle.Group]bool{}, w.o.Ready() && !w.o.CutOff()
 	for _, g := range groups {
-		whole[g] = seesAll && w.o.Incomplete(g).IsZero()
+		if whole[g.Subject.Group] = seesAll && w.o.Incomplete(g.Subject.Group).IsZero(); err == nil { // the others have their turn at the next tick
+			err = w.recall(ctx, g, now)
+		}
 	}
 
 	w.mu.Lock()
@@ -205,26 +222,36 @@ func (w *Watcher) detect(ctx context.Context, now time.Time) {
 	w.groups = w.judge.reporting()
 	w.mu.Unlock()
 
+	findings, screenErr := w.screen(ctx, now, findings)
 	news := w.follow(ctx, now, findings)
 	news = w.followBurns(ctx, now) || news
 	if len(findings) > 0 {
 		w.agree(w.history.open())
 	}
 	if w.publish(); news {
-		select {
-		case w.news <- struct{}{}:
-		default:
-		}
+		wake(w.news)
 		w.o.Alert()
+	}
+	return errors.Join(err, screenErr)
+}
+
+func wake(loop chan<- struct{}) {
+	select {
+	case loop <- struct{}{}:
+	default:
 	}
 }
 
 func (w *Watcher) publish() {
 	records := make([]record, len(w.incidents))
+	var questions []question
 	for i, in := range w.incidents {
-		records[i] = in.record
+		records[i], questions = in.record, append(questions, in.questions()...)
 	}
 	w.current.Store(&records)
+	if w.questions.Store(&questions); len(questions) > 0 {
+		wake(w.asked)
+	}
 }
 
 // keep brings the history up to date, if this manager leads.
@@ -233,14 +260,15 @@ func (w *Watcher) keep(ctx context.Context, now, started time.Time) error {
 		clear(w.linesSeen)
 		return err
 	}
-	lines, open := w.o.Lines(ctx), w.history.open()
+	lines, alerts := w.oncePerRollout(w.o.Lines(ctx), w.o.Firing())
+	open := w.history.open()
 	for _, t := range lines {
 		if _, ok := open[t.Key]; ok { // an earlier leader has waited for it
 			w.linesSeen[t.Key] = now.Add(-lineAfter)
 		}
 	}
-	current := slices.Concat(*w.current.Load(), lineRecords(lines, w.o.Firing(), w.linesSeen, now))
-	skipped, err := w.history.write(ctx, now, plan(open, current, now, started))
+	current := slices.Concat(*w.current.Load(), lineRecords(lines, alerts, w.linesSeen, now))
+	skipped, err := w.history.write(ctx, now, append(plan(open, current, now, started), w.history.corrections(current)...))
 	w.skipped.Add(skipped)
 	return err
 }

@@ -97,7 +97,9 @@ func describe(all cluster, n names, agent string) (api.Incident, wording, size) 
 	default:
 		w.Subject = quantity(s.Share) + " " + target
 		w.Present, w.Past = c.verbs(lead)
-		in.Cause = failureCause(lead.Symptom, in.Backends)
+		if in.Cause = failureCause(lead.Symptom, in.Backends); lead.flood != "" {
+			in.Cause += ", because one consumer floods it"
+		}
 	}
 	in.Backends, in.Nodes = in.Backends[:min(len(in.Backends), 10*maxListed)], in.Nodes[:min(len(in.Nodes), maxListed)]
 	return in, w, s

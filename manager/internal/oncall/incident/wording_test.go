@@ -81,7 +81,7 @@ func TestChangeBefore(t *testing.T) {
 		{"the failing node is new", api.Rollout{Group: "eu", Started: ago(9), Confirmed: one}, one, " Node gw-1 joined at 10:18."},
 	} {
 		in := api.Incident{Kind: api.IncidentFailing, Groups: []binnacle.Group{"eu"}, Nodes: tt.nodes}
-		in.Change = changeBefore(&in, seen, []api.Rollout{tt.rollout}, joined).phrases
+		in.Change = changeBefore(&in, beginning{seen: seen}, []api.Rollout{tt.rollout}, joined, func(*api.Rollout) bool { return false }).phrases
 		if got := in.Sentence(clock); got != tt.want {
 			t.Errorf("%s: got %q; want %q", tt.name, got, tt.want)
 		}

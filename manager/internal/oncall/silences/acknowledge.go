@@ -16,9 +16,9 @@ import (
 // maxAcknowledgements is many times the incidents that can be open. Timelines keep the older ones.
 const maxAcknowledgements = 2000
 
-// acknowledgement returns that of an incident, or nil if it has none or has become worse since.
+// acknowledgement returns that of an incident, or nil if it has none, has become worse or has had news since.
 func (s *Store) acknowledgement(in api.Incident) *api.Acknowledgement {
-	if ack, ok := s.acks.All()[in.ID]; ok && !alerting.Worse(in.Severity, ack.Severity) {
+	if ack, ok := s.acks.All()[in.ID]; ok && !alerting.Worse(in.Severity, ack.Severity) && !in.News().Announced.After(ack.At) {
 		return &ack
 	}
 	return nil

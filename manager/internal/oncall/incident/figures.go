@@ -1,0 +1,279 @@
+package incident
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+)
+
+// The detector sees only the reports that come on time. So an episode takes its figures from the query
+// that also answers `binnacle traffic`, and keeps those of the detector only where that has no answer.
+
+const (
+	// The start of an episode is searched in stepsBack steps at a time, for up to maxBack.
+	stepsBack, maxBack = 12, 6 * time.Hour
+	// countWithin bounds the queries of one episode.
+	countWithin = 25 * time.Second
+)
+
+// A scope selects the stored requests of a cause.
+type scope struct {
+	Place   subject `json:"place"`
+	Symptom symptom `json:"symptom"`
+	Usual   float64 `json:"usual,omitempty"`
+	// Estimated says that they did not arrive, or that the count has them among those of strangers.
+	Estimated bool `json:"estimated,omitempty"`
+}
+
+func scopeOf(f *finding) scope {
+	if f.Rate > 0 { // its requests have lost their endpoint or their consumer
+		return scope{subject{Group: f.Place.Group}, f.Symptom, 1, f.Symptom.Class == missing || f.Usual > f.Rate/10}
+	}
+	return scope{f.Place, f.Symptom, f.Usual, f.Symptom.Class.mayBeStrangers() && f.Usual > f.Share/5}
+}
+
+// A question asks for the figures of an episode. It shares nothing that changes.
+type question struct {
+	of                  *episode // only names it
+	scopes              []scope
+	endpoints           map[subject]float64
+	flooder             string
+	floor, since, until time.Time
+}
+
+// figures answer a question.
+type figures struct {
+	harm
+	since, until time.Time
+	// at is when they were read, and next when that is due again.
+	at, next time.Time
+}
+
+// questions returns those that the count can answer.
+func (in *incident) questions() (list []question) {
+	for _, e := range in.episodes {
+		// One from before a restart may not know its endpoints.
+		if e.endpoints == nil && e.floor.Equal(e.Since) || slices.ContainsFunc(e.Scopes, func(s scope) bool { return s.Estimated }) {
+			continue
+		}
+		list = append(list, question{e, e.Scopes, e.endpoints, e.Flooder, e.floor, e.Since, e.Until})
+	}
+	return list
+}
+
+// takeFigures sets the counts of an episode, and corrects its start.
+func (w *Watcher) takeFigures(ctx context.Context, e *episode) {
+	consumers := e.ConsumerCount
+	got, ok := (*w.figures.Load())[e]
+	// A store with far fewer requests lacks some, as with a retention of 0.
+	if !ok || got.requests < e.seen.requests/3 || got.requests == 0 {
+		e.harm = e.seen
+		e.setHarm(e.harm)
+		e.ConsumerCount = max(e.ConsumerCount, consumers)
+		return
+	}
+	if e.harm, e.Counted = got.harm, got.at.UTC(); len(got.consumers) == 0 { // rejected credentials have none
+		e.harm.consumers = harm{}.and(e.seen, got.requests/max(e.seen.requests, 1)).consumers
+	}
+	if e.setHarm(e.harm); got.since.Before(e.Since.Truncate(tally.Step)) {
+		if e.Since = got.since.UTC(); e.change.at.After(e.Since.Add(tally.Step)) {
+			e.name(w.changeBefore(ctx, &e.Incident, beginning{since: e.Since, seen: e.Since.Add(tally.Step)}))
+		}
+		e.Summary = e.Wording.phrases(&e.Incident)
+	}
+}
+
+// recount answers the questions that are due. Long episodes are counted less often, and those that have
+// ended for as long as late reports are likely.
+func (w *Watcher) recount(ctx context.Context, now time.Time) (err error) {
+	questions, old := *w.questions.Load(), *w.figures.Load()
+	if len(questions)+len(old) == 0 {
+		return nil
+	}
+	all := map[*episode]figures{}
+	for _, q := range questions {
+		got := old[q.of]
+		if !got.until.Equal(q.until) || !now.Before(got.next) && (q.until.IsZero() || now.Sub(q.until) < reopenWithin) {
+			fresh, readErr := w.answer(ctx, q, now)
+			if err = errors.Join(err, readErr); readErr != nil {
+				fresh = figures{}
+			}
+			pause := min(max(now.Sub(q.since)/60, now.Sub(cmp.Or(q.until, now))/4), 5*time.Minute)
+			got, got.at, got.until, got.next = fresh, now, q.until, now.Add(pause).Truncate(tally.Step).Add(tally.Step)
+		}
+		all[q.of] = got
+	}
+	w.figures.Store(&all)
+	return err
+}
+
+func (w *Watcher) answer(ctx context.Context, q question, now time.Time) (got figures, err error) {
+	ctx, cancel := context.WithTimeout(ctx, countWithin)
+	defer cancel()
+	if got.since, err = q.start(ctx, w.reader()); err != nil {
+		return got, err
+	}
+	query := q.query()
+	query.Since, query.Until = got.since, cmp.Or(q.until, now).Add(tally.Step-1).Truncate(tally.Step)
+	t, err := w.reader().Read(ctx, query)
+	if err != nil {
+		return got, err
+	}
+	hit := map[subject]float64{}
+	for k, row := range t.Rows {
+		failed, late := q.count(k, row, "")
+		if got.requests, got.slow = got.requests+failed+late, got.slow+late; failed > 0 {
+			hit[endpointOf(k)] = 0
+		}
+	}
+	maps.Copy(hit, q.endpoints)
+	q.endpoints = hit
+	store, ok := w.o.Traffic.(tally.Consumers)
+	if !ok || query.By&tally.ByNode != 0 && now.Sub(query.Since) >= tally.DetailAge-time.Minute {
+		return got, nil
+	}
+	used, err := store.Usage(ctx, tally.UsageQuery{Scope: query.Scope, By: query.By&^tally.ByStatus | tally.ByConsumer, Since: query.Since, Until: query.Until})
+	got.consumers = map[string]float64{}
+	for _, row := range used.Rows {
+		digest := digestOf(w.o.Secret, row.Consumer)
+		failed, late := q.countUsage(&row, digest)
+		failedAnyway, lateAnyway := q.countUsage(&row, "") // these are counted already
+		if digest == q.flooder {
+			failed, late = 0, 0
+		}
+		got.requests, got.slow = got.requests+failed+late-failedAnyway-lateAnyway, got.slow+late-lateAnyway
+		if failed+late > 0 && row.Consumer != "" {
+			got.consumers[digest] += failed + late
+		}
+	}
+	return got, err
+}
+
+// query returns the narrowest one that has all scopes.
+func (q *question) query() tally.Query {
+	query := tally.Query{By: tally.ByGroup | tally.ByEndpoint | tally.ByStatus, Reasons: true}
+	for i, s := range q.scopes {
+		if i == 0 {
+			query.Group, query.Route = s.Place.Group, s.Place.Route
+		}
+		if s.Place.Group != query.Group {
+			query.Group = ""
+		}
+		if s.Place.Route != query.Route {
+			query.Route = ""
+		}
+		if s.Place.Node != "" {
+			query.By |= tally.ByNode
+		}
+		query.Latency = query.Latency || s.Symptom.Class == slow
+	}
+	return query
+}
+
+// start returns that of the first step with the harm. It passes over steps without requests.
+func (q *question) start(ctx context.Context, r tally.Reader) (time.Time, error) {
+	since, usual := q.since.Truncate(tally.Step), 0.001
+	for _, s := range q.scopes {
+		usual = max(usual, s.Usual)
+	}
+	for from := (time.Time{}); r.Store() != nil && !from.Equal(since) && q.since.Sub(since) < maxBack; {
+		from = since
+		edges := make([]time.Time, stepsBack+1)
+		for i := range edges {
+			edges[i] = from.Add(time.Duration(i-stepsBack) * tally.Step)
+		}
+		steps, err := r.ReadSteps(ctx, q.query(), edges)
+		if err != nil {
+			return since, err
+		}
+		for i, t := range slices.Backward(steps) {
+			var step ratio
+			for k, row := range t.Rows {
+				if _, ok := q.endpoints[endpointOf(k)]; ok && q.selects(k, anyConsumer, func(*symptom) bool { return true }) {
+					failed, late := q.count(k, row, anyConsumer)
+					step = step.plus(ratio{row.Requests(), failed + late})
+				}
+			}
+			if edges[i].Before(q.floor) || step.Requests > 0 && step.above(usual) < partEvidence/2 && (step.share() < 0.9 || usual > 0.1) {
+				return since, nil
+			} else if step.Requests > 0 {
+				since = edges[i]
+			}
+		}
+	}
+	return since, nil
+}
+
+// anyConsumer stands for the consumer that a scope asks for.
+const anyConsumer = "*"
+
+// selects reports whether the requests of a key and a consumer are in a scope whose symptom fits. Those
+// that blame no backend count for the backends of their endpoint.
+func (q *question) selects(k tally.Key, consumer string, fits func(*symptom) bool) bool {
+	_, harmed := q.endpoints[endpointOf(k)]
+	return slices.ContainsFunc(q.scopes, func(s scope) bool {
+		p := s.Place
+		return p.Group == k.Group && (p.Route == "" || p.Route == k.Route && p.Method == k.Method) && (p.Node == "" || p.Node == k.Node) &&
+			(p.Backend == "" || p.Backend == k.Backend || k.Backend == "" && harmed) &&
+			(p.Consumer == "" || p.Consumer == consumer || consumer == anyConsumer) && fits(&s.Symptom)
+	})
+}
+
+func ofClass(c class) func(*symptom) bool { return func(s *symptom) bool { return s.Class == c } }
+
+// endingAs matches the symptoms of the responses with a status and a reason.
+func endingAs(status int, why reason.Reason) func(*symptom) bool {
+	return func(s *symptom) bool {
+		switch {
+		case why == "":
+			return s.Class == redirected && tally.IsRedirect(status)
+		case why == reason.BackendStatus:
+			return (why == s.Reason || why == s.Call) && (s.Status == status || status == http.StatusInternalServerError) // as an endpoint that decodes responds
+		}
+		return why == s.Call || why == s.Reason && (s.Status == status || s.ofCall() || why == reason.Incomplete)
+	}
+}
+
+// count returns the harmed requests of a row of the traffic.
+func (q *question) count(k tally.Key, row *tally.Row, consumer string) (failed, late float64) {
+	for _, f := range row.Failures {
+		blamed := k
+		if blamed.Backend = f.Backend; q.selects(blamed, consumer, endingAs(f.Status, f.Reason)) {
+			failed += f.N
+		}
+	}
+	if q.selects(k, consumer, ofClass(redirected)) {
+		failed += row.Redirects
+	}
+	if q.selects(k, consumer, ofClass(empty)) {
+		failed += row.Empty
+	}
+	if limit := q.endpoints[endpointOf(k)]; limit > 0 && k.Status < http.StatusBadRequest && q.selects(k, consumer, ofClass(slow)) {
+		late, _ = slower(bucketsOf(row), limit)
+	}
+	return failed, min(late, max(0, row.Requests()-failed))
+}
+
+// countUsage returns the harmed requests of a consumer's row.
+func (q *question) countUsage(row *tally.UsageRow, consumer string) (failed, late float64) {
+	k := tally.Key{Group: row.Group, Node: row.Node, Method: row.Method, Route: row.Route}
+	var served float64
+	for _, r := range row.Results {
+		if q.selects(k, consumer, endingAs(r.Status, r.Reason)) {
+			failed += float64(r.N)
+		} else if r.Reason == "" {
+			served += float64(r.N)
+		}
+	}
+	if limit := q.endpoints[endpointOf(k)]; limit > 0 && q.selects(k, consumer, ofClass(slow)) {
+		late = min(served, float64(row.Above(limit)))
+	}
+	return failed, late
+}

@@ -1,0 +1,157 @@
+package incident
+
+import (
+	"cmp"
+	"net/http"
+	"time"
+
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
+)
+
+// An injury is a kind of harm, as far as paging tells them apart.
+type injury string
+
+const (
+	failures  injury = "Failures"
+	denials   injury = "Denials"
+	redirects injury = "Redirects"
+	absence   injury = "Missing requests"
+	// nuisance never pages: slowness, one consumer's mistakes, and the limits of single clients.
+	nuisance injury = ""
+)
+
+// An extent measures harm.
+type extent struct {
+	// share is that of the requests at the harmed endpoints, beyond the usual one. For missing requests
+	// it is that of the group.
+	share               float64
+	requests, perSecond float64
+	lasted              time.Duration
+}
+
+// pages lists the harm that is critical: what reaches all figures of a row. The manual has the same table.
+var pages = []struct {
+	injury
+	extent
+}{
+	{failures, extent{share: 0.2, requests: 20}},
+	{failures, extent{share: 0.1, requests: 20, lasted: 40 * time.Second}},
+	{denials, extent{share: 0.5, requests: 20}},
+	{denials, extent{share: 0.25, requests: 100, lasted: 40 * time.Second}},
+	{redirects, extent{share: 0.8, requests: 100, perSecond: 1}},
+	{absence, extent{share: 0.95, requests: 250, perSecond: 5}},
+	{absence, extent{share: 0.95, requests: 1000}},
+	{absence, extent{share: 0.95, requests: 250, lasted: 10 * time.Minute}},
+}
+
+func (i injury) pages(e extent) bool {
+	for _, row := range pages {
+		if row.injury == i && e.share >= row.share && e.requests >= row.requests && e.perSecond >= row.perSecond && e.lasted >= row.lasted {
+			return true
+		}
+	}
+	return false
+}
+
+func (c *cause) injury(g *group) injury {
+	s := &c.Symptom
+	// All requests of a group's only consumer are those of everybody, unless the status blames their content.
+	ownMistake := s.mayBeMistake() && c.isOfOneConsumer() && c.Place.Revision == 0 && c.Place.Node == "" &&
+		(c.Place.Consumer != "" || len(g.consumers) > 1 || s.Status == http.StatusConflict || s.Status == http.StatusUnprocessableEntity)
+	switch {
+	case s.Class == slow, s.isEarned(), ownMistake:
+		return nuisance
+	case s.Class == failed:
+		return failures
+	case s.Class == redirected:
+		return redirects
+	case s.Class == missing:
+		return absence
+	}
+	return denials
+}
+
+func (c *cause) isOfOneConsumer() bool {
+	for _, n := range c.consumers {
+		if n >= 0.9*c.harmed {
+			return true
+		}
+	}
+	return c.Place.Consumer != ""
+}
+
+// isHarmless reports whether a cause hits only those who have brought it about.
+func (c *cause) isHarmless() bool {
+	if c.flooder != nil {
+		return c.harmed-c.consumers[c.flooder] < leastHarmed/2
+	}
+	return c.Symptom.Reason == reason.TokenRevoked || c.Symptom.isEarned() && c.isOfOneConsumer()
+}
+
+// assess updates the share and the severity.
+func (c *cause) assess(g *group) {
+	if c.Share = c.recent.share(); c.least == 0 || c.served() < c.least {
+		c.least = max(c.served(), 1e-9)
+	}
+	e := extent{c.Share * c.concentration(), c.harmed, c.recent.Harmed / max(c.recentSeconds, 1), c.until.Sub(c.Onset) + exportInterval}
+	if c.Symptom.Class == failed {
+		e.share = (e.share - c.Usual) / (1 - c.Usual)
+	}
+	if e.share >= 0.8 { // an outage that is about to be critical begins so, and makes one message
+		e.requests += blockLength.Seconds() * e.perSecond
+	}
+	if c.findFlooder(); c.subjects[c.flooder] != nil {
+		e.share, e.requests = c.all.minus(*c.subjects[c.flooder]).share(), c.harmed-c.consumers[c.flooder]
+	} else if !c.Symptom.ofCall() {
+		e.requests = c.lostOf(g, e)
+	}
+	clump := c.Share <= c.clumps && (e.lasted <= blockLength+tick || c.all.share()*c.seconds < longClump.Seconds())
+	c.Critical = c.Critical || !clump && c.injury(g).pages(e)
+}
+
+// lostOf returns how many of the harmed requests clients have lost. Those that come on top of the usual
+// ones take nothing away.
+func (c *cause) lostOf(g *group, e extent) float64 {
+	expected, served := c.before*c.seconds, c.all.Requests-c.all.Harmed
+	v := &cmp.Or(g.profiles[c.Place], g.profile).Volume
+	switch missing := expected - served; {
+	case expected == 0:
+	case c.served() >= c.before*(1-c.Share/3):
+		return 0
+	case !c.mayBeStrangers():
+	case c.all.Harmed > 2*missing && missing >= 0.8*expected: // beside strangers, only the missing requests are those of clients
+		return missing
+	case c.all.Harmed > 2*missing:
+		return 0
+	case e.share < 0.9 && len(c.consumers) == 0 && v.evidence(served, served, expected, c.seconds) < alarmEvidence: // a stranger may have come in a lull
+		return 0
+	}
+	return e.requests
+}
+
+// findFlooder looks for the consumer that sends most requests to a shared limit, and far more than it used to.
+func (c *cause) findFlooder() {
+	if !c.Symptom.ofSharedLimit() || c.flooder != nil {
+		return
+	}
+	for p := range c.consumers {
+		r, v := c.subjects[p], &p.Volume
+		if r == nil || r.Requests <= c.all.Requests/2 {
+			continue
+		}
+		before := min(v.Day.perSecond(), max(0, v.Day.Count+v.block.Count-r.Requests)/max(v.Day.Seconds+v.block.Seconds-c.seconds, 1))
+		if r.Requests >= 2*before*c.seconds {
+			c.flooder = p
+		}
+	}
+}
+
+// assessSilence updates the severity of a silence.
+func (c *cause) assessSilence(g *group) {
+	e := extent{c.Share, c.harmed, c.Rate, c.until.Sub(c.Onset) + exportInterval}
+	e.requests += c.earlier
+	if c.Symptom.Class == missing && (c.Rate < 0.85*g.Volume.expected() || c.Onset.Sub(g.First) < time.Minute) {
+		return // the group has other traffic, or has just begun
+	}
+	c.Critical = c.Critical || c.injury(g).pages(e)
+}

@@ -1,0 +1,152 @@
+package incident
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/binnacle-project/binnacle/alerting"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
+)
+
+func status(code int) failure {
+	return failure{reason: reason.BackendStatus, status: code, backend: true}
+}
+
+// scene is simulate with nodes that count on the clock's marks.
+func scene(t *testing.T, name string, play func(*fleet)) {
+	simulate(t, name, func(f *fleet) {
+		for _, n := range f.nodes {
+			n.next = f.now.Add(f.interval)
+		}
+		play(f)
+	})
+}
+
+// customers adds n consumers of one endpoint.
+func (f *fleet) customers(n int, rate float64) (routes []*route) {
+	for i := range n {
+		routes = append(routes, f.route("/a", rate))
+		routes[i].consumer = fmt.Sprint("c", i)
+	}
+	return routes
+}
+
+// worst runs for a time, and returns the highest severity in it.
+func (f *fleet) worst(d time.Duration) (worst api.Severity) {
+	for range d / time.Second {
+		f.second()
+		for _, in := range f.watcher.Current() {
+			if in.Until.IsZero() && alerting.Worse(in.Severity, worst) {
+				worst = in.Severity
+			}
+		}
+	}
+	return worst
+}
+
+func setRates(routes []*route, rate float64) {
+	for _, r := range routes {
+		r.rate = rate
+	}
+}
+
+// Five customers send ten requests a second. Each change is judged for a minute.
+func TestWhatPages(t *testing.T) {
+	all := func(share float64, how failure) func(*fleet, []*route) {
+		return func(f *fleet, c []*route) { failAll(c, f.share(share, how))() }
+	}
+	one := func(rate float64, how failure) func(*fleet, []*route) {
+		return func(f *fleet, c []*route) { c[0].rate, c[0].fail = rate, f.share(1, how) }
+	}
+	afterAPause := func(consumer string, how failure) func(*fleet, []*route) {
+		return func(f *fleet, _ []*route) {
+			r := f.route("/desk", 2)
+			r.consumer = consumer
+			f.run(time.Minute)
+			r.rate = 0
+			f.run(20 * time.Minute)
+			r.rate, r.fail = 2, f.share(1, how)
+		}
+	}
+	for _, tt := range []struct {
+		name   string
+		change func(*fleet, []*route)
+		want   api.Severity
+	}{
+		{"a stop", func(_ *fleet, c []*route) { setRates(c, 0) }, api.Critical},
+		{"a lull", func(_ *fleet, c []*route) { setRates(c, 0.3) }, api.Warning},
+		{"a third fails", all(1./3, status(503)), api.Critical},
+		{"a login page", all(1, failure{status: 302}), api.Critical},
+		{"everybody's 404", all(1, status(404)), api.Critical},
+		{"one customer's 409", one(2, status(409)), api.Warning},
+		{"one customer's 400, with retries", one(6, status(400)), api.Warning},
+		{"one customer's 403", one(2, status(403)), api.Critical},
+		{"one customer's key", one(2, invalidKey), api.Critical},
+		{"its revoked key", func(f *fleet, c []*route) { f.revoked, c[0].fail = "c0", f.share(1, invalidKey) }, ""},
+		{"its quota", one(2, failure{reason: reason.QuotaExceeded, status: 429}), ""},
+		{"403 after a pause", afterAPause("", status(403)), api.Critical},
+		{"a customer's 403 after a pause", afterAPause("desk", status(403)), api.Critical},
+		{"a key after a pause", afterAPause("desk", invalidKey), api.Critical},
+		{"a scanner in a pause", afterAPause("", tokenMissing), ""},
+	} {
+		scene(t, tt.name, func(f *fleet) {
+			c := f.customers(5, 2)
+			f.hold(0, 2*time.Minute+time.Duration(f.rand.IntN(10))*time.Second)
+			tt.change(f, c)
+			if got := f.worst(55 * time.Second); got != tt.want {
+				f.t.Errorf("got %q, %q; want %q", got, f.lines(), tt.want)
+			}
+		})
+	}
+}
+
+func TestFlooderIsTheCause(t *testing.T) {
+	scene(t, "seed", func(f *fleet) {
+		c := f.customers(4, 1)
+		f.hold(0, time.Minute)
+		c[0].rate = 30
+		failAll(c, f.share(0.7, failure{reason: reason.RateLimit, status: 503}))()
+		f.run(50 * time.Second)
+		if h := f.history(); len(h) != 1 || h[0].Severity != api.Critical || h[0].CausedBy != "c0" || h[0].ConsumerCount != 3 {
+			f.t.Errorf("got %+v; want a page with c0 as its cause, and three victims", h)
+		}
+	})
+}
+
+func TestNewManagerJudgesAtOnce(t *testing.T) {
+	for want, setUp := range map[string]func(*fleet, *route){
+		"have failed":              func(f *fleet, r *route) { r.fail = f.share(0.3, status(503)) },
+		"rejected .* only on gw-1": func(f *fleet, r *route) { r.fail = onFirstNode(f.share(1, unknownKey)) },
+		"slow .* only on gw-1":     func(f *fleet, _ *route) { f.nodes[0].delay = time.Second },
+	} {
+		scene(t, want, func(f *fleet) {
+			if len(f.nodes) > 1 {
+				setUp(f, f.route("/a", 15))
+				f.want(f.await(1, 45*time.Second)[0], want)
+			}
+		})
+	}
+}
+
+func TestManualHasTheTable(t *testing.T) {
+	manual, err := os.ReadFile("../../../../docs/reference/incidents.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, row := range pages {
+		count, lasted := fmt.Sprint(row.requests), "any"
+		if row.perSecond > 0 {
+			count += fmt.Sprintf(", at %v a second", row.perSecond)
+		}
+		if row.lasted > 0 {
+			lasted = fmt.Sprint(row.lasted.Seconds(), " s")
+		}
+		if want := fmt.Sprintf("| %s | %.0f %% | %s | %s |", row.injury, 100*row.share, count, lasted); !strings.Contains(string(manual), want) {
+			t.Errorf("the manual lacks the row %s", want)
+		}
+	}
+}

@@ -1,0 +1,163 @@
+package incident
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+)
+
+const (
+	// What recurs may come daySlack earlier or later on another day, and hourSlack in another hour.
+	daySlack, hourSlack = 30 * time.Minute, 5 * time.Minute
+	// recheckEvery is how often a cause that is usual at its time must show that again.
+	recheckEvery = 2 * time.Minute
+)
+
+// mayRecur reports whether harm of a class can be usual at some times. Failures and rejections never are.
+func (c class) mayRecur() bool { return c == slow || c == missing || c == redirected || c == empty }
+
+// An occasion is an earlier time that is like the present one.
+type occasion struct {
+	at time.Time
+	// hourly is set for an earlier hour, and alike for an earlier day of the same kind.
+	hourly, alike bool
+	// first and last are the indexes of its edges.
+	first, last int
+}
+
+// occasions returns those before an onset, the oldest first.
+func occasions(onset, now time.Time) (list []occasion) {
+	for ago := lookBack; ago > 0; ago-- {
+		if at := now.AddDate(0, 0, -ago); at.Before(onset) && (ago <= 2 || sameKind(at, now) && (ago <= 7 || ago%7 == 0)) {
+			list = append(list, occasion{at: at, alike: sameKind(at, now)})
+		}
+	}
+	lasted := (now.Sub(onset) + 2*hourSlack).Truncate(time.Hour)
+	for ago := 3 * time.Hour; ago > 0; ago -= time.Hour {
+		list = append(list, occasion{at: now.Add(-lasted - ago), hourly: true})
+	}
+	return list
+}
+
+// hasPrecedent reports whether a finding is usual at this time, at its group or its worst endpoints.
+func (w *Watcher) hasPrecedent(ctx context.Context, f *finding, now time.Time) (bool, error) {
+	places := f.endpoints[:min(len(f.endpoints), maxNamed)]
+	if f.Rate > 0 {
+		places = []hit{{f.Place, ratio{f.Rate, f.Rate * f.Share}}}
+	}
+	if !f.Symptom.Class.mayRecur() || f.Place.Revision != 0 || w.reader().Store() == nil {
+		return false, nil
+	}
+	for _, place := range places {
+		if ok, err := w.recursAt(ctx, f, place, now); !ok {
+			return false, err
+		}
+	}
+	return len(places) > 0, nil
+}
+
+// recursAt reports whether a place was as bad in two of the last three hours, on two earlier days, or on
+// the only day of this kind. Redirects and empty responses are also usual if it has mostly had them.
+func (w *Watcher) recursAt(ctx context.Context, f *finding, place hit, now time.Time) (bool, error) {
+	store, class := w.reader().Store(), f.Symptom.Class
+	edges, all := []time.Time{latest(now.Add(-(lookBack+1)*day).Truncate(day), store.Created())}, occasions(f.Onset, now)
+	for i := range all {
+		o, slack, step := &all[i], daySlack, 5*time.Minute
+		if o.hourly {
+			slack = hourSlack
+		}
+		if place.Requests >= minRate && class != missing || o.hourly && place.Requests >= minRate/2 {
+			step = time.Minute
+		}
+		step, o.first = max(step, store.Resolution(o.at.Add(-slack))), len(edges)
+		for t := o.at.Add(-slack).Truncate(step); step <= 2*slack && t.Before(o.at.Add(slack+step)); t = t.Add(step) {
+			if t.After(edges[len(edges)-1]) {
+				edges = append(edges, t)
+			}
+		}
+		o.last = len(edges) - 1
+	}
+	if len(edges) < 2 {
+		return false, nil
+	}
+	q := tally.Query{Scope: tally.Scope{Group: place.Group, Method: place.Method, Route: place.Route}, By: tally.ByGroup, Latency: class == slow, Reasons: class == redirected || class == empty}
+	if f.Place.Node != "" {
+		q.Nodes = []binnacle.NodeID{f.Place.Node}
+	}
+	tallies, err := w.reader().ReadSteps(ctx, q, edges)
+	if err != nil {
+		return false, err
+	}
+	steps, sum := make([]ratio, len(tallies)), ratio{}
+	for i, t := range tallies {
+		if row := t.Rows[tally.Key{Group: place.Group}]; row != nil {
+			steps[i] = f.measure(place, row)
+			sum = sum.plus(steps[i])
+		}
+	}
+	var hours, days, alike, alikeAndBad int
+	began := slices.IndexFunc(steps, func(r ratio) bool { return r.Requests > 0 })
+	for _, o := range all {
+		if o.last <= o.first || began < 0 || began >= o.last {
+			continue
+		}
+		first := max(o.first, began)
+		bad := f.wasAsBad(place, o, steps[first:o.last], edges[first:])
+		if o.alike {
+			alike++
+		}
+		switch {
+		case bad && o.hourly:
+			hours++
+		case bad && o.alike:
+			alikeAndBad++
+		case bad:
+			days++
+		}
+	}
+	return hours >= 2 || days+alikeAndBad >= 2 || alike == 1 && alikeAndBad == 1 || q.Reasons && sum.share() >= place.share()/2, nil
+}
+
+// measure returns the stored requests of a place, and those that were harmed about as much as now.
+func (f *finding) measure(place hit, row *tally.Row) ratio {
+	r := ratio{Requests: row.Requests()}
+	switch f.Symptom.Class {
+	case slow:
+		limit := f.limits[place.subject]
+		if place.subject == f.endpoints[0].subject {
+			limit = max(limit, f.took/1.75)
+		}
+		r.Harmed, _ = slower(bucketsOf(row), max(limit, 1e-3))
+	case redirected:
+		r.Harmed = row.Redirects
+	case empty:
+		r.Harmed = row.Empty
+	case missing: // scanners do not go home
+		r.Requests -= row.Outcomes[binnacle.OutcomeOf(http.StatusNotFound, "")]
+	}
+	return r
+}
+
+// wasAsBad reports whether a step of an occasion was like the present. Requests must have been missing
+// from that time on. In another hour or on another kind of day, they must also have been there before.
+func (f *finding) wasAsBad(place hit, o occasion, steps []ratio, edges []time.Time) bool {
+	flowed := false
+	for i, r := range steps {
+		if f.Symptom.Class != missing {
+			if r.share() >= place.share()/2 && r.above(f.Usual) >= partEvidence/2 {
+				return true
+			}
+			continue
+		}
+		left := r.Requests / edges[i+1].Sub(edges[i]).Seconds() / f.Rate
+		if left <= 1.5*(1-f.Share)+0.05 && edges[i+1].After(o.at) && (flowed || o.alike) {
+			return true
+		}
+		flowed = flowed || left >= 0.7
+	}
+	return false
+}

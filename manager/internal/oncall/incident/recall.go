@@ -1,0 +1,125 @@
+package incident
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+)
+
+// This file reads from the stored traffic what the recent traffic cannot tell.
+
+const (
+	// lookBack is how many days of history count, and likeDays how many of them give the rate of an hour.
+	lookBack, likeDays = 14, 5
+	// readWithin is how long the store may delay a verdict.
+	readWithin = 2 * tick
+)
+
+// sameKind reports whether two times are both on working days, or both on a weekend.
+func sameKind(a, b time.Time) bool {
+	weekend := func(t time.Time) bool { return t.Weekday() == time.Saturday || t.Weekday() == time.Sunday }
+	return weekend(a) == weekend(b)
+}
+
+func (w *Watcher) reader() tally.Reader { return tally.Reader{Metrics: w.o.Traffic} }
+
+func endpointOf(k tally.Key) subject {
+	return subject{Group: k.Group, Method: k.Method, Route: k.Route}
+}
+
+// recall gives a group the rates that are usual at this hour. A group that the detector does not know yet
+// also gets the durations and the failures of its endpoints.
+func (w *Watcher) recall(ctx context.Context, g *group, now time.Time) error {
+	hour, store := now.Truncate(time.Hour), w.reader().Store()
+	if store == nil || g.recalled.Equal(hour) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, readWithin)
+	defer cancel()
+	isNew := g.recalled.IsZero()
+	g.recalled = hour
+	q := tally.Query{Scope: tally.Scope{Group: g.Subject.Group}, By: tally.ByGroup | tally.ByEndpoint}
+	var days []map[subject]float64
+	for ago := 1; ago <= lookBack && len(days) < likeDays; ago++ {
+		q.Since = hour.AddDate(0, 0, -ago)
+		if q.Until = q.Since.Add(time.Hour); !sameKind(q.Since, hour) || q.Since.Before(store.Created()) || store.Resolution(q.Since) > time.Hour {
+			continue
+		}
+		t, err := w.reader().Read(ctx, q)
+		if err != nil {
+			return err
+		}
+		rates := map[subject]float64{}
+		for k, row := range t.Rows {
+			if rate := row.Outcomes[binnacle.OK] / time.Hour.Seconds(); k.Route != "" {
+				rates[endpointOf(k)] = rate
+				rates[subject{Group: k.Group}] += rate
+			}
+		}
+		days = append(days, rates)
+	}
+	var week tally.Tally
+	var err error
+	if isNew && g.First.IsZero() {
+		q.Since, q.Until, q.Reasons, q.Latency = latest(hour.Add(-7*day), store.Created()), now.Add(-blockLength), true, true
+		for _, c := range g.causes { // those that a restart has continued
+			q.Until = earliest(q.Until, c.beginning.since)
+		}
+		week, err = w.reader().Read(ctx, q)
+	}
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for k, row := range week.Rows {
+		if k.Group != g.Subject.Group {
+			continue
+		}
+		if p := w.judge.endpoint(g, k.Method, k.Route); p != nil {
+			p.First, p.Last, p.blockStart, g.First, g.blockStart = q.Since, q.Until, now, q.Since, now
+			p.learnFrom(row, q.Until.Sub(q.Since))
+		}
+	}
+	for _, p := range g.all {
+		if p.Subject.isEndpoint() || p == g.profile {
+			p.expectFrom(days, isNew)
+		}
+	}
+	return err
+}
+
+// learnFrom gives a new endpoint what its stored requests show. It counts as having served as many in a
+// row as came with one irregular response.
+func (p *profile) learnFrom(r *tally.Row, length time.Duration) {
+	irregular := r.Empty + r.Redirects
+	for _, f := range r.Failures {
+		irregular += f.N
+	}
+	p.Seen = momentsOf(ratio{Requests: min(r.Requests()/(irregular+1), 200)})
+	for _, t := range p.Trackers {
+		t.Usual = p.Seen
+	}
+	p.Volume.Busy = busy{r.Outcomes[binnacle.OK] / length.Seconds(), 1}
+	*p.Latency = latency{}
+	p.Latency.hold(nil, bucketsOf(r))
+	p.Latency.learn()
+}
+
+// expectFrom sets the usual rate to the median of some days. A manager that starts without recent rates
+// expects the lowest of them.
+func (p *profile) expectFrom(days []map[subject]float64, starts bool) {
+	v := &p.Volume
+	if v.usual, v.hasUsual = 0, len(days) > 0; !v.hasUsual {
+		return
+	}
+	rates := make([]float64, len(days))
+	for i := range days {
+		rates[i] = days[i][p.Subject]
+	}
+	slices.Sort(rates)
+	if v.usual = rates[len(rates)/2]; starts && v.Level.Seconds == 0 && rates[0] > 0 {
+		v.expect(rates[0])
+	}
+}

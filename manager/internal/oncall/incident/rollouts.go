@@ -1,0 +1,78 @@
+package incident
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+)
+
+// A bad rollout shows as harm in the traffic, as a line, as an alert, and as a line of each node that
+// refuses it. This file leaves one of them to tell it.
+
+const (
+	// rolloutPrefix begins the key of a rollout's line, which ends with its id.
+	rolloutPrefix     = "rollout/"
+	rolloutFailedRule = "BinnacleRolloutFailed"
+	// harmShowsWithin is how long after a rollback the detector may still find what it took back.
+	harmShowsWithin = 2*exportInterval + 2*tick
+)
+
+// Covers reports whether an alert only says that a rollout has failed, whose harm has an incident or may
+// yet get one.
+func (w *Watcher) Covers(a api.Alert) bool {
+	r := w.failedRollout(a)
+	if r == nil {
+		return false
+	}
+	hasServed := len(r.Confirmed)+len(r.Returned) > 0
+	return w.hasIncident(r) || hasServed && time.Since(a.Since) < harmShowsWithin
+}
+
+// failedRollout returns the one that an alert is about, or nil.
+func (w *Watcher) failedRollout(a api.Alert) (last *api.Rollout) {
+	if a.Name() != rolloutFailedRule {
+		return nil
+	}
+	rollouts, _ := w.o.Rollouts(context.Background()) // fails only when its context ends
+	for i := range rollouts {
+		r := &rollouts[i]
+		failed := r.State == api.RolloutFailed || r.State == api.RolloutRollingBack
+		if failed && string(r.Group) == a.Labels[binnacle.LabelGroup] && (last == nil || r.Started.After(last.Started)) {
+			last = r
+		}
+	}
+	return last
+}
+
+// hasIncident reports whether an episode began while a rollout ran, and names it.
+func (w *Watcher) hasIncident(r *api.Rollout) bool {
+	names := func(in record) bool {
+		return in.ofTraffic() && slices.ContainsFunc(in.parts(), func(p record) bool { return p.Rollout == r.ID && (r.Ended.IsZero() || p.Since.Before(r.Ended)) })
+	}
+	return slices.ContainsFunc(*w.current.Load(), names) || slices.ContainsFunc(w.history.all(), func(s *stored) bool { return s.Written.After(r.Started) && names(s.record) })
+}
+
+// oncePerRollout returns the lines and alerts that need a record. The alert of a failed rollout stands
+// for its lines and takes their reason, unless an incident of the traffic stands for all.
+func (w *Watcher) oncePerRollout(lines []api.Trouble, alerts []api.Alert) (_ []api.Trouble, kept []api.Alert) {
+	for _, a := range alerts {
+		if r := w.failedRollout(a); r != nil {
+			lines = slices.DeleteFunc(slices.Clone(lines), func(t api.Trouble) bool {
+				if t.Key == rolloutPrefix+r.ID {
+					a.Annotations = map[string]string{"summary": t.Subject + " " + t.Text}
+					return true
+				}
+				node, ofRevision := strings.CutSuffix(strings.TrimPrefix(t.Key, "node/"), "/revision")
+				return ofRevision && r.Refused[binnacle.NodeID(node)] != ""
+			})
+		}
+		if !w.Covers(a) {
+			kept = append(kept, a)
+		}
+	}
+	return lines, kept
+}

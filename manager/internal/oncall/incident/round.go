@@ -1,0 +1,54 @@
+package incident
+
+import (
+	"slices"
+	"time"
+
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+)
+
+// A round has a report of each gateway of a group. Only whole rounds are judged, so the order and the
+// moments of the reports do not matter. One report alone would be a sample of one node, not of the group.
+type round struct {
+	// mark is the clock's mark from which each gateway owes a report.
+	mark    time.Time
+	reports []*report
+}
+
+// closeRound takes a group's reports if the round is whole, and reports whether it was. It waits one
+// interval for a gateway that was in the round before.
+func (j *judge) closeRound(g *group, now time.Time) bool {
+	r := &g.round
+	if now.Sub(r.mark).Abs() > 2*exportInterval { // the first round, or the clock was set
+		r.mark = now.Truncate(exportInterval)
+	}
+	if len(r.reports) == 0 || now.Before(r.mark) {
+		return false
+	}
+	for _, s := range g.senders {
+		if s.heard.Before(r.mark) && r.mark.Sub(s.heard) <= exportInterval && now.Sub(r.mark) < exportInterval {
+			return false
+		}
+	}
+	slices.SortStableFunc(r.reports, func(a, b *report) int { return a.until.Compare(b.until) })
+	for _, p := range r.reports {
+		if p.at = now; len(p.rows) > 0 {
+			j.reports, j.rows = append(j.reports, p), j.rows+len(p.rows)
+		}
+	}
+	for len(j.reports) > 0 && (j.rows > maxRows || now.Sub(j.reports[0].at) > keepRows) {
+		j.rows, j.reports[0], j.reports = j.rows-len(j.reports[0].rows), nil, j.reports[1:]
+	}
+	*r = round{mark: latest(r.mark, now.Add(-tick).Truncate(exportInterval)).Add(exportInterval)}
+	return true
+}
+
+// covered returns the time of an export's requests by the manager's clock.
+func covered(x *tally.Export, now time.Time) (since, until time.Time) {
+	var skew time.Duration
+	if delay := now.Sub(x.Until); delay < -tick || delay > reportDelay {
+		skew = delay
+	}
+	// A node collects a moment after the mark.
+	return x.Since.Add(skew).Truncate(time.Second), x.Until.Add(skew).Truncate(time.Second)
+}
