@@ -1,16 +1,16 @@
 package evidence
 
 import (
+	"cmp"
 	"context"
-	"fmt"
-	"maps"
 	"math"
-	"regexp"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/binnacle-project/binnacle"
+	"github.com/prometheus/prometheus/model/histogram"
+	"github.com/prometheus/prometheus/promql"
+	"github.com/prometheus/prometheus/promql/parser/posrange"
+
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
@@ -20,82 +20,106 @@ const (
 	maxPoints = 90
 	// prelude is the least time that a chart shows before the start.
 	prelude = 5 * time.Minute
+	// sentWithin is how long after a step nodes report it.
+	sentWithin = 2 * time.Second
 )
 
-// selectors returns the name of an incident's traffic, and the series of its requests and its failures.
-func selectors(in *api.Incident) (scope, requests, failures string) {
-	scope, requests, failures = "all nodes", binnacle.RollupNode, binnacle.RollupNodeIrregular
-	var matchers string
-	if len(in.Groups) > 0 {
-		scope, matchers = "the affected groups", anyOf(binnacle.LabelGroup, in.Groups)
-	}
+// scopesOf returns the name of an incident's traffic, and what selects its parts.
+func scopesOf(in *api.Incident) (name string, scopes []tally.Scope) {
 	switch {
 	case len(in.Nodes) > 0:
-		scope, matchers = "the affected nodes", anyOf("instance", in.Nodes)
+		return "the affected nodes", []tally.Scope{{Nodes: in.Nodes}}
 	case len(in.Endpoints) > 0 && len(in.Endpoints) == in.EndpointCount && in.Reason != string(reason.NoRoute):
-		var methods, routes []string
 		for _, e := range in.Endpoints {
-			methods, routes = append(methods, e.Method), append(routes, e.Route)
+			scopes = append(scopes, tally.Scope{Group: e.Group, Method: e.Method, Route: e.Route})
 		}
-		scope, requests, failures = "the affected endpoints", binnacle.RollupEndpoint, binnacle.RollupEndpointIrregular
-		matchers += anyOf(tally.LabelMethod, methods) + anyOf(tally.LabelRoute, routes)
+		return "the affected endpoints", scopes
+	case len(in.Groups) > 0:
+		for _, g := range in.Groups {
+			scopes = append(scopes, tally.Scope{Group: g})
+		}
+		return "the affected groups", scopes
 	}
-	requests += "{" + matchers + "}"
-	// Empty responses and redirects have no reason. They count only where they may be the harm.
-	if in.Kind != api.IncidentFailing || in.Reason != "" {
-		matchers += reason.Label + `!=""`
-	}
-	return scope, requests, failures + "{" + matchers + "}"
+	return "all nodes", []tally.Scope{{}}
 }
 
-// anyOf returns a PromQL matcher and a comma.
-func anyOf[T ~string](label string, values []T) string {
-	quoted := make([]string, len(values))
-	for i, v := range values {
-		quoted[i] = regexp.QuoteMeta(string(v))
+// A sum is the traffic of one step.
+type sum struct {
+	requests, failures float64
+	latency            *histogram.FloatHistogram
+}
+
+// add counts a row. Empty responses and redirects have no reason, and count only where they may be the harm.
+func (s *sum) add(row *tally.Row, in *api.Incident) {
+	s.requests += row.Requests()
+	for _, f := range row.Failures {
+		s.failures += f.N
 	}
-	return fmt.Sprintf("%s=~%q,", label, strings.Join(quoted, "|"))
+	if in.Kind == api.IncidentFailing && in.Reason == "" {
+		s.failures += row.Empty + row.Redirects
+	}
+	if s.latency == nil || row.Latency == nil {
+		s.latency = cmp.Or(s.latency, row.Latency)
+	} else if both, _, _, err := s.latency.Copy().Add(row.Latency); err == nil { // Other kinds of buckets are left out.
+		s.latency = both
+	}
+}
+
+func (s *sum) quantile(q float64) float64 {
+	if s.latency == nil {
+		return 0
+	}
+	v, _ := promql.HistogramQuantile(q, s.latency, "", posrange.PositionRange{})
+	return rounded(v)
+}
+
+func rounded(v float64) float64 {
+	if math.IsNaN(v) || math.IsInf(v, 0) {
+		return 0
+	}
+	return math.Round(v*1e5) / 1e5
 }
 
 // chart reads the traffic of an incident up to a time. It returns nil if there was none.
 func (s Sources) chart(ctx context.Context, in *api.Incident, end time.Time) (*api.IncidentChart, error) {
-	start := in.Since.Add(-max(prelude, end.Sub(in.Since)/5))
-	if s.Metrics == nil || !start.Before(end) {
+	start, reader := in.Since.Add(-max(prelude, end.Sub(in.Since)/5)), tally.Reader{Metrics: s.Metrics}
+	finest := tally.Step
+	if store := reader.Store(); store != nil {
+		finest = store.Resolution(start)
+	}
+	step := (max(0, end.Sub(start)) / maxPoints).Truncate(finest) + finest
+	var edges []time.Time
+	for t := start.Truncate(step); t.Before(end.Add(-sentWithin)); t = t.Add(step) {
+		edges = append(edges, t)
+	}
+	if s.Metrics == nil || len(edges) < 2 {
 		return nil, nil
 	}
-	step := (end.Sub(start) / maxPoints).Truncate(tally.Step) + tally.Step
-	window := max(step, 3*tally.Step)
-	// The extra second includes the sample at the start. Extrapolating to it would show a dip wherever a series begins.
-	rate := func(series string) string { return fmt.Sprintf("sum(rate(%s[%ds]))", series, window/time.Second+1) }
-	scope, requests, failures := selectors(in)
-
-	points := map[int64]api.IncidentPoint{}
-	for _, column := range []struct {
-		expr string
-		set  func(*api.IncidentPoint, float64)
-	}{
-		{"histogram_count(" + rate(requests) + ")", func(p *api.IncidentPoint, v float64) { p.Requests = v }},
-		{rate(failures), func(p *api.IncidentPoint, v float64) { p.Failures = min(v, p.Requests) }},
-		{"histogram_quantile(0.5, " + rate(requests) + ")", func(p *api.IncidentPoint, v float64) { p.P50 = v }},
-		{"histogram_quantile(0.95, " + rate(requests) + ")", func(p *api.IncidentPoint, v float64) { p.P95 = v }},
-	} {
-		matrix, err := s.Metrics.QueryRange(ctx, column.expr, start.Truncate(step), end, step)
+	name, scopes := scopesOf(in)
+	sums := make([]sum, len(edges)-1)
+	for _, scope := range scopes {
+		steps, err := reader.ReadSteps(ctx, tally.Query{Scope: scope, By: tally.ByGroup, Reasons: true, Latency: true}, edges)
 		if err != nil {
 			return nil, err
 		}
-		for _, series := range matrix {
-			for _, sample := range series.Floats {
-				if p := points[sample.T]; !math.IsNaN(sample.F) && !math.IsInf(sample.F, 0) {
-					p.Time = time.UnixMilli(sample.T).Add(-window / 2).UTC() // so that the curve does not trail the marks
-					column.set(&p, math.Round(sample.F*1e5)/1e5)
-					points[sample.T] = p
+		for i, t := range steps {
+			for k, row := range t.Rows {
+				if k.Group == scope.Group || scope.Nodes != nil || in.Groups == nil { // The empty group selects all.
+					sums[i].add(row, in)
 				}
 			}
 		}
 	}
-	if len(points) == 0 {
+	first := slices.IndexFunc(sums, func(s sum) bool { return s.requests > 0 })
+	if first < 0 {
 		return nil, nil
 	}
-	sorted := slices.SortedFunc(maps.Values(points), func(a, b api.IncidentPoint) int { return a.Time.Compare(b.Time) })
-	return &api.IncidentChart{Scope: scope, Step: int(step / time.Second), Points: sorted}, nil
+	chart := &api.IncidentChart{Scope: name, Step: int(step / time.Second)}
+	for i, s := range sums[first:] {
+		chart.Points = append(chart.Points, api.IncidentPoint{
+			Time: edges[first+i].Add(step / 2).UTC(), Requests: rounded(s.requests / step.Seconds()), Failures: rounded(min(s.failures, s.requests) / step.Seconds()),
+			P50: s.quantile(0.5), P95: s.quantile(0.95),
+		})
+	}
+	return chart, nil
 }

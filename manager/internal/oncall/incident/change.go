@@ -18,8 +18,8 @@ const (
 	// rolloutsWithin and nodeChangesWithin are how long before an incident a change is named.
 	rolloutsWithin    = time.Hour
 	nodeChangesWithin = 5 * time.Minute
-	// promptly is how soon after a change the harm that is plainly its own begins.
-	promptly = time.Minute
+	// leftWithin takes their place for a node that has taken traffic with it.
+ leftWithin = time.Minute
 	// nodeEventPrefix begins the kinds of nodeChanges.
 	nodeEventPrefix = "node."
 )
@@ -44,6 +44,8 @@ type beginning struct {
 	// since is the start of the first report with harm. The one that proved it began at proven, if that
 	// is known, and had arrived when it was seen.
 	since, proven, seen time.Time
+	// gap is the mean time between two harmed requests.
+ gap time.Duration
 	// under has the revisions that had the harm by then.
 	under []binnacle.Revision
 }
@@ -52,6 +54,7 @@ type beginning struct {
 // report has requests of both sides.
 func (w *window) beginningAt(p part) (b beginning) {
 	var provenBy time.Time
+ b.gap = w.length() / time.Duration(max(p.Harmed, 1))
 	sums := map[*profile]ratio{} // by revision
 	for _, report := range w.reports {
 		if !provenBy.IsZero() && !report.since.Before(provenBy) {
@@ -76,8 +79,10 @@ func (w *window) beginningAt(p part) (b beginning) {
 		if provenBy.IsZero() {
 			b.proven, provenBy, b.seen = report.since, report.until, report.at
 		}
-		if of := report.revision; of != nil && !slices.Contains(b.under, of.Subject.Revision) {
-			b.under = append(b.under, of.Subject.Revision)
+		if of := report.revision; of != nil {
+			b.under = union(b.under, []binnacle.Revision{of.Subject.Revision})
+		} else if w.group.newest != 0 { // the node's own file
+			b.under = union(b.under, []binnacle.Revision{0})
 		}
 	}
 	return b
@@ -127,7 +132,7 @@ func changeBefore(in *api.Incident, b beginning, rollouts []api.Rollout, nodeEve
 			}
 			continue
 		}
-		prompt := r.From != 0 && r.From != r.To && !at.Equal(r.Ended) && b.since.Sub(at) < promptly
+		prompt := r.From != r.To && !at.Equal(r.Ended) && b.since.Sub(at) < together+3*b.gap
 		what, verb := fmt.Sprintf("Revision %d", r.To), " was rolled out at "
 		if r.Strategy == "restart" {
 			what, verb = "Group "+string(r.Group), " was restarted at "
@@ -139,7 +144,7 @@ func changeBefore(in *api.Incident, b beginning, rollouts []api.Rollout, nodeEve
 	for _, e := range nodeEvents {
 		verb, ok := nodeChanges[e.Kind]
 		concerns := slices.Contains(in.Nodes, e.Node) ||
-			in.Kind == api.IncidentNoTraffic && slices.Contains(in.Groups, e.Group) && (e.Kind == events.NodeDrained || e.Kind == events.NodeLeft) && seen.Sub(e.Time) <= promptly
+			in.Kind == api.IncidentNoTraffic && slices.Contains(in.Groups, e.Group) && (e.Kind == events.NodeDrained || e.Kind == events.NodeLeft) && seen.Sub(e.Time) <= leftWithin
 		if ok && concerns && e.Time.After(c.at) && !e.Time.After(seen) && seen.Sub(e.Time) <= nodeChangesWithin {
 			c = change{at: e.Time, phrases: []api.Phrase{
 				{Text: " Node "}, {Text: e.NodeName, Link: "/nodes/" + url.PathEscape(string(e.Node))}, {Text: " " + verb + " at "}, {Time: e.Time}, {Text: "."},

@@ -116,6 +116,7 @@ func (j *judge) beginSilence(g *group, p *profile, s symptom, usual float64, now
 	}
 	j.causes++
 	c := &cause{id: j.causes, Place: p.Subject, Symptom: s, Usual: usual, Onset: f.onset, Share: f.loss(), Rate: f.rate, harmed: f.lost()}
+	c.beginning.gap = time.Duration(1e9 / f.rate)
 	c.begin(j.intern(s), now)
 	c.recent, c.recentSeconds = ratio{f.whole.admitted, (usual + f.rate) * f.whole.seconds}, f.whole.seconds
 	c.assessSilence(g)
