@@ -152,7 +152,9 @@ func (w *window) confinedTo(place subject) float64 {
 			side.Harmed++
 		}
 	}
-	if usual := w.group.usual(w.symptom).Usual.Single.share() * w.all(); inside.Harmed < 2*max(1, outside.Harmed, usual) {
+	// A large group soon takes these rejections for usual ones, which would be at its other endpoints too.
+	usual := min(w.group.usual(w.symptom).Usual.Single.share()*w.all(), 1+3*outside.Harmed)
+	if inside.Harmed < 2*max(1, outside.Harmed, usual) {
 		return 0
 	}
 	return inside.minus(ratio{1, 1}).differs(outside)
