@@ -80,6 +80,7 @@ func (f fleetOfPayments) request(rt operatorapi.Route) *http.Request {
 // configuration whether an operator of one group may use them.
 var oneGroup = map[string]bool{
 	"POST /v1/incidents/{id}/notes": true, // on the incidents of its group
+	"POST /v1/incidents/{id}/usual": true, // on the incidents of its group
 
 	"GET /v1/groups":           true, // it gets its own
 	"GET /v1/rollouts":         true, // likewise

@@ -31,7 +31,7 @@ export interface Acknowledgement {
   by: string;
   at: string;
   note?: string;
-  /** `severity` is that of the incident at the time. A higher one ends the acknowledgement. */
+  /** `severity` is that of the incident at the time. A higher one ends the acknowledgement, and so does an episode that is announced later. */
   severity: Severity;
 }
 
@@ -934,7 +934,7 @@ export interface Impact {
   text: string;
 }
 
-/** Incident is one problem with one cause, now or in the past. */
+/** Incident is one problem, now or in the past. If it has several episodes, its sentence and its cause are those of the worst that lasts, or of the worst of all after its end. */
 export interface Incident {
   /** `id` is the same on all managers, and stays when the incident is reopened. It is empty until the leader has stored the incident. */
   id?: string;
@@ -962,6 +962,12 @@ export interface Incident {
   consumer_count?: number;
   /** `consumer_count` counts the known consumers that were harmed, and `consumers` lists up to five of them, the worst hit first. Readers without the right to see consumers do not get that list. */
   consumers?: IncidentConsumer[];
+  /** `caused_by` is the consumer whose flood has used up a shared limit. It is shown as `consumers` is. */
+  caused_by?: string;
+  /** `episodes` tells an incident of the traffic in order. */
+  episodes?: IncidentEpisode[];
+  /** `usual_since` is set if it has ended because its level became usual, and not by a recovery. */
+  usual_since?: string;
   /** `returns` counts how often the cause came back within ten minutes of its end. */
   returns?: number;
   /** `acknowledged` is set while an acknowledgement holds. `silenced_by` has the ids of the silences that match it now. */
@@ -1039,6 +1045,12 @@ export interface IncidentDetail {
   consumer_count?: number;
   /** `consumer_count` counts the known consumers that were harmed, and `consumers` lists up to five of them, the worst hit first. Readers without the right to see consumers do not get that list. */
   consumers?: IncidentConsumer[];
+  /** `caused_by` is the consumer whose flood has used up a shared limit. It is shown as `consumers` is. */
+  caused_by?: string;
+  /** `episodes` tells an incident of the traffic in order. */
+  episodes?: IncidentEpisode[];
+  /** `usual_since` is set if it has ended because its level became usual, and not by a recovery. */
+  usual_since?: string;
   /** `returns` counts how often the cause came back within ten minutes of its end. */
   returns?: number;
   /** `acknowledged` is set while an acknowledgement holds. `silenced_by` has the ids of the silences that match it now. */
@@ -1085,6 +1097,27 @@ export interface IncidentEndpoint {
   group: string;
   method: string;
   route: string;
+}
+
+/** IncidentEpisode is a part of an incident with one cause and one extent. Episodes can overlap. Its fields mean what those of Incident do. */
+export interface IncidentEpisode {
+  kind: IncidentKind;
+  severity: Severity;
+  summary: Phrase[] | null;
+  change?: Phrase[];
+  since: string;
+  until?: string;
+  cause?: string;
+  reason?: string;
+  rollout?: string;
+  /** `failed` counts the requests that were not served in full, and `slow` those that were served late. `missing` estimates those that did not arrive. */
+  failed: number;
+  /** `failed` counts the requests that were not served in full, and `slow` those that were served late. `missing` estimates those that did not arrive. */
+  slow: number;
+  /** `failed` counts the requests that were not served in full, and `slow` those that were served late. `missing` estimates those that did not arrive. */
+  missing?: number;
+  /** `announced` is when it was found to be another cause or much wider harm. That ends an acknowledgement, and receivers are told. It is zero for the first episode, and for one that repeats another. */
+  announced?: string;
 }
 
 /** IncidentKind says what an incident is about. */
@@ -2271,7 +2304,7 @@ export interface TimeRange {
 /** TimelineEntry is something that the manager saw or a person did. */
 export interface TimelineEntry {
   time: string;
-  /** `kind` is started, detected, escalated, updated, ended, reopened, note, acknowledged, unacknowledged, silenced, unsilenced, notified, or the kind of an event. */
+  /** `kind` is started, detected, escalated, updated, episode, ended, reopened, usual, note, acknowledged, unacknowledged, silenced, unsilenced, notified, or the kind of an event. */
   kind: string;
   /** `actor` is empty for what the manager saw or did. */
   actor?: string;

@@ -30,14 +30,14 @@ type occasion struct {
 }
 
 // occasions returns those before an onset, the oldest first.
-func occasions(onset, now time.Time) (list []occasion) {
+func occasions(onset, now time.Time, hours time.Duration) (list []occasion) {
 	for ago := lookBack; ago > 0; ago-- {
 		if at := now.AddDate(0, 0, -ago); at.Before(onset) && (ago <= 2 || sameKind(at, now) && (ago <= 7 || ago%7 == 0)) {
 			list = append(list, occasion{at: at, alike: sameKind(at, now)})
 		}
 	}
 	lasted := (now.Sub(onset) + 2*hourSlack).Truncate(time.Hour)
-	for ago := 3 * time.Hour; ago > 0; ago -= time.Hour {
+	for ago := hours; ago > 0; ago -= time.Hour {
 		list = append(list, occasion{at: now.Add(-lasted - ago), hourly: true})
 	}
 	return list
@@ -60,11 +60,15 @@ func (w *Watcher) hasPrecedent(ctx context.Context, f *finding, now time.Time) (
 	return len(places) > 0, nil
 }
 
-// recursAt reports whether a place was as bad in two of the last three hours, on two earlier days, or on
-// the only day of this kind. Redirects and empty responses are also usual if it has mostly had them.
+// recursAt reports whether a place was as bad in two of the last three hours with traffic, on two
+// earlier days, or on the only day of this kind. Redirects and empty responses are also usual if it has mostly had them.
 func (w *Watcher) recursAt(ctx context.Context, f *finding, place hit, now time.Time) (bool, error) {
 	store, class := w.reader().Store(), f.Symptom.Class
-	edges, all := []time.Time{latest(now.Add(-(lookBack+1)*day).Truncate(day), store.Created())}, occasions(f.Onset, now)
+	hoursBack := 3 * time.Hour
+	if class != missing && place.Requests < minRate { // the last ones may have too few requests to tell
+		hoursBack = 18 * time.Hour
+	}
+	edges, all := []time.Time{latest(now.Add(-(lookBack+1)*day).Truncate(day), store.Created())}, occasions(f.Onset, now, hoursBack)
 	for i := range all {
 		o, slack, step := &all[i], daySlack, 5*time.Minute
 		if o.hourly {
@@ -99,14 +103,19 @@ func (w *Watcher) recursAt(ctx context.Context, f *finding, place hit, now time.
 			sum = sum.plus(steps[i])
 		}
 	}
-	var hours, days, alike, alikeAndBad int
+	var hours, hoursTold, days, alike, alikeAndBad int
 	began := slices.IndexFunc(steps, func(r ratio) bool { return r.Requests > 0 })
-	for _, o := range all {
+	for _, o := range slices.Backward(all) {
 		if o.last <= o.first || began < 0 || began >= o.last {
 			continue
 		}
 		first := max(o.first, began)
 		bad := f.wasAsBad(place, o, steps[first:o.last], edges[first:])
+		if o.hourly && (bad || slices.ContainsFunc(steps[first:o.last], func(r ratio) bool { return r.Requests >= leastHarmed })) {
+			if hoursTold++; hoursTold > 3 {
+				continue
+			}
+		}
 		if o.alike {
 			alike++
 		}

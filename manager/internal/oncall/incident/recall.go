@@ -119,7 +119,7 @@ func (p *profile) expectFrom(days []map[subject]float64, starts bool) {
 		rates[i] = days[i][p.Subject]
 	}
 	slices.Sort(rates)
-	if v.usual = rates[len(rates)/2]; starts && v.Level.Seconds == 0 && rates[0] > 0 {
+	if v.usual = rates[(len(rates)-1)/2]; starts && v.Level.Seconds == 0 && rates[0] > 0 {
 		v.expect(rates[0])
 	}
 }

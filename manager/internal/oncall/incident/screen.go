@@ -26,11 +26,11 @@ func (w *Watcher) screen(ctx context.Context, now time.Time, findings []finding)
 	deadline := time.Now().Add(readWithin)
 	for _, f := range findings {
 		s := w.screened[f.id]
-		if !s.passed && !f.over && !f.harmless && (now.Sub(s.at) >= recheckEvery || f.reach > 2*s.reach) && !w.isRevoked(&f, now) {
+		if !s.passed && !f.over && !f.harmless && (f.until.Sub(s.at) >= recheckEvery || f.reach > 2*s.reach) && !w.isRevoked(&f, now) {
 			limited, cancel := context.WithDeadline(ctx, deadline)
-			usual, readErr := w.hasPrecedent(limited, &f, now)
+			usual, readErr := w.hasPrecedent(limited, &f, f.until.In(now.Location()))
 			cancel()
-			if s, err = (screening{passed: !usual, at: now, reach: f.reach}), errors.Join(err, readErr); s.passed {
+			if s, err = (screening{passed: !usual, at: f.until, reach: f.reach}), errors.Join(err, readErr); s.passed {
 				found, _, _ := describe(cluster{f}, w.names(), "")
 				s.change = w.changeBefore(ctx, &found, f.beginning)
 			} else if f.Rate > 0 {

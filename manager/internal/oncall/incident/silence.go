@@ -181,7 +181,7 @@ func (c *cause) acceptSilence(g *group) {
 	g.Volume.lower(c.Rate * c.Share)
 	for _, p := range g.all {
 		if v := &p.Volume; p.Subject == c.Place || c.Place.isGroup() {
-			*v = volume{Busy: v.Busy, usual: v.usual, hasUsual: v.hasUsual}
+			*v = volume{Day: v.Day, Busy: v.Busy, usual: v.usual, hasUsual: v.hasUsual}
 		}
 	}
 }

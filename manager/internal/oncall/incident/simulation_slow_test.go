@@ -232,3 +232,30 @@ func TestHealthyTrafficStaysQuiet(t *testing.T) {
 		})
 	}
 }
+
+// An office works for an hour a day, after hours in which only a probe calls.
+func TestMorningIsJudgedByEarlierDays(t *testing.T) {
+	for name, change := range map[string]func(*fleet, *route){
+		"a stop":       func(f *fleet, r *route) { f.hold(0, 10*time.Minute); r.rate = 0 },
+		"rotated keys": func(f *fleet, r *route) { r.fail = f.share(1, unknownKey) },
+		"403":          func(f *fleet, r *route) { r.fail = f.share(1, status(403)) },
+	} {
+		f := newFleet(t, 1, 1)
+		r := f.route("/a", 0)
+		f.route("/probe", 0.02)
+		f.run(2 * time.Hour)
+		for range 2 {
+			r.rate = 10
+			f.run(time.Hour)
+			r.rate = 0
+			f.run(time.Hour)
+			f.skip(19 * time.Hour)
+			f.run(3 * time.Hour)
+		}
+		f.hold(0, time.Second)
+		r.rate = 10
+		if change(f, r); f.worst(time.Minute) != api.Critical {
+			t.Errorf("%s: got %q; want a page", name, f.lines())
+		}
+	}
+}

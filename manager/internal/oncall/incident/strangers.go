@@ -61,7 +61,7 @@ func (g *group) harms(p *profile, t *tracker, c *chart, now time.Time) (ofClient
 
 // isShutOut reports whether a subject that used to be served now gets nothing. That needs
 // no rate of the last minutes, which a pause takes away. Requests without a consumer must come at the
-// pace of its clients and at their hours, and must not look like those of a scanner.
+// pace that its clients have at this hour, and must not look like those of a scanner.
 func (p *profile) isShutOut(t *tracker, c *chart) bool {
 	s, v, later := t.symptom, &p.Volume, c.telling()
 	wasServed := t.Usual.Single.Requests >= 20 && t.Usual.Single.share() < 0.2 && t.excused == 0
@@ -71,10 +71,17 @@ func (p *profile) isShutOut(t *tracker, c *chart) bool {
 	if p.Subject.Consumer != "" || p.Subject.isEndpoint() && c.known >= c.Harmed/2 {
 		return true
 	}
-	busy := max(v.Busy.perSecond(), v.usual)
-	paused, atTheirPace := c.rate < busy/4, later.requests <= 2*busy*later.seconds
-	atTheirHours := v.usual >= busy/5 || !v.hasUsual && s.Status != http.StatusNotFound
-	return p.Subject.Node == "" && paused && atTheirPace && atTheirHours && !s.lacksCredentials()
+	pace, rate, slack := v.Busy.perSecond(), later.requests/max(later.seconds, 1), 2.0
+	if v.hasUsual {
+		pace, slack = v.usual, 3
+	}
+	switch {
+	case p.Subject.Node != "", s.lacksCredentials(), s.Status == http.StatusNotFound && !v.hasUsual:
+		return false
+	case s.ofCredentials() && (pace < minRate || rate < pace/slack): // strangers bring these all day
+		return false
+	}
+	return c.rate < pace/4 && rate <= slack*pace
 }
 
 // isSpread reports whether the harmed requests beside the worst endpoint are more than the usual ones explain.

@@ -60,7 +60,9 @@ type volume struct {
 	Deviation, Weight, Blocks float64
 	// Pauses has the two longest recent times without a request, in seconds, that chance does not explain.
 	Pauses [2]float64
-	Busy   busy
+	// PausedAt is the rate at the last of them. Those of a night say nothing about the day.
+	PausedAt float64
+	Busy     busy
 
 	// usual is the rate at this hour on earlier days like this one, if hasUsual is set.
 	usual    float64
@@ -197,6 +199,7 @@ func (v *volume) hasDriedUp() bool {
 func (v *volume) pauses() bool { return v.fall.rate*v.Pauses[1] >= pauseEvidence }
 
 func (v *volume) addPause(seconds float64) {
+	v.PausedAt = v.Level.perSecond()
 	v.Pauses = [2]float64{max(v.Pauses[0], seconds), max(v.Pauses[1], min(v.Pauses[0], seconds))}
 }
 
@@ -235,6 +238,9 @@ func (v *volume) fallen() float64 {
 
 // observe takes the requests of reports that cover some seconds. left is the part of them that a fall leaves.
 func (v *volume) observe(step flow, seconds, left float64, now time.Time) {
+	if v.Recent.Seconds == 0 && step.requests == 0 {
+		return // its time begins with its next request
+	}
 	f := &v.fall
 	if f.sum == 0 {
 		for _, b := range f.held {
@@ -284,6 +290,9 @@ func (v *volume) learn(b pace) {
 	// Nor is that of a morning.
 	if back := min(v.Recent.perSecond(), v.usual); back > 1.5*v.Level.perSecond() && v.fall.sum <= 4 {
 		v.expect(back)
+	}
+	if v.Level.perSecond() > 3*v.PausedAt {
+		v.Pauses = [2]float64{}
 	}
 	n, expected := b.Count, v.Level.perSecond()*b.Seconds
 	if v.Level.Seconds >= blockLength.Seconds()/2 {
