@@ -49,6 +49,7 @@ export const installLicense = (license: string): Action => ({ key: "license", ro
 export const addNote = (id: string, text: string): Action => post(`note/${id}`, `${incidentPath(id)}/notes`, { text });
 export const acknowledge = (id: string): Action => post(`acknowledge/${id}`, `${incidentPath(id)}/acknowledgement`, {});
 export const unacknowledge = (id: string): Action => ({ ...post(`acknowledge/${id}`, `${incidentPath(id)}/acknowledgement`), method: "DELETE" });
+export const declareUsual = (id: string): Action => post(`usual/${id}`, `${incidentPath(id)}/usual`);
 export const addSilence = (s: SilenceRequest): Action => post("silence", "/v1/silences", s);
 export const endSilence = (id: string): Action => ({ ...post("silence", `/v1/silences/${esc(id)}`), method: "DELETE" });
 export const declareGateway = (service: string, position: string): Action => ({ ...post("declare", `/v1/senders/declarations/${esc(service)}`, { position }), method: "PUT" });

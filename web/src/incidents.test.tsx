@@ -70,6 +70,14 @@ describe("during an incident", () => {
     expect(offered({ ...viewer, rights: ["operator@default"] })).toHaveLength(4);
     expect(offered({ ...viewer, rights: ["operator@other"] })).toEqual(["report"]);
   });
+  test("its episodes are told in order, and its operators can declare it usual", () => {
+    const first = { kind: "failing", severity: "critical", summary: [{ text: evil }], since: iso(NOW - 60_000), failed: 177, slow: 0 };
+    const data = { "/v1/incidents/7": { ...incident, episodes: [first, { ...first, since: iso(NOW), severity: "warning", failed: 0, slow: 40 }] } };
+    const html = page("/incidents/7", o, NOW, admin, data);
+    expect(html).toMatch(/data-testid="usual".*critical, 177 failed<.*warning, 40 slow</);
+    expect(html).not.toContain("<img src=x");
+    expect(tag(page("/incidents/7", o, NOW, viewer, data), "usual")).toBe("");
+  });
   test("a mistyped matcher does not widen a silence", () => {
     expect(parseMatchers('group = "a b"\nnode!~gw.*\n')).toEqual([{ name: "group", op: "=", value: "a b" }, { name: "node", op: "!~", value: "gw.*" }]);
     expect(parseMatchers("group=a\nnode")).toEqual([]);

@@ -3,8 +3,8 @@
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { may, mayReadConsumers } from "../access";
-import { acknowledge, addNote, unacknowledge } from "../actions";
-import type { Incident, IncidentDetail, KeptRequest, TimelineEntry } from "../api";
+import { acknowledge, addNote, declareUsual, unacknowledge } from "../actions";
+import type { Incident, IncidentDetail, IncidentEpisode, KeptRequest, TimelineEntry } from "../api";
 import { Act, Pending, Progress } from "../components/act";
 import { Fact, Facts, Gone } from "../components/facts";
 import { IncidentCharts } from "../components/incidentchart";
@@ -44,12 +44,17 @@ function Report({ store, i, now }: { store: Store; i: IncidentDetail; now: numbe
           <Fact name="Duration">{lasted(i, now)}</Fact>
           {i.requests && <Fact name={i.kind === "no_traffic" ? "Missing requests, about" : "Affected requests"}>{exact(i.requests)}</Fact>}
           {i.consumer_count && <Fact name="Consumers">{exact(i.consumer_count)}</Fact>}
+          {i.caused_by && <Fact name="Caused by"><a href={then(consumerHref(i.caused_by))}><bdi>{i.caused_by}</bdi></a></Fact>}
+          {i.usual_since && <Fact name="Usual since"><Time at={parseTime(i.usual_since)} now={now} exact /></Fact>}
           {i.returns && <Fact name="Reopened">{plural(i.returns, "time")}</Fact>}
           {i.objectives?.map((o) => <Fact key={objectiveHref(o)} name="Burned the budget of"><a href={objectiveHref(o)}>{o.name}</a></Fact>)}
         </Facts>
       </section>
       <Respond store={store} i={i} now={now} />
       {i.warnings?.map((w) => <p key={w} class="problem">{w}</p>)}
+      {i.episodes && i.episodes.length > 1 && (
+        <Part title="Episodes" timed>{i.episodes.map((e) => <Episode key={e.since + e.cause} e={e} now={now} />)}</Part>
+      )}
       {i.chart && <IncidentCharts store={store} incident={i} />}
       <div class="parts">
         {i.consumer_count && (
@@ -85,6 +90,18 @@ function Part({ title, timed, more, children }: { title: string; timed?: boolean
       <header class="bar"><h2>{title}</h2>{more}</header>
       <ol class={timed ? "panel part timed" : "panel part"}>{children}</ol>
     </section>
+  );
+}
+
+function Episode({ e, now }: { e: IncidentEpisode; now: number }) {
+  const counts = [e.failed && `${exact(e.failed)} failed`, e.slow && `${exact(e.slow)} slow`, e.missing && `about ${exact(e.missing)} missing`];
+  return (
+    <li data-testid="episode">
+      <Time at={parseTime(e.since)} now={now} exact />
+      <span>
+        <Phrases phrases={[...(e.summary ?? []), ...(e.change ?? [])]} now={now} /> <span class="aside">{[e.severity, ...counts].filter(Boolean).join(", ")}</span>
+      </span>
+    </li>
   );
 }
 
@@ -131,12 +148,17 @@ function Respond({ store, i, now }: { store: Store; i: Incident; now: number }) 
       <div class="row">
         {acts && <Act store={store} action={(i.acknowledged ? unacknowledge : acknowledge)(id)} label={i.acknowledged ? "Unacknowledge" : "Acknowledge"} primary={!i.acknowledged} testid="acknowledge" />}
         {acts && !i.silenced_by && <SilenceButton store={store} incident={id} />}
+        {acts && !i.until && i.episodes && (
+          <Act store={store} action={declareUsual(id)} label="Declare usual" title="Declare this level usual?" testid="usual"
+            effect="The incident ends. From now on, only traffic that is worse than this opens another." />
+        )}
         {rollout && <TakeBack store={store} r={rollout} />}
         <a class="button button-plain" href={`${incidentPath(id)}/report`} download data-testid="report">Download report</a>
         {i.acknowledged && <span data-testid="acknowledged">Acknowledged by <bdi>{i.acknowledged.by}</bdi>, <Time at={parseTime(i.acknowledged.at)} now={now} /></span>}
         {i.silenced_by && <a href="/incidents" data-testid="silenced">Silenced</a>}
       </div>
       <Progress store={store} of={acknowledge(id).key} done={() => ""} />
+      <Progress store={store} of={declareUsual(id).key} done={() => "This level now counts as usual."} />
       {rollout && <TakeBackProgress store={store} r={rollout} />}
     </div>
   );

@@ -121,7 +121,7 @@ func (w *Watcher) answer(ctx context.Context, q question, now time.Time) (got fi
 		return got, err
 	}
 	query := q.query()
-	query.Since, query.Until = got.since, cmp.Or(q.until, now).Add(tally.Step-1).Truncate(tally.Step)
+	query.Since, query.Until = got.since, cmp.Or(q.until, now.Truncate(tally.Step)).Add(tally.Step-1).Truncate(tally.Step)
 	t, err := w.reader().Read(ctx, query)
 	if err != nil {
 		return got, err
@@ -136,7 +136,7 @@ func (w *Watcher) answer(ctx context.Context, q question, now time.Time) (got fi
 	maps.Copy(hit, q.endpoints)
 	q.endpoints = hit
 	store, ok := w.o.Traffic.(tally.Consumers)
-	if !ok || query.By&tally.ByNode != 0 && now.Sub(query.Since) >= tally.DetailAge-time.Minute {
+	if !ok || !query.Since.Before(query.Until) || query.By&tally.ByNode != 0 && now.Sub(query.Since) >= tally.DetailAge-time.Minute {
 		return got, nil
 	}
 	used, err := store.Usage(ctx, tally.UsageQuery{Scope: query.Scope, By: query.By&^tally.ByStatus | tally.ByConsumer, Since: query.Since, Until: query.Until})
