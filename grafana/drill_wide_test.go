@@ -135,12 +135,7 @@ func playWide(t *testing.T, o metrics.Options) {
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	running.Go(func() { _ = live.Run(ctx) })
-	running.Go(func() {
-		// While it retires series, the TSDB may sleep with a mutex that it also takes each minute.
-		// A bubble's clock stands still while a goroutine waits for a mutex, so the two must not meet.
-		time.Sleep(3 * time.Second)
-		_ = store.Run(ctx)
-	})
+	running.Go(func() { _ = store.Run(ctx) })
 	nodes, err := reference.New(1, reference.Wide).Simulate(reference.Options{Sink: otlp.SinkFuncs{
 		Metrics: func(ctx context.Context, from binnacle.Origin, m *wire.Metrics) (otlp.Result, error) {
 			if rejected, why, err := store.WriteMetrics(ctx, from, m); rejected > 0 || err != nil {

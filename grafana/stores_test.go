@@ -27,6 +27,7 @@ import (
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql"
+	"github.com/prometheus/prometheus/promql/parser"
 	"go.yaml.in/yaml/v3"
 
 	"github.com/binnacle-project/binnacle"
@@ -149,6 +150,9 @@ func TestBothStores(t *testing.T) {
 			compareLookups(t, name, &old, r)
 		}
 		compareRollups(t, begin, &old, &current)
+		compareCharts(t, begin, &old, &current, used)
+		compareWithEngine(t, begin, &current)
+		compareWithEngine(t, begin, &upgraded)
 		compareQueries(t, begin, &old, map[string]*receiver{"new": &current, "upgraded": &upgraded})
 	})
 }
@@ -209,6 +213,7 @@ func compareLookups(t *testing.T, name string, old, r *receiver) {
 			if err := json.Unmarshal(w.Body.Bytes(), &answer); err != nil || len(answer.Data) == 0 {
 				t.Fatalf("%s, %s: got %.200s, %v", name, path, w.Body, err)
 			}
+			answer.Data = slices.DeleteFunc(answer.Data, func(name json.RawMessage) bool { return string(name) == `"late"` })
 			slices.SortFunc(answer.Data, func(a, b json.RawMessage) int { return bytes.Compare(a, b) })
 			answers[i] = fmt.Sprintf("%s", answer.Data)
 		}
@@ -265,7 +270,7 @@ func allQueries(t *testing.T) []string {
 }
 
 func compareQueries(t *testing.T, begin time.Time, old *receiver, others map[string]*receiver) {
-	values := 0
+	values, rollup := 0, regexp.MustCompile(strings.Join(trafficdb.RollupNames(), "|"))
 	long := regexp.MustCompile(`(rate|increase)\(.*\[(\d+[hd]|(1[5-9]|[2-9]\d)m)`)
 	for _, expr := range allQueries(t) {
 		ask := func(r *receiver) map[string]float64 {
@@ -277,7 +282,11 @@ func compareQueries(t *testing.T, begin time.Time, old *receiver, others map[str
 				}
 				return all
 			}
-			matrix, err := r.QueryRange(t.Context(), expr, begin, time.Now(), 37*time.Second)
+			step := 37 * time.Second
+			if rollup.MatchString(expr) { // The samples of the windows then span each request once.
+				step = 30 * time.Second
+			}
+			matrix, err := r.QueryRange(t.Context(), expr, begin, time.Now(), step)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -292,7 +301,11 @@ func compareQueries(t *testing.T, begin time.Time, old *receiver, others map[str
 			if name == "upgraded" && long.MatchString(expr) { // Each half of a series is extrapolated.
 				tolerance = 0.2
 			}
-			if err := sameNumbers(ask(r), want, tolerance); err != nil {
+			same := sameNumbers
+			if rollup.MatchString(expr) { // Views have each request a step or two earlier; see compareCharts.
+				same, tolerance = sameSum, 0.1
+			}
+			if err := same(ask(r), want, tolerance); err != nil {
 				t.Errorf("%s: %v: %.300s", name, err, expr)
 			}
 		}
@@ -311,7 +324,7 @@ func compareQueries(t *testing.T, begin time.Time, old *receiver, others map[str
 	}
 }
 
-// compareRollups compares a counted window of each roll-up with the exact increases of the written one.
+// compareRollups compares a counted window and the view of each roll-up with the exact increases of the written one.
 func compareRollups(t *testing.T, begin time.Time, old, current *receiver) {
 	by := []string{"group", "instance", "revision", "outcome", "http_request_method", "http_route", "http_response_status_code", "binnacle_reason", "derived", "empty"}
 	for _, name := range []string{
@@ -342,10 +355,72 @@ func compareRollups(t *testing.T, begin time.Time, old, current *receiver) {
 				want[inc.Labels.MatchLabels(true, q.By...).String()] += inc.By
 			}
 		}
-		if err := cmp.Or(err, oldErr, sameNumbers(got, want, 0)); err != nil || len(want) == 0 {
+		viewed, viewErr := current.Increases(t.Context(), name, begin.Add(-time.Hour), time.Now())
+		ofViews := map[string]float64{}
+		for _, inc := range viewed {
+			ofViews[inc.Labels.MatchLabels(true, q.By...).String()] += inc.By
+		}
+		if err := cmp.Or(err, oldErr, viewErr, sameNumbers(got, want, 0), sameNumbers(ofViews, want, 0)); err != nil || len(want) == 0 {
 			t.Errorf("%s, of %d series: %v", name, len(want), err)
 		}
 	}
+}
+
+// compareCharts wants the rates of the views closer to the clients' log than those of the written roll-ups.
+func compareCharts(t *testing.T, begin time.Time, old, current *receiver, used map[int64]float64) {
+	for _, name := range []string{binnacle.RollupGroup, binnacle.RollupNode, binnacle.RollupNodeEven, binnacle.RollupEndpoint, binnacle.RollupEndpointEven} {
+		var off [2]float64
+		for i, r := range []*receiver{old, current} {
+			matrix, err := r.QueryRange(t.Context(), "histogram_count(sum(increase("+name+"[40s])))", begin.Add(time.Minute), time.Now(), tally.Step)
+			if err != nil || len(matrix) != 1 {
+				t.Fatalf("%s: got %v, %v", name, matrix, err)
+			}
+			for _, p := range matrix[0].Floats {
+				last := int64(time.UnixMilli(p.T).Sub(begin)/tally.Step) - 1
+				off[i] += math.Abs(p.F - used[last] - used[last-1] - used[last-2] - used[last-3])
+			}
+		}
+		if t.Logf("%s is off by %.0f requests as a view, and by %.0f as written", name, off[1], off[0]); off[1] > off[0] {
+			t.Fail()
+		}
+	}
+}
+
+// compareWithEngine compares the store's own rates of the roll-ups with those that PromQL computes from their samples.
+func compareWithEngine(t *testing.T, begin time.Time, r *receiver) {
+	engine := promql.NewEngine(promql.EngineOpts{MaxSamples: 1e8, Timeout: time.Hour, Parser: parser.NewParser(parser.Options{})})
+	for _, name := range trafficdb.RollupNames() {
+		exprs := []string{"sum by (instance, http_route) (increase(%s[1m]))"}
+		if !strings.HasSuffix(name, "_total") {
+			exprs = []string{"sum(rate(%s[45s]))", "histogram_count(sum by (revision, outcome) (rate(%s[5m])))", "count by (revision) (%s offset 40s)"}
+		}
+		for _, expr := range exprs {
+			expr = fmt.Sprintf(expr, name)
+			q, err := engine.NewRangeQuery(t.Context(), r.Queryable(), nil, expr, begin, time.Now(), 37*time.Second)
+			if err != nil {
+				t.Fatal(err)
+			}
+			want, engineErr := q.Exec(t.Context()).Matrix()
+			got, err := r.QueryRange(t.Context(), expr, begin, time.Now(), 37*time.Second)
+			if err := cmp.Or(err, engineErr, sameNumbers(numbersOf(got), numbersOf(want), 1e-9)); err != nil || len(want) == 0 {
+				t.Errorf("%s, of %d series: %v", expr, len(want), err)
+			}
+		}
+	}
+}
+
+// sameSum allows a relative tolerance on the sum of all finite values.
+func sameSum(got, want map[string]float64, tolerance float64) error {
+	sum := func(all map[string]float64) map[string]float64 {
+		total := 0.0
+		for _, v := range all {
+			if !math.IsNaN(v) && !math.IsInf(v, 0) {
+				total += v
+			}
+		}
+		return map[string]float64{"their sum": total}
+	}
+	return sameNumbers(sum(got), sum(want), tolerance)
 }
 
 func numbersOf(matrix promql.Matrix) map[string]float64 {

@@ -292,12 +292,13 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 	if err := m.openSenders(ctx); err != nil {
 		return nil, err
 	}
-	if m.activity, err = activity.Open(activity.Options{
+	if m.activity, err = activity.OpenOn(m.metrics, activity.Options{
 		Rollups: m.rollups(), Dir: filepath.Join(o.DataDir, "activity"), Damaged: m.damaged, Readmissions: m.registry, Expected: m.mayStillServe,
 		Declared: m.senders.Group, Observe: m.observeExport, Log: o.Log, Metrics: m.set,
 	}); err != nil {
 		return nil, fmt.Errorf("open the activity: %w", err)
 	}
+	m.onStop("activity", func(context.Context) error { return m.activity.Close() })
 	m.senders.Resume(m.activity.Unmanaged())
 	local := otlp.Fan(m.senders, metricsSink{m.activity, m.metrics}, m.tracesSink())
 	m.receiver = otlp.New(otlp.Options{

@@ -195,18 +195,14 @@ func (m *Manager) tracesSink() otlp.Sink {
 	return tracesSink{m.traces}
 }
 
-// rollups returns where the live activity writes its roll-ups.
+// rollups returns where the live activity writes its roll-ups. The embedded store computes its own.
 func (m *Manager) rollups() activity.Rollups {
 	local, r := activity.OnStore(m.metrics, m.opts.Log), &m.remotes
 	if r.metrics == nil {
 		return local
 	}
-	if m.opts.MetricsRetention == 0 {
-		local = nil
-	}
 	return remote.NewRollups(remote.RollupOptions{
-		Local: local, Writer: r.writer, SentUntil: r.metrics.RollupsSentUntil,
-		Leads: m.store.Leads, Alone: func() bool { return !m.group.HasPeers() },
+		Writer: r.writer, SentUntil: r.metrics.RollupsSentUntil, Leads: m.store.Leads, Alone: func() bool { return !m.group.HasPeers() },
 	})
 }
 

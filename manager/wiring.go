@@ -24,9 +24,8 @@ import (
 	"github.com/binnacle-project/binnacle/telemetry/traces"
 )
 
-// metricsSink gives each batch to the store and to the live activity, which thereby
-// finds its streams in the store's cache, and counts also what the store cannot
-// take now.
+// metricsSink gives each batch to the store, which counts its requests, and to the live activity,
+// which notes its senders.
 type metricsSink struct {
 	activity *activity.Aggregator
 	store    *tsmetrics.Store

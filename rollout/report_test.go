@@ -27,7 +27,7 @@ func TestReportAddsUp(t *testing.T) {
 	vm.NewSet().NewSummary("first") // starts a goroutine that never ends, outside the bubble
 	synctest.Test(t, func(t *testing.T) {
 		log := testkit.LogAt(t, slog.LevelWarn)
-		store, err := metrics.Open(metrics.Options{Dir: t.TempDir(), Log: log})
+		store, err := metrics.Open(metrics.Options{Dir: t.TempDir(), History: 24 * time.Hour, Log: log})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -54,7 +54,9 @@ func TestReportAddsUp(t *testing.T) {
 			for range 70 {
 				testkit.Step(interval)
 				origin := binnacle.Origin{Managed: true, Node: "n1", Group: def, Revision: revision}
-				rollups.WriteMetrics(ctx, origin, served(t, interval, map[string]uint64{"/a": 100, "": 1}))
+				if rejected, why, err := store.WriteMetrics(ctx, origin, served(t, interval, map[string]uint64{"/a": 100, "": 1})); rejected > 0 || err != nil {
+					t.Fatal(why, err)
+				}
 			}
 		}
 

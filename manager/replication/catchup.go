@@ -18,7 +18,7 @@ const (
 )
 
 // catchUp replays all logs from the checkpoint of the activity on, merged by time
-// and with the activity's clock set to that time. The roll-ups then come out as if
+// and with the activity's clock set to that time. It then comes out as if
 // the manager had not been away. It returns early, still catching up, if ctx ends.
 func (r *Replicator) catchUp(ctx context.Context) {
 	began := time.Now()

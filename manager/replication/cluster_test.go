@@ -166,7 +166,7 @@ func (m *member) start() {
 	c.must(err)
 	damaged := func(d damage.Report) { c.t.Errorf("%s: %s", m.name, d.Message()) }
 	s := Stores{Files: []string{"metrics/note"}}
-	s.Metrics, err = tsmetrics.Open(tsmetrics.Options{Dir: filepath.Join(m.dataDir, metricsDir), Damaged: damaged, Log: log})
+	s.Metrics, err = tsmetrics.Open(tsmetrics.Options{Dir: filepath.Join(m.dataDir, metricsDir), History: 24 * time.Hour, Damaged: damaged, Log: log})
 	c.must(err)
 	s.Traces, err = traces.Open(traces.Options{Dir: filepath.Join(m.dataDir, tracesDir), Damaged: damaged, Log: log})
 	c.must(err)

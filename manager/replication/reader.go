@@ -11,7 +11,6 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 	"github.com/binnacle-project/binnacle/manager/peering"
 	"github.com/binnacle-project/binnacle/otlp"
@@ -20,12 +19,8 @@ import (
 )
 
 const (
-	// lateAfter is the delay from which metrics come too late for the roll-ups of their
-	// time, which are written 11 s after it.
-	lateAfter = 15 * time.Second
-	// uncountedAfter is the delay from which they go to late series of the roll-ups. With less,
-	// they are counted when they arrive, and distort that time too.
-	uncountedAfter = 30 * time.Second
+	// exportSpan is about how far the requests of an export reach back.
+	exportSpan = 15 * time.Second
 	// tolerated is the longest loss of a peer's log that makes no hole: the last moment
 	// of a manager that died. Cumulative points make up for it.
 	tolerated = 2 * time.Second
@@ -44,9 +39,8 @@ type reader struct {
 	at   diskqueue.Position // of the next frame to apply
 	page page               // the frames that were fetched and not applied
 
-	sink      otlp.Sink
-	pause     time.Duration // between attempts at it
-	lateSince time.Time     // of the first in a run of late frames
+	sink  otlp.Sink
+	pause time.Duration // between attempts at it
 
 	unpacker *zstd.Decoder
 	buf      []byte
@@ -184,10 +178,7 @@ func (rd *reader) store(ctx context.Context, e entry, written time.Time) (err er
 		}
 		result, err := rd.sink.WriteMetrics(ctx, e.origin, &rd.metrics)
 		if result.Rejected > 0 && time.Since(written) > tooOldAfter {
-			rd.r.addHole(written.Add(-lateAfter), written, rd.peer, errors.New(result.Message), Metrics)
-		}
-		if e.origin != (binnacle.Origin{}) && !rd.r.catchingUp.Load() { // a manager's own metrics are in no roll-up
-			rd.noteDelay(written)
+			rd.r.addHole(written.Add(-exportSpan), written, rd.peer, errors.New(result.Message), Metrics)
 		}
 		return err
 	case kindTraces:
@@ -208,16 +199,4 @@ func (rd *reader) store(ctx context.Context, e entry, written time.Time) (err er
 		}
 	}
 	return nil
-}
-
-// noteDelay makes a hole of the time whose roll-ups were written without this log.
-func (rd *reader) noteDelay(written time.Time) {
-	switch delay := time.Since(written); {
-	case delay < lateAfter:
-		rd.lateSince = time.Time{}
-	case rd.lateSince.IsZero():
-		rd.lateSince = written
-	case written.Sub(rd.lateSince) > tolerated:
-		rd.r.addHole(rd.lateSince, written.Add(min(delay, uncountedAfter)+lateAfter), rd.peer, errors.New("its metrics came too late for the roll-ups"), Metrics)
-	}
 }

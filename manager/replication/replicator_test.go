@@ -169,21 +169,9 @@ func TestPulledCable(t *testing.T) {
 		settle(time.Minute)
 		b.cut.Store(false)
 		settle(time.Minute)
-		rollups := func(of string) func(*member) *httptest.ResponseRecorder {
-			return func(m *member) *httptest.ResponseRecorder { return m.promQL(binnacle.RollupNode + of) }
-		}
-		b.wantAnswer(rollups("[1h]"), a, "a")
-		b.wantAnswer((*member).spans, a, "") // late spans are as good as others
-		if by := rollups("[20s]")(b).Header().Get(headerAnsweredBy); by != "" {
-			t.Errorf("a query beside the hole went to %s", by)
-		}
-		b.kill()
-		a.kill()
-		b.start()
-		settle(catchUpPatience)
-		if got := rollups("[1h]")(b); !b.Ready() || got.Code != http.StatusOK || got.Header().Get(headerIncomplete) == "" {
-			t.Errorf("alone: ready %v, got %d %v; want an answer that names the hole", b.Ready(), got.Code, got.Header())
-		}
+		// Late telemetry is as good as any other, so b answers by itself.
+		b.wantAnswer(func(m *member) *httptest.ResponseRecorder { return m.promQL(binnacle.RollupNode + "[1h]") }, a, "")
+		b.wantAnswer((*member).spans, a, "")
 	})
 }
 
@@ -245,6 +233,11 @@ func TestLogOfALostManager(t *testing.T) {
 		b.start()
 		settle(5 * time.Second)
 		b.wantAnswer((*member).spans, a, "a")
+		b.cut.Store(true)
+		if got := b.spans(); got.Code != http.StatusOK || got.Header().Get(headerIncomplete) == "" {
+			t.Errorf("alone: got %d %v; want an answer that names the hole", got.Code, got.Header())
+		}
+		b.cut.Store(false)
 		d.start()
 		settle(5 * time.Second)
 		b.wantAnswer((*member).spans, a, "")

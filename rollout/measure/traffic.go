@@ -1,8 +1,10 @@
 package measure
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -16,8 +18,12 @@ func Tally(ctx context.Context, t Telemetry, c Cohort, from, to time.Time) (gate
 	return NewReader(t).tally(ctx, c, from, to, [2]float64{}, nil)
 }
 
-// NodeRequests returns the request counter of a node at the given time.
+// NodeRequests returns a counter of the requests of a node at the given time. It may begin anew at any hour.
 func NodeRequests(ctx context.Context, t Telemetry, g binnacle.Group, id binnacle.NodeID, at time.Time) (float64, error) {
+	if r := (tally.Reader{Metrics: t}); r.Store() != nil { // Its roll-ups lack the current step.
+		all, err := r.Read(ctx, tally.Query{Scope: tally.Scope{Group: g, Nodes: []binnacle.NodeID{id}}, Since: at.Add(-time.Minute).Truncate(time.Hour), Until: at})
+		return cmp.Or(all.Rows[tally.Key{}], new(tally.Row)).Requests(), err
+	}
 	v, err := t.Query(ctx, fmt.Sprintf(`histogram_count(sum(%s{group=%q,instance=%q}))`, binnacle.RollupNode, g, id), at)
 	if err != nil || len(v) == 0 {
 		return 0, err
@@ -40,6 +46,16 @@ func EndpointTraffic(ctx context.Context, tel Telemetry, g binnacle.Group, from,
 		if n := row.Requests(); k.Route != "" {
 			out[k.Method+" "+k.Route] = api.Traffic{Requests: n, RequestsPerSecond: n / to.Sub(from).Seconds(), ErrorRatio: row.Outcomes[binnacle.Error] / n}
 		}
+	}
+	if r := (tally.Reader{Metrics: tel}); r.StoreHas(from, to) {
+		last, err := r.LastRequests(ctx, tally.Query{Scope: tally.Scope{Group: g}, Since: to}, tally.Tally{})
+		for k, at := range last {
+			if t, ok := out[k.Method+" "+k.Route]; ok {
+				t.LastSeen = slices.MaxFunc([]time.Time{at, from}, time.Time.Compare).UTC()
+				out[k.Method+" "+k.Route] = t
+			}
+		}
+		return out, err
 	}
 	// The subquery can miss the last five minutes, so a second query covers the present.
 	seen := `timestamp(histogram_count(sum by (%s) (rate(%s[%s]))) > 0)`

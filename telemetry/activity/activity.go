@@ -18,17 +18,15 @@ var Windows = []time.Duration{30 * time.Second, time.Minute, 5 * time.Minute, ti
 
 // Options sets up an Aggregator. The zero value works in memory alone.
 type Options struct {
-	// Rollups stores the roll-ups and refills the windows at the start; see OnStore.
-	// If it is nil, no roll-ups are written.
+	// Rollups gets the roll-ups as series; see OnStore. If it is nil, none are written.
 	Rollups Rollups
-	// Dir is where the checkpoint is kept, so that requests_total counts over
-	// restarts. Empty means no checkpoint.
+	// Dir has the counts, so that requests_total goes on over restarts. If the Aggregator follows a
+	// store, it has only the checkpoint of an older version. It may be empty.
 	Dir string
-	// MaxStreams bounds the streams that are followed at once (default
-	// 1,000,000; some 400 bytes each). A stream is one set of attributes of one
-	// process. Those over the limit are left out and counted.
+	// MaxStreams bounds the streams that are counted without being series of the store of traffic
+	// (default 1,000,000). A stream is one set of attributes of one process.
 	MaxStreams int
-	// MaxStreamsPerSender is the same for one sender (default 50,000).
+	// MaxStreamsPerSender is the same for one process (default 50,000).
 	MaxStreamsPerSender int
 	// MaxKeys bounds the aggregates, i.e. nodes, backends, pairs, endpoints and
 	// revisions together (default 300,000; some 4 KiB each while busy).
@@ -44,11 +42,17 @@ type Options struct {
 	// Declared names the services that count as gateways. It is called with the Aggregator locked, and may be nil.
 	Declared dialect.Declared
 	// Observe gets what each export of a gateway adds to the count, and must keep no reference to it.
-	// It is called with the Aggregator locked, and may be nil.
+	// It is called with the Aggregator and the store of traffic locked, and may be nil.
 	Observe func(*tally.Export)
 
 	Log     *slog.Logger
 	Metrics *vm.Set
+}
+
+// Readmissions knows the nodes that were forgotten while they ran, and came back.
+type Readmissions interface {
+	// ReadmittedAt returns when such a node got its new ID, or the zero time.
+	ReadmittedAt(binnacle.NodeID) time.Time
 }
 
 // NodeBackend keys the node x backend matrix.

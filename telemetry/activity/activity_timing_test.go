@@ -78,15 +78,3 @@ func BenchmarkWriteMetrics(b *testing.B) {
 	}
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/80, "ns/histogram")
 }
-
-// BenchmarkCheckpoint encodes what 1,000 nodes of 80 streams make.
-func BenchmarkCheckpoint(b *testing.B) {
-	a, _ := fleet(b, 1000, 200, 20, 2)
-	var buf []byte
-	for b.Loop() {
-		a.mu.Lock()
-		buf = a.encodeLocked(1, buf)
-		a.mu.Unlock()
-	}
-	b.ReportMetric(float64(len(buf))/(1<<20), "MiB")
-}

@@ -1,27 +1,22 @@
 package activity
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"time"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/state/atomicfile"
+	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
 	"github.com/binnacle-project/binnacle/state/damage"
 	"github.com/binnacle-project/binnacle/state/format"
 )
 
-// The checkpoint holds, of one moment, the totals, the last point of each
-// stream and the value of each roll-up. Because OTLP points are cumulative, the
-// next point of a stream tells all that happened since, however long the
-// manager was away: totals are exact even if the checkpoint is not the newest.
-//
-// The file is written beside and renamed, so that it is whole or the one
-// before:
+// Older versions have kept their totals, the last point of each stream and the value of each
+// roll-up in a checkpoint. It is read once, and then removed:
 //
 //	"binnacle-activity-4\n"
 //	varint   time, Unix ns
@@ -34,11 +29,7 @@ import (
 //
 // Version 3 has no progress, gaps, counters or lanes. In 2, senders have no lag and roll-ups
 // nothing that waits to be shown. In 1, roll-ups do not say how coarse they are. These three are
-// in oldCheckpointFile, so a release that knows only them starts as if it had no checkpoint.
-//
-// A process whose streams were freed has that time, negated, in place of its oldest gap. In
-// version 3, a cumulative stream that its process has left out has leftOutMark in place of the
-// time of a delta point.
+// in oldCheckpointFile.
 const (
 	checkpointFile    = "live.checkpoint"
 	oldCheckpointFile = "activity.checkpoint"
@@ -46,7 +37,6 @@ const (
 	oldPairsFile      = "pairs.checkpoint"
 	checkpointVersion = 4
 	checkpointMagic   = "binnacle-activity-4\n"
-	leftOutMark       = -1
 	// maxCheckpoint bounds what is read back: a million streams are some 150 MB.
 	maxCheckpoint = 1 << 30
 )
@@ -56,74 +46,66 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // errCheckpoint is wrapped by whatever is wrong with a checkpoint.
 var errCheckpoint = errors.New("the checkpoint is damaged")
 
-// checkpoint is the decoded file.
+// checkpoint is what is needed of the file. Upgraded is its time.
 type checkpoint struct {
-	at      int64
-	senders []*sender
-	keys    []*key
-	rollups []*rollup
-
-	countedSince int64 // 0 before version 4
-	lanes        [numLanes]lane
-	deliveries   map[binnacle.NodeID]*delivery
+	state
+	version int
+	streams map[binnacle.NodeID]oldSender
+	waiting []*waitingSeries
+	gaps    map[binnacle.Origin][]gap
 }
 
-// restore reads the checkpoint, if there is one.
-func (a *Aggregator) restore() error {
+// A waitingSeries has parts that were not written. all is its value with them.
+type waitingSeries struct {
+	series
+	id  rollupID
+	all cumulative
+}
+
+// A gap has the requests of a stream that waited for a spool.
+type gap struct {
+	shape trafficdb.Shape
+	point trafficdb.Point
+}
+
+// readOldCheckpoint returns nil if there is none. One that is damaged is put aside, and costs the totals.
+func (a *Aggregator) readOldCheckpoint() (*checkpoint, error) {
+	if a.o.Dir == "" {
+		return nil, nil
+	}
+	if err := os.MkdirAll(a.o.Dir, 0o700); err != nil {
+		return nil, fmt.Errorf("create the activity directory: %w", err)
+	}
 	// A checkpoint names its own version; without a number beside it, that counts.
 	if err := format.Check("activity", a.o.Dir, checkpointVersion); err != nil {
-		return err
+		return nil, err
 	}
-	name := oldCheckpointFile // it is the newer one, because save removes it
+	name := oldCheckpointFile // It is the newer one, because each version removes it.
 	if _, err := os.Stat(filepath.Join(a.o.Dir, name)); err != nil {
 		name = checkpointFile
 	}
 	path := filepath.Join(a.o.Dir, name)
 	c, err := readCheckpoint(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err != nil && !errors.Is(err, errCheckpoint) {
-		return fmt.Errorf("restore the activity from %s: %w", path, err)
-	}
-	if err != nil {
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, nil
+	case errors.Is(err, errCheckpoint):
 		aside := path + ".damaged-" + a.started.UTC().Format("20060102T150405Z")
-		if rerr := os.Rename(path, aside); rerr != nil {
-			return fmt.Errorf("move the damaged activity checkpoint aside: %w", rerr)
+		if err := os.Rename(path, aside); err != nil {
+			return nil, fmt.Errorf("move the damaged activity checkpoint aside: %w", err)
 		}
-		a.o.Damaged.Report(a.log, damage.Report{
-			Store: "activity", File: name, KeptAt: aside, Lost: "requests_total restarts from the values that nodes report now", Err: err,
-		})
-		return nil
+		a.o.Damaged.Report(a.log, damage.Report{Store: "activity", File: name, KeptAt: aside, Lost: "requests_total restarts from zero", Err: err})
+		return nil, nil
+	case err != nil:
+		return nil, fmt.Errorf("restore the activity from %s: %w", path, err)
 	}
-	a.adopt(c)
-	if c.countedSince == 0 {
-		a.upgrade()
-	} else {
-		a.countedSince, a.rollups.lanes, a.deliveries = c.countedSince, c.lanes, c.deliveries
-		for _, d := range a.deliveries {
-			d.progress = a.started.UnixNano() // a spool gets the time to resume
-		}
+	// Without it, these series lack their last seconds.
+	if pairs, err := readCheckpoint(filepath.Join(a.o.Dir, oldPairsFile)); err == nil && pairs.Upgraded == c.Upgraded {
+		c.waiting = append(c.waiting, pairs.waiting...)
 	}
-	a.rollups.countPairsLocked(time.Unix(0, c.at))
-	a.rollups.holdCharts()
-	a.log.Info("activity restored", "time", time.Unix(0, c.at).UTC(), "senders", len(a.senders), "streams", a.streams)
-	return nil
-}
-
-// upgrade completes a checkpoint of a version before 4.
-func (a *Aggregator) upgrade() {
 	// By then each node has sent its counters once, and later points give increases.
-	a.countedSince += minLimit + int64(rollupStep)
-	for id, s := range a.senders {
-		if p := s.newest(); s.isGateway() {
-			a.deliveries[id] = &delivery{group: s.group, managed: s.managed, newest: p.last, heard: p.last, limit: p.limit(s.managed)}
-		}
-	}
-	// Without it, these series go on from what the store has.
-	if c, err := readCheckpoint(filepath.Join(a.o.Dir, oldPairsFile)); err == nil && c.at == a.restored {
-		a.adopt(c)
-	}
+	c.CountedSince = cmp.Or(c.CountedSince, a.countedSince+minLimit+int64(rollupStep))
+	return c, nil
 }
 
 // readCheckpoint reads a file. If it is damaged, the error wraps errCheckpoint.
@@ -138,36 +120,12 @@ func readCheckpoint(path string) (*checkpoint, error) {
 	return decodeCheckpoint(b)
 }
 
-func (a *Aggregator) adopt(c *checkpoint) {
-	a.restored = c.at
-	for _, s := range c.senders {
-		a.senders[s.id] = s
-		a.streams += len(s.streams)
-		for _, st := range s.streams {
-			for p := range st.points {
-				if p.bounds != nil { // share them with what comes in
-					p.bounds, _ = a.layouts.of(p.bounds.upper)
-				}
-			}
-		}
+// removeOldCheckpoint does so if the store has the state on disk.
+func (a *Aggregator) removeOldCheckpoint() error {
+	if saved, _, err := a.db.State(); saved == nil || err != nil || a.db.Sync() != nil {
+		return nil
 	}
-	for _, k := range c.keys {
-		k2 := a.keys.make(k.id)
-		k2.total, k2.lastFed = k.total, k.lastFed
-	}
-	for _, r := range c.rollups {
-		if a.rollups.get(r.id) == nil {
-			a.rollups.add(r)
-		}
-	}
-}
-
-// save replaces the checkpoint by b, durably.
-func (a *Aggregator) save(b []byte) error {
-	if err := atomicfile.Write(filepath.Join(a.o.Dir, checkpointFile), b, 0o600); err != nil {
-		return fmt.Errorf("write the activity checkpoint: %w", err)
-	}
-	for _, name := range []string{oldCheckpointFile, oldPairsFile} {
+	for _, name := range []string{checkpointFile, oldCheckpointFile, oldPairsFile} {
 		if err := os.Remove(filepath.Join(a.o.Dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("remove the previous activity checkpoint: %w", err)
 		}

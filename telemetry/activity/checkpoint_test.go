@@ -3,54 +3,26 @@ package activity
 import (
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"hash/crc32"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"go.opentelemetry.io/collector/pdata/pmetric"
-
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/state/format"
 )
 
-// sample returns a checkpoint's bytes with something of everything.
+// sampleCheckpoint has four nodes, one of each form. Each has served 5 requests of /a and /b, and made 5 calls.
 func sampleCheckpoint(t testing.TB) []byte {
-	a := open(t, Options{})
-	now := time.Unix(1_800_000_000, 0)
-	a.in.now = func() time.Time { return now }
-	for _, form := range []string{"exp", "explicit", "krakend", "delta"} {
-		n := newFakeNode("n-" + form)
-		n.form = form
-		n.start = now.Add(-time.Second)
-		n.serve("/a", 200, 5, 0.01)
-		n.serve("/b", 503, 5, 1)
-		n.call("b", 81, 200, 5, 0.2)
-		feed(t, a, managed(n.id, "default", 4), n.export(now))
-	}
-	return a.encodeLocked(now.UnixNano(), nil)
-}
-
-func TestCheckpointRoundTrip(t *testing.T) {
-	b := sampleCheckpoint(t)
-	c, err := decodeCheckpoint(b)
+	b, err := os.ReadFile("testdata/checkpoints/version-4")
 	if err != nil {
 		t.Fatal(err)
 	}
-	a := open(t, Options{})
-	a.adopt(c)
-	a.deliveries = c.deliveries
-	again := a.encodeLocked(c.at, nil)
-	if len(again) != len(b) { // maps have no order: the same size and content
-		t.Errorf("encoded again: got %d bytes; want %d", len(again), len(b))
-	}
-	if len(a.senders) != 4 || a.streams != 12 || a.rollups.len() == 0 {
-		t.Errorf("got %d senders, %d streams, %d roll-ups", len(a.senders), a.streams, a.rollups.len())
-	}
+	return b
 }
 
 // TestNewerCheckpoint wants a checkpoint of a newer version to stay where it is.
@@ -70,47 +42,11 @@ func TestNewerCheckpoint(t *testing.T) {
 	}
 }
 
-// TestCheckpointWithManyLayouts: those beyond the ones that are shared are in it too.
-func TestCheckpointWithManyLayouts(t *testing.T) {
-	a := open(t, Options{})
-	now := time.Unix(1_800_000_000, 0)
-	a.in.now = func() time.Time { return now }
-	const layouts = maxLayouts + 20
-	md := pmetric.NewMetrics()
-	rm := md.ResourceMetrics().AppendEmpty()
-	rm.Resource().Attributes().PutStr("service.name", "binnacle-gateway")
-	m := rm.ScopeMetrics().AppendEmpty().Metrics().AppendEmpty()
-	m.SetName(binnacle.MetricServerDuration)
-	h := m.SetEmptyHistogram()
-	h.SetAggregationTemporality(pmetric.AggregationTemporalityCumulative)
-	for i := range layouts {
-		dp := h.DataPoints().AppendEmpty()
-		times(dp, now.Add(-time.Second), now)
-		dp.Attributes().PutStr("http.route", fmt.Sprint("/", i))
-		dp.ExplicitBounds().FromRaw([]float64{float64(i+1) / 100, 100})
-		dp.BucketCounts().FromRaw([]uint64{uint64(i), 1, 0})
-	}
-	feed(t, a, managed("n1", "default", 4), md)
-	if !a.layouts.stray {
-		t.Fatal("all layouts have a number: the test shows nothing")
-	}
-	c, err := decodeCheckpoint(a.encodeLocked(now.UnixNano(), nil))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for hash, st := range a.senders["n1"].streams {
-		got := c.senders[0].streams[hash]
-		if !slices.Equal(got.bounds.upper, st.bounds.upper) || !slices.Equal(got.n, st.n) {
-			t.Fatalf("got %v of %v; want %v of %v", got.n, got.bounds.upper, st.n, st.bounds.upper)
-		}
-	}
-}
-
 // TestCheckpointsOfOlderVersions reads the files that sampleCheckpoint's state was
 // written to by each version before this one, and goes on from there.
 func TestCheckpointsOfOlderVersions(t *testing.T) {
-	for _, version := range []string{"version-1", "version-2", "version-3"} {
-		t.Run(version, func(t *testing.T) { testOlderCheckpoint(t, version) })
+	for _, version := range []string{"version-1", "version-2", "version-3", "version-4"} {
+		t.Run(version, func(t *testing.T) { synctest.Test(t, func(t *testing.T) { testOlderCheckpoint(t, version) }) })
 	}
 }
 
@@ -123,21 +59,14 @@ func testOlderCheckpoint(t *testing.T, version string) {
 	if err := os.WriteFile(filepath.Join(dir, oldCheckpointFile), b, 0o600); err != nil {
 		t.Fatal(err)
 	}
+	at, forms := time.Unix(1_800_000_000, 0), []string{"exp", "explicit", "krakend", "delta"}
+	time.Sleep(time.Until(at) + time.Second)
 	a := open(t, Options{Dir: dir})
-	at := time.Unix(1_800_000_000, 0)
-	a.in.now = func() time.Time { return at }
-	forms := []string{"exp", "explicit", "krakend", "delta"}
-	if a.restored != at.UnixNano() || len(a.senders) != len(forms) || a.streams != 12 {
-		t.Fatalf("got %d senders, %d streams of %d", len(a.senders), a.streams, a.restored)
-	}
-	for r := range a.rollups.all() {
-		if want := uint64(5); version == "version-1" && r.cum.coarser != 0 || r.cum.count%want != 0 || r.cum.count == 0 || r.cum.count > 5*uint64(len(forms)) {
-			t.Errorf("%v: got %+v", r.id, r.cum)
-		}
-	}
+	stop := run(t, a)
 	// What the file knows counts once; what comes now is new.
 	for round, more := range []int{0, 3} {
 		at = at.Add(10 * time.Second)
+		testkit.Step(time.Until(at))
 		for _, form := range forms {
 			n := newFakeNode("n-" + form)
 			n.form = form
@@ -159,11 +88,9 @@ func testOlderCheckpoint(t *testing.T, version string) {
 			}
 		}
 	}
-	// It is written in today's form.
-	a.tick(at, writes{all: true, news: true, checkpoint: true}, nil)
-	c := open(t, Options{Dir: dir})
-	if c.restored != at.UnixNano() || len(c.senders) != len(forms) || c.rollups.len() != a.rollups.len() || len(c.keys.byID) != len(a.keys.byID) || c.countedSince != a.countedSince {
-		t.Fatalf("written again: got %d senders and %d roll-ups of %d", len(c.senders), c.rollups.len(), c.restored)
+	stop()
+	if c := open(t, Options{Dir: dir}); total(c.Cluster(time.Minute)) != 52 || len(c.senders) != len(forms) || c.countedSince != a.countedSince {
+		t.Fatalf("after a restart: got %d senders, and %+v", len(c.senders), c.Cluster(time.Minute))
 	}
 }
 
@@ -202,19 +129,32 @@ func FuzzCheckpoint(f *testing.F) {
 	f.Add(b[len(checkpointMagic) : len(b)-4])
 	f.Fuzz(func(t *testing.T, body []byte) {
 		// No map is walked here: the fuzzer takes a changing order for news.
-		c, err := decodeBody(1+len(body)%3, body)
+		c, err := decodeBody(1+len(body)%4, body)
 		if err != nil {
 			return
 		}
-		for _, k := range c.keys {
-			if k.id.kind >= numKinds {
-				t.Fatalf("a key of kind %d", k.id.kind)
-			}
-		}
-		for _, r := range c.rollups {
-			if h := r.cum.native(&r.cum); h.Schema > scale || h.Schema < scale-maxCoarser {
+		for _, r := range c.waiting {
+			if h := r.all.native(); h.Schema > scale || h.Schema < scale-maxCoarser {
 				t.Fatalf("a roll-up of schema %d", h.Schema)
 			}
+		}
+	})
+}
+
+func FuzzState(f *testing.F) {
+	c, err := decodeCheckpoint(sampleCheckpoint(f))
+	if err != nil {
+		f.Fatal(err)
+	}
+	a := open(f, Options{})
+	a.adopt(&c.state)
+	f.Add(a.in.State())
+	f.Fuzz(func(t *testing.T, b []byte) {
+		s, _ := decodeState(b) // What it has read before an error is used too.
+		a := open(t, Options{MaxKeys: 10})
+		a.adopt(&s)
+		if again, err := decodeState(a.in.State()); err != nil || len(again.Totals) > min(len(s.Totals), 10) {
+			t.Fatalf("got %d totals of %d, %v", len(again.Totals), len(s.Totals), err)
 		}
 	})
 }

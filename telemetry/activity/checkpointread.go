@@ -1,6 +1,7 @@
 package activity
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
@@ -14,6 +15,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
 	"github.com/binnacle-project/binnacle/state/format"
 )
 
@@ -40,38 +42,25 @@ func decodeCheckpoint(b []byte) (*checkpoint, error) {
 
 func decodeBody(version int, b []byte) (*checkpoint, error) {
 	r := &reader{b: b, version: version}
-	c := &checkpoint{at: r.int()}
-	layouts := make([]*bounds, r.len(1))
+	c := &checkpoint{state: state{Upgraded: r.int()}, version: version, streams: map[binnacle.NodeID]oldSender{}, gaps: map[binnacle.Origin][]gap{}}
+	layouts := make([][]float64, r.len(1))
 	for i := range layouts {
-		upper := make([]float64, r.len(8))
-		for j := range upper {
-			upper[j] = r.float()
+		for range r.len(8) {
+			layouts[i] = append(layouts[i], r.float())
 		}
-		b, ok := newBounds(upper)
-		if !ok && r.err == nil {
-			r.fail("bounds are not in order")
-		}
-		layouts[i] = b
 	}
 	for range r.len(12) {
-		c.senders = append(c.senders, r.sender(layouts))
+		r.sender(c, layouts)
 	}
 	for range r.len(9) {
-		k := &key{}
-		k.id.kind = kind(r.byte())
-		if k.id.kind >= numKinds {
-			r.fail("a key has an unknown kind")
-		}
-		k.id.node = binnacle.NodeID(r.str())
-		k.id.backend = binnacle.BackendID(r.str())
-		k.id.group = binnacle.Group(r.str())
-		k.id.method, k.id.route = r.str(), r.str()
-		k.id.revision = binnacle.Revision(r.uint())
-		k.total, k.lastFed = r.uint(), r.int()
-		c.keys = append(c.keys, k)
+		c.Totals = append(c.Totals, savedTotal{
+			kind(r.byte()), binnacle.NodeID(r.str()), binnacle.BackendID(r.str()), binnacle.Group(r.str()), r.str(), r.str(), binnacle.Revision(r.uint()), r.uint(), r.int(),
+		})
 	}
 	for range r.len(20) {
-		c.rollups = append(c.rollups, r.rollup())
+		if s := r.rollup(); len(s.parts) > 0 {
+			c.waiting = append(c.waiting, s)
+		}
 	}
 	if version > 3 {
 		r.progress(c)
@@ -85,96 +74,89 @@ func decodeBody(version int, b []byte) (*checkpoint, error) {
 	return c, nil
 }
 
-func (r *reader) progress(c *checkpoint) {
-	c.countedSince, c.deliveries = r.int(), map[binnacle.NodeID]*delivery{}
-	for n := range c.lanes {
-		c.lanes[n].written = int32(r.int())
-	}
-	for range r.len(8) {
-		c.deliveries[binnacle.NodeID(r.str())] = &delivery{
-			group: binnacle.Group(r.str()), managed: r.bool(), newest: r.int(), limit: r.int(), heard: r.int(), reached: r.int(), until: r.int(),
-		}
+// skip reads n numbers.
+func (r *reader) skip(n int) {
+	for range n {
+		r.uint()
 	}
 }
 
-func (r *reader) point(layouts []*bounds) (p point) {
-	p.start, p.t, p.sum, p.zero = r.int(), r.int(), r.float(), r.uint()
-	layout := r.uint()
-	switch {
+func (r *reader) progress(c *checkpoint) {
+	c.CountedSince = r.int()
+	r.skip(maxLate)
+	for range r.len(8) {
+		c.Deliveries = append(c.Deliveries, savedDelivery{binnacle.NodeID(r.str()), binnacle.Group(r.str()), r.bool(), r.int(), r.int(), r.int(), r.int(), r.int()})
+	}
+}
+
+// point returns a point of a stream, with the kind and the bounds of its shape.
+func (r *reader) point(layouts [][]float64) (p trafficdb.Point, s trafficdb.Shape) {
+	p.Start, p.Time = r.int()/1e6, r.int()/1e6
+	p.Sum, _ = trafficdb.Units(r.float(), true)
+	p.Count, s.Kind, s.Micro = r.uint(), trafficdb.Exponential, true
+	switch layout := r.uint(); {
 	case layout == 0:
-		exp, offset := r.int(), r.int()
-		if exp < minScale || exp > scale || offset < math.MinInt32 || offset > math.MaxInt32-maxBuckets {
-			r.fail("a scale or an offset is out of range")
-		}
-		p.exp, p.offset = int8(exp), int32(offset)
+		p.Scale, p.Offset = int8(min(max(r.int(), -10), scale)), int32(r.int())
 	case layout > uint64(len(layouts)):
 		r.fail("a layout is missing")
 	default:
-		p.bounds = layouts[layout-1]
+		s.Kind, s.Bounds = trafficdb.Explicit, layouts[layout-1]
 	}
-	p.n = r.counts()
-	if len(p.n) > maxBuckets || p.bounds != nil && len(p.n) != len(p.bounds.upper)+1 {
-		r.fail("a stream has the wrong number of buckets")
+	p.Buckets = r.counts()
+	for _, n := range p.Buckets {
+		p.Count += n
 	}
-	return p
+	return p, s
 }
 
-// gap reads the gap of st, with its place: no point may come that tells it.
-func (r *reader) gap(st *stream, layouts []*bounds) {
-	st.gap = &gap{base: r.point(layouts), head: r.point(layouts), ahead: r.uint(), revision: binnacle.Revision(r.uint())}
-	p := &place{
-		signal: tally.Signal(r.byte()), outcome: binnacle.Outcome(r.byte()), status: int(r.uint() % 1000), errorType: r.str(), reason: reason.Reason(r.str()),
-		method: r.str(), route: r.str(), endpoint: r.str(), address: r.str(), port: int(r.uint() & math.MaxUint16),
+func (r *reader) gap(c *checkpoint, from binnacle.Origin, layouts [][]float64) {
+	base, _ := r.point(layouts)
+	head, s := r.point(layouts)
+	r.skip(1)
+	from.Revision, s.Signal = binnacle.Revision(r.uint()), tally.Signal(r.byte())
+	s.Key = tally.Key{
+		Outcome: binnacle.Outcome(r.byte()), Status: int(r.uint() % 1000), ErrorType: r.str(), Reason: reason.Reason(r.str()),
+		Method: r.str(), Route: cmp.Or(r.str(), r.str()),
 	}
-	if p.signal >= tally.NumSignals || p.outcome >= binnacle.NumOutcomes {
+	if address, port := r.str(), int(r.uint()&math.MaxUint16); address != "" {
+		s.Key.Backend = binnacle.MakeBackendID(address, port)
+	}
+	if s.Signal >= tally.NumSignals || s.Key.Outcome >= binnacle.NumOutcomes {
 		r.fail("a stream has an unknown kind")
 	}
-	if st.place = p; p.address != "" {
-		p.backend = binnacle.MakeBackendID(p.address, p.port)
-	}
+	c.gaps[from] = append(c.gaps[from], gap{s, head.Since(&base)})
 }
 
-func (r *reader) sender(layouts []*bounds) *sender {
-	s := &sender{processes: map[string]*process{}, streams: map[uint64]*stream{}}
-	s.id = binnacle.NodeID(r.str())
-	s.managed = r.bool()
-	s.group = binnacle.Group(r.str())
-	s.info = Sender{ID: s.id, Service: r.str(), Version: r.str(), Peer: r.str(), Gateway: r.bool()}
-	s.info.LastSeen = time.Unix(0, r.int()).UTC()
-	if r.version > 2 {
-		s.lag = min(max(r.int(), 0), maxLimit)
-	}
-	if r.version > 3 {
-		s.revision = binnacle.Revision(r.uint())
-	}
-	processes := []*process{nil}
+func (r *reader) sender(c *checkpoint, layouts [][]float64) {
+	var s savedSender
+	s.ID, s.Managed, s.Group = binnacle.NodeID(r.str()), r.bool(), binnacle.Group(r.str())
+	s.Service, s.Version, s.Peer, s.Gateway, s.LastSeen = r.str(), r.str(), r.str(), r.bool(), time.Unix(0, r.int()).UTC()
+	r.skip(max(r.version-2, 0))
+	old, newest := oldSender{map[uint64]trafficdb.Point{}, map[string]int64{}}, int64(0)
+	c.streams[s.ID] = old
 	for range r.len(5) {
-		id, p := r.str(), &process{last: r.int()}
-		for i := range p.gaps {
-			gap := r.int()
-			p.gaps[i], p.freed = max(0, gap), max(0, -gap)
+		id, last, intervals := r.str(), r.int(), [3]int64{max(r.int(), 0), max(r.int(), 0), max(r.int(), 0)}
+		if old.processes[id] = last / 1e6; last > newest {
+			newest, s.Intervals = last, intervals
 		}
 		if r.version > 3 {
-			p.backlog, p.sent = r.int(), tally.Signals(r.uint())
+			r.skip(2)
 		}
-		s.processes[id], processes = p, append(processes, p)
+	}
+	if c.Senders = append(c.Senders, s); r.version < 4 && (s.Managed || s.Gateway) {
+		limit := (&sender{managed: s.Managed, intervals: s.Intervals}).limit()
+		c.Deliveries = append(c.Deliveries, savedDelivery{Node: s.ID, Group: s.Group, Managed: s.Managed, Newest: newest, Limit: limit, Heard: newest})
 	}
 	for range r.len(22) {
-		hash, st := r.fixed(), &stream{point: r.point(layouts)}
-		t := r.int()
-		if t != 0 && t != leftOutMark { // nothing older is accepted: it may have been seen
-			st.deltas = &deltaTimes{t, t, t, t}
+		hash := r.fixed()
+		old.streams[hash], _ = r.point(layouts)
+		if r.skip(1); r.version < 4 {
+			continue
 		}
-		if r.version > 3 {
-			if st.process = processes[r.uint()%uint64(len(processes))]; r.bool() {
-				r.gap(st, layouts)
-			}
-		} else if t != leftOutMark {
-			st.process = s.processAt(st.t)
+		if r.skip(1); r.bool() {
+			r.gap(c, binnacle.Origin{Managed: s.Managed, Node: s.ID, Group: s.Group}, layouts)
 		}
-		s.streams[hash] = st
 	}
-	return s
 }
 
 func (r *reader) value(v *cumulative) {
@@ -192,8 +174,8 @@ func (r *reader) value(v *cumulative) {
 	v.base = int(base)
 }
 
-func (r *reader) rollup() *rollup {
-	p := &rollup{}
+func (r *reader) rollup() *waitingSeries {
+	p := &waitingSeries{}
 	p.id.kind, p.id.outcome = rollupKind(r.byte()), binnacle.Outcome(r.byte())
 	if p.id.kind >= numRollups || p.id.outcome >= binnacle.NumOutcomes {
 		r.fail("a roll-up has an unknown kind")
@@ -206,25 +188,27 @@ func (r *reader) rollup() *rollup {
 	p.id.port = int(r.uint() & math.MaxUint16)
 	if r.version > 3 {
 		p.id.reason, p.id.status, p.id.derived, p.id.empty = reason.Reason(r.str()), int32(r.uint()%1000), r.bool(), r.bool()
-		if p.id.late, p.owed = r.byte(), r.uint(); p.id.late > numLanes {
+		if p.id.late, _ = r.byte(), r.uint(); p.id.late > maxLate {
 			r.fail("a roll-up has an unknown lane")
 		}
 	}
-	r.value(&p.cum)
-	p.wrote, p.fed, p.life, p.ended = r.int(), r.int(), r.int(), r.bool()
-	if p.id.kind.flows() || p.id.late != 0 {
-		var waiting []part
-		if r.version > 2 {
-			for range r.len(13) {
-				w := part{at: int32(r.int())}
-				r.value(&w.c)
-				waiting = append(waiting, w)
-			}
-		}
-		p.flow = restored(&p.cum, waiting)
+	r.value(&p.all)
+	p.wrote, p.fed = r.int(), new(int64)
+	r.skip(2)
+	if p.passed, p.open = p.wrote, !r.bool() && p.wrote != 0; r.version < 3 || !p.id.kind.even() && p.id.late == 0 {
+		return p
+	}
+	var waiting cumulative
+	for range r.len(13) {
+		w := part{to: int64(int32(r.int())) * tickMillis}
+		r.value(&w.cumulative)
+		w.from = w.to - tickMillis
+		p.parts = append(p.parts, w)
+		waiting.addCumulative(&w.cumulative)
 	}
 	if r.err == nil {
-		p.series = RollupSeries{Labels: p.id.labels(new(labels.ScratchBuilder)), Counter: p.id.kind.counter()}
+		p.value.add(new(p.all.since(&waiting)))
+		p.RollupSeries = RollupSeries{Labels: p.id.labels(new(labels.ScratchBuilder)), Counter: p.id.kind.counter()}
 	}
 	return p
 }

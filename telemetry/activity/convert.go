@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/binnacle-project/binnacle/otlp/wire"
+	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
 )
 
 // This file converts senders' bucket layouts to ours. Counts and sums stay exact. If
@@ -21,7 +21,6 @@ const maxBounds = 400
 type bounds struct {
 	upper   []float64 // seconds, strictly rising
 	coarser uint8     // of increases, see fit
-	number  uint64    // in layouts.numbered, from 1 on; 0 is none
 	// spread maps each source bucket onto ours.
 	spread []spread
 }
@@ -176,6 +175,14 @@ func (s *spread) distributeMany(n uint64, inc *increase) {
 func distributeExponential(i, from int, n uint64, inc *increase) {
 	inc.count += n
 	shift := scale - from
+	if shift == 0 {
+		if last := len(inc.buckets) - 1; last >= 0 && inc.buckets[last].index == i {
+			inc.buckets[last].n += n
+		} else {
+			inc.buckets = append(inc.buckets, bucket{clampIndex(i), n})
+		}
+		return
+	}
 	first, last := clampIndex(shiftLeft(i, shift)), clampIndex(shiftLeft(i+1, shift)-1)
 	k := uint64(last - first + 1)
 	var given uint64
@@ -224,73 +231,64 @@ func downscale(dst []uint64, offset int, n []uint64, shift int) (int, []uint64) 
 	return first, dst
 }
 
-// layouts interns explicit layouts. It is not safe for concurrent use.
-type layouts struct {
-	byBytes map[string]*bounds // by the bounds in seconds
-	sent    map[string]*bounds // by the unit factor and the bounds as sent
-	key     []byte
+// layouts interns explicit layouts by their bounds in seconds. Its zero value is ready to use.
+type layouts map[string]*bounds
 
-	numbered []*bounds // those of byBytes
-	stray    bool      // some layouts did not fit into the tables
-
-	last       string // the newest key of sent that was asked for
-	lastBounds *bounds
-}
-
-// maxLayouts bounds the tables; a fleet has a handful.
+// maxLayouts bounds the table; a fleet has a handful.
 const maxLayouts = 1024
 
-// get returns the layout for bounds given in the unit that factor turns into
-// seconds; ok is false for what newBounds refuses.
-func (l *layouts) get(sent wire.Fixed64s, factor float64) (*bounds, bool) {
-	n := sent.Len()
-	if n > maxBounds {
-		return nil, false
+// of returns the layout of bounds in a unit. One that newBounds refuses has no buckets.
+func (l *layouts) of(sent []float64, unit float64) *bounds {
+	var key []byte
+	upper := make([]float64, len(sent))
+	for i, u := range sent {
+		upper[i] = u * unit
+		key = binary.LittleEndian.AppendUint64(key, math.Float64bits(upper[i]))
 	}
-	l.key = append(binary.LittleEndian.AppendUint64(l.key[:0], math.Float64bits(factor)), sent...)
-	if l.lastBounds != nil && l.last == string(l.key) {
-		return l.lastBounds, true
+	b, ok := (*l)[string(key)]
+	if ok {
+		return b
 	}
-	b := l.sent[string(l.key)]
-	if b == nil {
-		upper := make([]float64, n)
-		for i := range upper {
-			upper[i] = sent.Float64(i) * factor
-		}
-		var ok bool
-		if b, ok = l.of(upper); !ok {
-			return nil, false
-		}
-		if l.sent == nil || len(l.sent) >= maxLayouts {
-			l.sent = map[string]*bounds{}
-		}
-		l.sent[string(l.key)] = b
+	if b, ok = newBounds(upper); !ok {
+		b = new(bounds)
 	}
-	l.last, l.lastBounds = string(l.key), b
-	return b, true
+	if *l == nil || len(*l) >= maxLayouts {
+		*l = layouts{}
+	}
+	(*l)[string(key)] = b
+	return b
 }
 
-// of returns the interned layout for bounds in seconds. It may keep upper.
-func (l *layouts) of(upper []float64) (*bounds, bool) {
-	var key []byte
-	for _, u := range upper {
-		key = binary.LittleEndian.AppendUint64(key, math.Float64bits(u))
+// unit returns that of the durations at p, in seconds.
+func (p *place) unit() float64 {
+	if p.Milliseconds {
+		return 1e-3
 	}
-	if b := l.byBytes[string(key)]; b != nil {
-		return b, true
-	}
-	b, ok := newBounds(upper)
-	switch {
-	case !ok:
-	case len(l.byBytes) >= maxLayouts:
-		l.stray = true
-	default:
-		if l.byBytes == nil {
-			l.byBytes = map[string]*bounds{}
+	return 1
+}
+
+// convert sets inc to an increase at p. Those of counters are requests that took no time.
+func (p *place) convert(from *trafficdb.Increase, inc *increase) {
+	*inc = increase{buckets: inc.buckets[:0], sum: max(from.Sum(), 0) * p.unit()}
+	switch n := from.Count(); {
+	case p.Kind == trafficdb.Exponential:
+		exp, shift := min(from.Scale(), scale), 0
+		if p.Milliseconds { // A 1,024th, so a bucket moves by 2.4 %.
+			shift = 10 << scale >> (scale - exp)
 		}
-		l.byBytes[string(key)] = b
-		l.numbered = append(l.numbered, b)
-		b.number = uint64(len(l.numbered))
+		inc.coarser = uint8(min(scale-exp, maxCoarser))
+		for i, n := range from.Buckets {
+			distributeExponential(int(i)>>(from.Scale()-exp)-shift, exp, n, inc)
+		}
+	case p.bounds != nil && len(p.bounds.upper) > 0:
+		inc.coarser = p.bounds.coarser
+		for i, n := range from.Buckets {
+			p.bounds.spread[min(max(int(i), 0), len(p.bounds.upper))].distribute(n, inc)
+		}
+	case inc.sum > 0 && n > 0: // Only the mean is known.
+		inc.count, inc.buckets = n, append(inc.buckets, bucket{indexOf(inc.sum / float64(n)), n})
 	}
-	return b, ok
+	if n := from.Count(); n > inc.count {
+		inc.count, inc.zero = n, inc.zero+n-inc.count
+	}
 }

@@ -102,7 +102,7 @@ func interpolated(q float64, upper []float64, counts []uint64, log bool) float64
 func TestExponentialCountsAreExact(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		i := rapid.IntRange(-1<<20, 1<<20).Draw(t, "index")
-		from := rapid.IntRange(minScale, scale).Draw(t, "scale")
+		from := rapid.IntRange(-10, scale).Draw(t, "scale")
 		n := rapid.Uint64().Draw(t, "n")
 		var inc increase
 		distributeExponential(i, from, n, &inc)

@@ -1,29 +1,33 @@
 package activity
 
 import (
-	"fmt"
-
 	vm "github.com/VictoriaMetrics/metrics"
+
+	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
 )
 
 // counters are the aggregator's own metrics.
 type counters struct {
-	points      *vm.Counter
-	verdicts    [numVerdicts]*vm.Counter
-	malformed   *vm.Counter
-	overStreams *vm.Counter
-	overKeys    *vm.Counter
-	gapRequests *vm.Counter
-	late        *vm.Counter
-	written     *vm.Counter
-	refused     *vm.Counter
-	checkpoints *vm.Counter
-	failed      *vm.Counter
+	points                                    *vm.Counter
+	resets, duplicates, outOfOrder, conflicts *vm.Counter
+	malformed                                 *vm.Counter
+	overStreams                               *vm.Counter
+	overKeys                                  *vm.Counter
+	gapRequests                               *vm.Counter
+	late                                      *vm.Counter
+	written                                   *vm.Counter
+	refused                                   *vm.Counter
+	checkpoints                               *vm.Counter
+	failed                                    *vm.Counter
 }
 
 func newCounters(set *vm.Set, a *Aggregator) counters {
 	c := counters{
 		points:      set.NewCounter("binnacle_activity_points_total"),
+		resets:      set.NewCounter("binnacle_activity_resets_total"),
+		duplicates:  set.NewCounter(`binnacle_activity_points_ignored_total{reason="duplicate"}`),
+		outOfOrder:  set.NewCounter(`binnacle_activity_points_ignored_total{reason="out_of_order"}`),
+		conflicts:   set.NewCounter(`binnacle_activity_points_ignored_total{reason="conflict"}`),
 		malformed:   set.NewCounter(`binnacle_activity_points_ignored_total{reason="malformed"}`),
 		overStreams: set.NewCounter(`binnacle_activity_points_ignored_total{reason="stream_limit"}`),
 		overKeys:    set.NewCounter("binnacle_activity_aggregates_refused_total"),
@@ -34,15 +38,6 @@ func newCounters(set *vm.Set, a *Aggregator) counters {
 		checkpoints: set.NewCounter("binnacle_activity_checkpoints_total"),
 		failed:      set.NewCounter("binnacle_activity_checkpoints_failed_total"),
 	}
-	for v := range numVerdicts {
-		switch v {
-		case next:
-		case reset:
-			c.verdicts[v] = set.NewCounter("binnacle_activity_resets_total")
-		default:
-			c.verdicts[v] = set.NewCounter(fmt.Sprintf("binnacle_activity_points_ignored_total{reason=%q}", v))
-		}
-	}
 	size := func(name string, f func() int) {
 		set.NewGauge(name, func() float64 {
 			a.mu.Lock()
@@ -50,9 +45,27 @@ func newCounters(set *vm.Set, a *Aggregator) counters {
 			return float64(f())
 		})
 	}
-	size("binnacle_activity_streams", func() int { return a.streams })
+	set.NewGauge("binnacle_activity_streams", func() float64 {
+		all, _ := a.db.CountStreams()
+		return float64(all)
+	})
 	size("binnacle_activity_senders", func() int { return len(a.senders) })
 	size("binnacle_activity_aggregates", func() int { return len(a.keys.byID) })
-	size("binnacle_activity_rollup_series", func() int { return a.rollups.len() })
+	size("binnacle_activity_rollup_series", func() int {
+		if a.in.writer == nil {
+			return 0
+		}
+		return len(a.in.writer.series)
+	})
 	return c
+}
+
+func (c *counters) addPoints(n trafficdb.PointCounts) {
+	c.points.Add(n.All)
+	c.resets.Add(n.Resets)
+	c.duplicates.Add(n.Duplicates)
+	c.outOfOrder.Add(n.OutOfOrder)
+	c.conflicts.Add(n.Conflicts)
+	c.malformed.Add(n.Malformed)
+	c.overStreams.Add(n.OverLimit)
 }

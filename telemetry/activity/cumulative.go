@@ -93,26 +93,29 @@ func cumulativeOf(inc *increase) *cumulative {
 	return c
 }
 
-// take removes up to n requests, evenly from all buckets, and returns how many.
-func (c *cumulative) take(n uint64) uint64 {
+// move moves n requests to another histogram, evenly from all buckets.
+func (c *cumulative) move(to *cumulative, n uint64) {
 	if n >= c.count {
-		n, *c = c.count, cumulative{counts: counts{coarser: c.coarser}}
-		return n
+		to.addCumulative(c)
+		*c = cumulative{}
+		return
 	}
-	var seen, taken uint64
-	from := func(bucket *uint64) {
-		seen += *bucket
+	share := c.clone()
+	var seen, given uint64
+	divide := func(rest, moved *uint64) {
+		seen += *rest
 		hi, lo := bits.Mul64(n, seen)
-		due, _ := bits.Div64(hi, lo, max(c.count, seen))
-		*bucket, taken = *bucket-(due-taken), due
+		lo, carry := bits.Add64(lo, c.count/2, 0)
+		due, _ := bits.Div64(hi+carry, lo, max(c.count, seen))
+		*rest, *moved, given = *rest-(due-given), due-given, due
 	}
-	from(&c.zero)
+	divide(&c.zero, &share.zero)
 	for i := range c.n {
-		from(&c.n[i])
+		divide(&c.n[i], &share.n[i])
 	}
-	c.sum -= c.sum * float64(taken) / float64(c.count)
-	c.count -= taken
-	return taken
+	share.count, share.sum = given, c.sum*float64(given)/float64(c.count)
+	c.count, c.sum = c.count-given, c.sum-share.sum
+	to.addCumulative(share)
 }
 
 // atCommonScale returns c and o at the coarser of their scales.
@@ -126,24 +129,6 @@ func (c *cumulative) atCommonScale(o *cumulative) (*cumulative, *cumulative) {
 		o.coarsen(c.coarser)
 	}
 	return c, o
-}
-
-// covers reports whether c is at least o in each bucket.
-func (c *cumulative) covers(o *cumulative) bool {
-	c, o = c.atCommonScale(o)
-	if c.count < o.count || c.zero < o.zero {
-		return false
-	}
-	for j, n := range o.n {
-		if n == 0 {
-			continue
-		}
-		i := o.base + j - c.base
-		if i < 0 || i >= len(c.n) || c.n[i] < n {
-			return false
-		}
-	}
-	return true
 }
 
 // addCumulative adds o to c.
@@ -187,16 +172,9 @@ func (c *cumulative) since(o *cumulative) increase {
 }
 
 func (c *cumulative) clone() *cumulative {
-	d := &cumulative{}
-	d.set(c)
-	return d
-}
-
-// set makes c a copy of o, in its own memory.
-func (c *cumulative) set(o *cumulative) {
-	mine := c.n
-	*c = *o
-	c.n = append(mine[:0], o.n...)
+	d := *c
+	d.n = slices.Clone(c.n)
+	return &d
 }
 
 // sample puts a histogram and its usual spans and buckets into one allocation.
@@ -210,22 +188,18 @@ type sample struct {
 // zero.
 //
 // It writes whole octaves, and skips only long runs of empty ones. An empty bucket
-// costs a bit, while one that appears later makes the TSDB rewrite the chunk. like
-// gives the layout; it is c or c's next value, which may be coarser.
-func (c *cumulative) native(like *cumulative) *histogram.Histogram {
-	if c.coarser != like.coarser {
-		c, like = c.atCommonScale(like)
-	}
+// costs a bit, while one that appears later makes the TSDB rewrite the chunk.
+func (c *cumulative) native() *histogram.Histogram {
 	mem := &sample{}
 	h := &mem.Histogram
-	h.Schema, h.Count, h.Sum, h.ZeroCount = scale-int32(like.coarser), c.count, c.sum, c.zero
-	if len(like.n) == 0 {
+	h.Schema, h.Count, h.Sum, h.ZeroCount = scale-int32(c.coarser), c.count, c.sum, c.zero
+	if len(c.n) == 0 {
 		return h
 	}
 	h.PositiveSpans, h.PositiveBuckets = mem.spans[:0], mem.buckets[:0]
 	written := 0
-	for from := 0; from < len(like.n); {
-		to, after := like.row(from)
+	for from := 0; from < len(c.n); {
+		to, after := c.row(from)
 		written, from = written+to-from, after
 	}
 	if written > len(mem.buckets) {
@@ -233,17 +207,14 @@ func (c *cumulative) native(like *cumulative) *histogram.Histogram {
 	}
 	var prev int64
 	next := 0 // index after the last bucket written
-	for from := 0; from < len(like.n); {
-		to, after := like.row(from)
+	for from := 0; from < len(c.n); {
+		to, after := c.row(from)
 		// Prometheus numbers buckets by their upper bound, OTLP by the lower.
-		i := like.base + from + 1
+		i := c.base + from + 1
 		h.PositiveSpans = append(h.PositiveSpans, histogram.Span{Offset: int32(i - next), Length: uint32(to - from)})
 		next = i + to - from
-		for j := from + like.base - c.base; j < to+like.base-c.base; j++ {
-			var v int64
-			if j >= 0 && j < len(c.n) {
-				v = int64(c.n[j])
-			}
+		for _, n := range c.n[from:to] {
+			v := int64(n)
 			h.PositiveBuckets = append(h.PositiveBuckets, v-prev)
 			prev = v
 		}

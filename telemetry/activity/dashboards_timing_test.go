@@ -3,6 +3,7 @@ package activity
 import (
 	"fmt"
 	"math"
+	"net/netip"
 	"slices"
 	"strings"
 	"syscall"
@@ -13,7 +14,9 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/grafana"
+	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
 	"github.com/binnacle-project/binnacle/otlp/wire"
+	"github.com/binnacle-project/binnacle/telemetry/metrics"
 )
 
 // BenchmarkDashboards compares panels with plain queries of KrakenD's own series, the
@@ -49,8 +52,13 @@ func BenchmarkDashboards(b *testing.B) {
 	}
 }
 
+type stockFleet struct {
+	store *metrics.Store
+	now   time.Time
+}
+
 // timeQuery adds the CPU time of an hour's query to spent, and returns its newest value.
-func (f *steadyFleet) timeQuery(b *testing.B, expr string, spent *time.Duration) float64 {
+func (f *stockFleet) timeQuery(b *testing.B, expr string, spent *time.Duration) float64 {
 	cpu := func() time.Duration {
 		var u syscall.Rusage
 		if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
@@ -69,11 +77,16 @@ func (f *steadyFleet) timeQuery(b *testing.B, expr string, spent *time.Duration)
 
 // stockHour ingests an hour of 20 KrakenDs. Each has 20 endpoints with two status codes
 // and five backends, and reports every 30 s.
-func stockHour(b *testing.B) *steadyFleet {
-	f := newSteadyFleet(b)
+func stockHour(b *testing.B) *stockFleet {
+	store, err := metrics.Open(metrics.Options{Dir: b.TempDir(), History: history})
+	if err != nil {
+		b.Fatal(err)
+	}
+	b.Cleanup(func() { store.Close() })
+	f := &stockFleet{store, time.Now().Add(-90 * time.Minute)}
 	start := f.now
 	for range 120 {
-		f.pass(30 * time.Second)
+		f.now = f.now.Add(30 * time.Second)
 		for gateway := range 20 {
 			body, err := new(pmetric.ProtoMarshaler).MarshalMetrics(stockReport(gateway, start, f.now))
 			if err != nil {
@@ -83,11 +96,14 @@ func stockHour(b *testing.B) *steadyFleet {
 			if err := m.Read(body, wire.Limits{Elements: 1 << 30, Attributes: 1 << 30, Depth: 100}); err != nil {
 				b.Fatal(err)
 			}
-			if rejected, why, err := f.store.WriteMetrics(b.Context(), binnacle.Origin{}, &m); rejected > 0 || err != nil {
+			if rejected, why, err := f.store.WriteMetrics(b.Context(), binnacle.Origin{Peer: netip.MustParseAddr("192.0.2.1")}, &m); rejected > 0 || err != nil {
 				b.Fatal(why, err)
 			}
-			f.a.WriteMetrics(b.Context(), binnacle.Origin{}, &m)
 		}
+	}
+	time.Sleep(16 * time.Second) // Real time: then the five minutes are due for a fold.
+	if err := store.Traffic().(*trafficdb.DB).Maintain(b.Context()); err != nil {
+		b.Fatal(err)
 	}
 	return f
 }

@@ -1,6 +1,7 @@
 package activity
 
 import (
+	"math"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -18,7 +19,7 @@ type delivery struct {
 	group   binnacle.Group
 	managed bool
 	newest  int64 // the time of the newest export
-	limit   int64 // see process.limit
+	limit   int64 // see sender.limit
 	heard   int64 // when an export last arrived
 	late    int64 // when one last arrived late
 
@@ -35,34 +36,29 @@ const (
 	backlogPatience = 60 * second
 )
 
-// deliver notes an export of time t, and returns its delivery.
-func (in *ingest) deliver(id binnacle.NodeID, t, limit int64) *delivery {
-	d := in.deliveries[id]
+// deliver notes an export of time t.
+func (in *ingest) deliver(o binnacle.Origin, t, limit int64) {
+	d := in.deliveries[o.Node]
 	if d == nil {
 		d = &delivery{newest: t}
-		in.deliveries[id] = d
+		in.deliveries[o.Node] = d
 	}
 	switch {
 	case t-d.newest > max(limit, d.limit):
-		in.closeHole(id, d)
 		d.reached, d.until, d.progress = d.newest, t, in.wall
 	case d.inHole(t) && t > d.reached:
 		d.reached, d.progress = t, in.wall
 	}
 	if t >= d.newest {
-		d.newest, d.limit, d.group, d.managed = t, limit, in.origin.Group, in.origin.Managed
+		d.newest, d.limit, d.group, d.managed = t, limit, o.Group, o.Managed
 	}
 	if d.heard = in.wall; in.wall-t > limit {
 		d.late = in.wall
 	}
-	return d
 }
 
 // inHole reports whether t lies before the end of a hole. d may be nil.
 func (d *delivery) inHole(t int64) bool { return d != nil && d.until != 0 && t <= d.until-second }
-
-// spans reports whether the time from one point to the next reaches into a hole from after it.
-func (d *delivery) spans(from, to int64) bool { return d.inHole(from) && !d.inHole(to) }
 
 // catchingUp reports whether an export of time t belongs to a backlog, even if it is recent.
 func (d *delivery) catchingUp(t, now int64) bool {
@@ -95,38 +91,49 @@ func (t *tables) overdue(id binnacle.NodeID, d *delivery, now int64) bool {
 }
 
 // closeHoles ends the holes that are filled, or whose exports will not come.
-func (in *ingest) closeHoles(now int64) {
-	in.wall = now
-	for id, d := range in.deliveries {
+func (t *tables) closeHoles(now int64) {
+	for _, d := range t.deliveries {
 		filled := d.until-d.reached <= d.limit || !d.managed
 		if idle := now - d.progress; d.until != 0 && (idle > backlogPatience || filled && idle > backlogPause) {
-			in.closeHole(id, d)
+			d.until, d.progress = 0, now
 		}
 	}
 }
 
-// IncompleteSince returns the time from which the roll-ups of a group lack telemetry that is still
+func (t *tables) holesOpen() bool {
+	for _, d := range t.deliveries {
+		if d.until != 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// IncompleteSince returns the time from which the counts of a group lack telemetry that is still
 // to come, or the zero time if they are whole. An empty group stands for all.
 func (a *Aggregator) IncompleteSince(g binnacle.Group) time.Time {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	since := a.incompleteLocked(g, a.in.now().UnixNano())
-	if since == never {
+	if since == math.MaxInt64 {
 		return time.Time{}
 	}
 	return time.Unix(0, since)
 }
 
 func (a *Aggregator) incompleteLocked(g binnacle.Group, now int64) int64 {
-	since := int64(never)
+	since := int64(math.MaxInt64)
 	for id, d := range a.deliveries {
 		if (g == "" || g == d.group) && (d.arriving(now) || a.overdue(id, d, now)) {
 			since = min(since, d.position())
 		}
 	}
-	for group, t := range a.rollups.unwritten {
+	if a.in.writer == nil {
+		return since
+	}
+	for group, t := range a.in.writer.heldSince {
 		if g == "" || g == group {
-			since = min(since, t)
+			since = min(since, t*1e6)
 		}
 	}
 	return since

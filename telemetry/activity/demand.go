@@ -75,7 +75,7 @@ func (a *Aggregator) Demand(e Endpoint, nodes []binnacle.NodeID) map[binnacle.No
 		}
 		var newest int64
 		if s := a.senders[id]; s != nil {
-			newest = s.newest().last
+			newest = s.newest
 		}
 		rates[id] = demandOf(d.nodes[id], newest, now.Sub(d.since))
 	}
@@ -115,32 +115,28 @@ func (ds *demands) noteExport(o binnacle.Origin, wall int64) {
 }
 
 // add records n requests or calls of a stream, if its endpoint is measured.
-func (ds *demands) add(s *sender, p *place, n uint64, from, to int64) {
-	if len(ds.endpoints) == 0 || !s.managed || p.signal != tally.Responses && (p.signal != tally.Calls || !rejectsClient(p.status)) {
+func (ds *demands) add(o binnacle.Origin, p *place, n uint64, from, to int64) {
+	if len(ds.endpoints) == 0 || !o.Managed || p.Signal != tally.Responses && (p.Signal != tally.Calls || !rejectsClient(p.Key.Status)) {
 		return
 	}
-	e := Endpoint{s.group, p.method, p.route}
-	if p.signal == tally.Calls {
-		e.Route = p.endpoint
-	}
-	d := ds.endpoints[demandKey(e)]
+	d := ds.endpoints[demandKey(Endpoint{o.Group, p.Key.Method, p.Key.Route})]
 	if d == nil {
 		return
 	}
-	list := d.nodes[s.id]
+	list := d.nodes[o.Node]
 	if len(list) == 0 || list[len(list)-1].to != to {
 		list = slices.DeleteFunc(list, func(a arrivals) bool { return to-a.to > int64(longestDemandWindow) })
 		const most = 128 // far more than the exports of the longest window
 		list = append(list[max(0, len(list)-most):], arrivals{from: from, to: to})
-		d.nodes[s.id] = list
+		d.nodes[o.Node] = list
 	}
 	last := &list[len(list)-1]
 	last.from = min(last.from, from)
-	if p.signal == tally.Calls {
+	if p.Signal == tally.Calls {
 		last.passedOn += n
 		return
 	}
-	if last.all += n; rejectsClient(p.status) {
+	if last.all += n; rejectsClient(p.Key.Status) {
 		last.rejected += n
 	}
 }

@@ -2,8 +2,6 @@ package activity
 
 import (
 	"fmt"
-	"log/slog"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -58,30 +56,6 @@ func TestEndedProcessesLeaveRoomForNewOnes(t *testing.T) {
 			})
 		})
 	}
-}
-
-func TestNodeAtItsLimitIsCountedAgain(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var log testkit.Buffer
-		store := &memRollups{}
-		a := open(t, Options{MaxStreamsPerSender: 5, Rollups: store, Log: slog.New(slog.NewTextHandler(&log, nil))})
-		stop := run(t, a)
-		serveEachRoute(t, a, newFakeNode("n1"))
-		successor := newFakeNode("n1")
-		successor.process = "p2"
-		for range 180 {
-			serveEachRoute(t, a, successor)
-		}
-		stop()
-		wantClusterTotal(t, a, 181*5)
-		// The sweep after three minutes made room. Earlier requests must not show as a burst.
-		if got := store.increase(rollupNames[rollupNode], nil); got < 160*5 || got > 168*5 {
-			t.Errorf("the roll-up has %d requests; want about those of 163 exports", got)
-		}
-		if got := log.String(); !strings.Contains(got, "miss requests") || !strings.Contains(got, "example=n1") {
-			t.Errorf("got the log %q; want a warning about n1", got)
-		}
-	})
 }
 
 func TestSuspendedProcessIsNotCountedTwice(t *testing.T) {
@@ -152,7 +126,7 @@ func TestSuspendedProcessIsNotCountedTwice(t *testing.T) {
 
 func TestStreamsAreFreedByProcessNotByTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := open(t, Options{})
+		a := open(t, Options{Dir: t.TempDir()})
 		stop := run(t, a)
 		old, running := newFakeNode("n1"), newFakeNode("n1")
 		running.process = "p2"
@@ -166,13 +140,8 @@ func TestStreamsAreFreedByProcessNotByTime(t *testing.T) {
 			feed(t, a, managed("n1", "default", 1), running.export(time.Now()))
 		}
 		stop()
-		if a.streams != 5 {
-			t.Errorf("got %d streams; want the 5 of the running process", a.streams)
-		}
-		for _, st := range a.senders["n1"].streams {
-			if st.process.freed != 0 {
-				t.Error("a stream of the ended process was kept")
-			}
+		if a.StreamUsage().Streams != 5 {
+			t.Errorf("got %d streams; want the 5 of the running process", a.StreamUsage().Streams)
 		}
 	})
 }
@@ -215,46 +184,21 @@ func TestLeftOutStreamsAreNotCountedTwice(t *testing.T) {
 
 func TestStreamsOutlastAnOutageOfTheirNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := open(t, Options{})
+		a := open(t, Options{Dir: t.TempDir()})
 		defer run(t, a)()
 		n := newFakeNode("n1")
 		serveEachRoute(t, a, n)
-		testkit.Step(24 * time.Hour)
+		testkit.Step(time.Hour)
 		serveEachRoute(t, a, n)
+		testkit.Step(61 * time.Second) // No spool comes.
 		wantClusterTotal(t, a, 2*5)
-	})
-}
-
-func TestStreamsOfEndedProcessesInACheckpointAreFreed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		o := Options{Dir: t.TempDir()}
-		a := open(t, o)
-		stop := run(t, a)
-		var n *fakeNode
-		for life := range 3 {
-			n = newFakeNode("n1")
-			n.process = fmt.Sprint(life)
-			serveEachRoute(t, a, n)
-		}
-		stop()
-
-		a = open(t, o)
-		stop = run(t, a)
-		for range 180 {
-			serveEachRoute(t, a, n)
-		}
-		stop()
-		wantClusterTotal(t, a, 183*5)
-		if a.streams != 5 {
-			t.Errorf("got %d streams; want the 5 of the running process", a.streams)
-		}
 	})
 }
 
 func TestRestartsAndRevisionsLeaveNothingBehind(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := &memRollups{}
-		a := open(t, Options{Rollups: store})
+		a := open(t, Options{Dir: t.TempDir(), Rollups: store})
 		run(t, a)
 		var first [2]int
 		for life := range 4 {
@@ -267,8 +211,10 @@ func TestRestartsAndRevisionsLeaveNothingBehind(t *testing.T) {
 				testkit.Step(10 * time.Second)
 				feed(t, a, managed("n1", "default", binnacle.Revision(1+life%3)), n.export(time.Now()))
 			}
+			streams := a.StreamUsage().Streams
 			a.mu.Lock()
-			if size := [2]int{a.streams, a.rollups.len()}; life == 0 {
+			// The two counters of each revision stay for an hour.
+			if size := [2]int{streams, len(a.in.writer.series) - 2*min(life, 2)}; life == 0 {
 				first = size
 			} else if size != first {
 				t.Errorf("life %d: got %v streams and roll-ups; want %v", life, size, first)

@@ -29,13 +29,8 @@ func TestRollupsOfAForgottenNodeAreStoredAndFreed(t *testing.T) {
 		}
 		a.mu.Lock()
 		defer a.mu.Unlock()
-		for r := range a.rollups.all() {
-			if r.id.node != "" {
-				t.Errorf("%s is still in memory", r.series.Labels)
-			}
-		}
-		if len(a.rollups.forgotten) != 0 {
-			t.Errorf("still waiting for %v", a.rollups.forgotten)
+		for _, s := range a.in.writer.series {
+			t.Errorf("%s is still in memory", s.Labels)
 		}
 	})
 }

@@ -2,14 +2,16 @@ package activity
 
 import (
 	"context"
-	"fmt"
 	"math"
+	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	vm "github.com/VictoriaMetrics/metrics"
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
@@ -196,6 +198,7 @@ func open(t testing.TB, o Options) *Aggregator {
 	if err != nil {
 		t.Fatalf("Open: %v", err)
 	}
+	t.Cleanup(func() { a.Close() })
 	return a
 }
 
@@ -217,6 +220,22 @@ func run(t testing.TB, a *Aggregator) (stop func()) {
 	}
 	t.Cleanup(stop)
 	return stop
+}
+
+// inBubble is synctest.Test for a test that opens a metrics store.
+func inBubble(t *testing.T, f func(*testing.T)) {
+	vm.NewSet().NewSummary("first") // The first one starts a goroutine without end, which must not be in a bubble.
+	synctest.Test(t, f)
+}
+
+// copyOf returns a copy of dir, as kill -9 would leave it. It must be called in a bubble.
+func copyOf(t testing.TB, dir string) string {
+	synctest.Wait()
+	to := t.TempDir()
+	if err := os.CopyFS(to, os.DirFS(dir)); err != nil {
+		t.Fatal(err)
+	}
+	return to
 }
 
 // memRollups keeps roll-ups in memory, as a store would.
@@ -366,47 +385,11 @@ func total(a *api.Activity) uint64 {
 	return a.RequestsTotal
 }
 
-// cells lends out cells as the metrics store does: one for each point of a series,
-// by its bytes.
-type cells map[string]*wire.Cell
-
-func (c cells) lend(o binnacle.Origin, m *wire.Metrics) {
-	for _, res := range m.Resources {
-		who := fmt.Sprint(o.Managed, o.Node, o.Group)
-		for _, a := range res.Attrs {
-			who += fmt.Sprintf("|%q=%d%q", a.Key, a.Value.Type, a.Value.View())
-		}
-		for _, met := range res.Metrics {
-			for j := range met.Points {
-				key := fmt.Sprintf("%s|%q%q%q%d%d|%x", who, met.Scope, met.Name, met.Unit, met.Type, met.Temporality, []byte(met.Points[j].Key))
-				if c[key] == nil {
-					c[key] = &wire.Cell{}
-				}
-				met.Points[j].Cell = c[key]
-			}
-		}
-	}
-}
-
-// lent are the cells of each aggregator that is fed.
-var lent sync.Map // *Aggregator -> cells
-
-// feed gives a batch to the aggregator as it would come off the wire and by way
-// of the store.
+// feed gives a batch to the aggregator as it would come off the wire. The bytes of the batch are
+// overwritten afterwards, as those of a request are.
 func feed(t testing.TB, a *Aggregator, o binnacle.Origin, md pmetric.Metrics) {
 	t.Helper()
-	mine, _ := lent.LoadOrStore(a, cells{})
-	feedBytes(t, a, o, md, mine.(cells))
-}
-
-// feedBytes feeds with cells, or without any if they are nil. The bytes of the
-// batch are overwritten afterwards, as those of a request are.
-func feedBytes(t testing.TB, a *Aggregator, o binnacle.Origin, md pmetric.Metrics, c cells) {
-	t.Helper()
 	m, body := onWire(t, md)
-	if c != nil {
-		c.lend(o, m)
-	}
 	a.WriteMetrics(t.Context(), o, m)
 	for i := range body {
 		body[i] = 0xff

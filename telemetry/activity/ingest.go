@@ -1,229 +1,134 @@
 package activity
 
 import (
-	"context"
+	"cmp"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
-	"github.com/binnacle-project/binnacle/internal/counts/meaning"
-	"github.com/binnacle-project/binnacle/internal/counts/tally"
-	"github.com/binnacle-project/binnacle/otlp/wire"
+	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
 )
 
-// ingest turns the points of a batch into increases, and adds them to the aggregates and
-// roll-ups. The mutex of the tables guards it.
+// ingest adds the increases of the store to the aggregates. The mutex of the tables guards it.
 type ingest struct {
 	*tables
-	rollups *rollupSet
-
-	placeTargets map[placeID]*target // a cache
-
-	scratch scratch
-	space   space
-	buf     []byte
-	cur     point
-	counts  []uint64
+	writer *writer            // nil unless roll-ups are written
+	places map[placeID]*place // a cache
 
 	wall int64 // now, Unix ns
 	export
+	observed observed
 
-	reported     tally.Report // of the export
-	reportTiming timing
-	noTarget     target
-	observed     observed
-
-	pending []*target   // shared targets with something pending
-	timing  timing      // the timing of the pending increases
-	spare   []*pending  // to use again
-	cluster outcomeSums // work space of flush, as is buckets
-	buckets []bucket
+	space   space
+	inc     increase
+	sums    [binnacle.NumOutcomes]pending // of the export's requests, by outcome
+	cluster outcomeSums
 }
 
-// export describes the resource whose points are being read. Times are in Unix ns.
+// export describes the increases that are being added.
 type export struct {
-	origin   binnacle.Origin
-	sender   *sender
-	dialect  *dialect.Dialect
-	delivery *delivery // nil unless the sender is a gateway
-	process  *process
-	procID   string
-	newest   int64 // newest point time of the resource
-	began    int64 // the process's newest point before this batch
-	previous int64 // see process.previous
-	limit    int64 // see process.limit
+	origin binnacle.Origin
+	sender *sender
+	timing
+	// totals and windows say what they are added to.
+	totals, windows bool
+	gateway         bool   // it has the requests or calls of one
+	shared          []*key // the keys that all its requests have, once they are known
 }
 
-// WriteMetrics aggregates an attributed batch, in which a managed node's
-// service.instance.id is its ID. It reads only duration histograms and the counters of
-// failures, and ignores those of agents and managers.
-func (a *Aggregator) WriteMetrics(ctx context.Context, o binnacle.Origin, m *wire.Metrics) {
-	for i := range m.Resources {
-		rm := &m.Resources[i]
-		if service := meaning.Text(rm.Attrs, "service.name"); service != binnacle.ServiceManager {
-			a.refillOnce(context.WithoutCancel(ctx)) // an increase must know what the store has of it
-			a.mu.Lock()
-			a.in.export, a.in.wall = export{origin: o, dialect: meaning.DialectOf(rm)}, a.now().UnixNano()
-			a.in.resource(rm, service)
-			a.mu.Unlock()
-		}
-	}
+// timing says when some requests were, in Unix ns.
+type timing struct {
+	from, at int64
+	late     bool // they have arrived late
+	spread   bool // they span exports that never came
 }
 
-func (in *ingest) resource(rm *wire.Resource, service string) {
-	attrs := rm.Attrs
-	if service != binnacle.ServiceAgent {
-		in.demands.noteExport(in.origin, in.wall)
+func (in *ingest) begin(x *trafficdb.Increases, s *sender, totals, windows bool) {
+	at, limit := min(x.Time*1e6, in.wall), s.limit()
+	as := timing{from: min(x.From*1e6, at-1), at: at}
+	as.spread = at-as.from > limit
+	as.late = as.spread || in.wall-at > limit || in.deliveries[x.Node].catchingUp(at, in.wall)
+	in.export = export{binnacle.Origin{Managed: x.Managed, Node: x.Node, Group: x.Group, Revision: x.Revision}, s, as, totals, windows, false, in.shared[:0]}
+}
+
+// Count implements trafficdb.Follower.
+func (in *ingest) Count(x *trafficdb.Increases) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.wall = in.now().UnixNano()
+	in.self.addPoints(x.Points)
+	s := in.senderOf(x.Node, x.Managed)
+	// The totals of an older version have what its senders had served.
+	if in.begin(x, s, true, false); x.Start*1e6 >= in.upgraded {
+		in.addAll(x.Undated, func(_ *place, inc *increase) { in.self.gapRequests.Add(int(inc.count)) })
 	}
-	points, at, found := in.survey(rm)
-	if service == binnacle.ServiceAgent || !found {
-		if in.origin.Managed && at != 0 {
-			in.deliver(in.origin.Node, at, minLimit)
-			if service != binnacle.ServiceAgent { // a gateway without traffic
-				in.publish(in.origin.Node, at-minLimit, at, minLimit)
-			}
+	in.totals, in.windows = in.at > s.totaled, true
+	for shape := range x.Shapes {
+		in.touch(in.placeOf(shape))
+	}
+	in.addAll(x.List, in.passOn)
+	if in.gateway && !dialect.IsProxy(x.Group) {
+		in.chart.record(&in.cluster, in.from, in.at, in.wall/second)
+	}
+	in.writer.feed(&in.export)
+	if since := cmp.Or(x.Previous*1e6, in.from); in.gateway || s.managed {
+		if in.observed.FailedCalls = x.Suspects; x.Waits || len(x.Undated) > 0 || in.late && len(x.List) > 0 {
+			since = 0
 		}
-		return
-	}
-	s := in.senderOf(attrs, service)
-	if len(s.streams) == 0 { // spares the map its growth
-		s.streams = make(map[uint64]*stream, min(points, 256))
+		in.publish(in.origin, since, in.at, s.limit())
 	}
 	in.observed.reset()
-	in.sender, in.procID = s, service+"\x00"+meaning.Text(attrs, binnacle.AttrProcess)
-	if in.process = s.processes[in.procID]; in.process == nil {
-		in.process = &process{}
-		s.processes[in.procID] = in.process
+	s.exported(x.Previous*1e6, in.at)
+}
+
+// passOn gives a new increase to those who need more than the aggregates.
+func (in *ingest) passOn(p *place, inc *increase) {
+	in.observe(p, inc)
+	if in.writer.add(&in.export, p, inc); p.explains() {
+		return
 	}
-	in.began, in.limit = in.process.last, in.process.limit(s.managed)
-	if s.isGateway() && at != 0 {
-		in.delivery = in.deliver(s.id, at, in.limit)
+	if in.spread {
+		in.self.gapRequests.Add(int(inc.count))
+	} else {
+		in.demands.add(in.origin, p, inc.count, in.from, in.at)
 	}
-	if !in.delivery.inHole(at) {
-		s.revision = in.origin.Revision
-	}
-	in.previous = in.process.previous(at, in.delivery)
-	if in.began != 0 && in.wall-in.began < in.limit {
-		s.follow(in.process, in.wall, in.rollups.written)
-	}
-	for i := range rm.Metrics {
-		m := &rm.Metrics[i]
-		if how, ok := meaning.Of(m.Name, m.Unit); ok {
-			in.metric(how.By(m.Scope), m)
-		}
-	}
-	in.productHistograms(rm)
-	if s.managed && in.newest > in.began && points < len(s.streams) {
-		in.feedUnchanged()
-	}
-	in.finish()
-	if s.isGateway() && at != 0 {
-		in.publish(s.id, in.previous, at, in.limit)
-	}
-	in.process.sent = in.process.sent.With(tally.Responses)
-	if in.newest != 0 {
-		in.process.exported(in.newest)
+	if in.late {
+		in.self.late.Add(int(inc.count))
 	}
 }
 
-// finish records what the points of an export have left pending.
-func (in *ingest) finish() {
+// recount adds increases that the saved totals lack.
+func (in *ingest) recount(x *trafficdb.Increases) {
+	in.begin(x, in.senderOf(x.Node, x.Managed), true, false)
+	in.addAll(x.List, func(*place, *increase) {})
+	s := in.sender
+	if at := time.UnixMilli(x.Time).UTC(); at.After(s.LastSeen) {
+		s.Gateway, s.Group, s.LastSeen, s.Service = in.gateway, x.Group, at, cmp.Or(s.Service, x.Labels.Get(binnacle.LabelJob))
+	}
+	if in.gateway {
+		wall := in.wall
+		in.wall = in.at
+		in.deliver(in.origin, in.at, s.limit())
+		in.wall = wall
+	}
+}
+
+// recall adds increases from before the start to the windows.
+func (in *ingest) recall(x *trafficdb.Increases) {
+	in.begin(x, cmp.Or(in.senders[x.Node], forgotten), false, true)
+	in.addAll(x.List, func(p *place, inc *increase) { in.writer.recall(&in.export, p, inc) })
+}
+
+// forgotten stands for a node that has no aggregates of its own any more.
+var forgotten = new(sender)
+
+// addAll adds the increases of an export to their aggregates, and calls f with each.
+func (in *ingest) addAll(list []trafficdb.Increase, f func(*place, *increase)) {
+	for i := range list {
+		p := in.placeOf(list[i].Shape)
+		p.convert(&list[i], &in.inc)
+		in.add(p, &in.inc)
+		f(p, &in.inc)
+	}
 	in.flush()
-	in.explain()
-	in.space.sealOpened(in.wall / second)
-}
-
-// survey counts the points that are read, and reports whether there is a metric to read. at is the
-// time of the export, or 0 if it has no points.
-func (in *ingest) survey(rm *wire.Resource) (n int, at int64, found bool) {
-	for i := range rm.Metrics {
-		m := &rm.Metrics[i]
-		_, read := meaning.Of(m.Name, m.Unit)
-		read = read || in.ofProduct(m)
-		if len(m.Points) > 0 && (at == 0 || read && n == 0) {
-			in.times(0, m.Points[0].Time)
-			at = in.cur.t
-		}
-		if read {
-			n, found = n+len(m.Points), true
-		}
-	}
-	return n, at, found
-}
-
-// unchangedFor is how long a node may leave out a point that has not changed.
-const unchangedFor = int64(5 * time.Minute)
-
-// feedUnchanged keeps the aggregates and roll-ups of the streams that an export has left out.
-func (in *ingest) feedUnchanged() {
-	in.cur.t = in.newest
-	for _, st := range in.sender.streams {
-		if age := in.newest - st.t; st.process == in.process && st.place != nil && age >= second && age < unchangedFor {
-			if st.target == nil || st.revision != in.origin.Revision {
-				in.setTargets(st)
-			}
-			in.markFed(st)
-		}
-	}
-}
-
-// senderOf finds or makes the sender of a resource.
-func (in *ingest) senderOf(attrs wire.Attrs, service string) *sender {
-	o := &in.origin
-	id := o.Node
-	if !o.Managed {
-		id = binnacle.NodeID(meaning.Text(attrs, "service.instance.id"))
-		if id == "" {
-			id = binnacle.NodeID(service + "@" + o.Peer.String())
-		}
-	}
-	s := in.senders[id]
-	if s == nil || s.managed != o.Managed {
-		if s != nil { // it has enrolled; drop what it sent while unmanaged
-			in.streams -= len(s.streams)
-		}
-		s = &sender{id: id, managed: o.Managed, processes: map[string]*process{}, streams: map[uint64]*stream{}}
-		in.senders[id] = s
-	}
-	in.assignRole(s, service)
-	s.info.LastSeen = time.Unix(0, in.wall).UTC()
-	if !s.managed {
-		s.info.ID, s.info.Service, s.info.Version = id, service, meaning.Text(attrs, "service.version")
-		if o.Peer.IsValid() {
-			s.info.Peer = o.Peer.String()
-		}
-	}
-	return s
-}
-
-// metric processes the points of one histogram or counter.
-func (in *ingest) metric(how meaning.Metric, m *wire.Metric) {
-	if how.Signal > tally.Calls {
-		in.counter(how, m)
-		return
-	}
-	read, advance := in.readExplicit, in.advance
-	switch m.Type {
-	case wire.Histogram:
-	case wire.Exponential:
-		read, advance = in.readExponential, in.advanceExponential
-	default:
-		in.self.malformed.Inc()
-		return
-	}
-	in.self.points.Add(len(m.Points))
-	for i := range m.Points {
-		dp := &m.Points[i]
-		st := in.known(dp)
-		switch {
-		case dp.NoValue:
-			in.self.points.Dec()
-		case st != nil && m.Temporality != wire.Delta && !in.delivery.inHole(st.t) && advance(how, st, dp):
-		case read(how, dp):
-			in.point(how, m, dp, st)
-		default:
-			in.self.points.Dec()
-			in.self.malformed.Inc()
-		}
-	}
 }

@@ -15,7 +15,7 @@ import (
 // window may hold more requests than its total.
 func FuzzWriteMetrics(f *testing.F) {
 	var enc pmetric.ProtoMarshaler
-	now := time.Unix(1_800_000_000, 0)
+	now := time.Now()
 	for _, form := range []string{"exp", "explicit", "krakend", "delta"} {
 		n := newFakeNode("n1")
 		n.form = form
@@ -82,7 +82,7 @@ func TestPortOfKrakend(t *testing.T) {
 	attrs := got.Resources[0].Metrics[0].Points[0].Key
 	how, _ := meaning.Of("http.client.request.duration", "s")
 	for scope, want := range map[string]int{"io.krakend.krakend-otel": 0, "io.opentelemetry.http": 80} {
-		if got := placeOf(how.By(scope), attrs).port; got != want {
+		if _, got := how.By(scope).Host(attrs); got != want {
 			t.Errorf("port of a backend by %s: got %d; want %d", scope, got, want)
 		}
 	}
@@ -130,11 +130,11 @@ func TestProcessLimit(t *testing.T) {
 		{"an export after a swap", []int64{10, 20, 20, 30}, true, 30},
 		{"once an hour", []int64{3600, 7200, 10800, 14400}, false, 900},
 	} {
-		var p process
+		p := sender{managed: tc.managed}
 		for _, at := range tc.exports {
-			p.exported(at * sec)
+			p.exported(p.newest, at*sec)
 		}
-		if got := p.limit(tc.managed) / sec; got != tc.want {
+		if got := p.limit() / sec; got != tc.want {
 			t.Errorf("%s: got %d s; want %d", tc.name, got, tc.want)
 		}
 	}

@@ -22,13 +22,15 @@ import (
 // roll-ups, and over the raw series by each form's own query.
 func TestMixedSendersAddUp(t *testing.T) {
 	for _, form := range []string{metrics.Native, metrics.Classic, metrics.Both} {
-		t.Run(form, func(t *testing.T) { mixedSenders(t, form) })
+		for _, history := range []time.Duration{0, history} {
+			t.Run(fmt.Sprint(form, history), func(t *testing.T) { inBubble(t, func(t *testing.T) { mixedSenders(t, form, history) }) })
+		}
 	}
 }
 
-func mixedSenders(t *testing.T, form string) {
+func mixedSenders(t *testing.T, form string, history time.Duration) {
 	log := testkit.Log(t)
-	store, err := metrics.Open(metrics.Options{Dir: t.TempDir(), Histograms: form, Log: log})
+	store, err := metrics.Open(metrics.Options{Dir: t.TempDir(), Histograms: form, History: history, Log: log})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -38,10 +40,8 @@ func mixedSenders(t *testing.T, form string) {
 		}
 	})
 	a := open(t, Options{Dir: t.TempDir(), Rollups: OnStore(store, log)})
-	a.refillOnce(t.Context())
-	begin := time.Now().Add(-5 * time.Minute).Truncate(rollupStep)
+	begin := time.Now()
 	now := begin
-	a.in.now = func() time.Time { return now }
 	type done struct {
 		requests, errors, calls int
 		seconds                 float64
@@ -58,7 +58,7 @@ func mixedSenders(t *testing.T, form string) {
 	}
 	const rounds = 24
 	for round := range rounds {
-		now = now.Add(10 * time.Second)
+		now = <-time.After(10 * time.Second)
 		for i, n := range nodes {
 			if round == 8+i { // each restarts once, as another process
 				n.start, n.streams, n.process = now.Add(-5*time.Second), nil, "p2"
@@ -96,11 +96,11 @@ func mixedSenders(t *testing.T, form string) {
 				t.Fatalf("WriteMetrics: %d %s %v", rejected, message, err)
 			}
 		}
-		a.tick(now, writes{all: true}, nil)
+		a.tick(now, false)
 	}
 
-	now = now.Add(20 * time.Second) // by then all is shown
-	a.tick(now, writes{all: true}, nil)
+	now = <-time.After(20 * time.Second) // by then all is shown
+	a.tick(now, false)
 
 	for id, want := range by {
 		got := a.Nodes(time.Hour)[binnacle.NodeID(id)]
@@ -111,7 +111,7 @@ func mixedSenders(t *testing.T, form string) {
 	ask := func(expr string, want float64) {
 		t.Helper()
 		got, err := store.Query(t.Context(), expr, now)
-		if err != nil || len(got) != 1 || math.Abs(got[0].F-want) > 1e-9*want {
+		if err != nil || len(got) != 1 || math.Abs(got[0].F-want) > 1e-5 { // Each point's sum is rounded to a microsecond.
 			t.Errorf("%s: got %v, %v; want %g", expr, got, err, want)
 		}
 	}

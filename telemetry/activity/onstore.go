@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
-	"time"
 
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/histogram"
@@ -14,12 +13,20 @@ import (
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/telemetry/metrics"
 )
 
-// OnStore keeps roll-ups in the metrics store, as native histograms. log may
-// be nil.
+// OnStore keeps roll-ups in the metrics store, as native histograms. A store with a history computes
+// them itself, and takes none. log may be nil.
 func OnStore(s *metrics.Store, log *slog.Logger) Rollups {
+	o := newOnStore(s, log)
+	o.computed = s.Traffic() != nil
+	return o
+}
+
+// newOnStore returns the roll-ups that are series of the TSDB.
+func newOnStore(s *metrics.Store, log *slog.Logger) *onStore {
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
 	}
@@ -50,11 +57,15 @@ var rollupHelp = [numRollups]string{
 }
 
 type onStore struct {
-	s   *metrics.Store
-	log *slog.Logger
+	s        *metrics.Store
+	log      *slog.Logger
+	computed bool
 }
 
 func (o *onStore) Append(samples []RollupSample) error {
+	if o.computed {
+		return nil
+	}
 	b := o.s.Batch()
 	skipped := 0
 	var first error
@@ -88,8 +99,6 @@ func (o *onStore) Append(samples []RollupSample) error {
 	return nil
 }
 
-func (o *onStore) SetWatermark(at time.Time, metrics ...string) { o.s.SetWatermark(at, metrics...) }
-
 // staleMarker ends a series: queries give nothing from there on. The store never changes one, so all series share it.
 //
 // Source: Prometheus, model/value.
@@ -101,6 +110,9 @@ func (o *onStore) Select(ctx context.Context, metric string, from, to int64, f f
 		return fmt.Errorf("read roll-up %s: %w", metric, err)
 	}
 	defer q.Close()
+	if !o.computed {
+		ctx = tally.WithoutStore(ctx)
+	}
 	set := q.Select(ctx, false, &storage.SelectHints{Start: from, End: to}, labels.MustNewMatcher(labels.MatchEqual, model.MetricNameLabel, metric))
 	var it chunkenc.Iterator
 	var h *histogram.Histogram
@@ -113,6 +125,10 @@ func (o *onStore) Select(ctx context.Context, metric string, from, to int64, f f
 			switch vt {
 			case chunkenc.ValHistogram:
 				t, h = it.AtHistogram(h)
+			case chunkenc.ValFloatHistogram:
+				var fractions *histogram.FloatHistogram
+				t, fractions = it.AtFloatHistogram(nil)
+				h = rounded(fractions)
 			case chunkenc.ValFloat:
 				var n float64
 				if t, n = it.At(); !(n >= 0) {
@@ -137,4 +153,17 @@ func (o *onStore) Select(ctx context.Context, metric string, from, to int64, f f
 		return fmt.Errorf("read roll-up %s: %w", metric, err)
 	}
 	return nil
+}
+
+// rounded returns h with whole requests in its buckets.
+func rounded(h *histogram.FloatHistogram) *histogram.Histogram {
+	whole := &histogram.Histogram{Schema: h.Schema, Sum: h.Sum, ZeroCount: uint64(math.Round(h.ZeroCount)), PositiveSpans: h.PositiveSpans}
+	seen, last := h.ZeroCount, int64(0)
+	whole.Count = whole.ZeroCount
+	for _, n := range h.PositiveBuckets {
+		seen += n
+		due := uint64(math.Round(seen)) - whole.Count
+		whole.PositiveBuckets, whole.Count, last = append(whole.PositiveBuckets, int64(due)-last), whole.Count+due, int64(due)
+	}
+	return whole
 }

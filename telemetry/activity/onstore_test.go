@@ -10,7 +10,9 @@ import (
 
 // TestOnStore writes through the real store and asks PromQL, as gates and
 // dashboards do.
-func TestOnStore(t *testing.T) {
+func TestOnStore(t *testing.T) { inBubble(t, testOnStore) }
+
+func testOnStore(t *testing.T) {
 	log := testkit.Log(t)
 	store, err := metrics.Open(metrics.Options{Dir: t.TempDir(), Log: log})
 	if err != nil {
@@ -23,14 +25,12 @@ func TestOnStore(t *testing.T) {
 	})
 	dir := t.TempDir()
 	a := open(t, Options{Dir: dir, Rollups: OnStore(store, log)})
-	a.refillOnce(t.Context())
-	now := time.Now().Add(-3 * time.Minute).Truncate(rollupStep)
-	a.in.now = func() time.Time { return now }
+	now := time.Now()
 	n1, n2 := newFakeNode("n1"), newFakeNode("n2")
 	n2.form = "krakend"
 	n1.start, n2.start = now, now
 	for range 12 {
-		now = now.Add(10 * time.Second)
+		now = <-time.After(10 * time.Second)
 		n1.serve("/a", 200, 50, 0.010)
 		n2.serve("/a", 200, 30, 0.120)
 		n2.serve("/a", 500, 3, 0.120)
@@ -38,10 +38,10 @@ func TestOnStore(t *testing.T) {
 		for _, n := range []*fakeNode{n1, n2} {
 			feed(t, a, managed(n.id, "default", 1), n.export(now))
 		}
-		a.tick(now, writes{all: true, news: true, checkpoint: true}, nil)
+		a.tick(now, false)
 	}
-	now = now.Add(20 * time.Second) // by then all is shown
-	a.tick(now, writes{all: true, news: true, checkpoint: true}, nil)
+	now = <-time.After(20 * time.Second) // by then all is shown
+	a.tick(now, false)
 	for _, tc := range []struct {
 		expr string
 		want float64
@@ -71,11 +71,8 @@ func TestOnStore(t *testing.T) {
 	}
 
 	// A new life reads its windows back.
+	a.Close()
 	b := open(t, Options{Dir: dir, Rollups: OnStore(store, log)})
-	b.started = now
-	if err := b.refill(t.Context()); err != nil {
-		t.Fatalf("refill: %v", err)
-	}
 	k := b.keys.get(keyID{kind: kindNode, node: "n2"})
 	if k == nil {
 		t.Fatal("refill: node n2 is not there")

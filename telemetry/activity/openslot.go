@@ -23,7 +23,6 @@ func (s *openSlot) add(o binnacle.Outcome, inc *increase) {
 // space is scratch memory for writes.
 type space struct {
 	sum    dense
-	dealer dealer // used by flow.flush
 	packed []byte // what is entered
 	merged []byte // used by ring.put
 

@@ -20,6 +20,7 @@ func withCounter(md pmetric.Metrics, n *fakeNode, name string, why reason.Reason
 	m := md.ResourceMetrics().At(0).ScopeMetrics().At(0).Metrics().AppendEmpty()
 	m.SetName(name)
 	m.SetEmptySum().SetAggregationTemporality(pmetric.AggregationTemporalityCumulative)
+	m.Sum().SetIsMonotonic(true)
 	dp := m.Sum().DataPoints().AppendEmpty()
 	times(dp, n.start, time.Now())
 	dp.SetIntValue(value)

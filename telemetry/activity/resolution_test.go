@@ -90,7 +90,7 @@ func TestRollupsAreAsGoodAsTheirSenders(t *testing.T) {
 					if truth > upper[len(upper)-1] {
 						continue
 					}
-					got, _ := promql.HistogramQuantile(q, c.native(&c).ToFloat(nil), "", posrange.PositionRange{})
+					got, _ := promql.HistogramQuantile(q, c.native().ToFloat(nil), "", posrange.PositionRange{})
 					off := func(x float64) float64 { return math.Abs(math.Log(x / truth)) }
 					mean[i].classic += off(interpolated(q, upper, counts, false))
 					mean[i].finest += off(finest[i])
@@ -128,11 +128,11 @@ func TestCoarserKeepsCounts(t *testing.T) {
 			if count += inc.count; c.count != count {
 				t.Fatalf("got %d; want %d", c.count, count)
 			}
-			h := c.native(&c)
+			h := c.native()
 			if err := h.Validate(); err != nil {
 				t.Fatal(err)
 			}
-			if h.ToFloat(nil).DetectReset(before.native(before).ToFloat(nil)) {
+			if h.ToFloat(nil).DetectReset(before.native().ToFloat(nil)) {
 				t.Fatalf("an increase by %d is a reset", inc.count)
 			}
 			if !c.covers(before) {
@@ -158,7 +158,9 @@ func TestCoarserKeepsCounts(t *testing.T) {
 // TestSeriesGetsCoarser has a sender of explicit buckets join one of exponential
 // ones in a group, with a restart in between: the group's series is coarser from
 // there on, and no query sees a reset.
-func TestSeriesGetsCoarser(t *testing.T) {
+func TestSeriesGetsCoarser(t *testing.T) { inBubble(t, testSeriesGetsCoarser) }
+
+func testSeriesGetsCoarser(t *testing.T) {
 	store, err := metrics.Open(metrics.Options{Dir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)
@@ -168,20 +170,18 @@ func TestSeriesGetsCoarser(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	now := time.Now().Add(-5 * time.Minute).Truncate(rollupStep)
+	now := time.Now()
 	dir := t.TempDir()
 	start := func() *Aggregator {
 		a := open(t, Options{Dir: dir, Rollups: OnStore(store, nil)})
-		a.started = now
-		a.in.now = func() time.Time { return now }
 		return a
 	}
 	a := start()
 	fine, coarse := newFakeNode("fine"), newFakeNode("coarse")
-	fine.start, coarse.start, coarse.form = now, now, "explicit"
+	fine.start, coarse.start, coarse.form = now, now.Add(time.Minute), "explicit"
 	sent := 0
 	for round := range 18 {
-		now = now.Add(10 * time.Second)
+		now = <-time.After(10 * time.Second)
 		nodes := []*fakeNode{fine}
 		if round >= 6 {
 			nodes = append(nodes, coarse)
@@ -193,17 +193,14 @@ func TestSeriesGetsCoarser(t *testing.T) {
 			}
 			feed(t, a, managed(n.id, "default", 1), n.export(now))
 		}
-		b := a.tick(now, writes{all: true, news: true, checkpoint: true}, nil)
-		if round == 12 {
-			if err := a.save(b); err != nil {
-				t.Fatal(err)
-			}
+		if a.tick(now, round == 12); round == 12 {
+			a.save()
+			a.Close()
 			a = start()
-			a.refillOnce(t.Context())
 		}
 	}
-	now = now.Add(20 * time.Second) // by then all is shown
-	a.tick(now, writes{all: true}, nil)
+	now = <-time.After(20 * time.Second) // by then all is shown
+	a.tick(now, false)
 	ask := func(expr string, want float64) {
 		t.Helper()
 		got, err := store.Query(t.Context(), expr, now)
@@ -225,3 +222,6 @@ func TestSeriesGetsCoarser(t *testing.T) {
 		}
 	}
 }
+
+// covers reports whether c is at least o in each bucket.
+func (c *cumulative) covers(o *cumulative) bool { return o.since(c).count == 0 }

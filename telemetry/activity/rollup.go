@@ -1,17 +1,15 @@
 package activity
 
 import (
-	"cmp"
-	"math"
 	"slices"
 	"strconv"
 
-	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
 )
 
 // rollupKind numbers the roll-up metrics; the numbers are in the checkpoint:
@@ -57,11 +55,29 @@ var rollupNames = [numRollups]string{
 func (kd rollupKind) counter() bool { return kd >= rollupEndpointIrregular }
 
 // wide reports whether a counter has a series for each node and endpoint or backend. These have
-// no revision, and are written at the tick after an increase, because incidents wait for them.
+// no revision.
 func (kd rollupKind) wide() bool { return kd >= rollupFailedRequests }
 
-// labelLate numbers the lane of a series.
-const labelLate = "late"
+func (kd rollupKind) in(kinds ...rollupKind) bool { return slices.Contains(kinds, kd) }
+
+// even reports whether a kind rises as its requests came, and not with each export.
+func (kd rollupKind) even() bool {
+	return kd == rollupGroup || kd == rollupBackend || kd >= rollupNodeEven && !kd.counter()
+}
+
+// numerous reports whether the idle series of a kind are written only once a minute.
+func (kd rollupKind) numerous() bool {
+	return kd.in(rollupEndpoint, rollupEndpointEven, rollupNodeBackend)
+}
+
+// stamp returns how many ms after its tick a sample stands. A window excludes a sample at its very
+// start, so a rate would have to extrapolate there.
+func (kd rollupKind) stamp() int64 {
+	if kd.even() {
+		return 1
+	}
+	return 0
+}
 
 // rollupID names one roll-up series. Only the fields of its kind are set.
 type rollupID struct {
@@ -81,7 +97,7 @@ type rollupID struct {
 	reason         reason.Reason
 	status         int32
 	derived, empty bool
-	late           uint8 // the lane, from 1 on
+	late           uint8 // from 1 on; see writer
 }
 
 // labels returns the series' labels, without those that are empty. b is scratch memory.
@@ -99,7 +115,7 @@ func (id rollupID) labels(b *labels.ScratchBuilder) labels.Labels {
 	add(tally.LabelRoute, id.route)
 	add(binnacle.LabelInstance, string(id.node))
 	if id.late != 0 {
-		add(labelLate, strconv.Itoa(int(id.late)))
+		add(tally.LabelLate, strconv.Itoa(int(id.late)))
 	}
 	if !id.kind.counter() {
 		add(binnacle.LabelOutcome, id.outcome.String())
@@ -125,204 +141,73 @@ func (id rollupID) labels(b *labels.ScratchBuilder) labels.Labels {
 	return b.Labels()
 }
 
-// rollupIDOf reads labels back; ok is false for labels that are no roll-up's.
-func rollupIDOf(kd rollupKind, l labels.Labels) (id rollupID, ok bool) {
-	id.kind = kd
-	ok = true
-	number := func(s string, most int) int {
-		n, err := strconv.Atoi(s)
-		ok = ok && err == nil && n >= 0 && n <= most
-		return n
+// every returns the time between two samples outside a bake, in ms.
+func (id rollupID) every() int64 {
+	if id.late == 0 && id.kind.even() && id.node == "" {
+		return tickMillis
 	}
-	l.Range(func(l labels.Label) {
-		switch l.Name {
-		case "__name__":
-		case binnacle.LabelGroup:
-			id.group = binnacle.Group(l.Value)
-		case binnacle.LabelRevision:
-			n, err := strconv.ParseUint(l.Value, 10, 64)
-			id.revision, id.managed = binnacle.Revision(n), true
-			ok = ok && err == nil
-		case binnacle.LabelOutcome:
-			found := false
-			for o := range binnacle.NumOutcomes {
-				if o.String() == l.Value {
-					id.outcome, found = o, true
-				}
-			}
-			ok = ok && found
-		case binnacle.LabelInstance:
-			id.node = binnacle.NodeID(l.Value)
-		case tally.LabelMethod:
-			id.method = l.Value
-		case tally.LabelRoute:
-			id.route = l.Value
-		case tally.LabelAddress:
-			id.address = l.Value
-		case tally.LabelPort:
-			id.port = number(l.Value, math.MaxUint16)
-		case tally.LabelStatus:
-			id.status = int32(number(l.Value, 999))
-		case labelLate:
-			id.late = uint8(number(l.Value, numLanes))
-		case reason.Label:
-			id.reason = reason.Reason(l.Value)
-		case tally.LabelDerived:
-			id.derived = true
-		case tally.LabelEmpty:
-			id.empty = true
-		default:
-			ok = false
-		}
-	})
-	return id, ok
+	return stepMillis
 }
 
-// rollup is one roll-up series. The aggregator's mutex guards it.
-//
-// A series is written at each tick while it has senders. With a single sender it is
-// written no more often than that exports; see rest. A pair is written only after an
-// increase, and once a minute, and so is an endpoint that has been idle for a minute. After a pause, the old value is repeated just before
-// an increase, so that any covering range sees all of it. For a new series that
-// value is zero.
-type rollup struct {
-	cum  cumulative
-	fed  int64 // Unix ns, when a stream last fed the series, changed or not
-	life int64 // ns; the series ends after this long without points
-	flow *flow // nil unless the series is smoothed, or of a lane
-	// owed counts the requests that the store had beyond the checkpoint, after a crash. The
-	// streams report them again, and they must not count twice.
-	owed uint64
-	// repeated counts those that wait in the flow; see dropRepeated.
-	repeated uint64
-	rose     int64 // the tick of the newest increase, Unix ms
-	// last is the newest stored value, and sending the one being written; nil means
-	// zero or none. The store holds the same objects.
-	last, sending *histogram.Histogram
-	// wrote is the time of the newest sample in the store, Unix ms; 0 is none.
-	wrote int64
-	news  bool // what is being written has an increase
-	dirty bool // there has been an increase since
-	ended bool // the newest sample is a stale marker
-	// dropped says that it has left the index, so a target must look it up again.
-	dropped bool
-	// withNode has an idle pair written at this tick, as its node's series is. Charts
-	// divide one by the other, so their samples must match where they are irregular:
-	// after the node has left the pair's revision, and when the manager stops.
-	withNode bool
-
-	id       rollupID
-	series   RollupSeries
-	sameHash *rollup // see rollupIndex
-}
-
-func (r *rollup) add(inc *increase) {
-	if !r.dirty {
-		if r.last == nil && r.sending == nil && r.cum.count > 0 { // it has ended, or is from before the manager's restart
-			r.last = r.cum.native(&r.cum)
-		}
-		r.dirty = true
-	}
-	r.cum.add(inc)
-}
-
-// keepAlive is how often an idle series is written, in ms. PromQL looks
-// back five minutes.
-const keepAlive = 60_000
-
-// rest returns how many milliseconds a series may pause after a sample, with ticks
-// step apart. A series with one sender cannot change until its next export.
-func (r *rollup) rest(step int64) int64 {
-	if r.id.kind.wide() {
-		return rollupStep.Milliseconds()
-	}
-	if r.id.kind != rollupNode && r.id.kind != rollupNodeBackend || step < rollupStep.Milliseconds() {
-		return step
-	}
-	// life is three intervals; one that is a little longer than a step is a step.
-	steps := (r.life/3/1e6 + step*3/4 - 1) / step
-	return min(max(steps, 1)*step, keepAlive)
-}
-
-// next returns the samples to write at the tick at, in Unix ms, or none if the
-// series is not due. prev is the previous tick. news forces any increase to be
-// written.
-func (r *rollup) next(prev, at int64, news bool, out []RollupSample) []RollupSample {
-	rest := r.rest(at - prev)
-	early := rest > at-prev && at-r.wrote < rest
-	if r.dirty {
-		if early && !news && !r.id.kind.wide() {
-			return out
-		}
-		r.rose = at
-		now := r.sample(at)
-		if r.wrote < prev && (r.ended || r.wrote < at-rest) {
-			out = append(out, RollupSample{Series: &r.series, T: prev, Histogram: r.before()})
-		}
-		return append(out, now)
-	}
+// lead returns how long a series is flat before it rises, in ms. Up to that window, the rates of
+// series that begin and end add up to the rate of their sum.
+func (id rollupID) lead() int64 {
 	switch {
-	case r.ended || r.wrote == 0:
-		return out
-	case at-r.fed/1e6 > r.life/1e6:
-		return append(out, RollupSample{Series: &r.series, T: at})
-	case early, r.idle(at) && at-r.wrote < keepAlive:
-		return out
+	case id.kind == rollupGroup, id.kind == rollupBackend:
+		return keepAlive
+	case id.kind.even():
+		return stepMillis
 	}
-	return append(out, r.sample(at))
+	return 0
 }
 
-// idle reports whether a series without an increase is written only once a minute.
-func (r *rollup) idle(at int64) bool {
-	return r.id.kind == rollupNodeBackend && !r.withNode || r.id.kind == rollupEndpoint && at-r.rose > keepAlive
+// counts reports whether a kind adds up what m means.
+func (kd rollupKind) counts(m *trafficdb.Meaning) bool {
+	switch k := &m.Key; kd {
+	case rollupGroup, rollupEndpoint, rollupEndpointEven:
+		return m.Signal == tally.Responses
+	case rollupNode, rollupNodeEven:
+		return m.Signal == tally.Responses || m.Signal == tally.ServiceResponses
+	case rollupBackend, rollupNodeBackend, rollupNodeBackendEven:
+		return m.Signal == tally.Calls && k.Backend != ""
+	case rollupErrorStatuses:
+		return m.Signal == tally.Calls && k.Outcome != binnacle.OK && (k.Status == 0 || k.Status >= 400)
+	case rollupFailedCalls:
+		return m.Signal == tally.ExplainedCalls
+	}
+	return m.Signal == tally.ExplainedResponses && (kd != rollupFailedRequests || m.Key.Reason != "")
 }
 
-// sample is the value as of the tick at.
-func (r *rollup) sample(at int64) RollupSample { return r.sampleOf(&r.cum, at) }
-
-// sampleOf returns c as the sample at a time. Most samples of a thin series repeat the one before, and
-// share its memory: a tick that makes up for a pause writes dozens of each series.
-func (r *rollup) sampleOf(c *cumulative, at int64) RollupSample {
-	if r.sending = cmp.Or(r.sending, r.last); r.sending == nil || r.sending.Count != c.count || r.sending.Sum != c.sum {
-		r.sending = c.native(&r.cum)
+// ofSender returns the fields of a series that follow from its sender.
+func (kd rollupKind) ofSender(o binnacle.Origin) rollupID {
+	id := rollupID{group: o.Group}
+	if !kd.in(rollupGroup, rollupEndpoint, rollupEndpointEven, rollupBackend, rollupEndpointIrregular) {
+		id.node = o.Node
 	}
-	return RollupSample{Series: &r.series, T: at, Histogram: r.sending}
+	if o.Managed && !kd.wide() && !kd.in(rollupNodeEven, rollupNodeBackendEven) {
+		id.managed, id.revision = true, o.Revision
+	}
+	return id
 }
 
-// before repeats the newest stored value, in the layout of the one being written.
-func (r *rollup) before() *histogram.Histogram {
-	if h := r.sending; r.last == nil {
-		return &histogram.Histogram{Schema: h.Schema, PositiveSpans: h.PositiveSpans, PositiveBuckets: slices.Clip(noCounts[:len(h.PositiveBuckets)])}
+// idOf returns the series of a sender's requests or calls.
+func (kd rollupKind) idOf(o binnacle.Origin, k *tally.Key) rollupID {
+	id := kd.ofSender(o)
+	if id.kind = kd; kd.in(rollupEndpoint, rollupEndpointEven, rollupEndpointIrregular, rollupFailedRequests) {
+		id.method, id.route = k.Method, k.Route
 	}
-	c, _ := fromNative(r.last)
-	return c.native(&r.cum)
-}
-
-// noCounts are the buckets of all empty samples. Nothing writes to them.
-var noCounts [numIndexes]int64
-
-// sent records that the samples from next are being written. Call stored or refused
-// afterwards.
-func (r *rollup) sent() { r.news, r.dirty = r.dirty, false }
-
-// stored records a successful write. stale means that its last sample was a stale
-// marker.
-func (r *rollup) stored(at int64, stale bool) {
-	if r.wrote, r.ended = at, stale; !stale {
-		r.last = r.sending
-	} else if !r.dirty {
-		r.last = nil // add makes it again
+	if k.Backend != "" && (kd.wide() || kd.in(rollupBackend, rollupNodeBackend, rollupNodeBackendEven)) {
+		id.address, id.port = k.Backend.Split()
 	}
-	r.sending = nil
-	if r.flow != nil {
-		r.flow.stored(stale)
+	if !kd.counter() {
+		id.outcome = k.Outcome
+		return id
 	}
-}
-
-// refused records a failed write, which the next tick retries.
-func (r *rollup) refused() {
-	r.dirty, r.sending = r.dirty || r.news, nil
-	if r.flow != nil {
-		r.flow.refused()
+	if kd != rollupFailedCalls {
+		id.status = int32(k.Status)
 	}
+	if kd != rollupErrorStatuses {
+		id.reason, id.derived, id.empty = k.Reason, k.Derived, k.Empty
+	}
+	return id
 }

@@ -2,8 +2,6 @@ package activity
 
 import (
 	"errors"
-	"os"
-	"path/filepath"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -13,6 +11,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/pmetric"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
@@ -30,18 +29,6 @@ func TestRollupLabels(t *testing.T) {
 		l := tc.id.labels(new(labels.ScratchBuilder))
 		if got := l.String(); got != tc.want {
 			t.Errorf("labels: got %s; want %s", got, tc.want)
-		}
-		if back, ok := rollupIDOf(tc.id.kind, l); !ok || back != tc.id {
-			t.Errorf("rollupIDOf(%s): got %+v, %v; want %+v", l, back, ok, tc.id)
-		}
-	}
-	for _, l := range []labels.Labels{
-		labels.FromStrings("outcome", "odd"),
-		labels.FromStrings("outcome", "ok", "revision", "x"),
-		labels.FromStrings("outcome", "ok", "le", "1"),
-	} {
-		if _, ok := rollupIDOf(rollupGroup, l); ok {
-			t.Errorf("rollupIDOf(%s): got ok", l)
 		}
 	}
 }
@@ -103,7 +90,7 @@ func TestRollupsAreExactFromTheFirstSample(t *testing.T) {
 func TestRollupsEndWithTheirSenders(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		roll := &memRollups{}
-		a := open(t, Options{Rollups: roll})
+		a := open(t, Options{Dir: t.TempDir(), Rollups: roll})
 		run(t, a)
 		n := newFakeNode("n1")
 		export := func() { feed(t, a, managed("n1", "default", 1), n.export(time.Now())) }
@@ -134,7 +121,7 @@ func TestRollupsEndWithTheirSenders(t *testing.T) {
 			t.Errorf("increase: got %d; want 37", got)
 		}
 		testkit.Step(time.Minute)
-		if got := roll.increase(binnacle.RollupNode, map[string]string{labelLate: "1"}); got != 1000 {
+		if got := roll.increase(binnacle.RollupNode, map[string]string{tally.LabelLate: "1"}); got != 1000 {
 			t.Errorf("late increase: got %d; want 1000", got)
 		}
 	})
@@ -187,7 +174,7 @@ func TestStoreMayKeepItsSamples(t *testing.T) {
 		a.in.now = func() time.Time { return at }
 		n.serve("/a", 200, 1, 0.01)
 		feed(t, a, managed(n.id, "default", 1), n.export(at))
-		a.tick(at, writes{all: true}, nil)
+		a.tick(at, false)
 	}
 	if len(store.kept) < 2 || !slices.EqualFunc(store.kept, store.copies, slices.Equal) {
 		t.Errorf("got %v; want several appends, unchanged: %v", store.kept, store.copies)
@@ -232,13 +219,11 @@ func (l *life) start() {
 }
 
 // kill abandons the aggregator as kill -9 does: what it writes at its end goes
-// nowhere, and the checkpoint is the one given.
-func (l *life) kill(checkpoint []byte) {
+// nowhere.
+func (l *life) kill() {
+	l.dir = copyOf(l.t, l.dir)
 	l.way.shut.Store(true)
 	l.stop()
-	if err := os.WriteFile(filepath.Join(l.dir, checkpointFile), checkpoint, 0o600); err != nil {
-		l.t.Fatal(err)
-	}
 }
 
 // TestRestarts sends a steady load through clean and hard restarts, short and
@@ -248,14 +233,14 @@ func TestRestarts(t *testing.T) {
 	for _, tc := range []struct {
 		name  string
 		kill  bool
-		old   int // age of the checkpoint when killed, in s, beside the last tick
+		old   int // age of the saved state, in s
 		away  time.Duration
 		short bool // short enough for live increases to go on
 	}{
-		{"stopped for 4 s", false, 0, 4 * time.Second, true},
-		{"killed, back after 4 s", true, 0, 4 * time.Second, true},
-		{"killed with a checkpoint of the tick before", true, 10, 4 * time.Second, true},
-		{"killed with a checkpoint too old for live increases", true, 50, 4 * time.Second, true},
+		{"stopped for 4 s", false, 20, 4 * time.Second, true},
+		{"killed, back after 4 s", true, 20, 4 * time.Second, true},
+		{"killed just after a tick", true, 28, 4 * time.Second, true},
+		{"killed just before a fold", true, 50, 4 * time.Second, true},
 		{"stopped for 10 min", false, 0, 10 * time.Minute, false},
 		{"killed, back after 10 min", true, 0, 10 * time.Minute, false},
 	} {
@@ -294,14 +279,9 @@ func TestRestarts(t *testing.T) {
 					return sum
 				}
 				l.start()
-				pass(time.Duration(203-tc.old)*time.Second, true)
-				old, err := os.ReadFile(filepath.Join(l.dir, checkpointFile))
-				if err != nil {
-					t.Fatal(err)
-				}
-				pass(time.Duration(tc.old)*time.Second, true)
+				pass(time.Duration(183+tc.old)*time.Second, true)
 				if tc.kill {
-					l.kill(old)
+					l.kill()
 				} else {
 					l.stop()
 				}
@@ -328,8 +308,8 @@ func TestRestarts(t *testing.T) {
 					}
 				}
 				w := requests(l.a.Cluster(time.Minute))
-				if w < 480 || w > 560 {
-					t.Errorf("last minute: got %d; want about 540", w)
+				if w < 47*9 || w > 560 {
+					t.Errorf("last minute: got %d; want those of its 47 s with traffic, and up to an export more", w)
 				}
 			})
 		})
@@ -397,10 +377,10 @@ func TestDuplicateAfterARestart(t *testing.T) {
 	}
 }
 
-// TestPairsAreWrittenAtTheirSendersPace: what a node that exports every 15 s tells
-// of its backends is written every 20 s, and exact; after a pause the old value
+// TestIdlePairsPause: what a node that exports every 15 s tells
+// of its backends is exact; after a pause the old value
 // stands at the tick before.
-func TestPairsAreWrittenAtTheirSendersPace(t *testing.T) {
+func TestIdlePairsPause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		roll := &memRollups{}
 		a := open(t, Options{Rollups: roll})
@@ -418,16 +398,12 @@ func TestPairsAreWrittenAtTheirSendersPace(t *testing.T) {
 		}
 		pair := labels.FromStrings("__name__", binnacle.RollupNodeBackend, "group", "default", "instance", "n1", "outcome", "ok", "revision", "1", "server_address", "b", "server_port", "81")
 		pass(41, true)
-		old := len(roll.one(pair).samples)
-		if old < 29 || old > 33 {
-			t.Errorf("in ten minutes: got %d samples; want about 31", old)
-		}
 		for _, name := range []string{binnacle.RollupNodeBackend, binnacle.RollupNode, binnacle.RollupBackend} {
 			if got := roll.increase(name, nil); got < 390 || got > 410 {
 				t.Errorf("%s: got an increase of %d; want 410 or what the newest export told less", name, got)
 			}
 		}
-		pass(4, false)
+		pass(9, false)
 		pass(1, true)
 		testkit.Step(20 * time.Second)
 		s := roll.one(pair).samples
@@ -444,27 +420,4 @@ func TestPairsAreWrittenAtTheirSendersPace(t *testing.T) {
 			t.Errorf("at the end: got an increase of %d; want 430", got)
 		}
 	})
-}
-
-func TestUnchangedSamplesShareMemory(t *testing.T) {
-	r := &rollup{id: rollupID{kind: rollupEndpoint}}
-	one := &increase{count: 1, sum: 1, buckets: []bucket{{-1, 1}}}
-	write := func(at int64) []RollupSample {
-		samples := r.next(at-10_000, at, false, nil)
-		r.sent()
-		r.stored(at, samples[len(samples)-1].Histogram == nil)
-		return samples
-	}
-	r.add(one)
-	r.life = int64(30 * time.Second)
-	if first, again := write(20_000), write(30_000); first[1].Histogram != again[0].Histogram {
-		t.Error("an unchanged sample has memory of its own")
-	}
-	if write(40_000); !r.ended || r.last != nil {
-		t.Errorf("after its life: ended is %v, and it keeps %v", r.ended, r.last)
-	}
-	r.add(one)
-	if got := write(90_000); len(got) != 2 || got[0].Histogram.Count != 1 || got[1].Histogram.Count != 2 {
-		t.Errorf("after a pause: got %v; want the counts 1 and 2", got)
-	}
 }

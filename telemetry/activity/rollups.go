@@ -3,8 +3,6 @@ package activity
 import (
 	"context"
 	"math"
-	"slices"
-	"time"
 
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
@@ -24,47 +22,6 @@ type Rollups interface {
 	// f may keep lbls but not h.
 	Select(ctx context.Context, metric string, from, to int64, f func(lbls labels.Labels, t int64, h *histogram.Histogram) bool) error
 }
-
-// watermarker is a Rollups that can end charts where some metrics are complete. See
-// metrics.Store.SetWatermark.
-type watermarker interface {
-	SetWatermark(at time.Time, metrics ...string)
-}
-
-// holdCharts ends charts at the checkpoint. After a restart the even roll-ups wait until
-// every node has reported again, and a rate over the missing samples would be too low.
-func (rs *rollupSet) holdCharts() {
-	store, ok := rs.o.Rollups.(watermarker)
-	if !ok {
-		return
-	}
-	var even []string
-	for kd := range numRollups {
-		if kd.flows() {
-			even = append(even, rollupNames[kd])
-		}
-	}
-	store.SetWatermark(time.Unix(0, rs.restored), even...)
-	rs.holding = store
-}
-
-// releaseChartsLocked ends holdCharts once the even roll-ups have caught up with at.
-func (rs *rollupSet) releaseChartsLocked(at time.Time) {
-	if rs.holding == nil || rs.written == 0 {
-		return
-	}
-	behind := func(r *rollup) bool {
-		idle := r.id.kind == rollupEndpointEven && len(r.flow.parts) == 0
-		return r.wrote != 0 && !r.ended && !idle && at.Sub(time.UnixMilli(r.wrote)) > rollupStep
-	}
-	if at.Sub(rs.started) > maxHold || !slices.ContainsFunc(rs.flows, behind) {
-		rs.holding.SetWatermark(time.Time{})
-		rs.holding = nil
-	}
-}
-
-// maxHold ends holdCharts in any case, for instance when the store refuses samples.
-const maxHold = time.Minute
 
 // RollupSample is one sample of a roll-up series.
 type RollupSample struct {

@@ -2,8 +2,8 @@ package activity
 
 import (
 	"context"
-	"errors"
 	"maps"
+	"sync"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -15,48 +15,31 @@ const (
 	rollupStep = 10 * time.Second
 	// tickDelay lets the points of a step's last moment arrive before its tick.
 	tickDelay = 20 * time.Millisecond
-	// checkpointRate limits checkpoint writes, in bytes per second, so a large fleet
-	// writes them less often. A crash may then lose windows, but never totals.
-	checkpointRate = 512 << 10
-	// forgetAfter is when silent unmanaged senders, processes, backends and
-	// endpoints are forgotten. It is far beyond what a spool holds, because a
-	// stream that is forgotten and comes back counts anew. See also endProcesses.
+	// forgetAfter is when silent unmanaged senders, backends and endpoints are forgotten.
 	forgetAfter = 7 * 24 * time.Hour
 	// sweepEvery is how often silent entries are looked for.
 	sweepEvery = 10 * time.Minute
-	// releaseEvery is how often what has ended is freed.
-	releaseEvery = 20 * time.Second
 )
 
-// loop ticks until ctx ends.
-func (a *Aggregator) loop(ctx context.Context) error {
-	var buf []byte
-	nextCheckpoint, nextSweep, released := time.Now(), time.Now().Add(sweepEvery), time.Now().Truncate(releaseEvery)
-	for {
-		at, ok := sleepToStep(ctx)
-		if !ok {
-			break
-		}
-		all := at.Unix()%int64(rollupStep/time.Second) == 0
-		due := all && a.o.Dir != "" && !at.Before(nextCheckpoint)
-		if a.snapshots.Load() > 0 && a.o.Dir != "" {
-			all, due = true, true
-		}
-		buf = a.tick(at, writes{all: all, news: due, checkpoint: due}, buf)
-		if due {
-			nextCheckpoint = at.Add(max(rollupStep, time.Duration(len(buf))*time.Second/checkpointRate))
-		}
-		if round := at.Truncate(releaseEvery); !round.Equal(released) { // A busy manager skips ticks.
-			a.release(at)
-			released = round
-		}
-		if !at.Before(nextSweep) {
+// Run writes roll-ups and forgets what is old, until ctx ends. Then it stores its totals, and calls
+// Close. The store must outlive Run.
+func (a *Aggregator) Run(ctx context.Context) error {
+	var maintaining sync.WaitGroup
+	if a.counter != nil {
+		maintaining.Go(func() { a.db.Run(ctx) })
+	}
+	swept := time.Now()
+	for at, ok := sleepToStep(ctx); ok; at, ok = sleepToStep(ctx) {
+		if a.tick(at, false); at.Sub(swept) >= sweepEvery {
 			a.sweep(at)
-			nextSweep = at.Add(sweepEvery)
+			a.save()
+			swept = at
 		}
 	}
-	a.tick(time.Now(), writes{all: true, news: true, checkpoint: a.o.Dir != ""}, buf)
-	return nil
+	maintaining.Wait()
+	a.tick(time.Now(), true)
+	a.save()
+	return a.Close()
 }
 
 // sleepToStep waits for the next whole fine step.
@@ -72,94 +55,46 @@ func sleepToStep(ctx context.Context) (at time.Time, ok bool) {
 	}
 }
 
-// writes says what a tick writes.
-type writes struct {
-	all        bool // roll-ups of all groups, not only of those in a bake
-	news       bool // and every increase, even right after a sample
-	checkpoint bool // requires news, or windows would miss increases after a restart
-}
-
-// tick writes the roll-ups and the checkpoint for time at, reusing buf. Both reflect
-// the same moment, so they stay consistent after a crash.
-func (a *Aggregator) tick(at time.Time, what writes, buf []byte) []byte {
+// tick does what is due at a time. The last one is that of a stop.
+func (a *Aggregator) tick(at time.Time, last bool) {
+	w := a.in.writer
 	a.mu.Lock()
-	if what.all {
-		a.setDelayLocked(at)
-	}
-	a.in.closeHoles(at.UnixNano())
-	for _, r := range a.rollups.flows {
-		r.flow.flush(r.id.every(), &a.in.space.dealer)
-	}
-	var due dueSamples
-	a.rollups.collectLocked(at, what, &due)
-	samples, of := due.samples, due.of
-	if what.checkpoint {
-		buf = a.encodeLocked(at.UnixNano(), buf)
+	a.setDelayLocked(at)
+	if a.closeHoles(at.UnixNano()); w != nil {
+		w.collect(at.UnixMilli(), last)
 	}
 	a.mu.Unlock()
-
-	var err error
-	if len(samples) > 0 {
-		err = a.o.Rollups.Append(samples)
+	if a.counter != nil && a.db.Sync() == nil {
+		a.synced.Store(at.UnixNano())
 	}
-	a.mu.Lock()
-	for i, r := range of {
-		if err != nil {
-			r.refused()
-		} else if i+1 == len(of) || of[i+1] != r {
-			r.stored(samples[i].T, samples[i].Histogram == nil)
-		}
+	if w == nil || len(w.due) == 0 {
+		return
 	}
-	a.rollups.releaseChartsLocked(at)
-	if what.all {
-		a.rollups.dropForgottenLocked(at)
-	}
-	a.mu.Unlock()
-	if err != nil {
+	if err := w.to.Append(w.due); err != nil {
 		a.self.refused.Inc()
-		a.log.Warn("could not store roll-ups; will retry", "samples", len(samples), "err", err)
-	} else {
-		a.self.written.Add(len(samples))
+		a.log.Warn("could not store roll-ups; will retry", "samples", len(w.due), "err", err)
+		return
 	}
-	if what.checkpoint {
-		if err := a.save(buf); err != nil {
-			a.self.failed.Inc()
-			a.log.Error("could not write the activity checkpoint", "err", err)
-		} else {
-			a.self.checkpoints.Inc()
-			a.checkpointed.Store(at.UnixNano())
-		}
-	}
-	return buf
+	a.self.written.Add(len(w.due))
+	w.due = nil
+	_ = a.db.Heartbeat() // It tells the next start how far the roll-ups have come. The store reports its own faults.
 }
 
 // sweep forgets what was silent for long. Managed nodes stay until Forget.
 func (a *Aggregator) sweep(now time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	a.old.Store(nil)
 	old := now.Add(-forgetAfter).UnixNano()
-	var refused binnacle.NodeID
-	for id, s := range a.senders {
-		for pid, p := range s.processes {
-			if now.UnixNano()-p.refused < int64(sweepEvery) {
-				refused = id
-			}
-			if p.last < old {
-				delete(s.processes, pid)
-			}
-		}
-		a.freeStreams(s, func(st *stream) bool { return st.t < old })
-		if len(s.streams) == 0 && s.info.LastSeen.UnixNano() < old {
-			delete(a.senders, id)
-		}
-	}
+	maps.DeleteFunc(a.senders, func(_ binnacle.NodeID, s *sender) bool {
+		return max(s.LastSeen.UnixNano(), s.newest) < old && !s.managed
+	})
 	maps.DeleteFunc(a.deliveries, func(_ binnacle.NodeID, d *delivery) bool { return d.heard < old })
-	if refused != "" {
-		a.log.Warn("live activity and rollout gates miss requests, because senders have too many streams; "+
-			"unless they have restarted in the last minutes, reduce their endpoints or attributes",
-			"example", refused, "limit_per_sender", a.o.MaxStreamsPerSender, "limit", a.o.MaxStreams)
+	if refused := a.self.overStreams.Get(); refused > a.warnedOf {
+		a.warnedOf = refused
+		a.log.Warn("live activity and rollout gates miss requests, because senders have too many streams; reduce their endpoints or attributes",
+			"limit_per_sender", a.o.MaxStreamsPerSender, "limit", a.o.MaxStreams)
 	}
-	gone := false
 	for id, k := range a.keys.byID {
 		switch {
 		case k.lastFed >= old || id.kind == kindCluster || id.kind == kindGroup:
@@ -167,59 +102,18 @@ func (a *Aggregator) sweep(now time.Time) {
 		default:
 			a.keys.drop(k)
 			delete(a.endpoints, id.backend)
-			gone = true
 		}
 	}
 	a.keys.release()
-	a.places.keepUsed(a.senders)
 	a.demands.forgetOld(now)
-	a.rollups.countPairsLocked(now)
-	clear(a.in.placeTargets) // streams keep those that are in use
-	if gone {                // targets hold pointers to what was dropped
-		for _, s := range a.senders {
-			s.forgetTargets()
-		}
+	a.in.writer.sweep(now)
+	clear(a.in.places) // They point to keys and shapes that may be gone, and so do pairs.
+	for _, s := range a.senders {
+		clear(s.pairs)
 	}
 	for _, k := range a.keys.byID {
 		if k.idle(now.Unix()) {
 			k.empty()
 		}
 	}
-}
-
-// refill loads the last hour of roll-ups into the windows, up to the checkpoint. The
-// streams supply the rest.
-func (a *Aggregator) refill(ctx context.Context) error {
-	if a.o.Rollups == nil {
-		return nil
-	}
-	begin := a.started
-	to := begin.Add(time.Second).UnixMilli() // a flow's samples stand a little after their time
-	until := a.restored
-	if until == 0 { // no checkpoint: the first points of streams are of unknown age
-		until = begin.UnixNano()
-	}
-	a.mu.Lock()
-	// What was written after the checkpoint is as old as the late telemetry that was under way.
-	reconciled, lanes := min(until, a.incompleteLocked("", until))-2*keepAlive*1e6, a.rollups.lanes
-	for _, r := range a.rollups.late {
-		if len(r.flow.parts) > 0 {
-			reconciled = min(reconciled, int64(r.flow.parts[0].at-2*lanePace)*fineStep*second)
-		}
-	}
-	a.mu.Unlock()
-	var errs []error
-	weights := exportWeights{} // rollupNode fills it, and rollupEndpoint comes later
-	for kd := range numRollups {
-		from := reconciled / 1e6
-		if a.restored == 0 || !kd.flows() && !kd.wide() {
-			from = min(from, begin.Add(-time.Hour-5*time.Minute).UnixMilli())
-		}
-		f := refiller{a: a, kind: kd, until: until, weights: weights, lanes: lanes}
-		if err := a.o.Rollups.Select(ctx, rollupNames[kd], from, to, f.sample); err != nil {
-			errs = append(errs, err)
-		}
-		f.finish()
-	}
-	return errors.Join(errs...)
 }

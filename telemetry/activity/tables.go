@@ -8,26 +8,24 @@ import (
 	"github.com/binnacle-project/binnacle"
 )
 
-// tables is the state that the parts of an Aggregator share: the senders with their
-// streams, and the aggregates.
+// tables is the state that the parts of an Aggregator share: the senders and the aggregates.
 type tables struct {
 	o    Options
 	log  *slog.Logger
 	self counters
 
-	mu         sync.Mutex // guards all below, and ingest and rollupSet
+	mu         sync.Mutex // guards all below, and ingest and writer
 	senders    map[binnacle.NodeID]*sender
 	deliveries map[binnacle.NodeID]*delivery
-	streams    int
 	layouts    layouts
-	places     places
 	keys       index
 	chart      chart
 	endpoints  callers
 	demands    demands
 	now        func() time.Time
 	started    time.Time
-	restored   int64 // Unix ns of the checkpoint that was restored; 0 is none
+	restored   int64 // when the previous run ended, Unix ns; 0 is none
+	upgraded   int64 // the time of the checkpoint of an older version, Unix ns; 0 is none
 	// countedSince is when counting by reason began, Unix ns. It does not change after Open.
 	countedSince int64
 }
@@ -50,13 +48,8 @@ func (t *tables) keyOf(id keyID) *key {
 func (t *tables) setDelayLocked(at time.Time) {
 	var slowest int64
 	for _, s := range t.senders {
-		if !s.isGateway() {
-			continue
-		}
-		for _, p := range s.processes {
-			if at.UnixNano()-p.last <= p.limit(s.managed) {
-				slowest = max(slowest, p.interval())
-			}
+		if s.isGateway() && at.UnixNano()-s.newest <= s.limit() {
+			slowest = max(slowest, s.interval())
 		}
 	}
 	if slowest > 0 {

@@ -11,13 +11,12 @@ type StreamUsage struct {
 	MaxPerSender int
 }
 
-// StreamUsage counts the streams that are followed now.
+// StreamUsage counts the streams to which these limits apply.
 func (a *Aggregator) StreamUsage() StreamUsage {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	u := StreamUsage{a.streams, a.o.MaxStreams, make(map[binnacle.NodeID]int, len(a.senders)), a.o.MaxStreamsPerSender}
-	for _, s := range a.senders {
-		u.BySender[s.id] += len(s.streams)
+	u := StreamUsage{Max: a.o.MaxStreams, MaxPerSender: a.o.MaxStreamsPerSender}
+	_, u.BySender = a.db.CountStreams()
+	for _, n := range u.BySender {
+		u.Streams += n
 	}
 	return u
 }

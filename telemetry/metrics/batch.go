@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/prometheus/prometheus/model/histogram"
@@ -22,28 +21,14 @@ type Batch struct {
 	s    *Store
 	apps []storage.AppenderV2 // the last one is appended to
 
-	// The samples, and the retirer's count of moves before the first; see retirer.moves.
-	samples []batchSample
-	moves   uint64
-}
-
-type batchSample struct {
-	series *Series
-	ref    uint64 // that it was appended to
-	t      int64
-	v      float64
-	h      *histogram.Histogram
+	n int // samples
 }
 
 // partSize is the number of samples per appender, about that of a few requests.
 const partSize = 512
 
 // Batch begins a batch. Several may be open at once.
-func (s *Store) Batch() *Batch {
-	return &Batch{s: s, samples: (*batchSamples.Get().(*[]batchSample))[:0], moves: s.retirer.moves.Load()}
-}
-
-var batchSamples = sync.Pool{New: func() any { return new([]batchSample) }}
+func (s *Store) Batch() *Batch { return &Batch{s: s} }
 
 // next returns the appender for one more sample.
 func (b *Batch) next() storage.AppenderV2 {
@@ -61,7 +46,7 @@ func (b *Batch) AppendFloat(s *Series, t int64, v float64) error {
 	if err := s.appendFloat(b.next(), t, v, storage.AppendV2Options{}); err != nil {
 		return fmt.Errorf("append to %s: %w", s.lbls, err)
 	}
-	b.samples = append(b.samples, batchSample{s, s.ref.Load(), t, v, nil})
+	b.n++
 	return nil
 }
 
@@ -73,7 +58,7 @@ func (b *Batch) AppendHistogram(s *Series, t int64, h *histogram.Histogram) erro
 	if err := s.appendHistogram(b.next(), t, h, storage.AppendV2Options{}); err != nil {
 		return fmt.Errorf("append to %s: %w", s.lbls, err)
 	}
-	b.samples = append(b.samples, batchSample{s, s.ref.Load(), t, 0, h})
+	b.n++
 	return nil
 }
 
@@ -88,7 +73,7 @@ func (b *Batch) AppendZero(s *Series, t int64, like *histogram.Histogram) error 
 }
 
 // Len returns how many samples the batch holds.
-func (b *Batch) Len() int { return len(b.samples) }
+func (b *Batch) Len() int { return b.n }
 
 // Commit writes the batch to the log and makes it readable. After an error nothing
 // is stored, unless the disk failed between two parts of a large batch.
@@ -103,10 +88,7 @@ func (b *Batch) Commit() error {
 		}
 	}
 	b.s.self.rollupSamples.Add(b.Len())
-	err := b.s.survive(b)
-	clear(b.samples)
-	batchSamples.Put(new(b.samples))
-	return err
+	return nil
 }
 
 // Rollback drops the batch.

@@ -218,7 +218,7 @@ type family struct {
 	// first appears at `at` was zero at `before`.
 	at, before int64
 
-	repeats *repeats // nil until the first export that is wide enough
+	mark *Series // nil until an export is sparse
 }
 
 // A point is one attribute set of a family, with its series and cached layout.
@@ -232,7 +232,6 @@ type point struct {
 	series   *Series
 	shape    *shape // of histograms and summaries; nil for numbers
 	exemplar uint64 // time of the newest, Unix ns
-	digest   uint64 // of its value in its newest export, see repeats
 
 	// own is the storage for the series, if this point creates it. Nearly every
 	// series has exactly one point.

@@ -12,20 +12,17 @@ import (
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/tsdb"
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
-	"github.com/prometheus/prometheus/tsdb/index"
 )
 
 // compactor is the TSDB's compactor, with care for early blocks: those of late samples and of
-// retired series, while they overlap the head.
+// the series that older versions have retired, while they overlap the head.
 //
 // At its start, the TSDB drops all of its log before the end of the newest block, unless that
 // block is marked as out of order. Its own compactions remove the mark, so the next restart would
 // lose the head. Early blocks are therefore only merged with each other, and keep the mark.
 type compactor struct {
 	*tsdb.LeveledCompactor
-	db      atomic.Pointer[tsdb.DB]   // nil while it opens
-	merging atomic.Bool               // blocks are being compacted
-	onMove  func([]storage.SeriesRef) // gets the stale series, sorted, before they are written
+	db atomic.Pointer[tsdb.DB] // nil while it opens
 }
 
 // mergeEarly is how many early blocks of one range and level become one of the next level. So
@@ -55,36 +52,6 @@ func (c *compactor) early(meta *tsdb.BlockMeta) bool {
 	})
 }
 
-// Write marks a block of retired series as out of order, which released versions respect too.
-// It also cuts the block's range to that of the head, so that queries of later times skip it.
-func (c *compactor) Write(dest string, b tsdb.BlockReader, mint, maxt int64, base *tsdb.BlockMeta) ([]ulid.ULID, error) {
-	if _, retired := b.(*tsdb.StaleHead); retired {
-		refs, err := allSeries(b)
-		if err != nil {
-			return nil, err
-		}
-		c.onMove(refs)
-		head := c.db.Load().Head()
-		mint, maxt = max(mint, head.MinTime()), min(maxt, head.MaxTime()+1)
-		base.Compaction.SetOutOfOrder()
-	}
-	return c.LeveledCompactor.Write(dest, b, mint, maxt, base)
-}
-
-func allSeries(b tsdb.BlockReader) ([]storage.SeriesRef, error) {
-	ir, err := b.Index()
-	if err != nil {
-		return nil, err
-	}
-	defer ir.Close()
-	name, value := index.AllPostingsKey()
-	refs, err := ir.Postings(context.Background(), name, value)
-	if err != nil {
-		return nil, err
-	}
-	return index.ExpandPostings(refs)
-}
-
 // Plan returns the TSDB's plan, or else early blocks to merge.
 func (c *compactor) Plan(dir string) ([]string, error) {
 	dirs, err := c.LeveledCompactor.Plan(dir)
@@ -106,8 +73,6 @@ func (c *compactor) Plan(dir string) ([]string, error) {
 
 // Compact merges blocks, and keeps the mark of early ones.
 func (c *compactor) Compact(dest string, dirs []string, open []*tsdb.Block) ([]ulid.ULID, error) {
-	c.merging.Store(true)
-	defer c.merging.Store(false)
 	if slices.ContainsFunc(open, func(b *tsdb.Block) bool { return slices.Contains(dirs, b.Dir()) && c.early(new(b.Meta())) }) {
 		return c.CompactWithBlockPopulator(dest, dirs, open, earlyPopulator{})
 	}

@@ -164,7 +164,7 @@ func (w *writer) findPoint(res *resource, fam *family, dp *wire.Point) (*point, 
 	res.room.taken(fresh)
 	switch {
 	case p != nil: // its series left memory: follow the new one
-		p.series, p.shape, p.exemplar, p.digest = fresh.series, fresh.shape, 0, 0
+		p.series, p.shape, p.exemplar = fresh.series, fresh.shape, 0
 		return p, nil
 	case fam.passing:
 		w.uncached++

@@ -106,27 +106,17 @@ func (w *thinWorker) exports(t *testing.T, at time.Time) (bodies [2][]byte) {
 	return bodies
 }
 
-type noTap struct{}
-
-func (noTap) Add(Sample) {}
-func (noTap) Commit()    {}
-
 var seeds = flag.Int("seeds", 1, "seeds of TestRepeatedSamplesAnswerAsStoredOnes")
 
-// Three stores get the same traffic. The first stores every point, the second drops unchanged
-// ones, and the third gets sparse exports. The last two retire ended processes.
+// Two stores get the same traffic. The first gets every point, and the second sparse exports.
 func TestRepeatedSamplesAnswerAsStoredOnes(t *testing.T) {
 	for seed := range uint64(*seeds) {
 		t.Log("seed", seed)
 		r := rand.New(rand.NewPCG(seed, 1))
-		stores := []*Store{openStore(t), openStore(t), openStore(t)}
+		stores := []*Store{openStore(t), openStore(t)}
 		deliver := func(bodies [2][]byte) {
 			for i, s := range stores {
-				ctx := t.Context()
-				if i == 0 {
-					ctx = WithTap(ctx, noTap{})
-				}
-				if n, why, err := sendBytes(ctx, s, node1, bytes.Clone(bodies[i/2])); n > 0 || err != nil {
+				if n, why, err := sendBytes(t.Context(), s, node1, bytes.Clone(bodies[i])); n > 0 || err != nil {
 					t.Fatalf("seed %d, store %d: %d points rejected (%s), error %v", seed, i, n, why, err)
 				}
 			}
@@ -161,11 +151,11 @@ func TestRepeatedSamplesAnswerAsStoredOnes(t *testing.T) {
 			case 75:
 				for _, s := range stores[1:] {
 					age(s, "p-0", time.Minute)
-					mustRetire(t, s, time.Now())
+					s.forgetEnded(time.Now())
 				}
 			}
 		}
-		stores[1], stores[2] = reopen(t, stores[1]), reopen(t, stores[2])
+		stores[1] = reopen(t, stores[1])
 		compareAnswers(t, stores, comparedRequests(r, begin))
 	}
 }

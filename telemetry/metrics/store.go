@@ -9,8 +9,8 @@
 //
 // The traffic of gateways goes to package trafficdb instead (traffic*.go), and queries read both.
 //
-// Package otlp identifies senders, telemetry/activity computes aggregates and writes
-// them back through Batch, and manager authorizes queries.
+// Package otlp identifies senders, telemetry/activity keeps the live aggregates, and manager
+// authorizes queries.
 package metrics
 
 import (
@@ -61,10 +61,10 @@ type Store struct {
 	meta       *metaStore
 	bounds     boundsTable
 	names      names
-	retirer    retirer
+	ender      ender
 	compactor  compactor
 	// knownSince is the time (Unix ms) beyond which all samples of senders came through
-	// the cache. Older ones may be from the replayed log, or markers of the retirer.
+	// the cache. Older ones may be from the replayed log, or of a process that it has forgotten.
 	knownSince atomic.Int64
 	scraped    *scrapeCache
 	self       *selfMetrics
@@ -154,7 +154,6 @@ func (s *Store) openDB() (err error) {
 	if _, err := s.repairLogs(); err != nil {
 		return err
 	}
-	s.compactor.onMove = s.beginMove
 	for _, suspects := range suspects {
 		if n, putErr := s.quarantine(suspects, err); putErr != nil {
 			return putErr
@@ -185,7 +184,7 @@ func (s *Store) dbOptions() *tsdb.Options {
 	d.EnableExemplarStorage = true
 	d.MaxBlockChunkSegmentSize = chunkSegmentBytes
 	d.NoLockfile = true    // the store holds its own: the TSDB's stays locked after an Open that failed
-	d.StripeSize = 1 << 12 // of locks; each takes 350 bytes, and each round of the retirer visits all
+	d.StripeSize = 1 << 12 // of locks; each takes 350 bytes
 	d.MaxExemplars = int64(o.MaxExemplars)
 	d.SeriesLifecycleCallback = s.table
 	d.NewCompactorFunc = s.compactor.open
@@ -217,7 +216,7 @@ func (s *Store) Run(ctx context.Context) error {
 	defer background.Wait()
 	background.Go(func() { s.guardHead(ctx) })
 	background.Go(func() { s.inspectRegularly(ctx) })
-	background.Go(func() { s.retireRegularly(ctx) })
+	background.Go(func() { s.endRegularly(ctx) })
 	if s.traffic != nil {
 		background.Go(func() { s.traffic.Run(ctx) })
 		background.Go(func() { s.shrinkRegularly(ctx) })

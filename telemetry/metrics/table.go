@@ -91,10 +91,6 @@ type table struct {
 	limited     atomic.Bool // some owner's limited is set
 	memoryShort atomic.Bool // see Options.MemoryShort
 
-	// parking is set while the retirer moves series to a block. Those that are still in the
-	// table then were ended by their senders, and may come back.
-	parking atomic.Bool
-
 	shards [tableShards]tableShard
 
 	ownersMu  sync.Mutex
@@ -202,8 +198,13 @@ func (t *table) limit() int64 {
 	return t.all.max
 }
 
-// inMemory returns the series of both stores.
-func (t *table) inMemory() int64 { return int64(t.head.NumSeries()) + t.streams.Load() }
+// streamsPerSeries is how many streams of traffic take the memory of one series of the TSDB.
+const streamsPerSeries = 8
+
+// inMemory returns the series of both stores, weighted by their memory.
+func (t *table) inMemory() int64 {
+	return int64(t.head.NumSeries()) + t.streams.Load()/streamsPerSeries
+}
 
 // admit returns an error if there is no room for another series of o.
 func (t *table) admit(o *owner) error {
@@ -238,9 +239,8 @@ func (t *table) intern(room *Series, lbls labels.Labels, o *owner) (*Series, err
 	return room, nil
 }
 
-// remove removes the series of lbls if its reference is ref, and marks it dead. With
-// park it stays for discardIdle, so that its start time and sum of deltas are not lost.
-func (t *table) remove(lbls labels.Labels, ref uint64, park bool) {
+// remove removes the series of lbls if its reference is ref, and marks it dead.
+func (t *table) remove(lbls labels.Labels, ref uint64) {
 	hash := lbls.Hash()
 	sh := t.shardOf(lbls.Get(binnacle.LabelInstance))
 	sh.mu.Lock()
@@ -250,11 +250,7 @@ func (t *table) remove(lbls labels.Labels, ref uint64, park bool) {
 		if s.hash != hash || s.ref.Load() != ref || !labels.Equal(s.lbls, lbls) {
 			continue
 		}
-		if park {
-			s.ref.Store(uint64(discardRef(time.Now())))
-		} else {
-			sh.unlink(at)
-		}
+		sh.unlink(at)
 		return
 	}
 }
@@ -304,7 +300,7 @@ func (t *table) dropUnborn() {
 		}
 		sh.mu.Unlock()
 		for _, s := range unborn {
-			t.remove(s.lbls, 0, false)
+			t.remove(s.lbls, 0)
 		}
 	}
 }
@@ -365,6 +361,6 @@ func (t *table) PostCreation(labels.Labels) {}
 // PostDeletion is called by the TSDB after it dropped series from memory.
 func (t *table) PostDeletion(gone map[chunks.HeadSeriesRef]labels.Labels) {
 	for ref, lbls := range gone {
-		t.remove(lbls, uint64(ref), t.parking.Load())
+		t.remove(lbls, uint64(ref))
 	}
 }

@@ -124,7 +124,7 @@ func (d discard) Append(_ storage.SeriesRef, _ labels.Labels, _, _ int64, _ floa
 func (discard) Commit() error   { return nil }
 func (discard) Rollback() error { return nil }
 
-// dropDiscarded forgets the unstored and parked series that have been idle for discardIdle.
+// dropDiscarded forgets the unstored series that have been idle for discardIdle.
 func (t *table) dropDiscarded(now time.Time) {
 	from, to := uint64(discardRef(time.Unix(0, 0))), uint64(discardRef(now.Add(-discardIdle)))
 	for i := range t.shards {
@@ -140,7 +140,7 @@ func (t *table) dropDiscarded(now time.Time) {
 		}
 		sh.mu.Unlock()
 		for s, ref := range idle {
-			t.remove(s.lbls, ref, false)
+			t.remove(s.lbls, ref)
 		}
 	}
 }

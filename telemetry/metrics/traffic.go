@@ -25,7 +25,7 @@ func (s *Store) openTraffic() (err error) {
 	s.traffic, err = trafficdb.Open(trafficdb.Options{
 		Dir: filepath.Join(o.Dir, trafficdb.Folder), Retention: o.Retention, History: o.History,
 		MaxNames: max(o.MaxSeries/2, fewestNames), MaxExemplars: o.MaxExemplars, MaxSamples: o.Query.MaxSamples,
-		CountedUntil: s.rolledUpUntil, Inherit: s.lastPoints, Damaged: o.Damaged, Log: s.log,
+		CountedUntil: s.rolledUpUntil, Inherit: s.lastPoints, Written: s.writtenRollups, Damaged: o.Damaged, Log: s.log,
 		Full: func() bool {
 			s.space.refresh()
 			return s.space.full.Load()

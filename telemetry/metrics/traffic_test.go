@@ -132,8 +132,8 @@ func TestATapGetsTraffic(t *testing.T) {
 			t.Fatal(why, err)
 		}
 	}
-	if got, want := taps[1].samples, taps[0].samples; !slices.Equal(got, want) || stores[0].SeriesInMemory() != stores[1].SeriesInMemory() {
-		t.Errorf("got %v and %d series; want %v and %d", got, stores[1].SeriesInMemory(), want, stores[0].SeriesInMemory())
+	if got, want := taps[1].samples, taps[0].samples; !slices.Equal(got, want) || stores[0].Senders()[0].Series != stores[1].Senders()[0].Series {
+		t.Errorf("got %v and %d series; want %v and %d", got, stores[1].Senders()[0].Series, want, stores[0].Senders()[0].Series)
 	}
 }
 

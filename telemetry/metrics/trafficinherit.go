@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/prometheus/tsdb/chunks"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
 )
 
@@ -43,13 +44,52 @@ func (s *Store) eachLastChunk(from int64, matchers []*labels.Matcher, f func(lab
 
 // rolledUpUntil implements trafficdb.Options.CountedUntil.
 func (s *Store) rolledUpUntil(after int64) (until int64) {
-	matchers := []*labels.Matcher{labels.MustNewMatcher(labels.MatchEqual, nameLabel, binnacle.RollupNode)}
+	matchers := ofRollups(binnacle.RollupNode)
 	for _, from := range []int64{max(after, min(s.db.Head().MinTime(), time.Now().UnixMilli())), after} {
 		if s.eachLastChunk(from, matchers, func(_ labels.Labels, c chunks.Meta) { until = max(until, c.MaxTime) }); until != 0 {
 			break
 		}
 	}
 	return until
+}
+
+// ofRollups selects the written series of some roll-ups, and not what a sender has named alike.
+func ofRollups(names ...string) []*labels.Matcher {
+	return []*labels.Matcher{labels.MustNewMatcher(labels.MatchRegexp, nameLabel, strings.Join(names, "|")), labels.MustNewMatcher(labels.MatchEqual, binnacle.LabelJob, "")}
+}
+
+// writtenRollups implements trafficdb.Options.Written.
+func (s *Store) writtenRollups(after int64) (first, last int64, series []trafficdb.Written) {
+	// A series that had paused for longer would have begun at zero.
+	const longestPause = int64(time.Hour / time.Millisecond)
+	until := s.rolledUpUntil(after - lookback.Milliseconds())
+	if until == 0 {
+		return 0, 0, nil
+	}
+	s.eachLastChunk(until-longestPause, ofRollups(trafficdb.RollupNames()...), func(ls labels.Labels, c chunks.Meta) {
+		p, _ := lastValue(c)
+		series, last = append(series, trafficdb.Written{Labels: ls, Ended: p.Time < c.MaxTime, Inherited: p}), max(last, c.MaxTime)
+	})
+	if last <= after {
+		return 0, 0, nil
+	}
+	return s.firstRollup(after, last), last, series
+}
+
+// firstRollup returns the time of the first written sample in (after, last].
+func (s *Store) firstRollup(after, last int64) (first int64) {
+	first = last
+	q, err := s.db.Querier(after+1, last)
+	if err != nil {
+		return after + 1
+	}
+	defer q.Close()
+	for set := q.Select(context.Background(), false, nil, ofRollups(binnacle.RollupGroup, binnacle.RollupNode)...); set.Next(); {
+		if it := set.At().Iterator(nil); !set.At().Labels().Has(tally.LabelLate) && it.Next() != chunkenc.ValNone {
+			first = min(first, it.AtT())
+		}
+	}
+	return first
 }
 
 // lastPoints implements trafficdb.Options.Inherit.
@@ -61,22 +101,8 @@ func (s *Store) lastPoints(sender labels.Labels, around int64) map[uint64]traffi
 	points, classic := map[uint64]trafficdb.Inherited{}, false
 	s.eachLastChunk(around-s.opts.OutOfOrder.Milliseconds(), matchers, func(ls labels.Labels, c chunks.Meta) {
 		classic = classic || ls.Has(leLabel) && s.opts.Histograms == Classic
-		var p trafficdb.Inherited
-		var last *histogram.FloatHistogram
-		it := c.Chunk.Iterator(nil)
-		for kind := it.Next(); kind != chunkenc.ValNone; kind = it.Next() {
-			if kind == chunkenc.ValFloat {
-				if t, v := it.At(); !math.IsNaN(v) {
-					p.Time, p.Number = t, v
-				}
-			} else if t, h := it.AtFloatHistogram(nil); !isStale(h) {
-				p.Time, p.Number, last = t, h.Sum, h
-			}
-		}
-		if last != nil {
-			p.SetHistogram(new(valueOf(last)))
-		}
-		if p.Time != 0 && (last != nil || strings.HasSuffix(ls.Get(nameLabel), "_total")) && !strings.Contains(ls.Get(nameLabel), ":") {
+		p, isHistogram := lastValue(c)
+		if p.Time != 0 && (isHistogram || strings.HasSuffix(ls.Get(nameLabel), "_total")) && !strings.Contains(ls.Get(nameLabel), ":") {
 			points[labels.NewBuilder(ls).Del(identityLabels...).Labels().Hash()] = p
 		}
 	})
@@ -84,6 +110,25 @@ func (s *Store) lastPoints(sender labels.Labels, around int64) map[uint64]traffi
 		clear(points)
 	}
 	return points
+}
+
+// lastValue returns the last sample of c that is no stale marker.
+func lastValue(c chunks.Meta) (p trafficdb.Inherited, isHistogram bool) {
+	var last *histogram.FloatHistogram
+	it := c.Chunk.Iterator(nil)
+	for kind := it.Next(); kind != chunkenc.ValNone; kind = it.Next() {
+		if kind == chunkenc.ValFloat {
+			if t, v := it.At(); !math.IsNaN(v) {
+				p.Time, p.Number = t, v
+			}
+		} else if t, h := it.AtFloatHistogram(nil); !isStale(h) {
+			p.Time, p.Number, last = t, h.Sum, h
+		}
+	}
+	if last != nil {
+		p.SetHistogram(new(valueOf(last)))
+	}
+	return p, last != nil
 }
 
 // valueOf returns the count and buckets of h.

@@ -13,7 +13,7 @@ import (
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/util/annotations"
 
-	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
 )
 
@@ -31,16 +31,21 @@ func withTraffic(q storage.Querier, traffic *trafficdb.DB, mint, maxt int64) sto
 	return trafficQuerier{q, traffic, mint, maxt}
 }
 
+// inTraffic reports whether a selector reads the store of traffic, which may be nil.
+func inTraffic(ctx context.Context, traffic *trafficdb.DB, matchers []*labels.Matcher) bool {
+	return traffic != nil && tally.ReadsStore(ctx) && len(traffic.Names(matchers...)) > 0
+}
+
 // Select implements storage.Querier.
 func (q trafficQuerier) Select(ctx context.Context, sorted bool, hints *storage.SelectHints, matchers ...*labels.Matcher) storage.SeriesSet {
-	if len(q.traffic.Names(matchers...)) == 0 {
+	if !inTraffic(ctx, q.traffic, matchers) {
 		return q.Querier.Select(ctx, sorted, hints, matchers...)
 	}
 	h, part := cmp.Or(hints, &storage.SelectHints{Start: q.mint, End: q.maxt}), trafficdb.Samples
 	if h.Func == "series" {
 		part = trafficdb.LabelsOnly
 	}
-	sets := []storage.SeriesSet{q.Querier.Select(ctx, true, hints, matchers...), q.traffic.Select(ctx, h.Start, h.End, part, matchers...)}
+	sets := []storage.SeriesSet{q.Querier.Select(ctx, true, hints, matchers...), q.traffic.Select(ctx, *h, part, matchers...)}
 	return storage.NewMergeSeriesSet(sets, h.Limit, storage.ChainedSeriesMerge)
 }
 
@@ -87,7 +92,7 @@ type trafficChunkQuerier struct {
 
 // Select implements storage.ChunkQuerier.
 func (q trafficChunkQuerier) Select(ctx context.Context, sorted bool, hints *storage.SelectHints, matchers ...*labels.Matcher) storage.ChunkSeriesSet {
-	if len(q.samples.traffic.Names(matchers...)) == 0 {
+	if !inTraffic(ctx, q.samples.traffic, matchers) {
 		return q.repeatChunkQuerier.Select(ctx, sorted, hints, matchers...)
 	}
 	return storage.NewSeriesSetToChunkSet(&nonEmptySet{SeriesSet: q.samples.Select(ctx, sorted, hints, matchers...)})
@@ -95,27 +100,19 @@ func (q trafficChunkQuerier) Select(ctx context.Context, sorted bool, hints *sto
 
 // Rates returns what the store of traffic adds to a sum of rates, and whether that is all.
 func (q *queryable) Rates(ctx context.Context, rq trafficdb.RateQuery) (rates []*trafficdb.Rate, whole bool, err error) {
-	if q.traffic == nil {
+	if !inTraffic(ctx, q.traffic, rq.Matchers) {
 		return nil, false, nil
 	}
-	if q.traffic.HasRollup(rq) {
-		// Only the written roll-ups have other services and idle series. Alerts may need the latter.
-		oldest, _ := q.db.StartTime() // It never fails.
-		expired := rq.Start-rq.Window < oldest && q.traffic.Created().Add(time.Hour).UnixMilli() < min(oldest, q.db.Head().MinTime())
-		whole = expired || !rq.Instant && rq.Name() != binnacle.RollupNode && rq.Name() != binnacle.RollupNodeEven
-	}
-	if whole || len(q.traffic.Names(rq.Matchers...)) > 0 {
-		rates, err = q.traffic.Rates(ctx, rq)
-	}
-	return rates, whole, err
+	rates, err = q.traffic.Rates(ctx, rq)
+	return rates, q.traffic.Covers(rq), err
 }
 
-// Seam is trafficdb.DB.Seam.
-func (q *queryable) Seam() (from, to int64) {
+// Seams is trafficdb.DB.Seams.
+func (q *queryable) Seams() [][2]int64 {
 	if q.traffic == nil {
-		return 0, 0
+		return nil
 	}
-	return q.traffic.Seam()
+	return q.traffic.Seams()
 }
 
 // newest returns the time of the newest sample.

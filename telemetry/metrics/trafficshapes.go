@@ -23,8 +23,8 @@ const maxShapeBytes, shapeOverhead = 32 << 20, 64
 
 type shapeSetKey struct {
 	*named
-	how           meaning.Metric
-	scoped, alias bool
+	how                    meaning.Metric
+	scoped, alias, service bool
 }
 
 // A shapeSet has the shapes of one metric in one meaning.
@@ -37,13 +37,13 @@ type shapeSet struct {
 
 // setsOf appends a set for each meaning of a metric, and at least one. The first senderLabels of
 // the family's labels are those of its sender.
-func (c *shapeCache) setsOf(sets []*shapeSet, fam *family, senderLabels int, rm *wire.Resource, d *dialect.Dialect) []*shapeSet {
+func (c *shapeCache) setsOf(sets []*shapeSet, fam *family, senderLabels int, rm *wire.Resource, d *dialect.Dialect, service bool) []*shapeSet {
 	if c.sets == nil || c.bytes > maxShapeBytes {
 		*c = shapeCache{sets: map[shapeSetKey]*shapeSet{}}
 	}
 	m, isHistogram := &fam.key, fam.key.kind >= kindHistogram
 	add := func(how meaning.Metric) {
-		key := shapeSetKey{fam.named, how, len(fam.base) > senderLabels, len(sets) > 0}
+		key := shapeSetKey{fam.named, how, len(fam.base) > senderLabels, len(sets) > 0, service}
 		if c.sets[key] == nil {
 			sizes := m.unit == "By" || strings.HasSuffix(m.name, "size")
 			micro := isHistogram && !sizes || m.unit == "s" && how.Signal == tally.NoSignal
@@ -53,13 +53,14 @@ func (c *shapeCache) setsOf(sets []*shapeSet, fam *family, senderLabels int, rm 
 		sets = append(sets, c.sets[key])
 	}
 	for i := range d.Histograms {
-		if h := &d.Histograms[i]; h.Name == m.name && isHistogram {
+		if h := &d.Histograms[i]; h.Name == m.name && isHistogram && !service {
 			if how, ok := meaning.OfHistogram(h, rm); ok {
 				add(how)
 			}
 		}
 	}
-	if how, ok := meaning.Of(m.name, m.unit); ok && len(d.Histograms) == 0 && isHistogram == (how.Signal <= tally.Calls) {
+	how, ok := meaning.Of(m.name, m.unit)
+	if counted := service && how.Signal == tally.Responses || !service && len(d.Histograms) == 0; ok && counted && isHistogram == (how.Signal <= tally.Calls) {
 		add(how.By(m.scope))
 	} else if len(sets) == 0 {
 		add(meaning.Metric{Signal: tally.NoSignal})
@@ -88,7 +89,11 @@ func (w *writer) shape(to *trafficdb.Writer, set *shapeSet, dp *wire.Point, boun
 		s.Signal = tally.AllResponses
 	}
 	name := set.name
-	if set.alias {
+	if set.service {
+		if name = trafficdb.OfServices(name); s.Signal == tally.Responses {
+			s.Signal = tally.ServiceResponses
+		}
+	} else if set.alias {
 		name = trafficdb.Alias(name)
 	}
 	if s.Labels, err = w.labels.series(name, set.scope, dp.Key, set.key.kind); err != nil {

@@ -35,21 +35,29 @@ func isTraffic(m *wire.Metric) bool {
 // It returns the newest time stored.
 func (w *writer) traffic(res *resource, rm *wire.Resource) (newest int64, err error) {
 	w.taken, newest = w.taken[:0], math.MinInt64
-	if w.s.traffic == nil || res.owner.own {
+	if w.s.traffic == nil {
 		return newest, nil
 	}
 	service, d := meaning.Text(rm.Attrs, attrServiceName), meaning.DialectOf(rm)
 	role, group := w.s.opts.Declared.RoleOf(w.origin, service, d)
-	if role == dialect.Service || service == binnacle.ServiceManager {
+	if service == binnacle.ServiceManager {
 		return newest, nil
 	}
-	x := w.survey(res, rm, service)
-	switch x.Group = group; {
+	stored, wanted := role != dialect.Service && w.app != nil && !res.owner.own, isTraffic
+	if !stored {
+		wanted = func(m *wire.Metric) bool { return isTraffic(m) && w.counts(m, role, d) }
+	}
+	x := w.survey(res, rm, service, wanted)
+	switch x.Group, x.Service = group, role == dialect.Service; {
 	case x.Time == 0: // The TSDB says what is wrong.
 		return newest, nil
 	case service == binnacle.ServiceAgent || len(w.taken) == 0:
-		w.taken = w.taken[:0]
-		w.s.traffic.Heard(x.Node, x.Time)
+		if w.taken = w.taken[:0]; x.Managed {
+			w.s.traffic.Heard(x.Node, x.Time)
+		}
+		return newest, nil
+	case !stored:
+		w.count(x, res, rm, d)
 		return newest, nil
 	}
 	accepted := w.points - w.rejected.total()
@@ -73,8 +81,8 @@ func (w *writer) traffic(res *resource, rm *wire.Resource) (newest int64, err er
 	return newest, nil
 }
 
-// survey describes the export of a gateway, and fills w.taken.
-func (w *writer) survey(res *resource, rm *wire.Resource, service string) trafficdb.Export {
+// survey describes an export, and fills w.taken.
+func (w *writer) survey(res *resource, rm *wire.Resource, service string, wanted func(*wire.Metric) bool) trafficdb.Export {
 	if res.sender.IsEmpty() {
 		b := labels.NewBuilder(labels.EmptyLabels())
 		for _, l := range res.base {
@@ -83,12 +91,8 @@ func (w *writer) survey(res *resource, rm *wire.Resource, service string) traffi
 		res.sender = b.Labels()
 	}
 	o := &w.origin
-	x := trafficdb.Export{Sender: trafficdb.Sender{Labels: res.sender, Node: o.Node, Managed: o.Managed}, Revision: o.Revision, Budget: budget{w.s.table, res.owner}}
-	if !o.Managed {
-		if x.Node = binnacle.NodeID(meaning.Text(rm.Attrs, attrServiceInstance)); x.Node == "" {
-			x.Node = binnacle.NodeID(service + "@" + o.Peer.String())
-		}
-	} else if w.s.opts.ReadmittedAt != nil {
+	x := trafficdb.Export{Sender: trafficdb.Sender{Labels: res.sender, Node: meaning.SenderOf(*o, rm, service), Managed: o.Managed}, Revision: o.Revision, Budget: budget{w.s.table, res.owner}}
+	if o.Managed && w.s.opts.ReadmittedAt != nil {
 		x.Readmitted = max(w.s.opts.ReadmittedAt(o.Node).UnixMilli(), 0)
 	}
 	for i := range rm.Metrics {
@@ -103,7 +107,7 @@ func (w *writer) survey(res *resource, rm *wire.Resource, service string) traffi
 		if len(w.taken) == 0 {
 			x.Time = t
 		}
-		if !isTraffic(m) {
+		if !wanted(m) {
 			continue
 		}
 		w.taken = append(w.taken, i)
@@ -119,7 +123,7 @@ func (w *writer) survey(res *resource, rm *wire.Resource, service string) traffi
 // trafficTime is timestamp, with the TSDB's limit on age.
 func (w *writer) trafficTime(dp *wire.Point) (int64, error) {
 	t, err := w.timestamp(dp.Time)
-	if err == nil && t+w.s.opts.OutOfOrder.Milliseconds() < w.s.db.Head().MaxTime() {
+	if err == nil && w.s.db != nil && t+w.s.opts.OutOfOrder.Milliseconds() < w.s.db.Head().MaxTime() {
 		err = storage.ErrTooOldSample
 	}
 	return t, err
@@ -135,16 +139,18 @@ func (w *writer) trafficMetric(to *trafficdb.Writer, res *resource, rm *wire.Res
 		return
 	}
 	var room [2]*shapeSet
-	sets := w.s.shapes.setsOf(room[:0], fam, len(res.base), rm, d)
-	form := trafficdb.Form{Delta: k.delta(), Hidden: !w.fits(m, k, sets[0].micro), ExactStart: !w.origin.Managed && dialect.OfScope(m.Scope) != dialect.Conventions}
-	mark, marked := sparse.Of(rm, m.Name)
-	form.Sparse = w.origin.Managed && marked && mark.Sparse()
+	sets := w.s.shapes.setsOf(room[:0], fam, len(res.base), rm, d, false)
+	form, mark := w.formOf(rm, m, k)
+	form.Hidden = !w.fits(m, k, sets[0].micro)
 	w.prevPoint = nil
 	for i := range m.Points {
 		dp := &m.Points[i]
 		if form.Hidden {
-			if p := w.find(res, fam, dp); p != nil && w.store(res, fam, p, dp) && sets[0].how.Signal != tally.NoSignal {
-				_ = w.trafficPoint(to, fam, sets, form, dp) // The sender has nothing to correct.
+			if p := w.find(res, fam, dp); p != nil {
+				w.store(res, fam, p, dp)
+			}
+			if sets[0].how.Signal != tally.NoSignal {
+				_ = w.trafficPoint(to, fam, sets, form, dp) // The TSDB has said what is wrong.
 			}
 		} else if err := w.trafficPoint(to, fam, sets, form, dp); err != nil {
 			w.rejected.add(1, fam.name, err)
@@ -155,6 +161,15 @@ func (w *writer) trafficMetric(to *trafficdb.Writer, res *resource, rm *wire.Res
 	if form.Hidden && form.Sparse {
 		w.mark(fam, mark.Time, mark.Full)
 	}
+}
+
+// formOf returns how m was exported, and its mark if that is sparse.
+func (w *writer) formOf(rm *wire.Resource, m *wire.Metric, k kind) (trafficdb.Form, sparse.Mark) {
+	mark, marked := sparse.Of(rm, m.Name)
+	return trafficdb.Form{
+		Delta: k.delta(), Sparse: w.origin.Managed && marked && mark.Sparse(),
+		ExactStart: !w.origin.Managed && dialect.OfScope(m.Scope) != dialect.Conventions,
+	}, mark
 }
 
 // fits reports whether the store of traffic can give the points of m back as they are. Otherwise
@@ -189,6 +204,9 @@ func (w *writer) trafficPoint(to *trafficdb.Writer, fam *family, sets []*shapeSe
 	var p trafficdb.Point
 	bounds, err := w.load(&p, fam, dp, sets[0].micro)
 	if err != nil {
+		if sets[0].how.Signal != tally.NoSignal {
+			to.Malformed()
+		}
 		return err
 	}
 	for _, set := range sets {
@@ -196,14 +214,13 @@ func (w *writer) trafficPoint(to *trafficdb.Writer, fam *family, sets []*shapeSe
 		if err != nil {
 			return err
 		}
-		cell, previous, err := to.Add(shape, form, &p)
+		previous, err := to.Add(shape, form, &p)
 		if errors.Is(err, trafficdb.ErrCollision) {
 			return errCollision
 		} else if err != nil {
 			return err
 		}
-		if !form.Hidden && previous < p.Time && cell != nil {
-			dp.Cell = cell
+		if !form.Hidden && previous < p.Time {
 			for _, e := range w.exemplars(dp.Exemplars, new(uint64(previous)*1e6), p.Time) {
 				to.AddExemplar(shape, e)
 			}

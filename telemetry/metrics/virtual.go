@@ -230,7 +230,7 @@ func (q *querier) classic(ctx context.Context, hints *storage.SelectHints, v vir
 	if err != nil {
 		return storage.ErrSeriesSet(err)
 	}
-	start := inner.Start
+	asked := inner
 	if marks != nil {
 		inner.Start = earlier(inner.Start)
 	}
@@ -240,11 +240,11 @@ func (q *querier) classic(ctx context.Context, hints *storage.SelectHints, v vir
 	}
 	inner.DisableTrimming = true // it would re-encode the first and last chunk
 	stored := &scalarSet{ChunkSeriesSet: chunks.Select(ctx, true, &inner, matchers...), marks: marks, name: v.name, part: v.part, mint: inner.Start, maxt: inner.End}
-	if q.q.traffic == nil || len(q.q.traffic.Names(matchers...)) == 0 {
+	if !inTraffic(ctx, q.q.traffic, matchers) {
 		return stored
 	}
 	of := [...]trafficdb.Part{partCount: trafficdb.Counts, partSum: trafficdb.Sums}[v.part]
-	return storage.NewMergeSeriesSet([]storage.SeriesSet{stored, q.q.traffic.Select(ctx, start, inner.End, of, matchers...)}, 0, storage.ChainedSeriesMerge)
+	return storage.NewMergeSeriesSet([]storage.SeriesSet{stored, q.q.traffic.Select(ctx, asked, of, matchers...)}, 0, storage.ChainedSeriesMerge)
 }
 
 // LabelValues adds the names of virtual series, and their le values.

@@ -33,12 +33,12 @@ func (s *Store) WriteMetrics(ctx context.Context, o binnacle.Origin, md *wire.Me
 		return 0, "", err
 	}
 	now := time.Now()
+	s.ender.gate.RLock()
+	defer s.ender.gate.RUnlock()
 	if err := s.space.check(now); err != nil {
-		return 0, "", err
-	}
-	s.retirer.gate.RLock()
-	defer s.retirer.gate.RUnlock()
-	if err := s.retirer.admitsLocked(md); err != nil {
+		if s.traffic != nil {
+			s.countOnly(o, md, true, nil)
+		}
 		return 0, "", err
 	}
 	w := writers.Get().(*writer)
@@ -94,9 +94,10 @@ type writer struct {
 	expo       expo
 	explicit   explicit
 	exs        []exemplar.Exemplar
-	unchanged  []unchangedPoint
-	taken      []int // the metrics of the resource that are traffic
-	tapOnly    bool  // see tap
+	taken      []int          // the metrics of the resource that are traffic
+	tapOnly    bool           // see tap
+	full       bool           // the disk takes nothing
+	lastPoints lastPointsFunc // may be nil
 }
 
 var writers = sync.Pool{New: func() any { return new(writer) }}
@@ -117,7 +118,7 @@ func (w *writer) release() {
 	}
 	clear(w.exs)
 	w.buckets.recycler.endBatch(false)
-	*w = writer{resKey: w.resKey[:0], labels: w.labels, buckets: w.buckets, expo: w.expo, explicit: explicit{counts: w.explicit.counts}, exs: w.exs[:0], unchanged: w.unchanged, taken: w.taken}
+	*w = writer{resKey: w.resKey[:0], labels: w.labels, buckets: w.buckets, expo: w.expo, explicit: explicit{counts: w.explicit.counts}, exs: w.exs[:0], taken: w.taken}
 	w.labels.truncated = 0
 	clear(w.labels.list)
 	writers.Put(w)
@@ -131,7 +132,7 @@ func (w *writer) commit() error {
 	if err != nil {
 		return w.s.commitFailed(err)
 	}
-	w.s.retirer.late.Add(int64(w.late))
+	w.s.ender.late.Add(int64(w.late))
 	m := w.s.self
 	m.commitSeconds.UpdateDuration(start)
 	m.points.Add(w.points - w.rejected.total())
@@ -147,12 +148,16 @@ func (w *writer) commit() error {
 	return nil
 }
 
+// enter returns the cached resource of rm, locked.
+func (w *writer) enter(rm *wire.Resource) *resource {
+	w.locked, w.prevFamily = w.lockResource(rm.Attrs), nil
+	w.locked.used = w.now
+	return w.locked
+}
+
 // resource appends all of one resource and leaves it locked.
 func (w *writer) resource(rm *wire.Resource) error {
-	res := w.lockResource(rm.Attrs)
-	w.locked = res
-	res.used = w.now
-	w.prevFamily = nil
+	res := w.enter(rm)
 	newest, err := w.traffic(res, rm)
 	if err != nil {
 		return err

@@ -1,5 +1,5 @@
-// Package meaning reads what the OTLP points of a gateway count, in each dialect. Live activity
-// and the store of traffic both ask it, so that they agree. Package dialect has the tables.
+// Package meaning reads what the OTLP points of a gateway count, in each dialect.
+// Package dialect has the tables.
 package meaning
 
 import (
@@ -72,6 +72,23 @@ func OfHistogram(h *dialect.Histogram, rm *wire.Resource) (Metric, bool) {
 		m.Signal = tally.Calls
 	}
 	return m, h.Unless == "" || !slices.ContainsFunc(rm.Metrics, func(m wire.Metric) bool { return m.Name == h.Unless })
+}
+
+// Has reports whether a metric has a meaning in any role of a sender of dialect d.
+func Has(m *wire.Metric, d *dialect.Dialect) bool {
+	_, ok := Of(m.Name, m.Unit)
+	return ok || slices.ContainsFunc(d.Histograms, func(h dialect.Histogram) bool { return h.Name == m.Name })
+}
+
+// SenderOf returns the ID under which the traffic of a resource is shown.
+func SenderOf(o binnacle.Origin, rm *wire.Resource, service string) binnacle.NodeID {
+	if o.Managed {
+		return o.Node
+	}
+	if id := Text(rm.Attrs, "service.instance.id"); id != "" {
+		return binnacle.NodeID(id)
+	}
+	return binnacle.NodeID(service + "@" + o.Peer.String())
 }
 
 // DialectOf returns the dialect of a resource.

@@ -151,7 +151,7 @@ func (r Reader) ReadSteps(ctx context.Context, q Query, edges []time.Time) ([]Ta
 			if old.Since, old.Until = part[0], part[1]; !old.Until.Equal(q.Until) {
 				old.Recent = nil
 			}
-			if err := old.readSeries(ctx); err != nil {
+			if err := old.readSeries(r.besideStore(ctx)); err != nil {
 				return nil, err
 			}
 			totals, _ := old.rollups()

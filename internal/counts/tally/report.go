@@ -42,6 +42,8 @@ const (
 	ExplainedCalls
 	// AllResponses has no routes. What Responses lack of it had none.
 	AllResponses
+	// ServiceResponses are those of senders that are no gateways.
+	ServiceResponses
 )
 
 // OfCalls reports whether s counts calls to backends, and not requests of clients.

@@ -113,7 +113,7 @@ func (r *reading) own() *reading {
 	return &own
 }
 
-// explainOwn does for the gateways' own series what package activity does for each export.
+// explainOwn does for the gateways' own series what the store does for each export.
 func (r *reading) explainOwn(ctx context.Context) error {
 	type process struct {
 		Report
@@ -190,7 +190,7 @@ func (r *reading) readLatency(ctx context.Context) error {
 			return err
 		}
 		for _, sample := range v {
-			k := keyOfLabels(sample.Metric)
+			k := KeyOf(sample.Metric)
 			if row := r.rows[r.keyOf(k)]; row != nil && sample.H != nil && r.selects(r.Calls, k) {
 				row.Latency = merge(row.Latency, sample.H)
 			}

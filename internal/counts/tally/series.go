@@ -47,9 +47,9 @@ func durations(calls bool) (ours, stock string) {
 // nodes and of KrakenD have no scope, and those of our gateway outside a cluster have its own.
 const OfGateways = `otel_scope_name=~"|` + binnacle.ScopeGateway + `",job!="` + binnacle.ServiceManager + `",job!="` + binnacle.ServiceAgent + `"`
 
-// keyOfLabels reads labels as package activity reads attributes, so that a gateway's series and
+// KeyOf reads labels as package meaning reads attributes, so that a gateway's series and
 // its roll-ups have the same keys.
-func keyOfLabels(l labels.Labels) Key {
+func KeyOf(l labels.Labels) Key {
 	k := Key{
 		Group: binnacle.Group(l.Get(binnacle.LabelGroup)), Revision: binnacle.Revision(numberOf(l.Get(binnacle.LabelRevision))),
 		Node: binnacle.NodeID(l.Get(binnacle.LabelInstance)), Process: l.Get(binnacle.LabelProcess),
@@ -142,7 +142,7 @@ func (r *reading) counts(ctx context.Context, calls bool, metric string, matcher
 	all, err := r.increases(ctx, r.selector(calls, metric, matchers...))
 	counts := make([]Count, 0, len(all))
 	for _, c := range all {
-		if k := keyOfLabels(c.Labels); r.selects(calls, k) {
+		if k := KeyOf(c.Labels); r.selects(calls, k) {
 			counts = append(counts, Count{k, c.By})
 		}
 	}

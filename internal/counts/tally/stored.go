@@ -56,6 +56,24 @@ func (r Reader) Store() Store {
 	return nil
 }
 
+type withoutStoreKey struct{}
+
+// WithoutStore returns a context whose queries leave out the series of the Store.
+func WithoutStore(ctx context.Context) context.Context {
+	return context.WithValue(ctx, withoutStoreKey{}, true)
+}
+
+// ReadsStore reports whether ctx is not from WithoutStore.
+func ReadsStore(ctx context.Context) bool { return ctx.Value(withoutStoreKey{}) == nil }
+
+// besideStore returns the context for the series that are added to the counts of the store.
+func (r Reader) besideStore(ctx context.Context) context.Context {
+	if r.Store() == nil || !r.storedSince().IsZero() {
+		return ctx
+	}
+	return WithoutStore(ctx)
+}
+
 // storedSince returns the time before which the store is not read. A remote engine has what was
 // before it, even if this manager has never seen that.
 func (r Reader) storedSince() (since time.Time) {
@@ -66,6 +84,9 @@ func (r Reader) storedSince() (since time.Time) {
 	}
 	return since
 }
+
+// StoreHas reports whether the store has all traffic of a range.
+func (r Reader) StoreHas(since, until time.Time) bool { return len(r.elsewhere(since, until)) == 0 }
 
 // elsewhere returns the parts of a range that the store does not have.
 func (r Reader) elsewhere(since, until time.Time) [][2]time.Time {

@@ -31,6 +31,8 @@ const (
 	// LabelDerived and LabelEmpty are "true" or absent. See Key.
 	LabelDerived = "derived"
 	LabelEmpty   = "empty"
+	// LabelLate numbers the further series of a roll-up that have late requests.
+	LabelLate = "late"
 )
 
 // Key says which requests or calls are counted. Fields that do not apply are zero.

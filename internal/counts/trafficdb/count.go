@@ -55,6 +55,9 @@ func newCounter[K comparable](r *reader, from, to int64, g grouping[K]) *counter
 		ofShape: make([]int32, len(r.shapes)), ofSender: map[slot]int32{}, groups: map[[2]int32]*counterGroup{}, exporting: map[int32]bool{},
 	}
 	maps.DeleteFunc(c.senders, func(_ uint32, s *Sender) bool { return !g.sender(s) })
+	if len(c.senders) == 0 {
+		return c
+	}
 	bands := bandsOf(c.senders)
 	for _, name := range g.names {
 		sel := selection{family: familyOf(name), cube: byEndpoint, buckets: g.buckets}
@@ -100,20 +103,14 @@ func (c *counter[K]) senderNumber(s slot) int32 {
 	return n
 }
 
-// count adds up the rows of (from, to] in c.filled.
-func (c *counter[K]) count(from, to int64) (err error) {
-	for _, g := range c.filled {
-		g.reset()
-	}
-	c.filled = c.filled[:0]
-	clear(c.exporting)
+// each visits the marks and the selected rows that count in (from, to], from no tier above top.
+func (c *counter[K]) each(top tier, from, to int64, visit func(sender int32, r *row)) (err error) {
 	var recent [processesPerBand]struct { // spares most rows a lookup
 		slot
 		number int32
 	}
-	g := new(counterGroup)
-	for _, sel := range c.selections {
-		scanErr := c.scan(sel, days, from, to, func(r *row) {
+	for i := 0; i < len(c.selections) && err == nil; i++ {
+		err = c.scan(c.selections[i], top, from, to, func(r *row) {
 			if !r.flags.has(counted) || c.raw && r.flags.has(hidden) || int(r.shape) >= len(c.ofShape) || c.ofShape[r.shape] == 0 && r.shape != markShape {
 				return
 			}
@@ -121,35 +118,45 @@ func (c *counter[K]) count(from, to int64) (err error) {
 			if sender.slot != key {
 				sender.slot, sender.number = key, c.senderNumber(key)
 			}
-			if sender.number == 0 || err != nil {
-				return
-			}
-			if r.shape == markShape {
-				c.exporting[sender.number] = true
-				return
-			}
-			s, shape := c.shapes[r.shape], c.ofShape[r.shape]
-			if g.sender != sender.number || g.shape != shape {
-				g, err = c.group(sender.number, shape, s)
-			}
-			if !g.used {
-				c.filled = append(c.filled, g)
-				g.coarsen(countScale)
-			}
-			switch {
-			case !c.raw:
-				addDurations(&g.cell, &r.packed, s)
-			case sameLayout(g.layout, s, sel.buckets):
-				g.add(&r.packed, 1)
-			default:
-				err = ErrMixed
+			if sender.number != 0 {
+				visit(sender.number, r)
 			}
 		})
-		if err = cmp.Or(err, scanErr); err != nil {
-			return err
-		}
 	}
-	return nil
+	return err
+}
+
+// count adds up the rows of (from, to] in c.filled.
+func (c *counter[K]) count(from, to int64) (err error) {
+	for _, g := range c.filled {
+		g.reset()
+	}
+	c.filled = c.filled[:0]
+	clear(c.exporting)
+	g := new(counterGroup)
+	scanErr := c.each(days, from, to, func(sender int32, r *row) {
+		if r.shape == markShape || err != nil {
+			c.exporting[sender] = true
+			return
+		}
+		s, shape := c.shapes[r.shape], c.ofShape[r.shape]
+		if g.sender != sender || g.shape != shape {
+			g, err = c.group(sender, shape, s)
+		}
+		if !g.used {
+			c.filled = append(c.filled, g)
+			g.coarsen(countScale)
+		}
+		switch {
+		case !c.raw:
+			addDurations(&g.cell, &r.packed, s)
+		case sameLayout(g.layout, s, c.selections[0].buckets):
+			g.add(&r.packed, 1)
+		default:
+			err = ErrMixed
+		}
+	})
+	return cmp.Or(err, scanErr)
 }
 
 // samplesPerGroup is what a group takes of Options.MaxSamples.

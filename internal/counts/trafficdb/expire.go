@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
 )
 
 // What is kept for how long. Each is kept at least as long as the one before.
@@ -20,7 +22,6 @@ const (
 const (
 	// minDetail covers the spools of nodes.
 	minDetail = 7 * hour
-	maxSteps  = 2 * day
 	// minHours covers a month in any time zone.
 	minHours = 35 * day
 )
@@ -29,7 +30,7 @@ const (
 func (db *DB) expire(now int64) error {
 	detail := max(db.o.Retention.Milliseconds(), minDetail)
 	history := max(db.o.History.Milliseconds(), detail)
-	return db.deleteBefore([numKept]int64{now - min(detail, maxSteps), now - detail, now - min(max(detail, minHours), history), now - history})
+	return db.deleteBefore([numKept]int64{now - detail, now - detail, now - min(max(detail, minHours), history), now - history})
 }
 
 // Shrink deletes the oldest tenth of the detail, to make room. When two hours of it are left, it
@@ -99,6 +100,11 @@ func (m *meta) expired(yield func(lower, upper []byte) bool) {
 // deleteBefore moves the times from which things are kept. It spares what a fold still needs.
 func (db *DB) deleteBefore(from [numKept]int64) error {
 	return db.change(func() error {
+		if db.volatile() {
+			db.meta.kept = from
+			db.expireNamesLocked(db.newBatch())
+			return nil
+		}
 		r, err := db.newReaderLocked(context.Background())
 		if err != nil {
 			return err
@@ -120,7 +126,11 @@ func (db *DB) deleteBefore(from [numKept]int64) error {
 		if err != nil {
 			return err
 		}
-		b := batch{db.pebble.NewBatch()}
+		ofRollups, err := r.rollupTotalsBefore(era{}, kept[detailKept])
+		if err != nil {
+			return err
+		}
+		b := db.newBatch()
 		db.expireExemplarsLocked(b)
 		if kept != db.meta.kept {
 			db.meta.kept = kept
@@ -130,6 +140,9 @@ func (db *DB) deleteBefore(from [numKept]int64) error {
 			if base.start > 0 {
 				b.deleteRange(firstKey(days, totals, 0), firstKey(days, totals, base.start))
 			}
+			if ofRollups > 0 {
+				b.deleteRange(rollupTotalsKey(0), rollupTotalsKey(ofRollups))
+			}
 			db.expireNamesLocked(b)
 		}
 		return db.commitLocked(b)
@@ -137,16 +150,18 @@ func (db *DB) deleteBefore(from [numKept]int64) error {
 }
 
 // expireNamesLocked forgets the shapes and processes that no row has any more. Near the limit it
-// also forgets those that only the history has, because new traffic matters more.
+// also forgets those that only the history has, because new traffic matters more. Services have no history.
 func (db *DB) expireNamesLocked(b batch) {
-	expired := func(at int64, managed bool, names int) bool {
-		if names > db.maxNames(managed)*9/10 {
+	expired := func(at int64, managed, service bool, names int) bool {
+		if service || names > db.maxNames(managed)*9/10 {
 			return at < db.meta.kept[detailKept]-day
 		}
 		return at < db.meta.kept[daysKept]-day
 	}
 	old, names := db.shapes.byID, len(db.shapes.byIdentity)
-	gone := func(s *Shape) bool { return s != nil && expired(s.usedOn, s.managed, names) }
+	gone := func(s *Shape) bool {
+		return s != nil && expired(s.usedOn, s.managed, s.Signal == tally.ServiceResponses, names)
+	}
 	if slices.ContainsFunc(old, gone) {
 		db.shapes = newShapes(uint32(len(old)))
 		clear(db.explained)
@@ -159,7 +174,7 @@ func (db *DB) expireNamesLocked(b batch) {
 		}
 	}
 	for id, p := range db.processes {
-		if p != nil && !p.isCohort() && p.live == nil && expired(p.newest, p.Managed, len(db.senders)) {
+		if p != nil && !p.isCohort() && p.live == nil && expired(p.newest, p.Managed, p.isService(), len(db.senders)) {
 			b.delete(numberedKey(keyProcess, p.id))
 			db.processes[id], db.meta.forgotten = nil, max(db.meta.forgotten, p.newest+1)
 		}

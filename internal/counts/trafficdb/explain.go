@@ -30,7 +30,9 @@ func (w *Writer) explained(signal tally.Signal, counts []tally.Count) {
 			w.db.explained[meaning] = s
 		}
 		w.touch(s, w.Time)
-		w.row(s, w.Time, counted, packed{count: uint64(c.N)})
+		n := packed{count: uint64(c.N)}
+		w.row(s, w.Time, counted, n)
+		w.news().List = append(w.news().List, Increase{s, n})
 	}
 }
 

@@ -15,7 +15,14 @@ type Export struct {
 	Start, Time int64
 	// Readmitted is when the node got a new ID. What its streams had by then is counted under the old one.
 	Readmitted int64
-	Budget     Budget
+	// Continues is up to when the process was counted elsewhere, if Writer.Last will give its points of then.
+	Continues int64
+	// Budget may be nil if all points are hidden.
+	Budget Budget
+	// Service says that the sender is no gateway.
+	Service bool
+	// Unstored says that only the follower is to count the export, because the disk is full.
+	Unstored bool
 }
 
 // A Budget limits the streams of a sender. It must be comparable.
@@ -25,6 +32,11 @@ type Budget interface {
 	// Add changes their number.
 	Add(streams int)
 }
+
+type unlimited struct{}
+
+func (unlimited) Admit() error { return nil }
+func (unlimited) Add(int)      {}
 
 // Form says how a metric was exported.
 type Form struct {
@@ -42,6 +54,13 @@ type Point struct {
 	// Stale says that the sender has no value.
 	Stale bool
 	Value
+}
+
+// Since returns the increase from an earlier cumulative point to p, as a delta.
+func (p *Point) Since(earlier *Point) Point {
+	var w Writer
+	w.difference(&point{earlier.Start, earlier.Time, w.arena.pack(&earlier.Value)}, p)
+	return Point{Start: earlier.Time, Time: p.Time, Value: w.diff}
 }
 
 // Inherited is a point that was stored elsewhere.

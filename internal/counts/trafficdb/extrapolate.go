@@ -16,9 +16,28 @@ type window struct {
 
 func (w *window) valid() bool { return w.first < w.last }
 
-// windowsOf appends the window of each step.
+// newWindow returns the window (start, end] with n samples from first to last.
 //
 // Source: Prometheus, promql, extrapolatedRate.
+func newWindow(start, first, last, end int64, n int) window {
+	w := window{first, last, float64(first - start), float64(end - last)}
+	average := float64(last-first) / 1000 / float64(n-1)
+	if w.toStart/1000 >= average*1.1 {
+		w.toStart = average * 500
+	}
+	if w.toEnd/1000 >= average*1.1 {
+		w.toEnd = average * 500
+	}
+	return w
+}
+
+// factor returns what PromQL multiplies an increase by, given the count of the first sample.
+func (w *window) factor(first, increase float64) float64 {
+	sampled := float64(w.last - w.first)
+	return (sampled + min(w.toStart, sampled*first/increase) + w.toEnd) / sampled
+}
+
+// windowsOf appends the window of each step.
 func (e *rates) windowsOf(times []int64, all []window) []window {
 	first, after := 0, 0
 	for step := range e.Steps {
@@ -31,13 +50,7 @@ func (e *rates) windowsOf(times []int64, all []window) []window {
 		}
 		var w window
 		if after-first > 1 {
-			w = window{times[first], times[after-1], float64(times[first] - end + e.Window), float64(end - times[after-1])}
-			average := float64(w.last-w.first) / 1000 / float64(after-first-1)
-			for _, reach := range [...]*float64{&w.toStart, &w.toEnd} {
-				if *reach/1000 >= average*1.1 {
-					*reach = average * 500
-				}
-			}
+			w = newWindow(end-e.Window, times[first], times[after-1], end, after-first)
 		}
 		all = append(all, w)
 	}
@@ -118,9 +131,7 @@ func (x *extrapolation) addWindow(sum *cell[float64], w *window, changes []chang
 	if increase == 0 {
 		return
 	}
-	sampled := float64(w.last - w.first)
-	toZero := sampled * float64(changes[0].before) / increase
-	had, weight := len(sum.Buckets), x.unit()*(sampled+min(w.toStart, toZero)+w.toEnd)/sampled
+	had, weight := len(sum.Buckets), x.unit()*w.factor(float64(changes[0].before), increase)
 	for i := range changes[:n] {
 		sum.add(&changes[i].packed, weight)
 	}

@@ -34,14 +34,23 @@ func (db *DB) markDirtyLocked(b batch, p period) {
 
 // fold writes the blocks of the dirty periods that are due at now. Late exports need nothing else.
 func (db *DB) fold(ctx context.Context, now int64) error {
+	return db.foldEach(ctx, func(p period, d dirt) bool { return now >= max(p.end(), d.since)+foldAfter[p.tier] })
+}
+
+func (db *DB) foldEach(ctx context.Context, isDue func(period, dirt) bool) error {
 	db.mu.Lock()
 	var due []period
 	for p, d := range db.dirty {
-		if now >= max(p.end(), d.since)+foldAfter[p.tier] {
+		if isDue(p, d) {
 			due = append(due, p)
 		}
 	}
 	db.mu.Unlock()
+	if slices.ContainsFunc(due, func(p period) bool { return p.tier == minutes }) {
+		if err := db.SaveState(); err != nil {
+			return err
+		}
+	}
 	slices.SortFunc(due, func(a, b period) int { return cmp.Or(cmp.Compare(a.tier, b.tier), cmp.Compare(a.start, b.start)) })
 	for _, p := range due {
 		err := db.read(ctx, func(r *reader) error { return (&folder{reader: r, period: p, encoder: encoder{zstd: db.zstd}}).fold() })
@@ -64,6 +73,8 @@ type folder struct {
 func (f *folder) fold() error {
 	var err error
 	switch {
+	case f.tier == minutes && f.unsaved():
+		return nil
 	case f.tier == minutes:
 		err = f.foldFresh()
 	case slices.ContainsFunc(f.dirty[f.tier-1], func(start int64) bool { return start >= f.start && start < f.end() }):
@@ -71,7 +82,7 @@ func (f *folder) fold() error {
 	case f.tier == days && f.dirty[days][0] < f.start:
 		return nil // Its totals build on those of that day.
 	default:
-		err = cmp.Or(f.foldCube(full), f.foldCube(byEndpoint), f.foldCube(byNode), f.foldTotals())
+		err = cmp.Or(f.foldCube(full), f.foldCube(byEndpoint), f.foldCube(byNode), f.foldTotals(), f.foldRollupTotals())
 	}
 	if err != nil {
 		return err
@@ -82,7 +93,7 @@ func (f *folder) fold() error {
 	if db.dirty[f.period].serial > f.meta.serial {
 		return nil
 	}
-	b := batch{db.pebble.NewBatch()}
+	b := db.newBatch()
 	b.delete(dirtyKey(f.period))
 	delete(db.dirty, f.period)
 	if f.tier == days {
@@ -93,6 +104,13 @@ func (f *folder) fold() error {
 		}
 	}
 	return db.commitLocked(b)
+}
+
+// unsaved reports whether the period has exports that the saved state of the follower lacks.
+func (f *folder) unsaved() bool {
+	f.db.mu.Lock()
+	defer f.db.mu.Unlock()
+	return f.db.follower != nil && f.db.dirty[f.period].serial > f.db.saved
 }
 
 // keep adds r to f.rows, unless its shape has expired.
@@ -121,7 +139,7 @@ func (f *folder) foldFresh() error {
 
 // foldFamily does that for the pieces of one family, at once.
 func (f *folder) foldFamily(pieces []piece) error {
-	b, endpoints := batch{f.db.pebble.NewBatch()}, sums{}
+	b, endpoints := f.db.newBatch(), sums{}
 	defer b.Close()
 	for _, p := range pieces {
 		f.clear()

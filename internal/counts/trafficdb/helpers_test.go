@@ -2,6 +2,7 @@ package trafficdb
 
 import (
 	"cmp"
+	"encoding/binary"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -15,6 +16,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
 	"github.com/binnacle-project/binnacle"
@@ -25,17 +27,26 @@ import (
 
 const durations = "duration_seconds"
 
-type unlimited struct{}
-
-func (unlimited) Admit() error { return nil }
-func (unlimited) Add(int)      {}
-
 // A site is a store that can be reopened.
 type site struct {
 	*DB
-	t       *testing.T
-	options Options
-	damaged []damage.Report
+	t        *testing.T
+	options  Options
+	damaged  []damage.Report
+	follower *requestCounter
+}
+
+// requestCounter implements Follower.
+type requestCounter struct{ n uint64 }
+
+func (c *requestCounter) State() []byte { return binary.AppendUvarint(nil, c.n) }
+
+func (c *requestCounter) Count(x *Increases) {
+	for _, inc := range x.List {
+		if inc.Shape.Signal == tally.Responses {
+			c.n += inc.Count()
+		}
+	}
 }
 
 func newSite(t *testing.T, change ...func(*Options)) *site {
@@ -62,7 +73,13 @@ func (s *site) check(err error) {
 func (s *site) open() {
 	db, err := Open(s.options)
 	s.check(err)
-	s.DB = db
+	s.DB, s.follower = db, new(requestCounter)
+	state, _, err := db.State()
+	s.follower.n, _ = binary.Uvarint(state)
+	if cmp.Or(err, db.RecallUnsaved(s.t.Context(), s.follower.Count)) != nil && !db.dir.NeedsRepair() {
+		s.t.Error("could not restore the follower")
+	}
+	db.Follow(s.follower, 100, 100)
 }
 
 // crash reopens the store with a percentage of what was not synced. A killed process keeps all.
@@ -139,7 +156,7 @@ func (s *site) tryWrite(x *gateway) (refused error) {
 		for k, p := range x.streams {
 			shape, err := w.Intern(shapeOf(k))
 			if err == nil {
-				_, _, err = w.Add(shape, x.form, p)
+				_, err = w.Add(shape, x.form, p)
 			}
 			refused = cmp.Or(refused, err)
 		}
@@ -195,7 +212,7 @@ func (s *site) wantTotal(since, until time.Time, want float64) {
 func (s *site) samples(mint, maxt int64) map[string]*histogram.FloatHistogram {
 	s.t.Helper()
 	all := map[string]*histogram.FloatHistogram{}
-	set := s.Select(s.t.Context(), mint, maxt, Samples, labels.MustNewMatcher(labels.MatchEqual, nameLabel, durations))
+	set := s.Select(s.t.Context(), storage.SelectHints{Start: mint, End: maxt}, Samples, labels.MustNewMatcher(labels.MatchEqual, nameLabel, durations))
 	for set.Next() {
 		for it := set.At().Iterator(nil); it.Next() != chunkenc.ValNone; {
 			if at, h := it.AtFloatHistogram(nil); h.Count > 0 {

@@ -125,6 +125,13 @@ func (p *process) expect(from, to int64) {
 	}
 }
 
+func (p *process) closeHoles() {
+	for i := range p.holes {
+		p.holes[i].open = false
+	}
+	p.holes = slices.Delete(p.holes, 0, max(len(p.holes)-maxHoles/8, 0))
+}
+
 // overdueLocked reports whether the open holes of p have waited long enough.
 func (db *DB) overdueLocked(p *process, now int64) bool {
 	since, patience := p.waiting, reorderPatience
@@ -221,39 +228,6 @@ func (db *DB) closeHolesLocked(p *process) error {
 		}
 	}
 	w.settle()
-	for i := range p.holes {
-		p.holes[i].open = false
-	}
-	p.holes = slices.Delete(p.holes, 0, max(len(p.holes)-maxHoles/8, 0))
+	p.closeHoles()
 	return w.commit()
-}
-
-// IncompleteSince returns the time from which the counts of a group lack exports that are due, or
-// the zero time. An empty group stands for all.
-func (db *DB) IncompleteSince(g binnacle.Group) (since time.Time) {
-	db.mu.Lock()
-	defer db.mu.Unlock()
-	for p := range db.awake {
-		for _, h := range p.holes {
-			if h.open && (g == "" || g == p.Group) && (since.IsZero() || h.from < since.UnixMilli()) {
-				since = time.UnixMilli(h.from)
-			}
-		}
-	}
-	return since
-}
-
-// Reported returns the end of the newest step that all selected gateways have reported, if they
-// export regularly. selects may be nil.
-func (db *DB) Reported(selects func(binnacle.Group, binnacle.NodeID) bool) time.Time {
-	db.mu.Lock()
-	defer db.mu.Unlock()
-	now := time.Now().UnixMilli()
-	until := now
-	for p := range db.awake {
-		if now-p.newest < p.patience() && p.before >= p.first && (selects == nil || selects(p.Group, p.Node)) {
-			until = min(until, p.newest)
-		}
-	}
-	return time.UnixMilli(floor(until, step))
 }

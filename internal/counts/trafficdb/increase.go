@@ -41,6 +41,7 @@ func (w *Writer) addLate(m *metric, s *Shape, p *Point) (previous int64) {
 	if !ok && w.missing && unchanged(new(m.streams[s.id].point()), p) && w.p.waits() {
 		return p.Time // The chain has this value since before the hole.
 	} else if !ok { // Its requests have been counted.
+		w.points(s).OutOfOrder++
 		w.sample(m, s, p.Time, 0, w.arena.pack(&p.Value))
 		return p.Time
 	}
@@ -56,6 +57,7 @@ func (w *Writer) addLate(m *metric, s *Shape, p *Point) (previous int64) {
 
 func (w *Writer) addDelta(m *metric, s *Shape, st *stream, p *Point) {
 	if p.Time <= st.at && !w.missing {
+		w.points(s).Duplicates++
 		return
 	}
 	// The start of a delta shows whether exports before it are missing, however irregular they are.
@@ -75,6 +77,9 @@ func (w *Writer) addDelta(m *metric, s *Shape, st *stream, p *Point) {
 func (w *Writer) step(m *metric, s *Shape, last *point, known int64, p *Point) point {
 	next := point{p.Start, p.Time, w.arena.pack(&p.Value)}
 	anew := w.difference(last, p)
+	if anew && last.at != 0 {
+		w.points(s).Resets++
+	}
 	if !w.p.sparse {
 		known = max(known, w.previous)
 	}
@@ -102,7 +107,11 @@ func (w *Writer) step(m *metric, s *Shape, last *point, known int64, p *Point) p
 	switch {
 	case unsure || w.diff.Count == 0:
 		w.row(s, p.Time, whole, next.packed)
+		if x := w.news(); s.timed() && last.at == 0 && known < w.p.doubt && w.p.doubt < w.p.first && p.Start >= w.Readmitted {
+			x.Undated = append(x.Undated, Increase{s, next.packed})
+		}
 	case waits:
+		w.news().Waits = true
 		w.row(s, p.Time, whole, next.packed)
 		w.batch.set(gapKey(w.p.id, s.id, p.Time), (&gap{*last, next, w.Revision, w.previous}).encode())
 	case anew:
@@ -147,6 +156,9 @@ func (w *Writer) sample(m *metric, s *Shape, at int64, f flags, v packed) {
 // count adds an increase that began at from.
 func (w *Writer) count(s *Shape, at, from int64, f flags, v packed) {
 	w.from = min(w.from, cmp.Or(from, at))
+	if x := w.news(); s.timed() && v.count > 0 {
+		x.List = append(x.List, Increase{s, v})
+	}
 	if w.row(s, at, counted|f, v); s.Signal < tally.NumSignals {
 		c := tally.Count{Key: s.Key, N: float64(v.count)}
 		if s.Signal == tally.Responses {

@@ -109,7 +109,9 @@ func (c *cell[T]) histogram(h *histogram.FloatHistogram, s *Shape) {
 		h.Schema, h.CustomValues = histogram.CustomBucketsSchema, s.Bounds
 	} else {
 		first++ // Prometheus numbers buckets by their upper bound.
-		h.Schema, h.ZeroThreshold = int32(c.Scale), zeroThreshold
+		if h.Schema = int32(c.Scale); s != seconds {
+			h.ZeroThreshold = zeroThreshold
+		}
 		if zeros := float64(c.zeros()); zeros > h.Count*1e-12 { // Less is rounding.
 			h.ZeroCount = zeros
 		}

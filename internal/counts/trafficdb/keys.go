@@ -79,13 +79,16 @@ func familyOf(name string) family { return family(xxhash.Sum64String(name)) }
 
 // The first byte of each key. DESIGN.md has the rest.
 const (
-	keyBlock    = 'b'
-	keyDirty    = 'd'
-	keyExemplar = 'e'
-	keyGap      = 'g'
-	keyMeta     = 'm'
-	keyProcess  = 'p'
-	keyShape    = 's'
+	keyRollupTotals = 'a'
+	keyBlock        = 'b'
+	keyDirty        = 'd'
+	keyExemplar     = 'e'
+	keyFollower     = 'f'
+	keyGap          = 'g'
+	keyMeta         = 'm'
+	keyProcess      = 'p'
+	keyShape        = 's'
+	keySeams        = 'w'
 )
 
 var bigEndian = binary.BigEndian
@@ -154,6 +157,13 @@ func eachKey(from pebble.Reader, lower, upper []byte, f func(key, value []byte) 
 
 // A batch collects changes. Pebble fails them only in indexed batches, which these are not.
 type batch struct{ *pebble.Batch }
+
+func (db *DB) newBatch() batch {
+	if db.volatile() {
+		return batch{new(pebble.Batch)}
+	}
+	return batch{db.pebble.NewBatch()}
+}
 
 func (b batch) set(key, value []byte)           { _ = b.Set(key, value, nil) }
 func (b batch) delete(key []byte)               { _ = b.Delete(key, nil) }

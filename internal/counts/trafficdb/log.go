@@ -1,9 +1,11 @@
 package trafficdb
 
 import (
+	"cmp"
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -43,6 +45,17 @@ func (fs *lazyFS) ReuseForWrite(old, name string, category vfs.DiskWriteCategory
 		return nil, err
 	}
 	return fs.Create(name, category)
+}
+
+// removeOldLogs removes all logs but the newest, which Pebble has kept for reuse. It must have been flushed and closed.
+func (fs *lazyFS) removeOldLogs(dir string) error {
+	names, err := fs.List(dir)
+	names = slices.DeleteFunc(names, func(name string) bool { return filepath.Ext(name) != ".log" })
+	slices.SortFunc(names, func(a, b string) int { return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b)) })
+	for i := 0; i < len(names)-1 && err == nil; i++ {
+		err = fs.Remove(fs.PathJoin(dir, names[i]))
+	}
+	return err
 }
 
 func (fs *lazyFS) sync() error {

@@ -70,20 +70,6 @@ func (db *DB) currentMeta() meta {
 // Created returns when the store was first opened.
 func (db *DB) Created() time.Time { return time.UnixMilli(db.currentMeta().created) }
 
-// Seam returns the range in which series last moved to the store, or zeros. Those of a node that
-// was cut off have moved before the others.
-func (db *DB) Seam() (from, to int64) {
-	db.mu.Lock()
-	defer db.mu.Unlock()
-	from, to = db.meta.switched(), db.meta.switched()
-	for _, p := range db.processes[min(int(db.meta.firstProcess), len(db.processes)):] {
-		if p != nil && !p.isCohort() {
-			from = min(from, p.oldest)
-		}
-	}
-	return from, to
-}
-
 // Elsewhere returns the parts of (since, until] whose traffic was stored without this store.
 func (db *DB) Elsewhere(since, until time.Time) (parts [][2]time.Time) {
 	for _, e := range db.currentMeta().elsewhere {
@@ -94,13 +80,18 @@ func (db *DB) Elsewhere(since, until time.Time) (parts [][2]time.Time) {
 	return parts
 }
 
-// loadLocked reads all that is kept in memory, but for the streams.
-func (db *DB) loadLocked() error {
+func (db *DB) clearLocked() {
 	for p := range db.awake {
 		db.releaseLocked(p)
 	}
-	db.meta, db.shapes, db.processes = meta{}, newShapes(0), make([]*process, 1)
+	db.meta, db.seams, db.shapes, db.processes = meta{}, nil, newShapes(0), make([]*process, 1)
 	db.dirty, db.senders, db.explained = map[period]dirt{}, map[string]*process{}, map[Meaning]*Shape{}
+	db.ahead.Store(false)
+}
+
+// loadLocked reads all that is kept in memory, but for the streams.
+func (db *DB) loadLocked() error {
+	db.clearLocked()
 	load := func(key, stored []byte) (err error) {
 		switch {
 		case key[0] == keyDirty && len(key) == 10 && key[1] < byte(numTiers):
@@ -113,6 +104,8 @@ func (db *DB) loadLocked() error {
 			p, err = decodeProcess(stored)
 			p.id = bigEndian.Uint32(key[1:])
 			db.addProcessLocked(p)
+		case key[0] == keySeams:
+			db.seams, err = decodeSeams(stored)
 		case key[0] == keyShape && len(key) == 5:
 			var s *Shape
 			s, err = decodeShape(stored)
@@ -143,5 +136,5 @@ func (db *DB) takeOverLocked() {
 			clear(db.senders)
 		}
 	}
-	m.created = cmp.Or(m.created, db.opened)
+	m.created, db.closed = cmp.Or(m.created, db.opened), m.alive
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/sparse"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
-	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
 // A Sender is one process of a gateway.
@@ -44,30 +43,32 @@ type process struct {
 
 // live is the part of a process that is not stored, because its rows add up to it.
 type live struct {
-	metrics   map[family]*metric
-	heard     int64 // by the manager's clock, as is waiting
-	waiting   int64 // since when it has an open hole
-	refused   int64 // the time of the last export with a stream over a limit
-	inherited map[uint64]Inherited
-	replicas  replicas
-	routed    map[tally.Key]uint64 // see Writer.countUnrouted
-	budget    Budget
-	charged   int
+	metrics         map[family]*metric
+	heard           int64 // by the manager's clock, as is waiting
+	waiting         int64 // since when it has an open hole
+	refused         int64 // the time of the last export with a stream over a limit
+	inherited       map[uint64]Inherited
+	replicas        replicas
+	routed          map[tally.Key]uint64 // see Writer.countUnrouted
+	budget          Budget
+	charged, hidden int // streams
 }
 
 // A metric holds the streams of one family of a process.
 type metric struct {
-	family  family
-	streams map[uint32]*stream
-	present int // streams that are not absent
+	family   family
+	streams  map[uint32]*stream
+	present  int // streams that are not absent
+	unlisted int
 	// at is the time of its newest export, and whole that of the newest that was not sparse.
 	at, whole int64
 
 	// The rest is about the export being written.
 	export uint32
 	Form
-	time int64
-	seen int
+	time  int64
+	seen  int
+	timed bool // see Shape.timed
 }
 
 // A stream is one shape of one process, with its newest point.
@@ -76,7 +77,7 @@ type stream struct {
 	last      output // a packed value
 	export    uint32 // the last one that had it
 	absent    bool
-	cell      wire.Cell
+	unlisted  bool // see Writer.admit
 }
 
 // A point is a Point with a packed value.
@@ -116,20 +117,6 @@ func (l *live) metric(f family) *metric {
 	return l.metrics[f]
 }
 
-// charge brings the budget up to date. The TSDB charges for the series that it has.
-func (l *live) charge() {
-	n := 0
-	for _, m := range l.metrics {
-		if !m.Hidden {
-			n += len(m.streams)
-		}
-	}
-	if l.budget != nil && n != l.charged {
-		l.budget.Add(n - l.charged)
-		l.charged = n
-	}
-}
-
 // points returns the streams in the form of Options.Inherit.
 func (l *live) points(shapes []*Shape) map[uint64]Inherited {
 	all := map[uint64]Inherited{}
@@ -148,6 +135,11 @@ func (l *live) points(shapes []*Shape) map[uint64]Inherited {
 }
 
 func (p *process) isCohort() bool { return p.id == p.cohort }
+
+// ofService stands for the signals of a process that is no gateway's.
+const ofService tally.Signals = 1 << 15
+
+func (p *process) isService() bool { return p.sent&ofService != 0 }
 
 func (s *Sender) identity(out output) output {
 	out.labels(s.Labels)
@@ -198,8 +190,11 @@ func (db *DB) addProcessLocked(p *process) {
 	}
 }
 
-// cohortLocked returns the ID of the cohort of s.
-func (db *DB) cohortLocked(b batch, s Sender) uint32 {
+// cohortLocked returns the ID of the cohort of s. Cohorts never expire, so all services share one.
+func (db *DB) cohortLocked(b batch, s Sender, service bool) uint32 {
+	if service {
+		s = Sender{}
+	}
 	s.Labels, s.Node = labels.NewBuilder(s.Labels).Del(nodeLabels...).Labels(), ""
 	p := db.senders[string(s.identity(nil))]
 	if p == nil {
@@ -226,7 +221,7 @@ func (db *DB) wakeLocked(p *process) {
 
 func (db *DB) releaseLocked(p *process) {
 	clear(p.metrics)
-	p.charge()
+	db.chargeLocked(p)
 	p.live = nil
 	delete(db.awake, p)
 }
@@ -234,6 +229,10 @@ func (db *DB) releaseLocked(p *process) {
 // restoreLocked rebuilds the streams of p from its rows. It does the same for the others in those
 // blocks that were running when the store was closed, since they will export soon.
 func (db *DB) restoreLocked(p *process) (err error) {
+	if db.volatile() {
+		db.wakeLocked(p)
+		return nil
+	}
 	r, err := db.newReaderLocked(context.Background())
 	if err != nil {
 		return err
@@ -279,18 +278,29 @@ func (db *DB) restoreLocked(p *process) (err error) {
 // releaseIdleLocked frees the streams of silent processes, and those that exports have lacked for a day.
 func (db *DB) releaseIdleLocked(now int64) {
 	for p := range db.awake {
-		if now-p.heard > p.silence() && !p.waits() {
-			db.releaseLocked(p)
+		silence, unstored := p.silence(), db.volatile() || db.ahead.Load()
+		if unstored && db.hidden < db.maxHidden/2 { // No rows could restore its streams.
+			silence = hour
+		}
+		if now-p.heard > silence && !p.waits() {
+			if db.releaseLocked(p); unstored {
+				p.doubt = p.newest + sameExport
+			}
 			continue
 		}
 		for _, m := range p.metrics {
 			if m.present < len(m.streams) {
-				maps.DeleteFunc(m.streams, func(_ uint32, s *stream) bool { return s.absent && m.at-s.at > day })
+				maps.DeleteFunc(m.streams, func(_ uint32, s *stream) bool {
+					gone := s.absent && m.at-s.at > day
+					m.setUnlisted(s, s.unlisted && !gone)
+					return gone
+				})
 			}
 		}
 		p.replicas.release(p.newest - p.silence())
-		p.charge()
+		db.chargeLocked(p)
 	}
+	maps.DeleteFunc(db.told, func(_ uint64, at int64) bool { return now-at > day })
 	maps.DeleteFunc(db.nodes, func(_ binnacle.NodeID, n *node) bool { return now-n.newest > day })
 }
 
@@ -303,8 +313,8 @@ func (db *DB) Streams(b Budget, f func(labels.Labels)) {
 			if p.budget != b || m.Hidden {
 				continue
 			}
-			for id := range m.streams {
-				if s := get(db.shapes.byID, id); s != nil {
+			for id, st := range m.streams {
+				if s := get(db.shapes.byID, id); s != nil && !st.unlisted {
 					f(s.Labels)
 				}
 			}

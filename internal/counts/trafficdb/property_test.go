@@ -6,11 +6,13 @@ import (
 	"maps"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 )
 
@@ -43,9 +45,13 @@ func TestAgainstAList(t *testing.T) {
 						since := begin.Add(time.Duration(from) * tally.Step)
 						until := since.Add(time.Duration(1+rng.IntN(1+rng.IntN(steps-from))) * tally.Step)
 						compareCounts(s, requests, since, until, rng)
+						compareRollup(s, requests, since, until, rng)
 						s.wantSamples(since.UnixMilli()+rng.Int64N(step), since.UnixMilli()+rng.Int64N(minute), sent)
 					}
 					s.wantSamples(0, math.MaxInt64, sent)
+					if s.follower.n != uint64(len(requests)) {
+						t.Errorf("the follower has %d requests; want %d", s.follower.n, len(requests))
+					}
 				}
 			})
 		})
@@ -117,6 +123,29 @@ func compareCounts(s *site, requests []request, since, until time.Time, rng *ran
 		}
 		if maps.DeleteFunc(differences, func(_ tally.Key, n float64) bool { return n == 0 }); len(differences) > 0 {
 			s.t.Fatalf("signal %d from %v to %v: got differences from the list: %v", signal, since, until, differences)
+		}
+	}
+}
+
+// compareRollup wants each sample of a roll-up to have the requests up to its time, and each request a sample.
+func compareRollup(s *site, requests []request, since, until time.Time, rng *rand.Rand) {
+	name := []string{binnacle.RollupGroup, binnacle.RollupNode, binnacle.RollupNodeEven, binnacle.RollupEndpoint, binnacle.RollupFailedRequests}[rng.IntN(5)]
+	roll, got, times := rollups[name], s.rollup(name, since, until), map[string][]int64{}
+	for _, r := range requests {
+		r.Method, r.Outcome, r.Reason, r.Derived = "GET", binnacle.OutcomeOf(r.Status, ""), reason.OfResponse(r.Status, "", true), true
+		if roll.isCounter() && r.Reason == "" {
+			continue
+		}
+		id := join(roll.senderLabels(&Sender{Node: r.Node, Group: "edge", Managed: true}, r.Revision), roll.shapeLabels(shapeOf(r.Key))).String()
+		if times[id] = append(times[id], r.at.UnixMilli()); r.at.After(since) && r.at.Before(until) && got[id][r.at.UnixMilli()] == 0 {
+			s.t.Fatalf("%s%s has no sample at %v", name, id, r.at)
+		}
+	}
+	for id, samples := range got {
+		for at, n := range samples {
+			if want, _ := slices.BinarySearch(times[id], at+1); n != float64(want) {
+				s.t.Fatalf("%s%s at %v, read from %v: got %v; want %d", name, id, time.UnixMilli(at), since, n, want)
+			}
 		}
 	}
 }

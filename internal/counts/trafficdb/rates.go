@@ -26,6 +26,8 @@ type RateQuery struct {
 	Instant bool
 	// PerSecond asks for rate, Histograms for histograms and not counters, and Buckets for those too.
 	PerSecond, Histograms, Buckets bool
+	// Series asks for the number of a roll-up's series instead. Window is then the lookback.
+	Series bool
 }
 
 func (q *RateQuery) end(step int) int64 { return q.Start + int64(step)*q.Step }
@@ -73,14 +75,21 @@ type rates struct {
 	key    []byte
 }
 
-// Rates answers q for the gateways' own series, or for a roll-up if HasRollup allows.
+// Rates answers q for the gateways' own series, or for a roll-up. The TSDB has the rest, unless Covers says otherwise.
 func (db *DB) Rates(ctx context.Context, q RateQuery) (all []*Rate, _ error) {
 	q.By = slices.Compact(slices.Sorted(slices.Values(q.By)))
 	err := db.read(ctx, func(r *reader) (err error) {
 		e := rates{RateQuery: q, reader: r, groups: map[string]*Rate{}, room: 16 * db.o.MaxSamples}
-		if _, isRollup := rollups[q.Name()]; isRollup || q.Window >= countedInstantWindow || q.Window >= countedWindow && !q.Instant {
+		switch _, isRollup := rollups[q.Name()]; {
+		case isRollup && q.Series:
+			err = e.countRollupSeries()
+		case isRollup && q.Window < countedWindow:
+			err = e.extrapolateRollup()
+		case q.Series:
+			err = errors.ErrUnsupported
+		case isRollup, q.Window >= countedInstantWindow, q.Window >= countedWindow && !q.Instant:
 			err = e.count()
-		} else {
+		default:
 			err = e.extrapolate()
 		}
 		all = slices.Collect(maps.Values(e.groups))
@@ -152,9 +161,14 @@ func (e *rates) count() error {
 	for _, w := range windows {
 		edges = append(edges, w[:]...)
 	}
+	written := e.written()
+	for _, s := range written {
+		edges = append(edges, s.from, s.to)
+	}
 	slices.Sort(edges)
 	edges = slices.Compact(edges)
-	by, labelsOf := e.grouping()
+	by, labelsOf := e.seriesGrouping(e.Name(), e.Matchers, e.By)
+	by.buckets = e.Buckets
 	c := newCounter(e.reader, edges[0], edges[len(edges)-1], by)
 	exporting := make([][]int32, e.Steps)
 	for i, to := range edges[1:] {
@@ -164,7 +178,7 @@ func (e *rates) count() error {
 				steps = append(steps, step)
 			}
 		}
-		if len(steps) == 0 {
+		if len(steps) == 0 || slices.ContainsFunc(written, func(s span) bool { return s.from < to && to <= s.to }) {
 			continue
 		}
 		if err := c.count(edges[i], to); err != nil {
@@ -205,10 +219,22 @@ func (e *rates) count() error {
 			}
 		}
 	}
-	if by.raw && e.Instant {
+	if e.Instant {
 		return e.addIdle()
 	}
 	return nil
+}
+
+// written returns the times of which the TSDB adds the same requests to a roll-up as the rows would.
+func (e *rates) written() (all []span) {
+	if _, isRollup := rollups[e.Name()]; isRollup && !e.db.Covers(e.RateQuery) {
+		for _, s := range e.seams {
+			if s.serial > 0 {
+				all = append(all, span{floor(s.first, step), s.at()})
+			}
+		}
+	}
+	return all
 }
 
 // weight returns what the count of a range is multiplied by. An increase stays a whole number
@@ -222,6 +248,9 @@ func (e *rates) weight(counted [2]int64) float64 {
 
 // addIdle adds zeros for the series that exist at the end of the only window.
 func (e *rates) addIdle() error {
+	if _, isRollup := rollups[e.Name()]; isRollup {
+		return e.eachCourse(viewQuery{mint: e.Start - e.Window + 1, maxt: e.Start, grain: day}, func(_ *course, g *Rate) { g.steps[0].coarsen(countScale) })
+	}
 	var c cursor
 	mint, maxt := e.sampled(e.Start-5*minute, e.Start)
 	return e.eachTrack(mint, maxt, LabelsOnly, e.Matchers, &e.room, func(sender *Sender, t *track) error {
@@ -236,33 +265,34 @@ func (e *rates) addIdle() error {
 	})
 }
 
-// grouping returns how to count the query, and the labels of its keys.
-func (e *rates) grouping() (grouping[string], map[string]labels.Labels) {
-	roll, isRollup := rollups[e.Name()]
-	_, matchers := splitMatchers(e.Matchers, nameLabel)
+// seriesGrouping returns how to count the matching series of a metric by some labels, and the labels of its keys.
+func (r *reader) seriesGrouping(name string, matchers []*labels.Matcher, by []string) (grouping[string], map[string]labels.Labels) {
+	by = slices.Sorted(slices.Values(by))
+	roll, isRollup := rollups[name]
+	_, matchers = splitMatchers(matchers, nameLabel)
 	ofSender, ofShape := splitMatchers(matchers, senderLabels...)
 	uses := func(names []string) bool {
 		named, _ := splitMatchers(matchers, names...)
-		return len(named) > 0 || slices.ContainsFunc(e.By, func(name string) bool { return slices.Contains(names, name) })
+		return len(named) > 0 || slices.ContainsFunc(by, func(name string) bool { return slices.Contains(names, name) })
 	}
 	labelsOf := map[string]labels.Labels{}
 	keyOf := func(ls labels.Labels, matchers []*labels.Matcher) (string, bool) {
 		if !matches(matchers, ls) {
 			return "", false
 		}
-		key := string(ls.BytesWithLabels(nil, e.By...))
+		key := string(ls.BytesWithLabels(nil, by...))
 		labelsOf[key] = ls
 		return key, true
 	}
 	g := grouping[string]{
-		names: []string{e.Name()}, nodes: uses(nodeLabels), endpoints: uses(endpointLabels), buckets: e.Buckets, raw: !isRollup,
+		names: []string{name}, nodes: uses(nodeLabels), endpoints: uses(endpointLabels), raw: !isRollup,
 		sender:    func(s *Sender) bool { return matches(ofSender, s.Labels) },
 		senderKey: func(s *Sender, _ binnacle.Revision) (string, bool) { return keyOf(s.Labels, nil) },
 		shapeKey:  func(s *Shape) (string, bool) { return keyOf(s.Labels, ofShape) },
 	}
 	if isRollup {
 		ofRevision, ofShape := splitMatchers(ofShape, binnacle.LabelRevision)
-		g.names = slices.Collect(maps.Keys(e.names))
+		g.names = slices.Sorted(maps.Keys(r.names))
 		g.sender = func(s *Sender) bool { return matches(ofSender, roll.senderLabels(s, 0)) }
 		g.senderKey = func(s *Sender, r binnacle.Revision) (string, bool) { return keyOf(roll.senderLabels(s, r), ofRevision) }
 		g.shapeKey = func(s *Shape) (string, bool) {

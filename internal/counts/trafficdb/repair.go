@@ -15,7 +15,7 @@ const reopenPause = 10 * second
 // repair reopens the store if a table is damaged or a write has failed, and reports whether it did.
 func (db *DB) repair() bool {
 	due := func() bool {
-		return db.closing.Err() == nil && (db.dir.NeedsRepair() || db.broken.Load() && time.Now().UnixMilli() >= db.nextOpen.Load())
+		return !db.volatile() && db.closing.Err() == nil && (db.dir.NeedsRepair() || db.broken.Load() && time.Now().UnixMilli() >= db.nextOpen.Load())
 	}
 	if !due() {
 		return false
@@ -54,7 +54,7 @@ func (db *DB) reopenLocked() (err error) {
 // recoverLocked makes the store consistent after any of its keys may have been lost. No serial
 // number or recent ID is used again, and all exports that wait are folded.
 func (db *DB) recoverLocked() error {
-	m, b := &db.meta, batch{db.pebble.NewBatch()}
+	m, b := &db.meta, db.newBatch()
 	m.damaged = time.Now().UnixMilli()
 	var d decoder
 	shape, process, oldest := uint32(len(db.shapes.byID)-1), uint32(len(db.processes)-1), m.damaged

@@ -21,12 +21,16 @@ type reader struct {
 	shapes  []*Shape
 	names   map[string][]*Shape
 	running int // processes
+	seams   seams
+	saved   uint64 // see DB.saved
 	decoder decoder
+	// firstSerial leaves out the blocks of earlier exports. Only those of minutes have one.
+	firstSerial uint64
 }
 
 func (db *DB) newReaderLocked(ctx context.Context) (*reader, error) {
-	it, err := db.pebble.NewIter(&pebble.IterOptions{LowerBound: []byte{keyBlock}, UpperBound: []byte{keyBlock + 1}})
-	r := &reader{db: db, ctx: ctx, it: it, meta: db.meta, running: len(db.awake), shapes: db.shapes.byID, names: maps.Clone(db.shapes.byName)}
+	it, err := db.pebble.NewIter(&pebble.IterOptions{LowerBound: []byte{keyRollupTotals}, UpperBound: []byte{keyBlock + 1}})
+	r := &reader{db: db, ctx: ctx, it: it, meta: db.meta, seams: db.seams, saved: db.saved, running: len(db.awake), shapes: db.shapes.byID, names: maps.Clone(db.shapes.byName)}
 	for p := range db.dirty {
 		r.dirty[p.tier] = append(r.dirty[p.tier], p.start)
 	}
@@ -100,7 +104,7 @@ func (r *reader) blocks(s selection, t tier, from, to int64, visit func(*row)) e
 			continue
 		}
 		data, err := r.it.ValueAndErr()
-		if err == nil {
+		if err == nil && k.serial >= r.firstSerial {
 			err = r.decoder.decode(data, s.buckets, visit)
 		}
 		if err = cmp.Or(err, context.Cause(r.ctx)); err != nil {

@@ -27,12 +27,12 @@ func matches(matchers []*labels.Matcher, ls labels.Labels) bool {
 	return true
 }
 
-// join returns the labels of a and b, which have different names.
-func join(a, b labels.Labels) labels.Labels {
-	all := labels.NewScratchBuilder(a.Len() + b.Len())
-	add := func(l labels.Label) { all.Add(l.Name, l.Value) }
-	a.Range(add)
-	b.Range(add)
+// join returns the labels of all parts, which have different names.
+func join(parts ...labels.Labels) labels.Labels {
+	all := labels.NewScratchBuilder(16)
+	for _, ls := range parts {
+		ls.Range(func(l labels.Label) { all.Add(l.Name, l.Value) })
+	}
 	all.Sort()
 	return all.Labels()
 }
@@ -52,7 +52,7 @@ func splitMatchers(all []*labels.Matcher, names ...string) (named, others []*lab
 }
 
 // matchingNames returns the metrics that the matchers can select.
-func matchingNames(names map[string][]*Shape, matchers []*labels.Matcher) (found []string) {
+func matchingNames[T any](names map[string]T, matchers []*labels.Matcher) (found []string) {
 	for name := range names {
 		if !strings.Contains(name, " ") && !slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return m.Name == nameLabel && !m.Matches(name) }) {
 			found = append(found, name)
@@ -65,7 +65,7 @@ func matchingNames(names map[string][]*Shape, matchers []*labels.Matcher) (found
 func (db *DB) Names(matchers ...*labels.Matcher) []string {
 	db.mu.Lock()
 	defer db.mu.Unlock()
-	return matchingNames(db.shapes.byName, matchers)
+	return append(matchingNames(db.shapes.byName, matchers), matchingNames(rollups, matchers)...)
 }
 
 func bandsOf(senders map[uint32]*Sender) []uint32 {
@@ -90,6 +90,8 @@ const (
 	// LabelsOnly is quick over any range, and its samples are meaningless.
 	LabelsOnly
 )
+
+func (p Part) suffix() string { return [...]string{Counts: "_count", Sums: "_sum", LabelsOnly: ""}[p] }
 
 // sampled returns the part of a range that can have samples.
 func (r *reader) sampled(mint, maxt int64) (_, _ int64) {
@@ -138,16 +140,19 @@ func (r *reader) eachTrack(mint, maxt int64, part Part, matchers []*labels.Match
 	return nil
 }
 
-// Select returns the matching series that have samples from mint to maxt, sorted by their labels.
-func (db *DB) Select(ctx context.Context, mint, maxt int64, part Part, matchers ...*labels.Matcher) storage.SeriesSet {
+// Select returns the matching series that have samples in the range of h, sorted by their labels.
+func (db *DB) Select(ctx context.Context, h storage.SelectHints, part Part, matchers ...*labels.Matcher) storage.SeriesSet {
 	var all []storage.Series
 	err := db.read(ctx, func(r *reader) error {
 		var c cursor
-		mint, maxt := r.sampled(mint, maxt)
+		mint, maxt := r.sampled(h.Start, h.End)
 		room := 16 * db.o.MaxSamples
 		all = nil
+		if err := r.eachRollupSeries(h, part, matchers, &room, func(s *rollupSeries) { all = append(all, s) }); err != nil {
+			return err
+		}
 		return r.eachTrack(mint, maxt, part, matchers, &room, func(sender *Sender, t *track) error {
-			suffix := [...]string{Counts: "_count", Sums: "_sum", LabelsOnly: ""}[part]
+			suffix := part.suffix()
 			if c.shorten(t, mint); !c.next() || suffix != "" && t.shape.Kind == Counter {
 				return nil
 			}
@@ -172,9 +177,13 @@ func (db *DB) Select(ctx context.Context, mint, maxt int64, part Part, matchers 
 }
 
 // Labels calls f with the labels of the senders and shapes that have matching series from mint to
-// maxt. Without matchers it reads no rows, and is exact only to the day.
+// maxt. Without matchers, those of the gateways' own series are exact only to the day.
 func (db *DB) Labels(ctx context.Context, mint, maxt int64, matchers []*labels.Matcher, f func(labels.Labels, *Shape)) error {
 	return db.read(ctx, func(r *reader) error {
+		err := r.eachRollupSeries(storage.SelectHints{Start: mint, End: maxt}, LabelsOnly, matchers, new(math.MaxInt), func(s *rollupSeries) { f(s.labels, s.view.layout()) })
+		if err != nil {
+			return err
+		}
 		mint, maxt := r.sampled(mint, maxt)
 		if len(matchers) == 0 {
 			r.allLabels(mint, maxt, f)

@@ -69,6 +69,9 @@ func (s *Shape) name() string { return s.Labels.Get(nameLabel) }
 // metrics, and PromQL does not see them.
 func Alias(name string) string { return name + " again" }
 
+// OfServices returns the name under which a metric of other senders than gateways is counted.
+func OfServices(name string) string { return name + " of services" }
+
 // inheritanceKey returns the key of s in the result of Options.Inherit.
 func (s *Shape) inheritanceKey() uint64 {
 	name, _, _ := strings.Cut(s.name(), " ")

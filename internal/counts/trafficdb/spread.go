@@ -3,7 +3,6 @@ package trafficdb
 import (
 	"math"
 	"math/bits"
-	"time"
 
 	"github.com/cespare/xxhash/v2"
 )
@@ -15,11 +14,12 @@ const maxShares = 120
 // its interval. Those of our nodes lie within one, and keep their row.
 func (w *Writer) settle() {
 	w.explain()
-	from, to := onMark(max(min(w.from, w.Time), w.db.meta.kept[stepsKept])), onMark(w.Time)
+	w.endNews()
+	from, to := onMark(max(min(w.from, w.Time), w.Time-totalsKept, w.db.meta.kept[stepsKept])), onMark(w.Time)
 	last := startOf(w.Time, step)
-	for i, end := w.settled, len(w.rows); i < end; i++ {
+	for i, end := w.settled, len(w.rows); i < end && !w.Unstored; i++ {
 		r := &w.rows[i]
-		if !r.flags.has(counted) || r.shape == markShape || from >= last && startOf(r.at, step) == last && !w.countedElsewhere(from, last+step) {
+		if !r.flags.has(counted) || r.shape == markShape || from >= last && startOf(r.at, step) == last {
 			continue
 		}
 		r.flags &^= counted
@@ -34,18 +34,6 @@ func onMark(at int64) int64 {
 		return floor(at, step)
 	}
 	return at
-}
-
-// countedElsewhere reports whether the roll-ups of a time that the store does not answer get an
-// increase's share of the step that ends at end. They spread an increase over an outage, get a late
-// one at the time of its export, and any other at its arrival.
-func (w *Writer) countedElsewhere(from, end int64) bool {
-	switched := w.db.meta.switched()
-	if end > switched {
-		return false
-	}
-	limit := max(outage, 2*w.p.patience())
-	return w.Time-from > limit || time.Now().UnixMilli()-w.Time > limit && ceil(w.Time, step) <= switched
 }
 
 // spread divides r evenly among the steps of (from, to], in whole requests that add up to it.
@@ -63,9 +51,8 @@ func (w *Writer) spread(r row, from, to int64) {
 			due = min(due, uint64(float64(r.count)*float64(end-from)/float64(to-from)+odd))
 		}
 		if n := due - (r.count - rest.Count); n > 0 {
-			if take(&share, &rest, n, odd); !w.countedElsewhere(from, ceil(min(end, to), step)) {
-				w.row(s, min(end, to), counted|r.flags&hidden, w.arena.pack(&share))
-			}
+			take(&share, &rest, n, odd)
+			w.row(s, min(end, to), counted|r.flags&hidden, w.arena.pack(&share))
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"math"
 	"runtime/debug"
 	"slices"
 	"sync"
@@ -36,6 +37,7 @@ const formatVersion = 1
 
 // Options configure a DB.
 type Options struct {
+	// Without Dir nothing is stored or can be read, and only a Follower gets the increases.
 	Dir string
 	// Retention is how long samples and steps of ten seconds are kept, and History the same for
 	// counts by hour or day.
@@ -55,6 +57,9 @@ type Options struct {
 	// the hash of their shapes' labels. The store counts from those. It may be nil.
 	Inherit func(sender labels.Labels, around int64) map[uint64]Inherited
 
+	// Written returns the times of the first and the last sample of the roll-ups that were written after
+	// a given time, and the last values of their series. It may be nil.
+	Written func(after int64) (first, last int64, series []Written)
 	Damaged damage.Reporter
 	Log     *slog.Logger
 
@@ -67,13 +72,15 @@ type DB struct {
 	dir      *pebbledir.Dir
 	fs       *lazyFS
 	opened   int64
+	closed   int64 // when it was last open before that, or 0
 	closing  context.Context
 	close    context.CancelFunc
 	broken   atomic.Bool // it must be reopened
+	ahead    atomic.Bool // memory has exports that were not stored
+	zstd     *zstd.Encoder
 	nextOpen atomic.Int64
 
 	maintaining sync.Mutex // guards what follows; taken before life
-	zstd        *zstd.Encoder
 	expired     int64
 
 	life     sync.RWMutex // held for reading while pebble is in use; taken before mu
@@ -82,6 +89,7 @@ type DB struct {
 
 	mu        sync.Mutex // guards what follows, and orders the writes
 	meta      meta
+	seams     seams
 	dirty     map[period]dirt
 	shapes    shapes
 	explained map[Meaning]*Shape // a cache
@@ -91,7 +99,12 @@ type DB struct {
 	nodes     map[binnacle.NodeID]*node
 	writer    Writer
 
-	deletedExemplars uint64
+	follower Follower
+	saved    uint64           // the serial up to which its saved state has the exports
+	told     map[uint64]int64 // the newest export that it has got and the disk has not, by the hash of the sender
+
+	hidden, maxHidden, maxHiddenEach int // streams
+	deletedExemplars                 uint64
 }
 
 var errUnavailable = errors.New("the store of traffic is closed, or waits for a repair")
@@ -104,6 +117,12 @@ func Open(o Options) (_ *DB, err error) {
 	}
 	db := &DB{o: o, fs: &lazyFS{FS: cmp.Or(o.fs, vfs.Default)}, opened: time.Now().UnixMilli(), awake: map[*process]bool{}, nodes: map[binnacle.NodeID]*node{}}
 	db.closing, db.close = context.WithCancel(context.Background())
+	db.told, db.maxHidden, db.maxHiddenEach = map[uint64]int64{}, math.MaxInt, math.MaxInt
+	if db.volatile() {
+		db.clearLocked()
+		db.takeOverLocked()
+		return db, nil
+	}
 	db.dir = pebbledir.New(pebbledir.Options{
 		Dir: o.Dir, FS: db.fs, Store: "metrics/" + Folder, Content: "requests", Version: formatVersion,
 		Tuning: tuning, AwaitSpace: db.awaitSpace, Salvage: salvage, Now: time.Now, Log: o.Log,
@@ -120,7 +139,7 @@ func Open(o Options) (_ *DB, err error) {
 	}
 	if err == nil {
 		db.takeOverLocked()
-		err = cmp.Or(db.heartbeat(), db.fs.sync())
+		err = cmp.Or(db.Heartbeat(), db.ContinueRollups(context.Background()), db.fs.sync())
 	}
 	if err != nil {
 		db.close()
@@ -128,6 +147,8 @@ func Open(o Options) (_ *DB, err error) {
 	}
 	return db, nil
 }
+
+func (db *DB) volatile() bool { return db.o.Dir == "" }
 
 // tuning suits values that are compressed already, and that the system's cache serves.
 func tuning() *pebble.Options {
@@ -160,7 +181,7 @@ func (db *DB) guard(f func() error) (err error) {
 func (db *DB) use(f func() error) error {
 	db.life.RLock()
 	defer db.life.RUnlock()
-	if db.pebble == nil || db.broken.Load() {
+	if db.pebble == nil && !db.volatile() || db.broken.Load() {
 		return errUnavailable
 	}
 	return db.guard(f)
@@ -178,20 +199,24 @@ func (db *DB) change(f func() error) error {
 // read calls f with a reader, and again after each repair that f has shown to be necessary.
 func (db *DB) read(ctx context.Context, f func(*reader) error) error {
 	for {
-		err := db.use(func() error {
-			db.mu.Lock()
-			r, err := db.newReaderLocked(ctx)
-			db.mu.Unlock()
-			if err != nil {
-				return err
-			}
-			defer r.close()
-			return f(r)
-		})
+		err := db.readOnce(ctx, f)
 		if err == nil || !db.dir.NeedsRepair() || !db.repair() {
 			return err
 		}
 	}
+}
+
+func (db *DB) readOnce(ctx context.Context, f func(*reader) error) error {
+	return db.use(func() error {
+		db.mu.Lock()
+		r, err := db.newReaderLocked(ctx)
+		db.mu.Unlock()
+		if err != nil {
+			return err
+		}
+		defer r.close()
+		return f(r)
+	})
 }
 
 func (db *DB) commitLocked(b batch) error {
@@ -206,9 +231,12 @@ func (db *DB) commitLocked(b batch) error {
 	return b.Close()
 }
 
-// heartbeat stores that the store is open now.
-func (db *DB) heartbeat() error {
-	return db.change(func() error { return db.commitLocked(batch{db.pebble.NewBatch()}) })
+// Heartbeat stores that the store is open now.
+func (db *DB) Heartbeat() error {
+	if db.volatile() || db.ahead.Load() {
+		return nil
+	}
+	return db.change(func() error { return db.commitLocked(db.newBatch()) })
 }
 
 // Run calls Maintain each second until ctx ends.
@@ -228,7 +256,7 @@ func (db *DB) Maintain(ctx context.Context) error {
 	defer db.maintaining.Unlock()
 	db.repair()
 	now := time.Now().UnixMilli()
-	if !db.o.Full() {
+	if !db.o.Full() && !db.ahead.Load() {
 		if err := cmp.Or(db.closeHoles(now), db.fold(ctx, now)); err != nil {
 			return err
 		}
@@ -249,7 +277,7 @@ func (db *DB) closeHoles(now int64) (err error) {
 	db.mu.Unlock()
 	for _, p := range due {
 		err = cmp.Or(err, db.change(func() error {
-			if !db.awake[p] || !db.overdueLocked(p, now) {
+			if !db.awake[p] || db.ahead.Load() || !db.overdueLocked(p, now) {
 				return nil
 			}
 			return db.closeHolesLocked(p)
@@ -282,12 +310,16 @@ func (db *DB) Size() (size int64) {
 func (db *DB) Close() error {
 	db.close()
 	var err error
-	if !db.o.Full() && db.heartbeat() == nil {
-		err = db.use(func() error { return db.pebble.Flush() })
-	}
+	flushes := !db.volatile() && !db.o.Full() && db.Heartbeat() == nil
 	db.life.Lock()
 	defer db.life.Unlock()
-	return errors.Join(err, db.closePebble())
+	if flushes = flushes && db.pebble != nil; flushes {
+		err = db.guard(db.pebble.Flush)
+	}
+	if err = errors.Join(err, db.closePebble()); err != nil || !flushes {
+		return err
+	}
+	return db.fs.removeOldLogs(db.o.Dir)
 }
 
 func (db *DB) closePebble() error {

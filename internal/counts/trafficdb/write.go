@@ -2,7 +2,6 @@ package trafficdb
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 	"slices"
 	"time"
@@ -11,12 +10,14 @@ import (
 
 	"github.com/binnacle-project/binnacle/internal/counts/sparse"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
-	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
 // A Writer stores one export.
 type Writer struct {
 	Export
+	// Last, unless its time is 0, is the point from which Add counts a new stream.
+	Last Inherited
+
 	db    *DB
 	batch batch
 	p     *process
@@ -29,6 +30,9 @@ type Writer struct {
 	rows     []newRow
 	settled  int   // rows that are in their steps
 	from     int64 // since when the others count
+
+	increases   []Increases // for the follower
+	otherPoints PointCounts
 
 	arena     arena
 	diff      Value
@@ -46,9 +50,11 @@ type newRow struct {
 
 func (db *DB) newWriterLocked() *Writer {
 	w := &db.writer
-	w.Export, w.db, w.batch, w.p, w.err = Export{}, db, batch{db.pebble.NewBatch()}, nil, nil
+	w.Export, w.db, w.batch, w.p, w.err = Export{}, db, db.newBatch(), nil, nil
 	w.metrics, w.rows, w.arena, w.settled, w.from = w.metrics[:0], w.rows[:0], w.arena[:0], 0, math.MaxInt64
 	w.exemplars = exemplarList{output: w.exemplars.output[:0]}
+	w.Last, w.previous, w.increases = Inherited{}, 0, w.increases[:0]
+	w.beginNews()
 	w.serial++
 	return w
 }
@@ -58,7 +64,20 @@ func (db *DB) newWriterLocked() *Writer {
 //
 // Only one add runs at a time, and it must not call db.
 func (db *DB) Write(x Export, add func(*Writer)) error {
+	if !x.Unstored && db.ahead.Load() {
+		db.broken.Store(true)
+		db.repair()
+	}
+	x.Budget = cmp.Or(x.Budget, Budget(unlimited{}))
 	return db.change(func() error {
+		switch {
+		case db.volatile():
+			x.Unstored = true
+		case x.Unstored:
+			db.ahead.Store(true)
+		case db.ahead.Load():
+			return errUnavailable
+		}
 		w := db.newWriterLocked()
 		w.Export = x
 		if err := w.begin(); err != nil {
@@ -69,7 +88,7 @@ func (db *DB) Write(x Export, add func(*Writer)) error {
 			w.endMetric(m)
 		}
 		w.settle()
-		w.p.charge()
+		db.chargeLocked(w.p)
 		return w.commit()
 	})
 }
@@ -87,15 +106,18 @@ func (w *Writer) begin() error {
 			return err
 		}
 	}
-	if old := p; p == nil || p.Group != w.Group { // Earlier counts stay in their group.
-		if err := cmp.Or(w.checkRoom(len(db.senders), "processes"), w.Budget.Admit()); err != nil {
+	if old := p; p == nil || p.Group != w.Group || !w.Service && p.isService() { // Earlier counts stay in their group.
+		if err := w.checkRoom(len(db.senders), "processes"); err != nil {
 			return err
 		}
-		p = &process{Sender: w.Sender, cohort: db.cohortLocked(w.batch, w.Sender), oldest: w.Time, first: w.Time}
+		p = &process{Sender: w.Sender, cohort: db.cohortLocked(w.batch, w.Sender, w.Service), oldest: w.Time, first: w.Time}
 		p.id = uint32(len(db.processes))
 		db.addProcessLocked(p)
-		if db.wakeLocked(p); old != nil {
+		if db.wakeLocked(p); old != nil && (!old.isService() || db.o.Inherit == nil) {
 			p.inherited = old.points(db.shapes.byID)
+		}
+		if w.Service {
+			p.sent = ofService
 		}
 	}
 	if p.charged == 0 {
@@ -109,12 +131,15 @@ func (w *Writer) begin() error {
 	}
 	n := db.heardLocked(w.Node, w.Time)
 	if p.newest == 0 {
-		p.newest = w.beginning(n)
+		p.newest = cmp.Or(w.Continues, w.beginning(n))
 	}
 	if p.newest == 0 || p.newest < db.meta.forgotten {
 		p.newest, p.doubt = 0, w.Time-sameExport
 	}
 	w.previous, w.missing = p.arrive(w.Time, now)
+	if w.Unstored { // Gaps are only on disk, so nothing can wait in them.
+		p.closeHoles()
+	}
 	return nil
 }
 
@@ -143,28 +168,17 @@ func (w *Writer) beginning(n *node) (from int64) {
 	return w.Start
 }
 
-// maxNames returns the limit on shapes and on processes. Half of it is reserved for nodes.
-func (db *DB) maxNames(managed bool) int {
-	if managed {
-		return db.o.MaxNames
-	}
-	return db.o.MaxNames / 2
-}
-
-// checkRoom returns an error if n is that limit.
-func (w *Writer) checkRoom(n int, what string) error {
-	if most := w.db.maxNames(w.Managed); n >= most {
-		return fmt.Errorf("%w of %d %s", ErrFull, most, what)
-	}
-	return nil
-}
-
 // Intern returns the stored shape that equals s, and adds s if there is none.
 func (w *Writer) Intern(s *Shape) (*Shape, error) {
 	if known := w.db.shapes.find(s); known != nil {
 		return known, nil
 	}
-	if err := cmp.Or(w.checkRoom(len(w.db.shapes.byIdentity), "sets of attributes"), w.Budget.Admit()); err != nil {
+	err := w.checkRoom(len(w.db.shapes.byIdentity), "sets of attributes")
+	if err == nil && s.Signal == tally.NoSignal {
+		err = w.Budget.Admit()
+	}
+	if err != nil {
+		w.points(s).OverLimit++
 		w.p.refused = w.Time
 		return nil, err
 	}
@@ -174,23 +188,27 @@ func (w *Writer) Intern(s *Shape) (*Shape, error) {
 // Has reports whether a result of Intern is still valid.
 func (w *Writer) Has(s *Shape) bool { return get(w.db.shapes.byID, s.id) == s }
 
-// Add stores a point of an interned shape. It returns a cell that lasts as long as the stream, and
-// the time of the stream's point before this one.
-func (w *Writer) Add(s *Shape, form Form, p *Point) (_ *wire.Cell, previous int64, err error) {
+// Add stores a point of an interned shape. It returns the time of the stream's point before this one.
+func (w *Writer) Add(s *Shape, form Form, p *Point) (previous int64, err error) {
+	w.points(s).All++
 	m := w.beginMetric(s, form, p.Time)
 	st := m.streams[s.id]
 	if st == nil {
 		if st, err = w.newStream(m, s, p); st == nil {
-			return nil, 0, err
+			return p.Time, err
 		}
 	}
 	if st.export != w.serial {
 		st.export = w.serial
 		m.seen++
 	} else if st.at == p.Time {
-		return nil, 0, ErrCollision
+		return 0, ErrCollision
 	}
-	w.touch(s, p.Time)
+	if w.touch(s, p.Time); st.unlisted {
+		if err = w.list(m, st); err != nil {
+			defer w.unlist(s, len(w.rows), p.Time)
+		}
+	}
 	switch previous = st.at; {
 	case p.Stale:
 		w.sample(m, s, p.Time, absent, packed{})
@@ -202,18 +220,20 @@ func (w *Writer) Add(s *Shape, form Form, p *Point) (_ *wire.Cell, previous int6
 	case p.Time < st.at:
 		previous = w.addLate(m, s, p)
 	case p.Time == st.at:
+		w.points(s).Duplicates++
 	case p.Start < st.start && p.Start != 0: // An older process has the same labels.
+		w.points(s).Conflicts++
 		w.sample(m, s, p.Time, 0, w.arena.pack(&p.Value))
 	default:
 		w.advance(m, s, st, p)
 	}
-	return &st.cell, previous, nil
+	return previous, err
 }
 
 func (w *Writer) beginMetric(s *Shape, form Form, at int64) *metric {
 	m := w.p.metric(s.family)
 	if m.export != w.serial {
-		m.export, m.Form, m.time, m.seen = w.serial, form, at, 0
+		m.export, m.Form, m.time, m.seen, m.timed = w.serial, form, at, 0, s.timed()
 		w.metrics = append(w.metrics, m)
 		if m.at == 0 {
 			m.whole = w.previous
@@ -232,20 +252,18 @@ func (w *Writer) newStream(m *metric, s *Shape, p *Point) (*stream, error) {
 	if p.Stale {
 		return nil, nil
 	}
-	if !m.Hidden {
-		if err := w.p.budget.Admit(); err != nil {
-			w.p.refused = w.Time
-			return nil, err
-		}
-		w.p.budget.Add(1)
-		w.p.charged++
-	}
 	st := &stream{absent: true}
-	m.streams[s.id] = st
-	if len(w.p.inherited) == 0 {
-		return st, nil
+	if err := w.admit(m, s, st); err != nil {
+		w.p.refused = w.Time
+		w.points(s).OverLimit++
+		return nil, err
 	}
-	if old, ok := w.p.inherited[s.inheritanceKey()]; ok {
+	m.streams[s.id] = st
+	old := w.Last
+	if len(w.p.inherited) > 0 {
+		old = w.p.inherited[s.inheritanceKey()]
+	}
+	if old.Time != 0 {
 		last := point{at: old.Time, packed: old.packed}
 		if n, _ := Units(old.Number, s.Micro); s.Kind == Counter {
 			last.count = n
@@ -280,7 +298,7 @@ func (w *Writer) endMetric(m *metric) {
 }
 
 func (w *Writer) row(s *Shape, at int64, f flags, v packed) {
-	at = max(at, w.db.meta.kept[stepsKept]+step)
+	at = max(at, w.Time-totalsKept, w.db.meta.kept[stepsKept]+step)
 	w.rows = append(w.rows, newRow{row{slot{at, w.Revision, w.p.id}, s.id, f, v}, s.family})
 }
 
@@ -290,6 +308,10 @@ const maxKeptRows = 1 << 15
 // commit stores the rows in a fresh block for each minute and family.
 func (w *Writer) commit() error {
 	db := w.db
+	if w.Unstored {
+		w.tell()
+		return w.batch.Close()
+	}
 	w.blocks = freshBlocks{list: w.blocks.list[:0]}
 	for i := range w.rows {
 		r := &w.rows[i]
@@ -317,7 +339,11 @@ func (w *Writer) commit() error {
 		db.broken.Store(true) // Memory is ahead of the disk.
 		return w.err
 	}
-	return db.commitLocked(w.batch)
+	if err := db.commitLocked(w.batch); err != nil {
+		return err
+	}
+	w.tell()
+	return nil
 }
 
 // freshBlocks sorts rows into their blocks, and keeps their order.

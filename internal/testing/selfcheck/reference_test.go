@@ -180,7 +180,7 @@ quantiles with ` + "`histogram_quantile(0.99, sum(rate(…)))`" + `. ` + "`outco
 | ` + "`endpoint_even:http_server_request_duration_seconds`" + ` | group, revision, outcome, http_route, http_request_method; for charts |
 | ` + "`backend:http_client_request_duration_seconds`" + ` | group, revision, outcome, server_address, server_port |
 | ` + "`node_backend:http_client_request_duration_seconds`" + ` | group, revision, outcome, server_address, server_port, instance |
-| ` + "`node_backend_even:http_client_request_duration_seconds`" + ` | group, outcome, server_address, server_port, instance; for charts, of at most 1,000 pairs |
+| ` + "`node_backend_even:http_client_request_duration_seconds`" + ` | group, outcome, server_address, server_port, instance; for charts |
 | ` + "`endpoint:irregular_responses_total`" + ` | group, revision, http_route, http_request_method, http_response_status_code, binnacle_reason, derived, empty; failures have a reason, redirects and empty responses have none |
 | ` + "`node:irregular_responses_total`" + ` | group, revision, instance, http_response_status_code, binnacle_reason, derived, empty |
 | ` + "`node_endpoint:failed_requests_total`" + ` | group, instance, http_route, http_request_method, http_response_status_code, binnacle_reason, derived; server_address and server_port of the backend to blame |

@@ -22,8 +22,8 @@ import (
 type trafficSource interface {
 	// Rates returns their share of a query, and whether the chunks must not be added to it.
 	Rates(context.Context, trafficdb.RateQuery) (_ []*trafficdb.Rate, whole bool, _ error)
-	// Seam returns when series moved from the chunks to that store, in Unix ms.
-	Seam() (from, to int64)
+	// Seams returns when series moved between the chunks and that store, in Unix ms.
+	Seams() [][2]int64
 }
 
 // seamWindow is the window below which the engine evaluates the steps around the seam. It joins
@@ -32,29 +32,31 @@ const seamWindow = 15 * time.Minute
 
 // stepsToSeam returns how many steps from start on are all before, around or after the seam.
 func (q *query) stepsToSeam(start time.Time) time.Duration {
+	steps := time.Duration(math.MaxInt64)
 	if source, ok := q.from.(trafficSource); ok && q.longestWindow() < seamWindow {
 		var reach time.Duration
 		for _, p := range q.parts {
 			reach = max(reach, p.window+p.offset)
 		}
-		from, to := source.Seam()
-		for _, edge := range []time.Time{time.UnixMilli(from), time.UnixMilli(to).Add(reach)} {
-			if to != 0 && !start.After(edge) {
-				return edge.Sub(start)/q.interval + 1
+		for _, seam := range source.Seams() {
+			for _, edge := range []time.Time{time.UnixMilli(seam[0]), time.UnixMilli(seam[1]).Add(reach)} {
+				if !start.After(edge) {
+					steps = min(steps, edge.Sub(start)/q.interval+1)
+				}
 			}
 		}
 	}
-	return math.MaxInt64
+	return steps
 }
 
 // evalTraffic evaluates a part, if the store of traffic has a share in it.
 func (ev *evaluator) evalTraffic(ctx context.Context, p part, steps int) (_ []result, ok bool, _ error) {
-	if ev.traffic == nil || p.function == countOfSeries {
+	if ev.traffic == nil {
 		return nil, false, nil
 	}
 	q := trafficdb.RateQuery{
 		Matchers: p.matchers, By: p.by, Start: ev.start - p.offset.Milliseconds(), Step: ev.step, Window: p.window.Milliseconds(), Steps: steps,
-		Instant: ev.instant, PerSecond: p.rate, Histograms: p.function != sumOfCounters, Buckets: p.needsBuckets(),
+		Instant: ev.instant, PerSecond: p.rate, Histograms: p.function != sumOfCounters, Buckets: p.needsBuckets(), Series: p.function == countOfSeries,
 	}
 	rates, whole, err := ev.traffic.Rates(ctx, q)
 	if _, tooMany := errors.AsType[promql.ErrTooManySamples](err); tooMany {
@@ -68,7 +70,8 @@ func (ev *evaluator) evalTraffic(ctx context.Context, p part, steps int) (_ []re
 		if ofChunks, err = ev.evalAddend(ctx, p); err != nil {
 			return nil, false, err
 		}
-		if from, to := ev.traffic.Seam(); p.window < seamWindow && ev.start > from && q.Start-q.Window <= to {
+		around := func(seam [2]int64) bool { return ev.start > seam[0] && q.Start-q.Window <= seam[1] }
+		if p.window < seamWindow && slices.ContainsFunc(ev.traffic.Seams(), around) {
 			return nil, false, errUnsupported
 		}
 	}

@@ -153,7 +153,7 @@ func setAttrs(to pcommon.Map, attrs string) {
 func playFleet(t *testing.T, dir string, w remote.Writer) {
 	store := openStore(t, dir)
 	defer store.Close()
-	live, err := activity.Open(activity.Options{Rollups: remote.NewRollups(remote.RollupOptions{Local: activity.OnStore(store, nil), Writer: w})})
+	live, err := activity.OpenOn(store, activity.Options{Rollups: remote.NewRollups(remote.RollupOptions{Writer: w})})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,0 +1,176 @@
+package trafficdb
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/storage"
+	"github.com/prometheus/prometheus/tsdb/chunkenc"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+)
+
+// rollup returns the counts at the ends of steps, by series and time.
+func (s *site) rollup(name string, since, until time.Time) map[string]map[int64]float64 {
+	s.t.Helper()
+	all := map[string]map[int64]float64{}
+	set := s.Select(s.t.Context(), storage.SelectHints{Start: since.UnixMilli(), End: until.UnixMilli()}, Samples, labels.MustNewMatcher(labels.MatchEqual, nameLabel, name))
+	for set.Next() {
+		samples, it := map[int64]float64{}, set.At().Iterator(nil)
+		for kind := it.Next(); kind != chunkenc.ValNone; kind = it.Next() {
+			at, n := it.At()
+			if at%step > 1 || math.IsNaN(n) {
+				continue
+			}
+			if samples[floor(at, step)] = n; kind == chunkenc.ValFloat {
+				continue
+			}
+			if _, h := it.AtFloatHistogram(nil); h.Count != n || h.ZeroCount != 0 {
+				s.t.Fatalf("%v at %d: got %v; want %v requests in buckets", set.At().Labels(), at, h, n)
+			}
+		}
+		all[set.At().Labels().MatchLabels(false).String()] = samples
+	}
+	s.check(set.Err())
+	return all
+}
+
+// A value depends neither on the range that is read nor on what has expired.
+func TestRollupsOverDays(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t, func(o *Options) { o.Retention, o.History = 72*time.Hour, 72*time.Hour })
+		var got []string
+		seen := map[string]float64{}
+		for day := range 14 {
+			g := newGateway("a", day)
+			if day == 11 {
+				g.Revision = 2
+			}
+			if g.serve("/daily", 200, -1500); day == 0 || day == 3 {
+				g.serve("/weekly", 200, -1500)
+			}
+			if day == 0 || day == 9 {
+				g.serve("/rare", 200, -1500)
+			}
+			s.pass(tally.Step)
+			at := time.Now()
+			s.write(g.export())
+			s.pass(time.Minute)
+			var counts []float64
+			today := s.rollup(binnacle.RollupEndpoint, at, at)
+			for _, id := range slices.Sorted(maps.Keys(today)) {
+				n := today[id][at.UnixMilli()]
+				counts, seen[fmt.Sprint(id, at.UnixMilli())] = append(counts, n), n
+			}
+			got = append(got, fmt.Sprint(counts))
+			s.pass(24 * time.Hour)
+			for id, samples := range s.rollup(binnacle.RollupEndpoint, time.Unix(0, 0), time.Now()) {
+				for at, n := range samples {
+					if first, ok := seen[fmt.Sprint(id, at)]; ok && first != n {
+						t.Errorf("day %d, %s at %v: got %v; it was %v", day, id, time.UnixMilli(at), n, first)
+					}
+				}
+			}
+		}
+		// A series ends after seven days without requests, or after one without its revision.
+		const want = "[[1 1 1] [2 1 1] [3 1 1] [4 1 2] [5 1 2] [6 1 2] [7 1 2] [8 1 2] [9 2] [10 1 2] [11 1 2] [1] [1] [2]]"
+		if fmt.Sprint(got) != want {
+			t.Errorf("got the counts %v; want %s", got, want)
+		}
+	})
+}
+
+func TestFollowerCountsWhileTheDiskIsFull(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, g, begin := newSite(t), newGateway("a", 0), time.Now()
+		var spool []*gateway
+		for i := range uint64(12) {
+			s.pass(tally.Step)
+			g.serve("/", 200, -1500)
+			x := g.export()
+			if x.Unstored = i >= 3 && i < 9; x.Unstored {
+				spool = append(spool, g.export())
+			}
+			if s.write(x); i < 9 && s.follower.n != i+1 {
+				t.Fatalf("export %d: the follower has %d requests", i, s.follower.n)
+			}
+			for ; !x.Unstored && len(spool) > 0; spool = spool[1:] {
+				s.write(spool[0])
+			}
+		}
+		if s.wantTotal(begin, time.Now(), 12); s.follower.n != 12 {
+			t.Errorf("the follower has %d requests; want 12", s.follower.n)
+		}
+	})
+}
+
+type someStreams struct{ left int }
+
+func (b *someStreams) Add(n int) { b.left -= n }
+
+func (b *someStreams) Admit() error {
+	if b.left <= 0 {
+		return ErrFull
+	}
+	return nil
+}
+
+func TestStreamsBeyondTheBudgetCount(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, g, begin, budget := newSite(t), newGateway("a", 0), time.Now(), new(someStreams)
+		g.Budget = budget
+		var listed []*gateway
+		for i := range 6 {
+			if s.pass(tally.Step); i == 3 {
+				budget.left++
+			} else {
+				g.serve("/", 200, -1500)
+			}
+			if s.tryWrite(g.export()) == nil {
+				listed = append(listed, g.export())
+			}
+		}
+		s.wantTotal(begin, time.Now(), 5)
+		if s.wantSamples(0, math.MaxInt64, listed); len(listed) != 3 {
+			t.Errorf("%d exports were accepted; want the last 3", len(listed))
+		}
+	})
+}
+
+func FuzzRollupTotals(f *testing.F) {
+	var w totalsWriter
+	w.add(labels.EmptyLabels(), labels.FromStrings("outcome", "ok"), day, day, &cell[float64]{Count: 3, Buckets: []float64{1, 0, 1.5, 0.5}, Scale: countScale})
+	f.Add([]byte{0, 2}, []byte(w.senders[labels.EmptyLabels().Hash()].series))
+	compressor, err := newCompressor()
+	if err != nil {
+		f.Fatal(err)
+	}
+	f.Fuzz(func(t *testing.T, head, series []byte) {
+		if all, err := decodeSeams(head); err == nil && len(all.encode()) > len(head) {
+			t.Errorf("got the seams %v from %d bytes", all, len(head))
+		}
+		v := viewReader{
+			view:    &view{viewQuery: viewQuery{all: true, buckets: true, values: true}, senders: map[int32]*viewSender{}, lines: map[[2]int32]*line{}},
+			counter: &counter[string]{keys: make([]string, 1), numbers: map[string]int32{}}, labelsOf: map[string]labels.Labels{}, room: new(0),
+		}
+		if err := v.readSenderTotals(compressor.EncodeAll(series, slices.Clone(head)), nil, 0); err != nil && !errors.Is(err, errMalformed) {
+			t.Fatal(err)
+		}
+		for _, l := range v.lines {
+			var sum cell[float64]
+			for _, r := range l.rises(nil) {
+				if r.addTo(&sum, r.n); len(sum.Buckets) > maxWidth {
+					t.Fatalf("got %d buckets", len(sum.Buckets))
+				}
+			}
+		}
+	})
+}

@@ -1,0 +1,136 @@
+package activity
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/gob"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+)
+
+// state is what the store of traffic keeps for an Aggregator, in the form of encoding/gob. Fields
+// may be added, but keep their names. Times are in Unix ns.
+type state struct {
+	CountedSince, Upgraded int64
+	// Flushed says that the writer has left nothing of the plain roll-ups for later.
+	Flushed    bool
+	Senders    []savedSender
+	Deliveries []savedDelivery
+	Totals     []savedTotal
+}
+
+type savedSender struct {
+	Sender
+	Managed   bool
+	Intervals [3]int64
+}
+
+type savedDelivery struct {
+	Node                                 binnacle.NodeID
+	Group                                binnacle.Group
+	Managed                              bool
+	Newest, Limit, Heard, Reached, Until int64
+}
+
+type savedTotal struct {
+	Kind          kind
+	Node          binnacle.NodeID
+	Backend       binnacle.BackendID
+	Group         binnacle.Group
+	Method, Route string
+	Revision      binnacle.Revision
+	Total         uint64
+	LastFed       int64
+}
+
+// State implements trafficdb.Follower.
+func (in *ingest) State() []byte {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	s := state{CountedSince: in.countedSince, Upgraded: in.upgraded, Flushed: in.writer != nil && in.writer.flushed, Totals: make([]savedTotal, 0, len(in.keys.byID))}
+	for _, from := range in.senders {
+		s.Senders = append(s.Senders, savedSender{from.Sender, from.managed, from.intervals})
+	}
+	for id, d := range in.deliveries {
+		s.Deliveries = append(s.Deliveries, savedDelivery{id, d.group, d.managed, d.newest, d.limit, d.heard, d.reached, d.until})
+	}
+	for id, k := range in.keys.byID {
+		s.Totals = append(s.Totals, savedTotal{id.kind, id.node, id.backend, id.group, id.method, id.route, id.revision, k.total, k.lastFed})
+	}
+	var b bytes.Buffer
+	if err := gob.NewEncoder(&b).Encode(s); err != nil {
+		panic(fmt.Sprint("BUG: the state of the activity cannot be encoded: ", err))
+	}
+	in.self.checkpoints.Inc()
+	return b.Bytes()
+}
+
+func decodeState(b []byte) (s state, err error) {
+	if len(b) > 0 {
+		err = gob.NewDecoder(bytes.NewReader(b)).Decode(&s)
+	}
+	return s, err
+}
+
+func (t *tables) adopt(s *state) {
+	t.countedSince, t.upgraded = cmp.Or(s.CountedSince, t.countedSince), s.Upgraded
+	for _, from := range s.Senders {
+		t.senders[from.ID] = &sender{Sender: from.Sender, managed: from.Managed, intervals: from.Intervals}
+	}
+	for _, d := range s.Deliveries {
+		// A spool gets the time to resume.
+		t.deliveries[d.Node] = &delivery{group: d.Group, managed: d.Managed, newest: d.Newest, limit: d.Limit, heard: d.Heard, reached: d.Reached, until: d.Until, progress: t.started.UnixNano()}
+	}
+	for _, x := range s.Totals {
+		if x.Kind >= numKinds {
+			continue
+		}
+		if k := t.keyOf(keyID{x.Kind, x.Node, x.Backend, x.Group, x.Revision, x.Method, x.Route}); k != nil {
+			k.total, k.lastFed = max(k.total, x.Total), max(k.lastFed, x.LastFed)
+		}
+	}
+}
+
+// restore continues from the store, and from the checkpoint of an older version unless that is
+// nil. written has the roll-ups that are series, and may be nil.
+func (a *Aggregator) restore(ctx context.Context, old *checkpoint, written Rollups) error {
+	b, closed, readErr := a.db.State()
+	saved, err := decodeState(b)
+	if err = cmp.Or(readErr, err); err != nil {
+		a.log.Error("could not read the totals of live activity; they begin at zero", "err", err)
+	}
+	a.adopt(&saved)
+	in := &a.in
+	a.restored, in.wall = closed*1e6, a.started.UnixNano()
+	if old != nil {
+		a.adopt(&old.state)
+		a.restored = old.Upgraded
+		if err := a.finishRollups(ctx, old, written); err != nil {
+			return err
+		}
+	} else {
+		readErr = a.db.RecallUnsaved(ctx, in.recount)
+	}
+	since := a.started.Add(-time.Hour - 5*time.Minute)
+	err = errors.Join(readErr, in.writer.resume(ctx, saved.Flushed || old != nil), a.refillFromSeries(ctx, since, old, written), a.db.Recall(ctx, since.UnixMilli(), in.recall))
+	if err != nil {
+		a.log.Warn("could not restore live activity from the store; it will fill up as telemetry arrives", "err", err)
+	}
+	a.db.Follow(in, a.o.MaxStreams, a.o.MaxStreamsPerSender)
+	if a.save(); old == nil {
+		return nil
+	}
+	return a.removeOldCheckpoint()
+}
+
+// save stores the state now. The store does so about once a minute while it gets exports.
+func (a *Aggregator) save() {
+	if err := a.db.SaveState(); err != nil {
+		a.self.failed.Inc()
+		a.log.Error("could not store the totals of live activity", "err", err)
+	}
+}

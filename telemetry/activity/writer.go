@@ -1,0 +1,271 @@
+package activity
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"iter"
+	"maps"
+	"time"
+
+	"github.com/prometheus/prometheus/model/histogram"
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/binnacle-project/binnacle"
+)
+
+// A writer writes the roll-ups as series, for a store that cannot compute them. The mutex of the
+// tables guards it. A nil writer does nothing. Its times are in Unix ms.
+//
+// A plain roll-up rises at the tick after an export. An even one rises as the requests came, once
+// all gateways have reported them. A counter cannot rise before its newest sample, so late requests
+// are held until their spools have been delivered, and then go to further series with the label late.
+type writer struct {
+	*tables
+	to      Rollups
+	series  map[rollupID]*series
+	feeds   map[rollupID]*int64 // until when the series of some senders go on
+	stored  map[string]*series  // those from before the start, by their labels
+	bakes   map[binnacle.Group]bool
+	ticked  int64
+	flushed bool // the last tick was that of a stop
+
+	held      map[rollupID]parts
+	heldParts int
+	heldSince map[binnacle.Group]int64 // the oldest time that is not written
+	lastHeld  int64
+
+	evenPairs int
+	hasPairs  map[binnacle.NodeID]bool // whether a node's pairs have even roll-ups
+
+	due    []RollupSample // stays until it is stored
+	labels labels.ScratchBuilder
+}
+
+const (
+	tickMillis, stepMillis = fineStep * 1000, int64(rollupStep / time.Millisecond)
+	// maxEvenPairs bounds the series of node_backend_even. Charts draw other pairs from the plain roll-up.
+	maxEvenPairs = 2000
+	// rollupsPerKey bounds the series by MaxKeys: outcomes times revisions.
+	rollupsPerKey = 8
+	// maxHeld bounds the held parts, which take about 300 bytes each, and maxDue the samples of one tick.
+	maxHeld, maxDue = 100_000, 200_000
+	// maxLate is the highest value of the label late.
+	maxLate = 8
+	// lateWindow is how far back stores take samples, with a margin.
+	lateWindow = int64((5*time.Hour + 30*time.Minute) / time.Millisecond)
+)
+
+func newWriter(t *tables, to Rollups) *writer {
+	return &writer{
+		tables: t, to: to, series: map[rollupID]*series{}, feeds: map[rollupID]*int64{}, stored: map[string]*series{}, bakes: map[binnacle.Group]bool{},
+		held: map[rollupID]parts{}, heldSince: map[binnacle.Group]int64{}, hasPairs: map[binnacle.NodeID]bool{},
+	}
+}
+
+// resume continues the series that the store has.
+func (w *writer) resume(ctx context.Context, flushed bool) (err error) {
+	if w == nil {
+		return nil
+	}
+	now := w.started.UnixMilli()
+	w.ticked, w.flushed = w.restored/1e6/tickMillis*tickMillis, flushed
+	for _, name := range rollupNames {
+		err = errors.Join(err, w.to.Select(ctx, name, now-quietFor, now+stepMillis, func(ls labels.Labels, t int64, h *histogram.Histogram) bool {
+			if c, ok := fromNative(h); ok {
+				w.stored[string(ls.Bytes(nil))] = &series{value: *c, passed: t}
+			}
+			return true
+		}))
+	}
+	return err
+}
+
+// feed keeps the series of an export's sender going.
+func (w *writer) feed(x *export) {
+	if w == nil {
+		return
+	}
+	for _, kd := range []rollupKind{rollupGroup, rollupNode, rollupNodeEven} {
+		if until := w.feeds[kd.ofSender(x.origin)]; until != nil && (x.gateway || kd != rollupGroup) {
+			*until = max(*until, (x.at+x.sender.limit())/1e6)
+		}
+	}
+}
+
+// add adds a new increase to its roll-ups.
+func (w *writer) add(x *export, p *place, inc *increase) {
+	if w == nil {
+		return
+	}
+	for id := range w.idsOf(x.origin, p) {
+		from, to := x.shownIn(id.kind)
+		if behind := max(w.ticked-from, 0); x.late || id.kind.even() && behind > stepMillis {
+			w.hold(id, from, to, inc)
+		} else if s := w.seriesOf(id); s != nil {
+			s.parts.add(from+behind, to+behind).add(inc)
+		}
+	}
+}
+
+// recall adds what the ticks before the start have left of an increase.
+func (w *writer) recall(x *export, p *place, inc *increase) {
+	if w == nil || x.spread || x.at/1e6 < w.ticked-maxLimit/3/1e6 {
+		return
+	}
+	for id := range w.idsOf(x.origin, p) {
+		every := id.every()
+		written := w.ticked / every * every
+		if from, to := x.shownIn(id.kind); to > written && (id.kind.even() || !w.flushed) {
+			rest := part{from, to, *cumulativeOf(inc)}
+			rest.moveTo(new(cumulative), written)
+			if s := w.seriesOf(id); s != nil {
+				s.parts.add(rest.from, to).addCumulative(&rest.cumulative)
+			}
+		}
+	}
+}
+
+// shownIn returns when a roll-up rises by some requests. The times are rounded, so that those of many nodes are one part.
+func (as timing) shownIn(kd rollupKind) (from, to int64) {
+	const grain = 250
+	from, to = as.from/1e6/grain*grain, as.at/1e6/grain*grain
+	if kd.even() {
+		lag := stepMillis + 1000 // an interval, and the time in transit
+		if !as.spread {
+			lag += max(to-from-1000, 0) / stepMillis * stepMillis
+		}
+		return min(from, to-grain) + lag, to + lag
+	}
+	if as.spread {
+		return from, to
+	}
+	from = (as.at/1e6 - 1) / tickMillis * tickMillis
+	return from, from + tickMillis
+}
+
+// idsOf yields the series to which the requests or calls of a sender at p add.
+func (w *writer) idsOf(o binnacle.Origin, p *place) iter.Seq[rollupID] {
+	return func(yield func(rollupID) bool) {
+		for kd := range numRollups {
+			if !kd.counts(&p.Meaning) {
+				continue
+			}
+			if _, known := w.hasPairs[o.Node]; kd == rollupNodeBackendEven && !known {
+				w.hasPairs[o.Node] = w.evenPairs < maxEvenPairs
+			}
+			if (kd != rollupNodeBackendEven || w.hasPairs[o.Node]) && !yield(kd.idOf(o, &p.Key)) {
+				return
+			}
+		}
+	}
+}
+
+// seriesOf finds or makes a series. It returns nil if there are too many.
+func (w *writer) seriesOf(id rollupID) *series {
+	if s := w.series[id]; s != nil {
+		return s
+	}
+	if len(w.series) >= rollupsPerKey*w.o.MaxKeys {
+		w.self.overKeys.Inc()
+		return nil
+	}
+	ls := id.labels(&w.labels)
+	key := string(ls.Bytes(nil))
+	s := new(series)
+	if stored := w.stored[key]; stored != nil {
+		if s = stored; id.late == 0 { // A stale marker may follow its last value.
+			stopped := w.restored / 1e6 / id.every() * id.every()
+			s.wrote, s.rose, s.open, s.passed = s.passed, s.passed, s.passed >= stopped, max(s.passed, stopped)
+		}
+		delete(w.stored, key)
+	}
+	s.RollupSeries, s.fed, w.series[id] = RollupSeries{Labels: ls, Counter: id.kind.counter()}, new(int64), s
+	if id.kind == rollupNodeBackendEven {
+		w.evenPairs++
+	}
+	if !s.Counter && id.late == 0 {
+		sender := rollupID{managed: id.managed, group: id.group, revision: id.revision, node: id.node}
+		s.fed = cmp.Or(w.feeds[sender], s.fed)
+		w.feeds[sender] = s.fed
+	}
+	return s
+}
+
+func (w *writer) hold(id rollupID, from, to int64, inc *increase) {
+	w.lastHeld = w.now().UnixMilli()
+	rest := part{from, to, *cumulativeOf(inc)}
+	if rest.moveTo(new(cumulative), w.lastHeld-lateWindow); rest.count == 0 {
+		return
+	}
+	all := w.held[id]
+	w.heldParts -= len(all)
+	all.add(rest.from, to).addCumulative(&rest.cumulative)
+	w.held[id], w.heldParts = all, w.heldParts+len(all)
+	w.heldSince[id.group] = min(cmp.Or(w.heldSince[id.group], from), from-stepMillis)
+}
+
+// release gives the held parts to the first late series that has not passed them.
+func (w *writer) release(now int64) {
+	for id, all := range w.held {
+		var s *series
+		for id.late = 1; id.late <= maxLate; id.late++ {
+			if s = w.seriesOf(id); s == nil || s.passed < all[0].to {
+				break
+			}
+		}
+		for i := 0; s != nil && i < len(all); i++ {
+			s.parts.add(all[i].from, all[i].to).addCumulative(&all[i].cumulative)
+			s.released = now
+		}
+	}
+	clear(w.held)
+	w.heldParts = 0
+}
+
+// collect fills w.due with the samples up to a tick. The last tick adds all that the plain roll-ups have.
+func (w *writer) collect(at int64, last bool) {
+	if len(w.due) > 0 && !last {
+		return
+	}
+	if last || w.heldParts > maxHeld || at-w.lastHeld > backlogPause/1e6 && !w.holesOpen() {
+		w.release(at)
+	}
+	w.ticked, w.flushed = max(w.ticked, at), last
+	for id, s := range w.series {
+		switch {
+		case id.late != 0 && len(w.due) > maxDue && !last:
+		case id.late != 0:
+			w.due = s.advance(w.due, id, id.every(), min(at, s.lateEnd(at)))
+		case w.bakes[id.group] && !id.kind.even():
+			w.due = s.advance(w.due, id, tickMillis, at)
+		default:
+			w.due = s.advance(w.due, id, id.every(), at)
+		}
+		if last && !id.kind.even() {
+			w.due = s.flush(w.due, at)
+		}
+		if s.expired(at) {
+			if delete(w.series, id); id.kind == rollupNodeBackendEven {
+				w.evenPairs--
+			}
+		}
+	}
+	if len(w.held) == 0 && len(w.due) <= maxDue {
+		clear(w.heldSince)
+	}
+}
+
+// sweep forgets what no series needs.
+func (w *writer) sweep(now time.Time) {
+	if w == nil {
+		return
+	}
+	used := map[*int64]bool{}
+	for _, s := range w.series {
+		used[s.fed] = true
+	}
+	maps.DeleteFunc(w.feeds, func(_ rollupID, until *int64) bool { return !used[until] })
+	maps.DeleteFunc(w.hasPairs, func(id binnacle.NodeID, _ bool) bool { return w.senders[id] == nil })
+	maps.DeleteFunc(w.stored, func(_ string, s *series) bool { return now.UnixMilli()-s.passed > quietFor })
+}
