@@ -94,13 +94,13 @@ func TestDrillConversation(t *testing.T) {
 	await(2, 2)
 	killLeader()
 	respond(healthyResponse)
-	time.Sleep(time.Minute)
+	time.Sleep(40 * time.Second)
 	respond(failure) // the cause returns
 	time.Sleep(20 * time.Second)
 	respond(healthyResponse)
 	time.Sleep(2 * time.Minute)
 	killLeader()
-	await(2, 2)
+	await(3, 2) // the chat has heard of the recovery
 	await(3, 3)
 	time.Sleep(10 * time.Second)
 	await(3, 3)

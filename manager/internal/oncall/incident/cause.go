@@ -142,7 +142,11 @@ func (c *cause) follow(g *group, now time.Time) {
 	}
 	left := max(decay(time.Duration(g.seconds*1e9), 15*time.Second), min(1, 10/max(c.recent.Harmed, 1e-9), 2000/max(c.recent.Requests, 1)))
 	c.recent, c.recentSeconds = c.recent.times(left).plus(step), c.recentSeconds*left+g.seconds
-	c.around = c.around*left + g.step.requests
+	if c.around == 0 && step.Requests > 0 { // after a restart
+		c.around = g.step.requests * c.recent.Requests / step.Requests
+	} else {
+		c.around = c.around*left + g.step.requests
+	}
 	harmful := min(max(c.Share/2, 2*c.Usual+0.005), 0.8, (1+c.Usual)/2)
 	harmful = max(harmful, c.Usual+(1-c.Usual)/100)
 	if c.recovery = max(0, c.recovery+step.evidence(c.Usual, harmful)); c.recovery == 0 && step.Requests > 0 {
@@ -268,6 +272,22 @@ func (c *cause) concentration() float64 {
 	return max(1, hit.share()/c.all.share())
 }
 
+// onSomeNodes returns how many times the share on the harmed nodes exceeds that of the place, if the others
+// are plainly spared, and otherwise 0. A place names one node at most, and a zone has several.
+func (c *cause) onSomeNodes() float64 {
+	var hit ratio
+	var n float64
+	for p, r := range c.subjects {
+		if p.Subject.Node != "" && c.hits(r) {
+			hit, n = hit.plus(*r), n+1
+		}
+	}
+	if rest := c.all.minus(hit); c.Place.Revision != 0 || hit.Harmed < leastHarmed*n || rest.share() > hit.share()/10 || hit.differs(rest) < alarmEvidence {
+		return 0
+	}
+	return hit.share() / c.all.share()
+}
+
 // A finding is what a cause looks like at one tick. It shares no memory with the judge.
 type finding struct {
 	cause
@@ -276,6 +296,8 @@ type finding struct {
 	// reach is the part of its group's requests that it harms.
 	reach    float64
 	harmless bool
+	// confined says that only its nodes are harmed.
+	confined bool
 	// flood is the digest of the flooder, if there is one.
 	flood string
 	// limits has the durations from which the requests to the harmed endpoints are slow.
@@ -310,6 +332,9 @@ func (c *cause) finding(g *group) finding {
 	}
 	f.reach, f.limits = ratio{c.around, c.recent.Harmed}.share(), map[subject]float64{}
 	f.harmed += c.unseen*c.all.excess(c.Usual)/max(c.seconds, 1) - min(c.harmed, c.all.Harmed-c.all.excess(c.Usual))
+	if times := c.onSomeNodes(); times > 0 {
+		f.confined, f.share = true, max(f.share, min(1, c.Share*times))
+	}
 	for p, r := range c.subjects {
 		if !c.hits(r) {
 			continue

@@ -209,7 +209,9 @@ func (c cluster) groups() []binnacle.Group {
 
 // nodes returns the affected nodes if the others are not affected.
 func (c cluster) nodes() []binnacle.NodeID {
-	if slices.ContainsFunc(c, func(f finding) bool { return f.Place.Node == "" && (f.Place.Revision == 0 || len(f.nodes) > maxNamed) }) {
+	if slices.ContainsFunc(c, func(f finding) bool {
+		return f.Place.Node == "" && !f.confined && (f.Place.Revision == 0 || len(f.nodes) > maxNamed)
+	}) {
 		return nil
 	}
 	return slices.Sorted(slices.Values(distinct(c, func(f finding) []hit {

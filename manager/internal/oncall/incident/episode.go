@@ -35,8 +35,7 @@ type episode struct {
 	// floor is the end of the last episode with the same symptom.
 	floor time.Time
 
-	// first is how wide it was when it had settled, and narrow its last moment at about that width.
-	first  width
+	// narrow is its last moment at about its first width.
 	narrow moment
 
 	detected, worded time.Time
@@ -44,9 +43,11 @@ type episode struct {
 
 // A width says how far harm reaches.
 type width struct {
-	reach, share float64
-	// places counts endpoints, and the nodes or consumers if the harm is confined to some.
-	endpoints, places int
+	Reach     float64 `json:"reach"`
+	Share     float64 `json:"share"`
+	Endpoints int     `json:"endpoints"`
+	// Places counts the nodes or consumers, if the harm is confined to some.
+	Places int `json:"places,omitempty"`
 }
 
 func (c cluster) width() width {
@@ -56,7 +57,7 @@ func (c cluster) width() width {
 
 // dwarfs reports whether harm is much wider than before. More traffic at the same place does not make it so.
 func (w width) dwarfs(o width) bool {
-	return o.reach > 0 && w.reach >= muchWider*o.reach && (w.endpoints > o.endpoints || w.share >= 2*o.share || w.places != o.places)
+	return o.Reach > 0 && w.Reach >= muchWider*o.Reach && (w.Endpoints > o.Endpoints || w.Share >= 2*o.Share || w.Places != o.Places)
 }
 
 type moment struct {
@@ -76,7 +77,7 @@ func (e *episode) hasSymptom(f *finding) bool {
 func (e *episode) isRepeatedBy(f *finding) bool {
 	_, there := e.endpoints[subject{Group: f.Place.Group, Method: f.Place.Method, Route: f.Place.Route}]
 	elsewhere := f.Place.isEndpoint() && !there && len(e.endpoints) > 0 && !slices.ContainsFunc(e.Scopes, func(s scope) bool { return !s.Place.isEndpoint() })
-	return e.hasSymptom(f) && !elsewhere && e.UsualSince.IsZero() && !cluster{*f}.width().dwarfs(e.first)
+	return e.hasSymptom(f) && !elsewhere && e.UsualSince.IsZero() && !cluster{*f}.width().dwarfs(e.Width)
 }
 
 // beganWith reports whether a finding is of the event that began an episode.
@@ -114,7 +115,7 @@ func (in *incident) episodeOf(f *finding, now time.Time) *episode {
 		e.Announced = now.UTC()
 	}
 	for _, old := range in.episodes {
-		if old.isRepeatedBy(f) || old.beganWith(f) {
+		if old.isRepeatedBy(f) && (old.Severity == api.Critical || !f.Critical) || old.beganWith(f) {
 			e.Announced = time.Time{}
 		}
 		if old.hasSymptom(f) {
@@ -189,17 +190,31 @@ func (w *Watcher) advance(ctx context.Context, now time.Time, in *incident, e *e
 		return nil
 	}
 	is := e.findings.width()
-	if now.Sub(e.detected) <= settleWithin && is.reach > e.first.reach {
-		e.first = is
+	if now.Sub(e.detected) <= settleWithin && is.Reach > e.Width.Reach {
+		e.Width = is
 	}
-	if is.dwarfs(e.first) && len(in.episodes) < maxEpisodes {
+	if is.dwarfs(e.Width) && len(in.episodes) < maxEpisodes {
 		return w.split(ctx, now, e)
 	}
 	e.cover()
-	if w.word(now, in, e); is.reach <= 1.5*e.first.reach {
+	severity := e.Severity
+	w.word(now, in, e)
+	// The severity of an incident cannot rise twice, so this would tell nobody.
+	if severity == api.Warning && e.Severity == api.Critical && in.Severity == api.Critical && !in.hasPagedFor(e) {
+		e.Announced = now.UTC()
+	}
+	if is.Reach <= 1.5*e.Width.Reach {
 		e.narrow = moment{now.Add(-tick).Truncate(exportInterval), e.worst, e.seen}
 	}
 	return nil
+}
+
+// hasPagedFor reports whether another episode was critical with the same cause, or in the same event.
+func (in *incident) hasPagedFor(e *episode) bool {
+	return slices.ContainsFunc(in.episodes, func(o *episode) bool {
+		f := &e.findings[0]
+		return o != e && o.Severity == api.Critical && e.Announced.IsZero() && (o.isRepeatedBy(f) || o.beganWith(f))
+	})
 }
 
 // split ends an episode as it was before it widened, and returns one with its findings.

@@ -205,3 +205,65 @@ func TestRecordOfAnEarlierVersionIsOneEpisode(t *testing.T) {
 		t.Errorf("got %d requests; want more than the stored %d", in.Episodes[0].Failed, before)
 	}
 }
+
+func TestLaterEpisodeThatBecomesCriticalIsNews(t *testing.T) {
+	f := newFleet(t, 1, 1)
+	r := f.route("/a", 30)
+	f.hold(0, 6*time.Minute)
+	r.fail = f.share(1, noConnection)
+	f.run(time.Minute)
+	r.fail = f.share(0.07, status(503))
+	f.run(3 * time.Minute)
+	in, rose := f.only(2), f.now
+	r.fail = f.share(0.14, status(503))
+	f.run(time.Minute)
+	if later := f.only(2); in.News().Severity != api.Warning || later.News().Severity != api.Critical || later.News().Announced.Before(rose) {
+		t.Errorf("got %+v and then %+v; want a warning, and a page that is announced anew", in.News(), later.News())
+	}
+}
+
+func TestHarmThatWidensDuringARestartIsNews(t *testing.T) {
+	f := newFleet(t, 1, 1)
+	routes := f.manyRoutes(5, 4)
+	routes[0].fail = f.share(1, status(500))
+	f.run(2 * time.Minute)
+	f.restart()
+	f.run(time.Minute)
+	f.only(1)
+	f.restart()
+	failAll(routes, routes[0].fail)()
+	f.run(time.Minute)
+	f.only(2)
+}
+
+func TestZoneKeepsItsNodes(t *testing.T) {
+	f := newFleet(t, 1, 4)
+	r, some := f.route("/a", 40), f.share(0.3, status(503))
+	f.hold(0, time.Minute)
+	for _, failing := range []int{2, 1, 0} {
+		r.fail = func(node int) failure {
+			if node < failing {
+				return some(node)
+			}
+			return failure{}
+		}
+		f.run(90 * time.Second)
+	}
+	if in := f.only(1); len(in.Nodes) != 2 || in.Severity != api.Critical {
+		t.Errorf("got %s, %s; want a page for two nodes", in.Severity, in.Sentence(clock))
+	}
+}
+
+func TestRotationAfterAFloodHarmsAll(t *testing.T) {
+	scene(t, "seed", func(f *fleet) {
+		c := f.customers(7, 1)
+		f.hold(0, time.Minute)
+		c[0].rate, c[0].fail = 20, f.share(0.75, failure{reason: reason.RateLimit, status: 429})
+		f.hold(0, time.Minute)
+		c[0].rate = 1
+		failAll(c, f.share(1, unknownKey))()
+		if f.run(45 * time.Second); f.only(1).ConsumerCount != 7 {
+			f.t.Errorf("got %+v; want seven consumers", f.only(1))
+		}
+	})
+}

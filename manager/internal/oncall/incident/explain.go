@@ -271,7 +271,7 @@ func (p *part) rateBefore(s *symptom) float64 {
 		rate = max(rate, v.fall.rate)
 	}
 	if t := p.profile.tracker(s); t != nil && t.rise != nil {
-		if p.profile.isShutOut(t, t.rise.highest()) && (p.place.Consumer != "" || rate < max(v.Busy.perSecond(), v.usual)/4) {
+		if c := t.rise.highest(); p.profile.isShutOut(t, c) && (p.place.Consumer != "" || c.rate < max(v.Busy.perSecond(), v.usual)/2) {
 			return 0
 		}
 		for _, c := range t.rise.charts {

@@ -319,6 +319,9 @@ func (g *group) test(now time.Time, whole bool) (alarms []alarm) {
 			}
 		}
 		p.Volume.Busy.add(p.step.admitted, seconds)
+		if p.dry += seconds; p.step.admitted > 0 || p.step.owned > 0 {
+			p.dry = 0
+		}
 		// The rate of a subject whose requests an incident rejects is neither tested nor learned.
 		p.displaced = ratio{p.displaced.Requests + p.step.requests, p.displaced.Harmed + p.step.owned}.times(1 - min(0.5, seconds/20))
 		if !whole || p.displaced.Harmed > 0.5 && p.displaced.share() > 0.1 {

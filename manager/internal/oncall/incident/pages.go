@@ -93,7 +93,7 @@ func (c *cause) assess(g *group) {
 	if c.Share = c.recent.share(); c.least == 0 || c.served() < c.least {
 		c.least = max(c.served(), 1e-9)
 	}
-	e := extent{c.Share * c.concentration(), c.harmed, c.recent.Harmed / max(c.recentSeconds, 1), c.until.Sub(c.Onset) + exportInterval}
+	e := extent{c.Share * max(c.concentration(), c.onSomeNodes()), c.harmed, c.recent.Harmed / max(c.recentSeconds, 1), c.until.Sub(c.Onset) + exportInterval}
 	if c.Symptom.Class == failed {
 		e.share = (e.share - c.Usual) / (1 - c.Usual)
 	}
@@ -105,7 +105,7 @@ func (c *cause) assess(g *group) {
 	} else if !c.Symptom.ofCall() {
 		e.requests = c.lostOf(g, e)
 	}
-	clump := c.Share <= c.clumps && (e.lasted <= blockLength+tick || c.all.share()*c.seconds < longClump.Seconds())
+	clump := c.Share <= c.clumps && (e.lasted <= blockLength+tick || c.all.share()*max(1, c.onSomeNodes())*c.seconds < longClump.Seconds())
 	c.Critical = c.Critical || !clump && c.injury(g).pages(e)
 }
 
@@ -150,7 +150,7 @@ func (c *cause) findFlooder() {
 func (c *cause) assessSilence(g *group) {
 	e := extent{c.Share, c.harmed, c.Rate, c.until.Sub(c.Onset) + exportInterval}
 	e.requests += c.earlier
-	if c.Symptom.Class == missing && (c.Rate < 0.85*g.Volume.expected() || c.Onset.Sub(g.First) < time.Minute) {
+	if c.Symptom.Class == missing && (c.Rate < 0.85*g.Volume.expected() || c.Onset.Sub(g.First) < blockLength) {
 		return // the group has other traffic, or has just begun
 	}
 	c.Critical = c.Critical || c.injury(g).pages(e)

@@ -91,6 +91,13 @@ func TestWhatPages(t *testing.T) {
 		{"403 after a pause", afterAPause("", status(403)), api.Critical},
 		{"a customer's 403 after a pause", afterAPause("desk", status(403)), api.Critical},
 		{"a key after a pause", afterAPause("desk", invalidKey), api.Critical},
+		{"403 after a pause of all", func(f *fleet, c []*route) {
+			setRates(c, 0)
+			f.run(70 * time.Second)
+			f.route("/a", 10).fail = f.share(1, status(403))
+			f.run(40 * time.Second)
+			f.want(strings.Join(f.lines(), "\n"), "^All requests .* rejected .*$")
+		}, api.Critical},
 		{"a scanner in a pause", afterAPause("", tokenMissing), ""},
 	} {
 		scene(t, tt.name, func(f *fleet) {

@@ -24,6 +24,8 @@ type record struct {
 	Size     size           `json:"size,omitzero"`
 	WorstHit []victim       `json:"worst_hit,omitempty"`
 	Causes   []cause        `json:"causes,omitempty"`
+	// Width is that of an episode when it had settled.
+	Width width `json:"width,omitzero"`
 	// Slow counts those of its requests that were only slow. Flooder is the digest of CausedBy.
 	Slow    uint64 `json:"slow,omitempty"`
 	Flooder string `json:"flooder,omitempty"`
@@ -110,6 +112,8 @@ func (r *record) title() string {
 type size struct {
 	Endpoints int     `json:"endpoints,omitempty"`
 	Share     float64 `json:"share,omitempty"`
+	// Reach is the part of its group's requests.
+	Reach float64 `json:"reach,omitempty"`
 	// Seconds is how long slow requests take.
 	Seconds float64 `json:"seconds,omitempty"`
 }
@@ -131,7 +135,7 @@ func (r *record) replaces(old *record) bool {
 	if r.Kind != old.Kind && old.Kind != api.IncidentBurn {
 		return rankOf(r.Kind) < rankOf(old.Kind)
 	}
-	if len(r.Nodes) > 0 && len(r.Nodes) < len(old.Nodes) { // some have recovered
+	if len(r.Nodes) > 0 && len(r.Nodes) < len(old.Nodes) || len(r.Nodes) > len(old.Nodes) && r.Size.Reach < 0.7*old.Size.Reach { // some have recovered
 		return false
 	}
 	milder := old.Size.Share > r.Size.Share+0.15 || old.Size.Seconds > 1.25*r.Size.Seconds
@@ -161,7 +165,9 @@ func (r *record) takeCounts(from *record) {
 			r.ConsumerCount, r.Scopes = from.ConsumerCount, from.Scopes
 		}
 	}
-	r.Returns = max(r.Returns, from.Returns)
+	if r.Returns = max(r.Returns, from.Returns); from.Width.Reach > r.Width.Reach {
+		r.Width = from.Width
+	}
 	if len(from.Objectives) > len(r.Objectives) {
 		r.Objectives = from.Objectives
 	}
@@ -217,8 +223,11 @@ func episodeFrom(r record, now time.Time) *episode {
 	for _, v := range r.WorstHit {
 		h.consumers[v.Digest] = float64(v.Requests)
 	}
-	// Its width shows only when the nodes report again.
-	return &episode{record: r, worst: r, past: h, seen: h, harm: h, floor: r.Since, detected: now.Add(blockLength), worded: now}
+	e := &episode{record: r, worst: r, past: h, seen: h, harm: h, floor: r.Since, narrow: moment{now.Truncate(exportInterval), r, h}, worded: now}
+	if e.detected = r.Since; r.Width.Reach == 0 { // it shows when the nodes report again
+		e.detected = now.Add(blockLength)
+	}
+	return e
 }
 
 // subjects returns those keys of its findings that a record still shows.

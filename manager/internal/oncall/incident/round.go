@@ -31,8 +31,12 @@ func (j *judge) closeRound(g *group, now time.Time) bool {
 		}
 	}
 	slices.SortStableFunc(r.reports, func(a, b *report) int { return a.until.Compare(b.until) })
+	// The first gateways of a new group each stand for all of it, until the others have reported.
+	first := slices.MinFunc(r.reports, func(a, b *report) int { return a.since.Compare(b.since) })
+	scale := min(1, (r.reports[len(r.reports)-1].until.Sub(first.since)+time.Second).Seconds()/max(g.seconds, 1))
+	g.seconds *= scale
 	for _, p := range r.reports {
-		if p.at = now; len(p.rows) > 0 {
+		if p.at, p.seconds = now, p.seconds*scale; len(p.rows) > 0 {
 			j.reports, j.rows = append(j.reports, p), j.rows+len(p.rows)
 		}
 	}

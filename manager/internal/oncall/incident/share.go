@@ -114,6 +114,7 @@ func (m moments) aged(d time.Duration) moments {
 type chart struct {
 	ratio
 	stretch
+	usual  float64
 	sum    float64
 	last   time.Time // the latest tick with harm
 	calm   float64   // evidence that the harm has ceased
@@ -219,7 +220,7 @@ func (t *tracker) observe(p *profile, seconds float64, now time.Time) {
 		c := &e.charts[i]
 		if c.sum == 0 {
 			// A subject that was silent already has no requests to lose.
-			*c = chart{stretch: p.Volume.stretch(min(p.Volume.before(), partEvidence/p.Volume.fall.dry), now)}
+			*c = chart{stretch: p.Volume.stretch(min(p.Volume.before(), partEvidence/p.dry), now), usual: usual}
 		}
 		c.sum = max(0, c.sum+r.evidence(raised, usual))
 		if c.calm = max(0, c.calm+r.evidence(usual, min(max(c.share(), usual), (1+usual)/2))); c.calm >= recoveryEvidence {

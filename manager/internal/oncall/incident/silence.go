@@ -61,7 +61,10 @@ func (j *judge) findSilences(g *group, now time.Time) {
 func (g *group) hasStopped(p *profile, now time.Time) bool {
 	v, least := &p.Volume, 0.55
 	f := &v.fall
-	if p == g.profile && v.hasDriedUp() && f.added(f.whole) < f.lost()/3 {
+	if p.isRejectedInstead() {
+		return false
+	}
+	if p == g.profile && v.hasDriedUp() {
 		return true
 	}
 	if p != g.profile {
@@ -70,7 +73,15 @@ func (g *group) hasStopped(p *profile, now time.Time) bool {
 		}
 	}
 	return f.rate >= minRate && f.sum >= alarmEvidence && max(f.loss(), 1-v.Recent.perSecond()/f.rate) >= least && f.lost() >= 20 && now.Sub(f.onset) >= exportInterval-tick && f.whole.seconds >= 1.5*exportInterval.Seconds() &&
-		f.added(f.whole) < f.lost()/3 && f.telling().troubled <= f.telling().admitted/3 && p.Volume.isSteady() && v.fallen() >= alarmEvidence
+		f.telling().troubled <= f.telling().admitted/3 && p.Volume.isSteady() && v.fallen() >= alarmEvidence
+}
+
+// isRejectedInstead reports whether new rejections account for much of a subject's fall.
+func (p *profile) isRejectedInstead() bool {
+	f := &p.Volume.fall
+	return f.added(f.whole) >= f.lost()/3 || slices.ContainsFunc(p.Trackers, func(t *tracker) bool {
+		return t.rise != nil && t.Symptom.Class.mayBeStrangers() && f.beganAbout(t.rise.began) && t.rise.highest().excess(t.rise.usual) >= f.lost()/2 && t.rise.usual < 0.05
+	})
 }
 
 // mayHaveRemoved reports whether an endpoint's requests can have stopped because its route is gone. Where
@@ -110,7 +121,7 @@ func (j *judge) hasLostJob(g *group, now time.Time) bool {
 
 func (j *judge) beginSilence(g *group, p *profile, s symptom, usual float64, now time.Time) {
 	f := p.Volume.fall
-	p.Volume.fall = fall{}
+	p.Volume.fall, p.Volume.Recent.Count = fall{}, f.recent*p.Volume.Recent.Seconds
 	if len(g.causes) >= maxCauses {
 		return
 	}

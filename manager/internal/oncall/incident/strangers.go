@@ -33,7 +33,10 @@ func (g *group) harms(p *profile, t *tracker, c *chart, now time.Time) (ofClient
 	sample := p.Volume.sample(c)
 	evidence := sample.Displaced()
 	if retried := sample; t.Symptom.mayBeMistake() { // each lost request may have been sent three times
-		if retried.Added /= 3; retried.Displaced() > 1 {
+		retried.Added /= 3
+		if t.Symptom.Status == http.StatusBadRequest && c.share() >= 0.2 { // strangers seldom get that far
+			evidence, needed = max(evidence, retried.Displaced()), min(needed, 1)
+		} else if retried.Displaced() > 1 {
 			evidence = max(evidence, retried.Displaced()-1)
 		}
 	}
@@ -81,7 +84,7 @@ func (p *profile) isShutOut(t *tracker, c *chart) bool {
 	case s.ofCredentials() && (pace < minRate || rate < pace/slack): // strangers bring these all day
 		return false
 	}
-	return c.rate < pace/4 && rate <= slack*pace
+	return (c.rate < pace/4 || c.rate < pace/2 && p.dry > c.whole.seconds+exportInterval.Seconds()) && rate <= slack*pace
 }
 
 // isSpread reports whether the harmed requests beside the worst endpoint are more than the usual ones explain.

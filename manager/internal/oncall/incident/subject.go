@@ -64,6 +64,7 @@ type profile struct {
 	route *routeCalls // of an endpoint
 
 	step       flow      // since the last tick
+	dry        float64   // seconds since it last admitted a request
 	seconds    float64   // that a node's reports cover since then
 	block      float64   // requests since blockStart
 	blockStart time.Time // zero before the first block

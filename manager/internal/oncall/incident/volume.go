@@ -327,8 +327,11 @@ func (v *volume) lower(rate float64) {
 // sample returns what tells whether a chart's rejections took the place of admitted requests.
 func (v *volume) sample(c *chart) strangers.Sample {
 	t := c.telling()
+	// Rejections of another kind may have ended as these began.
+	own := c.Harmed * t.requests / c.Requests
+	added := max(c.added(t), own-2*c.usual*(c.rate+c.rejected)*t.seconds)
 	return strangers.Sample{
-		Expected: c.rate * t.seconds, Admitted: t.admitted + t.owned, Added: min(c.added(t), c.Harmed*t.requests/c.Requests*1.5),
+		Expected: c.rate * t.seconds, Admitted: t.admitted + t.owned, Added: min(added, 1.5*own),
 		Variation: v.variationOver(t.seconds),
 	}
 }

@@ -78,7 +78,7 @@ func describe(all cluster, n names, agent string) (api.Incident, wording, size) 
 	if !lead.Symptom.Derived {
 		in.Reason = string(lead.Symptom.Reason)
 	}
-	s := size{Endpoints: len(endpoints), Share: c.share(), Seconds: lead.took}
+	s := size{Endpoints: len(endpoints), Share: c.share(), Reach: c.reach(), Seconds: lead.took}
 	if slices.ContainsFunc(all, func(f finding) bool { return f.Critical }) {
 		in.Severity = api.Critical
 	}
