@@ -62,3 +62,27 @@ func TestViewersShareQueries(t *testing.T) {
 		}
 	})
 }
+
+// countedEngine is an empty remote engine.
+type countedEngine struct{ countedQueries }
+
+func (c *countedEngine) Source(time.Time) func(context.Context, string, time.Time) (promql.Vector, error) {
+	return c.Query
+}
+
+func TestChartsSpareARemoteEngine(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		engine := new(countedEngine)
+		r := Reader{Metrics: engine, Settled: new(tally.Settled)}
+		queries := func(after time.Duration) int64 {
+			testkit.Step(after)
+			if _, err := r.Read(t.Context(), api.TrafficQuery{Since: time.Now().Add(-15 * time.Minute), Step: step}); err != nil {
+				t.Fatal(err)
+			}
+			return engine.n.Swap(0)
+		}
+		if first, next, later := queries(2*time.Second), queries(step), queries(6*time.Minute); next == 0 || next > first/10 || later != first {
+			t.Errorf("got %d, %d and %d queries; want a refresh to take a tenth, and all to be read again later", first, next, later)
+		}
+	})
+}

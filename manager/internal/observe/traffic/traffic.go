@@ -44,6 +44,8 @@ type Reader struct {
 	Metrics tally.Metrics
 	// Recent serves the calls of Read with a zero Until. It may be nil.
 	Recent *tally.Recent
+	// Settled serves the steps of a remote engine. It may be nil.
+	Settled *tally.Settled
 	// ConsumerGroups limits the groups whose consumers are read, unless it is nil.
 	ConsumerGroups []binnacle.Group
 	// MissingSince returns the first time of a range whose telemetry only other managers have, or zero. It may be nil.
@@ -114,11 +116,15 @@ func (r Reader) readRequests(ctx context.Context, q api.TrafficQuery, asked tall
 	if err != nil {
 		return list, err
 	}
-	read := reader.ReadSteps
-	if q.Blame {
-		read = reader.ReadBlamed
+	var steps []tally.Tally
+	switch {
+	case q.Blame:
+		steps, err = reader.ReadBlamed(ctx, asked, edges)
+	case q.Step != 0:
+		steps, err = reader.ReadChart(ctx, asked, edges, r.Settled)
+	default:
+		steps, err = reader.ReadSteps(ctx, asked, edges)
 	}
-	steps, err := read(ctx, asked, edges)
 	var splits map[tally.Key]*api.LatencySplit
 	if err == nil && q.By == api.ByEndpoint && q.Route != "" && !asked.Calls && asked.Revision == nil && q.Status == 0 && q.Reason == "" && q.Step == 0 && len(steps[0].Rows) > 0 {
 		asked.Since, asked.Until = list.Since, list.Until
