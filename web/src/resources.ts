@@ -305,7 +305,7 @@ export function needs(s: NeedsOf): Need[] {
       const r = loaded(data, rolloutPath(id)).body;
       const v = r?.steps?.[r ? shownStep(r, query) : 0]?.verdict;
       const evidence = r && evidencePath(r.group, v);
-      return [each(rolloutPath(id), FAST), ...(r ? [once(revisionsPath(r.group))] : []), ...(r?.state === "completed" ? [each(groupsPath, 5000)] : []), ...(evidence ? [once(evidence)] : [])];
+      return [each(rolloutPath(id), FAST), ...(r ? [once(revisionsPath(r.group))] : []), ...(r?.state === "completed" ? [each(groupsPath, 5000)] : []), ...(evidence ? [costly(evidence, SLOW)] : [])];
     }
     case "traces": {
       const service = query.get("service") ?? "";

@@ -4,7 +4,7 @@ import { useMemo } from "preact/hooks";
 import type { Incident, Node, NodeState, TrafficList, TrafficRow } from "../api";
 import { buildOf, exact, NONE, parseTime, when } from "../format";
 import { byTone, concerns, toneOf } from "../health";
-import { nodeHref } from "../routes";
+import { nodeHref, trafficHref } from "../routes";
 import { managerNow, type Store, useStore } from "../store";
 import { countsOf, stepsOf } from "../traffic";
 import { countColumns } from "./breakdown";
@@ -94,7 +94,8 @@ export function NodesTable({ store, whole, traffic, steps }: { store: Store; who
     return [...(steps ? [sparkColumn(steps)] : []), ...figures.map((c) => ({ ...c, least: c.minor }))];
   }, [traffic, steps]);
   const known = new Set(live?.map((n) => n.id));
-  const removed = (traffic?.rows ?? []).filter((r) => live && !known.has(r.node ?? "")).map((r): Node => ({
+  // Beside the tiles, the table also needs the nodes that have served and are gone.
+  const removed = (traffic?.rows ?? []).filter((r) => !whole && !known.has(r.node ?? "")).map((r): Node => ({
     id: r.node ?? "", name: "", group: "", address: "", version: "", managed: true, state: "left", state_cause: "removed from the cluster", conditions: null, lease: null, ledger: null, activity: null,
   }));
   const nodes = [...(live ?? []), ...removed];
@@ -103,7 +104,7 @@ export function NodesTable({ store, whole, traffic, steps }: { store: Store; who
   return (
     <Table
       caption="Nodes" columns={columns} rows={nodes} brief={!whole} {...choices}
-      id={(n) => n.id} testid={(n) => `node-row-${n.id}`} href={(n) => nodeHref(n.id)}
+      id={(n) => n.id} testid={(n) => `node-row-${n.id}`} href={(n) => (known.has(n.id) ? nodeHref(n.id) : trafficHref({ node: n.id }))}
       order={(a, b) => BADNESS[a.state] - BADNESS[b.state] || byTone(tone(a), tone(b)) || (a.name || a.id).localeCompare(b.name || b.id, "en", { numeric: true })}
       {...(whole || nodes.length > FEW ? { fields: nodeFields, fieldNames: NODE_FIELDS, hint: "state:down group:eu" } : {})}
       empty="No nodes have enrolled or sent telemetry yet."

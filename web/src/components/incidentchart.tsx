@@ -15,7 +15,7 @@ import { useAnswer } from "./course";
 function storedSteps({ points, step }: IncidentChart, kind: "failed" | "rejected") {
   const total = countsOf(undefined);
   const steps = (points ?? []).map((p): Step => {
-    const [to, requests, unserved] = [Date.parse(p.time) / 1000, p.requests * step, (p.failures ?? 0) * step];
+    const [to, requests, unserved] = [Date.parse(p.time) / 1000 + step / 2, p.requests * step, (p.failures ?? 0) * step];
     return { ...countsOf(undefined), from: to - step, to, partial: false, requests, served: requests - unserved, [kind]: unserved, latency: p };
   });
   for (const s of steps) for (const key of ["requests", "served", kind] as const) total[key] += s[key];
@@ -27,7 +27,10 @@ export function IncidentCharts({ store, incident: i }: { store: Store; incident:
   const [{ body, state }, nodeName] = [useAnswer(store, question), useNodeNames(store)];
   const { filters: f, window } = question;
   const course = body?.course;
-  const stored = course?.total?.requests && (course.step ?? 0) <= Math.max(1800, i.chart?.step ?? 0) ? undefined : i.chart;
+  const requests = course?.total?.requests ?? 0;
+  // No filter selects several endpoints, and a small incident would vanish in the traffic of its group.
+  const visible = f.route || (i.requests ?? 0) >= requests / 100;
+  const stored = requests > 0 && visible && (course?.step ?? 0) <= Math.max(1800, i.chart?.step ?? 0) ? undefined : i.chart;
   const drawn = useMemo(
     () => (stored ? storedSteps(stored, i.title?.startsWith("Rejected") ? "rejected" : "failed") : course && { steps: stepsOf(course), total: countsOf(course.total) }),
     [course, stored],
