@@ -161,7 +161,8 @@ export function windowName(s: number): string {
 export function between(from: number, to: number, now: number): string {
   const withSeconds = to - from < 10 * MINUTE;
   const oneDay = new Date(from).toDateString() === new Date(to).toDateString();
-  return `${when(from, now, withSeconds)} – ${oneDay ? clock(to, withSeconds) : when(to, now, withSeconds)}`;
+  const today = new Date(to).toDateString() === new Date(now).toDateString();
+  return `${when(from, now, withSeconds)} – ${oneDay ? clock(to, withSeconds) : (today ? "today " : "") + when(to, now, withSeconds)}`;
 }
 
 /** Parses RFC 3339; undefined for absent, unreadable and Go's zero time. */

@@ -20,6 +20,8 @@ const EVENTS_MS = 60_000;
 /** Readings of stored metrics take at most a twentieth of the time, unless they would pause longer than MAX_PAUSE_MS. */
 const PAUSE_FACTOR = 20;
 const MAX_PAUSE_MS = 60_000;
+/** A part of an answer waits so long for the rest. */
+const PREVIEW_MS = 250;
 /** How many events are read at first. */
 const FIRST_EVENTS = 200;
 
@@ -228,9 +230,13 @@ class Reader {
     const { path, every, text, costly } = this.#need;
     const began = performance.now();
     const have = this.#store.state.data.get(path) ?? LOADING;
+    let pending = true;
     try {
       const get: Get = (address) => send({ method: "GET", path: address, ...(text ? { text } : {}) }, abort.signal);
-      const body = await (this.#need.read?.(get, managerNow(this.#store.state, Date.now()) / 1000, have.body) ?? get(path));
+      const preview = (body: unknown): void => {
+        if (pending && !abort.signal.aborted && have.body === undefined) this.#timer = window.setTimeout(() => this.#store.takeData(path, { ...LOADING, state: "ready", body }), PREVIEW_MS);
+      };
+      const body = await (this.#need.read?.(get, managerNow(this.#store.state, Date.now()) / 1000, have.body, preview) ?? get(path));
       if (abort.signal.aborted) return;
       this.#store.takeData(path, { state: "ready", body, problem: "", status: 200 });
     } catch (err) {
@@ -239,6 +245,8 @@ class Reader {
       if (status === 401) toLogin();
       this.#store.takeData(path, { state: "failed", body: have.body, problem: err instanceof Error ? err.message : String(err), status });
     }
+    pending = false;
+    clearTimeout(this.#timer);
     const pause = costly ? pauseAfter(performance.now() - began, every, this.#store.state.overview?.nodes?.length) : every;
     if (every > 0 && !abort.signal.aborted) this.#timer = window.setTimeout(() => void this.read(), pause);
   }

@@ -16,8 +16,11 @@ export interface Need<T = unknown> {
   text?: true;
   /** Its cost grows with the fleet, so a slow reading is repeated later than every says. */
   costly?: true;
-  /** Puts the answer together from several calls, and path only names it. now is the manager's time in Unix seconds. */
-  read?(get: Get, now: number, last: T | undefined): Promise<T>;
+  /**
+   * Puts the answer together from several calls, and path only names it. now is the manager's time in Unix seconds.
+   * A first reading can pass a part to preview, which is shown if the rest takes long.
+   */
+  read?(get: Get, now: number, last: T | undefined, preview?: (part: T) => void): Promise<T>;
 }
 
 /** A path with a window as the API's since and until. A live window is a duration, so that the address stays the same. */

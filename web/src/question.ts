@@ -23,6 +23,7 @@ export interface Answer {
   question: Question;
   /** The steps and their total. */
   course: TrafficList;
+  /** None while they are still being read. */
   tables: TrafficList[];
   before?: Answer;
 }
@@ -72,27 +73,30 @@ const paramsOf = (q: Question): Record<string, string> => ({ ...q.filters, calls
 export const sameRange = (a: TrafficList, b: TrafficList): boolean => a.since === b.since && a.until === b.until;
 const requestsIn = (list: TrafficList): number => (list.rows ?? []).reduce((sum, r) => sum + r.requests, 0);
 
-async function readRange(get: Get, question: Question, w: Window): Promise<Answer> {
+async function readRange(get: Get, question: Question, w: Window, preview?: (part: Answer) => void): Promise<Answer> {
   const readCourse = (range: Window) => get(trafficPath(range, { ...paramsOf(question), step: `${stepFor(lengthOf(question.window))}s` }));
-  const readAll = (range: Window) =>
-    Promise.all([readCourse(range), ...question.tables.map((by) => get(trafficPath(range, { ...paramsOf(question), by: by.join(), idle: flag(question.idle) })))]);
-  let [course, ...tables] = await readAll(w);
+  const readTables = (range: Window) => question.tables.map((by) => get(trafficPath(range, { ...paramsOf(question), by: by.join(), idle: flag(question.idle) })));
+  const previewed = (list: TrafficList): TrafficList => {
+    preview?.({ question, course: list, tables: [] });
+    return list;
+  };
+  let [course, ...tables] = await Promise.all([readCourse(w).then(previewed), ...readTables(w)]);
   const first = tables[0] ?? course;
   if (hasConsumers(question)) {
     // Their counts are kept in longer steps, so their range can be wider.
     if (!sameRange(first, course)) course = await readCourse(rangeOf(first));
   } else if (tables.some((t) => !sameRange(t, course)) || requestsIn(first) !== requestsIn(course)) {
     // A step has ended or an export has arrived between the calls.
-    [course, ...tables] = await readAll(rangeOf(course));
+    [course, ...tables] = await Promise.all([readCourse(rangeOf(course)), ...readTables(rangeOf(course))]);
   }
   return { question, course, tables };
 }
 
 export function answerNeed(q: Question): Need<Answer> {
-  const read = async (get: Get, now: number): Promise<Answer> => {
+  const read: Need<Answer>["read"] = async (get, now, _last, preview) => {
     // The counts of consumers would include the step that has just begun.
     const [w, newest] = [q.window, Math.floor((now - 2) / 10) * 10];
-    const answer = await readRange(get, q, w.kind === "live" && hasConsumers(q) ? fixed(newest - w.seconds, newest) : w);
+    const answer = await readRange(get, q, w.kind === "live" && hasConsumers(q) ? fixed(newest - w.seconds, newest) : w, preview);
     if (!q.compare) return answer;
     const { from, to } = rangeOf(answer.course);
     const shift = { previous: to - from, "1d": 86_400, "7d": 7 * 86_400 }[q.compare];

@@ -76,6 +76,7 @@ export function Breakdown({ store, answer, table, lines }: { store: Store; answe
   const whole = useStore(store, (s) => s.route.page === "traffic");
   const [choices, incidents, ejections] = [useChoices(store, whole), useIncidents(store), useEjections(store)];
   const { question } = answer;
+  if (!answer.tables[table]) return <p class="waiting">Reading the table…</p>;
   const [by = [], noun] = [question.tables[table], countsCalls(question, table) ? "Calls" : "Requests"];
   const href = (filter: Search): string => trafficHref({ ...question.filters, ...filter, compare: question.compare ?? "" });
   const tone = (filter: Search | undefined) => filter && !filter.status ? toneOf(incidents, (i) => concerns(i, filter)) : undefined;
