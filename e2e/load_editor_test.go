@@ -86,7 +86,7 @@ func addChangeAndTakeBack(p *tab, c *cluster, b *backends) {
 	c.wantConfig(p.t, strings.Replace(string(added), `"host": ["`+b.healthy.URL, `"host": ["`+b.slow.URL, 1))
 
 	p.open(c.base + "/config/default")
-	p.click("rollback")
+	p.act("rollback")
 	p.confirm("back from revision 3")
 	p.wait("the rollback has begun", shows("rollout-state", ""))
 	p.open(c.base + "/config/default/endpoints")

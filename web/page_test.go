@@ -472,20 +472,20 @@ func TestEmptyInBrowser(t *testing.T) {
 func TestWidths(t *testing.T) {
 	browser := openBrowser(t)
 	f := startAPI(t, fleet)
-	for _, width := range []int64{390, 1280, 1920} {
-		p := open(t, browser, "about:blank", width, 900)
-		for _, path := range []string{"/", "/nodes", "/nodes/n-1", "/backends", "/backends/billing.internal%3A8080", "/events", "/login?error=token"} {
-			if err := chromedp.Do(p.ctx, chromedp.Navigate(f.URL+path)); err != nil {
+	p := open(t, browser, "about:blank", 1280, 900)
+	for _, path := range []string{"/", "/nodes", "/nodes/n-1", "/backends", "/backends/billing.internal%3A8080", "/events", "/login?error=token"} {
+		if err := chromedp.Do(p.ctx, chromedp.Navigate(f.URL+path)); err != nil {
+			t.Fatal(err)
+		}
+		p.wait(path+" is drawn", `document.querySelector('main h1') !== null && document.querySelector('.waiting') === null`)
+		for _, width := range []int64{390, 1920, 1280} {
+			if err := chromedp.Do(p.ctx, chromedp.EmulateViewport(width, 900)); err != nil {
 				t.Fatal(err)
 			}
-			p.wait(path+" is drawn", `document.querySelector('main h1') !== null`)
-			if over := eval[int](p, `document.documentElement.scrollWidth - innerWidth`); over > 0 {
-				wide := eval[string](p, `[...document.querySelectorAll('body *')].filter(e => e.getBoundingClientRect().right > innerWidth + 1).map(e => e.tagName + '.' + e.className).slice(0, 12).join(' ')`)
-				t.Errorf("%s at %d px is %d px too wide: %s", path, width, over, wide)
-			}
+			p.wait(fmt.Sprintf("%s fits %d px", path, width), fmt.Sprintf(`innerWidth === %d && document.documentElement.scrollWidth <= innerWidth`, width))
 		}
-		p.calm()
 	}
+	p.calm()
 }
 
 // TestManyNodes draws only the rows in view, and scrolling finds the last.

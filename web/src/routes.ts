@@ -230,7 +230,10 @@ export function routeByName(route: Route, nodes: readonly { id: string; name: st
 const validRange = (from = 0, to = 0): Fixed | undefined => (from > 0 && to - from >= MIN_ZOOM && to < LATEST ? fixed(from, to) : undefined);
 
 /** What a view covers until a window is chosen, in seconds. */
-const usualLength = (page: Page | undefined): number => (page === "incidents" || page === "events" ? 30 * 86400 : page === "requests" || page === "traces" ? 3600 : 900);
+function usualLength(page: Page | undefined): number {
+  if (!WINDOWED.includes(page)) return LONGEST; // These have no picker, and list all their events.
+  return page === "incidents" || page === "events" ? 30 * 86400 : page === "requests" || page === "traces" ? 3600 : 900;
+}
 
 /** Reads the window: ?w=1h, or ?from=&to= in Unix seconds. */
 export function windowOf({ page, query }: Route): Window {

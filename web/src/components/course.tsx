@@ -91,7 +91,7 @@ function Tiles({ store, answer: { question, course }, total, last, before }: { s
     const detail = `${ratio(shareOf(total, kind))} · ${top?.text}${others.length > 0 ? ` +${others.length}` : ""}`;
     return tile(kind, <><span class={`swatch swatch-${kind}`} />{name}</>, (c) => c[kind], count, total[kind] > 0 ? detail : "none", { kind }, `List ${kind}`);
   };
-  const rates = `mean ${rate(total.requests / lengthOf(rangeOf(course)))}${last && last.to - last.from <= 60 ? ` · latest ${rate(last.requests / (last.to - last.from))}` : ""}`;
+  const rates = `mean ${rate(total.requests / lengthOf(rangeOf(course)))}${last && last.to - last.from <= 60 ? ` · latest\u00a0${rate(last.requests / (last.to - last.from))}` : ""}`;
   const { p50, p95 = 0, p99 } = total.latency ?? {};
   return (
     <dl class="tiles">

@@ -34,7 +34,7 @@ export function ConfigPage({ store }: { store: Store }) {
     { key: "format", label: "Format", minor: true, sort: (g) => g.format, cell: (g) => g.format },
     { key: "rate", label: "Requests", num: true, sort: (g) => g.activity?.requests_per_second, cell: (g) => rate(g.activity?.requests_per_second) },
     { key: "ratio", label: "5xx", num: true, sort: (g) => g.activity?.error_ratio, cell: (g) => ratio(g.activity?.error_ratio) },
-    { key: "rollout", label: "Now", sort: (g) => running.get(g.name)?.started, cell: (g) => { const r = running.get(g.name); return r ? <RolloutMark r={r} /> : NONE; } },
+    { key: "rollout", label: "In progress", sort: (g) => running.get(g.name)?.started, cell: (g) => { const r = running.get(g.name); return r ? <RolloutMark r={r} /> : NONE; } },
   ];
   return (
     <>

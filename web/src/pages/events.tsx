@@ -49,7 +49,7 @@ export function EventList({ store, keep, list, marked = 0, most = MOST }: { stor
   useEffect(() => {
     if (there) document.getElementById(`event-${marked}`)?.scrollIntoView({ block: "center" });
   }, [marked, there]);
-  if (kept.length === 0) return <p class="none">{list || read ? "No events in this range." : "Loading events…"}</p>;
+  if (kept.length === 0) return <p class="none">{list || read ? "No events." : "Loading events…"}</p>;
   return (
     <>
       <ol class="events">

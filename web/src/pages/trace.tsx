@@ -71,7 +71,7 @@ export function TracePage({ store, id }: { store: Store; id: string }) {
 function Outcome({ r }: { r: KeptRequest }) {
   const endpoint = { method: r.method, route: r.route ?? "" };
   return (
-    <div class={r.reason ? "note concern concern-bad" : r.slow ? "note concern" : "note concern good"} data-testid="outcome">
+    <div class={r.kind === "failed" ? "note concern concern-bad" : r.reason || r.slow ? "note concern" : "note concern good"} data-testid="outcome">
       <p class="sentence">
         {r.method} {r.path} got {r.status || "no response"}
         {r.reason ? <>: <strong>{r.reason_text}</strong></> : r.slow && `, but took an unusually long ${seconds(r.duration)}`}
