@@ -12,6 +12,9 @@ import (
 func (db *DB) IncompleteSince(g binnacle.Group) (since time.Time) {
 	db.mu.Lock()
 	defer db.mu.Unlock()
+	if db.ahead.Load() {
+		since = time.UnixMilli(db.aheadSince)
+	}
 	for p := range db.awake {
 		for _, h := range p.holes {
 			if h.open && !p.isService() && (g == "" || g == p.Group) && (since.IsZero() || h.from < since.UnixMilli()) {

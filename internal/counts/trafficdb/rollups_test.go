@@ -99,8 +99,8 @@ func TestFollowerCountsWhileTheDiskIsFull(t *testing.T) {
 			if x.Unstored = i >= 3 && i < 9; x.Unstored {
 				spool = append(spool, g.export())
 			}
-			if s.write(x); i < 9 && s.follower.n != i+1 {
-				t.Fatalf("export %d: the follower has %d requests", i, s.follower.n)
+			if s.write(x); i < 9 && (s.follower.n != i+1 || s.IncompleteSince("").IsZero() == x.Unstored) {
+				t.Fatalf("export %d: the follower has %d requests, and counts are incomplete since %v", i, s.follower.n, s.IncompleteSince(""))
 			}
 			for ; !x.Unstored && len(spool) > 0; spool = spool[1:] {
 				s.write(spool[0])

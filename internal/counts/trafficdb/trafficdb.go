@@ -99,9 +99,10 @@ type DB struct {
 	nodes     map[binnacle.NodeID]*node
 	writer    Writer
 
-	follower Follower
-	saved    uint64           // the serial up to which its saved state has the exports
-	told     map[uint64]int64 // the newest export that it has got and the disk has not, by the hash of the sender
+	follower   Follower
+	saved      uint64 // the serial up to which its saved state has the exports
+	aheadSince int64
+	told       map[uint64]int64 // the newest export that it has got and the disk has not, by the hash of the sender
 
 	hidden, maxHidden, maxHiddenEach int // streams
 	deletedExemplars                 uint64

@@ -74,7 +74,9 @@ func (db *DB) Write(x Export, add func(*Writer)) error {
 		case db.volatile():
 			x.Unstored = true
 		case x.Unstored:
-			db.ahead.Store(true)
+			if !db.ahead.Swap(true) {
+				db.aheadSince = time.Now().UnixMilli() - step
+			}
 		case db.ahead.Load():
 			return errUnavailable
 		}
