@@ -7,7 +7,6 @@ import (
 	"math"
 	"net/netip"
 	"path/filepath"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -16,7 +15,6 @@ import (
 	"go.opentelemetry.io/collector/pdata/pmetric"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/grafana"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
@@ -196,58 +194,10 @@ func (f *steadyFleet) pass(d time.Duration) {
 	}
 }
 
-// take has a node serve with another revision.
-func (f *steadyFleet) take(n *steadyNode, r binnacle.Revision) {
-	f.tell(n)
-	n.revision = r
-}
-
-// restart has another process go on for a node's.
-func (f *steadyFleet) restart(n *steadyNode) {
-	f.tell(n)
-	n.life++
-	n.start = time.Now()
-}
-
-// pace changes a node's export interval.
-func (f *steadyFleet) pace(n *steadyNode, every time.Duration) {
-	n.every = every
-	if next := time.Now().Add(every); next.Before(n.next) {
-		n.next = next
-	}
-}
-
 // drawn is a query for the requests or calls per second of all nodes.
 type drawn struct {
 	expr string
 	step time.Duration
-}
-
-// drawnByDashboards are those of Grafana, of panels 400 and 800 pixels wide, and some with shorter steps.
-func drawnByDashboards(t *testing.T) (out []drawn) {
-	for _, d := range grafana.Dashboards() {
-		for _, p := range d.AllPanels() {
-			if p.Type != "timeseries" || p.FieldConfig.Defaults.Unit != "reqps" {
-				continue
-			}
-			for _, q := range p.Targets {
-				readsNodes := strings.Contains(q.Expr, "job!=")
-				if !strings.Contains(q.Expr, ":http_") || readsNodes || strings.Contains(q.Expr, "client_error") {
-					continue
-				}
-				for step, rate := range map[time.Duration]string{10 * time.Second: "40s", 15 * time.Second: "1m"} {
-					out = append(out, drawn{grafana.Substitute(strings.ReplaceAll(q.Expr, "$__rate_interval", rate)), step})
-				}
-			}
-		}
-	}
-	if len(out) < 12 {
-		t.Fatalf("dashboards: got %d queries", len(out))
-	}
-	for _, name := range []string{binnacle.RollupGroup, binnacle.RollupBackend, binnacle.RollupEndpointEven, binnacle.RollupNodeEven} {
-		out = append(out, drawn{"histogram_count(sum(rate(" + name + "[30s])))", 2 * time.Second}, drawn{"rate(" + name + "_count[1m])", 5 * time.Second})
-	}
-	return out
 }
 
 // wantSteady wants each query to draw the rate of the nodes from a time up to now, within a tolerance.
