@@ -47,7 +47,13 @@ func TestUpgrade(t *testing.T) {
 				}
 				f.pass(4 * time.Second)
 				f.start()
-				f.pass(3 * time.Minute)
+				for range 60 { // The inherited values are no recent traffic.
+					f.pass(3 * time.Second)
+					now, err := f.store.Query(t.Context(), "sum(rate("+binnacle.RollupNode+"_count[1m]))", time.Now())
+					if err != nil || len(now) != 1 || now[0].F > 1.5*80 {
+						t.Fatalf("at %v: got %v, %v; want about 80 a second", time.Now().UTC(), now, err)
+					}
+				}
 				f.away(time.Second, true)
 				f.pass(time.Minute)
 				// The first samples of the views make up for the lag of the written series, and for the last exports.

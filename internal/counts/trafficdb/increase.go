@@ -91,7 +91,7 @@ func (w *Writer) step(m *metric, s *Shape, last *point, known int64, p *Point) p
 		from = max(from, m.at)
 	}
 	h, waits := w.p.holeBetween(known, p.Time)
-	unsure := known < max(w.p.doubt, w.db.meta.damaged) || last.at == 0 && p.Start < w.p.refused && w.p.refused >= known
+	unsure := known < max(w.p.doubt, w.db.meta.damaged) || last.at == 0 && p.Start < m.refused && m.refused >= known
 	if anew && p.Start != 0 && p.Start != last.start && p.Start >= w.Readmitted {
 		zero := from
 		if waits {

@@ -46,7 +46,6 @@ type live struct {
 	metrics         map[family]*metric
 	heard           int64 // by the manager's clock, as is waiting
 	waiting         int64 // since when it has an open hole
-	refused         int64 // the time of the last export with a stream over a limit
 	inherited       map[uint64]Inherited
 	replicas        replicas
 	routed          map[tally.Key]uint64 // see Writer.countUnrouted
@@ -62,6 +61,7 @@ type metric struct {
 	unlisted int
 	// at is the time of its newest export, and whole that of the newest that was not sparse.
 	at, whole int64
+	refused   int64 // the time of the last export with a stream over a limit
 
 	// The rest is about the export being written.
 	export uint32

@@ -107,7 +107,7 @@ func (c *course) hold(reported int64) {
 	c.rises = slices.DeleteFunc(c.rises, func(r rise) bool { return r.from >= reported })
 	window := max(c.window, step)
 	for i := c.runs[len(c.runs)-1].zero; i < len(c.rises) && c.rises[i].from+window < c.maxt; i++ {
-		if r := c.rises[i]; r.to > reported-window {
+		if r := c.rises[i]; r.to > reported-window && r.from < r.to { // Totals take no time.
 			r.n -= r.by(reported-window, c.odd)
 			r.span = span{max(r.from+window, reported), r.to + window}
 			c.rises = append(c.rises, r)

@@ -174,3 +174,21 @@ func FuzzRollupTotals(f *testing.F) {
 		}
 	})
 }
+
+func TestRefusedMetricLeavesOthersCounted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, g, begin := newSite(t), newGateway("a", 0), time.Now()
+		g.Budget = new(someStreams)
+		g.serve("/", 200, -1500)
+		s.pass(tally.Step)
+		s.check(s.Write(g.export().Export, func(w *Writer) {
+			if _, err := w.Intern(&Shape{Labels: labels.FromStrings(nameLabel, "size"), Meaning: Meaning{Signal: tally.NoSignal}}); err == nil {
+				t.Error("a shape without a signal was accepted beyond the budget")
+			}
+		}))
+		if s.tryWrite(g.export()) == nil {
+			t.Error("a series was accepted beyond the budget")
+		}
+		s.wantTotal(begin, time.Now(), 1)
+	})
+}

@@ -170,6 +170,9 @@ func (w *Writer) beginning(n *node) (from int64) {
 	return w.Start
 }
 
+// maxMetrics bounds those of a process that are remembered only because they were refused.
+const maxMetrics = 256
+
 // Intern returns the stored shape that equals s, and adds s if there is none.
 func (w *Writer) Intern(s *Shape) (*Shape, error) {
 	if known := w.db.shapes.find(s); known != nil {
@@ -181,7 +184,9 @@ func (w *Writer) Intern(s *Shape) (*Shape, error) {
 	}
 	if err != nil {
 		w.points(s).OverLimit++
-		w.p.refused = w.Time
+		if len(w.p.metrics) < maxMetrics || s.Signal != tally.NoSignal {
+			w.p.metric(familyOf(s.name())).refused = w.Time
+		}
 		return nil, err
 	}
 	return w.db.internLocked(s), nil
@@ -256,7 +261,7 @@ func (w *Writer) newStream(m *metric, s *Shape, p *Point) (*stream, error) {
 	}
 	st := &stream{absent: true}
 	if err := w.admit(m, s, st); err != nil {
-		w.p.refused = w.Time
+		m.refused = w.Time
 		w.points(s).OverLimit++
 		return nil, err
 	}
