@@ -78,7 +78,7 @@ func TestConsumerFromKeyToPage(t *testing.T) {
 		t.Errorf("the export lacks acme:\n%s", csv)
 	}
 	p.typeInto("search", "ACM")
-	p.clickOn(`[aria-label="Suggestions"] li:not(:last-child) button`)
+	p.clickOn(`[aria-label="Suggestions"] button`)
 	lists("acme")
 	p.click("filter-consumer")
 	p.typeInto("show", "failing")

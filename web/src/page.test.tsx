@@ -274,3 +274,9 @@ describe("long lists have a filter box", () => {
     expect(["/matrix", "/matrix?q=b79"].map(drawn)).toEqual([false, true]);
   });
 });
+
+test("a backend's endpoints have the reason of its tile", () => {
+  const path = "/traffic?backend=b%3A1&by=endpoint";
+  const list = { ...traffic(trafficRow({ route: "/a", reasons: [reason("no_response", 5)] })), total: trafficRow({ reasons: [reason("connection_refused", 5)] }) };
+  expect(page(path, overview([node("n-1")]), NOW, undefined, answered(path, list))).toMatch(/data-col="why"[^>]*>connection_refused</);
+});

@@ -44,3 +44,5 @@ test.each([["Globex", { consumer: "globex" }], ["glob", { consumer: "globex" }],
   const names = [{ kind: "consumer", name: "globex", search: { consumer: "globex" } }, { kind: "node", name: "gw-10", search: { node: "n-2" } }, { kind: "node", name: "gw-1", search: { node: "n-1" } }];
   expect(suggest(text, names, false)[0]?.search).toEqual(want);
 });
+
+test("a mistyped name does not leave the traffic", () => expect(suggest("acount", [], true)).toEqual([]));

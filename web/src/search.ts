@@ -25,9 +25,12 @@ const isCounted = ([key, value]: [string, string]): boolean => COUNTED.includes(
 export const isFilter = (s: Search): boolean => Object.entries(s).every(isCounted);
 export const filtersOf = (query: URLSearchParams): Search => Object.fromEntries(Object.entries(searchOf(query)).filter(isCounted));
 
+/** Traffic is counted by single codes, so a class such as 4xx selects rows of the table by status. */
+export const classRows = ({ status }: Search): Record<string, string> | undefined => (status?.endsWith("xx") ? { status: "", by: "status", q: `status:${status[0]}` } : undefined);
+
 /** The path of Traffic, Requests or Traces, with the conditions of a query that it knows. */
 export const carried = (path: string, query: URLSearchParams): string =>
-  withParams(path, path === "/traffic" ? filtersOf(query) : { ...searchOf(query), service: "", operation: "", tags: "" });
+  withParams(path, path === "/traffic" ? { ...filtersOf(query), ...classRows(searchOf(query)) } : { ...searchOf(query), service: "", operation: "", tags: "" });
 
 /** Whether a search names one request. It then covers all stored requests, whatever the window. */
 export const byID = (s: Search): boolean => Boolean(s.trace_id || s.request_id);
@@ -90,9 +93,10 @@ export function suggest(input: string, names: readonly Name[], onlyCounted: bool
   const same = similar.filter((n) => spellings(n).includes(text));
   const form = onlyCounted && search.path ? { kind: "endpoint", name: value, search: { method: search.method ?? "", route: value } } : { kind: CONDITIONS[key], name: value === "true" ? "" : value, search };
   // Any text can be an id, but one with a digit is more likely to be one.
-  const guessed = onlyCounted ? key === "request_id" || key === "path" : key === "request_id" && !/\d/.test(value);
+  const word = key === "request_id" && !/\d/.test(value);
+  const guessed = word || (onlyCounted && (key === "request_id" || key === "path"));
   const shown = similar.slice(0, MOST_SUGGESTED);
-  const all = same.length > 0 ? [...same, ...shown] : guessed ? [...shown, form] : [form, ...shown];
+  const all = same.length > 0 ? [...same, ...shown] : word && onlyCounted ? shown : guessed ? [...shown, form] : [form, ...shown];
   return [...new Map(all.map((n) => [JSON.stringify(n.search), n])).values()];
 }
 

@@ -1,7 +1,7 @@
 // The answers of GET /v1/traffic in the shapes that tiles, charts and tables draw. Pure functions;
 // times are Unix seconds.
 
-import type { Latency, TrafficList, TrafficRow } from "./api";
+import type { Latency, ReasonCount, TrafficList, TrafficRow } from "./api";
 import { type Fixed, fixed } from "./routes";
 import type { Search } from "./search";
 
@@ -85,7 +85,7 @@ export function valueOf(row: Partial<TrafficRow>, by: Dimension, naming: Naming)
   if (by === "revision") return ofGroup(revision ? `revision ${revision}` : "own file", { revision: String(revision) });
   const id = String(row[by] ?? "");
   if (id === "") return { id, name: { consumer: "other consumers", reason: "served", status: "no response", group: "no group", node: "unknown", backend: "no backend" }[by] };
-  return { id, name: by === "node" ? naming.node(id) : by === "reason" ? (row.reasons?.[0]?.text ?? id) : id, filter: { [by]: id } };
+  return { id, name: by === "node" ? naming.node(id) : by === "reason" ? (row.reasons?.[0]?.text ?? id.replaceAll("_", " ")) : id, filter: { [by]: id } };
 }
 
 /** A row of a table. */
@@ -117,4 +117,11 @@ export function restOf(total: Counts, parts: readonly Counts[]): Counts {
   const rest = { ...total, latency: null };
   for (const part of parts) for (const key of [...KINDS, "requests"] as const) rest[key] -= part[key];
   return rest;
+}
+
+/** The same for its reasons, the most frequent first. */
+export function reasonsBeyond(total: TrafficRow | undefined, parts: readonly TrafficRow[]): ReasonCount[] {
+  const listed = new Map<string, number>();
+  for (const r of parts.flatMap((part) => part.reasons ?? [])) listed.set(r.reason, (listed.get(r.reason) ?? 0) + r.count);
+  return (total?.reasons ?? []).map((r) => ({ ...r, count: r.count - (listed.get(r.reason) ?? 0) })).filter((r) => r.count > 0).sort((a, b) => b.count - a.count);
 }

@@ -8,7 +8,7 @@ import { type Answer, countsCalls, sameRange } from "../question";
 import { trafficHref } from "../routes";
 import type { Search } from "../search";
 import { type Store, useNaming, useStore } from "../store";
-import { type Counts, countsOf, DIMENSIONS, type Line, linesOf, restOf, shareOf } from "../traffic";
+import { type Counts, countsOf, DIMENSIONS, type Line, linesOf, reasonsBeyond, restOf, shareOf } from "../traffic";
 import { useChoices } from "./choices";
 import { useEjections } from "./ejections";
 import { useIncidents } from "./incidents";
@@ -21,7 +21,7 @@ export function countColumns<T>(of: (row: T) => Counts, noun: string, before?: (
   type Figure = (c: Counts) => number | null | undefined;
   const column = (key: string, label: string, figure: Figure, format: (n: number) => string, minor = false): Column<T> => {
     const raw = (row: T) => figure(of(row));
-    return { key, label, num: true, minor, sort: raw, raw, cell: (row) => (raw(row) ? format(raw(row) ?? 0) : <span class="zero">{raw(row) ?? NONE}</span>) };
+    return { key, label, unit: format === seconds ? "seconds" : "", num: true, minor, sort: raw, raw, cell: (row) => (raw(row) ? format(raw(row) ?? 0) : <span class="zero">{raw(row) ?? NONE}</span>) };
   };
   const compared = (key: string, label: string, figure: Figure, format: (n: number) => string): Column<T>[] => {
     if (!before) return [column(key, label, figure, format)];
@@ -54,12 +54,12 @@ export function useLines(store: Store, answer: Answer | undefined, table: number
     const rest = restOf(countsOf(answer.course.total, calls), lines);
     if (table > 0 || !sameRange(list, answer.course) || rest.requests < 0 || (rest.requests === 0 && rest.failed <= 0)) return lines;
     const values = by.map((d) => ({ id: "rest", name: d === "consumer" ? "no verified consumer" : by.length > 1 ? "any" : `unknown ${d}` }));
-    return [...lines, { ...rest, id: "rest", values, row: {}, before: restOf(countsOf(answer.before?.course.total, calls), lines.map((l) => l.before)) }];
+    return [...lines, { ...rest, id: "rest", values, row: { reasons: reasonsBeyond(answer.course.total, rows) }, before: restOf(countsOf(answer.before?.course.total, calls), lines.map((l) => l.before)) }];
   }, [answer, naming, idle]);
 }
 
 const filterOf = (l: Line): Search => Object.assign({}, ...l.values.map((v) => v.filter));
-const FIELD_NAMES = ["path", "method", "group", "node", "backend", "reason"];
+const FIELD_NAMES = ["path", "method", "group", "node", "backend", "status", "reason"];
 
 /** A table beside others. */
 export function BriefTable({ store, answer, table }: { store: Store; answer: Answer; table: number }) {
@@ -94,13 +94,13 @@ export function Breakdown({ store, answer, table, lines }: { store: Store; answe
   }));
   const columns = [...names, ...countColumns((l: Line) => l, noun, answer.before && ((l) => l.before))];
   if (!answer.before) {
-    columns.splice(by.length + 1, 0, { ...RATE, least: by.length > 1 || by[0] === "consumer" });
-    columns.push({ key: "why", label: by.includes("reason") ? "Details" : "Main reason", sort: (l) => l.row.reasons?.[0]?.text, cell: (l) => <Why line={l} href={href} named={by.includes("reason")} /> });
+    columns.splice(by.length + 1, 0, partColumn(table === 0 ? (answer.course.total?.requests ?? 0) : lines.reduce((sum, l) => sum + l.requests, 0)), RATE);
+    columns.push({ key: "why", label: by.includes("reason") ? "Details" : "Main reason", sort: (l) => l.row.reasons?.[0]?.text, cell: (l) => <Why line={l} href={href} named={by.includes("reason")} all={table === 0 ? answer.course.total : undefined} /> });
   }
-  if (by.join() === "consumer" || (question.idle && lines.some((l) => l.requests === 0))) columns.push(LAST_REQUEST);
+  if ((by.join() === "consumer" && !question.filters.status && !question.filters.reason) || (question.idle && lines.some((l) => l.requests === 0))) columns.push(LAST_REQUEST);
   const fields = ({ row, values }: Line) => ({
     name: values.map((v) => v.name), path: row.route ?? "", method: row.method ?? "", group: row.group ?? "", backend: row.backend ?? "",
-    node: [row.node ?? "", values[by.indexOf("node")]?.name ?? ""], reason: (row.reasons ?? []).flatMap((r) => [r.reason, r.text]),
+    status: String(row.status ?? ""), node: [row.node ?? "", values[by.indexOf("node")]?.name ?? ""], reason: (row.reasons ?? []).flatMap((r) => [r.reason, r.text]),
   });
   const tones = new Map(lines.map((l) => [l, tone(l.values[0]?.filter)]));
   const order = (a: Line, b: Line): number => Number(a.id === "rest") - Number(b.id === "rest") || byTone(tones.get(a), tones.get(b)) || b.requests - a.requests;
@@ -117,8 +117,13 @@ export function Breakdown({ store, answer, table, lines }: { store: Store; answe
   );
 }
 
+function partColumn(all: number): Column<Line> {
+  const raw = (l: Line) => (all > 0 ? l.requests / all : null);
+  return { key: "part", label: "Of all", num: true, minor: true, sort: raw, raw, cell: (l) => ratio(raw(l)) };
+}
+
 const RATE: Column<Line> = {
-  key: "rate", label: "Mean rate", num: true, minor: true, sort: (l) => l.requests, raw: (l) => l.requests && l.row.requests_per_second, cell: (l) => rate(l.requests ? l.row.requests_per_second : null),
+  key: "rate", label: "Mean rate", unit: "per second", num: true, least: true, sort: (l) => l.requests, raw: (l) => l.requests && l.row.requests_per_second, cell: (l) => rate(l.requests ? l.row.requests_per_second : null),
 };
 
 const LAST_REQUEST: Column<Line> = {
@@ -128,13 +133,15 @@ const LAST_REQUEST: Column<Line> = {
 };
 
 /** A line's most frequent reason. If the line is named after it, this says where it occurred. */
-function Why({ line, href, named }: { line: Line; href: (filter: Search) => string; named: boolean }) {
+function Why({ line, href, named, all }: { line: Line; all: TrafficRow | undefined; href: (filter: Search) => string; named: boolean }) {
   const [top, ...others] = line.row.reasons ?? [];
   if (!top) return <span class="zero">{NONE}</span>;
   if (named) {
     const where = [top.status && `status ${top.status}`, top.node_count && plural(top.node_count, "node"), top.derived && "derived from the status"];
     return <span class="aside">{[...where, ...(top.backends ?? []).slice(0, 2)].filter(Boolean).join(" · ")}</span>;
   }
-  const more = others.length > 0 && <span class="aside" title={others.map((r) => r.text).join(", ")}>&nbsp;+{others.length}</span>;
-  return <><a href={href({ ...filterOf(line), reason: top.reason })}>{top.text}</a>{more}</>;
+  const more = others.length > 0 && <span class="aside" title={others.map((r) => r.text).join(", ")}>&nbsp;+{others.length} more</span>;
+  // By endpoint or status, a call is known only to have had no response. The total says why.
+  const exactly = top.reason === "no_response" && !all?.reasons?.some((r) => r.reason === top.reason) && all?.reasons?.filter((r) => r.reason.startsWith("connection_")).map((r) => r.text).join(" or ");
+  return <>{exactly || line.id === "rest" ? exactly || top.text : <a href={href({ ...filterOf(line), reason: top.reason })}>{top.text}</a>}{more}</>;
 }

@@ -59,6 +59,7 @@ export function Charts({ store, title, noun, steps, total, before, exemplars, ..
   const length = span(1000 * Math.max(...steps.map((s) => s.to - s.from)));
   const shared = { ...axis, ...selection, marks, onHover: setHover };
   const kinds = KINDS.filter((kind) => kind !== "abandoned" || total.abandoned > 0).map((kind) => ({ line: { label: kind, stroke: kind }, value: exact(Math.max(0, at[kind])) }));
+  const quantiles = QUANTILES.map((q) => ({ line: { label: q, stroke: q }, value: seconds(at.latency?.[q]) }));
   const compared = (value: (c: Counts) => string) => (earlier ? [{ line: BEFORE, value: value(earlier) }] : []);
   return (
     <section class="charts" aria-labelledby="charts-title">
@@ -76,7 +77,7 @@ export function Charts({ store, title, noun, steps, total, before, exemplars, ..
       <Chart title="Share" legend={[{ line: FAILED, value: ratio(shareOf(at, "failed")) }, ...compared((c) => ratio(shareOf(c, "failed")))]}>
         <Plot {...shared} testid="chart-failed" label={`The share that failed: ${ratio(shareOf(total, "failed"))}`} lines={FAILED_LINES} columns={columns.failed} atLeast={0.01} format={ratio} height={72 * scale} />
       </Chart>
-      <Chart title="Latency" legend={QUANTILES.map((q) => ({ line: { label: q, stroke: q }, value: seconds(at.latency?.[q]) }))}>
+      <Chart title="Latency" legend={[...quantiles, ...(dots.length > 0 ? [{ line: { label: "one request", stroke: "exemplar" }, value: "" }] : [])]}>
         <Plot
           {...shared} testid="chart-latency" label={`Latency: p95 ${seconds(total.latency?.p95)}`} lines={LATENCY_LINES} columns={columns.latency} dots={dots} withTimes
           log={needsLog(extent([...columns.latency.slice(1), dots.map((d) => d.value)]))} atLeast={0.001} format={seconds} height={120 * scale}

@@ -88,10 +88,10 @@ function Tiles({ store, answer: { question, course }, total, last, before }: { s
   const count = (n: number | null | undefined): string => exact(n ?? 0);
   const unserved = (kind: "rejected" | "failed", name: string) => {
     const [top, ...others] = course.total?.reasons?.filter((r) => r.kind === kind) ?? [];
-    const detail = `${ratio(shareOf(total, kind))} · ${top?.text}${others.length > 0 ? ` +${others.length}` : ""}`;
+    const detail = `${ratio(shareOf(total, kind))} · ${top?.text}${others.length > 0 ? ` +${others.length} more` : ""}`;
     return tile(kind, <><span class={`swatch swatch-${kind}`} />{name}</>, (c) => c[kind], count, total[kind] > 0 ? detail : "none", { kind }, `List ${kind}`);
   };
-  const rates = `mean ${rate(total.requests / lengthOf(rangeOf(course)))}${last && last.to - last.from <= 60 ? ` · latest\u00a0${rate(last.requests / (last.to - last.from))}` : ""}`;
+  const rates = last && last.to - last.from <= 60 ? `${rate(last.requests / (last.to - last.from))} in the last whole step` : `${rate(total.requests / lengthOf(rangeOf(course)))} over the whole range`;
   const { p50, p95 = 0, p99 } = total.latency ?? {};
   return (
     <dl class="tiles">

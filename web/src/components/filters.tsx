@@ -4,8 +4,8 @@ import type { ComponentChildren } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { navigate } from "../navigate";
 import { namesNeed } from "../resources";
-import { withKeys } from "../routes";
-import { addToSearch, byID, type Condition, CONDITIONS, isFilter, type Name, type Search, suggest } from "../search";
+import { withKeys, withSameWindow } from "../routes";
+import { addToSearch, byID, classRows, type Condition, CONDITIONS, isFilter, type Name, type Search, suggest } from "../search";
 import { type Store, useData, useNodeNames, useStore } from "../store";
 
 /** The names that the box knows. */
@@ -28,7 +28,8 @@ export function Filters({ store, search, hint, children }: { store: Store; searc
   const add = (more: Search): void => {
     // Each view hands on what only another can search for.
     const path = more.service || more.operation || more.tags ? "/traces" : byID(more) || (page === "traffic" && !isFilter(more)) ? "/requests" : location.pathname;
-    navigate(store, path + withKeys(query, addToSearch(more, search)));
+    const rows = page === "traffic" && classRows(more);
+    navigate(store, rows ? withKeys(query, rows) : withSameWindow(path + withKeys(query, addToSearch(more, search)), store.state.route));
     setText("");
   };
   const submit = (e: SubmitEvent): void => {
@@ -59,6 +60,7 @@ export function Filters({ store, search, hint, children }: { store: Store; searc
         ))}
         <input value={text} onInput={(e) => setText(e.currentTarget.value)} aria-label={hint} placeholder={hint} spellcheck={false} autocomplete="off" data-testid="search" />
         <button type="submit" class="button" data-testid="find">{page === "traffic" ? "Filter" : "Search"}</button>
+        {found.length === 0 && text.trim() !== "" && <p class="popup aside" role="status">No known name contains this. For a rare consumer, write consumer:NAME.</p>}
         {found.length > 0 && (
           <ul class="popup" aria-label="Suggestions">
             {found.map((n) => <li key={JSON.stringify(n.search)}><button type="button" onClick={() => add(n.search)}><span class="aside">{n.kind}</span> <bdi>{n.name}</bdi></button></li>)}

@@ -53,7 +53,7 @@ export function IncidentList({ store, incidents }: { store: Store; incidents: re
         <li key={i.key + i.since}>
           <a href={incidentHref(i)} class={i.until ? undefined : `lasts lasts-${TONES[i.severity]}`} data-testid="incident">
             <span><strong>{i.title}</strong><small>{i.cause}</small></span>
-            <span><Shape tone={TONES[i.severity]} /> {i.severity}<small>{i.until && !mayReturn(i, now) ? "ended" : i.acknowledged ? "acknowledged" : i.silenced_by ? "silenced" : i.until ? "may return" : "ongoing"}</small></span>
+            <span><Shape tone={TONES[i.severity]} /> {i.severity}<small>{i.until && !mayReturn(i, now) ? "ended" : i.acknowledged ? "acknowledged" : i.silenced_by ? "silenced" : i.until ? `ended ${when(Date.parse(i.until), now)}, may return` : "ongoing"}</small></span>
             <span>{lasted(i, now)}<small>{i.until ? "from" : "since"} <Time at={parseTime(i.since)} now={now} /></small></span>
             <span>{whom(i)}<small>{requestsOf(i)}</small></span>
           </a>

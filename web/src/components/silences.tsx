@@ -29,7 +29,7 @@ export function SilenceButton({ store, incident }: { store: Store; incident?: st
   const fields = (
     <div class="form">
       <p>A silence holds back messages to receivers. The history goes on.</p>
-      {!incident && <label class="field">Matchers, one on each line<textarea rows={2} placeholder={"group=edge\nbackend=~billing.*"} {...field("matchers")} /></label>}
+      {!incident && <label class="field">Labels to match, one on each line<textarea rows={2} placeholder={"group=edge\nbackend=~billing.*"} {...field("matchers")} /></label>}
       {!incident && <label class="field">Start, if not now<input type="datetime-local" {...field("start")} /></label>}
       <label class="field">Duration, such as 30m or 2h<input {...field("duration")} /></label>
       <label class="field">Reason (required)<input {...field("reason")} /></label>
@@ -52,7 +52,7 @@ export function Silences({ store, now }: { store: Store; now: number }) {
   const got = useData(store, silencesPath);
   const [sort, setSort] = useState("");
   const columns: Column<Silence>[] = [
-    { key: "matchers", label: "Matchers", wrap: true, sort: selection, cell: (s) => <code>{selection(s)}</code> },
+    { key: "matchers", label: "Matches", wrap: true, sort: selection, cell: (s) => <code>{selection(s)}</code> },
     { key: "status", label: "State", sort: (s) => s.state, cell: (s) => s.state },
     { key: "start", label: "Start", sort: (s) => s.starts_at, cell: (s) => <Time at={parseTime(s.starts_at)} now={now} /> },
     { key: "end", label: "End", sort: (s) => s.ends_at, cell: (s) => <Time at={parseTime(s.ends_at)} now={now} /> },

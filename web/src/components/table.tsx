@@ -13,6 +13,8 @@ export interface Column<T> {
   label: string;
   /** Explains the column on hover. */
   title?: string;
+  /** The unit of raw, which an export adds to the label. */
+  unit?: string;
   /** Numbers stand right. */
   num?: boolean;
   /** Long text that may take several lines. */
@@ -114,7 +116,7 @@ export function Table<T>(p: TableProps<T>) {
   // Only the rows in view are on the page, so all are drawn once more beside it.
   const save = (): void => {
     const [table, columns] = [document.createElement("table"), p.columns.filter((c) => c.label !== "")];
-    render(<tbody><tr>{columns.map((c) => <th key={c.key}>{c.label}</th>)}</tr>{rows.map((r) => <Row key={p.id(r)} row={r} p={{ ...p, columns }} />)}</tbody>, table);
+    render(<tbody><tr>{columns.map((c) => <th key={c.key}>{c.label}{c.unit && ` (${c.unit})`}</th>)}</tr>{rows.map((r) => <Row key={p.id(r)} row={r} p={{ ...p, columns }} />)}</tbody>, table);
     saveCSV(p.caption, table);
     render(null, table);
   };

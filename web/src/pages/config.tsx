@@ -32,8 +32,8 @@ export function ConfigPage({ store }: { store: Store }) {
     { key: "nodes", label: "Nodes", num: true, sort: (g) => g.nodes, raw: (g) => g.nodes, cell: (g) => exact(g.nodes) },
     { key: "revisions", label: "Revisions", num: true, sort: (g) => g.revisions, raw: (g) => g.revisions, cell: (g) => exact(g.revisions) },
     { key: "format", label: "Format", minor: true, sort: (g) => g.format, cell: (g) => g.format },
-    { key: "rate", label: "Requests", num: true, sort: (g) => g.activity?.requests_per_second, cell: (g) => rate(g.activity?.requests_per_second) },
-    { key: "ratio", label: "5xx", num: true, sort: (g) => g.activity?.error_ratio, cell: (g) => ratio(g.activity?.error_ratio) },
+    { key: "rate", label: "Requests, last minute", num: true, sort: (g) => g.activity?.requests_per_second, cell: (g) => rate(g.activity?.requests_per_second) },
+    { key: "ratio", label: "5xx, last minute", num: true, sort: (g) => g.activity?.error_ratio, cell: (g) => ratio(g.activity?.error_ratio) },
     { key: "rollout", label: "In progress", sort: (g) => running.get(g.name)?.started, cell: (g) => { const r = running.get(g.name); return r ? <RolloutMark r={r} /> : NONE; } },
   ];
   return (

@@ -23,7 +23,7 @@ export function IncidentsPage({ store }: { store: Store }) {
       <header class="bar"><h1>Incidents</h1><WindowPicker store={store} /></header>
       <IncidentHistory store={store} />
       <section aria-labelledby="alerts-title">
-        <header class="bar"><h2 id="alerts-title">Alerts</h2><span class="aside">firing now</span></header>
+        <header class="bar"><h2 id="alerts-title">Alerts</h2><span class="aside">open now; that of an incident closes ten minutes after its end</span></header>
         <Pending what="The alerts" state={got.state} problem={got.problem} has={got.body !== undefined}>
           {firing.length === 0 ? <p class="calm">No alerts are firing.</p> : <ul class="attention alerts">{firing.map((a) => <Firing key={JSON.stringify(a.labels)} alert={a} now={now} />)}</ul>}
         </Pending>

@@ -17,6 +17,7 @@ import { between, exact } from "../format";
 import { concerns } from "../health";
 import { type Answer, blames, COMPARISONS, countsCalls, hasConsumers, type Question, questionOf, sameRange } from "../question";
 import { configuredNeed, type Loaded } from "../resources";
+import { trafficHref } from "../routes";
 import { type Store, useData, useStore } from "../store";
 import { type Dimension, DIMENSIONS, type Line, rangeOf } from "../traffic";
 
@@ -36,6 +37,14 @@ export function TrafficPage({ store }: { store: Store }) {
         {f.route && <EndpointCard store={store} question={question} />}
         {f.consumer && mayReadConsumers(me, f.group) && <ConsumerCard store={store} name={f.consumer} />}
         {f.backend && <EjectionNote store={store} backend={f.backend} />}
+        {blames(question) && f.reason !== "incomplete" && (
+          <p class="note concern">
+            <span>
+              The reasons of calls are not kept by endpoint or status, so this view counts the requests that failed for this reason. An endpoint that merges several backends
+              has <a href={trafficHref({ ...f, reason: "incomplete", status: "", by: question.tables.join() })}>an incomplete response</a> instead.
+            </span>
+          </p>
+        )}
         {(f.node || f.route || f.consumer || f.backend) && <Concerns store={store} keep={(i) => concerns(i, f)} />}
       </section>
       {me && hasConsumers(question) && !mayReadConsumers(me, f.group) ? <NoAccess me={me} to="consumers" /> : <Course store={store} got={got} />}
@@ -85,7 +94,6 @@ function Grouped({ store, question, got: { body: answer, state } }: { store: Sto
 function limitsOf({ question, course, tables: [table = course] }: Answer, lines: readonly Line[]): string[] {
   const texts = [...(course.unsplit ?? []), ...(table.unsplit ?? [])].filter((u) => u.what !== "consumer").map((u) => u.text);
   if (countsCalls(question)) texts.push("This view counts the calls to backends, with their own statuses and reasons. A request can make several calls, or none.");
-  if (blames(question)) texts.push("This view counts requests, by the backend that is to blame for them.");
   if (!sameRange(course, table)) texts.push(`The table covers ${between(Date.parse(table.since), Date.parse(table.until), Date.now())}, because its counts are kept in other steps.`);
   if (new Set(lines.map((l) => l.row.group?.startsWith("proxy:") ?? false)).size > 1) texts.push("The tiles leave out proxies, because the gateways behind them count the same requests.");
   return [...new Set(texts)];

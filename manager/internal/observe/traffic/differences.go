@@ -167,6 +167,9 @@ func (c count) explain(total pair, values []pair, calls bool) []api.DifferingVal
 		if v.by == "backend" && !calls && c.what != "requests" {
 			usual = 0 // Its calls have failed or slowed down themselves, even if every request makes one.
 		}
+		if v.by == "status" && v.during.Status/100 == 2 && c.what != "failed" {
+			continue // It is what requests usually get.
+		}
 		chance := minDeviations * math.Sqrt(usual*(1-usual)) / c.deviations(total)
 		if v.selectable() && share-usual > max(minExcess*(1-usual), chance, 0.01) && !(c.what == "requests" && (v.by == "revision" || v.by == "backend" && !calls)) {
 			found = append(found, api.DifferingValue{By: v.by, Row: v.during.TrafficRow, Expected: whole(expected), Count: whole(got), Share: share})
