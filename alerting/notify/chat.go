@@ -20,12 +20,12 @@ const (
 
 // chatLine is one line of a message for people.
 type chatLine struct {
-	state    string // a severity, "resolved" or "returned"; empty for an explanation
+	state    string // a severity or one of the states below; empty for an explanation
 	text     string
 	incident string // its id, if it has one
 }
 
-const stateResolved, stateReturned = "resolved", "returned"
+const stateResolved, stateRecovered, stateReturned = "resolved", "recovered", "returned"
 
 // lines lists the alerts. Alerts with the same description have it once, at their end.
 func (m message) lines() []chatLine {
@@ -48,6 +48,8 @@ func (m message) lines() []chatLine {
 			summary = "Escalated: " + summary
 		case e.isNews():
 			summary = "New episode: " + summary
+		case e.step == stepRecovery:
+			state, summary = stateRecovered, summary+" A warning has outlasted it."
 		case e.step == stepReturn:
 			state = stateReturned
 		}
@@ -135,7 +137,7 @@ func (m message) slack() any {
 }
 
 var teamsColors = map[string]string{
-	string(api.Critical): "attention", string(api.Warning): "warning", string(api.Info): "default", stateResolved: "good", stateReturned: "warning",
+	string(api.Critical): "attention", string(api.Warning): "warning", string(api.Info): "default", stateResolved: "good", stateRecovered: "good", stateReturned: "warning",
 }
 
 // teams is an Adaptive Card for a workflow of Microsoft Teams. It uses text runs,

@@ -14,6 +14,8 @@ type entry struct {
 	Ended time.Time `json:"ended,omitzero"` // zero while it fires
 	// Incident has the figures of the alert's incident, and no names of consumers.
 	Incident api.Incident `json:"incident,omitzero"`
+	// outage is the critical episode of its incident that lasts, or else the one that ended last.
+	outage api.IncidentEpisode
 	told
 
 	// heldUntil keeps an alert of the last run, or of another manager, firing until a rule confirms it.
@@ -47,6 +49,8 @@ type told struct {
 	News time.Time `json:"news,omitzero"`
 	// Pages counts the further alerts that episodes have opened in PagerDuty.
 	Pages int `json:"pages,omitempty"`
+	// Recovered is set if it has heard that only a warning is left.
+	Recovered bool `json:"recovered,omitempty"`
 	// Closed is set if the message was the end.
 	Closed bool `json:"closed,omitempty"`
 	// DedupKey is the name under which PagerDuty knows the conversation.
@@ -67,6 +71,12 @@ func (e entry) over() bool { return !e.Incident.Until.IsZero() }
 // faster makes no messages.
 const recoveredAfter = 90 * time.Second
 
+// hasRecovered reports whether the critical harm is over, although a warning has outlasted it.
+func (e entry) hasRecovered(now time.Time) bool {
+	end := e.outage.Until
+	return !end.IsZero() && now.Sub(end) >= recoveredAfter && (!e.over() || e.Incident.Until.Sub(end) > 20*time.Second)
+}
+
 // hasNews reports whether an episode was announced since the last message. Managers find one a moment apart.
 func (e entry) hasNews() bool { return e.Incident.News().Announced.After(e.News.Add(5 * time.Second)) }
 
@@ -78,6 +88,7 @@ const (
 	stepEscalation  step = "the escalation"
 	stepEpisode     step = "a new episode"
 	stepPage        step = "a new page"
+	stepRecovery    step = "the recovery"
 	stepReturn      step = "the return"
 	stepAcknowledge step = "the acknowledgement"
 	stepRepeat      step = "a repeat"
@@ -114,7 +125,12 @@ func (e entry) next(format string, repeat time.Duration, now time.Time) step {
 		return stepEnd
 	case format == formatAlertmanager: // it takes a pause for the end
 		repeat = alertmanagerRepeat
-	case !e.muted && e.hasNews():
+	case isChat(format) && !e.Recovered && e.Worst == api.Critical && e.hasRecovered(now):
+		return stepRecovery
+	case isChat(format) && e.Recovered && e.outage.Severity != "" && e.outage.Until.IsZero() && !e.muted && !e.hasNews():
+		return stepReturn
+	// A program would take a warning for a page, because the labels of the alert stay critical.
+	case !e.muted && e.hasNews() && (forPeople(format) || e.Incident.News().Severity == e.Severity()):
 		// PagerDuty wakes nobody for an alert that it has paged for already.
 		if format == formatPagerDuty && e.Incident.News().Severity == api.Critical && (e.Worst == api.Critical || e.Acknowledged) {
 			return stepPage
@@ -145,6 +161,9 @@ func (n notice) taken(now time.Time) told {
 	} else if n.isNews() && alerting.Worse(severity, t.Worst) {
 		t.Worst = severity
 	}
+	if t.Recovered = n.step == stepRecovery || n.Recovered && !n.outage.Until.IsZero(); n.step == stepRecovery {
+		t.News = n.News
+	}
 	if t.Closed && t.Pages > 0 { // each page needs its end
 		t.Closed, t.Pages = false, t.Pages-1
 	}
@@ -159,6 +178,9 @@ func (n notice) isNews() bool {
 func (n notice) says() (api.Severity, string) {
 	if e := n.Incident.News(); n.isNews() {
 		return e.Severity, e.Sentence(utcClock)
+	}
+	if n.step == stepRecovery || n.step == stepReturn && n.Recovered && n.open() {
+		return n.outage.Severity, n.outage.Sentence(utcClock)
 	}
 	return n.Severity(), n.Summary()
 }

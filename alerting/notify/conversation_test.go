@@ -265,6 +265,7 @@ func TestChatHearsOfRecoveries(t *testing.T) {
 		f := func(change func(*api.Incident), after time.Duration, want string) {
 			t.Helper()
 			change(&e.Incident)
+			e.take(e.Incident)
 			time.Sleep(after)
 			var got string
 			if n := (notice{e, e.next(formatSlack, 0, time.Now())}); n.step != "" {
@@ -280,9 +281,15 @@ func TestChatHearsOfRecoveries(t *testing.T) {
 		f(returns, 0, "")
 		f(ends, 100*time.Second, stateResolved)
 		f(returns, 0, stateReturned)
+		if announce(api.Warning)(&e.Incident); e.next(formatJSON, 0, time.Now()) != "" {
+			t.Error("a webhook gets a warning as a critical alert")
+		}
 		f(announce(api.Warning), 0, "warning")
 		f(ends, 100*time.Second, stateResolved)
 		f(announce(api.Critical), 0, "critical")
+		f(func(in *api.Incident) { in.Episodes[0].Until = time.Now() }, 100*time.Second, stateRecovered)
+		f(func(*api.Incident) {}, time.Minute, "")
+		f(func(in *api.Incident) { in.Episodes[0].Until = time.Time{} }, 0, stateReturned)
 		f(ends, 100*time.Second, stateResolved)
 		e.Ended = time.Now()
 		f(ends, time.Hour, "")

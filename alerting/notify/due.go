@@ -86,7 +86,7 @@ func (r *receiver) due() (due []notice, soon bool) {
 		if e == nil || e.resolved() != found.resolved() || e.Severity() != found.Severity() {
 			continue // the update that changed it has asked for another round
 		}
-		e.Incident, e.muted = found.Incident, found.muted
+		e.Incident, e.outage, e.muted = found.Incident, found.outage, found.muted
 		next := e.next(r.target.format, r.opts.Repeat, now)
 		_, isStored := stored[key]
 		takesOver := ro.leads && !r.private(e) && now.Sub(r.followed) < settle
@@ -147,6 +147,13 @@ func (e *entry) take(in api.Incident) {
 	e.Incident = api.Incident{
 		ID: in.ID, Kind: in.Kind, Since: in.Since, Until: in.Until, Requests: in.Requests, ConsumerCount: in.ConsumerCount, Returns: in.Returns,
 		Groups: in.Groups, Backends: in.Backends, Nodes: in.Nodes, Acknowledged: in.Acknowledged, UsualSince: in.UsualSince,
+	}
+	e.outage = api.IncidentEpisode{}
+	for _, p := range in.Episodes {
+		later := p.Until.IsZero() || !e.outage.Until.IsZero() && p.Until.After(e.outage.Until)
+		if p.Severity == api.Critical && (e.outage.Severity == "" || later) {
+			e.outage = p
+		}
 	}
 	if news := in.News(); !news.Announced.IsZero() {
 		e.Incident.Episodes = []api.IncidentEpisode{news}

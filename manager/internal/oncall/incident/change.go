@@ -18,8 +18,8 @@ const (
 	// rolloutsWithin and nodeChangesWithin are how long before an incident a change is named.
 	rolloutsWithin    = time.Hour
 	nodeChangesWithin = 5 * time.Minute
-	// leftWithin takes their place for a node that has taken traffic with it.
- leftWithin = time.Minute
+	// leftWithin takes their place for a change that has taken traffic away.
+	leftWithin = time.Minute
 	// nodeEventPrefix begins the kinds of nodeChanges.
 	nodeEventPrefix = "node."
 )
@@ -45,7 +45,7 @@ type beginning struct {
 	// is known, and had arrived when it was seen.
 	since, proven, seen time.Time
 	// gap is the mean time between two harmed requests.
- gap time.Duration
+	gap time.Duration
 	// under has the revisions that had the harm by then.
 	under []binnacle.Revision
 }
@@ -54,7 +54,7 @@ type beginning struct {
 // report has requests of both sides.
 func (w *window) beginningAt(p part) (b beginning) {
 	var provenBy time.Time
- b.gap = w.length() / time.Duration(max(p.Harmed, 1))
+	b.gap = w.length() / time.Duration(max(p.Harmed, 1))
 	sums := map[*profile]ratio{} // by revision
 	for _, report := range w.reports {
 		if !provenBy.IsZero() && !report.since.Before(provenBy) {
@@ -126,7 +126,8 @@ func changeBefore(in *api.Incident, b beginning, rollouts []api.Rollout, nodeEve
 		if !ok || !slices.Contains(in.Groups, r.Group) || seen.Sub(at) > rolloutsWithin || at.Before(c.at) {
 			continue
 		}
-		if b.clears(r, at) || spares(r) {
+		clientsLeft := in.Kind == api.IncidentNoTraffic && b.since.Sub(at) > leftWithin
+		if clientsLeft || b.clears(r, at) || spares(r) {
 			if c.at.IsZero() {
 				c.phrases[0].Text = " No rollout of the last hour can be the cause."
 			}

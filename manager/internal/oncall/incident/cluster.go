@@ -60,7 +60,7 @@ func (f *finding) keys() (keys []string) {
 	switch p := f.Place; {
 	case p.Revision != 0:
 		return []string{group + "/revision/" + strconv.FormatUint(uint64(p.Revision), 10)}
-	case p.Consumer != "" && f.Rate == 0:
+	case p.Consumer != "" && f.Rate == 0 && !f.Symptom.ofSharedLimit():
 		return []string{group + "/consumer/" + p.Consumer}
 	case p.Node != "":
 		return []string{"node/" + string(p.Node)}

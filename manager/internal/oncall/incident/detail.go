@@ -40,6 +40,11 @@ func (w *Watcher) Detail(ctx context.Context, id string) (d api.IncidentDetail, 
 	if len(timeline) > 0 && timeline[0].Kind == "started" { // late reports may have moved it
 		timeline[0].Time = d.Since
 	}
+	for i, e := range timeline {
+		if e.Kind == "ended" && len(d.Episodes) > 1 && !e.Time.Equal(d.Until) { // another one has followed
+			timeline[i].Text = "An episode ended."
+		}
+	}
 	d.Timeline = append(timeline, d.Timeline...)
 	slices.SortStableFunc(d.Timeline, func(a, b api.TimelineEntry) int { return a.Time.Compare(b.Time) })
 	return d, err

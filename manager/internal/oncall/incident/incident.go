@@ -116,11 +116,11 @@ func (w *Watcher) incidentOf(f *finding) *incident {
 	return nil
 }
 
-// mayRepeat reports whether a finding can reopen the incident of a cause with its key. Rejections do not follow
-// failures, nor the gateway's rejections at another endpoint.
+// mayRepeat reports whether a finding can reopen the incident of a cause with its key. Rejected
+// credentials at another endpoint do not.
 func (f *finding) mayRepeat(c cause) bool {
 	elsewhere := f.Symptom.ofCredentials() && f.Place.isEndpoint() && c.Place.isEndpoint() && f.Place.Route != c.Place.Route && f.Place.Consumer == ""
-	return c.Symptom.Class.mayBeStrangers() == f.Symptom.Class.mayBeStrangers() && !elsewhere
+	return !elsewhere
 }
 
 // start adds an incident, unless there are too many. Its key follows from its cause, so the managers

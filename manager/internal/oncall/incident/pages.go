@@ -101,6 +101,7 @@ func (c *cause) assess(g *group) {
 		e.requests += blockLength.Seconds() * e.perSecond
 	}
 	if c.findFlooder(); c.subjects[c.flooder] != nil {
+		c.flooder.flooded = c.until
 		e.share, e.requests = c.all.minus(*c.subjects[c.flooder]).share(), c.harmed-c.consumers[c.flooder]
 	} else if !c.Symptom.ofCall() {
 		e.requests = c.lostOf(g, e)
@@ -140,7 +141,7 @@ func (c *cause) findFlooder() {
 			continue
 		}
 		before := min(v.Day.perSecond(), max(0, v.Day.Count+v.block.Count-r.Requests)/max(v.Day.Seconds+v.block.Seconds-c.seconds, 1))
-		if r.Requests >= 2*before*c.seconds {
+		if r.Requests >= 2*before*c.seconds || c.until.Sub(p.flooded) < time.Hour { // its last flood has raised its rate
 			c.flooder = p
 		}
 	}

@@ -117,7 +117,13 @@ func TestFlooderIsTheCause(t *testing.T) {
 		f.hold(0, time.Minute)
 		c[0].rate = 30
 		failAll(c, f.share(0.7, failure{reason: reason.RateLimit, status: 503}))()
-		f.run(50 * time.Second)
+		for range 3 { // it comes in waves
+			f.run(time.Minute)
+			limit := c[0].fail
+			failAll(c, nil)()
+			f.run(40 * time.Second)
+			failAll(c, limit)()
+		}
 		if h := f.history(); len(h) != 1 || h[0].Severity != api.Critical || h[0].CausedBy != "c0" || h[0].ConsumerCount != 3 {
 			f.t.Errorf("got %+v; want a page with c0 as its cause, and three victims", h)
 		}

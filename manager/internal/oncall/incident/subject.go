@@ -69,6 +69,7 @@ type profile struct {
 	block      float64   // requests since blockStart
 	blockStart time.Time // zero before the first block
 	displaced  ratio     // its recent requests, and the rejections among them that a cause owns
+	flooded    time.Time // when a consumer last used up a shared limit
 	harmed     time.Time // when a cause last owned one of its requests
 }
 
