@@ -72,8 +72,8 @@ func (in *incident) questions() (list []question) {
 func (w *Watcher) takeFigures(ctx context.Context, e *episode) {
 	consumers := e.ConsumerCount
 	got, ok := (*w.figures.Load())[e]
-	// A store with far fewer requests lacks some, as with a retention of 0.
-	if !ok || got.requests < e.seen.requests/3 || got.requests == 0 {
+	// A remote engine with far fewer requests is behind.
+	if !ok || got.requests == 0 || w.reader().Store() == nil && got.requests < e.seen.requests/3 {
 		e.harm = e.seen
 		e.setHarm(e.harm)
 		e.ConsumerCount = max(e.ConsumerCount, consumers)
