@@ -18,7 +18,7 @@ const (
 	// forgetAfter is how long a subject without requests is remembered.
 	forgetAfter = 8 * day
 	// Explanations read the reports of the last keepRows, and of those the newest maxRows rows.
-	keepRows, maxRows = 15 * time.Minute, 150_000
+	keepRows, maxRows = 15 * time.Minute, 75_000
 	// displacedEvidence is the log-likelihood ratio that tells strangers from clients who lose service.
 	displacedEvidence = 7
 )

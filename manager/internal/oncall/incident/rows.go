@@ -40,7 +40,7 @@ type row struct {
 	n                  float64
 	octave             float32 // the mean of log2(seconds), if the requests are slow
 	excused            bool    // its endpoint takes it for the work of strangers
-	status             int32   // of the response
+	status             int16   // of the response
 }
 
 // unmatched reports whether the requests had no route. Most such come from scanners, so they are no
@@ -251,7 +251,7 @@ func (s *splitter) callBehind(c *tally.Count) (call tally.Count) {
 // addIrregular gives requests their symptom. call is the failed call behind them, or zero.
 func (s *splitter) addIrregular(c, call tally.Count) {
 	e := s.of(c.Method, c.Route)
-	r := row{endpoint: e.endpoint, n: c.N, status: int32(c.Status)}
+	r := row{endpoint: e.endpoint, n: c.N, status: int16(c.Status)}
 	if e.endpoint != nil {
 		rt := e.endpoint.route
 		switch {
