@@ -154,7 +154,9 @@ func (db *DB) volatile() bool { return db.o.Dir == "" }
 // tuning suits values that are compressed already, and that the system's cache serves.
 func tuning() *pebble.Options {
 	o := &pebble.Options{
-		MemTableSize: 4 << 20, MemTableStopWritesThreshold: 4, CacheSize: 16 << 20, MaxOpenFiles: 256, LBaseMaxBytes: 32 << 20,
+		MemTableSize: 2 << 20, MemTableStopWritesThreshold: 8, CacheSize: 12 << 20, MaxOpenFiles: 256,
+		// Most exports are deleted by a fold before eight flushes are compacted.
+		L0CompactionThreshold: 16, L0StopWritesThreshold: 48, LBaseMaxBytes: 32 << 20,
 		CompactionConcurrencyRange: func() (int, int) { return 1, 1 },
 	}
 	o.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionFastest })
