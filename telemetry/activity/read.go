@@ -177,11 +177,6 @@ func (c callers) add(id binnacle.BackendID, route string) {
 	}
 }
 
-// has reports whether a route may call a backend.
-func (c callers) has(id binnacle.BackendID, route string) bool {
-	return c[id][route] || len(c[id]) >= maxCallers
-}
-
 func (c callers) of(id binnacle.BackendID) []string {
 	out := make([]string, 0, len(c[id]))
 	for r := range c[id] {
