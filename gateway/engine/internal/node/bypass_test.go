@@ -49,6 +49,7 @@ var reviewed = map[string]string{
 	"luraproject/lura/v2/transport/http/server/server.go":          "os.ReadFile tls.LoadX509KeyPair",
 
 	// A revision does not choose these names.
+	"engine/build.go":             "os.Getenv",
 	"engine/telemetry/process.go": "os.ReadFile",
 
 	// The engine does not call these functions.
