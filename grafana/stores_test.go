@@ -265,12 +265,37 @@ func allQueries(t *testing.T) []string {
 			all = append(all, string(recipe[1]))
 		}
 	}
-	slices.Sort(all)
-	return slices.Compact(all)
+	var parts []string
+	for _, text := range all {
+		expr, err := parser.NewParser(parser.Options{}).ParseExpr(text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		parts = append(parts, withoutRatios(expr)...)
+	}
+	slices.Sort(parts)
+	return slices.Compact(parts)
+}
+
+var rollup = regexp.MustCompile(strings.Join(trafficdb.RollupNames(), "|"))
+
+// withoutRatios returns a query, or its operands if it divides with a roll-up. Views have each request
+// earlier than written series do, and a share of two or three requests depends on their window.
+func withoutRatios(n parser.Node) (parts []string) {
+	if text := n.String(); !rollup.MatchString(text) || !strings.Contains(text, " / ") {
+		if n.(parser.Expr).Type() == parser.ValueTypeVector {
+			parts = append(parts, text)
+		}
+		return parts
+	}
+	for child := range parser.ChildrenIter(n) {
+		parts = append(parts, withoutRatios(child)...)
+	}
+	return parts
 }
 
 func compareQueries(t *testing.T, begin time.Time, old *receiver, others map[string]*receiver) {
-	values, rollup := 0, regexp.MustCompile(strings.Join(trafficdb.RollupNames(), "|"))
+	values := 0
 	long := regexp.MustCompile(`(rate|increase)\(.*\[(\d+[hd]|(1[5-9]|[2-9]\d)m)`)
 	for _, expr := range allQueries(t) {
 		ask := func(r *receiver) map[string]float64 {
@@ -303,7 +328,10 @@ func compareQueries(t *testing.T, begin time.Time, old *receiver, others map[str
 			}
 			same := sameNumbers
 			if rollup.MatchString(expr) { // Views have each request a step or two earlier; see compareCharts.
-				same, tolerance = sameSum, 0.1
+				// Errors are rare, and PromQL weighs the first of a series a quarter less than others.
+				if same, tolerance = sameSum, 0.1; strings.Contains(expr, `outcome="error"`) {
+					tolerance = 0.25
+				}
 			}
 			if err := same(ask(r), want, tolerance); err != nil {
 				t.Errorf("%s: %v: %.300s", name, err, expr)
