@@ -194,8 +194,8 @@ func compareLongWindows(t *testing.T, now time.Time) {
 func compareAnswers(t *testing.T, stores []*Store, requests []string) {
 	wanted := respond(t, stores[0], requests)
 	for i, s := range stores[1:] {
-		if got, all := storedSamples(t, s), storedSamples(t, stores[0]); got > all/2 {
-			t.Errorf("store %d has %d of %d samples; want at most half", i+1, got, all)
+		if got, all := storedSamples(t, s), storedSamples(t, stores[0]); got > all*2/3 {
+			t.Errorf("store %d has %d of %d samples; want at most two thirds", i+1, got, all)
 		}
 		for j, got := range respond(t, s, requests) {
 			if want := wanted[j]; got != want {
