@@ -273,7 +273,7 @@ func (b *builder) settings() {
 	if b.FindSecrets(b.substitutions); b.telemetry != nil {
 		o := telemetry.ScopeOptions{
 			Revision: b.Revision, SkipPaths: slices.Concat(ts.SkipPaths, b.router.HealthPaths()),
-			Server: ts.Server, Headers: ts.ServerHeaders, Proxies: b.router.Proxies(), KeepRate: ts.KeepRate,
+			Server: ts.Server, Headers: ts.ServerHeaders, Proxies: b.router.Proxies(), KeepRate: ts.KeepRate, BoostRate: ts.BoostRate,
 			Secrets: b.Hidden.Secrets, SecretHeaders: b.Hidden.SecretHeaders, SecretParams: b.Hidden.SecretParams,
 		}
 		b.Scope = b.telemetry.NewScope(o)

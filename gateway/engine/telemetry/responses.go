@@ -46,6 +46,7 @@ type responseCounters struct {
 	// even at 0, so that rate() sees its first increase.
 	merged atomic.Bool
 	usual  usualDuration
+	boost  boost
 }
 
 func (s *endpointCounters) of(method, route string) *responseCounters {

@@ -36,6 +36,7 @@ type Scope struct {
 	headers   *headerFilter
 	mask      redact.Masker
 	keepRate  float64
+	boostRate float64
 	// revision is an attribute of all spans of a managed node.
 	revision []byte
 	// objectives has all of the configuration, including ofService.
@@ -58,6 +59,9 @@ type ScopeOptions struct {
 	// KeepRate is how many failed or slow requests a second are kept although they are
 	// not sampled. 0 is 20, and a negative rate keeps none.
 	KeepRate float64
+	// BoostRate is how many more requests a second are sampled of endpoints that fail or are slow,
+	// so that backends record spans. 0 is 5, or none if Options set a SampleRatio. Negative is none.
+	BoostRate float64
 	// SecretHeaders and SecretParams name headers and query parameters that carry
 	// credentials, beyond those that spans recognize by themselves.
 	SecretHeaders, SecretParams []string
@@ -72,7 +76,7 @@ type StaticAttributes struct{ Metrics, Traces []attribute.KeyValue }
 // NewScope returns the scope of a generation.
 func (t *Telemetry) NewScope(o ScopeOptions) *Scope {
 	o.Proxies = o.Proxies.canonical()
-	s := &Scope{t: t, o: o, sent: t.sent.of(attribute.NewSet()), keepRate: cmp.Or(o.KeepRate, defaultKeepRate)}
+	s := &Scope{t: t, o: o, sent: t.sent.of(attribute.NewSet()), keepRate: cmp.Or(o.KeepRate, defaultKeepRate), boostRate: cmp.Or(o.BoostRate, t.boostRate)}
 	o.Secrets.Params = slices.Concat(o.Secrets.Params, o.SecretParams)
 	s.mask = redact.New(o.Secrets)
 	s.o.Headers.Skip = slices.Concat(o.Headers.Skip, o.SecretHeaders)
@@ -102,6 +106,7 @@ type Route struct {
 	// incomplete. Set it before the first request.
 	Merges bool
 
+	scope     *Scope
 	method    string
 	endpoint  *usage.Endpoint
 	table     table
@@ -121,6 +126,7 @@ func (s *Scope) NewRoute(method, template string, own StaticAttributes) *Route {
 
 func (s *Scope) newRoute(own StaticAttributes) *Route {
 	return &Route{
+		scope:    s,
 		endpoint: &usage.Endpoint{Revision: s.o.Revision},
 		table:    table{fixed: slices.Concat(s.o.Server.Metrics, own.Metrics), in: s.t.server},
 		span:     append(encodeAttributes(slices.Concat(s.o.Server.Traces, own.Traces)), s.revision...),
@@ -132,6 +138,10 @@ func (s *Scope) newRoute(own StaticAttributes) *Route {
 func (rt *Route) Enter(w http.ResponseWriter) {
 	if rec := recorderOf(w); rec != nil {
 		rec.route = rt
+		// A caller's decision stands.
+		if !rec.sc.IsSampled() && !rec.parent.remote && rt.scope.boosts(rt) {
+			rec.sc = rec.sc.WithTraceFlags(trace.FlagsSampled)
+		}
 	}
 }
 
@@ -272,6 +282,8 @@ func (s *Scope) judge(rec *recorder, o outcome, took time.Duration, end time.Tim
 	}
 	if c := rec.route.responses; c != nil {
 		rec.slow = c.usual.isSlow(took)
+		incomplete := f.Reason != "" && o.status < http.StatusBadRequest
+		s.t.booster.observe(&c.boost, o.status >= statusClientGone || incomplete || c.usual.isLate(took))
 		if f.Reason == "" {
 			c.usual.learn(took, end)
 		}

@@ -37,6 +37,9 @@ func (u *usualDuration) isSlow(took time.Duration) bool {
 	return from > 0 && int64(took) >= from
 }
 
+// isLate is a lower bar than isSlow. One such request means little, but many show a slowdown.
+func (u *usualDuration) isLate(took time.Duration) bool { return took >= minSlow && u.isSlow(2*took) }
+
 // learn takes the duration of a successful request that ended at now.
 func (u *usualDuration) learn(took time.Duration, now time.Time) {
 	// The second condition holds after the clock was set back.

@@ -104,9 +104,10 @@ type Options struct {
 // generations, so that series go on over a swap. It is safe for concurrent
 // use.
 type Telemetry struct {
-	log     *slog.Logger
-	managed bool
-	ratio   float64 // of Options
+	log       *slog.Logger
+	managed   bool
+	ratio     float64 // of Options
+	boostRate float64 // of scopes that set none
 
 	countClient func(netip.Addr, bool)         // may be nil
 	countKey    func(string, netip.Addr, bool) // may be nil
@@ -122,6 +123,7 @@ type Telemetry struct {
 	failedCalls    *failureCounter[callFailure]
 	hosts          *hostMetrics
 	keeper         *keeper
+	booster        *booster
 	canceled       metric.Int64Counter
 	own            *ownCounters
 	usage          *usage.Counter // nil unless the node is managed
@@ -164,10 +166,10 @@ func New(o Options) (*Telemetry, error) {
 	if o.Metrics == nil {
 		o.Metrics = metrics.NewSet()
 	}
-	if o.SampleRatio < 0 {
-		o.SampleRatio = DefaultSampleRatio
-	}
 	t := &Telemetry{log: o.Log.With("component", "telemetry"), managed: o.Managed, ratio: o.SampleRatio, first: o.Endpoint != "", countClient: o.CountClient, countKey: o.CountKey}
+	if o.SampleRatio < 0 {
+		t.ratio, t.boostRate = DefaultSampleRatio, defaultBoostRate
+	}
 	t.SetSampleRatio(-1)
 	t.server = newInstrument(binnacle.MetricServerDuration, "Duration of HTTP server requests.", "server", t.log)
 	t.client = newInstrument(binnacle.MetricClientDuration, "Duration of HTTP client requests, to the end of the response body.", "client", t.log)
@@ -178,7 +180,7 @@ func New(o Options) (*Telemetry, error) {
 	t.failedRequests = newFailureCounter[requestFailure](reason.MetricRequests, "Requests that were not served in full, by reason.")
 	t.failedCalls = newFailureCounter[callFailure](reason.MetricCalls, "Failed calls to backends, by reason.")
 	t.hosts = newHostMetrics()
-	t.keeper = newKeeper(o.Metrics)
+	t.keeper, t.booster = newKeeper(o.Metrics), newBooster()
 	t.own = &ownCounters{set: o.Metrics, start: time.Now()}
 	if t.first {
 		receivers[0].Interval = o.Interval

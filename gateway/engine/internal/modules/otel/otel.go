@@ -22,9 +22,12 @@ import (
 var Module = module.Module{
 	Namespaces: []module.Namespace{{
 		Name: "telemetry/opentelemetry", Levels: module.AtService | module.AtEndpoint | module.AtBackend,
-		Note:    "`service_name`, `service_version`, `deploy_env`, `trace_sample_rate`, [`@keep_rate`](reasons.md#which-requests-are-kept), `skip_paths`, `metric_reporting_period`, `exporters.otlp` (gRPC and HTTP), [`exporters.prometheus`](../tasks/plugins.md#keep-your-dashboards), and of `layers`: `global.disable_traces`, static attributes, headers on spans, and the spans that a file asks for by name ([more detail](gateway.md#more-detail-in-traces)). Other keys are ignored with a warning. A cluster node also sends to its manager, which sets that interval. Metrics over OTLP follow the semantic conventions and use exponential histograms",
+		Note:    "`service_name`, `service_version`, `deploy_env`, `trace_sample_rate`, [`@keep_rate`](reasons.md#which-requests-are-kept), [`@boost_rate`](reasons.md#whole-traces-of-harmed-endpoints), `skip_paths`, `metric_reporting_period`, `exporters.otlp` (gRPC and HTTP), [`exporters.prometheus`](../tasks/plugins.md#keep-your-dashboards), and of `layers`: `global.disable_traces`, static attributes, headers on spans, and the spans that a file asks for by name ([more detail](gateway.md#more-detail-in-traces)). Other keys are ignored with a warning. A cluster node also sends to its manager, which sets that interval. Metrics over OTLP follow the semantic conventions and use exponential histograms",
 		Preview: module.Reporting, Traits: module.Fast, Check: telemetryPitfalls,
-		Own: []module.Key{{Name: "@keep_rate", Levels: module.AtService, Help: "How many failed or slow requests a second [keep their traces](reasons.md#which-requests-are-kept) without being sampled."}},
+		Own: []module.Key{
+			{Name: "@keep_rate", Levels: module.AtService, Help: "How many failed or slow requests a second [keep their traces](reasons.md#which-requests-are-kept) without being sampled."},
+			{Name: "@boost_rate", Levels: module.AtService, Help: "How many more requests a second a node [samples while endpoints fail or are slow](reasons.md#whole-traces-of-harmed-endpoints)."},
+		},
 	}},
 	Steps: []module.Step{
 		{Phase: module.Count, Filter: enter},

@@ -24,8 +24,8 @@ type Settings struct {
 	TelemetryProcess
 	// SampleRatio is negative when the configuration does not say it.
 	SampleRatio float64
-	// KeepRate is that of telemetry.ScopeOptions.
-	KeepRate float64
+	// KeepRate and BoostRate are those of telemetry.ScopeOptions.
+	KeepRate, BoostRate float64
 	// SkipPaths are neither counted nor traced.
 	SkipPaths []string
 	// Server attributes stand on all that is measured of requests, ServerHeaders
@@ -71,7 +71,8 @@ type telemetryBlock struct {
 	ServiceVersion  string      `json:"service_version"`
 	DeployEnv       string      `json:"deploy_env"`
 	SampleRate      *float64    `json:"trace_sample_rate"`
-	KeepRate        *float64    `json:"@keep_rate"` // requests a second
+	KeepRate        *float64    `json:"@keep_rate"`  // requests a second
+	BoostRate       *float64    `json:"@boost_rate"` // likewise
 	SkipPaths       []string    `json:"skip_paths"`
 	ReportingPeriod float64     `json:"metric_reporting_period"` // seconds
 	Exporters       otlpBlock   `json:"exporters"`
@@ -130,6 +131,14 @@ func Read(e config.ExtraConfig) (s Settings, ignored []string, err error) {
 			return fail("@keep_rate is %v, want requests per second, or 0 for none", *r)
 		}
 		s.KeepRate = cmp.Or(*r, -1)
+	}
+	if r := v.BoostRate; r != nil {
+		if *r < 0 {
+			return fail("@boost_rate is %v, want requests per second, or 0 for none", *r)
+		}
+		s.BoostRate = cmp.Or(*r, -1)
+	} else if v.SampleRate != nil || s.KeepRate < 0 { // the file has chosen how much is traced
+		s.BoostRate = -1
 	}
 	s.ServiceName, s.ServiceVersion, s.Environment = v.ServiceName, v.ServiceVersion, v.DeployEnv
 	if len(v.SkipPaths) > 0 {

@@ -1,0 +1,77 @@
+package telemetry
+
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// boostLoad is the traffic of one endpoint.
+type boostLoad struct {
+	every  int     // milliseconds between requests
+	harmed float64 // share
+
+	boost
+	sampled, sampledHarmed int
+}
+
+// playBoost runs in a bubble. It sends the requests of all loads for 30 seconds, and returns how many were sampled.
+func playBoost(b *booster, loads ...*boostLoad) (sampled int) {
+	random := rand.New(rand.NewPCG(3, 4))
+	for ms := range 30_000 {
+		time.Sleep(time.Millisecond)
+		for _, l := range loads {
+			if ms%l.every != 0 {
+				continue
+			}
+			harmed := random.Float64() < l.harmed
+			if b.admit(&l.boost, defaultBoostRate) {
+				sampled++
+				if l.sampled++; harmed {
+					l.sampledHarmed++
+				}
+			}
+			b.observe(&l.boost, harmed)
+		}
+	}
+	return sampled
+}
+
+func TestBoostSharesItsRate(t *testing.T) {
+	const budget = defaultBoostRate*(30+4) + 1
+	synctest.Test(t, func(t *testing.T) {
+		b := newBooster()
+		busy, quiet, healthy := &boostLoad{every: 1, harmed: 1. / 3}, &boostLoad{every: 100, harmed: 1. / 3}, &boostLoad{every: 10, harmed: 0.005}
+		if got := playBoost(b, busy, quiet, healthy); got > budget || busy.sampledHarmed < 20 || quiet.sampledHarmed < 20 || healthy.sampled > 0 {
+			t.Errorf("sampled %d, with %d and %d harmed ones, and %d of the healthy endpoint; want at most %d, with 20 each, and 0",
+				got, busy.sampledHarmed, quiet.sampledHarmed, healthy.sampled, budget)
+		}
+		t.Logf("harmed and sampled: %d of the busy endpoint, %d of the quiet one", busy.sampledHarmed, quiet.sampledHarmed)
+
+		busy.harmed = 0
+		playBoost(b, busy)
+		if got := playBoost(b, busy); got != 0 {
+			t.Errorf("after the harm: sampled %d; want 0", got)
+		}
+
+		var all []*boostLoad
+		for range 300 {
+			all = append(all, &boostLoad{every: 500, harmed: 1})
+		}
+		if got := playBoost(b, all...); got > budget || got < budget/2 || slices.ContainsFunc(all, func(l *boostLoad) bool { return l.sampled > budget/10 }) {
+			t.Errorf("300 failing endpoints: sampled %d; want nearly %d, and no endpoint with a tenth of them", got, budget)
+		}
+	})
+}
+
+func TestTwiceTheUsualIsLate(t *testing.T) {
+	var u usualDuration
+	for range warmUpRequests {
+		u.learn(200*time.Millisecond, time.Now())
+	}
+	if u.isLate(250*time.Millisecond) || !u.isLate(400*time.Millisecond) {
+		t.Error("at 200 ms: want 400 ms to be late, and 250 ms not")
+	}
+}
