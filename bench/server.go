@@ -25,6 +25,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace/ptraceotlp"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/bench/internal/child"
 	"github.com/binnacle-project/binnacle/bench/internal/usage"
 )
 
@@ -35,8 +36,7 @@ type server struct {
 	ready  string // URL that answers 200 when it serves
 	write  string // URL of OTLP over HTTP
 	api    string // URL of the Prometheus HTTP API, without /api/v1
-	cmd    *exec.Cmd
-	done   chan struct{} // closed when the process has ended
+	cmd    *child.Cmd
 	client *http.Client
 	nodes  []*http.Client // of each node, where they have connections of their own
 
@@ -75,7 +75,7 @@ func (s *server) ownConnections(n int) {
 // start runs a contender in a directory of its own below dir and waits until
 // it serves.
 func start(ctx context.Context, c contender, bin, dir string) (*server, error) {
-	s := &server{contender: c, dir: filepath.Join(dir, strings.NewReplacer(" ", "-", ",", "", "/", "-").Replace(c.name)), done: make(chan struct{})}
+	s := &server{contender: c, dir: filepath.Join(dir, strings.NewReplacer(" ", "-", ",", "", "/", "-").Replace(c.name))}
 	s.client = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 64}, Timeout: 2 * time.Minute}
 	if err := os.MkdirAll(s.dir, 0o755); err != nil {
 		return nil, err
@@ -84,53 +84,35 @@ func start(ctx context.Context, c contender, bin, dir string) (*server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("set up %s: %w", c.name, err)
 	}
-	log, err := os.Create(filepath.Join(s.dir, "log"))
-	if err != nil {
-		return nil, err
-	}
-	defer log.Close()
 	binary := filepath.Join(cmp.Or(c.bin, bin), c.binary)
 	if c.binary == self {
 		if binary, err = os.Executable(); err != nil {
 			return nil, err
 		}
 	}
-	s.cmd = exec.Command(binary, args...)
-	s.cmd.Env = append(os.Environ(), c.env...)
-	s.cmd.Stdout, s.cmd.Stderr = log, log
-	s.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if err := s.cmd.Start(); err != nil {
+	cmd := exec.Command(binary, args...)
+	cmd.Env = append(os.Environ(), c.env...)
+	if s.cmd, err = child.Start(ctx, cmd, filepath.Join(s.dir, "log"), s.checkReady); err != nil {
 		return nil, fmt.Errorf("start %s: %w", c.name, err)
 	}
-	go func() { _ = s.cmd.Wait(); close(s.done) }()
-	for {
-		resp, err := s.client.Get(s.ready)
-		if err == nil {
-			resp.Body.Close()
-			if resp.StatusCode == http.StatusOK {
-				return s, nil
-			}
-		}
-		select {
-		case <-ctx.Done():
-			s.stop()
-			return nil, ctx.Err()
-		case <-s.done:
-			return nil, fmt.Errorf("%s ended before it served: see %s", c.name, log.Name())
-		case <-time.After(50 * time.Millisecond):
-		}
+	return s, nil
+}
+
+func (s *server) checkReady() error {
+	resp, err := s.client.Get(s.ready)
+	if err != nil {
+		return err
 	}
+	resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		return fmt.Errorf("%s: %s", s.ready, resp.Status)
+	}
+	return nil
 }
 
 func (s *server) stop() {
-	defer s.background.Wait()
-	_ = s.cmd.Process.Signal(syscall.SIGTERM)
-	select {
-	case <-s.done:
-	case <-time.After(30 * time.Second):
-		_ = s.cmd.Process.Kill()
-		<-s.done
-	}
+	s.cmd.Stop(30 * time.Second)
+	s.background.Wait()
 }
 
 // cpu returns the CPU time, user and system, that the process has used.

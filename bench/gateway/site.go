@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -16,8 +17,9 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
+
+	"github.com/binnacle-project/binnacle/bench/internal/child"
 )
 
 // site runs programs in one folder.
@@ -25,39 +27,27 @@ type site struct {
 	dir, bin string
 	backend  string // its addresses without and with TLS
 	nodeAddr string // of the manager, once it runs
-	running  []*exec.Cmd
+	running  []*child.Cmd
 }
 
 func (s *site) stop() {
 	for _, cmd := range slices.Backward(s.running) {
-		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // its workers too; it may have ended
-		_ = cmd.Wait()
+		cmd.Stop(0)
 	}
 }
 
 // run starts a program, whose output goes to a file, and waits until it is ready.
 func (s *site) run(ready func() error, program string, args ...string) (*exec.Cmd, error) {
-	log, err := os.CreateTemp(s.dir, "log")
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	cmd := exec.Command(program, args...)
+	cmd.Env = append([]string{"GOGC=400"}, os.Environ()...)
+	running, err := child.Start(ctx, cmd, filepath.Join(s.dir, fmt.Sprint("log", len(s.running))), ready)
 	if err != nil {
 		return nil, err
 	}
-	defer log.Close()
-	cmd := exec.Command(program, args...)
-	cmd.Env = append([]string{"GOGC=400"}, os.Environ()...)
-	cmd.Stdout, cmd.Stderr = log, log
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGTERM}
-	if err := cmd.Start(); err != nil {
-		return nil, err
-	}
-	s.running = append(s.running, cmd)
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
-		if err := ready(); err == nil {
-			return cmd, nil
-		} else if time.Now().After(deadline) {
-			output, _ := os.ReadFile(log.Name()) // only for the message
-			return nil, fmt.Errorf("%s did not start: %w\n%.2000s", program, err, output)
-		}
-	}
+	s.running = append(s.running, running)
+	return cmd, nil
 }
 
 // serve runs a server, whose last argument is a file with this configuration.
