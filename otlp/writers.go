@@ -10,6 +10,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/logs/eventsink"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
@@ -132,11 +133,6 @@ type Events interface {
 func (r *Receiver) recordConflicts(ctx context.Context, conflicts []string) {
 	for _, c := range conflicts {
 		r.log.Warn("two senders have the same identity", "conflict", c)
-		if r.o.Events == nil {
-			continue
-		}
-		if _, err := r.o.Events.Append(ctx, api.Event{Kind: events.OTLPIdentityConflict, Actor: "manager", Message: c}); err != nil {
-			r.log.Error("could not record an event", "kind", events.OTLPIdentityConflict, "err", err)
-		}
+		eventsink.Sink{Events: r.o.Events, Log: r.log}.Record(ctx, api.Event{Kind: events.OTLPIdentityConflict, Actor: "manager", Message: c})
 	}
 }

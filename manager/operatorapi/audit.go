@@ -5,6 +5,7 @@ import (
 	"net/netip"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/httpstatus"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
@@ -18,7 +19,7 @@ func (a *API) audited(rt feature.Route, next httpkit.HandlerFunc) httpkit.Handle
 		changes := always // a login changes something on a route that only reads otherwise
 		c := &feature.Call{Caller: access.Principal{Name: "anonymous"}, Searches: a.searches}
 		target := "" // before the call, which may delete it
-		answer := &statusWriter{ResponseWriter: w, status: http.StatusOK}
+		answer := &httpstatus.Writer{ResponseWriter: w, Status: http.StatusOK}
 		if changes {
 			target = rt.Target.Of(r)
 		}
@@ -33,7 +34,7 @@ func (a *API) audited(rt feature.Route, next httpkit.HandlerFunc) httpkit.Handle
 		rec := api.AuditRecord{
 			Actor: c.Caller.Name, Role: c.Caller.Role.String(), Token: c.Caller.Token, Session: c.Caller.Session,
 			From: from.Addr().Unmap().String(), Action: rt.Pattern, Target: target,
-			Status: answer.status, Reason: c.Refused, Before: c.Before, After: c.After,
+			Status: answer.Status, Reason: c.Refused, Before: c.Before, After: c.After,
 		}
 		if err != nil {
 			p := httpkit.ProblemOf(err)
@@ -63,17 +64,3 @@ func (a *API) audited(rt feature.Route, next httpkit.HandlerFunc) httpkit.Handle
 func anonymousChange(c *feature.Call, rt feature.Route, status int) bool {
 	return len(c.Before)+len(c.After) > 0 || !rt.Open && status/100 != 4
 }
-
-// statusWriter remembers the status of an answer.
-type statusWriter struct {
-	http.ResponseWriter
-	status int
-}
-
-func (w *statusWriter) WriteHeader(status int) {
-	w.status = status
-	w.ResponseWriter.WriteHeader(status)
-}
-
-// Unwrap lets http.ResponseController reach the connection.
-func (w *statusWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }

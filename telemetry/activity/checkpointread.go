@@ -16,6 +16,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
+	"github.com/binnacle-project/binnacle/internal/storage/fields"
 	"github.com/binnacle-project/binnacle/state/format"
 )
 
@@ -41,23 +42,23 @@ func decodeCheckpoint(b []byte) (*checkpoint, error) {
 }
 
 func decodeBody(version int, b []byte) (*checkpoint, error) {
-	r := &reader{b: b, version: version}
-	c := &checkpoint{state: state{Upgraded: r.int()}, version: version, streams: map[binnacle.NodeID]oldSender{}, gaps: map[binnacle.Origin][]gap{}}
-	layouts := make([][]float64, r.len(1))
+	r := &reader{fields.Reader{Rest: b}, version}
+	c := &checkpoint{state: state{Upgraded: r.Varint()}, version: version, streams: map[binnacle.NodeID]oldSender{}, gaps: map[binnacle.Origin][]gap{}}
+	layouts := make([][]float64, r.Count(1))
 	for i := range layouts {
-		for range r.len(8) {
+		for range r.Count(8) {
 			layouts[i] = append(layouts[i], r.float())
 		}
 	}
-	for range r.len(12) {
+	for range r.Count(12) {
 		r.sender(c, layouts)
 	}
-	for range r.len(9) {
+	for range r.Count(9) {
 		c.Totals = append(c.Totals, savedTotal{
-			kind(r.byte()), binnacle.NodeID(r.str()), binnacle.BackendID(r.str()), binnacle.Group(r.str()), r.str(), r.str(), binnacle.Revision(r.uint()), r.uint(), r.int(),
+			kind(r.Byte()), binnacle.NodeID(r.str()), binnacle.BackendID(r.str()), binnacle.Group(r.str()), r.str(), r.str(), binnacle.Revision(r.Uvarint()), r.Uvarint(), r.Varint(),
 		})
 	}
-	for range r.len(20) {
+	for range r.Count(20) {
 		if s := r.rollup(); len(s.parts) > 0 {
 			c.waiting = append(c.waiting, s)
 		}
@@ -65,38 +66,31 @@ func decodeBody(version int, b []byte) (*checkpoint, error) {
 	if version > 3 {
 		r.progress(c)
 	}
-	if r.err == nil && len(r.b) > 0 {
+	if r.Err == nil && len(r.Rest) > 0 {
 		r.fail("it has trailing data")
 	}
-	if r.err != nil {
-		return nil, r.err
+	if r.Err != nil {
+		return nil, fmt.Errorf("%w: %w", errCheckpoint, r.Err)
 	}
 	return c, nil
 }
 
-// skip reads n numbers.
-func (r *reader) skip(n int) {
-	for range n {
-		r.uint()
-	}
-}
-
 func (r *reader) progress(c *checkpoint) {
-	c.CountedSince = r.int()
-	r.skip(maxLate)
-	for range r.len(8) {
-		c.Deliveries = append(c.Deliveries, savedDelivery{binnacle.NodeID(r.str()), binnacle.Group(r.str()), r.bool(), r.int(), r.int(), r.int(), r.int(), r.int()})
+	c.CountedSince = r.Varint()
+	r.Skip(maxLate)
+	for range r.Count(8) {
+		c.Deliveries = append(c.Deliveries, savedDelivery{binnacle.NodeID(r.str()), binnacle.Group(r.str()), r.bool(), r.Varint(), r.Varint(), r.Varint(), r.Varint(), r.Varint()})
 	}
 }
 
 // point returns a point of a stream, with the kind and the bounds of its shape.
 func (r *reader) point(layouts [][]float64) (p trafficdb.Point, s trafficdb.Shape) {
-	p.Start, p.Time = r.int()/1e6, r.int()/1e6
+	p.Start, p.Time = r.Varint()/1e6, r.Varint()/1e6
 	p.Sum, _ = trafficdb.Units(r.float(), true)
-	p.Count, s.Kind, s.Micro = r.uint(), trafficdb.Exponential, true
-	switch layout := r.uint(); {
+	p.Count, s.Kind, s.Micro = r.Uvarint(), trafficdb.Exponential, true
+	switch layout := r.Uvarint(); {
 	case layout == 0:
-		p.Scale, p.Offset = int8(min(max(r.int(), -10), scale)), int32(r.int())
+		p.Scale, p.Offset = int8(min(max(r.Varint(), -10), scale)), int32(r.Varint())
 	case layout > uint64(len(layouts)):
 		r.fail("a layout is missing")
 	default:
@@ -112,13 +106,13 @@ func (r *reader) point(layouts [][]float64) (p trafficdb.Point, s trafficdb.Shap
 func (r *reader) gap(c *checkpoint, from binnacle.Origin, layouts [][]float64) {
 	base, _ := r.point(layouts)
 	head, s := r.point(layouts)
-	r.skip(1)
-	from.Revision, s.Signal = binnacle.Revision(r.uint()), tally.Signal(r.byte())
+	r.Skip(1)
+	from.Revision, s.Signal = binnacle.Revision(r.Uvarint()), tally.Signal(r.Byte())
 	s.Key = tally.Key{
-		Outcome: binnacle.Outcome(r.byte()), Status: int(r.uint() % 1000), ErrorType: r.str(), Reason: reason.Reason(r.str()),
+		Outcome: binnacle.Outcome(r.Byte()), Status: int(r.Uvarint() % 1000), ErrorType: r.str(), Reason: reason.Reason(r.str()),
 		Method: r.str(), Route: cmp.Or(r.str(), r.str()),
 	}
-	if address, port := r.str(), int(r.uint()&math.MaxUint16); address != "" {
+	if address, port := r.str(), int(r.Uvarint()&math.MaxUint16); address != "" {
 		s.Key.Backend = binnacle.MakeBackendID(address, port)
 	}
 	if s.Signal >= tally.NumSignals || s.Key.Outcome >= binnacle.NumOutcomes {
@@ -130,41 +124,41 @@ func (r *reader) gap(c *checkpoint, from binnacle.Origin, layouts [][]float64) {
 func (r *reader) sender(c *checkpoint, layouts [][]float64) {
 	var s savedSender
 	s.ID, s.Managed, s.Group = binnacle.NodeID(r.str()), r.bool(), binnacle.Group(r.str())
-	s.Service, s.Version, s.Peer, s.Gateway, s.LastSeen = r.str(), r.str(), r.str(), r.bool(), time.Unix(0, r.int()).UTC()
-	r.skip(max(r.version-2, 0))
+	s.Service, s.Version, s.Peer, s.Gateway, s.LastSeen = r.str(), r.str(), r.str(), r.bool(), time.Unix(0, r.Varint()).UTC()
+	r.Skip(max(r.version-2, 0))
 	old, newest := oldSender{map[uint64]trafficdb.Point{}, map[string]int64{}}, int64(0)
 	c.streams[s.ID] = old
-	for range r.len(5) {
-		id, last, intervals := r.str(), r.int(), [3]int64{max(r.int(), 0), max(r.int(), 0), max(r.int(), 0)}
+	for range r.Count(5) {
+		id, last, intervals := r.str(), r.Varint(), [3]int64{max(r.Varint(), 0), max(r.Varint(), 0), max(r.Varint(), 0)}
 		if old.processes[id] = last / 1e6; last > newest {
 			newest, s.Intervals = last, intervals
 		}
 		if r.version > 3 {
-			r.skip(2)
+			r.Skip(2)
 		}
 	}
 	if c.Senders = append(c.Senders, s); r.version < 4 && (s.Managed || s.Gateway) {
 		limit := (&sender{managed: s.Managed, intervals: s.Intervals}).limit()
 		c.Deliveries = append(c.Deliveries, savedDelivery{Node: s.ID, Group: s.Group, Managed: s.Managed, Newest: newest, Limit: limit, Heard: newest})
 	}
-	for range r.len(22) {
+	for range r.Count(22) {
 		hash := r.fixed()
 		old.streams[hash], _ = r.point(layouts)
-		if r.skip(1); r.version < 4 {
+		if r.Skip(1); r.version < 4 {
 			continue
 		}
-		if r.skip(1); r.bool() {
+		if r.Skip(1); r.bool() {
 			r.gap(c, binnacle.Origin{Managed: s.Managed, Node: s.ID, Group: s.Group}, layouts)
 		}
 	}
 }
 
 func (r *reader) value(v *cumulative) {
-	v.count, v.sum, v.zero = r.uint(), r.float(), r.uint()
+	v.count, v.sum, v.zero = r.Uvarint(), r.float(), r.Uvarint()
 	if r.version > 1 {
-		v.coarser = r.byte()
+		v.coarser = r.Byte()
 	}
-	base := r.int()
+	base := r.Varint()
 	v.n = r.counts()
 	if c := v.coarser; c > maxCoarser || base < minIndex>>c || base+int64(len(v.n)) > (maxIndex+1)>>c || !v.whole(int(base)) {
 		r.fail("a roll-up's buckets are out of range")
@@ -176,37 +170,37 @@ func (r *reader) value(v *cumulative) {
 
 func (r *reader) rollup() *waitingSeries {
 	p := &waitingSeries{}
-	p.id.kind, p.id.outcome = rollupKind(r.byte()), binnacle.Outcome(r.byte())
+	p.id.kind, p.id.outcome = rollupKind(r.Byte()), binnacle.Outcome(r.Byte())
 	if p.id.kind >= numRollups || p.id.outcome >= binnacle.NumOutcomes {
 		r.fail("a roll-up has an unknown kind")
 	}
 	p.id.managed = r.bool()
 	p.id.group = binnacle.Group(r.str())
-	p.id.revision = binnacle.Revision(r.uint())
+	p.id.revision = binnacle.Revision(r.Uvarint())
 	p.id.node = binnacle.NodeID(r.str())
 	p.id.method, p.id.route, p.id.address = r.str(), r.str(), r.str()
-	p.id.port = int(r.uint() & math.MaxUint16)
+	p.id.port = int(r.Uvarint() & math.MaxUint16)
 	if r.version > 3 {
-		p.id.reason, p.id.status, p.id.derived, p.id.empty = reason.Reason(r.str()), int32(r.uint()%1000), r.bool(), r.bool()
-		if p.id.late, _ = r.byte(), r.uint(); p.id.late > maxLate {
+		p.id.reason, p.id.status, p.id.derived, p.id.empty = reason.Reason(r.str()), int32(r.Uvarint()%1000), r.bool(), r.bool()
+		if p.id.late, _ = r.Byte(), r.Uvarint(); p.id.late > maxLate {
 			r.fail("a roll-up has an unknown lane")
 		}
 	}
 	r.value(&p.all)
-	p.wrote, p.fed = r.int(), new(int64)
-	r.skip(2)
+	p.wrote, p.fed = r.Varint(), new(int64)
+	r.Skip(2)
 	if p.passed, p.open = p.wrote, !r.bool() && p.wrote != 0; r.version < 3 || !p.id.kind.even() && p.id.late == 0 {
 		return p
 	}
 	var waiting cumulative
-	for range r.len(13) {
-		w := part{to: int64(int32(r.int())) * tickMillis}
+	for range r.Count(13) {
+		w := part{to: int64(int32(r.Varint())) * tickMillis}
 		r.value(&w.cumulative)
 		w.from = w.to - tickMillis
 		p.parts = append(p.parts, w)
 		waiting.addCumulative(&w.cumulative)
 	}
-	if r.err == nil {
+	if r.Err == nil {
 		p.value.add(new(p.all.since(&waiting)))
 		p.RollupSeries = RollupSeries{Labels: p.id.labels(new(labels.ScratchBuilder)), Counter: p.id.kind.counter()}
 	}

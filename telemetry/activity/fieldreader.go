@@ -2,61 +2,21 @@ package activity
 
 import (
 	"encoding/binary"
-	"fmt"
+	"errors"
 	"math"
+
+	"github.com/binnacle-project/binnacle/internal/storage/fields"
 )
 
-// reader decodes the fields of a checkpoint. After the first error it returns zeros.
+// reader decodes the fields of a checkpoint.
 type reader struct {
-	b       []byte
+	fields.Reader
 	version int
-	err     error
 }
 
-func (r *reader) fail(what string) {
-	if r.err == nil {
-		r.err = fmt.Errorf("%w: %s", errCheckpoint, what)
-	}
-	r.b = nil
-}
+func (r *reader) fail(what string) { r.Fail(errors.New(what)) }
 
-func (r *reader) uint() uint64 {
-	v, n := binary.Uvarint(r.b)
-	if n <= 0 {
-		r.fail("it is truncated within a number")
-		return 0
-	}
-	r.b = r.b[n:]
-	return v
-}
-
-func (r *reader) int() int64 {
-	v, n := binary.Varint(r.b)
-	if n <= 0 {
-		r.fail("it is truncated within a number")
-		return 0
-	}
-	r.b = r.b[n:]
-	return v
-}
-
-func (r *reader) next(n uint64) []byte {
-	if uint64(len(r.b)) < n {
-		r.fail("it is truncated within a field")
-		return nil
-	}
-	b := r.b[:n]
-	r.b = r.b[n:]
-	return b
-}
-
-func (r *reader) fixed() uint64 {
-	b := r.next(8)
-	if b == nil {
-		return 0
-	}
-	return binary.LittleEndian.Uint64(b)
-}
+func (r *reader) fixed() uint64 { return binary.LittleEndian.Uint64(r.Next8()) }
 
 func (r *reader) float() float64 {
 	v := math.Float64frombits(r.fixed())
@@ -67,40 +27,21 @@ func (r *reader) float() float64 {
 	return v
 }
 
-func (r *reader) byte() byte {
-	b := r.next(1)
-	if b == nil {
-		return 0
-	}
-	return b[0]
-}
-
-func (r *reader) bool() bool { return r.byte() == 1 }
+func (r *reader) bool() bool { return r.Byte() == 1 }
 
 func (r *reader) str() string {
-	n := r.uint()
+	n := r.Uvarint()
 	if n > 1<<16 {
 		r.fail("a string is too long")
 		return ""
 	}
-	return string(r.next(n))
-}
-
-// len reads a count of elements of at least size bytes each. It fails if they cannot
-// fit into the rest of the file.
-func (r *reader) len(size int) int {
-	n := r.uint()
-	if n > uint64(len(r.b)/size) {
-		r.fail("a count is larger than the rest of the file")
-		return 0
-	}
-	return int(n)
+	return string(r.Next(n))
 }
 
 func (r *reader) counts() []uint64 {
-	n := make([]uint64, r.len(1))
+	n := make([]uint64, r.Count(1))
 	for i := range n {
-		n[i] = r.uint()
+		n[i] = r.Uvarint()
 	}
 	return n
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/binnacle-project/binnacle/internal/httpstatus"
 	"github.com/binnacle-project/binnacle/telemetry/metrics/promapi"
 )
 
@@ -63,8 +64,8 @@ type handler struct {
 }
 
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	sw := &statusWriter{ResponseWriter: w}
-	defer func() { h.s.self.queryFailed(sw.status) }()
+	sw := &httpstatus.Writer{ResponseWriter: w}
+	defer func() { h.s.self.queryFailed(sw.Status) }()
 	w = sw
 	call, below := strings.CutPrefix(r.URL.Path, h.prefix)
 	if below && r.Method == http.MethodPost && !served(r.Method, call) && served(http.MethodGet, call) {
@@ -105,20 +106,6 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	h.api.ServeHTTP(w, r.WithContext(ctx))
 }
-
-// statusWriter notes the status of an answer.
-type statusWriter struct {
-	http.ResponseWriter
-	status int
-}
-
-func (w *statusWriter) WriteHeader(status int) {
-	w.status = status
-	w.ResponseWriter.WriteHeader(status)
-}
-
-// Unwrap is for http.ResponseController.
-func (w *statusWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 // bound lowers the limit of an answer to ours. The API then cuts the answer
 // off and says so in a warning.

@@ -14,6 +14,7 @@ import (
 	binnacle "github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/logs/eventsink"
 )
 
 // Events records events for operators. The manager's event log implements it.
@@ -49,9 +50,6 @@ func (s *Store) recordLimitEvents(ctx context.Context, now time.Time) {
 	for _, o := range s.table.drainLimited(now, maxLimitEvents) {
 		d, message := s.explainLimit(o)
 		s.log.Warn("a sender has reached its series limit", "sender", d.Sender, "series", d.Series, "limit", d.Limit, "metric", d.Metric, "attribute", d.Attribute, "values", d.Values)
-		if s.opts.Events == nil {
-			continue
-		}
 		data, err := json.Marshal(d)
 		if err != nil {
 			data = nil // unreachable for strings and numbers
@@ -60,9 +58,7 @@ func (s *Store) recordLimitEvents(ctx context.Context, now time.Time) {
 		if o.managed {
 			e.Node = binnacle.NodeID(o.instance)
 		}
-		if _, err := s.opts.Events.Append(ctx, e); err != nil {
-			s.log.Error("could not record an event", "kind", e.Kind, "err", err)
-		}
+		eventsink.Sink{Events: s.opts.Events, Log: s.log}.Record(ctx, e)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/storage/fields"
 )
 
 // errRecord marks a damaged record.
@@ -29,20 +30,15 @@ func appendRecord(b []byte, e export, node binnacle.NodeID) []byte {
 // decodeRecord reads what appendRecord wrote. The body shares b's memory.
 func decodeRecord(b []byte) (spooled, error) {
 	var out spooled
-	var node string
-	for _, s := range []*string{&out.path, &out.contentType, &out.encoding, &out.revision, &node} {
-		n, k := binary.Uvarint(b)
-		if k <= 0 || n > uint64(len(b)-k) {
-			return spooled{}, fmt.Errorf("%w: the name has %d bytes", errRecord, n)
-		}
-		*s = string(b[k : k+int(n)])
-		b = b[k+int(n):]
+	r := fields.Reader{Rest: b}
+	for _, s := range []*string{&out.path, &out.contentType, &out.encoding, &out.revision} {
+		*s = string(r.Bytes())
 	}
-	ms, k := binary.Varint(b)
-	if k <= 0 {
-		return spooled{}, fmt.Errorf("%w: no time", errRecord)
+	out.node, out.received = binnacle.NodeID(r.Bytes()), time.UnixMilli(r.Varint())
+	if r.Err != nil {
+		return spooled{}, fmt.Errorf("%w: %w", errRecord, r.Err)
 	}
-	out.node, out.received, out.body = binnacle.NodeID(node), time.UnixMilli(ms), b[k:]
+	out.body = r.Rest
 	return out, nil
 }
 

@@ -56,7 +56,7 @@ func (o *Objective) append(b []byte) []byte {
 }
 
 func (d *Decoder) objective() Objective {
-	o := Objective{math.Float64frombits(d.Number()), time.Duration(d.Number()), time.Duration(d.Number())}
+	o := Objective{math.Float64frombits(d.Uvarint()), time.Duration(d.Uvarint()), time.Duration(d.Uvarint())}
 	if valid := o.Target >= MinTarget && o.Target < 100 && o.Latency >= 0 && o.Window >= MinWindow && o.Window <= MaxWindow; !valid {
 		d.fail("an objective is out of range")
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/storage/fields"
 )
 
 const (
@@ -144,58 +145,36 @@ func (c Counts) Append(b []byte) []byte {
 	return b
 }
 
-// Decoder reads the fields of Rest. After an error all further ones are zero.
-type Decoder struct {
-	Rest []byte
-	Err  error
+// Decoder reads the fields of reports and of stored counts.
+type Decoder struct{ fields.Reader }
+
+// NewDecoder returns one that reads b.
+func NewDecoder(b []byte) Decoder { return Decoder{fields.Reader{Rest: b}} }
+
+// Check returns the first error, wrapped in ErrReport.
+func (d *Decoder) Check() error {
+	if d.Err != nil {
+		return fmt.Errorf("%w: %w", ErrReport, d.Err)
+	}
+	return nil
 }
 
-func (d *Decoder) fail(problem string) {
-	if d.Err == nil {
-		d.Rest, d.Err = nil, fmt.Errorf("%w: %s", ErrReport, problem)
-	}
-}
+func (d *Decoder) fail(problem string) { d.Fail(errors.New(problem)) }
 
-// Number reads a uvarint.
-func (d *Decoder) Number() uint64 {
-	n, size := binary.Uvarint(d.Rest)
-	if size <= 0 {
-		d.fail("it is truncated")
-		return 0
-	}
-	d.Rest = d.Rest[size:]
-	return n
-}
-
-func (d *Decoder) below(limit int) int {
-	n := d.Number()
-	if n >= uint64(limit) {
-		d.fail("a number is out of range")
-		return 0
-	}
-	return int(n)
-}
+func (d *Decoder) below(limit int) int { return int(d.Below(limit)) }
 
 // length reads the length of something whose items take at least a byte.
 func (d *Decoder) length(limit int) int {
-	n := d.below(limit + 1)
-	if n > len(d.Rest) {
-		d.fail("it is truncated")
+	n := d.Count(1)
+	if n > limit {
+		d.Fail(fields.ErrRange)
 		return 0
 	}
 	return n
 }
 
-// Bytes reads what AppendString wrote. The result shares the memory of Rest.
-func (d *Decoder) Bytes() []byte {
-	n := d.length(MaxBytes)
-	field := d.Rest[:n]
-	d.Rest = d.Rest[n:]
-	return field
-}
-
 // Time reads Unix milliseconds.
-func (d *Decoder) Time() time.Time { return time.UnixMilli(int64(d.Number() & (1<<48 - 1))) }
+func (d *Decoder) Time() time.Time { return time.UnixMilli(int64(d.Uvarint() & (1<<48 - 1))) }
 
 // reasons spares an allocation for each known reason.
 var reasons = func() map[string]reason.Reason {
@@ -214,27 +193,27 @@ func (d *Decoder) AddTo(c *Counts) {
 		if !known {
 			why = reason.Reason(text)
 		}
-		c.addResult(Result{status, why, d.Number()})
+		c.addResult(Result{status, why, d.Uvarint()})
 	}
 	for n := d.length(1 << 8); n > 0 && d.Err == nil; n-- {
-		c.addBucket(bucket{uint8(d.below(1 << 8)), d.Number()})
+		c.addBucket(bucket{uint8(d.below(1 << 8)), d.Uvarint()})
 	}
 }
 
 // Decode replaces r, and reuses its slices. It keeps no reference to b.
 func (r *Report) Decode(b []byte) error {
-	d := Decoder{Rest: b}
-	if r.Objectives = OfObjectives(b); d.Number() != kindConsumers && !r.Objectives {
+	d := NewDecoder(b)
+	if r.Objectives = OfObjectives(b); d.Uvarint() != kindConsumers && !r.Objectives {
 		d.fail("its kind is unknown")
 	}
-	r.Process, r.Sequence, r.Started, r.Time = d.Number(), d.Number(), d.Time(), d.Time()
+	r.Process, r.Sequence, r.Started, r.Time = d.Uvarint(), d.Uvarint(), d.Time(), d.Time()
 	for i := range resize(&r.Consumers, d.length(maxItems)) {
 		if r.Consumers[i] = string(d.Bytes()); len(r.Consumers[i]) > MaxName {
 			d.fail("a name is too long")
 		}
 	}
 	for i := range resize(&r.Endpoints, d.length(maxItems)) {
-		r.Endpoints[i] = Endpoint{Method: string(d.Bytes()), Route: string(d.Bytes()), Revision: binnacle.Revision(d.Number())}
+		r.Endpoints[i] = Endpoint{Method: string(d.Bytes()), Route: string(d.Bytes()), Revision: binnacle.Revision(d.Uvarint())}
 		if r.Objectives {
 			r.Endpoints[i].Objective = d.objective()
 		}
@@ -253,7 +232,7 @@ func (r *Report) Decode(b []byte) error {
 	if len(d.Rest) > 0 {
 		d.fail("bytes follow its end")
 	}
-	return d.Err
+	return d.Check()
 }
 
 func resize[T any](s *[]T, n int) []T {

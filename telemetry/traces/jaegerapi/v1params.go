@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
+
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
 // parseTraceID takes up to 32 hexadecimal digits; leading zeros may be missing.
@@ -38,9 +40,9 @@ func parseQuery(f url.Values, now time.Time) (q Query, err error) {
 		return q, err
 	}
 	if lb := f.Get("lookback"); q.Start.IsZero() && lb != "" && lb != "custom" {
-		d, err := parseLookback(lb)
-		if err != nil {
-			return q, err
+		d, ok := timerange.Duration(lb)
+		if !ok {
+			return q, badQuery("lookback %q is not a duration such as 30m, 1h or 2d", lb)
 		}
 		q.Start = now.Add(-d)
 	}
@@ -49,7 +51,7 @@ func parseQuery(f url.Values, now time.Time) (q Query, err error) {
 		if text == "" {
 			continue
 		}
-		if *p, err = time.ParseDuration(text); err != nil || *p < 0 {
+		if *p, err = timerange.ParseDuration(text); err != nil || *p < 0 {
 			return q, badQuery("%s %q is not a duration such as 1.2s, 100ms or 500us", name, text)
 		}
 	}
@@ -100,20 +102,6 @@ func parseMicros(f url.Values, name string) (time.Time, error) {
 		return time.Time{}, badQuery("%s %q is not a time in Unix microseconds", name, text)
 	}
 	return time.UnixMicro(n), nil
-}
-
-// parseLookback also takes days, which Jaeger's page sends.
-func parseLookback(text string) (time.Duration, error) {
-	if days, ok := strings.CutSuffix(text, "d"); ok {
-		if n, err := strconv.ParseUint(days, 10, 16); err == nil {
-			return time.Duration(n) * 24 * time.Hour, nil
-		}
-	}
-	d, err := time.ParseDuration(text)
-	if err != nil || d < 0 {
-		return 0, badQuery("lookback %q is not a duration such as 30m, 1h or 2d", text)
-	}
-	return d, nil
 }
 
 // maxTags bounds the tags of one search.

@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
 // paramsV3 are the parameters of an api_v3 request. Each has two spellings, such as
@@ -57,7 +59,7 @@ func (p paramsV3) duration(name string) (time.Duration, error) {
 	if v == "" {
 		return 0, nil
 	}
-	d, err := time.ParseDuration(v)
+	d, err := timerange.ParseDuration(v)
 	if err != nil || d < 0 {
 		return 0, malformed(as, v, "a duration such as 1.2s, 100ms or 500us")
 	}

@@ -132,7 +132,7 @@ func (s *Store) Reports(ctx context.Context, wants []Want) (page []KeptReport, e
 // withNames decodes a value of the journal.
 func withNames(process, value []byte, names map[consumerID]string) (KeptReport, error) {
 	var r usage.Report
-	d := usage.Decoder{Rest: value}
+	d := usage.NewDecoder(value)
 	group := binnacle.Group(d.Bytes())
 	if err := r.Decode(d.Rest); err != nil {
 		return KeptReport{}, err

@@ -252,11 +252,11 @@ func (s *Store) ScanVerdicts(ctx context.Context, id api.ObjectiveID, of Series,
 				return err
 			}
 			v := Verdicts{BudgetStep: api.BudgetStep{Time: counted.first.Truncate(of.Step).UTC(), ObjectiveCounts: verdictsOf(counted.Counts)}}
-			switch suffix := (usage.Decoder{Rest: key[len(lower):]}); of.by {
+			switch suffix := usage.NewDecoder(key[len(lower):]); of.by {
 			case tally.ByConsumer:
 				v.Consumer = names[idOf(suffix.Rest)]
 			case tally.ByRevision:
-				v.Revision = binnacle.Revision(suffix.Number())
+				v.Revision = binnacle.Revision(suffix.Uvarint())
 			}
 			yield(v)
 			return nil

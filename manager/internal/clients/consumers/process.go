@@ -143,10 +143,10 @@ func get(db *pebble.DB, key []byte) ([]byte, error) {
 }
 
 func decodeProcess(db *pebble.DB, key, value []byte) (process, error) {
-	d := usage.Decoder{Rest: value}
+	d := usage.NewDecoder(value)
 	p := process{group: binnacle.Group(d.Bytes())}
 	for len(p.runs) == 0 || len(d.Rest) > 0 {
-		p.runs = append(p.runs, run{d.Number(), d.Number(), d.Time(), d.Time()})
+		p.runs = append(p.runs, run{d.Uvarint(), d.Uvarint(), d.Time(), d.Time()})
 	}
 	var stored storedTail
 	tail, err := get(db, tailKey(key))
@@ -155,7 +155,7 @@ func decodeProcess(db *pebble.DB, key, value []byte) (process, error) {
 	}
 	p.Tail, p.givenUp = stored.Tail, stored.GivenUp
 	p.learn(Tail{Sequence: p.lastRun().last, Time: p.lastRun().to}) // An older version may have counted further.
-	return p, errors.Join(d.Err, err)
+	return p, errors.Join(d.Check(), err)
 }
 
 // readProcess returns the process of a key, or a new one with this start.

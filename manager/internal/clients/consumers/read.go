@@ -225,7 +225,7 @@ func (sc *scan) addSum(key, value []byte) error {
 	id, rest := idOf(key[startBytes:]), key[startBytes+idBytes:]
 	i, ok := sc.stored[string(rest)]
 	if !ok {
-		d := usage.Decoder{Rest: rest}
+		d := usage.NewDecoder(rest)
 		i = sc.keyOf(tally.UsageKey{Group: binnacle.Group(d.Bytes()), Method: string(d.Bytes()), Route: string(d.Bytes())})
 		sc.stored[string(rest)] = i
 	}
@@ -236,7 +236,7 @@ func (sc *scan) addSum(key, value []byte) error {
 }
 
 func (sc *scan) addReport(_, value []byte) error {
-	d, r := usage.Decoder{Rest: value}, &sc.report
+	d, r := usage.NewDecoder(value), &sc.report
 	group, node := binnacle.Group(d.Bytes()), binnacle.NodeID(d.Bytes())
 	if !selectsGroup(&sc.UsageQuery, group) || len(sc.Nodes) > 0 && !slices.Contains(sc.Nodes, node) {
 		return nil

@@ -142,11 +142,11 @@ var sums = &pebble.Merger{Name: "binnacle.usage", Merge: func(_, value []byte) (
 
 // MergeNewer adds an encoded sum.
 func (s *sum) MergeNewer(value []byte) error {
-	d := usage.Decoder{Rest: value}
+	d := usage.NewDecoder(value)
 	last := d.Time()
-	s.cover(last.Add(-time.Duration(d.Number())*time.Millisecond), last)
+	s.cover(last.Add(-time.Duration(d.Uvarint())*time.Millisecond), last)
 	d.AddTo(&s.Counts)
-	return d.Err
+	return d.Check()
 }
 
 // MergeOlder implements pebble.ValueMerger.
@@ -160,7 +160,7 @@ func eachSeen(db *pebble.DB, f func(key []byte, id consumerID, group string, see
 	return each(db, kindSeen, func(key, value []byte) error {
 		var seen sum
 		err := seen.MergeNewer(value)
-		d := usage.Decoder{Rest: key[1+idBytes:]}
+		d := usage.NewDecoder(key[1+idBytes:])
 		f(key, idOf(key[1:]), string(d.Bytes()), seen)
 		return err
 	})

@@ -8,6 +8,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/schema/openapi/spec"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
@@ -88,7 +89,7 @@ func requestQueryOf(r *http.Request) (q api.RequestQuery, err error) {
 	}
 	for name, to := range map[string]*time.Duration{"min": &q.MinDuration, "max": &q.MaxDuration} {
 		if s := get(name); s != "" {
-			if *to, err = time.ParseDuration(s); err != nil || *to < 0 {
+			if *to, err = timerange.ParseDuration(s); err != nil || *to < 0 {
 				return q, httpkit.Fail(http.StatusBadRequest, "%s=%q: want a duration such as 250ms or 1.5s", name, s)
 			}
 		}

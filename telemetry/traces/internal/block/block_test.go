@@ -373,7 +373,7 @@ func decodeSummary(b []byte) (summary, error) {
 	for in.next() {
 		s.ops = append(s.ops, opSummary{string(in.service), string(in.name), in.kind, in.op})
 	}
-	return s, in.r.err
+	return s, in.r.Err
 }
 
 // TestCopyTraces: a copy says what the original does.

@@ -6,14 +6,16 @@ import (
 	"sync"
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
+
+	"github.com/binnacle-project/binnacle/internal/storage/fields"
 )
 
 // decoder is a cursor over the columns of a stored block.
 type decoder struct {
 	o         *Stored
-	raw       reader // parents and links
-	cols      [numCols]reader
-	values    []reader // those in open
+	raw       fields.Reader // parents and links
+	cols      [numCols]fields.Reader
+	values    []fields.Reader // those in open
 	open      []bool
 	read      []int  // values to skip in each column that is not open yet
 	chunks    []bool // which string frames are loaded
@@ -37,7 +39,7 @@ func (d *decoder) loadColumns(cols ...int) error {
 		if err != nil {
 			return err
 		}
-		d.cols[c], d.have[c] = reader{b: data}, true
+		d.cols[c], d.have[c] = fields.Reader{Rest: data}, true
 	}
 	return nil
 }
@@ -68,7 +70,7 @@ func putBuffer(buf *[]byte) {
 }
 
 // value returns the reader of a value column, positioned at the current row.
-func (d *decoder) value(c uint32) *reader {
+func (d *decoder) value(c uint32) *fields.Reader {
 	v := &d.values[c]
 	if d.grouped {
 		d.read[c]++
@@ -76,9 +78,9 @@ func (d *decoder) value(c uint32) *reader {
 	if !d.open[c] {
 		d.open[c] = true
 		data, err := d.inflate(numCols + int(c))
-		*v = reader{b: data, err: err}
+		*v = fields.Reader{Rest: data, Err: err}
 		if !d.grouped {
-			v.skipValues(d.o.types[c].typ, d.o.groups[c]+d.read[c])
+			skipValues(v, d.o.types[c].typ, d.o.groups[c]+d.read[c])
 		}
 	}
 	return v
@@ -86,15 +88,15 @@ func (d *decoder) value(c uint32) *reader {
 
 // readGroups reads resources and scopes.
 func (d *decoder) readGroups() error {
-	for r := &d.cols[colResources]; len(r.b) > 0; {
-		res := resource{service: d.str(r), schema: d.str(r), dropped: uint32(r.uvarint())}
+	for r := &d.cols[colResources]; len(r.Rest) > 0; {
+		res := resource{service: d.str(r), schema: d.str(r), dropped: uint32(r.Uvarint())}
 		if err := d.attrs(&res.attrs, r); err != nil {
 			return err
 		}
 		d.b.resources = append(d.b.resources, res)
 	}
-	for r := &d.cols[colScopes]; len(r.b) > 0; {
-		sc := scope{name: d.str(r), version: d.str(r), schema: d.str(r), dropped: uint32(r.uvarint())}
+	for r := &d.cols[colScopes]; len(r.Rest) > 0; {
+		sc := scope{name: d.str(r), version: d.str(r), schema: d.str(r), dropped: uint32(r.Uvarint())}
 		if err := d.attrs(&sc.attrs, r); err != nil {
 			return err
 		}
@@ -104,13 +106,13 @@ func (d *decoder) readGroups() error {
 }
 
 // str reads the number of a string.
-func (d *decoder) str(r *reader) uint32 { return r.below(len(d.b.strs.list)) }
+func (d *decoder) str(r *fields.Reader) uint32 { return r.Below(len(d.b.strs.list)) }
 
 // attrs reads the number of a shape from r and its values from their columns.
-func (d *decoder) attrs(l *extent, r *reader) error {
-	i := r.below(len(d.o.shapes))
-	if r.err != nil {
-		return r.err
+func (d *decoder) attrs(l *extent, r *fields.Reader) error {
+	i := r.Below(len(d.o.shapes))
+	if r.Err != nil {
+		return r.Err
 	}
 	l.off = uint32(len(d.b.attrs))
 	l.n = uint32(len(d.o.shapes[i]))
@@ -119,21 +121,21 @@ func (d *decoder) attrs(l *extent, r *reader) error {
 		a := attr{key: d.o.types[c].key, typ: d.o.types[c].typ}
 		switch a.typ {
 		case typeInt:
-			a.n = uint64(v.varint())
+			a.n = uint64(v.Varint())
 		case typeDouble:
-			a.n = binary.LittleEndian.Uint64(v.next8())
+			a.n = binary.LittleEndian.Uint64(v.Next8())
 		case typeBool:
-			a.n = uint64(v.below(2))
+			a.n = uint64(v.Below(2))
 		case typeString, typeOther:
 			a.n = uint64(d.str(v))
 		}
-		if v.err != nil {
-			return v.err
+		if v.Err != nil {
+			return v.Err
 		}
 		// Empty values take no bytes, so a small forged block could claim any number
 		// of them.
 		if len(d.b.attrs) >= maxPacked/16 {
-			return errShort
+			return fields.ErrShort
 		}
 		d.b.attrs = append(d.b.attrs, a)
 	}
@@ -143,17 +145,17 @@ func (d *decoder) attrs(l *extent, r *reader) error {
 // err returns the first error of the columns.
 func (d *decoder) err() error {
 	for i := range d.cols {
-		if d.cols[i].err != nil {
-			return d.cols[i].err
+		if d.cols[i].Err != nil {
+			return d.cols[i].Err
 		}
 	}
-	return d.raw.err
+	return d.raw.Err
 }
 
 // spans decodes the spans of the current trace.
 func (d *decoder) spans() error {
 	o, b := d.o, d.b
-	n := int(d.cols[colTraceRows].below(o.spans - d.row + 1))
+	n := int(d.cols[colTraceRows].Below(o.spans - d.row + 1))
 	first := len(b.spans)
 	for i := range n {
 		s := span{trace: uint32(len(b.traces)), id: pcommon.SpanID(o.ids[16*o.traces+8*d.row:][:8])}
@@ -161,7 +163,7 @@ func (d *decoder) spans() error {
 		if i > 0 {
 			base = b.spans[first].start
 		}
-		s.start = base + uint64(d.cols[colStart].varint())
+		s.start = base + uint64(d.cols[colStart].Varint())
 		if err := d.span(&s); err != nil {
 			return err
 		}
@@ -185,58 +187,58 @@ func (d *decoder) spans() error {
 func (d *decoder) parents(spans []span) error {
 	for i := range spans {
 		s := &spans[i]
-		switch p := d.cols[colParent].below(len(spans) + parentRef); p {
+		switch p := d.cols[colParent].Below(len(spans) + parentRef); p {
 		case parentNone:
 		case parentRaw:
-			copy(s.parent[:], d.raw.next(8))
+			copy(s.parent[:], d.raw.Next(8))
 		default:
 			s.parent = spans[p-parentRef].id
 		}
 		links := d.b.links[s.links.off : s.links.off+s.links.n]
 		for j := range links {
-			copy(links[j].trace[:], d.raw.next(16))
-			copy(links[j].id[:], d.raw.next(8))
+			copy(links[j].trace[:], d.raw.Next(16))
+			copy(links[j].id[:], d.raw.Next(8))
 		}
 	}
-	return d.raw.err
+	return d.raw.Err
 }
 
 func (d *decoder) span(s *span) error {
 	b := d.b
-	s.end = s.start + uint64(d.cols[colDuration].varint())
+	s.end = s.start + uint64(d.cols[colDuration].Varint())
 	s.name = d.str(&d.cols[colName])
-	k := d.cols[colKind].byte()
+	k := d.cols[colKind].Byte()
 	s.kind, s.status = k&15, k>>4
-	if r := &d.cols[colRare]; r.uvarint() != 0 {
-		s.flags = uint32(r.uvarint())
+	if r := &d.cols[colRare]; r.Uvarint() != 0 {
+		s.flags = uint32(r.Uvarint())
 		s.state, s.message = d.str(r), d.str(r)
 		for i := range s.dropped {
-			s.dropped[i] = uint32(r.uvarint())
+			s.dropped[i] = uint32(r.Uvarint())
 		}
 	}
-	s.resource = d.cols[colResource].below(len(b.resources))
-	s.scope = d.cols[colScope].below(len(b.scopes))
+	s.resource = d.cols[colResource].Below(len(b.resources))
+	s.scope = d.cols[colScope].Below(len(b.scopes))
 	if err := d.attrs(&s.attrs, &d.cols[colShape]); err != nil {
 		return err
 	}
 	// Each event has at least a byte in colEventName, and each link in colLinkRest.
 	// That bounds their counts.
-	s.events = extent{uint32(len(b.events)), d.cols[colEvents].below(len(d.cols[colEventName].b) + 1)}
+	s.events = extent{uint32(len(b.events)), d.cols[colEvents].Below(len(d.cols[colEventName].Rest) + 1)}
 	for range s.events.n {
 		ev := event{
-			time:    s.start + uint64(d.cols[colEventTime].varint()),
+			time:    s.start + uint64(d.cols[colEventTime].Varint()),
 			name:    d.str(&d.cols[colEventName]),
-			dropped: uint32(d.cols[colEventRest].uvarint()),
+			dropped: uint32(d.cols[colEventRest].Uvarint()),
 		}
 		if err := d.attrs(&ev.attrs, &d.cols[colEventRest]); err != nil {
 			return err
 		}
 		b.events = append(b.events, ev)
 	}
-	s.links = extent{uint32(len(b.links)), d.cols[colLinks].below(len(d.cols[colLinkRest].b) + 1)}
+	s.links = extent{uint32(len(b.links)), d.cols[colLinks].Below(len(d.cols[colLinkRest].Rest) + 1)}
 	for range s.links.n {
 		r := &d.cols[colLinkRest]
-		l := link{state: d.str(r), flags: uint32(r.uvarint()), dropped: uint32(r.uvarint())}
+		l := link{state: d.str(r), flags: uint32(r.Uvarint()), dropped: uint32(r.Uvarint())}
 		if err := d.attrs(&l.attrs, r); err != nil {
 			return err
 		}
@@ -253,48 +255,48 @@ func (d *decoder) skip(n int) error {
 	}
 	rows := 0
 	for range n {
-		n := int(d.cols[colTraceRows].below(o.spans - d.row - rows + 1))
+		n := int(d.cols[colTraceRows].Below(o.spans - d.row - rows + 1))
 		if n > 0 {
-			d.prevStart += uint64(d.cols[colStart].varint())
-			d.cols[colStart].skip(n - 1)
+			d.prevStart += uint64(d.cols[colStart].Varint())
+			d.cols[colStart].Skip(n - 1)
 		}
 		rows += n
 	}
 	d.row += rows
 	d.trace += n
 	for _, c := range []int{colDuration, colName, colResource, colScope} {
-		d.cols[c].skip(rows)
+		d.cols[c].Skip(rows)
 	}
-	d.cols[colKind].next(uint64(rows))
+	d.cols[colKind].Next(uint64(rows))
 	for range rows {
-		if d.cols[colRare].uvarint() != 0 {
-			d.cols[colRare].skip(6)
+		if d.cols[colRare].Uvarint() != 0 {
+			d.cols[colRare].Skip(6)
 		}
-		if d.cols[colParent].uvarint() == parentRaw {
-			d.raw.next(8)
+		if d.cols[colParent].Uvarint() == parentRaw {
+			d.raw.Next(8)
 		}
 	}
 	uses := make([]int, len(o.shapes)) // of each shape
 	for range rows {
 		d.countShape(uses, &d.cols[colShape])
 	}
-	for range d.sum(colEvents, rows, len(d.cols[colEventName].b)) {
-		d.cols[colEventTime].skip(1)
-		d.cols[colEventName].skip(1)
-		d.cols[colEventRest].skip(1)
+	for range d.sum(colEvents, rows, len(d.cols[colEventName].Rest)) {
+		d.cols[colEventTime].Skip(1)
+		d.cols[colEventName].Skip(1)
+		d.cols[colEventRest].Skip(1)
 		d.countShape(uses, &d.cols[colEventRest])
 	}
-	for range d.sum(colLinks, rows, len(d.cols[colLinkRest].b)) {
-		d.raw.next(24)
-		d.cols[colLinkRest].skip(3)
+	for range d.sum(colLinks, rows, len(d.cols[colLinkRest].Rest)) {
+		d.raw.Next(24)
+		d.cols[colLinkRest].Skip(3)
 		d.countShape(uses, &d.cols[colLinkRest])
 	}
 	return errors.Join(d.err(), d.skipShapes(uses))
 }
 
 // countShape reads a shape number from r and counts it in uses.
-func (d *decoder) countShape(uses []int, r *reader) {
-	if i := r.below(len(d.o.shapes)); r.err == nil {
+func (d *decoder) countShape(uses []int, r *fields.Reader) {
+	if i := r.Below(len(d.o.shapes)); r.Err == nil {
 		uses[i]++
 	}
 }
@@ -303,7 +305,7 @@ func (d *decoder) countShape(uses []int, r *reader) {
 // limit.
 func (d *decoder) sum(col, rows, limit int) (n int) {
 	for range rows {
-		n += int(d.cols[col].below(limit - n + 1))
+		n += int(d.cols[col].Below(limit - n + 1))
 	}
 	return n
 }
@@ -323,20 +325,20 @@ func (d *decoder) skipShapes(uses []int) error {
 // skipColumn skips n values of a column, without inflating it if it is not open.
 func (d *decoder) skipColumn(c uint32, n int) error {
 	if d.open[c] {
-		d.values[c].skipValues(d.o.types[c].typ, n)
-		return d.values[c].err
+		skipValues(&d.values[c], d.o.types[c].typ, n)
+		return d.values[c].Err
 	}
 	d.read[c] += n
 	return nil
 }
 
 // skipValues moves past n values of a column.
-func (r *reader) skipValues(typ valueType, n int) {
+func skipValues(r *fields.Reader, typ valueType, n int) {
 	switch typ {
 	case typeEmpty:
 	case typeDouble:
-		r.next(8 * uint64(n))
+		r.Next(8 * uint64(n))
 	default:
-		r.skip(n)
+		r.Skip(n)
 	}
 }

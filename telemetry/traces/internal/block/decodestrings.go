@@ -1,14 +1,18 @@
 package block
 
-import "go.opentelemetry.io/collector/pdata/pcommon"
+import (
+	"go.opentelemetry.io/collector/pdata/pcommon"
+
+	"github.com/binnacle-project/binnacle/internal/storage/fields"
+)
 
 // loadCommonStrings reads the strings that many spans use.
 func (d *decoder) loadCommonStrings() error {
-	for r := &d.cols[colNames]; len(r.b) > 0; {
-		i := r.below(d.o.strings)
-		s := string(r.bytes())
-		if r.err != nil {
-			return r.err
+	for r := &d.cols[colNames]; len(r.Rest) > 0; {
+		i := r.Below(d.o.strings)
+		s := string(r.Bytes())
+		if r.Err != nil {
+			return r.Err
 		}
 		d.b.strs.list[i] = s
 		d.b.strs.bytes += len(s)
@@ -30,19 +34,19 @@ func (d *decoder) loadString(i uint32) error {
 	}
 	d.b.strs.unshare()
 	list := d.b.strs.list[n*chunkStrings : min((n+1)*chunkStrings, d.o.strings)]
-	r := reader{b: data}
+	r := fields.Reader{Rest: data}
 	sizes := make([]uint64, len(list))
 	for i := range sizes {
-		sizes[i] = r.uvarint()
+		sizes[i] = r.Uvarint()
 	}
-	all := string(r.b) // backs all of them
+	all := string(r.Rest) // backs all of them
 	for i, size := range sizes {
-		if size > uint64(len(all)) || r.err != nil {
-			return errShort
+		if size > uint64(len(all)) || r.Err != nil {
+			return fields.ErrShort
 		}
 		list[i], all = all[:size], all[size:]
 	}
-	d.b.strs.bytes += len(r.b)
+	d.b.strs.bytes += len(r.Rest)
 	return nil
 }
 
@@ -56,16 +60,16 @@ func (d *decoder) findString(s string) (number uint32, ok bool, err error) {
 		if err != nil {
 			return 0, false, err
 		}
-		sizes := reader{b: data}
+		sizes := fields.Reader{Rest: data}
 		count := min(chunkStrings, d.o.strings-n*chunkStrings)
 		at := uint64(0)
-		sizes.skip(count)
-		texts := sizes.b
-		sizes = reader{b: data, err: sizes.err}
+		sizes.Skip(count)
+		texts := sizes.Rest
+		sizes = fields.Reader{Rest: data, Err: sizes.Err}
 		for i := range count {
-			size := sizes.uvarint()
-			if size > uint64(len(texts))-at || sizes.err != nil {
-				return 0, false, errShort
+			size := sizes.Uvarint()
+			if size > uint64(len(texts))-at || sizes.Err != nil {
+				return 0, false, fields.ErrShort
 			}
 			if size == uint64(len(s)) && string(texts[at:at+size]) == s {
 				return uint32(n*chunkStrings + i), true, nil

@@ -95,8 +95,8 @@ func (m *Matcher) LimitsDuration() bool {
 // a set that rules out nothing.
 func (m *Matcher) Candidates(summary []byte) (RowSet, error) {
 	s := readSummary(summary)
-	if s.r.err != nil {
-		return RowSet{n: maxPacked}, s.r.err
+	if s.r.Err != nil {
+		return RowSet{n: maxPacked}, s.r.Err
 	}
 	if !m.matchesSummary(&s) {
 		return RowSet{}, nil
@@ -125,7 +125,7 @@ func (m *Matcher) matchesSummary(s *summaryReader) bool {
 			return true
 		}
 	}
-	return s.r.err != nil // a malformed summary rules out nothing
+	return s.r.Err != nil // a malformed summary rules out nothing
 }
 
 // Search calls found with the trace ID and start of each matching span.

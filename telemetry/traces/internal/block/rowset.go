@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"math/bits"
+
+	"github.com/binnacle-project/binnacle/internal/storage/fields"
 )
 
 var errBadKind = errors.New("unknown kind of posting")
@@ -56,22 +58,22 @@ func (r *RowSet) Empty() bool {
 // intersectPosting removes the rows that are not in a posting. After an error the
 // set is unchanged.
 func (r *RowSet) intersectPosting(posting []byte) error {
-	p := reader{b: posting}
-	kind := p.byte()
+	p := fields.Reader{Rest: posting}
+	kind := p.Byte()
 	if kind == postingAny {
-		return p.err
+		return p.Err
 	}
 	words := make([]uint64, (r.n+63)/64)
 	switch kind {
 	case postingRows, postingExcept:
 		row := -1
-		for len(p.b) > 0 {
-			row += int(p.below(r.n)) + 1
+		for len(p.Rest) > 0 {
+			row += int(p.Below(r.n)) + 1
 			if row >= r.n {
-				p.fail()
+				p.Fail(fields.ErrRange)
 			}
-			if p.err != nil {
-				return p.err
+			if p.Err != nil {
+				return p.Err
 			}
 			words[row/64] |= 1 << (row % 64)
 		}
@@ -85,10 +87,10 @@ func (r *RowSet) intersectPosting(posting []byte) error {
 		}
 	case postingBits:
 		for i := range words {
-			words[i] = binary.LittleEndian.Uint64(p.next8())
+			words[i] = binary.LittleEndian.Uint64(p.Next8())
 		}
-		if p.err != nil {
-			return p.err
+		if p.Err != nil {
+			return p.Err
 		}
 	default:
 		return errBadKind
@@ -151,17 +153,17 @@ func (r *RowSet) PageNumber(term uint64) byte {
 
 // FilterTerm removes the rows that cannot have term h, given the index page for h.
 func (r *RowSet) FilterTerm(page []byte, h uint64) error {
-	p := reader{b: page}
-	bloom := p.bytes()
-	for n := p.count(6); n > 0 && p.err == nil; n-- {
-		low := p.next(4)
-		posting := p.bytes()
-		if p.err == nil && binary.LittleEndian.Uint32(low) == uint32(h) {
+	p := fields.Reader{Rest: page}
+	bloom := p.Bytes()
+	for n := p.Count(6); n > 0 && p.Err == nil; n-- {
+		low := p.Next(4)
+		posting := p.Bytes()
+		if p.Err == nil && binary.LittleEndian.Uint32(low) == uint32(h) {
 			return r.intersectPosting(posting)
 		}
 	}
-	if p.err != nil {
-		return p.err
+	if p.Err != nil {
+		return p.Err
 	}
 	if !bloomHas(bloom, h) {
 		r.words = []uint64{}

@@ -112,32 +112,32 @@ func (sc *scan) candidates(may RowSet) (out []candidate, err error) {
 	out = make([]candidate, 0, 256)
 	row, behind := 0, 0 // behind: rows that most columns have yet to skip
 	for t := range sc.o.traces {
-		n := int(d.cols[colTraceRows].below(sc.o.spans - row + 1))
+		n := int(d.cols[colTraceRows].Below(sc.o.spans - row + 1))
 		if n > 0 && !may.hasAny(row, row+n) {
-			d.prevStart += uint64(d.cols[colStart].varint())
-			d.cols[colStart].skip(n - 1)
+			d.prevStart += uint64(d.cols[colStart].Varint())
+			d.cols[colStart].Skip(n - 1)
 			row += n
 			behind += n
 			continue
 		}
 		if behind > 0 {
 			for _, c := range []int{colDuration, colName, colResource} {
-				d.cols[c].skip(behind)
+				d.cols[c].Skip(behind)
 			}
-			d.cols[colKind].next(uint64(behind))
+			d.cols[colKind].Next(uint64(behind))
 			behind = 0
 		}
 		base := d.prevStart
 		for i := range n {
-			start := base + uint64(d.cols[colStart].varint())
+			start := base + uint64(d.cols[colStart].Varint())
 			if i == 0 {
 				base, d.prevStart = start, start
 			}
-			s := span{start: start, end: start + uint64(d.cols[colDuration].varint())}
-			s.name = uint32(d.cols[colName].uvarint())
-			s.resource = d.cols[colResource].below(len(d.b.resources))
-			kind := d.cols[colKind].byte()
-			if may.has(row) && d.cols[colResource].err == nil && m.fields(&s) {
+			s := span{start: start, end: start + uint64(d.cols[colDuration].Varint())}
+			s.name = uint32(d.cols[colName].Uvarint())
+			s.resource = d.cols[colResource].Below(len(d.b.resources))
+			kind := d.cols[colKind].Byte()
+			if may.has(row) && d.cols[colResource].Err == nil && m.fields(&s) {
 				out = append(out, candidate{row, t, s.resource, start, kind})
 			}
 			row++
@@ -181,7 +181,7 @@ func (sc *scan) narrow(may RowSet) (RowSet, error) {
 	if err := sc.d.loadColumns(colShape, colEventName, colLinkRest); err != nil {
 		return may, err
 	}
-	if len(sc.d.cols[colEventName].b) > 0 || len(sc.d.cols[colLinkRest].b) > 0 {
+	if len(sc.d.cols[colEventName].Rest) > 0 || len(sc.d.cols[colLinkRest].Rest) > 0 {
 		return may, nil // values of events and links are mixed with those of spans
 	}
 	for i := range sc.tags {
@@ -222,9 +222,9 @@ func (sc *scan) rowsWith(i, n int) ([]uint64, error) {
 		}
 		shapes := sc.d.cols[colShape]
 		for row := range sc.o.spans {
-			shape := shapes.below(len(uses))
-			if shapes.err != nil {
-				return nil, shapes.err
+			shape := shapes.Below(len(uses))
+			if shapes.Err != nil {
+				return nil, shapes.Err
 			}
 			for range uses[shape] {
 				if columns[j].is(&values) {
@@ -232,8 +232,8 @@ func (sc *scan) rowsWith(i, n int) ([]uint64, error) {
 				}
 			}
 		}
-		if values.err != nil {
-			return nil, values.err
+		if values.Err != nil {
+			return nil, values.Err
 		}
 	}
 	return rows, nil

@@ -9,6 +9,8 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 	"go.opentelemetry.io/collector/pdata/pcommon"
+
+	"github.com/binnacle-project/binnacle/internal/storage/fields"
 )
 
 var errBadBlock = errors.New("block is malformed")
@@ -51,7 +53,7 @@ func (f frame) inflate(buf *[]byte) ([]byte, error) {
 		*buf = out
 	}
 	if err == nil && len(out) != f.size {
-		err = errShort
+		err = fields.ErrShort
 	}
 	return out, err
 }
@@ -67,43 +69,43 @@ func Open(data []byte) (*Stored, error) {
 }
 
 func tryOpen(data []byte) (*Stored, error) {
-	r := reader{b: data}
-	if string(r.next(uint64(len(blockMagic)))) != blockMagic {
+	r := fields.Reader{Rest: data}
+	if string(r.Next(uint64(len(blockMagic)))) != blockMagic {
 		return nil, errors.New("unknown format")
 	}
 	// The input's size bounds each count: spans and traces have IDs, and a column
 	// has at least a byte.
-	o := &Stored{spans: r.count(8), traces: r.count(16)}
-	o.strings = int(r.below(maxPacked))
-	values := r.count(1)
-	o.ids = r.bytes()
+	o := &Stored{spans: r.Count(8), traces: r.Count(16)}
+	o.strings = int(r.Below(maxPacked))
+	values := r.Count(1)
+	o.ids = r.Bytes()
 	if o.traces > o.spans || 16*o.traces+8*o.spans > len(o.ids) {
-		return nil, errors.Join(errShort, r.err)
+		return nil, errors.Join(fields.ErrShort, r.Err)
 	}
 	chunks := (o.strings + chunkStrings - 1) / chunkStrings
-	if numCols+values+chunks > len(r.b)/2 {
-		return nil, errShort
+	if numCols+values+chunks > len(r.Rest)/2 {
+		return nil, fields.ErrShort
 	}
 	sum := 0
 	stored := make([]uint64, numCols+values+chunks)
 	o.frames = make([]frame, len(stored))
 	for i := range stored {
-		o.frames[i].size = int(r.below(maxPacked))
-		stored[i] = r.uvarint()
+		o.frames[i].size = int(r.Below(maxPacked))
+		stored[i] = r.Uvarint()
 		if sum += o.frames[i].size; sum > maxPacked {
-			return nil, errShort
+			return nil, fields.ErrShort
 		}
 	}
 	for i, n := range stored {
-		o.frames[i].data = r.next(n)
+		o.frames[i].data = r.Next(n)
 	}
-	if r.err != nil {
-		return nil, r.err
+	if r.Err != nil {
+		return nil, r.Err
 	}
 	// Each string has a byte in the sizes of its chunk.
 	for i := range chunks {
 		if o.frames[numCols+values+i].size < min(chunkStrings, o.strings-i*chunkStrings) {
-			return nil, errShort
+			return nil, fields.ErrShort
 		}
 	}
 	return o, o.readDictionaries(values)
@@ -129,20 +131,20 @@ func (o *Stored) readDictionaries(values int) error {
 	if err := d.loadColumns(colNames, colResources, colScopes, colKeys, colShapes); err != nil {
 		return err
 	}
-	for keys := &d.cols[colKeys]; len(keys.b) > 0; {
-		o.types = append(o.types, colKey{keys.below(o.strings), valueType(keys.below(int(numTypes)))})
+	for keys := &d.cols[colKeys]; len(keys.Rest) > 0; {
+		o.types = append(o.types, colKey{keys.Below(o.strings), valueType(keys.Below(int(numTypes)))})
 	}
 	if len(o.types) != values {
-		return errShort
+		return fields.ErrShort
 	}
-	for sh := &d.cols[colShapes]; len(sh.b) > 0; {
-		shape := make([]uint32, sh.below(MaxAttrs+1))
+	for sh := &d.cols[colShapes]; len(sh.Rest) > 0; {
+		shape := make([]uint32, sh.Below(MaxAttrs+1))
 		for i := range shape {
-			shape[i] = sh.below(values)
+			shape[i] = sh.Below(values)
 		}
 		o.shapes = append(o.shapes, shape)
-		if sh.err != nil {
-			return sh.err
+		if sh.Err != nil {
+			return sh.Err
 		}
 	}
 	if err := d.loadCommonStrings(); err != nil {
@@ -238,7 +240,7 @@ func (o *Stored) readTraces(traces []int) (*Block, error) {
 		return nil, err
 	}
 	if d.trace == o.traces && d.row != o.spans {
-		return nil, errShort
+		return nil, fields.ErrShort
 	}
 	return d.b, d.loadStrings()
 }
@@ -260,8 +262,8 @@ func (o *Stored) cursor() *decoder {
 	}
 	b.attrs = slices.Clip(b.attrs)
 	return &decoder{
-		o: o, b: &b, raw: reader{b: o.ids[16*o.traces+8*o.spans:]},
-		values: make([]reader, len(o.groups)), read: make([]int, len(o.groups)), open: make([]bool, len(o.groups)),
+		o: o, b: &b, raw: fields.Reader{Rest: o.ids[16*o.traces+8*o.spans:]},
+		values: make([]fields.Reader, len(o.groups)), read: make([]int, len(o.groups)), open: make([]bool, len(o.groups)),
 		chunks: make([]bool, (o.strings+chunkStrings-1)/chunkStrings),
 	}
 }

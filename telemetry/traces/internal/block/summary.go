@@ -3,6 +3,8 @@ package block
 import (
 	"encoding/binary"
 	"math"
+
+	"github.com/binnacle-project/binnacle/internal/storage/fields"
 )
 
 // A summary lets a search rule out a block without reading it:
@@ -80,7 +82,7 @@ type summaryReader struct {
 	spans    int
 	complete bool
 	left     int // operations
-	r        reader
+	r        fields.Reader
 
 	// The current operation.
 	service, name []byte
@@ -89,11 +91,11 @@ type summaryReader struct {
 }
 
 func readSummary(b []byte) summaryReader {
-	s := summaryReader{r: reader{b: b}}
-	s.r.next(16)
-	s.spans = int(min(s.r.uvarint(), maxPacked))
-	s.complete = s.r.byte() == 1
-	s.left = s.r.count(5)
+	s := summaryReader{r: fields.Reader{Rest: b}}
+	s.r.Next(16)
+	s.spans = int(min(s.r.Uvarint(), maxPacked))
+	s.complete = s.r.Byte() == 1
+	s.left = s.r.Count(5)
 	return s
 }
 
@@ -103,7 +105,7 @@ func (s *summaryReader) next() bool {
 		return false
 	}
 	s.left--
-	s.service, s.name, s.kind = s.r.bytes(), s.r.bytes(), s.r.byte()
-	s.op.minDuration, s.op.maxDuration = s.r.uvarint(), s.r.uvarint()
-	return s.r.err == nil
+	s.service, s.name, s.kind = s.r.Bytes(), s.r.Bytes(), s.r.Byte()
+	s.op.minDuration, s.op.maxDuration = s.r.Uvarint(), s.r.Uvarint()
+	return s.r.Err == nil
 }

@@ -3,6 +3,8 @@ package block
 import (
 	"encoding/binary"
 	"strconv"
+
+	"github.com/binnacle-project/binnacle/internal/storage/fields"
 )
 
 // tagWalk iterates over rows and keeps the value columns of the query's tags in
@@ -17,11 +19,11 @@ type tagWalk struct {
 
 // tagColumn is a value column with the test for one tag.
 type tagColumn struct {
-	values *reader
+	values *fields.Reader
 	typ    valueType
 	tag    int
-	behind int                  // values still to be skipped
-	is     func(v *reader) bool // reads one value
+	behind int                         // values still to be skipped
+	is     func(v *fields.Reader) bool // reads one value
 }
 
 func newTagWalk(sc *scan) (*tagWalk, error) {
@@ -48,7 +50,7 @@ func newTagWalk(sc *scan) (*tagWalk, error) {
 			}
 		}
 	}
-	w.events = len(sc.d.cols[colEventName].b) > 0 || len(sc.d.cols[colLinkRest].b) > 0
+	w.events = len(sc.d.cols[colEventName].Rest) > 0 || len(sc.d.cols[colLinkRest].Rest) > 0
 	return w, nil
 }
 
@@ -63,26 +65,26 @@ func newTagColumn(d *decoder, column uint32, tag int, value string) (tagColumn, 
 				return c, err
 			}
 		}
-		c.is = func(v *reader) bool { return v.uvarint() == uint64(want) && ok }
+		c.is = func(v *fields.Reader) bool { return v.Uvarint() == uint64(want) && ok }
 	case typeInt:
 		want, err := strconv.ParseInt(value, 10, 64)
 		ok := err == nil && strconv.FormatInt(want, 10) == value
-		c.is = func(v *reader) bool { return v.varint() == want && ok }
+		c.is = func(v *fields.Reader) bool { return v.Varint() == want && ok }
 	default:
-		c.is = func(v *reader) bool {
+		c.is = func(v *fields.Reader) bool {
 			a := attr{typ: c.typ}
 			switch c.typ {
 			case typeDouble:
-				a.n = binary.LittleEndian.Uint64(v.next8())
+				a.n = binary.LittleEndian.Uint64(v.Next8())
 			case typeBool:
-				a.n = uint64(v.below(2))
+				a.n = uint64(v.Below(2))
 			case typeOther:
 				a.n = uint64(d.str(v))
-				if v.err == nil {
-					v.err = d.loadString(uint32(a.n))
+				if v.Err == nil {
+					v.Err = d.loadString(uint32(a.n))
 				}
 			}
-			return v.err == nil && d.b.valueString(a) == value
+			return v.Err == nil && d.b.valueString(a) == value
 		}
 	}
 	return c, nil
@@ -93,22 +95,22 @@ func (w *tagWalk) next(has []bool) {
 	d := w.d
 	w.shape(&d.cols[colShape], has)
 	if w.events {
-		for range d.cols[colEvents].below(len(d.cols[colEventName].b) + 1) {
-			d.cols[colEventName].skip(1)
-			d.cols[colEventRest].skip(1)
+		for range d.cols[colEvents].Below(len(d.cols[colEventName].Rest) + 1) {
+			d.cols[colEventName].Skip(1)
+			d.cols[colEventRest].Skip(1)
 			w.shape(&d.cols[colEventRest], nil)
 		}
-		for range d.cols[colLinks].below(len(d.cols[colLinkRest].b) + 1) {
-			d.cols[colLinkRest].skip(3)
+		for range d.cols[colLinks].Below(len(d.cols[colLinkRest].Rest) + 1) {
+			d.cols[colLinkRest].Skip(3)
 			w.shape(&d.cols[colLinkRest], nil)
 		}
 	}
 	w.row++
 }
 
-func (w *tagWalk) shape(r *reader, has []bool) {
-	i := r.below(len(w.byShape))
-	if r.err != nil {
+func (w *tagWalk) shape(r *fields.Reader, has []bool) {
+	i := r.Below(len(w.byShape))
+	if r.Err != nil {
 		return
 	}
 	for _, n := range w.byShape[i] {
@@ -118,14 +120,14 @@ func (w *tagWalk) shape(r *reader, has []bool) {
 			c.behind++
 			continue
 		case c.behind > 0:
-			c.values.skipValues(c.typ, c.behind)
+			skipValues(c.values, c.typ, c.behind)
 			c.behind = 0
 		}
 		if c.is(c.values) {
 			has[c.tag] = true
 		}
-		if c.values.err != nil {
-			r.err = c.values.err // where failed sees it
+		if c.values.Err != nil {
+			r.Err = c.values.Err // where failed sees it
 		}
 	}
 }

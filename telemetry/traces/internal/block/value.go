@@ -7,6 +7,7 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
 
+	"github.com/binnacle-project/binnacle/internal/storage/fields"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
@@ -74,34 +75,34 @@ func consumeValue(v pcommon.Value, b []byte, depth int) ([]byte, error) {
 		return nil, errBadValue
 	}
 	typ := pcommon.ValueType(b[0])
-	r := reader{b: b[1:]}
+	r := fields.Reader{Rest: b[1:]}
 	switch typ {
 	case pcommon.ValueTypeEmpty:
 	case pcommon.ValueTypeStr:
-		v.SetStr(string(r.bytes()))
+		v.SetStr(string(r.Bytes()))
 	case pcommon.ValueTypeInt:
-		v.SetInt(r.varint())
+		v.SetInt(r.Varint())
 	case pcommon.ValueTypeDouble:
-		v.SetDouble(math.Float64frombits(binary.LittleEndian.Uint64(r.next8())))
+		v.SetDouble(math.Float64frombits(binary.LittleEndian.Uint64(r.Next8())))
 	case pcommon.ValueTypeBool:
-		v.SetBool(r.byte() != 0)
+		v.SetBool(r.Byte() != 0)
 	case pcommon.ValueTypeBytes:
-		v.SetEmptyBytes().FromRaw(r.bytes())
+		v.SetEmptyBytes().FromRaw(r.Bytes())
 	case pcommon.ValueTypeSlice:
 		s := v.SetEmptySlice()
-		for n := r.count(1); n > 0 && r.err == nil; n-- {
-			r.b, r.err = consumeValue(s.AppendEmpty(), r.b, depth+1)
+		for n := r.Count(1); n > 0 && r.Err == nil; n-- {
+			r.Rest, r.Err = consumeValue(s.AppendEmpty(), r.Rest, depth+1)
 		}
 	case pcommon.ValueTypeMap:
 		m := v.SetEmptyMap()
-		for n := r.count(2); n > 0 && r.err == nil; n-- {
-			k := string(r.bytes())
-			if r.err == nil {
-				r.b, r.err = consumeValue(m.PutEmpty(k), r.b, depth+1)
+		for n := r.Count(2); n > 0 && r.Err == nil; n-- {
+			k := string(r.Bytes())
+			if r.Err == nil {
+				r.Rest, r.Err = consumeValue(m.PutEmpty(k), r.Rest, depth+1)
 			}
 		}
 	default:
 		return nil, errBadValue
 	}
-	return r.b, r.err
+	return r.Rest, r.Err
 }
