@@ -10,7 +10,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
@@ -193,19 +192,21 @@ func (q Experiment) usage(ctx context.Context, s Cohort, from, to time.Time) (ma
 
 // rejections reads the unexpected rejections of the canary's nodes by endpoint.
 func (r *Reader) rejections(ctx context.Context, q Experiment, from, to time.Time) (map[string]rejections, error) {
-	query := tally.Query{Scope: tally.Scope{Group: q.Canary.Group, Nodes: q.Canary.Nodes}, Since: from, Until: to}
-	counts, err := tally.Reader{Metrics: r.t}.Counter(ctx, query, binnacle.RollupFailedRequests, tally.LabelStatus+`=~"40[13]"`)
+	scope := tally.Scope{Group: q.Canary.Group, Nodes: q.Canary.Nodes}
+	rows, err := r.read(ctx, tally.Query{Scope: scope, By: tally.ByEndpoint, Since: from, Until: to, Blame: true})
 	out := map[string]rejections{}
-	for _, c := range counts {
-		if !isUnrecognized(c.Reason) || q.Intent.hasReason(c.Reason) {
-			continue
+	for k, row := range rows {
+		name := newName(r.renamed, k.Method+" "+k.Route)
+		for _, c := range row.Failures {
+			if c.Status != http.StatusUnauthorized && c.Status != http.StatusForbidden || !isUnrecognized(c.Reason) || q.Intent.hasReason(c.Reason) {
+				continue
+			}
+			sum := out[name]
+			if sum.n += c.N; c.N > sum.most {
+				sum.reason, sum.most = c.Reason, c.N
+			}
+			out[name] = sum
 		}
-		name := newName(r.renamed, c.Method+" "+c.Route)
-		sum := out[name]
-		if sum.n += c.N; c.N > sum.most {
-			sum.reason, sum.most = c.Reason, c.N
-		}
-		out[name] = sum
 	}
 	return out, err
 }
