@@ -50,6 +50,7 @@ func enrolled(ctx context.Context, o options) error {
 		}
 	}
 	o.pace = exportInterval
+	time.Sleep(time.Until(time.Now().Truncate(o.pace).Add(o.pace)))
 	p, started := newReplay(recorded, o.nodes), time.Now()
 	defer func() {
 		for _, s := range servers {

@@ -9,6 +9,8 @@ import (
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/pmetric"
 	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/binnacle-project/binnacle"
 )
 
 // replay makes the exports of many nodes from one recording. In each interval, a counter
@@ -23,18 +25,20 @@ type replay struct {
 type life struct {
 	number int
 	begin  pcommon.Timestamp
+	mark   time.Time            // that of its worker's last export
 	sums   map[string][]float64 // the cumulative values of each service, in the order of its points
 }
 
-func newLife(number int, begin time.Time) life {
-	return life{number, pcommon.NewTimestampFromTime(begin), map[string][]float64{}}
+// newLife returns a life that began an interval before the clock's last mark.
+func newLife(number int) life {
+	begin := time.Now().Truncate(exportInterval).Add(-exportInterval)
+	return life{number, pcommon.NewTimestampFromTime(begin), begin, map[string][]float64{}}
 }
 
 func newReplay(r *recording, nodes int) *replay {
 	p := &replay{recording: r, work: map[string]pmetric.Metrics{}}
-	begin := time.Now()
 	for range nodes {
-		p.lives = append(p.lives, newLife(0, begin))
+		p.lives = append(p.lives, newLife(0))
 	}
 	for service, md := range r.metrics {
 		p.work[service] = pmetric.NewMetrics()
@@ -43,16 +47,21 @@ func newReplay(r *recording, nodes int) *replay {
 	return p
 }
 
-// restart replaces a node's processes by ones that began an interval ago. All their series are new.
+// restart replaces a node's processes. All their series are new.
 func (p *replay) restart(node int) {
-	p.lives[node] = newLife(p.lives[node].number+1, time.Now().Add(-exportInterval))
+	p.lives[node] = newLife(p.lives[node].number + 1)
 }
 
 // nextMetrics returns the next export of a node's service.
 func (p *replay) nextMetrics(node int, service string) ([]byte, error) {
-	md, l := p.work[service], p.lives[node]
+	md, l := p.work[service], &p.lives[node]
+	now := time.Now()
+	if service == binnacle.ServiceGateway { // A worker closes its counts on the clock's marks, and sends them later.
+		l.mark = l.mark.Add(exportInterval)
+		now = l.mark
+	}
 	md.ResourceMetrics().At(0).Resource().Attributes().PutStr("service.instance.id", nodeName(node, l.number))
-	s := step{sums: l.sums[service], begin: l.begin, now: pcommon.NewTimestampFromTime(time.Now())}
+	s := step{sums: l.sums[service], begin: l.begin, now: pcommon.NewTimestampFromTime(now)}
 	recorded, stop := iter.Pull(metricsOf(p.metrics[service]))
 	defer stop()
 	for m := range metricsOf(md) {
