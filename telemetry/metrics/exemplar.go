@@ -61,11 +61,13 @@ func (w *writer) exemplarLabels(ex *wire.Exemplar) labels.Labels {
 		runes += utf8.RuneCountInString(k) + utf8.RuneCountInString(v)
 		b.Add(k, v)
 	}
-	if hasBits(ex.TraceID) {
-		add(traceIDLabel, hex.EncodeToString(ex.TraceID))
-	}
+	// Both IDs take one allocation.
+	text := string(hex.AppendEncode(hex.AppendEncode(make([]byte, 0, 48), ex.SpanID), ex.TraceID))
 	if hasBits(ex.SpanID) {
-		add(spanIDLabel, hex.EncodeToString(ex.SpanID))
+		add(spanIDLabel, text[:2*len(ex.SpanID)])
+	}
+	if hasBits(ex.TraceID) {
+		add(traceIDLabel, text[2*len(ex.SpanID):])
 	}
 	ids := runes
 	for a := range ex.Attrs.All() {

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// sortRows returns rows by shape and slot. Those of one stream and time keep their order.
+// sortRows sorts rows by shape and slot, and returns them. Those of one stream and time keep their order.
 func sortRows(rows []row) []row {
 	type key struct {
 		at             int64
@@ -25,11 +25,14 @@ func sortRows(rows []row) []row {
 		}
 		return cmp.Or(cmp.Compare(a.process, b.process), cmp.Compare(a.index, b.index))
 	})
-	sorted := make([]row, len(rows))
-	for i, k := range keys {
-		sorted[i] = rows[k.index]
+	for first := range keys { // Move the rows along each cycle of the permutation.
+		held, to := rows[first], first
+		for from := keys[to].index; from != first; to, from = from, keys[from].index {
+			rows[to], keys[to].index = rows[from], to
+		}
+		rows[to], keys[to].index = held, to
 	}
-	return sorted
+	return rows
 }
 
 // sums adds up the rows that differ only in their values.
@@ -56,7 +59,7 @@ func (s sums) add(r *row) {
 // rows returns the sums in the order of sortRows. A stream's absolute row comes first, and its absent one last.
 func (s sums) rows() []row {
 	var buckets arena
-	var ranks [3][]row
+	ranks := [3][]row{1: make([]row, 0, len(s))}
 	for k, v := range s {
 		rank := 1
 		if k.flags.has(absolute) {
@@ -66,7 +69,7 @@ func (s sums) rows() []row {
 		}
 		ranks[rank] = append(ranks[rank], row{k.slot, k.shape, k.flags, buckets.pack(v)})
 	}
-	return sortRows(slices.Concat(ranks[:]...))
+	return sortRows(append(slices.Insert(ranks[1], 0, ranks[0]...), ranks[2]...))
 }
 
 // condense adds up sorted rows over time, and gives them the newest time of their process. If keep

@@ -65,9 +65,8 @@ func (db *DB) Exemplars(ctx context.Context, start, end int64, selectors ...[]*l
 				}
 				i, known := places[[2]uint32{process, s.id}]
 				if !known {
-					ls := join(sender.Labels, s.Labels)
-					if i = -1; slices.ContainsFunc(selectors, func(ms []*labels.Matcher) bool { return matches(ms, ls) }) {
-						i, found = len(found), append(found, exemplar.QueryResult{SeriesLabels: ls})
+					if i = -1; slices.ContainsFunc(selectors, func(ms []*labels.Matcher) bool { return matchesSeries(ms, sender, s) }) {
+						i, found = len(found), append(found, exemplar.QueryResult{SeriesLabels: join(sender.Labels, s.Labels)})
 					}
 					places[[2]uint32{process, s.id}] = i
 				}
@@ -82,4 +81,10 @@ func (db *DB) Exemplars(ctx context.Context, start, end int64, selectors ...[]*l
 		slices.SortStableFunc(series.Exemplars, func(a, b exemplar.Exemplar) int { return cmp.Compare(a.Ts, b.Ts) })
 	}
 	return found, err
+}
+
+func matchesSeries(matchers []*labels.Matcher, sender *Sender, s *Shape) bool {
+	return !slices.ContainsFunc(matchers, func(m *labels.Matcher) bool {
+		return !m.Matches(cmp.Or(s.Labels.Get(m.Name), sender.Labels.Get(m.Name)))
+	})
 }

@@ -112,8 +112,9 @@ func (in *input) len() int {
 func (in *input) scale() int8 { return int8(min(max(in.int(), -32), maxScale)) }
 
 func (in *input) labels() labels.Labels {
-	var b labels.ScratchBuilder
-	for range in.len() {
+	n := in.len()
+	b := labels.NewScratchBuilder(n)
+	for range n {
 		b.Add(in.string(), in.string())
 	}
 	return b.Labels()

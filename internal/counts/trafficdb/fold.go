@@ -68,6 +68,7 @@ type folder struct {
 	encoder encoder
 	rows    []row
 	arena   arena
+	shards  [commonShard + 1][]row
 }
 
 func (f *folder) fold() error {
@@ -185,16 +186,15 @@ func (f *folder) cohorts(band uint32) (ids [processesPerBand]uint32) {
 }
 
 func (f *folder) putShards(b batch, c cube, p piece, rows []row) {
-	var shards [commonShard + 1][]row
 	for _, r := range rows {
 		shard := uint8(commonShard)
 		if r.shape != markShape {
 			shard = f.shapes[r.shape].shard
 		}
-		shards[shard] = append(shards[shard], r)
+		f.shards[shard] = append(f.shards[shard], r)
 	}
-	for i, rows := range shards {
-		p.shard = uint8(i)
+	for i, rows := range f.shards {
+		p.shard, f.shards[i] = uint8(i), rows[:0]
 		f.put(b, c, p, rows)
 	}
 }

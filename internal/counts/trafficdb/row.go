@@ -57,19 +57,41 @@ type packed struct {
 
 // each yields the index and count of the buckets. It ends early if they are malformed.
 func (p *packed) each(yield func(int32, uint64) bool) {
-	if len(p.buckets) == 0 {
-		return
-	}
-	in := input{b: p.buckets}
-	for i := int32(in.int()); in.more(); i++ {
-		head, n := in.uint(), uint64(1)
-		if head&1 != 0 {
-			n = in.uint()
-		}
-		if i += int32(head >> 1); !yield(i, n) {
+	for i, b := p.first(); len(b) > 0; i++ {
+		var gap int32
+		var n uint64
+		gap, n, b = nextBucket(b)
+		if i += gap; !yield(i, n) {
 			return
 		}
 	}
+}
+
+// first returns the index of the first bucket, and the buckets.
+func (p *packed) first() (int32, []byte) {
+	in := input{b: p.buckets}
+	i := in.int()
+	return int32(i), in.b[in.i:]
+}
+
+// nextBucket returns the number of empty buckets at the start of b, and the count of the next.
+func nextBucket(b []byte) (gap int32, n uint64, rest []byte) {
+	// Nearly all have a head of one byte and a count of up to two. No processor can predict which,
+	// so they are told apart without a branch.
+	if len(b) >= 3 {
+		head, low, high := uint64(b[0]), uint64(b[1]), uint64(b[2])
+		counted := head & 1
+		long := low >> 7 & counted
+		if head>>7|high>>7&long == 0 {
+			return int32(head >> 1), 1 - counted + low&0x7f*counted + high<<7*long, b[1+counted+long:]
+		}
+	}
+	in := input{b: b}
+	head, n := in.uint(), uint64(1)
+	if head&1 != 0 {
+		n = in.uint()
+	}
+	return int32(head >> 1), n, b[in.i:]
 }
 
 // A cell is a counter or a histogram that can be added to.
@@ -153,8 +175,14 @@ func (c *cell[T]) add(p *packed, weight T) {
 	c.Count += T(p.count) * weight
 	c.Sum += T(int64(p.sum)) * weight
 	c.coarsen(p.scale)
-	for i, n := range p.each {
-		*c.bucket(i, p.scale) += T(n) * weight
+	for i, b := p.first(); len(b) > 0; i++ { // Long queries spend half of their time here, so this is p.each by hand.
+		gap, n, rest := nextBucket(b)
+		i, b = i+gap, rest
+		if j := uint(int(i>>uint8(p.scale-c.Scale)) - int(c.Offset)); j < uint(len(c.Buckets)) {
+			c.Buckets[j] += T(int64(n)) * weight
+		} else {
+			*c.grow(i, p.scale) += T(int64(n)) * weight
+		}
 	}
 }
 
