@@ -31,6 +31,7 @@ type playOptions struct {
 	size               fleet.Size
 	seed               uint64
 	speed              float64
+	age                time.Duration
 	restarts, rollouts int
 	memory             int // MiB
 	traces             bool
@@ -43,6 +44,7 @@ func (o *playOptions) declare(f *flag.FlagSet) {
 	f.Float64Var(&o.size.Rate, "rate", 0, "requests a second, of all nodes (default 20 for each node)")
 	f.Uint64Var(&o.seed, "seed", 1, "seed of the fleet")
 	f.Float64Var(&o.speed, "speed", 1, "play this many times as fast as real time")
+	f.DurationVar(&o.age, "age", 0, "begin with the streams that nodes gather in this time; those of a day take eight minutes of the run")
 	f.IntVar(&o.restarts, "restart-all", 5, "restarts of all nodes")
 	f.IntVar(&o.rollouts, "rollouts", 10, "rollouts")
 	f.IntVar(&o.memory, "memory", 1024, "MiB of the container that each manager believes to be in")
@@ -68,12 +70,15 @@ func playFleet(ctx context.Context, o options) error {
 		size.Nodes, size.Endpoints, size.Backends, size.Rate, o.length, o.play.restarts, o.play.rollouts, o.play.memory)
 	if o.play.speed != 1 {
 		fmt.Printf("NOT REAL TIME: %g times as fast. Requests and exports are all there, but timers keep their pace. "+
-			"So less is freed in time, and fewer roll-ups are written.\n", o.play.speed)
+			"So less is freed in time.\n", o.play.speed)
 	}
 	plays := make([]*play, len(servers))
 	all, ctx := errgroup.WithContext(ctx)
 	for i, s := range servers {
 		plays[i] = &play{server: s, o: o, fleet: fleet.New(o.play.seed, *size)}
+		if f := plays[i].fleet; o.play.age > 0 {
+			f.Script = f.Aged(o.play.age)
+		}
 		all.Go(func() error {
 			if err := plays[i].run(ctx); err != nil {
 				return fmt.Errorf("%s: %w", s.name, err)
