@@ -33,7 +33,8 @@ type Selection struct {
 	Signal Signal
 	Edges  []time.Time
 	// Selects chooses gateways. Sender gets their group, node and revision, and Place the other
-	// fields. Both return those that tell sums apart, and whether the key is selected.
+	// fields. Both return those that tell sums apart, and whether the key is selected. With Latency,
+	// all three may be called concurrently.
 	Selects func(binnacle.Group, binnacle.NodeID) bool
 	Sender  func(k Key, managed bool) (Key, bool)
 	Place   func(Key) (Key, bool)
@@ -41,7 +42,7 @@ type Selection struct {
 	Nodes, Endpoints, Latency bool
 }
 
-// A Sum is the traffic of one key in one range of a Selection.
+// A Sum is traffic of one key in one range of a Selection. Several of them add up.
 type Sum struct {
 	Count
 	Step    int

@@ -2,14 +2,9 @@ package trafficdb
 
 import (
 	"cmp"
-	"context"
 	"maps"
-	"slices"
-
-	"github.com/prometheus/prometheus/model/histogram"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/internal/counts/tally"
 )
 
 // A counter adds up counted rows by a key of their sender and one of their shape.
@@ -170,42 +165,4 @@ func (c *counter[K]) group(sender, shape int32, layout *Shape) (g *counterGroup,
 		}
 	}
 	return g, err
-}
-
-// Sum implements tally.Store.
-func (db *DB) Sum(ctx context.Context, s tally.Selection) (all []tally.Sum, _ error) {
-	err := db.read(ctx, func(r *reader) error {
-		all = nil
-		c := newCounter(r, s.Edges[0].UnixMilli(), s.Edges[len(s.Edges)-1].UnixMilli(), grouping[tally.Key]{
-			names: slices.Collect(maps.Keys(r.names)), nodes: s.Nodes, endpoints: s.Endpoints, buckets: s.Latency,
-			sender: func(from *Sender) bool { return s.Selects(from.Group, from.Node) },
-			senderKey: func(from *Sender, revision binnacle.Revision) (tally.Key, bool) {
-				return s.Sender(tally.Key{Group: from.Group, Node: from.Node, Revision: revision}, from.Managed)
-			},
-			shapeKey: func(shape *Shape) (tally.Key, bool) {
-				if shape.Signal != s.Signal {
-					return tally.Key{}, false
-				}
-				return s.Place(shape.Key)
-			},
-		})
-		for i, until := range s.Edges[1:] {
-			if err := c.count(s.Edges[i].UnixMilli(), until.UnixMilli()); err != nil {
-				return err
-			}
-			for _, g := range c.filled {
-				sum, sender := tally.Sum{Count: tally.Count{Key: c.keys[g.shape], N: g.Count}, Step: i}, &c.keys[g.sender]
-				if sum.Group, sum.Node, sum.Revision = sender.Group, sender.Node, sender.Revision; s.Latency {
-					sum.Latency = new(histogram.FloatHistogram)
-					g.histogram(sum.Latency, seconds)
-				}
-				all = append(all, sum)
-			}
-			if len(all) > db.o.MaxSamples/samplesPerGroup {
-				return errTooLarge
-			}
-		}
-		return nil
-	})
-	return all, err
 }
