@@ -192,8 +192,8 @@ bench-pace: binaries bench-peers ## Share of a core and memory of 1,000 nodes at
 
 .PHONY: bench-enrolled
 bench-enrolled: binaries bench-peers ## The same for 1,000 enrolled nodes with a real gateway's telemetry and an open page; needs Chromium.
-	$(GO) run ./bench enrolled -nodes 1000 -for 60s -only '^(binnacle|prometheus nhcb)$$' $(BENCH_ARGS)
-	$(GO) run ./bench enrolled -nodes 1000 -for 60s -only '^binnacle with traces$$' $(BENCH_ARGS)
+	$(GO) run ./bench enrolled -nodes 1000 -for 10m -only '^(binnacle|prometheus nhcb)$$' $(BENCH_ARGS)
+	$(GO) run ./bench enrolled -nodes 1000 -for 10m -only '^binnacle with traces$$' $(BENCH_ARGS)
 
 .PHONY: bench-fleet
 bench-fleet: binaries ## An hour of the wide reference fleet against a manager with 1 GiB; BENCH_ARGS='-speed 10' takes six minutes. Needs Chromium.

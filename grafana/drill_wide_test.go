@@ -10,6 +10,7 @@ import (
 	"maps"
 	"math"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -34,7 +35,7 @@ var (
 	wideDir    = flag.String("wide.dir", "", "keep the store of the wide fleet here, and use it again")
 	wideLength = flag.Duration("wide.for", time.Hour, "how much of the wide fleet's time to play")
 	wideRoute  = flag.String("wide.endpoint", ".*", "select the endpoints that match this regular expression")
-	wideDays   = flag.Int("wide.days", 0, "play no changes, and repeat the hour for so many days; each takes 3.2 GB")
+	wideDays   = flag.Int("wide.days", 0, "store as 0.3.0 did, play no changes, and repeat the hour for so many days; each takes 3.2 GB")
 	wideNames  = flag.String("wide.metrics", "", "repeat only the metrics that match this regular expression")
 	widePanels = flag.String("wide.panels", "", "ask only for the panels that match this regular expression")
 )
@@ -60,7 +61,10 @@ func TestDrillWideFleet(t *testing.T) {
 		if *wideDays > 0 {
 			hour.Dir = t.TempDir()
 		}
-		synctest.Test(t, func(t *testing.T) { playWide(t, hour) })
+		synctest.Test(t, func(t *testing.T) {
+			requests := playWide(t, hour)
+			t.Logf("%d requests take %.1f bytes each", requests, float64(diskUsage(t, hour.Dir))/float64(requests))
+		})
 		if *wideDays > 0 {
 			tile(t, hour.Dir, o.Dir, *wideDays, regexp.MustCompile(*wideNames).MatchString)
 		}
@@ -118,8 +122,8 @@ func cpuTime(t *testing.T) time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// playWide writes the wide fleet's telemetry and its roll-ups into a store.
-func playWide(t *testing.T, o metrics.Options) {
+// playWide writes the wide fleet's telemetry into a store.
+func playWide(t *testing.T, o metrics.Options) (requests int) {
 	o.MaxSeries, o.MaxSeriesPerInstance = math.MaxInt32, math.MaxInt32
 	store, err := metrics.Open(o)
 	if err != nil {
@@ -153,7 +157,25 @@ func playWide(t *testing.T, o metrics.Options) {
 	if *wideDays > 0 {
 		changes = nil
 	}
-	if _, err := nodes.Run(ctx, *wideLength, changes...); err != nil {
+	counts, err := nodes.Run(ctx, *wideLength, changes...)
+	if err != nil {
 		t.Fatal(err)
 	}
+	for _, n := range counts {
+		requests += n
+	}
+	return requests
+}
+
+func diskUsage(t *testing.T, dir string) (bytes int64) {
+	err := filepath.Walk(dir, func(_ string, info os.FileInfo, err error) error {
+		if err == nil {
+			bytes += info.Size()
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return bytes
 }
