@@ -75,6 +75,8 @@ type shopChange struct {
 	before, after object
 	// reached says that traffic or an example meets the mistake.
 	mistake, reached bool
+	// opens says that it lets in clients who got 401 or 403. Only a person can tell that from a lost check.
+	opens bool
 	// broken is the resource that fails before the change, or -1.
 	broken int
 }
@@ -129,7 +131,8 @@ func (s *shop) drawChange(random *rand.Rand, mistake bool) shopChange {
 		c.name = "all endpoints: " + s.editAll(random, c.after)
 		return c
 	case kind < 65:
-		c.name, c.broken = "repair of "+s.edit(random, r, was[r.n], "", shopFailures), r.n
+		fault := s.edit(random, r, was[r.n], "", shopFailures)
+		c.name, c.broken, c.opens = "repair of "+fault, r.n, fault == "token audience" || fault == "token role"
 	default:
 		c.name = s.edit(random, r, is[r.n], "", shopImprovements)
 	}

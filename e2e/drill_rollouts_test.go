@@ -92,7 +92,8 @@ func (f drillFleet) play(t *testing.T, seed uint64, changes int) []trial {
 	return trials
 }
 
-// try does what a pipeline does, with the default settings of a preview.
+// try does what a pipeline does, with the default settings of a preview. It accepts a change that is
+// meant to let clients in.
 func (s *shop) try(t *testing.T, st *stage, c shopChange) trial {
 	run := func(config object, args ...string) (stdout, last string, code int) {
 		file := st.write("krakend.json", must(json.Marshal(config)))
@@ -116,7 +117,7 @@ func (s *shop) try(t *testing.T, st *stage, c shopChange) trial {
 	if n := s.harmed.Load() - harmed; n > 0 {
 		t.Errorf("%s: %d requests were harmed during the preview", c.name, n)
 	}
-	if tr.verdict, tr.said = p.Verdict, firstFinding(p); code != 0 {
+	if tr.verdict, tr.said = p.Verdict, firstFinding(p); code != 0 && !c.opens {
 		tr.stoppedBy = "preview"
 	} else if _, why, code = run(c.after, "push", "--yes", "--rollout=steps", "--steps", s.steps, "--inconclusive=abort"); code != 0 {
 		tr.stoppedBy, tr.said = "gate", lastVerdict(t, st, why)
@@ -166,5 +167,7 @@ func sumUp(t *testing.T, trials []trial) {
 	score("  by the preview", 0, reached, func(tr trial) bool { return tr.stoppedBy == "preview" })
 	score("other mistakes, stopped or named as untested", 1, unreached, func(tr trial) bool { return stopped(tr) || tr.verdict == api.PreviewPartial })
 	score("  stopped", 0, unreached, stopped)
-	score("harmless changes, completed without a person", drillTarget, func(tr trial) bool { return !tr.mistake }, func(tr trial) bool { return !stopped(tr) })
+	score("harmless changes, completed without a person", drillTarget, func(tr trial) bool { return !tr.mistake && !tr.opens }, func(tr trial) bool { return !stopped(tr) })
+	score("repairs that let rejected clients in, shown as breaking and then completed", drillTarget,
+		func(tr trial) bool { return tr.opens }, func(tr trial) bool { return tr.verdict == api.PreviewBreaking && !stopped(tr) })
 }
