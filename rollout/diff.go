@@ -11,6 +11,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/auth/credentials"
 	"github.com/binnacle-project/binnacle/internal/counts/route"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/krakendfile"
@@ -130,7 +131,7 @@ var onlyNames = regexp.MustCompile(`^/name$|/keys/\d+/@(name|description)$`)
 // unknown if the nodes come from their own files, or if a revision is not JSON.
 func (df *differ) changes(ctx context.Context, g binnacle.Group, from, to binnacle.Revision) (out gate.Changes, removedKeys []string) {
 	if from == 0 || to == 0 || from == to {
-		return out, nil
+		return gate.Changes{HidesKeys: from != to}, nil
 	}
 	_, before, errFrom := df.revisions.read(ctx, g, from)
 	_, after, errTo := df.revisions.read(ctx, g, to)
@@ -151,6 +152,8 @@ func (df *differ) changes(ctx context.Context, g binnacle.Group, from, to binnac
 		}
 	}
 	out.Confined = !slices.ContainsFunc(service, func(f api.FieldDiff) bool { return !onlyNames.MatchString(f.Path) })
+	out.HidesKeys = len(credentials.KeysIn(before).Unresolved)+len(credentials.KeysIn(after).Unresolved) > 0 &&
+		slices.ContainsFunc(service, func(f api.FieldDiff) bool { return strings.Contains(f.Path, "api-keys") })
 	out.Renamed, out.RenamedKeys = configdiff.Renamed(before, after)
 	for _, i := range configdiff.Impacts(before, after) {
 		if i.Kind == api.ImpactKeyRemoved || i.Kind == api.ImpactKeyReplaced {

@@ -88,6 +88,10 @@ func TestConsumer(t *testing.T) {
 		f("200 acme", "/both", "X-Key", "k1", auth, bearer(t, "azp", "app"))
 	}
 
+	swapTo(t, e, []byte(strings.NewReplacer(`"k1"`, `"k4"`, `"k2"`, `"k5"`).Replace(string(withCallers(t, "", "")))))
+	f("401 acme", "/key", auth, "k1") // it was valid before
+	f("401 ", "/key", auth, "k2")     // it was never used
+
 	swapTo(t, e, withCallers(t, `"@consumer": {"claim": "org.id"},`, ""))
 	f("200 9007199254740993", "/both", "X-Key", "k1", auth, bearer(t, "org", map[string]any{"id": 1<<53 + 1}))
 	f("200 ", "/token", auth, bearer(t, "azp", "app"))

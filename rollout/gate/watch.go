@@ -32,6 +32,9 @@ type Changes struct {
 	Confined bool
 	// Renamed maps the old names of endpoints to their new ones, and RenamedKeys those of API keys.
 	Renamed, RenamedKeys map[string]string
+	// HidesKeys says that API keys may have been lost in a way that the files do not show: they are
+	// references, or the nodes ran files of their own.
+	HidesKeys bool
 }
 
 func (c Changes) adds(endpoint string) bool {

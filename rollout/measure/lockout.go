@@ -92,9 +92,10 @@ func (r *Reader) uses(ctx context.Context, q Experiment, requests float64) ([]ga
 			}
 			seen[c] = true
 			u := gate.Use{Consumer: c.consumer, Endpoint: c.endpoint}
-			u.Baseline, _ = refusals(base.all[c], nil)
-			u.Control, _ = refusals(control[c], nil)
-			if u.Canary, u.Reason = refusals(canary[c], q.Intent); unrecognized[c] > 0 {
+			mayLoseKey := q.Changes.HidesKeys && !slices.Contains(q.RemovedKeys, c.consumer)
+			u.Baseline, _ = refusals(base.all[c], nil, mayLoseKey)
+			u.Control, _ = refusals(control[c], nil, mayLoseKey)
+			if u.Canary, u.Reason = refusals(canary[c], q.Intent, mayLoseKey); unrecognized[c] > 0 {
 				u.Canary, u.Reason = gate.Counts{Requests: unrecognized[c], Bad: unrecognized[c]}, rejected[c.endpoint].reason
 			}
 			uses = append(uses, u)
@@ -144,11 +145,12 @@ func isUnrecognized(r reason.Reason) bool {
 
 // refusals returns the requests of a consumer, those that a revision can be blamed for refusing,
 // and a reason of them. A credential that has expired or was revoked is not the revision's doing.
-func refusals(c byconsumer.Counts, in Intent) (n gate.Counts, why reason.Reason) {
+// An invalid API key is taken for such, unless the consumer may lose its key by accident.
+func refusals(c byconsumer.Counts, in Intent, mayLoseKey bool) (n gate.Counts, why reason.Reason) {
 	for _, r := range c.Results {
 		n.Requests += float64(r.N)
-		byGateway := r.Reason.Describe().Kind == reason.Rejected &&
-			!slices.Contains([]reason.Reason{reason.TokenExpired, reason.TokenRevoked, reason.APIKeyInvalid, reason.RateLimitShare}, r.Reason)
+		byGateway := r.Reason.Describe().Kind == reason.Rejected && (r.Reason != reason.APIKeyInvalid || mayLoseKey) &&
+			!slices.Contains([]reason.Reason{reason.TokenExpired, reason.TokenRevoked, reason.RateLimitShare}, r.Reason)
 		byBackend := r.Reason == reason.BackendStatus && (r.Status == http.StatusUnauthorized || r.Status == http.StatusForbidden)
 		if (byGateway || byBackend) && !in.hasReason(r.Reason) {
 			n.Bad, why = n.Bad+float64(r.N), r.Reason

@@ -48,3 +48,12 @@ func TestUnrecognizedConsumers(t *testing.T) {
 		}
 	}
 }
+
+func TestInvalidKeyCountsIfTheRevisionMayHaveLostIt(t *testing.T) {
+	sent := byconsumer.Counts{Results: []byconsumer.Result{{Status: 401, Reason: reason.APIKeyInvalid, N: 20}}}
+	for mayLose, want := range map[bool]float64{false: 0, true: 20} {
+		if got, _ := refusals(sent, nil, mayLose); got.Bad != want {
+			t.Errorf("may lose its key %t: got %v refusals; want %v", mayLose, got.Bad, want)
+		}
+	}
+}

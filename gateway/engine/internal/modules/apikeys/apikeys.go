@@ -188,11 +188,12 @@ func requireAPIKey(env *module.Env, e *config.EndpointConfig, handler gin.Handle
 	if own.ClientMaxRate > 0 {
 		guard.Rates = module.Keep(env, func() (*Rates, func()) { return NewRates(own.ClientMaxRate), nil }, module.EndpointPlace(e), own.ClientMaxRate)
 	}
-	return guarded(place, guard, consumer.Of(env), roleHeader, handler)
+	known := module.Share(env, func() (*knownKeys, func()) { return new(knownKeys), nil })
+	return guarded(place, guard, known, consumer.Of(env), roleHeader, handler)
 }
 
 // guarded calls next for the requests that guard accepts.
-func guarded(place Place, guard *Guard, namer *consumer.Namer, roleHeader string, next gin.HandlerFunc) gin.HandlerFunc {
+func guarded(place Place, guard *Guard, known *knownKeys, namer *consumer.Namer, roleHeader string, next gin.HandlerFunc) gin.HandlerFunc {
 	unlimited := &Guard{File: guard.File, List: guard.List, Roles: guard.Roles}
 	return func(c *gin.Context) {
 		guard, h := guard, request.Of(c).Handshake
@@ -202,6 +203,7 @@ func guarded(place Place, guard *Guard, namer *consumer.Namer, roleHeader string
 		var key string
 		key, c.Request = place.Take(c.Request)
 		client, rejected := guard.Check(key, h.Time())
+		client.Name = known.holder(client)
 		name := namer.Name(client.Name)
 		request.Of(c).Identify(name)
 		telemetry.SetAPIKey(c.Writer, name)

@@ -99,6 +99,9 @@ type Client struct {
 	Digest string
 	// Role is the key's first role that the endpoint accepts.
 	Role string
+
+	// sent is the hash of the key by the file's scheme, also if it is unknown.
+	sent string
 }
 
 var (
@@ -134,9 +137,9 @@ func (g *Guard) Check(key string, now time.Time) (Client, *failure.Failure) {
 	listed, issued, isRevoked := g.List.FindKey(key, now)
 	details := cmp.Or(g.File.ByDigest[digest], listed)
 	if details == nil {
-		return Client{}, unknown
+		return Client{sent: digest}, unknown
 	}
-	client := Client{Name: details.Name, Digest: cmp.Or(issued, digest), Role: anyRole}
+	client := Client{Name: details.Name, Digest: cmp.Or(issued, digest), Role: anyRole, sent: digest}
 	if isRevoked {
 		return client, revoked
 	}
