@@ -59,7 +59,13 @@ func (m *Manager) openAlerts() (err error) {
 		Labels: map[string]string{"cluster": m.clusterLabel()}, Store: m.store,
 		Leads: m.store.Leads, CutOffSince: m.group.CutOffSince, Instance: m.name,
 		// The history and the silences open later, since they read the rules.
-		Incident: func(a api.Alert, id string) (api.Incident, bool) { return m.silences.Incident(a, id) },
+		Incident: func(a api.Alert, id string) (api.Incident, bool) {
+			in, ok := m.silences.Incident(a, id)
+			if cause := m.incidents.CauseOf(a); cause != "" && id == "" { // the history may not have the alert yet
+				in.Kind, in.Cause, ok = api.IncidentAlert, cause, true
+			}
+			return in, ok
+		},
 		Silenced: func(a api.Alert, in api.Incident, at time.Time) bool { return m.silences.Matching(a, in, at) != nil },
 		Covered:  func(a api.Alert) bool { return m.incidents.Covers(a) },
 		Sent: func(ctx context.Context, id, text string) error {

@@ -182,6 +182,9 @@ func (n notice) says() (api.Severity, string) {
 	if n.step == stepRecovery || n.step == stepReturn && n.Recovered && n.open() {
 		return n.outage.Severity, n.outage.Sentence(utcClock)
 	}
+	if cause := n.Incident.Cause; cause != "" {
+		return n.Severity(), n.Summary() + ": " + cause
+	}
 	return n.Severity(), n.Summary()
 }
 

@@ -259,6 +259,14 @@ func TestCriticalEpisodePagesAgain(t *testing.T) {
 	})
 }
 
+func TestPeopleHearTheCauseOfAnAlert(t *testing.T) {
+	e := entry{Alert: critical}
+	e.take(api.Incident{Kind: api.IncidentAlert, Cause: "the canary fails"})
+	if _, got := (notice{e, stepStart}).says(); got != critical.Summary()+": the canary fails" {
+		t.Errorf("got %q; want the summary and the cause", got)
+	}
+}
+
 func TestChatHearsOfRecoveries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := entry{Alert: critical}

@@ -148,6 +148,9 @@ func (e *entry) take(in api.Incident) {
 		ID: in.ID, Kind: in.Kind, Since: in.Since, Until: in.Until, Requests: in.Requests, ConsumerCount: in.ConsumerCount, Returns: in.Returns,
 		Groups: in.Groups, Backends: in.Backends, Nodes: in.Nodes, Acknowledged: in.Acknowledged, UsualSince: in.UsualSince,
 	}
+	if in.Kind == api.IncidentAlert {
+		e.Incident.Cause = in.Cause
+	}
 	e.outage = api.IncidentEpisode{}
 	for _, p := range in.Episodes {
 		later := p.Until.IsZero() || !e.outage.Until.IsZero() && p.Until.After(e.outage.Until)

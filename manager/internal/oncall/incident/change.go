@@ -12,6 +12,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
 )
 
 const (
@@ -20,6 +21,8 @@ const (
 	nodeChangesWithin = 5 * time.Minute
 	// leftWithin takes their place for a change that has taken traffic away.
 	leftWithin = time.Minute
+	// provenAfter is how long a backend must have served well after a rollout for its faults to be its own.
+	provenAfter = time.Minute
 	// nodeEventPrefix begins the kinds of nodeChanges.
 	nodeEventPrefix = "node."
 )
@@ -44,6 +47,8 @@ type beginning struct {
 	// since is the start of the first report with harm. The one that proved it began at proven, if that
 	// is known, and had arrived when it was seen.
 	since, proven, seen time.Time
+	// sound is the last time from which its place still served requests well, if that is known.
+	sound time.Time
 	// gap is the mean time between two harmed requests.
 	gap time.Duration
 	// under has the revisions that had the harm by then.
@@ -88,6 +93,22 @@ func (w *window) beginningAt(p part) (b beginning) {
 	return b
 }
 
+// lastSound returns when the last requests began that a cause's place served before it, or zero.
+func (j *judge) lastSound(g *group, c *cause) time.Time {
+	var served float64
+	for _, p := range slices.Backward(j.window(g, nil, c.Onset.Add(-keepRows)).reports) {
+		for i := range p.rows {
+			if selected, _ := c.Place.selects(p, &p.rows[i]); selected && p.rows[i].symptom == nil && p.at.Before(c.Onset) {
+				served += p.rows[i].n
+			}
+		}
+		if served >= leastHarmed {
+			return p.since
+		}
+	}
+	return time.Time{}
+}
+
 // clears reports whether the harm was there without a rollout's move at some time.
 func (b beginning) clears(r *api.Rollout, at time.Time) bool {
 	switch {
@@ -130,6 +151,13 @@ func changeBefore(in *api.Incident, b beginning, rollouts []api.Rollout, nodeEve
 		if clientsLeft || b.clears(r, at) || spares(r) {
 			if c.at.IsZero() {
 				c.phrases[0].Text = " No rollout of the last hour can be the cause."
+			}
+			continue
+		}
+		// The gateway's own limits, timeouts and keys can take long to show.
+		if len(in.Backends) > 0 && in.Revision == 0 && in.Reason != string(reason.BackendTimeout) && !r.Ended.IsZero() && b.sound.Sub(r.Ended) > provenAfter {
+			if c.at.IsZero() {
+				c.phrases[0].Text = " It did not begin with a rollout."
 			}
 			continue
 		}

@@ -74,7 +74,16 @@ func (w *window) best(within part, requests map[*profile]float64) (best part, ok
 			})
 		}
 	}
+	served, allServed := map[*profile]float64{}, 0.0
+	w.each(within.place, func(_ *report, r *row) {
+		if r.symptom == nil {
+			served[r.consumer], allServed = served[r.consumer]+r.n, allServed+r.n
+		}
+	})
 	for s, n := range harmed {
+		if s.Subject.Consumer != "" && !w.symptom.Class.mayBeStrangers() && allServed-served[s] < 1 {
+			continue // the others are rejected or harmed too, so none is better off
+		}
 		if requests[s] >= requests[w.group.profile] && (s.Subject.Revision != 0 || s.Subject.Node != "") {
 			continue // the only one explains nothing, and would hide the smaller places
 		}
@@ -173,7 +182,9 @@ func (j *judge) blame(w *window, p part, onset, now time.Time) {
 	c.beginning = w.beginningAt(p)
 	c.begin(w.symptom, now)
 	w.group.causes = append(w.group.causes, c)
+	c.beginning.sound = j.lastSound(w.group, c)
 	w.claim(c, now)
+	w.endSilences(c)
 	j.findLockedOut(w.group, c, now)
 }
 

@@ -51,8 +51,10 @@ type fleet struct {
 	started time.Time
 	follows bool
 	cutOff  bool
-	revoked string // a consumer
 	budgets budgets
+
+	revoked   string // a consumer
+	revokedAt time.Time
 }
 
 type simNode struct {
@@ -83,6 +85,7 @@ type failure struct {
 	backend bool // is to blame
 	derived bool
 	empty   bool
+	genuine bool // the gateway knows whose credential it rejects
 }
 
 type request struct {
@@ -123,8 +126,8 @@ func (f *fleet) restart() {
 		Endpoints: func(context.Context, binnacle.Group, binnacle.Revision) ([]api.Endpoint, error) {
 			return f.declared, nil
 		},
-		Revoked: func(_ binnacle.Group, name string, _ time.Time) bool {
-			return f.revoked != "" && (name == "" || name == f.revoked)
+		Revoked: func(_ binnacle.Group, name string, since time.Time) bool {
+			return f.revoked != "" && (name == "" || name == f.revoked) && !since.After(f.revokedAt)
 		},
 		Rollouts: func(context.Context) ([]api.Rollout, error) { return f.rollouts, nil },
 		Lines:    func(context.Context) []api.Trouble { return nil }, Firing: func() []api.Alert { return nil },
@@ -196,7 +199,7 @@ func (f *fleet) export(n *simNode) {
 		k := tally.Key{Method: "GET", Route: r.route.path, Status: status, Outcome: binnacle.OutcomeOf(status, "")}
 		latency := []tally.Bucket{{Index: tally.BucketOf(took), N: 1}}
 		x.Responses = append(x.Responses, tally.Timed{Count: tally.Count{Key: k, N: 1}, Latency: latency})
-		if r.route.consumer != "" && r.reason != reason.APIKeyInvalid && r.reason != reason.UnknownKey {
+		if r.route.consumer != "" && (r.genuine || r.reason != reason.APIKeyInvalid && r.reason != reason.UnknownKey) {
 			counter.Add(usage.Request{Consumer: r.route.consumer, Endpoint: &usage.Endpoint{Method: "GET", Route: k.Route}, Status: status, Reason: r.reason, Took: took, End: f.now})
 		}
 		if k.Reason, k.Derived, k.Empty = r.reason, r.derived, r.empty; r.backend {

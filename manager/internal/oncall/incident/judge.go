@@ -318,7 +318,9 @@ func (g *group) test(now time.Time, whole bool) (alarms []alarm) {
 				}
 			}
 		}
-		p.Volume.Busy.add(p.step.admitted, seconds)
+		if p.Volume.Busy.add(p.step.admitted, seconds); p.step.admitted > 0 {
+			p.Admitted = now
+		}
 		if p.dry += seconds; p.step.admitted > 0 || p.step.owned > 0 {
 			p.dry = 0
 		}

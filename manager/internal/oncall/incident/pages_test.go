@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
@@ -72,6 +73,13 @@ func TestWhatPages(t *testing.T) {
 			r.rate, r.fail = 2, f.share(1, how)
 		}
 	}
+	formerKey := func(revoked string) func(*fleet, []*route) {
+		return func(f *fleet, c []*route) {
+			c[0].rate, f.revoked, f.revokedAt = 0, revoked, f.now
+			f.run(20 * time.Minute)
+			one(2, failure{reason: reason.APIKeyInvalid, status: 401, genuine: true})(f, c)
+		}
+	}
 	for _, tt := range []struct {
 		name   string
 		change func(*fleet, []*route)
@@ -86,11 +94,13 @@ func TestWhatPages(t *testing.T) {
 		{"one customer's 400, with retries", one(6, status(400)), api.Warning},
 		{"one customer's 403", one(2, status(403)), api.Critical},
 		{"one customer's key", one(2, invalidKey), api.Critical},
-		{"its revoked key", func(f *fleet, c []*route) { f.revoked, c[0].fail = "c0", f.share(1, invalidKey) }, ""},
+		{"its revoked key", func(f *fleet, c []*route) { f.revoked, f.revokedAt, c[0].fail = "c0", f.now, f.share(1, invalidKey) }, ""},
 		{"its quota", one(2, failure{reason: reason.QuotaExceeded, status: 429}), ""},
 		{"403 after a pause", afterAPause("", status(403)), api.Critical},
 		{"a customer's 403 after a pause", afterAPause("desk", status(403)), api.Critical},
 		{"a key after a pause", afterAPause("desk", invalidKey), api.Critical},
+		{"a key after a pause, while others are served", formerKey(""), api.Critical},
+		{"a key that was revoked in a pause", formerKey("c0"), ""},
 		{"403 after a pause of all", func(f *fleet, c []*route) {
 			setRates(c, 0)
 			f.run(70 * time.Second)
@@ -128,6 +138,57 @@ func TestFlooderIsTheCause(t *testing.T) {
 			f.t.Errorf("got %+v; want a page with c0 as its cause, and three victims", h)
 		}
 	})
+}
+
+func TestSilenceEndsWhenRejectionsBegin(t *testing.T) {
+	scene(t, "seed", func(f *fleet) {
+		c := f.customers(4, 2.5)
+		f.hold(0, 2*time.Minute)
+		setRates(c, 0)
+		f.run(45 * time.Second)
+		setRates(c, 2.5)
+		failAll(c, f.share(1, invalidKey))()
+		f.run(2 * time.Minute)
+		if e := f.history()[0].Episodes; len(e) != 2 || e[0].Until.After(e[1].Since) || e[0].Missing < 380 || e[0].Missing > 520 {
+			f.t.Errorf("got %+v; want about 450 missing requests, and then the rejections", e)
+		}
+	})
+}
+
+func TestSlowBackendIsNotPinnedOnAConsumer(t *testing.T) {
+	for name, how := range map[string]failure{"beside a scanner": invalidKey, "beside a customer's mistakes": status(409)} {
+		scene(t, name, func(f *fleet) {
+			c := f.customers(2, 5)
+			c[1].fail = f.share(1, how)
+			f.run(3 * time.Minute)
+			c[0].latency = 600 * time.Millisecond
+			f.run(2 * time.Minute)
+			f.want(strings.Join(f.lines(), "\n"), "equests to GET /a have been slow")
+		})
+	}
+}
+
+func TestRolloutThatServedWellIsNotNamed(t *testing.T) {
+	for name, tt := range map[string]struct {
+		rate float64 // between the rollout and the harm
+		how  failure
+		want string
+	}{
+		"a backend fails":       {10, status(500), "It did not begin with a rollout"},
+		"nothing has tried it":  {0, status(500), "Revision 2 was rolled out"},
+		"the gateway's own key": {10, unknownKey, "Revision 2 was rolled out"},
+	} {
+		scene(t, name, func(f *fleet) {
+			r := f.route("/a", 10)
+			f.run(time.Minute)
+			f.revision, r.rate = 2, tt.rate
+			f.rollouts = []api.Rollout{{Group: simGroup, From: 1, To: 2, Started: f.now, Ended: f.now.Add(time.Second), Confirmed: []binnacle.NodeID{"gw-1"}}}
+			f.run(2 * time.Minute)
+			r.rate, r.fail = 10, f.share(1, tt.how)
+			f.run(time.Minute)
+			f.want(strings.Join(f.lines(), "\n"), "(failed|rejected) .*"+tt.want)
+		})
+	}
 }
 
 func TestNewManagerJudgesAtOnce(t *testing.T) {

@@ -32,6 +32,14 @@ func (w *Watcher) Covers(a api.Alert) bool {
 	return w.hasIncident(r) || hasServed && time.Since(a.Since) < harmShowsWithin
 }
 
+// CauseOf returns why the rollout of an alert has failed, or "" for any other alert.
+func (w *Watcher) CauseOf(a api.Alert) string {
+	if r := w.failedRollout(a); r != nil {
+		return clip(r.Reason)
+	}
+	return ""
+}
+
 // failedRollout returns the one that an alert is about, or nil.
 func (w *Watcher) failedRollout(a api.Alert) (last *api.Rollout) {
 	if a.Name() != rolloutFailedRule {

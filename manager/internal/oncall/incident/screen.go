@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 )
 
@@ -53,12 +52,15 @@ func (w *Watcher) isRevoked(f *finding, now time.Time) bool {
 	if w.o.Revoked == nil || f.Symptom.Reason != reason.APIKeyInvalid {
 		return false
 	}
-	group, since := f.Place.Group, f.Onset.Add(-established)
+	group := f.Place.Group
 	for digest := range f.consumers {
+		name, since := "", f.Onset
 		w.mu.Lock()
-		name := w.judge.nameOf([]binnacle.Group{group}, digest)
+		if p := w.judge.group(group).profiles[subject{Group: group, Consumer: digest}]; p != nil {
+			name, since = p.name, earliest(since, p.Admitted) // it may have been revoked in a pause
+		}
 		w.mu.Unlock()
-		if name == "" || !w.o.Revoked(group, name, since) {
+		if name == "" || !w.o.Revoked(group, name, since.Add(-established)) {
 			return false
 		}
 	}

@@ -187,6 +187,18 @@ func (c *cause) followSilence(g *group, step ratio, now time.Time) {
 	}
 }
 
+// endSilences ends those whose requests came back as the rejections of a new cause.
+func (w *window) endSilences(by *cause) {
+	for _, c := range w.group.causes {
+		if c.Symptom.Class != missing || !by.Symptom.Class.mayBeStrangers() || !by.Onset.After(c.Onset) {
+			continue
+		}
+		if back, expected := w.sum(c.Place, func(r placedRow) bool { return r.owner == by }), c.Rate*w.seconds; back >= expected/2 {
+			c.over, c.last, c.harmed = true, by.beginning.since, c.harmed-min(back, expected)
+		}
+	}
+}
+
 // acceptSilence stops expecting the requests that a silence lacks.
 func (c *cause) acceptSilence(g *group) {
 	g.Volume.lower(c.Rate * c.Share)

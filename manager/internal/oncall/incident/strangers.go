@@ -83,6 +83,8 @@ func (p *profile) isShutOut(t *tracker, c *chart) bool {
 		return false
 	case s.ofCredentials() && (pace < minRate || rate < pace/slack): // strangers bring these all day
 		return false
+	case s.ofCredentials() && !v.hasUsual && v.Day.Count < pace*v.Day.Seconds/100: // that pace was a rare burst
+		return false
 	}
 	return (c.rate < pace/4 || c.rate < pace/2 && p.dry > c.whole.seconds+exportInterval.Seconds()) && rate <= slack*pace
 }

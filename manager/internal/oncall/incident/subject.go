@@ -57,8 +57,8 @@ type profile struct {
 	Trackers []*tracker
 	Volume   volume
 	Latency  *latency // of an endpoint
-	// First and Last are the times of the first and the latest request.
-	First, Last time.Time
+	// First and Last are the times of the first and the latest request, and Admitted that of the latest that got in.
+	First, Last, Admitted time.Time
 
 	name  string      // of a consumer
 	route *routeCalls // of an endpoint

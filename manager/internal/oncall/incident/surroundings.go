@@ -10,7 +10,8 @@ type period int
 
 const (
 	earlier period = iota
-	// lately is the block before the onset, without its last reports, which may already have some harm.
+	// lately is the time before the onset that is as long as each half, and at least a block. It lacks the
+	// last reports, which may already have some harm.
 	lately
 	firstHalf
 	secondHalf
@@ -58,7 +59,7 @@ func (j *judge) around(g *group, onset, now time.Time) *surroundings {
 			in = secondHalf
 		case d >= 0:
 			in = firstHalf
-		case d > -blockLength && d <= -exportInterval:
+		case d > -max(blockLength, now.Sub(onset)/2) && d <= -exportInterval:
 			in = lately
 		}
 		a.reports[in], a.seconds[in] = append(a.reports[in], p), a.seconds[in]+p.seconds
