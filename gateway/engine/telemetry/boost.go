@@ -12,10 +12,12 @@ const (
 	// defaultBoostRate is how many more requests a second a node samples. If a third of the
 	// requests of two endpoints are harmed, each has 25 such traces after 30 seconds.
 	defaultBoostRate = 5
-	// A harmed request adds harmWeight to the score of its endpoint, and any other takes 1
-	// off. So the score rises if more than a tenth are harmed, and three in a row begin a boost.
-	harmWeight = 9
-	boostScore = 3 * harmWeight
+	// A failed or late request adds its weight to the score of its endpoint, and any other takes 1
+	// off. So the score rises if more than a tenth fail, or more than a fifth are late. The second
+	// bar is higher because a healthy endpoint with a long tail has one late request in twenty.
+	failedWeight = 9
+	lateWeight   = 4
+	boostScore   = 3 * failedWeight
 	// boostHold is how long a boost outlasts the harm. It also covers a moderate slowdown,
 	// which becomes the usual duration within seconds.
 	boostHold = 30 * time.Second
@@ -45,12 +47,16 @@ type booster struct {
 func newBooster() *booster { return &booster{start: time.Now().Add(-2 * boostReserve)} }
 
 // observe takes the outcome of a request. A race may miscount one, which does not matter.
-func (b *booster) observe(e *boost, harmed bool) {
-	if !harmed {
+func (b *booster) observe(e *boost, failed, late bool) {
+	weight := int64(lateWeight)
+	if failed {
+		weight = failedWeight
+	}
+	if !failed && !late {
 		if e.score.Load() > 0 {
 			e.score.Add(-1)
 		}
-	} else if e.score.Add(harmWeight) >= boostScore {
+	} else if e.score.Add(weight) >= boostScore {
 		e.score.Store(boostScore)
 		e.until.Store(int64(time.Since(b.start) + boostHold))
 	}

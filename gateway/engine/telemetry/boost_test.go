@@ -12,6 +12,7 @@ import (
 type boostLoad struct {
 	every  int     // milliseconds between requests
 	harmed float64 // share
+	late   bool    // the harmed requests do not fail
 
 	boost
 	sampled, sampledHarmed int
@@ -33,7 +34,7 @@ func playBoost(b *booster, loads ...*boostLoad) (sampled int) {
 					l.sampledHarmed++
 				}
 			}
-			b.observe(&l.boost, harmed)
+			b.observe(&l.boost, harmed && !l.late, harmed && l.late)
 		}
 	}
 	return sampled
@@ -62,6 +63,16 @@ func TestBoostSharesItsRate(t *testing.T) {
 		}
 		if got := playBoost(b, all...); got > budget || got < budget/2 || slices.ContainsFunc(all, func(l *boostLoad) bool { return l.sampled > budget/10 }) {
 			t.Errorf("300 failing endpoints: sampled %d; want nearly %d, and no endpoint with a tenth of them", got, budget)
+		}
+	})
+}
+
+func TestALongTailGetsNoBoost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		tail, slow := &boostLoad{every: 1, harmed: 0.05, late: true}, &boostLoad{every: 100, harmed: 1. / 3, late: true}
+		playBoost(newBooster(), tail, slow)
+		if tail.sampled > 0 || slow.sampledHarmed < 20 {
+			t.Errorf("sampled %d of the healthy endpoint, and %d late ones of the slow one; want 0, and at least 20", tail.sampled, slow.sampledHarmed)
 		}
 	})
 }

@@ -283,7 +283,7 @@ func (s *Scope) judge(rec *recorder, o outcome, took time.Duration, end time.Tim
 	if c := rec.route.responses; c != nil {
 		rec.slow = c.usual.isSlow(took)
 		incomplete := f.Reason != "" && o.status < http.StatusBadRequest
-		s.t.booster.observe(&c.boost, o.status >= statusClientGone || incomplete || c.usual.isLate(took))
+		s.t.booster.observe(&c.boost, o.status >= statusClientGone || incomplete, c.usual.isLate(took))
 		if f.Reason == "" {
 			c.usual.learn(took, end)
 		}
