@@ -169,9 +169,13 @@ func (s stored) deriveReasons(ctx context.Context) error {
 			reports[from].Add(signal, sum.Count)
 		}
 	}
+	known, err := s.backendReasons(ctx)
+	if err != nil {
+		return err
+	}
 	for from, report := range reports {
 		report.explainCalls(false)
-		s.steps[from.step].addIrregular(report.FailedCalls, nil)
+		s.steps[from.step].addIrregular(known.sharpen(report.FailedCalls), nil)
 	}
 	return nil
 }
