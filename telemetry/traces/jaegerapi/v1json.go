@@ -207,11 +207,17 @@ func KindName(k ptrace.SpanKind) string {
 	return strings.ToLower(k.String())
 }
 
+// maxSafeInteger is the largest that JavaScript reads without rounding. Jaeger too sends larger ones as text.
+const maxSafeInteger = 1<<53 - 1
+
 func toTag(k string, v pcommon.Value) Tag {
 	switch v.Type() {
 	case pcommon.ValueTypeBool:
 		return Tag{k, "bool", v.Bool()}
 	case pcommon.ValueTypeInt:
+		if n := v.Int(); n > maxSafeInteger || n < -maxSafeInteger {
+			return Tag{k, "int64", v.AsString()}
+		}
 		return Tag{k, "int64", v.Int()}
 	case pcommon.ValueTypeDouble:
 		if s := v.AsString(); strings.ContainsAny(s, "NI") { // NaN and infinities are no JSON numbers
