@@ -36,7 +36,7 @@ func Backends(ctx context.Context, addr string, out io.Writer) error {
 		return fmt.Errorf("--addr %q: want HOST:PORT or :PORT, with three more ports after it", addr)
 	}
 	at := func(i int) string { return net.JoinHostPort(host, strconv.Itoa(port+i)) }
-	stop, err := startBackends(at, new(scene))
+	stop, err := startBackends(at, new(scene), nil)
 	if err != nil {
 		return err
 	}
@@ -48,11 +48,22 @@ func Backends(ctx context.Context, addr string, out io.Writer) error {
 	return nil
 }
 
-// startBackends starts the four backends and returns a function that stops them.
-func startBackends(at func(i int) string, s *scene) (stop func(), err error) {
+// startBackends starts the four backends and the service behind them, and returns a function that
+// stops them. They send their traces to one of the receivers.
+func startBackends(at func(i int) string, s *scene, receivers []string) (stop func(), err error) {
+	spans, err := startTracing(context.Background(), receivers)
+	if err != nil {
+		return nil, err
+	}
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
-	stop = func() { cancel(); wg.Wait() }
+	stop = func() { cancel(); wg.Wait(); _ = spans.Shutdown(ctx) } // the managers are gone by then
+	inner := &backend{addr: "127.0.0.1:0", handler: traced("payments", spans, payments(s))}
+	if err := inner.open(); err != nil {
+		stop()
+		return nil, fmt.Errorf("service payments: %w", err)
+	}
+	wg.Go(func() { <-ctx.Done(); inner.close() })
 	began := time.Now()
 	stockIsAway := func() bool { return s.is(flap) && time.Since(began)%stockPeriod >= stockPeriod-stockAway }
 	billing := http.NewServeMux()
@@ -60,7 +71,7 @@ func startBackends(at func(i int) string, s *scene) (stop func(), err error) {
 	billing.Handle("/", s.during(garbage, maintenancePage, s.during(flaky, failing(billingFailShare, answerAfter(fast)), answerAfter(fast))))
 	backends := map[string]*backend{
 		"orders": {
-			handler: s.during(slow, answerAfter(func() time.Duration { return slowBy + fast() }), answerAfter(fast)),
+			handler: afterPayments(inner.addr, s.during(slow, answerAfter(func() time.Duration { return slowBy + fast() }), answerAfter(fast))),
 			down:    func() bool { return s.is(outage) },
 		},
 		"search":  {handler: s.during(hang, neverAnswer, answerAfter(longTail))},
@@ -69,7 +80,7 @@ func startBackends(at func(i int) string, s *scene) (stop func(), err error) {
 	}
 	for i, name := range backendNames {
 		b := backends[name]
-		b.addr = at(i)
+		b.addr, b.handler = at(i), traced(name, spans, b.handler)
 		if err := b.open(); err != nil {
 			stop()
 			return nil, fmt.Errorf("backend %s: %w", name, err)
@@ -99,7 +110,7 @@ func (b *backend) open() error {
 		return err
 	}
 	srv := &http.Server{Handler: b.handler, ReadHeaderTimeout: 5 * time.Second}
-	b.srv = srv
+	b.srv, b.addr = srv, ln.Addr().String()
 	go func() { _ = srv.Serve(ln) }() // ends with close
 	return nil
 }

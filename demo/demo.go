@@ -1,6 +1,6 @@
 // Package demo runs a cluster with traffic on one machine, for `binnacle demo` and
 // `make run`. It starts a manager and a few gateways as real processes, and four
-// healthy backends. A load generator finds the gateways through the
+// healthy backends that send traces. A load generator finds the gateways through the
 // manager's discovery endpoint. Backends and traffic can play an incident on request.
 package demo
 
@@ -111,7 +111,7 @@ func Run(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	var s scene
-	stopBackends, err := startBackends(func(i int) string { return l.addr(backendPort + i) }, &s)
+	stopBackends, err := startBackends(func(i int) string { return l.addr(backendPort + i) }, &s, l.receivers())
 	if err != nil {
 		return err
 	}

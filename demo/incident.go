@@ -19,6 +19,7 @@ const (
 	outage  = "outage"
 	hang    = "hang"
 	slow    = "slow"
+	redis   = "redis"
 	garbage = "garbage"
 	flaky   = "flaky"
 	flap    = "flap"
@@ -34,6 +35,7 @@ var incidents = []struct{ name, text string }{
 	{outage, "the orders backend refuses connections"},
 	{hang, "the search backend stops responding"},
 	{slow, "the orders backend takes 800 ms longer"},
+	{redis, "Redis refuses the connections of payments, a service behind the orders backend"},
 	{garbage, "the billing backend responds with HTML instead of JSON"},
 	{flaky, "the billing backend fails 3 % of its calls"},
 	{flap, "the stock backend is down for ten seconds of each minute"},

@@ -33,6 +33,14 @@ func (l layout) manager(i int) layout {
 	return l
 }
 
+// receivers returns where the managers take OTLP over HTTP.
+func (l layout) receivers() (addrs []string) {
+	for i := range l.managers {
+		addrs = append(addrs, l.manager(i).otlpHTTP())
+	}
+	return addrs
+}
+
 // startManagers starts all managers at once and waits until they are ready.
 func startManagers(ctx context.Context, o Options, l layout, procs *processes, say func(string, ...any)) error {
 	secret := filepath.Join(o.Dir, "managers.secret")
