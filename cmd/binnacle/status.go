@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -24,9 +25,7 @@ func newStatus(conn *connection) *cobra.Command {
 				}
 				return conn.print(cmd.OutOrStdout(), cl, func(w io.Writer) {
 					printHarm(w, cl.Health)
-					if sentence := cl.Health.Sentence(clock); sentence != "" {
-						printf(w, "%s\n\n", sentence)
-					}
+					printSummary(w, cl.Health.Sentence(clock), unlistedAlerts(ctx, c, cl.Health))
 					printAttention(w, cl.Health)
 					printf(w, "cluster\t%s\tmanager %s, up %s, commit %s\n", cl.ID, cl.Version, since(cl.Started), firstOf(cl.Commit, "unknown"))
 					printf(w, "nodes\t%s\t%d unmanaged\n", states(cl.Nodes), cl.Unmanaged)
@@ -47,6 +46,36 @@ func newStatus(conn *connection) *cobra.Command {
 			})
 		},
 	})
+}
+
+// unlistedAlerts returns the critical alerts that are not silenced, if h has nothing critical. The summary
+// leaves out alerts that an incident stands for, but they can fire without it, as between two outages.
+func unlistedAlerts(ctx context.Context, c *api.Client, h *api.Health) []api.Alert {
+	if h == nil || slices.ContainsFunc(h.Attention, func(t api.Trouble) bool { return t.Severity == api.Critical }) {
+		return nil
+	}
+	alerts, _ := c.Alerts(ctx) // Health checks run this command, also without the right to read alerts.
+	return slices.DeleteFunc(alerts.Firing, func(a api.Alert) bool { return a.Severity() != api.Critical || len(a.SilencedBy) > 0 })
+}
+
+// printSummary prints the manager's sentence, which scripts expect first, and the open alerts that it leaves out.
+func printSummary(w io.Writer, sentence string, open []api.Alert) {
+	if len(open) == 0 {
+		if sentence != "" {
+			printf(w, "%s\n\n", sentence)
+		}
+		return
+	}
+	count := "1 critical alert is"
+	if len(open) > 1 {
+		count = fmt.Sprintf("%d critical alerts are", len(open))
+	}
+	printf(w, "%s %s open.\n", strings.TrimSuffix(sentence, " Nothing needs attention."), count)
+	const most = 3
+	for _, a := range open[:min(len(open), most)] {
+		printf(w, "  For %s: %s\n", since(a.Since), a.Summary())
+	}
+	printf(w, "  See `binnacle alerts`.\n\n")
 }
 
 // printAttention lists what needs attention, if that is more than the summary names. It always lists

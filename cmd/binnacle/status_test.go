@@ -1,6 +1,9 @@
 package main
 
 import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -20,4 +23,26 @@ func TestStatusListsWhatTheSummaryLeavesOut(t *testing.T) {
 	f(0, 0, warning, warning)
 	f(0, 1, warning, warning, info)
 	f(3, 1, warning, warning, warning, info)
+}
+
+func TestStatusIsNotCalmBesideACriticalAlert(t *testing.T) {
+	for alert, calm := range map[string]bool{
+		`{"labels": {"alertname": "Down", "severity": "critical"}}`:                        false,
+		`{"labels": {"alertname": "Down", "severity": "critical"}, "silenced_by": ["s1"]}`: true,
+		`{"labels": {"alertname": "Down", "severity": "warning"}}`:                         true,
+		`unreadable`: true,
+	} {
+		manager := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/v1/alerts" {
+				fmt.Fprintf(w, `{"firing": [%s]}`, alert)
+			} else {
+				fmt.Fprint(w, `{"health": {"summary": [{"text": "1 node is serving."}, {"text": " Nothing needs attention."}]}}`)
+			}
+		}))
+		code, got := commandLine(t, manager.URL, "status")
+		if code != 0 || !strings.HasPrefix(got, "1 node is serving.") || strings.Contains(got, "Nothing needs attention") != calm || strings.Contains(got, "Down") == calm {
+			t.Errorf("with %s: got %d, %q; want 0, and calm: %v", alert, code, got, calm)
+		}
+		manager.Close()
+	}
 }
