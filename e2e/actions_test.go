@@ -239,6 +239,7 @@ func tokensAndLicense(p *tab, c *cluster) {
 	p.wait("the admin is where the visitor was", `location.pathname === '/nodes' && `+isLive)
 	made := must(c.client.CreateToken(t.Context(), api.NewToken{Kind: "join", Name: "short lived"}))
 	p.open(c.base + "/tokens")
+	p.clickOn(testid("token-row-"+made.ID) + " " + testid("actions"))
 	p.click("revoke-" + made.ID)
 	p.confirm("join with it")
 	p.wait("it is gone", fmt.Sprintf(`document.querySelector('[data-testid="token-row-%s"]') === null && document.querySelector('[data-testid^="token-row-"]') !== null`, made.ID))

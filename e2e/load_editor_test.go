@@ -92,7 +92,7 @@ func addChangeAndTakeBack(p *tab, c *cluster, b *backends) {
 	p.open(c.base + "/config/default/endpoints")
 	p.wait("it has its first backend again", shows(row, hostOf(b.healthy.URL)))
 	p.click(row)
-	p.click("remove-endpoint")
+	p.act("remove-endpoint")
 	p.confirm("GET /offers/{id}")
 	p.wait("its rollout is offered", shows("rollout-form", "remove GET /offers/{id}"))
 	c.wantConfig(p.t, shopConfig(b))

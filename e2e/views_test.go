@@ -233,7 +233,7 @@ func checkViews(p *tab, c *cluster, b *backends, ids map[string]string, rollout 
 		{"/config/default/diff?from=1&to=2", `document.querySelector('[data-testid="sides"]') !== null`},
 		{at("rollouts", rollout), shows("rollout-state", "completed")},
 		{"/traces?service=binnacle-gateway", `document.querySelectorAll('[data-testid^="trace-row-"]').length > 3`},
-		{at("traces", strings.Repeat("ab", 16)), shows("span-details", "<img src=x")},
+		{at("traces", strings.Repeat("ab", 16)), shows("span-details", "<img src=x") + " && " + shows("cause", "<img src=x")},
 		{"/alerts", `document.body.textContent.includes('No receivers are configured')`},
 		{"/license", shows("seats", "3 of 9")},
 		{"/managers", shows("managers-summary", "1 manager")},

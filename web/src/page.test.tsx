@@ -206,7 +206,7 @@ describe("the evidence of a gate", () => {
   test("the hours before, and what the test is worth", () => {
     const text = html(hours);
     expect(text).toContain("0.1 % (200 of 200,000) failed, and 0.4 % in the worst of 180 windows");
-    expect(text).toContain("False alarm rate: 0.82 % (4.1 % in the worst case). Chance of detecting an error rate 2 points above the usual 0.1 %: 96.3 %");
+    expect(text).toContain("False alarm rate: 0.82 % (4.1 % in the worst case). Chance of detecting a failure rate 2 points above the usual 0.1 %: 96.3 %");
     const start = NOW / 1000 - 21_600 + 120;
     expect(text).toContain(`start=${start}&amp;end=${NOW / 1000}&amp;step=120`);
   });

@@ -46,7 +46,7 @@ test("nodes as dots", () => {
 test("comparisons", () => {
   const c = (what: string, over: Partial<Comparison>): Comparison => ({ what, canary_query: "", control_query: "", canary: { requests: 100, bad: 3 }, control: { requests: 0, bad: 0 }, evidence: 1, needed: 100, result: "pass", ...over });
   const list = [c("errors", {}), c("client_errors_404", { result: "fail" }), c("slower_than_p99", { evidence: 50, threshold: 0.5 }), c("x", { result: "inconclusive" })];
-  expect(byBadness(list).map(question)).toEqual(["404 answers", "x", "slower than the control's p99 (500\u00a0ms)", "errors"]);
+  expect(byBadness(list).map(question)).toEqual(["404 answers", "x", "slower than the control's p99 (500\u00a0ms)", "failed requests"]);
   expect([share(list[0]?.canary), share(list[0]?.control)]).toEqual(["3\u00a0% (3 of 100)", "no requests"]);
   expect([evalue(0.0737), evalue(971.4), evalue(50_000), evalue(3.2e7), evalue(Infinity)]).toEqual(["0.0737", "971", "50,000", "10⁷", "∞"]);
 });

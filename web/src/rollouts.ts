@@ -109,7 +109,7 @@ export function promoteLabel(r: Rollout): string {
 export const touched = (r: Rollout): number => new Set([...(r.confirmed ?? []), ...(r.pending ?? [])]).size;
 
 const QUESTIONS: Record<string, string> = {
-  errors: "errors",
+  errors: "failed requests",
   client_errors_401: "401 answers",
   client_errors_403: "403 answers",
   client_errors_404: "404 answers",

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import type { JaegerSpan, JaegerTrace } from "./jaeger";
-import { viewTrace } from "./trace";
+import { causeOf, drawn, errorOf, viewTrace } from "./trace";
 
 const span = (spanID: string, parent: string, startTime: number, duration: number, tags: JaegerSpan["tags"] = []): JaegerSpan => ({
   spanID, operationName: spanID, startTime, duration, tags, processID: "p1", references: parent === "" ? [] : [{ refType: "CHILD_OF", traceID: "t", spanID: parent }],
@@ -43,5 +43,31 @@ describe("the waterfall", () => {
     expect(calls(client, tag("url.full", "http://stock:9000/items?id=1"))).toBe("stock:9000");
     expect(calls(client, tag("http.url", "no url"))).toBe("");
     expect(calls(tag("server.address", "gateway"))).toBe("");
+  });
+});
+
+describe("the cause", () => {
+  const tags = (all: Record<string, string>) => Object.entries(all).map(([key, value]) => ({ key, type: "string", value }));
+  const [bad, call] = [tags({ error: "true" }), tags({ "span.kind": "client" })];
+  const cause = (...spans: JaegerSpan[]) => causeOf(viewTrace(trace(...spans)).rows)?.span.spanID;
+  test("is the deepest failed span, also below one without an error", () => {
+    expect(cause(span("root", "", 0, 9, bad), span("router", "root", 1, 7), span("first", "router", 2, 1, bad), span("last", "router", 4, 1, bad))).toBe("last");
+    expect(cause(span("root", "", 0, 9))).toBeUndefined();
+  });
+  test("is a handled failure only if there is no other", () => {
+    const handled = [span("root", "", 0, 9), span("search", "root", 1, 3, call), span("cache", "search", 2, 1, bad)];
+    expect(cause(...handled, span("orders", "root", 1, 1, bad))).toBe("orders");
+    expect(cause(...handled)).toBe("cache");
+  });
+  test("has the most telling error", () => {
+    const s = span("a", "", 0, 1, tags({ "http.response.status_code": "503", "error.type": "503" }));
+    expect(errorOf(s)).toBe("status 503");
+    expect(errorOf({ ...s, logs: [{ timestamp: 0, fields: tags({ "exception.message": "no space" }) }] })).toBe("no space");
+    expect(errorOf({ ...s, tags: tags({ "otel.status_description": "refused" }) })).toBe("refused");
+  });
+  test("is drawn among 10,000 siblings", () => {
+    const many = Array.from({ length: 10_000 }, (_, i) => span(`s${i}`, "root", i, 1));
+    const { rows } = viewTrace(trace(span("root", "", 0, 1), ...many, span("bad", "s9000", 0, 1, bad)));
+    expect(drawn(rows, 2, "s5000").map((r) => r.span.spanID)).toEqual(["root", "s0", "s5000", "s9000", "bad"]);
   });
 });

@@ -7,6 +7,7 @@ import { joinBackend } from "./search";
 export interface SpanRow {
   span: JaegerSpan;
   service: string;
+  parent: SpanRow | undefined;
   depth: number;
   /** Its own children are drawn below. */
   children: number;
@@ -62,8 +63,10 @@ export function viewTrace(t: JaegerTrace): TraceView {
   let orphans = 0;
   for (const s of t.spans) {
     const parent = (s.references ?? []).find((r) => r.refType === "CHILD_OF" && r.traceID === t.traceID)?.spanID;
-    if (parent !== undefined && byID.has(parent) && parent !== s.spanID) children.set(parent, [...(children.get(parent) ?? []), s]);
-    else {
+    if (parent !== undefined && byID.has(parent) && parent !== s.spanID) {
+      if (!children.has(parent)) children.set(parent, []);
+      children.get(parent)?.push(s);
+    } else {
       if (parent !== undefined) orphans++;
       roots.push(s);
     }
@@ -72,14 +75,14 @@ export function viewTrace(t: JaegerTrace): TraceView {
   const rows: SpanRow[] = [];
   const seen = new Set<string>();
   // A stack and not recursion: a trace may be deeper than a call stack.
-  const stack = roots.sort(byStart).reverse().map((span) => ({ span, depth: 0 }));
+  const stack: Pick<SpanRow, "span" | "parent" | "depth">[] = roots.sort(byStart).reverse().map((span) => ({ span, parent: undefined, depth: 0 }));
   for (let top = stack.pop(); top; top = stack.pop()) {
     const { span, depth } = top;
     if (seen.has(span.spanID)) continue; // two spans with one id
     seen.add(span.spanID);
     const own = (children.get(span.spanID) ?? []).sort(byStart);
-    rows.push({ span, depth, children: own.length, service: t.processes[span.processID]?.serviceName ?? "", failed: failed(span), calls: calledBy(span) });
-    stack.push(...own.reverse().map((s) => ({ span: s, depth: depth + 1 })));
+    rows.push({ ...top, children: own.length, service: t.processes[span.processID]?.serviceName ?? "", failed: failed(span), calls: calledBy(span) });
+    stack.push(...own.reverse().map((s) => ({ span: s, parent: rows.at(-1), depth: depth + 1 })));
   }
   const start = Math.min(...t.spans.map((s) => s.startTime));
   const end = Math.max(...t.spans.map((s) => s.startTime + s.duration));
@@ -90,4 +93,31 @@ export function viewTrace(t: JaegerTrace): TraceView {
     id: t.traceID, name: named?.span.operationName ?? "", service: named?.service ?? "", start: Number.isFinite(start) ? start : 0, duration: Number.isFinite(end) ? end - start : 0, rows, orphans,
     services: [...new Set(rows.map((r) => r.service))].sort(), errors: rows.filter((r) => r.failed).length, status: tagOf(first?.span.tags, "http.response.status_code", "http.status_code"),
   };
+}
+
+/** What a failed span says about its error; empty if it says nothing. */
+export function errorOf(s: JaegerSpan): string {
+  const exception = (s.logs ?? []).map((l) => tagOf(l.fields, "exception.message", "exception.type")).filter(Boolean).at(-1);
+  const status = tagOf(s.tags, "http.response.status_code", "http.status_code");
+  return tagOf(s.tags, "otel.status_description") || exception || (Number(status) >= 400 ? `status ${status}` : tagOf(s.tags, "error.type"));
+}
+
+/**
+ * The deepest failed span, and among equals the one that ended last. A failure
+ * below a call that succeeded was handled, so it counts only if there is no other.
+ */
+export function causeOf(rows: readonly SpanRow[]): SpanRow | undefined {
+  const handled = new Set<SpanRow>();
+  for (const r of rows) if ((r.parent && handled.has(r.parent)) || (!r.failed && tagOf(r.span.tags, "span.kind") === "client")) handled.add(r);
+  const end = (r: SpanRow): number => r.span.startTime + r.span.duration;
+  return rows.filter((r) => r.failed).sort((a, b) => Number(handled.has(a)) - Number(handled.has(b)) || b.depth - a.depth || end(b) - end(a))[0];
+}
+
+/** The first `most` rows, and beyond them the failed ones and the chosen one, with their ancestors. */
+export function drawn(rows: readonly SpanRow[], most: number, chosen: string): SpanRow[] {
+  const kept = new Set(rows.slice(0, most));
+  for (const wanted of rows.filter((r) => r.failed || r.span.spanID === chosen)) {
+    for (let r: SpanRow | undefined = wanted; r && !kept.has(r); r = r.parent) kept.add(r);
+  }
+  return rows.filter((r) => kept.has(r));
 }

@@ -12,6 +12,9 @@ export type Kind = (typeof KINDS)[number];
 /** The kinds add up to requests. */
 export type Counts = Record<Kind | "requests", number> & { latency?: Partial<Latency> | null };
 
+/** Explains a share of failed requests that is counted without reasons. */
+export const FAILED_BY_STATUS = "Requests that failed with a status from 500 on. Traffic also counts other failures, such as incomplete responses.";
+
 /** These reasons of a backend stand for calls that were never made or never ended. */
 export const NO_CALLS = ["breaker_open", "client_gave_up"];
 

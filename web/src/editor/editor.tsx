@@ -5,6 +5,7 @@ import { useEffect, useMemo, useReducer, useState } from "preact/hooks";
 import { removeEndpoint } from "../actions";
 import type { Edited, Group } from "../api";
 import { Act, Progress } from "../components/act";
+import { More } from "../components/more";
 import { Commit } from "../components/revision";
 import { exact, plural } from "../format";
 import { navigate } from "../navigate";
@@ -140,13 +141,15 @@ function verdictWords(s: SessionState): string {
 function Remove({ store, group, endpoint: { method, path }, etag }: { store: Store; group: string; endpoint: { method: string; path: string }; etag: string }) {
   const action = removeEndpoint(group, method, path, etag);
   return (
-    <span class="apart">
-      <Act
-        store={store} action={action} label="Remove endpoint" danger testid="remove-endpoint"
-        effect={<p>This creates a revision without <strong>{method} {path}</strong>. You can review the endpoint's traffic before you roll it out.</p>}
-        after={(d) => d.state === "done" && navigate(store, `${groupHref(group)}?rollout=${(d.body as Edited).number}`)}
-      />
+    <div class="apart">
+      <More label="Actions" testid="actions">
+        <Act
+          store={store} action={action} label="Remove endpoint" danger testid="remove-endpoint"
+          effect={<p>This creates a revision without <strong>{method} {path}</strong>. You can review the endpoint's traffic before you roll it out.</p>}
+          after={(d) => d.state === "done" && navigate(store, `${groupHref(group)}?rollout=${(d.body as Edited).number}`)}
+        />
+      </More>
       <Progress store={store} of={action.key} done={() => ""} />
-    </span>
+    </div>
   );
 }

@@ -13,6 +13,7 @@ import { spread, underWay } from "../rollouts";
 import { managerNow, type Store, useData, useStore } from "../store";
 import { useState } from "preact/hooks";
 import type { Node } from "../api";
+import { FAILED_BY_STATUS } from "../traffic";
 
 const NO_NODES: Node[] = [];
 
@@ -33,7 +34,7 @@ export function ConfigPage({ store }: { store: Store }) {
     { key: "revisions", label: "Revisions", num: true, sort: (g) => g.revisions, raw: (g) => g.revisions, cell: (g) => exact(g.revisions) },
     { key: "format", label: "Format", minor: true, sort: (g) => g.format, cell: (g) => g.format },
     { key: "rate", label: "Requests, last minute", num: true, sort: (g) => g.activity?.requests_per_second, cell: (g) => rate(g.activity?.requests_per_second) },
-    { key: "ratio", label: "5xx, last minute", num: true, sort: (g) => g.activity?.error_ratio, cell: (g) => ratio(g.activity?.error_ratio) },
+    { key: "ratio", label: "Failed, last minute", title: FAILED_BY_STATUS, num: true, sort: (g) => g.activity?.error_ratio, cell: (g) => ratio(g.activity?.error_ratio) },
     { key: "rollout", label: "In progress", sort: (g) => running.get(g.name)?.started, cell: (g) => { const r = running.get(g.name); return r ? <RolloutMark r={r} /> : NONE; } },
   ];
   return (

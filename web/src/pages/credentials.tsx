@@ -5,6 +5,7 @@ import { createAPIKey, liftRevocation, revokeAPIKey, revokeJWTs } from "../actio
 import type { APIKey, Coverage, CreatedAPIKey, CredentialChange, Revocation } from "../api";
 import { Act, Pending, Progress } from "../components/act";
 import { Time } from "../components/marks";
+import { More } from "../components/more";
 import { type Column, Table } from "../components/table";
 import { exact, NONE, parseTime, plural, span } from "../format";
 import { navigate } from "../navigate";
@@ -148,7 +149,11 @@ function APIKeys({ store, group }: Props) {
     { key: "expires", label: "Expires", sort: (k) => parseTime(k.expires), cell: (k) => (k.revoked ? NONE : expiry(k.expires, now)) },
     {
       key: "do", label: "", title: "Actions", sort: () => undefined,
-      cell: (k) => !k.revoked && <Act store={store} action={revokeAPIKey(group, k.name)} label="Revoke" danger title={`Revoke ${k.name}?`} testid={`revoke-key-${k.name}`} effect={<p>{plural(got.body?.coverage.nodes ?? 0, "node")} will refuse this key. This cannot be undone.</p>} />,
+      cell: (k) => !k.revoked && (
+        <More label="Actions" testid="actions">
+          <Act store={store} action={revokeAPIKey(group, k.name)} label="Revoke" danger title={`Revoke ${k.name}?`} testid={`revoke-key-${k.name}`} effect={<p>{plural(got.body?.coverage.nodes ?? 0, "node")} will refuse this key. This cannot be undone.</p>} />
+        </More>
+      ),
     },
   ];
   return (

@@ -10,6 +10,7 @@ import { endpointsPath, groupsPath, revisionsPath, takesForms } from "../resourc
 import { revisionName } from "../rollouts";
 import { editEndpointHref, editHref, groupHref, trafficHref, withKey } from "../routes";
 import { type Store, useData, useStore } from "../store";
+import { FAILED_BY_STATUS } from "../traffic";
 import { Shares } from "./shares";
 
 const hosts = (e: Endpoint): string[] => [...new Set((e.backends ?? []).flatMap((b) => b.hosts ?? []).map((h) => h.replace(/^https?:\/\//, "")))];
@@ -20,7 +21,7 @@ const COLUMNS: readonly Column<Endpoint>[] = [
   { key: "path", label: "Path", sort: (e) => e.path, cell: (e) => e.path },
   { key: "method", label: "Method", sort: (e) => e.method, cell: (e) => e.method },
   { key: "rate", label: "Requests", num: true, sort: (e) => e.activity?.requests_per_second, raw: (e) => e.activity?.requests_per_second, cell: (e) => rate(e.activity?.requests_per_second) },
-  { key: "ratio", label: "5xx", num: true, sort: (e) => e.activity?.error_ratio, cell: (e) => ratio(e.activity?.error_ratio) },
+  { key: "ratio", label: "Failed", title: FAILED_BY_STATUS, num: true, sort: (e) => e.activity?.error_ratio, cell: (e) => ratio(e.activity?.error_ratio) },
   { key: "p99", label: "p99", num: true, sort: (e) => e.activity?.latency?.p99, cell: (e) => seconds(e.activity?.latency?.p99) },
   { key: "backends", label: "Backends", sort: (e) => e.backends?.[0]?.hosts?.[0], cell: (e) => cut(hosts(e).join(", ")) },
   { key: "limit", label: "Rate limit", title: "per node, unless stated otherwise", sort: (e) => e.rate_limit, cell: (e) => cut(e.rate_limit ?? "") },

@@ -36,7 +36,7 @@ export function OverviewPage({ store }: { store: Store }) {
           <WindowPicker store={store} shown={got.body && rangeOf(got.body.course)} />
         </header>
         {w.kind === "live" ? <Sentence store={store} overview={overview} troubles={troubles} past={past} /> : <PastSentence store={store} />}
-        {got.state === "failed" && activity && <p class="recap">In the last minute: {rate(activity.requests_per_second)}, {ratio(activity.error_ratio)} with status 5xx, p95 {seconds(activity.latency?.p95)}.</p>}
+        {got.state === "failed" && activity && <p class="recap">In the last minute: {rate(activity.requests_per_second)}, {ratio(activity.error_ratio)} failed, p95 {seconds(activity.latency?.p95)}.</p>}
       </section>
       <div class="upper">
         <Course store={store} got={got} />

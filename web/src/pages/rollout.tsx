@@ -190,7 +190,7 @@ function Evidence({ store, r, v, open, name, now, nameOf }: { store: Store; r: R
         {(v.saturation?.length ?? 0) > 0 && <SaturationTable list={v.saturation ?? []} at={v.at} open={open} />}
         {v.history && <HistoryLine h={v.history} />}
         {v.left_out ? <p class="aside">{plural(v.left_out, "comparison")} with weaker evidence {v.left_out === 1 ? "is" : "are"} not shown.</p> : null}
-        {v.test && <p class="aside">Test: {v.test}. A canary as good as its control fails with a probability of at most {ratio(v.budget)}, across all comparisons and evaluations{v.history?.used && ". This assumes error rates like those before the rollout; if errors rise on both sides, the probability can be up to five times higher"}.</p>}
+        {v.test && <p class="aside">Test: {v.test}. A canary as good as its control fails with a probability of at most {ratio(v.budget)}, across all comparisons and evaluations{v.history?.used && ". This assumes failure rates like those before the rollout; if failures rise on both sides, the probability can be up to five times higher"}.</p>}
       </details>
     </section>
   );
@@ -243,7 +243,7 @@ function HistoryLine({ h }: { h: History }) {
 
 /** How often the test at a milestone fails equally good canaries, and finds worse ones. */
 const exactWords = (x: ExactTest): string =>
-  `False alarm rate: ${ratio(x.alpha)} (${ratio(x.ceiling)} in the worst case).${x.power ? ` Chance of detecting an error rate 2 points above the usual ${ratio(x.usual ?? 0)}: ${ratio(x.power)}.` : ""}`;
+  `False alarm rate: ${ratio(x.alpha)} (${ratio(x.ceiling)} in the worst case).${x.power ? ` Chance of detecting a failure rate 2 points above the usual ${ratio(x.usual ?? 0)}: ${ratio(x.power)}.` : ""}`;
 
 /** Comparisons shown at first; failing ones are always. */
 const FIRST = 8;
@@ -319,14 +319,14 @@ function Report({ report, now }: { report: RolloutReport; now: number }) {
       <PlainTable name="Before and after">
         <table class="rows">
           <caption class="sr">The group before and after the rollout</caption>
-          <thead><tr><th scope="col">Endpoint</th><th scope="col" class="num">Requests</th><th scope="col" class="num">5xx before</th><th scope="col" class="num">after</th><th scope="col" class="num">4xx before</th><th scope="col" class="num">after</th><th scope="col" class="num">p50 before</th><th scope="col" class="num">after</th><th scope="col" class="num">p99 before</th><th scope="col" class="num">after</th></tr></thead>
+          <thead><tr><th scope="col">Endpoint</th><th scope="col" class="num">Requests</th><th scope="col" class="num">Failed before</th><th scope="col" class="num">after</th><th scope="col" class="num">4xx before</th><th scope="col" class="num">after</th><th scope="col" class="num">p50 before</th><th scope="col" class="num">after</th><th scope="col" class="num">p99 before</th><th scope="col" class="num">after</th></tr></thead>
           <tbody>
             {lines.map((l, i) => (
               <tr key={l.endpoint || i}>
                 <td>{l.endpoint ? <code>{l.endpoint}</code> : "all traffic"}</td>
                 <td class="num" data-label="Requests">{exact(l.after.requests)}</td>
-                <td class="num" data-label="5xx before">{ratio(l.before.error_ratio)}</td>
-                <td class="num" data-label="5xx after">{ratio(l.after.error_ratio)}</td>
+                <td class="num" data-label="Failed before">{ratio(l.before.error_ratio)}</td>
+                <td class="num" data-label="Failed after">{ratio(l.after.error_ratio)}</td>
                 <td class="num" data-label="4xx before">{exact(l.before.client_errors)}</td>
                 <td class="num" data-label="4xx after">{exact(l.after.client_errors)}</td>
                 <td class="num" data-label="p50 before">{seconds(l.before.p50)}</td>

@@ -7,6 +7,7 @@ import { createToken, endSession, revokeToken } from "../actions";
 import type { CreatedToken, Session, Token } from "../api";
 import { Act, Pending, Progress } from "../components/act";
 import { Time } from "../components/marks";
+import { More } from "../components/more";
 import { type Column, Table } from "../components/table";
 import { exact, NONE, parseTime, span } from "../format";
 import { navigate } from "../navigate";
@@ -35,10 +36,12 @@ export function TokensPage({ store }: { store: Store }) {
       key: "do", label: "", sort: () => undefined,
       cell: (t) => t.declared ? "Declared in a file" : (
         <>
-          <Act
-            store={store} action={revokeToken(t.id)} label="Revoke" danger title={`Revoke ${t.name || t.id}?`} testid={`revoke-${t.id}`}
-            effect={t.kind === "join" ? <p>Nodes can no longer join with it. The {t.uses === 1 ? "node" : `${exact(t.uses)} nodes`} that already joined {t.uses === 1 ? "is" : "are"} not affected.</p> : <LossOf t={t} tokens={got.body?.items ?? []} sessions={sessions.body?.items ?? []} />}
-          />
+          <More label="Actions" testid="actions">
+            <Act
+              store={store} action={revokeToken(t.id)} label="Revoke" danger title={`Revoke ${t.name || t.id}?`} testid={`revoke-${t.id}`}
+              effect={t.kind === "join" ? <p>Nodes can no longer join with it. The {t.uses === 1 ? "node" : `${exact(t.uses)} nodes`} that already joined {t.uses === 1 ? "is" : "are"} not affected.</p> : <LossOf t={t} tokens={got.body?.items ?? []} sessions={sessions.body?.items ?? []} />}
+            />
+          </More>
           <Progress store={store} of={revokeToken(t.id).key} />
         </>
       ),
@@ -94,7 +97,9 @@ function Sessions({ store, now }: { store: Store; now: number }) {
       key: "do", label: "", sort: () => undefined,
       cell: (s) => (
         <>
-          <Act store={store} action={endSession(s.id)} label="Log out" danger title={`Log ${s.name} out?`} testid={`end-${s.id}`} effect={<p>That browser can log in again with its token, unless you revoke it.</p>} />
+          <More label="Actions" testid="actions">
+            <Act store={store} action={endSession(s.id)} label="Log out" danger title={`Log ${s.name} out?`} testid={`end-${s.id}`} effect={<p>That browser can log in again with its token, unless you revoke it.</p>} />
+          </More>
           <Progress store={store} of={endSession(s.id).key} />
         </>
       ),

@@ -1,18 +1,18 @@
 // One trace as a waterfall with its attributes.
 
 import { Fragment } from "preact";
-import { useMemo, useState } from "preact/hooks";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { KeptRequest, Node } from "../api";
-import type { JaegerTag } from "../jaeger";
+import type { JaegerSpan, JaegerTag } from "../jaeger";
 import { Pending } from "../components/act";
 import { Fact, Facts } from "../components/facts";
 import { Shape, Time } from "../components/marks";
 import { exact, plural, seconds } from "../format";
 import { navigate } from "../navigate";
 import { tracePath, traceRequestsPath } from "../resources";
-import { backendHref, consumerHref, endpointHref, nodeHref, requestsHref, withKeys } from "../routes";
+import { backendHref, consumerHref, endpointHref, nodeHref, requestsHref, traceHref, withKeys } from "../routes";
 import { managerNow, type Store, useData, useStore } from "../store";
-import { type SpanRow, tagOf, type TraceView, viewTrace } from "../trace";
+import { causeOf, drawn, errorOf, type SpanRow, tagOf, type TraceView, viewTrace } from "../trace";
 
 const NO_NODES: Node[] = [];
 
@@ -23,19 +23,22 @@ export function TracePage({ store, id }: { store: Store; id: string }) {
   const requests = useData(store, traceRequestsPath(id)).body?.items ?? [];
   const trace = got.body?.data?.[0];
   const view = useMemo(() => (trace ? viewTrace(trace) : undefined), [trace]);
+  const cause = useMemo(() => view && causeOf(view.rows), [view]);
   const now = managerNow(store.state, Date.now());
   if (!trace || !view) return got.state === "failed" && got.status !== 404 ? <Pending what="The trace" state="failed" problem={got.problem} has={false}>{null}</Pending> : <NotKept id={id} loading={got.state === "loading"} />;
-  const chosen = query.get("span") ?? view.rows[0]?.span.spanID ?? "";
+  const chosen = query.get("span") ?? (cause ?? view.rows[0])?.span.spanID ?? "";
   const row = view.rows.find((r) => r.span.spanID === chosen);
   const process = row ? trace.processes[row.span.processID] : undefined;
   const instance = tagOf(process?.tags, "service.instance.id");
   const node = nodes.find((n) => n.id === instance);
   const request = requests.find((r) => r.span_id === chosen) ?? requests.find((r) => r.reason) ?? requests[0];
+  // Only the calls of gateways are in the traffic.
+  const ofGateway = view.rows.some((r) => r.service === row?.service && requests.some((q) => q.span_id === r.span.spanID));
   return (
     <>
       <section aria-labelledby="title">
         <header class="bar"><h1 id="title"><span class="crumb"><a href="/requests">Requests</a> / </span>{view.name}</h1></header>
-        {request && <Outcome r={request} />}
+        <Outcome r={request} cause={cause} />
         <Facts>
           <Fact name="Started"><Time at={view.start / 1000} now={now} exact /></Fact>
           <Fact name="Duration">{seconds(view.duration / 1e6)}</Fact>
@@ -54,8 +57,9 @@ export function TracePage({ store, id }: { store: Store; id: string }) {
         {row && (
           <section class="panel spanbox" aria-labelledby="span-title" data-testid="span-details">
             <h2 id="span-title">{row.span.operationName}</h2>
-            <p class="aside">{row.service}{row.calls && <> calls <a href={backendHref(row.calls)}>{row.calls}</a></>} · {seconds(row.span.duration / 1e6)}{row.span.startTime > view.start && `, starting after ${seconds((row.span.startTime - view.start) / 1e6)}`}</p>
+            <p class="aside">{row.service}{row.calls && <> calls {ofGateway ? <a href={backendHref(row.calls)}>{row.calls}</a> : row.calls}</>} · {seconds(row.span.duration / 1e6)}{row.span.startTime > view.start && `, starting after ${seconds((row.span.startTime - view.start) / 1e6)}`}</p>
             {(row.span.warnings ?? []).map((w) => <p key={w} class="note">{w}</p>)}
+            <Links span={row.span} view={view} />
             <Tags name="Attributes" tags={row.span.tags} />
             {(row.span.logs ?? []).map((l, i) => <Tags key={i} name={`Event at ${seconds((l.timestamp - view.start) / 1e6)}`} tags={l.fields} />)}
             {node && <p>On node <a href={nodeHref(node.id)}>{node.name || node.id}</a></p>}
@@ -67,12 +71,34 @@ export function TracePage({ store, id }: { store: Store; id: string }) {
   );
 }
 
-/** What became of the request: its reason and its error text. */
-function Outcome({ r }: { r: KeptRequest }) {
+/** The headline has this much of an error. The span's details have all of it. */
+const MOST_ERROR = 200;
+
+/** The headline: the error of the cause, and what became of the request. */
+function Outcome({ r, cause }: { r: KeptRequest | undefined; cause: SpanRow | undefined }) {
+  if (!r && !cause) return null;
+  // The gateway's reason says more than the errors of its own span and its calls.
+  const behind = r?.reason && [cause, cause?.parent].some((s) => s?.span.spanID === r.span_id) ? undefined : cause;
+  const error = behind ? errorOf(behind.span) : "";
+  return (
+    <div class={!r || r.kind === "failed" ? "note concern concern-bad" : r.reason || r.slow || cause ? "note concern" : "note concern good"} data-testid="outcome">
+      {behind && (
+        <p class="sentence" data-testid="cause">
+          In <bdi>{behind.service}</bdi>, <bdi>{behind.span.operationName}</bdi>{behind.calls && <> to <bdi>{behind.calls}</bdi></>} failed
+          {error ? <>: <strong><bdi>{error.slice(0, MOST_ERROR)}</bdi>{error.length > MOST_ERROR && "…"}</strong></> : "."}
+        </p>
+      )}
+      {r && <RequestOutcome r={r} leads={!behind} />}
+    </div>
+  );
+}
+
+/** A request's status, its reason and its error text. */
+function RequestOutcome({ r, leads }: { r: KeptRequest; leads: boolean }) {
   const endpoint = { method: r.method, route: r.route ?? "" };
   return (
-    <div class={r.kind === "failed" ? "note concern concern-bad" : r.reason || r.slow ? "note concern" : "note concern good"} data-testid="outcome">
-      <p class="sentence">
+    <>
+      <p class={leads ? "sentence" : undefined}>
         {r.method} {r.path} got {r.status || "no response"}
         {r.reason ? <>: <strong>{r.reason_text}</strong></> : r.slow && `, but took an unusually long ${seconds(r.duration)}`}
         {r.backend && <> at <a href={backendHref(r.backend)}>{r.backend}</a></>}.
@@ -83,7 +109,22 @@ function Outcome({ r }: { r: KeptRequest }) {
         {r.route && <a href={endpointHref(endpoint)}>Endpoint {r.method} {r.route}</a>}
         {r.reason && <a href={requestsHref({ ...endpoint, reason: r.reason })}>Requests with the same reason</a>}
       </p>
-    </div>
+    </>
+  );
+}
+
+/** The spans that a span links to, such as the producers of the messages that it handles. */
+function Links({ span, view }: { span: JaegerSpan; view: TraceView }) {
+  const links = (span.references ?? []).filter((l) => l.refType !== "CHILD_OF" || l.traceID !== view.id);
+  if (links.length === 0) return null;
+  const nameOf = (id: string): string => view.rows.find((r) => r.span.spanID === id)?.span.operationName ?? `Span ${id}`;
+  return (
+    <>
+      <h3>Links</h3>
+      {links.map((l, i) => (
+        <p key={i}><a href={`${traceHref(l.traceID)}?span=${encodeURIComponent(l.spanID)}`}>{l.traceID === view.id ? `${nameOf(l.spanID)} in this trace` : `Trace ${l.traceID}`}</a></p>
+      ))}
+    </>
   );
 }
 
@@ -117,12 +158,20 @@ function Tags({ name, tags }: { name: string; tags: readonly JaegerTag[] | null 
   );
 }
 
-/** Spans drawn at once; more of a trace than this is said and left out. */
+/** How many spans are drawn at first, and added by each click. Failed ones are always drawn. */
 const MOST_SPANS = 1000;
 
 function Waterfall({ view, chosen, choose }: { view: TraceView; chosen: string; choose: (spanID: string) => void }) {
   const [folded, setFolded] = useState<ReadonlySet<string>>(new Set());
   const rows = useMemo(() => visible(view.rows, folded), [view, folded]);
+  const [most, setMost] = useState(MOST_SPANS);
+  const shown = useMemo(() => drawn(rows, most, chosen), [rows, most, chosen]);
+  const list = useRef<HTMLUListElement>(null);
+  useEffect(() => {
+    // Only the list scrolls, so the headline stays in view.
+    const [ul, li] = [list.current, list.current?.querySelector<HTMLElement>(".chosen")];
+    if (ul && li && (li.offsetTop < ul.scrollTop || li.offsetTop + li.offsetHeight > ul.scrollTop + ul.clientHeight)) ul.scrollTop = li.offsetTop - ul.clientHeight / 3;
+  }, [chosen]);
   const toggle = (id: string): void => setFolded(folded.has(id) ? new Set([...folded].filter((x) => x !== id)) : new Set([...folded, id]));
   const at = (us: number): string => `${((100 * us) / Math.max(1, view.duration)).toFixed(3)}%`;
   const ticks = [0, 0.25, 0.5, 0.75, 1];
@@ -131,10 +180,10 @@ function Waterfall({ view, chosen, choose }: { view: TraceView; chosen: string; 
       <div class="ticks" aria-hidden="true">
         {ticks.map((t) => <span key={t} style={{ left: `${t * 100}%` }}>{seconds((t * view.duration) / 1e6)}</span>)}
       </div>
-      <ul>
-        {rows.slice(0, MOST_SPANS).map((r) => (
+      <ul ref={list}>
+        {shown.map((r) => (
           <li key={r.span.spanID} class={r.span.spanID === chosen ? "span chosen" : "span"} data-testid={`span-${r.span.spanID}`}>
-            <div class="spanname" style={{ paddingLeft: `${Math.min(r.depth, 12) * 14}px` }}>
+            <div class="spanname" style={{ paddingLeft: `${Math.min(r.depth, 12) * 10}px` }}>
               {r.children > 0 ? <button type="button" class="fold" aria-expanded={!folded.has(r.span.spanID)} aria-label={`Children of ${r.span.operationName}`} onClick={() => toggle(r.span.spanID)}><span aria-hidden="true">{folded.has(r.span.spanID) ? "▸" : "▾"}</span></button> : <span class="fold" />}
               <button type="button" class="spanbutton" onClick={() => choose(r.span.spanID)} aria-pressed={r.span.spanID === chosen} title={`${r.service}: ${r.span.operationName}${r.calls && `, calls ${r.calls}`}`}>
                 {r.failed && <><Shape tone="bad" /><span class="sr">failed: </span></>}
@@ -148,7 +197,9 @@ function Waterfall({ view, chosen, choose }: { view: TraceView; chosen: string; 
           </li>
         ))}
       </ul>
-      {rows.length > MOST_SPANS && <p class="aside">{exact(rows.length - MOST_SPANS)} more spans are not shown. Collapse other spans to see them.</p>}
+      {rows.length > shown.length && (
+        <p class="aside">Not shown: {plural(rows.length - shown.length, "span")} without an error. <button type="button" class="button" onClick={() => setMost(most + MOST_SPANS)}>Show more</button></p>
+      )}
     </div>
   );
 }
