@@ -55,6 +55,8 @@ type Incident struct {
 	// binnacle.reason behind it. Reason is empty if the gateways do not report one.
 	Cause  string `json:"cause,omitempty"`
 	Reason string `json:"reason,omitempty"`
+	// Origins says where the traces of the affected requests lead, if backends send spans. Summary tells it too.
+	Origins []IncidentOrigin `json:"origins,omitempty"`
 	// Requests counts the requests that were affected. For IncidentNoTraffic it
 	// estimates those that did not arrive.
 	Requests uint64 `json:"requests,omitempty"`
@@ -112,6 +114,8 @@ type IncidentEpisode struct {
 	Cause    string       `json:"cause,omitempty"`
 	Reason   string       `json:"reason,omitempty"`
 	Rollout  string       `json:"rollout,omitempty"`
+
+	Origins []IncidentOrigin `json:"origins,omitempty"`
 	// Failed counts the requests that were not served in full, and Slow those that were served late.
 	// Missing estimates those that did not arrive.
 	Failed  uint64 `json:"failed"`

@@ -51,7 +51,7 @@ type IncidentPoint struct {
 // TimelineEntry is something that the manager saw or a person did.
 type TimelineEntry struct {
 	Time time.Time `json:"time"`
-	// Kind is started, detected, escalated, updated, episode, ended, reopened, usual, note, acknowledged,
+	// Kind is started, detected, escalated, updated, origin, episode, ended, reopened, usual, note, acknowledged,
 	// unacknowledged, silenced, unsilenced, notified, or the kind of an event.
 	Kind string `json:"kind"`
 	// Actor is empty for what the manager saw or did.

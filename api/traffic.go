@@ -89,6 +89,8 @@ type TrafficRow struct {
 	Status   int               `json:"status,omitempty"`
 	Reason   string            `json:"reason,omitempty"`
 	Consumer string            `json:"consumer,omitempty"`
+	// Service is the name of the service at Backend, if recent traces tell it.
+	Service string `json:"service,omitempty"`
 	// Time is the start of the row's step.
 	Time time.Time `json:"time,omitzero"`
 

@@ -1,0 +1,109 @@
+package api
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+)
+
+// IncidentOrigin is a place behind the gateway to which the traces of an incident lead.
+type IncidentOrigin struct {
+	// Service is empty for the gateway.
+	Service string `json:"service,omitempty"`
+	// Call is set if the place is a call of that service. It is the name of the service that is called,
+	// or else a kind of call, such as "Redis" or "an HTTP service".
+	Call string `json:"call,omitempty"`
+	// Path lists what lies between the gateway and the place, and ends with the place.
+	Path []string `json:"path,omitempty"`
+	// Doubt is empty for an origin. It is "incomplete" if the traces only end here, and "disputed" if
+	// too many lead elsewhere.
+	Doubt string `json:"doubt,omitempty"`
+	// Error is one of a fixed list of classes, such as "connection refused" or "status 503".
+	Error string `json:"error,omitempty"`
+	// Delay is the time that the place adds to a slow request, in seconds. InTransit says that most of it
+	// passes between the spans of the service and those of its neighbors.
+	Delay     float64 `json:"delay,omitempty"`
+	InTransit bool    `json:"in_transit,omitempty"`
+	// Only is set if the harm is confined to a version or an instance.
+	Only ServicePart `json:"only,omitzero"`
+	// Traces counts those of the Examined traces that lead here.
+	Traces   int `json:"traces"`
+	Examined int `json:"examined"`
+
+	// Advice says how to get traces that go further. It is set only in an IncidentDetail.
+	Advice string `json:"advice,omitempty"`
+	// TraceID is an example, and ErrorText the masked text of its error. They are set only in an
+	// IncidentDetail, for readers who may see that trace, and until it expires.
+	TraceID   string `json:"trace_id,omitempty"`
+	ErrorText string `json:"error_text,omitempty"`
+}
+
+// The values of IncidentOrigin.Doubt.
+const (
+	OriginIncomplete = "incomplete"
+	OriginDisputed   = "disputed"
+)
+
+// ServicePart is a version of a service, an instance, or both.
+type ServicePart struct {
+	Service  string `json:"service"`
+	Version  string `json:"version,omitempty"`
+	Instance string `json:"instance,omitempty"`
+}
+
+// OriginSentence says where the traces of an incident lead. It is empty if they end at the gateway.
+func OriginSentence(origins []IncidentOrigin) string {
+	var sentences []string
+	for _, o := range origins {
+		first, further := "The errors begin", "Errors also begin"
+		switch {
+		case o.Doubt != "" && o.Service == "":
+			continue
+		case o.Doubt == OriginDisputed:
+			first, further = "The traces disagree. Some end", "Others end"
+		case o.Doubt != "":
+			first, further = "The traces end", "Traces also end"
+		case o.Delay > 0:
+			first, further = "The delay begins", "Delay also begins"
+		}
+		if len(sentences) > 0 {
+			first = further
+		}
+		sentences = append(sentences, first+" "+o.clause()+".")
+	}
+	return strings.Join(sentences, " ")
+}
+
+func (o *IncidentOrigin) clause() string {
+	text := "in " + cmp.Or(o.Service, "the gateway")
+	switch {
+	case o.Call != "" && o.Service == "":
+		text = "at the gateway's call to " + o.Call
+	case o.Call != "":
+		text += ", at its call to " + o.Call
+	case o.InTransit:
+		text += " or its network"
+	}
+	if o.Only.Service != "" {
+		text += ", only"
+		if o.Only.Version != "" {
+			text += " with version " + o.Only.Version
+		}
+		if o.Only.Instance != "" {
+			text += " on instance " + o.Only.Instance
+		}
+		if o.Call != "" {
+			text += " of " + o.Only.Service
+		}
+	}
+	switch delay := time.Duration(o.Delay * float64(time.Second)); {
+	case o.Error != "":
+		text += ": " + o.Error
+	case delay >= time.Second:
+		text += fmt.Sprintf(": %.1f s more than usual", o.Delay)
+	case delay > 0:
+		text += fmt.Sprintf(": %d ms more than usual", delay.Round(10*time.Millisecond).Milliseconds())
+	}
+	return fmt.Sprintf("%s (%d of %d traces)", text, o.Traces, o.Examined)
+}

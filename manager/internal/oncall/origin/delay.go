@@ -1,0 +1,188 @@
+package origin
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/binnacle-project/binnacle/api"
+)
+
+const (
+	// minHealthy is how many traces it takes to know the usual times of an endpoint.
+	minHealthy = 3
+	// leastDelay is how much longer than usual a slow request takes. It also takes half as long again.
+	leastDelay = 100 * time.Millisecond
+	// callersPart is how much of the time between two services also counts for the caller. A service that
+	// lacks CPU or has a slow network delays all its calls, and so outweighs each of its callees.
+	callersPart = 0.8
+)
+
+// OfDelay returns the places whose own time has grown. It returns nothing if too few traces tell, or if
+// most harmed requests are as fast as the healthy ones.
+func OfDelay(s Sample) []api.IncidentOrigin {
+	b := newBaseline(s)
+	var votes []vote
+	var slow, fast int
+	for _, r := range s.Harmed {
+		usual, known := b.usual[r.endpoint]
+		if !known && r.Whole() {
+			continue
+		}
+		delay := r.root.duration() - usual.total.median
+		grown := b.spend(r).beyond(usual)
+		worst := []vote{grown.takeWorst(), grown.takeWorst()}
+		if delay < max(leastDelay, usual.total.median/2) || worst[0].delay < leastDelay/2 {
+			fast++
+			continue
+		}
+		slow++
+		for i, v := range worst {
+			if (i == 0 || v.delay > max(leastDelay, delay/3)) && (r.Whole() || v.incomplete) {
+				v.delay = min(v.delay, delay)
+				votes = append(votes, v)
+			}
+		}
+	}
+	if slow <= fast {
+		return nil
+	}
+	return b.conclude(withoutFragments(poll(votes)))
+}
+
+// A leg is a part of a request's time: that in a service, in a call without a callee, or between two services.
+type leg struct {
+	service, call string
+	between       bool
+}
+
+// A spending divides the critical path of a request. Each leg has its time as the delay of a vote for it.
+type spending map[leg]vote
+
+// A timing has the times of an endpoint's healthy requests.
+type timing struct {
+	total spread
+	legs  map[leg]spread
+}
+
+func (b *baseline) timings() map[string]timing {
+	byEndpoint, usual := map[string][]*Request{}, map[string]timing{}
+	for _, r := range b.served {
+		byEndpoint[r.endpoint] = append(byEndpoint[r.endpoint], r)
+	}
+	for endpoint, requests := range byEndpoint {
+		if len(requests) < minHealthy {
+			continue
+		}
+		var all []spending
+		t, legs := timing{spreadOf(requests, func(r *Request) time.Duration { return r.root.duration() }), map[leg]spread{}}, spending{}
+		for _, r := range requests {
+			all = append(all, b.spend(r))
+			maps.Copy(legs, all[len(all)-1])
+		}
+		for l := range legs {
+			t.legs[l] = spreadOf(all, func(s spending) time.Duration { return s[l].delay })
+		}
+		usual[endpoint] = t
+	}
+	return usual
+}
+
+func (b *baseline) spend(r *Request) spending {
+	s := spending{}
+	b.spendVisit(s, r, r.root, 1)
+	return s
+}
+
+// spendVisit walks back from the end of a visit, always along the call that ended last. weight is the part
+// of the visit for which the request waited.
+func (b *baseline) spendVisit(s spending, r *Request, v *visit, weight float64) {
+	own, at := v.duration(), v.end
+	for _, c := range slices.Backward(v.calls) {
+		if b.isDetached(v, c) {
+			continue
+		}
+		from := max(c.start, v.start)
+		if waited := min(c.end, at) - from; waited > 0 {
+			b.spendCall(s, r, v, c, weight*float64(waited)/float64(c.duration()))
+			own, at = own-waited, from
+		}
+	}
+	// A call that hangs has no span yet, and looks like the caller's own time.
+	incomplete := r.torn || len(v.calls) < b.fewestCalls[operation{v.Service, v.operation}]
+	s.add(leg{service: v.Service}, vote{place: place{service: v.Service, incomplete: incomplete}, request: r, visit: v, delay: scale(own, weight)})
+}
+
+func (b *baseline) spendCall(s spending, r *Request, v *visit, c *call, weight float64) {
+	own, target := c.duration(), b.target(v, c)
+	if c.callee != nil && c.callee.duration() > 0 {
+		inside := min(own, c.callee.duration())
+		b.spendVisit(s, r, c.callee, weight*float64(inside)/float64(c.callee.duration()))
+		own -= inside
+	}
+	at := place{v.Service, target, c.callee == nil && isService(c.kind) && !c.unreached}
+	s.add(leg{v.Service, target, c.callee != nil}, vote{place: at, request: r, visit: v, via: c, delay: scale(own, weight)})
+}
+
+func scale(d time.Duration, by float64) time.Duration { return time.Duration(float64(d) * by) }
+
+// add sums the times of a leg, and keeps the visit that has most of them.
+func (s spending) add(l leg, v vote) {
+	old := s[l]
+	if old.delay > v.delay {
+		v, old = old, v
+	}
+	v.delay += old.delay
+	s[l] = v
+}
+
+// beyond returns the legs that take unusually long, with what they have gained.
+func (s spending) beyond(usual timing) spending {
+	grown := spending{}
+	for l, v := range s {
+		if u := usual.legs[l]; v.delay > u.high {
+			v.delay -= u.median
+			grown[l] = v
+		}
+	}
+	return grown
+}
+
+// takeWorst removes the legs of the service with the most time, and returns a vote for that service or one
+// of its calls. The vote is zero if there are no legs.
+func (s spending) takeWorst() (worst vote) {
+	scores := map[string]time.Duration{}
+	for l, v := range s {
+		if l.between {
+			scores[l.call] += v.delay
+			v.delay = scale(v.delay, callersPart)
+		}
+		scores[l.service] += v.delay
+	}
+	if len(scores) == 0 {
+		return worst
+	}
+	service := slices.MaxFunc(slices.Sorted(maps.Keys(scores)), func(a, b string) int { return cmp.Compare(scores[a], scores[b]) })
+	var sum, transit time.Duration
+	for l, v := range s {
+		if l.service != service && (!l.between || l.call != service) {
+			continue
+		}
+		if sum += v.delay; l.between {
+			transit += v.delay
+			if l.call == service {
+				v.visit = v.via.callee
+			}
+			v.call, v.via = "", nil
+		}
+		if v.delay > worst.delay {
+			worst = v
+		}
+		delete(s, l)
+	}
+	if worst.call == "" || worst.delay < sum/2 {
+		worst.service, worst.call, worst.via, worst.delay, worst.inTransit = service, "", nil, sum, transit > sum/2
+	}
+	return worst
+}

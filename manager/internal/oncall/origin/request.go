@@ -1,0 +1,203 @@
+package origin
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"time"
+
+	"go.opentelemetry.io/collector/pdata/pcommon"
+	"go.opentelemetry.io/collector/pdata/ptrace"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+)
+
+// A trace with more than maxSpans is not read, and none further than maxDepth services.
+const maxSpans, maxDepth = 5000, 16
+
+// A Request is what a trace shows of one request to the gateway.
+type Request struct {
+	endpoint string
+	root     *visit
+	// torn says that some spans lack their parent, so a service may have made more calls than it seems.
+	torn bool
+}
+
+// An interval is on the clock of one process. Only durations are compared between processes.
+type interval struct{ start, end time.Duration }
+
+func (i interval) duration() time.Duration { return i.end - i.start }
+
+// A visit is the work of a service on one request, with all its internal spans. The gateway has no name.
+type visit struct {
+	api.ServicePart
+	interval
+	failure
+	operation string
+	caller    *visit
+	calls     []*call // by their ends
+}
+
+// A call leaves a service. It has no callee if that sent no span.
+type call struct {
+	interval
+	failure
+	kind, operation string
+	address         binnacle.BackendID
+	callee          *visit
+}
+
+type span struct {
+	ptrace.Span
+	sender   api.ServicePart
+	children []*span
+}
+
+// Read returns the request whose server span has an id, in hexadecimal. It returns nil if the trace lacks
+// that span or is too large.
+func Read(td ptrace.Traces, spanID, endpoint string) *Request {
+	if td.SpanCount() > maxSpans {
+		return nil
+	}
+	spans, byID := index(td)
+	i := slices.IndexFunc(spans, func(s *span) bool { return s.SpanID().String() == spanID })
+	if i < 0 {
+		return nil
+	}
+	root, above := spans[i], map[*span]bool{}
+	for s := root; s != nil && !above[s]; s = byID[s.ParentSpanID()] {
+		above[s] = true
+	}
+	r := &Request{endpoint: endpoint}
+	for _, s := range spans {
+		switch parent := byID[s.ParentSpanID()]; {
+		case above[s], s.ParentSpanID().IsEmpty(), s.Kind() == ptrace.SpanKindConsumer: // nobody waits for a consumer
+		case parent != nil:
+			parent.children = append(parent.children, s)
+		case s.sender.Service != root.sender.Service:
+			r.torn = true
+		}
+	}
+	r.root = visitOf(root, nil, 0)
+	r.root.ServicePart = api.ServicePart{}
+	return r
+}
+
+// index returns each span of a trace once.
+func index(td ptrace.Traces) (spans []*span, byID map[pcommon.SpanID]*span) {
+	byID = map[pcommon.SpanID]*span{}
+	for _, rs := range td.ResourceSpans().All() {
+		sender := senderOf(rs.Resource().Attributes())
+		for _, ss := range rs.ScopeSpans().All() {
+			for _, s := range ss.Spans().All() {
+				if id := s.SpanID(); byID[id] == nil {
+					byID[id] = &span{Span: s, sender: sender}
+					spans = append(spans, byID[id])
+				}
+			}
+		}
+	}
+	return spans, byID
+}
+
+func (s *span) interval() interval {
+	start := time.Duration(s.StartTimestamp())
+	return interval{start, max(start, time.Duration(s.EndTimestamp()))}
+}
+
+// calls reports whether a child is the work of another process.
+func (s *span) calls(child *span) bool {
+	return child.sender.Service != s.sender.Service || s.isCall() && child.Kind() == ptrace.SpanKindServer
+}
+
+func (s *span) isCall() bool {
+	return s.Kind() == ptrace.SpanKindClient || s.Kind() == ptrace.SpanKindProducer
+}
+
+func visitOf(s *span, caller *visit, depth int) *visit {
+	if depth > maxDepth {
+		return nil
+	}
+	v := &visit{ServicePart: s.sender, interval: s.interval(), operation: s.Name(), caller: caller}
+	var inner failure
+	v.calls, inner = callsBelow(s, v, depth)
+	v.failure = failureOf(s.Span).explainedBy(inner)
+	slices.SortStableFunc(v.calls, func(a, b *call) int { return cmp.Compare(a.end, b.end) })
+	return v
+}
+
+// callsBelow returns the calls that a visit makes within a span, and the failure of an internal span there.
+func callsBelow(parent *span, v *visit, depth int) (calls []*call, inner failure) {
+	for _, s := range parent.children {
+		if parent.calls(s) {
+			// Without a span of its own, a call is as long as its callee and lies within the parent.
+			c := &call{kind: kindOther, callee: visitOf(s, v, depth+1)}
+			within, own := parent.interval(), s.interval()
+			c.start = max(within.start, min(own.start, within.end-own.duration()))
+			c.end = c.start + own.duration()
+			calls = append(calls, c)
+			continue
+		}
+		below, cause := callsBelow(s, v, depth)
+		c := &call{interval: s.interval(), failure: failureOf(s.Span).explainedBy(cause), kind: kindOf(s.Span), operation: s.Name(), address: addressOf(s.Span)}
+		switch {
+		case len(below) == 1 && slices.ContainsFunc(s.children, s.calls) && (s.isCall() || s.Kind() == ptrace.SpanKindUnspecified):
+			c.callee = below[0].callee
+			calls = append(calls, c)
+		case s.isCall() && (len(below) == 0 || !isService(c.kind)): // the client of a database may use HTTP
+			calls = append(calls, c)
+		default:
+			calls, inner = append(calls, below...), cmp.Or(c.failure, cause, inner)
+		}
+	}
+	return calls, inner
+}
+
+func visitsOf(requests ...*Request) iter.Seq[*visit] {
+	var all []*visit
+	for _, r := range requests {
+		all = append(all, r.root)
+	}
+	for i := 0; i < len(all); i++ {
+		for _, c := range all[i].calls {
+			if c.callee != nil {
+				all = append(all, c.callee)
+			}
+		}
+	}
+	return slices.Values(all)
+}
+
+// Whole reports whether the trace goes beyond the gateway.
+func (r *Request) Whole() bool {
+	return slices.ContainsFunc(r.root.calls, func(c *call) bool { return c.callee != nil })
+}
+
+// Got reports whether a backend responded to the gateway with an error status.
+func (r *Request) Got(status int) bool {
+	return slices.ContainsFunc(r.root.calls, func(c *call) bool { return c.status == status })
+}
+
+// ServiceAt returns the service that answered all calls of the gateway to a backend, or "".
+func ServiceAt(backend binnacle.BackendID, requests []*Request) string {
+	return directoryOf(requests)[route{"", backend}].Service
+}
+
+// Shows reports whether the request is an example of an origin, and returns the masked text of its error there.
+func (r *Request) Shows(o api.IncidentOrigin) (text string, ok bool) {
+	for v := range visitsOf(r) {
+		if v.Service != o.Service {
+			continue
+		}
+		if o.Delay > 0 || o.Call == "" && v.class == o.Error {
+			return v.masked(), true
+		}
+		for _, c := range slices.Backward(v.calls) {
+			if o.Call != "" && c.class == o.Error && (c.kind == o.Call || isService(c.kind) && c.callee == nil) {
+				return c.masked(), true
+			}
+		}
+	}
+	return "", false
+}
