@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
@@ -52,13 +53,21 @@ type ServicePart struct {
 	Instance string `json:"instance,omitempty"`
 }
 
+// CertainOrigins returns the origins without a Doubt.
+func CertainOrigins(origins []IncidentOrigin) []IncidentOrigin {
+	return slices.DeleteFunc(slices.Clone(origins), func(o IncidentOrigin) bool { return o.Doubt != "" })
+}
+
+// EndsAtGateway reports whether the traces show nothing of the backends.
+func (o IncidentOrigin) EndsAtGateway() bool { return o.Doubt != "" && o.Service == "" }
+
 // OriginSentence says where the traces of an incident lead. It is empty if they end at the gateway.
 func OriginSentence(origins []IncidentOrigin) string {
 	var sentences []string
 	for _, o := range origins {
 		first, further := "The errors begin", "Errors also begin"
 		switch {
-		case o.Doubt != "" && o.Service == "":
+		case o.EndsAtGateway():
 			continue
 		case o.Doubt == OriginDisputed:
 			first, further = "The traces disagree. Some end", "Others end"
@@ -75,15 +84,14 @@ func OriginSentence(origins []IncidentOrigin) string {
 	return strings.Join(sentences, " ")
 }
 
-func (o *IncidentOrigin) clause() string {
+// Place says where the origin is, such as "in payments, at its call to Redis".
+func (o IncidentOrigin) Place() string {
 	text := "in " + cmp.Or(o.Service, "the gateway")
 	switch {
 	case o.Call != "" && o.Service == "":
 		text = "at the gateway's call to " + o.Call
 	case o.Call != "":
 		text += ", at its call to " + o.Call
-	case o.InTransit:
-		text += " or its network"
 	}
 	if o.Only.Service != "" {
 		text += ", only"
@@ -96,6 +104,14 @@ func (o *IncidentOrigin) clause() string {
 		if o.Call != "" {
 			text += " of " + o.Only.Service
 		}
+	}
+	return text
+}
+
+func (o IncidentOrigin) clause() string {
+	text := o.Place()
+	if o.InTransit {
+		text += ", or in its network"
 	}
 	switch delay := time.Duration(o.Delay * float64(time.Second)); {
 	case o.Error != "":

@@ -6,6 +6,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/clients/quotas"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/shares"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/backendnames"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/diagnostics"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/objectives"
@@ -16,6 +17,7 @@ import (
 // more row. All parts of the manager are open when this is called.
 func (m *Manager) features() []feature.Feature {
 	return []feature.Feature{
+		(&backendnames.Learner{Traces: m.scanner(), Backends: m.activity.Backends, Publish: m.senders.NameBackends, Log: m.log}).Feature(),
 		consumers.API{Consumers: m.consumers, Store: m.store, Log: m.log}.Feature(),
 		credentiallists.API{Credentials: m.credentials, Store: m.store, Registry: m.registry, Rollout: m.rollout, Started: m.started, Restored: m.restored}.Feature(),
 		diagnostics.API{Diagnostics: m.diagnostics, Registry: m.registry}.Feature(),

@@ -32,6 +32,7 @@ func (m *Manager) openIncidents(ctx context.Context) (err error) {
 		Requests: func(ctx context.Context, q api.RequestQuery) (api.RequestList, error) {
 			return requests.Find(ctx, m.traceStore(), q, m.senders.Declarations()...)
 		},
+		Traces: m.scanner(), ServiceAt: m.senders.ServiceAt,
 		Endpoints: func(ctx context.Context, g binnacle.Group, n binnacle.Revision) ([]api.Endpoint, error) {
 			_, config, err := m.rollout.Revision(ctx, g, n)
 			if err != nil {
@@ -46,6 +47,10 @@ func (m *Manager) openIncidents(ctx context.Context) (err error) {
 	})
 	m.watched.Store(m.incidents)
 	return err
+}
+
+func (m *Manager) scanner() requests.Scanner {
+	return requests.Scanner{Store: m.traceStore(), Declarations: m.senders.Declarations}
 }
 
 // spares reports whether a rollout changes only other endpoints than some. It may change any if its

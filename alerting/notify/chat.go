@@ -25,7 +25,7 @@ type chatLine struct {
 	incident string // its id, if it has one
 }
 
-const stateResolved, stateRecovered, stateReturned = "resolved", "recovered", "returned"
+const stateResolved, stateRecovered, stateReturned, stateOrigin = "resolved", "recovered", "returned", "origin"
 
 // lines lists the alerts. Alerts with the same description have it once, at their end.
 func (m message) lines() []chatLine {
@@ -41,6 +41,10 @@ func (m message) lines() []chatLine {
 				summary += fmt.Sprintf(" (%s to %s)", since, e.Ended.UTC().Format(moment))
 			}
 			lines = append(lines, chatLine{stateResolved, summary + " " + e.outcome(), e.Incident.ID})
+			continue
+		}
+		if p := e.untold(); e.step == stepOrigin && p != nil {
+			lines = append(lines, chatLine{stateOrigin, short("Incident " + e.Incident.ID + ": " + api.OriginSentence(p.Origins)), e.Incident.ID})
 			continue
 		}
 		switch {
@@ -138,6 +142,7 @@ func (m message) slack() any {
 
 var teamsColors = map[string]string{
 	string(api.Critical): "attention", string(api.Warning): "warning", string(api.Info): "default", stateResolved: "good", stateRecovered: "good", stateReturned: "warning",
+	stateOrigin: "default",
 }
 
 // teams is an Adaptive Card for a workflow of Microsoft Teams. It uses text runs,

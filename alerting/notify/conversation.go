@@ -16,6 +16,8 @@ type entry struct {
 	Incident api.Incident `json:"incident,omitzero"`
 	// outage is the critical episode of its incident that lasts, or else the one that ended last.
 	outage api.IncidentEpisode
+	// located has those of its episodes that last and have an origin.
+	located []api.IncidentEpisode
 	told
 
 	// heldUntil keeps an alert of the last run, or of another manager, firing until a rule confirms it.
@@ -47,6 +49,8 @@ type told struct {
 	Acknowledged bool         `json:"acknowledged,omitempty"`
 	// News is when the latest episode that it has heard of was announced.
 	News time.Time `json:"news,omitzero"`
+	// Origins has a line for the place of each origin that it has heard of since then.
+	Origins string `json:"origins,omitempty"`
 	// Pages counts the further alerts that episodes have opened in PagerDuty.
 	Pages int `json:"pages,omitempty"`
 	// Recovered is set if it has heard that only a warning is left.
@@ -87,6 +91,7 @@ const (
 	stepStart       step = "the start"
 	stepEscalation  step = "the escalation"
 	stepEpisode     step = "a new episode"
+	stepOrigin      step = "the origin"
 	stepPage        step = "a new page"
 	stepRecovery    step = "the recovery"
 	stepReturn      step = "the return"
@@ -140,6 +145,9 @@ func (e entry) next(format string, repeat time.Duration, now time.Time) step {
 		return stepEscalation
 	case format == formatPagerDuty && acknowledged && !e.Acknowledged:
 		return stepAcknowledge
+	// Only a chat is sure to wake nobody who has acknowledged.
+	case !e.muted && e.untold() != nil && (isChat(format) || !acknowledged):
+		return stepOrigin
 	case e.muted, acknowledged, e.over():
 		return ""
 	}
@@ -155,7 +163,7 @@ func (n notice) taken(now time.Time) told {
 		now = n.Sent.Add(1)
 	}
 	t := told{Sent: now, Worst: n.Worst, Acknowledged: n.step == stepAcknowledge, Closed: n.step == stepEnd, DedupKey: n.dedupKey()}
-	t.News, t.Pages = n.Incident.News().Announced, n.page()
+	t.News, t.Pages, t.Origins = n.Incident.News().Announced, n.page(), n.originsTold()
 	if severity, _ := n.says(); n.step == stepStart || n.step == stepEscalation {
 		t.Worst = n.Severity()
 	} else if n.isNews() && alerting.Worse(severity, t.Worst) {
@@ -178,6 +186,9 @@ func (n notice) isNews() bool {
 func (n notice) says() (api.Severity, string) {
 	if e := n.Incident.News(); n.isNews() {
 		return e.Severity, e.Sentence(utcClock)
+	}
+	if e := n.untold(); n.step == stepOrigin && e != nil {
+		return cmp.Or(n.Worst, n.Severity()), e.Sentence(utcClock)
 	}
 	if n.step == stepRecovery || n.step == stepReturn && n.Recovered && n.open() {
 		return n.outage.Severity, n.outage.Sentence(utcClock)

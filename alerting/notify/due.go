@@ -86,7 +86,7 @@ func (r *receiver) due() (due []notice, soon bool) {
 		if e == nil || e.resolved() != found.resolved() || e.Severity() != found.Severity() {
 			continue // the update that changed it has asked for another round
 		}
-		e.Incident, e.outage, e.muted = found.Incident, found.outage, found.muted
+		e.Incident, e.outage, e.located, e.muted = found.Incident, found.outage, found.located, found.muted
 		next := e.next(r.target.format, r.opts.Repeat, now)
 		_, isStored := stored[key]
 		takesOver := ro.leads && !r.private(e) && now.Sub(r.followed) < settle
@@ -151,8 +151,11 @@ func (e *entry) take(in api.Incident) {
 	if in.Kind == api.IncidentAlert {
 		e.Incident.Cause = in.Cause
 	}
-	e.outage = api.IncidentEpisode{}
+	e.outage, e.located = api.IncidentEpisode{}, nil
 	for _, p := range in.Episodes {
+		if p.Until.IsZero() && len(p.Origins) > 0 && alerting.IncidentOf(e.Alert) != "" {
+			e.located = append(e.located, p)
+		}
 		later := p.Until.IsZero() || !e.outage.Until.IsZero() && p.Until.After(e.outage.Until)
 		if p.Severity == api.Critical && (e.outage.Severity == "" || later) {
 			e.outage = p

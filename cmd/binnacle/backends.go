@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -26,9 +27,18 @@ func newBackends(conn *connection) *cobra.Command {
 				return err
 			}
 			return conn.print(cmd.OutOrStdout(), bs, func(w io.Writer) {
-				fmt.Fprintln(w, "BACKEND\tREQUESTS\tERRORS\tP50\tP99\tTOTAL\tCALLERS")
+				head := "BACKEND\tREQUESTS\tERRORS\tP50\tP99\tTOTAL\tCALLERS"
+				named := slices.ContainsFunc(bs, func(b api.Backend) bool { return b.Service != "" })
+				if named {
+					head += "\tSERVICE"
+				}
+				fmt.Fprintln(w, head)
 				for _, b := range bs {
-					printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%d\n", b.ID, rate(b.Activity), ratio(b.Activity), quantile(b.Activity, 50), p99(b.Activity), total(b.Activity), b.Callers)
+					printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%d", b.ID, rate(b.Activity), ratio(b.Activity), quantile(b.Activity, 50), p99(b.Activity), total(b.Activity), b.Callers)
+					if named {
+						printf(w, "\t%s", firstOf(b.Service, dash))
+					}
+					fmt.Fprintln(w)
 				}
 			})
 		}),
@@ -81,6 +91,9 @@ func newBackendsShow(conn *connection) *cobra.Command {
 // printBackend prints the calls of each node: those in past if it is not nil, or else the current ones.
 func printBackend(w io.Writer, b api.Backend, past *api.TrafficList, names nodeNames) {
 	printf(w, "backend\t%s\n", b.ID)
+	if b.Service != "" {
+		printf(w, "service\t%s\n", b.Service)
+	}
 	if past == nil {
 		printf(w, "activity\t%s, %s errors, p50 %s, p99 %s, %s in total\n", rate(b.Activity), ratio(b.Activity), quantile(b.Activity, 50), p99(b.Activity), total(b.Activity))
 	}

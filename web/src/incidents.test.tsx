@@ -31,6 +31,7 @@ const row = trafficRow({
   node: "n-1", backend: "b:1", method: "GET", route: "/account", reason: "unknown_key", requests: 777, failures: 700, statuses: { 401: 700 },
   reasons: [reason("unknown_key", 700, { text: evil, backends: [evil] })],
 });
+const origin = { service: evil, call: "Redis", path: ["orders", evil, "Redis"], traces: 24, examined: 25, trace_id: "t2", error_text: evil };
 const ranking = { total: 9, items: [{ address: evil, count: 5 }], max_unlisted: 1 };
 const span = { spanID: "s1", operationName: "GET /account", references: [], startTime: 1, duration: 2, tags: [], processID: "p" };
 
@@ -38,7 +39,7 @@ const RESPONSES: Record<string, unknown> = {
   "/v1/traffic": traffic(row),
   "/v1/requests": { items: [request] },
   "/v1/incidents": { items: [{ ...incident, since: iso(1795301000_000), until: iso(1795301300_000) }] },
-  "/v1/incidents/7": { ...incident, example_requests: [request], timeline: [{ time: iso(NOW), kind: "note", actor: evil, text: evil }] },
+  "/v1/incidents/7": { ...incident, origins: [origin], example_requests: [request], timeline: [{ time: iso(NOW), kind: "note", actor: evil, text: evil }] },
   "/v1/clients": { since: iso(NOW), busiest: ranking, rejected: ranking },
   "/v1/nodes/n-1/logs": { items: [{ first: iso(NOW), last: iso(NOW), count: 3, level: "error", source: "worker", message: evil }] },
   "/jaeger/api/traces/t1": { data: [{ traceID: "t1", processes: {}, spans: [span] }] },
@@ -52,6 +53,10 @@ const draw = (path: string, me = admin): string =>
   page(path, o, NOW, me, { ...answered(path, traffic(row)), ...Object.fromEntries(read(path, me).map((p) => [p, RESPONSES[p.split("?")[0] ?? ""] ?? {}])) });
 
 describe("during an incident", () => {
+  test("the path leads from the gateway to the origin", () => {
+    expect(draw("/incidents/7")).toMatch(/>gateway<.*>orders<.*hop-origin">Redis<.*href="\/traces\/t2"/);
+    expect(draw("/incidents/7")).not.toContain("<img");
+  });
   test.each(["/", "/incidents/7", ENDPOINT, "/backends/b%3A1", "/nodes/n-1"])("%s links to an example request", (path) => {
     expect(tag(draw(path), "example")).toContain('href="/traces/t1?span=s1"');
   });

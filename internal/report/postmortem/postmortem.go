@@ -50,6 +50,7 @@ func (doc *document) incident(d *api.IncidentDetail, now time.Time) {
 	if d.CausedBy != "" {
 		doc.paragraph("Caused by a flood of consumer " + d.CausedBy + ".")
 	}
+	doc.origins(d.Origins)
 	if len(d.Episodes) > 1 {
 		doc.table("Episodes", []string{"Start", "Severity", "Failed", "Slow", "What"}, rows(d.Episodes, func(e api.IncidentEpisode) []string {
 			return []string{doc.time(e.Since), string(e.Severity), words.Exact(int(e.Failed)), words.Exact(int(e.Slow)), e.Sentence(clock)}
@@ -78,6 +79,21 @@ func (doc *document) incident(d *api.IncidentDetail, now time.Time) {
 	}
 	doc.table("Changes before it", []string{"Time", "Who", "What"}, rows(d.Changes, entry))
 	doc.table("Timeline", []string{"Time", "Who", "What"}, rows(d.Timeline, entry))
+}
+
+func (doc *document) origins(all []api.IncidentOrigin) {
+	title := "Origin"
+	if len(api.CertainOrigins(all)) == 0 {
+		title = "Where the traces end"
+	}
+	shown := slices.DeleteFunc(slices.Clone(all), api.IncidentOrigin.EndsAtGateway)
+	doc.table(title, []string{"Path", "Traces", "Example", "Error"}, rows(shown, func(o api.IncidentOrigin) []string {
+		path := strings.Join(append([]string{"gateway"}, o.Path...), " → ")
+		return []string{path, fmt.Sprintf("%d of %d", o.Traces, o.Examined), cmp.Or(o.TraceID, "-"), cmp.Or(o.ErrorText, o.Error, "-")}
+	}))
+	for _, o := range all {
+		doc.paragraph(o.Advice)
+	}
 }
 
 func some(title string, listed, all int) string {

@@ -89,7 +89,8 @@ export function Breakdown({ store, answer, table, lines }: { store: Store; answe
     cell: (l) => {
       const { name, filter } = l.values[i] ?? {};
       const tag = i === by.length - 1 && (l.row.new ? "new" : isEjected(l) && "ejected");
-      return filter ? <><Mark tone={tone(filter)} /><bdi title={name}>{name}</bdi>{tag && <span class="tag">{tag}</span>}</> : <em>{name}</em>;
+      const service = d === "backend" && l.row.service && !name?.startsWith(l.row.service) && l.row.service;
+      return filter ? <><Mark tone={tone(filter)} /><bdi title={name}>{service ? <>{service} <span class="aside">{name}</span></> : name}</bdi>{tag && <span class="tag">{tag}</span>}</> : <em>{name}</em>;
     },
   }));
   const columns = [...names, ...countColumns((l: Line) => l, noun, answer.before && ((l) => l.before))];
@@ -99,7 +100,7 @@ export function Breakdown({ store, answer, table, lines }: { store: Store; answe
   }
   if ((by.join() === "consumer" && !question.filters.status && !question.filters.reason) || (question.idle && lines.some((l) => l.requests === 0))) columns.push(LAST_REQUEST);
   const fields = ({ row, values }: Line) => ({
-    name: values.map((v) => v.name), path: row.route ?? "", method: row.method ?? "", group: row.group ?? "", backend: row.backend ?? "",
+    name: values.map((v) => v.name), path: row.route ?? "", method: row.method ?? "", group: row.group ?? "", backend: [row.backend ?? "", row.service ?? ""],
     status: String(row.status ?? ""), node: [row.node ?? "", values[by.indexOf("node")]?.name ?? ""], reason: (row.reasons ?? []).flatMap((r) => [r.reason, r.text]),
   });
   const tones = new Map(lines.map((l) => [l, tone(l.values[0]?.filter)]));

@@ -10,6 +10,7 @@ import { Fact, Facts, Gone } from "../components/facts";
 import { IncidentCharts } from "../components/incidentchart";
 import { lasted, Phrases, sentenceOf } from "../components/incidents";
 import { Shape, Time } from "../components/marks";
+import { Origins } from "../components/origins";
 import { SilenceButton } from "../components/silences";
 import { exact, NONE, parseTime, plural, seconds } from "../format";
 import { mayReturn, TONES } from "../health";
@@ -52,6 +53,7 @@ function Report({ store, i, now }: { store: Store; i: IncidentDetail; now: numbe
       </section>
       <Respond store={store} i={i} now={now} />
       {i.warnings?.map((w) => <p key={w} class="problem">{w}</p>)}
+      {i.origins && <Origins origins={i.origins} />}
       {i.episodes && i.episodes.length > 1 && (
         <Part title="Episodes" timed>{i.episodes.map((e) => <Episode key={e.since + e.cause} e={e} now={now} />)}</Part>
       )}

@@ -20,6 +20,8 @@ import (
 // API serves the current activity.
 type API struct {
 	Activity *activity.Aggregator
+	// ServiceAt returns the name of a backend, or "".
+	ServiceAt func(binnacle.BackendID) string
 }
 
 // Feature declares the routes.
@@ -99,7 +101,11 @@ func (a API) listBackends(r *http.Request) ([]api.Backend, error) {
 	if err != nil {
 		return nil, err
 	}
-	return Backends(a.Activity, window), nil
+	list := Backends(a.Activity, window)
+	for i := range list {
+		list[i].Service = a.ServiceAt(list[i].ID)
+	}
+	return list, nil
 }
 
 func (a API) getBackend(r *http.Request) (api.Backend, error) {
@@ -110,6 +116,7 @@ func (a API) getBackend(r *http.Request) (api.Backend, error) {
 	id := binnacle.BackendID(r.PathValue("id"))
 	for _, b := range Backends(a.Activity, window) {
 		if b.ID == id {
+			b.Service = a.ServiceAt(id)
 			return b, nil
 		}
 	}

@@ -141,14 +141,19 @@ func (f *finder) searchAll(ctx context.Context, searches []tags) error {
 	return nil
 }
 
-// search reads the traces that have a span with the tags, newest first, until no older one can
-// enter the result.
-func (f *finder) search(ctx context.Context, t tags) error {
+func (f *finder) query(t tags) jaegerapi.Query {
 	q := jaegerapi.Query{Service: t[tagService], Tags: t, End: f.Until, Limit: f.Limit, ExcludeService: binnacle.ServiceManager}
 	delete(t, tagService)
 	if t[tagKind] == "server" { // A call can be much shorter than its request.
 		q.MinDuration, q.MaxDuration = f.MinDuration, f.MaxDuration
 	}
+	return q
+}
+
+// search reads the traces that have a span with the tags, newest first, until no older one can
+// enter the result.
+func (f *finder) search(ctx context.Context, t tags) error {
+	q := f.query(t)
 	for range maxPages {
 		if q.Start = f.oldestWanted(); !q.End.IsZero() && !q.End.After(q.Start) {
 			return nil

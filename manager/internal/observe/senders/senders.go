@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -46,6 +47,7 @@ type Service struct {
 	o            Options
 	declaring    sync.Mutex               // orders changes of declarations
 	declarations *mirror.Map[declaration] // by service
+	backends     atomic.Pointer[map[binnacle.BackendID]string]
 
 	mu            sync.Mutex // guards the rest
 	nodes, others map[senderID]*sender

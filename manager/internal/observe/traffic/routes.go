@@ -24,6 +24,8 @@ type API struct {
 	Reader Reader
 	// Services returns the senders that have roll-ups by node, but are no gateways.
 	Services func() map[binnacle.NodeID]bool
+	// ServiceAt returns the name of a backend, or "".
+	ServiceAt func(binnacle.BackendID) string
 }
 
 // Feature declares the routes.
@@ -108,7 +110,13 @@ func search[T any](a API, r *http.Request, read func(Reader, context.Context, ap
 	return result, err
 }
 
-func (a API) getTraffic(r *http.Request) (api.TrafficList, error) { return search(a, r, Reader.Read) }
+func (a API) getTraffic(r *http.Request) (api.TrafficList, error) {
+	list, err := search(a, r, Reader.Read)
+	for i := range list.Rows {
+		list.Rows[i].Service = a.ServiceAt(list.Rows[i].Backend)
+	}
+	return list, err
+}
 
 func (a API) getDifferences(r *http.Request) (api.TrafficDifferences, error) {
 	return search(a, r, Reader.Differences)

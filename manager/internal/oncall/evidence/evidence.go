@@ -1,5 +1,5 @@
 // Package evidence reads what the stores know about an incident: the course of its traffic, example
-// requests, and the events around it. Package incident saves that before the stores forget it.
+// requests, its origin, and the events around it. Package incident saves that before the stores forget it.
 package evidence
 
 import (
@@ -36,10 +36,11 @@ var told = []string{
 	events.ManagerStarted, events.ManagerElected, events.StateRestored, events.LicenseExpired,
 }
 
-// Sources are the stores. Metrics and Requests may be nil.
+// Sources are the stores. Metrics, Requests and Traces may be nil.
 type Sources struct {
 	Metrics  tally.Metrics
 	Requests func(context.Context, api.RequestQuery) (api.RequestList, error)
+	Traces   Traces
 	Events   func(context.Context, events.Filter) ([]api.Event, error)
 }
 
@@ -85,18 +86,31 @@ func around(in *api.Incident, list []api.Event) (before, after []api.TimelineEnt
 }
 
 // Examples returns the latest requests that an incident has affected, by the search that it links to.
+// It prefers those with whole traces.
 func (s Sources) Examples(ctx context.Context, in *api.Incident) ([]api.KeptRequest, error) {
 	link, err := url.Parse(in.Examples)
 	if err != nil || in.Examples == "" || s.Requests == nil {
 		return nil, err
 	}
 	q := link.Query()
-	list, err := s.Requests(ctx, api.RequestQuery{
+	query := api.RequestQuery{
 		Since: in.Since, Until: in.Until, Limit: maxExamples, Failed: q.Has("failed"), Slow: q.Has("slow"),
 		Group: binnacle.Group(q.Get("group")), Backend: binnacle.BackendID(q.Get("backend")),
 		Method: q.Get("method"), Route: q.Get("route"), Status: q.Get("status"), Reason: q.Get("reason"),
-	})
-	return list.Items, err
+	}
+	latest, err := s.Requests(ctx, query)
+	if err != nil || s.Traces == nil || len(latest.Items) < maxExamples {
+		return latest.Items, err
+	}
+	list, err := s.wholeExamples(ctx, query, in.Origins)
+	for _, r := range latest.Items {
+		if !slices.Contains(list, r) {
+			list = append(list, r)
+		}
+	}
+	list = list[:min(len(list), maxExamples)]
+	slices.SortFunc(list, func(a, b api.KeptRequest) int { return b.Time.Compare(a.Time) })
+	return list, err
 }
 
 // calledURL matches a URL in the text of an error. What follows its host can come from the caller.

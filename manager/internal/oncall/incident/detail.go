@@ -36,6 +36,7 @@ func (w *Watcher) Detail(ctx context.Context, id string) (d api.IncidentDetail, 
 	} else {
 		d.IncidentEvidence = w.sources().Gather(ctx, &d.Incident, time.Now())
 	}
+	w.sources().Illustrate(ctx, &d)
 	timeline, err := w.history.timeline(ctx, id)
 	if len(timeline) > 0 && timeline[0].Kind == "started" { // late reports may have moved it
 		timeline[0].Time = d.Since
@@ -51,7 +52,7 @@ func (w *Watcher) Detail(ctx context.Context, id string) (d api.IncidentDetail, 
 }
 
 func (w *Watcher) sources() evidence.Sources {
-	return evidence.Sources{Metrics: w.o.Traffic, Requests: w.o.Requests, Events: w.o.Events.List}
+	return evidence.Sources{Metrics: w.o.Traffic, Requests: w.o.Requests, Traces: w.o.Traces, Events: w.o.Events.List}
 }
 
 // tidy saves the evidence of the incidents that have ended and expires old ones, if this manager leads.

@@ -11,8 +11,8 @@
 //     its requests until it is over (cause.go). silence.go does the same for missing requests.
 //     pages.go says which causes are critical, and precedent.go which are usual at their time.
 //  3. incident.go joins the causes that belong together, episode.go puts them in order, and wording.go
-//     writes their sentences. change.go adds the change before them, agent.go their user agent, and
-//     figures.go their counts.
+//     writes their sentences. change.go adds the change before them, agent.go their user agent,
+//     origin.go where their traces lead, and figures.go their counts.
 //  4. history.go records starts and ends in the control state (archive.go, timeline.go), and detail.go
 //     adds their evidence. ADR 24 explains that.
 //

@@ -37,6 +37,7 @@ type episode struct {
 
 	// narrow is its last moment at about its first width.
 	narrow moment
+	trail  trail
 
 	detected, worded time.Time
 }
@@ -142,6 +143,11 @@ func (e *episode) add(f finding) {
 		if c := f.change; e.Returns == 0 && c.at.After(e.Until) {
 			e.change, e.Change, e.Rollout = c, c.phrases, c.rollout
 		}
+		// The same symptom may now have another origin.
+		e.trail = trail{pause: moment{e.Until, e.worst, e.seen}, resumed: latest(f.beginning.since, e.Until)}
+		if former := api.CertainOrigins(e.Origins); len(former) > 0 {
+			e.Origins, e.FormerOrigins = nil, former
+		}
 		e.Until, e.UsualSince, e.worded = time.Time{}, time.Time{}, time.Time{}
 		e.Returns++
 	}
@@ -176,7 +182,8 @@ func (e *episode) cover() {
 	}
 }
 
-// advance takes over the findings of one tick. It returns the next episode if they have become much wider.
+// advance takes over the findings of one tick. It returns the next episode if they have become much wider,
+// or have another origin.
 func (w *Watcher) advance(ctx context.Context, now time.Time, in *incident, e *episode) *episode {
 	slices.SortStableFunc(e.findings, byWeight)
 	e.seen = e.past.plus(e.findings)
@@ -206,7 +213,7 @@ func (w *Watcher) advance(ctx context.Context, now time.Time, in *incident, e *e
 	if is.Reach <= 1.5*e.Width.Reach {
 		e.narrow = moment{now.Add(-tick).Truncate(exportInterval), e.worst, e.seen}
 	}
-	return nil
+	return w.locate(ctx, now, in, e)
 }
 
 // hasPagedFor reports whether another episode was critical with the same cause, or in the same event.
@@ -225,12 +232,17 @@ func (w *Watcher) split(ctx context.Context, now time.Time, e *episode) *episode
 			at = earliest(at, f.spread.Truncate(exportInterval))
 		}
 	}
-	next := &episode{findings: e.findings, past: e.past.and(e.narrow.seen, -1), floor: at, detected: now}
+	return w.splitAt(ctx, now, e, moment{at, e.narrow.worst, e.narrow.seen}, at)
+}
+
+// splitAt ends an episode as it was at some moment, and returns one with its findings that begins at a time.
+func (w *Watcher) splitAt(ctx context.Context, now time.Time, e *episode, end moment, at time.Time) *episode {
+	next := &episode{findings: e.findings, past: e.past.and(end.seen, -1), floor: at, detected: now}
 	next.Since, next.Announced = at.UTC(), now.UTC()
 	found, _, _ := describe(next.findings, w.names(), "")
 	next.name(w.changeBefore(ctx, &found, beginning{since: at, seen: at.Add(exportInterval)}))
-	e.findings, e.worst, e.seen, e.past = nil, e.narrow.worst, e.narrow.seen, e.narrow.seen
-	e.close(at)
+	e.findings, e.worst, e.seen, e.past = nil, end.worst, end.seen, end.seen
+	e.close(end.at)
 	return next
 }
 

@@ -93,10 +93,11 @@ func plan(open map[string]stored, current []record, now, started time.Time) (ent
 		case r.replaces(&old.record):
 			r.takeStart(&old.record) // another manager may have seen it first
 			entries = append(entries, entry{events.IncidentUpdated, r})
-		case now.Sub(old.Written) >= renewEvery:
+		case now.Sub(old.Written) >= renewEvery, r.hasOtherOrigins(&old.record) && r.newOrigins(&old.record) != nil:
 			old.take(r)
 			entries = append(entries, entry{events.IncidentUpdated, old.record})
-		case now.Sub(old.Written) >= countEvery && r.Requests > old.Requests+old.Requests/20, r.recounts(&old.record) && r.Since.Before(old.Since):
+		case now.Sub(old.Written) >= countEvery && r.Requests > old.Requests+old.Requests/20, r.recounts(&old.record) && r.Since.Before(old.Since),
+			r.hasOtherOrigins(&old.record):
 			old.take(r)
 			entries = append(entries, entry{record: old.record})
 		}
@@ -114,6 +115,10 @@ func plan(open map[string]stored, current []record, now, started time.Time) (ent
 // take brings a stored record up to date. It keeps the sentence of the worst moment.
 func (s *stored) take(r record) {
 	r.takeStart(&s.record)
+	if len(r.Parts) == 0 && r.hasOtherOrigins(&s.record) {
+		s.FormerOrigins = r.FormerOrigins
+		s.setOrigins(r.Origins)
+	}
 	if s.takeCounts(&r); r.replaces(&s.record) || len(r.Parts) > 0 && len(r.Parts) == len(s.Parts) {
 		r.takeCounts(&s.record)
 		s.record = r
@@ -152,7 +157,7 @@ func (h *history) write(ctx context.Context, now time.Time, entries []entry) (sk
 		if e.kind == "" {
 			continue
 		}
-		e.Parts, e.Scopes = nil, nil // an event is small
+		e.Parts, e.Scopes, e.Origins, e.FormerOrigins = nil, nil, nil, nil // an event is small
 		data, err := json.Marshal(e.record)
 		if err != nil {
 			return skipped, fmt.Errorf("encode incident %s: %w", e.Key, err)

@@ -53,7 +53,7 @@ func (c cluster) has(f *finding) bool {
 }
 
 // follow gives the findings of one tick to their incidents, starts new ones and ends the others.
-// It reports whether an incident has started, become critical or gained an episode.
+// It reports whether an incident has started, become critical or gained an episode or an origin.
 func (w *Watcher) follow(ctx context.Context, now time.Time, findings []finding) (news bool) {
 	w.incidents = slices.DeleteFunc(w.incidents, func(in *incident) bool { return !in.closed.IsZero() && now.Sub(in.closed) > reopenWithin })
 	slices.SortStableFunc(findings, byWeight)
@@ -82,9 +82,9 @@ func (w *Watcher) follow(ctx context.Context, now time.Time, findings []finding)
 	}
 	for _, in := range w.incidents {
 		if len(in.episodes) > 0 {
-			severity, parts := in.Severity, len(in.Parts)
+			old := in.record
 			w.update(ctx, now, in)
-			news = news || in.Severity != severity || len(in.Parts) != parts
+			news = news || in.Severity != old.Severity || len(in.Parts) != len(old.Parts) || in.newOrigins(&old) != nil
 		}
 	}
 	return news
@@ -158,6 +158,7 @@ func (w *Watcher) update(ctx context.Context, now time.Time, in *incident) {
 			w.accept(e.findings...)
 		}
 	}
+	in.agreeOnOrigins(stored)
 	if in.sumUp(); in.closed.IsZero() && !in.Until.IsZero() {
 		in.closed = now
 	}
@@ -191,6 +192,6 @@ func (w *Watcher) names() names {
 			n, _ := w.o.Node(id)
 			return cmp.Or(n.Name, string(id))
 		},
-		severalGroups: w.groups > 1,
+		service: w.o.ServiceAt, severalGroups: w.groups > 1,
 	}
 }

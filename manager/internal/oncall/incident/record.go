@@ -32,6 +32,8 @@ type record struct {
 	// Scopes select its requests, and Counted is when they were read from the store.
 	Scopes  []scope   `json:"scopes,omitempty"`
 	Counted time.Time `json:"counted,omitzero"`
+	// FormerOrigins has the origins from before its cause returned, until traces show the present ones.
+	FormerOrigins []api.IncidentOrigin `json:"former_origins,omitempty"`
 	// Parts has its episodes, if there are several. Announced is set only in those.
 	Parts     []record  `json:"parts,omitempty"`
 	Announced time.Time `json:"announced,omitzero"`
@@ -145,7 +147,8 @@ func (r *record) replaces(old *record) bool {
 }
 
 func (r *record) hasMoved(old *record) bool {
-	return r.Reason != old.Reason || r.Wording.Where != old.Wording.Where || r.UserAgent != old.UserAgent || !slices.Equal(r.Backends, old.Backends) || !slices.Equal(r.Nodes, old.Nodes)
+	return r.Reason != old.Reason || r.Wording.Where != old.Wording.Where || r.Wording.Named && !old.Wording.Named ||
+		r.UserAgent != old.UserAgent || !slices.Equal(r.Backends, old.Backends) || !slices.Equal(r.Nodes, old.Nodes)
 }
 
 // corrects reports whether r has counted all of an earlier record again, with another result.
@@ -267,6 +270,9 @@ func (w *Watcher) agree(open map[string]stored) {
 // end sets the end of an incident, and puts its sentence into the past.
 func (r *record) end(at time.Time) {
 	r.Until = latest(at.UTC(), r.Since.Add(time.Second))
+	if r.FormerOrigins != nil {
+		r.Origins, r.FormerOrigins = r.FormerOrigins, nil
+	}
 	if r.Causes = nil; len(r.Parts) > 0 {
 		r.Parts = slices.Clone(r.Parts)
 		for i := range r.Parts {
@@ -274,7 +280,7 @@ func (r *record) end(at time.Time) {
 		}
 		all := combine(r.Parts)
 		r.describeAs(&all)
-		r.Summary, r.Change, r.Rollout = all.Summary, all.Change, all.Rollout
+		r.Summary, r.Change, r.Rollout, r.Origins = all.Summary, all.Change, all.Rollout, all.Origins
 		return
 	}
 	if r.Wording == (wording{}) {

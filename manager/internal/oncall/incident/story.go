@@ -99,7 +99,7 @@ func (r *record) tell() {
 	for _, p := range r.parts() {
 		e := api.IncidentEpisode{
 			Kind: p.Kind, Severity: p.Severity, Summary: p.Summary, Change: p.Change, Since: p.Since, Until: p.Until,
-			Cause: p.Cause, Reason: p.Reason, Rollout: p.Rollout, Announced: p.Announced, Slow: min(p.Slow, p.Requests),
+			Cause: p.Cause, Reason: p.Reason, Origins: p.Origins, Rollout: p.Rollout, Announced: p.Announced, Slow: min(p.Slow, p.Requests),
 		}
 		switch rest := p.Requests - e.Slow; {
 		case p.Kind == api.IncidentNoTraffic:

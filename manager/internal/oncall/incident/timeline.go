@@ -52,6 +52,9 @@ func observations(old, r *record, now time.Time) (list []api.TimelineEntry) {
 	case r.Wording != old.Wording || r.Cause != old.Cause:
 		add(now, "updated", what)
 	}
+	for _, text := range r.newOrigins(old) {
+		add(now, "origin", text)
+	}
 	return list
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/evidence"
 	"github.com/binnacle-project/binnacle/state"
 )
 
@@ -44,6 +45,9 @@ type Options struct {
 	Revoked func(g binnacle.Group, name string, since time.Time) bool
 	// Requests searches the requests that gateways have kept.
 	Requests func(context.Context, api.RequestQuery) (api.RequestList, error)
+	// Traces has their traces, and ServiceAt returns the name of a backend, or "".
+	Traces    evidence.Traces
+	ServiceAt func(binnacle.BackendID) string
 	// Endpoints lists those of a revision.
 	Endpoints func(context.Context, binnacle.Group, binnacle.Revision) ([]api.Endpoint, error)
 	// Spares reports whether a rollout is known to change nothing for some endpoints.
@@ -89,6 +93,10 @@ type Watcher struct {
 	figures   atomic.Pointer[map[*episode]figures]
 	asked     chan struct{} // wakes recount
 
+	// detect asks, and trace answers. The episodes serve only as names.
+	inquiries atomic.Pointer[map[*episode]evidence.Inquiry]
+	sightings atomic.Pointer[map[*episode]sighting]
+
 	agents  agents
 	counted countedNames
 	history *history
@@ -118,6 +126,7 @@ func open(ctx context.Context, now time.Time, o Options) (*Watcher, error) {
 		linesSeen: map[string]time.Time{}, skipped: o.Metrics.NewCounter("binnacle_incident_records_skipped_total"),
 	}
 	w.figures.Store(new(map[*episode]figures))
+	w.sightings.Store(new(map[*episode]sighting))
 	w.history = newHistory(&o)
 	if err := w.load(now); err != nil {
 		return nil, err
@@ -155,6 +164,11 @@ func (w *Watcher) Run(ctx context.Context) error {
 	if w.o.Requests != nil {
 		wg.Go(func() {
 			w.every(ctx, agentsEvery, nil, "the user agents of incidents are not known", func(now time.Time) error { return w.agents.update(ctx, *w.current.Load(), now) })
+		})
+	}
+	if w.o.Traces != nil {
+		wg.Go(func() {
+			w.every(ctx, tick, nil, "the origins of incidents are not known", func(now time.Time) error { return w.trace(ctx, now) })
 		})
 	}
 	if w.o.Traffic != nil {
@@ -245,9 +259,14 @@ func wake(loop chan<- struct{}) {
 func (w *Watcher) publish() {
 	records := make([]record, len(w.incidents))
 	var questions []question
+	inquiries := map[*episode]evidence.Inquiry{}
 	for i, in := range w.incidents {
 		records[i], questions = in.record, append(questions, in.questions()...)
+		if w.o.Traces != nil {
+			in.inquire(inquiries)
+		}
 	}
+	w.inquiries.Store(&inquiries)
 	w.current.Store(&records)
 	if w.questions.Store(&questions); len(questions) > 0 {
 		wake(w.asked)

@@ -34,6 +34,8 @@ type wording struct {
 	Past    string `json:"past"`
 	// Where follows the time. It is empty or begins with a comma.
 	Where string `json:"where,omitempty"`
+	// Named says that the cause has the name of a service beside its address.
+	Named bool `json:"named,omitempty"`
 }
 
 // phrases returns the Summary of an incident.
@@ -50,14 +52,33 @@ func (w wording) phrases(in *api.Incident) []api.Phrase {
 	default:
 		list = append(list, api.Phrase{Text: " " + w.Past + " from "}, api.Phrase{Time: in.Since}, api.Phrase{Text: " to "}, api.Phrase{Time: in.Until})
 	}
-	return append(list, api.Phrase{Text: w.Where + ": "}, api.Phrase{Text: in.Cause, Link: in.Examples}, api.Phrase{Text: "."})
+	list = append(list, api.Phrase{Text: w.Where + ": "}, api.Phrase{Text: in.Cause, Link: in.Examples}, api.Phrase{Text: "."})
+	if text := api.OriginSentence(in.Origins); text != "" {
+		list = append(list, api.Phrase{Text: " " + text})
+	}
+	return list
 }
 
-// names says what nodes and groups are called in a sentence.
+// names says what nodes, backends and groups are called in a sentence.
 type names struct {
-	node func(binnacle.NodeID) string
+	node    func(binnacle.NodeID) string
+	service func(binnacle.BackendID) string // may be nil
 	// severalGroups says that an endpoint's name alone does not tell its group.
 	severalGroups bool
+}
+
+// withServices puts the names of services before those addresses that do not tell them.
+func (n names) withServices(backends []binnacle.BackendID) []binnacle.BackendID {
+	if n.service == nil || len(backends) > maxNamed {
+		return backends
+	}
+	backends = slices.Clone(backends)
+	for i, b := range backends {
+		if name := n.service(b); !strings.HasPrefix(string(b), name) {
+			backends[i] = binnacle.BackendID(name+" at ") + b
+		}
+	}
+	return backends
 }
 
 // describe returns what a cluster of findings says, without times and counts. agent is the user agent that
@@ -84,20 +105,21 @@ func describe(all cluster, n names, agent string) (api.Incident, wording, size) 
 	}
 
 	target, where := n.target(c, &in, endpoints)
-	w := wording{Where: where}
+	backends := n.withServices(in.Backends)
+	w := wording{Where: where, Named: !slices.Equal(backends, in.Backends)}
 	switch in.Kind {
 	case api.IncidentSlow:
 		w.Subject, w.Present, w.Past = "Requests "+target, "have been slow", "were slow"
 		if s.Share < 0.5 {
 			w.Subject = quantity(s.Share) + " " + target
 		}
-		in.Cause = slowCause(lead, in.Backends)
+		in.Cause = slowCause(lead, backends)
 	case api.IncidentNoTraffic:
 		w, in.Cause = silenceWording(c, s.Share, target)
 	default:
 		w.Subject = quantity(s.Share) + " " + target
 		w.Present, w.Past = c.verbs(lead)
-		if in.Cause = failureCause(lead.Symptom, in.Backends); lead.flood != "" {
+		if in.Cause = failureCause(lead.Symptom, backends); lead.flood != "" {
 			in.Cause += ", because one consumer floods it"
 		}
 	}

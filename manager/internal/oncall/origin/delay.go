@@ -10,10 +10,9 @@ import (
 )
 
 const (
-	// minHealthy is how many traces it takes to know the usual times of an endpoint.
-	minHealthy = 3
-	// leastDelay is how much longer than usual a slow request takes. It also takes half as long again.
-	leastDelay = 100 * time.Millisecond
+	// leastDelay is how much longer than usual a slow request takes. It also takes half as long again, or
+	// twice as long if its endpoint has no more than fewHealthy traces to compare with.
+	leastDelay, fewHealthy = 100 * time.Millisecond, 2
 	// callersPart is how much of the time between two services also counts for the caller. A service that
 	// lacks CPU or has a slow network delays all its calls, and so outweighs each of its callees.
 	callersPart = 0.8
@@ -33,7 +32,7 @@ func OfDelay(s Sample) []api.IncidentOrigin {
 		delay := r.root.duration() - usual.total.median
 		grown := b.spend(r).beyond(usual)
 		worst := []vote{grown.takeWorst(), grown.takeWorst()}
-		if delay < max(leastDelay, usual.total.median/2) || worst[0].delay < leastDelay/2 {
+		if delay < max(leastDelay, usual.margin) || worst[0].delay < leastDelay/2 {
 			fast++
 			continue
 		}
@@ -64,6 +63,8 @@ type spending map[leg]vote
 type timing struct {
 	total spread
 	legs  map[leg]spread
+	// margin is the delay that may be chance.
+	margin time.Duration
 }
 
 func (b *baseline) timings() map[string]timing {
@@ -72,11 +73,11 @@ func (b *baseline) timings() map[string]timing {
 		byEndpoint[r.endpoint] = append(byEndpoint[r.endpoint], r)
 	}
 	for endpoint, requests := range byEndpoint {
-		if len(requests) < minHealthy {
-			continue
-		}
 		var all []spending
-		t, legs := timing{spreadOf(requests, func(r *Request) time.Duration { return r.root.duration() }), map[leg]spread{}}, spending{}
+		t, legs := timing{total: spreadOf(requests, func(r *Request) time.Duration { return r.root.duration() }), legs: map[leg]spread{}}, spending{}
+		if t.margin = t.total.median; len(requests) > fewHealthy {
+			t.margin /= 2
+		}
 		for _, r := range requests {
 			all = append(all, b.spend(r))
 			maps.Copy(legs, all[len(all)-1])

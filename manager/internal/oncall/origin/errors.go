@@ -86,7 +86,8 @@ func (b *baseline) failedCalls(v *visit) (failed []*call) {
 	return failed
 }
 
-// fatalCalls returns the calls that can have made a visit fail: the last that failed, and those beside it.
+// fatalCalls returns the calls that can have made a visit fail: the last that failed, its earlier tries,
+// and those beside them.
 func (b *baseline) fatalCalls(r *Request, v *visit) []*call {
 	var fatal, abandoned []*call
 	for _, c := range b.failedCalls(v) {
@@ -96,7 +97,9 @@ func (b *baseline) fatalCalls(r *Request, v *visit) []*call {
 			if v.gaveUp(c) {
 				abandoned = append(abandoned, c)
 			}
-		case len(fatal) == 0 || c.end > fatal[0].start+min(slack, c.duration()/2):
+		case len(fatal) == 0 || slices.ContainsFunc(fatal, func(o *call) bool {
+			return c.end > o.start+min(slack, c.duration()/2) || b.peer(v, c) == b.peer(v, o)
+		}):
 			fatal = append(fatal, c)
 		}
 	}

@@ -145,7 +145,7 @@ func (b *baseline) confinement(votes []vote) api.ServicePart {
 	// A version that has replaced all others can only be compared with the time before. That would say
 	// nothing of an instance, which a restart renames, or of a call, whose other side may have changed.
 	otherVersions := b.Spared
-	if len(otherVersions) == 0 && votes[0].call == "" {
+	if !slices.ContainsFunc(otherVersions, (*Request).Whole) && votes[0].call == "" {
 		otherVersions = b.Healthy
 	}
 	for _, harmed := range [][]api.ServicePart{callees, callers} {
@@ -154,6 +154,12 @@ func (b *baseline) confinement(votes []vote) api.ServicePart {
 		}
 		version := standsOut(harmed, otherVersions, func(p api.ServicePart) string { return p.Version })
 		instance := standsOut(harmed, b.Spared, func(p api.ServicePart) string { return p.Instance })
+		// An instance does not speak against a version that works on others.
+		for v := range visitsOf(b.Spared...) {
+			if v.Service == harmed[0].Service && v.Version == version && !slices.Contains(harmed, v.ServicePart) {
+				version = ""
+			}
+		}
 		if version != "" || instance != "" {
 			return api.ServicePart{Service: harmed[0].Service, Version: version, Instance: instance}
 		}

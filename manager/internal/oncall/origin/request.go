@@ -16,6 +16,9 @@ import (
 // A trace with more than maxSpans is not read, and none further than maxDepth services.
 const maxSpans, maxDepth = 5000, 16
 
+// SpansWithin is how long after a request its spans have arrived. SDKs export every five seconds.
+const SpansWithin = 7 * time.Second
+
 // A Request is what a trace shows of one request to the gateway.
 type Request struct {
 	endpoint string
@@ -54,14 +57,13 @@ type span struct {
 	children []*span
 }
 
-// Read returns the request whose server span has an id, in hexadecimal. It returns nil if the trace lacks
-// that span or is too large.
-func Read(td ptrace.Traces, spanID, endpoint string) *Request {
+// Read returns what a trace shows of a request. It returns nil if the trace lacks its span or is too large.
+func Read(td ptrace.Traces, k api.KeptRequest) *Request {
 	if td.SpanCount() > maxSpans {
 		return nil
 	}
 	spans, byID := index(td)
-	i := slices.IndexFunc(spans, func(s *span) bool { return s.SpanID().String() == spanID })
+	i := slices.IndexFunc(spans, func(s *span) bool { return s.SpanID().String() == k.SpanID })
 	if i < 0 {
 		return nil
 	}
@@ -69,7 +71,7 @@ func Read(td ptrace.Traces, spanID, endpoint string) *Request {
 	for s := root; s != nil && !above[s]; s = byID[s.ParentSpanID()] {
 		above[s] = true
 	}
-	r := &Request{endpoint: endpoint}
+	r := &Request{endpoint: string(k.Group) + " " + k.Method + " " + k.Route}
 	for _, s := range spans {
 		switch parent := byID[s.ParentSpanID()]; {
 		case above[s], s.ParentSpanID().IsEmpty(), s.Kind() == ptrace.SpanKindConsumer: // nobody waits for a consumer
@@ -169,6 +171,9 @@ func visitsOf(requests ...*Request) iter.Seq[*visit] {
 	return slices.Values(all)
 }
 
+// Start returns when the gateway got the request.
+func (r *Request) Start() time.Time { return time.Unix(0, int64(r.root.start)) }
+
 // Whole reports whether the trace goes beyond the gateway.
 func (r *Request) Whole() bool {
 	return slices.ContainsFunc(r.root.calls, func(c *call) bool { return c.callee != nil })
@@ -179,9 +184,19 @@ func (r *Request) Got(status int) bool {
 	return slices.ContainsFunc(r.root.calls, func(c *call) bool { return c.status == status })
 }
 
-// ServiceAt returns the service that answered all calls of the gateway to a backend, or "".
-func ServiceAt(backend binnacle.BackendID, requests []*Request) string {
-	return directoryOf(requests)[route{"", backend}].Service
+// ServiceAt returns the service that answered all calls of the gateway to a backend, or "" if several did.
+func ServiceAt(backend binnacle.BackendID, requests []*Request) (service string, answered bool) {
+	for at, part := range directoryOf(requests) {
+		// The backends of a stock KrakenD have no port.
+		if host, _ := at.address.Split(); at.caller != "" || at.address != backend && host != string(backend) {
+			continue
+		}
+		if answered && part.Service != service {
+			return "", true
+		}
+		service, answered = part.Service, true
+	}
+	return service, answered
 }
 
 // Shows reports whether the request is an example of an origin, and returns the masked text of its error there.
@@ -190,7 +205,13 @@ func (r *Request) Shows(o api.IncidentOrigin) (text string, ok bool) {
 		if v.Service != o.Service {
 			continue
 		}
-		if o.Delay > 0 || o.Call == "" && v.class == o.Error {
+		if o.Delay > 0 {
+			if v.duration().Seconds() >= o.Delay/2 || o.InTransit {
+				return "", true
+			}
+			continue
+		}
+		if o.Call == "" && (v.class == o.Error || o.Error == classTimeout) {
 			return v.masked(), true
 		}
 		for _, c := range slices.Backward(v.calls) {

@@ -1,0 +1,236 @@
+package incident
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"net/http"
+	"reflect"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/evidence"
+)
+
+// Traces are read in a loop of their own, so neither detection nor the first message waits for them.
+
+const (
+	// The pause between two analyses of an episode grows with its age, within these bounds.
+	leastPause, longestPause = 4 * time.Second, 30 * time.Second
+	// tracedAtOnce bounds the analyses of one tick, and traceWithin the time of each.
+	tracedAtOnce, traceWithin = 8, 20 * time.Second
+	// rivalAfter is how long traces must lead to another origin before it begins an episode.
+	rivalAfter = 15 * time.Second
+)
+
+// A sighting is the result of one analysis.
+type sighting struct {
+	origins []api.IncidentOrigin
+	// newest is the time of its latest request, and next is when another analysis is due.
+	newest, next time.Time
+}
+
+// A trail is what an episode remembers of its sightings.
+type trail struct {
+	// newest is that of the last sighting, named that of the first origin, and changed that of the last change.
+	newest, named, changed time.Time
+	// rival is when the traces began to lead elsewhere, or zero.
+	rival moment
+	// pause is its last end, and resumed the return of its cause after that.
+	pause   moment
+	resumed time.Time
+}
+
+// inquire adds the inquiries about those episodes that can begin behind the gateway.
+func (in *incident) inquire(inquiries map[*episode]evidence.Inquiry) {
+	for _, e := range in.episodes {
+		if len(e.findings) == 0 {
+			continue
+		}
+		q, deciding := evidence.Inquiry{Since: latest(e.Since, e.trail.resumed), HealthyUntil: in.Since}, e.findings.deciding()
+		for rank := range evidence.MaxHarms { // the findings take turns
+			for i := range deciding {
+				if h, ok := deciding[i].harmAt(rank); ok && len(q.Harms) < evidence.MaxHarms && !slices.Contains(q.Harms, h) {
+					q.Harms = append(q.Harms, h)
+				}
+			}
+		}
+		if len(q.Harms) > 0 {
+			inquiries[e] = q
+		}
+	}
+}
+
+// harmAt selects the requests of a finding at one of its endpoints, if backends can have harmed them.
+func (f *finding) harmAt(rank int) (h evidence.Harm, ok bool) {
+	if rank >= len(f.endpoints) || f.Rate > 0 {
+		return h, false
+	}
+	at, s := f.endpoints[rank].subject, f.Symptom
+	h.RequestQuery = api.RequestQuery{Group: at.Group, Method: at.Method, Route: at.Route, Node: f.Place.Node}
+	switch {
+	case s.Class == slow:
+		h.MinDuration = time.Duration(f.limits[at] * float64(time.Second))
+		return h, h.MinDuration > 0
+	case s.Derived && f.status != 0:
+		h.Status = strconv.Itoa(f.status)
+	case s.Reason == reason.BreakerOpen: // only the calls that it lets through show why
+		h.Reason = string(cmp.Or(s.Call, s.Reason))
+	case s.Reason == reason.BackendStatus && s.Status >= http.StatusBadRequest:
+		h.Reason, h.Blamed, h.CallStatus = string(s.Reason), f.Place.Backend, s.Status
+	default:
+		h.Reason = string(s.Reason)
+	}
+	return h, s.ofCall() || s.Class == abandoned || s.Reason == reason.BackendStatus
+}
+
+// trace answers the inquiries that have been due longest.
+func (w *Watcher) trace(ctx context.Context, now time.Time) (err error) {
+	inquiries, old, all := *w.inquiries.Load(), *w.sightings.Load(), map[*episode]sighting{}
+	for i, e := range slices.SortedFunc(maps.Keys(inquiries), func(a, b *episode) int { return old[a].next.Compare(old[b].next) }) {
+		if all[e] = old[e]; i >= tracedAtOnce || now.Before(old[e].next) {
+			continue
+		}
+		ctx, cancel := context.WithTimeout(ctx, traceWithin)
+		origins, newest, readErr := w.sources().Origins(ctx, inquiries[e], now)
+		cancel()
+		pause := min(max(now.Sub(inquiries[e].Since)/15, leastPause), longestPause)
+		all[e], err = sighting{origins, newest, now.Add(pause)}, errors.Join(err, readErr)
+	}
+	w.sightings.Store(&all)
+	return err
+}
+
+// locate gives an episode the origins of its latest sighting. It returns the next episode if the traces
+// keep leading elsewhere.
+func (w *Watcher) locate(ctx context.Context, now time.Time, in *incident, e *episode) *episode {
+	got, t := (*w.sightings.Load())[e], &e.trail
+	if len(got.origins) == 0 || !got.newest.After(latest(t.newest, t.resumed)) {
+		return nil
+	}
+	t.newest = got.newest
+	had, found := api.CertainOrigins(e.Origins), api.CertainOrigins(got.origins)
+	known, young := slices.Concat(had, e.FormerOrigins), got.newest.Sub(t.named) <= settleWithin
+	// Of two faults that began together, one may show a moment later.
+	if len(known) > 0 && !covers(known, found) && (!young || !covers(found, known)) {
+		if t.rival.at.IsZero() {
+			t.rival = moment{got.newest, e.worst, e.seen}
+		}
+		switch {
+		case got.newest.Sub(t.rival.at) < rivalAfter:
+		case len(in.episodes) < maxEpisodes:
+			return w.handOver(ctx, now, in, e, got)
+		default:
+			e.takeSighting(got)
+		}
+		return nil
+	}
+	t.rival = moment{}
+	switch settled := got.newest.Sub(t.changed) >= rewordEvery; {
+	case len(had) == 0 && (len(found) > 0 || len(e.Origins) == 0):
+		t.named = got.newest
+		e.takeSighting(got)
+	case !covers(found, had): // what is left after one has ended is no better explanation
+	case young, confined(found) > confined(had), settled && !slices.EqualFunc(got.origins, e.Origins, saysTheSame):
+		e.takeSighting(got)
+	}
+	return nil
+}
+
+func (e *episode) takeSighting(s sighting) {
+	if len(api.CertainOrigins(s.origins)) > 0 {
+		e.FormerOrigins = nil
+	}
+	e.trail.changed, e.trail.rival = s.newest, moment{}
+	e.setOrigins(s.origins)
+}
+
+func (r *record) setOrigins(origins []api.IncidentOrigin) {
+	r.Origins = origins
+	r.Summary = r.Wording.phrases(&r.Incident)
+}
+
+// handOver ends an episode where its origin ended, and returns the episode of another.
+func (w *Watcher) handOver(ctx context.Context, now time.Time, in *incident, e *episode, s sighting) *episode {
+	end := e.trail.rival
+	end.at = latest(end.at.Truncate(exportInterval), e.Since.Add(exportInterval))
+	since := end.at
+	if e.FormerOrigins != nil && !e.trail.resumed.IsZero() { // it only seemed to return
+		end, since = e.trail.pause, e.trail.resumed
+		e.Returns--
+	}
+	next := w.splitAt(ctx, now, e, end, since)
+	next.Origins, next.trail = s.origins, trail{newest: s.newest, named: s.newest, changed: s.newest}
+	if slices.ContainsFunc(in.episodes, func(o *episode) bool { return covers(api.CertainOrigins(o.Origins), api.CertainOrigins(s.origins)) }) {
+		next.Announced = time.Time{}
+	}
+	return next
+}
+
+// agreeOnOrigins takes from the leader's record what this manager has not found, or found later.
+// A change of leader then repeats no message.
+func (in *incident) agreeOnOrigins(s *stored) {
+	if s == nil || !s.Until.IsZero() || max(1, len(s.Parts)) != len(in.episodes) {
+		return
+	}
+	for i, p := range s.parts() {
+		e, origins := in.episodes[i], api.CertainOrigins(p.Origins)
+		if len(origins) == 0 || !p.Until.IsZero() || p.Kind != e.Kind || p.Reason != e.Reason || e.FormerOrigins != nil {
+			continue
+		}
+		if len(api.CertainOrigins(e.Origins)) == 0 {
+			e.setOrigins(p.Origins)
+		}
+		if !p.Announced.IsZero() && e.Announced.Sub(p.Announced).Abs() <= 2*longestPause && e.Severity == p.Severity {
+			e.Announced = p.Announced
+		}
+	}
+}
+
+// covers reports whether all of some origins are known. A call that fails to reach a service stands for that service.
+func covers(known, some []api.IncidentOrigin) bool {
+	return !slices.ContainsFunc(some, func(a api.IncidentOrigin) bool {
+		return !slices.ContainsFunc(known, func(b api.IncidentOrigin) bool {
+			return cmp.Or(a.Call, a.Service) == cmp.Or(b.Call, b.Service) && (a.Service == b.Service || a.Call != b.Call)
+		})
+	})
+}
+
+// confined counts the origins that name a version or an instance.
+func confined(origins []api.IncidentOrigin) (n int) {
+	for _, o := range origins {
+		if o.Only.Service != "" {
+			n++
+		}
+	}
+	return n
+}
+
+func saysTheSame(a, b api.IncidentOrigin) bool {
+	return a.Place() == b.Place() && a.Doubt == b.Doubt && a.Error == b.Error && a.Delay <= 1.5*b.Delay
+}
+
+// hasOtherOrigins reports whether r has the episodes of an earlier record, but not their origins.
+func (r *record) hasOtherOrigins(old *record) bool {
+	return len(r.Parts) == len(old.Parts) && !slices.EqualFunc(r.parts(), old.parts(), func(a, b record) bool {
+		return len(a.Origins)+len(a.FormerOrigins) == 0 || reflect.DeepEqual(a.Origins, b.Origins)
+	})
+}
+
+// newOrigins returns a sentence for each episode with an origin that an earlier record lacks. old may be nil.
+func (r *record) newOrigins(old *record) (sentences []string) {
+	for i, p := range r.parts() {
+		var known []api.IncidentOrigin
+		if old != nil && i < len(old.parts()) {
+			known = slices.Concat(api.CertainOrigins(old.parts()[i].Origins), old.parts()[i].FormerOrigins)
+		}
+		if !covers(known, api.CertainOrigins(p.Origins)) {
+			sentences = append(sentences, api.OriginSentence(p.Origins))
+		}
+	}
+	return sentences
+}
