@@ -187,6 +187,8 @@ export interface Backend {
   address: string;
   port?: number;
   activity: Activity | null;
+  /** `service` is the name of the service at this address, if traces tell it. */
+  service?: string;
   /** `callers` counts the nodes that called it in the window. */
   callers: number;
   /** `nodes` is the backend's row of the node x backend matrix; in an Overview only its cells with errors. */
@@ -956,6 +958,8 @@ export interface Incident {
   cause?: string;
   /** `cause` is the part of `summary` that says why, and `reason` is the value of binnacle.reason behind it. `reason` is empty if the gateways do not report one. */
   reason?: string;
+  /** `origins` says where the traces of the affected requests lead, if backends send spans. `summary` tells it too. */
+  origins?: IncidentOrigin[];
   /** `requests` counts the requests that were affected. For "no_traffic" it estimates those that did not arrive. */
   requests?: number;
   /** `consumer_count` counts the known consumers that were harmed, and `consumers` lists up to five of them, the worst hit first. Readers without the right to see consumers do not get that list. */
@@ -1039,6 +1043,8 @@ export interface IncidentDetail {
   cause?: string;
   /** `cause` is the part of `summary` that says why, and `reason` is the value of binnacle.reason behind it. `reason` is empty if the gateways do not report one. */
   reason?: string;
+  /** `origins` says where the traces of the affected requests lead, if backends send spans. `summary` tells it too. */
+  origins?: IncidentOrigin[];
   /** `requests` counts the requests that were affected. For "no_traffic" it estimates those that did not arrive. */
   requests?: number;
   /** `consumer_count` counts the known consumers that were harmed, and `consumers` lists up to five of them, the worst hit first. Readers without the right to see consumers do not get that list. */
@@ -1110,6 +1116,7 @@ export interface IncidentEpisode {
   cause?: string;
   reason?: string;
   rollout?: string;
+  origins?: IncidentOrigin[];
   /** `failed` counts the requests that were not served in full, and `slow` those that were served late. `missing` estimates those that did not arrive. */
   failed: number;
   /** `failed` counts the requests that were not served in full, and `slow` those that were served late. `missing` estimates those that did not arrive. */
@@ -1132,6 +1139,36 @@ export interface IncidentList {
 export interface IncidentNote {
   /** `text` has at most 2,000 bytes. Every viewer can read it. */
   text: string;
+}
+
+/** IncidentOrigin is a place behind the gateway to which the traces of an incident lead. */
+export interface IncidentOrigin {
+  /** `service` is empty for the gateway. */
+  service?: string;
+  /** `call` is set if the place is a call of that service. It is the name of the service that is called, or else a kind of call, such as "Redis" or "an HTTP service". */
+  call?: string;
+  /** `path` lists what lies between the gateway and the place, and ends with the place. */
+  path?: string[];
+  /** `doubt` is empty for an origin. It is "incomplete" if the traces only end here, and "disputed" if too many lead elsewhere. */
+  doubt?: string;
+  /** `error` is one of a fixed list of classes, such as "connection refused" or "status 503". */
+  error?: string;
+  /** `delay` is the time that the place adds to a slow request, in seconds. `in_transit` says that most of it passes between the spans of the service and those of its neighbors. */
+  delay?: number;
+  /** `delay` is the time that the place adds to a slow request, in seconds. `in_transit` says that most of it passes between the spans of the service and those of its neighbors. */
+  in_transit?: boolean;
+  /** `only` is set if the harm is confined to a version or an instance. */
+  only?: ServicePart;
+  /** `traces` counts those of the `examined` traces that lead here. */
+  traces: number;
+  /** `traces` counts those of the `examined` traces that lead here. */
+  examined: number;
+  /** `advice` says how to get traces that go further. It is set only in an IncidentDetail. */
+  advice?: string;
+  /** `trace_id` is an example, and `error_text` the masked text of its error. They are set only in an IncidentDetail, for readers who may see that trace, and until it expires. */
+  trace_id?: string;
+  /** `trace_id` is an example, and `error_text` the masked text of its error. They are set only in an IncidentDetail, for readers who may see that trace, and until it expires. */
+  error_text?: string;
 }
 
 /** IncidentPoint is the traffic around one moment. */
@@ -2168,6 +2205,13 @@ export interface SenderList {
   receiver: OTLPReceiver;
 }
 
+/** ServicePart is a version of a service, an instance, or both. */
+export interface ServicePart {
+  service: string;
+  version?: string;
+  instance?: string;
+}
+
 /** Session is a browser that is logged in. */
 export interface Session {
   id: string;
@@ -2304,7 +2348,7 @@ export interface TimeRange {
 /** TimelineEntry is something that the manager saw or a person did. */
 export interface TimelineEntry {
   time: string;
-  /** `kind` is started, detected, escalated, updated, episode, ended, reopened, usual, note, acknowledged, unacknowledged, silenced, unsilenced, notified, or the kind of an event. */
+  /** `kind` is started, detected, escalated, updated, origin, episode, ended, reopened, usual, note, acknowledged, unacknowledged, silenced, unsilenced, notified, or the kind of an event. */
   kind: string;
   /** `actor` is empty for what the manager saw or did. */
   actor?: string;
@@ -2410,6 +2454,8 @@ export interface TrafficRow {
   reason?: string;
   /** `revision` is empty for a gateway that runs its own file, `status` for calls without a response, `reason` for requests that were served in full, and `consumer` for the others of GET /v1/consumers. */
   consumer?: string;
+  /** `service` is the name of the service at `backend`, if recent traces tell it. */
+  service?: string;
   /** `time` is the start of the row's step. */
   time?: string;
   /** These fields mean the same as in Activity. */
