@@ -18,12 +18,12 @@ const (
 	callersPart = 0.8
 )
 
-// OfDelay returns the places whose own time has grown. It returns nothing if too few traces tell, or if
-// most harmed requests are as fast as the healthy ones.
+// OfDelay returns the places whose own time has grown. It returns nothing if too few traces tell. It leaves
+// out an endpoint if most of its harmed requests are as fast as the healthy ones.
 func OfDelay(s Sample) []api.IncidentOrigin {
 	b := newBaseline(s)
 	var votes []vote
-	var slow, fast int
+	slowed := map[string]int{} // by endpoint, the slow requests less the others
 	for _, r := range s.Harmed {
 		usual, known := b.usual[r.endpoint]
 		if !known && r.Whole() {
@@ -32,11 +32,11 @@ func OfDelay(s Sample) []api.IncidentOrigin {
 		delay := r.root.duration() - usual.total.median
 		grown := b.spend(r).beyond(usual)
 		worst := []vote{grown.takeWorst(), grown.takeWorst()}
-		if delay < max(leastDelay, usual.margin) || worst[0].delay < leastDelay/2 {
-			fast++
+		if delay < max(leastDelay, usual.margin, usual.total.high-usual.total.median) || worst[0].delay < leastDelay/2 {
+			slowed[r.endpoint]--
 			continue
 		}
-		slow++
+		slowed[r.endpoint]++
 		for i, v := range worst {
 			if (i == 0 || v.delay > max(leastDelay, delay/3)) && (r.Whole() || v.incomplete) {
 				v.delay = min(v.delay, delay)
@@ -44,9 +44,7 @@ func OfDelay(s Sample) []api.IncidentOrigin {
 			}
 		}
 	}
-	if slow <= fast {
-		return nil
-	}
+	votes = slices.DeleteFunc(votes, func(v vote) bool { return slowed[v.request.endpoint] <= 0 })
 	return b.conclude(withoutFragments(poll(votes)))
 }
 
