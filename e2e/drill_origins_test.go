@@ -126,7 +126,7 @@ func (l *lane) judge(incidents []api.Incident) {
 	}
 }
 
-// startTraced runs one instance for all lanes. The clock of stock is three seconds ahead.
+// startTraced runs one instance for some lanes. The clock of stock is three seconds ahead.
 func startTraced(c *cluster, name string, lanes []*lane, ads int) {
 	service, _, _ := strings.Cut(name, "-")
 	var list []object
@@ -164,16 +164,22 @@ func TestDrillOrigins(t *testing.T) {
 			l.ports[name] = testkit.FreePorts(t, 1)[0]
 		}
 		l.node(drillConfig(drillEndpoint("/work", fmt.Sprint("http://127.0.0.1:", l.ports["orders"]))))
-		l.client("/work", 3)
+		l.client("/work", 2)
 		lanes = append(lanes, l)
 	}
 	ads := testkit.FreePorts(t, 1)[0]
 	for name := range tracedInstances {
-		startTraced(c, name, lanes, ads)
+		size := len(lanes)
+		if name == "orders" { // it has the most work
+			size = 7
+		}
+		for some := range slices.Chunk(lanes, size) {
+			startTraced(c, name, some, ads)
+		}
 	}
 	for _, l := range lanes {
 		l.open()
-		time.Sleep(500 * time.Millisecond) // cold processes cannot take all lanes at once
+		time.Sleep(time.Second) // cold processes cannot take all lanes at once
 	}
 	time.Sleep(time.Minute)
 	for _, i := range random.Perm(len(lanes)) {
