@@ -188,6 +188,9 @@ export function takesForms(revisions: RevisionList | undefined, number: number |
   return source !== "yaml" && source !== "toml";
 }
 
+/** The last minute of all groups, or of the endpoints of one. */
+export const lastMinutePath = (group = ""): Path<TrafficList> => trafficPath({ kind: "live", seconds: 60 }, { by: group ? "endpoint" : "group", group });
+
 /** Nodes get sparklines if there are at most so many. */
 const MOST_SPARKLINES = 300;
 export const sparklinesPath = (w: Window): Path<TrafficList> => trafficPath(w, { by: "node", step: `${stepFor(lengthOf(w), 30)}s` });
@@ -283,11 +286,11 @@ export function needs(s: NeedsOf): Need[] {
     case "events":
       return [once(eventsPath(w))];
     case "config":
-      return [each(groupsPath, 5000), each(rolloutsPath, 5000)];
+      return [each(groupsPath, 5000), each(rolloutsPath, 5000), costly(lastMinutePath(), SLOW)];
     case "group":
       return [each(groupsPath, 5000), each(revisionsPath(id), 5000), each(rolloutsPath, FAST), ...rolloutFormNeeds(id, query, data), ...course];
     case "groupEndpoints":
-      return [each(groupsPath, 5000), each(endpointsPath(id), 5000), each(sharesPath(id), 5000), each(revisionsPath(id))];
+      return [each(groupsPath, 5000), each(endpointsPath(id), 5000), each(sharesPath(id), 5000), each(revisionsPath(id)), costly(lastMinutePath(id), SLOW)];
     case "edit":
     case "editEndpoint":
       return [each(groupsPath, FAST)]; // the editor reads the revision that is named here

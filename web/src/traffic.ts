@@ -12,9 +12,6 @@ export type Kind = (typeof KINDS)[number];
 /** The kinds add up to requests. */
 export type Counts = Record<Kind | "requests", number> & { latency?: Partial<Latency> | null };
 
-/** Explains a share of failed requests that is counted without reasons. */
-export const FAILED_BY_STATUS = "Requests that failed with a status from 500 on. Traffic also counts other failures, such as incomplete responses.";
-
 /** These reasons of a backend stand for calls that were never made or never ended. */
 export const NO_CALLS = ["breaker_open", "client_gave_up"];
 
@@ -31,6 +28,10 @@ export function countsOf(row: TrafficRow | undefined, calls = false): Counts {
 
 /** A reason can be reported a step before its request, so a share is capped. */
 export const shareOf = (c: Counts, kind: Kind): number | null => (c.requests > 0 ? Math.min(1, c[kind] / c.requests) : null);
+
+/** The failed share of each row, by its name. */
+export const failedShares = (list: TrafficList | undefined, name: (row: TrafficRow) => string): Map<string, number | null> =>
+  new Map(list?.rows?.map((row) => [name(row), shareOf(countsOf(row), "failed")]));
 
 export const rangeOf = (list: { since: string; until: string }): Fixed => fixed(Date.parse(list.since) / 1000, Date.parse(list.until) / 1000);
 

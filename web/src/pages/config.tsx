@@ -7,13 +7,13 @@ import { RolloutMark, RolloutProgress } from "../components/steps";
 import { type Column, Table } from "../components/table";
 import type { Group, Rollout } from "../api";
 import { exact, NONE, parseTime, plural, rate, ratio, span } from "../format";
-import { groupsPath, rolloutsPath } from "../resources";
+import { groupsPath, lastMinutePath, rolloutsPath } from "../resources";
 import { groupHref, rolloutHref, uploadHref } from "../routes";
 import { spread, underWay } from "../rollouts";
 import { managerNow, type Store, useData, useStore } from "../store";
 import { useState } from "preact/hooks";
 import type { Node } from "../api";
-import { FAILED_BY_STATUS } from "../traffic";
+import { failedShares } from "../traffic";
 
 const NO_NODES: Node[] = [];
 
@@ -26,6 +26,7 @@ export function ConfigPage({ store }: { store: Store }) {
   const nodes = useStore(store, (s) => s.overview?.nodes) ?? NO_NODES;
   const [sort, setSort] = useState("");
   const running = new Map((rollouts.body?.items ?? []).filter((r) => underWay(r.state)).map((r) => [r.group, r]));
+  const failed = failedShares(useData(store, lastMinutePath()).body, (row) => row.group ?? "");
   const columns: Column<Group>[] = [
     { key: "name", label: "Group", sort: (g) => g.name, cell: (g) => g.name },
     { key: "desired", label: "Desired", sort: (g) => g.desired, raw: (g) => g.desired, cell: (g) => (g.desired === 0 ? "each node's own file" : `revision ${g.desired}`) },
@@ -34,7 +35,7 @@ export function ConfigPage({ store }: { store: Store }) {
     { key: "revisions", label: "Revisions", num: true, sort: (g) => g.revisions, raw: (g) => g.revisions, cell: (g) => exact(g.revisions) },
     { key: "format", label: "Format", minor: true, sort: (g) => g.format, cell: (g) => g.format },
     { key: "rate", label: "Requests, last minute", num: true, sort: (g) => g.activity?.requests_per_second, cell: (g) => rate(g.activity?.requests_per_second) },
-    { key: "ratio", label: "Failed, last minute", title: FAILED_BY_STATUS, num: true, sort: (g) => g.activity?.error_ratio, cell: (g) => ratio(g.activity?.error_ratio) },
+    { key: "ratio", label: "Failed, last minute", num: true, sort: (g) => failed.get(g.name), cell: (g) => ratio(failed.get(g.name)) },
     { key: "rollout", label: "In progress", sort: (g) => running.get(g.name)?.started, cell: (g) => { const r = running.get(g.name); return r ? <RolloutMark r={r} /> : NONE; } },
   ];
   return (

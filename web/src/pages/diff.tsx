@@ -14,7 +14,6 @@ import { navigate } from "../navigate";
 import { bytesPath, revisionsPath, structuralDiffPath } from "../resources";
 import { diffHref, groupHref } from "../routes";
 import { type Store, useData, useStore } from "../store";
-import { FAILED_BY_STATUS } from "../traffic";
 
 /** Longer texts than this are not compared in the browser. */
 const MOST_CHARS = 8_000_000;
@@ -83,7 +82,7 @@ export function Structure({ d }: { d: Diff }) {
         <PlainTable name="Changed endpoints">
           <table class="rows difftable">
             <caption class="sr">Endpoints that differ</caption>
-            <thead><tr><th scope="col">Endpoint</th><th scope="col">Change</th><th scope="col" class="num">Requests, 24 h</th><th scope="col" class="num">Mean</th><th scope="col" class="num" title={FAILED_BY_STATUS}>Failed</th></tr></thead>
+            <thead><tr><th scope="col">Endpoint</th><th scope="col">Change</th><th scope="col" class="num">Requests, 24 h</th><th scope="col" class="num">Mean</th><th scope="col" class="num" title="Counted by status: all responses from 500 on">Failed</th></tr></thead>
             <tbody>{shown.map((e) => <EndpointRow key={e.endpoint} e={e} />)}</tbody>
           </table>
         </PlainTable>

@@ -1,27 +1,28 @@
 // The endpoints of a group's current revision, with their live numbers.
 
+import { useMemo } from "preact/hooks";
 import type { Endpoint } from "../api";
 import { Pending } from "../components/act";
 import { GitNote } from "../components/revision";
 import { type Column, Table } from "../components/table";
 import { NONE, plural, rate, ratio, seconds } from "../format";
 import { navigate } from "../navigate";
-import { endpointsPath, groupsPath, revisionsPath, takesForms } from "../resources";
+import { endpointsPath, groupsPath, lastMinutePath, revisionsPath, takesForms } from "../resources";
 import { revisionName } from "../rollouts";
 import { editEndpointHref, editHref, groupHref, trafficHref, withKey } from "../routes";
 import { type Store, useData, useStore } from "../store";
-import { FAILED_BY_STATUS } from "../traffic";
+import { failedShares } from "../traffic";
 import { Shares } from "./shares";
 
 const hosts = (e: Endpoint): string[] => [...new Set((e.backends ?? []).flatMap((b) => b.hosts ?? []).map((h) => h.replace(/^https?:\/\//, "")))];
 const nameOf = (e: Endpoint): string => `${e.method} ${e.path}`;
 const cut = (text: string) => <span class="message" title={text}>{text || NONE}</span>;
 
-const COLUMNS: readonly Column<Endpoint>[] = [
+const columnsWith = (failed: ReadonlyMap<string, number | null>): Column<Endpoint>[] => [
   { key: "path", label: "Path", sort: (e) => e.path, cell: (e) => e.path },
   { key: "method", label: "Method", sort: (e) => e.method, cell: (e) => e.method },
   { key: "rate", label: "Requests", num: true, sort: (e) => e.activity?.requests_per_second, raw: (e) => e.activity?.requests_per_second, cell: (e) => rate(e.activity?.requests_per_second) },
-  { key: "ratio", label: "Failed", title: FAILED_BY_STATUS, num: true, sort: (e) => e.activity?.error_ratio, cell: (e) => ratio(e.activity?.error_ratio) },
+  { key: "ratio", label: "Failed", num: true, sort: (e) => failed.get(nameOf(e)), cell: (e) => ratio(failed.get(nameOf(e))) },
   { key: "p99", label: "p99", num: true, sort: (e) => e.activity?.latency?.p99, cell: (e) => seconds(e.activity?.latency?.p99) },
   { key: "backends", label: "Backends", sort: (e) => e.backends?.[0]?.hosts?.[0], cell: (e) => cut(hosts(e).join(", ")) },
   { key: "limit", label: "Rate limit", title: "per node, unless stated otherwise", sort: (e) => e.rate_limit, cell: (e) => cut(e.rate_limit ?? "") },
@@ -37,6 +38,8 @@ export function GroupEndpointsPage({ store, id }: { store: Store; id: string }) 
   const group = useData(store, groupsPath).body?.items?.find((g) => g.name === id);
   const textOnly = !takesForms(useData(store, revisionsPath(id)).body, list.body?.revision);
   const rows = list.body?.items ?? [];
+  const traffic = useData(store, lastMinutePath(id)).body;
+  const columns = useMemo(() => columnsWith(failedShares(traffic, (row) => `${row.method} ${row.route}`)), [traffic]);
   const change = (key: string) => (value: string) => navigate(store, withKey(query, key, value), true);
   return (
     <>
@@ -58,7 +61,7 @@ export function GroupEndpointsPage({ store, id }: { store: Store; id: string }) 
         ) : null}
         <Pending what="The endpoints" state={list.state} problem={list.problem} has={list.body !== undefined}>
           <Table
-            caption="Endpoints" columns={COLUMNS} rows={rows} id={nameOf} testid={(e) => `endpoint-row-${nameOf(e)}`} href={(e) => (textOnly ? editHref(id) : editEndpointHref(id, e))}
+            caption="Endpoints" columns={columns} rows={rows} id={nameOf} testid={(e) => `endpoint-row-${nameOf(e)}`} href={(e) => (textOnly ? editHref(id) : editEndpointHref(id, e))}
             fields={fields} fieldNames={FIELD_NAMES} hint="method:post access:anyone limit:none" empty="This revision has no endpoints."
             filter={query.get("q") ?? ""} onFilter={change("q")} sort={query.get("sort") ?? ""} onSort={change("sort")}
           />
