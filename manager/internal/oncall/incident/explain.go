@@ -108,6 +108,7 @@ func (w *window) best(within part, requests map[*profile]float64) (best part, ok
 func (w *window) explain() (parts []part) {
 	all, requests := w.requests(w.group.Subject)
 	whole, significant := w.rate(w.group.Subject, ratio{all, w.sum(w.group.Subject, anyRow)}, w.group.profile)
+	consumers, together := w.deniedConsumers(requests)
 	var score float64
 	for len(parts) < maxParts {
 		p, ok := w.best(whole, requests)
@@ -126,6 +127,9 @@ func (w *window) explain() (parts []part) {
 		parts, score = append(parts, p), score+p.score
 		_, requests = w.requests(whole.place, parts...)
 	}
+	if len(consumers) > 1 && len(consumers) <= maxLockedOut && together.beats(max(score, whole.score)) {
+		return consumers
+	}
 	// Many parts that leave much unexplained are only the busiest of all.
 	rest := ratio{all, w.sum(whole.place, unexplained)}
 	_, restSignificant := w.rate(whole.place, rest, whole.profile)
@@ -133,6 +137,26 @@ func (w *window) explain() (parts []part) {
 		return []part{whole}
 	}
 	return parts
+}
+
+// deniedConsumers returns those that are denied access, and the sum of their scores. A few can explain the
+// harm better together than their endpoint does, although none does so alone.
+func (w *window) deniedConsumers(requests map[*profile]float64) (parts []part, together part) {
+	if s := w.symptom; s.Class != rejected || s.mayBeMistake() || s.isEarned() {
+		return nil, together
+	}
+	harmed := map[*profile]float64{}
+	for _, r := range w.harmed {
+		harmed[r.consumer] += r.n
+	}
+	delete(harmed, nil)
+	for c, n := range harmed {
+		if p, significant := w.rate(c.Subject, ratio{max(requests[c], n), n}, c); significant {
+			parts, together.score = append(parts, p), together.score+p.score
+		}
+	}
+	slices.SortFunc(parts, func(a, b part) int { return a.place.compare(b.place) })
+	return parts, together
 }
 
 // explainAll finds the causes of a group's alarms, and looks again at those that last.

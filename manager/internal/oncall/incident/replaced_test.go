@@ -172,3 +172,22 @@ func TestRejectionsAtAnotherEndpointAreAnotherIncident(t *testing.T) {
 		}
 	})
 }
+
+func TestOfTwoWhoReturnOnlyTheRevokedOneIsNotHarmed(t *testing.T) {
+	scene(t, "seed", func(f *fleet) {
+		c := f.customers(3, 2)
+		c[2].rate = 10
+		f.hold(0, 45*time.Second)
+		setRates(c[:2], 0)
+		f.revoked, f.revokedAt = "c0", f.now
+		f.hold(0, time.Duration(85+f.rand.IntN(10))*time.Second)
+		setRates(c[:2], 2)
+		formerKey := invalidKey
+		formerKey.genuine = true
+		failAll(c[:2], f.share(1, formerKey))()
+		f.run(time.Minute)
+		if got := f.watcher.Current(); len(got) != 1 || got[0].Severity != api.Critical || len(got[0].Consumers) != 1 || got[0].Consumers[0].Name != "c1" {
+			f.t.Errorf("got %q; want a page for c1", f.lines())
+		}
+	})
+}
