@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -148,6 +149,7 @@ func startTraced(c *cluster, name string, lanes []*lane, ads int) {
 }
 
 // TestDrillOrigins is `make drill-origins`. SEED chooses the order of the faults, their instances and their delays.
+// SCENES selects faults by a regular expression.
 func TestDrillOrigins(t *testing.T) {
 	if !testkit.FullLoad() {
 		t.Skip("run make drill-origins")
@@ -156,35 +158,51 @@ func TestDrillOrigins(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	chosen, err := regexp.Compile(os.Getenv("SCENES"))
+	if err != nil {
+		t.Fatal(err)
+	}
 	c, random := startManager(t), rand.New(rand.NewPCG(seed, 1))
 	var lanes []*lane
 	for _, f := range originFaults {
+		if !chosen.MatchString(f.name) {
+			continue
+		}
 		l := &lane{stage: newStage(c, scene{name: f.name}), ports: map[string]int{}, redis: testkit.StartRedis(t, "--enable-debug-command", "local"), random: random}
 		for name := range tracedInstances {
 			l.ports[name] = testkit.FreePorts(t, 1)[0]
 		}
 		l.node(drillConfig(drillEndpoint("/work", fmt.Sprint("http://127.0.0.1:", l.ports["orders"]))))
 		l.client("/work", 2)
+		l.begin = func() { f.begin(l) }
 		lanes = append(lanes, l)
+	}
+	if len(lanes) == 0 {
+		t.Fatalf("no fault matches %q", chosen)
 	}
 	ads := testkit.FreePorts(t, 1)[0]
 	for name := range tracedInstances {
 		size := len(lanes)
 		if name == "orders" { // it has the most work
-			size = 7
+			size = 10
 		}
 		for some := range slices.Chunk(lanes, size) {
 			startTraced(c, name, some, ads)
 		}
 	}
 	for _, l := range lanes {
+		for range 15 { // a cold process falls behind, and never catches up
+			testkit.WaitFor(t, l.name+" serves", func() error { return once(defaultClient, fmt.Sprintf("http://127.0.0.1:%d/work", l.ports["orders"])) })
+		}
+	}
+	for _, l := range lanes {
 		l.open()
-		time.Sleep(time.Second) // cold processes cannot take all lanes at once
+		time.Sleep(130 * time.Millisecond) // so that the lanes do not send at the same moments
 	}
 	time.Sleep(time.Minute)
 	for _, i := range random.Perm(len(lanes)) {
 		lanes[i].began = time.Now()
-		originFaults[i].begin(lanes[i])
+		lanes[i].begin()
 		time.Sleep(500 * time.Millisecond)
 	}
 	for end := time.Now().Add(70 * time.Second); time.Now().Before(end); time.Sleep(time.Second) {
@@ -208,7 +226,7 @@ func TestDrillOrigins(t *testing.T) {
 			right = append(right, took)
 		}
 	}
-	if slices.Sort(right); len(right) < len(lanes)-1 {
+	if slices.Sort(right); len(right) < max(1, len(lanes)-1) {
 		t.Fatalf("%d of %d faults got their origin within a minute; want all but one", len(right), len(lanes))
 	}
 	t.Logf("%d of %d faults got their origin: half within %v, and the last after %v", len(right), len(lanes), right[len(right)/2], right[len(right)-1])

@@ -3,6 +3,7 @@
 // Its argument is JSON: {role, skew, lanes: [{port, redis, payments, stock, ads}]}. Each lane is a
 // copy of the service with its own port, so that one process serves all faults of the drill.
 const express = require("express");
+const http = require("node:http");
 const Redis = require("ioredis");
 const { setTimeout: sleep } = require("node:timers/promises");
 
@@ -10,7 +11,15 @@ const { role, skew, lanes } = JSON.parse(process.argv[2]);
 const now = Date.now;
 Date.now = () => now() + skew;
 
-async function get(port) {
+// The two clients of Node.js have different instrumentations.
+function get(port) {
+  return new Promise((resolve, reject) => {
+    const done = (r) => (r.statusCode === 200 ? resolve() : reject(new Error(`got status ${r.statusCode}`)));
+    http.get(`http://127.0.0.1:${port}/work`, (r) => r.resume().on("close", () => done(r))).on("error", reject);
+  });
+}
+
+async function charge(port) {
   const response = await fetch(`http://127.0.0.1:${port}/work`);
   await response.text();
   if (!response.ok) throw new Error(`got status ${response.status}`);
@@ -20,7 +29,7 @@ const roles = {
   // The call to ads always fails and does not matter. The one to stock is retried.
   orders: (lane) => async (n) => {
     await get(lane.ads).catch(() => {});
-    const results = await Promise.allSettled([get(lane.stock).catch(() => get(lane.stock)), get(lane.payments[n % lane.payments.length])]);
+    const results = await Promise.allSettled([get(lane.stock).catch(() => get(lane.stock)), charge(lane.payments[n % lane.payments.length])]);
     for (const r of results) if (r.reason) throw r.reason;
   },
   stock: () => async (n) => {

@@ -117,7 +117,13 @@ func (b *baseline) waitedFor(r *Request, v *visit, c *call) []vote {
 	if worst.visit == nil {
 		return nil
 	}
-	if worst.class, worst.delay = classTimeout, 0; worst.via != nil && worst.via.unreached {
+	worst.class, worst.delay = classTimeout, 0
+	switch {
+	case worst.via == nil || !worst.via.unreached:
+	case worst.visit.caller != nil && worst.visit.wentOnAfter(worst.via), b.tolerated[b.mishapOf(r, worst.visit, worst.via)] > 0:
+		// The service does without that call. If it is overloaded, it notices even a refusal late.
+		worst.call, worst.via = "", nil
+	default:
 		worst.class = worst.via.class
 	}
 	return []vote{worst}

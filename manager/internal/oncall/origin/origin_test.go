@@ -109,6 +109,16 @@ func TestOrigins(t *testing.T) {
 	}
 }
 
+func TestOverloadIsNotBlamedOnANeedlessCall(t *testing.T) {
+	harmed := requestsOf(">orders 0 2000, >>ads 5 1500 ECONNREFUSED, >>stock 1600 1700")
+	for _, r := range harmed {
+		r.root.calls[0].class = classTimeout
+	}
+	if got := OfErrors(Sample{Harmed: harmed}); len(got) != 1 || got[0].Place() != "in orders" || got[0].Error != classTimeout {
+		t.Errorf("got %+v; want a timeout in orders", got)
+	}
+}
+
 func TestFewTracesNameNothing(t *testing.T) {
 	if got := OfErrors(Sample{Harmed: requestsOf(deadRedis)[:MinTraces-1]}); len(got) > 0 {
 		t.Errorf("got %+v", got)
