@@ -36,7 +36,8 @@ const roles = {
     if (n % 7 === 0) throw new Error("try again");
   },
   payments: (lane) => {
-    const redis = new Redis(`redis://${lane.redis}`, { enableOfflineQueue: false, commandTimeout: 1500 }).on("error", () => {});
+    // Without its offline queue, ioredis would reject a command before the instrumentation can end its span.
+    const redis = new Redis(`redis://${lane.redis}`, { maxRetriesPerRequest: 0, retryStrategy: () => 100, commandTimeout: 1500 }).on("error", () => {});
     return () => redis.incr("charges");
   },
 };
