@@ -44,7 +44,7 @@ func (o *playOptions) declare(f *flag.FlagSet) {
 	f.Float64Var(&o.size.Rate, "rate", 0, "requests a second, of all nodes (default 20 for each node)")
 	f.Uint64Var(&o.seed, "seed", 1, "seed of the fleet")
 	f.Float64Var(&o.speed, "speed", 1, "play this many times as fast as real time")
-	f.DurationVar(&o.age, "age", 0, "begin with the streams that nodes gather in this time; those of a day take eight minutes of the run")
+	f.DurationVar(&o.age, "age", 0, "begin with the streams that nodes gather in this time; playing them is part of the run")
 	f.IntVar(&o.restarts, "restart-all", 5, "restarts of all nodes")
 	f.IntVar(&o.rollouts, "rollouts", 10, "rollouts")
 	f.IntVar(&o.memory, "memory", 1024, "MiB of the container that each manager believes to be in")
