@@ -42,6 +42,9 @@ var textRules = []rule{
 	// Values whose name says that they are secret: in quotes, after =, and after a colon. "token:"
 	// alone is left out, because many errors go on with their cause there.
 	newRule(secretHints, `(?i)`+secretName+`(?:=|": ?)"((?:[^"\\]|\\.)+)`),
+	// The same as Python, Ruby, PHP and Node.js print their maps: 'name': b'value', "name" => "value".
+	newRule(secretHints, `(?i)`+secretName+`["']? *(?:=>|[:=]) *[bu]?'((?:[^'\\]|\\.)+)'`),
+	newRule(secretHints, `(?i)`+secretName+`["']? *(?:=> *|[:=] *[bu])"((?:[^"\\]|\\.)+)"`),
 	newRule(secretHints, `(?i)(?:`+secretName+`=|\bkey=|\bpassword: ?)([^\s"&]+)`),
 	newRule(secretHints, `(?i)(?:password|passwd|pwd|secret|api[-_]?key|(?:access|refresh|id|auth)[-_]?token)\\?["']? *[:=] *\\?["']?([^\s"'&,;\\]+)`),
 	// Join tokens and API tokens.

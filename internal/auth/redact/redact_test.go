@@ -222,3 +222,18 @@ func FuzzMask(f *testing.F) {
 		New(Secrets{References: Substitutions(doc, map[string]string{"${env:A}": after})}).Text(before + after)
 	})
 }
+
+func TestMapsOfOtherLanguages(t *testing.T) {
+	for _, text := range []string{
+		`{'api_key': b'open sesame', 'user': 'kept'}`,
+		`{'token': 'open sesame', 'user': 'kept'}`,
+		`{'secret': b"open's sesame", 'user': 'kept'}`,
+		`{"password"=>"open sesame", "user"=>"kept"}`,
+		`['password' => 'open sesame', 'user' => 'kept']`,
+		`{ password: 'open sesame', user: 'kept' }`,
+	} {
+		if got := (Masker{}).Text(text); strings.Contains(got, "open") || strings.Contains(got, "sesame") || !strings.Contains(got, "kept") {
+			t.Errorf("got %s; want %s without its secret", got, text)
+		}
+	}
+}
