@@ -26,7 +26,9 @@ func OfErrors(s Sample) []api.IncidentOrigin {
 		places = fresh
 	}
 	// The incident itself says that the gateway cannot reach an address.
-	return slices.DeleteFunc(b.conclude(places), func(o api.IncidentOrigin) bool { return o.Service == "" && isService(o.Call) && o.Doubt == "" })
+	return slices.DeleteFunc(b.conclude(places), func(o api.IncidentOrigin) bool {
+		return o.Service == "" && o.Doubt == "" && (isService(o.Call) || isUnreached(o.Error) && o.Only.Service == "")
+	})
 }
 
 func (b *baseline) failures(requests []*Request) [][]vote {

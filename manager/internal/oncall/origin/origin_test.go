@@ -77,6 +77,7 @@ func TestOrigins(t *testing.T) {
 		"two at once":          {harmed: deadRedis + "|" + badStock, want: atRedis + " Errors also begin in stock: status 503."},
 		"two side by side":     {harmed: badStock + ", >>stock 21 30 503, >>payments 5 18 500, >>>redis 6 9 ECONNREFUSED", want: atRedis + " Errors also begin in stock: status 503."},
 		"a dead service":       {harmed: ">orders 0 9 500, >>stock 5 6 ECONNREFUSED", want: "The errors begin in orders, at its call to stock: connection refused."},
+		"a dead backend":       {harmed: ">orders 0 1 ECONNREFUSED"},
 		"no spans":             {harmed: ">orders? 0 50 500"},
 		"an early end":         {harmed: ">orders 0 50 500, >>bank? 5 40 502", want: "The traces end in orders, at its call to an HTTP service: status 502."},
 		"disagreement": {

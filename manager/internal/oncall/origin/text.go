@@ -112,6 +112,15 @@ var classes = []struct {
 	{"deadlock", false, []string{"deadlock"}},
 }
 
+func isUnreached(class string) bool {
+	for _, c := range classes {
+		if c.name == class {
+			return c.unreached
+		}
+	}
+	return false
+}
+
 // A failure says how a span failed. It is zero for a success.
 type failure struct {
 	class     string
