@@ -18,9 +18,13 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/auth/redact"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
+
+// These bound the text of a span's error in the table and below it. The JSON has it as it was sent.
+const maxStatusText, maxErrorText = 200, 2000
 
 // What the commands read of Jaeger's query API; times are microseconds.
 type (
@@ -298,7 +302,7 @@ func printTrace(w io.Writer, t trace, names nodeNames) {
 				if cause == status { // error.type is the status if nothing else is known
 					cause = ""
 				}
-				status = strings.TrimSpace(status + " error " + cause)
+				status = strings.TrimSpace(status + " error " + redact.Masker{}.Line(cause, maxStatusText))
 			}
 			what := s.OperationName
 			if peer := s.tag("server.address"); peer != "" && s.tag("span.kind") == "client" {
@@ -327,7 +331,7 @@ func printCause(w io.Writer, s span) {
 		return
 	}
 	printf(w, "\n%s span %s\n", firstOf(s.tag("span.kind"), "internal"), s.OperationName)
-	for _, line := range [][2]string{{"reason", why}, {"backend", s.tag(reason.AttributeBackend)}, {"error", detail}} {
+	for _, line := range [][2]string{{"reason", why}, {"backend", s.tag(reason.AttributeBackend)}, {"error", (redact.Masker{}).Line(detail, maxErrorText)}} {
 		if line[1] != "" {
 			printf(w, "  %s\t%s\n", line[0], line[1])
 		}
