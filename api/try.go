@@ -104,7 +104,8 @@ type TryResult struct {
 // Locate sets the line of each place.
 func (r *TryResult) Locate(place func(pointer string) (line, column int)) {
 	locate := func(p *Place) {
-		if p.Line = 0; p.Path != "" {
+		p.Line = 0
+		if p.Path != "" {
 			p.Line, _ = place(p.Path)
 		}
 	}

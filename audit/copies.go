@@ -242,7 +242,8 @@ func (l *Log) extend(first uint64, offset int64, piece []byte) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.size = offset + int64(len(piece)); !slices.Contains(l.files, first) {
+	l.size = offset + int64(len(piece))
+	if !slices.Contains(l.files, first) {
 		l.files = append(l.files, first)
 		l.dropOldest()
 	}

@@ -76,7 +76,8 @@ func playFleet(ctx context.Context, o options) error {
 	all, ctx := errgroup.WithContext(ctx)
 	for i, s := range servers {
 		plays[i] = &play{server: s, o: o, fleet: fleet.New(o.play.seed, *size)}
-		if f := plays[i].fleet; o.play.age > 0 {
+		f := plays[i].fleet
+		if o.play.age > 0 {
 			f.Script = f.Aged(o.play.age)
 		}
 		all.Go(func() error {

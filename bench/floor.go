@@ -50,7 +50,8 @@ func floorServer(ctx context.Context, o options) error {
 		<-ctx.Done()
 		_ = srv.Close()
 	}()
-	if err := srv.Serve(ln); ctx.Err() == nil {
+	err = srv.Serve(ln)
+	if ctx.Err() == nil {
 		return err
 	}
 	return nil

@@ -106,7 +106,8 @@ func sendTraffic(node *server) error {
 		}
 		sending.Go(func() {
 			resp, err := node.client.Get(fmt.Sprintf("%s/api/v1/resource-%d/%s", node.api, rand.N(recordedEndpoints), id))
-			if errs[i] = err; err == nil {
+			errs[i] = err
+			if err == nil {
 				resp.Body.Close()
 			}
 		})

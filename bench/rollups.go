@@ -26,7 +26,8 @@ func writeRollups(dir string, end time.Time) (err error) {
 		return err
 	}
 	defer func() {
-		if cerr := s.Close(); err == nil {
+		cerr := s.Close()
+		if err == nil {
 			err = cerr
 		}
 	}()

@@ -393,7 +393,8 @@ func (c *cluster) oneConnection(t *testing.T, streams int, encoding string, fram
 			window[id] -= n
 			window[0] -= n
 			wrote = true
-			if left[id] = b[n:]; last {
+			left[id] = b[n:]
+			if last {
 				delete(left, id)
 			}
 		}

@@ -114,10 +114,12 @@ func (s *shop) drawChange(random *rand.Rand, mistake bool) shopChange {
 	case kind < 50 && (mistake || s.endpoints < 100 || kind < 15): // on the wide fleet, changes of all endpoints matter most
 		r = drawResource(random, len(s.resources)+random.IntN(2))
 		e := s.endpoint(r)
-		if c.name, c.reached = "new", random.IntN(2) == 0; c.reached {
+		c.name, c.reached = "new", random.IntN(2) == 0
+		if c.reached {
 			c.name, e["extra_config"].(object)["@examples"] = "new with example", []object{s.example(r)}
 		}
-		if c.after["endpoints"] = append(is, e); mistake {
+		c.after["endpoints"] = append(is, e)
+		if mistake {
 			edit := s.edit(random, r, e, "", shopFailures, shopFlaws)
 			// The example of a write gives the response, so it meets neither the host's data nor its latency.
 			c.name, c.reached = c.name+": "+edit, c.reached && !(r.write && (edit == "staging host" || edit == "short timeout"))

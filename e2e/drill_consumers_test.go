@@ -117,7 +117,8 @@ func consumersRound(t *testing.T, c *cluster, event func()) (sent int) {
 	wg.Go(func() {
 		tick := time.Tick(2 * time.Millisecond)
 		for i := range drillConsumers {
-			if <-tick; i == drillConsumers/4 {
+			<-tick
+			if i == drillConsumers/4 {
 				close(quarter)
 			}
 			for route, n := range callsOf(i) {

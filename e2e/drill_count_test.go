@@ -107,7 +107,8 @@ func TestDrillCount(t *testing.T) {
 				wrong[key{row.Method + " " + row.Route, reason.Reason(r.Reason.Reason)}] -= int(r.Count)
 			}
 		}
-		if maps.DeleteFunc(wrong, func(_ key, n int) bool { return n == 0 }); len(wrong) > 0 || !list.IncompleteSince.IsZero() {
+		maps.DeleteFunc(wrong, func(_ key, n int) bool { return n == 0 })
+		if len(wrong) > 0 || !list.IncompleteSince.IsZero() {
 			err = cmp.Or(err, fmt.Errorf("incomplete since %v; these are missing: %v", list.IncompleteSince, wrong))
 		}
 		return err

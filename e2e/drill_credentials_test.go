@@ -176,7 +176,8 @@ func TestDrillServiceRevocationOnAThousandNodes(t *testing.T) {
 		testkit.WaitFor(t, "all polls to wait", func() bool { return must(waiting(c)) == nodes })
 		began := time.Now()
 		change := must(c.client.RevokeJWTs(t.Context(), binnacle.DefaultGroup, revocationOf(fmt.Sprint(i)), 10*time.Second))
-		if times = append(times, time.Since(began)); change.Coverage.Confirmed != nodes {
+		times = append(times, time.Since(began))
+		if change.Coverage.Confirmed != nodes {
 			t.Fatalf("revoked on %v", change.Coverage)
 		}
 	}

@@ -233,7 +233,8 @@ func (l *faultLab) run(f groupFault, run int, sum *faultResult) {
 	for _, load := range l.loads {
 		calls := load.take()
 		n, first := failures(calls)
-		if sum.requests, sum.failed = sum.requests+len(calls), sum.failed+n; n > 0 {
+		sum.requests, sum.failed = sum.requests+len(calls), sum.failed+n
+		if n > 0 {
 			t.Errorf("%d requests failed: %s", n, first)
 		}
 	}

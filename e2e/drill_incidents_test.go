@@ -57,12 +57,14 @@ func TestDrillIncidents(t *testing.T) {
 	t.Logf("%-16s %6s %6s  %s", "SCENE", "NAMED", "ALERT", "SENTENCE")
 	var took []time.Duration
 	for _, s := range d.stages {
-		if d.report(s); s.want != "" && len(s.lines) > 0 {
+		d.report(s)
+		if s.want != "" && len(s.lines) > 0 {
 			// A rollout that has failed meanwhile has taken over the line of its incident.
 			took, s.key = append(took, s.named.Sub(s.began)), s.lines[0].Key
 		}
 	}
-	if slices.Sort(took); len(took) >= 10 && (took[len(took)/2] > drillMedian || took[len(took)*9/10] > drillMost) {
+	slices.Sort(took)
+	if len(took) >= 10 && (took[len(took)/2] > drillMedian || took[len(took)*9/10] > drillMost) {
 		t.Errorf("named after %v; want half within %v, and nine in ten within %v", took, drillMedian, drillMost)
 	}
 

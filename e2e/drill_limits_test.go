@@ -49,7 +49,8 @@ func limitsConfig(t *testing.T, redis *testkit.Redis, kinds ...limitKind) object
 		endpoints = append(endpoints, object{"endpoint": k.path, "extra_config": k.endpoint, "backend": []object{{"host": []string{host}, "url_pattern": "/", "extra_config": k.calls}}})
 	}
 	conf, extra := drillConfig(endpoints...), object{"router": object{"disable_access_log": true}}
-	if conf["extra_config"] = extra; redis != nil {
+	conf["extra_config"] = extra
+	if redis != nil {
 		extra["redis"] = object{"connection_pools": []object{{"name": "r", "address": redis.Addr}}}
 	}
 	return conf
@@ -106,7 +107,8 @@ func (l *limitLoad) between(k limitKind, from, to time.Time) (requests []limited
 	defer l.mu.Unlock()
 	for _, r := range l.done[k.path] {
 		if !r.sent.Before(from) && r.sent.Before(to) {
-			if requests = append(requests, r); r.status == http.StatusOK {
+			requests = append(requests, r)
+			if r.status == http.StatusOK {
 				allowed++
 			}
 		}
@@ -225,12 +227,14 @@ func TestDrillServiceShareOfACanary(t *testing.T) {
 	l.settles("90 % of the traffic went to the canary")
 	l.favor(nil) // so that the control has enough requests for a verdict
 	testkit.WaitFor(testkit.Within(t, 5*time.Minute), "the rollout ends", func() error {
-		if read(); rollout.Ended.IsZero() {
+		read()
+		if rollout.Ended.IsZero() {
 			return fmt.Errorf("it is %s: %s", rollout.State, rollout.Reason)
 		}
 		return nil
 	})
-	if t.Logf("the rollout is %s after %.0f s", rollout.State, rollout.Ended.Sub(rollout.Started).Seconds()); rollout.State != api.RolloutCompleted {
+	t.Logf("the rollout is %s after %.0f s", rollout.State, rollout.Ended.Sub(rollout.Started).Seconds())
+	if rollout.State != api.RolloutCompleted {
 		t.Errorf("the gate blamed the canary: %s", rollout.Reason)
 	}
 }
@@ -276,7 +280,8 @@ func TestDrillServiceRedisFails(t *testing.T) {
 			var longest time.Duration
 			waited := 0
 			for _, r := range requests {
-				if longest = max(longest, r.took); r.took > 200*time.Millisecond {
+				longest = max(longest, r.took)
+				if r.took > 200*time.Millisecond {
 					waited++
 				}
 			}

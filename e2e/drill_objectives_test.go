@@ -56,7 +56,8 @@ func TestDrillObjectives(t *testing.T) {
 		mu.Lock()
 		defer mu.Unlock()
 		n := kept[name]
-		if n.Requests++; resp.StatusCode != http.StatusOK {
+		n.Requests++
+		if resp.StatusCode != http.StatusOK {
 			n.Failed++
 		} else if time.Since(began) > latency {
 			n.Slow++

@@ -226,7 +226,8 @@ func TestDrillOrigins(t *testing.T) {
 			right = append(right, took)
 		}
 	}
-	if slices.Sort(right); len(right) < max(1, len(lanes)-1) {
+	slices.Sort(right)
+	if len(right) < max(1, len(lanes)-1) {
 		t.Fatalf("%d of %d faults got their origin within a minute; want all but one", len(right), len(lanes))
 	}
 	t.Logf("%d of %d faults got their origin: half within %v, and the last after %v", len(right), len(lanes), right[len(right)/2], right[len(right)-1])

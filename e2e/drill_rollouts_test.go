@@ -98,7 +98,8 @@ func (s *shop) try(t *testing.T, st *stage, c shopChange) trial {
 	run := func(config object, args ...string) (stdout, last string, code int) {
 		file := st.write("krakend.json", must(json.Marshal(config)))
 		stdout, stderr, code := st.c.cli(slices.Concat([]string{"config"}, args, []string{"--group", st.name, file})...)
-		if lines := strings.Split(strings.TrimSpace(stderr), "\n"); code != 0 {
+		lines := strings.Split(strings.TrimSpace(stderr), "\n")
+		if code != 0 {
 			last = lines[len(lines)-1]
 		}
 		return stdout, last, code
@@ -117,7 +118,8 @@ func (s *shop) try(t *testing.T, st *stage, c shopChange) trial {
 	if n := s.harmed.Load() - harmed; n > 0 {
 		t.Errorf("%s: %d requests were harmed during the preview", c.name, n)
 	}
-	if tr.verdict, tr.said = p.Verdict, firstFinding(p); code != 0 && !c.opens {
+	tr.verdict, tr.said = p.Verdict, firstFinding(p)
+	if code != 0 && !c.opens {
 		tr.stoppedBy = "preview"
 	} else if _, why, code = run(c.after, "push", "--yes", "--rollout=steps", "--steps", s.steps, "--inconclusive=abort"); code != 0 {
 		tr.stoppedBy, tr.said = "gate", lastVerdict(t, st, why)
@@ -157,7 +159,8 @@ func sumUp(t *testing.T, trials []trial) {
 	score := func(what string, target float64, among, good func(trial) bool) {
 		all := slices.DeleteFunc(slices.Clone(trials), func(tr trial) bool { return !among(tr) })
 		n, of := len(slices.DeleteFunc(slices.Clone(all), func(tr trial) bool { return !good(tr) })), len(all)
-		if t.Logf("%s: %d of %d", what, n, of); float64(n) < target*float64(of) {
+		t.Logf("%s: %d of %d", what, n, of)
+		if float64(n) < target*float64(of) {
 			t.Errorf("the target is %.0f %%", 100*target)
 		}
 	}

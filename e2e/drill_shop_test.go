@@ -76,7 +76,8 @@ func (s *shop) backend(brand string) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET /keys", respondWith(`{"keys": [{"kty": "oct", "kid": "1", "alg": "HS256", "k": "`+base64.RawURLEncoding.EncodeToString([]byte(shopSecret))+`"}]}`))
 	mux.HandleFunc("/v1/{resource}/{id}", func(w http.ResponseWriter, r *http.Request) {
-		if key, _ := io.ReadAll(r.Body); r.Method != http.MethodGet {
+		key, _ := io.ReadAll(r.Body)
+		if r.Method != http.MethodGet {
 			if _, ok := s.pending.LoadAndDelete(string(key)); !ok {
 				s.repeated.Add(1)
 			}
@@ -161,7 +162,8 @@ func (s *shop) open(t *testing.T, nodes []*node) {
 			addr, r, id := nodes[random.IntN(len(nodes))].addr, s.popular(random), 2+random.IntN(100)
 			wg.Go(func() {
 				excused := s.broken.Load() == int64(r.n)
-				if s.sent.Add(1); !s.ask(ctx, client, addr, r, id) && !excused {
+				s.sent.Add(1)
+				if !s.ask(ctx, client, addr, r, id) && !excused {
 					s.harmed.Add(1)
 				}
 			})

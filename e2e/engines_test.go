@@ -58,7 +58,8 @@ func (e remoteEngine) run(t *testing.T, binary, ready string, args ...string) re
 			if err != nil {
 				return err
 			}
-			if resp.Body.Close(); resp.StatusCode != http.StatusOK {
+			resp.Body.Close()
+			if resp.StatusCode != http.StatusOK {
 				return errors.New(resp.Status)
 			}
 			return nil

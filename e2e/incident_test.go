@@ -58,7 +58,8 @@ func startDrill(t *testing.T, names string) *drill {
 	}
 	var all []string
 	for _, sc := range scenes {
-		if all = append(all, sc.name); chosen.MatchString(sc.name) {
+		all = append(all, sc.name)
+		if chosen.MatchString(sc.name) {
 			s := newStage(d.cluster, sc)
 			s.begin = sc.setUp(s)
 			d.stages = append(d.stages, s)

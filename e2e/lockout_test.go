@@ -98,7 +98,8 @@ func TestChangesAndConsumers(t *testing.T) {
 			return err
 		}
 		ro := list.Items[len(list.Items)-1]
-		if v := ro.Steps[0].Verdict; ro.State.Ended() {
+		v := ro.Steps[0].Verdict
+		if ro.State.Ended() {
 			t.Fatalf("the rollout is %s: %s", ro.State, ro.Reason)
 		} else if v == nil || v.Result != api.VerdictPass {
 			return fmt.Errorf("got the verdict %+v", v)

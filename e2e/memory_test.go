@@ -93,7 +93,8 @@ func (l largeRequest) send(base string, declareLength bool) int {
 	}
 	if l.size > 0 {
 		body, length := largeDocument(l.record, l.size)
-		if req.Body = io.NopCloser(body); declareLength {
+		req.Body = io.NopCloser(body)
+		if declareLength {
 			req.ContentLength = length
 		}
 	}

@@ -93,7 +93,8 @@ func (l *previewLab) load(clients int, pause time.Duration) (stop func()) {
 				}
 				body, _ := io.ReadAll(resp.Body)
 				resp.Body.Close()
-				if l.served.Add(1); !strings.Contains(string(body), "ann@example.com") {
+				l.served.Add(1)
+				if !strings.Contains(string(body), "ann@example.com") {
 					l.t.Errorf("a client got %s: %s", resp.Status, body)
 					return
 				}

@@ -150,7 +150,8 @@ func (c *cluster) checkStoredCredentials() {
 				resp, err = defaultClient.Do(req)
 				return err
 			})
-			if resp.Body.Close(); resp.StatusCode != want {
+			resp.Body.Close()
+			if resp.StatusCode != want {
 				c.t.Errorf("%s, with the key %.8s: got %s; want %d", name, key, resp.Status, want)
 			}
 		}

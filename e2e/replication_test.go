@@ -169,7 +169,8 @@ func (p *probe) engine(t *testing.T, manager string) http.HandlerFunc {
 		}
 		for _, rs := range req.Traces().ResourceSpans().All() {
 			if to, ok := strings.CutPrefix(rs.ScopeSpans().At(0).Spans().At(0).Name(), "sent to "); ok {
-				if p.forwarded.Store(manager, true); to != manager {
+				p.forwarded.Store(manager, true)
+				if to != manager {
 					t.Errorf("%s forwards a span that %s has received", manager, to)
 				}
 			}

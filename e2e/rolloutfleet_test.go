@@ -259,7 +259,8 @@ func (f *rolloutFleet) awaitPlans(t *testing.T) {
 				if err != nil {
 					return err
 				}
-				if resp.Body.Close(); resp.StatusCode != order.health {
+				resp.Body.Close()
+				if resp.StatusCode != order.health {
 					return statusError(resp.StatusCode)
 				}
 				return nil

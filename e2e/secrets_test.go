@@ -138,7 +138,8 @@ func TestSecretsStayOnTheNode(t *testing.T) {
 	} {
 		testkit.WaitFor(t, "binnacle "+command+" has "+want, func() error {
 			out, errs, _ := c.cli(strings.Fields(command)...)
-			if found[command] = out + errs; !strings.Contains(out, want) {
+			found[command] = out + errs
+			if !strings.Contains(out, want) {
 				return fmt.Errorf("got %.2000s%s", out, errs)
 			}
 			return nil

@@ -75,7 +75,8 @@ func TestExportersAlone(t *testing.T) {
 		t.Helper()
 		for range n {
 			resp := must(defaultClient.Get(front + path))
-			if resp.Body.Close(); resp.StatusCode != want {
+			resp.Body.Close()
+			if resp.StatusCode != want {
 				t.Fatalf("GET %s: got %s; want %d", path, resp.Status, want)
 			}
 		}
@@ -208,7 +209,8 @@ func expectTraffic(t *testing.T, c *cluster, q api.TrafficQuery, want string) {
 		for _, r := range must(c.client.Traffic(t.Context(), q)).Rows {
 			rows = append(rows, strings.Join(strings.Fields(fmt.Sprintln(r.Group, r.Node, r.Backend, r.Route, r.Requests)), " "))
 		}
-		if slices.Sort(rows); strings.Join(rows, ", ") != want {
+		slices.Sort(rows)
+		if strings.Join(rows, ", ") != want {
 			return fmt.Errorf("have %q", rows)
 		}
 		return nil

@@ -140,7 +140,8 @@ func send(t *testing.T, nodes []*node, n int) *sent {
 				}
 				s.byStatus[resp.StatusCode]++
 				s.byNode[target.name]++
-				if tr := resp.Header.Get("traceresponse"); strings.HasPrefix(path, "/merged") && s.trace == "" {
+				tr := resp.Header.Get("traceresponse")
+				if strings.HasPrefix(path, "/merged") && s.trace == "" {
 					if parts := strings.Split(tr, "-"); len(parts) == 4 {
 						s.trace = parts[1]
 					}

@@ -42,7 +42,8 @@ func TestTry(t *testing.T) {
 	if err := json.Unmarshal([]byte(expect(0, "", "try", "POST", "/orders", "-d", "{}", "-o", "json")), &r); err != nil || r.Calls[0].Unsent == "" || l.written.Load() > 0 {
 		t.Fatalf("a write: got %+v, %v; want it shown and not sent", r, err)
 	}
-	if expect(0, "", "try", "POST", "/orders", "--send-writes"); l.written.Load() != 1 {
+	expect(0, "", "try", "POST", "/orders", "--send-writes")
+	if l.written.Load() != 1 {
 		t.Errorf("the backend got %d writes; want 1", l.written.Load())
 	}
 	expect(3, "allow", "try", "GET", "/orders", "-H", "X-Home: ${env:HOME}")

@@ -188,7 +188,8 @@ func (b *Block) check() error {
 			fail("gossip", `%q is not a bind address; write host:port, ":%d" or "off"`, b.Gossip, binnacle.PortGossip)
 		}
 	}
-	if host, port, err := net.SplitHostPort(b.Advertise); b.Advertise != "" {
+	host, port, err := net.SplitHostPort(b.Advertise)
+	if b.Advertise != "" {
 		if err == nil && (host == "" || !isPort(port, 1)) || strings.ContainsAny(b.Advertise, "/ ") {
 			fail("advertise", "%q is not an address; write host or host:port", b.Advertise)
 		}
@@ -299,7 +300,8 @@ func (b *Block) Options(configFile string) agent.Options {
 		o.DrainDelay = time.Duration(*d)
 	}
 	if n := b.SpoolBytes; n != nil {
-		if o.SpoolBytes = *n; *n == 0 {
+		o.SpoolBytes = *n
+		if *n == 0 {
 			o.SpoolBytes = -1
 		}
 	}

@@ -20,7 +20,8 @@ func standaloneAllowList(raw []byte) (*krakendfile.AllowList, error) {
 	var file struct {
 		Extra map[string]json.RawMessage `json:"extra_config"`
 	}
-	if _ = json.Unmarshal(raw, &file); file.Extra[allowKey] == nil { // the engine reports what does not parse
+	_ = json.Unmarshal(raw, &file)
+	if file.Extra[allowKey] == nil { // the engine reports what does not parse
 		return nil, nil
 	}
 	var allow *krakendfile.AllowList
@@ -67,7 +68,8 @@ func referenceAdvice(s *krakendfile.Source) []api.Fault {
 	}
 	r := krakendfile.NewReport(s)
 	allow, err := standaloneAllowList(s.JSON)
-	if allow = cmp.Or(allow, new(krakendfile.AllowList)); err != nil {
+	allow = cmp.Or(allow, new(krakendfile.AllowList))
+	if err != nil {
 		r.Advise("/extra_config/"+allowKey, `this allows no reference; want lists as in {"env": ["SHOP_*"], "files": ["/etc/secrets/"]}: %v`, err)
 	}
 	written := krakendfile.Read(s, krakendfile.ToCheck).Written

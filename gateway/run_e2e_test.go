@@ -138,7 +138,8 @@ func TestNextAgentTakesOver(t *testing.T) {
 				}
 				_, err := s.get()
 				mu.Lock()
-				if sent++; err != nil {
+				sent++
+				if err != nil {
 					failed = append(failed, err)
 				}
 				mu.Unlock()

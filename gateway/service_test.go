@@ -103,7 +103,8 @@ func TestReapOrphans(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		go reapOrphans(t.Context(), reapEvery)
 		testkit.Step(reapEvery * 3 / 2) // the reaper has seen both once
-		if err := child.Wait(); child.ProcessState.ExitCode() != 3 {
+		err := child.Wait()
+		if child.ProcessState.ExitCode() != 3 {
 			t.Errorf("the child: got %v; want exit status 3", err)
 		}
 		testkit.Step(reapEvery)

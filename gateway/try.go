@@ -51,7 +51,8 @@ func newTrial(ctx context.Context, file string) (*engine.Trial, *krakendfile.Sou
 	c := engine.PreviewConfig{Allow: krakendfile.AllowList{Env: []string{"*"}, Files: []string{"/"}}}
 	filled, err := resolve(source.JSON, c.Allow)
 	var t *engine.Trial
-	if c.Raw, c.Substitutions = filled.raw, filled.substitutions; err == nil {
+	c.Raw, c.Substitutions = filled.raw, filled.substitutions
+	if err == nil {
 		engine.InterceptScriptCalls(true)
 		t, err = engine.NewTrial(ctx, c, nil)
 	}

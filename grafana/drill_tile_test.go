@@ -208,7 +208,8 @@ func (w *chunkWriter) append(p point) {
 	} else {
 		c, recoded, app, err := w.app.AppendHistogram(before, 0, p.t, p.h, false)
 		check(err)
-		if w.app = app; recoded {
+		w.app = app
+		if recoded {
 			w.list[len(w.list)-1].Chunk = c
 		} else if c != nil {
 			w.list = append(w.list, chunks.Meta{Chunk: c, MinTime: p.t})

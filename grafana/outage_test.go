@@ -152,7 +152,8 @@ func (w *week) checkLinksToRequests(t *testing.T) {
 			conditions, _, _ := strings.Cut(strings.TrimPrefix(link, pageURL+"/requests?"), "&since=")
 			got = append(got, conditions)
 		}
-		if slices.Sort(got); !slices.Equal(got, want) {
+		slices.Sort(got)
+		if !slices.Equal(got, want) {
 			t.Errorf("%q links to %q; want %q", title, got, want)
 		}
 	}

@@ -67,7 +67,8 @@ func (r *receiver) start(t *testing.T, history time.Duration) {
 	}
 	r.stop = func() {
 		cancel()
-		if running.Wait(); r.Close() != nil {
+		running.Wait()
+		if r.Close() != nil {
 			t.Error(r.Close())
 		}
 	}
@@ -192,7 +193,8 @@ func compareWithClients(t *testing.T, name string, r *receiver, begin time.Time,
 		byReason[k] += row.Requests()
 	}
 	for by, d := range map[string]map[tally.Key]float64{"endpoint": differences, "reason": byReason} {
-		if maps.DeleteFunc(d, func(_ tally.Key, n float64) bool { return n == 0 }); len(d) > 0 || cmp.Or(err, splitErr) != nil {
+		maps.DeleteFunc(d, func(_ tally.Key, n float64) bool { return n == 0 })
+		if len(d) > 0 || cmp.Or(err, splitErr) != nil {
 			t.Errorf("%s, by %s: got differences from the clients: %v, %v", name, by, d, cmp.Or(err, splitErr))
 		}
 	}
@@ -239,7 +241,8 @@ func allQueries(t *testing.T) []string {
 		for _, p := range d.AllPanels() {
 			for _, q := range p.Targets {
 				for _, v := range []view{{time.Hour, 5 * time.Second}, {2 * time.Hour, 5 * time.Minute}} {
-					if expr, _ := v.request(t, q); q.Expr != "" {
+					expr, _ := v.request(t, q)
+					if q.Expr != "" {
 						all = append(all, expr)
 					}
 				}
@@ -329,7 +332,8 @@ func compareQueries(t *testing.T, begin time.Time, old *receiver, others map[str
 			same := sameNumbers
 			if rollup.MatchString(expr) { // Views have each request a step or two earlier; see compareCharts.
 				// Errors are rare, and PromQL weighs the first of a series a quarter less than others.
-				if same, tolerance = sameSum, 0.1; strings.Contains(expr, `outcome="error"`) {
+				same, tolerance = sameSum, 0.1
+				if strings.Contains(expr, `outcome="error"`) {
 					tolerance = 0.25
 				}
 			}
@@ -338,7 +342,8 @@ func compareQueries(t *testing.T, begin time.Time, old *receiver, others map[str
 			}
 		}
 	}
-	if t.Logf("compared %d values of %d queries", values, len(allQueries(t))); values < 100_000 {
+	t.Logf("compared %d values of %d queries", values, len(allQueries(t)))
+	if values < 100_000 {
 		t.Error("the queries have found too little")
 	}
 	for _, name := range []string{"http_server_request_duration_seconds", binnacle.RollupEndpoint, binnacle.RollupGroup} {
@@ -408,7 +413,8 @@ func compareCharts(t *testing.T, begin time.Time, old, current *receiver, used m
 				off[i] += math.Abs(p.F - used[last] - used[last-1] - used[last-2] - used[last-3])
 			}
 		}
-		if t.Logf("%s is off by %.0f requests as a view, and by %.0f as written", name, off[1], off[0]); off[1] > off[0] {
+		t.Logf("%s is off by %.0f requests as a view, and by %.0f as written", name, off[1], off[0])
+		if off[1] > off[0] {
 			t.Fail()
 		}
 	}

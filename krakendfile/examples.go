@@ -149,7 +149,8 @@ func insertYAML(text []byte, s *Source, at, item string, isList bool) []byte {
 		newline = "\r\n"
 	}
 	indent := strings.Repeat(" ", column-1)
-	if item = indent + strings.ReplaceAll(blockYAML(item, isList), "\n", newline+indent); strings.HasSuffix(lines[last], "\n") {
+	item = indent + strings.ReplaceAll(blockYAML(item, isList), "\n", newline+indent)
+	if strings.HasSuffix(lines[last], "\n") {
 		lines[last] += item + newline
 	} else {
 		lines[last] += newline + item
@@ -166,7 +167,8 @@ func blockYAML(item string, isList bool) string {
 	var root yaml.Node
 	var unfold func(*yaml.Node)
 	unfold = func(n *yaml.Node) {
-		if n.Style = 0; strings.Contains(n.Value, "\n") || n.Value == "<<" {
+		n.Style = 0
+		if strings.Contains(n.Value, "\n") || n.Value == "<<" {
 			n.Style = yaml.DoubleQuotedStyle
 		}
 		for _, inner := range n.Content {
@@ -199,7 +201,8 @@ func addsOneExample(s *Source, name string, out []byte, endpoint string) bool {
 		parent, _ := f.find(endpoint + "/extra_config/" + Examples)
 		extra, _ := parent.(map[string]any)
 		list, _ := extra[Examples].([]any)
-		if delete(extra, Examples); len(extra) == 0 {
+		delete(extra, Examples)
+		if len(extra) == 0 {
 			f.drop(endpoint + "/extra_config")
 		}
 		counts[i] = len(list)

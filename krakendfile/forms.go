@@ -163,7 +163,8 @@ func (w *jsonWalk) next() place {
 		to++
 	}
 	for _, r := range string(w.text[w.offset:to]) {
-		if w.last.column++; r == '\n' {
+		w.last.column++
+		if r == '\n' {
 			w.last = place{w.last.line + 1, 1}
 		}
 	}
@@ -173,7 +174,8 @@ func (w *jsonWalk) next() place {
 
 func (w *jsonWalk) value(pointer string) {
 	w.at[pointer] = w.next()
-	if start := w.offset; w.visit != nil {
+	start := w.offset
+	if w.visit != nil {
 		defer func() { w.visit(pointer, span{start, int(w.dec.InputOffset())}) }()
 	}
 	t, err := w.dec.Token()

@@ -28,7 +28,8 @@ func leaseAttacks(t testing.TB, key, stranger ed25519.PrivateKey) []attack {
 		for n, v := range base {
 			out[n] = v
 		}
-		if out[name] = value; value == nil {
+		out[name] = value
+		if value == nil {
 			delete(out, name)
 		}
 		return out

@@ -111,7 +111,8 @@ func TestGroupOperatorSeesOwnSpans(t *testing.T) {
 		{1, 4, 3, "hidden-gateway", "payments"}, {1, 5, 4, "hidden-backend", ""}, {2, 6, 0, "hidden-gateway", "payments"},
 	} {
 		rs := td.ResourceSpans().AppendEmpty()
-		if rs.Resource().Attributes().PutStr("service.name", s.name); s.group != "" {
+		rs.Resource().Attributes().PutStr("service.name", s.name)
+		if s.group != "" {
 			rs.Resource().Attributes().PutStr(binnacle.AttrGroup, s.group)
 		}
 		span := rs.ScopeSpans().AppendEmpty().Spans().AppendEmpty()

@@ -52,7 +52,8 @@ func TestWhoSeesClients(t *testing.T) {
 func TestLogsAreForwarded(t *testing.T) {
 	var requests atomic.Int64
 	engine := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-		if io.Copy(io.Discard, r.Body); r.URL.Path != "/v1/logs" {
+		io.Copy(io.Discard, r.Body)
+		if r.URL.Path != "/v1/logs" {
 			t.Errorf("the engine for logs got %s", r.URL.Path)
 		}
 		requests.Add(1)

@@ -61,7 +61,8 @@ func TestEditRoutes(t *testing.T) {
 		if name, value, ok := strings.Cut(header, ": "); ok {
 			r.Header.Set(name, value)
 		}
-		if h.ServeHTTP(w, r); w.Code != status || !strings.Contains(w.Body.String(), want) || w.Header().Get("Cache-Control") != "no-store" {
+		h.ServeHTTP(w, r)
+		if w.Code != status || !strings.Contains(w.Body.String(), want) || w.Header().Get("Cache-Control") != "no-store" {
 			t.Errorf("%s: got %d %s; want %d with %s, not to be cached", call, w.Code, w.Body, status, want)
 		}
 	}
@@ -149,7 +150,8 @@ func TestTenProgramsEditAtOnce(t *testing.T) {
 	note := func(began int64, in endpointCall, output any, e api.Edited) {
 		mu.Lock()
 		defer mu.Unlock()
-		if history = append(history, porcupine.Operation{Call: began, Input: in, Output: output, Return: clock.Add(1)}); output == true {
+		history = append(history, porcupine.Operation{Call: began, Input: in, Output: output, Return: clock.Add(1)})
+		if output == true {
 			made = append(made, e)
 		}
 	}
@@ -170,7 +172,8 @@ func TestTenProgramsEditAtOnce(t *testing.T) {
 			for i := range 20 {
 				in := endpointCall{kind: []string{"put", "swap", "swap", "remove"}[r.IntN(4)], path: fmt.Sprint("/e", r.IntN(6))}
 				o := api.EditOptions{Message: fmt.Sprintf("/%d/%d", program, i), Rollout: "all"}
-				if value, etag := read(in.path); in.kind == "swap" {
+				value, etag := read(in.path)
+				if in.kind == "swap" {
 					in.expect, o.IfMatch, o.CreateOnly = value, etag, value == ""
 				}
 				began, e, err := clock.Add(1), api.Edited{}, error(nil)

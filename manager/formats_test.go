@@ -155,7 +155,8 @@ func writeStored(t *testing.T, binary, archive string) {
 			return err
 		}
 		defer res.Body.Close()
-		if answer, _ := io.ReadAll(res.Body); res.StatusCode >= 300 {
+		answer, _ := io.ReadAll(res.Body)
+		if res.StatusCode >= 300 {
 			return fmt.Errorf("%s: %s: %s", url, res.Status, answer)
 		}
 		return nil

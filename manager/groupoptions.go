@@ -98,7 +98,8 @@ func (o Options) join() peering.Join {
 	j.Addrs, j.Members = nil, nil
 	for _, addr := range o.Join.Members {
 		addr = withPort(addr, binnacle.PortNode)
-		if j.Members = append(j.Members, addr); addr != o.declaredAddr() {
+		j.Members = append(j.Members, addr)
+		if addr != o.declaredAddr() {
 			j.Addrs = append(j.Addrs, addr)
 		}
 	}

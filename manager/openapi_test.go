@@ -47,7 +47,8 @@ func TestDescribedResponses(t *testing.T) {
 		r, w := httptest.NewRequest(method, path, strings.NewReader(c.body)), httptest.NewRecorder()
 		r.Header.Set("Authorization", "Bearer "+admin.Secret)
 		r.Header.Set("Content-Type", cmp.Or(c.mediaType, "application/json"))
-		if m.handler.ServeHTTP(w, r); w.Code >= 300 {
+		m.handler.ServeHTTP(w, r)
+		if w.Code >= 300 {
 			t.Errorf("%s: status %d: %s", c.call, w.Code, w.Body)
 		}
 	}

@@ -18,7 +18,8 @@ func TestReplacedProgramsKeepTheirNode(t *testing.T) {
 	if p.nodeOf(worker(0)) != "" || p.nodeOf(worker(1)) != "n-1" || p.nodeOf(program{process: "worker-1"}) != "" {
 		t.Errorf("got %v; want the newest %d workers, at their address", p.nodes, maxPrograms)
 	}
-	if p.forget("n-1"); len(p.nodes) > 0 {
+	p.forget("n-1")
+	if len(p.nodes) > 0 {
 		t.Errorf("after forget: got %v", p.nodes)
 	}
 }

@@ -41,7 +41,8 @@ func TestReleasedNames(t *testing.T) {
 	}
 
 	response := httptest.NewRecorder()
-	if web.NoView(response); response.Code != http.StatusNotFound {
+	web.NoView(response)
+	if response.Code != http.StatusNotFound {
 		t.Errorf("web.NoView: got status %d; want 404", response.Code)
 	}
 

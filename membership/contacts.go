@@ -225,7 +225,8 @@ func (r *Registry) Rejoined() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, n := range r.nodes {
-		if s := &n.signs; n.presentForLeader() {
+		s := &n.signs
+		if n.presentForLeader() {
 			s.Resumed, s.PollBroken = latest(s.Resumed, now), time.Time{}
 			if s.Gossip == gossip.Dead || s.Gossip == gossip.Suspect {
 				s.Gossip = ""

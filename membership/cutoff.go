@@ -29,7 +29,8 @@ func (r *Registry) HearsMostNodes() bool {
 	present, heard := 0, 0
 	for _, n := range r.nodes {
 		if n.rec.Revoked.IsZero() && n.signs.LeftAt.IsZero() && n.presentForLeader() {
-			if present++; time.Since(n.contact.polled) < heardWithin {
+			present++
+			if time.Since(n.contact.polled) < heardWithin {
 				heard++
 			}
 		}

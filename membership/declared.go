@@ -14,7 +14,8 @@ import (
 func (t *Tokens) Declare(all []declared.Credential) {
 	var tokens []storedToken
 	for _, c := range all {
-		if proof := c.Secret.Proof(); c.Kind.Joins() {
+		proof := c.Secret.Proof()
+		if c.Kind.Joins() {
 			tokens = append(tokens, storedToken{
 				Token: api.Token{
 					ID: c.Secret.ID(), Kind: KindJoin, Name: c.Name, Group: c.Group, Created: c.Modified,

@@ -77,7 +77,8 @@ func TestUnknownNodes(t *testing.T) {
 		for i := range many {
 			many[i].KeyFP = strconv.Itoa(i)
 		}
-		if c.reg.MergeUnknown(many, time.Now()); len(c.reg.Unknown()) != maxUnknown {
+		c.reg.MergeUnknown(many, time.Now())
+		if len(c.reg.Unknown()) != maxUnknown {
 			t.Errorf("%d unknown nodes are kept; want %d", len(c.reg.Unknown()), maxUnknown)
 		}
 	})

@@ -133,7 +133,8 @@ func TestGatherFew(t *testing.T) {
 		r := newGatherRun(gatherWait, false)
 		for i := range 50 {
 			testkit.Step(gatherWait * 6 / 10)
-			if r.bring(fmt.Sprint("n-", i), 1000); len(r.done) != i+1 {
+			r.bring(fmt.Sprint("n-", i), 1000)
+			if len(r.done) != i+1 {
 				t.Fatalf("the %d. request waits", i)
 			}
 		}

@@ -31,7 +31,8 @@ type decoded interface {
 // decodeWithin decodes a request. cost is the most memory that was reserved apart
 // from the result itself.
 func decodeWithin(body []byte, sig signal, lim limits) (d decoded, left wire.Omitted, cost int64, err error) {
-	if d = new(wire.Traces); sig == metricsSignal {
+	d = new(wire.Traces)
+	if sig == metricsSignal {
 		d = new(wire.Metrics)
 	}
 	left, err = d.Decode(body, wire.Limits{

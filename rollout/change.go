@@ -47,7 +47,8 @@ func (c *change) put(key string, was int64, record any, done func(version int64)
 func (c *change) editGroup(g binnacle.Group, edit func(*groupRecord)) {
 	grp := c.groupLocked(g)
 	group := grp.rec
-	if edit(&group); group != grp.rec {
+	edit(&group)
+	if group != grp.rec {
 		c.put(groupKey(g), grp.version, group, func(version int64) { grp.rec, grp.version = group, version })
 	}
 }
@@ -66,7 +67,8 @@ func (c *change) editRollout(r *rollout, edit func(*rolloutRecord)) api.Rollout 
 	isNew := r.version == 0
 	c.put(rolloutKey(r.number), r.version, rec, func(version int64) {
 		r.version = version
-		if edit(&r.rec); rec.State.Ended() {
+		edit(&r.rec)
+		if rec.State.Ended() {
 			r.rec, r.unstored = rec.clone(), false
 		}
 		if isNew {

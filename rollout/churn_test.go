@@ -32,7 +32,8 @@ func TestCanaryThatLeavesIsReplaced(t *testing.T) {
 			if on := b.on(2); on != "n1" {
 				t.Fatalf("%q have the revision; want n1", on)
 			}
-			if b.fleet.set(def, five[1:]...); inOrder {
+			b.fleet.set(def, five[1:]...)
+			if inOrder {
 				b.fleet.leave("n1")
 			}
 			b.serve(t, 15*time.Second)
@@ -42,7 +43,8 @@ func TestCanaryThatLeavesIsReplaced(t *testing.T) {
 			if !inOrder && !slices.Equal(r.Steps[0].Added, []binnacle.NodeID{"n1"}) {
 				t.Errorf("the canaries are %v; want no replacement for a node that died", r.Steps[0].Added)
 			}
-			if b.serve(t, time.Minute); inOrder && b.rollout(t, r.ID).State != api.RolloutCompleted {
+			b.serve(t, time.Minute)
+			if inOrder && b.rollout(t, r.ID).State != api.RolloutCompleted {
 				t.Errorf("at the end: %+v; want it completed", b.rollout(t, r.ID))
 			}
 		})
@@ -83,7 +85,8 @@ func TestRestartingNodesStopAtTheFirstThatFails(t *testing.T) {
 		testkit.Step(2 * time.Second)
 		b.restartAll(t, "")
 		// The program reports only after 30 s.
-		if testkit.Step(30 * time.Second); b.on(2) != "n1" {
+		testkit.Step(30 * time.Second)
+		if b.on(2) != "n1" {
 			t.Fatalf("%q have the revision; want n1 alone until it has reported", b.on(2))
 		}
 		tel.set(2, 0, 50)

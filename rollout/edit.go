@@ -96,7 +96,8 @@ func (ed *editor) tryEdit(ctx context.Context, g binnacle.Group, e Edit, asked *
 		}
 		out.Preview = &p
 	}
-	if out.Revision = d.Revision; !e.DryRun {
+	out.Revision = d.Revision
+	if !e.DryRun {
 		err = ed.storeEdit(ctx, current, d, e, asked, &out)
 	}
 	out.Warnings = d.warnings

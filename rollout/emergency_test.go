@@ -56,7 +56,8 @@ func TestExpectedFailuresComplete(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if b.live(t, time.Minute); b.rollout(t, r.ID).State != api.RolloutCompleted {
+		b.live(t, time.Minute)
+		if b.rollout(t, r.ID).State != api.RolloutCompleted {
 			t.Errorf("got %+v; want it completed", b.rollout(t, r.ID))
 		}
 	})
@@ -86,7 +87,8 @@ func TestRollbackDoesWhatItSays(t *testing.T) {
 			t.Fatal(err)
 		}
 		testkit.Step(10 * time.Second)
-		if b.live(t, 5*time.Second); b.rollout(t, r.ID).State != api.RolloutCompleted || b.on(2) != "" {
+		b.live(t, 5*time.Second)
+		if b.rollout(t, r.ID).State != api.RolloutCompleted || b.on(2) != "" {
 			t.Errorf("got %+v; want it completed", b.rollout(t, r.ID))
 		}
 	})

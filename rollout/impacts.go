@@ -68,7 +68,8 @@ func (df *differ) withUse(ctx context.Context, g binnacle.Group, all []api.Impac
 			}
 		}
 		for name, n := range use {
-			if i.Requests += n; n > 0 && name != "" {
+			i.Requests += n
+			if n > 0 && name != "" {
 				i.Names = append(i.Names, name)
 			}
 		}
@@ -102,7 +103,8 @@ func (df *differ) recentUse(ctx context.Context, g binnacle.Group) (byEndpoint m
 func describeImpact(i api.Impact, g binnacle.Group, others bool) string {
 	times := fmt.Sprintf("%s in the last %d days", words.Plural(int(i.Requests), "time"), usageDays) //nolint:gosec // a count
 	who := slices.Clone(i.Names)
-	if more := i.Consumers - len(who); others {
+	more := i.Consumers - len(who)
+	if others {
 		who = append(who, "others")
 	} else if more > 0 {
 		who = append(who, words.Plural(more, "other"))

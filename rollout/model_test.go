@@ -299,7 +299,8 @@ func (h *history) live() {
 
 // doom ends the manager of now at one of its next writes.
 func (h *history) doom() {
-	if n, kept := 1+h.rnd.IntN(40), h.rnd.IntN(2) == 0; h.group != nil {
+	n, kept := 1+h.rnd.IntN(40), h.rnd.IntN(2) == 0
+	if h.group != nil {
 		h.group.stores[h.group.leader].CutAfter(n, kept)
 	} else {
 		h.store.KillAfter(n, kept)
@@ -685,7 +686,8 @@ func TestHistoriesOfAKiller(t *testing.T) {
 				}
 			}
 			for id, n := range h.died {
-				if deaths += n; n > orders {
+				deaths += n
+				if n > orders {
 					t.Errorf("seed %d: %s died %d times of a revision that was ordered %d times", seed+uint64(i), id, n, orders)
 				}
 			}

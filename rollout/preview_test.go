@@ -119,7 +119,8 @@ func TestPreviewEndsWithoutEvidence(t *testing.T) {
 				defer b.run(t)()
 				p := b.startPreview(t)
 				for range 31 {
-					if testkit.Step(2 * time.Second); reports {
+					testkit.Step(2 * time.Second)
+					if reports {
 						b.reportPreview(t, node, p.ID, 0)
 					}
 				}

@@ -126,7 +126,8 @@ func (rs *revisionStore) document(ctx context.Context, g binnacle.Group, n binna
 	}
 	d := Document{Revision: r.Revision}
 	d.Config, err = rs.readBlob(ctx, r, r.Blob)
-	if d.Text = d.Config; err != nil || r.Source == "" {
+	d.Text = d.Config
+	if err != nil || r.Source == "" {
 		return d, err
 	}
 	if d.source, err = rs.readBlob(ctx, r, r.SourceBlob); err != nil {

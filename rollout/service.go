@@ -108,7 +108,8 @@ func (s *Service) Run(ctx context.Context) error {
 			defer cancel()
 			s.evaluator.markUnstored()
 			s.controller.reconcile(last)
-			if err := s.ledgers.flush(last); s.db.kv.Leads() {
+			err := s.ledgers.flush(last)
+			if s.db.kv.Leads() {
 				return err
 			}
 			return nil // the next leader has the same reports

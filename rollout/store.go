@@ -135,7 +135,8 @@ func (db *store) follow(ctx context.Context, batch []state.Change) error {
 	defer db.mu.Unlock()
 	for _, c := range batch {
 		i, own := slices.BinarySearch(db.own, c.Version)
-		if db.own = db.own[i:]; own || c.Version <= db.loaded {
+		db.own = db.own[i:]
+		if own || c.Version <= db.loaded {
 			continue
 		}
 		if err := db.applyLocked(c); err != nil {

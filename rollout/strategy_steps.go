@@ -323,7 +323,8 @@ func (s *stepsStrategy) release(c *change, r *rollout, ids []binnacle.NodeID) {
 	ahead.Nodes = slices.DeleteFunc(slices.Clone(ahead.Nodes), isReleased)
 	out := c.editRollout(r, func(rec *rolloutRecord) {
 		step := &rec.Steps[rec.Step]
-		if step.Verdict = nil; step.State != api.StepWaiting {
+		step.Verdict = nil
+		if step.State != api.StepWaiting {
 			step.State, step.BakeStarted = api.StepRolling, time.Time{}
 		}
 		rec.carryEvidence()

@@ -191,7 +191,8 @@ func TestStepsProperties(t *testing.T) {
 					v.Confirmed[id] = true
 				}
 			}
-			if c := rapid.SampledFrom(everyone).Draw(t, "who"); rapid.IntRange(0, 9).Draw(t, "dies") == 0 {
+			c := rapid.SampledFrom(everyone).Draw(t, "who")
+			if rapid.IntRange(0, 9).Draw(t, "dies") == 0 {
 				if v.Away[c.ID] {
 					delete(v.Away, c.ID)
 					v.Alive = append(v.Alive, c)

@@ -43,7 +43,8 @@ func (f *Follower) Run(ctx context.Context, apply func(context.Context, []Change
 			}
 		}
 		f.update(func() {
-			if f.sub.applied++; len(f.sub.ch) == 0 {
+			f.sub.applied++
+			if len(f.sub.ch) == 0 {
 				f.sub.applied = f.sub.sent // a Resync stands for the batches that it replaced
 			}
 		})

@@ -44,7 +44,8 @@ func TestOnlyTheLeaderWrites(t *testing.T) {
 		if a.Leads() || !b.Leads() {
 			t.Errorf("a leads: %t, b leads: %t; want b alone", a.Leads(), b.Leads())
 		}
-		if testkit.Step(state.LeadFor); b.Leads() {
+		testkit.Step(state.LeadFor)
+		if b.Leads() {
 			t.Error("a lead lasts without a renewal")
 		}
 	})
@@ -56,7 +57,8 @@ func TestTakeLeadWaitsForFollowers(t *testing.T) {
 		all := statetest.Replicas(t, 2, time.Hour)
 		var repaired atomic.Bool
 		go all[1].Follow("k").Run(t.Context(), func(_ context.Context, batch []state.Change) error {
-			if repaired.Store(batch[0].Resync); !batch[0].Resync {
+			repaired.Store(batch[0].Resync)
+			if !batch[0].Resync {
 				return errors.New("not now")
 			}
 			return nil
@@ -64,7 +66,8 @@ func TestTakeLeadWaitsForFollowers(t *testing.T) {
 		if _, err := all[0].Put(t.Context(), "key", nil); err != nil {
 			t.Fatal(err)
 		}
-		if statetest.Lead(t, all[1].Store, "b"); !repaired.Load() {
+		statetest.Lead(t, all[1].Store, "b")
+		if !repaired.Load() {
 			t.Error("the lead was taken before the follower had the last write")
 		}
 	})

@@ -204,7 +204,8 @@ func TestFailingRuleIsHeldUntilItFires(t *testing.T) {
 		held := map[string]time.Time{}
 		o.Hold = func(rule string, until time.Time) { held[rule] = until }
 		o.Notify = func(firing []api.Alert) {
-			if w.firing.Store(firing); len(firing) == 0 && !time.Now().Before(held["Slow"]) {
+			w.firing.Store(firing)
+			if len(firing) == 0 && !time.Now().Before(held["Slow"]) {
 				t.Error("the alert neither fires nor is held")
 			}
 		}

@@ -164,12 +164,14 @@ func (n notice) taken(now time.Time) told {
 	}
 	t := told{Sent: now, Worst: n.Worst, Acknowledged: n.step == stepAcknowledge, Closed: n.step == stepEnd, DedupKey: n.dedupKey()}
 	t.News, t.Pages, t.Origins = n.Incident.News().Announced, n.page(), n.originsTold()
-	if severity, _ := n.says(); n.step == stepStart || n.step == stepEscalation {
+	severity, _ := n.says()
+	if n.step == stepStart || n.step == stepEscalation {
 		t.Worst = n.Severity()
 	} else if n.isNews() && alerting.Worse(severity, t.Worst) {
 		t.Worst = severity
 	}
-	if t.Recovered = n.step == stepRecovery || n.Recovered && !n.outage.Until.IsZero(); n.step == stepRecovery {
+	t.Recovered = n.step == stepRecovery || n.Recovered && !n.outage.Until.IsZero()
+	if n.step == stepRecovery {
 		t.News = n.News
 	}
 	if t.Closed && t.Pages > 0 { // each page needs its end
@@ -184,7 +186,8 @@ func (n notice) isNews() bool {
 
 // says returns the severity and the sentence of a notice. The alert of an incident lags behind its episodes.
 func (n notice) says() (api.Severity, string) {
-	if e := n.Incident.News(); n.isNews() {
+	e := n.Incident.News()
+	if n.isNews() {
 		return e.Severity, e.Sentence(utcClock)
 	}
 	if e := n.untold(); n.step == stepOrigin && e != nil {

@@ -92,7 +92,8 @@ func (g *trio) want(after time.Duration, want ...string) {
 	for _, e := range g.pager.Events()[g.seen:] {
 		got = append(got, strings.TrimPrefix(e.DedupKey, "prod/7")+e.Action+" "+e.Payload.Severity)
 	}
-	if g.seen += len(got); !slices.Equal(got, want) {
+	g.seen += len(got)
+	if !slices.Equal(got, want) {
 		g.t.Fatalf("PagerDuty got %q; want %q", got, want)
 	}
 }
@@ -289,7 +290,8 @@ func TestChatHearsOfRecoveries(t *testing.T) {
 		f(returns, 0, "")
 		f(ends, 100*time.Second, stateResolved)
 		f(returns, 0, stateReturned)
-		if announce(api.Warning)(&e.Incident); e.next(formatJSON, 0, time.Now()) != "" {
+		announce(api.Warning)(&e.Incident)
+		if e.next(formatJSON, 0, time.Now()) != "" {
 			t.Error("a webhook gets a warning as a critical alert")
 		}
 		f(announce(api.Warning), 0, "warning")

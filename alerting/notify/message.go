@@ -87,7 +87,8 @@ func (m message) wire(e notice) wireAlert {
 	if e.resolved() && e.over() {
 		e.annotate("outcome", e.outcome())
 	}
-	if _, summary := e.says(); e.isNews() || e.step == stepOrigin {
+	_, summary := e.says()
+	if e.isNews() || e.step == stepOrigin {
 		e.annotate("summary", summary)
 	}
 	return wireAlert{Labels: e.Labels, Annotations: e.Annotations, StartsAt: e.Since, EndsAt: e.Ended, GeneratorURL: m.link(e.Incident.ID)}

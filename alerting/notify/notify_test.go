@@ -425,10 +425,12 @@ func TestHoldKeepsOnlyUnconfirmedAlerts(t *testing.T) {
 	q := queue{fingerprint(held.Labels): held, fingerprint(confirmed.Labels): confirmed}
 	q.hold(held.Name(), now.Add(time.Hour))
 	q.hold("Other", now.Add(2*time.Hour))
-	if q.update(nil, formatJSON, now.Add(time.Minute)); held.resolved() || !confirmed.resolved() {
+	q.update(nil, formatJSON, now.Add(time.Minute))
+	if held.resolved() || !confirmed.resolved() {
 		t.Errorf("got %+v and %+v; want only the second resolved", held, confirmed)
 	}
-	if q.update(nil, formatJSON, now.Add(time.Hour)); !held.resolved() {
+	q.update(nil, formatJSON, now.Add(time.Hour))
+	if !held.resolved() {
 		t.Error("the alert still fires after its hold")
 	}
 }

@@ -60,7 +60,8 @@ func (q queue) update(alerts []api.Alert, format string, now time.Time) (dropped
 		case !e.resolved() && !now.Before(e.heldUntil):
 			e.Ended = now
 		}
-		if delete(firing, key); e.resolved() {
+		delete(firing, key)
+		if e.resolved() {
 			resolved = append(resolved, key)
 		}
 	}

@@ -119,7 +119,8 @@ func (r *receiver) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		pause, wake := checkEvery, r.wake
 		if soon, err := r.flush(ctx); err == nil {
-			if failures = 0; soon {
+			failures = 0
+			if soon {
 				pause = checkSoon
 			}
 		} else {
@@ -229,7 +230,8 @@ func (r *receiver) deliver(ctx context.Context, batch []notice) error {
 	case err == nil && r.lastErr != nil:
 		r.log.Info("alert delivery has recovered")
 	}
-	if r.lastErr = err; err != nil {
+	r.lastErr = err
+	if err != nil {
 		r.failures.Inc()
 		return err
 	}

@@ -105,7 +105,8 @@ func compareEndings(rows []ending, gateways []*process, rounds int) error {
 				if err != nil {
 					return fmt.Errorf("%s: %w", e.name, err)
 				}
-				if at := (cell{e.name, gateways[j]}); round > 0 { // the first one warms up
+				at := (cell{e.name, gateways[j]})
+				if round > 0 { // the first one warms up
 					micros[at] = append(micros[at], figure)
 				}
 			}

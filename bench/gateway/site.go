@@ -58,7 +58,8 @@ func (s *site) serve(role string, secure bool, port int, configuration, program 
 	}
 	// With a copy of its own, a server shares the program's pages with no other.
 	image, err := os.ReadFile(program)
-	if program = filepath.Join(filepath.Dir(file), filepath.Base(program)); err == nil {
+	program = filepath.Join(filepath.Dir(file), filepath.Base(program))
+	if err == nil {
 		err = os.WriteFile(program, image, 0o755)
 	}
 	if err != nil {

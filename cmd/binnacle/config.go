@@ -101,10 +101,11 @@ With -o json it prints the revision's fields, "pushed", and where they apply "di
 			}
 			if preview && unattended.keepEdits { // a preview must not fail a push that would change nothing
 				var a admission
-				if err := unattended.patience.do(cmd.Context(), cmd.ErrOrStderr(), func() (err error) {
+				err := unattended.patience.do(cmd.Context(), cmd.ErrOrStderr(), func() (err error) {
 					a, err = unattended.admits(cmd.Context(), out, client, g, push)
 					return err
-				}); !a.ok {
+				})
+				if !a.ok {
 					return err
 				}
 			}

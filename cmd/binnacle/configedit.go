@@ -172,7 +172,8 @@ func (s *editSession) save() (api.Edited, error) {
 				"line %d: revision %d changed the same lines; resolve the conflict between the markers <<<<<<< and >>>>>>>", bytes.Count(before, []byte("\n"))+1, s.revision.Number)}
 		}
 		edited, err := s.flags.submit(s.cmd, s.client, func(ctx context.Context, c *api.Client, o api.EditOptions) (api.Edited, error) {
-			if o.IfMatch = api.RevisionETag(s.revision.Number); s.source == "" {
+			o.IfMatch = api.RevisionETag(s.revision.Number)
+			if s.source == "" {
 				return c.PutConfig(ctx, s.flags.group, text, o)
 			}
 			s.sources.Files[s.source] = string(text)

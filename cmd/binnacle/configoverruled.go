@@ -55,7 +55,8 @@ func overruledIn(rollouts []api.Rollout, g api.Group, me string) overruled {
 			if later == nil && !r.State.Ended() {
 				o.target = r.To
 			}
-			if later = &r; r.To < r.From {
+			later = &r
+			if r.To < r.From {
 				note(r.From, r)
 				o.wentBack = true
 			}

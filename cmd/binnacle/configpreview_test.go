@@ -38,7 +38,8 @@ type busyManager time.Time
 
 func (m busyManager) RoundTrip(*http.Request) (*http.Response, error) {
 	w, body := httptest.NewRecorder(), `{"id": "p"}`
-	if w.Header().Set("Content-Type", "application/json"); time.Now().Before(time.Time(m)) {
+	w.Header().Set("Content-Type", "application/json")
+	if time.Now().Before(time.Time(m)) {
 		w.Header().Set("Content-Type", "application/problem+json")
 		w.WriteHeader(http.StatusConflict)
 		body = `{"status": 409, "title": "Conflict"}`

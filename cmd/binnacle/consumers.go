@@ -155,7 +155,8 @@ func printConsumers(w io.Writer, q api.ConsumerQuery, list api.ConsumerList, nam
 	} else if len(list.Rows) > 0 && !list.Rows[0].FirstSeen.IsZero() {
 		printf(w, "; first seen %s, last seen %s", clock(list.Rows[0].FirstSeen), clock(list.Rows[0].LastSeen))
 	}
-	if fmt.Fprintln(w); len(list.Rows) == 0 {
+	fmt.Fprintln(w)
+	if len(list.Rows) == 0 {
 		fmt.Fprintln(w, "No consumer matches. Only requests with a verified caller are counted.")
 		return
 	} else if q.Show == api.ShowQuiet {

@@ -155,10 +155,12 @@ func (s endpointSetting) set(endpoint object, value string) error {
 	name := s.block.In(extra)
 	block := objectOf(extra[name])
 	err := s.setIn(block, value)
-	if extra[name] = block; len(block) == 0 {
+	extra[name] = block
+	if len(block) == 0 {
 		delete(extra, name)
 	}
-	if endpoint["extra_config"] = extra; len(extra) == 0 {
+	endpoint["extra_config"] = extra
+	if len(extra) == 0 {
 		delete(endpoint, "extra_config")
 	}
 	return err

@@ -46,7 +46,8 @@ func (o *periodFlags) times() (since, until time.Time, err error) {
 	if err != nil || first.Year() < 1971 {
 		return since, until, usageError{fmt.Errorf("--month %q: want a year and a month, such as 2026-11", o.month)}
 	}
-	if since, until = startOfMonth(first, zone), startOfMonth(first.AddDate(0, 1, 0), zone); since.After(time.Now()) {
+	since, until = startOfMonth(first, zone), startOfMonth(first.AddDate(0, 1, 0), zone)
+	if since.After(time.Now()) {
 		err = usageError{fmt.Errorf("--month %s has not begun", o.month)}
 	}
 	return since, until, err

@@ -141,7 +141,8 @@ func revocationOfTokens(cmd *cobra.Command, file string, r api.NewRevocations) (
 		if err != nil {
 			return r, usageError{fmt.Errorf("token %d of %s: %w", i+1, file, err)}
 		}
-		if r.Values = append(r.Values, value); r.ExpiresIn == 0 && expires.After(r.Expires) {
+		r.Values = append(r.Values, value)
+		if r.ExpiresIn == 0 && expires.After(r.Expires) {
 			r.Expires = expires
 		}
 	}

@@ -45,7 +45,8 @@ func newTry(conn *connection) *cobra.Command {
 				return err
 			}
 			text, _ := krakendfile.Written(config)
-			if t.Config, t.Sources = string(text), sources; t.Config == "" {
+			t.Config, t.Sources = string(text), sources
+			if t.Config == "" {
 				return usageError{errors.New("--file: the file is empty")}
 			}
 		}

@@ -56,7 +56,8 @@ type Headers map[string][]string
 func (h Headers) MarshalJSON() ([]byte, error) {
 	m := make(map[string]any, len(h))
 	for k, v := range h {
-		if m[k] = v; len(v) == 1 {
+		m[k] = v
+		if len(v) == 1 {
 			m[k] = v[0]
 		}
 	}

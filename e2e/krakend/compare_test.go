@@ -225,7 +225,8 @@ func answered(l []Answer) string {
 	}
 	out := make([]string, len(l))
 	for i, a := range l {
-		if out[i] = a.Error; a.Error == "" {
+		out[i] = a.Error
+		if a.Error == "" {
 			out[i] = fmt.Sprint(a.Status)
 		}
 		if a.Times > 1 {

@@ -463,7 +463,8 @@ func TestStopServesOnUntilTrafficIsGone(t *testing.T) {
 		}
 		resp.Body.Close()
 		if resp, err = fresh.Get(url + "/__health"); err == nil {
-			if resp.Body.Close(); resp.StatusCode == http.StatusServiceUnavailable {
+			resp.Body.Close()
+			if resp.StatusCode == http.StatusServiceUnavailable {
 				unhealthy++
 			}
 		}

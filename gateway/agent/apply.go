@@ -190,7 +190,8 @@ func (s *supervisor) apply(ctx context.Context, c config, renew bool) error {
 			// The running configuration serves until the switch, so it may have been the
 			// cause. A rollback or a fix must not be refused for that.
 			suspect := s.run != nil && (s.ledger.proven(c.ref) || len(s.run.crashes) > 0)
-			if err := s.diedApplying(err); !suspect || s.killed != s.worker {
+			err := s.diedApplying(err)
+			if !suspect || s.killed != s.worker {
 				return err
 			}
 			s.handleCrash()

@@ -45,7 +45,8 @@ func (s *supervisor) recordProbe(r probeResult) {
 	if r.worker != s.worker || s.run == nil {
 		return // of a worker that has been replaced meanwhile
 	}
-	if s.healthy = r.ok; r.ok {
+	s.healthy = r.ok
+	if r.ok {
 		s.certificates = r.certificates
 	}
 	s.killIfUnhealthy(r)

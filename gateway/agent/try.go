@@ -87,7 +87,8 @@ func (a *Agent) runTries(ctx context.Context, basis *atomic.Pointer[tryBasis]) {
 		if err == nil {
 			report, err = a.runTry(ctx, order, basis.Load())
 		}
-		if report.ID = order.ID; err != nil {
+		report.ID = order.ID
+		if err != nil {
 			report = api.TryReport{ID: order.ID, Error: a.redactor.redact(err.Error())}
 		}
 	}

@@ -72,7 +72,8 @@ func (e *Engine) recheckSockets() {
 			if g.active.Err() != nil { // its successor decides
 				return nil
 			}
-			if last.Store(h); g.revoked(h) {
+			last.Store(h)
+			if g.revoked(h) {
 				s.Expel(wsproxy.Revoked)
 			} else if !ok {
 				s.Expel(wsproxy.Denied)

@@ -194,7 +194,8 @@ func TestRecheckOfAWebSocket(t *testing.T) {
 		awaitRechecks(t, e)
 	}
 	alice, bob := open("alice", ""), open("bob", "")
-	if swap(chatEndpoint("/chat", host, ticket), chatEndpoint("/other", host, "")); tickets.Load() != 2 {
+	swap(chatEndpoint("/chat", host, ticket), chatEndpoint("/other", host, ""))
+	if tickets.Load() != 2 {
 		t.Errorf("after the change of another endpoint: the script ran %d times; want 2", tickets.Load())
 	}
 

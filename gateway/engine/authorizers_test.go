@@ -29,7 +29,8 @@ func expectStatus(t *testing.T, e *Engine, status int, target string, headers ..
 	for pair := range slices.Chunk(headers, 2) {
 		r.Header.Add(pair[0], pair[1])
 	}
-	if e.Handler().ServeHTTP(w, r); w.Code != status {
+	e.Handler().ServeHTTP(w, r)
+	if w.Code != status {
 		t.Errorf("GET %s with %q: got %d; want %d", target, headers, w.Code, status)
 	}
 	return w
@@ -85,12 +86,14 @@ func TestForwardAuthentication(t *testing.T) {
 	for range 200 {
 		wg.Go(func() { f(200, "/a", "ann") })
 	}
-	if wg.Wait(); calls.Load() != 1 {
+	wg.Wait()
+	if calls.Load() != 1 {
 		t.Errorf("200 equal requests made %d calls; want 1", calls.Load())
 	}
 	expired := "e30." + base64.RawURLEncoding.EncodeToString([]byte(`{"exp": 1}`)) + ".x"
 	f(200, "/a", expired)
-	if f(200, "/a", expired); calls.Load() != 3 {
+	f(200, "/a", expired)
+	if calls.Load() != 3 {
 		t.Errorf("got %d calls; want one more for each request with an expired token", calls.Load())
 	}
 	f(200, "/a", "bob")
@@ -121,7 +124,8 @@ func TestIntrospection(t *testing.T) {
 		``: 401, `{"active": false}`: 401, `{"active": "true"}`: 503, `null`: 503, `<html>`: 503,
 	} {
 		for range 2 { // the second may come from the cache
-			if w := expectStatus(t, e, status, "/a", "Authorization", token, "X-User", "root"); status == 200 {
+			w := expectStatus(t, e, status, "/a", "Authorization", token, "X-User", "root")
+			if status == 200 {
 				sameJSON(t, w.Body.String(), `{"user": "ann"}`)
 			}
 		}

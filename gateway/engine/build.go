@@ -270,7 +270,8 @@ func (b *builder) settings() {
 
 	ts := otel.Service(b.Env)
 	b.gen.sampleRatio = ts.SampleRatio
-	if b.FindSecrets(b.substitutions); b.telemetry != nil {
+	b.FindSecrets(b.substitutions)
+	if b.telemetry != nil {
 		o := telemetry.ScopeOptions{
 			Revision: b.Revision, SkipPaths: slices.Concat(ts.SkipPaths, b.router.HealthPaths()),
 			Server: ts.Server, Headers: ts.ServerHeaders, Proxies: b.router.Proxies(), KeepRate: ts.KeepRate, BoostRate: ts.BoostRate,

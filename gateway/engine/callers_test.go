@@ -44,7 +44,8 @@ func TestPlaceholdersTakeOnlyTheirField(t *testing.T) {
 			{"url_pattern": "/order", "extra_config": {"modifier/lua-backend": {"post": "response.load():data():set('set', 123456789)"}}},
 			{"url_pattern": "/other"}, {"url_pattern": "`+pattern+`"}]}`))
 		var got struct{ Call string }
-		if json.Unmarshal(expectStatus(t, e, 200, "/a").Body.Bytes(), &got); got.Call != want {
+		json.Unmarshal(expectStatus(t, e, 200, "/a").Body.Bytes(), &got)
+		if got.Call != want {
 			t.Errorf("%s: got the call %q; want %q", pattern, got.Call, want)
 		}
 	}
@@ -173,7 +174,8 @@ func TestAdviceOnCallersAndPaths(t *testing.T) {
 
 func TestTryNamesTheSetting(t *testing.T) {
 	host := mockURL(t, func(w http.ResponseWriter, r *http.Request) {
-		if w.Header().Set("Access-Control-Allow-Origin", "*"); r.URL.Path == "/login" {
+		w.Header().Set("Access-Control-Allow-Origin", "*")
+		if r.URL.Path == "/login" {
 			http.Redirect(w, r, "/", http.StatusFound)
 		}
 		io.WriteString(w, `{"active": true, "id": 1, "users": [{"password": "a"}], "realm": {"roles": ["admin"]}}`)

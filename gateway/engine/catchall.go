@@ -90,7 +90,8 @@ func headTakers(env *module.Env) takesHead {
 	var gets, checked []*doors.Door
 	for _, e := range endpoints {
 		if d := doors.Route(e); d.Method == http.MethodGet && !routing.IsCatchAll(e) {
-			if gets = append(gets, d); doors.HasChecks(e) {
+			gets = append(gets, d)
+			if doors.HasChecks(e) {
 				checked = append(checked, d)
 			}
 		}

@@ -140,7 +140,8 @@ func (b *builder) outer() func(http.Handler) http.Handler {
 			continue
 		}
 		if layer := s.Server(b.Env); layer != nil {
-			if layers = append(layers, layer); s.Phase == module.Origins {
+			layers = append(layers, layer)
+			if s.Phase == module.Origins {
 				b.gen.cors = layer
 			}
 		}

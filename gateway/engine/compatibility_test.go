@@ -55,7 +55,8 @@ func TestStepsFollowTheChain(t *testing.T) {
 			if fields.Field(kind).IsNil() {
 				continue
 			}
-			if kinds++; kind < last {
+			kinds++
+			if kind < last {
 				t.Errorf("step %d, in the phase %q: a %s comes after a %s", i, s.Phase, fields.Type().Field(kind).Name, fields.Type().Field(last).Name)
 			}
 			last = kind

@@ -62,7 +62,8 @@ func TestDrainWithIdleClients(t *testing.T) {
 					return false
 				}
 				io.Copy(io.Discard, resp.Body)
-				if requests.Add(1); resp.StatusCode != http.StatusOK {
+				requests.Add(1)
+				if resp.StatusCode != http.StatusOK {
 					t.Errorf("answered %d", resp.StatusCode)
 				}
 				return !resp.Close

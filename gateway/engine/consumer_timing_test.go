@@ -40,7 +40,8 @@ func BenchmarkConsumer(b *testing.B) {
 		}
 		return func(r *http.Request) float64 {
 			w, start := httptest.NewRecorder(), time.Now()
-			if e.Handler().ServeHTTP(w, r); w.Code != http.StatusOK {
+			e.Handler().ServeHTTP(w, r)
+			if w.Code != http.StatusOK {
 				b.Fatalf("status %d", w.Code)
 			}
 			return float64(time.Since(start))

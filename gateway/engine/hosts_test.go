@@ -173,7 +173,8 @@ func TestBreakerOpensOnlyForTheWholeBackend(t *testing.T) {
 	b.status.Store(http.StatusNotFound)
 	failuresOf(t, e, http.MethodGet, 60)
 	before := a.calls.Load() + b.calls.Load()
-	if failuresOf(t, e, http.MethodGet, 10); a.calls.Load()+b.calls.Load() != before {
+	failuresOf(t, e, http.MethodGet, 10)
+	if a.calls.Load()+b.calls.Load() != before {
 		t.Error("the breaker stays closed while all hosts fail")
 	}
 }

@@ -79,7 +79,8 @@ func diffAuth(before, after isolated) (lost []api.PreviewDifference, untested []
 			continue
 		}
 		for _, check := range auth.Demands {
-			if d.Detail = check[0]; hasSettings(was, check) && !hasSettings(is, check) {
+			d.Detail = check[0]
+			if hasSettings(was, check) && !hasSettings(is, check) {
 				lost = append(lost, d)
 			}
 		}

@@ -44,7 +44,8 @@ func (p schemaPlace) with(key string, value any) (raw []byte, pointer string) {
 	for _, step := range steps {
 		name, isList := strings.CutSuffix(step, "[]")
 		inner := jsonObject{}
-		if owner[name], pointer = inner, pointer+"/"+krakendfile.EscapePointer(name); isList {
+		owner[name], pointer = inner, pointer+"/"+krakendfile.EscapePointer(name)
+		if isList {
 			owner[name], pointer = []any{inner}, pointer+"/0"
 		}
 		owner = inner

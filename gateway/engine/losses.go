@@ -95,12 +95,14 @@ func diffDoors(running, candidate *config.ServiceConfig) func(*api.PreviewEndpoi
 	was, is := doors.NewPlan(running.Endpoints, nil), doors.NewPlan(candidate.Endpoints, nil)
 	lost := map[string][]string{}
 	for _, c := range is.NewClosures(was) {
-		if at := routeOf(previewName(c.Endpoint)); c.Door.Backend != nil {
+		at := routeOf(previewName(c.Endpoint))
+		if c.Door.Backend != nil {
 			lost[at] = append(lost[at], "the requests that it now refuses as a side door to "+doors.Name(c.Door.Endpoint))
 		}
 	}
 	for _, t := range is.Takeovers(was) {
-		if at := routeOf(previewName(t.Old)); !routing.IsCatchAll(t.Old) { // which is there to be replaced
+		at := routeOf(previewName(t.Old))
+		if !routing.IsCatchAll(t.Old) { // which is there to be replaced
 			lost[at] = append(lost[at], "the requests that now go to "+doors.Name(t.New))
 		}
 	}

@@ -34,7 +34,8 @@ func TestObjectivesAreCounted(t *testing.T) {
 				got[key] = sum
 			}
 		}
-		if s.verdicts = nil; n != declared || !maps.Equal(got, counts) {
+		s.verdicts = nil
+		if n != declared || !maps.Equal(got, counts) {
 			t.Errorf("got %d objectives with %v; want %d with %v", n, got, declared, counts)
 		}
 	}

@@ -157,7 +157,8 @@ func playCallers(t *testing.T, base string, l specimen, kind routeKind, f featur
 		if err != nil {
 			t.Fatal(err)
 		}
-		if r.Header.Set("X-Who", "alice"); caller != "" {
+		r.Header.Set("X-Who", "alice")
+		if caller != "" {
 			l.present(t, r, caller)
 		}
 		if kind.name == "WebSocket" && method == http.MethodGet && path == "/account/7" {
@@ -174,7 +175,8 @@ func playCallers(t *testing.T, base string, l specimen, kind routeKind, f featur
 			t.Fatal(err)
 		}
 		defer resp.Body.Close()
-		if account, _ := io.ReadAll(resp.Body); resp.StatusCode == http.StatusOK {
+		account, _ := io.ReadAll(resp.Body)
+		if resp.StatusCode == http.StatusOK {
 			return strings.TrimSpace(string(account))
 		}
 		return fmt.Sprint(resp.StatusCode)

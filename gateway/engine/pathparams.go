@@ -47,7 +47,8 @@ func escapingClaims(env *module.Env, e *config.EndpointConfig, p proxy.Proxy) pr
 			if !isClaim(name) || listed || slices.Contains(claims, name) {
 				continue
 			}
-			if claims = append(claims, name); !decided && env.First("the claim "+name) {
+			claims = append(claims, name)
+			if !decided && env.First("the claim "+name) {
 				env.Advise(env.Path(remote)+"/url_pattern", `a claim in a path is escaped as one segment, unlike in KrakenD; if it holds a path, list it in "@as_path" in the endpoint's extra_config: found %q`, name)
 			}
 		}

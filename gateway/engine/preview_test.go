@@ -48,7 +48,8 @@ func newPreviewShop(t *testing.T) *previewShop {
 			fmt.Fprintf(w, `{"keys": [{"kty": "oct", "kid": "k", "alg": "HS256", "k": %q}]}`, base64.RawURLEncoding.EncodeToString([]byte(previewSecret)))
 			return
 		}
-		if _, _ = io.Copy(io.Discard, r.Body); r.Method == http.MethodGet {
+		_, _ = io.Copy(io.Discard, r.Body)
+		if r.Method == http.MethodGet {
 			s.reads.Add(1)
 		} else {
 			s.writes.Add(1)

@@ -84,7 +84,8 @@ func probeNew(ctx context.Context, c *preview.Comparer) {
 		if results[p.Target] != nil {
 			continue
 		}
-		if slots <- struct{}{}; time.Since(began) >= probeTimeout {
+		slots <- struct{}{}
+		if time.Since(began) >= probeTimeout {
 			break
 		}
 		result := sync.OnceValue(func() error {

@@ -47,7 +47,8 @@ func TestEveryCheckSeesTheServedPath(t *testing.T) {
 		e := newEngine(t, l.config(t, passing("/files/*", "/files"), s))
 		spellings := []string{s.Closes}
 		for i := 1; i < len(s.Closes); i++ {
-			if spellings = append(spellings, fmt.Sprintf("%s%%%x%s", s.Closes[:i], s.Closes[i], s.Closes[i+1:])); s.Closes[i] == '/' {
+			spellings = append(spellings, fmt.Sprintf("%s%%%x%s", s.Closes[:i], s.Closes[i], s.Closes[i+1:]))
+			if s.Closes[i] == '/' {
 				for _, nothing := range []string{"/", "/.", "/%2e", "/%2F", "/a/.."} {
 					spellings = append(spellings, s.Closes[:i]+nothing+s.Closes[i:])
 				}
@@ -115,7 +116,8 @@ func outputsOf(t *testing.T, c PreviewConfig, r *http.Request, port string) map[
 	if err := e.ApplyConfig(t.Context(), parsed, ref(2), nil); err != nil {
 		t.Fatal(err)
 	}
-	if e.Handler().ServeHTTP(w, r); w.Code != http.StatusOK || tel.Flush(t.Context()) != nil {
+	e.Handler().ServeHTTP(w, r)
+	if w.Code != http.StatusOK || tel.Flush(t.Context()) != nil {
 		t.Fatalf("got %d, or no export", w.Code)
 	}
 	out := map[string]string{"try": module.JSONText(tried), "the log": e.Mask(r.URL.RequestURI())}

@@ -153,7 +153,8 @@ func TestRequestOverAShareIsLimited(t *testing.T) {
 		for _, p := range s.points(t, "http.server.request.duration") {
 			got = append(got, attrs(p.Attributes())["error.type"])
 		}
-		if slices.Sort(got); !slices.Equal(slices.Compact(got), []string{"", binnacle.ErrorTypeLimit}) {
+		slices.Sort(got)
+		if !slices.Equal(slices.Compact(got), []string{"", binnacle.ErrorTypeLimit}) {
 			t.Errorf("got the error types %q; want none and %s", got, binnacle.ErrorTypeLimit)
 		}
 	}
@@ -164,7 +165,8 @@ func TestFindingsOfRateLimits(t *testing.T) {
 		t.Helper()
 		faults, warnings := check(t.Context(), limitsConf(t, service, endpoint, backend))
 		got := ""
-		if all := slices.Concat(faults, warnings); len(faults) > 0 {
+		all := slices.Concat(faults, warnings)
+		if len(faults) > 0 {
 			got = "fault: " + all[0].Message
 		} else if len(all) > 0 {
 			got = "warning: " + all[0].Message

@@ -231,7 +231,8 @@ func onCopy(h gin.HandlerFunc) gin.HandlerFunc {
 	return func(c *gin.Context) {
 		own := shallowCopy(c) // c.Copy would have no writer, and count as aborted
 		h(own)
-		if c.Errors = own.Errors; own.IsAborted() {
+		c.Errors = own.Errors
+		if own.IsAborted() {
 			c.Abort()
 		}
 	}

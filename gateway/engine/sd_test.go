@@ -34,7 +34,8 @@ func TestSRVHostsSurviveASwap(t *testing.T) {
 			t.Fatal(err)
 		}
 		w := httptest.NewRecorder()
-		if e.Handler().ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/a", nil)); w.Code != http.StatusOK {
+		e.Handler().ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/a", nil))
+		if w.Code != http.StatusOK {
 			t.Errorf("with DNS down=%t: status %d; want 200", down.Load(), w.Code)
 		}
 		release()

@@ -46,7 +46,8 @@ func (b *builder) guardDoors(env *module.Env, e *config.EndpointConfig) gin.Hand
 	s := &sideDoors{routes: indexOf(side.Routes), overridable: side.Overridable}
 	for _, c := range side.Calls {
 		call := guardedCall{others: indexOf(c.Others)}
-		if call.prefix, _ = doors.CallTemplate(c.Own.Backend); !routing.IsCatchAll(e) {
+		call.prefix, _ = doors.CallTemplate(c.Own.Backend)
+		if !routing.IsCatchAll(e) {
 			call.method = c.Own.Method
 		}
 		s.calls = append(s.calls, call)

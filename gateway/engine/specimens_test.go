@@ -90,7 +90,8 @@ func provide(w http.ResponseWriter, r *http.Request) {
 		json.NewEncoder(w).Encode(jsonObject{"active": uids[caller] != "", "sub": caller, "uid": uids[caller]})
 	case "/check":
 		w.Header().Set("X-Who", caller)
-		if w.Header().Set("X-Upstream", upstreamToken); uids[caller] == "" {
+		w.Header().Set("X-Upstream", upstreamToken)
+		if uids[caller] == "" {
 			w.WriteHeader(http.StatusUnauthorized)
 		}
 	case "/paths":

@@ -47,7 +47,8 @@ func TestStreamEncodingsPassEachMessage(t *testing.T) {
 				next <- struct{}{}
 			}
 		}
-		if resp.Body.Close(); resp.Header.Get("Content-Type") != "application/x-ndjson" {
+		resp.Body.Close()
+		if resp.Header.Get("Content-Type") != "application/x-ndjson" {
 			t.Errorf("%q: got the header %v; want the backend's", c, resp.Header)
 		}
 	}

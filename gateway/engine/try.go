@@ -95,7 +95,8 @@ func (t *Trial) Examples(ctx context.Context, o ExampleOptions) []api.ExampleRes
 	if o.Paced {
 		s.Rate = exampleCallsPerSecond
 	}
-	if was := (&Trial{options: t.options}); o.Baseline != nil {
+	was := (&Trial{options: t.options})
+	if o.Baseline != nil {
 		if parsed, err := was.read(*o.Baseline); err == nil {
 			pairExamples(try.Examples(parsed.file), s.Examples, func(route string) bool {
 				return was.service.text == t.service.text && was.endpoints[route].text == t.endpoints[route].text

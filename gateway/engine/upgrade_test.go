@@ -41,7 +41,8 @@ func TestCorpusAgainstTheLastRelease(t *testing.T) {
 			t.Fatal(err)
 		}
 		var s scenario
-		if readJSON(t, file, &s); s.Unreleased || bytes.Contains(raw, []byte("mem://")) { // only tests have this driver
+		readJSON(t, file, &s)
+		if s.Unreleased || bytes.Contains(raw, []byte("mem://")) { // only tests have this driver
 			continue
 		}
 		t.Run(filepath.Base(name), func(t *testing.T) {

@@ -92,7 +92,8 @@ func TestWildcardsCatchAllAndRedirects(t *testing.T) {
 
 		r, w := httptest.NewRequest("GET", "/__health", nil), httptest.NewRecorder()
 		r.RemoteAddr = ProbeAddr
-		if e.Handler().ServeHTTP(w, r); w.Code != http.StatusNotFound {
+		e.Handler().ServeHTTP(w, r)
+		if w.Code != http.StatusNotFound {
 			t.Errorf("the node's probe got %d %s; want 404 without a backend call", w.Code, w.Body)
 		}
 	}

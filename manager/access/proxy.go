@@ -122,7 +122,8 @@ func proxySources(all []socket) map[netip.AddrPort]bool {
 	}
 	accounted := make(map[netip.AddrPort]bool) // by source
 	for ends, foreign := range elsewhere {
-		if others, seen := accounted[ends[0]]; !foreign {
+		others, seen := accounted[ends[0]]
+		if !foreign {
 			accounted[ends[0]] = direct[ends] && (others || !seen)
 		}
 	}

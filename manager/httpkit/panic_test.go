@@ -16,7 +16,8 @@ func TestAPanicIsLoggedAsAnError(t *testing.T) {
 			resp.Body.Close()
 			t.Errorf("panic(%v): got %s; want no response", cause, resp.Status)
 		}
-		if s.Close(); strings.Contains(log.String(), "level=ERROR") != want {
+		s.Close()
+		if strings.Contains(log.String(), "level=ERROR") != want {
 			t.Errorf("panic(%v): got the log %q; want an error: %v", cause, &log, want)
 		}
 	}

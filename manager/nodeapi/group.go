@@ -118,7 +118,8 @@ func (a *API) FollowGroup(ctx context.Context) error {
 			a.log.Info("this manager has reconnected to its group")
 			a.registry.Rejoined()
 		}
-		if wasBehind = behind; !behind {
+		wasBehind = behind
+		if !behind {
 			current = time.Now()
 		}
 	}

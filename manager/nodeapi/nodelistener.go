@@ -201,7 +201,8 @@ func (l *nodeListener) configFor(hello *tls.ClientHelloInfo) (*tls.Config, error
 
 func (l *nodeListener) handshake(raw *countedConn, reserved bool) {
 	timeout, turn := handshakeTimeout, l.turns
-	if raw.reserved = reserved; reserved {
+	raw.reserved = reserved
+	if reserved {
 		timeout, turn = reservedTimeout, l.reserve
 	}
 	c := tls.Server(raw, l.config)

@@ -208,7 +208,8 @@ func (ro *roster) view() []view {
 			clocks = append(clocks, v.clock)
 		}
 	}
-	if slices.Sort(clocks); len(clocks) > 0 {
+	slices.Sort(clocks)
+	if len(clocks) > 0 {
 		for i := range all {
 			all[i].clock -= clocks[len(clocks)/2]
 		}

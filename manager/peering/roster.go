@@ -132,7 +132,8 @@ func (ro *roster) errUnknown(name string) error {
 func (ro *roster) Addresses() (nodes, seeds []string) {
 	if all := ro.all(); len(all) > 1 {
 		for _, m := range all {
-			if nodes = append(nodes, m.Addr); m.Gossip != "" {
+			nodes = append(nodes, m.Addr)
+			if m.Gossip != "" {
 				seeds = append(seeds, m.Gossip)
 			}
 		}

@@ -59,7 +59,8 @@ func TestOnlyMembersGetTheNewKey(t *testing.T) {
 		t.Fatalf("b, a manager without a recipient and a removed one have the key: %t, %t, %t", has(b), has(upgraded), has(removed))
 	}
 	a.members[2] = asMember(upgraded)
-	if noError(t, a.keys.tendRotation(ctx)); !has(upgraded) {
+	noError(t, a.keys.tendRotation(ctx))
+	if !has(upgraded) {
 		t.Error("a member that was upgraded during the rotation does not get the key")
 	}
 

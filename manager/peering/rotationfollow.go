@@ -46,7 +46,8 @@ func (k *rotator) loadRotation(ctx context.Context) error {
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if r.version = version; version > k.last.version {
+	r.version = version
+	if version > k.last.version {
 		k.last = r
 	}
 	return nil

@@ -16,7 +16,8 @@ type quorum struct{ voters, answering int }
 func quorumOf(all []view) (q quorum) {
 	for _, v := range all {
 		if v.voter {
-			if q.voters++; v.answers {
+			q.voters++
+			if v.answers {
 				q.answering++
 			}
 		}

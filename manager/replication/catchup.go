@@ -29,7 +29,8 @@ func (r *Replicator) catchUp(ctx context.Context) {
 	frames := 0
 	for len(readers) > 0 && ctx.Err() == nil {
 		rd := slices.MinFunc(readers, func(a, b *reader) int { return a.nextTime().Compare(b.nextTime()) })
-		if at := rd.nextTime(); len(rd.page.frames) > 0 {
+		at := rd.nextTime()
+		if len(rd.page.frames) > 0 {
 			now := replay.Advance(at)
 			r.mu.Lock()
 			r.replayed = now

@@ -55,7 +55,8 @@ func (f *follower) compareUsage(ctx context.Context, store comparedUsage, live <
 		began := time.Now()
 		since, err = store.Compare(ctx, f, since)
 		f.r.mu.Lock()
-		if f.usage.tried = true; err == nil {
+		f.usage.tried = true
+		if err == nil {
 			f.usage.ours = began
 		}
 		answers := f.status != nil
@@ -65,7 +66,8 @@ func (f *follower) compareUsage(ctx context.Context, store comparedUsage, live <
 		if failed && !failing {
 			f.r.log.Warn("could not compare the usage with that of another manager; will retry", "peer", f.peer.Name, "err", err)
 		}
-		if failing = failed; sleep.For(ctx, compareInterval) != nil {
+		failing = failed
+		if sleep.For(ctx, compareInterval) != nil {
 			return
 		}
 	}

@@ -82,7 +82,8 @@ func (l *frameLog) turnOn() bool {
 	}
 	if l.queue == nil {
 		q, err := diskqueue.Open(l.options)
-		if l.noteLocked(err); err != nil {
+		l.noteLocked(err)
+		if err != nil {
 			return false
 		}
 		l.queue = q
@@ -153,7 +154,8 @@ func (l *frameLog) flushLocked() error {
 		l.dropping = true
 		l.log.Warn("the replication log is full: an offline manager will have a gap in its telemetry; see --replication-max-bytes", "max_bytes", l.options.MaxBytes)
 	}
-	if l.noteLocked(err); err != nil {
+	l.noteLocked(err)
+	if err != nil {
 		l.meters.dropped.Inc()
 		return err
 	}

@@ -147,7 +147,8 @@ func Open(ctx context.Context, o Options) (*Replicator, error) {
 
 // Attach hands over the opened stores.
 func (r *Replicator) Attach(s Stores) {
-	if r.stores = s; s.Usage == nil {
+	r.stores = s
+	if s.Usage == nil {
 		r.stores.Usage = noUsage{}
 	}
 }

@@ -22,7 +22,8 @@ func (r *Replicator) restore(ctx context.Context) error {
 	}
 	unknown := false
 	if len(r.o.Group.Peers()) > 0 && !slices.ContainsFunc(storeDirs, func(name string) bool { return exists(filepath.Join(r.o.DataDir, name)) }) {
-		if err := r.copyFromAnyPeer(ctx); ctx.Err() != nil {
+		err := r.copyFromAnyPeer(ctx)
+		if ctx.Err() != nil {
 			return ctx.Err()
 		} else if err != nil {
 			unknown = true

@@ -50,7 +50,8 @@ func scripted(t *testing.T, s script, rules ...string) (*Provider, func(script))
 			w.WriteHeader(s.tokenStatus)
 		default:
 			id := b64([]byte(`{"alg":"EdDSA"}`)) + "." + b64(fmt.Appendf(nil, `{"iss":"http://%s","aud":"c","sub":"s","exp":%d%s}`, r.Host, time.Now().Unix()+3600, s.id))
-			if id += "." + b64(ed25519.Sign(key, []byte(id))); s.noID {
+			id += "." + b64(ed25519.Sign(key, []byte(id)))
+			if s.noID {
 				id = ""
 			}
 			issued++
@@ -134,7 +135,8 @@ func TestRenewals(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if set(c.renewal); c.idExpired {
+		set(c.renewal)
+		if c.idExpired {
 			old.grant.ClaimsExpire = time.Time{}
 		}
 		who, err := p.Renew(t.Context(), old)

@@ -62,7 +62,8 @@ func (p *Provider) renewFromUserInfo(ctx context.Context, known *oidc.Provider, 
 	if time.Now().After(who.grant.ClaimsExpire) {
 		maps.DeleteFunc(who.grant.Claims, func(name string, _ any) bool { return !strings.HasSuffix(name, "_verified") })
 	}
-	if who.Expires = t.Expiry; t.Expiry.IsZero() { // expires_in is optional
+	who.Expires = t.Expiry
+	if t.Expiry.IsZero() { // expires_in is optional
 		who.Expires = time.Now().Add(time.Hour)
 	}
 	who.Roles, err = p.rolesOf(who.Subject, mergeClaims(info, who.grant.Claims))

@@ -53,7 +53,8 @@ func TestScale(t *testing.T) {
 			if e.Kind != Alive || told[e.Member.ID] {
 				return
 			}
-			if told[e.Member.ID] = true; len(told) == scaleNodes {
+			told[e.Member.ID] = true
+			if len(told) == scaleNodes {
 				close(all)
 			}
 		},

@@ -187,7 +187,8 @@ func (r *ResourceLogs) readRecord(c *checker, b []byte) error {
 	if err != nil {
 		return err
 	}
-	if r.records++; reservedKey != "" {
+	r.records++
+	if reservedKey != "" {
 		if r.reserved++; r.reserved == 1 {
 			r.reservedKey = reservedKey
 		}

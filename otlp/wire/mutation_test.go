@@ -23,7 +23,8 @@ func mutate(rnd *rand.Rand, message []byte) []byte {
 		tag, value := protowire.AppendTag(nil, num, typ), b[tagLen:n]
 		b = b[n:]
 		change := rnd.IntN(2000)
-		if v, _ := protowire.ConsumeBytes(value); typ == protowire.BytesType {
+		v, _ := protowire.ConsumeBytes(value)
+		if typ == protowire.BytesType {
 			if change == 0 {
 				v = v[:len(v)/2]
 			}

@@ -36,7 +36,8 @@ func (r *reader) point(of Type, b []byte) error {
 	)
 	for i := 0; i < len(b); {
 		from, tag := i, uint64(b[i])
-		if i++; tag >= 0x80 {
+		i++
+		if tag >= 0x80 {
 			tag, i = r.longTag(b, from)
 		}
 		var (

@@ -179,7 +179,8 @@ func TestSpanLimits(t *testing.T) {
 	lim, full := testLimits, errors.New("no memory")
 	asked := int64(0)
 	lim.Memory = func(total int64) error {
-		if asked = total; total > 10<<10 {
+		asked = total
+		if total > 10<<10 {
 			return full
 		}
 		return nil

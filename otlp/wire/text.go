@@ -32,7 +32,8 @@ func jsonText(v Value) string {
 	var w jsonWriter
 	w.scalars = json.NewEncoder(&w.out)
 	w.scalars.SetEscapeHTML(false)
-	if w.value(v); w.failed {
+	w.value(v)
+	if w.failed {
 		return ""
 	}
 	return view(w.out.Bytes())

@@ -31,7 +31,8 @@ func (c *checker) next(w *walk) bool {
 		return false
 	}
 	w.from, w.tag = w.at, uint64(w.b[w.at])
-	if w.at++; w.tag >= 0x80 {
+	w.at++
+	if w.tag >= 0x80 {
 		w.tag, w.at = c.longTag(w.b, w.from)
 	}
 	switch w.tag & 7 {

@@ -124,7 +124,8 @@ func objectsIn(t *testing.T, c *cluster, release, values string) map[string]runt
 		if all[key] != nil {
 			t.Errorf("%s is rendered twice", key)
 		}
-		if all[key] = u; isCustom(u) {
+		all[key] = u
+		if isCustom(u) {
 			continue
 		}
 		if all[key], _, err = strict.Decode([]byte(d), nil, nil); err != nil {

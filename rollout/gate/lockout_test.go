@@ -72,7 +72,8 @@ func TestChanceLocksNobodyOut(t *testing.T) {
 			}
 		}
 		v := api.Verdict{Result: api.VerdictPass}
-		if names := new(State).JudgeLockouts(&v, uses, Changes{}); v.Result != api.VerdictPass {
+		names := new(State).JudgeLockouts(&v, uses, Changes{})
+		if v.Result != api.VerdictPass {
 			t.Errorf("seed %d: got %s for %q; want a pass", seed, v.Result, names)
 		}
 	}

@@ -62,7 +62,8 @@ func (g *simGate) binomial(n int, p float64) float64 {
 	if p <= 0 {
 		return 0
 	}
-	if mean := float64(n) * p; n > 5000 {
+	mean := float64(n) * p
+	if n > 5000 {
 		return math.Min(float64(n), math.Max(0, math.Round(mean+math.Sqrt(mean*(1-p))*g.rnd.NormFloat64())))
 	}
 	x := 0

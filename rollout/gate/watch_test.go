@@ -76,7 +76,8 @@ func (s bakeOf) bake(t *testing.T, g *State, looks int) (v api.Verdict) {
 	for n := 1; n <= looks && v.Result != api.VerdictFail; n++ {
 		v = g.Judge(s.look(n))
 		stored, err := json.Marshal(g)
-		if *g = (State{}); err != nil || json.Unmarshal(stored, g) != nil {
+		*g = (State{})
+		if err != nil || json.Unmarshal(stored, g) != nil {
 			t.Fatalf("store the state: %v", err)
 		}
 	}
@@ -115,7 +116,8 @@ func TestRareChangedEndpoint(t *testing.T) {
 	wantVerdict(t, s.bake(t, g, 20), api.VerdictInconclusive, "GET /b")
 	var v api.Verdict
 	for range 5 {
-		if g = g.Carry(false); v.Result != api.VerdictFail {
+		g = g.Carry(false)
+		if v.Result != api.VerdictFail {
 			v = s.bake(t, g, 20)
 		}
 	}
@@ -145,7 +147,8 @@ func TestChanceAmongManyEndpoints(t *testing.T) {
 		usual, canary := traffic{"GET /a": good(100)}, traffic{"GET /a": good(100)}
 		for i := range 499 {
 			name := fmt.Sprintf("GET /b%d", i)
-			if usual[name], canary[name] = good(0.1), good(0.1); i < suspects {
+			usual[name], canary[name] = good(0.1), good(0.1)
+			if i < suspects {
 				canary[name] = with(0.1, rejected)
 			}
 		}

@@ -33,7 +33,8 @@ func (r *Reader) history(ctx context.Context, s Cohort, to time.Time) (*gate.His
 		bad := series.Metric.Get(binnacle.LabelOutcome) == binnacle.Error.String()
 		for _, p := range series.Floats {
 			c, n := windows[p.T], math.Round(p.F) // increase() extrapolates to fractions
-			if c.Requests += n; bad {
+			c.Requests += n
+			if bad {
 				c.Bad += n
 			}
 			windows[p.T] = c
@@ -62,7 +63,8 @@ func (r *Reader) parts(ctx context.Context, s Cohort, to time.Time) ([]gate.Coun
 			if i < 0 || i >= gate.OwnParts {
 				continue
 			}
-			if parts[i].Requests += p.F; bad {
+			parts[i].Requests += p.F
+			if bad {
 				parts[i].Bad += p.F
 			}
 		}

@@ -95,7 +95,8 @@ func (r *Reader) uses(ctx context.Context, q Experiment, requests float64) ([]ga
 			mayLoseKey := q.Changes.HidesKeys && !slices.Contains(q.RemovedKeys, c.consumer)
 			u.Baseline, _ = refusals(base.all[c], nil, mayLoseKey)
 			u.Control, _ = refusals(control[c], nil, mayLoseKey)
-			if u.Canary, u.Reason = refusals(canary[c], q.Intent, mayLoseKey); unrecognized[c] > 0 {
+			u.Canary, u.Reason = refusals(canary[c], q.Intent, mayLoseKey)
+			if unrecognized[c] > 0 {
 				u.Canary, u.Reason = gate.Counts{Requests: unrecognized[c], Bad: unrecognized[c]}, rejected[c.endpoint].reason
 			}
 			uses = append(uses, u)
@@ -204,7 +205,8 @@ func (r *Reader) rejections(ctx context.Context, q Experiment, from, to time.Tim
 				continue
 			}
 			sum := out[name]
-			if sum.n += c.N; c.N > sum.most {
+			sum.n += c.N
+			if c.N > sum.most {
 				sum.reason, sum.most = c.Reason, c.N
 			}
 			out[name] = sum

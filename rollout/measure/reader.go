@@ -106,7 +106,8 @@ func (r *Reader) readCohort(ctx context.Context, q Experiment, s Cohort, from, a
 		return all, nil, err
 	}
 	for id, c := range calls {
-		if all.Responses.Calls += c.Requests; !q.Intent.hasFailedCalls() && !slices.Contains(q.excused, id) {
+		all.Responses.Calls += c.Requests
+		if !q.Intent.hasFailedCalls() && !slices.Contains(q.excused, id) {
 			all.Responses.FailedCalls += c.Bad
 		}
 	}

@@ -43,7 +43,8 @@ func EndpointTraffic(ctx context.Context, tel Telemetry, g binnacle.Group, from,
 	}
 	out := make(map[string]api.Traffic)
 	for k, row := range rows {
-		if n := row.Requests(); k.Route != "" {
+		n := row.Requests()
+		if k.Route != "" {
 			out[k.Method+" "+k.Route] = api.Traffic{Requests: n, RequestsPerSecond: n / to.Sub(from).Seconds(), ErrorRatio: row.Outcomes[binnacle.Error] / n}
 		}
 	}

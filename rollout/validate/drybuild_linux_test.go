@@ -28,7 +28,8 @@ func TestLimitKillsProcessAboveIt(t *testing.T) {
 		t.Fatal(err)
 	}
 	exceeded := limit(cmd.Process, 4096)
-	if err := cmd.Wait(); !exceeded() {
+	err = cmd.Wait()
+	if !exceeded() {
 		t.Errorf("the process ended with %v; want it killed for its memory", err)
 	}
 }

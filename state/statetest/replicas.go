@@ -55,7 +55,8 @@ func (r Replica) Heal(compacted bool) {
 	e := r.engine
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.writes = -1; compacted {
+	e.writes = -1
+	if compacted {
 		e.pending = []state.Change{{KV: state.KV{Key: state.Reserved, Version: e.head}}}
 		e.feed.Resync()
 	}
@@ -120,7 +121,8 @@ func (s *shared) commitLocked(ctx context.Context, conds []state.Cond, ops []sta
 		conds[i] = state.IfVersion(escape+c.Key(), c.Version())
 	}
 	for i, op := range ops {
-		if escaped[i] = state.OpPut(escape+op.Key(), op.Value()); op.Deletes() {
+		escaped[i] = state.OpPut(escape+op.Key(), op.Value())
+		if op.Deletes() {
 			escaped[i] = state.OpDelete(escape + op.Key())
 		}
 	}

@@ -130,24 +130,28 @@ func (r *reader) sender(c *checkpoint, layouts [][]float64) {
 	c.streams[s.ID] = old
 	for range r.Count(5) {
 		id, last, intervals := r.str(), r.Varint(), [3]int64{max(r.Varint(), 0), max(r.Varint(), 0), max(r.Varint(), 0)}
-		if old.processes[id] = last / 1e6; last > newest {
+		old.processes[id] = last / 1e6
+		if last > newest {
 			newest, s.Intervals = last, intervals
 		}
 		if r.version > 3 {
 			r.Skip(2)
 		}
 	}
-	if c.Senders = append(c.Senders, s); r.version < 4 && (s.Managed || s.Gateway) {
+	c.Senders = append(c.Senders, s)
+	if r.version < 4 && (s.Managed || s.Gateway) {
 		limit := (&sender{managed: s.Managed, intervals: s.Intervals}).limit()
 		c.Deliveries = append(c.Deliveries, savedDelivery{Node: s.ID, Group: s.Group, Managed: s.Managed, Newest: newest, Limit: limit, Heard: newest})
 	}
 	for range r.Count(22) {
 		hash := r.fixed()
 		old.streams[hash], _ = r.point(layouts)
-		if r.Skip(1); r.version < 4 {
+		r.Skip(1)
+		if r.version < 4 {
 			continue
 		}
-		if r.Skip(1); r.bool() {
+		r.Skip(1)
+		if r.bool() {
 			r.gap(c, binnacle.Origin{Managed: s.Managed, Node: s.ID, Group: s.Group}, layouts)
 		}
 	}
@@ -182,14 +186,16 @@ func (r *reader) rollup() *waitingSeries {
 	p.id.port = int(r.Uvarint() & math.MaxUint16)
 	if r.version > 3 {
 		p.id.reason, p.id.status, p.id.derived, p.id.empty = reason.Reason(r.str()), int32(r.Uvarint()%1000), r.bool(), r.bool()
-		if p.id.late, _ = r.Byte(), r.Uvarint(); p.id.late > maxLate {
+		p.id.late, _ = r.Byte(), r.Uvarint()
+		if p.id.late > maxLate {
 			r.fail("a roll-up has an unknown lane")
 		}
 	}
 	r.value(&p.all)
 	p.wrote, p.fed = r.Varint(), new(int64)
 	r.Skip(2)
-	if p.passed, p.open = p.wrote, !r.bool() && p.wrote != 0; r.version < 3 || !p.id.kind.even() && p.id.late == 0 {
+	p.passed, p.open = p.wrote, !r.bool() && p.wrote != 0
+	if r.version < 3 || !p.id.kind.even() && p.id.late == 0 {
 		return p
 	}
 	var waiting cumulative

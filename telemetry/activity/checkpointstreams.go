@@ -68,7 +68,8 @@ func inherited(p trafficdb.Point, m *wire.Metric) trafficdb.Inherited {
 	}
 	last := trafficdb.Inherited{Time: p.Time, Number: float64(p.Sum) / 1e6}
 	if m.Unit == "ms" {
-		if last.Number *= 1e3; p.Scale == scale {
+		last.Number *= 1e3
+		if p.Scale == scale {
 			p.Offset += 10 << scale
 		}
 	}

@@ -52,7 +52,8 @@ func (in *ingest) deliver(o binnacle.Origin, t, limit int64) {
 	if t >= d.newest {
 		d.newest, d.limit, d.group, d.managed = t, limit, o.Group, o.Managed
 	}
-	if d.heard = in.wall; in.wall-t > limit {
+	d.heard = in.wall
+	if in.wall-t > limit {
 		d.late = in.wall
 	}
 }

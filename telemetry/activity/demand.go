@@ -136,7 +136,8 @@ func (ds *demands) add(o binnacle.Origin, p *place, n uint64, from, to int64) {
 		last.passedOn += n
 		return
 	}
-	if last.all += n; rejectsClient(p.Key.Status) {
+	last.all += n
+	if rejectsClient(p.Key.Status) {
 		last.rejected += n
 	}
 }

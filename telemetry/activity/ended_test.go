@@ -214,7 +214,8 @@ func TestRestartsAndRevisionsLeaveNothingBehind(t *testing.T) {
 			streams := a.StreamUsage().Streams
 			a.mu.Lock()
 			// The two counters of each revision stay for an hour.
-			if size := [2]int{streams, len(a.in.writer.series) - 2*min(life, 2)}; life == 0 {
+			size := [2]int{streams, len(a.in.writer.series) - 2*min(life, 2)}
+			if life == 0 {
 				first = size
 			} else if size != first {
 				t.Errorf("life %d: got %v streams and roll-ups; want %v", life, size, first)

@@ -136,7 +136,8 @@ func (f *steadyFleet) start() {
 		stop()
 		cancel()
 		running.Wait()
-		if f.store = nil; store.Close() != nil {
+		f.store = nil
+		if store.Close() != nil {
 			f.t.Error(store.Close())
 		}
 	})

@@ -176,7 +176,8 @@ func TestNativeBucketsAreWherePrometheusExpectsThem(t *testing.T) {
 	filled := 0
 	for it := c.native().PositiveBucketIterator(); it.Next(); {
 		if b := it.At(); b.Count > 0 {
-			if filled++; !(b.Lower < 0.1 && 0.1 <= b.Upper) || b.Count != 1 {
+			filled++
+			if !(b.Lower < 0.1 && 0.1 <= b.Upper) || b.Count != 1 {
 				t.Errorf("bucket of 0.1: got %v", b)
 			}
 		}

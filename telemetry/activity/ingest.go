@@ -59,7 +59,8 @@ func (in *ingest) Count(x *trafficdb.Increases) {
 	in.self.addPoints(x.Points)
 	s := in.senderOf(x.Node, x.Managed)
 	// The totals of an older version have what its senders had served.
-	if in.begin(x, s, true, false); x.Start*1e6 >= in.upgraded {
+	in.begin(x, s, true, false)
+	if x.Start*1e6 >= in.upgraded {
 		in.addAll(x.Undated, func(_ *place, inc *increase) { in.self.gapRequests.Add(int(inc.count)) })
 	}
 	in.totals, in.windows = in.at > s.totaled, true
@@ -71,8 +72,10 @@ func (in *ingest) Count(x *trafficdb.Increases) {
 		in.chart.record(&in.cluster, in.from, in.at, in.wall/second)
 	}
 	in.writer.feed(&in.export)
-	if since := cmp.Or(x.Previous*1e6, in.from); in.gateway || s.managed {
-		if in.observed.FailedCalls = x.Suspects; x.Waits || len(x.Undated) > 0 || in.late && len(x.List) > 0 {
+	since := cmp.Or(x.Previous*1e6, in.from)
+	if in.gateway || s.managed {
+		in.observed.FailedCalls = x.Suspects
+		if x.Waits || len(x.Undated) > 0 || in.late && len(x.List) > 0 {
 			since = 0
 		}
 		in.publish(in.origin, since, in.at, s.limit())
@@ -84,7 +87,8 @@ func (in *ingest) Count(x *trafficdb.Increases) {
 // passOn gives a new increase to those who need more than the aggregates.
 func (in *ingest) passOn(p *place, inc *increase) {
 	in.observe(p, inc)
-	if in.writer.add(&in.export, p, inc); p.explains() {
+	in.writer.add(&in.export, p, inc)
+	if p.explains() {
 		return
 	}
 	if in.spread {

@@ -85,7 +85,8 @@ func (o *onStore) Append(samples []RollupSample) error {
 			err = b.AppendHistogram(h, s.T, s.Histogram)
 		}
 		if err != nil {
-			if skipped++; first == nil {
+			skipped++
+			if first == nil {
 				first = err
 			}
 		}

@@ -52,7 +52,8 @@ func OpenOn(s *metrics.Store, o Options) (_ *Aggregator, err error) {
 	} else if err := a.openCounts(old); err != nil {
 		return nil, err
 	}
-	if a.self = newCounters(o.Metrics, a); o.Rollups != nil {
+	a.self = newCounters(o.Metrics, a)
+	if o.Rollups != nil {
 		a.in.writer = newWriter(&a.tables, o.Rollups)
 	}
 	if err := a.restore(context.Background(), old, written); err != nil {

@@ -37,7 +37,8 @@ func (in *ingest) placeOf(s *trafficdb.Shape) *place {
 		return p
 	}
 	p = &place{Shape: s}
-	if in.places[id] = p; s.Kind == trafficdb.Explicit {
+	in.places[id] = p
+	if s.Kind == trafficdb.Explicit {
 		p.bounds = in.layouts.of(s.Bounds, p.unit())
 	}
 	switch k := &s.Key; {

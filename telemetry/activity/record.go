@@ -56,7 +56,8 @@ func (in *ingest) record(keys []*key, column binnacle.Outcome, inc *increase) {
 	rest := part{in.from, in.at, *cumulativeOf(inc)}
 	for i := shares - 1; i >= 0; i-- {
 		var share cumulative
-		if rest.moveTo(&share, in.at-span/shares*i); share.count > 0 {
+		rest.moveTo(&share, in.at-span/shares*i)
+		if share.count > 0 {
 			in.recordAt(keys, column, new(share.since(&cumulative{})), rest.from)
 		}
 	}

@@ -193,7 +193,8 @@ func testSeriesGetsCoarser(t *testing.T) {
 			}
 			feed(t, a, managed(n.id, "default", 1), n.export(now))
 		}
-		if a.tick(now, round == 12); round == 12 {
+		a.tick(now, round == 12)
+		if round == 12 {
 			a.save()
 			a.Close()
 			a = start()

@@ -193,7 +193,8 @@ func (kd rollupKind) ofSender(o binnacle.Origin) rollupID {
 // idOf returns the series of a sender's requests or calls.
 func (kd rollupKind) idOf(o binnacle.Origin, k *tally.Key) rollupID {
 	id := kd.ofSender(o)
-	if id.kind = kd; kd.in(rollupEndpoint, rollupEndpointEven, rollupEndpointIrregular, rollupFailedRequests) {
+	id.kind = kd
+	if kd.in(rollupEndpoint, rollupEndpointEven, rollupEndpointIrregular, rollupFailedRequests) {
 		id.method, id.route = k.Method, k.Route
 	}
 	if k.Backend != "" && (kd.wide() || kd.in(rollupBackend, rollupNodeBackend, rollupNodeBackendEven)) {

@@ -30,7 +30,8 @@ func (a *Aggregator) Run(ctx context.Context) error {
 	}
 	swept := time.Now()
 	for at, ok := sleepToStep(ctx); ok; at, ok = sleepToStep(ctx) {
-		if a.tick(at, false); at.Sub(swept) >= sweepEvery {
+		a.tick(at, false)
+		if at.Sub(swept) >= sweepEvery {
 			a.sweep(at)
 			a.save()
 			swept = at
@@ -60,7 +61,8 @@ func (a *Aggregator) tick(at time.Time, last bool) {
 	w := a.in.writer
 	a.mu.Lock()
 	a.setDelayLocked(at)
-	if a.closeHoles(at.UnixNano()); w != nil {
+	a.closeHoles(at.UnixNano())
+	if w != nil {
 		w.collect(at.UnixMilli(), last)
 	}
 	a.mu.Unlock()

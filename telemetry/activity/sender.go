@@ -99,7 +99,8 @@ func (in *ingest) hear(o binnacle.Origin, rm *wire.Resource, service string) {
 	at, counts := in.survey(rm, d)
 	if isAgent || !counts {
 		if o.Managed && at != 0 {
-			if in.deliver(o, at, minLimit); !isAgent { // a gateway without traffic
+			in.deliver(o, at, minLimit)
+			if !isAgent { // a gateway without traffic
 				in.publish(o, at-minLimit, at, minLimit)
 			}
 		}
@@ -111,7 +112,8 @@ func (in *ingest) hear(o binnacle.Origin, rm *wire.Resource, service string) {
 	// A gateway that was recognized stays one, because not every export shows its product.
 	s.Gateway, s.Group, s.LastSeen = role == dialect.Gateway || s.Gateway && s.Group == "", group, time.Unix(0, in.wall).UTC()
 	if !s.managed {
-		if s.Service, s.Version = service, meaning.Text(rm.Attrs, "service.version"); o.Peer.IsValid() {
+		s.Service, s.Version = service, meaning.Text(rm.Attrs, "service.version")
+		if o.Peer.IsValid() {
 			s.Peer = o.Peer.String()
 		}
 	}

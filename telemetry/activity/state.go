@@ -121,7 +121,8 @@ func (a *Aggregator) restore(ctx context.Context, old *checkpoint, written Rollu
 		a.log.Warn("could not restore live activity from the store; it will fill up as telemetry arrives", "err", err)
 	}
 	a.db.Follow(in, a.o.MaxStreams, a.o.MaxStreamsPerSender)
-	if a.save(); old == nil {
+	a.save()
+	if old == nil {
 		return nil
 	}
 	return a.removeOldCheckpoint()

@@ -23,7 +23,8 @@ func TestSteadyTrafficIsDrawnSteady(t *testing.T) {
 				inBubble(t, func(t *testing.T) {
 					f, r, begin := newSteadyFleet(t, history), rand.New(rand.NewPCG(seed, 0)), time.Now()
 					for i := range 1 + r.IntN(4) {
-						if n := f.add(10+r.IntN(50), upTo(r, 10)); i == 3 { // a stock gateway that nobody manages
+						n := f.add(10+r.IntN(50), upTo(r, 10))
+						if i == 3 { // a stock gateway that nobody manages
 							n.managed, n.every = false, time.Minute
 						}
 					}
@@ -44,7 +45,8 @@ func TestSteadyTrafficIsDrawnSteady(t *testing.T) {
 func (f *steadyFleet) change(r *rand.Rand) {
 	nodes := f.nodes[:min(3, len(f.nodes))]
 	n, kind := nodes[r.IntN(len(nodes))], []string{"revision", "all", "restart", "bake", "manager"}[r.IntN(5)]
-	switch f.t.Log(kind, "at", time.Now().UTC()); kind {
+	f.t.Log(kind, "at", time.Now().UTC())
+	switch kind {
 	case "revision":
 		f.take(n, n.revision+1)
 	case "all":

@@ -76,7 +76,8 @@ func (a *Aggregator) finishRollups(ctx context.Context, c *checkpoint, written R
 // the rest of that spool for repeated. If it ran beside the checkpoint, it has gaps of its own.
 func (a *Aggregator) countGaps(c *checkpoint) error {
 	for from, gaps := range c.gaps {
-		if a.senders[from.Node].totaled = c.Upgraded; a.db.Created().UnixNano() < c.Upgraded {
+		a.senders[from.Node].totaled = c.Upgraded
+		if a.db.Created().UnixNano() < c.Upgraded {
 			continue
 		}
 		sender := labels.FromStrings(binnacle.LabelInstance, string(from.Node), binnacle.LabelProcess, fmt.Sprint("upgrade-", from.Revision))

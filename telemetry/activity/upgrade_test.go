@@ -70,7 +70,8 @@ func (f *steadyFleet) wantCounted(since time.Time, want uint64) {
 	got := map[string]float64{"total": float64(total(live)), "window": float64(requests(live))}
 	for _, name := range rollupNames[:rollupEndpointIrregular] {
 		all, err := f.store.Increases(f.t.Context(), name+"_count", since.Add(-time.Hour), time.Now())
-		if got[name] = 0; err != nil {
+		got[name] = 0
+		if err != nil {
 			f.t.Fatal(err)
 		}
 		for _, inc := range all {
@@ -82,7 +83,8 @@ func (f *steadyFleet) wantCounted(since time.Time, want uint64) {
 		f.t.Fatal(err)
 	}
 	got["table"] = table.Rows[tally.Key{}].Requests()
-	if maps.DeleteFunc(got, func(_ string, n float64) bool { return n == float64(want) }); len(got) > 0 {
+	maps.DeleteFunc(got, func(_ string, n float64) bool { return n == float64(want) })
+	if len(got) > 0 {
 		f.t.Errorf("got %v; want %d", got, want)
 	}
 }

@@ -174,7 +174,8 @@ func (w *writer) seriesOf(id rollupID) *series {
 	key := string(ls.Bytes(nil))
 	s := new(series)
 	if stored := w.stored[key]; stored != nil {
-		if s = stored; id.late == 0 { // A stale marker may follow its last value.
+		s = stored
+		if id.late == 0 { // A stale marker may follow its last value.
 			stopped := w.restored / 1e6 / id.every() * id.every()
 			s.wrote, s.rose, s.open, s.passed = s.passed, s.passed, s.passed >= stopped, max(s.passed, stopped)
 		}
@@ -195,7 +196,8 @@ func (w *writer) seriesOf(id rollupID) *series {
 func (w *writer) hold(id rollupID, from, to int64, inc *increase) {
 	w.lastHeld = w.now().UnixMilli()
 	rest := part{from, to, *cumulativeOf(inc)}
-	if rest.moveTo(new(cumulative), w.lastHeld-lateWindow); rest.count == 0 {
+	rest.moveTo(new(cumulative), w.lastHeld-lateWindow)
+	if rest.count == 0 {
 		return
 	}
 	all := w.held[id]
@@ -246,7 +248,8 @@ func (w *writer) collect(at int64, last bool) {
 			w.due = s.flush(w.due, at)
 		}
 		if s.expired(at) {
-			if delete(w.series, id); id.kind == rollupNodeBackendEven {
+			delete(w.series, id)
+			if id.kind == rollupNodeBackendEven {
 				w.evenPairs--
 			}
 		}

@@ -74,7 +74,8 @@ func (e *bucketEncoder) side(d dense, size int64, by numbering, known []histogra
 	next := -int64(by.shift) // the index after the last span
 	for from := first &^ (size - 1); from < end; from += size {
 		var block [blockSize]uint64
-		if copy(block[max(first-from, 0):size], d.counts[max(from-first, 0):]); block == [blockSize]uint64{} {
+		copy(block[max(first-from, 0):size], d.counts[max(from-first, 0):])
+		if block == [blockSize]uint64{} {
 			continue
 		}
 		if len(e.spans) == 0 || from != next {

@@ -129,7 +129,8 @@ func (s *Store) newestSample(lbls labels.Labels, from int64) (t int64, v float64
 		}
 		it := set.At().Iterator(nil)
 		for kind := it.Next(); kind != chunkenc.ValNone; kind = it.Next() {
-			if t, v = it.AtT(), 0; kind == chunkenc.ValFloat {
+			t, v = it.AtT(), 0
+			if kind == chunkenc.ValFloat {
 				_, v = it.At()
 			}
 		}

@@ -44,7 +44,8 @@ func totalIncrease(t *testing.T, s *Store, name string) (sum float64) {
 				_, h := it.AtFloatHistogram(nil)
 				v = h.Count
 			}
-			if sum += v; v >= before {
+			sum += v
+			if v >= before {
 				sum -= before
 			}
 			before = v

@@ -50,7 +50,8 @@ func (s *Store) guardHead(ctx context.Context) {
 		case int64(free) >= s.space.minFree+2*size:
 			room.hold(s.opts.Dir, size)
 		case int64(free) < s.space.minFree && (int64(free) >= size || room.file != nil):
-			if s.space.refresh(); int64(free) < size {
+			s.space.refresh()
+			if int64(free) < size {
 				room.release()
 			}
 			s.db.ForceHeadMMap()

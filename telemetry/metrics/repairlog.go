@@ -37,12 +37,14 @@ func (s *Store) repairLogs() (repaired int, _ error) {
 		}
 	}
 	n, err := s.repairLog(wal, first)
-	if repaired += n; err != nil {
+	repaired += n
+	if err != nil {
 		return repaired, fmt.Errorf("read the log %s: %w", wal, err)
 	}
 	wbl := filepath.Join(s.opts.Dir, "wbl")
 	n, err = s.repairLog(wbl, -1)
-	if repaired += n; err != nil {
+	repaired += n
+	if err != nil {
 		return repaired, fmt.Errorf("read the log %s: %w", wbl, err)
 	}
 	return repaired, nil

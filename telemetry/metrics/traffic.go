@@ -31,7 +31,8 @@ func (s *Store) openTraffic() (err error) {
 			return s.space.full.Load()
 		},
 	})
-	if s.table.traffic = s.traffic; err == nil {
+	s.table.traffic = s.traffic
+	if err == nil {
 		o.Metrics.GetOrCreateGauge("binnacle_metrics_traffic_bytes", func() float64 { return float64(s.traffic.Size()) })
 	}
 	return err

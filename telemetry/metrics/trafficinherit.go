@@ -31,7 +31,8 @@ func (s *Store) eachLastChunk(from int64, matchers []*labels.Matcher, f func(lab
 			for it.Next() {
 				last = it.At()
 			}
-			if err = cmp.Or(err, it.Err()); last.Chunk != nil {
+			err = cmp.Or(err, it.Err())
+			if last.Chunk != nil {
 				f(set.At().Labels(), last)
 			}
 		}
@@ -46,7 +47,8 @@ func (s *Store) eachLastChunk(from int64, matchers []*labels.Matcher, f func(lab
 func (s *Store) rolledUpUntil(after int64) (until int64) {
 	matchers := ofRollups(binnacle.RollupNode)
 	for _, from := range []int64{max(after, min(s.db.Head().MinTime(), time.Now().UnixMilli())), after} {
-		if s.eachLastChunk(from, matchers, func(_ labels.Labels, c chunks.Meta) { until = max(until, c.MaxTime) }); until != 0 {
+		s.eachLastChunk(from, matchers, func(_ labels.Labels, c chunks.Meta) { until = max(until, c.MaxTime) })
+		if until != 0 {
 			break
 		}
 	}

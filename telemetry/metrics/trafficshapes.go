@@ -90,7 +90,8 @@ func (w *writer) shape(to *trafficdb.Writer, set *shapeSet, dp *wire.Point, boun
 	}
 	name := set.name
 	if set.service {
-		if name = trafficdb.OfServices(name); s.Signal == tally.Responses {
+		name = trafficdb.OfServices(name)
+		if s.Signal == tally.Responses {
 			s.Signal = tally.ServiceResponses
 		}
 	} else if set.alias {

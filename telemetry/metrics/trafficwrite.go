@@ -52,7 +52,8 @@ func (w *writer) traffic(res *resource, rm *wire.Resource) (newest int64, err er
 	case x.Time == 0: // The TSDB says what is wrong.
 		return newest, nil
 	case service == binnacle.ServiceAgent || len(w.taken) == 0:
-		if w.taken = w.taken[:0]; x.Managed {
+		w.taken = w.taken[:0]
+		if x.Managed {
 			w.s.traffic.Heard(x.Node, x.Time)
 		}
 		return newest, nil
@@ -236,7 +237,8 @@ const maxCount = 1 << 50
 // load sets p to dp, and returns its explicit bounds. The buckets are valid until the next call.
 func (w *writer) load(p *trafficdb.Point, fam *family, dp *wire.Point, micro bool) (bounds []float64, err error) {
 	p.Time, err = w.trafficTime(dp)
-	if p.Start, p.Stale = min(millis(dp.Start), p.Time), dp.NoValue; err != nil || p.Stale {
+	p.Start, p.Stale = min(millis(dp.Start), p.Time), dp.NoValue
+	if err != nil || p.Stale {
 		return nil, err
 	}
 	var negative []uint64

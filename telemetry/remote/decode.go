@@ -114,7 +114,8 @@ func readPoint(it *jsoniter.Iterator, value func()) (t int64) {
 	if it.ReadArray() {
 		t = int64(math.Round(it.ReadFloat64() * 1e3))
 		if it.ReadArray() {
-			if value(); !it.ReadArray() {
+			value()
+			if !it.ReadArray() {
 				return t
 			}
 		}

@@ -81,7 +81,8 @@ func newRig(t *testing.T, classic bool, window time.Duration) *rig {
 			continue
 		}
 		// The points are deltas, so the window has other counts than the engine.
-		if write(tap, r.oracle, md); r.now.Sub(at) <= window {
+		write(tap, r.oracle, md)
+		if r.now.Sub(at) <= window {
 			write(t.Context(), r.store, md)
 		}
 	}

@@ -65,7 +65,8 @@ func TestRollupsCountOnceWhileTheLeadMoves(t *testing.T) {
 			}
 			tick := func(n uint64) {
 				time.Sleep(2 * time.Second)
-				if served += n; leader < 0 {
+				served += n
+				if leader < 0 {
 					leaderless += n
 				}
 				for i, m := range managers {

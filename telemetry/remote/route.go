@@ -133,7 +133,8 @@ func (q *query) plan(now time.Time) (seam, fallback int) {
 		return n, n
 	}
 	w := m.fleetWindow(now)
-	if seam = within(w.from); w.older {
+	seam = within(w.from)
+	if w.older {
 		seam = min(seam, q.firstSince(w.from))
 	}
 	return seam, min(seam, within(w.retained))

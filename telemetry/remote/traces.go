@@ -65,7 +65,8 @@ type Traces struct {
 func NewTraces(o TracesOptions) *Traces {
 	o.URL = strings.TrimSuffix(strings.TrimSuffix(o.URL, "/"), "/api")
 	t := &Traces{o: o, client: newClient(o.Endpoint, "traces"), started: time.Now()}
-	if t.engine = (&jaeger{client: t.client}); o.Tempo {
+	t.engine = (&jaeger{client: t.client})
+	if o.Tempo {
 		t.engine = tempo{t.client}
 	}
 	return t

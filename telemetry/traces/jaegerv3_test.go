@@ -55,7 +55,8 @@ func hourV3(more ...string) string {
 func TestV3Lists(t *testing.T) {
 	_, api := jaegerAPI(t)
 	var services struct{ Services []string }
-	if getV3(t, api, "/api/v3/services", &services); !slices.Equal(services.Services, []string{"gateway", "users"}) {
+	getV3(t, api, "/api/v3/services", &services)
+	if !slices.Equal(services.Services, []string{"gateway", "users"}) {
 		t.Errorf("services: %v", services)
 	}
 	for _, tc := range []struct{ query, want string }{
@@ -160,7 +161,8 @@ func TestV3Soft(t *testing.T) {
 				}
 			}
 			if id, ok := v["traceId"].(string); ok {
-				if ids++; len(id) != 32 || strings.Trim(id, "0") == "" {
+				ids++
+				if len(id) != 32 || strings.Trim(id, "0") == "" {
 					t.Errorf("trace id %q", id)
 				}
 			}

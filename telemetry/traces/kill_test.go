@@ -43,7 +43,8 @@ func TestKill(t *testing.T) {
 				_ = cmd.Process.Kill()
 			}
 		}
-		if err := cmd.Wait(); seen < killAt {
+		err = cmd.Wait()
+		if seen < killAt {
 			t.Fatalf("round %d: the process ended by itself after span %d: %v", round, seen, err)
 		}
 		s := openStore(t, vfs.Default, &now, func(o *Options) { o.Dir = dir })

@@ -129,7 +129,8 @@ func (s *Store) decide() error {
 				r = &verdictCount{}
 				tally[v] = r
 			}
-			if of[t] = r; fresh {
+			of[t] = r
+			if fresh {
 				r.traces++
 			}
 		}

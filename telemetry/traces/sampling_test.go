@@ -188,7 +188,8 @@ func TestShare(t *testing.T) {
 			if last && !in {
 				t.Fatalf("trace %s is in a smaller share and not in %v", id, share)
 			}
-			if last = in; in {
+			last = in
+			if in {
 				kept[share]++
 			}
 		}

@@ -62,7 +62,8 @@ func plainBytes(text string) (string, error) {
 	}
 	if m := size.FindStringSubmatch(strings.ToLower(text)); m != nil {
 		n, err := strconv.ParseFloat(m[1], 64)
-		if base := map[string]float64{"": 1000, "i": 1024}[m[3]]; m[2] != "" {
+		base := map[string]float64{"": 1000, "i": 1024}[m[3]]
+		if m[2] != "" {
 			n *= math.Pow(base, float64(1+strings.Index("kmgt", m[2])))
 		}
 		if err == nil && n < math.MaxInt64 && (n >= 1 || n == 0) { // 0 often means no limit, so nothing rounds to it

@@ -103,7 +103,8 @@ func (p printer) message(mark string, m api.TryMessage) {
 func PrintExamples(out io.Writer, results []api.ExampleResult) {
 	count := map[string]int{}
 	for _, r := range results {
-		if count[r.Outcome]++; r.Outcome != api.ExamplePassed {
+		count[r.Outcome]++
+		if r.Outcome != api.ExamplePassed {
 			printer{out}.row(r.Outcome, "%s, example %s%s: %s", r.Endpoint, r.Name, line(r.Place), r.Detail)
 		}
 	}

@@ -116,7 +116,8 @@ func TestAnHourAway(t *testing.T) {
 		}
 		second(60)
 		f.mu.Lock()
-		if f.away = true; len(f.got) != len(want) {
+		f.away = true
+		if len(f.got) != len(want) {
 			t.Errorf("before the outage: %d of %d arrived", len(f.got), len(want))
 		}
 		f.mu.Unlock()

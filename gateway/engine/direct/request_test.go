@@ -58,7 +58,8 @@ func BenchmarkWriteRequest(b *testing.B) {
 			b.ReportAllocs()
 			var w bytes.Buffer
 			for b.Loop() {
-				if w.Reset(); !write(&w, req) {
+				w.Reset()
+				if !write(&w, req) {
 					b.Fatal("the request was not written")
 				}
 			}

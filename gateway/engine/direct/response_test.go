@@ -73,7 +73,8 @@ func BenchmarkReadResponse(b *testing.B) {
 			in := bufio.NewReader(nil)
 			for b.Loop() {
 				in.Reset(strings.NewReader(commonAnswer))
-				if in.Peek(1); !read(in) {
+				in.Peek(1)
+				if !read(in) {
 					b.Fatal("the answer was not read")
 				}
 			}

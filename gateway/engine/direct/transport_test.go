@@ -218,7 +218,8 @@ func TestSameAsStandardTransport(t *testing.T) {
 // withShortBody returns req with a body that is known to be short. It has none if length is negative.
 func withShortBody(req *http.Request, method, body string, length int64) *http.Request {
 	req = req.WithContext(context.WithValue(req.Context(), ShortBodyKey{}, true))
-	if req.Method = method; length >= 0 {
+	req.Method = method
+	if length >= 0 {
 		req.Body, req.ContentLength = io.NopCloser(struct{ io.Reader }{strings.NewReader(body)}), length
 	}
 	return req

@@ -149,7 +149,8 @@ func (d *decoder) decodeObject(i int, needed *selection) (map[string]any, int) {
 	for n, m := range members {
 		from, to := m.from-out, m.to-out
 		name := all[from-len(m.name) : from]
-		if values[n] = text(all[from:to]); from < to {
+		values[n] = text(all[from:to])
+		if from < to {
 			object[name] = &values[n]
 		} else {
 			object[name], opened = opened[0], opened[1:]

@@ -90,7 +90,8 @@ func firstMatch(text, pattern string) [2]int {
 		if end := s.match(at, 0); end >= 0 {
 			return [2]int{at, end}
 		}
-		if s.level = 0; strings.HasPrefix(pattern, "^") {
+		s.level = 0
+		if strings.HasPrefix(pattern, "^") {
 			break
 		}
 	}

@@ -30,7 +30,8 @@ func playBoost(b *booster, loads ...*boostLoad) (sampled int) {
 			harmed := random.Float64() < l.harmed
 			if b.admit(&l.boost, defaultBoostRate) {
 				sampled++
-				if l.sampled++; harmed {
+				l.sampled++
+				if harmed {
 					l.sampledHarmed++
 				}
 			}

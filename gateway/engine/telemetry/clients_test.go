@@ -24,13 +24,15 @@ func TestCountClient(t *testing.T) {
 		t.Helper()
 		got := ""
 		s, r := behindProxy(func(client netip.Addr, rejected bool) {
-			if got = client.String(); rejected {
+			got = client.String()
+			if rejected {
 				got += " rejected"
 			}
 		})
 		var rec recorder
 		r.RemoteAddr, rec.failure.Reason = peer, why
-		if s.countClient(&rec, r); got != want {
+		s.countClient(&rec, r)
+		if got != want {
 			t.Errorf("from %s with reason %q: got %q; want %q", peer, why, got, want)
 		}
 	}

@@ -221,7 +221,8 @@ func (p *metricPipeline) exportLocked(ctx context.Context, full bool) error {
 
 func (p *metricPipeline) collectLocked(ctx context.Context) error {
 	err := p.reader.Collect(ctx, &p.data)
-	if p.collected = err == nil && len(p.data.ScopeMetrics) > 0; err != nil {
+	p.collected = err == nil && len(p.data.ScopeMetrics) > 0
+	if err != nil {
 		p.fail.Inc()
 		return fmt.Errorf("collect metrics: %w", err)
 	}

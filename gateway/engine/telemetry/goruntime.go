@@ -16,7 +16,8 @@ import (
 func readRuntime(names ...string) (sum int64) {
 	for _, name := range names {
 		sample := []metrics.Sample{{Name: name}}
-		if metrics.Read(sample); sample[0].Value.Kind() == metrics.KindUint64 {
+		metrics.Read(sample)
+		if sample[0].Value.Kind() == metrics.KindUint64 {
 			sum += int64(sample[0].Value.Uint64())
 		}
 	}

@@ -13,7 +13,8 @@ type Objectives []*usage.Endpoint
 // NewObjective adds the objective of an endpoint, or that of the service if template is empty.
 func (s *Scope) NewObjective(method, template string, o usage.Objective) Objectives {
 	one := Objectives{{Method: method, Route: s.mask.Route(template), Revision: s.o.Revision, Objective: o}}
-	if s.objectives = append(s.objectives, one...); template == "" {
+	s.objectives = append(s.objectives, one...)
+	if template == "" {
 		s.ofService = one
 	}
 	return one

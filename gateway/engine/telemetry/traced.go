@@ -24,7 +24,8 @@ type tracedTransport struct {
 // RoundTrip sets headers of req itself, as that of a Backend does.
 func (t *tracedTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	span, start := new(carried), time.Now()
-	if span.carry(t.parent); t.parent.sc.IsSampled() {
+	span.carry(t.parent)
+	if t.parent.sc.IsSampled() {
 		span.carry(t.parent.child())
 	}
 	req.Header["Traceparent"] = span.headerValue()
@@ -43,8 +44,11 @@ func (t *tracedTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if err != nil {
 		w.text(keyErrorType, errorType(req.Context(), err))
 		w.failed(t.scope.errorText(err))
-	} else if w.number(keyStatus, resp.StatusCode); resp.StatusCode >= http.StatusInternalServerError {
-		w.failed(http.StatusText(resp.StatusCode))
+	} else {
+		w.number(keyStatus, resp.StatusCode)
+		if resp.StatusCode >= http.StatusInternalServerError {
+			w.failed(http.StatusText(resp.StatusCode))
+		}
 	}
 	t.scope.t.endSpan(w)
 	return resp, err

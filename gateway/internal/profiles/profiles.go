@@ -82,7 +82,8 @@ func Serve(ctx context.Context, dir, process string, log *slog.Logger) {
 	defer remove()
 	server := &http.Server{Handler: handler(), ReadHeaderTimeout: 5 * time.Second, ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug)}
 	defer context.AfterFunc(ctx, func() { server.Close() })()
-	if err := server.Serve(ln); ctx.Err() == nil {
+	err = server.Serve(ln)
+	if ctx.Err() == nil {
 		log.Warn("profiles are no longer available", "err", err)
 	}
 }

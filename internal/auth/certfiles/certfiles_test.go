@@ -90,12 +90,14 @@ func TestWatch(t *testing.T) {
 				t.Errorf("%v was logged %d times", problem, n)
 			}
 		}
-		if wait(time.Hour); serial() != 3 {
+		wait(time.Hour)
+		if serial() != 3 {
 			t.Error("a certificate is not used once it has become valid")
 		}
 
 		write(second, secondKey) // a chain whose second part is still to come
-		if wait(WatchInterval); serial() != 3 {
+		wait(WatchInterval)
+		if serial() != 3 {
 			t.Error("files were used at their first reading")
 		}
 	})
@@ -113,7 +115,8 @@ func FuzzReload(f *testing.F) {
 		}
 		before := p.Certificate()
 		files["cert"], files["key"] = newCert, newKey
-		if p.Reload(); p.Certificate().Leaf == nil || p.Problem() != nil && p.Certificate() != before {
+		p.Reload()
+		if p.Certificate().Leaf == nil || p.Problem() != nil && p.Certificate() != before {
 			t.Fatalf("bad files replaced the certificate: %v", p.Problem())
 		}
 	})

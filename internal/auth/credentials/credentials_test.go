@@ -70,7 +70,8 @@ func TestEntriesExpire(t *testing.T) {
 			t.Error("a key or a local revocation outlives its expiry")
 		}
 		testkit.Step(Retention)
-		if l.Update(nil); l.Len() != 0 {
+		l.Update(nil)
+		if l.Len() != 0 {
 			t.Errorf("%d entries are left after their retention", l.Len())
 		}
 	})

@@ -48,7 +48,8 @@ func (j *Journal) Read(add func([]api.Credential)) (at api.CredentialPosition, e
 		}
 		add(page.Items)
 		j.records += 1 + len(page.Items)
-		if at = page.Position; page.More {
+		at = page.Position
+		if page.More {
 			at.Serial = 0 // unless the rest of this change follows
 		}
 	}

@@ -25,7 +25,8 @@ func TestFailuresByNetwork(t *testing.T) {
 func TestFailuresAreBounded(t *testing.T) {
 	f, now := NewFailures(1, time.Minute, 10), time.Now()
 	for i := range byte(100) {
-		if f.Record(netip.AddrFrom4([4]byte{192, 0, 2, i}), now); len(f.buckets) > 10 {
+		f.Record(netip.AddrFrom4([4]byte{192, 0, 2, i}), now)
+		if len(f.buckets) > 10 {
 			t.Fatalf("%d networks are tracked; want at most 10", len(f.buckets))
 		}
 	}

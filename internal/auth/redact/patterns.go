@@ -101,7 +101,8 @@ func maskWords(text string, separates func(rune) bool, secret func(before, word 
 	e, end := edit{text: text}, 0
 	for word := range strings.FieldsFuncSeq(text, separates) {
 		start := end + strings.Index(text[end:], word)
-		if end = start + len(word); secret(text[:start], word) {
+		end = start + len(word)
+		if secret(text[:start], word) {
 			e.replace(start, end, Redacted)
 		}
 	}

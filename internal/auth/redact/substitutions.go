@@ -52,7 +52,8 @@ func Substitutions(written []byte, values map[string]string) map[string]string {
 	text := string(written)
 	for _, at := range reference.FindAllStringIndex(text, -1) {
 		start, end := len(strings.TrimRightFunc(text[:at[0]], isAlphanumeric)), len(text)-len(strings.TrimLeftFunc(text[at[1]:], isAlphanumeric))
-		if word := text[start:end]; values[text[at[0]:at[1]]] != "" {
+		word := text[start:end]
+		if values[text[at[0]:at[1]]] != "" {
 			t.add(fill(word), word)
 		}
 	}

@@ -55,7 +55,8 @@ func (r *Row) byReason() map[reason.Reason]*Row {
 			parts[f.Reason] = new(Row)
 		}
 		part, left := parts[f.Reason], f.N
-		if part.Failures = append(part.Failures, f); f.Status == 0 && (f.Reason == reason.ClientGaveUp || f.Reason == reason.BreakerOpen) {
+		part.Failures = append(part.Failures, f)
+		if f.Status == 0 && (f.Reason == reason.ClientGaveUp || f.Reason == reason.BreakerOpen) {
 			continue // These calls are not among the outcomes.
 		}
 		order := []binnacle.Outcome{binnacle.OutcomeOf(f.Status, f.ErrorType), binnacle.Error, binnacle.ClientError, binnacle.Limited}

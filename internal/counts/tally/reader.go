@@ -132,7 +132,8 @@ func (r Reader) Read(ctx context.Context, q Query) (Tally, error) {
 func (r Reader) ReadSteps(ctx context.Context, q Query, edges []time.Time) ([]Tally, error) {
 	q.Since, q.Until = edges[0], edges[len(edges)-1]
 	asked, byReason := r.begin(q), q.By&ByReason != 0 || q.Reason != ""
-	if q.Reasons = q.Reasons || byReason; byReason && !q.Calls {
+	q.Reasons = q.Reasons || byReason
+	if byReason && !q.Calls {
 		q.By |= ByStatus // Most statuses have one reason, which then has their latency.
 	}
 	// It is asked first, and kept with the results that are shared.
@@ -143,12 +144,14 @@ func (r Reader) ReadSteps(ctx context.Context, q Query, edges []time.Time) ([]Ta
 	steps, readings := make([]Tally, len(edges)-1), make([]*reading, len(edges)-1)
 	for i := range steps {
 		readings[i] = r.begin(q)
-		if steps[i].Rows = readings[i].rows; incomplete.Before(edges[i+1]) {
+		steps[i].Rows = readings[i].rows
+		if incomplete.Before(edges[i+1]) {
 			steps[i].IncompleteSince = incomplete
 		}
 		for _, part := range r.elsewhere(edges[i], edges[i+1]) {
 			old := *readings[i]
-			if old.Since, old.Until = part[0], part[1]; !old.Until.Equal(q.Until) {
+			old.Since, old.Until = part[0], part[1]
+			if !old.Until.Equal(q.Until) {
 				old.Recent = nil
 			}
 			if err := old.readSeries(r.besideStore(ctx)); err != nil {
@@ -236,7 +239,8 @@ func (r *reading) addIrregular(counts, callStatuses []Count) {
 		case !(c.N > 0):
 		case c.Reason != "":
 			row := r.row(c.Key)
-			if row.Failures = append(row.Failures, c); !r.Calls && c.Status >= 400 {
+			row.Failures = append(row.Failures, c)
+			if !r.Calls && c.Status >= 400 {
 				row.Statuses[c.Status] += c.N
 			}
 		case r.Blame:

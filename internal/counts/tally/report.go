@@ -116,13 +116,15 @@ func (r *Report) Explain(sent Signals, calls func(binnacle.BackendID, string) bo
 		if IsRedirect(c.Status) {
 			r.Irregular = append(r.Irregular, c)
 		}
-		if c.Reason, c.Derived = reason.OfResponse(c.Status, c.ErrorType, c.Route != ""), true; derive && c.Reason != "" {
+		c.Reason, c.Derived = reason.OfResponse(c.Status, c.ErrorType, c.Route != ""), true
+		if derive && c.Reason != "" {
 			c.Reason = cmp.Or(r.likeliestCause(c, calls), c.Reason)
 			r.blame(c, calls)
 		}
 	}
 	for _, c := range r.counts[Incomplete] {
-		if c.Reason, c.Status, c.Derived = reason.Incomplete, http.StatusOK, true; derive {
+		c.Reason, c.Status, c.Derived = reason.Incomplete, http.StatusOK, true
+		if derive {
 			r.blame(c, calls)
 		}
 	}
@@ -144,7 +146,8 @@ func (r *Report) explainCalls(reported bool) {
 		if c.Status == 0 || c.Status >= 400 {
 			r.ErrorStatuses = append(r.ErrorStatuses, c)
 		}
-		if c.Reason, c.Derived = reason.OfCall(c.Status, c.ErrorType), true; c.Reason == reason.NoResponse && c.ErrorType == "" {
+		c.Reason, c.Derived = reason.OfCall(c.Status, c.ErrorType), true
+		if c.Reason == reason.NoResponse && c.ErrorType == "" {
 			r.takeUnanswered(&c, StockTimeouts, reason.BackendTimeout)
 			r.takeUnanswered(&c, StockCanceled, reason.ClientGaveUp)
 		}
@@ -262,7 +265,8 @@ func (r *Report) blame(f Count, calls func(binnacle.BackendID, string) bool) {
 		if i == len(r.suspects)-1 {
 			due = total
 		}
-		if f.Backend, f.N, given = c.Backend, due-given, due; f.N > 0 {
+		f.Backend, f.N, given = c.Backend, due-given, due
+		if f.N > 0 {
 			r.Irregular = append(r.Irregular, f)
 		}
 	}

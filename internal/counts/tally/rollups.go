@@ -107,7 +107,8 @@ func (r *reading) own() *reading {
 	if r.RevisionSince.After(r.Since) {
 		own.Since = r.RevisionSince
 	}
-	if own.Revision = nil; len(r.RevisionNodes) > 0 {
+	own.Revision = nil
+	if len(r.RevisionNodes) > 0 {
 		own.Nodes = r.RevisionNodes
 	}
 	return &own
@@ -139,7 +140,8 @@ func (r *reading) explainOwn(ctx context.Context) error {
 				processes[id] = &process{}
 			}
 			processes[id].sent = processes[id].sent.With(s)
-			if processes[id].Add(s, c); s == Calls {
+			processes[id].Add(s, c)
+			if s == Calls {
 				called[call{c.Backend, c.Route}] = true
 			}
 		}

@@ -61,7 +61,8 @@ func (r Reader) ReadChart(ctx context.Context, q Query, edges []time.Time, settl
 	reads.SetLimit(remoteReads)
 	for i := range steps {
 		q := q
-		if q.Since, q.Until = edges[i], edges[i+1]; r.Store() != nil && q.Until.After(r.storedSince()) {
+		q.Since, q.Until = edges[i], edges[i+1]
+		if r.Store() != nil && q.Until.After(r.storedSince()) {
 			reads.Go(func() error {
 				rest, err := r.ReadSteps(ctx, q, edges[i:])
 				copy(steps[i:], rest)

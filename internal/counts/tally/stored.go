@@ -127,7 +127,8 @@ func (s stored) read(ctx context.Context) error {
 	sums, err := s.sums(ctx, totals, false)
 	for _, sum := range sums {
 		row := s.steps[sum.Step].row(sum.Key)
-		if row.Outcomes[sum.Outcome] += sum.N; sum.Outcome != binnacle.Limited {
+		row.Outcomes[sum.Outcome] += sum.N
+		if sum.Outcome != binnacle.Limited {
 			row.Latency = merge(row.Latency, sum.Latency)
 		}
 		// The other statuses of requests come with their reasons.
@@ -196,7 +197,8 @@ func (s stored) sums(ctx context.Context, signal Signal, failures bool) ([]Sum, 
 		Place: func(k Key) (Key, bool) {
 			selected := s.selects(s.Calls, k) && (s.Route == "" || k.Route == s.Route || s.Calls && k.Route == "" && s.Backend != "")
 			key := s.keyOf(k)
-			if key.Outcome, key.Status = k.Outcome, k.Status; failures {
+			key.Outcome, key.Status = k.Outcome, k.Status
+			if failures {
 				key.Backend, key.ErrorType, key.Reason, key.Derived, key.Empty = k.Backend, k.ErrorType, k.Reason, k.Derived, k.Empty
 			}
 			return key, selected && !(failures && signal == Calls && k.Outcome == binnacle.OK)

@@ -134,7 +134,8 @@ func (d *decoder) decode(block []byte, buckets bool, visit func(*row)) error {
 	in := input{b: block}
 	for i := 0; i < colScale || buckets && i < numColumns; i++ {
 		head := in.uint()
-		if c[i].b = in.next(head >> 1); head&1 != 0 {
+		c[i].b = in.next(head >> 1)
+		if head&1 != 0 {
 			var err error
 			if d.columns[i], err = decompressor.DecodeAll(c[i].b, d.columns[i][:0]); err != nil {
 				return fmt.Errorf("%w: %w", errMalformed, err)
@@ -159,7 +160,8 @@ func (d *decoder) decode(block []byte, buckets bool, visit func(*row)) error {
 			return errMalformed
 		}
 		r.shape, r.slot, r.flags = shape, d.slots[number], flags(c[colFlags].uint())
-		if r.count, r.sum = c[colCount].uint(), c[colSum].uint(); buckets {
+		r.count, r.sum = c[colCount].uint(), c[colSum].uint()
+		if buckets {
 			r.scale, r.buckets = c[colScale].scale(), c[colBuckets].next(c[colLength].uint())
 		}
 		visit(r)

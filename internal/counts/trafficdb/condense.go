@@ -49,7 +49,8 @@ func (s sums) add(r *row) {
 	v := s[k]
 	if v == nil {
 		v = new(Value)
-		if s[k] = v; !r.flags.has(chained) {
+		s[k] = v
+		if !r.flags.has(chained) {
 			v.coarsen(countScale)
 		}
 	}
@@ -102,7 +103,8 @@ func condense(rows []row, keep flags) []row {
 		if !keep.has(counted) { // Nothing comes before totals, so their rows need not be absolute.
 			r.flags, r.revision = r.flags&(chained|absent), 0
 		}
-		if r.at = s.newest; r.flags.has(keep) {
+		r.at = s.newest
+		if r.flags.has(keep) {
 			all.add(&r)
 		}
 	}

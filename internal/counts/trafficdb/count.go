@@ -60,7 +60,8 @@ func newCounter[K comparable](r *reader, from, to int64, g grouping[K]) *counter
 		for _, s := range r.names[name] {
 			if k, ok := g.shapeKey(s); ok {
 				c.ofShape[s.id] = c.number(k)
-				if sel.shards |= 1<<s.shard | 1<<commonShard; s.wider == s.id {
+				sel.shards |= 1<<s.shard | 1<<commonShard
+				if s.wider == s.id {
 					narrow++
 				}
 			}
@@ -160,7 +161,8 @@ const samplesPerGroup = 16
 func (c *counter[K]) group(sender, shape int32, layout *Shape) (g *counterGroup, err error) {
 	if g = c.groups[[2]int32{sender, shape}]; g == nil {
 		g = &counterGroup{sender: sender, shape: shape, layout: layout}
-		if c.groups[[2]int32{sender, shape}] = g; len(c.groups) > c.db.o.MaxSamples/samplesPerGroup {
+		c.groups[[2]int32{sender, shape}] = g
+		if len(c.groups) > c.db.o.MaxSamples/samplesPerGroup {
 			err = errTooLarge
 		}
 	}

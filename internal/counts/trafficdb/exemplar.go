@@ -65,7 +65,8 @@ func (db *DB) Exemplars(ctx context.Context, start, end int64, selectors ...[]*l
 				}
 				i, known := places[[2]uint32{process, s.id}]
 				if !known {
-					if i = -1; slices.ContainsFunc(selectors, func(ms []*labels.Matcher) bool { return matchesSeries(ms, sender, s) }) {
+					i = -1
+					if slices.ContainsFunc(selectors, func(ms []*labels.Matcher) bool { return matchesSeries(ms, sender, s) }) {
 						i, found = len(found), append(found, exemplar.QueryResult{SeriesLabels: join(sender.Labels, s.Labels)})
 					}
 					places[[2]uint32{process, s.id}] = i

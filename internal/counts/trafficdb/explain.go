@@ -55,7 +55,8 @@ func (w *Writer) countUnrouted() {
 				continue
 			}
 			routed := min(r.count, w.p.routed[k])
-			if w.p.routed[k] -= routed; routed == r.count {
+			w.p.routed[k] -= routed
+			if routed == r.count {
 				continue
 			}
 			var all, rest Value

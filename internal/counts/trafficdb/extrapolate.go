@@ -95,7 +95,8 @@ func (e *rates) extrapolate() error {
 
 func (x *extrapolation) add(sender *Sender, t *track) error {
 	c := &x.cursor
-	if c.open(t, x.mint); len(c.rows) == 0 && (!c.present || len(c.marks) == 0) {
+	c.open(t, x.mint)
+	if len(c.rows) == 0 && (!c.present || len(c.marks) == 0) {
 		return nil
 	}
 	g, err := x.group(sender.Labels, t.shape.Labels, t.shape)
@@ -167,10 +168,12 @@ func (x *extrapolation) readSamples(g *Rate) []window {
 		if c.stale {
 			continue
 		}
-		if x.times = append(x.times, c.at); !c.changed {
+		x.times = append(x.times, c.at)
+		if !c.changed {
 			continue
 		}
-		if x.diff.set(c.value()); !subtract(&x.diff, &last) {
+		x.diff.set(c.value())
+		if !subtract(&x.diff, &last) {
 			x.diff.set(c.value())
 		}
 		x.changes = append(x.changes, change{c.at, last.count, x.arena.pack(&x.diff)})

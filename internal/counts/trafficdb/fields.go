@@ -19,7 +19,8 @@ func (o *output) uint(v uint64) { *o = binary.AppendUvarint(*o, v) }
 func (o *output) int(v int64)   { *o = binary.AppendVarint(*o, v) }
 
 func (o *output) bool(v bool) {
-	if *o = append(*o, 0); v {
+	*o = append(*o, 0)
+	if v {
 		(*o)[len(*o)-1] = 1
 	}
 }
@@ -72,7 +73,8 @@ func (in *input) uint() (v uint64) {
 	for shift := 0; in.i < len(in.b); shift += 7 {
 		c := in.b[in.i]
 		in.i++
-		if v |= uint64(c&0x7f) << (shift & 63); c < 0x80 {
+		v |= uint64(c&0x7f) << (shift & 63)
+		if c < 0x80 {
 			return v
 		}
 	}

@@ -155,7 +155,8 @@ func (f *folder) foldFamily(pieces []piece) error {
 			r.at, r.flags = startOf(r.at, step)+step, r.flags&(counted|hidden)
 			ofCohort := r
 			ofCohort.process = cohorts[r.process%processesPerBand]
-			if endpoints.add(&ofCohort); r.shape != markShape {
+			endpoints.add(&ofCohort)
+			if r.shape != markShape {
 				r.shape = f.shapes[r.shape].wider
 			}
 			nodes.add(&r)
@@ -213,7 +214,8 @@ func (f *folder) foldCube(c cube) error {
 	}
 	pieces, err := f.pieces(f.tier-1, c, f.start, f.end())
 	for _, p := range pieces {
-		if f.clear(); err == nil {
+		f.clear()
+		if err == nil {
 			err = f.gather(f.tier-1, c, p, f.start, f.end())
 		}
 		if err == nil {

@@ -176,7 +176,8 @@ func (db *DB) CountStreams() (all int, hidden map[binnacle.NodeID]int) {
 	defer db.mu.Unlock()
 	hidden = map[binnacle.NodeID]int{}
 	for p := range db.awake {
-		if all += p.charged + p.hidden; p.hidden > 0 {
+		all += p.charged + p.hidden
+		if p.hidden > 0 {
 			hidden[p.Node] += p.hidden
 		}
 	}

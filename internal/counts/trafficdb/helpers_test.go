@@ -65,7 +65,8 @@ func newSite(t *testing.T, change ...func(*Options)) *site {
 }
 
 func (s *site) check(err error) {
-	if s.t.Helper(); err != nil {
+	s.t.Helper()
+	if err != nil {
 		s.t.Fatal(err)
 	}
 }
@@ -176,7 +177,8 @@ func (s *site) count(signal tally.Signal, since, until time.Time, nodes, routes 
 	s.check(err)
 	counts := map[tally.Key]float64{}
 	for _, sum := range sums {
-		if counts[sum.Key] += sum.N; sum.Latency != nil && sum.Latency.ZeroCount != 0 {
+		counts[sum.Key] += sum.N
+		if sum.Latency != nil && sum.Latency.ZeroCount != 0 {
 			s.t.Errorf("%+v: %v requests are in no bucket", sum.Key, sum.Latency.ZeroCount)
 		}
 	}
@@ -203,7 +205,8 @@ func (s *site) total(since, until time.Time) (n float64) {
 }
 
 func (s *site) wantTotal(since, until time.Time, want float64) {
-	if s.t.Helper(); s.total(since, until) != want {
+	s.t.Helper()
+	if s.total(since, until) != want {
 		s.t.Errorf("from %v to %v: got %v requests; want %v", since, until, s.total(since, until), want)
 	}
 }

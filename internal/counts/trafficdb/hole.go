@@ -66,7 +66,8 @@ func (p *process) patience() int64 {
 	interval := p.newest - p.before
 	// If late exports have filled the last interval, it was not a regular one.
 	if n := len(p.holes); p.before < p.first || interval > 5*minute || n > 0 && p.holes[n-1].from > p.before || p.waits() {
-		if interval = minute; p.Managed { // the defaults of SDKs and of nodes
+		interval = minute
+		if p.Managed { // the defaults of SDKs and of nodes
 			interval = step
 		}
 	}
@@ -107,7 +108,8 @@ func (p *process) arrive(at, now int64) (previous int64, missing bool) {
 	}
 	for i, h := range p.holes {
 		if h.from < at && at < h.to-sameExport {
-			if p.holes[i].from = at; at-h.from > patience {
+			p.holes[i].from = at
+			if at-h.from > patience {
 				p.holes = slices.Insert(p.holes, i, hole{h.from, at, h.open})
 			}
 			p.waiting = now
@@ -136,7 +138,8 @@ func (p *process) closeHoles() {
 func (db *DB) overdueLocked(p *process, now int64) bool {
 	since, patience := p.waiting, reorderPatience
 	if p.Managed && slices.ContainsFunc(p.holes, func(h hole) bool { return h.open && h.to-h.from > outage }) {
-		if patience = spoolPatience; db.nodes[p.Node] != nil {
+		patience = spoolPatience
+		if db.nodes[p.Node] != nil {
 			since = max(since, db.nodes[p.Node].late)
 		}
 	}
@@ -223,7 +226,8 @@ func (db *DB) closeHolesLocked(p *process) error {
 		if _, unfilled := p.holeBetween(from, r.head.at); !unfilled {
 			from = max(from, r.previous)
 		}
-		if w.difference(&r.base, &head); w.diff.Count > 0 {
+		w.difference(&r.base, &head)
+		if w.diff.Count > 0 {
 			w.count(r.shape, r.head.at, from, 0, w.arena.pack(&w.diff))
 		}
 	}

@@ -29,7 +29,8 @@ func (w *Writer) advance(m *metric, s *Shape, st *stream, p *Point) {
 		return
 	}
 	next := w.step(m, s, &last, known, p)
-	if st.set(&next, &w.scratch); p.Time >= m.at || last.at == 0 {
+	st.set(&next, &w.scratch)
+	if p.Time >= m.at || last.at == 0 {
 		m.setAbsent(st, false)
 	}
 }
@@ -107,7 +108,8 @@ func (w *Writer) step(m *metric, s *Shape, last *point, known int64, p *Point) p
 	switch {
 	case unsure || w.diff.Count == 0:
 		w.row(s, p.Time, whole, next.packed)
-		if x := w.news(); s.timed() && last.at == 0 && known < w.p.doubt && w.p.doubt < w.p.first && p.Start >= w.Readmitted {
+		x := w.news()
+		if s.timed() && last.at == 0 && known < w.p.doubt && w.p.doubt < w.p.first && p.Start >= w.Readmitted {
 			x.Undated = append(x.Undated, Increase{s, next.packed})
 		}
 	case waits:
@@ -156,10 +158,12 @@ func (w *Writer) sample(m *metric, s *Shape, at int64, f flags, v packed) {
 // count adds an increase that began at from.
 func (w *Writer) count(s *Shape, at, from int64, f flags, v packed) {
 	w.from = min(w.from, cmp.Or(from, at))
-	if x := w.news(); s.timed() && v.count > 0 {
+	x := w.news()
+	if s.timed() && v.count > 0 {
 		x.List = append(x.List, Increase{s, v})
 	}
-	if w.row(s, at, counted|f, v); s.Signal < tally.NumSignals {
+	w.row(s, at, counted|f, v)
+	if s.Signal < tally.NumSignals {
 		c := tally.Count{Key: s.Key, N: float64(v.count)}
 		if s.Signal == tally.Responses {
 			c.Backend = "" // where its route leads, which need not be to blame

@@ -75,14 +75,16 @@ func (it *iterator) At() (int64, float64) {
 }
 
 func (it *iterator) AtFloatHistogram(h *histogram.FloatHistogram) (int64, *histogram.FloatHistogram) {
-	if v := it.cursor.value(); !it.built {
+	v := it.cursor.value()
+	if !it.built {
 		v.histogram(&it.histogram, it.series.shape)
 		it.histogram.Sum, it.built = float64(int64(v.Sum))/it.series.shape.perUnit(), true
 	}
 	if h == nil {
 		h = new(histogram.FloatHistogram)
 	}
-	if it.histogram.CopyTo(h); it.cursor.stale {
+	it.histogram.CopyTo(h)
+	if it.cursor.stale {
 		*h = histogram.FloatHistogram{Sum: math.Float64frombits(value.StaleNaN)}
 	} else if !it.cursor.changed {
 		h.CounterResetHint = histogram.NotCounterReset
@@ -109,7 +111,8 @@ func (c *cell[T]) histogram(h *histogram.FloatHistogram, s *Shape) {
 		h.Schema, h.CustomValues = histogram.CustomBucketsSchema, s.Bounds
 	} else {
 		first++ // Prometheus numbers buckets by their upper bound.
-		if h.Schema = int32(c.Scale); s != seconds {
+		h.Schema = int32(c.Scale)
+		if s != seconds {
 			h.ZeroThreshold = zeroThreshold
 		}
 		if zeros := float64(c.zeros()); zeros > h.Count*1e-12 { // Less is rounding.

@@ -94,7 +94,8 @@ func (s *stream) point() point {
 // set keeps a copy of p. scratch spares it the room to grow.
 func (s *stream) set(p *point, scratch *output) {
 	*scratch = (*scratch)[:0]
-	if scratch.packed(&p.packed); cap(s.last) < len(*scratch) {
+	scratch.packed(&p.packed)
+	if cap(s.last) < len(*scratch) {
 		s.last = nil
 	}
 	s.start, s.at, s.last = p.start, p.at, append(s.last[:0], *scratch...)
@@ -143,7 +144,8 @@ func (p *process) isService() bool { return p.sent&ofService != 0 }
 
 func (s *Sender) identity(out output) output {
 	out.labels(s.Labels)
-	if out.bool(s.Managed); s.Node == "" {
+	out.bool(s.Managed)
+	if s.Node == "" {
 		out.string(string(s.Group))
 	}
 	return out
@@ -261,7 +263,8 @@ func (db *DB) restoreLocked(p *process) (err error) {
 			return err
 		}
 		for _, t := range all {
-			if c.open(t, math.MaxInt64); !c.chain.used {
+			c.open(t, math.MaxInt64)
+			if !c.chain.used {
 				continue
 			}
 			owner := db.processes[t.process]
@@ -283,7 +286,8 @@ func (db *DB) releaseIdleLocked(now int64) {
 			silence = hour
 		}
 		if now-p.heard > silence && !p.waits() {
-			if db.releaseLocked(p); unstored {
+			db.releaseLocked(p)
+			if unstored {
 				p.doubt = p.newest + sameExport
 			}
 			continue

@@ -70,7 +70,8 @@ func play(s *site, rng *rand.Rand, steps int) (requests []request, sent []*gatew
 				requests = append(requests, request{tally.Key{Node: g.Node, Revision: g.Revision, Route: route, Status: status}, time.Now()})
 			}
 			sent = append(sent, g.export())
-			if spools[i] = append(spools[i], sent[len(sent)-1]); n >= outageUntil[i] || n == steps {
+			spools[i] = append(spools[i], sent[len(sent)-1])
+			if n >= outageUntil[i] || n == steps {
 				deliver(s, rng, spools[i])
 				spools[i] = nil
 			}
@@ -121,7 +122,8 @@ func compareCounts(s *site, requests []request, since, until time.Time, rng *ran
 				differences[project(r.Key, nodes, routes)]--
 			}
 		}
-		if maps.DeleteFunc(differences, func(_ tally.Key, n float64) bool { return n == 0 }); len(differences) > 0 {
+		maps.DeleteFunc(differences, func(_ tally.Key, n float64) bool { return n == 0 })
+		if len(differences) > 0 {
 			s.t.Fatalf("signal %d from %v to %v: got differences from the list: %v", signal, since, until, differences)
 		}
 	}
@@ -137,7 +139,8 @@ func compareRollup(s *site, requests []request, since, until time.Time, rng *ran
 			continue
 		}
 		id := join(roll.senderLabels(&Sender{Node: r.Node, Group: "edge", Managed: true}, r.Revision), roll.shapeLabels(shapeOf(r.Key))).String()
-		if times[id] = append(times[id], r.at.UnixMilli()); r.at.After(since) && r.at.Before(until) && got[id][r.at.UnixMilli()] == 0 {
+		times[id] = append(times[id], r.at.UnixMilli())
+		if r.at.After(since) && r.at.Before(until) && got[id][r.at.UnixMilli()] == 0 {
 			s.t.Fatalf("%s%s has no sample at %v", name, id, r.at)
 		}
 	}

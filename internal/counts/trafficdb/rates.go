@@ -46,7 +46,8 @@ type Rate struct {
 
 // At sets h to the value at a step, and reports whether there is one. That of a counter is h.Count.
 func (r *Rate) At(step int, h *histogram.FloatHistogram) bool {
-	if r.steps[step].histogram(h, r.layout); r.layout.Kind == Counter {
+	r.steps[step].histogram(h, r.layout)
+	if r.layout.Kind == Counter {
 		h.Count /= r.layout.perUnit()
 	}
 	h.CounterResetHint = histogram.GaugeType
@@ -254,7 +255,8 @@ func (e *rates) addIdle() error {
 	var c cursor
 	mint, maxt := e.sampled(e.Start-5*minute, e.Start)
 	return e.eachTrack(mint, maxt, LabelsOnly, e.Matchers, &e.room, func(sender *Sender, t *track) error {
-		if c.open(t, mint); !c.next() {
+		c.open(t, mint)
+		if !c.next() {
 			return nil
 		}
 		g, err := e.group(sender.Labels, t.shape.Labels, t.shape)

@@ -28,7 +28,8 @@ func (db *DB) repair() bool {
 	db.mu.Lock()
 	defer db.mu.Unlock()
 	err := db.guard(db.reopenLocked)
-	if db.broken.Store(err != nil); err != nil {
+	db.broken.Store(err != nil)
+	if err != nil {
 		db.nextOpen.Store(time.Now().UnixMilli() + reopenPause)
 		db.o.Log.Error("could not reopen the store of traffic; will retry", "dir", db.o.Dir, "err", err)
 	}
@@ -60,7 +61,8 @@ func (db *DB) recoverLocked() error {
 	shape, process, oldest := uint32(len(db.shapes.byID)-1), uint32(len(db.processes)-1), m.damaged
 	inspect := func(key, data []byte) error {
 		k, _ := parseBlockKey(key)
-		if m.serial = max(m.serial, k.serial); k.cube == fresh || k.start > m.damaged-hour {
+		m.serial = max(m.serial, k.serial)
+		if k.cube == fresh || k.start > m.damaged-hour {
 			for t := range numTiers {
 				db.markDirtyLocked(b, period{t, floor(k.start, lengths[t])})
 			}
@@ -81,7 +83,8 @@ func (db *DB) recoverLocked() error {
 	if m.created == 0 && oldest < m.damaged {
 		m.created, m.elsewhere = oldest, [][2]int64{{0, oldest}}
 	}
-	if db.repaired = false; m.created == 0 {
+	db.repaired = false
+	if m.created == 0 {
 		return b.Close() // Nothing is left, so it begins as a new store.
 	}
 	return db.commitLocked(b)

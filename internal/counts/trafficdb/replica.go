@@ -54,7 +54,8 @@ func (w *Writer) changeReplica(m *metric, s *Shape, st *stream, p *Point) {
 	w.p.shared = true
 	next := point{p.Start, p.Time, w.arena.pack(&p.Value)}
 	w.row(s, p.Time, chained|absolute|m.visibility(), next.packed)
-	if w.difference(&last, p); w.diff.Count > 0 && (known || p.Start >= max(r.unknown, w.db.opened)) {
+	w.difference(&last, p)
+	if w.diff.Count > 0 && (known || p.Start >= max(r.unknown, w.db.opened)) {
 		w.count(s, p.Time, max(last.at, p.Start), m.visibility(), w.arena.pack(&w.diff))
 	}
 	st.set(&next, &w.scratch)

@@ -32,14 +32,16 @@ func amountOf(c *cell[float64], scratch *output) amount {
 
 // addTo adds n requests to c, with their share of the sum and the buckets.
 func (a *amount) addTo(c *cell[float64], n float64) {
-	if c.coarsen(a.scale); n == 0 {
+	c.coarsen(a.scale)
+	if n == 0 {
 		return
 	}
 	share := n / float64(a.count)
 	c.Count, c.Sum = c.Count+n, c.Sum+float64(int64(a.sum))*share
 	for in, i := (input{b: a.buckets}), int32(0); in.more(); {
 		head := in.int()
-		if i += int32(head >> 1); head&1 == 0 {
+		i += int32(head >> 1)
+		if head&1 == 0 {
 			*c.bucket(i, a.scale) += float64(in.uint()) * share
 		} else {
 			*c.bucket(i, a.scale) += in.float() * share

@@ -17,7 +17,8 @@ func (e *rates) eachCourse(q viewQuery, f func(*course, *Rate)) error {
 		// Sums of floats depend on their order.
 		for _, key := range slices.SortedFunc(maps.Keys(v.lines), func(a, b [2]int32) int { return slices.Compare(a[:], b[:]) }) {
 			l := v.lines[key]
-			if c.open(v, l); !c.sampled() {
+			c.open(v, l)
+			if !c.sampled() {
 				continue
 			}
 			sender := l.sender.labels
@@ -67,7 +68,8 @@ func (e *rates) addCourse(c *course, g *Rate) {
 			before += c.rises[next].n
 		}
 		sum := &g.steps[step]
-		if sum.coarsen(countScale); zero < len(c.rises) {
+		sum.coarsen(countScale)
+		if zero < len(c.rises) {
 			sum.coarsen(c.rises[zero].scale)
 		}
 		e.addRises(sum, c.rises[next:], &w, before, c.odd)

@@ -30,7 +30,8 @@ func (s *site) rollup(name string, since, until time.Time) map[string]map[int64]
 			if at%step > 1 || math.IsNaN(n) {
 				continue
 			}
-			if samples[floor(at, step)] = n; kind == chunkenc.ValFloat {
+			samples[floor(at, step)] = n
+			if kind == chunkenc.ValFloat {
 				continue
 			}
 			if _, h := it.AtFloatHistogram(nil); h.Count != n || h.ZeroCount != 0 {
@@ -54,7 +55,8 @@ func TestRollupsOverDays(t *testing.T) {
 			if day == 11 {
 				g.Revision = 2
 			}
-			if g.serve("/daily", 200, -1500); day == 0 || day == 3 {
+			g.serve("/daily", 200, -1500)
+			if day == 0 || day == 3 {
 				g.serve("/weekly", 200, -1500)
 			}
 			if day == 0 || day == 9 {
@@ -99,14 +101,16 @@ func TestFollowerCountsWhileTheDiskIsFull(t *testing.T) {
 			if x.Unstored = i >= 3 && i < 9; x.Unstored {
 				spool = append(spool, g.export())
 			}
-			if s.write(x); i < 9 && (s.follower.n != i+1 || s.IncompleteSince("").IsZero() == x.Unstored) {
+			s.write(x)
+			if i < 9 && (s.follower.n != i+1 || s.IncompleteSince("").IsZero() == x.Unstored) {
 				t.Fatalf("export %d: the follower has %d requests, and counts are incomplete since %v", i, s.follower.n, s.IncompleteSince(""))
 			}
 			for ; !x.Unstored && len(spool) > 0; spool = spool[1:] {
 				s.write(spool[0])
 			}
 		}
-		if s.wantTotal(begin, time.Now(), 12); s.follower.n != 12 {
+		s.wantTotal(begin, time.Now(), 12)
+		if s.follower.n != 12 {
 			t.Errorf("the follower has %d requests; want 12", s.follower.n)
 		}
 	})
@@ -129,7 +133,8 @@ func TestStreamsBeyondTheBudgetCount(t *testing.T) {
 		g.Budget = budget
 		var listed []*gateway
 		for i := range 6 {
-			if s.pass(tally.Step); i == 3 {
+			s.pass(tally.Step)
+			if i == 3 {
 				budget.left++
 			} else {
 				g.serve("/", 200, -1500)
@@ -139,7 +144,8 @@ func TestStreamsBeyondTheBudgetCount(t *testing.T) {
 			}
 		}
 		s.wantTotal(begin, time.Now(), 5)
-		if s.wantSamples(0, math.MaxInt64, listed); len(listed) != 3 {
+		s.wantSamples(0, math.MaxInt64, listed)
+		if len(listed) != 3 {
 			t.Errorf("%d exports were accepted; want the last 3", len(listed))
 		}
 	})
@@ -167,7 +173,8 @@ func FuzzRollupTotals(f *testing.F) {
 		for _, l := range v.lines {
 			var sum cell[float64]
 			for _, r := range l.rises(nil) {
-				if r.addTo(&sum, r.n); len(sum.Buckets) > maxWidth {
+				r.addTo(&sum, r.n)
+				if len(sum.Buckets) > maxWidth {
 					t.Fatalf("got %d buckets", len(sum.Buckets))
 				}
 			}

@@ -40,7 +40,8 @@ func (r *reader) eachRollupSeries(h storage.SelectHints, part Part, matchers []*
 		}
 		err = r.eachView(viewQueryOf(h, part, name, matchers), room, func(v *view) error {
 			for _, l := range v.lines {
-				if c.open(v, l); c.sampled() {
+				c.open(v, l)
+				if c.sampled() {
 					f(&rollupSeries{v, l, v.labelsOf(l, part.suffix()), part})
 				}
 			}
@@ -95,7 +96,8 @@ func (it *rollupIterator) Seek(t unixMillis) chunkenc.ValueType {
 		}
 		if first, last := it.within(r, min(max(t, it.at, it.mint), it.maxt+1), it.maxt); first <= last {
 			it.at = first + it.stamp
-			if it.first = cmp.Or(it.first, it.at); it.part == Samples && !it.isCounter() {
+			it.first = cmp.Or(it.first, it.at)
+			if it.part == Samples && !it.isCounter() {
 				return chunkenc.ValFloatHistogram
 			}
 			return chunkenc.ValFloat
@@ -148,7 +150,8 @@ func (it *rollupIterator) AtFloatHistogram(h *histogram.FloatHistogram) (int64, 
 		// It is what the buckets leave, so rounding could make it fall, which would be a reset.
 		it.histogram.ZeroCount, it.built = math.Round(it.histogram.ZeroCount*1e3)/1e3, true
 	}
-	if it.histogram.CopyTo(h); it.at > it.first && it.at-it.stamp > it.runs[it.run].first {
+	it.histogram.CopyTo(h)
+	if it.at > it.first && it.at-it.stamp > it.runs[it.run].first {
 		h.CounterResetHint = histogram.NotCounterReset
 	}
 	return it.at, h

@@ -94,7 +94,8 @@ func (f *folder) foldRollupTotals() error {
 		q := viewQuery{name: name, mint: at, maxt: at, buckets: !roll.isCounter(), values: true, all: true}
 		err := f.eachView(q, new(math.MaxInt), func(v *view) error {
 			for _, l := range v.lines {
-				if c.total(v, l, &value); value.Count > 0 {
+				c.total(v, l, &value)
+				if value.Count > 0 {
 					w.add(l.sender.labels, l.shape, l.sender.active[len(l.sender.active)-1].to, l.last, &value)
 				}
 			}
@@ -115,7 +116,8 @@ func (c *course) total(v *view, l *line, value *cell[float64]) {
 	for zero := 0; zero < len(c.rises); {
 		next, forgotten := c.life(l, zero)
 		for ; zero < next; zero++ {
-			if r := &c.rises[zero]; forgotten > v.maxt {
+			r := &c.rises[zero]
+			if forgotten > v.maxt {
 				r.addTo(value, r.n)
 			}
 		}

@@ -90,7 +90,8 @@ type viewReader struct {
 // eachView calls f with the views of q, and lowers room by their size.
 func (r *reader) eachView(q viewQuery, room *int, f func(*view) error) error {
 	var ofLate []*labels.Matcher
-	if ofLate, q.matchers = splitMatchers(q.matchers, tally.LabelLate); !q.all {
+	ofLate, q.matchers = splitMatchers(q.matchers, tally.LabelLate)
+	if !q.all {
 		q.mint, q.maxt = max(q.mint, r.meta.kept[detailKept]+1, r.db.oldest()-2*minute), min(q.maxt, time.Now().UnixMilli())
 	}
 	for e := range r.seams.eras {
@@ -232,7 +233,8 @@ func (v *viewReader) readPiece(from, to int64, inSteps, buckets bool) error {
 		if inSteps {
 			part = (start - from) / step
 		}
-		if sender.rows[part] = max(sender.rows[part], start+step); r.shape == markShape {
+		sender.rows[part] = max(sender.rows[part], start+step)
+		if r.shape == markShape {
 			return
 		}
 		if shape := v.counter.ofShape[r.shape]; shape != key[1] {

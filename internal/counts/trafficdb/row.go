@@ -244,7 +244,8 @@ func (a *arena) pack(v *Value) packed {
 			out.int(int64(v.Offset) + int64(j))
 			next = j
 		}
-		if gap := uint64(j-next) << 1; n == 1 {
+		gap := uint64(j-next) << 1
+		if n == 1 {
 			out.uint(gap)
 		} else {
 			out.uint(gap | 1)

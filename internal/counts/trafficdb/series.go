@@ -153,7 +153,8 @@ func (db *DB) Select(ctx context.Context, h storage.SelectHints, part Part, matc
 		}
 		return r.eachTrack(mint, maxt, part, matchers, &room, func(sender *Sender, t *track) error {
 			suffix := part.suffix()
-			if c.shorten(t, mint); !c.next() || suffix != "" && t.shape.Kind == Counter {
+			c.shorten(t, mint)
+			if !c.next() || suffix != "" && t.shape.Kind == Counter {
 				return nil
 			}
 			s := &series{t, join(sender.Labels, t.shape.Labels), mint, part}
@@ -163,7 +164,8 @@ func (db *DB) Select(ctx context.Context, h storage.SelectHints, part Part, matc
 			if part == LabelsOnly {
 				t.log = nil
 			}
-			if all, room = append(all, s), room-len(t.log)-trackBytes; room < 0 {
+			all, room = append(all, s), room-len(t.log)-trackBytes
+			if room < 0 {
 				return errTooLarge
 			}
 			return nil
@@ -195,7 +197,8 @@ func (db *DB) Labels(ctx context.Context, mint, maxt int64, matchers []*labels.M
 			if seen[sender] && seen[t.shape] {
 				return nil
 			}
-			if c.open(t, mint); c.next() {
+			c.open(t, mint)
+			if c.next() {
 				seen[sender], seen[t.shape] = true, true
 				f(sender.Labels, nil)
 				f(t.shape.Labels, t.shape)

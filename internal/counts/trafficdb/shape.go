@@ -136,7 +136,8 @@ func decodeShape(b []byte) (*Shape, error) {
 	for range in.len() {
 		s.Bounds = append(s.Bounds, in.float())
 	}
-	if s.managed, s.wider, s.usedOn = in.bool(), uint32(in.uint()), in.int()*day; s.Kind > Explicit || s.Key.Outcome >= binnacle.NumOutcomes {
+	s.managed, s.wider, s.usedOn = in.bool(), uint32(in.uint()), in.int()*day
+	if s.Kind > Explicit || s.Key.Outcome >= binnacle.NumOutcomes {
 		in.fail()
 	}
 	return s, in.err()

@@ -60,7 +60,8 @@ func (w *Writer) spread(r row, from, to int64) {
 // take moves n observations from rest to share, evenly from all buckets. odd, below 1, shifts the rounding.
 func take(share, rest *Value, n uint64, odd float64) {
 	share.set(rest)
-	if share.Count = n; n < rest.Count {
+	share.Count = n
+	if n < rest.Count {
 		share.Sum = uint64(int64(float64(int64(rest.Sum)) * float64(n) / float64(rest.Count)))
 	}
 	var seen, given uint64

@@ -66,7 +66,8 @@ func (db *DB) sumShards(ctx context.Context, s tally.Selection, first, end int, 
 			}
 			for _, g := range c.filled {
 				sum, sender := tally.Sum{Count: tally.Count{Key: c.keys[g.shape], N: g.Count}, Step: i}, &c.keys[g.sender]
-				if sum.Group, sum.Node, sum.Revision = sender.Group, sender.Node, sender.Revision; s.Latency {
+				sum.Group, sum.Node, sum.Revision = sender.Group, sender.Node, sender.Revision
+				if s.Latency {
 					sum.Latency = new(histogram.FloatHistogram)
 					g.histogram(sum.Latency, seconds)
 				}

@@ -59,20 +59,24 @@ func (r *reader) tracks(s selection, mint, maxt int64, top tier, room int, wante
 			ofShape[i], all = t, append(all, t)
 		}
 		had := len(t.log)
-		if t.add(x); x.at >= mint { // The earlier rows are few, whatever the range.
+		t.add(x)
+		if x.at >= mint { // The earlier rows are few, whatever the range.
 			room -= len(t.log) - had
 		}
 	}
 	split := max(startOf(mint, minute), r.meta.kept[detailKept])
 	base, err := r.totalsBefore(split)
-	if s.cube = totals; err == nil {
+	s.cube = totals
+	if err == nil {
 		err = r.blocks(s, days, base.start, base.end(), visit)
 	}
-	if s.cube = full; err == nil {
+	s.cube = full
+	if err == nil {
 		err = r.scan(s, hours, base.end(), split, visit)
 	}
 	for from := split; from < maxt-slack && err == nil; from = floor(from, hour) + hour {
-		if err = r.scan(s, top, from, min(floor(from, hour)+hour, maxt-slack), visit); room < 0 {
+		err = r.scan(s, top, from, min(floor(from, hour)+hour, maxt-slack), visit)
+		if room < 0 {
 			err = errTooLarge
 		}
 	}

@@ -327,7 +327,8 @@ func (db *DB) Close() error {
 
 func (db *DB) closePebble() error {
 	open := db.pebble
-	if db.pebble = nil; open == nil {
+	db.pebble = nil
+	if open == nil {
 		return nil
 	}
 	return db.guard(func() error { return db.dir.Close(open) })

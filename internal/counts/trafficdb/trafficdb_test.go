@@ -45,7 +45,8 @@ func TestSlowSendersAreSpread(t *testing.T) {
 		for at := begin.Add(tally.Step); at.Before(begin.Add(3 * time.Minute)); at = at.Add(tally.Step) {
 			s.wantTotal(at, at.Add(tally.Step), 20)
 		}
-		if s.pass(40 * time.Second); !s.Reported(nil).Equal(begin.Add(3 * time.Minute)) {
+		s.pass(40 * time.Second)
+		if !s.Reported(nil).Equal(begin.Add(3 * time.Minute)) {
 			t.Errorf("got reported until %v; want the step before the last export", s.Reported(nil))
 		}
 	})
@@ -61,7 +62,8 @@ func TestALostSpoolIsSpread(t *testing.T) {
 		g.serveMany(600)
 		s.pass(10 * time.Minute)
 		s.write(g.export())
-		if s.crash(100); !s.IncompleteSince("edge").Equal(outage) {
+		s.crash(100)
+		if !s.IncompleteSince("edge").Equal(outage) {
 			t.Errorf("got incomplete since %v; want %v", s.IncompleteSince("edge"), outage)
 		}
 		s.pass(2 * time.Minute)
@@ -77,9 +79,11 @@ func TestOneIdentity(t *testing.T) {
 				s, begin, want := newSite(t), time.Now(), 0.0
 				var running []*gateway
 				for n := range 12 {
-					if s.pass(time.Second); n%4 == 0 {
+					s.pass(time.Second)
+					if n%4 == 0 {
 						g := newGateway("stock", 0)
-						if g.Managed, g.form.ExactStart = false, replicas; !replicas {
+						g.Managed, g.form.ExactStart = false, replicas
+						if !replicas {
 							running = nil
 						}
 						running = append(running, g)
@@ -216,7 +220,8 @@ func TestDamage(t *testing.T) {
 				g.serve(fmt.Sprint("/", (n+i)%40), 200, int32(-n*i))
 			}
 			s.pass(tally.Step)
-			if s.write(g.export()); n == exports-20 {
+			s.write(g.export())
+			if n == exports-20 {
 				s.check(s.pebble.Flush())
 			}
 		}
@@ -231,7 +236,8 @@ func TestDamage(t *testing.T) {
 				dir := filepath.Join(t.TempDir(), Folder)
 				s.check(damage.Copy(whole, dir))
 				content, err := os.ReadFile(filepath.Join(dir, file.Name()))
-				if s.check(err); len(content) == 0 {
+				s.check(err)
+				if len(content) == 0 {
 					continue
 				}
 				s.check(os.WriteFile(filepath.Join(dir, file.Name()), spoil(content), 0o600))
@@ -310,7 +316,8 @@ func FuzzDecode(f *testing.F) {
 			return rows, err
 		}
 		rows, err := decode(b)
-		if condense(sortRows(rows), counted|chained); err != nil {
+		condense(sortRows(rows), counted|chained)
+		if err != nil {
 			return
 		}
 		if again, err := decode(new(encoder).encode(rows)); err != nil || fmt.Sprint(again) != fmt.Sprint(rows) {

@@ -108,14 +108,16 @@ func (w *Writer) begin() error {
 			return err
 		}
 	}
-	if old := p; p == nil || p.Group != w.Group || !w.Service && p.isService() { // Earlier counts stay in their group.
+	old := p
+	if p == nil || p.Group != w.Group || !w.Service && p.isService() { // Earlier counts stay in their group.
 		if err := w.checkRoom(len(db.senders), "processes"); err != nil {
 			return err
 		}
 		p = &process{Sender: w.Sender, cohort: db.cohortLocked(w.batch, w.Sender, w.Service), oldest: w.Time, first: w.Time}
 		p.id = uint32(len(db.processes))
 		db.addProcessLocked(p)
-		if db.wakeLocked(p); old != nil && (!old.isService() || db.o.Inherit == nil) {
+		db.wakeLocked(p)
+		if old != nil && (!old.isService() || db.o.Inherit == nil) {
 			p.inherited = old.points(db.shapes.byID)
 		}
 		if w.Service {
@@ -211,7 +213,8 @@ func (w *Writer) Add(s *Shape, form Form, p *Point) (previous int64, err error) 
 	} else if st.at == p.Time {
 		return 0, ErrCollision
 	}
-	if w.touch(s, p.Time); st.unlisted {
+	w.touch(s, p.Time)
+	if st.unlisted {
 		if err = w.list(m, st); err != nil {
 			defer w.unlist(s, len(w.rows), p.Time)
 		}
@@ -272,7 +275,8 @@ func (w *Writer) newStream(m *metric, s *Shape, p *Point) (*stream, error) {
 	}
 	if old.Time != 0 {
 		last := point{at: old.Time, packed: old.packed}
-		if n, _ := Units(old.Number, s.Micro); s.Kind == Counter {
+		n, _ := Units(old.Number, s.Micro)
+		if s.Kind == Counter {
 			last.count = n
 		} else {
 			last.sum = n
@@ -287,13 +291,16 @@ func (w *Writer) newStream(m *metric, s *Shape, p *Point) (*stream, error) {
 // endMetric adds the mark of m, and notes the streams that a whole export lacks.
 func (w *Writer) endMetric(m *metric) {
 	mark := Shape{id: markShape, family: m.family}
-	if w.row(&mark, m.time, counted|m.visibility(), packed{count: 1}); m.time <= m.at {
+	w.row(&mark, m.time, counted|m.visibility(), packed{count: 1})
+	if m.time <= m.at {
 		return
 	}
-	if m.at = m.time; m.Sparse {
+	m.at = m.time
+	if m.Sparse {
 		return
 	}
-	if m.whole = m.time; m.seen >= m.present {
+	m.whole = m.time
+	if m.seen >= m.present {
 		return
 	}
 	for id, st := range m.streams {

@@ -80,7 +80,8 @@ func deletions(extra config.ExtraConfig) (fields []string, ok bool) {
 	operations, _ := routing.ProxySetting(extra, "flatmap_filter").([]any)
 	for _, item := range operations {
 		op, _ := item.(map[string]any)
-		if args, _ := op["args"].([]any); op["type"] == "del" {
+		args, _ := op["args"].([]any)
+		if op["type"] == "del" {
 			for _, arg := range args {
 				fields = append(fields, fmt.Sprint(arg))
 			}

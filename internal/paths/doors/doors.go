@@ -114,7 +114,8 @@ func NewPlan(endpoints []*config.EndpointConfig, hosts map[*config.Backend][]str
 		for _, remote := range e.Backend {
 			p.calls[e] = append(p.calls[e], newCall(own, remote, hosts[remote]))
 		}
-		if p.routes = append(p.routes, own); routing.IsCatchAll(e) {
+		p.routes = append(p.routes, own)
+		if routing.IsCatchAll(e) {
 			continue
 		}
 		if HasChecks(e) {

@@ -91,7 +91,8 @@ func (n *Index[T]) Find(path string, wanted func(T) bool) (v T, found bool) {
 					}
 				}
 			}
-			if at, next = next, at; found || len(at) == 0 {
+			at, next = next, at
+			if found || len(at) == 0 {
 				return v, found
 			}
 			if strings.ContainsAny(part, endOfName[1:]) { // the whole path may end here

@@ -10,7 +10,8 @@ func FuzzNormal(f *testing.F) {
 	for target, want := range map[string]string{
 		"/%61dmin%2fa": "/admin/a", "//a/./b/../c/.": "/a/c/", "/a%3f%20%2561?%61//": "/a%3F%20%2561?%61//", "/..": "/", "/a%40b!": "/a@b!", "*": "*",
 	} {
-		if f.Add(target); Normal(target) != want {
+		f.Add(target)
+		if Normal(target) != want {
 			f.Errorf("Normal(%q): got %q; want %q", target, Normal(target), want)
 		}
 	}

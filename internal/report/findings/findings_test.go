@@ -69,7 +69,8 @@ func TestDescribe(t *testing.T) {
 		"2 of 3 responses change their top-level type, such as from a list to an object": {Kind: api.DiffFieldType, Name: "."},
 		"200 becomes 500 (a backend responded with status 404) in 2 of 3 responses":      {Kind: api.DiffStatus, From: 200, To: 500, Reason: "backend_status", Detail: "status 404"},
 	} {
-		if d.Count = 2; describe(d, 3) != want {
+		d.Count = 2
+		if describe(d, 3) != want {
 			t.Errorf("got %q; want %q", describe(d, 3), want)
 		}
 	}
@@ -101,7 +102,8 @@ func TestMergeKeepsWhatIsBreaking(t *testing.T) {
 	}
 	p, differences := judged(list), 0
 	for _, e := range p.Endpoints {
-		if differences += len(e.Differences); e.Outcome != api.OutcomeBreaking {
+		differences += len(e.Differences)
+		if e.Outcome != api.OutcomeBreaking {
 			t.Fatalf("%s is %s, and has displaced a breaking endpoint", e.Endpoint, e.Outcome)
 		}
 	}

@@ -24,7 +24,8 @@ func TestAgedHasEveryOutcomeOfItsPast(t *testing.T) {
 		if r.At < last {
 			t.Fatalf("a request at %v follows one at %v", r.At, last)
 		}
-		if last, played = r.At, played+1; played > requests/10 {
+		last, played = r.At, played+1
+		if played > requests/10 {
 			break
 		}
 		delete(want, stream{r.Node, r.Endpoint, r.Outcome()})

@@ -289,7 +289,8 @@ func (l *link) RoundTrip(req *http.Request) (*http.Response, error) {
 func (l *link) setOutage(out bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.out = out; out {
+	l.out = out
+	if out {
 		return
 	}
 	for _, export := range l.waiting {

@@ -189,7 +189,8 @@ func (f *Fleet) newCall(rng *rand.Rand, at time.Duration, e *Endpoint, b *Backen
 		Status:  http.StatusOK, Bytes: 20 + int(500*math.Exp(rng.NormFloat64())),
 	}
 	if rng.Float64() < b.Flaky*f.clump(b, at) {
-		if c.Status = http.StatusServiceUnavailable; rng.IntN(10) == 0 {
+		c.Status = http.StatusServiceUnavailable
+		if rng.IntN(10) == 0 {
 			c.Fault = reason.BackendTimeout
 		}
 		return c

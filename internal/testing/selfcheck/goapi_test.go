@@ -38,7 +38,8 @@ func TestGoAPI(t *testing.T) {
 	}
 	listed := map[string]bool{}
 	for line := range strings.SplitSeq(strings.TrimSpace(string(text)), "\n") {
-		if listed[line] = true; !api[line] {
+		listed[line] = true
+		if !api[line] {
 			t.Errorf("- %s", line)
 		}
 	}

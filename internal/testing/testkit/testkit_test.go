@@ -54,7 +54,8 @@ func TestStepEndsAfterTheRoundThatIsDue(t *testing.T) {
 			}
 		}()
 		for want := range int64(100) {
-			if Step(time.Second); rounds.Load() != want+1 {
+			Step(time.Second)
+			if rounds.Load() != want+1 {
 				t.Errorf("got %d rounds; want %d", rounds.Load(), want+1)
 			}
 		}

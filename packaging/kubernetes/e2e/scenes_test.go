@@ -113,7 +113,8 @@ func (r *release) badConfig(t *testing.T) {
 		tr := r.measure(t, "a bad configuration, on the canary", func() {
 			r.endpoints["/orders"] = "/broken"
 			err := r.tryHelm(t, "upgrade", "--wait")
-			if t.Log(err); err == nil || !strings.Contains(err.Error(), "post-upgrade") {
+			t.Log(err)
+			if err == nil || !strings.Contains(err.Error(), "post-upgrade") {
 				t.Errorf("the upgrade: got %v; want its hook to fail", err)
 			}
 			r.serves(t, "/orders")

@@ -340,7 +340,8 @@ func (d *decoder) skipNumbers(n uint) {
 	for n > 0 && at <= d.limit {
 		x := d.peek(at)
 		zeros := min(uint(bits.LeadingZeros64(x)), peeked-32, n)
-		if at, n, x = at+zeros, n-zeros, x<<(zeros&63); n == 0 {
+		at, n, x = at+zeros, n-zeros, x<<(zeros&63)
+		if n == 0 {
 			break
 		}
 		run := runs[x>>(64-runBits)]

@@ -312,7 +312,8 @@ func (s *scratch) cover(w *work, g *group, first, last sample, anew bool) error 
 func (g *group) histograms(start, every int64) histograms {
 	out := make(histograms, g.steps)
 	for step := range out {
-		if out[step].T = start + int64(step)*every; g.seen[step] {
+		out[step].T = start + int64(step)*every
+		if g.seen[step] {
 			h := &histogram.FloatHistogram{CounterResetHint: histogram.GaugeType}
 			g.histogram(step, h)
 			h.CustomValues = slices.Clone(h.CustomValues)

@@ -124,7 +124,8 @@ func exponential(logs []float64, schema int32, threshold float64) *histogram.His
 	h.PositiveSpans = []histogram.Span{{Offset: -4 << schema, Length: uint32(len(h.PositiveBuckets))}}
 	for _, l := range logs {
 		i := int(math.Ceil(l * float64(int(1)<<schema)))
-		if h.PositiveBuckets[i]++; i+1 < len(h.PositiveBuckets) {
+		h.PositiveBuckets[i]++
+		if i+1 < len(h.PositiveBuckets) {
 			h.PositiveBuckets[i+1]--
 		}
 		h.Sum += math.Exp2(l - 4)

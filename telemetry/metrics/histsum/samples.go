@@ -16,7 +16,8 @@ type Mark struct {
 func AppendMark(marks []Mark, t, full int64) []Mark {
 	m := Mark{T: t, Full: full}
 	if n := len(marks) - 1; n >= 0 {
-		if m.exports = marks[n].exports + 1; full > marks[n].T && full < t {
+		m.exports = marks[n].exports + 1
+		if full > marks[n].T && full < t {
 			m.exports++
 		}
 	}
@@ -141,7 +142,8 @@ func (r *rows) thin() {
 	n, before := 0, int64(0)
 	for i, t := range r.t {
 		needed := i == 0 || i == len(r.t)-1 || r.reset[i] || r.reset[i+1] || r.grid.cuts(before, r.t[i+1])
-		if before = t; !needed {
+		before = t
+		if !needed {
 			continue
 		}
 		r.t[n], r.count[n], r.sum[n], r.zero[n], r.reset[n], r.lo[n], r.info[n] = t, r.count[i], r.sum[i], r.zero[i], r.reset[i], r.lo[i], r.info[i]

@@ -100,7 +100,8 @@ func (s *source) nextBatch(n int) error {
 		}
 		m.series = append(m.series, series)
 	}
-	if s.more = n == 0; s.set.Err() == nil && len(s.set.Warnings()) > 0 {
+	s.more = n == 0
+	if s.set.Err() == nil && len(s.set.Warnings()) > 0 {
 		return errUnsupported
 	}
 	return s.set.Err()

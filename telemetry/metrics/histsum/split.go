@@ -56,7 +56,8 @@ func (q *query) inSlices(ctx context.Context) *promql.Result {
 		if res.Err != nil || start.Equal(q.start) && end.Add(q.interval).After(q.end) {
 			return res
 		}
-		if all.add(res); all.matrix.TotalSamples() > q.e.cells {
+		all.add(res)
+		if all.matrix.TotalSamples() > q.e.cells {
 			return &promql.Result{Err: promql.ErrTooManySamples("query execution")}
 		}
 		start = end.Add(q.interval)

@@ -100,7 +100,8 @@ func (ev *evaluator) evalTraffic(ctx context.Context, p part, steps int) (_ []re
 // evalAddend evaluates p on the chunks, up to the point at which more can be added.
 func (ev *evaluator) evalAddend(ctx context.Context, p part) ([]result, error) {
 	alone := *ev
-	if alone.traffic = nil; p.function == "histogram_quantile" || p.function == "histogram_avg" {
+	alone.traffic = nil
+	if p.function == "histogram_quantile" || p.function == "histogram_avg" {
 		p.function = sumOfHistograms
 	}
 	results, err := alone.evalAll(ctx, []part{p})
@@ -125,7 +126,8 @@ func (a *addends) sum(ev *evaluator, p part, steps int) (result, error) {
 		n := number{ev.start + int64(step)*ev.step, h.Count}
 		switch {
 		case p.function == sumOfHistograms:
-			if r.histograms = append(r.histograms, promql.HPoint{T: n.t}); seen {
+			r.histograms = append(r.histograms, promql.HPoint{T: n.t})
+			if seen {
 				r.histograms[step].H = h.Copy()
 			}
 			continue

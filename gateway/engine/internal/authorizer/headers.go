@@ -42,7 +42,8 @@ func Reserve(fills func(*config.EndpointConfig) []string) module.Step {
 				reserved.Set(name, "")
 			}
 		}
-		if Remove(reserved, []string{"Authorization", "Cookie"}); len(reserved) == 0 { // other endpoints need these
+		Remove(reserved, []string{"Authorization", "Cookie"})
+		if len(reserved) == 0 { // other endpoints need these
 			return nil
 		}
 		names := slices.Collect(maps.Keys(reserved))

@@ -118,7 +118,8 @@ func TestAStalledSenderLosesItsRoom(t *testing.T) {
 				t.Errorf("%+v: got %d bytes during the stall", c, pool.Used())
 			}
 			send(size - c.sent)
-			if sender.Close(); pool.Used() < 8*size {
+			sender.Close()
+			if pool.Used() < 8*size {
 				t.Errorf("%+v: got %d bytes for the whole body; want its cost", c, pool.Used())
 			}
 		})

@@ -80,7 +80,8 @@ func TestSRVLookupsDuringAnOutage(t *testing.T) {
 		var up atomic.Bool
 		var lookups atomic.Int32
 		lookup := func(ctx context.Context, _, _, _ string) (string, []*net.SRV, error) {
-			if lookups.Add(1); !up.Load() {
+			lookups.Add(1)
+			if !up.Load() {
 				<-ctx.Done()
 				return "", nil, ctx.Err()
 			}

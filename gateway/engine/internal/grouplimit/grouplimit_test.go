@@ -102,7 +102,8 @@ func TestRestore(t *testing.T) {
 			levels := old.Levels()
 			time.Sleep(down)
 			b, _ = next.Open(id, rate, 100)
-			if next.Restore(levels); drain(b) != want {
+			next.Restore(levels)
+			if drain(b) != want {
 				t.Errorf("after %v with the rate %v: the bucket does not have %d tokens", down, rate, want)
 			}
 		})

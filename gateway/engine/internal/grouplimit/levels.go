@@ -16,7 +16,8 @@ func (t *Table) Levels() (levels []api.BucketLevel) {
 	defer t.mu.Unlock()
 	for b, id := range t.buckets {
 		b.mu.Lock()
-		if b.fillLocked(); b.full-b.tokens > b.rate*slowRefill.Seconds() {
+		b.fillLocked()
+		if b.full-b.tokens > b.rate*slowRefill.Seconds() {
 			levels = append(levels, api.BucketLevel{LimitID: id, Rate: b.groupRate, Capacity: b.groupCapacity, Tokens: b.tokens, At: b.filled})
 		}
 		b.mu.Unlock()

@@ -40,7 +40,8 @@ func RemoveStandard(h http.Header, keep []string) {
 			options := slices.DeleteFunc(strings.Split(strings.Join(lists, ","), ","), func(option string) bool {
 				return !isStandardOption(textproto.TrimString(option))
 			})
-			if h[name] = []string{strings.Join(options, ",")}; len(options) == 0 {
+			h[name] = []string{strings.Join(options, ",")}
+			if len(options) == 0 {
 				delete(h, name)
 			}
 		}

@@ -46,7 +46,8 @@ func diffCall(was, is *call) (out []difference) {
 	}
 	if moved := !sameHost(was.Backend, is.Backend, origin(from), origin(to)); moved || to.Scheme == "https" && was.Backend.TLS != is.Backend.TLS {
 		d := differs(api.DiffCallTLS, "", false)
-		if d.host = origin(to); moved {
+		d.host = origin(to)
+		if moved {
 			d.Kind = api.DiffCallHost
 		}
 		out = append(out, d)
@@ -118,7 +119,8 @@ func nearestCall(recorded []*call, c *call) (nearest *call) {
 
 func distance(was, is *call) (n int) {
 	for _, d := range diffCall(was, is) {
-		if n++; d.Kind == api.DiffCallPath {
+		n++
+		if d.Kind == api.DiffCallPath {
 			n += 100
 		}
 	}
@@ -184,7 +186,8 @@ func gap(recorded []*call, c *call) int {
 func (r *replay) added(o otherCall) difference {
 	was := r.sample.Outcome
 	d := differs(api.DiffCallAdded, "", !o.isRead() && was.Status < http.StatusBadRequest || isRefusal(was))
-	if d.Backend, d.Unsent = o.Backend.Name, !o.sent; d.Unsent && was.Status >= http.StatusBadRequest {
+	d.Backend, d.Unsent = o.Backend.Name, !o.sent
+	if d.Unsent && was.Status >= http.StatusBadRequest {
 		d.From = was.Status
 	}
 	return d

@@ -80,7 +80,8 @@ func (c *Comparer) Run(ctx context.Context, conn io.ReadWriteCloser, report func
 	if err := encoder.Encode(c.plan()); err != nil {
 		return fmt.Errorf("send the plan to the worker: %w", err)
 	}
-	if c.scores = new(scoreboard); c.LiveCalls {
+	c.scores = new(scoreboard)
+	if c.LiveCalls {
 		c.live = &liveCalls{Limiter: rate.NewLimiter(liveCallsPerSecond, liveCallsPerSecond)}
 	}
 	results, samples := newTally(c.Endpoints, c.Untested), make(chan *sample)

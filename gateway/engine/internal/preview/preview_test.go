@@ -207,7 +207,8 @@ func TestSamplerWithAStalledComparer(t *testing.T) {
 		if first := slices.Index(sampled, "/changed"); first != maxUnchangedSlots || len(sampled) != maxUnchangedSlots+maxEndpointSlots || time.Since(began) > 0 {
 			t.Errorf("sampled %v in %v", sampled, time.Since(began))
 		}
-		if <-ended; time.Since(began) != time.Minute {
+		<-ended
+		if time.Since(began) != time.Minute {
 			t.Errorf("sampling ended after %v; want a minute", time.Since(began))
 		}
 	})

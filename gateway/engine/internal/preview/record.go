@@ -73,7 +73,8 @@ func headerBytes(h http.Header) (n int) {
 
 func (rec *recording) conclude(o Outcome) {
 	rec.update(func(s *sample) string {
-		if s.Outcome = o; o.Reason.Is(reason.Circumstantial) {
+		s.Outcome = o
+		if o.Reason.Is(reason.Circumstantial) {
 			return "the running revision gave no regular response (" + o.Reason.Describe().Text + ")"
 		}
 		return ""
@@ -120,7 +121,8 @@ func (rec *recording) roundTrip(b Backend, next http.RoundTripper, req *http.Req
 	resp, err := next.RoundTrip(req)
 	rec.update(func(*sample) string {
 		delete(rec.pending, c)
-		if c.Latency = time.Since(started); err != nil {
+		c.Latency = time.Since(started)
+		if err != nil {
 			c.Err = faultOf(err)
 			return ""
 		}

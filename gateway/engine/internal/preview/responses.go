@@ -213,12 +213,14 @@ func (f *fieldDiffer) compareLists(at fieldPath, was, is []any) {
 func (f *fieldDiffer) below(at fieldPath, key string, byData bool) fieldPath {
 	name := key
 	if !f.known[key] {
-		if name = maskName(key); byData || f.sample.repeats(key) {
+		name = maskName(key)
+		if byData || f.sample.repeats(key) {
 			name = masked
 		}
 		at.unsure = at.unsure || name != masked
 	}
-	if at.last = key; len(at.text) < maxPathBytes {
+	at.last = key
+	if len(at.text) < maxPathBytes {
 		at.text = strings.TrimPrefix(at.text+"."+name, ".")
 	}
 	return at

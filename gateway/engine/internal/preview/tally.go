@@ -57,7 +57,8 @@ func (t *tally) add(endpoint string, r result) {
 		e.Skipped[r.skipped]++
 		return
 	}
-	if e.Compared++; len(r.differences) > 0 {
+	e.Compared++
+	if len(r.differences) > 0 {
 		e.Different++
 	}
 	if r.unknown {

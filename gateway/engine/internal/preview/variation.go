@@ -111,7 +111,8 @@ func (c *Comparer) withoutVariation(ctx context.Context, control, candidate *rep
 		if !c.paced(ctx, s, func() { sides[first](); sides[1-first]() }) || k.live && c.live.hasEffects(s.Endpoint) {
 			return nil
 		}
-		if won = c.scores.add(k, differences, ofRunning, ofCandidate); time.Since(began) > c.Duration/2 {
+		won = c.scores.add(k, differences, ofRunning, ofCandidate)
+		if time.Since(began) > c.Duration/2 {
 			break
 		}
 	}

@@ -59,7 +59,8 @@ func TestNodesTakeExactlyTheLimit(t *testing.T) {
 			})
 		}
 	}
-	if wg.Wait(); allowed.Load() != 100 {
+	wg.Wait()
+	if allowed.Load() != 100 {
 		t.Errorf("%d of 300 requests were allowed; want 100", allowed.Load())
 	}
 }
@@ -199,7 +200,8 @@ func startCluster(t *testing.T, size int, args ...string) (shards []*testkit.Red
 		c := redis.NewClient(&redis.Options{Addr: r.Addr})
 		defer c.Close()
 		err := c.Do(t.Context(), "CLUSTER", "ADDSLOTSRANGE", i*slots/size, (i+1)*slots/size-1).Err()
-		if host, port, _ := net.SplitHostPort(r.Addr); i > 0 {
+		host, port, _ := net.SplitHostPort(r.Addr)
+		if i > 0 {
 			err = errors.Join(err, clients[0].Do(t.Context(), "CLUSTER", "MEET", host, port, bus).Err())
 		}
 		if err != nil {

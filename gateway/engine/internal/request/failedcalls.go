@@ -75,7 +75,8 @@ func (w *callWatcher) failed(ctx context.Context, to *url.URL, resp *proxy.Respo
 		call.Reason = w.reasonOf(err)
 	}
 	if blamesBackend(call.Reason) && to != nil { // a script can set an invalid URL
-		if call.Backend = w.service; w.service == "" {
+		call.Backend = w.service
+		if w.service == "" {
 			call.Backend = telemetry.BackendName(to)
 		}
 		if w.counts(call.Reason, status) {

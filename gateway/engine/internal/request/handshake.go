@@ -137,7 +137,8 @@ func (h *Handshake) Recheck(generation context.Context, entry http.Handler) (_ *
 	}
 	next := &Handshake{request: h.request, At: h.At, earlier: h, verdict: refusedNow} // unless a handler says otherwise
 	entry.ServeHTTP(discardedResponse{}, h.request.Clone(context.WithValue(generation, recheckKey{}, next)))
-	if ok = next.verdict != refusedNow; next.verdict != passedNow {
+	ok = next.verdict != refusedNow
+	if next.verdict != passedNow {
 		*next = *h
 	}
 	next.Generation, next.earlier = generation, nil

@@ -48,7 +48,8 @@ func (t *Transfer) Conclusion(c *gin.Context) failure.Failure {
 		f = *t.Failure
 	case c.IsAborted() && len(c.Errors) > 0: // by a module's handler, or while rendering
 		f.Err = c.Errors.Last().Err
-		if f.Reason = cmp.Or(t.all.ReasonOf(f.Err), reason.Internal); status < http.StatusBadRequest && c.Request.Context().Err() != nil {
+		f.Reason = cmp.Or(t.all.ReasonOf(f.Err), reason.Internal)
+		if status < http.StatusBadRequest && c.Request.Context().Err() != nil {
 			f.Reason = reason.ClientGaveUp
 		}
 	}

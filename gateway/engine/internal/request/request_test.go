@@ -45,7 +45,8 @@ func TestNotingASuccessAllocatesNothing(t *testing.T) {
 	tr, r := &Transfer{ResponseWriter: c.Writer, all: all}, &proxy.Request{}
 	if n := testing.AllocsPerRun(100, func() {
 		resp, err := p(t.Context(), r)
-		if tr.Failure = judge.failureOf(t.Context(), tr, resp, err); tr.Conclusion(c).Reason != "" {
+		tr.Failure = judge.failureOf(t.Context(), tr, resp, err)
+		if tr.Conclusion(c).Reason != "" {
 			t.Error("the request has failed")
 		}
 	}); n != 0 {

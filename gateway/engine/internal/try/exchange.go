@@ -168,7 +168,8 @@ func (x *exchange) RoundTrip(b preview.Backend, next http.RoundTripper, req *htt
 	}
 	if req.Body != nil && req.Body != http.NoBody {
 		data, err := io.ReadAll(req.Body)
-		if req.Body.Close(); err != nil {
+		req.Body.Close()
+		if err != nil {
 			return nil, err
 		}
 		c.request.add(data)
@@ -232,7 +233,8 @@ func (x *exchange) admit(b preview.Backend, c *call) (given *examples.Response, 
 		x.calls = append(x.calls, c)
 		if x.endpoint != nil {
 			if i := slices.IndexFunc(x.endpoint.Backend, func(remote *config.Backend) bool { return x.Env.Path(remote) == b.Path }); i >= 0 {
-				if c.remote, c.backend = x.endpoint.Backend[i], i+1; i < len(x.backends) {
+				c.remote, c.backend = x.endpoint.Backend[i], i+1
+				if i < len(x.backends) {
 					given = x.backends[i].Response
 				}
 			}

@@ -96,7 +96,8 @@ func (x *exchange) judgeCall(subject string, c *call, want examples.Call) (wrong
 		}
 		got := c.url.Query()
 		for _, name := range slices.Sorted(maps.Keys(u.Query())) {
-			if values := u.Query()[name]; !got.Has(name) {
+			values := u.Query()[name]
+			if !got.Has(name) {
 				wrong = append(wrong, subject+" lacks the parameter "+name+x.because(api.DropParameter, name))
 			} else if !slices.Equal(values, got[name]) && values[0] != "*" {
 				wrong = append(wrong, subject+" has another value of the parameter "+name)
@@ -171,7 +172,8 @@ func find(data any, path string) (values []any, inAll bool) {
 			values, inAll = data, true // also if there are none
 		}
 	}
-	if inAll = inAll || len(values) > 0; !deeper {
+	inAll = inAll || len(values) > 0
+	if !deeper {
 		return values, inAll
 	}
 	var below []any

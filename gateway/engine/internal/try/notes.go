@@ -124,7 +124,8 @@ func notesOfFormatter(all *notes, at string, c *call) {
 		}
 	}
 	if remote.Target != "" {
-		if unmatched("target", remote.Target); fieldAt(data, remote.Target) == nil {
+		unmatched("target", remote.Target)
+		if fieldAt(data, remote.Target) == nil {
 			return
 		}
 		if data, _ = (*fieldAt(data, remote.Target)).(map[string]any); data == nil {
@@ -143,7 +144,8 @@ func notesOfFormatter(all *notes, at string, c *call) {
 		}
 		return
 	}
-	if unmatched("allow", remote.AllowList...); len(remote.AllowList) > 0 {
+	unmatched("allow", remote.AllowList...)
+	if len(remote.AllowList) > 0 {
 		idleSettings(all, at, remote, "allow replaces it", "deny")
 	} else {
 		unmatched("deny", remote.DenyList...)

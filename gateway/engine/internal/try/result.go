@@ -39,13 +39,15 @@ func (x *exchange) result(written api.TryRequest) (r api.TryResult) {
 		}
 		return &api.TryEndpoint{Name: m.Name(doors.Name(e)), Place: api.Place{Path: x.Env.Path(e)}}
 	}
-	if r.Endpoint, r.Unknown = describe(x.endpoint), x.unknown; x.endpoint == nil && x.response.status >= http.StatusMultipleChoices {
+	r.Endpoint, r.Unknown = describe(x.endpoint), x.unknown
+	if x.endpoint == nil && x.response.status >= http.StatusMultipleChoices {
 		nearest, _ := x.nearest()
 		r.Nearest = describe(nearest)
 	}
 	if x.unknown == "" {
 		r.Response, r.Reason = x.response.shown(m), string(x.failure.Reason)
-		if r.Error = x.failure.Reason.Describe().Text; x.failure.Err != nil {
+		r.Error = x.failure.Reason.Describe().Text
+		if x.failure.Err != nil {
 			r.Error = m.Header(r.Error + ": " + x.failure.Err.Error())
 		}
 		if x.endpoint != nil && errors.Is(x.failure.Err, context.DeadlineExceeded) {

@@ -169,7 +169,8 @@ func (s *saver) path(path string) string {
 	for i, segment := range segments {
 		segments[i] = s.value("path", segment)
 	}
-	if path = strings.Join(segments, "/"); !has {
+	path = strings.Join(segments, "/")
+	if !has {
 		return path
 	}
 	return path + "?" + s.form(query)

@@ -107,7 +107,8 @@ func watched(m module.Module, s module.Step) module.Step {
 			return func(gc *gin.Context) {
 				c.note(gc.Request.Context(), api.CheckPassed)
 				before := exchangeOf(gc.Request.Context()).countChecks()
-				if filter(gc); gc.IsAborted() && exchangeOf(gc.Request.Context()).countChecks() == before { // else it has run later ones
+				filter(gc)
+				if gc.IsAborted() && exchangeOf(gc.Request.Context()).countChecks() == before { // else it has run later ones
 					c.note(gc.Request.Context(), api.CheckRefused)
 				}
 			}
@@ -151,7 +152,8 @@ func checkOf(env *module.Env, m module.Module, owner any, isProxy bool) (c *chec
 }
 
 func (c *check) note(ctx context.Context, outcome string) {
-	if x := exchangeOf(ctx); c != nil {
+	x := exchangeOf(ctx)
+	if c != nil {
 		x.update(func() { x.noteCheck(api.TryCheck{Name: c.Name, Place: c.Place, Outcome: outcome}) })
 	}
 }
@@ -201,7 +203,8 @@ func (c *check) around(remote *config.Backend, next proxy.Proxy, step func(proxy
 		c.note(ctx, api.CheckPassed)
 		seen := &call{remote: remote, url: &url.URL{RawQuery: r.Query.Encode()}, request: message{header: headerOf(r.Headers, "")}}
 		resp, err := checked(context.WithValue(ctx, c, &failedBehind), r)
-		if x := exchangeOf(ctx); err != nil && !failedBehind.Load() {
+		x := exchangeOf(ctx)
+		if err != nil && !failedBehind.Load() {
 			x.update(func() {
 				x.noteCheck(api.TryCheck{Name: c.Name, Place: c.Place, Outcome: api.CheckRefused, Detail: err.Error()})
 				x.refused = append(x.refused, seen)

@@ -69,7 +69,8 @@ func (x *exchange) resolve(text []byte, into any, escape func(string) string) er
 		if escape != nil {
 			value = escape(value)
 		}
-		if ref := "${" + kind + ":" + name + "}"; err != nil {
+		ref := "${" + kind + ":" + name + "}"
+		if err != nil {
 			missing = fmt.Errorf("%s: %w", ref, err)
 		} else {
 			values[ref] = value
@@ -111,7 +112,8 @@ func (x *exchange) serve(ctx context.Context, r api.TryRequest) error {
 	}
 	x.header.Del("Host")
 	x.header.Del("Content-Length")
-	if req.Header = x.header.Clone(); r.Body != "" {
+	req.Header = x.header.Clone()
+	if r.Body != "" {
 		req.Body = io.NopCloser(strings.NewReader(r.Body))
 		req.Header.Set("Content-Length", strconv.Itoa(len(r.Body)))
 	}
@@ -136,7 +138,8 @@ func headerOf(headers map[string][]string, body string) http.Header {
 		}
 	}
 	if _, has := h["Content-Type"]; !has && body != "" {
-		if h.Set("Content-Type", "application/json"); !json.Valid([]byte(body)) {
+		h.Set("Content-Type", "application/json")
+		if !json.Valid([]byte(body)) {
 			h.Set("Content-Type", "application/x-www-form-urlencoded")
 		}
 	}

@@ -253,7 +253,8 @@ func TestTwoMonthsOfBilling(t *testing.T) {
 				for month := time.March; month <= time.April; month++ {
 					y.turn(month)
 					faults := []func(){y.harmless}
-					if y.pass(day); month == lossy {
+					y.pass(day)
+					if month == lossy {
 						faults = append(faults, y.losePod, y.losePod, y.restore)
 					}
 					for _, i := range y.rng.Perm(len(faults)) {

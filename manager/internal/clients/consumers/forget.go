@@ -184,7 +184,8 @@ func (s *Store) expire(now time.Time) error {
 		oldest := now.Add(-s.o.Retention)
 		lastSeen := map[consumerID]time.Time{}
 		err = errors.Join(err, s.expireVerdicts(b, now), s.expireJournal(db, b, now), eachSeen(db, func(key []byte, id consumerID, _ string, seen sum) {
-			if lastSeen[id] = later(lastSeen[id], seen.last); seen.last.Before(oldest.Truncate(day)) {
+			lastSeen[id] = later(lastSeen[id], seen.last)
+			if seen.last.Before(oldest.Truncate(day)) {
 				_ = b.Delete(key, nil) // Only indexed batches fail.
 			}
 		}), eachProcess(db, func(key []byte, p process) {

@@ -37,7 +37,8 @@ func queryOf(q api.ConsumerQuery, groups []binnacle.Group) (tally.UsageQuery, er
 	}
 	for name := range strings.SplitSeq(cmp.Or(q.By, "consumer"), ",") {
 		by, ok := dimensions[name]
-		if u.By |= by; !ok {
+		u.By |= by
+		if !ok {
 			return u, fmt.Errorf("%w: by=%q: want total, or a list of consumer, group, endpoint, node and revision", tally.ErrUsageQuery, q.By)
 		}
 	}
@@ -75,8 +76,11 @@ func (s *Store) List(ctx context.Context, q api.ConsumerQuery, groups []binnacle
 		}
 		if q.Show != api.ShowQuiet {
 			l.add(row)
-		} else if active[row.UsageKey] = true; len(active) > maxRows {
-			return fmt.Errorf("%w: it has more than %d rows; select fewer consumers or endpoints", tally.ErrUsageQuery, maxRows)
+		} else {
+			active[row.UsageKey] = true
+			if len(active) > maxRows {
+				return fmt.Errorf("%w: it has more than %d rows; select fewer consumers or endpoints", tally.ErrUsageQuery, maxRows)
+			}
 		}
 		return nil
 	})

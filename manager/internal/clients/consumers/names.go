@@ -68,8 +68,11 @@ func readNames(dir string) (names, error) {
 		_, _ = fmt.Sscanf(string(line), "%x %d %d %q", &crc, &e.id, &e.since, &name) // The comparison finds errors.
 		if bytes.Equal(appendLine(nil, name, e), line) {
 			n.byName[name], n.last = e, max(n.last, e.id)
-		} else if n.dirty = true; bytes.HasSuffix(line, []byte("\n")) {
-			err = errDamagedNames
+		} else {
+			n.dirty = true
+			if bytes.HasSuffix(line, []byte("\n")) {
+				err = errDamagedNames
+			}
 		}
 	}
 	return n, err

@@ -139,7 +139,8 @@ func (s *Store) declareAll(b *pebble.Batch, group binnacle.Group, r *usage.Repor
 			})
 			continue
 		}
-		if ids[i], o.ID = id, id; o.declare(e, r.Time.Truncate(usage.Step).UTC()) {
+		ids[i], o.ID = id, id
+		if o.declare(e, r.Time.Truncate(usage.Step).UTC()) {
 			err = errors.Join(err, s.putObjectiveLocked(b, o))
 		}
 	}
@@ -216,7 +217,8 @@ func (s *Store) Retire(id api.ObjectiveID) error {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		o, known := s.objectives[id]
-		if o.Retired = true; !known {
+		o.Retired = true
+		if !known {
 			return nil
 		}
 		return s.putObjectiveLocked(db, o)

@@ -35,7 +35,8 @@ func (s *Store) plan(q tally.UsageQuery, now time.Time) (p plan, err error) {
 	q.Since = later(q.Since, earlier(now.Add(-s.o.Retention-day), q.Until))
 	finest := finestAt(q.Since, now)
 	if q.By&(tally.ByNode|tally.ByRevision) != 0 || len(q.Nodes) > 0 || q.Revision != nil {
-		if p.tiers = tiers[:1]; finest != tiers[0] {
+		p.tiers = tiers[:1]
+		if finest != tiers[0] {
 			return p, fmt.Errorf("%w: nodes and revisions are kept for %v hours; use a later start", tally.ErrUsageQuery, tally.DetailAge.Hours())
 		}
 	}

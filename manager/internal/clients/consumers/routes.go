@@ -76,7 +76,8 @@ func consumerQueryOf(r *http.Request) (q api.ConsumerQuery, groups []binnacle.Gr
 		Method: strings.ToUpper(get("method")), Route: get("route"),
 	}
 	if !feature.SeesConsumers(p) {
-		if groups = p.Groups(); q.Group != "" && !p.Operates(q.Group) { // not empty, or the route would have refused the call
+		groups = p.Groups()
+		if q.Group != "" && !p.Operates(q.Group) { // not empty, or the route would have refused the call
 			return q, nil, feature.ConsumersForbidden(p, q.Group)
 		}
 	}

@@ -293,7 +293,8 @@ func (s *Store) Close() error {
 	s.using.Lock()
 	defer s.using.Unlock()
 	db := s.db
-	if s.db = nil; db == nil {
+	s.db = nil
+	if db == nil {
 		return nil
 	}
 	return db.Close()

@@ -48,7 +48,8 @@ func openStore(t testing.TB, o Options) *Store {
 	if o.Dir == "" {
 		o.Dir = filepath.Join(t.TempDir(), Folder)
 	}
-	if o.Log = slog.New(slog.DiscardHandler); o.Retention == 0 {
+	o.Log = slog.New(slog.DiscardHandler)
+	if o.Retention == 0 {
 		o.Retention = DefaultRetention
 	}
 	s, err := Open(o)

@@ -60,7 +60,8 @@ func (s *Store) write(from binnacle.Origin, report []byte) error {
 		}
 		key := processKey(kind, r.Process, from.Node)
 		p, err := readProcess(db, key, r.Started)
-		if p.group = from.Group; err != nil || !p.add(r.Sequence, r.Time) {
+		p.group = from.Group
+		if err != nil || !p.add(r.Sequence, r.Time) {
 			return err
 		}
 		p.learn(Tail{Sequence: r.Sequence, Time: r.Time, State: r.State})

@@ -255,7 +255,8 @@ func (s *Lists) page(g binnacle.Group, after uint64) (_ api.CredentialPage, entr
 		if page.More = len(entries) >= credentials.PageSize && e.serial != last; page.More {
 			break
 		}
-		if last = e.serial; l.has(e) {
+		last = e.serial
+		if l.has(e) {
 			entries = append(entries, e)
 		}
 	}

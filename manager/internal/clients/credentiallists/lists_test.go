@@ -225,7 +225,8 @@ func TestRecoverRepeatsChanges(t *testing.T) {
 		s = open(t, restored, dir)
 		recovered := must(s.Recover(ctx))
 		var n follower
-		if n.fetch(s); recovered != 2 || !n.refuses("before") || !n.refuses("after") || !n.refusesKey(created.Secret) {
+		n.fetch(s)
+		if recovered != 2 || !n.refuses("before") || !n.refuses("after") || !n.refusesKey(created.Secret) {
 			t.Errorf("recovered %d entries, and the list is %v", recovered, n.Entries())
 		}
 	})

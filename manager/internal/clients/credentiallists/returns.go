@@ -91,7 +91,8 @@ func (s *Lists) sortReturned(g binnacle.Group, entries []api.Credential, r *Retu
 		c.Proof = ""
 		switch reviewed := review.entries[keyOf(reviewOf(g), c)]; {
 		case err == nil:
-			if proven = append(proven, replacing(old, c, c.Changed)); counts(c, now) {
+			proven = append(proven, replacing(old, c, c.Changed))
+			if counts(c, now) {
 				r.Revocations++
 			} else {
 				r.Lifts++
@@ -102,7 +103,8 @@ func (s *Lists) sortReturned(g binnacle.Group, entries []api.Credential, r *Retu
 		case reviewed == nil && len(review.entries)+len(unproven) >= maxReview:
 			r.Omitted++
 		default:
-			if c.Keep = 0; c.Key != nil {
+			c.Keep = 0
+			if c.Key != nil {
 				c.Key = &api.KeyDetails{Name: c.Key.Name}
 			}
 			unproven = append(unproven, c)

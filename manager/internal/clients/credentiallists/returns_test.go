@@ -143,7 +143,8 @@ func TestNodesCannotInventRevocations(t *testing.T) {
 			t.Helper()
 			change(&c)
 			before := s.Position(g)
-			if want.Position = before; must(s.TakeBack(ctx, g, []api.Credential{c})) != want {
+			want.Position = before
+			if must(s.TakeBack(ctx, g, []api.Credential{c})) != want {
 				t.Errorf("%+v for group %s: want %+v and an unchanged list", c, g, want)
 			}
 		}
@@ -201,7 +202,8 @@ func FuzzReturnedCredentials(f *testing.F) {
 		}
 		s := open(t, restoredStore(t, snapshotOf(t, newStore(t))), t.TempDir())
 		run(t, s)
-		if must(s.TakeBack(t.Context(), "g", in.Items)); len(s.Page("g", 0).Items) > 0 {
+		must(s.TakeBack(t.Context(), "g", in.Items))
+		if len(s.Page("g", 0).Items) > 0 {
 			t.Fatal("an entry without a proof is on the list")
 		}
 		must(json.Marshal(s.Pending("g")))

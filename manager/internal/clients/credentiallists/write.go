@@ -56,7 +56,8 @@ func (s *Lists) change(ctx context.Context, g binnacle.Group, decide func(*list)
 
 // replacing returns c as the version that follows old, which may be nil.
 func replacing(old *entry, c api.Credential, changed int64) api.Credential {
-	if c.Changed = changed; old == nil {
+	c.Changed = changed
+	if old == nil {
 		return c
 	}
 	c.Changed = max(changed, old.Changed+1) // it may come from a faster clock

@@ -53,7 +53,8 @@ func (d *Desk) enter(g binnacle.Group, nodes int) (_ chan api.QuotaOrder, leave 
 	return q.orders, func() {
 		d.mu.Lock()
 		defer d.mu.Unlock()
-		if q.users, q.nodes = q.users-1, q.nodes-nodes; q.users == 0 {
+		q.users, q.nodes = q.users-1, q.nodes-nodes
+		if q.users == 0 {
 			delete(d.groups, g)
 		}
 	}

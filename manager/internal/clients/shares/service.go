@@ -92,7 +92,8 @@ func (s *Service) Assign(node binnacle.NodeID, name string, groupName binnacle.G
 		given = append(given, share)
 		out.Items = append(out.Items, api.Share{LimitID: l.LimitID, Fraction: share.Fraction})
 	}
-	if delete(g.given, node); len(given) > 0 {
+	delete(g.given, node)
+	if len(given) > 0 {
 		g.given[node] = given
 	}
 	return out

@@ -51,7 +51,8 @@ func (s Store) Find(ctx context.Context, q jaegerapi.Query) (all jaegerapi.Answe
 	for _, group := range groupsOf(ctx) {
 		one := q
 		one.Tags = map[string]string{binnacle.AttrGroup: string(group)}
-		if maps.Copy(one.Tags, q.Tags); one.Tags[binnacle.AttrGroup] != string(group) {
+		maps.Copy(one.Tags, q.Tags)
+		if one.Tags[binnacle.AttrGroup] != string(group) {
 			continue
 		}
 		a, err := s.All.Find(ctx, one)

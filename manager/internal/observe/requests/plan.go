@@ -74,7 +74,8 @@ func plan(q api.RequestQuery) (searches, fallback []tags) {
 				all = append(all, string(d.Reason))
 			}
 		}
-		if searches = with(s, reason.Attribute, all...); q.Status == "" {
+		searches = with(s, reason.Attribute, all...)
+		if q.Status == "" {
 			searches = append(searches, derivedAs(s, "", reason.Kind(q.Kind))...)
 		}
 		return searches, nil

@@ -48,7 +48,8 @@ func addRequest(td ptrace.Traces, n int, sender string, spans ...string) {
 		s.SetName("GET")
 		s.SetStartTimestamp(pcommon.NewTimestampFromTime(at(n)))
 		s.SetEndTimestamp(s.StartTimestamp() + 1e6)
-		if s.SetKind(ptrace.SpanKindServer); i > 0 {
+		s.SetKind(ptrace.SpanKindServer)
+		if i > 0 {
 			s.SetKind(ptrace.SpanKindClient)
 			s.SetParentSpanID(pcommon.SpanID{1})
 		}

@@ -61,7 +61,8 @@ func (a API) listRequests(r *http.Request) (api.RequestList, error) {
 		if !p.May(access.Operator, access.RightTracesRead) || q.Consumer != "" && !feature.SeesConsumers(p) && len(p.Groups()) > 0 {
 			return Find(grouptraces.WithGroups(ctx, p.Groups()), grouptraces.Store{All: a.TraceStore}, q)
 		} else if !feature.SeesConsumers(p) {
-			if ctx = consumers.WithoutNames(ctx); q.Consumer != "" {
+			ctx = consumers.WithoutNames(ctx)
+			if q.Consumer != "" {
 				return api.RequestList{}, httpkit.Fail(http.StatusForbidden, "%v", consumers.ErrHidden)
 			}
 		}

@@ -74,13 +74,15 @@ func (s *scan) read(ctx context.Context, q jaegerapi.Query) error {
 				if !s.matches(r) || s.taken[r.TraceID] {
 					continue
 				}
-				if s.taken[r.TraceID] = true; !s.yield(r.KeptRequest, td) {
+				s.taken[r.TraceID] = true
+				if !s.yield(r.KeptRequest, td) {
 					s.spansLeft = 0
 					return nil
 				}
 			}
 		}
-		if left -= q.Limit; len(a.Traces) < q.Limit {
+		left -= q.Limit
+		if len(a.Traces) < q.Limit {
 			break
 		}
 		if oldest.Equal(q.End) {

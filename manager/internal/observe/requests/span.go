@@ -152,7 +152,8 @@ func requestOf(s span, group binnacle.Group, below []span) request {
 	if r.Reason == "" && r.Status != 0 {
 		r.derive(s, calls)
 	}
-	if r.Kind = string(kindOf(reason.Reason(r.Reason))); r.Reason != "" {
+	r.Kind = string(kindOf(reason.Reason(r.Reason)))
+	if r.Reason != "" {
 		r.ReasonText = reason.Reason(r.Reason).Describe().Text
 	}
 	return r

@@ -70,8 +70,11 @@ func (t *table) usageRows(used tally.UsageRow, asked tally.Query, length time.Du
 		row.Consumer, row.Time, row.New = used.Consumer, used.Time.UTC(), used.Consumer != "" && !used.FirstSeen.Before(t.Since)
 		if row.Requests < used.Requests() {
 			note(t, noLatencyByStatus)
-		} else if row.LastRequest = used.Last.UTC(); used.Quantile(0.5) > 0 {
-			row.Latency = &api.Latency{P50: used.Quantile(0.5), P95: used.Quantile(0.95), P99: used.Quantile(0.99)}
+		} else {
+			row.LastRequest = used.Last.UTC()
+			if used.Quantile(0.5) > 0 {
+				row.Latency = &api.Latency{P50: used.Quantile(0.5), P95: used.Quantile(0.95), P99: used.Quantile(0.99)}
+			}
 		}
 		rows = append(rows, timedRow{row, func(seconds float64) float64 { return float64(used.Above(seconds)) }})
 	}
@@ -113,7 +116,8 @@ func splitUsage(used tally.UsageRow, asked tally.Query) map[tally.Key]*tally.Row
 		}
 		row, n := rows[k], float64(result.N)
 		row.Outcomes[binnacle.OutcomeOf(result.Status, "")] += n
-		if row.Statuses[result.Status] += n; result.Reason != "" {
+		row.Statuses[result.Status] += n
+		if result.Reason != "" {
 			row.Failures = append(row.Failures, tally.Count{Key: tally.Key{Node: used.Node, Status: result.Status, Reason: result.Reason}, N: n})
 		}
 	}

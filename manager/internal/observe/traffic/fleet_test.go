@@ -175,7 +175,8 @@ func playFleet(t *testing.T, dir string, w remote.Writer) {
 		case 6 * 6, 9 * 6:
 			stock = newSender("stock", "", "", krakend)
 		}
-		if node.origin.Revision = 1; minute >= 2 && minute < 12 {
+		node.origin.Revision = 1
+		if minute >= 2 && minute < 12 {
 			node.origin.Revision = 2
 		}
 		if minute == 2 || minute == 3 {

@@ -125,8 +125,10 @@ func (s *site) drain(id binnacle.NodeID, inOrder bool, pause time.Duration) {
 	for more := true; more; time.Sleep(pause) {
 		s.mu.Lock()
 		sp := s.spools[id]
-		if more = len(sp.exports) > 0; s.live != nil {
-			if sp.connected = !inOrder || !more; more {
+		more = len(sp.exports) > 0
+		if s.live != nil {
+			sp.connected = !inOrder || !more
+			if more {
 				sp.exports[0]()
 				sp.exports = sp.exports[1:]
 			}
@@ -224,7 +226,8 @@ func playOutage(t *testing.T, seed uint64) (*site, fleet.Counts) {
 			work.Go(func() { s.drain(id, false, 500*time.Millisecond) })
 		}
 	}
-	if work.Wait(); err != nil {
+	work.Wait()
+	if err != nil {
 		t.Fatal(err)
 	}
 	time.Sleep(time.Minute)

@@ -69,7 +69,8 @@ func parseQuery(r *http.Request) (q api.TrafficQuery, err error) {
 		By: api.ActivityBy(get("by")), Group: binnacle.Group(get("group")), Node: binnacle.NodeID(get("node")), Backend: binnacle.BackendID(get("backend")),
 		Method: strings.ToUpper(get("method")), Route: get("route"), Reason: get("reason"), Consumer: get("consumer"),
 	}
-	if q.Since, q.Until, err = feature.Range(r, 5*time.Minute); get("until") == "" {
+	q.Since, q.Until, err = feature.Range(r, 5*time.Minute)
+	if get("until") == "" {
 		q.Until = time.Time{} // reads that end now share their queries
 	}
 	if text := get("step"); text != "" {

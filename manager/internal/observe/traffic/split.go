@@ -64,7 +64,8 @@ func readSplits(ctx context.Context, r tally.Reader, q tally.Query) (_ map[tally
 	type sum struct{ requests, took, backends float64 }
 	sums := map[tally.Key]sum{}
 	add := func(c tally.Count, more sum) {
-		if k := (tally.Key{Group: c.Group, Method: c.Method, Route: c.Route}); ours[tally.Key{Node: c.Node, Process: c.Process}] && !merges[source(c)] {
+		k := (tally.Key{Group: c.Group, Method: c.Method, Route: c.Route})
+		if ours[tally.Key{Node: c.Node, Process: c.Process}] && !merges[source(c)] {
 			sums[k] = sum{sums[k].requests + more.requests, sums[k].took + more.took, sums[k].backends + more.backends}
 		}
 	}
@@ -77,7 +78,8 @@ func readSplits(ctx context.Context, r tally.Reader, q tally.Query) (_ map[tally
 	}
 	splits := map[tally.Key]*api.LatencySplit{}
 	for k, s := range sums {
-		if waiting := min(s.backends, s.took); s.requests > 0 && finite(s.took+s.backends) {
+		waiting := min(s.backends, s.took)
+		if s.requests > 0 && finite(s.took+s.backends) {
 			splits[k] = &api.LatencySplit{Backends: waiting / s.requests, Gateway: (s.took - waiting) / s.requests}
 		}
 	}

@@ -40,7 +40,8 @@ func plan(list *api.TrafficList, q api.TrafficQuery, store tally.Store, selects 
 	edges := []time.Time{since}
 	if q.Step > 0 {
 		every := max((q.Step + resolution - 1).Truncate(resolution), q.Step)
-		if list.Step = every.Seconds(); until.Sub(since)/every > maxSteps {
+		list.Step = every.Seconds()
+		if until.Sub(since)/every > maxSteps {
 			return nil, fmt.Errorf("%w: it has more than %d steps; use a step of %v or more", ErrQuery, maxSteps, (until.Sub(since)/maxSteps + step).Truncate(step))
 		}
 		for edge := since.Truncate(every).Add(every); edge.Before(until); edge = edge.Add(every) {

@@ -140,14 +140,16 @@ func (r Reader) readRequests(ctx context.Context, q api.TrafficQuery, asked tall
 				continue
 			}
 			row := rowOf(k, counted, asked.Calls, edges[i+1].Sub(edges[i]))
-			if row.Split = splits[k]; q.Step != 0 {
+			row.Split = splits[k]
+			if q.Step != 0 {
 				row.Time = edges[i].UTC()
 			} else if !asked.Calls { // Steps must add up.
 				coverFailures(&row, list.Until.Sub(list.Since))
 			}
 			list.rows = append(list.rows, timedRow{row, counted.Slower})
 		}
-		if list.IncompleteSince = t.IncompleteSince; t.NoLatency {
+		list.IncompleteSince = t.IncompleteSince
+		if t.NoLatency {
 			note(&list, noLatencyByReason)
 		}
 		if t.NoRevisions {
@@ -202,7 +204,8 @@ func queryOf(q api.TrafficQuery) (tally.Query, error) {
 	}
 	for name := range strings.SplitSeq(string(q.By), ",") {
 		by, known := dimensions[name]
-		if asked.By |= by; !known {
+		asked.By |= by
+		if !known {
 			return asked, fmt.Errorf("%w: by=%q: want cluster, or a list of group, node, revision, endpoint, backend, status, reason and consumer", ErrQuery, q.By)
 		}
 	}

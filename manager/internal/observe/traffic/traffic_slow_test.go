@@ -94,7 +94,8 @@ func remoteReader(t *testing.T, store *metrics.Store, sent []byte, classic bool)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if resp.Body.Close(); resp.StatusCode != http.StatusOK {
+	resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
 		t.Fatalf("the engine responded with %s", resp.Status)
 	}
 	there := remote.NewMetrics(remote.MetricsOptions{
@@ -215,7 +216,8 @@ func checkGroupings(t *testing.T, r Reader, begin time.Time) {
 		var rows []string
 		for _, row := range list.Rows {
 			words := strings.Fields(fmt.Sprintln("r"+row.Revision.String(), row.Node, row.Route, row.Backend, row.Status, row.Reason, row.Requests))
-			if words = slices.DeleteFunc(words, func(w string) bool { return w == "r0" || w == "0" }); c.q.Step != 0 {
+			words = slices.DeleteFunc(words, func(w string) bool { return w == "r0" || w == "0" })
+			if c.q.Step != 0 {
 				words = slices.Insert(words, 0, row.Time.Sub(begin).String())
 			}
 			if row.Latency == nil {

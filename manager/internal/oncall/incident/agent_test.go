@@ -55,7 +55,8 @@ func TestIncidentNamesItsUserAgent(t *testing.T) {
 		return api.RequestList{Items: from(10, "Shop/5.1")}, nil
 	}
 	for second := range 100 {
-		if f.second(); second == 60 {
+		f.second()
+		if second == 60 {
 			r.fail = f.share(0.3, scriptError)
 		}
 		if err := f.watcher.agents.update(t.Context(), *f.watcher.current.Load(), f.now); err != nil {

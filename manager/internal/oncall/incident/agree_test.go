@@ -14,14 +14,16 @@ func TestManagersAgreeOnAKey(t *testing.T) {
 	failing := &finding{cause: cause{Symptom: symptom{Class: failed}}, backends: []hit{{subject: subject{Backend: "db:80"}}}}
 
 	restarted := &Watcher{judge: newJudge(nil), screened: map[int]screening{}}
-	if restarted.resume(slowness, time.Now()); restarted.incidentOf(failing) == nil {
+	restarted.resume(slowness, time.Now())
+	if restarted.incidentOf(failing) == nil {
 		t.Error("after a restart, the failures are another incident")
 	}
 
 	late := &Watcher{}
 	other, same := late.start(&finding{}), late.start(failing)
 	same.keys[failing.keys()[0]] = true
-	if late.agree(map[string]stored{key: slowness}); same.Key != key || other.Key == key {
+	late.agree(map[string]stored{key: slowness})
+	if same.Key != key || other.Key == key {
 		t.Errorf("got the keys %s and %s; want only the first to be %s", same.Key, other.Key, key)
 	}
 }

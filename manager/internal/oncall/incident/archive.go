@@ -96,7 +96,8 @@ func (a *archive) applyLocked(c state.Change) {
 	a.last = max(a.last, serial)
 	old := a.byID[id]
 	if old != nil && c.Deleted {
-		if delete(a.byID, id); a.byKey[old.Key] == old {
+		delete(a.byID, id)
+		if a.byKey[old.Key] == old {
 			delete(a.byKey, old.Key)
 		}
 	}

@@ -60,7 +60,8 @@ func (w *Watcher) followBurns(ctx context.Context, now time.Time) (news bool) {
 				waiting[o.ObjectiveID] = now
 				continue
 			}
-			if news = true; in == nil {
+			news = true
+			if in == nil {
 				in = w.startBurn(ctx, now, o)
 			} else {
 				for _, e := range in.episodes {
@@ -123,7 +124,8 @@ func (w *Watcher) startBurn(ctx context.Context, now time.Time, o *api.Objective
 	subject, bad := "group "+string(o.Group), "failed"
 	if method, route, ok := strings.Cut(o.Name, " "); ok {
 		in.Endpoints, in.EndpointCount = []api.IncidentEndpoint{{Group: o.Group, Method: method, Route: route}}, 1
-		if subject = o.Name + " in " + subject; w.groups <= 1 {
+		subject = o.Name + " in " + subject
+		if w.groups <= 1 {
 			subject = o.Name
 		}
 	}

@@ -97,7 +97,8 @@ func (c *cause) count(p *report, r *row) {
 	}
 	add := ratio{Requests: r.n}
 	if harmed && r.symptom == c.symptom && (r.owner == nil || r.owner == c) {
-		if add.Harmed = r.n; r.owner == nil {
+		add.Harmed = r.n
+		if r.owner == nil {
 			r.owner, c.harmed, c.status = c, c.harmed+r.n, int(r.status)
 			if r.consumer != nil {
 				c.consumers[r.consumer] += r.n
@@ -120,7 +121,8 @@ func (c *cause) count(p *report, r *row) {
 			sum = new(ratio)
 			c.subjects[s] = sum
 		}
-		if sum.Requests += r.n; counts {
+		sum.Requests += r.n
+		if counts {
 			sum.Harmed += add.Harmed
 		}
 	})
@@ -137,7 +139,8 @@ func (c *cause) follow(g *group, now time.Time) {
 		c.followSilence(g, step, now)
 		return
 	}
-	if c.idle += g.seconds; step.Requests > 0 {
+	c.idle += g.seconds
+	if step.Requests > 0 {
 		c.idle = 0
 	}
 	left := max(decay(time.Duration(g.seconds*1e9), 15*time.Second), min(1, 10/max(c.recent.Harmed, 1e-9), 2000/max(c.recent.Requests, 1)))
@@ -214,7 +217,8 @@ func (c *cause) expire(g *group, now time.Time) {
 
 // accept ends a cause, and makes its level usual.
 func (c *cause) accept(g *group) {
-	if c.over, c.accepted = true, true; c.Rate > 0 {
+	c.over, c.accepted = true, true
+	if c.Rate > 0 {
 		c.acceptSilence(g)
 		return
 	}
@@ -354,10 +358,12 @@ func (c *cause) finding(g *group) finding {
 	for _, list := range [][]hit{f.endpoints, f.backends, f.nodes} {
 		slices.SortFunc(list, func(a, b hit) int { return cmp.Or(cmp.Compare(b.Harmed, a.Harmed), a.compare(b.subject)) })
 	}
-	if f.backends = c.blamed(f.backends); len(f.nodes) >= len(g.senders) {
+	f.backends = c.blamed(f.backends)
+	if len(f.nodes) >= len(g.senders) {
 		f.nodes = nil // none stands out
 	}
-	if c.lockout.name(&f); c.flooder != nil {
+	c.lockout.name(&f)
+	if c.flooder != nil {
 		f.flood, f.harmed = c.flooder.Subject.Consumer, max(0, f.harmed-c.consumers[c.flooder])
 		delete(f.consumers, f.flood)
 	}

@@ -69,7 +69,8 @@ func (w *window) beginningAt(p part) (b beginning) {
 		for i := range report.rows {
 			row := &report.rows[i]
 			if selected, harmed := p.place.selects(report, row); selected {
-				if r.Requests += row.n; harmed && row.symptom == w.symptom {
+				r.Requests += row.n
+				if harmed && row.symptom == w.symptom {
 					r.Harmed += row.n
 				}
 			}
@@ -78,7 +79,8 @@ func (w *window) beginningAt(p part) (b beginning) {
 			continue
 		}
 		b.since, r = earliest(cmp.Or(b.since, report.since), report.since), r.plus(sums[report.revision])
-		if sums[report.revision] = r; r.Harmed < 3 || r.above(p.usual) < partEvidence/2 || r.share() < p.share()/10 {
+		sums[report.revision] = r
+		if r.Harmed < 3 || r.above(p.usual) < partEvidence/2 || r.share() < p.share()/10 {
 			continue
 		}
 		if provenBy.IsZero() {

@@ -15,7 +15,8 @@ func (w *window) isUsualAtBackend(p part, alarmed *tracker) bool {
 		}
 		var calls ratio
 		w.each(place, func(_ *report, r *row) {
-			if calls.Requests += r.n; r.backend == backend && r.symptom.sameCall(w.symptom) {
+			calls.Requests += r.n
+			if r.backend == backend && r.symptom.sameCall(w.symptom) {
 				calls.Harmed += r.n
 			}
 		})

@@ -124,7 +124,8 @@ func (f *finding) within(other *finding) float64 {
 	}
 	var r ratio
 	for _, e := range f.endpoints {
-		if r.Requests += e.Harmed; known[e.subject] {
+		r.Requests += e.Harmed
+		if known[e.subject] {
 			r.Harmed += e.Harmed
 		}
 	}

@@ -25,7 +25,8 @@ func (w *Watcher) Detail(ctx context.Context, id string) (d api.IncidentDetail, 
 	if s == nil {
 		return d, fmt.Errorf("incident %s: %w", id, state.ErrNotFound)
 	}
-	if d.Incident, _ = w.freshest(s); s.HasEvidence && !d.Until.IsZero() {
+	d.Incident, _ = w.freshest(s)
+	if s.HasEvidence && !d.Until.IsZero() {
 		if d.IncidentEvidence, _, err = state.GetJSON[api.IncidentEvidence](ctx, w.o.Store, keyOf(evidencePrefix, id)); err != nil {
 			return d, err
 		}

@@ -124,7 +124,8 @@ func (in *incident) episodeOf(f *finding, now time.Time) *episode {
 		}
 	}
 	e.Since = latest(f.beginning.since, e.floor).UTC()
-	if e.name(f.change); in.isBurn() {
+	e.name(f.change)
+	if in.isBurn() {
 		e.Since, e.Severity = in.Since, in.Severity
 	}
 	in.episodes = append(in.episodes, e)
@@ -151,7 +152,8 @@ func (e *episode) add(f finding) {
 		e.Until, e.UsualSince, e.worded = time.Time{}, time.Time{}, time.Time{}
 		e.Returns++
 	}
-	if e.findings = append(slices.DeleteFunc(e.findings, func(old finding) bool { return old.id == f.id }), f); e.Scopes == nil {
+	e.findings = append(slices.DeleteFunc(e.findings, func(old finding) bool { return old.id == f.id }), f)
+	if e.Scopes == nil {
 		e.cover()
 	}
 }
@@ -191,7 +193,8 @@ func (w *Watcher) advance(ctx context.Context, now time.Time, in *incident, e *e
 	e.findings, e.past = slices.DeleteFunc(e.findings, func(f finding) bool { return f.over }), e.past.plus(over)
 	if len(e.findings) == 0 {
 		last := slices.MaxFunc(over, func(a, b finding) int { return a.until.Compare(b.until) })
-		if e.close(last.until); last.accepted {
+		e.close(last.until)
+		if last.accepted {
 			e.UsualSince = now.UTC()
 		}
 		return nil
@@ -274,12 +277,14 @@ func (w *Watcher) word(now time.Time, in *incident, e *episode) {
 		return
 	}
 	got.Since, got.Causes = e.Since, e.findings.causes()
-	if harmed := setLinks(&got.Incident, e.findings.lead()); e.findings.mayShareAgent() {
+	harmed := setLinks(&got.Incident, e.findings.lead())
+	if e.findings.mayShareAgent() {
 		got.harmed = harmed
 	}
 	e.describeAs(&got)
 	// What is left after some causes have ended is no better explanation.
-	if e.worded = now; e.replaces(&e.worst) && (e.past.requests <= 0 || e.Size.Endpoints >= e.worst.Size.Endpoints || e.Severity != e.worst.Severity) {
+	e.worded = now
+	if e.replaces(&e.worst) && (e.past.requests <= 0 || e.Size.Endpoints >= e.worst.Size.Endpoints || e.Severity != e.worst.Severity) {
 		e.worst = e.record
 	}
 }

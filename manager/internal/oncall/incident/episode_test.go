@@ -67,7 +67,8 @@ func TestEpisodesTellTheStoryInOrder(t *testing.T) {
 			failAll(routes, nil)()
 			f.run(pause)
 			routes[1].latency = time.Second
-			if f.run(time.Minute); f.only(3).Severity != api.Warning {
+			f.run(time.Minute)
+			if f.only(3).Severity != api.Warning {
 				f.t.Error("the slowness is critical")
 			}
 			routes[1].latency = routes[0].latency
@@ -101,7 +102,8 @@ func TestMuchWiderHarmIsAnEpisode(t *testing.T) {
 			f.run(time.Minute)
 			in := f.only(2)
 			f.want(in.Episodes[0].Sentence(clock), "^All requests to GET /e0 failed")
-			if f.want(in.News().Sentence(clock), "requests to 5 endpoints failed"); in.Requests != failed {
+			f.want(in.News().Sentence(clock), "requests to 5 endpoints failed")
+			if in.Requests != failed {
 				f.t.Errorf("got %d requests; want %d", in.Requests, failed)
 			}
 		})
@@ -262,7 +264,8 @@ func TestRotationAfterAFloodHarmsAll(t *testing.T) {
 		f.hold(0, time.Minute)
 		c[0].rate = 1
 		failAll(c, f.share(1, unknownKey))()
-		if f.run(45 * time.Second); f.only(1).ConsumerCount != 7 {
+		f.run(45 * time.Second)
+		if f.only(1).ConsumerCount != 7 {
 			f.t.Errorf("got %+v; want seven consumers", f.only(1))
 		}
 	})

@@ -79,10 +79,12 @@ func (w *Watcher) takeFigures(ctx context.Context, e *episode) {
 		e.ConsumerCount = max(e.ConsumerCount, consumers)
 		return
 	}
-	if e.harm, e.Counted = got.harm, got.at.UTC(); len(got.consumers) == 0 { // rejected credentials have none
+	e.harm, e.Counted = got.harm, got.at.UTC()
+	if len(got.consumers) == 0 { // rejected credentials have none
 		e.harm.consumers = harm{}.and(e.seen, got.requests/max(e.seen.requests, 1)).consumers
 	}
-	if e.setHarm(e.harm); got.since.Before(e.Since.Truncate(tally.Step)) {
+	e.setHarm(e.harm)
+	if got.since.Before(e.Since.Truncate(tally.Step)) {
 		if e.Since = got.since.UTC(); e.change.at.After(e.Since.Add(tally.Step)) {
 			e.name(w.changeBefore(ctx, &e.Incident, beginning{since: e.Since, seen: e.Since.Add(tally.Step)}))
 		}
@@ -102,7 +104,8 @@ func (w *Watcher) recount(ctx context.Context, now time.Time) (err error) {
 		got := old[q.of]
 		if !got.until.Equal(q.until) || !now.Before(got.next) && (q.until.IsZero() || now.Sub(q.until) < reopenWithin) {
 			fresh, readErr := w.answer(ctx, q, now)
-			if err = errors.Join(err, readErr); readErr != nil {
+			err = errors.Join(err, readErr)
+			if readErr != nil {
 				fresh = figures{}
 			}
 			pause := min(max(now.Sub(q.since)/60, now.Sub(cmp.Or(q.until, now))/4), 5*time.Minute)
@@ -129,7 +132,8 @@ func (w *Watcher) answer(ctx context.Context, q question, now time.Time) (got fi
 	hit := map[subject]float64{}
 	for k, row := range t.Rows {
 		failed, late := q.count(k, row, "")
-		if got.requests, got.slow = got.requests+failed+late, got.slow+late; failed > 0 {
+		got.requests, got.slow = got.requests+failed+late, got.slow+late
+		if failed > 0 {
 			hit[endpointOf(k)] = 0
 		}
 	}
@@ -245,7 +249,8 @@ func endingAs(status int, why reason.Reason) func(*symptom) bool {
 func (q *question) count(k tally.Key, row *tally.Row, consumer string) (failed, late float64) {
 	for _, f := range row.Failures {
 		blamed := k
-		if blamed.Backend = f.Backend; q.selects(blamed, consumer, endingAs(f.Status, f.Reason)) {
+		blamed.Backend = f.Backend
+		if q.selects(blamed, consumer, endingAs(f.Status, f.Reason)) {
 			failed += f.N
 		}
 	}

@@ -202,7 +202,8 @@ func (f *fleet) export(n *simNode) {
 		if r.route.consumer != "" && (r.genuine || r.reason != reason.APIKeyInvalid && r.reason != reason.UnknownKey) {
 			counter.Add(usage.Request{Consumer: r.route.consumer, Endpoint: &usage.Endpoint{Method: "GET", Route: k.Route}, Status: status, Reason: r.reason, Took: took, End: f.now})
 		}
-		if k.Reason, k.Derived, k.Empty = r.reason, r.derived, r.empty; r.backend {
+		k.Reason, k.Derived, k.Empty = r.reason, r.derived, r.empty
+		if r.backend {
 			k.Backend = r.route.backend
 		}
 		if r.failure != (failure{}) {
@@ -221,7 +222,8 @@ func (f *fleet) export(n *simNode) {
 			x.FailedCalls = append(x.FailedCalls, call)
 		}
 	}
-	if f.traffic.Add(x); f.watcher == nil {
+	f.traffic.Add(x)
+	if f.watcher == nil {
 		return
 	}
 	for _, b := range counter.Take() {
@@ -267,7 +269,8 @@ func (f *fleet) await(n int, within time.Duration) []string {
 func (f *fleet) hold(n int, d time.Duration) {
 	f.t.Helper()
 	for range d / time.Second {
-		if f.second(); len(f.lines()) != n {
+		f.second()
+		if len(f.lines()) != n {
 			f.t.Fatalf("at %v: got the lines %q; want %d", f.now.Sub(f.start), f.lines(), n)
 		}
 	}

@@ -119,12 +119,16 @@ func (s *stored) take(r record) {
 		s.FormerOrigins = r.FormerOrigins
 		s.setOrigins(r.Origins)
 	}
-	if s.takeCounts(&r); r.replaces(&s.record) || len(r.Parts) > 0 && len(r.Parts) == len(s.Parts) {
+	s.takeCounts(&r)
+	if r.replaces(&s.record) || len(r.Parts) > 0 && len(r.Parts) == len(s.Parts) {
 		r.takeCounts(&s.record)
 		s.record = r
-	} else if s.UsualSince = cmp.Or(s.UsualSince, r.UsualSince); r.Since.Before(s.Since) && len(s.Parts) == 0 {
-		s.Since, s.Change, s.Rollout = r.Since, r.Change, r.Rollout
-		s.Summary = s.Wording.phrases(&s.Incident)
+	} else {
+		s.UsualSince = cmp.Or(s.UsualSince, r.UsualSince)
+		if r.Since.Before(s.Since) && len(s.Parts) == 0 {
+			s.Since, s.Change, s.Rollout = r.Since, r.Change, r.Rollout
+			s.Summary = s.Wording.phrases(&s.Incident)
+		}
 	}
 }
 

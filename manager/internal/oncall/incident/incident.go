@@ -154,12 +154,14 @@ func (w *Watcher) update(ctx context.Context, now time.Time, in *incident) {
 				in.episodes = append(in.episodes, next)
 			}
 		}
-		if w.takeFigures(ctx, e); stored != nil && e.lasts() && stored.UsualSince.After(e.found()) {
+		w.takeFigures(ctx, e)
+		if stored != nil && e.lasts() && stored.UsualSince.After(e.found()) {
 			w.accept(e.findings...)
 		}
 	}
 	in.agreeOnOrigins(stored)
-	if in.sumUp(); in.closed.IsZero() && !in.Until.IsZero() {
+	in.sumUp()
+	if in.closed.IsZero() && !in.Until.IsZero() {
 		in.closed = now
 	}
 }

@@ -176,7 +176,8 @@ func (j *judge) observe(x *tally.Export, now time.Time) {
 	if x.Revision != s.revision && !s.until.IsZero() {
 		g.revision, g.revised = x.Revision, now
 	}
-	if g.revision, s.revision = cmp.Or(g.revision, x.Revision), x.Revision; x.Revision != 0 {
+	g.revision, s.revision = cmp.Or(g.revision, x.Revision), x.Revision
+	if x.Revision != 0 {
 		p.revision, g.newest = j.profile(g, subject{Revision: x.Revision}), max(g.newest, x.Revision)
 	}
 	j.splitter.split(x, p, s.usage)
@@ -240,7 +241,8 @@ func (g *group) count(p *report, r *row) {
 		}
 	}
 	if r.excused = r.owner == nil && r.endpoint.excuses(r.symptom); r.excused {
-		if add(r.endpoint, true); r.consumer != nil {
+		add(r.endpoint, true)
+		if r.consumer != nil {
 			add(r.consumer, true)
 		}
 		return
@@ -309,7 +311,8 @@ func (g *group) test(now time.Time, whole bool) (alarms []alarm) {
 			if t.step == 0 && t.rise == nil {
 				continue
 			}
-			if t.observe(p, seconds, now); t.rise == nil {
+			t.observe(p, seconds, now)
+			if t.rise == nil {
 				continue
 			}
 			if c, evidence := t.alarm(now); c != nil {
@@ -318,10 +321,12 @@ func (g *group) test(now time.Time, whole bool) (alarms []alarm) {
 				}
 			}
 		}
-		if p.Volume.Busy.add(p.step.admitted, seconds); p.step.admitted > 0 {
+		p.Volume.Busy.add(p.step.admitted, seconds)
+		if p.step.admitted > 0 {
 			p.Admitted = now
 		}
-		if p.dry += seconds; p.step.admitted > 0 || p.step.owned > 0 {
+		p.dry += seconds
+		if p.step.admitted > 0 || p.step.owned > 0 {
 			p.dry = 0
 		}
 		// The rate of a subject whose requests an incident rejects is neither tested nor learned.

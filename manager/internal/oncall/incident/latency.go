@@ -59,7 +59,8 @@ func (l *latency) hold(node *profile, buckets []tally.Bucket) {
 	}
 	own := l.first[node]
 	for _, b := range buckets {
-		if l.held[slotOf(b)] += float32(b.N); own != nil {
+		l.held[slotOf(b)] += float32(b.N)
+		if own != nil {
 			own[slotOf(b)] += float32(b.N)
 		}
 	}
@@ -89,7 +90,8 @@ func (l *latency) dropSlowNodes() {
 func (l *latency) tentative() bool {
 	var held ratio
 	for slot, n := range l.held {
-		if held.Requests += float64(n); upTo(slot) > l.Limit*1.01 {
+		held.Requests += float64(n)
+		if upTo(slot) > l.Limit*1.01 {
 			held.Harmed += float64(n)
 		}
 	}
@@ -104,7 +106,8 @@ func (l *latency) learn() {
 	}
 	l.held = histogram{}
 	if l.first != nil && l.Requests >= 10 {
-		if l.dropSlowNodes(); l.Requests < 10 {
+		l.dropSlowNodes()
+		if l.Requests < 10 {
 			clear(l.first)
 		}
 	}

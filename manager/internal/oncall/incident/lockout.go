@@ -56,7 +56,8 @@ func (j *judge) findLockedOut(g *group, c *cause, now time.Time) {
 	var all ratio
 	w.each(c.Place, func(_ *report, r *row) {
 		if isHit(r.endpoint) {
-			if seen[r.consumer], all.Requests = seen[r.consumer]+r.n, all.Requests+r.n; r.owner == c {
+			seen[r.consumer], all.Requests = seen[r.consumer]+r.n, all.Requests+r.n
+			if r.owner == c {
 				all.Harmed += r.n
 			}
 		}

@@ -92,7 +92,8 @@ func (f *finding) harmAt(rank int) (h evidence.Harm, ok bool) {
 func (w *Watcher) trace(ctx context.Context, now time.Time) (err error) {
 	inquiries, old, all := *w.inquiries.Load(), *w.sightings.Load(), map[*episode]sighting{}
 	for i, e := range slices.SortedFunc(maps.Keys(inquiries), func(a, b *episode) int { return old[a].next.Compare(old[b].next) }) {
-		if all[e] = old[e]; i >= tracedAtOnce || now.Before(old[e].next) {
+		all[e] = old[e]
+		if i >= tracedAtOnce || now.Before(old[e].next) {
 			continue
 		}
 		ctx, cancel := context.WithTimeout(ctx, traceWithin)

@@ -29,7 +29,8 @@ func (f *fleet) wantOrigins(services ...string) []api.IncidentEpisode {
 	in := f.only(len(services))
 	for _, shown := range []api.Incident{in, f.watcher.show(f.watcher.history.get(in.ID).record)} {
 		for i, service := range services {
-			if e := shown.Episodes[i]; service != "" {
+			e := shown.Episodes[i]
+			if service != "" {
 				f.want(e.Sentence(clock), "The errors begin in "+service)
 			} else if len(e.Origins) > 0 {
 				f.t.Errorf("got %+v; want no origin", e.Origins)

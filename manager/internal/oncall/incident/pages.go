@@ -90,7 +90,8 @@ func (c *cause) isHarmless() bool {
 
 // assess updates the share and the severity.
 func (c *cause) assess(g *group) {
-	if c.Share = c.recent.share(); c.least == 0 || c.served() < c.least {
+	c.Share = c.recent.share()
+	if c.least == 0 || c.served() < c.least {
 		c.least = max(c.served(), 1e-9)
 	}
 	e := extent{c.Share * max(c.concentration(), c.onSomeNodes()), c.harmed, c.recent.Harmed / max(c.recentSeconds, 1), c.until.Sub(c.Onset) + exportInterval}
@@ -100,7 +101,8 @@ func (c *cause) assess(g *group) {
 	if e.share >= 0.8 { // an outage that is about to be critical begins so, and makes one message
 		e.requests += blockLength.Seconds() * e.perSecond
 	}
-	if c.findFlooder(); c.subjects[c.flooder] != nil {
+	c.findFlooder()
+	if c.subjects[c.flooder] != nil {
 		c.flooder.flooded = c.until
 		e.share, e.requests = c.all.minus(*c.subjects[c.flooder]).share(), c.harmed-c.consumers[c.flooder]
 	} else if !c.Symptom.ofCall() {

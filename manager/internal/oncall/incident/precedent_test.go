@@ -19,7 +19,8 @@ func (f *fleet) skip(d time.Duration) {
 
 func TestWhatRecursIsQuiet(t *testing.T) {
 	slowly := func(_ *fleet, r *route, last bool) {
-		if r.latency = time.Second; last {
+		r.latency = time.Second
+		if last {
 			r.latency = 8 * time.Second
 		}
 	}
@@ -96,7 +97,8 @@ func TestDeclaredLevelIsUsual(t *testing.T) {
 			f.await(0, 3*tick)
 			f.hold(0, 3*time.Minute)
 			f.restart()
-			if f.hold(0, 3*time.Minute); f.only(1).UsualSince.IsZero() {
+			f.hold(0, 3*time.Minute)
+			if f.only(1).UsualSince.IsZero() {
 				f.t.Error("the incident looks like a recovery")
 			}
 			failAll(routes, f.share(1, status(503)))()

@@ -45,7 +45,8 @@ func (w *Watcher) recall(ctx context.Context, g *group, now time.Time) error {
 	var days []map[subject]float64
 	for ago := 1; ago <= lookBack && len(days) < likeDays; ago++ {
 		q.Since = hour.AddDate(0, 0, -ago)
-		if q.Until = q.Since.Add(time.Hour); !sameKind(q.Since, hour) || q.Since.Before(store.Created()) || store.Resolution(q.Since) > time.Hour {
+		q.Until = q.Since.Add(time.Hour)
+		if !sameKind(q.Since, hour) || q.Since.Before(store.Created()) || store.Resolution(q.Since) > time.Hour {
 			continue
 		}
 		t, err := w.reader().Read(ctx, q)
@@ -54,7 +55,8 @@ func (w *Watcher) recall(ctx context.Context, g *group, now time.Time) error {
 		}
 		rates := map[subject]float64{}
 		for k, row := range t.Rows {
-			if rate := row.Outcomes[binnacle.OK] / time.Hour.Seconds(); k.Route != "" {
+			rate := row.Outcomes[binnacle.OK] / time.Hour.Seconds()
+			if k.Route != "" {
 				rates[endpointOf(k)] = rate
 				rates[subject{Group: k.Group}] += rate
 			}
@@ -111,7 +113,8 @@ func (p *profile) learnFrom(r *tally.Row, length time.Duration) {
 // expects the lowest of them.
 func (p *profile) expectFrom(days []map[subject]float64, starts bool) {
 	v := &p.Volume
-	if v.usual, v.hasUsual = 0, len(days) > 0; !v.hasUsual {
+	v.usual, v.hasUsual = 0, len(days) > 0
+	if !v.hasUsual {
 		return
 	}
 	rates := make([]float64, len(days))
@@ -119,7 +122,8 @@ func (p *profile) expectFrom(days []map[subject]float64, starts bool) {
 		rates[i] = days[i][p.Subject]
 	}
 	slices.Sort(rates)
-	if v.usual = rates[(len(rates)-1)/2]; starts && v.Level.Seconds == 0 && rates[0] > 0 {
+	v.usual = rates[(len(rates)-1)/2]
+	if starts && v.Level.Seconds == 0 && rates[0] > 0 {
 		v.expect(rates[0])
 	}
 }

@@ -62,7 +62,8 @@ func (r *record) succeed(last *record) *record {
 	}
 	r.ID = last.ID
 	r.takeStart(last)
-	if r.takeCounts(last); last.Until.IsZero() {
+	r.takeCounts(last)
+	if last.Until.IsZero() {
 		r.UsualSince = cmp.Or(r.UsualSince, last.UsualSince)
 	}
 	return last
@@ -164,11 +165,13 @@ func (r *record) recounts(old *record) bool {
 func (r *record) takeCounts(from *record) {
 	if recounts := from.recounts(r); recounts || from.Requests >= r.Requests && !r.recounts(from) {
 		r.Requests, r.Slow, r.WorstHit, r.Counted = from.Requests, from.Slow, from.WorstHit, from.Counted
-		if r.ConsumerCount = max(r.ConsumerCount, from.ConsumerCount); recounts {
+		r.ConsumerCount = max(r.ConsumerCount, from.ConsumerCount)
+		if recounts {
 			r.ConsumerCount, r.Scopes = from.ConsumerCount, from.Scopes
 		}
 	}
-	if r.Returns = max(r.Returns, from.Returns); from.Width.Reach > r.Width.Reach {
+	r.Returns = max(r.Returns, from.Returns)
+	if from.Width.Reach > r.Width.Reach {
 		r.Width = from.Width
 	}
 	if len(from.Objectives) > len(r.Objectives) {
@@ -193,7 +196,8 @@ func (w *Watcher) resume(s stored, now time.Time) {
 	}
 	for _, p := range r.parts() {
 		e := episodeFrom(p, now)
-		if in.episodes = append(in.episodes, e); !e.lasts() {
+		in.episodes = append(in.episodes, e)
+		if !e.lasts() {
 			continue
 		}
 		for _, c := range p.Causes {
@@ -203,7 +207,8 @@ func (w *Watcher) resume(s stored, now time.Time) {
 			c.earlier = float64(p.Requests) / float64(len(p.Causes))
 			c.begin(w.judge.intern(c.Symptom), now)
 			// Its last share counts for ten requests.
-			if c.recent = (ratio{10, 10 * c.Share}); c.Rate > 0 {
+			c.recent = (ratio{10, 10 * c.Share})
+			if c.Rate > 0 {
 				c.recent, c.recentSeconds = ratio{10 * (1 - c.Share), 10}, 10/c.Rate
 			}
 			g.causes, e.findings, w.screened[c.id] = append(g.causes, &c), append(e.findings, c.finding(g)), screening{passed: true}
@@ -227,7 +232,8 @@ func episodeFrom(r record, now time.Time) *episode {
 		h.consumers[v.Digest] = float64(v.Requests)
 	}
 	e := &episode{record: r, worst: r, past: h, seen: h, harm: h, floor: r.Since, narrow: moment{now.Truncate(exportInterval), r, h}, worded: now}
-	if e.detected = r.Since; r.Width.Reach == 0 { // it shows when the nodes report again
+	e.detected = r.Since
+	if r.Width.Reach == 0 { // it shows when the nodes report again
 		e.detected = now.Add(blockLength)
 	}
 	return e
@@ -273,7 +279,8 @@ func (r *record) end(at time.Time) {
 	if r.FormerOrigins != nil {
 		r.Origins, r.FormerOrigins = r.FormerOrigins, nil
 	}
-	if r.Causes = nil; len(r.Parts) > 0 {
+	r.Causes = nil
+	if len(r.Parts) > 0 {
 		r.Parts = slices.Clone(r.Parts)
 		for i := range r.Parts {
 			r.Parts[i].end(cmp.Or(r.Parts[i].Until, at))

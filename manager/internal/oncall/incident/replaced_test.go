@@ -99,7 +99,8 @@ func TestIrregularConsumerIsLockedOut(t *testing.T) {
 			for second := range 720 {
 				rate, share := next(second >= 600)
 				for _, r := range own {
-					if r.consumer, r.rate = "acme", rate; second >= 600 {
+					r.consumer, r.rate = "acme", rate
+					if second >= 600 {
 						r.fail = f.share(share, invalidKey)
 					}
 				}

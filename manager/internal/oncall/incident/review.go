@@ -5,7 +5,8 @@ import "time"
 // review moves a cause to a place that explains its recent harm better.
 func (j *judge) review(g *group, c *cause, now time.Time) {
 	c.reviewed = now
-	if j.findLockedOut(g, c, now); c.Rate > 0 {
+	j.findLockedOut(g, c, now)
+	if c.Rate > 0 {
 		return // a silence has no requests to explain
 	}
 	enough := time.Duration(float64(now.Sub(c.Onset)) * min(1, 200/max(c.all.Harmed, 1)))
@@ -102,7 +103,8 @@ func (w *window) claim(c *cause, now time.Time) {
 		if r.symptom == w.symptom && r.owner != nil && r.owner.over {
 			r.owner = c // the cause that has ended keeps its count
 		}
-		if c.count(p, r); r.owner == c {
+		c.count(p, r)
+		if r.owner == c {
 			calm(w.group.profile, true)
 			p.each(r, calm)
 		}

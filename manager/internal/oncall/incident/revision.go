@@ -106,7 +106,8 @@ func (j *judge) beforeRevision(w *window, p part) (r ratio) {
 			return
 		}
 		if s := g.senders[of.node.Subject.Node]; s != nil && s.revision == g.revision {
-			if r.Requests += row.n; row.symptom == w.symptom {
+			r.Requests += row.n
+			if row.symptom == w.symptom {
 				r.Harmed += row.n
 			}
 		}

@@ -36,7 +36,8 @@ func (j *judge) closeRound(g *group, now time.Time) bool {
 	scale := min(1, (r.reports[len(r.reports)-1].until.Sub(first.since)+time.Second).Seconds()/max(g.seconds, 1))
 	g.seconds *= scale
 	for _, p := range r.reports {
-		if p.at, p.seconds = now, p.seconds*scale; len(p.rows) > 0 {
+		p.at, p.seconds = now, p.seconds*scale
+		if len(p.rows) > 0 {
 			j.reports, j.rows = append(j.reports, p), j.rows+len(p.rows)
 		}
 	}

@@ -203,7 +203,8 @@ func (s *splitter) addResponse(c *tally.Timed) {
 	if e.endpoint != nil && c.Backend != "" {
 		s.called(e.endpoint.route, c.Backend)
 	}
-	if e.good += c.N; e.endpoint == nil || c.Outcome != binnacle.OK {
+	e.good += c.N
+	if e.endpoint == nil || c.Outcome != binnacle.OK {
 		return
 	}
 	e.all, e.latency = e.all+c.N, append(e.latency, c.Latency)

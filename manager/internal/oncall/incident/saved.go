@@ -54,7 +54,8 @@ func (j *judge) decode(b []byte, now time.Time) error {
 		for _, t := range p.Trackers {
 			t.symptom = j.intern(t.Symptom)
 		}
-		if p.blockStart = now; now.Sub(all.Time) > time.Hour { // the rate may be that of another time of day
+		p.blockStart = now
+		if now.Sub(all.Time) > time.Hour { // the rate may be that of another time of day
 			p.Volume = volume{Busy: p.Volume.Busy}
 		}
 		switch g := j.group(p.Subject.Group); {

@@ -29,17 +29,20 @@ func (w *Watcher) screen(ctx context.Context, now time.Time, findings []finding)
 			limited, cancel := context.WithDeadline(ctx, deadline)
 			usual, readErr := w.hasPrecedent(limited, &f, f.until.In(now.Location()))
 			cancel()
-			if s, err = (screening{passed: !usual, at: f.until, reach: f.reach}), errors.Join(err, readErr); s.passed {
+			s, err = (screening{passed: !usual, at: f.until, reach: f.reach}), errors.Join(err, readErr)
+			if s.passed {
 				found, _, _ := describe(cluster{f}, w.names(), "")
 				s.change = w.changeBefore(ctx, &found, f.beginning)
 			} else if f.Rate > 0 {
 				w.accept(f)
 			}
 		}
-		if w.screened[f.id] = s; f.over {
+		w.screened[f.id] = s
+		if f.over {
 			delete(w.screened, f.id)
 		}
-		if f.change = s.change; s.passed {
+		f.change = s.change
+		if s.passed {
 			passed = append(passed, f)
 		}
 	}

@@ -275,7 +275,8 @@ func (t *tracker) learn(requests, weight float64, owned bool, length time.Durati
 	case t.excused > 0:
 		// Once the strangers are gone, a rise to their share must be seen again.
 		if upper := (b.Harmed + 3*math.Sqrt(b.Harmed) + 3) / max(b.Requests, 1); upper < t.excused {
-			if t.excused = b.share(); upper < 2*t.Usual.Single.share() || b.Harmed == 0 {
+			t.excused = b.share()
+			if upper < 2*t.Usual.Single.share() || b.Harmed == 0 {
 				t.excused = 0
 			}
 		}

@@ -40,7 +40,8 @@ func (j *judge) findSilences(g *group, now time.Time) {
 	}
 	j.findRemoved(g, slices.DeleteFunc(slices.Clone(endpoints), func(p *profile) bool { return !g.mayHaveRemoved(p, now) }), now)
 	j.findUnrecognized(g, consumers, now)
-	if f := &g.Volume.fall; g.hasStopped(g.profile, now) && j.hasLostJob(g, now) {
+	f := &g.Volume.fall
+	if g.hasStopped(g.profile, now) && j.hasLostJob(g, now) {
 		g.Volume.lower(f.rate * f.loss())
 	}
 	if g.hasStopped(g.profile, now) && (len(endpoints) != 1 || !g.hasStopped(endpoints[0], now) || endpoints[0].Volume.fall.lost() < 0.8*g.Volume.fall.lost()) {
@@ -68,7 +69,8 @@ func (g *group) hasStopped(p *profile, now time.Time) bool {
 		return true
 	}
 	if p != g.profile {
-		if least = 0.9; now.Sub(p.harmed) < 2*time.Minute || g.isPassing(p, f.rate) {
+		least = 0.9
+		if now.Sub(p.harmed) < 2*time.Minute || g.isPassing(p, f.rate) {
 			return false
 		}
 	}
@@ -87,7 +89,8 @@ func (p *profile) isRejectedInstead() bool {
 // mayHaveRemoved reports whether an endpoint's requests can have stopped because its route is gone. Where
 // routes come from revisions, that takes a new one at that time, which lacks it.
 func (g *group) mayHaveRemoved(p *profile, now time.Time) bool {
-	if f := &p.Volume.fall; g.revision != 0 {
+	f := &p.Volume.fall
+	if g.revision != 0 {
 		return g.lacks(p.Subject, now) && (g.revised.After(f.onset) || f.beganAbout(g.revised))
 	}
 	return !g.isPassing(p, p.Volume.fall.rate)
@@ -106,7 +109,8 @@ func (j *judge) hasLostJob(g *group, now time.Time) bool {
 	var busiest *profile
 	around.each(func(r *row, in period) {
 		if r.symptom == nil && r.endpoint != nil {
-			if served.add(r, in); served[r.endpoint].before() > served[busiest].before() {
+			served.add(r, in)
+			if served[r.endpoint].before() > served[busiest].before() {
 				busiest = r.endpoint
 			}
 		}
@@ -178,11 +182,16 @@ func (c *cause) followSilence(g *group, step ratio, now time.Time) {
 	if c.Critical {
 		limit = acceptAfter
 	}
-	if c.over = share < 0.35; p == nil || now.Sub(c.Onset) > min(max(c.Onset.Sub(p.First), established/2), limit) {
+	c.over = share < 0.35
+	if p == nil || now.Sub(c.Onset) > min(max(c.Onset.Sub(p.First), established/2), limit) {
 		c.accept(g)
-	} else if pause := c.harmed / c.Rate; c.over && !c.Critical && c.Share >= 0.8 { // so that it is no news if it keeps happening
-		if p.Volume.addPause(pause); p != g.profile && c.Rate >= g.Volume.expected()*0.85 {
-			g.Volume.addPause(pause)
+	} else {
+		pause := c.harmed / c.Rate
+		if c.over && !c.Critical && c.Share >= 0.8 { // so that it is no news if it keeps happening
+			p.Volume.addPause(pause)
+			if p != g.profile && c.Rate >= g.Volume.expected()*0.85 {
+				g.Volume.addPause(pause)
+			}
 		}
 	}
 }
@@ -203,7 +212,8 @@ func (w *window) endSilences(by *cause) {
 func (c *cause) acceptSilence(g *group) {
 	g.Volume.lower(c.Rate * c.Share)
 	for _, p := range g.all {
-		if v := &p.Volume; p.Subject == c.Place || c.Place.isGroup() {
+		v := &p.Volume
+		if p.Subject == c.Place || c.Place.isGroup() {
 			*v = volume{Day: v.Day, Busy: v.Busy, usual: v.usual, hasUsual: v.hasUsual}
 		}
 	}

@@ -109,7 +109,8 @@ func TestHealthyTrafficStaysQuiet(t *testing.T) {
 			f.route("/a", 20)
 			job := f.route("/export", 0.1)
 			return func(age time.Duration) {
-				if job.rate = 0.1; age > 30*time.Minute && age < 52*time.Minute {
+				job.rate = 0.1
+				if age > 30*time.Minute && age < 52*time.Minute {
 					job.rate = 5
 				}
 			}
@@ -117,7 +118,8 @@ func TestHealthyTrafficStaysQuiet(t *testing.T) {
 		{"a job that was most of the traffic ends", 4 * time.Hour, func(f *fleet) func(time.Duration) {
 			job := f.manyRoutes(10, 0.5)[0]
 			return func(age time.Duration) {
-				if job.rate = 0.5; age > 3*time.Hour && age < 220*time.Minute {
+				job.rate = 0.5
+				if age > 3*time.Hour && age < 220*time.Minute {
 					job.rate = 9
 				}
 			}
@@ -126,7 +128,8 @@ func TestHealthyTrafficStaysQuiet(t *testing.T) {
 			failAll(f.manyRoutes(40, 0.05), f.share(0.08, noConnection))()
 			job := f.route("/export", 0)
 			return func(age time.Duration) {
-				if job.rate = 0; age > 50*time.Minute && age < 60*time.Minute {
+				job.rate = 0
+				if age > 50*time.Minute && age < 60*time.Minute {
 					job.rate = 200
 				}
 			}
@@ -148,7 +151,8 @@ func TestHealthyTrafficStaysQuiet(t *testing.T) {
 			each := jobThenScanner(1)(f)
 			f.declared = []api.Endpoint{{Method: "GET", Path: "/export"}}
 			return func(age time.Duration) {
-				if each(age); age == 6*time.Minute+20*time.Second {
+				each(age)
+				if age == 6*time.Minute+20*time.Second {
 					f.revision++
 				}
 			}
@@ -188,7 +192,8 @@ func TestHealthyTrafficStaysQuiet(t *testing.T) {
 			f.route("/a", 6)
 			job := f.route("/job", 0)
 			return func(age time.Duration) {
-				if job.rate = 0; age%(5*time.Minute) > 4*time.Minute {
+				job.rate = 0
+				if age%(5*time.Minute) > 4*time.Minute {
 					job.rate = 0.4
 				}
 			}
@@ -254,7 +259,8 @@ func TestMorningIsJudgedByEarlierDays(t *testing.T) {
 		}
 		f.hold(0, time.Second)
 		r.rate = 10
-		if change(f, r); f.worst(time.Minute) != api.Critical {
+		change(f, r)
+		if f.worst(time.Minute) != api.Critical {
 			t.Errorf("%s: got %q; want a page", name, f.lines())
 		}
 	}

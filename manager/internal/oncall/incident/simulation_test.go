@@ -293,7 +293,8 @@ func TestCountOutlastsARestartWithoutTraffic(t *testing.T) {
 	before := f.history()[0].Requests
 	r.rate = 0
 	f.restart()
-	if f.run(tick); f.history()[0].Requests < before*9/10 {
+	f.run(tick)
+	if f.history()[0].Requests < before*9/10 {
 		t.Errorf("got %d requests; want about %d", f.history()[0].Requests, before)
 	}
 }
@@ -413,11 +414,13 @@ func TestOnlyTheLeaderRecords(t *testing.T) {
 	f.follows = true
 	f.route("/a", 5).fail = f.share(1, noConnection)
 	f.await(1, 40*time.Second)
-	if f.hold(1, time.Minute); len(f.events) != 0 || len(f.history()) != 1 {
+	f.hold(1, time.Minute)
+	if len(f.events) != 0 || len(f.history()) != 1 {
 		t.Errorf("a follower wrote %d events and lists %d incidents; want 0 and 1", len(f.events), len(f.history()))
 	}
 	f.follows = false
-	if f.hold(1, time.Minute); len(f.events) != 1 || len(f.history()) != 1 {
+	f.hold(1, time.Minute)
+	if len(f.events) != 1 || len(f.history()) != 1 {
 		t.Errorf("as the leader it wrote %d events and lists %d incidents; want 1 and 1", len(f.events), len(f.history()))
 	}
 }
@@ -464,7 +467,8 @@ func TestManyEndpointsAreFewEvents(t *testing.T) {
 	f.hold(0, 20*time.Second)
 	failAll(routes, f.share(1, noConnection))()
 	f.await(1, 30*time.Second)
-	if f.hold(1, 30*time.Second); len(f.events) > 5 {
+	f.hold(1, 30*time.Second)
+	if len(f.events) > 5 {
 		t.Errorf("got %d events; want at most 5", len(f.events))
 	}
 }
@@ -485,7 +489,8 @@ func TestCauseThatReturnsReopensItsIncident(t *testing.T) {
 			r.fail = nil
 			f.run(3 * time.Minute)
 			var gauge strings.Builder
-			if f.watcher.writeMetrics(&gauge); strings.Count(gauge.String(), `severity="critical"`) != 1 || strings.Contains(gauge.String(), "acme") {
+			f.watcher.writeMetrics(&gauge)
+			if strings.Count(gauge.String(), `severity="critical"`) != 1 || strings.Contains(gauge.String(), "acme") {
 				f.t.Errorf("got the gauge %q; want one critical incident, without a name", &gauge)
 			}
 		}

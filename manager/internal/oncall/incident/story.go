@@ -109,7 +109,8 @@ func (r *record) tell() {
 		default:
 			e.Failed = rest
 		}
-		if r.Episodes = append(r.Episodes, e); p.Until.IsZero() && alerting.Worse(p.Severity, present) {
+		r.Episodes = append(r.Episodes, e)
+		if p.Until.IsZero() && alerting.Worse(p.Severity, present) {
 			present = p.Severity
 		}
 	}

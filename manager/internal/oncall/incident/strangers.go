@@ -32,7 +32,8 @@ func (g *group) harms(p *profile, t *tracker, c *chart, now time.Time) (ofClient
 	}
 	sample := p.Volume.sample(c)
 	evidence := sample.Displaced()
-	if retried := sample; t.Symptom.mayBeMistake() { // each lost request may have been sent three times
+	retried := sample
+	if t.Symptom.mayBeMistake() { // each lost request may have been sent three times
 		retried.Added /= 3
 		if t.Symptom.Status == http.StatusBadRequest && c.share() >= 0.2 { // strangers seldom get that far
 			evidence, needed = max(evidence, retried.Displaced()), min(needed, 1)
@@ -160,7 +161,8 @@ func (w *window) confinedTo(place subject) float64 {
 		if p.route.callee(place.Backend) != nil {
 			side = &inside
 		}
-		if side.Requests++; hit[p] {
+		side.Requests++
+		if hit[p] {
 			side.Harmed++
 		}
 	}
@@ -187,7 +189,8 @@ func (w *window) isOneOfMany(endpoint *profile) bool {
 	var alike, spared int
 	for p, n := range harmed {
 		if t := p.tracker(w.symptom); t != nil && p != endpoint && n >= 0.6*harmed[endpoint] {
-			if alike++; t.excused > 0 || t.rise != nil && p.Volume.displaced(t.rise.highest()) < 0 {
+			alike++
+			if t.excused > 0 || t.rise != nil && p.Volume.displaced(t.rise.highest()) < 0 {
 				spared++
 			}
 		}

@@ -143,7 +143,8 @@ func (p *profile) count(r *row, g *profile) {
 		t = p.newTracker(r.symptom)
 		p.Trackers = append(p.Trackers, t)
 	}
-	if t.step += r.n; t.like == nil && (p.Subject.Node != "" || p.Subject.Consumer != "") {
+	t.step += r.n
+	if t.like == nil && (p.Subject.Node != "" || p.Subject.Consumer != "") {
 		t.like = g.tracker(r.symptom)
 	} else if t.like == nil && p.Subject.isEndpoint() && r.backend != nil {
 		t.like = r.backend.tracker(r.symptom)
@@ -153,8 +154,11 @@ func (p *profile) count(r *row, g *profile) {
 	}
 	if r.endpoint == t.lead {
 		t.votes = min(t.votes+r.n, 20)
-	} else if t.spread, t.votes = t.spread+min(r.n, t.votes+1), t.votes-r.n; t.votes < 0 {
-		t.lead, t.votes = r.endpoint, -t.votes
+	} else {
+		t.spread, t.votes = t.spread+min(r.n, t.votes+1), t.votes-r.n
+		if t.votes < 0 {
+			t.lead, t.votes = r.endpoint, -t.votes
+		}
 	}
 	if r.consumer != nil {
 		t.known += r.n

@@ -254,7 +254,8 @@ func (v *volume) observe(step flow, seconds, left float64, now time.Time) {
 	if step.admitted == 0 {
 		f.dry += seconds
 	} else if dry := f.dry; dry > 0 {
-		if f.dry = 0; f.rate*dry >= pauseEvidence {
+		f.dry = 0
+		if f.rate*dry >= pauseEvidence {
 			v.addPause(dry)
 		}
 	}

@@ -226,7 +226,8 @@ func (w *Watcher) detect(ctx context.Context, now time.Time) (err error) {
 	w.mu.Unlock()
 	whole, seesAll := map[binnacle.Group]bool{}, w.o.Ready() && !w.o.CutOff()
 	for _, g := range groups {
-		if whole[g.Subject.Group] = seesAll && w.o.Incomplete(g.Subject.Group).IsZero(); err == nil { // the others have their turn at the next tick
+		whole[g.Subject.Group] = seesAll && w.o.Incomplete(g.Subject.Group).IsZero()
+		if err == nil { // the others have their turn at the next tick
 			err = w.recall(ctx, g, now)
 		}
 	}
@@ -242,7 +243,8 @@ func (w *Watcher) detect(ctx context.Context, now time.Time) (err error) {
 	if len(findings) > 0 {
 		w.agree(w.history.open())
 	}
-	if w.publish(); news {
+	w.publish()
+	if news {
 		wake(w.news)
 		w.o.Alert()
 	}
@@ -268,7 +270,8 @@ func (w *Watcher) publish() {
 	}
 	w.inquiries.Store(&inquiries)
 	w.current.Store(&records)
-	if w.questions.Store(&questions); len(questions) > 0 {
+	w.questions.Store(&questions)
+	if len(questions) > 0 {
 		wake(w.asked)
 	}
 }

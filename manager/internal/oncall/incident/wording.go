@@ -119,7 +119,8 @@ func describe(all cluster, n names, agent string) (api.Incident, wording, size) 
 	default:
 		w.Subject = quantity(s.Share) + " " + target
 		w.Present, w.Past = c.verbs(lead)
-		if in.Cause = failureCause(lead.Symptom, backends); lead.flood != "" {
+		in.Cause = failureCause(lead.Symptom, backends)
+		if lead.flood != "" {
 			in.Cause += ", because one consumer floods it"
 		}
 	}
@@ -146,7 +147,8 @@ func (n names) target(c cluster, in *api.Incident, endpoints []subject) (target,
 	broad := len(endpoints) == 0 || len(endpoints) > maxNamed && len(in.Backends) == 0
 	if consumers := len(places(c, func(s subject) string { return s.Consumer })); consumers > 0 {
 		whose := "of " + words.Agree(consumers, "one consumer", words.Plural(consumers, "consumer"))
-		if target = whose + " " + target; broad && !n.severalGroups {
+		target = whose + " " + target
+		if broad && !n.severalGroups {
 			target, broad = whose, false
 		}
 	}
@@ -172,7 +174,8 @@ func (n names) target(c cluster, in *api.Incident, endpoints []subject) (target,
 func silenceWording(c cluster, share float64, target string) (w wording, cause string) {
 	var rate float64
 	for _, f := range c {
-		if rate += f.Rate; f.Place.isGroup() {
+		rate += f.Rate
+		if f.Place.isGroup() {
 			rate = f.Rate
 			break
 		}

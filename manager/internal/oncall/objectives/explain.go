@@ -105,7 +105,8 @@ func (x *suspect) count(v consumers.Verdicts) bool {
 
 // settle takes back what x has counted, but not caused.
 func (x *suspect) settle() {
-	if x.Estimated = x.doubted; x.doubted && x.peak <= worsening*x.othersPeak {
+	x.Estimated = x.doubted
+	if x.doubted && x.peak <= worsening*x.othersPeak {
 		x.Bad = 0
 	} else if x.size > 0 && x.Bad > x.size {
 		x.Bad, x.Estimated = x.size, true
@@ -148,14 +149,16 @@ func (s *Service) explain(ctx context.Context, r *api.BudgetReport) error {
 		}
 	})
 	for _, x := range all {
-		if x.settle(); x.list == &r.Incidents {
+		x.settle()
+		if x.list == &r.Incidents {
 			duringIncidents -= min(duringIncidents, x.Bad)
 		}
 	}
 	r.Unexplained += duringIncidents // the rest had other causes
 	slices.SortStableFunc(all, func(a, b *suspect) int { return cmp.Compare(b.Bad, a.Bad) })
 	for _, x := range all {
-		if x.Spent = float64(x.Bad) / r.Allowed; x.Bad > 0 && len(*x.list) < maxListed {
+		x.Spent = float64(x.Bad) / r.Allowed
+		if x.Bad > 0 && len(*x.list) < maxListed {
 			*x.list = append(*x.list, x.BudgetExpense)
 		}
 	}

@@ -68,7 +68,8 @@ func (s *Service) Observe(group binnacle.Group, id binnacle.NodeID, at time.Time
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	n, known := s.nodes[id]
-	if n.group = group; ofObjectives || !known {
+	n.group = group
+	if ofObjectives || !known {
 		n.counted = later(n.counted, at)
 	}
 	n.exported = later(n.exported, at)
@@ -104,7 +105,8 @@ func (s *Service) Run(ctx context.Context) error {
 		if err != nil && !failing && ctx.Err() == nil {
 			s.o.Log.Warn("the budgets of objectives are not known", "err", err)
 		}
-		if failing = err != nil; sleep.For(ctx, usage.Step) != nil {
+		failing = err != nil
+		if sleep.For(ctx, usage.Step) != nil {
 			return nil
 		}
 	}
@@ -177,7 +179,8 @@ func (s *Service) evaluate(ctx context.Context, d consumers.Objective, yield fun
 		add(&all, v.ObjectiveCounts)
 		yield(v)
 	}), s.o.Store.ScanVerdicts(ctx, d.ID, consumers.Minutes, now.Add(-time.Hour), func(v consumers.Verdicts) {
-		if add(&hour, v.ObjectiveCounts); now.Sub(v.Time) < ShortWindow+time.Minute {
+		add(&hour, v.ObjectiveCounts)
+		if now.Sub(v.Time) < ShortWindow+time.Minute {
 			add(&minutes, v.ObjectiveCounts)
 		}
 		if isFast(d.Target, burnOf(d.Target, v.ObjectiveCounts), 1) {

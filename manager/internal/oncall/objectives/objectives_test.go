@@ -189,7 +189,8 @@ func TestOneOutageHasOneSize(t *testing.T) {
 			l.rollouts = []api.Rollout{{ID: "r2", State: api.RolloutCompleted, Group: "edge", To: 2, Started: time.Now(), Ended: time.Now()}}
 			l.serve(3, "", 10, 2)
 			l.incidents = []api.Incident{{Kind: api.IncidentFailing, Groups: []binnacle.Group{"edge"}, Since: time.Now(), Requests: 300, Rollout: named}}
-			if l.serve(3, "", 10, 102); !lasts {
+			l.serve(3, "", 10, 102)
+			if !lasts {
 				l.incidents[0].Until = time.Now()
 			}
 			r, rollouts := l.report(), []uint64{}

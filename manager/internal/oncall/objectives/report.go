@@ -49,7 +49,8 @@ func (s *Service) Report(ctx context.Context, q Query) (r api.BudgetReport, err 
 		r.Course, r.Step = r.Course[:0], consumers.Minutes.Step.Seconds()
 		err = s.o.Store.ScanVerdicts(ctx, d.ID, consumers.Minutes, r.Since, note)
 	}
-	if r.Consumers = consumerBudgets(&r.Objective, named, q.Consumer); err == nil {
+	r.Consumers = consumerBudgets(&r.Objective, named, q.Consumer)
+	if err == nil {
 		err = s.explain(ctx, &r)
 	}
 	return r, err

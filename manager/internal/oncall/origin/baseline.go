@@ -68,7 +68,8 @@ func newBaseline(s Sample) *baseline {
 				b.fewestCalls[op] = len(v.calls)
 			}
 			for _, c := range v.calls {
-				if l := (leg{service: v.Service, call: b.peer(v, c)}); c.end > v.end+slack {
+				l := (leg{service: v.Service, call: b.peer(v, c)})
+				if c.end > v.end+slack {
 					b.detached[l]++
 				} else {
 					b.detached[l]--

@@ -73,7 +73,8 @@ func (b *baseline) timings() map[string]timing {
 	for endpoint, requests := range byEndpoint {
 		var all []spending
 		t, legs := timing{total: spreadOf(requests, func(r *Request) time.Duration { return r.root.duration() }), legs: map[leg]spread{}}, spending{}
-		if t.margin = t.total.median; len(requests) > fewHealthy {
+		t.margin = t.total.median
+		if len(requests) > fewHealthy {
 			t.margin /= 2
 		}
 		for _, r := range requests {
@@ -168,7 +169,8 @@ func (s spending) takeWorst() (worst vote) {
 		if l.service != service && (!l.between || l.call != service) {
 			continue
 		}
-		if sum += v.delay; l.between {
+		sum += v.delay
+		if l.between {
 			transit += v.delay
 			if l.call == service {
 				v.visit = v.via.callee

@@ -58,7 +58,8 @@ func (v vote) path() (names []string) {
 	for at := v.visit; at.caller != nil; at = at.caller {
 		names = append(names, at.Service)
 	}
-	if slices.Reverse(names); v.call != "" {
+	slices.Reverse(names)
+	if v.call != "" {
 		names = append(names, v.call)
 	}
 	return names
@@ -138,7 +139,8 @@ func summarize(votes []vote) api.IncidentOrigin {
 func (b *baseline) confinement(votes []vote) api.ServicePart {
 	var callers, callees []api.ServicePart
 	for _, v := range votes {
-		if callers = append(callers, v.visit.ServicePart); v.via != nil {
+		callers = append(callers, v.visit.ServicePart)
+		if v.via != nil {
 			callees = append(callees, b.calleeOf(v.visit, v.via))
 		}
 	}
@@ -175,7 +177,8 @@ func standsOut(harmed []api.ServicePart, others []*Request, field func(api.Servi
 		if v.Service != harmed[0].Service {
 			continue
 		}
-		if all++; field(v.ServicePart) == value {
+		all++
+		if field(v.ServicePart) == value {
 			with++
 		}
 	}

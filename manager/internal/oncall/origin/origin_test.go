@@ -29,7 +29,8 @@ func traceOf(calls string) ptrace.Traces {
 			s.SetKind(kind)
 			s.Attributes().PutStr("http.request.method", "GET")
 			s.Attributes().PutStr("server.address", target[0]+target[2])
-			if s.Attributes().PutInt("http.response.status_code", int64(status)); f[3] != "" {
+			s.Attributes().PutInt("http.response.status_code", int64(status))
+			if f[3] != "" {
 				s.Status().SetCode(ptrace.StatusCodeError)
 				s.Status().SetMessage(f[3])
 			}
@@ -38,10 +39,14 @@ func traceOf(calls string) ptrace.Traces {
 		if i == 0 {
 			add(0, 1, 0, ptrace.SpanKindServer)
 		}
-		if s := add(depth-1, 2*i+2, ids[depth-1], ptrace.SpanKindClient); target[0] == "redis" {
+		s := add(depth-1, 2*i+2, ids[depth-1], ptrace.SpanKindClient)
+		if target[0] == "redis" {
 			s.Attributes().PutStr("db.system", "redis")
-		} else if ids[depth], senders[depth] = 2*i+3, (api.ServicePart{Service: target[0], Version: target[1], Instance: target[2]}); !strings.Contains(f[0], "?") && (f[3] == "" || status != 0) {
-			add(depth, ids[depth], 2*i+2, ptrace.SpanKindServer)
+		} else {
+			ids[depth], senders[depth] = 2*i+3, (api.ServicePart{Service: target[0], Version: target[1], Instance: target[2]})
+			if !strings.Contains(f[0], "?") && (f[3] == "" || status != 0) {
+				add(depth, ids[depth], 2*i+2, ptrace.SpanKindServer)
+			}
 		}
 	}
 	return td

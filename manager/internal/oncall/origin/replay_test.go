@@ -58,7 +58,8 @@ func TestReplay(t *testing.T) {
 				names = append(names, o.Service)
 			}
 			answers[strings.Join(names, "+")]++
-			if all++; len(names) > 0 && names[0] == service {
+			all++
+			if len(names) > 0 && names[0] == service {
 				right, second = right+1, second+min(1, len(names)-1)
 			} else if len(names) > 0 {
 				wrong++

@@ -68,7 +68,8 @@ func (s *Store) present(key string, ofTraffic bool) (api.Incident, bool) {
 
 // Mark sets Acknowledged and SilencedBy of an incident.
 func (s *Store) Mark(in *api.Incident) {
-	if in.Acknowledged = s.acknowledgement(*in); isOpen(*in) {
+	in.Acknowledged = s.acknowledgement(*in)
+	if isOpen(*in) {
 		in.SilencedBy = s.Matching(s.pairs.Load().alerts[in.ID], *in, time.Now())
 	}
 }
@@ -99,7 +100,8 @@ func (s *Store) reviewLocked(ctx context.Context) {
 			}
 		}
 	}
-	if s.pairs.Store(p); !s.o.State.Leads() {
+	s.pairs.Store(p)
+	if !s.o.State.Leads() {
 		return
 	}
 	for _, in := range open {

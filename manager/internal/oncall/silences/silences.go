@@ -169,7 +169,8 @@ func (s *Store) End(ctx context.Context, id, actor string) error {
 	if err != nil || old.State == api.SilenceExpired {
 		return err
 	}
-	if old.EndsAt = time.Now().UTC(); old.State == api.SilencePending {
+	old.EndsAt = time.Now().UTC()
+	if old.State == api.SilencePending {
 		old.StartsAt = old.EndsAt
 	}
 	noted := s.silences.All()[id].Noted

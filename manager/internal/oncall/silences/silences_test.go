@@ -120,7 +120,8 @@ func TestRefusalsAndBounds(t *testing.T) {
 			t.Errorf("one too many: got %v; want 409", err)
 		}
 		testkit.Step(time.Hour)
-		if must(s.Create(t.Context(), good, "me")); len(s.List()) != maxExpired+1 {
+		must(s.Create(t.Context(), good, "me"))
+		if len(s.List()) != maxExpired+1 {
 			t.Errorf("%d silences are kept; want %d", len(s.List()), maxExpired+1)
 		}
 	})

@@ -60,7 +60,8 @@ func TestLoginsEndWithTheProvidersSession(t *testing.T) {
 	if _, err := p.admit(t.Context(), who, access.SessionLife); err != nil {
 		t.Fatal(err)
 	}
-	if p.check(t.Context(), time.Now().Add(access.SessionLife+time.Second)); len(acc.People()) > 0 {
+	p.check(t.Context(), time.Now().Add(access.SessionLife+time.Second))
+	if len(acc.People()) > 0 {
 		t.Fatal("a browser's login is still renewed after its session expired")
 	}
 	token, err := p.admit(t.Context(), who, 0)

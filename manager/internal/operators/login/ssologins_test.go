@@ -29,7 +29,8 @@ func TestStrangersCannotOccupyAllLogins(t *testing.T) {
 
 	flood(1)
 	device := begin("office")
-	if flood(30); device == nil || c.by[device.code] == nil {
+	flood(30)
+	if device == nil || c.by[device.code] == nil {
 		t.Error("strangers prevented a device login from another network")
 	}
 	code, err := c.ready(challenge, "subject", api.CreatedToken{Secret: "s"})

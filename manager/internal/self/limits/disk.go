@@ -45,7 +45,8 @@ func diskLimit(folders map[string]int64, free, size int64) limit {
 	var own int64
 	largest := ""
 	for _, name := range slices.Sorted(maps.Keys(folders)) {
-		if own += folders[name]; folders[name] > folders[largest] {
+		own += folders[name]
+		if folders[name] > folders[largest] {
 			largest = name
 		}
 	}

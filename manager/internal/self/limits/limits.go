@@ -138,7 +138,8 @@ func (w *Watch) seriesLimits(senders []metrics.Sender) []limit {
 	s := slices.MaxFunc(crowded, func(a, b metrics.Sender) int { return cmp.Compare(a.Series*b.Limit, b.Series*a.Limit) })
 	one := all
 	one.used, one.max, one.name = int64(s.Series), int64(s.Limit), words.Exact(s.Limit)+" series"
-	if one.remedy = "send fewer attributes, or raise --metrics-max-series-per-node"; !s.Managed {
+	one.remedy = "send fewer attributes, or raise --metrics-max-series-per-node"
+	if !s.Managed {
 		one.remedy += " and --metrics-max-series"
 	}
 	return append(shared, w.ofSender(one, s, len(crowded)-1))

@@ -289,7 +289,8 @@ func BenchmarkAppend(b *testing.B) {
 	for b.Loop() {
 		t := load.Next(r)
 		bl.Append(t)
-		if n += t.Spans(); len(bl.spans) >= fullSpans {
+		n += t.Spans()
+		if len(bl.spans) >= fullSpans {
 			bl = NewAfter(bl)
 		}
 	}

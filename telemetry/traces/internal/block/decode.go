@@ -296,7 +296,8 @@ func (d *decoder) skip(n int) error {
 
 // countShape reads a shape number from r and counts it in uses.
 func (d *decoder) countShape(uses []int, r *fields.Reader) {
-	if i := r.Below(len(d.o.shapes)); r.Err == nil {
+	i := r.Below(len(d.o.shapes))
+	if r.Err == nil {
 		uses[i]++
 	}
 }

@@ -92,7 +92,8 @@ func (d *decoder) loadStrings() (err error) {
 	}
 	for i := range b.attrs {
 		a := &b.attrs[i]
-		if use(a.key); a.typ == typeString || a.typ == typeOther {
+		use(a.key)
+		if a.typ == typeString || a.typ == typeOther {
 			use(uint32(a.n))
 		}
 	}

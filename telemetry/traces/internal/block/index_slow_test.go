@@ -53,7 +53,8 @@ func TestIndexLosesNothing(t *testing.T) {
 				t.Fatalf("%+v: %d matches through the index; want %d", q, len(got), len(want))
 			}
 			for row := range o.spans {
-				if all++; may.has(row) {
+				all++
+				if may.has(row) {
 					passed++
 				}
 			}

@@ -195,7 +195,8 @@ func (sc *scan) narrow(may RowSet) (RowSet, error) {
 		if err != nil {
 			return may, err
 		}
-		if may.intersect(rows); may.Empty() {
+		may.intersect(rows)
+		if may.Empty() {
 			break
 		}
 	}

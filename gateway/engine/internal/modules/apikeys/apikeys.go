@@ -90,7 +90,8 @@ func readAPIKeys(env *module.Env) (k apiKeys) {
 		object, _ := block.(map[string]any)
 		var faults []credentials.Fault
 		k.file, faults = credentials.ReadKeys(object, env.Unresolved)
-		if list, _ := object["keys"].([]any); k.file.Scheme == "" {
+		list, _ := object["keys"].([]any)
+		if k.file.Scheme == "" {
 			for _, item := range list {
 				entry, _ := item.(map[string]any)
 				if key, _ := entry["key"].(string); key != "" {

@@ -71,7 +71,8 @@ func readRealms(env *module.Env) realms {
 		}
 		var own shape
 		resolved := inherited
-		if used = true; module.Decode(block, &own) == nil && !isEmpty(block) {
+		used = true
+		if module.Decode(block, &own) == nil && !isEmpty(block) {
 			resolved = read(own, path)
 		} else {
 			own = service
@@ -145,7 +146,8 @@ func requirePassword(env *module.Env, e *config.EndpointConfig, next gin.Handler
 		case err == nil:
 			challenge(c, reason.CredentialsInvalid, errInvalid)
 		default:
-			if request.Fail(c, reason.Overloaded, errBusy); errors.Is(err, context.Canceled) {
+			request.Fail(c, reason.Overloaded, errBusy)
+			if errors.Is(err, context.Canceled) {
 				request.Fail(c, reason.ClientGaveUp, err)
 			}
 			c.Header("Retry-After", "1")

@@ -168,7 +168,8 @@ func TestHashesAreRationed(t *testing.T) {
 	g.want("/hasty", "stranger:wrong", 503) // waits like a user
 	release()
 	g.want("/a", "bob:bob!", 200)
-	if flood.Wait(); basicauth.Lanes() != 0 {
+	flood.Wait()
+	if basicauth.Lanes() != 0 {
 		t.Errorf("%d lanes are left", basicauth.Lanes())
 	}
 }

@@ -42,7 +42,8 @@ func cached(env *module.Env, remote *config.Backend, next http.RoundTripper) htt
 		return next
 	}
 	cache := env.Memory.SharedCache
-	if all := module.Once(env, sharedLimits); c.Shared {
+	all := module.Once(env, sharedLimits)
+	if c.Shared {
 		all.MaxSize, all.MaxItems = max(all.MaxSize, c.MaxSize), max(all.MaxItems, c.MaxItems)
 	} else {
 		cache = module.Keep(env, func() (*httpcache.Cache, func()) {

@@ -63,7 +63,8 @@ func compressing(env *module.Env) func(http.Handler) http.Handler {
 			restoreTags(r.Header)
 			defer z.release()
 			next.ServeHTTP(z, r)
-			if z.begin(0); z.zip != nil { // not deferred, because an aborted response must not look whole
+			z.begin(0)
+			if z.zip != nil { // not deferred, because an aborted response must not look whole
 				_ = z.zip.Close() // the client may be gone
 			}
 		})
@@ -159,7 +160,8 @@ func (w *writer) release() {
 
 // Write implements http.ResponseWriter.
 func (w *writer) Write(p []byte) (int, error) {
-	if w.begin(len(p)); w.zip != nil {
+	w.begin(len(p))
+	if w.zip != nil {
 		return w.zip.Write(p)
 	}
 	return w.ResponseWriter.Write(p)
@@ -167,7 +169,8 @@ func (w *writer) Write(p []byte) (int, error) {
 
 // Flush implements http.Flusher.
 func (w *writer) Flush() {
-	if w.begin(0); w.zip != nil {
+	w.begin(0)
+	if w.zip != nil {
 		_ = w.zip.Flush() // the next write reports it
 	}
 	w.Writer.Flush()

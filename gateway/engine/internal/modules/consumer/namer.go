@@ -76,7 +76,8 @@ func (n *Namer) pseudonym(identity string) string {
 	}
 	mac := hmac.New(sha256.New, []byte(n.key))
 	mac.Write([]byte(identity))
-	if pseudonym = "p-" + hex.EncodeToString(mac.Sum(nil)[:8]); len(identity) > maxName {
+	pseudonym = "p-" + hex.EncodeToString(mac.Sum(nil)[:8])
+	if len(identity) > maxName {
 		return pseudonym
 	}
 	n.mu.Lock()
@@ -99,7 +100,8 @@ func (n *Namer) OfToken(claims map[string]any, payload []byte) string {
 // IdentifyByToken notes a result of OfToken. A claim that the file has chosen outweighs an API key
 // or a password of the same request.
 func (n *Namer) IdentifyByToken(t *request.Transfer, consumer string) {
-	if t.Identify(consumer); n.claim != "" && consumer != "" {
+	t.Identify(consumer)
+	if n.claim != "" && consumer != "" {
 		t.Consumer = consumer
 	}
 }

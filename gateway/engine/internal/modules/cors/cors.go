@@ -73,7 +73,8 @@ func isPreflight(r *http.Request) bool {
 func endpointCORS(env *module.Env, e *config.EndpointConfig) gin.HandlerFunc {
 	var policy corsPolicy
 	env.Tightened(func() { policy = policyOf(env, e) })
-	if warnOfMethod(env, e); policy == nil {
+	warnOfMethod(env, e)
+	if policy == nil {
 		return nil
 	}
 	module.Once(env, newOwnPolicies)[e] = policy

@@ -76,7 +76,8 @@ func read(e *config.EndpointConfig) (s shape, err error) {
 func setUp(env *module.Env) {
 	for _, e := range authorizer.Inherit(env, name) {
 		s, _ := read(e) // protect reports the error
-		if authorizer.PassOn(e, s.Propagate); !s.HeadersOnly {
+		authorizer.PassOn(e, s.Propagate)
+		if !s.HeadersOnly {
 			// The verdict can depend on the path, so the guard of side doors must not find two blocks equal.
 			e.ExtraConfig[name].(map[string]any)["endpoint"] = module.EndpointPlace(e)
 		}
@@ -117,7 +118,8 @@ func protect(env *module.Env, e *config.EndpointConfig, next gin.HandlerFunc) gi
 	if s.Method != http.MethodGet && s.Method != http.MethodPost {
 		env.Fault(path, "method must be GET or POST: found %q", s.Method)
 	}
-	if env.CheckHeaders(path, slices.Concat(s.Input, s.Propagate)...); s.Consumer != "" {
+	env.CheckHeaders(path, slices.Concat(s.Input, s.Propagate)...)
+	if s.Consumer != "" {
 		env.CheckHeaders(path, s.Consumer)
 	}
 	proxies := routerblock.Config{TrustedProxies: routerblock.Of(env.Config.ExtraConfig).TrustedProxies}.Proxies()
@@ -173,7 +175,8 @@ func (g *guard) serve(c *gin.Context) {
 // question describes a request by the headers that the authorizers of other proxies expect.
 func (g *guard) question(c *gin.Context) authorizer.Question {
 	r, h := c.Request, http.Header{}
-	if copyHeaders(h, r.Header, g.Input...); hasName(g.Input, "X-Forwarded-For") {
+	copyHeaders(h, r.Header, g.Input...)
+	if hasName(g.Input, "X-Forwarded-For") {
 		h.Set("X-Forwarded-For", c.ClientIP())
 	}
 	scheme, host := cmp.Or(h.Get("X-Forwarded-Proto"), "http"), r.Host

@@ -45,7 +45,8 @@ func secure(env *module.Env, owner any, extra config.ExtraConfig) (h gin.Handler
 	env.Try(path, n, func() {
 		check := httpsecuregin.NewSecureMw(extra)
 		h = func(c *gin.Context) {
-			if check(c); c.IsAborted() { // the only other cause is a redirect, which is no failure
+			check(c)
+			if c.IsAborted() { // the only other cause is a redirect, which is no failure
 				request.Fail(c, reason.Denied, errHostNotAllowed)
 			}
 		}

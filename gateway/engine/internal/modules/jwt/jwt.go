@@ -157,7 +157,8 @@ func (v *tokenValidator) serve(c *gin.Context) {
 	if v.signed != nil {
 		if known, ok := v.signed.Get(text); ok {
 			// A new key set has new keys, so a removed or replaced key ends what it has signed.
-			if v.revalidateKeys(c); v.keys.find(known.keyID) == known.key {
+			v.revalidateKeys(c)
+			if v.keys.find(known.keyID) == known.key {
 				v.admit(c, known)
 				return
 			}
@@ -259,7 +260,8 @@ func (t *signedToken) readVouched() error {
 		NotBefore *jwt.NumericDate `json:"nbf"`
 	}
 	err := josejson.Unmarshal(t.payload, &c)
-	if t.registered = (jwt.Claims{Issuer: c.Issuer, Expiry: c.Expiry}); c.Audience != nil {
+	t.registered = (jwt.Claims{Issuer: c.Issuer, Expiry: c.Expiry})
+	if c.Audience != nil {
 		t.registered.Audience = *c.Audience
 	}
 	if c.NotBefore != nil {

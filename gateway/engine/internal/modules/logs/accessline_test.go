@@ -19,7 +19,8 @@ func TestAccessLineIsGins(t *testing.T) {
 				r := gin.New()
 				r.Use(gin.LoggerWithWriter(&want), textAccessLog(&got, nil))
 				r.NoRoute(func(c *gin.Context) {
-					if time.Sleep(took); took > time.Second {
+					time.Sleep(took)
+					if took > time.Second {
 						_ = c.Error(http.ErrHandlerTimeout)
 					}
 				})

@@ -54,11 +54,13 @@ func read(block any) (o usage.Objective, faults map[string]krakendfile.Known, ok
 			faults[key] = "want target, latency or window"
 		case module.IsReference(text): // The node checks its value.
 		case key == "latency":
-			if o.Latency = d; !isDuration || d == 0 {
+			o.Latency = d
+			if !isDuration || d == 0 {
 				faults[key] = `want a duration above zero, such as "800ms"`
 			}
 		default:
-			if o.Window = d; !isDuration || d < usage.MinWindow || d > usage.MaxWindow || d%time.Hour != 0 {
+			o.Window = d
+			if !isDuration || d < usage.MinWindow || d > usage.MaxWindow || d%time.Hour != 0 {
 				faults[key] = `want whole hours or days from "1h" to "90d", such as "30d"`
 			}
 		}

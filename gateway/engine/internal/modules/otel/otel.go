@@ -130,7 +130,8 @@ func telemetryPitfalls(s *module.Survey, path string, l module.Level, block any)
 	}
 	for _, k := range keys {
 		warn := s.Mistake
-		if key := k[strings.LastIndexByte(k, '/')+1:]; scraped(s) && slices.Contains(scrapeKeys, strings.TrimPrefix(k, "layers/")) {
+		key := k[strings.LastIndexByte(k, '/')+1:]
+		if scraped(s) && slices.Contains(scrapeKeys, strings.TrimPrefix(k, "layers/")) {
 			continue
 		} else if slices.Contains(krakendKeys, key) {
 			warn = s.Warn

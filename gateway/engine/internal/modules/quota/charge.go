@@ -95,7 +95,8 @@ func (a *attachment) take(from account) (*charge, *refusal) {
 	windows := from.plan.windows(time.Now())
 	was, err := from.do(redislimit.Take, 1, windows)
 	if err != nil {
-		if a.redis.Failures.Inc(); a.onFailureAllow {
+		a.redis.Failures.Inc()
+		if a.onFailureAllow {
 			return nil, nil
 		}
 		return nil, &refusal{status: http.StatusInternalServerError, reason: reason.RedisUnavailable, text: "the quota cannot be checked", cause: err}

@@ -96,7 +96,8 @@ func checkAddresses(s *module.Survey, path string, _ module.Level, block any) {
 	object, _ := block.(map[string]any)
 	for path, t := range module.Objects(path, object, "tiers") {
 		byAddress := strings.EqualFold(fmt.Sprint(t["strategy"]), "ip")
-		if key, _ := t["key"].(string); byAddress {
+		key, _ := t["key"].(string)
+		if byAddress {
 			ratelimit.AdviseOnAddresses(s, path, key)
 		}
 		if t[keyPrefix] != nil && (!byAddress || ratelimit.IPv6Prefix(t) == 0) {
@@ -176,7 +177,8 @@ func readProcessors(env *module.Env) processors {
 			env.Fault(path+"/name", "want a name that no other quota has, found %q", q.Name)
 		}
 		p := &processor{name: q.Name, rules: map[string][]limit{}, onFailureAllow: q.OnFailureAllow, redis: ratelimit.Connect(env, path, q.ConnectionName)}
-		if all[q.Name] = p; p.redis.Conn != nil {
+		all[q.Name] = p
+		if p.redis.Conn != nil {
 			p.counter = p.redis.Conn.Counter(q.Name)
 		}
 		for j, rule := range q.Rules {
@@ -265,7 +267,8 @@ func readAttachment(env *module.Env, owner any) *attachment {
 	if !ok {
 		return nil
 	}
-	if a.path, a.processor = path, module.Once(env, readProcessors)[a.QuotaName]; a.processor == nil {
+	a.path, a.processor = path, module.Once(env, readProcessors)[a.QuotaName]
+	if a.processor == nil {
 		env.Fault(path+"/quota_name", "want the name of a quota in the service's governance/processors, found %q", a.QuotaName)
 		return nil
 	}
@@ -281,7 +284,8 @@ func readAttachment(env *module.Env, owner any) *attachment {
 		}
 		strategy := strings.ToLower(cmp.Or(t.Strategy, "header"))
 		prefix := ratelimit.IPv6Prefix(map[string]any{keyPrefix: t.Prefix})
-		if p.client = ratelimit.NewIdentifier(env, path, strategy, t.Key, prefix); t.Key == "" && (strategy == "header" || strategy == "param") {
+		p.client = ratelimit.NewIdentifier(env, path, strategy, t.Key, prefix)
+		if t.Key == "" && (strategy == "header" || strategy == "param") {
 			env.Fault(path, "key is missing; set it to the header or parameter that identifies a client, or set strategy to ip or consumer")
 		}
 		a.tiers.Add(env, path, t.Shape, p)

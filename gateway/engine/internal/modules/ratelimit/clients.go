@@ -148,7 +148,8 @@ func doubt(env *module.Env, e *config.EndpointConfig, header string) krakendfile
 		if n.Auth == nil {
 			continue
 		}
-		if authenticates = true; n.Auth.Doubt != nil {
+		authenticates = true
+		if n.Auth.Doubt != nil {
 			if why := n.Auth.Doubt(env, e, header); why != "" {
 				return why
 			}

@@ -26,7 +26,8 @@ func TestClientBucketsAreBounded(t *testing.T) {
 			t.Errorf("got %d clients; want 11, and the other endpoint unaffected", q.Used.Load())
 		}
 		testkit.Step(2 * time.Hour)
-		if flooded.of("late"); flooded.byHash.Len() != 1 {
+		flooded.of("late")
+		if flooded.byHash.Len() != 1 {
 			t.Errorf("after their time: got %d clients; want 1", flooded.byHash.Len())
 		}
 	})

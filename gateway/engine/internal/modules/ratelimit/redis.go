@@ -161,7 +161,8 @@ func redisLimitStep(env *module.Env, path, place string, block any) limitStep {
 		verdict, err := limiter.Take(r.Namespace(), client...)
 		switch {
 		case err != nil:
-			if r.Failures.Inc(); l.OnFailureAllow {
+			r.Failures.Inc()
+			if l.OnFailureAllow {
 				return true
 			}
 			c.Header("Retry-After", "1")

@@ -177,7 +177,8 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	case err != nil:
 		t.record(callsFailed, values, 1)
 	default:
-		if values[2] = strconv.Itoa(resp.StatusCode); resp.ContentLength < 0 {
+		values[2] = strconv.Itoa(resp.StatusCode)
+		if resp.ContentLength < 0 {
 			t.record(callsUnsized, values, 1)
 		} else {
 			t.record(callSize, values, float64(resp.ContentLength))

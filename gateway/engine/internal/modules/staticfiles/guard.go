@@ -60,7 +60,8 @@ func partOf(e *config.EndpointConfig, remote *config.Backend) part {
 // guard keeps f from being a side door to the files of the endpoints that restrict who may call.
 // Its own requests have passed the blocks in own.
 func (f *folder) guard(env *module.Env, served part, own config.ExtraConfig) {
-	if f.served = served; served.reach == oneFile { // it is offered on purpose
+	f.served = served
+	if served.reach == oneFile { // it is offered on purpose
 		return
 	}
 	for _, e := range env.Config.Endpoints {

@@ -58,7 +58,8 @@ type serverShape struct {
 func setUp(env *module.Env) {
 	for _, e := range env.Config.Endpoints {
 		for _, remote := range e.Backend {
-			if replaceHost(env, remote); routing.Folder(remote) == "" || remote.Encoding != encoding.NOOP {
+			replaceHost(env, remote)
+			if routing.Folder(remote) == "" || remote.Encoding != encoding.NOOP {
 				continue
 			}
 			e.HeadersToPass, remote.HeadersToPass = withConditions(e.HeadersToPass), withConditions(remote.HeadersToPass)

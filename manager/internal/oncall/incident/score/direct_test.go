@@ -152,7 +152,8 @@ func (d *direct) flush(n *directNode, now time.Duration) {
 	d.points = d.points[:0]
 	d.report.Explain(sent, d.calls)
 	x.Irregular, x.FailedCalls = d.report.Irregular, d.report.Suspects()
-	if d.to.Observe(x); d.history != nil {
+	d.to.Observe(x)
+	if d.history != nil {
 		d.history.Add(x)
 	}
 }
@@ -194,7 +195,8 @@ func (d *direct) count(n *directNode, r *fleet.Request, took time.Duration) {
 	if d.stock {
 		return
 	}
-	if c.Reason = k.Reason; k.Reason != "" {
+	c.Reason = k.Reason
+	if k.Reason != "" {
 		d.add(tally.FailedRequests, c)
 	} else if isEmpty(r) {
 		d.add(tally.Empty, c)
@@ -221,7 +223,8 @@ func (d *direct) countCall(e *fleet.Endpoint, b *fleet.Backend, call fleet.Call)
 	case call.Failure() == "":
 		return
 	case !d.stock:
-		if c.ErrorType = errorTypes[call.Fault]; call.Status >= http.StatusBadRequest {
+		c.ErrorType = errorTypes[call.Fault]
+		if call.Status >= http.StatusBadRequest {
 			c.ErrorType = strconv.Itoa(call.Status)
 		}
 		d.add(tally.FailedCalls, tally.Count{Key: tally.Key{Backend: c.Backend, Reason: call.Failure()}, N: 1})

@@ -156,7 +156,8 @@ func refuse(status int, why reason.Reason) func(*fleet.Request) {
 		if r.Refusal.Status != 0 {
 			return
 		}
-		if r.Refusal = (fleet.Outcome{Status: status, Reason: why}); status == http.StatusUnauthorized {
+		r.Refusal = (fleet.Outcome{Status: status, Reason: why})
+		if status == http.StatusUnauthorized {
 			r.Caller = stranger
 		}
 	}

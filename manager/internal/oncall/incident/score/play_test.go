@@ -131,7 +131,8 @@ func playReal(t *testing.T, w *world, live *activity.Aggregator, to observer) {
 			if s.at >= w.length || stepErr != nil {
 				return
 			}
-			switch time.Sleep(time.Until(w.begin.Add(s.at))); {
+			time.Sleep(time.Until(w.begin.Add(s.at)))
+			switch {
 			case s.stop:
 				stepErr = sim.Stop(t.Context(), s.node)
 			case s.revision != 0:

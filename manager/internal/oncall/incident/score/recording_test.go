@@ -163,7 +163,8 @@ func (r *recording) world(change func(*fleet.Request)) *world {
 				slices.SortFunc(waiting, func(a, b *fleet.Request) int { return cmp.Compare(a.At, b.At) })
 			}
 			for ; len(waiting) > 0 && waiting[0].At < next; waiting = waiting[1:] {
-				if change(waiting[0]); waiting[0].Node != lost && !yield(waiting[0]) {
+				change(waiting[0])
+				if waiting[0].Node != lost && !yield(waiting[0]) {
 					return
 				}
 			}

@@ -139,13 +139,18 @@ func (p *replay) addPlain(r *recording, seen []*episode) (notes []string) {
 	for id, paged := range pages {
 		if !paged {
 			p.warnings++
-		} else if p.pages++; !justified[id] {
-			p.falsePages++
+		} else {
+			p.pages++
+			if !justified[id] {
+				p.falsePages++
+			}
 		}
 	}
 	for at := time.Duration(0); at < r.length; at += look {
-		if p.length += look; !r.labelled(span{at, at}) {
-			if p.unlabelled += look; restless[at] {
+		p.length += look
+		if !r.labelled(span{at, at}) {
+			p.unlabelled += look
+			if restless[at] {
 				p.restless += look
 			}
 		}
@@ -154,7 +159,8 @@ func (p *replay) addPlain(r *recording, seen []*episode) (notes []string) {
 		if l.what == "slight" {
 			continue
 		}
-		if p.anomalies++; firstShown(seen, l.span, func(in *api.Incident) bool { return concerns(in, l.route) }) != never {
+		p.anomalies++
+		if firstShown(seen, l.span, func(in *api.Incident) bool { return concerns(in, l.route) }) != never {
 			p.anomaliesFound++
 		} else {
 			notes = append(notes, fmt.Sprintf("MISSED label %s %s at %v", l.what, l.route, l.from))
@@ -169,7 +175,8 @@ func (p *replay) addInjected(faults []*injection, seen []*episode) (notes []stri
 			continue
 		}
 		at := firstShown(seen, f.span, func(in *api.Incident) bool { return in.Kind == f.kind && concerns(in, f.target.Route) })
-		if p.faults++; at != never {
+		p.faults++
+		if at != never {
 			p.faultsFound++
 		} else {
 			notes = append(notes, fmt.Sprintf("MISSED %s at %v, %s, %d harmed", f.name, f.from.Round(time.Second), f.target.Route, f.harmed))
@@ -183,7 +190,8 @@ func (p *replay) addInjected(faults []*injection, seen []*episode) (notes []stri
 
 func (p *replay) print(to io.Writer, name string) {
 	median := "-"
-	if slices.Sort(p.dead); p.dead != nil {
+	slices.Sort(p.dead)
+	if p.dead != nil {
 		median = fmt.Sprintf("%.0f s", p.dead[len(p.dead)/2].Seconds())
 	}
 	fmt.Fprintf(to, "%s\t%.1f\t%d\t%d\t%d\t%.1f %%\t%d of %d\t%d of %d\t%s\n", name, p.length.Hours()/24, p.pages, p.falsePages, p.warnings,

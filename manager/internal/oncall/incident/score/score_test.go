@@ -53,7 +53,8 @@ func (o run) play(t *testing.T) *result {
 			if o.via != viaReal && o.size != fleet.Wide { // that would take gigabytes
 				w.history = new(tallytest.Store)
 			}
-			if w.stock, w.staggered = o.via == viaStock, *staggerFlag || o.via == viaStock; w.length > 0 {
+			w.stock, w.staggered = o.via == viaStock, *staggerFlag || o.via == viaStock
+			if w.length > 0 {
 				r.grade(w, watch(t, w, o.via))
 			}
 		}
@@ -130,7 +131,8 @@ func times(list []verdict) string {
 	for _, v := range filter(list, func(v verdict) bool { return v.timed }) {
 		after = append(after, v.after)
 	}
-	if slices.Sort(after); after == nil {
+	slices.Sort(after)
+	if after == nil {
 		return "-"
 	}
 	within := func(percent int) string {

@@ -238,7 +238,8 @@ func (w *world) planRollouts() {
 	slices.SortFunc(w.rollouts, func(a, b *rollout) int { return cmp.Compare(a.from, b.from) })
 	good := binnacle.Revision(1)
 	for i, r := range w.rollouts {
-		if r.old, r.target = good, binnacle.Revision(i+2); r.fault == nil {
+		r.old, r.target = good, binnacle.Revision(i+2)
+		if r.fault == nil {
 			good = r.target
 			w.roll(r.span, len(w.Nodes), good)
 			continue
@@ -261,7 +262,8 @@ func (w *world) recentRollouts() (list []api.Rollout) {
 		}
 		o := api.Rollout{ID: "r" + r.target.String(), Group: fleet.Group, From: r.old, To: r.target, State: api.RolloutRunning, Started: w.begin.Add(r.from)}
 		if r.to <= now {
-			if o.State, o.Ended = api.RolloutCompleted, w.begin.Add(r.to); r.fault != nil {
+			o.State, o.Ended = api.RolloutCompleted, w.begin.Add(r.to)
+			if r.fault != nil {
 				o.State = api.RolloutAborted
 			}
 		}

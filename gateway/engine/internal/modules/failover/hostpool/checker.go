@@ -50,7 +50,8 @@ func (c *Checker) run() {
 			return
 		}
 		passing := !c.isFailing()
-		if contrary++; passing == (why == "") {
+		contrary++
+		if passing == (why == "") {
 			contrary = 0
 		}
 		switch o := c.pool.Load().Observer; {

@@ -141,7 +141,8 @@ func (n *testNet) dial(_ context.Context, _, addr string) (net.Conn, error) {
 type oneConn struct{ conn net.Conn }
 
 func (l *oneConn) Accept() (c net.Conn, _ error) {
-	if c, l.conn = l.conn, nil; c == nil {
+	c, l.conn = l.conn, nil
+	if c == nil {
 		return nil, net.ErrClosed
 	}
 	return c, nil
@@ -247,7 +248,8 @@ func TestTheListIsNeverEmpty(t *testing.T) {
 		n.set(refuses, names...)
 		n.expectCall("GET", "d", "", 0)
 		clear(n.dials)
-		if n.expectCall("GET", "d", "", 0); len(n.dials) != maxAttempts {
+		n.expectCall("GET", "d", "", 0)
+		if len(n.dials) != maxAttempts {
 			t.Errorf("a call to a dead backend dialed %v", n.dials)
 		}
 	})
@@ -352,7 +354,8 @@ func TestRetries(t *testing.T) {
 
 		n.set(hangs, "a", "b")
 		began := time.Now()
-		if n.expectCall("GET", "a", "", 0); time.Since(began) != callTimeout {
+		n.expectCall("GET", "a", "", 0)
+		if time.Since(began) != callTimeout {
 			t.Errorf("the retries took %v; want the call's timeout", time.Since(began))
 		}
 		n.expect(&n.received, "a GET /x", "b GET /x", "a GET /x")

@@ -181,7 +181,8 @@ func (p *Pool) newMemberLocked(name string) *member {
 	}
 	m.health, m.releaseHealth = p.o.Health(u)
 	if p.o.Checker != nil {
-		if m.checker, m.releaseChecker = p.o.Checker(u); p.checking {
+		m.checker, m.releaseChecker = p.o.Checker(u)
+		if p.checking {
 			m.checker.start(&p.o)
 		}
 	}
@@ -246,7 +247,8 @@ func (p *Pool) Outlier(u *url.URL, failed bool) bool {
 	if m == nil {
 		return false
 	}
-	if m.blamed.Store(failed); !failed {
+	m.blamed.Store(failed)
+	if !failed {
 		return false
 	}
 	blamed := 0

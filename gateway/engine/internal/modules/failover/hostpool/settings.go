@@ -92,7 +92,8 @@ func (b *RetryBlock) Apply(s *Settings, fault func(key, want string)) {
 		s.Retry.Statuses = []int{502, 503, 504}
 	}
 	if b.Budget != nil {
-		if s.Retry.Budget = *b.Budget; *b.Budget <= 0 || *b.Budget > 1 {
+		s.Retry.Budget = *b.Budget
+		if *b.Budget <= 0 || *b.Budget > 1 {
 			fault("budget", "a fraction above 0 and at most 1, such as 0.2")
 		}
 	}

@@ -190,7 +190,8 @@ func (c *call) next(a *attempt, resp *http.Response) *member {
 		if host != nil && (len(c.tried) < maxAttempts || host.standing() != offline) {
 			return host
 		}
-		if host, c.slow = c.slow, nil; host != nil { // no other host was better
+		host, c.slow = c.slow, nil
+		if host != nil { // no other host was better
 			return host
 		}
 	}
