@@ -199,7 +199,7 @@ bench-enrolled: binaries bench-peers ## The same for 1,000 enrolled nodes with a
 bench-fleet: binaries ## An hour of the wide reference fleet against a manager with 1 GiB; BENCH_ARGS='-speed 10' takes six minutes. Needs Chromium.
 	$(GO) run ./bench fleet $(BENCH_ARGS)
 
-RELEASE ?= 52f62ce4
+RELEASE ?= $(shell tail -n 1 internal/testing/released/commits.txt)
 
 .PHONY: bench-regress
 bench-regress: binaries ## CPU and memory of gateway and manager beside the last release, in under ten minutes; needs Chromium.

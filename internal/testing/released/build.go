@@ -1,16 +1,27 @@
 package released
 
 import (
+	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
 
+// recentReleases is the number of releases whose programs are tested with each change. It is
+// fixed, so that a new release adds no build. scripts/test builds as many in advance.
+const recentReleases = 2
+
 // Build returns the folder with the three programs of a released commit. It skips the test if
-// the git history lacks that commit.
+// the git history lacks that commit. It also skips the test for a release that is not recent,
+// unless the environment has BINNACLE_RELEASES=all, as in the nightly run.
 func Build(t testing.TB, commit string) string {
 	t.Helper()
+	older := Commits[:len(Commits)-recentReleases]
+	if slices.Contains(older, commit) && os.Getenv("BINNACLE_RELEASES") != "all" {
+		t.Skip("the programs of older releases run only with BINNACLE_RELEASES=all")
+	}
 	if exec.Command("git", "cat-file", "-e", commit+"^{commit}").Run() != nil {
 		t.Skipf("the git history lacks the released commit %s: git fetch --unshallow", commit)
 	}

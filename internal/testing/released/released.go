@@ -19,11 +19,14 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
+//go:embed commits.txt
+var commitList string
+
 // Commits are the releases, oldest first.
-var Commits = []string{"b3688dc", "a075f30", "f2fec5c2", "52f62ce4"}
+var Commits = strings.Fields(commitList)
 
 // Newest is a time shortly after the last data were recorded.
-var Newest = time.Date(2026, 12, 31, 6, 0, 0, 0, time.UTC)
+var Newest = time.Date(2026, 12, 31, 21, 0, 0, 0, time.UTC)
 
 //go:embed testdata
 var files embed.FS
