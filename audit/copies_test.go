@@ -43,6 +43,7 @@ func wantRecords(t *testing.T, g *Logs, want int) (export []byte) {
 }
 
 func TestLogOfALostManagerStays(t *testing.T) {
+	t.Parallel()
 	dirB := t.TempDir()
 	a, b := openLogs(t, t.TempDir(), "a"), openLogs(t, dirB, "b")
 	for range 12 { // more than one piece, and more than one file

@@ -147,6 +147,7 @@ func TestKnownHeadGuardsTheEnd(t *testing.T) {
 }
 
 func TestFilesAreDroppedOldestFirst(t *testing.T) {
+	t.Parallel()
 	l := openLog(t, Options{Dir: t.TempDir(), KeepBytes: 3 * fileBytes})
 	reason := strings.Repeat("x", maxText)
 	after := map[string]string{"note": strings.Repeat("y", 200<<10)}

@@ -13,6 +13,7 @@ import (
 )
 
 func TestAnonymousCallsStayWithinBudget(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		l := openLog(t, Options{Dir: t.TempDir()})
 		f := NewRefusals(l, slog.New(slog.DiscardHandler))

@@ -9,6 +9,7 @@ import (
 )
 
 func TestAnonymousCallsDisplaceNothing(t *testing.T) {
+	t.Parallel()
 	o := Options{Dir: t.TempDir(), KeepBytes: 3 * fileBytes}
 	l := openLog(t, o)
 	// fill writes about one file, and restarts.

@@ -42,6 +42,7 @@ func bodyOf(h http.Handler, method, path, token, body string) string {
 }
 
 func TestAnonymousCallsAreCountedInTheAuditLog(t *testing.T) {
+	parallel(t)
 	m := startTest(t, func(o *Options) { o.AnonymousRole = "admin" })
 	h := m.handler
 	const calls = 10
@@ -64,6 +65,7 @@ func TestAnonymousCallsAreCountedInTheAuditLog(t *testing.T) {
 }
 
 func TestClientsBehindATrustedProxy(t *testing.T) {
+	parallel(t)
 	m := startTest(t, func(o *Options) { o.TrustedProxies = []string{"127.0.0.1"} })
 	login := func(client, token string) []*http.Cookie {
 		r := httptest.NewRequest(http.MethodPost, "http://"+m.HTTPAddr()+"/login", strings.NewReader(url.Values{"token": {token}}.Encode()))
@@ -90,6 +92,7 @@ func TestClientsBehindATrustedProxy(t *testing.T) {
 }
 
 func TestTokensNameTheirCreator(t *testing.T) {
+	parallel(t)
 	m := startTest(t, nil)
 	admin := newAPIToken(t, m, "admin")
 	for _, body := range []string{`{"kind":"join"}`, `{"kind":"api","name":"ci","role":"admin"}`} {
@@ -101,6 +104,7 @@ func TestTokensNameTheirCreator(t *testing.T) {
 }
 
 func TestGroupOperatorSeesOwnSpans(t *testing.T) {
+	parallel(t)
 	m := startTest(t, nil)
 	td := ptrace.NewTraces()
 	for _, s := range []struct {
@@ -158,6 +162,7 @@ func TestGroupOperatorSeesOwnSpans(t *testing.T) {
 }
 
 func TestRefusedSenderIsAnEvent(t *testing.T) {
+	parallel(t)
 	m := startTest(t, nil)
 	proxy := otlp.Sender{Peer: netip.MustParseAddrPort("127.0.0.1:1"), Header: http.Header{"Via": {"1.1 proxy"}}.Get}
 	if _, err := m.identifyUnmanaged(t.Context(), proxy); err == nil {

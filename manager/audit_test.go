@@ -27,6 +27,7 @@ func auditRecords(t *testing.T, m *Manager) []api.AuditRecord {
 }
 
 func TestAuditLogHasChangesAndRefusals(t *testing.T) {
+	parallel(t)
 	m := startTest(t, func(o *Options) { o.AnonymousRole = "nobody" })
 	b, err := os.ReadFile(filepath.Join(m.opts.DataDir, "tokens", "admin.token"))
 	if err != nil {

@@ -16,6 +16,7 @@ import (
 // of a stream at once; short answers, and callers who do not ask, get plain
 // text.
 func TestCompression(t *testing.T) {
+	parallel(t)
 	m := startTest(t, nil)
 	get := func(path, accept string) *http.Response {
 		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+m.HTTPAddr()+path, nil)

@@ -56,6 +56,7 @@ func callAs(t *testing.T, m *Manager, name string, trace byte) {
 }
 
 func TestWhoSeesAConsumer(t *testing.T) {
+	parallel(t)
 	m := startTest(t, nil)
 	callAs(t, m, "globex", 1)
 	counts := []string{"/v1/consumers", "/v1/traffic?by=consumer,status", "/v1/consumers/export", "/v1/consumers/export?format=csv&by=consumer,endpoint", "/v1/objectives/budget?group=edge&name=GET+/orders"}
@@ -94,6 +95,7 @@ func TestWhoSeesAConsumer(t *testing.T) {
 }
 
 func TestUsageIsRestoredWithoutTheErased(t *testing.T) {
+	parallel(t)
 	m, dataDir := startTest(t, nil), t.TempDir()
 	callAs(t, m, "acme", 1)
 	callAs(t, m, "globex", 2)
@@ -128,6 +130,7 @@ func TestUsageIsRestoredWithoutTheErased(t *testing.T) {
 }
 
 func TestADownloadedBackupHasTheUsage(t *testing.T) {
+	parallel(t)
 	m := startTest(t, nil)
 	callAs(t, m, "acme", 1)
 	callAs(t, m, "globex", 2)

@@ -20,6 +20,7 @@ import (
 
 // TestWhoSeesClients wants client addresses to be as private as traces.
 func TestWhoSeesClients(t *testing.T) {
+	parallel(t)
 	m := startTest(t, nil)
 	node := newFleetOfPayments(t, m).node
 	one := func(client string) api.Diagnostics {
@@ -50,6 +51,7 @@ func TestWhoSeesClients(t *testing.T) {
 }
 
 func TestLogsAreForwarded(t *testing.T) {
+	parallel(t)
 	var requests atomic.Int64
 	engine := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		io.Copy(io.Discard, r.Body)

@@ -51,6 +51,7 @@ func startEditing(t *testing.T) (m *Manager, c *api.Client, secret string) {
 }
 
 func TestEditRoutes(t *testing.T) {
+	parallel(t)
 	m, c, secret := startEditing(t)
 	h := m.handler
 	f := func(call, header, body string, status int, want string) {
@@ -134,6 +135,7 @@ var endpointModel = porcupine.Model{
 // Ten programs change six endpoints at once. What they saw must be linearizable,
 // and each acknowledged change must be exactly one revision.
 func TestTenProgramsEditAtOnce(t *testing.T) {
+	parallel(t)
 	m, c, _ := startEditing(t)
 	var (
 		clock   atomic.Int64

@@ -43,6 +43,7 @@ const (
 
 // TestStoredFormats opens what earlier managers stored, and wants all of it.
 func TestStoredFormats(t *testing.T) {
+	parallel(t)
 	if commit, binary, ok := strings.Cut(*writeFormats, "="); ok {
 		writeStored(t, binary, filepath.Join("testdata/formats", commit+".tar.gz"))
 	}

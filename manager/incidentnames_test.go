@@ -61,6 +61,7 @@ func lineWith(t *testing.T, url, token, text string) string {
 }
 
 func TestWhoSeesTheConsumersOfAnIncident(t *testing.T) {
+	parallel(t)
 	m := startTest(t, nil)
 	harming := func(name string, groups ...binnacle.Group) api.Incident {
 		return api.Incident{

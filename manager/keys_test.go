@@ -15,6 +15,7 @@ import (
 // backup, as the same cluster, and without a backup with a new issuer and a new
 // authority of the page, but never with a new cluster key.
 func TestDamagedKeys(t *testing.T) {
+	parallel(t)
 	dir := t.TempDir()
 	o := DefaultOptions()
 	o.DataDir, o.TLS, o.GossipAddr = dir, TLSAuto, GossipOff

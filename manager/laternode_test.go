@@ -8,6 +8,7 @@ import (
 
 // A node may be upgraded before its manager.
 func TestReportOfALaterVersion(t *testing.T) {
+	parallel(t)
 	n := newTestNode(t, startTest(t, nil), "gw-1")
 	report := func(body string, want int) {
 		t.Helper()

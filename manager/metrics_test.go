@@ -19,6 +19,7 @@ import (
 // TestPrometheusReadsMetrics gives /metrics to the parser with which Prometheus scrapes, and to
 // the stricter one of promtool.
 func TestPrometheusReadsMetrics(t *testing.T) {
+	parallel(t)
 	m := startTest(t, nil)
 	newFleetOfPayments(t, m) // validates one configuration
 	client, err := api.NewClient(m.HTTPAddr(), "", nil)

@@ -7,6 +7,7 @@ import (
 )
 
 func TestQueriesTakeANodesName(t *testing.T) {
+	parallel(t)
 	m := startTest(t, nil)
 	ids := enrollMany(t, m, 2, "127.0.0.1:1")
 	var list api.List[api.Event]

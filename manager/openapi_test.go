@@ -13,6 +13,7 @@ import (
 // TestDescribedResponses makes calls that no other test of this package completes, so that
 // startTest checks their responses against the OpenAPI description too.
 func TestDescribedResponses(t *testing.T) {
+	parallel(t)
 	receiver := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer receiver.Close()
 	m := startTest(t, func(o *Options) { o.Alerts.Webhooks = []string{receiver.URL} })

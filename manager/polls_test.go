@@ -103,6 +103,7 @@ func holds(t *testing.T, m *Manager, want int) {
 // A connection goes from the server to what holds polls and back, many times, also
 // when the node sends the next request before it has its answer.
 func TestPollKeepsItsConnection(t *testing.T) {
+	parallel(t)
 	m := startTest(t, nil)
 	n := newTestNode(t, m, "gw-1")
 	for range 3 {
@@ -148,6 +149,7 @@ func TestPollKeepsItsConnection(t *testing.T) {
 // Beyond its bounds a manager answers polls with when to come again, and serves
 // those that it holds.
 func TestPollsAreShed(t *testing.T) {
+	parallel(t)
 	m := startTest(t, func(o *Options) { o.MaxPolls = 2 })
 	var nodes []*testNode
 	for i := range 4 {

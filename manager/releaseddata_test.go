@@ -18,8 +18,10 @@ import (
 // TestReleasedData opens the data folder and restores the snapshot of each release, and
 // expects the responses that the release gave.
 func TestReleasedData(t *testing.T) {
+	parallel(t)
 	for _, commit := range released.Commits {
 		t.Run(commit, func(t *testing.T) {
+			parallel(t)
 			dir := released.Unpack(t, commit, "data")
 			compareReleased(t, dir, "manager", released.Recorded(t, commit, "state", "metrics", "traces"))
 

@@ -16,6 +16,7 @@ import (
 )
 
 func TestRefusingRemoteIsAnAlert(t *testing.T) {
+	parallel(t)
 	engine := remotetest.Start(t)
 	engine.Fault.Store(http.StatusUnauthorized)
 	m := startTest(t, func(o *Options) {
@@ -41,6 +42,7 @@ func TestRefusingRemoteIsAnAlert(t *testing.T) {
 }
 
 func TestSparseExportsAreOfferedUnlessMetricsAreForwarded(t *testing.T) {
+	parallel(t)
 	engine := remotetest.Start(t)
 	for _, c := range []struct {
 		metrics, logs string

@@ -186,6 +186,7 @@ func logIn(t *testing.T, r *http.Request, do func(http.ResponseWriter, *http.Req
 // TestRoutesByRole walks the table of routes with every role, for the whole cluster
 // and for one group, and every kind of login.
 func TestRoutesByRole(t *testing.T) {
+	parallel(t)
 	m := startTest(t, nil)
 	payments, all := newFleetOfPayments(t, m), callers(t, m)
 	h := m.handler
@@ -229,6 +230,7 @@ func TestRoutesByRole(t *testing.T) {
 
 // Lists hold what their reader operates, and nothing of other groups.
 func TestListsByGroup(t *testing.T) {
+	parallel(t)
 	m := startTest(t, nil)
 	newFleetOfPayments(t, m)
 	for group, want := range map[binnacle.Group]bool{"payments": true, "edge": false} {
@@ -256,6 +258,7 @@ func TestListsByGroup(t *testing.T) {
 
 // Only the last admin token needs a confirmation.
 func TestRevokeAsks(t *testing.T) {
+	parallel(t)
 	m := startTest(t, nil)
 	first := m.access.List()[0]
 	if first.Role != "admin" {

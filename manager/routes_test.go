@@ -73,6 +73,7 @@ func awaitReady(t *testing.T, m *Manager, done <-chan error) {
 
 // TestRights: a single right opens what it names and nothing else.
 func TestRights(t *testing.T) {
+	parallel(t)
 	m := startTest(t, func(o *Options) { o.AnonymousRole = "nobody" })
 	b, err := os.ReadFile(filepath.Join(m.opts.DataDir, "tokens", "reader.token"))
 	if err != nil {
@@ -112,6 +113,7 @@ func get(t *testing.T, m *Manager, path, token string, header map[string]string)
 // TestBrowserGuards: another site's page may change nothing, a rebound name
 // reads nothing, and a person without a session is sent to the login.
 func TestBrowserGuards(t *testing.T) {
+	parallel(t)
 	m := startTest(t, nil)
 	post := func(header map[string]string) int {
 		req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+m.HTTPAddr()+"/v1/login-codes", nil)
@@ -156,6 +158,7 @@ func TestBrowserGuards(t *testing.T) {
 // TestPortInUse: the message names address and flag, and what was opened before
 // is closed again.
 func TestPortInUse(t *testing.T) {
+	parallel(t)
 	m := startTest(t, nil)
 	o := DefaultOptions()
 	o.DataDir = t.TempDir()

@@ -96,6 +96,7 @@ func exportRoutes(t *testing.T, m *Manager, id binnacle.NodeID, routes int) {
 }
 
 func TestShortLivedNodeLeavesItsHistory(t *testing.T) {
+	parallel(t)
 	m := startTest(t, func(o *Options) { o.ForgetShortLivedAfter = time.Millisecond })
 	stays, goes := comeAndGo(t, m, 1, 1, false)[0], comeAndGo(t, m, 1, 1, true)[0]
 	testkit.WaitFor(t, "the node's activity to go", func() bool {

@@ -48,6 +48,7 @@ func me(t *testing.T, m *Manager, browser *http.Client) (string, int) {
 }
 
 func TestSingleSignOnInTheBrowser(t *testing.T) {
+	parallel(t)
 	m, provider := startSSO(t)
 	page := "http://" + m.HTTPAddr() + "/login/sso?next=/nodes"
 	alice, bob, carol := ssotest.Browser(t), ssotest.Browser(t), ssotest.Browser(t)
@@ -87,6 +88,7 @@ func TestSingleSignOnInTheBrowser(t *testing.T) {
 }
 
 func TestCommandLineLogsInByDeviceAndBrowser(t *testing.T) {
+	parallel(t)
 	m, provider := startSSO(t)
 	c, err := api.NewClient("http://"+m.HTTPAddr(), "", nil)
 	if err != nil {
@@ -137,6 +139,7 @@ func TestCommandLineLogsInByDeviceAndBrowser(t *testing.T) {
 // TestTokensWorkWithoutTheProvider: what machines and the last admin need does not
 // depend on it.
 func TestTokensWorkWithoutTheProvider(t *testing.T) {
+	parallel(t)
 	m, provider := startSSO(t)
 	provider.Close()
 	b, err := os.ReadFile(filepath.Join(m.opts.DataDir, "tokens", "admin.token"))

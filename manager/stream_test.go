@@ -16,6 +16,7 @@ import (
 // TestActivityStream reads the stream as the page does, and sees it end when
 // the manager stops.
 func TestActivityStream(t *testing.T) {
+	parallel(t)
 	m := startTest(t, nil)
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+m.HTTPAddr()+"/v1/activity/stream", nil)
 	if err != nil {
@@ -53,6 +54,7 @@ func TestActivityStream(t *testing.T) {
 
 // TestStreamsEndWithTheLogin: who loses a token or a session gets no more news.
 func TestStreamsEndWithTheLogin(t *testing.T) {
+	parallel(t)
 	m := startTest(t, func(o *Options) { o.AnonymousRole = "nobody" })
 	for _, path := range []string{"/v1/activity/stream", "/v1/events/stream"} {
 		token, err := m.access.Create(t.Context(), api.NewToken{Name: "ann", Role: "viewer"})
@@ -79,6 +81,7 @@ func TestStreamsEndWithTheLogin(t *testing.T) {
 }
 
 func TestEventStreamGoesOnFromLastEventID(t *testing.T) {
+	parallel(t)
 	m := startTest(t, nil)
 	add := func() uint64 {
 		e, err := m.events.Append(t.Context(), api.Event{Kind: events.ManagerStarted})

@@ -275,6 +275,7 @@ func everyKind(instance string, start, at time.Time, n int64) pmetric.Metrics {
 // compression to a whole manager and wants the same answers of the Prometheus and
 // the Jaeger API for all of them, and the right ones.
 func TestEveryKindEveryWay(t *testing.T) {
+	parallel(t)
 	m := startTest(t, func(o *Options) { o.AnonymousRole = "operator" })
 	start := time.Now().Add(-time.Minute).Truncate(time.Second)
 	end := start.Add(40 * time.Second)
@@ -379,6 +380,7 @@ func TestEveryKindEveryWay(t *testing.T) {
 // as networks do: twice, late, out of order, after a restart, after an outage,
 // and wants each request counted once, in its total and in its window.
 func TestActivityAtTheBorder(t *testing.T) {
+	parallel(t)
 	m := startTest(t, nil)
 	now := time.Now().Truncate(time.Second)
 	export := func(start, at time.Time, n uint64) pmetric.Metrics {

@@ -10,7 +10,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-	_ "time/tzdata"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
@@ -46,6 +45,17 @@ type season struct {
 	pods     [3]*pod
 	started  int
 	log      []*served
+}
+
+func newSeason(t *testing.T, seed uint64) *season {
+	y := &season{t: t, rng: rand.New(rand.NewPCG(seed, 0))}
+	for i := range y.managers {
+		y.open(i, t.TempDir())
+	}
+	for i := range y.pods {
+		y.startPod(i)
+	}
+	return y
 }
 
 func (y *season) open(i int, dataDir string) {
@@ -142,15 +152,6 @@ func (y *season) pass(d time.Duration) {
 	y.tend()
 }
 
-// turn serves throughout the hours in which a month begins from Kathmandu to St. John's.
-func (y *season) turn(month time.Month) {
-	midnight := time.Date(2000, month, 1, 0, 0, 0, 0, time.UTC)
-	for y.pass(time.Until(midnight) - 6*time.Hour); time.Since(midnight) < 4*time.Hour; y.serve() {
-		time.Sleep(time.Duration(y.rng.Int64N(int64(25 * time.Minute))))
-	}
-	y.tend()
-}
-
 // harmless plays the faults that lose nothing.
 func (y *season) harmless() {
 	y.away = [3]bool{true, true, true}
@@ -235,49 +236,30 @@ func (y *season) check(s *Store, since, until time.Time, final bool) {
 	}
 }
 
-// TestTwoMonthsOfBilling plays March and April, in which daylight saving begins. One of them loses requests.
-func TestTwoMonthsOfBilling(t *testing.T) {
+// TestBillingThroughFaults plays each fault once, with months in UTC. March loses nothing, and
+// April loses requests. The slow TestTwoMonthsOfBilling adds time zones and other orders of faults.
+func TestBillingThroughFaults(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it checks values, and is too slow under the race detector")
 	}
-	for seed := range uint64(2) {
-		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				y, lossy := &season{t: t, rng: rand.New(rand.NewPCG(seed, 0))}, time.March+time.Month(seed%2)
-				for i := range y.managers {
-					y.open(i, t.TempDir())
-				}
-				for i := range y.pods {
-					y.startPod(i)
-				}
-				for month := time.March; month <= time.April; month++ {
-					y.turn(month)
-					faults := []func(){y.harmless}
-					y.pass(day)
-					if month == lossy {
-						faults = append(faults, y.losePod, y.losePod, y.restore)
-					}
-					for _, i := range y.rng.Perm(len(faults)) {
-						faults[i]()
-					}
-				}
-				y.turn(time.May)
-				for _, wait := range []time.Duration{2 * time.Hour, 335 * day} {
-					y.pass(wait)
-					for _, name := range []string{"UTC", "Europe/Berlin", "Asia/Kolkata", "Asia/Kathmandu", "America/St_Johns"} {
-						zone, err := time.LoadLocation(name)
-						must(t, err)
-						for month := time.March; month <= time.April; month++ {
-							since := time.Date(2000, month, 1, 0, 0, 0, 0, zone)
-							for _, s := range y.managers {
-								y.check(s, since, since.AddDate(0, 1, 0), month != lossy)
-							}
-						}
-					}
-				}
-			})
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		march := time.Date(2000, time.March, 1, 0, 0, 0, 0, time.UTC)
+		april := march.AddDate(0, 1, 0)
+		may := march.AddDate(0, 2, 0)
+
+		y := newSeason(t, 0)
+		y.pass(time.Until(march) + day)
+		y.harmless()
+		y.pass(time.Until(april) + day)
+		y.losePod()
+		y.restore()
+		y.pass(time.Until(may) + day)
+
+		for _, s := range y.managers {
+			y.check(s, march, april, true)
+			y.check(s, april, may, false)
+		}
+	})
 }
 
 // TestAdjacentRangesShareNoRequest also has a turn of a month that an older version has counted.

@@ -174,7 +174,9 @@ func (f *fleet) second() {
 			continue
 		}
 		f.export(n)
-		n.pending, n.exported, n.next = nil, f.now, f.now.Add(f.interval)
+		n.pending = n.pending[:0]
+		n.exported = f.now
+		n.next = f.now.Add(f.interval)
 	}
 	if f.watcher == nil || f.now.Unix()%2 != 0 {
 		return
@@ -193,6 +195,8 @@ func (f *fleet) export(n *simNode) {
 	if x.Until.Sub(x.Since) > 3*f.interval { // it is late
 		x.Since, n.pending = x.Until, nil
 	}
+	x.Responses = make([]tally.Timed, 0, len(n.pending))
+	x.Calls = make([]tally.Timed, 0, len(n.pending))
 	counter := usage.NewCounter()
 	for _, r := range n.pending {
 		status, took := cmp.Or(r.status, 200), time.Duration(r.seconds*1e9)
