@@ -251,7 +251,8 @@ func checkLinks(t *testing.T) {
 			if u.Fragment == "" {
 				continue
 			}
-			found := false
+			// A renamed heading keeps its former address as an anchor.
+			found := strings.Contains(string(target), `<a id="`+u.Fragment+`">`)
 			for _, h := range heading.FindAllStringSubmatch(string(target), -1) {
 				slug := strings.ReplaceAll(noSlug.ReplaceAllString(strings.ToLower(h[1]), ""), " ", "-")
 				found = found || slug == u.Fragment
