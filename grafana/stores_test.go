@@ -24,8 +24,6 @@ import (
 	"time"
 
 	vm "github.com/VictoriaMetrics/metrics"
-	"github.com/prometheus/prometheus/model/histogram"
-	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
 	"go.yaml.in/yaml/v3"
@@ -33,7 +31,6 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
-	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
 	reference "github.com/binnacle-project/binnacle/internal/testing/fleet"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/otlp"
@@ -62,9 +59,7 @@ func (r *receiver) start(t *testing.T, history time.Duration) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	running.Go(func() { _ = r.live.Run(ctx) })
-	if db, ok := r.Traffic().(*trafficdb.DB); ok {
-		running.Go(func() { db.Run(ctx) })
-	}
+	running.Go(func() { _ = r.Run(ctx) })
 	r.stop = func() {
 		cancel()
 		running.Wait()
@@ -76,7 +71,8 @@ func (r *receiver) start(t *testing.T, history time.Duration) {
 
 // TestBothStores gives the exports of the reference fleet to a manager with only the TSDB, to one
 // with the store of traffic, and to one that is upgraded while the nodes spool. All must answer
-// the dashboards, the alert rules and the manual's recipes alike, and count as the clients do.
+// the dashboards, the alert rules and the manual's recipes alike. Package manager/internal/truth
+// compares the counts of the second one with the clients' log.
 func TestBothStores(t *testing.T) {
 	vm.NewSet().NewSummary("first") // The first one starts a goroutine without end, which must not be in a bubble.
 	synctest.Test(t, func(t *testing.T) {
@@ -89,7 +85,6 @@ func TestBothStores(t *testing.T) {
 
 		f := reference.New(3, reference.Size{Nodes: 3, Endpoints: 40, Backends: 6, Callers: 8, Rate: 8})
 		var mu sync.Mutex
-		used := map[int64]float64{} // by step
 		nodes, err := f.Simulate(reference.Options{
 			Traces: true,
 			Sink: otlp.SinkFuncs{Metrics: func(ctx context.Context, from binnacle.Origin, m *wire.Metrics) (otlp.Result, error) {
@@ -118,11 +113,7 @@ func TestBothStores(t *testing.T) {
 			for i := range r.Calls {
 				r.Calls[i].Latency = min(r.Calls[i].Latency, 900*time.Millisecond)
 			}
-			played := r.At%tally.Step < 9*time.Second && r.At < length && !slices.ContainsFunc(r.Calls, func(c reference.Call) bool { return c.Fault == reason.BackendTimeout })
-			if played {
-				used[int64(r.At/tally.Step)]++
-			}
-			return played
+			return r.At%tally.Step < 9*time.Second && r.At < length && !slices.ContainsFunc(r.Calls, func(c reference.Call) bool { return c.Fault == reason.BackendTimeout })
 		}
 		go func() {
 			time.Sleep(7 * time.Minute)
@@ -145,33 +136,15 @@ func TestBothStores(t *testing.T) {
 		}
 		time.Sleep(25 * time.Second)
 
-		compareSteps(t, &current, begin, used)
+		compareWithClients(t, "upgraded", &upgraded, begin, sent)
 		for name, r := range map[string]*receiver{"new": &current, "upgraded": &upgraded} {
-			compareWithClients(t, name, r, begin, sent)
+			compareRollups(t, name, begin, &old, r)
 			compareLookups(t, name, &old, r)
 		}
-		compareRollups(t, begin, &old, &current)
-		compareCharts(t, begin, &old, &current, used)
 		compareWithEngine(t, begin, &current)
 		compareWithEngine(t, begin, &upgraded)
 		compareQueries(t, begin, &old, map[string]*receiver{"new": &current, "upgraded": &upgraded})
 	})
-}
-
-func compareSteps(t *testing.T, r *receiver, begin time.Time, want map[int64]float64) {
-	var edges []time.Time
-	for at := begin; at.Before(time.Now()); at = at.Add(tally.Step) {
-		edges = append(edges, at)
-	}
-	steps, err := tally.Reader{Metrics: r}.ReadSteps(t.Context(), tally.Query{}, edges)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for i, step := range steps {
-		if got := cmp.Or(step.Rows[tally.Key{}], new(tally.Row)).Requests(); got != want[int64(i)] {
-			t.Errorf("the step from %v: got %v requests; want %v", edges[i], got, want[int64(i)])
-		}
-	}
 }
 
 func compareWithClients(t *testing.T, name string, r *receiver, begin time.Time, sent reference.Counts) {
@@ -268,34 +241,20 @@ func allQueries(t *testing.T) []string {
 			all = append(all, string(recipe[1]))
 		}
 	}
-	var parts []string
-	for _, text := range all {
-		expr, err := parser.NewParser(parser.Options{}).ParseExpr(text)
-		if err != nil {
-			t.Fatal(err)
-		}
-		parts = append(parts, withoutRatios(expr)...)
-	}
-	slices.Sort(parts)
-	return slices.Compact(parts)
+	slices.Sort(all)
+	return slices.Compact(all)
 }
 
-var rollup = regexp.MustCompile(strings.Join(trafficdb.RollupNames(), "|"))
-
-// withoutRatios returns a query, or its operands if it divides with a roll-up. Views have each request
-// earlier than written series do, and a share of two or three requests depends on their window.
-func withoutRatios(n parser.Node) (parts []string) {
-	if text := n.String(); !rollup.MatchString(text) || !strings.Contains(text, " / ") {
-		if n.(parser.Expr).Type() == parser.ValueTypeVector {
-			parts = append(parts, text)
-		}
-		return parts
-	}
-	for child := range parser.ChildrenIter(n) {
-		parts = append(parts, withoutRatios(child)...)
-	}
-	return parts
+var rollupNames = []string{
+	binnacle.RollupGroup, binnacle.RollupNode, binnacle.RollupNodeEven, binnacle.RollupEndpoint, binnacle.RollupEndpointEven,
+	binnacle.RollupBackend, binnacle.RollupNodeBackend, binnacle.RollupNodeBackendEven, binnacle.RollupErrorStatuses,
+	binnacle.RollupEndpointIrregular, binnacle.RollupNodeIrregular, binnacle.RollupFailedCalls, binnacle.RollupFailedRequests,
 }
+
+var rollup = regexp.MustCompile(strings.Join(rollupNames, "|"))
+
+// queryStep falls on varying times within the steps of the store.
+const queryStep = 37 * time.Second
 
 func compareQueries(t *testing.T, begin time.Time, old *receiver, others map[string]*receiver) {
 	values := 0
@@ -310,11 +269,7 @@ func compareQueries(t *testing.T, begin time.Time, old *receiver, others map[str
 				}
 				return all
 			}
-			step := 37 * time.Second
-			if rollup.MatchString(expr) { // The samples of the windows then span each request once.
-				step = 30 * time.Second
-			}
-			matrix, err := r.QueryRange(t.Context(), expr, begin, time.Now(), step)
+			matrix, err := r.QueryRange(t.Context(), expr, begin, time.Now(), queryStep)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -322,6 +277,16 @@ func compareQueries(t *testing.T, begin time.Time, old *receiver, others map[str
 		}
 		// Ties would make the choice arbitrary.
 		expr = regexp.MustCompile(`topk\(\d\d+,|topk\([2-9],`).ReplaceAllString(expr, "topk(9999,")
+		if rollup.MatchString(expr) {
+			// Views have each request a step or two earlier than written series do, so their own samples
+			// are the reference. Long windows are counted instead, which compareRollups checks.
+			if !long.MatchString(expr) {
+				for _, r := range others {
+					values += compareWithSamples(t, begin, r, expr)
+				}
+			}
+			continue
+		}
 		want := ask(old)
 		values += len(want)
 		for name, r := range others {
@@ -329,15 +294,7 @@ func compareQueries(t *testing.T, begin time.Time, old *receiver, others map[str
 			if name == "upgraded" && long.MatchString(expr) { // Each half of a series is extrapolated.
 				tolerance = 0.2
 			}
-			same := sameNumbers
-			if rollup.MatchString(expr) { // Views have each request a step or two earlier; see compareCharts.
-				// Errors are rare, and PromQL weighs the first of a series a quarter less than others.
-				same, tolerance = sameSum, 0.1
-				if strings.Contains(expr, `outcome="error"`) {
-					tolerance = 0.25
-				}
-			}
-			if err := same(ask(r), want, tolerance); err != nil {
+			if err := sameNumbers(ask(r), want, tolerance); err != nil {
 				t.Errorf("%s: %v: %.300s", name, err, expr)
 			}
 		}
@@ -357,104 +314,83 @@ func compareQueries(t *testing.T, begin time.Time, old *receiver, others map[str
 	}
 }
 
-// compareRollups compares a counted window and the view of each roll-up with the exact increases of the written one.
-func compareRollups(t *testing.T, begin time.Time, old, current *receiver) {
-	by := []string{"group", "instance", "revision", "outcome", "http_request_method", "http_route", "http_response_status_code", "binnacle_reason", "derived", "empty"}
-	for _, name := range []string{
-		binnacle.RollupGroup, binnacle.RollupNode, binnacle.RollupNodeEven, binnacle.RollupEndpoint, binnacle.RollupEndpointEven,
-		binnacle.RollupBackend, binnacle.RollupNodeBackend, binnacle.RollupNodeBackendEven, binnacle.RollupErrorStatuses,
-		binnacle.RollupEndpointIrregular, binnacle.RollupNodeIrregular, binnacle.RollupFailedCalls, binnacle.RollupFailedRequests,
-	} {
-		q := trafficdb.RateQuery{
-			Matchers: []*labels.Matcher{labels.MustNewMatcher(labels.MatchEqual, "__name__", name)}, By: by, Histograms: !strings.HasSuffix(name, "_total"),
-			Start: time.Now().UnixMilli(), Window: time.Since(begin).Milliseconds(), Steps: 1, Instant: true,
+// compareRollups compares the increase of each series of the views with that of the written roll-up.
+// Without an upgrade, it does the same for a counted window.
+func compareRollups(t *testing.T, name string, begin time.Time, old, r *receiver) {
+	for _, metric := range rollupNames {
+		by := []string{"group", "instance", "revision", "outcome", "http_request_method", "http_route", "http_response_status_code", "binnacle_reason", "derived", "empty"}
+		if metric != binnacle.RollupFailedRequests { // Single failures are blamed on their suspects in turn.
+			by = append(by, "server_address", "server_port")
 		}
-		if name != binnacle.RollupFailedRequests { // Single failures are blamed on their suspects in turn.
-			q.By = append(q.By, "server_address", "server_port")
+		window := fmt.Sprintf("sum by (%s) (increase(%s[1h]))", strings.Join(by, ", "), metric)
+		if !strings.HasSuffix(metric, "_total") {
+			metric += "_count"
+			window = "histogram_count(" + window + ")"
 		}
-		if q.Histograms {
-			name += "_count"
-		}
-		rates, err := current.Traffic().(*trafficdb.DB).Rates(t.Context(), q)
-		written, oldErr := old.Increases(t.Context(), name, begin, time.Now())
-		got, want := map[string]float64{}, map[string]float64{}
-		for _, r := range rates {
-			var h histogram.FloatHistogram
-			r.At(0, &h)
-			got[r.Labels.String()] = h.Count
-		}
-		for _, inc := range written {
-			if inc.By > 0 {
-				want[inc.Labels.MatchLabels(true, q.By...).String()] += inc.By
+		increases := func(r *receiver) map[string]float64 {
+			all, err := r.Increases(t.Context(), metric, begin.Add(-time.Hour), time.Now())
+			if err != nil || len(all) == 0 {
+				t.Fatalf("%s: got %d series, %v", metric, len(all), err)
 			}
+			sums := map[string]float64{}
+			for _, inc := range all {
+				if inc.By > 0 {
+					sums[inc.Labels.MatchLabels(true, by...).String()] += inc.By
+				}
+			}
+			return sums
 		}
-		viewed, viewErr := current.Increases(t.Context(), name, begin.Add(-time.Hour), time.Now())
-		ofViews := map[string]float64{}
-		for _, inc := range viewed {
-			ofViews[inc.Labels.MatchLabels(true, q.By...).String()] += inc.By
+		want := increases(old)
+		if err := sameNumbers(increases(r), want, 0); err != nil {
+			t.Errorf("%s, %s: %v", name, metric, err)
 		}
-		if err := cmp.Or(err, oldErr, viewErr, sameNumbers(got, want, 0), sameNumbers(ofViews, want, 0)); err != nil || len(want) == 0 {
-			t.Errorf("%s, of %d series: %v", name, len(want), err)
+		if name == "upgraded" { // The written half of a window is extrapolated.
+			continue
+		}
+		vector, err := r.Query(t.Context(), window, time.Now())
+		counted := map[string]float64{}
+		for _, s := range vector {
+			counted[s.Metric.String()] = s.F
+		}
+		if err := cmp.Or(err, sameNumbers(counted, want, 0)); err != nil {
+			t.Errorf("%s: %v", window, err)
 		}
 	}
 }
 
-// compareCharts wants the rates of the views closer to the clients' log than those of the written roll-ups.
-func compareCharts(t *testing.T, begin time.Time, old, current *receiver, used map[int64]float64) {
-	for _, name := range []string{binnacle.RollupGroup, binnacle.RollupNode, binnacle.RollupNodeEven, binnacle.RollupEndpoint, binnacle.RollupEndpointEven} {
-		var off [2]float64
-		for i, r := range []*receiver{old, current} {
-			matrix, err := r.QueryRange(t.Context(), "histogram_count(sum(increase("+name+"[40s])))", begin.Add(time.Minute), time.Now(), tally.Step)
-			if err != nil || len(matrix) != 1 {
-				t.Fatalf("%s: got %v, %v", name, matrix, err)
-			}
-			for _, p := range matrix[0].Floats {
-				last := int64(time.UnixMilli(p.T).Sub(begin)/tally.Step) - 1
-				off[i] += math.Abs(p.F - used[last] - used[last-1] - used[last-2] - used[last-3])
-			}
-		}
-		t.Logf("%s is off by %.0f requests as a view, and by %.0f as written", name, off[1], off[0])
-		if off[1] > off[0] {
-			t.Fail()
-		}
+// compareWithSamples compares each series and step of an answer with what Prometheus's engine computes
+// from the samples. It returns the number of values.
+func compareWithSamples(t *testing.T, begin time.Time, r *receiver, expr string) int {
+	engine := promql.NewEngine(promql.EngineOpts{
+		MaxSamples: 1e8, Timeout: time.Hour, EnableAtModifier: true, EnableNegativeOffset: true, Parser: parser.NewParser(parser.Options{}),
+	})
+	q, err := engine.NewRangeQuery(t.Context(), r.Queryable(), nil, expr, begin, time.Now(), queryStep)
+	if err != nil {
+		t.Fatal(err)
 	}
+	matrix, engineErr := q.Exec(t.Context()).Matrix()
+	want := numbersOf(matrix)
+	got, err := r.QueryRange(t.Context(), expr, begin, time.Now(), queryStep)
+	if err := cmp.Or(err, engineErr, sameNumbers(numbersOf(got), want, 1e-9)); err != nil {
+		t.Errorf("%v: %.300s", err, expr)
+	}
+	return len(want)
 }
 
 // compareWithEngine compares the store's own rates of the roll-ups with those that PromQL computes from their samples.
 func compareWithEngine(t *testing.T, begin time.Time, r *receiver) {
-	engine := promql.NewEngine(promql.EngineOpts{MaxSamples: 1e8, Timeout: time.Hour, Parser: parser.NewParser(parser.Options{})})
-	for _, name := range trafficdb.RollupNames() {
+	for _, name := range rollupNames {
 		exprs := []string{"sum by (instance, http_route) (increase(%s[1m]))"}
 		if !strings.HasSuffix(name, "_total") {
 			exprs = []string{"sum(rate(%s[45s]))", "histogram_count(sum by (revision, outcome) (rate(%s[5m])))", "count by (revision) (%s offset 40s)"}
 		}
 		for _, expr := range exprs {
 			expr = fmt.Sprintf(expr, name)
-			q, err := engine.NewRangeQuery(t.Context(), r.Queryable(), nil, expr, begin, time.Now(), 37*time.Second)
-			if err != nil {
-				t.Fatal(err)
-			}
-			want, engineErr := q.Exec(t.Context()).Matrix()
-			got, err := r.QueryRange(t.Context(), expr, begin, time.Now(), 37*time.Second)
-			if err := cmp.Or(err, engineErr, sameNumbers(numbersOf(got), numbersOf(want), 1e-9)); err != nil || len(want) == 0 {
-				t.Errorf("%s, of %d series: %v", expr, len(want), err)
+			if compareWithSamples(t, begin, r, expr) == 0 {
+				t.Errorf("%s: got no values", expr)
 			}
 		}
 	}
-}
-
-// sameSum allows a relative tolerance on the sum of all finite values.
-func sameSum(got, want map[string]float64, tolerance float64) error {
-	sum := func(all map[string]float64) map[string]float64 {
-		total := 0.0
-		for _, v := range all {
-			if !math.IsNaN(v) && !math.IsInf(v, 0) {
-				total += v
-			}
-		}
-		return map[string]float64{"their sum": total}
-	}
-	return sameNumbers(sum(got), sum(want), tolerance)
 }
 
 func numbersOf(matrix promql.Matrix) map[string]float64 {

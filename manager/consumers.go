@@ -11,7 +11,6 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
-	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
 	"github.com/binnacle-project/binnacle/internal/storage/backupfile"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
@@ -84,7 +83,7 @@ func (m *Manager) backupCounts(o api.BackupOptions) (dir string, err error) {
 	if err = os.MkdirAll(parent, 0o700); err == nil {
 		dir, err = os.MkdirTemp(parent, "")
 	}
-	if traffic, ok := m.metrics.Traffic().(*trafficdb.DB); err == nil && ok && o.IncludeTraffic {
+	if traffic := m.metrics.Traffic(); err == nil && traffic != nil && o.IncludeTraffic {
 		err = traffic.Snapshot(filepath.Join(dir, backupfile.TrafficFolder))
 	}
 	if err == nil && !o.WithoutUsage {

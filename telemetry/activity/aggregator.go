@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/rowstore"
 	"github.com/binnacle-project/binnacle/telemetry/metrics"
 )
 
@@ -15,10 +15,10 @@ import (
 // read-only.
 type Aggregator struct {
 	tables
-	in    ingest // adds increases to the tables
-	views views  // what readers get
+	in       ingest   // adds increases to the tables
+	readings readings // what readers get
 
-	db       *trafficdb.DB
+	db       *rowstore.DB
 	counter  *metrics.Counter           // nil unless db is its own
 	old      atomic.Pointer[checkpoint] // whose streams counter continues, or nil
 	synced   atomic.Int64               // see CheckpointTime; Unix ns
@@ -50,7 +50,7 @@ func (a *Aggregator) Forget(id binnacle.NodeID) {
 		}
 	}
 	a.keys.release()
-	a.views.invalidate()
+	a.readings.invalidate()
 }
 
 // Unmanaged lists the unmanaged senders, ordered by id. Those that were silent

@@ -10,9 +10,10 @@ import (
 	"path/filepath"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
 	"github.com/binnacle-project/binnacle/state/damage"
 	"github.com/binnacle-project/binnacle/state/format"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/increases"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/rowstore"
 )
 
 // Older versions have kept their totals, the last point of each stream and the value of each
@@ -64,8 +65,8 @@ type waitingSeries struct {
 
 // A gap has the requests of a stream that waited for a spool.
 type gap struct {
-	shape trafficdb.Shape
-	point trafficdb.Point
+	attrSet rowstore.AttrSet
+	point   increases.Point
 }
 
 // readOldCheckpoint returns nil if there is none. One that is damaged is put aside, and costs the totals.

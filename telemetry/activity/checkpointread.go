@@ -10,14 +10,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/prometheus/prometheus/model/labels"
-
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
-	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
 	"github.com/binnacle-project/binnacle/internal/storage/fields"
 	"github.com/binnacle-project/binnacle/state/format"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/increases"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/rowstore"
 )
 
 // decodeCheckpoint reads a file's bytes.
@@ -83,18 +82,18 @@ func (r *reader) progress(c *checkpoint) {
 	}
 }
 
-// point returns a point of a stream, with the kind and the bounds of its shape.
-func (r *reader) point(layouts [][]float64) (p trafficdb.Point, s trafficdb.Shape) {
+// point returns a point of a stream, with the kind and the bounds of its attrSet.
+func (r *reader) point(layouts [][]float64) (p increases.Point, s rowstore.AttrSet) {
 	p.Start, p.Time = r.Varint()/1e6, r.Varint()/1e6
-	p.Sum, _ = trafficdb.Units(r.float(), true)
-	p.Count, s.Kind, s.Micro = r.Uvarint(), trafficdb.Exponential, true
+	p.Sum, _ = rowstore.Units(r.float(), true)
+	p.Count, s.Kind, s.Micro = r.Uvarint(), rowstore.KindExponential, true
 	switch layout := r.Uvarint(); {
 	case layout == 0:
 		p.Scale, p.Offset = int8(min(max(r.Varint(), -10), scale)), int32(r.Varint())
 	case layout > uint64(len(layouts)):
 		r.fail("a layout is missing")
 	default:
-		s.Kind, s.Bounds = trafficdb.Explicit, layouts[layout-1]
+		s.Kind, s.Bounds = rowstore.KindExplicit, layouts[layout-1]
 	}
 	p.Buckets = r.counts()
 	for _, n := range p.Buckets {
@@ -126,7 +125,7 @@ func (r *reader) sender(c *checkpoint, layouts [][]float64) {
 	s.ID, s.Managed, s.Group = binnacle.NodeID(r.str()), r.bool(), binnacle.Group(r.str())
 	s.Service, s.Version, s.Peer, s.Gateway, s.LastSeen = r.str(), r.str(), r.str(), r.bool(), time.Unix(0, r.Varint()).UTC()
 	r.Skip(max(r.version-2, 0))
-	old, newest := oldSender{map[uint64]trafficdb.Point{}, map[string]int64{}}, int64(0)
+	old, newest := oldSender{map[uint64]increases.Point{}, map[string]int64{}}, int64(0)
 	c.streams[s.ID] = old
 	for range r.Count(5) {
 		id, last, intervals := r.str(), r.Varint(), [3]int64{max(r.Varint(), 0), max(r.Varint(), 0), max(r.Varint(), 0)}
@@ -174,18 +173,23 @@ func (r *reader) value(v *cumulative) {
 
 func (r *reader) rollup() *waitingSeries {
 	p := &waitingSeries{}
-	p.id.kind, p.id.outcome = rollupKind(r.Byte()), binnacle.Outcome(r.Byte())
-	if p.id.kind >= numRollups || p.id.outcome >= binnacle.NumOutcomes {
+	p.id.kind, p.id.Outcome = rollupKind(r.Byte()), binnacle.Outcome(r.Byte())
+	if p.id.kind >= numRollups || p.id.Outcome >= binnacle.NumOutcomes {
 		r.fail("a roll-up has an unknown kind")
+		return p
 	}
-	p.id.managed = r.bool()
-	p.id.group = binnacle.Group(r.str())
-	p.id.revision = binnacle.Revision(r.Uvarint())
-	p.id.node = binnacle.NodeID(r.str())
-	p.id.method, p.id.route, p.id.address = r.str(), r.str(), r.str()
-	p.id.port = int(r.Uvarint() & math.MaxUint16)
+	p.id.HasRevision = r.bool()
+	p.id.Group = binnacle.Group(r.str())
+	p.id.Revision = binnacle.Revision(r.Uvarint())
+	p.id.Node = binnacle.NodeID(r.str())
+	p.id.Method, p.id.Route = r.str(), r.str()
+	address := r.str()
+	port := int(r.Uvarint() & math.MaxUint16)
+	if address != "" || port != 0 {
+		p.id.Backend = binnacle.MakeBackendID(address, port)
+	}
 	if r.version > 3 {
-		p.id.reason, p.id.status, p.id.derived, p.id.empty = reason.Reason(r.str()), int32(r.Uvarint()%1000), r.bool(), r.bool()
+		p.id.Reason, p.id.Status, p.id.Derived, p.id.Empty = reason.Reason(r.str()), int32(r.Uvarint()%1000), r.bool(), r.bool()
 		p.id.late, _ = r.Byte(), r.Uvarint()
 		if p.id.late > maxLate {
 			r.fail("a roll-up has an unknown lane")
@@ -195,7 +199,7 @@ func (r *reader) rollup() *waitingSeries {
 	p.wrote, p.fed = r.Varint(), new(int64)
 	r.Skip(2)
 	p.passed, p.open = p.wrote, !r.bool() && p.wrote != 0
-	if r.version < 3 || !p.id.kind.even() && p.id.late == 0 {
+	if r.version < 3 || !p.id.kind.def().IsEven() && p.id.late == 0 {
 		return p
 	}
 	var waiting cumulative
@@ -208,7 +212,7 @@ func (r *reader) rollup() *waitingSeries {
 	}
 	if r.Err == nil {
 		p.value.add(new(p.all.since(&waiting)))
-		p.RollupSeries = RollupSeries{Labels: p.id.labels(new(labels.ScratchBuilder)), Counter: p.id.kind.counter()}
+		p.RollupSeries = RollupSeries{Labels: p.id.labels(), Counter: p.id.kind.def().IsCounter()}
 	}
 	return p
 }

@@ -9,8 +9,9 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/meaning"
-	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
 	"github.com/binnacle-project/binnacle/otlp/wire"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/increases"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/rowstore"
 )
 
 // An Aggregator with counts of its own has no TSDB that knows the last point of each stream. After
@@ -18,15 +19,15 @@ import (
 
 // oldSender has the streams of a sender by their hashes, and the time of each process's last export in Unix ms.
 type oldSender struct {
-	streams   map[uint64]trafficdb.Point
+	streams   map[uint64]increases.Point
 	processes map[string]int64
 }
 
 // lastPoints returns when a resource has last exported to the older version, or 0, and the points that its own continue.
-func (c *checkpoint) lastPoints(o binnacle.Origin, rm *wire.Resource) (at int64, points map[*wire.Point]trafficdb.Inherited) {
+func (c *checkpoint) lastPoints(o binnacle.Origin, rm *wire.Resource) (at int64, points map[*wire.Point]rowstore.Inherited) {
 	service := meaning.Text(rm.Attrs, "service.name")
 	s, process := c.streams[meaning.SenderOf(o, rm, service)], service+"\x00"+meaning.Text(rm.Attrs, binnacle.AttrProcess)
-	at, points = s.processes[process], map[*wire.Point]trafficdb.Inherited{}
+	at, points = s.processes[process], map[*wire.Point]rowstore.Inherited{}
 	for i := 0; i < len(rm.Metrics) && at != 0; i++ {
 		m := &rm.Metrics[i]
 		for j := range m.Points {
@@ -34,14 +35,14 @@ func (c *checkpoint) lastPoints(o binnacle.Origin, rm *wire.Resource) (at int64,
 			if last, ok := s.find(process, m, dp); ok {
 				points[dp] = inherited(last, m)
 			} else if m.Type == wire.Sum && c.version < 4 { // It has followed no counters.
-				points[dp] = trafficdb.Inherited{Time: at, Number: dp.Value}
+				points[dp] = rowstore.Inherited{Time: at, Number: dp.Value}
 			}
 		}
 	}
 	return at, points
 }
 
-func (s oldSender) find(process string, m *wire.Metric, dp *wire.Point) (trafficdb.Point, bool) {
+func (s oldSender) find(process string, m *wire.Metric, dp *wire.Point) (increases.Point, bool) {
 	var form byte
 	if m.Type != wire.Histogram {
 		form |= 1
@@ -58,15 +59,15 @@ func (s oldSender) find(process string, m *wire.Metric, dp *wire.Point) (traffic
 			}
 		}
 	}
-	return trafficdb.Point{}, false
+	return increases.Point{}, false
 }
 
 // inherited returns p in the unit of m.
-func inherited(p trafficdb.Point, m *wire.Metric) trafficdb.Inherited {
+func inherited(p increases.Point, m *wire.Metric) rowstore.Inherited {
 	if m.Type == wire.Sum {
-		return trafficdb.Inherited{Time: p.Time, Number: float64(p.Count)}
+		return rowstore.Inherited{Time: p.Time, Number: float64(p.Count)}
 	}
-	last := trafficdb.Inherited{Time: p.Time, Number: float64(p.Sum) / 1e6}
+	last := rowstore.Inherited{Time: p.Time, Number: float64(p.Sum) / 1e6}
 	if m.Unit == "ms" {
 		last.Number *= 1e3
 		if p.Scale == scale {

@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/rowstore"
 )
 
 // This file converts senders' bucket layouts to ours. Counts and sums stay exact. If
@@ -268,10 +268,10 @@ func (p *place) unit() float64 {
 }
 
 // convert sets inc to an increase at p. Those of counters are requests that took no time.
-func (p *place) convert(from *trafficdb.Increase, inc *increase) {
+func (p *place) convert(from *rowstore.Increase, inc *increase) {
 	*inc = increase{buckets: inc.buckets[:0], sum: max(from.Sum(), 0) * p.unit()}
 	switch n := from.Count(); {
-	case p.Kind == trafficdb.Exponential:
+	case p.Kind == rowstore.KindExponential:
 		exp, shift := min(from.Scale(), scale), 0
 		if p.Milliseconds { // A 1,024th, so a bucket moves by 2.4 %.
 			shift = 10 << scale >> (scale - exp)

@@ -3,7 +3,7 @@ package activity
 import (
 	vm "github.com/VictoriaMetrics/metrics"
 
-	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/rowstore"
 )
 
 // counters are the aggregator's own metrics.
@@ -60,7 +60,7 @@ func newCounters(set *vm.Set, a *Aggregator) counters {
 	return c
 }
 
-func (c *counters) addPoints(n trafficdb.PointCounts) {
+func (c *counters) addPoints(n rowstore.PointCounts) {
 	c.points.Add(n.All)
 	c.resets.Add(n.Resets)
 	c.duplicates.Add(n.Duplicates)

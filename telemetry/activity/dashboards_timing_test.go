@@ -14,8 +14,8 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/grafana"
-	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
 	"github.com/binnacle-project/binnacle/otlp/wire"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/rowstore"
 	"github.com/binnacle-project/binnacle/telemetry/metrics"
 )
 
@@ -102,7 +102,7 @@ func stockHour(b *testing.B) *stockFleet {
 		}
 	}
 	time.Sleep(16 * time.Second) // Real time: then the five minutes are due for a fold.
-	if err := store.Traffic().(*trafficdb.DB).Maintain(b.Context()); err != nil {
+	if err := store.Traffic().(*rowstore.DB).Maintain(b.Context()); err != nil {
 		b.Fatal(err)
 	}
 	return f

@@ -16,8 +16,8 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
-	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/rowstore"
 	"github.com/binnacle-project/binnacle/telemetry/metrics"
 )
 
@@ -128,7 +128,7 @@ func (f *steadyFleet) start() {
 	f.store, f.a = store, open(f.t, Options{Dir: filepath.Join(f.dir, "activity"), Rollups: OnStore(store, log), Log: log})
 	ctx, cancel := context.WithCancel(f.t.Context())
 	var running sync.WaitGroup
-	if db, ok := store.Traffic().(*trafficdb.DB); ok {
+	if db, ok := store.Traffic().(*rowstore.DB); ok {
 		running.Go(func() { db.Run(ctx) })
 	}
 	stop := run(f.t, f.a)

@@ -23,8 +23,8 @@ func TestRollupsOfAForgottenNodeAreStoredAndFreed(t *testing.T) {
 		a.Forget("n1") // before anything is stored
 		testkit.Step(5 * time.Minute)
 		for _, kind := range []rollupKind{rollupNode, rollupNodeBackend, rollupNodeEven} {
-			if got := store.increase(rollupNames[kind], nil); got != 10 {
-				t.Errorf("%s: the store has %d requests; want 10", rollupNames[kind], got)
+			if got := store.increase(kind.def().Name, nil); got != 10 {
+				t.Errorf("%s: the store has %d requests; want 10", kind.def().Name, got)
 			}
 		}
 		a.mu.Lock()
@@ -61,7 +61,7 @@ func TestReadmittedNodeIsNotCountedTwice(t *testing.T) {
 		n.serve("/a", 200, 7, 0.01)
 		feed(t, a, managed("new", "default", 1), n.export(time.Now()))
 		testkit.Step(time.Minute)
-		if got := store.increase(rollupNames[rollupNode], nil); got != 1007 {
+		if got := store.increase(rollupNode.def().Name, nil); got != 1007 {
 			t.Errorf("the store has %d requests; want 1007", got)
 		}
 	})

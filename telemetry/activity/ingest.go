@@ -6,7 +6,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
-	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/rowstore"
 )
 
 // ingest adds the increases of the store to the aggregates. The mutex of the tables guards it.
@@ -43,7 +43,7 @@ type timing struct {
 	spread   bool // they span exports that never came
 }
 
-func (in *ingest) begin(x *trafficdb.Increases, s *sender, totals, windows bool) {
+func (in *ingest) begin(x *rowstore.Update, s *sender, totals, windows bool) {
 	at, limit := min(x.Time*1e6, in.wall), s.limit()
 	as := timing{from: min(x.From*1e6, at-1), at: at}
 	as.spread = at-as.from > limit
@@ -51,8 +51,8 @@ func (in *ingest) begin(x *trafficdb.Increases, s *sender, totals, windows bool)
 	in.export = export{binnacle.Origin{Managed: x.Managed, Node: x.Node, Group: x.Group, Revision: x.Revision}, s, as, totals, windows, false, in.shared[:0]}
 }
 
-// Count implements trafficdb.Follower.
-func (in *ingest) Count(x *trafficdb.Increases) {
+// Count implements rowstore.Follower.
+func (in *ingest) Count(x *rowstore.Update) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.wall = in.now().UnixNano()
@@ -64,8 +64,8 @@ func (in *ingest) Count(x *trafficdb.Increases) {
 		in.addAll(x.Undated, func(_ *place, inc *increase) { in.self.gapRequests.Add(int(inc.count)) })
 	}
 	in.totals, in.windows = in.at > s.totaled, true
-	for shape := range x.Shapes {
-		in.touch(in.placeOf(shape))
+	for attrSet := range x.AttrSets {
+		in.touch(in.placeOf(attrSet))
 	}
 	in.addAll(x.List, in.passOn)
 	if in.gateway && !dialect.IsProxy(x.Group) {
@@ -102,7 +102,7 @@ func (in *ingest) passOn(p *place, inc *increase) {
 }
 
 // recount adds increases that the saved totals lack.
-func (in *ingest) recount(x *trafficdb.Increases) {
+func (in *ingest) recount(x *rowstore.Update) {
 	in.begin(x, in.senderOf(x.Node, x.Managed), true, false)
 	in.addAll(x.List, func(*place, *increase) {})
 	s := in.sender
@@ -118,7 +118,7 @@ func (in *ingest) recount(x *trafficdb.Increases) {
 }
 
 // recall adds increases from before the start to the windows.
-func (in *ingest) recall(x *trafficdb.Increases) {
+func (in *ingest) recall(x *rowstore.Update) {
 	in.begin(x, cmp.Or(in.senders[x.Node], forgotten), false, true)
 	in.addAll(x.List, func(p *place, inc *increase) { in.writer.recall(&in.export, p, inc) })
 }
@@ -127,9 +127,9 @@ func (in *ingest) recall(x *trafficdb.Increases) {
 var forgotten = new(sender)
 
 // addAll adds the increases of an export to their aggregates, and calls f with each.
-func (in *ingest) addAll(list []trafficdb.Increase, f func(*place, *increase)) {
+func (in *ingest) addAll(list []rowstore.Increase, f func(*place, *increase)) {
 	for i := range list {
-		p := in.placeOf(list[i].Shape)
+		p := in.placeOf(list[i].AttrSet)
 		p.convert(&list[i], &in.inc)
 		in.add(p, &in.inc)
 		f(p, &in.inc)

@@ -52,7 +52,7 @@ func FuzzWriteMetrics(f *testing.F) {
 			if k == nil {
 				continue
 			}
-			act, _ := k.activity(3600, now.Unix()+20, &a.views.reading)
+			act, _ := k.activity(3600, now.Unix()+20, &a.readings.reading)
 			if act != nil && act.Requests > act.RequestsTotal {
 				t.Fatalf("%+v: %d requests in the last hour of %d in total", id, act.Requests, act.RequestsTotal)
 			}
@@ -107,7 +107,7 @@ func TestMilliseconds(t *testing.T) {
 	if k == nil {
 		t.Fatal("no endpoint")
 	}
-	act, _ := k.activity(30, aligned(now)+fineStep, &a.views.reading)
+	act, _ := k.activity(30, aligned(now)+fineStep, &a.readings.reading)
 	if act.Requests != 3 || act.Latency.P50 < 0.009 || act.Latency.P50 > 0.011 {
 		t.Errorf("got %+v, %+v; want 3 requests of 10 ms", act, act.Latency)
 	}

@@ -24,9 +24,9 @@ var matrixSteps = [numWindows]int64{fineStep, fineStep, 10, 60}
 const matrixPart = 1000
 
 // matrixOf returns the current matrix of Windows[i].
-func (v *views) matrixOf(i int) *matrix { return v.matrixAt(i, aligned(time.Now())) }
+func (v *readings) matrixOf(i int) *matrix { return v.matrixAt(i, aligned(time.Now())) }
 
-func (v *views) matrixAt(i int, now int64) *matrix {
+func (v *readings) matrixAt(i int, now int64) *matrix {
 	end := now - now%matrixSteps[i]
 	if m := v.matrix[i].Load(); m != nil && m.at == end {
 		return m

@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/views"
 	"github.com/binnacle-project/binnacle/telemetry/metrics"
 )
 
@@ -30,30 +31,14 @@ func newOnStore(s *metrics.Store, log *slog.Logger) *onStore {
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
 	}
-	for kd, name := range rollupNames {
-		meta := metrics.Metadata{Type: "histogram", Unit: "seconds", Help: rollupHelp[kd]}
-		if rollupKind(kd).counter() {
+	for _, r := range views.Rollups {
+		meta := metrics.Metadata{Type: "histogram", Unit: "seconds", Help: r.Help}
+		if r.IsCounter() {
 			meta.Type, meta.Unit = "counter", ""
 		}
-		s.Describe(name, meta)
+		s.Describe(r.Name, meta)
 	}
 	return &onStore{s: s, log: log}
-}
-
-var rollupHelp = [numRollups]string{
-	"Duration of the requests that gateways served, rolled up by group, revision and outcome.",
-	"Duration of the requests that gateways served, rolled up by node.",
-	"Duration of the requests that gateways served, rolled up by endpoint.",
-	"Duration of the calls that gateways made, rolled up by backend.",
-	"Duration of the calls that gateways made, rolled up by node and backend.",
-	"Duration of the requests that gateways served, by node, for charts.",
-	"Duration of the requests that gateways served, by endpoint, for charts.",
-	"Duration of the calls that gateways made, by node and backend, for charts.",
-	"Failed requests by reason, redirects and empty responses, by endpoint.",
-	"Failed requests by reason, redirects and empty responses, by node.",
-	"Failed requests by node, endpoint, reason and the backend to blame.",
-	"Failed calls by node, backend and reason.",
-	"Calls with a status from 400 on or without a response, by node and backend.",
 }
 
 type onStore struct {

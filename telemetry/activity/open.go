@@ -13,8 +13,9 @@ import (
 	vm "github.com/VictoriaMetrics/metrics"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/state/diskspace"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/rowstore"
 	"github.com/binnacle-project/binnacle/telemetry/metrics"
 )
 
@@ -38,14 +39,14 @@ func OpenOn(s *metrics.Store, o Options) (_ *Aggregator, err error) {
 		senders: map[binnacle.NodeID]*sender{}, deliveries: map[binnacle.NodeID]*delivery{}, endpoints: callers{},
 	}}
 	a.countedSince = a.started.Truncate(rollupStep).UnixNano()
-	a.in, a.views.tables = ingest{tables: &a.tables, places: map[placeID]*place{}}, &a.tables
+	a.in, a.readings.tables = ingest{tables: &a.tables, places: map[placeID]*place{}}, &a.tables
 	old, err := a.readOldCheckpoint()
 	if err != nil {
 		return nil, err
 	}
 	written := o.Rollups
 	if s != nil && s.Traffic() != nil {
-		a.db, written = s.Traffic().(*trafficdb.DB), newOnStore(s, o.Log)
+		a.db, written = s.Traffic().(*rowstore.DB), newOnStore(s, o.Log)
 		if _, same := o.Rollups.(*onStore); same {
 			o.Rollups = nil
 		}
@@ -65,14 +66,14 @@ func OpenOn(s *metrics.Store, o Options) (_ *Aggregator, err error) {
 // openCounts opens a store of traffic that only the Aggregator reads.
 func (a *Aggregator) openCounts(old *checkpoint) (err error) {
 	const minFree = 64 << 20 // as for the metrics store
-	o := trafficdb.Options{MaxNames: 1_000_000, Full: func() bool { return false }, Damaged: a.o.Damaged, Log: a.log}
+	o := rowstore.Options{MaxNames: 1_000_000, Full: func() bool { return false }, Damaged: a.o.Damaged, Log: a.log}
 	if a.o.Dir != "" {
-		o.Dir, o.Full = filepath.Join(a.o.Dir, trafficdb.Folder), func() bool {
+		o.Dir, o.Full = filepath.Join(a.o.Dir, tally.StoreFolder), func() bool {
 			free, err := diskspace.Free(a.o.Dir)
 			return err == nil && free < minFree
 		}
 	}
-	if a.db, err = trafficdb.Open(o); err != nil {
+	if a.db, err = rowstore.Open(o); err != nil {
 		return err
 	}
 	counting := metrics.Options{Declared: a.o.Declared, Log: a.log}
@@ -107,5 +108,5 @@ func (a *Aggregator) Snapshot(ctx context.Context, dir string) error {
 	if err := cmp.Or(ctx.Err(), os.MkdirAll(dir, 0o700), a.db.SaveState()); err != nil || a.counter == nil || a.o.Dir == "" {
 		return err
 	}
-	return a.db.Snapshot(filepath.Join(dir, trafficdb.Folder))
+	return a.db.Snapshot(filepath.Join(dir, tally.StoreFolder))
 }

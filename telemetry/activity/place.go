@@ -4,19 +4,19 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
-	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/rowstore"
 )
 
-// A place is a shape of the store in one group, with the aggregate of its endpoint or backend.
+// A place is an attribute set of the store in one group, with the aggregate of its endpoint or backend.
 type place struct {
-	*trafficdb.Shape
+	*rowstore.AttrSet
 	key    *key    // may be nil
 	bounds *bounds // nil unless its buckets are explicit
 }
 
 type placeID struct {
-	shape *trafficdb.Shape
-	group binnacle.Group
+	attrSet *rowstore.AttrSet
+	group   binnacle.Group
 }
 
 // explains reports whether p counts the reasons of requests or calls, and not these themselves.
@@ -29,16 +29,16 @@ func (p *place) incomplete() bool {
 	return p.Signal == tally.ExplainedResponses && p.Key.Reason != "" && p.Key.Status >= 200 && p.Key.Status < 400
 }
 
-// placeOf returns the place of a shape in the group of the export.
-func (in *ingest) placeOf(s *trafficdb.Shape) *place {
+// placeOf returns the place of an attribute set in the group of the export.
+func (in *ingest) placeOf(s *rowstore.AttrSet) *place {
 	id := placeID{s, in.origin.Group}
 	p := in.places[id]
 	if p != nil {
 		return p
 	}
-	p = &place{Shape: s}
+	p = &place{AttrSet: s}
 	in.places[id] = p
-	if s.Kind == trafficdb.Explicit {
+	if s.Kind == rowstore.KindExplicit {
 		p.bounds = in.layouts.of(s.Bounds, p.unit())
 	}
 	switch k := &s.Key; {

@@ -28,7 +28,7 @@ func windowOf(w time.Duration) int {
 // below w must be one of Windows; for any other there are no data.
 func (a *Aggregator) Cluster(w time.Duration) *api.Activity {
 	if i := windowOf(w); i >= 0 {
-		return a.views.snapshot(i).cluster
+		return a.readings.snapshot(i).cluster
 	}
 	return nil
 }
@@ -37,7 +37,7 @@ func (a *Aggregator) Cluster(w time.Duration) *api.Activity {
 // unmanaged ones by their identity.
 func (a *Aggregator) Nodes(w time.Duration) map[binnacle.NodeID]*api.Activity {
 	if i := windowOf(w); i >= 0 {
-		return a.views.snapshot(i).nodes
+		return a.readings.snapshot(i).nodes
 	}
 	return nil
 }
@@ -45,7 +45,7 @@ func (a *Aggregator) Nodes(w time.Duration) map[binnacle.NodeID]*api.Activity {
 // Backends returns the activity of each backend, as the gateways see it.
 func (a *Aggregator) Backends(w time.Duration) map[binnacle.BackendID]*api.Activity {
 	if i := windowOf(w); i >= 0 {
-		return a.views.snapshot(i).backends
+		return a.readings.snapshot(i).backends
 	}
 	return nil
 }
@@ -53,7 +53,7 @@ func (a *Aggregator) Backends(w time.Duration) map[binnacle.BackendID]*api.Activ
 // Endpoints returns the activity of each endpoint.
 func (a *Aggregator) Endpoints(w time.Duration) map[Endpoint]*api.Activity {
 	if i := windowOf(w); i >= 0 {
-		return a.views.snapshot(i).endpoints
+		return a.readings.snapshot(i).endpoints
 	}
 	return nil
 }
@@ -61,7 +61,7 @@ func (a *Aggregator) Endpoints(w time.Duration) map[Endpoint]*api.Activity {
 // Revisions returns the activity of each revision of each group.
 func (a *Aggregator) Revisions(w time.Duration) map[GroupRevision]*api.Activity {
 	if i := windowOf(w); i >= 0 {
-		return a.views.snapshot(i).revisions
+		return a.readings.snapshot(i).revisions
 	}
 	return nil
 }
@@ -69,7 +69,7 @@ func (a *Aggregator) Revisions(w time.Duration) map[GroupRevision]*api.Activity 
 // Groups returns the activity of each group. Unmanaged gateways are under "".
 func (a *Aggregator) Groups(w time.Duration) map[binnacle.Group]*api.Activity {
 	if i := windowOf(w); i >= 0 {
-		return a.views.snapshot(i).groups
+		return a.readings.snapshot(i).groups
 	}
 	return nil
 }
@@ -78,7 +78,7 @@ func (a *Aggregator) Groups(w time.Duration) map[binnacle.Group]*api.Activity {
 // node. Its longer windows move on in steps of their own, see matrixSteps.
 func (a *Aggregator) NodeBackends(w time.Duration) []api.ActivityRow {
 	if i := windowOf(w); i >= 0 {
-		return a.views.matrixOf(i).rows
+		return a.readings.matrixOf(i).rows
 	}
 	return nil
 }
@@ -120,10 +120,10 @@ func (a *Aggregator) List(by api.ActivityBy, w time.Duration) (api.ActivityList,
 	}
 	list := api.ActivityList{By: by, Window: w.Seconds()}
 	if kd == kindNodeBackend {
-		m := a.views.matrixOf(i)
+		m := a.readings.matrixOf(i)
 		list.Time, list.Rows = time.Unix(m.at, 0).UTC(), m.rows
 	} else {
-		s := a.views.snapshot(i)
+		s := a.readings.snapshot(i)
 		list.Time, list.Rows = time.Unix(s.at, 0).UTC(), s.rows[kd]
 	}
 	return list, nil
@@ -145,7 +145,7 @@ func (a *Aggregator) Step() (*api.Activity, time.Time) {
 	if k == nil || k.lastFed < at.UnixNano() {
 		return nil, at
 	}
-	ws := &a.views.reading
+	ws := &a.readings.reading
 	ws.sum.reset()
 	s := sum{h: &ws.sum}
 	if step := &a.chart.steps[end/fineStep%chartSteps]; step.end == end {

@@ -75,8 +75,8 @@ func BenchmarkStep(b *testing.B) {
 	for i, w := range Windows {
 		read := func() time.Duration {
 			now, began := step(), cpuTime()
-			a.views.snapshotAt(i, now)
-			if m := a.views.matrixAt(i, now); len(m.rows) != 20_000 {
+			a.readings.snapshotAt(i, now)
+			if m := a.readings.matrixAt(i, now); len(m.rows) != 20_000 {
 				b.Fatalf("window %v: %d rows", w, len(m.rows))
 			}
 			return cpuTime() - began

@@ -16,17 +16,21 @@ import (
 )
 
 func TestRollupLabels(t *testing.T) {
+	n1 := binnacle.Origin{Managed: true, Group: "g", Revision: 7, Node: "n1"}
 	for _, tc := range []struct {
-		id   rollupID
-		want string
+		kind    rollupKind
+		from    binnacle.Origin
+		outcome binnacle.Outcome
+		port    int
+		want    string
 	}{
-		{rollupID{kind: rollupGroup, managed: true, group: "default", revision: 0}, `{__name__="group:http_server_request_duration_seconds", group="default", outcome="ok", revision="0"}`},
-		{rollupID{kind: rollupNode, managed: true, group: "g", revision: 7, outcome: binnacle.Error, node: "n1"}, `{__name__="node:http_server_request_duration_seconds", group="g", instance="n1", outcome="error", revision="7"}`},
-		{rollupID{kind: rollupEndpoint, managed: true, group: "g", revision: 7, outcome: binnacle.ClientError, method: "GET", route: "/a"}, `{__name__="endpoint:http_server_request_duration_seconds", group="g", http_request_method="GET", http_route="/a", outcome="client_error", revision="7"}`},
-		{rollupID{kind: rollupBackend, managed: true, group: "g", revision: 7, outcome: binnacle.Limited, address: "b", port: 80}, `{__name__="backend:http_client_request_duration_seconds", group="g", outcome="limited", revision="7", server_address="b", server_port="80"}`},
-		{rollupID{kind: rollupNodeBackend, node: "k@::1", address: "b"}, `{__name__="node_backend:http_client_request_duration_seconds", instance="k@::1", outcome="ok", server_address="b"}`},
+		{rollupGroup, binnacle.Origin{Managed: true, Group: "default", Node: "n1"}, binnacle.OK, 80, `{__name__="group:http_server_request_duration_seconds", group="default", outcome="ok", revision="0"}`},
+		{rollupNode, n1, binnacle.Error, 80, `{__name__="node:http_server_request_duration_seconds", group="g", instance="n1", outcome="error", revision="7"}`},
+		{rollupEndpoint, n1, binnacle.ClientError, 80, `{__name__="endpoint:http_server_request_duration_seconds", group="g", http_request_method="GET", http_route="/a", outcome="client_error", revision="7"}`},
+		{rollupBackend, n1, binnacle.Limited, 80, `{__name__="backend:http_client_request_duration_seconds", group="g", outcome="limited", revision="7", server_address="b", server_port="80"}`},
+		{rollupNodeBackend, binnacle.Origin{Node: "k@::1"}, binnacle.OK, 0, `{__name__="node_backend:http_client_request_duration_seconds", instance="k@::1", outcome="ok", server_address="b"}`},
 	} {
-		l := tc.id.labels(new(labels.ScratchBuilder))
+		l := tc.kind.idOf(tc.from, &tally.Key{Method: "GET", Route: "/a", Backend: binnacle.MakeBackendID("b", tc.port), Status: 500, Outcome: tc.outcome}).labels()
 		if got := l.String(); got != tc.want {
 			t.Errorf("labels: got %s; want %s", got, tc.want)
 		}

@@ -79,7 +79,7 @@ func (a *Aggregator) tick(at time.Time, last bool) {
 	}
 	a.self.written.Add(len(w.due))
 	w.due = nil
-	_ = a.db.Heartbeat() // It tells the next start how far the roll-ups have come. The store reports its own faults.
+	_ = a.db.NoteAlive() // It tells the next start how far the roll-ups have come. The store reports its own faults.
 }
 
 // sweep forgets what was silent for long. Managed nodes stay until Forget.

@@ -81,14 +81,14 @@ func (s *series) advance(out []RollupSample, id rollupID, every, upTo int64) []R
 		switch idle := t-s.rose > keepAlive && next-t > id.lead()+every; {
 		case s.open && next < t:
 			if s.wrote < t-every {
-				out = append(out, s.sample(t-every, id.kind.stamp()))
+				out = append(out, s.sample(t-every, id.kind.def().Stamp()))
 			}
 			s.rise(t)
-			out = append(out, s.sample(t, id.kind.stamp()))
+			out = append(out, s.sample(t, id.kind.def().Stamp()))
 		case idle && (t > *s.fed || t-s.rose > forgetAfter.Milliseconds()):
-			out, s.open, s.last = append(out, RollupSample{Series: &s.RollupSeries, T: t + id.kind.stamp()}), false, nil
+			out, s.open, s.last = append(out, RollupSample{Series: &s.RollupSeries, T: t + id.kind.def().Stamp()}), false, nil
 		case !idle || !id.kind.numerous() || t-s.wrote >= keepAlive:
-			out = append(out, s.sample(t, id.kind.stamp()))
+			out = append(out, s.sample(t, id.kind.def().Stamp()))
 		}
 		s.passed = t
 	}

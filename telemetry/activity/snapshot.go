@@ -24,9 +24,9 @@ type snapshot struct {
 func aligned(now time.Time) int64 { return now.Unix() / fineStep * fineStep }
 
 // snapshot returns the current snapshot of Windows[i].
-func (v *views) snapshot(i int) *snapshot { return v.snapshotAt(i, aligned(time.Now())) }
+func (v *readings) snapshot(i int) *snapshot { return v.snapshotAt(i, aligned(time.Now())) }
 
-func (v *views) snapshotAt(i int, now int64) *snapshot {
+func (v *readings) snapshotAt(i int, now int64) *snapshot {
 	if s := v.small[i].Load(); s != nil && s.at == now {
 		return s
 	}
@@ -40,7 +40,7 @@ func (v *views) snapshotAt(i int, now int64) *snapshot {
 	return s
 }
 
-func (v *views) snapshotLocked(i int, now int64) *snapshot {
+func (v *readings) snapshotLocked(i int, now int64) *snapshot {
 	s := &snapshot{
 		at:        now,
 		groups:    map[binnacle.Group]*api.Activity{},
@@ -76,7 +76,7 @@ func (v *views) snapshotLocked(i int, now int64) *snapshot {
 }
 
 // rowsLocked appends the rows of some aggregates that have data, in order.
-func (v *views) rowsLocked(keys []*key, i int, now int64, final bool, rows []api.ActivityRow) []api.ActivityRow {
+func (v *readings) rowsLocked(keys []*key, i int, now int64, final bool, rows []api.ActivityRow) []api.ActivityRow {
 	w := int64(Windows[i] / time.Second)
 	_, seconds := windowSlots(now, w)
 	mem := newSlab(len(keys))

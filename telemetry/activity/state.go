@@ -47,7 +47,7 @@ type savedTotal struct {
 	LastFed       int64
 }
 
-// State implements trafficdb.Follower.
+// State implements rowstore.Follower.
 func (in *ingest) State() []byte {
 	in.mu.Lock()
 	defer in.mu.Unlock()

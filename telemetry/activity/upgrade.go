@@ -15,7 +15,8 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
-	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/increases"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/rowstore"
 )
 
 // This file takes over from the versions that wrote the roll-ups to the TSDB.
@@ -30,17 +31,17 @@ func (a *Aggregator) finishRollups(ctx context.Context, c *checkpoint, written R
 		count uint64
 	}
 	last, end := map[string]sample{}, c.Upgraded/1e6
-	for kd, name := range rollupNames {
+	for kd := range numRollups {
 		from := int64(math.MaxInt64)
 		for _, r := range c.waiting {
-			if r.id.kind == rollupKind(kd) {
+			if r.id.kind == kd {
 				from = min(from, cmp.Or(r.wrote, r.parts[0].from-keepAlive))
 			}
 		}
 		if from == math.MaxInt64 {
 			continue
 		}
-		err := written.Select(ctx, name, from, math.MaxInt64, func(ls labels.Labels, t int64, h *histogram.Histogram) bool {
+		err := written.Select(ctx, kd.def().Name, from, math.MaxInt64, func(ls labels.Labels, t int64, h *histogram.Histogram) bool {
 			last[ls.String()], end = sample{t, h.Count}, max(end, t)
 			return true
 		})
@@ -66,7 +67,7 @@ func (a *Aggregator) finishRollups(ctx context.Context, c *checkpoint, written R
 	if err := written.Append(due); err != nil {
 		a.log.Warn("could not complete the roll-ups of the previous version; charts lack its last seconds", "err", err)
 	}
-	if err := a.db.ContinueRollups(ctx); err != nil {
+	if err := a.db.CutOver(ctx); err != nil {
 		return err
 	}
 	return a.countGaps(c)
@@ -81,18 +82,18 @@ func (a *Aggregator) countGaps(c *checkpoint) error {
 			continue
 		}
 		sender := labels.FromStrings(binnacle.LabelInstance, string(from.Node), binnacle.LabelProcess, fmt.Sprint("upgrade-", from.Revision))
-		x := trafficdb.Export{Sender: trafficdb.Sender{Labels: sender, Node: from.Node, Group: from.Group, Managed: from.Managed}, Revision: from.Revision}
+		x := rowstore.Export{Sender: rowstore.Sender{Labels: sender, Node: from.Node, Group: from.Group, Managed: from.Managed}, Revision: from.Revision}
 		for _, g := range gaps {
 			x.Start, x.Time = max(x.Start, g.point.Start), max(x.Time, g.point.Time)
 		}
 		var failed error
-		err := a.db.Write(x, func(w *trafficdb.Writer) {
+		err := a.db.Write(x, func(w *rowstore.Writer) {
 			for i, g := range gaps {
-				g.shape.Labels = labels.FromStrings("__name__", fmt.Sprint("gaps of signal ", g.shape.Signal), "stream", strconv.Itoa(i))
+				g.attrSet.Labels = labels.FromStrings("__name__", fmt.Sprint("gaps of signal ", g.attrSet.Signal), "stream", strconv.Itoa(i))
 				g.point.Start, g.point.Time = x.Start, x.Time
-				s, err := w.Intern(&g.shape)
+				s, err := w.Intern(&g.attrSet)
 				if err == nil {
-					_, err = w.Add(s, trafficdb.Form{Delta: true, Hidden: true}, &g.point)
+					_, err = w.Add(s, increases.Form{Delta: true, Hidden: true}, &g.point)
 				}
 				failed = cmp.Or(failed, err)
 			}
@@ -118,7 +119,7 @@ func (a *Aggregator) refillFromSeries(ctx context.Context, since time.Time, old 
 			var last *cumulative
 			var keys []*key
 			var column binnacle.Outcome
-			err = errors.Join(err, written.Select(ctx, rollupNames[kd], part[0].UnixMilli(), part[1].UnixMilli(), func(ls labels.Labels, t int64, h *histogram.Histogram) bool {
+			err = errors.Join(err, written.Select(ctx, kd.def().Name, part[0].UnixMilli(), part[1].UnixMilli(), func(ls labels.Labels, t int64, h *histogram.Histogram) bool {
 				if !labels.Equal(ls, series) {
 					series, last = ls, nil
 					keys, column = a.keysOfSeries(kd, ls)
@@ -149,7 +150,7 @@ func (t *tables) keysOfSeries(kd rollupKind, ls labels.Labels) (keys []*key, col
 		}
 	}
 	switch {
-	case kd.counter() && (k.Reason == "" || k.Status < 200 || k.Status >= 400):
+	case kd.def().IsCounter() && (k.Reason == "" || k.Status < 200 || k.Status >= 400):
 	case kd == rollupNode, kd == rollupNodeIrregular:
 		add(keyID{kind: kindNode, node: k.Node})
 	case kd == rollupNodeBackend:
@@ -165,7 +166,7 @@ func (t *tables) keysOfSeries(kd rollupKind, ls labels.Labels) (keys []*key, col
 			add(keyID{kind: kindRevision, group: k.Group, revision: k.Revision})
 		}
 	}
-	if kd.counter() {
+	if kd.def().IsCounter() {
 		return keys, incomplete
 	}
 	return keys, k.Outcome

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/views"
 )
 
 // A writer writes the roll-ups as series, for a store that cannot compute them. The mutex of the
@@ -24,8 +25,8 @@ type writer struct {
 	*tables
 	to      Rollups
 	series  map[rollupID]*series
-	feeds   map[rollupID]*int64 // until when the series of some senders go on
-	stored  map[string]*series  // those from before the start, by their labels
+	feeds   map[views.SenderKey]*int64 // until when the series of some senders go on
+	stored  map[string]*series         // those from before the start, by their labels
 	bakes   map[binnacle.Group]bool
 	ticked  int64
 	flushed bool // the last tick was that of a stop
@@ -38,8 +39,7 @@ type writer struct {
 	evenPairs int
 	hasPairs  map[binnacle.NodeID]bool // whether a node's pairs have even roll-ups
 
-	due    []RollupSample // stays until it is stored
-	labels labels.ScratchBuilder
+	due []RollupSample // stays until it is stored
 }
 
 const (
@@ -58,7 +58,7 @@ const (
 
 func newWriter(t *tables, to Rollups) *writer {
 	return &writer{
-		tables: t, to: to, series: map[rollupID]*series{}, feeds: map[rollupID]*int64{}, stored: map[string]*series{}, bakes: map[binnacle.Group]bool{},
+		tables: t, to: to, series: map[rollupID]*series{}, feeds: map[views.SenderKey]*int64{}, stored: map[string]*series{}, bakes: map[binnacle.Group]bool{},
 		held: map[rollupID]parts{}, heldSince: map[binnacle.Group]int64{}, hasPairs: map[binnacle.NodeID]bool{},
 	}
 }
@@ -70,7 +70,7 @@ func (w *writer) resume(ctx context.Context, flushed bool) (err error) {
 	}
 	now := w.started.UnixMilli()
 	w.ticked, w.flushed = w.restored/1e6/tickMillis*tickMillis, flushed
-	for _, name := range rollupNames {
+	for _, name := range views.RollupNames() {
 		err = errors.Join(err, w.to.Select(ctx, name, now-quietFor, now+stepMillis, func(ls labels.Labels, t int64, h *histogram.Histogram) bool {
 			if c, ok := fromNative(h); ok {
 				w.stored[string(ls.Bytes(nil))] = &series{value: *c, passed: t}
@@ -87,7 +87,7 @@ func (w *writer) feed(x *export) {
 		return
 	}
 	for _, kd := range []rollupKind{rollupGroup, rollupNode, rollupNodeEven} {
-		if until := w.feeds[kd.ofSender(x.origin)]; until != nil && (x.gateway || kd != rollupGroup) {
+		if until := w.feeds[kd.def().SenderKey(x.origin)]; until != nil && (x.gateway || kd != rollupGroup) {
 			*until = max(*until, (x.at+x.sender.limit())/1e6)
 		}
 	}
@@ -100,7 +100,7 @@ func (w *writer) add(x *export, p *place, inc *increase) {
 	}
 	for id := range w.idsOf(x.origin, p) {
 		from, to := x.shownIn(id.kind)
-		if behind := max(w.ticked-from, 0); x.late || id.kind.even() && behind > stepMillis {
+		if behind := max(w.ticked-from, 0); x.late || id.kind.def().IsEven() && behind > stepMillis {
 			w.hold(id, from, to, inc)
 		} else if s := w.seriesOf(id); s != nil {
 			s.parts.add(from+behind, to+behind).add(inc)
@@ -116,7 +116,7 @@ func (w *writer) recall(x *export, p *place, inc *increase) {
 	for id := range w.idsOf(x.origin, p) {
 		every := id.every()
 		written := w.ticked / every * every
-		if from, to := x.shownIn(id.kind); to > written && (id.kind.even() || !w.flushed) {
+		if from, to := x.shownIn(id.kind); to > written && (id.kind.def().IsEven() || !w.flushed) {
 			rest := part{from, to, *cumulativeOf(inc)}
 			rest.moveTo(new(cumulative), written)
 			if s := w.seriesOf(id); s != nil {
@@ -130,7 +130,7 @@ func (w *writer) recall(x *export, p *place, inc *increase) {
 func (as timing) shownIn(kd rollupKind) (from, to int64) {
 	const grain = 250
 	from, to = as.from/1e6/grain*grain, as.at/1e6/grain*grain
-	if kd.even() {
+	if kd.def().IsEven() {
 		lag := stepMillis + 1000 // an interval, and the time in transit
 		if !as.spread {
 			lag += max(to-from-1000, 0) / stepMillis * stepMillis
@@ -148,7 +148,7 @@ func (as timing) shownIn(kd rollupKind) (from, to int64) {
 func (w *writer) idsOf(o binnacle.Origin, p *place) iter.Seq[rollupID] {
 	return func(yield func(rollupID) bool) {
 		for kd := range numRollups {
-			if !kd.counts(&p.Meaning) {
+			if !kd.def().Counts(&p.Meaning) {
 				continue
 			}
 			if _, known := w.hasPairs[o.Node]; kd == rollupNodeBackendEven && !known {
@@ -170,7 +170,7 @@ func (w *writer) seriesOf(id rollupID) *series {
 		w.self.overKeys.Inc()
 		return nil
 	}
-	ls := id.labels(&w.labels)
+	ls := id.labels()
 	key := string(ls.Bytes(nil))
 	s := new(series)
 	if stored := w.stored[key]; stored != nil {
@@ -181,12 +181,12 @@ func (w *writer) seriesOf(id rollupID) *series {
 		}
 		delete(w.stored, key)
 	}
-	s.RollupSeries, s.fed, w.series[id] = RollupSeries{Labels: ls, Counter: id.kind.counter()}, new(int64), s
+	s.RollupSeries, s.fed, w.series[id] = RollupSeries{Labels: ls, Counter: id.kind.def().IsCounter()}, new(int64), s
 	if id.kind == rollupNodeBackendEven {
 		w.evenPairs++
 	}
 	if !s.Counter && id.late == 0 {
-		sender := rollupID{managed: id.managed, group: id.group, revision: id.revision, node: id.node}
+		sender := id.SenderKey
 		s.fed = cmp.Or(w.feeds[sender], s.fed)
 		w.feeds[sender] = s.fed
 	}
@@ -204,7 +204,7 @@ func (w *writer) hold(id rollupID, from, to int64, inc *increase) {
 	w.heldParts -= len(all)
 	all.add(rest.from, to).addCumulative(&rest.cumulative)
 	w.held[id], w.heldParts = all, w.heldParts+len(all)
-	w.heldSince[id.group] = min(cmp.Or(w.heldSince[id.group], from), from-stepMillis)
+	w.heldSince[id.Group] = min(cmp.Or(w.heldSince[id.Group], from), from-stepMillis)
 }
 
 // release gives the held parts to the first late series that has not passed them.
@@ -239,12 +239,12 @@ func (w *writer) collect(at int64, last bool) {
 		case id.late != 0 && len(w.due) > maxDue && !last:
 		case id.late != 0:
 			w.due = s.advance(w.due, id, id.every(), min(at, s.lateEnd(at)))
-		case w.bakes[id.group] && !id.kind.even():
+		case w.bakes[id.Group] && !id.kind.def().IsEven():
 			w.due = s.advance(w.due, id, tickMillis, at)
 		default:
 			w.due = s.advance(w.due, id, id.every(), at)
 		}
-		if last && !id.kind.even() {
+		if last && !id.kind.def().IsEven() {
 			w.due = s.flush(w.due, at)
 		}
 		if s.expired(at) {
@@ -268,7 +268,7 @@ func (w *writer) sweep(now time.Time) {
 	for _, s := range w.series {
 		used[s.fed] = true
 	}
-	maps.DeleteFunc(w.feeds, func(_ rollupID, until *int64) bool { return !used[until] })
+	maps.DeleteFunc(w.feeds, func(_ views.SenderKey, until *int64) bool { return !used[until] })
 	maps.DeleteFunc(w.hasPairs, func(id binnacle.NodeID, _ bool) bool { return w.senders[id] == nil })
 	maps.DeleteFunc(w.stored, func(_ string, s *series) bool { return now.UnixMilli()-s.passed > quietFor })
 }

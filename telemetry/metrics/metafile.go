@@ -89,8 +89,8 @@ func (s *Store) sweepMeta() {
 		s.log.Warn("the names of stored metrics cannot be read", "err", err)
 		return
 	}
-	if s.traffic != nil {
-		names = append(names, s.traffic.Names()...)
+	if s.views != nil {
+		names = append(names, s.views.Names()...)
 	}
 	has := make(map[string]bool, len(names))
 	for _, n := range names {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/prometheus/prometheus/storage"
 
-	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/rowstore"
 )
 
 // reason says why a data point was refused.
@@ -48,7 +48,7 @@ func reasonOf(err error) reason {
 		return duplicate
 	case errors.Is(err, errLateDelta):
 		return lateDelta
-	case errors.Is(err, errSeriesLimit), errors.Is(err, trafficdb.ErrFull):
+	case errors.Is(err, errSeriesLimit), errors.Is(err, rowstore.ErrFull):
 		return seriesLimit
 	}
 	return invalid

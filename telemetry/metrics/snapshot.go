@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
 )
 
 // Sync brings all that was written before the call to disk.
@@ -37,7 +37,7 @@ func (s *Store) Snapshot(ctx context.Context, dir string) error {
 		return fmt.Errorf("snapshot of the metrics: %w", err)
 	}
 	if s.traffic != nil {
-		if err := s.traffic.Snapshot(filepath.Join(dir, trafficdb.Folder)); err != nil {
+		if err := s.traffic.Snapshot(filepath.Join(dir, tally.StoreFolder)); err != nil {
 			return fmt.Errorf("snapshot of the traffic: %w", err)
 		}
 	}

@@ -7,7 +7,7 @@
 // per series. Afterwards a resource costs one map lookup, and a point one comparison
 // of bytes.
 //
-// The traffic of gateways goes to package trafficdb instead (traffic*.go), and queries read both.
+// The traffic of gateways goes to package rowstore instead (traffic*.go), and queries read both.
 //
 // Package otlp identifies senders, telemetry/activity keeps the live aggregates, and manager
 // authorizes queries.
@@ -32,21 +32,23 @@ import (
 	"github.com/prometheus/prometheus/tsdb"
 	"github.com/prometheus/prometheus/util/compression"
 
-	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
 	"github.com/binnacle-project/binnacle/internal/storage/filelock"
 	"github.com/binnacle-project/binnacle/state/damage"
 	"github.com/binnacle-project/binnacle/state/format"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/rowstore"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/views"
 	"github.com/binnacle-project/binnacle/telemetry/metrics/histsum"
 )
 
 // Store is the metrics store. It is safe for concurrent use.
 type Store struct {
-	opts    Options
-	log     *slog.Logger
-	lock    *filelock.Lock
-	db      *tsdb.DB
-	traffic *trafficdb.DB // nil without Options.History
-	shapes  shapeCache
+	opts     Options
+	log      *slog.Logger
+	lock     *filelock.Lock
+	db       *tsdb.DB
+	traffic  *rowstore.DB   // nil without Options.History
+	views    *views.Querier // nil unless traffic has the gateways' series
+	attrSets attrSetCache
 	// dropBefore is the time (Unix ms) up to which blocks go, to keep both stores within MaxBytes.
 	dropBefore atomic.Int64
 	reg        *prometheus.Registry // the TSDB's and the engine's own metrics

@@ -16,7 +16,7 @@ import (
 	"github.com/prometheus/prometheus/tsdb/chunks"
 
 	binnacle "github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/rowstore"
 )
 
 // errSeriesLimit is wrapped by the error of a point that would create a series
@@ -85,8 +85,8 @@ type table struct {
 
 	// tapped owns the series that only a Tap gets. The store of traffic has charged for them.
 	tapped  *owner
-	traffic *trafficdb.DB // may be nil
-	streams atomic.Int64  // that it has in memory
+	traffic *rowstore.DB // may be nil
+	streams atomic.Int64 // that it has in memory
 
 	limited     atomic.Bool // some owner's limited is set
 	memoryShort atomic.Bool // see Options.MemoryShort

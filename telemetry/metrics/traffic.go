@@ -10,8 +10,9 @@ import (
 	"github.com/prometheus/prometheus/tsdb"
 
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
-	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/rowstore"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/views"
 )
 
 // openTraffic opens the store of traffic, if the options ask for one.
@@ -22,10 +23,10 @@ func (s *Store) openTraffic() (err error) {
 	}
 	// A fleet shares its names, and those of the history need room beside today's.
 	const fewestNames = 100_000
-	s.traffic, err = trafficdb.Open(trafficdb.Options{
-		Dir: filepath.Join(o.Dir, trafficdb.Folder), Retention: o.Retention, History: o.History,
+	s.traffic, err = rowstore.Open(rowstore.Options{
+		Dir: filepath.Join(o.Dir, tally.StoreFolder), Retention: o.Retention, History: o.History,
 		MaxNames: max(o.MaxSeries/2, fewestNames), MaxExemplars: o.MaxExemplars, MaxSamples: o.Query.MaxSamples,
-		CountedUntil: s.rolledUpUntil, Inherit: s.lastPoints, Written: s.writtenRollups, Damaged: o.Damaged, Log: s.log,
+		CountedUntil: s.rolledUpUntil, Inherit: s.lastPoints, Rollups: views.Checkpointer{LastWritten: s.writtenRollups}, Damaged: o.Damaged, Log: s.log,
 		Full: func() bool {
 			s.space.refresh()
 			return s.space.full.Load()
@@ -33,6 +34,7 @@ func (s *Store) openTraffic() (err error) {
 	})
 	s.table.traffic = s.traffic
 	if err == nil {
+		s.views = views.NewQuerier(s.traffic, o.Query.MaxSamples)
 		o.Metrics.GetOrCreateGauge("binnacle_metrics_traffic_bytes", func() float64 { return float64(s.traffic.Size()) })
 	}
 	return err

@@ -10,8 +10,8 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 	"github.com/binnacle-project/binnacle/internal/counts/meaning"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
-	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
 	"github.com/binnacle-project/binnacle/otlp/wire"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/rowstore"
 )
 
 // This file gives the store of traffic what it only counts, for live activity: the requests of
@@ -29,14 +29,14 @@ func (w *writer) counts(m *wire.Metric, role dialect.Role, d *dialect.Dialect) b
 
 // count counts the metrics of w.taken, and leaves them to the TSDB. That tells the sender of any
 // fault, and the follower of the store counts the points that were left out.
-func (w *writer) count(x trafficdb.Export, res *resource, rm *wire.Resource, d *dialect.Dialect) {
+func (w *writer) count(x rowstore.Export, res *resource, rm *wire.Resource, d *dialect.Dialect) {
 	hits, misses := w.hits, w.misses
 	x.Budget, x.Unstored = nil, w.full
-	var last map[*wire.Point]trafficdb.Inherited
+	var last map[*wire.Point]rowstore.Inherited
 	if w.lastPoints != nil {
 		x.Continues, last = w.lastPoints(w.origin, rm)
 	}
-	err := w.s.traffic.Write(x, func(to *trafficdb.Writer) {
+	err := w.s.traffic.Write(x, func(to *rowstore.Writer) {
 		for _, i := range w.taken {
 			m := &rm.Metrics[i]
 			k, _ := kindOf(m)
@@ -44,8 +44,8 @@ func (w *writer) count(x trafficdb.Export, res *resource, rm *wire.Resource, d *
 			if err != nil {
 				continue
 			}
-			var room [2]*shapeSet
-			sets := w.s.shapes.setsOf(room[:0], fam, len(res.base), rm, d, x.Service)
+			var room [2]*attrSetTable
+			sets := w.s.attrSets.setsOf(room[:0], fam, len(res.base), rm, d, x.Service)
 			form, _ := w.formOf(rm, m, k)
 			form.Hidden = true
 			for j := range m.Points {
@@ -61,7 +61,7 @@ func (w *writer) count(x trafficdb.Export, res *resource, rm *wire.Resource, d *
 }
 
 // A lastPointsFunc returns up to when a resource was counted elsewhere, or 0, and the points that its own continue.
-type lastPointsFunc = func(binnacle.Origin, *wire.Resource) (int64, map[*wire.Point]trafficdb.Inherited)
+type lastPointsFunc = func(binnacle.Origin, *wire.Resource) (int64, map[*wire.Point]rowstore.Inherited)
 
 // countOnly counts the requests of a batch, and stores no sample.
 func (s *Store) countOnly(o binnacle.Origin, md *wire.Metrics, full bool, last lastPointsFunc) {
@@ -86,7 +86,7 @@ type Counter struct {
 
 // NewCounter returns a Counter that writes to db, but not to its disk while full returns true. It
 // uses Declared, ReadmittedAt and Log of o.
-func NewCounter(db *trafficdb.DB, full func() bool, o Options) *Counter {
+func NewCounter(db *rowstore.DB, full func() bool, o Options) *Counter {
 	o, _ = Options{Dir: "none", Declared: o.Declared, ReadmittedAt: o.ReadmittedAt, Log: o.Log}.withDefaults() // The defaults are valid.
 	return &Counter{s: &Store{opts: o, log: o.Log, traffic: db, table: newTable(o), cache: newCache(), meta: newMetaStore(new(vm.Counter))}, full: full}
 }

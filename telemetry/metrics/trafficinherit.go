@@ -15,7 +15,9 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
-	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/rowstore"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/views"
 )
 
 // This file tells the store of traffic what the TSDB had before it.
@@ -43,7 +45,7 @@ func (s *Store) eachLastChunk(from int64, matchers []*labels.Matcher, f func(lab
 	}
 }
 
-// rolledUpUntil implements trafficdb.Options.CountedUntil.
+// rolledUpUntil implements rowstore.Options.CountedUntil.
 func (s *Store) rolledUpUntil(after int64) (until int64) {
 	matchers := ofRollups(binnacle.RollupNode)
 	for _, from := range []int64{max(after, min(s.db.Head().MinTime(), time.Now().UnixMilli())), after} {
@@ -60,17 +62,17 @@ func ofRollups(names ...string) []*labels.Matcher {
 	return []*labels.Matcher{labels.MustNewMatcher(labels.MatchRegexp, nameLabel, strings.Join(names, "|")), labels.MustNewMatcher(labels.MatchEqual, binnacle.LabelJob, "")}
 }
 
-// writtenRollups implements trafficdb.Options.Written.
-func (s *Store) writtenRollups(after int64) (first, last int64, series []trafficdb.Written) {
+// writtenRollups implements views.Checkpointer.LastWritten.
+func (s *Store) writtenRollups(after int64) (first, last int64, series []views.Written) {
 	// A series that had paused for longer would have begun at zero.
 	const longestPause = int64(time.Hour / time.Millisecond)
 	until := s.rolledUpUntil(after - lookback.Milliseconds())
 	if until == 0 {
 		return 0, 0, nil
 	}
-	s.eachLastChunk(until-longestPause, ofRollups(trafficdb.RollupNames()...), func(ls labels.Labels, c chunks.Meta) {
+	s.eachLastChunk(until-longestPause, ofRollups(views.RollupNames()...), func(ls labels.Labels, c chunks.Meta) {
 		p, _ := lastValue(c)
-		series, last = append(series, trafficdb.Written{Labels: ls, Ended: p.Time < c.MaxTime, Inherited: p}), max(last, c.MaxTime)
+		series, last = append(series, views.Written{Labels: ls, Ended: p.Time < c.MaxTime, Inherited: p}), max(last, c.MaxTime)
 	})
 	if last <= after {
 		return 0, 0, nil
@@ -94,13 +96,13 @@ func (s *Store) firstRollup(after, last int64) (first int64) {
 	return first
 }
 
-// lastPoints implements trafficdb.Options.Inherit.
-func (s *Store) lastPoints(sender labels.Labels, around int64) map[uint64]trafficdb.Inherited {
+// lastPoints implements rowstore.Options.Inherit.
+func (s *Store) lastPoints(sender labels.Labels, around int64) map[uint64]rowstore.Inherited {
 	var matchers []*labels.Matcher
 	for _, name := range identityLabels {
 		matchers = append(matchers, labels.MustNewMatcher(labels.MatchEqual, name, sender.Get(name)))
 	}
-	points, classic := map[uint64]trafficdb.Inherited{}, false
+	points, classic := map[uint64]rowstore.Inherited{}, false
 	s.eachLastChunk(around-s.opts.OutOfOrder.Milliseconds(), matchers, func(ls labels.Labels, c chunks.Meta) {
 		classic = classic || ls.Has(leLabel) && s.opts.Histograms == Classic
 		p, isHistogram := lastValue(c)
@@ -115,7 +117,7 @@ func (s *Store) lastPoints(sender labels.Labels, around int64) map[uint64]traffi
 }
 
 // lastValue returns the last sample of c that is no stale marker.
-func lastValue(c chunks.Meta) (p trafficdb.Inherited, isHistogram bool) {
+func lastValue(c chunks.Meta) (p rowstore.Inherited, isHistogram bool) {
 	var last *histogram.FloatHistogram
 	it := c.Chunk.Iterator(nil)
 	for kind := it.Next(); kind != chunkenc.ValNone; kind = it.Next() {
@@ -134,8 +136,8 @@ func lastValue(c chunks.Meta) (p trafficdb.Inherited, isHistogram bool) {
 }
 
 // valueOf returns the count and buckets of h.
-func valueOf(h *histogram.FloatHistogram) trafficdb.Value {
-	v := trafficdb.Value{Count: uint64(h.Count)}
+func valueOf(h *histogram.FloatHistogram) traffic.Value {
+	v := traffic.Value{Count: uint64(h.Count)}
 	for it := h.PositiveBucketIterator(); it.Next(); {
 		b := it.At()
 		if b.Count == 0 {

@@ -14,17 +14,18 @@ import (
 	"github.com/prometheus/prometheus/util/annotations"
 
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
-	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/rowstore"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/views"
 )
 
 // trafficQuerier adds the series of the store of traffic to those of the TSDB.
 type trafficQuerier struct {
 	storage.Querier
-	traffic    *trafficdb.DB
+	traffic    *views.Querier
 	mint, maxt int64
 }
 
-func withTraffic(q storage.Querier, traffic *trafficdb.DB, mint, maxt int64) storage.Querier {
+func withTraffic(q storage.Querier, traffic *views.Querier, mint, maxt int64) storage.Querier {
 	if traffic == nil {
 		return q
 	}
@@ -32,7 +33,7 @@ func withTraffic(q storage.Querier, traffic *trafficdb.DB, mint, maxt int64) sto
 }
 
 // inTraffic reports whether a selector reads the store of traffic, which may be nil.
-func inTraffic(ctx context.Context, traffic *trafficdb.DB, matchers []*labels.Matcher) bool {
+func inTraffic(ctx context.Context, traffic *views.Querier, matchers []*labels.Matcher) bool {
 	return traffic != nil && tally.ReadsStore(ctx) && len(traffic.Names(matchers...)) > 0
 }
 
@@ -41,9 +42,9 @@ func (q trafficQuerier) Select(ctx context.Context, sorted bool, hints *storage.
 	if !inTraffic(ctx, q.traffic, matchers) {
 		return q.Querier.Select(ctx, sorted, hints, matchers...)
 	}
-	h, part := cmp.Or(hints, &storage.SelectHints{Start: q.mint, End: q.maxt}), trafficdb.Samples
+	h, part := cmp.Or(hints, &storage.SelectHints{Start: q.mint, End: q.maxt}), views.Samples
 	if h.Func == "series" {
-		part = trafficdb.LabelsOnly
+		part = views.LabelsOnly
 	}
 	sets := []storage.SeriesSet{q.Querier.Select(ctx, true, hints, matchers...), q.traffic.Select(ctx, *h, part, matchers...)}
 	return storage.NewMergeSeriesSet(sets, h.Limit, storage.ChainedSeriesMerge)
@@ -54,7 +55,7 @@ func (q trafficQuerier) LabelValues(ctx context.Context, name string, hints *sto
 	values, warnings, err := q.Querier.LabelValues(ctx, name, hints, matchers...)
 	more := map[string]bool{}
 	if err == nil {
-		err = q.traffic.Labels(ctx, q.mint, q.maxt, matchers, func(ls labels.Labels, _ *trafficdb.Shape) { more[ls.Get(name)] = true })
+		err = q.traffic.Labels(ctx, q.mint, q.maxt, matchers, func(ls labels.Labels, _ *rowstore.AttrSet) { more[ls.Get(name)] = true })
 	}
 	delete(more, "")
 	return mergeNames(values, slices.Collect(maps.Keys(more)), hints), warnings, err
@@ -65,7 +66,7 @@ func (q trafficQuerier) LabelNames(ctx context.Context, hints *storage.LabelHint
 	names, warnings, err := q.Querier.LabelNames(ctx, hints, matchers...)
 	more := map[string]bool{}
 	if err == nil {
-		err = q.traffic.Labels(ctx, q.mint, q.maxt, matchers, func(ls labels.Labels, _ *trafficdb.Shape) {
+		err = q.traffic.Labels(ctx, q.mint, q.maxt, matchers, func(ls labels.Labels, _ *rowstore.AttrSet) {
 			ls.Range(func(l labels.Label) { more[l.Name] = true })
 		})
 	}
@@ -99,7 +100,7 @@ func (q trafficChunkQuerier) Select(ctx context.Context, sorted bool, hints *sto
 }
 
 // Rates returns what the store of traffic adds to a sum of rates, and whether that is all.
-func (q *queryable) Rates(ctx context.Context, rq trafficdb.RateQuery) (rates []*trafficdb.Rate, whole bool, err error) {
+func (q *queryable) Rates(ctx context.Context, rq views.RateQuery) (rates []*views.Rate, whole bool, err error) {
 	if !inTraffic(ctx, q.traffic, rq.Matchers) {
 		return nil, false, nil
 	}
@@ -107,12 +108,12 @@ func (q *queryable) Rates(ctx context.Context, rq trafficdb.RateQuery) (rates []
 	return rates, q.traffic.Covers(rq), err
 }
 
-// Seams is trafficdb.DB.Seams.
-func (q *queryable) Seams() [][2]int64 {
+// Cutovers is rowstore.DB.Cutovers.
+func (q *queryable) Cutovers() [][2]int64 {
 	if q.traffic == nil {
 		return nil
 	}
-	return q.traffic.Seams()
+	return q.traffic.Store().Cutovers()
 }
 
 // newest returns the time of the newest sample.
@@ -120,7 +121,7 @@ func (q *queryable) newest() int64 {
 	if q.traffic == nil {
 		return q.db.Head().MaxTime()
 	}
-	return max(q.db.Head().MaxTime(), q.traffic.Newest()+time.Second.Milliseconds())
+	return max(q.db.Head().MaxTime(), q.traffic.Store().Newest()+time.Second.Milliseconds())
 }
 
 // trafficBounds adds the le values of the matching histograms of traffic to seen.
@@ -129,12 +130,12 @@ func (q *queryable) trafficBounds(ctx context.Context, start, end int64, matcher
 		return nil
 	}
 	classic := map[string][]float64{}
-	return q.traffic.Labels(ctx, start, end, matchers, func(ls labels.Labels, s *trafficdb.Shape) {
+	return q.traffic.Labels(ctx, start, end, matchers, func(ls labels.Labels, s *rowstore.AttrSet) {
 		if s == nil {
 			return
 		}
 		bounds := s.Bounds
-		if name := ls.Get(nameLabel); s.Kind == trafficdb.Exponential && classic[name] == nil {
+		if name := ls.Get(nameLabel); s.Kind == rowstore.KindExponential && classic[name] == nil {
 			classic[name] = ClassicBounds(name)
 			bounds = classic[name]
 		}
@@ -149,7 +150,7 @@ func (q *queryable) trafficBounds(ctx context.Context, start, end int64, matcher
 type trafficExemplars struct {
 	ctx     context.Context
 	tsdb    storage.ExemplarQuerier
-	traffic *trafficdb.DB
+	traffic *views.Querier
 }
 
 // Select implements storage.ExemplarQuerier.

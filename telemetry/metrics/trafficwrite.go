@@ -16,8 +16,9 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/meaning"
 	"github.com/binnacle-project/binnacle/internal/counts/sparse"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
-	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
 	"github.com/binnacle-project/binnacle/otlp/wire"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/increases"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/rowstore"
 )
 
 // This file gives the traffic of gateways to its own store.
@@ -62,7 +63,7 @@ func (w *writer) traffic(res *resource, rm *wire.Resource) (newest int64, err er
 		return newest, nil
 	}
 	accepted := w.points - w.rejected.total()
-	err = w.s.traffic.Write(x, func(to *trafficdb.Writer) {
+	err = w.s.traffic.Write(x, func(to *rowstore.Writer) {
 		for _, i := range w.taken {
 			w.trafficMetric(to, res, rm, &rm.Metrics[i], d)
 		}
@@ -83,7 +84,7 @@ func (w *writer) traffic(res *resource, rm *wire.Resource) (newest int64, err er
 }
 
 // survey describes an export, and fills w.taken.
-func (w *writer) survey(res *resource, rm *wire.Resource, service string, wanted func(*wire.Metric) bool) trafficdb.Export {
+func (w *writer) survey(res *resource, rm *wire.Resource, service string, wanted func(*wire.Metric) bool) rowstore.Export {
 	if res.sender.IsEmpty() {
 		b := labels.NewBuilder(labels.EmptyLabels())
 		for _, l := range res.base {
@@ -92,7 +93,7 @@ func (w *writer) survey(res *resource, rm *wire.Resource, service string, wanted
 		res.sender = b.Labels()
 	}
 	o := &w.origin
-	x := trafficdb.Export{Sender: trafficdb.Sender{Labels: res.sender, Node: meaning.SenderOf(*o, rm, service), Managed: o.Managed}, Revision: o.Revision, Budget: budget{w.s.table, res.owner}}
+	x := rowstore.Export{Sender: rowstore.Sender{Labels: res.sender, Node: meaning.SenderOf(*o, rm, service), Managed: o.Managed}, Revision: o.Revision, Budget: budget{w.s.table, res.owner}}
 	if o.Managed && w.s.opts.ReadmittedAt != nil {
 		x.Readmitted = max(w.s.opts.ReadmittedAt(o.Node).UnixMilli(), 0)
 	}
@@ -131,7 +132,7 @@ func (w *writer) trafficTime(dp *wire.Point) (int64, error) {
 }
 
 // trafficMetric stores the points of one metric.
-func (w *writer) trafficMetric(to *trafficdb.Writer, res *resource, rm *wire.Resource, m *wire.Metric, d *dialect.Dialect) {
+func (w *writer) trafficMetric(to *rowstore.Writer, res *resource, rm *wire.Resource, m *wire.Metric, d *dialect.Dialect) {
 	w.points += len(m.Points)
 	k, _ := kindOf(m)
 	fam, err := w.family(res, familyKey{m.Name, m.Unit, m.Scope, m.ScopeVersion, k}, m.Description)
@@ -139,8 +140,8 @@ func (w *writer) trafficMetric(to *trafficdb.Writer, res *resource, rm *wire.Res
 		w.rejected.add(len(m.Points), m.Name, err)
 		return
 	}
-	var room [2]*shapeSet
-	sets := w.s.shapes.setsOf(room[:0], fam, len(res.base), rm, d, false)
+	var room [2]*attrSetTable
+	sets := w.s.attrSets.setsOf(room[:0], fam, len(res.base), rm, d, false)
 	form, mark := w.formOf(rm, m, k)
 	form.Hidden = !w.fits(m, k, sets[0].micro)
 	w.prevPoint = nil
@@ -165,9 +166,9 @@ func (w *writer) trafficMetric(to *trafficdb.Writer, res *resource, rm *wire.Res
 }
 
 // formOf returns how m was exported, and its mark if that is sparse.
-func (w *writer) formOf(rm *wire.Resource, m *wire.Metric, k kind) (trafficdb.Form, sparse.Mark) {
+func (w *writer) formOf(rm *wire.Resource, m *wire.Metric, k kind) (increases.Form, sparse.Mark) {
 	mark, marked := sparse.Of(rm, m.Name)
-	return trafficdb.Form{
+	return increases.Form{
 		Delta: k.delta(), Sparse: w.origin.Managed && marked && mark.Sparse(),
 		ExactStart: !w.origin.Managed && dialect.OfScope(m.Scope) != dialect.Conventions,
 	}, mark
@@ -178,7 +179,7 @@ func (w *writer) formOf(rm *wire.Resource, m *wire.Metric, k kind) (trafficdb.Fo
 func (w *writer) fits(m *wire.Metric, k kind, micro bool) bool {
 	for i := range m.Points {
 		dp := &m.Points[i]
-		_, exact := trafficdb.Units(dp.Sum+dp.Value, micro)
+		_, exact := rowstore.Units(dp.Sum+dp.Value, micro)
 		if millis(dp.Time) != millis(m.Points[0].Time) || !dp.NoValue && (!exact || dp.Value < 0 || dp.NoSum || dp.ZeroThreshold != 0 || len(dp.Negative.Counts) > 0) {
 			return false
 		}
@@ -201,8 +202,8 @@ func (w *writer) tap(res *resource, fam *family, dp *wire.Point) {
 }
 
 // trafficPoint stores dp in each of its meanings. Only the first is a series.
-func (w *writer) trafficPoint(to *trafficdb.Writer, fam *family, sets []*shapeSet, form trafficdb.Form, dp *wire.Point) error {
-	var p trafficdb.Point
+func (w *writer) trafficPoint(to *rowstore.Writer, fam *family, sets []*attrSetTable, form increases.Form, dp *wire.Point) error {
+	var p increases.Point
 	bounds, err := w.load(&p, fam, dp, sets[0].micro)
 	if err != nil {
 		if sets[0].how.Signal != tally.NoSignal {
@@ -211,19 +212,19 @@ func (w *writer) trafficPoint(to *trafficdb.Writer, fam *family, sets []*shapeSe
 		return err
 	}
 	for _, set := range sets {
-		shape, err := w.shape(to, set, dp, bounds)
+		attrSet, err := w.attrSet(to, set, dp, bounds)
 		if err != nil {
 			return err
 		}
-		previous, err := to.Add(shape, form, &p)
-		if errors.Is(err, trafficdb.ErrCollision) {
+		previous, err := to.Add(attrSet, form, &p)
+		if errors.Is(err, rowstore.ErrCollision) {
 			return errCollision
 		} else if err != nil {
 			return err
 		}
 		if !form.Hidden && previous < p.Time {
 			for _, e := range w.exemplars(dp.Exemplars, new(uint64(previous)*1e6), p.Time) {
-				to.AddExemplar(shape, e)
+				to.AddExemplar(attrSet, e)
 			}
 		}
 		form.Hidden = true
@@ -235,7 +236,7 @@ func (w *writer) trafficPoint(to *trafficdb.Writer, fam *family, sets []*shapeSe
 const maxCount = 1 << 50
 
 // load sets p to dp, and returns its explicit bounds. The buckets are valid until the next call.
-func (w *writer) load(p *trafficdb.Point, fam *family, dp *wire.Point, micro bool) (bounds []float64, err error) {
+func (w *writer) load(p *increases.Point, fam *family, dp *wire.Point, micro bool) (bounds []float64, err error) {
 	p.Time, err = w.trafficTime(dp)
 	p.Start, p.Stale = min(millis(dp.Start), p.Time), dp.NoValue
 	if err != nil || p.Stale {
@@ -244,7 +245,7 @@ func (w *writer) load(p *trafficdb.Point, fam *family, dp *wire.Point, micro boo
 	var negative []uint64
 	switch fam.key.kind {
 	case kindCounter, kindCounterDelta:
-		p.Count, _ = trafficdb.Units(max(dp.Value, 0), micro)
+		p.Count, _ = rowstore.Units(max(dp.Value, 0), micro)
 		return nil, nil
 	case kindHistogram, kindHistogramDelta:
 		if err := w.explicit.load(dp, fam.bounds, &w.s.bounds); err != nil {
@@ -257,7 +258,7 @@ func (w *writer) load(p *trafficdb.Point, fam *family, dp *wire.Point, micro boo
 		}
 		p.Scale, p.Offset, p.Buckets, negative = int8(w.expo.scale), w.expo.pos.offset, w.expo.pos.counts, w.expo.neg.counts
 	}
-	p.Sum, _ = trafficdb.Units(dp.Sum, micro)
+	p.Sum, _ = rowstore.Units(dp.Sum, micro)
 	for _, counts := range [...][]uint64{p.Buckets, negative, {dp.Zero}} {
 		for _, n := range counts {
 			p.Count += min(n, maxCount)

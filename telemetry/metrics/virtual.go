@@ -12,7 +12,7 @@ import (
 	"github.com/prometheus/prometheus/tsdb"
 	"github.com/prometheus/prometheus/util/annotations"
 
-	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/views"
 )
 
 // Dashboards written for classic histograms ask for NAME_count, NAME_sum and
@@ -27,14 +27,14 @@ import (
 // queryable serves the store with virtual classic series.
 type queryable struct {
 	db      *tsdb.DB
-	traffic *trafficdb.DB // may be nil
+	traffic *views.Querier // may be nil
 	meta    *metaStore
 	// cells bounds the bucket values that one selector may hold in memory.
 	cells int
 }
 
 func (s *Store) queryable() storage.SampleAndChunkQueryable {
-	return &queryable{db: s.db, traffic: s.traffic, meta: s.meta, cells: s.opts.Query.MaxSamples}
+	return &queryable{db: s.db, traffic: s.views, meta: s.meta, cells: s.opts.Query.MaxSamples}
 }
 
 // Querier returns a querier over both kinds of series.
@@ -243,7 +243,7 @@ func (q *querier) classic(ctx context.Context, hints *storage.SelectHints, v vir
 	if !inTraffic(ctx, q.q.traffic, matchers) {
 		return stored
 	}
-	of := [...]trafficdb.Part{partCount: trafficdb.Counts, partSum: trafficdb.Sums}[v.part]
+	of := [...]views.Part{partCount: views.Counts, partSum: views.Sums}[v.part]
 	return storage.NewMergeSeriesSet([]storage.SeriesSet{stored, q.q.traffic.Select(ctx, asked, of, matchers...)}, 0, storage.ChainedSeriesMerge)
 }
 

@@ -13,19 +13,20 @@ import (
 	"github.com/prometheus/prometheus/tsdb"
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
-	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/rowstore"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/views"
 )
 
 // exemplarQueryable serves the exemplars of native histograms under the classic
 // names too.
 type exemplarQueryable struct {
 	db      *tsdb.DB
-	traffic *trafficdb.DB
+	traffic *views.Querier
 	meta    *metaStore
 }
 
 func (s *Store) exemplarQueryable() storage.ExemplarQueryable {
-	return exemplarQueryable{s.db, s.traffic, s.meta}
+	return exemplarQueryable{s.db, s.views, s.meta}
 }
 
 // ExemplarQuerier returns a querier of the ring of exemplars.
@@ -45,7 +46,7 @@ type exemplarQuerier struct {
 	ctx     context.Context
 	inner   storage.ExemplarQuerier
 	db      *tsdb.DB
-	traffic *trafficdb.DB
+	traffic *views.Querier
 	meta    *metaStore
 }
 
@@ -168,7 +169,7 @@ func (q exemplarQuerier) bounds(r exemplar.QueryResult, base string) (over bound
 		}
 	}
 	if len(over) == 0 && q.traffic != nil {
-		if s := q.traffic.ShapeOf(r.SeriesLabels); s != nil && s.Kind == trafficdb.Explicit {
+		if s := q.traffic.Store().AttrSetOf(r.SeriesLabels); s != nil && s.Kind == rowstore.KindExplicit {
 			over = boundsOver{{math.MaxInt64, s.Bounds}}
 		} else if s != nil {
 			over = boundsOver{{math.MaxInt64, ClassicBounds(base)}}

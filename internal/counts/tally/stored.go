@@ -12,7 +12,10 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 )
 
-// Store is the store of traffic. See trafficdb.DB.
+// StoreFolder is the folder of the Store within the folder of the metrics.
+const StoreFolder = "traffic"
+
+// Store is the store of traffic. See rowstore.DB.
 type Store interface {
 	Sum(context.Context, Selection) ([]Sum, error)
 	Created() time.Time
@@ -20,6 +23,7 @@ type Store interface {
 	Resolution(at time.Time) time.Duration
 	Reported(selects func(binnacle.Group, binnacle.NodeID) bool) time.Time
 	IncompleteSince(binnacle.Group) time.Time
+	Snapshot(dir string) error
 }
 
 // Stored is a Metrics with a Store.

@@ -31,6 +31,8 @@ type Options struct {
 	Usage func(binnacle.Origin, *usage.Report)
 	// Endpoint, in place of Sink, returns the base URL to which a node's workers export.
 	Endpoint func(node int) string
+	// Transport, if set beside Endpoint, carries a node's exports in place of the network.
+	Transport func(node int) http.RoundTripper
 	// Interval is the time between a node's exports. Zero is a worker's default.
 	Interval time.Duration
 	// Traces turns on spans and exemplars, with a worker's default sampling.
@@ -126,6 +128,9 @@ func (s *Simulation) startWorker(i int, n *node, revision binnacle.Revision) err
 		o.Endpoint, o.Transport = "http://agent.test", n.link
 	} else {
 		o.Endpoint = s.o.Endpoint(i)
+	}
+	if s.o.Transport != nil {
+		o.Transport = s.o.Transport(i)
 	}
 	t, err := telemetry.New(o)
 	if err != nil {

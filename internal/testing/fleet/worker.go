@@ -28,15 +28,15 @@ type worker struct {
 	stopped   atomic.Bool
 }
 
-// In virtual time, two exports could have the same timestamp, which the store refuses. So each
-// export that is not periodic waits for a moment.
-const exportDelay = time.Millisecond
+// ExportDelay is how long an export waits unless it is periodic. In virtual time, two exports could
+// otherwise have the same timestamp, which the store refuses.
+const ExportDelay = time.Millisecond
 
 func (w *worker) flush(ctx context.Context) error {
 	if w.stopped.Load() {
 		return nil
 	}
-	time.Sleep(exportDelay)
+	time.Sleep(ExportDelay)
 	return w.telemetry.Flush(ctx)
 }
 
@@ -44,7 +44,7 @@ func (w *worker) stop(ctx context.Context) error {
 	if w.stopped.Swap(true) {
 		return nil
 	}
-	time.Sleep(exportDelay)
+	time.Sleep(ExportDelay)
 	return w.telemetry.Shutdown(ctx)
 }
 

@@ -4,6 +4,7 @@ package tallytest
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sort"
 	"sync"
@@ -128,6 +129,9 @@ func (*Store) Reported(func(binnacle.Group, binnacle.NodeID) bool) time.Time { r
 
 // IncompleteSince returns zero, for the same reason.
 func (*Store) IncompleteSince(binnacle.Group) time.Time { return time.Time{} }
+
+// Snapshot fails, because s has no files.
+func (*Store) Snapshot(string) error { return errors.ErrUnsupported }
 
 // Query finds no series.
 func (*Store) Query(context.Context, string, time.Time) (promql.Vector, error) { return nil, nil }

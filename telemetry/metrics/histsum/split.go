@@ -37,7 +37,7 @@ func (q *query) inSlices(ctx context.Context) *promql.Result {
 		if q.end.Sub(q.start) > length && q.longestWindow() < length {
 			steps = min(steps, (start.Truncate(length).Add(length).Sub(start)-1)/q.interval+1)
 		}
-		steps = min(steps, q.stepsToSeam(start))
+		steps = min(steps, q.stepsToCutover(start))
 		end := start.Add((steps - 1) * q.interval)
 		res, err := q.fast(ctx, start, end, length)
 		if err != nil && length == longSlice && ctx.Err() == nil {

@@ -15,31 +15,31 @@ import (
 	"github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser/posrange"
 
-	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/views"
 )
 
 // trafficSource is a Queryable whose chunks lack the series of the store of traffic.
 type trafficSource interface {
 	// Rates returns their share of a query, and whether the chunks must not be added to it.
-	Rates(context.Context, trafficdb.RateQuery) (_ []*trafficdb.Rate, whole bool, _ error)
-	// Seams returns when series moved between the chunks and that store, in Unix ms.
-	Seams() [][2]int64
+	Rates(context.Context, views.RateQuery) (_ []*views.Rate, whole bool, _ error)
+	// Cutovers returns when series moved between the chunks and that store, in Unix ms.
+	Cutovers() [][2]int64
 }
 
-// seamWindow is the window below which the engine evaluates the steps around the seam. It joins
+// cutoverWindow is the window below which the engine evaluates the steps around the cutover. It joins
 // the two halves of a series, which matters little in a longer window.
-const seamWindow = 15 * time.Minute
+const cutoverWindow = 15 * time.Minute
 
-// stepsToSeam returns how many steps from start on are all before, around or after the seam.
-func (q *query) stepsToSeam(start time.Time) time.Duration {
+// stepsToCutover returns how many steps from start on are all before, around or after the cutover.
+func (q *query) stepsToCutover(start time.Time) time.Duration {
 	steps := time.Duration(math.MaxInt64)
-	if source, ok := q.from.(trafficSource); ok && q.longestWindow() < seamWindow {
+	if source, ok := q.from.(trafficSource); ok && q.longestWindow() < cutoverWindow {
 		var reach time.Duration
 		for _, p := range q.parts {
 			reach = max(reach, p.window+p.offset)
 		}
-		for _, seam := range source.Seams() {
-			for _, edge := range []time.Time{time.UnixMilli(seam[0]), time.UnixMilli(seam[1]).Add(reach)} {
+		for _, cutover := range source.Cutovers() {
+			for _, edge := range []time.Time{time.UnixMilli(cutover[0]), time.UnixMilli(cutover[1]).Add(reach)} {
 				if !start.After(edge) {
 					steps = min(steps, edge.Sub(start)/q.interval+1)
 				}
@@ -54,7 +54,7 @@ func (ev *evaluator) evalTraffic(ctx context.Context, p part, steps int) (_ []re
 	if ev.traffic == nil {
 		return nil, false, nil
 	}
-	q := trafficdb.RateQuery{
+	q := views.RateQuery{
 		Matchers: p.matchers, By: p.by, Start: ev.start - p.offset.Milliseconds(), Step: ev.step, Window: p.window.Milliseconds(), Steps: steps,
 		Instant: ev.instant, PerSecond: p.rate, Histograms: p.function != sumOfCounters, Buckets: p.needsBuckets(), Series: p.function == countOfSeries,
 	}
@@ -70,8 +70,8 @@ func (ev *evaluator) evalTraffic(ctx context.Context, p part, steps int) (_ []re
 		if ofChunks, err = ev.evalAddend(ctx, p); err != nil {
 			return nil, false, err
 		}
-		around := func(seam [2]int64) bool { return ev.start > seam[0] && q.Start-q.Window <= seam[1] }
-		if p.window < seamWindow && slices.ContainsFunc(ev.traffic.Seams(), around) {
+		around := func(cutover [2]int64) bool { return ev.start > cutover[0] && q.Start-q.Window <= cutover[1] }
+		if p.window < cutoverWindow && slices.ContainsFunc(ev.traffic.Cutovers(), around) {
 			return nil, false, errUnsupported
 		}
 	}
@@ -111,7 +111,7 @@ func (ev *evaluator) evalAddend(ctx context.Context, p part) ([]result, error) {
 // addends are the two shares of one group. Either may be missing.
 type addends struct {
 	labels  labels.Labels
-	traffic *trafficdb.Rate
+	traffic *views.Rate
 	chunks  result
 }
 

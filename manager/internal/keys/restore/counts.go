@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/storage/backupfile"
 	"github.com/binnacle-project/binnacle/manager/backup"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
@@ -23,7 +23,7 @@ const countsFolder = "restoring"
 // installCounts moves those counts from dir into place that the data directory lacks.
 func (o Options) installCounts(dir string, taken time.Time) error {
 	log := cmp.Or(o.Log, slog.New(slog.DiscardHandler))
-	if from, to := filepath.Join(dir, backupfile.TrafficFolder), filepath.Join(o.DataDir, "metrics", trafficdb.Folder); exists(from) {
+	if from, to := filepath.Join(dir, backupfile.TrafficFolder), filepath.Join(o.DataDir, "metrics", tally.StoreFolder); exists(from) {
 		if exists(to) {
 			log.Warn("kept the history of traffic that the data directory has, instead of the backup's", "dir", to)
 		} else if err := damage.Move(from, to); err != nil {

@@ -18,7 +18,6 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
-	"github.com/binnacle-project/binnacle/internal/counts/trafficdb"
 	"github.com/binnacle-project/binnacle/internal/testing/fleet"
 	"github.com/binnacle-project/binnacle/otlp"
 	"github.com/binnacle-project/binnacle/otlp/wire"
@@ -72,7 +71,7 @@ func (s *site) start() (kill func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { _ = live.Run(ctx) })
-	running.Go(func() { s.store.Traffic().(*trafficdb.DB).Run(ctx) })
+	running.Go(func() { _ = s.store.Run(ctx) })
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.live, s.halt = live, func() { cancel(); running.Wait(); die() }

@@ -1,0 +1,154 @@
+package increases
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic"
+)
+
+// A Timeline is what is known of the exports of one process. It finds the exports that are missing.
+type Timeline struct {
+	// First, Before and Newest are the times of the first export to arrive, of the last but one, and
+	// of the last.
+	First, Before, Newest int64
+	// Doubt is a time before which the streams may have counted more than the store knows.
+	Doubt int64
+	// OfNode says that the process is a worker of a node.
+	OfNode bool
+	// Shared says that replicas have sent under the labels of the process.
+	Shared bool
+	// Sparse says that the process has left out unchanged points.
+	Sparse bool
+	// Gaps are in the order of time.
+	Gaps []Gap
+}
+
+// A Gap is a time between two exports of a process in which other exports are missing.
+//
+// After an outage a node sends its newest export first, and then its spool. The export after the gap
+// tells how many requests there were, but not when. So while the gap is open, that increase is
+// pending, and each late export takes its part. What is left when the gap closes is spread over it.
+// A closed gap only tells late deltas from repeated ones.
+type Gap struct {
+	From, To int64
+	Open     bool
+}
+
+// An Arrival places one export among the others of its process.
+type Arrival struct {
+	// Previous is the time of the export before it, or 0 if that is unknown.
+	Previous int64
+	// FillsGap says that the export was missing.
+	FillsGap bool
+}
+
+const (
+	// ExportSkew is how far the times of one export's metrics may differ.
+	ExportSkew = traffic.Second / 2
+	// MaxInterval is the longest regular time between two exports. It is the lookback of PromQL,
+	// beyond which a sender's series would have holes.
+	MaxInterval = 5 * traffic.Minute
+	// sdkInterval is the default export interval of the OpenTelemetry SDKs.
+	sdkInterval = traffic.Minute
+	// A gap up to minGap has no room for a missing export.
+	minGap = traffic.Step * 3 / 2
+	// MaxGaps bounds the gaps of a process, and keptGaps those that remain when all are closed.
+	MaxGaps, keptGaps = 64, 8
+)
+
+// HasInterval reports whether the process has exported more than once.
+func (t *Timeline) HasInterval() bool { return t.Before >= t.First }
+
+// Patience returns the longest time between two exports that has no export missing. That is one and
+// a half intervals.
+func (t *Timeline) Patience() int64 {
+	interval := t.Newest - t.Before
+	wasFilledLate := len(t.Gaps) > 0 && t.Gaps[len(t.Gaps)-1].From > t.Before
+	isRegular := t.HasInterval() && interval <= MaxInterval && !wasFilledLate && !t.Waits()
+	switch {
+	case isRegular:
+	case t.OfNode:
+		interval = traffic.Step
+	default:
+		interval = sdkInterval
+	}
+	return max(interval*3/2, minGap)
+}
+
+// Waits reports whether a gap is open.
+func (t *Timeline) Waits() bool {
+	return slices.ContainsFunc(t.Gaps, func(g Gap) bool { return g.Open })
+}
+
+// gapBetween returns the first open gap that ends in (from, to]. A gap without room for a missing
+// export matters only to the export at its end.
+func (t *Timeline) gapBetween(from, to int64) (Gap, bool) {
+	for _, g := range t.Gaps {
+		end := g.To - ExportSkew
+		endsWithin := from < end && end <= to
+		matters := g.To-g.From > minGap || to < g.To+ExportSkew
+		if g.Open && endsWithin && matters {
+			return g, true
+		}
+	}
+	return Gap{}, false
+}
+
+// Arrive adds an export of time at. That can open a gap, or shorten or divide one.
+func (t *Timeline) Arrive(at int64) Arrival {
+	patience := t.Patience()
+	switch {
+	case at > t.Newest+ExportSkew:
+		if t.Newest != 0 && at-t.Newest > patience {
+			t.Gaps = append(t.Gaps, Gap{From: t.Newest, To: at, Open: true})
+		}
+		t.Before = t.Newest
+		t.Newest = at
+		return Arrival{Previous: t.Before}
+	case at > t.Newest-ExportSkew: // It is a further part of the newest export.
+		t.Newest = max(t.Newest, at)
+		return Arrival{Previous: t.Before}
+	}
+	for i, g := range t.Gaps {
+		if g.From < at && at < g.To-ExportSkew {
+			t.Gaps[i].From = at
+			if at-g.From > patience {
+				t.Gaps = slices.Insert(t.Gaps, i, Gap{From: g.From, To: at, Open: g.Open})
+			}
+			return Arrival{Previous: g.From, FillsGap: true}
+		}
+	}
+	return Arrival{}
+}
+
+// Expect adds a closed gap before the export of time to, unless that export has one.
+func (t *Timeline) Expect(from, to int64) {
+	i, _ := slices.BinarySearchFunc(t.Gaps, to-ExportSkew, func(g Gap, at int64) int { return cmp.Compare(g.To, at) })
+	if i == len(t.Gaps) || t.Gaps[i].To > to+ExportSkew {
+		t.Gaps = slices.Insert(t.Gaps, i, Gap{From: from, To: to})
+	}
+}
+
+// CloseGaps closes all gaps, and forgets the oldest ones.
+func (t *Timeline) CloseGaps() {
+	for i := range t.Gaps {
+		t.Gaps[i].Open = false
+	}
+	t.Gaps = slices.Delete(t.Gaps, 0, max(len(t.Gaps)-keptGaps, 0))
+}
+
+// PendingSince returns the time from which the rest of a pending increase counts. The increase is
+// that from base to head, and previous is the Arrival.Previous of head.
+func (t *Timeline) PendingSince(base, head *PackedPoint, previous int64) int64 {
+	from := max(base.At, head.Start)
+	for _, g := range t.Gaps {
+		if g.To-ExportSkew <= head.At {
+			from = max(from, g.From)
+		}
+	}
+	if _, unfilled := t.gapBetween(from, head.At); !unfilled {
+		from = max(from, previous)
+	}
+	return from
+}

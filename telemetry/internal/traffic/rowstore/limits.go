@@ -1,0 +1,110 @@
+package rowstore
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic"
+)
+
+// maxNames returns the limit on attribute sets and on processes. Half of it is reserved for nodes.
+func (db *DB) maxNames(managed bool) int {
+	if managed {
+		return db.o.MaxNames
+	}
+	return db.o.MaxNames / 2
+}
+
+// checkRoom returns an error if there is no room for another of n attribute sets or processes. Services, and
+// senders beyond their budget, have half of the limit.
+func (w *Writer) checkRoom(n int, what string) error {
+	most := w.db.maxNames(w.Managed)
+	if w.Service {
+		most /= 2
+	}
+	switch {
+	case n >= most:
+		return fmt.Errorf("%w of %d %s", ErrFull, most, what)
+	case n >= most/2:
+		return w.Budget.Admit()
+	}
+	return nil
+}
+
+// admit charges for a new stream. If the budget has no room for one with a signal, it is unlisted:
+// its requests count, but it has no samples. So a limit on series blinds neither gates nor incidents.
+func (w *Writer) admit(m *metric, s *AttrSet, st *stream) (err error) {
+	db, p := w.db, w.p
+	if !m.Hidden {
+		if err = p.chargeOne(); err == nil || s.Signal == tally.NoSignal {
+			return err
+		}
+	}
+	if db.hidden >= db.maxHidden || p.hidden >= db.maxHiddenEach {
+		return cmp.Or(err, ErrFull)
+	}
+	db.hidden++
+	p.hidden++
+	m.setUnlisted(st, !m.Hidden)
+	return nil
+}
+
+// list gives an unlisted stream samples from now on, or says why not.
+func (w *Writer) list(m *metric, st *stream) error {
+	err := w.p.chargeOne()
+	if err == nil {
+		m.setUnlisted(st, false)
+		m.setAbsent(st, true)
+	}
+	return err
+}
+
+// unlist hides the rows of a point from the first on.
+func (w *Writer) unlist(s *AttrSet, first int, at int64) {
+	for i := first; i < len(w.rows); i++ {
+		w.rows[i].flags |= hidden
+	}
+	if len(w.rows) > first {
+		w.row(s, at, cumulative|absent, traffic.Packed{})
+	}
+}
+
+func (m *metric) setUnlisted(s *stream, unlisted bool) {
+	switch {
+	case unlisted && !s.unlisted:
+		m.unlisted++
+	case s.unlisted && !unlisted:
+		m.unlisted--
+	}
+	s.unlisted = unlisted
+}
+
+func (l *live) chargeOne() error {
+	err := l.budget.Admit()
+	if err == nil {
+		l.budget.Add(1)
+		l.charged++
+	}
+	return err
+}
+
+// chargeLocked brings the budget of p up to date. The TSDB charges for the series that it has.
+func (db *DB) chargeLocked(p *process) {
+	l := p.live
+	n := 0
+	hidden := 0
+	for _, m := range l.metrics {
+		if m.Hidden {
+			hidden += len(m.streams)
+		} else {
+			n = n + len(m.streams) - m.unlisted
+			hidden = hidden + m.unlisted
+		}
+	}
+	db.hidden, l.hidden = db.hidden+hidden-l.hidden, hidden
+	if l.budget != nil && n != l.charged {
+		l.budget.Add(n - l.charged)
+		l.charged = n
+	}
+}

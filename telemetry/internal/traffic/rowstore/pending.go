@@ -1,0 +1,158 @@
+package rowstore
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/increases"
+)
+
+const (
+	// outage is the silence of a node that its spool will make up for. It is three of its intervals.
+	outage = 30 * traffic.Second
+	// spoolPatience is how long a gap waits for a spool that sends nothing, and reorderPatience
+	// how long any other does.
+	spoolPatience, reorderPatience = traffic.Minute, 3 * traffic.Second
+)
+
+// A node has one spool for all its processes.
+type node struct {
+	newest  int64 // the time of its newest export
+	idle    int64 // the time of its newest export without traffic
+	resumed int64 // the time of its first export after the last outage
+	late    int64 // when a late export last arrived
+}
+
+// Heard notes an export of a node that has no traffic.
+func (db *DB) Heard(id binnacle.NodeID, at int64) {
+	db.mu.Lock()
+	defer db.mu.Unlock()
+	n := db.heardLocked(id, at)
+	n.idle = max(n.idle, at)
+}
+
+func (db *DB) heardLocked(id binnacle.NodeID, at int64) *node {
+	n := db.nodes[id]
+	if n == nil {
+		n = &node{newest: at}
+		db.nodes[id] = n
+	}
+	if at-n.newest > outage {
+		n.resumed = at
+	} else if n.newest-at > outage {
+		n.late = time.Now().UnixMilli()
+	}
+	n.newest = max(n.newest, at)
+	return n
+}
+
+// overdueLocked reports whether the open gaps of p have waited long enough.
+func (db *DB) overdueLocked(p *process, now int64) bool {
+	if len(p.Gaps) > increases.MaxGaps {
+		return true
+	}
+	since := max(p.waiting, db.opened+traffic.Step) // Senders need a step to find a manager that has started.
+	patience := reorderPatience
+	expectsSpool := p.Managed && slices.ContainsFunc(p.Gaps, func(g increases.Gap) bool { return g.Open && g.To-g.From > outage })
+	if expectsSpool {
+		patience = spoolPatience
+		if n := db.nodes[p.Node]; n != nil {
+			since = max(since, n.late)
+		}
+	}
+	return p.Waits() && now-since >= patience
+}
+
+// A pending increase is the part of a stream between two points with an open gap between them.
+type pending struct {
+	base, head increases.PackedPoint
+	revision   binnacle.Revision // of head
+	previous   int64             // the time of the export that arrived before head
+}
+
+func pendingKey(process, attrSet uint32, head int64) []byte {
+	return bigEndian.AppendUint64(bigEndian.AppendUint32(numberedKey(keyPending, process), attrSet), uint64(head))
+}
+
+func (g *pending) encode() (out traffic.Encoder) {
+	for _, p := range [...]*increases.PackedPoint{&g.base, &g.head} {
+		out.Int(p.Start)
+		out.Int(p.At)
+		out.Packed(&p.Packed)
+	}
+	out.Uint(uint64(g.revision))
+	out.Int(g.previous)
+	return out
+}
+
+func decodePending(b []byte) (pending, error) {
+	in := traffic.NewDecoder(bytes.Clone(b))
+	return pending{
+		base:     increases.PackedPoint{Start: in.Int(), At: in.Int(), Packed: in.Packed()},
+		head:     increases.PackedPoint{Start: in.Int(), At: in.Int(), Packed: in.Packed()},
+		revision: binnacle.Revision(in.Uint()),
+		previous: in.Int(),
+	}, in.Err()
+}
+
+func (w *Writer) storePending(s *AttrSet, g *pending) {
+	w.batch.set(pendingKey(w.p.id, s.id, g.head.At), g.encode())
+}
+
+// pendingAround returns the pending increase of a stream that a point of time at falls into.
+func (w *Writer) pendingAround(s *AttrSet, at int64) (found pending, ok bool) {
+	if !w.p.Waits() {
+		return found, false
+	}
+	err := eachKey(w.db.pebble, pendingKey(w.p.id, s.id, at+1), pendingKey(w.p.id, s.id+1, 0), func(_, stored []byte) error {
+		g, err := decodePending(stored)
+		if err == nil && g.base.At < at {
+			found, ok = g, true
+		}
+		return err
+	})
+	w.err = cmp.Or(w.err, err)
+	return found, ok
+}
+
+// closeGapsLocked counts what remains of the pending increases of p.
+func (db *DB) closeGapsLocked(p *process) error {
+	type remainder struct {
+		pending
+		attrSet *AttrSet
+	}
+	var all []remainder
+	w := db.newWriterLocked()
+	w.p = p
+	w.err = eachKey(db.pebble, pendingKey(p.id, 0, 0), pendingKey(p.id+1, 0, 0), func(key, stored []byte) error {
+		g, err := decodePending(stored)
+		if s := get(db.attrSets.byID, bigEndian.Uint32(key[numberedKeyLength:])); s != nil {
+			all = append(all, remainder{g, s})
+		}
+		w.batch.delete(key)
+		return err
+	})
+	slices.SortStableFunc(all, func(a, b remainder) int { return cmp.Compare(a.head.At, b.head.At) })
+	var head increases.Point
+	for _, r := range all {
+		if r.head.At > w.Time+increases.ExportSkew || r.revision != w.Revision {
+			w.settle()
+			w.Time, w.Revision = r.head.At, r.revision
+		}
+		head.Reset()
+		head.Add(&r.head.Packed, 1)
+		head.Start, head.Time = r.head.Start, r.head.At
+		from := p.PendingSince(&r.base, &r.head, r.previous)
+		increases.Difference(&r.base, &head, &w.diff)
+		if w.diff.Count > 0 {
+			w.count(r.attrSet, r.head.At, from, 0, w.arena.Pack(&w.diff))
+		}
+	}
+	w.settle()
+	p.CloseGaps()
+	return w.commit()
+}

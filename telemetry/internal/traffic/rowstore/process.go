@@ -1,0 +1,239 @@
+package rowstore
+
+import (
+	"slices"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/increases"
+)
+
+// A Sender is one process of a gateway.
+type Sender struct {
+	// Labels are those that all its series have: job, instance, group and process. They identify it.
+	Labels labels.Labels
+	// Node and Group are where its traffic is shown.
+	Node    binnacle.NodeID
+	Group   binnacle.Group
+	Managed bool
+}
+
+// A process is a Sender with what is known of its exports. An aggregate is a process without a node,
+// which stands for all processes that differ only in their nodes. DB.mu guards all fields but id.
+type process struct {
+	Sender
+	increases.Timeline
+	id, aggregate uint32
+	oldest        int64 // the time of its oldest row
+	sent          tally.Signals
+
+	*live // nil unless its streams are in memory
+}
+
+// live is the part of a process that is not stored, because its rows add up to it.
+type live struct {
+	metrics         map[family]*metric
+	heard           int64 // by the manager's clock, as is waiting
+	waiting         int64 // when a gap last opened or shrank
+	inherited       map[uint64]Inherited
+	replicas        replicas
+	routed          map[tally.Key]uint64 // see Writer.countUnrouted
+	budget          Budget
+	charged, hidden int // streams
+}
+
+// A metric holds the streams of one family of a process.
+type metric struct {
+	family   family
+	streams  map[uint32]*stream
+	present  int // streams that are not absent
+	unlisted int
+	increases.MetricTimes
+
+	// The rest is about the export being written.
+	export uint32
+	increases.Form
+	time  int64
+	seen  int
+	timed bool // see AttrSet.timed
+}
+
+// A stream is one attribute set of one process, with its newest point.
+type stream struct {
+	start, at int64
+	last      traffic.Encoder // a packed value
+	export    uint32          // the last one that had it
+	absent    bool
+	unlisted  bool // see Writer.admit
+}
+
+func (s *stream) point() increases.PackedPoint {
+	in := traffic.NewDecoder(s.last)
+	return increases.PackedPoint{Start: s.start, At: s.at, Packed: in.Packed()}
+}
+
+// set keeps a copy of p. scratch spares it the room to grow.
+func (s *stream) set(p *increases.PackedPoint, scratch *traffic.Encoder) {
+	*scratch = (*scratch)[:0]
+	scratch.Packed(&p.Packed)
+	if cap(s.last) < len(*scratch) {
+		s.last = nil
+	}
+	s.start = p.Start
+	s.at = p.At
+	s.last = append(s.last[:0], *scratch...)
+}
+
+func (m *metric) setAbsent(s *stream, absent bool) {
+	switch {
+	case absent && !s.absent:
+		m.present--
+	case s.absent && !absent:
+		m.present++
+	}
+	s.absent = absent
+}
+
+func (l *live) metric(f family) *metric {
+	if l.metrics[f] == nil {
+		l.metrics[f] = &metric{family: f, streams: map[uint32]*stream{}}
+	}
+	return l.metrics[f]
+}
+
+// points returns the streams in the form of Options.Inherit.
+func (l *live) points(attrSets []*AttrSet) map[uint64]Inherited {
+	all := map[uint64]Inherited{}
+	for _, m := range l.metrics {
+		for id, st := range m.streams {
+			if s, last := get(attrSets, id), st.point(); s != nil {
+				p := Inherited{last.At, float64(int64(last.Sum)) / s.PerUnit(), last.Packed}
+				if s.Kind == KindCounter {
+					p.Number = float64(last.Count) / s.PerUnit()
+				}
+				all[s.inheritanceKey()] = p
+			}
+		}
+	}
+	return all
+}
+
+func (p *process) isAggregate() bool { return p.id == p.aggregate }
+
+// ofService stands for the signals of a process that is no gateway's.
+const ofService tally.Signals = 1 << 15
+
+func (p *process) isService() bool { return p.sent&ofService != 0 }
+
+func (s *Sender) identity(out traffic.Encoder) traffic.Encoder {
+	out.Labels(s.Labels)
+	out.Bool(s.Managed)
+	if s.Node == "" {
+		out.String(string(s.Group))
+	}
+	return out
+}
+
+func (p *process) encode(out traffic.Encoder) traffic.Encoder {
+	out.Labels(p.Labels)
+	out.String(string(p.Node))
+	out.String(string(p.Group))
+	out.Bool(p.Managed)
+	out.Uint(uint64(p.aggregate))
+	for _, t := range [...]int64{p.oldest, p.First, p.Before, p.Newest, p.Doubt} {
+		out.Int(t)
+	}
+	out.Bool(p.Shared)
+	out.Bool(p.Sparse)
+	out.Uint(uint64(p.sent))
+	out.Uint(uint64(len(p.Gaps)))
+	for _, h := range p.Gaps {
+		out.Int(h.From)
+		out.Int(h.To)
+		out.Bool(h.Open)
+	}
+	return out
+}
+
+func decodeProcess(b []byte) (*process, error) {
+	in := traffic.NewDecoder(b)
+	p := &process{
+		Sender:    Sender{Labels: in.Labels(), Node: binnacle.NodeID(in.String()), Group: binnacle.Group(in.String()), Managed: in.Bool()},
+		aggregate: uint32(in.Uint()),
+		oldest:    in.Int(),
+		Timeline:  increases.Timeline{First: in.Int(), Before: in.Int(), Newest: in.Int(), Doubt: in.Int(), Shared: in.Bool(), Sparse: in.Bool()},
+		sent:      tally.Signals(in.Uint()),
+	}
+	p.OfNode = p.Managed
+	for range in.Len() {
+		p.Gaps = append(p.Gaps, increases.Gap{From: in.Int(), To: in.Int(), Open: in.Bool()})
+	}
+	return p, in.Err()
+}
+
+func (db *DB) addProcessLocked(p *process) {
+	db.processes = put(db.processes, p.id, p)
+	if p.id >= db.meta.firstProcess {
+		db.senders[string(p.identity(nil))] = p
+	}
+}
+
+// aggregateLocked returns the ID of the aggregate of s. Aggregates never expire, so all services share one.
+func (db *DB) aggregateLocked(b batch, s Sender, service bool) uint32 {
+	if service {
+		s = Sender{}
+	}
+	s.Labels = labels.NewBuilder(s.Labels).Del(NodeLabels...).Labels()
+	s.Node = ""
+	p := db.senders[string(s.identity(nil))]
+	if p == nil {
+		id := uint32(len(db.processes))
+		p = &process{Sender: s, id: id, aggregate: id}
+		db.addProcessLocked(p)
+		b.set(numberedKey(keyProcess, id), p.encode(nil))
+	}
+	return p.id
+}
+
+// Streams calls f with the labels of each stream that is charged to b, without those of its sender.
+func (db *DB) Streams(b Budget, f func(labels.Labels)) {
+	db.mu.Lock()
+	defer db.mu.Unlock()
+	for p := range db.awake {
+		for _, m := range p.metrics {
+			if p.budget != b || m.Hidden {
+				continue
+			}
+			for id, st := range m.streams {
+				if s := get(db.attrSets.byID, id); s != nil && !st.unlisted {
+					f(s.Labels)
+				}
+			}
+		}
+	}
+}
+
+// Newest returns the time of the newest export, or 0.
+func (db *DB) Newest() (at int64) {
+	db.mu.Lock()
+	defer db.mu.Unlock()
+	for _, p := range db.senders {
+		at = max(at, p.Newest)
+	}
+	return at
+}
+
+// bandsOf returns the bands of the senders that are no aggregates, in order.
+func bandsOf(senders map[uint32]*Sender) []uint32 {
+	var bands []uint32
+	for id, s := range senders {
+		if s.Node != "" {
+			bands = append(bands, bandOf(id))
+		}
+	}
+	slices.Sort(bands)
+	return slices.Compact(bands)
+}

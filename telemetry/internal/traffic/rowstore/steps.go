@@ -1,0 +1,63 @@
+package rowstore
+
+import (
+	"math"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/increases"
+)
+
+// settle explains the failures among the new increases, and puts each increase into the steps of its
+// interval. The interval of a node lies within one step, so its increases keep their rows.
+func (w *Writer) settle() {
+	w.explain()
+	from := increases.SnapToStep(max(min(w.from, w.Time), w.Time-checkpointKept, w.db.meta.kept[stepsKept]))
+	to := increases.SnapToStep(w.Time)
+	lastStep := traffic.StartOf(w.Time, traffic.Step)
+	end := len(w.rows)
+	for i := w.settled; i < end; i++ {
+		r := &w.rows[i]
+		isIncrease := r.flags.has(counted) && r.attrSet != heartbeatID
+		inOneStep := from >= lastStep && traffic.StartOf(r.At, traffic.Step) == lastStep
+		if isIncrease && !inOneStep {
+			r.flags &^= counted
+			w.spread(r.Row, min(from, to-1), to)
+		}
+	}
+	if len(w.rows) > end {
+		w.listShares()
+	}
+	w.endUpdate()
+	w.settled = len(w.rows)
+	w.from = math.MaxInt64
+}
+
+// spread adds a counted row for each share of r in (from, to].
+func (w *Writer) spread(r Row, from, to int64) {
+	s := w.db.attrSets.byID[r.attrSet]
+	increases.Spread(&r.Packed, from, to, ditherOf(s, to), func(at int64, share *traffic.Value) {
+		w.row(s, at, counted|r.flags&hidden, w.arena.Pack(share))
+	})
+}
+
+// ditherOf returns a number from 0 up to 1 that varies by export and endpoint, so that no step is
+// favored. It is the same for responses and their reasons, and on each manager.
+func ditherOf(s *AttrSet, exported int64) float64 {
+	const goldenRatio = 0x9e3779b9 // Its multiples are spread evenly over 32 bits.
+	hash := xxhash.Sum64String(s.Key.Route) + uint64(exported/traffic.Second+int64(s.Key.Status))*goldenRatio
+	return float64(uint32(hash)) / (1 << 32)
+}
+
+// listShares fills Update.Shares from the rows that settle has just put into their steps.
+func (w *Writer) listShares() {
+	u := w.update()
+	for i := w.settled; i < len(w.rows); i++ {
+		r := &w.rows[i]
+		s := w.db.attrSets.byID[r.attrSet]
+		if r.flags.has(counted) && s != nil && s.isFollowed() {
+			u.Shares = append(u.Shares, Increase{s, r.At, r.Packed})
+		}
+	}
+}

@@ -1,0 +1,220 @@
+package rowstore
+
+import (
+	"cmp"
+
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/increases"
+)
+
+// This file turns the points of a stream into rows. Package increases decides what each point adds.
+
+// Add stores a point of an interned attribute set. It returns the time of the stream's point before it.
+func (w *Writer) Add(s *AttrSet, form increases.Form, p *increases.Point) (previous int64, err error) {
+	w.points(s).All++
+	m := w.beginMetric(s, form, p.Time)
+	st := m.streams[s.id]
+	if st == nil {
+		if st, err = w.newStream(m, s, p); st == nil {
+			return p.Time, err
+		}
+	}
+	if st.export != w.serial {
+		st.export = w.serial
+		m.seen++
+	} else if st.at == p.Time {
+		return 0, ErrCollision
+	}
+	w.touch(s, p.Time)
+	if st.unlisted {
+		if err = w.list(m, st); err != nil {
+			defer w.unlist(s, len(w.rows), p.Time)
+		}
+	}
+
+	previous = st.at
+	state := w.stateOf(m, st)
+	state.Form = form
+	switch c := increases.Of(state, p, &w.diff); c.Verdict {
+	case increases.Stale:
+		w.sample(m, s, p.Time, absent, traffic.Packed{})
+		st.export = 0
+		m.seen--
+	case increases.Duplicate:
+		w.points(s).Duplicates++
+	case increases.Conflict:
+		w.points(s).Conflicts++
+		w.sample(m, s, p.Time, 0, w.arena.Pack(&p.Value))
+	case increases.Delta:
+		w.addDelta(m, s, st, p, c)
+	case increases.OtherReplica:
+		w.changeReplica(m, s, st, p)
+	case increases.Late:
+		previous = w.addLate(m, s, st, p)
+	default:
+		w.advance(m, s, st, p, c)
+	}
+	return previous, err
+}
+
+// stateOf sets w.state to what is known of a stream, and returns it. begin has set the fields that
+// all streams of an export share.
+func (w *Writer) stateOf(m *metric, st *stream) *increases.Stream {
+	w.state.Last = st.point()
+	w.state.Absent = st.absent
+	w.state.Form = m.Form
+	w.state.Metric = m.MetricTimes
+	return &w.state
+}
+
+// advance makes p the newest point of its stream.
+func (w *Writer) advance(m *metric, s *AttrSet, st *stream, p *increases.Point, c increases.Change) {
+	if c.Verdict == increases.Unchanged {
+		st.start, st.at = p.Start, p.Time
+		return
+	}
+	if isNew := st.at == 0; isNew || p.Time >= m.Newest {
+		m.setAbsent(st, false)
+	}
+	next := w.addRows(m, s, p, c)
+	st.set(&next, &w.scratch)
+}
+
+// addRows stores the change from w.state.Last to p, whose increase is in w.diff. It returns p packed.
+func (w *Writer) addRows(m *metric, s *AttrSet, p *increases.Point, c increases.Change) increases.PackedPoint {
+	last := &w.state.Last
+	next := p.Pack(&w.arena)
+	if c.Reset {
+		w.points(s).Resets++
+	}
+	if c.ZeroAt != 0 {
+		w.sample(m, s, c.ZeroAt, 0, traffic.Packed{Scale: p.Scale})
+	}
+	if c.Undated && s.timed() {
+		w.update().Undated = append(w.update().Undated, Increase{s, p.Time, next.Packed})
+	}
+	replacing := cumulative | absolute | m.visibility()
+	switch {
+	case c.Verdict == increases.Baseline:
+		w.row(s, p.Time, replacing, next.Packed)
+	case c.Verdict == increases.Pending:
+		w.row(s, p.Time, replacing, next.Packed)
+		w.storePending(s, &pending{base: *last, head: next, revision: w.Revision, previous: w.state.Arrival.Previous})
+		w.update().Waits = true
+	case c.Verdict == increases.FromZero:
+		w.count(s, p.Time, c.From, replacing, next.Packed)
+	case p.Scale > last.Scale: // A sum of rows cannot get finer.
+		w.row(s, p.Time, replacing, next.Packed)
+		w.count(s, p.Time, c.From, m.visibility(), w.arena.Pack(&w.diff))
+	default:
+		w.count(s, p.Time, c.From, cumulative|m.visibility(), w.arena.Pack(&w.diff))
+	}
+	return next
+}
+
+// addLate stores a point that is older than the newest of its stream. It returns the time of the
+// point before it, or its own time if it adds nothing.
+func (w *Writer) addLate(m *metric, s *AttrSet, st *stream, p *increases.Point) (previous int64) {
+	state := w.stateOf(m, st)
+	waiting, found := w.pendingAround(s, p.Time)
+	if !found {
+		// Its requests have been counted. It needs a sample, unless the stream was constant over its gap.
+		wasConstant := state.Arrival.FillsGap && w.p.Waits() && p.Repeats(&state.Last)
+		if !wasConstant {
+			w.points(s).OutOfOrder++
+			w.sample(m, s, p.Time, 0, w.arena.Pack(&p.Value))
+		}
+		return p.Time
+	}
+
+	// The point continues the stream as it was before the gap.
+	previous = waiting.base.At
+	state.Last = waiting.base
+	state.Absent = false
+	state.Metric.Whole = 0
+	if c := increases.OfNext(state, p, &w.diff); c.Verdict == increases.Unchanged {
+		waiting.base.At = p.Time
+	} else {
+		waiting.base = w.addRows(m, s, p, c)
+	}
+	w.storePending(s, &waiting)
+	return previous
+}
+
+func (w *Writer) addDelta(m *metric, s *AttrSet, st *stream, p *increases.Point, c increases.Change) {
+	// The start of a delta shows whether exports before it are missing, however irregular they are.
+	if p.Start != 0 && w.p.Newest == w.p.First {
+		w.p.Expect(w.db.meta.switched(), w.p.First)
+	}
+	if previous := w.state.Arrival.Previous; previous != 0 && p.Start > previous+increases.ExportSkew {
+		w.p.Expect(previous, w.Time)
+	}
+	st.at = max(st.at, p.Time)
+	m.setAbsent(st, false)
+	// The row is cumulative so that a restart can restore the time of the stream.
+	w.count(s, p.Time, c.From, cumulative|hidden, w.arena.Pack(&w.diff))
+}
+
+func (m *metric) visibility() flags {
+	if m.Hidden {
+		return hidden
+	}
+	return 0
+}
+
+// sample adds a sample that does not change the cumulative value of its stream.
+func (w *Writer) sample(m *metric, s *AttrSet, at int64, f flags, v traffic.Packed) {
+	if !m.Hidden {
+		w.row(s, at, standalone|f, v)
+	}
+}
+
+// count adds an increase that began at from.
+func (w *Writer) count(s *AttrSet, at, from int64, f flags, v traffic.Packed) {
+	w.from = min(w.from, cmp.Or(from, at))
+	x := w.update()
+	if s.timed() && v.Count > 0 {
+		x.List = append(x.List, Increase{s, at, v})
+	}
+	w.row(s, at, counted|f, v)
+	if s.Signal < tally.NumSignals {
+		c := tally.Count{Key: s.Key, N: float64(v.Count)}
+		if s.Signal == tally.Responses {
+			c.Backend = "" // where its route leads, which need not be to blame
+		}
+		w.report.Add(s.Signal, c)
+	}
+}
+
+// newStream adds a stream, which continues from an inherited point if there is one. It returns nil for a
+// stale point, and beyond a limit.
+func (w *Writer) newStream(m *metric, s *AttrSet, p *increases.Point) (*stream, error) {
+	if p.Stale {
+		return nil, nil
+	}
+	st := &stream{absent: true}
+	if err := w.admit(m, s, st); err != nil {
+		m.Refused = w.Time
+		w.points(s).OverLimit++
+		return nil, err
+	}
+	m.streams[s.id] = st
+	old := w.Last
+	if len(w.p.inherited) > 0 {
+		old = w.p.inherited[s.inheritanceKey()]
+	}
+	if old.Time != 0 {
+		last := increases.PackedPoint{At: old.Time, Packed: old.Packed}
+		n, _ := Units(old.Number, s.Micro)
+		if s.Kind == KindCounter {
+			last.Count = n
+		} else {
+			last.Sum = n
+		}
+		st.set(&last, &w.scratch)
+		w.row(s, old.Time, cumulative|absolute|hidden, last.Packed)
+		m.setAbsent(st, false)
+	}
+	return st, nil
+}

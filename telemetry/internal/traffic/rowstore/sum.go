@@ -1,0 +1,86 @@
+package rowstore
+
+import (
+	"context"
+	"maps"
+	"runtime"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/prometheus/model/histogram"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+)
+
+// From a range of parallelFrom on, the latencies of endpoints are added up on up to maxSumCores.
+const (
+	parallelFrom = 48 * time.Hour
+	maxSumCores  = 4
+)
+
+// Sum implements tally.Store.
+func (db *DB) Sum(ctx context.Context, s tally.Selection) ([]tally.Sum, error) {
+	var left atomic.Int64
+	left.Store(int64(db.o.MaxSamples / samplesPerGroup))
+	if !s.Endpoints || !s.Latency || s.Edges[len(s.Edges)-1].Sub(s.Edges[0]) < parallelFrom {
+		return db.sumShards(ctx, s, 0, routeShards, &left)
+	}
+	parts := make([][]tally.Sum, min(runtime.GOMAXPROCS(0), maxSumCores))
+	reads, ctx := errgroup.WithContext(ctx)
+	for i := range parts {
+		reads.Go(func() (err error) {
+			parts[i], err = db.sumShards(ctx, s, i*routeShards/len(parts), (i+1)*routeShards/len(parts), &left)
+			return err
+		})
+	}
+	if err := reads.Wait(); err != nil {
+		return nil, err
+	}
+	return slices.Concat(parts...), nil
+}
+
+// sumShards is Sum for the shards from first up to end. It takes its sums from the budget left.
+func (db *DB) sumShards(ctx context.Context, s tally.Selection, first, end int, left *atomic.Int64) (all []tally.Sum, _ error) {
+	err := db.Read(ctx, func(r *Reader) error {
+		left.Add(int64(len(all))) // A read begins again after a repair.
+		all = nil
+		c := NewCounter(r, s.Edges[0].UnixMilli(), s.Edges[len(s.Edges)-1].UnixMilli(), Grouping[tally.Key]{
+			Names: slices.Collect(maps.Keys(r.names)), Nodes: s.Nodes, Endpoints: s.Endpoints, Buckets: s.Latency,
+			Sender: func(from *Sender) bool { return s.Selects(from.Group, from.Node) },
+			SenderKey: func(from *Sender, revision binnacle.Revision) (tally.Key, bool) {
+				return s.Sender(tally.Key{Group: from.Group, Node: from.Node, Revision: revision}, from.Managed)
+			},
+			AttrSetKey: func(attrSet *AttrSet) (tally.Key, bool) {
+				if attrSet.Signal != s.Signal || int(attrSet.shard) < first || int(attrSet.shard) >= end {
+					return tally.Key{}, false
+				}
+				return s.Place(attrSet.Key)
+			},
+		})
+		for i, until := range s.Edges[1:] {
+			if err := c.Count(s.Edges[i].UnixMilli(), until.UnixMilli()); err != nil {
+				return err
+			}
+			for _, g := range c.Filled {
+				sum := tally.Sum{Count: tally.Count{Key: c.keys[g.AttrSet], N: g.Count}, Step: i}
+				sender := &c.keys[g.Sender]
+				sum.Group = sender.Group
+				sum.Node = sender.Node
+				sum.Revision = sender.Revision
+				if s.Latency {
+					sum.Latency = new(histogram.FloatHistogram)
+					ToHistogram(sum.Latency, &g.Accumulator, DurationLayout)
+				}
+				all = append(all, sum)
+			}
+			if left.Add(-int64(len(c.Filled))) < 0 {
+				return ErrTooLarge
+			}
+		}
+		return nil
+	})
+	return all, err
+}

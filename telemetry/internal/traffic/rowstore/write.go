@@ -1,0 +1,295 @@
+package rowstore
+
+import (
+	"cmp"
+	"math"
+	"time"
+
+	"github.com/prometheus/prometheus/storage"
+
+	"github.com/binnacle-project/binnacle/internal/counts/sparse"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/increases"
+)
+
+// A Writer stores one export. The DB has one Writer, whose memory all exports use in turn.
+type Writer struct {
+	Export
+	// Last, unless its time is 0, is the point from which Add counts a new stream.
+	Last Inherited
+
+	db    *DB
+	batch batch
+	p     *process
+	err   error
+
+	serial  uint32           // numbers the exports, so that metrics and streams can tell whether this one has them
+	state   increases.Stream // of the point that is being added
+	metrics []*metric
+	rows    []newRow
+	settled int   // how many rows settle has put into their steps
+	from    int64 // the time from which the other rows count
+
+	updates     []Update // for the follower
+	otherPoints PointCounts
+
+	arena     traffic.Arena
+	diff      traffic.Value
+	report    tally.Report
+	exemplars exemplarList
+	encoder   blockEncoder
+	blocks    freshBlocks
+	scratch   traffic.Encoder
+}
+
+type newRow struct {
+	Row
+	family family
+}
+
+func (db *DB) newWriterLocked() *Writer {
+	w := &db.writer
+	w.Export = Export{}
+	w.db = db
+	w.batch = db.newBatch()
+	w.p = nil
+	w.err = nil
+	w.metrics = w.metrics[:0]
+	w.rows = w.rows[:0]
+	w.arena = w.arena[:0]
+	w.settled = 0
+	w.from = math.MaxInt64
+	w.exemplars = exemplarList{Encoder: w.exemplars.Encoder[:0]}
+	w.Last = Inherited{}
+	w.state = increases.Stream{}
+	w.updates = w.updates[:0]
+	w.beginUpdate()
+	w.serial++
+	return w
+}
+
+// Write stores the points that add gives it, all or none. An export that is written again counts
+// once. When Write returns, they are readable and survive the end of the process.
+//
+// Only one add runs at a time, and it must not call db.
+func (db *DB) Write(x Export, add func(*Writer)) error {
+	if !x.Unstored && db.ahead.Load() {
+		db.broken.Store(true)
+		db.repair()
+	}
+	x.Budget = cmp.Or(x.Budget, Budget(unlimited{}))
+	return db.change(func() error {
+		switch {
+		case db.volatile():
+			x.Unstored = true
+		case x.Unstored:
+			if !db.ahead.Swap(true) {
+				db.aheadSince = time.Now().UnixMilli() - traffic.Step
+			}
+		case db.ahead.Load():
+			return errUnavailable
+		}
+		w := db.newWriterLocked()
+		w.Export = x
+		if err := w.begin(); err != nil {
+			return err
+		}
+		add(w)
+		for _, m := range w.metrics {
+			w.endMetric(m)
+		}
+		w.settle()
+		db.chargeLocked(w.p)
+		return w.commit()
+	})
+}
+
+// begin finds the process of the export, and places the export among the others of that process.
+func (w *Writer) begin() error {
+	db := w.db
+	if w.Time <= db.meta.kept[stepsKept]+traffic.Minute {
+		return storage.ErrTooOldSample
+	}
+	p, err := w.findProcess()
+	if err != nil {
+		return err
+	}
+	w.p = p
+	p.heard = time.Now().UnixMilli()
+	if p.charged == 0 {
+		p.budget = w.Budget
+	}
+
+	hasExportedAllStreams := p.Newest > p.First+sparse.MaxAge.Milliseconds()+traffic.Minute
+	if hasExportedAllStreams {
+		p.inherited = nil
+	} else if p.inherited == nil && db.o.Inherit != nil {
+		p.inherited = db.o.Inherit(w.Labels, min(p.First, cmp.Or(db.meta.switched(), p.First)))
+	}
+	n := db.heardLocked(w.Node, w.Time)
+	if p.Newest == 0 {
+		p.Newest = cmp.Or(w.Continues, w.beginning(n))
+	}
+	if p.Newest == 0 || p.Newest < db.meta.forgotten { // This export only sets the baselines.
+		p.Newest = 0
+		p.Doubt = w.Time - increases.ExportSkew
+	}
+
+	waited := p.Waits()
+	arrival := p.Arrive(w.Time)
+	if !waited || arrival.FillsGap {
+		p.waiting = p.heard
+	}
+	if w.Unstored { // Pending increases are only on disk, so nothing can wait.
+		p.CloseGaps()
+	}
+	w.state = increases.Stream{Process: &p.Timeline, Arrival: arrival, Damaged: db.meta.damaged, Readmitted: w.Readmitted}
+	return nil
+}
+
+// findProcess returns the process of the export with its streams in memory, and adds it if it is new.
+func (w *Writer) findProcess() (*process, error) {
+	db := w.db
+	w.scratch = w.identity(w.scratch[:0])
+	known := db.senders[string(w.scratch)]
+	if known != nil {
+		if known.live == nil {
+			if err := db.restoreLocked(known); err != nil {
+				return nil, err
+			}
+		}
+		// A sender whose role changes gets another process, so that its earlier counts stay in their group.
+		becomesGateway := known.isService() && !w.Service
+		if known.Group == w.Group && !becomesGateway {
+			return known, nil
+		}
+	}
+
+	if err := w.checkRoom(len(db.senders), "processes"); err != nil {
+		return nil, err
+	}
+	p := &process{Sender: w.Sender, Timeline: increases.Timeline{First: w.Time, OfNode: w.Managed}, oldest: w.Time}
+	p.aggregate = db.aggregateLocked(w.batch, w.Sender, w.Service)
+	p.id = uint32(len(db.processes))
+	db.addProcessLocked(p)
+	db.wakeLocked(p)
+	// The store has only some streams of a service, and Options.Inherit has all.
+	if known != nil && (!known.isService() || db.o.Inherit == nil) {
+		p.inherited = known.points(db.attrSets.byID)
+	}
+	if w.Service {
+		p.sent = ofService
+	}
+	return p, nil
+}
+
+// maxFirstInterval is how long after its start a sender makes its first export at the latest. It is
+// three default intervals of the SDKs, as outage is three intervals of a node.
+const maxFirstInterval = 3 * traffic.Minute
+
+// beginning returns the time from which the first export of a process counts, or 0 if its
+// requests may be of any age.
+func (w *Writer) beginning(n *node) (from int64) {
+	m := &w.db.meta
+	for _, p := range w.p.inherited {
+		// Counters alone show that an earlier export had no traffic, if the store would have got that traffic.
+		showsIdleExport := p.Time > max(m.switched(), m.created) && p.Time < w.Time-increases.ExportSkew
+		if p.Count > 0 || showsIdleExport {
+			from = max(from, p.Time)
+		}
+	}
+	firstInterval := maxFirstInterval
+	if w.Managed {
+		firstInterval = outage
+	}
+	predatesStore := w.Start < cmp.Or(m.switched(), m.created) && w.Time-w.Start > firstInterval
+	// No export of such a node is missing, and its last one had no requests.
+	wasIdle := w.Managed && w.Start >= w.db.opened && n.resumed < w.Start && n.idle > w.Time-outage
+	switch {
+	case from != 0:
+		return from
+	case w.Start < w.Readmitted, predatesStore:
+		return 0
+	case wasIdle:
+		return max(w.Start, w.Time-traffic.Step)
+	}
+	return w.Start
+}
+
+// maxMetrics bounds the metrics of a process that are remembered only because they were refused. It is
+// many times what a gateway sends.
+const maxMetrics = 256
+
+// Intern returns the stored attribute set that equals s, and adds s if there is none.
+func (w *Writer) Intern(s *AttrSet) (*AttrSet, error) {
+	if known := w.db.attrSets.find(s); known != nil {
+		return known, nil
+	}
+	err := w.checkRoom(len(w.db.attrSets.byIdentity), "sets of attributes")
+	if err == nil && s.Signal == tally.NoSignal {
+		err = w.Budget.Admit()
+	}
+	if err != nil {
+		w.points(s).OverLimit++
+		if len(w.p.metrics) < maxMetrics || s.Signal != tally.NoSignal {
+			w.p.metric(familyOf(s.Name())).Refused = w.Time
+		}
+		return nil, err
+	}
+	return w.db.internLocked(s), nil
+}
+
+// Has reports whether a result of Intern is still valid.
+func (w *Writer) Has(s *AttrSet) bool { return get(w.db.attrSets.byID, s.id) == s }
+
+func (w *Writer) beginMetric(s *AttrSet, form increases.Form, at int64) *metric {
+	m := w.p.metric(s.family)
+	if m.export != w.serial {
+		m.export = w.serial
+		m.Form = form
+		m.time = at
+		m.seen = 0
+		m.timed = s.timed()
+		w.metrics = append(w.metrics, m)
+		if m.Newest == 0 {
+			m.Whole = w.state.Arrival.Previous
+		}
+		if s.Signal < tally.NumSignals {
+			w.p.sent = w.p.sent.With(s.Signal)
+		} else if s.Signal == tally.AllResponses && w.p.routed == nil {
+			w.p.routed = map[tally.Key]uint64{}
+		}
+	}
+	m.Hidden = form.Hidden
+	w.p.Sparse = w.p.Sparse || form.Sparse
+	return m
+}
+
+// endMetric adds the heartbeat of m, and notes the streams that a whole export lacks.
+func (w *Writer) endMetric(m *metric) {
+	heartbeat := AttrSet{id: heartbeatID, family: m.family}
+	w.row(&heartbeat, m.time, counted|m.visibility(), traffic.Packed{Count: 1})
+	if m.time <= m.Newest {
+		return
+	}
+	m.Newest = m.time
+	if m.Sparse {
+		return
+	}
+	m.Whole = m.time
+	if m.seen >= m.present {
+		return
+	}
+	for id, st := range m.streams {
+		if st.export != w.serial && !st.absent {
+			m.setAbsent(st, true)
+			w.row(&AttrSet{id: id, family: m.family}, m.time, cumulative|absent, traffic.Packed{})
+		}
+	}
+}
+
+func (w *Writer) row(s *AttrSet, at int64, f flags, v traffic.Packed) {
+	at = max(at, w.Time-checkpointKept, w.db.meta.kept[stepsKept]+traffic.Step)
+	w.rows = append(w.rows, newRow{Row{Slot{at, w.Revision, w.p.id}, s.id, f, v}, s.family})
+}

@@ -1,0 +1,175 @@
+package views
+
+import (
+	"cmp"
+	"math"
+
+	"github.com/prometheus/prometheus/model/histogram"
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/model/value"
+	"github.com/prometheus/prometheus/storage"
+	"github.com/prometheus/prometheus/tsdb/chunkenc"
+
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/rowstore"
+)
+
+// This file serves the roll-ups as series.
+
+// viewQueryOf returns how to read a roll-up for a selector.
+func viewQueryOf(h storage.SelectHints, part Part, name string, matchers []*labels.Matcher) viewQuery {
+	q := viewQuery{name: name, matchers: matchers, mint: h.Start, maxt: h.End, buckets: part == Samples && !rollups[name].IsCounter(), values: true}
+	if h.Func == "rate" || h.Func == "increase" {
+		q.window = h.Range
+	}
+	switch {
+	case part == LabelsOnly:
+		q.grain = traffic.Day
+	case q.window < countedWindow:
+	case h.Step == 0, min(h.Step, h.Range) >= traffic.Hour:
+		q.grain = traffic.Hour
+	case h.Step >= rowstore.Lengths[rowstore.FiveMinutes]:
+		q.grain = rowstore.Lengths[rowstore.FiveMinutes]
+	}
+	return q
+}
+
+// eachRollupSeries calls f with the matching series that have samples in the range of h.
+func (r snapshot) eachRollupSeries(h storage.SelectHints, part Part, matchers []*labels.Matcher, room *int, f func(*rollupSeries)) (err error) {
+	var c sampler
+	for _, name := range matchingNames(rollups, matchers) {
+		if err != nil || (part.suffix() != "" && rollups[name].IsCounter()) {
+			continue
+		}
+		err = r.eachView(viewQueryOf(h, part, name, matchers), room, func(v *view) error {
+			for _, l := range v.series {
+				c.open(v, l)
+				if c.sampled() {
+					f(&rollupSeries{v, l, v.labelsOf(l, part.suffix()), part})
+				}
+			}
+			return r.Err()
+		})
+	}
+	return err
+}
+
+// rollupSeries implements storage.Series.
+type rollupSeries struct {
+	view       *view
+	viewSeries *viewSeries
+	labels     labels.Labels
+	part       Part
+}
+
+func (s *rollupSeries) Labels() labels.Labels { return s.labels }
+
+func (s *rollupSeries) Iterator(reuse chunkenc.Iterator) chunkenc.Iterator {
+	it, ok := reuse.(*rollupIterator)
+	if !ok {
+		it = new(rollupIterator)
+	}
+	it.open(s.view, s.viewSeries)
+	it.part = s.part
+	it.run = 0
+	it.at = 0
+	it.first = 0
+	it.zero = -1
+	return it
+}
+
+// rollupIterator implements chunkenc.Iterator. It adds up only the values that are read.
+type rollupIterator struct {
+	sampler
+	part      Part
+	run       int
+	first, at int64 // with the stamp
+
+	// value has the increases from zero up to next, and some requests of that one.
+	value      traffic.Accumulator[float64]
+	zero, next int
+	ofNext     float64
+	built      bool // histogram is value
+	histogram  histogram.FloatHistogram
+}
+
+func (it *rollupIterator) Next() chunkenc.ValueType { return it.Seek(it.at + 1) }
+
+func (it *rollupIterator) Seek(t unixMillis) chunkenc.ValueType {
+	for ; it.run < len(it.runs); it.run++ {
+		r := it.runs[it.run]
+		if r.ends {
+			r.last += it.every
+		}
+		if first, last := it.within(r, min(max(t, it.at, it.mint), it.maxt+1), it.maxt); first <= last {
+			it.at = first + it.stamp
+			it.first = cmp.Or(it.first, it.at)
+			if it.part == Samples && !it.IsCounter() {
+				return chunkenc.ValFloatHistogram
+			}
+			return chunkenc.ValFloat
+		}
+	}
+	return chunkenc.ValNone
+}
+
+// update brings the value to the current sample, and reports whether that is no stale marker.
+func (it *rollupIterator) update() bool {
+	r, t := it.runs[it.run], it.at-it.stamp
+	if it.zero != r.zero {
+		it.value.Reset()
+		it.value.Coarsen(traffic.CountScale)
+		it.zero, it.next, it.ofNext, it.built = r.zero, r.zero, 0, false
+	}
+	for ; it.next < len(it.increases); it.next, it.ofNext = it.next+1, 0 {
+		increase := &it.increases[it.next]
+		if n := increase.by(t, it.dither); n > it.ofNext {
+			increase.addTo(&it.value, n-it.ofNext)
+			it.ofNext, it.built = n, false
+		}
+		if increase.to > t {
+			break
+		}
+	}
+	return t <= r.last
+}
+
+func (it *rollupIterator) At() (int64, float64) {
+	switch {
+	case !it.update():
+		return it.at, math.Float64frombits(value.StaleNaN)
+	case it.part == Sums:
+		return it.at, it.value.Sum / rowstore.DurationLayout.PerUnit()
+	}
+	return it.at, it.value.Count
+}
+
+func (it *rollupIterator) AtFloatHistogram(h *histogram.FloatHistogram) (int64, *histogram.FloatHistogram) {
+	if h == nil {
+		h = new(histogram.FloatHistogram)
+	}
+	if !it.update() {
+		*h = histogram.FloatHistogram{Sum: math.Float64frombits(value.StaleNaN)}
+		return it.at, h
+	}
+	if !it.built {
+		rowstore.ToHistogram(&it.histogram, &it.value, rowstore.DurationLayout)
+		// The zero count is what the buckets leave, so errors of rounding could make it fall, which would be a reset.
+		const precision = 1e3
+		it.histogram.ZeroCount = math.Round(it.histogram.ZeroCount*precision) / precision
+		it.built = true
+	}
+	it.histogram.CopyTo(h)
+	if it.at > it.first && it.at-it.stamp > it.runs[it.run].first {
+		h.CounterResetHint = histogram.NotCounterReset
+	}
+	return it.at, h
+}
+
+func (it *rollupIterator) AtHistogram(*histogram.Histogram) (int64, *histogram.Histogram) {
+	panic("BUG: integer histogram asked of a series of float histograms")
+}
+
+func (it *rollupIterator) AtT() int64  { return it.at }
+func (it *rollupIterator) AtST() int64 { return 0 }
+func (it *rollupIterator) Err() error  { return nil }
