@@ -43,8 +43,14 @@ func (a *agents) of(key string) string {
 	return a.byKey[key].name
 }
 
-// update searches for those of the incidents that are due, and forgets all others.
+// update searches for the user agents of the incidents that are due, and forgets all others.
 func (a *agents) update(ctx context.Context, records []record, now time.Time) (err error) {
+	const (
+		// The search repeats less often as the incident ages, because its answer seldom changes.
+		searchesPerAge = 8
+		maxSearchPause = 5 * time.Minute
+	)
+
 	a.mu.Lock()
 	old := a.byKey
 	a.mu.Unlock()
@@ -56,7 +62,8 @@ func (a *agents) update(ctx context.Context, records []record, now time.Time) (e
 		got := old[r.Key]
 		if !now.Before(got.next) {
 			name, searchErr := a.search(ctx, &r, got.name)
-			got, err = agent{name, now.Add(min(now.Sub(r.Since)/8, 5*time.Minute))}, errors.Join(err, searchErr)
+			got = agent{name, now.Add(min(now.Sub(r.Since)/searchesPerAge, maxSearchPause))}
+			err = errors.Join(err, searchErr)
 		}
 		found[r.Key] = got
 	}
@@ -73,7 +80,11 @@ func (a *agents) search(ctx context.Context, r *record, last string) (string, er
 	var harmed, served []api.KeptRequest
 	for _, e := range r.Endpoints[:min(len(r.Endpoints), agentEndpoints)] {
 		q := r.harmed
-		q.Group, q.Method, q.Route, q.Since, q.Limit = e.Group, e.Method, e.Route, r.Since.Add(reportDelay), agentSample
+		q.Group = e.Group
+		q.Method = e.Method
+		q.Route = e.Route
+		q.Since = r.Since.Add(reportDelay)
+		q.Limit = agentSample
 		found, err := a.find(ctx, q)
 		if err != nil {
 			return last, err
@@ -111,16 +122,21 @@ func products(requests []api.KeptRequest) map[string]float64 {
 // sharedAgent returns the product that most harmed requests have and few served ones, or "". last needs
 // less evidence, so that the sentence does not flicker.
 func sharedAgent(harmed, served []api.KeptRequest, last string) (best string) {
-	inHarmed, inServed := products(harmed), products(served)
+	// A product is named only if most harmed requests have it.
+	const minAgentShare = 0.8
+
+	inHarmed := products(harmed)
+	inServed := products(served)
 	most := float64(partEvidence)
 	for _, name := range slices.Sorted(maps.Keys(inHarmed)) {
-		with, without := ratio{float64(len(harmed)), inHarmed[name]}, ratio{float64(len(served)), inServed[name]}
+		with := ratio{float64(len(harmed)), inHarmed[name]}
+		without := ratio{float64(len(served)), inServed[name]}
 		evidence := with.differs(without)
 		if name == last {
 			evidence *= 2
 		}
 		// A version follows its product in this order, and wins a tie.
-		if with.share() >= 0.8 && without.share() <= with.share()/2 && (evidence > most || evidence == most && strings.HasPrefix(name, best+"/")) {
+		if with.share() >= minAgentShare && without.share() <= with.share()/2 && (evidence > most || (evidence == most && strings.HasPrefix(name, best+"/"))) {
 			best, most = name, evidence
 		}
 	}

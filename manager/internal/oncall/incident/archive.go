@@ -83,7 +83,9 @@ func (a *archive) load(ctx context.Context) error {
 func (a *archive) replace(all []state.KV) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.byID, a.byKey, a.last = map[string]*stored{}, map[string]*stored{}, 0
+	a.byID = map[string]*stored{}
+	a.byKey = map[string]*stored{}
+	a.last = 0
 	for _, kv := range all {
 		a.applyLocked(state.Change{KV: kv})
 	}
@@ -101,7 +103,7 @@ func (a *archive) applyLocked(c state.Change) {
 			delete(a.byKey, old.Key)
 		}
 	}
-	if c.Deleted || old != nil && old.version >= c.Version {
+	if c.Deleted || (old != nil && old.version >= c.Version) {
 		return
 	}
 	s := &stored{serial: serial, version: c.Version}
@@ -177,7 +179,8 @@ func (a *archive) put(ctx context.Context, s stored, prefix string, part any) er
 // incident stays, so that no id is given twice.
 func expired(all []*stored, now time.Time) (ids []string) {
 	type class struct{ traffic, outage bool }
-	count, oldest := map[class]int{}, now.AddDate(0, -keepMonths, 0)
+	count := map[class]int{}
+	oldest := now.AddDate(0, -keepMonths, 0)
 	for i, s := range all {
 		c := class{s.ofTraffic(), s.ofTraffic() && s.Severity == api.Critical}
 		if count[c]++; i > 0 && !s.Until.IsZero() && (s.Until.Before(oldest) || count[c] > maxKept) {
@@ -188,9 +191,12 @@ func expired(all []*stored, now time.Time) (ids []string) {
 }
 
 func (a *archive) expire(ctx context.Context, now time.Time) error {
+	// Deleting an incident takes up to this many operations of a transaction.
+	const opsPerIncident = 3
+
 	a.writing.Lock()
 	defer a.writing.Unlock()
-	for ids := range slices.Chunk(expired(a.all(), now), state.MaxTxnOps/3) {
+	for ids := range slices.Chunk(expired(a.all(), now), state.MaxTxnOps/opsPerIncident) {
 		var ops []state.Op
 		for _, id := range ids {
 			ops = append(ops, state.OpDelete(keyOf(recordsPrefix, id)), state.OpDelete(keyOf(timelinesPrefix, id)), state.OpDelete(keyOf(evidencePrefix, id)))

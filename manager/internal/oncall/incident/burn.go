@@ -44,7 +44,8 @@ func (w *Watcher) followBurns(ctx context.Context, now time.Time) (news bool) {
 	if w.o.Budgets == nil {
 		return false
 	}
-	all, waiting := w.o.Budgets.Current(), map[api.ObjectiveID]time.Time{}
+	all := w.o.Budgets.Current()
+	waiting := map[api.ObjectiveID]time.Time{}
 	for i := range all {
 		o := &all[i]
 		if o.State != api.ObjectiveBurning {
@@ -66,7 +67,8 @@ func (w *Watcher) followBurns(ctx context.Context, now time.Time) (news bool) {
 			} else {
 				for _, e := range in.episodes {
 					if e.lasts() {
-						e.Severity, e.worded = api.Critical, time.Time{}
+						e.Severity = api.Critical
+						e.worded = time.Time{}
 					}
 				}
 				w.update(ctx, now, in)
@@ -104,7 +106,7 @@ func burnKey(g binnacle.Group) string { return keyPrefix + "burn/" + string(g) }
 func (w *Watcher) isAfterglow(ctx context.Context, now time.Time, o *api.Objective) bool {
 	recent, _ := w.List(ctx, now.Add(-objectives.ShortWindow-time.Minute-burnPatience), time.Time{}) // Without it, paging is the safe side.
 	return slices.ContainsFunc(recent, func(in api.Incident) bool {
-		explains := in.Severity == api.Critical || in.Severity == api.Warning && 2*in.Requests >= o.LastMinutes.Bad()
+		explains := in.Severity == api.Critical || (in.Severity == api.Warning && 2*in.Requests >= o.LastMinutes.Bad())
 		return !in.Until.IsZero() && in.Kind != api.IncidentBurn && explains && objectives.Concerns(&in, o)
 	})
 }
@@ -114,16 +116,23 @@ func (w *Watcher) startBurn(ctx context.Context, now time.Time, o *api.Objective
 	in := newIncident(record{Group: o.Group, Incident: api.Incident{Key: burnKey(o.Group), Since: o.BurningSince, Groups: []binnacle.Group{o.Group}}})
 	if i := slices.IndexFunc(w.incidents, func(old *incident) bool { return old.Key == in.Key }); i >= 0 {
 		in = w.incidents[i]
-		in.closed, in.Until, in.episodes, in.Parts = time.Time{}, time.Time{}, nil, nil
+		in.closed = time.Time{}
+		in.Until = time.Time{}
+		in.episodes = nil
+		in.Parts = nil
 		in.Returns++
 	} else {
 		change := w.changeBefore(ctx, &in.Incident, beginning{seen: in.Since.Add(time.Minute)})
-		in.Change, in.Rollout, in.Since = change.phrases, change.rollout, latest(in.Since, change.at.UTC())
+		in.Change = change.phrases
+		in.Rollout = change.rollout
+		in.Since = latest(in.Since, change.at.UTC())
 		w.incidents = append(w.incidents, in)
 	}
-	subject, bad := "group "+string(o.Group), "failed"
+	subject := "group " + string(o.Group)
+	bad := "failed"
 	if method, route, ok := strings.Cut(o.Name, " "); ok {
-		in.Endpoints, in.EndpointCount = []api.IncidentEndpoint{{Group: o.Group, Method: method, Route: route}}, 1
+		in.Endpoints = []api.IncidentEndpoint{{Group: o.Group, Method: method, Route: route}}
+		in.EndpointCount = 1
 		subject = o.Name + " in " + subject
 		if w.groups <= 1 {
 			subject = o.Name
@@ -132,7 +141,9 @@ func (w *Watcher) startBurn(ctx context.Context, now time.Time, o *api.Objective
 	if o.LastMinutes.Slow > 0 {
 		bad = fmt.Sprintf("failed or took longer than %v", time.Duration(math.Round(o.Latency*1e9)))
 	}
-	in.Kind, in.Severity, in.Link = api.IncidentBurn, api.Critical, objectives.Link(o.ObjectiveID)
+	in.Kind = api.IncidentBurn
+	in.Severity = api.Critical
+	in.Link = objectives.Link(o.ObjectiveID)
 	in.Wording = wording{Subject: "The error budget of " + subject, Present: "has been burning fast", Past: "burned fast"}
 	in.Cause = fmt.Sprintf("%s %% of requests %s, and the objective allows %s %%",
 		words.Number(100*float64(o.LastMinutes.Bad())/float64(o.LastMinutes.Requests), 2), bad, words.Number(100-o.Target, 3))
@@ -152,7 +163,7 @@ func (w *Watcher) endBurns(ctx context.Context, now time.Time, all []api.Objecti
 		last := cmp.Or(w.burns.seen[in.Key], now)
 		for i := range all {
 			o := &all[i]
-			if slices.Contains(in.Objectives, o.ObjectiveID) && (o.State == api.ObjectiveBurning || o.State == api.ObjectiveUnreported && o.LastHour.Bad() > 0) {
+			if slices.Contains(in.Objectives, o.ObjectiveID) && (o.State == api.ObjectiveBurning || (o.State == api.ObjectiveUnreported && o.LastHour.Bad() > 0)) {
 				last = now
 			}
 		}

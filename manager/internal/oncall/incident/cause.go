@@ -73,33 +73,48 @@ type cause struct {
 }
 
 func (c *cause) begin(s *symptom, now time.Time) {
-	c.symptom, c.reviewed, c.until, c.consumers = s, now, now, map[*profile]float64{}
-	c.beginning.since, c.beginning.seen = cmp.Or(c.beginning.since, c.Onset.Add(-reportDelay)), latest(c.beginning.seen, c.Onset)
+	c.symptom = s
+	c.reviewed = now
+	c.until = now
+	c.consumers = map[*profile]float64{}
+	c.beginning.since = cmp.Or(c.beginning.since, c.Onset.Add(-reportDelay))
+	c.beginning.seen = latest(c.beginning.seen, c.Onset)
 	c.spread = c.beginning.since
 	c.forget()
 }
 
 // forget drops what is known of the place's requests.
 func (c *cause) forget() {
-	c.all, c.step, c.subjects, c.octaves, c.recovery = ratio{}, ratio{}, map[*profile]*ratio{}, map[*profile]ratio{}, 0
+	c.all = ratio{}
+	c.step = ratio{}
+	c.subjects = map[*profile]*ratio{}
+	c.octaves = map[*profile]ratio{}
+	c.recovery = 0
 }
 
 func (c *cause) move(to part) {
-	c.Place, c.Usual, c.before = to.place, to.usual, to.rateBefore(c.symptom)
+	c.Place = to.place
+	c.Usual = to.usual
+	c.before = to.rateBefore(c.symptom)
 }
 
 // count adds a row to the step, if it is of the place.
 func (c *cause) count(p *report, r *row) {
+	// The mean duration follows about the last ten rows.
+	const octaveDecay = 0.9
+
 	selected, harmed := c.Place.selects(p, r)
 	// A bot's rejections must not make an outage look partial.
-	if s := r.symptom; !selected || s != nil && s != c.symptom && (c.Symptom.ofCall() && s.ofCredentials() && r.backend == nil || r.ofStrangers()) {
+	if s := r.symptom; !selected || (s != nil && s != c.symptom && ((c.Symptom.ofCall() && s.ofCredentials() && r.backend == nil) || r.ofStrangers())) {
 		return
 	}
 	add := ratio{Requests: r.n}
 	if harmed && r.symptom == c.symptom && (r.owner == nil || r.owner == c) {
 		add.Harmed = r.n
 		if r.owner == nil {
-			r.owner, c.harmed, c.status = c, c.harmed+r.n, int(r.status)
+			r.owner = c
+			c.harmed += r.n
+			c.status = int(r.status)
 			if r.consumer != nil {
 				c.consumers[r.consumer] += r.n
 			}
@@ -111,10 +126,11 @@ func (c *cause) count(p *report, r *row) {
 			c.last = latest(c.last, p.until)
 		}
 		if c.Symptom.Class == slow {
-			c.octaves[r.endpoint] = c.octaves[r.endpoint].times(0.9).plus(ratio{r.n, r.n * float64(r.octave)})
+			c.octaves[r.endpoint] = c.octaves[r.endpoint].times(octaveDecay).plus(ratio{r.n, r.n * float64(r.octave)})
 		}
 	}
-	c.step, c.all = c.step.plus(add), c.all.plus(add)
+	c.step = c.step.plus(add)
+	c.all = c.all.plus(add)
 	p.each(r, func(s *profile, counts bool) {
 		sum := c.subjects[s]
 		if sum == nil {
@@ -130,8 +146,30 @@ func (c *cause) count(p *report, r *row) {
 
 // follow takes the requests since the last tick, and ends the cause after enough that went well.
 func (c *cause) follow(g *group, now time.Time) {
+	const (
+		// The recent share forgets with recentMemory. In thin traffic it holds on to recentHarmed harmed
+		// requests, or to recentRequests in all.
+		recentMemory   = 15 * time.Second
+		recentHarmed   = 10
+		recentRequests = 2000
+		// The share that recovery is tested against lies this far above twice the usual one.
+		harmfulMargin = 0.005
+		// That share exceeds the usual one by at least one such part of the rest, or no evidence could add
+		// up.
+		headroomParts = 100
+		// The part of the clients that is taken to be served meanwhile is bounded, so that one request
+		// proves neither too much nor nothing.
+		minServedPart = 0.1
+		maxServedPart = 0.7
+		// A cause ends when its place has been idle for the time of idleRequests, within these bounds.
+		idleRequests   = 10
+		minIdleSeconds = 30
+		maxIdleSeconds = 15 * 60
+	)
+
 	step := c.step
-	c.step, c.seconds = ratio{}, c.seconds+g.seconds
+	c.step = ratio{}
+	c.seconds += g.seconds
 	if c.accepted {
 		return
 	}
@@ -143,27 +181,28 @@ func (c *cause) follow(g *group, now time.Time) {
 	if step.Requests > 0 {
 		c.idle = 0
 	}
-	left := max(decay(time.Duration(g.seconds*1e9), 15*time.Second), min(1, 10/max(c.recent.Harmed, 1e-9), 2000/max(c.recent.Requests, 1)))
-	c.recent, c.recentSeconds = c.recent.times(left).plus(step), c.recentSeconds*left+g.seconds
+	left := max(decay(time.Duration(g.seconds*1e9), recentMemory), min(1, recentHarmed/max(c.recent.Harmed, tiny), recentRequests/max(c.recent.Requests, 1)))
+	c.recent = c.recent.times(left).plus(step)
+	c.recentSeconds = c.recentSeconds*left + g.seconds
 	if c.around == 0 && step.Requests > 0 { // after a restart
 		c.around = g.step.requests * c.recent.Requests / step.Requests
 	} else {
 		c.around = c.around*left + g.step.requests
 	}
-	harmful := min(max(c.Share/2, 2*c.Usual+0.005), 0.8, (1+c.Usual)/2)
-	harmful = max(harmful, c.Usual+(1-c.Usual)/100)
+	harmful := min(max(c.Share/2, 2*c.Usual+harmfulMargin), outageShare, (1+c.Usual)/2)
+	harmful = max(harmful, c.Usual+(1-c.Usual)/headroomParts)
 	if c.recovery = max(0, c.recovery+step.evidence(c.Usual, harmful)); c.recovery == 0 && step.Requests > 0 {
 		c.until = now
 		c.assess(g)
 	}
 	// Strangers may go on being rejected when the clients are back.
-	if c.mayBeStrangers() && c.before > 0 && c.Share >= 0.5 {
-		left := max(0.1, 1-c.Share, min(c.least/c.before, 0.7))
+	if c.mayBeStrangers() && c.before > 0 && c.Share >= majority {
+		left := max(minServedPart, 1-c.Share, min(c.least/c.before, maxServedPart))
 		c.back = max(0, c.back-(step.Requests-step.Harmed)*math.Log(left)-(1-left)*c.before*g.seconds)
 	}
-	patience := min(max(10*c.seconds/max(c.all.Requests, 1), 30), 15*60)
-	c.over = c.recovery >= recoveryEvidence && now.Sub(c.until) >= exportInterval || c.back >= recoveryEvidence+c.before*exportInterval.Seconds()/2 || c.idle > patience
-	c.over = c.over || c.Place.Revision != 0 && c.Place.Revision != g.revision && c.idle > reportDelay.Seconds() && !g.isMixed(now)
+	patience := min(max(idleRequests*c.seconds/max(c.all.Requests, 1), minIdleSeconds), maxIdleSeconds)
+	c.over = (c.recovery >= recoveryEvidence && now.Sub(c.until) >= exportInterval) || c.back >= recoveryEvidence+c.before*exportInterval.Seconds()/2 || c.idle > patience
+	c.over = c.over || (c.Place.Revision != 0 && c.Place.Revision != g.revision && c.idle > reportDelay.Seconds() && !g.isMixed(now))
 }
 
 // mayBeStrangers reports whether a cause's rejections can go on without harm. Those of a consumer can only
@@ -175,13 +214,16 @@ func (c *cause) mayBeStrangers() bool {
 // endTogether ends the causes that have harmed nothing since a larger one with the same source ended: their
 // backend or revision, or the same rejection by the gateway. Their own traffic may be too thin to show that.
 func (g *group) endTogether() {
+	// Most of the harm must have been at the source that has recovered.
+	const minSourceShare = 0.8
+
 	for _, ended := range g.causes {
-		if !ended.over || ended.recovery == 0 && ended.Place.Revision == 0 { // a revision ends without a request
+		if !ended.over || (ended.recovery == 0 && ended.Place.Revision == 0) { // a revision ends without a request
 			continue
 		}
 		for _, c := range g.causes {
 			r := c.subjects[g.profiles[ended.Place]]
-			sameSource := (ended.Place.Backend != "" || ended.Place.Revision != 0) && c.symptom.sameCall(ended.symptom) && r != nil && r.Harmed >= 0.8*c.all.Harmed
+			sameSource := (ended.Place.Backend != "" || ended.Place.Revision != 0) && c.symptom.sameCall(ended.symptom) && r != nil && r.Harmed >= minSourceShare*c.all.Harmed
 			sameRejection := c.symptom == ended.symptom && c.Symptom.ofCredentials() && c.harmed < ended.harmed
 			if c.Place.isEndpoint() && (sameSource || sameRejection) && !c.until.After(ended.until) {
 				c.over = true
@@ -197,12 +239,15 @@ func (c *cause) served() float64 {
 
 // expire ends a cause whose group has stopped reporting, and accepts one that has long been a warning.
 func (c *cause) expire(g *group, now time.Time) {
-	if len(g.senders) == 0 && now.Sub(c.reviewed) > 5*time.Minute {
+	// Without reports for this long, nothing can show that the cause lasts.
+	const maxUnreviewed = 5 * time.Minute
+
+	if len(g.senders) == 0 && now.Sub(c.reviewed) > maxUnreviewed {
 		c.over = true
 	}
 	mild := c.all.share() < c.Usual+mildShare && c.Share < 2*mildShare
-	c.over = c.over || mild && c.Rate == 0 && now.Sub(c.Onset) > min(max(c.Onset.Sub(g.First), established), time.Hour)
-	if c.over && !c.accepted && !c.Critical && c.Rate == 0 && (mild || c.Share < 0.5 && c.until.Sub(c.Onset) < time.Minute) {
+	c.over = c.over || (mild && c.Rate == 0 && now.Sub(c.Onset) > min(max(c.Onset.Sub(g.First), established), time.Hour))
+	if c.over && !c.accepted && !c.Critical && c.Rate == 0 && (mild || (c.Share < majority && c.until.Sub(c.Onset) < time.Minute)) {
 		c.teach()
 	}
 	if c.over && c.Rate == 0 && c.Symptom.ofCredentials() { // it accounts for the requests that consumers lack
@@ -233,7 +278,8 @@ func (c *cause) accept(g *group) {
 				p.Trackers = append(p.Trackers, t)
 			}
 			all := ratio{max(r.Requests, p.Volume.Recent.perSecond()*c.seconds), r.Harmed * max(1, c.Share/c.all.share())}
-			t.Usual, t.rise = moments{Single: ratio{1, all.share()}.times(500)}, nil
+			t.Usual = moments{Single: ratio{1, all.share()}.times(establishedRequests)}
+			t.excursion = nil
 			if c.Symptom.Class.mayBeStrangers() {
 				p.Volume = volume{}
 			}
@@ -256,13 +302,23 @@ func (c *cause) teach() {
 
 // hits reports whether a subject has a fair part of the harm, and not only its usual failures.
 func (c *cause) hits(r *ratio) bool {
-	return r.Harmed > 0 && r.share() >= min(c.all.share()/3, 0.2) && r.share() >= min(2*c.Usual, (1+c.Usual)/2) &&
-		(r.above(c.Usual) >= 3 || r.share() >= 0.9)
+	const (
+		// This share is a fair part of any harm.
+		fairShare = 0.2
+		// The cause is known already, so a subject needs little evidence of its own.
+		hitEvidence = 3
+	)
+
+	return r.Harmed > 0 && r.share() >= min(c.all.share()/clearRatio, fairShare) && r.share() >= min(2*c.Usual, (1+c.Usual)/2) &&
+		(r.above(c.Usual) >= hitEvidence || r.share() >= nearlyAll)
 }
 
 // concentration returns how many times the share at the harmed endpoints exceeds that of the place.
 // Thin traffic cannot tell which endpoints are spared.
 func (c *cause) concentration() float64 {
+	// With fewer harmed requests for each endpoint, the others may be spared by chance.
+	const minHarmedEach = 3
+
 	var hit ratio
 	var n float64
 	for p, r := range c.subjects {
@@ -270,7 +326,7 @@ func (c *cause) concentration() float64 {
 			hit, n = hit.plus(*r), n+1
 		}
 	}
-	if hit.Harmed < max(3*n, 1) {
+	if hit.Harmed < max(minHarmedEach*n, 1) {
 		return 1
 	}
 	return max(1, hit.share()/c.all.share())
@@ -279,6 +335,9 @@ func (c *cause) concentration() float64 {
 // onSomeNodes returns how many times the share on the harmed nodes exceeds that of the place, if the others
 // are plainly spared, and otherwise 0. A place names one node at most, and a zone has several.
 func (c *cause) onSomeNodes() float64 {
+	// Nodes are spared if their share is this many times lower.
+	const sparedRatio = 10
+
 	var hit ratio
 	var n float64
 	for p, r := range c.subjects {
@@ -286,7 +345,7 @@ func (c *cause) onSomeNodes() float64 {
 			hit, n = hit.plus(*r), n+1
 		}
 	}
-	if rest := c.all.minus(hit); c.Place.Revision != 0 || hit.Harmed < leastHarmed*n || rest.share() > hit.share()/10 || hit.differs(rest) < alarmEvidence {
+	if rest := c.all.minus(hit); c.Place.Revision != 0 || hit.Harmed < leastHarmed*n || rest.share() > hit.share()/sparedRatio || hit.differs(rest) < alarmEvidence {
 		return 0
 	}
 	return hit.share() / c.all.share()
@@ -295,7 +354,7 @@ func (c *cause) onSomeNodes() float64 {
 // A finding is what a cause looks like at one tick. It shares no memory with the judge.
 type finding struct {
 	cause
-	// share is that at the harmed endpoints.
+	// share is the harmed share at the harmed endpoints.
 	share float64
 	// reach is the part of its group's requests that it harms.
 	reach    float64
@@ -313,7 +372,7 @@ type finding struct {
 	consumers                  map[string]float64 // by digest
 	// took and usually are durations of the worst endpoint in seconds, if it is slow.
 	took, usually float64
-	// status is that of the latest harmed response.
+	// status is the status of the latest harmed response.
 	status int
 }
 
@@ -334,10 +393,12 @@ func (c *cause) finding(g *group) finding {
 		c.describeSilence(&f)
 		return f
 	}
-	f.reach, f.limits = ratio{c.around, c.recent.Harmed}.share(), map[subject]float64{}
+	f.reach = ratio{c.around, c.recent.Harmed}.share()
+	f.limits = map[subject]float64{}
 	f.harmed += c.unseen*c.all.excess(c.Usual)/max(c.seconds, 1) - min(c.harmed, c.all.Harmed-c.all.excess(c.Usual))
 	if times := c.onSomeNodes(); times > 0 {
-		f.confined, f.share = true, max(f.share, min(1, c.Share*times))
+		f.confined = true
+		f.share = max(f.share, min(1, c.Share*times))
 	}
 	for p, r := range c.subjects {
 		if !c.hits(r) {
@@ -346,7 +407,8 @@ func (c *cause) finding(g *group) finding {
 		h := hit{p.Subject, r.times(1 / max(c.seconds, 1))}
 		switch {
 		case h.isEndpoint():
-			f.endpoints, f.limits[h.subject] = append(f.endpoints, h), p.Latency.Limit
+			f.endpoints = append(f.endpoints, h)
+			f.limits[h.subject] = p.Latency.Limit
 		case h.Backend != "":
 			f.backends = append(f.backends, h)
 		case h.Node != "":
@@ -364,24 +426,27 @@ func (c *cause) finding(g *group) finding {
 	}
 	c.lockout.name(&f)
 	if c.flooder != nil {
-		f.flood, f.harmed = c.flooder.Subject.Consumer, max(0, f.harmed-c.consumers[c.flooder])
+		f.flood = c.flooder.Subject.Consumer
+		f.harmed = max(0, f.harmed-c.consumers[c.flooder])
 		delete(f.consumers, f.flood)
 	}
 	if len(f.endpoints) > 0 && c.Symptom.Class == slow {
 		if p := g.profiles[f.endpoints[0].subject]; p != nil && c.octaves[p].Requests > 0 {
-			f.took, f.usually = math.Exp2(c.octaves[p].Harmed/c.octaves[p].Requests), p.Latency.Median
+			f.took = math.Exp2(c.octaves[p].Harmed / c.octaves[p].Requests)
+			f.usually = p.Latency.Median
 		}
 	}
 	return f
 }
 
-// blamed returns those of the harmed backends that are to blame. A cause at a node, a revision or a
+// blamed returns the harmed backends that are to blame. A cause at a node, a revision or a
 // consumer shows at all their backends, and blames one only if it shows nowhere else.
 func (c *cause) blamed(backends []hit) []hit {
 	if c.Place.Backend != "" && !c.Symptom.ofCredentials() {
 		return []hit{{subject: subject{Group: c.Place.Group, Backend: c.Place.Backend}}}
 	}
-	all, blamed := c.all.excess(c.Usual)/max(c.seconds, 1), 0.0
+	all := c.all.excess(c.Usual) / max(c.seconds, 1)
+	blamed := 0.0
 	for _, b := range backends {
 		blamed += b.Harmed
 	}

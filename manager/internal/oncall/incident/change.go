@@ -55,9 +55,16 @@ type beginning struct {
 	under []binnacle.Revision
 }
 
-// beginningAt returns that of the harm at a part. Nodes report before and after each change, so no
+// beginningAt returns the beginning of the harm at a part. Nodes report before and after each change, so no
 // report has requests of both sides.
 func (w *window) beginningAt(p part) (b beginning) {
+	const (
+		// A report with fewer harmed requests, or with a share that is maxDilution times lower, may be noise
+		// from before the harm.
+		minReportHarmed = 3
+		maxDilution     = 10
+	)
+
 	var provenBy time.Time
 	b.gap = w.length() / time.Duration(max(p.Harmed, 1))
 	sums := map[*profile]ratio{} // by revision
@@ -78,13 +85,16 @@ func (w *window) beginningAt(p part) (b beginning) {
 		if r.share() <= p.usual {
 			continue
 		}
-		b.since, r = earliest(cmp.Or(b.since, report.since), report.since), r.plus(sums[report.revision])
+		b.since = earliest(cmp.Or(b.since, report.since), report.since)
+		r = r.plus(sums[report.revision])
 		sums[report.revision] = r
-		if r.Harmed < 3 || r.above(p.usual) < partEvidence/2 || r.share() < p.share()/10 {
+		if r.Harmed < minReportHarmed || r.above(p.usual) < partEvidence/2 || r.share() < p.share()/maxDilution {
 			continue
 		}
 		if provenBy.IsZero() {
-			b.proven, provenBy, b.seen = report.since, report.until, report.at
+			b.proven = report.since
+			provenBy = report.until
+			b.seen = report.at
 		}
 		if of := report.revision; of != nil {
 			b.under = union(b.under, []binnacle.Revision{of.Subject.Revision})
@@ -121,13 +131,16 @@ func (b beginning) clears(r *api.Rollout, at time.Time) bool {
 	case at.Equal(r.Ended):
 		return slices.Contains(b.under, r.To)
 	}
-	return !slices.Contains(b.under, r.To) || r.From != r.To && slices.Contains(b.under, r.From)
+	return !slices.Contains(b.under, r.To) || (r.From != r.To && slices.Contains(b.under, r.From))
 }
 
 // changeBefore looks up the change before an incident. Both lists fail only when ctx ends.
 func (w *Watcher) changeBefore(ctx context.Context, in *api.Incident, b beginning) change {
+	// Only recent events can be the change, so the list is bounded.
+	const maxNodeEvents = 1000
+
 	rollouts, _ := w.o.Rollouts(ctx)
-	nodeEvents, _ := w.o.Events.List(ctx, events.Filter{Kind: nodeEventPrefix, Limit: 1000})
+	nodeEvents, _ := w.o.Events.List(ctx, events.Filter{Kind: nodeEventPrefix, Limit: maxNodeEvents})
 	return changeBefore(in, b, rollouts, nodeEvents, func(r *api.Rollout) bool {
 		// A new route can take the requests of another, so missing ones clear nothing.
 		allKnown := in.EndpointCount > 0 && in.EndpointCount == len(in.Endpoints) && in.Kind != api.IncidentNoTraffic
@@ -139,10 +152,14 @@ func (w *Watcher) changeBefore(ctx context.Context, in *api.Incident, b beginnin
 // incident on some nodes, or one of missing traffic, a later change of a node takes its place.
 // nodeEvents is in order of time. spares reports whether a rollout leaves the harmed endpoints alone.
 func changeBefore(in *api.Incident, b beginning, rollouts []api.Rollout, nodeEvents []api.Event, spares func(*api.Rollout) bool) change {
+	// In thin traffic, the first harmed request can come a few gaps between requests after the change.
+	const promptGaps = 3
+
 	if len(in.Groups) == 1 && (in.Groups[0] == "" || dialect.IsProxy(in.Groups[0])) {
 		return change{} // the changes of unmanaged gateways are not known
 	}
-	c, seen := change{phrases: []api.Phrase{{Text: " No rollout in the last hour."}}}, b.seen
+	c := change{phrases: []api.Phrase{{Text: " No rollout in the last hour."}}}
+	seen := b.seen
 	for i := range rollouts {
 		r := &rollouts[i]
 		at, ok := lastMove(r, seen)
@@ -163,10 +180,12 @@ func changeBefore(in *api.Incident, b beginning, rollouts []api.Rollout, nodeEve
 			}
 			continue
 		}
-		prompt := r.From != r.To && !at.Equal(r.Ended) && b.since.Sub(at) < together+3*b.gap
-		what, verb := fmt.Sprintf("Revision %d", r.To), " was rolled out at "
+		prompt := r.From != r.To && !at.Equal(r.Ended) && b.since.Sub(at) < together+promptGaps*b.gap
+		what := fmt.Sprintf("Revision %d", r.To)
+		verb := " was rolled out at "
 		if r.Strategy == "restart" {
-			what, verb = "Group "+string(r.Group), " was restarted at "
+			what = "Group " + string(r.Group)
+			verb = " was restarted at "
 		} else if at.Equal(r.Ended) {
 			verb = " was rolled back at "
 		}
@@ -175,7 +194,7 @@ func changeBefore(in *api.Incident, b beginning, rollouts []api.Rollout, nodeEve
 	for _, e := range nodeEvents {
 		verb, ok := nodeChanges[e.Kind]
 		concerns := slices.Contains(in.Nodes, e.Node) ||
-			in.Kind == api.IncidentNoTraffic && slices.Contains(in.Groups, e.Group) && (e.Kind == events.NodeDrained || e.Kind == events.NodeLeft) && seen.Sub(e.Time) <= leftWithin
+			(in.Kind == api.IncidentNoTraffic && slices.Contains(in.Groups, e.Group) && (e.Kind == events.NodeDrained || e.Kind == events.NodeLeft) && seen.Sub(e.Time) <= leftWithin)
 		if ok && concerns && e.Time.After(c.at) && !e.Time.After(seen) && seen.Sub(e.Time) <= nodeChangesWithin {
 			c = change{at: e.Time, phrases: []api.Phrase{
 				{Text: " Node "}, {Text: e.NodeName, Link: "/nodes/" + url.PathEscape(string(e.Node))}, {Text: " " + verb + " at "}, {Time: e.Time}, {Text: "."},
@@ -197,7 +216,7 @@ func lastMove(r *api.Rollout, upTo time.Time) (at time.Time, ok bool) {
 		}
 	}
 	// A rollout to all nodes does not list those that return. It stays if it fails only by refusals.
-	back := len(r.Returned) > 0 || r.Strategy == "all" && r.State == api.RolloutFailed && len(r.Refused) == 0
+	back := len(r.Returned) > 0 || (r.Strategy == "all" && r.State == api.RolloutFailed && len(r.Refused) == 0)
 	if back && upTo.Sub(r.Ended) > reportDelay { // otherwise the incident is what it took back
 		moves = append(moves, r.Ended)
 	}

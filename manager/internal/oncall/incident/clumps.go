@@ -8,9 +8,17 @@ import (
 // isUsualAtBackend reports whether a part's failures are those of one backend, and no more than that
 // makes plausible. A consumer or an endpoint may have had few requests to it before.
 func (w *window) isUsualAtBackend(p part, alarmed *tracker) bool {
+	const (
+		// A backend explains a part only if it has most of the failures.
+		minBackendShare = 0.6
+		// A place within a flaky backend is the worst of many, so it needs more evidence.
+		flakyPenalty = 1.5
+	)
+
 	for backend := range w.blamed(p.place) {
-		t, place := backend.failedCalls(w.symptom), p.place.and(backend.Subject)
-		if t == nil || w.sum(place, anyRow) < 0.6*p.Harmed {
+		t := backend.failedCalls(w.symptom)
+		place := p.place.and(backend.Subject)
+		if t == nil || w.sum(place, anyRow) < minBackendShare*p.Harmed {
 			continue
 		}
 		var calls ratio
@@ -21,7 +29,7 @@ func (w *window) isUsualAtBackend(p part, alarmed *tracker) bool {
 			}
 		})
 		busy := w.busyFor(place) // a job's calls share few clumps
-		if t.isFlaky() && busy < blockLength+exportInterval && (calls.share()*busy.Seconds() < longClump.Seconds() || t.mayClump() && calls.Harmed < leastHarmed) {
+		if t.isFlaky() && busy < blockLength+exportInterval && (calls.share()*busy.Seconds() < longClump.Seconds() || (t.mayClump() && calls.Harmed < leastHarmed)) {
 			return true
 		}
 		if busy < 2*blockLength && calls.share()*busy.Seconds() < w.group.firstClumps(backend).Seconds() {
@@ -29,7 +37,7 @@ func (w *window) isUsualAtBackend(p part, alarmed *tracker) bool {
 		}
 		needed := float64(alarmEvidence)
 		if t.isFlaky() && p.place != backend.Subject { // each clump hits some endpoint and some consumer hardest
-			needed *= 1.5
+			needed *= flakyPenalty
 		}
 		return t != alarmed && calls.above(t.expected())/t.dispersion(calls.Requests, busy) < needed
 	}
@@ -66,13 +74,20 @@ func (w *window) blamed(place subject) map[*profile]bool {
 
 // clumpShare returns the highest share of a symptom that a clump at a backend may have.
 func (g *group) clumpShare(backend *profile, s *symptom) float64 {
+	const (
+		// The first clumps of a backend can be almost an outage, because nothing is known of their size.
+		firstClumpShare = 0.8
+		// A backend with little history may have clumps that it has not shown yet.
+		youngClumpShare = 0.4
+	)
+
 	switch t := backend.failedCalls(s); {
 	case t != nil && t.mayClump():
 		return 1
 	case g.firstClumps(backend) > 0:
-		return 0.8
-	case backend.Seen.blocks() < 10:
-		return 0.4
+		return firstClumpShare
+	case backend.Seen.blocks() < youngBlocks:
+		return youngClumpShare
 	}
 	return 0
 }

@@ -84,6 +84,9 @@ func (f *finding) name() string {
 // includes reports whether a finding is another side of the cluster's cause: it is at the same
 // endpoints, and is either what follows from failures, or the same symptom at another host or node.
 func (c cluster) includes(f *finding) bool {
+	// Findings with one symptom belong together if they share this much of their endpoints.
+	const sameOverlap = 0.8
+
 	for i := range c {
 		other := &c[i]
 		follows := f.follows() || other.follows()
@@ -94,17 +97,17 @@ func (c cluster) includes(f *finding) bool {
 		case together && f.Place.Node != "" && other.Place.Node != "" && f.Place.Backend == other.Place.Backend,
 			together && f.Place.Consumer != "" && other.Place.Consumer != "",
 			together && f.Symptom.Class == rejected && f.Place.Consumer+other.Place.Consumer != "", // as with one release of a client
-			(same || f.Symptom.ofCall() && other.Symptom.ofCall() && f.Symptom.Class != other.Symptom.Class) &&
+			(same || (f.Symptom.ofCall() && other.Symptom.ofCall() && f.Symptom.Class != other.Symptom.Class)) &&
 				len(f.backends) == 1 && len(other.backends) == 1 && f.backends[0].subject == other.backends[0].subject:
 			return true
 		case f.Place.Node != other.Place.Node || f.Place.Consumer != other.Place.Consumer:
 		case same && (f.Place.isGroup() || other.Place.isGroup()):
 			return true
 		case same:
-			if min(f.within(other), other.within(f)) >= 0.8 {
+			if min(f.within(other), other.within(f)) >= sameOverlap {
 				return true
 			}
-		case follows && (min(f.within(other), other.within(f)) >= 0.5 || len(f.backends)+len(other.backends) == 0 && max(f.within(other), other.within(f)) >= 0.9):
+		case follows && (min(f.within(other), other.within(f)) >= majority || (len(f.backends)+len(other.backends) == 0 && max(f.within(other), other.within(f)) >= nearlyAll)):
 			return true
 		}
 	}
@@ -135,13 +138,16 @@ func (f *finding) within(other *finding) float64 {
 // lead returns the finding that gives the incident its sentence. A consumer that is locked out
 // explains the rejections that its requests have become.
 func (c cluster) lead() *finding {
+	// The missing requests must account for most of the rejections.
+	const minSilentShare = 0.6
+
 	var silent float64
 	for _, f := range c {
 		if f.Rate > 0 && f.Symptom == c[0].Symptom {
 			silent += f.harmed
 		}
 	}
-	if silent >= 0.6*c[0].harmed {
+	if silent >= minSilentShare*c[0].harmed {
 		if i := slices.IndexFunc(c, func(f finding) bool { return f.Rate > 0 && f.Symptom == c[0].Symptom }); i >= 0 {
 			return &c[i]
 		}
@@ -162,7 +168,8 @@ func (c cluster) share() float64 {
 	for _, f := range c {
 		for _, e := range f.endpoints {
 			at := e.and(subject{Node: f.Place.Node, Consumer: f.Place.Consumer})
-			harmed, requests[at] = harmed+f.share*e.Requests, max(requests[at], e.Requests)
+			harmed += f.share * e.Requests
+			requests[at] = max(requests[at], e.Requests)
 		}
 	}
 	all := ratio{Harmed: harmed}
@@ -184,12 +191,12 @@ func (c cluster) endpoints() []subject {
 	return distinct(c, func(f finding) []hit { return f.endpoints }, func(h hit) subject { return h.subject })
 }
 
-// backends returns those that are to blame. If consumers are the cause, or may be, that is at most the one that
+// backends returns the backends that are to blame. If consumers are the cause, or may be, that is at most the one that
 // all findings share.
 func (c cluster) backends() []binnacle.BackendID {
 	list := distinct(c, func(f finding) []hit { return f.backends }, func(h hit) binnacle.BackendID { return h.Backend })
 	shared := len(list) == 1 && !slices.ContainsFunc(c, func(f finding) bool { return len(f.backends) == 0 })
-	if !shared && (c[0].Symptom.Class == rejected && len(c) > 1 || places(c, func(s subject) string { return s.Consumer }) != nil) {
+	if !shared && ((c[0].Symptom.Class == rejected && len(c) > 1) || places(c, func(s subject) string { return s.Consumer }) != nil) {
 		return nil
 	}
 	return list
@@ -309,8 +316,8 @@ type victim struct {
 // victims returns the consumers, the worst hit first.
 func (h harm) victims() (list []victim) {
 	for digest, n := range h.consumers {
-		if n = min(n, h.requests); n >= 0.5 {
-			list = append(list, victim{digest, uint64(n + 0.5)})
+		if n = min(n, h.requests); n >= halfRequest {
+			list = append(list, victim{digest, uint64(n + halfRequest)})
 		}
 	}
 	slices.SortFunc(list, func(a, b victim) int {

@@ -77,7 +77,8 @@ func (w *Watcher) saveEvidence(ctx context.Context, s stored, now time.Time) err
 	if len(e.Warnings) > 0 && now.Sub(s.Until) < patience {
 		return fmt.Errorf("incident %s: %s", s.ID, e.Warnings[0])
 	}
-	s.HasEvidence, e.ExampleRequests = true, evidence.WithoutCallers(e.ExampleRequests)
+	s.HasEvidence = true
+	e.ExampleRequests = evidence.WithoutCallers(e.ExampleRequests)
 	w.history.writing.Lock()
 	defer w.history.writing.Unlock()
 	return w.history.put(ctx, s, evidencePrefix, e)

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// maxEpisodes bounds those of an incident. The last one takes all further causes.
+	// maxEpisodes bounds the episodes of an incident. The last one takes all further causes.
 	maxEpisodes = 12
 	// together is how far apart the symptoms of one event may begin.
 	together = 15 * time.Second
@@ -83,19 +83,22 @@ func (e *episode) isRepeatedBy(f *finding) bool {
 
 // beganWith reports whether a finding is of the event that began an episode.
 func (e *episode) beganWith(f *finding) bool {
-	return f.beginning.since.Sub(e.Since).Abs() <= together || f.change.prompt && e.change.prompt && f.change.rollout == e.Rollout
+	return f.beginning.since.Sub(e.Since).Abs() <= together || (f.change.prompt && e.change.prompt && f.change.rollout == e.Rollout)
 }
 
 // takes reports whether a finding is another side of an episode that lasts.
 func (e *episode) takes(f *finding) bool {
+	// A finding that reaches this many times fewer requests is a side effect.
+	const minorRatio = 10
+
 	if len(e.findings) == 0 {
 		return false
 	}
 	related := e.findings.includes(f) || slices.ContainsFunc(e.findings, func(o finding) bool {
-		return len(f.endpoints) == 0 || len(o.endpoints) == 0 || max(f.within(&o), o.within(f)) >= 0.5
+		return len(f.endpoints) == 0 || len(o.endpoints) == 0 || max(f.within(&o), o.within(f)) >= majority
 	})
-	minor := f.rank() >= e.findings[0].rank() && f.reach < e.findings.reach()/10
-	return e.hasSymptom(f) || related && (minor || e.beganWith(f))
+	minor := f.rank() >= e.findings[0].rank() && f.reach < e.findings.reach()/minorRatio
+	return e.hasSymptom(f) || (related && (minor || e.beganWith(f)))
 }
 
 // episodeOf returns the episode of a finding, which may be a new one.
@@ -116,7 +119,7 @@ func (in *incident) episodeOf(f *finding, now time.Time) *episode {
 		e.Announced = now.UTC()
 	}
 	for _, old := range in.episodes {
-		if old.isRepeatedBy(f) && (old.Severity == api.Critical || !f.Critical) || old.beganWith(f) {
+		if (old.isRepeatedBy(f) && (old.Severity == api.Critical || !f.Critical)) || old.beganWith(f) {
 			e.Announced = time.Time{}
 		}
 		if old.hasSymptom(f) {
@@ -134,7 +137,10 @@ func (in *incident) episodeOf(f *finding, now time.Time) *episode {
 
 // name sets the change before an episode, which cannot have begun earlier.
 func (e *episode) name(c change) {
-	e.change, e.Change, e.Rollout, e.Since = c, c.phrases, c.rollout, latest(e.Since, c.at.UTC())
+	e.change = c
+	e.Change = c.phrases
+	e.Rollout = c.rollout
+	e.Since = latest(e.Since, c.at.UTC())
 }
 
 // add takes the latest finding of a cause.
@@ -142,14 +148,18 @@ func (e *episode) add(f finding) {
 	if !e.lasts() {
 		// A second try of a rollout is named. A cause that keeps returning needs no change to explain it.
 		if c := f.change; e.Returns == 0 && c.at.After(e.Until) {
-			e.change, e.Change, e.Rollout = c, c.phrases, c.rollout
+			e.change = c
+			e.Change = c.phrases
+			e.Rollout = c.rollout
 		}
 		// The same symptom may now have another origin.
 		e.trail = trail{pause: moment{e.Until, e.worst, e.seen}, resumed: latest(f.beginning.since, e.Until)}
 		if former := api.CertainOrigins(e.Origins); len(former) > 0 {
 			e.Origins, e.FormerOrigins = nil, former
 		}
-		e.Until, e.UsualSince, e.worded = time.Time{}, time.Time{}, time.Time{}
+		e.Until = time.Time{}
+		e.UsualSince = time.Time{}
+		e.worded = time.Time{}
 		e.Returns++
 	}
 	e.findings = append(slices.DeleteFunc(e.findings, func(old finding) bool { return old.id == f.id }), f)
@@ -187,10 +197,14 @@ func (e *episode) cover() {
 // advance takes over the findings of one tick. It returns the next episode if they have become much wider,
 // or have another origin.
 func (w *Watcher) advance(ctx context.Context, now time.Time, in *incident, e *episode) *episode {
+	// The reach of an episode can vary by this factor without having become wider.
+	const steadyGrowth = 1.5
+
 	slices.SortStableFunc(e.findings, byWeight)
 	e.seen = e.past.plus(e.findings)
 	over := slices.DeleteFunc(slices.Clone(e.findings), func(f finding) bool { return !f.over })
-	e.findings, e.past = slices.DeleteFunc(e.findings, func(f finding) bool { return f.over }), e.past.plus(over)
+	e.findings = slices.DeleteFunc(e.findings, func(f finding) bool { return f.over })
+	e.past = e.past.plus(over)
 	if len(e.findings) == 0 {
 		last := slices.MaxFunc(over, func(a, b finding) int { return a.until.Compare(b.until) })
 		e.close(last.until)
@@ -213,7 +227,7 @@ func (w *Watcher) advance(ctx context.Context, now time.Time, in *incident, e *e
 	if severity == api.Warning && e.Severity == api.Critical && in.Severity == api.Critical && !in.hasPagedFor(e) {
 		e.Announced = now.UTC()
 	}
-	if is.Reach <= 1.5*e.Width.Reach {
+	if is.Reach <= steadyGrowth*e.Width.Reach {
 		e.narrow = moment{now.Add(-tick).Truncate(exportInterval), e.worst, e.seen}
 	}
 	return w.locate(ctx, now, in, e)
@@ -241,10 +255,14 @@ func (w *Watcher) split(ctx context.Context, now time.Time, e *episode) *episode
 // splitAt ends an episode as it was at some moment, and returns one with its findings that begins at a time.
 func (w *Watcher) splitAt(ctx context.Context, now time.Time, e *episode, end moment, at time.Time) *episode {
 	next := &episode{findings: e.findings, past: e.past.and(end.seen, -1), floor: at, detected: now}
-	next.Since, next.Announced = at.UTC(), now.UTC()
+	next.Since = at.UTC()
+	next.Announced = now.UTC()
 	found, _, _ := describe(next.findings, w.names(), "")
 	next.name(w.changeBefore(ctx, &found, beginning{since: at, seen: at.Add(exportInterval)}))
-	e.findings, e.worst, e.seen, e.past = nil, end.worst, end.seen, end.seen
+	e.findings = nil
+	e.worst = end.worst
+	e.seen = end.seen
+	e.past = end.seen
 	e.close(end.at)
 	return next
 }
@@ -273,10 +291,11 @@ func (w *Watcher) word(now time.Time, in *incident, e *episode) {
 		got.Severity = api.Critical
 	}
 	unknown := len(got.Endpoints) == 0 && len(e.Endpoints) > 0 && !e.worded.IsZero() // as after a restart
-	if got.Severity == e.Severity && !got.Size.exceeds(e.Size) && (now.Sub(e.worded) < rewordEvery && !got.hasMoved(&e.record) || unknown) {
+	if got.Severity == e.Severity && !got.Size.exceeds(e.Size) && ((now.Sub(e.worded) < rewordEvery && !got.hasMoved(&e.record)) || unknown) {
 		return
 	}
-	got.Since, got.Causes = e.Since, e.findings.causes()
+	got.Since = e.Since
+	got.Causes = e.findings.causes()
 	harmed := setLinks(&got.Incident, e.findings.lead())
 	if e.findings.mayShareAgent() {
 		got.harmed = harmed

@@ -31,17 +31,37 @@ type part struct {
 }
 
 // beats reports whether a part explains harm so much better than one with a score that it should replace it.
-func (p *part) beats(score float64) bool { return p.score > 1.05*score+3 }
+func (p *part) beats(score float64) bool {
+	const (
+		// Scores vary from tick to tick, and the place of a cause should not flicker with them.
+		scoreFactor = 1.05
+		scoreMargin = 3
+	)
+	return p.score > scoreFactor*score+scoreMargin
+}
 
-func (p *part) isMild() bool { return p.share() < min(p.usual+mildShare, 10*p.usual) }
+func (p *part) isMild() bool {
+	// Many times the usual share is not mild, however small it is.
+	const mildRatio = 10
+	return p.share() < min(p.usual+mildShare, mildRatio*p.usual)
+}
 
 // cost is what it takes to name a subject, in the unit of a score. Among places that hold the same
 // requests, it decides for the likelier cause.
 func cost(s subject) (c float64) {
+	const (
+		// The more subjects of a kind there are, and the rarer they are the cause, the more one costs.
+		backendCost  = 2
+		revisionCost = 2.5
+		nodeCost     = 3
+		endpointCost = 4
+		consumerCost = 6
+	)
+
 	for _, dimension := range []struct {
 		named bool
 		cost  float64
-	}{{s.Backend != "", 2}, {s.Revision != 0, 2.5}, {s.Node != "", 3}, {s.Route != "", 4}, {s.Consumer != "", 6}} {
+	}{{s.Backend != "", backendCost}, {s.Revision != 0, revisionCost}, {s.Node != "", nodeCost}, {s.Route != "", endpointCost}, {s.Consumer != "", consumerCost}} {
 		if dimension.named {
 			c = 2*c + dimension.cost
 		}
@@ -52,12 +72,12 @@ func cost(s subject) (c float64) {
 // rate scores a place. The score is the log-likelihood ratio of its unusual harm against a share that
 // is the same for all places, so it grows with the harm that a place holds and falls with its size.
 func (w *window) rate(place subject, r ratio, of *profile) (p part, significant bool) {
-	if s := of.Subject; s.Revision != 0 || s.Node != "" && of.Seen.Single.Requests < 500 {
+	if s := of.Subject; s.Revision != 0 || (s.Node != "" && of.Seen.Single.Requests < establishedRequests) {
 		of = w.group.profile
 	}
 	t := of.usual(w.symptom)
 	p = part{place: place, ratio: r, profile: of, usual: t.expected()}
-	p.score = ratio{r.Requests, r.excess(p.usual)}.above(0.001) - cost(place)
+	p.score = ratio{r.Requests, r.excess(p.usual)}.above(baseShare) - cost(place)
 	p.evidence = r.above(p.usual) / t.dispersion(r.Requests, w.length())
 	return p, p.evidence >= partEvidence
 }
@@ -74,10 +94,12 @@ func (w *window) best(within part, requests map[*profile]float64) (best part, ok
 			})
 		}
 	}
-	served, allServed := map[*profile]float64{}, 0.0
+	served := map[*profile]float64{}
+	allServed := 0.0
 	w.each(within.place, func(_ *report, r *row) {
 		if r.symptom == nil {
-			served[r.consumer], allServed = served[r.consumer]+r.n, allServed+r.n
+			served[r.consumer] += r.n
+			allServed += r.n
 		}
 	})
 	for s, n := range harmed {
@@ -96,7 +118,7 @@ func (w *window) best(within part, requests map[*profile]float64) (best part, ok
 		}
 		p, significant := w.rate(within.place.and(s.Subject), ratio{max(requests[s], n), n}, of)
 		if significant && p.place != within.place && p.place.and(s.Subject) == s.Subject.and(p.place) &&
-			(!ok || p.score > best.score || p.score == best.score && p.place.compare(best.place) < 0) {
+			(!ok || p.score > best.score || (p.score == best.score && p.place.compare(best.place) < 0)) {
 			best, ok = p, true
 		}
 	}
@@ -133,13 +155,13 @@ func (w *window) explain() (parts []part) {
 	// Many parts that leave much unexplained are only the busiest of all.
 	rest := ratio{all, w.sum(whole.place, unexplained)}
 	_, restSignificant := w.rate(whole.place, rest, whole.profile)
-	if significant && (whole.score >= score || len(parts) == maxParts && restSignificant) {
+	if significant && (whole.score >= score || (len(parts) == maxParts && restSignificant)) {
 		return []part{whole}
 	}
 	return parts
 }
 
-// deniedConsumers returns those that are denied access, and the sum of their scores. A few can explain the
+// deniedConsumers returns the consumers that are denied access, and the sum of their scores. A few can explain the
 // harm better together than their endpoint does, although none does so alone.
 func (w *window) deniedConsumers(requests map[*profile]float64) (parts []part, together part) {
 	if s := w.symptom; s.Class != rejected || s.mayBeMistake() || s.isEarned() {
@@ -152,7 +174,8 @@ func (w *window) deniedConsumers(requests map[*profile]float64) (parts []part, t
 	delete(harmed, nil)
 	for c, n := range harmed {
 		if p, significant := w.rate(c.Subject, ratio{max(requests[c], n), n}, c); significant {
-			parts, together.score = append(parts, p), together.score+p.score
+			parts = append(parts, p)
+			together.score += p.score
 		}
 	}
 	slices.SortFunc(parts, func(a, b part) int { return a.place.compare(b.place) })
@@ -161,16 +184,22 @@ func (w *window) deniedConsumers(requests map[*profile]float64) (parts []part, t
 
 // explainAll finds the causes of a group's alarms, and looks again at those that last.
 func (j *judge) explainAll(g *group, alarms []alarm, now time.Time) {
+	const (
+		// A cause is reviewed less often as it ages, because its place seldom changes then.
+		reviewsPerAge  = 4
+		maxReviewPause = 2 * time.Minute
+	)
+
 	budget := maxExplained
 	for _, a := range alarms {
 		// An alarm ends when a cause takes over its requests. Those that have to wait come again.
-		if (a.tracker.rise != nil || a.profile.isCrowdedOut()) && budget > 0 && len(g.causes) < maxCauses {
+		if (a.tracker.excursion != nil || a.profile.isCrowdedOut()) && budget > 0 && len(g.causes) < maxCauses {
 			budget--
 			j.explainAlarm(g, a, now)
 		}
 	}
 	for _, c := range slices.Clone(g.causes) {
-		if budget > 0 && !c.over && c.recovery == 0 && now.Sub(c.reviewed) >= min(max(now.Sub(c.Onset)/4, exportInterval), 2*time.Minute) {
+		if budget > 0 && !c.over && c.recovery == 0 && now.Sub(c.reviewed) >= min(max(now.Sub(c.Onset)/reviewsPerAge, exportInterval), maxReviewPause) {
 			budget--
 			j.review(g, c, now)
 		}
@@ -189,16 +218,19 @@ func (j *judge) explainAlarm(g *group, a alarm, now time.Time) {
 	if ok {
 		j.blame(w, w.withKnownCause(chosen), a.onset, now)
 	}
-	a.tracker.rise = nil
+	a.tracker.excursion = nil
 }
 
 // blame makes a part the place of a cause: of one that it holds, or else of a new one.
 func (j *judge) blame(w *window, p part, onset, now time.Time) {
+	// If less than one such part of the harm has no cause yet, the known causes explain the place.
+	const unownedParts = 4
+
 	if heir := w.takeOver(p, now); heir != nil {
 		heir.spread = w.beginningAt(p).since
 		return
 	}
-	if w.sum(p.place, withoutOwner) < w.sum(p.place, anyRow)/4 {
+	if w.sum(p.place, withoutOwner) < w.sum(p.place, anyRow)/unownedParts {
 		return
 	}
 	j.causes++
@@ -217,7 +249,7 @@ func (j *judge) blame(w *window, p part, onset, now time.Time) {
 func (w *window) withKnownCause(p part) part {
 	for _, c := range w.group.causes {
 		place := p.place.and(subject{Node: c.Place.Node, Revision: c.Place.Revision, Consumer: c.Place.Consumer})
-		if c.symptom != w.symptom || c.over || c.Rate > 0 || place == p.place || w.sum(place, withoutOwner) < 0.9*w.sum(p.place, withoutOwner) {
+		if c.symptom != w.symptom || c.over || c.Rate > 0 || place == p.place || w.sum(place, withoutOwner) < nearlyAll*w.sum(p.place, withoutOwner) {
 			continue
 		}
 		all, _ := w.requests(place)
@@ -229,6 +261,9 @@ func (w *window) withKnownCause(p part) part {
 
 // placeOf returns the part that holds most of an alarm's harm. ok is false if that is no incident.
 func (w *window) placeOf(a alarm, now time.Time) (chosen part, ok bool) {
+	// A part with less of the alarm's harm is about something else.
+	const minHeldShare = 0.3
+
 	alarmed := a.profile.Subject
 	all, _ := w.requests(alarmed)
 	if a.profile.Subject.isEndpoint() && a.profile.excuses(w.symptom) {
@@ -239,7 +274,7 @@ func (w *window) placeOf(a alarm, now time.Time) (chosen part, ok bool) {
 		return chosen, false // its rows are too old, or have their cause
 	}
 	harm := chosen.excess(chosen.usual)
-	most := 0.3 * harm
+	most := minHeldShare * harm
 	for _, p := range w.explain() {
 		held := w.sum(p.place, func(r placedRow) bool {
 			_, in := alarmed.selects(r.report, r.row)
@@ -250,8 +285,9 @@ func (w *window) placeOf(a alarm, now time.Time) (chosen part, ok bool) {
 		}
 	}
 	if chosen.isMild() || w.isMixOfUsual(chosen) {
-		if e := a.tracker.rise; e != nil {
-			a.tracker.Usual, a.tracker.rise = a.tracker.Usual.plus(e.held), nil
+		if e := a.tracker.excursion; e != nil {
+			a.tracker.Usual = a.tracker.Usual.plus(e.held)
+			a.tracker.excursion = nil
 		}
 		return chosen, false
 	}
@@ -292,7 +328,10 @@ func (w *window) withoutBystanders(p part) part {
 
 // reportedFirst reports whether a node may only be the first whose report lies wholly within the harm.
 func (w *window) reportedFirst(p part) bool {
-	return p.place.Node != "" && w.length() < 2*exportInterval && w.others(p.place, p.ratio).share() > p.usual+p.share()/8
+	// If the other nodes have one such part of the share already, the harm is reaching them too.
+	const earlyParts = 8
+
+	return p.place.Node != "" && w.length() < 2*exportInterval && w.others(p.place, p.ratio).share() > p.usual+p.share()/earlyParts
 }
 
 // rateBefore returns the rate of a part's admitted requests before a symptom rose, or 0 if it is not known.
@@ -305,11 +344,11 @@ func (p *part) rateBefore(s *symptom) float64 {
 	if v.fall.sum > 0 {
 		rate = max(rate, v.fall.rate)
 	}
-	if t := p.profile.tracker(s); t != nil && t.rise != nil {
-		if c := t.rise.highest(); p.profile.isShutOut(t, c) && (p.place.Consumer != "" || c.rate < max(v.Busy.perSecond(), v.usual)/2) {
+	if t := p.profile.tracker(s); t != nil && t.excursion != nil {
+		if c := t.excursion.highest(); p.profile.isShutOut(t, c) && (p.place.Consumer != "" || c.rate < max(v.Busy.perSecond(), v.usual)/2) {
 			return 0
 		}
-		for _, c := range t.rise.charts {
+		for _, c := range t.excursion.charts {
 			if c.sum > 0 {
 				rate = max(rate, c.rate)
 			}
@@ -320,11 +359,14 @@ func (p *part) rateBefore(s *symptom) float64 {
 
 // isMixOfUsual reports whether a part only has more requests to endpoints that always have the symptom.
 func (w *window) isMixOfUsual(p part) bool {
+	// An endpoint that mostly has the symptom must not excuse any amount of it.
+	const maxUsualShare = 0.2
+
 	var usual float64
 	w.each(p.place, func(_ *report, r *row) {
 		if r.endpoint != nil {
 			if t := r.endpoint.tracker(w.symptom); t != nil && t.excused == 0 {
-				usual += r.n * min(t.Usual.Single.share(), 0.2)
+				usual += r.n * min(t.Usual.Single.share(), maxUsualShare)
 			}
 		}
 	})

@@ -33,10 +33,18 @@ type scope struct {
 }
 
 func scopeOf(f *finding) scope {
+	const (
+		// Stored counts include the usual rejections, so they stand for lost requests only if those are this
+		// many times more.
+		rateOverUsual = 10
+		// The same holds for a share beside the usual share of strangers.
+		shareOverUsual = 5
+	)
+
 	if f.Rate > 0 { // its requests have lost their endpoint or their consumer
-		return scope{subject{Group: f.Place.Group}, f.Symptom, 1, f.Symptom.Class == missing || f.Usual > f.Rate/10}
+		return scope{subject{Group: f.Place.Group}, f.Symptom, 1, f.Symptom.Class == missing || f.Usual > f.Rate/rateOverUsual}
 	}
-	return scope{f.Place, f.Symptom, f.Usual, f.Symptom.Class.mayBeStrangers() && f.Usual > f.Share/5}
+	return scope{f.Place, f.Symptom, f.Usual, f.Symptom.Class.mayBeStrangers() && f.Usual > f.Share/shareOverUsual}
 }
 
 // A question asks for the figures of an episode. It shares nothing that changes.
@@ -56,11 +64,11 @@ type figures struct {
 	at, next time.Time
 }
 
-// questions returns those that the count can answer.
+// questions returns a question for each episode that the store can count.
 func (in *incident) questions() (list []question) {
 	for _, e := range in.episodes {
 		// One from before a restart may not know its endpoints.
-		if e.endpoints == nil && e.floor.Equal(e.Since) || slices.ContainsFunc(e.Scopes, func(s scope) bool { return s.Estimated }) {
+		if (e.endpoints == nil && e.floor.Equal(e.Since)) || slices.ContainsFunc(e.Scopes, func(s scope) bool { return s.Estimated }) {
 			continue
 		}
 		list = append(list, question{e, e.Scopes, e.endpoints, e.Flooder, e.floor, e.Since, e.Until})
@@ -73,7 +81,7 @@ func (w *Watcher) takeFigures(ctx context.Context, e *episode) {
 	consumers := e.ConsumerCount
 	got, ok := (*w.figures.Load())[e]
 	// A remote engine with far fewer requests is behind.
-	if !ok || got.requests == 0 || w.reader().Store() == nil && got.requests < e.seen.requests/3 {
+	if !ok || got.requests == 0 || (w.reader().Store() == nil && got.requests < e.seen.requests/clearRatio) {
 		e.harm = e.seen
 		e.setHarm(e.harm)
 		e.ConsumerCount = max(e.ConsumerCount, consumers)
@@ -95,21 +103,33 @@ func (w *Watcher) takeFigures(ctx context.Context, e *episode) {
 // recount answers the questions that are due. Long episodes are counted less often, and those that have
 // ended for as long as late reports are likely.
 func (w *Watcher) recount(ctx context.Context, now time.Time) (err error) {
-	questions, old := *w.questions.Load(), *w.figures.Load()
+	const (
+		// The pause grows with the length of the episode and with the time since its end, which bounds the
+		// cost of the queries.
+		countsPerLength = 60
+		countsPerRest   = 4
+		maxCountPause   = 5 * time.Minute
+	)
+
+	questions := *w.questions.Load()
+	old := *w.figures.Load()
 	if len(questions)+len(old) == 0 {
 		return nil
 	}
 	all := map[*episode]figures{}
 	for _, q := range questions {
 		got := old[q.of]
-		if !got.until.Equal(q.until) || !now.Before(got.next) && (q.until.IsZero() || now.Sub(q.until) < reopenWithin) {
+		if !got.until.Equal(q.until) || (!now.Before(got.next) && (q.until.IsZero() || now.Sub(q.until) < reopenWithin)) {
 			fresh, readErr := w.answer(ctx, q, now)
 			err = errors.Join(err, readErr)
 			if readErr != nil {
 				fresh = figures{}
 			}
-			pause := min(max(now.Sub(q.since)/60, now.Sub(cmp.Or(q.until, now))/4), 5*time.Minute)
-			got, got.at, got.until, got.next = fresh, now, q.until, now.Add(pause).Truncate(tally.Step).Add(tally.Step)
+			pause := min(max(now.Sub(q.since)/countsPerLength, now.Sub(cmp.Or(q.until, now))/countsPerRest), maxCountPause)
+			got = fresh
+			got.at = now
+			got.until = q.until
+			got.next = now.Add(pause).Truncate(tally.Step).Add(tally.Step)
 		}
 		all[q.of] = got
 	}
@@ -124,7 +144,8 @@ func (w *Watcher) answer(ctx context.Context, q question, now time.Time) (got fi
 		return got, err
 	}
 	query := q.query()
-	query.Since, query.Until = got.since, cmp.Or(q.until, now.Truncate(tally.Step)).Add(tally.Step-1).Truncate(tally.Step)
+	query.Since = got.since
+	query.Until = cmp.Or(q.until, now.Truncate(tally.Step)).Add(tally.Step - 1).Truncate(tally.Step)
 	t, err := w.reader().Read(ctx, query)
 	if err != nil {
 		return got, err
@@ -132,7 +153,8 @@ func (w *Watcher) answer(ctx context.Context, q question, now time.Time) (got fi
 	hit := map[subject]float64{}
 	for k, row := range t.Rows {
 		failed, late := q.count(k, row, "")
-		got.requests, got.slow = got.requests+failed+late, got.slow+late
+		got.requests = got.requests + failed + late
+		got.slow += late
 		if failed > 0 {
 			hit[endpointOf(k)] = 0
 		}
@@ -140,7 +162,7 @@ func (w *Watcher) answer(ctx context.Context, q question, now time.Time) (got fi
 	maps.Copy(hit, q.endpoints)
 	q.endpoints = hit
 	store, ok := w.o.Traffic.(tally.Consumers)
-	if !ok || !query.Since.Before(query.Until) || query.By&tally.ByNode != 0 && now.Sub(query.Since) >= tally.DetailAge-time.Minute {
+	if !ok || !query.Since.Before(query.Until) || (query.By&tally.ByNode != 0 && now.Sub(query.Since) >= tally.DetailAge-time.Minute) {
 		return got, nil
 	}
 	used, err := store.Usage(ctx, tally.UsageQuery{Scope: query.Scope, By: query.By&^tally.ByStatus | tally.ByConsumer, Since: query.Since, Until: query.Until})
@@ -152,7 +174,8 @@ func (w *Watcher) answer(ctx context.Context, q question, now time.Time) (got fi
 		if digest == q.flooder {
 			failed, late = 0, 0
 		}
-		got.requests, got.slow = got.requests+failed+late-failedAnyway-lateAnyway, got.slow+late-lateAnyway
+		got.requests = got.requests + failed + late - failedAnyway - lateAnyway
+		got.slow = got.slow + late - lateAnyway
 		if failed+late > 0 && row.Consumer != "" {
 			got.consumers[digest] += failed + late
 		}
@@ -160,12 +183,13 @@ func (w *Watcher) answer(ctx context.Context, q question, now time.Time) (got fi
 	return got, err
 }
 
-// query returns the narrowest one that has all scopes.
+// query returns the narrowest query that has all scopes.
 func (q *question) query() tally.Query {
 	query := tally.Query{By: tally.ByGroup | tally.ByEndpoint | tally.ByStatus, Reasons: true}
 	for i, s := range q.scopes {
 		if i == 0 {
-			query.Group, query.Route = s.Place.Group, s.Place.Route
+			query.Group = s.Place.Group
+			query.Route = s.Place.Route
 		}
 		if s.Place.Group != query.Group {
 			query.Group = ""
@@ -181,9 +205,14 @@ func (q *question) query() tally.Query {
 	return query
 }
 
-// start returns that of the first step with the harm. It passes over steps without requests.
+// start returns the start of the first step with the harm. It passes over steps without requests.
 func (q *question) start(ctx context.Context, r tally.Reader) (time.Time, error) {
-	since, usual := q.since.Truncate(tally.Step), 0.001
+	// A thin step in which nearly all requests are harmed counts only if the symptom is usually rarer
+	// than this.
+	const rareShare = 0.1
+
+	since := q.since.Truncate(tally.Step)
+	usual := baseShare
 	for _, s := range q.scopes {
 		usual = max(usual, s.Usual)
 	}
@@ -205,7 +234,7 @@ func (q *question) start(ctx context.Context, r tally.Reader) (time.Time, error)
 					step = step.plus(ratio{row.Requests(), failed + late})
 				}
 			}
-			if edges[i].Before(q.floor) || step.Requests > 0 && step.above(usual) < partEvidence/2 && (step.share() < 0.9 || usual > 0.1) {
+			if edges[i].Before(q.floor) || (step.Requests > 0 && step.above(usual) < partEvidence/2 && (step.share() < nearlyAll || usual > rareShare)) {
 				return since, nil
 			} else if step.Requests > 0 {
 				since = edges[i]
@@ -224,8 +253,8 @@ func (q *question) selects(k tally.Key, consumer string, fits func(*symptom) boo
 	_, harmed := q.endpoints[endpointOf(k)]
 	return slices.ContainsFunc(q.scopes, func(s scope) bool {
 		p := s.Place
-		return p.Group == k.Group && (p.Route == "" || p.Route == k.Route && p.Method == k.Method) && (p.Node == "" || p.Node == k.Node) &&
-			(p.Backend == "" || p.Backend == k.Backend || k.Backend == "" && harmed) &&
+		return p.Group == k.Group && (p.Route == "" || (p.Route == k.Route && p.Method == k.Method)) && (p.Node == "" || p.Node == k.Node) &&
+			(p.Backend == "" || p.Backend == k.Backend || (k.Backend == "" && harmed)) &&
 			(p.Consumer == "" || p.Consumer == consumer || consumer == anyConsumer) && fits(&s.Symptom)
 	})
 }
@@ -241,7 +270,7 @@ func endingAs(status int, why reason.Reason) func(*symptom) bool {
 		case why == reason.BackendStatus:
 			return (why == s.Reason || why == s.Call) && (s.Status == status || status == http.StatusInternalServerError) // as an endpoint that decodes responds
 		}
-		return why == s.Call || why == s.Reason && (s.Status == status || s.ofCall() || why == reason.Incomplete)
+		return why == s.Call || (why == s.Reason && (s.Status == status || s.ofCall() || why == reason.Incomplete))
 	}
 }
 

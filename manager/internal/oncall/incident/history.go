@@ -60,7 +60,7 @@ func newHistory(o *Options) *history {
 	return &history{
 		archive:       archive{store: o.Store, follower: o.Store.Follow(recordsPrefix), log: o.Log},
 		events:        o.Events,
-		trafficBudget: rate.NewLimiter(rate.Every(time.Minute), 4*maxOpen), lineBudget: rate.NewLimiter(rate.Every(2*time.Minute), maxLines),
+		trafficBudget: rate.NewLimiter(rate.Every(time.Minute), keptPerOpen*maxOpen), lineBudget: rate.NewLimiter(rate.Every(2*time.Minute), maxLines),
 	}
 }
 
@@ -74,7 +74,11 @@ type entry struct {
 // those that have just ended, the oldest first. An open record that it lacks ends now, but one from
 // before the manager started has startGrace to come back.
 func plan(open map[string]stored, current []record, now, started time.Time) (entries []entry) {
-	open, present := maps.Clone(open), map[string]bool{}
+	// A count is written again when it has grown by one such part, which spares the control state.
+	const growthParts = 20
+
+	open = maps.Clone(open)
+	present := map[string]bool{}
 	for _, r := range current {
 		old, isOpen := open[r.Key]
 		switch {
@@ -86,7 +90,7 @@ func plan(open map[string]stored, current []record, now, started time.Time) (ent
 				delete(open, r.Key)
 			}
 			continue
-		case !isOpen && (r.Returns > 0 || len(r.Parts) > 0 && !r.Parts[0].Until.IsZero()):
+		case !isOpen && (r.Returns > 0 || (len(r.Parts) > 0 && !r.Parts[0].Until.IsZero())):
 			entries = append(entries, entry{events.IncidentUpdated, r})
 		case !isOpen:
 			entries = append(entries, entry{events.IncidentStarted, r})
@@ -96,7 +100,7 @@ func plan(open map[string]stored, current []record, now, started time.Time) (ent
 		case now.Sub(old.Written) >= renewEvery, r.hasOtherOrigins(&old.record) && r.newOrigins(&old.record) != nil:
 			old.take(r)
 			entries = append(entries, entry{events.IncidentUpdated, old.record})
-		case now.Sub(old.Written) >= countEvery && r.Requests > old.Requests+old.Requests/20, r.recounts(&old.record) && r.Since.Before(old.Since),
+		case now.Sub(old.Written) >= countEvery && r.Requests > old.Requests+old.Requests/growthParts, r.recounts(&old.record) && r.Since.Before(old.Since),
 			r.hasOtherOrigins(&old.record):
 			old.take(r)
 			entries = append(entries, entry{record: old.record})
@@ -120,13 +124,15 @@ func (s *stored) take(r record) {
 		s.setOrigins(r.Origins)
 	}
 	s.takeCounts(&r)
-	if r.replaces(&s.record) || len(r.Parts) > 0 && len(r.Parts) == len(s.Parts) {
+	if r.replaces(&s.record) || (len(r.Parts) > 0 && len(r.Parts) == len(s.Parts)) {
 		r.takeCounts(&s.record)
 		s.record = r
 	} else {
 		s.UsualSince = cmp.Or(s.UsualSince, r.UsualSince)
 		if r.Since.Before(s.Since) && len(s.Parts) == 0 {
-			s.Since, s.Change, s.Rollout = r.Since, r.Change, r.Rollout
+			s.Since = r.Since
+			s.Change = r.Change
+			s.Rollout = r.Rollout
 			s.Summary = s.Wording.phrases(&s.Incident)
 		}
 	}
@@ -161,7 +167,10 @@ func (h *history) write(ctx context.Context, now time.Time, entries []entry) (sk
 		if e.kind == "" {
 			continue
 		}
-		e.Parts, e.Scopes, e.Origins, e.FormerOrigins = nil, nil, nil, nil // an event is small
+		e.Parts = nil
+		e.Scopes = nil
+		e.Origins = nil
+		e.FormerOrigins = nil // an event is small
 		data, err := json.Marshal(e.record)
 		if err != nil {
 			return skipped, fmt.Errorf("encode incident %s: %w", e.Key, err)

@@ -30,7 +30,7 @@ const (
 type incident struct {
 	record
 	episodes []*episode
-	// keys has those of all its causes so far, and the rollouts that brought them.
+	// keys has the keys of all its causes so far, and the rollouts that brought them.
 	keys map[string]bool
 	// lockedOut has the digests of the consumers whose silence was among its causes.
 	lockedOut []string
@@ -40,7 +40,7 @@ type incident struct {
 
 func newIncident(r record) *incident { return &incident{record: r, keys: map[string]bool{}} }
 
-// findings returns those of the causes that last.
+// findings returns the findings of the causes that last.
 func (in *incident) findings() (all cluster) {
 	for _, e := range in.episodes {
 		all = append(all, e.findings...)
@@ -132,7 +132,7 @@ func (w *Watcher) start(f *finding) *incident {
 			open++
 		}
 	}
-	if open >= maxOpen || len(w.incidents) >= 4*maxOpen || f.over {
+	if open >= maxOpen || len(w.incidents) >= keptPerOpen*maxOpen || f.over {
 		return nil
 	}
 	key := keyPrefix + f.name()
@@ -174,14 +174,19 @@ func (in *incident) sumUp() {
 	var all harm
 	var present, worst []record
 	for _, e := range in.episodes {
-		all, present, worst = all.and(e.harm, 1), append(present, e.record), append(worst, e.atWorst())
+		all = all.and(e.harm, 1)
+		present = append(present, e.record)
+		worst = append(worst, e.atWorst())
 	}
 	r := present[0]
 	if len(present) > 1 {
 		r = combine(present)
 		r.Parts = worst
 	}
-	r.Key, r.Group, r.Objectives, r.Returns = in.Key, in.Group, in.Objectives, in.Returns
+	r.Key = in.Key
+	r.Group = in.Group
+	r.Objectives = in.Objectives
+	r.Returns = in.Returns
 	count := r.ConsumerCount
 	r.setHarm(all)
 	r.ConsumerCount = max(r.ConsumerCount, count)

@@ -67,7 +67,11 @@ type sender struct {
 	usage        []*usage.Report // waits for its export
 }
 
-func (s *sender) weight() float64 { return s.rate.perSecond() + 1e-3 }
+func (s *sender) weight() float64 {
+	// An idle sender keeps some weight, so that the weights of a group never add up to zero.
+	const idleWeight = 1e-3
+	return s.rate.perSecond() + idleWeight
+}
 
 func newJudge(secret []byte) *judge {
 	j := &judge{secret: secret, groups: map[binnacle.Group]*group{}, symptoms: map[symptom]*symptom{}}
@@ -89,15 +93,18 @@ func (j *judge) group(name binnacle.Group) *group {
 }
 
 func (j *judge) add(g *group, p *profile) {
-	g.profiles[p.Subject], g.all = p, append(g.all, p)
+	g.profiles[p.Subject] = p
+	g.all = append(g.all, p)
 	j.profiles++
 	if path := p.Subject.Route; path != "" {
-		p.route, p.Latency = cmp.Or(g.routes[path], new(routeCalls)), cmp.Or(p.Latency, new(latency))
-		g.routes[path], p.route.endpoints = p.route, append(p.route.endpoints, p)
+		p.route = cmp.Or(g.routes[path], new(routeCalls))
+		p.Latency = cmp.Or(p.Latency, new(latency))
+		g.routes[path] = p.route
+		p.route.endpoints = append(p.route.endpoints, p)
 	}
 }
 
-// profile returns that of a subject in a group, or nil if there are too many.
+// profile returns the profile of a subject in a group, or nil if there are too many.
 func (j *judge) profile(g *group, s subject) *profile {
 	s.Group = g.Subject.Group
 	p := g.profiles[s]
@@ -156,7 +163,8 @@ func (g *group) sender(id binnacle.NodeID, now time.Time) *sender {
 	s := g.senders[id]
 	if s == nil {
 		s = &sender{heard: now}
-		g.senders[id], g.weight = s, g.weight+s.weight()
+		g.senders[id] = s
+		g.weight += s.weight()
 	}
 	return s
 }
@@ -169,6 +177,9 @@ func (j *judge) observeUsage(from binnacle.Origin, u *usage.Report, now time.Tim
 
 // observe counts an export.
 func (j *judge) observe(x *tally.Export, now time.Time) {
+	// The rate of a sender rests on at least this many requests.
+	const minRateRequests = 20
+
 	g := j.group(x.Group)
 	s := g.sender(x.Node, now)
 	p := &report{at: now, group: g, node: j.profile(g, subject{Node: x.Node})}
@@ -178,7 +189,8 @@ func (j *judge) observe(x *tally.Export, now time.Time) {
 	}
 	g.revision, s.revision = cmp.Or(g.revision, x.Revision), x.Revision
 	if x.Revision != 0 {
-		p.revision, g.newest = j.profile(g, subject{Revision: x.Revision}), max(g.newest, x.Revision)
+		p.revision = j.profile(g, subject{Revision: x.Revision})
+		g.newest = max(g.newest, x.Revision)
 	}
 	j.splitter.split(x, p, s.usage)
 	var requests float64
@@ -193,7 +205,9 @@ func (j *judge) observe(x *tally.Export, now time.Time) {
 	if s.until.Sub(x.Until) > time.Minute { // its clock was set back
 		s.until = x.Until
 	}
-	s.until, s.heard, s.usage = latest(s.until, x.Until), now, nil
+	s.until = latest(s.until, x.Until)
+	s.heard = now
+	s.usage = nil
 	if p.node != nil {
 		p.node.seconds += seconds
 	}
@@ -204,7 +218,7 @@ func (j *judge) observe(x *tally.Export, now time.Time) {
 	}
 	p.seconds = seconds * before / max(g.weight, before)
 	g.seconds += p.seconds
-	s.rate.add(requests, seconds, time.Minute, 20)
+	s.rate.add(requests, seconds, time.Minute, minRateRequests)
 	g.weight += s.weight() - before
 }
 
@@ -293,6 +307,14 @@ func (j *judge) judge(now time.Time, whole map[binnacle.Group]bool) (findings []
 
 // test takes the step of each subject of a group.
 func (g *group) test(now time.Time, whole bool) (alarms []alarm) {
+	const (
+		// What an incident displaces is remembered for about two exports, and one tick forgets at most half.
+		maxForgotten     = 0.5
+		displacedSeconds = 20
+		// A smaller share of rejected requests hardly changes the rate.
+		minDisplacedShare = 0.1
+	)
+
 	for _, p := range g.all {
 		if p.step.requests > 0 {
 			p.First, p.Last = cmp.Or(p.First, now), now
@@ -308,11 +330,11 @@ func (g *group) test(now time.Time, whole bool) (alarms []alarm) {
 			if t.excused > 0 && p.isCrowdedOut() {
 				alarms = append(alarms, alarm{p, t, p.Volume.fall.onset, alarmEvidence, certain})
 			}
-			if t.step == 0 && t.rise == nil {
+			if t.step == 0 && t.excursion == nil {
 				continue
 			}
 			t.observe(p, seconds, now)
-			if t.rise == nil {
+			if t.excursion == nil {
 				continue
 			}
 			if c, evidence := t.alarm(now); c != nil {
@@ -330,13 +352,14 @@ func (g *group) test(now time.Time, whole bool) (alarms []alarm) {
 			p.dry = 0
 		}
 		// The rate of a subject whose requests an incident rejects is neither tested nor learned.
-		p.displaced = ratio{p.displaced.Requests + p.step.requests, p.displaced.Harmed + p.step.owned}.times(1 - min(0.5, seconds/20))
-		if !whole || p.displaced.Harmed > 0.5 && p.displaced.share() > 0.1 {
+		p.displaced = ratio{p.displaced.Requests + p.step.requests, p.displaced.Harmed + p.step.owned}.times(1 - min(maxForgotten, seconds/displacedSeconds))
+		if !whole || (p.displaced.Harmed > halfRequest && p.displaced.share() > minDisplacedShare) {
 			p.Volume.fall = fall{}
 		} else if !g.hasSilence(p) {
 			p.Volume.observe(p.step, seconds, p.Subject.leftByFall(), now)
 		}
-		p.block, p.step = p.block+p.step.requests, flow{}
+		p.block += p.step.requests
+		p.step = flow{}
 		// The first blocks are short, so that one report is enough to begin with.
 		if length := now.Sub(p.blockStart); p.block > 0 && length >= min(p.blockStart.Sub(p.First), blockLength) {
 			p.learn(min(length, time.Hour), now)
@@ -346,14 +369,17 @@ func (g *group) test(now time.Time, whole bool) (alarms []alarm) {
 }
 
 func (p *profile) learn(length time.Duration, now time.Time) {
+	// A tracker goes when its memory has decayed to this part of one request.
+	const forgottenHarm = 0.05
+
 	weight := p.Seen.weightOf(p.block)
 	p.Trackers = slices.DeleteFunc(p.Trackers, func(t *tracker) bool {
 		t.learn(p.block, weight, !p.harmed.Before(p.blockStart), length, now)
-		return t.rise == nil && t.excused == 0 && t.Usual.Single.Harmed < 0.05
+		return t.excursion == nil && t.excused == 0 && t.Usual.Single.Harmed < forgottenHarm
 	})
 	if p.Latency != nil {
-		i := slices.IndexFunc(p.Trackers, func(t *tracker) bool { return t.Symptom.Class == slow && t.rise != nil })
-		if i < 0 || now.Sub(p.Trackers[i].rise.began) > time.Minute && p.Latency.tentative() {
+		i := slices.IndexFunc(p.Trackers, func(t *tracker) bool { return t.Symptom.Class == slow && t.excursion != nil })
+		if i < 0 || (now.Sub(p.Trackers[i].excursion.began) > time.Minute && p.Latency.tentative()) {
 			p.Latency.learn()
 		}
 	}
@@ -383,11 +409,14 @@ func (j *judge) nameOf(groups []binnacle.Group, digest string) string {
 
 // sweep forgets what has had no requests for long.
 func (j *judge) sweep(now time.Time) {
+	// A sender is gone after three default intervals of the SDKs.
+	const senderSilence = 3 * time.Minute
+
 	j.swept = now
 	for name, g := range j.groups {
 		g.weight = 0
 		for id, s := range g.senders {
-			if now.Sub(s.heard) > 3*time.Minute {
+			if now.Sub(s.heard) > senderSilence {
 				delete(g.senders, id)
 			} else {
 				g.weight += s.weight()

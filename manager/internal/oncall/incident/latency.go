@@ -68,6 +68,9 @@ func (l *latency) hold(node *profile, buckets []tally.Bucket) {
 
 // dropSlowNodes takes out the durations of nodes that are slow from the start, beside the fastest one.
 func (l *latency) dropSlowNodes() {
+	// This quantile is the fastest request of a node.
+	const fastestQuantile = 1e-6
+
 	const enough = 5
 	fastest := math.Inf(1)
 	for _, h := range l.first {
@@ -76,7 +79,7 @@ func (l *latency) dropSlowNodes() {
 		}
 	}
 	for _, h := range l.first {
-		if h.sum() >= enough && upTo(h.quantile(1e-6)) > max(2*fastest, fastest+0.1) {
+		if h.sum() >= enough && upTo(h.quantile(fastestQuantile)) > max(2*fastest, fastest+minSlowdown) {
 			for i, n := range h {
 				l.Counts[i] = max(0, l.Counts[i]-n)
 			}
@@ -88,37 +91,58 @@ func (l *latency) dropSlowNodes() {
 // tentative reports whether the limit rests on so few requests that it may have missed a slower
 // kind of them, such as the misses of a cache, and the held ones look like that.
 func (l *latency) tentative() bool {
+	const (
+		// The slot that ends at the limit is not above it, whatever the rounding.
+		limitRounding = 1.01
+		// A limit is firm from firmRequests on. Before that, a mix of fast and slow requests looks like two
+		// kinds, and mostly slow ones like an incident.
+		firmRequests     = 100
+		minHeldRequests  = 5
+		maxSlowKindShare = 0.7
+	)
+
 	var held ratio
 	for slot, n := range l.held {
 		held.Requests += float64(n)
-		if upTo(slot) > l.Limit*1.01 {
+		if upTo(slot) > l.Limit*limitRounding {
 			held.Harmed += float64(n)
 		}
 	}
-	return l.Requests < 100 && held.Requests >= 5 && held.share() < 0.7
+	return l.Requests < firmRequests && held.Requests >= minHeldRequests && held.share() < maxSlowKindShare
 }
 
 // learn takes the durations that were held as usual.
 func (l *latency) learn() {
+	const (
+		// Fewer requests give no limit.
+		minLimitRequests = 10
+		// The limit is computed again when the requests have grown by this factor.
+		limitGrowth = 1.1
+		// The usual duration is the median, which a few slow requests do not move.
+		medianQuantile = 0.5
+	)
+
 	for i, n := range l.held {
 		l.Counts[i] += n
 		l.Requests += float64(n)
 	}
 	l.held = histogram{}
-	if l.first != nil && l.Requests >= 10 {
+	if l.first != nil && l.Requests >= minLimitRequests {
 		l.dropSlowNodes()
-		if l.Requests < 10 {
+		if l.Requests < minLimitRequests {
 			clear(l.first)
 		}
 	}
-	if l.Requests < 10 || l.Requests < 1.1*l.limitAt {
+	if l.Requests < minLimitRequests || l.Requests < limitGrowth*l.limitAt {
 		return
 	}
 	if l.Requests > latencyMemory {
 		l.keep(latencyMemory / 2)
 	}
-	l.Median, l.limitAt, l.first = upTo(l.Counts.quantile(0.5))*math.Exp2(-0.5/slotsPerOctave), l.Requests, nil
-	least := max(2*l.Median, l.Median+0.1)
+	l.Median = upTo(l.Counts.quantile(medianQuantile)) * math.Exp2(-bucketMiddle/slotsPerOctave)
+	l.limitAt = l.Requests
+	l.first = nil
+	least := max(2*l.Median, l.Median+minSlowdown)
 	l.Limit = max(upTo(l.Counts.quantile(slowQuantile)), math.Exp2(math.Round(math.Log2(least)*slotsPerOctave)/slotsPerOctave))
 }
 
@@ -152,7 +176,8 @@ func slower(buckets []tally.Bucket, limit float64) (n, logs float64) {
 	first := int(math.Round(math.Log2(limit) * tally.BucketsPerOctave))
 	for _, b := range buckets {
 		if b.Index >= first {
-			n, logs = n+float64(b.N), logs+float64(b.N)*(float64(b.Index)+0.5)/tally.BucketsPerOctave
+			n += float64(b.N)
+			logs += float64(b.N) * (float64(b.Index) + bucketMiddle) / tally.BucketsPerOctave
 		}
 	}
 	return n, logs
@@ -160,12 +185,15 @@ func slower(buckets []tally.Bucket, limit float64) (n, logs float64) {
 
 // bucketsOf returns the durations of a row of the count.
 func bucketsOf(r *tally.Row) (buckets []tally.Bucket) {
+	// The last bucket has no upper bound, and this one stands for it.
+	const maxBoundSeconds = 1e6
+
 	if r.Latency == nil {
 		return nil
 	}
 	for it := r.Latency.PositiveBucketIterator(); it.Next(); {
 		if b := it.At(); b.Count > 0 && b.Upper > 0 {
-			buckets = append(buckets, tally.Bucket{Index: int(math.Round(math.Log2(min(b.Upper, 1e6))*tally.BucketsPerOctave)) - 1, N: uint64(b.Count + 0.5)})
+			buckets = append(buckets, tally.Bucket{Index: int(math.Round(math.Log2(min(b.Upper, maxBoundSeconds))*tally.BucketsPerOctave)) - 1, N: uint64(b.Count + halfRequest)})
 		}
 	}
 	return buckets

@@ -3,7 +3,7 @@ package incident
 import "time"
 
 // A lockout finds the consumers behind rejected credentials or a silence. Such requests have no consumer, so
-// it looks for those whose requests to the same endpoints are missing.
+// it looks for the consumers whose requests to the same endpoints are missing.
 type lockout struct {
 	// rates has the requests per second before the onset.
 	rates map[caller]float64
@@ -20,9 +20,12 @@ func (l *lockout) name(f *finding) {
 
 type caller struct{ consumer, endpoint *profile }
 
-// ratesBefore returns those of the consumers that were still calling a cause's place at its onset.
+// ratesBefore returns the rates of the consumers that were still calling a cause's place at its onset.
 func (j *judge) ratesBefore(g *group, c *cause) map[caller]float64 {
-	w := j.window(g, nil, c.Onset.Add(-3*time.Minute))
+	// A consumer without a request in this time may have left before the onset.
+	const callingWithin = 3 * time.Minute
+
+	w := j.window(g, nil, c.Onset.Add(-callingWithin))
 	w.endBefore(c.Onset)
 	rates := map[caller]float64{}
 	_, sent := w.requests(g.Subject)
@@ -36,8 +39,14 @@ func (j *judge) ratesBefore(g *group, c *cause) map[caller]float64 {
 
 // findLockedOut estimates whose requests a cause rejects. The estimate stands once the rates are too old to tell.
 func (j *judge) findLockedOut(g *group, c *cause, now time.Time) {
+	const (
+		// A consumer must have lost one of lostParts of its requests, and not far more than were rejected.
+		lostParts        = 4
+		maxLostPerHarmed = 1.5
+	)
+
 	l := &c.lockout
-	if c.Rate == 0 && !c.Symptom.ofCredentials() || c.Place.Consumer != "" || len(c.consumers) > 0 || now.Sub(c.Onset) > keepRows {
+	if (c.Rate == 0 && !c.Symptom.ofCredentials()) || c.Place.Consumer != "" || len(c.consumers) > 0 || now.Sub(c.Onset) > keepRows {
 		l.rates = nil
 		return
 	}
@@ -49,14 +58,16 @@ func (j *judge) findLockedOut(g *group, c *cause, now time.Time) {
 	}
 	// The first reports began before the harm, and gradual harm shows best at its end.
 	w := j.window(g, c.symptom, c.Onset.Add(now.Sub(c.Onset)/2))
-	seen, expected := map[*profile]float64{}, map[*profile]float64{}
+	seen := map[*profile]float64{}
+	expected := map[*profile]float64{}
 	isHit := func(endpoint *profile) bool {
-		return c.Rate > 0 || c.subjects[endpoint] != nil && c.subjects[endpoint].Harmed > 0
+		return c.Rate > 0 || (c.subjects[endpoint] != nil && c.subjects[endpoint].Harmed > 0)
 	}
 	var all ratio
 	w.each(c.Place, func(_ *report, r *row) {
 		if isHit(r.endpoint) {
-			seen[r.consumer], all.Requests = seen[r.consumer]+r.n, all.Requests+r.n
+			seen[r.consumer] += r.n
+			all.Requests += r.n
 			if r.owner == c {
 				all.Harmed += r.n
 			}
@@ -74,7 +85,9 @@ func (j *judge) findLockedOut(g *group, c *cause, now time.Time) {
 	for p, n := range expected {
 		lost := n - seen[p]
 		// Where nobody gets in, a consumer needs no evidence of its own.
-		if lost >= max(1, n/4) && lost <= 1.5*all.Harmed && (all.share() >= 0.9 && lost >= 0.9*n || p.Volume.evidence(seen[p], seen[p], n, w.seconds) >= partEvidence) {
+		nobodyGetsIn := all.share() >= nearlyAll && lost >= nearlyAll*n
+		fitsRejections := lost >= max(1, n/lostParts) && lost <= maxLostPerHarmed*all.Harmed
+		if fitsRejections && (nobodyGetsIn || p.Volume.evidence(seen[p], seen[p], n, w.seconds) >= partEvidence) {
 			parts[p], sum = lost, sum+lost
 		}
 	}

@@ -59,7 +59,8 @@ func replay(list []api.Event) (records, timelines []state.KV, err error) {
 			old = r.succeed(&in.record)
 		}
 		if old == nil {
-			in, r.ID = &replayed{}, strconv.Itoa(len(all)+1)
+			in = &replayed{}
+			r.ID = strconv.Itoa(len(all) + 1)
 			all, byKey[r.Key] = append(all, in), in
 		}
 		in.timeline, _ = extend(in.timeline, observations(old, &r, e.Time)...) // The manager's entries always fit.
@@ -71,7 +72,8 @@ func replay(list []api.Event) (records, timelines []state.KV, err error) {
 		return state.KV{Key: key, Value: value}
 	}
 	for _, in := range all {
-		records, timelines = append(records, encode(keyOf(recordsPrefix, in.ID), in.stored)), append(timelines, encode(keyOf(timelinesPrefix, in.ID), in.timeline))
+		records = append(records, encode(keyOf(recordsPrefix, in.ID), in.stored))
+		timelines = append(timelines, encode(keyOf(timelinesPrefix, in.ID), in.timeline))
 	}
 	return records, timelines, err
 }
@@ -81,7 +83,8 @@ func putAll(ctx context.Context, store *state.Store, kvs []state.KV) error {
 	var ops []state.Op
 	bytes := 0
 	for i, kv := range kvs {
-		ops, bytes = append(ops, state.OpPut(kv.Key, kv.Value)), bytes+len(kv.Value)
+		ops = append(ops, state.OpPut(kv.Key, kv.Value))
+		bytes += len(kv.Value)
 		if i+1 == len(kvs) || len(ops) == state.MaxTxnOps || bytes > state.MaxValueBytes/2 {
 			if err := store.Txn(ctx, nil, ops); err != nil {
 				return err

@@ -36,7 +36,7 @@ type sighting struct {
 
 // A trail is what an episode remembers of its sightings.
 type trail struct {
-	// newest is that of the last sighting, named that of the first origin, and changed that of the last change.
+	// newest, named and changed are the times of the last sighting, of the first origin and of the last change.
 	newest, named, changed time.Time
 	// rival is when the traces began to lead elsewhere, or zero.
 	rival moment
@@ -51,7 +51,8 @@ func (in *incident) inquire(inquiries map[*episode]evidence.Inquiry) {
 		if len(e.findings) == 0 {
 			continue
 		}
-		q, deciding := evidence.Inquiry{Since: latest(e.Since, e.trail.resumed), HealthyUntil: in.Since}, e.findings.deciding()
+		q := evidence.Inquiry{Since: latest(e.Since, e.trail.resumed), HealthyUntil: in.Since}
+		deciding := e.findings.deciding()
 		for rank := range evidence.MaxHarms { // the findings take turns
 			for i := range deciding {
 				if h, ok := deciding[i].harmAt(rank); ok && len(q.Harms) < evidence.MaxHarms && !slices.Contains(q.Harms, h) {
@@ -81,7 +82,9 @@ func (f *finding) harmAt(rank int) (h evidence.Harm, ok bool) {
 	case s.Reason == reason.BreakerOpen: // only the calls that it lets through show why
 		h.Reason = string(cmp.Or(s.Call, s.Reason))
 	case s.Reason == reason.BackendStatus && s.Status >= http.StatusBadRequest:
-		h.Reason, h.Blamed, h.CallStatus = string(s.Reason), f.Place.Backend, s.Status
+		h.Reason = string(s.Reason)
+		h.Blamed = f.Place.Backend
+		h.CallStatus = s.Status
 	default:
 		h.Reason = string(s.Reason)
 	}
@@ -90,7 +93,12 @@ func (f *finding) harmAt(rank int) (h evidence.Harm, ok bool) {
 
 // trace answers the inquiries that have been due longest.
 func (w *Watcher) trace(ctx context.Context, now time.Time) (err error) {
-	inquiries, old, all := *w.inquiries.Load(), *w.sightings.Load(), map[*episode]sighting{}
+	// Traces are read less often as the episode ages, because its origin seldom changes.
+	const tracesPerAge = 15
+
+	inquiries := *w.inquiries.Load()
+	old := *w.sightings.Load()
+	all := map[*episode]sighting{}
 	for i, e := range slices.SortedFunc(maps.Keys(inquiries), func(a, b *episode) int { return old[a].next.Compare(old[b].next) }) {
 		all[e] = old[e]
 		if i >= tracedAtOnce || now.Before(old[e].next) {
@@ -99,8 +107,9 @@ func (w *Watcher) trace(ctx context.Context, now time.Time) (err error) {
 		ctx, cancel := context.WithTimeout(ctx, traceWithin)
 		origins, newest, readErr := w.sources().Origins(ctx, inquiries[e], now)
 		cancel()
-		pause := min(max(now.Sub(inquiries[e].Since)/15, leastPause), longestPause)
-		all[e], err = sighting{origins, newest, now.Add(pause)}, errors.Join(err, readErr)
+		pause := min(max(now.Sub(inquiries[e].Since)/tracesPerAge, leastPause), longestPause)
+		all[e] = sighting{origins, newest, now.Add(pause)}
+		err = errors.Join(err, readErr)
 	}
 	w.sightings.Store(&all)
 	return err
@@ -114,8 +123,10 @@ func (w *Watcher) locate(ctx context.Context, now time.Time, in *incident, e *ep
 		return nil
 	}
 	t.newest = got.newest
-	had, found := api.CertainOrigins(e.Origins), api.CertainOrigins(got.origins)
-	known, young := slices.Concat(had, e.FormerOrigins), got.newest.Sub(t.named) <= settleWithin
+	had := api.CertainOrigins(e.Origins)
+	found := api.CertainOrigins(got.origins)
+	known := slices.Concat(had, e.FormerOrigins)
+	young := got.newest.Sub(t.named) <= settleWithin
 	// Of two faults that began together, one may show a moment later.
 	if len(known) > 0 && !covers(known, found) && (!young || !covers(found, known)) {
 		if t.rival.at.IsZero() {
@@ -146,7 +157,8 @@ func (e *episode) takeSighting(s sighting) {
 	if len(api.CertainOrigins(s.origins)) > 0 {
 		e.FormerOrigins = nil
 	}
-	e.trail.changed, e.trail.rival = s.newest, moment{}
+	e.trail.changed = s.newest
+	e.trail.rival = moment{}
 	e.setOrigins(s.origins)
 }
 
@@ -165,7 +177,8 @@ func (w *Watcher) handOver(ctx context.Context, now time.Time, in *incident, e *
 		e.Returns--
 	}
 	next := w.splitAt(ctx, now, e, end, since)
-	next.Origins, next.trail = s.origins, trail{newest: s.newest, named: s.newest, changed: s.newest}
+	next.Origins = s.origins
+	next.trail = trail{newest: s.newest, named: s.newest, changed: s.newest}
 	if slices.ContainsFunc(in.episodes, func(o *episode) bool { return covers(api.CertainOrigins(o.Origins), api.CertainOrigins(s.origins)) }) {
 		next.Announced = time.Time{}
 	}
@@ -179,7 +192,8 @@ func (in *incident) agreeOnOrigins(s *stored) {
 		return
 	}
 	for i, p := range s.parts() {
-		e, origins := in.episodes[i], api.CertainOrigins(p.Origins)
+		e := in.episodes[i]
+		origins := api.CertainOrigins(p.Origins)
 		if len(origins) == 0 || !p.Until.IsZero() || p.Kind != e.Kind || p.Reason != e.Reason || e.FormerOrigins != nil {
 			continue
 		}
@@ -212,7 +226,10 @@ func confined(origins []api.IncidentOrigin) (n int) {
 }
 
 func saysTheSame(a, b api.IncidentOrigin) bool {
-	return a.Place() == b.Place() && a.Doubt == b.Doubt && a.Error == b.Error && a.Delay <= 1.5*b.Delay
+	// The delay in a sample of traces varies by about this factor.
+	const sameDelayFactor = 1.5
+
+	return a.Place() == b.Place() && a.Doubt == b.Doubt && a.Error == b.Error && a.Delay <= sameDelayFactor*b.Delay
 }
 
 // hasOtherOrigins reports whether r has the episodes of an earlier record, but not their origins.

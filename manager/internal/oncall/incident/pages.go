@@ -22,8 +22,8 @@ const (
 
 // An extent measures harm.
 type extent struct {
-	// share is that of the requests at the harmed endpoints, beyond the usual one. For missing requests
-	// it is that of the group.
+	// share is the harmed share of the requests at the harmed endpoints, beyond the usual one. For missing requests
+	// it is their share of the group.
 	share               float64
 	requests, perSecond float64
 	lasted              time.Duration
@@ -73,7 +73,7 @@ func (c *cause) injury(g *group) injury {
 
 func (c *cause) isOfOneConsumer() bool {
 	for _, n := range c.consumers {
-		if n >= 0.9*c.harmed {
+		if n >= nearlyAll*c.harmed {
 			return true
 		}
 	}
@@ -85,48 +85,50 @@ func (c *cause) isHarmless() bool {
 	if c.flooder != nil {
 		return c.harmed-c.consumers[c.flooder] < leastHarmed/2
 	}
-	return c.Symptom.Reason == reason.TokenRevoked || c.Symptom.isEarned() && c.isOfOneConsumer()
+	return c.Symptom.Reason == reason.TokenRevoked || (c.Symptom.isEarned() && c.isOfOneConsumer())
 }
 
 // assess updates the share and the severity.
 func (c *cause) assess(g *group) {
 	c.Share = c.recent.share()
 	if c.least == 0 || c.served() < c.least {
-		c.least = max(c.served(), 1e-9)
+		c.least = max(c.served(), tiny)
 	}
 	e := extent{c.Share * max(c.concentration(), c.onSomeNodes()), c.harmed, c.recent.Harmed / max(c.recentSeconds, 1), c.until.Sub(c.Onset) + exportInterval}
 	if c.Symptom.Class == failed {
 		e.share = (e.share - c.Usual) / (1 - c.Usual)
 	}
-	if e.share >= 0.8 { // an outage that is about to be critical begins so, and makes one message
+	if e.share >= outageShare { // an outage that is about to be critical begins so, and makes one message
 		e.requests += blockLength.Seconds() * e.perSecond
 	}
 	c.findFlooder()
 	if c.subjects[c.flooder] != nil {
 		c.flooder.flooded = c.until
-		e.share, e.requests = c.all.minus(*c.subjects[c.flooder]).share(), c.harmed-c.consumers[c.flooder]
+		e.share = c.all.minus(*c.subjects[c.flooder]).share()
+		e.requests = c.harmed - c.consumers[c.flooder]
 	} else if !c.Symptom.ofCall() {
 		e.requests = c.lostOf(g, e)
 	}
 	clump := c.Share <= c.clumps && (e.lasted <= blockLength+tick || c.all.share()*max(1, c.onSomeNodes())*c.seconds < longClump.Seconds())
-	c.Critical = c.Critical || !clump && c.injury(g).pages(e)
+	c.Critical = c.Critical || (!clump && c.injury(g).pages(e))
 }
 
 // lostOf returns how many of the harmed requests clients have lost. Those that come on top of the usual
 // ones take nothing away.
 func (c *cause) lostOf(g *group, e extent) float64 {
-	expected, served := c.before*c.seconds, c.all.Requests-c.all.Harmed
+	expected := c.before * c.seconds
+	served := c.all.Requests - c.all.Harmed
 	v := &cmp.Or(g.profiles[c.Place], g.profile).Volume
 	switch missing := expected - served; {
 	case expected == 0:
-	case c.served() >= c.before*(1-c.Share/3):
+	case c.served() >= c.before*(1-c.Share/clearRatio):
 		return 0
 	case !c.mayBeStrangers():
-	case c.all.Harmed > 2*missing && missing >= 0.8*expected: // beside strangers, only the missing requests are those of clients
+	case c.all.Harmed > 2*missing && missing >= outageShare*expected: // beside strangers, only the missing requests are those of clients
 		return missing
 	case c.all.Harmed > 2*missing:
 		return 0
-	case e.share < 0.9 && len(c.consumers) == 0 && v.evidence(served, served, expected, c.seconds) < alarmEvidence: // a stranger may have come in a lull
+	case e.share < nearlyAll && len(c.consumers) == 0 && v.evidence(served, served, expected, c.seconds) < alarmEvidence: // a stranger may have come in a lull
 		return 0
 	}
 	return e.requests
@@ -153,7 +155,7 @@ func (c *cause) findFlooder() {
 func (c *cause) assessSilence(g *group) {
 	e := extent{c.Share, c.harmed, c.Rate, c.until.Sub(c.Onset) + exportInterval}
 	e.requests += c.earlier
-	if c.Symptom.Class == missing && (c.Rate < 0.85*g.Volume.expected() || c.Onset.Sub(g.First) < blockLength) {
+	if c.Symptom.Class == missing && (c.Rate < wholeGroupShare*g.Volume.expected() || c.Onset.Sub(g.First) < blockLength) {
 		return // the group has other traffic, or has just begun
 	}
 	c.Critical = c.Critical || c.injury(g).pages(e)

@@ -29,10 +29,10 @@ type occasion struct {
 	first, last int
 }
 
-// occasions returns those before an onset, the oldest first.
+// occasions returns the comparable times before an onset, the oldest first.
 func occasions(onset, now time.Time, hours time.Duration) (list []occasion) {
 	for ago := lookBack; ago > 0; ago-- {
-		if at := now.AddDate(0, 0, -ago); at.Before(onset) && (ago <= 2 || sameKind(at, now) && (ago <= 7 || ago%7 == 0)) {
+		if at := now.AddDate(0, 0, -ago); at.Before(onset) && (ago <= 2 || (sameKind(at, now) && (ago <= daysPerWeek || ago%daysPerWeek == 0))) {
 			list = append(list, occasion{at: at, alike: sameKind(at, now)})
 		}
 	}
@@ -63,21 +63,35 @@ func (w *Watcher) hasPrecedent(ctx context.Context, f *finding, now time.Time) (
 // recursAt reports whether a place was as bad in two of the last three hours with traffic, on two
 // earlier days, or on the only day of this kind. Redirects and empty responses are also usual if it has mostly had them.
 func (w *Watcher) recursAt(ctx context.Context, f *finding, place hit, now time.Time) (bool, error) {
-	store, class := w.reader().Store(), f.Symptom.Class
-	hoursBack := 3 * time.Hour
+	const (
+		// An hourly job shows in two of this many hours.
+		comparedHours = 3
+		// In thin traffic, the last hours with requests can be those before the night.
+		thinLookBack = 18 * time.Hour
+		// Earlier days are read from the store's tier of this length, which is cheap.
+		dayStep = 5 * time.Minute
+	)
+
+	store := w.reader().Store()
+	class := f.Symptom.Class
+	hoursBack := comparedHours * time.Hour
 	if class != missing && place.Requests < minRate { // the last ones may have too few requests to tell
-		hoursBack = 18 * time.Hour
+		hoursBack = thinLookBack
 	}
-	edges, all := []time.Time{latest(now.Add(-(lookBack+1)*day).Truncate(day), store.Created())}, occasions(f.Onset, now, hoursBack)
+	edges := []time.Time{latest(now.Add(-(lookBack+1)*day).Truncate(day), store.Created())}
+	all := occasions(f.Onset, now, hoursBack)
 	for i := range all {
-		o, slack, step := &all[i], daySlack, 5*time.Minute
+		o := &all[i]
+		slack := daySlack
+		step := dayStep
 		if o.hourly {
 			slack = hourSlack
 		}
-		if place.Requests >= minRate && class != missing || o.hourly && place.Requests >= minRate/2 {
+		if (place.Requests >= minRate && class != missing) || (o.hourly && place.Requests >= minRate/2) {
 			step = time.Minute
 		}
-		step, o.first = max(step, store.Resolution(o.at.Add(-slack))), len(edges)
+		step = max(step, store.Resolution(o.at.Add(-slack)))
+		o.first = len(edges)
 		for t := o.at.Add(-slack).Truncate(step); step <= 2*slack && t.Before(o.at.Add(slack+step)); t = t.Add(step) {
 			if t.After(edges[len(edges)-1]) {
 				edges = append(edges, t)
@@ -96,7 +110,8 @@ func (w *Watcher) recursAt(ctx context.Context, f *finding, place hit, now time.
 	if err != nil {
 		return false, err
 	}
-	steps, sum := make([]ratio, len(tallies)), ratio{}
+	steps := make([]ratio, len(tallies))
+	sum := ratio{}
 	for i, t := range tallies {
 		if row := t.Rows[tally.Key{Group: place.Group}]; row != nil {
 			steps[i] = f.measure(place, row)
@@ -112,7 +127,7 @@ func (w *Watcher) recursAt(ctx context.Context, f *finding, place hit, now time.
 		first := max(o.first, began)
 		bad := f.wasAsBad(place, o, steps[first:o.last], edges[first:])
 		if o.hourly && (bad || slices.ContainsFunc(steps[first:o.last], func(r ratio) bool { return r.Requests >= leastHarmed })) {
-			if hoursTold++; hoursTold > 3 {
+			if hoursTold++; hoursTold > comparedHours {
 				continue
 			}
 		}
@@ -128,19 +143,26 @@ func (w *Watcher) recursAt(ctx context.Context, f *finding, place hit, now time.
 			days++
 		}
 	}
-	return hours >= 2 || days+alikeAndBad >= 2 || alike == 1 && alikeAndBad == 1 || q.Reasons && sum.share() >= place.share()/2, nil
+	return hours >= 2 || days+alikeAndBad >= 2 || (alike == 1 && alikeAndBad == 1) || (q.Reasons && sum.share() >= place.share()/2), nil
 }
 
 // measure returns the stored requests of a place, and those that were harmed about as much as now.
 func (f *finding) measure(place hit, row *tally.Row) ratio {
+	const (
+		// Earlier requests that were faster by up to this factor were about as slow.
+		slowTolerance = 1.75
+		// A limit must be positive to have a bucket.
+		minLimitSeconds = 1e-3
+	)
+
 	r := ratio{Requests: row.Requests()}
 	switch f.Symptom.Class {
 	case slow:
 		limit := f.limits[place.subject]
 		if place.subject == f.endpoints[0].subject {
-			limit = max(limit, f.took/1.75)
+			limit = max(limit, f.took/slowTolerance)
 		}
-		r.Harmed, _ = slower(bucketsOf(row), max(limit, 1e-3))
+		r.Harmed, _ = slower(bucketsOf(row), max(limit, minLimitSeconds))
 	case redirected:
 		r.Harmed = row.Redirects
 	case empty:
@@ -154,6 +176,14 @@ func (f *finding) measure(place hit, row *tally.Row) ratio {
 // wasAsBad reports whether a step of an occasion was like the present. Requests must have been missing
 // from that time on. In another hour or on another kind of day, they must also have been there before.
 func (f *finding) wasAsBad(place hit, o occasion, steps []ratio, edges []time.Time) bool {
+	const (
+		// An earlier step may have kept somewhat more of its traffic, since rates vary between days.
+		leftFactor = 1.5
+		leftMargin = 0.05
+		// Traffic was there if it had most of the present rate.
+		flowingShare = 0.7
+	)
+
 	flowed := false
 	for i, r := range steps {
 		if f.Symptom.Class != missing {
@@ -163,10 +193,10 @@ func (f *finding) wasAsBad(place hit, o occasion, steps []ratio, edges []time.Ti
 			continue
 		}
 		left := r.Requests / edges[i+1].Sub(edges[i]).Seconds() / f.Rate
-		if left <= 1.5*(1-f.Share)+0.05 && edges[i+1].After(o.at) && (flowed || o.alike) {
+		if left <= leftFactor*(1-f.Share)+leftMargin && edges[i+1].After(o.at) && (flowed || o.alike) {
 			return true
 		}
-		flowed = flowed || left >= 0.7
+		flowed = flowed || left >= flowingShare
 	}
 	return false
 }

@@ -27,7 +27,8 @@ func (w *Watcher) List(_ context.Context, since, until time.Time) (list []api.In
 	listed := map[string]bool{}
 	add := func(r *record) {
 		if (r.Until.IsZero() || !r.Until.Before(since)) && (until.IsZero() || !r.Since.After(until)) {
-			list, listed[r.ID] = append(list, w.show(*r)), true
+			list = append(list, w.show(*r))
+			listed[r.ID] = true
 		}
 	}
 	all := w.history.all() // first, so that none is stored between the two reads and listed twice
@@ -112,9 +113,12 @@ func (w *Watcher) nameOf(r *record, digest string) string {
 
 // digestOf returns what stands for a consumer's name in all that is stored.
 func digestOf(secret []byte, name string) string {
+	// This many bytes make a collision unlikely among millions of consumers.
+	const digestBytes = 8
+
 	mac := hmac.New(sha256.New, secret)
 	mac.Write([]byte(name))
-	return hex.EncodeToString(mac.Sum(nil)[:8])
+	return hex.EncodeToString(mac.Sum(nil)[:digestBytes])
 }
 
 // countedNames finds the consumers that have not called lately. It reads their names at most once a minute.
@@ -128,7 +132,8 @@ func (c *countedNames) nameOf(digest string, o *Options) string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if time.Since(c.read) > time.Minute {
-		c.byDigest, c.read = map[string]string{}, time.Now()
+		c.byDigest = map[string]string{}
+		c.read = time.Now()
 		for _, name := range o.Consumers() {
 			c.byDigest[digestOf(o.Secret, name)] = name
 		}

@@ -33,7 +33,8 @@ func endpointOf(k tally.Key) subject {
 // recall gives a group the rates that are usual at this hour. A group that the detector does not know yet
 // also gets the durations and the failures of its endpoints.
 func (w *Watcher) recall(ctx context.Context, g *group, now time.Time) error {
-	hour, store := now.Truncate(time.Hour), w.reader().Store()
+	hour := now.Truncate(time.Hour)
+	store := w.reader().Store()
 	if store == nil || g.recalled.Equal(hour) {
 		return nil
 	}
@@ -66,7 +67,10 @@ func (w *Watcher) recall(ctx context.Context, g *group, now time.Time) error {
 	var week tally.Tally
 	var err error
 	if isNew && g.First.IsZero() {
-		q.Since, q.Until, q.Reasons, q.Latency = latest(hour.Add(-7*day), store.Created()), now.Add(-blockLength), true, true
+		q.Since = latest(hour.Add(-daysPerWeek*day), store.Created())
+		q.Until = now.Add(-blockLength)
+		q.Reasons = true
+		q.Latency = true
 		for _, c := range g.causes { // those that a restart has continued
 			q.Until = earliest(q.Until, c.beginning.since)
 		}
@@ -80,7 +84,10 @@ func (w *Watcher) recall(ctx context.Context, g *group, now time.Time) error {
 			continue
 		}
 		if p := w.judge.endpoint(g, k.Method, k.Route); p != nil {
-			p.First, p.Last, p.blockStart, g.First, g.blockStart = q.Since, q.Until, now, q.Since, now
+			p.First, p.Last = q.Since, q.Until
+			p.blockStart = now
+			g.First = q.Since
+			g.blockStart = now
 			p.learnFrom(row, q.Until.Sub(q.Since))
 		}
 	}
@@ -95,11 +102,14 @@ func (w *Watcher) recall(ctx context.Context, g *group, now time.Time) error {
 // learnFrom gives a new endpoint what its stored requests show. It counts as having served as many in a
 // row as came with one irregular response.
 func (p *profile) learnFrom(r *tally.Row, length time.Duration) {
+	// Stored sums hide how failures come together, so they count only as a short history.
+	const maxRecalledRequests = 200
+
 	irregular := r.Empty + r.Redirects
 	for _, f := range r.Failures {
 		irregular += f.N
 	}
-	p.Seen = momentsOf(ratio{Requests: min(r.Requests()/(irregular+1), 200)})
+	p.Seen = momentsOf(ratio{Requests: min(r.Requests()/(irregular+1), maxRecalledRequests)})
 	for _, t := range p.Trackers {
 		t.Usual = p.Seen
 	}

@@ -24,9 +24,9 @@ type record struct {
 	Size     size           `json:"size,omitzero"`
 	WorstHit []victim       `json:"worst_hit,omitempty"`
 	Causes   []cause        `json:"causes,omitempty"`
-	// Width is that of an episode when it had settled.
+	// Width is the width of an episode when it had settled.
 	Width width `json:"width,omitzero"`
-	// Slow counts those of its requests that were only slow. Flooder is the digest of CausedBy.
+	// Slow counts the harmed requests that were only slow. Flooder is the digest of CausedBy.
 	Slow    uint64 `json:"slow,omitempty"`
 	Flooder string `json:"flooder,omitempty"`
 	// Scopes select its requests, and Counted is when they were read from the store.
@@ -50,7 +50,7 @@ func (r *record) continues(old *record) bool {
 	if !r.Until.IsZero() && r.Until.Before(old.Since) {
 		return false
 	}
-	return old.Until.IsZero() || r.ofTraffic() && r.Since.Before(old.Until)
+	return old.Until.IsZero() || (r.ofTraffic() && r.Since.Before(old.Until))
 }
 
 // succeed makes r the next record of its key after last. It returns last if both are one incident,
@@ -78,17 +78,32 @@ func (r *record) takeStart(old *record) {
 
 // describeAs takes from another record what is wrong and where.
 func (r *record) describeAs(o *record) {
-	r.Kind, r.Severity, r.Cause, r.Reason, r.Link, r.Examples = o.Kind, o.Severity, o.Cause, o.Reason, o.Link, o.Examples
-	r.Groups, r.Backends, r.Nodes, r.Revision, r.UserAgent = o.Groups, o.Backends, o.Nodes, o.Revision, o.UserAgent
-	r.Endpoints, r.EndpointCount = o.Endpoints, o.EndpointCount
-	r.Wording, r.Size, r.Causes, r.harmed = o.Wording, o.Size, o.Causes, o.harmed
+	r.Kind = o.Kind
+	r.Severity = o.Severity
+	r.Cause = o.Cause
+	r.Reason = o.Reason
+	r.Link = o.Link
+	r.Examples = o.Examples
+	r.Groups = o.Groups
+	r.Backends = o.Backends
+	r.Nodes = o.Nodes
+	r.Revision = o.Revision
+	r.UserAgent = o.UserAgent
+	r.Endpoints = o.Endpoints
+	r.EndpointCount = o.EndpointCount
+	r.Wording = o.Wording
+	r.Size = o.Size
+	r.Causes = o.Causes
+	r.harmed = o.harmed
 	r.Summary = r.Wording.phrases(&r.Incident)
 }
 
 func (r *record) setHarm(h harm) {
 	victims := h.victims()
-	r.Requests, r.Slow = uint64(max(0, h.requests)+0.5), uint64(max(0, h.slow)+0.5)
-	r.ConsumerCount, r.WorstHit = len(victims), slices.Clone(victims[:min(len(victims), maxWorstHit)])
+	r.Requests = uint64(max(0, h.requests) + halfRequest)
+	r.Slow = uint64(max(0, h.slow) + halfRequest)
+	r.ConsumerCount = len(victims)
+	r.WorstHit = slices.Clone(victims[:min(len(victims), maxWorstHit)])
 }
 
 // title says what is wrong and where, in words that stay true after the end.
@@ -123,12 +138,20 @@ type size struct {
 
 // exceeds reports whether s is larger than o by more than chance would make it.
 func (s size) exceeds(o size) bool {
-	return s.Endpoints > o.Endpoints+o.Endpoints/4 || s.Share > o.Share+0.15 || s.Share >= 0.995 && o.Share < 0.995 || s.Seconds > 1.25*o.Seconds
+	// Thin endpoints show their harm one by one, so their number must grow by one such part.
+	const endpointParts = 4
+
+	isWider := s.Endpoints > o.Endpoints+o.Endpoints/endpointParts
+	harmsMore := s.Share > o.Share+shareNoise || (s.Share >= allShare && o.Share < allShare)
+	return isWider || harmsMore || s.Seconds > durationNoise*o.Seconds
 }
 
 // replaces reports whether the history should keep r instead of old: it is worse, or knows better
 // what the cause is.
 func (r *record) replaces(old *record) bool {
+	// More nodes with so much less reach are what is left of an incident, and no wider one.
+	const recoveredReach = 0.7
+
 	if len(r.Parts)+len(old.Parts) > 0 {
 		return r.tellsMore(old)
 	}
@@ -138,17 +161,17 @@ func (r *record) replaces(old *record) bool {
 	if r.Kind != old.Kind && old.Kind != api.IncidentBurn {
 		return rankOf(r.Kind) < rankOf(old.Kind)
 	}
-	if len(r.Nodes) > 0 && len(r.Nodes) < len(old.Nodes) || len(r.Nodes) > len(old.Nodes) && r.Size.Reach < 0.7*old.Size.Reach { // some have recovered
+	if (len(r.Nodes) > 0 && len(r.Nodes) < len(old.Nodes)) || (len(r.Nodes) > len(old.Nodes) && r.Size.Reach < recoveredReach*old.Size.Reach) { // some have recovered
 		return false
 	}
-	milder := old.Size.Share > r.Size.Share+0.15 || old.Size.Seconds > 1.25*r.Size.Seconds
+	milder := old.Size.Share > r.Size.Share+shareNoise || old.Size.Seconds > durationNoise*r.Size.Seconds
 	moved := r.hasMoved(old)
 	spread := len(old.Causes) > 0 && old.Causes[0].Place.Consumer != "" && r.ConsumerCount > 2*old.ConsumerCount
-	return spread || !milder && (r.Size.exceeds(old.Size) || moved) || moved && r.Size.Endpoints > old.Size.Endpoints
+	return spread || (!milder && (r.Size.exceeds(old.Size) || moved)) || (moved && r.Size.Endpoints > old.Size.Endpoints)
 }
 
 func (r *record) hasMoved(old *record) bool {
-	return r.Reason != old.Reason || r.Wording.Where != old.Wording.Where || r.Wording.Named && !old.Wording.Named ||
+	return r.Reason != old.Reason || r.Wording.Where != old.Wording.Where || (r.Wording.Named && !old.Wording.Named) ||
 		r.UserAgent != old.UserAgent || !slices.Equal(r.Backends, old.Backends) || !slices.Equal(r.Nodes, old.Nodes)
 }
 
@@ -163,11 +186,15 @@ func (r *record) recounts(old *record) bool {
 
 // takeCounts copies the figures of a later count, and otherwise those that are higher.
 func (r *record) takeCounts(from *record) {
-	if recounts := from.recounts(r); recounts || from.Requests >= r.Requests && !r.recounts(from) {
-		r.Requests, r.Slow, r.WorstHit, r.Counted = from.Requests, from.Slow, from.WorstHit, from.Counted
+	if recounts := from.recounts(r); recounts || (from.Requests >= r.Requests && !r.recounts(from)) {
+		r.Requests = from.Requests
+		r.Slow = from.Slow
+		r.WorstHit = from.WorstHit
+		r.Counted = from.Counted
 		r.ConsumerCount = max(r.ConsumerCount, from.ConsumerCount)
 		if recounts {
-			r.ConsumerCount, r.Scopes = from.ConsumerCount, from.Scopes
+			r.ConsumerCount = from.ConsumerCount
+			r.Scopes = from.Scopes
 		}
 	}
 	r.Returns = max(r.Returns, from.Returns)
@@ -182,6 +209,13 @@ func (r *record) takeCounts(from *record) {
 // resume continues an incident of the traffic that the history has as open. One without causes,
 // as earlier versions wrote, ends there and is found again.
 func (w *Watcher) resume(s stored, now time.Time) {
+	const (
+		// A usual share of zero would make one request infinite evidence.
+		minUsualShare = 1e-6
+		// The stored share weighs little, so that new reports soon replace it.
+		resumedRequests = 10
+	)
+
 	r := s.record
 	if len(r.Causes) == 0 && r.Kind != api.IncidentBurn {
 		return
@@ -203,15 +237,20 @@ func (w *Watcher) resume(s stored, now time.Time) {
 		for _, c := range p.Causes {
 			g := w.judge.group(c.Place.Group)
 			w.judge.causes++
-			c.id, c.Usual, c.unseen = w.judge.causes, max(c.Usual, 1e-6), now.Sub(s.Written).Seconds()
+			c.id = w.judge.causes
+			c.Usual = max(c.Usual, minUsualShare)
+			c.unseen = now.Sub(s.Written).Seconds()
 			c.earlier = float64(p.Requests) / float64(len(p.Causes))
 			c.begin(w.judge.intern(c.Symptom), now)
 			// Its last share counts for ten requests.
-			c.recent = (ratio{10, 10 * c.Share})
+			c.recent = (ratio{resumedRequests, resumedRequests * c.Share})
 			if c.Rate > 0 {
-				c.recent, c.recentSeconds = ratio{10 * (1 - c.Share), 10}, 10/c.Rate
+				c.recent = ratio{resumedRequests * (1 - c.Share), resumedRequests}
+				c.recentSeconds = resumedRequests / c.Rate
 			}
-			g.causes, e.findings, w.screened[c.id] = append(g.causes, &c), append(e.findings, c.finding(g)), screening{passed: true}
+			e.findings = append(e.findings, c.finding(g))
+			g.causes = append(g.causes, &c)
+			w.screened[c.id] = screening{passed: true}
 		}
 		if len(e.findings) == 0 {
 			e.end(now)
@@ -277,7 +316,8 @@ func (w *Watcher) agree(open map[string]stored) {
 func (r *record) end(at time.Time) {
 	r.Until = latest(at.UTC(), r.Since.Add(time.Second))
 	if r.FormerOrigins != nil {
-		r.Origins, r.FormerOrigins = r.FormerOrigins, nil
+		r.Origins = r.FormerOrigins
+		r.FormerOrigins = nil
 	}
 	r.Causes = nil
 	if len(r.Parts) > 0 {
@@ -287,7 +327,10 @@ func (r *record) end(at time.Time) {
 		}
 		all := combine(r.Parts)
 		r.describeAs(&all)
-		r.Summary, r.Change, r.Rollout, r.Origins = all.Summary, all.Change, all.Rollout, all.Origins
+		r.Summary = all.Summary
+		r.Change = all.Change
+		r.Rollout = all.Rollout
+		r.Origins = all.Origins
 		return
 	}
 	if r.Wording == (wording{}) {

@@ -30,7 +30,8 @@ func stoppedLast(silent []*profile) (together []*profile, lost float64) {
 	last := slices.MaxFunc(silent, func(a, b *profile) int { return a.Volume.fall.onset.Compare(b.Volume.fall.onset) })
 	for _, p := range silent {
 		if f := &p.Volume.fall; f.beganAbout(last.Volume.fall.onset) {
-			together, lost = append(together, p), lost+f.lost()/f.whole.seconds
+			together = append(together, p)
+			lost += f.lost() / f.whole.seconds
 			if f.rate > together[0].Volume.fall.rate {
 				together[0], together[len(together)-1] = p, together[0]
 			}
@@ -42,13 +43,25 @@ func stoppedLast(silent []*profile) (together []*profile, lost float64) {
 // findRemoved begins a silence at endpoints if the requests without a route rose when theirs stopped, and
 // by about as much. Beside a scanner that rise does not show, so they must have stopped with a new revision.
 func (j *judge) findRemoved(g *group, silent []*profile, now time.Time) {
+	const (
+		// To show among the usual requests without a route, the lost ones must be one of usualParts of them,
+		// and exceed their noise by riseDeviations.
+		usualParts     = 4
+		riseDeviations = 3.5
+		// At least one such part of the added requests must have come in the first half.
+		firstHalfParts = 5
+		// A removed endpoint gets nothing but the requests that were under way.
+		removedLoss = 0.95
+	)
+
 	if len(silent) == 0 {
 		return
 	}
 	silent, lost := stoppedLast(silent)
 	v := &silent[0].Volume
 	around := j.around(g, v.fall.onset, now)
-	s, n := symptom{Class: rejected, Reason: reason.NoRoute, Status: http.StatusNotFound}, counts{}
+	s := symptom{Class: rejected, Reason: reason.NoRoute, Status: http.StatusNotFound}
+	n := counts{}
 	around.each(func(r *row, in period) {
 		if r.unmatched() {
 			s, n[in] = *r.symptom, n[in]+r.n
@@ -59,9 +72,9 @@ func (j *judge) findRemoved(g *group, silent []*profile, now time.Time) {
 	usual := max(around.rateBefore(n), (n.before()+2*math.Sqrt(n.before()))/max(around.seconds.before(), 1))
 	added := n.after() - usual*seconds
 	switch {
-	case around.hasPast() && lost >= usual*seconds/4 && min(lost, added) >= max(lost/2, 3.5*math.Sqrt(usual*seconds+1)) && added <= 3*(lost+math.Sqrt(lost)) &&
-		(seconds < blockLength.Seconds() || n[firstHalf]-usual*around.seconds[firstHalf] >= added/5): // a much later rise has another cause
-	case n.after() >= lost && (g.hasRemoved(silent[0]) || v.fall.beganAbout(g.revised) && v.fallen() >= alarmEvidence && v.fall.loss() >= 0.95):
+	case around.hasPast() && lost >= usual*seconds/usualParts && min(lost, added) >= max(lost/2, riseDeviations*math.Sqrt(usual*seconds+1)) && added <= maxAttempts*(lost+math.Sqrt(lost)) &&
+		(seconds < blockLength.Seconds() || n[firstHalf]-usual*around.seconds[firstHalf] >= added/firstHalfParts): // a much later rise has another cause
+	case n.after() >= lost && (g.hasRemoved(silent[0]) || (v.fall.beganAbout(g.revised) && v.fallen() >= alarmEvidence && v.fall.loss() >= removedLoss)):
 		usual = (n.after() - lost) / max(seconds, 1)
 	default:
 		return
@@ -73,6 +86,9 @@ func (j *judge) findRemoved(g *group, silent []*profile, now time.Time) {
 
 // findUnrecognized begins a silence at those of the falling consumers whose credentials are rejected.
 func (j *judge) findUnrecognized(g *group, falling []*profile, now time.Time) {
+	// The test is costly, so it repeats only when the loss has grown by this factor.
+	const retestGrowth = 1.15
+
 	silent := slices.DeleteFunc(slices.Clone(falling), func(p *profile) bool { return !p.Volume.isSilent() })
 	if len(silent) > 0 && len(silent) <= maxLockedOut {
 		j.testCredentials(g, silent, now)
@@ -80,13 +96,13 @@ func (j *judge) findUnrecognized(g *group, falling []*profile, now time.Time) {
 	// Many consumers may pause at once. Each is tested again when its fall has grown.
 	budget := maxExplained
 	for _, p := range falling {
-		if f := &p.Volume.fall; !p.Volume.isSteady() && f.rate*f.dry >= pauseEvidence && f.loss() < 0.8 {
+		if f := &p.Volume.fall; !p.Volume.isSteady() && f.rate*f.dry >= pauseEvidence && f.loss() < outageShare {
 			f.skipPauses(p.Last)
 		}
 		if v := &p.Volume; v.pauses() && v.fall.dry < 2*v.Pauses[1] {
 			continue
 		}
-		if f := &p.Volume.fall; budget > 0 && f.lost() > 1.15*f.tested && shortfall(f.telling().admitted, f.rate*f.telling().seconds) >= pauseEvidence {
+		if f := &p.Volume.fall; budget > 0 && f.lost() > retestGrowth*f.tested && shortfall(f.telling().admitted, f.rate*f.telling().seconds) >= pauseEvidence {
 			budget, f.tested = budget-1, f.lost()
 			j.testCredentials(g, []*profile{p}, now)
 		}
@@ -96,6 +112,13 @@ func (j *judge) findUnrecognized(g *group, falling []*profile, now time.Time) {
 // testCredentials begins a silence at consumers if rejections without a consumer have appeared when and
 // where their requests are missing. That must be all the clearer if they may only have paused.
 func (j *judge) testCredentials(g *group, consumers []*profile, now time.Time) {
+	const (
+		// A consumer that is rejected goes on sending most of its requests.
+		minSentShare = 0.6
+		// Retries can make the rejections this many times the lost requests.
+		maxRejectedFactor = 1.6
+	)
+
 	consumers, _ = stoppedLast(consumers)
 	v := &consumers[0].Volume
 	around := j.around(g, v.fall.onset, now)
@@ -103,7 +126,8 @@ func (j *judge) testCredentials(g *group, consumers []*profile, now time.Time) {
 		return
 	}
 	var others counts // the requests that other clients got through
-	own, rejections := byEndpoint{}, map[*symptom]byEndpoint{}
+	own := byEndpoint{}
+	rejections := map[*symptom]byEndpoint{}
 	around.each(func(r *row, in period) {
 		if slices.Contains(consumers, r.consumer) {
 			own.add(r, in)
@@ -120,22 +144,26 @@ func (j *judge) testCredentials(g *group, consumers []*profile, now time.Time) {
 	for _, p := range consumers {
 		rate += p.Volume.fall.rate
 	}
-	rate = min(1.25*rate, sent.before()/around.seconds.before()) // not that of a burst
+	rate = min(burstFactor*rate, sent.before()/around.seconds.before()) // not that of a burst
 	var lost counts
 	for _, in := range halves {
 		lost[in] = max(0, rate*around.seconds[in]-sent[in])
 	}
-	most, fewest := float64(strangerEvidence+pauseEvidence), 0.6 // of the lost requests that it has sent
+	most := float64(strangerEvidence + pauseEvidence)
+	fewest := minSentShare // of the lost requests that it has sent
 	if v.isSteady() {
-		most, fewest = most-min(v.fallen(), pauseEvidence), 1
+		most = most - min(v.fallen(), pauseEvidence)
+		fewest = 1
 	}
 	var best *symptom
 	for s, rejected := range rejections {
-		all, cells := rejected.sum(), around.cells(g, s, rejected, own)
-		usual, evidence := around.rateBefore(all)*around.seconds.after(), 0.0
+		all := rejected.sum()
+		cells := around.cells(g, s, rejected, own)
+		usual := around.rateBefore(all) * around.seconds.after()
+		evidence := 0.0
 		tries := (all.after() - usual) / max(lost.after(), 1)
 		// Far more rejections are those of many consumers, or of a stranger who tries all endpoints.
-		if all.after() <= 1.6*(usual+lost.after())+3*math.Sqrt(lost.after()) {
+		if all.after() <= maxRejectedFactor*(usual+lost.after())+noiseDeviations*math.Sqrt(lost.after()) {
 			evidence = around.replaces(cells, lost, min(max(tries, fewest), 1))
 		}
 		// They may also be retries, if the other clients do not lack them.
@@ -161,7 +189,7 @@ func (j *judge) testCredentials(g *group, consumers []*profile, now time.Time) {
 // A cell holds the rejections at some endpoints.
 type cell struct {
 	rejected counts
-	// part is that of the consumers' requests, and usual the rate of rejections that the others bring.
+	// part is the cell's share of the consumers' requests, and usual the rate of rejections that the others bring.
 	part, usual float64
 	endpoints   float64
 }
@@ -174,11 +202,15 @@ const (
 	quiet
 )
 
-// cells gives one to each endpoint that consumers called often.
+// cells gives a cell to each endpoint that consumers called often.
 func (a *surroundings) cells(g *group, s *symptom, rejected, own byEndpoint) []cell {
+	// An endpoint with fewer requests has no reliable rate of its own.
+	const minCellRequests = 10
+
 	// This much of each count stands for the endpoints that the sample has missed.
 	const discount = 0.6
-	cells, sent := make([]cell, quiet+1), own.sum().before()
+	cells := make([]cell, quiet+1)
+	sent := own.sum().before()
 	cells[missed] = cell{rejected: rejected.sum(), endpoints: float64(len(g.routes))}
 	share := g.usual(s).Usual.Single.share()
 	for endpoint, calls := range own {
@@ -186,15 +218,19 @@ func (a *surroundings) cells(g *group, s *symptom, rejected, own byEndpoint) []c
 		if n < 1 || endpoint == nil {
 			continue
 		}
-		i, usual := crowded, share*endpoint.Volume.Level.perSecond()
-		if n >= 10 || rejected[endpoint].before() >= 10 {
+		i := crowded
+		usual := share * endpoint.Volume.Level.perSecond()
+		if n >= minCellRequests || rejected[endpoint].before() >= minCellRequests {
 			i, cells = len(cells), append(cells, cell{})
 		} else if n-discount >= 2*usual*a.seconds.before() {
 			i = quiet
 		}
 		c, rest := &cells[i], &cells[missed]
-		c.part, c.endpoints, c.usual = c.part+(n-discount)/sent, c.endpoints+1, c.usual+usual
-		rest.part, rest.endpoints = rest.part+discount/sent, rest.endpoints-1
+		c.part += (n - discount) / sent
+		c.endpoints++
+		c.usual += usual
+		rest.part += discount / sent
+		rest.endpoints--
 		for in, k := range rejected[endpoint] {
 			c.rejected[in], rest.rejected[in] = c.rejected[in]+k, rest.rejected[in]-k
 		}
@@ -206,16 +242,24 @@ func (a *surroundings) cells(g *group, s *symptom, rejected, own byEndpoint) []c
 // some lost requests and their retries, against that they are as before. A stranger can add any number in
 // both cases, which bounds what one cell proves.
 func (a *surroundings) replaces(cells []cell, lost counts, tries float64) (evidence float64) {
+	const (
+		// A gamma distribution of shape k varies by 1/√k, so these are a tenth and a fifth.
+		usualShape    = 100
+		consumerShape = 25
+	)
+
 	// A stranger who tries all endpoints shows where the consumers do not call. walk is its rate at each.
 	rest := cells[missed]
 	ordinary := rest.rejected.before()/a.seconds.before()*a.seconds.after() + rest.part*tries*lost.after()
 	walk := max(0, rest.rejected.after()-ordinary-math.Sqrt(ordinary)) / max(a.seconds.after(), 1) / max(rest.endpoints, 1)
 	for _, c := range cells {
-		usual := max(a.rateBefore(c.rejected), c.usual) + 0.5/a.seconds.before() + walk*max(c.endpoints, 0)
+		usual := max(a.rateBefore(c.rejected), c.usual) + halfRequest/a.seconds.before() + walk*max(c.endpoints, 0)
 		for _, in := range halves {
-			n, same, more := c.rejected[in], usual*a.seconds[in], c.part*tries*lost[in]
+			n := c.rejected[in]
+			same := usual * a.seconds[in]
+			more := c.part * tries * lost[in]
 			// The usual rate is known to a tenth, and the consumers' to a fifth.
-			shape := 100 - 75*math.Pow(more/max(same+more, 1e-9), 2)
+			shape := usualShape - (usualShape-consumerShape)*math.Pow(more/max(same+more, tiny), 2)
 			likelihood := func(mean float64) float64 {
 				withStranger := strangers.Likelihood(n, max(n, mean), shape)
 				return withStranger + math.Log(math.Exp(strangers.Likelihood(n, mean, shape)-withStranger)+math.Exp(-strangerEvidence))

@@ -4,12 +4,15 @@ import "time"
 
 // review moves a cause to a place that explains its recent harm better.
 func (j *judge) review(g *group, c *cause, now time.Time) {
+	// This many harmed requests locate a cause, so the window need not be longer.
+	const reviewedHarm = 200
+
 	c.reviewed = now
 	j.findLockedOut(g, c, now)
 	if c.Rate > 0 {
 		return // a silence has no requests to explain
 	}
-	enough := time.Duration(float64(now.Sub(c.Onset)) * min(1, 200/max(c.all.Harmed, 1)))
+	enough := time.Duration(float64(now.Sub(c.Onset)) * min(1, reviewedHarm/max(c.all.Harmed, 1)))
 	w := j.window(g, c.symptom, latest(c.Onset, now.Add(-max(blockLength, enough))))
 	all, _ := w.requests(c.Place)
 	current := ratio{all, w.sum(c.Place, anyRow)}
@@ -17,7 +20,7 @@ func (j *judge) review(g *group, c *cause, now time.Time) {
 		c.over = true // strangers may be all that is left, so that endpoint is tested anew
 		return
 	}
-	score := ratio{all, current.excess(c.Usual)}.above(0.001) - cost(c.Place)
+	score := ratio{all, current.excess(c.Usual)}.above(baseShare) - cost(c.Place)
 	for _, p := range w.explain() {
 		if p = w.withoutBystanders(p); p.place != c.Place && p.beats(score) && w.holds(p, c) {
 			w.takeOver(p, now)
@@ -43,24 +46,28 @@ func (w *window) hasShrunk(c *cause, current ratio) bool {
 	if c.subjects[worst] == nil {
 		return false
 	}
-	was, is := c.all.minus(*c.subjects[worst]), current.minus(by[worst])
+	was := c.all.minus(*c.subjects[worst])
+	is := current.minus(by[worst])
 	return was.above(c.Usual) >= alarmEvidence && is.evidence(c.Usual, max(was.share()/2, c.Usual)) >= recoveryEvidence
 }
 
 // holds reports whether a part has most of a cause's harm.
 func (w *window) holds(p part, c *cause) bool {
+	// A cause does not move to a place that would leave much of its harm unexplained.
+	const minHeldHarm = 0.7
+
 	owned := func(r placedRow) bool { return r.owner == c }
 	all, _ := w.requests(c.Place)
 	here := ratio{all, w.sum(c.Place, owned)}
 	harm := here.excess(c.Usual)
-	return c.Place == p.place || harm > 0 && w.sum(p.place, owned) >= 0.7*harm && (p.share() >= here.share()/3 || !w.isApart(c.Place, here))
+	return c.Place == p.place || (harm > 0 && w.sum(p.place, owned) >= minHeldHarm*harm && (p.share() >= here.share()/clearRatio || !w.isApart(c.Place, here)))
 }
 
 // isApart reports whether a node, a revision or a consumer has far more harm than the others have at
 // the same endpoint or backend. Harm elsewhere then has another cause.
 func (w *window) isApart(place subject, here ratio) bool {
 	others := w.others(place, here)
-	return others.Requests > 0 && others.share() < here.share()/3
+	return others.Requests > 0 && others.share() < here.share()/clearRatio
 }
 
 // takeOver moves the oldest cause whose harm a part holds to that part, and ends the other such causes.
@@ -84,15 +91,21 @@ func (w *window) takeOver(p part, now time.Time) (heir *cause) {
 	return heir
 }
 
-// claim gives a cause the rows of its place, and ends the rises that they were part of.
+// claim gives a cause the rows of its place, and ends the excursions that they were part of.
 func (w *window) claim(c *cause, now time.Time) {
+	// The first reports lie partly before the onset, and are left out once the later ones have this much
+	// harm.
+	const minLaterHarmed = 5
+
 	c.forget()
 	calm := func(s *profile, harmed bool) {
 		if w.symptom.Class.mayBeStrangers() && s.Subject.Consumer == "" {
 			s.Volume.fall = fall{}
 		}
 		if t := s.tracker(w.symptom); t != nil && harmed {
-			t.rise, t.block, s.harmed = nil, 0, now
+			t.excursion = nil
+			t.block = 0
+			s.harmed = now
 			if s.Latency != nil {
 				s.Latency.held = histogram{}
 			}
@@ -113,8 +126,11 @@ func (w *window) claim(c *cause, now time.Time) {
 		}
 	})
 	c.seconds = w.seconds
-	c.recent, c.recentSeconds, c.step, c.reviewed = c.step, c.seconds, ratio{}, now
-	if later := c.recent.minus(first); later.Harmed >= 5 {
+	c.recent = c.step
+	c.recentSeconds = c.seconds
+	c.step = ratio{}
+	c.reviewed = now
+	if later := c.recent.minus(first); later.Harmed >= minLaterHarmed {
 		c.recent, c.recentSeconds = later, c.seconds*later.Requests/c.recent.Requests
 	}
 	c.around = w.all() * c.recentSeconds / max(c.seconds, 1)

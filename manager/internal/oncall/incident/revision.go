@@ -26,7 +26,9 @@ func (w *Watcher) readEndpoints(ctx context.Context) (err error) {
 			declared[subject{Group: g.Subject.Group, Method: e.Method, Route: e.Path}] = true
 		}
 		w.mu.Lock()
-		g.declared, g.declaredBy, err = declared, revision, errors.Join(err, readErr)
+		g.declared = declared
+		g.declaredBy = revision
+		err = errors.Join(err, readErr)
 		w.mu.Unlock()
 	}
 	return err
@@ -49,8 +51,11 @@ func (g *group) hasRemoved(p *profile) bool {
 // compareRevisions looks for harm that only the newest revision has, while others run beside it. Strangers
 // and clumps of failures do not choose a revision, and rollouts are few. So this takes less evidence than an alarm.
 func (j *judge) compareRevisions(g *group, now time.Time) {
+	// Revisions are compared less often as they age, since each look is a chance of a false alarm.
+	const comparisonsPerAge = 6
+
 	age := now.Sub(g.revised)
-	if age < exportInterval-tick || age > keepRows || now.Sub(g.compared) < age/6 || !g.isMixed(now) {
+	if age < exportInterval-tick || age > keepRows || now.Sub(g.compared) < age/comparisonsPerAge || !g.isMixed(now) {
 		return
 	}
 	g.compared = now
@@ -76,6 +81,9 @@ func (g *group) isMixed(now time.Time) bool {
 // ofRevision returns the place within the newest revision that holds most harm. ok says that the harm
 // matters, that the other revisions are spared beyond chance, and that nothing explains it better.
 func (w *window) ofRevision() (p part, ok bool) {
+	// The difference between the revisions needs this much evidence by itself.
+	const minDifference = 6
+
 	place := subject{Group: w.group.Subject.Group, Revision: w.group.revision}
 	harmed := w.sum(place, anyRow)
 	if place.Revision == 0 || harmed < leastHarmed || w.symptom.Class == slow { // new connections are slow for a moment
@@ -90,7 +98,7 @@ func (w *window) ofRevision() (p part, ok bool) {
 		return p, false
 	}
 	others := w.others(p.place, p.ratio)
-	if others.share() >= p.share()/3 || p.differs(others) < 6 || p.evidence+p.differs(others) < alarmEvidence+2 {
+	if others.share() >= p.share()/clearRatio || p.differs(others) < minDifference || p.evidence+p.differs(others) < alarmEvidence+2 {
 		return p, false
 	}
 	return p, p.place.Node == "" && !slices.ContainsFunc(w.explain(), func(o part) bool { return o.place.Revision == 0 && o.beats(p.score) && o.Harmed >= p.Harmed/2 })
@@ -102,7 +110,7 @@ func (j *judge) beforeRevision(w *window, p part) (r ratio) {
 	g, place := w.group, p.place
 	place.Revision = 0
 	j.window(g, nil, g.revised.Add(-2*time.Minute)).each(place, func(of *report, row *row) {
-		if of.node == nil || of.revision != nil && of.revision.Subject.Revision == g.revision {
+		if of.node == nil || (of.revision != nil && of.revision.Subject.Revision == g.revision) {
 			return
 		}
 		if s := g.senders[of.node.Subject.Node]; s != nil && s.revision == g.revision {
@@ -118,23 +126,34 @@ func (j *judge) beforeRevision(w *window, p part) (r ratio) {
 // compareNodes looks for a node that has had a symptom from a group's first reports on, which would
 // make it usual. Nearly all its requests must have it, since a stranger may keep to one node.
 func (j *judge) compareNodes(g *group, now time.Time) {
+	const (
+		// A node with more than this many times its part of the requests may have a stranger of its own.
+		maxNodeLoad = 1.5
+		// The other nodes must be almost free of the symptom.
+		maxOthersShare = 0.1
+		// There is no history, so the usual share is taken to be at least this.
+		minAssumedShare = 0.01
+	)
+
 	if age := now.Sub(g.First); age < exportInterval || age > 2*time.Minute || len(g.senders) < 2 {
 		return
 	}
 	for _, t := range g.Trackers {
 		w := j.window(g, t.symptom, g.First)
 		all, requests := w.requests(g.Subject)
-		harmed, whole := map[*profile]float64{}, ratio{Requests: all}
+		harmed := map[*profile]float64{}
+		whole := ratio{Requests: all}
 		for _, r := range w.harmed {
-			harmed[r.node], whole.Harmed = harmed[r.node]+r.n, whole.Harmed+r.n
+			harmed[r.node] += r.n
+			whole.Harmed += r.n
 		}
 		for node, n := range harmed {
 			here := ratio{requests[node], n}
 			others := whole.minus(here)
-			hasItsPart := here.Requests <= 1.5*all/float64(len(g.senders))
-			if node != nil && hasItsPart && here.share() >= 0.9 && others.share() < 0.1 && here.differs(others) >= 2*alarmEvidence && len(g.causes) < maxCauses &&
+			hasItsPart := here.Requests <= maxNodeLoad*all/float64(len(g.senders))
+			if node != nil && hasItsPart && here.share() >= nearlyAll && others.share() < maxOthersShare && here.differs(others) >= 2*alarmEvidence && len(g.causes) < maxCauses &&
 				w.sum(node.Subject, withoutOwner) == n {
-				j.blame(w, part{place: node.Subject, ratio: here, profile: node, usual: max(others.share(), 0.01)}, g.First, now)
+				j.blame(w, part{place: node.Subject, ratio: here, profile: node, usual: max(others.share(), minAssumedShare)}, g.First, now)
 			}
 		}
 	}

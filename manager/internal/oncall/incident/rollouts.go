@@ -29,7 +29,7 @@ func (w *Watcher) Covers(a api.Alert) bool {
 		return false
 	}
 	hasServed := len(r.Confirmed)+len(r.Returned) > 0
-	return w.hasIncident(r) || hasServed && time.Since(a.Since) < harmShowsWithin
+	return w.hasIncident(r) || (hasServed && time.Since(a.Since) < harmShowsWithin)
 }
 
 // CauseOf returns why the rollout of an alert has failed, or "" for any other alert.

@@ -38,11 +38,14 @@ func (j *judge) closeRound(g *group, now time.Time) bool {
 	for _, p := range r.reports {
 		p.at, p.seconds = now, p.seconds*scale
 		if len(p.rows) > 0 {
-			j.reports, j.rows = append(j.reports, p), j.rows+len(p.rows)
+			j.reports = append(j.reports, p)
+			j.rows += len(p.rows)
 		}
 	}
 	for len(j.reports) > 0 && (j.rows > maxRows || now.Sub(j.reports[0].at) > keepRows) {
-		j.rows, j.reports[0], j.reports = j.rows-len(j.reports[0].rows), nil, j.reports[1:]
+		j.rows -= len(j.reports[0].rows)
+		j.reports[0] = nil
+		j.reports = j.reports[1:]
 	}
 	*r = round{mark: latest(r.mark, now.Add(-tick).Truncate(exportInterval)).Add(exportInterval)}
 	return true

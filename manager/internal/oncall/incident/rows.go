@@ -137,17 +137,24 @@ type served struct {
 
 // split sets the rows of a report from its export. consumers has the reports that came with it.
 func (s *splitter) split(x *tally.Export, p *report, consumers []*usage.Report) {
+	// A shorter call cannot be most of a slow request, which takes at least minSlowdown.
+	const minLongCall = 50 * time.Millisecond
+
 	if s.endpoints == nil {
 		s.endpoints = map[*profile]*served{}
 	}
 	clear(s.endpoints)
-	s.report, s.order, s.rows, s.long, s.failed = p, s.order[:0], s.rows[:0], s.long[:0], s.failed[:0]
+	s.report = p
+	s.order = s.order[:0]
+	s.rows = s.rows[:0]
+	s.long = s.long[:0]
+	s.failed = s.failed[:0]
 	for i := range x.Responses {
 		s.addResponse(&x.Responses[i])
 	}
 	for i := range x.Calls {
 		c := &x.Calls[i]
-		if r := p.group.routes[c.Route]; r != nil && s.called(r, c.Backend) != nil && len(c.Latency) > 0 && c.Latency[len(c.Latency)-1].Index > tally.BucketOf(50*time.Millisecond) {
+		if r := p.group.routes[c.Route]; r != nil && s.called(r, c.Backend) != nil && len(c.Latency) > 0 && c.Latency[len(c.Latency)-1].Index > tally.BucketOf(minLongCall) {
 			s.long = append(s.long, c)
 		}
 	}
@@ -207,7 +214,8 @@ func (s *splitter) addResponse(c *tally.Timed) {
 	if e.endpoint == nil || c.Outcome != binnacle.OK {
 		return
 	}
-	e.all, e.latency = e.all+c.N, append(e.latency, c.Latency)
+	e.all += c.N
+	e.latency = append(e.latency, c.Latency)
 	e.endpoint.Latency.await(c.Latency, s.report.at.Sub(cmp.Or(e.endpoint.First, s.report.at)))
 	if limit := e.endpoint.Latency.Limit; limit > 0 {
 		n, logs := slower(c.Latency, limit)
@@ -240,8 +248,8 @@ func (s *splitter) callBehind(c *tally.Count) (call tally.Count) {
 	for _, route := range [...]string{c.Route, ""} {
 		for i := sort.Search(len(s.failed), func(i int) bool { return s.failed[i].Route >= route }); i < len(s.failed) && s.failed[i].Route == route; i++ {
 			k := s.failed[i]
-			fits := k.Backend == c.Backend && (c.Reason == reason.Incomplete || k.Reason == c.Reason && reason.Explains(k.Status, c.Status))
-			if fits && (k.Status == c.Status || k.N > call.N && call.Status != c.Status) {
+			fits := k.Backend == c.Backend && (c.Reason == reason.Incomplete || (k.Reason == c.Reason && reason.Explains(k.Status, c.Status)))
+			if fits && (k.Status == c.Status || (k.N > call.N && call.Status != c.Status)) {
 				call = *k
 			}
 		}
@@ -257,7 +265,8 @@ func (s *splitter) addIrregular(c, call tally.Count) {
 		rt := e.endpoint.route
 		switch {
 		case c.Reason == reason.BreakerOpen && (c.Backend == "" || c.Backend == rt.lastFailure.Backend):
-			call.Key, c.Backend = rt.lastFailure, rt.lastFailure.Backend
+			call.Key = rt.lastFailure
+			c.Backend = rt.lastFailure.Backend
 		case c.Reason == "" && len(rt.callees) == 1:
 			c.Backend = rt.callees[0].backend.Subject.Backend
 		}
@@ -267,11 +276,15 @@ func (s *splitter) addIrregular(c, call tally.Count) {
 	if c.Empty {
 		e.empty += c.N
 	}
-	e.rows, e.good = append(e.rows, r), max(0, e.good-c.N)
+	e.rows = append(e.rows, r)
+	e.good = max(0, e.good-c.N)
 }
 
 // addSlow blames an endpoint's slow requests on the backends whose calls took most of that time.
 func (s *splitter) addSlow(e *served) {
+	// If no call was slow by itself, one that took this part of the limit is to blame.
+	const mostOfLimit = 0.7
+
 	left := min(e.slow, e.good)
 	if left == 0 || e.endpoint.Latency.Limit == 0 {
 		return
@@ -281,7 +294,7 @@ func (s *splitter) addSlow(e *served) {
 	path := e.endpoint.Subject.Route
 	calls := s.long[sort.Search(len(s.long), func(i int) bool { return s.long[i].Route >= path }):]
 	calls = calls[:sort.Search(len(calls), func(i int) bool { return calls[i].Route > path })]
-	for _, part := range [...]float64{1, 0.7} {
+	for _, part := range [...]float64{1, mostOfLimit} {
 		for _, c := range calls {
 			n, _ := slower(c.Latency, part*e.endpoint.Latency.Limit)
 			if part < 1 {
@@ -289,7 +302,8 @@ func (s *splitter) addSlow(e *served) {
 				n -= taken
 			}
 			if r.n = min(n, left); r.n > 0 && c.Outcome == binnacle.OK {
-				r.backend, left = s.called(e.endpoint.route, c.Backend), left-r.n
+				r.backend = s.called(e.endpoint.route, c.Backend)
+				left -= r.n
 				e.rows = append(e.rows, r)
 			}
 		}

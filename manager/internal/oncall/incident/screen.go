@@ -29,7 +29,8 @@ func (w *Watcher) screen(ctx context.Context, now time.Time, findings []finding)
 			limited, cancel := context.WithDeadline(ctx, deadline)
 			usual, readErr := w.hasPrecedent(limited, &f, f.until.In(now.Location()))
 			cancel()
-			s, err = (screening{passed: !usual, at: f.until, reach: f.reach}), errors.Join(err, readErr)
+			s = (screening{passed: !usual, at: f.until, reach: f.reach})
+			err = errors.Join(err, readErr)
 			if s.passed {
 				found, _, _ := describe(cluster{f}, w.names(), "")
 				s.change = w.changeBefore(ctx, &found, f.beginning)
@@ -60,7 +61,8 @@ func (w *Watcher) isRevoked(f *finding, now time.Time) bool {
 		name, since := "", f.Onset
 		w.mu.Lock()
 		if p := w.judge.group(group).profiles[subject{Group: group, Consumer: digest}]; p != nil {
-			name, since = p.name, earliest(since, p.Admitted) // it may have been revoked in a pause
+			name = p.name
+			since = earliest(since, p.Admitted) // it may have been revoked in a pause
 		}
 		w.mu.Unlock()
 		if name == "" || !w.o.Revoked(group, name, since.Add(-established)) {
@@ -68,7 +70,7 @@ func (w *Watcher) isRevoked(f *finding, now time.Time) bool {
 		}
 	}
 	// It takes a moment to see whose requests are missing.
-	return len(f.consumers) > 0 || now.Sub(f.Onset) < time.Minute && w.o.Revoked(group, "", f.Onset.Add(-time.Minute))
+	return len(f.consumers) > 0 || (now.Sub(f.Onset) < time.Minute && w.o.Revoked(group, "", f.Onset.Add(-time.Minute)))
 }
 
 // accept makes the level of some findings usual. They are over at the next tick.

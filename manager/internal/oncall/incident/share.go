@@ -45,7 +45,7 @@ func (r ratio) evidence(p, q float64) float64 {
 	if r.Requests == 0 { // as in most ticks of most subjects
 		return 0
 	}
-	p, q = min(p, 1-1e-9), min(q, 1-1e-9)
+	p, q = min(p, 1-tiny), min(q, 1-tiny)
 	s := r.share()
 	return r.Requests * (s*math.Log(p/q) + (1-s)*math.Log((1-p)/(1-q)))
 }
@@ -64,7 +64,7 @@ func (r ratio) differs(o ratio) float64 {
 	if r.share() <= both {
 		return 0
 	}
-	return r.above(both) + o.evidence(max(o.share(), 1e-9), both)
+	return r.above(both) + o.evidence(max(o.share(), tiny), both)
 }
 
 // moments sums blocks of requests. Pairs counts the pairs of requests within a block, and so shows
@@ -85,13 +85,16 @@ func (m moments) weighted(f float64) moments { return moments{m.Single.times(f),
 // weightOf returns the weight with which a block of n requests joins m. A job would otherwise outweigh
 // hours of ordinary traffic, and make its own shares usual.
 func (m moments) weightOf(n float64) float64 {
-	if m.blocks() < 10 {
+	// A block of this size is no job, however thin the traffic is.
+	const fullWeightRequests = 30
+
+	if m.blocks() < youngBlocks {
 		return 1
 	}
-	return min(1, max(2*m.Pairs.Requests/m.Single.Requests, 30)/n)
+	return min(1, max(2*m.Pairs.Requests/m.Single.Requests, fullWeightRequests)/n)
 }
 
-// variance returns that of the share between blocks, beyond chance.
+// variance returns the variance of the share between blocks, beyond chance.
 func (m moments) variance() float64 { return max(0, m.Pairs.share()-m.Single.share()*m.Single.share()) }
 
 // blocks returns the number of equal blocks that would tell as much.
@@ -106,7 +109,7 @@ func inBlock(n float64, d time.Duration) float64 {
 
 // aged returns what is left of m after a time. Thin traffic keeps its last few hundred requests.
 func (m moments) aged(d time.Duration) moments {
-	f := max(decay(d, memory), min(1, 500/max(m.Single.Requests, 1)))
+	f := max(decay(d, memory), min(1, establishedRequests/max(m.Single.Requests, 1)))
 	return moments{m.Single.times(f), m.Pairs.times(f)}
 }
 
@@ -123,8 +126,8 @@ type chart struct {
 	peak   float64   // the most harmed requests within clumpTicks
 }
 
-// A rise lasts while a chart is above zero. Its requests are learned if it ends without an alarm.
-type rise struct {
+// An excursion lasts while a chart is above zero. Its requests are learned if it ends without an alarm.
+type excursion struct {
 	charts [3]chart
 	usual  float64
 	held   moments
@@ -149,74 +152,119 @@ type tracker struct {
 	// like is the tracker of a larger subject that fails in the same way, or nil.
 	like *tracker
 	// excused is the share that strangers cause at present.
-	excused float64
-	rise    *rise
+	excused   float64
+	excursion *excursion
 }
 
 // expected returns the highest share that the usual traffic makes plausible.
 func (t *tracker) expected() float64 {
-	if t.rise != nil {
-		return t.rise.usual
+	const (
+		// A subject borrows the share of its like only while its own history could hide this many harmed
+		// requests.
+		borrowedHarm = 8
+		// A share of 1 would leave nothing to test against.
+		maxExpectedShare = 0.999
+	)
+
+	if t.excursion != nil {
+		return t.excursion.usual
 	}
 	first, least := t.Symptom.prior()
 	u := t.Usual.Single
 	p := max((u.Harmed+math.Sqrt(u.Harmed)+1)/(u.Requests+1/first), least, t.excused)
 	if t.like != nil {
-		p = max(p, min(t.like.Usual.Single.share(), (2*u.Harmed+8)/(u.Requests+1)))
+		p = max(p, min(t.like.Usual.Single.share(), (2*u.Harmed+borrowedHarm)/(u.Requests+1)))
 	}
 	if t.Symptom.Class == failed {
-		return min(p, 0.5) // no history can excuse a majority of failures
+		return min(p, majority) // no history can excuse a majority of failures
 	}
-	return min(p, 0.999)
+	return min(p, maxExpectedShare)
 }
 
-func (t *tracker) isFlaky() bool { return t.Usual.Single.share() >= 0.002 }
+func (t *tracker) isFlaky() bool {
+	// This is twice the least share of failures that is ever assumed.
+	const flakyShare = 0.002
+	return t.Usual.Single.share() >= flakyShare
+}
 
 // mayClump reports whether a flaky subject's failures come together, or its traffic is too thin to tell.
 func (t *tracker) mayClump() bool {
+	// Failures may clump if one of them raises the share of its block by this much.
+	const minClumping = 0.02
+
 	u := t.Usual
-	return t.isFlaky() && u.variance()/u.Single.share()+u.blocks()/u.Single.Requests >= 0.02
+	return t.isFlaky() && u.variance()/u.Single.share()+u.blocks()/u.Single.Requests >= minClumping
 }
 
 // dispersion returns how many times the variance of n requests over a time exceeds that of
 // independent ones. Until there is enough history, a share is assumed to vary by its own size.
 func (t *tracker) dispersion(n float64, d time.Duration) float64 {
+	const (
+		// A large share does not vary by its own size.
+		maxAssumedSwing = 0.05
+		// Even a calm backend has blocks with a few failures.
+		minCallSwing = 0.015
+		// The assumed variance begins at about twice the square of the swing, and falls with the history to
+		// lastingDoubt times that square.
+		lastingDoubt = 0.2
+		youngDoubt   = 20
+		// The measured variance is itself an estimate, and the share of strangers varies on top of it.
+		varianceMargin   = 1.5
+		strangerVariance = 0.02
+		// The error of the history counts in full from a share of 1/sampleDoubt on. Below that, expected has
+		// a margin for it.
+		sampleDoubt = 4
+	)
+
 	p := t.expected()
-	varies := min(p, 0.05)
+	varies := min(p, maxAssumedSwing)
 	if t.Symptom.ofCall() { // their prior is generous already
-		varies = min(varies, max(2*t.Usual.Single.share(), 0.015))
+		varies = min(varies, max(2*t.Usual.Single.share(), minCallSwing))
 	}
-	assumed := varies * varies * (0.2 + 20/(t.Usual.blocks()+10))
+	assumed := varies * varies * (lastingDoubt + youngDoubt/(t.Usual.blocks()+youngBlocks))
 	variance := t.Usual.variance()
 	if t.like != nil {
-		variance = max(variance, t.like.Usual.variance()*min(1, p/max(t.like.Usual.Single.share(), 1e-9)))
+		variance = max(variance, t.like.Usual.variance()*min(1, p/max(t.like.Usual.Single.share(), tiny)))
 	}
-	variance = 1.5*variance + assumed + 0.02*t.excused*t.excused*(1-t.excused)
+	variance = varianceMargin*variance + assumed + strangerVariance*t.excused*t.excused*(1-t.excused)
 	dispersion := 1 + max(0, inBlock(n, d)-1)*min(longClump.Seconds()/blockLength.Seconds(), variance/(p*(1-p)))
 	if first, _ := t.Symptom.prior(); first == 1 { // only the history says what is usual, and it is a sample too
-		dispersion += n / (2*t.Usual.Single.Requests + 1) * min(1, 4*p)
+		dispersion += n / (2*t.Usual.Single.Requests + 1) * min(1, sampleDoubt*p)
 	}
 	return dispersion
 }
 
 // observe takes the requests that were reported to a subject since the last tick.
 func (t *tracker) observe(p *profile, seconds float64, now time.Time) {
+	const (
+		// The first chart is tuned for the smallest share that matters, and the last for an outage.
+		smallFactor = 2.5
+		smallMargin = 0.01
+		// The middle chart is tuned for middleShare. As the usual share grows, it moves halfway between the
+		// others.
+		middleShare = 0.2
+		middleSlope = 4
+	)
+
 	r := ratio{max(p.step.requests, t.step), t.step}
 	known, spread := t.known, t.spread
-	t.block, t.step, t.known, t.spread = t.block+t.step, 0, 0, 0
-	e := t.rise
+	t.block += t.step
+	t.step = 0
+	t.known = 0
+	t.spread = 0
+	e := t.excursion
 	usual := t.expected()
 	if e == nil {
 		if r.share() <= usual {
 			return
 		}
-		e = &rise{usual: usual, began: now}
+		e = &excursion{usual: usual, began: now}
 	}
 	clump := e.clump(now, r.Harmed)
-	large := usual + 0.8*(1-usual)
-	small := min(2.5*usual+0.01, (1+usual)/2)
-	t.rise = nil
-	for i, raised := range [...]float64{small, max(usual+0.2*(1-usual), (small+large)/2*min(1, 4*usual)), large} {
+	large := usual + outageShare*(1-usual)
+	small := min(smallFactor*usual+smallMargin, (1+usual)/2)
+	t.excursion = nil
+	for i, raised := range [...]float64{small, max(usual+middleShare*(1-usual), (small+large)/2*min(1, middleSlope*usual)), large} {
 		c := &e.charts[i]
 		if c.sum == 0 {
 			// A subject that was silent already has no requests to lose.
@@ -234,16 +282,16 @@ func (t *tracker) observe(p *profile, seconds float64, now time.Time) {
 				c.last = now
 			}
 			c.peak = max(c.peak, min(clump, c.Harmed))
-			t.rise = e
+			t.excursion = e
 		}
 	}
-	if t.rise == nil {
+	if t.excursion == nil {
 		t.Usual = t.Usual.plus(e.held)
 	}
 }
 
 // highest returns the chart with the highest sum.
-func (e *rise) highest() *chart {
+func (e *excursion) highest() *chart {
 	c := &e.charts[0]
 	for i := range e.charts {
 		if e.charts[i].sum > c.sum {
@@ -254,12 +302,13 @@ func (e *rise) highest() *chart {
 }
 
 // clump adds a tick's harmed requests, and returns those of the last clumpTicks.
-func (e *rise) clump(now time.Time, harmed float64) (sum float64) {
+func (e *excursion) clump(now time.Time, harmed float64) (sum float64) {
 	n := now.UnixNano() / int64(tick)
 	for i := max(e.lastTick+1, n-clumpTicks+1); i <= n; i++ {
 		e.ticks[i%clumpTicks] = 0
 	}
-	e.ticks[n%clumpTicks], e.lastTick = e.ticks[n%clumpTicks]+harmed, n
+	e.ticks[n%clumpTicks] = e.ticks[n%clumpTicks] + harmed
+	e.lastTick = n
 	for _, v := range e.ticks {
 		sum += v
 	}
@@ -268,21 +317,28 @@ func (e *rise) clump(now time.Time, harmed float64) (sum float64) {
 
 // learn ends a block of the subject's requests. owned says that a cause has taken some of them.
 func (t *tracker) learn(requests, weight float64, owned bool, length time.Duration, now time.Time) {
+	const (
+		// With 95 % confidence, a count of zero has a mean below this.
+		zeroCountBound = 3
+		// An excursion is learned only if it has had enough requests to raise an alarm.
+		minUndecidedRequests = 100
+	)
+
 	b := ratio{max(requests, t.block), t.block}
 	t.block = 0
-	switch e := t.rise; {
+	switch e := t.excursion; {
 	case t.excused > 0 && owned:
 	case t.excused > 0:
 		// Once the strangers are gone, a rise to their share must be seen again.
-		if upper := (b.Harmed + 3*math.Sqrt(b.Harmed) + 3) / max(b.Requests, 1); upper < t.excused {
+		if upper := (b.Harmed + noiseDeviations*math.Sqrt(b.Harmed) + zeroCountBound) / max(b.Requests, 1); upper < t.excused {
 			t.excused = b.share()
 			if upper < 2*t.Usual.Single.share() || b.Harmed == 0 {
 				t.excused = 0
 			}
 		}
 	case e != nil:
-		if e.held = e.held.plus(momentsOf(b).weighted(weight)); now.Sub(e.began) > undecidedFor && e.held.Single.Requests > 100 {
-			t.Usual, t.rise = t.Usual.plus(e.held), nil
+		if e.held = e.held.plus(momentsOf(b).weighted(weight)); now.Sub(e.began) > undecidedFor && e.held.Single.Requests > minUndecidedRequests {
+			t.Usual, t.excursion = t.Usual.plus(e.held), nil
 		}
 	default:
 		t.Usual = t.Usual.aged(length).plus(momentsOf(b).weighted(weight))
@@ -291,7 +347,7 @@ func (t *tracker) learn(requests, weight float64, owned bool, length time.Durati
 
 // alarm returns the chart with the most evidence, if that is enough and its harm matters.
 func (t *tracker) alarm(now time.Time) (best *chart, evidence float64) {
-	e := t.rise
+	e := t.excursion
 	for i := range e.charts {
 		c := &e.charts[i]
 		if c.sum < alarmEvidence {
@@ -311,39 +367,68 @@ func (t *tracker) alarm(now time.Time) (best *chart, evidence float64) {
 // sample, and a few calm blocks do not rule out short outages, unless the harm has been even for a minute.
 // No such doubt extends to a sixth of the requests.
 func (t *tracker) hadLuck(c *chart, d time.Duration, dispersion float64) bool {
-	r, mean := c.ratio, c.Harmed*float64(clumpTicks*tick)/float64(d)
-	if even := d >= time.Minute && c.peak <= min(c.Harmed/3.5, 3*mean); t.Symptom.ofCall() && !even {
-		dispersion = max(dispersion, inBlock(r.Requests, d)*0.06*math.Exp(-t.Usual.blocks()/10))
+	const (
+		// Harm is even if its worst reports have at most one of evenParts of it, and maxPeakFactor times the
+		// mean.
+		evenParts     = 3.5
+		maxPeakFactor = 3
+		// Calls are taken to be this correlated within a block, until the history shows otherwise.
+		unseenClumping = 0.06
+		// The history counts as if it had one more harmed request in luckRequests. No history is that wrong
+		// about maxLuckyShare.
+		maxLuckyShare = 1. / 6
+		luckRequests  = 20
+	)
+
+	r := c.ratio
+	mean := c.Harmed * float64(clumpTicks*tick) / float64(d)
+	if even := d >= time.Minute && c.peak <= min(c.Harmed/evenParts, maxPeakFactor*mean); t.Symptom.ofCall() && !even {
+		dispersion = max(dispersion, inBlock(r.Requests, d)*unseenClumping*math.Exp(-t.Usual.blocks()/youngBlocks))
 	}
-	return r.share() < 1./6 && r.differs(t.Usual.Single.plus(ratio{20, 1}))/dispersion < alarmEvidence
+	return r.share() < maxLuckyShare && r.differs(t.Usual.Single.plus(ratio{luckRequests, 1}))/dispersion < alarmEvidence
 }
 
 // matters reports whether enough requests are harmed, and twice as many as usual.
 func (t *tracker) matters(r ratio) bool {
+	// Latency has a long tail, so a small share of slow requests is no incident.
+	const minSlowShare = 0.2
+
 	usual, least := t.expected(), leastHarmed
-	if r.share() >= 0.8 {
+	if r.share() >= outageShare {
 		least /= 2
 	}
-	return r.excess(usual) >= least && r.share() >= min(2*usual, (1+usual)/2) && (t.Symptom.Class != slow || r.share() >= 0.2)
+	return r.excess(usual) >= least && r.share() >= min(2*usual, (1+usual)/2) && (t.Symptom.Class != slow || r.share() >= minSlowShare)
 }
 
 // lasts reports whether the harm is more than one short clump: it adds up to over five seconds of
 // outage, or it shows without its worst reports too.
 func (c *chart) lasts(span time.Duration, usual, dispersion float64) bool {
+	const (
+		// In a short span, the worst reports must not be taken to have all requests.
+		minRestShare = 0.25
+		// The rest only has to confirm the alarm, so it needs a few requests, a part of the peak and a part
+		// of the evidence.
+		minRestHarmed     = 3
+		peakParts         = 6
+		restEvidenceParts = 4
+	)
+
 	if span < exportInterval-tick {
 		return false
 	}
 	if (c.share()-usual)/(1-usual)*(span+exportInterval).Seconds() >= shortClump.Seconds() {
 		return true
 	}
-	rest := ratio{c.Requests * max(0.25, 1-float64(clumpTicks*tick)/float64(span+tick)), c.Harmed - c.peak}
-	return rest.Harmed >= max(3, c.peak/6) && rest.above(usual)/dispersion >= alarmEvidence/4
+	rest := ratio{c.Requests * max(minRestShare, 1-float64(clumpTicks*tick)/float64(span+tick)), c.Harmed - c.peak}
+	return rest.Harmed >= max(minRestHarmed, c.peak/peakParts) && rest.above(usual)/dispersion >= alarmEvidence/restEvidenceParts
 }
 
 // excuse takes a chart's share for the work of strangers.
 func (t *tracker) excuse(c *chart) {
-	later, others := c.telling(), 1-(c.whole.admitted+c.Harmed)/c.Requests
-	t.excused, t.rise = min(max(c.share(), 1-later.admitted/max(later.requests, 1)-others), 0.995), nil
+	later := c.telling()
+	others := 1 - (c.whole.admitted+c.Harmed)/c.Requests
+	t.excused = min(max(c.share(), 1-later.admitted/max(later.requests, 1)-others), allShare)
+	t.excursion = nil
 }
 
 // decay returns the weight that is left to a value after d.

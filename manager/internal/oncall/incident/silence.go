@@ -25,11 +25,18 @@ func (g *group) hasSilence(p *profile) bool {
 
 // findSilences turns the falls of a group into causes.
 func (j *judge) findSilences(g *group, now time.Time) {
+	const (
+		// A subject with fewer requests in the last hours has no rate that could fall.
+		minDayRequests = 15
+		// If one endpoint has this much of the group's loss, the incident is that endpoint's.
+		minEndpointLoss = 0.8
+	)
+
 	var endpoints, consumers []*profile
 	for _, p := range g.all {
 		f := &p.Volume.fall
 		if f.sum < partEvidence/2 || f.lost() < leastHarmed || now.Sub(f.onset) < exportInterval-tick ||
-			f.added(f.whole) >= f.lost()/3 || !f.isRecent() || p.Volume.Day.Count < 15 || !p.calledAt(f.onset) {
+			f.added(f.whole) >= f.lost()/replacedParts || !f.isRecent() || p.Volume.Day.Count < minDayRequests || !p.calledAt(f.onset) {
 			continue
 		}
 		if p.Subject.isEndpoint() && (p.Volume.isSilent() || g.hasRemoved(p)) {
@@ -44,7 +51,7 @@ func (j *judge) findSilences(g *group, now time.Time) {
 	if g.hasStopped(g.profile, now) && j.hasLostJob(g, now) {
 		g.Volume.lower(f.rate * f.loss())
 	}
-	if g.hasStopped(g.profile, now) && (len(endpoints) != 1 || !g.hasStopped(endpoints[0], now) || endpoints[0].Volume.fall.lost() < 0.8*g.Volume.fall.lost()) {
+	if g.hasStopped(g.profile, now) && (len(endpoints) != 1 || !g.hasStopped(endpoints[0], now) || endpoints[0].Volume.fall.lost() < minEndpointLoss*g.Volume.fall.lost()) {
 		j.beginSilence(g, g.profile, symptom{Class: missing}, 0, now)
 		for _, p := range g.all {
 			p.Volume.fall = fall{}
@@ -60,7 +67,15 @@ func (j *judge) findSilences(g *group, now time.Time) {
 
 // hasStopped reports whether a subject has lost steady traffic, and no other symptom accounts for that.
 func (g *group) hasStopped(p *profile, now time.Time) bool {
-	v, least := &p.Volume, 0.55
+	const (
+		// A group has stopped when it has lost over half. Single subjects vary more.
+		minGroupLoss = 0.55
+		// A few requests may be missing by chance, and a single export may be late.
+		minLostRequests  = 20
+		minSilentExports = 1.5
+	)
+
+	v, least := &p.Volume, minGroupLoss
 	f := &v.fall
 	if p.isRejectedInstead() {
 		return false
@@ -69,20 +84,28 @@ func (g *group) hasStopped(p *profile, now time.Time) bool {
 		return true
 	}
 	if p != g.profile {
-		least = 0.9
+		least = nearlyAll
 		if now.Sub(p.harmed) < 2*time.Minute || g.isPassing(p, f.rate) {
 			return false
 		}
 	}
-	return f.rate >= minRate && f.sum >= alarmEvidence && max(f.loss(), 1-v.Recent.perSecond()/f.rate) >= least && f.lost() >= 20 && now.Sub(f.onset) >= exportInterval-tick && f.whole.seconds >= 1.5*exportInterval.Seconds() &&
-		f.telling().troubled <= f.telling().admitted/3 && p.Volume.isSteady() && v.fallen() >= alarmEvidence
+	if !(f.rate >= minRate && f.sum >= alarmEvidence) {
+		return false
+	}
+	isDeep := max(f.loss(), 1-v.Recent.perSecond()/f.rate) >= least && f.lost() >= minLostRequests
+	hasLasted := now.Sub(f.onset) >= exportInterval-tick && f.whole.seconds >= minSilentExports*exportInterval.Seconds()
+	restIsServed := f.telling().troubled <= f.telling().admitted/clearRatio
+	return isDeep && hasLasted && restIsServed && p.Volume.isSteady() && v.fallen() >= alarmEvidence
 }
 
 // isRejectedInstead reports whether new rejections account for much of a subject's fall.
 func (p *profile) isRejectedInstead() bool {
+	// Where rejections are common, an excursion says little about the fall.
+	const maxUsualRejected = 0.05
+
 	f := &p.Volume.fall
-	return f.added(f.whole) >= f.lost()/3 || slices.ContainsFunc(p.Trackers, func(t *tracker) bool {
-		return t.rise != nil && t.Symptom.Class.mayBeStrangers() && f.beganAbout(t.rise.began) && t.rise.highest().excess(t.rise.usual) >= f.lost()/2 && t.rise.usual < 0.05
+	return f.added(f.whole) >= f.lost()/replacedParts || slices.ContainsFunc(p.Trackers, func(t *tracker) bool {
+		return t.excursion != nil && t.Symptom.Class.mayBeStrangers() && f.beganAbout(t.excursion.began) && t.excursion.highest().excess(t.excursion.usual) >= f.lost()/2 && t.excursion.usual < maxUsualRejected
 	})
 }
 
@@ -99,13 +122,26 @@ func (g *group) mayHaveRemoved(p *profile, now time.Time) bool {
 // isPassing reports whether a rate gives an endpoint a much larger part of its group's traffic than it had
 // in the last hours. Such traffic is that of a job, which ends.
 func (g *group) isPassing(p *profile, rate float64) bool {
-	return rate > 1.5*p.Volume.usual && rate/g.Volume.Level.perSecond() > min(1.4, 1.1+3/math.Sqrt(p.Volume.Level.Count))*p.Volume.Day.Count/g.Volume.Day.Count
+	const (
+		// A job is well above the rate of this hour. Its part of the traffic has grown by minPartFactor plus
+		// the noise, or by maxPartFactor in any case.
+		overUsualRate = 1.5
+		maxPartFactor = 1.4
+		minPartFactor = 1.1
+	)
+
+	growth := min(maxPartFactor, minPartFactor+noiseDeviations/math.Sqrt(p.Volume.Level.Count))
+	return rate > overUsualRate*p.Volume.usual && rate/g.Volume.Level.perSecond() > growth*p.Volume.Day.Count/g.Volume.Day.Count
 }
 
 // hasLostJob reports whether a group's fall is the end of a job: its busiest endpoint had passing
 // traffic, and the others go on.
 func (j *judge) hasLostJob(g *group, now time.Time) bool {
-	around, served := j.around(g, g.Volume.fall.onset, now), byEndpoint{}
+	// The other endpoints go on if they keep about two thirds of their rate.
+	const minOthersLeft = 0.65
+
+	around := j.around(g, g.Volume.fall.onset, now)
+	served := byEndpoint{}
 	var busiest *profile
 	around.each(func(r *row, in period) {
 		if r.symptom == nil && r.endpoint != nil {
@@ -120,12 +156,13 @@ func (j *judge) hasLostJob(g *group, now time.Time) bool {
 	}
 	delete(served, busiest)
 	others := served.sum()
-	return others.after()*around.seconds.before() > 0.65*others.before()*around.seconds.after()
+	return others.after()*around.seconds.before() > minOthersLeft*others.before()*around.seconds.after()
 }
 
 func (j *judge) beginSilence(g *group, p *profile, s symptom, usual float64, now time.Time) {
 	f := p.Volume.fall
-	p.Volume.fall, p.Volume.Recent.Count = fall{}, f.recent*p.Volume.Recent.Seconds
+	p.Volume.fall = fall{}
+	p.Volume.Recent.Count = f.recent * p.Volume.Recent.Seconds
 	if len(g.causes) >= maxCauses {
 		return
 	}
@@ -133,7 +170,8 @@ func (j *judge) beginSilence(g *group, p *profile, s symptom, usual float64, now
 	c := &cause{id: j.causes, Place: p.Subject, Symptom: s, Usual: usual, Onset: f.onset, Share: f.loss(), Rate: f.rate, harmed: f.lost()}
 	c.beginning.gap = time.Duration(1e9 / f.rate)
 	c.begin(j.intern(s), now)
-	c.recent, c.recentSeconds = ratio{f.whole.admitted, (usual + f.rate) * f.whole.seconds}, f.whole.seconds
+	c.recent = ratio{f.whole.admitted, (usual + f.rate) * f.whole.seconds}
+	c.recentSeconds = f.whole.seconds
 	c.assessSilence(g)
 	j.findLockedOut(g, c, now)
 	g.causes = append(g.causes, c)
@@ -144,7 +182,7 @@ func (j *judge) beginSilence(g *group, p *profile, s symptom, usual float64, now
 
 // countSilence counts the admitted requests of the place as Requests, and their replacements as Harmed.
 func (c *cause) countSilence(p *report, r *row) {
-	if selected, _ := c.Place.selects(p, r); selected && (r.symptom == nil || !r.symptom.Class.mayBeStrangers() || r.owner != nil && c.Symptom.Class == missing) {
+	if selected, _ := c.Place.selects(p, r); selected && (r.symptom == nil || !r.symptom.Class.mayBeStrangers() || (r.owner != nil && c.Symptom.Class == missing)) {
 		c.step.Requests += r.n
 	} else if r.symptom == c.symptom && c.Place.mayBecome(r) {
 		c.step.Harmed += r.n
@@ -154,42 +192,57 @@ func (c *cause) countSilence(p *report, r *row) {
 // followSilence ends a silence when most of the traffic is back, or when clients have stopped trying.
 // Traffic that stays away is accepted after as long as it had flowed.
 func (c *cause) followSilence(g *group, step ratio, now time.Time) {
-	left := decay(time.Duration(g.seconds*1e9), time.Duration(max(10, 8/c.Rate)*1e9))
-	c.recent, c.recentSeconds = c.recent.times(left).plus(step), c.recentSeconds*left+g.seconds
+	const (
+		// The recent rate covers one export, and in thin traffic the time of a few requests.
+		minMemorySeconds = 10
+		memoryRequests   = 8
+		// The usual rejections are lowered by the factor strangerDrop once minDropRequests are missing even
+		// from that level.
+		strangerDrop    = 3
+		minDropRequests = 3
+		// A usual rate of zero would make one rejection infinite evidence.
+		usualRateParts = 20
+		// This is well below the loss that begins a silence, so that the incident does not flap.
+		recoveredLoss = 0.35
+	)
+
+	left := decay(time.Duration(g.seconds*1e9), time.Duration(max(minMemorySeconds, memoryRequests/c.Rate)*1e9))
+	c.recent = c.recent.times(left).plus(step)
+	c.recentSeconds = c.recentSeconds*left + g.seconds
 	c.harmed += c.Rate*g.seconds - step.Requests
 	if !c.Place.isGroup() { // the group has not lost these requests for another reason
 		g.step.admitted += c.Rate * c.Share * g.seconds
 	}
 	share := 1 - min(1, c.recent.Requests/max(c.recentSeconds, 1)/c.Rate)
-	if share >= c.Share-0.15 {
+	if share >= c.Share-shareNoise {
 		c.until, c.Share = now, max(c.Share, share)
-	} else if c.Symptom.Class == missing && share >= 0.5 && now.Sub(c.until) > blockLength { // only a part is back
+	} else if c.Symptom.Class == missing && share >= majority && now.Sub(c.until) > blockLength { // only a part is back
 		c.until, c.Share = now, share
 	}
 	c.assessSilence(g)
 	if c.Symptom.Class != missing {
 		// This is the cumulative sum for Poisson counts, of the usual rate against that with half of the requests.
 		// A stranger who leaves takes more requests away than the clients could.
-		if rate := step.Harmed / max(g.seconds, 1e-9); (c.Usual/3-rate)*g.seconds > 3 {
-			c.Usual, c.recovery = c.Usual/3, 0
+		if rate := step.Harmed / max(g.seconds, tiny); (c.Usual/strangerDrop-rate)*g.seconds > minDropRequests {
+			c.Usual, c.recovery = c.Usual/strangerDrop, 0
 		}
-		usual := max(c.Usual, c.Rate/20)
+		usual := max(c.Usual, c.Rate/usualRateParts)
 		c.recovery = max(0, c.recovery+c.Rate/2*g.seconds-step.Harmed*math.Log(1+c.Rate/2/usual))
-		c.over = share < c.Share*c.Share/2 || c.Rate < 2*c.Usual && now.Sub(c.Onset) > time.Hour || c.recovery >= recoveryEvidence+c.Rate*exportInterval.Seconds()
+		c.over = share < c.Share*c.Share/2 || (c.Rate < 2*c.Usual && now.Sub(c.Onset) > time.Hour) || c.recovery >= recoveryEvidence+c.Rate*exportInterval.Seconds()
 		return
 	}
 	p, limit := g.profiles[c.Place], time.Hour
 	if c.Critical {
 		limit = acceptAfter
 	}
-	c.over = share < 0.35
+	c.over = share < recoveredLoss
 	if p == nil || now.Sub(c.Onset) > min(max(c.Onset.Sub(p.First), established/2), limit) {
 		c.accept(g)
 	} else {
 		pause := c.harmed / c.Rate
-		if c.over && !c.Critical && c.Share >= 0.8 { // so that it is no news if it keeps happening
+		if c.over && !c.Critical && c.Share >= outageShare { // so that it is no news if it keeps happening
 			p.Volume.addPause(pause)
-			if p != g.profile && c.Rate >= g.Volume.expected()*0.85 {
+			if p != g.profile && c.Rate >= g.Volume.expected()*wholeGroupShare {
 				g.Volume.addPause(pause)
 			}
 		}
@@ -203,7 +256,9 @@ func (w *window) endSilences(by *cause) {
 			continue
 		}
 		if back, expected := w.sum(c.Place, func(r placedRow) bool { return r.owner == by }), c.Rate*w.seconds; back >= expected/2 {
-			c.over, c.last, c.harmed = true, by.beginning.since, c.harmed-min(back, expected)
+			c.over = true
+			c.last = by.beginning.since
+			c.harmed = c.harmed - min(back, expected)
 		}
 	}
 }
@@ -220,8 +275,9 @@ func (c *cause) acceptSilence(g *group) {
 }
 
 func (c *cause) describeSilence(f *finding) {
-	f.share, f.harmed = c.Share, max(0, c.harmed)+c.Rate*c.Share*c.unseen
-	if c.Symptom.Class != missing && c.Share >= 0.8 { // what is left came before the onset
+	f.share = c.Share
+	f.harmed = max(0, c.harmed) + c.Rate*c.Share*c.unseen
+	if c.Symptom.Class != missing && c.Share >= outageShare { // what is left came before the onset
 		f.share = 1
 	}
 	if c.Place.isEndpoint() {
@@ -235,5 +291,5 @@ func (c *cause) describeSilence(f *finding) {
 
 // calledAt reports whether a subject still had requests about a time, as far as its rate can tell.
 func (p *profile) calledAt(t time.Time) bool {
-	return t.Sub(p.Last).Seconds() <= 2*exportInterval.Seconds()+4/p.Volume.Level.perSecond()
+	return t.Sub(p.Last).Seconds() <= 2*exportInterval.Seconds()+longGap/p.Volume.Level.perSecond()
 }

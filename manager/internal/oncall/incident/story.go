@@ -46,16 +46,20 @@ func combine(parts []record) record {
 			r.Until, r.UsualSince = p.Until, p.UsualSince
 		}
 		if p.Until.IsZero() { // a silence must fit all that lasts
-			r.Backends, r.Nodes = confinedTo(r.Backends, p.Backends), confinedTo(r.Nodes, p.Nodes)
+			r.Backends = confinedTo(r.Backends, p.Backends)
+			r.Nodes = confinedTo(r.Nodes, p.Nodes)
 		}
 		endpoints := union(r.Endpoints, p.Endpoints)
-		r.Endpoints, r.EndpointCount = endpoints[:min(len(endpoints), maxListed)], max(r.EndpointCount, p.EndpointCount, len(endpoints))
+		r.Endpoints = endpoints[:min(len(endpoints), maxListed)]
+		r.EndpointCount = max(r.EndpointCount, p.EndpointCount, len(endpoints))
 	}
 	if others != nil {
 		r.Summary = append(slices.Clip(r.Summary), api.Phrase{Text: " Also: " + strings.Join(others, "; ") + "."})
 	}
 	for _, p := range parts {
-		r.Since, r.Counted, r.Groups = earliest(r.Since, p.Since), latest(r.Counted, p.Counted), union(r.Groups, p.Groups)
+		r.Since = earliest(r.Since, p.Since)
+		r.Counted = latest(r.Counted, p.Counted)
+		r.Groups = union(r.Groups, p.Groups)
 		if alerting.Worse(p.Severity, r.Severity) {
 			r.Severity = p.Severity
 		}

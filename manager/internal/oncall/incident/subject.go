@@ -122,19 +122,28 @@ func (p *profile) excuses(s *symptom) bool {
 // suspects reports whether a symptom here looks like the work of strangers so far: they are known to
 // be here, or it has come on top of the usual requests.
 func (p *profile) suspects(s *symptom) bool {
+	const (
+		// The requests must exceed the usual ones by more than their rate varies.
+		onTopFactor   = 1.5
+		onTopRequests = 10
+	)
+
 	if p == nil || !s.Class.mayBeStrangers() {
 		return false
 	}
 	t := p.tracker(s)
-	if t == nil || t.rise == nil {
+	if t == nil || t.excursion == nil {
 		return p.excuses(s)
 	}
-	c := t.rise.highest()
-	return c.Requests > 1.5*(c.rate+c.rejected)*c.whole.seconds+10 && p.Volume.displaced(c) < 2 && !p.isShutOut(t, c)
+	c := t.excursion.highest()
+	return c.Requests > onTopFactor*(c.rate+c.rejected)*c.whole.seconds+onTopRequests && p.Volume.displaced(c) < 2 && !p.isShutOut(t, c)
 }
 
 // count adds requests with a symptom to this step.
 func (p *profile) count(r *row, g *profile) {
+	// The votes are bounded, so that another endpoint can soon take the lead.
+	const maxVotes = 20
+
 	t := p.tracker(r.symptom)
 	if t == nil {
 		if len(p.Trackers) >= maxTrackers {
@@ -149,13 +158,14 @@ func (p *profile) count(r *row, g *profile) {
 	} else if t.like == nil && p.Subject.isEndpoint() && r.backend != nil {
 		t.like = r.backend.tracker(r.symptom)
 	}
-	if t.rise == nil && t.step == r.n {
+	if t.excursion == nil && t.step == r.n {
 		t.votes = 0
 	}
 	if r.endpoint == t.lead {
-		t.votes = min(t.votes+r.n, 20)
+		t.votes = min(t.votes+r.n, maxVotes)
 	} else {
-		t.spread, t.votes = t.spread+min(r.n, t.votes+1), t.votes-r.n
+		t.spread = t.spread + min(r.n, t.votes+1)
+		t.votes -= r.n
 		if t.votes < 0 {
 			t.lead, t.votes = r.endpoint, -t.votes
 		}

@@ -50,7 +50,8 @@ type surroundings struct {
 }
 
 func (j *judge) around(g *group, onset, now time.Time) *surroundings {
-	a, since := new(surroundings), onset.Add(-(2*time.Minute + now.Sub(onset)))
+	a := new(surroundings)
+	since := onset.Add(-(2*time.Minute + now.Sub(onset)))
 	onset = onset.Add(-tick + tickDelay)
 	for _, p := range j.window(g, nil, since).reports {
 		in := earlier
@@ -62,7 +63,8 @@ func (j *judge) around(g *group, onset, now time.Time) *surroundings {
 		case d > -max(blockLength, now.Sub(onset)/2) && d <= -exportInterval:
 			in = lately
 		}
-		a.reports[in], a.seconds[in] = append(a.reports[in], p), a.seconds[in]+p.seconds
+		a.reports[in] = append(a.reports[in], p)
+		a.seconds[in] += p.seconds
 	}
 	return a
 }

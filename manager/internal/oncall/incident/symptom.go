@@ -36,7 +36,7 @@ type symptom struct {
 	Reason reason.Reason `json:"reason,omitempty"`
 	// Call is why the call failed, if Reason only says what followed from that.
 	Call reason.Reason `json:"call,omitempty"`
-	// Status is that of the call, if it has one, and otherwise that of the response.
+	// Status is the status of the call, if it has one, and otherwise of the response.
 	Status int `json:"status,omitempty"`
 	// Derived says that the gateway reports no reasons.
 	Derived bool `json:"derived,omitempty"`
@@ -103,13 +103,24 @@ func (s *symptom) ofSharedLimit() bool { return s.Class == refused && s.Reason !
 
 // prior returns the share that is plausible without any history, and the least that is ever assumed.
 func (s *symptom) prior() (first, least float64) {
+	const (
+		// A healthy service seldom fails more often than this.
+		firstFailed = 0.05
+		// Clients can give up many requests to a healthy service, and always cause a few symptoms.
+		firstAbandoned = 0.4
+		leastOfClients = 0.002
+		// By its definition, the limit makes some requests slow. It is an estimate, so that share gets a
+		// margin.
+		slowMargin = 1.2
+	)
+
 	switch s.Class {
 	case failed, incomplete:
-		return 0.05, 0.001
+		return firstFailed, baseShare
 	case abandoned:
-		return 0.4, 0.002
+		return firstAbandoned, leastOfClients
 	case slow:
-		return 1, 1.2 * (1 - slowQuantile)
+		return 1, slowMargin * (1 - slowQuantile)
 	}
-	return 1, 0.002
+	return 1, leastOfClients
 }

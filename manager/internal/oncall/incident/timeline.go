@@ -119,7 +119,7 @@ func (h *history) declareUsual(ctx context.Context, id string, e api.TimelineEnt
 	defer h.writing.Unlock()
 	s := h.get(id)
 	isOutage := func(p record) bool {
-		return slices.ContainsFunc(p.Causes, func(c cause) bool { return c.Symptom.Class == failed && c.Share > 0.5 })
+		return slices.ContainsFunc(p.Causes, func(c cause) bool { return c.Symptom.Class == failed && c.Share > majority })
 	}
 	switch {
 	case s == nil || s.version == 0:

@@ -31,7 +31,8 @@ func HealthFor(p access.Principal, h *api.Health) *api.Health {
 		return nil
 	}
 	shown := *h
-	shown.Attention, shown.Incidents = slices.Clone(h.Attention), incidentsFor(p, h.Incidents...)
+	shown.Attention = slices.Clone(h.Attention)
+	shown.Incidents = incidentsFor(p, h.Incidents...)
 	for i := range shown.Attention {
 		if t := &shown.Attention[i]; t.Incident != nil {
 			t.Incident = &incidentsFor(p, *t.Incident)[0]

@@ -14,7 +14,7 @@ type flow struct {
 	admitted float64
 	// troubled counts the admitted requests that were not served well.
 	troubled float64
-	// owned counts those of the other requests that a cause owns.
+	// owned counts the other requests that a cause owns.
 	owned float64
 }
 
@@ -30,24 +30,35 @@ func (r pace) perSecond() float64 { return r.Count / max(r.Seconds, 1) }
 // add adds n requests within some seconds. It forgets with a time constant, but slowly enough to
 // hold the least count.
 func (r *pace) add(n, seconds float64, constant time.Duration, least float64) {
-	span := min(max(constant.Seconds(), least*r.Seconds/max(r.Count, 1e-9)), 6*3600)
+	// An older rate is that of another time of the day.
+	const maxMemorySeconds = 6 * 3600
+
+	span := min(max(constant.Seconds(), least*r.Seconds/max(r.Count, tiny)), maxMemorySeconds)
 	f := 1 - min(1, seconds/span)
-	r.Count, r.Seconds = r.Count*f+n, r.Seconds*f+seconds
+	r.Count = r.Count*f + n
+	r.Seconds = r.Seconds*f + seconds
 }
 
 // busy measures the rate that a typical request meets. Pauses do not change it.
 type busy struct{ Pairs, Seconds float64 }
 
 func (b *busy) add(n, seconds float64) {
-	left := 1 - min(n/2000, 0.1)
-	b.Pairs, b.Seconds = b.Pairs*left+n*max(0, n-1), b.Seconds*left+n*seconds
+	const (
+		// The pace remembers about busyRequests, and one burst replaces only a part of it.
+		busyRequests     = 2000
+		maxBusyForgotten = 0.1
+	)
+
+	left := 1 - min(n/busyRequests, maxBusyForgotten)
+	b.Pairs = b.Pairs*left + n*max(0, n-1)
+	b.Seconds = b.Seconds*left + n*seconds
 }
 
 func (b busy) perSecond() float64 { return b.Pairs / max(b.Seconds, 1) }
 
 // volume follows the rate of a subject's admitted requests, and tests whether it has fallen.
 //
-// Its time is that which the group's reports cover. Missing telemetry is therefore not taken for
+// Its clock is the time that the group's reports cover. Missing telemetry is therefore not taken for
 // missing traffic.
 type volume struct {
 	// Recent covers about a minute, Level ten, Long forty and Day six hours. The last three rise slowly,
@@ -98,7 +109,10 @@ func (s *stretch) add(step flow, seconds float64, now time.Time) {
 
 // telling returns the later span once that is long enough, and otherwise the whole.
 func (s *stretch) telling() span {
-	if s.rate*s.later.seconds >= 8 && s.later.seconds >= (exportInterval/2).Seconds() {
+	// A span in which fewer requests were expected cannot show a loss.
+	const minLaterRequests = 8
+
+	if s.rate*s.later.seconds >= minLaterRequests && s.later.seconds >= (exportInterval/2).Seconds() {
 		return s.later
 	}
 	return s.whole
@@ -109,7 +123,7 @@ func (s *stretch) lost() float64 { return max(0, s.rate*s.whole.seconds-s.whole.
 
 func (s *stretch) loss() float64 {
 	t := s.telling()
-	return max(0, 1-t.admitted/max(s.rate*t.seconds, 1e-9))
+	return max(0, 1-t.admitted/max(s.rate*t.seconds, tiny))
 }
 
 // added returns the rejections within a span beyond their earlier rate.
@@ -133,42 +147,66 @@ type fall struct {
 // leftByFall returns the part of a subject's requests that its fall is tuned for. A consumer may be
 // locked out on one instance of two.
 func (s subject) leftByFall() float64 {
+	const (
+		// This is a little less than one instance of two.
+		leftOfConsumer = 0.45
+		// The test then finds both a total loss and one of over half.
+		leftOfOthers = 0.3
+	)
+
 	if s.Consumer != "" {
-		return 0.45
+		return leftOfConsumer
 	}
-	return 0.3
+	return leftOfOthers
 }
 
 // beganAbout reports whether a fall began at a time, as far as its rate can tell.
 func (f *fall) beganAbout(t time.Time) bool {
-	return f.onset.Sub(t).Abs().Seconds() <= 2*exportInterval.Seconds()+4/f.rate
+	return f.onset.Sub(t).Abs().Seconds() <= 2*exportInterval.Seconds()+longGap/f.rate
 }
 
 // skipPauses lets a fall begin after the last request.
 func (f *fall) skipPauses(last time.Time) {
-	f.onset, f.whole, f.later, f.tested = last.Add(tick), span{seconds: f.dry}, span{}, 0
+	f.onset = last.Add(tick)
+	f.whole = span{seconds: f.dry}
+	f.later = span{}
+	f.tested = 0
 	f.sum = min(f.sum, f.lost()/2)
 }
 
 // isRecent reports whether the rate before a fall still says what to expect.
-func (f *fall) isRecent() bool { return f.whole.seconds <= (keepRows * 2 / 3).Seconds() }
+func (f *fall) isRecent() bool {
+	// The rows that are kept must still show some time before the fall.
+	const maxFallLength = keepRows * 2 / 3
+	return f.whole.seconds <= maxFallLength.Seconds()
+}
 
 // before returns the rate that the next minutes are expected to have.
 func (v *volume) before() float64 {
+	// A recent rate further above the level is unlikely to last.
+	const overLevel = 1.1
+
 	if v.Level.Seconds == 0 {
 		return v.Recent.perSecond()
 	}
-	return min(v.Recent.perSecond(), 1.1*v.Level.perSecond(), 1.25*v.Long.perSecond())
+	return min(v.Recent.perSecond(), overLevel*v.Level.perSecond(), burstFactor*v.Long.perSecond())
 }
 
 // expected returns the rate from which a fall counts. It follows a decline that has gone on for long,
 // as in an evening. It takes some history to tell that from a slow fall.
 func (v *volume) expected() float64 {
+	const (
+		// A shorter history cannot show a trend.
+		minTrendBlocks = 30
+		// A smaller difference between the two rates is noise.
+		declineFactor = 1.05
+	)
+
 	level := v.Level.perSecond()
-	if v.Blocks < 30 {
+	if v.Blocks < minTrendBlocks {
 		return min(level, v.Recent.perSecond())
 	}
-	if long := v.Long.perSecond(); long > 1.05*level {
+	if long := v.Long.perSecond(); long > declineFactor*level {
 		return level * math.Sqrt(level/long)
 	}
 	return level
@@ -176,17 +214,31 @@ func (v *volume) expected() float64 {
 
 // variation returns the square of the relative amount by which the rate varies between blocks.
 func (v *volume) variation() float64 {
-	seen := max(0, v.Deviation) / max(v.Weight, 1e-9)
-	return max(0.005, (seen*v.Blocks+0.1)/(v.Blocks+3))
+	const (
+		// A new subject counts as having varied by 18 % in priorBlocks, and no rate is trusted to better
+		// than 7 %.
+		minVariation   = 0.005
+		priorDeviation = 0.1
+		priorBlocks    = 3
+	)
+
+	seen := max(0, v.Deviation) / max(v.Weight, tiny)
+	return max(minVariation, (seen*v.Blocks+priorDeviation)/(v.Blocks+priorBlocks))
 }
 
 // isSteady reports whether the traffic seldom pauses, and is not mostly that of a passing job.
 func (v *volume) isSteady() bool {
-	return v.variation() < 0.25 && v.isEstablished() && !v.pauses()
+	// A steady rate varies by less than half between blocks.
+	const maxSteadyVariation = 0.25
+
+	return v.variation() < maxSteadyVariation && v.isEstablished() && !v.pauses()
 }
 
 func (v *volume) isEstablished() bool {
-	return v.fall.rate <= 2*max(v.Day.perSecond(), v.usual) && v.fall.recent <= 5*v.fall.rate
+	// A recent rate this far above the expected one was a job.
+	const maxRecentFactor = 5
+
+	return v.fall.rate <= 2*max(v.Day.perSecond(), v.usual) && v.fall.recent <= maxRecentFactor*v.fall.rate
 }
 
 // hasDriedUp reports whether traffic that is thin or uneven has stayed away for longer than it pauses.
@@ -205,7 +257,7 @@ func (v *volume) addPause(seconds float64) {
 
 // isSilent reports whether most of the traffic is missing, and that is no pause.
 func (v *volume) isSilent() bool {
-	return v.fall.loss() >= 0.8 && v.fallen() >= pauseEvidence && v.isSteady()
+	return v.fall.loss() >= outageShare && v.fallen() >= pauseEvidence && v.isSteady()
 }
 
 // evidence is the log-likelihood ratio of n requests under a mean of a against one of b. Counts are
@@ -216,7 +268,10 @@ func (v *volume) evidence(n, a, b, seconds float64) float64 {
 }
 
 func (v *volume) variationOver(seconds float64) float64 {
-	return v.variation()/min(max(seconds/blockLength.Seconds(), 1), 3) + 1/max(v.Level.Count, v.Recent.Count, 1)
+	// Rates drift, so more blocks than this do not average out further.
+	const maxIndependentBlocks = 3
+
+	return v.variation()/min(max(seconds/blockLength.Seconds(), 1), maxIndependentBlocks) + 1/max(v.Level.Count, v.Recent.Count, 1)
 }
 
 // shortfall returns the evidence that n requests at random times are fewer than expected.
@@ -224,12 +279,12 @@ func shortfall(n, expected float64) float64 {
 	if n >= expected {
 		return 0
 	}
-	return expected - n + n*math.Log(max(n, 1e-9)/expected)
+	return expected - n + n*math.Log(max(n, tiny)/expected)
 }
 
 // fallen returns the evidence of the present fall.
 func (v *volume) fallen() float64 {
-	if f := &v.fall; f.sum > 4 {
+	if f := &v.fall; f.sum > fallEvidence {
 		t := f.telling()
 		return v.evidence(t.admitted, min(t.admitted, f.rate*t.seconds), f.rate*t.seconds, t.seconds)
 	}
@@ -238,6 +293,16 @@ func (v *volume) fallen() float64 {
 
 // observe takes the requests of reports that cover some seconds. left is the part of them that a fall leaves.
 func (v *volume) observe(step flow, seconds, left float64, now time.Time) {
+	const (
+		// The recent rate rests on this many requests, which makes it exact to 13 %.
+		minRecentRequests = 60
+		// The rate of rejections may be rougher.
+		minRejectedRequests = 10
+		// A fall has had its chance after holdSeconds, if holdRequests were expected in that time.
+		holdSeconds  = 300
+		holdRequests = 40
+	)
+
 	if v.Recent.Seconds == 0 && step.requests == 0 {
 		return // its time begins with its next request
 	}
@@ -259,15 +324,16 @@ func (v *volume) observe(step flow, seconds, left float64, now time.Time) {
 			v.addPause(dry)
 		}
 	}
-	v.Recent.add(step.admitted, seconds, time.Minute, 60)
-	v.Rejected.add(max(0, step.requests-step.admitted), seconds, time.Minute, 10)
-	v.block.Count, v.block.Seconds = v.block.Count+step.admitted, v.block.Seconds+seconds
+	v.Recent.add(step.admitted, seconds, time.Minute, minRecentRequests)
+	v.Rejected.add(max(0, step.requests-step.admitted), seconds, time.Minute, minRejectedRequests)
+	v.block.Count += step.admitted
+	v.block.Seconds += seconds
 	// The first blocks are short, so that one report is enough to begin with.
 	if v.block.Seconds < min(max(v.Level.Seconds/2, exportInterval.Seconds()-1), blockLength.Seconds()) {
 		return
 	}
 	// A fall is not learned before it has had the time to raise an alarm.
-	if f.sum > 4 && (f.whole.seconds < 300 || f.rate*f.whole.seconds < 40 || f.dry > blockLength.Seconds() && f.isRecent()) {
+	if f.sum > fallEvidence && (f.whole.seconds < holdSeconds || f.rate*f.whole.seconds < holdRequests || (f.dry > blockLength.Seconds() && f.isRecent())) {
 		if len(f.held) < maxHeld {
 			f.held = append(f.held, v.block)
 		}
@@ -276,44 +342,68 @@ func (v *volume) observe(step flow, seconds, left float64, now time.Time) {
 	}
 	v.learn(v.block)
 	v.block = pace{}
-	if f.sum > 4 {
+	if f.sum > fallEvidence {
 		v.Level = pace{v.Recent.perSecond() * v.Level.Seconds, v.Level.Seconds}
 		perBlock := f.lost() * blockLength.Seconds() / f.whole.seconds
-		v.Deviation, *f = v.Deviation+perBlock*perBlock, fall{}
+		v.Deviation += perBlock * perBlock
+		*f = fall{}
 	}
 }
 
 func (v *volume) learn(b pace) {
+	const (
+		// The level jumps to a known rate that is this many times higher, instead of creeping there.
+		returnFactor = 1.5
+		// The variation changes with the time of the day, so it forgets within hours.
+		variationSeconds = 3 * 3600
+		// A younger level cannot tell what a burst is.
+		youngLevelSeconds = 5 * 60
+		// The level is exact to 7 %, and follows the curve of a day.
+		levelMemory   = 10 * time.Minute
+		levelRequests = 200
+		// The long rate is four times as slow, so that its ratio to the level shows a trend.
+		longMemory   = 40 * time.Minute
+		longRequests = 800
+		// The rate of the day outlasts a job.
+		dayMemory = 6 * time.Hour
+	)
+
 	// Traffic that returns after a pause or an outage is no burst.
-	if back := min(v.Recent.perSecond(), v.Long.perSecond(), v.Day.perSecond()); back > 1.5*v.Level.perSecond() && v.fall.sum <= 4 {
+	if back := min(v.Recent.perSecond(), v.Long.perSecond(), v.Day.perSecond()); back > returnFactor*v.Level.perSecond() && v.fall.sum <= fallEvidence {
 		v.Level.Count = back * v.Level.Seconds
 	}
-	// Nor is that of a morning.
-	if back := min(v.Recent.perSecond(), v.usual); back > 1.5*v.Level.perSecond() && v.fall.sum <= 4 {
+	// Nor is the traffic of a morning.
+	if back := min(v.Recent.perSecond(), v.usual); back > returnFactor*v.Level.perSecond() && v.fall.sum <= fallEvidence {
 		v.expect(back)
 	}
-	if v.Level.perSecond() > 3*v.PausedAt {
+	if v.Level.perSecond() > clearRatio*v.PausedAt {
 		v.Pauses = [2]float64{}
 	}
-	n, expected := b.Count, v.Level.perSecond()*b.Seconds
+	n := b.Count
+	expected := v.Level.perSecond() * b.Seconds
 	if v.Level.Seconds >= blockLength.Seconds()/2 {
-		left := 1 - b.Seconds/(3*3600)
+		left := 1 - b.Seconds/variationSeconds
 		// A burst says little about how far the rate can fall, so only low blocks count, twice.
 		d := max(0, expected-n)
-		v.Deviation, v.Weight, v.Blocks = v.Deviation*left+2*d*d-expected, v.Weight*left+expected*expected, v.Blocks*left+1
+		v.Deviation = v.Deviation*left + 2*d*d - expected
+		v.Weight = v.Weight*left + expected*expected
+		v.Blocks = v.Blocks*left + 1
 		v.Pauses = [2]float64{v.Pauses[0] * left, v.Pauses[1] * left}
 	}
-	if v.Level.Seconds > 5*60 {
-		n = min(n, 1.25*expected+3*math.Sqrt(expected)+1)
+	if v.Level.Seconds > youngLevelSeconds {
+		n = min(n, burstFactor*expected+noiseDeviations*math.Sqrt(expected)+1)
 	}
-	v.Level.add(n, b.Seconds, 10*time.Minute, 200)
-	v.Long.add(n, b.Seconds, 40*time.Minute, 800)
-	v.Day.add(n, b.Seconds, 6*time.Hour, 0)
+	v.Level.add(n, b.Seconds, levelMemory, levelRequests)
+	v.Long.add(n, b.Seconds, longMemory, longRequests)
+	v.Day.add(n, b.Seconds, dayMemory, 0)
 }
 
 // expect takes a rate for that of the last minutes.
 func (v *volume) expect(rate float64) {
-	v.Level = pace{rate * 2 * 60, 2 * 60}
+	// The rate weighs as much as two minutes, so that real traffic soon replaces it.
+	const secondsPerMinute = 60
+
+	v.Level = pace{rate * 2 * secondsPerMinute, 2 * secondsPerMinute}
 	v.Recent, v.Long = v.Level, v.Level
 }
 
@@ -327,12 +417,15 @@ func (v *volume) lower(rate float64) {
 
 // sample returns what tells whether a chart's rejections took the place of admitted requests.
 func (v *volume) sample(c *chart) strangers.Sample {
+	// Far more added requests than the chart has seen belong to another symptom.
+	const maxAddedFactor = 1.5
+
 	t := c.telling()
 	// Rejections of another kind may have ended as these began.
 	own := c.Harmed * t.requests / c.Requests
 	added := max(c.added(t), own-2*c.usual*(c.rate+c.rejected)*t.seconds)
 	return strangers.Sample{
-		Expected: c.rate * t.seconds, Admitted: t.admitted + t.owned, Added: min(added, 1.5*own),
+		Expected: c.rate * t.seconds, Admitted: t.admitted + t.owned, Added: min(added, maxAddedFactor*own),
 		Variation: v.variationOver(t.seconds),
 	}
 }

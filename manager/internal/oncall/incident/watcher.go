@@ -48,7 +48,7 @@ type Options struct {
 	// Traces has their traces, and ServiceAt returns the name of a backend, or "".
 	Traces    evidence.Traces
 	ServiceAt func(binnacle.BackendID) string
-	// Endpoints lists those of a revision.
+	// Endpoints lists the endpoints of a revision.
 	Endpoints func(context.Context, binnacle.Group, binnacle.Revision) ([]api.Endpoint, error)
 	// Spares reports whether a rollout is known to change nothing for some endpoints.
 	Spares func(context.Context, *api.Rollout, []api.IncidentEndpoint) bool
@@ -224,7 +224,8 @@ func (w *Watcher) detect(ctx context.Context, now time.Time) (err error) {
 	w.mu.Lock()
 	groups := slices.Collect(maps.Values(w.judge.groups))
 	w.mu.Unlock()
-	whole, seesAll := map[binnacle.Group]bool{}, w.o.Ready() && !w.o.CutOff()
+	whole := map[binnacle.Group]bool{}
+	seesAll := w.o.Ready() && !w.o.CutOff()
 	for _, g := range groups {
 		whole[g.Subject.Group] = seesAll && w.o.Incomplete(g.Subject.Group).IsZero()
 		if err == nil { // the others have their turn at the next tick
@@ -263,7 +264,8 @@ func (w *Watcher) publish() {
 	var questions []question
 	inquiries := map[*episode]evidence.Inquiry{}
 	for i, in := range w.incidents {
-		records[i], questions = in.record, append(questions, in.questions()...)
+		records[i] = in.record
+		questions = append(questions, in.questions()...)
 		if w.o.Traces != nil {
 			in.inquire(inquiries)
 		}

@@ -29,7 +29,8 @@ func (j *judge) window(g *group, s *symptom, since time.Time) *window {
 		if p.group != g {
 			continue
 		}
-		w.reports, w.seconds = append(w.reports, p), w.seconds+p.seconds
+		w.reports = append(w.reports, p)
+		w.seconds += p.seconds
 		for i := range p.rows {
 			if r := &p.rows[i]; s != nil && r.symptom == s && !r.ofStrangers() {
 				w.harmed = append(w.harmed, placedRow{report: p, row: r})
@@ -71,12 +72,12 @@ func anyRow(placedRow) bool         { return true }
 func unexplained(r placedRow) bool  { return !r.explained }
 func withoutOwner(r placedRow) bool { return r.owner == nil }
 
-// requests counts those of a place, in all and by its subjects. It leaves out those that some parts account for.
+// requests counts the requests of a place, in all and by its subjects. It leaves out what some parts account for.
 func (w *window) requests(place subject, except ...part) (all float64, by map[*profile]float64) {
 	by = map[*profile]float64{}
 	w.each(place, func(p *report, r *row) {
 		for i := range except {
-			if selected, harmed := except[i].place.selects(p, r); harmed || selected && r.symptom == nil && len(r.endpoint.route.callees) == 1 {
+			if selected, harmed := except[i].place.selects(p, r); harmed || (selected && r.symptom == nil && len(r.endpoint.route.callees) == 1) {
 				return
 			}
 		}

@@ -84,6 +84,9 @@ func (n names) withServices(backends []binnacle.BackendID) []binnacle.BackendID 
 // describe returns what a cluster of findings says, without times and counts. agent is the user agent that
 // its requests share, if any.
 func describe(all cluster, n names, agent string) (api.Incident, wording, size) {
+	// A backend can have many hosts, but the record must stay small.
+	const maxBackendsListed = 10 * maxListed
+
 	lead, c := all.lead(), all.deciding()
 	endpoints := c.endpoints()
 	in := api.Incident{Kind: lead.kind(), Severity: api.Warning, Groups: all.groups(), Backends: c.backends(), Nodes: c.nodes(), EndpointCount: len(endpoints)}
@@ -109,8 +112,10 @@ func describe(all cluster, n names, agent string) (api.Incident, wording, size) 
 	w := wording{Where: where, Named: !slices.Equal(backends, in.Backends)}
 	switch in.Kind {
 	case api.IncidentSlow:
-		w.Subject, w.Present, w.Past = "Requests "+target, "have been slow", "were slow"
-		if s.Share < 0.5 {
+		w.Subject = "Requests " + target
+		w.Present = "have been slow"
+		w.Past = "were slow"
+		if s.Share < majority {
 			w.Subject = quantity(s.Share) + " " + target
 		}
 		in.Cause = slowCause(lead, backends)
@@ -124,7 +129,8 @@ func describe(all cluster, n names, agent string) (api.Incident, wording, size) 
 			in.Cause += ", because one consumer floods it"
 		}
 	}
-	in.Backends, in.Nodes = in.Backends[:min(len(in.Backends), 10*maxListed)], in.Nodes[:min(len(in.Nodes), maxListed)]
+	in.Backends = in.Backends[:min(len(in.Backends), maxBackendsListed)]
+	in.Nodes = in.Nodes[:min(len(in.Nodes), maxListed)]
 	return in, w, s
 }
 
@@ -144,7 +150,7 @@ func (n names) target(c cluster, in *api.Incident, endpoints []subject) (target,
 		target = "to " + groups
 	}
 	// A node, a revision or a consumer with many endpoints is named instead of those.
-	broad := len(endpoints) == 0 || len(endpoints) > maxNamed && len(in.Backends) == 0
+	broad := len(endpoints) == 0 || (len(endpoints) > maxNamed && len(in.Backends) == 0)
 	if consumers := len(places(c, func(s subject) string { return s.Consumer })); consumers > 0 {
 		whose := "of " + words.Agree(consumers, "one consumer", words.Plural(consumers, "consumer"))
 		target = whose + " " + target
@@ -172,6 +178,9 @@ func (n names) target(c cluster, in *api.Incident, endpoints []subject) (target,
 }
 
 func silenceWording(c cluster, share float64, target string) (w wording, cause string) {
+	// From this loss on, the few requests that are left were under way.
+	const noneShare = 0.99
+
 	var rate float64
 	for _, f := range c {
 		rate += f.Rate
@@ -181,16 +190,17 @@ func silenceWording(c cluster, share float64, target string) (w wording, cause s
 		}
 	}
 	w = wording{Subject: "No requests " + target, Present: "have arrived", Past: "arrived"}
-	if share < 0.9 {
+	if share < nearlyAll {
 		w = wording{Subject: quantity(share) + " " + target, Present: "have been missing", Past: "were missing"}
-	} else if share < 0.99 {
+	} else if share < noneShare {
 		w.Subject = "Almost no requests " + target
 	}
 	return w, "there were about " + twoDigits(rate) + " per second before, and the gateways are still reporting"
 }
 
 func (c cluster) verbs(lead *finding) (present, past string) {
-	verb, mixed := lead.Symptom.Class, slices.ContainsFunc(c, func(f finding) bool { return f.Symptom.Class == failed })
+	verb := lead.Symptom.Class
+	mixed := slices.ContainsFunc(c, func(f finding) bool { return f.Symptom.Class == failed })
 	switch {
 	case mixed:
 		return "have failed", "failed"
@@ -219,16 +229,24 @@ func named[T any](items []T, noun string, name func(T) string) string {
 
 // quantity rounds a share of requests, so that the sentence does not flicker.
 func quantity(share float64) string {
+	const (
+		// A higher share could be rounded to 100 %.
+		nearlyAllWording = 0.95
+		// Lower shares are told to one percent, and higher ones to percentStep.
+		finePercents = 0.075
+		percentStep  = 5
+	)
+
 	switch {
-	case share >= 0.995:
+	case share >= allShare:
 		return "All requests"
-	case share >= 0.95:
+	case share >= nearlyAllWording:
 		return "Nearly all requests"
 	}
-	if share < 0.075 {
+	if share < finePercents {
 		return fmt.Sprintf("About %.0f %% of requests", max(1, math.Round(share*100)))
 	}
-	return fmt.Sprintf("About %.0f %% of requests", 5*math.Round(share*20))
+	return fmt.Sprintf("About %.0f %% of requests", percentStep*math.Round(share*(100/percentStep)))
 }
 
 func backendNames(backends []binnacle.BackendID) string {
@@ -304,7 +322,10 @@ func twoDigits(v float64) string {
 }
 
 func duration(seconds float64) string {
-	if seconds < 0.995 {
+	// With two digits, this many seconds would be 1000 ms.
+	const roundsToSecond = 0.995
+
+	if seconds < roundsToSecond {
 		return twoDigits(1000*seconds) + " ms"
 	}
 	return twoDigits(seconds) + " s"
