@@ -71,9 +71,26 @@ func (in *incident) questions() (list []question) {
 		if (e.endpoints == nil && e.floor.Equal(e.Since)) || slices.ContainsFunc(e.Scopes, func(s scope) bool { return s.Estimated }) {
 			continue
 		}
-		list = append(list, question{e, e.Scopes, e.endpoints, e.Flooder, e.floor, e.Since, e.Until})
+		floor := in.countedUntil(e)
+		list = append(list, question{e, e.Scopes, e.endpoints, e.Flooder, floor, latest(e.Since, floor), e.Until})
 	}
 	return list
+}
+
+// countedUntil returns the time up to which the earlier episodes count the requests of e. A group whose
+// gateways export seldom shows its harm after the others have recovered, and no earlier episode has that.
+func (in *incident) countedUntil(e *episode) time.Time {
+	inItsGroups := func(s scope) bool {
+		return slices.ContainsFunc(e.Scopes, func(own scope) bool { return own.Place.Group == s.Place.Group })
+	}
+	earlier := in.episodes[:slices.Index(in.episodes, e)]
+	mayOverlap := slices.ContainsFunc(earlier, func(old *episode) bool {
+		return len(old.Scopes) == 0 || slices.ContainsFunc(old.Scopes, inItsGroups)
+	})
+	if len(earlier) > 0 && !mayOverlap {
+		return time.Time{}
+	}
+	return e.floor
 }
 
 // takeFigures sets the counts of an episode, and corrects its start.
