@@ -59,7 +59,9 @@ func (r *receiver) start(t *testing.T, history time.Duration) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	running.Go(func() { _ = r.live.Run(ctx) })
-	running.Go(func() { _ = r.Run(ctx) })
+	if db, ok := r.Traffic().(interface{ Run(context.Context) }); ok {
+		running.Go(func() { db.Run(ctx) })
+	}
 	r.stop = func() {
 		cancel()
 		running.Wait()
@@ -281,6 +283,8 @@ func compareQueries(t *testing.T, begin time.Time, old *receiver, others map[str
 			// Views have each request a step or two earlier than written series do, so their own samples
 			// are the reference. Long windows are counted instead, which compareRollups checks.
 			if !long.MatchString(expr) {
+				// The median of an even number of requests is a tie between two buckets too.
+				expr = strings.ReplaceAll(expr, "quantile(0.5,", "quantile(0.5031,")
 				for _, r := range others {
 					values += compareWithSamples(t, begin, r, expr)
 				}

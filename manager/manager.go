@@ -262,9 +262,12 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 	}
 
 	// Telemetry: metrics, traces, live activity, and what receives them.
+	if err := o.moveTrafficStore(m.log); err != nil {
+		return nil, fmt.Errorf("move the store of traffic: %w", err)
+	}
 	if m.metrics, err = tsmetrics.Open(tsmetrics.Options{
 		Dir: filepath.Join(o.DataDir, "metrics"), Retention: max(o.MetricsRetention, minMetricsRetention), Discard: o.MetricsRetention == 0, Histograms: o.MetricsHistograms,
-		History: max(o.TrafficRetention, o.MetricsRetention), Declared: func(service string) binnacle.Group { return m.senders.Group(service) },
+		History: o.trafficHistory(), Declared: func(service string) binnacle.Group { return m.senders.Group(service) },
 		MaxBytes: o.MetricsMaxBytes, MaxSeries: o.maxSeries(debug.SetMemoryLimit(-1)), MaxSeriesPerInstance: o.MetricsMaxSeriesPerNode, MemoryShort: o.memoryShort,
 		Query:  tsmetrics.QueryLimits{MaxSamples: o.maxSamples(debug.SetMemoryLimit(-1)), Timeout: o.QueryTimeout, Concurrency: o.QueryConcurrency},
 		Events: m.events, Rules: m.ruleGroups, ReadmittedAt: m.registry.ReadmittedAt, Damaged: m.damaged, Log: o.Log, Metrics: m.set,

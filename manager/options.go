@@ -118,8 +118,11 @@ type Options struct {
 	// MetricsHistograms is native, classic or both.
 	MetricsHistograms string
 	// TrafficRetention is how long the counts of traffic are kept, by hour and then by day. They are
-	// kept for at least MetricsRetention, and not at all if that is 0.
+	// kept for at least MetricsRetention.
 	TrafficRetention time.Duration
+	// LocalTrafficRetention replaces TrafficRetention if MetricsRetention is 0, because such a manager
+	// often has a small disk. It is at least a day. Older counts are estimated from the remote engine.
+	LocalTrafficRetention time.Duration
 	// MetricsMaxBytes and TracesMaxBytes bound what each takes on disk; the
 	// oldest goes first. 0 means no bound but the retention.
 	MetricsMaxBytes int64
@@ -210,16 +213,17 @@ func DefaultOptions() Options {
 	return Options{
 		ReplicationMaxBytes: replication.DefaultMaxBytes,
 
-		DataDir:          "binnacle-data",
-		State:            etcd.External{Prefix: "/binnacle/"},
-		HTTPAddr:         net.JoinHostPort("127.0.0.1", strconv.Itoa(binnacle.PortHTTP)),
-		NodeAddr:         port(binnacle.PortNode),
-		GossipAddr:       port(binnacle.PortGossip),
-		OTLPGRPCAddr:     port(binnacle.PortOTLPGRPC),
-		OTLPHTTPAddr:     port(binnacle.PortOTLPHTTP),
-		TrafficRetention: 400 * 24 * time.Hour,
-		MetricsRetention: 15 * 24 * time.Hour,
-		MetricsMaxSeries: defaultMaxSeries, MetricsMaxSeriesPerNode: 50_000,
+		DataDir:               "binnacle-data",
+		State:                 etcd.External{Prefix: "/binnacle/"},
+		HTTPAddr:              net.JoinHostPort("127.0.0.1", strconv.Itoa(binnacle.PortHTTP)),
+		NodeAddr:              port(binnacle.PortNode),
+		GossipAddr:            port(binnacle.PortGossip),
+		OTLPGRPCAddr:          port(binnacle.PortOTLPGRPC),
+		OTLPHTTPAddr:          port(binnacle.PortOTLPHTTP),
+		TrafficRetention:      400 * 24 * time.Hour,
+		LocalTrafficRetention: minLocalTrafficRetention,
+		MetricsRetention:      15 * 24 * time.Hour,
+		MetricsMaxSeries:      defaultMaxSeries, MetricsMaxSeriesPerNode: 50_000,
 		QueryMaxSamples: 20_000_000, QueryTimeout: 30 * time.Second, QueryConcurrency: 8,
 		TracesRetention:    48 * time.Hour,
 		ConsumersRetention: consumers.DefaultRetention,
@@ -342,6 +346,7 @@ func (o Options) Validate() error {
 		min  int64
 	}{
 		{"--traffic-retention", int64(o.TrafficRetention), 0},
+		{"--local-traffic-retention", int64(o.LocalTrafficRetention), 0},
 		{"--metrics-max-bytes", o.MetricsMaxBytes, 0},
 		{"--traces-max-bytes", o.TracesMaxBytes, 0},
 		{"--forward-otlp-bytes", o.ForwardBytes, 8 << 20},

@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/rowstore"
 	"github.com/binnacle-project/binnacle/telemetry/metrics"
 )
 
@@ -18,11 +17,11 @@ type Aggregator struct {
 	in       ingest   // adds increases to the tables
 	readings readings // what readers get
 
-	db       *rowstore.DB
-	counter  *metrics.Counter           // nil unless db is its own
-	old      atomic.Pointer[checkpoint] // whose streams counter continues, or nil
-	synced   atomic.Int64               // see CheckpointTime; Unix ns
-	warnedOf uint64                     // points over the limits
+	counter    *metrics.Counter           // nil unless db is its own
+	old        atomic.Pointer[checkpoint] // whose streams counter continues, or nil
+	discarding *metrics.Store             // the store that it follows, if that continues the streams of a checkpoint
+	synced     atomic.Int64               // see CheckpointTime; Unix ns
+	warnedOf   uint64                     // points over the limits
 }
 
 // SetBake says whether a group is in a bake: its written roll-ups then have a sample
@@ -44,6 +43,7 @@ func (a *Aggregator) Forget(id binnacle.NodeID) {
 	defer a.mu.Unlock()
 	delete(a.deliveries, id)
 	delete(a.senders, id)
+	delete(a.began, scope{kindNode, string(id)})
 	for kid, k := range a.keys.byID {
 		if kid.node == id && (kid.kind == kindNode || kid.kind == kindNodeBackend) {
 			a.keys.drop(k)

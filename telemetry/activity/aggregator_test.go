@@ -9,11 +9,12 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // step sleeps to where a step that has just been booked is whole.
-func step() { time.Sleep(fineStep * time.Second) }
+func step() { time.Sleep(refreshSeconds * time.Second) }
 
 func TestWindowsSlide(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -34,8 +35,8 @@ func TestWindowsSlide(t *testing.T) {
 		if act == nil || act.Requests != 100 || act.Errors != 4 || act.ClientErrors != 6 || act.RequestsTotal != 100 {
 			t.Fatalf("Cluster(30s): got %+v; want 100 requests, 4 errors, 6 client errors", act)
 		}
-		if act.ErrorRatio == nil || *act.ErrorRatio != 0.04 || act.RequestsPerSecond != 100.0/30 {
-			t.Errorf("Cluster(30s): got ratio %v, %g per second; want 0.04, 3.33", act.ErrorRatio, act.RequestsPerSecond)
+		if act.ErrorRatio == nil || *act.ErrorRatio != 0.04 || act.RequestsPerSecond != 10 { // The node is ten seconds old.
+			t.Errorf("Cluster(30s): got ratio %v, %g per second; want 0.04, 10", act.ErrorRatio, act.RequestsPerSecond)
 		}
 		if l := act.Latency; l == nil || l.P50 < 0.009 || l.P50 > 0.011 || l.P99 < 0.4 || l.P99 > 0.6 {
 			t.Errorf("latency: got %+v; want p50 near 0.010, p99 near 0.5", l)
@@ -184,7 +185,7 @@ func TestProcessRestart(t *testing.T) {
 		testkit.Step(10 * time.Second)
 		r.serve("/a", 200, 3, 0.01)
 		feed(t, a, o, r.export(time.Now()))
-		step()
+		testkit.Step(6 * time.Second) // Until then, the first worker may still report that step.
 		if got := a.Nodes(time.Minute)["n1"]; total(got) != 128 || requests(got) != 128 {
 			t.Errorf("got %+v; want 128", got)
 		}
@@ -401,6 +402,7 @@ func TestStepIsSmooth(t *testing.T) {
 		a := open(t, Options{})
 		run(t, a)
 		nodes := []*fakeNode{newFakeNode("n1"), newFakeNode("n2"), newFakeNode("n3")}
+		var last time.Time
 		for i := range 200 {
 			testkit.Step(time.Second)
 			for j, n := range nodes {
@@ -416,9 +418,14 @@ func TestStepIsSmooth(t *testing.T) {
 			if got == nil || got.Requests < 23 || got.Requests > 25 || got.RequestsPerSecond < 11.5 || got.RequestsPerSecond > 12.5 {
 				t.Fatalf("step to %v: got %+v; want 24 requests", end, got)
 			}
-			if lag := time.Since(end); lag > 14*time.Second {
-				t.Fatalf("step is %v old; want at most 14 s", lag)
+			// A step of the store is whole when the last of these nodes has exported after its end.
+			if lag := time.Since(end); lag > 2*tally.Step {
+				t.Fatalf("step is %v old; want at most two steps of the store", lag)
 			}
+			if i > 70 && end.Sub(last) != time.Duration(i%2)*2*time.Second {
+				t.Fatalf("step to %v follows that to %v; want the next one every two seconds", end, last)
+			}
+			last = end
 		}
 		testkit.Step(time.Minute)
 		if got, _ := a.Step(); got != nil {
@@ -486,7 +493,7 @@ func TestListNamesWhatThereIs(t *testing.T) {
 
 // TestMatrixMovesOnInStepsOfItsOwn asks every two seconds: each matrix says when
 // its window ends, which is where its step says, with Run and without, and holds
-// just what was told until then; a pair that is younger than that is not in it.
+// just what was told until then.
 func TestMatrixMovesOnInStepsOfItsOwn(t *testing.T) {
 	for _, running := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
@@ -495,7 +502,7 @@ func TestMatrixMovesOnInStepsOfItsOwn(t *testing.T) {
 				run(t, a)
 			}
 			n := newFakeNode("n1")
-			testkit.Step(125 * time.Second) // so that its start is within a step
+			testkit.Step(130 * time.Second) // so that its start is within a minute
 			n.start = time.Now().Add(-time.Second)
 			type told struct {
 				at int64
@@ -516,25 +523,18 @@ func TestMatrixMovesOnInStepsOfItsOwn(t *testing.T) {
 						t.Fatal(err)
 					}
 					end := list.Time.Unix()
-					if end%matrixSteps[i] != 0 || end > now || end <= now-matrixSteps[i]-fineStep {
+					if end%matrixSteps[i] != 0 || end > now || end <= now-matrixSteps[i]-refreshSeconds {
 						t.Fatalf("%v: the window ends %d s ago; want a step of %d s", w, now-end, matrixSteps[i])
-					}
-					if end < all[0].at {
-						if len(list.Rows) != 0 {
-							t.Fatalf("%v: got %+v before the first point", w, list.Rows[0].Activity)
-						}
-						continue
 					}
 					if len(list.Rows) != 1 {
 						t.Fatalf("%v: got %d rows", w, len(list.Rows))
 					}
+					// A matrix has the exports from before its first reader. The first one of all is read late.
+					reported := max(end-1, all[0].at)
 					var want uint64
-					parts, _ := windowSlots(end, int64(w/time.Second))
 					for _, x := range all {
-						for tier := range topTier(int64(w/time.Second)) + 1 {
-							if s := slotOf(x.at*1e9, tiers[tier].step); s > parts[tier].from && s <= parts[tier].to {
-								want += x.n
-							}
+						if until := reported / 10 * 10; x.at <= until && x.at > until-int64(w/time.Second) {
+							want += x.n
 						}
 					}
 					if got := requests(list.Rows[0].Activity); got != want {

@@ -54,7 +54,7 @@ func decodeBody(version int, b []byte) (*checkpoint, error) {
 	}
 	for range r.Count(9) {
 		c.Totals = append(c.Totals, savedTotal{
-			kind(r.Byte()), binnacle.NodeID(r.str()), binnacle.BackendID(r.str()), binnacle.Group(r.str()), r.str(), r.str(), binnacle.Revision(r.Uvarint()), r.Uvarint(), r.Varint(),
+			kind(r.Byte()), binnacle.NodeID(r.str()), binnacle.BackendID(r.str()), binnacle.Group(r.str()), r.str(), r.str(), binnacle.Revision(r.Uvarint()), r.Uvarint(), r.Varint(), 0,
 		})
 	}
 	for range r.Count(20) {

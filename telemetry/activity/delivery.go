@@ -8,7 +8,7 @@ import (
 )
 
 // A delivery follows how far the exports of a gateway have arrived. After an outage, a node sends
-// its new exports at once, and those of its spool in between, oldest first. That leaves a hole
+// its new exports at once, and those of its spool in between, oldest first. That leaves a gap
 // for a while:
 //
 //	exports  x x x x x x x . . . . . . . x x
@@ -23,15 +23,19 @@ type delivery struct {
 	heard   int64 // when an export last arrived
 	late    int64 // when one last arrived late
 
-	reached, until int64 // until is 0 without a hole
-	progress       int64 // when a hole last began or shrank
+	// counted is the time of a node's last export if that had requests, and nextDue is when the next
+	// one is late. Otherwise both are 0.
+	counted, nextDue int64
+
+	reached, until int64 // until is 0 without a gap
+	progress       int64 // when a gap last began or shrank
 }
 
 const (
 	second = int64(time.Second)
 	// backlogPause is the longest usual pause between two exports of a spool.
 	backlogPause = 3 * second
-	// backlogPatience is how long a hole waits for a spool that sends nothing. The spool may be
+	// backlogPatience is how long a gap waits for a spool that sends nothing. The spool may be
 	// lost, and unmanaged senders have none.
 	backlogPatience = 60 * second
 )
@@ -46,7 +50,7 @@ func (in *ingest) deliver(o binnacle.Origin, t, limit int64) {
 	switch {
 	case t-d.newest > max(limit, d.limit):
 		d.reached, d.until, d.progress = d.newest, t, in.wall
-	case d.inHole(t) && t > d.reached:
+	case d.inGap(t) && t > d.reached:
 		d.reached, d.progress = t, in.wall
 	}
 	if t >= d.newest {
@@ -58,12 +62,12 @@ func (in *ingest) deliver(o binnacle.Origin, t, limit int64) {
 	}
 }
 
-// inHole reports whether t lies before the end of a hole. d may be nil.
-func (d *delivery) inHole(t int64) bool { return d != nil && d.until != 0 && t <= d.until-second }
+// inGap reports whether t lies before the end of a gap. d may be nil.
+func (d *delivery) inGap(t int64) bool { return d != nil && d.until != 0 && t <= d.until-second }
 
 // catchingUp reports whether an export of time t belongs to a backlog, even if it is recent.
 func (d *delivery) catchingUp(t, now int64) bool {
-	return d != nil && (d.until != 0 && t < d.until+second || now-d.late < backlogPause && now-t > fineStep*second)
+	return d != nil && (d.until != 0 && t < d.until+second || now-d.late < backlogPause && now-t > refreshSeconds*second)
 }
 
 // position returns the time up to which all exports have arrived.
@@ -91,8 +95,8 @@ func (t *tables) overdue(id binnacle.NodeID, d *delivery, now int64) bool {
 	return t.o.Expected == nil || t.o.Expected(id)
 }
 
-// closeHoles ends the holes that are filled, or whose exports will not come.
-func (t *tables) closeHoles(now int64) {
+// closeGaps ends the gaps that are filled, or whose exports will not come.
+func (t *tables) closeGaps(now int64) {
 	for _, d := range t.deliveries {
 		filled := d.until-d.reached <= d.limit || !d.managed
 		if idle := now - d.progress; d.until != 0 && (idle > backlogPatience || filled && idle > backlogPause) {
@@ -101,7 +105,7 @@ func (t *tables) closeHoles(now int64) {
 	}
 }
 
-func (t *tables) holesOpen() bool {
+func (t *tables) gapsOpen() bool {
 	for _, d := range t.deliveries {
 		if d.until != 0 {
 			return true
@@ -120,6 +124,26 @@ func (a *Aggregator) IncompleteSince(g binnacle.Group) time.Time {
 		return time.Time{}
 	}
 	return time.Unix(0, since)
+}
+
+// OverdueSince returns the time from which the counts of a group lack the next export of a busy node,
+// or the zero time. It tells of a silent node as soon as recent ranges stop waiting for it, while
+// IncompleteSince waits for three intervals. An empty group stands for all.
+func (a *Aggregator) OverdueSince(g binnacle.Group) (since time.Time) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	now := a.now().UnixNano()
+	for id, d := range a.deliveries {
+		isOverdue := now >= d.nextDue && now < d.nextDue+d.limit
+		if !isOverdue || (g != "" && g != d.group) {
+			continue
+		}
+		mayServe := a.o.Expected == nil || a.o.Expected(id)
+		if mayServe && (since.IsZero() || d.counted < since.UnixNano()) {
+			since = time.Unix(0, d.counted)
+		}
+	}
+	return since
 }
 
 func (a *Aggregator) incompleteLocked(g binnacle.Group, now int64) int64 {

@@ -46,17 +46,6 @@ func (d *dense) addCounts(c *counts) {
 	d.lo, d.hi = min(d.lo, p), max(d.hi, p+len(c.n)-1)
 }
 
-func (d *dense) addDense(o *dense) {
-	d.zero += o.zero
-	if o.lo > o.hi {
-		return
-	}
-	for p := o.lo; p <= o.hi; p++ {
-		d.n[p] += o.n[p]
-	}
-	d.lo, d.hi = min(d.lo, o.lo), max(d.hi, o.hi)
-}
-
 // list appends the buckets that are filled, in order.
 func (d *dense) list(to []bucket) []bucket {
 	for p := d.lo; p <= d.hi; p++ {
@@ -118,9 +107,6 @@ func (d *dense) pack(b []byte) []byte {
 	return pack(b, d.zero, d.lo, d.n[d.lo:d.hi+1])
 }
 
-// pack is like dense.pack. c must be at full scale.
-func (c *counts) pack(b []byte) []byte { return pack(b, c.zero, c.base-minIndex, c.n) }
-
 // pack encodes counts that start at position p.
 func pack(b []byte, zero uint64, p int, n []uint64) []byte {
 	b = binary.AppendUvarint(b, zero)
@@ -172,36 +158,4 @@ func (d *dense) addPacked(b []byte) bool {
 		d.lo, d.hi = min(d.lo, p), max(d.hi, p)
 	}
 	return true
-}
-
-// roundRobin distributes items round-robin over n units of time, starting at unit first.
-// The shares are whole numbers and add up exactly.
-type roundRobin struct{ n, first uint64 }
-
-// upTo returns how many of total items go to the units before u.
-func (d roundRobin) upTo(total, u uint64) uint64 {
-	dealt := func(total uint64) uint64 { return total/d.n*u + min(total%d.n, u) }
-	return dealt(total+d.first) - dealt(d.first)
-}
-
-// to returns how many of total items go to the units in [from, to).
-func (d roundRobin) to(total, from, to uint64) uint64 {
-	return d.upTo(total, to) - d.upTo(total, from)
-}
-
-// part adds to out the share of d for the units in [from, to). The shares of all
-// units add up to d in every bucket.
-func (d *dense) part(out *dense, by roundRobin, from, to uint64) {
-	var before uint64 // observations dealt so far
-	share := func(c uint64) uint64 {
-		had := by.to(before, from, to)
-		before += c
-		return by.to(before, from, to) - had
-	}
-	out.zero += share(d.zero)
-	for p := d.lo; p <= d.hi; p++ {
-		if got := share(d.n[p]); got > 0 {
-			out.add(p+minIndex, got)
-		}
-	}
 }

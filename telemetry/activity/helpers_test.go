@@ -410,14 +410,7 @@ func onWire(t testing.TB, md pmetric.Metrics) (*wire.Metrics, []byte) {
 	return &m, body
 }
 
-// activity is what a reader of the key alone would see.
-func (k *key) activity(w, now int64, ws *work) (act *api.Activity, until int64) {
-	s, some := k.sum(w, now, ws)
-	if !some {
-		return nil, math.MaxInt64
-	}
-	_, seconds := windowSlots(now, w)
-	var show windowResult
-	s.result(&show, ws)
-	return new(row).fill(&show, w, seconds, k.total, k.lastFed), s.until(w)
+// activity returns all that the slots of k hold.
+func (k *key) activity() *api.Activity {
+	return new(row).fill(k, new(k.sumOf(window{0, math.MaxInt64}, new(dense))), time.Hour, time.Hour.Seconds())
 }

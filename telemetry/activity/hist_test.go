@@ -121,27 +121,6 @@ func FuzzPacked(f *testing.F) {
 	})
 }
 
-func TestPartsAddUp(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		d := drawDense(t)
-		by := roundRobin{n: rapid.Uint64Range(1, 64).Draw(t, "units"), first: rapid.Uint64Range(0, 100).Draw(t, "first")}
-		all := newDense()
-		for from := uint64(0); from < by.n; {
-			to := from + rapid.Uint64Range(1, by.n-from).Draw(t, "width")
-			p := newDense()
-			d.part(p, by, from, to)
-			if got, fair := p.count(), d.count()/by.n*(to-from); got < fair || got > fair+to-from {
-				t.Fatalf("units %d to %d of %d of %d: got %d; want %d to %d", from, to, by.n, d.count(), got, fair, fair+to-from)
-			}
-			all.addIncrease(&increase{zero: p.zero, buckets: p.list(nil)})
-			from = to
-		}
-		if all.n != d.n || all.zero != d.zero {
-			t.Fatalf("parts do not add up to the whole")
-		}
-	})
-}
-
 func TestNativeRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var c cumulative

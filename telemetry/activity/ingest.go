@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/internal/counts/dialect"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/rowstore"
 )
 
@@ -19,21 +19,26 @@ type ingest struct {
 	export
 	observed observed
 
-	space   space
+	// sharedRequests and sharedSlots are for the keys of export.shared.
+	sharedRequests uint64
+	sharedSlots    slots
+
+	// The rest is scratch memory.
 	inc     increase
-	sums    [binnacle.NumOutcomes]pending // of the export's requests, by outcome
-	cluster outcomeSums
+	latency dense
+	slot    slots
 }
+
+// A destination says what increases are added to.
+type destination struct{ totals, windows bool }
 
 // export describes the increases that are being added.
 type export struct {
 	origin binnacle.Origin
 	sender *sender
 	timing
-	// totals and windows say what they are added to.
-	totals, windows bool
-	gateway         bool   // it has the requests or calls of one
-	shared          []*key // the keys that all its requests have, once they are known
+	gateway bool   // it has the requests or calls of one
+	shared  []*key // the keys that all its requests have, once they are known
 }
 
 // timing says when some requests were, in Unix ns.
@@ -43,12 +48,12 @@ type timing struct {
 	spread   bool // they span exports that never came
 }
 
-func (in *ingest) begin(x *rowstore.Update, s *sender, totals, windows bool) {
+func (in *ingest) begin(x *rowstore.Update, s *sender) {
 	at, limit := min(x.Time*1e6, in.wall), s.limit()
 	as := timing{from: min(x.From*1e6, at-1), at: at}
 	as.spread = at-as.from > limit
 	as.late = as.spread || in.wall-at > limit || in.deliveries[x.Node].catchingUp(at, in.wall)
-	in.export = export{binnacle.Origin{Managed: x.Managed, Node: x.Node, Group: x.Group, Revision: x.Revision}, s, as, totals, windows, false, in.shared[:0]}
+	in.export = export{binnacle.Origin{Managed: x.Managed, Node: x.Node, Group: x.Group, Revision: x.Revision}, s, as, false, in.shared[:0]}
 }
 
 // Count implements rowstore.Follower.
@@ -58,19 +63,22 @@ func (in *ingest) Count(x *rowstore.Update) {
 	in.wall = in.now().UnixNano()
 	in.self.addPoints(x.Points)
 	s := in.senderOf(x.Node, x.Managed)
+	in.begin(x, s)
 	// The totals of an older version have what its senders had served.
-	in.begin(x, s, true, false)
 	if x.Start*1e6 >= in.upgraded {
-		in.addAll(x.Undated, func(_ *place, inc *increase) { in.self.gapRequests.Add(int(inc.count)) })
+		in.addAll(x.Undated, destination{totals: true}, func(_ *place, inc *increase) { in.self.gapRequests.Add(int(inc.count)) })
 	}
-	in.totals, in.windows = in.at > s.totaled, true
 	for attrSet := range x.AttrSets {
 		in.touch(in.placeOf(attrSet))
 	}
-	in.addAll(x.List, in.passOn)
-	if in.gateway && !dialect.IsProxy(x.Group) {
-		in.chart.record(&in.cluster, in.from, in.at, in.wall/second)
+	// The windows get the requests in the very steps in which the store has them.
+	in.addAll(x.List, destination{totals: in.at > s.totaled, windows: len(x.Shares) == 0}, in.passOn)
+	in.addAll(x.Shares, destination{windows: true}, nil)
+	began := in.from
+	if x.Start != 0 && len(x.Undated) == 0 && s.newest == 0 { // It had no requests before these.
+		began = min(began, x.Start*1e6)
 	}
+	in.noteBeginning(in.origin, in.gateway, began)
 	in.writer.feed(&in.export)
 	since := cmp.Or(x.Previous*1e6, in.from)
 	if in.gateway || s.managed {
@@ -103,8 +111,9 @@ func (in *ingest) passOn(p *place, inc *increase) {
 
 // recount adds increases that the saved totals lack.
 func (in *ingest) recount(x *rowstore.Update) {
-	in.begin(x, in.senderOf(x.Node, x.Managed), true, false)
-	in.addAll(x.List, func(*place, *increase) {})
+	in.begin(x, in.senderOf(x.Node, x.Managed))
+	in.addAll(x.List, destination{totals: true}, nil)
+	in.noteBeginning(in.origin, in.gateway, in.from)
 	s := in.sender
 	if at := time.UnixMilli(x.Time).UTC(); at.After(s.LastSeen) {
 		s.Gateway, s.Group, s.LastSeen, s.Service = in.gateway, x.Group, at, cmp.Or(s.Service, x.Labels.Get(binnacle.LabelJob))
@@ -119,20 +128,72 @@ func (in *ingest) recount(x *rowstore.Update) {
 
 // recall adds increases from before the start to the windows.
 func (in *ingest) recall(x *rowstore.Update) {
-	in.begin(x, cmp.Or(in.senders[x.Node], forgotten), false, true)
-	in.addAll(x.List, func(p *place, inc *increase) { in.writer.recall(&in.export, p, inc) })
+	in.begin(x, cmp.Or(in.senders[x.Node], forgotten))
+	in.addAll(x.List, destination{windows: true}, func(p *place, inc *increase) { in.writer.recall(&in.export, p, inc) })
+	in.noteBeginning(in.origin, in.gateway, in.from)
 }
 
 // forgotten stands for a node that has no aggregates of its own any more.
 var forgotten = new(sender)
 
-// addAll adds the increases of an export to their aggregates, and calls f with each.
-func (in *ingest) addAll(list []rowstore.Increase, f func(*place, *increase)) {
+// addAll adds some increases of an export to their aggregates. It calls f with each, unless f is nil.
+func (in *ingest) addAll(list []rowstore.Increase, to destination, f func(*place, *increase)) {
 	for i := range list {
 		p := in.placeOf(list[i].AttrSet)
 		p.convert(&list[i], &in.inc)
-		in.add(p, &in.inc)
-		f(p, &in.inc)
+		in.add(p, &in.inc, list[i].StepEnd()*1e6, to)
+		if f != nil {
+			f(p, &in.inc)
+		}
 	}
-	in.flush()
+	// The node, its group, its revision and the cluster get the sum of all requests.
+	in.sharedSlots = append(in.sharedSlots[:0], in.compactor.compact(in.sharedSlots)...)
+	in.record(in.shared, to, in.sharedRequests, in.sharedSlots)
+	in.sharedRequests = 0
+	in.sharedSlots = in.sharedSlots[:0]
+}
+
+// add adds an increase to the aggregates of its place, and keeps it for those that the export's requests share.
+func (in *ingest) add(p *place, inc *increase, stepEnd int64, to destination) {
+	column, requests := p.Key.Outcome, inc.count
+	switch {
+	case p.incomplete(): // Its requests also count under their outcome.
+		column, requests = incomplete, 0
+	case p.explains():
+		return
+	}
+	var one slots
+	if to.windows {
+		one = in.slotOf(inc, column, stepEnd)
+	}
+	own := in.touch(p)
+	in.record(own[:], to, requests, one)
+	if p.Signal != tally.Calls {
+		in.sharedRequests += requests
+		in.sharedSlots = append(in.sharedSlots, one...)
+	}
+}
+
+// slotOf returns an increase as one slot, which is valid until the next call.
+func (in *ingest) slotOf(inc *increase, column binnacle.Outcome, stepEnd int64) slots {
+	in.latency.reset()
+	in.latency.addIncrease(inc)
+	in.slot = appendSlot(in.slot[:0], stepEnd-storeStep, column, inc.count, &in.latency)
+	return in.slot
+}
+
+// record adds requests and their slots to the keys that are not nil.
+func (in *ingest) record(keys []*key, to destination, requests uint64, more slots) {
+	for _, k := range keys {
+		if k == nil {
+			continue
+		}
+		if to.totals {
+			k.total += requests
+		}
+		if len(more) > 0 {
+			k.slots.add(more, &in.compactor)
+			k.version++
+		}
+	}
 }

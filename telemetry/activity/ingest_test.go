@@ -1,6 +1,7 @@
 package activity
 
 import (
+	"math"
 	"testing"
 	"time"
 
@@ -52,7 +53,7 @@ func FuzzWriteMetrics(f *testing.F) {
 			if k == nil {
 				continue
 			}
-			act, _ := k.activity(3600, now.Unix()+20, &a.readings.reading)
+			act := new(row).fill(k, new(k.sumOf(window{0, math.MaxInt64}, new(dense))), time.Hour, 3600)
 			if act != nil && act.Requests > act.RequestsTotal {
 				t.Fatalf("%+v: %d requests in the last hour of %d in total", id, act.Requests, act.RequestsTotal)
 			}
@@ -107,7 +108,7 @@ func TestMilliseconds(t *testing.T) {
 	if k == nil {
 		t.Fatal("no endpoint")
 	}
-	act, _ := k.activity(30, aligned(now)+fineStep, &a.readings.reading)
+	act := k.activity()
 	if act.Requests != 3 || act.Latency.P50 < 0.009 || act.Latency.P50 > 0.011 {
 		t.Errorf("got %+v, %+v; want 3 requests of 10 ms", act, act.Latency)
 	}

@@ -77,7 +77,7 @@ func testOnStore(t *testing.T) {
 	if k == nil {
 		t.Fatal("refill: node n2 is not there")
 	}
-	act, _ := k.activity(300, aligned(now)+fineStep, &b.readings.reading)
+	act := k.activity()
 	if act == nil || act.Requests != 396 || act.Errors != 36 || act.RequestsTotal != 396 {
 		t.Errorf("refilled: got %+v; want 396 requests, 36 errors", act)
 	}

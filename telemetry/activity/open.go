@@ -36,7 +36,7 @@ func OpenOn(s *metrics.Store, o Options) (_ *Aggregator, err error) {
 	o.Log, o.Metrics = cmp.Or(o.Log, slog.New(slog.DiscardHandler)), cmp.Or(o.Metrics, vm.NewSet())
 	a := &Aggregator{tables: tables{
 		o: o, log: o.Log.With("component", "activity"), started: time.Now(), now: time.Now,
-		senders: map[binnacle.NodeID]*sender{}, deliveries: map[binnacle.NodeID]*delivery{}, endpoints: callers{},
+		senders: map[binnacle.NodeID]*sender{}, deliveries: map[binnacle.NodeID]*delivery{}, endpoints: callers{}, began: map[scope]int64{},
 	}}
 	a.countedSince = a.started.Truncate(rollupStep).UnixNano()
 	a.in, a.readings.tables = ingest{tables: &a.tables, places: map[placeID]*place{}}, &a.tables
@@ -50,9 +50,13 @@ func OpenOn(s *metrics.Store, o Options) (_ *Aggregator, err error) {
 		if _, same := o.Rollups.(*onStore); same {
 			o.Rollups = nil
 		}
+		if old != nil && s.ContinueCounts(old.lastPoints) {
+			a.discarding = s
+		}
 	} else if err := a.openCounts(old); err != nil {
 		return nil, err
 	}
+	a.compactor.stepsSince = a.progressAt(a.started.UnixNano()).stepsNeededSince()
 	a.self = newCounters(o.Metrics, a)
 	if o.Rollups != nil {
 		a.in.writer = newWriter(&a.tables, o.Rollups)

@@ -133,30 +133,6 @@ func badRequest(format string, args ...any) error {
 	return &api.Problem{Title: "No such activity", Status: http.StatusBadRequest, Detail: fmt.Sprintf(format, args...)}
 }
 
-// Step returns the cluster's newest two-second step for live charts, and its end.
-// That is about 12 s ago, or 4 s while nodes export every two. The activity is nil
-// if no node reported that time, and its LastSeen is the step's end.
-func (a *Aggregator) Step() (*api.Activity, time.Time) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	end := a.chart.newest(time.Now())
-	at := time.Unix(end, 0).UTC()
-	k := a.keys.get(keyID{kind: kindCluster})
-	if k == nil || k.lastFed < at.UnixNano() {
-		return nil, at
-	}
-	ws := &a.readings.reading
-	ws.sum.reset()
-	s := sum{h: &ws.sum}
-	if step := &a.chart.steps[end/fineStep%chartSteps]; step.end == end {
-		copy(s.n[:], step.n[:])
-		s.h.addDense(&step.h)
-	}
-	var show windowResult
-	s.result(&show, ws)
-	return new(row).fill(&show, fineStep, fineStep, k.total, at.UnixNano()), at
-}
-
 // callers remembers which routes call a backend.
 type callers map[binnacle.BackendID]map[string]bool
 

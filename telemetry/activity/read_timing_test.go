@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic"
 )
 
 // hourOfFleet returns aggregates of 1,000 nodes, 200 backends and 20,000 pairs
@@ -40,9 +41,10 @@ func hourOfFleet(b *testing.B) (a *Aggregator, step func() int64) {
 	now := aligned(time.Now()) - 3600
 	r := rand.New(rand.NewPCG(1, 2))
 	step = func() int64 {
-		now += fineStep
+		now += refreshSeconds
 		at := now*int64(time.Second) - 1
-		for _, keys := range [][]*key{byPhase[now/fineStep%5], shared} {
+		a.compactor.stepsSince = a.progressAt(at).stepsNeededSince()
+		for _, keys := range [][]*key{byPhase[now/refreshSeconds%5], shared} {
 			for _, k := range keys {
 				inc := increase{count: 30}
 				for j, i := 0, -60+r.IntN(20); j < 6; j++ {
@@ -50,11 +52,9 @@ func hourOfFleet(b *testing.B) (a *Aggregator, step func() int64) {
 					inc.buckets = append(inc.buckets, bucket{i, 5})
 				}
 				k.touch(at)
-				k.total += inc.count
-				k.record(binnacle.OK, &inc, at, now, &a.in.space)
+				a.in.record([]*key{k}, destination{true, true}, inc.count, a.in.slotOf(&inc, binnacle.OK, traffic.Floor(at+1, storeStep)))
 			}
 		}
-		a.in.space.sealOpened(now)
 		return now
 	}
 	for range 1800 {

@@ -9,7 +9,9 @@ import (
 // Windows that nobody reads cost nothing, and most reads take no lock.
 type readings struct {
 	*tables
-	reading work // guarded by the mutex of the tables
+	// The mutex of the tables guards these two.
+	latency   dense // scratch memory
+	stepDelay stepDelay
 
 	small  [numWindows]atomic.Pointer[snapshot]
 	matrix [numWindows]atomic.Pointer[matrix]

@@ -37,7 +37,7 @@ func (r *Replay) Advance(to time.Time) time.Time {
 	if !to.After(r.now) {
 		return r.now
 	}
-	const step = fineStep * time.Second
+	const step = refreshSeconds * time.Second
 	if !r.ticked.IsZero() {
 		end := earlier(to, r.ticked.Add(replayIdle))
 		for at := r.ticked.Truncate(step).Add(step); !at.After(end); at = at.Add(step) {

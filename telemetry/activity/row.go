@@ -14,21 +14,25 @@ type row struct {
 	latency api.Latency
 }
 
-// fill fills r and returns the activity. The rate is over seconds, which is about
-// w; seen is in Unix ns.
-func (r *row) fill(s *windowResult, w, seconds int64, total uint64, seen int64) *api.Activity {
-	a := &r.act
+func (s *sum) requests() (all uint64) {
 	for _, n := range s.n[:incomplete] {
-		a.Requests += n
+		all += n
 	}
-	a.Window = float64(w)
-	a.RequestsPerSecond = float64(a.Requests) / float64(seconds)
+	return all
+}
+
+// fill sets r to a sum of k in a window of some length, and returns the activity. Its rate is over seconds.
+func (r *row) fill(k *key, s *sum, length time.Duration, seconds float64) *api.Activity {
+	a := &r.act
+	a.Window = length.Seconds()
+	a.Requests = s.requests()
+	a.RequestsPerSecond = float64(a.Requests) / seconds
 	a.Errors = s.n[binnacle.Error]
 	a.ClientErrors = s.n[binnacle.ClientError]
 	a.Limited = s.n[binnacle.Limited]
 	a.Incomplete = s.n[incomplete]
-	a.RequestsTotal = total
-	a.LastSeen = time.Unix(0, seen).UTC()
+	a.RequestsTotal = k.total
+	a.LastSeen = time.Unix(0, k.lastFed).UTC()
 	if a.Requests > 0 {
 		r.ratio = float64(a.Errors) / float64(a.Requests)
 		a.ErrorRatio = &r.ratio

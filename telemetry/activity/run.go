@@ -7,11 +7,12 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic"
 )
 
 const (
 	// rollupStep is how often roll-ups are written; groups in a bake take
-	// fineStep.
+	// refreshSeconds.
 	rollupStep = 10 * time.Second
 	// tickDelay lets the points of a step's last moment arrive before its tick.
 	tickDelay = 20 * time.Millisecond
@@ -43,9 +44,9 @@ func (a *Aggregator) Run(ctx context.Context) error {
 	return a.Close()
 }
 
-// sleepToStep waits for the next whole fine step.
+// sleepToStep waits for the next multiple of refreshSeconds.
 func sleepToStep(ctx context.Context) (at time.Time, ok bool) {
-	at = time.Now().Truncate(fineStep * time.Second).Add(fineStep * time.Second)
+	at = time.Now().Truncate(refreshSeconds * time.Second).Add(refreshSeconds * time.Second)
 	t := time.NewTimer(time.Until(at.Add(tickDelay)))
 	defer t.Stop()
 	select {
@@ -59,9 +60,13 @@ func sleepToStep(ctx context.Context) (at time.Time, ok bool) {
 // tick does what is due at a time. The last one is that of a stop.
 func (a *Aggregator) tick(at time.Time, last bool) {
 	w := a.in.writer
+	var stepsSince int64
+	if at.UnixNano()%storeStep == 0 {
+		stepsSince = a.progressAt(at.UnixNano()).stepsNeededSince()
+	}
 	a.mu.Lock()
-	a.setDelayLocked(at)
-	a.closeHoles(at.UnixNano())
+	a.compactor.stepsSince = min(max(stepsSince, a.compactor.stepsSince), traffic.Floor(at.UnixNano(), storeStep)-coarseStep)
+	a.closeGaps(at.UnixNano())
 	if w != nil {
 		w.collect(at.UnixMilli(), last)
 	}
@@ -86,7 +91,10 @@ func (a *Aggregator) tick(at time.Time, last bool) {
 func (a *Aggregator) sweep(now time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.old.Store(nil)
+	a.old.Store(nil) // All its streams have been continued.
+	if a.discarding != nil {
+		a.discarding.ContinueCounts(nil)
+	}
 	old := now.Add(-forgetAfter).UnixNano()
 	maps.DeleteFunc(a.senders, func(_ binnacle.NodeID, s *sender) bool {
 		return max(s.LastSeen.UnixNano(), s.newest) < old && !s.managed
@@ -107,6 +115,7 @@ func (a *Aggregator) sweep(now time.Time) {
 		}
 	}
 	a.keys.release()
+	maps.DeleteFunc(a.began, func(s scope, _ int64) bool { return s.kind == kindNode && a.senders[binnacle.NodeID(s.name)] == nil })
 	a.demands.forgetOld(now)
 	a.in.writer.sweep(now)
 	clear(a.in.places) // They point to keys and shapes that may be gone, and so do pairs.
@@ -114,8 +123,8 @@ func (a *Aggregator) sweep(now time.Time) {
 		clear(s.pairs)
 	}
 	for _, k := range a.keys.byID {
-		if k.idle(now.Unix()) {
-			k.empty()
+		if k.lastFed < a.compactor.stepsSince-longestWindow {
+			k.slots = nil
 		}
 	}
 }

@@ -101,6 +101,8 @@ func (in *ingest) hear(o binnacle.Origin, rm *wire.Resource, service string) {
 		if o.Managed && at != 0 {
 			in.deliver(o, at, minLimit)
 			if !isAgent { // a gateway without traffic
+				d := in.deliveries[o.Node]
+				d.counted, d.nextDue = 0, 0
 				in.publish(o, at-minLimit, at, minLimit)
 			}
 		}
@@ -119,6 +121,10 @@ func (in *ingest) hear(o binnacle.Origin, rm *wire.Resource, service string) {
 	}
 	if s.isGateway() && at != 0 {
 		in.deliver(o, at, s.limit())
+		if d := in.deliveries[o.Node]; s.managed && at > d.counted {
+			d.counted = at
+			d.nextDue = in.wall + s.limit()/2 // The store waits for one and a half intervals.
+		}
 	}
 }
 

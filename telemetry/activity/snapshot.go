@@ -8,7 +8,7 @@ import (
 )
 
 // snapshot is the shared view of all aggregates over one window, except the matrix.
-// It is built at most once per fineStep.
+// It is built at most once in refreshSeconds.
 type snapshot struct {
 	at        int64 // aligned Unix seconds
 	cluster   *api.Activity
@@ -20,8 +20,8 @@ type snapshot struct {
 	rows      [numKinds][]api.ActivityRow
 }
 
-// aligned returns now in whole fine steps, Unix seconds.
-func aligned(now time.Time) int64 { return now.Unix() / fineStep * fineStep }
+// aligned rounds now down to a multiple of refreshSeconds, in Unix seconds.
+func aligned(now time.Time) int64 { return now.Unix() / refreshSeconds * refreshSeconds }
 
 // snapshot returns the current snapshot of Windows[i].
 func (v *readings) snapshot(i int) *snapshot { return v.snapshotAt(i, aligned(time.Now())) }
@@ -30,17 +30,18 @@ func (v *readings) snapshotAt(i int, now int64) *snapshot {
 	if s := v.small[i].Load(); s != nil && s.at == now {
 		return s
 	}
+	p := v.progressAt(now * second)
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if s := v.small[i].Load(); s != nil && s.at == now {
 		return s
 	}
-	s := v.snapshotLocked(i, now)
+	s := v.snapshotLocked(i, now, p)
 	v.small[i].Store(s)
 	return s
 }
 
-func (v *readings) snapshotLocked(i int, now int64) *snapshot {
+func (v *readings) snapshotLocked(i int, now int64, p *progress) *snapshot {
 	s := &snapshot{
 		at:        now,
 		groups:    map[binnacle.Group]*api.Activity{},
@@ -54,7 +55,7 @@ func (v *readings) snapshotLocked(i int, now int64) *snapshot {
 			continue
 		}
 		all := v.keys.of(kd)
-		s.rows[kd] = v.rowsLocked(all, i, now, false, make([]api.ActivityRow, 0, len(all)))
+		s.rows[kd] = v.rowsLocked(all, i, p, make([]api.ActivityRow, 0, len(all)))
 		for _, r := range s.rows[kd] {
 			switch kd {
 			case kindCluster:
@@ -75,17 +76,19 @@ func (v *readings) snapshotLocked(i int, now int64) *snapshot {
 	return s
 }
 
-// rowsLocked appends the rows of some aggregates that have data, in order.
-func (v *readings) rowsLocked(keys []*key, i int, now int64, final bool, rows []api.ActivityRow) []api.ActivityRow {
-	w := int64(Windows[i] / time.Second)
-	_, seconds := windowSlots(now, w)
+// rowsLocked appends the rows of some aggregates in Windows[i], in order. An aggregate without a
+// point in its window has no row, because no data differs from zero requests.
+func (v *readings) rowsLocked(keys []*key, i int, p *progress, rows []api.ActivityRow) []api.ActivityRow {
 	mem := newSlab(len(keys))
 	for _, k := range keys {
-		if s := k.refresh(i, w, now, final, &v.reading); s.some {
-			row := k.id.name()
-			row.Activity = mem.next().fill(s, w, seconds, k.total, k.lastFed)
-			rows = append(rows, row)
+		s := k.id.scope()
+		w := v.windowLocked(Windows[i], p.endOf(s))
+		if k.lastFed <= w.since {
+			continue
 		}
+		row := k.id.name()
+		row.Activity = mem.next().fill(k, k.cachedSum(i, w, &v.latency), Windows[i], v.secondsLocked(s, w))
+		rows = append(rows, row)
 	}
 	return rows
 }

@@ -45,6 +45,8 @@ type savedTotal struct {
 	Revision      binnacle.Revision
 	Total         uint64
 	LastFed       int64
+	// Began is tables.began of its scope. Older versions have left it 0, which is long ago.
+	Began int64
 }
 
 // State implements rowstore.Follower.
@@ -59,7 +61,7 @@ func (in *ingest) State() []byte {
 		s.Deliveries = append(s.Deliveries, savedDelivery{id, d.group, d.managed, d.newest, d.limit, d.heard, d.reached, d.until})
 	}
 	for id, k := range in.keys.byID {
-		s.Totals = append(s.Totals, savedTotal{id.kind, id.node, id.backend, id.group, id.method, id.route, id.revision, k.total, k.lastFed})
+		s.Totals = append(s.Totals, savedTotal{id.kind, id.node, id.backend, id.group, id.method, id.route, id.revision, k.total, k.lastFed, in.began[id.scope()]})
 	}
 	var b bytes.Buffer
 	if err := gob.NewEncoder(&b).Encode(s); err != nil {
@@ -91,6 +93,7 @@ func (t *tables) adopt(s *state) {
 		}
 		if k := t.keyOf(keyID{x.Kind, x.Node, x.Backend, x.Group, x.Revision, x.Method, x.Route}); k != nil {
 			k.total, k.lastFed = max(k.total, x.Total), max(k.lastFed, x.LastFed)
+			t.began[k.id.scope()] = x.Began
 		}
 	}
 }
@@ -116,7 +119,7 @@ func (a *Aggregator) restore(ctx context.Context, old *checkpoint, written Rollu
 		readErr = a.db.RecallUnsaved(ctx, in.recount)
 	}
 	since := a.started.Add(-time.Hour - 5*time.Minute)
-	err = errors.Join(readErr, in.writer.resume(ctx, saved.Flushed || old != nil), a.refillFromSeries(ctx, since, old, written), a.db.Recall(ctx, since.UnixMilli(), in.recall))
+	err = errors.Join(readErr, in.writer.resume(ctx, saved.Flushed || old != nil), a.refillFromSeries(ctx, since, old, written), a.db.Recall(ctx, since.UnixMilli(), a.compactor.stepsSince/1e6, in.recall))
 	if err != nil {
 		a.log.Warn("could not restore live activity from the store; it will fill up as telemetry arrives", "err", err)
 	}

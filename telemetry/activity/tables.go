@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/rowstore"
 )
 
 // tables is the state that the parts of an Aggregator share: the senders and the aggregates.
@@ -13,13 +14,15 @@ type tables struct {
 	o    Options
 	log  *slog.Logger
 	self counters
+	db   *rowstore.DB
 
 	mu         sync.Mutex // guards all below, and ingest and writer
 	senders    map[binnacle.NodeID]*sender
 	deliveries map[binnacle.NodeID]*delivery
 	layouts    layouts
 	keys       index
-	chart      chart
+	compactor  compactor
+	began      map[scope]int64 // see noteBeginning
 	endpoints  callers
 	demands    demands
 	now        func() time.Time
@@ -41,18 +44,4 @@ func (t *tables) keyOf(id keyID) *key {
 		k = t.keys.make(id)
 	}
 	return k
-}
-
-// setDelayLocked sets the chart's delay to the slowest of the gateways that
-// are live.
-func (t *tables) setDelayLocked(at time.Time) {
-	var slowest int64
-	for _, s := range t.senders {
-		if s.isGateway() && at.UnixNano()-s.newest <= s.limit() {
-			slowest = max(slowest, s.interval())
-		}
-	}
-	if slowest > 0 {
-		t.chart.setDelay(time.Duration(slowest))
-	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic"
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/increases"
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/rowstore"
 )
@@ -23,7 +24,7 @@ import (
 
 // finishRollups stores the requests that a checkpoint has, and the written roll-ups have not.
 func (a *Aggregator) finishRollups(ctx context.Context, c *checkpoint, written Rollups) error {
-	if a.counter != nil {
+	if a.counter != nil || a.discarding != nil { // No local store has them.
 		return nil
 	}
 	type sample struct {
@@ -126,12 +127,13 @@ func (a *Aggregator) refillFromSeries(ctx context.Context, since time.Time, old 
 				}
 				c, ok := fromNative(h)
 				if ok && last != nil && c.count > last.count {
-					in.export = export{timing: timing{at: t * 1e6}, totals: old != nil && t*1e6 > old.Upgraded, windows: true}
 					for _, k := range keys {
-						k.touch(in.at)
+						k.touch(t * 1e6)
+						in.began[k.id.scope()] = 0
 					}
-					in.record(keys, column, new(c.since(last)))
-					in.space.sealOpened(in.wall / second)
+					inc := c.since(last)
+					to := destination{totals: column != incomplete && old != nil && t*1e6 > old.Upgraded, windows: true}
+					in.record(keys, to, inc.count, in.slotOf(&inc, column, traffic.Ceil(t*1e6, storeStep)))
 				}
 				last = c
 				return true

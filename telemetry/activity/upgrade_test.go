@@ -10,7 +10,6 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
-	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/views"
 )
 
 // playUntilUpgrade ends with n0 reporting, n1 cut off, and n2 halfway through its spool.
@@ -69,7 +68,8 @@ func TestUpgrade(t *testing.T) {
 func (f *steadyFleet) wantCounted(since time.Time, want uint64) {
 	live := f.a.Cluster(time.Hour)
 	got := map[string]float64{"total": float64(total(live)), "window": float64(requests(live))}
-	for _, name := range views.RollupNames()[:rollupEndpointIrregular] {
+	for kd := range rollupEndpointIrregular {
+		name := kd.def().Name
 		all, err := f.store.Increases(f.t.Context(), name+"_count", since.Add(-time.Hour), time.Now())
 		got[name] = 0
 		if err != nil {

@@ -1,117 +1,173 @@
 package activity
 
 import (
-	"math"
+	"cmp"
+	"time"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/dialect"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/rowstore"
 )
 
-// A window is made of slots: aligned steps of time with the increases that were
-// booked in them. Each increase is booked in three tiers of coarser and
-// coarser slots, and a window takes coarse slots for its old part and fine
-// ones for its young end, so that an hour costs some 40 slots, not 1,800.
-//
-//	         <------- 300 s ------>
-//	tier 1   | 30 | 30 | … | 30 |            whole slots
-//	tier 0                      |2|2|…|2|    from the last whole slot to now
-//	                                    ^ aligned now
-//
-// A slot covers (start, end]. Only whole slots count, so windows over 60 s may be up
-// to one coarse slot short. Rates use the true length.
-var tiers = [numTiers]struct {
-	// step and keep are in seconds. keep also covers a window that ended a minute
-	// ago; see matrixSteps.
-	step, keep int64
-}{
-	{2, 60 + 12},
-	{30, 300 + 90},
-	{300, 3600 + 360},
-}
-
-const numTiers = 3
-
-// fineStep is the step of the finest tier, and of the charts, in seconds.
-const fineStep = 2
-
-// topTier returns the coarsest tier that a window of w seconds uses.
-func topTier(w int64) int {
-	switch {
-	case w <= 60:
-		return 0
-	case w <= 300:
-		return 1
-	}
-	return 2
-}
-
-// span is a part of a window: the slots from < at <= to of a tier.
-type span struct{ from, to int32 }
-
-// windowSlots returns the slots of the w-second window that ends at now, and their total
-// length. now must be a multiple of fineStep.
-func windowSlots(now, w int64) (parts [numTiers]span, seconds int64) {
-	top := topTier(w)
-	end := now
-	for tier := range top {
-		boundary := now - now%tiers[tier+1].step
-		parts[tier] = span{int32(boundary / tiers[tier].step), int32(end / tiers[tier].step)}
-		end = boundary
-	}
-	step := tiers[top].step
-	begin := (now - w + step - 1) / step * step
-	parts[top] = span{int32(begin / step), int32(end / step)}
-	return parts, now - begin
-}
-
-// A slot has a column for each outcome, and one for the incomplete responses among them.
+// These lengths are in ns.
 const (
-	incomplete = binnacle.NumOutcomes
-	numColumns = incomplete + 1
+	storeStep     = int64(tally.Step)
+	longestWindow = int64(time.Hour)
+	// A window up to coarseStep has exactly its length. The hour begins at a multiple of coarseStep,
+	// so that it takes about 50 slots and not 360.
+	coarseStep = int64(5 * time.Minute)
+	// maxRetreat is how far the end of a window can move back, when a gateway with a slow clock or a
+	// spool is heard again.
+	maxRetreat = int64(time.Minute)
 )
 
-// sum is the total of a window's slots.
-type sum struct {
-	n [numColumns]uint64
-	h *dense
-	// oldest is the end of the window's oldest slot, and ahead that of the first
-	// slot after the window, in Unix seconds.
-	oldest, ahead int64
+// refreshSeconds is how often readers get new rows.
+const refreshSeconds = 2
+
+// A window is the range of the store's steps that a row adds up: (since, until], in Unix ns.
+type window struct{ since, until int64 }
+
+// A scope is the gateways whose requests a row can have: a node, a group, the cluster, or for
+// kindBackend the cluster and the proxies in front of it.
+type scope struct {
+	kind kind
+	name string
 }
 
-// until returns the Unix second at which a sliding window's sum may change without
-// new points. That is when its oldest slot leaves, or a later one enters. Carrying
-// slots to a coarser tier matters only for very late points.
-func (s *sum) until(w int64) int64 { return min(s.ahead, leaves(s.oldest, w)) }
-
-// leaves returns when a slot that ends at end leaves a window of w seconds. It may
-// be up to one coarse slot early.
-func leaves(end, w int64) int64 {
-	if end == math.MaxInt64 { // there is none
-		return end
+func (id *keyID) scope() scope {
+	switch id.kind {
+	case kindNode, kindNodeBackend:
+		return scope{kindNode, string(id.node)}
+	case kindGroup, kindEndpoint, kindRevision:
+		return scope{kindGroup, string(id.group)}
 	}
-	step := tiers[topTier(w)].step
-	return end - step + fineStep + w
+	return scope{kind: id.kind}
 }
 
-// addOpen adds the open slot if it lies in p, a part of a tier. Coarser tiers do
-// not hold it yet.
-func (s *sum) addOpen(o *openSlot, tier int, p span) {
-	if o == nil {
+// eachScope calls f with the scopes that have a sender.
+func eachScope(node binnacle.NodeID, group binnacle.Group, isGateway bool, f func(scope)) {
+	f(scope{kindNode, string(node)})
+	if !isGateway {
 		return
 	}
-	step := tiers[tier].step
-	at := int32((int64(o.at)*fineStep + step - 1) / step)
-	switch end := int64(at) * step; {
-	case at <= p.from:
-	case at > p.to:
-		if tier == 0 {
-			s.ahead = min(s.ahead, end)
-		}
-	default:
-		for i, n := range o.n {
-			s.n[i] += n
-		}
-		s.h.addCounts(&o.h)
-		s.oldest = min(s.oldest, end)
+	f(scope{kindGroup, string(group)})
+	f(scope{kind: kindBackend})
+	if !dialect.IsProxy(group) {
+		f(scope{kind: kindCluster})
 	}
+}
+
+// progress says up to when each scope has reported. Its times are in Unix ns.
+type progress struct {
+	// newestStep is the end of the last whole step. The windows of a silent scope end there.
+	newestStep int64
+	reported   map[scope]int64
+}
+
+// progressAt asks the store how far the senders have reported. As in /v1/traffic, a window waits for
+// the slowest gateway that exports regularly. The tables must not be locked.
+func (t *tables) progressAt(now int64) *progress {
+	p := &progress{newestStep: traffic.Floor(now, storeStep), reported: map[scope]int64{}}
+	t.db.EachExpected(func(from rowstore.Progress) {
+		eachScope(from.Node, from.Group, !from.Service, func(s scope) {
+			p.reported[s] = min(p.endOf(s), from.Reported*1e6)
+		})
+	})
+
+	// After its first export, nobody knows a sender's interval. A scope that has only such senders
+	// ends at their newest export, or its rates would fall until the second one.
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	newcomers := map[scope]int64{}
+	for _, from := range t.senders {
+		if !from.managed && from.interval() == 0 && now-from.newest < unmanagedLimit {
+			eachScope(from.ID, from.Group, from.Gateway, func(s scope) { newcomers[s] = max(newcomers[s], from.newest) })
+		}
+	}
+	for s, newest := range newcomers {
+		p.reported[s] = cmp.Or(p.reported[s], newest)
+	}
+	return p
+}
+
+func (p *progress) endOf(s scope) int64 { return cmp.Or(p.reported[s], p.newestStep) }
+
+// stepsNeededSince returns the time from which the windows that end at p, or later, need single steps.
+func (p *progress) stepsNeededSince() int64 {
+	earliest := p.newestStep
+	for _, end := range p.reported {
+		earliest = min(earliest, end)
+	}
+	return traffic.Floor(earliest, storeStep) - coarseStep - maxRetreat
+}
+
+// windowLocked returns the window of a length that ends at a time.
+func (t *tables) windowLocked(length time.Duration, end int64) window {
+	end = max(end, t.compactor.stepsSince+coarseStep)
+	since := traffic.Ceil(end, storeStep) - int64(length)
+	if int64(length) > coarseStep {
+		since = traffic.Ceil(since, coarseStep)
+	}
+	return window{since, end}
+}
+
+// secondsLocked returns the time over which the rates of a scope are taken. That is less than the
+// window if the scope's first gateway has started within it.
+func (t *tables) secondsLocked(s scope, w window) float64 {
+	const shortest = time.Second // Or one early request would be a high rate.
+	since := max(w.since, t.began[s])
+	return max(time.Duration(w.until-since), shortest).Seconds()
+}
+
+// noteBeginning records that the windows have all requests of a sender from a time on.
+func (t *tables) noteBeginning(o binnacle.Origin, isGateway bool, since int64) {
+	eachScope(o.Node, o.Group, isGateway, func(s scope) {
+		if began, known := t.began[s]; !known || since < began {
+			t.began[s] = since
+		}
+	})
+}
+
+// A sum is the total of one aggregate in a window.
+type sum struct {
+	window
+	version uint32 // key.version when it was computed
+	timed   bool   // latency is set
+	n       [numColumns]uint64
+	latency api.Latency
+}
+
+var quantilesShown = []float64{0.50, 0.95, 0.99}
+
+// sumOf adds up the slots of a window. It uses latency as scratch memory.
+func (k *key) sumOf(w window, latency *dense) sum {
+	s := sum{window: w, version: k.version}
+	latency.reset()
+	for one := range k.slots.all {
+		if start := one.start(); start >= w.since && start < w.until {
+			s.n[one.column()] += one.read(latency)
+		}
+	}
+	s.timed = latency.lo <= latency.hi || latency.zero > 0
+	if s.timed {
+		var q [3]float64
+		latency.quantiles(quantilesShown, q[:])
+		s.latency = api.Latency{P50: q[0], P95: q[1], P99: q[2]}
+	}
+	return s
+}
+
+// cachedSum is sumOf for Windows[i]. It computes the sum once a step, and again after an export.
+func (k *key) cachedSum(i int, w window, latency *dense) *sum {
+	if k.sums[i] == nil {
+		k.sums[i] = new(sum)
+	}
+	s := k.sums[i]
+	if s.window != w || s.version != k.version {
+		*s = k.sumOf(w, latency)
+	}
+	return s
 }

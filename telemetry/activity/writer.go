@@ -43,7 +43,7 @@ type writer struct {
 }
 
 const (
-	tickMillis, stepMillis = fineStep * 1000, int64(rollupStep / time.Millisecond)
+	tickMillis, stepMillis = refreshSeconds * 1000, int64(rollupStep / time.Millisecond)
 	// maxEvenPairs bounds the series of node_backend_even. Charts draw other pairs from the plain roll-up.
 	maxEvenPairs = 2000
 	// rollupsPerKey bounds the series by MaxKeys: outcomes times revisions.
@@ -230,7 +230,7 @@ func (w *writer) collect(at int64, last bool) {
 	if len(w.due) > 0 && !last {
 		return
 	}
-	if last || w.heldParts > maxHeld || at-w.lastHeld > backlogPause/1e6 && !w.holesOpen() {
+	if last || w.heldParts > maxHeld || at-w.lastHeld > backlogPause/1e6 && !w.gapsOpen() {
 		w.release(at)
 	}
 	w.ticked, w.flushed = max(w.ticked, at), last

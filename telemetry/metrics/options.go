@@ -36,7 +36,8 @@ type Options struct {
 	// dropped whole, so data lives up to a tenth longer.
 	Retention time.Duration
 	// History, unless it is 0, moves the traffic of gateways to a store of its own, which keeps their
-	// counts for that long and their samples for Retention. Discard turns it off.
+	// counts for that long and their samples for Retention. With Discard it keeps only counts: by ten
+	// seconds for a day, and by hour and day for History.
 	History time.Duration
 	// Declared names the services that count as gateways. It may be nil.
 	Declared dialect.Declared

@@ -42,13 +42,14 @@ import (
 
 // Store is the metrics store. It is safe for concurrent use.
 type Store struct {
-	opts     Options
-	log      *slog.Logger
-	lock     *filelock.Lock
-	db       *tsdb.DB
-	traffic  *rowstore.DB   // nil without Options.History
-	views    *views.Querier // nil unless traffic has the gateways' series
-	attrSets attrSetCache
+	opts      Options
+	log       *slog.Logger
+	lock      *filelock.Lock
+	db        *tsdb.DB
+	traffic   *rowstore.DB   // nil without Options.History
+	views     *views.Querier // nil unless traffic has the gateways' series
+	attrSets  attrSetCache
+	continued atomic.Value // a lastPointsFunc; see ContinueCounts
 	// dropBefore is the time (Unix ms) up to which blocks go, to keep both stores within MaxBytes.
 	dropBefore atomic.Int64
 	reg        *prometheus.Registry // the TSDB's and the engine's own metrics

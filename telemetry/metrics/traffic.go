@@ -15,29 +15,48 @@ import (
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/views"
 )
 
+const (
+	// minTrafficNames is the lowest limit on attribute sets and processes. A fleet shares its
+	// attribute sets, and those of the history need room beside today's.
+	minTrafficNames = 100_000
+	// countedNames is that limit with Options.Discard, where no series takes memory.
+	countedNames = 1_000_000
+	// countedDetail is how long steps of ten seconds are kept with Options.Discard. The store expires
+	// whole hours, so this covers any range of the last day.
+	countedDetail = 25 * time.Hour
+)
+
 // openTraffic opens the store of traffic, if the options ask for one.
 func (s *Store) openTraffic() (err error) {
 	o := s.opts
-	if o.History == 0 || o.Discard {
+	if o.History == 0 {
 		return nil
 	}
-	// A fleet shares its names, and those of the history need room beside today's.
-	const fewestNames = 100_000
-	s.traffic, err = rowstore.Open(rowstore.Options{
-		Dir: filepath.Join(o.Dir, tally.StoreFolder), Retention: o.Retention, History: o.History,
-		MaxNames: max(o.MaxSeries/2, fewestNames), MaxExemplars: o.MaxExemplars, MaxSamples: o.Query.MaxSamples,
-		CountedUntil: s.rolledUpUntil, Inherit: s.lastPoints, Rollups: views.Checkpointer{LastWritten: s.writtenRollups}, Damaged: o.Damaged, Log: s.log,
+	rows := rowstore.Options{
+		Dir: filepath.Join(o.Dir, tally.StoreFolder), Retention: countedDetail, History: o.History,
+		MaxNames: countedNames, MaxExemplars: o.MaxExemplars, MaxSamples: o.Query.MaxSamples,
+		Rollups: views.Checkpointer{}, Damaged: o.Damaged, Log: s.log,
 		Full: func() bool {
 			s.space.refresh()
 			return s.space.full.Load()
 		},
-	})
-	s.table.traffic = s.traffic
-	if err == nil {
-		s.views = views.NewQuerier(s.traffic, o.Query.MaxSamples)
-		o.Metrics.GetOrCreateGauge("binnacle_metrics_traffic_bytes", func() float64 { return float64(s.traffic.Size()) })
 	}
-	return err
+	if !o.Discard { // The store also has the gateways' series, and continues those of the TSDB.
+		rows.Retention = o.Retention
+		rows.MaxNames = max(o.MaxSeries/2, minTrafficNames)
+		rows.CountedUntil = s.rolledUpUntil
+		rows.Inherit = s.lastPoints
+		rows.Rollups = views.Checkpointer{LastWritten: s.writtenRollups}
+	}
+	if s.traffic, err = rowstore.Open(rows); err != nil {
+		return err
+	}
+	s.table.traffic = s.traffic
+	if !o.Discard {
+		s.views = views.NewQuerier(s.traffic, o.Query.MaxSamples)
+	}
+	o.Metrics.GetOrCreateGauge("binnacle_metrics_traffic_bytes", func() float64 { return float64(s.traffic.Size()) })
+	return nil
 }
 
 // Traffic returns the store of traffic, or nil without Options.History.

@@ -8,8 +8,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	vm "github.com/VictoriaMetrics/metrics"
 	"go.opentelemetry.io/collector/pdata/pmetric"
 
 	"github.com/binnacle-project/binnacle"
@@ -173,5 +175,34 @@ func TestTheSizeLimitCoversTraffic(t *testing.T) {
 		if got := query(t, s, serverDuration, start.Add(time.Minute)); len(got) != c.samples {
 			t.Errorf("with %d bytes beside the log: got %v; want %d samples", c.room, got, c.samples)
 		}
+	}
+}
+
+func TestDiscardKeepsStepsForADay(t *testing.T) {
+	vm.NewSet().NewSummary("first") // The first one starts a goroutine without end, which must not be in a bubble.
+	const day = 24 * time.Hour
+	for history, wantKept := range map[time.Duration]time.Duration{day: day + 30*time.Minute, 3 * day: 3*day - 30*time.Minute} {
+		synctest.Test(t, func(t *testing.T) {
+			o := Options{Dir: t.TempDir(), Retention: time.Hour, History: history, Discard: true}
+			s, err := Open(o)
+			if err != nil || s.Close() != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(10*day + 30*time.Minute)
+			if s, err = Open(o); err != nil {
+				t.Fatal(err)
+			}
+			defer s.Close()
+			if err := s.traffic.Maintain(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			if got := time.Since(s.traffic.Since()); got != wantKept {
+				t.Errorf("history %v: got counts for %v; want %v", history, got, wantKept)
+			}
+			within, beyond := s.traffic.Resolution(time.Now().Add(-day)), s.traffic.Resolution(time.Now().Add(-day-2*time.Hour))
+			if within != tally.Step || beyond != time.Hour {
+				t.Errorf("history %v: got steps of %v within a day, and of %v beyond; want 10s and 1h", history, within, beyond)
+			}
+		})
 	}
 }

@@ -14,13 +14,13 @@ import (
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/rowstore"
 )
 
-// This file gives the store of traffic what it only counts, for live activity: the requests of
-// other services, and those of gateways whose samples cannot be stored.
+// This file gives the store of traffic what it only counts: the requests of
+// other services, and those of gateways whose samples are discarded or cannot be stored.
 
 // counts reports whether m is counted. A service may be declared as a gateway, and then counts from
 // its last points, which usually the TSDB has.
 func (w *writer) counts(m *wire.Metric, role dialect.Role, d *dialect.Dialect) bool {
-	if role != dialect.Service || w.s.db == nil {
+	if role != dialect.Service || w.s.views == nil {
 		return meaning.Has(m, d)
 	}
 	how, ok := meaning.Of(m.Name, m.Unit)
@@ -63,12 +63,25 @@ func (w *writer) count(x rowstore.Export, res *resource, rm *wire.Resource, d *d
 // A lastPointsFunc returns up to when a resource was counted elsewhere, or 0, and the points that its own continue.
 type lastPointsFunc = func(binnacle.Origin, *wire.Resource) (int64, map[*wire.Point]rowstore.Inherited)
 
+// ContinueCounts makes new streams count from the points that last returns, or stops that if last is
+// nil. It reports whether it applies, which is only with Options.Discard, because otherwise the TSDB
+// has those points. It is for package activity, which finds them in the checkpoint of an older version.
+func (s *Store) ContinueCounts(last lastPointsFunc) bool {
+	if s.opts.Discard {
+		s.continued.Store(last)
+	}
+	return s.opts.Discard
+}
+
 // countOnly counts the requests of a batch, and stores no sample.
 func (s *Store) countOnly(o binnacle.Origin, md *wire.Metrics, full bool, last lastPointsFunc) {
 	w := writers.Get().(*writer)
 	defer w.release()
 	w.begin(s, o, time.Now())
-	w.full, w.lastPoints = full, last
+	w.full = full
+	if last != nil {
+		w.lastPoints = last
+	}
 	for i := range md.Resources {
 		rm := &md.Resources[i]
 		w.unlockResource()

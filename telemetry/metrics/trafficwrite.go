@@ -44,7 +44,7 @@ func (w *writer) traffic(res *resource, rm *wire.Resource) (newest int64, err er
 	if service == binnacle.ServiceManager {
 		return newest, nil
 	}
-	stored, wanted := role != dialect.Service && w.app != nil && !res.owner.own, isTraffic
+	stored, wanted := role != dialect.Service && w.app != nil && w.s.views != nil && !res.owner.own, isTraffic
 	if !stored {
 		wanted = func(m *wire.Metric) bool { return isTraffic(m) && w.counts(m, role, d) }
 	}

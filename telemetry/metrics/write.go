@@ -105,6 +105,7 @@ var writers = sync.Pool{New: func() any { return new(writer) }}
 func (w *writer) begin(s *Store, o binnacle.Origin, now time.Time) {
 	w.s, w.origin = s, o
 	w.now, w.claims = now, newClaims()
+	w.lastPoints, _ = s.continued.Load().(lastPointsFunc)
 	w.limit = w.now.Add(s.opts.MaxAhead).UnixMilli()
 }
 

@@ -35,6 +35,7 @@ type Local interface {
 // Progress says how far the count has come. See activity.Aggregator.
 type Progress interface {
 	CountedSince() time.Time
+	OverdueSince(binnacle.Group) time.Time
 	IncompleteSince(binnacle.Group) time.Time
 }
 
@@ -98,6 +99,11 @@ type Reader struct {
 	Recent *Recent
 	// OfService says that the queries name a sender that is no gateway. Only its roll-ups have its requests.
 	OfService bool
+
+	// pinned holds the result of storedSince during one read, because expiry moves it.
+	pinned time.Time
+	// incomplete holds that of incompleteSince. Only reads that lack the same exports share results.
+	incomplete time.Time
 }
 
 // reading is one query while it is being answered.
@@ -131,22 +137,19 @@ func (r Reader) Read(ctx context.Context, q Query) (Tally, error) {
 // ReadSteps is Read for each range between two edges, in place of the range of q.
 func (r Reader) ReadSteps(ctx context.Context, q Query, edges []time.Time) ([]Tally, error) {
 	q.Since, q.Until = edges[0], edges[len(edges)-1]
+	r.pinned = r.storedSince()
+	r.incomplete = r.incompleteSince(q.Group) // It is asked first, so the counts lack no more than it says.
 	asked, byReason := r.begin(q), q.By&ByReason != 0 || q.Reason != ""
 	q.Reasons = q.Reasons || byReason
 	if byReason && !q.Calls {
 		q.By |= ByStatus // Most statuses have one reason, which then has their latency.
 	}
-	// It is asked first, and kept with the results that are shared.
-	incomplete, err := shared(ctx, asked, "incomplete "+string(q.Group), func() (time.Time, error) { return r.incompleteSince(q.Group), nil })
-	if err != nil {
-		return nil, err
-	}
 	steps, readings := make([]Tally, len(edges)-1), make([]*reading, len(edges)-1)
 	for i := range steps {
 		readings[i] = r.begin(q)
 		steps[i].Rows = readings[i].rows
-		if incomplete.Before(edges[i+1]) {
-			steps[i].IncompleteSince = incomplete
+		if r.incomplete.Before(edges[i+1]) {
+			steps[i].IncompleteSince = r.incomplete
 		}
 		for _, part := range r.elsewhere(edges[i], edges[i+1]) {
 			old := *readings[i]
@@ -172,14 +175,19 @@ func (r Reader) ReadSteps(ctx context.Context, q Query, edges []time.Time) ([]Ta
 	return steps, nil
 }
 
+// incompleteSince returns the earliest time from which exports of a group are missing, or the zero time.
 func (r Reader) incompleteSince(g binnacle.Group) (since time.Time) {
+	note := func(t time.Time) {
+		if !t.IsZero() && (since.IsZero() || t.Before(since)) {
+			since = t
+		}
+	}
 	if p, ok := r.Metrics.(Progress); ok {
-		since = p.IncompleteSince(g)
+		note(p.IncompleteSince(g))
+		note(p.OverdueSince(g))
 	}
 	if store := r.Store(); store != nil {
-		if waits := store.IncompleteSince(g); since.IsZero() || !waits.IsZero() && waits.Before(since) {
-			since = waits
-		}
+		note(store.IncompleteSince(g))
 	}
 	return since
 }

@@ -19,6 +19,7 @@ const StoreFolder = "traffic"
 type Store interface {
 	Sum(context.Context, Selection) ([]Sum, error)
 	Created() time.Time
+	Since() time.Time
 	Elsewhere(since, until time.Time) [][2]time.Time
 	Resolution(at time.Time) time.Duration
 	Reported(selects func(binnacle.Group, binnacle.NodeID) bool) time.Time
@@ -79,15 +80,30 @@ func (r Reader) besideStore(ctx context.Context) context.Context {
 	return WithoutStore(ctx)
 }
 
-// storedSince returns the time before which the store is not read. A remote engine has what was
-// before it, even if this manager has never seen that.
-func (r Reader) storedSince() (since time.Time) {
-	if _, remote := r.Metrics.(Sources); remote {
-		if store := r.Store(); store.Elsewhere(time.Unix(0, 0), store.Created()) == nil {
-			return store.Created().Truncate(Step)
-		}
+// storedSince returns the time before which the store is not read. A remote engine has what has expired
+// in the store, and what was before the store, even if this manager has never seen that.
+func (r Reader) storedSince() time.Time {
+	store := r.Store()
+	if _, remote := r.Metrics.(Sources); !remote || store == nil || !r.pinned.IsZero() {
+		return r.pinned
 	}
-	return since
+	since := store.Since()
+	knowsWhatItLacks := since.Equal(store.Created()) && store.Elsewhere(time.Unix(0, 0), since) != nil
+	if knowsWhatItLacks {
+		return time.Time{}
+	}
+	return since.Truncate(Step)
+}
+
+// Resolution returns the length of the finest steps that can be read from a time on.
+func (r Reader) Resolution(at time.Time) time.Duration {
+	if r.Store() == nil {
+		return Step
+	}
+	if since := r.storedSince(); at.Before(since) {
+		at = since
+	}
+	return r.Store().Resolution(at)
 }
 
 // StoreHas reports whether the store has all traffic of a range.
@@ -95,14 +111,14 @@ func (r Reader) StoreHas(since, until time.Time) bool { return len(r.elsewhere(s
 
 // elsewhere returns the parts of a range that the store does not have.
 func (r Reader) elsewhere(since, until time.Time) [][2]time.Time {
-	if r.Store() == nil || !until.After(r.storedSince()) {
+	from := r.storedSince()
+	switch {
+	case r.Store() == nil || !until.After(from):
 		return [][2]time.Time{{since, until}}
+	case since.Before(from):
+		return append(r.Store().Elsewhere(from, until), [2]time.Time{since, from})
 	}
-	parts := r.Store().Elsewhere(since, until)
-	if from := r.storedSince(); since.Before(from) {
-		parts = append(parts, [2]time.Time{since, from})
-	}
-	return parts
+	return r.Store().Elsewhere(since, until)
 }
 
 // Selects reports whether q counts a gateway.

@@ -2,7 +2,7 @@
 // their reasons and the backends to blame (Report), and reads the count for any scope and range
 // (Reader).
 //
-// The Reader reads the store of traffic. For the time before that store, and without one, it reads
+// The Reader reads the store of traffic. For the times that this store lacks, it reads
 // the roll-ups and the gateways' own series. The traffic API and gates use it, and incidents get
 // the same counts as they arrive (Export).
 package tally

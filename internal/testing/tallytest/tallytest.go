@@ -115,6 +115,9 @@ func (s *Store) Created() time.Time {
 	return s.created
 }
 
+// Since is Created, because nothing expires.
+func (s *Store) Since() time.Time { return s.Created() }
+
 // Traffic returns s.
 func (s *Store) Traffic() tally.Store { return s }
 

@@ -19,11 +19,11 @@ const (
 	maxSteps   = 2000
 )
 
-// plan sets the times of list, and returns the edges of its steps. store may be nil.
-func plan(list *api.TrafficList, q api.TrafficQuery, store tally.Store, selects func(binnacle.Group, binnacle.NodeID) bool) ([]time.Time, error) {
+// plan sets the times of list, and returns the edges of its steps.
+func plan(list *api.TrafficList, q api.TrafficQuery, reader tally.Reader, selects func(binnacle.Group, binnacle.NodeID) bool) ([]time.Time, error) {
 	now, resolution := time.Now(), step
 	since, until := align(q.Since, q.Until, now)
-	if store != nil {
+	if store := reader.Store(); store != nil {
 		reported, length := store.Reported(selects), now.Sub(q.Since).Round(time.Second)
 		switch {
 		case !reported.Before(until):
@@ -32,8 +32,8 @@ func plan(list *api.TrafficList, q api.TrafficQuery, store tally.Store, selects 
 		default:
 			list.ReportedUntil = reported.UTC()
 		}
-		resolution = store.Resolution(since)
-		last := store.Resolution(until)
+		resolution = reader.Resolution(since)
+		last := reader.Resolution(until)
 		since, until = since.Truncate(resolution), until.Add(last-1).Truncate(last)
 	}
 	list.Since, list.Until = since, until

@@ -112,7 +112,7 @@ func (r Reader) readRequests(ctx context.Context, q api.TrafficQuery, asked tall
 	if q.Until.IsZero() && q.Step == 0 {
 		reader.Recent = r.Recent
 	}
-	edges, err := plan(&list.TrafficList, q, reader.Store(), asked.Selects)
+	edges, err := plan(&list.TrafficList, q, reader, asked.Selects)
 	if err != nil {
 		return list, err
 	}

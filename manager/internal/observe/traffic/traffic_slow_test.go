@@ -67,7 +67,15 @@ func TestRead(t *testing.T) {
 				t.Run("embedded, by PromQL", func(t *testing.T) { checkFleet(t, Reader{Metrics: struct{ measure.Telemetry }{store}}, begin) })
 			}
 
-			t.Run("remote", func(t *testing.T) { checkFleet(t, remoteReader(t, store, sent, classic), begin) })
+			engine := remoteReader(t, store, sent, classic)
+			t.Run("remote", func(t *testing.T) { checkFleet(t, engine, begin) })
+			t.Run("remote for what has expired", func(t *testing.T) {
+				checkFleet(t, Reader{Metrics: struct {
+					tally.Metrics
+					tally.Sources
+					tally.Stored
+				}{engine.Metrics, engine.Metrics.(tally.Sources), expired{store.Traffic(), begin.Add(250 * time.Second)}}}, begin)
+			})
 		})
 	}
 }
@@ -110,6 +118,22 @@ func remoteReader(t *testing.T, store *metrics.Store, sent []byte, classic bool)
 	}{store, there}}
 }
 
+// expired is a store that has nothing before a time.
+type expired struct {
+	tally.Store
+	before time.Time
+}
+
+func (e expired) Traffic() tally.Store { return e }
+func (e expired) Since() time.Time     { return e.before }
+
+func (e expired) Sum(ctx context.Context, s tally.Selection) ([]tally.Sum, error) {
+	if s.Edges[0].Before(e.before) {
+		return nil, errors.New("read counts that have expired")
+	}
+	return e.Store.Sum(ctx, s)
+}
+
 // upgraded has no counters before a time.
 type upgraded struct {
 	Embedded
@@ -117,6 +141,7 @@ type upgraded struct {
 }
 
 func (upgraded) Traffic() tally.Store                     { return nil }
+func (upgraded) OverdueSince(binnacle.Group) time.Time    { return time.Time{} }
 func (u upgraded) CountedSince() time.Time                { return u.at }
 func (upgraded) IncompleteSince(binnacle.Group) time.Time { return time.Time{} }
 

@@ -83,10 +83,7 @@ func rounded(v float64) float64 {
 // chart reads the traffic of an incident up to a time. It returns nil if there was none.
 func (s Sources) chart(ctx context.Context, in *api.Incident, end time.Time) (*api.IncidentChart, error) {
 	start, reader := in.Since.Add(-max(prelude, end.Sub(in.Since)/5)), tally.Reader{Metrics: s.Metrics}
-	finest := tally.Step
-	if store := reader.Store(); store != nil {
-		finest = store.Resolution(start)
-	}
+	finest := reader.Resolution(start)
 	step := (max(0, end.Sub(start)) / maxPoints).Truncate(finest) + finest
 	var edges []time.Time
 	for t := start.Truncate(step); t.Before(end.Add(-sentWithin)); t = t.Add(step) {

@@ -78,7 +78,7 @@ func (w *Watcher) recursAt(ctx context.Context, f *finding, place hit, now time.
 	if class != missing && place.Requests < minRate { // the last ones may have too few requests to tell
 		hoursBack = thinLookBack
 	}
-	edges := []time.Time{latest(now.Add(-(lookBack+1)*day).Truncate(day), store.Created())}
+	edges := []time.Time{latest(now.Add(-(lookBack+1)*day).Truncate(day), store.Since())}
 	all := occasions(f.Onset, now, hoursBack)
 	for i := range all {
 		o := &all[i]

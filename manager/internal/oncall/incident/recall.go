@@ -47,7 +47,7 @@ func (w *Watcher) recall(ctx context.Context, g *group, now time.Time) error {
 	for ago := 1; ago <= lookBack && len(days) < likeDays; ago++ {
 		q.Since = hour.AddDate(0, 0, -ago)
 		q.Until = q.Since.Add(time.Hour)
-		if !sameKind(q.Since, hour) || q.Since.Before(store.Created()) || store.Resolution(q.Since) > time.Hour {
+		if !sameKind(q.Since, hour) || q.Since.Before(store.Since()) || store.Resolution(q.Since) > time.Hour {
 			continue
 		}
 		t, err := w.reader().Read(ctx, q)
@@ -67,7 +67,7 @@ func (w *Watcher) recall(ctx context.Context, g *group, now time.Time) error {
 	var week tally.Tally
 	var err error
 	if isNew && g.First.IsZero() {
-		q.Since = latest(hour.Add(-daysPerWeek*day), store.Created())
+		q.Since = latest(hour.Add(-daysPerWeek*day), store.Since())
 		q.Until = now.Add(-blockLength)
 		q.Reasons = true
 		q.Latency = true

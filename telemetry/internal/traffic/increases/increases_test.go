@@ -120,6 +120,8 @@ func TestArrive(t *testing.T) {
 		{"a second part of an export", true, []int64{t0, t1, t1 + 3}, Arrival{Previous: t0}, nil},
 		{"a slow sender", false, []int64{t0, t4}, Arrival{Previous: t0}, nil},
 		{"missing exports", true, []int64{t0, t4}, Arrival{Previous: t0}, []Gap{{t0, t4, true}}},
+		{"missing exports of a bake", true, []int64{t0, t0 + 2000, t1 + 2000}, Arrival{Previous: t0 + 2000}, []Gap{{t0 + 2000, t1 + 2000, true}}},
+		{"the end of a bake", true, []int64{t0, t0 + 2000, t1}, Arrival{Previous: t0 + 2000}, nil},
 		{"the oldest of a spool", true, []int64{t0, t4, t1}, Arrival{t0, true}, []Gap{{t1, t4, true}}},
 		{"the middle of a spool", true, []int64{t0, t4, t2}, Arrival{t0, true}, []Gap{{t0, t2, true}, {t2, t4, true}}},
 		{"a repeated export", true, []int64{t0, t4, t1, t1}, Arrival{}, []Gap{{t1, t4, true}}},

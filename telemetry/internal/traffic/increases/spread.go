@@ -56,6 +56,6 @@ func Take(share, rest *traffic.Value, n uint64, dither float64) {
 		rest.Buckets[j] -= due - given
 		given = due
 	}
-	rest.Count = rest.Count - n
-	rest.Sum = rest.Sum - share.Sum
+	rest.Count -= n
+	rest.Sum -= share.Sum
 }

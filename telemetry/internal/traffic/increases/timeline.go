@@ -20,6 +20,8 @@ type Timeline struct {
 	Shared bool
 	// Sparse says that the process has left out unchanged points.
 	Sparse bool
+	// earlierPatience is what Patience returned before the newest export. It is not stored.
+	earlierPatience int64
 	// Gaps are in the order of time.
 	Gaps []Gap
 }
@@ -76,6 +78,10 @@ func (t *Timeline) Patience() int64 {
 	return max(interval*3/2, minGap)
 }
 
+// ExpectedWithin returns how long the next export may take. A sender that is no node exports early
+// when it stops, and goes on under the same labels, so one short interval says nothing.
+func (t *Timeline) ExpectedWithin() int64 { return max(t.Patience(), t.earlierPatience) }
+
 // Waits reports whether a gap is open.
 func (t *Timeline) Waits() bool {
 	return slices.ContainsFunc(t.Gaps, func(g Gap) bool { return g.Open })
@@ -100,8 +106,11 @@ func (t *Timeline) Arrive(at int64) Arrival {
 	patience := t.Patience()
 	switch {
 	case at > t.Newest+ExportSkew:
-		if t.Newest != 0 && at-t.Newest > patience {
+		if t.Newest != 0 && (at-t.Newest > patience || t.skipsBoundary(at)) {
 			t.Gaps = append(t.Gaps, Gap{From: t.Newest, To: at, Open: true})
+		}
+		if t.HasInterval() && !t.OfNode {
+			t.earlierPatience = patience
 		}
 		t.Before = t.Newest
 		t.Newest = at
@@ -120,6 +129,14 @@ func (t *Timeline) Arrive(at int64) Arrival {
 		}
 	}
 	return Arrival{}
+}
+
+// skipsBoundary reports whether an export of time at shows that a node's export at the end of a step
+// is missing. That finds the short outages of a node that exports several times a step, as in a bake.
+func (t *Timeline) skipsBoundary(at int64) bool {
+	isAligned := t.OfNode && at%traffic.Second <= traffic.Slack
+	spansBoundary := traffic.StartOf(at, traffic.Step) > t.Newest
+	return isAligned && spansBoundary && at-t.Newest > (t.Newest-t.Before)*3/2
 }
 
 // Expect adds a closed gap before the export of time to, unless that export has one.

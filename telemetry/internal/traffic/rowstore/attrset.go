@@ -85,8 +85,8 @@ func (s *AttrSet) inheritanceKey() uint64 {
 const NameLabel = "__name__"
 
 var (
-	// SenderLabels are those that no attribute set has. The pre-aggregate byEndpoint lacks nodeLabels, and the pre-aggregate
-	// byNode lacks endpointLabels.
+	// SenderLabels are the labels that no attribute set has. The pre-aggregate byEndpoint lacks NodeLabels, and the pre-aggregate
+	// byNode lacks EndpointLabels.
 	SenderLabels   = []string{binnacle.LabelGroup, binnacle.LabelInstance, binnacle.LabelJob, binnacle.LabelProcess}
 	NodeLabels     = []string{binnacle.LabelInstance, binnacle.LabelProcess}
 	EndpointLabels = []string{tally.LabelMethod, tally.LabelRoute, "http_method", "url_template", "url_path", "krakend_endpoint_route", "router"}

@@ -29,7 +29,7 @@ func (c *Cursor) Open(t *Track, mint int64) {
 	ordered := true
 	for in := traffic.NewDecoder(t.log); in.More(); {
 		since := in.Int()
-		r.At = r.At + since
+		r.At += since
 		r.flags = flags(in.Uint())
 		r.Packed = in.Packed()
 		ordered = ordered && since >= 0

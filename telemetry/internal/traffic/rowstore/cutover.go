@@ -11,7 +11,7 @@ import (
 // on from its last samples.
 type Cutover struct {
 	First, Last int64 // the times of the written samples
-	// Serial is that of the last export before the cutover. The written roll-ups lack the later ones, however old.
+	// Serial numbers the last export before the cutover. The written roll-ups lack the later ones, however old.
 	Serial uint64
 }
 

@@ -32,10 +32,15 @@ const (
 	crowdedPercent = 90
 )
 
+// retentions returns how long steps are kept, and how long days are.
+func (db *DB) retentions() (detail, history int64) {
+	detail = max(db.o.Retention.Milliseconds(), MinDetail)
+	return detail, max(db.o.History.Milliseconds(), detail)
+}
+
 // expire deletes what is older than its retention at now.
 func (db *DB) expire(now int64) error {
-	detail := max(db.o.Retention.Milliseconds(), MinDetail)
-	history := max(db.o.History.Milliseconds(), detail)
+	detail, history := db.retentions()
 	return db.deleteBefore([numKept]int64{now - detail, now - detail, now - min(max(detail, minHours), history), now - history})
 }
 
@@ -190,6 +195,15 @@ func (db *DB) expireNamesLocked(b batch) {
 		}
 	}
 	maps.DeleteFunc(db.senders, func(_ string, p *process) bool { return db.processes[p.id] == nil })
+}
+
+// Since returns the time from which the store has counts that are not about to expire.
+func (db *DB) Since() time.Time {
+	m := db.currentMeta()
+	_, history := db.retentions()
+	oldest := time.Now().UnixMilli() - history
+	oldest = max(traffic.Ceil(oldest, max(m.resolution(oldest), traffic.Hour)), m.kept[daysKept])
+	return time.UnixMilli(max(m.created, oldest))
 }
 
 // Resolution returns the length of the finest steps that are kept of a time.

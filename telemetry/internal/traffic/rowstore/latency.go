@@ -25,8 +25,8 @@ func AddDurations(c *traffic.Accumulator[float64], p *traffic.Packed, s *AttrSet
 		return
 	}
 	sum := float64(int64(p.Sum)) * unit
-	c.Count = c.Count + float64(p.Count)
-	c.Sum = c.Sum + sum
+	c.Count += float64(p.Count)
+	c.Sum += sum
 	for i, n := range p.Each {
 		var lower, upper float64
 		switch {

@@ -99,7 +99,7 @@ func (db *DB) chargeLocked(p *process) {
 			hidden += len(m.streams)
 		} else {
 			n = n + len(m.streams) - m.unlisted
-			hidden = hidden + m.unlisted
+			hidden += m.unlisted
 		}
 	}
 	db.hidden, l.hidden = db.hidden+hidden-l.hidden, hidden

@@ -13,7 +13,7 @@ import (
 
 // A Sender is one process of a gateway.
 type Sender struct {
-	// Labels are those that all its series have: job, instance, group and process. They identify it.
+	// Labels are the labels that all its series have: job, instance, group and process. They identify it.
 	Labels labels.Labels
 	// Node and Group are where its traffic is shown.
 	Node    binnacle.NodeID

@@ -14,15 +14,15 @@ import (
 
 // This file turns rows back into updates, for a follower that starts.
 
-// Recall calls f with what was counted from a time on, oldest first. The last minutes come export
-// by export, and the rest in sums of five minutes.
-func (db *DB) Recall(ctx context.Context, since int64, f func(*Update)) error {
+// Recall calls f with what was counted from a time on, oldest first. From stepsSince on it comes
+// export by export, and before that in sums of five minutes.
+func (db *DB) Recall(ctx context.Context, since, stepsSince int64, f func(*Update)) error {
 	return db.recall(ctx, func(rc *recollection) (err error) {
 		const length = 5 * traffic.Minute
 		now := time.Now().UnixMilli()
 		for from := traffic.Floor(since, length); from < now && err == nil; from += length {
 			t, to := FiveMinutes, from+length
-			if to > now-length-traffic.Minute {
+			if to > stepsSince {
 				t = minutes
 			}
 			// The export of a row may come after its end.

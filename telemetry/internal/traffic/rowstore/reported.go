@@ -42,8 +42,8 @@ func (db *DB) Reported(selects func(binnacle.Group, binnacle.NodeID) bool) time.
 	return time.UnixMilli(until)
 }
 
-// resumeWithin is how long after the store's start its senders may take to deliver what it has missed.
-const resumeWithin = 15 * traffic.Second
+// resumeWithin is the longest that a sender can be expected after the store has opened.
+const resumeWithin = increases.MaxInterval * 3 / 2
 
 // Progress says how far a process has reported.
 type Progress struct {
@@ -63,7 +63,7 @@ func (db *DB) EachExpected(f func(Progress)) {
 	now := time.Now().UnixMilli()
 	for p := range db.awake {
 		silence := now - min(p.heard, p.Newest+outage) // Its clock may be a little behind.
-		if silence < p.Patience() && (p.Managed || p.HasInterval()) {
+		if silence < p.ExpectedWithin() && (p.Managed || p.HasInterval()) {
 			f(Progress{p.Group, p.Node, p.isService(), traffic.Floor(p.Newest, traffic.Step)})
 		}
 	}
@@ -78,7 +78,7 @@ func (db *DB) EachExpected(f func(Progress)) {
 			until = p.Gaps[i].From
 		}
 		wasRunning := db.closed-until < p.Patience() && p.HasInterval()
-		if wasRunning && until < db.opened {
+		if wasRunning && until < db.opened && now-db.opened <= p.Patience() {
 			f(Progress{p.Group, p.Node, p.isService(), traffic.Floor(until, traffic.Step)})
 		}
 	}

@@ -27,7 +27,7 @@ func (s *selection) next(k blockKey) blockKey {
 		k = first
 	}
 	if s.shards>>k.shard == 0 {
-		k.band = k.band + 1
+		k.band++
 		k.shard = 0
 		k.serial = 0
 	}

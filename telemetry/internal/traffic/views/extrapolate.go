@@ -165,7 +165,7 @@ func (x *extrapolation) readSteady(g *Rate, t *rowstore.Track, rows []rowstore.R
 	count := c.Value().Count
 	for _, r := range rows {
 		x.changes = append(x.changes, change{r.At, count, r.Packed})
-		count = count + r.Count
+		count += r.Count
 	}
 	return shared.windows
 }

@@ -39,8 +39,8 @@ func (a *packedFloats) addTo(c *traffic.Accumulator[float64], n float64) {
 		return
 	}
 	share := n / float64(a.Count)
-	c.Count = c.Count + n
-	c.Sum = c.Sum + float64(int64(a.Sum))*share
+	c.Count += n
+	c.Sum += float64(int64(a.Sum))*share
 	for in, i := (traffic.NewDecoder(a.Buckets)), int32(0); in.More(); {
 		head := in.Int()
 		i += int32(head >> 1)

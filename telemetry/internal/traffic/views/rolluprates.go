@@ -64,7 +64,9 @@ func (e *rates) addSampler(c *sampler, g *Rate) {
 			continue
 		}
 		if zero != runs[0].zero {
-			zero, next, before = runs[0].zero, runs[0].zero, 0
+			zero = runs[0].zero
+			next = zero
+			before = 0
 		}
 		for ; next < len(c.increases) && c.increases[next].to <= w.first; next++ {
 			before += c.increases[next].n

@@ -119,7 +119,10 @@ func (it *rollupIterator) update() bool {
 	if it.zero != r.zero {
 		it.value.Reset()
 		it.value.Coarsen(traffic.CountScale)
-		it.zero, it.next, it.ofNext, it.built = r.zero, r.zero, 0, false
+		it.zero = r.zero
+		it.next = r.zero
+		it.ofNext = 0
+		it.built = false
 	}
 	for ; it.next < len(it.increases); it.next, it.ofNext = it.next+1, 0 {
 		increase := &it.increases[it.next]
