@@ -1,0 +1,98 @@
+package truth
+
+import (
+	"math/rand/v2"
+	"time"
+)
+
+// troubles lists what real fleets do to their telemetry. None of it may change a count.
+var troubles = []struct {
+	name string
+	add  func(*scenario)
+}{
+	{"a slow stock gateway", func(s *scenario) {
+		s.stockInterval = pick(s.rng, 15*time.Second, 30*time.Second, 45*time.Second, time.Minute, 2*time.Minute)
+	}},
+	{"fast exports", func(s *scenario) {
+		s.nodeInterval = pick(s.rng, 2*time.Second, 5*time.Second)
+	}},
+	{"restarts", func(s *scenario) {
+		for i := range nodeCount {
+			s.at(s.moment(), func(w *world) { w.check(w.nodes.Restart(w.t.Context(), i)) })
+		}
+		s.at(s.moment(), func(w *world) { w.stock.restart() })
+	}},
+	{"a rollout and a rollback", func(s *scenario) {
+		begin := s.moment()
+		for i := range nodeCount {
+			s.at(begin+time.Duration(i)*2*step, func(w *world) { w.apply(i, 2) })
+		}
+		s.at(begin+time.Minute, func(w *world) { w.apply(0, 1) })
+	}},
+	{"a spool", func(s *scenario) {
+		node := s.rng.IntN(nodeCount)
+		begin := s.moment()
+		s.at(begin, func(w *world) { w.gateways[node].link.cut() })
+		s.at(begin+s.steps(12), func(w *world) { w.gateways[node].link.mend() })
+	}},
+	{"a restart of the manager", func(s *scenario) {
+		// The detector judges only what comes on time, so the manager returns before the outage.
+		begin := 2*time.Minute + s.steps(6) + 9*time.Second
+		s.at(begin, (*world).stopManager)
+		s.at(begin+s.steps(6), (*world).startManager)
+	}},
+	{"a retention of 0", func(s *scenario) {
+		s.discardsSamples = true
+	}},
+}
+
+// A scenario says what happens in one run.
+type scenario struct {
+	seed     uint64
+	rng      *rand.Rand
+	troubles []string
+
+	nodeInterval, stockInterval time.Duration
+	// discardsSamples says that only a remote engine would have the series.
+	discardsSamples bool
+	actions         []action
+}
+
+// An action happens some time after the first request.
+type action struct {
+	after time.Duration
+	do    func(*world)
+}
+
+// newScenario returns a scenario without troubles.
+func newScenario(seed uint64) *scenario {
+	return &scenario{seed: seed, rng: rand.New(rand.NewPCG(seed, 0)), nodeInterval: step, stockInterval: step}
+}
+
+// addTroubles adds the row whose turn it is, and each other row to one seed in three.
+func (s *scenario) addTroubles() {
+	for i, trouble := range troubles {
+		hasItsTurn := s.seed%uint64(len(troubles)) == uint64(i)
+		if hasItsTurn || s.rng.IntN(3) == 0 {
+			s.troubles = append(s.troubles, trouble.name)
+			trouble.add(s)
+		}
+	}
+}
+
+func (s *scenario) at(after time.Duration, do func(*world)) {
+	s.actions = append(s.actions, action{after, do})
+}
+
+// moment returns a time that leaves two minutes of traffic on either side. It lies between two whole
+// seconds, so that no export can be taken for one that closes a step.
+func (s *scenario) moment() time.Duration {
+	const margin = 2 * time.Minute
+	second := time.Duration(s.rng.Int64N(int64(length - 2*margin))).Truncate(time.Second)
+	return margin + second + time.Duration(200+s.rng.IntN(600))*time.Millisecond
+}
+
+// steps returns the length of 1 to n steps.
+func (s *scenario) steps(n int) time.Duration { return time.Duration(1+s.rng.IntN(n)) * step }
+
+func pick[T any](rng *rand.Rand, choices ...T) T { return choices[rng.IntN(len(choices))] }

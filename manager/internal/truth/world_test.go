@@ -1,0 +1,167 @@
+package truth
+
+import (
+	"cmp"
+	"net/http"
+	"net/netip"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/testing/fleet"
+)
+
+const (
+	step = tally.Step
+	// length is how long clients send requests.
+	length = 9 * time.Minute
+	// The backends of the busiest endpoint fail from outageFrom to outageUntil.
+	outageFrom, outageUntil = 6 * time.Minute, 7 * time.Minute
+	// nodeCount is the number of nodes. The stock gateway follows them in world.gateways.
+	nodeCount = 3
+)
+
+// A world is a scenario that is being played.
+type world struct {
+	*scenario
+	t       *testing.T
+	begin   time.Time
+	manager *manager
+
+	nodes    *fleet.Simulation
+	stock    *stockGateway
+	gateways []*gateway
+	// probes has what the live readers have answered during the run.
+	probes []probe
+	listed map[string]bool
+}
+
+// play runs the scenario in virtual time, and returns the differences from the log by reader.
+func (s *scenario) play(t *testing.T) (differences map[string][]string) {
+	synctest.Test(t, func(t *testing.T) {
+		// Midnight passes during the run, and with it the end of a period of each tier.
+		time.Sleep(24*time.Hour - 2*time.Minute - s.steps(30))
+		w := &world{scenario: s, t: t, manager: newManager(t, s.discardsSamples), listed: map[string]bool{}}
+		w.manager.start()
+		defer func() { w.manager.stop() }()
+		w.run()
+		differences = w.compareReaders()
+	})
+	return differences
+}
+
+// run serves all requests, and returns when the manager has all their exports.
+func (w *world) run() {
+	f := fleet.New(w.seed, fleet.Size{Nodes: nodeCount + 1, Endpoints: 6, Backends: 3, Callers: 4, Rate: 8})
+	requests := listRequests(f)
+	ofStock := func(r *fleet.Request) bool { return r.Node == nodeCount }
+	f.Nodes = f.Nodes[:nodeCount]
+	f.Script = slices.Values(slices.DeleteFunc(slices.Clone(requests), ofStock))
+	w.startGateways(f)
+
+	w.begin = time.Now().Truncate(step).Add(step)
+	time.Sleep(time.Until(w.begin))
+	for _, r := range requests {
+		w.gateways[r.Node].logRequest(w.begin, r)
+	}
+	var running sync.WaitGroup
+	running.Go(func() {
+		_, err := w.nodes.Run(w.t.Context(), length)
+		w.check(err)
+	})
+	running.Go(w.stock.serve)
+	w.scheduleProbes()
+	slices.SortStableFunc(w.actions, func(a, b action) int { return cmp.Compare(a.after, b.after) })
+	for _, a := range w.actions {
+		time.Sleep(time.Until(w.begin.Add(a.after)))
+		a.do(w)
+	}
+	running.Wait()
+
+	// The last export is followed by one without requests, so that all steps are reported.
+	time.Sleep(max(2*w.stockInterval, time.Minute))
+	w.check(w.nodes.Close())
+	w.stock.stop()
+}
+
+// listRequests returns the requests of a run. Backends fail only during the outage.
+func listRequests(f *fleet.Fleet) (list []*fleet.Request) {
+	for r := range f.Requests() {
+		if r.At >= length-2*time.Second {
+			break
+		}
+		inOutage := r.Endpoint == f.Endpoints[0] && r.At >= outageFrom && r.At < outageUntil
+		for i := range r.Calls {
+			r.Calls[i] = fleet.Call{Latency: min(r.Calls[i].Latency, time.Second), Status: http.StatusOK, Bytes: 100}
+			if inOutage {
+				r.Calls[i].Status = http.StatusServiceUnavailable
+			}
+		}
+		list = append(list, r)
+	}
+	return list
+}
+
+func (w *world) startGateways(f *fleet.Fleet) {
+	for _, name := range f.Nodes {
+		id := w.manager.enroll(string(name))
+		w.addGateway(id, binnacle.Origin{Managed: true, Cluster: "truth", Node: id, Group: fleet.Group})
+	}
+	var err error
+	w.nodes, err = f.Simulate(fleet.Options{
+		Interval:  w.nodeInterval,
+		Endpoint:  func(int) string { return "http://agent.test" },
+		Transport: func(node int) http.RoundTripper { return w.gateways[node].link },
+	})
+	w.check(err)
+
+	// The stock gateway starts within a step, and so do its exports.
+	time.Sleep(time.Until(time.Now().Truncate(step).Add(step + w.moment()%step)))
+	peer := netip.MustParseAddr("192.0.2.1")
+	stock := w.addGateway(binnacle.NodeID(stockService+"@"+peer.String()), binnacle.Origin{Peer: peer})
+	w.stock = &stockGateway{gateway: stock, t: w.t, interval: w.stockInterval, turn: make(chan struct{}, 1)}
+	w.stock.start()
+}
+
+func (w *world) addGateway(id binnacle.NodeID, origin binnacle.Origin) *gateway {
+	g := &gateway{id: id, link: &link{t: w.t, origin: origin, manager: w.manager, exports: []time.Time{time.Now()}}}
+	w.gateways = append(w.gateways, g)
+	return g
+}
+
+// apply swaps the revision of a node.
+func (w *world) apply(node int, revision binnacle.Revision) {
+	swapped := time.Now().Add(fleet.ExportDelay)
+	w.check(w.nodes.Apply(w.t.Context(), node, revision))
+	w.gateways[node].logRevision(swapped, revision)
+}
+
+func (w *world) stopManager() {
+	for _, g := range w.gateways {
+		g.link.cut()
+	}
+	w.manager.stop()
+}
+
+func (w *world) startManager() {
+	w.manager.start()
+	for _, g := range w.gateways {
+		g.link.mend()
+	}
+}
+
+func (w *world) check(err error) {
+	w.t.Helper()
+	check(w.t, err)
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
