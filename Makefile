@@ -90,6 +90,10 @@ vulncheck: ## Look for known vulnerabilities with govulncheck; needs the network
 sim: ## Membership simulated at 300 members too: some 20 minutes. SEED=n repeats one.
 	BINNACLE_HEAVY=1 $(GO) test -tags nomsgpack,slow -count=1 -timeout 90m -run TestSim -v ./membership/gossip -sim.seed $${SEED:-0}
 
+.PHONY: test-truth
+test-truth: ## Compare every count with the clients' log on fresh seeds: some five minutes. SEED=n is the first, and SEEDS=200 their number.
+	$(GO) test -count=1 -timeout 0 ./manager/internal/truth -truth.first $${SEED:-$$(date +%s)} -truth.seeds $(or $(SEEDS),200)
+
 .PHONY: test-net
 test-net: binaries ## Membership with real processes in network namespaces; needs root, ip and iptables.
 	BINNACLE_NET=1 $(GO) test -tags nomsgpack,slow,e2e,drill -count=1 -timeout 30m -run '^TestNet' -v ./e2e

@@ -32,6 +32,36 @@ func (g *gateway) serveMany(n int) {
 	}
 }
 
+func TestExampleOfTheDesign(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, g, begin := newSite(t), newGateway("gw-1", 0), time.Now()
+		served := []int{5, 17, 9}
+		var sent []*gateway
+		for _, n := range served {
+			g.serveMany(n)
+			s.pass(tally.Step)
+			sent = append(sent, g.export())
+		}
+		for _, arrival := range []struct {
+			export  int
+			counted float64
+			waits   bool
+		}{{0, 5, false}, {2, 5, true}, {1, 22, true}} {
+			s.write(sent[arrival.export])
+			s.wantTotal(begin, time.Now(), arrival.counted)
+			if waits := !s.IncompleteSince("").IsZero(); waits != arrival.waits {
+				t.Errorf("after export %d: got incomplete %v; want %v", arrival.export, waits, arrival.waits)
+			}
+		}
+		s.pass(tally.Step)
+		for i, n := range served {
+			since := begin.Add(time.Duration(i) * tally.Step)
+			s.wantTotal(since, since.Add(tally.Step), float64(n))
+		}
+		s.wantSamples(0, math.MaxInt64, sent)
+	})
+}
+
 func TestSlowSendersAreSpread(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, begin := newSite(t), time.Now()
