@@ -23,6 +23,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	_ "google.golang.org/grpc/encoding/gzip"
 
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
@@ -382,7 +383,7 @@ func TestEveryKindEveryWay(t *testing.T) {
 func TestActivityAtTheBorder(t *testing.T) {
 	parallel(t)
 	m := startTest(t, nil)
-	now := time.Now().Truncate(time.Second)
+	now := time.Now().Truncate(tally.Step) // A window has only the steps that are reported in full.
 	export := func(start, at time.Time, n uint64) pmetric.Metrics {
 		md := pmetric.NewMetrics()
 		rm := md.ResourceMetrics().AppendEmpty()

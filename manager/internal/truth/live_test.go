@@ -18,6 +18,8 @@ type probe struct {
 	window time.Duration
 	// behind is for how long the manager had lacked an export, or 0.
 	behind time.Duration
+	// incomplete says that the manager has said so of some gateway.
+	incomplete bool
 	// recent is the last minute of /v1/traffic.
 	recent api.TrafficList
 	// reported has the end of that minute for each gateway alone.
@@ -47,7 +49,9 @@ func (w *world) probe(window time.Duration) {
 	p.recent = get[api.TrafficList](w.manager, "/v1/traffic?by=node&since=1m")
 	for _, g := range w.gateways {
 		p.behind = max(p.behind, g.link.behind())
-		p.reported[g.id] = get[api.TrafficList](w.manager, "/v1/traffic?node=%s&since=1m", g.id).Until
+		own := get[api.TrafficList](w.manager, "/v1/traffic?node=%s&since=1m", g.id)
+		p.reported[g.id] = own.Until
+		p.incomplete = p.incomplete || !own.IncompleteSince.IsZero()
 	}
 	for _, by := range []string{"cluster", "group", "node", "revision", "endpoint", "backend", "node,backend"} {
 		list := get[api.ActivityList](w.manager, "/v1/activity?by=%s&window=%v", by, window.Seconds())
@@ -62,13 +66,13 @@ func (w *world) probe(window time.Duration) {
 }
 
 // isWhole reports whether the manager had all exports, and did not say otherwise.
-func (p *probe) isWhole() bool { return p.behind == 0 && p.recent.IncompleteSince.IsZero() }
+func (p *probe) isWhole() bool { return p.behind == 0 && !p.incomplete }
 
 // recentTraffic wants the last minute to be recent, and to equal the log or to say what it lacks.
 func (c *comparison) recentTraffic() {
 	// A gateway is waited for during one and a half intervals, and ranges have whole steps. Until
 	// its interval is known, that is taken to be a minute.
-	maxAge := max(c.stockInterval, time.Minute)*3/2 + step
+	maxAge := max(c.stockInterval, time.Minute)*3/2 + step + c.downtime
 	whole := 0
 	for _, p := range c.probes {
 		if age := p.at.Sub(p.recent.Until); age > maxAge+p.behind {

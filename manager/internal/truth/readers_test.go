@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -192,27 +193,31 @@ func (c *comparison) gates() {
 	}
 }
 
-// incidents wants the outage in an incident, with all failed requests of the groups that it names.
+// incidents wants the incidents to count each failed request of the nodes once.
+//
+// The failures of the stock gateway are spread over its export intervals. If these are long, they can be
+// too thin for an incident, or reach beyond it. So it must count only within an episode that names it.
 func (c *comparison) incidents() {
-	found := false
+	q := question{by: "group", blamed: true, only: isError}
+	nodes, stock := tally.Key{Group: fleet.Group}, tally.Key{}
+	all := q.answer(c.log, c.whole)
+	right := bounds{all[nodes].least, all[nodes].most + all[stock].most}
+	var got float64
+	var titles []string
 	for _, in := range get[struct{ Items []api.Incident }](c.manager, "/v1/incidents?since=1h").Items {
 		if in.Kind == api.IncidentNoTraffic { // The run ends with silence.
 			continue
 		}
-		found = found || slices.Contains(in.Groups, fleet.Group)
-		q := question{by: "group", blamed: true, only: func(k tally.Key) bool {
-			return isError(k) && slices.ContainsFunc(in.Endpoints, func(e api.IncidentEndpoint) bool { return e.Group == k.Group })
-		}}
-		// The failures of the stock gateway are spread over its intervals, which reach beyond the incident.
-		during := period{in.Since.Truncate(step), cmp.Or(in.Until, c.whole.until)}
-		all := q.answer(c.log, c.whole)
-		nodes, stock := tally.Key{Group: fleet.Group}, tally.Key{}
-		right := bounds{all[nodes].least + q.answer(c.log, during)[stock].least, all[nodes].most + all[stock].most}
-		if n := float64(in.Requests); n < right.least || n > right.most {
-			c.differs("%q in %v: got %v; want %v to %v", in.Title, during, n, right.least, right.most)
+		got += float64(in.Requests)
+		for _, e := range in.Episodes {
+			sentence := e.Sentence(func(t time.Time) string { return t.Format(time.TimeOnly) })
+			titles = append(titles, sentence)
+			if strings.Contains(sentence, "unmanaged gateways") {
+				right.least += q.answer(c.log, period{e.Since.Truncate(step), cmp.Or(e.Until, c.whole.until)})[stock].least
+			}
 		}
 	}
-	if !found {
-		c.differs("got no incident of the nodes; want one for the outage")
+	if got < right.least || got > right.most {
+		c.differs("got %v failed requests; want %v to %v, in %q", got, right.least, right.most, titles)
 	}
 }

@@ -31,6 +31,7 @@ type stockGateway struct {
 }
 
 func (g *stockGateway) start() {
+	time.Sleep(precision) // Its start must follow the last export of the process before it.
 	exporter, err := otlpmetrichttp.New(g.t.Context(),
 		otlpmetrichttp.WithEndpointURL("http://manager.test/v1/metrics"),
 		otlpmetrichttp.WithHTTPClient(&http.Client{Transport: g.link}))
@@ -58,7 +59,6 @@ func (g *stockGateway) restart() {
 	g.turn <- struct{}{}
 	defer func() { <-g.turn }()
 	g.stop()
-	time.Sleep(precision)
 	g.start()
 }
 

@@ -39,7 +39,8 @@ var troubles = []struct {
 		// The detector judges only what comes on time, so the manager returns before the outage.
 		begin := 2*time.Minute + s.steps(6) + 9*time.Second
 		s.at(begin, (*world).stopManager)
-		s.at(begin+s.steps(6), (*world).startManager)
+		s.downtime = s.steps(6)
+		s.at(begin+s.downtime, (*world).startManager)
 	}},
 	{"a retention of 0", func(s *scenario) {
 		s.discardsSamples = true
@@ -53,6 +54,8 @@ type scenario struct {
 	troubles []string
 
 	nodeInterval, stockInterval time.Duration
+	// downtime is how long the manager is away.
+	downtime time.Duration
 	// discardsSamples says that only a remote engine would have the series.
 	discardsSamples bool
 	actions         []action
