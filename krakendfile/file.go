@@ -24,7 +24,8 @@ import (
 type File struct {
 	Report
 	Source *Source
-	// Document is the whole configuration as encoding/json decodes it.
+	// Document is the whole configuration as encoding/json decodes it. In static data, GraphQL
+	// variables and schemas, a number that a float64 would round is a json.Number.
 	Document map[string]any
 	// Config is the configuration as Lura has it after its initialization,
 	// without the parts that have faults.
@@ -60,6 +61,7 @@ func Read(s *Source, use Use) *File {
 		f.Faults = append(f.Faults, s.syntaxFault())
 		return f
 	}
+	f.restoreDigits()
 	if use == ToCheck {
 		for _, k := range s.places().twice {
 			f.Warn(k.pointer, "the key %q appears twice in one object: the first one is ignored", k.pointer[strings.LastIndexByte(k.pointer, '/')+1:])

@@ -15,6 +15,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/binnacle-project/binnacle/internal/schema/exactjson"
 )
 
 // These limits bound the time and the memory of one change. A configuration of
@@ -93,10 +95,8 @@ func checkSize(text string) error {
 
 // canonical returns one spelling for all valid texts of the same value.
 func canonical(text string) string {
-	d := json.NewDecoder(strings.NewReader(text))
-	d.UseNumber()
 	var v any
-	_ = d.Decode(&v)                          // the text is valid
+	_ = exactjson.Unmarshal([]byte(text), &v) // the text is valid
 	b, _ := json.Marshal(canonicalNumbers(v)) // what was decoded encodes
 	return string(b)
 }

@@ -36,6 +36,7 @@ func functions(include, env func(name string) (string, error)) template.FuncMap 
 	m["marshal"] = func(v any) (string, error) { b, err := json.Marshal(v); return string(b), err }
 	m["keys"], m["values"] = sortedKeys, sortedValues
 	boundLoops(m)
+	printDigitsInFunctions(m)
 	return m
 }
 

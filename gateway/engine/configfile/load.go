@@ -1,7 +1,6 @@
 package configfile
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/schema/exactjson"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
@@ -150,10 +150,8 @@ func override(raw []byte, env map[string]string) ([]byte, error) {
 	if len(values) == 0 {
 		return raw, nil
 	}
-	dec := json.NewDecoder(bytes.NewReader(raw))
-	dec.UseNumber()
 	var doc map[string]any
-	if dec.Decode(&doc) != nil || doc == nil {
+	if exactjson.Unmarshal(raw, &doc) != nil || doc == nil {
 		return raw, nil // whoever reads it says what is wrong
 	}
 	for _, key := range slices.Sorted(maps.Keys(values)) {

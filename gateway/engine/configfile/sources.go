@@ -1,7 +1,6 @@
 package configfile
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -58,9 +57,9 @@ func render(s api.Sources, funcs template.FuncMap) ([]byte, error) {
 			_, err := t.New(name).Parse(s.Files[file])
 			errs = append(errs, err)
 		} else if name, ok := strings.CutPrefix(file, api.SettingsFolder); ok {
-			var settings map[string]any
 			text, _ := krakendfile.Written([]byte(s.Files[file]))
-			if err := json.Unmarshal(text, &settings); err != nil {
+			settings, err := decodeSettings(text)
+			if err != nil {
 				errs = append(errs, &settingsError{file, err})
 			}
 			vars[strings.TrimSuffix(name, ".json")] = settings
@@ -68,6 +67,9 @@ func render(s api.Sources, funcs template.FuncMap) ([]byte, error) {
 	}
 	if err := errors.Join(errs...); err != nil {
 		return nil, err
+	}
+	for _, defined := range t.Templates() {
+		printDigitsInActions(defined.Root)
 	}
 	var out bounded
 	if err := t.ExecuteTemplate(&out, s.Main, vars); err != nil {

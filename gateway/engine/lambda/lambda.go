@@ -4,14 +4,12 @@
 package lambda
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"strconv"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -22,6 +20,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/failure"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/schema/exactjson"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
@@ -117,34 +116,11 @@ func (f *Function) Call(ctx context.Context, r *proxy.Request) (*proxy.Response,
 // decode reads a function's response.
 func decode(payload []byte) (map[string]any, error) {
 	data := map[string]any{}
-	d := json.NewDecoder(bytes.NewReader(payload))
-	d.UseNumber()
-	if !json.Valid(payload) || d.Decode(&data) != nil {
+	if exactjson.Unmarshal(payload, &data) != nil {
 		return nil, failure.Mark(reason.Undecodable, errors.New("the function's response is not a JSON object"))
 	}
-	toFloats(data)
+	exactjson.Narrow(data) // conditions and scripts of Lambda backends rely on float64
 	return data, nil
-}
-
-// toFloats turns the numbers in v into float64, which conditions and scripts of Lambda
-// backends rely on. A number that would lose digits stays a json.Number.
-func toFloats(v any) any {
-	const safeDigits = 15
-	switch v := v.(type) {
-	case map[string]any:
-		for key, item := range v {
-			v[key] = toFloats(item)
-		}
-	case []any:
-		for i, item := range v {
-			v[i] = toFloats(item)
-		}
-	case json.Number:
-		if f, err := v.Float64(); err == nil && (len(v) <= safeDigits || strconv.FormatFloat(f, 'f', -1, 64) == string(v)) {
-			return f
-		}
-	}
-	return v
 }
 
 func payloadOf(r *proxy.Request) ([]byte, error) {

@@ -15,17 +15,20 @@ import (
 
 // checkBodies makes body() fail if a body is truncated or too large. The module ignores
 // read errors, and would give the script a part as the whole.
-func checkBodies(b *binder.Binder, u *unbound) {
-	afterLoad(b, u.state, func(state *lua.LState) int {
-		for _, class := range []string{"request", "response", "ctx", "http_response"} {
-			if meta, ok := state.GetTypeMetatable(class).(*lua.LTable); ok {
-				if methods, ok := meta.RawGetString("__index").(*lua.LTable); ok {
-					before(methods, "body", func(state *lua.LState) error { return u.scope.checkBody(state) })
-				}
-			}
+func checkBodies(state *lua.LState, u *unbound) {
+	for _, class := range []string{"request", "response", "ctx", "http_response"} {
+		if methods := methodsOf(state, class); methods != nil {
+			before(methods, "body", func(state *lua.LState) error { return u.scope.checkBody(state) })
 		}
-		return 0
-	})
+	}
+}
+
+// methodsOf returns the methods of a class of the module, or nil if the class is not defined.
+func methodsOf(state *lua.LState, class string) (methods *lua.LTable) {
+	if meta, ok := state.GetTypeMetatable(class).(*lua.LTable); ok {
+		methods, _ = meta.RawGetString("__index").(*lua.LTable)
+	}
+	return methods
 }
 
 // afterLoad calls f whenever b has defined its classes, which it does anew for the

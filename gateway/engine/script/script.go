@@ -121,7 +121,12 @@ func watch(b *binder.Binder) {
 	state := (*lua.LState)(reflect.ValueOf(b).Elem().FieldByIndex(stateField).UnsafePointer())
 	u := &unbound{Context: context.Background(), state: state}
 	state.SetContext(u)
-	checkBodies(b, u)
+	numbers := longNumbers{}
+	afterLoad(b, state, func(state *lua.LState) int {
+		checkBodies(state, u)
+		numbers.watch(state)
+		return 0
+	})
 }
 
 type unbound struct {

@@ -1,7 +1,6 @@
 package credentials
 
 import (
-	"bytes"
 	"encoding/json"
 	"math"
 	"slices"
@@ -10,6 +9,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/schema/exactjson"
 )
 
 // RevokedClaim returns the name of a claim by which a token is revoked, or "". claims are as
@@ -58,9 +58,7 @@ func isRounded(claim any) bool {
 }
 
 func exactClaims(payload []byte) (claims map[string]any) {
-	d := json.NewDecoder(bytes.NewReader(payload))
-	d.UseNumber()
-	_ = d.Decode(&claims) // it has been decoded before
+	_ = exactjson.Unmarshal(payload, &claims) // it has been decoded before
 	return claims
 }
 

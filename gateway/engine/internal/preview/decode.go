@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/binnacle-project/binnacle/internal/schema/exactjson"
 )
 
 func contentEncoding(h http.Header) string { return strings.ToLower(h.Get("Content-Encoding")) }
@@ -46,13 +48,10 @@ func decode(h http.Header, body []byte) (v any, ok bool) {
 }
 
 func decodeJSON(text []byte) (v any, ok bool) {
-	d := json.NewDecoder(bytes.NewReader(text))
-	d.UseNumber()
-	if d.Decode(&v) != nil {
+	if exactjson.Unmarshal(text, &v) != nil {
 		return nil, false
 	}
-	_, err := d.Token()
-	return v, err == io.EOF
+	return v, true
 }
 
 // maxXMLDepth bounds the recursion, as package json does by itself.

@@ -1,7 +1,6 @@
 package try
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"fmt"
@@ -21,6 +20,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/preview"
 	"github.com/binnacle-project/binnacle/internal/paths/doors"
 	"github.com/binnacle-project/binnacle/internal/paths/routing"
+	"github.com/binnacle-project/binnacle/internal/schema/exactjson"
 )
 
 // maxMismatches bounds the detail of a failed example.
@@ -185,9 +185,7 @@ func find(data any, path string) (values []any, inAll bool) {
 }
 
 func decoded(text []byte) (v any) {
-	d := json.NewDecoder(bytes.NewReader(text))
-	d.UseNumber()
-	_ = d.Decode(&v) // it is part of a JSON document
+	_ = exactjson.Unmarshal(text, &v) // it is part of a JSON document
 	return v
 }
 

@@ -1,12 +1,12 @@
 package jwt
 
 import (
-	"bytes"
 	"encoding/json"
 	"math"
 	"slices"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/condition"
+	"github.com/binnacle-project/binnacle/internal/schema/exactjson"
 )
 
 // exactClaims returns claims with a condition.Number in the place of each number that would lose
@@ -16,9 +16,7 @@ func exactClaims(claims map[string]any, payload []byte) map[string]any {
 		return claims
 	}
 	var written any
-	d := json.NewDecoder(bytes.NewReader(payload))
-	d.UseNumber()
-	_ = d.Decode(&written) // it has been decoded before
+	_ = exactjson.Unmarshal(payload, &written) // it has been decoded before
 	exact, _ := keepDigits(written, false).(map[string]any)
 	return exact
 }
