@@ -16,6 +16,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/auth/credentials"
 	"github.com/binnacle-project/binnacle/internal/counts/route"
+	"github.com/binnacle-project/binnacle/internal/schema/exactjson"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
@@ -104,9 +105,10 @@ func Renamed(before, after []byte) (endpoints, keys map[string]string) {
 // splitConfig returns the endpoints of a configuration by "GET /users/{id}", and
 // the rest.
 func splitConfig(raw []byte) (rest map[string]any, endpoints map[string]any, err error) {
-	if err := json.Unmarshal([]byte(credentials.MaskSecrets(string(raw))), &rest); err != nil {
+	if err := exactjson.Unmarshal([]byte(credentials.MaskSecrets(string(raw))), &rest); err != nil {
 		return nil, nil, err
 	}
+	exactjson.Narrow(rest) // 1.0 equals 1
 	endpoints = make(map[string]any)
 	for key, v := range rest {
 		if !strings.EqualFold(key, "endpoints") {

@@ -78,3 +78,20 @@ func FuzzDiffConfigs(f *testing.F) {
 		Lines(string(a), string(b))
 	})
 }
+
+func TestDiffShowsLastDigitsButNoCredentials(t *testing.T) {
+	const before, after = "1234567890123456789", "1234567890123456788"
+	for setting, shown := range map[string]bool{
+		`"id": %s`: true,
+		`"url_pattern": "/a?sort_key=%s&key={id}"`:                                      true,
+		`"url_pattern": "/a?b=1&api_key=%s"`:                                            false,
+		`"header.Modifier": {"name": "X-Version", "value": "%s"}`:                       true,
+		`"header.Modifier": {"value": "%s", "scope": ["request"], "name": "X-Api-Key"}`: false,
+		`"querystring.Modifier": {"name": "appid", "value": "%s"}`:                      false,
+	} {
+		_, fields, err := JSON(fmt.Appendf(nil, "{"+setting+"}", before), fmt.Appendf(nil, "{"+setting+"}", after))
+		if err != nil || len(fields) != 1 || strings.Contains(fields[0].After, after) != shown {
+			t.Errorf("%s: got %v, %v; want one change, shown: %t", setting, fields, err, shown)
+		}
+	}
+}

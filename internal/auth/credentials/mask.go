@@ -20,7 +20,7 @@ var secretText = regexp.MustCompile(`\$2[abxy]\$\d\d\$[./\w]{53}|(://[^/:@"\s]*:
 // valid JSON. Different secrets get different replacements, so that a diff still shows a change.
 func MaskSecrets(text string) string {
 	path := []string{""} // the last key at each depth; empty in a list
-	return jsonToken.ReplaceAllStringFunc(text, func(token string) string {
+	return jsonToken.ReplaceAllStringFunc(maskModifiers(text), func(token string) string {
 		switch {
 		case token == "{" || token == "[":
 			path = append(path, "")
@@ -31,7 +31,7 @@ func MaskSecrets(text string) string {
 		case isSecret(path) && !strings.HasPrefix(token, `"${`): // a reference is no secret
 			return `"` + redacted(token[1:len(token)-1]) + `"`
 		}
-		return secretText.ReplaceAllStringFunc(token, func(secret string) string {
+		return secretText.ReplaceAllStringFunc(maskQuery(token), func(secret string) string {
 			if strings.Contains(secret, "${") {
 				return secret
 			}
