@@ -84,6 +84,21 @@ func referenceAdvice(s *krakendfile.Source) []api.Fault {
 			return "", nil
 		})
 	}
+	adviseOnEmptyReferences(r, s, slices.Sorted(maps.Keys(written)))
 	r.Sort()
 	return r.Warnings
+}
+
+// adviseOnEmptyReferences names those of the paths at which an empty reference closes a check here.
+func adviseOnEmptyReferences(r *krakendfile.Report, s *krakendfile.Source, paths []string) {
+	var f krakendfile.File
+	filled, err := resolveStandalone(s.JSON)
+	if err != nil || json.Unmarshal(filled.raw, &f.Document) != nil { // it has other advice, or a fault
+		return
+	}
+	for _, path := range paths {
+		if text, _ := f.At(path).(string); krakendfile.HadEmptyReference(text) {
+			r.Advise(path, "a reference is empty here, so no request matches it; give it a value, or remove the setting to turn its check off")
+		}
+	}
 }

@@ -65,7 +65,7 @@ func (f *File) fillReferences() {
 	}
 	fill("", f.Document)
 	if count > 0 {
-		f.Warn("", "${env:…} and ${file:…} references are resolved on each node, so their values were not checked: found %d", count)
+		f.Advise("", "${env:…} and ${file:…} references are resolved on each node, so their values were not checked: found %d", count)
 	}
 }
 

@@ -41,9 +41,10 @@ var envName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 
 // Resolve replaces ${env:NAME} and ${file:PATH} inside the JSON strings of raw
 // by their values on this node, within allow; a second dollar before one
-// ($${env:NAME}) leaves it as text, with one dollar. The last newline of a
-// file is left out. Those in examples stay. Without references raw is returned
-// as it is. The error names every reference that failed and where it stands, never a value.
+// ($${env:NAME}) leaves it as text, with one dollar. References in examples stay.
+// White space at the end of a file is left out, and an empty value loosens no check.
+// Without references raw is returned as it is. The error names every reference
+// that failed and where it stands, never a value.
 func Resolve(raw []byte, allow AllowList) ([]byte, error) {
 	return ResolveBy(raw, allow.Lookup)
 }
@@ -60,38 +61,51 @@ func ResolveBy(raw []byte, lookup func(kind, name string) (string, error)) ([]by
 	if f := CheckSyntax(raw); f != nil { // braces and quotes outside strings are impossible now
 		return nil, fmt.Errorf("resolve references: %w", &Error{Faults: []api.Fault{*f}})
 	}
+	resolutions, err := lookUpAll(raw, outsideExamples(raw, found), lookup)
+	if err != nil {
+		return nil, fmt.Errorf("resolve references: %w", err)
+	}
+	tightenEmpty(raw, resolutions)
 	var out bytes.Buffer
-	var errs []error
 	last := 0
-	for _, m := range outsideExamples(raw, found) {
-		out.Write(raw[last:m[0]])
-		last = m[1]
+	for _, r := range resolutions {
+		quoted, _ := json.Marshal(r.value) // a string always encodes
+		out.Write(raw[last:r.start])
+		out.Write(quoted[1 : len(quoted)-1])
+		last = r.end
+		if out.Len() > maxResolveBytes {
+			return nil, fmt.Errorf("resolve references: %w", errResultTooLarge)
+		}
+	}
+	out.Write(raw[last:])
+	return out.Bytes(), nil
+}
+
+var errResultTooLarge = fmt.Errorf("the result exceeds %d MiB", maxResolveBytes>>20)
+
+// lookUpAll returns the value of each match of reference in raw. That of an escaped one is its text.
+func lookUpAll(raw []byte, matches [][]int, lookup func(kind, name string) (string, error)) (all []resolution, _ error) {
+	var errs []error
+	size := 0
+	for _, m := range matches {
 		if bytes.HasPrefix(raw[m[0]:], []byte("$$")) {
-			out.Write(raw[m[0]+1 : m[1]])
+			all = append(all, resolution{m[0], m[1], string(raw[m[0]+1 : m[1]])})
 			continue
 		}
 		kind, name := string(raw[m[2]:m[3]]), string(raw[m[4]:m[5]])
-		v, err := lookup(kind, name)
+		value, err := lookup(kind, name)
 		if err != nil {
 			line, column := LineColumn(raw, m[0])
 			errs = append(errs, fmt.Errorf("line %d column %d: ${%s:%s}: %w", line, column, kind, name, err))
 			continue
 		}
-		quoted, err := json.Marshal(v)
-		if err != nil {
-			errs = append(errs, fmt.Errorf("${%s:%s}: %w", kind, name, err))
-			continue
+		size += len(value)
+		if size > maxResolveBytes {
+			return nil, errResultTooLarge
 		}
-		out.Write(quoted[1 : len(quoted)-1])
-		if out.Len() > maxResolveBytes {
-			return nil, fmt.Errorf("resolve references: the result exceeds %d MiB", maxResolveBytes>>20)
-		}
+		all = append(all, resolution{m[0], m[1], value})
 	}
-	if len(errs) > 0 {
-		return nil, fmt.Errorf("resolve references: %w", errors.Join(errs[:min(len(errs), MaxFaults)]...))
-	}
-	out.Write(raw[last:])
-	return out.Bytes(), nil
+	return all, errors.Join(errs[:min(len(errs), MaxFaults)]...)
 }
 
 // ErrNotAllowed is wrapped by the errors for names that an AllowList does not cover.
@@ -154,7 +168,7 @@ func (a AllowList) file(path string) (string, error) {
 	if !utf8.Valid(b) {
 		return "", errors.New("its content is not UTF-8")
 	}
-	return strings.TrimSuffix(strings.TrimSuffix(string(b), "\n"), "\r"), nil
+	return strings.TrimRight(string(b), " \t\r\n"), nil
 }
 
 // FindFile follows the links of an allowed path, of a file or a folder, to

@@ -2,6 +2,7 @@ package krakendfile
 
 import (
 	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -21,7 +22,7 @@ func TestResolve(t *testing.T) {
 		return p
 	}
 	secret := write("in/secret", "p\"w\\\n")
-	write("in/sub/deep", "deep")
+	write("in/sub/deep", "deep \r\n\n")
 	outside := write("outside", "x")
 	if err := os.Symlink(outside, filepath.Join(dir, "in/link")); err != nil {
 		t.Fatal(err)
@@ -78,13 +79,40 @@ func TestResolve(t *testing.T) {
 	}
 }
 
+func TestAnEmptyReferenceLoosensNoCheck(t *testing.T) {
+	f := func(block, key, text, want string) {
+		t.Helper()
+		const format = `{"name": "%s", "extra_config": {%q: [{%q: %q}]}}`
+		raw := strings.ReplaceAll(fmt.Sprintf(format, "$E", block, key, text), "$E", "${env:E}")
+		got, err := ResolveBy([]byte(raw), func(string, string) (string, error) { return "", nil })
+		if want := fmt.Sprintf(format, "", block, key, strings.ReplaceAll(want, "VOID", emptyStandIn)); err != nil || string(got) != want {
+			t.Errorf("%s: got %s, %v; want %s", raw, got, err, want)
+		}
+	}
+	f("auth/validator", "issuer", "$E", "VOID")
+	f("auth/validator", "issuer", "https://a$E", "https://a")
+	f("auth/validator", "scopes_key", "$E", "VOID")
+	f("auth/validator", "cookie_key", "$E", "")
+	f("auth/introspection", "scopes_matcher", "$E", "all")
+	f("auth/api-keys", "key", "shop-$E", "shop-VOID")
+	f("proxy", "issuer", "$E", "")
+	f("validation/cel", "check_expr", `a == "Bearer $E" || '$E' in b`, `a == "Bearer VOID" || 'VOID' in b`)
+	f("validation/cel", "check_expr", "a.endsWith('$E')", "a.endsWith('VOID')")
+	f("validation/cel", "check_expr", "!a.endsWith('$E')", "!a.endsWith('')")
+	f("validation/cel", "check_expr", "'$E' != '' || a", "'' != '' || a")
+	f("modifier/lua-proxy", "pre", "if a ~= '$E' then f('$E') end", "if a ~= 'VOID' then f('') end")
+}
+
 func FuzzResolve(f *testing.F) {
 	f.Add([]byte(`{"a": "${env:X} $${env:X} ${file:/x}"}`))
 	f.Add([]byte(`{"${env:X}": "\"${env:X}"}`))
+	f.Add([]byte(`{"auth/validator": {"${env:X}": 1e999, "issuer": ["${env:X}"]}}`))
 	f.Fuzz(func(t *testing.T, raw []byte) {
-		got, err := ResolveBy(raw, func(string, string) (string, error) { return "\"\\\n\x00{", nil })
-		if err == nil && json.Valid(raw) && !json.Valid(got) {
-			t.Fatalf("ResolveBy(%q): %q is no JSON", raw, got)
+		for _, value := range []string{"\"\\\n\x00{", ""} {
+			got, err := ResolveBy(raw, func(string, string) (string, error) { return value, nil })
+			if err == nil && json.Valid(raw) && !json.Valid(got) {
+				t.Fatalf("ResolveBy(%q): %q is no JSON", raw, got)
+			}
 		}
 	})
 }
