@@ -111,7 +111,21 @@ func copyBackup(ctx context.Context, client *api.Client, o api.BackupOptions, w,
 	if !o.WithoutUsage && !withUsage {
 		printf(stderr, "warning: the backup has no usage and no budgets: the manager is too old for that, or its log says why\n")
 	}
+	warnOfSize(stderr, size, counts)
 	return savedBackup{info, size, o.IncludeKey, withUsage, withTraffic}, nil
+}
+
+// maxSecretBytes is the size of the largest Kubernetes Secret, from which the Helm chart restores.
+const maxSecretBytes = 1 << 20
+
+// warnOfSize says if a backup with usage is larger than maxSecretBytes. folders has the sizes
+// of its counts. Whoever includes the history of traffic expects a large file.
+func warnOfSize(stderr io.Writer, size int64, folders map[string]int64) {
+	_, withUsage := folders[backupfile.UsageFolder]
+	_, withTraffic := folders[backupfile.TrafficFolder]
+	if withUsage && !withTraffic && size > maxSecretBytes {
+		printf(stderr, "warning: with usage and budgets, the backup exceeds the 1 MiB of a Kubernetes Secret; to restore from a Secret, take one with --without-usage\n")
+	}
 }
 
 type savedBackup struct {
