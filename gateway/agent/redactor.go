@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"context"
 	"log/slog"
 	"maps"
 	"reflect"
@@ -111,42 +110,5 @@ func (v *redactor) copyOf(x reflect.Value) reflect.Value {
 
 // logTo returns a logger that redacts its records.
 func (v *redactor) logTo(log *slog.Logger) *slog.Logger {
-	return slog.New(redactingHandler{log.Handler(), v})
-}
-
-type redactingHandler struct {
-	slog.Handler
-	redactor *redactor
-}
-
-// Handle passes a record on.
-func (h redactingHandler) Handle(ctx context.Context, r slog.Record) error {
-	out := slog.NewRecord(r.Time, r.Level, h.redactor.redact(r.Message), r.PC)
-	r.Attrs(func(a slog.Attr) bool {
-		out.AddAttrs(h.attr(a))
-		return true
-	})
-	return h.Handler.Handle(ctx, out)
-}
-
-// WithAttrs implements slog.Handler.
-func (h redactingHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
-	return redactingHandler{h.Handler.WithAttrs(attrs), h.redactor}
-}
-
-// WithGroup implements slog.Handler.
-func (h redactingHandler) WithGroup(name string) slog.Handler {
-	return redactingHandler{h.Handler.WithGroup(name), h.redactor}
-}
-
-func (h redactingHandler) attr(a slog.Attr) slog.Attr {
-	switch x := a.Value.Resolve(); x.Kind() {
-	case slog.KindString:
-		return slog.String(a.Key, h.redactor.redact(x.String()))
-	case slog.KindAny:
-		if err, ok := x.Any().(error); ok {
-			return slog.String(a.Key, h.redactor.redact(err.Error()))
-		}
-	}
-	return a
+	return redact.Logger(log, v.redact)
 }
