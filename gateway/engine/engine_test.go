@@ -477,7 +477,9 @@ func TestSwapUnderLoad(t *testing.T) {
 	}
 }
 
-func TestSwapsLeakNothing(t *testing.T) {
+func TestSwapsLeakNothing(t *testing.T) { swapAndCountGoroutines(t, 15) }
+
+func swapAndCountGoroutines(t *testing.T, swaps int) {
 	b := newBackend(t, map[string]string{"/x": `{"ok": true}`})
 	raw := conf(
 		`{"endpoint": "/u/{id}", "concurrent_calls": 2, "backend": [{"host": ["`+b.URL+`"], "url_pattern": "/x"}]}`,
@@ -501,10 +503,10 @@ func TestSwapsLeakNothing(t *testing.T) {
 	}
 	swap(5)
 	before := runtime.NumGoroutine()
-	swap(100)
+	swap(swaps)
 	var after int
 	testkit.WaitFor(t, "goroutines to end", func() bool { after = runtime.NumGoroutine(); return after <= before+3 })
-	t.Logf("goroutines: %d before, %d after 100 swaps", before, after)
+	t.Logf("goroutines: %d before, %d after %d swaps", before, after, swaps)
 }
 
 func TestH2C(t *testing.T) {

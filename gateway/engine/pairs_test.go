@@ -67,9 +67,17 @@ func accounts(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// TestFeaturesInPairs runs each login with each kind of route and each feature. No caller may
-// get past a check, or see the response for another.
+// TestFeaturesInPairs covers each pair of a login, a kind of route and a feature.
 func TestFeaturesInPairs(t *testing.T) {
+	playCombinations(t, coversPairs)
+}
+
+// coversPairs chooses a third of the combinations, in which each two indexes still meet.
+func coversPairs(login, kind, feature int) bool { return (login+kind+feature)%3 == 0 }
+
+// playCombinations runs logins with kinds of routes and features, as chosen by their indexes. No
+// caller may get past a check, or see the response for another.
+func playCombinations(t *testing.T, chosen func(login, kind, feature int) bool) {
 	first, second := httptest.NewServer(http.HandlerFunc(accounts)), httptest.NewServer(http.HandlerFunc(accounts))
 	t.Cleanup(first.Close)
 	t.Cleanup(second.Close)
@@ -81,11 +89,11 @@ func TestFeaturesInPairs(t *testing.T) {
 	for _, s := range specimens(t, func(s specimen) bool { return s.Limits != "" }) {
 		features = append(features, feature{name: s.Name, limit: s})
 	}
-	for _, l := range specimens(t, specimen.isLogin) {
+	for i, l := range specimens(t, specimen.isLogin) {
 		t.Run(l.Name+"/files", func(t *testing.T) { playFiles(t, lab, l) })
-		for _, kind := range routeKinds {
-			for _, f := range features {
-				if f.beside != "" && kind.name == "catch-all" {
+		for j, kind := range routeKinds {
+			for k, f := range features {
+				if !chosen(i, j, k) || f.beside != "" && kind.name == "catch-all" {
 					continue
 				}
 				t.Run(l.Name+"/"+kind.name+"/"+f.name, func(t *testing.T) {

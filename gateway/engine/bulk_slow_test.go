@@ -1,0 +1,18 @@
+//go:build slow
+
+package engine
+
+import (
+	"testing"
+)
+
+func TestPreviewWithoutFastPath(t *testing.T) {
+	previewChanges(t, "false")
+}
+
+// TestFeaturesInTriples runs the combinations that TestFeaturesInPairs leaves out.
+func TestFeaturesInTriples(t *testing.T) {
+	playCombinations(t, func(login, kind, feature int) bool { return !coversPairs(login, kind, feature) })
+}
+
+func TestManySwapsLeakNothing(t *testing.T) { swapAndCountGoroutines(t, 100) }
