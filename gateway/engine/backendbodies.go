@@ -113,7 +113,7 @@ func heldBody(ctx context.Context, resp *http.Response, rule *budget.Rule) budge
 // boundingErrors bounds the bodies that return_error_details and return_error_code read.
 // The caller closes the body.
 func (b *builder) boundingErrors(handle client.HTTPStatusHandler) client.HTTPStatusHandler {
-	rule := b.responseRule(budget.Sum(budget.Text, budget.Copy))
+	rule, mask := b.responseRule(budget.Sum(budget.Text, budget.Copy)), b.Mask
 	return func(ctx context.Context, resp *http.Response) (*http.Response, error) {
 		if resp.StatusCode == http.StatusOK || resp.StatusCode == http.StatusCreated {
 			return handle(ctx, resp)
@@ -121,8 +121,12 @@ func (b *builder) boundingErrors(handle client.HTTPStatusHandler) client.HTTPSta
 		body := heldBody(ctx, resp, rule)
 		resp.Body = io.NopCloser(&body)
 		out, err := handle(ctx, resp)
-		if invalid, ok := err.(*client.ErrInvalidStatus); ok { //nolint:errorlint // it is not wrapped
-			err = request.RefusedStatusError{ErrInvalidStatus: invalid, Status: resp.StatusCode}
+		switch e := err.(type) { //nolint:errorlint // they are not wrapped
+		case *client.ErrInvalidStatus:
+			err = request.RefusedStatusError{ErrInvalidStatus: e, Status: resp.StatusCode}
+		case client.NamedHTTPResponseError: // Lura turns it into data, so no later step would mask it
+			e.Msg = mask.Body(e.Msg)
+			err = e
 		}
 		return out, cmp.Or(body.Refusal(), err)
 	}

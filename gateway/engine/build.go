@@ -34,6 +34,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/try"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/wsproxy"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
+	"github.com/binnacle-project/binnacle/internal/logs/nodelog"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
@@ -138,6 +139,7 @@ func newBuilder(o buildOptions) *builder {
 	g.OnRelease(cancel)
 	env.Generation, env.Context, env.Revision = g, ctx, o.ref.Number
 	env.Log, env.Lura, env.AccessLog = o.log, luralog.New(o.log.With("source", "lura")), o.accessLog
+	_, env.LogIsJSON = nodelog.Output(o.log).(*slog.JSONHandler)
 	env.Metrics, env.Memory, env.Group = cmp.Or(o.metrics, metrics.NewSet()), cmp.Or(o.memory, newMemory()), &shared.group
 	env.Credentials = cmp.Or(shared.credentials, NewCredentials()).forModules()
 	env.Sockets = module.Sockets{Set: o.sockets, Recheck: o.recheckSockets}
@@ -211,10 +213,8 @@ func buildNow(o buildOptions) (g *generation, err error) {
 		}
 	}()
 
-	if b.Revision == 0 { // a node has filled in all those of a revision
-		for _, extra := range allExtraConfigs(b.Config) {
-			table.VoidReferences(extra)
-		}
+	for _, extra := range allExtraConfigs(b.Config) {
+		b.VoidUnreplaced(extra)
 	}
 	b.settings()
 	b.prepareStreams()
@@ -280,5 +280,5 @@ func (b *builder) settings() {
 		b.Scope = b.telemetry.NewScope(o)
 		b.gen.scope = b.Scope
 	}
-	b.transfers = &request.Transfers{Pool: &b.Memory.Bodies, Paced: b.Config.WriteTimeout == 0, Scope: b.Scope, ReasonOf: reasonOf, Concluded: b.concluded}
+	b.transfers = &request.Transfers{Pool: &b.Memory.Bodies, Paced: b.Config.WriteTimeout == 0, Scope: b.Scope, Mask: b.Mask, ReasonOf: reasonOf, Concluded: b.concluded}
 }

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"context"
-	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -35,7 +34,7 @@ func filledHeaders(endpoints []*config.EndpointConfig) (names []string) {
 			}
 			for _, name := range auth.Fills(e) {
 				if !strings.EqualFold(name, "Authorization") {
-					names = append(names, spelling.Header(name))
+					names = append(names, http.CanonicalHeaderKey(name))
 				}
 			}
 		}
@@ -55,7 +54,7 @@ func catchAll(r *gin.Engine, chain []gin.HandlerFunc, trusted []string, notFound
 			c.Abort()
 			return
 		}
-		maps.DeleteFunc(c.Request.Header, func(name string, _ []string) bool { return slices.Contains(trusted, spelling.Header(name)) })
+		spelling.RemoveHeaders(c.Request.Header, trusted...)
 		c.Params = gin.Params{{Key: methodParam, Value: c.Request.Method}, {Value: c.Request.URL.Path}}
 		c.Status(http.StatusOK) // gin has set 404
 		c.Next()

@@ -9,6 +9,7 @@ import (
 	"github.com/luraproject/lura/v2/proxy"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/httpbackend"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/proxyblock"
 )
 
@@ -23,6 +24,7 @@ func (b *builder) chain() []module.Step {
 		{Server: b.observing}, // first, so that telemetry sees every response
 		{Phase: module.Export},
 		{Phase: module.Compress},    // it obeys the headers as they are sent
+		{Phase: module.KeepPrivate}, // no edit can make a response public again
 		{Phase: module.EditHeaders}, // also those of CORS
 		{Phase: module.Reserve},     // before anything can trust a header
 		{Phase: module.Origins},     // preflights match no route, and rejections need CORS headers too
@@ -35,6 +37,7 @@ func (b *builder) chain() []module.Step {
 		{Router: b.healthRoutes},       // before the service's checks, so that load balancers reach it whatever a file says
 		{Phase: module.SecureService},  // it reads no body
 		{Router: b.boundServiceBodies}, // before a script can read one
+		{Router: httpbackend.NoteClientHeaders},
 		{Phase: module.ScriptService},
 		{Phase: module.ScreenService}, // after the script, as in KrakenD
 		{Router: debugRoutes},         // behind the service's checks
@@ -47,6 +50,7 @@ func (b *builder) chain() []module.Step {
 		{Filter: takingRest},
 		{Filter: b.guardDoors},        // it needs the rest of a wildcard's path
 		{Phase: module.CompareChecks}, // a recheck can skip only the checks that follow
+		{Filter: httpbackend.NotingClientHeaders},
 		{Filter: b.errorMessages},
 		{Filter: b.boundBodies}, // after errorMessages, which explains its refusal
 		{Phase: module.Screen},  // bots cost no check of a signature
@@ -64,21 +68,23 @@ func (b *builder) chain() []module.Step {
 		{Phase: module.Accept}, // a WebSocket opens once its handshake has been judged
 		{Phase: module.Weigh},  // the response is as the client gets it
 		{Proxy: forwarding},
-		{Phase: module.Introduce}, // scripts see the headers that backends get
+		{Proxy: restoringEscapedSlashes}, // before any check reads the path
+		{Phase: module.Introduce},        // scripts see the headers that backends get
 		{Proxy: b.other.proxy},
 		{Phase: module.TraceProxy},
 		{Phase: module.ScriptProxy}, // as in KrakenD, conditions and schemas judge what a script has made
 		{Phase: module.ConditionProxy},
 		{Phase: module.Validate}, // last, because it costs the most
-		{Proxy: escapingClaims},  // conditions have seen them as they are
 
-		// Lura then copies the request for shadows and backends, and chooses hosts. For each backend:
+		// Package proxyblock then copies the request for shadows and backends. For each backend:
+		{Backend: filtering},
+		{Backend: callingConcurrently}, // each of the calls gets its own host
 		{Backend: accounted},
-		{Backend: b.notingFailures}, // outside all that can fail
-		{Backend: checkingPaths},    // these complete the call before any module sees it
-		{Backend: escapingQueries},
-		{Backend: appendingRests},
+		{Backend: b.notingFailures}, // outside all that can fail, so that it masks every error
+		{Backend: b.buildingCalls},  // these complete the call before any check sees it
 		{Backend: proxyblock.OwnBodies},
+		{Phase: module.Translate},
+		{Backend: appendingRests},
 		{Backend: b.other.backend},
 		{Phase: module.TraceBackend},
 		{Phase: module.ShareBackend},  // the manager chose the share, so calls over it open no breaker
@@ -87,10 +93,10 @@ func (b *builder) chain() []module.Step {
 		{Phase: module.LimitBackend}, // as in KrakenD, the breaker counts the calls that it refuses
 		{Phase: module.ScriptBackend},
 		{Phase: module.ConditionBackend},
-		{Backend: requiringValues}, // a script may have replaced the URL, or a condition left the call out
-		{Phase: module.Deliver},    // no check stands between it and the backend
-		{Phase: module.Call},       // brokers, functions and WebSockets
-		{Call: callHTTP},           // unless a module calls
+		{Backend: refusingUnfilled}, // a script may have replaced the URL, or a condition left the call out
+		{Phase: module.Deliver},     // no check stands between it and the backend
+		{Phase: module.Call},        // brokers, functions and WebSockets
+		{Call: callHTTP},            // unless a module calls
 
 		// The HTTP client of a backend.
 		{Phase: module.Modify},    // once, however many redirects follow

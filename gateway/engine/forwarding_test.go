@@ -16,7 +16,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/binnacle-project/binnacle/internal/paths/routing"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/urlpattern"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
@@ -94,8 +94,9 @@ func TestParametersStayTextInQueries(t *testing.T) {
 	}
 	f := func(pattern, value, want string) {
 		t.Helper()
-		got := appendQuery(nil, pattern, routing.Param.FindAllStringSubmatchIndex(pattern, -1), map[string]string{"Resp0_a": value, "Id": value, "JWT.sub": value})
-		if string(got) != want {
+		calls := urlpattern.NewBuilder(urlpattern.Parse("?"+pattern), urlpattern.Options{})
+		call, err := calls.Build(urlpattern.Values{Params: map[string]string{"Resp0_a": value, "Id": value, "JWT.sub": value}})
+		if got := call.Target; err != nil || got != "?"+want {
 			t.Errorf("%s with %q: got %s; want %s", pattern, value, got, want)
 		}
 	}

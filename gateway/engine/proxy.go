@@ -13,10 +13,10 @@ import (
 	"github.com/luraproject/lura/v2/transport/http/client"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
-	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/failover"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/httpbackend"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/proxyblock"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/urlpattern"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
@@ -27,8 +27,7 @@ const maxDrainBytes = 64 << 10
 
 // newProxy builds the proxy of an endpoint or an async agent, and returns nil after a fault.
 func (b *builder) newProxy(e *config.EndpointConfig, what krakendfile.Known) proxy.Proxy {
-	lura := proxy.NewDefaultFactoryWithSubscriber(b.newBackend, b.Lura, func(remote *config.Backend) sd.Subscriber { return failover.Hosts(b.Env, remote) })
-	p, err := proxyblock.Factory(b.Env, lura).New(e)
+	p, err := proxyblock.Factory(b.Env, b.newBackend).New(e)
 	if err != nil {
 		b.Fault(b.Path(e), "the %s cannot be built: %v", what, err)
 		return nil
@@ -132,7 +131,7 @@ func closing(handle client.HTTPStatusHandler) client.HTTPStatusHandler {
 
 // reasonOf returns the reason for an error of Lura, a module or the engine, or "".
 func reasonOf(err error) reason.Reason {
-	if _, ok := err.(placeholderError); ok { //nolint:errorlint // Lura does not unwrap it either
+	if _, ok := err.(*urlpattern.Error); ok { //nolint:errorlint // Lura does not unwrap it either
 		return reason.BadRequest
 	} else if errors.Is(err, sd.ErrNoHosts) {
 		return reason.DNS

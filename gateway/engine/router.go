@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/textproto"
-	"net/url"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -24,6 +23,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/failure"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/pitfalls"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/paths/routing"
@@ -166,6 +166,7 @@ func (b *builder) checkEndpoint(path string, e *config.EndpointConfig) {
 	for j, remote := range e.Backend {
 		b.checkBackend(fmt.Sprintf("%s/backend/%d", path, j), e, remote)
 	}
+	pitfalls.AdviseOnEndpoint(b.Env, e)
 }
 
 func (b *builder) checkBackend(at string, e *config.EndpointConfig, remote *config.Backend) {
@@ -307,30 +308,6 @@ func (b *builder) recovery(c *gin.Context) {
 		c.AbortWithStatus(http.StatusInternalServerError)
 	}()
 	c.Next()
-}
-
-// checkParams refuses path parameters that are still encoded once decoded:
-// they would mean another path to the backend.
-//
-// Source: luraproject lura, router/gin/engine.go, paramChecker.
-func checkParams(c *gin.Context) {
-	for _, p := range c.Params {
-		if strings.HasPrefix(p.Value, "/") { // takeRest checks what a wildcard matched
-			continue
-		}
-		s, err := url.PathUnescape(p.Value)
-		if err == nil && s == p.Value && !leavesSegment(s) {
-			continue
-		}
-		if err == nil {
-			err = fmt.Errorf("encoded url params")
-		}
-		request.Fail(c, reason.BadRequest, fmt.Errorf("the path parameter %s is encoded twice, is . or .., or contains ? or #", p.Key))
-		c.Status(http.StatusBadRequest)
-		luragin.ErrorResponseWriter(c, fmt.Errorf("error: %w", err))
-		c.Abort()
-		return
-	}
 }
 
 // hideVersion is hide_version_header.

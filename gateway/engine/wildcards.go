@@ -23,7 +23,7 @@ import (
 const (
 	// These parameters carry the matched part of the path, and the client's method and raw query,
 	// to the backends. No parameter of a file can have their names.
-	restParam, methodParam, queryParam = "*", "*method", "*query"
+	restParam, methodParam, queryParam = wildcard.RestParam, "*method", "*query"
 )
 
 // prepareWildcards checks the wildcards, and gives the catch-all endpoint its defaults.
@@ -87,12 +87,12 @@ func appendingRests(env *module.Env, remote *config.Backend, p proxy.Proxy) prox
 		p = relocating(remote, p)
 	}
 	// Rules see only the pairs that parse, so the others must not pass where there are rules.
-	rawQuery := slices.Contains(e.QueryString, "*") && len(remote.QueryStringsToPass) == 0 && !strings.Contains(remote.URLPattern, "?") &&
+	rawQuery := slices.Contains(e.QueryString, "*") && len(remote.QueryStringsToPass) == 0 && !env.Pattern(remote).HasQuery() &&
 		!slices.ContainsFunc([]config.ExtraConfig{env.Config.ExtraConfig, e.ExtraConfig, remote.ExtraConfig}, func(extra config.ExtraConfig) bool {
 			return table.Has(extra, module.AnyLevel, module.ReadsQuery)
 		})
 	return func(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
-		if raw := r.Params[queryParam]; rawQuery && raw != "" {
+		if raw := r.Params[queryParam]; rawQuery && raw != "" && !strings.Contains(r.Path, "?") { // a link can bring a query
 			if parsed, _ := url.ParseQuery(raw); maps.EqualFunc(parsed, r.Query, slices.Equal) { // else an API key was removed
 				r.URL.RawQuery = raw
 			}
@@ -117,4 +117,16 @@ func takingRest(_ *module.Env, e *config.EndpointConfig) gin.HandlerFunc {
 		return nil
 	}
 	return takeRest
+}
+
+// restoringEscapedSlashes shows the checks of an endpoint's proxy the segments that its backends get.
+// Lura gives them the decoded path.
+func restoringEscapedSlashes(env *module.Env, e *config.EndpointConfig, next proxy.Proxy) proxy.Proxy {
+	if !routing.TakesRest(e) || !env.Applies(e, module.ReadsPath) {
+		return next
+	}
+	return func(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
+		r.Path = wildcard.WithEscapedSlashes(r.Path, r.Params[restParam])
+		return next(ctx, r)
+	}
 }

@@ -154,13 +154,16 @@ func OfValue(text string) (holds func(value string) bool, err error) {
 }
 
 // Proxy checks the requests to next and its responses.
-func (s *Set) Proxy(next proxy.Proxy) proxy.Proxy {
+func (s *Set) Proxy(next proxy.Proxy) proxy.Proxy { return s.ProxyKeeping(spelling.Kept{}, next) }
+
+// ProxyKeeping is Proxy for backends that are known to take some spellings of a path literally.
+func (s *Set) ProxyKeeping(known spelling.Kept, next proxy.Proxy) proxy.Proxy {
 	if len(s.request)+len(s.answer) == 0 {
 		return next
 	}
 	return func(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
 		if len(s.request) > 0 {
-			if err := s.passRequest(ctx, r); err != nil {
+			if err := s.passRequest(ctx, r, known); err != nil {
 				return nil, failure.Mark(reason.Denied, err)
 			}
 		}
@@ -181,18 +184,20 @@ func (s *Set) Proxy(next proxy.Proxy) proxy.Proxy {
 	}
 }
 
-// passRequest judges a request by its path as it is spelled, and as it is served.
-func (s *Set) passRequest(ctx context.Context, r *proxy.Request) error {
+// passRequest judges a request by its path as it is spelled, and in each of its readings.
+func (s *Set) passRequest(ctx context.Context, r *proxy.Request, known spelling.Kept) error {
 	values := map[string]any{
 		"req_method": r.Method, "req_path": r.Path, "req_params": r.Params, "req_headers": r.Headers,
 		"req_querystring": map[string][]string(r.Query),
 	}
-	served := spelling.Normal(r.Path)
-	if err := pass(ctx, s.request, values); err != nil || served == r.Path {
-		return err
+	err := pass(ctx, s.request, values)
+	for _, reading := range spelling.Readings(r.Path, known) {
+		if err == nil && reading != r.Path {
+			values["req_path"] = reading
+			err = pass(ctx, s.request, values)
+		}
 	}
-	values["req_path"] = served
-	return pass(ctx, s.request, values)
+	return err
 }
 
 // Len counts each condition once for each subject that it uses.

@@ -38,10 +38,11 @@ func Overrides(r *http.Request) (methods, paths []string) {
 		if !strings.HasPrefix(name, "X") {
 			continue
 		}
-		switch name = Header(name); {
-		case slices.Contains(methodHeaders, name):
+		same := func(other string) bool { return SameHeader(name, other) }
+		switch {
+		case slices.ContainsFunc(methodHeaders, same):
 			addMethods(values)
-		case slices.Contains(pathHeaders, name):
+		case slices.ContainsFunc(pathHeaders, same):
 			for _, target := range values {
 				if _, rest, absolute := strings.Cut(target, "://"); absolute && target[0] != '/' {
 					_, target, _ = strings.Cut(rest, "/")
@@ -64,10 +65,4 @@ func Overrides(r *http.Request) (methods, paths []string) {
 func IsRead(r *http.Request) bool {
 	methods, _ := Overrides(r)
 	return !slices.ContainsFunc(append(methods, r.Method), func(m string) bool { return m != http.MethodGet && m != http.MethodHead })
-}
-
-// Header returns the canonical name under which a backend may read a header. CGI and its
-// successors do not tell an underscore from a hyphen.
-func Header(name string) string {
-	return http.CanonicalHeaderKey(strings.ReplaceAll(name, "_", "-"))
 }

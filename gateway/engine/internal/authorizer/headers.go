@@ -23,15 +23,6 @@ func PassOn(e *config.EndpointConfig, names []string) {
 	}
 }
 
-// Remove deletes the headers that a backend could read as one of names.
-func Remove(h http.Header, names []string) {
-	maps.DeleteFunc(h, func(have string, _ []string) bool {
-		return slices.ContainsFunc(names, func(name string) bool {
-			return len(name) == len(have) && spelling.Header(name) == spelling.Header(have)
-		})
-	})
-}
-
 // Reserve returns a step that removes a client's copies of the headers that any endpoint fills.
 // It covers all requests, because a backend cannot tell by which endpoint one has come.
 func Reserve(fills func(*config.EndpointConfig) []string) module.Step {
@@ -42,14 +33,14 @@ func Reserve(fills func(*config.EndpointConfig) []string) module.Step {
 				reserved.Set(name, "")
 			}
 		}
-		Remove(reserved, []string{"Authorization", "Cookie"})
+		spelling.RemoveHeaders(reserved, "Authorization", "Cookie")
 		if len(reserved) == 0 { // other endpoints need these
 			return nil
 		}
 		names := slices.Collect(maps.Keys(reserved))
 		return func(next http.Handler) http.Handler {
 			return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				Remove(r.Header, names)
+				spelling.RemoveHeaders(r.Header, names...)
 				next.ServeHTTP(w, r)
 			})
 		}

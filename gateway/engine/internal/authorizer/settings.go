@@ -58,9 +58,6 @@ func New(env *module.Env, e *config.EndpointConfig, path string, s Settings, cac
 	if (err != nil || u.Host == "" || u.User != nil || u.Scheme != "http" && u.Scheme != "https") && !env.Unresolved(s.URL) {
 		env.Fault(path, "set url, here or in the service's block, to an address without a password, such as https://auth.example.com/check")
 	}
-	if e.CacheTTL > 0 && env.First("cache_ttl behind an authorizer") {
-		env.Advise(env.Path(e), `the cache_ttl of this endpoint or of the service marks its responses as public, so a shared cache can give them to other users; set it only on open endpoints`)
-	}
 	return &Client{
 		answers: module.Share(env, newAnswers), transport: env.Transport, url: u, scope: env.Scope, identity: module.Identity(s.URL, env.Config.ClientTLS),
 		timeout: cmp.Or(duration("timeout", s.Timeout), e.Timeout), ttl: duration("cache_ttl", s.CacheTTL), cacheable: cacheable,

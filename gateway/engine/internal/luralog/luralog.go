@@ -12,6 +12,7 @@ import (
 
 	"github.com/luraproject/lura/v2/logging"
 
+	"github.com/binnacle-project/binnacle/internal/auth/redact"
 	"github.com/binnacle-project/binnacle/internal/logs/nodelog"
 )
 
@@ -26,6 +27,9 @@ type Log struct {
 	log *slog.Logger
 	// Sink takes the lines instead when the configuration has a log of its own.
 	Sink atomic.Pointer[Sink]
+	// Mask hides the values of references in the names of endpoints and backends. It must be set
+	// before the first request.
+	Mask redact.Masker
 
 	mu       sync.Mutex
 	building bool
@@ -46,13 +50,13 @@ func New(log *slog.Logger) *Log { return &Log{log: log, building: true} }
 
 func (l *Log) emit(level slog.Level, as func(logging.Logger, string), v []any) {
 	if s := l.Sink.Load(); s != nil {
-		if line := text(v); (*s)(as, line) {
+		if line := l.Mask.Name(text(v)); (*s)(as, line) {
 			nodelog.Note(l.log, level, line)
 			return
 		}
 	}
 	if l.log.Enabled(context.Background(), level) {
-		l.log.Log(context.Background(), level, text(v))
+		l.log.Log(context.Background(), level, l.Mask.Name(text(v)))
 	}
 }
 

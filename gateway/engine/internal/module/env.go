@@ -27,6 +27,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/node"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/preview"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/urlpattern"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/wsproxy"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
 	"github.com/binnacle-project/binnacle/internal/auth/credentials"
@@ -46,6 +47,7 @@ type Env struct {
 	Revision binnacle.Revision
 
 	Log       *slog.Logger
+	LogIsJSON bool
 	Lura      *luralog.Log
 	AccessLog io.Writer // nil is off
 	Metrics   *metrics.Set
@@ -74,6 +76,7 @@ type Env struct {
 	file       *krakendfile.File
 	paths      map[any]string // of endpoints and backends
 	endpointOf map[*config.Backend]*config.EndpointConfig
+	patterns   map[string]*urlpattern.Pattern
 	upgrades   map[*config.EndpointConfig]bool
 	once       map[reflect.Type]any
 	identities map[string]int // how often Keep has seen each
@@ -165,6 +168,7 @@ func NewEnv(file *krakendfile.File, table *Table, grants Grants) *Env {
 	env := &Env{
 		Table: table, Config: new(file.Config), grants: grants, file: file, paths: map[any]string{}, once: map[reflect.Type]any{}, identities: map[string]int{},
 		endpointOf: map[*config.Backend]*config.EndpointConfig{}, upgrades: map[*config.EndpointConfig]bool{}, said: map[string]bool{},
+		patterns: map[string]*urlpattern.Pattern{},
 	}
 	for i, e := range env.Config.Endpoints {
 		env.Locate(e, fmt.Sprintf("/endpoints/%d", file.Endpoints[i]))
@@ -199,6 +203,22 @@ func (env *Env) Path(owner any) string { return env.paths[owner] }
 // EndpointOf returns the endpoint of a backend, or nil if it is that of an async agent.
 func (env *Env) EndpointOf(remote *config.Backend) *config.EndpointConfig {
 	return env.endpointOf[remote]
+}
+
+// Pattern returns the parsed url_pattern of a backend. The build parses all of them, so that
+// later calls are safe for concurrent use.
+func (env *Env) Pattern(remote *config.Backend) *urlpattern.Pattern {
+	if env.patterns[remote.URLPattern] == nil {
+		env.patterns[remote.URLPattern] = urlpattern.Parse(remote.URLPattern)
+	}
+	return env.patterns[remote.URLPattern]
+}
+
+// Applies reports whether the service, e or a backend of e has a block with one of the traits.
+func (env *Env) Applies(e *config.EndpointConfig, traits Trait) bool {
+	has := func(extra config.ExtraConfig) bool { return env.Table.Has(extra, AnyLevel, traits) }
+	return has(env.Config.ExtraConfig) || has(e.ExtraConfig) ||
+		slices.ContainsFunc(e.Backend, func(remote *config.Backend) bool { return has(remote.ExtraConfig) })
 }
 
 // SetUpgrades marks an endpoint whose requests open WebSockets.

@@ -127,6 +127,9 @@ type Auth struct {
 	Personal func(env *Env, e *config.EndpointConfig) []string
 	// Fills returns the headers that it sets for the backends of e. The catch-all removes them.
 	Fills func(e *config.EndpointConfig) []string
+	// Sets returns all headers that it sets for the backends of e, also those that carry a client's
+	// credential on the way in. They follow no redirect to another server.
+	Sets func(env *Env, e *config.EndpointConfig) []string
 	// Unverified returns those of the Personal headers of e whose values a client can choose.
 	Unverified func(e *config.EndpointConfig) []string
 	// Doubt says why a limit that counts the clients of e by a header, or by consumer if that is "",
@@ -193,8 +196,10 @@ const (
 	SignsCalls
 	// ReadsQuery marks a block that judges the parsed query.
 	ReadsQuery
-	// ReadsPath marks a block that judges the path, in the form of spelling.Normal.
+	// ReadsPath marks a block that judges the path, in each of its spelling.Readings.
 	ReadsPath
+	// RunsScripts marks a block that can set parameters, and the fields of a response.
+	RunsScripts
 	// CopiesRequest and CopiesResponse mark blocks that hold bodies once more.
 	CopiesRequest
 	CopiesResponse

@@ -17,6 +17,7 @@ type Phase string
 const (
 	Export      Phase = "export"
 	Compress    Phase = "compress"
+	KeepPrivate Phase = "keep private"
 	EditHeaders Phase = "edit headers"
 	Reserve     Phase = "reserve headers"
 	Origins     Phase = "origins"
@@ -48,6 +49,7 @@ const (
 	ConditionProxy Phase = "conditions of the proxy"
 	Validate       Phase = "validate"
 
+	Translate        Phase = "translate the call"
 	TraceBackend     Phase = "trace the backend"
 	ShareBackend     Phase = "share of the backend"
 	ChargeBackend    Phase = "charge the backend"

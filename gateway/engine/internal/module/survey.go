@@ -54,6 +54,7 @@ func (t *Table) Survey(file *krakendfile.File, stored bool) (ignored []string) {
 	s.extra("", AtService, doc)
 	s.routes("endpoints", AtEndpoint)
 	s.routes("async_agent", AtAgent|AtEndpoint) // an agent has the proxy of an endpoint
+	s.reportMissingSettings()
 	return s.ignored
 }
 
@@ -206,6 +207,7 @@ func (s *Survey) enterpriseKeys(path string, n *Namespace, block any) (found boo
 
 // block compares a block with what its module reads.
 func (s *Survey) block(path string, l Level, n *Namespace, block any) {
+	s.reportUnreplaced(path, n, block)
 	if n.Check != nil {
 		n.Check(s, path, l, block)
 	}

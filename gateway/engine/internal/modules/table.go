@@ -11,6 +11,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/botdetector"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/breaker"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/cache"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/callrules"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/compress"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/conditions"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/consumer"
@@ -51,6 +52,7 @@ var Table = module.NewTable(
 	proxyblock.Module,
 	routerblock.Module,
 	httpbackend.Module,
+	callrules.Module,
 	graphql.Module,
 	amqp.Module,
 	lambda.Module,

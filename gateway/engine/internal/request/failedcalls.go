@@ -50,13 +50,14 @@ type callWatcher struct {
 	shadow  bool   // its failures are not the request's
 }
 
-// NotingFailures notes the failed calls of p, the proxy of remote. service names a backend that is
-// not called over HTTP.
+// NotingFailures notes the failed calls of p, the proxy of remote, and masks their errors. service
+// names a backend that is not called over HTTP.
 func (all *Transfers) NotingFailures(remote *config.Backend, service string, p proxy.Proxy) proxy.Proxy {
 	w := &callWatcher{all: all, service: service, shadow: routing.IsShadow(remote)}
 	return func(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
 		resp, err := p(ctx, r)
 		if err != nil || resp != nil && (!resp.IsComplete || resp.Metadata.StatusCode >= http.StatusBadRequest) {
+			err = failure.Mask(all.Mask, err)
 			w.failed(ctx, CalledURL(ctx, remote, r.URL), resp, err)
 		}
 		return resp, err
@@ -65,14 +66,14 @@ func (all *Transfers) NotingFailures(remote *config.Backend, service string, p p
 
 func (w *callWatcher) failed(ctx context.Context, to *url.URL, resp *proxy.Response, err error) {
 	call := &failedCall{Failure: failure.Failure{Err: err}, returned: err}
-	status := errorStatus(resp, err)
+	status := errorStatus(resp, failure.Unmasked(err))
 	switch {
 	case status != 0: // the text of err may be the backend's body
 		call.Reason, call.Err = reason.BackendStatus, BackendStatusError(status)
 	case err == nil:
 		return
 	default:
-		call.Reason = w.reasonOf(err)
+		call.Reason = w.reasonOf(failure.Unmasked(err))
 	}
 	if blamesBackend(call.Reason) && to != nil { // a script can set an invalid URL
 		call.Backend = w.service

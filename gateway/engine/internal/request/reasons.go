@@ -3,11 +3,9 @@ package request
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
 	"os"
 	"slices"
 
@@ -29,9 +27,7 @@ import (
 var (
 	// ErrNothingSelected explains a response that its configuration has emptied.
 	ErrNothingSelected = errors.New("target or allow matches nothing in the backend's response")
-	// ErrPlaceholder is wrapped by the errors of calls whose url_pattern cannot be filled in.
-	ErrPlaceholder = errors.New("a placeholder cannot be filled in")
-	errNoResponse  = errors.New("the proxy returned no response")
+	errNoResponse      = errors.New("the proxy returned no response")
 )
 
 // Fail records why the request of c is not served in full. err may be nil.
@@ -142,11 +138,8 @@ func (t *Transfer) explain(err error) *failure.Failure {
 	if call := t.findCall(func(c *failedCall) bool { return errors.Is(err, c.returned) }); call != nil {
 		return &call.Failure
 	}
-	switch e := err.(type) { //nolint:errorlint // none of them is wrapped
-	case interface{ WithoutValues() error }: // its own text quotes the body
+	if e, ok := err.(interface{ WithoutValues() error }); ok { // its own text quotes the body
 		return &failure.Failure{Reason: t.all.ReasonOf(err), Err: e.WithoutValues()}
-	case *url.Error, *json.SyntaxError, *json.UnmarshalTypeError: // from parameters, or the variables for GraphQL
-		return &failure.Failure{Reason: reason.BadRequest, Err: err}
 	}
 	return &failure.Failure{Reason: cmp.Or(t.all.ReasonOf(err), failure.Of(err), reason.Internal), Err: err}
 }

@@ -20,8 +20,10 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/failure"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/hopbyhop"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/urlpattern"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/wsproxy"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
+	"github.com/binnacle-project/binnacle/internal/auth/redact"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 )
 
@@ -42,7 +44,7 @@ const (
 
 // Transfer follows the bodies of one request: the memory that they hold, and whether
 // they arrive whole. Handlers find it as gin's writer, and proxies in their context.
-// Shadows outlive the handler, and may use only upload.
+// Shadows outlive the handler, and may use only upload, ClaimTypes and ClientHeader.
 type Transfer struct {
 	gin.ResponseWriter
 	all      *Transfers
@@ -59,6 +61,11 @@ type Transfer struct {
 	Consumer    string
 	credentials []Credential
 	room        [2]Credential // for credentials, so that they take no allocation
+
+	// ClaimTypes has the types of the claims that have become parameters.
+	ClaimTypes urlpattern.Types
+	// ClientHeader has the headers as they arrived. It is nil unless a script or a modifier can add any.
+	ClientHeader http.Header
 
 	Failure *failure.Failure // nil while nothing has failed; only handlers use it
 	calls   atomic.Pointer[failedCall]
@@ -108,6 +115,8 @@ type Transfers struct {
 	Paced bool
 	// Scope is nil when telemetry is off.
 	Scope *telemetry.Scope
+	// Mask masks the errors of calls.
+	Mask redact.Masker
 	// ReasonOf returns the reason for an error of Lura or a module, or "".
 	ReasonOf func(error) reason.Reason
 	// Concluded gets the outcome of each request.

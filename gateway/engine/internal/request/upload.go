@@ -3,6 +3,7 @@ package request
 import (
 	"context"
 	"io"
+	"maps"
 	"net/http"
 	"slices"
 	"sync"
@@ -17,6 +18,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/budget"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/hopbyhop"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
+	"github.com/binnacle-project/binnacle/internal/paths/spelling"
 )
 
 // Upload is the body of a client's request on its way to a backend.
@@ -145,6 +147,7 @@ func (u *Upload) underWay() bool { return u.begun.Load() && !u.ended.Load() }
 // Forwarding connects an endpoint's proxy to the transfer of each request.
 func Forwarding(e *config.EndpointConfig, p proxy.Proxy) proxy.Proxy {
 	judge, listed := newResultJudge(e), listedHopHeaders(e)
+	forwardsAll := slices.Contains(e.HeadersToPass, "*")
 	return func(ctx context.Context, r *proxy.Request) (resp *proxy.Response, err error) {
 		c := ctx.Value(gin.ContextKey).(*gin.Context)
 		t := Of(c)
@@ -154,6 +157,9 @@ func Forwarding(e *config.EndpointConfig, p proxy.Proxy) proxy.Proxy {
 		}
 		if len(e.HeadersToPass) > 0 {
 			hopbyhop.RemoveStandard(r.Headers, listed)
+		}
+		if forwardsAll {
+			maps.DeleteFunc(r.Headers, imitatesForwarded)
 		}
 		if t.upload == nil {
 			resp, err = p(ctx, r)
@@ -171,6 +177,12 @@ func Forwarding(e *config.EndpointConfig, p proxy.Proxy) proxy.Proxy {
 		t.decoded = resp != nil && resp.Io == nil
 		return resp, err
 	}
+}
+
+// imitatesForwarded reports whether a header is another spelling of one that Lura sets.
+func imitatesForwarded(name string, _ []string) bool {
+	imitates := func(own string) bool { return name != own && spelling.SameHeader(name, own) }
+	return imitates("X-Forwarded-For") || imitates("X-Forwarded-Host")
 }
 
 // listedHopHeaders returns the hop-by-hop headers that the input_headers of e or its backends name.

@@ -70,7 +70,7 @@ func (x *exchange) concerns(w api.Fault) bool {
 var placeholder = regexp.MustCompile(`\{[\w.-]+\}`)
 
 func (x *exchange) notesOfRequest(all *notes, c *call) {
-	e, at := x.endpoint, x.Env.Path(c.remote)
+	e := x.endpoint
 	for _, text := range placeholder.FindAllString(fmt.Sprint(c.request.header, c.url.Path, c.url.Query(), string(c.request.body)), maxNames) {
 		if !strings.HasPrefix(text, "{resp") && !strings.HasPrefix(text, "{JWT.") && !strings.Contains(routing.Template(e.Endpoint), text) {
 			continue
@@ -78,9 +78,6 @@ func (x *exchange) notesOfRequest(all *notes, c *call) {
 		for _, b := range x.blocks(editsResponses, c.remote) {
 			all.add(b.path, "%s was sent as text: only url_pattern fills in placeholders, and %s does not", text, b.Name)
 		}
-	}
-	if strings.Contains(c.url.RawQuery, "{{.JWT.") {
-		all.add(at+"/url_pattern", "A placeholder in the query of url_pattern was sent as text, because the request has no token with this claim at its top level")
 	}
 	for _, name := range x.filled() {
 		why, unlisted := x.unlisted(c, "input_headers", e.HeadersToPass, c.remote.HeadersToPass, func(list []string) bool { return hasName(list, name) })

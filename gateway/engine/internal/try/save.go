@@ -15,6 +15,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/examples"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/httpbackend"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/preview"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/urlpattern"
 	"github.com/binnacle-project/binnacle/internal/auth/redact"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
@@ -117,7 +118,7 @@ func (x *exchange) filteredFields() (paths []string) {
 
 func (x *exchange) backendOf(s *saver, c *call, shown api.TryCall) (b examples.Backend) {
 	b.Expect.Method, b.Expect.Headers = c.method, map[string]string{}
-	if path := c.url.EscapedPath(); x.masker().Path(path) == path && !strings.Contains(c.remote.URLPattern, "{{.Resp") { // else it depends on a response
+	if path := c.url.EscapedPath(); x.masker().Path(path) == path && !x.Env.Pattern(c.remote).Uses(urlpattern.Response) { // else it depends on a response
 		var query []string
 		for _, name := range slices.Sorted(maps.Keys(c.url.Query())) {
 			if x.url.Query().Has(name) {

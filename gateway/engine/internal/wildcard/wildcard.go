@@ -24,13 +24,19 @@ func Rest(u *url.URL, matched string) (string, error) {
 		return (&url.URL{Path: matched}).EscapedPath(), nil
 	}
 	escaped := spelling.Path(u)
-	for range len(u.Path) - len(matched) + 1 { // the first slash may be encoded too
-		if escaped[0] == '%' {
-			escaped = escaped[2:]
+	before := len(u.Path) - len(matched) + 1 // the first slash may be encoded too
+	return "/" + escaped[escapedLength(escaped, before):], nil
+}
+
+// escapedLength returns how many bytes of an escaped path stand for its first n decoded ones.
+func escapedLength(escaped string, n int) (length int) {
+	for range n {
+		if escaped[length] == '%' {
+			length += 2
 		}
-		escaped = escaped[1:]
+		length++
 	}
-	return "/" + escaped, nil
+	return length
 }
 
 // Append adds a result of Rest to the path of u.

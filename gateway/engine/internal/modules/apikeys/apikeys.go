@@ -20,6 +20,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
 	"github.com/binnacle-project/binnacle/internal/auth/credentials"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/paths/spelling"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
@@ -36,7 +37,7 @@ var Module = module.Module{
 		},
 		Auth: &module.Auth{
 			Credential: "API key", Reasons: []reason.Reason{reason.APIKeyMissing, reason.APIKeyInvalid, reason.Role}, Demands: [][]string{{"roles"}},
-			Personal: personal, Hide: hide, Revoked: isRevoked, Holders: holders,
+			Personal: personal, Sets: roleHeaders, Hide: hide, Revoked: isRevoked, Holders: holders,
 		},
 	}},
 	Setup: func(env *module.Env) { module.Once(env, readAPIKeys) },
@@ -167,7 +168,7 @@ func requireAPIKey(env *module.Env, e *config.EndpointConfig, handler gin.Handle
 		return handler
 	case !ok:
 		return func(c *gin.Context) {
-			c.Request.Header.Del(roleHeader) // backends trust it
+			spelling.RemoveHeaders(c.Request.Header, roleHeader) // backends trust it
 			handler(c)
 		}
 	}
@@ -226,6 +227,7 @@ func guarded(place Place, guard *Guard, known *knownKeys, namer *consumer.Namer,
 		}
 		request.Authenticated(c, checked, credential(key))
 		if roleHeader != "" {
+			spelling.RemoveHeaders(c.Request.Header, roleHeader)
 			c.Request.Header.Set(roleHeader, client.Role)
 		}
 		next(c)
@@ -281,6 +283,10 @@ func personal(env *module.Env, e *config.EndpointConfig) []string {
 		return []string{k.service.PropagateRole}
 	}
 	return append([]string{k.service.PropagateRole}, k.headers...)
+}
+
+func roleHeaders(env *module.Env, _ *config.EndpointConfig) []string {
+	return []string{module.Once(env, readAPIKeys).service.PropagateRole}
 }
 
 func hide(env *module.Env, o *telemetry.ScopeOptions) {

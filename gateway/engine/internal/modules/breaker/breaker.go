@@ -20,6 +20,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/failover"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/failover/hostpool"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/urlpattern"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 )
 
@@ -73,8 +74,9 @@ func sparing(guard proxy.Middleware, p proxy.Proxy, pool *hostpool.Pool) proxy.P
 	guarded := guard(func(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
 		host := r.URL
 		resp, err := p(ctx, r)
+		_, unfilled := errors.AsType[*urlpattern.Error](err)
 		own := err != nil && (errors.Is(err, context.Canceled) || errors.Is(err, budget.ErrExhausted) ||
-			errors.Is(err, request.ErrPlaceholder) || request.UploadOf(ctx).Refusal() != nil)
+			unfilled || request.UploadOf(ctx).Refusal() != nil)
 		if own || pool != nil && pool.Outlier(host, err != nil) {
 			return nil, sparedError{err}
 		}

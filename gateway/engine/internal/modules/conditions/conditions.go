@@ -4,6 +4,7 @@ package conditions
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/luraproject/lura/v2/config"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/gateway/engine/condition"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/callrules"
 )
 
 // Module is the row of the table.
@@ -27,9 +29,9 @@ var Module = module.Module{
 	},
 }
 
-// compile compiles the conditions of an endpoint or a backend. KrakenD
+// compile compiles the conditions of owner, which is e or one of its backends. KrakenD
 // skips invalid ones; here that is a fault.
-func compile(env *module.Env, owner any, hasToken bool) *condition.Set {
+func compile(env *module.Env, e *config.EndpointConfig, owner any, hasToken bool) *condition.Set {
 	s := &condition.Set{}
 	var list []shape
 	path, ok := env.Read(owner, "validation/cel", &list)
@@ -49,12 +51,31 @@ func compile(env *module.Env, owner any, hasToken bool) *condition.Set {
 			env.Fault(path+"/check_expr", "invalid condition: %v", err)
 		case s.Len() == before:
 			env.Warn(path+"/check_expr", "the condition has no effect: it does not refer to the request, the response or the token")
+		default:
+			advise(env, e, path+"/check_expr", c.Expression)
 		}
 	}
 	if s.AsksToken() && !hasToken { // it would never be evaluated
 		env.Fault(path, "a condition refers to JWT, which is only available on endpoints with auth/validator")
 	}
 	return s
+}
+
+const (
+	responseField = `resp_data(\.\w+|\[[^\]]+\])+`
+	comparison    = `\s*([=!]=|[<>]=?|in\s*\[)\s*`
+)
+
+// comparesNumber matches the comparison of a response's field with a number, on either side.
+var comparesNumber = regexp.MustCompile(responseField + comparison + `-?\d|\b\d+` + comparison + responseField + `\s*($|[&|)?])`)
+
+func advise(env *module.Env, e *config.EndpointConfig, path, expression string) {
+	if comparesNumber.MatchString(expression) {
+		env.Advise(path, "the numbers of a JSON response are text in a condition, as in KrakenD, so they equal no number; convert the field, as in int(resp_data.n) or double(resp_data.n)")
+	}
+	if strings.Contains(expression, "req_path") {
+		callrules.AdviseOnReadings(env, e, path, "a condition")
+	}
 }
 
 func conditionObstacle(block any) string {
@@ -78,11 +99,12 @@ func Of(env *module.Env, e *config.EndpointConfig) *condition.Set {
 }
 
 func forEndpoint(env *module.Env, e *config.EndpointConfig, next proxy.Proxy) proxy.Proxy {
-	s := compile(env, e, env.Table.Has(e.ExtraConfig, module.AtEndpoint, module.HasClaims))
+	s := compile(env, e, e, env.Table.Has(e.ExtraConfig, module.AtEndpoint, module.HasClaims))
 	module.Once(env, newByEndpoint)[e] = s
-	return s.Proxy(next)
+	return s.ProxyKeeping(callrules.Kept(env, e), next)
 }
 
 func forBackend(env *module.Env, remote *config.Backend, next proxy.Proxy) proxy.Proxy {
-	return compile(env, remote, false).Proxy(next)
+	e := env.EndpointOf(remote)
+	return compile(env, e, remote, false).ProxyKeeping(callrules.Kept(env, e), next)
 }

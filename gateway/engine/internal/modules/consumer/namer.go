@@ -51,6 +51,9 @@ func (n *Namer) Off() bool { return n.off }
 // ReadsHeader reports whether a trusted proxy names the consumers.
 func (n *Namer) ReadsHeader() bool { return n.header != "" }
 
+// ReadsClaim reports whether the file has chosen the claim that names the consumers.
+func (n *Namer) ReadsClaim() bool { return n.claim != "" }
+
 // Name returns the consumer of an identity, or "" if there is none. It is one line of valid text.
 func (n *Namer) Name(identity string) string {
 	switch {

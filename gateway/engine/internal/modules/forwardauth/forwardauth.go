@@ -18,10 +18,12 @@ import (
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/authorizer"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/callrules"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/consumer"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/jwt"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/routerblock"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/wildcard"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/paths/spelling"
@@ -38,7 +40,7 @@ var Module = module.Module{
 		Auth: &module.Auth{
 			Credential: "authorizer's consent", Reasons: []reason.Reason{reason.AuthorizerDenied},
 			Neutral: []string{"timeout", "cache_ttl", "consumer_header", "propagate_headers"},
-			Fills:   filled, Personal: personal, Revoked: revoked, Hide: hide, Unverified: unverified, Doubt: doubt,
+			Fills:   filled, Sets: propagated, Personal: personal, Revoked: revoked, Hide: hide, Unverified: unverified, Doubt: doubt,
 		},
 		Help: map[string]string{
 			"url":               "The address of the authorizer. A 2xx status lets the request pass.",
@@ -52,7 +54,11 @@ var Module = module.Module{
 		},
 	}},
 	Setup: setUp,
-	Steps: []module.Step{authorizer.Reserve(filled), {Phase: module.Authenticate, Handler: protect}},
+	Steps: []module.Step{
+		{Phase: module.KeepPrivate, Server: keepingPrivate},
+		authorizer.Reserve(filled),
+		{Phase: module.Authenticate, Handler: protect},
+	},
 }
 
 type shape struct {
@@ -90,6 +96,11 @@ func filled(e *config.EndpointConfig) []string {
 	return slices.DeleteFunc(s.Propagate, func(out string) bool { return hasName(s.Input, out) })
 }
 
+func propagated(_ *module.Env, e *config.EndpointConfig) []string {
+	s, _ := read(e)
+	return s.Propagate
+}
+
 func personal(_ *module.Env, e *config.EndpointConfig) []string {
 	s, _ := read(e)
 	return append(s.Input, s.Propagate...)
@@ -104,6 +115,7 @@ type guard struct {
 	next     gin.HandlerFunc
 	carriers []string // see shape.carriers
 	proxies  telemetry.Proxies
+	known    spelling.Kept
 }
 
 func protect(env *module.Env, e *config.EndpointConfig, next gin.HandlerFunc) gin.HandlerFunc {
@@ -122,8 +134,11 @@ func protect(env *module.Env, e *config.EndpointConfig, next gin.HandlerFunc) gi
 	if s.Consumer != "" {
 		env.CheckHeaders(path, s.Consumer)
 	}
+	if !s.HeadersOnly {
+		callrules.AdviseOnReadings(env, e, path, "an authorizer")
+	}
 	proxies := routerblock.Config{TrustedProxies: routerblock.Of(env.Config.ExtraConfig).TrustedProxies}.Proxies()
-	return (&guard{s, authorizer.New(env, e, path, s.Settings, cacheable), consumer.Of(env), revoked(env), next, s.carriers(), proxies}).serve
+	return (&guard{s, authorizer.New(env, e, path, s.Settings, cacheable), consumer.Of(env), revoked(env), next, s.carriers(), proxies, callrules.Kept(env, e)}).serve
 }
 
 func allows(a *authorizer.Answer) bool { return a.Status/100 == 2 }
@@ -140,7 +155,7 @@ func cacheable(a *authorizer.Answer) bool {
 func (g *guard) serve(c *gin.Context) {
 	q := g.question(c)
 	now, who := request.Of(c).Handshake.Time(), callerOf(q.Header)
-	a, err := g.client.Ask(c.Request.Context(), q, who.expired(now))
+	a, err := g.ask(c, q, who.expired(now))
 	if err == nil && !allows(a) && !denies(a) {
 		err = fmt.Errorf("it responded with status %d", a.Status)
 	}
@@ -156,7 +171,8 @@ func (g *guard) serve(c *gin.Context) {
 	switch {
 	case denies(a):
 		request.Fail(c, reason.AuthorizerDenied, fmt.Errorf("the authorizer responded with status %d", a.Status))
-		copyHeaders(c.Writer.Header(), a.Header, "Content-Type", "Content-Encoding", "Location", "Retry-After", "Set-Cookie", "WWW-Authenticate")
+		copyHeaders(c.Writer.Header(), a.Header, "Content-Type", "Content-Encoding", "Location", "Retry-After", "WWW-Authenticate")
+		passCookies(c, a)
 		c.AbortWithStatus(a.Status)
 		_, _ = c.Writer.Write(a.Body) // the client may be gone
 	case g.revoked(who, now):
@@ -165,11 +181,34 @@ func (g *guard) serve(c *gin.Context) {
 		c.AbortWithStatus(http.StatusUnauthorized)
 	default:
 		g.authenticated(c, q.Header, subject, who)
-		copyHeaders(c.Writer.Header(), a.Header, "Set-Cookie") // it renews a session
-		authorizer.Remove(c.Request.Header, g.Propagate)
+		passCookies(c, a) // they renew a session
+		spelling.RemoveHeaders(c.Request.Header, g.Propagate...)
 		copyHeaders(c.Request.Header, a.Header, g.Propagate...)
 		g.next(c)
 	}
+}
+
+// ask asks q about each reading of the request's path. It returns the first answer that does not
+// allow the request, or else the answer about the segments as the backend gets them.
+func (g *guard) ask(c *gin.Context, q authorizer.Question, fresh bool) (a *authorizer.Answer, err error) {
+	if g.HeadersOnly {
+		return g.client.Ask(c.Request.Context(), q, fresh)
+	}
+	var query string
+	if u := c.Request.URL; u.RawQuery != "" || u.ForceQuery {
+		query = "?" + u.RawQuery
+	}
+	for _, path := range wildcard.Readings(c, g.known) {
+		if a != nil {
+			passCookies(c, a) // the authorizer may renew a session only once
+		}
+		q.Header.Set("X-Forwarded-Uri", path+query)
+		a, err = g.client.Ask(c.Request.Context(), q, fresh)
+		if err != nil || !allows(a) {
+			break
+		}
+	}
+	return a, err
 }
 
 // question describes a request by the headers that the authorizers of other proxies expect.
@@ -192,7 +231,6 @@ func (g *guard) question(c *gin.Context) authorizer.Question {
 	h.Set("X-Forwarded-Host", host)
 	if !g.HeadersOnly {
 		h.Set("X-Forwarded-Method", r.Method)
-		h.Set("X-Forwarded-Uri", spelling.Normal(r.URL.RequestURI()))
 		h.Set("X-Forwarded-Raw-Uri", r.URL.RequestURI())
 	}
 	return authorizer.Question{Method: g.Method, Header: h, For: c.Writer}

@@ -1,5 +1,4 @@
-// Package graphql is the module of backend/graphql. Lura makes the calls, and this package reads the
-// query from its file.
+// Package graphql is the module of backend/graphql, which turns a call into a GraphQL query or mutation.
 package graphql
 
 import (
@@ -20,7 +19,13 @@ var Module = module.Module{
 		Preview: module.Contained, Traits: module.NoWebSocket | module.Opaque | module.Rewrites,
 		Check: graphqlPitfalls, Decodes: []budget.Cost{budget.JSON},
 	}},
-	Prepare: readQuery,
+	Prepare: prepare,
+	Steps:   []module.Step{{Phase: module.Translate, Backend: sendingOperation}},
+}
+
+func prepare(env *module.Env, remote *config.Backend) {
+	advise(env, remote)
+	readQuery(env, remote)
 }
 
 // readQuery replaces the query_path of a GraphQL backend by the text of that file,
@@ -36,6 +41,7 @@ func readQuery(env *module.Env, remote *config.Backend) {
 		env.Warn(path, "nodes that do not have this GraphQL file ignore the block: found %q", o.QueryPath)
 	} else if text, err := files.ReadQuery(o.QueryPath); err == nil {
 		o.Query, o.QueryPath = string(text), ""
+		o.Variables = exactVariables(remote.ExtraConfig[graphql.Namespace])
 		remote.ExtraConfig[graphql.Namespace] = o
 		return
 	} else if env.Revision != 0 { // an earlier version may have run this revision, so it must start

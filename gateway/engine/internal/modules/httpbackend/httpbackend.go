@@ -3,19 +3,13 @@
 package httpbackend
 
 import (
-	"net/http"
-	"slices"
-	"strings"
-
 	"github.com/luraproject/lura/v2/config"
-	"github.com/luraproject/lura/v2/encoding"
 	"github.com/luraproject/lura/v2/transport/http/client"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
-	"github.com/binnacle-project/binnacle/internal/paths/routing"
 )
 
-const clientName, sideEffectsName, asPathName = "backend/http/client", "@side_effects", "@as_path"
+const clientName, sideEffectsName, trustedRedirectsName = "backend/http/client", "@side_effects", "@trusted_redirects"
 
 // Module is the row of the table.
 var Module = module.Module{
@@ -33,8 +27,8 @@ var Module = module.Module{
 		Name: sideEffectsName, Levels: module.AtBackend, Preview: module.Contained, Traits: module.Fast, Check: checkSideEffects,
 		Note: "Marks a backend whose GETs change something. [Previews](preview.md#reads-with-side-effects) and retries treat them as writes.",
 	}, {
-		Name: asPathName, Levels: module.AtEndpoint, Preview: module.Contained, Traits: module.Fast, Check: checkAsPath,
-		Note: "Lists the [placeholders that hold a path](routes.md#values-in-a-url_pattern), such as `JWT.org` or `resp0_more`. A claim then keeps its slashes and escapes, and a link its query.",
+		Name: trustedRedirectsName, Levels: module.AtBackend, Preview: module.Contained, Traits: module.Fast, Check: checkTrustedRedirects,
+		Note: "Lists further servers that get the headers which the gateway has added, if the backend [redirects](routes.md#redirects) to them.",
 	}},
 }
 
@@ -63,42 +57,10 @@ func checkSideEffects(s *module.Survey, path string, l module.Level, value any) 
 	}
 }
 
-func checkAsPath(s *module.Survey, path string, l module.Level, value any) {
-	if l == module.AtEndpoint && module.Decode(value, new([]string)) != nil {
-		s.Advise(path, `@as_path has no effect unless it lists placeholders, as in ["JWT.org"]`)
-	}
-}
-
-// HoldsPath reports whether the @as_path of e lists a parameter. decided says that e has such a list. e may be nil.
-func HoldsPath(e *config.EndpointConfig, param string) (listed, decided bool) {
-	var names []string
-	if e != nil {
-		_ = module.Decode(e.ExtraConfig[asPathName], &names) // the survey gives advice
-	}
-	return slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(strings.Trim(name, "{}"), param) }), names != nil
-}
-
 // HasSideEffects reports whether a backend is marked so that its reads must not be repeated.
 func HasSideEffects(remote *config.Backend) bool {
 	value, marked := remote.ExtraConfig[sideEffectsName]
 	return marked && value != false
-}
-
-// RedirectPolicy reads no_redirect, which is on by default for the catch-all. Nil is the default policy, which follows redirects.
-func RedirectPolicy(env *module.Env, remote *config.Backend) func(*http.Request, []*http.Request) error {
-	settings, path, _ := env.Block(remote, clientName)
-	block, _ := settings.(map[string]any)
-	keep, set := block["no_redirect"].(bool)
-	if e := env.EndpointOf(remote); !set && e != nil {
-		keep = routing.IsCatchAll(e)
-	}
-	if !keep && !env.Upgrades(env.EndpointOf(remote)) {
-		return nil
-	}
-	if remote.Encoding != encoding.NOOP {
-		env.Warn(path+"/no_redirect", "a redirect reaches the client only if the endpoint's output_encoding is no-op; here it fails the call")
-	}
-	return routing.KeepRedirect
 }
 
 // PassRedirects sets no_redirect for a backend that has no settings for its client.

@@ -42,7 +42,7 @@ var Module = module.Module{
 			Reasons:    []reason.Reason{reason.TokenMissing, reason.TokenExpired, reason.TokenInvalid, reason.TokenRevoked, reason.Role},
 			Demands:    [][]string{{"roles"}, {"scopes"}, {"audience"}, {"issuer"}},
 			Neutral:    []string{"timeout", "cache_ttl", "client_secret", "propagate_claims"},
-			Fills:      filled, Personal: personal, Hide: jwt.Hiding(name),
+			Fills:      filled, Personal: personal, Hide: jwt.Hiding(name), Sets: jwt.Setting(name), Doubt: jwt.Doubt,
 		},
 		Help: map[string]string{
 			"url":                "The provider's introspection endpoint.",

@@ -30,10 +30,12 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/routerblock"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/tokencache"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/urlpattern"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
 	"github.com/binnacle-project/binnacle/internal/auth/credentials"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
-	"github.com/binnacle-project/binnacle/internal/paths/routing"
+	"github.com/binnacle-project/binnacle/internal/paths/spelling"
+	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
 // Module is the row of the table.
@@ -50,6 +52,7 @@ var Module = module.Module{
 			Demands:    [][]string{{"roles"}, {"scopes", "scopes_key"}, {"audience"}, {"issuer"}},
 			Neutral:    []string{"cache", "cache_duration", "shared_cache_duration", "operation_debug", "propagate_claims"},
 			Fills:      claimHeaders, Personal: tokenHeaders, Revoked: revokedToken, Detail: tokenDetail, Hide: Hiding(jose.ValidatorNamespace),
+			Sets: Setting(jose.ValidatorNamespace), Doubt: Doubt,
 		},
 		Help: map[string]string{
 			"alg":                  "The algorithm that tokens are signed with, such as RS256.",
@@ -69,7 +72,7 @@ var Module = module.Module{
 		Name: "auth/signer", Library: jose.SignerNamespace, Levels: module.AtEndpoint, Shape: jose.SignerConfig{},
 		Unread:  []module.Unread{module.Ignore("a signer checks no expiry", "leeway")},
 		Note:    "the endpoint's rate limit and Lua scripts also run, unlike in KrakenD. While the key cannot be fetched, the endpoint returns 503 and retries",
-		Preview: module.Contained, Traits: module.NoWebSocket,
+		Preview: module.Contained, Traits: module.NoWebSocket, Check: signerPitfalls,
 		Destination: keyService, Secrets: []string{"cypher_key", "secret_url"}, Files: []string{"jwk_local_path"}, StreamObstacle: func(any) string { return "auth/signer" },
 	}, {
 		Name: "auth/jwk-client", Levels: module.AtService, Shape: sharedCache{}, Preview: module.Contained,
@@ -213,7 +216,8 @@ type Rules struct {
 	credentials module.Credentials
 	namer       *consumer.Namer
 	leeway      time.Duration
-	params      []string // the claims that backends use as {JWT.name}
+	params      []*urlpattern.Placeholder // the claims that backends use
+	headers     []string                  // those of propagate_claims
 	log         *luralog.Log
 	next        gin.HandlerFunc
 }
@@ -222,12 +226,12 @@ type Rules struct {
 func NewRules(env *module.Env, e *config.EndpointConfig, c *jose.SignatureConfig, next gin.HandlerFunc) *Rules {
 	v := &Rules{
 		conf: c, endpoint: e, log: env.Lura, next: next, credentials: env.Credentials, namer: consumer.Of(env),
-		revoked: revoker.Of(env), conditions: conditions.Of(env, e),
+		revoked: revoker.Of(env), conditions: conditions.Of(env, e), headers: ClaimHeaders(c),
 	}
 	for _, remote := range e.Backend {
-		for _, match := range routing.Param.FindAllStringSubmatch(remote.URLPattern, -1) {
-			if claim, ok := strings.CutPrefix(match[1], "JWT."); ok {
-				v.params = append(v.params, claim)
+		for _, p := range env.Pattern(remote).Placeholders {
+			if p.Source == urlpattern.Claim {
+				v.params = append(v.params, p)
 			}
 		}
 	}
@@ -338,11 +342,14 @@ func rolesHint(c *jose.SignatureConfig, claims map[string]any) string {
 
 // propagate passes claims on as parameters and headers. They replace the client's headers.
 func (v *Rules) propagate(c *gin.Context, claims jose.Claims) {
-	for _, name := range v.params {
-		if value, ok := claims.Get(name); ok {
-			c.Params = append(c.Params, gin.Param{Key: "JWT." + name, Value: value})
+	t := request.Of(c)
+	for _, p := range v.params {
+		if text, ok := claims.Get(p.Field); ok {
+			c.Params = append(c.Params, gin.Param{Key: p.Key, Value: text})
+			t.ClaimTypes = t.ClaimTypes.With(p.Key, text, claims[p.Field])
 		}
 	}
+	spelling.RemoveHeaders(c.Request.Header, v.headers...)
 	var err error
 	switch pairs := v.conf.PropagateClaimsToHeader; {
 	case len(pairs) == 0:
@@ -435,6 +442,24 @@ func PersonalHeaders(block any) []string {
 		return nil
 	}
 	return append(ClaimHeaders(block), cmp.Or(c.AuthHeaderName, "Authorization"), "Cookie")
+}
+
+// Setting returns module.Auth.Sets for the blocks under a key.
+func Setting(key string) func(*module.Env, *config.EndpointConfig) []string {
+	return func(_ *module.Env, e *config.EndpointConfig) []string { return ClaimHeaders(e.ExtraConfig[key]) }
+}
+
+// Doubt is module.Auth.Doubt for the blocks that validate tokens.
+func Doubt(env *module.Env, e *config.EndpointConfig, header string) krakendfile.Known {
+	if header != "" || consumer.Of(env).ReadsClaim() || consumer.Of(env).ReadsHeader() {
+		return ""
+	}
+	for n := range env.Table.Blocks(e.ExtraConfig, module.AtEndpoint) {
+		if n.Auth != nil && !n.Is(module.HasClaims) {
+			return "" // that one names the caller
+		}
+	}
+	return `all users of one azp or client_id share it, and without these claims each new token is a new caller; set "@consumer": {"claim": "sub"}, or another claim, in the service's extra_config`
 }
 
 // Hiding returns module.Auth.Hide for the blocks under a key, which name the places of their tokens.

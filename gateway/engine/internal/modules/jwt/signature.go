@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"strings"
 
@@ -69,8 +70,17 @@ func (v *tokenValidator) parse(text string) (*jwt.JSONWebToken, error) {
 // checkSignature returns the content of a token that is signed with key.
 func (v *tokenValidator) checkSignature(token *jwt.JSONWebToken, id jwks.ID, key *gojose.JSONWebKey) (*signedToken, error) {
 	t := &signedToken{keyID: id, key: key, claims: map[string]any{}}
-	if err := token.Claims(*key, &t.registered, &t.claims, (*json.RawMessage)(&t.payload)); err != nil {
+	registered := struct {
+		*jwt.Claims
+		Subject any `json:"sub"` // hides the field of jwt.Claims, which takes no number
+	}{Claims: &t.registered}
+	if err := token.Claims(*key, &registered, &t.claims, (*json.RawMessage)(&t.payload)); err != nil {
 		return nil, err
+	}
+	switch registered.Subject.(type) {
+	case nil, string, float64:
+	default:
+		return nil, errors.New("the claim sub is neither a text nor a number")
 	}
 	sum := sha256.Sum256(t.payload)
 	t.id, t.consumer = string(sum[:]), v.namer.OfToken(t.claims, t.payload)

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/gin-gonic/gin"
@@ -118,4 +119,14 @@ func (s *signer) serve(c *gin.Context, e *config.EndpointConfig, p proxy.Proxy, 
 		c.Header(k, v[0])
 	}
 	c.JSON(resp.Metadata.StatusCode, resp.Data)
+}
+
+func signerPitfalls(s *module.Survey, path string, _ module.Level, block any) {
+	var c jose.SignerConfig
+	_ = module.Decode(block, &c) // the survey reports wrong types
+	for i, key := range c.KeysToSign {
+		if strings.Contains(key, ".") {
+			s.Advise(fmt.Sprintf("%s/keys_to_sign/%d", path, i), "keys_to_sign does not follow dots, as in KrakenD, so a nested object goes out unsigned; move it to the top level with target or flatmap_filter: found %q", key)
+		}
+	}
 }

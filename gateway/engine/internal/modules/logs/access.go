@@ -3,7 +3,6 @@ package logs
 import (
 	"encoding/json"
 	"io"
-	"log/slog"
 	"os"
 	"slices"
 	"time"
@@ -17,7 +16,6 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
-	"github.com/binnacle-project/binnacle/internal/logs/nodelog"
 )
 
 // maxLoggedRequestID bounds the X-Request-Id in a line, in bytes.
@@ -33,7 +31,7 @@ func logAccess(env *module.Env, r *gin.Engine) {
 	if w == nil || router.DisableAccessLog {
 		return
 	}
-	if _, ok := nodelog.Output(env.Log).(*slog.JSONHandler); asJSON || ok && w == env.AccessLog {
+	if asJSON || env.LogIsJSON && w == env.AccessLog {
 		r.Use(jsonAccessLog(w, router.LoggerSkipPaths, router.ServedHealthPaths(env)))
 		return
 	}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/luralog"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
+	"github.com/binnacle-project/binnacle/internal/auth/redact"
 )
 
 // Module is the row of the table.
@@ -64,6 +65,7 @@ type logSink struct {
 type logLine struct {
 	emit func(logging.Logger, string) // nil for a line of the access log
 	text string
+	mask *redact.Masker // of the generation that wrote it
 }
 
 // levels that telemetry/logging knows.
@@ -103,15 +105,6 @@ func loggingBlocks(env *module.Env) config.ExtraConfig {
 		return nil
 	}
 	return e
-}
-
-// take is a luralog.Sink.
-func (s *logSink) take(emit func(logging.Logger, string), text string) bool {
-	if s.failed.Load() {
-		return false
-	}
-	s.put(logLine{emit, text})
-	return true
 }
 
 // put queues a line, or counts it if there is no room.
@@ -157,6 +150,11 @@ func (s *logSink) run(blocks config.ExtraConfig, stop <-chan struct{}) {
 }
 
 func (s *logSink) write(l logLine, logger logging.Logger, access io.Writer) {
+	if l.emit == nil {
+		l.text = l.mask.Path(l.text) // it has no query, and may be JSON
+	} else {
+		l.text = l.mask.Header(l.text)
+	}
 	switch {
 	case l.emit == nil && access != nil:
 		if _, err := io.WriteString(access, l.text); err != nil {
@@ -250,13 +248,14 @@ type gelfShape struct {
 // output is the log that a configuration asks for.
 type output struct {
 	blocks config.ExtraConfig
+	mask   redact.Masker
 	sink   *logSink // nil until the first request, or without blocks
 }
 
 // prepare reads the blocks. Their log is opened once the generation is sure to run: a
 // configuration that is refused must not move the log of the one that runs.
 func prepare(env *module.Env) *output {
-	o := &output{blocks: loggingBlocks(env)}
+	o := &output{blocks: loggingBlocks(env), mask: env.Mask}
 	if len(o.blocks) == 0 {
 		return o
 	}
@@ -267,13 +266,22 @@ func prepare(env *module.Env) *output {
 			go s.run(o.blocks, stop)
 			return s, func() { close(stop) } // the goroutine may be dialing: not waited for
 		}, o.blocks)
-		env.Lura.Sink.Store(new(luralog.Sink(o.sink.take)))
+		env.Lura.Sink.Store(new(luralog.Sink(o.take)))
 	})
 	return o
 }
 
+// take is a luralog.Sink.
+func (o *output) take(emit func(logging.Logger, string), text string) bool {
+	if o.sink.failed.Load() {
+		return false
+	}
+	o.sink.put(logLine{emit, text, &o.mask})
+	return true
+}
+
 // Write queues a line of the access log.
 func (o *output) Write(p []byte) (int, error) {
-	o.sink.put(logLine{text: string(p)})
+	o.sink.put(logLine{text: string(p), mask: &o.mask})
 	return len(p), nil
 }

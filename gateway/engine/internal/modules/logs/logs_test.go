@@ -14,7 +14,7 @@ func TestLogQueueIsBounded(t *testing.T) {
 	set, discard := metrics.NewSet(), slog.New(slog.DiscardHandler)
 	s := &logSink{log: discard, queue: make(chan logLine, 2), dropped: set.NewCounter("dropped")}
 	l := luralog.New(discard)
-	l.Sink.Store(new(luralog.Sink(s.take)))
+	l.Sink.Store(new(luralog.Sink((&output{sink: s}).take)))
 	for range 5 {
 		l.Warning("x")
 	}

@@ -172,9 +172,9 @@ func luaService(env *module.Env, r *gin.Engine) {
 	if conf == nil {
 		return
 	}
-	limits, timeout, log := script.Limits(env.Scripts), env.Config.Timeout, env.Lura
+	run, log := amongHandlers(env, nil, conf, env.Config.Timeout), env.Lura
 	r.Use(func(c *gin.Context) {
-		if err := runOnServed(limits, c, conf, timeout); err != nil {
+		if err := run(c); err != nil {
 			log.Error("[SERVICE: Gin][Lua]", err.Error())
 			scriptFailed(c, err)
 			_ = c.AbortWithError(http.StatusInternalServerError, err) // it returns err
@@ -188,9 +188,9 @@ func luaHandler(env *module.Env, e *config.EndpointConfig, handle gin.HandlerFun
 	if conf == nil {
 		return handle
 	}
-	limits, log := script.Limits(env.Scripts), env.Lura
+	run, log := amongHandlers(env, e, conf, e.Timeout), env.Lura
 	return func(c *gin.Context) {
-		err := runOnServed(limits, c, conf, e.Timeout)
+		err := run(c)
 		if err == nil {
 			handle(c)
 			return
@@ -209,19 +209,12 @@ func luaHandler(env *module.Env, e *config.EndpointConfig, handle gin.HandlerFun
 	}
 }
 
-// runOnServed shows a script the path that is served. The client's spelling returns unless the script sets another path.
-func runOnServed(limits script.Limits, c *gin.Context, conf *lua.Config, timeout time.Duration) error {
-	written := c.Request.URL
-	if written == nil { // an earlier script has set an invalid one
-		return limits.Run(c, conf, timeout)
-	}
-	served := spelling.Served(written)
-	c.Request.URL = served
-	err := limits.Run(c, conf, timeout)
-	if u := c.Request.URL; served != written && u != nil && u.Path == served.Path {
-		u.Path, u.RawPath = written.Path, written.RawPath
-	}
-	return err
+// amongHandlers returns a function that runs the script of e, or that of the service if e is nil.
+func amongHandlers(env *module.Env, e *config.EndpointConfig, conf *lua.Config, timeout time.Duration) func(*gin.Context) error {
+	limits, mask := script.Limits(env.Scripts), env.Mask
+	return newPathJudge(env, e, env.Path(e), conf).handler(func(c *gin.Context) error {
+		return failure.Mask(mask, limits.Run(c, conf, timeout))
+	})
 }
 
 // scriptFailed records the error of a script among the handlers.
@@ -230,7 +223,7 @@ func scriptFailed(c *gin.Context, err error) {
 	t.Failure = cmp.Or(t.UploadFailure(), &failure.Failure{Reason: cmp.Or(reasonOf(err), reason.ScriptError), Err: err})
 }
 
-const scriptTraits = module.AddsHeaders | module.ReadsQuery | module.ReadsPath | module.CopiesRequest
+const scriptTraits = module.RunsScripts | module.AddsHeaders | module.ReadsQuery | module.ReadsPath | module.CopiesRequest
 
 func postScript(block any) string {
 	if m, _ := block.(map[string]any); !krakendfile.MeansOff(m["post"]) {
@@ -249,27 +242,65 @@ type shape struct {
 	MD5           map[string]string `json:"md5"`
 }
 
+// forProxy runs the script of an endpoint's proxy, whose path() is the normal reading of the request's path.
 func forProxy(env *module.Env, e *config.EndpointConfig, next proxy.Proxy) proxy.Proxy {
-	return around(env, luaConfig(env, e, luaproxy.ProxyNamespace), next)
-}
-
-func forBackend(env *module.Env, remote *config.Backend, next proxy.Proxy) proxy.Proxy {
-	return around(env, luaConfig(env, remote, luaproxy.BackendNamespace), next)
-}
-
-func around(env *module.Env, conf *lua.Config, next proxy.Proxy) proxy.Proxy {
+	conf := luaConfig(env, e, luaproxy.ProxyNamespace)
 	if conf == nil {
 		return next
 	}
-	run := script.Limits(env.Scripts).Proxy(luaproxy.New(*conf, next))
+	judge := newPathJudge(env, e, env.Path(e), conf)
+	pre, run := around(env, onlyPre(*conf), nil), around(env, *conf, judge.restoringPath(next))
 	return func(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
-		r.Path = spelling.Normal(r.Path) // the call is made from r.URL
+		shown := spelling.Normal(r.Path, judge.known)
+		if shown == r.Path {
+			return run(ctx, r)
+		}
+		if err := judge.judgeInProxy(ctx, r, shown, pre); err != nil {
+			return nil, err
+		}
+		ctx = context.WithValue(ctx, writtenPathKey{}, r.Path)
+		r.Path = shown
 		return run(ctx, r)
 	}
 }
 
+// forBackend runs the script of a backend, whose path() is that of the call.
+func forBackend(env *module.Env, remote *config.Backend, next proxy.Proxy) proxy.Proxy {
+	conf := luaConfig(env, remote, luaproxy.BackendNamespace)
+	if conf == nil {
+		return next
+	}
+	judge := newPathJudge(env, env.EndpointOf(remote), env.Path(remote), conf)
+	judge.adviseOnSpelling(env, remote, conf)
+	pre, run := around(env, onlyPre(*conf), nil), around(env, *conf, next)
+	return func(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
+		if err := judge.judgeInProxy(ctx, r, r.Path, pre); err != nil {
+			return nil, err
+		}
+		return run(ctx, r)
+	}
+}
+
+// onlyPre returns a script that ends after the pre code of conf.
+func onlyPre(conf lua.Config) lua.Config {
+	conf.SkipNext, conf.PostCode = true, ""
+	return conf
+}
+
+// around runs a script around next, and masks the script's own errors.
+func around(env *module.Env, conf lua.Config, next proxy.Proxy) proxy.Proxy {
+	run, mask := script.Limits(env.Scripts).Proxy(luaproxy.New(conf, next)), env.Mask
+	return func(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
+		resp, err := run(ctx, r)
+		if reasonOf(err) != "" {
+			err = failure.Mask(mask, err)
+		}
+		return resp, err
+	}
+}
+
 func reasonOf(err error) reason.Reason {
-	switch e := err.(type) { //nolint:errorlint // Lura does not unwrap them either
+	switch e := failure.Unmasked(err).(type) { //nolint:errorlint // Lura does not unwrap them either
 	case lua.ErrInternal, lua.ErrUnknownSource:
 		return reason.ScriptError
 	case lua.ErrInternalHTTP:

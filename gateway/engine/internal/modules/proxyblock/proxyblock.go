@@ -74,14 +74,14 @@ func strategyPitfalls(s *module.Survey, path string, l module.Level, block any) 
 	}
 }
 
-// Factory extends Lura's factory by shadows, and by the strategies that Lura lacks.
-func Factory(env *module.Env, lura proxy.Factory) proxy.Factory {
-	return proxy.NewShadowFactory(wholeBodies(combining(env, lura)))
+// Factory builds the proxies of endpoints from those that newBackend builds.
+func Factory(env *module.Env, newBackend proxy.BackendFactory) proxy.Factory {
+	return proxy.NewShadowFactory(wholeBodies(combining(env, newBackend)))
 }
 
 // CallsInParallel reports whether e calls several backends at once.
 func CallsInParallel(e *config.EndpointConfig) bool {
-	return !isSequence(e) && !HasFallback(e) &&
+	return !IsSequence(e) && !HasFallback(e) &&
 		len(slices.DeleteFunc(slices.Clone(e.Backend), routing.IsShadow)) > 1
 }
 
@@ -90,29 +90,26 @@ func HasFallback(e *config.EndpointConfig) bool {
 	return routing.ProxySetting(e.ExtraConfig, "strategy") == fallback
 }
 
-// combining builds the endpoints whose backends Lura cannot combine: sequences, those that fall back, and
-// those with force_sandboxed_request. next builds each of their backends, and all other endpoints.
-func combining(env *module.Env, next proxy.Factory) proxy.Factory {
+// combining combines the backends of an endpoint by its strategy.
+func combining(env *module.Env, newBackend proxy.BackendFactory) proxy.Factory {
 	return proxy.FactoryFunc(func(e *config.EndpointConfig) (proxy.Proxy, error) {
-		apart := fallsBack(e) || !krakendfile.MeansOff(routing.ProxySetting(e.ExtraConfig, "force_sandboxed_request"))
-		if len(e.Backend) < 2 || !apart && !isSequence(e) {
-			return next.New(e)
+		switch len(e.Backend) {
+		case 0: // all are shadows
+			return nil, proxy.ErrNoBackends
+		case 1:
+			return proxy.NewStaticMiddleware(env.Lura, e)(newBackend(e.Backend[0])), nil
 		}
+		apart := fallsBack(e) || !krakendfile.MeansOff(routing.ProxySetting(e.ExtraConfig, "force_sandboxed_request"))
 		var backends []proxy.Proxy
 		for _, remote := range e.Backend {
-			alone := *e
-			alone.Backend, alone.ExtraConfig = []*config.Backend{remote}, nil
-			p, err := next.New(&alone)
-			if err != nil {
-				return nil, err
-			}
+			p := newBackend(remote)
 			if apart {
 				p = sandboxed(p)
 			}
 			backends = append(backends, p)
 		}
 		combine := firstSuccess
-		if isSequence(e) {
+		if IsSequence(e) {
 			combine = sequence(env, e)
 		} else if !fallsBack(e) {
 			combine = proxy.NewMergeDataMiddleware(env.Lura, e)

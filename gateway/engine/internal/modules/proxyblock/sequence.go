@@ -13,16 +13,15 @@ import (
 	"github.com/luraproject/lura/v2/proxy"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/urlpattern"
 	"github.com/binnacle-project/binnacle/internal/paths/routing"
 )
 
-// Lura calls the backends of a sequence, but this file fills in their placeholders. Lura would take
-// a field of the same name from an outer object or a later response, and round a script's numbers.
+// Lura calls the backends of a sequence, but this file finds the values of their placeholders. Lura
+// would take a field of the same name from an outer object or a later response, and round a script's numbers.
 
 const keyPropagated = "sequential_propagated_params"
-
-// Null is the value of a placeholder whose field is null, as in KrakenD.
-const Null = "<nil>"
 
 var fieldParam = regexp.MustCompile(`[Rr]esp(\d+)_?([\w.-]*)`)
 
@@ -32,29 +31,36 @@ type field struct {
 	path  []string
 }
 
-// paramsKey leads from the context of a sequence to the parameters of its request.
-type paramsKey struct{}
+// sequenceValues has the values that the next backend of one request can use.
+type sequenceValues struct {
+	params map[string]string
+	types  urlpattern.Types
+}
 
-func isSequence(e *config.EndpointConfig) bool {
+// valuesKey leads from the context of a sequence to its *sequenceValues.
+type valuesKey struct{}
+
+// IsSequence reports whether e calls each backend with the responses of the earlier ones.
+func IsSequence(e *config.EndpointConfig) bool {
 	return routing.ProxySetting(e.ExtraConfig, sequential) == true
 }
 
 // sequence returns what combines the backends of e.
 func sequence(env *module.Env, e *config.EndpointConfig) proxy.Middleware {
-	fields, rest := takeFields(e)
+	fields, rest := takeFields(env, e)
 	return func(backends ...proxy.Proxy) proxy.Proxy {
-		for i := range len(backends) - 1 {
+		for i := range backends {
 			backends[i] = supplying(fields[i], backends[i])
 		}
 		merge := proxy.NewMergeDataMiddleware(env.Lura, rest)(backends...)
 		return func(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
-			return merge(context.WithValue(ctx, paramsKey{}, r.Params), r)
+			return merge(context.WithValue(ctx, valuesKey{}, &sequenceValues{r.Params, request.Types(ctx)}), r)
 		}
 	}
 }
 
 // takeFields returns the fields that e needs of each backend, and a copy of e that names none.
-func takeFields(e *config.EndpointConfig) (map[int][]field, *config.EndpointConfig) {
+func takeFields(env *module.Env, e *config.EndpointConfig) (map[int][]field, *config.EndpointConfig) {
 	fields, rest := map[int][]field{}, new(*e)
 	take := func(name any) bool {
 		m := fieldParam.FindStringSubmatch(fmt.Sprint(name))
@@ -67,8 +73,10 @@ func takeFields(e *config.EndpointConfig) (map[int][]field, *config.EndpointConf
 	}
 	rest.Backend = nil
 	for _, remote := range e.Backend {
-		for _, m := range routing.Param.FindAllStringSubmatch(remote.URLPattern, -1) {
-			take(m[1])
+		for _, p := range env.Pattern(remote).Placeholders {
+			if p.Source == urlpattern.Response {
+				fields[p.Backend] = append(fields[p.Backend], field{p.Key, strings.Split(p.Field, ".")})
+			}
 		}
 		rest.Backend = append(rest.Backend, &config.Backend{Method: remote.Method})
 	}
@@ -80,17 +88,22 @@ func takeFields(e *config.EndpointConfig) (map[int][]field, *config.EndpointConf
 	return fields, rest
 }
 
-// supplying adds the fields that a response of p has to the parameters of its sequence.
+// supplying calls p with the values of its sequence, and adds the fields of the response to them.
 func supplying(fields []field, p proxy.Proxy) proxy.Proxy {
 	return func(ctx context.Context, r *proxy.Request) (*proxy.Response, error) {
+		values := ctx.Value(valuesKey{}).(*sequenceValues)
+		if len(values.types) > 0 {
+			ctx = request.WithTypes(ctx, values.types)
+		}
 		resp, err := p(ctx, r)
 		if err != nil || resp == nil {
 			return resp, err
 		}
-		params := ctx.Value(paramsKey{}).(map[string]string)
 		for _, f := range fields {
 			if v, ok := f.in(resp.Data); ok {
-				params[f.param] = paramText(v)
+				text := paramText(v)
+				values.params[f.param] = text
+				values.types = values.types.With(f.param, text, v)
 			}
 		}
 		return resp, nil

@@ -36,9 +36,9 @@ const (
 )
 
 // partOf returns what an endpoint serves by one of its backends.
-func partOf(e *config.EndpointConfig, remote *config.Backend) part {
-	pattern, _, _ := strings.Cut(remote.URLPattern, "?")
-	p, literals := part{}, routing.Param.Split(strings.TrimSuffix(pattern, "/"), -1)
+func partOf(env *module.Env, e *config.EndpointConfig, remote *config.Backend) part {
+	p, literals := part{}, env.Pattern(remote).Literals()
+	literals[len(literals)-1] = strings.TrimSuffix(literals[len(literals)-1], "/")
 	end := len(literals[0])
 	if len(literals) > 1 {
 		p.reach, end = byParameter, max(strings.LastIndexByte(literals[0], '/'), 0)
@@ -69,7 +69,7 @@ func (f *folder) guard(env *module.Env, served part, own config.ExtraConfig) {
 			if routing.Folder(remote) == "" || len(doors.Unmet(e, own)) == 0 {
 				continue
 			}
-			p := partOf(e, remote)
+			p := partOf(env, e, remote)
 			if served.reach == byService { // it leaves out all that begins alike
 				p.below = regexp.MustCompile("^" + regexp.QuoteMeta(strings.TrimSuffix(p.prefix, "/")))
 			}

@@ -84,7 +84,7 @@ func backend(env *module.Env, remote *config.Backend) http.RoundTripper {
 	}
 	f := newFolder(env, at, s)
 	if e := env.EndpointOf(remote); e != nil {
-		f.guard(env, partOf(e, remote), e.ExtraConfig)
+		f.guard(env, partOf(env, e, remote), e.ExtraConfig)
 	}
 	return f
 }
