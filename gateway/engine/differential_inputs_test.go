@@ -1,0 +1,139 @@
+//go:build e2e && !race
+
+package engine
+
+import (
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"net/url"
+	"strings"
+	"testing"
+)
+
+// This file generates the endpoints and the requests of TestCallsDifferOnlyByNamedRules.
+
+// These placeholders get the generated value. All others get a plain one.
+const (
+	variedParameter = "{v}"
+	variedClaim     = "{JWT.v}"
+	variedField     = "{resp0_v}"
+)
+
+var (
+	// In these templates, $V is the varied placeholder and $P a plain one.
+	variedPaths   = []string{"/a/$V", "/a/$V/b", "/a/$P/$V", "/a/$V/$P", "/a/x-$V.json", "/a$V", "/$V", "/a%2Fb/$V"}
+	plainPaths    = []string{"/a", "/a/", "/a/$P", "/a//b"}
+	variedQueries = []string{"?owner=$V", "?k=1&owner=$V&z", "?owner=x:$V", "?$V", "?owner=$P&$V", "?owner=$P&$V=1", "?f[owner]=$V&"}
+	plainQueries  = []string{"", "", "?", "?k=1", "?owner=$P", "#top"}
+
+	generatedTexts = []string{
+		"", "7", "ann", "ann@b.test", "a b", "a+b", "é", "a|b", "a,b", "a;b", "a:b", "a&b=c", "owner=u2", "owner", "k=2",
+		"a/b", "/", " ", "/p?n=2", "a?b", "a#b", "a%20b", "a%2Fb", "100%", ".", "..", "a/../b", "<nil>", "null",
+	}
+	// generatedJSON has the values that are no text. The empty one stands for a missing value.
+	generatedJSON = []string{"", "null", "0", "-3", "1.5", "20240017", "1234567890123456789", "true", "[]", `[1,"b"]`, "[null]", `[{"id":3}]`, "{}", `{"id":3}`}
+
+	clientQueries = []string{"", "", "", "page=2", "k=9", "owners=a&f[state]=b", "owner=u2", "OWNER=u2&page=2", "owner[]=u2", "%6Fwner=u2", "f.owner=u2"}
+	clientHeaders = []string{"X-Other", "X-Other", "X-Other", "X-Uid", "X_Uid", "x.uid"}
+
+	restSegments   = []string{"team", "team", "team", "%74eam", "payroll", "admin", "%61dmin", "ann%40b"}
+	restSeparators = []string{"/", "/", "/", "%2F", "%2f", "//", "/./"}
+)
+
+// pathChecks has the blocks of an endpoint and of its backend. Each check allows only the project team.
+var pathChecks = map[string][2]string{
+	"none":       {},
+	"authorizer": {`"auth/forward": {"url": "$HOST/ask"}`, ""},
+	"condition":  {`"validation/cel": [{"check_expr": "req_path.split('/')[2] == 'team'"}]`, ""},
+	"script":     {`"modifier/lua-proxy": {"allow_open_libs": true, "pre": "if not request.load():path():find('^/%w+/team/') then custom_error('', 403) end"}`, ""},
+	"prefix":     {"", `"modifier/lua-backend": {"pre": "local r = request.load(); r:url('$HOST/v2' .. r:path())"}`},
+}
+
+// A generatedRequest is a request, with what the rules need to know about its endpoint.
+type generatedRequest struct {
+	endpoint, pattern string
+	varied, value     string // the placeholder, and its value as JSON
+	query, header     string // what the client adds
+	check, rest       string // of a wildcard
+}
+
+func pickOne[T any](random *rand.Rand, list []T) T { return list[random.IntN(len(list))] }
+
+// generatePattern returns an endpoint with placeholders, and requests for it.
+func generatePattern(random *rand.Rand, path string) (endpoint string, requests []generatedRequest) {
+	const requestsPerEndpoint = 10
+	pattern := pickOne(random, variedPaths) + pickOne(random, plainQueries)
+	if random.IntN(2) == 0 {
+		pattern = pickOne(random, plainPaths) + pickOne(random, variedQueries)
+	}
+	varied := pickOne(random, []string{variedParameter, variedClaim, variedField})
+	pattern = strings.NewReplacer("$V", varied, "$P", pickOne(random, []string{"{p}", "{JWT.sub}", "{resp0_id}"})).Replace(pattern)
+
+	var sequence, first string // an endpoint without them takes the fast path
+	if strings.Contains(pattern, "{resp0_") {
+		sequence, first = `"proxy": {"sequential": true},`, `{"url_pattern": "/first"},`
+	}
+	endpoint = fmt.Sprintf(`{"endpoint": "%s/{v}/{p}", "input_headers": ["*"], "input_query_strings": ["*"], "backend": [%s {"url_pattern": %q}], "extra_config": {%s
+		"auth/validator": {"alg": "HS256", "disable_jwk_security": true, "cache": true, "jwk_url": "$HOST/jwks", "propagate_claims": [["sub", "X-Uid"]]}}}`,
+		path, first, pattern, sequence)
+
+	for range requestsPerEndpoint {
+		r := generatedRequest{endpoint: path, pattern: pattern, varied: varied, query: pickOne(random, clientQueries), header: pickOne(random, clientHeaders)}
+		r.value = fmt.Sprintf("%q", pickOne(random, generatedTexts))
+		if varied != variedParameter && random.IntN(3) == 0 {
+			r.value = pickOne(random, generatedJSON)
+		}
+		requests = append(requests, r)
+	}
+	return endpoint, requests
+}
+
+// generateWildcard returns a wildcard behind one of pathChecks, and requests for it.
+func generateWildcard(random *rand.Rand, check string) (endpoint string, requests []generatedRequest) {
+	const requestsPerEndpoint = 60
+	endpoint = fmt.Sprintf(`{"endpoint": "/%s/*", "extra_config": {%s}, "backend": [{"url_pattern": "/of-%[1]s", "extra_config": {%[3]s}}]}`,
+		check, pathChecks[check][0], pathChecks[check][1])
+	for range requestsPerEndpoint {
+		rest := "/" + pickOne(random, restSegments) + pickOne(random, restSeparators) + pickOne(random, restSegments) + "/issues"
+		requests = append(requests, generatedRequest{endpoint: "/" + check, check: check, rest: rest, header: "X-Other"})
+	}
+	return endpoint, requests
+}
+
+// text returns the value if it is a text.
+func (g generatedRequest) text() (text string) {
+	_ = json.Unmarshal([]byte(g.value), &text)
+	return text
+}
+
+// inQuery reports whether the varied placeholder stands in the query.
+func (g generatedRequest) inQuery() bool {
+	_, query, _ := strings.Cut(g.pattern, "?")
+	return g.varied != "" && strings.Contains(query, g.varied)
+}
+
+func (g generatedRequest) to(t *testing.T, base string) *http.Request {
+	claims, fields, path := jsonObject{"sub": "u1"}, jsonObject{"id": 5}, "/plain/p"
+	switch {
+	case g.rest != "":
+		path = g.rest
+	case g.value == "":
+	case g.varied == variedClaim:
+		claims["v"] = json.RawMessage(g.value)
+	case g.varied == variedField:
+		fields["v"] = json.RawMessage(g.value)
+	default:
+		path = "/" + url.PathEscape(g.text()) + "/p"
+	}
+	r, err := http.NewRequest(http.MethodGet, base+g.endpoint+path+"?"+g.query, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	first, _ := json.Marshal(fields)
+	r.Header.Set("X-First", string(first))
+	r.Header.Set("Authorization", "Bearer "+tokenWith(t, "corpus", string(corpusKey), claims))
+	r.Header.Set(g.header, "u2")
+	return r
+}
