@@ -19,7 +19,7 @@ func Mask(m redact.Masker, err error) error {
 	case isResponse: // a backend or a script has written it for the client, so ids and tokens in it must stay
 		safe = m.Body(text)
 	case strings.Contains(text, "://"):
-		safe = m.Text(text)
+		safe = m.CallError(text)
 	default:
 		safe = m.Name(text)
 	}
