@@ -7,7 +7,11 @@ import (
 )
 
 func TestPreviewWithoutFastPath(t *testing.T) {
-	previewChanges(t, "false")
+	previewChanges(t, "false", func(int) bool { return true })
+}
+
+func TestPreviewOfOtherChanges(t *testing.T) {
+	previewChanges(t, "true", func(index int) bool { return !isQuickChange(index) })
 }
 
 // TestFeaturesInTriples runs the combinations that TestFeaturesInPairs leaves out.

@@ -163,10 +163,13 @@ func runPreview(t *testing.T, e *Engine, running, candidate, request string, liv
 	return result, sent
 }
 
-func TestPreview(t *testing.T) { previewChanges(t, "true") }
+func TestPreview(t *testing.T) { previewChanges(t, "true", isQuickChange) }
+
+// isQuickChange chooses the changes of the quick suite. The slow one has all.
+func isQuickChange(index int) bool { return index%6 == 0 }
 
 // previewChanges changes one thing at a time in a configuration whose @fast_path is fast.
-func previewChanges(t *testing.T, fast string) {
+func previewChanges(t *testing.T, fast string, chosen func(index int) bool) {
 	t.Parallel()
 	const base = `{"version": 3, "timeout": "60s", "host": ["SHOP"], "extra_config": {"router": {"@fast_path": FAST}, "security/cors": {"allow_origins": ["https://shop.example"]},
 		"auth/api-keys": {"identifier": "X-Key", "keys": [{"key": "secret-key-of-the-shop", "roles": ["buyer"]}]}},
@@ -213,7 +216,7 @@ func previewChanges(t *testing.T, fast string) {
 		return fmt.Sprintf(`, "extra_config": {"modifier/martian": {"header.Modifier": {"scope": [%q], "name": %q, "value": %q}}}`, scope, name, value)
 	}
 	written := filepath.Join(t.TempDir(), "written")
-	for _, c := range []struct {
+	for i, c := range []struct {
 		name, request, old, new string
 		verdict                 api.PreviewVerdict
 		want                    string
@@ -326,6 +329,9 @@ func previewChanges(t *testing.T, fast string) {
 		{name: "file", request: "GET /script", old: `http_response.new(`, new: `io.open('` + written + `', 'w') http_response.new(`, verdict: inconclusive, want: "a script accesses files"},
 		{name: "broker", request: "POST /orders", old: `"/place"`, new: `"/place", "host": ["amqp://127.0.0.1:1"], "disable_host_sanitize": true, "extra_config": {"backend/amqp/producer": {"exchange": "x"}}`, verdict: inconclusive, want: "backend/amqp/producer cannot be isolated"},
 	} {
+		if !chosen(i) {
+			continue
+		}
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			shop, twin := newPreviewShop(t), newPreviewShop(t)
