@@ -238,7 +238,7 @@ const maxCount = 1 << 50
 // load sets p to dp, and returns its explicit bounds. The buckets are valid until the next call.
 func (w *writer) load(p *increases.Point, fam *family, dp *wire.Point, micro bool) (bounds []float64, err error) {
 	p.Time, err = w.trafficTime(dp)
-	p.Start, p.Stale = min(millis(dp.Start), p.Time), dp.NoValue
+	p.Start, p.Stale = millis(dp.Start), dp.NoValue
 	if err != nil || p.Stale {
 		return nil, err
 	}

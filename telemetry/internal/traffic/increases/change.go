@@ -88,14 +88,14 @@ func Of(s *Stream, p *Point, diff *traffic.Value) Change {
 		return Change{Verdict: Duplicate}
 	case s.Form.Delta:
 		diff.Set(&p.Value)
-		return Change{Verdict: Delta, From: cmp.Or(p.Start, s.Arrival.Previous, p.Time)}
+		return Change{Verdict: Delta, From: cmp.Or(min(p.Start, p.Time), s.Arrival.Previous, p.Time)}
 	case s.Form.ExactStart && hasOtherStart:
 		return Change{Verdict: OtherReplica}
 	case p.Time < last.At:
 		return Change{Verdict: Late}
 	case p.Time == last.At:
 		return Change{Verdict: Duplicate}
-	case p.Start != 0 && p.Start < last.Start:
+	case p.HasStart() && p.Start < last.Start && last.Start <= last.At:
 		return Change{Verdict: Conflict}
 	}
 	return OfNext(s, p, diff)
@@ -143,8 +143,8 @@ func (s *Stream) knownUntil(p *Point, fromZero bool) int64 {
 	if !s.Process.Sparse {
 		known = max(known, s.Arrival.Previous)
 	}
-	if fromZero {
-		known = max(known, min(p.Start, p.Time-1))
+	if fromZero && p.HasStart() {
+		known = max(known, p.Start)
 	}
 	return known
 }

@@ -42,6 +42,7 @@ func TestOf(t *testing.T) {
 		delta      = func(s *Stream) { s.Form.Delta = true }
 		exactStart = func(s *Stream) { s.Form.ExactStart = true }
 		fillsGap   = func(s *Stream) { s.Arrival = Arrival{Previous: t0, FillsGap: true} }
+		setBack    = func(s *Stream) { s.Last.Start = t4 }
 		afterGap   = func(s *Stream) { s.Process.Gaps = []Gap{{From: t2, To: t4, Open: true}} }
 		closedGap  = func(s *Stream) { s.Process.Gaps = []Gap{{From: t2, To: t4}} }
 		damaged    = func(s *Stream) { s.Damaged = t2 + 1 }
@@ -69,6 +70,13 @@ func TestOf(t *testing.T) {
 		{"a restart", nil, point(t2+4000, t3, 9), Change{Verdict: FromZero, From: t2 + 4000, ZeroAt: t2 + 4000, Reset: true}, 9},
 		{"a lower count", nil, point(t0, t3, 2), Change{Verdict: FromZero, From: t2, Reset: true}, 2},
 		{"a lower bucket", nil, moved, Change{Verdict: FromZero, From: t2, Reset: true}, 8},
+
+		{"an unknown start", nil, point(t3, t3, 8), Change{Verdict: Increased, From: t2}, 3},
+		{"a new stream with an unknown start", situation{isNew}, point(t3, t3, 2), Change{Verdict: FromZero, From: t2, ZeroAt: t2}, 2},
+		{"a start in the future", situation{setBack}, point(t4, t3, 8), Change{Verdict: Increased, From: t2}, 3},
+		{"that start in a restored stream", situation{restored}, point(t4, t3, 8), Change{Verdict: Increased, From: t2}, 3},
+		{"that start when it has passed", situation{setBack}, point(t4, t4+1, 8), Change{Verdict: Increased, From: t2}, 3},
+		{"a restart before that start", situation{setBack}, point(t2+4000, t3, 9), Change{Verdict: FromZero, From: t2 + 4000, ZeroAt: t2 + 4000, Reset: true}, 9},
 
 		{"a repeat", nil, point(t0, t2, 5), Change{Verdict: Duplicate}, 0},
 		{"an older point", nil, point(t0, t1, 3), Change{Verdict: Late}, 0},

@@ -40,6 +40,12 @@ func (p *Point) Since(earlier *Point) Point {
 	return delta
 }
 
+// HasStart reports whether the start time of p says since when it has counted. A start at the time of
+// the point means that this is unknown. A later start comes from a clock that has been set back.
+//
+// Source: OTLP metrics data model, "Cumulative streams: handling unknown start time".
+func (p *Point) HasStart() bool { return p.Start != 0 && p.Start < p.Time }
+
 // Repeats reports whether p has the value of the point last, without a reset in between.
 func (p *Point) Repeats(last *PackedPoint) bool {
 	sameValue := last.Count == p.Count && last.Sum == p.Sum && last.Scale == p.Scale
@@ -51,7 +57,7 @@ func (p *Point) Repeats(last *PackedPoint) bool {
 //
 // Source: OTLP metrics data model, "Resets and gaps".
 func restarted(last *PackedPoint, p *Point) bool {
-	if p.Start == last.Start {
+	if p.Start == last.Start || !p.HasStart() {
 		return false
 	}
 	return p.Start > last.At || (p.Start == last.At && last.Start != 0)

@@ -158,7 +158,10 @@ func (t *Timeline) CloseGaps() {
 // PendingSince returns the time from which the rest of a pending increase counts. The increase is
 // that from base to head, and previous is the Arrival.Previous of head.
 func (t *Timeline) PendingSince(base, head *PackedPoint, previous int64) int64 {
-	from := max(base.At, head.Start)
+	from := base.At
+	if head.Start < head.At {
+		from = max(from, head.Start)
+	}
 	for _, g := range t.Gaps {
 		if g.To-ExportSkew <= head.At {
 			from = max(from, g.From)

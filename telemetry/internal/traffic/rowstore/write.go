@@ -204,12 +204,13 @@ func (w *Writer) beginning(n *node) (from int64) {
 		firstInterval = outage
 	}
 	predatesStore := w.Start < cmp.Or(m.switched(), m.created) && w.Time-w.Start > firstInterval
+	hasUnknownStart := w.Start >= w.Time // see increases.Point.HasStart
 	// No export of such a node is missing, and its last one had no requests.
 	wasIdle := w.Managed && w.Start >= w.db.opened && n.resumed < w.Start && n.idle > w.Time-outage
 	switch {
 	case from != 0:
 		return from
-	case w.Start < w.Readmitted, predatesStore:
+	case w.Start < w.Readmitted, predatesStore, hasUnknownStart:
 		return 0
 	case wasIdle:
 		return max(w.Start, w.Time-traffic.Step)
