@@ -66,8 +66,11 @@ func (s *Store) recordLimitEvents(ctx context.Context, now time.Time) {
 // metric's most varied label. For a shared limit it examines the largest sender.
 func (s *Store) explainLimit(o *owner) (limitEvent, string) {
 	d := limitEvent{Sender: o.name, Series: o.series.Load(), Limit: o.max}
-	if o == s.table.all {
+	switch o {
+	case s.table.all:
 		d.Series, d.Limit = s.table.inMemory(), s.table.limit()
+	case s.table.unmanaged:
+		d.Series = o.weight()
 	}
 	of := ""
 	largest := s.table.largest(o)

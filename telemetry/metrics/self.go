@@ -80,7 +80,7 @@ func (m *selfMetrics) registerGauges(s *Store) {
 	m.set.GetOrCreateGauge("binnacle_metrics_series", func() float64 { return float64(s.table.inMemory()) })
 	m.set.GetOrCreateGauge("binnacle_metrics_cache_resources", func() float64 { return float64(s.cache.resources.Load()) })
 	m.set.GetOrCreateGauge("binnacle_metrics_cache_points", func() float64 { return float64(s.cache.points.Load()) })
-	m.set.GetOrCreateGauge("binnacle_metrics_series_unmanaged", func() float64 { return float64(s.table.unmanaged.series.Load()) })
+	m.set.GetOrCreateGauge("binnacle_metrics_series_unmanaged", func() float64 { return float64(s.table.unmanaged.weight()) })
 	m.set.GetOrCreateGauge("binnacle_metrics_query_kept_bytes", func() float64 { bytes, _, _ := s.ranges.Kept(); return float64(bytes) })
 	m.set.RegisterMetricsWriter(func(w io.Writer) {
 		_, reused, computed := s.ranges.Kept()

@@ -34,6 +34,7 @@ type owner struct {
 	max      int64
 	parent   *owner
 	series   atomic.Int64 // series of the owner that are in memory
+	streams  atomic.Int64 // how many of these series are streams of traffic
 	points   atomic.Int64 // cache entries of the owner, see cache.go
 
 	refused atomic.Int64 // when a resource of it last had all its points refused, Unix ns
@@ -50,11 +51,11 @@ func (t *table) checkLimit(o *owner) error {
 		// A dynamic threshold, as in the shared buffers of switches: a sender may
 		// hold a multiple of what is left. So heavy senders converge on equal
 		// shares, and a new one always finds room.
-		left := o.parent.max - o.parent.series.Load()
-		if most = min(most, shareOfLeft*left); n >= most {
+		left := o.parent.max - o.parent.weight()
+		if o.weight() >= shareOfLeft*left {
 			o.parent.limited.Store(true)
 			t.limited.Store(true)
-			return fmt.Errorf("%w: %s has %d series, and %s have %d of at most %d; the rest is reserved for other senders", errSeriesLimit, o.name, n, o.parent.name, o.parent.series.Load(), o.parent.max)
+			return fmt.Errorf("%w: %s has %d series, and %s have %d of at most %d; the rest is reserved for other senders", errSeriesLimit, o.name, o.weight(), o.parent.name, o.parent.weight(), o.parent.max)
 		}
 	}
 	if n >= most {
@@ -68,6 +69,23 @@ func (t *table) checkLimit(o *owner) error {
 // shareOfLeft is the multiple of the remaining shared budget that one sender may
 // hold. At 2, the free rest is half of a heavy sender's share.
 const shareOfLeft = 2
+
+// weight returns what o takes of a limit that senders share. Such a limit stands for memory, so a
+// stream weighs less than a series.
+func (o *owner) weight() int64 {
+	streams := o.streams.Load()
+	return o.series.Load() - streams + streams/streamsPerSeries
+}
+
+// sharedRoom returns how many more series the limit of its parent leaves to o. For a gateway, these are streams.
+func (o *owner) sharedRoom() int64 {
+	share := (o.weight() + o.parent.max - o.parent.weight()) * shareOfLeft / (1 + shareOfLeft)
+	room := max(share-o.weight(), 0)
+	if o.streams.Load() > 0 {
+		return room * streamsPerSeries
+	}
+	return room
+}
 
 func (o *owner) addSeries(d int64) {
 	for ; o != nil; o = o.parent {
@@ -330,7 +348,7 @@ func (s *Store) Senders() []Sender {
 		}
 		limit := o.max
 		if o.parent != nil {
-			limit = min(limit, max(n, (n+o.parent.max-o.parent.series.Load())*shareOfLeft/(1+shareOfLeft)))
+			limit = min(limit, n+o.sharedRoom())
 		}
 		list = append(list, Sender{o.instance, o.managed, int(n), int(limit)})
 	}

@@ -83,7 +83,10 @@ type budget struct {
 func (b budget) Admit() error { return b.table.admit(b.owner) }
 
 func (b budget) Add(streams int) {
-	b.owner.addSeries(int64(streams))
+	for o := b.owner; o != nil; o = o.parent {
+		o.series.Add(int64(streams))
+		o.streams.Add(int64(streams))
+	}
 	b.table.streams.Add(int64(streams))
 }
 

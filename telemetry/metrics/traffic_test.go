@@ -17,6 +17,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
 const serverDuration = "http_server_request_duration_seconds"
@@ -205,4 +206,56 @@ func TestDiscardKeepsStepsForADay(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestFirstExportWithoutAStartIsABaseline(t *testing.T) {
+	first := time.Now()
+	for name, start := range map[string]time.Time{"unknown": first, "after a clock was set back": first.Add(time.Hour)} {
+		t.Run(name, func(t *testing.T) {
+			s, err := Open(Options{Dir: t.TempDir(), History: time.Hour})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer s.Close()
+			for i := range uint64(4) {
+				md, _ := requestsOfA(start, first.Add(time.Duration(i)*tally.Step), 1_000_000+100*i, "/a")
+				if rejected := rejectedOf(t, s, nodeA, md); rejected > 0 {
+					t.Fatalf("export %d: %d points were rejected", i, rejected)
+				}
+			}
+			wantCounted(t, s, false, map[string]float64{"edge /a": 300})
+		})
+	}
+}
+
+func TestStreamsWeighLessInTheSharedLimit(t *testing.T) {
+	const shared, sent = 30, 300
+	s, err := Open(Options{Dir: t.TempDir(), History: time.Hour, MaxSeriesUnmanaged: shared, Declared: func(string) binnacle.Group { return "edge" }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	var routes []string
+	for i := range sent {
+		routes = append(routes, fmt.Sprint("/", i))
+	}
+	md, _ := requestsOfA(time.Now().Add(-tally.Step), time.Now(), 1, routes...)
+	stored := sent - rejectedOf(t, s, binnacle.Origin{Peer: netip.MustParseAddr("192.0.2.1")}, md)
+	// One sender may take two thirds of the limit.
+	if want := shared * 2 / 3 * streamsPerSeries; stored != want {
+		t.Errorf("got %d streams; want %d", stored, want)
+	}
+}
+
+func rejectedOf(t *testing.T, s *Store, from binnacle.Origin, md pmetric.Metrics) int {
+	t.Helper()
+	m, err := wire.FromPdata(md)
+	if err != nil {
+		t.Fatal(err)
+	}
+	rejected, _, err := s.WriteMetrics(t.Context(), from, m)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return rejected
 }
