@@ -4,7 +4,7 @@ import (
 	"slices"
 )
 
-// Packed is a Value that is quick to copy and skip. buckets has the filled ones:
+// Packed is a Value that is quick to copy and skip. Buckets has the filled ones:
 //
 //	varint   the index of the first
 //	for each: uvarint (empty buckets before it)<<1 | (its count is not 1), and then that count

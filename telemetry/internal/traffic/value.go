@@ -92,7 +92,7 @@ func (c *Accumulator[T]) Add(p *Packed, weight T) {
 	c.Count += T(p.Count) * weight
 	c.Sum += T(int64(p.Sum)) * weight
 	c.Coarsen(p.Scale)
-	for i, b := p.first(); len(b) > 0; i++ { // Long queries spend half of their time here, so this is p.each by hand.
+	for i, b := p.first(); len(b) > 0; i++ { // Long queries spend half of their time here, so this is p.Each by hand.
 		skipped, n, rest := nextBucket(b)
 		i, b = i+skipped, rest
 		if j := uint(int(i>>uint8(p.Scale-c.Scale)) - int(c.Offset)); j < uint(len(c.Buckets)) {

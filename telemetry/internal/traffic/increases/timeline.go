@@ -55,7 +55,7 @@ const (
 	sdkInterval = traffic.Minute
 	// A gap up to minGap has no room for a missing export.
 	minGap = traffic.Step * 3 / 2
-	// MaxGaps bounds the gaps of a process, and keptGaps those that remain when all are closed.
+	// MaxGaps bounds the gaps of a process, and keptGaps the gaps that remain when all are closed.
 	MaxGaps, keptGaps = 64, 8
 )
 

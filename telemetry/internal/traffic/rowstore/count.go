@@ -24,7 +24,7 @@ type Counter[K comparable] struct {
 	ofAttrSet []int32
 	ofSender  map[Slot]int32
 	groups    map[[2]int32]*CounterGroup
-	// Filled has the groups with rows in the last range, and exporting the sender keys with heartbeats.
+	// Filled has the groups with rows in the last range, and Exporting the sender keys with heartbeats.
 	Filled    []*CounterGroup
 	Exporting map[int32]bool
 }
@@ -37,10 +37,10 @@ type CounterGroup struct {
 	traffic.Accumulator[float64]
 }
 
-// A Grouping says which rows a counter reads, and which it tells apart.
+// A Grouping says which rows a Counter reads, and which it tells apart.
 type Grouping[K comparable] struct {
 	Names []string
-	// Sender selects processes and aggregates, and senderKey their revisions.
+	// Sender selects processes and aggregates, and SenderKey their revisions.
 	Sender     func(*Sender) bool
 	SenderKey  func(*Sender, binnacle.Revision) (K, bool)
 	AttrSetKey func(*AttrSet) (K, bool)
@@ -164,7 +164,7 @@ func (c *Counter[K]) each(top tier, from, to int64, visit func(sender int32, r *
 	return err
 }
 
-// Count adds up the rows of (from, to] in c.filled.
+// Count adds up the rows of (from, to] in c.Filled.
 func (c *Counter[K]) Count(from, to int64) (err error) {
 	for _, g := range c.Filled {
 		g.Reset()

@@ -227,7 +227,7 @@ func TestNamesAreBounded(t *testing.T) {
 		g.serve(fmt.Sprint("/", i), 200, 0)
 	}
 	if err := s.tryWrite(g.export()); !errors.Is(err, rowstore.ErrFull) || s.NumAttrSets() != 10 {
-		t.Errorf("got %v and %d shapes; want ErrFull and 10", err, s.NumAttrSets())
+		t.Errorf("got %v and %d attribute sets; want ErrFull and 10", err, s.NumAttrSets())
 	}
 }
 

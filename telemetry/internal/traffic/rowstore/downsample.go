@@ -58,7 +58,7 @@ func (db *DB) downsampleEach(ctx context.Context, isDue func(period, dirtyState)
 			return (&downsampler{Reader: r, period: p, encoder: blockEncoder{zstd: db.zstd}}).downsample()
 		})
 		if err != nil {
-			return fmt.Errorf("fold the traffic from %s on: %w", time.UnixMilli(p.start).UTC().Format(time.RFC3339), err)
+			return fmt.Errorf("downsample the traffic from %s on: %w", time.UnixMilli(p.start).UTC().Format(time.RFC3339), err)
 		}
 	}
 	return nil

@@ -161,7 +161,7 @@ func TestRefusedMetricLeavesOthersCounted(t *testing.T) {
 		s.pass(tally.Step)
 		s.check(s.Write(g.export().Export, func(w *rowstore.Writer) {
 			if _, err := w.Intern(&rowstore.AttrSet{Labels: labels.FromStrings(rowstore.NameLabel, "size"), Meaning: rowstore.Meaning{Signal: tally.NoSignal}}); err == nil {
-				t.Error("a shape without a signal was accepted beyond the budget")
+				t.Error("an attribute set without a signal was accepted beyond the budget")
 			}
 		}))
 		if s.tryWrite(g.export()) == nil {
