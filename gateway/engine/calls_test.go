@@ -9,6 +9,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 func TestTypesReachTheBuilder(t *testing.T) {
@@ -118,6 +120,33 @@ func TestRedirectsCarryNoSecret(t *testing.T) {
 		f("/away", nil, false)
 		f("/home", nil, true)
 		f("/away", []string{other}, true)
+	}
+}
+
+func TestRedirectsOfScriptsAndKeysCarryNoSecret(t *testing.T) {
+	arrived := make(chan http.Header, 1)
+	other := mockURL(t, func(w http.ResponseWriter, r *http.Request) {
+		select {
+		case arrived <- r.Header:
+		default:
+		}
+		io.WriteString(w, `{"keys": []}`)
+	})
+	moved := mockURL(t, func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, other, http.StatusFound) }) + "/?key=secret"
+	backend := mockURL(t, func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, `{}`) })
+	// Its header is {"alg":"RS256","kid":"k"}, which makes the gateway fetch the keys.
+	const token = "eyJhbGciOiJSUzI1NiIsImtpZCI6ImsifQ.e30.c2ln"
+	for _, block := range []string{
+		`"modifier/lua-proxy": {"pre": "http_response.new('` + moved + `', 'GET', '', {['X-Api-Key'] = 'secret'}):close()"}`,
+		`"auth/validator": {"alg": "RS256", "jwk_url": "` + moved + `", "disable_jwk_security": true}`,
+	} {
+		e := newEngine(t, withService(backend, "", `{"endpoint": "/a", "backend": [{"url_pattern": "/"}], "extra_config": {`+block+`}}`))
+		r := httptest.NewRequest(http.MethodGet, "/a", nil)
+		r.Header.Set("Authorization", "Bearer "+token)
+		e.Handler().ServeHTTP(httptest.NewRecorder(), r)
+		if got := fmt.Sprint(testkit.Receive(t, arrived)); strings.Contains(got, "secret") {
+			t.Errorf("%s: the other server got %s", block, got)
+		}
 	}
 }
 

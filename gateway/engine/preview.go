@@ -32,9 +32,10 @@ import (
 
 // InterceptScriptCalls lets previews see the HTTP calls of Lua scripts, which use
 // http.DefaultClient. With isolated, that client refuses all calls that a preview does not
-// allow. Call it at the start of the process.
+// allow. It also keeps the scripts' secrets out of redirects. Call it at the start of the process.
 func InterceptScriptCalls(isolated bool) {
 	http.DefaultClient.Transport = &preview.Transport{Backend: preview.Backend{Name: "a script's URL"}, Next: http.DefaultTransport, Isolated: isolated}
+	http.DefaultClient.CheckRedirect = httpbackend.FollowWithoutSecrets
 }
 
 // Sample copies requests to the Preview at the other end of conn. It returns when that ends,

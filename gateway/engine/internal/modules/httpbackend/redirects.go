@@ -39,6 +39,12 @@ func RedirectPolicy(env *module.Env, remote *config.Backend) func(*http.Request,
 	return routing.KeepRedirect
 }
 
+// FollowWithoutSecrets is the CheckRedirect function for calls that have no client's headers, such as
+// those of scripts and for keys. Another server gets neither their URL nor their credentials.
+func FollowWithoutSecrets(req *http.Request, via []*http.Request) error {
+	return (&follower{anyAdded: true}).check(req, via)
+}
+
 // A follower follows the redirects of one backend, and keeps what the gateway has added to a call
 // from other servers.
 type follower struct {

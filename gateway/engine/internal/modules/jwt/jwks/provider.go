@@ -13,6 +13,8 @@ import (
 
 	krakendjose "github.com/krakend/krakend-jose/v2"
 	"github.com/luraproject/lura/v2/core"
+
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/httpbackend"
 )
 
 // maxSetBytes is room for several hundred keys with their certificates.
@@ -48,7 +50,7 @@ func (p Provider) Client() *http.Client {
 	if len(p.Fingerprints) > 0 {
 		t.DialTLSContext = dialer.DialTLSContext
 	}
-	return &http.Client{Transport: t}
+	return &http.Client{Transport: t, CheckRedirect: httpbackend.FollowWithoutSecrets}
 }
 
 // Download fetches the key set. Its errors leave out the URL, which may hold a secret.
