@@ -183,6 +183,9 @@ func readTraffic(ctx context.Context, cmd *cobra.Command, c *api.Client, q api.T
 		printf(cmd.ErrOrStderr(), "warning: the counts from %s on are incomplete, because nodes have yet to deliver that telemetry\n",
 			list.IncompleteSince.Local().Format(time.DateTime))
 	}
+	if err == nil && !list.ReportedUntil.IsZero() {
+		printf(cmd.ErrOrStderr(), "note: the next exports of some gateways will add to the counts from %s on\n", list.ReportedUntil.Local().Format(time.DateTime))
+	}
 	return list, err
 }
 

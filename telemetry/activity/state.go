@@ -45,7 +45,7 @@ type savedTotal struct {
 	Revision      binnacle.Revision
 	Total         uint64
 	LastFed       int64
-	// Began is tables.began of its scope. Older versions have left it 0, which is long ago.
+	// Began is tables.began of its scope. For older versions, CountedSince stands in.
 	Began int64
 }
 
@@ -93,7 +93,7 @@ func (t *tables) adopt(s *state) {
 		}
 		if k := t.keyOf(keyID{x.Kind, x.Node, x.Backend, x.Group, x.Revision, x.Method, x.Route}); k != nil {
 			k.total, k.lastFed = max(k.total, x.Total), max(k.lastFed, x.LastFed)
-			t.began[k.id.scope()] = x.Began
+			t.began[k.id.scope()] = cmp.Or(x.Began, s.CountedSince)
 		}
 	}
 }

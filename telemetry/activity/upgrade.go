@@ -129,7 +129,7 @@ func (a *Aggregator) refillFromSeries(ctx context.Context, since time.Time, old 
 				if ok && last != nil && c.count > last.count {
 					for _, k := range keys {
 						k.touch(t * 1e6)
-						in.began[k.id.scope()] = 0
+						in.beganBy(k.id.scope(), t*1e6-storeStep)
 					}
 					inc := c.since(last)
 					to := destination{totals: column != incomplete && old != nil && t*1e6 > old.Upgraded, windows: true}

@@ -68,28 +68,20 @@ type progress struct {
 }
 
 // progressAt asks the store how far the senders have reported. As in /v1/traffic, a window waits for
-// the slowest gateway that exports regularly. The tables must not be locked.
+// the slowest gateway whose next export is not overdue. The tables must not be locked.
 func (t *tables) progressAt(now int64) *progress {
 	p := &progress{newestStep: traffic.Floor(now, storeStep), reported: map[scope]int64{}}
 	t.db.EachExpected(func(from rowstore.Progress) {
 		eachScope(from.Node, from.Group, !from.Service, func(s scope) {
-			p.reported[s] = min(p.endOf(s), from.Reported*1e6)
+			if earlier, shared := p.reported[s]; shared {
+				p.reported[s] = traffic.Floor(min(earlier, from.Until*1e6), storeStep)
+			} else if from.Newcomer { // While it is alone, its window can end within a step.
+				p.reported[s] = min(from.Until*1e6, now+refreshSeconds*second)
+			} else {
+				p.reported[s] = min(from.Whole()*1e6, p.newestStep)
+			}
 		})
 	})
-
-	// After its first export, nobody knows a sender's interval. A scope that has only such senders
-	// ends at their newest export, or its rates would fall until the second one.
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	newcomers := map[scope]int64{}
-	for _, from := range t.senders {
-		if !from.managed && from.interval() == 0 && now-from.newest < unmanagedLimit {
-			eachScope(from.ID, from.Group, from.Gateway, func(s scope) { newcomers[s] = max(newcomers[s], from.newest) })
-		}
-	}
-	for s, newest := range newcomers {
-		p.reported[s] = cmp.Or(p.reported[s], newest)
-	}
 	return p
 }
 
@@ -124,11 +116,13 @@ func (t *tables) secondsLocked(s scope, w window) float64 {
 
 // noteBeginning records that the windows have all requests of a sender from a time on.
 func (t *tables) noteBeginning(o binnacle.Origin, isGateway bool, since int64) {
-	eachScope(o.Node, o.Group, isGateway, func(s scope) {
-		if began, known := t.began[s]; !known || since < began {
-			t.began[s] = since
-		}
-	})
+	eachScope(o.Node, o.Group, isGateway, func(s scope) { t.beganBy(s, since) })
+}
+
+func (t *tables) beganBy(s scope, since int64) {
+	if began, known := t.began[s]; !known || since < began {
+		t.began[s] = since
+	}
 }
 
 // A sum is the total of one aggregate in a window.

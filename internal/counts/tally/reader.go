@@ -102,8 +102,8 @@ type Reader struct {
 
 	// pinned holds the result of storedSince during one read, because expiry moves it.
 	pinned time.Time
-	// incomplete holds that of incompleteSince. Only reads that lack the same exports share results.
-	incomplete time.Time
+	// incomplete and reported say which exports the read lacks. Only reads that lack the same share results.
+	incomplete, reported time.Time
 }
 
 // reading is one query while it is being answered.
@@ -139,6 +139,9 @@ func (r Reader) ReadSteps(ctx context.Context, q Query, edges []time.Time) ([]Ta
 	q.Since, q.Until = edges[0], edges[len(edges)-1]
 	r.pinned = r.storedSince()
 	r.incomplete = r.incompleteSince(q.Group) // It is asked first, so the counts lack no more than it says.
+	if r.Recent != nil && r.Store() != nil {
+		r.reported, _ = r.Store().Reported(q.Selects)
+	}
 	asked, byReason := r.begin(q), q.By&ByReason != 0 || q.Reason != ""
 	q.Reasons = q.Reasons || byReason
 	if byReason && !q.Calls {

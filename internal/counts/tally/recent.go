@@ -23,8 +23,8 @@ type Recent struct {
 }
 
 type recentKey struct {
-	query             string
-	since, incomplete int64
+	query                       string
+	since, incomplete, reported int64
 }
 
 type recentResult struct {
@@ -37,7 +37,7 @@ type recentResult struct {
 func shared[T any](ctx context.Context, r *reading, query string, read func() (T, error)) (value T, err error) {
 	var result *recentResult
 	if r.Recent != nil {
-		result = r.Recent.place(recentKey{query, r.Since.UnixMilli(), r.incomplete.UnixMilli()}, r.Until)
+		result = r.Recent.place(recentKey{query, r.Since.UnixMilli(), r.incomplete.UnixMilli(), min(r.reported.UnixMilli(), r.Until.UnixMilli())}, r.Until)
 	}
 	if result == nil {
 		return read()

@@ -22,7 +22,7 @@ type Store interface {
 	Since() time.Time
 	Elsewhere(since, until time.Time) [][2]time.Time
 	Resolution(at time.Time) time.Duration
-	Reported(selects func(binnacle.Group, binnacle.NodeID) bool) time.Time
+	Reported(selects func(binnacle.Group, binnacle.NodeID) bool) (whole, shown time.Time)
 	IncompleteSince(binnacle.Group) time.Time
 	Snapshot(dir string) error
 }

@@ -128,7 +128,9 @@ func (*Store) Elsewhere(_, _ time.Time) [][2]time.Time { return nil }
 func (*Store) Resolution(time.Time) time.Duration { return tally.Step }
 
 // Reported returns zero, because no export is expected.
-func (*Store) Reported(func(binnacle.Group, binnacle.NodeID) bool) time.Time { return time.Time{} }
+func (*Store) Reported(func(binnacle.Group, binnacle.NodeID) bool) (whole, shown time.Time) {
+	return time.Time{}, time.Time{}
+}
 
 // IncompleteSince returns zero, for the same reason.
 func (*Store) IncompleteSince(binnacle.Group) time.Time { return time.Time{} }

@@ -22,17 +22,19 @@ type probe struct {
 	incomplete bool
 	// recent is the last minute of /v1/traffic.
 	recent api.TrafficList
+	// hour is its last hour, which waits for no gateway.
+	hour api.TrafficList
 	// reported has the end of that minute for each gateway alone.
 	reported map[binnacle.NodeID]time.Time
 	activity map[string][]api.ActivityRow // by its grouping
 	nodes    []api.Node
 }
 
-// scheduleProbes asks once a step, for each window in turn. It begins when the manager can know the
-// interval of the stock gateway, which takes two exports with requests.
+// scheduleProbes asks once a step, for each window in turn. It begins when the stock gateway has
+// made its first export with requests.
 func (w *world) scheduleProbes() {
 	turn := 0
-	for after := 2*w.stockInterval + step; after < length; after += step {
+	for after := w.stockInterval + step; after < length; after += step {
 		window := activity.Windows[turn%len(activity.Windows)]
 		turn++
 		// Nothing else happens that late in a second.
@@ -47,11 +49,12 @@ func (w *world) probe(window time.Duration) {
 	}
 	p := probe{at: time.Now(), window: window, reported: map[binnacle.NodeID]time.Time{}, activity: map[string][]api.ActivityRow{}}
 	p.recent = get[api.TrafficList](w.manager, "/v1/traffic?by=node&since=1m")
+	p.hour = get[api.TrafficList](w.manager, "/v1/traffic?by=node&since=1h")
 	for _, g := range w.gateways {
 		p.behind = max(p.behind, g.link.behind())
 		own := get[api.TrafficList](w.manager, "/v1/traffic?node=%s&since=1m", g.id)
 		p.reported[g.id] = own.Until
-		p.incomplete = p.incomplete || !own.IncompleteSince.IsZero()
+		p.incomplete = p.incomplete || lacksExports(own)
 	}
 	for _, by := range []string{"cluster", "group", "node", "revision", "endpoint", "backend", "node,backend"} {
 		list := get[api.ActivityList](w.manager, "/v1/activity?by=%s&window=%v", by, window.Seconds())
@@ -63,6 +66,11 @@ func (w *world) probe(window time.Duration) {
 	}
 	p.nodes = get[struct{ Items []api.Node }](w.manager, "/v1/nodes?window=%v", window.Seconds()).Items
 	w.probes = append(w.probes, p)
+}
+
+// lacksExports reports whether an answer says so.
+func lacksExports(list api.TrafficList) bool {
+	return !list.IncompleteSince.IsZero() || !list.ReportedUntil.IsZero()
 }
 
 // isWhole reports whether the manager had all exports, and did not say otherwise.
@@ -78,13 +86,15 @@ func (c *comparison) recentTraffic() {
 		if age := p.at.Sub(p.recent.Until); age > maxAge+p.behind {
 			c.differs("the last minute ended %v before %v; want at most %v", age, p.at, maxAge)
 		}
-		if p.recent.IncompleteSince.IsZero() {
-			whole++
-			c.compare(fmt.Sprint("the last minute at ", p.at), question{by: "node"}, period{p.recent.Since, p.recent.Until}, countsOfRows(p.recent.Rows))
+		for _, list := range []api.TrafficList{p.recent, p.hour} {
+			if !lacksExports(list) {
+				whole++
+				c.compare(fmt.Sprint("the answer of ", p.at), question{by: "node"}, period{list.Since, list.Until}, countsOfRows(list.Rows))
+			}
 		}
 	}
 	if whole < len(c.probes)/4 {
-		c.differs("only %d of %d recent answers were whole", whole, len(c.probes))
+		c.differs("only %d answers of %d probes were whole", whole, len(c.probes))
 	}
 }
 

@@ -108,8 +108,6 @@ type question struct {
 	only func(tally.Key) bool
 	// atExport counts a batch at its end, as the samples of a gateway's own series do.
 	atExport bool
-	// blamed says that a batch can be divided between the two backends of an endpoint, and each part rounded.
-	blamed bool
 }
 
 // seriesOf returns the fields of k that tell the series of q apart.
@@ -173,9 +171,6 @@ func (q question) answer(log []batch, p period) map[tally.Key]bounds {
 		var imprecision float64
 		if n < b.n {
 			imprecision = b.n * float64(2*precision) / float64(b.until.Sub(b.since))
-			if q.blamed {
-				imprecision++
-			}
 		}
 		series := q.seriesOf(b.Key)
 		all[series] = bounds{all[series].least + math.Floor(max(n-imprecision, 0)), all[series].most + math.Ceil(n+imprecision)}

@@ -24,9 +24,9 @@ var rollupQuestions = map[string]question{
 	binnacle.RollupNodeBackend:       {by: "node,backend,revision,outcome", calls: true},
 	binnacle.RollupNodeBackendEven:   {by: "group,node,backend,outcome", calls: true},
 	binnacle.RollupErrorStatuses:     {by: "group,node,backend,status", calls: true, only: hasFailed},
-	binnacle.RollupEndpointIrregular: {by: "endpoint,revision,status", only: hasFailed, blamed: true},
-	binnacle.RollupNodeIrregular:     {by: "node,revision,status", only: hasFailed, blamed: true},
-	binnacle.RollupFailedRequests:    {by: "node,endpoint,status", only: hasFailed, blamed: true},
+	binnacle.RollupEndpointIrregular: {by: "endpoint,revision,status", only: hasFailed},
+	binnacle.RollupNodeIrregular:     {by: "node,revision,status", only: hasFailed},
+	binnacle.RollupFailedRequests:    {by: "node,endpoint,status", only: hasFailed},
 	binnacle.RollupFailedCalls:       {by: "group,node,backend", calls: true, only: hasFailed},
 }
 

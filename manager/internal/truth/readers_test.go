@@ -198,7 +198,7 @@ func (c *comparison) gates() {
 // The failures of the stock gateway are spread over its export intervals. If these are long, they can be
 // too thin for an incident, or reach beyond it. So it must count only within an episode that names it.
 func (c *comparison) incidents() {
-	q := question{by: "group", blamed: true, only: isError}
+	q := question{by: "group", only: isError}
 	nodes, stock := tally.Key{Group: fleet.Group}, tally.Key{}
 	all := q.answer(c.log, c.whole)
 	right := bounds{all[nodes].least, all[nodes].most + all[stock].most}

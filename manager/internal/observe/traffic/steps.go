@@ -24,13 +24,14 @@ func plan(list *api.TrafficList, q api.TrafficQuery, reader tally.Reader, select
 	now, resolution := time.Now(), step
 	since, until := align(q.Since, q.Until, now)
 	if store := reader.Store(); store != nil {
-		reported, length := store.Reported(selects), now.Sub(q.Since).Round(time.Second)
-		switch {
-		case !reported.Before(until):
-		case q.Until.IsZero() && length <= liveLength && length == until.Sub(since):
-			since, until = reported.Add(-length), reported
-		default:
-			list.ReportedUntil = reported.UTC()
+		whole, shown := store.Reported(selects)
+		length := now.Sub(q.Since).Round(time.Second)
+		isRecent := q.Until.IsZero() && length <= liveLength && length == until.Sub(since)
+		if isRecent && shown.Before(until) {
+			since, until = shown.Add(-length), shown
+		}
+		if whole.Before(until) {
+			list.ReportedUntil = whole.UTC()
 		}
 		resolution = reader.Resolution(since)
 		last := reader.Resolution(until)

@@ -127,6 +127,7 @@ func TestArrive(t *testing.T) {
 		{"regular exports", true, []int64{t0, t1, t2}, Arrival{Previous: t1}, nil},
 		{"a second part of an export", true, []int64{t0, t1, t1 + 3}, Arrival{Previous: t0}, nil},
 		{"a slow sender", false, []int64{t0, t4}, Arrival{Previous: t0}, nil},
+		{"an early export of a slow sender", false, []int64{t0 - 40_000, t0, t0 + 1000, t4}, Arrival{Previous: t0 + 1000}, nil},
 		{"missing exports", true, []int64{t0, t4}, Arrival{Previous: t0}, []Gap{{t0, t4, true}}},
 		{"missing exports of a bake", true, []int64{t0, t0 + 2000, t1 + 2000}, Arrival{Previous: t0 + 2000}, []Gap{{t0 + 2000, t1 + 2000, true}}},
 		{"the end of a bake", true, []int64{t0, t0 + 2000, t1}, Arrival{Previous: t0 + 2000}, nil},

@@ -20,8 +20,8 @@ type Timeline struct {
 	Shared bool
 	// Sparse says that the process has left out unchanged points.
 	Sparse bool
-	// earlierPatience is what Patience returned before the newest export. It is not stored.
-	earlierPatience int64
+	// EarlierInterval is the interval before the last one, or 0. It is not kept for nodes.
+	EarlierInterval int64
 	// Gaps are in the order of time.
 	Gaps []Gap
 }
@@ -70,6 +70,9 @@ func (t *Timeline) Patience() int64 {
 	isRegular := t.HasInterval() && interval <= MaxInterval && !wasFilledLate && !t.Waits()
 	switch {
 	case isRegular:
+		// A sender that is no node exports early when it stops, and goes on under the same labels. So
+		// one short interval says nothing.
+		interval = max(interval, t.EarlierInterval)
 	case t.OfNode:
 		interval = traffic.Step
 	default:
@@ -78,9 +81,15 @@ func (t *Timeline) Patience() int64 {
 	return max(interval*3/2, minGap)
 }
 
-// ExpectedWithin returns how long the next export may take. A sender that is no node exports early
-// when it stops, and goes on under the same labels, so one short interval says nothing.
-func (t *Timeline) ExpectedWithin() int64 { return max(t.Patience(), t.earlierPatience) }
+// ExpectedWithin returns how long the next export may take. An SDK makes its first export one interval
+// after its start, unless it had nothing to report then.
+func (t *Timeline) ExpectedWithin() int64 {
+	if t.OfNode || t.HasInterval() || t.Before == 0 {
+		return t.Patience()
+	}
+	const longestGuess = 2 * sdkInterval // A longer time more likely means that the sender was idle.
+	return max(min(t.Newest-t.Before, longestGuess)*3/2, minGap)
+}
 
 // Waits reports whether a gap is open.
 func (t *Timeline) Waits() bool {
@@ -109,8 +118,8 @@ func (t *Timeline) Arrive(at int64) Arrival {
 		if t.Newest != 0 && (at-t.Newest > patience || t.skipsBoundary(at)) {
 			t.Gaps = append(t.Gaps, Gap{From: t.Newest, To: at, Open: true})
 		}
-		if t.HasInterval() && !t.OfNode {
-			t.earlierPatience = patience
+		if t.HasInterval() && !t.OfNode && t.Newest-t.Before <= MaxInterval {
+			t.EarlierInterval = t.Newest - t.Before
 		}
 		t.Before = t.Newest
 		t.Newest = at

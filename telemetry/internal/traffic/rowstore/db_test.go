@@ -78,8 +78,8 @@ func TestSlowSendersAreSpread(t *testing.T) {
 			s.wantTotal(at, at.Add(tally.Step), 20)
 		}
 		s.pass(40 * time.Second)
-		if !s.Reported(nil).Equal(begin.Add(3 * time.Minute)) {
-			t.Errorf("got reported until %v; want the step before the last export", s.Reported(nil))
+		if whole, _ := s.Reported(nil); !whole.Equal(begin.Add(3 * time.Minute)) {
+			t.Errorf("got reported until %v; want the step before the last export", whole)
 		}
 	})
 }

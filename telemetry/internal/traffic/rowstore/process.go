@@ -155,6 +155,7 @@ func (p *process) encode(out traffic.Encoder) traffic.Encoder {
 		out.Int(h.To)
 		out.Bool(h.Open)
 	}
+	out.Int(p.EarlierInterval)
 	return out
 }
 
@@ -170,6 +171,9 @@ func decodeProcess(b []byte) (*process, error) {
 	p.OfNode = p.Managed
 	for range in.Len() {
 		p.Gaps = append(p.Gaps, increases.Gap{From: in.Int(), To: in.Int(), Open: in.Bool()})
+	}
+	if in.More() { // Version 0.4 neither writes nor reads it.
+		p.EarlierInterval = in.Int()
 	}
 	return p, in.Err()
 }

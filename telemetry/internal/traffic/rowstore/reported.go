@@ -30,16 +30,18 @@ func (db *DB) IncompleteSince(g binnacle.Group) (since time.Time) {
 	return since
 }
 
-// Reported returns the end of the newest step that all selected gateways have reported, if they
-// export regularly. selects may be nil.
-func (db *DB) Reported(selects func(binnacle.Group, binnacle.NodeID) bool) time.Time {
-	until := traffic.Floor(time.Now().UnixMilli(), traffic.Step)
+// Reported says how far the selected gateways have reported, as far as more is expected of them. whole
+// is the end of the newest step that all cover in full, and shown is where a recent range ends. selects may be nil.
+func (db *DB) Reported(selects func(binnacle.Group, binnacle.NodeID) bool) (whole, shown time.Time) {
+	wholeUntil := traffic.Floor(time.Now().UnixMilli(), traffic.Step)
+	shownUntil := wholeUntil
 	db.EachExpected(func(p Progress) {
 		if !p.Service && (selects == nil || selects(p.Group, p.Node)) {
-			until = min(until, p.Reported)
+			wholeUntil = min(wholeUntil, p.Whole())
+			shownUntil = min(shownUntil, p.Shown())
 		}
 	})
-	return time.UnixMilli(until)
+	return time.UnixMilli(wholeUntil), time.UnixMilli(shownUntil)
 }
 
 // resumeWithin is the longest that a sender can be expected after the store has opened.
@@ -51,11 +53,28 @@ type Progress struct {
 	Node  binnacle.NodeID
 	// Service says that the process is no gateway.
 	Service bool
-	// Reported is the end of the last step that its exports cover in full.
-	Reported int64
+	// Until is the time up to which its exports have arrived.
+	Until int64
+	// Newcomer says that it is no node and has exported once, so it may never do so again.
+	Newcomer bool
 }
 
-// EachExpected calls f with each process that exports regularly, and whose next export is not overdue.
+// Whole returns the end of the last step that the exports cover in full.
+func (p Progress) Whole() int64 { return traffic.Floor(p.Until, traffic.Step) }
+
+// Shown returns where a recent range ends for the process. A newcomer's export is shown in full.
+func (p Progress) Shown() int64 {
+	if p.Newcomer {
+		return traffic.StartOf(p.Until, traffic.Step) + traffic.Step
+	}
+	return p.Whole()
+}
+
+func (p *process) progress(until int64) Progress {
+	return Progress{Group: p.Group, Node: p.Node, Service: p.isService(), Until: until, Newcomer: !p.Managed && !p.HasInterval()}
+}
+
+// EachExpected calls f with each process whose next export is not overdue.
 // f must not call db.
 func (db *DB) EachExpected(f func(Progress)) {
 	db.mu.Lock()
@@ -63,8 +82,8 @@ func (db *DB) EachExpected(f func(Progress)) {
 	now := time.Now().UnixMilli()
 	for p := range db.awake {
 		silence := now - min(p.heard, p.Newest+outage) // Its clock may be a little behind.
-		if silence < p.ExpectedWithin() && (p.Managed || p.HasInterval()) {
-			f(Progress{p.Group, p.Node, p.isService(), traffic.Floor(p.Newest, traffic.Step)})
+		if silence < p.ExpectedWithin() {
+			f(p.progress(p.Newest))
 		}
 	}
 
@@ -77,9 +96,9 @@ func (db *DB) EachExpected(f func(Progress)) {
 		if i := slices.IndexFunc(p.Gaps, func(g increases.Gap) bool { return g.Open }); i >= 0 {
 			until = p.Gaps[i].From
 		}
-		wasRunning := db.closed-until < p.Patience() && p.HasInterval()
-		if wasRunning && until < db.opened && now-db.opened <= p.Patience() {
-			f(Progress{p.Group, p.Node, p.isService(), traffic.Floor(until, traffic.Step)})
+		wasRunning := db.closed-until < p.ExpectedWithin()
+		if wasRunning && until < db.opened && now-db.opened <= p.ExpectedWithin() {
+			f(p.progress(until))
 		}
 	}
 }

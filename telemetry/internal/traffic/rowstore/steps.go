@@ -5,6 +5,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic"
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/increases"
 )
@@ -17,14 +18,24 @@ func (w *Writer) settle() {
 	to := increases.SnapToStep(w.Time)
 	lastStep := traffic.StartOf(w.Time, traffic.Step)
 	end := len(w.rows)
+	reasons := map[response][]Row{}
 	for i := w.settled; i < end; i++ {
 		r := &w.rows[i]
 		isIncrease := r.flags.has(counted) && r.attrSet != heartbeatID
 		inOneStep := from >= lastStep && traffic.StartOf(r.At, traffic.Step) == lastStep
-		if isIncrease && !inOneStep {
-			r.flags &^= counted
+		if !isIncrease || inOneStep {
+			continue
+		}
+		r.flags &^= counted
+		if s := w.db.attrSets.byID[r.attrSet]; s.Signal == tally.ExplainedResponses {
+			of := response{s.Key.Method, s.Key.Route, s.Key.Status}
+			reasons[of] = append(reasons[of], r.Row)
+		} else {
 			w.spread(r.Row, min(from, to-1), to)
 		}
+	}
+	for _, rows := range reasons {
+		w.spreadTogether(rows, min(from, to-1), to)
 	}
 	if len(w.rows) > end {
 		w.listShares()
@@ -39,6 +50,30 @@ func (w *Writer) spread(r Row, from, to int64) {
 	s := w.db.attrSets.byID[r.attrSet]
 	increases.Spread(&r.Packed, from, to, ditherOf(s, to), func(at int64, share *traffic.Value) {
 		w.row(s, at, counted|r.flags&hidden, w.arena.Pack(share))
+	})
+}
+
+// A response names the requests that some rows of reasons explain.
+type response struct {
+	method, route string
+	status        int
+}
+
+// spreadTogether spreads the reasons of some responses as the buckets of one histogram. Their sum is then
+// rounded as the responses are, so no step has more reasons than failures.
+func (w *Writer) spreadTogether(rows []Row, from, to int64) {
+	all := traffic.Value{Scale: traffic.CountScale}
+	for _, r := range rows {
+		all.Buckets = append(all.Buckets, r.Count)
+		all.Count += r.Count
+	}
+	byID := w.db.attrSets.byID
+	increases.Spread(new(w.arena.Pack(&all)), from, to, ditherOf(byID[rows[0].attrSet], to), func(at int64, share *traffic.Value) {
+		for i, n := range share.Buckets {
+			if n > 0 {
+				w.row(byID[rows[int(share.Offset)+i].attrSet], at, counted, traffic.Packed{Count: n})
+			}
+		}
 	})
 }
 

@@ -24,7 +24,7 @@ func (e *rates) windows() (all [][2]int64) {
 		}
 	}
 	now := time.Now().UnixMilli()
-	reported := e.db.Reported(nil).UnixMilli()
+	_, shown := e.db.Reported(nil)
 	for i := range e.Steps {
 		end := e.end(i)
 		round := func(t int64) (rounded, unit int64) {
@@ -34,7 +34,7 @@ func (e *rates) windows() (all [][2]int64) {
 		from, unit := round(end - e.Window)
 		to, _ := round(end)
 		if end <= now+traffic.Minute {
-			to = min(to, reported)
+			to = min(to, shown.UnixMilli())
 		}
 		all = append(all, [2]int64{min(from, traffic.Floor(to-1, unit)), to})
 	}

@@ -173,8 +173,8 @@ func (v *view) reportedBy(db *rowstore.DB) (all map[[2]string]int64, earliest in
 		} else if p.Service {
 			return
 		}
-		all[key] = min(cmp.Or(all[key], traffic.Floor(v.now, traffic.Step)), p.Reported)
-		earliest = min(earliest, p.Reported)
+		all[key] = min(cmp.Or(all[key], traffic.Floor(v.now, traffic.Step)), p.Shown())
+		earliest = min(earliest, p.Shown())
 	})
 	return all, earliest
 }
