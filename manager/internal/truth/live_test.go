@@ -80,7 +80,10 @@ func (p *probe) isWhole() bool { return p.behind == 0 && !p.incomplete }
 func (c *comparison) recentTraffic() {
 	// A gateway is waited for during one and a half intervals, and ranges have whole steps. Until
 	// its interval is known, that is taken to be a minute.
-	maxAge := max(c.stockInterval, time.Minute)*3/2 + step + c.downtime
+	maxAge := max(c.stockInterval, time.Minute)*3/2 + step
+	if c.downtime > 0 { // An export can be lost meanwhile.
+		maxAge += c.downtime + c.stockInterval
+	}
 	whole := 0
 	for _, p := range c.probes {
 		if age := p.at.Sub(p.recent.Until); age > maxAge+p.behind {
