@@ -34,18 +34,6 @@ func (d *dense) addIncrease(inc *increase) {
 	}
 }
 
-func (d *dense) addCounts(c *counts) {
-	d.zero += c.zero
-	if len(c.n) == 0 {
-		return
-	}
-	p := c.base - minIndex
-	for j, n := range c.n {
-		d.n[p+j] += n
-	}
-	d.lo, d.hi = min(d.lo, p), max(d.hi, p+len(c.n)-1)
-}
-
 // list appends the buckets that are filled, in order.
 func (d *dense) list(to []bucket) []bucket {
 	for p := d.lo; p <= d.hi; p++ {

@@ -111,7 +111,7 @@ func (e *rates) group(sender, attrSet labels.Labels, layout *rowstore.AttrSet) (
 		const accumulatorBytes = 48
 		g = &Rate{join(sender, attrSet).MatchLabels(true, e.By...), layout, make([]traffic.Accumulator[float64], e.Steps)}
 		e.groups[string(e.key)] = g
-		e.room -= e.Steps*accumulatorBytes
+		e.room -= e.Steps * accumulatorBytes
 	}
 	switch {
 	case e.room < 0:

@@ -40,7 +40,7 @@ func (a *packedFloats) addTo(c *traffic.Accumulator[float64], n float64) {
 	}
 	share := n / float64(a.Count)
 	c.Count += n
-	c.Sum += float64(int64(a.Sum))*share
+	c.Sum += float64(int64(a.Sum)) * share
 	for in, i := (traffic.NewDecoder(a.Buckets)), int32(0); in.More(); {
 		head := in.Int()
 		i += int32(head >> 1)
