@@ -81,14 +81,28 @@ func (t *Timeline) Patience() int64 {
 	return max(interval*3/2, minGap)
 }
 
-// ExpectedWithin returns how long the next export may take. An SDK makes its first export one interval
-// after its start, unless it had nothing to report then.
+// ExpectedWithin returns how long the next export may take.
 func (t *Timeline) ExpectedWithin() int64 {
-	if t.OfNode || t.HasInterval() || t.Before == 0 {
+	if t.OfNode || t.HasInterval() || t.lastInterval() == 0 {
 		return t.Patience()
 	}
+	return max(t.lastInterval()*3/2, minGap)
+}
+
+// lastInterval returns the time between the last two exports, or 0 if that is no regular interval. An SDK
+// makes its first export one interval after its start, so that time stands in until the second export.
+func (t *Timeline) lastInterval() int64 {
 	const longestGuess = 2 * sdkInterval // A longer time more likely means that the sender was idle.
-	return max(min(t.Newest-t.Before, longestGuess)*3/2, minGap)
+	interval := t.Newest - t.Before
+	switch {
+	case t.Before == 0:
+		return 0
+	case !t.HasInterval():
+		return min(interval, longestGuess)
+	case interval > MaxInterval:
+		return 0
+	}
+	return interval
 }
 
 // Waits reports whether a gap is open.
@@ -118,8 +132,8 @@ func (t *Timeline) Arrive(at int64) Arrival {
 		if t.Newest != 0 && (at-t.Newest > patience || t.skipsBoundary(at)) {
 			t.Gaps = append(t.Gaps, Gap{From: t.Newest, To: at, Open: true})
 		}
-		if t.HasInterval() && !t.OfNode && t.Newest-t.Before <= MaxInterval {
-			t.EarlierInterval = t.Newest - t.Before
+		if !t.OfNode {
+			t.EarlierInterval = t.lastInterval()
 		}
 		t.Before = t.Newest
 		t.Newest = at
@@ -145,7 +159,7 @@ func (t *Timeline) Arrive(at int64) Arrival {
 func (t *Timeline) skipsBoundary(at int64) bool {
 	isAligned := t.OfNode && at%traffic.Second <= traffic.Slack
 	spansBoundary := traffic.StartOf(at, traffic.Step) > t.Newest
-	return isAligned && spansBoundary && at-t.Newest > (t.Newest-t.Before)*3/2
+	return isAligned && spansBoundary && at-t.Newest > t.lastInterval()*3/2
 }
 
 // Expect adds a closed gap before the export of time to, unless that export has one.
