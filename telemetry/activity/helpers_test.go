@@ -412,5 +412,5 @@ func onWire(t testing.TB, md pmetric.Metrics) (*wire.Metrics, []byte) {
 
 // activity returns all that the slots of k hold.
 func (k *key) activity() *api.Activity {
-	return new(row).fill(k, new(k.sumOf(window{0, math.MaxInt64}, new(dense))), time.Hour, time.Hour.Seconds())
+	return new(row).fill(k, new(k.slots.sumOf(window{0, math.MaxInt64}, new(dense))), time.Hour, time.Hour.Seconds())
 }

@@ -192,8 +192,10 @@ func (in *ingest) record(keys []*key, to destination, requests uint64, more slot
 			k.total += requests
 		}
 		if len(more) > 0 {
-			k.slots.add(more, &in.compactor)
 			k.version++
+			if k.slots.add(more, &in.compactor) {
+				k.compactions++
+			}
 		}
 	}
 }

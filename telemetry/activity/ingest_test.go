@@ -53,7 +53,7 @@ func FuzzWriteMetrics(f *testing.F) {
 			if k == nil {
 				continue
 			}
-			act := new(row).fill(k, new(k.sumOf(window{0, math.MaxInt64}, new(dense))), time.Hour, 3600)
+			act := new(row).fill(k, new(k.slots.sumOf(window{0, math.MaxInt64}, new(dense))), time.Hour, 3600)
 			if act != nil && act.Requests > act.RequestsTotal {
 				t.Fatalf("%+v: %d requests in the last hour of %d in total", id, act.Requests, act.RequestsTotal)
 			}

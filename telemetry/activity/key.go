@@ -56,13 +56,14 @@ func (a *keyID) name() api.ActivityRow {
 
 // key is one aggregate. The aggregator's mutex guards it.
 type key struct {
-	total   uint64 // requests, for ever
-	lastFed int64  // time of the newest point, with or without an increase, Unix ns
-	version uint32 // counts the changes of slots
-	dropped bool   // it has left the index
-	slots   slots
-	id      keyID
-	sums    [numWindows]*sum // nil until that window is read
+	total       uint64 // requests, for ever
+	lastFed     int64  // time of the newest point, with or without an increase, Unix ns
+	version     uint32 // counts the changes of slots
+	compactions uint32 // counts the changes that have moved slots
+	dropped     bool   // it has left the index
+	slots       slots
+	id          keyID
+	sums        [numWindows]*sum // nil until that window is read
 }
 
 // touch notes a point of time t.

@@ -125,6 +125,7 @@ func (a *Aggregator) sweep(now time.Time) {
 	for _, k := range a.keys.byID {
 		if k.lastFed < a.compactor.stepsSince-longestWindow {
 			k.slots = nil
+			k.sums = [numWindows]*sum{}
 		}
 	}
 }

@@ -73,11 +73,22 @@ func (s slots) all(yield func(slot) bool) {
 	}
 }
 
-// add appends slots, and compacts first if there is no room for them.
-func (s *slots) add(more slots, c *compactor) {
+// from returns the offset of the first slot that starts at or after a time. It searches from an offset on.
+func (s slots) from(offset int, since int64) int {
+	for one := range s[offset:].all {
+		if one.start() >= since {
+			break
+		}
+		offset += len(one)
+	}
+	return offset
+}
+
+// add appends slots. If there is no room for them, it compacts first, and reports that.
+func (s *slots) add(more slots, c *compactor) (moved bool) {
 	if len(*s)+len(more) <= cap(*s) {
 		*s = append(*s, more...)
-		return
+		return false
 	}
 	// A quarter stays free, so a compaction reads at most five times what was added since the last one.
 	const freePart = 4
@@ -88,6 +99,7 @@ func (s *slots) add(more slots, c *compactor) {
 	}
 	*s = append((*s)[:0], compacted...)
 	*s = append(*s, more...)
+	return true
 }
 
 // A compactor merges slots.

@@ -36,7 +36,8 @@ func TestSlotsHoldWhatWasAdded(t *testing.T) {
 			in.record([]*key{&k}, destination{windows: true}, 1, one)
 		}
 
-		length := Windows[rng.IntN(numWindows)]
+		i := rng.IntN(numWindows)
+		length := Windows[i]
 		w := in.windowLocked(length, now-rng.Int64N(maxRetreat/storeStep+1)*storeStep)
 		if missing := int64(length) - (w.until - w.since); missing != 0 && (length != time.Hour || missing >= coarseStep) {
 			t.Fatalf("the window of %v lacks %v", length, time.Duration(missing))
@@ -51,7 +52,10 @@ func TestSlotsHoldWhatWasAdded(t *testing.T) {
 				}
 			}
 		}
-		if got := k.sumOf(w, &gotLatency).n; got != want || gotLatency.n != wantLatency.n {
+		if got := k.cachedSum(i, w, new(dense)).n; got != want {
+			t.Fatalf("%v up to %d: got %v from the cache; want %v", length, w.until, got, want)
+		}
+		if got := k.slots.sumOf(w, &gotLatency).n; got != want || gotLatency.n != wantLatency.n {
 			t.Fatalf("%v up to %d: got %v in %v; want %v in %v", length, w.until, got, gotLatency.list(nil), want, wantLatency.list(nil))
 		}
 	}

@@ -27,7 +27,7 @@ func (a *Aggregator) Step() (*api.Activity, time.Time) {
 	if k == nil || k.lastFed < end {
 		return nil, at
 	}
-	whole := k.sumOf(a.windowLocked(tally.Step, traffic.Ceil(end, storeStep)), &a.readings.latency)
+	whole := k.slots.sumOf(a.windowLocked(tally.Step, traffic.Ceil(end, storeStep)), &a.readings.latency)
 	const parts = uint64(storeStep / length)
 	before := uint64((end - length) % storeStep / length)
 	part := whole

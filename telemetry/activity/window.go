@@ -128,30 +128,32 @@ func (t *tables) beganBy(s scope, since int64) {
 // A sum is the total of one aggregate in a window.
 type sum struct {
 	window
-	version uint32 // key.version when it was computed
-	timed   bool   // latency is set
-	n       [numColumns]uint64
-	latency api.Latency
+	version     uint32 // key.version when it was computed
+	compactions uint32 // key.compactions at that time
+	offset      uint32 // in key.slots; all slots before it precede the window
+	timed       bool   // latency is set
+	n           [numColumns]uint64
+	latency     api.Latency
 }
 
 var quantilesShown = []float64{0.50, 0.95, 0.99}
 
 // sumOf adds up the slots of a window. It uses latency as scratch memory.
-func (k *key) sumOf(w window, latency *dense) sum {
-	s := sum{window: w, version: k.version}
+func (s slots) sumOf(w window, latency *dense) sum {
+	total := sum{window: w}
 	latency.reset()
-	for one := range k.slots.all {
+	for one := range s.all {
 		if start := one.start(); start >= w.since && start < w.until {
-			s.n[one.column()] += one.read(latency)
+			total.n[one.column()] += one.read(latency)
 		}
 	}
-	s.timed = latency.lo <= latency.hi || latency.zero > 0
-	if s.timed {
+	total.timed = latency.lo <= latency.hi || latency.zero > 0
+	if total.timed {
 		var q [3]float64
 		latency.quantiles(quantilesShown, q[:])
-		s.latency = api.Latency{P50: q[0], P95: q[1], P99: q[2]}
+		total.latency = api.Latency{P50: q[0], P95: q[1], P99: q[2]}
 	}
-	return s
+	return total
 }
 
 // cachedSum is sumOf for Windows[i]. It computes the sum once a step, and again after an export.
@@ -160,8 +162,18 @@ func (k *key) cachedSum(i int, w window, latency *dense) *sum {
 		k.sums[i] = new(sum)
 	}
 	s := k.sums[i]
-	if s.window != w || s.version != k.version {
-		*s = k.sumOf(w, latency)
+	if s.window == w && s.version == k.version {
+		return s
 	}
+	// A short window has only the last few slots, so the search goes on where the last one has begun.
+	offset := 0
+	if s.compactions == k.compactions && w.since >= s.since {
+		offset = int(s.offset)
+	}
+	offset = k.slots.from(offset, w.since)
+	*s = k.slots[offset:].sumOf(w, latency)
+	s.version = k.version
+	s.compactions = k.compactions
+	s.offset = uint32(offset)
 	return s
 }

@@ -148,6 +148,7 @@ func TestArrive(t *testing.T) {
 
 func TestSpreadKeepsEachRequest(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 1))
+	var spreader Spreader
 	for range 500 {
 		whole := traffic.Value{Sum: rng.Uint64N(1e9), Scale: traffic.CountScale}
 		for range 5 {
@@ -158,7 +159,7 @@ func TestSpreadKeepsEachRequest(t *testing.T) {
 		from := t0 + rng.Int64N(traffic.Step)
 		to := from + 1 + rng.Int64N(MaxInterval)
 		var sum traffic.Value
-		Spread(new(new(traffic.Arena).Pack(&whole)), from, to, rng.Float64(), func(at int64, share *traffic.Value) {
+		spreader.Spread(new(new(traffic.Arena).Pack(&whole)), from, to, rng.Float64(), func(at int64, share *traffic.Value) {
 			sum.Merge(share, 1)
 			if even := float64(whole.Count) * float64(at-from) / float64(to-from); math.Abs(float64(sum.Count)-even) >= 1 {
 				t.Fatalf("after %d of %d ms: got %d requests; want %v", at-from, to-from, sum.Count, even)

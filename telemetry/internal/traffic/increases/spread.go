@@ -17,11 +17,15 @@ func SnapToStep(at int64) int64 {
 	return at
 }
 
+// A Spreader has the memory that Spread uses. Its zero value is ready.
+type Spreader struct{ rest, share traffic.Value }
+
 // Spread divides an increase evenly among the steps of (from, to], in whole requests that add up to
 // it. It calls add with the time and the value of each share, which is valid only during the call.
 // dither, from 0 up to 1, decides which steps get the remainders.
-func Spread(whole *traffic.Packed, from, to int64, dither float64, add func(at int64, share *traffic.Value)) {
-	var rest, share traffic.Value
+func (s *Spreader) Spread(whole *traffic.Packed, from, to int64, dither float64, add func(at int64, share *traffic.Value)) {
+	rest, share := &s.rest, &s.share
+	rest.Reset()
 	rest.Coarsen(traffic.CountScale)
 	rest.Add(whole, 1)
 	every := traffic.Ceil((to-from)/maxShares+1, traffic.Step)
@@ -32,8 +36,8 @@ func Spread(whole *traffic.Packed, from, to int64, dither float64, add func(at i
 		}
 		given := whole.Count - rest.Count
 		if due > given {
-			Take(&share, &rest, due-given, dither)
-			add(min(end, to), &share)
+			Take(share, rest, due-given, dither)
+			add(min(end, to), share)
 		}
 	}
 }

@@ -48,7 +48,7 @@ func (w *Writer) settle() {
 // spread adds a counted row for each share of r in (from, to].
 func (w *Writer) spread(r Row, from, to int64) {
 	s := w.db.attrSets.byID[r.attrSet]
-	increases.Spread(&r.Packed, from, to, ditherOf(s, to), func(at int64, share *traffic.Value) {
+	w.spreader.Spread(&r.Packed, from, to, ditherOf(s, to), func(at int64, share *traffic.Value) {
 		w.row(s, at, counted|r.flags&hidden, w.arena.Pack(share))
 	})
 }
@@ -68,7 +68,7 @@ func (w *Writer) spreadTogether(rows []Row, from, to int64) {
 		all.Count += r.Count
 	}
 	byID := w.db.attrSets.byID
-	increases.Spread(new(w.arena.Pack(&all)), from, to, ditherOf(byID[rows[0].attrSet], to), func(at int64, share *traffic.Value) {
+	w.spreader.Spread(new(w.arena.Pack(&all)), from, to, ditherOf(byID[rows[0].attrSet], to), func(at int64, share *traffic.Value) {
 		for i, n := range share.Buckets {
 			if n > 0 {
 				w.row(byID[rows[int(share.Offset)+i].attrSet], at, counted, traffic.Packed{Count: n})

@@ -36,6 +36,7 @@ type Writer struct {
 
 	arena     traffic.Arena
 	diff      traffic.Value
+	spreader  increases.Spreader
 	report    tally.Report
 	exemplars exemplarList
 	encoder   blockEncoder
