@@ -8,7 +8,6 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
-	"github.com/binnacle-project/binnacle/telemetry/activity"
 )
 
 // A probe holds what the readers of the present have answered at one moment. It is compared after
@@ -35,7 +34,7 @@ type probe struct {
 func (w *world) scheduleProbes() {
 	turn := 0
 	for after := w.stockInterval + step; after < length; after += step {
-		window := activity.Windows[turn%len(activity.Windows)]
+		window := w.windows[turn%len(w.windows)]
 		turn++
 		// Nothing else happens that late in a second.
 		offset := time.Duration(1+w.rng.IntN(8))*time.Second + 900*time.Millisecond

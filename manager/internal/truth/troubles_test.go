@@ -3,6 +3,8 @@ package truth
 import (
 	"math/rand/v2"
 	"time"
+
+	"github.com/binnacle-project/binnacle/telemetry/activity"
 )
 
 // troubles lists what real fleets do to their telemetry. None of it may change a count.
@@ -54,6 +56,8 @@ type scenario struct {
 	troubles []string
 
 	nodeInterval, stockInterval time.Duration
+	// windows are those of live activity that the probes ask for in turn.
+	windows []time.Duration
 	// downtime is how long the manager is away.
 	downtime time.Duration
 	// discardsSamples says that only a remote engine would have the series.
@@ -69,7 +73,7 @@ type action struct {
 
 // newScenario returns a scenario without troubles.
 func newScenario(seed uint64) *scenario {
-	return &scenario{seed: seed, rng: rand.New(rand.NewPCG(seed, 0)), nodeInterval: step, stockInterval: step}
+	return &scenario{seed: seed, rng: rand.New(rand.NewPCG(seed, 0)), nodeInterval: step, stockInterval: step, windows: activity.Windows}
 }
 
 // addTroubles adds the row whose turn it is, and each other row to one seed in three.
