@@ -28,8 +28,10 @@ func TestFaultsAreFound(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := newScenario(0)
-			// Requests in the wrong step show only at the edge of a window, so one edge must pass each step.
-			s.windows = s.windows[:1]
+			if c.keepsTotal {
+				// Requests in the wrong step show only at the edge of a window, so one edge must pass each step.
+				s.windows = s.windows[:1]
+			}
 			s.at(outageFrom+15*time.Second, func(w *world) { w.gateways[0].link.spoilNext(c.spoil) })
 			differences := s.play(t)
 			for _, r := range readers {
