@@ -130,6 +130,8 @@ func TestArrive(t *testing.T) {
 		{"an early export of a slow sender", false, []int64{t0 - 40_000, t0, t0 + 1000, t4}, Arrival{Previous: t0 + 1000}, nil},
 		{"missing exports", true, []int64{t0, t4}, Arrival{Previous: t0}, []Gap{{t0, t4, true}}},
 		{"missing exports of a bake", true, []int64{t0, t0 + 2000, t1 + 2000}, Arrival{Previous: t0 + 2000}, []Gap{{t0 + 2000, t1 + 2000, true}}},
+		{"a missing first export", true, []int64{t1 - 3000, t2}, Arrival{Previous: t1 - 3000}, []Gap{{t1 - 3000, t2, true}}},
+		{"an older node", true, []int64{t0 + 5000, t1 + 5000}, Arrival{Previous: t0 + 5000}, nil},
 		{"the end of a bake", true, []int64{t0, t0 + 2000, t1}, Arrival{Previous: t0 + 2000}, nil},
 		{"the oldest of a spool", true, []int64{t0, t4, t1}, Arrival{t0, true}, []Gap{{t1, t4, true}}},
 		{"the middle of a spool", true, []int64{t0, t4, t2}, Arrival{t0, true}, []Gap{{t0, t2, true}, {t2, t4, true}}},

@@ -157,7 +157,11 @@ func (t *Timeline) Arrive(at int64) Arrival {
 // skipsBoundary reports whether an export of time at shows that a node's export at the end of a step
 // is missing. That finds the short outages of a node that exports several times a step, as in a bake.
 func (t *Timeline) skipsBoundary(at int64) bool {
-	isAligned := t.OfNode && at%traffic.Second <= traffic.Slack
+	alignment := traffic.Second
+	if t.lastInterval() == 0 { // Nothing else tells it from an older node, which exports at any time.
+		alignment = traffic.Step
+	}
+	isAligned := t.OfNode && at%alignment <= traffic.Slack
 	spansBoundary := traffic.StartOf(at, traffic.Step) > t.Newest
 	return isAligned && spansBoundary && at-t.Newest > t.lastInterval()*3/2
 }

@@ -172,7 +172,6 @@ func TestALateExportAcrossTheSwitch(t *testing.T) {
 			o.CountedUntil = func(int64) int64 { return spooled.Time - 2*traffic.Second }
 		})
 		s.write(spooled)
-		s.pass(2 * tally.Step) // It waits for an export at the end of the step, which this node does not make.
 		s.wantTotal(begin, time.Now(), 100)
 	})
 }
