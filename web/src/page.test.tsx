@@ -2,7 +2,7 @@
 // user's world that must stay text.
 
 import { renderToString } from "preact-render-to-string";
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { arrange, compare } from "./components/table";
 import { App } from "./app";
 import { activity, backend, iso, node, NOW, overview, reason, traffic, trafficRow } from "./fixtures";
@@ -11,6 +11,9 @@ import { retryDelay } from "./live";
 import { joinBlock, managerAddress } from "./components/setup";
 import { Store } from "./store";
 import type { Me } from "./api";
+
+// The form of a time depends on its age, so the clock stands two days after the fixtures.
+vi.setSystemTime(NOW + 2 * 24 * 3600_000);
 
 describe("overview", () => {
   const o = overview(
