@@ -452,6 +452,24 @@ func TestLimits(t *testing.T) {
 	})
 }
 
+func TestGroupsOverTheLimitAreForgotten(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := open(t, Options{MaxKeys: 5})
+		first, second := newFakeNode("n1"), newFakeNode("n2")
+		testkit.Step(10 * time.Second)
+		first.serve("/a", 200, 1, 0.01)
+		second.serve("/a", 200, 1, 0.01)
+		feed(t, a, managed("n1", "within", 1), first.export(time.Now()))
+		feed(t, a, managed("n2", "over", 1), second.export(time.Now()))
+		a.sweep(time.Now())
+		for group, want := range map[string]bool{"within": true, "over": false} {
+			if _, got := a.began[scope{kindGroup, group}]; got != want {
+				t.Errorf("the beginning of group %s is kept: got %t; want %t", group, got, want)
+			}
+		}
+	})
+}
+
 func TestForget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := open(t, Options{})

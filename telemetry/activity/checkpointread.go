@@ -82,7 +82,7 @@ func (r *reader) progress(c *checkpoint) {
 	}
 }
 
-// point returns a point of a stream, with the kind and the bounds of its attrSet.
+// point returns a point of a stream, with the kind and the bounds of its attribute set.
 func (r *reader) point(layouts [][]float64) (p increases.Point, s rowstore.AttrSet) {
 	p.Start, p.Time = r.Varint()/1e6, r.Varint()/1e6
 	p.Sum, _ = rowstore.Units(r.float(), true)

@@ -115,10 +115,10 @@ func (a *Aggregator) sweep(now time.Time) {
 		}
 	}
 	a.keys.release()
-	maps.DeleteFunc(a.began, func(s scope, _ int64) bool { return s.kind == kindNode && a.senders[binnacle.NodeID(s.name)] == nil })
+	a.forgetBeginnings()
 	a.demands.forgetOld(now)
 	a.in.writer.sweep(now)
-	clear(a.in.places) // They point to keys and shapes that may be gone, and so do pairs.
+	clear(a.in.places) // They point to keys and attribute sets that may be gone, and so do pairs.
 	for _, s := range a.senders {
 		clear(s.pairs)
 	}

@@ -2,6 +2,7 @@ package activity
 
 import (
 	"cmp"
+	"maps"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -123,6 +124,21 @@ func (t *tables) beganBy(s scope, since int64) {
 	if began, known := t.began[s]; !known || since < began {
 		t.began[s] = since
 	}
+}
+
+// forgetBeginnings drops the beginnings of forgotten senders, and of the groups that have no
+// aggregate because they are over the limit.
+func (t *tables) forgetBeginnings() {
+	used := map[scope]bool{}
+	for id := range t.keys.byID {
+		used[id.scope()] = true
+	}
+	maps.DeleteFunc(t.began, func(s scope, _ int64) bool {
+		if s.kind == kindNode {
+			return t.senders[binnacle.NodeID(s.name)] == nil
+		}
+		return s.kind == kindGroup && !used[s]
+	})
 }
 
 // A sum is the total of one aggregate in a window.
