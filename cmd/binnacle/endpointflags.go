@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
+	"github.com/binnacle-project/binnacle/internal/schema/exactjson"
 	"github.com/binnacle-project/binnacle/krakendfile"
 	"github.com/binnacle-project/binnacle/krakendfile/endpoints"
 	"github.com/binnacle-project/binnacle/krakendfile/jsonedit"
@@ -97,9 +98,7 @@ func (e *endpointFlags) apply(cmd *cobra.Command, text []byte, path string) (_ [
 		return nil, usageError{fmt.Errorf("%s: %s", firstOf(e.file, "the endpoint"), fault)}
 	}
 	var endpoint object
-	dec := json.NewDecoder(bytes.NewReader(text))
-	dec.UseNumber()
-	if err := dec.Decode(&endpoint); err != nil {
+	if err := exactjson.Unmarshal(text, &endpoint); err != nil {
 		return nil, err
 	}
 	if len(e.backends) > 0 {

@@ -12,7 +12,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -97,25 +96,15 @@ func checkSize(text string) error {
 func canonical(text string) string {
 	var v any
 	_ = exactjson.Unmarshal([]byte(text), &v) // the text is valid
-	b, _ := json.Marshal(canonicalNumbers(v)) // what was decoded encodes
+	v = exactjson.ReplaceNumbers(v, canonicalNumber)
+	b, _ := json.Marshal(v) // what was decoded encodes
 	return string(b)
 }
 
-// canonicalNumbers writes 1.0 and 1e0 as 1. Integers keep all their digits.
-func canonicalNumbers(v any) any {
-	switch v := v.(type) {
-	case map[string]any:
-		for k, e := range v {
-			v[k] = canonicalNumbers(e)
-		}
-	case []any:
-		for i, e := range v {
-			v[i] = canonicalNumbers(e)
-		}
-	case json.Number:
-		if f, err := strconv.ParseFloat(string(v), 64); err == nil && strings.ContainsAny(string(v), ".eE") {
-			return f
-		}
+// canonicalNumber writes 1.0 and 1e0 as 1. Integers keep all their digits.
+func canonicalNumber(n json.Number) any {
+	if f, err := n.Float64(); err == nil && strings.ContainsAny(string(n), ".eE") {
+		return f
 	}
-	return v
+	return n
 }
