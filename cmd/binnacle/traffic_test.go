@@ -73,3 +73,23 @@ func TestTraffic(t *testing.T) {
 		f(args, exitUsage, "binnacle: ")
 	}
 }
+
+func TestTrafficSaysWhatItLacks(t *testing.T) {
+	noon := time.Date(2026, 3, 10, 12, 0, 0, 0, time.Local)
+	f := func(list api.TrafficList, wantWarning, wantNote bool) {
+		t.Helper()
+		manager := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			_ = json.NewEncoder(w).Encode(list)
+		}))
+		defer manager.Close()
+		code, got := commandLine(t, manager.URL, "traffic")
+		hasWarning := strings.Contains(got, "warning: the counts from 2026-03-10 12:00:00 on are incomplete")
+		hasNote := strings.Contains(got, "note: the next exports of some gateways will add to the counts from 2026-03-10 12:00:00 on")
+		if code != 0 || hasWarning != wantWarning || hasNote != wantNote {
+			t.Errorf("got %d, %q; want 0, a warning: %t, a note: %t", code, got, wantWarning, wantNote)
+		}
+	}
+	f(api.TrafficList{}, false, false)
+	f(api.TrafficList{IncompleteSince: noon}, true, false)
+	f(api.TrafficList{ReportedUntil: noon}, false, true)
+}
