@@ -17,7 +17,15 @@ func process(c *gin.Context, cfg *krakendlua.Config) error
 
 // Run runs the script of a router block on the request of c, for at most timeout.
 func (l Limits) Run(c *gin.Context, conf *krakendlua.Config, timeout time.Duration) error {
-	defer l.Enter(c, timeout)()
-	defer Leave(c)
-	return process(c, conf)
+	// The module makes its gin.Context the context of the script's HTTP calls, and net/http reads that
+	// after the script has ended. So the script gets a copy, which gin neither changes nor reuses.
+	outer := c.Request.Context()
+	own := c.Copy()
+	own.Writer = c.Writer
+	defer l.Enter(own, timeout)()
+	defer func() {
+		c.Params = own.Params
+		c.Request = own.Request.WithContext(outer)
+	}()
+	return process(own, conf)
 }
