@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"regexp"
 	"strconv"
+	"time"
 )
 
 // Version is the version of this build, as reported by every binary, by
@@ -122,6 +123,8 @@ type Origin struct {
 	Revision Revision
 	// Peer is the remote address; the zero Addr for in-process senders.
 	Peer netip.Addr
+	// ClockOffset is how far a node's clock was behind the manager's when the batch was made.
+	ClockOffset time.Duration
 }
 
 // nameRE is deliberately narrow: names stand in paths, labels, file names and

@@ -23,6 +23,8 @@ const (
 	HeaderLeaseExpires = "Binnacle-Lease-Expires"
 	// HeaderRevision says which revision was running when an export was made.
 	HeaderRevision = "Binnacle-Revision"
+	// HeaderClockOffset says how many seconds a node's clock was behind the manager's when an export was made.
+	HeaderClockOffset = "Binnacle-Clock-Offset"
 )
 
 // Resource and span attributes of the project's own namespace.

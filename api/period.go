@@ -41,8 +41,16 @@ const (
 	GapUnreplicated GapCause = "unreplicated"
 	// GapRestored is the time that the backup of a restore did not have.
 	GapRestored GapCause = "restored"
-	// GapDamaged is the time before a damaged store began anew.
+	// GapDamaged is the time of which a damaged store has lost counts.
 	GapDamaged GapCause = "damaged"
+	// GapRefused means that the manager has refused exports, or some of their points.
+	GapRefused GapCause = "refused"
+	// GapUndated means that a gateway has reported requests of unknown times, which are not counted.
+	GapUndated GapCause = "undated"
+	// GapClock is the time in which the manager's clock was wrong. Its requests count at other times.
+	GapClock GapCause = "clock"
+	// GapEstimated means that the requests are counted, but spread evenly, because exports were lost.
+	GapEstimated GapCause = "estimated"
 )
 
 // Period is the range that some counts cover.

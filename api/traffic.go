@@ -18,8 +18,10 @@ type TrafficQuery struct {
 	// Since and Until bound the range. Until defaults to now, and Since to five minutes
 	// before Until.
 	Since, Until time.Time
-	Group        binnacle.Group
-	Node         binnacle.NodeID
+	// Last, unless it is zero, replaces both by a range of this length that ends with the newest counts.
+	Last  time.Duration
+	Group binnacle.Group
+	Node  binnacle.NodeID
 	// Backend selects the calls to one backend, in place of the requests of clients.
 	Backend binnacle.BackendID
 	// Method and Route select endpoints. Route is a template such as /users/{id}. With By
@@ -47,13 +49,15 @@ type TrafficQuery struct {
 // TrafficList answers GET /v1/traffic.
 type TrafficList struct {
 	By ActivityBy `json:"by"`
-	// Since and Until are the range that was read. It is aligned to ten seconds, or to the hours or
-	// days that are kept of it.
+	// Since and Until are the range that was read. Both have moved back to a multiple of ten seconds, or of
+	// the hours or days that are kept of it.
 	Since time.Time `json:"since"`
 	Until time.Time `json:"until"`
-	// IncompleteSince is set while nodes have yet to deliver telemetry of the range, as after an
-	// outage of the manager, or if this manager lacks some that its group has. The counts from then on are too low or estimated.
+	// IncompleteSince is the start of the first gap that lacks requests. The counts before it are whole.
 	IncompleteSince time.Time `json:"incomplete_since,omitzero"`
+	// Gaps lists the first 20 times of the range whose counts are too low or estimated. MoreGaps counts the others.
+	Gaps     []UsageGap `json:"gaps,omitempty"`
+	MoreGaps int        `json:"more_gaps,omitempty"`
 	// Step is the length of the steps in seconds, if the query has them. The first and the last can be shorter.
 	Step float64 `json:"step,omitempty"`
 	// ReportedUntil is set if a gateway's next export will add to the range. Steps before it are whole.
@@ -197,6 +201,10 @@ func (q TrafficQuery) encode() string {
 	}
 	if q.Step != 0 {
 		params["step"] = q.Step.String()
+	}
+	if q.Last != 0 {
+		params["since"] = q.Last.String()
+		return rangeQuery(time.Time{}, time.Time{}, params)
 	}
 	return rangeQuery(q.Since, q.Until, params)
 }

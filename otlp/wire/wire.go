@@ -13,6 +13,8 @@
 // package imports neither, so both can use it.
 package wire
 
+import "time"
+
 // Type is the type of a metric's points.
 type Type uint8
 
@@ -55,6 +57,8 @@ type Resource struct {
 	// Attrs may be modified without affecting the request's bytes.
 	Attrs   Attrs
 	Metrics []Metric // of all scopes, in order
+	// Shift is what MoveTimes has added to the times of the points.
+	Shift time.Duration
 
 	raw  []byte // of the ResourceMetrics message
 	desc []byte // of the Resource message in it
@@ -153,6 +157,27 @@ func (r *Resource) Points() (n int) {
 		n += len(r.Metrics[i].Points)
 	}
 	return n
+}
+
+// MoveTimes adds d to all times of r that are known. The request's bytes keep the sender's times, and so
+// does AppendRequest.
+func (r *Resource) MoveTimes(d time.Duration) {
+	move := func(t *uint64) {
+		if *t != 0 {
+			*t = uint64(max(int64(*t)+int64(d), 1))
+		}
+	}
+	r.Shift += d
+	for i := range r.Metrics {
+		for j := range r.Metrics[i].Points {
+			p := &r.Metrics[i].Points[j]
+			move(&p.Start)
+			move(&p.Time)
+			for k := range p.Exemplars {
+				move(&p.Exemplars[k].Time)
+			}
+		}
+	}
 }
 
 // RemoveResources takes out the resources that f returns true for.

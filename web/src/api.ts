@@ -853,7 +853,7 @@ export interface FieldDiff {
 }
 
 /** GapCause says why reports are missing. */
-export type GapCause = "late" | "unclosed" | "missing" | "unreplicated" | "restored" | "damaged";
+export type GapCause = "late" | "unclosed" | "missing" | "unreplicated" | "restored" | "damaged" | "refused" | "undated" | "clock" | "estimated";
 
 /** GitLink is the body of PUT /v1/groups/{g}/git. */
 export interface GitLink {
@@ -2421,12 +2421,16 @@ export interface TrafficDifferences {
 /** TrafficList answers GET /v1/traffic. */
 export interface TrafficList {
   by: string;
-  /** `since` and `until` are the range that was read. It is aligned to ten seconds, or to the hours or days that are kept of it. */
+  /** `since` and `until` are the range that was read. Both have moved back to a multiple of ten seconds, or of the hours or days that are kept of it. */
   since: string;
-  /** `since` and `until` are the range that was read. It is aligned to ten seconds, or to the hours or days that are kept of it. */
+  /** `since` and `until` are the range that was read. Both have moved back to a multiple of ten seconds, or of the hours or days that are kept of it. */
   until: string;
-  /** `incomplete_since` is set while nodes have yet to deliver telemetry of the range, as after an outage of the manager, or if this manager lacks some that its group has. The counts from then on are too low or estimated. */
+  /** `incomplete_since` is the start of the first gap that lacks requests. The counts before it are whole. */
   incomplete_since?: string;
+  /** `gaps` lists the first 20 times of the range whose counts are too low or estimated. `more_gaps` counts the others. */
+  gaps?: UsageGap[];
+  /** `gaps` lists the first 20 times of the range whose counts are too low or estimated. `more_gaps` counts the others. */
+  more_gaps?: number;
   /** `step` is the length of the steps in seconds, if the query has them. The first and the last can be shorter. */
   step?: number;
   /** `reported_until` is set if a gateway's next export will add to the range. Steps before it are whole. */
