@@ -156,6 +156,9 @@ func (f *steadyFleet) deliver(n int) {
 // away stops or kills the manager for a while.
 func (f *steadyFleet) away(d time.Duration, killed bool) {
 	if killed {
+		if err := f.store.SyncTraffic(); err != nil { // as the receiver does before it acknowledges
+			f.t.Fatal(err)
+		}
 		f.dir = copyOf(f.t, f.dir)
 	}
 	f.stop()

@@ -18,6 +18,7 @@ type ingest struct {
 	wall int64 // now, Unix ns
 	export
 	observed observed
+	parts    map[*sender]*splitExport // see gatherPart
 
 	// sharedRequests and sharedSlots are for the keys of export.shared.
 	sharedRequests uint64
@@ -81,7 +82,9 @@ func (in *ingest) Count(x *rowstore.Update) {
 	in.noteBeginning(in.origin, in.gateway, began)
 	in.writer.feed(&in.export)
 	since := cmp.Or(x.Previous*1e6, in.from)
-	if in.gateway || s.managed {
+	isHeldBack := x.AwaitsParts && len(x.List) == 0
+	if (in.gateway && !isHeldBack) || s.managed {
+		in.observed.isWhole = x.Previous == 0 // The store has waited for its parts, or it is the first.
 		in.observed.FailedCalls = x.Suspects
 		if x.Waits || len(x.Undated) > 0 || in.late && len(x.List) > 0 {
 			since = 0

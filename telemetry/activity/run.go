@@ -67,6 +67,7 @@ func (a *Aggregator) tick(at time.Time, last bool) {
 	a.mu.Lock()
 	a.compactor.stepsSince = min(max(stepsSince, a.compactor.stepsSince), traffic.Floor(at.UnixNano(), storeStep)-coarseStep)
 	a.closeGaps(at.UnixNano())
+	a.in.publishParts(at.UnixNano())
 	if w != nil {
 		w.collect(at.UnixMilli(), last)
 	}

@@ -16,6 +16,7 @@ import (
 type sender struct {
 	Sender
 	managed   bool
+	splits    bool     // an export of it has come in parts
 	newest    int64    // the time of its newest export, Unix ns
 	intervals [3]int64 // between the latest exports of one process, ns; 0 is unknown
 	// totaled is the time up to which the totals of an older version have its requests, although a spool is under way.

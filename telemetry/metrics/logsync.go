@@ -132,7 +132,7 @@ func newestSegment(dir string) (string, error) {
 // the next commit, at the senders.
 func (s *Store) syncLogs(l *logSyncer) {
 	start := time.Now()
-	err := errors.Join(l.sync(), s.syncTraffic())
+	err := errors.Join(l.sync(), s.SyncTraffic())
 	s.self.syncSeconds.UpdateDuration(start)
 	if err != nil {
 		s.self.syncErrors.Inc()

@@ -60,6 +60,9 @@ type Options struct {
 	// (default 5 min). One sample of the year 2100 would make every other
 	// sample too old.
 	MaxAhead time.Duration
+	// Aged returns the time by which samples expire. It lags behind the present while the date
+	// is in doubt. It may be nil, and needs History.
+	Aged func() time.Time
 
 	// Histograms is the stored form of explicit-bucket histograms: Native (the
 	// default), Classic or Both.
@@ -126,6 +129,9 @@ func (o Options) withDefaults() (Options, error) {
 	def(&o.MinFreeBytes, 64<<20)
 	def(&o.OutOfOrder, 6*time.Hour)
 	def(&o.MaxAhead, 5*time.Minute)
+	if o.Aged == nil {
+		o.Aged = time.Now
+	}
 	def(&o.Histograms, Native)
 	def(&o.MaxSeries, 2_000_000)
 	def(&o.MaxSeriesPerInstance, 50_000)

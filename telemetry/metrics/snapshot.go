@@ -16,7 +16,7 @@ import (
 func (s *Store) Sync() error {
 	syncer := newLogSyncer(s.opts.Dir)
 	defer syncer.close()
-	return errors.Join(syncer.sync(), s.syncTraffic())
+	return errors.Join(syncer.sync(), s.SyncTraffic())
 }
 
 // Snapshot makes dir a store with all samples that were written before the call, but

@@ -109,6 +109,9 @@ func Open(o Options) (*Store, error) {
 	if err := s.openDB(); err != nil {
 		return nil, fmt.Errorf("open metrics store in %s: %w", o.Dir, err)
 	}
+	if err := s.leaveTheFuture(); err != nil {
+		return nil, errors.Join(fmt.Errorf("set aside the samples from the future in %s: %w", o.Dir, err), s.lock.Close())
+	}
 	s.table.head = s.db.Head()
 	if s.db.Head().NumSeries() > 0 {
 		s.knownSince.Store(s.db.Head().MaxTime())
@@ -163,9 +166,7 @@ func (s *Store) openDB() (err error) {
 		} else if n == 0 && len(suspects) > 0 {
 			continue
 		}
-		s.reg = prometheus.NewRegistry()
-		s.db, err = tsdb.Open(s.opts.Dir, slog.New(withoutOverlaps{s.log.Handler()}).With("part", "tsdb"), s.reg, s.dbOptions(), nil)
-		s.compactor.db.Store(s.db)
+		err = s.openTSDB()
 		if err == nil || damage.Environmental(err) {
 			return err
 		}
@@ -174,12 +175,20 @@ func (s *Store) openDB() (err error) {
 	return err
 }
 
+func (s *Store) openTSDB() (err error) {
+	s.reg = prometheus.NewRegistry()
+	s.compactor.db.Store(nil)
+	s.db, err = tsdb.Open(s.opts.Dir, slog.New(withoutOverlaps{s.log.Handler()}).With("part", "tsdb"), s.reg, s.dbOptions(), nil)
+	s.compactor.db.Store(s.db)
+	return err
+}
+
 // dbOptions turns our options into the TSDB's.
 func (s *Store) dbOptions() *tsdb.Options {
 	o, d := s.opts, tsdb.DefaultOptions()
 	d.RetentionDuration = o.Retention.Milliseconds()
 	d.MaxBytes = o.MaxBytes
-	if o.MaxBytes > 0 && o.History > 0 {
+	if o.History > 0 {
 		d.BlocksToDelete = s.blocksToDelete
 	}
 	d.WALCompression = compression.Snappy
@@ -220,6 +229,7 @@ func (s *Store) Run(ctx context.Context) error {
 	background.Go(func() { s.guardHead(ctx) })
 	background.Go(func() { s.inspectRegularly(ctx) })
 	background.Go(func() { s.endRegularly(ctx) })
+	background.Go(func() { s.admitThePresent(ctx) })
 	if s.traffic != nil {
 		background.Go(func() { s.traffic.Run(ctx) })
 		background.Go(func() { s.shrinkRegularly(ctx) })

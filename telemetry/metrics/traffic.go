@@ -2,11 +2,11 @@ package metrics
 
 import (
 	"context"
+	"net/netip"
 	"path/filepath"
 	"slices"
 	"time"
 
-	"github.com/oklog/ulid/v2"
 	"github.com/prometheus/prometheus/tsdb"
 
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
@@ -35,7 +35,7 @@ func (s *Store) openTraffic() (err error) {
 	rows := rowstore.Options{
 		Dir: filepath.Join(o.Dir, tally.StoreFolder), Retention: countedDetail, History: o.History,
 		MaxNames: countedNames, MaxExemplars: o.MaxExemplars, MaxSamples: o.Query.MaxSamples,
-		Rollups: views.Checkpointer{}, Damaged: o.Damaged, Log: s.log,
+		Rollups: views.Checkpointer{}, Aged: o.Aged, Damaged: o.Damaged, Log: s.log,
 		Full: func() bool {
 			s.space.refresh()
 			return s.space.full.Load()
@@ -67,11 +67,34 @@ func (s *Store) Traffic() tally.Store {
 	return s.traffic
 }
 
-func (s *Store) syncTraffic() error {
+// SyncTraffic returns when the requests of all earlier calls of WriteMetrics are on disk. Concurrent calls
+// share one sync. Until then, or until Run has synced, the end of the process can lose them.
+func (s *Store) SyncTraffic() error {
 	if s.traffic == nil {
 		return nil
 	}
-	return s.traffic.Sync()
+	if err := s.traffic.Sync(); err != nil {
+		return &Unavailable{After: retryAfter, Err: err}
+	}
+	return nil
+}
+
+// NoteRefusal notes that metrics from an address were refused before they could be read. The traffic of its
+// gateways has a gap, unless a later export makes up for them.
+func (s *Store) NoteRefusal(peer netip.Addr, retryable bool) {
+	if s.traffic != nil {
+		s.traffic.NoteRefusal(peer, retryable)
+	}
+}
+
+// TrafficNames returns how many sets of attributes and how many processes are in use in the store of traffic,
+// and the limit on each. Beyond that, new ones count among the others.
+func (s *Store) TrafficNames() (attrSets, processes, limit int) {
+	if s.traffic == nil {
+		return 0, 0, 0
+	}
+	u := s.traffic.NameUsage()
+	return u.AttrSets, u.Processes, u.Max
 }
 
 // budget charges the streams of traffic as series of their owner.
@@ -103,8 +126,7 @@ func (s *Store) shrinkRegularly(ctx context.Context) {
 func (s *Store) shrink(ctx context.Context) error {
 	for {
 		blocks := slices.DeleteFunc(slices.Clone(s.db.Blocks()), func(b *tsdb.Block) bool { return b.MaxTime() <= s.dropBefore.Load() })
-		head := s.db.Head().Size()
-		size := head + s.traffic.Size()
+		size := s.db.Head().Size() + s.traffic.Size()
 		for _, b := range blocks {
 			size += b.Size()
 		}
@@ -115,26 +137,9 @@ func (s *Store) shrink(ctx context.Context) error {
 			return nil
 		case len(blocks) > 0 && (recent || blocks[0].MinTime() <= detail.UnixMilli()):
 			s.dropBefore.Store(blocks[0].MaxTime())
-		case recent && head > s.opts.MaxBytes:
-			return nil // The log alone is too large, so giving up the history would not help.
 		default:
-			_, err := s.traffic.Shrink(ctx)
+			_, err := s.traffic.Shrink(ctx, size-s.opts.MaxBytes)
 			return err // Its files go in the background, so the next round measures again.
 		}
 	}
-}
-
-// blocksToDelete adds those that shrink has chosen to the TSDB's own choice.
-func (s *Store) blocksToDelete(blocks []*tsdb.Block) map[ulid.ULID]struct{} {
-	db := s.compactor.db.Load()
-	if db == nil { // It is being opened, and asks again within a minute.
-		return nil
-	}
-	chosen := tsdb.DefaultBlocksToDelete(db)(blocks)
-	for _, b := range blocks {
-		if b.MaxTime() <= s.dropBefore.Load() {
-			chosen[b.Meta().ULID] = struct{}{}
-		}
-	}
-	return chosen
 }

@@ -27,7 +27,7 @@ type attrSetTableKey struct {
 	scoped, alias, service bool
 }
 
-// A attrSetTable has the attribute sets of one metric in one meaning.
+// An attrSetTable has the attribute sets of one metric in one meaning.
 type attrSetTable struct {
 	attrSetTableKey
 	scope    []label
@@ -37,7 +37,8 @@ type attrSetTable struct {
 
 // setsOf appends a set for each meaning of a metric, and at least one. The first senderLabels of
 // the family's labels are those of its sender.
-func (c *attrSetCache) setsOf(sets []*attrSetTable, fam *family, senderLabels int, rm *wire.Resource, d *dialect.Dialect, service bool) []*attrSetTable {
+func (w *writer) setsOf(sets []*attrSetTable, to *rowstore.Writer, fam *family, senderLabels int, rm *wire.Resource, d *dialect.Dialect) []*attrSetTable {
+	c, service := &w.s.attrSets, to.Service
 	if c.sets == nil || c.bytes > maxAttrSetBytes {
 		*c = attrSetCache{sets: map[attrSetTableKey]*attrSetTable{}}
 	}
@@ -54,13 +55,15 @@ func (c *attrSetCache) setsOf(sets []*attrSetTable, fam *family, senderLabels in
 	}
 	for i := range d.Histograms {
 		if h := &d.Histograms[i]; h.Name == m.name && isHistogram && !service {
-			if how, ok := meaning.OfHistogram(h, rm); ok {
+			how, _ := meaning.OfHistogram(h, rm)
+			if !rivalryIn(d, h).yields(to, fam, how.Signal, rm) {
 				add(how)
 			}
 		}
 	}
 	how, ok := meaning.Of(m.name, m.unit)
-	if counted := service && how.Signal == tally.Responses || !service && len(d.Histograms) == 0; ok && counted && isHistogram == (how.Signal <= tally.Calls) {
+	counted := service && how.Signal == tally.Responses || !service && len(d.Histograms) == 0
+	if ok && counted && isHistogram == (how.Signal <= tally.Calls) && !conventions[m.name].yields(to, fam, how.Signal, rm) {
 		add(how.By(m.scope))
 	} else if len(sets) == 0 {
 		add(meaning.Metric{Signal: tally.NoSignal})
@@ -68,7 +71,7 @@ func (c *attrSetCache) setsOf(sets []*attrSetTable, fam *family, senderLabels in
 	return sets
 }
 
-// attribute set returns the attribute set of dp.
+// attrSet returns the attribute set of dp.
 func (w *writer) attrSet(to *rowstore.Writer, set *attrSetTable, dp *wire.Point, bounds []float64) (s *rowstore.AttrSet, err error) {
 	if s = set.attrSets[string(dp.Key)]; s != nil && to.Has(s) && (dp.NoValue || slices.Equal(s.Bounds, bounds)) {
 		w.hits++
@@ -100,7 +103,8 @@ func (w *writer) attrSet(to *rowstore.Writer, set *attrSetTable, dp *wire.Point,
 	if s.Labels, err = w.labels.series(name, set.scope, dp.Key, set.key.kind); err != nil {
 		return nil, err
 	}
-	if s, err = to.Intern(s); err == nil {
+	s, err = to.Intern(s)
+	if err == nil && to.Has(s) {
 		set.attrSets[string(dp.Key)] = s
 		w.s.attrSets.bytes += attrSetOverhead + len(dp.Key)
 	}

@@ -45,7 +45,7 @@ func (w *writer) count(x rowstore.Export, res *resource, rm *wire.Resource, d *d
 				continue
 			}
 			var room [2]*attrSetTable
-			sets := w.s.attrSets.setsOf(room[:0], fam, len(res.base), rm, d, x.Service)
+			sets := w.setsOf(room[:0], to, fam, len(res.base), rm, d)
 			form, _ := w.formOf(rm, m, k)
 			form.Hidden = true
 			for j := range m.Points {

@@ -7,11 +7,13 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 	"github.com/binnacle-project/binnacle/internal/counts/meaning"
 	"github.com/binnacle-project/binnacle/internal/counts/sparse"
@@ -50,13 +52,15 @@ func (w *writer) traffic(res *resource, rm *wire.Resource) (newest int64, err er
 	}
 	x := w.survey(res, rm, service, wanted)
 	switch x.Group, x.Service = group, role == dialect.Service; {
+	case x.Time == 0 && rm.Points() == 0: // An SDK exports its resource also before it has measured anything.
+		w.s.traffic.Heard(x.Node, x.Managed, w.now.UnixMilli())
+		return newest, nil
 	case x.Time == 0: // The TSDB says what is wrong.
+		w.noteRefusedTraffic(&x, rm, d)
 		return newest, nil
 	case service == binnacle.ServiceAgent || len(w.taken) == 0:
 		w.taken = w.taken[:0]
-		if x.Managed {
-			w.s.traffic.Heard(x.Node, x.Time)
-		}
+		w.s.traffic.Heard(x.Node, x.Managed, x.Time)
 		return newest, nil
 	case !stored:
 		w.count(x, res, rm, d)
@@ -77,10 +81,29 @@ func (w *writer) traffic(res *resource, rm *wire.Resource) (newest int64, err er
 			w.points += len(rm.Metrics[i].Points)
 			w.rejected.add(len(rm.Metrics[i].Points), rm.Metrics[i].Name, err)
 		}
+		w.noteRefusedTraffic(&x, rm, d)
 	case w.points-w.rejected.total() > accepted:
 		res.hasTraffic, newest = true, x.Time
 	}
 	return newest, nil
+}
+
+// noteRefusedTraffic notes a gap for an export that the store has not taken, if it has a gateway's requests.
+// If a later cumulative export makes up for it, the times of those requests are still estimates.
+func (w *writer) noteRefusedTraffic(x *rowstore.Export, rm *wire.Resource, d *dialect.Dialect) {
+	i := slices.IndexFunc(rm.Metrics, func(m wire.Metric) bool { return len(m.Points) > 0 && meaning.Has(&m, d) })
+	if x.Service || i < 0 {
+		return
+	}
+	at := time.UnixMilli(millis(rm.Metrics[i].Points[0].Time))
+	if at.After(w.now) || at.Before(w.s.traffic.Created()) { // Its clock is wrong, so it has the requests of the present.
+		at = w.now
+	}
+	const usualInterval = time.Minute
+	gap := tally.Gap{Since: at.Add(-usualInterval), Until: at, Cause: string(api.GapRefused), Group: x.Group, Node: x.Node}
+	if err := w.s.traffic.AddGap(gap); err != nil {
+		w.s.log.Debug("could not note that requests were refused", "sender", x.Node, "err", err)
+	}
 }
 
 // survey describes an export, and fills w.taken.
@@ -94,6 +117,8 @@ func (w *writer) survey(res *resource, rm *wire.Resource, service string, wanted
 	}
 	o := &w.origin
 	x := rowstore.Export{Sender: rowstore.Sender{Labels: res.sender, Node: meaning.SenderOf(*o, rm, service), Managed: o.Managed}, Revision: o.Revision, Budget: budget{w.s.table, res.owner}}
+	x.Shift = rm.Shift.Milliseconds()
+	x.Peer = o.Peer
 	if o.Managed && w.s.opts.ReadmittedAt != nil {
 		x.Readmitted = max(w.s.opts.ReadmittedAt(o.Node).UnixMilli(), 0)
 	}
@@ -125,7 +150,7 @@ func (w *writer) survey(res *resource, rm *wire.Resource, service string, wanted
 // trafficTime is timestamp, with the TSDB's limit on age.
 func (w *writer) trafficTime(dp *wire.Point) (int64, error) {
 	t, err := w.timestamp(dp.Time)
-	if err == nil && w.s.db != nil && t+w.s.opts.OutOfOrder.Milliseconds() < w.s.db.Head().MaxTime() {
+	if err == nil && w.s.db != nil && t+w.s.opts.OutOfOrder.Milliseconds() < min(w.s.db.Head().MaxTime(), w.limit) {
 		err = storage.ErrTooOldSample
 	}
 	return t, err
@@ -141,7 +166,7 @@ func (w *writer) trafficMetric(to *rowstore.Writer, res *resource, rm *wire.Reso
 		return
 	}
 	var room [2]*attrSetTable
-	sets := w.s.attrSets.setsOf(room[:0], fam, len(res.base), rm, d, false)
+	sets := w.setsOf(room[:0], to, fam, len(res.base), rm, d)
 	form, mark := w.formOf(rm, m, k)
 	form.Hidden = !w.fits(m, k, sets[0].micro)
 	w.prevPoint = nil
@@ -207,29 +232,29 @@ func (w *writer) trafficPoint(to *rowstore.Writer, fam *family, sets []*attrSetT
 	bounds, err := w.load(&p, fam, dp, sets[0].micro)
 	if err != nil {
 		if sets[0].how.Signal != tally.NoSignal {
-			to.Malformed()
+			to.Malformed(sets[0].how.Signal)
 		}
 		return err
 	}
+	var refused error // A limit on one meaning must not keep the other from counting.
 	for _, set := range sets {
 		attrSet, err := w.attrSet(to, set, dp, bounds)
-		if err != nil {
-			return err
+		previous := p.Time
+		if err == nil {
+			previous, err = to.Add(attrSet, form, &p)
 		}
-		previous, err := to.Add(attrSet, form, &p)
 		if errors.Is(err, rowstore.ErrCollision) {
 			return errCollision
-		} else if err != nil {
-			return err
 		}
-		if !form.Hidden && previous < p.Time {
+		refused = cmp.Or(refused, err)
+		if err == nil && !form.Hidden && previous < p.Time {
 			for _, e := range w.exemplars(dp.Exemplars, new(uint64(previous)*1e6), p.Time) {
 				to.AddExemplar(attrSet, e)
 			}
 		}
 		form.Hidden = true
 	}
-	return nil
+	return refused
 }
 
 // maxCount bounds each count of a histogram, so that no total can overflow.

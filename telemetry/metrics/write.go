@@ -22,8 +22,8 @@ import (
 // attributed: service.instance.id and the binnacle.* attributes are believed.
 //
 // Points that are too old, over a limit or malformed are counted in rejected and
-// explained in message, for a partial success. The rest are readable and in the log
-// when WriteMetrics returns. An *Unavailable error may be retried, and nothing then
+// explained in message, for a partial success. The rest are readable when WriteMetrics
+// returns, and in the log too, except for traffic: see SyncTraffic. An *Unavailable error may be retried, and nothing then
 // counts twice.
 //
 // WriteMetrics does not change md and keeps nothing of it. It is safe for

@@ -17,6 +17,8 @@ type Options struct {
 	// Retention is how long spans are kept after they arrive, plus up to an hour.
 	// Default 7 days.
 	Retention time.Duration
+	// Aged returns the time by which spans expire. It may be nil, which stands for the present.
+	Aged func() time.Time
 	// MaxBytes limits the size on disk by dropping the oldest hours. 0 means no
 	// limit.
 	MaxBytes int64
@@ -68,6 +70,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.now == nil {
 		o.now = time.Now
+	}
+	if o.Aged == nil {
+		o.Aged = o.now
 	}
 	if o.maxAnswerSpans == 0 {
 		o.maxAnswerSpans = maxAnswerSpans

@@ -111,7 +111,7 @@ func oversized(all []partition, size map[partition]uint64, maxBytes uint64) []pa
 // applyRetention drops the partitions that exceed the age or size limit.
 func (s *Store) applyRetention() {
 	all := s.partitions.newestFirst(0, math.MaxUint64)
-	s.dropAll(expired(all, s.o.now(), s.o.Retention), "age")
+	s.dropAll(expired(all, s.o.Aged(), s.o.Retention), "age")
 	if s.o.MaxBytes <= 0 {
 		return
 	}

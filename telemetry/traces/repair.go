@@ -7,9 +7,10 @@ import (
 )
 
 // repairTables quarantines and rewrites the tables that were reported corrupt, and
-// returns how many it repaired. Queries and writes wait meanwhile.
+// returns how many it repaired. It also reopens a database after a fatal error.
+// Queries and writes wait meanwhile.
 func (s *Store) repairTables() (healed int) {
-	if !s.dir.NeedsRepair() {
+	if !s.dir.NeedsRepair() && !s.dir.CanReopen() {
 		return 0
 	}
 	s.life.Lock()

@@ -49,7 +49,7 @@ func (s *Store) seal(sb *sealingBlock) (err error) {
 	return nil
 }
 
-// recoverPebble turns a panic into ErrReadOnly. pebbledir.Logger panics when Pebble
+// recoverPebble turns a panic into ErrReadOnly. pebbledir.Fence panics when Pebble
 // fails to write its log, and the store then stays up for reading.
 func recoverPebble(err *error) {
 	if p := recover(); p != nil {

@@ -15,6 +15,9 @@ import (
 // StoreFolder is the folder of the Store within the folder of the metrics.
 const StoreFolder = "traffic"
 
+// Others is the node, backend or route that stands for those which the Store has merged at its limit.
+const Others = "(others)"
+
 // Store is the store of traffic. See rowstore.DB.
 type Store interface {
 	Sum(context.Context, Selection) ([]Sum, error)
@@ -24,7 +27,19 @@ type Store interface {
 	Resolution(at time.Time) time.Duration
 	Reported(selects func(binnacle.Group, binnacle.NodeID) bool) (whole, shown time.Time)
 	IncompleteSince(binnacle.Group) time.Time
+	// Gaps returns the lasting gaps that overlap a range, whole and in no order. AddGap adds one.
+	Gaps(since, until time.Time) []Gap
+	AddGap(Gap) error
+	Sync() error
 	Snapshot(dir string) error
+}
+
+// A Gap is a time whose counts are wrong for good. Its fields are those of api.UsageGap.
+type Gap struct {
+	Since, Until time.Time
+	Cause        string
+	Group        binnacle.Group
+	Node         binnacle.NodeID
 }
 
 // Stored is a Metrics with a Store.
@@ -104,6 +119,21 @@ func (r Reader) Resolution(at time.Time) time.Duration {
 		at = since
 	}
 	return r.Store().Resolution(at)
+}
+
+// Gaps returns the lasting gaps that overlap the part of a range which is read from the store.
+func (r Reader) Gaps(since, until time.Time) []Gap {
+	if r.Store() == nil {
+		return nil
+	}
+	from := r.storedSince()
+	gaps := slices.DeleteFunc(r.Store().Gaps(since, until), func(g Gap) bool { return !g.Until.After(from) })
+	for i := range gaps {
+		if gaps[i].Since.Before(from) {
+			gaps[i].Since = from
+		}
+	}
+	return gaps
 }
 
 // StoreHas reports whether the store has all traffic of a range.

@@ -57,14 +57,20 @@ func (d *Dir) repairLog(path string, number uint32) (kept int, err error) {
 		return 0, err
 	}
 	w := record.NewWriter(f)
-	_, err = readLog(d.o.FS, path, number, func(b []byte) error {
+	batches := batchSequence{lost: d.o.LostBatches}
+	if batches.lost == nil {
+		batches.lost = func(_, _ []byte) {}
+	}
+	found, err := readLog(d.o.FS, path, number, func(b []byte) error {
 		kept++
+		batches.add(b)
 		_, err := w.WriteRecord(b)
 		return err
 	})
 	if err := errors.Join(err, w.Close(), f.Sync(), f.Close()); err != nil {
 		return 0, errors.Join(err, d.o.FS.Remove(tmp))
 	}
+	batches.end(found.Places, found.Torn)
 	return kept, d.o.FS.Rename(tmp, path)
 }
 

@@ -4,7 +4,6 @@
 package pebbledir
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -21,7 +20,7 @@ import (
 // itself. Raise it one release after Pebble can read the new format.
 const pebbleFormat = pebble.FormatValueSeparation
 
-// Options describe a database. All are required.
+// Options describe a database. Only LostKeys and LostBatches may be nil.
 type Options struct {
 	Dir string
 	FS  vfs.FS
@@ -38,6 +37,11 @@ type Options struct {
 	// MinFreeBytes must be left after that copy.
 	MinFreeBytes int64
 
+	// LostKeys is told that a repair has lost keys from first to last, and LostBatches that it has lost
+	// the batches between two others. A nil argument stands for an unknown end.
+	LostKeys    func(first, last []byte)
+	LostBatches func(before, after []byte)
+
 	Damaged func(damage.Report)
 	Now     func() time.Time
 	Log     *slog.Logger
@@ -46,10 +50,11 @@ type Options struct {
 // Entries calls do with all readable point entries, in no order. It can be called again.
 type Entries func(do func(key pebble.InternalKey, value []byte) error) error
 
-// Dir is the folder of a database. Only NeedsRepair is safe for concurrent use.
+// Dir is the folder of a database. Only NeedsRepair and Err are safe for concurrent use.
 type Dir struct {
 	o           Options
 	lock        *pebble.Lock
+	fence       atomic.Pointer[Fence] // of the database that was opened last
 	corruptions corruptions
 	nextRepair  atomic.Int64 // the earliest next attempt, Unix ns
 }
@@ -59,7 +64,8 @@ func New(o Options) *Dir { return &Dir{o: o, corruptions: make(corruptions, 64)}
 
 func (d *Dir) options() *pebble.Options {
 	o := d.o.Tuning()
-	o.FS, o.Logger, o.FormatMajorVersion = vfs.OnDiskFull(d.o.FS, d.o.AwaitSpace), Logger{d.o.Log}, pebbleFormat
+	o.FS = vfs.OnDiskFull(d.o.FS, d.o.AwaitSpace)
+	o.FormatMajorVersion = pebbleFormat
 	// The default listener exits the process, and would do so at every start.
 	o.EventListener = &pebble.EventListener{DataCorruption: d.corruptions.report}
 	return o
@@ -67,6 +73,9 @@ func (d *Dir) options() *pebble.Options {
 
 // Close closes the database that Open has returned.
 func (d *Dir) Close(db *pebble.DB) error { return errors.Join(db.Close(), d.lock.Close()) }
+
+// Err returns the fatal error after which the open database writes nothing more, or nil. See Fence.
+func (d *Dir) Err() error { return d.fence.Load().Err() }
 
 // errInUse says that another process has the store open.
 var errInUse = errors.New("another process uses it")
@@ -76,6 +85,7 @@ func lenient(o *pebble.Options) { o.DisableConsistencyCheck = true }
 
 func (d *Dir) openDB(change ...func(*pebble.Options)) (*pebble.DB, error) {
 	opts := d.options()
+	d.fence.Store(NewFence(opts, d.o.Log))
 	for _, f := range change {
 		f(opts)
 	}
@@ -90,28 +100,4 @@ func (d *Dir) openDB(change ...func(*pebble.Options)) (*pebble.DB, error) {
 	}
 	d.lock = lock
 	return db, nil
-}
-
-// Logger passes Pebble's messages to slog. Its info messages are meant for its
-// developers, so they are logged at debug level.
-type Logger struct{ Log *slog.Logger }
-
-// Infof implements pebble.Logger.
-func (l Logger) Infof(format string, args ...any) {
-	if l.Log.Enabled(context.Background(), slog.LevelDebug) {
-		l.Log.Debug("pebble", "message", fmt.Sprintf(format, args...))
-	}
-}
-
-// Errorf implements pebble.Logger.
-func (l Logger) Errorf(format string, args ...any) {
-	l.Log.Warn("pebble", "message", fmt.Sprintf(format, args...))
-}
-
-// Fatalf implements pebble.Logger. Pebble's own exits the process; ours
-// panics, which the stores recover from.
-func (l Logger) Fatalf(format string, args ...any) {
-	msg := fmt.Sprintf(format, args...)
-	l.Log.Error("fatal error in pebble", "message", msg)
-	panic(msg)
 }

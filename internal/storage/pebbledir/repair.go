@@ -55,6 +55,7 @@ func (d *Dir) RepairTables() (healed int) {
 		aside, err := d.quarantine(path)
 		kept := 0
 		if err == nil {
+			d.reportLostKeys(info)
 			kept, err = d.repairTable(path)
 		}
 		if err != nil {
@@ -93,4 +94,19 @@ func (d *Dir) reportDamage(path, aside, lost string, err error) {
 		rel = path
 	}
 	d.o.Damaged(damage.Report{Store: d.o.Store, File: rel, KeptAt: aside, Lost: lost, Err: err})
+}
+
+// CanReopen reports whether the database has had a fatal error, and its folder takes writes again. Until
+// then it is better left open, for reading.
+func (d *Dir) CanReopen() bool {
+	if d.Err() == nil {
+		return false
+	}
+	path := filepath.Join(d.o.Dir, "probe.tmp")
+	f, err := d.o.FS.Create(path, vfs.WriteCategoryUnspecified)
+	if err != nil {
+		return false
+	}
+	_, err = f.Write([]byte{0})
+	return errors.Join(err, f.Sync(), f.Close(), d.o.FS.Remove(path)) == nil
 }

@@ -135,6 +135,15 @@ func (*Store) Reported(func(binnacle.Group, binnacle.NodeID) bool) (whole, shown
 // IncompleteSince returns zero, for the same reason.
 func (*Store) IncompleteSince(binnacle.Group) time.Time { return time.Time{} }
 
+// Gaps returns nothing, because no export is lost.
+func (*Store) Gaps(_, _ time.Time) []tally.Gap { return nil }
+
+// AddGap fails, for the same reason.
+func (*Store) AddGap(tally.Gap) error { return errors.ErrUnsupported }
+
+// Sync has nothing to do, because s has no files.
+func (*Store) Sync() error { return nil }
+
 // Snapshot fails, because s has no files.
 func (*Store) Snapshot(string) error { return errors.ErrUnsupported }
 

@@ -143,6 +143,7 @@ func (s *Store) Run(ctx context.Context, control *state.Store) error {
 	defer wg.Wait()
 	wg.Go(func() {
 		for sleep.For(ctx, usage.Step) == nil {
+			s.closeIfFailed()
 			if err := s.endSilent(time.Now()); err != nil {
 				s.o.Log.Warn("could not record the end of a lost worker; will retry", "err", err)
 			}
@@ -157,11 +158,18 @@ func (s *Store) Run(ctx context.Context, control *state.Store) error {
 		})
 	})
 	for {
-		s.warn(errors.Join(s.LoadErasures(ctx, control), s.expire(time.Now()), s.eraseFromFiles(), s.returnErasures(ctx, control)))
+		s.warn(errors.Join(s.LoadErasures(ctx, control), s.expire(s.aged()), s.eraseFromFiles(), s.returnErasures(ctx, control)))
 		if sleep.For(ctx, expireEvery) != nil {
 			return nil
 		}
 	}
+}
+
+func (s *Store) aged() time.Time {
+	if s.o.Aged == nil {
+		return time.Now()
+	}
+	return s.o.Aged()
 }
 
 func (s *Store) warn(err error) {

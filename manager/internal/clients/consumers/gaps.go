@@ -81,13 +81,27 @@ func (s *Store) endSilent(now time.Time) error {
 				continue
 			}
 			node := binnacle.NodeID(key[nodeOffset:])
-			if _, gone := s.o.Node(node); gone || heard[node].Sub(p.Time) > Silence {
-				p.Ended = now.UTC()
+			_, gone := s.o.Node(node)
+			if gone || heard[node].Sub(p.Time) > Silence {
+				p.Ended = endOf(p, node, unsettled, now)
 				err = errors.Join(err, s.putProcess(db, []byte(key), p))
 			}
 		}
 		return err
 	})
+}
+
+// endOf returns when a silent process had ended at the latest. That is now, unless the manager learns of
+// it late, and the node has had another process since.
+func endOf(p process, node binnacle.NodeID, others map[string]process, now time.Time) time.Time {
+	end := now
+	for key, other := range others {
+		began := other.runs[0].from
+		if key[nodeOffset:] == string(node) && began.After(p.Time) {
+			end = earlier(end, began.Add(Silence))
+		}
+	}
+	return end.UTC()
 }
 
 // gaps returns all that the groups of a query lack of a range, the oldest first. The database must have been opened.

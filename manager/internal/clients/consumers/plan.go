@@ -32,7 +32,7 @@ func (s *Store) plan(q tally.UsageQuery, now time.Time) (p plan, err error) {
 	if q.Since.After(q.Until) || q.Every < 0 {
 		return p, fmt.Errorf("%w: since is not before until", tally.ErrUsageQuery)
 	}
-	q.Since = later(q.Since, earlier(now.Add(-s.o.Retention-day), q.Until))
+	q.Since = later(q.Since, earlier(earlier(now, s.aged()).Add(-s.o.Retention-day), q.Until))
 	finest := finestAt(q.Since, now)
 	if q.By&(tally.ByNode|tally.ByRevision) != 0 || len(q.Nodes) > 0 || q.Revision != nil {
 		p.tiers = tiers[:1]

@@ -32,6 +32,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -88,6 +89,8 @@ type Options struct {
 	Dir string
 	// Retention is how long counts and names are kept. With 0, only the totals of objectives are stored.
 	Retention time.Duration
+	// Aged returns the time by which counts expire. It may be nil, which stands for the present.
+	Aged func() time.Time
 	// Backups is the folder of the scheduled backups, from which names are erased too. It may be empty.
 	Backups string
 	// Erasures is a file outside Dir that keeps the erasures through a restore. It may be empty.
@@ -131,6 +134,8 @@ type Store struct {
 	unstated  map[binnacle.Group]time.Time  // the last report of an older worker
 	heard     map[binnacle.NodeID]time.Time // since the last endSilent
 	losses    []api.UsageGap
+
+	fence atomic.Pointer[pebbledir.Fence] // of db
 
 	changed      map[string]time.Time // when a process has changed, by key
 	changedSince time.Time            // from when that is complete
@@ -194,7 +199,7 @@ func (s *Store) use(create bool, f func(*pebble.DB) error) (err error) {
 		return errClosed
 	}
 	defer func() {
-		if p := recover(); p != nil { // see pebbledir.Logger.Fatalf
+		if p := recover(); p != nil { // see pebbledir.Fence.Fatalf
 			err = fmt.Errorf("the store of consumers failed: %v", p)
 		}
 	}()
@@ -202,7 +207,24 @@ func (s *Store) use(create bool, f func(*pebble.DB) error) (err error) {
 	if db == nil {
 		return err
 	}
+	if err := s.fence.Load().Err(); err != nil {
+		return unavailable("the store of consumers has failed, and will be reopened: " + err.Error())
+	}
 	return f(db)
+}
+
+// closeIfFailed closes the database after a fatal error, so that its next use opens it again.
+func (s *Store) closeIfFailed() {
+	if s.fence.Load().Err() == nil {
+		return
+	}
+	s.using.Lock()
+	defer s.using.Unlock()
+	if s.db != nil {
+		_ = s.db.Close() // It repeats the fatal error.
+	}
+	s.db = nil
+	s.fence.Store(nil)
 }
 
 func (s *Store) open(create bool) (*pebble.DB, error) {
@@ -240,7 +262,7 @@ func (s *Store) openAndLoad(dir string) (*pebble.DB, error) {
 		return nil, err
 	}
 	o := &pebble.Options{
-		FS: vfs.OnDiskFull(s.o.fs, s.awaitSpace), Logger: pebbledir.Logger{Log: s.o.Log}, Merger: sums, FormatMajorVersion: pebble.FormatValueSeparation,
+		FS: vfs.OnDiskFull(s.o.fs, s.awaitSpace), Merger: sums, FormatMajorVersion: pebble.FormatValueSeparation,
 		// The default listener exits the process. The read that found the damage fails.
 		EventListener: &pebble.EventListener{DataCorruption: func(c pebble.DataCorruptionInfo) {
 			s.o.Log.Error("a file with the usage of consumers is damaged; the newest backup may have a copy", "file", c.Path, "err", c.Details)
@@ -253,6 +275,7 @@ func (s *Store) openAndLoad(dir string) (*pebble.DB, error) {
 		o.Levels[i].BlockSize = 32 << 10
 	}
 	o.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionBalanced })
+	s.fence.Store(pebbledir.NewFence(o, s.o.Log))
 	db, err := pebble.Open(dir, o)
 	if err != nil {
 		return nil, err

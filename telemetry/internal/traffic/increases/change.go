@@ -13,6 +13,8 @@ type Stream struct {
 	// Absent says that the last whole export lacked the stream.
 	Absent bool
 	Form   Form
+	// LacksDelta says that the stream is known to have had no delta of the point's time.
+	LacksDelta bool
 
 	// Metric and Process describe the earlier exports, and Arrival the export of the point.
 	Metric  MetricTimes
@@ -84,7 +86,7 @@ func Of(s *Stream, p *Point, diff *traffic.Value) Change {
 	switch {
 	case p.Stale:
 		return Change{Verdict: Stale}
-	case s.Form.Delta && p.Time <= last.At && !s.Arrival.FillsGap:
+	case s.Form.Delta && p.Time <= last.At && !s.Arrival.FillsGap && !s.LacksDelta:
 		return Change{Verdict: Duplicate}
 	case s.Form.Delta:
 		diff.Set(&p.Value)

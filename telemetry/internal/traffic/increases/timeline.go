@@ -35,6 +35,8 @@ type Timeline struct {
 type Gap struct {
 	From, To int64
 	Open     bool
+	// ForParts says that no export is missing, but further parts of the export at To may come. It is not stored.
+	ForParts bool
 }
 
 // An Arrival places one export among the others of its process.
@@ -67,7 +69,7 @@ func (t *Timeline) HasInterval() bool { return t.Before >= t.First }
 func (t *Timeline) Patience() int64 {
 	interval := t.Newest - t.Before
 	wasFilledLate := len(t.Gaps) > 0 && t.Gaps[len(t.Gaps)-1].From > t.Before
-	isRegular := t.HasInterval() && interval <= MaxInterval && !wasFilledLate && !t.Waits()
+	isRegular := t.HasInterval() && interval <= MaxInterval && !wasFilledLate && (!t.Waits() || t.AwaitsParts())
 	switch {
 	case isRegular:
 		// A sender that is no node exports early when it stops, and goes on under the same labels. So
@@ -174,8 +176,20 @@ func (t *Timeline) Expect(from, to int64) {
 	}
 }
 
+// AwaitParts opens a gap before the newest export, so that the increases of all its parts count at once.
+func (t *Timeline) AwaitParts() {
+	t.Gaps = append(t.Gaps, Gap{From: t.Before, To: t.Newest, Open: true, ForParts: true})
+}
+
+// AwaitsParts reports whether the newest export has such a gap.
+func (t *Timeline) AwaitsParts() bool {
+	last := len(t.Gaps) - 1
+	return last >= 0 && t.Gaps[last].ForParts && t.Newest-t.Gaps[last].To <= ExportSkew
+}
+
 // CloseGaps closes all gaps, and forgets the oldest ones.
 func (t *Timeline) CloseGaps() {
+	t.Gaps = slices.DeleteFunc(t.Gaps, func(g Gap) bool { return g.ForParts })
 	for i := range t.Gaps {
 		t.Gaps[i].Open = false
 	}

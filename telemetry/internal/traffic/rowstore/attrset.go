@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"hash/maphash"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/cespare/xxhash/v2"
@@ -41,6 +42,9 @@ type AttrSet struct {
 	withoutEndpointID uint32 // the attribute set in the pre-aggregate byNode
 	family            family
 	shard             uint8
+	isOthers          bool
+	// overflow is set if the store has no room for s, which then has no ID. See Writer.addOverflow.
+	overflow *overflow
 
 	// DB.mu guards the rest.
 	usedOn  int64 // the day of its newest point
@@ -93,11 +97,15 @@ var (
 )
 
 func (s *AttrSet) withoutEndpoint() *AttrSet {
-	withoutEndpointID := *s
-	withoutEndpointID.Labels = labels.NewBuilder(s.Labels).Del(EndpointLabels...).Labels()
-	withoutEndpointID.Key.Method = ""
-	withoutEndpointID.Key.Route = ""
-	return &withoutEndpointID
+	narrow := *s
+	b := labels.NewBuilder(s.Labels).Del(EndpointLabels...)
+	if s.Labels.Has(othersLabel) {
+		b.Set(othersLabel, "all")
+	}
+	narrow.Labels = b.Labels()
+	narrow.Key.Method = ""
+	narrow.Key.Route = ""
+	return &narrow
 }
 
 // identity encodes the exported fields.
@@ -178,7 +186,15 @@ func (all *attrSets) find(s *AttrSet) *AttrSet {
 // number gives s its ID, and its place in blocks.
 func (s *AttrSet) number(id uint32) {
 	s.id, s.family = id, familyOf(s.Name())
-	s.shard = uint8(xxhash.Sum64String(cmp.Or(s.Key.Route, s.Labels.Get(tally.LabelRoute))) % routeShards)
+	s.shard = s.findShard()
+	s.isOthers = s.Labels.Has(othersLabel)
+}
+
+func (s *AttrSet) findShard() uint8 {
+	if shard, err := strconv.ParseUint(s.Labels.Get(othersLabel), 10, 8); err == nil {
+		return uint8(shard % routeShards)
+	}
+	return uint8(xxhash.Sum64String(cmp.Or(s.Key.Route, s.Labels.Get(tally.LabelRoute))) % routeShards)
 }
 
 func (all *attrSets) add(s *AttrSet) {
@@ -212,8 +228,8 @@ func (db *DB) internLocked(s *AttrSet) *AttrSet {
 	}
 	s.withoutEndpointID = uint32(len(db.attrSets.byID))
 	s.usedOn = 0
-	if withoutEndpointID := s.withoutEndpoint(); withoutEndpointID.Key != s.Key || withoutEndpointID.Labels.Len() != s.Labels.Len() {
-		s.withoutEndpointID = db.internLocked(withoutEndpointID).id
+	if narrow := s.withoutEndpoint(); narrow.Key != s.Key || narrow.Labels.Len() != s.Labels.Len() {
+		s.withoutEndpointID = db.internLocked(narrow).id
 	}
 	s.number(uint32(len(db.attrSets.byID)))
 	db.attrSets.add(s)
@@ -222,15 +238,17 @@ func (db *DB) internLocked(s *AttrSet) *AttrSet {
 
 // touch stores an attribute set if it is new, if the day of at is its first use on that day, or if a
 // node sends it for the first time. It does the same for the set without the endpoint.
-func (w *Writer) touch(s *AttrSet, at int64) {
-	for ; s != nil; s = get(w.db.attrSets.byID, s.withoutEndpointID) {
-		becomesManaged := w.p.Managed && !s.managed
+func (w *Writer) touch(s *AttrSet, at int64) { w.db.touchLocked(w.batch, s, at, w.p.Managed) }
+
+func (db *DB) touchLocked(b batch, s *AttrSet, at int64, managed bool) {
+	for ; s != nil; s = get(db.attrSets.byID, s.withoutEndpointID) {
+		becomesManaged := managed && !s.managed
 		if at < s.usedOn+traffic.Day && !becomesManaged {
 			return
 		}
 		s.usedOn = max(s.usedOn, traffic.Floor(at, traffic.Day))
-		s.managed = s.managed || w.p.Managed
-		w.batch.set(numberedKey(keyAttrSet, s.id), s.encode())
+		s.managed = s.managed || managed
+		b.set(numberedKey(keyAttrSet, s.id), s.encode())
 	}
 }
 

@@ -137,6 +137,7 @@ func (f *downsampler) checkpointRollups() error {
 	}
 	b := f.db.newBatch()
 	defer b.Close()
+	b.deleteRange(rollupCheckpointKey(f.end()), rollupCheckpointKey(f.end()+1)) // Its senders may have been merged since.
 	f.db.storeRollupCheckpoints(b, f.end(), all)
 	return b.Commit(pebble.NoSync)
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic"
 )
 
@@ -59,6 +60,12 @@ func NewCounter[K comparable](r *Reader, from, to int64, g Grouping[K]) *Counter
 		return c
 	}
 	bands := bandsOf(c.senders)
+	hasNodes := len(bands) > 0
+	for _, s := range c.senders {
+		if s.Node == tally.Others { // Its rows are in the bands of the processes that it stands for.
+			bands = nil
+		}
+	}
 	for _, name := range g.Names {
 		sel := selection{family: familyOf(name), kind: byEndpoint, buckets: g.Buckets}
 		narrow := 0
@@ -72,7 +79,7 @@ func NewCounter[K comparable](r *Reader, from, to int64, g Grouping[K]) *Counter
 			}
 		}
 		switch {
-		case sel.shards == 0 || (g.Nodes && len(bands) == 0):
+		case sel.shards == 0 || (g.Nodes && !hasNodes):
 			continue
 		case g.Nodes && g.Endpoints:
 			sel.kind, sel.bands = full, bands

@@ -41,6 +41,8 @@ type Options struct {
 	MaxExemplars int
 	// MaxSamples bounds the memory of a query, at 16 bytes each.
 	MaxSamples int
+	// Aged returns the time by which rows expire. It may be nil, which stands for the present.
+	Aged func() time.Time
 	// Full reports whether the disk is too full to write. It may be nil.
 	Full func() bool
 
@@ -65,7 +67,7 @@ type Options struct {
 type DB struct {
 	o        Options
 	dir      *pebbledir.Dir
-	fs       *lazyFS
+	fs       smallLogs
 	opened   int64
 	closed   int64 // when it was last open before that, or 0
 	closing  context.Context
@@ -75,16 +77,25 @@ type DB struct {
 	zstd     *zstd.Encoder
 	nextOpen atomic.Int64
 
+	commits atomic.Uint64 // counts the batches that Sync must bring to disk
+	syncing sync.Mutex    // guards synced; taken before life
+	synced  uint64
+
 	maintaining sync.Mutex // guards what follows; taken before life
 	expired     int64
+	merged      int64
 
 	life     sync.RWMutex // held for reading while pebble is in use; taken before mu
 	pebble   *pebble.DB
 	repaired bool
+	repairs  []loss // what the last repair has lost, until it is stored
 
 	mu        sync.Mutex // guards what follows, and orders the writes
 	meta      meta
 	cutovers  cutovers
+	losses    losses
+	resumed   bool // see noteVanishedLocked
+	merges    merges
 	dirty     map[period]dirtyState
 	attrSets  attrSets
 	explained map[Meaning]*AttrSet // a cache
@@ -111,8 +122,11 @@ func Open(o Options) (_ *DB, err error) {
 	if o.Full == nil {
 		o.Full = func() bool { return false }
 	}
+	if o.Aged == nil {
+		o.Aged = time.Now
+	}
 	db := &DB{
-		o: o, fs: &lazyFS{FS: cmp.Or(o.FS, vfs.Default)}, opened: time.Now().UnixMilli(),
+		o: o, fs: smallLogs{cmp.Or(o.FS, vfs.Default)}, opened: time.Now().UnixMilli(),
 		awake: map[*process]bool{}, nodes: map[binnacle.NodeID]*node{},
 	}
 	db.closing, db.close = context.WithCancel(context.Background())
@@ -126,7 +140,7 @@ func Open(o Options) (_ *DB, err error) {
 	}
 	db.dir = pebbledir.New(pebbledir.Options{
 		Dir: o.Dir, FS: db.fs, Store: "metrics/" + tally.StoreFolder, Content: "requests", Version: formatVersion,
-		Tuning: tuning, AwaitSpace: db.awaitSpace, Salvage: salvage, Now: time.Now, Log: o.Log,
+		Tuning: tuning, AwaitSpace: db.awaitSpace, Salvage: salvage, LostKeys: db.noteLostKeys, LostBatches: db.noteLostBatches, Now: time.Now, Log: o.Log,
 		Damaged: func(r damage.Report) {
 			db.repaired = true
 			o.Damaged.Report(o.Log, r)
@@ -140,7 +154,7 @@ func Open(o Options) (_ *DB, err error) {
 	}
 	if err == nil {
 		db.takeOverLocked()
-		err = cmp.Or(db.NoteAlive(), db.CutOver(context.Background()), db.fs.sync())
+		err = cmp.Or(db.NoteAlive(), db.CutOver(context.Background()), db.Sync())
 	}
 	if err != nil {
 		db.close()
@@ -184,6 +198,9 @@ func (db *DB) guard(f func() error) (err error) {
 func (db *DB) use(f func() error) error {
 	db.life.RLock()
 	defer db.life.RUnlock()
+	if !db.volatile() && db.dir.Err() != nil {
+		db.broken.Store(true)
+	}
 	if (db.pebble == nil && !db.volatile()) || db.broken.Load() {
 		return errUnavailable
 	}
@@ -206,10 +223,12 @@ func (db *DB) commitLocked(b batch) error {
 	m.nextProcess = uint32(len(db.processes))
 	*scratch = m.encode((*scratch)[:0])
 	b.set([]byte{keyMeta}, *scratch)
-	if err := b.Commit(pebble.Sync); err != nil { // See lazyFS.
+	db.losses.store(b)
+	if err := b.Commit(pebble.NoSync); err != nil {
 		db.broken.Store(true)
 		return err
 	}
+	db.commits.Add(1)
 	return b.Close()
 }
 
@@ -246,18 +265,29 @@ func (db *DB) Maintain(ctx context.Context) error {
 			return err
 		}
 	}
-	if now-db.expired < traffic.Step {
+	if !isDue(&db.expired, now, traffic.Step) {
 		return nil
 	}
-	db.expired = now
-	db.mu.Lock()
-	db.releaseIdleLocked(now)
-	db.mu.Unlock()
-	return db.expire(now)
+	err := db.change(func() error { return db.releaseIdleLocked(now) })
+	if isDue(&db.merged, now, traffic.Minute) {
+		err = cmp.Or(err, db.mergeNames(now))
+	}
+	return cmp.Or(err, db.expire(db.o.Aged().UnixMilli()))
+}
+
+// isDue reports whether a task that last ran at some time is to run now, and then moves that time. A
+// clock that has been set back does not hold the task up.
+func isDue(last *int64, now, every int64) bool {
+	if now >= *last && now-*last < every {
+		return false
+	}
+	*last = now
+	return true
 }
 
 func (db *DB) closeGaps(now int64) (err error) {
 	db.mu.Lock()
+	db.forgetTheFutureLocked(now)
 	due := slices.DeleteFunc(slices.Collect(maps.Keys(db.awake)), func(p *process) bool { return !db.overdueLocked(p, now) })
 	db.mu.Unlock()
 	for _, p := range due {
@@ -270,9 +300,6 @@ func (db *DB) closeGaps(now int64) (err error) {
 	}
 	return err
 }
-
-// Sync brings all that was written before the call to disk.
-func (db *DB) Sync() error { return db.fs.sync() }
 
 // Snapshot makes dir, which must not exist, a copy of the store. Most of its files are hard links.
 func (db *DB) Snapshot(dir string) error {
@@ -296,16 +323,22 @@ func (db *DB) Close() error {
 	db.close()
 	var err error
 	flushes := !db.volatile() && !db.o.Full() && db.NoteAlive() == nil
+	db.syncing.Lock()
+	defer db.syncing.Unlock()
 	db.life.Lock()
 	defer db.life.Unlock()
 	flushes = flushes && db.pebble != nil
 	if flushes {
 		err = db.guard(db.pebble.Flush)
 	}
-	if err = errors.Join(err, db.closePebble()); err != nil || !flushes {
+	err = errors.Join(err, db.closePebble())
+	if err == nil { // Pebble syncs its log when it closes.
+		db.synced = db.commits.Load()
+	}
+	if err != nil || !flushes {
 		return err
 	}
-	return db.fs.removeOldLogs(db.o.Dir)
+	return db.fs.removeOld(db.o.Dir)
 }
 
 func (db *DB) closePebble() error {

@@ -213,22 +213,12 @@ func TestExpiryChangesNoValue(t *testing.T) {
 			t.Errorf("an expired export: got %v; want ErrTooOldSample", err)
 		}
 		for s.OldestDetail().Before(end.Add(-2 * time.Hour)) {
-			if shrunk, err := s.Shrink(t.Context()); !shrunk || err != nil {
+			if shrunk, err := s.Shrink(t.Context(), 0); !shrunk || err != nil {
 				t.Fatalf("Shrink: got %v, %v; want true", shrunk, err)
 			}
 		}
 		s.wantTotal(begin, end, 40*14) // The history goes last.
 	})
-}
-
-func TestNamesAreBounded(t *testing.T) {
-	s, g := newSite(t, func(o *rowstore.Options) { o.MaxNames = 10 }), newGateway("a", 0)
-	for i := range 20 {
-		g.serve(fmt.Sprint("/", i), 200, 0)
-	}
-	if err := s.tryWrite(g.export()); !errors.Is(err, rowstore.ErrFull) || s.NumAttrSets() != 10 {
-		t.Errorf("got %v and %d attribute sets; want ErrFull and 10", err, s.NumAttrSets())
-	}
 }
 
 func TestANewerFormatIsLeftAlone(t *testing.T) {
@@ -290,6 +280,7 @@ func TestDamage(t *testing.T) {
 				if how == "truncated" && filepath.Ext(file.Name()) == ".sst" { // Its index is at its end.
 					least = 0
 				}
+				spoiled.wantMarked(begin, until.Add(-2*tally.Step), s)
 				if got := spoiled.total(begin, until) - 3; got > 10*exports || got < least || got < 10*exports && len(spoiled.damaged) == 0 {
 					t.Errorf("%s %s: got %v of %d requests, and the reports %v", file.Name(), how, got, 10*exports, spoiled.damaged)
 				}

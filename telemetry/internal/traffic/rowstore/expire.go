@@ -3,6 +3,7 @@ package rowstore
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -28,8 +29,6 @@ const (
 	// Shrink deletes one of shrinkParts at a time, so that it frees little more than is needed. It
 	// spares the last minShrunk, which gates and incidents read.
 	shrinkParts, minShrunk = 10, 2 * traffic.Hour
-	// From crowdedPercent of the limit on, names expire with their detail. The rest is room for new traffic.
-	crowdedPercent = 90
 )
 
 // retentions returns how long steps are kept, and how long days are.
@@ -44,11 +43,14 @@ func (db *DB) expire(now int64) error {
 	return db.deleteBefore([numKept]int64{now - detail, now - detail, now - min(max(detail, minHours), history), now - history})
 }
 
-// Shrink deletes the oldest tenth of the detail, to make room. When two hours of it are left, it
-// goes on with hours and days. It reports whether there was anything to delete.
-func (db *DB) Shrink(ctx context.Context) (shrunk bool, _ error) {
+// Shrink deletes the oldest tenth of the detail, to free some bytes. When two hours of it are left, it
+// goes on with hours and days, unless all of these would free less. It reports whether it has deleted anything.
+func (db *DB) Shrink(ctx context.Context, excess int64) (shrunk bool, _ error) {
 	now := time.Now().UnixMilli()
 	for kind := detailKept; kind < numKept && !shrunk; kind++ {
+		if kind > detailKept && db.historySize(now-minShrunk) < excess {
+			break
+		}
 		before := db.currentMeta().kept
 		oldest := max(before[kind], db.Oldest())
 		unit := traffic.Day
@@ -74,6 +76,20 @@ func (db *DB) Shrink(ctx context.Context) (shrunk bool, _ error) {
 		}
 		return err
 	})
+}
+
+// historySize returns about how many bytes the hours and days before a time take.
+func (db *DB) historySize(before int64) (size int64) {
+	_ = db.use(func() error { // A closed store can free nothing.
+		for _, t := range []tier{hours, days} {
+			for c := range fresh {
+				n, _ := db.pebble.EstimateDiskUsage(firstKey(t, c, 0), firstKey(t, c, traffic.Floor(before, traffic.Day)))
+				size += int64(n)
+			}
+		}
+		return nil
+	})
+	return size
 }
 
 // Oldest returns a time before all rows.
@@ -156,39 +172,51 @@ func (db *DB) deleteBefore(from [numKept]int64) error {
 				b.deleteRange(rollupCheckpointKey(0), rollupCheckpointKey(ofRollups))
 			}
 			db.expireNamesLocked(b)
+			db.losses.expire(b, kept[daysKept])
+			err = db.expireMergesLocked(b)
+		}
+		if err != nil {
+			return errors.Join(err, b.Close())
 		}
 		return db.commitLocked(b)
 	})
 }
 
-// expireNamesLocked forgets the attribute sets and processes that no row has any more. Near the limit it
-// also forgets the names that only hours and days have, because new traffic matters more. The names of
-// services always expire with their detail.
+// expireNamesLocked forgets the attribute sets and processes that no row has any more. The names of
+// services expire with their detail.
 func (db *DB) expireNamesLocked(b batch) {
-	expired := func(at int64, managed, service bool, names int) bool {
-		if service || names > db.maxNames(managed)*crowdedPercent/100 {
+	expired := func(at int64, service bool) bool {
+		if service {
 			return at < db.meta.kept[detailKept]-traffic.Day
 		}
 		return at < db.meta.kept[daysKept]-traffic.Day
 	}
+	db.forgetAttrSetsLocked(b, func(s *AttrSet) bool { return expired(s.usedOn, s.Signal == tally.ServiceResponses) })
+	db.forgetProcessesLocked(b, func(p *process) bool { return p.live == nil && expired(p.Newest, p.isService()) })
+}
+
+func (db *DB) forgetAttrSetsLocked(b batch, gone func(*AttrSet) bool) {
 	old := db.attrSets.byID
-	names := len(db.attrSets.byIdentity)
-	gone := func(s *AttrSet) bool {
-		return s != nil && expired(s.usedOn, s.managed, s.Signal == tally.ServiceResponses, names)
+	if !slices.ContainsFunc(old, func(s *AttrSet) bool { return s != nil && gone(s) }) {
+		return
 	}
-	if slices.ContainsFunc(old, gone) {
-		db.attrSets = newAttrSets(uint32(len(old)))
-		clear(db.explained)
-		for _, s := range old {
-			if gone(s) {
-				b.delete(numberedKey(keyAttrSet, s.id))
-			} else if s != nil {
-				db.attrSets.add(s)
-			}
+	db.attrSets = newAttrSets(uint32(len(old)))
+	clear(db.explained)
+	for _, s := range old {
+		switch {
+		case s == nil:
+		case gone(s):
+			b.delete(numberedKey(keyAttrSet, s.id))
+		default:
+			db.attrSets.add(s)
 		}
 	}
+}
+
+// forgetProcessesLocked spares the aggregates.
+func (db *DB) forgetProcessesLocked(b batch, gone func(*process) bool) {
 	for id, p := range db.processes {
-		if p != nil && !p.isAggregate() && p.live == nil && expired(p.Newest, p.Managed, p.isService(), len(db.senders)) {
+		if p != nil && !p.isAggregate() && gone(p) {
 			b.delete(numberedKey(keyProcess, p.id))
 			db.processes[id] = nil
 			db.meta.forgotten = max(db.meta.forgotten, p.Newest+1)
@@ -201,7 +229,7 @@ func (db *DB) expireNamesLocked(b batch) {
 func (db *DB) Since() time.Time {
 	m := db.currentMeta()
 	_, history := db.retentions()
-	oldest := time.Now().UnixMilli() - history
+	oldest := db.o.Aged().UnixMilli() - history
 	oldest = max(traffic.Ceil(oldest, max(m.resolution(oldest), traffic.Hour)), m.kept[daysKept])
 	return time.UnixMilli(max(m.created, oldest))
 }

@@ -3,6 +3,7 @@ package rowstore
 import (
 	"errors"
 	"math"
+	"net/netip"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic"
@@ -14,6 +15,10 @@ type Export struct {
 	Revision binnacle.Revision
 	// Time is the time of its points, and Start the earliest of their start times, or 0.
 	Start, Time int64
+	// Shift is what has been added to those times to correct the sender's clock.
+	Shift int64
+	// Peer is the address from which it came, if that is known.
+	Peer netip.Addr
 	// Readmitted is when the node got a new ID. What its streams had by then is counted under the old one.
 	Readmitted int64
 	// Continues is up to when the process was counted elsewhere, if Writer.Last will give its points of then.

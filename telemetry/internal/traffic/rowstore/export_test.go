@@ -47,3 +47,11 @@ func (db *DB) RepeatEndpointBlocks(ctx context.Context, t tier, until int64) err
 	})
 	return cmp.Or(err, db.pebble.Compact(ctx, []byte{keyBlock}, []byte{keyBlock + 1}, false))
 }
+
+func (db *DB) NumProcesses() int { return len(db.senders) }
+
+// StartFlush lets one of Pebble's own goroutines write the manifest.
+func (db *DB) StartFlush() error {
+	_, err := db.pebble.AsyncFlush()
+	return err
+}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic"
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/increases"
@@ -38,8 +39,10 @@ type Update struct {
 	// Suspects is tally.Report.Suspects.
 	Suspects []tally.Count
 	// Waits says that some requests of the export are pending.
-	Waits  bool
-	Points PointCounts
+	Waits bool
+	// AwaitsParts says that the export is split, and that a later Update will have the increases of all its parts.
+	AwaitsParts bool
+	Points      PointCounts
 
 	metrics  []*metric
 	attrSets []*AttrSet
@@ -129,7 +132,12 @@ func (w *Writer) points(s *AttrSet) *PointCounts {
 }
 
 // Malformed notes a point with a signal that could not be read.
-func (w *Writer) Malformed() { w.update().Points.Malformed++ }
+func (w *Writer) Malformed(signal tally.Signal) {
+	w.update().Points.Malformed++
+	if !w.Service {
+		w.lose(&AttrSet{Meaning: Meaning{Signal: signal}}, api.GapRefused, w.state.Arrival.Previous)
+	}
+}
 
 // notifyFollower gives the follower what w has counted. An export that was not stored comes again, and
 // is then left out.

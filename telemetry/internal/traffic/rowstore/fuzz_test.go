@@ -29,6 +29,9 @@ func FuzzDecode(f *testing.F) {
 		_, _ = decodeProcess(b)
 		_, _ = decodePending(b)
 		_, _ = decodeMeta(b)
+		_ = new(losses).load(1, b)
+		_ = committedAt(b)
+		_, _ = new(merges).load(b, &meta{nextAttrSet: 1000, nextProcess: 1000})
 		_, _ = new(RollupCheckpoint).decode(b, func(*RollupCheckpoint) bool { return true })
 		if all, err := decodeCutovers(b); err == nil && len(all.encode()) > len(b) {
 			t.Errorf("got the cutovers %v from %d bytes", all, len(b))

@@ -89,8 +89,11 @@ func (s *site) open() {
 	db.Follow(s.follower, 100, 100)
 }
 
-// crash reopens the store with a percentage of what was not synced. A killed process keeps all.
+// crash reopens the store with a percentage of what was not synced. With 100, the exports were acknowledged.
 func (s *site) crash(kept int) {
+	if kept == 100 {
+		s.check(s.Sync())
+	}
 	left := s.options.FS.(*vfs.MemFS).CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: kept, RNG: rand.New(rand.NewPCG(1, 1))})
 	s.check(s.Close())
 	s.options.FS = left
@@ -127,6 +130,10 @@ func newGateway(node string, process int) *gateway {
 // serve counts a request whose duration is in a bucket of the finest scale.
 func (g *gateway) serve(route string, status int, bucket int32) {
 	k := tally.Key{Method: "GET", Route: route, Status: status, Outcome: binnacle.OutcomeOf(status, "")}
+	g.count(k, bucket)
+}
+
+func (g *gateway) count(k tally.Key, bucket int32) {
 	if g.streams[k] == nil {
 		g.streams[k] = &increases.Point{Start: g.Start}
 	}
@@ -150,6 +157,7 @@ func (g *gateway) export() *gateway {
 
 func attrSetOf(k tally.Key) *rowstore.AttrSet {
 	ls := labels.FromStrings(rowstore.NameLabel, durations, tally.LabelRoute, k.Route, tally.LabelStatus, strconv.Itoa(k.Status))
+	ls = labels.NewBuilder(ls).Set("server_address", string(k.Backend)).Labels()
 	return &rowstore.AttrSet{Labels: ls, Kind: rowstore.KindExponential, Micro: true, Meaning: rowstore.Meaning{Signal: tally.Responses, Key: k}}
 }
 

@@ -68,8 +68,10 @@ const (
 	keyExemplar         = 'e'
 	keyFollower         = 'f'
 	keyPending          = 'g'
+	keyLoss             = 'l'
 	keyMeta             = 'm'
 	keyProcess          = 'p'
+	keyMerges           = 'r'
 	keyAttrSet          = 's'
 	keyCutovers         = 'w'
 )

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"fmt"
 
+	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/increases"
 )
 
 // maxNames returns the limit on attribute sets and on processes. Half of it is reserved for nodes.
@@ -35,20 +37,47 @@ func (w *Writer) checkRoom(n int, what string) error {
 // admit charges for a new stream. If the budget has no room for one with a signal, it is unlisted:
 // its requests count, but it has no samples. So a limit on series blinds neither gates nor incidents.
 func (w *Writer) admit(m *metric, s *AttrSet, st *stream) (err error) {
-	db, p := w.db, w.p
 	if !m.Hidden {
-		if err = p.chargeOne(); err == nil || s.Signal == tally.NoSignal {
+		if err = w.p.chargeOne(); err == nil || s.Signal == tally.NoSignal {
 			return err
 		}
 	}
-	if db.hidden >= db.maxHidden || p.hidden >= db.maxHiddenEach {
+	if !w.admitHidden() {
 		return cmp.Or(err, ErrFull)
 	}
-	db.hidden++
-	p.hidden++
 	m.setUnlisted(st, !m.Hidden)
 	return nil
 }
+
+// admitHidden charges for a stream that is counted without being a series, and reports whether it had room.
+func (w *Writer) admitHidden() bool {
+	if w.db.hidden >= w.db.maxHidden || w.p.hidden >= w.db.maxHiddenEach {
+		return false
+	}
+	w.db.hidden++
+	w.p.hidden++
+	return true
+}
+
+// maxMetrics bounds the metrics of a process that are remembered only because they were refused. It is
+// many times what a gateway sends.
+const maxMetrics = 256
+
+// refuse notes that a point of s is not counted.
+func (w *Writer) refuse(s *AttrSet) {
+	w.points(s).OverLimit++
+	if s.Signal == tally.NoSignal && len(w.p.metrics) >= maxMetrics {
+		return
+	}
+	w.p.metric(familyOf(s.Name())).Refused = w.Time
+	if s.Signal != tally.NoSignal {
+		w.noteUntracked()
+	}
+	w.lose(s, api.GapRefused, w.state.Arrival.Previous)
+}
+
+// noteUntracked notes that the export has a stream which cannot be restored from rows.
+func (w *Writer) noteUntracked() { w.p.untracked = max(w.p.untracked, w.Time+increases.ExportSkew) }
 
 // list gives an unlisted stream samples from now on, or says why not.
 func (w *Writer) list(m *metric, st *stream) error {
@@ -95,6 +124,7 @@ func (db *DB) chargeLocked(p *process) {
 	n := 0
 	hidden := 0
 	for _, m := range l.metrics {
+		hidden += len(m.overflow)
 		if m.Hidden {
 			hidden += len(m.streams)
 		} else {

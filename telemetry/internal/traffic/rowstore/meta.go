@@ -88,6 +88,8 @@ func (db *DB) clearLocked() {
 	}
 	db.meta = meta{}
 	db.cutovers = nil
+	db.losses = losses{}
+	db.merges = merges{}
 	db.attrSets = newAttrSets(0)
 	db.processes = make([]*process, 1)
 	db.dirty = map[period]dirtyState{}
@@ -112,6 +114,10 @@ func (db *DB) loadLocked() error {
 			p, err = decodeProcess(stored)
 			p.id = bigEndian.Uint32(key[1:])
 			db.addProcessLocked(p)
+		case key[0] == keyLoss && len(key) == numberedKeyLength:
+			err = db.losses.load(bigEndian.Uint32(key[1:]), stored)
+		case key[0] == keyMerges:
+			_, err = db.merges.load(stored, &db.meta)
 		case key[0] == keyCutovers:
 			db.cutovers, err = decodeCutovers(stored)
 		case key[0] == keyAttrSet && len(key) == numberedKeyLength:
@@ -122,7 +128,8 @@ func (db *DB) loadLocked() error {
 		}
 		return err
 	}
-	err := cmp.Or(eachKey(db.pebble, []byte{keyDirty}, []byte{keyDirty + 1}, load), eachKey(db.pebble, []byte{keyMeta}, nil, load))
+	err := cmp.Or(eachKey(db.pebble, []byte{keyDirty}, []byte{keyDirty + 1}, load), eachKey(db.pebble, []byte{keyLoss}, nil, load))
+	db.forgetTheFutureLocked(time.Now().UnixMilli())
 	if err == nil && db.repaired {
 		err = db.recoverLocked()
 	}
@@ -132,6 +139,23 @@ func (db *DB) loadLocked() error {
 		}
 	}
 	return err
+}
+
+// maxAhead is how far ahead of the manager's clock the time of an export can be. Later times stem from
+// a run in which that clock was wrong.
+const maxAhead = 10 * traffic.Minute
+
+// forgetTheFutureLocked moves back the times that would let no export count until they are reached.
+func (db *DB) forgetTheFutureLocked(now int64) {
+	m := &db.meta
+	for _, t := range []*int64{&m.created, &m.damaged, &db.opened} {
+		if *t > now+maxAhead {
+			*t = now
+		}
+	}
+	if m.forgotten > now {
+		m.forgotten = now - checkpointKept
+	}
 }
 
 // takeOverLocked notes the time in which traffic was stored without the store: before it was

@@ -25,20 +25,31 @@ type node struct {
 	idle    int64 // the time of its newest export without traffic
 	resumed int64 // the time of its first export after the last outage
 	late    int64 // when a late export last arrived
+	managed bool
 }
 
-// Heard notes an export of a node that has no traffic.
-func (db *DB) Heard(id binnacle.NodeID, at int64) {
+// keptFor returns how long a silent sender is remembered.
+func (n *node) keptFor() int64 {
+	if n.managed {
+		return traffic.Day
+	}
+	return 2 * increases.MaxInterval
+}
+
+// Heard notes an export that has no traffic.
+func (db *DB) Heard(id binnacle.NodeID, managed bool, at int64) {
 	db.mu.Lock()
 	defer db.mu.Unlock()
-	n := db.heardLocked(id, at)
-	n.idle = max(n.idle, at)
+	if managed || db.nodes[id] != nil || len(db.nodes) < db.maxNames(false) {
+		n := db.heardLocked(id, managed, at)
+		n.idle = max(n.idle, at)
+	}
 }
 
-func (db *DB) heardLocked(id binnacle.NodeID, at int64) *node {
+func (db *DB) heardLocked(id binnacle.NodeID, managed bool, at int64) *node {
 	n := db.nodes[id]
 	if n == nil {
-		n = &node{newest: at}
+		n = &node{newest: at, managed: managed}
 		db.nodes[id] = n
 	}
 	if at-n.newest > outage {
@@ -52,9 +63,10 @@ func (db *DB) heardLocked(id binnacle.NodeID, at int64) *node {
 
 // overdueLocked reports whether the open gaps of p have waited long enough.
 func (db *DB) overdueLocked(p *process, now int64) bool {
-	if len(p.Gaps) > increases.MaxGaps {
+	if len(p.Gaps) > increases.MaxGaps || p.unrouted.isOverdue(now) {
 		return true
 	}
+	p.waiting = min(p.waiting, now)                 // The clock may have been set back.
 	since := max(p.waiting, db.opened+traffic.Step) // Senders need a step to find a manager that has started.
 	patience := reorderPatience
 	expectsSpool := p.Managed && slices.ContainsFunc(p.Gaps, func(g increases.Gap) bool { return g.Open && g.To-g.From > outage })
@@ -150,8 +162,10 @@ func (db *DB) closeGapsLocked(p *process) error {
 		increases.Difference(&r.base, &head, &w.diff)
 		if w.diff.Count > 0 {
 			w.count(r.attrSet, r.head.At, from, 0, w.arena.Pack(&w.diff))
+			w.noteEstimate(r.attrSet, from, r.head.At)
 		}
 	}
+	w.Time = cmp.Or(w.Time, p.Newest)
 	w.settle()
 	p.CloseGaps()
 	return w.commit()

@@ -1,6 +1,7 @@
 package rowstore
 
 import (
+	"net/netip"
 	"slices"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -29,6 +30,8 @@ type process struct {
 	id, aggregate uint32
 	oldest        int64 // the time of its oldest row
 	sent          tally.Signals
+	// untracked is the time of its last export with a stream that has no rows of its own, or 0.
+	untracked int64
 
 	*live // nil unless its streams are in memory
 }
@@ -40,7 +43,12 @@ type live struct {
 	waiting         int64 // when a gap last opened or shrank
 	inherited       map[uint64]Inherited
 	replicas        replicas
-	routed          map[tally.Key]uint64 // see Writer.countUnrouted
+	unrouted        unrouted
+	splits          bool       // an export has come in several parts
+	shift           int64      // the Export.Shift to which the start times of the streams refer
+	lostStreams     int64      // the value of untracked when the streams were restored
+	peer            netip.Addr // of its last export
+	refused         int64      // when an export from that peer was last refused
 	budget          Budget
 	charged, hidden int // streams
 }
@@ -49,9 +57,13 @@ type live struct {
 type metric struct {
 	family   family
 	streams  map[uint32]*stream
+	overflow map[uint64]*stream // see Writer.addOverflow
+	deltas   map[*stream]*deltaLog
 	present  int // streams that are not absent
 	unlisted int
 	increases.MetricTimes
+	// counted has the newest time at which it had requests, and at which it had calls.
+	counted [2]int64
 
 	// The rest is about the export being written.
 	export uint32
@@ -68,6 +80,7 @@ type stream struct {
 	export    uint32          // the last one that had it
 	absent    bool
 	unlisted  bool // see Writer.admit
+	continued bool // another stream has taken over its last point
 }
 
 func (s *stream) point() increases.PackedPoint {
@@ -104,13 +117,13 @@ func (l *live) metric(f family) *metric {
 	return l.metrics[f]
 }
 
-// points returns the streams in the form of Options.Inherit.
-func (l *live) points(attrSets []*AttrSet) map[uint64]Inherited {
+// points returns the streams in the form of Options.Inherit. No point is later than latest.
+func (l *live) points(attrSets []*AttrSet, latest int64) map[uint64]Inherited {
 	all := map[uint64]Inherited{}
 	for _, m := range l.metrics {
 		for id, st := range m.streams {
 			if s, last := get(attrSets, id), st.point(); s != nil {
-				p := Inherited{last.At, float64(int64(last.Sum)) / s.PerUnit(), last.Packed}
+				p := Inherited{min(last.At, latest), float64(int64(last.Sum)) / s.PerUnit(), last.Packed}
 				if s.Kind == KindCounter {
 					p.Number = float64(last.Count) / s.PerUnit()
 				}
@@ -156,6 +169,7 @@ func (p *process) encode(out traffic.Encoder) traffic.Encoder {
 		out.Bool(h.Open)
 	}
 	out.Int(p.EarlierInterval)
+	out.Int(p.untracked)
 	return out
 }
 
@@ -172,8 +186,10 @@ func decodeProcess(b []byte) (*process, error) {
 	for range in.Len() {
 		p.Gaps = append(p.Gaps, increases.Gap{From: in.Int(), To: in.Int(), Open: in.Bool()})
 	}
-	if in.More() { // Version 0.4 neither writes nor reads it.
-		p.EarlierInterval = in.Int()
+	for _, optional := range []*int64{&p.EarlierInterval, &p.untracked} { // Version 0.4 neither writes nor reads these.
+		if in.More() {
+			*optional = in.Int()
+		}
 	}
 	return p, in.Err()
 }
@@ -220,7 +236,7 @@ func (db *DB) Streams(b Budget, f func(labels.Labels)) {
 	}
 }
 
-// Newest returns the time of the newest export, or 0.
+// Newest returns the time of the newest export, or 0. It can lie in the future after a run with a wrong clock.
 func (db *DB) Newest() (at int64) {
 	db.mu.Lock()
 	defer db.mu.Unlock()

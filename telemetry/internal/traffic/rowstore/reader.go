@@ -23,6 +23,7 @@ type Reader struct {
 	names    map[string][]*AttrSet
 	running  int // how many processes have their streams in memory
 	cutovers cutovers
+	merges   merges
 	saved    uint64 // see DB.saved
 	decoder  blockDecoder
 	// firstSerial leaves out the blocks of earlier exports. Only those of minutes have one.
@@ -33,7 +34,7 @@ func (db *DB) newReaderLocked(ctx context.Context) (*Reader, error) {
 	it, err := db.pebble.NewIter(&pebble.IterOptions{LowerBound: []byte{keyRollupCheckpoint}, UpperBound: []byte{keyBlock + 1}})
 	r := &Reader{
 		db: db, ctx: ctx, it: it,
-		meta: db.meta, cutovers: db.cutovers, saved: db.saved, running: len(db.awake),
+		meta: db.meta, cutovers: db.cutovers, merges: db.merges, saved: db.saved, running: len(db.awake),
 		attrSets: db.attrSets.byID, names: maps.Clone(db.attrSets.byName),
 	}
 	for p := range db.dirty {
@@ -62,9 +63,9 @@ func (r *Reader) Senders(from, to int64) map[uint32]*Sender {
 
 // Sampled returns the part of a range that can have samples.
 func (r *Reader) Sampled(mint, maxt int64) (_, _ int64) {
-	const maxAhead = traffic.Hour // The metrics store refuses samples from further in the future.
+	const furthest = traffic.Hour // The metrics store refuses samples from further in the future.
 	oldest := max(r.DetailSince()+traffic.Slack+1, r.db.Oldest())
-	newest := max(r.meta.alive, time.Now().UnixMilli()) + maxAhead
+	newest := max(r.meta.alive, time.Now().UnixMilli()) + furthest
 	return max(mint, oldest), min(maxt, newest)
 }
 
@@ -115,7 +116,7 @@ func (r *Reader) EachUsed(name string, mint int64, f func(*AttrSet)) {
 	r.db.mu.Lock()
 	defer r.db.mu.Unlock()
 	for _, s := range r.names[name] {
-		if s.usedOn+traffic.Day+sparse.MaxAge.Milliseconds() > mint {
+		if s.usedOn+traffic.Day+sparse.MaxAge.Milliseconds() > mint && !s.isOthers {
 			f(s)
 		}
 	}

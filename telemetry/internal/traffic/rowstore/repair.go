@@ -19,7 +19,9 @@ func (db *DB) repair() bool {
 		if db.volatile() || db.closing.Err() != nil {
 			return false
 		}
-		mayReopen := db.broken.Load() && time.Now().UnixMilli() >= db.nextOpen.Load()
+		hasFailed := db.broken.Load() || db.dir.Err() != nil
+		pause := db.nextOpen.Load() - time.Now().UnixMilli()
+		mayReopen := hasFailed && (pause <= 0 || pause > reopenPause) // The clock may have been set back.
 		return mayReopen || db.dir.NeedsRepair()
 	}
 	if !due() {
@@ -95,6 +97,7 @@ func (db *DB) recoverLocked() error {
 		m.elsewhere = [][2]int64{{0, oldest}}
 	}
 	db.repaired = false
+	db.noteRepairLocked()
 	if m.created == 0 {
 		return b.Close() // Nothing is left, so it begins as a new store.
 	}

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"math"
 
+	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/increases"
 )
 
@@ -61,6 +62,8 @@ func (w *Writer) changeReplica(m *metric, s *AttrSet, st *stream, p *increases.P
 	wasNeverCounted := p.Start >= max(r.unknown, w.db.opened)
 	if w.diff.Count > 0 && (known || wasNeverCounted) {
 		w.count(s, p.Time, max(last.At, p.Start), m.visibility(), w.arena.Pack(&w.diff))
+	} else if w.diff.Count > 0 {
+		w.lose(s, api.GapUndated, max(p.Start, r.unknown))
 	}
 	st.set(&next, &w.scratch)
 	m.setAbsent(st, false)

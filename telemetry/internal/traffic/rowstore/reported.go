@@ -22,7 +22,7 @@ func (db *DB) IncompleteSince(g binnacle.Group) (since time.Time) {
 			continue
 		}
 		for _, h := range p.Gaps {
-			if h.Open && (since.IsZero() || h.From < since.UnixMilli()) {
+			if h.Open && !h.ForParts && (since.IsZero() || h.From < since.UnixMilli()) {
 				since = time.UnixMilli(h.From)
 			}
 		}
@@ -74,6 +74,14 @@ func (p *process) progress(until int64) Progress {
 	return Progress{Group: p.Group, Node: p.Node, Service: p.isService(), Until: until, Newcomer: !p.Managed && !p.HasInterval()}
 }
 
+// countedUntil returns the time of the newest export that does not wait for its parts.
+func (p *process) countedUntil() int64 {
+	if p.AwaitsParts() {
+		return p.Before
+	}
+	return p.Newest
+}
+
 // EachExpected calls f with each process whose next export is not overdue.
 // f must not call db.
 func (db *DB) EachExpected(f func(Progress)) {
@@ -83,7 +91,7 @@ func (db *DB) EachExpected(f func(Progress)) {
 	for p := range db.awake {
 		silence := now - min(p.heard, p.Newest+outage) // Its clock may be a little behind.
 		if silence < p.ExpectedWithin() {
-			f(p.progress(p.Newest))
+			f(p.progress(p.countedUntil()))
 		}
 	}
 

@@ -26,7 +26,7 @@ func (p *process) silence() int64 {
 
 func (db *DB) wakeLocked(p *process) {
 	now := time.Now().UnixMilli()
-	p.live, db.awake[p] = &live{metrics: map[family]*metric{}, heard: now, waiting: now, replicas: replicas{unknown: p.Newest}}, true
+	p.live, db.awake[p] = &live{metrics: map[family]*metric{}, heard: now, waiting: now, replicas: replicas{unknown: p.Newest}, lostStreams: p.untracked}, true
 }
 
 func (db *DB) releaseLocked(p *process) {
@@ -90,6 +90,7 @@ func (db *DB) restoreLocked(p *process) (err error) {
 			s.set(&increases.PackedPoint{At: c.cumulativeAt, Packed: buckets.Pack(&c.total)}, &scratch)
 			m.streams[t.AttrSet.id] = s
 			m.Newest = max(m.Newest, s.at)
+			m.noteCounted(t.AttrSet, s.at)
 			m.Whole = owner.Newest - sparse.MaxAge.Milliseconds()
 			m.setAbsent(s, !c.present)
 		}
@@ -98,7 +99,8 @@ func (db *DB) restoreLocked(p *process) (err error) {
 }
 
 // releaseIdleLocked frees the streams of silent processes, and those that exports have lacked for a day.
-func (db *DB) releaseIdleLocked(now int64) {
+func (db *DB) releaseIdleLocked(now int64) error {
+	db.noteVanishedLocked(now)
 	for p := range db.awake {
 		silence := p.silence()
 		unstored := db.volatile() || db.ahead.Load()
@@ -107,6 +109,9 @@ func (db *DB) releaseIdleLocked(now int64) {
 			silence = traffic.Hour
 		}
 		if now-p.heard > silence && !p.Waits() {
+			if l, found := p.refusedSince(now); found {
+				db.losses.add(l)
+			}
 			db.releaseLocked(p)
 			if unstored {
 				p.Doubt = p.Newest + increases.ExportSkew
@@ -114,10 +119,14 @@ func (db *DB) releaseIdleLocked(now int64) {
 			continue
 		}
 		for _, m := range p.metrics {
+			maps.DeleteFunc(m.overflow, func(_ uint64, s *stream) bool { return p.Newest-s.at > traffic.Day })
 			if m.present < len(m.streams) {
 				maps.DeleteFunc(m.streams, func(_ uint32, s *stream) bool {
 					gone := s.absent && m.Newest-s.at > traffic.Day
 					m.setUnlisted(s, s.unlisted && !gone)
+					if gone {
+						delete(m.deltas, s)
+					}
 					return gone
 				})
 			}
@@ -126,5 +135,6 @@ func (db *DB) releaseIdleLocked(now int64) {
 		db.chargeLocked(p)
 	}
 	maps.DeleteFunc(db.notified, func(_ uint64, at int64) bool { return now-at > traffic.Day })
-	maps.DeleteFunc(db.nodes, func(_ binnacle.NodeID, n *node) bool { return now-n.newest > traffic.Day })
+	maps.DeleteFunc(db.nodes, func(_ binnacle.NodeID, n *node) bool { return now-n.newest > n.keptFor() })
+	return db.storeLossesLocked()
 }

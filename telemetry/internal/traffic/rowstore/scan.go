@@ -52,6 +52,7 @@ func (r *Reader) blocks(s selection, t tier, from, to int64, visit func(*Row)) e
 	if from >= to {
 		return nil
 	}
+	visit = r.merges.around(visit)
 	for ok := r.it.SeekGE(s.next(blockKey{period: period{t, from}, kind: s.kind}).bytes()); ok; {
 		k, valid := parseBlockKey(r.it.Key())
 		if !valid || k.tier != t || k.kind != s.kind || k.start >= to {

@@ -3,6 +3,7 @@ package rowstore
 import (
 	"cmp"
 
+	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic"
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/increases"
@@ -13,6 +14,9 @@ import (
 // Add stores a point of an interned attribute set. It returns the time of the stream's point before it.
 func (w *Writer) Add(s *AttrSet, form increases.Form, p *increases.Point) (previous int64, err error) {
 	w.points(s).All++
+	if s.overflow != nil {
+		return p.Time, w.addOverflow(s, form, p)
+	}
 	m := w.beginMetric(s, form, p.Time)
 	st := m.streams[s.id]
 	if st == nil {
@@ -22,6 +26,7 @@ func (w *Writer) Add(s *AttrSet, form increases.Form, p *increases.Point) (previ
 	}
 	if st.export != w.serial {
 		st.export = w.serial
+		st.continued = false
 		m.seen++
 	} else if st.at == p.Time {
 		return 0, ErrCollision
@@ -33,9 +38,21 @@ func (w *Writer) Add(s *AttrSet, form increases.Form, p *increases.Point) (previ
 		}
 	}
 
+	if w.mayContinueAnother(m, st, p) {
+		w.postpone(m, s, st, p)
+		return 0, nil
+	}
+	return w.addTo(m, s, st, form, p), err
+}
+
+// addTo stores a point of a stream, and returns the time of the point before it.
+func (w *Writer) addTo(m *metric, s *AttrSet, st *stream, form increases.Form, p *increases.Point) (previous int64) {
 	previous = st.at
 	state := w.stateOf(m, st)
 	state.Form = form
+	if form.Delta {
+		state.LacksDelta = m.deltas[st].lacks(p.Time)
+	}
 	switch c := increases.Of(state, p, &w.diff); c.Verdict {
 	case increases.Stale:
 		w.sample(m, s, p.Time, absent, traffic.Packed{})
@@ -45,6 +62,7 @@ func (w *Writer) Add(s *AttrSet, form increases.Form, p *increases.Point) (previ
 		w.points(s).Duplicates++
 	case increases.Conflict:
 		w.points(s).Conflicts++
+		w.lose(s, api.GapRefused, w.state.Arrival.Previous)
 		w.sample(m, s, p.Time, 0, w.arena.Pack(&p.Value))
 	case increases.Delta:
 		w.addDelta(m, s, st, p, c)
@@ -55,7 +73,7 @@ func (w *Writer) Add(s *AttrSet, form increases.Form, p *increases.Point) (previ
 	default:
 		w.advance(m, s, st, p, c)
 	}
-	return previous, err
+	return previous
 }
 
 // stateOf sets w.state to what is known of a stream, and returns it. begin has set the fields that
@@ -65,6 +83,7 @@ func (w *Writer) stateOf(m *metric, st *stream) *increases.Stream {
 	w.state.Absent = st.absent
 	w.state.Form = m.Form
 	w.state.Metric = m.MetricTimes
+	w.state.Metric.Refused = max(m.Refused, w.p.lostStreams)
 	return &w.state
 }
 
@@ -88,6 +107,7 @@ func (w *Writer) addRows(m *metric, s *AttrSet, p *increases.Point, c increases.
 	if c.Reset {
 		w.points(s).Resets++
 	}
+	w.noteUncounted(s, p, c)
 	if c.ZeroAt != 0 {
 		w.sample(m, s, c.ZeroAt, 0, traffic.Packed{Scale: p.Scale})
 	}
@@ -150,7 +170,7 @@ func (w *Writer) addDelta(m *metric, s *AttrSet, st *stream, p *increases.Point,
 	if previous := w.state.Arrival.Previous; previous != 0 && p.Start > previous+increases.ExportSkew {
 		w.p.Expect(previous, w.Time)
 	}
-	st.at = max(st.at, p.Time)
+	m.logDelta(st, p.Time)
 	m.setAbsent(st, false)
 	// The row is cumulative so that a restart can restore the time of the stream.
 	w.count(s, p.Time, c.From, cumulative|hidden, w.arena.Pack(&w.diff))
@@ -195,11 +215,14 @@ func (w *Writer) newStream(m *metric, s *AttrSet, p *increases.Point) (*stream, 
 	}
 	st := &stream{absent: true}
 	if err := w.admit(m, s, st); err != nil {
-		m.Refused = w.Time
-		w.points(s).OverLimit++
+		w.refuse(s)
 		return nil, err
 	}
 	m.streams[s.id] = st
+	if earlier := m.leaveOverflow(s); earlier != nil {
+		w.continueFrom(m, s, st, earlier.point())
+		return st, nil
+	}
 	old := w.Last
 	if len(w.p.inherited) > 0 {
 		old = w.p.inherited[s.inheritanceKey()]
@@ -212,9 +235,15 @@ func (w *Writer) newStream(m *metric, s *AttrSet, p *increases.Point) (*stream, 
 		} else {
 			last.Sum = n
 		}
-		st.set(&last, &w.scratch)
-		w.row(s, old.Time, cumulative|absolute|hidden, last.Packed)
-		m.setAbsent(st, false)
+		w.continueFrom(m, s, st, last)
 	}
 	return st, nil
+}
+
+// continueFrom gives a new stream the point from which it counts.
+func (w *Writer) continueFrom(m *metric, s *AttrSet, st *stream, last increases.PackedPoint) {
+	last.Packed = w.arena.Copy(last.Packed)
+	st.set(&last, &w.scratch)
+	w.row(s, last.At, cumulative|absolute|hidden, last.Packed)
+	m.setAbsent(st, false)
 }

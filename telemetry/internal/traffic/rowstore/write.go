@@ -7,6 +7,7 @@ import (
 
 	"github.com/prometheus/prometheus/storage"
 
+	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/sparse"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic"
@@ -23,10 +24,13 @@ type Writer struct {
 	batch batch
 	p     *process
 	err   error
+	// isFurtherPart says that the process has sent an export of this time before.
+	isFurtherPart bool
 
 	serial  uint32           // numbers the exports, so that metrics and streams can tell whether this one has them
 	state   increases.Stream // of the point that is being added
 	metrics []*metric
+	debuts  []debut
 	rows    []newRow
 	settled int   // how many rows settle has put into their steps
 	from    int64 // the time from which the other rows count
@@ -57,6 +61,7 @@ func (db *DB) newWriterLocked() *Writer {
 	w.p = nil
 	w.err = nil
 	w.metrics = w.metrics[:0]
+	w.debuts = nil
 	w.rows = w.rows[:0]
 	w.arena = w.arena[:0]
 	w.settled = 0
@@ -71,7 +76,7 @@ func (db *DB) newWriterLocked() *Writer {
 }
 
 // Write stores the points that add gives it, all or none. An export that is written again counts
-// once. When Write returns, they are readable and survive the end of the process.
+// once. When Write returns, they are readable, and the next Sync brings them to disk.
 //
 // Only one add runs at a time, and it must not call db.
 func (db *DB) Write(x Export, add func(*Writer)) error {
@@ -97,6 +102,9 @@ func (db *DB) Write(x Export, add func(*Writer)) error {
 			return err
 		}
 		add(w)
+		w.addDebuts()
+		w.p.splits = w.p.splits || (w.isFurtherPart && len(w.update().List) > 0) // A repeated export adds nothing.
+		w.update().AwaitsParts = w.p.AwaitsParts()
 		for _, m := range w.metrics {
 			w.endMetric(m)
 		}
@@ -118,6 +126,8 @@ func (w *Writer) begin() error {
 	}
 	w.p = p
 	p.heard = time.Now().UnixMilli()
+	p.peer = w.Peer
+	p.shiftStarts(w.Shift)
 	if p.charged == 0 {
 		p.budget = w.Budget
 	}
@@ -128,7 +138,7 @@ func (w *Writer) begin() error {
 	} else if p.inherited == nil && db.o.Inherit != nil {
 		p.inherited = db.o.Inherit(w.Labels, min(p.First, cmp.Or(db.meta.switched(), p.First)))
 	}
-	n := db.heardLocked(w.Node, w.Time)
+	n := db.heardLocked(w.Node, w.Managed, w.Time)
 	if p.Newest == 0 {
 		p.Newest = cmp.Or(w.Continues, w.beginning(n))
 	}
@@ -138,7 +148,12 @@ func (w *Writer) begin() error {
 	}
 
 	waited := p.Waits()
+	w.isFurtherPart = !w.Managed && max(w.Time-p.Newest, p.Newest-w.Time) < increases.ExportSkew
 	arrival := p.Arrive(w.Time)
+	// The reason of a failure follows from its call, which can be in another part.
+	if p.splits && !w.isFurtherPart && w.Time == p.Newest && p.Before != 0 && !p.Waits() {
+		p.AwaitParts()
+	}
 	if !waited || arrival.FillsGap {
 		p.waiting = p.heard
 	}
@@ -162,12 +177,15 @@ func (w *Writer) findProcess() (*process, error) {
 		}
 		// A sender whose role changes gets another process, so that its earlier counts stay in their group.
 		becomesGateway := known.isService() && !w.Service
-		if known.Group == w.Group && !becomesGateway {
+		if known.Group == w.Group && !becomesGateway && !w.setsClockBack(known) {
 			return known, nil
 		}
 	}
 
 	if err := w.checkRoom(len(db.senders), "processes"); err != nil {
+		if !w.Service {
+			db.losses.add(loss{w.Time - increases.ExportSkew - traffic.Step, w.Time, api.GapRefused, w.Group, w.Node})
+		}
 		return nil, err
 	}
 	p := &process{Sender: w.Sender, Timeline: increases.Timeline{First: w.Time, OfNode: w.Managed}, oldest: w.Time}
@@ -177,7 +195,10 @@ func (w *Writer) findProcess() (*process, error) {
 	db.wakeLocked(p)
 	// The store has only some streams of a service, and Options.Inherit has all.
 	if known != nil && (!known.isService() || db.o.Inherit == nil) {
-		p.inherited = known.points(db.attrSets.byID)
+		p.inherited = known.points(db.attrSets.byID, w.latestPoint(known))
+	}
+	if known != nil && !known.Waits() {
+		db.releaseLocked(known)
 	}
 	if w.Service {
 		p.sent = ofService
@@ -190,7 +211,7 @@ func (w *Writer) findProcess() (*process, error) {
 const maxFirstInterval = 3 * traffic.Minute
 
 // beginning returns the time from which the first export of a process counts, or 0 if its
-// requests may be of any age.
+// requests may be of any age, or may have been counted under another name.
 func (w *Writer) beginning(n *node) (from int64) {
 	m := &w.db.meta
 	for _, p := range w.p.inherited {
@@ -200,18 +221,35 @@ func (w *Writer) beginning(n *node) (from int64) {
 			from = max(from, p.Time)
 		}
 	}
-	firstInterval := maxFirstInterval
-	if w.Managed {
-		firstInterval = outage
-	}
-	predatesStore := w.Start < cmp.Or(m.switched(), m.created) && w.Time-w.Start > firstInterval
 	hasUnknownStart := w.Start >= w.Time // see increases.Point.HasStart
-	// No export of such a node is missing, and its last one had no requests.
-	wasIdle := w.Managed && w.Start >= w.db.opened && n.resumed < w.Start && n.idle > w.Time-outage
 	switch {
 	case from != 0:
 		return from
-	case w.Start < w.Readmitted, predatesStore, hasUnknownStart:
+	case hasUnknownStart:
+		return 0
+	case w.Managed:
+		return w.beginningOfWorker(n)
+	}
+
+	wasIdle := n.idle > w.Start && n.idle < w.Time-increases.ExportSkew && w.Time-n.idle <= increases.MaxInterval
+	beganWhileClosed := w.db.closed != 0 && w.Start >= w.db.closed && w.Time-w.db.opened <= maxFirstInterval
+	switch {
+	case w.Time-w.Start <= maxFirstInterval, beganWhileClosed:
+		return w.Start
+	case wasIdle && w.Start != 0:
+		return n.idle
+	}
+	return 0
+}
+
+// beginningOfWorker is beginning for a process of a node, which has only one name.
+func (w *Writer) beginningOfWorker(n *node) int64 {
+	m := &w.db.meta
+	predatesStore := w.Start < cmp.Or(m.switched(), m.created) && w.Time-w.Start > outage
+	// No export of such a node is missing, and its last one had no requests.
+	wasIdle := w.Start >= w.db.opened && n.resumed < w.Start && n.idle > w.Time-outage
+	switch {
+	case w.Start < w.Readmitted, predatesStore:
 		return 0
 	case wasIdle:
 		return max(w.Start, w.Time-traffic.Step)
@@ -219,11 +257,8 @@ func (w *Writer) beginning(n *node) (from int64) {
 	return w.Start
 }
 
-// maxMetrics bounds the metrics of a process that are remembered only because they were refused. It is
-// many times what a gateway sends.
-const maxMetrics = 256
-
-// Intern returns the stored attribute set that equals s, and adds s if there is none.
+// Intern returns the stored attribute set that equals s, and adds s if there is none. At the limit, it
+// may return a set whose points Add counts only among the others.
 func (w *Writer) Intern(s *AttrSet) (*AttrSet, error) {
 	if known := w.db.attrSets.find(s); known != nil {
 		return known, nil
@@ -232,18 +267,18 @@ func (w *Writer) Intern(s *AttrSet) (*AttrSet, error) {
 	if err == nil && s.Signal == tally.NoSignal {
 		err = w.Budget.Admit()
 	}
-	if err != nil {
-		w.points(s).OverLimit++
-		if len(w.p.metrics) < maxMetrics || s.Signal != tally.NoSignal {
-			w.p.metric(familyOf(s.Name())).Refused = w.Time
-		}
-		return nil, err
+	switch {
+	case err == nil:
+		return w.db.internLocked(s), nil
+	case w.overflows(s, err):
+		return s, nil
 	}
-	return w.db.internLocked(s), nil
+	w.refuse(s)
+	return nil, err
 }
 
 // Has reports whether a result of Intern is still valid.
-func (w *Writer) Has(s *AttrSet) bool { return get(w.db.attrSets.byID, s.id) == s }
+func (w *Writer) Has(s *AttrSet) bool { return s.overflow == nil && get(w.db.attrSets.byID, s.id) == s }
 
 func (w *Writer) beginMetric(s *AttrSet, form increases.Form, at int64) *metric {
 	m := w.p.metric(s.family)
@@ -257,10 +292,9 @@ func (w *Writer) beginMetric(s *AttrSet, form increases.Form, at int64) *metric 
 		if m.Newest == 0 {
 			m.Whole = w.state.Arrival.Previous
 		}
+		m.noteCounted(s, at)
 		if s.Signal < tally.NumSignals {
 			w.p.sent = w.p.sent.With(s.Signal)
-		} else if s.Signal == tally.AllResponses && w.p.routed == nil {
-			w.p.routed = map[tally.Key]uint64{}
 		}
 	}
 	m.Hidden = form.Hidden

@@ -1,0 +1,324 @@
+package rowstore
+
+import (
+	"cmp"
+	"maps"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/batchrepr"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/increases"
+)
+
+// This file keeps the times whose counts are known to be wrong, for as long as those counts.
+
+// A loss is a time (from, to] that lacks requests. One without a node concerns all nodes of its group, and
+// one with neither concerns all.
+type loss struct {
+	from, to int64
+	cause    api.GapCause
+	group    binnacle.Group
+	node     binnacle.NodeID
+}
+
+// losses has the losses by their numbers.
+type losses struct {
+	all     map[uint32]loss
+	next    uint32
+	changed map[uint32]bool // since they were stored
+	recent  uint32          // the one that was added to last
+}
+
+// maxLosses bounds the memory of the losses, and the time to add one. Beyond it the oldest two become one.
+const maxLosses = 4096
+
+// add adds l, or extends an equal loss that it touches.
+func (ls *losses) add(l loss) {
+	if l.from >= l.to {
+		return
+	}
+	touches := func(other loss) bool {
+		sameKind := other.cause == l.cause && other.group == l.group && other.node == l.node
+		return sameKind && l.from <= other.to+increases.ExportSkew && other.from <= l.to+increases.ExportSkew
+	}
+	if !touches(ls.all[ls.recent]) { // All streams of an export add the same loss.
+		ls.recent = ls.next
+		for id, other := range ls.all {
+			if touches(other) {
+				ls.recent = id
+			}
+		}
+	}
+	if other, found := ls.all[ls.recent]; found {
+		l = other.with(l)
+	}
+	ls.set(ls.recent, l)
+	if len(ls.all) > maxLosses {
+		ids := slices.SortedFunc(maps.Keys(ls.all), func(a, b uint32) int { return cmp.Compare(ls.all[a].to, ls.all[b].to) })
+		ls.set(ids[0], ls.all[ids[0]].with(ls.all[ids[1]]))
+		delete(ls.all, ids[1])
+		ls.changed[ids[1]] = true
+	}
+}
+
+// with returns a loss that covers l and other.
+func (l loss) with(other loss) loss {
+	l.from = min(l.from, other.from)
+	l.to = max(l.to, other.to)
+	if l.cause != other.cause {
+		l.cause = api.GapMissing
+	}
+	if l.node != other.node {
+		l.node = ""
+	}
+	if l.group != other.group {
+		l.group = ""
+	}
+	return l
+}
+
+func (ls *losses) set(id uint32, l loss) {
+	if ls.all == nil {
+		ls.all = map[uint32]loss{}
+		ls.changed = map[uint32]bool{}
+	}
+	ls.all[id] = l
+	ls.changed[id] = true
+	ls.next = max(ls.next, id+1)
+}
+
+// store adds the changes to a batch.
+func (ls *losses) store(b batch) {
+	for id := range ls.changed {
+		l, found := ls.all[id]
+		if !found {
+			b.delete(numberedKey(keyLoss, id))
+			continue
+		}
+		var out traffic.Encoder
+		out.Int(l.from)
+		out.Int(l.to)
+		for _, text := range [...]string{string(l.cause), string(l.group), string(l.node)} {
+			out.String(text)
+		}
+		b.set(numberedKey(keyLoss, id), out)
+	}
+	clear(ls.changed)
+}
+
+func (ls *losses) load(id uint32, stored []byte) error {
+	in := traffic.NewDecoder(stored)
+	ls.set(id, loss{in.Int(), in.Int(), api.GapCause(in.String()), binnacle.Group(in.String()), binnacle.NodeID(in.String())})
+	delete(ls.changed, id)
+	return in.Err()
+}
+
+// expire deletes the losses that end before a time.
+func (ls *losses) expire(b batch, before int64) {
+	for id, l := range ls.all {
+		if l.to < before {
+			delete(ls.all, id)
+			b.delete(numberedKey(keyLoss, id))
+		}
+	}
+}
+
+// storeLossesLocked commits the losses that no export has carried to disk.
+func (db *DB) storeLossesLocked() error {
+	if len(db.losses.changed) == 0 || db.volatile() || db.ahead.Load() || db.o.Full() {
+		return nil
+	}
+	return db.commitLocked(db.newBatch())
+}
+
+// AddGap implements tally.Store.
+func (db *DB) AddGap(g tally.Gap) error {
+	return db.change(func() error {
+		db.losses.add(loss{max(g.Since.UnixMilli(), 0), g.Until.UnixMilli(), api.GapCause(g.Cause), g.Group, g.Node})
+		return db.storeLossesLocked()
+	})
+}
+
+// Gaps implements tally.Store.
+func (db *DB) Gaps(since, until time.Time) (gaps []tally.Gap) {
+	db.mu.Lock()
+	defer db.mu.Unlock()
+	all := slices.Collect(maps.Values(db.losses.all))
+	now := time.Now().UnixMilli()
+	for p := range db.awake {
+		if l, found := p.refusedSince(now); found {
+			all = append(all, l)
+		}
+	}
+	for _, l := range all {
+		from := traffic.Floor(l.from, traffic.Step)
+		to := traffic.StartOf(l.to, traffic.Step) + traffic.Step
+		if from < until.UnixMilli() && to > since.UnixMilli() {
+			gaps = append(gaps, tally.Gap{Since: time.UnixMilli(from).UTC(), Until: time.UnixMilli(to).UTC(), Cause: string(l.cause), Group: l.group, Node: l.node})
+		}
+	}
+	return gaps
+}
+
+// lose notes that the requests of s since a time are not counted. A time of 0 stands for one export interval.
+func (w *Writer) lose(s *AttrSet, cause api.GapCause, since int64) {
+	if s.Signal > tally.Calls {
+		return
+	}
+	m := &w.db.meta
+	since = max(cmp.Or(since, w.Time-w.p.Patience()), m.created, m.switched())
+	w.db.losses.add(loss{since, w.Time, cause, w.p.Group, w.p.Node})
+}
+
+// noteUncounted notes the requests that a change shows to be lost. w.diff has its increase.
+func (w *Writer) noteUncounted(s *AttrSet, p *increases.Point, c increases.Change) {
+	wasCountedUnderOldID := p.Start < w.Readmitted
+	if c.Verdict == increases.Baseline && w.diff.Count > 0 && !wasCountedUnderOldID {
+		w.lose(s, api.GapUndated, c.From)
+	}
+	if !c.Reset || w.Managed || s.Signal != tally.Responses {
+		return
+	}
+	// The process before this one may have served requests after its last export that has arrived.
+	previous := w.state.Arrival.Previous
+	ended := p.Time
+	if p.HasStart() {
+		ended = p.Start
+	}
+	switch {
+	case previous == 0:
+	case w.p.refused > previous:
+		w.db.losses.add(loss{previous, ended, api.GapRefused, w.p.Group, w.p.Node})
+	case w.db.missedExportsOf(w.p, previous, ended):
+		w.db.losses.add(loss{previous, min(ended, w.db.opened), api.GapMissing, w.p.Group, w.p.Node})
+	}
+}
+
+// missedExportsOf reports whether p, whose last export is of one time, was running when the store closed, and
+// could not deliver its last export before it ended.
+func (db *DB) missedExportsOf(p *process, last, ended int64) bool {
+	wasRunning := last <= db.closed+increases.ExportSkew && db.closed-last < p.ExpectedWithin()
+	return wasRunning && ended > db.closed && min(ended, db.opened)-last > minLoss
+}
+
+// minLoss is the shortest time for which lost exports are noted. A gateway that is killed can take the
+// requests of one default interval with it, and nobody can know.
+const minLoss = traffic.Minute
+
+// noteVanishedLocked notes the gateways without a spool that were running when the store closed, and have not
+// returned since it opened. It does so once.
+func (db *DB) noteVanishedLocked(now int64) {
+	if db.resumed || now-db.opened <= resumeWithin {
+		return
+	}
+	db.resumed = true
+	for _, p := range db.senders {
+		hasNoSpool := !p.Managed && !p.isService() && !p.isAggregate() && p.Node != tally.Others
+		if hasNoSpool && db.missedExportsOf(p, p.Newest, db.opened) {
+			db.losses.add(loss{p.Newest, db.opened, api.GapMissing, p.Group, p.Node})
+		}
+	}
+}
+
+// noteEstimate notes that the requests of s in (from, to] are spread over exports that never came.
+func (w *Writer) noteEstimate(s *AttrSet, from, to int64) {
+	if s.Signal == tally.Responses && to-from > max(2*minLoss, 2*w.p.EarlierInterval) {
+		w.db.losses.add(loss{from, to, api.GapEstimated, w.p.Group, w.p.Node})
+	}
+}
+
+// NoteRefusal notes that points from an address were refused before they could be read.
+func (db *DB) NoteRefusal(peer netip.Addr, retryable bool) {
+	db.mu.Lock()
+	defer db.mu.Unlock()
+	now := time.Now().UnixMilli()
+	for p := range db.awake {
+		if p.peer != peer || !peer.IsValid() || p.isService() {
+			continue
+		}
+		p.refused = now
+		// Nothing makes up for a delta, or for a point that each export has and that is always refused.
+		switch wasInThatRequest := now-p.heard < increases.ExportSkew; {
+		case retryable || p.Managed:
+		case wasInThatRequest:
+			db.losses.add(loss{max(p.Before, p.Newest-p.Patience()), p.Newest, api.GapRefused, p.Group, p.Node})
+		case p.sendsDeltas():
+			db.losses.add(loss{p.Newest, now, api.GapRefused, p.Group, p.Node})
+		}
+	}
+}
+
+func (l *live) sendsDeltas() bool {
+	for _, m := range l.metrics {
+		if m.timed && m.Delta {
+			return true
+		}
+	}
+	return false
+}
+
+// refusedSince returns the time that p lacks if its exports are overdue, and are being refused. A cumulative
+// export that arrives after all makes up for it, and so does the spool of a node.
+func (p *process) refusedSince(now int64) (loss, bool) {
+	isRefused := p.refused > p.heard && now-p.heard > p.ExpectedWithin()
+	return loss{p.Newest, p.refused, api.GapRefused, p.Group, p.Node}, isRefused && !p.Managed && !p.isService()
+}
+
+// noteLostKeys implements pebbledir.Options.LostKeys.
+func (db *DB) noteLostKeys(first, last []byte) {
+	from, firstIsBlock := parseBlockKey(first)
+	to, lastIsBlock := parseBlockKey(last)
+	l := loss{cause: api.GapDamaged}
+	switch {
+	case firstIsBlock && lastIsBlock && from.tier == to.tier && from.kind == to.kind:
+		l.from = from.start
+		l.to = to.end()
+	case len(first) > 0 && len(last) > 0 && first[0] == keyExemplar && last[0] == keyExemplar:
+		l.from = 1 // No count is lost.
+		l.to = 1
+	}
+	db.repairs = append(db.repairs, l)
+}
+
+// noteLostBatches implements pebbledir.Options.LostBatches.
+func (db *DB) noteLostBatches(before, after []byte) {
+	l := loss{to: committedAt(after), cause: api.GapDamaged}
+	if at := committedAt(before); at != 0 {
+		l.from = at - traffic.Minute // An export has the requests of its interval.
+	}
+	db.repairs = append(db.repairs, l)
+}
+
+// committedAt returns when a batch was committed, or 0 if it does not say.
+func committedAt(batch []byte) int64 {
+	for r := batchrepr.Read(batch); ; {
+		kind, key, stored, ok, err := r.Next()
+		if !ok || err != nil {
+			return 0
+		}
+		if kind == pebble.InternalKeyKindSet && len(key) == 1 && key[0] == keyMeta {
+			m, _ := decodeMeta(stored) // A malformed one has no time.
+			return m.alive
+		}
+	}
+}
+
+// noteRepairLocked adds what a repair has lost. An unknown end reaches as far as the store.
+func (db *DB) noteRepairLocked() {
+	if len(db.repairs) == 0 {
+		db.repairs = []loss{{cause: api.GapDamaged}}
+	}
+	for _, l := range db.repairs {
+		l.from = max(l.from, db.meta.created)
+		l.to = min(cmp.Or(l.to, db.meta.damaged), db.meta.damaged)
+		db.losses.add(l)
+	}
+	db.repairs = nil
+}

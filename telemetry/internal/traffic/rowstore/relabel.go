@@ -1,0 +1,101 @@
+package rowstore
+
+import (
+	"slices"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/increases"
+)
+
+// This file finds the streams that go on under another attribute set. A Collector can begin to add or drop an
+// attribute of running counters, and a new version of the manager can read the same attributes differently.
+// Such a stream must count from its last value, while the first failure of a process counts in full.
+
+// A debut is the first point of a stream. It waits for the end of its export, which shows the streams that
+// have vanished.
+type debut struct {
+	metric  *metric
+	attrSet *AttrSet
+	stream  *stream
+	point   increases.Point
+}
+
+// mayContinueAnother reports whether p begins a stream that can have had another attribute set in an earlier export.
+func (w *Writer) mayContinueAnother(m *metric, st *stream, p *increases.Point) bool {
+	if st.at != 0 {
+		return false
+	}
+	followsAnExport := m.Newest != 0 && p.Start <= w.state.Arrival.Previous
+	return followsAnExport && !w.Managed && !m.Delta && !st.unlisted
+}
+
+func (w *Writer) postpone(m *metric, s *AttrSet, st *stream, p *increases.Point) {
+	d := debut{m, s, st, increases.Point{Start: p.Start, Time: p.Time, Stale: p.Stale}}
+	d.point.Set(&p.Value)
+	w.debuts = append(w.debuts, d)
+}
+
+// A kin is what a stream keeps when its attribute set changes: its labels, or else its meaning.
+type kin struct {
+	family  family
+	labels  uint64
+	meaning Meaning
+}
+
+func kinOf(s *AttrSet) []kin {
+	all := []kin{{family: s.family, labels: s.Labels.Hash()}}
+	if s.Signal != tally.NoSignal {
+		all = append(all, kin{family: s.family, meaning: s.Meaning})
+	}
+	return all
+}
+
+// addDebuts stores the postponed points.
+func (w *Writer) addDebuts() {
+	if len(w.debuts) == 0 {
+		return
+	}
+	vanished := map[kin][]*AttrSet{}
+	for _, m := range w.metrics {
+		for id, st := range m.streams {
+			s := get(w.db.attrSets.byID, id)
+			isInExport := st.export == w.serial || st.at > w.Time-increases.ExportSkew // perhaps in an earlier part
+			if s != nil && !isInExport && !st.continued {
+				for _, k := range kinOf(s) {
+					vanished[k] = append(vanished[k], s)
+				}
+			}
+		}
+	}
+	for i := range w.debuts {
+		d := &w.debuts[i]
+		for _, k := range kinOf(d.attrSet) {
+			for _, s := range vanished[k] {
+				st := d.metric.streams[s.id]
+				last := st.point()
+				if d.stream.at == 0 && !st.continued && d.continues(s, &last) {
+					st.continued = true
+					w.continueFrom(d.metric, d.attrSet, d.stream, last)
+				}
+			}
+		}
+		w.addTo(d.metric, d.attrSet, d.stream, d.metric.Form, &d.point)
+	}
+}
+
+// continues reports whether d can follow the last point of a vanished stream with the attribute set s.
+func (d *debut) continues(s *AttrSet, last *increases.PackedPoint) bool {
+	sameStart := last.Start == d.point.Start || (last.Start == 0 && d.point.Start <= last.At) // A restored stream has no start time.
+	sameLayout := s.Kind == d.attrSet.Kind && slices.Equal(s.Bounds, d.attrSet.Bounds)
+	isNested := contains(s.Labels, d.attrSet.Labels) || contains(d.attrSet.Labels, s.Labels)
+	return sameStart && sameLayout && isNested && d.point.Count >= last.Count
+}
+
+// contains reports whether all has each label of some.
+func contains(all, some labels.Labels) bool {
+	found := true
+	some.Range(func(l labels.Label) { found = found && all.Get(l.Name) == l.Value })
+	return found
+}
