@@ -34,6 +34,7 @@ func (m *Manager) openConsumers(ctx context.Context) (err error) {
 			return n.Name, !ok || n.State == api.Left
 		},
 		Observe:      m.observeUsage,
+		Aged:         m.date.Aged,
 		Unreplicated: m.replication.UsageMissingSince, Damaged: m.damaged, Log: o.Log,
 	}); err != nil {
 		return fmt.Errorf("open the usage of consumers: %w", err)

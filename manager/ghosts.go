@@ -32,10 +32,14 @@ func (m *Manager) forgetOnce(ctx context.Context) error {
 	if !m.store.Leads() {
 		return nil
 	}
+	after := m.opts.ForgetAfter
+	if after > 0 {
+		after += max(m.date.Doubt(), 0)
+	}
 	var errs []error
 	forgot := false
-	for _, id := range m.registry.Ghosts(time.Now(), m.opts.ForgetAfter) {
-		did, err := m.registry.ForgetGhost(ctx, id, m.opts.ForgetAfter)
+	for _, id := range m.registry.Ghosts(time.Now(), after) {
+		did, err := m.registry.ForgetGhost(ctx, id, after)
 		if err != nil {
 			errs = append(errs, err)
 			continue

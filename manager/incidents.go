@@ -43,6 +43,7 @@ func (m *Manager) openIncidents(ctx context.Context) (err error) {
 		Rollouts: m.rollout.Rollouts, Spares: m.spares, Revoked: m.credentials.IsRevoked, Budgets: m.objectives,
 		Lines:  func(ctx context.Context) []api.Trouble { return m.operatorAPI.Attention(ctx) }, // it opens later
 		Firing: m.alerts.Firing, Alert: m.alerts.Wake,
+		Aged:  m.date.Aged,
 		Ready: m.readyForQueries, Leads: m.store.Leads, CutOff: m.group.CutOff, Log: m.opts.Log, Metrics: m.set,
 	})
 	m.watched.Store(m.incidents)

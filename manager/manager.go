@@ -39,10 +39,12 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/keys/keyrotation"
 	"github.com/binnacle-project/binnacle/manager/internal/keys/restore"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/diagnostics"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/intake"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/objectives"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/silences"
+	"github.com/binnacle-project/binnacle/manager/internal/self/clock"
 	"github.com/binnacle-project/binnacle/manager/internal/self/limits"
 	"github.com/binnacle-project/binnacle/manager/nodeapi"
 	"github.com/binnacle-project/binnacle/manager/operatorapi"
@@ -72,6 +74,7 @@ type Manager struct {
 	restored bool // this is the first start after a restore
 	set      *metrics.Set
 
+	date        *clock.Date
 	group       *peering.Group
 	store       *state.Store
 	events      *events.Log
@@ -88,6 +91,7 @@ type Manager struct {
 	traces      *traces.Store
 	activity    *activity.Aggregator
 	senders     *senders.Service
+	intake      *intake.Intake
 	consumers   *consumers.Store
 	objectives  *objectives.Service
 	access      *access.Access
@@ -173,6 +177,9 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		}
 	}()
 	buildinfo.Register(m.set)
+	if m.date, err = clock.Open(o.DataDir, m.log); err != nil {
+		return nil, err
+	}
 	if err := m.openDeclared(); err != nil {
 		return nil, err
 	}
@@ -185,6 +192,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 	if err := m.openState(ctx); err != nil {
 		return nil, err
 	}
+	m.onStop("date", func(context.Context) error { return m.date.Save() })
 	ctx = state.Urgent(ctx) // a manager with a full disk must start, to take revocations
 	if m.events, err = events.Open(ctx, events.Options{Store: m.store, NodeName: m.nodeName, Log: o.Log, Metrics: m.set}); err != nil {
 		return nil, fmt.Errorf("open the event log: %w", err)
@@ -207,7 +215,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 	m.revocations = revocations.Open(revocations.Options{Store: m.store, DataDir: o.DataDir, Cluster: m.authority.Cluster(), Log: o.Log})
 	if m.credentials, err = credentiallists.Open(ctx, credentiallists.Options{
 		Store: m.store, Cluster: m.authority.Cluster(), Key: func() ed25519.PrivateKey { return m.authority.Newest().Key() }, Dir: filepath.Join(o.DataDir, revocations.Folder, "groups"),
-		ValidKeys: m.validKeys, Changed: func(g binnacle.Group) { m.rollout.CredentialsChanged(g) }, Log: m.log,
+		ValidKeys: m.validKeys, Changed: func(g binnacle.Group) { m.rollout.CredentialsChanged(g) }, Aged: m.date.Aged, Log: m.log,
 	}); err != nil {
 		return nil, err
 	}
@@ -270,11 +278,14 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		History: o.trafficHistory(), Declared: func(service string) binnacle.Group { return m.senders.Group(service) },
 		MaxBytes: o.MetricsMaxBytes, MaxSeries: o.maxSeries(debug.SetMemoryLimit(-1)), MaxSeriesPerInstance: o.MetricsMaxSeriesPerNode, MemoryShort: o.memoryShort,
 		Query:  tsmetrics.QueryLimits{MaxSamples: o.maxSamples(debug.SetMemoryLimit(-1)), Timeout: o.QueryTimeout, Concurrency: o.QueryConcurrency},
-		Events: m.events, Rules: m.ruleGroups, ReadmittedAt: m.registry.ReadmittedAt, Damaged: m.damaged, Log: o.Log, Metrics: m.set,
+		Events: m.events, Rules: m.ruleGroups, ReadmittedAt: m.registry.ReadmittedAt, Aged: m.date.Aged, Damaged: m.damaged, Log: o.Log, Metrics: m.set,
 	}); err != nil {
 		return nil, fmt.Errorf("open the metrics store: %w", err)
 	}
 	m.onStop("metrics", func(context.Context) error { return m.metrics.Close() })
+	if err := restore.NoteTrafficGap(o.DataDir, m.metrics.Traffic()); err != nil {
+		return nil, err
+	}
 	m.describeMetrics()
 	rules, err := traces.ParseRules(o.TracesSample...)
 	if err != nil {
@@ -282,6 +293,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 	}
 	if m.traces, err = traces.Open(traces.Options{
 		Dir: filepath.Join(o.DataDir, "traces"), Retention: max(o.TracesRetention, minTracesRetention), MaxBytes: o.TracesMaxBytes, Queries: o.QueryConcurrency,
+		Aged:       m.date.Aged,
 		CacheBytes: traceCache(debug.SetMemoryLimit(-1)),
 		Sampling:   traces.Sampling{Rules: rules, Window: o.TracesSampleWindow, MaxBytes: o.TracesSampleBytes},
 		Damaged:    m.damaged, Log: o.Log, Metrics: m.set,
@@ -303,9 +315,12 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 	}
 	m.onStop("activity", func(context.Context) error { return m.activity.Close() })
 	m.senders.Resume(m.activity.Unmanaged())
+	if err := m.openIntake(); err != nil {
+		return nil, err
+	}
 	local := otlp.Fan(m.senders, metricsSink{m.activity, m.metrics}, m.tracesSink())
 	m.receiver = otlp.New(otlp.Options{
-		Sink: m.replicating(m.forwarding(local), local), Logs: m.senders.Logs(m.remotes.logs()), Refused: m.senders.Refused, IsNode: m.registry.IsNode, NodeOf: m.nodeOfProgram,
+		Sink: m.replicating(m.forwarding(local), local), Logs: m.senders.Logs(m.remotes.logs()), Refused: m.refused, Sync: m.metrics.SyncTraffic, IsNode: m.registry.IsNode, NodeOf: m.nodeOfProgram,
 		MaxBytes: o.MaxRequestBytes, Gather: gatherTelemetry, Events: m.events, Log: o.Log, Metrics: m.set,
 	})
 	if m.self, err = startSelfTelemetry(ctx, m.receiver, m.name, m.set, m.log); err != nil {

@@ -14,7 +14,7 @@ func (m *Manager) openReplication(ctx context.Context) (err error) {
 	o := m.opts
 	if m.replication, err = replication.Open(ctx, replication.Options{
 		Group: m.group, DataDir: o.DataDir, MaxBytes: o.ReplicationMaxBytes, MetricsRetention: o.MetricsRetention, TracesRetention: o.TracesRetention,
-		Damaged: m.damaged, Log: o.Log, Metrics: m.set,
+		CountsRetention: o.trafficHistory(), Aged: m.date.Aged, Damaged: m.damaged, Log: o.Log, Metrics: m.set,
 	}); err != nil {
 		return fmt.Errorf("open the replication of telemetry: %w", err)
 	}
@@ -26,7 +26,7 @@ func (m *Manager) openReplication(ctx context.Context) (err error) {
 // replicating returns the sink of the receivers. What this manager receives goes to own
 // and to its peers, and what they receive goes to local.
 func (m *Manager) replicating(own, local otlp.Sink) otlp.Sink {
-	m.replication.Attach(replication.Stores{Own: own, Local: local, Metrics: m.metrics, Traces: m.traces, Activity: m.activity, Usage: m.consumers, Files: []string{coverageFile}})
+	m.replication.Attach(replication.Stores{Own: m.intake.Sink(own), Local: m.intake.Sink(local), Metrics: m.metrics, Traces: m.traces, Activity: m.activity, Usage: m.consumers, Files: []string{coverageFile, senderNamesFile}})
 	return m.replication
 }
 

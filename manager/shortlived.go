@@ -43,7 +43,7 @@ func (m *Manager) forgetShortLived(ctx context.Context) error {
 				keyKnown = err != nil
 			}
 			if err == nil && m.store.Leads() && m.opts.ForgetAfter > 0 {
-				err = m.registry.ExpireReadmissions(ctx, time.Now().Add(-m.opts.ForgetAfter))
+				err = m.registry.ExpireReadmissions(ctx, m.date.Aged().Add(-m.opts.ForgetAfter))
 			}
 		}
 		if err != nil && ctx.Err() == nil {

@@ -2,6 +2,7 @@ package otlp
 
 import (
 	"fmt"
+	"net/netip"
 	"strings"
 	"time"
 
@@ -84,15 +85,20 @@ func (a *attribution) unmanagedResource(attrs attributes) (refused string) {
 		}
 		return ""
 	}
+	attrs.put(attrServiceInstance, NameByAddress(*attrs.Attrs, a.origin.Peer))
+	return ""
+}
+
+// NameByAddress returns the service.instance.id that the receiver gives a resource without one.
+func NameByAddress(attrs wire.Attrs, peer netip.Addr) string {
 	name := unknownService
-	if v, ok := attrs.get(attrServiceName); ok && v != "" {
+	if v, ok := (attributes{&attrs}).get(attrServiceName); ok && v != "" {
 		name = v
 	}
-	if a.origin.Peer.IsValid() {
-		name += "@" + a.origin.Peer.Unmap().WithZone("").String()
+	if peer.IsValid() {
+		name += "@" + peer.Unmap().WithZone("").String()
 	}
-	attrs.put(attrServiceInstance, name)
-	return ""
+	return name
 }
 
 // reservedItem returns the reason for refusing a span or point with a reserved key.
@@ -128,6 +134,7 @@ func (a attributes) reserved() string {
 func (a *attribution) metrics(m *wire.Metrics) (r Result) {
 	unmanaged := !a.trusted && !a.origin.Managed
 	m.RemoveResources(func(res *wire.Resource) bool {
+		statedID, _ := attributes{&res.Attrs}.get(attrServiceInstance)
 		why := a.resource(attributes{&res.Attrs})
 		if why != "" {
 			r.refuse(res.Points(), why)
@@ -135,6 +142,8 @@ func (a *attribution) metrics(m *wire.Metrics) (r Result) {
 		}
 		if unmanaged {
 			a.points(res, &r)
+		}
+		if unmanaged && statedID != "" { // The manager tells apart the processes that share only an address.
 			a.checkConflict(res)
 		}
 		return false
@@ -185,4 +194,11 @@ func (r *Result) refuse(n int, why string) {
 	if r.Message == "" {
 		r.Message = why
 	}
+}
+
+// isIdleSender reports whether a batch without items still shows that an unmanaged sender is running, and has
+// measured nothing yet. Its first counts can then be dated.
+func (a *attribution) isIdleSender(b batch) bool {
+	metrics, ok := b.(*metricsBatch)
+	return ok && len(metrics.m.Resources) > 0 && !a.trusted && !a.origin.Managed
 }

@@ -234,6 +234,9 @@ func (r *Receiver) serveGRPC(stream grpc.ServerStream, sig signal) (*grpcRespons
 	if req.err != nil {
 		return nil, none, req.err
 	}
+	if err := r.sync(sig); err != nil {
+		return nil, none, err
+	}
 	body, err := req.b.response(req.res, false)
 	return &grpcResponse{body}, req.res, err
 }

@@ -142,6 +142,9 @@ func (h *httpHandler) serve(w http.ResponseWriter, req *http.Request, json bool)
 	} else {
 		receive()
 	}
+	if err == nil {
+		err = h.r.sync(h.sig)
+	}
 	if err != nil {
 		return nil, none, err
 	}

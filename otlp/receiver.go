@@ -66,6 +66,10 @@ type Options struct {
 	// with others, which saves CPU. 0 turns this off.
 	Gather time.Duration
 
+	// Sync is called before a request of metrics is acknowledged. It returns when the Sink's earlier writes
+	// are durable, and may be nil.
+	Sync func() error
+
 	// Refused is told of each refusal. It must not block, and may be nil.
 	Refused func(Refused)
 	// Events records that two senders share an identity. It may be nil.
@@ -189,6 +193,14 @@ func (r *Receiver) receive(ctx context.Context, sig signal, o binnacle.Origin, b
 	return r.store(ctx, sig, &attribution{origin: o, isNode: r.o.IsNode, writers: r.writers}, b)
 }
 
+// sync follows receive. It is not a part of that, because gathered requests share one sync.
+func (r *Receiver) sync(sig signal) error {
+	if sig != metricsSignal || r.o.Sync == nil {
+		return nil
+	}
+	return r.o.Sync()
+}
+
 // decode decodes a batch within the limits, and turns a panic into a refusal.
 func (r *Receiver) decode(ctx context.Context, body []byte, json bool, b batch, sh *share) (err error) {
 	defer func() {
@@ -213,7 +225,7 @@ func (r *Receiver) store(ctx context.Context, sig signal, a *attribution, b batc
 	total := b.items()
 	refused := b.attribute(a)
 	r.recordConflicts(ctx, a.conflicts)
-	if total > refused.Rejected {
+	if total > refused.Rejected || (total == 0 && a.isIdleSender(b)) {
 		kept, err := b.write(ctx, r.o.Sink, a.origin)
 		if err != nil {
 			return Result{}, fmt.Errorf("write %s: %w", sig, err)
@@ -227,7 +239,7 @@ func (r *Receiver) store(ctx context.Context, sig signal, a *attribution, b batc
 		r.o.Refused(Refused{Peer: a.origin.Peer, Signal: string(sig), Reason: reasonConflict, Message: c})
 	}
 	if res.Rejected > 0 {
-		r.o.Refused(Refused{Peer: a.origin.Peer, Signal: string(sig), Reason: reasonPartial, Message: res.Message})
+		r.o.Refused(Refused{Peer: a.origin.Peer, Signal: string(sig), Reason: reasonPartial, Message: res.Message, LosesMetrics: sig == metricsSignal && refused.Rejected > 0})
 	}
 	r.meters.items(sig, total, res.Rejected)
 	return res, nil

@@ -12,6 +12,9 @@ type Refused struct {
 	UserAgent, Signal string
 	// Reason is one of a few identifiers. Message may quote the sender.
 	Reason, Message string
+	// LosesMetrics says that data points were refused before the Sink saw them. Retryable says that the
+	// sender may send them again.
+	LosesMetrics, Retryable bool
 }
 
 // Reasons for which no whole request is refused.
@@ -26,6 +29,7 @@ func (r *Receiver) report(from Sender, sig signal, ref *refusal) {
 	if ref.reason != gone {
 		r.o.Refused(Refused{
 			Peer: from.Peer.Addr(), UserAgent: from.Header("User-Agent"), Signal: string(sig), Reason: reasons[ref.reason].label, Message: ref.Error(),
+			LosesMetrics: sig == metricsSignal, Retryable: ref.retry > 0,
 		})
 	}
 }

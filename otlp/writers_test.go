@@ -51,6 +51,7 @@ func TestTwoSendersOfOneIdentity(t *testing.T) {
 			md := pmetric.NewMetrics()
 			rm := md.ResourceMetrics().AppendEmpty()
 			rm.Resource().Attributes().PutStr("service.name", "quay")
+			rm.Resource().Attributes().PutStr("service.instance.id", "quay-1")
 			m := rm.ScopeMetrics().AppendEmpty().Metrics().AppendEmpty()
 			m.SetName("ships")
 			m.SetEmptySum().SetAggregationTemporality(pmetric.AggregationTemporalityCumulative)

@@ -151,7 +151,7 @@ complete; 5 no manager responded; 6 a preview found breaking differences; 7 a pr
 		newDrain(&conn, "undrain", "Send traffic to a drained node again"))
 	group("clients", "Control client access:", newRevocation(&conn), newAPIKey(&conn), newQuota(&conn))
 	group("admin", "Administer the cluster:",
-		newManagers(&conn), newClusterKey(&conn), newLicense(&conn), newToken(&conn), newBackup(&conn), newAudit(&conn), newAlert(&conn), newSilence(&conn), newGrafana(&conn), newDiscovery(&conn), newHealth(&conn),
+		newManagers(&conn), newClock(&conn), newClusterKey(&conn), newLicense(&conn), newToken(&conn), newBackup(&conn), newAudit(&conn), newAlert(&conn), newSilence(&conn), newGrafana(&conn), newDiscovery(&conn), newHealth(&conn),
 		newSupportBundle(&conn))
 	group("this", "Local settings and tools:",
 		newContext(&conn), newWhoami(&conn), newLogin(&conn), newAPI(&conn))

@@ -70,6 +70,25 @@ var gapTexts = map[api.GapCause]string{
 	api.GapUnreplicated: "this manager may lack reports that others have",
 	api.GapRestored:     "the restored backup does not have this time",
 	api.GapDamaged:      "the store was damaged",
+	api.GapRefused:      "the manager has refused exports",
+	api.GapUndated:      "requests of unknown times are not counted",
+	api.GapClock:        "a clock was wrong, so the requests count at other times",
+	api.GapEstimated:    "exports were lost, so the requests are spread evenly",
+}
+
+// gapLines returns a line for each gap, and one for those that are not listed.
+func gapLines(gaps []api.UsageGap, more int, at func(time.Time) string) (all []string) {
+	for _, g := range gaps {
+		node := "any node"
+		if g.Node != "" {
+			node = "node " + cmp.Or(g.NodeName, string(g.Node))
+		}
+		all = append(all, fmt.Sprintf("%s to %s, %s: %s", at(g.Since), at(g.Until), node, cmp.Or(gapTexts[g.Cause], string(g.Cause))))
+	}
+	if more > 0 {
+		all = append(all, "and "+words.Count(more, "more gap")+", which a shorter range lists")
+	}
+	return all
 }
 
 // warnings says how p falls short of the range that was asked for. A zero end is not compared.
@@ -90,16 +109,7 @@ func (o *periodFlags) warnings(p api.Period, since, until time.Time) (all []stri
 	switch {
 	case !p.IncompleteSince.IsZero():
 		all = append(all, "the counts from "+at(p.IncompleteSince)+" on are incomplete, because reports of some nodes are late or lost")
-		for _, g := range p.Gaps {
-			node := "any node"
-			if g.Node != "" {
-				node = "node " + cmp.Or(g.NodeName, string(g.Node))
-			}
-			all = append(all, fmt.Sprintf("%s to %s, %s: %s", at(g.Since), at(g.Until), node, cmp.Or(gapTexts[g.Cause], string(g.Cause))))
-		}
-		if p.MoreGaps > 0 {
-			all = append(all, "and "+words.Count(p.MoreGaps, "more gap")+", which a shorter range lists")
-		}
+		all = append(all, gapLines(p.Gaps, p.MoreGaps, at)...)
 	case p.Final || o.month == "" && !o.requireFinal:
 	case time.Since(cmp.Or(p.Until, until, time.Now())) < time.Minute:
 		all = append(all, "the counts may still grow; a period is final 30 seconds after its end at the earliest")

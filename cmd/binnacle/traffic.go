@@ -17,6 +17,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/route"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
@@ -179,9 +180,16 @@ func readTraffic(ctx context.Context, cmd *cobra.Command, c *api.Client, q api.T
 	if q.Since, q.Until, err = within.times(); err != nil {
 		return list, err
 	}
-	if list, err = c.Traffic(ctx, q); err == nil && !list.IncompleteSince.IsZero() {
-		printf(cmd.ErrOrStderr(), "warning: the counts from %s on are incomplete, because nodes have yet to deliver that telemetry\n",
-			list.IncompleteSince.Local().Format(time.DateTime))
+	if length, ok := timerange.Duration(within.since); ok && within.until == "" {
+		q.Last = length
+	}
+	list, err = c.Traffic(ctx, q)
+	at := func(t time.Time) string { return t.Local().Format(time.DateTime) }
+	if !list.IncompleteSince.IsZero() {
+		printf(cmd.ErrOrStderr(), "warning: the counts from %s on are incomplete\n", at(list.IncompleteSince))
+	}
+	for _, line := range gapLines(list.Gaps, list.MoreGaps, at) {
+		printf(cmd.ErrOrStderr(), "warning: %s\n", line)
 	}
 	if err == nil && !list.ReportedUntil.IsZero() {
 		printf(cmd.ErrOrStderr(), "note: the next exports of some gateways will add to the counts from %s on\n", list.ReportedUntil.Local().Format(time.DateTime))

@@ -161,7 +161,7 @@ func (b breakdown) notes() []string {
 			notes = append(notes, "The stored steps give the earlier range another length, so the table scales its counts.")
 		}
 		if !b.Before.IncompleteSince.IsZero() {
-			notes = append(notes, "Nodes have yet to deliver telemetry of the earlier range.")
+			notes = append(notes, "The counts of the earlier range are incomplete.")
 		}
 	}
 	for _, u := range unsplit {

@@ -229,6 +229,11 @@ func List(dir string) ([]Info, error) {
 		}
 	}
 	slices.SortFunc(list, func(a, b Info) int { return strings.Compare(a.Path, b.Path) })
+	// Backups from the future were made with a wrong date. They count as the oldest, or they would displace all later ones.
+	limit := time.Now().Add(time.Hour)
+	if i := slices.IndexFunc(list, func(b Info) bool { return b.Taken.After(limit) }); i > 0 {
+		list = slices.Concat(list[i:], list[:i])
+	}
 	return list, nil
 }
 

@@ -88,7 +88,7 @@ func (r *Regular) Run(ctx context.Context) error {
 		return nil
 	}
 	r.mu.Lock()
-	wait := time.Until(r.last.Add(r.o.Every))
+	wait := min(time.Until(r.last.Add(r.o.Every)), r.o.Every) // The clock may have been set back.
 	r.mu.Unlock()
 	for {
 		// Avoid the busy first seconds after a start.

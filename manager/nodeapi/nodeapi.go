@@ -297,7 +297,20 @@ func (a *API) identifyNode(_ context.Context, s otlp.Sender) (binnacle.Origin, e
 	return binnacle.Origin{
 		Managed: true, Cluster: a.authority.Cluster(), Node: n.ID, Group: n.Group,
 		Revision: parseRevision(s.Header(binnacle.HeaderRevision)), Peer: s.Peer.Addr(),
+		ClockOffset: parseClockOffset(s.Header(binnacle.HeaderClockOffset)),
 	}, nil
+}
+
+// parseClockOffset reads the header with a node's offset. Anything else counts as 0.
+func parseClockOffset(s string) time.Duration {
+	if s == "" {
+		return 0
+	}
+	seconds, err := strconv.ParseInt(s, 10, 32)
+	if err != nil {
+		return 0
+	}
+	return time.Duration(seconds) * time.Second
 }
 
 func peerOf(r *http.Request) netip.AddrPort {

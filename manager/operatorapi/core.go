@@ -1,6 +1,7 @@
 package operatorapi
 
 import (
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/logs/eventsink"
 	"github.com/binnacle-project/binnacle/manager/internal/configs/edits"
@@ -50,7 +51,7 @@ func (a *API) addCore() {
 		discovery.API{Registry: a.Registry, Rollout: a.Rollout}.Feature(),
 		license.API{Keeper: a.Keeper, Nodes: view}.Feature(),
 		live.API{Activity: a.Activity, ServiceAt: a.Senders.ServiceAt}.Feature(),
-		traffic.API{Reader: traffic.Reader{Metrics: a.Telemetry, Recent: new(tally.Recent), Settled: new(tally.Settled), MissingSince: a.Replication.MetricsMissingSince}, Services: view.Services, ServiceAt: a.Senders.ServiceAt}.Feature(),
+		traffic.API{Reader: traffic.Reader{Metrics: a.Telemetry, Recent: new(tally.Recent), Settled: new(tally.Settled), Unreplicated: a.Replication.MissingCounts, NodeName: a.nodeName}, Services: view.Services, ServiceAt: a.Senders.ServiceAt}.Feature(),
 		requests.API{TraceStore: a.TraceStore, Declarations: a.Senders.Declarations}.Feature(),
 		datasources.API{Metrics: a.Metrics, TraceAPI: a.TraceAPI, TraceStore: a.TraceStore, Replication: a.Replication, Log: a.Log}.Feature(),
 		revisions.API{Rollout: a.Rollout, Registry: a.Registry, Activity: a.Activity}.Feature(),
@@ -65,4 +66,10 @@ func (a *API) addCore() {
 		keyrotation.API{ClusterKey: a.ClusterKey}.Feature(),
 		snapshot.API{Store: a.Store, Name: a.Name, EncryptedKeys: a.EncryptedKeys, Counts: a.BackupCounts}.Feature(),
 	)
+}
+
+// nodeName returns the name of an enrolled node, or "".
+func (a *API) nodeName(id binnacle.NodeID) string {
+	record, _ := a.Registry.Record(id)
+	return record.Name
 }

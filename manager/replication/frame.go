@@ -42,11 +42,12 @@ type entry struct {
 type kind byte
 
 const (
-	kindMetrics  kind = 1 + iota // an OTLP request, after attribution
-	kindTraces                   // likewise
-	kindScrape                   // a scrape as JSON
-	kindUsage                    // a usage.Report
-	kindVerdicts                 // a usage.Report of objectives, which older peers skip
+	kindMetrics     kind = 1 + iota // an OTLP request, after attribution
+	kindTraces                      // likewise
+	kindScrape                      // a scrape as JSON
+	kindUsage                       // a usage.Report
+	kindVerdicts                    // a usage.Report of objectives, which older peers skip
+	kindClockOffset                 // the Origin.ClockOffset of the next entry, in ns as a u64
 )
 
 // encoder appends the body of an entry.
@@ -87,7 +88,13 @@ func decodeFrame(b []byte) (frame, error) {
 
 // appendEntry leaves b as it was after an error.
 func appendEntry(b []byte, k kind, o binnacle.Origin, body encoder) ([]byte, error) {
-	out := append(b, byte(k), 0)
+	out := b
+	if o.ClockOffset != 0 {
+		out, _ = appendEntry(out, kindClockOffset, binnacle.Origin{}, func(b []byte) ([]byte, error) { // It never fails.
+			return binary.BigEndian.AppendUint64(b, uint64(o.ClockOffset)), nil
+		})
+	}
+	out = append(out, byte(k), 0)
 	if o.Managed {
 		out[len(out)-1] = 1
 	}
@@ -108,6 +115,7 @@ func appendEntry(b []byte, k kind, o binnacle.Origin, body encoder) ([]byte, err
 // decodeEntries returns entries whose bodies share b's memory.
 func decodeEntries(b []byte) ([]entry, error) {
 	var entries []entry
+	var offset time.Duration
 	for d := (decoder{b: b}); len(d.b) > 0; {
 		head := d.fixed(2)
 		e := entry{kind: kind(head[0]), origin: binnacle.Origin{
@@ -119,6 +127,12 @@ func decodeEntries(b []byte) ([]entry, error) {
 		if err = errors.Join(d.err, err); err != nil {
 			return nil, fmt.Errorf("entry %d: %w", len(entries), err)
 		}
+		if e.kind == kindClockOffset {
+			offset = time.Duration((&decoder{b: e.body}).uint64())
+			continue
+		}
+		e.origin.ClockOffset = offset
+		offset = 0
 		entries = append(entries, e)
 	}
 	return entries, nil

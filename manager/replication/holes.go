@@ -85,11 +85,19 @@ func (r *Replicator) addHole(from, to time.Time, of peering.Peer, why error, sig
 	}
 }
 
-// retained leaves out the holes that are older than all data.
-func (r *Replicator) retained(h holes) holes {
+// retained leaves out the holes that are older than all spans, and than a retention of the metrics.
+func (r *Replicator) retained(h holes, ofMetrics time.Duration) holes {
 	now := time.Now()
-	for s, retention := range [numSignals]time.Duration{r.o.MetricsRetention, r.o.TracesRetention} {
+	if r.o.Aged != nil {
+		now = r.o.Aged()
+	}
+	for s, retention := range [numSignals]time.Duration{ofMetrics, r.o.TracesRetention} {
 		h[s] = slices.DeleteFunc(slices.Clone(h[s]), func(hole api.TimeRange) bool { return now.Sub(hole.To) > retention })
 	}
 	return h
+}
+
+// countsRetention returns for how long a hole of the metrics lacks counts.
+func (r *Replicator) countsRetention() time.Duration {
+	return max(r.o.MetricsRetention, r.o.CountsRetention)
 }

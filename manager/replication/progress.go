@@ -94,7 +94,7 @@ func (r *Replicator) currentProgress() progress {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return progress{r.clockLocked(), maps.Clone(r.progress.Cursors), r.retained(r.progress.Holes)}
+	return progress{r.clockLocked(), maps.Clone(r.progress.Cursors), r.retained(r.progress.Holes, r.countsRetention())}
 }
 
 func (r *Replicator) saveRegularly(ctx context.Context) {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/peering"
@@ -26,12 +27,25 @@ const (
 
 // MetricsMissingSince returns the first time of a range whose metrics this manager lacks, or zero. r may be nil.
 func (r *Replicator) MetricsMissingSince(since, until time.Time) time.Time {
-	if r != nil {
-		if holes := r.status().missing(Metrics, since, until, time.Now()); len(holes) > 0 {
-			return holes[0].From
-		}
+	if holes := r.MissingCounts(since, until); len(holes) > 0 {
+		return holes[0].From
 	}
 	return time.Time{}
+}
+
+// MissingCounts returns the times of a range whose traffic this manager lacks, in order. r may be nil.
+func (r *Replicator) MissingCounts(since, until time.Time) []api.TimeRange {
+	if r == nil {
+		return nil
+	}
+	s := r.status()
+	r.mu.Lock()
+	older := r.progress.Holes[Metrics] // The status has only those of the samples.
+	r.mu.Unlock()
+	for _, hole := range older {
+		s.Holes[Metrics] = s.Holes[Metrics].with(hole.From, hole.To)
+	}
+	return s.missing(Metrics, since, until, time.Now())
 }
 
 // Queries wraps the Prometheus or Jaeger API of this manager. A query that touches a

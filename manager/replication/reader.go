@@ -176,7 +176,7 @@ func (rd *reader) store(ctx context.Context, e entry, written time.Time) (err er
 		if err := rd.metrics.Read(e.body, unlimited); err != nil {
 			return err
 		}
-		result, err := rd.sink.WriteMetrics(ctx, e.origin, &rd.metrics)
+		result, err := rd.sink.WriteMetrics(otlp.WithArrival(ctx, written), e.origin, &rd.metrics)
 		if result.Rejected > 0 && time.Since(written) > tooOldAfter {
 			rd.r.addHole(written.Add(-exportSpan), written, rd.peer, errors.New(result.Message), Metrics)
 		}

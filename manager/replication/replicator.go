@@ -56,6 +56,10 @@ type Options struct {
 	// MetricsRetention and TracesRetention are those of the stores. Older holes are
 	// forgotten.
 	MetricsRetention, TracesRetention time.Duration
+	// CountsRetention is that of the counts of traffic, which have the holes of the metrics for longer.
+	CountsRetention time.Duration
+	// Aged returns the time by which holes are forgotten. It may be nil.
+	Aged func() time.Time
 
 	Damaged damage.Reporter
 	Log     *slog.Logger

@@ -51,7 +51,7 @@ func (r *Replicator) status() *status {
 			}
 		}
 	}
-	s.Holes = r.retained(s.Holes)
+	s.Holes = r.retained(s.Holes, r.o.MetricsRetention)
 	return s
 }
 

@@ -233,9 +233,14 @@ func TestManagerRenewsItsOwnCertificate(t *testing.T) {
 	if again != first {
 		t.Error("second handshake: another certificate; want the same")
 	}
-	own.renew = time.Now().Add(-time.Second)
+	own.issued = own.issued.Add(-managerCertLife / 3)
 	if renewed, err := own.get(nil); err != nil || renewed == first {
 		t.Errorf("after a third of its life: got %p, %v; want another than %p", renewed, err, first)
+	}
+	fromTheFuture := own.cert
+	own.issued = own.issued.Add(2 * clockSlack)
+	if renewed, err := own.get(nil); err != nil || renewed == fromTheFuture {
+		t.Errorf("after the clock was set back: got %p, %v; want another than %p", renewed, err, fromTheFuture)
 	}
 }
 

@@ -18,24 +18,25 @@ type ownCert struct {
 	authority *Authority
 	hosts     []string
 
-	mu    sync.Mutex
-	cert  *tls.Certificate
-	ring  *keyring // that issued cert
-	renew time.Time
+	mu     sync.Mutex
+	cert   *tls.Certificate
+	ring   *keyring  // that issued cert
+	issued time.Time // by the wall clock, by which clients judge it
 }
 
 func (o *ownCert) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	now, ring := time.Now(), o.authority.ring.Load()
-	if o.ring == ring && now.Before(o.renew) {
+	age := now.Round(0).Sub(o.issued)
+	if o.ring == ring && age > -clockSlack/2 && age < managerCertLife/3 {
 		return o.cert, nil
 	}
 	cert, err := o.authority.issueManager(o.hosts, now)
 	if err != nil {
 		return nil, err
 	}
-	o.cert, o.ring, o.renew = cert, ring, now.Add(managerCertLife/3)
+	o.cert, o.ring, o.issued = cert, ring, now.Round(0)
 	return cert, nil
 }
 

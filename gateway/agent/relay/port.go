@@ -88,9 +88,9 @@ func (r *Relay) handleExport(w http.ResponseWriter, req *http.Request, revision 
 	if rev == "" && revision != nil {
 		rev = revision().String()
 	}
-	r.queue.put(export{
+	r.accept(export{
 		path: req.URL.Path, contentType: ct, encoding: req.Header.Get("Content-Encoding"),
-		revision: rev, body: body, received: time.Now(),
+		revision: rev, body: body,
 	})
 	if offer := r.sparseOffer(); offer != "" {
 		w.Header().Set(sparse.HeaderOffer, offer)

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -15,10 +16,16 @@ import (
 // errRecord marks a damaged record.
 var errRecord = errors.New("damaged record")
 
+const offsetParameter = "; clock-offset="
+
 // appendRecord appends the payload of an export: path, content type, encoding,
 // revision and node, each with its length as a uvarint, the time of receipt in
-// Unix milliseconds as a varint, and the body.
+// Unix milliseconds as a varint, and the body. A clock offset is a parameter of the
+// content type, which older versions send along without harm.
 func appendRecord(b []byte, e export, node binnacle.NodeID) []byte {
+	if e.clockOffset != "" {
+		e.contentType += offsetParameter + e.clockOffset
+	}
 	for _, s := range []string{e.path, e.contentType, e.encoding, e.revision, string(node)} {
 		b = binary.AppendUvarint(b, uint64(len(s)))
 		b = append(b, s...)
@@ -38,6 +45,7 @@ func decodeRecord(b []byte) (spooled, error) {
 	if r.Err != nil {
 		return spooled{}, fmt.Errorf("%w: %w", errRecord, r.Err)
 	}
+	out.contentType, out.clockOffset, _ = strings.Cut(out.contentType, offsetParameter)
 	out.body = r.Rest
 	return out, nil
 }

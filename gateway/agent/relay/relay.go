@@ -19,6 +19,7 @@ type export struct {
 	contentType string
 	encoding    string
 	revision    string // the Binnacle-Revision header
+	clockOffset string // the Binnacle-Clock-Offset header
 	body        []byte
 	received    time.Time
 }
@@ -31,6 +32,7 @@ type Relay struct {
 	Options
 	queue *memoryQueue
 	spool *lazySpool
+	clock managerClock
 
 	sent, refused *metrics.Counter
 
@@ -86,7 +88,16 @@ func New(o Options) *Relay {
 
 // Put queues an export of the agent itself.
 func (r *Relay) Put(path, contentType string, body []byte) {
-	r.queue.put(export{path: path, contentType: contentType, body: body, received: time.Now()})
+	r.accept(export{path: path, contentType: contentType, body: body})
+}
+
+// accept queues an export that has just been made.
+func (r *Relay) accept(e export) {
+	e.received = time.Now()
+	if e.path == metricsPath {
+		e.clockOffset = r.clock.stamp(e.received)
+	}
+	r.queue.put(e)
 }
 
 // Info holds the relay's statistics.
@@ -116,6 +127,7 @@ func (r *Relay) Info() Info {
 }
 
 const (
+	metricsPath = "/v1/metrics"
 	// maxExport bounds one request, as the manager's receivers do.
 	maxExport = 16 << 20
 	// MaxQueueBytes is the default for all that waits in memory.

@@ -46,6 +46,9 @@ func (r *Relay) send(ctx context.Context, e export) (wait time.Duration, err err
 	if e.revision != "" {
 		req.Header.Set(binnacle.HeaderRevision, e.revision)
 	}
+	if offset := r.clockOffsetOf(e); offset != "" {
+		req.Header.Set(binnacle.HeaderClockOffset, offset)
+	}
 	req.Header.Set("User-Agent", binnacle.ServiceGateway+"/"+binnacle.Version)
 	// This header is not sent. It lets net/http retry if an idle connection closes just as
 	// it is reused.
@@ -59,7 +62,7 @@ func (r *Relay) send(ctx context.Context, e export) (wait time.Duration, err err
 	}
 	defer resp.Body.Close()
 	io.CopyN(io.Discard, resp.Body, 1<<20) //nolint:errcheck // only for reuse of the connection
-	if e.path == "/v1/metrics" && resp.StatusCode < http.StatusInternalServerError {
+	if e.path == metricsPath && resp.StatusCode < http.StatusInternalServerError {
 		r.offer.Store(new(resp.Header.Get(sparse.HeaderOffer)))
 	}
 	if e.path == usage.Path && resp.StatusCode == http.StatusNotFound {

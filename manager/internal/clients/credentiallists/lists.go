@@ -29,6 +29,9 @@ const prefix = "credentials/"
 
 // Options of Open. All are required.
 type Options struct {
+	// Aged returns the time by which ended entries are deleted. It may be nil, which stands for the present.
+	Aged func() time.Time
+
 	Store   *state.Store
 	Cluster binnacle.ClusterID
 	// Key returns the newest cluster key, which signs issued API keys and proves revocations.

@@ -165,7 +165,11 @@ func (s *Lists) await(ctx context.Context, g binnacle.Group, serial uint64) erro
 
 // sweep deletes the entries whose retention is over. Nodes do the same by themselves.
 func (s *Lists) sweep(ctx context.Context) error {
-	cutoff := time.Now().Add(-credentials.Retention)
+	now := time.Now()
+	if s.o.Aged != nil {
+		now = s.o.Aged()
+	}
+	cutoff := now.Add(-credentials.Retention)
 	var expired []*entry
 	s.mu.RLock()
 	for _, l := range s.groups {

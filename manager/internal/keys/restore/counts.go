@@ -23,12 +23,8 @@ const countsFolder = "restoring"
 // installCounts moves those counts from dir into place that the data directory lacks.
 func (o Options) installCounts(dir string, taken time.Time) error {
 	log := cmp.Or(o.Log, slog.New(slog.DiscardHandler))
-	if from, to := filepath.Join(dir, backupfile.TrafficFolder), filepath.Join(o.DataDir, "metrics", tally.StoreFolder); exists(from) {
-		if exists(to) {
-			log.Warn("kept the history of traffic that the data directory has, instead of the backup's", "dir", to)
-		} else if err := damage.Move(from, to); err != nil {
-			return err
-		}
+	if err := o.installTraffic(dir, taken, log); err != nil {
+		return err
 	}
 	from := filepath.Join(dir, backupfile.UsageFolder)
 	if consumers.Exists(o.DataDir) {
@@ -67,4 +63,23 @@ func withUsage(b backup.Info) (backup.Info, bool) {
 func exists(path string) bool {
 	_, err := os.Stat(path)
 	return !errors.Is(err, fs.ErrNotExist)
+}
+
+// installTraffic moves the history of traffic into place, and notes which time it lacks.
+func (o Options) installTraffic(dir string, taken time.Time, log *slog.Logger) error {
+	from := filepath.Join(dir, backupfile.TrafficFolder)
+	to := filepath.Join(o.DataDir, "metrics", tally.StoreFolder)
+	switch {
+	case exists(to) && exists(from):
+		log.Warn("kept the history of traffic that the data directory has, instead of the backup's", "dir", to)
+		return nil
+	case exists(to):
+		return nil
+	case !exists(from):
+		return writeTrafficGap(o.DataDir, time.Time{})
+	}
+	if err := writeTrafficGap(o.DataDir, taken.Add(-consumers.Silence)); err != nil { // Exports were under way.
+		return err
+	}
+	return damage.Move(from, to)
 }

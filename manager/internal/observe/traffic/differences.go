@@ -43,6 +43,7 @@ func (r Reader) Differences(ctx context.Context, q api.TrafficQuery) (api.Traffi
 	}
 	total, calls := totals[0], q.Calls || q.Backend != ""
 	q.Since, q.Until = out.Since, out.Until
+	q.Last = 0
 	changed := changedCounts(total)
 	if len(changed) == 0 {
 		return out, nil
@@ -79,6 +80,7 @@ func (r Reader) readPairs(ctx context.Context, q api.TrafficQuery) (ranges api.T
 	}
 	length := during.Until.Sub(during.Since)
 	q.Since, q.Until = during.Since.Add(-length), during.Since
+	q.Last = 0
 	before, err := r.read(ctx, q)
 	if err != nil {
 		return ranges, nil, err

@@ -131,7 +131,8 @@ func TestTotalsAndIdleEndpoints(t *testing.T) {
 		if len(rows) != 3 || rows[2].Route != "/rare" || rows[2].Requests != 0 || !rows[2].LastRequest.Equal(at(1)) {
 			t.Errorf("got %+v; want /rare last, with a request in the second step", rows)
 		}
-		r.MissingSince = func(_, _ time.Time) time.Time { return at(2) }
+		r.forCaller = true
+		r.Unreplicated = func(_, _ time.Time) []api.TimeRange { return []api.TimeRange{{From: at(2), To: at(3)}} }
 		if got := read(api.TrafficQuery{Since: at(0), Step: step}).IncompleteSince; !got.Equal(at(2)) {
 			t.Errorf("with a hole: incomplete since %v; want %v", got, at(2))
 		}

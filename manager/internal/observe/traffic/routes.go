@@ -63,15 +63,18 @@ func (a API) Feature() feature.Feature {
 	}}}
 }
 
+const defaultRange = 5 * time.Minute
+
 func parseQuery(r *http.Request) (q api.TrafficQuery, err error) {
 	get := r.URL.Query().Get
 	q = api.TrafficQuery{
 		By: api.ActivityBy(get("by")), Group: binnacle.Group(get("group")), Node: binnacle.NodeID(get("node")), Backend: binnacle.BackendID(get("backend")),
 		Method: strings.ToUpper(get("method")), Route: get("route"), Reason: get("reason"), Consumer: get("consumer"),
 	}
-	q.Since, q.Until, err = feature.Range(r, 5*time.Minute)
+	q.Since, q.Until, err = feature.Range(r, defaultRange)
 	if get("until") == "" {
 		q.Until = time.Time{} // reads that end now share their queries
+		q.Last, _ = timerange.Duration(cmp.Or(get("since"), defaultRange.String()))
 	}
 	if text := get("step"); text != "" {
 		var ok bool
@@ -105,6 +108,7 @@ func search[T any](a API, r *http.Request, read func(Reader, context.Context, ap
 		}
 	}
 	reader.services = a.Services()
+	reader.forCaller = true
 	if result, err = feature.Search(r, func(ctx context.Context) (T, error) { return read(reader, ctx, q) }); err != nil {
 		err = feature.SearchProblem(err, ErrQuery)
 	}

@@ -1,6 +1,7 @@
 package traffic
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -20,23 +21,32 @@ const (
 )
 
 // plan sets the times of list, and returns the edges of its steps.
-func plan(list *api.TrafficList, q api.TrafficQuery, reader tally.Reader, selects func(binnacle.Group, binnacle.NodeID) bool) ([]time.Time, error) {
-	now, resolution := time.Now(), step
-	since, until := align(q.Since, q.Until, now)
+func (r Reader) plan(list *api.TrafficList, q api.TrafficQuery, reader tally.Reader, selects func(binnacle.Group, binnacle.NodeID) bool) ([]time.Time, error) {
+	now := time.Now()
+	newest := now.Add(-writeTime).Truncate(step)
+	length := r.slidingLength(q, now)
+	until := earliest(r.align(earliest(cmp.Or(q.Until, now), now), step), newest)
+	since := q.Since.Truncate(step)
+	var whole, shown time.Time
 	if store := reader.Store(); store != nil {
-		whole, shown := store.Reported(selects)
-		length := now.Sub(q.Since).Round(time.Second)
-		isRecent := q.Until.IsZero() && length <= liveLength && length == until.Sub(since)
-		if isRecent && shown.Before(until) {
-			since, until = shown.Add(-length), shown
-		}
-		if whole.Before(until) {
-			list.ReportedUntil = whole.UTC()
-		}
-		resolution = reader.Resolution(since)
-		last := reader.Resolution(until)
-		since, until = since.Truncate(resolution), until.Add(last-1).Truncate(last)
+		whole, shown = store.Reported(selects)
 	}
+	if length != 0 {
+		if q.Until.IsZero() && length <= liveLength && !shown.IsZero() {
+			until = earliest(until, shown)
+		}
+		since = until.Add(-length)
+	}
+	if !since.Before(newest) {
+		since = newest.Add(-step)
+	}
+	if !whole.IsZero() && whole.Before(until) {
+		list.ReportedUntil = whole.UTC()
+	}
+
+	resolution := reader.Resolution(since)
+	since = since.Truncate(resolution)
+	until = latest(r.align(until, reader.Resolution(until)), since.Add(resolution)) // A range within one step stands for it.
 	list.Since, list.Until = since, until
 	edges := []time.Time{since}
 	if q.Step > 0 {
@@ -52,21 +62,25 @@ func plan(list *api.TrafficList, q api.TrafficQuery, reader tally.Reader, select
 	return append(edges, until), nil
 }
 
-// align returns the range of whole steps that stands for since to until. A range that reaches
-// into the present keeps its length if that is a whole number of steps.
-func align(since, until, now time.Time) (from, to time.Time) {
-	if until.IsZero() || until.After(now) {
-		until = now
+// align moves the end of a range to a boundary of steps. For a caller it moves back, as the start does, so
+// adjacent ranges share no request.
+func (r Reader) align(until time.Time, length time.Duration) time.Time {
+	if r.forCaller {
+		return until.Truncate(length)
 	}
-	from, to = since.Truncate(step), until.Add(step-1).Truncate(step)
-	if newest := now.Add(-writeTime).Truncate(step); to.After(newest) {
-		to = newest
-		if length := until.Sub(since).Round(time.Second); length%step == 0 {
-			from = to.Add(-length)
-		}
+	return until.Add(length - 1).Truncate(length)
+}
+
+// slidingLength returns the length of a range that reaches into the present and keeps its length, or 0. A
+// caller's start that is a time never moves.
+func (r Reader) slidingLength(q api.TrafficQuery, now time.Time) time.Duration {
+	length := q.Last
+	reachesThePresent := q.Until.IsZero() || q.Until.After(now.Add(-writeTime).Truncate(step))
+	if !r.forCaller && reachesThePresent {
+		length = earliest(cmp.Or(q.Until, now), now).Sub(q.Since).Round(time.Second)
 	}
-	if !from.Before(to) {
-		from = to.Add(-step)
+	if length%step != 0 {
+		return 0
 	}
-	return from, to
+	return length
 }

@@ -48,11 +48,16 @@ type Reader struct {
 	Settled *tally.Settled
 	// ConsumerGroups limits the groups whose consumers are read, unless it is nil.
 	ConsumerGroups []binnacle.Group
-	// MissingSince returns the first time of a range whose telemetry only other managers have, or zero. It may be nil.
-	MissingSince func(since, until time.Time) time.Time
+	// Unreplicated returns the times of a range whose traffic only other managers have. It may be nil.
+	Unreplicated func(since, until time.Time) []api.TimeRange
+	// NodeName returns the name of an enrolled node, or "". It may be nil.
+	NodeName func(binnacle.NodeID) string
 
 	services       map[binnacle.NodeID]bool // see API.Services
 	hidesConsumers bool
+	// forCaller is set for the API. The manager's own readers get no lasting gaps, for which they would wait in
+	// vain, and their ranges are widened, so that they cover all of an incident.
+	forCaller bool
 }
 
 // A table is a list whose rows still have their durations.
@@ -69,7 +74,7 @@ type timedRow struct {
 
 // Read returns the traffic that q selects. Since must be set, and a zero Until means now.
 //
-// The range is widened to whole steps, and ends no later than the newest one. So adjacent ranges add up.
+// The range has whole steps, and ends no later than the newest one.
 func (r Reader) Read(ctx context.Context, q api.TrafficQuery) (api.TrafficList, error) {
 	t, err := r.read(ctx, q)
 	if err != nil {
@@ -112,7 +117,7 @@ func (r Reader) readRequests(ctx context.Context, q api.TrafficQuery, asked tall
 	if q.Until.IsZero() && q.Step == 0 {
 		reader.Recent = r.Recent
 	}
-	edges, err := plan(&list.TrafficList, q, reader, asked.Selects)
+	edges, err := r.plan(&list.TrafficList, q, reader, asked.Selects)
 	if err != nil {
 		return list, err
 	}
@@ -156,11 +161,7 @@ func (r Reader) readRequests(ctx context.Context, q api.TrafficQuery, asked tall
 			note(&list, noRevisions)
 		}
 	}
-	if r.MissingSince != nil {
-		if since := r.MissingSince(list.Since, list.Until); !since.IsZero() && (list.IncompleteSince.IsZero() || since.Before(list.IncompleteSince)) {
-			list.IncompleteSince = since
-		}
-	}
+	r.addGaps(&list.TrafficList, reader, &asked)
 	if q.Step != 0 && asked.By == 0 {
 		list.Total = new(rowOf(tally.Key{}, tally.Total(steps), asked.Calls, list.Until.Sub(list.Since)))
 	}

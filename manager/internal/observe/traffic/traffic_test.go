@@ -3,24 +3,44 @@ package traffic
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
 )
 
-func TestAlign(t *testing.T) {
-	at := func(seconds float64) time.Time { return time.Unix(1000, 0).Add(time.Duration(seconds * 1e9)) }
-	for _, c := range []struct{ since, until, now, from, to float64 }{
-		{12, 38, 100, 10, 40},
-		{10, 40, 100, 10, 40},
-		{85, 105, 105, 80, 100},
-		{80.5, 100.5, 100.5, 70, 90}, // the roll-ups of second 100 may not be stored yet
-		{10, 500, 105, 10, 100},
-		{103, 105, 105, 90, 100},
+func TestPlan(t *testing.T) {
+	for _, c := range []struct {
+		name                              string
+		forCaller                         bool
+		since, until, last, now, from, to float64
+	}{
+		{"widened for the manager", false, 12, 38, 0, 100, 10, 40},
+		{"moved back for a caller", true, 12, 38, 0, 100, 10, 30},
+		{"the adjacent range", true, 38, 55, 0, 100, 30, 50},
+		{"whole steps", true, 10, 40, 0, 100, 10, 40},
+		{"within one step", true, 12, 18, 0, 100, 10, 20},
+		{"the last 20 s of the manager", false, 85, 105, 0, 105, 80, 100},
+		{"the newest step may not be stored yet", true, 80.5, 0, 20, 100.5, 70, 90},
+		{"a fixed start stays", true, 80, 0, 0, 100.3, 80, 90},
+		{"an end in the future", true, 10, 500, 0, 105, 10, 100},
+		{"within the running step", true, 103, 105, 0, 105, 90, 100},
 	} {
-		if from, to := align(at(c.since), at(c.until), at(c.now)); !from.Equal(at(c.from)) || !to.Equal(at(c.to)) {
-			t.Errorf("%+v: got %v to %v", c, from.Sub(at(0)), to.Sub(at(0)))
-		}
+		synctest.Test(t, func(t *testing.T) {
+			begin := time.Now()
+			seconds := func(n float64) time.Duration { return time.Duration(n * 1e9) }
+			time.Sleep(seconds(c.now))
+			q := api.TrafficQuery{Since: begin.Add(seconds(c.since)), Last: seconds(c.last)}
+			if c.until != 0 {
+				q.Until = begin.Add(seconds(c.until))
+			}
+			var list api.TrafficList
+			_, err := Reader{forCaller: c.forCaller}.plan(&list, q, tally.Reader{}, nil)
+			if from, to := list.Since.Sub(begin), list.Until.Sub(begin); err != nil || from != seconds(c.from) || to != seconds(c.to) {
+				t.Errorf("%s: got %v to %v, %v; want %v to %v", c.name, from, to, err, seconds(c.from), seconds(c.to))
+			}
+		})
 	}
 }
 

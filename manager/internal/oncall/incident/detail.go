@@ -69,6 +69,9 @@ func (w *Watcher) tidy(ctx context.Context, now time.Time) (err error) {
 	for _, s := range due[:min(len(due), savesAtOnce)] {
 		err = errors.Join(err, w.saveEvidence(ctx, *s, now))
 	}
+	if w.o.Aged != nil {
+		now = w.o.Aged()
+	}
 	return errors.Join(err, w.history.expire(ctx, now))
 }
 

@@ -30,6 +30,9 @@ const (
 
 // Options configure a Watcher. Those from Store on are required.
 type Options struct {
+	// Aged returns the time by which ended incidents expire. It may be nil, which stands for the present.
+	Aged func() time.Time
+
 	// Dir keeps what is usual over a restart.
 	Dir string
 	// Secret keys the digests that stand for consumers. The managers of a group need the same.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/telemetry/activity"
 	"github.com/binnacle-project/binnacle/telemetry/metrics"
@@ -50,7 +51,7 @@ func (w *Watch) Troubles() []api.Trouble {
 	if time.Since(w.looked) >= validFor {
 		w.found, w.looked = nil, time.Now()
 		senders := w.Metrics.Senders()
-		for _, l := range slices.Concat(w.seriesLimits(senders), w.streamLimits(senders), w.diskLimits(senders)) {
+		for _, l := range slices.Concat(w.seriesLimits(senders), w.streamLimits(senders), w.nameLimits(), w.diskLimits(senders)) {
 			if near(l.used, l.max) {
 				w.found = append(w.found, l.trouble())
 			}
@@ -175,4 +176,22 @@ func (w *Watch) streamLimits(senders []metrics.Sender) []limit {
 	one.used, one.max, one.name = int64(most), int64(u.MaxPerSender), words.Exact(u.MaxPerSender)+" streams"
 	one.remedy = "send fewer attributes, or split its endpoints between groups"
 	return []limit{all, w.ofSender(one, s, crowded-1)}
+}
+
+// nameLimits returns the limits of the store of traffic on the names that are in use. Older names make room by themselves.
+func (w *Watch) nameLimits() []limit {
+	attrSets, processes, most := w.Metrics.TrafficNames()
+	sets := limit{
+		key: "traffic_attributes", subject: "The store of traffic", used: int64(attrSets), max: int64(most), name: words.Exact(most) + " sets of attributes",
+		severity: api.Warning, effect: "new backends and endpoints are counted together as " + tally.Others,
+		remedy: "send fewer attributes, or raise --metrics-max-series", user: func() string { return "" },
+	}
+	running := sets
+	running.key = "traffic_processes"
+	running.used = int64(processes)
+	running.name = words.Exact(most) + " running processes"
+	running.severity = api.Critical
+	running.effect = "the requests of new ones are not counted"
+	running.remedy = "split the cluster, or raise --metrics-max-series"
+	return []limit{sets, running}
 }

@@ -1,0 +1,91 @@
+package intake
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/binnacle-project/binnacle/state/atomicfile"
+	"github.com/binnacle-project/binnacle/state/damage"
+	"github.com/binnacle-project/binnacle/state/format"
+)
+
+const (
+	formatVersion = 1
+	// savedStarts bounds the start times of one process in the file. One of them is enough to find it.
+	savedStarts = 64
+)
+
+// A namesFile is what Options.Path has, as JSON.
+type namesFile struct {
+	Version   int       `json:"version"`
+	Processes []process `json:"processes"`
+}
+
+func (in *Intake) load() error {
+	path := in.o.Path
+	data, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("read the names of senders: %w", err)
+	}
+	err = in.names.decode(data, path)
+	if err == nil || errors.Is(err, format.ErrNewer) {
+		return err
+	}
+	in.o.Damaged.Report(in.o.Log, damage.Report{
+		Store: "metrics", File: filepath.Base(path), KeptAt: path + ".damaged", Err: err, Lost: "senders behind Collectors may get other names",
+	})
+	return damage.Move(path, path+".damaged")
+}
+
+func (n *names) decode(data []byte, path string) error {
+	var file namesFile
+	if err := json.Unmarshal(data, &file); err != nil {
+		return err
+	}
+	if file.Version > formatVersion {
+		return format.Newer("names of senders", path, file.Version, formatVersion)
+	}
+	for i := range file.Processes[:min(len(file.Processes), maxProcesses)] {
+		n.add(&file.Processes[i])
+	}
+	return nil
+}
+
+// save writes the names if a process has come or gone. With always, it also writes their newest times.
+func (in *Intake) save(always bool) error {
+	n := in.names
+	n.mu.Lock()
+	if !n.changed && (!always || len(n.all) == 0) {
+		n.mu.Unlock()
+		return nil
+	}
+	n.changed = false
+	file := namesFile{Version: formatVersion}
+	for _, p := range n.all {
+		saved := *p
+		saved.Starts = slices.Clone(p.Starts[:min(len(p.Starts), savedStarts)])
+		saved.DeltaTimes = slices.Clone(p.DeltaTimes[max(len(p.DeltaTimes)-savedStarts, 0):])
+		saved.Peers = slices.Clone(p.Peers)
+		file.Processes = append(file.Processes, saved)
+	}
+	n.mu.Unlock()
+
+	data, err := json.Marshal(file)
+	if err == nil {
+		err = atomicfile.Write(in.o.Path, data, 0o600)
+	}
+	if err != nil {
+		n.mu.Lock()
+		n.changed = true
+		n.mu.Unlock()
+	}
+	return err
+}

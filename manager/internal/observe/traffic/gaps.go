@@ -1,0 +1,65 @@
+package traffic
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+)
+
+// maxGaps bounds the gaps that an answer lists.
+const maxGaps = 20
+
+// addGaps says what the range of list lacks. list.IncompleteSince has the exports that are still due.
+func (r Reader) addGaps(list *api.TrafficList, reader tally.Reader, asked *tally.Query) {
+	if !r.forCaller {
+		return
+	}
+	var all []api.UsageGap
+	if !list.IncompleteSince.IsZero() {
+		all = append(all, api.UsageGap{Since: list.IncompleteSince, Until: list.Until, Cause: api.GapLate, Group: asked.Group})
+	}
+	if r.Unreplicated != nil {
+		for _, hole := range r.Unreplicated(list.Since, list.Until) {
+			all = append(all, api.UsageGap{Since: hole.From, Until: hole.To, Cause: api.GapUnreplicated})
+		}
+	}
+	for _, stored := range reader.Gaps(list.Since, list.Until) {
+		g := api.UsageGap{Since: stored.Since, Until: stored.Until, Cause: api.GapCause(stored.Cause), Group: stored.Group, Node: stored.Node}
+		// A range without steps has the right sum of all estimates that lie within it.
+		isSummed := g.Cause == api.GapEstimated && list.Step == 0 && !g.Since.Before(list.Since) && !g.Until.After(list.Until)
+		if concerns(g, asked) && !isSummed {
+			all = append(all, g)
+		}
+	}
+
+	for i := range all {
+		g := &all[i]
+		g.Since = latest(g.Since, list.Since).UTC()
+		g.Until = earliest(g.Until, list.Until).UTC()
+		if r.NodeName != nil {
+			g.NodeName = r.NodeName(g.Node)
+		}
+		if g.Cause != api.GapEstimated {
+			list.IncompleteSince = earliest(cmp.Or(list.IncompleteSince, g.Since), g.Since)
+		}
+	}
+	slices.SortFunc(all, func(a, b api.UsageGap) int {
+		return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Node, b.Node), cmp.Compare(a.Cause, b.Cause))
+	})
+	list.Gaps = all[:min(len(all), maxGaps)]
+	list.MoreGaps = len(all) - len(list.Gaps)
+}
+
+// concerns reports whether a gap can lack requests that a query counts.
+func concerns(g api.UsageGap, asked *tally.Query) bool {
+	if g.Node != "" {
+		return asked.Selects(g.Group, g.Node)
+	}
+	return g.Group == "" || asked.Group == "" || g.Group == asked.Group
+}
+
+func earliest(a, b time.Time) time.Time { return slices.MinFunc([]time.Time{a, b}, time.Time.Compare) }
+func latest(a, b time.Time) time.Time   { return slices.MaxFunc([]time.Time{a, b}, time.Time.Compare) }
