@@ -27,6 +27,7 @@ type link struct {
 	t       *testing.T
 	origin  binnacle.Origin
 	manager *manager
+	route   route
 
 	mu sync.Mutex // guards what follows
 	// exports has the start of the gateway, and the times of the exports that were not lost.
@@ -42,6 +43,8 @@ type export struct {
 	at       time.Time // when its counts were closed; zero if it is empty
 	revision binnacle.Revision
 	body     []byte
+	// clockOffset is what the agent states.
+	clockOffset time.Duration
 }
 
 // RoundTrip implements http.RoundTripper.
@@ -88,6 +91,7 @@ func readExport(req *http.Request) (x export, err error) {
 func (l *link) send(x export) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	x = l.route.clock.stamp(l.t, x, l.origin.Managed)
 	if l.cuts > 0 {
 		l.behindSince = cmp.Or(l.behindSince, time.Now())
 		if l.origin.Managed {
@@ -109,10 +113,14 @@ func (l *link) send(x export) {
 }
 
 func (l *link) deliver(x export) {
-	origin := l.origin
-	origin.Revision = x.revision
+	for _, r := range l.route.requests(l.t, x, l.origin) {
+		l.post(r.origin, r.body)
+	}
+}
+
+func (l *link) post(origin binnacle.Origin, body []byte) {
 	identify := func(context.Context, otlp.Sender) (binnacle.Origin, error) { return origin, nil }
-	req := httptest.NewRequest(http.MethodPost, "/v1/metrics", bytes.NewReader(x.body))
+	req := httptest.NewRequest(http.MethodPost, "/v1/metrics", bytes.NewReader(body))
 	req.Header.Set("Content-Type", "application/x-protobuf")
 	response := httptest.NewRecorder()
 	l.manager.receiver.HTTPHandler(identify).ServeHTTP(response, req)
@@ -147,11 +155,9 @@ func (l *link) spoiled(x export) export {
 	if l.spoil == nil {
 		return x
 	}
-	md, err := new(pmetric.ProtoUnmarshaler).UnmarshalMetrics(x.body)
-	check(l.t, err)
+	md := decode(l.t, x.body)
 	l.spoil(md)
 	l.spoil = nil
-	x.body, err = new(pmetric.ProtoMarshaler).MarshalMetrics(md)
-	check(l.t, err)
+	x.body = encode(l.t, md)
 	return x
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/binnacle-project/binnacle/licensing"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/manager/internal/fleet/nodes"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/intake"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/live"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/traffic"
@@ -58,6 +59,7 @@ type manager struct {
 	running   bool
 	stop      func()
 	receiver  *otlp.Receiver
+	intake    *intake.Intake
 	telemetry tally.Metrics
 	incidents *incident.Watcher
 	routes    *http.ServeMux
@@ -115,6 +117,7 @@ func (m *manager) start() {
 		m.running = false
 		cancel()
 		loops.Wait()
+		check(m.t, m.intake.Close())
 		check(m.t, m.view.Metrics.Close())
 	}
 }
@@ -142,7 +145,14 @@ func (m *manager) openStores() {
 		windows.WriteMetrics(ctx, from, md)
 		return otlp.Result{}, err
 	}
-	m.receiver = otlp.New(otlp.Options{Sink: otlp.Fan(m.view.Senders, otlp.SinkFuncs{Metrics: write}), IsNode: m.view.Registry.IsNode})
+	m.intake, err = intake.Open(intake.Options{
+		Path: filepath.Join(m.dir, "names.json"), AddGap: store.Traffic().AddGap, Log: m.log,
+		Idle: func(ctx context.Context, from binnacle.Origin, md *wire.Metrics) {
+			_, _, _ = store.WriteMetrics(ctx, from, md)
+		},
+	})
+	check(m.t, err)
+	m.receiver = otlp.New(otlp.Options{Sink: m.intake.Sink(otlp.Fan(m.view.Senders, otlp.SinkFuncs{Metrics: write})), IsNode: m.view.Registry.IsNode})
 	m.view.Metrics = store
 	m.view.Activity = windows
 	m.telemetry = struct {

@@ -59,8 +59,15 @@ func (c *comparison) rawSeries() {
 		return
 	}
 	requests := question{by: "node,endpoint,status", atExport: true}
-	c.compareSteps("requests", requests, c.increasesOf(requests, "http_server_request_duration_seconds_count", "http_server_duration_count"))
 	calls := question{by: "node,backend,status", calls: true, atExport: true}
+	if c.hasBothConventions || c.changesRawSeries { // The stock gateway's series then have its requests twice.
+		requests.only = ofNodes
+		calls.only = ofNodes
+		c.compareSteps("requests", requests, c.increasesOf(requests, `http_server_request_duration_seconds_count{group!=""}`))
+		c.compareSteps("calls", calls, c.increasesOf(calls, "http_client_request_duration_seconds_count"))
+		return
+	}
+	c.compareSteps("requests", requests, c.increasesOf(requests, "http_server_request_duration_seconds_count", "http_server_duration_count"))
 	c.compareSteps("calls", calls, c.increasesOf(calls, "http_client_request_duration_seconds_count", "http_client_duration_count"))
 }
 

@@ -140,8 +140,9 @@ func (c *comparison) traffic() {
 				more += "&group=" + string(fleet.Group)
 			}
 			list := get[api.TrafficList](c.manager, "/v1/traffic?by=%s&since=%s&until=%s%s", q.by, p.since.UTC().Format(time.RFC3339), p.until.UTC().Format(time.RFC3339), more)
-			if !list.IncompleteSince.IsZero() {
-				c.differs("by=%s in %v: got incomplete since %v; want whole counts", q.by, p, list.IncompleteSince)
+			isEstimate := func(g api.UsageGap) bool { return g.Cause == api.GapEstimated && c.downtime > 0 }
+			if !list.IncompleteSince.IsZero() || len(slices.DeleteFunc(list.Gaps, isEstimate)) > 0 {
+				c.differs("by=%s in %v: got incomplete since %v, and the gaps %v; want whole counts", q.by, p, list.IncompleteSince, list.Gaps)
 			}
 			return list.Rows
 		}

@@ -23,15 +23,18 @@ type stockGateway struct {
 	*gateway
 	t        *testing.T
 	interval time.Duration
+	// hasBothConventions makes it report each request under the new name too.
+	hasBothConventions bool
 
 	// turn holds a token while what follows is used. A mutex would stop the virtual clock.
 	turn            chan struct{}
 	provider        *sdk.MeterProvider
 	requests, calls metric.Float64Histogram
+	newRequests     metric.Float64Histogram
 }
 
 func (g *stockGateway) start() {
-	time.Sleep(precision) // Its start must follow the last export of the process before it.
+	time.Sleep(2 * precision) // Its start must follow the last export of the process before it.
 	exporter, err := otlpmetrichttp.New(g.t.Context(),
 		otlpmetrichttp.WithEndpointURL("http://manager.test/v1/metrics"),
 		otlpmetrichttp.WithHTTPClient(&http.Client{Transport: g.link}))
@@ -43,6 +46,9 @@ func (g *stockGateway) start() {
 	bounds := metric.WithExplicitBucketBoundaries(0.01, 0.05, 0.1, 0.25, 1, 5)
 	g.requests, err = meter.Float64Histogram(binnacle.MetricKrakendServerDuration, bounds)
 	check(g.t, err)
+	g.newRequests, err = meter.Float64Histogram(binnacle.MetricServerDuration, bounds, metric.WithUnit("s"))
+	check(g.t, err)
+	g.link.route.restart()
 	g.calls, err = meter.Float64Histogram(binnacle.MetricKrakendClientDuration, bounds)
 	check(g.t, err)
 }
@@ -77,6 +83,9 @@ func (g *stockGateway) measure(e entry) {
 	if e.Backend == "" {
 		attrs = append(attrs, attribute.String("http.route", e.Route))
 		g.requests.Record(g.t.Context(), e.took.Seconds(), metric.WithAttributes(attrs...))
+		if g.hasBothConventions {
+			g.newRequests.Record(g.t.Context(), e.took.Seconds(), metric.WithAttributes(attrs...))
+		}
 		return
 	}
 	address, port := e.Backend.Split()

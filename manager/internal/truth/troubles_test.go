@@ -22,7 +22,7 @@ var troubles = []struct {
 		for i := range nodeCount {
 			s.at(s.moment(), func(w *world) { w.check(w.nodes.Restart(w.t.Context(), i)) })
 		}
-		s.at(s.moment(), func(w *world) { w.stock.restart() })
+		s.at(s.moment(), func(w *world) { w.stocks[0].restart() })
 	}},
 	{"a rollout and a rollback", func(s *scenario) {
 		begin := s.moment()
@@ -47,6 +47,30 @@ var troubles = []struct {
 	{"a retention of 0", func(s *scenario) {
 		s.discardsSamples = true
 	}},
+	{"a pool of Collectors that retry", func(s *scenario) {
+		s.stockRoute.collectors = 3
+	}},
+	{"split exports", func(s *scenario) {
+		s.stockRoute.splits = true
+	}},
+	{"a replica behind the same Collectors", func(s *scenario) {
+		s.hasReplica = true
+	}},
+	{"old and new conventions", func(s *scenario) {
+		s.hasBothConventions = true
+	}},
+	{"new attributes on running counters", func(s *scenario) {
+		s.changesRawSeries = true
+		s.at(s.moment(), func(w *world) { w.stocks[0].link.addAttributes() })
+	}},
+	{"a node with a wrong clock that is set right", func(s *scenario) {
+		s.wrongNode = s.rng.IntN(nodeCount)
+		s.nodeClock.behind = pick(s.rng, 50*time.Second, 2*time.Minute, -time.Minute, -time.Hour, 20*time.Hour)
+		s.at(s.moment(), func(w *world) { w.gateways[s.wrongNode].link.setClockRight() })
+	}},
+	{"a stock gateway that is far ahead", func(s *scenario) {
+		s.stockRoute.clock.behind = pick(s.rng, -10*time.Minute, -24*time.Hour)
+	}},
 }
 
 // A scenario says what happens in one run.
@@ -62,7 +86,17 @@ type scenario struct {
 	downtime time.Duration
 	// discardsSamples says that only a remote engine would have the series.
 	discardsSamples bool
-	actions         []action
+
+	// stockRoute is the way of the stock gateway's exports, and of those of its replica.
+	stockRoute                     route
+	hasReplica, hasBothConventions bool
+	// changesRawSeries says that a series of the stock gateway goes on under other labels.
+	changesRawSeries bool
+	// nodeClock is that of the node with the index wrongNode.
+	nodeClock clock
+	wrongNode int
+
+	actions []action
 }
 
 // An action happens some time after the first request.
@@ -76,11 +110,11 @@ func newScenario(seed uint64) *scenario {
 	return &scenario{seed: seed, rng: rand.New(rand.NewPCG(seed, 0)), nodeInterval: step, stockInterval: step, windows: activity.Windows}
 }
 
-// addTroubles adds the row whose turn it is, and each other row to one seed in three.
+// addTroubles adds the row whose turn it is, and each other row to one seed in four.
 func (s *scenario) addTroubles() {
 	for i, trouble := range troubles {
 		hasItsTurn := s.seed%uint64(len(troubles)) == uint64(i)
-		if hasItsTurn || s.rng.IntN(3) == 0 {
+		if hasItsTurn || s.rng.IntN(4) == 0 {
 			s.troubles = append(s.troubles, trouble.name)
 			trouble.add(s)
 		}

@@ -2,6 +2,7 @@ package truth
 
 import (
 	"cmp"
+	"math/rand/v2"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -32,8 +33,9 @@ type world struct {
 	begin   time.Time
 	manager *manager
 
-	nodes    *fleet.Simulation
-	stock    *stockGateway
+	nodes *fleet.Simulation
+	// stocks has the stock gateway, and perhaps a replica of it.
+	stocks   []*stockGateway
 	gateways []*gateway
 	// probes has what the live readers have answered during the run.
 	probes []probe
@@ -65,15 +67,21 @@ func (w *world) run() {
 
 	w.begin = time.Now().Truncate(step).Add(step)
 	time.Sleep(time.Until(w.begin))
-	for _, r := range requests {
-		w.gateways[r.Node].logRequest(w.begin, r)
+	for i, r := range requests {
+		g := w.gateways[r.Node]
+		if ofStock(r) {
+			g = w.stocks[i%len(w.stocks)].gateway
+		}
+		g.logRequest(w.begin, r)
 	}
 	var running sync.WaitGroup
 	running.Go(func() {
 		_, err := w.nodes.Run(w.t.Context(), length)
 		w.check(err)
 	})
-	running.Go(w.stock.serve)
+	for _, g := range w.stocks {
+		running.Go(g.serve)
+	}
 	w.scheduleProbes()
 	slices.SortStableFunc(w.actions, func(a, b action) int { return cmp.Compare(a.after, b.after) })
 	for _, a := range w.actions {
@@ -85,7 +93,9 @@ func (w *world) run() {
 	// The last export is followed by one without requests, so that all steps are reported.
 	time.Sleep(max(2*w.stockInterval, time.Minute))
 	w.check(w.nodes.Close())
-	w.stock.stop()
+	for _, g := range w.stocks {
+		g.stop()
+	}
 }
 
 // listRequests returns the requests of a run. Backends fail only during the outage.
@@ -111,6 +121,7 @@ func (w *world) startGateways(f *fleet.Fleet) {
 		id := w.manager.enroll(string(name))
 		w.addGateway(id, binnacle.Origin{Managed: true, Cluster: "truth", Node: id, Group: fleet.Group})
 	}
+	w.gateways[w.wrongNode].link.route.clock = w.nodeClock
 	var err error
 	w.nodes, err = f.Simulate(fleet.Options{
 		Interval:  w.nodeInterval,
@@ -121,10 +132,21 @@ func (w *world) startGateways(f *fleet.Fleet) {
 
 	// The stock gateway starts within a step, and so do its exports.
 	time.Sleep(time.Until(time.Now().Truncate(step).Add(step + w.moment()%step)))
+	w.startStock("")
+	if w.hasReplica {
+		time.Sleep(pick(w.rng, 20*time.Millisecond, time.Second))
+		w.startStock("~2")
+	}
+}
+
+func (w *world) startStock(suffix string) {
 	peer := netip.MustParseAddr("192.0.2.1")
-	stock := w.addGateway(binnacle.NodeID(stockService+"@"+peer.String()), binnacle.Origin{Peer: peer})
-	w.stock = &stockGateway{gateway: stock, t: w.t, interval: w.stockInterval, turn: make(chan struct{}, 1)}
-	w.stock.start()
+	g := w.addGateway(binnacle.NodeID(stockService+"@"+peer.String()+suffix), binnacle.Origin{Peer: peer})
+	g.link.route = w.stockRoute
+	g.link.route.rng = rand.New(rand.NewPCG(w.seed, uint64(len(w.gateways))))
+	stock := &stockGateway{gateway: g, t: w.t, interval: w.stockInterval, hasBothConventions: w.hasBothConventions, turn: make(chan struct{}, 1)}
+	w.stocks = append(w.stocks, stock)
+	stock.start()
 }
 
 func (w *world) addGateway(id binnacle.NodeID, origin binnacle.Origin) *gateway {
