@@ -44,7 +44,7 @@ export const stepFor = (seconds: number, most = 120): number => STEPS.find((step
 export interface Step extends Counts {
   from: number;
   to: number;
-  /** The range cuts it, or telemetry of it is still to come. */
+  /** The range cuts it, or telemetry of it is late or lost. */
   partial: boolean;
 }
 
@@ -52,11 +52,14 @@ export interface Step extends Counts {
 export function stepsOf(list: TrafficList, rows = list.rows ?? [], calls = false): Step[] {
   const [range, length] = [rangeOf(list), list.step ?? 0];
   const byIndex = new Map(rows.map((r) => [Math.floor(Date.parse(r.time ?? "") / 1000 / length), r]));
-  const whole = Math.min(...[list.reported_until, list.incomplete_since].map((time) => Date.parse(time ?? list.until) / 1000));
+  const gaps = (list.gaps ?? []).map(rangeOf);
+  // Nothing says which steps are whole after the gaps that are listed.
+  const unlisted = list.more_gaps ? list.gaps?.at(-1)?.since : list.gaps ? undefined : list.incomplete_since;
+  const whole = Math.min(...[list.reported_until, unlisted].map((time) => Date.parse(time ?? list.until) / 1000));
   const steps: Step[] = [];
   for (let i = Math.floor(range.from / length); i * length < range.to; i++) {
     const [from, to] = [Math.max(range.from, i * length), Math.min(range.to, (i + 1) * length)];
-    steps.push({ ...countsOf(byIndex.get(i), calls), from, to, partial: to - from < length || to > whole });
+    steps.push({ ...countsOf(byIndex.get(i), calls), from, to, partial: to - from < length || to > whole || gaps.some((g) => g.from < to && from < g.to) });
   }
   return steps;
 }

@@ -3,7 +3,7 @@
 import type { ComponentChildren } from "preact";
 import { useMemo, useRef } from "preact/hooks";
 import { mayReadRequests } from "../access";
-import type { TrafficList } from "../api";
+import type { GapCause, TrafficList, UsageGap } from "../api";
 import { exemplarsNeed } from "../exemplars";
 import { asDuration, between, change, exact, parseTime, plural, rate, ratio, seconds, when } from "../format";
 import { concerns, periodOf } from "../health";
@@ -41,10 +41,38 @@ export function Course({ store, got }: { store: Store; got: Loaded<Answer> }) {
   );
 }
 
+const GAP_TEXTS: Record<GapCause, string> = {
+  late: "this manager has not received all of that telemetry",
+  unclosed: "a worker is gone, and its last reports have not arrived",
+  missing: "this manager lacks some reports",
+  unreplicated: "this manager lacks telemetry that other managers have",
+  restored: "the restored backup does not have this time",
+  damaged: "the store was damaged",
+  refused: "the manager has refused exports",
+  undated: "requests of unknown times are not counted",
+  clock: "a clock was wrong, so the requests count at other times",
+  estimated: "exports were lost, so the requests are spread evenly",
+};
+
+const SHOWN_GAPS = 3;
+
 export function Incomplete({ list }: { list: TrafficList | undefined }) {
   const since = parseTime(list?.incomplete_since);
-  if (since === undefined) return null;
-  return <p class="note" role="status" data-testid="incomplete"><strong>Counts since {when(since, Date.now(), true)} are incomplete.</strong> This manager has not received all of that telemetry.</p>;
+  const gaps = list?.gaps ?? [];
+  if (since === undefined && gaps.length === 0) return null;
+  const now = Date.now();
+  const more = gaps.length - SHOWN_GAPS + (list?.more_gaps ?? 0);
+  const sentence = (g: UsageGap): string => {
+    const node = g.node ? ` of ${g.node_name ?? g.node}` : "";
+    return ` Traffic${node}, ${between(Date.parse(g.since), Date.parse(g.until), now)}: ${GAP_TEXTS[g.cause]}.`;
+  };
+  return (
+    <p class="note" role="status" data-testid="incomplete">
+      <strong>{since === undefined ? "Some counts are estimates." : `Counts since ${when(since, now, true)} are incomplete.`}</strong>
+      {gaps.slice(0, SHOWN_GAPS).map(sentence).join("")}
+      {more > 0 && ` A shorter range shows ${plural(more, "more gap")}.`}
+    </p>
+  );
 }
 
 function Drawn({ store, answer }: { store: Store; answer: Answer }) {
