@@ -29,6 +29,10 @@ type Histogram struct {
 	Name                           string
 	Counts                         Counts
 	Method, Status, Route, Backend string
+	// Translate turns the value of Status into an HTTP status and an error.type, by the value of the attribute
+	// Protocol. It is nil if Status is always an HTTP status.
+	Protocol  string
+	Translate func(protocol string, code int) (status int, errorType string)
 	// Unless names a histogram that replaces this one in the exports that have it.
 	Unless string
 }
@@ -54,10 +58,10 @@ var (
 	Traefik = &Dialect{
 		Product: "Traefik", Scope: "github.com/traefik/traefik", SpanRoute: "traefik.router.name", SpanBackend: "traefik.service.name",
 		Histograms: []Histogram{
-			{Name: traefikRouters, Counts: Requests, Method: "method", Status: "code", Route: "router", Backend: "service"},
-			{Name: traefikServices, Counts: Requests, Method: "method", Status: "code", Route: "service", Backend: "service", Unless: traefikRouters},
-			{Name: traefikServices, Counts: Calls, Method: "method", Status: "code", Backend: "service"},
-			{Name: "traefik_entrypoint_request_duration_seconds", Counts: AllRequests, Method: "method", Status: "code"},
+			ofTraefik(Histogram{Name: traefikRouters, Counts: Requests, Route: "router", Backend: "service"}),
+			ofTraefik(Histogram{Name: traefikServices, Counts: Requests, Route: "service", Backend: "service", Unless: traefikRouters}),
+			ofTraefik(Histogram{Name: traefikServices, Counts: Calls, Backend: "service"}),
+			ofTraefik(Histogram{Name: "traefik_entrypoint_request_duration_seconds", Counts: AllRequests}),
 		},
 	}
 

@@ -1,5 +1,5 @@
 // Package meaning reads what the OTLP points of a gateway count, in each dialect.
-// Package dialect has the tables.
+// Packages conventions and dialect have the tables.
 package meaning
 
 import (
@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/conventions"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/route"
@@ -106,6 +107,9 @@ func DialectOf(rm *wire.Resource) *dialect.Dialect {
 func (m Metric) Key(attrs wire.PointAttrs) (k tally.Key) {
 	if h := m.Histogram; h != nil {
 		k = tally.Key{Method: Text(attrs, h.Method), Status: number(attrs, h.Status), Route: Text(attrs, h.Route), Backend: binnacle.BackendID(Text(attrs, h.Backend))}
+		if h.Translate != nil {
+			k.Status, k.ErrorType = h.Translate(Text(attrs, h.Protocol), k.Status)
+		}
 	} else {
 		k = m.conventionalKey(attrs)
 	}
@@ -113,10 +117,26 @@ func (m Metric) Key(attrs wire.PointAttrs) (k tally.Key) {
 	return k
 }
 
+// HasUnknownOutcomes reports whether a metric of dialect d counts requests whose outcome its sender does not know.
+func HasUnknownOutcomes(m *wire.Metric, d *dialect.Dialect) bool {
+	i := slices.IndexFunc(d.Histograms, func(h dialect.Histogram) bool { return h.Name == m.Name })
+	if i < 0 {
+		return false
+	}
+	h := &d.Histograms[i]
+	for j := range m.Points {
+		attrs := m.Points[j].Key
+		if dialect.IsOutcomeUnknown(Text(attrs, h.Protocol), number(attrs, h.Status)) {
+			return true
+		}
+	}
+	return false
+}
+
 func (m Metric) conventionalKey(attrs wire.PointAttrs) tally.Key {
 	k := tally.Key{
-		Method: Text(attrs, "http.request.method", "http.method"), Route: route.Template(Text(attrs, "http.route")),
-		Status: number(attrs, "http.response.status_code", "http.status_code"), ErrorType: Text(attrs, "error.type"),
+		Method: Text(attrs, conventions.Method...), Route: route.Template(Text(attrs, conventions.Route...)),
+		Status: number(attrs, conventions.Status...), ErrorType: Text(attrs, conventions.ErrorType...),
 		Reason: reason.Reason(Text(attrs, reason.Attribute)),
 	}
 	if !m.Signal.OfCalls() {
@@ -139,10 +159,10 @@ func (m Metric) Host(attrs wire.PointAttrs) (address string, port int) {
 	}
 	// krakend-otel v0.14 says 80 for whatever it cannot read, which is every
 	// port: an inverted test in its transport metrics.
-	if port = number(attrs, "server.port", "net.peer.port"); m.krakend && port == 80 || port < 0 || port > math.MaxUint16 {
+	if port = number(attrs, conventions.ServerPort...); m.krakend && port == 80 || port < 0 || port > math.MaxUint16 {
 		port = 0
 	}
-	return Text(attrs, "server.address", "net.peer.name"), port
+	return Text(attrs, conventions.ServerAddress...), port
 }
 
 // maxAttribute limits the length of an attribute value, which a gateway's client may

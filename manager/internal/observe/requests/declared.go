@@ -1,9 +1,12 @@
 package requests
 
 import (
+	"maps"
 	"slices"
+	"strings"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/conventions"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 )
 
@@ -18,7 +21,7 @@ func (f *finder) group(service string) binnacle.Group {
 }
 
 // plan extends the function plan to declared gateways. Their spans have a service instead of a
-// group, and may name route and backend on a span below the request.
+// group, may use older names, and may name route and backend on a span below the request.
 func (f *finder) plan() (searches, fallback []tags) {
 	q := f.RequestQuery
 	var services []string
@@ -34,6 +37,16 @@ func (f *finder) plan() (searches, fallback []tags) {
 	} else {
 		searches, fallback = plan(q)
 	}
+	searches = append(searches, with(respelled(searches), tagService, services...)...)
+	fallback = append(fallback, with(respelled(fallback), tagService, services...)...)
+	if q.Path != "" {
+		// A span may have its path only within a whole URL, which no search by equality finds.
+		anyPath := q
+		anyPath.Path = ""
+		anyPath.Group = ""
+		wider, _ := plan(anyPath)
+		fallback = append(fallback, with(slices.Concat(ofAnyProduct(wider), respelled(wider)), tagService, services...)...)
+	}
 	ofServices := with([]tags{{}}, tagService, services...)
 	for _, d := range dialect.Products {
 		switch {
@@ -45,4 +58,54 @@ func (f *finder) plan() (searches, fallback []tags) {
 		}
 	}
 	return searches, fallback
+}
+
+// ofAnyProduct returns the searches without those for attributes that only Binnacle's gateway sets.
+func ofAnyProduct(searches []tags) []tags {
+	return slices.DeleteFunc(slices.Clone(searches), func(t tags) bool {
+		for name := range t {
+			if strings.HasPrefix(name, "binnacle.") {
+				return true
+			}
+		}
+		return false
+	})
+}
+
+// respelled returns the searches that find the same requests under the other names of their attributes. They are for any service.
+func respelled(searches []tags) (out []tags) {
+	add := func(t tags) {
+		delete(t, tagService)
+		if !slices.ContainsFunc(out, func(known tags) bool { return maps.Equal(known, t) }) {
+			out = append(out, t)
+		}
+	}
+	for _, t := range ofAnyProduct(searches) {
+		// A sender uses either today's names or those before the HTTP conventions became stable.
+		older := maps.Clone(t)
+		for _, a := range []conventions.Attribute{
+			conventions.Method, conventions.Status, conventions.Path, conventions.URL, conventions.Client, conventions.ServerAddress, conventions.ServerPort,
+		} {
+			rename(older, a.Current(), a[1])
+		}
+		if !maps.Equal(older, t) {
+			add(older)
+		}
+		if _, ok := t[attrRequestID]; ok {
+			for _, name := range conventions.RequestID[1:] {
+				other := maps.Clone(older)
+				rename(other, attrRequestID, name)
+				add(other)
+			}
+		}
+	}
+	return out
+}
+
+// rename gives a tag another name, if the search has it.
+func rename(t tags, from, to string) {
+	if value, ok := t[from]; ok {
+		delete(t, from)
+		t[to] = value
+	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/conventions"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/route"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
@@ -24,6 +25,20 @@ const (
 	tagError = "error"
 	// tagService stands for the service of a search.
 	tagService = "service.name"
+)
+
+// A plan names attributes as today's conventions do. finder.plan adds their older names.
+var (
+	attrMethod    = conventions.Method.Current()
+	attrRoute     = conventions.Route.Current()
+	attrStatus    = conventions.Status.Current()
+	attrRequestID = conventions.RequestID.Current()
+	attrPath      = conventions.Path.Current()
+	attrURL       = conventions.URL.Current() // a stock KrakenD has no url.path
+	attrClient    = conventions.Client.Current()
+	attrAddress   = conventions.ServerAddress.Current()
+	attrPort      = conventions.ServerPort.Current()
+	attrErrorType = conventions.ErrorType.Current()
 )
 
 // with returns a search for each of the values, which stands for "or". Without values it returns none.

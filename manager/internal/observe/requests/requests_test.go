@@ -89,6 +89,10 @@ func openStore(t *testing.T) jaegerapi.Store {
 	for n := 100; n < 100+maxPages*laterPage; n++ {
 		addRequest(td, n, "edge/a", "http.route=/ok status=200")
 	}
+	return storeOf(t, td)
+}
+
+func storeOf(t *testing.T, td ptrace.Traces) jaegerapi.Store {
 	store, err := traces.Open(traces.Options{Dir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)
@@ -187,6 +191,38 @@ func TestInvalidQueries(t *testing.T) {
 	for _, q := range []api.RequestQuery{{Status: "4x"}, {Status: "600"}, {Reason: "token expired"}, {Client: "gw-1"}, {TraceID: "xyz"}, {Kind: "bad"}, {Revision: "new"}} {
 		if _, err := Find(t.Context(), nil, q); !errors.Is(err, ErrQuery) {
 			t.Errorf("%+v: got %v; want ErrQuery", q, err)
+		}
+	}
+}
+
+// Kong and Envoy use the names from before the HTTP conventions became stable.
+func TestOlderNamesAreFound(t *testing.T) {
+	td := ptrace.NewTraces()
+	addRequest(td, 1, "kong", "http.method=POST http.url=http://shop.test/orders?a=1 http.status_code=502 error http.client_ip=10.0.0.7")
+	addRequest(td, 2, "envoy", "http.method=GET http.url=http://shop.test/cart http.status_code=429 guid:x-request-id=abc")
+	addRequest(td, 3, "envoy", "http.method=POST http.url=http://shop.test/Ledger/Get http.status_code=200 grpc.status_code=4 error")
+	addRequest(td, 4, "apisix", "http.method=GET http.target=/home?a=1 http.status_code=200")
+	for _, s := range spansOf(td) {
+		s.Attributes().Remove(attrMethod)
+	}
+	store := storeOf(t, td)
+	for _, c := range []struct {
+		q    api.RequestQuery
+		want []int
+	}{
+		{api.RequestQuery{Failed: true}, []int{3, 2, 1}},
+		{api.RequestQuery{Group: "front", Method: "POST", Status: "502"}, []int{1}},
+		{api.RequestQuery{Status: "4xx"}, []int{2}},
+		{api.RequestQuery{Reason: "rate_limit"}, []int{2}},
+		{api.RequestQuery{Reason: "backend_timeout"}, []int{3}},
+		{api.RequestQuery{Path: "/orders"}, []int{1}},
+		{api.RequestQuery{Path: "/home", Method: "GET"}, []int{4}},
+		{api.RequestQuery{Client: "10.0.0.7"}, []int{1}},
+		{api.RequestQuery{RequestID: "abc"}, []int{2}},
+	} {
+		list, err := Find(t.Context(), store, c.q, api.Declaration{Service: "shop", Group: "front"})
+		if err != nil || !slices.Equal(numbers(list), c.want) {
+			t.Errorf("%+v: got %v, %v; want %v", c.q, numbers(list), err, c.want)
 		}
 	}
 }

@@ -2,35 +2,21 @@ package requests
 
 import (
 	"cmp"
-	"net/url"
-	"strconv"
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/conventions"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/route"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
 )
 
-// Attributes of spans and their resources.
-const (
-	attrInstance  = "service.instance.id"
-	attrMethod    = "http.request.method"
-	attrRoute     = "http.route"
-	attrStatus    = "http.response.status_code"
-	attrRequestID = "http.request.header.x-request-id"
-	attrPath      = "url.path"
-	attrURL       = "url.full" // a stock KrakenD has no url.path
-	attrClient    = "client.address"
-	attrUserAgent = "user_agent.original"
-	attrAddress   = "server.address"
-	attrPort      = "server.port"
-	attrErrorType = "error.type"
-)
+// attrInstance names the sender of a span.
+const attrInstance = "service.instance.id"
 
 // maxDepth bounds the spans between a call and its request. Parents can form a cycle.
 const maxDepth = 16
@@ -62,24 +48,12 @@ func spansOf(td ptrace.Traces) (all []span) {
 	return all
 }
 
-// attr returns an attribute as text. Of a list, as headers are, it returns the first item.
-func attr(attrs pcommon.Map, key string) string {
-	v, ok := attrs.Get(key)
-	if !ok {
-		return ""
-	}
-	if v.Type() == pcommon.ValueTypeSlice && v.Slice().Len() > 0 {
-		v = v.Slice().At(0)
-	}
-	return v.AsString()
-}
+// attr returns an attribute that has only one name.
+func attr(attrs pcommon.Map, key string) string { return conventions.Attribute{key}.Text(attrs) }
 
 func (s span) attr(key string) string { return attr(s.Attributes(), key) }
 
-func (s span) status() int {
-	n, _ := strconv.Atoi(s.attr(attrStatus)) // 0 without a response
-	return n
-}
+func (s span) text(a conventions.Attribute) string { return a.Text(s.Attributes()) }
 
 // role returns the role and the group of the span's sender.
 func (s span) role(declared dialect.Declared) (dialect.Role, binnacle.Group) {
@@ -87,15 +61,17 @@ func (s span) role(declared dialect.Declared) (dialect.Role, binnacle.Group) {
 	return declared.RoleOf(binnacle.Origin{Managed: group != "", Group: group}, attr(s.resource, tagService), s.dialect)
 }
 
-func (s span) isCall() bool { return s.Kind() == ptrace.SpanKindClient && s.attr(attrAddress) != "" }
+func (s span) isCall() bool {
+	return s.Kind() == ptrace.SpanKindClient && s.text(conventions.ServerAddress) != ""
+}
 
 // backend returns the backend of a call, as metrics name it.
 func (s span) backend() binnacle.BackendID {
-	port, _ := strconv.Atoi(s.attr(attrPort))
+	port := conventions.ServerPort.Number(s.Attributes())
 	if s.dialect == dialect.KrakenD {
 		port = 0
 	}
-	return binnacle.MakeBackendID(s.attr(attrAddress), port)
+	return binnacle.MakeBackendID(s.text(conventions.ServerAddress), port)
 }
 
 // requestsOf returns the requests in a trace. There are several if a client sent its own trace id.
@@ -127,17 +103,16 @@ func requestsOf(td ptrace.Traces, declared dialect.Declared) (requests []request
 }
 
 func requestOf(s span, group binnacle.Group, below []span) request {
+	status, errorType := conventions.OutcomeOf(s.Attributes())
 	r := request{revision: s.attr(binnacle.AttrRevision), KeptRequest: api.KeptRequest{
 		Time: s.StartTimestamp().AsTime(), TraceID: s.TraceID().String(), SpanID: s.SpanID().String(),
 		Duration: max(0, s.EndTimestamp().AsTime().Sub(s.StartTimestamp().AsTime()).Seconds()),
-		Method:   s.attr(attrMethod), Path: s.attr(attrPath), Route: route.Template(s.attr(attrRoute)), Status: s.status(), UserAgent: s.attr(attrUserAgent),
-		Client: s.attr(attrClient), Consumer: s.attr(usage.Attribute), RequestID: s.attr(attrRequestID), Slow: s.attr(reason.AttributeSlow) == "true",
+		Method:   s.text(conventions.Method), Path: conventions.PathOf(s.Attributes()), Route: route.Template(s.text(conventions.Route)), Status: status,
+		UserAgent: s.text(conventions.UserAgent), Client: s.text(conventions.Client), RequestID: s.text(conventions.RequestID),
+		Consumer: s.attr(usage.Attribute), Slow: s.attr(reason.AttributeSlow) == "true",
 		Group: group, Node: binnacle.NodeID(attr(s.resource, attrInstance)),
 		Reason: s.attr(reason.Attribute), Error: s.attr(reason.AttributeError), Backend: binnacle.BackendID(s.attr(reason.AttributeBackend)),
 	}}
-	if u, err := url.Parse(s.attr(attrURL)); err == nil {
-		r.Path = cmp.Or(r.Path, u.Path)
-	}
 	var calls []span
 	for _, inner := range below {
 		if inner.isCall() {
@@ -150,7 +125,7 @@ func requestOf(s span, group binnacle.Group, below []span) request {
 		r.called = append(r.called, r.service)
 	}
 	if r.Reason == "" && r.Status != 0 {
-		r.derive(s, calls)
+		r.derive(s, errorType, calls)
 	}
 	r.Kind = string(kindOf(reason.Reason(r.Reason)))
 	if r.Reason != "" {
@@ -160,14 +135,16 @@ func requestOf(s span, group binnacle.Group, below []span) request {
 }
 
 // derive infers the reason of a request from its status and its failed calls.
-func (r *request) derive(s span, calls []span) {
-	why := reason.OfResponse(r.Status, s.attr(attrErrorType), r.Route != "")
+func (r *request) derive(s span, errorType string, calls []span) {
+	why := reason.OfResponse(r.Status, errorType, r.Route != "")
 	if why == "" {
 		return
 	}
 	r.Error = s.Status().Message()
 	for _, call := range calls {
-		if cause := reason.OfCall(call.status(), call.attr(attrErrorType)); cause != "" && reason.Explains(call.status(), r.Status) {
+		status, callError := conventions.OutcomeOf(call.Attributes())
+		cause := reason.OfCall(status, callError)
+		if cause != "" && reason.Explains(status, r.Status) {
 			why, r.Backend, r.Error = cause, cmp.Or(r.service, call.backend()), cmp.Or(call.Status().Message(), r.Error)
 			break
 		}

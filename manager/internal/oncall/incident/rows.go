@@ -215,6 +215,9 @@ func (s *splitter) addResponse(c *tally.Timed) {
 		return
 	}
 	e.all += c.N
+	if c.Status == http.StatusSwitchingProtocols { // a WebSocket lasts for as long as its client likes
+		return
+	}
 	e.latency = append(e.latency, c.Latency)
 	e.endpoint.Latency.await(c.Latency, s.report.at.Sub(cmp.Or(e.endpoint.First, s.report.at)))
 	if limit := e.endpoint.Latency.Limit; limit > 0 {
