@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
 // IncidentOrigin is a place behind the gateway to which the traces of an incident lead.
@@ -26,6 +28,14 @@ type IncidentOrigin struct {
 	// passes between the spans of the service and those of its neighbors.
 	Delay     float64 `json:"delay,omitempty"`
 	InTransit bool    `json:"in_transit,omitempty"`
+	// Waits is set if the traces show only that Service waits for Call, which is a store without spans of its own.
+	// It is "response", or "connection" if the time passes while Service gets a connection.
+	Waits string `json:"waits,omitempty"`
+	// Calls and UsualCalls are set if a request that waits makes at least twice as many calls to that store as before.
+	Calls      int `json:"calls,omitempty"`
+	UsualCalls int `json:"usual_calls,omitempty"`
+	// NoLongerCalls is a store that Service called in every healthy request, and calls in none of those that wait.
+	NoLongerCalls string `json:"no_longer_calls,omitempty"`
 	// Only is set if the harm is confined to a version or an instance.
 	Only ServicePart `json:"only,omitzero"`
 	// Traces counts those of the Examined traces that lead here.
@@ -44,6 +54,12 @@ type IncidentOrigin struct {
 const (
 	OriginIncomplete = "incomplete"
 	OriginDisputed   = "disputed"
+)
+
+// The values of IncidentOrigin.Waits.
+const (
+	WaitsForResponse   = "response"
+	WaitsForConnection = "connection"
 )
 
 // ServicePart is a version of a service, an instance, or both.
@@ -73,6 +89,8 @@ func OriginSentence(origins []IncidentOrigin) string {
 			first, further = "The traces disagree. Some end", "Others end"
 		case o.Doubt != "":
 			first, further = "The traces end", "Traces also end"
+		case o.Waits != "":
+			first, further = "The traces show that", "Traces also show that"
 		case o.Delay > 0:
 			first, further = "The delay begins", "Delay also begins"
 		}
@@ -93,6 +111,22 @@ func (o IncidentOrigin) Place() string {
 	case o.Call != "":
 		text += ", at its call to " + o.Call
 	}
+	return text + o.confinement()
+}
+
+// Where returns the words with which OriginSentence names the origin: its Place, or who waits for what.
+func (o IncidentOrigin) Where() string {
+	if o.Waits == "" {
+		return o.Place()
+	}
+	awaited := o.Call
+	if o.Waits == WaitsForConnection {
+		awaited = "a connection to " + o.Call
+	}
+	return cmp.Or(o.Service, "the gateway") + " waits for " + awaited + o.confinement()
+}
+
+func (o IncidentOrigin) confinement() (text string) {
 	if o.Only.Service != "" {
 		text += ", only"
 		if o.Only.Version != "" {
@@ -109,7 +143,7 @@ func (o IncidentOrigin) Place() string {
 }
 
 func (o IncidentOrigin) clause() string {
-	text := o.Place()
+	text := o.Where()
 	if o.InTransit {
 		text += ", or in its network"
 	}
@@ -120,6 +154,12 @@ func (o IncidentOrigin) clause() string {
 		text += fmt.Sprintf(": %.1f s more than usual", o.Delay)
 	case delay > 0:
 		text += fmt.Sprintf(": %d ms more than usual", delay.Round(10*time.Millisecond).Milliseconds())
+	}
+	if o.Calls > 0 {
+		text += fmt.Sprintf(", with %s instead of %d", words.Plural(o.Calls, "call"), o.UsualCalls)
+	}
+	if o.NoLongerCalls != "" {
+		text += ", and its usual call to " + o.NoLongerCalls + " is gone"
 	}
 	return fmt.Sprintf("%s (%d of %d traces)", text, o.Traces, o.Examined)
 }

@@ -229,7 +229,7 @@ func saysTheSame(a, b api.IncidentOrigin) bool {
 	// The delay in a sample of traces varies by about this factor.
 	const sameDelayFactor = 1.5
 
-	return a.Place() == b.Place() && a.Doubt == b.Doubt && a.Error == b.Error && a.Delay <= sameDelayFactor*b.Delay
+	return a.Where() == b.Where() && (a.Calls > 0) == (b.Calls > 0) && a.Doubt == b.Doubt && a.Error == b.Error && a.Delay <= sameDelayFactor*b.Delay
 }
 
 // hasOtherOrigins reports whether r has the episodes of an earlier record, but not their origins.

@@ -64,12 +64,12 @@ func newBaseline(s Sample) *baseline {
 	for _, r := range b.served {
 		for v := range visitsOf(r) {
 			op := operation{v.Service, v.operation}
-			if n, ok := b.fewestCalls[op]; !r.torn && (!ok || len(v.calls) < n) {
-				b.fewestCalls[op] = len(v.calls)
+			if n, ok := b.fewestCalls[op]; !r.torn && (!ok || v.directCalls() < n) {
+				b.fewestCalls[op] = v.directCalls()
 			}
 			for _, c := range v.calls {
 				l := (leg{service: v.Service, call: b.peer(v, c)})
-				if c.end > v.end+slack {
+				if c.outlasts(v) {
 					b.detached[l]++
 				} else {
 					b.detached[l]--
@@ -86,9 +86,11 @@ func newBaseline(s Sample) *baseline {
 	return b
 }
 
-// isDetached reports whether a service usually does not wait for such a call.
+// isDetached reports whether a service usually does not wait for such a call. If served requests do not tell,
+// it waits for any call but a job that outlasts it.
 func (b *baseline) isDetached(v *visit, c *call) bool {
-	return b.detached[leg{service: v.Service, call: b.peer(v, c)}] > 0
+	outlasting := b.detached[leg{service: v.Service, call: b.peer(v, c)}]
+	return outlasting > 0 || (outlasting == 0 && c.isJob && c.outlasts(v))
 }
 
 func (b *baseline) mishapOf(r *Request, v *visit, c *call) mishap {
@@ -104,7 +106,16 @@ func (b *baseline) calleeOf(v *visit, c *call) api.ServicePart {
 }
 
 // target names the other side of a call for people.
-func (b *baseline) target(v *visit, c *call) string { return cmp.Or(b.calleeOf(v, c).Service, c.kind) }
+func (b *baseline) target(v *visit, c *call) string {
+	if service := b.calleeOf(v, c).Service; service != "" {
+		return service
+	}
+	// The incident itself names the backends of the gateway.
+	if isService(c.kind) && v.caller != nil {
+		return cmp.Or(c.peerName, c.kind)
+	}
+	return c.kind
+}
 
 // peer also tells apart the targets that have no name.
 func (b *baseline) peer(v *visit, c *call) string {

@@ -100,17 +100,21 @@ func (b *baseline) spend(r *Request) spending {
 func (b *baseline) spendVisit(s spending, r *Request, v *visit, weight float64) {
 	own, at := v.duration(), v.end
 	for _, c := range slices.Backward(v.calls) {
-		if b.isDetached(v, c) {
+		// A request that has ended before its job did not need it.
+		if b.isDetached(v, c) || (c.isJob && c.outlasts(v) && !v.failed()) {
 			continue
 		}
 		from := max(c.start, v.start)
+		if job := b.jobAwaitedBy(v, c); job != nil && (!job.outlasts(v) || v.failed()) {
+			from = max(from, job.end)
+		}
 		if waited := min(c.end, at) - from; waited > 0 {
 			b.spendCall(s, r, v, c, weight*float64(waited)/float64(c.duration()))
 			own, at = own-waited, from
 		}
 	}
 	// A call that hangs has no span yet, and looks like the caller's own time.
-	incomplete := r.torn || len(v.calls) < b.fewestCalls[operation{v.Service, v.operation}]
+	incomplete := r.torn || v.directCalls() < b.fewestCalls[operation{v.Service, v.operation}]
 	s.add(leg{service: v.Service}, vote{place: place{service: v.Service, incomplete: incomplete}, request: r, visit: v, delay: scale(own, weight)})
 }
 

@@ -64,12 +64,12 @@ func (b *baseline) blame(r *Request, v *visit) (votes []vote) {
 // gaveUp reports whether a visit waited for a call in vain.
 func (v *visit) gaveUp(c *call) bool {
 	waited := min(c.end, v.end) - c.start
-	leftOpen := c.class == classCanceled || c.end > v.end+slack
+	leftOpen := c.class == classCanceled || c.outlasts(v)
 	return c.class == classTimeout || leftOpen && waited >= max(leastWait, v.duration()/2)
 }
 
 func (v *visit) wentOnAfter(c *call) bool {
-	return slices.ContainsFunc(v.calls, func(o *call) bool { return o.start >= c.end && o.address != c.address && !o.failed() })
+	return slices.ContainsFunc(v.calls, func(o *call) bool { return !o.isJob && o.start >= c.end && o.address != c.address && !o.failed() })
 }
 
 // failedCalls returns the calls of a visit that failed and were not repeated with success, the last first.
@@ -95,7 +95,8 @@ func (b *baseline) fatalCalls(r *Request, v *visit) []*call {
 	for _, c := range b.failedCalls(v) {
 		switch {
 		case b.isDetached(v, c), b.tolerated[b.mishapOf(r, v, c)] >= min(2, max(1, len(b.served))):
-		case c.class == classCanceled || c.end > v.end+slack: // the failure of another call does that
+		case c.class == classTimeout && b.isWaitForLateJob(v, c): // the job is abandoned
+		case c.class == classCanceled || c.outlasts(v): // the failure of another call does that
 			if v.gaveUp(c) {
 				abandoned = append(abandoned, c)
 			}

@@ -1,10 +1,10 @@
 // Package origin finds where errors or slowness begin behind the gateway. It has only pure functions:
 // package evidence chooses the traces, and package incident decides what a result changes.
 //
-// A trace becomes a tree of visits to services and of their calls (request.go), with nothing but plain
+// A trace becomes a tree of visits to services and of their calls (request.go, jobs.go), with nothing but plain
 // names and fixed classes in it (text.go). Each harmed request is followed down its failed calls
 // (errors.go) or its critical path (delay.go), and compared with healthy ones (baseline.go). It then
-// votes for the places that it reached, and this file counts the votes.
+// votes for the places that it reached, and this file counts the votes. waiting.go says what they show of a store.
 package origin
 
 import (
@@ -120,7 +120,8 @@ func (b *baseline) conclude(places [][]vote) (origins []api.IncidentOrigin) {
 		case votes[0].incomplete:
 			o.Doubt = api.OriginIncomplete
 		default:
-			o.Only = b.confinement(votes)
+			b.describeWait(&o, votes)
+			o.Only = b.confinement(votes, o.Calls > 0)
 		}
 		origins = append(origins, o)
 	}
@@ -136,7 +137,8 @@ func summarize(votes []vote) api.IncidentOrigin {
 }
 
 // confinement returns the part of the calling or the called service that has all the harm, if any.
-func (b *baseline) confinement(votes []vote) api.ServicePart {
+// callsMore says that the caller makes more calls than it used to.
+func (b *baseline) confinement(votes []vote, callsMore bool) api.ServicePart {
 	var callers, callees []api.ServicePart
 	for _, v := range votes {
 		callers = append(callers, v.visit.ServicePart)
@@ -146,8 +148,9 @@ func (b *baseline) confinement(votes []vote) api.ServicePart {
 	}
 	// A version that has replaced all others can only be compared with the time before. That would say
 	// nothing of an instance, which a restart renames, or of a call, whose other side may have changed.
+	// The number of calls, however, is the caller's choice.
 	otherVersions := b.Spared
-	if !slices.ContainsFunc(otherVersions, (*Request).Whole) && votes[0].call == "" {
+	if !slices.ContainsFunc(otherVersions, (*Request).Whole) && (votes[0].call == "" || callsMore) {
 		otherVersions = b.Healthy
 	}
 	for _, harmed := range [][]api.ServicePart{callees, callers} {

@@ -93,7 +93,7 @@ func TestOrigins(t *testing.T) {
 		"a version":   {harmed: ">cart/2/a 0 5 500|>cart/2/b 0 5 500", spared: ">cart/1/c 0 5", want: "The errors begin in cart, only with version 2: status 500."},
 		"markup":      {harmed: ">*<!channel* 0 5 500", want: "The errors begin in channel: status 500."},
 
-		"slow call":        {harmed: ">orders 0 550, >>stock 5 20, >>payments 5 540, >>>redis 10 530", want: "The delay begins in payments, at its call to Redis: 500 ms more than usual."},
+		"slow call":        {harmed: ">orders 0 550, >>stock 5 20, >>payments 5 540, >>>redis 10 530", want: "The traces show that payments waits for Redis: 500 ms more than usual."},
 		"slow service":     {harmed: ">orders 0 550, >>stock 5 20, >>payments 5 540, >>>redis 10 30", want: "The delay begins in payments: 500 ms more than usual."},
 		"slow in parallel": {harmed: ">orders 0 915, >>stock 5 905, >>payments 5 340, >>>redis 10 330", want: "The delay begins in stock: 870 ms more than usual."},
 		"slow, span lost":  {harmed: ">orders 0 550, >>stock 5 20, >>payments 5 540", want: "The traces end in payments: 500 ms more than usual."},

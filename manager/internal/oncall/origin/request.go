@@ -49,12 +49,20 @@ type call struct {
 	kind, operation string
 	address         binnacle.BackendID
 	callee          *visit
+	// peerName is the caller's name for the other side, or "".
+	peerName string
+	// isJob is set if the callee is the worker of a queue; see jobs.go.
+	isJob bool
+	// carriesMessages is set if the call can bring the reply of a worker.
+	carriesMessages bool
 }
 
 type span struct {
 	ptrace.Span
 	sender   api.ServicePart
 	children []*span
+	// consumers have taken the messages that it has sent.
+	consumers []*span
 }
 
 // Read returns what a trace shows of a request. It returns nil if the trace lacks its span or is too large.
@@ -74,7 +82,9 @@ func Read(td ptrace.Traces, k api.KeptRequest) *Request {
 	r := &Request{endpoint: string(k.Group) + " " + k.Method + " " + k.Route}
 	for _, s := range spans {
 		switch parent := byID[s.ParentSpanID()]; {
-		case above[s], s.ParentSpanID().IsEmpty(), s.Kind() == ptrace.SpanKindConsumer: // nobody waits for a consumer
+		case above[s], s.ParentSpanID().IsEmpty():
+		case s.Kind() == ptrace.SpanKindConsumer:
+			parent.addConsumer(s)
 		case parent != nil:
 			parent.children = append(parent.children, s)
 		case s.sender.Service != root.sender.Service:
@@ -121,9 +131,10 @@ func visitOf(s *span, caller *visit, depth int) *visit {
 	if depth > maxDepth {
 		return nil
 	}
-	v := &visit{ServicePart: s.sender, interval: s.interval(), operation: s.Name(), caller: caller}
+	v := &visit{ServicePart: s.sender, interval: s.workInterval(), operation: s.Name(), caller: caller}
 	var inner failure
 	v.calls, inner = callsBelow(s, v, depth)
+	v.calls = append(v.calls, jobsBelow(s, v, depth)...)
 	v.failure = failureOf(s.Span).explainedBy(inner)
 	slices.SortStableFunc(v.calls, func(a, b *call) int { return cmp.Compare(a.end, b.end) })
 	return v
@@ -143,6 +154,8 @@ func callsBelow(parent *span, v *visit, depth int) (calls []*call, inner failure
 		}
 		below, cause := callsBelow(s, v, depth)
 		c := &call{interval: s.interval(), failure: failureOf(s.Span).explainedBy(cause), kind: kindOf(s.Span), operation: s.Name(), address: addressOf(s.Span)}
+		c.peerName = peerNameOf(s.Span)
+		c.carriesMessages = carriesMessages(s.Span)
 		switch {
 		case len(below) == 1 && slices.ContainsFunc(s.children, s.calls) && (s.isCall() || s.Kind() == ptrace.SpanKindUnspecified):
 			c.callee = below[0].callee
@@ -176,7 +189,7 @@ func (r *Request) Start() time.Time { return time.Unix(0, int64(r.root.start)) }
 
 // Whole reports whether the trace goes beyond the gateway.
 func (r *Request) Whole() bool {
-	return slices.ContainsFunc(r.root.calls, func(c *call) bool { return c.callee != nil })
+	return slices.ContainsFunc(r.root.calls, func(c *call) bool { return c.callee != nil && !c.isJob })
 }
 
 // Got reports whether a backend responded to the gateway with an error status.

@@ -15,21 +15,12 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/auth/redact"
+	"github.com/binnacle-project/binnacle/internal/counts/conventions"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
 // These bound a name and the text of an error, in bytes.
 const maxName, maxText = 63, 400
-
-// attr returns the first of some attributes that is set. Older conventions have other keys.
-func attr(attrs pcommon.Map, keys ...string) string {
-	for _, key := range keys {
-		if v, ok := attrs.Get(key); ok {
-			return v.AsString()
-		}
-	}
-	return ""
-}
 
 var notInName = regexp.MustCompile(`[^\pL\pN_.+-]+`)
 
@@ -41,24 +32,35 @@ func name(text string) string {
 	return words.Clip(strings.Trim(notInName.ReplaceAllString(redact.Masker{}.Path(text), "-"), "-_"), maxName)
 }
 
+// The attributes of a resource. An instance has the name that people know best.
+var (
+	attrService  = conventions.Attribute{"service.name"}
+	attrVersion  = conventions.Attribute{"service.version"}
+	attrInstance = conventions.Attribute{"k8s.pod.name", "service.instance.id", "host.name"}
+)
+
 func senderOf(resource pcommon.Map) api.ServicePart {
 	return api.ServicePart{
-		Service:  cmp.Or(name(attr(resource, "service.name")), "unknown_service"),
-		Version:  name(attr(resource, "service.version")),
-		Instance: name(attr(resource, "k8s.pod.name", "service.instance.id", "host.name")),
+		Service:  cmp.Or(name(attrService.Text(resource)), "unknown_service"),
+		Version:  name(attrVersion.Text(resource)),
+		Instance: name(attrInstance.Text(resource)),
 	}
 }
 
 func addressOf(s ptrace.Span) binnacle.BackendID {
-	host := attr(s.Attributes(), "server.address", "net.peer.name")
-	if u, err := url.Parse(attr(s.Attributes(), "url.full", "http.url")); host == "" && err == nil {
+	host := conventions.ServerAddress.Text(s.Attributes())
+	if u, err := url.Parse(conventions.URL.Text(s.Attributes())); host == "" && err == nil {
 		host = u.Host
 	}
 	if _, port := binnacle.BackendID(host).Split(); port != 0 || host == "" {
 		return binnacle.BackendID(host)
 	}
-	port, _ := strconv.Atoi(attr(s.Attributes(), "server.port", "net.peer.port")) // 0 is none
-	return binnacle.MakeBackendID(host, port)
+	return binnacle.MakeBackendID(host, conventions.ServerPort.Number(s.Attributes()))
+}
+
+// peerNameOf returns what a caller says that it calls, or "".
+func peerNameOf(s ptrace.Span) string {
+	return name(cmp.Or(conventions.PeerService.Text(s.Attributes()), conventions.RPCServiceOf(s.Attributes())))
 }
 
 // The kinds of calls whose other side could send spans.
@@ -74,22 +76,43 @@ var systems = map[string]string{
 	"elasticsearch": "Elasticsearch", "opensearch": "OpenSearch", "kafka": "Kafka", "rabbitmq": "RabbitMQ", "nats": "NATS", "aws_sqs": "SQS",
 }
 
+// The kinds of calls to a system without a known name.
+const kindDatabase, kindBroker, kindCloud = "a database", "a message broker", "a cloud service"
+
 func kindOf(s ptrace.Span) string {
 	a := s.Attributes()
-	switch db, broker := attr(a, "db.system.name", "db.system"), attr(a, "messaging.system"); {
-	case db != "":
-		return cmp.Or(systems[db], "a database")
+	database := conventions.DatabaseSystem.Text(a)
+	broker := conventions.MessagingSystem.Text(a)
+	rpc := conventions.RPCSystem.Text(a)
+	switch {
+	case database != "":
+		return cmp.Or(systems[database], kindDatabase)
 	case broker != "":
-		return cmp.Or(systems[broker], "a message broker")
-	case attr(a, "rpc.system.name", "rpc.system") != "":
+		return cmp.Or(systems[broker], kindBroker)
+	case rpc == "aws-api": // nobody can instrument its other side
+		return cmp.Or(name(conventions.RPCServiceOf(a)), kindCloud)
+	case rpc != "":
 		return kindRPC
-	case attr(a, "http.request.method", "http.method") != "":
+	case conventions.Method.Text(a) != "":
 		return kindHTTP
 	}
 	return kindOther
 }
 
-const classTimeout, classCanceled, classOther = "timeout", "canceled", "an error"
+// carriesMessages reports whether a call goes to a system through which a worker can reply.
+func carriesMessages(s ptrace.Span) bool {
+	database := conventions.DatabaseSystem.Text(s.Attributes())
+	return database == "redis" || database == "valkey" || conventions.MessagingSystem.Text(s.Attributes()) != ""
+}
+
+// Some classes of errors.
+const (
+	classTimeout     = "timeout"
+	classCanceled    = "canceled"
+	classDenied      = "access denied"
+	classUnavailable = "unavailable"
+	classOther       = "an error"
+)
 
 // classes has the words by which runtimes report an error, in lower case. The first match counts.
 var classes = []struct {
@@ -108,8 +131,9 @@ var classes = []struct {
 	{classCanceled, false, []string{"cancel", "aborterror", "was aborted"}},
 	{"too many connections", false, []string{"too many connections", "too many clients", "max number of clients", "pool exhausted"}},
 	{"out of memory", false, []string{"out of memory", "outofmemory", "maxmemory"}},
-	{"access denied", false, []string{"denied", "noauth", "wrongpass", "authentication", "unauthenticated"}},
+	{classDenied, false, []string{"denied", "noauth", "wrongpass", "authentication", "unauthenticated"}},
 	{"deadlock", false, []string{"deadlock"}},
+	{classUnavailable, true, nil}, // only a gRPC code says so
 }
 
 func isUnreached(class string) bool {
@@ -145,29 +169,61 @@ func (f failure) explainedBy(inner failure) failure {
 	return f
 }
 
+// failureOf reads the status codes of a span first, and its words only if those leave the class open.
 func failureOf(s ptrace.Span) failure {
-	status, _ := strconv.Atoi(attr(s.Attributes(), "http.response.status_code", "http.status_code")) // 0 without a response
-	f, types := failure{class: classOther, text: s.Status().Message()}, attr(s.Attributes(), "error.type")
-	if status < http.StatusBadRequest && types == "" && s.Status().Code() != ptrace.StatusCodeError {
+	status := conventions.Status.Number(s.Attributes())
+	code, _ := conventions.CodeOf(s.Attributes()) // OK without one
+	types := conventions.ErrorType.Text(s.Attributes())
+	if status < http.StatusBadRequest && code == conventions.OK && types == "" && s.Status().Code() != ptrace.StatusCodeError {
 		return failure{}
 	}
+	f := failure{text: s.Status().Message()}
 	for _, e := range s.Events().All() {
 		if e.Name() == "exception" {
-			f.text, types = cmp.Or(f.text, attr(e.Attributes(), "exception.message")), words.Clip(types, maxText)+" "+attr(e.Attributes(), "exception.type")
+			f.text = cmp.Or(f.text, conventions.ExceptionMessage.Text(e.Attributes()))
+			types = words.Clip(types, maxText) + " " + conventions.ExceptionType.Text(e.Attributes())
 		}
 	}
 	if status >= http.StatusBadRequest && status < 600 {
 		f.class, f.status = "status "+strconv.Itoa(status), status
 		return f
 	}
-	said := strings.ReplaceAll(strings.ToLower(words.Clip(types, maxText)+" "+words.Clip(f.text, maxText)), "_", " ")
+	f.class = classOf(code, classOfWords(words.Clip(types, maxText)+" "+words.Clip(f.text, maxText)))
+	f.unreached = isUnreached(f.class)
+	return f
+}
+
+// classOf returns the class of a failure with a gRPC code, which is OK if it has none. said is the class of its words, or "".
+func classOf(code conventions.Code, said string) string {
+	switch code {
+	case conventions.OK:
+		return cmp.Or(said, classOther)
+	case conventions.DeadlineExceeded:
+		return classTimeout
+	case conventions.Canceled:
+		return classCanceled
+	case conventions.PermissionDenied, conventions.Unauthenticated:
+		return classDenied
+	case conventions.Unavailable:
+		if isUnreached(said) { // the words say why
+			return said
+		}
+		return classUnavailable
+	case conventions.Unknown:
+		return cmp.Or(said, "gRPC status "+code.String())
+	}
+	return "gRPC status " + code.String()
+}
+
+// classOfWords returns the class that the text of an error shows, or "".
+func classOfWords(text string) string {
+	said := strings.ReplaceAll(strings.ToLower(text), "_", " ")
 	for _, c := range classes {
 		if slices.ContainsFunc(c.words, func(word string) bool { return strings.Contains(said, word) }) {
-			f.class, f.unreached = c.name, c.unreached
-			break
+			return c.name
 		}
 	}
-	return f
+	return ""
 }
 
 // Advice says how to get traces that go beyond a place. It is empty for an origin.
