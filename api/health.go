@@ -3,6 +3,8 @@ package api
 import (
 	"strings"
 	"time"
+
+	"github.com/binnacle-project/binnacle"
 )
 
 // Health says in words how the cluster is. The web UI and `binnacle status` both show it.
@@ -46,6 +48,8 @@ type Trouble struct {
 	Subject string `json:"subject"`
 	Text    string `json:"text"`
 	Link    string `json:"link"`
+	// Group is set if it concerns the nodes or a rollout of one group.
+	Group binnacle.Group `json:"group,omitempty"`
 	// Since is when it began, if that is known.
 	Since time.Time `json:"since,omitzero"`
 	// Longer is set only by older managers, if it may have begun before Since.

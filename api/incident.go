@@ -20,7 +20,7 @@ const (
 	IncidentFailing IncidentKind = "failing"
 	// IncidentSlow means that requests take much longer than usual.
 	IncidentSlow IncidentKind = "slow"
-	// IncidentNoTraffic means that requests have stopped arriving.
+	// IncidentNoTraffic means that requests have stopped arriving, or that gateways have stopped reporting them.
 	IncidentNoTraffic IncidentKind = "no_traffic"
 	// IncidentBurn means that an error budget burns fast, and no other incident explains that.
 	IncidentBurn IncidentKind = "burn"
@@ -70,6 +70,8 @@ type Incident struct {
 	Episodes []IncidentEpisode `json:"episodes,omitempty"`
 	// UsualSince is set if it has ended because its level became usual, and not by a recovery.
 	UsualSince time.Time `json:"usual_since,omitzero"`
+	// Ending is a sentence that says why it has ended, if nothing shows a recovery.
+	Ending string `json:"ending,omitempty"`
 	// Returns counts how often the cause came back within ten minutes of its end.
 	Returns int `json:"returns,omitempty"`
 	// Acknowledged is set while an acknowledgement holds. SilencedBy has the ids of the silences that match it now.
@@ -114,6 +116,7 @@ type IncidentEpisode struct {
 	Cause    string       `json:"cause,omitempty"`
 	Reason   string       `json:"reason,omitempty"`
 	Rollout  string       `json:"rollout,omitempty"`
+	Ending   string       `json:"ending,omitempty"`
 
 	Origins []IncidentOrigin `json:"origins,omitempty"`
 	// Failed counts the requests that were not served in full, and Slow those that were served late.

@@ -50,7 +50,7 @@ type Sender struct {
 	// Signals says when "metrics", "traces" and "logs" last arrived.
 	Signals  map[string]time.Time `json:"signals"`
 	LastSeen time.Time            `json:"last_seen"`
-	// Advice says what to change so that it is counted.
+	// Advice says what to change so that it is counted, or what its counts lack.
 	Advice string `json:"advice,omitempty"`
 }
 

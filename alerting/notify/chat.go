@@ -25,7 +25,14 @@ type chatLine struct {
 	incident string // its id, if it has one
 }
 
-const stateResolved, stateRecovered, stateReturned, stateOrigin = "resolved", "recovered", "returned", "origin"
+const (
+	stateResolved  = "resolved"
+	stateRecovered = "recovered"
+	// stateClosed takes the place of both if nothing shows a recovery.
+	stateClosed   = "closed"
+	stateReturned = "returned"
+	stateOrigin   = "origin"
+)
 
 // lines lists the alerts. Alerts with the same description have it once, at their end.
 func (m message) lines() []chatLine {
@@ -40,7 +47,11 @@ func (m message) lines() []chatLine {
 			if !timed {
 				summary += fmt.Sprintf(" (%s to %s)", since, e.Ended.UTC().Format(moment))
 			}
-			lines = append(lines, chatLine{stateResolved, summary + " " + e.outcome(), e.Incident.ID})
+			state = stateResolved
+			if e.ending() != "" {
+				state = stateClosed
+			}
+			lines = append(lines, chatLine{state, summary + " " + e.outcome(), e.Incident.ID})
 			continue
 		}
 		if p := e.untold(); e.step == stepOrigin && p != nil {
@@ -53,7 +64,10 @@ func (m message) lines() []chatLine {
 		case e.isNews():
 			summary = "New episode: " + summary
 		case e.step == stepRecovery:
-			state, summary = stateRecovered, summary+" A warning has outlasted it."
+			state, summary = stateRecovered, summary+outlasted(e.outage)
+			if e.outage.Ending != "" {
+				state = stateClosed
+			}
 		case e.step == stepReturn:
 			state = stateReturned
 		}
@@ -142,7 +156,7 @@ func (m message) slack() any {
 
 var teamsColors = map[string]string{
 	string(api.Critical): "attention", string(api.Warning): "warning", string(api.Info): "default", stateResolved: "good", stateRecovered: "good", stateReturned: "warning",
-	stateOrigin: "default",
+	stateOrigin: "default", stateClosed: "warning",
 }
 
 // teams is an Adaptive Card for a workflow of Microsoft Teams. It uses text runs,

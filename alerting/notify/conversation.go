@@ -18,6 +18,9 @@ type entry struct {
 	outage api.IncidentEpisode
 	// located has those of its episodes that last and have an origin.
 	located []api.IncidentEpisode
+	// sentence is that of its incident at present, and keepsState is set unless the receiver is a chat.
+	sentence   string
+	keepsState bool
 	told
 
 	// heldUntil keeps an alert of the last run, or of another manager, firing until a rule confirms it.
@@ -71,14 +74,18 @@ func (e entry) resolved() bool { return !e.Ended.IsZero() }
 // over reports whether the incident has ended. Its alert fires for as long as it can be reopened.
 func (e entry) over() bool { return !e.Incident.Until.IsZero() }
 
-// recoveredAfter is how long an incident must be over before a chat hears of that. A cause that flaps
-// faster makes no messages.
-const recoveredAfter = 90 * time.Second
+// recoveredAfter returns how long an incident must be over before a chat hears of that. A cause that flaps
+// faster makes no messages. The time doubles with each return, and stays below alerting.ReopenWithin.
+func (e entry) recoveredAfter() time.Duration {
+	const first, maxDoublings = 90 * time.Second, 2
+
+	return first << min(max(e.Incident.Returns, 0), maxDoublings)
+}
 
 // hasRecovered reports whether the critical harm is over, although a warning has outlasted it.
 func (e entry) hasRecovered(now time.Time) bool {
 	end := e.outage.Until
-	return !end.IsZero() && now.Sub(end) >= recoveredAfter && (!e.over() || e.Incident.Until.Sub(end) > 20*time.Second)
+	return !end.IsZero() && now.Sub(end) >= e.recoveredAfter() && (!e.over() || e.Incident.Until.Sub(end) > 20*time.Second)
 }
 
 // hasNews reports whether an episode was announced since the last message. Managers find one a moment apart.
@@ -122,7 +129,7 @@ func (e entry) next(format string, repeat time.Duration, now time.Time) step {
 	}
 	acknowledged := e.Incident.Acknowledged != nil
 	switch {
-	case isChat(format) && e.over() && now.Sub(e.Incident.Until) >= recoveredAfter:
+	case isChat(format) && e.over() && now.Sub(e.Incident.Until) >= e.recoveredAfter():
 		return stepEnd
 	case forPeople(format) && !e.heldUntil.IsZero() && e.over() && now.Sub(e.Incident.Until) < alerting.ReopenWithin:
 		return "" // a restart has ended its alert early
@@ -183,26 +190,6 @@ func (n notice) taken(now time.Time) told {
 func (n notice) isNews() bool {
 	return n.step == stepEpisode || n.step == stepPage || n.step == stepStart && n.Closed && n.hasNews()
 }
-
-// says returns the severity and the sentence of a notice. The alert of an incident lags behind its episodes.
-func (n notice) says() (api.Severity, string) {
-	e := n.Incident.News()
-	if n.isNews() {
-		return e.Severity, e.Sentence(utcClock)
-	}
-	if e := n.untold(); n.step == stepOrigin && e != nil {
-		return cmp.Or(n.Worst, n.Severity()), e.Sentence(utcClock)
-	}
-	if n.step == stepRecovery || n.step == stepReturn && n.Recovered && n.open() {
-		return n.outage.Severity, n.outage.Sentence(utcClock)
-	}
-	if cause := n.Incident.Cause; cause != "" {
-		return n.Severity(), n.Summary() + ": " + cause
-	}
-	return n.Severity(), n.Summary()
-}
-
-func utcClock(t time.Time) string { return t.UTC().Format("15:04 UTC") }
 
 // page returns the number of the alert in PagerDuty that a notice is about, from 0.
 func (n notice) page() int {

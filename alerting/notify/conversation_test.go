@@ -249,7 +249,7 @@ func TestCriticalEpisodePagesAgain(t *testing.T) {
 		g.fire(critical)
 		g.want(time.Minute, "trigger critical")
 		g.change(announce(api.Warning))
-		g.want(time.Minute, "trigger warning")
+		g.want(time.Minute, "trigger critical")
 		g.change(announce(api.Critical))
 		g.want(time.Minute, "/2trigger critical")
 		g.leader.Store(1)
@@ -288,8 +288,10 @@ func TestChatHearsOfRecoveries(t *testing.T) {
 		f(func(*api.Incident) {}, 0, "critical")
 		f(ends, time.Minute, "")
 		f(returns, 0, "")
-		f(ends, 100*time.Second, stateResolved)
+		f(ends, 100*time.Second, "") // it has returned once
+		f(func(*api.Incident) {}, 100*time.Second, stateResolved)
 		f(returns, 0, stateReturned)
+		e.Incident.Returns = 0
 		announce(api.Warning)(&e.Incident)
 		if e.next(formatJSON, 0, time.Now()) != "" {
 			t.Error("a webhook gets a warning as a critical alert")
@@ -301,7 +303,48 @@ func TestChatHearsOfRecoveries(t *testing.T) {
 		f(func(*api.Incident) {}, time.Minute, "")
 		f(func(in *api.Incident) { in.Episodes[0].Until = time.Time{} }, 0, stateReturned)
 		f(ends, 100*time.Second, stateResolved)
+		f(announce(api.Critical), 0, "critical")
+		f(func(in *api.Incident) { in.Until, in.Ending = time.Now(), "It has not recovered." }, 100*time.Second, stateClosed)
 		e.Ended = time.Now()
 		f(ends, time.Hour, "")
+	})
+}
+
+func TestSmallerEpisodeNeverReplacesAPage(t *testing.T) {
+	says := func(text string) []api.Phrase { return []api.Phrase{{Text: text}} }
+	withTrio(t, Settings{}, func(g *trio) {
+		wantPage := func(after time.Duration, summary string) {
+			g.t.Helper()
+			g.want(after, "trigger critical")
+			if got := g.pager.Events()[g.seen-1].Payload.Summary; got != summary {
+				g.t.Errorf("got %q; want %q", got, summary)
+			}
+		}
+		fire := func(summary string) {
+			a := critical
+			a.Annotations = map[string]string{"summary": summary}
+			g.fire(a)
+		}
+		outage := api.IncidentEpisode{Severity: api.Critical, Summary: says("All fail.")}
+		g.change(func(in *api.Incident) { in.Summary, in.Episodes = outage.Summary, []api.IncidentEpisode{outage} })
+		fire("All fail.")
+		wantPage(time.Minute, "All fail.")
+
+		slowness := api.IncidentEpisode{Severity: api.Warning, Summary: says("Some are slow."), Announced: time.Now()}
+		g.change(func(in *api.Incident) {
+			in.Summary, in.Episodes = says("All fail. Also: slow."), []api.IncidentEpisode{outage, slowness}
+		})
+		wantPage(time.Minute, "All fail. Also: slow.")
+
+		slowness.Origins = []api.IncidentOrigin{{Service: "stock"}}
+		g.change(func(in *api.Incident) { in.Episodes = []api.IncidentEpisode{outage, slowness} })
+		g.want(time.Minute)
+
+		outage.Until, outage.Summary = time.Now(), says("All failed.")
+		g.change(func(in *api.Incident) {
+			in.Summary, in.Episodes = slowness.Summary, []api.IncidentEpisode{outage, slowness}
+		})
+		fire("Some are slow.")
+		wantPage(g.managers[0].opts.Repeat, "All failed. A warning has outlasted it.")
 	})
 }

@@ -116,6 +116,7 @@ func (r *receiver) due() (due []notice, soon bool) {
 
 // lookUp adds to the copy of an entry what the history and the silences say of it.
 func (r *receiver) lookUp(e *entry) {
+	e.keepsState = !isChat(r.target.format)
 	a := e.Alert // as the rules gave it, since its labels are its key
 	a.Labels = maps.Clone(a.Labels)
 	maps.DeleteFunc(a.Labels, func(name, value string) bool { return r.opts.Labels[name] == value })
@@ -141,19 +142,20 @@ func (r *receiver) lookUp(e *entry) {
 
 // take copies from an incident what messages and silences need.
 func (e *entry) take(in api.Incident) {
-	if in.Kind == api.IncidentAlert { // the alert has its own times
+	if in.Kind == api.IncidentAlert || in.Kind == api.IncidentOther { // the alert has its own times
 		in.Since, in.Until = time.Time{}, time.Time{}
 	}
 	e.Incident = api.Incident{
 		ID: in.ID, Kind: in.Kind, Since: in.Since, Until: in.Until, Requests: in.Requests, ConsumerCount: in.ConsumerCount, Returns: in.Returns,
-		Groups: in.Groups, Backends: in.Backends, Nodes: in.Nodes, Acknowledged: in.Acknowledged, UsualSince: in.UsualSince,
+		Groups: in.Groups, Backends: in.Backends, Nodes: in.Nodes, Acknowledged: in.Acknowledged, UsualSince: in.UsualSince, Ending: in.Ending,
 	}
 	if in.Kind == api.IncidentAlert {
 		e.Incident.Cause = in.Cause
 	}
 	e.outage, e.located = api.IncidentEpisode{}, nil
+	e.sentence = in.Sentence(utcClock)
 	for _, p := range in.Episodes {
-		if p.Until.IsZero() && len(p.Origins) > 0 && alerting.IncidentOf(e.Alert) != "" {
+		if p.Until.IsZero() && alerting.IncidentOf(e.Alert) != "" && e.hearsOriginsOf(p) {
 			e.located = append(e.located, p)
 		}
 		later := p.Until.IsZero() || !e.outage.Until.IsZero() && p.Until.After(e.outage.Until)

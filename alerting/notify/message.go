@@ -6,6 +6,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"github.com/binnacle-project/binnacle/alerting"
 )
 
 // The formats of receivers.
@@ -60,10 +62,15 @@ func (m message) link(id string) string {
 func (e entry) outcome() string {
 	lasted := cmp.Or(e.Incident.Until, e.Ended).Sub(cmp.Or(e.Incident.Since, e.Since))
 	text := "It lasted " + max(lasted.Round(time.Second), time.Second).String()
-	if !e.Incident.UsualSince.IsZero() {
-		text += ", and this level now counts as usual"
+	return strings.Join(strings.Fields(text+". "+e.ending()+" "+e.Incident.Harm()), " ")
+}
+
+// ending says why the incident has ended, if nothing shows a recovery. Earlier versions have stored only that its level is usual.
+func (e entry) ending() string {
+	if e.Incident.Ending == "" && !e.Incident.UsualSince.IsZero() && e.over() {
+		return "This level now counts as usual."
 	}
-	return strings.TrimSpace(text + ". " + e.Incident.Harm())
+	return e.Incident.Ending
 }
 
 const (
@@ -87,8 +94,8 @@ func (m message) wire(e notice) wireAlert {
 	if e.resolved() && e.over() {
 		e.annotate("outcome", e.outcome())
 	}
-	_, summary := e.says()
-	if e.isNews() || e.step == stepOrigin {
+	if alerting.IncidentOf(e.Alert) != "" {
+		_, summary := e.says()
 		e.annotate("summary", summary)
 	}
 	return wireAlert{Labels: e.Labels, Annotations: e.Annotations, StartsAt: e.Since, EndsAt: e.Ended, GeneratorURL: m.link(e.Incident.ID)}

@@ -3,6 +3,7 @@ package notify
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
@@ -11,7 +12,8 @@ import (
 func beginsIn(service string) func(*api.Incident) {
 	return func(in *api.Incident) {
 		origins := []api.IncidentOrigin{{Service: service}}
-		in.Episodes = []api.IncidentEpisode{{Severity: api.Critical, Origins: origins, Summary: []api.Phrase{{Text: api.OriginSentence(origins)}}}}
+		in.Summary = []api.Phrase{{Text: api.OriginSentence(origins)}}
+		in.Episodes = []api.IncidentEpisode{{Severity: api.Critical, Origins: origins, Summary: in.Summary}}
 	}
 }
 
@@ -39,5 +41,28 @@ func TestOriginInTheFirstMessageNeedsNoSecond(t *testing.T) {
 		a.Annotations = map[string]string{"summary": g.incident.Load().Episodes[0].Sentence(utcClock)}
 		g.fire(a)
 		g.want(10*time.Minute, "trigger critical")
+	})
+}
+
+func TestChatHearsWhereTheTracesEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := entry{Alert: critical, told: told{Sent: time.Now(), Worst: api.Critical}}
+		began := time.Now()
+		f := func(after time.Duration, doubt string, want step) {
+			t.Helper()
+			time.Sleep(after)
+			e.take(api.Incident{Episodes: []api.IncidentEpisode{{Since: began, Origins: []api.IncidentOrigin{{Service: "shop", Doubt: doubt}}}}})
+			n := notice{e, e.next(formatSlack, 0, time.Now())}
+			if n.step != want {
+				t.Fatalf("after %v with the doubt %q: got %q; want %q", time.Since(began), doubt, n.step, want)
+			}
+			if n.step != "" {
+				e.told = n.taken(time.Now())
+			}
+		}
+		f(doubtAfter/2, api.OriginIncomplete, "")
+		f(doubtAfter, api.OriginIncomplete, stepOrigin)
+		f(time.Minute, api.OriginIncomplete, "")
+		f(time.Minute, "", stepOrigin)
 	})
 }
