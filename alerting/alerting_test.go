@@ -115,6 +115,15 @@ var situations = map[string]struct{ fires, quiet string }{
 		`binnacle_incident{incident="slow/group/edge",severity="warning",job="binnacle-manager",instance="m"} _x85 1x4`,
 		`binnacle_incident{incident="slow/group/edge",severity="warning",job="binnacle-manager",instance="m"} 1x80 stale`,
 	},
+	TroubleRule: {`
+		binnacle_trouble{trouble="node/lease_ended",group="edge",severity="critical",summary="a",job="binnacle-manager",instance="m"} _x85 2x4
+		binnacle_trouble{trouble="node/lease_ended",group="edge",severity="critical",summary="b",job="binnacle-manager",instance="m2"} _x85 3x4`,
+		`binnacle_trouble{trouble="license/seats",severity="warning",job="binnacle-manager",instance="m"} 1x90`,
+	},
+	TroubleWarningRule: {
+		`binnacle_trouble{trouble="license/seats",severity="warning",job="binnacle-manager",instance="m"} _x85 1x4`,
+		`binnacle_trouble{trouble="node/not_ready",severity="warning",job="binnacle-manager",instance="m"} _x89 1`, // it has just started
+	},
 	"BinnacleDiskLow": {
 		`binnacle_state_disk_free_bytes{job="binnacle-manager",instance="m"} 5e9x70 5e8x19`,
 		`binnacle_state_disk_free_bytes{job="binnacle-manager",instance="m"} 5e9x85 5e8x4`, // a compaction

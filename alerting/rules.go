@@ -198,6 +198,8 @@ func Rules() []Rule {
 		},
 		incidentRule(IncidentRule, Critical),
 		incidentRule(IncidentWarningRule, Warning),
+		troubleRule(TroubleRule, Critical),
+		troubleRule(TroubleWarningRule, Warning),
 		{
 			Name: "BinnacleBackendErrors", For: 3 * time.Minute, Severity: Critical, Traffic: true, Redundant: true,
 			// For is longer than the window, so one short burst does not fire. Nor do a few

@@ -18,7 +18,6 @@ import (
 	"github.com/binnacle-project/binnacle/alerting/evaluator"
 	"github.com/binnacle-project/binnacle/alerting/notify"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/manager/health"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/silences"
 	tsmetrics "github.com/binnacle-project/binnacle/telemetry/metrics"
 )
@@ -117,13 +116,7 @@ func (m *Manager) queryForAlerts(ctx context.Context, expr string, at time.Time)
 
 // writeSituation writes the metrics that exist for alert rules to read.
 func (m *Manager) writeSituation(w io.Writer) {
-	now := time.Now()
-	rollouts, _ := m.rollout.Rollouts(context.Background()) // fails only when its context ends
-	nodes := m.registry.Nodes(now)
-	for i := range nodes {
-		nodes[i].Ledger = m.rollout.Ledger(nodes[i].ID)
-	}
-	health.WriteMetrics(w, &health.Seen{Now: now, Nodes: nodes, Rollouts: rollouts})
+	m.operatorAPI.WriteGauges(w) // it opens later, and before anything reads the metrics
 
 	// Binnacle renews all other certificates by itself.
 	if m.opts.TLSCert != "" && m.pageTLS != nil {

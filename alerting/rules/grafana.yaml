@@ -811,6 +811,76 @@ groups:
               expression: situation
               refId: fires
               type: threshold
+      - uid: binnacle-trouble
+        title: BinnacleTrouble
+        condition: fires
+        for: 30s
+        noDataState: OK
+        execErrState: Error
+        labels:
+          severity: critical
+        annotations:
+          description: Run `binnacle status` to list all that needs attention.
+          summary: '{{ with printf "binnacle_trouble{trouble=%q,group=%q,severity=''critical''}" $labels.trouble $labels.group | query }}{{ . | first | label "summary" }}{{ else }}Trouble {{ $labels.trouble }}{{ end }}'
+        data:
+          - refId: situation
+            datasourceUid: binnacle-metrics
+            relativeTimeRange:
+              from: 600
+              to: 0
+            model:
+              expr: (max by (job, trouble, group) (binnacle_trouble{severity="critical"})) ^ 0
+              instant: true
+              refId: situation
+          - refId: fires
+            datasourceUid: __expr__
+            relativeTimeRange:
+              from: 600
+              to: 0
+            model:
+              conditions:
+                - evaluator:
+                    params:
+                      - 0
+                    type: gt
+              expression: situation
+              refId: fires
+              type: threshold
+      - uid: binnacle-trouble-warning
+        title: BinnacleTroubleWarning
+        condition: fires
+        for: 30s
+        noDataState: OK
+        execErrState: Error
+        labels:
+          severity: warning
+        annotations:
+          description: Run `binnacle status` to list all that needs attention.
+          summary: '{{ with printf "binnacle_trouble{trouble=%q,group=%q,severity=''warning''}" $labels.trouble $labels.group | query }}{{ . | first | label "summary" }}{{ else }}Trouble {{ $labels.trouble }}{{ end }}'
+        data:
+          - refId: situation
+            datasourceUid: binnacle-metrics
+            relativeTimeRange:
+              from: 600
+              to: 0
+            model:
+              expr: (max by (job, trouble, group) (binnacle_trouble{severity="warning"})) ^ 0
+              instant: true
+              refId: situation
+          - refId: fires
+            datasourceUid: __expr__
+            relativeTimeRange:
+              from: 600
+              to: 0
+            model:
+              conditions:
+                - evaluator:
+                    params:
+                      - 0
+                    type: gt
+              expression: situation
+              refId: fires
+              type: threshold
       - uid: binnacle-backend-errors
         title: BinnacleBackendErrors
         condition: fires

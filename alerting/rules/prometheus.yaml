@@ -178,6 +178,22 @@ groups:
         annotations:
           description: The overview links to the endpoints and to example requests. `binnacle incidents` lists this and earlier incidents.
           summary: '{{ with printf "binnacle_incident{incident=%q}" $labels.incident | query }}{{ . | first | label "summary" }}{{ else }}Incident {{ $labels.incident }}{{ end }}'
+      - alert: BinnacleTrouble
+        expr: max by (job, trouble, group) (binnacle_trouble{severity="critical"})
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          description: Run `binnacle status` to list all that needs attention.
+          summary: '{{ with printf "binnacle_trouble{trouble=%q,group=%q,severity=''critical''}" $labels.trouble $labels.group | query }}{{ . | first | label "summary" }}{{ else }}Trouble {{ $labels.trouble }}{{ end }}'
+      - alert: BinnacleTroubleWarning
+        expr: max by (job, trouble, group) (binnacle_trouble{severity="warning"})
+        for: 30s
+        labels:
+          severity: warning
+        annotations:
+          description: Run `binnacle status` to list all that needs attention.
+          summary: '{{ with printf "binnacle_trouble{trouble=%q,group=%q,severity=''warning''}" $labels.trouble $labels.group | query }}{{ . | first | label "summary" }}{{ else }}Trouble {{ $labels.trouble }}{{ end }}'
       - alert: BinnacleRemoteRefuses
         expr: binnacle_forward_refusing == 1
         labels:

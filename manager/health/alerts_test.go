@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
 )
 
@@ -40,14 +42,52 @@ func TestWriteMetrics(t *testing.T) {
 		},
 	})
 	want := `binnacle_node_down{group="a",node="gw \"1\""} 1
+binnacle_rollout_asking{group="a"} 0
+binnacle_rollout_asking{group="b"} 1
+binnacle_rollout_failed{group="a"} 1
+binnacle_rollout_failed{group="b"} 0
 binnacle_node_certificate_expiry_timestamp_seconds{group="a",node="gw-3",file="\"a\".pem"} 100
 binnacle_node_certificate_ignored{group="a",node="gw-3",file="\"a\".pem"} 1
-binnacle_rollout_asking{group="a"} 0
-binnacle_rollout_failed{group="a"} 1
-binnacle_rollout_asking{group="b"} 1
-binnacle_rollout_failed{group="b"} 0
 `
 	if got.String() != want {
 		t.Errorf("got\n%swant\n%s", &got, want)
+	}
+}
+
+func TestLinesWithoutARuleOfTheirOwnShareOne(t *testing.T) {
+	inShop := func(n *api.Node) { n.Group = "shop" }
+	refuses := func(n *api.Node) {
+		n.Ledger = &api.Ledger{Desired: &api.LedgerEntry{}, Attempted: &api.LedgerEntry{Error: "port in use"}}
+	}
+	s := &Seen{
+		Now: now,
+		Nodes: []api.Node{
+			node("a", inShop, with(api.CondLeaseEnded)), node("b", inShop, with(api.CondLeaseEnded)), node("c", inShop, with(api.CondDraining)), node("d", inShop, refuses),
+		},
+		Rollouts: []api.Rollout{{ID: "1", Group: "shop", State: api.RolloutFailed, Ended: now, Refused: map[binnacle.NodeID]string{"n-d": "port in use"}}},
+		Managers: []api.Trouble{{Key: "clocks", Severity: api.Warning, Subject: `"x"`, Text: "is\nlate"}, {Key: "managers/quorum", Severity: api.Critical}},
+	}
+	var got strings.Builder
+	WriteMetrics(&got, s)
+	want := `binnacle_rollout_asking{group="shop"} 0
+binnacle_rollout_failed{group="shop"} 1
+binnacle_trouble{trouble="clocks",group="",severity="warning",summary="\"x\" is\\nlate"} 1
+binnacle_trouble{trouble="node/lease_ended",group="shop",severity="critical",summary="Node a has no valid lease and is limited to the fallback rate (and 1 more of this kind)"} 2
+`
+	if got.String() != want {
+		t.Errorf("got\n%swant\n%s", &got, want)
+	}
+
+	before := len(Troubles(s))
+	alert := api.Alert{Labels: map[string]string{"alertname": alerting.TroubleRule, "trouble": "node/lease_ended", "group": "shop", "severity": "critical"}}
+	s.Alerts.Firing = []api.Alert{alert}
+	if after := len(Troubles(s)); after != before {
+		t.Errorf("the alert of a line has made %d lines of %d", after, before)
+	}
+	for group, want := range map[binnacle.Group]bool{"shop": true, "other": false} {
+		in := api.Incident{Key: "node/n-b/lease_ended", Severity: api.Critical, Groups: []binnacle.Group{group}, Summary: []api.Phrase{{Text: "Node b"}}}
+		if StandsFor(&in, alert) != want {
+			t.Errorf("StandsFor a line of %s: want %v", group, want)
+		}
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 )
 
@@ -24,7 +23,7 @@ func writeCertificates(w io.Writer, nodes []api.Node) {
 			continue
 		}
 		for _, c := range n.Certificates {
-			labels := [3]string{string(n.Group), labelValue.Replace(binnacle.Line(nameOf(n))), labelValue.Replace(binnacle.Line(c.File))}
+			labels := [3]string{string(n.Group), label(nameOf(n)), label(c.File)}
 			s, seen := states[labels]
 			if !seen || c.Expires.Before(s.expires) {
 				s.expires = c.Expires

@@ -67,6 +67,7 @@ func TestSummary(t *testing.T) {
 		{"no lease, and heard of", nodes(node("a", in(api.Left, "", 0), with(api.CondLeaseEnded), func(n *api.Node) { n.LastPoll = now.Add(-20 * time.Second) })),
 			"1 node is serving. Node a has no valid lease and is limited to the fallback rate since 02:50."},
 		{"unmanaged only", nodes(node("a", unmanaged)), "1 unmanaged gateway is reporting; there are no managed nodes. Nothing needs attention."},
+		{"the only unmanaged one is silent", nodes(node("a", unmanaged, in(api.Down, "", time.Minute))), "No nodes are serving."},
 		{"nothing", Seen{}, "No gateway is reporting to this manager."},
 		{"only strangers", Seen{Senders: []api.Sender{{Service: "orders", LastSeen: now}}, Refused: []api.RefusedSender{{Address: "10.0.0.9", LastSeen: now}}},
 			"No gateway is reporting to this manager. The requests of orders are not counted. Telemetry from 10.0.0.9 was refused."},
@@ -126,7 +127,7 @@ func TestTroubles(t *testing.T) {
 		{"a slow one", Seen{Nodes: []api.Node{node("a", ledger(api.Ledger{Desired: entry(8, "b", time.Minute, "")}))}}, "warning: a still runs its own file instead of revision 8"},
 		{"one that was just asked", Seen{Nodes: []api.Node{node("a", ledger(api.Ledger{Desired: entry(8, "b", time.Second, "")}))}}, ""},
 		{"a condition of a newer node", Seen{Nodes: []api.Node{node("a", with("on_fire"))}}, "warning: a on fire"},
-		{"an unmanaged one falls silent", Seen{Nodes: []api.Node{node("a", unmanaged, in(api.Down, "no telemetry since then", time.Minute))}}, "warning: a is unmanaged and has stopped sending telemetry"},
+		{"an unmanaged one falls silent", Seen{Nodes: []api.Node{node("a", unmanaged, in(api.Down, "no telemetry since then", time.Minute))}}, "info: a is unmanaged and has stopped sending telemetry"},
 		{"a rollout under way", Seen{Rollouts: []api.Rollout{{ID: "r1", Group: "eu", To: 2, State: api.RolloutRunning, Confirmed: []binnacle.NodeID{"a"}, Pending: []binnacle.NodeID{"b", "c"}}}}, "info: Rollout of revision 2 to eu is running: 1 of 3 nodes confirmed"},
 		{"one that asks", Seen{Rollouts: []api.Rollout{{ID: "r1", Group: "eu", To: 2, State: api.RolloutRunning, Steps: []api.RolloutStep{{State: api.StepAsking, Verdict: &api.Verdict{Reason: "too few requests"}}, {}}}}}, "warning: Rollout of revision 2 to eu is on hold at step 1 of 2 and needs your decision: too few requests"},
 	} {

@@ -12,7 +12,7 @@ func TestLostShortLivedNodeIsCriticalOnlyWithItsGroup(t *testing.T) {
 			{ID: "n-1", Group: "edge", Managed: true, ShortLived: true, State: api.Unreachable},
 			{ID: "n-2", Group: "edge", Managed: true, State: other},
 		}}
-		if got := nodeTroubles(&s.Nodes[0], s); len(got) != 1 || got[0].Severity != want {
+		if got := nodeLines(&s.Nodes[0], s, nil); len(got) != 1 || got[0].Severity != want {
 			t.Errorf("the other node is %s: got %+v; want one %s line", other, got, want)
 		}
 	}

@@ -46,7 +46,8 @@ func nodesAndNews(s *Seen, troubles []api.Trouble) (nodes, phrases []api.Phrase)
 			rest = append(rest, t)
 		}
 	}
-	if len(rest) == 0 && (len(s.Nodes) == 0 || len(unseen) > 0) { // it cannot tell that all is well
+	isUnheard := !slices.ContainsFunc(s.Nodes, func(n api.Node) bool { return n.Managed || n.State == api.Alive })
+	if len(rest) == 0 && (isUnheard || len(unseen) > 0) { // it cannot tell that all is well
 		return append(nodes, unseen...), underWayPhrases(troubles)
 	}
 	if len(rest) == 0 {

@@ -52,32 +52,54 @@ type Seen struct {
 
 // Troubles lists what needs attention, the worst first: rollouts that failed, because
 // much of the rest follows from them, then outages, then what is oldest.
-func Troubles(s *Seen) []api.Trouble {
-	out := []api.Trouble{}
-	rollouts := latestRollouts(s)
-	for i := range rollouts {
-		out = append(out, rolloutTroubles(&rollouts[i], s.Incidents)...)
-	}
-	out = append(out, incidentTroubles(s, rollouts)...)
-	for i := range s.Nodes {
-		out = append(out, nodeTroubles(&s.Nodes[i], s)...)
-	}
-	out = append(out, licenseTroubles(&s.License)...)
-	out = append(out, s.Managers...)
-	out = append(out, alertTroubles(s, out)...)
-	out = append(out, remoteTroubles(s)...)
-	order(out)
-	return out
+func Troubles(s *Seen) []api.Trouble { return troublesOf(list(s)) }
+
+// A line is an entry of the one list of what is wrong. The summary and the history show its Trouble, and
+// WriteMetrics gives it to the alert rules.
+type line struct {
+	api.Trouble
+	// gauge is the series that the line's own rule reads, if that comes from the list.
+	gauge string
+	// followsRollout is set if the alert of a rollout tells of it.
+	followsRollout bool
 }
 
-func order(troubles []api.Trouble) {
-	slices.SortFunc(troubles, func(a, b api.Trouble) int {
-		since := compareSince(a.Since, b.Since)
-		if rank(a) == rankOutage { // the summary names only two, and a new outage must be among them
-			since = -since
+func list(s *Seen) (lines []line) {
+	add := func(troubles []api.Trouble) {
+		for _, t := range troubles {
+			lines = append(lines, line{Trouble: t})
 		}
-		return cmp.Or(cmp.Compare(rank(a), rank(b)), since, strings.Compare(a.Key, b.Key))
-	})
+	}
+	rollouts := latestRollouts(s)
+	for i := range rollouts {
+		lines = append(lines, rolloutLine(&rollouts[i], s.Incidents))
+	}
+	add(incidentTroubles(s, rollouts))
+	for i := range s.Nodes {
+		lines = append(lines, nodeLines(&s.Nodes[i], s, rollouts)...)
+	}
+	add(licenseTroubles(&s.License))
+	add(s.Managers)
+	add(remoteTroubles(s))
+	add(alertTroubles(s, troublesOf(lines)))
+	slices.SortFunc(lines, func(a, b line) int { return compare(a.Trouble, b.Trouble) })
+	return lines
+}
+
+func troublesOf(lines []line) []api.Trouble {
+	troubles := make([]api.Trouble, len(lines))
+	for i := range lines {
+		troubles[i] = lines[i].Trouble
+	}
+	return troubles
+}
+
+func compare(a, b api.Trouble) int {
+	since := compareSince(a.Since, b.Since)
+	if rank(a) == rankOutage { // the summary names only two, and a new outage must be among them
+		since = -since
+	}
+	return cmp.Or(cmp.Compare(rank(a), rank(b)), since, strings.Compare(a.Key, b.Key))
 }
 
 // rankOutage is the rank of critical incidents in the traffic.
@@ -145,22 +167,23 @@ func hasAliveNode(s *Seen, g binnacle.Group) bool {
 	return slices.ContainsFunc(s.Nodes, func(n api.Node) bool { return n.Group == g && n.State == api.Alive })
 }
 
-func nodeTroubles(n *api.Node, s *Seen) (out []api.Trouble) {
+func nodeLines(n *api.Node, s *Seen, rollouts []api.Rollout) (out []line) {
 	add := func(what string, severity api.Severity, since time.Time, text, cause string) {
 		if cause = ended(cause); cause != "" {
 			text += ": " + cause
 		}
-		out = append(out, api.Trouble{
-			Key: nodeKey + string(n.ID) + "/" + what, Severity: severity, Subject: nameOf(n), Text: text, Link: link("nodes", string(n.ID)), Since: since,
-		})
+		out = append(out, line{Trouble: api.Trouble{
+			Key: nodeKey + string(n.ID) + "/" + what, Severity: severity, Subject: nameOf(n), Text: text, Link: link("nodes", string(n.ID)), Group: n.Group, Since: since,
+		}})
 	}
 	switch {
-	case !n.Managed && n.State != api.Alive: // nothing else is expected of it, and it may be meant
-		add("state", api.Warning, n.StateSince, "is unmanaged and has stopped sending telemetry", "")
+	case !n.Managed && n.State != api.Alive: // replicas come and go, and a silent group has an incident
+		add("state", api.Info, n.StateSince, "is unmanaged and has stopped sending telemetry", "")
 	case n.ShortLived && (n.State == api.Suspect || n.State == api.Unreachable) && hasAliveNode(s, n.Group):
 		add("state", api.Info, n.StateSince, "is short-lived and is not responding", n.StateCause)
 	case n.State == api.Down:
 		add("state", api.Critical, n.StateSince, "is down", n.StateCause)
+		out[len(out)-1].gauge = ofNode("binnacle_node_down", n)
 	case n.State == api.Unreachable:
 		add("state", api.Critical, n.StateSince, "is not responding", n.StateCause)
 	case n.State == api.Suspect:
@@ -190,6 +213,7 @@ func nodeTroubles(n *api.Node, s *Seen) (out []api.Trouble) {
 		switch {
 		case l.Attempted != nil && l.Attempted.Error != "" && l.Attempted.SHA256 == l.Desired.SHA256:
 			add("revision", api.Critical, l.Attempted.Time, fmt.Sprintf("refused revision %d", l.Desired.Number), l.Attempted.Error)
+			out[len(out)-1].followsRollout = slices.ContainsFunc(rollouts, func(r api.Rollout) bool { return r.Refused[n.ID] != "" })
 		case s.Now.Sub(l.Desired.Time) > slowApply:
 			runs := "its own file"
 			if l.Applied != nil {
@@ -232,8 +256,19 @@ func asks(r *api.Rollout) bool {
 	return r.State == api.RolloutRunning && r.Step < len(r.Steps) && r.Steps[r.Step].State == api.StepAsking
 }
 
-func rolloutTroubles(r *api.Rollout, incidents []api.Incident) []api.Trouble {
-	t := api.Trouble{Key: rolloutKey + r.ID, Link: link("rollouts", r.ID), Since: r.Started}
+func rolloutLine(r *api.Rollout, incidents []api.Incident) line {
+	l := line{Trouble: rolloutTrouble(r, incidents)}
+	switch {
+	case r.State == api.RolloutFailed || r.State == api.RolloutRollingBack:
+		l.gauge = ofGroup(gaugeFailed, r.Group)
+	case asks(r):
+		l.gauge = ofGroup(gaugeAsking, r.Group)
+	}
+	return l
+}
+
+func rolloutTrouble(r *api.Rollout, incidents []api.Incident) api.Trouble {
+	t := api.Trouble{Key: rolloutKey + r.ID, Link: link("rollouts", r.ID), Group: r.Group, Since: r.Started}
 	t.Subject = fmt.Sprintf("Rollout of revision %d to %s", r.To, r.Group)
 	if r.Strategy == "restart" {
 		t.Subject = "Restart of " + string(r.Group)
@@ -247,7 +282,7 @@ func rolloutTroubles(r *api.Rollout, incidents []api.Incident) []api.Trouble {
 	}
 	if r.State.Ended() {
 		t.Severity, t.Text, t.Since = api.Critical, "failed"+reason, r.Ended
-		return []api.Trouble{t}
+		return t
 	}
 	step := ""
 	if r.Step < len(r.Steps) {
@@ -266,7 +301,7 @@ func rolloutTroubles(r *api.Rollout, incidents []api.Incident) []api.Trouble {
 	}
 	if asks(r) {
 		t.Text = "is on hold at " + step + " and needs your decision" + reason
-		return []api.Trouble{t}
+		return t
 	}
 	if step != "" {
 		step = ", " + step
@@ -277,7 +312,7 @@ func rolloutTroubles(r *api.Rollout, incidents []api.Incident) []api.Trouble {
 	}
 	all := len(r.Confirmed) + len(r.Refused) + len(r.Pending)
 	t.Text = fmt.Sprintf("%s%s: %s of %s confirmed%s%s", underWay[r.State], step, words.Exact(len(r.Confirmed)), words.Plural(all, "node"), refused, reason)
-	return []api.Trouble{t}
+	return t
 }
 
 func licenseTroubles(l *api.LicenseSummary) []api.Trouble {

@@ -220,6 +220,9 @@ func (a *API) Run(ctx context.Context) error {
 // Attention returns what needs attention now, as GET /v1/cluster lists it.
 func (a *API) Attention(ctx context.Context) []api.Trouble { return a.overview.Attention(ctx) }
 
+// WriteGauges writes the same list as the metrics that the alert rules read.
+func (a *API) WriteGauges(w io.Writer) { a.overview.WriteGauges(w) }
+
 // troubles asks each feature what needs attention.
 func (a *API) troubles(nodes []api.Node) (all []api.Trouble) {
 	for _, f := range a.features {

@@ -2,6 +2,7 @@ package overview
 
 import (
 	"context"
+	"io"
 	"slices"
 	"time"
 
@@ -48,6 +49,14 @@ func (a API) cluster(nodes []api.Node) api.Cluster {
 // health says how the cluster is that has these nodes; nil when nobody waits for the answer
 // any more. It has the names of all consumers.
 func (a API) health(ctx context.Context, c api.Cluster, nodes []api.Node) *api.Health {
+	if seen := a.seen(ctx, c, nodes); seen != nil {
+		return health.Of(seen)
+	}
+	return nil
+}
+
+// seen gathers what is judged. It returns nil if ctx has ended.
+func (a API) seen(ctx context.Context, c api.Cluster, nodes []api.Node) *health.Seen {
 	rollouts, err := a.Rollout.Rollouts(ctx)
 	if err != nil {
 		return nil
@@ -63,7 +72,13 @@ func (a API) health(ctx context.Context, c api.Cluster, nodes []api.Node) *api.H
 	if a.Senders != nil {
 		seen.Senders, seen.Refused = a.Senders.Others(), a.Senders.Refusals()
 	}
-	return health.Of(seen)
+	return seen
+}
+
+// WriteGauges writes what needs attention now as the metrics that the alert rules read.
+func (a API) WriteGauges(w io.Writer) {
+	nodes := a.All(time.Now(), feature.ShortWindow)
+	health.WriteMetrics(w, a.seen(context.Background(), a.cluster(nodes), nodes))
 }
 
 // Attention returns what needs attention now, as GET /v1/cluster lists it.

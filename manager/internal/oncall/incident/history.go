@@ -27,7 +27,7 @@ const (
 	recordEvery = 5 * time.Second
 	// lineAfter is how long such a line must last. By then an incident has replaced the line of a
 	// failing backend.
-	lineAfter = 30 * time.Second
+	lineAfter = alerting.TroubleAfter
 	// maxLines bounds the lines and alerts that are open in the history at one time.
 	maxLines = 100
 	// startGrace is how long a manager that starts has to find a line or an alert again.
@@ -85,6 +85,7 @@ func plan(open map[string]stored, current []record, now, started time.Time) (ent
 		case !r.Until.IsZero():
 			if isOpen && old.Since.Before(r.Until) {
 				old.take(r)
+				old.Ending = r.Ending
 				old.end(r.Until)
 				entries = append(entries, entry{events.IncidentEnded, old.record})
 				delete(open, r.Key)
@@ -212,8 +213,8 @@ func utcClock(t time.Time) string { return t.UTC().Format("15:04 UTC") }
 // holds when each line was first seen, and is updated.
 func lineRecords(lines []api.Trouble, alerts []api.Alert, seen map[string]time.Time, now time.Time) (records []record) {
 	for _, a := range alerts {
-		if alerting.IsIncidentRule(a.Name()) || a.Redundant {
-			continue // an incident has its own record
+		if alerting.IsIncidentRule(a.Name()) || alerting.IsTroubleRule(a.Name()) || a.Redundant {
+			continue // an incident or a line has its own record
 		}
 		records = append(records, record{Group: validGroup(a.Labels[binnacle.LabelGroup]), Incident: api.Incident{
 			Key: alerting.Key(a), Kind: api.IncidentAlert, Alert: a.Name(),
@@ -235,8 +236,12 @@ func lineRecords(lines []api.Trouble, alerts []api.Alert, seen map[string]time.T
 			t.Subject = strings.ToUpper(kind[:1]) + kind[1:] + " " + t.Subject
 		}
 		_, cause, _ := strings.Cut(t.Text, ": ")
+		var groups []binnacle.Group
+		if t.Group != "" {
+			groups = []binnacle.Group{t.Group}
+		}
 		records = append(records, record{Incident: api.Incident{
-			Key: t.Key, Kind: api.IncidentOther, Severity: t.Severity, Since: cmp.Or(t.Since, seen[t.Key]).UTC(), Link: t.Link, Cause: clip(cause),
+			Key: t.Key, Kind: api.IncidentOther, Groups: groups, Severity: t.Severity, Since: cmp.Or(t.Since, seen[t.Key]).UTC(), Link: t.Link, Cause: clip(cause),
 			Summary: []api.Phrase{{Text: t.Subject, Severity: t.Severity, Link: t.Link}, {Text: " " + sentence(t.Text)}},
 		}})
 	}

@@ -41,7 +41,11 @@ type pairs struct {
 func (s *Store) Incident(a api.Alert, id string) (api.Incident, bool) {
 	key := alerting.Key(a)
 	in, ok := s.o.History.Get(id)
-	if id == "" {
+	switch {
+	case id != "":
+	case alerting.IsTroubleRule(a.Name()): // it has no record beside that of its line
+		in, ok = s.pairs.Load().lines[key]
+	default:
 		in, ok = s.present(key, alerting.IncidentOf(a) != "")
 	}
 	if in.Acknowledged = s.acknowledgement(in); in.Acknowledged == nil {

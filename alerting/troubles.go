@@ -1,0 +1,118 @@
+package alerting
+
+import (
+	"fmt"
+	"path"
+	"strings"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+)
+
+// A manager has one list of what is wrong, whose lines are of the type api.Trouble. This file says which rule tells of each line.
+
+// The rules that fire for the lines which have no rule of their own.
+const (
+	TroubleRule        = "BinnacleTrouble"
+	TroubleWarningRule = "BinnacleTroubleWarning"
+)
+
+// TroubleAfter is how long a line must last before the history records it and those rules fire.
+const TroubleAfter = 30 * time.Second
+
+// IsTroubleRule reports whether a rule is one of those two.
+func IsTroubleRule(name string) bool { return name == TroubleRule || name == TroubleWarningRule }
+
+// troubleRule fires for each kind of line of one severity in a group. Its sentence is looked up, as that of an incident is.
+func troubleRule(name string, severity Severity) Rule {
+	return Rule{
+		Name: name, Severity: severity, For: TroubleAfter,
+		Expr: fmt.Sprintf(`max by (job, trouble, group) (binnacle_trouble{severity=%q})`, severity),
+		Summary: fmt.Sprintf(`{{ with printf "binnacle_trouble{trouble=%%q,group=%%q,severity='%s'}" $labels.trouble $labels.group | query }}`, severity) +
+			`{{ . | first | label "summary" }}{{ else }}Trouble {{ $labels.trouble }}{{ end }}`,
+		Description: "Run `binnacle status` to list all that needs attention.",
+	}
+}
+
+// ownRules lists the lines that have a rule of their own.
+var ownRules = []struct {
+	rule string
+	// key is a pattern for the line's key. Its subject ends with the alert's label, if one is named.
+	key, label string
+	// isWider is set if the rule also fires for troubles that have no such line.
+	isWider bool
+}{
+	{rule: "BinnacleNodeDown", key: "node/*/state", label: "node"},
+	{rule: "BinnacleRolloutAsks", key: "rollout/*", label: binnacle.LabelGroup},
+	{rule: "BinnacleRolloutFailed", key: "rollout/*", label: binnacle.LabelGroup},
+	{rule: "BinnacleAlertsUndelivered", key: "receiver/*", label: "receiver"},
+	{rule: "BinnacleNoQuorum", key: "managers/quorum"},
+	{rule: "BinnacleManagerSilent", key: "managers/*/silent"},
+	{rule: "BinnacleReadOnly", key: "managers/*/disk", label: binnacle.LabelInstance, isWider: true},
+	{rule: "BinnacleRemoteRefuses", key: "remote/*/refusing"},
+	{rule: "BinnacleRemoteAway", key: "remote/*/behind"},
+	{rule: "BinnacleRemoteAway", key: "remote/*/read"},
+	{rule: "BinnacleRemoteLoss", key: "remote/*/lost"},
+	{rule: "BinnacleLicenseEnds", key: "license/warning", isWider: true},
+	{rule: "BinnacleLicenseEnds", key: "license/expired", isWider: true},
+}
+
+func matches(pattern, key string) bool {
+	fits, _ := path.Match(pattern, key) // the patterns are valid
+	return fits
+}
+
+// HasOwnRule reports whether the line with a key is told by a rule other than TroubleRule and TroubleWarningRule.
+func HasOwnRule(key string) bool {
+	if strings.HasPrefix(key, "incident/") || strings.HasPrefix(key, "alert/") {
+		return true
+	}
+	for _, own := range ownRules {
+		if matches(own.key, key) {
+			return true
+		}
+	}
+	return false
+}
+
+// HasLine reports whether the list has a line for an alert, or had one a moment ago. Any other alert becomes a line itself.
+func HasLine(a api.Alert, lines []api.Trouble) bool {
+	for _, own := range ownRules {
+		if own.rule == a.Name() && !own.isWider {
+			return true
+		}
+	}
+	for _, t := range lines {
+		if Tells(a, t) && !Worse(a.Severity(), t.Severity) {
+			return true
+		}
+	}
+	return IsIncidentRule(a.Name()) || IsTroubleRule(a.Name())
+}
+
+// Tells reports whether an alert tells of a line that is no incident of the traffic.
+func Tells(a api.Alert, t api.Trouble) bool {
+	if IsTroubleRule(a.Name()) {
+		return TroubleKind(t.Key) == a.Labels["trouble"] && string(t.Group) == a.Labels[binnacle.LabelGroup] && t.Severity == a.Severity()
+	}
+	for _, own := range ownRules {
+		if own.rule == a.Name() && matches(own.key, t.Key) && (own.label == "" || strings.HasSuffix(t.Subject, " "+a.Labels[own.label])) {
+			return true
+		}
+	}
+	return false
+}
+
+// TroubleKind returns the label "trouble" of the line with a key. The lines of many nodes with one fault share it,
+// and so make one alert.
+func TroubleKind(key string) string {
+	parts := strings.Split(key, "/")
+	switch {
+	case len(parts) > 2:
+		return parts[0] + "/" + parts[len(parts)-1]
+	case parts[0] == "unknown", parts[0] == "rollout": // the second part is an id
+		return parts[0]
+	}
+	return key
+}
