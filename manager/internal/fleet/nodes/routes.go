@@ -4,6 +4,7 @@ package nodes
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"slices"
 	"strconv"
@@ -121,7 +122,7 @@ func (a API) forgetNode(r *http.Request) error {
 	if slices.ContainsFunc(a.unmanaged(time.Now(), nil), func(n api.Node) bool { return n.ID == id && n.State == api.Down }) {
 		a.Activity.Forget(id)
 		a.Senders.Forget(id)
-		return nil
+		return a.Senders.RetireGateway(r.Context(), id)
 	}
 	n, err := feature.PathNode(r, a.Registry)
 	if err != nil {
@@ -130,7 +131,12 @@ func (a API) forgetNode(r *http.Request) error {
 	if err := a.Registry.Forget(r.Context(), n.ID, feature.Caller(r.Context()).Name); err != nil {
 		return err
 	}
-	return a.Drop(r.Context(), n.ID)
+	return a.retire(r.Context(), n.ID)
+}
+
+// retire drops a node that an operator has removed, and stops expecting its exports.
+func (a API) retire(ctx context.Context, id binnacle.NodeID) error {
+	return errors.Join(a.Drop(ctx, id), a.Senders.RetireGateway(ctx, id))
 }
 
 func (a API) revokeNode(r *http.Request) (api.RevokedNode, error) {
@@ -146,7 +152,7 @@ func (a API) revokeNode(r *http.Request) (api.RevokedNode, error) {
 	if err != nil {
 		return api.RevokedNode{}, err
 	}
-	if err := a.Drop(r.Context(), n.ID); err != nil {
+	if err := a.retire(r.Context(), n.ID); err != nil {
 		return api.RevokedNode{}, err
 	}
 	return done, nil

@@ -26,10 +26,6 @@ type View struct {
 	Lease    func(binnacle.NodeID) *api.LeaseInfo
 }
 
-// unmanagedFresh is how long an unmanaged sender counts as alive without data:
-// three of the longest usual export intervals.
-const unmanagedFresh = 3 * time.Minute
-
 // All returns managed nodes with their lease, ledger and activity, and after
 // them the unmanaged senders.
 func (v View) All(now time.Time, window time.Duration) []api.Node {
@@ -104,7 +100,7 @@ func (v View) unmanaged(now time.Time, act map[binnacle.NodeID]*api.Activity) []
 			ID: s.ID, Name: string(s.ID), Group: s.Group, Version: s.Version, State: api.Alive,
 			Conditions: []api.Condition{}, Activity: act[s.ID], Address: s.Peer, LastPoll: s.LastSeen,
 		}
-		if now.Sub(s.LastSeen) > unmanagedFresh {
+		if now.Sub(s.LastSeen) > v.Senders.SilentAfter(s.Service, s.ID) {
 			n.State, n.StateSince, n.StateCause = api.Down, s.LastSeen, "no telemetry since then"
 		}
 		nodes = append(nodes, n)

@@ -3,10 +3,12 @@ package senders
 import (
 	"context"
 	"net/netip"
+	"strings"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
+	"github.com/binnacle-project/binnacle/internal/counts/meaning"
 	"github.com/binnacle-project/binnacle/otlp"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 	"github.com/binnacle-project/binnacle/telemetry/activity"
@@ -19,17 +21,27 @@ const (
 	logs    = "logs"
 )
 
+// An arrival is what one export shows of its sender. Its flags mean what those of sender do.
+type arrival struct {
+	signal                                   string
+	dialect                                  *dialect.Dialect
+	durations, isScraped, hasUnknownOutcomes bool
+}
+
 // WriteMetrics implements otlp.Sink.
 func (s *Service) WriteMetrics(_ context.Context, o binnacle.Origin, m *wire.Metrics) (otlp.Result, error) {
 	for i := range m.Resources {
 		res := &m.Resources[i]
-		d, durations := dialect.Conventions, false
+		a := arrival{signal: metrics, dialect: dialect.Conventions}
 		for j := range res.Metrics {
 			m := &res.Metrics[j]
-			d = d.Or(dialect.OfMetric(m.Scope, m.Name, m.Unit))
-			durations = durations || m.Name == binnacle.MetricServerDuration || m.Name == binnacle.MetricKrakendServerDuration
+			d := dialect.OfMetric(m.Scope, m.Name, m.Unit)
+			a.dialect = a.dialect.Or(d)
+			a.durations = a.durations || m.Name == binnacle.MetricServerDuration || m.Name == binnacle.MetricKrakendServerDuration
+			a.isScraped = a.isScraped || (d == dialect.Conventions && strings.HasPrefix(m.Name, "traefik_"))
+			a.hasUnknownOutcomes = a.hasUnknownOutcomes || meaning.HasUnknownOutcomes(m, d)
 		}
-		s.arrived(o, res.Attrs, metrics, d, durations)
+		s.arrived(o, res.Attrs, a)
 	}
 	return otlp.Result{}, nil
 }
@@ -41,7 +53,7 @@ func (s *Service) WriteTraces(_ context.Context, o binnacle.Origin, t *wire.Trac
 		for j := range res.Scopes {
 			d = d.Or(dialect.OfScope(res.Scopes[j].Name))
 		}
-		s.arrived(o, res.Attrs, traces, d, false)
+		s.arrived(o, res.Attrs, arrival{signal: traces, dialect: d})
 	}
 	return otlp.Result{}, nil
 }
@@ -56,7 +68,7 @@ func (s *Service) Logs(next func(*wire.Logs) error) func(*wire.Logs) error {
 			attrs := l.Resources[i].Attrs
 			group := binnacle.Group(attr(attrs, binnacle.AttrGroup)) // only a node has it
 			o := binnacle.Origin{Managed: group != "", Group: group, Node: binnacle.NodeID(attr(attrs, "service.instance.id"))}
-			s.arrived(o, attrs, logs, dialect.Conventions, false)
+			s.arrived(o, attrs, arrival{signal: logs, dialect: dialect.Conventions})
 		}
 		return next(l)
 	}
@@ -67,7 +79,7 @@ func attr(attrs wire.Attrs, key string) string {
 	return clip(v.View(), maxName)
 }
 
-func (s *Service) arrived(o binnacle.Origin, attrs wire.Attrs, signal string, d *dialect.Dialect, durations bool) {
+func (s *Service) arrived(o binnacle.Origin, attrs wire.Attrs, a arrival) {
 	id := senderID{instance: o.Node}
 	if !o.Managed {
 		id = senderID{binnacle.NodeID(attr(attrs, "service.instance.id")), attr(attrs, "service.name")}
@@ -78,8 +90,26 @@ func (s *Service) arrived(o binnacle.Origin, attrs wire.Attrs, signal string, d 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	one := s.senderLocked(id, o)
-	one.dialect, one.durations, one.last = d.Or(one.dialect), one.durations || durations, time.Now().UTC()
-	one.signals[signal] = one.last
+	one.dialect = a.dialect.Or(one.dialect)
+	one.durations = one.durations || a.durations
+	one.isScraped = one.isScraped || a.isScraped
+	one.hasUnknownOutcomes = one.hasUnknownOutcomes || a.hasUnknownOutcomes
+	one.last = time.Now().UTC()
+	one.signals[a.signal] = one.last
+	if a.signal == metrics && s.isOfGateway(id, one, attrs) {
+		s.reportedLocked(id, one)
+	}
+}
+
+// isOfGateway reports whether a resource is that of a gateway whose requests are counted. An agent goes on
+// exporting its own metrics without its gateway.
+func (s *Service) isOfGateway(id senderID, one *sender, attrs wire.Attrs) bool {
+	if one.origin.Managed {
+		service, _ := attrs.Get("service.name")
+		return service.View() != binnacle.ServiceAgent
+	}
+	_, isDeclared := s.declarations.All()[id.service]
+	return (isDeclared || one.isNative(id)) && one.isCounted(dialect.Gateway)
 }
 
 // senderLocked finds or adds a sender.

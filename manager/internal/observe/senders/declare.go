@@ -58,7 +58,7 @@ func (s *Service) hasOtherGatewaysLocked(d declaration) bool {
 			if other.Group != d.Group && one.durations && (other.Position == beside || other.Position == auto && other.Since.Before(d.Since)) {
 				return true
 			}
-		} else if role, _ := dialect.Declared(nil).RoleOf(one.origin, id.service, one.dialect); role == dialect.Gateway {
+		} else if one.isNative(id) {
 			return true
 		}
 	}

@@ -1,6 +1,6 @@
 // Package senders lists who sends telemetry and who is refused, and keeps the declarations that
 // make a service a gateway. Package dialect decides the roles. The lists are bounded and in
-// memory, and nothing on them raises an alert.
+// memory. It also follows which gateways are expected to report, and leaves their silence to package incident.
 package senders
 
 import (
@@ -47,12 +47,15 @@ type Service struct {
 	o            Options
 	declaring    sync.Mutex               // orders changes of declarations
 	declarations *mirror.Map[declaration] // by service
+	retiring     sync.Mutex               // orders changes of expected
+	expected     *mirror.Map[source]      // by source.key
 	backends     atomic.Pointer[map[binnacle.BackendID]string]
 
 	mu            sync.Mutex // guards the rest
 	nodes, others map[senderID]*sender
 	refusals      map[refusalID]*api.RefusedSender
-	overflowed    time.Time // when an entry last found no room
+	sources       map[string]*source // by their keys
+	overflowed    time.Time          // when an entry last found no room
 }
 
 type senderID struct {
@@ -67,20 +70,49 @@ type sender struct {
 	last    time.Time
 	// durations is true once it has sent a histogram of requests.
 	durations bool
+	// isScraped is true once it has sent a product's metrics without that product's scope.
+	isScraped bool
+	// hasUnknownOutcomes is true once it has reported requests without their outcome.
+	hasUnknownOutcomes bool
+	// silentAfter is how long a gateway may go without an export, or 0 if that is not known.
+	silentAfter time.Duration
 }
 
-// Open reads the declarations. Run follows them.
+// address returns where the sender's last export came from, or "".
+func (one *sender) address() string {
+	if !one.origin.Peer.IsValid() {
+		return ""
+	}
+	return one.origin.Peer.Unmap().String()
+}
+
+// isNative reports whether a sender is an unmanaged gateway without a declaration.
+func (one *sender) isNative(id senderID) bool {
+	role, _ := dialect.Declared(nil).RoleOf(one.origin, id.service, one.dialect)
+	return role == dialect.Gateway
+}
+
+// Open reads the declarations and the expected gateways. Run follows them.
 func Open(ctx context.Context, o Options) (s *Service, err error) {
 	s = &Service{o: o, nodes: map[senderID]*sender{}, others: map[senderID]*sender{}, refusals: map[refusalID]*api.RefusedSender{}}
+	s.sources = map[string]*source{}
 	if s.declarations, err = mirror.Open[declaration](ctx, o.State, "declared-gateways/", o.Log); err != nil {
 		return nil, fmt.Errorf("read the declared gateways: %w", err)
 	}
+	if s.expected, err = mirror.Open[source](ctx, o.State, expectedPrefix, o.Log); err != nil {
+		return nil, fmt.Errorf("read the expected gateways: %w", err)
+	}
+	s.restoreSources()
 	return s, nil
 }
 
 // Run follows the control state until ctx ends.
 func (s *Service) Run(ctx context.Context) error {
-	s.declarations.Run(ctx)
+	var wg sync.WaitGroup
+	wg.Go(func() { s.declarations.Run(ctx) })
+	wg.Go(func() { s.expected.Run(ctx) })
+	s.storeSources(ctx)
+	wg.Wait()
 	return nil
 }
 
@@ -140,22 +172,9 @@ func (s *Service) describeLocked(id senderID, one *sender) api.Sender {
 	role, group := dialect.Declared(s.groupLocked).RoleOf(one.origin, id.service, one.dialect)
 	item := api.Sender{
 		ID: id.instance, Name: string(id.instance), Service: id.service, Product: one.dialect.Product, Role: string(role), Group: group,
-		Signals: maps.Clone(one.signals), LastSeen: one.last,
+		Signals: maps.Clone(one.signals), LastSeen: one.last, Address: one.address(), Counted: one.isCounted(role), Advice: one.advice(role),
 	}
-	if one.origin.Peer.IsValid() {
-		item.Address = one.origin.Peer.Unmap().String()
-	}
-	switch {
-	case role == dialect.Service && item.Product != "":
-		item.Advice = "It looks like " + item.Product + ". Declare it a gateway to count its requests."
-	case role == dialect.Service:
-	case role == dialect.Gateway && one.signals[metrics].IsZero():
-		item.Advice = "It has sent no metrics yet, and traffic is counted from those. Check that it exports them."
-	case role == dialect.Gateway && item.Product == "" && !one.durations:
-		item.Advice = "It has not sent the histogram " + binnacle.MetricServerDuration + " yet, and traffic is counted from that."
-	default:
-		item.Counted, item.InTotal = true, !dialect.IsProxy(group)
-	}
+	item.InTotal = item.Counted && !dialect.IsProxy(group)
 	return item
 }
 

@@ -108,3 +108,30 @@ func TestListsAreBounded(t *testing.T) {
 		}
 	})
 }
+
+func TestAdviceIsSomethingTheSenderCanDo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := open(t, memory(t))
+		for service, tt := range map[string]struct{ metric, want string }{
+			"kong":    {"http.server.request.count", "spanmetrics"},
+			"traefik": {"traefik_router_request_duration_seconds", "metrics.otlp"},
+		} {
+			if _, err := s.Declare(t.Context(), service, api.DeclarationRequest{}); err != nil {
+				t.Fatal(err)
+			}
+			res := wire.Resource{Metrics: []wire.Metric{{Scope: "prometheusreceiver", Name: tt.metric}}}
+			res.Attrs.Put("service.name", service)
+			if _, err := s.WriteMetrics(t.Context(), binnacle.Origin{}, &wire.Metrics{Resources: []wire.Resource{res}}); err != nil {
+				t.Fatal(err)
+			}
+			if !slices.ContainsFunc(s.Others(), func(one api.Sender) bool {
+				return one.Service == service && !one.Counted && strings.Contains(one.Advice, tt.want)
+			}) {
+				t.Errorf("got %+v; want advice for %s with %s", s.Others(), service, tt.want)
+			}
+		}
+		if got := s.Reporting(); len(got) > 0 {
+			t.Errorf("got %+v; want no uncounted gateway to be expected", got)
+		}
+	})
+}

@@ -1,0 +1,202 @@
+package senders
+
+import (
+	"cmp"
+	"maps"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+)
+
+// This file follows which gateways report for each group. Package incident decides what their silence means.
+
+// maxSources bounds the sources, and maxFollowed the gateways of each. Further gateways report for their source, but have no name there.
+const maxSources, maxFollowed = 1000, 50
+
+// A source is the nodes of one group, or the unmanaged gateways of one service. The group of a service can
+// change with its declaration. The control state has the exported fields; see expected.go.
+type source struct {
+	Group   binnacle.Group `json:"group,omitempty"`
+	Service string         `json:"service,omitempty"`
+	// Native is set if the service is a gateway without a declaration.
+	Native bool `json:"native,omitempty"`
+	// Gateways has those that reported last. One that has left before the others is dropped.
+	Gateways map[binnacle.NodeID]gateway `json:"gateways,omitempty"`
+	// Retired is when an operator said that it is not expected to report again.
+	Retired time.Time `json:"retired,omitzero"`
+
+	heard time.Time
+}
+
+type gateway struct {
+	Address     string        `json:"address,omitempty"`
+	SilentAfter time.Duration `json:"silent_after"`
+
+	// heard is the arrival of its last export. Until the first after a restart, it is the time of that restart.
+	heard      time.Time
+	isRestored bool
+	cadence    cadence
+}
+
+func (src *source) isManaged() bool { return src.Group != "" }
+
+func (src *source) key() string {
+	if src.isManaged() {
+		return "nodes/" + string(src.Group)
+	}
+	return "services/" + url.PathEscape(src.Service)
+}
+
+// Reporting says when the gateways of a group last exported metrics.
+type Reporting struct {
+	Group   binnacle.Group
+	Managed bool
+	// Gateways lists those that reported last, in order.
+	Gateways []binnacle.NodeID
+	// Heard is the arrival of the last export. If none has arrived since the manager started, it is the time of that start.
+	Heard time.Time
+	// SilentAfter is how long after Heard the group is silent.
+	SilentAfter time.Duration
+	// Refusal is the latest export of metrics that the manager has refused since Heard, or nil. One from the
+	// address of a gateway is preferred, and sets IsRefused.
+	Refusal   *api.RefusedSender
+	IsRefused bool
+}
+
+// reportedLocked notes an export of metrics by a gateway.
+func (s *Service) reportedLocked(id senderID, one *sender) {
+	wanted := source{Service: id.service}
+	assumed := defaultSilence
+	if one.origin.Managed {
+		wanted = source{Group: one.origin.Group}
+		assumed = minSilence // a node exports every ten seconds
+	}
+	src := s.sources[wanted.key()]
+	if src == nil {
+		if len(s.sources) >= maxSources {
+			dropOldest(s.sources, func(src *source) time.Time { return src.heard })
+		}
+		wanted.Gateways = map[binnacle.NodeID]gateway{}
+		src = &wanted
+		s.sources[src.key()] = src
+	}
+	src.heard = one.last
+	src.Native = src.Native || one.isNative(id)
+	g, isKnown := src.Gateways[id.instance]
+	switch {
+	case !isKnown && len(src.Gateways) >= maxFollowed:
+		return
+	case !isKnown:
+		g.SilentAfter = assumed
+		s.succeedLocked(src, id.instance, one.address())
+	case !g.isRestored:
+		g.cadence.add(one.last.Sub(g.heard))
+	}
+	g.Address = one.address()
+	g.SilentAfter = g.cadence.silentAfter(g.SilentAfter)
+	g.heard = one.last
+	g.isRestored = false
+	src.Gateways[id.instance] = g
+	one.silentAfter = g.SilentAfter
+}
+
+// succeedLocked drops a gateway that is new in one source from the others. It is a node that has changed its group,
+// or it has joined the cluster and reports as a node from its former address.
+func (s *Service) succeedLocked(next *source, id binnacle.NodeID, address string) {
+	for key, src := range s.sources {
+		if src == next {
+			continue
+		}
+		mayHaveJoined := next.isManaged() && src.Native && address != ""
+		maps.DeleteFunc(src.Gateways, func(other binnacle.NodeID, g gateway) bool {
+			if mayHaveJoined && g.Address == address {
+				return true
+			}
+			return other == id && src.isManaged() && next.isManaged()
+		})
+		if len(src.Gateways) == 0 {
+			delete(s.sources, key)
+		}
+	}
+}
+
+// groupOfLocked returns the group of a source. It reports false for a service that is no longer a gateway.
+func (s *Service) groupOfLocked(src *source) (binnacle.Group, bool) {
+	if src.isManaged() {
+		return src.Group, true
+	}
+	g := s.groupLocked(src.Service)
+	return g, g != "" || src.Native
+}
+
+// Reporting returns the groups whose gateways are expected to report, in order.
+func (s *Service) Reporting() []Reporting {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.dropRetiredLocked()
+	byGroup := map[binnacle.Group][]*source{}
+	for key, src := range s.sources {
+		g, isGateway := s.groupOfLocked(src)
+		if !isGateway {
+			delete(s.sources, key)
+			continue
+		}
+		byGroup[g] = append(byGroup[g], src)
+	}
+	var list []Reporting
+	for _, g := range slices.Sorted(maps.Keys(byGroup)) {
+		list = append(list, s.reportingLocked(g, byGroup[g]))
+	}
+	return list
+}
+
+// reportingLocked sums up the sources of a group, and drops the gateways that have left while others went on.
+func (s *Service) reportingLocked(group binnacle.Group, sources []*source) Reporting {
+	newest := slices.MaxFunc(sources, func(a, b *source) int { return a.heard.Compare(b.heard) })
+	r := Reporting{Group: group, Managed: newest.isManaged(), Heard: newest.heard, SilentAfter: minSilence}
+	addresses := map[string]bool{}
+	for _, src := range sources {
+		maps.DeleteFunc(src.Gateways, func(_ binnacle.NodeID, g gateway) bool { return r.Heard.Sub(g.heard) > g.SilentAfter })
+		if len(src.Gateways) == 0 && src != newest {
+			delete(s.sources, src.key())
+		}
+		for id, g := range src.Gateways {
+			r.Gateways = append(r.Gateways, id)
+			r.SilentAfter = max(r.SilentAfter, g.SilentAfter)
+			addresses[g.Address] = true
+		}
+	}
+	slices.Sort(r.Gateways)
+	for _, refusal := range s.refusals {
+		if !refusesMetrics(refusal) || !refusal.LastSeen.After(r.Heard) || time.Since(refusal.LastSeen) > r.SilentAfter {
+			continue
+		}
+		isOwn := addresses[refusal.Address]
+		isBetter := r.Refusal == nil || (isOwn && !r.IsRefused) || (isOwn == r.IsRefused && refusal.LastSeen.After(r.Refusal.LastSeen))
+		if isBetter {
+			r.Refusal, r.IsRefused = new(*refusal), isOwn
+		}
+	}
+	return r
+}
+
+// refusesMetrics reports whether a refusal can have been that of a whole export of metrics.
+func refusesMetrics(r *api.RefusedSender) bool {
+	return (r.Signal == "" || r.Signal == metrics) && r.Reason != "partial" && r.Reason != "identity_conflict"
+}
+
+// SilentAfter returns how long an unmanaged gateway may go without an export. s may be nil.
+func (s *Service) SilentAfter(service string, id binnacle.NodeID) time.Duration {
+	if s == nil {
+		return defaultSilence
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if one := s.others[senderID{id, service}]; one != nil {
+		return cmp.Or(one.silentAfter, defaultSilence)
+	}
+	return defaultSilence
+}
