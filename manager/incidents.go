@@ -40,7 +40,10 @@ func (m *Manager) openIncidents(ctx context.Context) (err error) {
 			}
 			return endpoints.Summaries(config)
 		},
-		Rollouts: m.rollout.Rollouts, Spares: m.spares, Revoked: m.credentials.IsRevoked, Budgets: m.objectives,
+		Rollouts: m.rollout.Rollouts, Spares: m.spares, Revoked: m.credentials.IsRevoked, Budgets: m.objectives, Gateways: m.senders,
+		IsDeclared: func(g binnacle.Group) bool {
+			return slices.ContainsFunc(m.senders.Declarations(), func(d api.Declaration) bool { return d.Group == g })
+		},
 		Lines:  func(ctx context.Context) []api.Trouble { return m.operatorAPI.Attention(ctx) }, // it opens later
 		Firing: m.alerts.Firing, Alert: m.alerts.Wake,
 		Ready: m.readyForQueries, Leads: m.store.Leads, CutOff: m.group.CutOff, Log: m.opts.Log, Metrics: m.set,

@@ -141,7 +141,9 @@ func harm(in *api.Incident) string {
 	if len(in.Episodes) > 1 {
 		sentences = append(sentences, "It has "+words.Count(len(in.Episodes), "episode")+".")
 	}
-	if !in.UsualSince.IsZero() {
+	if in.Ending != "" {
+		sentences = append(sentences, in.Ending)
+	} else if !in.UsualSince.IsZero() {
 		sentences = append(sentences, "This level now counts as usual.")
 	}
 	if in.Returns > 0 {

@@ -88,7 +88,7 @@ func (w *Watcher) followBurns(ctx context.Context, now time.Time) (news bool) {
 func (w *Watcher) incidentOfBurn(o *api.Objective) (worst *incident) {
 	for _, in := range w.incidents {
 		switch {
-		case !in.closed.IsZero():
+		case !in.closed.IsZero(), in.isUnreported():
 		case slices.Contains(in.Objectives, o.ObjectiveID):
 			return in
 		case !objectives.Concerns(&in.Incident, o) && in.Key != burnKey(o.Group):

@@ -11,7 +11,7 @@ import (
 const (
 	// recoveryEvidence is the log-likelihood ratio that ends a cause: four successes after a total outage.
 	recoveryEvidence = 6
-	// acceptAfter is how long a cause that is not critical lasts before it counts as usual.
+	// acceptAfter is how long an absence, or any cause that is not critical, lasts before it counts as usual.
 	acceptAfter = 24 * time.Hour
 )
 
@@ -30,14 +30,19 @@ type cause struct {
 	Critical bool    `json:"critical,omitempty"`
 	// Rate is set only for a silence, and is that of the requests before it.
 	Rate float64 `json:"rate,omitempty"`
+	// NeverBegan is set for an absence whose Rate is that of earlier days.
+	NeverBegan bool `json:"never_began,omitempty"`
 
 	beginning beginning
+	absence   absenceState
 	// spread is when its harm began at its present place, and last is the end of the latest report with some.
 	spread, last time.Time
 	// flooder is the consumer that has used up a shared limit, or nil.
 	flooder *profile
 	// accepted says that it is over because it has become usual.
 	accepted bool
+	// ending says why it is over, if that is no recovery.
+	ending string
 
 	id      int
 	symptom *symptom
@@ -202,6 +207,11 @@ func (c *cause) follow(g *group, now time.Time) {
 	}
 	patience := min(max(idleRequests*c.seconds/max(c.all.Requests, 1), minIdleSeconds), maxIdleSeconds)
 	c.over = (c.recovery >= recoveryEvidence && now.Sub(c.until) >= exportInterval) || c.back >= recoveryEvidence+c.before*exportInterval.Seconds()/2 || c.idle > patience
+	// A node, a revision or a host of a backend also becomes idle when its requests are served elsewhere.
+	mayHaveMoved := c.Place.Node != "" || c.Place.Revision != 0 || (c.Place.Backend != "" && g.step.requests > 0)
+	if c.idle > patience && c.recovery == 0 && c.Symptom.Class == failed && !mayHaveMoved {
+		c.ending = endingIdle
+	}
 	c.over = c.over || (c.Place.Revision != 0 && c.Place.Revision != g.revision && c.idle > reportDelay.Seconds() && !g.isMixed(now))
 }
 
@@ -237,16 +247,18 @@ func (c *cause) served() float64 {
 	return (c.recent.Requests - c.recent.Harmed) / max(c.recentSeconds, 1)
 }
 
-// expire ends a cause whose group has stopped reporting, and accepts one that has long been a warning.
+// expire ends a cause whose group is no longer expected to report, and accepts one that has long been a warning.
 func (c *cause) expire(g *group, now time.Time) {
 	// Without reports for this long, nothing can show that the cause lasts.
 	const maxUnreviewed = 5 * time.Minute
 
-	if len(g.senders) == 0 && now.Sub(c.reviewed) > maxUnreviewed {
-		c.over = true
+	if !c.over && len(g.senders) == 0 && !g.isExpected && now.Sub(c.reviewed) > maxUnreviewed {
+		c.over, c.ending = true, endingUnseen
 	}
 	mild := c.all.share() < c.Usual+mildShare && c.Share < 2*mildShare
-	c.over = c.over || (mild && c.Rate == 0 && now.Sub(c.Onset) > min(max(c.Onset.Sub(g.First), established), time.Hour))
+	if !c.over && mild && c.Rate == 0 && now.Sub(c.Onset) > min(max(c.Onset.Sub(g.First), established), time.Hour) {
+		c.over, c.ending = true, endingMild
+	}
 	if c.over && !c.accepted && !c.Critical && c.Rate == 0 && (mild || (c.Share < majority && c.until.Sub(c.Onset) < time.Minute)) {
 		c.teach()
 	}
@@ -256,15 +268,20 @@ func (c *cause) expire(g *group, now time.Time) {
 		}
 	}
 	if !c.Critical && c.Rate == 0 && now.Sub(c.Onset) >= acceptAfter {
-		c.accept(g)
+		c.accept(g, endingDay)
 	}
 }
 
 // accept ends a cause, and makes its level usual.
-func (c *cause) accept(g *group) {
-	c.over, c.accepted = true, true
+func (c *cause) accept(g *group, ending string) {
+	c.over = true
+	c.accepted = true
+	c.ending = ending
 	if c.Rate > 0 {
-		c.acceptSilence(g)
+		c.rebase(g)
+		if ending != endingUsual {
+			c.forgetEarlierDays(g)
+		}
 		return
 	}
 	c.subjects[g.profile] = &c.all
@@ -385,8 +402,8 @@ type hit struct {
 func (c *cause) finding(g *group) finding {
 	f := finding{share: min(1, c.Share*c.concentration()), consumers: map[string]float64{}, status: c.status, harmless: c.isHarmless()}
 	f.cause = cause{
-		Place: c.Place, Symptom: c.Symptom, Usual: c.Usual, Onset: c.Onset, Share: c.Share, Critical: c.Critical, Rate: c.Rate,
-		id: c.id, harmed: c.harmed, until: cmp.Or(c.last, c.until), over: c.over, accepted: c.accepted, beginning: c.beginning, spread: c.spread,
+		Place: c.Place, Symptom: c.Symptom, Usual: c.Usual, Onset: c.Onset, Share: c.Share, Critical: c.Critical, Rate: c.Rate, NeverBegan: c.NeverBegan,
+		id: c.id, harmed: c.harmed, until: cmp.Or(c.last, c.until), over: c.over, accepted: c.accepted, ending: c.ending, beginning: c.beginning, spread: c.spread,
 	}
 	if c.Rate > 0 {
 		f.reach = min(1, c.Rate*c.Share/max(g.Volume.Level.perSecond(), c.Rate))

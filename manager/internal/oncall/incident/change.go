@@ -139,6 +139,9 @@ func (w *Watcher) changeBefore(ctx context.Context, in *api.Incident, b beginnin
 	// Only recent events can be the change, so the list is bounded.
 	const maxNodeEvents = 1000
 
+	if len(in.Groups) == 1 && w.o.IsDeclared != nil && w.o.IsDeclared(in.Groups[0]) {
+		return change{}
+	}
 	rollouts, _ := w.o.Rollouts(ctx)
 	nodeEvents, _ := w.o.Events.List(ctx, events.Filter{Kind: nodeEventPrefix, Limit: maxNodeEvents})
 	return changeBefore(in, b, rollouts, nodeEvents, func(r *api.Rollout) bool {

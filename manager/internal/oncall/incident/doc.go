@@ -8,7 +8,8 @@
 //  1. judge.go tests each subject against what is usual for it. The tests are in share.go and
 //     volume.go, and latency.go says which requests are slow. recall.go adds the stored history.
 //  2. explain.go finds the smallest place that holds the harm behind an alarm. That cause then owns
-//     its requests until it is over (cause.go). silence.go does the same for missing requests.
+//     its requests until it is over (cause.go). silence.go does the same for missing requests,
+//     and latestart.go for those that never begin. unreported.go finds gateways that stop reporting.
 //     pages.go says which causes are critical, and precedent.go which are usual at their time.
 //  3. incident.go joins the causes that belong together, episode.go puts them in order, and wording.go
 //     writes their sentences. change.go adds the change before them, agent.go their user agent,

@@ -159,6 +159,7 @@ func (e *episode) add(f finding) {
 		}
 		e.Until = time.Time{}
 		e.UsualSince = time.Time{}
+		e.Ending = ""
 		e.worded = time.Time{}
 		e.Returns++
 	}
@@ -208,6 +209,7 @@ func (w *Watcher) advance(ctx context.Context, now time.Time, in *incident, e *e
 	if len(e.findings) == 0 {
 		last := slices.MaxFunc(over, func(a, b finding) int { return a.until.Compare(b.until) })
 		e.close(last.until)
+		e.Ending = last.ending
 		if last.accepted {
 			e.UsualSince = now.UTC()
 		}

@@ -26,7 +26,7 @@ const (
 )
 
 // An incident follows the causes that belong together. Its record sums up its episodes, unless it is
-// one of burns, which has none.
+// one of burns or of silent gateways, which have none.
 type incident struct {
 	record
 	episodes []*episode
@@ -135,13 +135,22 @@ func (w *Watcher) start(f *finding) *incident {
 	if open >= maxOpen || len(w.incidents) >= keptPerOpen*maxOpen || f.over {
 		return nil
 	}
-	key := keyPrefix + f.name()
-	for n := 2; slices.ContainsFunc(w.incidents, func(in *incident) bool { return in.Key == key }); n++ {
-		key = keyPrefix + f.name() + "/" + strconv.Itoa(n)
-	}
-	in := newIncident(record{Group: f.Place.Group, Incident: api.Incident{Key: key}})
+	in := newIncident(record{Group: f.Place.Group, Incident: api.Incident{Key: w.freeKey(keyPrefix + f.name())}})
 	w.incidents = append(w.incidents, in)
 	return in
+}
+
+func (w *Watcher) hasKey(key string) bool {
+	return slices.ContainsFunc(w.incidents, func(in *incident) bool { return in.Key == key })
+}
+
+// freeKey returns a key, with a number if an incident has it already.
+func (w *Watcher) freeKey(wanted string) string {
+	key := wanted
+	for n := 2; w.hasKey(key); n++ {
+		key = wanted + "/" + strconv.Itoa(n)
+	}
+	return key
 }
 
 // update brings the episodes of an incident up to date, and sums them up.
@@ -156,7 +165,7 @@ func (w *Watcher) update(ctx context.Context, now time.Time, in *incident) {
 		}
 		w.takeFigures(ctx, e)
 		if stored != nil && e.lasts() && stored.UsualSince.After(e.found()) {
-			w.accept(e.findings...)
+			w.accept(endingDeclared, e.findings...)
 		}
 	}
 	in.agreeOnOrigins(stored)

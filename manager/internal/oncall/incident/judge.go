@@ -35,6 +35,8 @@ type judge struct {
 	rows    int       // in reports
 	causes  int       // ever found
 	swept   time.Time
+	// saved is the time of the file that it was read from, or zero.
+	saved time.Time
 }
 
 // A group holds all that is known of the traffic of one group.
@@ -49,6 +51,9 @@ type group struct {
 	weight, seconds float64
 	round           round
 	causes          []*cause
+	idle            idleness
+	// isExpected is set while its gateways are expected to report, also if they do not.
+	isExpected bool
 	// recalled is the hour for which the stored history was last read.
 	recalled time.Time
 	// revision is the one that a node last began to run, and revised is when. newest is the highest of all.
@@ -285,6 +290,7 @@ func (j *judge) judge(now time.Time, whole map[binnacle.Group]bool) (findings []
 				c.follow(g, now)
 			}
 			g.endTogether()
+			g.countIdle()
 			alarms := g.test(now, whole[name])
 			slices.SortStableFunc(alarms, func(a, b alarm) int { return cmp.Compare(b.evidence, a.evidence) })
 			j.explainAll(g, alarms, now)

@@ -42,6 +42,7 @@ var pages = []struct {
 	{absence, extent{share: 0.95, requests: 250, perSecond: 5}},
 	{absence, extent{share: 0.95, requests: 1000}},
 	{absence, extent{share: 0.95, requests: 250, lasted: 10 * time.Minute}},
+	{absence, extent{share: 0.88, requests: 1000, perSecond: 5}}, // nine tenths, as exactly as a share is known
 }
 
 func (i injury) pages(e extent) bool {
@@ -155,8 +156,10 @@ func (c *cause) findFlooder() {
 func (c *cause) assessSilence(g *group) {
 	e := extent{c.Share, c.harmed, c.Rate, c.until.Sub(c.Onset) + exportInterval}
 	e.requests += c.earlier
-	if c.Symptom.Class == missing && (c.Rate < wholeGroupShare*g.Volume.expected() || c.Onset.Sub(g.First) < blockLength) {
-		return // the group has other traffic, or has just begun
+	// After an hour, the rate before says little about this time of the day. A further loss is a cause of its own.
+	isOutdated := c.absence.isRebased && e.lasted > time.Hour
+	if c.isAbsence() && (c.isOfPart(g) || c.NeverBegan || isOutdated) {
+		return
 	}
 	c.Critical = c.Critical || c.injury(g).pages(e)
 }

@@ -13,6 +13,8 @@ import (
 const (
 	// What recurs may come daySlack earlier or later on another day, and hourSlack in another hour.
 	daySlack, hourSlack = 30 * time.Minute, 5 * time.Minute
+	// A daily peak of latency may come peakSlack earlier or later. It is long, so it shows in steps of peakStep.
+	peakSlack, peakStep = 3 * time.Hour, 15 * time.Minute
 	// recheckEvery is how often a cause that is usual at its time must show that again.
 	recheckEvery = 2 * time.Minute
 )
@@ -49,11 +51,15 @@ func (w *Watcher) hasPrecedent(ctx context.Context, f *finding, now time.Time) (
 	if f.Rate > 0 {
 		places = []hit{{f.Place, ratio{f.Rate, f.Rate * f.Share}}}
 	}
-	if !f.Symptom.Class.mayRecur() || f.Place.Revision != 0 || w.reader().Store() == nil {
+	if !f.Symptom.Class.mayRecur() || f.Place.Revision != 0 || f.NeverBegan || w.reader().Store() == nil {
 		return false, nil
 	}
 	for _, place := range places {
-		if ok, err := w.recursAt(ctx, f, place, now); !ok {
+		ok, err := w.recursAt(ctx, f, place, now)
+		if err == nil && !ok && f.Symptom.Class == slow {
+			ok, err = w.peaksDaily(ctx, f, place, now)
+		}
+		if !ok {
 			return false, err
 		}
 	}
@@ -102,10 +108,7 @@ func (w *Watcher) recursAt(ctx context.Context, f *finding, place hit, now time.
 	if len(edges) < 2 {
 		return false, nil
 	}
-	q := tally.Query{Scope: tally.Scope{Group: place.Group, Method: place.Method, Route: place.Route}, By: tally.ByGroup, Latency: class == slow, Reasons: class == redirected || class == empty}
-	if f.Place.Node != "" {
-		q.Nodes = []binnacle.NodeID{f.Place.Node}
-	}
+	q := f.queryAt(place)
 	tallies, err := w.reader().ReadSteps(ctx, q, edges)
 	if err != nil {
 		return false, err
@@ -144,6 +147,58 @@ func (w *Watcher) recursAt(ctx context.Context, f *finding, place hit, now time.
 		}
 	}
 	return hours >= 2 || days+alikeAndBad >= 2 || (alike == 1 && alikeAndBad == 1) || (q.Reasons && sum.share() >= place.share()/2), nil
+}
+
+// peaksDaily reports whether a place was as slow within peakSlack of this time on each of the last two days of this kind.
+func (w *Watcher) peaksDaily(ctx context.Context, f *finding, place hit, now time.Time) (bool, error) {
+	const peakDays = 2
+
+	store := w.reader().Store()
+	found := 0
+	for ago := 1; ago <= lookBack && found < peakDays; ago++ {
+		at := now.AddDate(0, 0, -ago)
+		if !sameKind(at, now) {
+			continue
+		}
+		first := at.Add(-peakSlack).Truncate(peakStep)
+		if !at.Before(f.Onset) || at.Before(store.Since()) || store.Resolution(first) > peakStep {
+			return false, nil
+		}
+		var edges []time.Time
+		for t := first; !t.After(at.Add(peakSlack + peakStep)); t = t.Add(peakStep) {
+			edges = append(edges, t)
+		}
+		tallies, err := w.reader().ReadSteps(ctx, f.queryAt(place), edges)
+		if err != nil {
+			return false, err
+		}
+		var steps []ratio
+		for _, t := range tallies {
+			if row := t.Rows[tally.Key{Group: place.Group}]; row != nil {
+				steps = append(steps, f.measure(place, row))
+			}
+		}
+		if !slices.ContainsFunc(steps, func(r ratio) bool { return f.isAsBad(place, r) }) {
+			return false, nil
+		}
+		found++
+	}
+	return found == peakDays, nil
+}
+
+// queryAt selects the stored requests of a finding at one place.
+func (f *finding) queryAt(place hit) tally.Query {
+	class := f.Symptom.Class
+	q := tally.Query{Scope: tally.Scope{Group: place.Group, Method: place.Method, Route: place.Route}, By: tally.ByGroup, Latency: class == slow, Reasons: class == redirected || class == empty}
+	if f.Place.Node != "" {
+		q.Nodes = []binnacle.NodeID{f.Place.Node}
+	}
+	return q
+}
+
+// isAsBad reports whether some stored requests were harmed about as often as those of a place are now.
+func (f *finding) isAsBad(place hit, r ratio) bool {
+	return r.share() >= place.share()/2 && r.above(f.Usual) >= partEvidence/2
 }
 
 // measure returns the stored requests of a place, and those that were harmed about as much as now.
@@ -187,7 +242,7 @@ func (f *finding) wasAsBad(place hit, o occasion, steps []ratio, edges []time.Ti
 	flowed := false
 	for i, r := range steps {
 		if f.Symptom.Class != missing {
-			if r.share() >= place.share()/2 && r.above(f.Usual) >= partEvidence/2 {
+			if f.isAsBad(place, r) {
 				return true
 			}
 			continue

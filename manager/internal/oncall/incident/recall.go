@@ -44,6 +44,7 @@ func (w *Watcher) recall(ctx context.Context, g *group, now time.Time) error {
 	g.recalled = hour
 	q := tally.Query{Scope: tally.Scope{Group: g.Subject.Group}, By: tally.ByGroup | tally.ByEndpoint}
 	var days []map[subject]float64
+	var starts []time.Time
 	for ago := 1; ago <= lookBack && len(days) < likeDays; ago++ {
 		q.Since = hour.AddDate(0, 0, -ago)
 		q.Until = q.Since.Add(time.Hour)
@@ -63,6 +64,7 @@ func (w *Watcher) recall(ctx context.Context, g *group, now time.Time) error {
 			}
 		}
 		days = append(days, rates)
+		starts = append(starts, q.Since)
 	}
 	var week tally.Tally
 	var err error
@@ -94,6 +96,7 @@ func (w *Watcher) recall(ctx context.Context, g *group, now time.Time) error {
 	for _, p := range g.all {
 		if p.Subject.isEndpoint() || p == g.profile {
 			p.expectFrom(days, isNew)
+			p.earlier = p.earlierOf(hour, days, starts)
 		}
 	}
 	return err
@@ -136,4 +139,27 @@ func (p *profile) expectFrom(days []map[subject]float64, starts bool) {
 	if starts && v.Level.Seconds == 0 && rates[0] > 0 {
 		v.expect(rates[0])
 	}
+}
+
+// An hourRate is the rate that a subject had in one hour of like days.
+type hourRate struct {
+	hour time.Time
+	// rate is the median of the days, or the higher of the two in the middle.
+	rate float64
+	days int
+}
+
+// earlierOf sums up the rates of the hours that began at starts. It leaves out those before the subject began or changed.
+func (p *profile) earlierOf(hour time.Time, days []map[subject]float64, starts []time.Time) hourRate {
+	var rates []float64
+	for i, start := range starts {
+		if !p.First.IsZero() && !start.Before(latest(p.First, p.Changed)) {
+			rates = append(rates, days[i][p.Subject])
+		}
+	}
+	if len(rates) == 0 {
+		return hourRate{}
+	}
+	slices.Sort(rates)
+	return hourRate{hour, rates[len(rates)/2], len(rates)}
 }

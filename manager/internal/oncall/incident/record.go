@@ -152,6 +152,9 @@ func (r *record) replaces(old *record) bool {
 	// More nodes with so much less reach are what is left of an incident, and no wider one.
 	const recoveredReach = 0.7
 
+	if r.isUnreported() && len(r.Groups) > len(old.Groups) {
+		return true
+	}
 	if len(r.Parts)+len(old.Parts) > 0 {
 		return r.tellsMore(old)
 	}
@@ -217,6 +220,10 @@ func (w *Watcher) resume(s stored, now time.Time) {
 	)
 
 	r := s.record
+	if r.isUnreported() {
+		w.resumeUnreported(s)
+		return
+	}
 	if len(r.Causes) == 0 && r.Kind != api.IncidentBurn {
 		return
 	}
@@ -247,6 +254,9 @@ func (w *Watcher) resume(s stored, now time.Time) {
 			if c.Rate > 0 {
 				c.recent = ratio{resumedRequests * (1 - c.Share), resumedRequests}
 				c.recentSeconds = resumedRequests / c.Rate
+			}
+			if c.isAbsence() {
+				c.resumeAbsence(g, now)
 			}
 			e.findings = append(e.findings, c.finding(g))
 			g.causes = append(g.causes, &c)
@@ -294,6 +304,10 @@ func (r *record) subjects() []string {
 // first symptom, which may differ between managers. It also adds the episodes that this one has missed.
 func (w *Watcher) agree(open map[string]stored) {
 	for _, in := range w.incidents {
+		if in.isUnreported() {
+			w.agreeOnUnreported(in, open)
+			continue
+		}
 		if s, ok := open[in.Key]; ok || !in.closed.IsZero() {
 			for _, p := range slices.Backward(s.Parts) {
 				if n := len(in.episodes); n > 0 && n < len(s.Parts) && !p.Until.IsZero() && p.Since.Before(in.episodes[0].Since.Add(-together)) {
@@ -303,8 +317,7 @@ func (w *Watcher) agree(open map[string]stored) {
 			continue
 		}
 		for key, s := range open {
-			taken := slices.ContainsFunc(w.incidents, func(other *incident) bool { return other.Key == key })
-			if s.ofTraffic() && !taken && slices.ContainsFunc(s.subjects(), func(subject string) bool { return in.keys[subject] }) {
+			if s.ofTraffic() && !w.hasKey(key) && slices.ContainsFunc(s.subjects(), func(subject string) bool { return in.keys[subject] }) {
 				in.Key, in.Group = key, s.Group
 				break
 			}

@@ -21,9 +21,12 @@ const (
 	harmShowsWithin = 2*exportInterval + 2*tick
 )
 
-// Covers reports whether an alert only says that a rollout has failed, whose harm has an incident or may
+// Covers reports whether the conversation of an incident stands for an alert.
+func (w *Watcher) Covers(a api.Alert) bool { return w.coversRollout(a) || w.coversNodes(a) }
+
+// coversRollout reports whether an alert only says that a rollout has failed, whose harm has an incident or may
 // yet get one.
-func (w *Watcher) Covers(a api.Alert) bool {
+func (w *Watcher) coversRollout(a api.Alert) bool {
 	r := w.failedRollout(a)
 	if r == nil {
 		return false

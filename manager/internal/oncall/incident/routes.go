@@ -75,7 +75,13 @@ func (w *Watcher) declareUsual(r *http.Request) (api.TimelineEntry, error) {
 		return api.TimelineEntry{}, httpkit.Fail(http.StatusForbidden, "this needs the role operator for all groups of incident %s", in.ID)
 	}
 	e := api.TimelineEntry{Time: time.Now().UTC(), Kind: "usual", Actor: p.Name, Text: "Declared this level usual."}
-	return e, w.history.declareUsual(r.Context(), in.ID, e)
+	if err := w.history.declareUsual(r.Context(), in.ID, e); err != nil {
+		return api.TimelineEntry{}, err
+	}
+	if strings.HasPrefix(in.Key, unreportedPrefix) {
+		return e, w.retireSilent(r.Context(), &in)
+	}
+	return e, nil
 }
 
 // Current returns the incidents of the traffic that last or have just ended.

@@ -50,6 +50,7 @@ func (j *judge) decode(b []byte, now time.Time) error {
 	if err := gob.NewDecoder(bytes.NewReader(b)).Decode(&all); err != nil {
 		return err
 	}
+	j.saved = all.Time
 	for _, p := range all.Profiles[:min(len(all.Profiles), maxProfiles)] {
 		for _, t := range p.Trackers {
 			t.symptom = j.intern(t.Symptom)

@@ -35,7 +35,7 @@ func (w *Watcher) screen(ctx context.Context, now time.Time, findings []finding)
 				found, _, _ := describe(cluster{f}, w.names(), "")
 				s.change = w.changeBefore(ctx, &found, f.beginning)
 			} else if f.Rate > 0 {
-				w.accept(f)
+				w.accept(endingUsual, f)
 			}
 		}
 		w.screened[f.id] = s
@@ -74,13 +74,13 @@ func (w *Watcher) isRevoked(f *finding, now time.Time) bool {
 }
 
 // accept makes the level of some findings usual. They are over at the next tick.
-func (w *Watcher) accept(findings ...finding) {
+func (w *Watcher) accept(ending string, findings ...finding) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, f := range findings {
 		g := w.judge.group(f.Place.Group)
 		if i := slices.IndexFunc(g.causes, func(c *cause) bool { return c.id == f.id }); i >= 0 {
-			g.causes[i].accept(g)
+			g.causes[i].accept(g, ending)
 		}
 	}
 }

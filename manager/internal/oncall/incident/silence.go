@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// A silence is a cause whose requests no longer reach their place. Either they do not arrive, or they
-// arrive as something else (replaced.go).
+// A silence is a cause whose requests no longer reach their place. Either they do not arrive (absence.go),
+// or they arrive as something else (replaced.go).
 
 const (
 	// minRate is the rate in requests per second below which only a long silence counts: one that lacks leastDry requests.
@@ -19,7 +19,7 @@ const (
 // hasSilence reports whether a silence lasts at a subject. Its rate is not learned meanwhile.
 func (g *group) hasSilence(p *profile) bool {
 	return slices.ContainsFunc(g.causes, func(c *cause) bool {
-		return c.Rate > 0 && (c.Place == p.Subject || c.Place.isGroup())
+		return c.Rate > 0 && !c.absence.isRebased && (c.Place == p.Subject || c.Place.isGroup())
 	})
 }
 
@@ -172,6 +172,7 @@ func (j *judge) beginSilence(g *group, p *profile, s symptom, usual float64, now
 	c.begin(j.intern(s), now)
 	c.recent = ratio{f.whole.admitted, (usual + f.rate) * f.whole.seconds}
 	c.recentSeconds = f.whole.seconds
+	c.absence.left = pace{f.telling().admitted, f.telling().seconds}
 	c.assessSilence(g)
 	j.findLockedOut(g, c, now)
 	g.causes = append(g.causes, c)
@@ -190,7 +191,6 @@ func (c *cause) countSilence(p *report, r *row) {
 }
 
 // followSilence ends a silence when most of the traffic is back, or when clients have stopped trying.
-// Traffic that stays away is accepted after as long as it had flowed.
 func (c *cause) followSilence(g *group, step ratio, now time.Time) {
 	const (
 		// The recent rate covers one export, and in thin traffic the time of a few requests.
@@ -202,51 +202,32 @@ func (c *cause) followSilence(g *group, step ratio, now time.Time) {
 		minDropRequests = 3
 		// A usual rate of zero would make one rejection infinite evidence.
 		usualRateParts = 20
-		// This is well below the loss that begins a silence, so that the incident does not flap.
-		recoveredLoss = 0.35
 	)
 
 	left := decay(time.Duration(g.seconds*1e9), time.Duration(max(minMemorySeconds, memoryRequests/c.Rate)*1e9))
 	c.recent = c.recent.times(left).plus(step)
 	c.recentSeconds = c.recentSeconds*left + g.seconds
-	c.harmed += c.Rate*g.seconds - step.Requests
-	if !c.Place.isGroup() { // the group has not lost these requests for another reason
+	c.harmed += (c.Rate-c.countedByLater(g))*g.seconds - step.Requests
+	if !c.Place.isGroup() && !c.absence.isRebased { // the group has not lost these requests for another reason
 		g.step.admitted += c.Rate * c.Share * g.seconds
 	}
 	share := 1 - min(1, c.recent.Requests/max(c.recentSeconds, 1)/c.Rate)
-	if share >= c.Share-shareNoise {
-		c.until, c.Share = now, max(c.Share, share)
-	} else if c.Symptom.Class == missing && share >= majority && now.Sub(c.until) > blockLength { // only a part is back
-		c.until, c.Share = now, share
-	}
-	c.assessSilence(g)
-	if c.Symptom.Class != missing {
-		// This is the cumulative sum for Poisson counts, of the usual rate against that with half of the requests.
-		// A stranger who leaves takes more requests away than the clients could.
-		if rate := step.Harmed / max(g.seconds, tiny); (c.Usual/strangerDrop-rate)*g.seconds > minDropRequests {
-			c.Usual, c.recovery = c.Usual/strangerDrop, 0
-		}
-		usual := max(c.Usual, c.Rate/usualRateParts)
-		c.recovery = max(0, c.recovery+c.Rate/2*g.seconds-step.Harmed*math.Log(1+c.Rate/2/usual))
-		c.over = share < c.Share*c.Share/2 || (c.Rate < 2*c.Usual && now.Sub(c.Onset) > time.Hour) || c.recovery >= recoveryEvidence+c.Rate*exportInterval.Seconds()
+	if c.isAbsence() {
+		c.followAbsence(g, step.Requests, share, now)
 		return
 	}
-	p, limit := g.profiles[c.Place], time.Hour
-	if c.Critical {
-		limit = acceptAfter
+	if share >= c.Share-shareNoise {
+		c.until, c.Share = now, max(c.Share, share)
 	}
-	c.over = share < recoveredLoss
-	if p == nil || now.Sub(c.Onset) > min(max(c.Onset.Sub(p.First), established/2), limit) {
-		c.accept(g)
-	} else {
-		pause := c.harmed / c.Rate
-		if c.over && !c.Critical && c.Share >= outageShare { // so that it is no news if it keeps happening
-			p.Volume.addPause(pause)
-			if p != g.profile && c.Rate >= g.Volume.expected()*wholeGroupShare {
-				g.Volume.addPause(pause)
-			}
-		}
+	c.assessSilence(g)
+	// This is the cumulative sum for Poisson counts, of the usual rate against that with half of the requests.
+	// A stranger who leaves takes more requests away than the clients could.
+	if rate := step.Harmed / max(g.seconds, tiny); (c.Usual/strangerDrop-rate)*g.seconds > minDropRequests {
+		c.Usual, c.recovery = c.Usual/strangerDrop, 0
 	}
+	usual := max(c.Usual, c.Rate/usualRateParts)
+	c.recovery = max(0, c.recovery+c.Rate/2*g.seconds-step.Harmed*math.Log(1+c.Rate/2/usual))
+	c.over = share < c.Share*c.Share/2 || (c.Rate < 2*c.Usual && now.Sub(c.Onset) > time.Hour) || c.recovery >= recoveryEvidence+c.Rate*exportInterval.Seconds()
 }
 
 // endSilences ends those whose requests came back as the rejections of a new cause.
@@ -259,17 +240,6 @@ func (w *window) endSilences(by *cause) {
 			c.over = true
 			c.last = by.beginning.since
 			c.harmed = c.harmed - min(back, expected)
-		}
-	}
-}
-
-// acceptSilence stops expecting the requests that a silence lacks.
-func (c *cause) acceptSilence(g *group) {
-	g.Volume.lower(c.Rate * c.Share)
-	for _, p := range g.all {
-		v := &p.Volume
-		if p.Subject == c.Place || c.Place.isGroup() {
-			*v = volume{Day: v.Day, Busy: v.Busy, usual: v.usual, hasUsual: v.hasUsual}
 		}
 	}
 }

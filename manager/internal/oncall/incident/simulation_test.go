@@ -569,15 +569,17 @@ func TestSilenceNamesItsConsumers(t *testing.T) {
 	}
 }
 
-func TestAcceptedSilenceIsNotMissedAgainByItsGroup(t *testing.T) {
+func TestLastingSilenceIsNotMissedAgainByItsGroup(t *testing.T) {
 	simulate(t, "seed", func(f *fleet) {
 		f.route("/b", 4)
 		r := f.route("/a", 10)
 		f.hold(0, 16*time.Minute)
 		r.rate = 0
 		f.await(1, time.Minute)
-		f.await(0, 20*time.Minute)
-		f.hold(0, 5*time.Minute)
+		f.hold(1, 25*time.Minute)
+		if in := f.only(1); len(in.Episodes) != 1 || in.EndpointCount != 1 {
+			f.t.Errorf("got %+v; want one episode, at the endpoint", in.Episodes)
+		}
 	})
 }
 

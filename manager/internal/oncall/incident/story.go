@@ -45,6 +45,7 @@ func combine(parts []record) record {
 		if p.Until.After(r.Until) {
 			r.Until, r.UsualSince = p.Until, p.UsualSince
 		}
+		r.Ending = cmp.Or(r.Ending, p.Ending)
 		if p.Until.IsZero() { // a silence must fit all that lasts
 			r.Backends = confinedTo(r.Backends, p.Backends)
 			r.Nodes = confinedTo(r.Nodes, p.Nodes)
@@ -103,7 +104,7 @@ func (r *record) tell() {
 	for _, p := range r.parts() {
 		e := api.IncidentEpisode{
 			Kind: p.Kind, Severity: p.Severity, Summary: p.Summary, Change: p.Change, Since: p.Since, Until: p.Until,
-			Cause: p.Cause, Reason: p.Reason, Origins: p.Origins, Rollout: p.Rollout, Announced: p.Announced, Slow: min(p.Slow, p.Requests),
+			Cause: p.Cause, Reason: p.Reason, Origins: p.Origins, Rollout: p.Rollout, Ending: p.Ending, Announced: p.Announced, Slow: min(p.Slow, p.Requests),
 		}
 		switch rest := p.Requests - e.Slow; {
 		case p.Kind == api.IncidentNoTraffic:

@@ -59,9 +59,12 @@ type profile struct {
 	Latency  *latency // of an endpoint
 	// First and Last are the times of the first and the latest request, and Admitted that of the latest that got in.
 	First, Last, Admitted time.Time
+	// Changed is the onset of the last loss that was accepted. The days before it do not show what is usual.
+	Changed time.Time
 
-	name  string      // of a consumer
-	route *routeCalls // of an endpoint
+	earlier hourRate
+	name    string      // of a consumer
+	route   *routeCalls // of an endpoint
 
 	step       flow      // since the last tick
 	dry        float64   // seconds since it last admitted a request

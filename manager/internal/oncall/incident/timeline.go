@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
@@ -41,7 +42,7 @@ func observations(old, r *record, now time.Time) (list []api.TimelineEntry) {
 	switch {
 	case !r.Until.IsZero() && old != nil && !old.Until.IsZero(): // a correction
 	case !r.Until.IsZero():
-		add(r.Until, "ended", "The incident ended.")
+		add(r.Until, "ended", strings.TrimSpace("The incident ended. "+r.Ending))
 	case old == nil:
 		add(latest(now, r.Since), "detected", "Detected with the severity "+string(r.Severity)+". "+what)
 	case len(r.Parts) > known:

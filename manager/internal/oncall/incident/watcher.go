@@ -19,6 +19,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/evidence"
 	"github.com/binnacle-project/binnacle/state"
 )
@@ -54,6 +55,10 @@ type Options struct {
 	Spares func(context.Context, *api.Rollout, []api.IncidentEndpoint) bool
 	// Budgets tells which objectives burn fast.
 	Budgets Budgets
+	// Gateways tells which groups are expected to report.
+	Gateways Gateways
+	// IsDeclared reports whether a group is that of declared gateways, whose changes are not known.
+	IsDeclared func(binnacle.Group) bool
 
 	// Store keeps the history.
 	Store *state.Store
@@ -109,7 +114,8 @@ type Watcher struct {
 	incidents []*incident
 	screened  map[int]screening // by cause
 	burns     burns
-	groups    int // with gateways that report
+	hearing   hearing // others read only its field opened
+	groups    int     // with gateways that report
 
 	// Only keep uses this.
 	linesSeen map[string]time.Time
@@ -131,6 +137,7 @@ func open(ctx context.Context, now time.Time, o Options) (*Watcher, error) {
 	if err := w.load(now); err != nil {
 		return nil, err
 	}
+	w.hearing = hearing{opened: now, ticked: w.judge.saved}
 	if err := w.history.migrate(ctx, false); err != nil {
 		return nil, fmt.Errorf("read the open incidents: %w", err)
 	}
@@ -231,9 +238,19 @@ func (w *Watcher) detect(ctx context.Context, now time.Time) (err error) {
 		if err == nil { // the others have their turn at the next tick
 			err = w.recall(ctx, g, now)
 		}
+		if err == nil && whole[g.Subject.Group] {
+			err = w.findLateStart(ctx, g, now)
+		}
+	}
+	var expected []senders.Reporting
+	if w.o.Gateways != nil {
+		expected = w.o.Gateways.Reporting()
 	}
 
 	w.mu.Lock()
+	for name, g := range w.judge.groups {
+		g.isExpected = slices.ContainsFunc(expected, func(r senders.Reporting) bool { return r.Group == name })
+	}
 	findings := w.judge.judge(now, whole)
 	w.groups = w.judge.reporting()
 	w.mu.Unlock()
@@ -241,7 +258,13 @@ func (w *Watcher) detect(ctx context.Context, now time.Time) (err error) {
 	findings, screenErr := w.screen(ctx, now, findings)
 	news := w.follow(ctx, now, findings)
 	news = w.followBurns(ctx, now) || news
-	if len(findings) > 0 {
+	if seesAll {
+		w.hearing.tick(now)
+		began, retireErr := w.followUnreported(ctx, now, expected)
+		news = news || began
+		err = errors.Join(err, retireErr)
+	}
+	if len(findings) > 0 || len(w.hearing.hadTraffic) > 0 {
 		w.agree(w.history.open())
 	}
 	w.publish()

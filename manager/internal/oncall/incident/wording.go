@@ -36,6 +36,8 @@ type wording struct {
 	Where string `json:"where,omitempty"`
 	// Named says that the cause has the name of a service beside its address.
 	Named bool `json:"named,omitempty"`
+	// Advice follows the sentence while the incident lasts.
+	Advice string `json:"advice,omitempty"`
 }
 
 // phrases returns the Summary of an incident.
@@ -55,6 +57,9 @@ func (w wording) phrases(in *api.Incident) []api.Phrase {
 	list = append(list, api.Phrase{Text: w.Where + ": "}, api.Phrase{Text: in.Cause, Link: in.Examples}, api.Phrase{Text: "."})
 	if text := api.OriginSentence(in.Origins); text != "" {
 		list = append(list, api.Phrase{Text: " " + text})
+	}
+	if w.Advice != "" && in.Until.IsZero() {
+		list = append(list, api.Phrase{Text: " " + w.Advice + "."})
 	}
 	return list
 }
@@ -134,14 +139,18 @@ func describe(all cluster, n names, agent string) (api.Incident, wording, size) 
 	return in, w, s
 }
 
-// target names whose requests are affected, such as "to GET /orders". where follows the time.
-func (n names) target(c cluster, in *api.Incident, endpoints []subject) (target, where string) {
-	groups := named(in.Groups, "group", func(g binnacle.Group) string {
+func groupNames(groups []binnacle.Group) string {
+	return named(groups, "group", func(g binnacle.Group) string {
 		if g == "" {
 			return "unmanaged gateways"
 		}
 		return "group " + string(g)
 	})
+}
+
+// target names whose requests are affected, such as "to GET /orders". where follows the time.
+func (n names) target(c cluster, in *api.Incident, endpoints []subject) (target, where string) {
+	groups := groupNames(in.Groups)
 	target = "to " + named(endpoints, "endpoint", func(e subject) string { return e.Method + " " + e.Route })
 	if n.severalGroups {
 		target += " in " + groups
@@ -181,19 +190,24 @@ func silenceWording(c cluster, share float64, target string) (w wording, cause s
 	// From this loss on, the few requests that are left were under way.
 	const noneShare = 0.99
 
-	var rate float64
+	var rate, ofGroup float64
+	rates := map[subject]float64{} // a further loss at a place is a part of the first
 	for _, f := range c {
-		rate += f.Rate
+		rate += max(0, f.Rate-rates[f.Place])
+		rates[f.Place] = max(rates[f.Place], f.Rate)
 		if f.Place.isGroup() {
-			rate = f.Rate
-			break
+			ofGroup = max(ofGroup, f.Rate)
 		}
 	}
+	rate = cmp.Or(ofGroup, rate)
 	w = wording{Subject: "No requests " + target, Present: "have arrived", Past: "arrived"}
 	if share < nearlyAll {
 		w = wording{Subject: quantity(share) + " " + target, Present: "have been missing", Past: "were missing"}
 	} else if share < noneShare {
 		w.Subject = "Almost no requests " + target
+	}
+	if c[0].NeverBegan {
+		return w, "earlier days had about " + twoDigits(rate) + " per second at this time, and the gateways are still reporting"
 	}
 	return w, "there were about " + twoDigits(rate) + " per second before, and the gateways are still reporting"
 }
