@@ -45,7 +45,9 @@ func combine(parts []record) record {
 		if p.Until.After(r.Until) {
 			r.Until, r.UsualSince = p.Until, p.UsualSince
 		}
-		r.Ending = cmp.Or(r.Ending, p.Ending)
+		if p.Severity == r.Severity { // a lesser episode does not undo the recovery of the worst
+			r.Ending = cmp.Or(r.Ending, p.Ending)
+		}
 		if p.Until.IsZero() { // a silence must fit all that lasts
 			r.Backends = confinedTo(r.Backends, p.Backends)
 			r.Nodes = confinedTo(r.Nodes, p.Nodes)
