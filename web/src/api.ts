@@ -972,6 +972,8 @@ export interface Incident {
   episodes?: IncidentEpisode[];
   /** `usual_since` is set if it has ended because its level became usual, and not by a recovery. */
   usual_since?: string;
+  /** `ending` is a sentence that says why it has ended, if nothing shows a recovery. */
+  ending?: string;
   /** `returns` counts how often the cause came back within ten minutes of its end. */
   returns?: number;
   /** `acknowledged` is set while an acknowledgement holds. `silenced_by` has the ids of the silences that match it now. */
@@ -1057,6 +1059,8 @@ export interface IncidentDetail {
   episodes?: IncidentEpisode[];
   /** `usual_since` is set if it has ended because its level became usual, and not by a recovery. */
   usual_since?: string;
+  /** `ending` is a sentence that says why it has ended, if nothing shows a recovery. */
+  ending?: string;
   /** `returns` counts how often the cause came back within ten minutes of its end. */
   returns?: number;
   /** `acknowledged` is set while an acknowledgement holds. `silenced_by` has the ids of the silences that match it now. */
@@ -1116,6 +1120,7 @@ export interface IncidentEpisode {
   cause?: string;
   reason?: string;
   rollout?: string;
+  ending?: string;
   origins?: IncidentOrigin[];
   /** `failed` counts the requests that were not served in full, and `slow` those that were served late. `missing` estimates those that did not arrive. */
   failed: number;
@@ -1157,6 +1162,14 @@ export interface IncidentOrigin {
   delay?: number;
   /** `delay` is the time that the place adds to a slow request, in seconds. `in_transit` says that most of it passes between the spans of the service and those of its neighbors. */
   in_transit?: boolean;
+  /** `waits` is set if the traces show only that `service` waits for `call`, which is a store without spans of its own. It is "response", or "connection" if the time passes while `service` gets a connection. */
+  waits?: string;
+  /** `calls` and `usual_calls` are set if a request that waits makes at least twice as many calls to that store as before. */
+  calls?: number;
+  /** `calls` and `usual_calls` are set if a request that waits makes at least twice as many calls to that store as before. */
+  usual_calls?: number;
+  /** `no_longer_calls` is a store that `service` called in every healthy request, and calls in none of those that wait. */
+  no_longer_calls?: string;
   /** `only` is set if the harm is confined to a version or an instance. */
   only?: ServicePart;
   /** `traces` counts those of the `examined` traces that lead here. */
@@ -2181,7 +2194,7 @@ export interface Sender {
   /** `signals` says when "metrics", "traces" and "logs" last arrived. */
   signals: Record<string, string> | null;
   last_seen: string;
-  /** `advice` says what to change so that it is counted. */
+  /** `advice` says what to change so that it is counted, or what its counts lack. */
   advice?: string;
 }
 
@@ -2489,6 +2502,8 @@ export interface Trouble {
   /** `subject` and `text` read as one sentence: whom it is about, and what is wrong. */
   text: string;
   link: string;
+  /** `group` is set if it concerns the nodes or a rollout of one group. */
+  group?: string;
   /** `since` is when it began, if that is known. */
   since?: string;
   /** `longer` is set only by older managers, if it may have begun before `since`. */

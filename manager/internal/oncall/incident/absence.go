@@ -15,6 +15,8 @@ const recoveredLoss = 0.35
 type absenceState struct {
 	// left is the rate of the requests that still arrive. It rests on many of them, so that chance does not set the share.
 	left pace
+	// dry is the time in seconds since the last of them.
+	dry float64
 	// deepest is the highest share so far.
 	deepest float64
 	// isRebased is set once the place is compared with its lower rate, so that a further loss is found.
@@ -51,12 +53,21 @@ func (c *cause) followAbsence(g *group, arrived, recent float64, now time.Time) 
 	const (
 		// The share rests on the time of this many requests, which makes it exact to about three points.
 		shareRequests = 200
+		// The loss is total if this many are missing in a row. In a loss of nine tenths, that is next to impossible.
+		totalRequests = 120
 		// Traffic that has returned has about this part of its former rate. Some is taken to be left even in a total loss.
 		returnedPart, leastLeft = 0.9, 0.05
 	)
 
 	a := &c.absence
 	a.left.add(arrived, g.seconds, max(exportInterval, time.Duration(shareRequests/c.Rate*1e9)), 0)
+	a.dry += g.seconds
+	if arrived > 0 {
+		a.dry = 0
+	}
+	if c.Rate*a.dry >= totalRequests {
+		a.left.Count = 0
+	}
 	lasting := 1 - min(1, a.left.perSecond()/c.Rate)
 	isPartlyBack := recent >= recoveredLoss && now.Sub(c.until) > blockLength
 	if recent >= c.Share-shareNoise || isPartlyBack {

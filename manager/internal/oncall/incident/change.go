@@ -11,7 +11,6 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
-	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 )
 
@@ -139,8 +138,8 @@ func (w *Watcher) changeBefore(ctx context.Context, in *api.Incident, b beginnin
 	// Only recent events can be the change, so the list is bounded.
 	const maxNodeEvents = 1000
 
-	if len(in.Groups) == 1 && w.o.IsDeclared != nil && w.o.IsDeclared(in.Groups[0]) {
-		return change{}
+	if len(in.Groups) == 1 && w.isUnmanaged(in.Groups[0]) {
+		return change{} // the changes of such gateways are not known
 	}
 	rollouts, _ := w.o.Rollouts(ctx)
 	nodeEvents, _ := w.o.Events.List(ctx, events.Filter{Kind: nodeEventPrefix, Limit: maxNodeEvents})
@@ -158,9 +157,6 @@ func changeBefore(in *api.Incident, b beginning, rollouts []api.Rollout, nodeEve
 	// In thin traffic, the first harmed request can come a few gaps between requests after the change.
 	const promptGaps = 3
 
-	if len(in.Groups) == 1 && (in.Groups[0] == "" || dialect.IsProxy(in.Groups[0])) {
-		return change{} // the changes of unmanaged gateways are not known
-	}
 	c := change{phrases: []api.Phrase{{Text: " No rollout in the last hour."}}}
 	seen := b.seen
 	for i := range rollouts {

@@ -81,7 +81,7 @@ func (w *Watcher) oncePerRollout(lines []api.Trouble, alerts []api.Alert) (_ []a
 				return ofRevision && r.Refused[binnacle.NodeID(node)] != ""
 			})
 		}
-		if !w.Covers(a) {
+		if !w.coversRollout(a) {
 			kept = append(kept, a)
 		}
 	}

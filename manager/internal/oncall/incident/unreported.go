@@ -288,22 +288,26 @@ func (w *Watcher) coversNodes(a api.Alert) bool {
 		return false
 	}
 	concerns := func(g binnacle.Group) bool {
-		return a.Name() == noReadyNodeRule || a.Labels[binnacle.LabelGroup] == string(g)
+		if a.Name() == nodeDownRule {
+			return a.Labels[binnacle.LabelGroup] == string(g)
+		}
+		return !w.isUnmanaged(g)
 	}
 	now := time.Now()
-	for _, r := range w.o.Gateways.Reporting() {
-		if !r.Managed || !concerns(r.Group) {
-			continue
-		}
-		// The rules take a moment to see that the nodes are back.
-		isTold := slices.ContainsFunc(*w.current.Load(), func(in record) bool {
-			return in.isUnreported() && slices.Contains(in.Groups, r.Group) && (in.Until.IsZero() || now.Sub(in.Until) < time.Minute)
-		})
-		silent := now.Sub(r.Heard)
-		isAboutToBe := silent > r.SilentAfter/2 && silent < r.SilentAfter+2*exportLeeway
-		if isTold || isAboutToBe {
+	for _, in := range *w.current.Load() {
+		// The rules take a moment to see that the nodes are back or retired.
+		isFresh := in.Until.IsZero() || now.Sub(in.Until) < time.Minute
+		if in.isUnreported() && isFresh && slices.ContainsFunc(in.Groups, concerns) {
 			return true
 		}
 	}
-	return false
+	return slices.ContainsFunc(w.o.Gateways.Reporting(), func(r senders.Reporting) bool {
+		silent := now.Sub(r.Heard)
+		return concerns(r.Group) && silent > r.SilentAfter/2 && silent < r.SilentAfter+2*exportLeeway
+	})
+}
+
+// isUnmanaged reports whether the gateways of a group only send telemetry.
+func (w *Watcher) isUnmanaged(g binnacle.Group) bool {
+	return g == "" || dialect.IsProxy(g) || (w.o.IsDeclared != nil && w.o.IsDeclared(g))
 }

@@ -227,6 +227,17 @@ func TestGroupsThatFallSilentTogetherAreOneIncident(t *testing.T) {
 		}
 		s.gateway("a", "shop", 10*time.Second)
 		s.want(time.Minute, `critical No gateway of group partners has reported since .*`)
+		if err := s.senders.RetireGroup(s.t.Context(), "partners"); err != nil {
+			s.t.Fatal(err)
+		}
+		s.run(15 * time.Second)
+		if !covers(nodeDownRule, "partners") || !covers(noReadyNodeRule, "") {
+			s.t.Error("a retirement sends the alerts that the rules have yet to resolve")
+		}
+		s.run(time.Minute)
+		if covers(nodeDownRule, "shop") {
+			s.t.Error("the incident still stands for a node that has stayed down")
+		}
 	})
 }
 
@@ -279,4 +290,11 @@ func TestOutageOutlastsItsGateway(t *testing.T) {
 		clear(s.exporters)
 		s.want(15*time.Minute, stillSilent+"\ncritical All requests .* have failed since .*")
 	})
+}
+
+func TestDeclaredGatewaysHaveNoKnownChanges(t *testing.T) {
+	f := newFleet(t, 1, 1)
+	f.watcher.o.IsDeclared = func(g binnacle.Group) bool { return g == simGroup }
+	f.route("/a", 5).fail = f.share(1, scriptError)
+	f.want(f.await(1, time.Minute)[0], `script error\.$`)
 }
