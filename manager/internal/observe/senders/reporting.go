@@ -3,6 +3,7 @@ package senders
 import (
 	"cmp"
 	"maps"
+	"net/netip"
 	"net/url"
 	"slices"
 	"time"
@@ -38,6 +39,7 @@ type gateway struct {
 	// heard is the arrival of its last export. Until the first after a restart, it is the time of that restart.
 	heard      time.Time
 	isRestored bool
+	peer       netip.Addr // of which Address is the text
 	cadence    cadence
 }
 
@@ -66,23 +68,25 @@ type Reporting struct {
 	IsRefused bool
 }
 
-// reportedLocked notes an export of metrics by a gateway.
-func (s *Service) reportedLocked(id senderID, one *sender) {
-	wanted := source{Service: id.service}
-	assumed := defaultSilence
-	if one.origin.Managed {
-		wanted = source{Group: one.origin.Group}
-		assumed = minSilence // a node exports every ten seconds
+// sourceLocked finds or adds the source of a gateway.
+func (s *Service) sourceLocked(id senderID, one *sender) *source {
+	if src := s.sources[one.sourceKey]; src != nil && src.Group == one.origin.Group { // this spares each export the making of a key
+		return src
 	}
-	src := s.sources[wanted.key()]
-	if src == nil {
+	wanted := &source{Service: id.service, Group: one.origin.Group, Gateways: map[binnacle.NodeID]gateway{}}
+	one.sourceKey = wanted.key()
+	if s.sources[one.sourceKey] == nil {
 		if len(s.sources) >= maxSources {
 			dropOldest(s.sources, func(src *source) time.Time { return src.heard })
 		}
-		wanted.Gateways = map[binnacle.NodeID]gateway{}
-		src = &wanted
-		s.sources[src.key()] = src
+		s.sources[one.sourceKey] = wanted
 	}
+	return s.sources[one.sourceKey]
+}
+
+// reportedLocked notes an export of metrics by a gateway.
+func (s *Service) reportedLocked(id senderID, one *sender) {
+	src := s.sourceLocked(id, one)
 	src.heard = one.last
 	src.Native = src.Native || one.isNative(id)
 	g, isKnown := src.Gateways[id.instance]
@@ -90,12 +94,17 @@ func (s *Service) reportedLocked(id senderID, one *sender) {
 	case !isKnown && len(src.Gateways) >= maxFollowed:
 		return
 	case !isKnown:
-		g.SilentAfter = assumed
+		g.SilentAfter = defaultSilence
+		if src.isManaged() {
+			g.SilentAfter = minSilence // a node exports every ten seconds
+		}
 		s.succeedLocked(src, id.instance, one.address())
 	case !g.isRestored:
 		g.cadence.add(one.last.Sub(g.heard))
 	}
-	g.Address = one.address()
+	if g.peer != one.origin.Peer {
+		g.peer, g.Address = one.origin.Peer, one.address()
+	}
 	g.SilentAfter = g.cadence.silentAfter(g.SilentAfter)
 	g.heard = one.last
 	g.isRestored = false

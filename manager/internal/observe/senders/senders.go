@@ -76,6 +76,8 @@ type sender struct {
 	hasUnknownOutcomes bool
 	// silentAfter is how long a gateway may go without an export, or 0 if that is not known.
 	silentAfter time.Duration
+	// sourceKey is the key of the source for which a gateway last reported.
+	sourceKey string
 }
 
 // address returns where the sender's last export came from, or "".
