@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"math"
 	"net"
 	"net/http"
@@ -18,11 +19,18 @@ import (
 	"testing"
 	"time"
 
+	"github.com/coder/websocket"
 	"go.opentelemetry.io/contrib/instrumentation/net/http/otelhttp"
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/exporters/otlp/otlpmetric/otlpmetrichttp"
 	sdkmetric "go.opentelemetry.io/otel/sdk/metric"
 	sdkresource "go.opentelemetry.io/otel/sdk/resource"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/health"
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/status"
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/grafana"
@@ -30,14 +38,17 @@ import (
 )
 
 // TestExportersAlone follows a new user from an empty page to Traefik in front of our gateway,
-// in front of an instrumented backend. None of them joins.
+// in front of an instrumented backend. None of them joins, and at last Traefik dies.
 func TestExportersAlone(t *testing.T) {
 	traefik, err := exec.LookPath("traefik")
 	if err != nil {
 		t.Skip("traefik is not installed")
 	}
 	testkit.Parallel(t)
-	c := startManager(t)
+	var messages testkit.Buffer
+	chat := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(&messages, r.Body) }))
+	t.Cleanup(chat.Close)
+	c := startManager(t, "--alert-webhook", "slack="+chat.URL)
 	p := newTab(t, browser(t, 1280, 900), c)
 	p.open(c.base + "/login")
 	p.logIn(c.token("admin.token"))
@@ -61,7 +72,7 @@ func TestExportersAlone(t *testing.T) {
 	gateway.stop(t)
 	gateway = runGateway(c.token("otlp.token"))
 	legacy := testkit.StoppableServer(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
-	front := startTraefik(t, c, traefik, fmt.Sprintf("http://127.0.0.1:%d", port), legacy.URL)
+	front, proxy := startTraefik(t, c, traefik, fmt.Sprintf("http://127.0.0.1:%d", port), legacy.URL)
 	p.wait("the gateway appears before its first request", shows("sentence", "1 unmanaged gateway"))
 	p.wait("Traefik is named", shows("sentence", "traefik"))
 	p.open(c.base + "/senders")
@@ -109,12 +120,13 @@ func TestExportersAlone(t *testing.T) {
 	expectPanel(t, c, "Served", "%s", 100.0/120, 0.15)
 	expectPanel(t, c, "Serving nodes", "%s", 1, 0)
 
+	callOtherProtocols(t, front)
 	legacy.Close()
 	testkit.WaitFor(t, "an incident names Traefik's service", func() error {
 		send("/legacy", 5, http.StatusBadGateway)
-		health := must(c.client.Cluster(t.Context())).Health
-		if !slices.ContainsFunc(health.Incidents, func(in api.Incident) bool { return slices.Contains(in.Backends, "legacy@file") }) {
-			return fmt.Errorf("have %+v", health.Incidents)
+		incidents := must(c.client.Cluster(t.Context())).Health.Incidents
+		if !slices.ContainsFunc(incidents, func(in api.Incident) bool { return slices.Contains(in.Backends, "legacy@file") }) {
+			return fmt.Errorf("have %+v", incidents)
 		}
 		return nil
 	})
@@ -126,12 +138,88 @@ func TestExportersAlone(t *testing.T) {
 		})
 	}
 
+	expectOtherProtocols(t, c)
+
+	// The remaining steps pass while the manager waits for Traefik's next exports.
+	proxy.kill(t)
+	front = fmt.Sprintf("http://127.0.0.1:%d", port)
+
 	// A declared service that speaks only the conventions, and sends deltas.
 	if _, stderr, code := c.cli("senders", "declare", "orders"); code != 0 {
 		t.Fatal(stderr)
 	}
 	send("/orders", 9, http.StatusOK)
 	expectTraffic(t, c, api.TrafficQuery{By: api.ByEndpoint, Group: "proxy:orders"}, "proxy:orders /orders 9")
+
+	testkit.WaitFor(t, "the chat hears that Traefik is gone", func() bool {
+		return strings.Contains(messages.String(), "CRITICAL* No gateway of group proxy:traefik has reported")
+	})
+	c.must("nodes", "forget", "traefik@127.0.0.1")
+	testkit.WaitFor(t, "its incident ends without a recovery", func() bool {
+		return slices.ContainsFunc(must(c.client.Incidents(t.Context(), time.Time{}, time.Time{})), func(in api.Incident) bool {
+			return in.Kind == api.IncidentNoTraffic && strings.Contains(in.Ending, "retired")
+		})
+	})
+}
+
+// socketsAndCalls is the number of WebSockets, and of gRPC calls with each outcome.
+const socketsAndCalls = 20
+
+// callOtherProtocols opens WebSockets and makes gRPC calls through Traefik.
+func callOtherProtocols(t *testing.T, front string) {
+	conn := must(grpc.NewClient(strings.TrimPrefix(front, "http://"), grpc.WithTransportCredentials(insecure.NewCredentials())))
+	defer conn.Close()
+	for range socketsAndCalls {
+		socket, _, err := websocket.Dial(t.Context(), front+"/chat", nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, _, err := socket.Read(t.Context()); websocket.CloseStatus(err) != websocket.StatusNormalClosure {
+			t.Fatalf("the WebSocket has ended with %v", err)
+		}
+		for service, want := range map[string]codes.Code{"": codes.OK, "unknown": codes.NotFound} {
+			_, err := healthpb.NewHealthClient(conn).Check(t.Context(), &healthpb.HealthCheckRequest{Service: service})
+			if status.Code(err) != want {
+				t.Fatalf("the gRPC call for %q: got %v; want %v", service, err, want)
+			}
+		}
+	}
+}
+
+// expectOtherProtocols waits for the counts of callOtherProtocols.
+func expectOtherProtocols(t *testing.T, c *cluster) {
+	t.Helper()
+	testkit.WaitFor(t, "WebSockets and gRPC calls have their outcomes", func() error {
+		got := map[string]string{}
+		for _, r := range must(c.client.Traffic(t.Context(), api.TrafficQuery{By: api.ByEndpoint, Group: "proxy:traefik"})).Rows {
+			got[r.Route] = fmt.Sprint(r.Requests, " requests, ", r.Failures, " failed with ", r.Statuses)
+		}
+		sockets := fmt.Sprintf("%d requests, 0 failed with map[]", socketsAndCalls)
+		calls := fmt.Sprintf("%d requests, %[2]d failed with map[404:%[2]d]", 2*socketsAndCalls, socketsAndCalls)
+		if got["chat@file"] != sockets || got["rpc@file"] != calls {
+			return fmt.Errorf("have %q", got)
+		}
+		return nil
+	})
+	if out := c.must("senders"); !strings.Contains(out, "gRPC calls with the code 2 is unknown") {
+		t.Errorf("the list of senders does not say what Traefik leaves open:\n%s", out)
+	}
+}
+
+// otherProtocols starts a server of WebSockets, which it closes at once, and a gRPC service. It returns their URLs.
+func otherProtocols(t *testing.T) (sockets, rpc string) {
+	chat := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if socket, err := websocket.Accept(w, r, nil); err == nil {
+			_ = socket.Close(websocket.StatusNormalClosure, "") // the client checks it
+		}
+	}))
+	t.Cleanup(chat.Close)
+	ln := must(net.Listen("tcp", "127.0.0.1:0"))
+	server := grpc.NewServer()
+	healthpb.RegisterHealthServer(server, health.NewServer())
+	go func() { _ = server.Serve(ln) }() // it ends with Stop
+	t.Cleanup(server.Stop)
+	return chat.URL, "h2c://" + ln.Addr().String()
 }
 
 func TestMisdirectedExportersAreListed(t *testing.T) {
@@ -176,8 +264,9 @@ func instrumentedBackend(t *testing.T, c *cluster) string {
 	return s.URL
 }
 
-// startTraefik runs Traefik with the configuration of the manual, and returns its URL.
-func startTraefik(t *testing.T, c *cluster, program, gateway, legacy string) string {
+// startTraefik runs Traefik with the configuration of the manual, and returns its URL and its process.
+func startTraefik(t *testing.T, c *cluster, program, gateway, legacy string) (string, *process) {
+	sockets, rpc := otherProtocols(t)
 	addr, static, routes := testkit.FreeAddr(t), filepath.Join(c.dir, "traefik.yaml"), filepath.Join(c.dir, "routes.yaml")
 	_, manual, _ := strings.Cut(string(must(os.ReadFile("../docs/tasks/monitor-gateway.md"))), "```yaml")
 	manual, _, _ = strings.Cut(manual, "```")
@@ -188,17 +277,20 @@ func startTraefik(t *testing.T, c *cluster, program, gateway, legacy string) str
   routers:
     shop: {rule: 'Path("/orders")', service: gateway}
     old: {rule: 'Path("/legacy")', service: legacy}
+    chat: {rule: 'Path("/chat")', service: chat}
+    rpc: {rule: 'PathPrefix("/grpc.health")', service: rpc}
   services:
+    chat: {loadBalancer: {servers: [{url: %q}]}}
+    rpc: {loadBalancer: {servers: [{url: %q}]}}
     gateway: {loadBalancer: {servers: [{url: %q}]}}
     legacy: {loadBalancer: {servers: [{url: %q}]}}
-`, gateway, legacy),
+`, sockets, rpc, gateway, legacy),
 	} {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
-	startCommand(t, "traefik", program, "--configfile", static)
-	return "http://" + addr
+	return "http://" + addr, startCommand(t, "traefik", program, "--configfile", static)
 }
 
 // expectTraffic waits for rows such as "GROUP ROUTE REQUESTS", in alphabetical order.
