@@ -25,6 +25,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 	"github.com/binnacle-project/binnacle/state/damage"
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/changes"
 )
 
 const formatVersion = 1
@@ -93,6 +94,7 @@ type DB struct {
 	awake     map[*process]bool
 	nodes     map[binnacle.NodeID]*node
 	writer    Writer
+	changes   changes.Log
 
 	follower   Follower
 	saved      uint64 // the serial up to which its saved state has the exports

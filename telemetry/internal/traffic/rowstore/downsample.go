@@ -31,11 +31,20 @@ func (db *DB) markDirtyLocked(b batch, p period) {
 	}
 	d.serial = db.meta.serial
 	db.dirty[p] = d
+	if p.tier == minutes {
+		db.changes.Add(p.start + 1)
+	}
 }
 
-// downsample writes the blocks of the dirty periods that are due at now. Late exports need nothing else.
+// downsample writes the blocks of the dirty periods that are due at now. A period waits for the senders
+// whose next export will reach back into it, so that it is written once. Late exports need nothing else.
 func (db *DB) downsample(ctx context.Context, now int64) error {
-	return db.downsampleEach(ctx, func(p period, d dirtyState) bool { return now >= max(p.end(), d.since)+downsampleAfter[p.tier] })
+	reported := now
+	db.EachExpected(func(p Progress) { reported = min(reported, p.Until) })
+	reported = max(reported, now-usualInterval)
+	return db.downsampleEach(ctx, func(p period, d dirtyState) bool {
+		return reported >= p.end() && now >= max(p.end(), d.since)+downsampleAfter[p.tier]
+	})
 }
 
 func (db *DB) downsampleEach(ctx context.Context, isDue func(period, dirtyState) bool) error {

@@ -10,8 +10,15 @@ import (
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/increases"
 )
 
+// usualInterval is the longest time between the exports of a sender with the default interval of the
+// SDKs, a minute, and half of that to spare.
+const usualInterval = 90 * traffic.Second
+
 // settle explains the failures among the new increases, and puts each increase into the steps of its
 // interval. The interval of a node lies within one step, so its increases keep their rows.
+//
+// Most metrics of a stock gateway have no signal. Only long windows of PromQL count their rows, so
+// after a usual interval their increases stay at the time of the export, like their samples.
 func (w *Writer) settle() {
 	w.explain()
 	from := increases.SnapToStep(max(min(w.from, w.Time), w.Time-checkpointKept, w.db.meta.kept[stepsKept]))
@@ -26,8 +33,12 @@ func (w *Writer) settle() {
 		if !isIncrease || inOneStep {
 			continue
 		}
+		s := w.db.attrSets.byID[r.attrSet]
+		if s.Signal == tally.NoSignal && to-from <= usualInterval {
+			continue
+		}
 		r.flags &^= counted
-		if s := w.db.attrSets.byID[r.attrSet]; s.Signal == tally.ExplainedResponses {
+		if s.Signal == tally.ExplainedResponses {
 			of := response{s.Key.Method, s.Key.Route, s.Key.Status}
 			reasons[of] = append(reasons[of], r.Row)
 		} else {
