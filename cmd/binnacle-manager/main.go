@@ -140,7 +140,7 @@ admin.token, reader.token and otlp.token. With --credentials-dir it creates no t
 	f.IntVar(&o.MetricsMaxSeriesPerNode, "metrics-max-series-per-node", o.MetricsMaxSeriesPerNode, "maximum number of series in memory per sender (`N`)")
 	f.IntVar(&o.QueryMaxSamples, "query-max-samples", o.QueryMaxSamples, "maximum number of samples that a PromQL query may hold in memory; lowered if memory is scarce (`N`)")
 	f.DurationVar(&o.QueryTimeout, "query-timeout", o.QueryTimeout, "timeout of a PromQL query (`DURATION`)")
-	f.IntVar(&o.QueryConcurrency, "query-concurrency", o.QueryConcurrency, "maximum number of concurrent PromQL queries, and separately of trace queries; the same number may be queued (`N`)")
+	f.IntVar(&o.QueryConcurrency, "query-concurrency", o.QueryConcurrency, "maximum number of concurrent PromQL queries, and separately of trace queries; further ones wait in a queue (`N`)")
 	f.StringVar(&o.ForwardOTLP, "forward-otlp", o.ForwardOTLP, "`URL` to forward a copy of the telemetry to over OTLP/HTTP (/v1/metrics, /v1/traces or /v1/logs is appended); empty disables forwarding")
 	f.StringVar(&o.ForwardSignals, "forward-otlp-signals", o.ForwardSignals, "comma-separated `SIGNALS` to forward: metrics, traces, logs")
 	f.StringVar(&o.ForwardTokenFile, "forward-otlp-token-file", o.ForwardTokenFile, "`FILE` with a bearer token for --forward-otlp")

@@ -1,7 +1,6 @@
 package metrics
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -33,7 +32,7 @@ func (s *Store) Batch() *Batch { return &Batch{s: s} }
 // next returns the appender for one more sample.
 func (b *Batch) next() storage.AppenderV2 {
 	if b.Len() == len(b.apps)*partSize {
-		b.apps = append(b.apps, b.s.db.AppenderV2(context.Background()))
+		b.apps = append(b.apps, b.s.newAppender())
 	}
 	return b.apps[len(b.apps)-1]
 }

@@ -86,9 +86,9 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		writeError(w, http.StatusBadRequest, "bad_data", "form: "+err.Error())
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), h.s.opts.Query.Timeout)
+	waiting, cancel := context.WithTimeout(r.Context(), h.s.opts.Query.Timeout)
 	defer cancel()
-	leave, err := h.places.acquire(ctx, callerOf(r))
+	leave, err := h.places.acquire(waiting, callerOf(r), formBytes(r.Form))
 	if err != nil {
 		h.s.self.queriesFull.Inc()
 		w.Header().Set("Retry-After", "1")
@@ -96,6 +96,9 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer leave()
+	// The wait does not count against the query, which would otherwise fail after it has got its turn.
+	ctx, cancel := context.WithTimeout(r.Context(), h.s.opts.Query.Timeout)
+	defer cancel()
 
 	if call == "metadata" {
 		h.metadata(w, r)
@@ -105,6 +108,15 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.bound(r.Form)
 	}
 	h.api.ServeHTTP(w, r.WithContext(ctx))
+}
+
+func formBytes(form url.Values) (n int) {
+	for name, values := range form {
+		for _, v := range values {
+			n += len(name) + len(v)
+		}
+	}
+	return n
 }
 
 // bound lowers the limit of an answer to ours. The API then cuts the answer

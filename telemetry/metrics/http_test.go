@@ -173,7 +173,7 @@ func TestAPILimits(t *testing.T) {
 	}
 
 	h := s.Handler("/x").(*handler)
-	leave, err := h.places.acquire(t.Context(), "somebody")
+	leave, err := h.places.acquire(t.Context(), "somebody", 0)
 	if err != nil {
 		t.Fatal(err)
 	}

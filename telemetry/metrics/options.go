@@ -108,8 +108,8 @@ type QueryLimits struct {
 	// Timeout ends a query (default 30 s).
 	Timeout time.Duration
 	// Concurrency is how many requests to Handler are worked on at once
-	// (default 8). A quarter of them is kept for callers that have none running; as
-	// many again of each caller wait up to Timeout, the rest get 503.
+	// (default 8). A quarter of them is kept for callers that have none running. 32 times
+	// as many of each caller wait up to Timeout, and the rest get 503.
 	Concurrency int
 	// MaxSeries limits the series, label names or values in one response of the series
 	// and label calls (default 50,000). A longer response is truncated, with a warning.

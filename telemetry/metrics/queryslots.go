@@ -12,7 +12,7 @@ import (
 
 // querySlots limits the concurrent requests to Handler. A quarter of the slots is
 // reserved for callers with no running request, so nobody waits behind another's
-// heavy queries. Each caller may queue as many requests as there are slots.
+// heavy queries. The others wait in a queue.
 type querySlots struct {
 	size, reserved int
 	timeout        time.Duration
@@ -26,11 +26,17 @@ type querySlots struct {
 // waiter is a queued request.
 type waiter struct {
 	caller  string
+	weight  int
 	granted chan struct{} // closed when it gets a slot
 }
 
-// maxWaiting limits the queued requests of all callers, per slot.
-const maxWaiting = 16
+const (
+	// maxWaiting limits the queued requests of all callers, per slot. One caller may have half of them. All
+	// of a Grafana is one caller, and each of its viewers sends some dozen requests at once.
+	maxWaiting = 64
+	// A request counts once more for each waiterBytes of its form, which bounds the memory of the queue.
+	waiterBytes = 256 << 10
+)
 
 func newQuerySlots(size int, timeout time.Duration) *querySlots {
 	p := &querySlots{size: size, timeout: timeout, running: map[string]int{}}
@@ -53,14 +59,15 @@ func (p *querySlots) grant(caller string) {
 	p.running[caller]++
 }
 
-// acquire waits for a slot. The caller must call leave.
-func (p *querySlots) acquire(ctx context.Context, caller string) (leave func(), _ error) {
+// acquire waits for a slot for a request of some bytes. The caller must call leave.
+func (p *querySlots) acquire(ctx context.Context, caller string, bytes int) (leave func(), _ error) {
 	leave = sync.OnceFunc(func() { p.release(caller) })
 	p.mu.Lock()
-	waiting := 0
+	waiting, all := 0, 0
 	for _, v := range p.queue {
+		all += v.weight
 		if v.caller == caller {
-			waiting++
+			waiting += v.weight
 		}
 	}
 	if waiting == 0 && p.free(caller) {
@@ -68,11 +75,11 @@ func (p *querySlots) acquire(ctx context.Context, caller string) (leave func(), 
 		p.mu.Unlock()
 		return leave, nil
 	}
-	if waiting >= p.size || len(p.queue) >= maxWaiting*p.size {
+	if waiting >= maxWaiting*p.size/2 || all >= maxWaiting*p.size {
 		defer p.mu.Unlock()
 		return nil, fmt.Errorf("%d queries are running, %d of them yours, and %d of yours are queued: try again later", p.taken, p.running[caller], waiting)
 	}
-	v := &waiter{caller, make(chan struct{})}
+	v := &waiter{caller, 1 + bytes/waiterBytes, make(chan struct{})}
 	p.queue = append(p.queue, v)
 	p.mu.Unlock()
 	select {

@@ -16,24 +16,25 @@ func TestFairPlaces(t *testing.T) {
 		p := newQuerySlots(8, time.Minute)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
-		refused := make(chan bool, 16)
-		for range 16 {
+		const asked = 6 + 256 + 2
+		refused := make(chan bool, asked)
+		for range asked {
 			go func() {
-				leave, err := p.acquire(ctx, "heavy")
+				leave, err := p.acquire(ctx, "heavy", 100)
 				refused <- err != nil
 				if err == nil {
-					time.Sleep(30 * time.Second)
+					time.Sleep(time.Second)
 					leave()
 				}
 			}()
 		}
 		synctest.Wait()
-		if running, waiting := p.counts(); running != 6 || waiting != 8 {
-			t.Errorf("of 16 queries of one caller %d run and %d wait; want 6 and 8", running, waiting)
+		if running, waiting := p.counts(); running != 6 || waiting != 256 {
+			t.Errorf("of %d queries of one caller %d run and %d wait; want 6 and 256", asked, running, waiting)
 		}
 		start := time.Now()
 		for _, caller := range []string{"a", "b", "a", "c"} {
-			leave, err := p.acquire(ctx, caller)
+			leave, err := p.acquire(ctx, caller, 100)
 			if err != nil || time.Since(start) != 0 {
 				t.Errorf("another caller: %v after %s; want a place at once", err, time.Since(start))
 				continue
@@ -43,7 +44,7 @@ func TestFairPlaces(t *testing.T) {
 		// Everything that waits has its turn, and nothing is left behind.
 		testkit.Step(2 * time.Minute)
 		n := 0
-		for range 16 {
+		for range asked {
 			if <-refused {
 				n++
 			}
@@ -58,18 +59,18 @@ func TestFairPlaces(t *testing.T) {
 func TestPlacesGivenUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newQuerySlots(1, time.Second)
-		leave, err := p.acquire(t.Context(), "a")
+		leave, err := p.acquire(t.Context(), "a", 100)
 		if err != nil {
 			t.Fatal(err)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if _, err := p.acquire(ctx, "b"); err == nil {
+		if _, err := p.acquire(ctx, "b", 100); err == nil {
 			t.Error("a second request had the only place")
 		}
 		leave()
 		leave() // twice is once
-		if again, err := p.acquire(t.Context(), "b"); err != nil {
+		if again, err := p.acquire(t.Context(), "b", 100); err != nil {
 			t.Error(err)
 		} else {
 			again()

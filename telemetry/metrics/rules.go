@@ -4,7 +4,11 @@ import (
 	"context"
 	"time"
 
+	"github.com/prometheus/prometheus/model/histogram"
+	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
+
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/changes"
 )
 
 // ReadOnly reports whether the store refuses writes, as it does on a full disk.
@@ -17,18 +21,30 @@ func (s *Store) RuleAppendable() storage.Appendable { return ruleAppendable{s} }
 type ruleAppendable struct{ s *Store }
 
 func (a ruleAppendable) Appender(ctx context.Context) storage.Appender {
-	return ruleAppender{a.s.db.Appender(ctx), a.s}
+	return &ruleAppender{a.s.db.Appender(ctx), a.s, changes.None}
 }
 
 type ruleAppender struct {
 	storage.Appender
-	s *Store
+	s      *Store
+	oldest int64 // the time of its oldest sample
 }
 
-func (a ruleAppender) Commit() error {
+func (a *ruleAppender) Append(ref storage.SeriesRef, ls labels.Labels, t int64, v float64) (storage.SeriesRef, error) {
+	a.oldest = min(a.oldest, t)
+	return a.Appender.Append(ref, ls, t, v)
+}
+
+func (a *ruleAppender) AppendHistogram(ref storage.SeriesRef, ls labels.Labels, t int64, h *histogram.Histogram, fh *histogram.FloatHistogram) (storage.SeriesRef, error) {
+	a.oldest = min(a.oldest, t)
+	return a.Appender.AppendHistogram(ref, ls, t, h, fh)
+}
+
+func (a *ruleAppender) Commit() error {
 	if a.s.ReadOnly() || a.s.space.check(time.Now()) != nil {
 		return a.Rollback()
 	}
+	defer a.s.appends.Add(a.oldest)
 	if err := a.Appender.Commit(); err != nil {
 		return a.s.commitFailed(err)
 	}

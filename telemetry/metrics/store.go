@@ -35,6 +35,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/storage/filelock"
 	"github.com/binnacle-project/binnacle/state/damage"
 	"github.com/binnacle-project/binnacle/state/format"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/changes"
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/rowstore"
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/views"
 	"github.com/binnacle-project/binnacle/telemetry/metrics/histsum"
@@ -58,6 +59,7 @@ type Store struct {
 	ranges     *histsum.Engine    // in front of it
 	frontend   promql.QueryEngine // the entry point for queries, in front of both
 	wider      *View              // see SetView
+	appends    changes.Log        // of the TSDB; see newAppender
 	repairer   *repairer
 	cache      *cache
 	table      *table

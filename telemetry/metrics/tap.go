@@ -2,7 +2,6 @@ package metrics
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/prometheus/prometheus/model/exemplar"
@@ -41,7 +40,7 @@ func WithTap(ctx context.Context, t Tap) context.Context { return context.WithVa
 func (s *Store) appender(ctx context.Context, keep bool) storage.AppenderV2 {
 	var app storage.AppenderV2
 	if keep {
-		app = s.db.AppenderV2(context.Background())
+		app = s.newAppender()
 	} else {
 		app = discard{discardRef(time.Now())}
 	}
@@ -58,7 +57,7 @@ type tapped struct {
 
 func (a tapped) Append(ref storage.SeriesRef, ls labels.Labels, st, t int64, v float64, h *histogram.Histogram, fh *histogram.FloatHistogram, o storage.AppendV2Options) (storage.SeriesRef, error) {
 	ref, err := a.AppenderV2.Append(ref, ls, st, t, v, h, fh, o)
-	if _, exemplarsOnly := errors.AsType[*storage.AppendPartialError](err); err == nil || exemplarsOnly {
+	if isStored(err) {
 		a.tap.Add(Sample{Labels: ls, T: t, Value: v, Histogram: h, Exemplars: o.Exemplars, Zero: o.RejectOutOfOrder})
 	}
 	return ref, err

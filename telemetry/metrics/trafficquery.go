@@ -58,6 +58,9 @@ func (q trafficQuerier) LabelValues(ctx context.Context, name string, hints *sto
 		err = q.traffic.Labels(ctx, q.mint, q.maxt, matchers, func(ls labels.Labels, _ *rowstore.AttrSet) { more[ls.Get(name)] = true })
 	}
 	delete(more, "")
+	if warning := q.labelsWarning(matchers); warning != nil {
+		warnings.Add(warning)
+	}
 	return mergeNames(values, slices.Collect(maps.Keys(more)), hints), warnings, err
 }
 
@@ -104,8 +107,16 @@ func (q *queryable) Rates(ctx context.Context, rq views.RateQuery) (rates []*vie
 	if !inTraffic(ctx, q.traffic, rq.Matchers) {
 		return nil, false, nil
 	}
+	if rq.Classic == views.ClassicBuckets {
+		rq.ExponentialBounds = ClassicBounds(rq.Name())
+	}
 	rates, err = q.traffic.Rates(ctx, rq)
 	return rates, q.traffic.Covers(rq), err
+}
+
+// HasTraffic reports whether the store of traffic has a metric, or a roll-up of that name.
+func (q *queryable) HasTraffic(name string) bool {
+	return q.traffic != nil && len(q.traffic.Names(labels.MustNewMatcher(labels.MatchEqual, nameLabel, name))) > 0
 }
 
 // Cutovers is rowstore.DB.Cutovers.

@@ -18,7 +18,8 @@ import (
 // Dashboards written for classic histograms ask for NAME_count, NAME_sum and
 // NAME_bucket{le}. Where NAME is stored native these series do not exist; the
 // queryable makes them while a query reads, so that ingest pays nothing for
-// them and they cost as much as classic ones to read (bucketset.go).
+// them and they cost as much as classic ones to read (bucketset.go). Sums of their
+// rates need no such series where the store of traffic has the histogram (package histsum).
 //
 // A selector gets them if it matches their name, exactly or by a regular expression
 // such as http_.+. A selector without a name, or with one that matches anything
@@ -26,6 +27,7 @@ import (
 
 // queryable serves the store with virtual classic series.
 type queryable struct {
+	s       *Store
 	db      *tsdb.DB
 	traffic *views.Querier // may be nil
 	meta    *metaStore
@@ -34,7 +36,7 @@ type queryable struct {
 }
 
 func (s *Store) queryable() storage.SampleAndChunkQueryable {
-	return &queryable{db: s.db, traffic: s.views, meta: s.meta, cells: s.opts.Query.MaxSamples}
+	return &queryable{s: s, db: s.db, traffic: s.views, meta: s.meta, cells: s.opts.Query.MaxSamples}
 }
 
 // Querier returns a querier over both kinds of series.
@@ -169,8 +171,19 @@ type virtualName struct {
 	part       part
 }
 
-// Select returns the stored series that match and the virtual ones.
+// Select returns the stored series that match and the virtual ones. It warns if some of their samples have expired.
 func (q *querier) Select(ctx context.Context, sorted bool, hints *storage.SelectHints, matchers ...*labels.Matcher) storage.SeriesSet {
+	set := q.selectBoth(ctx, sorted, hints, matchers...)
+	if hints == nil || hints.Func == "series" {
+		return set
+	}
+	if warning := q.samplesWarning(ctx, hints.Start, matchers); warning != nil {
+		return warnedSet{set, warning}
+	}
+	return set
+}
+
+func (q *querier) selectBoth(ctx context.Context, sorted bool, hints *storage.SelectHints, matchers ...*labels.Matcher) storage.SeriesSet {
 	asked, rest := q.q.meta.matchVirtual(matchers)
 	if len(asked) == 0 {
 		return q.Querier.Select(ctx, sorted, hints, matchers...)
@@ -218,6 +231,9 @@ func (q *querier) classic(ctx context.Context, hints *storage.SelectHints, v vir
 		inner = *hints
 		inner.Limit = 0 // the answer is cut after it was made
 	}
+	if lookup && q.q.traffic != nil && views.RollupLabels(v.base) != nil {
+		return classicLabelSet(q.Querier.Select(ctx, true, &inner, matchers...), v, le)
+	}
 	if lookup {
 		inner.Func = ""
 		inner.End = min(inner.End, q.q.newest()) // the range of all time is asked for mostly
@@ -245,6 +261,33 @@ func (q *querier) classic(ctx context.Context, hints *storage.SelectHints, v vir
 	}
 	of := [...]views.Part{partCount: views.Counts, partSum: views.Sums}[v.part]
 	return storage.NewMergeSeriesSet([]storage.SeriesSet{stored, q.q.traffic.Select(ctx, asked, of, matchers...)}, 0, storage.ChainedSeriesMerge)
+}
+
+// classicLabelSet returns the virtual series of roll-ups, without samples. All have the same bounds, so none is read.
+func classicLabelSet(set storage.SeriesSet, v virtualName, le []*labels.Matcher) storage.SeriesSet {
+	if strings.HasSuffix(v.base, "_total") {
+		return storage.EmptySeriesSet()
+	}
+	bounds := []string{""}
+	if v.part == partBucket {
+		bounds = []string{"+Inf"}
+		for _, step := range leSteps(v.base) {
+			bounds = append(bounds, step.le)
+		}
+	}
+	bounds = slices.DeleteFunc(bounds, func(bound string) bool {
+		return slices.ContainsFunc(le, func(m *labels.Matcher) bool { return !m.Matches(bound) })
+	})
+	out := &bucketSet{inner: set, at: -1}
+	for set.Next() {
+		b := labels.NewBuilder(set.At().Labels()).Set(nameLabel, v.name)
+		for _, bound := range bounds {
+			out.series = append(out.series, &bucketSeries{lbls: b.Set(leLabel, bound).Labels(), row: new(bucketRow)})
+		}
+	}
+	out.err = set.Err()
+	slices.SortFunc(out.series, func(a, b *bucketSeries) int { return labels.Compare(a.lbls, b.lbls) })
+	return out
 }
 
 // LabelValues adds the names of virtual series, and their le values.
@@ -289,7 +332,8 @@ func (q *querier) classicLabelValues(ctx context.Context, label string, v virtua
 		}
 		return nil, set.Warnings(), set.Err()
 	}
-	if v.part != partBucket {
+	needsBounds := label == leLabel || slices.ContainsFunc(rest, func(m *labels.Matcher) bool { return m.Name == leLabel })
+	if v.part != partBucket || !needsBounds {
 		matchers := append(slices.Clone(rest), labels.MustNewMatcher(labels.MatchEqual, nameLabel, v.base))
 		return q.Querier.LabelValues(ctx, label, nil, matchers...)
 	}

@@ -1,8 +1,8 @@
 package truth
 
 import (
-	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -32,25 +32,43 @@ var rollupQuestions = map[string]question{
 
 func hasFailed(k tally.Key) bool { return k.Reason != "" }
 
+// counterSpellings and histogramSpellings all ask for the requests of the last hour. X stands for a counter,
+// which may be the _count of the histogram H.
+var (
+	counterSpellings = []string{
+		"sum by (LABELS) (increase(X[1h]))",
+		"increase(X[1h])",
+		"sum without (late) (increase(X[1h] @ end()))",
+		"last_over_time(sum by (LABELS) (increase(X[1h] offset -1s))[1s:1s] offset 1s)",
+	}
+	histogramSpellings = []string{
+		"histogram_count(sum by (LABELS) (increase(H[1h])))",
+		"sum by (LABELS) (histogram_count(increase(H[1h])))",
+		`sum by (LABELS) (increase(H_bucket{le="+Inf"}[1h]))`,
+	}
+)
+
 func (c *comparison) rollups() {
 	if c.discardsSamples {
 		return
 	}
 	const allLabels = "group, instance, revision, outcome, http_request_method, http_route, server_address, server_port, http_response_status_code"
 	for name, q := range rollupQuestions {
-		selector := name
-		total := fmt.Sprintf("sum by (%s) (increase(%s[1h]))", allLabels, name)
+		counter, spellings := name, counterSpellings
 		if !strings.HasSuffix(name, "_total") {
-			selector += "_count"
-			total = "histogram_count(" + total + ")"
+			counter += "_count"
+			spellings = slices.Concat(spellings, histogramSpellings)
 		}
-		c.compareSteps(selector, q, c.increasesOf(q, selector))
+		c.compareSteps(counter, q, c.increasesOf(q, counter))
 
-		got := counts{}
-		for _, sample := range query[model.Vector](c.manager, total) {
-			got[q.seriesOf(keyOfMetric(sample.Metric))] += float64(sample.Value)
+		for _, spelling := range spellings {
+			expr := strings.NewReplacer("LABELS", allLabels, "X", counter, "H", name).Replace(spelling)
+			got := counts{}
+			for _, sample := range query[model.Vector](c.manager, expr) {
+				got[q.seriesOf(keyOfMetric(sample.Metric))] += float64(sample.Value)
+			}
+			c.compare(expr, q, c.whole, got)
 		}
-		c.compare("the increase of "+name, q, c.whole, got)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/value"
 	"github.com/prometheus/prometheus/storage"
+	"github.com/prometheus/prometheus/util/annotations"
 
 	"github.com/binnacle-project/binnacle/internal/counts/sparse"
 )
@@ -21,23 +22,29 @@ import (
 type evaluator struct {
 	e                *Engine
 	from             storage.ChunkQueryable
-	traffic          trafficSource // may be nil
+	samples          storage.Queryable // the same
+	traffic          trafficSource     // may be nil
+	warnings         *annotations.Annotations
 	start, end, step int64
 	instant          bool
-	slice            int64 // see cacheKey
-	batch            int   // the most series of a part that are held at once
+	batch            int // the most series of a part that are held at once
 }
 
 // evalAll returns the results of parts by their names. It first checks that they all fit into memory.
 func (ev *evaluator) evalAll(ctx context.Context, parts []part) (map[string][]result, error) {
-	steps, groups := int((ev.end-ev.start)/ev.step)+1, 0
 	var all []*work
-	results := map[string][]result{}
+	results, cells := map[string][]result{}, 0
 	for _, p := range parts {
+		ev := ev.at(p)
+		steps := int((ev.end-ev.start)/ev.step) + 1
+		if steps > ev.e.cells {
+			return nil, errTooLarge
+		}
 		if series, ok, err := ev.evalTraffic(ctx, p, steps); err != nil {
 			return nil, err
 		} else if ok {
-			results[p.name], groups = series, groups+len(series)
+			results[p.name] = series
+			cells += len(series) * steps
 			continue
 		}
 		start, end := ev.start-p.offset.Milliseconds(), ev.end-p.offset.Milliseconds()
@@ -50,7 +57,8 @@ func (ev *evaluator) evalAll(ctx context.Context, parts []part) (map[string][]re
 		if err := src.nextBatch(ev.batch); err != nil {
 			return nil, err
 		}
-		if groups += len(src.groups); groups > ev.e.cells/steps {
+		cells += len(src.groups) * steps
+		if cells > ev.e.cells {
 			return nil, errTooLarge
 		}
 		all = append(all, &work{evaluator: ev, part: p, steps: steps, src: src})
@@ -68,11 +76,9 @@ func (ev *evaluator) evalAll(ctx context.Context, parts []part) (map[string][]re
 // work is one evaluation of a part. Its goroutines each take one group at a time.
 type work struct {
 	*evaluator
-	part   part
-	steps  int
-	before *panel // nil if the part is not cached
-	// Each element of these is written by the goroutine that evaluates its group.
-	groups  []*cachedGroup
+	part  part
+	steps int
+	// Each element is written by the goroutine that evaluates its group.
 	results []result
 
 	mu   sync.Mutex // guards what follows
@@ -83,34 +89,18 @@ type work struct {
 
 // eval returns one series per group, in the store's order. A step without a value has a stale marker.
 func (w *work) eval(ctx context.Context) ([]result, error) {
-	whole := !w.src.more
 	for w.src.more {
 		if err := w.addBatch(ctx); err != nil {
 			return nil, err
 		}
 	}
-	w.groups, w.results = make([]*cachedGroup, len(w.src.groups)), make([]result, len(w.src.groups))
-	// The cache knows only numbers, and only stored samples.
-	if whole && !w.instant && w.src.marks == nil && w.part.function != sumOfHistograms {
-		w.before = w.e.cache.get(cacheKey{fmt.Sprint(w.part.text, w.part.window), w.step, w.start % w.step, w.slice})
-	}
-	evaluate := w.evalGroup
-	if w.before != nil {
-		evaluate = w.evalCached
-	}
+	w.results = make([]result, len(w.src.groups))
 	err := w.eachGroup(func(s *scratch, i int) error {
 		w.results[i].labels = w.src.groups[i].labels
-		return evaluate(ctx, s, i)
+		return w.evalGroup(ctx, s, i)
 	})
 	if err != nil {
 		return nil, err
-	}
-	if w.before != nil {
-		after := &panel{key: w.before.key, start: w.start, groups: make(map[string]*cachedGroup, len(w.groups))}
-		for i, g := range w.groups {
-			after.groups[w.src.groups[i].key] = g
-		}
-		w.e.cache.put(after)
 	}
 	return slices.DeleteFunc(w.results, func(r result) bool { return r.histograms == nil && !r.numbers.any() }), nil
 }
@@ -161,13 +151,11 @@ func (w *work) addBatch(ctx context.Context) error {
 	return w.src.nextBatch(w.batch)
 }
 
-// load appends the chunks of a series to s.series, and returns its marks.
+// load puts the chunks of a series into s.pieces, and returns its marks.
 func (w *work) load(s *scratch, series storage.ChunkSeries) (marks []Mark, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	n := len(s.series)
-	s.series = slices.Grow(s.series, 1)[:n+1] // with the memory of an earlier series
-	if s.series[n], err = w.src.pieces(series, s.series[n][:0]); err != nil || w.src.marks == nil {
+	if s.pieces, err = w.src.pieces(series, s.pieces[:0]); err != nil || w.src.marks == nil {
 		return nil, err
 	}
 	return w.src.marks(series.Labels())
@@ -175,7 +163,7 @@ func (w *work) load(s *scratch, series storage.ChunkSeries) (marks []Mark, err e
 
 // scratch is memory for evaluating groups.
 type scratch struct {
-	series [][]piece
+	pieces []piece
 	rows   rows
 	group  group
 
@@ -186,20 +174,16 @@ var scratches = sync.Pool{New: func() any { return &scratch{} }}
 
 // release drops references to the store's chunks.
 func (s *scratch) release() {
-	s.series = s.series[:cap(s.series)]
-	for _, pieces := range s.series {
-		clear(pieces[:cap(pieces)])
-	}
-	s.series, s.rows.marks, s.rows.floats = s.series[:0], nil, nil
+	clear(s.pieces[:cap(s.pieces)])
+	s.rows.marks, s.rows.floats = nil, nil
 }
 
 // addSeries adds series to g. It holds the chunks of one at a time.
 func (w *work) addSeries(ctx context.Context, s *scratch, g *group, all []storage.ChunkSeries) error {
 	for _, series := range all {
-		s.series = s.series[:0]
 		marks, err := w.load(s, series)
 		if err == nil {
-			err = s.add(ctx, w, g, s.series[0], marks, w.start)
+			err = s.add(ctx, w, g, s.pieces, marks, w.start)
 		}
 		if err != nil {
 			return err
@@ -225,35 +209,6 @@ func (w *work) evalGroup(ctx context.Context, s *scratch, i int) error {
 	}
 	w.results[i].numbers = make(numbers, w.steps)
 	return s.numbers(g, w.part, w.start, w.step, w.results[i].numbers)
-}
-
-// evalCached evaluates group i at the steps whose chunks have changed.
-func (w *work) evalCached(ctx context.Context, s *scratch, i int) error {
-	s.series = s.series[:0]
-	for _, series := range w.src.groups[i].series {
-		if _, err := w.load(s, series); err != nil {
-			return err
-		}
-	}
-	cache := w.e.cache
-	g := &cachedGroup{make([]uint64, w.steps), make(numbers, w.steps)}
-	w.groups[i], w.results[i].numbers = g, g.numbers
-	digest(cache.seed, s.series)
-	windows(g.sums, s.series, w.start-w.part.offset.Milliseconds(), w.step, w.part.window.Milliseconds())
-	first, last := w.before.stale(w.before.groups[w.src.groups[i].key], w.start, w.step, g.sums, g.numbers)
-	cache.reused.Add(uint64(w.steps - max(last-first+1, 0)))
-	if first > last {
-		return ctx.Err()
-	}
-	cache.computed.Add(uint64(last - first + 1))
-	start := w.start + int64(first)*w.step
-	s.group.reset(last - first + 1)
-	for _, pieces := range s.series {
-		if err := s.add(ctx, w, &s.group, pieces, nil, start); err != nil {
-			return err
-		}
-	}
-	return s.numbers(&s.group, w.part, start, w.step, g.numbers[first:last+1])
 }
 
 // add adds a series to g, whose first step is at start.

@@ -11,10 +11,12 @@
 // Within a larger expression, it evaluates these parts and gives the engine the
 // resulting series. The engine allocates and aligns a histogram for each series and
 // step. This package decodes a series into plain rows (decode.go), keeps only those at the edges
-// of windows (samples.go), skips chunks between those (rows.go), sums groups in parallel (helpers.go), and caches
-// results of unchanged chunks (cache.go). It evaluates a long or wide query in slices of time (split.go).
+// of windows (samples.go), skips chunks between those (rows.go), and sums groups in parallel (helpers.go).
+// It evaluates a long or wide query in slices of time (split.go).
 //
-// The store of traffic computes its own share of such a part (traffic.go).
+// The store of traffic computes its own share of such a part (traffic.go). Of its metrics, sums of the rates of
+// x_count, x_sum and x_bucket are parts too, with their quantiles (classic.go). It counts long windows of roll-ups,
+// so those are parts in any spelling: with without, with no sum at all, and within subqueries (extract.go).
 //
 // It does not evaluate x in "x and on () vector(a) < b" if a is not below b. Dashboards turn off a part of a query so.
 //
@@ -42,9 +44,12 @@ import (
 	"github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/storage"
+	"github.com/prometheus/prometheus/util/annotations"
+
+	"github.com/binnacle-project/binnacle/telemetry/metrics/internal/querycache"
 )
 
-// Engine wraps a PromQL engine with the fast path.
+// Engine wraps a PromQL engine with the fast path, and puts the cache of answers in front of both.
 type Engine struct {
 	promql.QueryEngine
 	parser   parser.Parser
@@ -52,25 +57,37 @@ type Engine struct {
 	cells    int
 	batch    int // see batchSize
 	helpers  helpers
-	cache    *resultCache
-	answered atomic.Uint64 // queries answered here
+	cache    *querycache.Cache
+	answered atomic.Uint64 // queries answered by the fast path
 }
 
 // New returns an engine that falls back to next. timeout limits each query. cells
 // limits the numbers that one holds in memory, and keep is the size of the
-// result cache in bytes.
+// cache in bytes. Only queries of the store of package metrics are cached.
 func New(next promql.QueryEngine, p parser.Parser, timeout time.Duration, cells, keep int) *Engine {
-	return &Engine{QueryEngine: next, parser: p, timeout: timeout, cells: cells, batch: batchSize, helpers: newHelpers(), cache: newResultCache(keep)}
+	e := &Engine{QueryEngine: next, parser: p, timeout: timeout, cells: cells, batch: batchSize, helpers: newHelpers()}
+	e.cache = querycache.New(fastPath{e}, p, cells, keep)
+	return e
 }
 
-// Kept returns the cache's size in bytes, and its hits and misses so far, counted
-// per group and step.
-func (e *Engine) Kept() (bytes int64, reused, computed uint64) {
-	return e.cache.bytes.Load(), e.cache.reused.Load(), e.cache.computed.Load()
-}
+// Kept returns the cache's size in bytes, and how many steps of range queries it has reused and computed.
+func (e *Engine) Kept() (bytes int64, reused, computed uint64) { return e.cache.Stats() }
 
 // NewRangeQuery implements promql.QueryEngine.
 func (e *Engine) NewRangeQuery(ctx context.Context, q storage.Queryable, opts promql.QueryOpts, qs string, start, end time.Time, interval time.Duration) (promql.Query, error) {
+	return e.cache.NewRangeQuery(ctx, q, opts, qs, start, end, interval)
+}
+
+// NewInstantQuery implements promql.QueryEngine.
+func (e *Engine) NewInstantQuery(ctx context.Context, q storage.Queryable, opts promql.QueryOpts, qs string, at time.Time) (promql.Query, error) {
+	return e.cache.NewInstantQuery(ctx, q, opts, qs, at)
+}
+
+// fastPath is the Engine behind its cache.
+type fastPath struct{ *Engine }
+
+// NewRangeQuery implements promql.QueryEngine.
+func (e fastPath) NewRangeQuery(ctx context.Context, q storage.Queryable, opts promql.QueryOpts, qs string, start, end time.Time, interval time.Duration) (promql.Query, error) {
 	whole, err := e.QueryEngine.NewRangeQuery(ctx, q, opts, qs, start, end, interval)
 	if err != nil || interval < time.Millisecond || end.Before(start) {
 		return whole, err
@@ -78,12 +95,12 @@ func (e *Engine) NewRangeQuery(ctx context.Context, q storage.Queryable, opts pr
 	return e.speedUp(&query{Query: whole, from: q, opts: opts, text: qs, start: start, end: end, interval: interval}), nil
 }
 
-// longWindow is the shortest window for which an instant query takes the fast path. The engine would hold all
-// samples of a series in it.
+// longWindow is the shortest window for which an instant query of the TSDB takes the fast path. The engine
+// would hold all samples of a series in it.
 const longWindow = 30 * time.Minute
 
 // NewInstantQuery implements promql.QueryEngine.
-func (e *Engine) NewInstantQuery(ctx context.Context, q storage.Queryable, opts promql.QueryOpts, qs string, at time.Time) (promql.Query, error) {
+func (e fastPath) NewInstantQuery(ctx context.Context, q storage.Queryable, opts promql.QueryOpts, qs string, at time.Time) (promql.Query, error) {
 	whole, err := e.QueryEngine.NewInstantQuery(ctx, q, opts, qs, at)
 	if err != nil || !strings.Contains(qs, "[") {
 		return whole, err
@@ -97,14 +114,21 @@ func (e *Engine) speedUp(q *query) promql.Query {
 	if err != nil || strings.Contains(q.text, resultName) {
 		return q.Query
 	}
-	// These mean something else in a slice.
-	whole := slices.ContainsFunc([]string{"start()", "end()", "range()"}, func(call string) bool { return strings.Contains(expr.String(), call) })
-	lookback := defaultLookback
+	if strings.Contains(q.text, "@") {
+		pinToTimes(expr, q.start, q.end)
+		q.text = expr.String()
+	}
+	x := extractor{lookback: defaultLookback}
+	x.traffic, _ = q.from.(trafficSource)
 	if q.opts != nil {
-		lookback = cmp.Or(q.opts.LookbackDelta(), lookback)
+		x.lookback = cmp.Or(q.opts.LookbackDelta(), x.lookback)
 	}
 	q.e = e
-	if q.rest, q.parts = extractParts(expr, lookback); whole || len(q.parts) == 0 || q.interval == 0 && q.longestWindow() < longWindow {
+	q.rest = x.replace(expr)
+	q.parts = x.parts
+	inTraffic := func(p part) bool { return p.inTraffic }
+	engineSuits := q.interval == 0 && q.longestWindow() < longWindow && !slices.ContainsFunc(q.parts, inTraffic)
+	if len(q.parts) == 0 || engineSuits {
 		return q.Query
 	}
 	return q
@@ -181,7 +205,7 @@ func (q *query) fast(ctx context.Context, start, end time.Time, length time.Dura
 	if !ok {
 		return nil, errUnsupported
 	}
-	ev := evaluator{e: q.e, from: from, start: start.UnixMilli(), end: end.UnixMilli(), step: q.interval.Milliseconds(), batch: math.MaxInt}
+	ev := evaluator{e: q.e, from: from, samples: q.from, warnings: annotations.New(), start: start.UnixMilli(), end: end.UnixMilli(), step: q.interval.Milliseconds(), batch: math.MaxInt}
 	ev.traffic, _ = q.from.(trafficSource)
 	if length == longSlice {
 		ev.batch = q.e.batch
@@ -189,20 +213,19 @@ func (q *query) fast(ctx context.Context, start, end time.Time, length time.Dura
 	if ev.instant = ev.step == 0; ev.instant {
 		ev.step = q.longestWindow().Milliseconds()
 	}
-	if q.end.Sub(q.start) > sliceLength {
-		ev.slice = start.Truncate(length).Unix()
-	}
 	series, err := ev.evalAll(ctx, q.parts)
 	if err != nil {
 		return nil, err
 	}
 	q.e.answered.Add(1)
-	if _, alone := unparen(q.rest).(*parser.VectorSelector); alone && !ev.instant {
+	if _, alone := unparen(q.rest).(*parser.VectorSelector); alone && !ev.instant && q.parts[0].at == nil {
 		if m, ok := matrix(series[q.parts[0].name], q.e.cells); ok {
-			return &promql.Result{Value: m}, nil
+			return &promql.Result{Value: m, Warnings: *ev.warnings}, nil
 		}
 	}
-	return q.byEngine(ctx, results{q.from, series}, q.rest.String(), start, end), nil
+	res := q.byEngine(ctx, results{q.from, series}, q.rest.String(), start, end)
+	res.Warnings.Merge(*ev.warnings)
+	return res, nil
 }
 
 // Cancel implements promql.Query.

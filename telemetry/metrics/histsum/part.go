@@ -1,8 +1,6 @@
 package histsum
 
 import (
-	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -10,10 +8,11 @@ import (
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
+
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/views"
 )
 
-// resultName is the prefix of the metric names under which the engine reads results.
-const resultName = "__binnacle_histsum_"
+// This file recognizes the subexpressions that the fast path evaluates.
 
 // What a part computes, if that is not one of PromQL's functions of a histogram.
 const (
@@ -35,86 +34,48 @@ type part struct {
 	window, offset time.Duration
 	// call is "rate", "increase" or "count", for the select hints.
 	call string
+
+	// inTraffic says that the store of traffic has its metric.
+	inTraffic bool
+
+	// at is the time of its @ modifier, or nil. subqueries are those around it, from the outside in.
+	at         *int64
+	subqueries []*parser.SubqueryExpr
+
+	// classic is set for x_count, x_sum and x_bucket. matchers and by are then those of x.
+	classic *classicPart
+}
+
+// classicPart has what only a part of classic series needs.
+type classicPart struct {
+	kind    views.Classic
+	byBound bool              // the sum is by le
+	bounds  []*labels.Matcher // of le
+	text    string            // the sum of these series, by le too
 }
 
 func (p part) needsBuckets() bool {
+	if p.classic != nil {
+		return p.classic.kind == views.ClassicBuckets
+	}
 	return p.function == "histogram_quantile" || p.function == sumOfHistograms
 }
 
-// extractParts replaces each supported subexpression with a selector for its result.
-func extractParts(e parser.Expr, lookback time.Duration) (parser.Expr, []part) {
-	x := extractor{lookback: lookback}
-	e = x.replace(e)
-	return e, x.parts
-}
-
-type extractor struct {
-	lookback time.Duration
-	parts    []part
-}
-
-func (x *extractor) replace(e parser.Expr) parser.Expr {
-	if p, ok := partOf(e); ok {
-		i := slices.IndexFunc(x.parts, func(other part) bool { return other.text == p.text })
-		if i < 0 {
-			p.name, p.window = fmt.Sprint(resultName, len(x.parts)), cmp.Or(p.window, x.lookback)
-			i, x.parts = len(x.parts), append(x.parts, p)
-		}
-		name := x.parts[i].name
-		return &parser.VectorSelector{Name: name, LabelMatchers: []*labels.Matcher{labels.MustNewMatcher(labels.MatchEqual, model.MetricNameLabel, name)}}
-	}
-	// Skip subqueries, which have their own steps.
-	switch n := e.(type) {
-	case *parser.ParenExpr:
-		n.Expr = x.replace(n.Expr)
-	case *parser.UnaryExpr:
-		n.Expr = x.replace(n.Expr)
-	case *parser.BinaryExpr:
-		if m := n.VectorMatching; n.Op == parser.LAND && m.On && len(m.MatchingLabels) == 0 && never(n.RHS) {
-			return n.RHS
-		}
-		n.LHS, n.RHS = x.replace(n.LHS), x.replace(n.RHS)
-	case *parser.AggregateExpr:
-		n.Expr = x.replace(n.Expr)
-	case *parser.Call:
-		for i := range n.Args {
-			n.Args[i] = x.replace(n.Args[i])
-		}
-	}
-	return e
-}
-
-// never reports whether e is vector(a) < b, with numbers for which that is false.
-func never(e parser.Expr) bool {
-	less, ok := unparen(e).(*parser.BinaryExpr)
-	if !ok || less.Op != parser.LSS || less.ReturnBool {
-		return false
-	}
-	call, ok := less.LHS.(*parser.Call)
-	if !ok || call.Func.Name != "vector" {
-		return false
-	}
-	a, _ := call.Args[0].(*parser.NumberLiteral)
-	b, _ := less.RHS.(*parser.NumberLiteral)
-	return a != nil && b != nil && a.Val >= b.Val
-}
-
 // partOf returns e as a part, if the fast path supports it.
-func partOf(e parser.Expr) (p part, ok bool) {
+func (x *extractor) partOf(e parser.Expr) (p part, ok bool) {
 	e = unparen(e)
 	inner := e
-	if call, ok := e.(*parser.Call); ok {
+	if call, ok := e.(*parser.Call); ok && call.Func.Name != "rate" && call.Func.Name != "increase" {
 		if inner, ok = p.readFunction(call); !ok {
 			return p, false
 		}
 	}
-	sum, ok := unparen(inner).(*parser.AggregateExpr)
-	if !ok || sum.Without || slices.Contains(sum.Grouping, model.MetricNameLabel) || slices.Contains(sum.Grouping, labels.BucketLabel) {
-		return p, false
+	sum, isAggregated := unparen(inner).(*parser.AggregateExpr)
+	if !isAggregated { // Each series is then a group of its own.
+		sum = &parser.AggregateExpr{Op: parser.SUM, Expr: inner, Without: true}
 	}
-	p.by = sum.Grouping
 	v := p.readAggregation(sum)
-	if v == nil || v.OriginalOffsetExpr != nil || v.Timestamp != nil || v.StartOrEnd != 0 || v.Anchored || v.Smoothed {
+	if v == nil || v.OriginalOffsetExpr != nil || v.Anchored || v.Smoothed || slices.Contains(sum.Grouping, model.MetricNameLabel) {
 		return p, false
 	}
 	// Require one metric name. The engine reports an error for series that differ
@@ -123,8 +84,29 @@ func partOf(e parser.Expr) (p part, ok bool) {
 	if i < 0 {
 		return p, false
 	}
-	p.text, p.matchers, p.offset = e.String(), v.LabelMatchers, v.OriginalOffset
-	return p, p.readMetric(v.LabelMatchers[i].Value)
+	p.text, p.matchers, p.offset, p.at = e.String(), v.LabelMatchers, v.OriginalOffset, v.Timestamp
+	name := v.LabelMatchers[i].Value
+	base, kind := splitClassic(name)
+	p.inTraffic = x.traffic != nil && x.traffic.HasTraffic(base)
+
+	// A counted window of a roll-up must have one answer in every spelling. Shorter windows have that anyway.
+	isCounted := p.inTraffic && views.RollupLabels(base) != nil && p.window.Milliseconds() >= views.CountedWindow
+	p.by = sum.Grouping
+	switch {
+	case !isCounted && (sum.Without || len(x.subqueries) > 0):
+		return p, false
+	case sum.Without:
+		p.by = views.RollupLabels(base)
+		if kind == views.ClassicBuckets {
+			p.by = append(p.by, labels.BucketLabel)
+		}
+		p.by = slices.DeleteFunc(p.by, func(name string) bool { return slices.Contains(sum.Grouping, name) })
+	}
+	if kind != views.NotClassic {
+		isDerived := p.inTraffic && !x.traffic.HasTraffic(name)
+		return p, isDerived && p.readClassic(base, kind, sum.Expr)
+	}
+	return p, !slices.Contains(p.by, labels.BucketLabel) && p.readMetric(name)
 }
 
 // readFunction returns the histogram that a supported function is applied to.
@@ -156,10 +138,8 @@ func (p *part) readAggregation(sum *parser.AggregateExpr) *parser.VectorSelector
 		return nil
 	}
 	p.rate, p.call, p.window = rate.Func.Name == "rate", rate.Func.Name, m.Range
-	if v, ok := m.VectorSelector.(*parser.VectorSelector); ok && v.OriginalOffset >= 0 {
-		return v
-	}
-	return nil
+	v, _ := m.VectorSelector.(*parser.VectorSelector)
+	return v
 }
 
 // readMetric reports whether the part suits a metric. Where the expression does not tell the type of
@@ -167,28 +147,57 @@ func (p *part) readAggregation(sum *parser.AggregateExpr) *parser.VectorSelector
 func (p *part) readMetric(name string) bool {
 	counter, rollup := strings.HasSuffix(name, "_total"), strings.Contains(name, ":")
 	switch {
-	case virtual(name):
-		return false
 	case p.function == countOfSeries:
 		return rollup && !counter
 	case p.function == "" && counter:
 		p.function = sumOfCounters
 	case p.function == "":
 		p.function = sumOfHistograms
-		return len(p.by) == 0 && (rollup || strings.HasSuffix(name, "_seconds") || strings.HasSuffix(name, "_bytes"))
+		return rollup || (len(p.by) == 0 && (strings.HasSuffix(name, "_seconds") || strings.HasSuffix(name, "_bytes")))
 	}
 	return true
 }
 
-// virtual reports whether a name may be a classic series that the store derives on
-// read. Such a series has no chunks.
-func virtual(name string) bool {
-	for _, suffix := range []string{"_count", "_sum", "_bucket"} {
-		if strings.HasSuffix(name, suffix) {
-			return true
+// readClassic makes p a part of the classic series of the histogram base, and reports whether it can be one.
+// rate is the expression that p adds up.
+func (p *part) readClassic(base string, kind views.Classic, rate parser.Expr) bool {
+	isBuckets := kind == views.ClassicBuckets
+	c := &classicPart{kind: kind, byBound: isBuckets && slices.Contains(p.by, labels.BucketLabel)}
+	matchers := []*labels.Matcher{labels.MustNewMatcher(labels.MatchEqual, model.MetricNameLabel, base)}
+	names := 0
+	for _, m := range p.matchers {
+		switch m.Name {
+		case model.MetricNameLabel:
+			names++
+		case labels.BucketLabel:
+			c.bounds = append(c.bounds, m)
+		default:
+			matchers = append(matchers, m)
 		}
 	}
-	return false
+	suitsFunction := p.function == "" || (p.function == "histogram_quantile" && c.byBound)
+	if !suitsFunction || names > 1 || (!isBuckets && len(c.bounds) > 0) {
+		return false
+	}
+	p.classic, p.matchers = c, matchers
+	p.by = slices.DeleteFunc(slices.Clone(p.by), func(name string) bool { return name == labels.BucketLabel })
+	sum := &parser.AggregateExpr{Op: parser.SUM, Expr: rate, Grouping: p.by}
+	if isBuckets {
+		sum.Grouping = append(slices.Clone(p.by), labels.BucketLabel)
+	}
+	c.text = sum.String()
+	return true
+}
+
+// splitClassic returns the histogram from which the store may derive a classic series on read. Such a
+// series has no chunks. For any other name, it returns that name.
+func splitClassic(name string) (base string, kind views.Classic) {
+	for kind, suffix := range [...]string{views.ClassicCount: "_count", views.ClassicSum: "_sum", views.ClassicBuckets: "_bucket"} {
+		if base, ok := strings.CutSuffix(name, suffix); ok && suffix != "" {
+			return base, views.Classic(kind)
+		}
+	}
+	return name, views.NotClassic
 }
 
 func unparen(e parser.Expr) parser.Expr {

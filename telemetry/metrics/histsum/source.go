@@ -3,8 +3,6 @@ package histsum
 import (
 	"context"
 	"encoding/binary"
-	"hash/maphash"
-	"math/rand/v2"
 	"reflect"
 
 	"github.com/prometheus/prometheus/model/labels"
@@ -19,8 +17,6 @@ type piece struct {
 	chunk    []byte
 	// it is set during a commit, and yields only the visible samples.
 	it chunkenc.Iterator
-	// sum is a digest of the chunk's contents.
-	sum uint64
 }
 
 // continues reports whether the TSDB has found no reset between the chunk of histograms before and this one.
@@ -33,7 +29,6 @@ func (p piece) samples() int { return int(binary.BigEndian.Uint16(p.chunk)) }
 // members are the series of one group, in the order of the store.
 type members struct {
 	labels labels.Labels
-	key    string                // of labels
 	series []storage.ChunkSeries // of the newest batch
 	sum    *group                // of the batches before
 }
@@ -94,8 +89,8 @@ func (s *source) nextBatch(n int) error {
 		key = l.Bytes(key)
 		m := s.byLabels[string(key)]
 		if m == nil {
-			m = &members{labels: l, key: string(key)}
-			s.byLabels[m.key] = m
+			m = &members{labels: l}
+			s.byLabels[string(key)] = m
 			s.groups = append(s.groups, m)
 		}
 		m.series = append(m.series, series)
@@ -140,18 +135,4 @@ func (s *source) pieces(m storage.ChunkSeries, into []piece) ([]piece, error) {
 		into[len(into)-len(s.list)+i].it, s.it = s.it, nil
 	}
 	return into, s.chunks.Err()
-}
-
-// digest sets each piece's sum. A piece with uncommitted samples gets a random one,
-// so it never matches the cache.
-func digest(seed maphash.Seed, series [][]piece) {
-	for _, pieces := range series {
-		for i := range pieces {
-			if p := &pieces[i]; p.it != nil {
-				p.sum = rand.Uint64()
-			} else {
-				p.sum = maphash.Bytes(seed, p.chunk)
-			}
-		}
-	}
 }

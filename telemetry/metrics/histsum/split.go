@@ -10,7 +10,7 @@ import (
 )
 
 // sliceLength is the most time that a range query evaluates at once. It bounds what a long query holds
-// of the index. Slices begin at its multiples, so that the cache meets the same ones again.
+// of the index. Slices begin at its multiples, as blocks do.
 const sliceLength = 4 * time.Hour
 
 // longSlice is tried first for a range of days, because each slice reads every series from the index again.
@@ -69,7 +69,9 @@ func (q *query) inSlices(ctx context.Context) *promql.Result {
 
 func (q *query) longestWindow() (longest time.Duration) {
 	for _, p := range q.parts {
-		longest = max(longest, p.window)
+		if p.at == nil || q.interval == 0 { // The others are evaluated apart from the steps.
+			longest = max(longest, p.window)
+		}
 	}
 	return longest
 }

@@ -24,6 +24,10 @@ type trafficSource interface {
 	Rates(context.Context, views.RateQuery) (_ []*views.Rate, whole bool, _ error)
 	// Cutovers returns when series moved between the chunks and that store, in Unix ms.
 	Cutovers() [][2]int64
+	// HasTraffic reports whether that store has a metric.
+	HasTraffic(name string) bool
+	// RatesWarning returns a warning if some of what a query reads in either store has expired.
+	RatesWarning(context.Context, views.RateQuery) error
 }
 
 // cutoverWindow is the window below which the engine evaluates the steps around the cutover. It joins
@@ -36,7 +40,9 @@ func (q *query) stepsToCutover(start time.Time) time.Duration {
 	if source, ok := q.from.(trafficSource); ok && q.longestWindow() < cutoverWindow {
 		var reach time.Duration
 		for _, p := range q.parts {
-			reach = max(reach, p.window+p.offset)
+			if p.at == nil {
+				reach = max(reach, p.window+p.offset)
+			}
 		}
 		for _, cutover := range source.Cutovers() {
 			for _, edge := range []time.Time{time.UnixMilli(cutover[0]), time.UnixMilli(cutover[1]).Add(reach)} {
@@ -49,30 +55,62 @@ func (q *query) stepsToCutover(start time.Time) time.Duration {
 	return steps
 }
 
+// rateQuery returns what the store of traffic is asked for a part.
+func (ev *evaluator) rateQuery(p part, steps int) views.RateQuery {
+	q := views.RateQuery{
+		Matchers: p.matchers, By: p.by, Start: ev.start - p.offset.Milliseconds(), Step: ev.step, Window: p.window.Milliseconds(), Steps: steps,
+		Instant: ev.instant, PerSecond: p.rate, Histograms: p.function != sumOfCounters, Buckets: p.needsBuckets(), Series: p.function == countOfSeries,
+	}
+	if p.classic != nil {
+		q.Classic = p.classic.kind
+	}
+	return q
+}
+
+// trafficRates is trafficSource.Rates. It also notes the warning.
+func (ev *evaluator) trafficRates(ctx context.Context, q views.RateQuery) (_ []*views.Rate, whole bool, _ error) {
+	if warning := ev.traffic.RatesWarning(ctx, q); warning != nil {
+		ev.warnings.Add(warning)
+	}
+	rates, whole, err := ev.traffic.Rates(ctx, q)
+	return rates, whole, asTooLarge(err)
+}
+
+// asTooLarge returns errTooLarge for an error that fewer steps would avoid.
+func asTooLarge(err error) error {
+	if _, tooMany := errors.AsType[promql.ErrTooManySamples](err); tooMany {
+		return errTooLarge
+	}
+	return err
+}
+
+// spansCutover reports whether the engine has to join the two halves of the series of q.
+func (ev *evaluator) spansCutover(q views.RateQuery) bool {
+	around := func(cutover [2]int64) bool { return ev.start > cutover[0] && q.Start-q.Window <= cutover[1] }
+	return q.Window < cutoverWindow.Milliseconds() && slices.ContainsFunc(ev.traffic.Cutovers(), around)
+}
+
 // evalTraffic evaluates a part, if the store of traffic has a share in it.
 func (ev *evaluator) evalTraffic(ctx context.Context, p part, steps int) (_ []result, ok bool, _ error) {
 	if ev.traffic == nil {
 		return nil, false, nil
 	}
-	q := views.RateQuery{
-		Matchers: p.matchers, By: p.by, Start: ev.start - p.offset.Milliseconds(), Step: ev.step, Window: p.window.Milliseconds(), Steps: steps,
-		Instant: ev.instant, PerSecond: p.rate, Histograms: p.function != sumOfCounters, Buckets: p.needsBuckets(), Series: p.function == countOfSeries,
+	if p.classic != nil {
+		all, err := ev.evalClassic(ctx, p, steps)
+		return all, true, err
 	}
-	rates, whole, err := ev.traffic.Rates(ctx, q)
-	if _, tooMany := errors.AsType[promql.ErrTooManySamples](err); tooMany {
-		err = errTooLarge
-	}
+	q := ev.rateQuery(p, steps)
+	rates, whole, err := ev.trafficRates(ctx, q)
 	if err != nil || len(rates) == 0 {
 		return nil, whole, err
 	}
 	var ofChunks []result
 	if !whole {
+		if ev.spansCutover(q) {
+			return nil, false, errUnsupported
+		}
 		if ofChunks, err = ev.evalAddend(ctx, p); err != nil {
 			return nil, false, err
-		}
-		around := func(cutover [2]int64) bool { return ev.start > cutover[0] && q.Start-q.Window <= cutover[1] }
-		if p.window < cutoverWindow && slices.ContainsFunc(ev.traffic.Cutovers(), around) {
-			return nil, false, errUnsupported
 		}
 	}
 	groups := map[string]*addends{}
@@ -101,6 +139,7 @@ func (ev *evaluator) evalTraffic(ctx context.Context, p part, steps int) (_ []re
 func (ev *evaluator) evalAddend(ctx context.Context, p part) ([]result, error) {
 	alone := *ev
 	alone.traffic = nil
+	p.subqueries = nil // The steps of ev are already theirs.
 	if p.function == "histogram_quantile" || p.function == "histogram_avg" {
 		p.function = sumOfHistograms
 	}

@@ -80,16 +80,16 @@ func TestRead(t *testing.T) {
 	}
 }
 
-// checkRecipes counts over a new revision and a new worker. The fleet has no redirects, so failures stand in.
+// checkRecipes counts all but the first minute, over a new revision and a new worker. The fleet has no redirects, so failures stand in.
 func checkRecipes(t *testing.T, store *metrics.Store, begin time.Time) {
 	manual, err := os.ReadFile("../../../../docs/reference/traffic.md")
 	recipes := regexp.MustCompile("(?s)```promql(.*?)```").FindAllStringSubmatch(string(manual), -1)
 	if len(recipes) != 2 {
 		t.Fatalf("got %d recipes, %v; want 2", len(recipes), err)
 	}
-	for i, want := range []float64{240 + 12 + 6 + 24 + 216, 120 + 12 + 6 + 24 + 96} {
-		expr := "sum(" + strings.NewReplacer("1h", "4m", `reason=""`, `reason!=""`).Replace(recipes[i][1]) + ")"
-		if got, err := store.Query(t.Context(), expr, begin.Add(5*time.Minute)); err != nil || len(got) != 1 || got[0].F != want {
+	for i, want := range []float64{780 + 96 + 48 + 78 + 702, 120 + 96 + 48 + 78 + 312} {
+		expr := "sum(" + strings.NewReplacer("1h", "15m", `reason=""`, `reason!=""`).Replace(recipes[i][1]) + ")"
+		if got, err := store.Query(t.Context(), expr, begin.Add(16*time.Minute)); err != nil || len(got) != 1 || got[0].F != want {
 			t.Errorf("%s: got %v, %v; want %v", expr, got, err, want)
 		}
 	}

@@ -1,6 +1,8 @@
 package views
 
 import (
+	"math"
+
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic"
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/rowstore"
 )
@@ -79,6 +81,7 @@ type extrapolation struct {
 	windows []window
 	arena   traffic.Arena
 	diff    traffic.Value
+	table   columnTable // takes the place of changes for classic series
 	// Most series have a sample at each heartbeat of their process, and so share its windows.
 	// scales has the coarsest of them in each group.
 	ofHeartbeats [rowstore.ProcessesPerBand]struct {
@@ -109,11 +112,16 @@ func (x *extrapolation) add(sender *rowstore.Sender, t *rowstore.Track) error {
 		return err
 	}
 	x.changes = x.changes[:0]
+	x.table.reset(g)
 	var windows []window
 	if rows, steady := c.Steady(); steady {
 		windows = x.readSteady(g, t, rows)
 	} else {
 		windows = x.readSamples(g)
+	}
+	if x.Classic.extrapolatesColumns() {
+		x.addTable(g, &x.table, windows)
+		return x.table.err
 	}
 	for step, changes := 0, x.changes; len(changes) > 0; step++ {
 		if step = max(step, int((changes[0].at-x.Start+x.Step-1)/x.Step)); step >= x.Steps {
@@ -162,12 +170,26 @@ func (x *extrapolation) readSteady(g *Rate, t *rowstore.Track, rows []rowstore.R
 			}
 		}
 	}
+	if x.Classic.extrapolatesColumns() {
+		x.tabulate(g, rows)
+		return shared.windows
+	}
 	count := c.Value().Count
 	for _, r := range rows {
 		x.changes = append(x.changes, change{r.At, count, r.Packed})
 		count += r.Count
 	}
 	return shared.windows
+}
+
+// tabulate fills the table from the current value and the rows that add to it.
+func (x *extrapolation) tabulate(g *Rate, rows []rowstore.Row) {
+	x.diff.Set(x.cursor.Value())
+	x.table.add(math.MinInt64, x.Classic, g, &x.diff)
+	for i := range rows {
+		x.diff.Add(&rows[i].Packed, 1)
+		x.table.add(rows[i].At, x.Classic, g, &x.diff)
+	}
 }
 
 // readSamples reads any series.
@@ -180,6 +202,11 @@ func (x *extrapolation) readSamples(g *Rate) []window {
 		}
 		x.times = append(x.times, c.At())
 		if !c.Changed() {
+			continue
+		}
+		if x.Classic.extrapolatesColumns() {
+			x.table.add(c.At(), x.Classic, g, c.Value())
+			x.changes = append(x.changes, change{at: c.At()})
 			continue
 		}
 		x.diff.Set(c.Value())

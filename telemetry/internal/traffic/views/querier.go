@@ -27,11 +27,12 @@ func NewQuerier(db *rowstore.DB, maxSamples int) *Querier {
 // A snapshot is the store as one query sees it.
 type snapshot struct {
 	*rowstore.Reader
-	db *rowstore.DB
+	db         *rowstore.DB
+	dependence *Dependence
 }
 
 func (qr *Querier) read(ctx context.Context, f func(snapshot) error) error {
-	return qr.db.Read(ctx, func(r *rowstore.Reader) error { return f(snapshot{r, qr.db}) })
+	return qr.db.Read(ctx, func(r *rowstore.Reader) error { return f(snapshot{r, qr.db, dependenceOf(ctx)}) })
 }
 
 // Names returns the metrics that the matchers can select.

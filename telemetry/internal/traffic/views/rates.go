@@ -28,6 +28,10 @@ type RateQuery struct {
 	PerSecond, Histograms, Buckets bool
 	// Series asks for the number of a roll-up's series instead. Window is then the lookback.
 	Series bool
+	// Classic asks for the rates of classic series, as Rate.Columns. ExponentialBounds are those of the buckets
+	// of an exponential histogram. They are powers of the square root of 2, in rising order.
+	Classic           Classic
+	ExponentialBounds []float64
 }
 
 func (q *RateQuery) end(step int) int64 { return q.Start + int64(step)*q.Step }
@@ -42,6 +46,10 @@ type Rate struct {
 	Labels labels.Labels
 	layout *rowstore.AttrSet
 	steps  []traffic.Accumulator[float64]
+
+	// Bounds are the finite bounds of classic buckets. Several series can have the same labels and different bounds.
+	Bounds  []float64
+	columns []float64 // of one step after the other
 }
 
 // At sets h to the value at a step, and reports whether there is one. The value of a counter is h.Count.
@@ -56,9 +64,17 @@ func (r *Rate) At(step int, h *histogram.FloatHistogram) bool {
 
 // Windows from these lengths on are counted. Shorter ones are extrapolated from samples, as PromQL does.
 const (
-	countedWindow        = 15 * traffic.Minute
+	CountedWindow        = 15 * traffic.Minute
 	countedInstantWindow = 3 * traffic.Hour
 )
+
+// IsCounted reports whether q is answered from counted rows, which outlast the samples.
+func (q *RateQuery) IsCounted() bool {
+	if q.Instant && rollups[q.Name()] == nil {
+		return !q.Series && q.Window >= countedInstantWindow
+	}
+	return !q.Series && q.Window >= CountedWindow
+}
 
 // rates is a RateQuery being answered.
 type rates struct {
@@ -78,26 +94,31 @@ func (qr *Querier) Rates(ctx context.Context, q RateQuery) (all []*Rate, _ error
 		switch _, isRollup := rollups[q.Name()]; {
 		case isRollup && q.Series:
 			err = e.countRollupSeries()
-		case isRollup && q.Window < countedWindow:
-			err = e.extrapolateRollup()
 		case q.Series:
 			err = errors.ErrUnsupported
-		case isRollup, q.Window >= countedInstantWindow, q.Window >= countedWindow && !q.Instant:
+		case q.IsCounted():
 			err = e.count()
+		case isRollup:
+			err = e.extrapolateRollup()
 		default:
 			err = e.extrapolate()
+		}
+		hasColumns := q.Classic.extrapolatesColumns() && !q.IsCounted()
+		if err == nil && q.Classic != NotClassic && !hasColumns {
+			err = e.fillColumns()
 		}
 		all = slices.Collect(maps.Values(e.groups))
 		return err
 	})
-	slices.SortFunc(all, func(a, b *Rate) int { return labels.Compare(a.Labels, b.Labels) })
+	slices.SortFunc(all, func(a, b *Rate) int {
+		return cmp.Or(labels.Compare(a.Labels, b.Labels), slices.Compare(a.Bounds, b.Bounds))
+	})
 	return all, err
 }
 
 // Covers reports whether q is of a roll-up, and Rates counts all of it, even where the TSDB has its series too.
 func (qr *Querier) Covers(q RateQuery) bool {
-	isCounted := rollups[q.Name()] != nil && !q.Series && q.Window >= countedWindow
-	return isCounted && qr.db.Covers(q.Start-q.Window, q.end(q.Steps-1))
+	return rollups[q.Name()] != nil && q.IsCounted() && qr.db.Covers(q.Start-q.Window, q.end(q.Steps-1))
 }
 
 // group returns the series to which a sender and an attribute set add.
@@ -106,12 +127,18 @@ func (e *rates) group(sender, attrSet labels.Labels, layout *rowstore.AttrSet) (
 	for _, name := range e.By {
 		e.key = append(append(e.key, cmp.Or(sender.Get(name), attrSet.Get(name))...), 0xff)
 	}
+	if e.Classic == ClassicBuckets {
+		e.key = appendLayout(e.key, layout)
+	}
 	g := e.groups[string(e.key)]
 	if g == nil {
 		const accumulatorBytes = 48
-		g = &Rate{join(sender, attrSet).MatchLabels(true, e.By...), layout, make([]traffic.Accumulator[float64], e.Steps)}
+		g = &Rate{Labels: join(sender, attrSet).MatchLabels(true, e.By...), layout: layout, steps: make([]traffic.Accumulator[float64], e.Steps)}
 		e.groups[string(e.key)] = g
 		e.room -= e.Steps * accumulatorBytes
+		if e.Classic != NotClassic {
+			e.addColumns(g)
+		}
 	}
 	switch {
 	case e.room < 0:

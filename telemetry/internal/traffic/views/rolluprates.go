@@ -2,6 +2,7 @@ package views
 
 import (
 	"cmp"
+	"iter"
 	"maps"
 	"slices"
 
@@ -48,23 +49,42 @@ func (e *rates) countRollupSeries() error {
 }
 
 func (e *rates) extrapolateRollup() error {
-	return e.eachSampler(viewQuery{mint: e.Start - e.Window + 1, maxt: e.end(e.Steps - 1), buckets: e.Buckets, window: e.Window}, e.addSampler)
+	q := viewQuery{mint: e.Start - e.Window + 1, maxt: e.end(e.Steps - 1), buckets: e.Buckets, window: e.Window}
+	if e.Classic.extrapolatesColumns() {
+		q.values = true
+		return e.eachSampler(q, e.addSamplerColumns)
+	}
+	return e.eachSampler(q, e.addSampler)
+}
+
+// A samplerWindow is a window of one series of a roll-up.
+type samplerWindow struct {
+	window
+	zero int // see run.zero
+}
+
+// windowsOfSampler yields the steps at which a series has a rate, with their windows.
+func (e *rates) windowsOfSampler(c *sampler) iter.Seq2[int, samplerWindow] {
+	return func(yield func(int, samplerWindow) bool) {
+		runs := c.runs
+		for step := range e.Steps {
+			for len(runs) > 0 && runs[0].last+c.stamp <= e.end(step)-e.Window {
+				runs = runs[1:]
+			}
+			w := c.windowOf(runs, e.end(step))
+			if w.valid() && !yield(step, samplerWindow{w, runs[0].zero}) {
+				return
+			}
+		}
+	}
 }
 
 func (e *rates) addSampler(c *sampler, g *Rate) {
 	var zero, next int
 	var before float64 // the requests of the increases from zero up to next
-	runs := c.runs
-	for step := range e.Steps {
-		for len(runs) > 0 && runs[0].last+c.stamp <= e.end(step)-e.Window {
-			runs = runs[1:]
-		}
-		w := c.windowOf(runs, e.end(step))
-		if !w.valid() {
-			continue
-		}
-		if zero != runs[0].zero {
-			zero = runs[0].zero
+	for step, w := range e.windowsOfSampler(c) {
+		if zero != w.zero {
+			zero = w.zero
 			next = zero
 			before = 0
 		}
@@ -76,7 +96,7 @@ func (e *rates) addSampler(c *sampler, g *Rate) {
 		if zero < len(c.increases) {
 			sum.Coarsen(c.increases[zero].Scale)
 		}
-		e.addIncreases(sum, c.increases[next:], &w, before, c.dither)
+		e.addIncreases(sum, c.increases[next:], &w.window, before, c.dither)
 	}
 }
 

@@ -25,11 +25,8 @@ func viewQueryOf(h storage.SelectHints, part Part, name string, matchers []*labe
 	switch {
 	case part == LabelsOnly:
 		q.grain = traffic.Day
-	case q.window < countedWindow:
-	case h.Step == 0, min(h.Step, h.Range) >= traffic.Hour:
+	case q.window >= CountedWindow && h.Step == 0: // Only the edges of the one window matter.
 		q.grain = traffic.Hour
-	case h.Step >= rowstore.Lengths[rowstore.FiveMinutes]:
-		q.grain = rowstore.Lengths[rowstore.FiveMinutes]
 	}
 	return q
 }
@@ -74,8 +71,39 @@ func (s *rollupSeries) Iterator(reuse chunkenc.Iterator) chunkenc.Iterator {
 	it.run = 0
 	it.at = 0
 	it.first = 0
-	it.zero = -1
+	it.value.Reset()
 	return it
+}
+
+// A runningValue is the value of a roll-up's series at rising times. Its zero value is ready.
+type runningValue struct {
+	// value has the increases from zero up to next, and some requests of that one.
+	value      traffic.Accumulator[float64]
+	zero, next int
+	ofNext     float64
+}
+
+// advance brings the value to time t, counted from the increase zero. It reports whether the value has changed.
+func (v *runningValue) advance(c *sampler, zero int, t int64) (changed bool) {
+	if !v.value.IsSet() || v.zero != zero {
+		v.value.Reset()
+		v.value.Coarsen(traffic.CountScale)
+		v.zero = zero
+		v.next = zero
+		v.ofNext = 0
+		changed = true
+	}
+	for ; v.next < len(c.increases); v.next, v.ofNext = v.next+1, 0 {
+		increase := &c.increases[v.next]
+		if n := increase.by(t, c.dither); n > v.ofNext {
+			increase.addTo(&v.value, n-v.ofNext)
+			v.ofNext, changed = n, true
+		}
+		if increase.to > t {
+			break
+		}
+	}
+	return changed
 }
 
 // rollupIterator implements chunkenc.Iterator. It adds up only the values that are read.
@@ -85,12 +113,9 @@ type rollupIterator struct {
 	run       int
 	first, at int64 // with the stamp
 
-	// value has the increases from zero up to next, and some requests of that one.
-	value      traffic.Accumulator[float64]
-	zero, next int
-	ofNext     float64
-	built      bool // histogram is value
-	histogram  histogram.FloatHistogram
+	runningValue
+	built     bool // histogram is value
+	histogram histogram.FloatHistogram
 }
 
 func (it *rollupIterator) Next() chunkenc.ValueType { return it.Seek(it.at + 1) }
@@ -116,23 +141,8 @@ func (it *rollupIterator) Seek(t unixMillis) chunkenc.ValueType {
 // update brings the value to the current sample, and reports whether that is no stale marker.
 func (it *rollupIterator) update() bool {
 	r, t := it.runs[it.run], it.at-it.stamp
-	if it.zero != r.zero {
-		it.value.Reset()
-		it.value.Coarsen(traffic.CountScale)
-		it.zero = r.zero
-		it.next = r.zero
-		it.ofNext = 0
+	if it.advance(&it.sampler, r.zero, t) {
 		it.built = false
-	}
-	for ; it.next < len(it.increases); it.next, it.ofNext = it.next+1, 0 {
-		increase := &it.increases[it.next]
-		if n := increase.by(t, it.dither); n > it.ofNext {
-			increase.addTo(&it.value, n-it.ofNext)
-			it.ofNext, it.built = n, false
-		}
-		if increase.to > t {
-			break
-		}
 	}
 	return t <= r.last
 }

@@ -84,7 +84,7 @@ type viewReader struct {
 	*view
 	store     snapshot
 	counter   *rowstore.Counter[string]
-	labelsOf  map[string]labels.Labels
+	labelsOf  labelsByKey
 	ofAttrSet []*labels.Matcher
 	room      *int
 
@@ -101,12 +101,15 @@ func (r snapshot) eachView(q viewQuery, room *int, f func(*view) error) error {
 		q.mint = max(q.mint, r.DetailSince()+1, r.db.Oldest()-maxLead)
 		q.maxt = min(q.maxt, time.Now().UnixMilli())
 	}
+	// A series begins a step and its lead before its first row, and a counter bridges one more step.
+	r.dependence.noteLookahead(rollups[q.name].lead + 2*traffic.Step)
+	r.dependence.noteProvisional(traffic.Floor(time.Now().UnixMilli(), traffic.Step))
 	for e := range segmentsOf(r.Cutovers()) {
 		if max(q.mint, e.from) > min(q.maxt, e.end()) || !matches(ofLate, e.labels()) || (q.all && e.late) {
 			continue
 		}
 		v := &view{q, *rollups[q.name], e, time.Now().UnixMilli(), map[int32]*viewSender{}, map[[2]int32]*viewSeries{}}
-		if q.window >= countedWindow {
+		if q.window >= CountedWindow {
 			v.every = traffic.Step
 		}
 		if err := (&viewReader{view: v, store: r, room: room}).read(); err != nil {
@@ -157,6 +160,10 @@ func (v *viewReader) read() error {
 	}
 	for _, s := range v.senders {
 		s.reported = cmp.Or(reported[[2]string{s.labels.Get(binnacle.LabelGroup), s.labels.Get(binnacle.LabelInstance)}], traffic.Floor(v.now, traffic.Step))
+		r.dependence.noteProvisional(s.reported)
+		for _, active := range s.active {
+			r.dependence.notePause(active.to)
+		}
 	}
 	return err
 }

@@ -54,6 +54,12 @@ func (qr *Querier) Select(ctx context.Context, h storage.SelectHints, part Part,
 		if err := r.eachRollupSeries(h, part, matchers, &room, func(s *rollupSeries) { all = append(all, s) }); err != nil {
 			return err
 		}
+		if part == LabelsOnly {
+			err := r.eachExpiredSeries(h.Start, h.End, matchers, &room, func(ls labels.Labels, _ *Rollup) { all = append(all, storage.NewListSeries(ls, nil)) })
+			if err != nil {
+				return err
+			}
+		}
 		return r.eachMatching(mint, maxt, part, matchers, &room, func(sender *rowstore.Sender, t *rowstore.Track) error {
 			suffix := part.suffix()
 			c.Shorten(t, mint)
@@ -86,6 +92,9 @@ func (qr *Querier) Select(ctx context.Context, h storage.SelectHints, part Part,
 func (qr *Querier) Labels(ctx context.Context, mint, maxt int64, matchers []*labels.Matcher, f func(labels.Labels, *rowstore.AttrSet)) error {
 	return qr.read(ctx, func(r snapshot) error {
 		err := r.eachRollupSeries(storage.SelectHints{Start: mint, End: maxt}, LabelsOnly, matchers, new(math.MaxInt), func(s *rollupSeries) { f(s.labels, s.view.layout()) })
+		if err == nil {
+			err = r.eachExpiredSeries(mint, maxt, matchers, nil, func(ls labels.Labels, roll *Rollup) { f(ls, roll.layout()) })
+		}
 		if err != nil {
 			return err
 		}

@@ -40,8 +40,7 @@ func (s *sender) send(t *testing.T, db *tsdb.DB, r *rand.Rand, at time.Time) {
 
 // TestRefresh asks for the same panels again and again while samples arrive, in
 // time and late, series begin and end, samples are deleted and chunks become
-// blocks, and wants the engine's answer, to the bit, each time; and that little
-// is computed twice.
+// blocks, and wants the engine's answer, to the bit, each time.
 func TestRefresh(t *testing.T) {
 	plain, ours := newEngines(t)
 	o := tsdb.DefaultOptions()
@@ -93,10 +92,6 @@ func TestRefresh(t *testing.T) {
 		pass(30 * time.Second)
 		refresh("a little later")
 	}
-	_, reused, computed := ours.Kept()
-	if reused < 3*computed {
-		t.Errorf("%d steps were taken again and %d computed; want most of them taken again", reused, computed)
-	}
 	senders[2].counts = [12]int64{} // a restart
 	pass(time.Minute)
 	refresh("after a restart")
@@ -129,8 +124,8 @@ func TestRefresh(t *testing.T) {
 	refresh("half of it in a block")
 }
 
-// TestRefreshWhileWritten asks from several sides while samples arrive. What is
-// kept then is held against the engine when all is quiet.
+// TestRefreshWhileWritten asks from several sides while samples arrive. When all is
+// quiet, the answer is held against the engine's.
 func TestRefreshWhileWritten(t *testing.T) {
 	plain, ours := newEngines(t)
 	db, err := tsdb.Open(t.TempDir(), nil, nil, tsdb.DefaultOptions(), nil)
@@ -168,38 +163,5 @@ func TestRefreshWhileWritten(t *testing.T) {
 	wg.Wait()
 	if got, want := ask(t, ours, db, expr, begin, end, 15*time.Second), ask(t, plain, db, expr, begin, end, 15*time.Second); got != want {
 		t.Errorf("got %.2000s\nwant %.2000s", got, want)
-	}
-}
-
-// TestKeptIsBounded checks that results make place for newer ones, by size and
-// by age.
-func TestKeptIsBounded(t *testing.T) {
-	k := newResultCache(10_000)
-	of := func(text string, steps int) *panel {
-		return &panel{key: cacheKey{text: text}, groups: map[string]*cachedGroup{"{}": {make([]uint64, steps), make(numbers, steps)}}}
-	}
-	has := func(text string) bool { return k.get(cacheKey{text: text}).groups != nil }
-	k.put(of("a", 100))
-	k.put(of("b", 100))
-	k.put(of("a", 100)) // in place of the first
-	if !has("b") || !has("a") || k.bytes.Load() > 2*(2400+130) {
-		t.Errorf("two panels: a %v, b %v, %d bytes", has("a"), has("b"), k.bytes.Load())
-	}
-	has("b") // b was used last
-	k.put(of("c", 250))
-	if has("a") || !has("b") || !has("c") {
-		t.Errorf("with c: a %v, b %v, c %v; want b and c", has("a"), has("b"), has("c"))
-	}
-	k.put(of("d", 1000)) // larger than all that is allowed
-	if has("d") || k.bytes.Load() > 10_000 {
-		t.Errorf("d is kept %v, %d bytes", has("d"), k.bytes.Load())
-	}
-	k.put(of("e", 1))
-	for _, key := range k.recent.Keys() {
-		k.get(key).used = time.Now().Add(-cacheTTL)
-	}
-	k.put(of("f", 1))
-	if has("e") || !has("f") || k.recent.Len() != 1 {
-		t.Errorf("long after: e %v, f %v, %d panels", has("e"), has("f"), k.recent.Len())
 	}
 }
