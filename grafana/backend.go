@@ -14,12 +14,12 @@ func backend() Dashboard {
 	const of = `{group=~"$group"` + ofBackend + `}`
 	const failed = `{group=~"$group"` + ofBackend + `,outcome="error"}`
 	const by, legend = "server_address, server_port", backendLegend
-	g.add(series("Calls", "Calls per second that the nodes make, by backend.", "reqps", false,
-		query(perSecond(binnacle.RollupBackend, of, by), legend)).opens("backend", "server_address"), 8, 9)
-	g.add(series("Error ratio", "Share of calls that failed, seen from all nodes.", "percentunit", false,
-		query(shareOf(binnacle.RollupBackend, failed, of, by), legend)).warn(errorLevels()...).opens("backend", "server_address"), 8, 9)
-	g.add(series("Latency p99", "99th percentile of call duration.", "s", false,
-		query(quantileOf("0.99", binnacle.RollupBackend, of, by), legend)).opens("backend", "server_address"), 8, 9)
+	g.add(topSeries("Calls", "Calls per second that the nodes make, by backend.", "reqps",
+		perSecond(binnacle.RollupBackend, of, by), by, legend).opens("backend", "server_address"), 8, 9)
+	g.add(topSeries("Error ratio", "Share of calls that failed, seen from all nodes.", "percentunit",
+		shareOf(binnacle.RollupBackend, failed, of, by), by, legend).warn(errorLevels()...).opens("backend", "server_address"), 8, 9)
+	g.add(topSeries("Latency p99", "99th percentile of call duration.", "s",
+		quantileOf("0.99", binnacle.RollupBackend, of, by), by, legend).opens("backend", "server_address"), 8, 9)
 	g.add(heatmap("Latency distribution", "Distribution of call durations for the selected backends.", "s",
 		rates(binnacle.RollupBackend, of, ""), 0.0001, 10), 24, 8)
 	g.row("Why calls fail")
@@ -27,21 +27,23 @@ func backend() Dashboard {
 	g.row("Failures by node and backend")
 	const pair = "instance, server_address, server_port"
 	const pairLegend = "{{node}} → " + backendLegend
+	errors, p99 := shareOf(binnacle.RollupNodeBackend, failed, of, pair), quantileOf("0.99", binnacle.RollupNodeBackend, of, pair)
 	g.add(table("Node x backend now", "One row per node and backend. Red on every node means that the backend is failing; red on one node means that the node cannot reach it.",
 		[]column{{"node", "Node", ""}, {"server_address", "Backend", ""}, {"server_port", "Port", ""}, {"Value #A", "Calls/s", "reqps"}, {"Value #B", "Errors", "percentunit"}, {"Value #C", "p99", "s"}},
-		query(named(pairCalls(of, inGroup, pair)), ""),
-		query(named(shareOf(binnacle.RollupNodeBackend, failed, of, pair)), ""),
-		query(named(quantileOf("0.99", binnacle.RollupNodeBackend, of, pair)), "")).hide("instance").opens("node", "instance"), 24, 10)
+		query(namedNodes(pairCalls(of, inGroup, pair)), ""),
+		query(namedNodes(errors), ""),
+		query(namedNodes(p99), "")).hide("instance").opens("node", "instance"), 24, 10)
 	g.add(series("Error ratio by node", "If all lines of a backend are high, the backend is failing. If only one is, that node cannot reach it.", "percentunit", false,
-		query(named(shareOf(binnacle.RollupNodeBackend, failed, of, pair)), pairLegend)).highest().warn(errorLevels()...).opens("node", "instance"), 12, 10)
+		query(namedNodes(errors), pairLegend)).highest(pair, errors).warn(errorLevels()...).opens("node", "instance"), 12, 10)
 	g.add(series("Latency p99 by node", "Shows nodes that have a slow connection to a backend.", "s", false,
-		query(named(quantileOf("0.99", binnacle.RollupNodeBackend, of, pair)), pairLegend)).highest().opens("node", "instance"), 12, 10)
+		query(namedNodes(p99), pairLegend)).highest(pair, p99).opens("node", "instance"), 12, 10)
 	g.fold("Latency in detail")
 	latencyDetails(&g, "Calls", native{binnacle.RollupBackend, of}, backendColumns, legend, toBackend)
 	backendAnswers(&g)
 	backendBodies(&g)
 	backendHosts(&g)
 	d := dashboard("backend", "Backend", "The services that the gateways call, and from which nodes they fail.", g)
+	d.Refresh = slowRefresh
 	d.Templating.List = []Variable{
 		everyGroupVariable,
 		choice("backend", "Backend", "label_values("+binnacle.RollupBackend+`{group=~"$group"}, server_address)`),
@@ -78,8 +80,8 @@ func backendBodies(g *grid) {
 	read := native{"binnacle_gateway_client_body_size_bytes", `{` + calledByWorkers + `}`}
 	g.fold("Sizes, on managed nodes")
 	sizeDetails(g, "Read", "The bytes that were read from the bodies of the backends' responses.", read, by, backendLegend)
-	g.add(series("Responses without Content-Length", "These responses are chunked or compressed.", "reqps", false,
-		query(perSecond(read.metric, `{`+calledByWorkers+`,content_length="false"}`, by)+" or "+read.count(by, window)+" * 0", backendLegend)), 12, 9)
+	g.add(topSeries("Responses without Content-Length", "These responses are chunked or compressed.", "reqps",
+		perSecond(read.metric, `{`+calledByWorkers+`,content_length="false"}`, by)+" or "+read.count(by, window)+" * 0", by, backendLegend), 12, 9)
 	g.add(heatmap("Size distribution", "Distribution of response sizes.", "bytes", rates(read.metric, read.matchers, ""), 1, 64<<20), 12, 9)
 }
 

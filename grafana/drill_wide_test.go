@@ -78,18 +78,55 @@ func TestDrillWideFleet(t *testing.T) {
 		}
 		defer store.Close()
 		all := Dashboards()
+		for _, file := range slices.Sorted(maps.Keys(all)) {
+			if regexp.MustCompile(*widePanels).MatchString(file + " opening") {
+				openWide(t, store, file, all[file])
+			}
+		}
 		for _, v := range []view{{time.Hour, 5 * time.Second}, {7 * 24 * time.Hour, 15 * time.Minute}} {
 			for _, file := range slices.Sorted(maps.Keys(all)) {
 				for _, p := range all[file].AllPanels() {
 					for _, q := range p.Targets {
 						if name := file + " " + p.Title + " " + q.RefID + " " + model.Duration(v.span).String(); q.Datasource.UID == metricsSource.UID && regexp.MustCompile(*widePanels).MatchString(name) {
-							askWide(t, store, name, v, q)
+							askWide(t, store, name, v.of(p), q)
 						}
 					}
 				}
 			}
 		}
 	})
+}
+
+// openWide logs what the open rows of a dashboard cost: when it is opened a minute before the end, and
+// when it is refreshed at the end. It asks at steps that no other query has, so that it leaves nothing in the cache for them.
+func openWide(t *testing.T, store *metrics.Store, file string, d Dashboard) {
+	var took []time.Duration
+	for _, end := range []time.Time{time.Now().Add(-time.Minute - time.Second), time.Now().Add(-time.Second)} {
+		before := cpuTime(t)
+		for _, p := range d.Panels {
+			v := views[1]
+			if p.TimeFrom != "" {
+				v = views[0]
+			}
+			for _, q := range p.Targets {
+				if q.Datasource.UID != metricsSource.UID {
+					continue
+				}
+				expr, step := v.of(p).request(t, q)
+				var err error
+				if q.Instant {
+					_, err = store.Query(t.Context(), expr, end)
+				} else {
+					_, err = store.QueryRange(t.Context(), expr, end.Add(-v.span), end, step)
+				}
+				if err != nil {
+					t.Errorf("%s, %s: %.60v", file, p.Title, errors.Unwrap(err))
+				}
+			}
+		}
+		took = append(took, (cpuTime(t) - before).Round(time.Millisecond))
+	}
+	t.Logf("%s: opens in %v, and is refreshed in %v", file, took[0], took[1])
 }
 
 func askWide(t *testing.T, store *metrics.Store, name string, v view, q Target) {

@@ -11,24 +11,28 @@ func endpoint() Dashboard {
 	sent := `{` + ofWorkers + `,http_route=~"$endpoint"}`
 	const by, legend = "http_request_method, http_route", endpointLegend
 	const managed = `{group=~"$group",group!="",http_route=~"$endpoint"`
+	requests, p99 := perSecond(binnacle.RollupEndpoint, of, by), quantileOf("0.99", binnacle.RollupEndpoint, of, by)
+	orZero := " or " + requests + " * 0"
 	counted := perSecond(binnacle.RollupEndpoint, managed+"}", by)
 	g.add(series("Requests", "Requests per second by endpoint.", "reqps", false,
-		query(perSecond(binnacle.RollupEndpoint, of, by), legend)).highest().opens("endpoint", "http_route"), 12, 10)
-	g.add(series("Error ratio", "Share of requests that failed, by endpoint.", "percentunit", false,
-		query(shareOf(binnacle.RollupEndpoint, failed, of, by), legend)).highest().warn(errorLevels()...).opens("endpoint", "http_route"), 12, 10)
+		query(evenPerSecond(binnacle.RollupEndpoint, of, by), legend)).highest(by, requests).opens("endpoint", "http_route"), 12, 10)
+	g.add(topSeries("Error ratio", "Share of requests that failed, by endpoint.", "percentunit",
+		shareOf(binnacle.RollupEndpoint, failed, of, by), by, legend).warn(errorLevels()...).opens("endpoint", "http_route"), 12, 10)
 	g.add(series("Client errors", "4xx responses per second by endpoint. A rise often means a faulty client or broken authentication.", "reqps", false,
-		query(perSecond(binnacle.RollupEndpoint, refused, by)+" or "+perSecond(binnacle.RollupEndpoint, of, by)+" * 0", legend)).highest().opens("endpoint", "http_route"), 12, 10)
-	g.add(series("Latency p99", "99th percentile of request duration.", "s", false,
-		query(quantileOf("0.99", binnacle.RollupEndpoint, of, by), legend)).highest().opens("endpoint", "http_route"), 12, 10)
+		query(evenPerSecond(binnacle.RollupEndpoint, refused, by)+orZero, legend)).
+		highest(by, perSecond(binnacle.RollupEndpoint, refused, by)+orZero).opens("endpoint", "http_route"), 12, 10)
+	g.add(topSeries("Latency p99", "99th percentile of request duration.", "s", p99, by, legend).opens("endpoint", "http_route"), 12, 10)
+	// Its lines are those of the panel before, so the manager computes them once.
 	g.add(series("Slow requests and their traces", "p99 by endpoint. Each dot is one request; click it to open its trace.", "s", false,
-		query(quantileOf("0.99", binnacle.RollupEndpoint, of, by), legend)).highest().logScale().exemplars(sent), 12, 10)
+		query(p99, legend)).logScale().highest(by, withExemplars(p99, sent)).exemplars(), 12, 10)
 	g.add(heatmap("Latency distribution", "Distribution of request durations for the selected endpoints.", "s",
-		rates(binnacle.RollupEndpoint, of, ""), 0.0001, 10), 12, 10)
+		rates(binnacle.RollupEndpoint, of, ""), 0.0001, 10).coarse(), 12, 10)
 	g.add(series("Responses by status code", "Responses per second of the selected endpoints, on managed nodes."+joinsStatuses, "reqps", true,
 		query(bySteps(steadyAnswers(sent, "http_response_status_code"),
-			countedStatuses(binnacle.RollupEndpoint, binnacle.RollupEndpointIrregular, `,http_route=~"$endpoint"`)), "{{status}}")).byStatus(), 12, 10)
+			countedStatuses(binnacle.RollupEndpoint, binnacle.RollupEndpointIrregular, `,http_route=~"$endpoint"`)), "{{status}}")).byStatus().coarse(), 12, 10)
+	countedSize := bytesSent(sent, by) + " / (" + counted + " > 0)"
 	g.add(series("Mean response size", "Size of the response body in bytes.", "bytes", false,
-		query(bySteps(meanSize(sent, by), bytesSent(sent, by)+" / ("+counted+" > 0)"), legend)).highest().opens("endpoint", "http_route"), 12, 10)
+		query(bySteps(meanSize(sent, by), countedSize), legend)).highest(by, countedSize).opens("endpoint", "http_route"), 12, 10)
 	g.row("Why requests fail")
 	failedRequests.add(&g, `,http_route=~"$endpoint"`)
 	g.fold("Latency in detail")
@@ -38,14 +42,16 @@ func endpoint() Dashboard {
 	incomplete := func(counter, all string) string {
 		return "(sum by (" + by + ") (rate(" + counter + window + ")) or " + all + " * 0) / " + all
 	}
+	countedIncomplete := incomplete(binnacle.RollupEndpointIrregular+managed+`,binnacle_reason!="",http_response_status_code=~"[23].."}`, counted)
 	g.add(series("Incomplete responses", "Share of successful responses that lack data from a backend.", "percentunit", false,
-		query(bySteps(incomplete("binnacle_gateway_response_incomplete_total"+sent, answers(sent, by)),
-			incomplete(binnacle.RollupEndpointIrregular+managed+`,binnacle_reason!="",http_response_status_code=~"[23].."}`, counted)), legend)).highest().warn(errorLevels()...), 8, 9)
+		query(bySteps(incomplete("binnacle_gateway_response_incomplete_total"+sent, answers(sent, by)), countedIncomplete), legend)).
+		highest(by, countedIncomplete).warn(errorLevels()...), 8, 9)
 	g.add(series("Data sent", "Bytes per second in response bodies.", "Bps", false,
-		query(bytesSent(sent, by)+steadyOverall(), legend)).highest(), 8, 9)
+		query(bytesSent(sent, by)+steadyOverall(), legend)).highest(by, bytesSent(sent, by)), 8, 9)
 	g.add(toBackend(summary("Calls ranked", native{clientDuration, sent}, endpointColumns[1], backendColumns[0], backendColumns[1])), 24, 9)
 	endpointStages(&g)
 	d := dashboard("endpoint", "Endpoint", "The routes of the gateways.", g)
+	d.Refresh = slowRefresh
 	d.Templating.List = []Variable{groupVariable, choice("endpoint", "Endpoint", "label_values("+binnacle.RollupEndpoint+`{group=~"$group"}, http_route)`), pageVariable}
 	return d
 }

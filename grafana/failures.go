@@ -34,14 +34,14 @@ func (c failureCounter) add(g *grid, more string, extra ...column) {
 	chart := series(c.title+" by reason", description, "reqps", true, query(rates+" > 0", "{{"+reason.Label+"}}")).optional(none)
 	g.add(chart.findsRequests(column{key: reason.Label}), 8, 9)
 
-	increases := "increase(" + selector + wholeRange + ")"
-	if c.subject == "backend" {
-		increases = withBackendID(increases)
-	}
 	columns := slices.Concat([]column{{"group", "Group", ""}, {reason.Label, "Reason", ""}}, c.columns, extra)
+	by, increases := labelsOf(columns), "increase("+selector+wholeRange+")"
+	if c.subject == "backend" { // The inner sum is the form that the manager has a fast path for.
+		increases = withBackendID("sum by (" + strings.Replace(by, "backend", labelsOf(backendColumns), 1) + ") (" + increases + ")")
+	}
 	list := table(c.title+" by "+c.subject+" and reason", "The 50 most frequent in the time range. "+description,
 		append(columns[:len(columns):len(columns)], column{"Value", "Total", "short"}),
-		query("topk(50, round(sum by ("+labelsOf(columns)+") ("+increases+")) > 0)", ""))
+		query("topk(50, round(sum by ("+by+") ("+increases+")) > 0)", ""))
 	g.add(list.sortedBy("Total").optional(none).findsRequests(columns...), 16, 9)
 }
 

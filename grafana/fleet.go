@@ -72,22 +72,23 @@ func fleet() Dashboard {
 
 	g.row("Nodes")
 	g.add(series("Requests by node", "The lines overlap when the load is balanced.", "reqps", false,
-		query(named(ofGateways(perSecond(binnacle.RollupNode, inGroup, "instance"))), "{{node}}")).opens("node", "instance"), 8, 12)
+		query(namedNodes(ofGateways(evenPerSecond(binnacle.RollupNode, inGroup, "instance"))), "{{node}}")).opens("node", "instance"), 8, 12)
 	g.add(series("Error ratio by node", "If only one node has errors, check its network connections.", "percentunit", false,
-		query(named(ofGateways(share(binnacle.RollupNode, "instance"))), "{{node}}")).warn(errorLevels()...).opens("node", "instance"), 8, 12)
+		query(namedNodes(ofGateways(share(binnacle.RollupNode, "instance"))), "{{node}}")).warn(errorLevels()...).opens("node", "instance"), 8, 12)
 	g.add(series("Latency p99 by node", "99th percentile of request duration on each node.", "s", false,
-		query(named(ofGateways(quantile("0.99", binnacle.RollupNode, "instance"))), "{{node}}")).opens("node", "instance"), 8, 12)
+		query(namedNodes(ofGateways(quantile("0.99", binnacle.RollupNode, "instance"))), "{{node}}")).opens("node", "instance"), 8, 12)
 
 	g.row("Backends")
 	const backend = "server_address, server_port"
-	g.add(series("Calls by backend", "Calls per second that the nodes make.", "reqps", false,
-		query(perSecond(binnacle.RollupBackend, inGroup, backend), backendLegend)).opens("backend", "server_address"), 8, 12)
-	g.add(series("Error ratio by backend", "Share of calls that failed, seen from all nodes.", "percentunit", false,
-		query(share(binnacle.RollupBackend, backend), backendLegend)).warn(errorLevels()...).opens("backend", "server_address"), 8, 12)
-	g.add(series("Latency p99 by backend", "99th percentile of call duration.", "s", false,
-		query(quantile("0.99", binnacle.RollupBackend, backend), backendLegend)).opens("backend", "server_address"), 8, 12)
+	g.add(topSeries("Calls by backend", "Calls per second that the nodes make.", "reqps",
+		perSecond(binnacle.RollupBackend, inGroup, backend), backend, backendLegend).opens("backend", "server_address"), 8, 12)
+	g.add(topSeries("Error ratio by backend", "Share of calls that failed, seen from all nodes.", "percentunit",
+		share(binnacle.RollupBackend, backend), backend, backendLegend).warn(errorLevels()...).opens("backend", "server_address"), 8, 12)
+	g.add(topSeries("Latency p99 by backend", "99th percentile of call duration.", "s",
+		quantile("0.99", binnacle.RollupBackend, backend), backend, backendLegend).opens("backend", "server_address"), 8, 12)
 
 	d := dashboard("fleet", "Fleet", "All gateways of the cluster, from the roll-ups that the manager writes.", g)
+	d.Refresh = slowRefresh
 	d.Templating.List = []Variable{groupVariable, pageVariable}
 	return d
 }

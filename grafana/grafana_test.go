@@ -111,6 +111,38 @@ func TestPanels(t *testing.T) {
 	}
 }
 
+// choiceOfLines matches what Panel.highest adds to a query.
+var choiceOfLines = regexp.MustCompile(` and on \([\w, ]+\) topk\(\d+, .* @ end\(\).*$`)
+
+// TestPanelsAskOnce wants no query to repeat a rate more than a share needs, and no chart to choose its lines at each step.
+func TestPanelsAskOnce(t *testing.T) {
+	for name, d := range Dashboards() {
+		for _, p := range d.AllPanels() {
+			for _, q := range p.Targets {
+				expr, err := parser.NewParser(parser.Options{}).ParseExpr(Substitute(q.Expr))
+				if err != nil { // TestPanels reports that, unless it searches traces.
+					continue
+				}
+				asked := map[string]int{}
+				parser.Inspect(expr, func(n parser.Node, _ []parser.Node) error {
+					if window, ok := n.(*parser.MatrixSelector); ok {
+						asked[window.String()]++
+					}
+					return nil
+				})
+				for window, n := range asked {
+					if n > 2 {
+						t.Errorf("%s, %q: asks %d times for %s", name, p.Title, n, window)
+					}
+				}
+				if p.Type == "timeseries" && strings.Contains(choiceOfLines.ReplaceAllString(q.Expr, ""), "topk(") {
+					t.Errorf("%s, %q: chooses its lines at each step", name, p.Title)
+				}
+			}
+		}
+	}
+}
+
 func checkLayout(t *testing.T, panels []Panel) {
 	taken := map[[2]int]string{}
 	for _, p := range panels {

@@ -25,9 +25,6 @@ func (n native) quantile(q, by, over string) string {
 }
 
 func (n native) apply(function, by, over string) string {
-	if over == window {
-		return ofRates(function, n.metric, n.matchers, by)
-	}
 	return function + "sum by (" + by + ") (rate(" + n.metric + n.matchers + over + ")))"
 }
 
@@ -79,26 +76,30 @@ func percentiles(title string, m measure) Panel {
 		targets = append(targets, query(m.quantile("0."+p, "", window), "p"+p))
 	}
 	targets = append(targets, query(m.quantile("1", "", window), "worst"))
-	return series(title, "The worst value is the upper bound of the slowest request's bucket.", "s", false, targets...).logScale()
+	return series(title, "The worst value is the upper bound of the slowest request's bucket.", "s", false, targets...).logScale().coarse()
 }
 
 // latencyDetails adds the same five panels for any duration. what begins their titles.
 // link makes the rows of the ranking clickable.
 func latencyDetails(g *grid, what string, m measure, columns []column, legend string, link func(Panel) Panel) {
 	by := labelsOf(columns)
+	p95 := m.quantile("0.95", by, window)
 	g.add(summary(what+" in total", m), 24, 4)
 	g.add(link(summary(what+" ranked", m, columns...)), 24, 9)
 	g.add(percentiles(what+": percentiles", m), 8, 11)
-	g.add(series(what+": mean", "The mean duration.", "s", false, query(m.mean(by, window), legend)).highest(), 8, 11)
-	g.add(series(what+": p95", "The 95th percentile.", "s", false, query(m.quantile("0.95", by, window), legend)).highest(), 8, 11)
+	g.add(series(what+": mean", "The mean duration.", "s", false, query(m.mean(by, window), legend)).highestBy("p95", by, p95), 8, 11)
+	g.add(topSeries(what+": p95", "The 95th percentile.", "s", p95, by, legend), 8, 11)
 }
 
 func toEndpoint(p Panel) Panel { return p.opens("endpoint", "Endpoint") }
 func toBackend(p Panel) Panel  { return p.opens("backend", "Backend") }
 
-// sizeDetails adds the throughput, mean and p95 of a size. what begins their titles.
+// sizeDetails adds the throughput, mean and p95 of a size, all with the same lines. what begins their titles.
 func sizeDetails(g *grid, what, description string, m measure, by, legend string) {
-	g.add(series(what+": throughput", description, "Bps", false, query(m.sum(by, window), legend)), 8, 9)
-	g.add(series(what+": mean size", description, "bytes", false, query(m.mean(by, window), legend)), 8, 9)
-	g.add(series(what+": p95 of size", description, "bytes", false, query(m.quantile("0.95", by, window), legend)), 8, 9)
+	add := func(title, unit, expr string) {
+		g.add(series(what+": "+title, description, unit, false, query(expr, legend)).highestBy("throughput", by, m.sum(by, window)), 8, 9)
+	}
+	add("throughput", "Bps", m.sum(by, window))
+	add("mean size", "bytes", m.mean(by, window))
+	add("p95 of size", "bytes", m.quantile("0.95", by, window))
 }

@@ -108,6 +108,8 @@ type Panel struct {
 	// TimeFrom replaces a range that ends now with one of this length.
 	TimeFrom         string `json:"timeFrom,omitempty"`
 	HideTimeOverride bool   `json:"hideTimeOverride,omitempty"`
+	// MaxDataPoints replaces the panel's width in pixels as the number of its steps.
+	MaxDataPoints int `json:"maxDataPoints,omitempty"`
 }
 
 // AllPanels returns the dashboard's panels, including those of collapsed rows.

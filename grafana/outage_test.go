@@ -27,7 +27,7 @@ func (w *week) shows(t *testing.T, v view, p Panel) string {
 	if p.TimeFrom == "15m" {
 		v = views[0]
 	}
-	m, _ := w.ask(t, v, p.Targets[0])
+	m, _ := w.ask(t, v.of(p), p.Targets[0])
 	if len(m) != 1 {
 		t.Fatalf("%q has %d series; want 1", p.Title, len(m))
 	}

@@ -1,5 +1,10 @@
 package grafana
 
+import (
+	"fmt"
+	"strings"
+)
+
 var (
 	metricsSource = Source{Type: "prometheus", UID: "${datasource}"}
 	zero          = 0.0
@@ -8,7 +13,7 @@ var (
 // series draws lines over time, with one hue for each query. Its legend has the highest
 // value first, and no value for a line that has ended.
 func series(title, description, unit string, stacked bool, targets ...Target) Panel {
-	custom := map[string]any{"lineWidth": 1, "fillOpacity": 0, "showPoints": "never", "spanNulls": false}
+	custom := map[string]any{"showPoints": "never"}
 	if stacked {
 		// No lines: that of zero errors would lie red on top of the stack.
 		custom["lineWidth"], custom["fillOpacity"] = 0, 70
@@ -18,7 +23,7 @@ func series(title, description, unit string, stacked bool, targets ...Target) Pa
 		Type: "timeseries", Title: title, Description: description, Datasource: &metricsSource, Targets: number(targets),
 		FieldConfig: FieldConfig{Defaults: FieldDefaults{Unit: unit, Min: &zero, Custom: custom, Color: shades(0), Mappings: []any{missing("")}}},
 		Options: map[string]any{
-			"legend":  map[string]any{"displayMode": "table", "placement": "bottom", "calcs": []string{"last", "max"}, "showLegend": true, "sortBy": "Last", "sortDesc": true},
+			"legend":  map[string]any{"displayMode": "table", "calcs": []string{"last", "max"}, "showLegend": true, "sortBy": "Last", "sortDesc": true},
 			"tooltip": map[string]any{"mode": "multi", "sort": "desc"},
 		},
 	}
@@ -28,14 +33,40 @@ func series(title, description, unit string, stacked bool, targets ...Target) Pa
 	return p
 }
 
-// highest limits a panel with a line for each endpoint, or for each pair of node and backend, to
-// those that a person can read and a browser can draw.
-func (p Panel) highest() Panel {
-	p.Description += " Only the 50 highest values of each moment are drawn."
-	for i := range p.Targets {
-		p.Targets[i].Expr = "topk(50, " + p.Targets[i].Expr + ")"
+const (
+	// topLines is about as many lines as a person can tell apart.
+	topLines = 20
+	// coarsePoints gives the default range a step of a minute. A chart that reads each endpoint or pair
+	// costs its series times its steps.
+	coarsePoints = 60
+)
+
+// highest limits a chart with a line for each endpoint, backend or pair to those that a person can read.
+// It picks them once, by the value of a rank over the whole range, so that no line comes and goes. by has
+// the labels of the lines. Each query has a rank, which is written like a query over window.
+func (p Panel) highest(by string, ranks ...string) Panel {
+	return p.highestBy("value", by, ranks...)
+}
+
+// highestBy is highest for a rank that is not the chart's own value. what names it.
+func (p Panel) highestBy(what, by string, ranks ...string) Panel {
+	p.Description += fmt.Sprintf(" Top %d by %s over the range.", topLines, what)
+	for i, rank := range ranks {
+		rank = strings.ReplaceAll(rank, window, wholeRange+" @ end()")
+		p.Targets[i].Expr = fmt.Sprintf("(%s) and on (%s) topk(%d, %s)", p.Targets[i].Expr, by, topLines, rank)
 	}
+	return p.coarse()
+}
+
+// coarse gives fewer steps to a panel that reads many series.
+func (p Panel) coarse() Panel {
+	p.MaxDataPoints = coarsePoints
 	return p
+}
+
+// topSeries draws the highest lines of one query.
+func topSeries(title, description, unit, expr, by, legend string) Panel {
+	return series(title, description, unit, false, query(expr, legend)).highest(by, expr)
 }
 
 // lowestFirst sorts the legend of a panel on which low values are the bad ones.
@@ -87,13 +118,16 @@ func (p Panel) logScale() Panel {
 	return p
 }
 
-// exemplars shows the traces of some requests as dots on the panel. Grafana looks for them in the series
-// that a query names, and roll-ups have none. So the query gets a clause that names the nodes' own
-// series, changes nothing, and is skipped by the manager.
-func (p Panel) exemplars(matchers string) Panel {
-	p.Targets[0].Expr = "(" + p.Targets[0].Expr + ") unless on () (" + answers(matchers, "") + " < 0 and on () vector(1) < 0)"
+// exemplars shows the traces of some requests as dots on a panel whose query has a part from withExemplars.
+func (p Panel) exemplars() Panel {
 	p.Targets[0].Exemplar = true
 	return p
+}
+
+// withExemplars adds a clause to expr that names the nodes' own series, changes nothing, and is skipped by
+// the manager. Grafana looks for exemplars in the series that a query names, and roll-ups have none.
+func withExemplars(expr, matchers string) string {
+	return "(" + expr + ") unless on () (" + answers(matchers, "") + " < 0 and on () vector(1) < 0)"
 }
 
 // heatmap draws the distribution of a native histogram over time.
@@ -186,7 +220,7 @@ func table(title, description string, columns []column, targets ...Target) Panel
 	return Panel{
 		Type: "table", Title: title, Description: description, Datasource: &metricsSource, Targets: number(targets),
 		FieldConfig: FieldConfig{Defaults: FieldDefaults{Unit: "none", NoValue: "–"}, Overrides: overrides},
-		Options:     map[string]any{"showHeader": true, "cellHeight": "sm", "frameIndex": 0},
+		Options:     map[string]any{"cellHeight": "sm"},
 		Transform: []any{
 			map[string]any{"id": "merge", "options": map[string]any{}},
 			map[string]any{"id": "organize", "options": map[string]any{"excludeByName": map[string]any{"Time": true}, "indexByName": order, "renameByName": names}},

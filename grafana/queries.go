@@ -54,39 +54,35 @@ func countedStatuses(rollup, counter, more string) string {
 // rates adds the rates of a roll-up up.
 func rates(metric, matchers, by string) string { return ofRates("(", metric, matchers, by) }
 
-// ofRates applies a function, given up to its last argument, to the summed rates of a
-// roll-up. It reads the even roll-up where that covers the whole range, and the other one
-// elsewhere. The function stands right around each sum, the form that the manager has a
-// fast path for.
+// ofRates applies a function, given up to its last argument, to the summed rates of a metric. The
+// function stands right around the sum, the form that the manager has a fast path for.
 func ofRates(function, metric, matchers, by string) string {
 	if by != "" {
 		by = " by (" + by + ") "
 	}
-	of := func(metric string) string {
-		return function + "sum" + by + "(rate(" + metric + matchers + window + ")))"
-	}
-	if even := even[metric]; even != "" {
-		return "(" + of(even) + " and count" + by + "(" + even + matchers + " offset $__rate_interval)" + atShortSteps + " or " + of(metric) + ")"
-	}
-	return of(metric)
+	return function + "sum" + by + "(rate(" + metric + matchers + window + ")))"
 }
 
-// perSecond counts the observations of a roll-up per second.
+// perSecond counts the observations of a histogram per second.
 func perSecond(metric, matchers, by string) string {
 	return ofRates("histogram_count(", metric, matchers, by)
 }
 
-// pairCalls counts calls per second by node and backend. A pair without an even roll-up
-// waves as its node's requests do, since both come from the same exports. So it is scaled
+// evenPerSecond is perSecond for a chart of a roll-up that has an even one. The other roll-up dips when a
+// revision begins or ends, so it only draws what the even one lacks, as data of old versions does.
+// Shares and quantiles do not show such a dip, and read the other roll-up alone.
+func evenPerSecond(metric, matchers, by string) string {
+	return "(" + perSecond(even[metric], matchers, by) + atShortSteps + " or " + perSecond(metric, matchers, by) + ")"
+}
+
+// pairCalls counts calls per second by node and backend. A remote engine lacks the even roll-up of some
+// pairs. Such a pair waves as its node's requests do, since both come from the same exports. So it is scaled
 // by the ratio of the node's even rate to its plain rate. nodes selects those nodes.
 func pairCalls(matchers, nodes, by string) string {
-	plain := func(metric, matchers, by string) string {
-		return "histogram_count(sum by (" + by + ") (rate(" + metric + matchers + window + ")))"
-	}
-	uneven := plain(binnacle.RollupNodeBackend, matchers, by)
-	scale := perSecond(binnacle.RollupNode, nodes, "instance") + " / (" + plain(binnacle.RollupNode, nodes, "instance") + " > 0)"
-	return "(" + plain(binnacle.RollupNodeBackendEven, matchers, by) + " and count by (" + by + ") (" + binnacle.RollupNodeBackendEven + matchers + " offset $__rate_interval)" + atShortSteps +
-		" or " + uneven + " * on (instance) group_left () (" + scale + ") or " + uneven + ")"
+	uneven := perSecond(binnacle.RollupNodeBackend, matchers, by)
+	scale := perSecond(binnacle.RollupNodeEven, nodes, "instance") + " / (" + perSecond(binnacle.RollupNode, nodes, "instance") + " > 0)"
+	return "(" + perSecond(binnacle.RollupNodeBackendEven, matchers, by) + atShortSteps +
+		" or " + uneven + " * on (instance) group_left () (" + scale + ")" + atShortSteps + " or " + uneven + ")"
 }
 
 // answers counts the answers per second from what nodes send, which knows status codes.
@@ -156,8 +152,17 @@ func gatewayRates(matchers string) string {
 
 // named adds the label node, the name of what instance is the id of; the id itself
 // where no name is known.
-func named(expr string) string {
-	return "(" + expr + ") * on (instance) group_left (node) topk by (instance) (1, binnacle_node_info) or on (instance) label_replace(" + expr + `, "node", "$1", "instance", "(.*)")`
+func named(expr string) string { return namedAmong(expr, expr) }
+
+// namedNodes is named for the roll-ups. It does not repeat expr, which may be one of many pairs.
+func namedNodes(expr string) string {
+	return namedAmong(expr, perSecond(binnacle.RollupNodeEven, inGroup, "instance"))
+}
+
+// namedAmong is named. all has a series for each instance.
+func namedAmong(expr, all string) string {
+	ids := "label_replace(group by (instance) (" + all + `), "node", "$1", "instance", "(.*)")`
+	return "(" + expr + ") * on (instance) group_left (node) (topk by (instance) (1, binnacle_node_info) or on (instance) " + ids + ")"
 }
 
 func quantile(q, metric, by string) string { return quantileOf(q, metric, inGroup, by) }
@@ -217,6 +222,9 @@ func changes(name, kinds, color string) Annotation {
 		TitleText: "{{kind}}", TextFormat: "{{text}}", TagKeys: "kind,group",
 	}
 }
+
+// slowRefresh is the refresh of the dashboards that read each endpoint or pair. It is the step of their coarse charts.
+const slowRefresh = "1m"
 
 // dashboard frames panels with what all dashboards share: the crosshair, the
 // refresh, and lines where something changed.

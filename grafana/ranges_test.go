@@ -133,7 +133,9 @@ func TestEveryPanelAtEveryRange(t *testing.T) {
 							t.Fatalf("%s, %q: say in known what it shows", file, p.Title)
 						}
 						asked[p.Title]++
-						m, steps := w.ask(t, v, q)
+						drawn := v.of(p)
+						drawn.interval = min(drawn.interval, 15*time.Minute) // Longer windows would begin before the week.
+						m, steps := w.ask(t, drawn, q)
 						value := want[0]
 						if strings.Contains(q.Expr, "$__range_s") || strings.HasSuffix(p.Title, " and reason") {
 							value *= v.span.Seconds()

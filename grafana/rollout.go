@@ -24,16 +24,17 @@ func rollout() Dashboard {
 		query(shareOf(binnacle.RollupEndpoint, failed, endpoints, route), ""),
 		query(quantileOf("0.5", binnacle.RollupEndpoint, endpoints, route), ""),
 		query(quantileOf("0.99", binnacle.RollupEndpoint, endpoints, route), "")).opens("endpoint", "Endpoint"), 24, 10)
-	g.add(series("Error ratio by endpoint and revision", "The lines of an endpoint diverge when one revision has more errors.", "percentunit", false,
-		query(shareOf(binnacle.RollupEndpoint, failed, endpoints, route), endpointLegend+", "+legend)).highest().warn(errorLevels()...).opens("endpoint", "http_route"), 12, 10)
-	g.add(series("Latency p99 by endpoint and revision", "The lines of an endpoint diverge when one revision is slower.", "s", false,
-		query(quantileOf("0.99", binnacle.RollupEndpoint, endpoints, route), endpointLegend+", "+legend)).highest().logScale().opens("endpoint", "http_route"), 12, 10)
+	g.add(topSeries("Error ratio by endpoint and revision", "The lines of an endpoint diverge when one revision has more errors.", "percentunit",
+		shareOf(binnacle.RollupEndpoint, failed, endpoints, route), route, endpointLegend+", "+legend).warn(errorLevels()...).opens("endpoint", "http_route"), 12, 10)
+	g.add(topSeries("Latency p99 by endpoint and revision", "The lines of an endpoint diverge when one revision is slower.", "s",
+		quantileOf("0.99", binnacle.RollupEndpoint, endpoints, route), route, endpointLegend+", "+legend).logScale().opens("endpoint", "http_route"), 12, 10)
 	g.row("Progress")
 	g.add(series("Nodes by revision", "Nodes that served requests with each revision.", "none", false,
 		query("count by (group, revision) "+ofGateways("histogram_count(sum by (instance, group, revision) (rate("+binnacle.RollupNode+of+window+"))) > 0"), legend)), 12, 9)
 	g.add(series("Rollouts in progress", "Rollouts that are running now.", "none", false,
 		query("max(binnacle_rollouts_running)", "running")), 12, 9)
 	d := dashboard("rollout", "Rollout", "Revisions side by side, with a line where each rollout began and ended.", g)
+	d.Refresh = slowRefresh
 	d.Templating.List = []Variable{
 		groupVariable,
 		choice("revision", "Revision", "label_values("+binnacle.RollupGroup+inGroup+", revision)"),

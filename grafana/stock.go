@@ -23,13 +23,14 @@ func stock() Dashboard {
 	stockBackendBodies(&g)
 	stockRuntime(&g)
 	d := dashboard("stock", "Stock KrakenD", "Gateways that only send OTLP, using krakend-otel's metric names.", g)
-	d.Refresh = stockInterval
+	d.Refresh = slowRefresh
 	for _, p := range d.AllPanels() {
 		for i := range p.Targets {
 			p.Targets[i].Interval = stockInterval
 		}
 	}
-	gateways := choice("instance", "Gateway", "query_result("+named("count by (instance) (last_over_time(http_server_duration_count[$__range]) or last_over_time("+serverDuration+"_count{"+stockOnly+"}[$__range]))")+")")
+	reporting := stockMetric{"http_server_duration", `instance!=""`}.count("instance", wholeRange)
+	gateways := choice("instance", "Gateway", "query_result("+named(reporting)+")")
 	gateways.Regex = nodeVariable.Regex
 	d.Templating.List = []Variable{
 		choice("service", "Service", "label_values(krakend_proxy_duration_count, job)"),
@@ -53,8 +54,8 @@ func stockOverview(g *grid) {
 	g.add(stat("Mean latency", "The mean response time.", "s", m.mean("", window)), 5, 4)
 	g.add(stat("Latency p99", "99th percentile of request duration.", "s", m.quantile("0.99", "", window)), 5, 4)
 	g.add(stat("Data sent", "Bytes per second in response bodies.", "Bps", stockSent.sum("", window)), 4, 4)
-	g.add(series("Requests by route", "Requests per second handled by the gateways.", "reqps", false,
-		query(m.count(labelsOf(endpointColumns), window), endpointLegend)).links("Show only this endpoint", "stock", "route", "http_route"), 8, 9)
+	g.add(topSeries("Requests by route", "Requests per second handled by the gateways.", "reqps",
+		m.count(labelsOf(endpointColumns), window), labelsOf(endpointColumns), endpointLegend).links("Show only this endpoint", "stock", "route", "http_route"), 8, 9)
 	g.add(series("Responses by status", "Responses per second by status code.", "reqps", true,
 		query(m.count(status, window), "{{status}}")).byStatus(), 8, 9)
 	g.add(series("Requests by gateway", "The lines overlap when the load is balanced.", "reqps", false,
@@ -64,7 +65,7 @@ func stockOverview(g *grid) {
 }
 
 func stockTable(title string, by column, m stockMetric) Panel {
-	return table(title, "The slowest come first. Errors are 5xx responses and calls without a response.",
+	return table(title, "The slowest come first. Errors are 5xx responses and calls without one.",
 		[]column{by, {"Value #A", "Requests/s", "reqps"}, {"Value #B", "Errors", "percentunit"}, {"Value #C", "p95", "s"}},
 		query(m.count(by.key, window), ""),
 		query(m.share(`http_response_status_code=~"0|5.."`, by.key)+" >= 0", ""),
@@ -89,24 +90,24 @@ func stockStages(g *grid) {
 	proxy, step := ofEndpoints("krakend_proxy_duration"), ofCalls("krakend_backend_duration")
 	g.fold("Proxy: calling all backends and merging their responses")
 	latencyDetails(g, "Proxy runs", proxy, endpointColumns, endpointLegend, toStockEndpoint)
-	g.add(series("Proxy runs", "Requests per second that passed the router's checks and limits.", "reqps", false,
-		query(proxy.count(labelsOf(endpointColumns), window), endpointLegend)), 8, 9)
+	g.add(topSeries("Proxy runs", "Requests per second that passed the router's checks and limits.", "reqps",
+		proxy.count(labelsOf(endpointColumns), window), labelsOf(endpointColumns), endpointLegend), 8, 9)
+	failed, incomplete := proxy.share(`error="true"`, "http_route"), proxy.share(`complete="false"`, "http_route")
 	g.add(series("Failed and incomplete responses", "Share of an endpoint's responses that failed or lack data from a backend.", "percentunit", false,
-		query(proxy.share(`error="true"`, "http_route"), "{{route}} failed"),
-		query(proxy.share(`complete="false"`, "http_route"), "{{route}} incomplete")).warn(errorLevels()...), 8, 9)
+		query(failed, "{{route}} failed"), query(incomplete, "{{route}} incomplete")).highest("http_route", failed, incomplete).warn(errorLevels()...), 8, 9)
 	g.add(proxy.heatmap("Proxy duration distribution", "Distribution of proxy run durations.", "s"), 8, 9)
 	g.fold("Backend calls, including response decoding")
 	latencyDetails(g, "Backend steps", step, []column{{"krakend_endpoint_route", "Endpoint", ""}, {"http_route", "Path", ""}},
 		"{{krakend_endpoint_route}} → {{http_route}}", toStockEndpoint)
-	g.add(series("Failed backend steps", "Share of an endpoint's backend steps that KrakenD counts as failed, including decoding errors.", "percentunit", false,
-		query(step.share(`error="true"`, "krakend_endpoint_route"), "{{krakend_endpoint_route}}")).warn(errorLevels()...), 24, 9)
+	g.add(topSeries("Failed backend steps", "Share of an endpoint's backend steps that KrakenD counts as failed, including decoding errors.", "percentunit",
+		step.share(`error="true"`, "krakend_endpoint_route"), "krakend_endpoint_route", "{{krakend_endpoint_route}}").warn(errorLevels()...), 24, 9)
 }
 
 func stockBackends(g *grid) {
 	m := stockCalls
 	g.fold("Backend calls")
-	g.add(series("Calls by backend", "Calls per second that the gateways make.", "reqps", false,
-		query(m.count(stockCallLabels, window), stockCallLegend)).opens("backend", "server_address"), 8, 9)
+	g.add(topSeries("Calls by backend", "Calls per second that the gateways make.", "reqps",
+		m.count(stockCallLabels, window), stockCallLabels, stockCallLegend).opens("backend", "server_address"), 8, 9)
 	g.add(series("Backend responses by status", "A call has no response when it is refused, times out or is canceled.", "reqps", true,
 		query(m.count("http_response_status_code", window), "{{status}}")).byStatus(), 8, 9)
 	g.add(statusShares("Backend status codes", m), 8, 9)
@@ -142,7 +143,7 @@ func stockBackendBodies(g *grid) {
 	sizeDetails(g, "Declared", "By Content-Length. Responses without that header are left out.", declared, stockCallLabels, stockCallLegend)
 	sizeDetails(g, "Read", "The bytes that were read. Needs read_payload in layers.backend.metrics.",
 		ofCalls("http_client_response_read_size_hist_b"), "krakend_endpoint_route, http_route", "{{krakend_endpoint_route}} → {{http_route}}")
-	g.add(series("Responses without Content-Length", "These responses are chunked or compressed.", "reqps", false,
-		query(stockCounter("http_client_response_no_content_length", stockCallLabels), stockCallLegend)), 12, 9)
+	g.add(topSeries("Responses without Content-Length", "These responses are chunked or compressed.", "reqps",
+		stockCounter("http_client_response_no_content_length", stockCallLabels), stockCallLabels, stockCallLegend), 12, 9)
 	g.add(declared.heatmap("Content-Length distribution", "Distribution of Content-Length values.", "bytes"), 12, 9)
 }

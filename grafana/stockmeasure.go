@@ -31,10 +31,12 @@ func ofCalls(name string) stockMetric {
 	return stockMetric{name, `job=~"$service",instance=~"$instance",krakend_endpoint_route=~"$route"`}
 }
 
-// rate adds up the rates of one part of the metric: _count, _sum, _bucket or _total.
+// rate adds up the rates of one part of the metric: _count, _sum, _bucket or _total. It writes no
+// spaces, because the dashboard has hundreds of these sums and must fit into a ConfigMap.
 func (m stockMetric) rate(part, by, over string) string {
+	sumBy := "sum by(" + strings.ReplaceAll(by, " ", "") + ")("
 	sum := func(name, matchers string) string {
-		return "sum by (" + by + ") (rate(" + name + part + "{" + matchers + "}" + over + "))"
+		return sumBy + "rate(" + name + part + "{" + matchers + "}" + over + "))"
 	}
 	older, newer := sum(m.name, m.matchers), newerNames[m.name]
 	if newer == "" {
@@ -42,7 +44,7 @@ func (m stockMetric) rate(part, by, over string) string {
 	}
 	// Each name is summed first, because "or" over all series is several times slower.
 	// The extra label makes "or" keep both sums.
-	return "sum by (" + by + ") (" + older + " or label_replace(" + sum(newer, m.matchers+","+stockOnly) + `, "newer", "1", "", ""))`
+	return sumBy + older + " or label_replace(" + sum(newer, m.matchers+","+stockOnly) + `,"newer","1","",""))`
 }
 
 func (m stockMetric) count(by, over string) string { return m.rate("_count", by, over) }

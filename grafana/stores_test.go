@@ -217,8 +217,8 @@ func allQueries(t *testing.T) []string {
 			for _, q := range p.Targets {
 				for _, v := range []view{{time.Hour, 5 * time.Second}, {2 * time.Hour, 5 * time.Minute}} {
 					expr, _ := v.request(t, q)
-					if q.Expr != "" {
-						all = append(all, expr)
+					if q.Expr != "" { // Ties would make the choice of lines arbitrary, so all are compared.
+						all = append(all, choiceOfLines.ReplaceAllString(expr, ""))
 					}
 				}
 			}

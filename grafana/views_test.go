@@ -17,6 +17,14 @@ type view struct{ span, interval time.Duration }
 
 var views = []view{{15 * time.Minute, time.Second}, {time.Hour, 5 * time.Second}, {6 * time.Hour, 30 * time.Second}, {7 * 24 * time.Hour, 15 * time.Minute}}
 
+// of returns the view of a panel, which may ask for fewer points.
+func (v view) of(p Panel) view {
+	if p.MaxDataPoints > 0 {
+		v.interval = v.span / time.Duration(p.MaxDataPoints)
+	}
+	return v
+}
+
 // request returns a query as Grafana sends it, with all values of its variables, and its step.
 func (v view) request(t testing.TB, q Target) (expr string, step time.Duration) {
 	scrape, err := time.ParseDuration(cmp.Or(q.Interval, "10s")) // the data source's timeInterval
