@@ -184,6 +184,10 @@ load-remote: remote-engines ## Those engines killed for ten minutes under load: 
 
 BENCH_ARGS ?=
 
+.PHONY: bench-dashboards
+bench-dashboards: binaries bench-peers ## Paced stock gateways and three viewers of their dashboard, beside Prometheus and VictoriaMetrics.
+	$(GO) run ./bench dashboards -all-rows $(BENCH_ARGS)
+
 .PHONY: bench-ingest
 bench-ingest: binaries bench-peers ## CPU per OTLP data point beside Prometheus and VictoriaMetrics: known series, explicit and exponential, then new ones.
 	$(GO) run ./bench ingest $(BENCH_ARGS)
@@ -209,7 +213,7 @@ RELEASE ?= $(shell tail -n 1 internal/testing/released/commits.txt)
 bench-regress: binaries ## CPU and memory of gateway and manager beside the last release, in under ten minutes; needs Chromium.
 	@scripts/build-released $(RELEASE)
 	$(GO) run ./bench/gateway -parts everyday -beside $(BIN)/$(RELEASE)
-	$(GO) run ./bench ingest -only '^binnacle$$' -reps 4 -beside $(BIN)/$(RELEASE)
+	$(GO) run ./bench dashboards -only '^binnacle$$' -nodes 10 -endpoints 100 -history 20m -settle 20s -for 1m -open-for 1m -beside $(BIN)/$(RELEASE)
 	$(GO) run ./bench enrolled -only '^binnacle$$' -nodes 300 -for 90s -beside $(BIN)/$(RELEASE)
 	$(GO) run ./bench fleet -for 6m -speed 5 -restart-all 1 -rollouts 2 -beside $(BIN)/$(RELEASE)
 

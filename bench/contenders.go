@@ -1,8 +1,10 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 )
 
 // contender is one configuration of a store under test.
@@ -51,6 +53,21 @@ func withZeros(c contender) contender {
 		return append(args, "--enable-feature=created-timestamp-zero-ingestion"), err
 	}
 	return c
+}
+
+// withCache returns the VictoriaMetrics c with its cache of answers, as users run it.
+func withCache(c contender) contender {
+	setup := c.setup
+	c.setup = func(s *server) ([]string, error) {
+		args, err := setup(s)
+		return slices.DeleteFunc(args, func(arg string) bool { return arg == "-search.disableCache" }), err
+	}
+	return c
+}
+
+// containerOf returns the environment in which a manager takes the defaults of a container of some MiB.
+func containerOf(memory int) []string {
+	return []string{fmt.Sprintf("GOMEMLIMIT=%dMiB", memory*8/10), "GOGC="}
 }
 
 // besides returns c as each build that -beside names. Separate runs are too noisy to compare.

@@ -3,6 +3,9 @@
 // interleaves them and measures their CPU time, so that ratios hold on a shared
 // machine.
 //
+//	bench dashboards
+//	               share of a core for paced stock gateways, and what it costs to open
+//	               dashboards and to keep them open
 //	bench ingest   CPU seconds per million OTLP data points; also of the floor,
 //	               the least that any server on net/http and the TSDB takes
 //	bench churn    the same when each series is new

@@ -60,7 +60,7 @@ func playFleet(ctx context.Context, o options) error {
 		return errors.New("sizes, -rate and -speed must be positive, and -restart-all and -rollouts must not be negative")
 	}
 	ours := defaultManager("binnacle")
-	ours.env = []string{fmt.Sprintf("GOMEMLIMIT=%dMiB", o.play.memory*8/10), "GOGC="}
+	ours.env = containerOf(o.play.memory)
 	servers, stop, err := startAll(ctx, o, append([]contender{ours}, besides(o, ours)...)...)
 	if err != nil {
 		return err
@@ -73,7 +73,7 @@ func playFleet(ctx context.Context, o options) error {
 			"So less is freed in time.\n", o.play.speed)
 	}
 	plays := make([]*play, len(servers))
-	all, ctx := errgroup.WithContext(ctx)
+	all, playing := errgroup.WithContext(ctx)
 	for i, s := range servers {
 		plays[i] = &play{server: s, o: o, fleet: fleet.New(o.play.seed, *size)}
 		f := plays[i].fleet
@@ -81,7 +81,7 @@ func playFleet(ctx context.Context, o options) error {
 			f.Script = f.Aged(o.play.age)
 		}
 		all.Go(func() error {
-			if err := plays[i].run(ctx); err != nil {
+			if err := plays[i].run(playing); err != nil {
 				return fmt.Errorf("%s: %w", s.name, err)
 			}
 			return nil
@@ -91,7 +91,11 @@ func playFleet(ctx context.Context, o options) error {
 		return err
 	}
 	printPlays(o, plays)
-	return nil
+	if o.view.dashboards == "" {
+		return nil
+	}
+	o.view.length = 0 // The nodes have stopped, so a refresh would find nothing new.
+	return viewAll(ctx, o, servers, make([]float64, len(servers)))
 }
 
 // play is the run of one manager.

@@ -192,11 +192,14 @@ func (s *server) send(bodies [][]byte, conns int) error {
 // nodeHeader names the sending node. Only the floor server reads it.
 const nodeHeader = "Bench-Node"
 
+// errRejected stands for a partial success.
+var errRejected = errors.New("points rejected")
+
 func (s *server) sendOne(node int, body []byte) error {
 	answer, err := s.post(s.write, node, body)
 	r := pmetricotlp.NewExportResponse()
 	if err == nil && r.UnmarshalProto(answer) == nil && r.PartialSuccess().RejectedDataPoints() > 0 {
-		return fmt.Errorf("%d points rejected: %s", r.PartialSuccess().RejectedDataPoints(), r.PartialSuccess().ErrorMessage())
+		return fmt.Errorf("%d %w: %s", r.PartialSuccess().RejectedDataPoints(), errRejected, r.PartialSuccess().ErrorMessage())
 	}
 	return err
 }
