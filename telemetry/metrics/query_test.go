@@ -24,6 +24,9 @@ import (
 
 var cacheSeeds = flag.Uint64("cache.seeds", 2, "how many histories TestCacheChangesNoAnswer plays")
 
+// firstCacheSeed gives a history in which a node returns to a revision after a pause that is just too long to be bridged.
+const firstCacheSeed = 10
+
 // inBubble runs f in virtual time.
 func inBubble(t *testing.T, f func(*testing.T)) {
 	vm.NewSet().NewSummary("first") // The first one starts a goroutine without end, which must not be in a bubble.
@@ -165,7 +168,8 @@ var cachedQueries = []string{
 // TestCacheChangesNoAnswer refreshes some panels while senders pause, spool, restart and change their
 // revisions. Each answer must be that of an engine without a cache.
 func TestCacheChangesNoAnswer(t *testing.T) {
-	for seed := range testkit.Size[uint64](*cacheSeeds, 1) {
+	for i := range testkit.Size(*cacheSeeds, 1) {
+		seed := firstCacheSeed + i
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			inBubble(t, func(t *testing.T) { refreshAmongTroubles(t, rand.New(rand.NewPCG(seed, 83))) })
 		})

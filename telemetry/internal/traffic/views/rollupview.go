@@ -44,6 +44,8 @@ type view struct {
 	now     int64
 	senders map[int32]*viewSender
 	series  map[[2]int32]*viewSeries
+	// byMinutesFrom is the time from which no rows of coarser tiers are read, unless grain allows them.
+	byMinutesFrom int64
 }
 
 // A viewSender stands for the processes that have the same labels in a roll-up.
@@ -108,7 +110,7 @@ func (r snapshot) eachView(q viewQuery, room *int, f func(*view) error) error {
 		if max(q.mint, e.from) > min(q.maxt, e.end()) || !matches(ofLate, e.labels()) || (q.all && e.late) {
 			continue
 		}
-		v := &view{q, *rollups[q.name], e, time.Now().UnixMilli(), map[int32]*viewSender{}, map[[2]int32]*viewSeries{}}
+		v := &view{viewQuery: q, Rollup: *rollups[q.name], segment: e, now: time.Now().UnixMilli(), senders: map[int32]*viewSender{}, series: map[[2]int32]*viewSeries{}}
 		if q.window >= CountedWindow {
 			v.every = traffic.Step
 		}
@@ -150,6 +152,12 @@ func (v *viewReader) read() error {
 		since = base
 	}
 	err = v.each(since, end, false, func(sender int32, _ *rowstore.Row) { v.sender(sender) })
+	// Above minutes, a row has the newest time of its process, even if its revision has ended earlier.
+	// That must not decide whether a pause is bridged, or a sample would depend on the start of the query.
+	v.byMinutesFrom = start
+	if !v.all && v.hasSeveralRevisions() {
+		v.byMinutesFrom = min(max(since, r.DetailSince()), start)
+	}
 	if !v.late {
 		err = cmp.Or(err, v.readCheckpoint(base, since))
 	}
@@ -166,6 +174,19 @@ func (v *viewReader) read() error {
 		}
 	}
 	return err
+}
+
+// hasSeveralRevisions reports whether the senders of some group differ in their revisions.
+func (v *view) hasSeveralRevisions() bool {
+	revisions := map[string]string{}
+	for _, s := range v.senders {
+		group, revision := s.labels.Get(binnacle.LabelGroup), s.labels.Get(binnacle.LabelRevision)
+		if other, known := revisions[group]; known && other != revision {
+			return true
+		}
+		revisions[group] = revision
+	}
+	return false
 }
 
 // reportedBy returns up to when each group or node has reported, if more is expected of it, and the earliest of these times.
@@ -188,8 +209,11 @@ func (v *view) reportedBy(db *rowstore.DB) (all map[[2]string]int64, earliest in
 
 // piece returns the end of the next time to read, and whether its steps are told apart.
 func (v *view) piece(from, start, end int64) (to int64, inSteps bool) {
+	if from < v.byMinutesFrom {
+		return min(traffic.Floor(from, traffic.Day)+traffic.Day, v.byMinutesFrom), false
+	}
 	if from < start {
-		return min(traffic.Floor(from, traffic.Day)+traffic.Day, start), false
+		return min(traffic.Floor(from, traffic.Minute)+traffic.Minute, start), false
 	}
 	if last := traffic.Floor(v.maxt-traffic.Minute, traffic.Minute); v.grain > 0 && from > v.mint+traffic.Minute && from < last {
 		return min(traffic.Floor(from, v.grain)+v.grain, last, end), false
