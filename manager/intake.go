@@ -22,7 +22,9 @@ func (m *Manager) openIntake() (err error) {
 	m.intake, err = intake.Open(intake.Options{
 		Path: filepath.Join(m.opts.DataDir, senderNamesFile), Declared: m.senders.Group, AddGap: m.metrics.Traffic().AddGap, Damaged: m.damaged, Log: m.log,
 		Idle: func(ctx context.Context, o binnacle.Origin, md *wire.Metrics) {
-			_, _, _ = m.metrics.WriteMetrics(ctx, o, md) // It has no point to lose.
+			// The export shows that its sender runs, and has no point to lose.
+			_, _ = m.senders.WriteMetrics(ctx, o, md)
+			_, _, _ = m.metrics.WriteMetrics(ctx, o, md)
 		},
 	})
 	if err != nil {

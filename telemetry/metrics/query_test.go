@@ -288,7 +288,7 @@ func TestCacheShowsExpiry(t *testing.T) {
 			return len(askRange(t, s.ranges, s, serverDuration+"_count", start, start.Add(time.Minute), 10*time.Second))
 		}
 		before := ask()
-		if _, err := s.traffic.Shrink(t.Context()); err != nil {
+		if _, err := s.traffic.Shrink(t.Context(), 0); err != nil {
 			t.Fatal(err)
 		}
 		if after := ask(); before == 0 || after != 0 {

@@ -128,14 +128,14 @@ func TestArrive(t *testing.T) {
 		{"a second part of an export", true, []int64{t0, t1, t1 + 3}, Arrival{Previous: t0}, nil},
 		{"a slow sender", false, []int64{t0, t4}, Arrival{Previous: t0}, nil},
 		{"an early export of a slow sender", false, []int64{t0 - 40_000, t0, t0 + 1000, t4}, Arrival{Previous: t0 + 1000}, nil},
-		{"missing exports", true, []int64{t0, t4}, Arrival{Previous: t0}, []Gap{{t0, t4, true}}},
-		{"missing exports of a bake", true, []int64{t0, t0 + 2000, t1 + 2000}, Arrival{Previous: t0 + 2000}, []Gap{{t0 + 2000, t1 + 2000, true}}},
-		{"a missing first export", true, []int64{t1 - 3000, t2}, Arrival{Previous: t1 - 3000}, []Gap{{t1 - 3000, t2, true}}},
+		{"missing exports", true, []int64{t0, t4}, Arrival{Previous: t0}, []Gap{{From: t0, To: t4, Open: true}}},
+		{"missing exports of a bake", true, []int64{t0, t0 + 2000, t1 + 2000}, Arrival{Previous: t0 + 2000}, []Gap{{From: t0 + 2000, To: t1 + 2000, Open: true}}},
+		{"a missing first export", true, []int64{t1 - 3000, t2}, Arrival{Previous: t1 - 3000}, []Gap{{From: t1 - 3000, To: t2, Open: true}}},
 		{"an older node", true, []int64{t0 + 5000, t1 + 5000}, Arrival{Previous: t0 + 5000}, nil},
 		{"the end of a bake", true, []int64{t0, t0 + 2000, t1}, Arrival{Previous: t0 + 2000}, nil},
-		{"the oldest of a spool", true, []int64{t0, t4, t1}, Arrival{t0, true}, []Gap{{t1, t4, true}}},
-		{"the middle of a spool", true, []int64{t0, t4, t2}, Arrival{t0, true}, []Gap{{t0, t2, true}, {t2, t4, true}}},
-		{"a repeated export", true, []int64{t0, t4, t1, t1}, Arrival{}, []Gap{{t1, t4, true}}},
+		{"the oldest of a spool", true, []int64{t0, t4, t1}, Arrival{t0, true}, []Gap{{From: t1, To: t4, Open: true}}},
+		{"the middle of a spool", true, []int64{t0, t4, t2}, Arrival{t0, true}, []Gap{{From: t0, To: t2, Open: true}, {From: t2, To: t4, Open: true}}},
+		{"a repeated export", true, []int64{t0, t4, t1, t1}, Arrival{}, []Gap{{From: t1, To: t4, Open: true}}},
 	} {
 		process := Timeline{First: c.exports[0], OfNode: c.ofNode}
 		var got Arrival

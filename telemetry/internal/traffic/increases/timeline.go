@@ -176,8 +176,12 @@ func (t *Timeline) Expect(from, to int64) {
 	}
 }
 
-// AwaitParts opens a gap before the newest export, so that the increases of all its parts count at once.
+// AwaitParts opens a gap before the newest export, so that the increases of all its parts count at once. A gap that
+// is there already has that effect.
 func (t *Timeline) AwaitParts() {
+	if last := len(t.Gaps) - 1; last >= 0 && t.Gaps[last].To == t.Newest {
+		return
+	}
 	t.Gaps = append(t.Gaps, Gap{From: t.Before, To: t.Newest, Open: true, ForParts: true})
 }
 

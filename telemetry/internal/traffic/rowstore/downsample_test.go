@@ -15,12 +15,6 @@ import (
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/views"
 )
 
-func newStockGateway(name string) *gateway {
-	g := newGateway(name, 0)
-	g.Managed = false
-	return g
-}
-
 // minuteBlocks returns how many blocks of minutes the pre-aggregate by endpoint has.
 func (s *site) minuteBlocks() (n int) {
 	s.check(s.EachEndpointBlock(0, func(_, _ []byte) error {

@@ -20,8 +20,8 @@ import (
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/rowstore"
 )
 
-func newStockGateway() *gateway {
-	g := newGateway("stock", 0)
+func newStockGateway(name string) *gateway {
+	g := newGateway(name, 0)
 	g.Managed = false
 	g.Peer = netip.MustParseAddr("192.0.2.1")
 	return g
@@ -59,7 +59,7 @@ func TestAnOldUnknownProcessKeepsItsPast(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)
 		s.pass(time.Minute)
-		g, began := newStockGateway(), time.Now()
+		g, began := newStockGateway("stock"), time.Now()
 		s.pass(30 * time.Minute)
 		s.tick(g, 1000)
 		first := time.Now()
@@ -80,7 +80,7 @@ func TestAnOldUnknownProcessKeepsItsPast(t *testing.T) {
 
 func TestAnIdleGatewayCountsItsFirstRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, g := newSite(t), newStockGateway()
+		s, g := newSite(t), newStockGateway("stock")
 		s.pass(30 * time.Minute)
 		s.Heard(g.Node, false, time.Now().UnixMilli())
 		s.tick(g, 7)
@@ -92,7 +92,7 @@ func TestRefusedExports(t *testing.T) {
 	for name, restarts := range map[string]bool{"the next export makes up for them": false, "the gateway restarts": true} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s, g, begin := newSite(t), newStockGateway(), time.Now()
+				s, g, begin := newSite(t), newStockGateway("stock"), time.Now()
 				s.tick(g, 10)
 				s.tick(g, 10)
 				last := time.Now()
@@ -105,7 +105,7 @@ func TestRefusedExports(t *testing.T) {
 
 				ended := time.Now()
 				if restarts {
-					g = newStockGateway()
+					g = newStockGateway("stock")
 				}
 				s.tick(g, 10)
 				s.pass(tally.Step)
@@ -123,7 +123,7 @@ func TestRefusedExports(t *testing.T) {
 
 func TestARefusedDeltaIsAGap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, g := newSite(t), newStockGateway()
+		s, g := newSite(t), newStockGateway("stock")
 		g.form = increases.Form{Delta: true, Hidden: true}
 		s.tick(g, 10)
 		last := time.Now()
@@ -142,7 +142,7 @@ func TestTheLatePartOfADeltaCountsOnce(t *testing.T) {
 		s, begin := newSite(t), time.Now()
 		var parts []*gateway
 		for range 3 {
-			a, b := newStockGateway(), newStockGateway()
+			a, b := newStockGateway("stock"), newStockGateway("stock")
 			a.serve("/a", 200, 0)
 			b.serve("/b", 200, 0)
 			a.form = increases.Form{Delta: true, Hidden: true}

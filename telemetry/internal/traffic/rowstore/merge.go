@@ -187,6 +187,8 @@ func (db *DB) commitMergesLocked(b batch, r *mergeRecord) error {
 		return err
 	}
 
+	db.NoteHistoryChanged()
+
 	// The checkpoints of the roll-ups have the old names. Each day that is computed again makes the next one dirty.
 	firstSample := max(db.meta.kept[detailKept], db.meta.created)
 	if r.until > firstSample {

@@ -76,8 +76,8 @@ func (p *process) progress(until int64) Progress {
 
 // countedUntil returns the time of the newest export that does not wait for its parts.
 func (p *process) countedUntil() int64 {
-	if p.AwaitsParts() {
-		return p.Before
+	if i := slices.IndexFunc(p.Gaps, func(g increases.Gap) bool { return g.ForParts }); i >= 0 {
+		return p.Gaps[i].From
 	}
 	return p.Newest
 }

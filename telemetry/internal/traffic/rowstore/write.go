@@ -151,7 +151,7 @@ func (w *Writer) begin() error {
 	w.isFurtherPart = !w.Managed && max(w.Time-p.Newest, p.Newest-w.Time) < increases.ExportSkew
 	arrival := p.Arrive(w.Time)
 	// The reason of a failure follows from its call, which can be in another part.
-	if p.splits && !w.isFurtherPart && w.Time == p.Newest && p.Before != 0 && !p.Waits() {
+	if p.splits && !w.isFurtherPart && w.Time == p.Newest && p.Before != 0 {
 		p.AwaitParts()
 	}
 	if !waited || arrival.FillsGap {
