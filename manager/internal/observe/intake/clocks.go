@@ -1,6 +1,7 @@
 package intake
 
 import (
+	"hash/maphash"
 	"maps"
 	"slices"
 	"sync"
@@ -38,8 +39,10 @@ const (
 
 type clockKey struct {
 	node    binnacle.NodeID
-	service string // empty for a node
+	service uint64 // a hash of the service's name, which thus needs no copy; 0 for a node
 }
+
+var serviceSeed = maphash.MakeSeed()
 
 type clocks struct {
 	mu sync.Mutex // guards of and its values

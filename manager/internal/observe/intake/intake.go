@@ -10,8 +10,10 @@ package intake
 
 import (
 	"context"
+	"hash/maphash"
 	"log/slog"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -121,11 +123,11 @@ func (in *Intake) Sink(next otlp.Sink) otlp.Sink {
 
 // nameOfAddress returns the instance ID of a resource if the receiver has derived it from the address.
 func nameOfAddress(o binnacle.Origin, attrs wire.Attrs) (string, bool) {
-	if o.Managed || !o.Peer.IsValid() {
+	id, _ := attrs.Get(attrInstance)
+	if o.Managed || !o.Peer.IsValid() || !strings.Contains(id.View(), "@") {
 		return "", false
 	}
 	name := otlp.NameByAddress(attrs, o.Peer)
-	id, _ := attrs.Get(attrInstance)
 	return name, id.View() == name
 }
 
@@ -160,10 +162,11 @@ func (in *Intake) correctClock(o binnacle.Origin, res *wire.Resource, arrived ti
 	key, group := clockKey{node: o.Node}, o.Group
 	isGateway := o.Managed
 	if !o.Managed {
-		key.service = meaning.Text(res.Attrs, attrService)
-		key.node = meaning.SenderOf(o, res, key.service)
+		service, _ := res.Attrs.Get(attrService)
+		key.service = maphash.String(serviceSeed, service.View())
+		key.node = meaning.SenderOf(o, res, service.View())
 		var role dialect.Role
-		role, group = in.o.Declared.RoleOf(o, key.service, meaning.DialectOf(res))
+		role, group = in.o.Declared.RoleOf(o, service.View(), meaning.DialectOf(res))
 		isGateway = role != dialect.Service
 	}
 	sent := time.Unix(0, int64(res.Metrics[i].Points[0].Time))
