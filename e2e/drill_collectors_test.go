@@ -46,7 +46,7 @@ func TestDrillCollectors(t *testing.T) {
 	first, second := startKrakendOtel(t, c, programs, pool, backend.URL), startKrakendOtel(t, c, programs, pool, backend.URL)
 	direct := c.otlp
 	c.otlp = pool
-	front := startTraefik(t, c, traefik, backend.URL, "http://"+testkit.FreeAddr(t))
+	front, _ := startTraefik(t, c, traefik, backend.URL, "http://"+testkit.FreeAddr(t))
 	c.otlp = direct
 	testkit.WaitFor(t, "Traefik listens", listens(strings.TrimPrefix(front, "http://")))
 
