@@ -12,7 +12,7 @@ const (
 	adviceScraped = "These are Traefik's metrics as a scraper passes them on, which are not counted. Let Traefik export them itself, with metrics.otlp."
 	// adviceGRPC is for a Traefik with calls for which dialect.IsOutcomeUnknown.
 	adviceGRPC = "The outcome of its gRPC calls with the code 2 is unknown, because Traefik reports that code for healthy calls and for a dead backend. " +
-		"They count as served. Their spans have the real status: run `binnacle requests --failed`."
+		"They count as served. Only the HTTP status of their spans shows a dead backend: run `binnacle requests --failed`."
 )
 
 // isCounted reports whether the requests of a sender with some role count as traffic.

@@ -31,8 +31,8 @@ func TestLossOfNineTenths(t *testing.T) {
 		want          api.Severity
 		sentence      string
 	}{
-		"busy":           {10, 1, api.Critical, `^(Almost no|About (85|90) % of) requests`},
-		"thin":           {2, 0.2, api.Warning, `^(Almost no|About (85|90) % of) requests`},
+		"busy":           {10, 1, api.Critical, `^About (85|90|95) % of requests`},
+		"thin":           {2, 0.2, api.Warning, `^About (85|90|95) % of requests`},
 		"three quarters": {10, 2.5, api.Warning, `^About (70|75|80) % of requests`},
 	} {
 		scene(t, name, func(f *fleet) {

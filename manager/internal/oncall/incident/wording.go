@@ -187,8 +187,12 @@ func (n names) target(c cluster, in *api.Incident, endpoints []subject) (target,
 }
 
 func silenceWording(c cluster, share float64, target string) (w wording, cause string) {
-	// From this loss on, the few requests that are left were under way.
-	const noneShare = 0.99
+	const (
+		// A loss of nine tenths is still told as a percentage.
+		almostNoneShare = 0.95
+		// From this loss on, the few requests that are left were under way.
+		noneShare = 0.99
+	)
 
 	var rate, ofGroup float64
 	rates := map[subject]float64{} // a further loss at a place is a part of the first
@@ -201,7 +205,7 @@ func silenceWording(c cluster, share float64, target string) (w wording, cause s
 	}
 	rate = cmp.Or(ofGroup, rate)
 	w = wording{Subject: "No requests " + target, Present: "have arrived", Past: "arrived"}
-	if share < nearlyAll {
+	if share < almostNoneShare {
 		w = wording{Subject: quantity(share) + " " + target, Present: "have been missing", Past: "were missing"}
 	} else if share < noneShare {
 		w.Subject = "Almost no requests " + target
