@@ -166,7 +166,7 @@ func (db *DB) mergeNames(now int64) error {
 		}
 		b := db.newBatch()
 		r := mergeRecord{attrSets: map[uint32]uint32{}, processes: map[uint32]uint32{}}
-		for c := range numCoarseness {
+		for _, c := range []coarseness{withoutAddress, withoutRoute} {
 			db.mergeAttrSetsLocked(b, &r, c, now)
 		}
 		db.mergeProcessesLocked(b, &r, now)
