@@ -108,13 +108,17 @@ func newCollector(t *testing.T, c *cluster, programs, source string) *collector 
 	one := &collector{t: t, program: filepath.Join(programs, "collector"), file: filepath.Join(c.dir, source+".yaml"), addr: testkit.FreeAddr(t)}
 	config := fmt.Sprintf(`receivers: {otlp: {protocols: {http: {endpoint: %q}}}}
 processors: {batch: {timeout: 1s, send_batch_size: 5, send_batch_max_size: 5}}
-exporters: {otlp_http: {endpoint: %q, retry_on_failure: {initial_interval: 1s, max_interval: 5s}}}
+exporters:
+  otlp_http:
+    endpoint: %q
+    headers: {Authorization: %q}
+    retry_on_failure: {initial_interval: 1s, max_interval: 5s}
 service:
   telemetry: {metrics: {level: none}}
   pipelines:
     metrics: {receivers: [otlp], processors: [batch], exporters: [otlp_http]}
     traces: {receivers: [otlp], exporters: [otlp_http]}
-`, one.addr, egress.URL)
+`, one.addr, egress.URL, "Bearer "+c.token("otlp.token"))
 	if err := os.WriteFile(one.file, []byte(config), 0o600); err != nil {
 		t.Fatal(err)
 	}
