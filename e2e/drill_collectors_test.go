@@ -48,11 +48,19 @@ func TestDrillCollectors(t *testing.T) {
 	c.otlp = pool
 	front, _ := startTraefik(t, c, traefik, backend.URL, "http://"+testkit.FreeAddr(t))
 	c.otlp = direct
-	testkit.WaitFor(t, "Traefik listens", listens(strings.TrimPrefix(front, "http://")))
+	// Traefik listens before it has read its routes, and reports no request of that time.
+	testkit.WaitFor(t, "Traefik has its routes", func() bool {
+		resp, err := defaultClient.Get(front + "/orders")
+		if err != nil {
+			return false
+		}
+		resp.Body.Close()
+		return resp.StatusCode == http.StatusOK
+	})
 
 	// Each gateway gets another number of requests, so that a mix-up shows.
 	const rounds = 900
-	byStatus := map[int]uint64{}
+	byStatus := map[int]uint64{http.StatusOK: 1} // the request that found the routes
 	urls := []string{first + "/orders", second + "/orders", second + "/orders", front + "/orders", front + "/legacy", front + "/nowhere"}
 	for round := range rounds {
 		for _, address := range urls {
@@ -82,7 +90,7 @@ func TestDrillCollectors(t *testing.T) {
 			nodes[string(r.Node)] += r.Requests
 		}
 		counts := slices.Sorted(maps.Values(nodes))
-		if !maps.Equal(statuses, byStatus) || !slices.Equal(counts, []uint64{rounds, 2 * rounds, 3 * rounds}) || len(list.Gaps) > 0 {
+		if !maps.Equal(statuses, byStatus) || !slices.Equal(counts, []uint64{rounds, 2 * rounds, 3*rounds + 1}) || len(list.Gaps) > 0 {
 			return fmt.Errorf("got %v, %v and the gaps %v; want %v", nodes, statuses, list.Gaps, byStatus)
 		}
 		t.Logf("the manager has %v, and %v as the clients have", nodes, statuses)
