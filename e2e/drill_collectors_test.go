@@ -48,9 +48,10 @@ func TestDrillCollectors(t *testing.T) {
 	c.otlp = pool
 	front, _ := startTraefik(t, c, traefik, backend.URL, "http://"+testkit.FreeAddr(t))
 	c.otlp = direct
-	// Traefik listens before it has read its routes, and reports no request of that time.
+	// Traefik listens before it has read its routes, and reports only some requests of that time.
+	// So the probes have a method of their own, and are not compared.
 	testkit.WaitFor(t, "Traefik has its routes", func() bool {
-		resp, err := defaultClient.Get(front + "/orders")
+		resp, err := defaultClient.Head(front + "/orders")
 		if err != nil {
 			return false
 		}
@@ -60,7 +61,7 @@ func TestDrillCollectors(t *testing.T) {
 
 	// Each gateway gets another number of requests, so that a mix-up shows.
 	const rounds = 900
-	byStatus := map[int]uint64{http.StatusOK: 1} // the request that found the routes
+	byStatus := map[int]uint64{}
 	urls := []string{first + "/orders", second + "/orders", second + "/orders", front + "/orders", front + "/legacy", front + "/nowhere"}
 	for round := range rounds {
 		for _, address := range urls {
@@ -83,14 +84,17 @@ func TestDrillCollectors(t *testing.T) {
 
 	var list api.TrafficList
 	testkit.WaitFor(t, "the traffic equals the clients' log", func() error {
-		list = must(c.client.Traffic(t.Context(), api.TrafficQuery{By: "node,status", Last: time.Hour}))
+		list = must(c.client.Traffic(t.Context(), api.TrafficQuery{By: "node,endpoint,status", Last: time.Hour}))
 		statuses, nodes := map[int]uint64{}, map[string]uint64{}
 		for _, r := range list.Rows {
+			if r.Method == http.MethodHead {
+				continue
+			}
 			statuses[r.Status] += r.Requests
 			nodes[string(r.Node)] += r.Requests
 		}
 		counts := slices.Sorted(maps.Values(nodes))
-		if !maps.Equal(statuses, byStatus) || !slices.Equal(counts, []uint64{rounds, 2 * rounds, 3*rounds + 1}) || len(list.Gaps) > 0 {
+		if !maps.Equal(statuses, byStatus) || !slices.Equal(counts, []uint64{rounds, 2 * rounds, 3 * rounds}) || len(list.Gaps) > 0 {
 			return fmt.Errorf("got %v, %v and the gaps %v; want %v", nodes, statuses, list.Gaps, byStatus)
 		}
 		t.Logf("the manager has %v, and %v as the clients have", nodes, statuses)
