@@ -37,7 +37,10 @@ type Server struct {
 	certs  *certificateStore
 
 	conns atomic.Int64
-	gone  chan struct{} // one token: a connection has closed
+	// accepting counts the calls of Serve that are running. Each of them can hold a connection that
+	// it has accepted, and that conns does not count yet.
+	accepting atomic.Int64
+	gone      chan struct{} // one token: a connection has closed, or a call of Serve has returned
 
 	mu        sync.Mutex // guards what follows
 	listeners []net.Listener
@@ -122,10 +125,14 @@ func (s *Server) count(nc net.Conn, state http.ConnState) {
 			delete(s.open, c)
 			s.mu.Unlock()
 		}
-		select {
-		case s.gone <- struct{}{}:
-		default:
-		}
+		s.wakeDrain()
+	}
+}
+
+func (s *Server) wakeDrain() {
+	select {
+	case s.gone <- struct{}{}:
+	default:
 	}
 }
 
@@ -154,7 +161,12 @@ func (s *Server) Serve(ln net.Listener) error {
 		return ln.Close()
 	}
 	s.listeners = append(s.listeners, ln)
+	s.accepting.Add(1)
 	s.mu.Unlock()
+	defer func() {
+		s.accepting.Add(-1)
+		s.wakeDrain()
+	}()
 
 	traffic := trafficListener{ln, &s.engine.memory.Bodies}
 	var err error
@@ -194,6 +206,12 @@ func (s *Server) Drain(ctx context.Context) error {
 	var sockets sync.WaitGroup
 	defer sockets.Wait()
 	sockets.Go(func() { s.engine.sockets.Close(ctx) })
+	for s.accepting.Load() > 0 && ctx.Err() == nil {
+		select {
+		case <-s.gone:
+		case <-ctx.Done():
+		}
+	}
 	began := time.Unix(0, s.engine.drained.Load())
 	tick := time.NewTicker(quietGrace / 30)
 	defer tick.Stop()
