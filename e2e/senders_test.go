@@ -113,9 +113,14 @@ func TestExportersAlone(t *testing.T) {
 	if out, _, _ := c.cli("traffic"); !strings.Contains(out, "shop@file") || !strings.Contains(out, "/orders") {
 		t.Errorf("traffic lacks an endpoint:\n%s", out)
 	}
-	if cl := must(c.client.Cluster(t.Context())); cl.Unmanaged != 2 || cl.Activity.RequestsTotal != 100 {
-		t.Errorf("the page has %d gateways with %+v; want 2, and 100 requests", cl.Unmanaged, cl.Activity)
-	}
+	// All viewers share one snapshot of live activity, which can be two seconds older than the traffic.
+	testkit.WaitFor(t, "the page has 2 gateways and 100 requests", func() error {
+		cl := must(c.client.Cluster(t.Context()))
+		if cl.Unmanaged != 2 || cl.Activity == nil || cl.Activity.RequestsTotal != 100 {
+			return fmt.Errorf("have %d gateways with %+v", cl.Unmanaged, cl.Activity)
+		}
+		return nil
+	})
 	// A rate is extrapolated, but 200 or 257 requests would be far off.
 	expectPanel(t, c, "Served", "%s", 100.0/120, 0.15)
 	expectPanel(t, c, "Serving nodes", "%s", 1, 0)

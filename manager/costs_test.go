@@ -84,9 +84,9 @@ func TestCostOfAnExport(t *testing.T) {
 			bodies = bodies[1:]
 		}))
 	}
-	// A mean would include the manager's periodic work, and so grow on a slow machine.
-	slices.Sort(counts)
-	if allocations := counts[len(counts)/2]; allocations > maxAllocations {
+	// The manager's other goroutines run while an export waits for the disk, which on a busy machine
+	// adds to most counts. Nothing lowers a count, so the lowest is the export's own.
+	if allocations := slices.Min(counts); allocations > maxAllocations {
 		t.Errorf("an export of %d points takes %v allocations; want at most %d", costPoints, allocations, maxAllocations)
 	}
 
