@@ -16,10 +16,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	vm "github.com/VictoriaMetrics/metrics"
+	"go.opentelemetry.io/collector/pdata/pmetric"
+
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
-	"go.opentelemetry.io/collector/pdata/pmetric"
 )
 
 // TestDrillPods plays 400 days of 20 stock gateways. Each day they are new pods, and each of their endpoints
@@ -69,6 +71,9 @@ func TestDrillPods(t *testing.T) {
 		}
 		write(t, s, stranger, md)
 	}
+
+	// The first summary starts a goroutine without end, which must not happen in a bubble.
+	vm.NewSet().NewSummary("first")
 
 	end := time.Now().Truncate(day)
 	begin := end.Add(-(days - 2) * day)
