@@ -2,6 +2,7 @@ package origin
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/binnacle-project/binnacle"
@@ -59,7 +60,9 @@ type mishap struct{ endpoint, service, target, operation, class string }
 
 func newBaseline(s Sample) *baseline {
 	b := &baseline{Sample: s, tolerated: map[mishap]int{}, fewestCalls: map[operation]int{}, detached: map[leg]int{}}
-	b.directory = directoryOf(slices.Concat(s.Harmed, s.Spared, s.Healthy))
+	all := slices.Concat(s.Harmed, s.Spared, s.Healthy, s.Failed)
+	b.directory = directoryOf(all)
+	maps.Copy(b.directory, unreachedServices(all, b.directory))
 	b.served = slices.DeleteFunc(slices.Concat(s.Healthy, s.Spared), func(r *Request) bool { return !r.Whole() })
 	for _, r := range b.served {
 		for v := range visitsOf(r) {

@@ -3,7 +3,7 @@
 //
 // A trace becomes a tree of visits to services and of their calls (request.go, jobs.go), with nothing but plain
 // names and fixed classes in it (text.go). Each harmed request is followed down its failed calls
-// (errors.go) or its critical path (delay.go), and compared with healthy ones (baseline.go). It then
+// (errors.go) or its critical path (delay.go), and compared with healthy ones (baseline.go, unreached.go). It then
 // votes for the places that it reached, and this file counts the votes. waiting.go says what they show of a store.
 package origin
 

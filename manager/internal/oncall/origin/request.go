@@ -11,6 +11,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/conventions"
 )
 
 // A trace with more than maxSpans is not read, and none further than maxDepth services.
@@ -51,6 +52,8 @@ type call struct {
 	callee          *visit
 	// peerName is the caller's name for the other side, or "".
 	peerName string
+	// url is as the sender wrote it. It is only compared, and never leaves this package.
+	url string
 	// isJob is set if the callee is the worker of a queue; see jobs.go.
 	isJob bool
 	// carriesMessages is set if the call can bring the reply of a worker.
@@ -155,6 +158,7 @@ func callsBelow(parent *span, v *visit, depth int) (calls []*call, inner failure
 		below, cause := callsBelow(s, v, depth)
 		c := &call{interval: s.interval(), failure: failureOf(s.Span).explainedBy(cause), kind: kindOf(s.Span), operation: s.Name(), address: addressOf(s.Span)}
 		c.peerName = peerNameOf(s.Span)
+		c.url = conventions.URL.Text(s.Attributes())
 		c.carriesMessages = carriesMessages(s.Span)
 		switch {
 		case len(below) == 1 && slices.ContainsFunc(s.children, s.calls) && (s.isCall() || s.Kind() == ptrace.SpanKindUnspecified):
