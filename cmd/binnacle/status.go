@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
 )
 
@@ -25,7 +26,7 @@ func newStatus(conn *connection) *cobra.Command {
 				}
 				return conn.print(cmd.OutOrStdout(), cl, func(w io.Writer) {
 					printHarm(w, cl.Health)
-					printSummary(w, cl.Health.Sentence(clock), unlistedAlerts(ctx, c, cl.Health))
+					printSummary(w, cl.Health, unlistedAlerts(ctx, c, cl.Health))
 					printAttention(w, cl.Health)
 					printf(w, "cluster\t%s\tmanager %s, up %s, commit %s\n", cl.ID, cl.Version, since(cl.Started), firstOf(cl.Commit, "unknown"))
 					printf(w, "nodes\t%s\t%d unmanaged\n", states(cl.Nodes), cl.Unmanaged)
@@ -58,8 +59,25 @@ func unlistedAlerts(ctx context.Context, c *api.Client, h *api.Health) []api.Ale
 	return slices.DeleteFunc(alerts.Firing, func(a api.Alert) bool { return a.Severity() != api.Critical || len(a.SilencedBy) > 0 })
 }
 
-// printSummary prints the manager's sentence, which scripts expect first, and the open alerts that it leaves out.
-func printSummary(w io.Writer, sentence string, open []api.Alert) {
+// isHeld reports whether an alert fires only because its incident, which has ended, may be reopened.
+func isHeld(a api.Alert, h *api.Health) bool {
+	lasts := slices.ContainsFunc(h.Incidents, func(in api.Incident) bool { return in.Key == alerting.Key(a) })
+	return alerting.IncidentOf(a) != "" && !lasts
+}
+
+// printSummary prints the manager's sentence, which scripts expect first, and the alerts that it leaves out.
+func printSummary(w io.Writer, h *api.Health, unlisted []api.Alert) {
+	open := slices.DeleteFunc(slices.Clone(unlisted), func(a api.Alert) bool { return isHeld(a, h) })
+	sentence := h.Sentence(clock)
+	if len(unlisted) > 0 {
+		sentence = strings.TrimSuffix(sentence, " Nothing needs attention.")
+	}
+	switch held := len(unlisted) - len(open); {
+	case held == 1:
+		sentence += " 1 critical incident has ended; its alert is held for ten minutes in case it returns."
+	case held > 1:
+		sentence += fmt.Sprintf(" %d critical incidents have ended; their alerts are held for ten minutes in case they return.", held)
+	}
 	if len(open) == 0 {
 		if sentence != "" {
 			printf(w, "%s\n\n", sentence)
@@ -70,7 +88,7 @@ func printSummary(w io.Writer, sentence string, open []api.Alert) {
 	if len(open) > 1 {
 		count = fmt.Sprintf("%d critical alerts are", len(open))
 	}
-	printf(w, "%s %s open.\n", strings.TrimSuffix(sentence, " Nothing needs attention."), count)
+	printf(w, "%s %s open.\n", sentence, count)
 	const most = 3
 	for _, a := range open[:min(len(open), most)] {
 		printf(w, "  For %s: %s\n", since(a.Since), a.Summary())

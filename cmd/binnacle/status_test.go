@@ -25,6 +25,17 @@ func TestStatusListsWhatTheSummaryLeavesOut(t *testing.T) {
 	f(3, 1, warning, warning, warning, info)
 }
 
+func TestStatusTellsAHeldAlertFromAnOpenOne(t *testing.T) {
+	alerts := []api.Alert{{Labels: map[string]string{"alertname": "BinnacleIncident", "incident": "a"}}}
+	for lasting, held := range map[string]bool{"incident/a": false, "incident/b": true} {
+		var out strings.Builder
+		printSummary(&out, &api.Health{Incidents: []api.Incident{{Key: lasting}}}, alerts)
+		if got := out.String(); strings.Contains(got, "is held") != held || strings.Contains(got, "is open") == held {
+			t.Errorf("while %s lasts: got %q; want held: %v", lasting, got, held)
+		}
+	}
+}
+
 func TestStatusIsNotCalmBesideACriticalAlert(t *testing.T) {
 	for alert, calm := range map[string]bool{
 		`{"labels": {"alertname": "Down", "severity": "critical"}}`:                        false,
