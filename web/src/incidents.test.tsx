@@ -66,6 +66,18 @@ describe("during an incident", () => {
     expect(draw(path)).toMatch(new RegExp(`href="/traffic\\?${filter}[^"]*&amp;reason=unknown_key"`));
     expect(draw(path)).toContain(`href="/requests?${filter}&amp;kind=failed&amp;w=15m"`);
   });
+  test("a store that is waited for is not blamed", () => {
+    const origins = [{ ...origin, service: "ledger", waits: "connection", calls: 40, usual_calls: 1, no_longer_calls: "Memcached" }];
+    const html = page("/incidents/7", o, NOW, admin, { "/v1/incidents/7": { ...incident, origins } });
+    expect(html).toMatch(/Where requests wait.*ledger waits for a connection to Redis, with 40\scalls instead of 1, and its usual call to Memcached is gone/);
+    expect(html).not.toContain("hop-origin");
+  });
+  test("an end without a recovery says so", () => {
+    const closed = { ...incident, until: iso(Date.now()), ending: "It has not recovered." };
+    const data = { "/v1/incidents/7": closed, [read(`/alerts?${PAST}`, admin)[0] ?? ""]: { items: [closed] } };
+    expect(page("/incidents/7", o, NOW, admin, data)).toContain(closed.ending);
+    expect(page(`/?${PAST}`, o, NOW, admin, data)).toContain("closed, no recovery seen");
+  });
   test("the overview leads with who is harmed", () => {
     expect(draw("/")).toMatch(/href="\/incidents\/7".*and 6\sothers.*1,234\srequests.*It is broken.*class="charts"/);
     expect(draw("/")).not.toContain('data-testid="attention"');

@@ -44,6 +44,14 @@ function whom({ consumers = [], consumer_count: count = 0 }: Incident): string {
   return count === 0 ? "" : and(count > names.length ? [...names, plural(count - names.length, names.length > 0 ? "other" : "consumer")] : names);
 }
 
+function stateOf(i: Incident, now: number): string {
+  if (i.until && (i.ending || i.usual_since)) return "closed, no recovery seen";
+  if (i.until && !mayReturn(i, now)) return "ended";
+  if (i.acknowledged) return "acknowledged";
+  if (i.silenced_by) return "silenced";
+  return i.until ? `ended ${when(Date.parse(i.until), now)}, may return` : "ongoing";
+}
+
 /** Incidents as rows, each a link to its page. */
 export function IncidentList({ store, incidents }: { store: Store; incidents: readonly Incident[] }) {
   const now = managerNow(store.state, useNow());
@@ -53,7 +61,7 @@ export function IncidentList({ store, incidents }: { store: Store; incidents: re
         <li key={i.key + i.since}>
           <a href={incidentHref(i)} class={i.until ? undefined : `lasts lasts-${TONES[i.severity]}`} data-testid="incident">
             <span><strong>{i.title}</strong><small>{i.cause}</small></span>
-            <span><Shape tone={TONES[i.severity]} /> {i.severity}<small>{i.until && !mayReturn(i, now) ? "ended" : i.acknowledged ? "acknowledged" : i.silenced_by ? "silenced" : i.until ? `ended ${when(Date.parse(i.until), now)}, may return` : "ongoing"}</small></span>
+            <span><Shape tone={TONES[i.severity]} /> {i.severity}<small>{stateOf(i, now)}</small></span>
             <span>{lasted(i, now)}<small>{i.until ? "from" : "since"} <Time at={parseTime(i.since)} now={now} /></small></span>
             <span>{whom(i)}<small>{requestsOf(i)}</small></span>
           </a>

@@ -2,11 +2,11 @@
 
 import { Fragment } from "preact";
 import type { IncidentOrigin } from "../api";
-import { seconds } from "../format";
+import { exact, plural, seconds } from "../format";
 import { traceHref } from "../routes";
 
 export function Origins({ origins }: { origins: readonly IncidentOrigin[] }) {
-  const title = origins.every((o) => o.doubt) ? "Where the traces end" : "Origin";
+  const title = origins.every((o) => o.doubt) ? "Where the traces end" : origins.every((o) => o.doubt || o.waits) ? "Where requests wait" : "Origin";
   return (
     <section aria-label={title}>
       <header class="bar"><h2>{title}</h2></header>
@@ -15,10 +15,18 @@ export function Origins({ origins }: { origins: readonly IncidentOrigin[] }) {
   );
 }
 
+/** Says who waits for a store. The store sends no spans, so nothing shows that it is at fault. */
+function waiting(o: IncidentOrigin): string {
+  const awaited = o.waits === "connection" ? `a connection to ${o.call}` : o.call;
+  const calls = o.calls ? `, with ${plural(o.calls, "call")} instead of ${exact(o.usual_calls ?? 0)}` : "";
+  const gone = o.no_longer_calls ? `, and its usual call to ${o.no_longer_calls} is gone` : "";
+  return `${o.service ?? "The gateway"} waits for ${awaited}${calls}${gone}.`;
+}
+
 function Origin({ o }: { o: IncidentOrigin }) {
   const hops = ["gateway", ...(o.path ?? [])];
   const only = [o.only?.version && `version ${o.only.version}`, o.only?.instance && `instance ${o.only.instance}`].filter(Boolean).join(", ");
-  const end = o.doubt ? "hop hop-doubt" : "hop hop-origin";
+  const end = o.doubt || o.waits ? "hop hop-doubt" : "hop hop-origin";
   return (
     <li class="origin" data-testid="origin">
       <div class="hops">
@@ -32,6 +40,7 @@ function Origin({ o }: { o: IncidentOrigin }) {
         <span class="aside">{o.traces} of {o.examined} traces</span>
         {o.trace_id && <a href={traceHref(o.trace_id)}>Open a trace</a>}
       </div>
+      {o.waits && <p data-testid="waits">{waiting(o)}</p>}
       {o.error_text && <code class="errortext">{o.error_text}</code>}
       {o.advice && <p class="aside">{o.advice}</p>}
     </li>

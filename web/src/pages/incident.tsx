@@ -38,6 +38,7 @@ function Report({ store, i, now }: { store: Store; i: IncidentDetail; now: numbe
       <section aria-labelledby="title">
         <header class="bar"><h1 id="title"><span class="crumb"><a href="/incidents">Incident</a> {i.id} / </span>{i.title}</h1></header>
         <p class="cause" data-testid="cause"><Phrases phrases={sentenceOf(i)} now={now} link={then} /></p>
+        {i.until && i.ending && <p class="cause" data-testid="ending"><strong>{i.ending}</strong></p>}
         <Facts>
           <Fact name="Severity"><Shape tone={TONES[i.severity]} /> {i.severity}</Fact>
           <Fact name="Start"><Time at={since} now={now} exact /></Fact>
@@ -101,7 +102,7 @@ function Episode({ e, now }: { e: IncidentEpisode; now: number }) {
     <li data-testid="episode">
       <Time at={parseTime(e.since)} now={now} exact />
       <span>
-        <Phrases phrases={[...(e.summary ?? []), ...(e.change ?? [])]} now={now} /> <span class="aside">{[e.severity, ...counts].filter(Boolean).join(", ")}</span>
+        <Phrases phrases={[...(e.summary ?? []), ...(e.change ?? [])]} now={now} />{e.ending && ` ${e.ending}`} <span class="aside">{[e.severity, ...counts].filter(Boolean).join(", ")}</span>
       </span>
     </li>
   );
