@@ -37,9 +37,13 @@ const (
 	logsSignal    signal = "logs"
 )
 
-func (r *Receiver) newBatch(s signal) batch {
+// newBatch returns an empty batch for a body of some bytes.
+func (r *Receiver) newBatch(s signal, bodyBytes int) batch {
 	switch s {
 	case metricsSignal:
+		if bodyBytes >= largeMetricsBody {
+			return largeMetricsBatches.Get().(*metricsBatch)
+		}
 		return metricsBatches.Get().(*metricsBatch)
 	case logsSignal:
 		return &logsBatch{to: r.o.Logs}
@@ -53,18 +57,27 @@ type metricsBatch struct {
 	omitted Result // the parts that exceeded a limit
 }
 
-var metricsBatches = sync.Pool{New: func() any { return new(metricsBatch) }}
+// A request is charged for the memory of its batch, so only large requests get large batches.
+var (
+	metricsBatches      = sync.Pool{New: func() any { return new(metricsBatch) }}
+	largeMetricsBatches = sync.Pool{New: metricsBatches.Get}
+)
 
 // maxPooledMetrics and maxPooledTraces are the largest batches, in bytes, that return to a pool.
 // Collectors send 8,192 spans at a time.
 const (
 	maxPooledMetrics = 1 << 20
 	maxPooledTraces  = 4 << 20
+	// A body from largeMetricsBody on can take a batch of up to maxLargeMetrics.
+	largeMetricsBody, maxLargeMetrics = 256 << 10, 8 << 20
 )
 
 func (b *metricsBatch) release() {
-	if b.m.Bytes() <= maxPooledMetrics {
+	switch size := b.m.Bytes(); {
+	case size <= maxPooledMetrics:
 		metricsBatches.Put(b)
+	case size <= maxLargeMetrics:
+		largeMetricsBatches.Put(b)
 	}
 }
 

@@ -17,17 +17,19 @@ import (
 // firstRead is the size of the first buffer of a body; most bodies fit.
 const firstRead = 64 << 10
 
-// maxPooledBody is the largest buffer that returns to the pool, so that one large request
-// does not pin its memory forever.
-const maxPooledBody = 1 << 20
+// maxPooledBody is the largest buffer with which a request can begin, because it is charged for all of it.
+// Larger ones serve only the requests that outgrow it, as those of a stock gateway with 200 endpoints do.
+// None beyond maxLargeBody is kept, so that one huge request does not pin its memory.
+const maxPooledBody, maxLargeBody = 1 << 20, 4 << 20
 
 // bodyPool reads bodies, and recycles buffers and decompressors.
 type bodyPool struct {
 	total, stall time.Duration // bodyTime and stallTime
 
-	buf  sync.Pool // *[]byte
-	gzip sync.Pool // *gzip.Reader
-	zstd sync.Pool // *zstd.Decoder
+	buf   sync.Pool // *[]byte
+	large sync.Pool // *[]byte
+	gzip  sync.Pool // *gzip.Reader
+	zstd  sync.Pool // *zstd.Decoder
 }
 
 func (p *bodyPool) get() []byte {
@@ -38,9 +40,31 @@ func (p *bodyPool) get() []byte {
 }
 
 func (p *bodyPool) put(b []byte) {
-	if cap(b) > 0 && cap(b) <= maxPooledBody {
+	switch {
+	case cap(b) == 0:
+	case cap(b) <= maxPooledBody:
 		p.buf.Put(&b)
+	case cap(b) <= maxLargeBody:
+		p.large.Put(&b)
 	}
+}
+
+// grow returns b in a buffer of at least size bytes, and raises the share to that buffer.
+func (p *bodyPool) grow(ctx context.Context, b []byte, size int64, sh *share) ([]byte, error) {
+	var larger []byte
+	if isFirstLarge := cap(b) <= maxPooledBody && size > maxPooledBody; isFirstLarge {
+		defer p.put(b)
+		if spare, ok := p.large.Get().(*[]byte); ok {
+			larger = (*spare)[:0]
+		}
+	}
+	if err := sh.grow(ctx, max(size, int64(cap(larger)))); err != nil {
+		return nil, err
+	}
+	if int64(cap(larger)) < size {
+		larger = make([]byte, 0, size)
+	}
+	return append(larger, b...), nil
 }
 
 // read returns the inflated body of req, which may have limit bytes before and after
@@ -160,10 +184,9 @@ func (p *bodyPool) readAll(ctx context.Context, rd io.Reader, limit int64, sh *s
 		}
 		if len(b) == cap(b) {
 			size := min(2*int64(cap(b)), limit+1) // one extra byte reveals an oversized body
-			if err := sh.grow(ctx, size); err != nil {
+			if b, err = p.grow(ctx, b, size, sh); err != nil {
 				return nil, err
 			}
-			b = append(make([]byte, 0, size), b...)
 		}
 	}
 }

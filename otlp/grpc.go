@@ -224,9 +224,7 @@ func (r *Receiver) serveGRPC(stream grpc.ServerStream, sig signal) (*grpcRespons
 	defer func() { <-r.reading }()
 	sh := r.budget.reserve(from.origin.Peer)
 	defer sh.release()
-	b := r.newBatch(sig)
-	defer b.release()
-	req := &grpcRequest{ctx: ctx, r: r, sig: sig, origin: from.origin, b: b, sh: sh}
+	req := &grpcRequest{ctx: ctx, r: r, sig: sig, origin: from.origin, sh: sh}
 	// RecvMsg passes the message's bytes through the codec to grpcRequest.receive.
 	if err := stream.RecvMsg(req); err != nil {
 		return nil, none, classifyReceive(err)
@@ -237,8 +235,7 @@ func (r *Receiver) serveGRPC(stream grpc.ServerStream, sig signal) (*grpcRespons
 	if err := r.sync(sig); err != nil {
 		return nil, none, err
 	}
-	body, err := req.b.response(req.res, false)
-	return &grpcResponse{body}, req.res, err
+	return &grpcResponse{req.response}, req.res, nil
 }
 
 // enterReading waits up to DecodeWait for a slot in r.reading. The caller must
@@ -283,11 +280,11 @@ type grpcRequest struct {
 	r      *Receiver
 	sig    signal
 	origin binnacle.Origin
-	b      batch
 	sh     *share
 
-	res Result
-	err error // kept here, since gRPC would flatten it to INTERNAL
+	res      Result
+	response []byte
+	err      error // kept here, since gRPC would flatten it to INTERNAL
 }
 
 // receive processes the message. Its bytes are valid only during the call.
@@ -297,7 +294,12 @@ func (q *grpcRequest) receive(data mem.BufferSlice) {
 	}
 	buf := data.MaterializeToBuffer(mem.DefaultBufferPool())
 	defer buf.Free()
-	q.res, q.err = q.r.receive(q.ctx, q.sig, q.origin, buf.ReadOnlyData(), false, q.b, q.sh)
+	b := q.r.newBatch(q.sig, buf.Len())
+	defer b.release()
+	q.res, q.err = q.r.receive(q.ctx, q.sig, q.origin, buf.ReadOnlyData(), false, b, q.sh)
+	if q.err == nil {
+		q.response, q.err = b.response(q.res, false)
+	}
 }
 
 // grpcResponse is an encoded answer.

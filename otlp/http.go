@@ -131,7 +131,7 @@ func (h *httpHandler) serve(w http.ResponseWriter, req *http.Request, json bool)
 	// A request takes its batch only when its turn has come. Gathered requests then share
 	// one, which stays in the processor's cache.
 	receive := func() {
-		b := h.r.newBatch(h.sig)
+		b := h.r.newBatch(h.sig, len(body))
 		defer b.release()
 		if res, err = h.r.receive(ctx, h.sig, origin, body, json, b, sh); err == nil {
 			answer, err = b.response(res, json)
