@@ -49,7 +49,7 @@ func (f *downsampler) checkpointStreams() error {
 			gone[[2]uint32{r.process, r.attrSet}] = absentAllDay || running[r.process] == nil
 		}
 		rows := slices.DeleteFunc(f.rows, func(r Row) bool { return gone[[2]uint32{r.process, r.attrSet}] })
-		if err := f.replace(checkpoint, p, condense(sortRows(rows), cumulative)); err != nil {
+		if err := f.replace(checkpoint, p, condense(&f.condensed, rows, cumulative)); err != nil {
 			return err
 		}
 	}

@@ -1,83 +1,85 @@
 package rowstore
 
 import (
-	"cmp"
 	"slices"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic"
 )
 
-// sortRows sorts rows by attribute set and slot, and returns them. Those of one stream and time keep their order.
-func sortRows(rows []Row) []Row {
-	type key struct {
-		at               int64
-		attrSet, process uint32
-		index            int
-	}
-	keys := make([]key, len(rows))
-	for i := range rows {
-		keys[i] = key{rows[i].At, rows[i].attrSet, rows[i].process, i}
-	}
-	slices.SortFunc(keys, func(a, b key) int {
-		if a.attrSet != b.attrSet {
-			return cmp.Compare(a.attrSet, b.attrSet)
-		}
-		if a.at != b.at {
-			return cmp.Compare(a.at, b.at)
-		}
-		return cmp.Or(cmp.Compare(a.process, b.process), cmp.Compare(a.index, b.index))
-	})
-	for first := range keys { // Move the rows along each cycle of the permutation.
-		held, to := rows[first], first
-		for from := keys[to].index; from != first; to, from = from, keys[from].index {
-			rows[to], keys[to].index = rows[from], to
-		}
-		rows[to], keys[to].index = held, to
-	}
-	return rows
+// sums adds up the rows that differ only in their values. Its zero value is empty.
+type sums struct {
+	index map[sumKey]int // in list
+	list  []rowSum
+	last  int // the sum that was added to last, which in sorted rows is mostly the next one too
+
+	sorter  rowSorter
+	result  []Row
+	buckets traffic.Arena
 }
 
-// sums adds up the rows that differ only in their values.
-type sums map[sumKey]*traffic.Value
-
+// A sumKey has no padding, so that a map hashes it in one piece.
 type sumKey struct {
-	Slot
-	attrSet uint32
-	flags   flags
+	at               int64
+	revision         binnacle.Revision
+	process, attrSet uint32
+	flags            uint64
 }
 
-func (s sums) add(r *Row) {
-	k := sumKey{r.Slot, r.attrSet, r.flags}
-	v := s[k]
-	if v == nil {
-		v = new(traffic.Value)
-		s[k] = v
-		if !r.flags.has(cumulative) {
-			v.Coarsen(traffic.CountScale)
+type rowSum struct {
+	key   sumKey
+	value traffic.Value
+}
+
+func (s *sums) add(r *Row) {
+	k := sumKey{r.At, r.revision, r.process, r.attrSet, uint64(r.flags)}
+	if len(s.list) == 0 || s.list[s.last].key != k {
+		s.last = s.find(k)
+	}
+	s.list[s.last].value.Add(&r.Packed, 1)
+}
+
+// find returns the index of a sum, and adds an empty one if the key is new.
+func (s *sums) find(k sumKey) int {
+	if i, known := s.index[k]; known {
+		return i
+	}
+	if s.index == nil {
+		s.index = map[sumKey]int{}
+	}
+	i := len(s.list)
+	s.index[k] = i
+	s.list = slices.Grow(s.list, 1)[:i+1] // An earlier sum leaves the memory of its buckets there.
+	sum := &s.list[i]
+	sum.key = k
+	sum.value.Reset()
+	if !flags(k.flags).has(cumulative) {
+		sum.value.Coarsen(traffic.CountScale)
+	}
+	return i
+}
+
+// take empties s, and returns its sums in sorted order. They are valid until the next call. A stream's
+// absolute row comes first, and its absent one last.
+func (s *sums) take() []Row {
+	s.result = s.result[:0]
+	s.buckets = s.buckets[:0]
+	for _, rank := range [...]flags{absolute, absolute | absent, 0, absent} {
+		for i := range s.list {
+			k := &s.list[i].key
+			if f := flags(k.flags); f&(absolute|absent) == rank {
+				s.result = append(s.result, Row{Slot{k.at, k.revision, k.process}, k.attrSet, f, s.buckets.Pack(&s.list[i].value)})
+			}
 		}
 	}
-	v.Add(&r.Packed, 1)
+	clear(s.index)
+	s.list = s.list[:0]
+	return s.sorter.sort(s.result)
 }
 
-// rows returns the sums in the order of sortRows. A stream's absolute row comes first, and its absent one last.
-func (s sums) rows() []Row {
-	var buckets traffic.Arena
-	ranks := [3][]Row{1: make([]Row, 0, len(s))}
-	for k, v := range s {
-		rank := 1
-		if k.flags.has(absolute) {
-			rank = 0
-		} else if k.flags.has(absent) {
-			rank = 2
-		}
-		ranks[rank] = append(ranks[rank], Row{k.Slot, k.attrSet, k.flags, buckets.Pack(v)})
-	}
-	return sortRows(append(slices.Insert(ranks[1], 0, ranks[0]...), ranks[2]...))
-}
-
-// condense adds up sorted rows over time, and gives them the newest time of their process. If keep
-// has counted, the result counts the same. If it has cumulative, it leaves each stream the same.
-func condense(rows []Row, keep flags) []Row {
+// condense adds up rows over time, and gives them the newest time of their process. If keep has counted,
+// the result counts the same. If it has cumulative, it leaves each stream the same. The result is that of all.take.
+func condense(all *sums, rows []Row, keep flags) []Row {
 	type state struct {
 		newest          int64
 		attrSet         uint32
@@ -86,13 +88,14 @@ func condense(rows []Row, keep flags) []Row {
 	states := map[uint32]*state{}
 	for i := range rows {
 		r := &rows[i]
-		if states[r.process] == nil {
-			states[r.process] = &state{}
+		s := states[r.process]
+		if s == nil {
+			s = new(state)
+			states[r.process] = s
 		}
-		states[r.process].newest = max(states[r.process].newest, r.At)
+		s.newest = max(s.newest, r.At)
 	}
-	all := sums{}
-	for _, r := range slices.Backward(rows) {
+	for _, r := range slices.Backward(all.sorter.sort(rows)) {
 		s := states[r.process]
 		if s.attrSet != r.attrSet {
 			*s = state{newest: s.newest, attrSet: r.attrSet}
@@ -113,5 +116,5 @@ func condense(rows []Row, keep flags) []Row {
 			all.add(&r)
 		}
 	}
-	return all.rows()
+	return all.take()
 }

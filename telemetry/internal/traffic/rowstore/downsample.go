@@ -81,6 +81,9 @@ type downsampler struct {
 	rows    []Row
 	arena   traffic.Arena
 	shards  [commonShard + 1][]Row
+	sorter  rowSorter
+	// These are empty between two families, and only keep their memory.
+	endpoints, nodes, condensed sums
 }
 
 func (f *downsampler) downsample() error {
@@ -153,16 +156,15 @@ func (f *downsampler) compactFresh() error {
 
 // compactFamily compacts the fresh blocks of one family, in one batch.
 func (f *downsampler) compactFamily(pieces []piece) error {
-	b, endpoints := f.db.newBatch(), sums{}
+	b := f.db.newBatch()
 	defer b.Close()
 	for _, p := range pieces {
 		f.clear()
 		if err := f.gather(minutes, fresh, p, f.start, f.end()); err != nil {
 			return err
 		}
-		nodes := sums{}
 		aggregates := f.aggregates(p.band)
-		for _, r := range f.rows {
+		for _, r := range f.sorter.sort(f.rows) {
 			if !r.flags.has(counted) {
 				continue
 			}
@@ -170,14 +172,14 @@ func (f *downsampler) compactFamily(pieces []piece) error {
 			r.flags = r.flags & (counted | hidden)
 			ofAggregate := r
 			ofAggregate.process = aggregates[r.process%ProcessesPerBand]
-			endpoints.add(&ofAggregate)
+			f.endpoints.add(&ofAggregate)
 			if r.attrSet != heartbeatID {
 				r.attrSet = f.attrSets[r.attrSet].withoutEndpointID
 			}
-			nodes.add(&r)
+			f.nodes.add(&r)
 		}
-		f.putShards(b, full, p, sortRows(f.rows))
-		f.put(b, byNode, p, nodes.rows())
+		f.putShards(b, full, p, f.rows)
+		f.put(b, byNode, p, f.nodes.take())
 		first := blockKey{f.period, fresh, p, 0}.bytes()
 		for ok := f.it.SeekGE(first); ok && bytes.HasPrefix(f.it.Key(), first[:blockKeyLength-8]); ok = f.it.Next() {
 			b.delete(f.it.Key())
@@ -186,7 +188,7 @@ func (f *downsampler) compactFamily(pieces []piece) error {
 			return err
 		}
 	}
-	f.putShards(b, byEndpoint, piece{family: pieces[0].family}, endpoints.rows())
+	f.putShards(b, byEndpoint, piece{family: pieces[0].family}, f.endpoints.take())
 	return b.Commit(pebble.NoSync)
 }
 
@@ -234,7 +236,7 @@ func (f *downsampler) downsampleKind(c blockKind) error {
 			err = f.gather(f.tier-1, c, p, f.start, f.end())
 		}
 		if err == nil {
-			err = f.replace(c, p, condense(sortRows(f.rows), keep))
+			err = f.replace(c, p, condense(&f.condensed, f.rows, keep))
 		}
 	}
 	return err

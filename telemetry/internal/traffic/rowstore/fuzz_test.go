@@ -46,7 +46,7 @@ func FuzzDecode(f *testing.F) {
 			return rows, err
 		}
 		rows, err := decode(b)
-		condense(sortRows(rows), counted|cumulative)
+		condense(new(sums), rows, counted|cumulative)
 		if err != nil {
 			return
 		}
