@@ -2,8 +2,9 @@ package grafana
 
 import "strings"
 
-// wholeRange is the window of panels that sum up the dashboard's range.
-const wholeRange = `[$__range]`
+// wholeRange is the window of panels that sum up the dashboard's range. With its modifier, the manager counts
+// it from sums over all gateways, where it would otherwise extrapolate each of their series.
+const wholeRange = `[$__range] @ end()`
 
 // A measure writes the queries of one histogram, so that managed and stock gateways share
 // their panels. by lists labels, and over is window or wholeRange.
@@ -28,7 +29,11 @@ func (n native) apply(function, by, over string) string {
 	return function + "sum by (" + by + ") (rate(" + n.metric + n.matchers + over + ")))"
 }
 
-func total(m measure, by string) string { return m.count(by, wholeRange) + " * $__range_s" }
+// total counts the observations of the whole range. The rate times the range would be too high, because a
+// rate is taken over only the time that the gateways have reported.
+func total(m measure, by string) string {
+	return strings.ReplaceAll(m.count(by, wholeRange), "(rate(", "(increase(")
+}
 
 // Columns that name the rows of tables.
 var (

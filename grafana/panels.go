@@ -52,7 +52,7 @@ func (p Panel) highest(by string, ranks ...string) Panel {
 func (p Panel) highestBy(what, by string, ranks ...string) Panel {
 	p.Description += fmt.Sprintf(" Top %d by %s over the range.", topLines, what)
 	for i, rank := range ranks {
-		rank = strings.ReplaceAll(rank, window, wholeRange+" @ end()")
+		rank = strings.ReplaceAll(rank, window, wholeRange)
 		p.Targets[i].Expr = fmt.Sprintf("(%s) and on (%s) topk(%d, %s)", p.Targets[i].Expr, by, topLines, rank)
 	}
 	return p.coarse()

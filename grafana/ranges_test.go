@@ -137,7 +137,7 @@ func TestEveryPanelAtEveryRange(t *testing.T) {
 						drawn.interval = min(drawn.interval, 15*time.Minute) // Longer windows would begin before the week.
 						m, steps := w.ask(t, drawn, q)
 						value := want[0]
-						if strings.Contains(q.Expr, "$__range_s") || strings.HasSuffix(p.Title, " and reason") {
+						if isTotal := strings.Contains(q.Expr, "increase(") && strings.Contains(q.Expr, wholeRange); isTotal {
 							value *= v.span.Seconds()
 						}
 						if err := cmp.Or(checkValues(m, steps, value), checkLegends(m, q.LegendFormat)); err != nil {

@@ -44,7 +44,7 @@ func (m stockMetric) rate(part, by, over string) string {
 	}
 	// Each name is summed first, because "or" over all series is several times slower.
 	// The extra label makes "or" keep both sums.
-	return sumBy + older + " or label_replace(" + sum(newer, m.matchers+","+stockOnly) + `,"newer","1","",""))`
+	return sumBy + older + " or label_replace(" + sum(newer, m.matchers+","+stockOnly) + `,"v","2","",""))`
 }
 
 func (m stockMetric) count(by, over string) string { return m.rate("_count", by, over) }

@@ -263,8 +263,8 @@ func compareQueries(t *testing.T, begin time.Time, old *receiver, others map[str
 	long := regexp.MustCompile(`(rate|increase)\(.*\[(\d+[hd]|(1[5-9]|[2-9]\d)m)`)
 	for _, expr := range allQueries(t) {
 		ask := func(r *receiver) map[string]float64 {
-			if long.MatchString(expr) { // As a range query it would be counted.
-				vector, err := r.Query(t.Context(), expr, time.Now())
+			if long.MatchString(expr) { // As a range query, or with its modifier, it would be counted.
+				vector, err := r.Query(t.Context(), strings.ReplaceAll(expr, " @ end()", ""), time.Now())
 				all := map[string]float64{fmt.Sprint(err): 0}
 				for _, s := range vector {
 					all[s.Metric.String()] = s.F

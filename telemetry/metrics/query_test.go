@@ -160,6 +160,7 @@ var cachedQueries = []string{
 	"increase(" + binnacle.RollupEndpoint + "_count[15m])",
 	"sum by (instance) (increase(" + serverDuration + "_sum[16m]))",
 	"sum by (le) (rate(" + serverDuration + "_bucket[2m]))",
+	"histogram_quantile(0.8731, sum by (le) (rate(" + serverDuration + "_bucket[2m])))",
 	"max_over_time(routes[1m] offset -1m)",
 	"max_over_time(sum(rate(" + binnacle.RollupGroup + "_count[1m]))[3m:45s])",
 	"sum by (http_route) (rate(" + serverDuration + "_count[2m])) and on (http_route) topk(9, sum by (http_route) (rate(" + serverDuration + "_count[3m] @ end())) > 0.05)",
@@ -345,6 +346,7 @@ func TestClassicRatesAreThoseOfPrometheus(t *testing.T) {
 				"sum by (le, http_route) (rate(%s_bucket[2m]))",
 				`sum(rate(%s_bucket{le=~"0.04|0.0625"}[2m]))`,
 				`histogram_quantile(0.9371, sum by (le, http_route) (rate(%s_bucket{instance!~"a|c"}[2m])))`,
+				`histogram_quantile(0.7371, sum by (le) (rate(%s_bucket{instance!~"a|c"}[2m])))`,
 				"histogram_quantile(0.4371, sum by (le, instance) (rate(%s_bucket[5m])))",
 			} {
 				expr := fmt.Sprintf(form, name)

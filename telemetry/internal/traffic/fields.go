@@ -45,11 +45,15 @@ func (o *Encoder) Labels(ls labels.Labels) {
 	})
 }
 
-func (o *Encoder) Packed(p *Packed) {
-	o.Uint(p.Count)
-	o.Uint(p.Sum)
-	o.Int(int64(p.Scale))
-	o.Bytes(p.Buckets)
+func (o *Encoder) Packed(p *Packed) { *o = p.AppendTo(*o) }
+
+// AppendTo returns b with p as its next field.
+func (p *Packed) AppendTo(b []byte) []byte {
+	b = binary.AppendUvarint(b, p.Count)
+	b = binary.AppendUvarint(b, p.Sum)
+	b = binary.AppendVarint(b, int64(p.Scale))
+	b = binary.AppendUvarint(b, uint64(len(p.Buckets)))
+	return append(b, p.Buckets...)
 }
 
 // A Decoder reads what an Encoder has written. After the first malformed field, it returns zeros.

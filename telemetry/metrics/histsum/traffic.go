@@ -59,7 +59,7 @@ func (q *query) stepsToCutover(start time.Time) time.Duration {
 func (ev *evaluator) rateQuery(p part, steps int) views.RateQuery {
 	q := views.RateQuery{
 		Matchers: p.matchers, By: p.by, Start: ev.start - p.offset.Milliseconds(), Step: ev.step, Window: p.window.Milliseconds(), Steps: steps,
-		Instant: ev.instant, PerSecond: p.rate, Histograms: p.function != sumOfCounters, Buckets: p.needsBuckets(), Series: p.function == countOfSeries,
+		Instant: ev.instant && p.at == nil, PerSecond: p.rate, Histograms: p.function != sumOfCounters, Buckets: p.needsBuckets(), Series: p.function == countOfSeries,
 	}
 	if p.classic != nil {
 		q.Classic = p.classic.kind

@@ -25,15 +25,21 @@ type Cursor struct {
 func (c *Cursor) Open(t *Track, mint int64) {
 	c.total.Reset()
 	*c = Cursor{all: c.all[:0], heartbeats: t.Heartbeats, total: c.total, lone: c.lone}
-	var r Row
+	var at int64
 	ordered := true
 	for in := traffic.NewDecoder(t.log); in.More(); {
 		since := in.Int()
-		r.At += since
-		r.flags = flags(in.Uint())
-		r.Packed = in.Packed()
+		at += since
 		ordered = ordered && since >= 0
-		c.all = append(c.all, r)
+		// The row is filled in place. Copying it would take as long as decoding it.
+		c.all = append(c.all, Row{})
+		r := &c.all[len(c.all)-1]
+		r.At = at
+		r.flags = flags(in.Uint())
+		r.Count = in.Uint()
+		r.Sum = in.Uint()
+		r.Scale = in.Scale()
+		r.Buckets = in.Bytes()
 	}
 	if !ordered {
 		slices.SortStableFunc(c.all, func(a, b Row) int { return cmp.Compare(a.At, b.At) })

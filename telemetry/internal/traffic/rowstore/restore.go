@@ -74,7 +74,7 @@ func (db *DB) restoreLocked(p *process) (err error) {
 	for name := range r.names {
 		sel := selection{family: familyOf(name), bands: []uint32{band}, shards: allShards, buckets: true}
 		end := traffic.Ceil(newest+traffic.Minute, traffic.Hour)
-		all, err := r.tracks(sel, end, end, minutes, math.MaxInt, func(x *Row) bool { return wanted[x.process] })
+		all, err := r.tracks(sel, end, end, minutes, math.MaxInt, newTrack, func(x *Row) bool { return wanted[x.process] })
 		if err != nil {
 			return err
 		}

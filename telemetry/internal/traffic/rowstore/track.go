@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/prometheus/prometheus/promql"
 
@@ -23,10 +24,28 @@ type Track struct {
 const TrackBytes = 160
 
 func (t *Track) add(r *Row) {
-	t.log.Int(r.At - t.last)
-	t.log.Uint(uint64(r.flags))
-	t.log.Packed(&r.Packed)
+	log := t.log // Each append to the field itself would pass a write barrier.
+	log.Int(r.At - t.last)
+	log.Uint(uint64(r.flags))
+	t.log = r.Packed.AppendTo(log)
 	t.last = r.At
+}
+
+// spareTracks has the tracks of transient queries. Growing new logs would be a quarter of their cost.
+var spareTracks = sync.Pool{New: func() any { return new(Track) }}
+
+// maxSpareLog is the largest log that is used again. It holds an hour of a busy stream.
+const maxSpareLog = 8 << 10
+
+func newTrack() *Track   { return new(Track) }
+func spareTrack() *Track { return spareTracks.Get().(*Track) }
+
+// release offers the memory of t to the next transient query.
+func (t *Track) release() {
+	if cap(t.log) <= maxSpareLog {
+		*t = Track{log: t.log[:0]}
+		spareTracks.Put(t)
+	}
 }
 
 // ErrTooLarge says that a query needs more memory than it may have.
@@ -34,7 +53,7 @@ var ErrTooLarge = promql.ErrTooManySamples("the store of traffic")
 
 // tracks returns the streams of one band with all rows up to maxt, and with the heartbeats from mint on.
 // The rows from mint on come from no tier above top, and must fit into room bytes.
-func (r *Reader) tracks(s selection, mint, maxt int64, top tier, room int, wanted func(*Row) bool) ([]*Track, error) {
+func (r *Reader) tracks(s selection, mint, maxt int64, top tier, room int, allocate func() *Track, wanted func(*Row) bool) ([]*Track, error) {
 	var all []*Track
 	var heartbeats [ProcessesPerBand][]int64
 	byAttrSet := map[uint32]*[ProcessesPerBand]*Track{}
@@ -59,7 +78,9 @@ func (r *Reader) tracks(s selection, mint, maxt int64, top tier, room int, wante
 		}
 		t := ofAttrSet[i]
 		if t == nil {
-			t = &Track{Process: x.process, AttrSet: attrSet}
+			t = allocate()
+			t.Process = x.process
+			t.AttrSet = attrSet
 			ofAttrSet[i], all = t, append(all, t)
 		}
 		had := len(t.log)
@@ -112,6 +133,8 @@ type TrackQuery struct {
 	Buckets bool
 	// Coarse allows the rows of a whole hour to be one. They then tell only which streams exist.
 	Coarse bool
+	// Transient says that the caller keeps no track, and none of its rows, after it has visited the track.
+	Transient bool
 }
 
 // EachTrack calls f with the selected streams. It reads one band at a time, whose rows must fit into
@@ -126,6 +149,10 @@ func (r *Reader) EachTrack(q TrackQuery, room *int, f func(*Sender, *Track) erro
 	top := minutes
 	if q.Coarse {
 		top = hours
+	}
+	allocate := newTrack
+	if q.Transient {
+		allocate = spareTrack
 	}
 	wanted := make([]bool, len(r.attrSets))
 	for _, name := range q.Names {
@@ -145,7 +172,7 @@ func (r *Reader) EachTrack(q TrackQuery, room *int, f func(*Sender, *Track) erro
 				ofBand[j] = senders[band*ProcessesPerBand+j]
 			}
 			sel.bands = bands[i : i+1]
-			tracks, err := r.tracks(sel, q.MinTime, q.MaxTime, top, *room, func(x *Row) bool {
+			tracks, err := r.tracks(sel, q.MinTime, q.MaxTime, top, *room, allocate, func(x *Row) bool {
 				return int(x.attrSet) < len(wanted) && wanted[x.attrSet] && ofBand[x.process%ProcessesPerBand] != nil
 			})
 			if err != nil {
@@ -154,6 +181,9 @@ func (r *Reader) EachTrack(q TrackQuery, room *int, f func(*Sender, *Track) erro
 			for _, t := range tracks {
 				if err := cmp.Or(f(ofBand[t.Process%ProcessesPerBand], t), r.Err()); err != nil {
 					return err
+				}
+				if q.Transient {
+					t.release()
 				}
 			}
 		}

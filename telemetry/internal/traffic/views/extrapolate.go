@@ -98,7 +98,9 @@ func (e *rates) extrapolate() error {
 		part = Samples
 	}
 	x := extrapolation{rates: e, mint: mint}
-	return e.eachMatching(mint, maxt, part, e.Matchers, &e.room, x.add)
+	q := e.trackQuery(mint, maxt, part, e.Matchers)
+	q.Transient = true
+	return e.EachTrack(q, &e.room, x.add)
 }
 
 func (x *extrapolation) add(sender *rowstore.Sender, t *rowstore.Track) error {
@@ -175,7 +177,8 @@ func (x *extrapolation) readSteady(g *Rate, t *rowstore.Track, rows []rowstore.R
 		return shared.windows
 	}
 	count := c.Value().Count
-	for _, r := range rows {
+	for i := range rows {
+		r := &rows[i]
 		x.changes = append(x.changes, change{r.At, count, r.Packed})
 		count += r.Count
 	}

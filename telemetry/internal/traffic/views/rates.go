@@ -22,7 +22,8 @@ type RateQuery struct {
 	// Start is the end of the first window, and Step the time between those of the others.
 	Start, Step, Window int64
 	Steps               int
-	// Instant says that it is not a part of a range query.
+	// Instant says that it is a part of an instant query, and has no @ modifier. A window that is
+	// pinned to a time has one answer in both kinds of query.
 	Instant bool
 	// PerSecond asks for rate, Histograms for histograms and not counters, and Buckets for those too.
 	PerSecond, Histograms, Buckets bool

@@ -31,8 +31,12 @@ func (p Part) suffix() string { return [...]string{Counts: "_count", Sums: "_sum
 
 // eachMatching calls f with the streams that match. f may lower room.
 func (r snapshot) eachMatching(mint, maxt int64, part Part, matchers []*labels.Matcher, room *int, f func(*rowstore.Sender, *rowstore.Track) error) error {
+	return r.EachTrack(r.trackQuery(mint, maxt, part, matchers), room, f)
+}
+
+func (r snapshot) trackQuery(mint, maxt int64, part Part, matchers []*labels.Matcher) rowstore.TrackQuery {
 	ofSender, ofAttrSet := splitMatchers(matchers, rowstore.SenderLabels...)
-	return r.EachTrack(rowstore.TrackQuery{
+	return rowstore.TrackQuery{
 		Names:   matchingNames(r.Metrics(), ofAttrSet),
 		Sender:  func(s *rowstore.Sender) bool { return matches(ofSender, s.Labels) },
 		AttrSet: func(s *rowstore.AttrSet) bool { return matches(ofAttrSet, s.Labels) },
@@ -40,7 +44,7 @@ func (r snapshot) eachMatching(mint, maxt int64, part Part, matchers []*labels.M
 		MaxTime: maxt,
 		Buckets: part == Samples,
 		Coarse:  part == LabelsOnly,
-	}, room, f)
+	}
 }
 
 // Select returns the matching series that have samples in the range of h, sorted by their labels.

@@ -65,7 +65,14 @@ func (c *Cache) NewRangeQuery(ctx context.Context, from storage.Queryable, opts 
 	}
 	if isStepwise(expr) {
 		r := requestOf(expr, text, start)
-		return &query{Query: whole, exec: func(ctx context.Context) *promql.Result { return c.answer(ctx, r) }}, nil
+		return &query{Query: whole, exec: func(ctx context.Context) *promql.Result {
+			if rank, buckets := asQuantileOfAll(expr); buckets != nil {
+				if res := quantileOf(rank, c.answer(ctx, requestOf(buckets, buckets.String(), start))); res != nil {
+					return res
+				}
+			}
+			return c.answer(ctx, r)
+		}}, nil
 	}
 	and := asChoiceAtEnd(expr, statementOf(whole))
 	if and == nil {
