@@ -254,7 +254,7 @@ func since(t time.Time) string {
 	if t.IsZero() {
 		return dash
 	}
-	return coarse(time.Since(t))
+	return coarse(max(time.Since(t), 0)) // The manager's clock can be ahead of this one.
 }
 
 // coarse prints a duration in its largest unit.

@@ -76,7 +76,8 @@ func (in *ingest) Count(x *rowstore.Update) {
 	in.addAll(x.List, destination{totals: in.at > s.totaled, windows: len(x.Shares) == 0}, in.passOn)
 	in.addAll(x.Shares, destination{windows: true}, nil)
 	began := in.from
-	if x.Start != 0 && len(x.Undated) == 0 && s.newest == 0 { // It had no requests before these.
+	_, isKnown := in.began[scope{kindNode, string(x.Node)}]
+	if x.Start != 0 && len(x.Undated) == 0 && s.newest == 0 && !isKnown { // It had no requests before these.
 		began = min(began, x.Start*1e6)
 	}
 	in.noteBeginning(in.origin, in.gateway, began)

@@ -102,8 +102,9 @@ type Reader struct {
 
 	// pinned holds the result of storedSince during one read, because expiry moves it.
 	pinned time.Time
-	// incomplete and reported say which exports the read lacks. Only reads that lack the same share results.
+	// These say which exports the read lacks. Only reads that lack the same share results.
 	incomplete, reported time.Time
+	unexpected           uint64
 }
 
 // reading is one query while it is being answered.
@@ -141,6 +142,7 @@ func (r Reader) ReadSteps(ctx context.Context, q Query, edges []time.Time) ([]Ta
 	r.incomplete = r.incompleteSince(q.Group) // It is asked first, so the counts lack no more than it says.
 	if r.Recent != nil && r.Store() != nil {
 		r.reported, _ = r.Store().Reported(q.Selects)
+		r.unexpected = r.Store().Unexpected()
 	}
 	asked, byReason := r.begin(q), q.By&ByReason != 0 || q.Reason != ""
 	q.Reasons = q.Reasons || byReason

@@ -25,6 +25,7 @@ type Recent struct {
 type recentKey struct {
 	query                       string
 	since, incomplete, reported int64
+	unexpected                  uint64
 }
 
 type recentResult struct {
@@ -37,7 +38,7 @@ type recentResult struct {
 func shared[T any](ctx context.Context, r *reading, query string, read func() (T, error)) (value T, err error) {
 	var result *recentResult
 	if r.Recent != nil {
-		result = r.Recent.place(recentKey{query, r.Since.UnixMilli(), r.incomplete.UnixMilli(), min(r.reported.UnixMilli(), r.Until.UnixMilli())}, r.Until)
+		result = r.Recent.place(recentKey{query, r.Since.UnixMilli(), r.incomplete.UnixMilli(), min(r.reported.UnixMilli(), r.Until.UnixMilli()), r.unexpected}, r.Until)
 	}
 	if result == nil {
 		return read()

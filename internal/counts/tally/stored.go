@@ -27,6 +27,8 @@ type Store interface {
 	Resolution(at time.Time) time.Duration
 	Reported(selects func(binnacle.Group, binnacle.NodeID) bool) (whole, shown time.Time)
 	IncompleteSince(binnacle.Group) time.Time
+	// Unexpected counts the exports that Reported has not waited for. They can add to steps that it has called whole.
+	Unexpected() uint64
 	// Gaps returns the lasting gaps that overlap a range, whole and in no order. AddGap adds one.
 	Gaps(since, until time.Time) []Gap
 	AddGap(Gap) error

@@ -141,6 +141,9 @@ func (*Store) Gaps(_, _ time.Time) []tally.Gap { return nil }
 // AddGap fails, for the same reason.
 func (*Store) AddGap(tally.Gap) error { return errors.ErrUnsupported }
 
+// Unexpected implements tally.Store.
+func (*Store) Unexpected() uint64 { return 0 }
+
 // Sync has nothing to do, because s has no files.
 func (*Store) Sync() error { return nil }
 

@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -28,6 +29,8 @@ type link struct {
 	origin  binnacle.Origin
 	manager *manager
 	route   route
+	// refused says that the manager refuses its exports before it reads them.
+	refused atomic.Bool
 
 	mu sync.Mutex // guards what follows
 	// exports has the start of the gateway, and the times of the exports that were not lost.
@@ -98,6 +101,11 @@ func (l *link) send(x export) {
 			l.exports = append(l.exports, x.at)
 			l.spool = append(l.spool, x)
 		}
+		return
+	}
+	if l.refused.Load() {
+		l.behindSince = cmp.Or(l.behindSince, time.Now())
+		l.manager.view.Metrics.NoteRefusal(l.route.nextPeer(l.origin.Peer), true)
 		return
 	}
 	if !x.at.IsZero() {

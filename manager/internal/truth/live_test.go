@@ -80,8 +80,8 @@ func (c *comparison) recentTraffic() {
 	// A gateway is waited for during one and a half intervals, and ranges have whole steps. Until
 	// its interval is known, that is taken to be a minute.
 	maxAge := max(c.stockInterval, time.Minute)*3/2 + step
-	if c.downtime > 0 { // An export can be lost meanwhile.
-		maxAge += c.downtime + c.stockInterval
+	if lost := c.downtime + c.refusal; lost > 0 { // An export can be lost meanwhile.
+		maxAge += lost + c.stockInterval
 	}
 	whole := 0
 	for _, p := range c.probes {
@@ -120,6 +120,11 @@ func (c *comparison) nodeList() {
 	for _, n := range get[struct{ Items []api.Node }](c.manager, "/v1/nodes?window=3600").Items {
 		if n.Activity != nil {
 			totals[tally.Key{Node: n.ID}] = float64(n.Activity.RequestsTotal)
+		}
+	}
+	if c.stockRoute.past != noPast { // A total has no range, so it includes the requests without a time.
+		for _, g := range c.stocks {
+			totals[tally.Key{Node: g.id}] -= pastRequests
 		}
 	}
 	c.compare("requests_total", question{by: "node"}, c.whole, totals)

@@ -46,6 +46,7 @@ type manager struct {
 	dir             string
 	log             *slog.Logger
 	discardsSamples bool
+	maxStockSeries  int
 
 	// The control state outlasts a restart.
 	state  *state.Store
@@ -125,6 +126,7 @@ func (m *manager) start() {
 func (m *manager) openStores() {
 	store, err := metrics.Open(metrics.Options{
 		Dir: filepath.Join(m.dir, "metrics"), History: 400 * 24 * time.Hour, Discard: m.discardsSamples, Log: m.log,
+		MaxSeriesUnmanaged: m.maxStockSeries,
 	})
 	check(m.t, err)
 	windows, err := activity.OpenOn(store, activity.Options{
@@ -139,7 +141,8 @@ func (m *manager) openStores() {
 	check(m.t, err)
 	write := func(ctx context.Context, from binnacle.Origin, md *wire.Metrics) (otlp.Result, error) {
 		rejected, why, err := store.WriteMetrics(ctx, from, md)
-		if rejected > 0 {
+		isLimited := m.maxStockSeries > 0 && !from.Managed
+		if rejected > 0 && !isLimited {
 			m.rejections.Store(&why)
 		}
 		windows.WriteMetrics(ctx, from, md)

@@ -78,7 +78,7 @@ func (c *comparison) rawSeries() {
 	}
 	requests := question{by: "node,endpoint,status", atExport: true}
 	calls := question{by: "node,backend,status", calls: true, atExport: true}
-	if c.hasBothConventions || c.changesRawSeries { // The stock gateway's series then have its requests twice.
+	if c.hasBothConventions || c.changesRawSeries {
 		requests.only = ofNodes
 		calls.only = ofNodes
 		c.compareSteps("requests", requests, c.increasesOf(requests, `http_server_request_duration_seconds_count{group!=""}`))
@@ -87,6 +87,16 @@ func (c *comparison) rawSeries() {
 	}
 	c.compareSteps("requests", requests, c.increasesOf(requests, "http_server_request_duration_seconds_count", "http_server_duration_count"))
 	c.compareSteps("calls", calls, c.increasesOf(calls, "http_client_request_duration_seconds_count", "http_client_duration_count"))
+
+	// The tables of the dashboards ask in this way.
+	totals := counts{}
+	for _, name := range []string{"http_server_request_duration_seconds_count", "http_server_duration_count"} {
+		expr := "sum by (group, instance, http_request_method, http_route, http_response_status_code) (increase(" + name + "[1h] @ end()))"
+		for _, sample := range query[model.Vector](c.manager, expr) {
+			totals[requests.seriesOf(keyOfMetric(sample.Metric))] += float64(sample.Value)
+		}
+	}
+	c.compare("a pinned window", requests, c.whole, totals)
 }
 
 // increasesOf reads all samples of some counters, and returns what each step adds to them.

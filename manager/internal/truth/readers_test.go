@@ -140,10 +140,7 @@ func (c *comparison) traffic() {
 				more += "&group=" + string(fleet.Group)
 			}
 			list := get[api.TrafficList](c.manager, "/v1/traffic?by=%s&since=%s&until=%s%s", q.by, p.since.UTC().Format(time.RFC3339), p.until.UTC().Format(time.RFC3339), more)
-			isEstimate := func(g api.UsageGap) bool { return g.Cause == api.GapEstimated && c.downtime > 0 }
-			if !list.IncompleteSince.IsZero() || len(slices.DeleteFunc(list.Gaps, isEstimate)) > 0 {
-				c.differs("by=%s in %v: got incomplete since %v, and the gaps %v; want whole counts", q.by, p, list.IncompleteSince, list.Gaps)
-			}
+			c.compareGaps(q, p, list)
 			return list.Rows
 		}
 		steps := countsByStep{}
@@ -156,6 +153,22 @@ func (c *comparison) traffic() {
 		}
 	}
 	c.recentTraffic()
+}
+
+// compareGaps wants an answer to have only the marks that the troubles explain.
+func (c *comparison) compareGaps(q question, p period, list api.TrafficList) {
+	isEstimate := func(g api.UsageGap) bool { return g.Cause == api.GapEstimated && c.downtime+c.refusal > 0 }
+	isPast := func(g api.UsageGap) bool {
+		return g.Cause == api.GapUndated && c.stockRoute.past != noPast && !g.Until.After(c.begin)
+	}
+	hasPast := slices.ContainsFunc(list.Gaps, isPast)
+	hasOther := slices.ContainsFunc(list.Gaps, func(g api.UsageGap) bool { return !isEstimate(g) && !isPast(g) })
+	if hasOther || list.IncompleteSince.IsZero() == hasPast {
+		c.differs("by=%s in %v: got incomplete since %v, and the gaps %v; want whole counts", q.by, p, list.IncompleteSince, list.Gaps)
+	}
+	if c.stockRoute.past != noPast && p == c.whole && q.only == nil && !hasPast {
+		c.differs("by=%s in %v: got no gap for the requests without a time", q.by, p)
+	}
 }
 
 func keyOfRow(r api.TrafficRow) tally.Key {

@@ -1,7 +1,10 @@
 package truth
 
 import (
+	"cmp"
+	"fmt"
 	"math/rand/v2"
+	"net/netip"
 	"testing"
 	"time"
 
@@ -20,9 +23,41 @@ type route struct {
 	splits bool
 	// addsAttributes gives the resource and each point one more attribute.
 	addsAttributes bool
+	// past is what the first process says of its start. firstSeen has the time of each stream's first point.
+	past      past
+	firstSeen map[string]pcommon.Timestamp
 
 	rng  *rand.Rand
 	turn int // counts the exports of the process
+}
+
+// A past is the way in which a process shows that it has served pastRequests before the manager knew it.
+type past int
+
+const (
+	noPast past = iota
+	beganLongAgo
+	// unknownStarts starts each stream at its first point, as a Collector does that has to guess.
+	unknownStarts
+)
+
+const pastRequests = 1000
+
+// restate gives the points of an export the start times of r.past.
+func (r *route) restate(md pmetric.Metrics) {
+	if r.firstSeen == nil {
+		r.firstSeen = map[string]pcommon.Timestamp{}
+	}
+	for _, p := range histogramPoints(md) {
+		switch r.past {
+		case beganLongAgo:
+			p.SetStartTimestamp(p.StartTimestamp() - pcommon.Timestamp(12*time.Hour))
+		case unknownStarts:
+			stream := fmt.Sprint(p.Attributes().AsRaw())
+			r.firstSeen[stream] = cmp.Or(r.firstSeen[stream], p.Timestamp())
+			p.SetStartTimestamp(r.firstSeen[stream])
+		}
+	}
 }
 
 type request struct {
@@ -41,15 +76,14 @@ func (r *route) requests(t *testing.T, x export, origin binnacle.Origin) (all []
 		return []request{{origin, x.body}}
 	}
 	md := decode(t, x.body)
+	r.restate(md)
 	if r.addsAttributes {
 		md.ResourceMetrics().At(0).Resource().Attributes().PutStr("deployment.environment.name", "production")
 		for _, p := range histogramPoints(md) {
 			p.Attributes().PutStr("team", "shop")
 		}
 	}
-	for range r.turn % max(r.collectors, 1) {
-		origin.Peer = origin.Peer.Next()
-	}
+	origin.Peer = r.nextPeer(origin.Peer)
 	r.turn++
 	for _, part := range r.parts(md) {
 		all = append(all, request{origin, encode(t, part)})
@@ -60,6 +94,14 @@ func (r *route) requests(t *testing.T, x export, origin binnacle.Origin) (all []
 		all = append(all, again)
 	}
 	return all
+}
+
+// nextPeer returns the address from which the next export comes.
+func (r *route) nextPeer(first netip.Addr) netip.Addr {
+	for range r.turn % max(r.collectors, 1) {
+		first = first.Next()
+	}
+	return first
 }
 
 func (r *route) parts(md pmetric.Metrics) (parts []pmetric.Metrics) {

@@ -13,6 +13,7 @@ import (
 	"go.opentelemetry.io/otel/sdk/resource"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
 )
 
 const stockService = "krakend"
@@ -23,6 +24,9 @@ type stockGateway struct {
 	*gateway
 	t        *testing.T
 	interval time.Duration
+	started  time.Time
+	// host is the name that a Collector has found for it, or "".
+	host string
 	// hasBothConventions makes it report each request under the new name too.
 	hasBothConventions bool
 
@@ -35,12 +39,17 @@ type stockGateway struct {
 
 func (g *stockGateway) start() {
 	time.Sleep(2 * precision) // Its start must follow the last export of the process before it.
+	g.started = time.Now()
 	exporter, err := otlpmetrichttp.New(g.t.Context(),
 		otlpmetrichttp.WithEndpointURL("http://manager.test/v1/metrics"),
 		otlpmetrichttp.WithHTTPClient(&http.Client{Transport: g.link}))
 	check(g.t, err)
+	attrs := []attribute.KeyValue{attribute.String("service.name", stockService)}
+	if g.host != "" {
+		attrs = append(attrs, attribute.String("host.name", g.host))
+	}
 	g.provider = sdk.NewMeterProvider(
-		sdk.WithResource(resource.NewSchemaless(attribute.String("service.name", stockService))),
+		sdk.WithResource(resource.NewSchemaless(attrs...)),
 		sdk.WithReader(sdk.NewPeriodicReader(exporter, sdk.WithInterval(g.interval))))
 	meter := g.provider.Meter("io.krakend.krakend-otel")
 	bounds := metric.WithExplicitBucketBoundaries(0.01, 0.05, 0.1, 0.25, 1, 5)
@@ -53,18 +62,33 @@ func (g *stockGateway) start() {
 	check(g.t, err)
 }
 
+// firstBusyExport returns the time of the first export that will have a request or a call.
+func (g *stockGateway) firstBusyExport() time.Time {
+	first := slices.MinFunc(g.log, func(a, b entry) int { return a.ended.Compare(b.ended) })
+	return g.started.Add(first.ended.Sub(g.started).Truncate(g.interval) + g.interval)
+}
+
+// exportPast sends requests that are in no log, because they were served at unknown times.
+func (g *stockGateway) exportPast() {
+	for range pastRequests {
+		g.measure(entry{Key: tally.Key{Method: http.MethodGet, Route: "/past", Status: http.StatusOK}})
+	}
+	check(g.t, g.provider.ForceFlush(g.t.Context()))
+}
+
 // stop ends the process, which exports once more.
 func (g *stockGateway) stop() { check(g.t, g.provider.Shutdown(g.t.Context())) }
 
-// restart replaces the process. It does nothing while the manager is away, because no count could
+// restart replaces the process. It does nothing while its exports are lost, because no count could
 // then have the last requests of the old one.
 func (g *stockGateway) restart() {
-	if !g.link.manager.running {
+	if !g.link.manager.running || g.link.refused.Load() {
 		return
 	}
 	g.turn <- struct{}{}
 	defer func() { <-g.turn }()
 	g.stop()
+	g.link.route.past = noPast
 	g.start()
 }
 

@@ -71,6 +71,21 @@ var troubles = []struct {
 	{"a stock gateway that is far ahead", func(s *scenario) {
 		s.stockRoute.clock.behind = pick(s.rng, -10*time.Minute, -24*time.Hour)
 	}},
+	{"a stock gateway with a long past", func(s *scenario) {
+		s.changesRawSeries = true
+		s.stockRoute.past = pick(s.rng, beganLongAgo, unknownStarts)
+	}},
+	{"a limit on series", func(s *scenario) {
+		s.changesRawSeries = true
+		s.maxStockSeries = 1
+	}},
+	{"refused exports", func(s *scenario) {
+		// They end before the outage, as a restart of the manager does.
+		begin := 2*time.Minute + s.steps(6) + 9*time.Second
+		s.refusal = s.steps(6)
+		s.at(begin, func(w *world) { w.stocks[0].link.refused.Store(true) })
+		s.at(begin+s.refusal, func(w *world) { w.stocks[0].link.refused.Store(false) })
+	}},
 }
 
 // A scenario says what happens in one run.
@@ -82,15 +97,17 @@ type scenario struct {
 	nodeInterval, stockInterval time.Duration
 	// windows are those of live activity that the probes ask for in turn.
 	windows []time.Duration
-	// downtime is how long the manager is away.
-	downtime time.Duration
+	// downtime is how long the manager is away, and refusal how long it refuses the stock gateway.
+	downtime, refusal time.Duration
+	// maxStockSeries limits the series of all stock gateways, unless it is 0.
+	maxStockSeries int
 	// discardsSamples says that only a remote engine would have the series.
 	discardsSamples bool
 
 	// stockRoute is the way of the stock gateway's exports, and of those of its replica.
 	stockRoute                     route
 	hasReplica, hasBothConventions bool
-	// changesRawSeries says that a series of the stock gateway goes on under other labels.
+	// changesRawSeries says that the stock gateway's own series rightly differ from the log.
 	changesRawSeries bool
 	// nodeClock is that of the node with the index wrongNode.
 	nodeClock clock

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/netip"
 	"slices"
+	"strconv"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -48,6 +49,7 @@ func (s *scenario) play(t *testing.T) (differences map[string][]string) {
 		// Midnight passes during the run, and with it the end of a period of each tier.
 		time.Sleep(24*time.Hour - 2*time.Minute - s.steps(30))
 		w := &world{scenario: s, t: t, manager: newManager(t, s.discardsSamples), listed: map[string]bool{}}
+		w.manager.maxStockSeries = s.maxStockSeries
 		w.manager.start()
 		defer func() { w.manager.stop() }()
 		w.run()
@@ -74,6 +76,7 @@ func (w *world) run() {
 		}
 		g.logRequest(w.begin, r)
 	}
+	w.nameReplicas()
 	var running sync.WaitGroup
 	running.Go(func() {
 		_, err := w.nodes.Run(w.t.Context(), length)
@@ -96,6 +99,7 @@ func (w *world) run() {
 	for _, g := range w.stocks {
 		g.stop()
 	}
+	time.Sleep(step) // A split export counts when no further part has come.
 }
 
 // listRequests returns the requests of a run. Backends fail only during the outage.
@@ -145,8 +149,31 @@ func (w *world) startStock(suffix string) {
 	g.link.route = w.stockRoute
 	g.link.route.rng = rand.New(rand.NewPCG(w.seed, uint64(len(w.gateways))))
 	stock := &stockGateway{gateway: g, t: w.t, interval: w.stockInterval, hasBothConventions: w.hasBothConventions, turn: make(chan struct{}, 1)}
+	if w.stockRoute.past == unknownStarts { // Nothing else could tell replicas apart.
+		stock.host = strconv.Itoa(len(w.stocks) + 1)
+	}
 	w.stocks = append(w.stocks, stock)
 	stock.start()
+	if w.stockRoute.past != noPast {
+		stock.exportPast()
+	}
+}
+
+// nameReplicas gives the plain name to the replica whose requests the manager gets first.
+func (w *world) nameReplicas() {
+	if !w.hasReplica || w.stockRoute.past != noPast {
+		return
+	}
+	first, second := w.stocks[0], w.stocks[1]
+	if first.firstBusyExport().Before(second.firstBusyExport()) {
+		return
+	}
+	first.id, second.id = second.id, first.id
+	for _, g := range w.stocks {
+		for i := range g.log {
+			g.log[i].Node = g.id
+		}
+	}
 }
 
 func (w *world) addGateway(id binnacle.NodeID, origin binnacle.Origin) *gateway {

@@ -95,7 +95,8 @@ type DB struct {
 	meta      meta
 	cutovers  cutovers
 	losses    losses
-	resumed   bool // see noteVanishedLocked
+	resumed   bool  // see noteVanishedLocked
+	refused   int64 // when an export was last refused
 	merges    merges
 	dirty     map[period]dirtyState
 	attrSets  attrSets
@@ -106,6 +107,8 @@ type DB struct {
 	nodes     map[binnacle.NodeID]*node
 	writer    Writer
 	changes   changes.Log
+
+	unexpected uint64 // see Unexpected
 
 	follower   Follower
 	saved      uint64 // the serial up to which its saved state has the exports
@@ -234,12 +237,20 @@ func (db *DB) commitLocked(b batch) error {
 	return b.Close()
 }
 
-// NoteAlive stores that the store is open now.
+// NoteAlive stores that the store is open now, and whose exports are being refused.
 func (db *DB) NoteAlive() error {
 	if db.volatile() || db.ahead.Load() {
 		return nil
 	}
-	return db.change(func() error { return db.commitLocked(db.newBatch()) })
+	return db.change(func() error {
+		b := db.newBatch()
+		for p := range db.awake {
+			if p.refused > p.heard { // No export has stored that.
+				b.set(numberedKey(keyProcess, p.id), p.encode(nil))
+			}
+		}
+		return db.commitLocked(b)
+	})
 }
 
 // retryPause follows failed maintenance, so that a lasting fault does not fill the log.

@@ -117,6 +117,8 @@ type gateway struct {
 	rowstore.Export
 	form    increases.Form
 	streams map[tally.Key]*increases.Point
+	// team is an attribute that a Collector adds to each point, or "".
+	team string
 }
 
 func newGateway(node string, process int) *gateway {
@@ -146,7 +148,7 @@ func (g *gateway) count(k tally.Key, bucket int32) {
 
 // export returns a copy of g as it is now.
 func (g *gateway) export() *gateway {
-	x := &gateway{g.Export, g.form, map[tally.Key]*increases.Point{}}
+	x := &gateway{g.Export, g.form, map[tally.Key]*increases.Point{}, g.team}
 	x.Time = time.Now().UnixMilli()
 	for k, p := range g.streams {
 		x.streams[k] = &increases.Point{Start: p.Start, Time: x.Time}
@@ -169,7 +171,9 @@ func (s *site) write(x *gateway) {
 func (s *site) tryWrite(x *gateway) (refused error) {
 	err := s.Write(x.Export, func(w *rowstore.Writer) {
 		for k, p := range x.streams {
-			attrSet, err := w.Intern(attrSetOf(k))
+			sent := attrSetOf(k)
+			sent.Labels = labels.NewBuilder(sent.Labels).Set("team", x.team).Labels()
+			attrSet, err := w.Intern(sent)
 			if err == nil {
 				_, err = w.Add(attrSet, x.form, p)
 			}

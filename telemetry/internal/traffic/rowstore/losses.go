@@ -157,6 +157,7 @@ func (db *DB) Gaps(since, until time.Time) (gaps []tally.Gap) {
 			all = append(all, l)
 		}
 	}
+	all = append(all, db.refusedSinceOpeningLocked(now)...)
 	for _, l := range all {
 		from := traffic.Floor(l.from, traffic.Step)
 		to := traffic.StartOf(l.to, traffic.Step) + traffic.Step
@@ -204,8 +205,12 @@ func (w *Writer) noteUncounted(s *AttrSet, p *increases.Point, c increases.Chang
 // missedExportsOf reports whether p, whose last export is of one time, was running when the store closed, and
 // could not deliver its last export before it ended.
 func (db *DB) missedExportsOf(p *process, last, ended int64) bool {
-	wasRunning := last <= db.closed+increases.ExportSkew && db.closed-last < p.ExpectedWithin()
+	wasRunning := last <= db.closed+increases.ExportSkew && db.closed-max(last, p.refused) < p.ExpectedWithin()
 	return wasRunning && ended > db.closed && min(ended, db.opened)-last > minLoss
+}
+
+func (p *process) isGatewayWithoutSpool() bool {
+	return !p.Managed && !p.isService() && !p.isAggregate() && p.Node != tally.Others
 }
 
 // minLoss is the shortest time for which lost exports are noted. A gateway that is killed can take the
@@ -218,10 +223,12 @@ func (db *DB) noteVanishedLocked(now int64) {
 	if db.resumed || now-db.opened <= resumeWithin {
 		return
 	}
+	for _, l := range db.refusedSinceOpeningLocked(now) {
+		db.losses.add(l)
+	}
 	db.resumed = true
 	for _, p := range db.senders {
-		hasNoSpool := !p.Managed && !p.isService() && !p.isAggregate() && p.Node != tally.Others
-		if hasNoSpool && db.missedExportsOf(p, p.Newest, db.opened) {
+		if p.isGatewayWithoutSpool() && db.missedExportsOf(p, p.Newest, db.opened) {
 			db.losses.add(loss{p.Newest, db.opened, api.GapMissing, p.Group, p.Node})
 		}
 	}
@@ -234,18 +241,27 @@ func (w *Writer) noteEstimate(s *AttrSet, from, to int64) {
 	}
 }
 
+// maxPeers is how many Collectors of one process are remembered.
+const maxPeers = 16
+
+func (l *live) notePeer(peer netip.Addr) {
+	others := slices.DeleteFunc(l.peers, func(known netip.Addr) bool { return known == peer })
+	l.peers = slices.Insert(others[:min(len(others), maxPeers-1)], 0, peer)
+}
+
 // NoteRefusal notes that points from an address were refused before they could be read.
 func (db *DB) NoteRefusal(peer netip.Addr, retryable bool) {
 	db.mu.Lock()
 	defer db.mu.Unlock()
 	now := time.Now().UnixMilli()
+	db.refused = now
 	for p := range db.awake {
-		if p.peer != peer || !peer.IsValid() || p.isService() {
+		if !slices.Contains(p.peers, peer) || !peer.IsValid() || p.isService() {
 			continue
 		}
 		p.refused = now
 		// Nothing makes up for a delta, or for a point that each export has and that is always refused.
-		switch wasInThatRequest := now-p.heard < increases.ExportSkew; {
+		switch wasInThatRequest := p.peers[0] == peer && now-p.heard < increases.ExportSkew; {
 		case retryable || p.Managed:
 		case wasInThatRequest:
 			db.losses.add(loss{max(p.Before, p.Newest-p.Patience()), p.Newest, api.GapRefused, p.Group, p.Node})
@@ -269,6 +285,21 @@ func (l *live) sendsDeltas() bool {
 func (p *process) refusedSince(now int64) (loss, bool) {
 	isRefused := p.refused > p.heard && now-p.heard > p.ExpectedWithin()
 	return loss{p.Newest, p.refused, api.GapRefused, p.Group, p.Node}, isRefused && !p.Managed && !p.isService()
+}
+
+// refusedSinceOpeningLocked is refusedSince for the gateways that have not been heard since the store opened, as
+// after a change of the token. Their addresses are not stored, so any refusal can be theirs.
+func (db *DB) refusedSinceOpeningLocked(now int64) (all []loss) {
+	if db.resumed || db.refused == 0 {
+		return nil
+	}
+	for _, p := range db.senders {
+		wasRunning := p.Newest < db.opened && db.closed-max(p.Newest, p.refused) < p.ExpectedWithin()
+		if p.isGatewayWithoutSpool() && wasRunning && now-p.Newest > p.ExpectedWithin() {
+			all = append(all, loss{p.Newest, db.refused, api.GapRefused, p.Group, p.Node})
+		}
+	}
+	return all
 }
 
 // noteLostKeys implements pebbledir.Options.LostKeys.

@@ -116,6 +116,30 @@ func TestRequestsCountBeyondTheLimit(t *testing.T) {
 	})
 }
 
+func TestNewAttributesCountOnceBeyondTheLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const routes = 130
+		s := newSite(t, func(o *rowstore.Options) { o.MaxNames = 400 }) // Other senders than nodes have half.
+		g, begin := newGateway("a", 0), time.Now()
+		g.Managed = false
+		export := func() error {
+			for i := range routes {
+				g.serve(fmt.Sprint("/", i), 200, -1500)
+			}
+			s.pass(tally.Step)
+			return s.tryWrite(g.export())
+		}
+		s.check(export())
+		g.team = "shop"
+		for range 2 {
+			if err := export(); !errors.Is(err, rowstore.ErrFull) {
+				t.Fatalf("got %v; want ErrFull", err)
+			}
+		}
+		s.wantTotal(begin, time.Now(), 3*routes)
+	})
+}
+
 func TestShrinkSparesAHistoryThatCannotHelp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, begin := newSite(t), time.Now()

@@ -57,7 +57,16 @@ func (w *Writer) addOverflow(s *AttrSet, form increases.Form, p *increases.Point
 		m.overflow[key] = st
 	}
 	w.noteUntracked()
+	if w.mayContinueAnother(m, st, p) {
+		w.postpone(m, s, st, p)
+	} else {
+		w.countOverflow(m, others, st, p)
+	}
+	return s.overflow.why
+}
 
+// countOverflow adds the increase of a stream beyond the limit to the rows of the others.
+func (w *Writer) countOverflow(m *metric, others *AttrSet, st *stream, p *increases.Point) {
 	state := w.stateOf(m, st)
 	state.Form.ExactStart = false // Its replicas are not remembered.
 	c := increases.Of(state, p, &w.diff)
@@ -67,11 +76,10 @@ func (w *Writer) addOverflow(s *AttrSet, form increases.Form, p *increases.Point
 		w.count(others, p.Time, c.From, hidden, w.arena.Pack(&w.diff))
 	case increases.Baseline, increases.Unchanged:
 	default:
-		return s.overflow.why
+		return
 	}
 	w.noteUncounted(others, p, c)
 	st.set(new(p.Pack(&w.arena)), &w.scratch)
-	return s.overflow.why
 }
 
 // leaveOverflow returns the stream that s had while there was no room for it, or nil.

@@ -32,6 +32,8 @@ type process struct {
 	sent          tally.Signals
 	// untracked is the time of its last export with a stream that has no rows of its own, or 0.
 	untracked int64
+	// refused is when an export from one of its peers was last refused, or 0.
+	refused int64
 
 	*live // nil unless its streams are in memory
 }
@@ -44,11 +46,10 @@ type live struct {
 	inherited       map[uint64]Inherited
 	replicas        replicas
 	unrouted        unrouted
-	splits          bool       // an export has come in several parts
-	shift           int64      // the Export.Shift to which the start times of the streams refer
-	lostStreams     int64      // the value of untracked when the streams were restored
-	peer            netip.Addr // of its last export
-	refused         int64      // when an export from that peer was last refused
+	splits          bool         // an export has come in several parts
+	shift           int64        // the Export.Shift to which the start times of the streams refer
+	lostStreams     int64        // the value of untracked when the streams were restored
+	peers           []netip.Addr // from which its exports have come, the last one first
 	budget          Budget
 	charged, hidden int // streams
 }
@@ -170,6 +171,7 @@ func (p *process) encode(out traffic.Encoder) traffic.Encoder {
 	}
 	out.Int(p.EarlierInterval)
 	out.Int(p.untracked)
+	out.Int(p.refused)
 	return out
 }
 
@@ -186,7 +188,7 @@ func decodeProcess(b []byte) (*process, error) {
 	for range in.Len() {
 		p.Gaps = append(p.Gaps, increases.Gap{From: in.Int(), To: in.Int(), Open: in.Bool()})
 	}
-	for _, optional := range []*int64{&p.EarlierInterval, &p.untracked} { // Version 0.4 neither writes nor reads these.
+	for _, optional := range []*int64{&p.EarlierInterval, &p.untracked, &p.refused} { // Version 0.4 neither writes nor reads these.
 		if in.More() {
 			*optional = in.Int()
 		}

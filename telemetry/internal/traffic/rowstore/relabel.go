@@ -28,7 +28,7 @@ func (w *Writer) mayContinueAnother(m *metric, st *stream, p *increases.Point) b
 		return false
 	}
 	followsAnExport := m.Newest != 0 && p.Start <= w.state.Arrival.Previous
-	return followsAnExport && !w.Managed && !m.Delta && !st.unlisted
+	return followsAnExport && !w.Managed && !m.Delta
 }
 
 func (w *Writer) postpone(m *metric, s *AttrSet, st *stream, p *increases.Point) {
@@ -44,10 +44,10 @@ type kin struct {
 	meaning Meaning
 }
 
-func kinOf(s *AttrSet) []kin {
-	all := []kin{{family: s.family, labels: s.Labels.Hash()}}
+func kinOf(f family, s *AttrSet) []kin {
+	all := []kin{{family: f, labels: s.Labels.Hash()}}
 	if s.Signal != tally.NoSignal {
-		all = append(all, kin{family: s.family, meaning: s.Meaning})
+		all = append(all, kin{family: f, meaning: s.Meaning})
 	}
 	return all
 }
@@ -63,7 +63,7 @@ func (w *Writer) addDebuts() {
 			s := get(w.db.attrSets.byID, id)
 			isInExport := st.export == w.serial || st.at > w.Time-increases.ExportSkew // perhaps in an earlier part
 			if s != nil && !isInExport && !st.continued {
-				for _, k := range kinOf(s) {
+				for _, k := range kinOf(m.family, s) {
 					vanished[k] = append(vanished[k], s)
 				}
 			}
@@ -71,18 +71,41 @@ func (w *Writer) addDebuts() {
 	}
 	for i := range w.debuts {
 		d := &w.debuts[i]
-		for _, k := range kinOf(d.attrSet) {
-			for _, s := range vanished[k] {
-				st := d.metric.streams[s.id]
-				last := st.point()
-				if d.stream.at == 0 && !st.continued && d.continues(s, &last) {
-					st.continued = true
-					w.continueFrom(d.metric, d.attrSet, d.stream, last)
-				}
+		w.addDebut(d, d.takePredecessor(vanished))
+	}
+}
+
+// takePredecessor returns the vanished stream that d continues, or nil. No other debut can then continue it.
+func (d *debut) takePredecessor(vanished map[kin][]*AttrSet) *stream {
+	for _, k := range kinOf(d.metric.family, d.attrSet) {
+		for _, s := range vanished[k] {
+			st := d.metric.streams[s.id]
+			if d.stream.at == 0 && !st.continued && d.continues(s, new(st.point())) {
+				st.continued = true
+				return st
 			}
 		}
-		w.addTo(d.metric, d.attrSet, d.stream, d.metric.Form, &d.point)
 	}
+	return nil
+}
+
+// addDebut stores d, which counts from the last point of its predecessor unless that is nil. New attributes
+// double the streams for a while, so d is often beyond a limit that its predecessor was within.
+func (w *Writer) addDebut(d *debut, predecessor *stream) {
+	if d.attrSet.overflow != nil {
+		if predecessor != nil {
+			d.stream.set(new(predecessor.point()), &w.scratch)
+		}
+		w.countOverflow(d.metric, d.attrSet.overflow.others, d.stream, &d.point)
+		return
+	}
+	if d.stream.unlisted {
+		defer w.unlist(d.attrSet, len(w.rows), d.point.Time)
+	}
+	if predecessor != nil {
+		w.continueFrom(d.metric, d.attrSet, d.stream, predecessor.point())
+	}
+	w.addTo(d.metric, d.attrSet, d.stream, d.metric.Form, &d.point)
 }
 
 // continues reports whether d can follow the last point of a vanished stream with the attribute set s.

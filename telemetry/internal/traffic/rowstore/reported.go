@@ -82,6 +82,19 @@ func (p *process) countedUntil() int64 {
 	return p.Newest
 }
 
+// isExpected reports whether the next export of p, which must be awake, is not overdue.
+func (p *process) isExpected(now int64) bool {
+	silence := now - min(p.heard, p.Newest+outage) // Its clock may be a little behind.
+	return silence < p.ExpectedWithin()
+}
+
+// Unexpected implements tally.Store.
+func (db *DB) Unexpected() uint64 {
+	db.mu.Lock()
+	defer db.mu.Unlock()
+	return db.unexpected
+}
+
 // EachExpected calls f with each process whose next export is not overdue.
 // f must not call db.
 func (db *DB) EachExpected(f func(Progress)) {
@@ -89,8 +102,7 @@ func (db *DB) EachExpected(f func(Progress)) {
 	defer db.mu.Unlock()
 	now := time.Now().UnixMilli()
 	for p := range db.awake {
-		silence := now - min(p.heard, p.Newest+outage) // Its clock may be a little behind.
-		if silence < p.ExpectedWithin() {
+		if p.isExpected(now) {
 			f(p.progress(p.countedUntil()))
 		}
 	}
@@ -104,7 +116,7 @@ func (db *DB) EachExpected(f func(Progress)) {
 		if i := slices.IndexFunc(p.Gaps, func(g increases.Gap) bool { return g.Open }); i >= 0 {
 			until = p.Gaps[i].From
 		}
-		wasRunning := db.closed-until < p.ExpectedWithin()
+		wasRunning := db.closed-max(until, p.refused) < p.ExpectedWithin()
 		if wasRunning && until < db.opened && now-db.opened <= p.ExpectedWithin() {
 			f(p.progress(until))
 		}

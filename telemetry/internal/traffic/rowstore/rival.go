@@ -31,7 +31,8 @@ func (w *Writer) CountedBy(name string, signal tally.Signal) (byIt, byAnother bo
 	side, _ := sideOf(signal)
 	own := familyOf(name)
 	for f, m := range w.p.metrics {
-		isOfThisRun := m.counted[side] != 0 && m.counted[side] >= w.Start-increases.ExportSkew
+		predatesStart := !w.hasUnknownStart() && m.counted[side] < w.Start-increases.ExportSkew
+		isOfThisRun := m.counted[side] != 0 && !predatesStart
 		hasStopped := m.export != 0 && w.Time-m.counted[side] > increases.MaxInterval
 		if isOfThisRun && !hasStopped {
 			byIt = byIt || f == own

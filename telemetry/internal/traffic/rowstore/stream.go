@@ -40,7 +40,7 @@ func (w *Writer) Add(s *AttrSet, form increases.Form, p *increases.Point) (previ
 
 	if w.mayContinueAnother(m, st, p) {
 		w.postpone(m, s, st, p)
-		return 0, nil
+		return 0, err
 	}
 	return w.addTo(m, s, st, form, p), err
 }

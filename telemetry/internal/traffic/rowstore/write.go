@@ -125,8 +125,12 @@ func (w *Writer) begin() error {
 		return err
 	}
 	w.p = p
-	p.heard = time.Now().UnixMilli()
-	p.peer = w.Peer
+	now := time.Now().UnixMilli()
+	if !w.Service && !p.isExpected(now) {
+		db.unexpected++
+	}
+	p.heard = now
+	p.notePeer(w.Peer)
 	p.shiftStarts(w.Shift)
 	if p.charged == 0 {
 		p.budget = w.Budget
@@ -138,6 +142,7 @@ func (w *Writer) begin() error {
 	} else if p.inherited == nil && db.o.Inherit != nil {
 		p.inherited = db.o.Inherit(w.Labels, min(p.First, cmp.Or(db.meta.switched(), p.First)))
 	}
+	p.FollowsOutage = p.Newest == 0 && w.mayFollowOutage()
 	n := db.heardLocked(w.Node, w.Managed, w.Time)
 	if p.Newest == 0 {
 		p.Newest = cmp.Or(w.Continues, w.beginning(n))
@@ -221,11 +226,10 @@ func (w *Writer) beginning(n *node) (from int64) {
 			from = max(from, p.Time)
 		}
 	}
-	hasUnknownStart := w.Start >= w.Time // see increases.Point.HasStart
 	switch {
 	case from != 0:
 		return from
-	case hasUnknownStart:
+	case w.hasUnknownStart():
 		return 0
 	case w.Managed:
 		return w.beginningOfWorker(n)
@@ -240,6 +244,16 @@ func (w *Writer) beginning(n *node) (from int64) {
 		return n.idle
 	}
 	return 0
+}
+
+// hasUnknownStart reports whether no point of the export says since when it has counted. See increases.Point.HasStart.
+func (w *Writer) hasUnknownStart() bool { return w.Start >= w.Time }
+
+// mayFollowOutage reports whether the manager may have been out of reach when the process of the export started.
+func (w *Writer) mayFollowOutage() bool {
+	startedWhileClosed := w.db.closed != 0 && w.Start < w.db.opened
+	n := w.db.nodes[w.Node]
+	return startedWhileClosed || (n != nil && (n.newest < w.Start || n.resumed >= w.Start))
 }
 
 // beginningOfWorker is beginning for a process of a node, which has only one name.
