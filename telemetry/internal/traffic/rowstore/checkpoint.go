@@ -62,7 +62,7 @@ func (r *Reader) checkpointBefore(t int64) (period, error) {
 	if len(r.dirty[days]) > 0 {
 		t = min(t, r.dirty[days][0])
 	}
-	if r.it.SeekLT(firstKey(days, checkpoint, traffic.Floor(t, traffic.Day))) {
+	if r.it.SeekLTWithLimit(firstKey(days, checkpoint, traffic.Floor(t, traffic.Day)), firstKey(days, checkpoint, 0)) == pebble.IterValid {
 		if k, valid := parseBlockKey(r.it.Key()); valid && k.kind == checkpoint {
 			return k.period, nil
 		}

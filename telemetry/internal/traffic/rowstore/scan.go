@@ -5,8 +5,11 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"math"
 	"math/bits"
 	"slices"
+
+	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic"
 )
@@ -53,7 +56,11 @@ func (r *Reader) blocks(s selection, t tier, from, to int64, visit func(*Row)) e
 		return nil
 	}
 	visit = r.merges.around(visit)
-	for ok := r.it.SeekGE(s.next(blockKey{period: period{t, from}, kind: s.kind}).bytes()); ok; {
+	// Without a limit, the search for one more block would read all the deleted fresh blocks that follow.
+	last := period{t, traffic.Floor(to-1, Lengths[t])}
+	limit := blockKey{period: last, kind: s.kind, piece: piece{s.family, math.MaxUint32, math.MaxUint8}}.bytes()
+	first := s.next(blockKey{period: period{t, from}, kind: s.kind})
+	for state := r.it.SeekGEWithLimit(first.bytes(), limit); state == pebble.IterValid; {
 		k, valid := parseBlockKey(r.it.Key())
 		if !valid || k.tier != t || k.kind != s.kind || k.start >= to {
 			break
@@ -61,7 +68,7 @@ func (r *Reader) blocks(s selection, t tier, from, to int64, visit func(*Row)) e
 		if next := s.next(k); next.start >= to {
 			break
 		} else if next != k {
-			ok = r.it.SeekGE(next.bytes())
+			state = r.it.SeekGEWithLimit(next.bytes(), limit)
 			continue
 		}
 		data, err := r.it.ValueAndErr()
@@ -71,7 +78,7 @@ func (r *Reader) blocks(s selection, t tier, from, to int64, visit func(*Row)) e
 		if err = cmp.Or(err, context.Cause(r.ctx)); err != nil {
 			return err
 		}
-		ok = r.it.Next()
+		state = r.it.NextWithLimit(limit)
 	}
 	return r.it.Error()
 }
@@ -138,7 +145,8 @@ func (r *Reader) scanMinutes(s selection, from, to int64, visit func(*Row)) erro
 func (r *Reader) pieces(t tier, c blockKind, from, to int64) ([]piece, error) {
 	found := map[piece]bool{}
 	end := firstKey(t, c, to)
-	for ok := r.it.SeekGE(firstKey(t, c, from)); ok && bytes.Compare(r.it.Key(), end) < 0; ok = r.it.Next() {
+	state := r.it.SeekGEWithLimit(firstKey(t, c, from), end)
+	for ; state == pebble.IterValid && bytes.Compare(r.it.Key(), end) < 0; state = r.it.NextWithLimit(end) {
 		if k, valid := parseBlockKey(r.it.Key()); valid {
 			found[k.piece] = true
 		}
