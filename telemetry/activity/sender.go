@@ -103,7 +103,11 @@ func (in *ingest) hear(o binnacle.Origin, rm *wire.Resource, service string) {
 			in.deliver(o, at, minLimit)
 			if !isAgent { // a gateway without traffic
 				d := in.deliveries[o.Node]
-				d.counted, d.nextDue = 0, 0
+				if followsBusyWorker := at-d.counted < storeStep/2; followsBusyWorker {
+					d.nextDue = in.wall + minLimit/2 // It has just started, so its next export will have requests.
+				} else {
+					d.counted, d.nextDue = 0, 0
+				}
 				in.publish(o, at-minLimit, at, minLimit)
 			}
 		}

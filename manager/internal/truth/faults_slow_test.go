@@ -13,6 +13,14 @@ import (
 // TestEachTrouble plays enough further seeds for each row of the table to have its turn.
 func TestEachTrouble(t *testing.T) { playSeeds(t, *firstSeed+*seedCount, uint64(len(troubles))) }
 
+// TestRareCombinations plays seeds whose timing only one in hundreds has. A new row of the table changes
+// what they play.
+func TestRareCombinations(t *testing.T) {
+	for _, seed := range []uint64{115, 119, 152, 239, 245, 300, 1019, 1073, 1160, 1329, 1491, 1496} {
+		playSeeds(t, seed, 1)
+	}
+}
+
 // TestFaultsAreFound spoils one export of a node, and wants the readers to differ from the log.
 func TestFaultsAreFound(t *testing.T) {
 	for name, c := range map[string]struct {

@@ -10,14 +10,51 @@ import (
 
 // This file lets the streams of a process go on when a clock changes.
 
-// shiftStarts makes the start times of all streams refer to another Export.Shift. A start time identifies
-// a run of its process, so the correction of a clock must not look like a restart.
-func (l *live) shiftStarts(shift int64) {
-	by := shift - l.shift
-	if by == 0 {
+// followShift notes the Export.Shift of an export of time at. A start time identifies a run of its process,
+// so the correction of a clock must not look like a restart.
+//
+// Each stream of a node has its own start, which was read before or after its clock was set, and its spool
+// mixes both shifts. So no start time that the wrong clock can have given is compared any more.
+func (p *process) followShift(shift, at int64) {
+	by := shift - p.shift
+	p.shift = shift
+	switch {
+	case by == 0 || p.Newest == 0:
+	case p.Managed:
+		p.doubtedStarts = max(p.doubtedStarts, at+max(by, -by))
+	default:
+		p.moveStarts(by)
+	}
+}
+
+// replaceDoubtedStart gives a cumulative point the start time of its stream, if its own is in doubt. A new
+// stream may then have begun at any time since the export before.
+func (w *Writer) replaceDoubtedStart(m *metric, st *stream, p *increases.Point) {
+	switch {
+	case p.Start >= w.p.doubtedStarts || m.Delta:
+	case st.at != 0:
+		p.Start = st.start
+	case w.state.Arrival.Previous != 0:
+		p.Start = min(p.Start, w.state.Arrival.Previous)
+	}
+}
+
+// correctBeginning takes the beginning of a worker from the first export of its spool. The export that overtook
+// the spool was made after the clock had been set, so it could not tell.
+func (w *Writer) correctBeginning() {
+	p := w.p
+	if p.doubtedStarts == 0 || len(p.Gaps) == 0 {
 		return
 	}
-	l.shift = shift
+	first := &p.Gaps[0]
+	isUnfilled := first.To == p.First && first.From == p.Before
+	if isUnfilled && w.Time < first.To && !w.hasUnknownStart() {
+		first.From = max(first.From, w.Start)
+	}
+}
+
+// moveStarts adds to the start times of all streams.
+func (l *live) moveStarts(by int64) {
 	move := func(start int64) int64 {
 		if start == 0 {
 			return 0

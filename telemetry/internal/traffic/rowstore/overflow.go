@@ -67,6 +67,7 @@ func (w *Writer) addOverflow(s *AttrSet, form increases.Form, p *increases.Point
 
 // countOverflow adds the increase of a stream beyond the limit to the rows of the others.
 func (w *Writer) countOverflow(m *metric, others *AttrSet, st *stream, p *increases.Point) {
+	w.replaceDoubtedStart(m, st, p)
 	state := w.stateOf(m, st)
 	state.Form.ExactStart = false // Its replicas are not remembered.
 	c := increases.Of(state, p, &w.diff)

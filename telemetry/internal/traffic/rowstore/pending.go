@@ -23,6 +23,7 @@ const (
 type node struct {
 	newest  int64 // the time of its newest export
 	idle    int64 // the time of its newest export without traffic
+	counted int64 // the same with traffic
 	resumed int64 // the time of its first export after the last outage
 	late    int64 // when a late export last arrived
 	managed bool

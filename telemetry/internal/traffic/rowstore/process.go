@@ -34,6 +34,8 @@ type process struct {
 	untracked int64
 	// refused is when an export from one of its peers was last refused, or 0.
 	refused int64
+	// shift is the Export.Shift of its last export. Start times before doubtedStarts show no reset; see followShift.
+	shift, doubtedStarts int64
 
 	*live // nil unless its streams are in memory
 }
@@ -47,7 +49,6 @@ type live struct {
 	replicas        replicas
 	unrouted        unrouted
 	splits          bool         // an export has come in several parts
-	shift           int64        // the Export.Shift to which the start times of the streams refer
 	lostStreams     int64        // the value of untracked when the streams were restored
 	peers           []netip.Addr // from which its exports have come, the last one first
 	budget          Budget
@@ -81,6 +82,7 @@ type stream struct {
 	export    uint32          // the last one that had it
 	absent    bool
 	unlisted  bool // see Writer.admit
+	ended     bool // see Writer.endEarlierRun
 	continued bool // another stream has taken over its last point
 }
 
@@ -172,6 +174,8 @@ func (p *process) encode(out traffic.Encoder) traffic.Encoder {
 	out.Int(p.EarlierInterval)
 	out.Int(p.untracked)
 	out.Int(p.refused)
+	out.Int(p.shift)
+	out.Int(p.doubtedStarts)
 	return out
 }
 
@@ -188,7 +192,7 @@ func decodeProcess(b []byte) (*process, error) {
 	for range in.Len() {
 		p.Gaps = append(p.Gaps, increases.Gap{From: in.Int(), To: in.Int(), Open: in.Bool()})
 	}
-	for _, optional := range []*int64{&p.EarlierInterval, &p.untracked, &p.refused} { // Version 0.4 neither writes nor reads these.
+	for _, optional := range []*int64{&p.EarlierInterval, &p.untracked, &p.refused, &p.shift, &p.doubtedStarts} { // Version 0.4 neither writes nor reads these.
 		if in.More() {
 			*optional = in.Int()
 		}

@@ -48,6 +48,7 @@ func (w *Writer) Add(s *AttrSet, form increases.Form, p *increases.Point) (previ
 // addTo stores a point of a stream, and returns the time of the point before it.
 func (w *Writer) addTo(m *metric, s *AttrSet, st *stream, form increases.Form, p *increases.Point) (previous int64) {
 	previous = st.at
+	w.replaceDoubtedStart(m, st, p)
 	state := w.stateOf(m, st)
 	state.Form = form
 	if form.Delta {
@@ -96,6 +97,10 @@ func (w *Writer) advance(m *metric, s *AttrSet, st *stream, p *increases.Point, 
 	if isNew := st.at == 0; isNew || p.Time >= m.Newest {
 		m.setAbsent(st, false)
 	}
+	if st.ended && c.Verdict == increases.Increased { // It belongs to a replica, which goes on.
+		w.row(s, p.Time, cumulative|absolute|hidden, w.arena.Copy(w.state.Last.Packed))
+	}
+	st.ended = false
 	next := w.addRows(m, s, p, c)
 	st.set(&next, &w.scratch)
 }
@@ -192,7 +197,10 @@ func (w *Writer) sample(m *metric, s *AttrSet, at int64, f flags, v traffic.Pack
 
 // count adds an increase that began at from.
 func (w *Writer) count(s *AttrSet, at, from int64, f flags, v traffic.Packed) {
-	w.from = min(w.from, cmp.Or(from, at))
+	// A worker's own counters start with the worker, which can be a step before its first request.
+	if !w.Managed || s.Signal != tally.NoSignal {
+		w.from = min(w.from, cmp.Or(from, at))
+	}
 	x := w.update()
 	if s.timed() && v.Count > 0 {
 		x.List = append(x.List, Increase{s, at, v})

@@ -131,7 +131,7 @@ func (w *Writer) begin() error {
 	}
 	p.heard = now
 	p.notePeer(w.Peer)
-	p.shiftStarts(w.Shift)
+	p.followShift(w.Shift, w.Time)
 	if p.charged == 0 {
 		p.budget = w.Budget
 	}
@@ -147,11 +147,13 @@ func (w *Writer) begin() error {
 	if p.Newest == 0 {
 		p.Newest = cmp.Or(w.Continues, w.beginning(n))
 	}
+	n.counted = max(n.counted, w.Time)
 	if p.Newest == 0 || p.Newest < db.meta.forgotten { // This export only sets the baselines.
 		p.Newest = 0
 		p.Doubt = w.Time - increases.ExportSkew
 	}
 
+	w.correctBeginning()
 	waited := p.Waits()
 	w.isFurtherPart = !w.Managed && max(w.Time-p.Newest, p.Newest-w.Time) < increases.ExportSkew
 	arrival := p.Arrive(w.Time)
@@ -262,7 +264,11 @@ func (w *Writer) beginningOfWorker(n *node) int64 {
 	predatesStore := w.Start < cmp.Or(m.switched(), m.created) && w.Time-w.Start > outage
 	// No export of such a node is missing, and its last one had no requests.
 	wasIdle := w.Start >= w.db.opened && n.resumed < w.Start && n.idle > w.Time-outage
+	// A worker that was busy before the outage would be known, so its start is that of a wrong clock.
+	beganInOutage := n.counted != 0 && n.resumed > n.counted && w.Readmitted == 0
 	switch {
+	case predatesStore && beganInOutage:
+		return n.counted
 	case w.Start < w.Readmitted, predatesStore:
 		return 0
 	case wasIdle:
@@ -328,6 +334,7 @@ func (w *Writer) endMetric(m *metric) {
 		return
 	}
 	m.Whole = m.time
+	w.endEarlierRun(m)
 	if m.seen >= m.present {
 		return
 	}
@@ -336,6 +343,25 @@ func (w *Writer) endMetric(m *metric) {
 			m.setAbsent(st, true)
 			w.row(&AttrSet{id: id, family: m.family}, m.time, cumulative|absent, traffic.Packed{})
 		}
+	}
+}
+
+// endEarlierRun sets the rows of the streams to zero that a restarted gateway has not used yet. Their start
+// times are not stored, so once they had been restored, their next point could pass for an increase.
+func (w *Writer) endEarlierRun(m *metric) {
+	hasRestarted := w.update().Points.Resets > 0 && w.Start >= w.state.Arrival.Previous && !w.hasUnknownStart()
+	if !hasRestarted || m.Delta || w.p.Shared {
+		return
+	}
+	for id, st := range m.streams {
+		if st.export == w.serial || st.ended {
+			continue
+		}
+		st.ended = true
+		m.setAbsent(st, true)
+		s := &AttrSet{id: id, family: m.family}
+		w.row(s, m.time, cumulative|absolute|hidden, traffic.Packed{Scale: st.point().Scale})
+		w.row(s, m.time, cumulative|absent, traffic.Packed{})
 	}
 }
 
