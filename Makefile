@@ -272,7 +272,7 @@ drill-count: TEST = ./e2e TestDrillCount ## Compare the manager's counts with th
 drill-dashboards: TEST = ./grafana TestDrillWideFleet ## Ask every dashboard query of an hour of the wide reference fleet, within the limits of 1 GiB; about ten minutes.
 drill-incidents: TEST = ./e2e TestDrillIncidents ## Play incidents and healthy situations on real processes, and time the summary. SCENES=regexp chooses some; HOLD=name keeps one playing.
 drill-objectives: TEST = ./e2e TestDrillObjectives ## Compare an error budget with the counts of clients, through a rollout, restarts and an outage; two minutes.
-drill-pods: TEST = ./telemetry/metrics TestDrillPods ## Play 400 days of gateways whose pods and backends change daily, and print memory, disk and the time to start; five minutes.
+drill-pods: TEST = ./telemetry/metrics TestDrillPods ## Play 400 days of gateways whose pods and backends change daily, and print memory, disk and the time to start; eight minutes.
 drill-origins: e2e/testdata/traced-service/node_modules
 drill-origins: TEST = ./e2e TestDrillOrigins ## Play 20 faults in Node.js services and Redis, and check the origin of each incident; three minutes. SEED=n varies them.
 drill-rollouts: TEST = ./e2e TestDrillRollouts ## Try seeded mistakes and harmless changes on real processes, by preview and by gates; 50 minutes. SEED=n, CHANGES=120 and FLEETS=small|wide choose them.
