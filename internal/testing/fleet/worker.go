@@ -32,11 +32,19 @@ type worker struct {
 // otherwise have the same timestamp, which the store refuses.
 const ExportDelay = time.Millisecond
 
+// awaitExport waits for ExportDelay, and again if that ends in the millisecond of a periodic export.
+func awaitExport() {
+	time.Sleep(ExportDelay)
+	if time.Duration(time.Now().Nanosecond()) < ExportDelay {
+		time.Sleep(ExportDelay)
+	}
+}
+
 func (w *worker) flush(ctx context.Context) error {
 	if w.stopped.Load() {
 		return nil
 	}
-	time.Sleep(ExportDelay)
+	awaitExport()
 	return w.telemetry.Flush(ctx)
 }
 
@@ -44,7 +52,7 @@ func (w *worker) stop(ctx context.Context) error {
 	if w.stopped.Swap(true) {
 		return nil
 	}
-	time.Sleep(ExportDelay)
+	awaitExport()
 	return w.telemetry.Shutdown(ctx)
 }
 

@@ -16,7 +16,7 @@ func TestEachTrouble(t *testing.T) { playSeeds(t, *firstSeed+*seedCount, uint64(
 // TestRareCombinations plays seeds whose timing only one in hundreds has. A new row of the table changes
 // what they play.
 func TestRareCombinations(t *testing.T) {
-	for _, seed := range []uint64{115, 119, 152, 239, 245, 300, 1019, 1073, 1160, 1329, 1491, 1496} {
+	for _, seed := range []uint64{115, 119, 152, 239, 245, 300, 1019, 1073, 1160, 1329, 1491, 1496, 2243, 2295, 2399} {
 		playSeeds(t, seed, 1)
 	}
 }

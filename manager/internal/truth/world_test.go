@@ -95,7 +95,6 @@ func (w *world) run() {
 
 	// The last export is followed by one without requests, so that all steps are reported.
 	time.Sleep(max(2*w.stockInterval, time.Minute))
-	time.Sleep(137 * time.Millisecond) // The final export must not have the time of a periodic one.
 	w.check(w.nodes.Close())
 	for _, g := range w.stocks {
 		g.stop()

@@ -118,6 +118,11 @@ func OfNext(s *Stream, p *Point, diff *traffic.Value) Change {
 	if fromZero {
 		c.ZeroAt = s.zeroAt(p, known, c.From)
 	}
+	// A stream that ended with an earlier run is restored at zero, which was never a sample.
+	wasRestoredAtZero := !fromZero && s.Absent && s.Last.Start == 0 && s.Last.Count == 0
+	if wasRestoredAtZero && s.Last.At <= c.From && c.From < p.Time {
+		c.ZeroAt = c.From
+	}
 
 	_, followsGap := s.Process.gapBetween(known, p.Time)
 	switch {

@@ -194,7 +194,7 @@ func (w *Writer) noteUncounted(s *AttrSet, p *increases.Point, c increases.Chang
 		ended = p.Start
 	}
 	switch {
-	case previous == 0:
+	case previous == 0, ended-previous < increases.ExportSkew: // That export was its final one.
 	case w.p.refused > previous:
 		w.db.losses.add(loss{previous, ended, api.GapRefused, w.p.Group, w.p.Node})
 	case w.db.missedExportsOf(w.p, previous, ended):
@@ -284,7 +284,16 @@ func (l *live) sendsDeltas() bool {
 // export that arrives after all makes up for it, and so does the spool of a node.
 func (p *process) refusedSince(now int64) (loss, bool) {
 	isRefused := p.refused > p.heard && now-p.heard > p.ExpectedWithin()
-	return loss{p.Newest, p.refused, api.GapRefused, p.Group, p.Node}, isRefused && !p.Managed && !p.isService()
+	return loss{p.Newest, refusedUntil(p.refused, now), api.GapRefused, p.Group, p.Node}, isRefused && !p.Managed && !p.isService()
+}
+
+// refusedUntil returns the end of the time that a sender lacks after its last refusal. Nothing waits for its next
+// export any more, so that time includes the present for as long as the sender may be running.
+func refusedUntil(refused, now int64) int64 {
+	if now-refused < increases.MaxInterval {
+		return now
+	}
+	return refused
 }
 
 // refusedSinceOpeningLocked is refusedSince for the gateways that have not been heard since the store opened, as
@@ -296,7 +305,7 @@ func (db *DB) refusedSinceOpeningLocked(now int64) (all []loss) {
 	for _, p := range db.senders {
 		wasRunning := p.Newest < db.opened && db.closed-max(p.Newest, p.refused) < p.ExpectedWithin()
 		if p.isGatewayWithoutSpool() && wasRunning && now-p.Newest > p.ExpectedWithin() {
-			all = append(all, loss{p.Newest, db.refused, api.GapRefused, p.Group, p.Node})
+			all = append(all, loss{p.Newest, refusedUntil(db.refused, now), api.GapRefused, p.Group, p.Node})
 		}
 	}
 	return all
