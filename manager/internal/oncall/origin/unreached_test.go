@@ -19,20 +19,20 @@ func TestDeadInstanceThatNoTraceHasReached(t *testing.T) {
 		named   = "in orders, at its call to payments"
 		unnamed = "in orders, at its call to an HTTP service"
 	)
-	// Instance c is called at its name and a suffix, and all others at ":80/work/1".
+	// Instance c is called at its name and a suffix, and all others at ":80/charges/1".
 	for name, tt := range map[string]struct{ harmed, healthy, suffix, want string }{
-		"one of two is known":   {deadB + "|" + deadC, onA + "|" + onB, ":80/work/2", named},
-		"none of two is known":  {deadB + "|" + deadC, onA, ":80/work/2", named},
+		"one of two is known":   {deadB + "|" + deadC, onA + "|" + onB, ":80/charges/2", named},
+		"none of two is known":  {deadB + "|" + deadC, onA, ":80/charges/2", named},
 		"another path":          {deadC, onA, ":80/fraud/2", unnamed},
-		"another host and port": {deadC, onA, ":81/work/2", unnamed},
-		"both are called":       {deadC + ", >>payments/1/a 5 40", onA, ":80/work/2", unnamed},
-		"two services fit":      {">orders 0 9 500, >>payments/2/c 5 6 ECONNREFUSED", onA, ":80/work/2", unnamed},
-		"it never sent spans":   {deadC, onA + "|" + served + "2/c? 5 40", ":80/work/2", unnamed},
+		"another host and port": {deadC, onA, ":81/charges/2", unnamed},
+		"both are called":       {deadC + ", >>payments/1/a 5 40", onA, ":80/charges/2", unnamed},
+		"two services fit":      {">orders 0 9 500, >>payments/2/c 5 6 ECONNREFUSED", onA, ":80/charges/2", unnamed},
+		"it never sent spans":   {deadC, onA + "|" + served + "2/c? 5 40", ":80/charges/2", unnamed},
 	} {
 		s := Sample{Harmed: requestsOf(tt.harmed), Spared: requestsOf(onA), Healthy: requestsOf(tt.healthy)}
 		for v := range visitsOf(slices.Concat(s.Harmed, s.Spared, s.Healthy)...) {
 			for _, c := range v.calls {
-				suffix := ":80/work/1"
+				suffix := ":80/charges/1"
 				if c.address == "paymentsc" {
 					suffix = tt.suffix
 				}
