@@ -2,16 +2,11 @@ package forward
 
 import (
 	"bytes"
-	"errors"
-	"io"
-	"math"
+	"encoding/binary"
 	"sync"
 	"time"
 
 	"github.com/klauspost/compress/gzip"
-	"google.golang.org/protobuf/encoding/protowire"
-
-	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
 // An export request is a list of resources and nothing else, so requests are
@@ -24,37 +19,52 @@ const (
 	maxBatchItems = 10_000
 )
 
-// join makes one request of the first n uncompressed records; n is at least 1.
-func join(records []record) (batch record, n int) {
-	for _, r := range records {
-		if n > 0 && (len(batch.body)+len(r.body) > maxBatchBytes || batch.items+r.items > maxBatchItems) {
-			break
-		}
-		batch.items += r.items
-		batch.body = append(batch.body, r.body...)
+// batchSize is the size of a request that is being put together.
+type batchSize struct {
+	bytes int
+	items uint32
+}
+
+// grow adds an uncompressed record and reports true, unless the request would get too large. The first one always fits.
+func (s *batchSize) grow(r record) bool {
+	grown := batchSize{s.bytes + len(r.body), s.items + r.items}
+	if s.bytes > 0 && (grown.bytes > maxBatchBytes || grown.items > maxBatchItems) {
+		return false
+	}
+	*s = grown
+	return true
+}
+
+// firstBatch returns the first uncompressed records that fit into one request, and their size in bytes.
+func firstBatch(records []record) (batch []record, bytes int) {
+	var size batchSize
+	n := 0
+	for n < len(records) && size.grow(records[n]) {
 		n++
 	}
-	return batch, n
+	return records[:n], size.bytes
+}
+
+// packAll makes one compressed request of uncompressed ones.
+func packAll(records []record) (packed record) {
+	bodies := make([][]byte, len(records))
+	for i, r := range records {
+		bodies[i] = r.body
+		packed.items += r.items
+	}
+	packed.body = pack(bodies...)
+	return packed
 }
 
 // halve splits a compressed request in two. It returns nil for one that has a
 // single resource or cannot be read.
 func halve(s signal, r record) []record {
-	zr, err := gzip.NewReader(bytes.NewReader(r.body))
-	if err != nil {
-		return nil
-	}
-	body, err := io.ReadAll(zr)
-	if err != nil {
-		return nil
-	}
+	body := unpack(r.body)
 	var starts []int
-	for at := 0; at < len(body); {
-		_, _, n := protowire.ConsumeField(body[at:])
-		if n < 0 {
-			return nil
-		}
-		starts, at = append(starts, at), at+n
+	at := 0
+	for f := range fieldsOf(body) {
+		starts = append(starts, at)
+		at += len(f.whole)
 	}
 	if len(starts) < 2 {
 		return nil
@@ -64,28 +74,6 @@ func halve(s signal, r record) []record {
 	return []record{{first, pack(body[:middle])}, {r.items - first, pack(body[middle:])}}
 }
 
-// countItems returns the points, spans or log records of a request, 0 if it is malformed.
-func countItems(s signal, body []byte) int {
-	// The receiver has applied its limits already.
-	lim := wire.Limits{Elements: math.MaxInt, Attributes: math.MaxInt, Events: math.MaxInt, Depth: math.MaxInt}
-	switch s {
-	case metricsSignal:
-		if m := new(wire.Metrics); m.Read(body, lim) == nil {
-			return m.Points()
-		}
-	case tracesSignal:
-		if t := new(wire.Traces); t.Read(body, lim) == nil {
-			return t.Spans()
-		}
-	case logsSignal:
-		var l wire.Logs
-		if _, err := l.Decode(body, lim); err == nil {
-			return l.Records()
-		}
-	}
-	return 0
-}
-
 var packers = sync.Pool{New: func() any {
 	w, _ := gzip.NewWriterLevel(nil, gzip.BestSpeed) // the level is valid
 	return w
@@ -93,15 +81,31 @@ var packers = sync.Pool{New: func() any {
 
 // pack compresses a request. The gzip header keeps the time, so that the age of a
 // backlog is known after a restart.
-func pack(b []byte) []byte {
+func pack(pieces ...[]byte) []byte {
 	var out bytes.Buffer
 	w := packers.Get().(*gzip.Writer)
 	defer packers.Put(w)
 	w.Reset(&out)
 	w.ModTime = time.Now()
-	_, err := w.Write(b)
-	if err = errors.Join(err, w.Close()); err != nil {
+	for _, b := range pieces {
+		_, _ = w.Write(b) // Close returns the error too.
+	}
+	if err := w.Close(); err != nil {
 		panic("BUG: " + err.Error()) // writing to a buffer cannot fail
+	}
+	return out.Bytes()
+}
+
+// unpack reverses pack. It returns nil for a request that cannot be read.
+func unpack(packed []byte) []byte {
+	zr, err := gzip.NewReader(bytes.NewReader(packed))
+	if err != nil {
+		return nil
+	}
+	size := binary.LittleEndian.Uint32(packed[len(packed)-4:]) // A gzip stream ends with it.
+	out := bytes.NewBuffer(make([]byte, 0, min(size, maxBatchBytes)))
+	if _, err := zr.WriteTo(out); err != nil {
+		return nil
 	}
 	return out.Bytes()
 }

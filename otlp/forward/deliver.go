@@ -3,8 +3,6 @@ package forward
 import (
 	"context"
 	"crypto/rand"
-	"errors"
-	"io"
 	"time"
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
@@ -31,14 +29,44 @@ const (
 	probeName = "binnacle_forward_probe"
 )
 
+// A delivery is one request on its way, with the halves that it may be split into.
+type delivery struct {
+	*sender
+	next diskqueue.Position // behind the newest record that the request has items of
+	// carried is the count of failures that the first half of a split request inherits.
+	carried    int
+	wasRetried bool
+}
+
+// An outcome is how a delivery has ended.
+type outcome struct {
+	// isFinal is false if a stop came first. The request is then sent after the next start.
+	isFinal    bool
+	wasRetried bool
+}
+
+// deliverAll delivers a request whose newest record ends at next. It is safe for concurrent use.
+func (s *sender) deliverAll(ctx context.Context, r record, next diskqueue.Position) outcome {
+	d := delivery{sender: s, next: next}
+	a := d.deliver(ctx, r, maxBroken)
+	if d.wasRetried {
+		s.retrying.Add(-1)
+	}
+	isAnswered := a.verdict != retryLater
+	if isAnswered {
+		s.status.answered(a)
+	}
+	return outcome{isFinal: isAnswered || s.dropped(next), wasRetried: d.wasRetried}
+}
+
 // deliver sends a request until the remote accepts or permanently refuses it. The
 // verdict is accepted if any of it was stored, and permanentError if none was. It is
-// retryLater if ctx ended or the queue dropped the record, which ends at next.
+// retryLater if the lane has stopped or the queue has dropped the request.
 //
 // Engines refuse a whole request for one bad point, or for its size. Such a request
 // is therefore halved, until the loss is confined to the resources at fault.
-func (l *lane) deliver(ctx context.Context, r record, next diskqueue.Position, errorBudget int) answer {
-	a := l.postWithRetries(ctx, r.body, next, errorBudget)
+func (d *delivery) deliver(ctx context.Context, r record, errorBudget int) answer {
+	a := d.postWithRetries(ctx, r.body, errorBudget)
 	if a.verdict == retryLater {
 		return a
 	}
@@ -47,19 +75,19 @@ func (l *lane) deliver(ctx context.Context, r record, next diskqueue.Position, e
 		a.verdict, errorBudget = permanentError, maxBrokenHalf
 	}
 	if a.verdict != accepted {
-		if halves := halve(l.signal, r); halves != nil {
-			first := l.deliver(ctx, halves[0], next, errorBudget)
+		if halves := halve(d.signal, r); halves != nil {
+			first := d.deliver(ctx, halves[0], errorBudget)
 			if first.verdict == retryLater {
 				return first
 			}
-			second := l.deliver(ctx, halves[1], next, errorBudget)
+			second := d.deliver(ctx, halves[1], errorBudget)
 			if second.verdict == permanentError {
 				return first
 			}
 			return second
 		}
 	}
-	l.count(r, a)
+	d.count(r, a)
 	return a
 }
 
@@ -69,15 +97,15 @@ func (l *lane) deliver(ctx context.Context, r record, next diskqueue.Position, e
 // A 500 may mean that the remote is unhealthy, or that this request breaks it and
 // would block the queue forever. After errorBudget such responses, a probe decides which.
 // If the request is at fault, the verdict is serverError.
-func (l *lane) postWithRetries(ctx context.Context, body []byte, next diskqueue.Position, errorBudget int) answer {
+func (d *delivery) postWithRetries(ctx context.Context, body []byte, errorBudget int) answer {
 	backoff := retry.Backoff{First: firstBackoff, Max: maxBackoff, Jitter: 0.5}
-	strains, failures := 0, l.carried
-	for l.carried = 0; ctx.Err() == nil; failures++ {
-		a := l.remote.post(ctx, l.signal, body)
+	strains, failures := 0, d.carried
+	for d.carried = 0; ctx.Err() == nil; failures++ {
+		a := d.remote.post(ctx, d.signal, body)
 		if a.verdict == serverError {
-			if errorBudget--; errorBudget <= 0 && l.remote.post(ctx, l.signal, probe(l.signal)).verdict == accepted {
+			if errorBudget--; errorBudget <= 0 && d.remote.post(ctx, d.signal, probe(d.signal)).verdict == accepted {
 				// Once more, since the remote may have recovered just now.
-				if a = l.remote.post(ctx, l.signal, body); a.verdict == serverError {
+				if a = d.remote.post(ctx, d.signal, body); a.verdict == serverError {
 					return a
 				}
 			}
@@ -88,32 +116,31 @@ func (l *lane) postWithRetries(ctx context.Context, body []byte, next diskqueue.
 		if ctx.Err() != nil {
 			break
 		}
-		l.status.answered(a)
-		l.meters.retries.Inc()
+		if !d.wasRetried {
+			d.wasRetried = true
+			d.retrying.Add(1)
+		}
+		d.status.answered(a)
+		d.meters.retries.Inc()
 		if failures == 0 {
-			l.log.Warn("forwarding failed; will retry", "err", a.err)
+			d.log.Warn("forwarding failed; will retry", "err", a.err)
 		}
 		select {
 		case <-time.After(max(a.wait, backoff.Delay(failures))):
-		case <-ctx.Done():
+		case <-d.stopping:
+			return answer{verdict: retryLater}
 		}
-		if l.dropped(next) {
+		if d.dropped(d.next) {
 			break
 		}
 		if a.verdict == retrySmaller {
-			if strains++; strains == maxStrained && halve(l.signal, record{body: body}) != nil {
-				l.carried = failures + 1
+			if strains++; strains == maxStrained && halve(d.signal, record{body: body}) != nil {
+				d.carried = failures + 1
 				return a
 			}
 		}
 	}
 	return answer{verdict: retryLater}
-}
-
-// dropped reports whether the queue has given up the record that ends at next.
-func (l *lane) dropped(next diskqueue.Position) bool {
-	_, oldest, err := l.queue.Peek()
-	return errors.Is(err, io.EOF) || oldest.Compare(next) > 0
 }
 
 // count books a request that will not be sent again.

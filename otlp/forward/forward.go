@@ -210,7 +210,7 @@ func (f *Forwarder) Congested() (metrics, traces bool) {
 	return f.lanes[metricsSignal].congested(), f.lanes[tracesSignal].congested()
 }
 
-// Run writes to the queues every half second and sends from them until ctx ends. The
+// Run writes to the queues at least every half second and sends from them until ctx ends. The
 // remainder is sent after the next start.
 func (f *Forwarder) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
@@ -230,6 +230,7 @@ func (f *Forwarder) Close() error {
 	for _, l := range f.lanes {
 		if l != nil {
 			l.write()
+			l.remote.client.CloseIdleConnections()
 			errs = append(errs, l.queue.Close())
 		}
 	}

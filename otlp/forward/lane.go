@@ -2,13 +2,12 @@ package forward
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
@@ -22,6 +21,8 @@ const (
 	maxPending = 64 << 20
 	// writeInterval is half of the second within which data must be on disk.
 	writeInterval = 500 * time.Millisecond
+	// spanWriteInterval is that of the log between managers, which lacks the spans that only an engine keeps.
+	spanWriteInterval = 250 * time.Millisecond
 )
 
 // lane is the pipeline of one signal: a memory buffer, a disk queue and a sender.
@@ -40,9 +41,9 @@ type lane struct {
 	meters  laneMeters
 	status  status
 
-	// carried is the count of failures that the first half of a split request inherits. Only the
-	// sending goroutine uses it.
-	carried int
+	// backlogEnd is the position before the latest write. The records before it have waited for a whole interval.
+	backlogEnd atomic.Pointer[diskqueue.Position]
+	retrying   atomic.Int32 // requests in flight that have failed before
 }
 
 // laneMeters count items of binnacle_forward_items_total by their result.
@@ -114,14 +115,20 @@ func (l *lane) enqueue(items int, body []byte, err error) {
 // run writes and sends until ctx ends.
 func (l *lane) run(ctx context.Context) {
 	var wg sync.WaitGroup
+	l.backlogEnd.Store(new(l.queue.End()))
 	wg.Go(func() { l.send(ctx) })
-	tick := time.NewTicker(writeInterval)
+	interval := writeInterval
+	if l.signal == tracesSignal {
+		interval = spanWriteInterval
+	}
+	tick := time.NewTicker(interval)
 	defer tick.Stop()
 	for ctx.Err() == nil {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
 		}
+		l.backlogEnd.Store(new(l.queue.End()))
 		l.write()
 	}
 	wg.Wait()
@@ -138,14 +145,15 @@ func (l *lane) write() {
 	var written, size int
 	var dropped int64
 	for written < len(records) {
-		r, n := join(records[written:])
-		lost, err := l.queue.Append(record{r.items, pack(r.body)}.encode())
+		batch, bytes := firstBatch(records[written:])
+		lost, err := l.queue.Append(packAll(batch).encode())
 		dropped += lost
 		if err != nil {
 			l.log.Error("could not write to the forwarding queue; will retry", "err", err)
 			break // the rest stays pending, within the limit of enqueue
 		}
-		written, size = written+n, size+len(r.body)
+		written += len(batch)
+		size += bytes
 	}
 	if dropped > 0 {
 		l.meters.dropped.AddInt64(dropped)
@@ -172,38 +180,8 @@ func (l *lane) release(next diskqueue.Position) {
 	}
 }
 
-// send delivers the queue in order until ctx ends. A request that is being retried
-// blocks the later ones.
-func (l *lane) send(ctx context.Context) {
-	for ctx.Err() == nil {
-		data, next, err := l.queue.Peek()
-		if d, ok := errors.AsType[*diskqueue.DamageError](err); ok {
-			l.meters.torn.AddInt64(d.Items)
-			l.status.lost("a file of the queue is damaged")
-			l.leaveOut(d)
-			l.release(next)
-			continue
-		}
-		if err != nil {
-			if errors.Is(err, io.EOF) {
-				l.status.sending(time.Time{})
-			} else {
-				l.log.Warn("could not read the forwarding queue; will retry", "err", err)
-			}
-			select {
-			case <-l.written:
-			case <-ctx.Done():
-			}
-			continue
-		}
-		r := decodeRecord(data)
-		l.status.sending(packedAt(r.body))
-		if a := l.deliver(ctx, r, next, maxBroken); a.verdict != retryLater {
-			l.status.answered(a)
-			l.release(next)
-		}
-	}
-}
+// dropped reports whether the queue has given up the record that ends at next.
+func (l *lane) dropped(next diskqueue.Position) bool { return l.queue.Start().Compare(next) >= 0 }
 
 // leaveOut reports a gap in the queue. A segment is kept aside and reported once.
 func (l *lane) leaveOut(d *diskqueue.DamageError) {

@@ -39,7 +39,9 @@ type remote struct {
 // any other, the 200 of a login page would count as delivery. Once a redirect
 // has left the engine, the request goes on without the operator's headers.
 func newClient() *http.Client {
-	return &http.Client{Timeout: requestTimeout, CheckRedirect: func(req *http.Request, via []*http.Request) error {
+	transport := http.DefaultTransport.(*http.Transport).Clone()
+	transport.MaxIdleConnsPerHost = maxInFlight
+	return &http.Client{Transport: transport, Timeout: requestTimeout, CheckRedirect: func(req *http.Request, via []*http.Request) error {
 		if req.Method != http.MethodPost || len(via) >= 10 {
 			return http.ErrUseLastResponse
 		}

@@ -257,6 +257,16 @@ func (q *Queue) releaseLocked(p Position) {
 	}
 }
 
+// Start returns the position before which all records were released or dropped.
+func (q *Queue) Start() Position {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if len(q.segments) == 0 {
+		return Position{Segment: q.newest + 1}
+	}
+	return Position{q.segments[0].id, q.segments[0].head}
+}
+
 // End returns the position behind the newest record.
 func (q *Queue) End() Position {
 	q.mu.Lock()
