@@ -14,7 +14,7 @@ func (m *Manager) openReplication(ctx context.Context) (err error) {
 	o := m.opts
 	if m.replication, err = replication.Open(ctx, replication.Options{
 		Group: m.group, DataDir: o.DataDir, MaxBytes: o.ReplicationMaxBytes, MetricsRetention: o.MetricsRetention, TracesRetention: o.TracesRetention,
-		CountsRetention: o.trafficHistory(), Aged: m.date.Aged, Damaged: m.damaged, Log: o.Log, Metrics: m.set,
+		DropsSpans: o.TracesRetention == 0, CountsRetention: o.trafficHistory(), Aged: m.date.Aged, Damaged: m.damaged, Log: o.Log, Metrics: m.set,
 	}); err != nil {
 		return fmt.Errorf("open the replication of telemetry: %w", err)
 	}

@@ -39,9 +39,10 @@ import (
 // cluster is a group of Replicators with real stores, and five nodes that send to them.
 // It has no sockets, so that minutes pass in a synctest bubble.
 type cluster struct {
-	t        *testing.T
-	began    time.Time
-	maxBytes int64
+	t          *testing.T
+	began      time.Time
+	maxBytes   int64
+	dropsSpans bool // for the members that start from now on
 
 	sending sync.Mutex // held during an export; guards member.serving
 	mu      sync.Mutex // guards members
@@ -60,6 +61,8 @@ type member struct {
 
 	mux       atomic.Pointer[http.ServeMux] // nil while it is down
 	cut, full atomic.Bool                   // its cable, its disk
+
+	spansSeen, sendersSeen atomic.Int64 // spans and their resources, as its sink got them
 }
 
 func inCluster(t *testing.T, test func(*testing.T, *cluster)) {
@@ -161,7 +164,7 @@ func (m *member) start() {
 	c, log := m.c, testkit.LogAt(m.c.t, slog.LevelWarn).With("manager", m.name)
 	m.mux.Store(http.NewServeMux())
 	r, err := Open(c.t.Context(), Options{
-		Group: m, DataDir: m.dataDir, MaxBytes: c.maxBytes, MetricsRetention: 24 * time.Hour, TracesRetention: 24 * time.Hour, Log: log, Metrics: metrics.NewSet(),
+		Group: m, DataDir: m.dataDir, MaxBytes: c.maxBytes, DropsSpans: c.dropsSpans, MetricsRetention: 24 * time.Hour, TracesRetention: 24 * time.Hour, Log: log, Metrics: metrics.NewSet(),
 	})
 	c.must(err)
 	damaged := func(d damage.Report) { c.t.Errorf("%s: %s", m.name, d.Message()) }
@@ -211,6 +214,8 @@ func (m *member) sink(s Stores) otlp.Sink {
 			return r, err
 		},
 		Traces: func(ctx context.Context, o binnacle.Origin, td *wire.Traces) (r otlp.Result, err error) {
+			m.spansSeen.Add(int64(td.Spans()))
+			m.sendersSeen.Add(int64(len(td.Resources)))
 			r.Rejected, r.Message, err = s.Traces.WriteTraces(ctx, o, td)
 			return r, err
 		},

@@ -43,7 +43,7 @@ type kind byte
 
 const (
 	kindMetrics     kind = 1 + iota // an OTLP request, after attribution
-	kindTraces                      // likewise
+	kindTraces                      // likewise; it lacks the spans if no manager stores them
 	kindScrape                      // a scrape as JSON
 	kindUsage                       // a usage.Report
 	kindVerdicts                    // a usage.Report of objectives, which older peers skip

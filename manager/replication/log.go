@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -52,6 +53,8 @@ type frameLog struct {
 type readerPosition struct {
 	From diskqueue.Position `json:"from"` // what it reads next
 	Keep diskqueue.Position `json:"keep"` // what it would read after a crash
+	// DropsSpans says that it needs only the senders of spans. Older managers never say so.
+	DropsSpans bool `json:"drops_spans,omitempty"`
 }
 
 // openLog opens the log if it exists or is needed. It is on in a group, and while it
@@ -216,6 +219,13 @@ func (l *frameLog) noteReader(id string, p readerPosition) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.readers[id] = p
+}
+
+// allDropSpans reports whether each of the peers has said that it stores no spans.
+func (l *frameLog) allDropSpans(peers []peering.Peer) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return !slices.ContainsFunc(peers, func(p peering.Peer) bool { return !l.readers[p.ID].DropsSpans })
 }
 
 // position returns what a peer reads next.

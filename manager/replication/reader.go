@@ -63,7 +63,8 @@ func (rd *reader) fetch(ctx context.Context, wait bool) (err error) {
 	if rd.peer.ID == rd.r.self {
 		b, _, err = rd.r.own.read(rd.at)
 	} else {
-		b, received, err = rd.r.fetchPage(ctx, rd.peer, logRequest{rd.r.self, readerPosition{rd.at, rd.r.cursor(rd.peer.ID).Counted}, wait})
+		position := readerPosition{From: rd.at, Keep: rd.r.cursor(rd.peer.ID).Counted, DropsSpans: rd.r.o.DropsSpans}
+		b, received, err = rd.r.fetchPage(ctx, rd.peer, logRequest{rd.r.self, position, wait})
 	}
 	if err != nil {
 		return err

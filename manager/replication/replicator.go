@@ -56,6 +56,8 @@ type Options struct {
 	// MetricsRetention and TracesRetention are those of the stores. Older holes are
 	// forgotten.
 	MetricsRetention, TracesRetention time.Duration
+	// DropsSpans says that this manager stores no spans, because only a remote engine keeps them.
+	DropsSpans bool
 	// CountsRetention is that of the counts of traffic, which have the holes of the metrics for longer.
 	CountsRetention time.Duration
 	// Aged returns the time by which holes are forgotten. It may be nil.

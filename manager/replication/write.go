@@ -20,9 +20,14 @@ func (r *Replicator) WriteMetrics(ctx context.Context, o binnacle.Origin, m *wir
 	return r.write(kindMetrics, o, m.AppendRequest, func() (otlp.Result, error) { return r.stores.Own.WriteMetrics(ctx, o, m) })
 }
 
-// WriteTraces implements otlp.Sink.
+// WriteTraces implements otlp.Sink. If no manager of the group stores spans, the peers learn only who has sent them.
 func (r *Replicator) WriteTraces(ctx context.Context, o binnacle.Origin, t *wire.Traces) (otlp.Result, error) {
-	return r.write(kindTraces, o, t.AppendRequest, func() (otlp.Result, error) { return r.stores.Own.WriteTraces(ctx, o, t) })
+	store := func() (otlp.Result, error) { return r.stores.Own.WriteTraces(ctx, o, t) }
+	if r.o.DropsSpans && r.own.allDropSpans(r.o.Group.Peers()) {
+		// The spans do not wait behind a backlog, because the log will not have them.
+		return r.storeAndLog(kindTraces, o, t.AppendWithoutSpans, store)
+	}
+	return r.write(kindTraces, o, t.AppendRequest, store)
 }
 
 // scrape is one reading of a manager's own counters.
@@ -52,14 +57,19 @@ func (r *Replicator) ScrapeFrom(ctx context.Context, write func(io.Writer), lbls
 	return errors.Join(refused, err)
 }
 
-// write stores a batch and then logs it. The order matters: whatever is not in the
-// log when a copy for a peer begins is in the stores.
+// write gives a batch to the stores and the log, or only to the log while the manager catches up.
 func (r *Replicator) write(k kind, o binnacle.Origin, body encoder, store func() (otlp.Result, error)) (otlp.Result, error) {
 	if r.catchingUp.Load() {
 		if deferred, err := r.writeBehindBacklog(k, o, body); deferred {
 			return otlp.Result{}, err
 		}
 	}
+	return r.storeAndLog(k, o, body, store)
+}
+
+// storeAndLog stores a batch and then logs it. The order matters: whatever is not in the
+// log when a copy for a peer begins is in the stores.
+func (r *Replicator) storeAndLog(k kind, o binnacle.Origin, body encoder, store func() (otlp.Result, error)) (otlp.Result, error) {
 	result, err := store()
 	if err == nil && r.own.on.Load() {
 		_ = r.own.add(k, o, body, false) // stored, so acknowledged; peers see the gap

@@ -38,3 +38,17 @@ func (t *Traces) AppendRequest(b []byte) ([]byte, error) {
 	}
 	return b, nil
 }
+
+// AppendWithoutSpans is AppendRequest for only the resources of t and the names of their scopes.
+func (t *Traces) AppendWithoutSpans(b []byte) ([]byte, error) {
+	for i := range t.Resources {
+		res := &t.Resources[i]
+		whole := appendResource(nil, res.Attrs, res.desc, nil)
+		for j := range res.Scopes {
+			scope := appendMessage(nil, 1, []byte(res.Scopes[j].Name))    // name
+			whole = appendMessage(whole, 2, appendMessage(nil, 1, scope)) // scope_spans, scope
+		}
+		b = appendMessage(b, 1, whole)
+	}
+	return b, nil
+}
