@@ -301,10 +301,10 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		return nil, fmt.Errorf("open the trace store: %w", err)
 	}
 	m.onStop("traces", func(context.Context) error { return m.traces.Close() })
-	if err := m.openRemotes(); err != nil {
+	if err := m.openSenders(ctx); err != nil {
 		return nil, err
 	}
-	if err := m.openSenders(ctx); err != nil {
+	if err := m.openRemotes(); err != nil {
 		return nil, err
 	}
 	if m.activity, err = activity.OpenOn(m.metrics, activity.Options{

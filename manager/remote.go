@@ -81,7 +81,7 @@ func (m *Manager) openRemotes() (err error) {
 	if o.RemoteTraces.Read != "" {
 		r.traces = remote.NewTraces(remote.TracesOptions{
 			Endpoint: endpoint(o.RemoteTraces.readTarget(tracesTo)), Tempo: o.RemoteTraces.Engine == engineTempo,
-			Local: m.traces.Reader(), Window: o.TracesRetention,
+			Local: m.traces.Reader(), Window: o.TracesRetention, Gateways: m.senders.GatewayServices,
 		})
 	}
 	return nil

@@ -29,7 +29,8 @@ const maxStatusText, maxErrorText = 200, 2000
 // What the commands read of Jaeger's query API; times are microseconds.
 type (
 	traceAnswer struct {
-		Data []trace `json:"data"`
+		Data     []trace  `json:"data"`
+		Warnings []string `json:"warnings"`
 	}
 	trace struct {
 		TraceID   string `json:"traceID"`
@@ -148,6 +149,9 @@ reason, use binnacle requests.`,
 				var a traceAnswer
 				if err := jaeger(ctx, c, "/jaeger/api/traces?"+q.Encode(), &a); err != nil {
 					return err
+				}
+				for _, warning := range a.Warnings {
+					printf(cmd.ErrOrStderr(), "%s\n", warning)
 				}
 				slices.SortStableFunc(a.Data, func(x, y trace) int { return cmp.Compare(y.root().StartTime, x.root().StartTime) })
 				return conn.print(cmd.OutOrStdout(), a.Data, func(w io.Writer) { printTraces(w, a.Data, q.Get("service")) })

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -29,7 +28,9 @@ type jaegerAPI interface {
 // worked last, so it also follows an upgrade of the engine.
 type jaeger struct {
 	client   *client
+	gateways func(attributes map[string]string, since time.Time) []string
 	preferV1 atomic.Bool
+	listed   atomic.Pointer[serviceList]
 }
 
 // either calls one version, and the other if the engine may not support the first.
@@ -91,19 +92,17 @@ func (j *jaeger) trace(ctx context.Context, id pcommon.TraceID) ([]ptrace.Traces
 	return found, err
 }
 
-func (j *jaeger) find(ctx context.Context, q jaegerapi.Query) (_ []ptrace.Traces, err error) {
-	services := []string{q.Service}
-	if q.Service == "" { // Jaeger searches one service at a time
-		if services, err = j.services(ctx); err != nil {
-			return nil, err
-		}
+func (j *jaeger) find(ctx context.Context, q jaegerapi.Query) (jaegerapi.Answer, error) {
+	services, warnings, err := j.servicesFor(ctx, q)
+	if err != nil {
+		return jaegerapi.Answer{}, err
 	}
-	services = slices.DeleteFunc(services, func(s string) bool { return s == q.ExcludeService })
 	// Most versions of Jaeger that have both APIs silently ignore attributes in /api/v3.
 	v1First := j.preferV1.Load() || len(q.Tags) > 0
-	return gather(ctx, services, func(ctx context.Context, service string) ([]ptrace.Traces, error) {
+	found, err := gather(ctx, services, func(ctx context.Context, service string) ([]ptrace.Traces, error) {
 		return fetch(j, v1First, func(a jaegerAPI) ([]ptrace.Traces, error) { return a.search(ctx, service, q) })
 	})
+	return jaegerapi.Answer{Traces: found, Warnings: warnings}, err
 }
 
 // dependencies uses the older route, which Jaeger has kept.

@@ -78,7 +78,7 @@ func (tempo) dependencies(context.Context, time.Time, time.Time) ([]jaegerapi.De
 	return nil, nil
 }
 
-func (t tempo) find(ctx context.Context, q jaegerapi.Query) ([]ptrace.Traces, error) {
+func (t tempo) find(ctx context.Context, q jaegerapi.Query) (jaegerapi.Answer, error) {
 	form := tempoRange(q.Start, q.End)
 	form.Set("q", traceQL(q)+" with (most_recent=true)") // or Tempo stops at the first matches
 	form.Set("limit", strconv.Itoa(q.Limit))
@@ -88,15 +88,16 @@ func (t tempo) find(ctx context.Context, q jaegerapi.Query) ([]ptrace.Traces, er
 		a, err = decodeTempo(t.call(ctx, http.MethodGet, "api/search", form))
 	}
 	if err != nil {
-		return nil, err
+		return jaegerapi.Answer{}, err
 	}
 	ids := make([]pcommon.TraceID, min(len(a.Traces), q.Limit))
 	for i := range ids {
 		if err := parseID(ids[i][:], a.Traces[i].TraceID); err != nil {
-			return nil, err
+			return jaegerapi.Answer{}, err
 		}
 	}
-	return gather(ctx, ids, t.trace)
+	found, err := gather(ctx, ids, t.trace)
+	return jaegerapi.Answer{Traces: found}, err
 }
 
 func (t tempo) trace(ctx context.Context, id pcommon.TraceID) ([]ptrace.Traces, error) {

@@ -39,6 +39,9 @@ type TracesOptions struct {
 	// Local is the embedded store, and Window how long it keeps spans.
 	Local  jaegerapi.Store
 	Window time.Duration
+	// Gateways returns the service names of the gateways that can have a span with the attributes from a time on,
+	// the most important first. If it is nil, any service may be a gateway.
+	Gateways func(attributes map[string]string, since time.Time) []string
 }
 
 // traceEngine is one dialect of trace queries.
@@ -48,7 +51,7 @@ type traceEngine interface {
 	operations(ctx context.Context, service string) ([]jaegerapi.Operation, error)
 	dependencies(ctx context.Context, start, end time.Time) ([]jaegerapi.Dependency, error)
 	// find gets a query with Start, End and Limit set.
-	find(ctx context.Context, q jaegerapi.Query) ([]ptrace.Traces, error)
+	find(ctx context.Context, q jaegerapi.Query) (jaegerapi.Answer, error)
 	// trace returns one trace or none.
 	trace(ctx context.Context, id pcommon.TraceID) ([]ptrace.Traces, error)
 }
@@ -65,7 +68,7 @@ type Traces struct {
 func NewTraces(o TracesOptions) *Traces {
 	o.URL = strings.TrimSuffix(strings.TrimSuffix(o.URL, "/"), "/api")
 	t := &Traces{o: o, client: newClient(o.Endpoint, "traces"), started: time.Now()}
-	t.engine = (&jaeger{client: t.client})
+	t.engine = &jaeger{client: t.client, gateways: o.Gateways}
 	if o.Tempo {
 		t.engine = tempo{t.client}
 	}
@@ -157,7 +160,8 @@ func (t *Traces) Find(ctx context.Context, q jaegerapi.Query) (a jaegerapi.Answe
 	ctx, cancel := t.client.bound(ctx)
 	defer cancel()
 	there, err := t.engine.find(ctx, q)
-	a = merged(a, there, err)
+	a = merged(a, there.Traces, err)
+	a.Warnings = append(a.Warnings, there.Warnings...)
 	a.Traces = a.Traces[:min(len(a.Traces), q.Limit)]
 	return a, failure(err, localWillDo)
 }

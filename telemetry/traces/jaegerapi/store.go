@@ -59,6 +59,8 @@ type Query struct {
 	Limit int
 	// ExcludeService is a service.name whose spans do not match; empty means none.
 	ExcludeService string
+	// OfGateways says that the caller needs only the traces in which a gateway's span matches. A store may return others too.
+	OfGateways bool
 }
 
 // Operation is a span name with its kind ("server", "client" …).

@@ -98,7 +98,7 @@ func (a *api) getTraces(r *http.Request) (any, error) {
 		return nil, err
 	}
 	out := toTraces(found)
-	return answer(out, len(out), nil)
+	return response{Data: out, Total: len(out), Warnings: found.Warnings}, nil
 }
 
 func (a *api) getTracesByID(r *http.Request, texts []string) (any, error) {
@@ -126,7 +126,7 @@ func (a *api) getTracesByID(r *http.Request, texts []string) (any, error) {
 }
 
 // toTraces converts an answer. Each trace carries the answer's warnings, because
-// Jaeger's format has no other place for them.
+// Jaeger's clients look for them nowhere else.
 func toTraces(found Answer) []Trace {
 	out := make([]Trace, 0, len(found.Traces))
 	for _, td := range found.Traces {

@@ -23,6 +23,8 @@ type response struct {
 	Limit  int     `json:"limit"`
 	Offset int     `json:"offset"`
 	Errors []Error `json:"errors"`
+	// Warnings is not part of Jaeger's API. It says what a search has left out, even if it found no trace.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // Error is an entry of errors.

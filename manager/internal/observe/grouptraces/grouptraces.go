@@ -50,6 +50,7 @@ func groupsOf(ctx context.Context) []binnacle.Group {
 func (s Store) Find(ctx context.Context, q jaegerapi.Query) (all jaegerapi.Answer, _ error) {
 	for _, group := range groupsOf(ctx) {
 		one := q
+		one.OfGateways = true
 		one.Tags = map[string]string{binnacle.AttrGroup: string(group)}
 		maps.Copy(one.Tags, q.Tags)
 		if one.Tags[binnacle.AttrGroup] != string(group) {

@@ -142,7 +142,7 @@ func (f *finder) searchAll(ctx context.Context, searches []tags) error {
 }
 
 func (f *finder) query(t tags) jaegerapi.Query {
-	q := jaegerapi.Query{Service: t[tagService], Tags: t, End: f.Until, Limit: f.Limit, ExcludeService: binnacle.ServiceManager}
+	q := jaegerapi.Query{Service: t[tagService], Tags: t, End: f.Until, Limit: f.Limit, ExcludeService: binnacle.ServiceManager, OfGateways: true}
 	delete(t, tagService)
 	if t[tagKind] == "server" { // A call can be much shorter than its request.
 		q.MinDuration, q.MaxDuration = f.MinDuration, f.MaxDuration

@@ -96,6 +96,9 @@ func (s *Service) arrived(o binnacle.Origin, attrs wire.Attrs, a arrival) {
 	one.hasUnknownOutcomes = one.hasUnknownOutcomes || a.hasUnknownOutcomes
 	one.last = time.Now().UTC()
 	one.signals[a.signal] = one.last
+	if a.signal != logs {
+		s.noteServiceLocked(id, one, attrs)
+	}
 	if a.signal == metrics && s.isOfGateway(id, one, attrs) {
 		s.reportedLocked(id, one)
 	}

@@ -2,6 +2,7 @@ package senders
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"time"
@@ -58,7 +59,7 @@ func (s *Service) storeChanges(ctx context.Context) error {
 	defer cancel()
 	s.retiring.Lock()
 	defer s.retiring.Unlock()
-	return s.expected.Write(ctx, s.changedSources())
+	return errors.Join(s.expected.Write(ctx, s.changedSources()), s.storeServices(ctx))
 }
 
 // changedSources returns the changes that the control state lacks.

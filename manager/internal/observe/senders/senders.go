@@ -44,18 +44,20 @@ type Options struct {
 
 // A Service keeps the lists and the declarations. It is safe for concurrent use.
 type Service struct {
-	o            Options
-	declaring    sync.Mutex               // orders changes of declarations
-	declarations *mirror.Map[declaration] // by service
-	retiring     sync.Mutex               // orders changes of expected
-	expected     *mirror.Map[source]      // by source.key
-	backends     atomic.Pointer[map[binnacle.BackendID]string]
+	o              Options
+	declaring      sync.Mutex                 // orders changes of declarations
+	declarations   *mirror.Map[declaration]   // by service
+	retiring       sync.Mutex                 // orders changes of expected
+	expected       *mirror.Map[source]        // by source.key
+	storedServices *mirror.Map[storedService] // by gatewayService.key
+	backends       atomic.Pointer[map[binnacle.BackendID]string]
 
 	mu            sync.Mutex // guards the rest
 	nodes, others map[senderID]*sender
 	refusals      map[refusalID]*api.RefusedSender
-	sources       map[string]*source // by their keys
-	overflowed    time.Time          // when an entry last found no room
+	sources       map[string]*source                // by their keys
+	services      map[gatewayService]*storedService // that have exported since the start
+	overflowed    time.Time                         // when an entry last found no room
 }
 
 type senderID struct {
@@ -98,11 +100,15 @@ func (one *sender) isNative(id senderID) bool {
 func Open(ctx context.Context, o Options) (s *Service, err error) {
 	s = &Service{o: o, nodes: map[senderID]*sender{}, others: map[senderID]*sender{}, refusals: map[refusalID]*api.RefusedSender{}}
 	s.sources = map[string]*source{}
+	s.services = map[gatewayService]*storedService{}
 	if s.declarations, err = mirror.Open[declaration](ctx, o.State, "declared-gateways/", o.Log); err != nil {
 		return nil, fmt.Errorf("read the declared gateways: %w", err)
 	}
 	if s.expected, err = mirror.Open[source](ctx, o.State, expectedPrefix, o.Log); err != nil {
 		return nil, fmt.Errorf("read the expected gateways: %w", err)
+	}
+	if s.storedServices, err = mirror.Open[storedService](ctx, o.State, servicesPrefix, o.Log); err != nil {
+		return nil, fmt.Errorf("read the service names of gateways: %w", err)
 	}
 	s.restoreSources()
 	return s, nil
@@ -113,6 +119,7 @@ func (s *Service) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	wg.Go(func() { s.declarations.Run(ctx) })
 	wg.Go(func() { s.expected.Run(ctx) })
+	wg.Go(func() { s.storedServices.Run(ctx) })
 	s.storeSources(ctx)
 	wg.Wait()
 	return nil
