@@ -183,7 +183,7 @@ remote-engines: bench-peers bench-jaeger
 
 .PHONY: test-remote
 test-remote: remote-engines ## All that reads the past, over real Prometheus, VictoriaMetrics, Cortex and Jaeger.
-	@BINNACLE_ENGINES=$(CURDIR)/$(BIN) scripts/load ./e2e '(TestThePast|TestRemotePanels|TestRemoteGroup)'
+	@BINNACLE_ENGINES=$(CURDIR)/$(BIN) scripts/load ./e2e '(TestThePast|TestRemotePanels|TestRemoteGroup|TestRemoteSpans)'
 
 .PHONY: load-remote
 load-remote: remote-engines ## Those engines killed for ten minutes under load: every point and span must arrive.
@@ -227,6 +227,12 @@ bench-regress: binaries ## CPU and memory of gateway and manager beside the last
 .PHONY: bench-group
 bench-group: binaries ## Processor time and traffic of three managers beside a single one, for 1,000 nodes.
 	$(GO) run ./bench group -nodes 1000 -interval 10s $(BENCH_ARGS)
+
+.PHONY: bench-engine
+bench-engine: binaries bench-peers ## CPU for spans in a group with a remote engine, and the rate to a distant one, beside the last release.
+	@scripts/build-released $(RELEASE)
+	$(GO) run ./bench spans -beside $(BIN)/$(RELEASE) $(BENCH_ARGS)
+	$(GO) run ./bench distant -beside $(BIN)/$(RELEASE) $(BENCH_ARGS)
 
 .PHONY: bench-scaling
 bench-scaling: binaries ## A node's bytes for a remote engine and its control writes, for docs/reference/sizing.md; needs Chromium.

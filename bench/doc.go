@@ -16,6 +16,8 @@
 //	               restarts and rollouts
 //	bench traces   CPU seconds per million spans, beside Jaeger with Badger
 //	bench group    the same for three managers in a group, beside a single one
+//	bench spans    the same for spans that only an engine keeps
+//	bench distant  the rate at which a backlog reaches an engine 100 ms away
 //	bench query    range queries over an hour of what senders sent
 //	bench rollups  the dashboards' queries over an hour of 1,000 nodes
 //

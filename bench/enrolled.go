@@ -27,7 +27,12 @@ func enrolled(ctx context.Context, o options) error {
 	traced.getsSpans = true
 	engine := absentEngine()
 	defer engine.Close()
-	servers, stop, err := startAll(ctx, o, slices.Concat([]contender{ours, traced, forwardingManager(engine.URL)}, besides(o, ours), []contender{promNative})...)
+	working := emptyEngine()
+	defer working.Close()
+	managers := []contender{ours, traced, forwardingManager(engine.URL), managerWithEngine(working.URL)}
+	// Other builds get the settings of the first manager that runs.
+	first := max(slices.IndexFunc(managers, func(c contender) bool { return o.only.MatchString(c.name) }), 0)
+	servers, stop, err := startAll(ctx, o, slices.Concat(managers, besides(o, managers[first]), []contender{promNative})...)
 	if err != nil {
 		return err
 	}

@@ -16,15 +16,11 @@ import (
 // group compares the managers of a group of three with a single one, in the same run.
 // Each export goes to the single manager and to one of the three.
 func group(ctx context.Context, o options) error {
-	if err := os.MkdirAll(o.dir, 0o755); err != nil {
+	members, err := groupOf(o, binnacleNative)
+	if err != nil {
 		return err
 	}
-	secret := filepath.Join(o.dir, "secret")
-	if err := os.WriteFile(secret, []byte(rand.Text()+rand.Text()), 0o600); err != nil {
-		return err
-	}
-	var first string
-	servers, stop, err := startAll(ctx, o, manager("single", "native"), member("a", secret, &first), member("b", secret, &first), member("c", secret, &first))
+	servers, stop, err := startAll(ctx, o, slices.Insert(members, 0, binnacleNative)...)
 	if err != nil {
 		return err
 	}
@@ -34,7 +30,8 @@ func group(ctx context.Context, o options) error {
 	}
 	// Nodes share connections: a manager takes only 1,024 from one address.
 	f := newSenders(o.nodes, explicitHistograms, time.Now())
-	if _, err := sendToGroup(ctx, o, f, servers, 2); err != nil { // makes the series
+	export := func(node int) ([]byte, error) { return f.exportNode(node, time.Now()) }
+	if _, err := sendToGroup(ctx, o, servers, 2, export, (*server).sendOne); err != nil { // makes the series
 		return err
 	}
 	before, err := usageOf(servers)
@@ -42,7 +39,7 @@ func group(ctx context.Context, o options) error {
 		return err
 	}
 	began := time.Now()
-	received, err := sendToGroup(ctx, o, f, servers, max(int(o.length/o.pace), 1))
+	received, err := sendToGroup(ctx, o, servers, max(int(o.length/o.pace), 1), export, (*server).sendOne)
 	if err != nil {
 		return err
 	}
@@ -65,9 +62,20 @@ func group(ctx context.Context, o options) error {
 	return nil
 }
 
+// groupOf returns three managers like c that form a group.
+func groupOf(o options, c contender) ([]contender, error) {
+	if err := os.MkdirAll(o.dir, 0o755); err != nil {
+		return nil, err
+	}
+	secret := filepath.Join(o.dir, "secret")
+	var first string
+	members := []contender{member(c, "a", secret, &first), member(c, "b", secret, &first), member(c, "c", secret, &first)}
+	return members, os.WriteFile(secret, []byte(rand.Text()+rand.Text()), 0o600)
+}
+
 // member is a manager of a group. The first one notes its address, and the others join it.
-func member(name, secretFile string, first *string) contender {
-	c := manager(name, "native")
+func member(c contender, name, secretFile string, first *string) contender {
+	c.name += " " + name
 	alone := c.setup
 	c.setup = func(s *server) ([]string, error) {
 		args, err := alone(s)
@@ -86,7 +94,7 @@ func member(name, secretFile string, first *string) contender {
 
 // sendToGroup sends some intervals at the true pace, to the first server and spread over
 // the others. It returns the size of the exports.
-func sendToGroup(ctx context.Context, o options, f *senders, servers []*server, intervals int) (bytes int, err error) {
+func sendToGroup(ctx context.Context, o options, servers []*server, intervals int, export func(node int) ([]byte, error), send func(*server, int, []byte) error) (bytes int, err error) {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	var sending sync.WaitGroup
@@ -95,7 +103,7 @@ func sendToGroup(ctx context.Context, o options, f *senders, servers []*server, 
 	for i := 0; i < intervals*o.nodes && ctx.Err() == nil; i++ {
 		time.Sleep(time.Until(began.Add(o.pace * time.Duration(i) / time.Duration(o.nodes))))
 		n := i % o.nodes
-		body, err := f.exportNode(n, time.Now())
+		body, err := export(n)
 		if err != nil {
 			return 0, err
 		}
@@ -104,7 +112,7 @@ func sendToGroup(ctx context.Context, o options, f *senders, servers []*server, 
 			underWay <- struct{}{}
 			sending.Go(func() {
 				defer func() { <-underWay }()
-				if err := s.sendOne(n, body); err != nil {
+				if err := send(s, n, body); err != nil {
 					fail(fmt.Errorf("%s: %w", s.name, err))
 				}
 			})

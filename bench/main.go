@@ -48,9 +48,9 @@ func main() {
 }
 
 func run(ctx context.Context, args []string) (err error) {
-	verbs := map[string]func(context.Context, options) error{"dashboards": dashboards, "ingest": ingest, "churn": churn, "pace": pace, "enrolled": enrolled, "fleet": playFleet, "traces": traces, "group": group, "query": query, "rollups": rollups, "floor-server": floorServer}
+	verbs := map[string]func(context.Context, options) error{"dashboards": dashboards, "ingest": ingest, "churn": churn, "pace": pace, "enrolled": enrolled, "fleet": playFleet, "traces": traces, "group": group, "spans": groupSpans, "distant": distant, "query": query, "rollups": rollups, "floor-server": floorServer}
 	if len(args) == 0 || verbs[args[0]] == nil {
-		return fmt.Errorf("want one of dashboards, ingest, churn, pace, enrolled, fleet, traces, group, query or rollups")
+		return fmt.Errorf("want one of dashboards, ingest, churn, pace, enrolled, fleet, traces, group, spans, distant, query or rollups")
 	}
 	o := options{nodes: 100, rounds: 40, settle: 6 * time.Second, length: 2 * time.Minute}
 	f := flag.NewFlagSet("bench "+args[0], flag.ContinueOnError)
@@ -59,6 +59,9 @@ func run(ctx context.Context, args []string) (err error) {
 		o.rounds, o.settle = 2, time.Second
 	case "traces":
 		o.rounds = 5
+	case "spans":
+		o.nodes = 1000
+		o.length = 40 * time.Second
 	case "fleet":
 		o.nodes, o.length = fleet.Wide.Nodes, time.Hour
 		o.play.declare(f)
@@ -70,7 +73,7 @@ func run(ctx context.Context, args []string) (err error) {
 	}
 	var only string
 	f.StringVar(&o.bin, "bin", "bin", "directory of binnacle-manager, prometheus and victoria-metrics")
-	f.Func("beside", "directory of another binnacle-manager to compare with (dashboards, ingest, churn, pace, enrolled, fleet); may be given again", func(dir string) error {
+	f.Func("beside", "directory of another binnacle-manager to compare with (dashboards, ingest, churn, pace, enrolled, fleet, spans, distant); may be given again", func(dir string) error {
 		o.beside = append(o.beside, dir)
 		return nil
 	})
@@ -82,7 +85,7 @@ func run(ctx context.Context, args []string) (err error) {
 	f.IntVar(&o.reps, "reps", 6, "turns of each server")
 	f.DurationVar(&o.settle, "settle", o.settle, "how long a server may work on after a turn on that turn's account")
 	f.DurationVar(&o.pace, "interval", 15*time.Second, "export interval of pace and group")
-	f.DurationVar(&o.length, "for", o.length, "how long pace, enrolled, fleet and group measure, and dashboards the ingest")
+	f.DurationVar(&o.length, "for", o.length, "how long pace, enrolled, fleet, group and spans measure, and dashboards the ingest")
 	f.BoolVar(&o.healthy, "healthy", false, "let all requests succeed; otherwise a third of them fail (ingest, churn, pace)")
 	f.BoolVar(&o.exponential, "exponential", false, "send exponential histograms (ingest)")
 	f.BoolVar(&o.restarts, "restarts", false, "restart each node before each export, so that all series are new (enrolled)")

@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/pmetric"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
@@ -181,6 +182,17 @@ func requestsIn(md pmetric.Metrics) (n uint64) {
 		}
 	}
 	return n
+}
+
+// removeReservedAttributes lets anonymous senders send the spans.
+func (r *recording) removeReservedAttributes() {
+	reserved := func(key string, _ pcommon.Value) bool { return strings.HasPrefix(key, binnacle.AttrPrefix) }
+	for _, rs := range r.spans.ResourceSpans().All() {
+		rs.Resource().Attributes().RemoveIf(reserved)
+	}
+	for span := range spansOf(r.spans) {
+		span.Attributes().RemoveIf(reserved)
+	}
 }
 
 // String describes the exports of one interval.

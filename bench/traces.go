@@ -5,10 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
-
-	"go.opentelemetry.io/collector/pdata/pcommon"
 )
 
 // jaegerConfig takes the addresses of OTLP and of queries, and the data folder.
@@ -48,14 +45,7 @@ func traces(ctx context.Context, o options) error {
 		return err
 	}
 	defer stop()
-	// Both get the spans from anonymous senders, which may not use the reserved attributes.
-	reserved := func(key string, _ pcommon.Value) bool { return strings.HasPrefix(key, "binnacle.") }
-	for _, rs := range recorded.spans.ResourceSpans().All() {
-		rs.Resource().Attributes().RemoveIf(reserved)
-	}
-	for span := range spansOf(recorded.spans) {
-		span.Attributes().RemoveIf(reserved)
-	}
+	recorded.removeReservedAttributes()
 	p, perTurn := newReplay(recorded, o.nodes), o.rounds*o.nodes*recorded.spans.SpanCount()
 	all := make([]*turns, len(servers))
 	for i, s := range servers {
