@@ -14,6 +14,8 @@ type TrafficDifferences struct {
 	Until  time.Time `json:"until"`
 	// Items has the counts that have changed by more than chance.
 	Items []TrafficDifference `json:"items"`
+	// Notices name the values that were interpreted or are unknown. It is absent only from the answers of older managers.
+	Notices []QueryNotice `json:"notices,omitzero"`
 }
 
 // TrafficDifference is a count that has changed.

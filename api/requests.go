@@ -51,6 +51,8 @@ type RequestList struct {
 	Items []KeptRequest `json:"items"`
 	// Warnings say what the search left out, or why a request may not have been kept.
 	Warnings []string `json:"warnings,omitempty"`
+	// Notices name the values that were interpreted or are unknown. It is absent only from the answers of older managers.
+	Notices []QueryNotice `json:"notices,omitzero"`
 }
 
 // KeptRequest is a request whose server span is in the trace store.

@@ -68,6 +68,10 @@ type TrafficList struct {
 	Rows []TrafficRow `json:"rows"`
 	// Total is the sum of Rows, with the latency of the whole range. It is set if the query is only by step.
 	Total *TrafficRow `json:"total,omitempty"`
+	// RestKeys counts the keys that a query with top has summed into the rest.
+	RestKeys int `json:"rest_keys,omitempty"`
+	// Notices name the values that were interpreted or are unknown. It is absent only from the answers of older managers.
+	Notices []QueryNotice `json:"notices,omitzero"`
 }
 
 // Unsplit is a limit of a TrafficList.
@@ -97,6 +101,8 @@ type TrafficRow struct {
 	Service string `json:"service,omitempty"`
 	// Time is the start of the row's step.
 	Time time.Time `json:"time,omitzero"`
+	// Rest marks the sum of all keys that are not among the top. Such a row has no key.
+	Rest bool `json:"rest,omitempty"`
 
 	// These fields mean the same as in Activity.
 	Requests          uint64   `json:"requests"`

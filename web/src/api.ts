@@ -1987,6 +1987,7 @@ export interface RequestList {
   items: KeptRequest[] | null;
   /** `warnings` say what the search left out, or why a request may not have been kept. */
   warnings?: string[];
+  notices?: QueryNotice[];
 }
 
 /** RestartOrder asks for one graceful restart of the worker. */
@@ -2429,6 +2430,7 @@ export interface TrafficDifferences {
   until: string;
   /** `items` has the counts that have changed by more than chance. */
   items: TrafficDifference[] | null;
+  notices?: QueryNotice[];
 }
 
 /** TrafficList answers GET /v1/traffic. */
@@ -2454,6 +2456,8 @@ export interface TrafficList {
   rows: TrafficRow[] | null;
   /** `total` is the sum of `rows`, with the latency of the whole range. It is set if the query is only by step. */
   total?: TrafficRow;
+  rest_keys?: number;
+  notices?: QueryNotice[];
 }
 
 /** TrafficRow is the traffic of one key in a range. Only the keys that the list is grouped by are set. An endpoint without a `route` stands for the requests that matched none. In a row of a backend, requests are the calls to it. */
@@ -2494,6 +2498,7 @@ export interface TrafficRow {
   last_request?: string;
   /** `new` says that a consumer's first request ever is in the range. */
   new?: boolean;
+  rest?: boolean;
 }
 
 /** Trouble is one thing that needs attention. */
@@ -2693,3 +2698,12 @@ export interface Verdict {
 
 /** VerdictResult is the outcome of a gate. */
 export type VerdictResult = "pass" | "fail" | "inconclusive";
+
+export interface QueryNotice {
+  kind: string;
+  parameter: string;
+  value: string;
+  text: string;
+  matches?: string[];
+  nearest?: string;
+}
