@@ -93,22 +93,30 @@ func (in *incident) countedUntil(e *episode) time.Time {
 	return e.floor
 }
 
+// bestHarm returns the harm by the store's count, or by the detector's if the store lacks it.
+func (w *Watcher) bestHarm(stored, seen harm) (_ harm, isStored bool) {
+	// A remote engine with far fewer requests is behind.
+	if stored.requests == 0 || (w.reader().Store() == nil && stored.requests < seen.requests/clearRatio) {
+		return seen, false
+	}
+	if len(stored.consumers) == 0 { // rejected credentials have none
+		stored.consumers = harm{}.and(seen, stored.requests/max(seen.requests, 1)).consumers
+	}
+	return stored, true
+}
+
 // takeFigures sets the counts of an episode, and corrects its start.
 func (w *Watcher) takeFigures(ctx context.Context, e *episode) {
 	consumers := e.ConsumerCount
-	got, ok := (*w.figures.Load())[e]
-	// A remote engine with far fewer requests is behind.
-	if !ok || got.requests == 0 || (w.reader().Store() == nil && got.requests < e.seen.requests/clearRatio) {
-		e.harm = e.seen
-		e.setHarm(e.harm)
+	got := (*w.figures.Load())[e]
+	best, isStored := w.bestHarm(got.harm, e.seen)
+	e.harm = best
+	e.setHarm(e.harm)
+	if !isStored {
 		e.ConsumerCount = max(e.ConsumerCount, consumers)
 		return
 	}
-	e.harm, e.Counted = got.harm, got.at.UTC()
-	if len(got.consumers) == 0 { // rejected credentials have none
-		e.harm.consumers = harm{}.and(e.seen, got.requests/max(e.seen.requests, 1)).consumers
-	}
-	e.setHarm(e.harm)
+	e.Counted = got.at.UTC()
 	if got.since.Before(e.Since.Truncate(tally.Step)) {
 		if e.Since = got.since.UTC(); e.change.at.After(e.Since.Add(tally.Step)) {
 			e.name(w.changeBefore(ctx, &e.Incident, beginning{since: e.Since, seen: e.Since.Add(tally.Step)}))

@@ -1,11 +1,13 @@
 package incident
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -39,7 +41,10 @@ func (a API) Feature() feature.Feature {
 	return feature.Feature{Name: "incident", Routes: []feature.Route{{
 		Pattern: "GET /v1/incidents", Role: access.Viewer,
 		ID: "listIncidents", Tag: "events", Summary: "List current and past incidents", Command: "incidents",
-		Params:  []spec.Param{feature.SinceParam, feature.UntilParam},
+		Params: []spec.Param{
+			feature.SinceParam, feature.UntilParam,
+			spec.Query("recount", spec.Boolean, "Counts the requests of incidents that last up to the end of the range, as GET /v1/traffic does. It applies to ten incidents that began within the range."),
+		},
 		Handler: feature.List(a.listIncidents),
 	}, {
 		Pattern: "GET /v1/incidents/{id}", Role: access.Viewer, Target: feature.Incident,
@@ -97,10 +102,24 @@ func (a API) listIncidents(r *http.Request) ([]api.Incident, error) {
 	if err != nil {
 		return nil, err
 	}
+	text := r.URL.Query().Get("recount")
+	recount, err := strconv.ParseBool(cmp.Or(text, "false"))
+	if err != nil {
+		return nil, httpkit.Fail(http.StatusBadRequest, "recount=%q: want true or false", text)
+	}
 	var list []api.Incident
 	if a.Incidents != nil {
 		if list, err = a.Incidents.List(r.Context(), since, until); err != nil {
 			return nil, err
+		}
+	}
+	if w, counts := a.Incidents.(*Watcher); counts && recount && len(list) > 0 {
+		list, err = feature.Search(r, func(ctx context.Context) ([]api.Incident, error) {
+			now := time.Now()
+			return list, w.Recount(ctx, list, since, earliest(cmp.Or(until, now), now))
+		})
+		if err != nil {
+			return nil, feature.SearchProblem(err, nil)
 		}
 	}
 	return incidentsFor(feature.Caller(r.Context()), a.Marked(list...)...), nil

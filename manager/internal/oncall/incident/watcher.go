@@ -101,6 +101,9 @@ type Watcher struct {
 	figures   atomic.Pointer[map[*episode]figures]
 	asked     chan struct{} // wakes recount
 
+	// countables has the incidents that last, by key.
+	countables atomic.Pointer[map[string]countable]
+
 	// detect asks, and trace answers. The episodes serve only as names.
 	inquiries atomic.Pointer[map[*episode]evidence.Inquiry]
 	sightings atomic.Pointer[map[*episode]sighting]
@@ -288,10 +291,15 @@ func wake(loop chan<- struct{}) {
 func (w *Watcher) publish() {
 	records := make([]record, len(w.incidents))
 	var questions []question
+	countables := map[string]countable{}
 	inquiries := map[*episode]evidence.Inquiry{}
 	for i, in := range w.incidents {
 		records[i] = in.record
-		questions = append(questions, in.questions()...)
+		own := in.questions()
+		questions = append(questions, own...)
+		if len(own) > 0 && in.Until.IsZero() {
+			countables[in.Key] = in.countable(own)
+		}
 		if w.o.Traces != nil {
 			in.inquire(inquiries)
 		}
@@ -299,6 +307,7 @@ func (w *Watcher) publish() {
 	w.inquiries.Store(&inquiries)
 	w.current.Store(&records)
 	w.questions.Store(&questions)
+	w.countables.Store(&countables)
 	if len(questions) > 0 {
 		wake(w.asked)
 	}
