@@ -184,7 +184,9 @@ function makeTraffic(scene, { nodes, backends }, params) {
   const step = Number.parseInt(params.get("step") ?? "0");
   const values = { node: nodes.map((n) => ({ node: n.id })), backend: backends.map((b) => ({ backend: b.id })), endpoint: backends.map((b) => ({ method: "GET", route: b.endpoints[0] })) };
   const keys = (params.get("by") ?? "").split(",").reduce((all, by) => all.flatMap((k) => (values[by] ?? [{}]).map((v) => ({ ...k, ...v }))), [{}]);
-  const rows = (from, length) => keys.map((key) => {
+  const isSelected = (k) => Object.entries({ node: k.node, backend: k.backend, route: k.route && `GET ${k.route}` }).every(([name, value]) => !value || !params.has(name) || params.getAll(name).includes(value));
+  const listed = step ? keys.filter(isSelected).slice(0, params.get("top") ?? undefined) : keys;
+  const rows = (from, length) => listed.map((key) => {
     const c = clusterAt(scene, from);
     const [requests, count] = [c.ok + c.error, c.error].map((rate) => Math.ceil((rate * length) / keys.length));
     return { ...key, time: iso(from), requests, requests_per_second: requests / length, latency: c, reasons: count ? [{ reason: "connection_refused", kind: "failed", text: "connection refused", count }] : [] };

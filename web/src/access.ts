@@ -2,7 +2,7 @@
 // decides again on each call; this only spares the reader a refusal.
 
 import type { Me } from "./api";
-import type { Page } from "./routes";
+import { type Page, type Values, valuesOf } from "./routes";
 
 const RANK = { nobody: 0, viewer: 1, operator: 2, admin: 3 } as const;
 export type Role = keyof typeof RANK;
@@ -50,8 +50,8 @@ export function lacks(me: Me | undefined, page: Page): Role | undefined {
 /** Whether the visitor may read traces, single requests and client addresses. */
 export const mayReadRequests = (me: Me | undefined): boolean => may(me, "operator", "traces:read");
 
-/** Whether the visitor may read the consumers of a group, or of any. */
-export const mayReadConsumers = (me: Me | undefined, group = ""): boolean => may(me, "operator", "consumers:read", group);
+/** Whether the visitor may read the consumers of all of some groups, or of any if none is named. */
+export const mayReadConsumers = (me: Me | undefined, groups?: Values): boolean => ["", ...valuesOf(groups)].every((group) => may(me, "operator", "consumers:read", group));
 
 /** Whether nobody is logged in. */
 export const anonymous = (me: Me | undefined): boolean => !me || me.name === "" || me.name === "anonymous";

@@ -4,7 +4,7 @@ import { iso, node, NOW, overview, traffic, trafficRow } from "./fixtures";
 import { answered, page, tag } from "./fixtures.render";
 import { everPath, quotasPath } from "./resources";
 import { consumerHref, parseRoute } from "./routes";
-import { classify } from "./search";
+import { classify } from "./suggest";
 
 const me = (role: Me["role"], ...rights: string[]) => ({ name: "someone", role, rights }) as Me;
 const draw = (path: string, who: Me, data = {}): string => page(path, overview([node("n-1")]), NOW, who, data);

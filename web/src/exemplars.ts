@@ -6,6 +6,7 @@ import type { Need } from "./need";
 import { countsCalls, type Question } from "./question";
 import { pinned, withParams } from "./routes";
 import { type Search, splitBackend } from "./search";
+import { admits, plurals, singles } from "./terms";
 
 /** Answer of query_exemplars. */
 export interface ExemplarSeries {
@@ -30,11 +31,13 @@ const MOST_NODES = 20;
 const SLOTS = 36;
 
 /** The series whose exemplars belong on a latency chart; undefined where there are none. */
-export function exemplarQuery(f: Search, calls: boolean, nodes: readonly Node[]): string | undefined {
+export function exemplarQuery(filters: Search, calls: boolean, nodes: readonly Node[]): string | undefined {
   const p99 = (n: Node): number => n.activity?.latency?.p99 ?? 0;
   // Only the fleet's own series count: the manager and instrumented backends use the same names.
-  const slowest = nodes.filter((n) => (!f.node || n.id === f.node) && (!f.group || n.group === f.group)).sort((a, b) => p99(b) - p99(a)).slice(0, MOST_NODES);
-  if (slowest.length === 0 || f.consumer || f.reason || f.revision) return undefined;
+  const slowest = nodes.filter((n) => admits(filters, "node", n.id) && admits(filters, "group", n.group)).sort((a, b) => p99(b) - p99(a)).slice(0, MOST_NODES);
+  const f = singles(filters);
+  const lacksLabels = f.consumer || f.reason || f.revision || plurals(filters).some((key) => !/node|group/.test(key));
+  if (slowest.length === 0 || lacksLabels) return undefined;
   const { address, port } = splitBackend(f.backend ?? "");
   const labels = { http_route: f.route, http_request_method: f.method, http_response_status_code: f.status, server_address: address, server_port: port };
   const matchers = Object.entries(labels).flatMap(([label, value]) => (value ? `${label}=${JSON.stringify(value)},` : []));

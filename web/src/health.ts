@@ -3,6 +3,7 @@
 
 import type { Alert, Incident, Node, Severity } from "./api";
 import type { Search } from "./search";
+import { admits, admitsEndpoint } from "./terms";
 
 /** bad needs a person now, warn soon; info is going on. */
 export type Tone = "bad" | "warn" | "info";
@@ -14,16 +15,26 @@ export const leaseEnded = (n: Node): boolean => n.state === "left" && (n.conditi
 
 /** Whether an incident is about the traffic that some filters select. It must name the narrowest of them. */
 export function concerns(i: Incident, f: Search): boolean {
-  if ((f.group && !i.groups?.includes(f.group)) || (f.node && i.nodes?.length && !i.nodes.includes(f.node))) return false;
-  if (f.route) return (i.endpoints ?? []).some((e) => e.route === f.route && (!f.method || e.method === f.method) && (!f.group || e.group === f.group));
-  if (f.backend) return i.backends?.includes(f.backend) ?? false;
-  if (f.consumer) return i.consumers?.some((c) => c.name === f.consumer) ?? false;
-  if (f.reason) return i.reason === f.reason;
-  return f.node ? Boolean(i.nodes?.length) : !f.revision || String(i.revision) === f.revision;
+  const names = (key: Parameters<typeof admits>[1], values: readonly string[] = []): boolean => values.some((value) => admits(f, key, value));
+  const namesEndpoint = (): boolean => (i.endpoints ?? []).some((e) => admitsEndpoint(f, e) && admits(f, "group", e.group ?? ""));
+  const isElsewhere = ((f.group || f.not_group) && !names("group", i.groups)) || (i.nodes?.length && !names("node", i.nodes));
+  const isExcluded = (f.not_route || f.not_route_prefix) && i.endpoints && i.endpoints.length === i.endpoint_count && !namesEndpoint();
+  if (isElsewhere || isExcluded) return false;
+  if (f.route || f.route_prefix) return namesEndpoint();
+  if (f.backend) return names("backend", i.backends);
+  if (f.consumer) return names("consumer", i.consumers?.map((c) => c.name));
+  if (f.reason) return admits(f, "reason", i.reason ?? "");
+  return f.node ? Boolean(i.nodes?.length) : admits(f, "revision", String(i.revision));
 }
 
 /** For ten minutes after its end, an incident's alert fires on, and its cause reopens it. */
 export const mayReturn = (i: Incident, now: number): boolean => !["alert", "other"].includes(i.kind) && now - Date.parse(i.until ?? "") < 600_000;
+
+/** Whether an alert fires only because its incident, which has ended, may return. */
+export function isHeld({ labels }: Alert, current: readonly Incident[] = []): boolean {
+  const ofIncident = ["BinnacleIncident", "BinnacleIncidentWarning"].includes(labels.alertname ?? "");
+  return ofIncident && !current.some((i) => i.key === `incident/${labels.incident}`);
+}
 
 /** An alert's severity, as the manager reads its label. */
 export function severityOf({ labels }: Alert): Severity {

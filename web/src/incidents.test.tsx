@@ -5,6 +5,7 @@ import type { Incident, KeptRequest, Me } from "./api";
 import { parseMatchers } from "./components/silences";
 import { activity, backend, iso, node, NOW, overview, reason, traffic, trafficRow } from "./fixtures";
 import { answered, page, tag } from "./fixtures.render";
+import { oncePerIncident } from "./recap";
 import { needs } from "./resources";
 import { parseRoute } from "./routes";
 
@@ -82,6 +83,21 @@ describe("during an incident", () => {
     expect(draw("/")).toMatch(/href="\/incidents\/7".*and 6\sothers.*1,234\srequests.*It is broken.*class="charts"/);
     expect(draw("/")).not.toContain('data-testid="attention"');
   });
+  test("its card has the origin, and nothing is said twice", () => {
+    const sentence = ["All requests", " have failed", " on gw-1: ", "timeout", ".", " The errors begin in payments."].map((text) => ({ text }));
+    const change = [{ text: " It began with a rollout." }];
+    const incidents = [{ ...incident, cause: "timeout", summary: sentence, change }];
+    const html = page("/", overview([node("n-1")], [], { health: { summary: [...sentence, ...change, ...summary], attention: [], incidents } }), NOW, admin);
+    expect(html).toMatch(/on gw-1: timeout.*begin in payments.*with a rollout.*data-testid="sentence"><span>It is broken.<\/span><\/p>/);
+    const events = ["7", "8", "7"].map((id, n) => ({ id: n, kind: "incident.updated", time: "", actor: "", message: "", data: { id } }));
+    expect(oncePerIncident(events).map((e) => e.id)).toEqual([0, 1]);
+  });
+  test.each(["/", ENDPOINT])("%s has the count of the chart's moment", (path) => {
+    const data = Object.entries(answered(path, traffic(row))).map(([key, answer]) => [key, { ...(answer as object), incidents: [{ ...incident, requests: 700 }] }]);
+    const html = page(path, o, NOW, admin, Object.fromEntries(data));
+    expect(html).toMatch(/700\srequests/);
+    expect(html).not.toContain("1,234");
+  });
   test("only its operators are offered to act", () => {
     const offered = (me: Me) => ["acknowledge", "silence", "add-note", "report"].filter((id) => tag(draw("/incidents/7", me), id) !== "");
     expect(offered({ ...viewer, rights: ["operator@default"] })).toHaveLength(4);
@@ -115,6 +131,12 @@ describe("between two outages", () => {
   test.each([[{}, false], [{ redundant: true }, false], [{ silenced_by: ["s"] }, true], [{ labels: { severity: "warning" } }, true]])("with the alert %j, calm is %s", (more, want) => {
     const firing = [{ labels: { severity: "critical" }, annotations: {}, since: iso(NOW), ...more }];
     expect(page("/", calm, NOW, admin, { "/v1/alerts": { firing } }).includes("Nothing needs attention")).toBe(want);
+  });
+  test("the alert of an incident that has ended is held, not open", () => {
+    const firing = [{ labels: { alertname: "BinnacleIncident", incident: "k", severity: "critical" }, annotations: {}, since: iso(NOW) }];
+    const html = page("/", calm, NOW, admin, { "/v1/alerts": { firing } });
+    expect(html).toContain("its alert is held");
+    expect(html).not.toMatch(/is open|needs attention/i);
   });
   test.each([[1, true], [11, false]])("%d minutes after its end, an incident is on the overview and has its buttons: %s", (minutes, want) => {
     const ended = { ...incident, until: iso(Date.now() - minutes * 60_000) };

@@ -50,7 +50,7 @@ export class Live {
   #eventsTimer: number | undefined;
   #abort = new AbortController();
   readonly #readers = new Map<string, Reader>();
-  #seen: Pick<State, "route" | "me" | "data" | "turn"> | undefined;
+  #seen: Pick<State, "route" | "me" | "data" | "inView" | "turn"> | undefined;
   #fleet = "";
 
   constructor(store: Store) {
@@ -72,14 +72,14 @@ export class Live {
 
   #follow(): void {
     if (this.#paused) return;
-    const { route, me, data, turn } = this.#store.state;
+    const { route, me, data, inView, turn } = this.#store.state;
     // The size of the fleet and its incidents decide about a few needs; its traffic, about none.
     const { overview } = this.#store.state;
     const examples = overview?.cluster.health?.attention?.map((t) => t.incident?.examples).join(" ");
     const fleet = `${overview?.nodes?.length ?? 0}/${examples}`;
     const seen = this.#seen;
-    if (seen && seen.route === route && seen.me === me && seen.data === data && seen.turn === turn && this.#fleet === fleet) return;
-    this.#seen = { route, me, data, turn };
+    if (seen && seen.route === route && seen.me === me && seen.data === data && seen.inView === inView && seen.turn === turn && this.#fleet === fleet) return;
+    this.#seen = { route, me, data, inView, turn };
     this.#fleet = fleet;
     this.#read(seen !== undefined && seen.turn !== turn);
   }

@@ -1,6 +1,6 @@
 // How a view says what it wants read. resources.ts lists that for each view, and live.ts reads it.
 
-import { type Window, withParams } from "./routes";
+import { type Params, type Window, withParams } from "./routes";
 
 /** An address whose answer has the type T. */
 export type Path<T> = string & { readonly answer?: T };
@@ -24,7 +24,7 @@ export interface Need<T = unknown> {
 }
 
 /** A path with a window as the API's since and until. A live window is a duration, so that the address stays the same. */
-export function during(path: string, w: Window, params: Record<string, string> = {}): string {
+export function during(path: string, w: Window, params: Params = {}): string {
   const iso = (time: number): string => new Date(time * 1000).toISOString();
   return withParams(path, { ...params, ...(w.kind === "fixed" ? { since: iso(w.from), until: iso(w.to) } : { since: `${w.seconds}s` }) });
 }

@@ -1,13 +1,21 @@
 // What a view asks about the traffic, and how the answer is read. Tiles, charts and tables are
 // read for one range and replaced together, so that they add up.
 
-import type { IncidentDetail, TrafficDifferences, TrafficList } from "./api";
+import type { Incident, IncidentDetail, IncidentList, TrafficDifferences, TrafficList } from "./api";
 import { during, type Get, type Need, type Path, refreshEvery } from "./need";
-import { around, type Fixed, fixed, lengthOf, type Route, type Window, windowOf } from "./routes";
-import { filtersOf, type Search } from "./search";
+import { around, type Fixed, fixed, lengthOf, type Params, pinned, type Route, valuesOf, type Window, windowOf } from "./routes";
+import { filtersOf, type Search, straysOf } from "./search";
+import { joinEndpoint, searchFrom, singles, type Term, understood } from "./terms";
 import { type Dimension, DIMENSIONS, rangeOf, stepFor } from "./traffic";
 
 export const COMPARISONS = { previous: "the period before", "1d": "yesterday", "7d": "last week" } as const;
+
+/** Which rows of the table get a line in the charts, by the API's rank. */
+export const RANKS = { requests: "busiest", failures: "most failed or rejected", latency: "slowest" } as const;
+export type Rank = keyof typeof RANKS;
+
+/** So many lines can be told apart by their colors. */
+const MOST_LINES = 6;
 
 export interface Question {
   filters: Search;
@@ -17,6 +25,9 @@ export interface Question {
   compare?: keyof typeof COMPARISONS | undefined;
   /** Also lists what has no requests. */
   idle?: boolean;
+  /** Lets the charts follow the first table. */
+  rank?: Rank | undefined;
+  strays?: Params;
 }
 
 export interface Answer {
@@ -25,26 +36,32 @@ export interface Answer {
   course: TrafficList;
   /** None while they are still being read. */
   tables: TrafficList[];
+  /** The steps of the first rows of the first table, and of the rest. */
+  ranked?: TrafficList | undefined;
+  /** The incidents of a live range, counted up to its end. */
+  incidents?: Incident[] | undefined;
   before?: Answer;
 }
 
-const hasBackend = (q: Question, table = 0): boolean => Boolean(q.filters.backend || q.tables[table]?.includes("backend"));
+const hasBackend = (q: Question, table = 0): boolean => Boolean(q.filters.backend || q.filters.not_backend || q.tables[table]?.includes("backend"));
 
 /** The reasons of calls have no endpoint or status. Such a question counts the requests for which a backend is to blame. */
 export function blames(q: Question): boolean {
-  const { reason, route, status } = q.filters;
-  const detailed = route || status || q.tables[0]?.some((d) => d === "endpoint" || d === "status");
-  return Boolean(hasBackend(q) && reason && reason !== "no_response" && (detailed || reason === "incomplete"));
+  const reasons = valuesOf(q.filters.reason);
+  const detailed = Object.keys(q.filters).some((key) => /route|status/.test(key)) || q.tables[0]?.some((d) => d === "endpoint" || d === "status");
+  return hasBackend(q) && reasons.length > 0 && !reasons.includes("no_response") && (detailed || reasons.includes("incomplete"));
 }
 
 export const countsCalls = (q: Question, table = 0): boolean => hasBackend(q, table) && !blames(q);
-export const hasConsumers = (q: Question): boolean => Boolean(q.filters.consumer || q.tables[0]?.includes("consumer"));
+export const hasConsumers = (q: Question): boolean => Boolean(q.filters.consumer || q.filters.not_consumer || q.tables[0]?.includes("consumer"));
 
 /** Without a choice, a table tells apart the first thing that the filters leave open. */
-function groupingOf(query: URLSearchParams, f: Search): Dimension[] {
+function groupingOf(query: URLSearchParams, filters: Search): Dimension[] {
   const chosen = [...new Set(query.get("by")?.split(","))].filter((d): d is Dimension => Object.hasOwn(DIMENSIONS, d)).slice(0, 2);
   if (chosen.length > 0) return chosen;
-  return [f.backend && !f.node ? "node" : !f.route ? "endpoint" : f.reason && !f.node && !f.consumer ? "node" : "reason"];
+  const f = singles(filters);
+  const hasOneRoute = f.route && !f.route.endsWith("*");
+  return [f.backend && !f.node ? "node" : !hasOneRoute ? "endpoint" : f.reason && !f.node && !f.consumer ? "node" : "reason"];
 }
 
 /** The question of the overview, of a group, of a node, or of the view Traffic. */
@@ -55,52 +72,97 @@ export function questionOf(route: Route): Question {
   if (page === "node") return { window, filters: { node: id }, tables: [["endpoint"], ["backend"]] };
   const filters = filtersOf(query);
   const by = groupingOf(query, filters);
-  const idle = ["endpoint", "consumer"].includes(by.join()) && Object.keys(filters).every((key) => ["group", "method", "route"].includes(key));
-  return { window, filters, tables: [by], idle, compare: (["previous", "1d", "7d"] as const).find((c) => c === query.get("compare")) };
+  const idle = ["endpoint", "consumer"].includes(by.join()) && Object.keys(filters).every((key) => /group|method|route/.test(key));
+  const rank = (Object.keys(RANKS) as Rank[]).find((r) => r === query.get("chart"));
+  return { window, filters, tables: [by], idle, rank, strays: straysOf(query), compare: (["previous", "1d", "7d"] as const).find((c) => c === query.get("compare")) };
 }
+
+/** A question with its filters as the manager has read them. */
+export const asUnderstood = (q: Question, answer: Answer | undefined): Question => ({ ...q, filters: understood(q.filters, answer?.course.notices) });
+
+/** An incident with more groups or nodes than this is not selected by their names. */
+const MOST_NAMED = 20;
 
 /** The traffic around an incident, as narrowly as filters can select it. */
 export function questionAbout(i: IncidentDetail): Question {
-  const only = <T>(list: T[] | undefined): T | undefined => (list?.length === 1 ? list[0] : undefined);
-  const filters = { group: only(i.groups) ?? "", node: only(i.nodes) ?? "", ...(i.reason === "no_route" ? {} : only(i.endpoints)) };
+  const terms = (key: Term["key"], values: string[] = []): Term[] => (values.length > MOST_NAMED || values.includes("") ? [] : values.toSorted().map((value) => ({ key, value })));
+  const { endpoints = [], endpoint_count: count = 0 } = i;
+  const listsAll = i.reason !== "no_route" && endpoints.length >= count && endpoints.every((e) => e.route);
+  const filters = searchFrom([...terms("group", i.groups), ...terms("node", i.nodes), ...terms("route", listsAll ? endpoints.map(joinEndpoint) : [])]);
   const now = Date.parse(i.chart?.points?.at(-1)?.time ?? i.since) / 1000;
   return { filters, tables: [], window: around(Date.parse(i.since) / 1000, i.until ? Date.parse(i.until) / 1000 : undefined, now) };
 }
 
-export const trafficPath = (w: Window, params: Record<string, string>): Path<TrafficList> => during("/v1/traffic", w, { ...params, brief: flag(params.by !== "reason") });
+export const trafficPath = (w: Window, params: Params): Path<TrafficList> => during("/v1/traffic", w, { ...params, brief: flag(params.by !== "reason") });
 const flag = (set: boolean | undefined): string => (set ? "true" : "");
-const paramsOf = (q: Question): Record<string, string> => ({ ...q.filters, calls: flag(countsCalls(q)), blame: flag(blames(q)) });
+const paramsOf = (q: Question): Params => ({ ...q.filters, calls: flag(countsCalls(q)), blame: flag(blames(q)) });
 export const sameRange = (a: TrafficList, b: TrafficList): boolean => a.since === b.since && a.until === b.until;
 const requestsIn = (list: TrafficList): number => (list.rows ?? []).reduce((sum, r) => sum + r.requests, 0);
 
-async function readRange(get: Get, question: Question, w: Window, preview?: (part: Answer) => void): Promise<Answer> {
-  const readCourse = (range: Window) => get(trafficPath(range, { ...paramsOf(question), step: `${stepFor(lengthOf(question.window))}s` }));
-  const readTables = (range: Window) => question.tables.map((by) => get(trafficPath(range, { ...paramsOf(question), by: by.join(), idle: flag(question.idle) })));
-  const previewed = (list: TrafficList): TrafficList => {
-    preview?.({ question, course: list, tables: [] });
-    return list;
+/** An incident with the counts that it had at the end of an answer's range. One that the answer does not know yet has none. */
+export function atMomentOf<T extends Incident>(answer: Answer | undefined, i: T): T {
+  if (!answer?.incidents) return i;
+  const then = answer.incidents.find((other) => (other.id ? other.id === i.id : other.key === i.key));
+  const episodes = then?.episodes?.length === i.episodes?.length ? then?.episodes : i.episodes;
+  return { ...i, requests: then?.requests, consumers: then?.consumers ?? i.consumers, episodes };
+}
+
+/** Makes the calls of a question at the same time. */
+async function readParts(get: Get, question: Question, w: Window, preview?: (part: Answer) => void): Promise<Answer> {
+  const read = (params: Params) => get(trafficPath(w, { ...paramsOf(question), ...params }));
+  const [{ rank }, step] = [question, `${stepFor(lengthOf(question.window))}s`];
+  const readCourse = async (): Promise<Answer> => {
+    const course = await read({ ...question.strays, step });
+    const recount = during("/v1/incidents", rangeOf(course), { recount: "true" });
+    // If this call fails, the traffic is still shown, and incidents keep the counts of the event stream.
+    const incidents = question.window.kind === "live" ? await get<IncidentList>(recount).then((list) => list.items ?? [], () => undefined) : undefined;
+    const part = { question, course, incidents, tables: [] };
+    preview?.(part);
+    return part;
   };
-  let [course, ...tables] = await Promise.all([readCourse(w).then(previewed), ...readTables(w)]);
+  const [answer, ranked, ...tables] = await Promise.all([
+    readCourse(),
+    rank && read({ by: String(question.tables[0]), step, rank, top: String(MOST_LINES) }),
+    ...question.tables.map((by) => read({ by: by.join(), idle: flag(question.idle) })),
+  ]);
+  return { ...answer, ranked, tables };
+}
+
+async function readRange(get: Get, question: Question, w: Window, preview?: (part: Answer) => void): Promise<Answer> {
+  const answer = await readParts(get, question, w, preview);
+  const { course, tables } = answer;
   const first = tables[0] ?? course;
   if (hasConsumers(question)) {
     // Their counts are kept in longer steps, so their range can be wider.
-    if (!sameRange(first, course)) course = await readCourse(rangeOf(first));
-  } else if (tables.some((t) => !sameRange(t, course)) || requestsIn(first) !== requestsIn(course)) {
-    // A step has ended or an export has arrived between the calls.
-    [course, ...tables] = await Promise.all([readCourse(rangeOf(course)), ...readTables(rangeOf(course))]);
+    if (sameRange(first, course)) return answer;
+    const wider = await readParts(get, { ...question, tables: [], rank: undefined }, rangeOf(first));
+    return { ...answer, course: wider.course, incidents: wider.incidents };
   }
-  return { question, course, tables };
+  // A step may have ended, or an export may have arrived, between the calls.
+  const ranked = answer.ranked ?? first;
+  const agree = [...tables, ranked].every((list) => sameRange(list, course)) && [first, ranked].every((list) => requestsIn(list) === requestsIn(course));
+  return agree ? answer : readParts(get, question, rangeOf(course));
 }
 
+/** So many seconds after the end of a step, the manager has the next one. */
+const NEXT_STEP = 11;
+
+/** Whether a live range has the newest step, and all of it. Reading it again would give the same. */
+const isCurrent = (list: TrafficList, now: number): boolean => !list.reported_until && Math.abs(now - rangeOf(list).to) < NEXT_STEP;
+
 export function answerNeed(q: Question): Need<Answer> {
-  const read: Need<Answer>["read"] = async (get, now, _last, preview) => {
+  const read: Need<Answer>["read"] = async (get, now, last, preview) => {
+    const isWhole = last?.tables.length === q.tables.length;
+    if (isWhole && q.window.kind === "live" && isCurrent(last.course, now)) return last;
     // The counts of consumers would include the step that has just begun.
     const [w, newest] = [q.window, Math.floor((now - 2) / 10) * 10];
     const answer = await readRange(get, q, w.kind === "live" && hasConsumers(q) ? fixed(newest - w.seconds, newest) : w, preview);
     if (!q.compare) return answer;
     const { from, to } = rangeOf(answer.course);
     const shift = { previous: to - from, "1d": 86_400, "7d": 7 * 86_400 }[q.compare];
-    return { ...answer, before: await readRange(get, { ...q, idle: false }, fixed(from - shift, to - shift)) };
+    // The window keeps its length, which decides about the steps.
+    const earlier = { ...q, idle: false, rank: undefined, window: pinned(w, to - shift) };
+    return { ...answer, before: await readRange(get, earlier, fixed(from - shift, to - shift)) };
   };
   return { path: JSON.stringify(q), every: refreshEvery(q.window), costly: true, read };
 }

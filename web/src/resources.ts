@@ -12,10 +12,14 @@ import { parseTime } from "./format";
 import { mayReturn } from "./health";
 import type { JaegerList, JaegerTrace } from "./jaeger";
 import { during, type Need, type Path, refreshEvery } from "./need";
-import { answerNeed, countsCalls, differencesPath, hasConsumers, type Question, questionAbout, questionOf, trafficPath } from "./question";
+import { answerNeed, asUnderstood, countsCalls, differencesPath, hasConsumers, type Question, questionAbout, questionOf, trafficPath } from "./question";
 import { fixed, lengthOf, parseRoute, type Route, selectionOf, type Window, windowOf, withKeys, withParams } from "./routes";
-import { byID, type Name, type Search, searchOf, secondSearch, spanTags } from "./search";
+import { byID, type Search, searchOf, secondSearch, straysOf } from "./search";
+import { spanTags } from "./spantags";
+import type { Name } from "./suggest";
+import { admits, admitsEndpoint, singles } from "./terms";
 import { stepFor } from "./traffic";
+import { type InView, TREND_STEPS, trendNeed } from "./trends";
 
 export interface PromAnswer<T> {
   data?: { result?: T[] };
@@ -109,7 +113,7 @@ export const traceRequestsPath = (id: string): Path<RequestList> => withParams("
 /** The searches behind a view of /requests: its own, and a second one if that found nothing and another may. */
 export function searchPaths(route: Route, me: Me | undefined, data: NeedsOf["data"]): Path<RequestList>[] {
   const [search, limit] = [searchOf(route.query), String(limitOf(route.query))];
-  const path = (s: Search): Path<RequestList> => (byID(s) ? withParams("/v1/requests", { ...s, limit }) : during("/v1/requests", windowOf(route), { ...s, limit }));
+  const path = (s: Search): Path<RequestList> => (byID(s) ? withParams("/v1/requests", { ...s, limit }) : during("/v1/requests", windowOf(route), { ...straysOf(route.query), ...s, limit }));
   const [body, second] = [loaded(data, path(search)).body, secondSearch(search, mayReadConsumers(me))];
   return second && body && !body.items?.length ? [path(search), path(second)] : [path(search)];
 }
@@ -154,7 +158,11 @@ export const quotasPath = (group: string, consumer: string): Path<Quotas> => wit
 export const everPath = (consumer: string): Path<ConsumerList> => withParams("/v1/consumers", { consumer, by: "consumer,group", since: new Date(0).toISOString() });
 
 /** An endpoint's traffic in each group, with the split of its latency. */
-export const splitPath = ({ window, filters: { method = "", route = "", group = "", node = "" } }: Question): Path<TrafficList> => trafficPath(window, { by: "endpoint", method, route, group, node });
+export function splitPath({ window, filters }: Question): Path<TrafficList> {
+  const { method = "", route = "" } = singles(filters);
+  const gateways = Object.entries(filters).filter(([key]) => /group|node/.test(key));
+  return trafficPath(window, { by: "endpoint", method, route, ...Object.fromEntries(gateways) });
+}
 
 /** Whether the visitor can read the endpoints of a group's revision. */
 const readable = (g: Group, me: Me | undefined): boolean => Boolean(g.current) && g.format !== "opaque" && may(me, "operator", "", g.name);
@@ -165,19 +173,20 @@ const MOST_GROUPS = 3;
 /** The groups with revisions that serve an endpoint, as far as the visitor operates them. */
 export function groupsOfEndpoint(q: Question, me: Me | undefined, data: NeedsOf["data"]): Group[] {
   const all = loaded(data, groupsPath).body?.items ?? [];
-  const serving = q.filters.group ? [q.filters.group] : (loaded(data, splitPath(q)).body?.rows ?? []).map((r) => r.group);
-  return all.filter((g) => (serving.includes(g.name) || (serving.length === 0 && all.length === 1)) && q.filters.method && readable(g, me)).slice(0, MOST_GROUPS);
+  const { group, method, route } = singles(q.filters);
+  const serving = group ? [group] : (loaded(data, splitPath(q)).body?.rows ?? []).map((r) => r.group);
+  return all.filter((g) => (serving.includes(g.name) || (serving.length === 0 && all.length === 1)) && method && route && readable(g, me)).slice(0, MOST_GROUPS);
 }
 
 /** The configured endpoints, for a table that lists idle ones. Only these include those that were never called. */
 export function configuredNeed({ idle, tables, filters: f }: Question, me: Me | undefined): Need<{ group: string; method: string; route: string }[]> | undefined {
-  if (!idle || tables.join() !== "endpoint" || f.route || f.method || !may(me, "operator", "", f.group)) return undefined;
+  if (!idle || tables.join() !== "endpoint" || f.route || f.method || !may(me, "operator", "", singles(f).group)) return undefined;
   return {
-    path: `endpoints of ${f.group ?? "*"}`, every: 60_000,
+    path: `endpoints of ${JSON.stringify(f)}`, every: 60_000,
     async read(get) {
-      const groups = ((await get(groupsPath)).items ?? []).filter((g) => readable(g, me) && (!f.group || g.name === f.group));
+      const groups = ((await get(groupsPath)).items ?? []).filter((g) => readable(g, me) && admits(f, "group", g.name));
       const lists = groups.map(async ({ name }) => ((await get(endpointsPath(name))).items ?? []).map((e) => ({ group: name, method: e.method, route: e.path })));
-      return (await Promise.all(lists)).flat();
+      return (await Promise.all(lists)).flat().filter((e) => admitsEndpoint(f, e));
     },
   };
 }
@@ -193,7 +202,7 @@ export const lastMinutePath = (group = ""): Path<TrafficList> => trafficPath({ k
 
 /** Nodes get sparklines if there are at most so many. */
 const MOST_SPARKLINES = 300;
-export const sparklinesPath = (w: Window): Path<TrafficList> => trafficPath(w, { by: "node", step: `${stepFor(lengthOf(w), 30)}s` });
+export const sparklinesPath = (w: Window): Path<TrafficList> => trafficPath(w, { by: "node", step: `${stepFor(lengthOf(w), TREND_STEPS)}s` });
 
 /** The traffic of a group's revisions over a verdict's window; undefined without a window. */
 export function evidencePath(group: string, v: Verdict | undefined): Path<TrafficList> | undefined {
@@ -218,6 +227,7 @@ export interface NeedsOf {
   data: ReadonlyMap<string, Loaded<unknown>>;
   nodes: () => readonly Node[];
   troubles: readonly Trouble[];
+  inView?: InView;
 }
 
 const FAST = 2000;
@@ -239,14 +249,16 @@ export function needs(s: NeedsOf): Need[] {
   const [answer, selected] = [answerNeed(question), selectionOf(query)];
   /** What only adds to the charts waits for them. */
   const later = (...list: Need[]): Need[] => (loaded(data, answer.path).state === "loading" ? [] : list);
+  const meant = asUnderstood(question, loaded(data, answer.path).body);
+  const trends = later(...question.tables.flatMap(([by]) => (by && trendNeed(question, by, s.inView?.[by])) ?? []));
   const course = [
     answer, history, once(eventsPath(w)), ...examples, ...(selected ? [once(differencesPath(question, selected))] : []),
-    ...(mayReadRequests(me) && s.nodes().length > 0 ? later(exemplarsNeed(question, s.nodes)) : []),
+    ...(mayReadRequests(me) && s.nodes().length > 0 ? later(exemplarsNeed(meant, s.nodes)) : []),
   ];
   const names = me ? [namesNeed(me)] : [];
   switch (page) {
     case "overview":
-      return [...course, each(alertsPath, 5000), ...(s.nodes().length === 0 ? [each(sendersPath, FAST)] : [])];
+      return [...course, ...trends, each(alertsPath, 5000), ...(s.nodes().length === 0 ? [each(sendersPath, FAST)] : [])];
     case "senders":
       return [each(sendersPath, FAST)];
     case "incidents":
@@ -257,14 +269,14 @@ export function needs(s: NeedsOf): Need[] {
       return [costly(incidentPath(id), 5000), ...(incident?.chart ? [answerNeed(questionAbout(incident))] : []), ...(rollout ? [each(rollout, 5000), each(groupsPath, 5000)] : [])];
     }
     case "traffic": {
-      const [f, quotas, configured] = [question.filters, query.get("quotas"), configuredNeed(question, me)];
-      if (hasConsumers(question) && !mayReadConsumers(me, f.group)) return names;
-      const revisions = groupsOfEndpoint(question, me, data).flatMap((g) => [each(changesPath(g.name, f), 60_000), each(revisionsPath(g.name), 60_000)]);
+      const [f, quotas, configured] = [singles(meant.filters), query.get("quotas"), configuredNeed(meant, me)];
+      if (hasConsumers(question) && !mayReadConsumers(me, question.filters.group)) return names;
+      const revisions = groupsOfEndpoint(meant, me, data).flatMap((g) => [each(changesPath(g.name, f), 60_000), each(revisionsPath(g.name), 60_000)]);
       return [
         ...course, ...(names.some((n) => data.has(n.path)) ? names : later(...names)), ...(configured ? [configured] : []),
         ...(countsCalls(question) ? [costly(ejectedPath(w), SLOW)] : []),
         ...(f.backend ? [costly(repeatedPath(w, "failovers")), costly(repeatedPath(w, "retries"))] : []),
-        ...(f.route ? [costly(splitPath(question)), ...(may(me, "operator") ? [once(groupsPath)] : []), ...revisions] : []),
+        ...(f.route ? [costly(splitPath(meant)), ...(may(me, "operator") ? [once(groupsPath)] : []), ...revisions] : []),
         ...(f.consumer ? [each(everPath(f.consumer), 60_000), ...(quotas ? [each(quotasPath(quotas, f.consumer))] : [])] : []),
       ];
     }
@@ -281,7 +293,7 @@ export function needs(s: NeedsOf): Need[] {
     case "node": {
       const n = s.nodes().find((x) => x.id === id);
       if (!n) return [];
-      return [...course, each(nodeEventsPath(id), 60_000), ...(n.managed && may(me, "operator", "", n.group) ? [each(nodeLogsPath(id, w))] : [])];
+      return [...course, ...trends, each(nodeEventsPath(id), 60_000), ...(n.managed && may(me, "operator", "", n.group) ? [each(nodeLogsPath(id, w))] : [])];
     }
     case "events":
       return [once(eventsPath(w))];

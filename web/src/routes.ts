@@ -86,15 +86,22 @@ export function parseRoute(path: string): Route {
   return { page: undefined, id: "", query };
 }
 
+/** What a parameter is set to. A list repeats the parameter. */
+export type Values = string | readonly string[];
+export type Params = Record<string, Values>;
+
+/** The different values that are not empty. */
+export const valuesOf = (values: Values = []): string[] => [...new Set([values].flat())].filter(Boolean);
+
 /** A path with those of the parameters that are not empty, and with a window if one is given. */
-export function withParams(path: string, params: Record<string, string>, w?: Window): string {
+export function withParams(path: string, params: Params, w?: Window): string {
   const search = withKeys(new URLSearchParams(), params);
   return path + (w ? withWindow(new URLSearchParams(search), w) : search);
 }
 
 /** These two take the parameters of GET /v1/traffic and GET /v1/requests. */
-export const trafficHref = (params: Record<string, string>, w?: Window): string => withParams("/traffic", params, w);
-export const requestsHref = (params: Record<string, string>, w?: Window): string => withParams("/requests", params, w);
+export const trafficHref = (params: Params, w?: Window): string => withParams("/traffic", params, w);
+export const requestsHref = (params: Params, w?: Window): string => withParams("/requests", params, w);
 export const endpointHref = ({ method = "", route = "", group = "" }: { method?: string; route?: string; group?: string }): string => trafficHref({ method, route, group });
 export const consumerHref = (consumer: string): string => trafficHref({ consumer });
 /** An incident that has no id yet leads to the view that shows most about it. */
@@ -266,11 +273,13 @@ export function withKey(query: URLSearchParams, key: string, value: string): str
 }
 
 /** The query with several keys set, or removed by the empty value. */
-export function withKeys(query: URLSearchParams, values: Record<string, string>): string {
+export function withKeys(query: URLSearchParams, values: Params): string {
   const q = new URLSearchParams(query);
   for (const [key, value] of Object.entries(values)) {
-    if (value === "") q.delete(key);
-    else q.set(key, value);
+    const [first, ...others] = valuesOf(value);
+    if (first === undefined) q.delete(key);
+    else q.set(key, first);
+    for (const other of others) q.append(key, other);
   }
   const s = q.toString();
   return s === "" ? "" : `?${s}`;

@@ -7,6 +7,7 @@ import type { Path } from "./need";
 import { eventsPath, type Loaded, loaded } from "./resources";
 import { parseRoute, type Route, routeByName, type Window, windowOf } from "./routes";
 import type { Naming } from "./traffic";
+import type { InView } from "./trends";
 
 /** How the event stream stands. */
 export interface Link {
@@ -43,6 +44,8 @@ export interface State {
   route: Route;
   /** What views read beside the stream, by address. */
   data: ReadonlyMap<string, Loaded<unknown>>;
+  /** The rows of tables whose trends are read. */
+  inView: InView;
   /** Rises when the view's data should be read again at once. */
   turn: number;
   /** How actions go, by their key. */
@@ -71,6 +74,7 @@ export class Store {
       eventsProblem: "",
       route: parseRoute(path),
       data: new Map(),
+      inView: {},
       turn: 0,
       doing: new Map(),
     };

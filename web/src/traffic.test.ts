@@ -6,7 +6,9 @@ import { iso, NOW, reason, traffic, trafficRow } from "./fixtures";
 import type { Get } from "./need";
 import { answerNeed, questionOf } from "./question";
 import { parseRoute } from "./routes";
+import { restDwarfs, seriesOf } from "./series";
 import { countsOf, linesOf, stepFor, stepsOf } from "./traffic";
+import { covering, trendsOf } from "./trends";
 
 test("the kinds add up, and a call that a breaker stopped is none", () => {
   const row = trafficRow({ requests: 100, reasons: [reason("dns", 5), reason("breaker_open", 7), reason("role", 3, { kind: "rejected" })] });
@@ -47,4 +49,47 @@ test("a field of an export stays one text", () => {
 test("an axis is logarithmic beyond a decade", () => {
   expect([[0, 0.01, null, 0.05], [0.01, 0.5], []].map((column) => needsLog(extent([column])))).toEqual([false, true, false]);
   expect([logTicks(0.01, 0.1), logTicks(0.001, 10)]).toEqual([[0.01, 0.02, 0.05, 0.1], [0.001, 0.01, 0.1, 1, 10]]);
+});
+
+test("a live view is read once a step, with its incidents at the same moment", async () => {
+  const paths: string[] = [];
+  const get = (async (path: string) => {
+    paths.push(decodeURIComponent(path));
+    return traffic();
+  }) as Get;
+  const need = answerNeed(questionOf(parseRoute("/")));
+  const first = await need.read?.(get, NOW / 1000 + 2, undefined);
+  expect(paths.at(-1)).toBe(`/v1/incidents?recount=true&since=${iso(NOW - 60_000)}&until=${iso(NOW)}`);
+  expect(await need.read?.(get, NOW / 1000 + 7, first)).toBe(first);
+  expect(await need.read?.(get, NOW / 1000 + 12, first)).not.toBe(first);
+});
+
+const [EARLY, LATE] = [iso(NOW - 60_000), iso(NOW - 30_000)];
+const byNode: TrafficList = {
+  ...traffic(
+    trafficRow({ rest: true, time: EARLY, requests: 90 }), trafficRow({ node: "gw-10", time: EARLY, requests: 8 }),
+    trafficRow({ node: "gw-2", time: EARLY, requests: 5 }), trafficRow({ node: "gw-10", time: LATE, requests: 9 }),
+  ),
+  step: 30, rest_keys: 12,
+};
+
+test("a node that lost its share falls to zero, and the rest comes last", () => {
+  const table = traffic(trafficRow({ node: "gw-2", latency: { p50: 1, p95: 2, p99: 3 } }));
+  const all = seriesOf(byNode, table, ["node"], { node: String, groups: false }, false);
+  expect(all.map((s) => [s.name.replace(/\s/, " "), s.steps.map((step) => step.requests), s.total.requests, s.total.latency?.p95])).toEqual([
+    ["gw-2", [5, 0], 5, 2], ["gw-10", [8, 9], 17, undefined], ["12 others", [90, 0], 90, undefined],
+  ]);
+  expect([restDwarfs(all), restDwarfs(all.slice(0, 2))]).toEqual([true, false]);
+});
+
+test("late telemetry is a gap in the trend of its node only", () => {
+  const trends = trendsOf({ ...byNode, gaps: [{ node: "gw-2", since: LATE, until: iso(NOW), cause: "late" }] }, "node");
+  expect(["gw-2", "gw-10"].map((node) => trends.of({ node }).map((s) => s.lacking))).toEqual([[false, true], [false, false]]);
+});
+
+test("trends are read again only for new rows, and for few", () => {
+  const read = ["a", "b", "c"];
+  expect(covering(read, ["b", "", "a"])).toBe(read);
+  expect(covering(read, ["d"])).toEqual(["d", "a", "b", "c"]);
+  expect(covering(read, Array.from({ length: 1500 }, (_, i) => `/${i}`))).toHaveLength(48);
 });

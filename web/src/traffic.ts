@@ -44,7 +44,9 @@ export const stepFor = (seconds: number, most = 120): number => STEPS.find((step
 export interface Step extends Counts {
   from: number;
   to: number;
-  /** The range cuts it, or telemetry of it is late or lost. */
+  /** Telemetry of it is late or lost. */
+  lacking?: boolean;
+  /** It is lacking, or the range cuts it. */
   partial: boolean;
 }
 
@@ -59,7 +61,8 @@ export function stepsOf(list: TrafficList, rows = list.rows ?? [], calls = false
   const steps: Step[] = [];
   for (let i = Math.floor(range.from / length); i * length < range.to; i++) {
     const [from, to] = [Math.max(range.from, i * length), Math.min(range.to, (i + 1) * length)];
-    steps.push({ ...countsOf(byIndex.get(i), calls), from, to, partial: to - from < length || to > whole || gaps.some((g) => g.from < to && from < g.to) });
+    const lacking = to > whole || gaps.some((g) => g.from < to && from < g.to);
+    steps.push({ ...countsOf(byIndex.get(i), calls), from, to, lacking, partial: lacking || to - from < length });
   }
   return steps;
 }
@@ -131,4 +134,16 @@ export function reasonsBeyond(total: TrafficRow | undefined, parts: readonly Tra
   const listed = new Map<string, number>();
   for (const r of parts.flatMap((part) => part.reasons ?? [])) listed.set(r.reason, (listed.get(r.reason) ?? 0) + r.count);
   return (total?.reasons ?? []).map((r) => ({ ...r, count: r.count - (listed.get(r.reason) ?? 0) })).filter((r) => r.count > 0).sort((a, b) => b.count - a.count);
+}
+
+/** The rows of a list, by a key. */
+export function rowsBy(list: TrafficList | undefined, keyOf: (row: TrafficRow) => string): Map<string, TrafficRow[]> {
+  const all = new Map<string, TrafficRow[]>();
+  for (const row of list?.rows ?? []) {
+    const key = keyOf(row);
+    const rows = all.get(key) ?? [];
+    rows.push(row);
+    all.set(key, rows);
+  }
+  return all;
 }

@@ -8,12 +8,14 @@ import { type Answer, countsCalls, sameRange } from "../question";
 import { trafficHref } from "../routes";
 import type { Search } from "../search";
 import { type Store, useNaming, useStore } from "../store";
+import { narrowed, singles } from "../terms";
 import { type Counts, countsOf, DIMENSIONS, type Line, linesOf, reasonsBeyond, restOf, shareOf } from "../traffic";
 import { useChoices } from "./choices";
 import { useEjections } from "./ejections";
 import { useIncidents } from "./incidents";
 import { Mark, Time } from "./marks";
 import { Matrix } from "./matrix";
+import { requestsTrend, useTrends } from "./sparkline";
 import { arrange, type Column, FEW, Table } from "./table";
 
 /** The figures that every table of traffic has. With before, three of them get their change. */
@@ -66,7 +68,7 @@ export function BriefTable({ store, answer, table }: { store: Store; answer: Ans
   const by = answer.question.tables[table]?.[0] ?? "endpoint";
   return (
     <section aria-label={`${DIMENSIONS[by]}s`}>
-      <header class="bar"><h2>{DIMENSIONS[by]}s</h2><a href={trafficHref({ ...answer.question.filters, by })}>Open in Traffic</a></header>
+      <header class="bar"><h2>{DIMENSIONS[by]}s</h2><a href={trafficHref({ ...answer.question.filters, by, chart: "requests" })}>Open in Traffic</a></header>
       <Breakdown store={store} answer={answer} table={table} lines={useLines(store, answer, table)} />
     </section>
   );
@@ -76,12 +78,14 @@ export function Breakdown({ store, answer, table, lines }: { store: Store; answe
   const whole = useStore(store, (s) => s.route.page === "traffic");
   const [choices, incidents, ejections] = [useChoices(store, whole), useIncidents(store), useEjections(store)];
   const { question } = answer;
+  const { trends, onView } = useTrends(store, whole ? undefined : question.tables[table]?.[0]);
   if (!answer.tables[table]) return <p class="waiting">Reading the table…</p>;
   const [by = [], noun] = [question.tables[table], countsCalls(question, table) ? "Calls" : "Requests"];
-  const href = (filter: Search): string => trafficHref({ ...question.filters, ...filter, compare: question.compare ?? "" });
+  const href = (filter: Search): string => trafficHref({ ...narrowed(question.filters, filter), compare: question.compare ?? "" });
+  const one = singles(question.filters);
   const tone = (filter: Search | undefined) => filter && !filter.status ? toneOf(incidents, (i) => concerns(i, filter)) : undefined;
   const isEjected = ({ row }: Line): boolean => {
-    const [nodes, node] = [ejections.get(row.backend ?? question.filters.backend ?? ""), row.node ?? question.filters.node];
+    const [nodes, node] = [ejections.get(row.backend ?? one.backend ?? ""), row.node ?? one.node];
     return Boolean((row.backend || row.node) && nodes && (!node || nodes.has(node)));
   };
   const names = by.map((d, i): Column<Line> => ({
@@ -98,7 +102,8 @@ export function Breakdown({ store, answer, table, lines }: { store: Store; answe
     columns.splice(by.length + 1, 0, partColumn(table === 0 ? (answer.course.total?.requests ?? 0) : lines.reduce((sum, l) => sum + l.requests, 0)), RATE);
     columns.push({ key: "why", label: by.includes("reason") ? "Details" : "Main reason", sort: (l) => l.row.reasons?.[0]?.text, cell: (l) => <Why line={l} href={href} named={by.includes("reason")} all={table === 0 ? answer.course.total : undefined} /> });
   }
-  if ((by.join() === "consumer" && !question.filters.status && !question.filters.reason) || (question.idle && lines.some((l) => l.requests === 0))) columns.push(LAST_REQUEST);
+  if (!whole) columns.splice(by.length, 0, requestsTrend(trends, (l) => l.row));
+  if ((by.join() === "consumer" && !Object.keys(question.filters).some((key) => /status|reason/.test(key))) || (question.idle && lines.some((l) => l.requests === 0))) columns.push(LAST_REQUEST);
   const fields = ({ row, values }: Line) => ({
     name: values.map((v) => v.name), path: row.route ?? "", method: row.method ?? "", group: row.group ?? "", backend: [row.backend ?? "", row.service ?? ""],
     status: String(row.status ?? ""), node: [row.node ?? "", values[by.indexOf("node")]?.name ?? ""], reason: (row.reasons ?? []).flatMap((r) => [r.reason, r.text]),
@@ -112,7 +117,7 @@ export function Breakdown({ store, answer, table, lines }: { store: Store; answe
       {by.length > 1 && <Matrix store={store} lines={arrange(shown).filter((l) => l.id !== "rest")} noun={noun} href={href} tone={tone} isEjected={isEjected} />}
       <Table
         {...shown} caption={`${noun} by ${by.join(" and ")}`} brief={!whole} id={(l) => l.id} href={link} empty={`No ${by[0]} matches in this range.`}
-        testid={(l) => `${by.join("-")}-row-${l.values.map((v) => v.id.split("\t")[0]).join("-")}`}
+        onView={(drawn) => onView(drawn.map((l) => l.row))} testid={(l) => `${by.join("-")}-row-${l.values.map((v) => v.id.split("\t")[0]).join("-")}`}
       />
     </>
   );

@@ -20,10 +20,15 @@ const FAILED_LINES = [FAILED, BEFORE];
 const QUANTILES = ["p99", "p95", "p50"] as const;
 const LATENCY_LINES: readonly Line[] = QUANTILES.map((q) => ({ label: q, stroke: q, ...(q === "p50" ? { dash: [4, 3] } : {}) }));
 
-export interface ChartsProps extends Pick<PlotProps, "periods" | "selected" | "onSelect" | "onReset"> {
+/** What the charts of a total and those of a grouping share. */
+export interface FrameProps extends Pick<PlotProps, "periods" | "selected" | "onSelect" | "onReset"> {
   store: Store;
   title: ComponentChildren;
   noun: string;
+  choice?: ComponentChildren;
+}
+
+export interface ChartsProps extends FrameProps {
   steps: readonly Step[];
   total: Counts;
   /** The range that is compared. */
@@ -34,8 +39,23 @@ export interface ChartsProps extends Pick<PlotProps, "periods" | "selected" | "o
 /** The time axis of some steps. */
 export const axisOf = (steps: readonly Step[]) => ({ steps, from: steps[0]?.from ?? 0, to: steps.at(-1)?.to ?? 0 });
 export const middleOf = (s: Step): number => (s.from + s.to) / 2;
+export const stepLength = (steps: readonly Step[]): string => span(1000 * Math.max(0, ...steps.map((s) => s.to - s.from)));
+export const countTick = (n: number): string => (Number.isInteger(n) ? short(n) : "");
 
-export function Charts({ store, title, noun, steps, total, before, exemplars, ...selection }: ChartsProps) {
+/** step is the one under the cursor. */
+export function ChartsHeader({ title, choice, steps, step }: Pick<ChartsProps, "title" | "choice" | "steps"> & { step: Step | undefined }) {
+  const { from, to } = step ?? axisOf(steps);
+  return (
+    <header class="bar">
+      <h2 id="charts-title">{title}</h2>
+      {choice}
+      <span class="aside hint">Drag over a spike to see what is different.{steps.some((s) => s.partial) && " Hatched steps are not complete."}</span>
+      <span class="cursor-time" data-testid="cursor-time">{between(from * 1000, to * 1000, Date.now())}{step?.partial && ", not complete"}</span>
+    </header>
+  );
+}
+
+export function Charts({ store, title, noun, choice, steps, total, before, exemplars, ...selection }: ChartsProps) {
   const [hover, setHover] = useState<number>();
   const axis = axisOf(steps);
   const columns = useMemo(() => {
@@ -56,22 +76,18 @@ export function Charts({ store, title, noun, steps, total, before, exemplars, ..
   const scale = useMedia(WALL) ? 1.75 : 1;
   const step = steps[hover ?? -1];
   const [at, earlier] = step ? [step, columns.earlier[hover ?? -1]] : [total, before?.total];
-  const length = span(1000 * Math.max(...steps.map((s) => s.to - s.from)));
+  const length = stepLength(steps);
   const shared = { ...axis, ...selection, marks, onHover: setHover };
   const kinds = KINDS.filter((kind) => kind !== "abandoned" || total.abandoned > 0).map((kind) => ({ line: { label: kind, stroke: kind }, value: exact(Math.max(0, at[kind])) }));
   const quantiles = QUANTILES.map((q) => ({ line: { label: q, stroke: q }, value: seconds(at.latency?.[q]) }));
   const compared = (value: (c: Counts) => string) => (earlier ? [{ line: BEFORE, value: value(earlier) }] : []);
   return (
     <section class="charts" aria-labelledby="charts-title">
-      <header class="bar">
-        <h2 id="charts-title">{title}</h2>
-        <span class="aside">Drag over a spike to see what is different.{steps.some((s) => s.partial) && " Hatched steps are not complete."}</span>
-        <span class="cursor-time" data-testid="cursor-time">{between((step ?? axis).from * 1000, (step ?? axis).to * 1000, Date.now())}{step?.partial && ", not complete"}</span>
-      </header>
+      <ChartsHeader title={title} choice={choice} steps={steps} step={step} />
       <Chart title={`${noun}, in steps of ${length}`} above={<Marks marks={marks} {...axis} />} legend={[...kinds.reverse(), ...compared((c) => exact(c.requests))]}>
         <Plot
           {...shared} testid="chart-requests" label={`${noun} in steps of ${length}: ${exact(total.requests)} in all`} lines={COUNT_LINES} columns={columns.counts}
-          atLeast={4} format={(n) => (Number.isInteger(n) ? short(n) : "")} height={120 * scale}
+          atLeast={4} format={countTick} height={120 * scale}
         />
       </Chart>
       <Chart title="Share" legend={[{ line: FAILED, value: ratio(shareOf(at, "failed")) }, ...compared((c) => ratio(shareOf(c, "failed")))]}>

@@ -17,12 +17,12 @@ interface ChoiceProps {
 }
 
 /** A row of links, of which one is marked. */
-export function Choice({ store, label, name, options, chosen, also }: ChoiceProps) {
+export function Choice({ store, label, name, options, chosen, also, testid = name }: ChoiceProps & { testid?: string }) {
   const query = useStore(store, (s) => s.route.query);
   return (
     <nav class="windows" aria-label={label} data-sets-window>
       {Object.entries(options).map(([value, text]) => (
-        <a key={value} href={location.pathname + withKeys(query, { ...also, [name]: value })} aria-current={value === chosen ? "true" : undefined} data-testid={`${name}-${value}`}>{text}</a>
+        <a key={value} href={location.pathname + withKeys(query, { ...also, [name]: value })} aria-current={value === chosen ? "true" : undefined} data-testid={`${testid}-${value}`}>{text}</a>
       ))}
     </nav>
   );

@@ -10,6 +10,7 @@ import type { Question } from "../question";
 import { everPath, quotasPath } from "../resources";
 import { withKey } from "../routes";
 import { managerNow, type Store, useData, useStore } from "../store";
+import { plurals, singles } from "../terms";
 import { Act, Pending, Progress } from "./act";
 import { Time } from "./marks";
 import { More } from "./more";
@@ -40,14 +41,14 @@ export function ConsumerCard({ store, name }: { store: Store; name: string }) {
   );
 }
 
-/** The manager's exports say whether their counts are final. They know no revision, status or reason. */
+/** The manager's exports say whether their counts are final. They know no revision, status or reason, and one value of each other filter. */
 export function UsageExports({ question: { window, filters } }: { question: Question }) {
-  const params = { ...filters, by: filters.consumer ? "consumer,endpoint" : "" };
+  const params = { ...singles(filters), by: filters.consumer ? "consumer,endpoint" : "" };
   const link = (format: string) => <a href={during("/v1/consumers/export", window, { ...params, format })} download data-testid={`export-${format}`}>{format.toUpperCase()}</a>;
   return (
     <p class="aside">
       A consumer is a verified caller, named after its API key, its Basic user, or the <code>azp</code> or <code>client_id</code> of its JWT; the setting <code>@consumer</code> changes that.
-      {!(filters.revision || filters.status || filters.reason) && <> For billing, export the usage as {link("csv")} or {link("json")}.</>}
+      {!(filters.revision || filters.status || filters.reason) && plurals(filters).length === 0 && <> For billing, export the usage as {link("csv")} or {link("json")}.</>}
     </p>
   );
 }

@@ -8,7 +8,7 @@ import { exemplarsNeed } from "../exemplars";
 import { asDuration, between, change, exact, parseTime, plural, rate, ratio, seconds, when } from "../format";
 import { concerns, periodOf } from "../health";
 import { navigate } from "../navigate";
-import { type Answer, answerNeed, countsCalls, type Question, questionOf } from "../question";
+import { type Answer, answerNeed, asUnderstood, countsCalls, type Question, questionOf } from "../question";
 import { remoteNotice } from "../remote";
 import type { Loaded } from "../resources";
 import { lengthOf, requestsHref, selectionOf, withKey, withoutZoom } from "../routes";
@@ -19,6 +19,7 @@ import { Pending } from "./act";
 import { Charts } from "./charts";
 import { Differences } from "./differences";
 import { useIncidents } from "./incidents";
+import { ChartChoice, SeriesCharts } from "./seriescharts";
 
 /** The answer to a view's question. The last one stays while the next is loading, so that nothing jumps. */
 export function useAnswer(store: Store, question?: Question): Loaded<Answer> {
@@ -83,20 +84,24 @@ function Drawn({ store, answer }: { store: Store; answer: Answer }) {
     const drawn = (list: TrafficList) => ({ steps: stepsOf(list, undefined, calls), total: countsOf(list.total, calls) });
     return { now: drawn(course), before: answer.before && drawn(answer.before.course) };
   }, [answer]);
-  const exemplars = useData(store, exemplarsNeed(question, () => []).path).body?.points;
-  const periods = useIncidents(store, true).filter((i) => i.requests && concerns(i, question.filters)).map(periodOf);
+  const meant = asUnderstood(question, answer);
+  const exemplars = useData(store, exemplarsNeed(meant, () => []).path).body?.points;
+  const periods = useIncidents(store, true).filter((i) => i.requests && concerns(i, meant.filters)).map(periodOf);
   const stopped = calls ? (course.total?.reasons ?? []).filter((r) => NO_CALLS.includes(r.reason)) : [];
   const then = answer.before && rangeOf(answer.before.course);
+  const frame = {
+    store, periods, selected, title: calls ? "Calls to backends" : "Requests over time", noun: calls ? "Calls" : "Requests",
+    choice: store.state.route.page === "traffic" && <ChartChoice store={store} hasRest={Boolean(answer.ranked?.rest_keys)} />,
+    onSelect: (from: number, to: number) => navigate(store, withKey(query, "select", `${from}-${to}`), selected !== undefined),
+    onReset: () => navigate(store, withoutZoom(query), true),
+  };
   return (
     <>
       <Incomplete list={course} />
       <Tiles store={store} answer={answer} total={now.total} last={question.window.kind === "live" ? now.steps.findLast((s) => !s.partial) : undefined} before={before?.total} />
       {then && <p class="aside" data-testid="compared">Compared with {between(then.from * 1000, then.to * 1000, Date.now())}{before?.total.requests === 0 && ", of which no traffic is stored"}.</p>}
       {stopped.length > 0 && <p class="aside">Not among these calls: {stopped.map((r) => `${plural(r.count, "attempt")} (${r.text})`).join(", ")}.</p>}
-      <Charts
-        store={store} title={calls ? "Calls to backends" : "Requests over time"} noun={calls ? "Calls" : "Requests"} {...now} before={before} exemplars={exemplars} periods={periods} selected={selected}
-        onSelect={(from, to) => navigate(store, withKey(query, "select", `${from}-${to}`), selected !== undefined)} onReset={() => navigate(store, withoutZoom(query), true)}
-      />
+      {answer.ranked ? <SeriesCharts {...frame} answer={answer} ranked={answer.ranked} /> : <Charts {...frame} {...now} before={before} exemplars={exemplars} />}
       {selected && <Differences store={store} question={question} selected={selected} />}
     </>
   );

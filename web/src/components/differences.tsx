@@ -8,6 +8,7 @@ import { countsCalls, differencesPath, type Question } from "../question";
 import { type Fixed, lengthOf, requestsHref, trafficHref, withKey, withWindow } from "../routes";
 import type { Search } from "../search";
 import { type Store, useData, useNaming, useStore } from "../store";
+import { narrowed } from "../terms";
 import { type Dimension, valueOf } from "../traffic";
 import { Pending } from "./act";
 
@@ -24,7 +25,7 @@ export function Differences({ store, question, selected }: { store: Store; quest
   useEffect(() => void panel.current?.scrollIntoView({ block: "nearest" }), [selected.from, selected.to, got.state]);
   const requests = (d: TrafficDifference | undefined, filter: Search = {}) => {
     const search = d?.slower_than ? { min: asDuration(d.slower_than) } : d && d.what !== "requests" ? { kind: d.what } : {};
-    return mayReadRequests(store.state.me) && <a class="aside linkish" href={requestsHref({ ...question.filters, ...filter, ...search }, selected)}>requests</a>;
+    return mayReadRequests(store.state.me) && <a class="aside linkish" href={requestsHref({ ...narrowed(question.filters, filter), ...search }, selected)}>requests</a>;
   };
   return (
     <section class="panel differences" aria-labelledby="differences-title" data-testid="differences" ref={panel}>
@@ -50,7 +51,7 @@ export function Differences({ store, question, selected }: { store: Store; quest
                   return (
                     <li key={v.by + id} data-by={v.by} title={`${exact(v.expected)} → ${exact(v.count)}`}>
                       <span class="aside">{v.by}</span>
-                      <a href={trafficHref({ ...question.filters, ...filter, select: query.get("select") ?? "" })}><bdi>{name}</bdi></a>
+                      <a href={trafficHref({ ...narrowed(question.filters, filter), select: query.get("select") ?? "" })}><bdi>{name}</bdi></a>
                       <span class="share" aria-hidden="true"><span class={`swatch-${d.what}`} style={{ width: `${100 * v.share}%` }} /></span>
                       <span class="num">{Math.round(100 * v.share)}&nbsp;%</span>
                       {requests(d, filter)}

@@ -9,6 +9,7 @@ import { changesPath, groupsOfEndpoint, revisionsPath, splitPath, takesForms } f
 import { diffHref, editEndpointHref, editHref } from "../routes";
 import type { Search } from "../search";
 import { managerNow, type Store, useData, useStore } from "../store";
+import { singles } from "../terms";
 import { Pending } from "./act";
 import { Time } from "./marks";
 import { type Column, Table } from "./table";
@@ -17,7 +18,7 @@ export function EndpointCard({ store, question }: { store: Store; question: Ques
   const groups = groupsOfEndpoint(question, store.state.me, useStore(store, (s) => s.data));
   const split = useData(store, splitPath(question)).body?.rows?.[0]?.split;
   const [open, setOpen] = useState(false);
-  const e = question.filters;
+  const e = singles(question.filters);
   return (
     <div class="panel card">
       <strong>{e.method} {e.route}</strong>
@@ -31,7 +32,7 @@ export function EndpointCard({ store, question }: { store: Store; question: Ques
   );
 }
 
-function EditLink({ store, group, e, named }: { store: Store; group: Group; e: Search; named: boolean }) {
+function EditLink({ store, group, e, named }: { store: Store; group: Group; e: { method?: string; route?: string }; named: boolean }) {
   const form = takesForms(useData(store, revisionsPath(group.name)).body, group.current);
   const href = form ? editEndpointHref(group.name, { method: e.method ?? "", path: e.route ?? "" }) : editHref(group.name);
   return <a class="button" href={href} data-testid="edit-endpoint">{group.git ? "Configuration" : "Edit"}{named && ` in ${group.name}`}</a>;

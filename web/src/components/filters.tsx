@@ -4,9 +4,11 @@ import type { ComponentChildren } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { navigate } from "../navigate";
 import { namesNeed } from "../resources";
-import { withKeys, withSameWindow } from "../routes";
-import { addToSearch, byID, classRows, type Condition, CONDITIONS, isFilter, type Name, type Search, suggest } from "../search";
+import { withSameWindow } from "../routes";
+import { byID, isExclusion, isFilter, labelOf, type Search, searchOf } from "../search";
 import { type Store, useData, useNodeNames, useStore } from "../store";
+import { excluding, type Name, suggest } from "../suggest";
+import { addToSearch, type Term, termsOf, withTerms } from "../terms";
 
 /** The names that the box knows. */
 function useNames(store: Store): Name[] {
@@ -20,16 +22,18 @@ function useNames(store: Store): Name[] {
   ], [overview, stored]);
 }
 
+/** Whether a term widens the one before it. */
+const isAlternative = ({ key }: Term, before: Term | undefined): boolean => !isExclusion(key) && (key === before?.key || key === `${before?.key}_prefix`);
+
 export function Filters({ store, search, hint, children }: { store: Store; search: Search; hint: string; children?: ComponentChildren }) {
   const { page, query } = useStore(store, (s) => s.route);
   const [text, setText] = useState("");
   const [names, nodeName] = [useNames(store), useNodeNames(store)];
-  const found = suggest(text, names, page === "traffic");
+  const found = text ? suggest(text, names, page === "traffic") : [];
   const add = (more: Search): void => {
     // Each view hands on what only another can search for.
     const path = more.service || more.operation || more.tags ? "/traces" : byID(more) || (page === "traffic" && !isFilter(more)) ? "/requests" : location.pathname;
-    const rows = page === "traffic" && classRows(more);
-    navigate(store, rows ? withKeys(query, rows) : withSameWindow(path + withKeys(query, addToSearch(more, search)), store.state.route));
+    navigate(store, withSameWindow(path + withTerms(query, addToSearch(more, searchOf(query))), store.state.route));
     setText("");
   };
   const submit = (e: SubmitEvent): void => {
@@ -41,21 +45,22 @@ export function Filters({ store, search, hint, children }: { store: Store; searc
     if (e.key === "Escape") setText("");
     if (e.key !== "ArrowDown" && e.key !== "ArrowUp") return;
     e.preventDefault();
-    const stops = [...(e.currentTarget as Element).querySelectorAll<HTMLElement>("input, li button")];
+    const stops = [...(e.currentTarget as Element).querySelectorAll<HTMLElement>("input, li button:first-child")];
     stops[stops.indexOf(e.target as HTMLElement) + (e.key === "ArrowDown" ? 1 : -1)]?.focus();
   };
-  const nameOf = (key: Condition, value: string): string =>
-    key === "node" ? nodeName(value) : key === "route" ? `${search.method ?? ""} ${value}` : key === "reason" ? (names.find((n) => n.search.reason === value)?.name ?? value) : value === "true" ? "" : value;
-  const chips = (Object.entries(search) as [Condition, string][]).filter(([key]) => !(key === "method" && search.route));
+  const nameOf = ({ key, value }: Term): string => {
+    if (key.endsWith("node")) return nodeName(value);
+    if (key.endsWith("reason")) return names.find((n) => n.search.reason === value)?.name ?? value;
+    return key === "failed" || key === "slow" ? "" : value;
+  };
+  const remove = ({ key, value }: Term): void => navigate(store, withTerms(query, termsOf(searchOf(query)).filter((t) => t.key !== key || t.value !== value)));
+  const chips = termsOf(search);
   return (
     <div class="filters">
       <form role="search" onSubmit={submit} onKeyDown={move}>
-        {chips.map(([key, value]) => (
-          <button
-            key={key} type="button" class="chip" title="Remove this filter" data-testid={`filter-${key}`}
-            onClick={() => navigate(store, withKeys(query, { [key]: "", ...(key === "route" ? { method: "" } : {}) }))}
-          >
-            <span class="sr">Remove </span>{CONDITIONS[key]} <strong><bdi>{nameOf(key, value)}</bdi></strong> <span aria-hidden="true">×</span>
+        {chips.map((term, i) => (
+          <button key={`${term.key} ${term.value}`} type="button" class={isExclusion(term.key) ? "chip chip-not" : "chip"} title="Remove this filter" data-testid={`filter-${term.key}`} onClick={() => remove(term)}>
+            <span class="sr">Remove </span>{isAlternative(term, chips[i - 1]) && "or "}{labelOf(term.key)} <strong><bdi>{nameOf(term)}</bdi></strong> <span aria-hidden="true">×</span>
           </button>
         ))}
         <input value={text} onInput={(e) => setText(e.currentTarget.value)} aria-label={hint} placeholder={hint} spellcheck={false} autocomplete="off" data-testid="search" />
@@ -63,7 +68,14 @@ export function Filters({ store, search, hint, children }: { store: Store; searc
         {found.length === 0 && text.trim() !== "" && <p class="popup aside" role="status">No known name contains this. For a rare consumer, write consumer:NAME.</p>}
         {found.length > 0 && (
           <ul class="popup" aria-label="Suggestions">
-            {found.map((n) => <li key={JSON.stringify(n.search)}><button type="button" onClick={() => add(n.search)}><span class="aside">{n.kind}</span> <bdi>{n.name}</bdi></button></li>)}
+            {found.map((n) => (
+              <li key={JSON.stringify(n.search)}>
+                <button type="button" onClick={() => add(n.search)}><span class="aside">{n.kind}</span> <bdi>{n.name}</bdi></button>
+                {isFilter(n.search) && !Object.keys(n.search).some(isExclusion) && (
+                  <button type="button" class="exclude" onClick={() => add(excluding(n).search)} data-testid="exclude">Exclude<span class="sr"> {n.name}</span></button>
+                )}
+              </li>
+            ))}
           </ul>
         )}
       </form>

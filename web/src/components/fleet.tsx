@@ -1,18 +1,19 @@
 // The table of nodes, and the card of one.
 
 import { useMemo } from "preact/hooks";
-import type { Incident, Node, NodeState, TrafficList, TrafficRow } from "../api";
-import { buildOf, exact, NONE, parseTime, when } from "../format";
+import type { Incident, Node, NodeState, TrafficList } from "../api";
+import { buildOf, NONE, parseTime, when } from "../format";
 import { byTone, concerns, toneOf } from "../health";
 import { nodeHref, trafficHref } from "../routes";
 import { managerNow, type Store, useStore } from "../store";
-import { countsOf, stepsOf } from "../traffic";
+import { countsOf } from "../traffic";
+import { trendsOf } from "../trends";
 import { countColumns } from "./breakdown";
 import { Expiry } from "./certificates";
 import { useChoices } from "./choices";
 import { useIncidents } from "./incidents";
 import { Mark, StateMark } from "./marks";
-import { Sparkline } from "./sparkline";
+import { latencyTrend, requestsTrend, useTrends } from "./sparkline";
 import { type Column, FEW, Table } from "./table";
 
 /** "no data since 02:41" where there was some once. */
@@ -32,18 +33,6 @@ export function revisionOf(n: Node): { text: string; off: boolean } {
 
 /** Telemetry younger than this is live: nodes export every 10 s. */
 const LIVE_MS = 30_000;
-
-/** The requests of each node in the whole steps of a list. */
-function sparkColumn(list: TrafficList): Column<Node> {
-  const rows = new Map<string | undefined, TrafficRow[]>();
-  for (const r of list.rows ?? []) rows.set(r.node, [...(rows.get(r.node) ?? []), r]);
-  const top = (list.rows ?? []).reduce((most, r) => Math.max(most, r.requests), 0);
-  const values = (n: Node): number[] => stepsOf(list, rows.get(n.id) ?? []).filter((s) => !s.partial).map((s) => s.requests);
-  return {
-    key: "spark", label: "", title: "Requests over time; all rows share one scale", minor: true, sort: () => 0,
-    cell: (n) => <Sparkline values={values(n)} top={top} label={`up to ${exact(Math.max(0, ...values(n)))} in a step`} />,
-  };
-}
 
 const toneOfNode = (incidents: readonly Incident[], n: Node) => toneOf(incidents, (i) => concerns(i, { node: n.id }));
 
@@ -88,11 +77,15 @@ function withInventory(columns: Column<Node>[], nodes: readonly Node[], now: num
 export function NodesTable({ store, whole, traffic, steps }: { store: Store; whole: boolean; traffic: TrafficList | undefined; steps?: TrafficList | undefined }) {
   const live = useStore(store, (s) => s.overview?.nodes);
   const [choices, incidents, now] = [useChoices(store, whole), useIncidents(store), managerNow(store.state, Date.now())];
+  const inView = useTrends(store, whole ? undefined : "node");
   const counts = useMemo(() => {
     const rows = new Map((traffic?.rows ?? []).map((r) => [r.node, r]));
     const figures = traffic ? countColumns((n: Node) => countsOf(rows.get(n.id)), "Requests") : [];
-    return [...(steps ? [sparkColumn(steps)] : []), ...figures.map((c) => ({ ...c, least: c.minor }))];
-  }, [traffic, steps]);
+    const columns: Column<Node>[] = figures.map((c) => ({ ...c, least: c.minor }));
+    const keyOf = (n: Node) => ({ node: n.id });
+    if (whole) return steps ? [{ ...requestsTrend(trendsOf(steps, "node"), keyOf), minor: true }, ...columns] : columns;
+    return [requestsTrend(inView.trends, keyOf), ...columns.flatMap((c) => (c.key === "p95" ? [latencyTrend(inView.trends, keyOf), c] : c))];
+  }, [traffic, steps, inView.trends]);
   const known = new Set(live?.map((n) => n.id));
   // Beside the tiles, the table also needs the nodes that have served and are gone.
   const removed = (traffic?.rows ?? []).filter((r) => !whole && !known.has(r.node ?? "")).map((r): Node => ({
@@ -100,10 +93,10 @@ export function NodesTable({ store, whole, traffic, steps }: { store: Store; who
   }));
   const nodes = [...(live ?? []), ...removed];
   const tone = (n: Node) => toneOfNode(incidents, n);
-  const columns = whole ? withInventory(nodeColumns(now, incidents, counts), nodes, now) : nodeColumns(now, incidents, counts);
+  const columns = whole ? withInventory(nodeColumns(now, incidents, counts), nodes, now) : nodeColumns(now, incidents, counts).filter((c) => c.key !== "address");
   return (
     <Table
-      caption="Nodes" columns={columns} rows={nodes} brief={!whole} {...choices}
+      caption="Nodes" columns={columns} rows={nodes} brief={!whole} {...choices} onView={(drawn) => inView.onView(drawn.map((n) => ({ node: n.id })))}
       id={(n) => n.id} testid={(n) => `node-row-${n.id}`} href={(n) => (known.has(n.id) ? nodeHref(n.id) : trafficHref({ node: n.id }))}
       order={(a, b) => BADNESS[a.state] - BADNESS[b.state] || byTone(tone(a), tone(b)) || (a.name || a.id).localeCompare(b.name || b.id, "en", { numeric: true })}
       {...(whole || nodes.length > FEW ? { fields: nodeFields, fieldNames: NODE_FIELDS, hint: "state:down group:eu" } : {})}

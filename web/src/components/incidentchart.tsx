@@ -2,14 +2,16 @@
 
 import { useMemo } from "preact/hooks";
 import type { IncidentChart, IncidentDetail } from "../api";
+import { and, plural } from "../format";
 import { periodOf } from "../health";
 import { navigate } from "../navigate";
-import { questionAbout } from "../question";
-import { trafficHref } from "../routes";
+import { type Answer, questionAbout } from "../question";
+import type { Loaded } from "../resources";
+import { trafficHref, valuesOf } from "../routes";
 import { type Store, useNodeNames } from "../store";
+import { termsOf } from "../terms";
 import { countsOf, type Step, stepsOf } from "../traffic";
 import { Charts } from "./charts";
-import { useAnswer } from "./course";
 
 /** An incident's own chart outlives the short steps of the traffic. It does not tell failed requests from rejected ones. */
 function storedSteps({ points, step }: IncidentChart, kind: "failed" | "rejected") {
@@ -22,13 +24,16 @@ function storedSteps({ points, step }: IncidentChart, kind: "failed" | "rejected
   return { steps, total };
 }
 
-export function IncidentCharts({ store, incident: i }: { store: Store; incident: IncidentDetail }) {
-  const question = questionAbout(i);
-  const [{ body, state }, nodeName] = [useAnswer(store, question), useNodeNames(store)];
-  const { filters: f, window } = question;
+/** More names than this are only counted. */
+const MOST_NAMED = 3;
+const named = (names: string[], noun: string): string => (names.length > MOST_NAMED ? plural(names.length, noun) : and(names));
+
+export function IncidentCharts({ store, incident: i, got: { body, state } }: { store: Store; incident: IncidentDetail; got: Loaded<Answer> }) {
+  const nodeName = useNodeNames(store);
+  const { filters: f, window } = questionAbout(i);
   const course = body?.course;
   const requests = course?.total?.requests ?? 0;
-  // No filter selects several endpoints, and a small incident would vanish in the traffic of its group.
+  // An incident may not list all its endpoints, and a small one would vanish in the traffic of its group.
   const visible = f.route || (i.requests ?? 0) >= requests / 100;
   const stored = requests > 0 && visible && (course?.step ?? 0) <= Math.max(1800, i.chart?.step ?? 0) ? undefined : i.chart;
   const drawn = useMemo(
@@ -36,7 +41,10 @@ export function IncidentCharts({ store, incident: i }: { store: Store; incident:
     [course, stored],
   );
   if (!drawn || (!body && state === "loading")) return null;
-  const scope = stored?.scope ?? (f.route ? `${f.method} ${f.route}` : f.group ? `group ${f.group}` : "all gateways") + (f.node ? ` on ${nodeName(f.node)}` : "");
+  const endpoints = named(termsOf(f).filter((t) => t.key === "route").map((t) => t.value), "endpoint");
+  const groups = named(valuesOf(f.group).map((group) => `group ${group}`), "group");
+  const nodes = named(valuesOf(f.node).map(nodeName), "node");
+  const scope = stored?.scope ?? (endpoints || groups || "all gateways") + (nodes && ` on ${nodes}`);
   return (
     <Charts
       store={store} title={<a class="linkish" href={trafficHref(f, window)}>Traffic of {scope}</a>} noun="Requests" {...drawn} periods={[periodOf(i)]}

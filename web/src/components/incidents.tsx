@@ -4,6 +4,8 @@ import { useMemo, useState } from "preact/hooks";
 import type { Incident, Phrase } from "../api";
 import { and, exact, parseTime, plural, span, when } from "../format";
 import { mayReturn, TONES, worstOf } from "../health";
+import { type Answer, atMomentOf } from "../question";
+import { causeOf, findingsOf } from "../recap";
 import { examplePath, incidentsPath } from "../resources";
 import { consumerHref, incidentHref, requestHref, windowLabel } from "../routes";
 import { managerNow, type Store, useData, useNow, useStore, useWindow } from "../store";
@@ -52,18 +54,26 @@ function stateOf(i: Incident, now: number): string {
   return i.until ? `ended ${when(Date.parse(i.until), now)}, may return` : "ongoing";
 }
 
-/** Incidents as rows, each a link to its page. */
-export function IncidentList({ store, incidents }: { store: Store; incidents: readonly Incident[] }) {
+/** The origin, and the change before the start. The card is a link, so they have none. */
+function Findings({ incident, now }: { incident: Incident; now: number }) {
+  const [found, change] = [findingsOf(incident), (incident.change ?? []).map((p) => ({ ...p, link: "" }))];
+  if (!found && change.length === 0) return null;
+  return <span class="findings" data-testid="findings"><b>{found}</b><Phrases phrases={change} now={now} /></span>;
+}
+
+/** Incidents as rows, each a link to its page. cards adds what was found out about each. */
+export function IncidentList({ store, incidents, cards }: { store: Store; incidents: readonly Incident[]; cards?: boolean }) {
   const now = managerNow(store.state, useNow());
   return (
     <ul class="incidents">
       {incidents.map((i) => (
         <li key={i.key + i.since}>
           <a href={incidentHref(i)} class={i.until ? undefined : `lasts lasts-${TONES[i.severity]}`} data-testid="incident">
-            <span><strong>{i.title}</strong><small>{i.cause}</small></span>
+            <span><strong>{i.title}</strong><small>{causeOf(i)}</small></span>
             <span><Shape tone={TONES[i.severity]} /> {i.severity}<small>{stateOf(i, now)}</small></span>
             <span>{lasted(i, now)}<small>{i.until ? "from" : "since"} <Time at={parseTime(i.since)} now={now} /></small></span>
-            <span>{whom(i)}<small>{requestsOf(i)}</small></span>
+            <span>{whom(i)}<small data-testid="affected">{requestsOf(i)}</small></span>
+            {cards && <Findings incident={i} now={now} />}
           </a>
         </li>
       ))}
@@ -100,9 +110,9 @@ export function Example({ store, incident }: { store: Store; incident: Incident 
 }
 
 /** The current incidents that concern a view. A fixed window has none, because they may have begun after it. */
-export function Concerns({ store, keep }: { store: Store; keep: (i: Incident) => boolean }) {
+export function Concerns({ store, answer, keep }: { store: Store; answer: Answer | undefined; keep: (i: Incident) => boolean }) {
   const incidents = useIncidents(store);
-  return useWindow(store).kind === "fixed" ? null : <IncidentNotes store={store} incidents={incidents.filter(keep)} />;
+  return useWindow(store).kind === "fixed" ? null : <IncidentNotes store={store} incidents={incidents.filter(keep).map((i) => atMomentOf(answer, i))} />;
 }
 
 function IncidentNotes({ store, incidents }: { store: Store; incidents: readonly Incident[] }) {
@@ -138,11 +148,11 @@ export function PastSentence({ store }: { store: Store }) {
 const ROWS = { few: 10, page: 100 };
 
 /** The incidents, alerts and summary lines of the window. Those that last come first. */
-export function IncidentHistory({ store }: { store: Store }) {
+export function IncidentHistory({ store, keep = Boolean }: { store: Store; keep?: (i: Incident) => boolean }) {
   const w = useWindow(store);
   const got = useData(store, incidentsPath(w));
   const [most, setMost] = useState(ROWS.few);
-  const all = [...(got.body?.items ?? [])].sort((a, b) => Number(!b.until) - Number(!a.until));
+  const all = (got.body?.items ?? []).filter(keep).sort((a, b) => Number(!b.until) - Number(!a.until));
   return (
     <section aria-labelledby="incidents-title" data-testid="incidents">
       <header class="bar"><h2 id="incidents-title">History</h2><span class="aside">{windowLabel(w, managerNow(store.state, Date.now()))}</span></header>

@@ -1,19 +1,81 @@
-// A line as small as a word. All of a column share one scale.
+// Lines as small as a word, as columns of a table.
+
+import { useMemo, useRef } from "preact/hooks";
+import type { TrafficRow } from "../api";
+import { rate, seconds } from "../format";
+import { questionOf } from "../question";
+import { type Store, useData, useStore } from "../store";
+import type { Dimension, Step } from "../traffic";
+import { covering, selectorOf, trendNeed, type Trends, trendsOf } from "../trends";
+import type { Column } from "./table";
+
+/** The trends of a table by one dimension. The table tells onView which rows it draws. The last trends stay while the next are loading. */
+export function useTrends(store: Store, by: Dimension | undefined) {
+  const question = questionOf(useStore(store, (s) => s.route));
+  const values = useStore(store, (s) => by && s.inView[by]);
+  const got = useData(store, by && trendNeed(question, by, values)?.path);
+  const last = useRef(got.body);
+  if (got.state !== "loading") last.current = got.body;
+  const trends = useMemo(() => by && last.current && trendsOf(last.current, by), [by, last.current]);
+  const onView = (rows: readonly Partial<TrafficRow>[]): void => {
+    if (!by) return;
+    const { inView } = store.state;
+    store.set({ inView: { ...inView, [by]: covering(inView[by] ?? [], rows.map((row) => selectorOf(row, by))) } });
+  };
+  return { trends, onView };
+}
 
 /** Width and height in pixels. */
 const SIZE = { w: 88, h: 20 };
 
-/** The points of a polyline. */
-function sparkPoints(values: readonly number[], top: number): string {
-  const dx = SIZE.w / Math.max(1, values.length - 1);
-  return values.map((v, i) => `${(i * dx).toFixed(1)},${(SIZE.h - 1 - (top > 0 ? Math.min(1, v / top) : 0) * (SIZE.h - 2)).toFixed(1)}`).join(" ");
+/** What a line draws of a step. undefined leaves a gap. */
+type Figure = (s: Step) => number | undefined;
+
+/** The range may cut a step, so counts are drawn as rates. A step that lacks telemetry would look like a fall. */
+const rateOf = (s: Step, count: number): number | undefined => (s.lacking ? undefined : count / (s.to - s.from));
+
+const highest = (steps: readonly Step[], figure: Figure): number => steps.reduce((most, s) => Math.max(most, figure(s) ?? 0), 0);
+
+function pathOf(steps: readonly Step[], figure: Figure, top: number): string {
+  const dx = (SIZE.w - 2) / Math.max(1, steps.length - 1);
+  const points = steps.map(figure).map((v, i) => (v === undefined ? "" : `${(1 + i * dx).toFixed(1)},${(SIZE.h - 1 - Math.min(1, v / (top || 1)) * (SIZE.h - 2)).toFixed(1)}`));
+  return points.map((point, i) => point && (points[i - 1] ? `L${point}` : `M${point}h0`)).join("");
 }
 
-export function Sparkline({ values, top, label }: { values: readonly number[]; top: number; label: string }) {
-  if (values.length < 2) return <span class="silent">…</span>;
-  return (
-    <svg class="spark" width={SIZE.w} height={SIZE.h} viewBox={`0 0 ${SIZE.w} ${SIZE.h}`} role="img" aria-label={label}>
-      <polyline points={sparkPoints(values, top)} />
-    </svg>
-  );
+interface Kind {
+  key: string;
+  title: string;
+  figure: Figure;
+  format: (n: number) => string;
+  failed?: Figure;
 }
+
+function column<T>({ key, title, figure, format, failed }: Kind, trends: Trends | undefined, keyOf: (row: T) => Partial<TrafficRow>): Column<T> {
+  const sharedTop = highest(trends?.peers ?? [], figure);
+  const cell = (row: T) => {
+    const steps = trends?.of(keyOf(row)) ?? [];
+    if (steps.length === 0) return null;
+    const peak = highest(steps, figure);
+    return (
+      <svg class="spark" width={SIZE.w} height={SIZE.h} role="img">
+        <title>{`${title}: up to ${format(peak)}`}</title>
+        <path class="spark-zero" d={`M1,${SIZE.h - 0.5}H${SIZE.w - 1}`} />
+        <path d={pathOf(steps, figure, sharedTop || peak)} />
+        {failed && <path class="spark-failed" d={pathOf(steps, failed, sharedTop || peak)} />}
+      </svg>
+    );
+  };
+  return { key, label: "", title, sort: () => 0, cell };
+}
+
+/** A smaller share of failures would not rise from the axis. */
+const VISIBLE_SHARE = 0.1;
+
+const REQUESTS: Kind = {
+  key: "trend", title: "Rate over time", format: rate, figure: (s) => rateOf(s, s.requests),
+  failed: (s) => (s.failed > VISIBLE_SHARE * s.requests ? rateOf(s, s.failed) : undefined),
+};
+const LATENCY: Kind = { key: "p95-trend", title: "p95 over time", format: seconds, figure: (s) => s.latency?.p95 };
+
+export const requestsTrend = <T,>(trends: Trends | undefined, keyOf: (row: T) => Partial<TrafficRow>): Column<T> => column(REQUESTS, trends, keyOf);
+export const latencyTrend = <T,>(trends: Trends | undefined, keyOf: (row: T) => Partial<TrafficRow>): Column<T> => ({ ...column(LATENCY, trends, keyOf), minor: true });

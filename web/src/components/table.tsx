@@ -53,6 +53,8 @@ export interface TableProps<T> {
   href?: (row: T) => string;
   /** The table stands among other things on its page. */
   brief?: boolean;
+  /** Gets the rows that are drawn, once scrolling and typing have paused. */
+  onView?: ((rows: readonly T[]) => void) | undefined;
   empty: ComponentChildren;
 }
 
@@ -65,6 +67,7 @@ const ROW = 32;
 const FIRST_ROWS = 36;
 /** Rows drawn above and below the view, so that scrolling shows no gap. */
 const SPARE = 12;
+const VIEW_PAUSE_MS = 100;
 
 /** Splits "-errors" into column and direction. */
 export function parseSort(sort: string): { key: string; down: boolean } {
@@ -110,6 +113,10 @@ export function Table<T>(p: TableProps<T>) {
   };
   useEffect(look, [many, rows.length]);
   const shown = many ? rows.slice(range.from, range.to) : rows;
+  useEffect(() => {
+    const timer = setTimeout(() => p.onView?.(shown), VIEW_PAUSE_MS);
+    return () => clearTimeout(timer);
+  }, [shown.map(p.id).join()]);
   const above = many ? Math.min(range.from, rows.length) * row : 0;
   const below = many ? Math.max(0, rows.length - range.to) * row : 0;
   const sorted = parseSort(p.sort);

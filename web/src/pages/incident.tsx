@@ -6,6 +6,7 @@ import { may, mayReadConsumers } from "../access";
 import { acknowledge, addNote, declareUsual, unacknowledge } from "../actions";
 import type { Incident, IncidentDetail, IncidentEpisode, KeptRequest, TimelineEntry } from "../api";
 import { Act, Pending, Progress } from "../components/act";
+import { useAnswer } from "../components/course";
 import { Fact, Facts, Gone } from "../components/facts";
 import { IncidentCharts } from "../components/incidentchart";
 import { lasted, Phrases, sentenceOf } from "../components/incidents";
@@ -14,6 +15,7 @@ import { Origins } from "../components/origins";
 import { SilenceButton } from "../components/silences";
 import { exact, NONE, parseTime, plural, seconds } from "../format";
 import { mayReturn, TONES } from "../health";
+import { atMomentOf, questionAbout } from "../question";
 import { incidentPath, incidentRolloutPath } from "../resources";
 import { aroundHref, consumerHref, endpointHref, objectiveHref, requestHref } from "../routes";
 import { managerNow, type Store, useData, useNow, useStore } from "../store";
@@ -25,12 +27,14 @@ export function IncidentPage({ store, id }: { store: Store; id: string }) {
   if (got.status === 404) return <Gone what="incident" id={id} loading={false} href="/incidents" all="All incidents" />;
   return (
     <Pending what="The incident" state={got.state} problem={got.problem} has={got.body !== undefined}>
-      {got.body && <Report store={store} i={got.body} now={now} />}
+      {got.body && <Report store={store} incident={got.body} now={now} />}
     </Pending>
   );
 }
 
-function Report({ store, i, now }: { store: Store; i: IncidentDetail; now: number }) {
+function Report({ store, incident, now }: { store: Store; incident: IncidentDetail; now: number }) {
+  const traffic = useAnswer(store, questionAbout(incident));
+  const i = atMomentOf(traffic.body, incident);
   const [since = now, until] = [parseTime(i.since), parseTime(i.until)];
   const then = (href: string): string => aroundHref(href, since / 1000, until && until / 1000, now / 1000);
   return (
@@ -44,7 +48,7 @@ function Report({ store, i, now }: { store: Store; i: IncidentDetail; now: numbe
           <Fact name="Start"><Time at={since} now={now} exact /></Fact>
           <Fact name="End" testid="incident-end">{until ? <Time at={until} now={now} exact /> : "ongoing"}</Fact>
           <Fact name="Duration">{lasted(i, now)}</Fact>
-          {i.requests && <Fact name={i.kind === "no_traffic" ? "Missing requests, about" : "Affected requests"}>{exact(i.requests)}</Fact>}
+          {i.requests && <Fact name={i.kind === "no_traffic" ? "Missing requests, about" : "Affected requests"} testid="affected">{exact(i.requests)}</Fact>}
           {i.consumer_count && <Fact name="Consumers">{exact(i.consumer_count)}</Fact>}
           {i.caused_by && <Fact name="Caused by"><a href={then(consumerHref(i.caused_by))}><bdi>{i.caused_by}</bdi></a></Fact>}
           {i.usual_since && <Fact name="Usual since"><Time at={parseTime(i.usual_since)} now={now} exact /></Fact>}
@@ -58,7 +62,7 @@ function Report({ store, i, now }: { store: Store; i: IncidentDetail; now: numbe
       {i.episodes && i.episodes.length > 1 && (
         <Part title="Episodes" timed>{i.episodes.map((e) => <Episode key={e.since + e.cause} e={e} now={now} />)}</Part>
       )}
-      {i.chart && <IncidentCharts store={store} incident={i} />}
+      {i.chart && <IncidentCharts store={store} incident={incident} got={traffic} />}
       <div class="parts">
         {i.consumer_count && (
           <Part title="Consumers hit worst">

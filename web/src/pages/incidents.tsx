@@ -10,12 +10,13 @@ import { Silences } from "../components/silences";
 import { type Column, Table } from "../components/table";
 import { WindowPicker } from "../components/window";
 import { exact, parseTime, plural } from "../format";
-import { severityOf, TONES } from "../health";
+import { isHeld, severityOf, TONES } from "../health";
 import { alertsPath } from "../resources";
-import { type Doing, managerNow, type Store, useData } from "../store";
+import { type Doing, managerNow, type Store, useData, useStore } from "../store";
 
 export function IncidentsPage({ store }: { store: Store }) {
   const got = useData(store, alertsPath);
+  const health = useStore(store, (s) => s.overview?.cluster.health);
   const { firing = [], receivers = [] } = got.body ?? {};
   const now = managerNow(store.state, Date.now());
   return (
@@ -23,9 +24,9 @@ export function IncidentsPage({ store }: { store: Store }) {
       <header class="bar"><h1>Incidents</h1><WindowPicker store={store} /></header>
       <IncidentHistory store={store} />
       <section aria-labelledby="alerts-title">
-        <header class="bar"><h2 id="alerts-title">Alerts</h2><span class="aside">open now; that of an incident closes ten minutes after its end</span></header>
+        <header class="bar"><h2 id="alerts-title">Alerts</h2><span class="aside">firing now; that of an incident is held for ten minutes after its end</span></header>
         <Pending what="The alerts" state={got.state} problem={got.problem} has={got.body !== undefined}>
-          {firing.length === 0 ? <p class="calm">No alerts are firing.</p> : <ul class="attention alerts">{firing.map((a) => <Firing key={JSON.stringify(a.labels)} alert={a} now={now} />)}</ul>}
+          {firing.length === 0 ? <p class="calm">No alerts are firing.</p> : <ul class="attention alerts">{firing.map((a) => <Firing key={JSON.stringify(a.labels)} alert={a} held={Boolean(health) && isHeld(a, health?.incidents)} now={now} />)}</ul>}
         </Pending>
       </section>
       <Silences store={store} now={now} />
@@ -34,15 +35,15 @@ export function IncidentsPage({ store }: { store: Store }) {
   );
 }
 
-function Firing({ alert, now }: { alert: Alert; now: number }) {
+function Firing({ alert, held, now }: { alert: Alert; held: boolean; now: number }) {
   const { labels, annotations, since, redundant, silenced_by } = alert;
-  const tone = silenced_by ? "info" : TONES[severityOf(alert)];
+  const tone = silenced_by || held ? "info" : TONES[severityOf(alert)];
   const words = (annotations.description ?? "").split("`"); // commands stand between backticks
   return (
     <li data-testid="alert">
       <p>
         <Mark tone={tone} />
-        <strong>{annotations.summary || labels.alertname}</strong> <span class="aside">{labels.alertname}, since <Time at={parseTime(since)} now={now} />{redundant && ", not sent to chats"}{silenced_by && ", silenced"}</span>
+        <strong>{annotations.summary || labels.alertname}</strong> <span class="aside">{labels.alertname}, since <Time at={parseTime(since)} now={now} />{held && ", held in case it returns"}{redundant && ", not sent to chats"}{silenced_by && ", silenced"}</span>
       </p>
       <p>{words.map((w, i) => (i % 2 === 1 ? <code key={i}>{w}</code> : w))}</p>
     </li>

@@ -43,7 +43,7 @@ export function NodePage({ store, id }: { store: Store; id: string }) {
           <span class="aside">{n.state_cause}{parseTime(n.state_since) !== undefined && <> since <Time at={parseTime(n.state_since)} now={now} /></>}</span>
           <WindowPicker store={store} shown={got.body && rangeOf(got.body.course)} />
         </header>
-        <Concerns store={store} keep={(i) => concerns(i, { node: id })} />
+        <Concerns store={store} answer={got.body} keep={(i) => concerns(i, { node: id })} />
         {!n.managed && n.group && <p class="note">This is <a href="/senders">a declared gateway</a>. The manager counts its requests, and does not configure it.</p>}
         {!n.managed && !n.group && (
           <div class="note" data-testid="unmanaged">

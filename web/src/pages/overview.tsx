@@ -1,7 +1,7 @@
 // Is the fleet well? The incidents or the sentence, the three charts, what needs attention, the
 // tables; and, before the first gateway, how to add one.
 
-import type { Incident, Overview, Trouble } from "../api";
+import type { Alert, Incident, Overview, Trouble } from "../api";
 import { BriefTable } from "../components/breakdown";
 import { Course, useAnswer } from "../components/course";
 import { NodesTable } from "../components/fleet";
@@ -10,9 +10,11 @@ import { Shape, toneWord } from "../components/marks";
 import { useMedia, WALL } from "../components/media";
 import { WindowPicker } from "../components/window";
 import { exact, hoverTime, parseTime, plural, rate, ratio, seconds, when } from "../format";
-import { mayReturn, severityOf, TONES } from "../health";
+import { isHeld, mayReturn, severityOf, TONES } from "../health";
+import { type Answer, atMomentOf } from "../question";
+import { oncePerIncident, withoutIncidents } from "../recap";
 import { alertsPath } from "../resources";
-import { managerNow, type Store, useData, useNow, useStore, useWindow } from "../store";
+import { managerNow, type Store, useData, useEvents, useNow, useStore, useWindow } from "../store";
 import { rangeOf } from "../traffic";
 import { Empty } from "./empty";
 import { EventList } from "./events";
@@ -20,7 +22,7 @@ import { EventList } from "./events";
 export function OverviewPage({ store }: { store: Store }) {
   const overview = useStore(store, (s) => s.overview);
   const [w, got, past] = [useWindow(store), useAnswer(store), useIncidents(store, true)];
-  const troubles = useTroubles(store);
+  const { troubles, held } = useTroubles(store);
   if (!overview) return <Frame store={store} />;
   if (!overview.nodes?.length && !store.state.route.query.has("w") && w.kind === "live" && !troubles.some(isCritical)) return <Empty store={store} />;
   const lines = w.kind === "live" ? troubles.filter((t) => !t.incident) : [];
@@ -35,7 +37,7 @@ export function OverviewPage({ store }: { store: Store }) {
           {w.kind === "fixed" && <Meanwhile troubles={troubles} />}
           <WindowPicker store={store} shown={got.body && rangeOf(got.body.course)} />
         </header>
-        {w.kind === "live" ? <Sentence store={store} overview={overview} troubles={troubles} past={past} /> : <PastSentence store={store} />}
+        {w.kind === "live" ? <Sentence store={store} overview={overview} troubles={troubles} held={held.length} past={past} answer={got.body} /> : <PastSentence store={store} />}
         {got.state === "failed" && activity && <p class="recap">In the last minute: {rate(activity.requests_per_second)}, {ratio(activity.error_ratio)} failed, p95 {seconds(activity.latency?.p95)}.</p>}
       </section>
       <div class="upper">
@@ -45,12 +47,12 @@ export function OverviewPage({ store }: { store: Store }) {
           <Latest store={store} />
         </div>
       </div>
-      {(w.kind === "fixed" || past.some((i) => i.until && !mayReturn(i, Date.now()))) && <IncidentHistory store={store} />}
+      {(w.kind === "fixed" || past.some((i) => i.until && !mayReturn(i, Date.now()))) && <IncidentHistory store={store} keep={(i) => w.kind === "fixed" || Boolean(i.until)} />}
       {got.body && <BriefTable store={store} answer={got.body} table={0} />}
       <div class="pairs wall">
         {got.body && <BriefTable store={store} answer={got.body} table={1} />}
         <section aria-label="Nodes">
-          <header class="bar"><h2>Nodes</h2><a href="/traffic?by=node">Open in Traffic</a></header>
+          <header class="bar"><h2>Nodes</h2><a href="/traffic?by=node&chart=requests">Open in Traffic</a></header>
           <NodesTable store={store} whole={false} traffic={got.body?.tables[2]} />
         </section>
       </div>
@@ -61,14 +63,16 @@ export function OverviewPage({ store }: { store: Store }) {
 const isCritical = (t: Trouble): boolean => t.severity === "critical";
 
 /** What needs attention. The summary leaves out alerts that an incident stands for, but they can fire without it, as between two outages. */
-function useTroubles(store: Store): readonly Trouble[] {
-  const known = useStore(store, (s) => s.overview?.cluster.health?.attention) ?? [];
-  const open = useData(store, alertsPath).body?.firing?.filter((a) => severityOf(a) === "critical" && !a.silenced_by) ?? [];
-  if (known.some(isCritical)) return known;
+function useTroubles(store: Store): { troubles: readonly Trouble[]; held: readonly Alert[] } {
+  const { attention: known = [], incidents } = useStore(store, (s) => s.overview?.cluster.health) ?? {};
+  const firing = useData(store, alertsPath).body?.firing?.filter((a) => severityOf(a) === "critical" && !a.silenced_by) ?? [];
+  if (known.some(isCritical)) return { troubles: known, held: [] };
+  const held = firing.filter((a) => isHeld(a, incidents));
+  const open = firing.filter((a) => !held.includes(a));
   const alerts = open.map(({ labels, annotations, since }): Trouble => (
     { key: JSON.stringify(labels), severity: "critical", subject: "Alert:", text: annotations.summary || (labels.alertname ?? ""), link: "/incidents", since }
   ));
-  return [...alerts, ...known];
+  return { troubles: [...alerts, ...known], held };
 }
 
 /** The page before the first data: the frame at once, words after a second (by the style sheet). */
@@ -94,22 +98,37 @@ const MOST_INCIDENTS = 5;
 
 const CALM = " Nothing needs attention.";
 
-/** The incidents that last or may return, with an example request of the worst, and the manager's summary. */
-function Sentence({ store, overview, troubles, past }: { store: Store; overview: Overview; troubles: readonly Trouble[]; past: readonly Incident[] }) {
+const heldWords = (count: number): string =>
+  count === 1 ? " 1 critical incident has ended; its alert is held for ten minutes in case it returns." : ` ${count} critical incidents have ended; their alerts are held for ten minutes in case they return.`;
+
+interface SentenceProps {
+  store: Store;
+  overview: Overview;
+  troubles: readonly Trouble[];
+  /** The number of alerts whose incidents have ended. */
+  held: number;
+  past: readonly Incident[];
+  answer: Answer | undefined;
+}
+
+/** The incidents that last or may return, with an example request of the worst, and what else the manager's summary says. */
+function Sentence({ store, overview, troubles, held, past, answer }: SentenceProps) {
   const { summary = [], attention = [], incidents: current = [] } = overview.cluster.health ?? {};
   const now = managerNow(store.state, Date.now());
   const incidents = [...current, ...past.filter((i) => i.severity === "critical" && mayReturn(i, now) && !i.silenced_by && !current.some((c) => c.key === i.key))];
   const [[worst], alerts] = [incidents, troubles.length - attention.length];
   const unread = useData(store, alertsPath).state === "loading";
-  const phrases = summary.filter((p) => p.text !== CALM || !(worst || alerts > 0 || unread));
+  const cards = incidents.slice(0, MOST_INCIDENTS).map((i) => atMomentOf(answer, i));
+  const phrases = withoutIncidents(summary, cards).filter((p) => p.text !== CALM || !(worst || alerts + held > 0 || unread));
+  if (held > 0) phrases.push({ text: heldWords(held) });
   if (alerts > 0) phrases.unshift({ text: `${plural(alerts, "critical alert is", "critical alerts are")} open.`, severity: "critical", link: "/incidents" }, { text: " " });
   return (
     <>
-      {worst && <IncidentList store={store} incidents={incidents.slice(0, MOST_INCIDENTS)} />}
+      {worst && <IncidentList store={store} incidents={cards} cards />}
       {incidents.length > MOST_INCIDENTS && <p><a href="/incidents">{plural(incidents.length - MOST_INCIDENTS, "more incident")}</a></p>}
       <p class={worst ? "recap" : "sentence"} data-testid="sentence"><Phrases phrases={phrases} now={now} /></p>
       {current[0] && <Example store={store} incident={current[0]} />}
-      <p class="sr" role="status">{attentionWords(troubles) || (overview.nodes?.length && !unread && !worst ? "Nothing needs attention" : "")}</p>
+      <p class="sr" role="status">{attentionWords(troubles) || (overview.nodes?.length && !unread && !worst && held === 0 ? "Nothing needs attention" : "")}</p>
     </>
   );
 }
@@ -163,17 +182,16 @@ const LATEST = { usual: 5, wall: 11 };
 
 function Latest({ store }: { store: Store }) {
   const most = useMedia(WALL) ? LATEST.wall : LATEST.usual;
+  const shown = new Set(oncePerIncident(useEvents(store)).map((e) => e.id));
   return (
     <section class="latest" aria-labelledby="latest-title">
       <header class="bar">
         <h2 id="latest-title"><a href="/events">Events</a></h2>
       </header>
-      <EventList store={store} keep={everything} most={most} />
+      <EventList store={store} keep={(e) => shown.has(e.id)} most={most} />
     </section>
   );
 }
-
-const everything = (): boolean => true;
 
 function Line({ trouble: t, now }: { trouble: Trouble; now: number }) {
   const tone = TONES[t.severity];

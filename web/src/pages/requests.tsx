@@ -4,13 +4,16 @@ import { useMemo } from "preact/hooks";
 import { Pending } from "../components/act";
 import { Choice, Select } from "../components/choices";
 import { Filters } from "../components/filters";
+import { Notices } from "../components/notices";
 import { RequestTable, TraceTable } from "../components/requests";
 import { WindowPicker } from "../components/window";
 import { and, exact } from "../format";
 import { limitOf, MOST_REQUESTS, operationsPath, searchPaths, servicesPath, tracesPath } from "../resources";
 import { withKey } from "../routes";
-import { byID, carried, CONDITIONS, searchOf, spanTags } from "../search";
+import { byID, carried, labelOf, searchOf } from "../search";
+import { spanTags } from "../spantags";
 import { type Store, useData, useStore } from "../store";
+import { selectsUnknown } from "../terms";
 import { viewTrace } from "../trace";
 
 export function RequestsPage({ store }: { store: Store }) {
@@ -37,8 +40,11 @@ function Requests({ store }: { store: Store }) {
   const paths = searchPaths(route, store.state.me, useStore(store, (s) => s.data));
   const found = useData(store, paths.at(-1));
   const [items, id] = [found.body?.items ?? [], byID(searchOf(route.query))];
+  const notices = useData(store, paths[0]).body?.notices;
+  if (items.length === 0 && selectsUnknown(notices)) return <Notices store={store} notices={notices} />;
   return (
     <Pending what="The requests" state={found.state} problem={found.problem} has={found.body !== undefined}>
+      <Notices store={store} notices={notices} />
       {paths.length > 1 && items.length > 0 && !id && <p class="note">No request failed with exactly this reason. These requests called the backend and failed.</p>}
       <Found query={route.query} count={items.length} warnings={found.body?.warnings ?? []} />
       <RequestTable store={store} requests={items} empty={id ? "No stored request has this id, and nothing has this name." : NOTHING} />
@@ -50,8 +56,8 @@ function Traces({ store }: { store: Store }) {
   const route = useStore(store, (s) => s.route);
   const found = useData(store, tracesPath(route));
   const traces = useMemo(() => (found.body?.data ?? []).map(viewTrace), [found.body]);
-  const ignored = spanTags(searchOf(route.query)).ignored.map((key) => CONDITIONS[key]);
-  const warnings = [...(found.body?.data?.flatMap((t) => t.warnings ?? []).slice(0, 1) ?? []), ...(ignored.length > 0 ? [`This ${and(ignored)} filter applies only to the list of requests.`] : [])];
+  const ignored = spanTags(searchOf(route.query)).ignored.map((key) => `“${labelOf(key)}”`);
+  const warnings = [...(found.body?.data?.flatMap((t) => t.warnings ?? []).slice(0, 1) ?? []), ...(ignored.length > 0 ? [`Traces are not filtered by ${and(ignored)} in this form. The list of requests is.`] : [])];
   return (
     <Pending what="The traces" state={found.state} problem={found.problem} has={found.body !== undefined}>
       <Found query={route.query} count={traces.length} warnings={warnings} />

@@ -12,43 +12,53 @@ import { Filters } from "../components/filters";
 import { NodeCard } from "../components/fleet";
 import { Concerns } from "../components/incidents";
 import { NoAccess } from "../components/noaccess";
+import { Notices } from "../components/notices";
 import { WindowPicker } from "../components/window";
 import { between, exact } from "../format";
 import { concerns } from "../health";
-import { type Answer, blames, COMPARISONS, countsCalls, hasConsumers, type Question, questionOf, sameRange } from "../question";
+import { type Answer, asUnderstood, blames, COMPARISONS, countsCalls, hasConsumers, type Question, questionOf, sameRange } from "../question";
 import { configuredNeed, type Loaded } from "../resources";
 import { trafficHref } from "../routes";
 import { type Store, useData, useStore } from "../store";
+import { selectsUnknown, singles } from "../terms";
 import { type Dimension, DIMENSIONS, type Line, rangeOf } from "../traffic";
 
 export function TrafficPage({ store }: { store: Store }) {
   const question = questionOf(useStore(store, (s) => s.route));
   const me = useStore(store, (s) => s.me);
   const got = useAnswer(store);
-  const { filters: f, compare = "" } = question;
+  const { filters, compare = "" } = question;
+  const meant = asUnderstood(question, got.body);
+  const f = singles(meant.filters);
+  const course = got.body?.course;
+  // Zeros would claim that something has had no requests.
+  const isUnknown = selectsUnknown(course?.notices) && !course?.total?.requests;
+  const isRefused = me && hasConsumers(question) && !mayReadConsumers(me, filters.group);
+  const isNarrow = filters.node || filters.route || filters.route_prefix || filters.consumer || filters.backend;
   return (
     <>
       <section aria-labelledby="title">
         <header class="bar"><h1 id="title">Traffic</h1><WindowPicker store={store} shown={got.body && rangeOf(got.body.course)} /></header>
-        <Filters store={store} search={f} hint="Filter by endpoint, consumer, backend, node, reason, status or revision">
+        <Filters store={store} search={filters} hint="A name, a path, /orders/*, 5xx, or -name to exclude it">
           <Select store={store} label="Compare with" name="compare" chosen={compare} options={{ "": "nothing", ...COMPARISONS }} />
         </Filters>
+        <Notices store={store} notices={course?.notices} />
         {f.node && <NodeCard store={store} id={f.node} />}
-        {f.route && <EndpointCard store={store} question={question} />}
+        {f.route && <EndpointCard store={store} question={meant} />}
         {f.consumer && mayReadConsumers(me, f.group) && <ConsumerCard store={store} name={f.consumer} />}
         {f.backend && <EjectionNote store={store} backend={f.backend} />}
         {blames(question) && f.reason !== "incomplete" && (
           <p class="note concern">
             <span>
               The reasons of calls are not kept by endpoint or status, so this view counts the requests that failed for this reason. An endpoint that merges several backends
-              has <a href={trafficHref({ ...f, reason: "incomplete", status: "", by: question.tables.join() })}>an incomplete response</a> instead.
+              has <a href={trafficHref({ ...filters, reason: "incomplete", status: "", by: question.tables.join() })}>an incomplete response</a> instead.
             </span>
           </p>
         )}
-        {(f.node || f.route || f.consumer || f.backend) && <Concerns store={store} keep={(i) => concerns(i, f)} />}
+        {isNarrow && <Concerns store={store} answer={got.body} keep={(i) => concerns(i, meant.filters)} />}
       </section>
-      {me && hasConsumers(question) && !mayReadConsumers(me, f.group) ? <NoAccess me={me} to="consumers" /> : <Course store={store} got={got} />}
-      <Grouped store={store} question={question} got={got} />
+      {isRefused ? <NoAccess me={me} to="consumers" /> : !isUnknown && <Course store={store} got={got} />}
+      {!isUnknown && <Grouped store={store} question={question} got={got} />}
     </>
   );
 }
@@ -62,13 +72,13 @@ const PARTS: Record<string, { label: string; keep: (l: Line) => boolean }> = {
 
 function Grouped({ store, question, got: { body: answer, state } }: { store: Store; question: Question; got: Loaded<Answer> }) {
   const show = useStore(store, (s) => s.route.query.get("show") ?? "");
-  const configured = useData(store, configuredNeed(answer?.question ?? question, store.state.me)?.path).body;
+  const configured = useData(store, configuredNeed(asUnderstood(answer?.question ?? question, answer), store.state.me)?.path).body;
   const all = useLines(store, answer, 0, configured);
   const lines = useMemo(() => all.filter(PARTS[show]?.keep ?? Boolean), [all, show]);
   const [{ filters: f }, by = []] = [question, question.tables[0]];
   // Consumers are not counted by backend.
   const fits = (d: Dimension, beside?: Dimension): boolean =>
-    d === "consumer" ? mayReadConsumers(store.state.me, f.group) && !f.backend && beside !== "backend" : d !== "backend" || (!f.consumer && beside !== "consumer");
+    d === "consumer" ? mayReadConsumers(store.state.me, f.group) && !f.backend && !f.not_backend && beside !== "backend" : d !== "backend" || (!f.consumer && !f.not_consumer && beside !== "consumer");
   const dimensions = Object.keys(DIMENSIONS) as Dimension[];
   const firsts = dimensions.filter((d) => fits(d)).map((d) => [d, DIMENSIONS[d]]);
   const seconds = dimensions.filter((d) => d !== by[0] && fits(d, by[0])).map((d) => [`${by[0]},${d}`, d]);
@@ -92,7 +102,7 @@ function Grouped({ store, question, got: { body: answer, state } }: { store: Sto
 
 /** What the manager could not tell apart, and why a table may not add up. */
 function limitsOf({ question, course, tables: [table = course] }: Answer, lines: readonly Line[]): string[] {
-  const texts = [...(course.unsplit ?? []), ...(table.unsplit ?? [])].filter((u) => u.what !== "consumer").map((u) => u.text);
+  const texts = [...(course.unsplit ?? []), ...(table.unsplit ?? []).filter((u) => u.what !== "consumer")].map((u) => u.text);
   if (countsCalls(question)) texts.push("This view counts the calls to backends, with their own statuses and reasons. A request can make several calls, or none.");
   if (!sameRange(course, table)) texts.push(`The table covers ${between(Date.parse(table.since), Date.parse(table.until), Date.now())}, because its counts are kept in other steps.`);
   if (new Set(lines.map((l) => l.row.group?.startsWith("proxy:") ?? false)).size > 1) texts.push("The tiles leave out proxies, because the gateways behind them count the same requests.");
