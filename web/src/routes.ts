@@ -229,9 +229,13 @@ export function aroundHref(path: string, since: number, until: number | undefine
 
 /** A node's name stands for its id, unless several have it. */
 export function routeByName(route: Route, nodes: readonly { id: string; name: string }[]): Route {
-  if (route.page !== "node" || nodes.some((n) => n.id === route.id)) return route;
-  const [named, another] = nodes.filter((n) => n.name === route.id);
-  return named && !another ? { ...route, id: named.id } : route;
+  const idOf = (text: string): string => {
+    const [named, another] = nodes.filter((n) => n.name === text);
+    return named && !another && !nodes.some((n) => n.id === text) ? named.id : text;
+  };
+  if (route.page === "node") return idOf(route.id) === route.id ? route : { ...route, id: idOf(route.id) };
+  const query = new URLSearchParams([...route.query].map(([key, value]) => [key, key === "node" || key === "not_node" ? idOf(value) : value]));
+  return String(query) === String(route.query) ? route : { ...route, query };
 }
 
 const validRange = (from = 0, to = 0): Fixed | undefined => (from > 0 && to - from >= MIN_ZOOM && to < LATEST ? fixed(from, to) : undefined);

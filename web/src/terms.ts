@@ -90,9 +90,8 @@ export function admitsEndpoint(s: Search, { method = "", route = "" }: { method?
 export function understood(s: Search, notices: readonly QueryNotice[] = []): Search {
   const meanings = (key: Condition, value: string): Term[] => {
     const notice = notices.find((n) => n.kind === "interpreted" && n.parameter === key && n.value === value);
-    const isWildcard = notice && key.endsWith("route") && value.endsWith("*");
-    if (isWildcard) return [{ key: `${key}_prefix` as Condition, value: value.replace(/\*+$/, "") }];
-    return (notice?.matches ?? [value]).map((match) => ({ key, value: match }));
+    const isPrefix = (match: string): boolean => key.endsWith("route") && value.endsWith("*") && !match.endsWith("*");
+    return (notice?.matches ?? [value]).map((match) => ({ key: isPrefix(match) ? (`${key}_prefix` as Condition) : key, value: match }));
   };
   return searchFrom(KEYS.flatMap((key) => valuesOf(s[key]).flatMap((value) => meanings(key, value))));
 }
@@ -105,5 +104,7 @@ export function corrected(query: URLSearchParams, { kind, parameter, value }: Qu
   const values = query.getAll(parameter);
   if (kind === "unknown_parameter") return withKeys(query, { [parameter]: "", ...(to ? { [to]: [...query.getAll(to), ...values] } : {}) });
   const replacesMethod = parameter === "route" && values.length === 1 && (to === "" || splitEndpoint(to).method !== "");
-  return withKeys(query, { [parameter]: values.map((v) => (v === value ? to : v)), ...(replacesMethod ? { method: "" } : {}) });
+  // The manager writes methods in capitals.
+  const typed = values.includes(value) ? value : values.find((v) => v.toLowerCase() === value.toLowerCase());
+  return withKeys(query, { [parameter]: values.map((v) => (v === typed ? to : v)), ...(replacesMethod ? { method: "" } : {}) });
 }

@@ -43,6 +43,7 @@ export function TrafficPage({ store }: { store: Store }) {
           <Select store={store} label="Compare with" name="compare" chosen={compare} options={{ "": "nothing", ...COMPARISONS }} />
         </Filters>
         <Notices store={store} notices={course?.notices} />
+        {course?.unsplit?.map((u) => u.what === "consumer" && <p key={u.text} class="notice note">{u.text}</p>)}
         {f.node && <NodeCard store={store} id={f.node} />}
         {f.route && <EndpointCard store={store} question={meant} />}
         {f.consumer && mayReadConsumers(me, f.group) && <ConsumerCard store={store} name={f.consumer} />}
@@ -102,7 +103,7 @@ function Grouped({ store, question, got: { body: answer, state } }: { store: Sto
 
 /** What the manager could not tell apart, and why a table may not add up. */
 function limitsOf({ question, course, tables: [table = course] }: Answer, lines: readonly Line[]): string[] {
-  const texts = [...(course.unsplit ?? []), ...(table.unsplit ?? []).filter((u) => u.what !== "consumer")].map((u) => u.text);
+  const texts = [...(course.unsplit ?? []), ...(table.unsplit ?? [])].filter((u) => u.what !== "consumer").map((u) => u.text);
   if (countsCalls(question)) texts.push("This view counts the calls to backends, with their own statuses and reasons. A request can make several calls, or none.");
   if (!sameRange(course, table)) texts.push(`The table covers ${between(Date.parse(table.since), Date.parse(table.until), Date.now())}, because its counts are kept in other steps.`);
   if (new Set(lines.map((l) => l.row.group?.startsWith("proxy:") ?? false)).size > 1) texts.push("The tiles leave out proxies, because the gateways behind them count the same requests.");

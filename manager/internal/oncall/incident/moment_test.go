@@ -26,8 +26,8 @@ func TestRecountEndsWithTheRange(t *testing.T) {
 			for _, failed := range traffic.Rows[tally.Key{}].Failures {
 				want += uint64(failed.N)
 			}
-			list := f.w.Current()
-			if err := f.w.Recount(f.t.Context(), list, since, until); err != nil || len(list) != 1 {
+			list := f.watcher.Current()
+			if err := f.watcher.Recount(f.t.Context(), list, since, until); err != nil || len(list) != 1 {
 				f.t.Fatalf("got %+v, %v; want one incident", list, err)
 			}
 			if in := list[0]; in.Requests != want || in.Episodes[0].Failed != want {
