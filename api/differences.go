@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"net/http"
 	"time"
 )
 
@@ -44,8 +43,13 @@ type DifferingValue struct {
 	Share float64 `json:"share"`
 }
 
-// TrafficDifferences calls GET /v1/traffic/differences. It ignores By, Step and Idle.
+// TrafficDifferences calls GET /v1/traffic/differences. It ignores By, Step, Brief, Idle, Top and Rank.
 func (c *Client) TrafficDifferences(ctx context.Context, q TrafficQuery) (TrafficDifferences, error) {
 	q.By, q.Step, q.Idle = "", 0, false
-	return call[TrafficDifferences](ctx, c, http.MethodGet, "/v1/traffic/differences?"+q.encode(), nil)
+	q.Rank, q.Brief = "", false
+	params, err := q.FilterParams()
+	if err != nil {
+		return TrafficDifferences{}, err
+	}
+	return callFiltered[TrafficDifferences](ctx, c, "/v1/traffic/differences?"+q.encode(), params)
 }

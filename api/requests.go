@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"net/http"
 	"strconv"
 	"time"
 
@@ -43,6 +42,8 @@ type RequestQuery struct {
 	Revision string
 	// MinDuration and MaxDuration are the parameters min and max.
 	MinDuration, MaxDuration time.Duration
+	// Filters adds further values, exclusions, prefixes of routes and classes of statuses.
+	Filters Filters
 }
 
 // RequestList answers GET /v1/requests.
@@ -87,11 +88,11 @@ type KeptRequest struct {
 
 // Requests calls GET /v1/requests.
 func (c *Client) Requests(ctx context.Context, q RequestQuery) (RequestList, error) {
-	params := map[string]string{
-		"trace_id": q.TraceID, "request_id": q.RequestID, "client": q.Client, "path": q.Path, "method": q.Method, "route": q.Route,
-		"status": q.Status, "reason": q.Reason, "group": string(q.Group), "node": string(q.Node), "backend": string(q.Backend),
-		"consumer": q.Consumer, "kind": q.Kind, "revision": q.Revision,
+	filters, err := q.FilterParams()
+	if err != nil {
+		return RequestList{}, err
 	}
+	params := map[string]string{"trace_id": q.TraceID, "request_id": q.RequestID, "client": q.Client, "path": q.Path, "kind": q.Kind}
 	for name, d := range map[string]time.Duration{"min": q.MinDuration, "max": q.MaxDuration} {
 		if d != 0 {
 			params[name] = d.String()
@@ -106,5 +107,5 @@ func (c *Client) Requests(ctx context.Context, q RequestQuery) (RequestList, err
 	if q.Limit != 0 {
 		params["limit"] = strconv.Itoa(q.Limit)
 	}
-	return call[RequestList](ctx, c, http.MethodGet, "/v1/requests?"+rangeQuery(q.Since, q.Until, params), nil)
+	return callFiltered[RequestList](ctx, c, "/v1/requests?"+rangeQuery(q.Since, q.Until, params), filters)
 }

@@ -44,6 +44,12 @@ type TrafficQuery struct {
 	Brief bool
 	// Idle adds the endpoints or consumers that had requests only before the range. By must be one of the two.
 	Idle bool
+	// Filters adds further values, exclusions, prefixes of routes and classes of statuses.
+	Filters Filters
+	// Top, unless it is zero, keeps so many of the largest keys, up to 20, and sums the others into the rest.
+	Top int
+	// Rank is what Top compares: requests (the default), failures, or latency, which is the p95.
+	Rank string
 }
 
 // TrafficList answers GET /v1/traffic.
@@ -64,7 +70,7 @@ type TrafficList struct {
 	ReportedUntil time.Time `json:"reported_until,omitzero"`
 	// Unsplit says what could not be selected or told apart as the query asks.
 	Unsplit []Unsplit `json:"unsplit,omitempty"`
-	// Rows is ordered by time, and then has the busiest first. Keys without requests in the range have no row, unless the query asks for idle ones.
+	// Rows is ordered by time, and then has the busiest first and the rest last. Keys without requests in the range have no row, unless the query asks for idle ones.
 	Rows []TrafficRow `json:"rows"`
 	// Total is the sum of Rows, with the latency of the whole range. It is set if the query is only by step.
 	Total *TrafficRow `json:"total,omitempty"`
@@ -186,24 +192,23 @@ type EndpointChanges struct {
 
 // Traffic calls GET /v1/traffic.
 func (c *Client) Traffic(ctx context.Context, q TrafficQuery) (TrafficList, error) {
-	return call[TrafficList](ctx, c, http.MethodGet, "/v1/traffic?"+q.encode(), nil)
+	params, err := q.FilterParams()
+	if err != nil {
+		return TrafficList{}, err
+	}
+	if q.Top != 0 {
+		params.Set("top", strconv.Itoa(q.Top))
+	}
+	return callFiltered[TrafficList](ctx, c, "/v1/traffic?"+q.encode(), params)
 }
 
+// encode returns the parameters of q without its filters and Top.
 func (q TrafficQuery) encode() string {
-	params := map[string]string{
-		"by": string(q.By), "group": string(q.Group), "node": string(q.Node), "backend": string(q.Backend), "method": q.Method, "route": q.Route,
-		"reason": q.Reason, "consumer": q.Consumer,
-	}
+	params := map[string]string{"by": string(q.By), "rank": q.Rank}
 	for name, set := range map[string]bool{"calls": q.Calls, "blame": q.Blame, "brief": q.Brief, "idle": q.Idle} {
 		if set {
 			params[name] = "true"
 		}
-	}
-	if q.Revision != 0 || q.OwnFile {
-		params["revision"] = q.Revision.String()
-	}
-	if q.Status != 0 {
-		params["status"] = strconv.Itoa(q.Status)
 	}
 	if q.Step != 0 {
 		params["step"] = q.Step.String()

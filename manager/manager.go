@@ -387,6 +387,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		Dir: o.DataDir, MetricsBytes: o.MetricsMaxBytes, TracesBytes: o.TracesMaxBytes, Name: m.nodeName,
 	}
 	m.operatorAPI = operatorapi.New(operatorapi.Options{
+		Consumers: m.consumers, Credentials: m.credentials,
 		SSO: provider, ClusterKey: m.rotator, Group: m.group, Replication: m.replication,
 		Store: m.store, Events: m.events, Access: m.access, Tokens: m.tokens, Registry: m.registry, Keeper: m.keeper,
 		Rollout: m.rollout, Metrics: m.metrics, Traces: m.traces, Activity: m.activity, Audit: m.audit, Refusals: m.refusals,

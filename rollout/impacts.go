@@ -86,7 +86,7 @@ func (df *differ) recentUse(ctx context.Context, g binnacle.Group) (byEndpoint m
 	if df.consumers == nil {
 		return nil, nil, nil
 	}
-	u, err := df.consumers.Usage(ctx, tally.UsageQuery{Scope: tally.Scope{Group: g}, By: tally.ByConsumer | tally.ByEndpoint, Since: now().Add(-usageDays * 24 * time.Hour)})
+	u, err := df.consumers.Usage(ctx, tally.UsageQuery{Scope: tally.OfGroup(g), By: tally.ByConsumer | tally.ByEndpoint, Since: now().Add(-usageDays * 24 * time.Hour)})
 	byEndpoint, all = map[string]map[string]uint64{}, map[string]uint64{}
 	for _, row := range u.Rows {
 		endpoint := route.Identity(row.Method + " " + row.Route)
@@ -137,7 +137,7 @@ func (df *differ) nameLockouts(ctx context.Context, ro *api.Rollout) {
 			continue
 		}
 		verdict, lockout := *step.Verdict, *step.Verdict.Lockout
-		u, err := df.consumers.Usage(ctx, tally.UsageQuery{Scope: tally.Scope{Group: ro.Group}, By: tally.ByConsumer, Since: ro.Started.Add(-measure.BaselineFor), Until: verdict.At})
+		u, err := df.consumers.Usage(ctx, tally.UsageQuery{Scope: tally.OfGroup(ro.Group), By: tally.ByConsumer, Since: ro.Started.Add(-measure.BaselineFor), Until: verdict.At})
 		if err != nil {
 			df.log.Warn("could not read the usage, so a rollout names no consumers", "rollout", ro.ID, "err", err)
 		}

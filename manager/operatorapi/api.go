@@ -61,7 +61,7 @@ type Options struct {
 	Telemetry rollout.Telemetry
 	// Deprecated: It is not used. The manager adds this feature with API.Add.
 	Diagnostics *diagnostics.Service
-	// Deprecated: It is not used. The manager adds this feature with API.Add.
+	// Consumers has the names of consumers that filters know. It may be nil.
 	Consumers *consumers.Store
 	// Deprecated: It is not used. The manager adds this feature with API.Add.
 	Objectives *objectives.Service
@@ -69,7 +69,7 @@ type Options struct {
 	Shares *shares.Service
 	// Deprecated: It is not used. The manager adds this feature with API.Add.
 	Quotas *quotas.Desk
-	// Deprecated: It is not used. The manager adds this feature with API.Add.
+	// Credentials has the names of API keys that filters know. It may be nil.
 	Credentials *credentiallists.Lists
 	// Senders has the declared gateways; nil means that there are none.
 	Senders *senders.Service

@@ -1,13 +1,17 @@
 package operatorapi
 
 import (
+	"time"
+
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/logs/eventsink"
 	"github.com/binnacle-project/binnacle/manager/internal/configs/edits"
 	"github.com/binnacle-project/binnacle/manager/internal/configs/previews"
 	"github.com/binnacle-project/binnacle/manager/internal/configs/revisions"
 	"github.com/binnacle-project/binnacle/manager/internal/configs/rollouts"
+	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/manager/internal/fleet/discovery"
 	"github.com/binnacle-project/binnacle/manager/internal/fleet/license"
 	"github.com/binnacle-project/binnacle/manager/internal/fleet/nodes"
@@ -16,6 +20,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/keys/snapshot"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/datasources"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/eventlog"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/filters"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/live"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/requests"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/traffic"
@@ -42,6 +47,10 @@ func (a *API) addCore() {
 		Addresses: a.Addresses, Managers: group.Status, CutOffSince: a.cutOffSince, Alerts: firing.Current, Incidents: incidents.Current,
 		Troubles: a.troubles, Remotes: a.Remotes, Limits: a.Limits, Grafana: a.Grafana, Notice: a.Notice,
 	}
+	catalog := &filters.Catalog{
+		Metrics: a.Telemetry, Configs: a.Rollout, Consumers: a.Consumers, Keys: a.Credentials,
+		Nodes: func() []api.Node { return view.All(time.Now(), feature.ShortWindow) },
+	}
 	a.Add(
 		status.API{Name: a.Name, Flags: a.Flags, Ready: a.Ready, Abandoned: a.Abandoned, WriteMetrics: a.WriteMetrics}.Feature(),
 		login.API{Access: a.Access, Store: a.Store, SSO: a.SSO, Failures: a.failures, Log: a.Log}.Feature(),
@@ -51,8 +60,8 @@ func (a *API) addCore() {
 		discovery.API{Registry: a.Registry, Rollout: a.Rollout}.Feature(),
 		license.API{Keeper: a.Keeper, Nodes: view}.Feature(),
 		live.API{Activity: a.Activity, ServiceAt: a.Senders.ServiceAt}.Feature(),
-		traffic.API{Reader: traffic.Reader{Metrics: a.Telemetry, Recent: new(tally.Recent), Settled: new(tally.Settled), Unreplicated: a.Replication.MissingCounts, NodeName: a.nodeName}, Services: view.Services, ServiceAt: a.Senders.ServiceAt}.Feature(),
-		requests.API{TraceStore: a.TraceStore, Declarations: a.Senders.Declarations}.Feature(),
+		traffic.API{Reader: traffic.Reader{Metrics: a.Telemetry, Recent: new(tally.Recent), Settled: new(tally.Settled), Unreplicated: a.Replication.MissingCounts, NodeName: a.nodeName}, Catalog: catalog, Services: view.Services, ServiceAt: a.Senders.ServiceAt}.Feature(),
+		requests.API{TraceStore: a.TraceStore, Declarations: a.Senders.Declarations, Catalog: catalog}.Feature(),
 		datasources.API{Metrics: a.Metrics, TraceAPI: a.TraceAPI, TraceStore: a.TraceStore, Replication: a.Replication, Log: a.Log}.Feature(),
 		revisions.API{Rollout: a.Rollout, Registry: a.Registry, Activity: a.Activity}.Feature(),
 		previews.API{Rollout: a.Rollout}.Feature(),

@@ -3,7 +3,6 @@ package operatorapi
 import (
 	"io"
 	"net/http"
-	"slices"
 
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
@@ -50,7 +49,7 @@ func (a *API) Handler() http.Handler {
 		if err := rt.Check(); err != nil {
 			panic("BUG: " + err.Error())
 		}
-		if slices.Contains(rt.Params, feature.NodeParam) {
+		if takesNodeNames(rt) {
 			rt.Handler.Serve = a.byNodeName(rt.Handler.Serve)
 		}
 		mux.Handle(rt.Pattern, httpkit.Serve(a.Log, a.markingStale(a.urgently(rt, a.atLeader(rt, a.audited(rt, a.guard(rt)))))))

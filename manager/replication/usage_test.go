@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
 )
@@ -22,7 +23,7 @@ func TestUsageOutlivesItsManager(t *testing.T) {
 		}
 		want := func(m *member, requests uint64, whole bool) {
 			t.Helper()
-			u, err := m.usage.Usage(t.Context(), tally.UsageQuery{Consumer: "acme", Since: c.began})
+			u, err := m.usage.Usage(t.Context(), tally.UsageQuery{Scope: tally.Scope{Filter: filter.Filter{Consumer: filter.Is("acme")}}, Since: c.began})
 			if err != nil || len(u.Rows) != 1 || u.Rows[0].Requests() != requests || u.IncompleteSince.IsZero() != whole {
 				t.Fatalf("%s has %+v, %v; want %d requests, whole: %v", m.name, u, err, requests, whole)
 			}

@@ -40,9 +40,11 @@ func (s Cohort) Named() bool { return len(s.Nodes) > 0 && len(s.Nodes) <= maxNam
 
 // scope selects the cohort's traffic.
 func (s Cohort) scope() tally.Scope {
-	scope := tally.Scope{Group: s.Group, Revision: &s.Revision, RevisionNodes: s.Nodes, RevisionSince: s.Since}
+	scope := tally.OfGroup(s.Group)
+	scope.Revision.Only = []binnacle.Revision{s.Revision}
+	scope.RevisionNodes, scope.RevisionSince = s.Nodes, s.Since
 	if s.Named() {
-		scope.Nodes = s.Nodes
+		scope.Node.Only = s.Nodes
 	}
 	return scope
 }

@@ -113,7 +113,7 @@ func (r *Reader) readPast(ctx context.Context, q Experiment, baseline map[string
 	ctx, cancel := context.WithTimeout(ctx, pastTimeout)
 	defer cancel()
 	past := map[string]gate.Counts{}
-	for _, scope := range []tally.Scope{q.Baseline.scope(), {Group: q.Baseline.Group}} {
+	for _, scope := range []tally.Scope{q.Baseline.scope(), tally.OfGroup(q.Baseline.Group)} {
 		all, err := r.tallyEndpoints(ctx, scope, q.BaselineTo.Add(-pastFor), q.BaselineTo, nil, q.Intent)
 		if err != nil {
 			break

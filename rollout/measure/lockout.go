@@ -195,7 +195,7 @@ func (q Experiment) usage(ctx context.Context, s Cohort, from, to time.Time) (ma
 
 // rejections reads the unexpected rejections of the canary's nodes by endpoint.
 func (r *Reader) rejections(ctx context.Context, q Experiment, from, to time.Time) (map[string]rejections, error) {
-	scope := tally.Scope{Group: q.Canary.Group, Nodes: q.Canary.Nodes}
+	scope := tally.OfGroup(q.Canary.Group, q.Canary.Nodes...)
 	rows, err := r.read(ctx, tally.Query{Scope: scope, By: tally.ByEndpoint, Since: from, Until: to, Blame: true})
 	out := map[string]rejections{}
 	for k, row := range rows {

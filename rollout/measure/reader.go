@@ -66,7 +66,7 @@ func (r *Reader) tallyByEndpoint(ctx context.Context, s Cohort, from, at time.Ti
 }
 
 func (r *Reader) tallyEndpoints(ctx context.Context, scope tally.Scope, from, at time.Time, slow map[string][2]float64, in Intent) (map[string]gate.Tally, error) {
-	scope.Nodes = nil
+	scope.Node.Only = nil
 	rows, err := r.read(ctx, tally.Query{Scope: scope, By: tally.ByEndpoint, Since: from, Until: at, Reasons: true, Latency: len(slow) > 0})
 	out := make(map[string]gate.Tally, len(rows))
 	for k, row := range rows {

@@ -21,7 +21,7 @@ func Tally(ctx context.Context, t Telemetry, c Cohort, from, to time.Time) (gate
 // NodeRequests returns a counter of the requests of a node at the given time. It may begin anew at any hour.
 func NodeRequests(ctx context.Context, t Telemetry, g binnacle.Group, id binnacle.NodeID, at time.Time) (float64, error) {
 	if r := (tally.Reader{Metrics: t}); r.Store() != nil { // Its roll-ups lack the current step.
-		all, err := r.Read(ctx, tally.Query{Scope: tally.Scope{Group: g, Nodes: []binnacle.NodeID{id}}, Since: at.Add(-time.Minute).Truncate(time.Hour), Until: at})
+		all, err := r.Read(ctx, tally.Query{Scope: tally.OfGroup(g, id), Since: at.Add(-time.Minute).Truncate(time.Hour), Until: at})
 		return cmp.Or(all.Rows[tally.Key{}], new(tally.Row)).Requests(), err
 	}
 	v, err := t.Query(ctx, fmt.Sprintf(`histogram_count(sum(%s{group=%q,instance=%q}))`, binnacle.RollupNode, g, id), at)
@@ -37,7 +37,7 @@ func EndpointTraffic(ctx context.Context, tel Telemetry, g binnacle.Group, from,
 	window := promDuration(to.Sub(from))
 	selector := fmt.Sprintf(`%s{group=%q}`, binnacle.RollupEndpoint, g)
 	by := labelMethod + ", " + labelRoute
-	rows, err := NewReader(tel).read(ctx, tally.Query{Scope: tally.Scope{Group: g}, By: tally.ByEndpoint, Since: from, Until: to})
+	rows, err := NewReader(tel).read(ctx, tally.Query{Scope: tally.OfGroup(g), By: tally.ByEndpoint, Since: from, Until: to})
 	if err != nil {
 		return nil, err
 	}
@@ -49,7 +49,7 @@ func EndpointTraffic(ctx context.Context, tel Telemetry, g binnacle.Group, from,
 		}
 	}
 	if r := (tally.Reader{Metrics: tel}); r.StoreHas(from, to) {
-		last, err := r.LastRequests(ctx, tally.Query{Scope: tally.Scope{Group: g}, Since: to}, tally.Tally{})
+		last, err := r.LastRequests(ctx, tally.Query{Scope: tally.OfGroup(g), Since: to}, tally.Tally{})
 		for k, at := range last {
 			if t, ok := out[k.Method+" "+k.Route]; ok {
 				t.LastSeen = slices.MaxFunc([]time.Time{at, from}, time.Time.Compare).UTC()

@@ -20,7 +20,9 @@ import (
 	"go.opentelemetry.io/collector/pdata/pmetric"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/counts/usage"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
@@ -104,6 +106,8 @@ func TestDrillPods(t *testing.T) {
 	if got := s.traffic.Resolution(begin.Add(outageDay * day)); got != day {
 		t.Fatalf("the outage still has steps of %v", got)
 	}
+	failing := filter.Filter{Route: filter.IsRoute("/r0")}
+	failing.Status.Only = []filter.Status{{Code: 503}}
 	count := func(q tally.Query) (n float64, hasOthers bool) {
 		q.Since, q.Until = begin.Add(-day), end.Add(day)
 		all, err := tally.Reader{Metrics: s}.Read(t.Context(), q)
@@ -126,8 +130,8 @@ func TestDrillPods(t *testing.T) {
 		{tally.Query{By: tally.ByGroup}, (days - 1) * endpoints * ofEndpointAndDay},
 		{tally.Query{By: tally.ByEndpoint}, (days - 1) * endpoints * ofEndpointAndDay},
 		{tally.Query{By: tally.ByNode}, (days - 1) * endpoints * ofEndpointAndDay},
-		{tally.Query{Scope: tally.Scope{Route: "/r0", Status: 503}}, ofEndpointAndDay},
-		{tally.Query{Scope: tally.Scope{Calls: true, Route: "/r0", Status: 503}, By: tally.ByBackend}, ofEndpointAndDay},
+		{tally.Query{Scope: tally.Scope{Filter: failing}}, ofEndpointAndDay},
+		{tally.Query{Scope: tally.Scope{Calls: true, Filter: failing}, By: tally.ByBackend}, ofEndpointAndDay},
 	} {
 		got, hasOthers := count(c.q)
 		if got != c.want || hasOthers != c.q.Calls {

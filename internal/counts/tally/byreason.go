@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 )
 
@@ -18,7 +19,7 @@ func (r *reading) splitByReason(rows map[Key]*Row) (split map[Key]*Row, noLatenc
 	for k, row := range rows {
 		parts := row.byReason()
 		for why, part := range parts {
-			if r.Reason != "" && why != r.Reason {
+			if !r.Reason.Has(why) {
 				continue
 			}
 			key := r.keyOf(k)
@@ -81,13 +82,14 @@ func (r *Row) byReason() map[reason.Reason]*Row {
 // blame. They have no latency. q needs Blame.
 func (r Reader) ReadBlamed(ctx context.Context, q Query, edges []time.Time) ([]Tally, error) {
 	all := q
-	all.Backend, all.By, all.Latency = "", q.By&^ByBackend, false
+	all.Backend = filter.Set[binnacle.BackendID]{}
+	all.By, all.Latency = q.By&^ByBackend, false
 	steps, err := r.ReadSteps(ctx, all, edges)
 	for i, step := range steps {
 		rows := map[Key]*Row{}
 		for k, row := range step.Rows {
 			for _, f := range row.Failures {
-				if q.Backend != "" && f.Backend != q.Backend {
+				if !q.Backend.Has(f.Backend) {
 					continue
 				}
 				if q.By&ByBackend != 0 {

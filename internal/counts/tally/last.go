@@ -43,7 +43,7 @@ func (r Reader) LastRequests(ctx context.Context, q Query, active Tally) (map[Ke
 				for g, selected := range groups {
 					wanted = wanted || selected && isIdle(Key{Group: g, Method: k.Method, Route: k.Route})
 				}
-				return Key{Method: k.Method, Route: k.Route}, wanted && k.Route != "" && (q.Route == "" || q.Route == k.Route) && (q.Method == "" || q.Method == k.Method)
+				return Key{Method: k.Method, Route: k.Route}, wanted && k.Route != "" && q.HasEndpoint(k.Method, k.Route)
 			},
 		})
 		if err != nil {
@@ -56,4 +56,24 @@ func (r Reader) LastRequests(ctx context.Context, q Query, active Tally) (map[Ke
 		}
 	}
 	return last, nil
+}
+
+// SeenEndpoints returns the groups and endpoints of all requests in the Store.
+func (r Reader) SeenEndpoints(ctx context.Context) (seen []Key, _ error) {
+	const day = 24 * time.Hour
+	store := r.Store()
+	if store == nil {
+		return nil, nil
+	}
+	sums, err := store.Sum(ctx, Selection{
+		Signal: Responses, Endpoints: true,
+		Edges:   []time.Time{store.Since().Truncate(day), time.Now().Truncate(day).Add(day)}, // Whole days have the fewest rows.
+		Selects: func(binnacle.Group, binnacle.NodeID) bool { return true },
+		Sender:  func(k Key, _ bool) (Key, bool) { return Key{Group: k.Group}, true },
+		Place:   func(k Key) (Key, bool) { return Key{Method: k.Method, Route: k.Route}, true },
+	})
+	for _, sum := range sums {
+		seen = append(seen, sum.Key)
+	}
+	return seen, err
 }

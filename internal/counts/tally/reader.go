@@ -3,13 +3,14 @@ package tally
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/promql"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
 )
 
 // Step is the interval at which roll-ups are written and nodes export.
@@ -57,21 +58,25 @@ const (
 
 // Scope selects traffic. Empty fields select everything.
 type Scope struct {
-	Group binnacle.Group
-	// Revision selects the traffic of managed nodes while they ran it. The gateways' own series
-	// have no revision, so those of RevisionNodes are read from RevisionSince on, if these are set.
-	Revision      *binnacle.Revision
+	// Filter selects by consumer only in a UsageQuery. A revision is the traffic of managed nodes while they ran it.
+	filter.Filter
+	// The gateways' own series have no revision, so those of RevisionNodes are read from RevisionSince
+	// on, if these are set.
 	RevisionNodes []binnacle.NodeID
 	RevisionSince time.Time
-	Nodes         []binnacle.NodeID
 	// Calls selects the calls to backends, in place of the requests of clients. Backend
-	// selects one host of those, and Route the calls that this route made.
-	Calls         bool
-	Backend       binnacle.BackendID
-	Method, Route string
-	// Status and Reason select one of each.
-	Status int
-	Reason reason.Reason
+	// selects hosts of those, and Route the calls that some routes made.
+	Calls bool
+}
+
+// OfGroup returns the scope of a group, or of some of its nodes. The empty group stands for all.
+func OfGroup(g binnacle.Group, nodes ...binnacle.NodeID) Scope {
+	return Scope{Filter: filter.Filter{Group: filter.Is(g), Node: filter.Set[binnacle.NodeID]{Only: nodes}}}
+}
+
+// OfEndpoint returns the scope of an endpoint. An empty argument stands for all.
+func OfEndpoint(g binnacle.Group, method, route string) Scope {
+	return Scope{Filter: filter.Filter{Group: filter.Is(g), Method: filter.Is(method), Route: filter.IsRoute(route)}}
 }
 
 // Query says what to read. The range is (Since, Until].
@@ -90,6 +95,9 @@ type Query struct {
 	// Smoothed takes the totals of calls from the roll-up without nodes. It has few series in a
 	// large fleet, but is 11 seconds behind.
 	Smoothed bool
+	// Keep, unless it is nil, has the only keys that need rows of their own. The rest of the traffic is in
+	// a few rows with meaningless keys, so a chart of a wide fleet does not cost a row per endpoint and step.
+	Keep []Key
 }
 
 // Reader reads the count. It is safe for concurrent use.
@@ -144,7 +152,7 @@ func (r Reader) ReadSteps(ctx context.Context, q Query, edges []time.Time) ([]Ta
 		r.reported, _ = r.Store().Reported(q.Selects)
 		r.unexpected = r.Store().Unexpected()
 	}
-	asked, byReason := r.begin(q), q.By&ByReason != 0 || q.Reason != ""
+	asked, byReason := r.begin(q), q.By&ByReason != 0 || q.Reason.Narrows()
 	q.Reasons = q.Reasons || byReason
 	if byReason && !q.Calls {
 		q.By |= ByStatus // Most statuses have one reason, which then has their latency.
@@ -180,21 +188,39 @@ func (r Reader) ReadSteps(ctx context.Context, q Query, edges []time.Time) ([]Ta
 	return steps, nil
 }
 
-// incompleteSince returns the earliest time from which exports of a group are missing, or the zero time.
-func (r Reader) incompleteSince(g binnacle.Group) (since time.Time) {
+// incompleteSince returns the earliest time from which exports of some groups are missing, or the zero time.
+func (r Reader) incompleteSince(groups filter.Set[binnacle.Group]) (since time.Time) {
 	note := func(t time.Time) {
 		if !t.IsZero() && (since.IsZero() || t.Before(since)) {
 			since = t
 		}
 	}
-	if p, ok := r.Metrics.(Progress); ok {
-		note(p.IncompleteSince(g))
-		note(p.OverdueSince(g))
-	}
-	if store := r.Store(); store != nil {
-		note(store.IncompleteSince(g))
+	for _, g := range r.listGroups(groups) {
+		if p, ok := r.Metrics.(Progress); ok {
+			note(p.IncompleteSince(g))
+			note(p.OverdueSince(g))
+		}
+		if store := r.Store(); store != nil {
+			note(store.IncompleteSince(g))
+		}
 	}
 	return since
+}
+
+// listGroups returns groups that cover a set. The empty group stands for all.
+func (r Reader) listGroups(set filter.Set[binnacle.Group]) []binnacle.Group {
+	groups := slices.Clone(set.Only)
+	if groups == nil {
+		if !set.Narrows() || r.Store() == nil {
+			return []binnacle.Group{""}
+		}
+		for k := range r.Store().SeenSenders() {
+			if !slices.Contains(groups, k.Group) {
+				groups = append(groups, k.Group)
+			}
+		}
+	}
+	return slices.DeleteFunc(groups, func(g binnacle.Group) bool { return !set.Has(g) })
 }
 
 // Counter returns the increase of each series of a gateway's own counter within the scope and
@@ -223,7 +249,31 @@ func (r *reading) keyOf(k Key) (row Key) {
 	if r.By&ByStatus != 0 {
 		row.Status = k.Status
 	}
+	if r.Keep != nil {
+		r.blur(&row)
+	}
 	return row
+}
+
+// blur removes the node, the endpoint and the backend of a row, unless a key of Keep has them. Each is
+// judged alone, because the store maps senders and their series separately.
+func (r *reading) blur(row *Key) {
+	var keepsNode, keepsEndpoint, keepsBackend bool
+	for i := range r.Keep {
+		kept := &r.Keep[i]
+		keepsNode = keepsNode || kept.Node == row.Node
+		keepsEndpoint = keepsEndpoint || kept.Route == row.Route && kept.Method == row.Method
+		keepsBackend = keepsBackend || kept.Backend == row.Backend
+	}
+	if !keepsNode {
+		row.Node = ""
+	}
+	if !keepsEndpoint {
+		row.Method, row.Route = "", "(rest)" // The empty route is a key: that of unmatched requests.
+	}
+	if !keepsBackend {
+		row.Backend = ""
+	}
 }
 
 // row returns the row that k belongs to, and adds it if necessary.
@@ -235,15 +285,15 @@ func (r *reading) row(k Key) *Row {
 	return r.rows[k]
 }
 
-func (r *reading) needsNode() bool { return r.By&ByNode != 0 || r.Nodes != nil }
+func (r *reading) needsNode() bool { return r.By&ByNode != 0 || r.Node.Narrows() }
 
 func (r *reading) needsEndpoint() bool {
-	return r.By&ByEndpoint != 0 || r.Route != "" || r.Method != "" && !r.Calls
+	return r.By&ByEndpoint != 0 || r.Route.Narrows() || r.Method.Narrows() && !r.Calls
 }
 
-func (r *reading) needsStatus() bool { return r.By&ByStatus != 0 || r.Status != 0 }
+func (r *reading) needsStatus() bool { return r.By&ByStatus != 0 || r.Status.Narrows() }
 
-func (r *reading) needsRevision() bool { return r.By&ByRevision != 0 || r.Revision != nil }
+func (r *reading) needsRevision() bool { return r.By&ByRevision != 0 || r.Revision.Narrows() }
 
 // addIrregular adds the results of a Report to the rows.
 func (r *reading) addIrregular(counts, callStatuses []Count) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
 )
 
 // This file reads the count where no Store has it: from before the store, and from remote engines.
@@ -107,9 +108,9 @@ func (r *reading) own() *reading {
 	if r.RevisionSince.After(r.Since) {
 		own.Since = r.RevisionSince
 	}
-	own.Revision = nil
+	own.Revision = filter.Set[binnacle.Revision]{}
 	if len(r.RevisionNodes) > 0 {
-		own.Nodes = r.RevisionNodes
+		own.Node.Only = r.RevisionNodes
 	}
 	return &own
 }
@@ -193,7 +194,7 @@ func (r *reading) readLatency(ctx context.Context) error {
 		}
 		for _, sample := range v {
 			k := KeyOf(sample.Metric)
-			if row := r.rows[r.keyOf(k)]; row != nil && sample.H != nil && r.selects(r.Calls, k) {
+			if row := r.rows[r.keyOf(k)]; row != nil && sample.H != nil && r.selectsSeries(r.Calls, k) {
 				row.Latency = merge(row.Latency, sample.H)
 			}
 		}
@@ -201,10 +202,10 @@ func (r *reading) readLatency(ctx context.Context) error {
 	return nil
 }
 
-// latencyLabels returns the labels that keyOf and selects need.
+// latencyLabels returns the labels that keyOf and selectsSeries need.
 func (r *reading) latencyLabels() string {
 	names := []string{binnacle.LabelGroup}
-	if r.By&ByNode != 0 {
+	if r.By&ByNode != 0 || len(r.Node.Not) > 0 {
 		names = append(names, binnacle.LabelInstance)
 	}
 	if r.By&ByRevision != 0 {

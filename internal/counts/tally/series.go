@@ -13,6 +13,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/route"
 )
@@ -95,42 +96,84 @@ func Method(s string) string {
 }
 
 // selector selects the series of a metric that can meet the query's conditions. Gateways spell
-// methods and ports differently, so selects has the last word.
+// methods and ports differently, so selectsSeries has the last word.
 func (r *reading) selector(calls bool, metric string, matchers ...string) string {
-	if r.Group != "" {
-		matchers = append(matchers, equal(binnacle.LabelGroup, string(r.Group)))
+	if r.Group.Only != nil {
+		matchers = append(matchers, oneOf(binnacle.LabelGroup, r.Group.Only))
 	} else if r.ofCluster() {
 		matchers = append(matchers, dialect.NoProxies)
 	}
-	if r.Revision != nil && !slices.Contains(withoutRevision, metric) {
-		matchers = append(matchers, equal(binnacle.LabelRevision, r.Revision.String()))
+	if !slices.Contains(withoutRevision, metric) {
+		matchers = append(matchers, revisionMatchers(r.Revision)...)
 	}
-	if r.Nodes != nil {
-		matchers = append(matchers, oneOf(binnacle.LabelInstance, r.Nodes))
+	if r.Node.Only != nil {
+		matchers = append(matchers, oneOf(binnacle.LabelInstance, r.Node.Only))
 	}
-	if r.Route != "" && !calls {
-		matchers = append(matchers, oneOf(LabelRoute, route.Forms(r.Route)))
+	if r.Route.Only != nil && !calls {
+		matchers = append(matchers, routeMatcher(r.Route.Only))
 	}
-	if r.Backend != "" {
-		address, _ := r.Backend.Split()
-		matchers = append(matchers, equal(LabelAddress, address))
+	if r.Backend.Only != nil {
+		addresses := make([]string, len(r.Backend.Only))
+		for i, b := range r.Backend.Only {
+			addresses[i], _ = b.Split()
+		}
+		matchers = append(matchers, oneOf(LabelAddress, addresses))
 	}
 	return metric + "{" + strings.Join(matchers, ",") + "}"
+}
+
+func revisionMatchers(set filter.Set[binnacle.Revision]) (matchers []string) {
+	var only []string
+	for _, revision := range set.Only {
+		only = append(only, revision.String())
+	}
+	if only != nil {
+		matchers = append(matchers, oneOf(binnacle.LabelRevision, only))
+	}
+	for _, revision := range set.Not {
+		matchers = append(matchers, fmt.Sprintf(`%s!="%d"`, binnacle.LabelRevision, revision))
+	}
+	return matchers
+}
+
+// routeMatcher matches at least the routes of some endpoints, however a gateway spells their parameters.
+func routeMatcher(endpoints []filter.Endpoint) string {
+	var patterns []string
+	for _, e := range endpoints {
+		if e.IsPrefix {
+			literal, _, _ := strings.Cut(e.Route, "{")
+			patterns = append(patterns, regexp.QuoteMeta(literal)+".*")
+			continue
+		}
+		for _, form := range route.Forms(e.Route) {
+			patterns = append(patterns, regexp.QuoteMeta(form))
+		}
+	}
+	return fmt.Sprintf("%s=~%+q", LabelRoute, strings.Join(patterns, "|"))
 }
 
 // withoutRevision are the roll-ups that continue across revisions, because they are wide.
 var withoutRevision = []string{binnacle.RollupFailedRequests, binnacle.RollupFailedCalls, binnacle.RollupErrorStatuses}
 
-// selects reports whether k meets the conditions that selector leaves open. Calls without a
+// selectsSeries reports whether k meets the conditions that selector leaves open.
+func (r *reading) selectsSeries(calls bool, k Key) bool {
+	return r.Group.Has(k.Group) && !slices.Contains(r.Node.Not, k.Node) && r.selects(calls, k)
+}
+
+// selects reports whether k meets the conditions that are not about its sender. Calls without a
 // route pass, because the counter of failed calls has none.
 func (r *reading) selects(calls bool, k Key) bool {
-	if r.Status != 0 && k.Status != r.Status && calls == r.Calls {
+	if calls == r.Calls && !r.Status.Has(k.Status) {
 		return false
 	}
 	if !calls {
-		return r.Method == "" || k.Method == r.Method
+		return r.HasEndpoint(k.Method, k.Route)
 	}
-	return k.Backend != "" && (r.Backend == "" || k.Backend == r.Backend) && (r.Route == "" || k.Route == "" || k.Route == r.Route)
+	routes := r.Route
+	if !r.Calls {
+		routes.Not = nil // These calls explain requests, which may have another method than the excluded one.
+	}
+	return k.Backend != "" && r.Backend.Has(k.Backend) && (k.Route == "" || routes.HasRoute(k.Route))
 }
 
 // counts returns the increase of each series of a counter that the query selects, also where
@@ -142,7 +185,7 @@ func (r *reading) counts(ctx context.Context, calls bool, metric string, matcher
 	all, err := r.increases(ctx, r.selector(calls, metric, matchers...))
 	counts := make([]Count, 0, len(all))
 	for _, c := range all {
-		if k := KeyOf(c.Labels); r.selects(calls, k) {
+		if k := KeyOf(c.Labels); r.selectsSeries(calls, k) {
 			counts = append(counts, Count{k, c.By})
 		}
 	}
@@ -161,9 +204,10 @@ func (r *reading) responses(ctx context.Context, calls bool, matchers ...string)
 	return append(all, more...), err
 }
 
-func equal(label, value string) string { return fmt.Sprintf("%s=%+q", label, value) }
-
 func oneOf[S ~string](label string, values []S) string {
+	if len(values) == 1 {
+		return fmt.Sprintf("%s=%+q", label, values[0])
+	}
 	quoted := make([]string, len(values))
 	for i, v := range values {
 		quoted[i] = regexp.QuoteMeta(string(v))

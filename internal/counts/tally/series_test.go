@@ -14,13 +14,13 @@ import (
 func FuzzSelector(f *testing.F) {
 	f.Add(`"} or vector(1) #`, "/users/{id}/(\\")
 	f.Fuzz(func(t *testing.T, group, route string) {
-		r := reading{Query: Query{Scope: Scope{Group: binnacle.Group("g" + group), Route: "/" + route}}}
+		r := reading{Query: Query{Scope: OfEndpoint(binnacle.Group("g"+group), "", "/"+route)}}
 		if strings.ContainsRune(group+" "+route, utf8.RuneError) {
 			return
 		}
 		text := r.selector(false, "m")
 		m, err := parser.NewParser(parser.Options{}).ParseMetricSelector(text)
-		if err != nil || len(m) != 3 || m[0].Value != string(r.Group) || !m[1].Matches(r.Route) || m[1].Matches(r.Route+"x") {
+		if err != nil || len(m) != 3 || m[0].Value != "g"+group || !m[1].Matches("/"+route) || m[1].Matches("/"+route+"x") {
 			t.Fatalf("%s: got %v, %v", text, m, err)
 		}
 	})

@@ -3,6 +3,7 @@ package tally
 import (
 	"context"
 
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 )
 
@@ -18,7 +19,8 @@ type backendReasons map[Key]float64
 // backendReasons reads them for the whole range, and for all endpoints and statuses.
 func (s stored) backendReasons(ctx context.Context) (backendReasons, error) {
 	all := *s.reading
-	all.By, all.Method, all.Route, all.Status, all.Brief = ByBackend, "", "", 0, true
+	all.Filter = filter.Filter{Group: s.Group, Node: s.Node, Revision: s.Revision, Backend: s.Backend}
+	all.By, all.Brief = ByBackend, true
 	s.reading = &all
 	sums, err := s.sums(ctx, ExplainedCalls, true)
 	known := backendReasons{}

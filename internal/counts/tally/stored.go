@@ -3,6 +3,7 @@ package tally
 import (
 	"context"
 	"encoding/json"
+	"iter"
 	"slices"
 	"time"
 
@@ -21,6 +22,10 @@ const Others = "(others)"
 // Store is the store of traffic. See rowstore.DB.
 type Store interface {
 	Sum(context.Context, Selection) ([]Sum, error)
+	// SeenSenders yields the groups and nodes of all stored traffic, and SeenKeys the other fields of some
+	// signals. Both read only memory, and may repeat keys.
+	SeenSenders() iter.Seq[Key]
+	SeenKeys(...Signal) iter.Seq[Key]
 	Created() time.Time
 	Since() time.Time
 	Elsewhere(since, until time.Time) [][2]time.Time
@@ -155,12 +160,12 @@ func (r Reader) elsewhere(since, until time.Time) [][2]time.Time {
 
 // Selects reports whether q counts a gateway.
 func (q *Query) Selects(g binnacle.Group, id binnacle.NodeID) bool {
-	return (g == q.Group || q.Group == "" && !(dialect.IsProxy(g) && q.ofCluster())) && (q.Nodes == nil || slices.Contains(q.Nodes, id))
+	return q.Group.Has(g) && q.Node.Has(id) && !(dialect.IsProxy(g) && q.ofCluster())
 }
 
 // ofCluster reports whether q would add a proxy's requests to those of the gateways behind it.
 func (q *Query) ofCluster() bool {
-	return q.By&(ByGroup|ByNode|ByEndpoint) == 0 && q.Nodes == nil && q.Route == "" && !q.Calls
+	return q.By&(ByGroup|ByNode|ByEndpoint) == 0 && q.Group.Only == nil && q.Node.Only == nil && q.Route.Only == nil && !q.Calls
 }
 
 // stored reads all steps of a query from a Store.
@@ -244,16 +249,19 @@ func (s stored) sums(ctx context.Context, signal Signal, failures bool) ([]Sum, 
 			if blame {
 				key.Node = k.Node
 			}
-			return key, s.Revision == nil || managed && k.Revision == *s.Revision
+			return key, s.Revision.HasFunc(func(r binnacle.Revision) bool { return managed && r == k.Revision })
 		},
 		Place: func(k Key) (Key, bool) {
-			selected := s.selects(s.Calls, k) && (s.Route == "" || k.Route == s.Route || s.Calls && k.Route == "" && s.Backend != "")
+			lacksRoute := s.Calls && k.Route == "" && s.Route.Only != nil && s.Backend.Only == nil
+			if lacksRoute || !s.selects(s.Calls, k) {
+				return Key{}, false
+			}
 			key := s.keyOf(k)
 			key.Outcome, key.Status = k.Outcome, k.Status
 			if failures {
 				key.Backend, key.ErrorType, key.Reason, key.Derived, key.Empty = k.Backend, k.ErrorType, k.Reason, k.Derived, k.Empty
 			}
-			return key, selected && !(failures && signal == Calls && k.Outcome == binnacle.OK)
+			return key, !(failures && signal == Calls && k.Outcome == binnacle.OK)
 		},
 	}
 	for i, from := 0, s.storedSince(); i < len(sel.Edges) && sel.Edges[i].Before(from); i++ {

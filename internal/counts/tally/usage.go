@@ -25,18 +25,20 @@ var ErrUsageQuery = errors.New("invalid query")
 // UsageQuery says what to read. The range is [Since, Until), and a zero Until means now. Both
 // ends move back to the finest steps that are still kept, but a step of ten seconds that has begun is included.
 type UsageQuery struct {
-	// Scope selects by Group, Revision, Nodes, Method and Route. The revision is the one that
+	// Scope selects by Group, Revision, Node, Method, Route and Consumer. The revision is the one that
 	// served a request.
 	Scope
 	// Groups, unless it is nil, limits the groups further.
-	Groups   []binnacle.Group
-	Consumer string
+	Groups []binnacle.Group
 	// By may have ByConsumer, ByGroup, ByEndpoint, ByNode and ByRevision. Nodes and revisions,
 	// here or in Scope, need a range within DetailAge, and their cost grows with its requests.
 	By By
 	// Every, unless it is zero, tells rows apart by time. It is rounded up to whole steps.
 	Every        time.Duration
 	Since, Until time.Time
+	// Keep, unless it is nil, has the only keys that get rows of their own, without their times. The others
+	// add up to one row with Rest in each step.
+	Keep []UsageKey
 }
 
 // Usage is the traffic of consumers in a range.
@@ -60,6 +62,8 @@ type UsageKey struct {
 	Revision      binnacle.Revision
 	// Time is the start of the row's step.
 	Time time.Time
+	// Rest marks the sum of the keys that UsageQuery.Keep lacks.
+	Rest bool
 }
 
 // UsageRow is the traffic of one key.

@@ -5,6 +5,7 @@ package tallytest
 import (
 	"context"
 	"errors"
+	"iter"
 	"slices"
 	"sort"
 	"sync"
@@ -106,6 +107,22 @@ func sumOf(points []point, latency bool) (sum tally.Sum) {
 		}
 	}
 	return sum
+}
+
+// SeenSenders implements tally.Store.
+func (s *Store) SeenSenders() iter.Seq[tally.Key] { return s.SeenKeys(tally.Responses) }
+
+// SeenKeys implements tally.Store.
+func (s *Store) SeenKeys(signals ...tally.Signal) iter.Seq[tally.Key] {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var keys []tally.Key
+	for id := range s.series {
+		if slices.Contains(signals, id.signal) {
+			keys = append(keys, id.Key)
+		}
+	}
+	return slices.Values(keys)
 }
 
 // Created returns the start of the first export.

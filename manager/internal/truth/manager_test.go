@@ -24,6 +24,7 @@ import (
 	"github.com/binnacle-project/binnacle/licensing"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/manager/internal/fleet/nodes"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/filters"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/intake"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/live"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
@@ -189,7 +190,7 @@ func (m *manager) addRoutes() {
 	m.routes.Handle("/prometheus/", m.view.Metrics.Handler("/prometheus/api/v1"))
 	serviceAt := m.view.Senders.ServiceAt
 	for _, f := range []feature.Feature{
-		traffic.API{Reader: traffic.Reader{Metrics: m.telemetry, Recent: new(tally.Recent)}, Services: m.view.Services, ServiceAt: serviceAt}.Feature(),
+		traffic.API{Reader: traffic.Reader{Metrics: m.telemetry, Recent: new(tally.Recent)}, Catalog: &filters.Catalog{Metrics: m.telemetry}, Services: m.view.Services, ServiceAt: serviceAt}.Feature(),
 		live.API{Activity: m.view.Activity, ServiceAt: serviceAt}.Feature(),
 		nodes.API{View: m.view}.Feature(),
 		incident.API{Incidents: m.incidents, Marked: func(all ...api.Incident) []api.Incident { return all }}.Feature(),

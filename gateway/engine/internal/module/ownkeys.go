@@ -10,6 +10,7 @@ import (
 	"unicode"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
@@ -170,7 +171,7 @@ func (k OwnKey) resembles(key string, value any, placed bool) bool {
 	switch text, isText := value.(string); {
 	case got == want:
 		return true
-	case len(got) > len(plural)+allowed, Typos(got, want) > allowed && !(isAnagram(got, plural) && Typos(got, plural) <= 1):
+	case len(got) > len(plural)+allowed, words.Typos(got, want) > allowed && !(isAnagram(got, plural) && words.Typos(got, plural) <= 1):
 		return false
 	case placed, isAnagram(got, want), len(want) > len("cluster"): // no common word is near a longer one
 		return true
@@ -193,25 +194,4 @@ func letters(key string) string {
 
 func isAnagram(a, b string) bool {
 	return slices.Equal(slices.Sorted(slices.Values([]byte(a))), slices.Sorted(slices.Values([]byte(b))))
-}
-
-// Typos counts the insertions, deletions, substitutions and transpositions that turn a into b.
-func Typos(a, b string) int {
-	d := make([][]int, len(a)+1)
-	for i := range d {
-		d[i] = make([]int, len(b)+1)
-		for j := range d[i] {
-			d[i][j] = max(i, j)
-			if i == 0 || j == 0 {
-				continue
-			}
-			d[i][j] = 1 + min(d[i-1][j], d[i][j-1], d[i-1][j-1])
-			if a[i-1] == b[j-1] {
-				d[i][j] = d[i-1][j-1]
-			} else if i > 1 && j > 1 && a[i-1] == b[j-2] && a[i-2] == b[j-1] {
-				d[i][j] = min(d[i][j], d[i-2][j-2]+1)
-			}
-		}
-	}
-	return d[len(a)][len(b)]
 }

@@ -25,6 +25,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
 	"github.com/binnacle-project/binnacle/internal/auth/redact"
+	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
@@ -155,7 +156,7 @@ func (x *exchange) nearest() (nearest *config.EndpointConfig, exact bool) {
 	for _, e := range x.Env.Config.Endpoints {
 		pattern := strings.Split(e.Endpoint, "/")
 		typos := func(shift int) int {
-			return module.Typos(strings.ToLower(path), strings.ToLower(filled(pattern, segments, shift)))
+			return words.Typos(strings.ToLower(path), strings.ToLower(filled(pattern, segments, shift)))
 		}
 		cost := 2 * min(typos(0), typos(len(segments)-len(pattern))) // one of the two may have a prefix that the other lacks
 		for _, s := range pattern {

@@ -120,7 +120,7 @@ func (s *Store) gaps(kind byte, q *tally.UsageQuery, since, until time.Time) (al
 	now := time.Now()
 	var undelivered time.Time
 	if s.o.Undelivered != nil {
-		undelivered = s.o.Undelivered(q.Group)
+		undelivered = s.o.Undelivered(q.Group.Single())
 	}
 	if s.o.Unreplicated != nil {
 		add(api.UsageGap{Cause: api.GapUnreplicated, Since: s.o.Unreplicated(since, until), Until: until})
@@ -137,7 +137,7 @@ func (s *Store) gaps(kind byte, q *tally.UsageQuery, since, until time.Time) (al
 	}
 	for key, p := range s.unsettled {
 		node := binnacle.NodeID(key[nodeOffset:])
-		if key[0] == kind && selectsGroup(q, p.group) && (len(q.Nodes) == 0 || slices.Contains(q.Nodes, node)) {
+		if key[0] == kind && selectsGroup(q, p.group) && q.Node.Has(node) {
 			p.eachGap(now, func(cause api.GapCause, of Span) {
 				add(api.UsageGap{Cause: cause, Since: of.From, Until: of.To, Group: p.group, Node: node, NodeName: p.NodeName})
 			})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
 )
@@ -29,12 +30,10 @@ var dimensions = map[string]tally.By{
 // queryOf returns the query of the count for a caller who may see groups. Nil stands for all.
 func queryOf(q api.ConsumerQuery, groups []binnacle.Group) (tally.UsageQuery, error) {
 	u := tally.UsageQuery{
-		Scope: tally.Scope{Group: q.Group, Method: q.Method, Route: q.Route}, Groups: groups, Consumer: q.Consumer,
+		Scope: tally.OfEndpoint(q.Group, q.Method, q.Route), Groups: groups,
 		Every: q.Step, Since: q.Since, Until: q.Until,
 	}
-	if q.Node != "" {
-		u.Nodes = []binnacle.NodeID{q.Node}
-	}
+	u.Node, u.Consumer = filter.Is(q.Node), filter.Is(q.Consumer)
 	for name := range strings.SplitSeq(cmp.Or(q.By, "consumer"), ",") {
 		by, ok := dimensions[name]
 		u.By |= by

@@ -93,7 +93,7 @@ func (s *Store) VerdictsIn(o Objective, since, until time.Time) (c api.Objective
 		}
 		from, head := end(since)
 		to, tail := end(until)
-		p = s.period(kindVerdictProcess, &tally.UsageQuery{Scope: tally.Scope{Group: o.ID.Group}}, from, to)
+		p = s.period(kindVerdictProcess, &tally.UsageQuery{Scope: tally.OfGroup(o.ID.Group)}, from, to)
 		p.Final = p.Final && !later(from, o.Reported[0].From).Before(o.KeptSince)
 		c = count(Hours, since, until)
 		c.Requests += tail.Requests - head.Requests

@@ -12,6 +12,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/usage"
 	"github.com/binnacle-project/binnacle/state/atomicfile"
 )
 
@@ -139,6 +143,29 @@ func (s *Store) Names() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Collect(maps.Keys(s.names.byName))
+}
+
+// HasCalled reports whether a consumer has ever called one of some groups. Nil stands for all.
+func (s *Store) HasCalled(name string, groups []binnacle.Group) (found bool, err error) {
+	s.mu.Lock()
+	e, known := s.names.byName[name]
+	s.mu.Unlock()
+	if !known || groups == nil {
+		return known, nil
+	}
+	err = s.use(false, func(db *pebble.DB) error {
+		for _, g := range groups {
+			_, closer, err := db.Get(usage.AppendString(e.id.append([]byte{kindSeen}), string(g)))
+			if err == nil {
+				found = true
+				return closer.Close()
+			} else if !errors.Is(err, pebble.ErrNotFound) {
+				return err
+			}
+		}
+		return nil
+	})
+	return found, err
 }
 
 func (s *Store) namesByID() map[consumerID]string {

@@ -269,7 +269,7 @@ func (s *Store) ScanVerdicts(ctx context.Context, id api.ObjectiveID, of Series,
 // VerdictsIncompleteSince returns the first time from since on for which reports of a group's
 // objectives are late or lost, or zero.
 func (s *Store) VerdictsIncompleteSince(g binnacle.Group, since time.Time) time.Time {
-	return s.period(kindVerdictProcess, &tally.UsageQuery{Scope: tally.Scope{Group: g}}, since, time.Now()).IncompleteSince
+	return s.period(kindVerdictProcess, &tally.UsageQuery{Scope: tally.OfGroup(g)}, since, time.Now()).IncompleteSince
 }
 
 // expireVerdicts deletes old sums, and the objectives that have none left. Only the sums by

@@ -34,7 +34,7 @@ func (s *Store) plan(q tally.UsageQuery, now time.Time) (p plan, err error) {
 	}
 	q.Since = later(q.Since, earlier(earlier(now, s.aged()).Add(-s.o.Retention-day), q.Until))
 	finest := finestAt(q.Since, now)
-	if q.By&(tally.ByNode|tally.ByRevision) != 0 || len(q.Nodes) > 0 || q.Revision != nil {
+	if q.By&(tally.ByNode|tally.ByRevision) != 0 || q.Node.Narrows() || q.Revision.Narrows() {
 		p.tiers = tiers[:1]
 		if finest != tiers[0] {
 			return p, fmt.Errorf("%w: nodes and revisions are kept for %v hours; use a later start", tally.ErrUsageQuery, tally.DetailAge.Hours())

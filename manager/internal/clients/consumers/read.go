@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
 )
@@ -29,7 +30,18 @@ var errPartFull = errors.New("the part has too many rows")
 func (s *Store) Usage(ctx context.Context, q tally.UsageQuery) (tally.Usage, error) {
 	q.Until = q.Until.Add(usage.Step - 1).Truncate(usage.Step) // Gates judge the newest requests too.
 	var rows []tally.UsageRow
+	rest := map[time.Time]int{} // the index of each step's rest in rows
 	u, err := s.Scan(ctx, q, func(row tally.UsageRow) error {
+		key := row.UsageKey
+		key.Time = time.Time{}
+		if q.Keep != nil && !slices.Contains(q.Keep, key) {
+			if i, ok := rest[row.Time]; ok {
+				rows[i].Add(row.Counts)
+				return nil
+			}
+			rest[row.Time] = len(rows)
+			row = tally.UsageRow{UsageKey: tally.UsageKey{Time: row.Time, Rest: true}, Counts: row.Counts}
+		}
 		if rows = append(rows, row); len(rows) > maxRows {
 			return fmt.Errorf("%w: it has more than %d rows; select fewer consumers or endpoints", tally.ErrUsageQuery, maxRows)
 		}
@@ -39,7 +51,7 @@ func (s *Store) Usage(ctx context.Context, q tally.UsageQuery) (tally.Usage, err
 	return u, err
 }
 
-// Scan is Usage in bounded memory. It passes the rows to yield, the oldest step first.
+// Scan is Usage in bounded memory, and without Keep. It passes the rows to yield, the oldest step first.
 func (s *Store) Scan(ctx context.Context, q tally.UsageQuery, yield func(tally.UsageRow) error) (tally.Usage, error) {
 	p, err := s.plan(q, time.Now())
 	if err != nil {
@@ -76,15 +88,24 @@ func (s *Store) scan(ctx context.Context, q tally.UsageQuery, p plan, yield func
 func (s *Store) prepare(db *pebble.DB, sc *scan) (bool, error) {
 	sc.consumers = map[consumerID]*consumer{}
 	s.mu.Lock()
-	if e, known := s.names.byName[sc.Consumer]; known {
-		sc.only, sc.consumers[e.id] = e.id, &consumer{name: sc.Consumer}
-	} else if sc.Consumer == "" && sc.By&tally.ByConsumer != 0 {
+	for _, name := range sc.Consumer.Only {
+		if e, known := s.names.byName[name]; known {
+			sc.selected.Only = append(sc.selected.Only, e.id)
+			sc.consumers[e.id] = &consumer{name: name}
+		}
+	}
+	for _, name := range sc.Consumer.Not {
+		if e, known := s.names.byName[name]; known {
+			sc.selected.Not = append(sc.selected.Not, e.id)
+		}
+	}
+	if sc.Consumer.Only == nil && sc.By&tally.ByConsumer != 0 {
 		for name, e := range s.names.byName {
 			sc.consumers[e.id] = &consumer{name: name}
 		}
 	}
 	s.mu.Unlock()
-	if sc.Consumer != "" && sc.only == 0 {
+	if sc.Consumer.Only != nil && sc.selected.Only == nil {
 		return false, nil
 	} else if sc.By&tally.ByConsumer == 0 {
 		clear(sc.consumers)
@@ -108,7 +129,7 @@ type scan struct {
 	tally.UsageQuery
 	yield     func(tally.UsageRow) error
 	it        *pebble.Iterator
-	only      consumerID               // of Consumer
+	selected  filter.Set[consumerID]   // Consumer, by number
 	consumers map[consumerID]*consumer // those that are told apart
 
 	keys     []tally.UsageKey // without consumer and time
@@ -127,13 +148,12 @@ type rowID struct {
 }
 
 func selectsGroup(q *tally.UsageQuery, g binnacle.Group) bool {
-	return (q.Group == "" || q.Group == g) && (q.Groups == nil || slices.Contains(q.Groups, g))
+	return q.Group.Has(g) && (q.Groups == nil || slices.Contains(q.Groups, g))
 }
 
 // keyOf returns the index in keys of what is left of k, or -1 if k is not selected.
 func (sc *scan) keyOf(k tally.UsageKey) int {
-	if !selectsGroup(&sc.UsageQuery, k.Group) || sc.Method != "" && sc.Method != k.Method || sc.Route != "" && sc.Route != k.Route ||
-		sc.Revision != nil && *sc.Revision != k.Revision {
+	if !selectsGroup(&sc.UsageQuery, k.Group) || !sc.HasEndpoint(k.Method, k.Route) || !sc.Revision.Has(k.Revision) {
 		return -1
 	}
 	var left tally.UsageKey
@@ -159,7 +179,7 @@ func (sc *scan) keyOf(k tally.UsageKey) int {
 
 // row returns the sum to which some counts belong, or nil.
 func (sc *scan) row(id consumerID, key int) *sum {
-	if key < 0 || sc.only != 0 && id != sc.only {
+	if key < 0 || !sc.selected.Has(id) {
 		return nil
 	}
 	if sc.consumers[id] == nil {
@@ -207,8 +227,8 @@ func (sc *scan) readPiece(ctx context.Context, p piece) error {
 	lower, upper, add := p.key(p.from), p.key(p.to), sc.addSum
 	if p.tier == tiers[0] {
 		add = sc.addReport
-	} else if sc.only != 0 {
-		lower, upper = sc.only.append(lower), (sc.only + 1).append(p.key(p.from))
+	} else if only := sc.selected.Single(); only != 0 {
+		lower, upper = only.append(lower), (only + 1).append(p.key(p.from))
 	}
 	return between(sc.it, lower, upper, func(key, value []byte) error {
 		if len(sc.rows) > partRows {
@@ -238,7 +258,7 @@ func (sc *scan) addSum(key, value []byte) error {
 func (sc *scan) addReport(_, value []byte) error {
 	d, r := usage.NewDecoder(value), &sc.report
 	group, node := binnacle.Group(d.Bytes()), binnacle.NodeID(d.Bytes())
-	if !selectsGroup(&sc.UsageQuery, group) || len(sc.Nodes) > 0 && !slices.Contains(sc.Nodes, node) {
+	if !selectsGroup(&sc.UsageQuery, group) || !sc.Node.Has(node) {
 		return nil
 	}
 	if err := r.Decode(d.Rest); err != nil {

@@ -23,6 +23,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
@@ -155,7 +156,8 @@ func (m *model) query() (q tally.UsageQuery) {
 		q.Until = until
 	}
 	q.Every = []time.Duration{0, 0, 0, 7 * time.Minute, time.Hour, day}[m.rng.IntN(6)]
-	q.Consumer, q.Route = []string{"", "", "c1"}[m.rng.IntN(3)], []string{"", "", "/1"}[m.rng.IntN(3)]
+	q.Consumer = []filter.Set[string]{{}, {}, filter.Is("c1"), {Only: []string{"c1", "c2", "nobody"}}, {Not: []string{"c1", "nobody"}}}[m.rng.IntN(5)]
+	q.Route = filter.IsRoute([]string{"", "", "/1"}[m.rng.IntN(3)])
 	q.Groups = [][]binnacle.Group{nil, nil, {"group-1"}}[m.rng.IntN(3)]
 	if time.Since(q.Since)+q.Every < tally.DetailAge && m.rng.IntN(2) == 0 {
 		q.By |= tally.ByNode | tally.ByRevision
@@ -168,7 +170,7 @@ func (m *model) answer(q tally.UsageQuery, read tally.Usage) map[modelKey]uint64
 	want := map[modelKey]uint64{}
 	for _, r := range m.requests {
 		if r.Time.Before(read.Since) || !q.Until.IsZero() && !r.Time.Before(read.Until) || !selectsGroup(&q, r.Group) ||
-			q.Consumer != "" && r.Consumer != q.Consumer || q.Route != "" && r.Route != q.Route {
+			!q.Consumer.Has(r.Consumer) || !q.HasEndpoint(r.Method, r.Route) {
 			continue
 		}
 		k := modelKey{reason: r.reason}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/conventions"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 )
@@ -22,15 +23,14 @@ func (f *finder) group(service string) binnacle.Group {
 
 // plan extends the function plan to declared gateways. Their spans have a service instead of a
 // group, may use older names, and may name route and backend on a span below the request.
-func (f *finder) plan() (searches, fallback []tags) {
-	q := f.RequestQuery
+func (f *finder) plan(q api.RequestQuery) (searches, fallback []tags) {
 	var services []string
 	for _, d := range f.declared {
-		if f.Group == "" || d.Group == f.Group {
+		if q.Group == "" || d.Group == q.Group {
 			services = append(services, d.Service)
 		}
 	}
-	if f.Group != "" && len(services) > 0 {
+	if q.Group != "" && len(services) > 0 {
 		q.Group = ""
 		searches, fallback = plan(q)
 		searches, fallback = with(searches, tagService, services...), with(fallback, tagService, services...)

@@ -2,7 +2,7 @@
 // jaegerapi.Store, so it also works over remote engines and over the view of some groups.
 //
 // Stores match attributes only by equality. A query therefore becomes one or more searches
-// (plan.go), whose results are checked against all its conditions here.
+// (branches.go, plan.go), whose results are checked against all its conditions here.
 package requests
 
 import (
@@ -15,7 +15,6 @@ import (
 	"net/netip"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -24,6 +23,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/telemetry/traces/jaegerapi"
 )
@@ -41,51 +41,63 @@ var ErrQuery = errors.New("invalid query")
 
 // Find returns the newest requests that match q. A zero Since or Until is no bound.
 func Find(ctx context.Context, store jaegerapi.Store, q api.RequestQuery, declared ...api.Declaration) (api.RequestList, error) {
-	if err := normalize(&q); err != nil {
-		return api.RequestList{}, fmt.Errorf("%w: %w", ErrQuery, err)
+	f, err := newFinder(store, q, declared)
+	if err != nil {
+		return api.RequestList{}, err
 	}
-	f := &finder{RequestQuery: q, store: store, declared: declared, found: api.RequestList{Items: []api.KeptRequest{}}}
 	if err := f.find(ctx); err != nil {
 		return api.RequestList{}, fmt.Errorf("find requests: %w", err)
 	}
 	if len(f.found.Items) == 0 && (q.TraceID != "" || q.RequestID != "") {
 		f.warn(jaegerapi.NotKept)
 	}
-	if len(f.found.Items) == 0 && q.Reason != "" && !slices.Contains(reason.All, reason.Reason(q.Reason).Describe()) {
-		f.warn(fmt.Sprintf("This manager knows no reason %q; `binnacle traffic reasons` lists them.", q.Reason))
+	for _, why := range f.filter.Reason.Only {
+		if len(f.found.Items) == 0 && !slices.Contains(reason.All, why.Describe()) {
+			f.warn(fmt.Sprintf("This manager knows no reason %q; `binnacle traffic reasons` lists them.", why))
+		}
 	}
-	if len(f.found.Items) == 0 && len(declared) > 0 && strings.Contains(q.Route+string(q.Backend), "@") {
+	if len(f.found.Items) == 0 && len(declared) > 0 && strings.Contains(fmt.Sprint(f.filter.Route, f.filter.Backend), "@") {
 		f.warn("Traefik's spans name routers and services only with traceVerbosity: detailed. Otherwise search by group or path.")
 	}
 	return f.found, nil
 }
 
 var (
-	statusForm  = regexp.MustCompile(`^[1-5](xx|[0-9][0-9])$`)
 	reasonForm  = regexp.MustCompile(`^[a-z0-9_]+$`)
 	traceIDForm = regexp.MustCompile(`^(?:([0-9a-f]{1,32})|[0-9a-f]{2}-([0-9a-f]{32})-[0-9a-f]{16}-[0-9a-f]{2})$`)
 )
 
-// normalize checks q, and spells its values as spans do.
+// filterOf returns the filters of q.
+func filterOf(q api.RequestQuery) (filter.Filter, error) {
+	const lastStatus = 599
+	params, err := q.FilterParams()
+	if err != nil {
+		return filter.Filter{}, err
+	}
+	f, err := filter.Parse(params)
+	for _, status := range f.Status.Only {
+		if status.Code > lastStatus {
+			return f, fmt.Errorf("status %q: want a code such as 401, or a class such as 5xx", status)
+		}
+	}
+	for _, why := range f.Reason.Only {
+		if !reasonForm.MatchString(string(why)) { // newer nodes can have reasons that are not in the list
+			return f, fmt.Errorf("reason %q: want an identifier such as %s; `binnacle traffic reasons` lists them", why, reason.UnknownKey)
+		}
+	}
+	return f, err
+}
+
+// normalize checks the other conditions of q, and spells their values as spans do.
 func normalize(q *api.RequestQuery) error {
 	q.Limit = min(cmp.Or(q.Limit, DefaultLimit), MaxLimit)
-	q.Method, q.Status = strings.ToUpper(q.Method), strings.ToLower(q.Status)
 	q.Path, _, _ = strings.Cut(q.Path, "?")
-	if q.Status != "" && !statusForm.MatchString(q.Status) {
-		return fmt.Errorf("status %q: want a code such as 401, or a class such as 5xx", q.Status)
-	}
-	if q.Reason != "" && !reasonForm.MatchString(q.Reason) { // newer nodes can have reasons that are not in the list
-		return fmt.Errorf("reason %q: want an identifier such as %s; `binnacle traffic reasons` lists them", q.Reason, reason.UnknownKey)
-	}
 	switch reason.Kind(q.Kind) {
 	case "", served:
 	case reason.Failed, reason.Rejected, reason.Abandoned:
 		q.Failed = true
 	default:
 		return fmt.Errorf("kind %q: want served, rejected, failed or abandoned", q.Kind)
-	}
-	if _, err := strconv.ParseUint(cmp.Or(q.Revision, "0"), 10, 64); err != nil {
-		return fmt.Errorf("revision %q: want its number", q.Revision)
 	}
 	if q.MaxDuration != 0 && q.MaxDuration < q.MinDuration {
 		return fmt.Errorf("no request is longer than %v and shorter than %v", q.MinDuration, q.MaxDuration)
@@ -110,9 +122,19 @@ func normalize(q *api.RequestQuery) error {
 // finder is one query while it is being answered.
 type finder struct {
 	api.RequestQuery
+	filter   filter.Filter
 	store    jaegerapi.Store
 	declared []api.Declaration
 	found    api.RequestList
+	matched  int // how many requests have matched, also if they are not among the newest
+}
+
+func newFinder(store jaegerapi.Store, q api.RequestQuery, declared []api.Declaration) (*finder, error) {
+	selected, err := filterOf(q)
+	if err = cmp.Or(err, normalize(&q)); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrQuery, err)
+	}
+	return &finder{RequestQuery: q, filter: selected, store: store, declared: declared, found: api.RequestList{Items: []api.KeptRequest{}}}, nil
 }
 
 func (f *finder) find(ctx context.Context) error {
@@ -125,17 +147,21 @@ func (f *finder) find(ctx context.Context) error {
 		f.take(a)
 		return err
 	}
-	searches, fallback := f.plan()
-	if err := f.searchAll(ctx, searches); err != nil || len(f.found.Items) > 0 {
-		return err
-	}
-	return f.searchAll(ctx, fallback)
+	return f.eachSearch(func(t tags) error { return f.search(ctx, t) })
 }
 
-func (f *finder) searchAll(ctx context.Context, searches []tags) error {
-	for _, t := range searches {
-		if err := f.search(ctx, t); err != nil {
-			return err
+// eachSearch runs the searches of each branch, and its fallback if they match nothing.
+func (f *finder) eachSearch(run func(tags) error) error {
+	for _, branch := range f.branches() {
+		before := f.matched
+		searches, fallback := f.plan(branch)
+		for i, t := range slices.Concat(searches, fallback) {
+			if i == len(searches) && f.matched > before {
+				break
+			}
+			if err := run(t); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
@@ -207,6 +233,7 @@ func (f *finder) take(a jaegerapi.Answer) {
 	for _, td := range a.Traces {
 		for _, r := range requestsOf(td, f.group) {
 			if f.matches(r) {
+				f.matched++
 				items = append(items, r.KeptRequest)
 			}
 		}
@@ -228,13 +255,22 @@ func (f *finder) warn(text string) {
 }
 
 func (f *finder) matches(r request) bool {
-	return is(f.RequestID, r.RequestID) && is(f.Client, r.Client) && is(f.Path, r.Path) && is(f.Method, r.Method) && (is(f.Route, r.Route) || f.Route == string(r.service)) &&
-		is(f.Consumer, r.Consumer) && is(f.Reason, r.Reason) && is(f.Group, r.Group) && is(f.Node, r.Node) &&
-		strings.HasPrefix(strconv.Itoa(r.Status), strings.TrimSuffix(f.Status, "xx")) &&
-		(!f.Failed || r.Reason != "") && (!f.Slow || r.Slow) && is(f.Kind, r.Kind) && is(f.Revision, r.revision) &&
+	return r.meets(&f.filter) && is(f.RequestID, r.RequestID) && is(f.Client, r.Client) && is(f.Path, r.Path) &&
+		(!f.Failed || r.Reason != "") && (!f.Slow || r.Slow) && is(f.Kind, r.Kind) &&
 		r.Duration >= f.MinDuration.Seconds() && (f.MaxDuration == 0 || r.Duration <= f.MaxDuration.Seconds()) &&
-		(is(f.Backend, r.Backend) || slices.Contains(r.called, f.Backend)) &&
 		!r.Time.Before(f.Since) && (f.Until.IsZero() || !r.Time.After(f.Until))
+}
+
+// meets reports whether f selects r.
+func (r *request) meets(f *filter.Filter) bool {
+	isEndpoint := func(e filter.Endpoint) bool {
+		return e.Matches(r.Method, r.Route) || e.Matches(r.Method, string(r.service))
+	}
+	isBackend := func(b binnacle.BackendID) bool { return b == r.Backend || slices.Contains(r.called, b) }
+	isRevision := func(n binnacle.Revision) bool { return n.String() == r.revision }
+	return f.Group.Has(r.Group) && f.Node.Has(r.Node) && f.Revision.HasFunc(isRevision) &&
+		f.Method.Has(r.Method) && f.Route.HasFunc(isEndpoint) && f.Backend.HasFunc(isBackend) &&
+		f.Status.Has(r.Status) && f.Reason.Has(reason.Reason(r.Reason)) && f.Consumer.Has(r.Consumer)
 }
 
 const served reason.Kind = "served"

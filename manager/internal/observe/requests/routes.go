@@ -3,17 +3,22 @@ package requests
 import (
 	"context"
 	"net/http"
+	"net/url"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/schema/openapi/spec"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/filters"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/grouptraces"
 	"github.com/binnacle-project/binnacle/telemetry/traces/jaegerapi"
 )
@@ -22,7 +27,21 @@ import (
 type API struct {
 	TraceStore   jaegerapi.Store
 	Declarations func() []api.Declaration
+	Catalog      *filters.Catalog
 }
+
+var params = append([]spec.Param{
+	spec.Query("trace_id", spec.Text, "A trace id, or a whole traceparent header."),
+	spec.Query("request_id", spec.Text, "The value of the header X-Request-Id."),
+	spec.Query("client", spec.Text, "The client's IP address."),
+	spec.Query("path", spec.Text, "The request's path, without its query."),
+	spec.Query("failed", spec.Boolean, "Selects requests that were not served in full."),
+	spec.Query("kind", spec.Text, "One of served, rejected, failed and abandoned."),
+	spec.Query("min", spec.Text, "The shortest duration, such as 250ms."),
+	spec.Query("max", spec.Text, "The longest duration."),
+	spec.Query("slow", spec.Boolean, "Selects unusually slow requests."),
+	feature.SinceParam, feature.UntilParam, spec.Limit(DefaultLimit, MaxLimit),
+}, filters.Params...)
 
 // Feature declares the routes.
 func (a API) Feature() feature.Feature {
@@ -30,22 +49,7 @@ func (a API) Feature() feature.Feature {
 		Pattern: "GET /v1/requests", Role: access.Operator, Right: access.RightTracesRead, Scope: feature.AnyGroup,
 		ID: "listRequests", Tag: "traffic", Summary: "Search the requests in the trace store", Command: "requests",
 		Details: "The default range is the last hour, or unlimited with trace_id or request_id.",
-		Params: []spec.Param{
-			spec.Query("trace_id", spec.Text, "A trace id, or a whole traceparent header."),
-			spec.Query("request_id", spec.Text, "The value of the header X-Request-Id."),
-			spec.Query("client", spec.Text, "The client's IP address."),
-			spec.Query("consumer", spec.Text, "The name of a verified consumer. It needs the role operator or the right consumers:read."),
-			spec.Query("path", spec.Text, "The request's path, without its query."),
-			spec.Query("status", spec.Text, "A status code such as 401, or a class such as 5xx."),
-			spec.Query("reason", spec.Text, "One of the reasons that /v1/reasons lists."),
-			spec.Query("failed", spec.Boolean, "Selects requests that were not served in full."),
-			spec.Query("kind", spec.Text, "One of served, rejected, failed and abandoned."),
-			spec.Query("revision", &spec.Schema{Type: "integer"}, "The revision that served the request, or 0 for a node's own file."),
-			spec.Query("min", spec.Text, "The shortest duration, such as 250ms."),
-			spec.Query("max", spec.Text, "The longest duration."),
-			spec.Query("slow", spec.Boolean, "Selects unusually slow requests."),
-			feature.MethodParam, feature.RouteParam, feature.GroupParam, feature.NodeParam, feature.BackendParam, feature.SinceParam, feature.UntilParam, spec.Limit(50, 500),
-		},
+		Params:  params,
 		Handler: feature.OK(a.listRequests),
 	}}}
 }
@@ -56,13 +60,22 @@ func (a API) listRequests(r *http.Request) (api.RequestList, error) {
 	if err != nil {
 		return api.RequestList{}, err
 	}
+	typed, err := filters.Read(r, params)
+	if err != nil {
+		return api.RequestList{}, err
+	}
+	notices := typed.Notices
+	q.Filters = typed.Encoded
 	list, err := feature.Search(r, func(ctx context.Context) (api.RequestList, error) {
 		p := feature.Caller(ctx)
-		if !p.May(access.Operator, access.RightTracesRead) || q.Consumer != "" && !feature.SeesConsumers(p) && len(p.Groups()) > 0 {
+		if p.Role >= access.Viewer { // The right to read traces does not include the names in the traffic.
+			q.Filters, notices = a.Catalog.Resolve(ctx, typed, q.Since, q.Until)
+		}
+		if !p.May(access.Operator, access.RightTracesRead) || typed.Consumer.Narrows() && !feature.SeesConsumers(p) && len(p.Groups()) > 0 {
 			return Find(grouptraces.WithGroups(ctx, p.Groups()), grouptraces.Store{All: a.TraceStore}, q)
 		} else if !feature.SeesConsumers(p) {
 			ctx = consumers.WithoutNames(ctx)
-			if q.Consumer != "" {
+			if typed.Consumer.Narrows() {
 				return api.RequestList{}, httpkit.Fail(http.StatusForbidden, "%v", consumers.ErrHidden)
 			}
 		}
@@ -71,16 +84,26 @@ func (a API) listRequests(r *http.Request) (api.RequestList, error) {
 	if err != nil {
 		return api.RequestList{}, feature.SearchProblem(err, ErrQuery)
 	}
+	list.Notices = slices.DeleteFunc(notices, func(n api.QueryNotice) bool { return isRefuted(n, typed, list.Items) })
 	return list, nil
+}
+
+// isRefuted reports whether some requests were found by a value that n calls unknown. Spans can arrive
+// before the counts, and some gateways send only spans.
+func isRefuted(n api.QueryNotice, typed filters.Typed, found []api.KeptRequest) bool {
+	if n.Kind != api.NoticeUnknownValue || strings.HasPrefix(n.Parameter, filter.Not) {
+		return false
+	}
+	f, err := filter.Parse(url.Values{n.Parameter: {n.Value}})
+	return err == nil && slices.ContainsFunc(found, func(kept api.KeptRequest) bool {
+		r := request{KeptRequest: kept, called: []binnacle.BackendID{typed.Backend.Single()}}
+		return r.meets(&f)
+	})
 }
 
 func requestQueryOf(r *http.Request) (q api.RequestQuery, err error) {
 	get := r.URL.Query().Get
-	q = api.RequestQuery{
-		TraceID: get("trace_id"), RequestID: get("request_id"), Client: get("client"), Path: get("path"), Method: get("method"), Route: get("route"),
-		Status: get("status"), Reason: get("reason"), Consumer: get("consumer"), Kind: get("kind"), Revision: get("revision"),
-		Group: binnacle.Group(get("group")), Node: binnacle.NodeID(get("node")), Backend: binnacle.BackendID(get("backend")),
-	}
+	q = api.RequestQuery{TraceID: get("trace_id"), RequestID: get("request_id"), Client: get("client"), Path: get("path"), Kind: get("kind")}
 	for name, to := range map[string]*bool{"failed": &q.Failed, "slow": &q.Slow} {
 		if s := get(name); s != "" {
 			if *to, err = strconv.ParseBool(s); err != nil {

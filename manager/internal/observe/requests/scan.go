@@ -33,20 +33,17 @@ type Scanner struct {
 // Scan gives take a sample of the newest requests that match q, one of each trace, until it returns false.
 // q needs an Until. Its Limit bounds the traces that each search reads, whether they match or not.
 func (s Scanner) Scan(ctx context.Context, q api.RequestQuery, take func(api.KeptRequest, ptrace.Traces) bool) error {
-	if err := normalize(&q); err != nil {
-		return fmt.Errorf("%w: %w", ErrQuery, err)
+	f, err := newFinder(s.Store, q, s.Declarations())
+	if err != nil {
+		return err
 	}
-	sc := scan{finder{RequestQuery: q, store: s.Store, declared: s.Declarations()}, take, map[string]bool{}, scanSpans}
-	searches, fallback := sc.plan()
-	for i, t := range append(searches, fallback...) {
-		if i == len(searches) && len(sc.taken) > 0 {
-			break
-		}
+	sc := scan{*f, take, map[string]bool{}, scanSpans}
+	return sc.eachSearch(func(t tags) error {
 		if err := sc.read(ctx, sc.query(t)); err != nil && !errors.Is(err, jaegerapi.ErrTooMuch) {
 			return fmt.Errorf("read traces: %w", err)
 		}
-	}
-	return nil
+		return nil
+	})
 }
 
 type scan struct {
@@ -75,6 +72,7 @@ func (s *scan) read(ctx context.Context, q jaegerapi.Query) error {
 					continue
 				}
 				s.taken[r.TraceID] = true
+				s.matched++
 				if !s.yield(r.KeptRequest, td) {
 					s.spansLeft = 0
 					return nil

@@ -9,6 +9,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/counts/usage"
 )
 
 var (
@@ -23,13 +24,16 @@ func (r Reader) readConsumers(ctx context.Context, q api.TrafficQuery, asked tal
 	if !ok {
 		return table{}, fmt.Errorf("%w: this manager does not count consumers", ErrQuery)
 	}
-	if q.Backend != "" || q.Calls {
+	if asked.Backend.Narrows() || q.Calls {
 		return table{}, fmt.Errorf("%w: consumers are not counted by backend; select the endpoints that call it instead", ErrQuery)
 	}
 	asked.Calls = false
 	uq := tally.UsageQuery{
-		Scope: asked.Scope, Groups: r.ConsumerGroups, Consumer: q.Consumer, By: asked.By &^ (tally.ByBackend | tally.ByStatus | tally.ByReason),
+		Scope: asked.Scope, Groups: r.ConsumerGroups, By: asked.By &^ (tally.ByBackend | tally.ByStatus | tally.ByReason),
 		Every: q.Step, Since: q.Since, Until: q.Until,
+	}
+	if q.Top != 0 {
+		uq.Every = 0 // The whole range decides the ranks.
 	}
 	u, err := consumers.Usage(ctx, uq)
 	// Both ends move back, so a range within one stored step is empty. It stands for that step.
@@ -40,7 +44,7 @@ func (r Reader) readConsumers(ctx context.Context, q api.TrafficQuery, asked tal
 		}
 	}
 	list := table{TrafficList: api.TrafficList{Since: u.Since, Until: u.Until, Step: u.Every.Seconds(), IncompleteSince: u.IncompleteSince}}
-	if q.Consumer == "" {
+	if asked.Consumer.Only == nil {
 		note(&list, onlyConsumers)
 	}
 	if asked.By&tally.ByBackend != 0 {
@@ -56,6 +60,9 @@ func (r Reader) readConsumers(ctx context.Context, q api.TrafficQuery, asked tal
 		for _, row := range list.usageRows(total, asked, u.Until.Sub(u.Since)) {
 			list.Total = &row.TrafficRow
 		}
+	}
+	if err == nil && q.Top != 0 {
+		err = list.keepTopUsage(ctx, consumers, q, asked, uq)
 	}
 	if err == nil && q.Idle {
 		err = list.addQuiet(ctx, consumers, uq)
@@ -101,16 +108,10 @@ func (t *table) addQuiet(ctx context.Context, consumers tally.Consumers, q tally
 func splitUsage(used tally.UsageRow, asked tally.Query) map[tally.Key]*tally.Row {
 	rows := map[tally.Key]*tally.Row{}
 	for _, result := range used.Results {
-		if asked.Status != 0 && result.Status != asked.Status || asked.Reason != "" && result.Reason != asked.Reason {
+		if !asked.Status.Has(result.Status) || !asked.Reason.Has(result.Reason) {
 			continue
 		}
-		k := tally.Key{Group: used.Group, Node: used.Node, Revision: used.Revision, Method: used.Method, Route: used.Route}
-		if asked.By&tally.ByStatus != 0 {
-			k.Status = result.Status
-		}
-		if asked.By&tally.ByReason != 0 {
-			k.Reason = result.Reason
-		}
+		k := keyOfResult(used, result, asked.By)
 		if rows[k] == nil {
 			rows[k] = &tally.Row{Statuses: map[int]float64{}}
 		}
@@ -122,4 +123,16 @@ func splitUsage(used tally.UsageRow, asked tally.Query) map[tally.Key]*tally.Row
 		}
 	}
 	return rows
+}
+
+// keyOfResult returns the key of the row that a part of a stored row belongs to.
+func keyOfResult(used tally.UsageRow, result usage.Result, by tally.By) tally.Key {
+	k := tally.Key{Group: used.Group, Node: used.Node, Revision: used.Revision, Method: used.Method, Route: used.Route}
+	if by&tally.ByStatus != 0 {
+		k.Status = result.Status
+	}
+	if by&tally.ByReason != 0 {
+		k.Reason = result.Reason
+	}
+	return k
 }

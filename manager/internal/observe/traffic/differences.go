@@ -37,11 +37,16 @@ type count struct {
 // dimension that explain what has changed.
 func (r Reader) Differences(ctx context.Context, q api.TrafficQuery) (api.TrafficDifferences, error) {
 	q.By, q.Step, q.Idle, q.Brief = api.ByCluster, 0, false, true
+	q.Top, q.Rank = 0, ""
+	asked, err := queryOf(q)
+	if err != nil {
+		return api.TrafficDifferences{}, err
+	}
 	out, totals, err := r.readPairs(ctx, q)
 	if err != nil || len(totals) == 0 {
 		return out, err
 	}
-	total, calls := totals[0], q.Calls || q.Backend != ""
+	total, calls := totals[0], q.Calls || asked.Backend.Narrows()
 	q.Since, q.Until = out.Since, out.Until
 	q.Last = 0
 	changed := changedCounts(total)
@@ -51,7 +56,7 @@ func (r Reader) Differences(ctx context.Context, q api.TrafficQuery) (api.Traffi
 	var values []pair
 	for _, q.By = range []api.ActivityBy{"reason", "backend", "endpoint", "consumer", "node", "revision", "group", "status"} {
 		// A request's consumer, status and reason do not select its calls.
-		if q.By == "consumer" && r.hidesConsumers || q.By == "backend" && !calls && (q.Consumer != "" || q.Status != 0 || q.Reason != "") {
+		if q.By == "consumer" && r.hidesConsumers || q.By == "backend" && !calls && (asked.Consumer.Narrows() || asked.Status.Narrows() || asked.Reason.Narrows()) {
 			continue
 		}
 		read, pairs, err := r.readPairs(ctx, q)

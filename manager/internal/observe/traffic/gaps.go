@@ -19,7 +19,7 @@ func (r Reader) addGaps(list *api.TrafficList, reader tally.Reader, asked *tally
 	}
 	var all []api.UsageGap
 	if !list.IncompleteSince.IsZero() {
-		all = append(all, api.UsageGap{Since: list.IncompleteSince, Until: list.Until, Cause: api.GapLate, Group: asked.Group})
+		all = append(all, api.UsageGap{Since: list.IncompleteSince, Until: list.Until, Cause: api.GapLate, Group: asked.Group.Single()})
 	}
 	if r.Unreplicated != nil {
 		for _, hole := range r.Unreplicated(list.Since, list.Until) {
@@ -58,7 +58,7 @@ func concerns(g api.UsageGap, asked *tally.Query) bool {
 	if g.Node != "" {
 		return asked.Selects(g.Group, g.Node)
 	}
-	return g.Group == "" || asked.Group == "" || g.Group == asked.Group
+	return g.Group == "" || asked.Group.Has(g.Group)
 }
 
 func earliest(a, b time.Time) time.Time { return slices.MinFunc([]time.Time{a, b}, time.Time.Compare) }

@@ -3,8 +3,8 @@ package traffic
 import (
 	"cmp"
 	"context"
-	"math"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -17,44 +17,47 @@ import (
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/filters"
 )
 
 // API serves the traffic tables.
 type API struct {
-	Reader Reader
+	Reader  Reader
+	Catalog *filters.Catalog
 	// Services returns the senders that have roll-ups by node, but are no gateways.
 	Services func() map[binnacle.NodeID]bool
 	// ServiceAt returns the name of a backend, or "".
 	ServiceAt func(binnacle.BackendID) string
 }
 
+var selectingParams = append([]spec.Param{
+	feature.SinceParam, feature.UntilParam,
+	spec.Query("calls", spec.Boolean, "Counts the calls to backends, as any query with a backend does."),
+	spec.Query("blame", spec.Boolean, "Needs a reason. A backend is then the one to blame for a request, and rows count requests instead of calls."),
+}, filters.Params...)
+
+var trafficParams = append([]spec.Param{
+	spec.Query("by", spec.Text, "What tells rows apart: cluster (the default), or a list of group, node, revision, endpoint, backend, status, reason and consumer, separated by commas."),
+	spec.Query("step", spec.Text, "A duration such as 10s or 1d, which also tells rows apart by time."),
+	spec.Query("brief", spec.Boolean, "Lets reasons leave out their nodes, which is much faster over a long range."),
+	spec.Query("idle", spec.Boolean, "Adds the endpoints or consumers that had requests only before the range, with the time of the last one."),
+	spec.Query("top", &spec.Schema{Type: "integer", Minimum: 1, Maximum: maxTop}, "Keeps so many of the largest keys of the whole range, and sums the others into rows with rest."),
+	spec.Query("rank", spec.OneOf(rankRequests, rankFailures, rankLatency), "What top compares. The latency is the p95."),
+}, selectingParams...)
+
 // Feature declares the routes.
 func (a API) Feature() feature.Feature {
-	filters := []spec.Param{
-		feature.SinceParam, feature.UntilParam, feature.GroupParam, feature.NodeParam, feature.BackendParam, feature.MethodParam, feature.RouteParam,
-		spec.Query("revision", &spec.Schema{Type: "integer"}, "Selects the traffic of nodes while they ran one revision, or their own files for 0."),
-		spec.Query("status", &spec.Schema{Type: "integer"}, "Selects a status code."),
-		spec.Query("reason", spec.Text, "Selects the failures with one reason."),
-		spec.Query("consumer", spec.Text, "The name of a consumer."),
-		spec.Query("calls", spec.Boolean, "Counts the calls to backends, as any query with a backend does."),
-		spec.Query("blame", spec.Boolean, "Needs a reason. A backend is then the one to blame for a request, and rows count requests instead of calls."),
-	}
 	return feature.Feature{Name: "traffic", Routes: []feature.Route{{
 		Pattern: "GET /v1/traffic", Role: access.Viewer,
 		ID: "getTraffic", Tag: "traffic", Summary: "Get requests, latency, status codes and failure reasons for a time range", Command: "traffic",
 		Details: "The default range is the last five minutes. Selecting or grouping by consumer needs the rights of GET /v1/consumers.",
-		Params: append([]spec.Param{
-			spec.Query("by", spec.Text, "What tells rows apart: cluster (the default), or a list of group, node, revision, endpoint, backend, status, reason and consumer, separated by commas."),
-			spec.Query("step", spec.Text, "A duration such as 10s or 1d, which also tells rows apart by time."),
-			spec.Query("brief", spec.Boolean, "Lets reasons leave out their nodes, which is much faster over a long range."),
-			spec.Query("idle", spec.Boolean, "Adds the endpoints or consumers that had requests only before the range, with the time of the last one."),
-		}, filters...),
+		Params:  trafficParams,
 		Handler: feature.OK(a.getTraffic),
 	}, {
 		Pattern: "GET /v1/traffic/differences", Role: access.Viewer,
 		ID: "getTrafficDifferences", Tag: "traffic", Summary: "Explain how a time range differs from the time before it", Command: spec.NoCommand,
 		Details: "Consumers are named only to callers with the rights of GET /v1/consumers.",
-		Params:  filters,
+		Params:  selectingParams,
 		Handler: feature.OK(a.getDifferences),
 	}, {
 		Pattern: "GET /v1/reasons", Role: access.Viewer,
@@ -65,12 +68,10 @@ func (a API) Feature() feature.Feature {
 
 const defaultRange = 5 * time.Minute
 
+// parseQuery reads all parameters but the filters.
 func parseQuery(r *http.Request) (q api.TrafficQuery, err error) {
 	get := r.URL.Query().Get
-	q = api.TrafficQuery{
-		By: api.ActivityBy(get("by")), Group: binnacle.Group(get("group")), Node: binnacle.NodeID(get("node")), Backend: binnacle.BackendID(get("backend")),
-		Method: strings.ToUpper(get("method")), Route: get("route"), Reason: get("reason"), Consumer: get("consumer"),
-	}
+	q = api.TrafficQuery{By: api.ActivityBy(get("by")), Rank: get("rank")}
 	q.Since, q.Until, err = feature.Range(r, defaultRange)
 	if get("until") == "" {
 		q.Until = time.Time{} // reads that end now share their queries
@@ -88,35 +89,52 @@ func parseQuery(r *http.Request) (q api.TrafficQuery, err error) {
 			return q, httpkit.Fail(http.StatusBadRequest, "%s=%q: want true or false", name, get(name))
 		}
 	}
-	status, statusErr := httpkit.QueryInt(r, "status", 0, 100, 999)
-	revision, revisionErr := httpkit.QueryInt(r, "revision", 0, 0, math.MaxInt32)
-	q.Status, q.Revision, q.OwnFile = status, binnacle.Revision(revision), revision == 0 && get("revision") != ""
-	return q, cmp.Or(err, statusErr, revisionErr)
+	if err == nil {
+		q.Top, err = httpkit.QueryInt(r, "top", 0, 1, maxTop)
+	}
+	return q, err
 }
 
-// search answers a request with a Reader that has the caller's rights.
-func search[T any](a API, r *http.Request, read func(Reader, context.Context, api.TrafficQuery) (T, error)) (result T, err error) {
+// search answers a request with a Reader that has the caller's rights. params are those of its route.
+func search[T any](a API, r *http.Request, params []spec.Param, read func(Reader, context.Context, api.TrafficQuery) (T, error)) (result T, notices []api.QueryNotice, err error) {
 	q, err := parseQuery(r)
 	if err != nil {
-		return result, err
+		return result, nil, err
+	}
+	typed, err := filters.Read(r, params)
+	if err != nil {
+		return result, nil, err
 	}
 	reader := a.Reader
 	if p := feature.Caller(r.Context()); !feature.SeesConsumers(p) {
-		reader.ConsumerGroups, reader.hidesConsumers = p.Groups(), !p.OperatesSome() || q.Group != "" && !p.Operates(q.Group)
-		if reader.hidesConsumers && hasConsumers(q) {
-			return result, feature.ConsumersForbidden(p, q.Group)
+		var foreign binnacle.Group
+		for _, g := range typed.Group.Only {
+			if !p.Operates(g) {
+				foreign = g
+			}
+		}
+		reader.ConsumerGroups = p.Groups()
+		reader.hidesConsumers = !p.OperatesSome() || foreign != ""
+		asksForConsumers := typed.Consumer.Narrows() || slices.Contains(strings.Split(string(q.By), ","), "consumer")
+		if reader.hidesConsumers && asksForConsumers {
+			return result, nil, feature.ConsumersForbidden(p, foreign)
 		}
 	}
 	reader.services = a.Services()
 	reader.forCaller = true
-	if result, err = feature.Search(r, func(ctx context.Context) (T, error) { return read(reader, ctx, q) }); err != nil {
+	result, err = feature.Search(r, func(ctx context.Context) (T, error) {
+		q.Filters, notices = a.Catalog.Resolve(ctx, typed, q.Since, q.Until)
+		return read(reader, ctx, q)
+	})
+	if err != nil {
 		err = feature.SearchProblem(err, ErrQuery)
 	}
-	return result, err
+	return result, notices, err
 }
 
 func (a API) getTraffic(r *http.Request) (api.TrafficList, error) {
-	list, err := search(a, r, Reader.Read)
+	list, notices, err := search(a, r, trafficParams, Reader.Read)
+	list.Notices = notices
 	for i := range list.Rows {
 		list.Rows[i].Service = a.ServiceAt(list.Rows[i].Backend)
 	}
@@ -124,7 +142,9 @@ func (a API) getTraffic(r *http.Request) (api.TrafficList, error) {
 }
 
 func (a API) getDifferences(r *http.Request) (api.TrafficDifferences, error) {
-	return search(a, r, Reader.Differences)
+	differences, notices, err := search(a, r, selectingParams, Reader.Differences)
+	differences.Notices = notices
+	return differences, err
 }
 
 func listReasons(*http.Request) ([]api.Reason, error) {

@@ -75,6 +75,12 @@ func coverFailures(row *api.TrafficRow, length time.Duration) {
 }
 
 func compareRows(a, b api.TrafficRow) int {
+	if a.Rest != b.Rest && a.Time.Equal(b.Time) {
+		if a.Rest {
+			return 1
+		}
+		return -1
+	}
 	return cmp.Or(a.Time.Compare(b.Time), cmp.Compare(b.Requests, a.Requests), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Node, b.Node),
 		cmp.Compare(a.Backend, b.Backend), cmp.Compare(a.Route, b.Route), cmp.Compare(a.Method, b.Method), cmp.Compare(a.Revision, b.Revision),
 		cmp.Compare(a.Status, b.Status), cmp.Compare(a.Reason, b.Reason), cmp.Compare(a.Consumer, b.Consumer))

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 )
 
@@ -16,12 +17,28 @@ const (
 	metricIncomplete = gatewayPrefix + "response_incomplete_total"
 )
 
+// splitRoute returns the route whose latency an answer divides, or "". The query must select all requests
+// of its endpoints, and these must have one route.
+func splitRoute(q api.TrafficQuery, asked *tally.Query, t tally.Tally) (route string) {
+	selectsPart := asked.Calls || asked.Revision.Narrows() || asked.Status.Narrows() || asked.Reason.Narrows()
+	if q.By != api.ByEndpoint || q.Step != 0 || asked.Route.Only == nil || selectsPart {
+		return ""
+	}
+	for k := range t.Rows {
+		if route != "" && route != k.Route {
+			return ""
+		}
+		route = k.Route
+	}
+	return route
+}
+
 // readSplits divides the mean duration of one route's requests between gateway and backends.
 //
 // With one backend, the time spent on it is the duration of its calls. Calls of a merging
 // endpoint overlap, so the gateway counts the time itself. Processes that merge without that
 // counter are left out, and so is a stock KrakenD, which does not say whether it merges.
-func readSplits(ctx context.Context, r tally.Reader, q tally.Query) (_ map[tally.Key]*api.LatencySplit, err error) {
+func readSplits(ctx context.Context, r tally.Reader, q tally.Query, route string) (_ map[tally.Key]*api.LatencySplit, err error) {
 	const stayed = tally.LabelStatus + `!="499"`
 	read := func(metric string, matchers ...string) (counts []tally.Count) {
 		if err == nil {
@@ -29,11 +46,11 @@ func readSplits(ctx context.Context, r tally.Reader, q tally.Query) (_ map[tally
 		}
 		return counts
 	}
-	q.Method = ""
+	q.Method = filter.Set[string]{}
+	q.Route = filter.IsRoute(route)
 	requests, took := read(tally.ServerDuration+"_count", tally.OfGateways, stayed), read(tally.ServerDuration+"_sum", tally.OfGateways, stayed)
 	waited, merging := read(metricWait), read(metricIncomplete)
-	route := q.Route
-	q.Route = ""
+	q.Route = filter.Routes{}
 	called := read(tally.ClientDuration+"_sum", tally.OfGateways, fmt.Sprintf("%s=%+q", tally.LabelRoute, route))
 	exporting := read(tally.EveryExport)
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/bits"
 	"slices"
 	"strings"
@@ -17,7 +18,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/telemetry/metrics"
 )
@@ -95,7 +96,7 @@ func (r Reader) read(ctx context.Context, q api.TrafficQuery) (table, error) {
 		return table{}, err
 	}
 	read := r.readRequests
-	if hasConsumers(q) {
+	if hasConsumers(&asked) {
 		read = r.readConsumers
 	}
 	list, err := read(ctx, q, asked)
@@ -113,7 +114,11 @@ func (r Reader) read(ctx context.Context, q api.TrafficQuery) (table, error) {
 const maxRows = 200_000
 
 func (r Reader) readRequests(ctx context.Context, q api.TrafficQuery, asked tally.Query) (list table, err error) {
-	reader := tally.Reader{Metrics: r.Metrics, OfService: r.services[q.Node]}
+	reader := tally.Reader{Metrics: r.Metrics, OfService: slices.ContainsFunc(asked.Node.Only, func(id binnacle.NodeID) bool { return r.services[id] })}
+	readsAllNodes := asked.Node.Only == nil && (asked.By&tally.ByNode != 0 || asked.Node.Narrows())
+	if readsAllNodes { // The roll-ups by node also have the senders that are no gateways.
+		asked.Node.Not = slices.Concat(asked.Node.Not, slices.Sorted(maps.Keys(r.services)))
+	}
 	if q.Until.IsZero() && q.Step == 0 {
 		reader.Recent = r.Recent
 	}
@@ -121,19 +126,31 @@ func (r Reader) readRequests(ctx context.Context, q api.TrafficQuery, asked tall
 	if err != nil {
 		return list, err
 	}
+	read := func(asked tally.Query, edges []time.Time) ([]tally.Tally, error) {
+		switch {
+		case q.Blame:
+			return reader.ReadBlamed(ctx, asked, edges)
+		case q.Step != 0:
+			return reader.ReadChart(ctx, asked, edges, r.Settled)
+		}
+		return reader.ReadSteps(ctx, asked, edges)
+	}
 	var steps []tally.Tally
-	switch {
-	case q.Blame:
-		steps, err = reader.ReadBlamed(ctx, asked, edges)
-	case q.Step != 0:
-		steps, err = reader.ReadChart(ctx, asked, edges, r.Settled)
-	default:
-		steps, err = reader.ReadSteps(ctx, asked, edges)
+	if q.Top == 0 {
+		steps, err = read(asked, edges)
+	} else {
+		steps, list.RestKeys, err = readTop(q, asked, edges, read)
+	}
+	if err != nil {
+		return list, err
+	}
+	if ignoresMethods(&asked) {
+		note(&list, noMethods)
 	}
 	var splits map[tally.Key]*api.LatencySplit
-	if err == nil && q.By == api.ByEndpoint && q.Route != "" && !asked.Calls && asked.Revision == nil && q.Status == 0 && q.Reason == "" && q.Step == 0 && len(steps[0].Rows) > 0 {
+	if route := splitRoute(q, &asked, steps[0]); route != "" {
 		asked.Since, asked.Until = list.Since, list.Until
-		splits, err = readSplits(ctx, reader, asked)
+		splits, err = readSplits(ctx, reader, asked, route)
 		if _, tooLong := errors.AsType[promql.ErrTooManySamples](err); tooLong {
 			err = nil
 			note(&list, noSplit)
@@ -141,11 +158,9 @@ func (r Reader) readRequests(ctx context.Context, q api.TrafficQuery, asked tall
 	}
 	for i, t := range steps {
 		for k, counted := range t.Rows {
-			if q.Node == "" && r.services[k.Node] {
-				continue
-			}
 			row := rowOf(k, counted, asked.Calls, edges[i+1].Sub(edges[i]))
 			row.Split = splits[k]
+			row.Rest = k == restKey
 			if q.Step != 0 {
 				row.Time = edges[i].UTC()
 			} else if !asked.Calls { // Steps must add up.
@@ -179,6 +194,7 @@ func (r Reader) readRequests(ctx context.Context, q api.TrafficQuery, asked tall
 var (
 	noLatencyByReason = api.Unsplit{What: "latency", Text: "Gateways measure latency by status, so a reason that shares its status with another has none."}
 	noSplit           = api.Unsplit{What: "latency", Text: "The range is too long to divide the latency between gateway and backends."}
+	noMethods         = api.Unsplit{What: "method", Text: "Calls to backends are not counted by the method of their endpoint, so all methods of a route count alike."}
 	noRevisions       = api.Unsplit{What: "revision", Text: "Part of the range is from before the store of traffic, or in a remote engine. These counts include all revisions there."}
 )
 
@@ -193,15 +209,23 @@ var dimensions = map[string]tally.By{
 	"backend": tally.ByBackend, "status": tally.ByStatus, "reason": tally.ByReason, "consumer": tally.ByConsumer,
 }
 
-func hasConsumers(q api.TrafficQuery) bool {
-	return q.Consumer != "" || slices.Contains(strings.Split(string(q.By), ","), "consumer")
+func hasConsumers(q *tally.Query) bool { return q.Consumer.Narrows() || q.By&tally.ByConsumer != 0 }
+
+// ignoresMethods reports whether q counts calls, and relies on methods for more than to name an endpoint.
+func ignoresMethods(q *tally.Query) bool {
+	excludesByMethod := len(q.Method.Not) > 0 || slices.ContainsFunc(q.Route.Not, func(e filter.Endpoint) bool { return e.Method != "" })
+	return q.Calls && (excludesByMethod || q.Method.Narrows() && q.Route.Only == nil)
 }
 
-// queryOf returns q without its range and consumer.
+// queryOf checks q, and returns it without its range.
 func queryOf(q api.TrafficQuery) (tally.Query, error) {
-	asked := tally.Query{
-		Scope: tally.Scope{Group: q.Group, Backend: q.Backend, Method: q.Method, Route: q.Route, Status: q.Status, Reason: reason.Reason(q.Reason)},
-		Blame: true, Brief: q.Brief, Latency: true,
+	asked := tally.Query{Blame: true, Brief: q.Brief, Latency: true}
+	params, err := q.FilterParams()
+	if err == nil {
+		asked.Filter, err = filter.Parse(params)
+	}
+	if err != nil {
+		return asked, fmt.Errorf("%w: %w", ErrQuery, err)
 	}
 	for name := range strings.SplitSeq(string(q.By), ",") {
 		by, known := dimensions[name]
@@ -210,22 +234,18 @@ func queryOf(q api.TrafficQuery) (tally.Query, error) {
 			return asked, fmt.Errorf("%w: by=%q: want cluster, or a list of group, node, revision, endpoint, backend, status, reason and consumer", ErrQuery, q.By)
 		}
 	}
-	if strings.ContainsRune(fmt.Sprintln(q.Group, q.Node, q.Backend, q.Route), utf8.RuneError) {
+	if strings.ContainsRune(fmt.Sprintln(asked.Group, asked.Node, asked.Backend, asked.Route), utf8.RuneError) {
 		return asked, fmt.Errorf("%w: group, node, backend and route must be valid UTF-8", ErrQuery)
 	}
-	if q.Idle && (q.Step != 0 || q.By != "consumer" && (q.By != api.ByEndpoint || q.Consumer != "") || q.Calls || q.Backend != "" || q.Node != "" || q.Revision != 0 || q.OwnFile || q.Status != 0 || q.Reason != "") {
+	listsIdle := q.By == "consumer" || q.By == api.ByEndpoint && !asked.Consumer.Narrows()
+	selectsPart := q.Calls || asked.Backend.Narrows() || asked.Node.Narrows() || asked.Revision.Narrows() || asked.Status.Narrows() || asked.Reason.Narrows()
+	if q.Idle && (q.Step != 0 || !listsIdle || selectsPart) {
 		return asked, fmt.Errorf("%w: idle needs by=endpoint or by=consumer, no step, and no filter but group, method and route", ErrQuery)
 	}
-	if q.Blame && (q.Reason == "" || q.Calls) {
+	if q.Blame && (asked.Reason.Only == nil || q.Calls) {
 		return asked, fmt.Errorf("%w: blame needs a reason, and cannot count calls", ErrQuery)
 	}
-	asked.Calls = !q.Blame && (q.Calls || asked.By&tally.ByBackend != 0 || q.Backend != "")
-	asked.AllStatuses = q.Node != "" || q.Backend != "" || q.Route != "" || q.Status != 0 || asked.By&tally.ByStatus != 0
-	if q.Node != "" {
-		asked.Nodes = []binnacle.NodeID{q.Node}
-	}
-	if q.Revision != 0 || q.OwnFile {
-		asked.Revision = &q.Revision
-	}
-	return asked, nil
+	asked.Calls = !q.Blame && (q.Calls || asked.By&tally.ByBackend != 0 || asked.Backend.Narrows())
+	asked.AllStatuses = asked.Node.Only != nil || asked.Backend.Only != nil || asked.Route.Only != nil || asked.Status.Narrows() || asked.By&tally.ByStatus != 0
+	return asked, checkTop(q, asked.By)
 }

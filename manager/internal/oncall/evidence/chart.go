@@ -28,15 +28,15 @@ const (
 func scopesOf(in *api.Incident) (name string, scopes []tally.Scope) {
 	switch {
 	case len(in.Nodes) > 0:
-		return "the affected nodes", []tally.Scope{{Nodes: in.Nodes}}
+		return "the affected nodes", []tally.Scope{tally.OfGroup("", in.Nodes...)}
 	case len(in.Endpoints) > 0 && len(in.Endpoints) == in.EndpointCount && in.Reason != string(reason.NoRoute):
 		for _, e := range in.Endpoints {
-			scopes = append(scopes, tally.Scope{Group: e.Group, Method: e.Method, Route: e.Route})
+			scopes = append(scopes, tally.OfEndpoint(e.Group, e.Method, e.Route))
 		}
 		return "the affected endpoints", scopes
 	case len(in.Groups) > 0:
 		for _, g := range in.Groups {
-			scopes = append(scopes, tally.Scope{Group: g})
+			scopes = append(scopes, tally.OfGroup(g))
 		}
 		return "the affected groups", scopes
 	}
@@ -101,7 +101,7 @@ func (s Sources) chart(ctx context.Context, in *api.Incident, end time.Time) (*a
 		}
 		for i, t := range steps {
 			for k, row := range t.Rows {
-				if k.Group == scope.Group || scope.Nodes != nil || in.Groups == nil { // The empty group selects all.
+				if k.Group == scope.Group.Single() || scope.Node.Only != nil || in.Groups == nil { // The empty group selects all.
 					sums[i].add(row, in)
 				}
 			}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 )
@@ -203,22 +204,25 @@ func (w *Watcher) answer(ctx context.Context, q question, now time.Time) (got fi
 // query returns the narrowest query that has all scopes.
 func (q *question) query() tally.Query {
 	query := tally.Query{By: tally.ByGroup | tally.ByEndpoint | tally.ByStatus, Reasons: true}
+	var group binnacle.Group
+	var route string
 	for i, s := range q.scopes {
 		if i == 0 {
-			query.Group = s.Place.Group
-			query.Route = s.Place.Route
+			group = s.Place.Group
+			route = s.Place.Route
 		}
-		if s.Place.Group != query.Group {
-			query.Group = ""
+		if s.Place.Group != group {
+			group = ""
 		}
-		if s.Place.Route != query.Route {
-			query.Route = ""
+		if s.Place.Route != route {
+			route = ""
 		}
 		if s.Place.Node != "" {
 			query.By |= tally.ByNode
 		}
 		query.Latency = query.Latency || s.Symptom.Class == slow
 	}
+	query.Scope = tally.OfEndpoint(group, "", route)
 	return query
 }
 

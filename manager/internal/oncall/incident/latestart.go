@@ -77,7 +77,7 @@ func (w *Watcher) earlierRate(ctx context.Context, g *group, began, now time.Tim
 			continue
 		}
 		edges := []time.Time{start, start.Add(startStep), end.Add(-startStep), end}
-		steps, err := w.reader().ReadSteps(ctx, tally.Query{Scope: tally.Scope{Group: group}, By: tally.ByGroup}, edges)
+		steps, err := w.reader().ReadSteps(ctx, tally.Query{Scope: tally.OfGroup(group), By: tally.ByGroup}, edges)
 		if err != nil {
 			return 0, err
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 )
 
@@ -189,10 +190,8 @@ func (w *Watcher) peaksDaily(ctx context.Context, f *finding, place hit, now tim
 // queryAt selects the stored requests of a finding at one place.
 func (f *finding) queryAt(place hit) tally.Query {
 	class := f.Symptom.Class
-	q := tally.Query{Scope: tally.Scope{Group: place.Group, Method: place.Method, Route: place.Route}, By: tally.ByGroup, Latency: class == slow, Reasons: class == redirected || class == empty}
-	if f.Place.Node != "" {
-		q.Nodes = []binnacle.NodeID{f.Place.Node}
-	}
+	q := tally.Query{Scope: tally.OfEndpoint(place.Group, place.Method, place.Route), By: tally.ByGroup, Latency: class == slow, Reasons: class == redirected || class == empty}
+	q.Node = filter.Is(f.Place.Node)
 	return q
 }
 

@@ -42,7 +42,7 @@ func (w *Watcher) recall(ctx context.Context, g *group, now time.Time) error {
 	defer cancel()
 	isNew := g.recalled.IsZero()
 	g.recalled = hour
-	q := tally.Query{Scope: tally.Scope{Group: g.Subject.Group}, By: tally.ByGroup | tally.ByEndpoint}
+	q := tally.Query{Scope: tally.OfGroup(g.Subject.Group), By: tally.ByGroup | tally.ByEndpoint}
 	var days []map[subject]float64
 	var starts []time.Time
 	for ago := 1; ago <= lookBack && len(days) < likeDays; ago++ {

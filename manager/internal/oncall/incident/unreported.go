@@ -127,7 +127,7 @@ func (w *Watcher) hadTraffic(ctx context.Context, r senders.Reporting) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, readWithin)
 	defer cancel()
-	t, err := w.reader().Read(ctx, tally.Query{Scope: tally.Scope{Group: r.Group}, By: tally.ByGroup, Since: since, Until: r.Heard.Add(tally.Step)})
+	t, err := w.reader().Read(ctx, tally.Query{Scope: tally.OfGroup(r.Group), By: tally.ByGroup, Since: since, Until: r.Heard.Add(tally.Step)})
 	row := t.Rows[tally.Key{Group: r.Group}]
 	return err != nil || (row != nil && row.Requests() > 0)
 }

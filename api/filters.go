@@ -1,0 +1,99 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
+)
+
+// Filters holds filters of a TrafficQuery or a RequestQuery, encoded as the query of a URL. They add to
+// the fields that select one value:
+//
+//	Filters("").With("node", "gw-1", "gw-2").With("not_status", "4xx").With("route_prefix", "/orders/")
+type Filters string
+
+// With returns f with further values of a parameter. It skips empty ones.
+func (f Filters) With(parameter string, values ...string) Filters {
+	for _, v := range values {
+		if v != "" {
+			f += Filters("&" + url.QueryEscape(parameter) + "=" + url.QueryEscape(v))
+		}
+	}
+	return Filters(strings.TrimPrefix(string(f), "&"))
+}
+
+// withSingle returns the parameters of f, together with the single values that are not empty.
+func (f Filters) withSingle(single map[string]string) (url.Values, error) {
+	for parameter, v := range single {
+		f = f.With(parameter, v)
+	}
+	params, err := url.ParseQuery(string(f))
+	if err != nil {
+		return nil, fmt.Errorf("read the filters of the query: %w", err)
+	}
+	return params, nil
+}
+
+// FilterParams returns all filters of q as parameters. It fails if q.Filters is malformed.
+func (q TrafficQuery) FilterParams() (url.Values, error) {
+	single := map[string]string{
+		filter.Group: string(q.Group), filter.Node: string(q.Node), filter.Backend: string(q.Backend),
+		filter.Method: q.Method, filter.Route: q.Route, filter.Reason: q.Reason, filter.Consumer: q.Consumer,
+	}
+	if q.Revision != 0 || q.OwnFile {
+		single[filter.Revision] = q.Revision.String()
+	}
+	if q.Status != 0 {
+		single[filter.StatusCode] = strconv.Itoa(q.Status)
+	}
+	return q.Filters.withSingle(single)
+}
+
+// FilterParams returns the filters that q shares with a TrafficQuery as parameters. It fails if q.Filters is malformed.
+func (q RequestQuery) FilterParams() (url.Values, error) {
+	return q.Filters.withSingle(map[string]string{
+		filter.Group: string(q.Group), filter.Node: string(q.Node), filter.Backend: string(q.Backend), filter.Revision: q.Revision,
+		filter.Method: q.Method, filter.Route: q.Route, filter.StatusCode: q.Status, filter.Reason: q.Reason, filter.Consumer: q.Consumer,
+	})
+}
+
+// ErrOlderManager is wrapped by the error of a query that the manager is too old to answer correctly.
+var ErrOlderManager = errors.New("the manager is too old for this query")
+
+// filtered is the answer to a query with filters.
+type filtered interface{ notices() []QueryNotice }
+
+func (l TrafficList) notices() []QueryNotice        { return l.Notices }
+func (d TrafficDifferences) notices() []QueryNotice { return d.Notices }
+func (l RequestList) notices() []QueryNotice        { return l.Notices }
+
+// callFiltered gets a path, which has a query, with further parameters. An older manager ignores those that
+// it does not know, and so answers another question. That answer has no list of notices, and is refused.
+func callFiltered[T filtered](ctx context.Context, c *Client, path string, params url.Values) (none T, _ error) {
+	if len(params) > 0 {
+		path += "&" + params.Encode()
+	}
+	answer, err := call[T](ctx, c, http.MethodGet, path, nil)
+	if err != nil || answer.notices() != nil {
+		return answer, err
+	}
+	for _, name := range slices.Sorted(maps.Keys(params)) {
+		switch {
+		case name == "top", name == filter.RoutePrefix, strings.HasPrefix(name, filter.Not):
+			return none, fmt.Errorf("%w: it ignores %s; upgrade it", ErrOlderManager, name)
+		case len(params[name]) > 1:
+			return none, fmt.Errorf("%w: it takes only one %s; upgrade it", ErrOlderManager, name)
+		case name == filter.Route && filter.ParseEndpoint(params.Get(name), false).Method != "":
+			return none, fmt.Errorf("%w: it takes no method within a route; upgrade it", ErrOlderManager)
+		}
+	}
+	return answer, nil
+}

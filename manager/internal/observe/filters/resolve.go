@@ -1,0 +1,123 @@
+package filters
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"iter"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/report/words"
+	"github.com/binnacle-project/binnacle/manager/access"
+	"github.com/binnacle-project/binnacle/manager/internal/feature"
+)
+
+// maxSuggestions bounds the unknown values of a request for which the nearest one is sought.
+const maxSuggestions = 10
+
+// A resolver checks the values of one request.
+type resolver struct {
+	*Catalog
+	Typed
+	ctx          context.Context
+	caller       access.Principal
+	reader       tally.Reader
+	since, until time.Time
+
+	suggestions int
+	// failed says that some source of names could not be read. That does not fail the request, whose own
+	// store may be well.
+	failed bool
+}
+
+// Resolve returns the filters that the caller of ctx has meant, and a notice for each value that it has
+// interpreted or does not know. The notices are not nil. A zero until means now.
+//
+// An interpreted value also stays, because a store may have it although the catalog does not.
+func (c *Catalog) Resolve(ctx context.Context, typed Typed, since, until time.Time) (api.Filters, []api.QueryNotice) {
+	r := &resolver{Catalog: c, Typed: typed, ctx: ctx, caller: feature.Caller(ctx), reader: tally.Reader{Metrics: c.Metrics}}
+	r.until = cmp.Or(until, time.Now())
+	r.since = cmp.Or(since, r.until.Add(-time.Hour))
+
+	checkStored(r, r.Group, r.groups())
+	checkStored(r, r.Node, r.nodes())
+	checkStored(r, r.Method, r.methods())
+	checkStored(r, r.Backend, r.backends())
+	checkStored(r, r.Reason, r.reasons())
+	r.resolveRoutes()
+	if c.Configs != nil {
+		check(r, filter.Revision, r.Revision, r.hasRevision, func() []string { return nil })
+	}
+	if c.Consumers != nil {
+		check(r, filter.Consumer, r.Consumer, r.hasCalled, r.consumerNames)
+	}
+	return r.Encoded, r.Notices
+}
+
+// values yields each value of a set, with filter.Not if it is excluded and otherwise with "".
+func values[T comparable](set filter.Set[T]) iter.Seq2[string, T] {
+	return func(yield func(string, T) bool) {
+		for i, v := range slices.Concat(set.Only, set.Not) {
+			not := ""
+			if i >= len(set.Only) {
+				not = filter.Not
+			}
+			if !yield(not, v) {
+				return
+			}
+		}
+	}
+}
+
+// check adds a notice for each unknown value of a filter. isKnown must be quick, and may miss values that list has.
+func check[T comparable](r *resolver, name string, set filter.Set[T], isKnown func(T) bool, list func() []string) {
+	list = sync.OnceValue(list)
+	for not, v := range values(set) {
+		if text := fmt.Sprint(v); !isKnown(v) && !slices.Contains(list(), text) {
+			r.unknown(not+name, name, text, func() string { return words.Nearest(text, slices.Values(list())) })
+		}
+	}
+}
+
+func checkStored[T ~string](r *resolver, set filter.Set[T], d dimension) {
+	isStored := func(v T) bool { return hasKey(d.stored, func(k tally.Key) bool { return d.of(k) == string(v) }) }
+	check(r, d.name, set, isStored, func() []string {
+		names := d.others()
+		for k := range d.stored {
+			names = append(names, d.of(k))
+		}
+		slices.Sort(names)
+		return slices.Compact(names)
+	})
+}
+
+func hasKey(keys iter.Seq[tally.Key], matches func(tally.Key) bool) bool {
+	for k := range keys {
+		if matches(k) {
+			return true
+		}
+	}
+	return false
+}
+
+func (r *resolver) noteFailure(err error) { r.failed = r.failed || err != nil }
+
+// unknown adds the notice of an unknown value. noun says what it should have been.
+func (r *resolver) unknown(parameter, noun, value string, nearest func() string) {
+	n := api.QueryNotice{Kind: api.NoticeUnknownValue, Parameter: parameter, Value: value}
+	if r.suggestions < maxSuggestions {
+		r.suggestions++
+		n.Nearest = nearest()
+	}
+	n.Text = fmt.Sprintf("The %s %.200q is unknown.", noun, value)
+	if r.failed {
+		n.Text = fmt.Sprintf("The %s %.200q was not found, but not all names could be read.", noun, value)
+	}
+	n.Text += didYouMean(n.Nearest)
+	r.Notices = append(r.Notices, n)
+}
