@@ -139,7 +139,7 @@ function makeHealth(scene, nodes, now) {
   const failing = { key: "incident/stock", severity: "critical", link: "/backends/stock.internal%3A8083", since };
   const [subject, cause] = ["About 15 % of requests to GET /v1/stock/{id}", "status 503 from backend stock.internal:8083"];
   const incident = {
-    ...failing, kind: "failing", backends: ["stock.internal:8083"], requests: 5210, consumer_count: 4, consumers: [{ name: "acme", requests: 3100 }], returns: 1,
+    ...failing, title: "Failed requests to GET /v1/stock/{id}", cause, kind: "failing", backends: ["stock.internal:8083"], requests: 5210, consumer_count: 4, consumers: [{ name: "acme", requests: 3100 }], returns: 1,
     summary: [{ text: subject, severity: failing.severity, link: failing.link }, { text: " have failed since " }, { time: since }, { text: `: ${cause}.` }],
   };
   return {

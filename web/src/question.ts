@@ -117,7 +117,7 @@ async function readParts(get: Get, question: Question, w: Window, preview?: (par
     // If this call fails, the traffic is still shown, and incidents keep the counts of the event stream.
     const incidents = question.window.kind === "live" ? await get<IncidentList>(recount).then((list) => list.items ?? [], () => undefined) : undefined;
     const part = { question, course, incidents, tables: [] };
-    preview?.(part);
+    if (!rank) preview?.(part);
     return part;
   };
   const [answer, ranked, ...tables] = await Promise.all([

@@ -97,7 +97,9 @@ export function Breakdown({ store, answer, table, lines }: { store: Store; answe
       return filter ? <><Mark tone={tone(filter)} /><bdi title={name}>{service ? <>{service} <span class="aside">{name}</span></> : name}</bdi>{tag && <span class="tag">{tag}</span>}</> : <em>{name}</em>;
     },
   }));
-  const columns = [...names, ...countColumns((l: Line) => l, noun, answer.before && ((l) => l.before))];
+  // Beside other tables, the trend takes the room of the minor figures.
+  const figures = countColumns((l: Line) => l, noun, answer.before && ((l) => l.before)).map((c) => ({ ...c, least: c.minor && !whole }));
+  const columns: Column<Line>[] = [...names, ...figures];
   if (!answer.before) {
     columns.splice(by.length + 1, 0, partColumn(table === 0 ? (answer.course.total?.requests ?? 0) : lines.reduce((sum, l) => sum + l.requests, 0)), RATE);
     columns.push({ key: "why", label: by.includes("reason") ? "Details" : "Main reason", sort: (l) => l.row.reasons?.[0]?.text, cell: (l) => <Why line={l} href={href} named={by.includes("reason")} all={table === 0 ? answer.course.total : undefined} /> });

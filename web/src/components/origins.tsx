@@ -26,7 +26,7 @@ function waiting(o: IncidentOrigin): string {
 function Origin({ o }: { o: IncidentOrigin }) {
   const hops = ["gateway", ...(o.path ?? [])];
   const only = [o.only?.version && `version ${o.only.version}`, o.only?.instance && `instance ${o.only.instance}`].filter(Boolean).join(", ");
-  const end = o.doubt || o.waits ? "hop hop-doubt" : "hop hop-origin";
+  const end = o.doubt ? "hop hop-doubt" : o.waits ? "hop hop-awaited" : "hop hop-origin";
   return (
     <li class="origin" data-testid="origin">
       <div class="hops">
@@ -41,6 +41,8 @@ function Origin({ o }: { o: IncidentOrigin }) {
         {o.trace_id && <a href={traceHref(o.trace_id)}>Open a trace</a>}
       </div>
       {o.waits && <p data-testid="waits">{waiting(o)}</p>}
+      {o.in_transit && <p>Most of that time passes between its spans and those of its neighbors, so the network may be at fault.</p>}
+      {o.doubt && <p>{o.doubt === "disputed" ? "These traces end here, but too many others lead elsewhere." : "The traces end here, so the cause may lie further on."}</p>}
       {o.error_text && <code class="errortext">{o.error_text}</code>}
       {o.advice && <p class="aside">{o.advice}</p>}
     </li>

@@ -56,8 +56,7 @@ export function SeriesCharts({ store, title, noun, choice, answer, ranked, ...se
       <ChartsHeader title={title} choice={choice} steps={steps} step={steps[hover ?? -1]} />
       <div class="series">
         <div class="plotbox">
-          <Marks marks={marks} {...axis} />
-          <Lines {...shared} testid="chart-requests" label={`${noun}, in steps of ${stepLength(steps)}`} series={beside} figure={requests} height={120 * scale} />
+          <Lines {...shared} testid="chart-requests" label={`${noun}, in steps of ${stepLength(steps)}`} series={beside} figure={requests} height={120 * scale} flags />
           {apart[0] && <Lines {...shared} testid="rest-requests" label={`${noun} of the ${apart[0].name}`} series={apart} figure={requests} height={64 * scale} />}
           <Lines {...shared} testid="chart-failed" label={failures.label} series={all} figure={failures.of} height={72 * scale} />
           <Lines {...shared} testid="chart-latency" label="Latency, p95" series={all} figure={p95} atLeast={0.001} format={seconds} height={120 * scale} withTimes />
@@ -71,7 +70,7 @@ export function SeriesCharts({ store, title, noun, choice, answer, ranked, ...se
                 const at = s.steps[hover ?? -1] ?? s.total;
                 return (
                   <tr key={s.id}>
-                    <th scope="row" title={s.name}>
+                    <th scope="row">
                       <span class={`swatch swatch-${lineOf(s, i).stroke}`} aria-hidden="true" />
                       {s.filter ? <a href={trafficHref(narrowed(question.filters, s.filter))}><bdi>{s.name}</bdi></a> : s.name}
                     </th>
@@ -83,19 +82,20 @@ export function SeriesCharts({ store, title, noun, choice, answer, ranked, ...se
               })}
             </tbody>
           </table>
-          {ranked.unsplit?.map((u) => <p key={u.text} class="aside below">{u.text}</p>)}
+          {!question.filters.not_consumer && ranked.unsplit?.map((u) => u.what === "consumer" && <p key={u.text} class="aside below">{u.text}</p>)}
         </div>
       </div>
     </section>
   );
 }
 
-function Lines({ series, figure, ...plot }: Omit<PlotProps, "lines" | "columns"> & { series: readonly Series[]; figure: Figure }) {
+function Lines({ series, figure, flags, ...plot }: Omit<PlotProps, "lines" | "columns"> & { series: readonly Series[]; figure: Figure; flags?: boolean }) {
   const lines = useMemo(() => series.map(lineOf), [series.map((s) => s.id).join()]);
   const columns = useMemo(() => [(plot.steps ?? []).map(middleOf), ...series.map((s) => s.steps.map(figure))], [series, figure]);
   return (
     <>
       <h3>{plot.label}</h3>
+      {flags && <Marks marks={plot.marks} from={plot.from} to={plot.to} />}
       <Plot {...plot} lines={lines} columns={columns} log={figure === p95 && needsLog(extent(columns.slice(1)))} />
     </>
   );

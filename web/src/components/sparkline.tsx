@@ -42,6 +42,9 @@ function pathOf(steps: readonly Step[], figure: Figure, top: number): string {
   return points.map((point, i) => point && (points[i - 1] ? `L${point}` : `M${point}h0`)).join("");
 }
 
+/** Failures are drawn once they reach this part of the height. Fewer would not rise from the axis. */
+const VISIBLE = 0.1;
+
 interface Kind {
   key: string;
   title: string;
@@ -61,19 +64,16 @@ function column<T>({ key, title, figure, format, failed }: Kind, trends: Trends 
         <title>{`${title}: up to ${format(peak)}`}</title>
         <path class="spark-zero" d={`M1,${SIZE.h - 0.5}H${SIZE.w - 1}`} />
         <path d={pathOf(steps, figure, sharedTop || peak)} />
-        {failed && <path class="spark-failed" d={pathOf(steps, failed, sharedTop || peak)} />}
+        {failed && highest(steps, failed) > VISIBLE * peak && <path class="spark-failed" d={pathOf(steps, failed, sharedTop || peak)} />}
       </svg>
     );
   };
   return { key, label: "", title, sort: () => 0, cell };
 }
 
-/** A smaller share of failures would not rise from the axis. */
-const VISIBLE_SHARE = 0.1;
-
 const REQUESTS: Kind = {
   key: "trend", title: "Rate over time", format: rate, figure: (s) => rateOf(s, s.requests),
-  failed: (s) => (s.failed > VISIBLE_SHARE * s.requests ? rateOf(s, s.failed) : undefined),
+  failed: (s) => rateOf(s, s.failed),
 };
 const LATENCY: Kind = { key: "p95-trend", title: "p95 over time", format: seconds, figure: (s) => s.latency?.p95 };
 

@@ -42,7 +42,7 @@ function Report({ store, incident, now }: { store: Store; incident: IncidentDeta
       <section aria-labelledby="title">
         <header class="bar"><h1 id="title"><span class="crumb"><a href="/incidents">Incident</a> {i.id} / </span>{i.title}</h1></header>
         <p class="cause" data-testid="cause"><Phrases phrases={sentenceOf(i)} now={now} link={then} /></p>
-        {i.until && i.ending && <p class="cause" data-testid="ending"><strong>{i.ending}</strong></p>}
+        {i.until && i.ending && <p class="note concern" data-testid="ending"><strong>{i.ending}</strong></p>}
         <Facts>
           <Fact name="Severity"><Shape tone={TONES[i.severity]} /> {i.severity}</Fact>
           <Fact name="Start"><Time at={since} now={now} exact /></Fact>

@@ -45,7 +45,7 @@ export function TrafficPage({ store }: { store: Store }) {
         <Notices store={store} notices={course?.notices} />
         {course?.unsplit?.map((u) => u.what === "consumer" && <p key={u.text} class="notice note">{u.text}</p>)}
         {f.node && <NodeCard store={store} id={f.node} />}
-        {f.route && <EndpointCard store={store} question={meant} />}
+        {f.route && !isUnknown && <EndpointCard store={store} question={meant} />}
         {f.consumer && mayReadConsumers(me, f.group) && <ConsumerCard store={store} name={f.consumer} />}
         {f.backend && <EjectionNote store={store} backend={f.backend} />}
         {blames(question) && f.reason !== "incomplete" && (
