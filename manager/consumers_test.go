@@ -3,8 +3,10 @@ package manager
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -62,6 +64,8 @@ func TestWhoSeesAConsumer(t *testing.T) {
 	counts := []string{"/v1/consumers", "/v1/traffic?by=consumer,status", "/v1/consumers/export", "/v1/consumers/export?format=csv&by=consumer,endpoint", "/v1/objectives/budget?group=edge&name=GET+/orders"}
 	spans := []string{"/v1/requests", "/v1/requests?trace_id=1", "/jaeger/api/traces", "/jaeger/api/traces/1", "/jaeger/api/v3/traces/1", "/api/traces"}
 	searches := []string{"/v1/requests?consumer=globex", "/jaeger/api/traces?tag=binnacle.consumer:globex"}
+	counts = append(counts, "/v1/traffic?consumer=Globex", "/v1/traffic/differences?not_consumer=globx", "/v1/traffic?by=consumer&top=1&step=1m")
+	searches = append(searches, "/v1/requests?not_consumer=acme")
 	want := func(paths []string, text string, shown bool, rights ...string) {
 		t.Helper()
 		token := newAPIToken(t, m, "viewer", rights...)
@@ -86,12 +90,34 @@ func TestWhoSeesAConsumer(t *testing.T) {
 		want(searches, "/orders", sees.searches, strings.Fields(rights)...)
 	}
 
+	want([]string{"/v1/traffic?not_consumer=acme", "/v1/requests?not_consumer=acme"}, "403", true, "traces:read")
+	want([]string{"/v1/traffic?by=consumer&group=edge&group=shop"}, "403", true, "operator@edge")
+	want([]string{"/v1/requests?consumer=Globex"}, "globex", false, "operator@shop")
+
 	if got := bodyOf(m.handler, http.MethodPost, "/v1/consumers/erase", newAPIToken(t, m, "admin").Secret, `{"consumer": "globex"}`); got != "" {
 		t.Fatal(got)
 	}
 	want(append(counts, spans...), "globex", false, "consumers:read", "traces:read")
 	want(spans, "/orders", true, "traces:read")
-	want(searches, "/orders", false, "consumers:read", "traces:read")
+	want(searches[:2], "/orders", false, "consumers:read", "traces:read")
+}
+
+func TestTopConsumers(t *testing.T) {
+	parallel(t)
+	m := startTest(t, nil)
+	for i, name := range []string{"acme", "acme", "globex", "initech", "noisy", "noisy", "noisy"} {
+		callAs(t, m, name, byte(i+1))
+	}
+	var list api.TrafficList
+	getJSON(t, m, "/v1/traffic?by=consumer&not_consumer=noisy&top=1&step=10s", &list)
+	got := map[string]uint64{}
+	for _, row := range list.Rows {
+		got[fmt.Sprint(row.Consumer, " rest=", row.Rest, " timed=", row.Latency != nil)] += row.Requests
+	}
+	want := map[string]uint64{"acme rest=false timed=true": 2, " rest=true timed=true": 2}
+	if !maps.Equal(got, want) || list.RestKeys != 2 || len(list.Notices) > 0 {
+		t.Errorf("got %+v; want %v, and two keys in the rest", list, want)
+	}
 }
 
 func TestUsageIsRestoredWithoutTheErased(t *testing.T) {

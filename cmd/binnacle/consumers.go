@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
@@ -65,31 +64,30 @@ adjacent ranges share no request. The days of --step are those of UTC.`,
 	f.StringVar(&q.Method, "method", "", "only requests with this `METHOD`")
 	f.StringVar(&q.Route, "route", "", "only this `ROUTE`, such as /users/{id}")
 	f.IntVar(&q.Limit, "limit", 50, "show at most this `NUMBER` of rows")
-	f.StringVar(&o.export, "export", "", "write all rows to standard output in this `FORMAT`: csv or json")
+	f.StringVar(&o.export, "export", "", exportUsage)
 	f.BoolVar(&o.erase, "erase", false, "erase NAME for good; its requests then count as others")
 	f.BoolVarP(&o.yes, "yes", "y", false, "erase without asking")
 	return conn.watchable(cmd)
 }
 
 func (o *consumersFlags) check(cmd *cobra.Command, args []string) error {
-	var ok bool
-	switch o.query.Step, ok = timerange.Duration(cmp.Or(o.step, "0s")); {
-	case !ok:
-		return fmt.Errorf("--step %q: want a duration such as 5m, 1h or 1d", o.step)
+	var err error
+	if o.query.Step, err = parseStep(o.step); err != nil {
+		return err
+	}
+	switch {
 	case (o.erase || len(args) == 1) && o.query.Consumer == "":
 		return errors.New("want the name of a consumer")
-	case o.period.month != "" && o.within.given():
-		return errors.New("--month takes no --since or --until")
+	case o.period.zone != "" && o.period.month == "" && !o.within.given():
+		return errors.New("--time-zone needs --month, --since or --until")
 	case o.erase && (o.within.given() || o.period != (periodFlags{}) || o.query.Group != "" || o.query.Node != "" || o.query.Route != "" || o.query.Method != "" || o.export != ""):
 		return errors.New("--erase erases all requests of a consumer, so it takes no range, filter or --export")
-	case o.export != "" && o.export != "csv" && o.export != "json":
-		return fmt.Errorf("--export %q: want csv or json", o.export)
 	case o.export != "" && (o.query.Show != "" || o.query.Search != "" || cmd.Flags().Changed("limit")):
 		return errors.New("--export writes all rows, so it takes no --show, --search or --limit")
-	case (o.export != "" || o.erase) && cmd.Flags().Changed("watch"):
+	case o.erase && cmd.Flags().Changed("watch"):
 		return errors.New("--watch is only for lists")
 	}
-	return nil
+	return checkExport(cmd.Flags(), o.export)
 }
 
 func eraseConsumer(cmd *cobra.Command, conn *connection, o consumersFlags) error {
@@ -118,14 +116,16 @@ func eraseConsumer(cmd *cobra.Command, conn *connection, o consumersFlags) error
 
 func showConsumers(ctx context.Context, cmd *cobra.Command, conn *connection, c *api.Client, o consumersFlags) (err error) {
 	q, list := o.query, api.ConsumerList{}
-	if q.Since, q.Until, err = o.period.times(); err == nil && o.within.given() {
+	if o.within, err = o.period.applyTo(o.within); err == nil {
 		q.Since, q.Until, err = o.within.times()
 	}
 	if err != nil {
 		return err
 	}
-	if q.Node, _, err = resolveNames(ctx, c, q.Node, ""); err != nil {
-		return err
+	if q.Node != "" {
+		if q.Node, err = pastNodeID(ctx, c, string(q.Node)); err != nil {
+			return err
+		}
 	}
 	var p api.Period
 	if o.export != "" { // It may take longer than ctx allows.
@@ -137,13 +137,8 @@ func showConsumers(ctx context.Context, cmd *cobra.Command, conn *connection, c 
 	if err != nil {
 		return err
 	}
-	if _, relative := timerange.Duration(o.within.since); relative {
-		q.Since = time.Time{} // "30d" asks for no exact start.
-	}
-	if _, relative := timerange.Duration(o.within.until); relative {
-		q.Until = time.Time{}
-	}
-	return o.period.conclude(cmd.ErrOrStderr(), o.period.warnings(p, q.Since, q.Until))
+	since, until := o.within.exactTimes()
+	return o.period.conclude(cmd.ErrOrStderr(), o.period.warnings(p, since, until))
 }
 
 func printConsumers(w io.Writer, q api.ConsumerQuery, list api.ConsumerList, names nodeNames) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
@@ -25,42 +26,74 @@ type periodFlags struct {
 var errNotFinal = errors.New("the period is not final")
 
 func (o *periodFlags) register(f *pflag.FlagSet) {
-	f.StringVar(&o.month, "month", "", "cover this calendar `MONTH`, such as 2026-11")
-	f.StringVar(&o.zone, "time-zone", "", "the `ZONE` of --month, such as Europe/Berlin or UTC (default the local one)")
+	o.registerCalendar(f)
 	f.BoolVar(&o.requireFinal, "require-final", false, "exit with 1 unless the period is over, lacks no report and is covered exactly")
 }
 
-// times returns the ends of the month in its zone, or zero times without --month.
-func (o *periodFlags) times() (since, until time.Time, err error) {
-	if o.month == "" {
-		if o.zone != "" {
-			err = usageError{errors.New("--time-zone needs --month")}
-		}
-		return since, until, err
-	}
+func (o *periodFlags) registerCalendar(f *pflag.FlagSet) {
+	f.StringVar(&o.month, "month", "", "cover this calendar `MONTH`, such as 2026-11")
+	f.StringVar(&o.zone, "time-zone", "", "the `ZONE` of the range, such as Europe/Berlin or UTC (default the local one)")
+}
+
+func (o *periodFlags) location() (*time.Location, error) {
 	zone, err := time.LoadLocation(cmp.Or(o.zone, "Local"))
 	if err != nil {
-		return since, until, usageError{fmt.Errorf("--time-zone %q: want a name such as Europe/Berlin or UTC", o.zone)}
+		return nil, usageError{fmt.Errorf("--time-zone %q: want a name such as Europe/Berlin or UTC", o.zone)}
+	}
+	return zone, nil
+}
+
+// applyTo returns a range with the zone, and with the ends of the month if there is one.
+func (o *periodFlags) applyTo(within rangeFlags) (_ rangeFlags, err error) {
+	if within.zone, err = o.location(); err != nil || o.month == "" {
+		return within, err
+	}
+	if within.given() {
+		return within, usageError{errors.New("--month takes no --since or --until")}
+	}
+	since, until, err := o.times()
+	within.since, within.until = since.Format(time.RFC3339), until.Format(time.RFC3339)
+	return within, err
+}
+
+// times returns the ends of the month in its zone.
+func (o *periodFlags) times() (since, until time.Time, err error) {
+	zone, err := o.location()
+	if err != nil {
+		return since, until, err
 	}
 	first, err := time.Parse("2006-01", o.month)
 	if err != nil || first.Year() < 1971 {
 		return since, until, usageError{fmt.Errorf("--month %q: want a year and a month, such as 2026-11", o.month)}
 	}
-	since, until = startOfMonth(first, zone), startOfMonth(first.AddDate(0, 1, 0), zone)
+	since = timerange.StartOfDay(first.Year(), first.Month(), 1, zone)
+	until = timerange.StartOfDay(first.Year(), first.Month()+1, 1, zone)
 	if since.After(time.Now()) {
 		err = usageError{fmt.Errorf("--month %s has not begun", o.month)}
 	}
 	return since, until, err
 }
 
-// startOfMonth returns when a month begins in a zone. time.Date would guess where daylight saving
-// skips or repeats that midnight.
-func startOfMonth(inUTC time.Time, zone *time.Location) time.Time {
-	t := inUTC.Add(-24 * time.Hour).In(zone)
-	for t.Month() != inUTC.Month() {
-		t = t.Add(15 * time.Minute)
+// parseStep reads --step. Without one it returns 0.
+func parseStep(text string) (time.Duration, error) {
+	step, ok := timerange.Duration(cmp.Or(text, "0s"))
+	if !ok {
+		return 0, fmt.Errorf("--step %q: want a duration such as 5m, 1h or 1d", text)
 	}
-	return t
+	return step, nil
+}
+
+const exportUsage = "write all rows to standard output in this `FORMAT`: csv or json"
+
+// checkExport checks --export, which may be empty.
+func checkExport(f *pflag.FlagSet, format string) error {
+	switch {
+	case format != "" && format != "csv" && format != "json":
+		return fmt.Errorf("--export %q: want csv or json", format)
+	case format != "" && f.Changed("watch"):
+		return errors.New("--watch is only for lists")
+	}
+	return nil
 }
 
 var gapTexts = map[api.GapCause]string{
@@ -91,21 +124,30 @@ func gapLines(gaps []api.UsageGap, more int, at func(time.Time) string) (all []s
 	return all
 }
 
+// timesIn returns a function that writes times with their zone.
+func timesIn(zone *time.Location) func(time.Time) string {
+	return func(t time.Time) string { return t.In(zone).Format(time.DateTime + " MST") }
+}
+
+// coverage returns a warning if an end of p is not the one that was asked for. A zero end is not compared.
+func coverage(p api.Period, since, until time.Time, tolerance time.Duration, at func(time.Time) string) []string {
+	moved := func(asked, read time.Time) bool {
+		return !asked.IsZero() && !read.IsZero() && asked.Before(time.Now()) && asked.Sub(read).Abs() >= tolerance
+	}
+	if !moved(since, p.Since) && !moved(until, p.Until) {
+		return nil
+	}
+	return []string{fmt.Sprintf("the counts cover %s to %s, because the stored steps cannot give the exact range", at(p.Since), at(p.Until))}
+}
+
 // warnings says how p falls short of the range that was asked for. A zero end is not compared.
 func (o *periodFlags) warnings(p api.Period, since, until time.Time) (all []string) {
-	at := func(t time.Time) string {
-		return t.In(cmp.Or(since, time.Now()).Location()).Format(time.DateTime + " MST")
-	}
+	at := timesIn(cmp.Or(since, time.Now()).Location())
 	tolerance := usage.Step
 	if o.requireFinal {
 		tolerance = time.Millisecond
 	}
-	moved := func(asked, read time.Time) bool {
-		return !asked.IsZero() && !read.IsZero() && asked.Before(time.Now()) && asked.Sub(read).Abs() >= tolerance
-	}
-	if moved(since, p.Since) || moved(until, p.Until) {
-		all = append(all, fmt.Sprintf("the counts cover %s to %s, because the stored steps cannot give the exact range", at(p.Since), at(p.Until)))
-	}
+	all = coverage(p, since, until, tolerance, at)
 	switch {
 	case !p.IncompleteSince.IsZero():
 		all = append(all, "the counts from "+at(p.IncompleteSince)+" on are incomplete, because reports of some nodes are late or lost")

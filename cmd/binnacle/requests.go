@@ -13,12 +13,15 @@ import (
 func newRequests(conn *connection) *cobra.Command {
 	var q api.RequestQuery
 	var within rangeFlags
+	var selected filterFlags
 	cmd := &cobra.Command{
 		Use:   "requests",
 		Short: "Find failed, rejected, slow and sampled requests, newest first",
 		Long: `Requests searches the requests that gateways have recorded: failed, rejected and unusually slow ones up to a rate
 limit, and a sample of the others. A request must meet all conditions. binnacle traces show TRACE prints
-its calls to backends.`,
+its calls to backends.
+
+` + filtersHelp,
 		Example: `  binnacle requests --failed --since 10:20 --until 10:25
   binnacle requests --request-id 7f3c9a
   binnacle requests --status 5xx --route '/users/{id}'`,
@@ -28,13 +31,18 @@ its calls to backends.`,
 			if q.Since, q.Until, err = within.times(); err != nil {
 				return err
 			}
-			if q.Node, q.Backend, err = resolveNames(ctx, c, q.Node, q.Backend); err != nil {
+			params, err := selected.params()
+			if err != nil {
+				return err
+			}
+			if q.Filters, err = resolveNames(ctx, c, params); err != nil {
 				return err
 			}
 			list, err := c.Requests(ctx, q)
 			if err != nil {
 				return err
 			}
+			printNotices(cmd.ErrOrStderr(), list.Notices, q.Filters != "" && len(list.Items) == 0)
 			err = conn.print(cmd.OutOrStdout(), list.Items, func(w io.Writer) { printRequests(w, list.Items, namesOfNodes(ctx, c)) })
 			for _, w := range list.Warnings {
 				printf(cmd.ErrOrStderr(), "%s\n", w)
@@ -47,21 +55,13 @@ its calls to backends.`,
 	f.StringVar(&q.TraceID, "trace-id", "", "only this trace: its `ID`, or the value of a traceresponse header")
 	f.StringVar(&q.RequestID, "request-id", "", "only with this `ID` in X-Request-Id")
 	f.StringVar(&q.Client, "client", "", "only from this IP `ADDRESS`")
-	f.StringVar(&q.Consumer, "consumer", "", "only of the consumer with this `NAME`")
 	f.StringVar(&q.Path, "path", "", "only for this `PATH`, such as /users/7")
-	f.StringVar(&q.Route, "route", "", "only for this `ROUTE`, such as /users/{id}")
-	f.StringVar(&q.Method, "method", "", "only with this `METHOD`")
-	f.StringVar(&q.Status, "status", "", "only with this `STATUS`, such as 401 or 5xx")
-	f.StringVar(&q.Reason, "reason", "", "only with this `REASON` (binnacle traffic reasons lists them)")
 	f.BoolVar(&q.Failed, "failed", false, "only requests that failed, were rejected, or lost their client")
 	f.StringVar(&q.Kind, "outcome", "", "only requests with this `OUTCOME`: served, rejected, failed or abandoned")
-	f.StringVar(&q.Revision, "revision", "", "only requests of the revision with this `NUMBER`; 0 is a node's own file")
 	f.DurationVar(&q.MinDuration, "min-duration", 0, "only requests that took at least this `DURATION`")
 	f.DurationVar(&q.MaxDuration, "max-duration", 0, "only requests that took at most this `DURATION`")
 	f.BoolVar(&q.Slow, "slow", false, "only unusually slow requests")
-	f.StringVar((*string)(&q.Group), "group", "", "only requests of this `GROUP`")
-	f.StringVar((*string)(&q.Node), "node", "", "only requests of this `NODE`, by name or id")
-	f.StringVar((*string)(&q.Backend), "backend", "", "only requests that called this `BACKEND`, or failed because of it")
+	selected = newFilterFlags(f, "STATUS", "only requests that called this `BACKEND`, or failed because of it")
 	f.IntVar(&q.Limit, "limit", 20, "show at most this `NUMBER`, up to 500")
 	return conn.watchable(cmd)
 }

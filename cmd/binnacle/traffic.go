@@ -1,22 +1,23 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
+	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/counts/route"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
+	"github.com/binnacle-project/binnacle/internal/counts/usage"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
@@ -26,18 +27,19 @@ const trafficDefault = "5m before --until"
 
 // trafficFlags are the flags of binnacle traffic.
 type trafficFlags struct {
-	filter           api.TrafficQuery
-	within           rangeFlags
-	by               []string
-	endpoint, status string
-	order, compare   string
+	selected       filterFlags
+	period         periodFlags
+	within         rangeFlags
+	by             []string
+	step, export   string
+	order, compare string
 }
 
 // Scripts read the table with FAILURES and ERRORS. It stays for the commands that have always
 // printed it: those with one of sharesBy, and none of breakdownFlags.
 var (
 	sharesBy       = []api.ActivityBy{api.ByEndpoint, api.ByCluster, api.ByGroup, api.ByNode, api.ByBackend, api.ByNodeBackend}
-	breakdownFlags = []string{"by", "compare", "sort", "endpoint", "revision", "consumer", "status", "reason"}
+	breakdownFlags = []string{"by", "compare", "sort", "endpoint", "revision", "consumer", "status", "reason", "not-endpoint", "not-revision", "not-consumer", "not-status", "not-reason"}
 )
 
 func newTraffic(conn *connection) *cobra.Command {
@@ -51,15 +53,23 @@ figure is followed by its change, and the largest change comes first.
 
 With only a range, --group, --node, --backend, --method or --route, the table has shares instead: FAILURES
 are all requests that were not served, and ERRORS those with a 5xx status. For one endpoint it then also
-shows status codes, where the time went, the revisions that changed it, and recent failed requests.`,
+shows status codes, where the time went, the revisions that changed it, and recent failed requests.
+
+` + filtersHelp,
 		Example: `  binnacle traffic --by endpoint --node gw-1 --sort failed
   binnacle traffic --by consumer,status --endpoint 'GET /account' --since 10:20 --until 10:40
   binnacle traffic --by backend --since 1h --compare yesterday
+  binnacle traffic --route-prefix /orders/ --status 5xx --not-node gw-3 --since today
+  binnacle traffic --by cluster --month 2026-11 --step 1d --time-zone Europe/Berlin --export csv
   binnacle traffic endpoint GET '/users/{id}' --since 2d`,
 		ValidArgs: append(slices.Clone(trafficDimensions), string(api.ByNodeBackend)),
 		Args:      maxArgs(3),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			q, err := flags.query(cmd.Flags(), args)
+			q, params, err := flags.query(cmd.Flags(), args)
+			if err != nil {
+				return err
+			}
+			within, err := flags.period.applyTo(flags.within)
 			if err != nil {
 				return err
 			}
@@ -69,16 +79,18 @@ shows status codes, where the time went, the revisions that changed it, and rece
 			}
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) (err error) {
 				q := q
-				if q.Node, q.Backend, err = resolveNames(ctx, c, q.Node, q.Backend); err != nil {
+				if q.Filters, err = resolveNames(ctx, c, params); err != nil {
 					return err
 				}
 				switch {
+				case q.Step != 0 || flags.export != "":
+					return conn.showReport(ctx, cmd, c, q, within, options.order, flags.export)
 				case slices.ContainsFunc(breakdownFlags, cmd.Flags().Changed) || !slices.Contains(sharesBy, q.By):
-					return conn.showBreakdown(ctx, cmd, c, q, flags.within, options)
+					return conn.showBreakdown(ctx, cmd, c, q, within, options)
 				case len(args) > 1:
-					return conn.showEndpointTraffic(ctx, cmd, c, q, flags.within)
+					return conn.showEndpointTraffic(ctx, cmd, c, q, within)
 				}
-				return conn.listTraffic(ctx, cmd, c, q, flags.within)
+				return conn.listTraffic(ctx, cmd, c, q, within)
 			})
 		},
 	}
@@ -88,57 +100,69 @@ shows status codes, where the time went, the revisions that changed it, and rece
 }
 
 func (t *trafficFlags) register(f *pflag.FlagSet) {
-	q := &t.filter
+	t.period.registerCalendar(f)
 	t.within.register(f, trafficDefault)
 	f.StringSliceVar(&t.by, "by", nil, "group by one or more `KEYS`: "+strings.Join(trafficDimensions, ", "))
 	f.StringVar(&t.compare, "compare", "", "compare with an earlier `PERIOD`: before, yesterday, last-week, or a duration to go back")
 	f.StringVar(&t.order, "sort", "requests", "sort the table by this `COLUMN`, or by its change: requests, served, rejected, failed, p50 or p99")
-	f.StringVar((*string)(&q.Group), "group", "", "only this `GROUP`")
-	f.StringVar((*string)(&q.Node), "node", "", "only this `NODE`, by name or id")
-	f.Uint64Var((*uint64)(&q.Revision), "revision", 0, "only while nodes ran the revision with this `NUMBER`; 0 is their own file")
-	f.StringVar((*string)(&q.Backend), "backend", "", "count the calls to this `BACKEND` instead of requests")
-	f.StringVar(&t.endpoint, "endpoint", "", "only this `ENDPOINT`, such as 'POST /users'; a route alone means GET")
-	f.StringVar(&q.Method, "method", "", "only requests with this `METHOD`")
-	f.StringVar(&q.Route, "route", "", "only this `ROUTE`, such as /users/{id}")
-	f.StringVar(&q.Consumer, "consumer", "", "only the consumer with this `NAME`")
-	f.StringVar(&t.status, "status", "", "only responses with this status `CODE`, such as 401")
-	f.StringVar(&q.Reason, "reason", "", "only requests with this `REASON` (binnacle traffic reasons lists them)")
+	f.StringVar(&t.step, "step", "", "also tell rows apart by steps of this `DURATION`, such as 1h or 1d, by the clocks of --time-zone")
+	f.StringVar(&t.export, "export", "", exportUsage)
+	t.selected = newFilterFlags(f, "CODE", "count the calls to this `BACKEND` instead of requests")
 }
 
-// query returns what flags and arguments ask for, without the range.
-func (t *trafficFlags) query(f *pflag.FlagSet, args []string) (q api.TrafficQuery, err error) {
-	q = t.filter
-	q.OwnFile = f.Changed("revision") && q.Revision == 0
-	q.Status, _ = strconv.Atoi(t.status) // other text is out of range
+func (t *trafficFlags) check(f *pflag.FlagSet, args []string) error {
+	for _, name := range []string{filter.StatusCode, filter.Revision} {
+		if f.Changed(name) && !t.selected.has(name) {
+			return fmt.Errorf("--%s is empty: want a number", name)
+		}
+	}
 	switch {
-	case f.Changed("status") && (q.Status < 100 || q.Status > 999):
-		return q, usageError{fmt.Errorf("--status %q: want one code, such as 401; --by status lists them all", t.status)}
 	case len(args) == 1 && len(t.by) > 0:
-		return q, usageError{fmt.Errorf("name all keys in one list: --by %s,%s", args[0], strings.Join(t.by, ","))}
-	case t.endpoint != "" && (len(args) > 1 || q.Method != "" || q.Route != ""):
-		return q, usageError{errors.New("--endpoint already names a method and a route; leave out the others")}
+		return fmt.Errorf("name all keys in one list: --by %s,%s", args[0], strings.Join(t.by, ","))
+	case len(args) > 1 && singularKeys(args[0]) != "endpoint":
+		return errors.New("want one key, or an endpoint such as: binnacle traffic endpoint GET '/users/{id}'")
+	case t.compare != "" && (t.step != "" || t.export != ""):
+		return errors.New("--compare takes no --step or --export")
 	}
-	if t.endpoint != "" {
-		if q.Method, q.Route = endpointOf([]string{t.endpoint}); route.Template(q.Route) == "" {
-			return q, usageError{fmt.Errorf("--endpoint %q: want a method and a route, such as 'GET /users/{id}'", t.endpoint)}
-		}
+	return checkExport(f, t.export)
+}
+
+// query returns what flags and arguments ask for, without the range. The filters are in params, because
+// their names have yet to be resolved.
+func (t *trafficFlags) query(f *pflag.FlagSet, args []string) (q api.TrafficQuery, params url.Values, err error) {
+	q.Step, err = parseStep(t.step)
+	if err = cmp.Or(err, t.check(f, args)); err != nil {
+		return q, nil, usageError{err}
 	}
+	var endpoints []string
 	if len(args) > 1 {
-		if q.Method, q.Route = endpointOf(args[1:]); singularKeys(args[0]) != "endpoint" || route.Template(q.Route) == "" {
-			return q, usageError{errors.New("want one key, or an endpoint such as: binnacle traffic endpoint GET '/users/{id}'")}
-		}
+		endpoints = []string{strings.Join(args[1:], " ")}
+	}
+	if params, err = t.selected.params(endpoints...); err != nil {
+		return q, nil, err
+	}
+	selected, err := filter.Parse(params)
+	if err != nil {
+		return q, nil, usageError{err}
 	}
 	switch {
 	case len(t.by) > 0:
 		q.By, err = parseBy(strings.Join(t.by, ","))
 	case len(args) > 0:
 		q.By, err = parseBy(args[0])
-	case q.Backend != "":
+	case selected.Backend.Narrows():
 		q.By = api.ByBackend
 	default:
 		q.By = api.ByEndpoint
 	}
-	return q, err
+	return q, params, err
+}
+
+// filterOf returns the filters of a query that trafficFlags.query has checked.
+func filterOf(q api.TrafficQuery) filter.Filter {
+	params, _ := q.FilterParams()
+	selected, _ := filter.Parse(params)
+	return selected
 }
 
 func newReasons(conn *connection) *cobra.Command {
@@ -161,40 +185,46 @@ func newReasons(conn *connection) *cobra.Command {
 	}
 }
 
-// resolveNames returns the ids of a node and a backend, either of which may be empty. A backend
-// with a port is taken as it is, because it may have been called only in the past.
-func resolveNames(ctx context.Context, c *api.Client, node binnacle.NodeID, backend binnacle.BackendID) (_ binnacle.NodeID, _ binnacle.BackendID, err error) {
-	if node != "" {
-		if node, err = pastNodeID(ctx, c, string(node)); err != nil {
-			return "", "", err
-		}
-	}
-	if backend != "" && !strings.Contains(string(backend), ":") {
-		backend, err = backendID(ctx, c, string(backend))
-	}
-	return node, backend, err
-}
-
-// readTraffic asks for q within a range, and warns if the counts are not whole yet.
+// readTraffic asks for q within a range, and says what the answer lacks.
 func readTraffic(ctx context.Context, cmd *cobra.Command, c *api.Client, q api.TrafficQuery, within rangeFlags) (list api.TrafficList, err error) {
-	if q.Since, q.Until, err = within.times(); err != nil {
+	if q, err = withRange(q, within); err != nil {
 		return list, err
 	}
+	if list, err = c.Traffic(ctx, q); err == nil {
+		printLimits(cmd.ErrOrStderr(), q, list, within)
+	}
+	return list, err
+}
+
+func withRange(q api.TrafficQuery, within rangeFlags) (_ api.TrafficQuery, err error) {
+	q.Since, q.Until, err = within.times()
 	if length, ok := timerange.Duration(within.since); ok && within.until == "" {
 		q.Last = length
 	}
-	list, err = c.Traffic(ctx, q)
-	at := func(t time.Time) string { return t.Local().Format(time.DateTime) }
+	return q, err
+}
+
+// printLimits says how an answer differs from what was asked for, and whether its counts are whole.
+func printLimits(stderr io.Writer, q api.TrafficQuery, list api.TrafficList, within rangeFlags) {
+	printNotices(stderr, list.Notices, q.Filters != "" && len(list.Rows) == 0)
+	at := func(t time.Time) string { return t.In(within.location()).Format(time.DateTime) }
+	since, until := within.exactTimes()
+	warnings := coverage(api.Period{Since: list.Since, Until: list.Until}, since, until, usage.Step, timesIn(within.location()))
+	if until.After(time.Now()) {
+		warnings = append(warnings, "the range is not over, so the counts end at "+at(list.Until))
+	}
 	if !list.IncompleteSince.IsZero() {
-		printf(cmd.ErrOrStderr(), "warning: the counts from %s on are incomplete\n", at(list.IncompleteSince))
+		warnings = append(warnings, "the counts from "+at(list.IncompleteSince)+" on are incomplete")
 	}
-	for _, line := range gapLines(list.Gaps, list.MoreGaps, at) {
-		printf(cmd.ErrOrStderr(), "warning: %s\n", line)
+	for _, line := range append(warnings, gapLines(list.Gaps, list.MoreGaps, at)...) {
+		printf(stderr, "warning: %s\n", line)
 	}
-	if err == nil && !list.ReportedUntil.IsZero() {
-		printf(cmd.ErrOrStderr(), "note: the next exports of some gateways will add to the counts from %s on\n", list.ReportedUntil.Local().Format(time.DateTime))
+	if !list.ReportedUntil.IsZero() {
+		printf(stderr, "note: the next exports of some gateways will add to the counts from %s on\n", at(list.ReportedUntil))
 	}
-	return list, err
+	for _, u := range list.Unsplit {
+		printf(stderr, "note: %s\n", u.Text)
+	}
 }
 
 // readReasons is readTraffic for a command that shows more than traffic. Unless the user named a
@@ -215,21 +245,21 @@ func (conn *connection) listTraffic(ctx context.Context, cmd *cobra.Command, c *
 	}
 	return conn.print(cmd.OutOrStdout(), list, func(w io.Writer) {
 		if len(list.Rows) == 0 {
-			printf(w, "No requests %s.\n", rangeText(list))
+			printf(w, "No requests %s.\n", rangeText(list, within.location()))
 			return
 		}
-		printf(w, "Traffic %s\n\n", rangeText(list))
+		printf(w, "Traffic %s\n\n", rangeText(list, within.location()))
 		printTraffic(w, list, namesOfNodes(ctx, c))
 	})
 }
 
 // rangeText is "from 10:20:00 to 10:25:00", with the dates unless that is today.
-func rangeText(list api.TrafficList) string {
+func rangeText(list api.TrafficList, zone *time.Location) string {
 	layout := time.TimeOnly
-	if list.Since.Local().Format(time.DateOnly) != time.Now().Format(time.DateOnly) {
+	if list.Since.In(zone).Format(time.DateOnly) != time.Now().In(zone).Format(time.DateOnly) {
 		layout = time.DateTime
 	}
-	return "from " + list.Since.Local().Format(layout) + " to " + list.Until.Local().Format(layout)
+	return "from " + list.Since.In(zone).Format(layout) + " to " + list.Until.In(zone).Format(layout)
 }
 
 func printTraffic(w io.Writer, list api.TrafficList, names nodeNames) {
@@ -285,7 +315,7 @@ func printReasons(w io.Writer, list *api.TrafficList, names nodeNames) {
 	if len(list.Rows) > 0 {
 		row = list.Rows[0]
 	}
-	printf(w, "\n%s and %s %s\n", words.Count(row.Requests, "request"), words.Count(row.Failures, "failure"), rangeText(*list))
+	printf(w, "\n%s and %s %s\n", words.Count(row.Requests, "request"), words.Count(row.Failures, "failure"), rangeText(*list, time.Local))
 	printReasonTable(w, row, names)
 }
 

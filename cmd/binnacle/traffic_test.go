@@ -69,7 +69,7 @@ func TestTraffic(t *testing.T) {
 	f("--compare 1w", 0, "scales its counts")
 	f("--compare yesterday", 0, "No requests are stored")
 	f("--compare before -o json", 0, `"before": { "by": "endpoint", "since": "2026-03-10T11:30:00Z"`)
-	for _, args := range []string{"--by color", "--compare 0s", "--compare soon", "--sort name", "--reason typo", "node --by status", "--status 5xx", "--endpoint a", "--endpoint /a --route /b"} {
+	for _, args := range []string{"--by color", "--compare 0s", "--compare soon", "--sort name", "--reason typo", "node --by status", "--status 5x", "--not-revision x", "--step soon", "--export xml", "--step 1h --compare before", "--month 2026-03", "--time-zone Berlin", "--endpoint a", "--endpoint /a --route /b"} {
 		f(args, exitUsage, "binnacle: ")
 	}
 }

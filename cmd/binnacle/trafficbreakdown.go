@@ -100,17 +100,18 @@ type breakdown struct {
 	Before *api.TrafficList `json:"before,omitempty"`
 
 	ofCalls bool // whether its rows count calls to backends
+	zone    *time.Location
 }
 
 func (conn *connection) showBreakdown(ctx context.Context, cmd *cobra.Command, c *api.Client, q api.TrafficQuery, within rangeFlags, o breakdownOptions) error {
 	list, err := readTraffic(ctx, cmd, c, q, within)
-	if err == nil && q.Reason != "" && len(list.Rows) == 0 {
-		err = checkReason(ctx, c, q.Reason)
+	if err == nil {
+		err = checkReasons(ctx, c, q, list)
 	}
 	if err != nil {
 		return err
 	}
-	b := breakdown{TrafficList: list, ofCalls: q.Backend != ""}
+	b := breakdown{TrafficList: list, ofCalls: filterOf(q).Backend.Narrows(), zone: within.location()}
 	if o.compare {
 		before, err := readBefore(ctx, c, q, list, o.back)
 		if err != nil {
@@ -139,21 +140,25 @@ func readBefore(ctx context.Context, c *api.Client, q api.TrafficQuery, list api
 	return before, err
 }
 
-// checkReason refuses a mistyped reason, which would look like good news.
-func checkReason(ctx context.Context, c *api.Client, name string) error {
+// checkReasons refuses a mistyped reason if the list is empty, which would look like good news.
+func checkReasons(ctx context.Context, c *api.Client, q api.TrafficQuery, list api.TrafficList) error {
+	named := filterOf(q).Reason.Only
+	if named == nil || len(list.Rows) > 0 {
+		return nil
+	}
 	known, err := c.Reasons(ctx)
-	if err == nil && !slices.ContainsFunc(known, func(r api.Reason) bool { return r.Reason == name }) {
-		return usageError{fmt.Errorf("unknown reason %q: `binnacle traffic reasons` lists them", name)}
+	for _, name := range named {
+		if err == nil && !slices.ContainsFunc(known, func(r api.Reason) bool { return r.Reason == string(name) }) {
+			return usageError{fmt.Errorf("unknown reason %q: `binnacle traffic reasons` lists them", name)}
+		}
 	}
 	return err
 }
 
-// notes returns what limits the figures, as sentences.
+// notes returns what limits the comparison, as sentences.
 func (b breakdown) notes() []string {
 	var notes []string
-	unsplit := b.Unsplit
 	if b.Before != nil {
-		unsplit = slices.Concat(unsplit, b.Before.Unsplit)
 		switch {
 		case len(b.Before.Rows) == 0:
 			notes = append(notes, "No requests are stored of the earlier range.")
@@ -163,10 +168,10 @@ func (b breakdown) notes() []string {
 		if !b.Before.IncompleteSince.IsZero() {
 			notes = append(notes, "The counts of the earlier range are incomplete.")
 		}
-	}
-	for _, u := range unsplit {
-		if !slices.Contains(notes, u.Text) {
-			notes = append(notes, u.Text)
+		for _, u := range b.Before.Unsplit {
+			if !slices.Contains(b.Unsplit, u) {
+				notes = append(notes, u.Text)
+			}
 		}
 	}
 	return notes
@@ -242,22 +247,25 @@ func (b breakdown) figure(m measure, p *rowPair) string {
 	return text
 }
 
-// print writes the table. The largest change of order comes first, and then its largest value.
+// print writes the table. Within a step, the largest change of order comes first, and then its largest value.
 func (b breakdown) print(w io.Writer, order measure, names nodeNames) {
 	pairs := b.pairs()
 	if len(pairs) == 0 {
-		printf(w, "No requests %s.\n", rangeText(b.TrafficList))
+		printf(w, "No requests %s.\n", rangeText(b.TrafficList, b.zone))
 		return
 	}
 	slices.SortStableFunc(pairs, func(p, q *rowPair) int {
-		return cmp.Or(cmp.Compare(math.Abs(b.change(order, q)), math.Abs(b.change(order, p))), cmp.Compare(order.of(q.now), order.of(p.now)))
+		return cmp.Or(p.key.step.Compare(q.key.step), cmp.Compare(math.Abs(b.change(order, q)), math.Abs(b.change(order, p))), cmp.Compare(order.of(q.now), order.of(p.now)))
 	})
-	printf(w, "Traffic %s", rangeText(b.TrafficList))
+	printf(w, "Traffic %s", rangeText(b.TrafficList, b.zone))
 	if b.Before != nil {
-		printf(w, ", compared with that %s", rangeText(*b.Before))
+		printf(w, ", compared with that %s", rangeText(*b.Before, b.zone))
 	}
 	fmt.Fprint(w, "\n\n")
 	columns := keyColumns(b.By)
+	if b.Step > 0 {
+		columns = slices.Insert(columns, 0, "TIME")
+	}
 	for _, column := range columns {
 		printf(w, "%s\t", column)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
 )
 
 // recentItems is how many failed requests and revisions are shown of an endpoint.
@@ -34,6 +35,11 @@ func (conn *connection) showEndpointTraffic(ctx context.Context, cmd *cobra.Comm
 		api.TrafficList
 		Rows []endpointTraffic `json:"rows"`
 	}{list, []endpointTraffic{}}
+	params, err := q.FilterParams()
+	if err != nil {
+		return err
+	}
+	ofNodes := api.Filters("").With(filter.Node, params[filter.Node]...).With(filter.Not+filter.Node, params[filter.Not+filter.Node]...)
 	for _, row := range list.Rows {
 		e := endpointTraffic{TrafficRow: row}
 		if row.Group != "" && !dialect.IsProxy(row.Group) && strings.HasPrefix(row.Route, "/") { // others have no revisions
@@ -43,7 +49,7 @@ func (conn *connection) showEndpointTraffic(ctx context.Context, cmd *cobra.Comm
 		}
 		if row.Failures > 0 {
 			failed, err := c.Requests(ctx, api.RequestQuery{
-				Since: list.Since, Until: list.Until, Group: row.Group, Node: q.Node, Method: row.Method, Route: row.Route, Failed: true, Limit: recentItems,
+				Since: list.Since, Until: list.Until, Group: row.Group, Filters: ofNodes, Method: row.Method, Route: row.Route, Failed: true, Limit: recentItems,
 			})
 			noteLeftOut(cmd, "failed requests", err)
 			e.FailedRequests = failed.Items
@@ -52,14 +58,14 @@ func (conn *connection) showEndpointTraffic(ctx context.Context, cmd *cobra.Comm
 	}
 	return conn.print(cmd.OutOrStdout(), out, func(w io.Writer) {
 		if len(out.Rows) == 0 {
-			printf(w, "No requests to %s %s %s. `binnacle traffic` lists the endpoints that had some.\n", q.Method, q.Route, rangeText(list))
+			printf(w, "No requests to %s %s %s. `binnacle traffic` lists the endpoints that had some.\n", params.Get(filter.Method), params.Get(filter.Route), rangeText(list, within.location()))
 		}
 		names := namesOfNodes(ctx, c)
 		for i, e := range out.Rows {
 			if i > 0 {
 				fmt.Fprintln(w)
 			}
-			printEndpointTraffic(w, e, rangeText(list), names)
+			printEndpointTraffic(w, e, rangeText(list, within.location()), names)
 		}
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
@@ -61,15 +62,18 @@ type trafficKey struct {
 	revision                        binnacle.Revision
 	status                          int
 	method, route, reason, consumer string
+	step                            time.Time
 }
 
 func keyOfRow(r api.TrafficRow) trafficKey {
-	return trafficKey{r.Group, r.Node, r.Backend, r.Revision, r.Status, r.Method, r.Route, r.Reason, r.Consumer}
+	return trafficKey{r.Group, r.Node, r.Backend, r.Revision, r.Status, r.Method, r.Route, r.Reason, r.Consumer, r.Time}
 }
 
 // cell returns what k has in one of keyColumns.
 func (k trafficKey) cell(column string, names nodeNames) string {
 	switch column {
+	case "TIME":
+		return k.step.Format(time.DateTime + " MST")
 	case "GROUP":
 		return firstOf(string(k.group), dash)
 	case "NODE":

@@ -9,10 +9,11 @@ import (
 )
 
 // Forms lists what Parse accepts, for help texts and errors.
-const Forms = "a duration (90m, 2d), a time of day (10:20), a date (2026-01-31 10:20) or RFC 3339"
+const Forms = "a duration (90m, 2d), a time of day (10:20), a date (2026-01-31 10:20), today, yesterday or RFC 3339"
 
 // Parse returns the range that since and until name. An empty text gives the zero time.
 //
+// The words today and yesterday stand for the start of that day.
 // Durations count back from now. Times without a zone are in the zone of now, and a time of
 // day is its most recent occurrence. If that puts until before since, as with 10:20 and 10:40
 // at 10:30, until is the next occurrence.
@@ -49,13 +50,21 @@ func Time(text string, now time.Time) (time.Time, error) {
 }
 
 func anyForm(text string, now time.Time) (time.Time, bool) {
-	if text == "now" {
+	switch text {
+	case "now":
 		return now, true
+	case "today":
+		return StartOfDay(now.Year(), now.Month(), now.Day(), now.Location()), true
+	case "yesterday":
+		return StartOfDay(now.Year(), now.Month(), now.Day()-1, now.Location()), true
+	}
+	if date, err := time.Parse(time.DateOnly, text); err == nil {
+		return StartOfDay(date.Year(), date.Month(), date.Day(), now.Location()), true
 	}
 	if d, ok := Duration(text); ok {
 		return now.Add(-d), true
 	}
-	for _, layout := range []string{time.RFC3339, time.DateTime, "2006-01-02 15:04", "2006-01-02T15:04:05", "2006-01-02T15:04", time.DateOnly} {
+	for _, layout := range []string{time.RFC3339, time.DateTime, "2006-01-02 15:04", "2006-01-02T15:04:05", "2006-01-02T15:04"} {
 		if t, err := time.ParseInLocation(layout, text, now.Location()); err == nil {
 			return t, true
 		}

@@ -21,6 +21,8 @@ var readers = []struct {
 	compare func(*comparison)
 }{
 	{"/v1/traffic", (*comparison).traffic},
+	{"filters", (*comparison).filters},
+	{"top", (*comparison).top},
 	{"live activity", (*comparison).activity},
 	{"the list of nodes", (*comparison).nodeList},
 	{"roll-ups", (*comparison).rollups},

@@ -6,15 +6,15 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"regexp"
+	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/report/sheet"
 )
 
 // Export is all rows of a query.
@@ -56,9 +56,9 @@ func (e *Export) WriteJSON(ctx context.Context, to io.Writer) error {
 // WriteCSV writes a line of column names, and a line for each row.
 func (e *Export) WriteCSV(ctx context.Context, to io.Writer) error {
 	w := bufio.NewWriter(to)
-	fmt.Fprint(w, "since,until,consumer,others,group,method,route,node,revision,requests,served,failed,rejected,abandoned,p50_seconds,p95_seconds,p99_seconds,final,incomplete_since\r\n")
+	fmt.Fprint(w, sheet.Line("since,until,consumer,others,group,method,route,node,revision", sheet.FigureColumns, "final,incomplete_since"))
 	if err := e.each(ctx, func(row api.ConsumerRow) error {
-		_, err := w.WriteString(strings.Join(e.record(row), ",") + "\r\n")
+		_, err := w.WriteString(sheet.Line(e.record(row)...))
 		return err
 	}); err != nil {
 		return err
@@ -78,37 +78,11 @@ func (e *Export) record(r api.ConsumerRow) []string {
 	for _, c := range r.Reasons {
 		kinds[reason.Kind(c.Kind)] += c.Count
 	}
-	fields := []string{
-		since.Format(time.RFC3339), until.Format(time.RFC3339), asText(r.Consumer), strconv.FormatBool(r.Others),
-		asText(string(r.Group)), quoted(r.Method), quoted(r.Route), string(r.Node), revision,
-	}
-	for _, n := range []uint64{r.Requests, r.Requests - r.Failures, kinds[reason.Failed], kinds[reason.Rejected], kinds[reason.Abandoned]} {
-		fields = append(fields, strconv.FormatUint(n, 10))
-	}
-	if l := r.Latency; l != nil {
-		fields = append(fields, fmt.Sprintf("%.6f", l.P50), fmt.Sprintf("%.6f", l.P95), fmt.Sprintf("%.6f", l.P99))
-	} else {
-		fields = append(fields, "", "", "")
-	}
-	incomplete := ""
-	if !e.IncompleteSince.IsZero() {
-		incomplete = e.IncompleteSince.Format(time.RFC3339)
-	}
-	return append(fields, strconv.FormatBool(e.Final), incomplete)
+	return slices.Concat(
+		[]string{sheet.Time(since), sheet.Time(until), sheet.Text(r.Consumer), strconv.FormatBool(r.Others), sheet.Text(string(r.Group))},
+		sheet.Endpoint(r.Method, r.Route),
+		[]string{string(r.Node), revision},
+		sheet.Figures(r.Requests, kinds, r.Latency),
+		[]string{strconv.FormatBool(e.Final), sheet.Time(e.IncompleteSince)},
+	)
 }
-
-// converted matches what a spreadsheet may take for a formula, a number, a date or a truth value.
-var converted = regexp.MustCompile(`(?i)^(\PL|(true|false)$|(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*[-/., ]*\d)`)
-
-// asText puts an apostrophe before a name that would be converted. That includes names that begin
-// with one, so removing the first apostrophe always gives the name.
-func asText(name string) string {
-	if converted.MatchString(name) {
-		name = "'" + name
-	}
-	return quoted(name)
-}
-
-// quoted quotes every text. Package csv leaves out the quotes around a semicolon, at which some
-// locales begin a new cell.
-func quoted(text string) string { return `"` + strings.ReplaceAll(text, `"`, `""`) + `"` }

@@ -184,7 +184,9 @@ func (all routers) nearest(typed filter.Endpoint) string {
 	if text == "" {
 		return ""
 	}
-	near := slices.MinFunc(candidates[text], func(a, b filter.Endpoint) int { return cmp.Compare(a.String(), b.String()) })
+	near := slices.MinFunc(candidates[text], func(a, b filter.Endpoint) int {
+		return cmp.Or(cmp.Compare(a.Route, b.Route), cmp.Compare(a.Method, b.Method)) // Letters sort before a parameter.
+	})
 	withTypedMethod := filter.Endpoint{Method: typed.Method, Route: near.Route}
 	onlyMethodDiffers := text == path
 	if !onlyMethodDiffers && (typed.Method == "" || slices.Contains(candidates[text], withTypedMethod)) {

@@ -133,6 +133,12 @@ func TestFind(t *testing.T) {
 		{api.RequestQuery{Reason: "unknown_key"}, []int{1}},
 		{api.RequestQuery{Reason: "dns"}, []int{4}},
 		{api.RequestQuery{Reason: "rate_limit"}, []int{5}},
+		{api.RequestQuery{Filters: "reason=unknown_key&reason=dns"}, []int{4, 1}},
+		{api.RequestQuery{Filters: "status=4xx&status=5xx&not_status=499"}, []int{5, 4, 2, 1}},
+		{api.RequestQuery{Filters: "node=b&node=old&not_revision=0"}, []int{8, 4, 2}},
+		{api.RequestQuery{Filters: "route=GET+/home&route=POST+/pay"}, []int{3}},
+		{api.RequestQuery{Filters: "route_prefix=/users/&route=/home&not_group=legacy", Failed: true}, []int{5, 3, 1}},
+		{api.RequestQuery{Filters: "backend=bank:81&not_backend=users:81"}, []int{8, 7, 2}},
 		{api.RequestQuery{Slow: true}, []int{7}},
 		{api.RequestQuery{Kind: "failed"}, []int{4, 3, 2}},
 		{api.RequestQuery{Kind: "rejected"}, []int{5, 1}},
@@ -176,6 +182,20 @@ func TestFind(t *testing.T) {
 		list, err := Find(ctx, grouptraces.Store{All: store}, q)
 		if sees := q.Failed || q.TraceID == "4"; err != nil || sees != slices.Equal(numbers(list), []int{4}) || !sees && len(list.Items) > 0 {
 			t.Errorf("as the operator of one group, %+v: got %v, %v", q, numbers(list), err)
+		}
+	}
+}
+
+func TestSearchesDoNotGrowWithValues(t *testing.T) {
+	var q api.RequestQuery
+	for i := range 50 {
+		q.Filters = q.Filters.With("node", fmt.Sprint("n", i)).With("route", fmt.Sprint("/{id}/", i)).With("status", fmt.Sprint(400+i)).With("backend", fmt.Sprint("b:", i))
+		f, err := newFinder(nil, q, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if n := f.countSearches(f.branches()); n > maxSearches {
+			t.Errorf("%d values of each filter: got %d searches; want at most %d", i+1, n, maxSearches)
 		}
 	}
 }

@@ -153,6 +153,7 @@ func (u upgraded) Increases(ctx context.Context, selector string, since, until t
 }
 
 func checkFleet(t *testing.T, r Reader, begin time.Time) {
+	r.services = map[binnacle.NodeID]bool{"users": true}
 	for _, c := range []struct {
 		name     string
 		q        api.TrafficQuery
@@ -181,6 +182,14 @@ func checkFleet(t *testing.T, r Reader, begin time.Time) {
 		{"the calls of one route", api.TrafficQuery{By: api.ByNodeBackend, Backend: "users:81", Route: "/home"}, 240, 300,
 			"new users:81: 6 0 0 map[200:6]"},
 		{"one node", api.TrafficQuery{By: api.ByNode, Node: "new"}, 0, 60, "new: 60 0 0 map[200:60]"},
+		{"an excluded node adds no service", api.TrafficQuery{Filters: "not_node=stock&not_node=old"}, 0, 60, ": 60 0 0 map[]"},
+		{"several groups", api.TrafficQuery{Filters: "group=edge&group=legacy&not_revision=2"}, 0, 60, ": 66 6 0 map[500:6]; 6 ~tls 500 [old] [bank:81]"},
+		{"prefixes and a class", api.TrafficQuery{Filters: "route_prefix=/items/{id}&route_prefix=/u&route=/pay&status=2xx"}, 60, 120, ": 90 0 0 map[200:90]"},
+		{"excluded endpoints", api.TrafficQuery{Filters: "not_group=legacy&not_route=GET+/items/{id}&not_route_prefix=POST+/u"}, 0, 60, ": 60 0 0 map[]"},
+		{"excluded backends", api.TrafficQuery{Filters: "not_backend=items&not_backend=bank:81"}, 0, 60, ": 60 0 0 map[]"},
+		{"the top and the rest", api.TrafficQuery{By: api.ByEndpoint, Group: "edge", Top: 1, Step: time.Minute}, 240, 300, `
+			edge GET /users/{id}: 60 0 0 map[]
+			: 18 12 0 map[500:12]; 12 connection_refused 500 [new] [orders:81]; 6 incomplete 200 [new] [orders:81]`},
 		{"text stays text", api.TrafficQuery{Group: `"} or vector(1) #`, Route: "/(ü\\"}, 0, 60, ""},
 	} {
 		c.q.Since, c.q.Until = begin.Add(time.Duration(c.from)*time.Second), begin.Add(time.Duration(c.to)*time.Second)
