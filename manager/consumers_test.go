@@ -2,6 +2,7 @@ package manager
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -109,7 +110,10 @@ func TestTopConsumers(t *testing.T) {
 		callAs(t, m, name, byte(i+1))
 	}
 	var list api.TrafficList
-	getJSON(t, m, "/v1/traffic?by=consumer&not_consumer=noisy&top=1&step=10s", &list)
+	body := bodyOf(m.handler, http.MethodGet, "/v1/traffic?by=consumer&not_consumer=noisy&top=1&step=10s", newAPIToken(t, m, "operator").Secret, "")
+	if err := json.Unmarshal([]byte(body), &list); err != nil {
+		t.Fatal(err)
+	}
 	got := map[string]uint64{}
 	for _, row := range list.Rows {
 		got[fmt.Sprint(row.Consumer, " rest=", row.Rest, " timed=", row.Latency != nil)] += row.Requests

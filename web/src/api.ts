@@ -1828,6 +1828,21 @@ export interface Problem {
   warnings?: Fault[];
 }
 
+/** QueryNotice says that a query may not select what its author meant. */
+export interface QueryNotice {
+  /** `kind` is interpreted, unknown_value or unknown_parameter. */
+  kind: string;
+  /** `parameter` is the name of the parameter, such as not_route. */
+  parameter: string;
+  value: string;
+  /** `text` is a sentence for people. */
+  text: string;
+  /** `matches` is what an interpreted value was read as. */
+  matches?: string[];
+  /** `nearest` is the known value or parameter that is most like an unknown one, if any is near. */
+  nearest?: string;
+}
+
 /** QuotaFilter selects counts. It is the body of POST /v1/groups/{group}/quotas/reset. */
 export interface QuotaFilter {
   /** `consumer` is a consumer's name, or else the header value, parameter or address that a tier counts by. */
@@ -1987,6 +2002,7 @@ export interface RequestList {
   items: KeptRequest[] | null;
   /** `warnings` say what the search left out, or why a request may not have been kept. */
   warnings?: string[];
+  /** `notices` name the values that were interpreted or are unknown. It is absent only from the answers of older managers. */
   notices?: QueryNotice[];
 }
 
@@ -2430,6 +2446,7 @@ export interface TrafficDifferences {
   until: string;
   /** `items` has the counts that have changed by more than chance. */
   items: TrafficDifference[] | null;
+  /** `notices` name the values that were interpreted or are unknown. It is absent only from the answers of older managers. */
   notices?: QueryNotice[];
 }
 
@@ -2452,11 +2469,13 @@ export interface TrafficList {
   reported_until?: string;
   /** `unsplit` says what could not be selected or told apart as the query asks. */
   unsplit?: Unsplit[];
-  /** `rows` is ordered by time, and then has the busiest first. Keys without requests in the range have no row, unless the query asks for idle ones. */
+  /** `rows` is ordered by time, and then has the busiest first and the rest last. Keys without requests in the range have no row, unless the query asks for idle ones. */
   rows: TrafficRow[] | null;
   /** `total` is the sum of `rows`, with the latency of the whole range. It is set if the query is only by step. */
   total?: TrafficRow;
+  /** `rest_keys` counts the keys that a query with top has summed into the rest. */
   rest_keys?: number;
+  /** `notices` name the values that were interpreted or are unknown. It is absent only from the answers of older managers. */
   notices?: QueryNotice[];
 }
 
@@ -2479,6 +2498,8 @@ export interface TrafficRow {
   service?: string;
   /** `time` is the start of the row's step. */
   time?: string;
+  /** `rest` marks the sum of all keys that are not among the top. Such a row has no key. */
+  rest?: boolean;
   /** These fields mean the same as in Activity. */
   requests: number;
   requests_per_second: number;
@@ -2498,7 +2519,6 @@ export interface TrafficRow {
   last_request?: string;
   /** `new` says that a consumer's first request ever is in the range. */
   new?: boolean;
-  rest?: boolean;
 }
 
 /** Trouble is one thing that needs attention. */
@@ -2698,12 +2718,3 @@ export interface Verdict {
 
 /** VerdictResult is the outcome of a gate. */
 export type VerdictResult = "pass" | "fail" | "inconclusive";
-
-export interface QueryNotice {
-  kind: string;
-  parameter: string;
-  value: string;
-  text: string;
-  matches?: string[];
-  nearest?: string;
-}
