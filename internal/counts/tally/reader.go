@@ -173,8 +173,7 @@ func (r Reader) ReadSteps(ctx context.Context, q Query, edges []time.Time) ([]Ta
 			if err := old.readSeries(r.besideStore(ctx)); err != nil {
 				return nil, err
 			}
-			totals, _ := old.rollups()
-			steps[i].NoRevisions = old.needsRevision() && (totals == "" || q.Calls && q.Blame) && len(old.rows) > 0
+			steps[i].NoRevisions = old.needsRevision() && old.mixesRevisions() && len(old.rows) > 0
 		}
 	}
 	if store := r.Store(); store != nil {

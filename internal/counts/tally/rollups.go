@@ -49,6 +49,14 @@ func (r *reading) rollups() (totals, irregular string) {
 	return totals, irregular
 }
 
+// mixesRevisions reports whether the totals or the reasons come from series without a revision.
+func (r *reading) mixesRevisions() bool {
+	totals, _ := r.rollups()
+	p, ok := r.Metrics.(Progress)
+	explainsOwn := (r.Reasons || r.Blame) && ok && p.CountedSince().After(r.Since)
+	return totals == "" || r.Calls && r.Blame || explainsOwn
+}
+
 func (r *reading) readTotals(ctx context.Context) (err error) {
 	var totals []Count
 	if rollup, _ := r.rollups(); rollup != "" {

@@ -45,16 +45,21 @@ func checkTop(q api.TrafficQuery, by tally.By) error {
 	return nil
 }
 
-// largest returns the rows that q keeps. It reorders rows.
-func largest(q api.TrafficQuery, rows []*api.TrafficRow) []*api.TrafficRow {
+// largest returns the rows that q keeps.
+func largest(q api.TrafficQuery, rows []*api.TrafficRow) (top []*api.TrafficRow) {
 	size := ranks[cmp.Or(q.Rank, rankRequests)]
-	slices.SortFunc(rows, func(a, b *api.TrafficRow) int {
+	compare := func(a, b *api.TrafficRow) int {
 		if order := cmp.Compare(size(b), size(a)); order != 0 {
 			return order
 		}
 		return compareRows(*a, *b)
-	})
-	return rows[:min(q.Top, len(rows))]
+	}
+	for _, row := range rows {
+		if i, _ := slices.BinarySearchFunc(top, row, compare); i < q.Top {
+			top = slices.Insert(top[:min(len(top), q.Top-1)], i, row)
+		}
+	}
+	return top
 }
 
 func keyOfRow(r *api.TrafficRow) tally.Key {

@@ -184,7 +184,6 @@ func checkFleet(t *testing.T, r Reader, begin time.Time) {
 		{"one node", api.TrafficQuery{By: api.ByNode, Node: "new"}, 0, 60, "new: 60 0 0 map[200:60]"},
 		{"an excluded node adds no service", api.TrafficQuery{Filters: "not_node=stock&not_node=old"}, 0, 60, ": 60 0 0 map[]"},
 		{"several groups", api.TrafficQuery{Filters: "group=edge&group=legacy"}, 0, 60, ": 66 6 0 map[500:6]; 6 ~tls 500 [old] [bank:81]"},
-		{"an excluded revision", api.TrafficQuery{Group: "edge", Filters: "not_revision=2"}, 0, 180, ": 120 0 0 map[]"},
 		{"prefixes and a class", api.TrafficQuery{Filters: "route_prefix=/items/{id}&route_prefix=/u&route=/pay&status=2xx"}, 60, 120, ": 90 0 0 map[200:90]"},
 		{"excluded endpoints", api.TrafficQuery{Filters: "not_group=legacy&not_route=GET+/items/{id}&not_route_prefix=POST+/u"}, 0, 60, ": 60 0 0 map[]"},
 		{"excluded backends", api.TrafficQuery{Filters: "not_backend=items&not_backend=bank:81"}, 0, 60, ": 60 0 0 map[]"},
@@ -198,6 +197,12 @@ func checkFleet(t *testing.T, r Reader, begin time.Time) {
 		if list, err := r.Read(t.Context(), c.q); err != nil || describe(list) != want {
 			t.Errorf("%s: Read: got\n%s\n%v; want\n%s", c.name, describe(list), err, want)
 		}
+	}
+
+	// Only revision 2 has failures. The oldest data cannot leave them out, and must say so.
+	list, err := r.Read(t.Context(), api.TrafficQuery{Group: "edge", Filters: "not_revision=2", Since: begin, Until: begin.Add(3 * time.Minute)})
+	if err != nil || len(list.Rows) != 1 || list.Rows[0].Requests != 120 || (list.Rows[0].Failures > 0) != slices.Contains(list.Unsplit, noRevisions) {
+		t.Errorf("without revision 2: got %+v, %v; want 120 requests, and failures only with a note", list, err)
 	}
 
 	for route, want := range map[string]api.LatencySplit{"/users/{id}": {Backends: 0.008, Gateway: 0.002}, "/home": {Backends: 0.075, Gateway: 0.025}} {
