@@ -22,7 +22,6 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
-	"github.com/binnacle-project/binnacle/internal/counts/usage"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
