@@ -1,6 +1,7 @@
 package filters
 
 import (
+	"cmp"
 	"context"
 	"net/url"
 	"strings"
@@ -37,7 +38,7 @@ type Configs interface {
 	Revision(context.Context, binnacle.Group, binnacle.Revision) (api.Revision, []byte, error)
 }
 
-// A config has the names in the revision that a group runs. It never changes.
+// A config has the names in the revision that a group runs, or else in its current one. It never changes.
 type config struct {
 	group     binnacle.Group
 	revision  binnacle.Revision
@@ -50,7 +51,7 @@ type config struct {
 func (c *Catalog) configOf(ctx context.Context, g api.Group) (*config, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	parsed := &config{group: g.Name, revision: g.Desired}
+	parsed := &config{group: g.Name, revision: cmp.Or(g.Desired, g.Current)}
 	if known := c.parsed[g.Name]; known != nil && known.revision == parsed.revision {
 		return known, nil
 	}
