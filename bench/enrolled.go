@@ -5,10 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http/httptest"
-	"os"
-	"os/exec"
 	"slices"
-	"syscall"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -75,43 +72,4 @@ func enrolled(ctx context.Context, o options) error {
 			return err
 		}, errors.Join(err1, err2, err3)
 	})
-}
-
-// openPage shows the manager's page in a headless Chromium until ctx ends.
-func (s *server) openPage(ctx context.Context, fail func(error)) error {
-	admin, base, err := s.admin()
-	if err != nil {
-		return err
-	}
-	login, err := admin.LoginCode(ctx)
-	if err != nil {
-		return err
-	}
-	profile, err := os.MkdirTemp("", "binnacle-bench-browser-")
-	if err != nil {
-		return err
-	}
-	args := []string{"--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking",
-		"--disable-component-update", "--disable-sync", "--remote-debugging-port=0", "--user-data-dir=" + profile}
-	if os.Geteuid() == 0 {
-		args = append(args, "--no-sandbox")
-	}
-	browser := exec.CommandContext(ctx, "chromium", append(args, base+"/login?code="+login.Code)...)
-	browser.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	browser.Cancel = func() error { return browser.Process.Signal(syscall.SIGTERM) }
-	if err := browser.Start(); err != nil {
-		return err
-	}
-	s.background.Go(func() {
-		fail(fmt.Errorf("the browser has ended: %v", browser.Wait()))
-		os.RemoveAll(profile)
-	})
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(200 * time.Millisecond) {
-		own, err := usageOf([]*server{s})
-		if err != nil || own[0]["binnacle_events_subscribers"] > 0 {
-			return err
-		} else if time.Now().After(deadline) {
-			return errors.New("the page did not open within a minute")
-		}
-	}
 }

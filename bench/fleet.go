@@ -35,6 +35,7 @@ type playOptions struct {
 	restarts, rollouts int
 	memory             int // MiB
 	traces             bool
+	views              time.Duration
 }
 
 func (o *playOptions) declare(f *flag.FlagSet) {
@@ -49,6 +50,7 @@ func (o *playOptions) declare(f *flag.FlagSet) {
 	f.IntVar(&o.rollouts, "rollouts", 10, "rollouts")
 	f.IntVar(&o.memory, "memory", 1024, "MiB of the container that each manager believes to be in")
 	f.BoolVar(&o.traces, "traces", true, "send spans, with default sampling")
+	f.DurationVar(&o.views, "views", 0, "after the run, keep the overview open for so long to measure its cost, and time the views of the page")
 }
 
 // playFleet plays the reference fleet against managers with default settings, all at the same time. Its
@@ -91,6 +93,11 @@ func playFleet(ctx context.Context, o options) error {
 		return err
 	}
 	printPlays(o, plays)
+	if o.play.views > 0 {
+		if err := viewPages(ctx, servers, o.play.views); err != nil {
+			return err
+		}
+	}
 	if o.view.dashboards == "" {
 		return nil
 	}
