@@ -13,6 +13,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit/chromium"
 )
 
 // failAtRedis is a backend whose call to Redis fails. It exports its spans before it responds.
@@ -95,4 +96,22 @@ func TestOrigin(t *testing.T) {
 	c.expectText("/v1/backends", `"payments"`)
 	c.expectText("/v1/traffic?by=backend", `"payments"`)
 	c.expectText("/v1/incidents/"+id, "backend payments at 127.0.0.1")
+	t.Run("on the page", func(t *testing.T) { checkOneMoment(newTab(t, chromium.Start(t), c), want) })
+}
+
+// checkOneMoment looks at an incident that has all failed requests of a cluster. Wherever its count is drawn, it must be that of the chart.
+func checkOneMoment(p *tab, origin string) {
+	const counts = `['[data-testid="affected"]', '[data-line="failed"]'].map(s => +document.querySelector(s)?.textContent.replace(/\D/g, ''))`
+	agree := func(view string) {
+		p.wait(view+" has both counts", counts+".every(n => n > 0)")
+		if got := eval[[]int](p, counts); got[0] != got[1] {
+			p.t.Errorf("%s: the incident has %d requests, and the chart %d", view, got[0], got[1])
+		}
+	}
+	p.wait("the card has the origin, and the summary does not repeat it", shows("findings", origin)+" && !"+shows("sentence", "/pay"))
+	agree("the overview")
+	p.click("incident")
+	p.wait("the incident is open", shows("origin", "Redis"))
+	agree("the incident")
+	p.calm("an origin")
 }

@@ -25,6 +25,36 @@ type clientLog struct {
 	begin          time.Time
 	served, failed [3]int
 	failedPaths    []string
+	requests       []loggedRequest
+	ordersHost     string
+}
+
+type loggedRequest struct {
+	step, node int
+	consumer   string
+	failed     bool
+}
+
+func (l clientLog) count(selects func(loggedRequest) bool) (n int) {
+	for _, r := range l.requests {
+		if selects(r) {
+			n++
+		}
+	}
+	return n
+}
+
+// The last of outageNodes is a canary: its orders take canaryDelay, and it gets no requests in the last step.
+const (
+	outageNodes = 3
+	canaryDelay = 100 * time.Millisecond
+)
+
+// showsCounts is an expression: the tiles have these counts, and the table adds up to them.
+func showsCounts(requests, failed int) string {
+	const tile, column = `document.querySelector('[data-testid="tile-%s"]').dataset.value == %d`, `[...document.querySelectorAll('td[data-col="%s"]')].reduce((n, e) => n + +e.dataset.value, 0) == %d`
+	return fmt.Sprintf(strings.Join([]string{settled, tile, tile, column, column, `!document.querySelector('[data-testid$="-row-rest"]')`}, " && "),
+		"requests", requests, "failed", failed, "requests", requests, "failed", failed)
 }
 
 // playOutage sends acme's orders and globex's searches for three steps. The backend of the orders
@@ -33,6 +63,9 @@ func playOutage(t *testing.T, c *cluster) (log clientLog) {
 	orders, search := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasSuffix(r.URL.Path, "-down") {
 			panic(http.ErrAbortHandler)
+		}
+		if strings.HasSuffix(r.URL.Path, "-slow") {
+			time.Sleep(canaryDelay) // Real time: the canary is slow.
 		}
 		fmt.Fprint(w, `{"order":1}`)
 	})), httptest.NewServer(respondWith(`{"hits":1}`))
@@ -45,10 +78,18 @@ func playOutage(t *testing.T, c *cluster) (log clientLog) {
 	}
 	conf["endpoints"] = endpoints
 	must(c.client.CreateRevision(t.Context(), "default", api.NewRevision{Config: must(json.Marshal(conf))}))
-	n := c.addNode("gw", conf)
-	c.waitStates(testkit.Timeout, map[string]api.NodeState{"gw": api.Alive})
-	testkit.WaitFor(t, "the node serves", func() error { return once(defaultClient, "http://"+n.addr+"/__health") })
+	alive := map[string]api.NodeState{}
+	for i := range outageNodes {
+		name := fmt.Sprint("gw-", i+1)
+		c.addNode(name, conf)
+		alive[name] = api.Alive
+	}
+	c.waitStates(testkit.Timeout, alive)
+	for _, n := range c.nodes {
+		testkit.WaitFor(t, "the node serves", func() error { return once(defaultClient, "http://"+n.addr+"/__health") })
+	}
 
+	log.ordersHost = hostOf(orders.URL)
 	log.begin = time.Now().Add(tally.Step / 2).Truncate(tally.Step)
 	for i, tick := 0, time.Tick(200*time.Millisecond); time.Since(log.begin) < 27*time.Second; i++ {
 		<-tick
@@ -57,15 +98,24 @@ func playOutage(t *testing.T, c *cluster) (log clientLog) {
 		if within := elapsed % tally.Step; within < 2*time.Second || within > 8*time.Second {
 			continue
 		}
+		step, node := int(elapsed/tally.Step), i%outageNodes
+		if step == 2 {
+			node = i % (outageNodes - 1)
+		}
 		path := fmt.Sprint("/orders/", i)
+		if node == outageNodes-1 {
+			path += "-slow"
+		}
 		if elapsed >= 15*time.Second && elapsed < 25*time.Second {
 			path += "-down"
 		}
-		for _, target := range []string{path + "?k=key-0", "/search?k=key-1"} {
-			if statusAt(n, target, "") == http.StatusOK {
-				log.served[elapsed/tally.Step]++
+		for consumer, target := range map[string]string{"acme": path + "?k=key-0", "globex": "/search?k=key-1"} {
+			served := statusAt(c.nodes[node], target, "") == http.StatusOK
+			log.requests = append(log.requests, loggedRequest{step, node, consumer, !served})
+			if served {
+				log.served[step]++
 			} else {
-				log.failed[elapsed/tally.Step]++
+				log.failed[step]++
 				log.failedPaths = append(log.failedPaths, "GET "+path)
 			}
 		}
@@ -92,9 +142,7 @@ func TestOutageOnPage(t *testing.T) {
 	})
 	counts := func(what string, requests, failed int) {
 		t.Helper()
-		const tile, column = `document.querySelector('[data-testid="tile-%s"]').dataset.value == %d`, `[...document.querySelectorAll('td[data-col="%s"]')].reduce((n, e) => n + +e.dataset.value, 0) == %d`
-		p.wait("tiles and table "+what, fmt.Sprintf(strings.Join([]string{settled, tile, tile, column, column, `!document.querySelector('[data-testid$="-row-rest"]')`}, " && "),
-			"requests", requests, "failed", failed, "requests", requests, "failed", failed))
+		p.wait("tiles and table "+what, showsCounts(requests, failed))
 	}
 
 	p.open(fmt.Sprintf("%s/traffic?from=%d&to=%d", c.base, log.begin.Unix(), log.begin.Unix()+30))
@@ -138,4 +186,6 @@ func TestOutageOnPage(t *testing.T) {
 	p.click("copy-link")
 	p.wait("the link has its range and its filters", `['from', 'to', 'route', 'compare'].every(key => new URLSearchParams(location.search).has(key))`)
 	p.calm("an outage")
+
+	askQuestions(p, log)
 }

@@ -213,7 +213,9 @@ func checkViews(p *tab, c *cluster, b *backends, ids map[string]string, rollout 
 		// what must have become visible, as an expression
 		shows string
 	}{
-		{"/", `document.querySelectorAll('[data-testid^="chart-"] canvas').length === 3 && document.querySelectorAll('.exemplar').length > 0`},
+		{"/", `document.querySelectorAll('[data-testid^="chart-"] canvas').length === 3 && document.querySelectorAll('.exemplar').length > 0 && ` +
+			`['endpoint', 'backend', 'node'].every(by => document.querySelector('[data-testid^=' + by + '-row-] .spark'))`},
+		{"/traffic?by=endpoint&chart=requests&not_status=4xx&endpoint=" + url.QueryEscape(hostile), shows("legend", "<img src=x") + " && " + shows("correct", "route")},
 		{"/endpoints?compare=previous", shows("endpoint-row-GET /failing/{id}", "+")},
 		{"/endpoint?method=GET&route=/failing/{id}", shows("reason-row-backend_status", "status 500")},
 		{"/requests", `document.querySelectorAll('[data-testid^="request-row-"]').length > 3`},
@@ -276,14 +278,14 @@ func checkViews(p *tab, c *cluster, b *backends, ids map[string]string, rollout 
 // grey and with their age, and it is live again by itself.
 func restartUnderPage(p *tab, c *cluster) {
 	p.open(c.base + "/")
-	p.wait("the overview says since when", settled+` && `+shows("sentence", " since "))
+	p.wait("the overview says since when", settled+` && `+shows("incident", "since "))
 	c.manager.stop(p.t)
 	p.wait("the page says that its data are old", shows("stale", "No longer live")+` && /data is \d+.s old/.test(document.querySelector('[data-testid="link"]').textContent)`)
 	if !eval[bool](p, `document.querySelector('main').classList.contains('stale') && getComputedStyle(document.querySelector('main')).filter.includes('grayscale')`) {
 		p.t.Error("the old data are not grey")
 	}
-	if got := eval[string](p, `document.querySelector('[data-testid="sentence"]').textContent`); !strings.Contains(got, " since ") {
-		p.t.Errorf("the last sentence is gone: got %q", got)
+	if got := eval[string](p, `document.querySelector('.headline').textContent`); !strings.Contains(got, "since ") {
+		p.t.Errorf("the incident is gone: got %q", got)
 	}
 	p.accessible("a page whose manager is away")
 	c.runManager()
