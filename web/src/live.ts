@@ -20,6 +20,8 @@ const EVENTS_MS = 60_000;
 /** Readings of stored metrics take at most a twentieth of the time, unless they would pause longer than MAX_PAUSE_MS. */
 const PAUSE_FACTOR = 20;
 const MAX_PAUSE_MS = 60_000;
+/** The same for minor readings. Three of them take a fifth of what another may. */
+const MINOR = { factor: 300, maxPause: 180_000 };
 /** A part of an answer waits so long for the rest. */
 const PREVIEW_MS = 250;
 /** How many events are read at first. */
@@ -227,7 +229,7 @@ class Reader {
     this.stop();
     const abort = new AbortController();
     this.#abort = abort;
-    const { path, every, text, costly } = this.#need;
+    const { path, every, text, costly, minor } = this.#need;
     const began = performance.now();
     const have = this.#store.state.data.get(path) ?? LOADING;
     let pending = true;
@@ -247,7 +249,9 @@ class Reader {
     }
     pending = false;
     clearTimeout(this.#timer);
-    const pause = costly ? pauseAfter(performance.now() - began, every, this.#store.state.overview?.nodes?.length) : every;
+    const took = performance.now() - began;
+    const least = minor ? Math.max(every, Math.min(MINOR.maxPause, took * MINOR.factor)) : every;
+    const pause = costly ? pauseAfter(took, least, this.#store.state.overview?.nodes?.length) : every;
     if (every > 0 && !abort.signal.aborted) this.#timer = window.setTimeout(() => void this.read(), pause);
   }
 

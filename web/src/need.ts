@@ -16,6 +16,8 @@ export interface Need<T = unknown> {
   text?: true;
   /** Its cost grows with the fleet, so a slow reading is repeated later than every says. */
   costly?: true;
+  /** It only adds to a view, so a slow reading is repeated later still. */
+  minor?: true;
   /**
    * Puts the answer together from several calls, and path only names it. now is the manager's time in Unix seconds.
    * A first reading can pass a part to preview, which is shown if the rest takes long.

@@ -30,7 +30,7 @@ export function trendNeed({ window, filters }: Question, by: Dimension, values: 
   if (values.length === 0) return undefined;
   const step = stepFor(lengthOf(window), TREND_STEPS);
   const path = trafficPath(window, { ...filters, by, step: `${step}s`, [by === "endpoint" ? "route" : by]: values });
-  return { path, every: 1000 * Math.min(PAUSE.most, Math.max(PAUSE.least, step)), costly: true };
+  return { path, every: 1000 * Math.min(PAUSE.most, Math.max(PAUSE.least, step)), costly: true, minor: true };
 }
 
 export interface Trends {
