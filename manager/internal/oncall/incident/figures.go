@@ -55,6 +55,8 @@ type question struct {
 	endpoints           map[subject]float64
 	flooder             string
 	floor, since, until time.Time
+	// earlier has the questions of the episodes before it.
+	earlier []question
 }
 
 // figures answer a question.
@@ -73,7 +75,7 @@ func (in *incident) questions() (list []question) {
 			continue
 		}
 		floor := in.countedUntil(e)
-		list = append(list, question{e, e.Scopes, e.endpoints, e.Flooder, floor, latest(e.Since, floor), e.Until})
+		list = append(list, question{e, e.Scopes, e.endpoints, e.Flooder, floor, latest(e.Since, floor), e.Until, slices.Clip(list)})
 	}
 	return list
 }
@@ -169,9 +171,22 @@ func (w *Watcher) answer(ctx context.Context, q question, now time.Time) (got fi
 	if got.since, err = q.start(ctx, w.reader()); err != nil {
 		return got, err
 	}
+	edges := q.edges(got.since, cmp.Or(q.until, now.Truncate(tally.Step)).Add(tally.Step-1).Truncate(tally.Step))
+	for i, until := range edges[1:] {
+		part, err := w.readHarm(ctx, *q.at(edges[i]), edges[i], until, now)
+		if err != nil {
+			return got, err
+		}
+		got.harm = got.and(part, 1)
+	}
+	return got, nil
+}
+
+// readHarm counts the requests of a question in a range of whole steps.
+func (w *Watcher) readHarm(ctx context.Context, q question, since, until, now time.Time) (got harm, _ error) {
 	query := q.query()
-	query.Since = got.since
-	query.Until = cmp.Or(q.until, now.Truncate(tally.Step)).Add(tally.Step - 1).Truncate(tally.Step)
+	query.Since = since
+	query.Until = until
 	t, err := w.reader().Read(ctx, query)
 	if err != nil {
 		return got, err
@@ -257,9 +272,10 @@ func (q *question) start(ctx context.Context, r tally.Reader) (time.Time, error)
 		}
 		for i, t := range slices.Backward(steps) {
 			var step ratio
+			then := q.at(edges[i])
 			for k, row := range t.Rows {
 				if _, ok := q.endpoints[endpointOf(k)]; ok && q.selects(k, anyConsumer, func(*symptom) bool { return true }) {
-					failed, late := q.count(k, row, anyConsumer)
+					failed, late := then.count(k, row, anyConsumer)
 					step = step.plus(ratio{row.Requests(), failed + late})
 				}
 			}
@@ -308,7 +324,7 @@ func (q *question) count(k tally.Key, row *tally.Row, consumer string) (failed, 
 	for _, f := range row.Failures {
 		blamed := k
 		blamed.Backend = f.Backend
-		if q.selects(blamed, consumer, endingAs(f.Status, f.Reason)) {
+		if q.owns(blamed, consumer, endingAs(f.Status, f.Reason)) {
 			failed += f.N
 		}
 	}
@@ -329,7 +345,7 @@ func (q *question) countUsage(row *tally.UsageRow, consumer string) (failed, lat
 	k := tally.Key{Group: row.Group, Node: row.Node, Method: row.Method, Route: row.Route}
 	var served float64
 	for _, r := range row.Results {
-		if q.selects(k, consumer, endingAs(r.Status, r.Reason)) {
+		if q.owns(k, consumer, endingAs(r.Status, r.Reason)) {
 			failed += float64(r.N)
 		} else if r.Reason == "" {
 			served += float64(r.N)

@@ -85,7 +85,8 @@ type failure struct {
 	backend bool // is to blame
 	derived bool
 	empty   bool
-	genuine bool // the gateway knows whose credential it rejects
+	genuine bool          // the gateway knows whose credential it rejects
+	call    reason.Reason // of an incomplete response
 }
 
 type request struct {
@@ -218,7 +219,7 @@ func (f *fleet) export(n *simNode) {
 		case "":
 			x.Calls = append(x.Calls, tally.Timed{Count: call, Latency: latency})
 		case reason.Incomplete:
-			call.Reason = reason.ConnectionRefused
+			call.Reason = cmp.Or(r.call, reason.ConnectionRefused)
 		case reason.BackendStatus:
 			call.Status = status
 		}

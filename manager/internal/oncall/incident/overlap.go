@@ -1,0 +1,43 @@
+package incident
+
+import (
+	"slices"
+	"time"
+
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+)
+
+// Two episodes can select the same stored requests. For example, the store does not say what the call of an
+// incomplete response met. Such a failure belongs to the earlier episode for as long as that lasts.
+
+// steps returns the start of an episode's first step, and the end of its last. The end is zero while it lasts.
+func (q *question) steps() (since, until time.Time) {
+	return q.since.Truncate(tally.Step), q.until.Add(tally.Step - 1).Truncate(tally.Step)
+}
+
+// at returns the question for the step that begins at a time. It has only the earlier episodes of that step.
+func (q *question) at(step time.Time) *question {
+	then := *q
+	then.earlier = slices.DeleteFunc(slices.Clone(q.earlier), func(old question) bool {
+		since, until := old.steps()
+		return step.Before(since) || (!until.IsZero() && !step.Before(until))
+	})
+	return &then
+}
+
+// edges divides a range where earlier episodes begin or end.
+func (q *question) edges(since, until time.Time) []time.Time {
+	var inner []time.Time
+	for _, old := range q.earlier {
+		began, ended := old.steps()
+		inner = append(inner, began, ended)
+	}
+	inner = slices.DeleteFunc(inner, func(t time.Time) bool { return !t.After(since) || !t.Before(until) })
+	slices.SortFunc(inner, time.Time.Compare)
+	return slices.Concat([]time.Time{since}, slices.CompactFunc(inner, time.Time.Equal), []time.Time{until})
+}
+
+// owns reports whether q selects some requests, and no earlier episode does.
+func (q *question) owns(k tally.Key, consumer string, fits func(*symptom) bool) bool {
+	return q.selects(k, consumer, fits) && !slices.ContainsFunc(q.earlier, func(old question) bool { return old.selects(k, consumer, fits) })
+}
