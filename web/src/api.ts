@@ -1828,6 +1828,21 @@ export interface Problem {
   warnings?: Fault[];
 }
 
+/** QueryNotice says that a query may not select what its author meant. */
+export interface QueryNotice {
+  /** `kind` is interpreted, unknown_value or unknown_parameter. */
+  kind: string;
+  /** `parameter` is the name of the parameter, such as not_route. */
+  parameter: string;
+  value: string;
+  /** `text` is a sentence for people. */
+  text: string;
+  /** `matches` is what an interpreted value was read as. */
+  matches?: string[];
+  /** `nearest` is the known value or parameter that is most like an unknown one, if any is near. */
+  nearest?: string;
+}
+
 /** QuotaFilter selects counts. It is the body of POST /v1/groups/{group}/quotas/reset. */
 export interface QuotaFilter {
   /** `consumer` is a consumer's name, or else the header value, parameter or address that a tier counts by. */
@@ -1987,6 +2002,8 @@ export interface RequestList {
   items: KeptRequest[] | null;
   /** `warnings` say what the search left out, or why a request may not have been kept. */
   warnings?: string[];
+  /** `notices` name the values that were interpreted or are unknown. It is absent only from the answers of older managers. */
+  notices?: QueryNotice[];
 }
 
 /** RestartOrder asks for one graceful restart of the worker. */
@@ -2429,6 +2446,8 @@ export interface TrafficDifferences {
   until: string;
   /** `items` has the counts that have changed by more than chance. */
   items: TrafficDifference[] | null;
+  /** `notices` name the values that were interpreted or are unknown. It is absent only from the answers of older managers. */
+  notices?: QueryNotice[];
 }
 
 /** TrafficList answers GET /v1/traffic. */
@@ -2450,10 +2469,14 @@ export interface TrafficList {
   reported_until?: string;
   /** `unsplit` says what could not be selected or told apart as the query asks. */
   unsplit?: Unsplit[];
-  /** `rows` is ordered by time, and then has the busiest first. Keys without requests in the range have no row, unless the query asks for idle ones. */
+  /** `rows` is ordered by time, and then has the busiest first and the rest last. Keys without requests in the range have no row, unless the query asks for idle ones. */
   rows: TrafficRow[] | null;
   /** `total` is the sum of `rows`, with the latency of the whole range. It is set if the query is only by step. */
   total?: TrafficRow;
+  /** `rest_keys` counts the keys that a query with top has summed into the rest. */
+  rest_keys?: number;
+  /** `notices` name the values that were interpreted or are unknown. It is absent only from the answers of older managers. */
+  notices?: QueryNotice[];
 }
 
 /** TrafficRow is the traffic of one key in a range. Only the keys that the list is grouped by are set. An endpoint without a `route` stands for the requests that matched none. In a row of a backend, requests are the calls to it. */
@@ -2475,6 +2498,8 @@ export interface TrafficRow {
   service?: string;
   /** `time` is the start of the row's step. */
   time?: string;
+  /** `rest` marks the sum of all keys that are not among the top. Such a row has no key. */
+  rest?: boolean;
   /** These fields mean the same as in Activity. */
   requests: number;
   requests_per_second: number;

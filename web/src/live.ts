@@ -20,6 +20,8 @@ const EVENTS_MS = 60_000;
 /** Readings of stored metrics take at most a twentieth of the time, unless they would pause longer than MAX_PAUSE_MS. */
 const PAUSE_FACTOR = 20;
 const MAX_PAUSE_MS = 60_000;
+/** The same for minor readings. Three of them take a fifth of what another may. */
+const MINOR = { factor: 300, maxPause: 180_000 };
 /** A part of an answer waits so long for the rest. */
 const PREVIEW_MS = 250;
 /** How many events are read at first. */
@@ -50,7 +52,7 @@ export class Live {
   #eventsTimer: number | undefined;
   #abort = new AbortController();
   readonly #readers = new Map<string, Reader>();
-  #seen: Pick<State, "route" | "me" | "data" | "turn"> | undefined;
+  #seen: Pick<State, "route" | "me" | "data" | "inView" | "turn"> | undefined;
   #fleet = "";
 
   constructor(store: Store) {
@@ -72,14 +74,14 @@ export class Live {
 
   #follow(): void {
     if (this.#paused) return;
-    const { route, me, data, turn } = this.#store.state;
+    const { route, me, data, inView, turn } = this.#store.state;
     // The size of the fleet and its incidents decide about a few needs; its traffic, about none.
     const { overview } = this.#store.state;
     const examples = overview?.cluster.health?.attention?.map((t) => t.incident?.examples).join(" ");
     const fleet = `${overview?.nodes?.length ?? 0}/${examples}`;
     const seen = this.#seen;
-    if (seen && seen.route === route && seen.me === me && seen.data === data && seen.turn === turn && this.#fleet === fleet) return;
-    this.#seen = { route, me, data, turn };
+    if (seen && seen.route === route && seen.me === me && seen.data === data && seen.inView === inView && seen.turn === turn && this.#fleet === fleet) return;
+    this.#seen = { route, me, data, inView, turn };
     this.#fleet = fleet;
     this.#read(seen !== undefined && seen.turn !== turn);
   }
@@ -227,7 +229,7 @@ class Reader {
     this.stop();
     const abort = new AbortController();
     this.#abort = abort;
-    const { path, every, text, costly } = this.#need;
+    const { path, every, text, costly, minor } = this.#need;
     const began = performance.now();
     const have = this.#store.state.data.get(path) ?? LOADING;
     let pending = true;
@@ -247,7 +249,9 @@ class Reader {
     }
     pending = false;
     clearTimeout(this.#timer);
-    const pause = costly ? pauseAfter(performance.now() - began, every, this.#store.state.overview?.nodes?.length) : every;
+    const took = performance.now() - began;
+    const least = minor ? Math.max(every, Math.min(MINOR.maxPause, took * MINOR.factor)) : every;
+    const pause = costly ? pauseAfter(took, least, this.#store.state.overview?.nodes?.length) : every;
     if (every > 0 && !abort.signal.aborted) this.#timer = window.setTimeout(() => void this.read(), pause);
   }
 

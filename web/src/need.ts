@@ -1,6 +1,6 @@
 // How a view says what it wants read. resources.ts lists that for each view, and live.ts reads it.
 
-import { type Window, withParams } from "./routes";
+import { type Params, type Window, withParams } from "./routes";
 
 /** An address whose answer has the type T. */
 export type Path<T> = string & { readonly answer?: T };
@@ -16,6 +16,8 @@ export interface Need<T = unknown> {
   text?: true;
   /** Its cost grows with the fleet, so a slow reading is repeated later than every says. */
   costly?: true;
+  /** It only adds to a view, so a slow reading is repeated later still. */
+  minor?: true;
   /**
    * Puts the answer together from several calls, and path only names it. now is the manager's time in Unix seconds.
    * A first reading can pass a part to preview, which is shown if the rest takes long.
@@ -24,7 +26,7 @@ export interface Need<T = unknown> {
 }
 
 /** A path with a window as the API's since and until. A live window is a duration, so that the address stays the same. */
-export function during(path: string, w: Window, params: Record<string, string> = {}): string {
+export function during(path: string, w: Window, params: Params = {}): string {
   const iso = (time: number): string => new Date(time * 1000).toISOString();
   return withParams(path, { ...params, ...(w.kind === "fixed" ? { since: iso(w.from), until: iso(w.to) } : { since: `${w.seconds}s` }) });
 }

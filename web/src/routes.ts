@@ -86,15 +86,22 @@ export function parseRoute(path: string): Route {
   return { page: undefined, id: "", query };
 }
 
+/** What a parameter is set to. A list repeats the parameter. */
+export type Values = string | readonly string[];
+export type Params = Record<string, Values>;
+
+/** The different values that are not empty. */
+export const valuesOf = (values: Values = []): string[] => [...new Set([values].flat())].filter(Boolean);
+
 /** A path with those of the parameters that are not empty, and with a window if one is given. */
-export function withParams(path: string, params: Record<string, string>, w?: Window): string {
+export function withParams(path: string, params: Params, w?: Window): string {
   const search = withKeys(new URLSearchParams(), params);
   return path + (w ? withWindow(new URLSearchParams(search), w) : search);
 }
 
 /** These two take the parameters of GET /v1/traffic and GET /v1/requests. */
-export const trafficHref = (params: Record<string, string>, w?: Window): string => withParams("/traffic", params, w);
-export const requestsHref = (params: Record<string, string>, w?: Window): string => withParams("/requests", params, w);
+export const trafficHref = (params: Params, w?: Window): string => withParams("/traffic", params, w);
+export const requestsHref = (params: Params, w?: Window): string => withParams("/requests", params, w);
 export const endpointHref = ({ method = "", route = "", group = "" }: { method?: string; route?: string; group?: string }): string => trafficHref({ method, route, group });
 export const consumerHref = (consumer: string): string => trafficHref({ consumer });
 /** An incident that has no id yet leads to the view that shows most about it. */
@@ -222,9 +229,13 @@ export function aroundHref(path: string, since: number, until: number | undefine
 
 /** A node's name stands for its id, unless several have it. */
 export function routeByName(route: Route, nodes: readonly { id: string; name: string }[]): Route {
-  if (route.page !== "node" || nodes.some((n) => n.id === route.id)) return route;
-  const [named, another] = nodes.filter((n) => n.name === route.id);
-  return named && !another ? { ...route, id: named.id } : route;
+  const idOf = (text: string): string => {
+    const [named, another] = nodes.filter((n) => n.name === text);
+    return named && !another && !nodes.some((n) => n.id === text) ? named.id : text;
+  };
+  if (route.page === "node") return idOf(route.id) === route.id ? route : { ...route, id: idOf(route.id) };
+  const query = new URLSearchParams([...route.query].map(([key, value]) => [key, key === "node" || key === "not_node" ? idOf(value) : value]));
+  return String(query) === String(route.query) ? route : { ...route, query };
 }
 
 const validRange = (from = 0, to = 0): Fixed | undefined => (from > 0 && to - from >= MIN_ZOOM && to < LATEST ? fixed(from, to) : undefined);
@@ -266,11 +277,13 @@ export function withKey(query: URLSearchParams, key: string, value: string): str
 }
 
 /** The query with several keys set, or removed by the empty value. */
-export function withKeys(query: URLSearchParams, values: Record<string, string>): string {
+export function withKeys(query: URLSearchParams, values: Params): string {
   const q = new URLSearchParams(query);
   for (const [key, value] of Object.entries(values)) {
-    if (value === "") q.delete(key);
-    else q.set(key, value);
+    const [first, ...others] = valuesOf(value);
+    if (first === undefined) q.delete(key);
+    else q.set(key, first);
+    for (const other of others) q.append(key, other);
   }
   const s = q.toString();
   return s === "" ? "" : `?${s}`;

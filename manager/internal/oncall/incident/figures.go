@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 )
@@ -54,6 +55,8 @@ type question struct {
 	endpoints           map[subject]float64
 	flooder             string
 	floor, since, until time.Time
+	// earlier has the questions of the episodes before it.
+	earlier []question
 }
 
 // figures answer a question.
@@ -72,7 +75,7 @@ func (in *incident) questions() (list []question) {
 			continue
 		}
 		floor := in.countedUntil(e)
-		list = append(list, question{e, e.Scopes, e.endpoints, e.Flooder, floor, latest(e.Since, floor), e.Until})
+		list = append(list, question{e, e.Scopes, e.endpoints, e.Flooder, floor, latest(e.Since, floor), e.Until, slices.Clip(list)})
 	}
 	return list
 }
@@ -93,22 +96,30 @@ func (in *incident) countedUntil(e *episode) time.Time {
 	return e.floor
 }
 
+// bestHarm returns the harm by the store's count, or by the detector's if the store lacks it.
+func (w *Watcher) bestHarm(stored, seen harm) (_ harm, isStored bool) {
+	// A remote engine with far fewer requests is behind.
+	if stored.requests == 0 || (w.reader().Store() == nil && stored.requests < seen.requests/clearRatio) {
+		return seen, false
+	}
+	if len(stored.consumers) == 0 { // rejected credentials have none
+		stored.consumers = harm{}.and(seen, stored.requests/max(seen.requests, 1)).consumers
+	}
+	return stored, true
+}
+
 // takeFigures sets the counts of an episode, and corrects its start.
 func (w *Watcher) takeFigures(ctx context.Context, e *episode) {
 	consumers := e.ConsumerCount
-	got, ok := (*w.figures.Load())[e]
-	// A remote engine with far fewer requests is behind.
-	if !ok || got.requests == 0 || (w.reader().Store() == nil && got.requests < e.seen.requests/clearRatio) {
-		e.harm = e.seen
-		e.setHarm(e.harm)
+	got := (*w.figures.Load())[e]
+	best, isStored := w.bestHarm(got.harm, e.seen)
+	e.harm = best
+	e.setHarm(e.harm)
+	if !isStored {
 		e.ConsumerCount = max(e.ConsumerCount, consumers)
 		return
 	}
-	e.harm, e.Counted = got.harm, got.at.UTC()
-	if len(got.consumers) == 0 { // rejected credentials have none
-		e.harm.consumers = harm{}.and(e.seen, got.requests/max(e.seen.requests, 1)).consumers
-	}
-	e.setHarm(e.harm)
+	e.Counted = got.at.UTC()
 	if got.since.Before(e.Since.Truncate(tally.Step)) {
 		if e.Since = got.since.UTC(); e.change.at.After(e.Since.Add(tally.Step)) {
 			e.name(w.changeBefore(ctx, &e.Incident, beginning{since: e.Since, seen: e.Since.Add(tally.Step)}))
@@ -160,9 +171,22 @@ func (w *Watcher) answer(ctx context.Context, q question, now time.Time) (got fi
 	if got.since, err = q.start(ctx, w.reader()); err != nil {
 		return got, err
 	}
+	edges := q.edges(got.since, cmp.Or(q.until, now.Truncate(tally.Step)).Add(tally.Step-1).Truncate(tally.Step))
+	for i, until := range edges[1:] {
+		part, err := w.readHarm(ctx, *q.at(edges[i]), edges[i], until, now)
+		if err != nil {
+			return got, err
+		}
+		got.harm = got.and(part, 1)
+	}
+	return got, nil
+}
+
+// readHarm counts the requests of a question in a range of whole steps.
+func (w *Watcher) readHarm(ctx context.Context, q question, since, until, now time.Time) (got harm, _ error) {
 	query := q.query()
-	query.Since = got.since
-	query.Until = cmp.Or(q.until, now.Truncate(tally.Step)).Add(tally.Step - 1).Truncate(tally.Step)
+	query.Since = since
+	query.Until = until
 	t, err := w.reader().Read(ctx, query)
 	if err != nil {
 		return got, err
@@ -203,22 +227,25 @@ func (w *Watcher) answer(ctx context.Context, q question, now time.Time) (got fi
 // query returns the narrowest query that has all scopes.
 func (q *question) query() tally.Query {
 	query := tally.Query{By: tally.ByGroup | tally.ByEndpoint | tally.ByStatus, Reasons: true}
+	var group binnacle.Group
+	var route string
 	for i, s := range q.scopes {
 		if i == 0 {
-			query.Group = s.Place.Group
-			query.Route = s.Place.Route
+			group = s.Place.Group
+			route = s.Place.Route
 		}
-		if s.Place.Group != query.Group {
-			query.Group = ""
+		if s.Place.Group != group {
+			group = ""
 		}
-		if s.Place.Route != query.Route {
-			query.Route = ""
+		if s.Place.Route != route {
+			route = ""
 		}
 		if s.Place.Node != "" {
 			query.By |= tally.ByNode
 		}
 		query.Latency = query.Latency || s.Symptom.Class == slow
 	}
+	query.Scope = tally.OfEndpoint(group, "", route)
 	return query
 }
 
@@ -245,9 +272,10 @@ func (q *question) start(ctx context.Context, r tally.Reader) (time.Time, error)
 		}
 		for i, t := range slices.Backward(steps) {
 			var step ratio
+			then := q.at(edges[i])
 			for k, row := range t.Rows {
 				if _, ok := q.endpoints[endpointOf(k)]; ok && q.selects(k, anyConsumer, func(*symptom) bool { return true }) {
-					failed, late := q.count(k, row, anyConsumer)
+					failed, late := then.count(k, row, anyConsumer)
 					step = step.plus(ratio{row.Requests(), failed + late})
 				}
 			}
@@ -296,7 +324,7 @@ func (q *question) count(k tally.Key, row *tally.Row, consumer string) (failed, 
 	for _, f := range row.Failures {
 		blamed := k
 		blamed.Backend = f.Backend
-		if q.selects(blamed, consumer, endingAs(f.Status, f.Reason)) {
+		if q.owns(blamed, consumer, endingAs(f.Status, f.Reason)) {
 			failed += f.N
 		}
 	}
@@ -317,7 +345,7 @@ func (q *question) countUsage(row *tally.UsageRow, consumer string) (failed, lat
 	k := tally.Key{Group: row.Group, Node: row.Node, Method: row.Method, Route: row.Route}
 	var served float64
 	for _, r := range row.Results {
-		if q.selects(k, consumer, endingAs(r.Status, r.Reason)) {
+		if q.owns(k, consumer, endingAs(r.Status, r.Reason)) {
 			failed += float64(r.N)
 		} else if r.Reason == "" {
 			served += float64(r.N)
