@@ -62,8 +62,12 @@ func markText(e api.Event) string {
 
 // writePageURL tells dashboards where their links to the page lead.
 func (m *Manager) writePageURL(w io.Writer) {
+	fmt.Fprintf(w, `binnacle_page_info{url="%s"} 1`+"\n", escape.Replace(m.linkedPageURL()))
+}
+
+func (m *Manager) linkedPageURL() string {
 	own, _, _ := m.PageURL()
-	fmt.Fprintf(w, `binnacle_page_info{url="%s"} 1`+"\n", escape.Replace(strings.TrimSuffix(cmp.Or(m.opts.Alerts.PageURL, own), "/")))
+	return strings.TrimSuffix(cmp.Or(m.opts.Alerts.PageURL, own), "/")
 }
 
 // firstDashboard returns the address to which the page links, or "".

@@ -188,6 +188,9 @@ func (m *Manager) ownMetricsCopier() func(context.Context) error {
 				m.writePageURL(&now)
 				m.copyOwnMetrics(ctx, now.Bytes(), at)
 				m.copyNamesAndMarks(ctx, at)
+				if err := m.sendSummary(ctx, at); err != nil {
+					m.log.Warn("could not store the summary of the cluster", "err", err)
+				}
 				previous = at
 			}
 		}

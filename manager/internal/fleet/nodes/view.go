@@ -41,6 +41,15 @@ func (v View) All(now time.Time, window time.Duration) []api.Node {
 	return nodes
 }
 
+// States counts the nodes of All by their state. It needs only Registry, Senders and Activity.
+func (v View) States(now time.Time) map[api.NodeState]int {
+	counts := map[api.NodeState]int{}
+	for _, n := range append(v.Registry.Nodes(now), v.unmanaged(now, nil)...) {
+		counts[n.State]++
+	}
+	return counts
+}
+
 // Get is All for one node.
 func (v View) Get(id binnacle.NodeID, now time.Time, window time.Duration) (api.Node, bool) {
 	act := v.Activity.Nodes(window)
