@@ -38,6 +38,7 @@ func TestJSONOutput(t *testing.T) {
 		{"backup DIR/backup", `"entries"`},
 		{"audit export DIR/audit", `"file"`},
 		{"alert rules", `"groups"`},
+		{"grafana clusters --dir DIR/grafana --engine-url http://cortex.invalid --tenants eu,us", `"files"`},
 		{"grafana export DIR/grafana", `"files"`},
 		{"license keygen --out DIR/issuer", `"key_id"`},
 		{"license issue --key DIR/issuer --customer ann --expires-in 1y --out DIR/license", `"license"`},

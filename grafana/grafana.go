@@ -2,7 +2,8 @@
 // generates Grafana's JSON, and the provisioning files for its data sources.
 // The generated files stand in dashboards/ as golden files and are what
 // compose.yaml mounts; a test keeps code and files equal. Install brings both
-// into a running Grafana through its HTTP API.
+// into a running Grafana through its HTTP API. A Federation has a further dashboard,
+// of several clusters, whose file stands in federation/.
 // The manager imports it to offer the files for download.
 package grafana
 
@@ -26,7 +27,7 @@ const (
 	TracesUID  = "binnacle-traces"
 )
 
-// Dashboards returns all dashboards by the name of their file.
+// Dashboards returns the dashboards of one cluster by the name of their file.
 func Dashboards() map[string]Dashboard {
 	all := map[string]Dashboard{
 		"overview.json":   overview(),

@@ -37,7 +37,9 @@ func TestGolden(t *testing.T) {
 // TestPanels checks what Grafana would only tell its user: ids, places, units,
 // descriptions, and that every query parses.
 func TestPanels(t *testing.T) {
-	for name, d := range Dashboards() {
+	all := Dashboards()
+	all["clusters.json"] = Federation{}.Dashboard()
+	for name, d := range all {
 		ids := map[int]bool{}
 		checkLayout(t, d.Panels)
 		if !offers(d, "datasource") || name == "overview.json" && len(d.AllPanels()) > 12 {

@@ -46,16 +46,16 @@ type Installer struct {
 	Say func(format string, args ...any)
 }
 
-// dataSource is one data source as Grafana's API has it.
+// dataSource is one data source as Grafana's API and provisioning files have it.
 type dataSource struct {
-	UID            string            `json:"uid"`
-	Name           string            `json:"name"`
-	Type           string            `json:"type"`
-	Access         string            `json:"access"`
-	URL            string            `json:"url"`
-	IsDefault      bool              `json:"isDefault"`
-	JSONData       map[string]any    `json:"jsonData"`
-	SecureJSONData map[string]string `json:"secureJsonData,omitempty"`
+	UID            string            `json:"uid" yaml:"uid"`
+	Name           string            `json:"name" yaml:"name"`
+	Type           string            `json:"type" yaml:"type"`
+	Access         string            `json:"access" yaml:"access"`
+	URL            string            `json:"url" yaml:"url"`
+	IsDefault      bool              `json:"isDefault" yaml:"isDefault"`
+	JSONData       map[string]any    `json:"jsonData" yaml:"jsonData"`
+	SecureJSONData map[string]string `json:"secureJsonData,omitempty" yaml:"secureJsonData,omitempty"`
 }
 
 // grafanaError is an answer that says no.
@@ -72,10 +72,23 @@ func (e *grafanaError) Error() string {
 // Install makes or renews everything and asks each data source whether it
 // works. It stops at the first refusal; what was done before stays.
 func (in Installer) Install(ctx context.Context) error {
-	if in.Say == nil {
-		in.Say = func(string, ...any) {}
+	all := Dashboards()
+	var dashboards []Dashboard
+	for _, file := range slices.Sorted(maps.Keys(all)) {
+		dashboards = append(dashboards, all[file].withPage(in.page()))
 	}
-	for _, d := range in.sources() {
+	if err := in.put(ctx, in.sources(), dashboards); err != nil {
+		return err
+	}
+	if err := in.checkSource(ctx, MetricsUID); err != nil {
+		return fmt.Errorf("everything is installed, but Grafana cannot read from the manager at %s: check that Grafana can reach this address and that the reader token is valid: %w", in.ManagerURL, err)
+	}
+	in.say("Grafana can query the manager")
+	return nil
+}
+
+func (in Installer) put(ctx context.Context, sources []dataSource, dashboards []Dashboard) error {
+	for _, d := range sources {
 		if err := in.putSource(ctx, d); err != nil {
 			return err
 		}
@@ -83,13 +96,18 @@ func (in Installer) Install(ctx context.Context) error {
 	if err := in.putFolder(ctx); err != nil {
 		return err
 	}
-	all := Dashboards()
-	for _, file := range slices.Sorted(maps.Keys(all)) {
-		if err := in.putDashboard(ctx, all[file].withPage(in.page())); err != nil {
+	for _, d := range dashboards {
+		if err := in.putDashboard(ctx, d); err != nil {
 			return err
 		}
 	}
-	return in.checkSources(ctx)
+	return nil
+}
+
+func (in Installer) say(format string, args ...any) {
+	if in.Say != nil {
+		in.Say(format, args...)
+	}
 }
 
 func (in Installer) page() string { return strings.TrimSuffix(cmp.Or(in.PageURL, in.ManagerURL), "/") }
@@ -129,13 +147,13 @@ func (in Installer) putSource(ctx context.Context, d dataSource) error {
 		if err := in.call(ctx, http.MethodPut, path, d, nil); err != nil {
 			return fmt.Errorf("update the data source %s: %w", d.UID, err)
 		}
-		in.Say("data source %s updated: %s", d.Name, d.URL)
+		in.say("data source %s updated: %s", d.Name, d.URL)
 		return nil
 	case errors.As(err, &refused) && refused.status == http.StatusNotFound:
 		if err := in.call(ctx, http.MethodPost, "/api/datasources", d, nil); err != nil {
 			return fmt.Errorf("create the data source %s: %w", d.UID, err)
 		}
-		in.Say("data source %s created: %s", d.Name, d.URL)
+		in.say("data source %s created: %s", d.Name, d.URL)
 		return nil
 	}
 	return fmt.Errorf("look for the data source %s: %w", d.UID, err)
@@ -147,7 +165,7 @@ func (in Installer) putFolder(ctx context.Context) error {
 	if errors.As(err, &refused) && refused.status == http.StatusNotFound {
 		err = in.call(ctx, http.MethodPost, "/api/folders", map[string]any{"uid": FolderUID, "title": "Binnacle"}, nil)
 		if err == nil {
-			in.Say("folder Binnacle created")
+			in.say("folder Binnacle created")
 		}
 	}
 	if err != nil {
@@ -164,26 +182,21 @@ func (in Installer) putDashboard(ctx context.Context, d Dashboard) error {
 	if err := in.call(ctx, http.MethodPost, "/api/dashboards/db", body, &out); err != nil {
 		return fmt.Errorf("write the dashboard %s: %w", d.Title, err)
 	}
-	in.Say("dashboard %s: %s%s", d.Title, strings.TrimSuffix(in.URL, "/"), out.URL)
+	in.say("dashboard %s: %s%s", d.Title, strings.TrimSuffix(in.URL, "/"), out.URL)
 	return nil
 }
 
-// checkSources lets Grafana itself ask the manager: the address must be one
-// that Grafana reaches, and the token one that the manager knows.
-func (in Installer) checkSources(ctx context.Context) error {
+// checkSource lets Grafana itself query a data source, which shows whether its address and credentials work.
+func (in Installer) checkSource(ctx context.Context, uid string) error {
 	var out struct {
 		Status  string `json:"status"`
 		Message string `json:"message"`
 	}
-	err := in.call(ctx, http.MethodGet, "/api/datasources/uid/"+MetricsUID+"/health", nil, &out)
+	err := in.call(ctx, http.MethodGet, "/api/datasources/uid/"+uid+"/health", nil, &out)
 	if err == nil && !strings.EqualFold(out.Status, "ok") {
 		err = errors.New(out.Message)
 	}
-	if err != nil {
-		return fmt.Errorf("everything is installed, but Grafana cannot read from the manager at %s: check that Grafana can reach this address and that the reader token is valid: %w", in.ManagerURL, err)
-	}
-	in.Say("Grafana can query the manager")
-	return nil
+	return err
 }
 
 func (in Installer) call(ctx context.Context, method, path string, body, out any) error {

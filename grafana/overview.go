@@ -20,7 +20,7 @@ func overview() Dashboard {
 	var g grid
 	calm, none := Threshold{Color: colorOK}, Threshold{Color: colorLimited}
 	rejected := `binnacle_reason=~"` + reasonsOf(reason.Rejected) + `"`
-	failed := `binnacle_reason!="",binnacle_reason!~"` + reasonsOf(reason.Rejected, reason.Abandoned) + `"` // also the reasons of newer nodes
+	failed := failedReasons()
 	orZero, byGroup := " or 0 * "+perSecond(binnacle.RollupGroup, total, ""), perSecond(binnacle.RollupGroup, "", "group")
 
 	g.add(stat("Open incidents", "Incidents that harm clients now, in all groups.", "none",
@@ -59,6 +59,11 @@ func overview() Dashboard {
 // irregular counts irregular responses per second.
 func irregular(matchers, by string) string {
 	return rates(binnacle.RollupNodeIrregular, "{"+matchers+"}", by)
+}
+
+// failedReasons matches the irregular responses that count as failed, also those with the reasons of newer nodes.
+func failedReasons() string {
+	return `binnacle_reason!="",binnacle_reason!~"` + reasonsOf(reason.Rejected, reason.Abandoned) + `"`
 }
 
 // reasonsOf returns a regular expression for the reasons of some kinds.

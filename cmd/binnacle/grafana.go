@@ -15,13 +15,55 @@ import (
 
 func newGrafana(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{Use: "grafana", Short: "Install the dashboards in Grafana, or write them to files"}
-	cmd.AddCommand(newGrafanaProvision(conn), newGrafanaExport(conn))
+	cmd.AddCommand(newGrafanaProvision(conn), newGrafanaExport(conn), newGrafanaClusters(conn))
 	return cmd
 }
 
+// grafanaLogin is an installer whose address and token come from flags.
+type grafanaLogin struct {
+	grafana.Installer
+	tokenFile string
+}
+
+func (g *grafanaLogin) addFlags(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.StringVar(&g.URL, "url", os.Getenv("GRAFANA_URL"), "address of Grafana (`URL`; GRAFANA_URL)")
+	f.StringVar(&g.tokenFile, "grafana-token-file", "", "`FILE` with the token of a Grafana service account")
+	f.StringVar(&g.Token, "token", "", "Grafana service account `TOKEN` (GRAFANA_TOKEN); other users of this machine may see it, so prefer --grafana-token-file")
+}
+
+// complete checks the flags and reads the token.
+func (g *grafanaLogin) complete(conn *connection, cmd *cobra.Command) error {
+	if g.URL == "" {
+		return usageError{errors.New("--url is missing: the address of Grafana, such as http://grafana:3000")}
+	}
+	if err := readFlagFile("--grafana-token-file", g.tokenFile, &g.Token); err != nil {
+		return err
+	}
+	g.Token = firstOf(g.Token, os.Getenv("GRAFANA_TOKEN"))
+	if g.Token == "" {
+		return usageError{errors.New("a Grafana token is required: set --grafana-token-file, --token or GRAFANA_TOKEN")}
+	}
+	g.Say = func(format string, args ...any) { printf(conn.progress(cmd), format+"\n", args...) }
+	return nil
+}
+
+// readFlagFile sets a value to the text of the file that a flag names, if it names one.
+func readFlagFile(flag, file string, value *string) error {
+	if file == "" {
+		return nil
+	}
+	b, err := os.ReadFile(file)
+	if err != nil {
+		return usageError{fmt.Errorf("%s: %w", flag, err)}
+	}
+	*value = strings.TrimSpace(string(b))
+	return nil
+}
+
 func newGrafanaProvision(conn *connection) *cobra.Command {
-	var in grafana.Installer
-	var tokenFile, readerFile string
+	var in grafanaLogin
+	var readerFile string
 	cmd := &cobra.Command{
 		Use:   "provision --url URL",
 		Short: "Install data sources and dashboards into a running Grafana",
@@ -40,27 +82,12 @@ existing data sources keep their token.`,
 				return err
 			}
 			in.ManagerURL = firstOf(in.ManagerURL, splitManagers(t.Manager)[0])
-			if in.URL == "" {
-				return usageError{errors.New("--url is missing: the address of Grafana, such as http://grafana:3000")}
+			if err := in.complete(conn, cmd); err != nil {
+				return err
 			}
-			for _, f := range []struct {
-				flag, file string
-				to         *string
-			}{{"--grafana-token-file", tokenFile, &in.Token}, {"--reader-token-file", readerFile, &in.ReaderToken}} {
-				if f.file == "" {
-					continue
-				}
-				b, err := os.ReadFile(f.file)
-				if err != nil {
-					return usageError{fmt.Errorf("%s: %w", f.flag, err)}
-				}
-				*f.to = strings.TrimSpace(string(b))
+			if err := readFlagFile("--reader-token-file", readerFile, &in.ReaderToken); err != nil {
+				return err
 			}
-			in.Token = firstOf(in.Token, os.Getenv("GRAFANA_TOKEN"))
-			if in.Token == "" {
-				return usageError{errors.New("a Grafana token is required: set --grafana-token-file, --token or GRAFANA_TOKEN")}
-			}
-			in.Say = func(format string, args ...any) { printf(conn.progress(cmd), format+"\n", args...) }
 			if err := in.Install(cmd.Context()); err != nil {
 				return err
 			}
@@ -68,10 +95,8 @@ existing data sources keep their token.`,
 			return conn.done(cmd, result{"url": in.URL}, "")
 		},
 	}
+	in.addFlags(cmd)
 	f := cmd.Flags()
-	f.StringVar(&in.URL, "url", os.Getenv("GRAFANA_URL"), "address of Grafana (`URL`; GRAFANA_URL)")
-	f.StringVar(&tokenFile, "grafana-token-file", "", "`FILE` with the token of a Grafana service account")
-	f.StringVar(&in.Token, "token", "", "Grafana service account `TOKEN` (GRAFANA_TOKEN); other users of this machine may see it, so prefer --grafana-token-file")
 	f.StringVar(&in.ManagerURL, "manager-url", "", "`URL` at which Grafana reaches the manager (default the one this command uses)")
 	f.StringVar(&in.PageURL, "page-url", "", "`URL` at which browsers reach the manager, for links to traces (default --manager-url)")
 	f.StringVar(&readerFile, "reader-token-file", "", "`FILE` with the token that Grafana uses to query the manager, usually reader.token")

@@ -101,6 +101,8 @@ func TestExitCodes(t *testing.T) {
 		{"activity moon", exitUsage, "want one of"},
 		{"config push missing.json", exitUsage, "no such file"},
 		{"grafana provision", exitUsage, "--url is missing"},
+		{"grafana clusters", exitUsage, "--engine-url and --tenants"},
+		{"grafana clusters --engine-url http://cortex.invalid --tenants eu", exitUsage, "at least two"},
 		{"context use nobody", exitUsage, "no context"},
 		{"version", 0, "commit "},
 		{"version -o xml", exitUsage, "text or json"},
