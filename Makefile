@@ -178,7 +178,11 @@ bench-jaeger:
 	cd bench/peers/jaeger && $(GO) build -o ../../../$(BIN)/jaeger github.com/jaegertracing/jaeger/cmd/jaeger
 
 .PHONY: remote-engines
-remote-engines: bench-peers bench-jaeger
+remote-engines: bench-peers bench-jaeger bench-cortex
+
+.PHONY: bench-cortex
+bench-cortex:
+	@mkdir -p $(BIN)
 	cd bench/peers/cortex && $(GO) build -tags slicelabels -o ../../../$(BIN)/cortex github.com/cortexproject/cortex/cmd/cortex
 
 .PHONY: test-remote
@@ -188,6 +192,14 @@ test-remote: remote-engines ## All that reads the past, over real Prometheus, Vi
 .PHONY: load-remote
 load-remote: remote-engines ## Those engines killed for ten minutes under load: every point and span must arrive.
 	@BINNACLE_ENGINES=$(CURDIR)/$(BIN) scripts/load ./e2e TestRemoteOutage
+
+.PHONY: drill-distributed
+drill-distributed: bench-cortex bench-jaeger ## Kill the leader of three managers and one of three Cortex processes under traffic, and compare all counts; needs HAProxy and Traefik.
+	@BINNACLE_ENGINES=$(CURDIR)/$(BIN) scripts/load ./e2e TestDrillDistributed
+
+.PHONY: drill-regions
+drill-regions: bench-cortex bench-jaeger ## Compare the dashboard of two clusters in one Cortex with their clients' logs, through an outage and a silence; needs HAProxy and Traefik.
+	@BINNACLE_ENGINES=$(CURDIR)/$(BIN) scripts/load ./e2e TestDrillRegions
 
 BENCH_ARGS ?=
 

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
@@ -17,6 +18,7 @@ import (
 // remoteEngine is a running engine for one signal. All listen on loopback only.
 type remoteEngine struct {
 	flags       []string // make a manager use it and keep nothing itself
+	env         []string // of its process, as KEY=value
 	write, read string
 	down, up    func()
 	classic     bool // it has neither native histograms nor exemplars
@@ -47,7 +49,7 @@ func (e remoteEngine) run(t *testing.T, binary, ready string, args ...string) re
 	}
 	e.up = func() {
 		// Jaeger would send its own spans to the default port of OTLP.
-		p = startCommand(t, binary, "env", append([]string{"OTEL_TRACES_SAMPLER=always_off", filepath.Join(dir, binary)}, args...)...)
+		p = startCommand(t, binary, "env", slices.Concat(e.env, []string{"OTEL_TRACES_SAMPLER=always_off", filepath.Join(dir, binary)}, args)...)
 		testkit.WaitFor(t, binary+" is ready", func() error {
 			select {
 			case <-p.done:
@@ -128,21 +130,12 @@ func startCortex(t *testing.T) remoteEngine {
 		"-querier.instance-addr=127.0.0.1", "-frontend.instance-addr=127.0.0.1")
 }
 
-// jaegerConfig has no batch processor, which would acknowledge spans that a crash loses.
-const jaegerConfig = `
-receivers: {otlp: {protocols: {http: {endpoint: %[1]q}}}}
-exporters: {jaeger_storage_exporter: {trace_storage: disk}}
-extensions:
-  jaeger_query: {storage: {traces: disk}, http: {endpoint: %[2]q}, grpc: {endpoint: %[3]q}}
-  jaeger_storage: {backends: {disk: {badger: {ephemeral: false, directories: {keys: %[4]q, values: %[4]q}}}}}
-service:
-  extensions: [jaeger_storage, jaeger_query]
-  pipelines: {traces: {receivers: [otlp], exporters: [jaeger_storage_exporter]}}
-  telemetry: {metrics: {level: none}, logs: {level: warn}}
-`
+// engineFiles is the folder of the configuration files that the manual gives to users.
+const engineFiles = "../packaging/engines/"
 
 func startJaeger(t *testing.T) remoteEngine {
 	write, read := testkit.FreeAddr(t), testkit.FreeAddr(t)
-	return newRemoteEngine("traces", "http://"+write, "http://"+read).run(t, "jaeger", "http://"+read+"/api/services",
-		"--config", textFile(t, fmt.Sprintf(jaegerConfig, write, read, testkit.FreeAddr(t), t.TempDir())))
+	e := newRemoteEngine("traces", "http://"+write, "http://"+read)
+	e.env = []string{"JAEGER_WRITE=" + write, "JAEGER_READ=" + read, "JAEGER_GRPC=" + testkit.FreeAddr(t), "JAEGER_DATA=" + t.TempDir()}
+	return e.run(t, "jaeger", e.read+"/api/services", "--config", engineFiles+"jaeger.yaml")
 }

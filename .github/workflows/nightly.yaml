@@ -13,15 +13,18 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [test-e2e BINNACLE_RELEASES=all, test-truth, test-group, test-net, test-power, test-remote, dist test-dist, sim, fuzz, vulncheck]
+        target: [test-e2e BINNACLE_RELEASES=all, test-truth, test-group, test-net, test-power, test-remote, drill-distributed drill-regions, dist test-dist, sim, fuzz, vulncheck]
     steps:
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/setup
+      # The drills need Traefik, which .ci/install gets with micromamba.
+      - if: startsWith(matrix.target, 'drill-')
+        uses: mamba-org/setup-micromamba@v2
       - run: |
-          sudo .ci/install
+          sudo env "PATH=$PATH" .ci/install
           sudo apt-get install -y iproute2 iptables debootstrap debian-archive-keyring systemd-container
       # The fault suites need root for network namespaces and loop devices.
       - run: sudo env "PATH=$PATH" make ${{ matrix.target }}
