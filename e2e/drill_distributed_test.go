@@ -23,14 +23,18 @@ func TestDrillDistributed(t *testing.T) {
 	const exportInterval = 10 * time.Second
 	ring := startCortexRing(t)
 	r := startRegion(t, ring, "eu", 0)
-	// The manual allows a crash to lose or repeat some seconds of roll-ups and spans.
-	crashSlack := float64(5 * perSecond * len(r.gateways))
+	// A crash may repeat the roll-ups of one tick, and lose the spans that were not yet on disk:
+	// at most a batch of each gateway.
+	const tickSeconds, batchSeconds = 2, 5
+	rate := float64(perSecond * len(r.gateways))
 
 	stop := r.drive(perSecond)
 	time.Sleep(3 * exportInterval)
 	r.outage.Store(true)
-	time.Sleep(exportInterval + rand.N(exportInterval))
 	leader := r.await("any one may fail", r.except()...)
+	// Nodes export at each multiple of the interval, so most data is on its way just after one.
+	export := time.Now().Truncate(exportInterval).Add(2 * exportInterval)
+	time.Sleep(time.Until(export) + rand.N(time.Second))
 	ring.processes[0].down()
 	r.by[leader].manager.kill(t)
 	t.Logf("cortex-1 and the leader %s were killed at %s", leader, time.Now().Format("15:04:05.000"))
@@ -44,8 +48,8 @@ func TestDrillDistributed(t *testing.T) {
 			r.expectLogged("/v1/traffic of "+name, func() (responseCounts, error) { return trafficCounts(r.by[name]) })
 		}
 		r.expectLogged("the gateways' series in Cortex", r.engineCounts)
-		r.expectTotals(crashSlack)
-		r.expectSpans(crashSlack)
+		r.expectTotals(tickSeconds * rate)
+		r.expectSpans(batchSeconds * rate)
 	}
 	t.Logf("the clients' log: %v", r.logged())
 	compare(r.except(leader))

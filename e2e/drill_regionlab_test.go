@@ -205,5 +205,5 @@ func (r *region) expectTotals(slack float64) {
 	})
 	requests, failed := r.logged().totals()
 	r.t.Logf("the clients of %s sent %v requests, of which %v failed", r.tenant, requests, failed)
-	r.expectRow("Totals", map[string]bounds{"Requests": plusMinus(requests, slack), "Failed": plusMinus(failed, slack)})
+	r.expectRow("Totals", map[string]bounds{"Requests": plusMinus(requests, slack), "Errors": plusMinus(failed, slack)})
 }

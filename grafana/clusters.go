@@ -31,16 +31,15 @@ const (
 func (f Federation) Dashboard() Dashboard {
 	const legend = "{{" + tenantLabel + "}}"
 	const hasGaps = " A line has a gap while the engine lacks the cluster's traffic."
-	failures := binnacle.RollupNodeIrregular + "{" + dialect.NoProxies + "," + failedReasons() + "}"
-	charts := clusterRatesOver(window, failures)
+	charts := clusterRatesOver(window)
 
 	var g grid
-	g.add(clustersNow(f.Tenants, clusterRatesOver("[1m]", failures)), 24, 7)
+	g.add(clustersNow(f.Tenants, clusterRatesOver("[1m]")), 24, 7)
 	g.add(series("Requests", "Requests per second, without those of proxies in front of other gateways."+hasGaps, "reqps", false, query(charts.requests, legend)), 8, 10)
 	g.add(series("Failed", "Share of requests that a gateway or a backend could not serve, or only in part."+hasGaps, "percentunit", false,
 		query(charts.failed, legend)).warn(errorLevels()...), 8, 10)
 	g.add(series("Latency p99", "99th percentile of request duration."+hasGaps, "s", false, query(charts.p99, legend)).logScale(), 8, 10)
-	g.add(clusterTotals(failures), 24, 7)
+	g.add(clusterTotals(), 24, 7)
 
 	d := dashboard("clusters", "Clusters", "Traffic, nodes and incidents of all clusters that write to one remote engine.", g)
 	d.Refresh = slowRefresh
@@ -57,8 +56,9 @@ type clusterRates struct{ requests, failed, p99 string }
 
 // clusterRatesOver returns rates only for windows that the engine has in full. A plain rate would
 // sink to 0 as a cluster falls silent. So the window ends a little earlier, and a sample must follow it.
-func clusterRatesOver(over, failures string) clusterRates {
+func clusterRatesOver(over string) clusterRates {
 	const isComplete = " and on (" + tenantLabel + ") present_over_time(" + clusterRequests + "[" + inTransit + "])"
+	failures := binnacle.RollupNodeIrregular + "{" + dialect.NoProxies + "," + failedReasons() + "}"
 	rate := func(selector string) string {
 		return "sum" + byTenant + "(rate(" + selector + over + " offset " + inTransit + "))"
 	}
@@ -119,27 +119,31 @@ func (p Panel) tint(column, atZero, fromOne string) Panel {
 }
 
 // clusterTotals is a table of the counts in the dashboard's range, and of how much of that range they cover.
-func clusterTotals(failures string) Panel {
+//
+// It counts errors, which the roll-up by group has. The counters of failures rise as soon as an export
+// arrives, which is not the same step on each manager, so a new leader can repeat or skip an export.
+func clusterTotals() Panel {
+	const clusterErrors = binnacle.RollupGroup + "{" + dialect.NoProxies + `,outcome="error"}`
 	const reports = "sum" + byTenant + "(count_over_time(" + reportTime + "[$__range]))"
-	return table("Totals", "The requests that the engine has of the whole time range. They may be too few if a cluster reported for only a part of that time.",
-		[]column{{tenantLabel, "Cluster", ""}, {"Value #A", "Requests", "locale"}, {"Value #B", "Failed", "locale"}, {"Value #C", "Time reported", "percent"}},
-		query(riseInRange("histogram_count", clusterRequests), ""),
-		query(riseInRange("", failures)+" or 0 * "+reports, ""),
+	return table("Totals", "The requests that the engine has of the whole time range. They may be too few if a cluster reported for only a part of that time."+
+		" Errors are 5xx responses, timeouts and transport failures.",
+		[]column{{tenantLabel, "Cluster", ""}, {"Value #A", "Requests", "locale"}, {"Value #B", "Errors", "locale"}, {"Value #C", "Time reported", "percent"}},
+		query(riseInRange(clusterRequests), ""),
+		query(riseInRange(clusterErrors)+" or 0 * "+reports, ""),
 		query("clamp_max(round(100 * 15 * "+reports+" / $__range_s), 100)", ""))
 }
 
-// riseInRange returns how much some roll-ups of each cluster rose in the dashboard's range. count is
-// the function that makes a number of a sample, if any is needed.
+// riseInRange returns how much the counts of some histograms rose in the dashboard's range, by cluster.
 //
 // PromQL's increase extrapolates, and so adds requests for each series that begins or ends, as all do
 // with a revision or a leader. The difference of two samples is exact, and a new series begins at 0.
 // The estimate remains for a series that was reset, and for one that paused at the start of the range,
 // which shows in a difference above the estimate.
-func riseInRange(count, selector string) string {
+func riseInRange(selector string) string {
 	samples := selector + "[$__range]"
-	last := count + "(last_over_time(" + samples + "))"
-	before := count + "(" + selector + " offset $__range)"
-	estimate := count + "(increase(" + samples + "))"
+	last := "histogram_count(last_over_time(" + samples + "))"
+	before := "histogram_count(" + selector + " offset $__range)"
+	estimate := "histogram_count(increase(" + samples + "))"
 	exact := "(" + last + " - " + before + " or " + last + ") <= ceil(" + estimate + ") unless resets(" + samples + ") > 0"
 	return "round(sum" + byTenant + "((" + exact + ") or " + estimate + "))"
 }

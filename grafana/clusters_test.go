@@ -23,7 +23,7 @@ func TestGoldenClusters(t *testing.T) {
 
 // federatedSeries are 20 minutes of an engine, and the dashboard shows the last ten.
 // In those, eu changes its leader, and "dying" falls silent 30 s before the end. "gone" fell silent earlier.
-// One counter of us is reset, and another pauses at the start of the range.
+// One series of us is reset, and another pauses at the start of the range.
 const federatedSeries = `
 load 10s
   REQUESTS{TENANT="eu",rollup_term="a"} NONE+HUNDREDx90
@@ -31,8 +31,8 @@ load 10s
   REQUESTS{TENANT="eu",group="proxy:front"} NONE+HUNDREDx120
   FAILURES{TENANT="eu",binnacle_reason="dns"} _x90 0+10x30
   REQUESTS{TENANT="us"} NONE+HUNDREDx120
-  FAILURES{TENANT="us",binnacle_reason="dns"} 500x70 0 3x48
-  FAILURES{TENANT="us",binnacle_reason="tls"} 900x50 stale _x20 900 904x47
+  REQUESTS{TENANT="us",outcome="error",group="a"} {{count:500 buckets:[500]}}x70 NONE {{count:3 buckets:[3]}}x48
+  REQUESTS{TENANT="us",outcome="error",group="b"} {{count:900 buckets:[900]}}x50 stale _x20 {{count:900 buckets:[900]}} {{count:904 buckets:[904]}}x47
   REQUESTS{TENANT="dying"} NONE+HUNDREDx117
   REQUESTS{TENANT="gone"} NONE+HUNDREDx30
   binnacle_cluster_report_timestamp_seconds{TENANT="eu",url="http://a"} 0+10x90
@@ -64,8 +64,8 @@ func TestClusters(t *testing.T) {
 		{"Clusters", 4, "map[eu:10 us:10]"},
 		{"Clusters", 5, "map[eu:0.1 us:0]"},
 		{"Clusters", 6, "map[eu:0.99 us:0.99]"},
-		{"Totals", 0, "map[dying:5700 eu:6000 us:6000]"},
-		{"Totals", 1, "map[dying:0 eu:300 us:7]"},
+		{"Totals", 0, "map[dying:5700 eu:6000 us:6007]"},
+		{"Totals", 1, "map[dying:0 eu:0 us:7]"},
 	} {
 		expr := strings.ReplaceAll(panelOf(t, d, c.table).Targets[c.query].Expr, "$__range", "10m")
 		q, err := engine.NewInstantQuery(t.Context(), store, nil, expr, time.Unix(20*60, 0))
