@@ -80,13 +80,13 @@ func (m *Metrics) Run(ctx context.Context) {
 func (m *Metrics) Status() *api.RemoteRead { return m.client.status(m.o.Window) }
 
 // RollupsSentUntil returns the time of the newest roll-ups at the engine, if it
-// tells within a second: the caller's next tick is due in two.
+// tells within a second: the caller's next tick is due in two. The time is zero if it has none.
 func (m *Metrics) RollupsSentUntil() (time.Time, bool) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	v, err := m.fetch(ctx, "max(max_over_time("+sentUntil+"[5m]))", instant(time.Now())).Vector()
 	if err != nil || len(v) != 1 {
-		return time.Time{}, false
+		return time.Time{}, err == nil
 	}
 	return time.Unix(int64(v[0].F), 0), true
 }

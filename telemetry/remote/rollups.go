@@ -26,6 +26,9 @@ const (
 	// settleFor is how long a new leader lets the last requests of the old one
 	// arrive and become visible.
 	settleFor = 4 * time.Second
+	// askFor is how long a new leader asks, at each tick, where the engine's roll-ups end.
+	// What has killed the old leader may also have slowed the engine.
+	askFor = 20 * time.Second
 )
 
 // RollupOptions configure Rollups.
@@ -156,6 +159,9 @@ func (r *Rollups) followLead(now time.Time) {
 		r.elected = now
 	case now.Sub(r.elected) >= settleFor:
 		until, known := r.o.SentUntil()
+		if !known && now.Sub(r.elected) < askFor {
+			return
+		}
 		if !known || r.elected.Sub(until) > heldFor {
 			// The old leader may have the rest in its queue. Better a gap than twice.
 			until = r.elected.Add(-time.Second)

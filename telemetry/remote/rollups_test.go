@@ -47,12 +47,14 @@ func rollupSample(series *activity.RollupSeries, n uint64) []activity.RollupSamp
 
 // TestRollupsCountOnceWhileTheLeadMoves gives three managers the same increases
 // on different counts, and moves the lead at random, with elections of up to 10 s.
+// The engine answers always, never, or only every third question.
 func TestRollupsCountOnceWhileTheLeadMoves(t *testing.T) {
 	for seed := range uint64(20) {
 		synctest.Test(t, func(t *testing.T) {
 			random, answers := rand.New(rand.NewPCG(seed, 0)), seed%4 != 0
 			engine := &sentRollups{t: t, counts: map[string]uint64{}}
-			var leader int
+			isSlow := seed%4 == 1
+			var leader, asked int
 			var served, leaderless uint64
 			var managers [3]*Rollups
 			var series [3]activity.RollupSeries
@@ -60,7 +62,10 @@ func TestRollupsCountOnceWhileTheLeadMoves(t *testing.T) {
 				series[i].Labels = labels.FromStrings("__name__", binnacle.RollupGroup)
 				managers[i] = NewRollups(RollupOptions{
 					Writer: Writer{Queue: engine.take}, Leads: func() bool { return leader == i },
-					SentUntil: func() (time.Time, bool) { return engine.until, answers },
+					SentUntil: func() (time.Time, bool) {
+						asked++
+						return engine.until, answers && (!isSlow || asked%3 == 0)
+					},
 				})
 			}
 			tick := func(n uint64) {
@@ -78,6 +83,9 @@ func TestRollupsCountOnceWhileTheLeadMoves(t *testing.T) {
 			tick(0)
 			for turn := range 21 {
 				ticks := 3 + random.IntN(40)
+				if isSlow || !answers {
+					ticks += int(askFor.Seconds()) / 2
+				}
 				if turn%2 == 1 {
 					leader, ticks = -1, random.IntN(6)
 				} else if turn > 0 {
