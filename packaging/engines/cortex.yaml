@@ -31,6 +31,8 @@ distributor:
   shard_by_all_labels: true
   # The series of a process that restarts do not move to another. See unregister_on_shutdown.
   extend_writes: false
+  # While a process is down, a write needs both others, even if one is slow.
+  remote_timeout: 5s
 
 ingester:
   lifecycler:
@@ -73,7 +75,9 @@ limits:
   enable_native_histograms: true
   # Nodes deliver what they have spooled for up to six hours.
   out_of_order_time_window: 6h
-  max_exemplars: 100000
+  # With exemplars, Cortex responds with 400 to an export that repeats one, although it stores the
+  # samples. The managers would report a loss. They keep exemplars for their own retention.
+  max_exemplars: 0
   ingestion_rate: 500000
   ingestion_burst_size: 1000000
   max_series_per_user: 5000000
