@@ -106,8 +106,8 @@ func (c *cluster) expectOriginAndExamples(service string) {
 			return fmt.Errorf("got %+v, %v", list, err)
 		}
 		detail, err := c.client.Incident(c.t.Context(), list[i].ID)
-		if len(detail.Examples) == 0 || !c.hasTrace(detail.Examples[0].TraceID) {
-			return fmt.Errorf("got the examples %+v, %v", detail.Examples, err)
+		if len(detail.ExampleRequests) == 0 || !c.hasTrace(detail.ExampleRequests[0].TraceID) {
+			return fmt.Errorf("got the examples %+v, %v", detail.ExampleRequests, err)
 		}
 		return nil
 	})
