@@ -29,7 +29,7 @@ func TestDrillDistributed(t *testing.T) {
 	rate := float64(perSecond * len(r.gateways))
 
 	stop := r.drive(perSecond)
-	time.Sleep(3 * exportInterval)
+	time.Sleep(3 * exportInterval) // Real time: healthy traffic before the faults.
 	r.outage.Store(true)
 	leader := r.await("any one may fail", r.except()...)
 	// Nodes export at each multiple of the interval, so most data is on its way just after one.
@@ -38,9 +38,9 @@ func TestDrillDistributed(t *testing.T) {
 	ring.processes[0].down()
 	r.by[leader].manager.kill(t)
 	t.Logf("cortex-1 and the leader %s were killed at %s", leader, time.Now().Format("15:04:05.000"))
-	time.Sleep(exportInterval)
+	time.Sleep(exportInterval) // Real time: the outage lasts through the election.
 	r.outage.Store(false)
-	time.Sleep(3 * exportInterval)
+	time.Sleep(3 * exportInterval) // Real time: healthy traffic under the new leader.
 	stop()
 
 	compare := func(managers []string) {

@@ -43,9 +43,9 @@ func TestDrillRegions(t *testing.T) {
 	survivors := eu.except(leader)
 	leader = eu.await("one more failure", survivors...)
 	stopEU = eu.drive(euPace)
-	time.Sleep(20 * time.Second)
+	time.Sleep(20 * time.Second) // Real time: the outage goes on under the new leader.
 	eu.outage.Store(false)
-	time.Sleep(10 * time.Second)
+	time.Sleep(10 * time.Second) // Real time: healthy traffic after it.
 	stopEU()
 	eu.expectTotals(0)
 	eu.expectIncidentsOf(leader)
