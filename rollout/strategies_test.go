@@ -200,9 +200,9 @@ func TestGateRollsBack(t *testing.T) {
 				t.Fatalf("%s have revision 2; want the canary alone", b.on(2))
 			}
 			testkit.Step(100 * time.Millisecond)
-		}
-		if took := time.Since(began); took > 10*time.Second {
-			t.Errorf("the gate failed after %v; want a few looks", took)
+			if took := time.Since(began); took > 10*time.Second {
+				t.Fatalf("the gate has not failed within %v; want it to fail after a few looks", took)
+			}
 		}
 		if p := b.Plan("n1", def); p.Revision.Number != 1 || !p.Newer(before) {
 			t.Errorf("plan of the canary: %+v; want revision 1 again, newer than %+v", p, before)

@@ -157,7 +157,8 @@ var withoutRevision = []string{binnacle.RollupFailedRequests, binnacle.RollupFai
 
 // selectsSeries reports whether k meets the conditions that selector leaves open.
 func (r *reading) selectsSeries(calls bool, k Key) bool {
-	return r.Group.Has(k.Group) && !slices.Contains(r.Node.Not, k.Node) && r.selects(calls, k)
+	isExcluded := slices.Contains(r.Group.Not, k.Group) || slices.Contains(r.Node.Not, k.Node)
+	return !isExcluded && r.selects(calls, k)
 }
 
 // selects reports whether k meets the conditions that are not about its sender. Calls without a

@@ -25,8 +25,7 @@ func TestRareCombinations(t *testing.T) {
 func TestFaultsAreFound(t *testing.T) {
 	for name, c := range map[string]struct {
 		spoil func(pmetric.Metrics)
-		// keepsTotal says that all requests still count once, so only their times are wrong. An
-		// incident has only a total.
+		// keepsTotal says that all requests still count once, so only their times are wrong.
 		keepsTotal bool
 	}{
 		"dropped":           {dropExport, true},
@@ -43,7 +42,8 @@ func TestFaultsAreFound(t *testing.T) {
 			s.at(outageFrom+15*time.Second, func(w *world) { w.gateways[0].link.spoilNext(c.spoil) })
 			differences := s.play(t)
 			for _, r := range readers {
-				canDiffer := r.name != "incidents" || !c.keepsTotal
+				readsOnlyTotals := r.name == "incidents" || r.name == "filters"
+				canDiffer := !readsOnlyTotals || !c.keepsTotal
 				if canDiffer && len(differences[r.name]) == 0 {
 					t.Errorf("%s: got no difference from the log", r.name)
 				}
