@@ -88,6 +88,9 @@ type answer struct {
 	message  string        // why
 	wait     time.Duration // at least so long until the request is sent again
 	err      error
+	// blamesExemplar says that the samples of a refused request may all be valid. Cortex refuses an exemplar
+	// that is older than the newest of its series, as those of a spool are.
+	blamesExemplar bool
 }
 
 // post sends one request.
@@ -119,6 +122,7 @@ func (m remote) post(ctx context.Context, s signal, body []byte) answer {
 		a.rejected, a.message = partial(s, got)
 		return a
 	}
+	a.blamesExemplar = s == metricsSignal && a.verdict == permanentError && bytes.Contains(got, []byte("exemplar"))
 	a.wait = retry.After(resp.Header, time.Hour)
 	a.err = errors.Join(fmt.Errorf("%s: %.200q", resp.Status, bytes.TrimSpace(got)), readErr)
 	return a

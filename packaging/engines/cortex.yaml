@@ -75,9 +75,7 @@ limits:
   enable_native_histograms: true
   # Nodes deliver what they have spooled for up to six hours.
   out_of_order_time_window: 6h
-  # With exemplars, Cortex responds with 400 to an export that repeats one, although it stores the
-  # samples. The managers would report a loss. They keep exemplars for their own retention.
-  max_exemplars: 0
+  max_exemplars: 100000
   ingestion_rate: 500000
   ingestion_burst_size: 1000000
   max_series_per_user: 5000000
