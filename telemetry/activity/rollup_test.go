@@ -425,3 +425,32 @@ func TestIdlePairsPause(t *testing.T) {
 		}
 	})
 }
+
+// sharedRollups are those of a manager in a group.
+type sharedRollups struct{ memRollups }
+
+func (*sharedRollups) IsShared() bool { return true }
+
+// A new leader continues from its own counts, so they must have risen when those of the old leader did.
+func TestManagersAgreeOnAnExportJustBeforeATick(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var first, second sharedRollups
+		receiver := open(t, Options{Rollups: &first})
+		peer := open(t, Options{Rollups: &second})
+		run(t, receiver)
+		run(t, peer)
+		n := newFakeNode("n1")
+		testkit.Step(900 * time.Millisecond)
+		for range 4 {
+			testkit.Step(9 * time.Second)
+			n.serve("/a", 200, 10, 0.01)
+			export := n.export(time.Now())
+			feed(t, receiver, managed(n.id, "default", 1), export)
+			testkit.Step(time.Second)
+			feed(t, peer, managed(n.id, "default", 1), export)
+		}
+		if a, b := first.increase(binnacle.RollupNode, nil), second.increase(binnacle.RollupNode, nil); a != 30 || b != 30 {
+			t.Errorf("got %d requests at the receiver and %d at its peer; want the first 30 at both", a, b)
+		}
+	})
+}

@@ -10,7 +10,8 @@ import (
 )
 
 // Rollups is what the aggregator asks of the metrics store. OnStore gives it
-// for *metrics.Store.
+// for *metrics.Store. A store that several managers write in turns says so
+// with a method IsShared() bool.
 type Rollups interface {
 	// Append stores samples, each series' oldest first, all or none. A single
 	// sample that the store will never take is left out, which is no error.

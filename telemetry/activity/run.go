@@ -60,6 +60,7 @@ func sleepToStep(ctx context.Context) (at time.Time, ok bool) {
 // tick does what is due at a time. The last one is that of a stop.
 func (a *Aggregator) tick(at time.Time, last bool) {
 	w := a.in.writer
+	transit := transitTo(a.o.Rollups)
 	var stepsSince int64
 	if at.UnixNano()%storeStep == 0 {
 		stepsSince = a.progressAt(at.UnixNano()).stepsNeededSince()
@@ -69,6 +70,7 @@ func (a *Aggregator) tick(at time.Time, last bool) {
 	a.closeGaps(at.UnixNano())
 	a.in.publishParts(at.UnixNano())
 	if w != nil {
+		w.transit = transit
 		w.collect(at.UnixMilli(), last)
 	}
 	a.mu.Unlock()

@@ -30,6 +30,9 @@ type writer struct {
 	bakes   map[binnacle.Group]bool
 	ticked  int64
 	flushed bool // the last tick was that of a stop
+	// transit is how long a plain roll-up waits for an export to reach the other managers. A new leader
+	// would repeat or miss an export that it has shown at another tick than the old one.
+	transit int64
 
 	held      map[rollupID]parts
 	heldParts int
@@ -61,6 +64,14 @@ func newWriter(t *tables, to Rollups) *writer {
 		tables: t, to: to, series: map[rollupID]*series{}, feeds: map[views.SenderKey]*int64{}, stored: map[string]*series{}, bakes: map[binnacle.Group]bool{},
 		held: map[rollupID]parts{}, heldSince: map[binnacle.Group]int64{}, hasPairs: map[binnacle.NodeID]bool{},
 	}
+}
+
+// transitTo returns the writer's transit for a store.
+func transitTo(store Rollups) int64 {
+	if s, ok := store.(interface{ IsShared() bool }); ok && s.IsShared() {
+		return tickMillis
+	}
+	return 0
 }
 
 // resume continues the series that the store has.
@@ -99,7 +110,7 @@ func (w *writer) add(x *export, p *place, inc *increase) {
 		return
 	}
 	for id := range w.idsOf(x.origin, p) {
-		from, to := x.shownIn(id.kind)
+		from, to := x.shownIn(id.kind, w.transit)
 		if behind := max(w.ticked-from, 0); x.late || id.kind.def().IsEven() && behind > stepMillis {
 			w.hold(id, from, to, inc)
 		} else if s := w.seriesOf(id); s != nil {
@@ -116,7 +127,7 @@ func (w *writer) recall(x *export, p *place, inc *increase) {
 	for id := range w.idsOf(x.origin, p) {
 		every := id.every()
 		written := w.ticked / every * every
-		if from, to := x.shownIn(id.kind); to > written && (id.kind.def().IsEven() || !w.flushed) {
+		if from, to := x.shownIn(id.kind, w.transit); to > written && (id.kind.def().IsEven() || !w.flushed) {
 			rest := part{from, to, *cumulativeOf(inc)}
 			rest.moveTo(new(cumulative), written)
 			if s := w.seriesOf(id); s != nil {
@@ -127,7 +138,7 @@ func (w *writer) recall(x *export, p *place, inc *increase) {
 }
 
 // shownIn returns when a roll-up rises by some requests. The times are rounded, so that those of many nodes are one part.
-func (as timing) shownIn(kd rollupKind) (from, to int64) {
+func (as timing) shownIn(kd rollupKind, transit int64) (from, to int64) {
 	const grain = 250
 	from, to = as.from/1e6/grain*grain, as.at/1e6/grain*grain
 	if kd.def().IsEven() {
@@ -140,7 +151,7 @@ func (as timing) shownIn(kd rollupKind) (from, to int64) {
 	if as.spread {
 		return from, to
 	}
-	from = (as.at/1e6 - 1) / tickMillis * tickMillis
+	from = (as.at/1e6 + transit - 1) / tickMillis * tickMillis
 	return from, from + tickMillis
 }
 

@@ -100,6 +100,9 @@ func NewRollups(o RollupOptions) *Rollups {
 	return &Rollups{o: o}
 }
 
+// IsShared reports whether another manager can continue the roll-ups at the engine.
+func (r *Rollups) IsShared() bool { return !r.o.Alone() }
+
 func rollupOf(s *activity.RollupSeries) *rollup {
 	if s.Handle == nil {
 		s.Handle = &rollup{local: activity.RollupSeries{Labels: s.Labels, Counter: s.Counter}}
