@@ -63,7 +63,11 @@ func (j *jaeger) servicesFor(ctx context.Context, q jaegerapi.Query) (services, 
 	if len(services) <= maxServices {
 		return services, nil, nil
 	}
-	warning := fmt.Sprintf("Only %d of %d services were searched at the remote engine, so the results lack those of others, such as %q. %s",
+	return services[:maxServices], []string{leftOut(services, advice)}, nil
+}
+
+// leftOut returns the warning of a search that has covered only the first maxServices.
+func leftOut(services []string, advice string) string {
+	return fmt.Sprintf("Only %d of %d services were searched at the remote engine, so the results lack those of others, such as %q. %s",
 		maxServices, len(services), services[maxServices], advice)
-	return services[:maxServices], []string{warning}, nil
 }

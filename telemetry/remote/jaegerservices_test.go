@@ -3,6 +3,7 @@ package remote
 import (
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -40,6 +41,9 @@ func TestSearchesAreBounded(t *testing.T) {
 	}
 	expect(jaegerapi.Query{OfGateways: true}, 2, 0)
 	expect(jaegerapi.Query{Service: "shop/7"}, 1, 0)
+	among := append(slices.Repeat([]string{"shop/7"}, maxServices), "shop/8")
+	expect(jaegerapi.Query{Service: "shop/7", Among: among}, 1, 0)
+	expect(jaegerapi.Query{Service: "shop/8", Among: among}, 0, 1)
 	expect(jaegerapi.Query{}, maxServices, 1)
 	expectAnswers(t, jaegerapi.New(jaegerapi.Options{Store: store}), map[string]string{
 		"traces?lookback=47h":   `"shop/9"`, // It is the last by name, but a gateway.

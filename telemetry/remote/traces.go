@@ -150,6 +150,10 @@ func (t *Traces) Find(ctx context.Context, q jaegerapi.Query) (a jaegerapi.Answe
 			return a, nil
 		}
 	}
+	if slices.Index(q.Among, q.Service) >= maxServices {
+		a.Warnings = append(a.Warnings, leftOut(q.Among, "Name a group."))
+		return a, err
+	}
 	localWillDo := len(a.Traces) > 0 || err == nil && t.retains(q.Start)
 	if q.End.IsZero() {
 		q.End = time.Now()

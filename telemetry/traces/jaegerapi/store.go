@@ -61,6 +61,9 @@ type Query struct {
 	ExcludeService string
 	// OfGateways says that the caller needs only the traces in which a gateway's span matches. A store may return others too.
 	OfGateways bool
+	// Among has all services for which the caller repeats the search, if Service is one of several. A store whose
+	// searches are costly may skip the last ones, with a warning.
+	Among []string
 }
 
 // Operation is a span name with its kind ("server", "client" …).

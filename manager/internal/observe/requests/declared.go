@@ -21,15 +21,20 @@ func (f *finder) group(service string) binnacle.Group {
 	return ""
 }
 
-// plan extends the function plan to declared gateways. Their spans have a service instead of a
-// group, may use older names, and may name route and backend on a span below the request.
-func (f *finder) plan(q api.RequestQuery) (searches, fallback []tags) {
-	var services []string
+// servicesOf returns the declared services of a group. The empty group stands for all that f selects.
+func (f *finder) servicesOf(g binnacle.Group) (services []string) {
 	for _, d := range f.declared {
-		if q.Group == "" || d.Group == q.Group {
+		if is(g, d.Group) && f.filter.Group.Has(d.Group) {
 			services = append(services, d.Service)
 		}
 	}
+	return services
+}
+
+// plan extends the function plan to declared gateways. Their spans have a service instead of a
+// group, may use older names, and may name route and backend on a span below the request.
+func (f *finder) plan(q api.RequestQuery) (searches, fallback []tags) {
+	services := f.servicesOf(q.Group)
 	if q.Group != "" && len(services) > 0 {
 		q.Group = ""
 		searches, fallback = plan(q)

@@ -169,6 +169,7 @@ func (f *finder) eachSearch(run func(tags) error) error {
 
 func (f *finder) query(t tags) jaegerapi.Query {
 	q := jaegerapi.Query{Service: t[tagService], Tags: t, End: f.Until, Limit: f.Limit, ExcludeService: binnacle.ServiceManager, OfGateways: true}
+	q.Among = f.servicesOf("")
 	delete(t, tagService)
 	if t[tagKind] == "server" { // A call can be much shorter than its request.
 		q.MinDuration, q.MaxDuration = f.MinDuration, f.MaxDuration
