@@ -36,6 +36,8 @@ type Harm struct {
 	// Blamed is the backend that has failed, and CallStatus its response. Each may be zero.
 	Blamed     binnacle.BackendID
 	CallStatus int
+	// NoCallStatus says that the call has failed without an error status, as one to a dead backend does.
+	NoCallStatus bool
 }
 
 // An Inquiry asks where some harm begins.
@@ -99,7 +101,7 @@ func (s *sampler) read(ctx context.Context, h Harm, since, until time.Time) []*o
 			return true
 		}
 		switch r := origin.Read(td, k); {
-		case r == nil, h.CallStatus != 0 && !r.Got(h.CallStatus):
+		case r == nil, h.CallStatus != 0 && !r.Got(h.CallStatus), h.NoCallStatus && r.FailedOnlyByStatus():
 		case r.Whole():
 			whole = append(whole, r)
 		case len(others) < s.size:

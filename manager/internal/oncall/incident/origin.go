@@ -81,12 +81,14 @@ func (f *finding) harmAt(rank int) (h evidence.Harm, ok bool) {
 		h.Status = strconv.Itoa(f.status)
 	case s.Reason == reason.BreakerOpen: // only the calls that it lets through show why
 		h.Reason = string(cmp.Or(s.Call, s.Reason))
-	case s.Reason == reason.BackendStatus && s.Status >= http.StatusBadRequest:
+	case cmp.Or(s.Call, s.Reason) == reason.BackendStatus && s.Status >= http.StatusBadRequest:
 		h.Reason = string(s.Reason)
 		h.Blamed = f.Place.Backend
 		h.CallStatus = s.Status
 	default:
 		h.Reason = string(s.Reason)
+		// Responses are incomplete whatever has failed, so the reason alone would also select those of the next fault.
+		h.NoCallStatus = s.Class == incomplete && !slices.Contains([]reason.Reason{"", reason.Unknown, reason.BackendStatus, reason.BreakerOpen}, s.Call)
 	}
 	return h, s.ofCall() || s.Class == abandoned || s.Reason == reason.BackendStatus
 }

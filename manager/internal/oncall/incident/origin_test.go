@@ -1,10 +1,13 @@
 package incident
 
 import (
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/evidence"
 )
 
@@ -93,4 +96,20 @@ func TestOrigins(t *testing.T) {
 		f.run(2 * tick)
 		f.wantOrigins("payments")
 	})
+}
+
+func TestIncompleteResponsesAreSelectedByTheirCall(t *testing.T) {
+	harmOf := func(call tally.Key) evidence.Harm {
+		var f finding
+		f.Symptom = symptomOf(tally.Key{Reason: reason.Incomplete, Status: 200}, call)
+		f.endpoints = slices.Grow(f.endpoints, 1)[:1]
+		h, _ := f.harmAt(0)
+		return h
+	}
+	if h := harmOf(tally.Key{Reason: reason.ConnectionRefused}); !h.NoCallStatus {
+		t.Errorf("got %+v; want calls without a status", h)
+	}
+	if h := harmOf(tally.Key{Reason: reason.BackendStatus, Status: 503}); h.CallStatus != 503 || h.NoCallStatus {
+		t.Errorf("got %+v; want calls with status 503", h)
+	}
 }

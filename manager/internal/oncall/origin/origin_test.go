@@ -162,3 +162,16 @@ func FuzzAnalysis(f *testing.F) {
 		}
 	})
 }
+
+func TestFailedOnlyByStatus(t *testing.T) {
+	for calls, want := range map[string]bool{
+		healthy:                                false,
+		">users 0 9," + deadRedis:              true,
+		">orders 0 1 ECONNREFUSED":             false,
+		">users 0 1 ECONNREFUSED," + deadRedis: false,
+	} {
+		if got := Read(traceOf(calls), kept).FailedOnlyByStatus(); got != want {
+			t.Errorf("%s: got %v; want %v", calls, got, want)
+		}
+	}
+}

@@ -3,6 +3,7 @@ package origin
 import (
 	"cmp"
 	"iter"
+	"net/http"
 	"slices"
 	"time"
 
@@ -199,6 +200,13 @@ func (r *Request) Whole() bool {
 // Got reports whether a backend responded to the gateway with an error status.
 func (r *Request) Got(status int) bool {
 	return slices.ContainsFunc(r.root.calls, func(c *call) bool { return c.status == status })
+}
+
+// FailedOnlyByStatus reports whether calls of the gateway have failed, and all of those got an error status.
+func (r *Request) FailedOnlyByStatus() bool {
+	hasErrorStatus := func(c *call) bool { return c.status >= http.StatusBadRequest }
+	failedOtherwise := func(c *call) bool { return c.failed() && !hasErrorStatus(c) }
+	return slices.ContainsFunc(r.root.calls, hasErrorStatus) && !slices.ContainsFunc(r.root.calls, failedOtherwise)
 }
 
 // ServiceAt returns the service that answered all calls of the gateway to a backend, or "" if several did.
