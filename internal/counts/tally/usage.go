@@ -3,9 +3,11 @@ package tally
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
 )
 
@@ -75,4 +77,44 @@ type UsageRow struct {
 	// FirstSeen and LastSeen are the consumer's first and last request to the query's groups, at
 	// any endpoint and time. They need ByConsumer. All three times are up to Step late.
 	FirstSeen, LastSeen time.Time
+}
+
+// Subtract removes some requests of a consumer from r, but not their durations. No count falls below zero,
+// although a request at the end of a step can be in different steps of the two stores.
+func (r *Row) Subtract(result usage.Result) {
+	n := float64(result.N)
+	outcomes := []binnacle.Outcome{binnacle.OutcomeOf(result.Status, "")}
+	switch result.Reason {
+	case reason.Truncated:
+		outcomes = slices.Insert(outcomes, 0, binnacle.Error)
+	case reason.RateLimit, reason.RateLimitShare:
+		outcomes = slices.Insert(outcomes, 0, binnacle.Limited)
+	}
+	left := n
+	for _, o := range outcomes {
+		taken := min(left, r.Outcomes[o])
+		r.Outcomes[o] -= taken
+		left -= taken
+	}
+
+	if r.Statuses[result.Status] > n {
+		r.Statuses[result.Status] -= n
+	} else {
+		delete(r.Statuses, result.Status)
+	}
+
+	// It is not known at which nodes and backends the remaining failures of this kind were, so they become one count.
+	remaining := Count{Key: Key{Status: result.Status, Reason: result.Reason}, N: -n}
+	var others []Count
+	for _, f := range r.Failures {
+		if f.Reason == result.Reason && f.Status == result.Status && !f.Derived {
+			remaining.N += f.N
+		} else {
+			others = append(others, f)
+		}
+	}
+	r.Failures = others
+	if remaining.N > 0 {
+		r.Failures = append(r.Failures, remaining)
+	}
 }

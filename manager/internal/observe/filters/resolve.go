@@ -114,7 +114,7 @@ func (r *resolver) unknown(parameter, noun, value string, nearest func() string)
 		r.suggestions++
 		n.Nearest = nearest()
 	}
-	n.Text = fmt.Sprintf("The %s %.200q is unknown: it is in no stored traffic or configuration that you may see.", noun, value)
+	n.Text = fmt.Sprintf("The %s %.200q is unknown: it is in no stored traffic or revision that you may see.", noun, value)
 	if r.failed {
 		n.Text = fmt.Sprintf("The %s %.200q was not found, but not all names could be read.", noun, value)
 	}

@@ -18,11 +18,13 @@ var (
 	noConsumerBackends = api.Unsplit{What: "backend", Text: "Consumers are not counted by backend, so these rows are requests to all backends."}
 )
 
+var errNoConsumers = fmt.Errorf("%w: this manager does not count consumers", ErrQuery)
+
 // readConsumers answers from the rows of consumers.
 func (r Reader) readConsumers(ctx context.Context, q api.TrafficQuery, asked tally.Query) (table, error) {
 	consumers, ok := r.Metrics.(tally.Consumers)
 	if !ok {
-		return table{}, fmt.Errorf("%w: this manager does not count consumers", ErrQuery)
+		return table{}, errNoConsumers
 	}
 	if asked.Backend.Narrows() || q.Calls {
 		return table{}, fmt.Errorf("%w: consumers are not counted by backend; select the endpoints that call it instead", ErrQuery)
@@ -35,14 +37,7 @@ func (r Reader) readConsumers(ctx context.Context, q api.TrafficQuery, asked tal
 	if q.Top != 0 {
 		uq.Every = 0 // The whole range decides the ranks.
 	}
-	u, err := consumers.Usage(ctx, uq)
-	// Both ends move back, so a range within one stored step is empty. It stands for that step.
-	for _, length := range []time.Duration{5 * time.Minute, time.Hour, 24 * time.Hour} {
-		if err == nil && !u.Since.Before(u.Until) {
-			uq.Until = u.Since.Add(length)
-			u, err = consumers.Usage(ctx, uq)
-		}
-	}
+	u, err := readUsage(ctx, consumers, &uq)
 	list := table{TrafficList: api.TrafficList{Since: u.Since, Until: u.Until, Step: u.Every.Seconds(), IncompleteSince: u.IncompleteSince}}
 	if asked.Consumer.Only == nil {
 		note(&list, onlyConsumers)
@@ -68,6 +63,18 @@ func (r Reader) readConsumers(ctx context.Context, q api.TrafficQuery, asked tal
 		err = list.addQuiet(ctx, consumers, uq)
 	}
 	return list, err
+}
+
+// readUsage reads q. Both ends move back, so a range within one stored step would be empty. It is extended to that step.
+func readUsage(ctx context.Context, consumers tally.Consumers, q *tally.UsageQuery) (tally.Usage, error) {
+	u, err := consumers.Usage(ctx, *q)
+	for _, length := range []time.Duration{5 * time.Minute, time.Hour, 24 * time.Hour} {
+		if err == nil && !u.Since.Before(u.Until) {
+			q.Until = u.Since.Add(length)
+			u, err = consumers.Usage(ctx, *q)
+		}
+	}
+	return u, err
 }
 
 // usageRows returns the rows of one key in a time of some length.

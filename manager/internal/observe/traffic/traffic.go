@@ -95,11 +95,15 @@ func (r Reader) read(ctx context.Context, q api.TrafficQuery) (table, error) {
 	if err != nil {
 		return table{}, err
 	}
-	read := r.readRequests
-	if hasConsumers(&asked) {
-		read = r.readConsumers
+	var list table
+	switch {
+	case onlyExcludesConsumers(&asked):
+		list, err = r.readWithoutConsumers(ctx, q, asked)
+	case hasConsumers(&asked):
+		list, err = r.readConsumers(ctx, q, asked)
+	default:
+		list, err = r.readRequests(ctx, q, asked, tally.Usage{})
 	}
-	list, err := read(ctx, q, asked)
 	if _, tooMany := errors.AsType[promql.ErrTooManySamples](err); tooMany && (q.Step != 0 || bits.OnesCount8(uint8(asked.By)) > 2) || len(list.rows) > maxRows {
 		err = fmt.Errorf("%w: it has too many rows; add a filter, group by less, or use a longer step", ErrQuery)
 	}
@@ -113,7 +117,8 @@ func (r Reader) read(ctx context.Context, q api.TrafficQuery) (table, error) {
 // maxRows bounds an answer. It is twice the pairs of 10,000 nodes and ten backends.
 const maxRows = 200_000
 
-func (r Reader) readRequests(ctx context.Context, q api.TrafficQuery, asked tally.Query) (list table, err error) {
+// readRequests answers from the traffic of all clients. It leaves out the requests of excluded, which has the range and the steps of q.
+func (r Reader) readRequests(ctx context.Context, q api.TrafficQuery, asked tally.Query, excluded tally.Usage) (list table, err error) {
 	reader := tally.Reader{Metrics: r.Metrics, OfService: slices.ContainsFunc(asked.Node.Only, func(id binnacle.NodeID) bool { return r.services[id] })}
 	readsAllNodes := asked.Node.Only == nil && (asked.By&tally.ByNode != 0 || asked.Node.Narrows())
 	if readsAllNodes { // The roll-ups by node also have the senders that are no gateways.
@@ -128,6 +133,14 @@ func (r Reader) readRequests(ctx context.Context, q api.TrafficQuery, asked tall
 	}
 	read := func(asked tally.Query, edges []time.Time) ([]tally.Tally, error) {
 		switch {
+		case len(excluded.Rows) > 0:
+			note(&list, noLatencyWithoutConsumers)
+			asked.Latency = false
+			steps, err := reader.ReadSteps(ctx, asked, edges)
+			if err == nil {
+				subtractUsage(steps, edges, excluded.Rows, asked)
+			}
+			return steps, err
 		case q.Blame:
 			return reader.ReadBlamed(ctx, asked, edges)
 		case q.Step != 0:
@@ -148,7 +161,7 @@ func (r Reader) readRequests(ctx context.Context, q api.TrafficQuery, asked tall
 		note(&list, noMethods)
 	}
 	var splits map[tally.Key]*api.LatencySplit
-	if route := splitRoute(q, &asked, steps[0]); route != "" {
+	if route := splitRoute(q, &asked, steps[0]); route != "" && len(excluded.Rows) == 0 {
 		asked.Since, asked.Until = list.Since, list.Until
 		splits, err = readSplits(ctx, reader, asked, route)
 		if _, tooLong := errors.AsType[promql.ErrTooManySamples](err); tooLong {
@@ -177,6 +190,9 @@ func (r Reader) readRequests(ctx context.Context, q api.TrafficQuery, asked tall
 		}
 	}
 	r.addGaps(&list.TrafficList, reader, &asked)
+	if since := excluded.IncompleteSince; !since.IsZero() {
+		list.IncompleteSince = earliest(cmp.Or(list.IncompleteSince, since), since)
+	}
 	if q.Step != 0 && asked.By == 0 {
 		list.Total = new(rowOf(tally.Key{}, tally.Total(steps), asked.Calls, list.Until.Sub(list.Since)))
 	}
