@@ -3,6 +3,7 @@
 export interface JaegerList<T> {
   data: T[] | null;
   errors?: { code: number; msg: string }[] | null;
+  warnings?: string[];
 }
 
 export interface JaegerTrace {

@@ -82,7 +82,7 @@ export function SeriesCharts({ store, title, noun, choice, answer, ranked, ...se
               })}
             </tbody>
           </table>
-          {!question.filters.not_consumer && ranked.unsplit?.map((u) => u.what === "consumer" && <p key={u.text} class="aside below">{u.text}</p>)}
+          {ranked.unsplit?.map((u) => u.what === "consumer" && <p key={u.text} class="aside below">{u.text}</p>)}
         </div>
       </div>
     </section>

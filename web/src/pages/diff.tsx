@@ -82,7 +82,7 @@ export function Structure({ d }: { d: Diff }) {
         <PlainTable name="Changed endpoints">
           <table class="rows difftable">
             <caption class="sr">Endpoints that differ</caption>
-            <thead><tr><th scope="col">Endpoint</th><th scope="col">Change</th><th scope="col" class="num">Requests, 24 h</th><th scope="col" class="num">Mean</th><th scope="col" class="num" title="Counted by status: all responses from 500 on">Failed</th></tr></thead>
+            <thead><tr><th scope="col">Endpoint</th><th scope="col">Change</th><th scope="col" class="num">Requests, 24 h</th><th scope="col" class="num">Mean</th><th scope="col" class="num" title="Counted by status: all responses from 500 on">Errors</th></tr></thead>
             <tbody>{shown.map((e) => <EndpointRow key={e.endpoint} e={e} />)}</tbody>
           </table>
         </PlainTable>
@@ -109,7 +109,7 @@ function EndpointRow({ e }: { e: EndpointDiff }) {
         <td data-label="Change"><span class={lost ? "tone-bad" : undefined}>{e.change}{e.fields?.length ? `, ${plural(e.fields.length, "value")}` : ""}</span></td>
         <td class="num" data-label="Requests, 24 h">{traffic ? <span class={lost ? "tone-bad" : undefined}>{exact(traffic.requests)}</span> : NONE}</td>
         <td class="num" data-label="Mean">{traffic ? rate(traffic.requests_per_second) : NONE}</td>
-        <td class="num" data-label="Failed">{traffic ? ratio(traffic.error_ratio) : NONE}</td>
+        <td class="num" data-label="Errors">{traffic ? ratio(traffic.error_ratio) : NONE}</td>
       </tr>
       {(e.fields?.length ?? 0) > 0 && e.change === "changed" && (
         <tr class="detail"><td colSpan={5} class="wrap"><Fields fields={e.fields ?? []} /></td></tr>

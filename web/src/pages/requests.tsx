@@ -57,7 +57,8 @@ function Traces({ store }: { store: Store }) {
   const found = useData(store, tracesPath(route));
   const traces = useMemo(() => (found.body?.data ?? []).map(viewTrace), [found.body]);
   const ignored = spanTags(searchOf(route.query)).ignored.map((key) => `“${labelOf(key)}”`);
-  const warnings = [...(found.body?.data?.flatMap((t) => t.warnings ?? []).slice(0, 1) ?? []), ...(ignored.length > 0 ? [`Traces are not filtered by ${and(ignored)} in this form. The list of requests is.`] : [])];
+  const ofSearch = found.body?.warnings ?? found.body?.data?.flatMap((t) => t.warnings ?? []).slice(0, 1) ?? [];
+  const warnings = [...ofSearch, ...(ignored.length > 0 ? [`Traces are not filtered by ${and(ignored)} in this form. The list of requests is.`] : [])];
   return (
     <Pending what="The traces" state={found.state} problem={found.problem} has={found.body !== undefined}>
       <Found query={route.query} count={traces.length} warnings={warnings} />
