@@ -1,7 +1,6 @@
 package incident
 
 import (
-	"slices"
 	"testing"
 	"time"
 
@@ -102,7 +101,7 @@ func TestIncompleteResponsesAreSelectedByTheirCall(t *testing.T) {
 	harmOf := func(call tally.Key) evidence.Harm {
 		var f finding
 		f.Symptom = symptomOf(tally.Key{Reason: reason.Incomplete, Status: 200}, call)
-		f.endpoints = slices.Grow(f.endpoints, 1)[:1]
+		f.endpoints = []hit{{}}
 		h, _ := f.harmAt(0)
 		return h
 	}
