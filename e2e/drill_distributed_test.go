@@ -62,6 +62,13 @@ func TestDrillDistributed(t *testing.T) {
 	ring.processes[1].down()
 	t.Log("both have returned, and cortex-2 was killed")
 	compare(r.except())
+	for _, name := range r.except() {
+		for _, trouble := range must(r.by[name].client.Cluster(t.Context())).Health.Troubles {
+			if trouble.Key == "remote/metrics/lost" {
+				t.Errorf("%s reports that the engine %s; want no loss", name, trouble.Text)
+			}
+		}
+	}
 }
 
 // expectLogged waits until some counts equal the clients' log.

@@ -67,13 +67,6 @@ func (s *sender) deliverAll(ctx context.Context, r record, next diskqueue.Positi
 // is therefore halved, until the loss is confined to the resources at fault.
 func (d *delivery) deliver(ctx context.Context, r record, errorBudget int) answer {
 	a := d.postWithRetries(ctx, r.body, errorBudget)
-	if a.blamesExemplar {
-		if bare := withoutExemplars(r.body); bare != nil {
-			d.log.Debug("the remote engine refused an exemplar; sending the samples without exemplars", "err", a.err)
-			d.meters.retries.Inc()
-			return d.deliver(ctx, record{r.items, bare}, errorBudget)
-		}
-	}
 	if a.verdict == retryLater {
 		return a
 	}

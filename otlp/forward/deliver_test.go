@@ -191,3 +191,32 @@ func TestLoginPageIsNoDelivery(t *testing.T) {
 		t.Errorf("got %+v; want the request kept", a)
 	}
 }
+
+// badRequest is an engine that responds to everything with status 400 and this text.
+type badRequest string
+
+func (text badRequest) RoundTrip(*http.Request) (*http.Response, error) {
+	return &http.Response{StatusCode: http.StatusBadRequest, Body: io.NopCloser(strings.NewReader(string(text)))}, nil
+}
+
+func TestWhatCortexSkipsIsNoLoss(t *testing.T) {
+	const cortex = "rpc error: code = Code(400) desc = user=eu: "
+	for text, isLoss := range map[badRequest]bool{
+		cortex + "err: out of order exemplar. timestamp=2027-01-01T11:56:47.041Z": false,
+		cortex + "err: duplicate sample for timestamp. series={}":                 false,
+		cortex + "err: too old sample. timestamp=2027-01-01T01:00:00Z":            true,
+		"duplicate sample for timestamp":                                          true,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			f, stop := start(t, Options{MetricsTo: Target{URL: "http://engine/otlp"}, Dir: t.TempDir()}, func(f *Forwarder) {
+				f.lanes[metricsSignal].remote.client.Transport = text
+			})
+			defer stop()
+			forwardPoints(t, f, "a", "b")
+			testkit.Step(time.Minute)
+			if w, _ := f.Status(); w.Items > 0 || w.LostAt.IsZero() == isLoss {
+				t.Errorf("%s: got %+v; want an empty queue, and a loss: %v", text, w, isLoss)
+			}
+		})
+	}
+}

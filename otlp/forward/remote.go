@@ -10,6 +10,7 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -88,9 +89,6 @@ type answer struct {
 	message  string        // why
 	wait     time.Duration // at least so long until the request is sent again
 	err      error
-	// blamesExemplar says that the samples of a refused request may all be valid. Cortex refuses an exemplar
-	// that is older than the newest of its series, as those of a spool are.
-	blamesExemplar bool
 }
 
 // post sends one request.
@@ -122,11 +120,18 @@ func (m remote) post(ctx context.Context, s signal, body []byte) answer {
 		a.rejected, a.message = partial(s, got)
 		return a
 	}
-	a.blamesExemplar = s == metricsSignal && a.verdict == permanentError && bytes.Contains(got, []byte("exemplar"))
+	if resp.StatusCode == http.StatusBadRequest && onlySkipped.Match(got) {
+		return answer{verdict: accepted}
+	}
 	a.wait = retry.After(resp.Header, time.Hour)
 	a.err = errors.Join(fmt.Errorf("%s: %.200q", resp.Status, bytes.TrimSpace(got)), readErr)
 	return a
 }
+
+// onlySkipped matches the errors of Cortex that lose no sample. It stores the rest of a request, and names the
+// first thing that it has skipped: here a sample for a time that has one, or an exemplar that is older than the
+// newest. Both are usual after an outage. Prometheus words its errors differently, and stores nothing then.
+var onlySkipped = regexp.MustCompile(`user=\S+: err: (duplicate sample for timestamp|out of order exemplar)`)
 
 // judge classifies an HTTP status. Besides OTLP's retryable statuses, it retries those
 // of a misconfigured remote, so that a wrong token does not empty the queue.

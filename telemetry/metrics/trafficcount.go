@@ -50,7 +50,7 @@ func (w *writer) count(x rowstore.Export, res *resource, rm *wire.Resource, d *d
 			form.Hidden = true
 			for j := range m.Points {
 				to.Last = last[&m.Points[j]]
-				_ = w.trafficPoint(to, fam, sets, form, &m.Points[j])
+				_, _ = w.trafficPoint(to, fam, sets, form, &m.Points[j])
 			}
 		}
 	})

@@ -177,12 +177,12 @@ func (w *writer) trafficMetric(to *rowstore.Writer, res *resource, rm *wire.Reso
 				w.store(res, fam, p, dp)
 			}
 			if sets[0].how.Signal != tally.NoSignal {
-				_ = w.trafficPoint(to, fam, sets, form, dp) // The TSDB has said what is wrong.
+				_, _ = w.trafficPoint(to, fam, sets, form, dp) // The TSDB has said what is wrong.
 			}
-		} else if err := w.trafficPoint(to, fam, sets, form, dp); err != nil {
+		} else if previous, err := w.trafficPoint(to, fam, sets, form, dp); err != nil {
 			w.rejected.add(1, fam.name, err)
 		} else {
-			w.tap(res, fam, dp)
+			w.tap(res, fam, dp, previous)
 		}
 	}
 	if form.Hidden && form.Sparse {
@@ -212,8 +212,9 @@ func (w *writer) fits(m *wire.Metric, k kind, micro bool) bool {
 	return !k.delta() && (k != kindHistogram || w.s.opts.Histograms == Native)
 }
 
-// tap gives a point of traffic to the Tap, if there is one.
-func (w *writer) tap(res *resource, fam *family, dp *wire.Point) {
+// tap gives a point of traffic to the Tap, if there is one. The exemplars up to the previous point of its
+// stream are left out, because another manager may have sent them, and Cortex refuses older ones.
+func (w *writer) tap(res *resource, fam *family, dp *wire.Point, previous int64) {
 	both, ok := w.app.(tapped)
 	if !ok {
 		return
@@ -222,19 +223,21 @@ func (w *writer) tap(res *resource, fam *family, dp *wire.Point) {
 	w.app, w.tapOnly = tapped{discard{discardRef(w.now)}, both.tap}, true
 	defer func() { w.app, w.tapOnly, w.exemplarCount = app, false, exemplars }()
 	if p := w.find(res, fam, dp); p != nil {
+		p.exemplar = max(p.exemplar, uint64(max(previous, 0))*1e6)
 		w.store(res, fam, p, dp)
 	}
 }
 
-// trafficPoint stores dp in each of its meanings. Only the first is a series.
-func (w *writer) trafficPoint(to *rowstore.Writer, fam *family, sets []*attrSetTable, form increases.Form, dp *wire.Point) error {
+// trafficPoint stores dp in each of its meanings. Only the first is a series. It returns the time of the
+// previous point of that series.
+func (w *writer) trafficPoint(to *rowstore.Writer, fam *family, sets []*attrSetTable, form increases.Form, dp *wire.Point) (seriesPrevious int64, _ error) {
 	var p increases.Point
 	bounds, err := w.load(&p, fam, dp, sets[0].micro)
 	if err != nil {
 		if sets[0].how.Signal != tally.NoSignal {
 			to.Malformed(sets[0].how.Signal)
 		}
-		return err
+		return 0, err
 	}
 	var refused error // A limit on one meaning must not keep the other from counting.
 	for _, set := range sets {
@@ -244,9 +247,12 @@ func (w *writer) trafficPoint(to *rowstore.Writer, fam *family, sets []*attrSetT
 			previous, err = to.Add(attrSet, form, &p)
 		}
 		if errors.Is(err, rowstore.ErrCollision) {
-			return errCollision
+			return 0, errCollision
 		}
 		refused = cmp.Or(refused, err)
+		if !form.Hidden {
+			seriesPrevious = previous
+		}
 		if err == nil && !form.Hidden && previous < p.Time {
 			for _, e := range w.exemplars(dp.Exemplars, new(uint64(previous)*1e6), p.Time) {
 				to.AddExemplar(attrSet, e)
@@ -254,7 +260,7 @@ func (w *writer) trafficPoint(to *rowstore.Writer, fam *family, sets []*attrSetT
 		}
 		form.Hidden = true
 	}
-	return refused
+	return seriesPrevious, refused
 }
 
 // maxCount bounds each count of a histogram, so that no total can overflow.
