@@ -96,7 +96,7 @@ func (rp *reporter) writeReport(ctx context.Context, r *rollout) error {
 func summaryLine(r api.ReportSide) string {
 	line := fmt.Sprintf("%.0f requests", r.Requests)
 	if r.ErrorRatio != nil {
-		line += fmt.Sprintf(", %s %% failed", words.Number(100**r.ErrorRatio, 3))
+		line += fmt.Sprintf(", %s %% errors or incomplete", words.Number(100**r.ErrorRatio, 3))
 	}
 	if r.P50 != nil && r.P99 != nil {
 		line += fmt.Sprintf(", p50 %s ms, p99 %s ms", words.Number(1e3**r.P50, 3), words.Number(1e3**r.P99, 3))

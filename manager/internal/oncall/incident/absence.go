@@ -17,6 +17,8 @@ type absenceState struct {
 	left pace
 	// dry is the time in seconds since the last of them.
 	dry float64
+	// arrived counts the requests that have arrived while it lasted.
+	arrived float64
 	// deepest is the highest share so far.
 	deepest float64
 	// isRebased is set once the place is compared with its lower rate, so that a further loss is found.
@@ -72,6 +74,7 @@ func (c *cause) followAbsence(g *group, arrived, recent float64, now time.Time) 
 	isPartlyBack := recent >= recoveredLoss && now.Sub(c.until) > blockLength
 	if recent >= c.Share-shareNoise || isPartlyBack {
 		c.until, c.Share = now, lasting
+		a.arrived += arrived
 	}
 	a.deepest = max(a.deepest, c.Share)
 	c.assessSilence(g)

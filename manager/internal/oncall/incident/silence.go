@@ -172,6 +172,7 @@ func (j *judge) beginSilence(g *group, p *profile, s symptom, usual float64, now
 	c.begin(j.intern(s), now)
 	c.recent = ratio{f.whole.admitted, (usual + f.rate) * f.whole.seconds}
 	c.recentSeconds = f.whole.seconds
+	c.absence.arrived = f.whole.admitted
 	c.absence.left = pace{f.telling().admitted, f.telling().seconds}
 	c.assessSilence(g)
 	j.findLockedOut(g, c, now)
@@ -246,6 +247,7 @@ func (w *window) endSilences(by *cause) {
 
 func (c *cause) describeSilence(f *finding) {
 	f.share = c.Share
+	f.absence.arrived = c.absence.arrived
 	f.harmed = max(0, c.harmed) + c.Rate*c.Share*c.unseen
 	if c.Symptom.Class != missing && c.Share >= outageShare { // what is left came before the onset
 		f.share = 1

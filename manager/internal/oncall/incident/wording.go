@@ -148,10 +148,23 @@ func groupNames(groups []binnacle.Group) string {
 	})
 }
 
+// endpointNames names an endpoint once, although several groups may have it.
+func endpointNames(endpoints []subject) string {
+	var distinct []string
+	isListed := map[string]bool{}
+	for _, e := range endpoints {
+		if name := e.Method + " " + e.Route; !isListed[name] {
+			isListed[name] = true
+			distinct = append(distinct, name)
+		}
+	}
+	return named(distinct, "endpoint", func(name string) string { return name })
+}
+
 // target names whose requests are affected, such as "to GET /orders". where follows the time.
 func (n names) target(c cluster, in *api.Incident, endpoints []subject) (target, where string) {
 	groups := groupNames(in.Groups)
-	target = "to " + named(endpoints, "endpoint", func(e subject) string { return e.Method + " " + e.Route })
+	target = "to " + endpointNames(endpoints)
 	if n.severalGroups {
 		target += " in " + groups
 	}
@@ -186,6 +199,14 @@ func (n names) target(c cluster, in *api.Incident, endpoints []subject) (target,
 	return target, ", only " + strings.Join(only, " ")
 }
 
+// beganAsPartialLoss reports whether too many requests have arrived during a silence to say that none did.
+func (f finding) beganAsPartialLoss() bool {
+	// The first exports of a silence can have requests from before it, and a few are always under way.
+	const firstExports, fewShare = 2, 0.05
+
+	return f.absence.arrived > f.Rate*firstExports*exportInterval.Seconds()+fewShare*f.harmed
+}
+
 func silenceWording(c cluster, share float64, target string) (w wording, cause string) {
 	const (
 		// A loss of nine tenths is still told as a percentage.
@@ -207,6 +228,8 @@ func silenceWording(c cluster, share float64, target string) (w wording, cause s
 	w = wording{Subject: "No requests " + target, Present: "have arrived", Past: "arrived"}
 	if share < almostNoneShare {
 		w = wording{Subject: quantity(share) + " " + target, Present: "have been missing", Past: "were missing"}
+	} else if slices.ContainsFunc(c, finding.beganAsPartialLoss) {
+		w = wording{Subject: "First some and then almost all requests " + target, Present: "have been missing", Past: "were missing"}
 	} else if share < noneShare {
 		w.Subject = "Almost no requests " + target
 	}

@@ -96,3 +96,23 @@ func TestIncidentWithinOneMinute(t *testing.T) {
 		t.Errorf("got %q; want %q", got, want)
 	}
 }
+
+func TestLossThatDeepens(t *testing.T) {
+	scene(t, "the sentence does not deny the requests that arrived", func(f *fleet) {
+		r := f.route("/orders", 50)
+		f.run(30 * time.Minute)
+		r.rate = 20
+		f.run(2 * time.Minute)
+		r.rate = 0
+		f.run(2 * time.Minute)
+		in := f.only(1)
+		f.want(in.Sentence(clock), "First some and then almost all")
+	})
+}
+
+func TestEndpointOfTwoGroupsIsNamedOnce(t *testing.T) {
+	got := endpointNames([]subject{{Group: "a", Method: "GET", Route: "/users"}, {Group: "b", Method: "GET", Route: "/users"}})
+	if got != "GET /users" {
+		t.Errorf("got %q; want GET /users", got)
+	}
+}
