@@ -70,6 +70,8 @@ type ConsumerList struct {
 	// Rows leaves out keys without requests. More is the number of rows that Limit cut off.
 	Rows []ConsumerRow `json:"rows"`
 	More int           `json:"more"`
+	// Notices say how the route was interpreted, and name an unknown group, node, method or route.
+	Notices []QueryNotice `json:"notices,omitempty"`
 }
 
 // ConsumerRow is the usage of one key. Only the keys that the list is grouped by are set.

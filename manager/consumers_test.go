@@ -93,6 +93,9 @@ func TestWhoSeesAConsumer(t *testing.T) {
 
 	want([]string{"/v1/traffic?not_consumer=acme", "/v1/requests?not_consumer=acme"}, "403", true, "traces:read")
 	want([]string{"/v1/traffic?by=consumer&group=edge&group=shop"}, "403", true, "operator@edge")
+	want([]string{"/v1/traffic?not_consumer=acme", "/v1/requests?group=edge"}, "groups that you operate", true, "operator@shop")
+	want([]string{"/v1/consumers?group=egde"}, api.NoticeUnknownValue, true, "consumers:read")
+	want([]string{"/v1/consumers?route=GET+/orders", "/v1/consumers/export?route=GET+/orders"}, "globex", true, "consumers:read")
 	want([]string{"/v1/requests?consumer=Globex"}, "globex", false, "operator@shop")
 
 	if got := bodyOf(m.handler, http.MethodPost, "/v1/consumers/erase", newAPIToken(t, m, "admin").Secret, `{"consumer": "globex"}`); got != "" {

@@ -132,6 +132,7 @@ func showConsumers(ctx context.Context, cmd *cobra.Command, conn *connection, c 
 		p, err = c.ExportPeriod(cmd.Context(), q, o.export, cmd.OutOrStdout())
 	} else if list, err = c.Consumers(ctx, q); err == nil {
 		p = api.Period{Since: list.Since, Until: list.Until, IncompleteSince: list.IncompleteSince, Finality: list.Finality}
+		printNotices(cmd.ErrOrStderr(), list.Notices, false)
 		err = conn.print(cmd.OutOrStdout(), list, func(w io.Writer) { printConsumers(w, q, list, namesOfNodes(ctx, c)) })
 	}
 	if err != nil {

@@ -43,7 +43,10 @@ func (conn *connection) showReport(ctx context.Context, cmd *cobra.Command, c *a
 	if err != nil {
 		return err
 	}
-	q.Step = (q.Step + usage.Step - 1).Truncate(usage.Step)
+	if q.Step%usage.Step != 0 {
+		q.Step = q.Step.Truncate(usage.Step) + usage.Step
+		printf(cmd.ErrOrStderr(), "warning: traffic is stored in steps of %v, so --step was rounded up to %v\n", usage.Step, q.Step)
+	}
 	q.Brief = format == "csv" || format == "" && conn.output == "table" // Neither names the nodes of a reason.
 	names := namesOfNodes(ctx, c)
 	r := report{breakdown: breakdown{ofCalls: filterOf(q).Backend.Narrows(), zone: within.location()}, ends: map[int64]time.Time{}}

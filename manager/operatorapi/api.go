@@ -25,6 +25,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/manager/internal/fleet/overview"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/diagnostics"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/filters"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/objectives"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/silences"
@@ -170,6 +171,7 @@ type API struct {
 	overview overview.API
 	cross    *http.CrossOriginProtection
 	failures *login.Failures
+	catalog  *filters.Catalog
 	stopping chan struct{} // closed when open streams are to end
 	searches chan struct{} // see feature.Call
 }

@@ -1,6 +1,7 @@
 package operatorapi
 
 import (
+	"context"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -47,7 +48,7 @@ func (a *API) addCore() {
 		Addresses: a.Addresses, Managers: group.Status, CutOffSince: a.cutOffSince, Alerts: firing.Current, Incidents: incidents.Current,
 		Troubles: a.troubles, Remotes: a.Remotes, Limits: a.Limits, Grafana: a.Grafana, Notice: a.Notice,
 	}
-	catalog := &filters.Catalog{
+	a.catalog = &filters.Catalog{
 		Metrics: a.Telemetry, Configs: a.Rollout, Consumers: a.Consumers, Keys: a.Credentials,
 		Nodes: func() []api.Node { return view.All(time.Now(), feature.ShortWindow) },
 	}
@@ -60,8 +61,8 @@ func (a *API) addCore() {
 		discovery.API{Registry: a.Registry, Rollout: a.Rollout}.Feature(),
 		license.API{Keeper: a.Keeper, Nodes: view}.Feature(),
 		live.API{Activity: a.Activity, ServiceAt: a.Senders.ServiceAt}.Feature(),
-		traffic.API{Reader: traffic.Reader{Metrics: a.Telemetry, Recent: new(tally.Recent), Settled: new(tally.Settled), Unreplicated: a.Replication.MissingCounts, NodeName: a.nodeName}, Catalog: catalog, Services: view.Services, ServiceAt: a.Senders.ServiceAt}.Feature(),
-		requests.API{TraceStore: a.TraceStore, Declarations: a.Senders.Declarations, Catalog: catalog}.Feature(),
+		traffic.API{Reader: traffic.Reader{Metrics: a.Telemetry, Recent: new(tally.Recent), Settled: new(tally.Settled), Unreplicated: a.Replication.MissingCounts, NodeName: a.nodeName}, Catalog: a.catalog, Services: view.Services, ServiceAt: a.Senders.ServiceAt}.Feature(),
+		requests.API{TraceStore: a.TraceStore, Declarations: a.Senders.Declarations, Catalog: a.catalog}.Feature(),
 		datasources.API{Metrics: a.Metrics, TraceAPI: a.TraceAPI, TraceStore: a.TraceStore, Replication: a.Replication, Log: a.Log}.Feature(),
 		revisions.API{Rollout: a.Rollout, Registry: a.Registry, Activity: a.Activity}.Feature(),
 		previews.API{Rollout: a.Rollout}.Feature(),
@@ -75,6 +76,12 @@ func (a *API) addCore() {
 		keyrotation.API{ClusterKey: a.ClusterKey}.Feature(),
 		snapshot.API{Store: a.Store, Name: a.Name, EncryptedKeys: a.EncryptedKeys, Counts: a.BackupCounts}.Feature(),
 	)
+}
+
+// ResolveFilters returns the filters that the caller of ctx has meant, and a notice for each value that was
+// interpreted or is unknown. A zero until means now.
+func (a *API) ResolveFilters(ctx context.Context, typed api.Filters, since, until time.Time) (api.Filters, []api.QueryNotice) {
+	return a.catalog.ResolveEncoded(ctx, typed, since, until)
 }
 
 // nodeName returns the name of an enrolled node, or "".

@@ -51,7 +51,7 @@ try {
     }
     const base = process.env.BINNACLE_URL ?? `http://127.0.0.1:${servers.get(scene).address().port}`;
     await send("Page.navigate", { url: base + path });
-    const ready = `(() => { const s = document.querySelector('[data-testid="sentence"], h1'); return s !== null && s.textContent.trim() !== "" && !/Loading[\\w ]*…/.test(document.body.innerText); })()`;
+    const ready = `(() => { const s = document.querySelector('[data-testid="sentence"], h1'); return s !== null && s.textContent.trim() !== "" && !/(Loading|Reading)[\\w ]*…/.test(document.body.innerText); })()`;
     const until = Date.now() + DRAW_MS;
     for (;;) {
       const { result } = await send("Runtime.evaluate", { expression: ready });

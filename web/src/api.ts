@@ -481,6 +481,8 @@ export interface ConsumerList {
   rows: ConsumerRow[] | null;
   /** `rows` leaves out keys without requests. `more` is the number of rows that Limit cut off. */
   more: number;
+  /** `notices` say how the route was interpreted, and name an unknown group, node, method or route. */
+  notices?: QueryNotice[];
 }
 
 /** ConsumerReason counts the failures with one reason and status code. */

@@ -73,6 +73,7 @@ test.each([
   [["/orders/7", "https://shop.example/orders/7?a=b"], { route: "/orders/7" }],
   [["/orders/1,2"], { route: "/orders/1,2" }],
   [["/docs/"], { method: "GET", route: "/docs/" }],
+  [["amce", "ame", "acmee", "akme"], { consumer: "acme" }],
   [["-x"], { consumer: "-x" }],
   [["Smith, Jones"], { consumer: "Smith, Jones" }],
 ])("the traffic's box reads %j", (texts, want) => {

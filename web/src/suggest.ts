@@ -49,6 +49,15 @@ function lookUp(input: string, names: readonly Name[]): { same: Name[]; similar:
   return { same, similar: similar.slice(0, MOST_SUGGESTED) };
 }
 
+/** Whether one letter of a name is missing, added, wrong, or swapped with the next. */
+function isTypoOf(text: string, name: string): boolean {
+  let same = 0;
+  while (same < text.length && text[same] === name[same]) same++;
+  const [a, b] = [text.slice(same), name.slice(same)];
+  const swapped = a.charAt(1) + a.charAt(0) + a.slice(2);
+  return a === b.slice(1) || a.slice(1) === b || a.slice(1) === b.slice(1) || swapped === b;
+}
+
 /** Counts know no paths, so the manager finds the endpoint of one. */
 function asFilter({ path, ...others }: Search): Search {
   return path ? { ...others, route: path } : others;
@@ -71,7 +80,7 @@ function meanings(text: string, names: readonly Name[], onlyCounted: boolean): N
   if (isFolder) return [...below, ...similar, form];
   // Any text can be an id, but one with a digit is more likely to be one.
   const isWord = key === "request_id" && !/\d/.test(value);
-  if (isWord && onlyCounted) return similar;
+  if (isWord && onlyCounted) return similar.length > 0 ? similar : names.filter((n) => isTypoOf(text.toLowerCase(), n.name.toLowerCase())).slice(0, MOST_SUGGESTED);
   const isGuess = isWord || (onlyCounted && Boolean(typed.request_id ?? typed.path));
   return isGuess ? [...below, ...similar, form] : [form, ...below, ...similar];
 }

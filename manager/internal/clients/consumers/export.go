@@ -12,6 +12,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/report/sheet"
@@ -25,8 +26,8 @@ type Export struct {
 }
 
 // Export checks a query like List.
-func (s *Store) Export(q api.ConsumerQuery, groups []binnacle.Group) (*Export, error) {
-	uq, p, err := s.planList(q, groups)
+func (s *Store) Export(q api.ConsumerQuery, groups []binnacle.Group, endpoints ...filter.Endpoint) (*Export, error) {
+	uq, p, err := s.planList(q, groups, endpoints)
 	return &Export{p, s, uq}, err
 }
 

@@ -53,8 +53,9 @@ type listing struct {
 }
 
 // List answers GET /v1/consumers for a caller who may see groups. Nil stands for all.
-func (s *Store) List(ctx context.Context, q api.ConsumerQuery, groups []binnacle.Group) (api.ConsumerList, error) {
-	uq, p, err := s.planList(q, groups)
+// The endpoints are selected in addition to q.Route.
+func (s *Store) List(ctx context.Context, q api.ConsumerQuery, groups []binnacle.Group, endpoints ...filter.Endpoint) (api.ConsumerList, error) {
+	uq, p, err := s.planList(q, groups, endpoints)
 	if err != nil {
 		return api.ConsumerList{}, err
 	}
@@ -103,7 +104,7 @@ func (s *Store) List(ctx context.Context, q api.ConsumerQuery, groups []binnacle
 	return list, err
 }
 
-func (s *Store) planList(q api.ConsumerQuery, groups []binnacle.Group) (uq tally.UsageQuery, p plan, err error) {
+func (s *Store) planList(q api.ConsumerQuery, groups []binnacle.Group, endpoints []filter.Endpoint) (uq tally.UsageQuery, p plan, err error) {
 	if uq, err = queryOf(q, groups); err != nil {
 		return uq, p, err
 	}
@@ -115,6 +116,7 @@ func (s *Store) planList(q api.ConsumerQuery, groups []binnacle.Group) (uq tally
 	case (q.Show == api.ShowNew || q.Search != "") && uq.By&tally.ByConsumer == 0:
 		return uq, p, fmt.Errorf("%w: new consumers and searches need a list by consumer", tally.ErrUsageQuery)
 	}
+	uq.Route.Only = append(uq.Route.Only, endpoints...)
 	p, err = s.plan(uq, time.Now())
 	return uq, p, err
 }

@@ -37,7 +37,7 @@ func (s *Store) plan(q tally.UsageQuery, now time.Time) (p plan, err error) {
 	if q.By&(tally.ByNode|tally.ByRevision) != 0 || q.Node.Narrows() || q.Revision.Narrows() {
 		p.tiers = tiers[:1]
 		if finest != tiers[0] {
-			return p, fmt.Errorf("%w: nodes and revisions are kept for %v hours; use a later start", tally.ErrUsageQuery, tally.DetailAge.Hours())
+			return p, fmt.Errorf("%w: for consumers, nodes and revisions are kept for %v hours; use a later start, or leave out either of the two", tally.ErrUsageQuery, tally.DetailAge.Hours())
 		}
 	}
 	p.Every = (q.Every + finest.step - 1).Truncate(finest.step)

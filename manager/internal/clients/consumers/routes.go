@@ -6,12 +6,14 @@ import (
 	"encoding/json"
 	"log/slog"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/schema/openapi/spec"
@@ -26,6 +28,8 @@ type API struct {
 	Consumers *Store
 	Store     *state.Store // has the erasures
 	Log       *slog.Logger
+	// Resolve interprets filters as the route of traffic does.
+	Resolve func(ctx context.Context, typed api.Filters, since, until time.Time) (api.Filters, []api.QueryNotice)
 
 	exports chan struct{} // holds a token for each running export
 }
@@ -94,6 +98,21 @@ func consumerQueryOf(r *http.Request) (q api.ConsumerQuery, groups []binnacle.Gr
 	return q, groups, err
 }
 
+// resolve returns the endpoints that the route of q stands for, and the notices of its filters.
+func (a API) resolve(ctx context.Context, q api.ConsumerQuery) ([]filter.Endpoint, []api.QueryNotice) {
+	if feature.Caller(ctx).Role < access.Viewer { // The right to read usage does not include the names in the traffic.
+		return nil, nil
+	}
+	typed := api.Filters("").With(filter.Group, string(q.Group)).With(filter.Node, string(q.Node)).With(filter.Method, q.Method).With(filter.Route, q.Route)
+	resolved, notices := a.Resolve(ctx, typed, q.Since, q.Until)
+	params, _ := url.ParseQuery(string(resolved)) // With has encoded it.
+	f, err := filter.Parse(params)
+	if err != nil {
+		return nil, notices
+	}
+	return f.Route.Only, notices
+}
+
 func (a API) listConsumers(r *http.Request) (api.ConsumerList, error) {
 	q, groups, err := consumerQueryOf(r)
 	if err != nil {
@@ -103,7 +122,12 @@ func (a API) listConsumers(r *http.Request) (api.ConsumerList, error) {
 	if q.Limit, err = httpkit.QueryInt(r, "limit", DefaultLimit, 1, MaxLimit); err != nil {
 		return api.ConsumerList{}, err
 	}
-	list, err := feature.Search(r, func(ctx context.Context) (api.ConsumerList, error) { return a.Consumers.List(ctx, q, groups) })
+	list, err := feature.Search(r, func(ctx context.Context) (api.ConsumerList, error) {
+		endpoints, notices := a.resolve(ctx, q)
+		list, err := a.Consumers.List(ctx, q, groups, endpoints...)
+		list.Notices = notices
+		return list, err
+	})
 	if err != nil {
 		return api.ConsumerList{}, feature.SearchProblem(err, tally.ErrUsageQuery)
 	}
@@ -116,7 +140,8 @@ func (a API) exportConsumers(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	export, err := a.Consumers.Export(q, groups)
+	endpoints, _ := a.resolve(r.Context(), q)
+	export, err := a.Consumers.Export(q, groups, endpoints...)
 	if err != nil {
 		return feature.SearchProblem(err, tally.ErrUsageQuery)
 	}

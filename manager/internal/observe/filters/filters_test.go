@@ -77,7 +77,7 @@ func TestNotices(t *testing.T) {
 		}
 	}
 	f("route=/orders/{id}&route=/orders/new&route=/files/*&route_prefix=/ord&node=gw-1&method=&status=418", "")
-	for _, path := range []string{"/orders/7", "/orders/7/", "/Orders/7", "/orders/7?a=/b", "https://shop.test/orders/7#top", "/orders/:id", "/orders/{other}"} {
+	for _, path := range []string{"/orders/7", "orders/7", "/orders/7/", "/Orders/7", "/orders/7?a=/b", "https://shop.test/orders/7#top", "/orders/:id", "/orders/{other}"} {
 		f("route="+url.QueryEscape(path), "= /orders/{id}")
 	}
 	f("not_route=get+/orders/new", "= GET /orders/{id}")
@@ -89,6 +89,7 @@ func TestNotices(t *testing.T) {
 	f("group=shop&route=/ordrs/7&route=/ordrs/*&route_prefix=/ordrs&not_route=/nothing", "? /orders/{id}; ? /orders/*; ? /orders; ?")
 	f("route=/orders/new&method=PATCH", "? POST /orders/new")
 	f("group=Shop&not_node=gw1&method=GTE&reason=dsn&revision=2&revision=3", "? shop; ? gw-1; ? GET; ? dns; ?")
+	f("node=gw-1,gw-2&backend=https://launch:443", "? gw-1; ? launch:443")
 	f("endpoint=/a&gruop=shop&node=a;b", "? route; ? group; ?")
 
 	const configured, mistyped = "group=planned&route=/launch/{day}&backend=launch:443", "group=shop&group=planed&route=/launch/1&backend=launch"

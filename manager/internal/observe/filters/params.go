@@ -65,8 +65,12 @@ type Typed struct {
 }
 
 // Read parses the filters of a request. declared has all parameters of its route.
-func Read(r *http.Request, declared []spec.Param) (t Typed, err error) {
-	params, malformed := url.ParseQuery(r.URL.RawQuery)
+func Read(r *http.Request, declared []spec.Param) (Typed, error) {
+	return parse(r.URL.RawQuery, declared)
+}
+
+func parse(query string, declared []spec.Param) (t Typed, err error) {
+	params, malformed := url.ParseQuery(query)
 	count := 0
 	for _, p := range Params {
 		count += len(params[p.Name])

@@ -14,6 +14,9 @@ func pathOf(text string) string {
 		text = text[:end]
 	}
 	text = origin.ReplaceAllString(strings.TrimSpace(text), "/")
+	if lacksFirstSlash := strings.Index(text, "/") > 0; lacksFirstSlash {
+		text = "/" + text
+	}
 	if decoded, err := url.PathUnescape(text); err == nil {
 		return decoded
 	}

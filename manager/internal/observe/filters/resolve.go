@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -59,6 +60,15 @@ func (c *Catalog) Resolve(ctx context.Context, typed Typed, since, until time.Ti
 	return r.Encoded, r.Notices
 }
 
+// ResolveEncoded is Resolve for a route that reads its own parameters. It returns invalid filters as they are.
+func (c *Catalog) ResolveEncoded(ctx context.Context, encoded api.Filters, since, until time.Time) (api.Filters, []api.QueryNotice) {
+	typed, err := parse(string(encoded), Params)
+	if err != nil {
+		return encoded, []api.QueryNotice{}
+	}
+	return c.Resolve(ctx, typed, since, until)
+}
+
 // values yields each value of a set, with filter.Not if it is excluded and otherwise with "".
 func values[T comparable](set filter.Set[T]) iter.Seq2[string, T] {
 	return func(yield func(string, T) bool) {
@@ -79,9 +89,18 @@ func check[T comparable](r *resolver, name string, set filter.Set[T], isKnown fu
 	list = sync.OnceValue(list)
 	for not, v := range values(set) {
 		if text := fmt.Sprint(v); !isKnown(v) && !slices.Contains(list(), text) {
-			r.unknown(not+name, name, text, func() string { return words.Nearest(text, slices.Values(list())) })
+			r.unknown(not+name, name, text, func() string { return words.Nearest(bareName(text), slices.Values(list())) })
 		}
 	}
+}
+
+// bareName returns the first value of what may be a list with commas, without the scheme of a URL.
+func bareName(text string) string {
+	text, _, _ = strings.Cut(text, ",")
+	if _, host, isURL := strings.Cut(text, "://"); isURL {
+		return host
+	}
+	return text
 }
 
 func checkStored[T ~string](r *resolver, set filter.Set[T], d dimension) {

@@ -72,7 +72,7 @@ func (a API) listRequests(r *http.Request) (api.RequestList, error) {
 			q.Filters, notices = a.Catalog.Resolve(ctx, typed, q.Since, q.Until)
 		}
 		if !p.May(access.Operator, access.RightTracesRead) || typed.Consumer.Narrows() && !feature.SeesConsumers(p) && len(p.Groups()) > 0 {
-			return Find(grouptraces.WithGroups(ctx, p.Groups()), grouptraces.Store{All: a.TraceStore}, q)
+			return a.findInGroups(ctx, q, p.Groups(), typed.Group.Only)
 		} else if !feature.SeesConsumers(p) {
 			ctx = consumers.WithoutNames(ctx)
 			if typed.Consumer.Narrows() {
@@ -86,6 +86,16 @@ func (a API) listRequests(r *http.Request) (api.RequestList, error) {
 	}
 	list.Notices = slices.DeleteFunc(notices, func(n api.QueryNotice) bool { return isRefuted(n, typed, list.Items) })
 	return list, nil
+}
+
+// findInGroups searches only the groups that the caller operates, and says so if the query has asked for more.
+func (a API) findInGroups(ctx context.Context, q api.RequestQuery, operated, asked []binnacle.Group) (api.RequestList, error) {
+	list, err := Find(grouptraces.WithGroups(ctx, operated), grouptraces.Store{All: a.TraceStore}, q)
+	isForeign := func(g binnacle.Group) bool { return !slices.Contains(operated, g) }
+	if asked == nil || slices.ContainsFunc(asked, isForeign) {
+		list.Warnings = append(list.Warnings, "Only the groups that you operate were searched.")
+	}
+	return list, err
 }
 
 // isRefuted reports whether some requests were found by a value that n calls unknown. Spans can arrive

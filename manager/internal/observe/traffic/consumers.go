@@ -14,6 +14,7 @@ import (
 
 var (
 	onlyConsumers      = api.Unsplit{What: "consumer", Text: "Only requests with a verified consumer are counted."}
+	onlyOwnGroups      = api.Unsplit{What: "consumer", Text: "Only the groups that you operate are counted, because you may not see the consumers of others."}
 	noLatencyByStatus  = api.Unsplit{What: "latency", Text: "The latency of a consumer is not kept by status or reason."}
 	noConsumerBackends = api.Unsplit{What: "backend", Text: "Consumers are not counted by backend, so these rows are requests to all backends."}
 )

@@ -110,6 +110,9 @@ func (r Reader) read(ctx context.Context, q api.TrafficQuery) (table, error) {
 	if err != nil {
 		return table{}, fmt.Errorf("read the traffic by %s: %w", q.By, err)
 	}
+	if hasConsumers(&asked) && r.ConsumerGroups != nil && asked.Group.Only == nil {
+		note(&list, onlyOwnGroups)
+	}
 	list.By, list.Since, list.Until, list.IncompleteSince = q.By, list.Since.UTC(), list.Until.UTC(), list.IncompleteSince.UTC()
 	return list, nil
 }
