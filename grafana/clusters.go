@@ -120,8 +120,8 @@ func (p Panel) tint(column, atZero, fromOne string) Panel {
 
 // clusterTotals is a table of the counts in the dashboard's range, and of how much of that range they cover.
 //
-// It counts errors, which the roll-up by group has. The counters of failures rise as soon as an export
-// arrives, which is not the same step on each manager, so a new leader can repeat or skip an export.
+// It counts errors, which the roll-up by group has. The counters of failures rise at other times, so
+// they would cover another range.
 func clusterTotals() Panel {
 	const clusterErrors = binnacle.RollupGroup + "{" + dialect.NoProxies + `,outcome="error"}`
 	const reports = "sum" + byTenant + "(count_over_time(" + reportTime + "[$__range]))"
