@@ -63,7 +63,7 @@ func TestDrillDistributed(t *testing.T) {
 	t.Log("both have returned, and cortex-2 was killed")
 	compare(r.except())
 	for _, name := range r.except() {
-		for _, trouble := range must(r.by[name].client.Cluster(t.Context())).Health.Troubles {
+		for _, trouble := range must(r.by[name].client.Cluster(t.Context())).Health.Attention {
 			if trouble.Key == "remote/metrics/lost" {
 				t.Errorf("%s reports that the engine %s; want no loss", name, trouble.Text)
 			}
