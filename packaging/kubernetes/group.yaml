@@ -311,7 +311,7 @@ spec:
         app.kubernetes.io/component: manager
         app.kubernetes.io/version: "0.5.0"
       annotations:
-        checksum/config: "216ef2cc9d7b831a2db870d609a0029e11c66e3e109d02b1e5499bc9187fa72f"
+        checksum/config: "a7b6995c358f505fc39680cb4867f9a78b0bdce0e113c307007a44f0db35e5d4"
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -573,7 +573,7 @@ data:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: binnacle-rollout-94318eb9
+  name: binnacle-rollout-ecd0f8c4
   namespace: "binnacle"
   labels:
     app.kubernetes.io/name: binnacle

@@ -274,7 +274,7 @@ spec:
         app.kubernetes.io/component: manager
         app.kubernetes.io/version: "0.5.0"
       annotations:
-        checksum/config: "9b73e10b4ee15c2757c59bc08caec8266c8f90187647c00e68f1c430df298614"
+        checksum/config: "f8174b224a67ae8fc354c53c6494a9edd9b8179142720e4b31b5ce5a36027319"
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -515,7 +515,7 @@ data:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: binnacle-rollout-94318eb9
+  name: binnacle-rollout-ecd0f8c4
   namespace: "binnacle"
   labels:
     app.kubernetes.io/name: binnacle
