@@ -12,6 +12,7 @@ import (
 	"time"
 
 	vm "github.com/VictoriaMetrics/metrics"
+	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/pmetric"
 
 	"github.com/binnacle-project/binnacle"
@@ -137,6 +138,38 @@ func TestATapGetsTraffic(t *testing.T) {
 	}
 	if got, want := taps[1].samples, taps[0].samples; !slices.Equal(got, want) || stores[0].Senders()[0].Series != stores[1].Senders()[0].Series {
 		t.Errorf("got %v and %d series; want %v and %d", got, stores[1].Senders()[0].Series, want, stores[0].Senders()[0].Series)
+	}
+}
+
+type exemplarTap struct{ values []float64 }
+
+func (e *exemplarTap) Add(s Sample) {
+	for _, ex := range s.Exemplars {
+		e.values = append(e.values, ex.Value)
+	}
+}
+func (e *exemplarTap) Commit() {}
+
+// The first export has no tap, as if another manager had received it. The second repeats its exemplar.
+func TestATapGetsOnlyNewExemplars(t *testing.T) {
+	s := openStore(t, withHistory)
+	start := time.Now().Add(-time.Minute)
+	export := func(n int) pmetric.Metrics {
+		md, ms := requestsOfA(start, start.Add(time.Duration(n)*10*time.Second), uint64(n), "/a")
+		for i := range n {
+			ex := ms.At(0).ExponentialHistogram().DataPoints().At(0).Exemplars().AppendEmpty()
+			ex.SetTimestamp(pcommon.NewTimestampFromTime(start.Add(time.Duration(10*i+5) * time.Second)))
+			ex.SetDoubleValue(float64(i + 1))
+		}
+		return md
+	}
+	write(t, s, nodeA, export(1))
+	var tap exemplarTap
+	if rejected, why, err := send(WithTap(t.Context(), &tap), s, nodeA, export(2)); rejected > 0 || err != nil {
+		t.Fatal(why, err)
+	}
+	if !slices.Equal(tap.values, []float64{2}) {
+		t.Errorf("got the exemplars %v; want only the second", tap.values)
 	}
 }
 
