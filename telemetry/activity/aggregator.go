@@ -62,7 +62,7 @@ func (a *Aggregator) Unmanaged() []Sender {
 	all := []Sender{}
 	for _, s := range a.senders {
 		if !s.managed && !s.LastSeen.IsZero() {
-			all = append(all, s.Sender)
+			all = append(all, a.describe(s))
 		}
 	}
 	slices.SortFunc(all, func(x, y Sender) int { return cmp.Compare(x.ID, y.ID) })

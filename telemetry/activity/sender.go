@@ -2,9 +2,11 @@ package activity
 
 import (
 	"context"
+	"net/netip"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/addresses"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/rowstore"
@@ -12,10 +14,11 @@ import (
 
 // sender is one source of telemetry: a managed node, or an unmanaged process. The mutex of the tables guards it.
 type sender struct {
-	Sender
-	managed bool
-	newest  int64         // the time of its newest export, Unix ns
-	parts   *tally.Export // what has arrived of a split export, or nil
+	Sender     // without its Peer; see describe
+	addressKey addresses.Key
+	managed    bool
+	newest     int64         // the time of its newest export, Unix ns
+	parts      *tally.Export // what has arrived of a split export, or nil
 	// totaled is the time up to which the totals of an older version have its requests, although a spool is under way.
 	totaled int64
 
@@ -30,6 +33,22 @@ func (t *tables) senderOf(id binnacle.NodeID, managed bool) *sender {
 		t.senders[id] = s
 	}
 	return s
+}
+
+// describe returns a sender with its address.
+func (t *tables) describe(s *sender) Sender {
+	described := s.Sender
+	described.Peer = t.db.Addresses().LastOfMetrics(s.addressKey)
+	return described
+}
+
+// restoreSender adds a sender of the saved state. Its address is that of its last export.
+func (t *tables) restoreSender(saved savedSender) {
+	key := addresses.OfService(saved.ID, saved.Service)
+	from, _ := netip.ParseAddr(saved.Peer) // It is zero if the sender had none.
+	t.db.Addresses().NoteMetrics(key, from)
+	saved.Peer = ""
+	t.senders[saved.ID] = &sender{Sender: saved.Sender, addressKey: key, managed: saved.Managed}
 }
 
 // WriteMetrics counts the requests of an attributed batch, in which a managed node's service.instance.id is
@@ -66,7 +85,5 @@ func (in *ingest) Hear(x rowstore.Export, hasRequests bool) {
 	}
 	s.Service = x.ServiceName
 	s.Version = x.Version
-	if x.Peer.IsValid() {
-		s.Peer = x.Peer.String()
-	}
+	s.addressKey = x.AddressKey
 }

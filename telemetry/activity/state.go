@@ -46,7 +46,7 @@ func (in *ingest) State() []byte {
 	defer in.mu.Unlock()
 	s := state{CountedSince: in.countedSince, Upgraded: in.upgraded, Flushed: in.writer != nil && in.writer.flushed, Totals: make([]savedTotal, 0, len(in.keys.byID))}
 	for _, from := range in.senders {
-		s.Senders = append(s.Senders, savedSender{from.Sender, from.managed})
+		s.Senders = append(s.Senders, savedSender{in.describe(from), from.managed})
 	}
 	for id, k := range in.keys.byID {
 		s.Totals = append(s.Totals, savedTotal{id.kind, id.node, id.backend, id.group, id.method, id.route, id.revision, k.total, k.lastFed, in.began[id.scope()]})
@@ -69,7 +69,7 @@ func decodeState(b []byte) (s state, err error) {
 func (t *tables) adopt(s *state) {
 	t.countedSince, t.upgraded = cmp.Or(s.CountedSince, t.countedSince), s.Upgraded
 	for _, from := range s.Senders {
-		t.senders[from.ID] = &sender{Sender: from.Sender, managed: from.Managed}
+		t.restoreSender(from)
 	}
 	for _, x := range s.Totals {
 		if x.Kind >= numKinds {

@@ -46,6 +46,7 @@ func (w *writer) traffic(res *resource, rm *wire.Resource) (newest int64, err er
 	role, group := dialect.Role(rm.Role), rm.Group
 	if role == "" { // The store is used without a manager.
 		role, group = w.s.opts.Declared.RoleOf(w.origin, service, d)
+		w.s.traffic.Addresses().NoteMetrics(meaning.AddressKey(w.origin, rm.Attrs), w.origin.Peer)
 	}
 	if service == binnacle.ServiceManager {
 		return newest, nil
@@ -128,7 +129,7 @@ func (w *writer) survey(res *resource, rm *wire.Resource, service string, wanted
 	o := &w.origin
 	x := rowstore.Export{Sender: rowstore.Sender{Labels: res.sender, Node: meaning.SenderOf(*o, rm, service), Managed: o.Managed}, Revision: o.Revision, Budget: budget{w.s.table, res.owner}}
 	x.Shift = rm.Shift.Milliseconds()
-	x.Peer = o.Peer
+	x.AddressKey = meaning.AddressKey(*o, rm.Attrs)
 	x.ServiceName = service
 	if !o.Managed {
 		x.Version = meaning.Text(rm.Attrs, "service.version")

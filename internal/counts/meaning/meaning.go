@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/addresses"
 	"github.com/binnacle-project/binnacle/internal/counts/conventions"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
@@ -90,6 +91,20 @@ func SenderOf(o binnacle.Origin, rm *wire.Resource, service string) binnacle.Nod
 		return binnacle.NodeID(id)
 	}
 	return binnacle.NodeID(service + "@" + o.Peer.String())
+}
+
+// AddressKey returns the key under which the sender of a resource has its addresses.
+func AddressKey(o binnacle.Origin, attrs wire.Attrs) addresses.Key {
+	if o.Managed {
+		return addresses.OfNode(o.Node)
+	}
+	service, _ := attrs.Get("service.name")
+	instance, _ := attrs.Get("service.instance.id")
+	id := instance.View()
+	if id == "" {
+		id = o.Peer.String()
+	}
+	return addresses.OfService(binnacle.NodeID(id), service.View())
 }
 
 // DialectOf returns the dialect of a resource.

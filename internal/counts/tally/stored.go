@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/prometheus/model/histogram"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/addresses"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 )
 
@@ -34,6 +35,8 @@ type Store interface {
 	IncompleteSince(binnacle.Group) time.Time
 	// Interval returns the usual time between two exports of a sender, or 0 if that is not known.
 	Interval(binnacle.NodeID) time.Duration
+	// Addresses returns the addresses of all senders, by which the store attributes a refusal.
+	Addresses() *addresses.Book
 	// Deliveries says how far the exports of each gateway have arrived.
 	Deliveries() []Delivery
 	// Runs returns the processes of unmanaged gateways that have exported since a time, in no order.

@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/prometheus/promql"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/addresses"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 )
 
@@ -183,3 +184,6 @@ func (*Store) Query(context.Context, string, time.Time) (promql.Vector, error) {
 func (*Store) QueryRange(context.Context, string, time.Time, time.Time, time.Duration) (promql.Matrix, error) {
 	return nil, nil
 }
+
+// Addresses implements tally.Store. It knows none.
+func (s *Store) Addresses() *addresses.Book { return new(addresses.Book) }

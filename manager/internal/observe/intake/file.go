@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -22,8 +23,13 @@ const (
 
 // A namesFile is what Options.Path has, as JSON.
 type namesFile struct {
-	Version   int       `json:"version"`
-	Processes []process `json:"processes"`
+	Version   int            `json:"version"`
+	Processes []savedProcess `json:"processes"`
+}
+
+type savedProcess struct {
+	process
+	Peers []netip.Addr `json:"peers"`
 }
 
 func (in *Intake) load() error {
@@ -54,7 +60,11 @@ func (n *names) decode(data []byte, path string) error {
 		return format.Newer("names of senders", path, file.Version, formatVersion)
 	}
 	for i := range file.Processes[:min(len(file.Processes), maxProcesses)] {
-		n.add(&file.Processes[i])
+		saved := &file.Processes[i]
+		n.add(&saved.process)
+		for _, peer := range slices.Backward(saved.Peers) {
+			n.addresses.Restore(saved.addressKey(), peer)
+		}
 	}
 	return nil
 }
@@ -70,10 +80,9 @@ func (in *Intake) save(always bool) error {
 	n.changed = false
 	file := namesFile{Version: formatVersion}
 	for _, p := range n.all {
-		saved := *p
+		saved := savedProcess{*p, n.addresses.OfMetrics(p.addressKey())}
 		saved.Starts = slices.Clone(p.Starts[:min(len(p.Starts), savedStarts)])
 		saved.DeltaTimes = slices.Clone(p.DeltaTimes[max(len(p.DeltaTimes)-savedStarts, 0):])
-		saved.Peers = slices.Clone(p.Peers)
 		file.Processes = append(file.Processes, saved)
 	}
 	n.mu.Unlock()

@@ -18,6 +18,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/addresses"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 	"github.com/binnacle-project/binnacle/internal/counts/meaning"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
@@ -36,6 +37,8 @@ const (
 type Options struct {
 	// Path is the file that keeps the names across restarts.
 	Path string
+	// Addresses gets the address of each export.
+	Addresses *addresses.Book
 	// Identify decides the role and the group of a sender.
 	Identify func(binnacle.Origin, *wire.Resource) (dialect.Role, binnacle.Group)
 	// Idle gets the requests that have resources but no points, instead of the next sink.
@@ -55,7 +58,7 @@ type Intake struct {
 
 // Open reads the names. It reports a damaged file, and goes on without it.
 func Open(o Options) (*Intake, error) {
-	in := &Intake{o: o, names: newNames(), clocks: clocks{of: map[clockKey]*senderClock{}}}
+	in := &Intake{o: o, names: newNames(o.Addresses), clocks: clocks{of: map[clockKey]*senderClock{}}}
 	return in, in.load()
 }
 
@@ -97,6 +100,7 @@ func (in *Intake) Sink(next otlp.Sink) otlp.Sink {
 				if given, ok := nameOfAddress(o, res.Attrs); ok {
 					renamed.add(&res.Attrs, given, in.names.ofMetrics(res, given, o.Peer, arrived))
 				}
+				in.o.Addresses.NoteMetrics(meaning.AddressKey(o, res.Attrs), o.Peer)
 				role, group := in.o.Identify(o, res)
 				res.Role = string(role)
 				res.Group = group
@@ -119,6 +123,7 @@ func (in *Intake) Sink(next otlp.Sink) otlp.Sink {
 				if given, ok := nameOfAddress(o, *attrs); ok {
 					renamed.add(attrs, given, in.names.ofResource(*attrs, given, o.Peer))
 				}
+				in.o.Addresses.NoteSpans(meaning.AddressKey(o, *attrs), o.Peer)
 			}
 			return next.WriteTraces(ctx, o, td)
 		},

@@ -16,6 +16,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/pmetric"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/addresses"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 	"github.com/binnacle-project/binnacle/internal/counts/meaning"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
@@ -47,7 +48,7 @@ func (r *rig) open(path string) {
 	identify := func(binnacle.Origin, *wire.Resource) (dialect.Role, binnacle.Group) {
 		return dialect.Gateway, "edge"
 	}
-	r.Intake, err = Open(Options{Path: path, AddGap: addGap, Identify: identify, Log: slog.New(slog.DiscardHandler)})
+	r.Intake, err = Open(Options{Path: path, Addresses: new(addresses.Book), AddGap: addGap, Identify: identify, Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		r.t.Fatal(err)
 	}

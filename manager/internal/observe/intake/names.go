@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/addresses"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
@@ -25,7 +27,6 @@ const (
 	// These bound what is remembered of one process.
 	maxDeltaTimes = 256
 	maxSighted    = 64
-	maxPeers      = 16
 	// longestInterval is the longest time between two exports of a running process.
 	longestInterval = 5 * time.Minute
 )
@@ -36,8 +37,7 @@ type process struct {
 	Resource resource `json:"resource"`
 	Starts   []int64  `json:"starts,omitempty"`
 	// DeltaTimes are the start times of its last deltas, and of the next.
-	DeltaTimes []int64      `json:"delta_times,omitempty"`
-	Peers      []netip.Addr `json:"peers"`
+	DeltaTimes []int64 `json:"delta_times,omitempty"`
 	// Start and Newest are the earliest start time and the time of the export that has arrived last.
 	Start   int64     `json:"start"`
 	Newest  int64     `json:"newest"`
@@ -49,12 +49,19 @@ type process struct {
 	sighted map[uint64]sighting // the metrics of its newest export
 }
 
+// addressKey returns the key of the addresses that p shares with the other processes of its name.
+func (p *process) addressKey() addresses.Key {
+	return addresses.OfHashedService(binnacle.NodeID(p.Name), p.Resource.Service)
+}
+
 type startKey struct {
 	service uint64
 	start   int64
 }
 
 type names struct {
+	addresses *addresses.Book
+
 	mu         sync.Mutex // guards what follows
 	all        []*process // the oldest first
 	byStart    map[startKey][]*process
@@ -64,11 +71,14 @@ type names struct {
 	changed    bool // a process has come since they were saved
 }
 
-func newNames() *names {
-	n := new(names)
+func newNames(book *addresses.Book) *names {
+	n := &names{addresses: book}
 	n.index(nil)
 	return n
 }
+
+// isAt reports whether metrics under the name of p have come from an address.
+func (n *names) isAt(p *process, peer netip.Addr) bool { return n.addresses.Has(p.addressKey(), peer) }
 
 // index makes some processes the only ones.
 func (n *names) index(all []*process) {
@@ -178,11 +188,11 @@ func (n *names) withResourceOf(x *export, peer netip.Addr) *process {
 			sibling = p
 		}
 	}
-	if sibling != nil && (x.resource.Host != "" || slices.Contains(sibling.Peers, peer) || x.followsStartOf(sibling)) {
+	if sibling != nil && (x.resource.Host != "" || n.isAt(sibling, peer) || x.followsStartOf(sibling)) {
 		return sibling
 	}
 	for _, p := range slices.Backward(equal) {
-		isSamePlace := x.resource.Host != "" || slices.Contains(p.Peers, peer)
+		isSamePlace := x.resource.Host != "" || n.isAt(p, peer)
 		if isSamePlace && (!x.hasStableStart || x.hasMovedStartOf(p)) {
 			return p
 		}
@@ -214,7 +224,7 @@ func (x *export) hasMovedStartOf(p *process) bool {
 // newName returns the name for a new process.
 func (n *names) newName(x *export, given string, peer netip.Addr, arrived time.Time) string {
 	for _, p := range slices.Backward(n.all) {
-		isSamePlace := p.Resource.Service == x.resource.Service && p.Resource.Host == x.resource.Host && slices.Contains(p.Peers, peer)
+		isSamePlace := p.Resource.Service == x.resource.Service && p.Resource.Host == x.resource.Host && n.isAt(p, peer)
 		if isSamePlace && n.holders[p.Name] == p && x.canFollow(p, arrived) {
 			return p.Name
 		}
@@ -258,9 +268,7 @@ func (n *names) note(p *process, x *export, peer netip.Addr, arrived time.Time) 
 		n.removeStart(p, p.DeltaTimes[0])
 		p.DeltaTimes = p.DeltaTimes[1:]
 	}
-	if !slices.Contains(p.Peers, peer) {
-		p.Peers = append(p.Peers[max(len(p.Peers)+1-maxPeers, 0):], peer)
-	}
+	n.addresses.NoteMetrics(p.addressKey(), peer) // Another part of the export may be waiting for its name.
 	p.Arrived = arrived
 	p.Start = cmp.Or(x.start, p.Start)
 
@@ -287,7 +295,7 @@ func (n *names) ofResource(attrs wire.Attrs, given string, peer netip.Addr) stri
 	var found *process
 	for _, p := range slices.Backward(n.byResource[r.hash()]) {
 		isRunning := time.Since(p.Arrived) <= longestInterval
-		if !isRunning || (r.Host == "" && !slices.Contains(p.Peers, peer)) {
+		if !isRunning || (r.Host == "" && !n.isAt(p, peer)) {
 			continue
 		}
 		if found != nil && found.Name != p.Name {

@@ -118,7 +118,8 @@ func Open(ctx context.Context, o Options) (_ *Pipeline, err error) {
 	log := o.Log.With("component", "senders")
 	p.Senders, err = senders.Open(ctx, senders.Options{
 		State: o.State, Receiver: o.Ports, Interval: p.Metrics.Traffic().Interval, Grouping: o.Grouping, Log: log,
-		Nodes: func() []api.Node { return o.Registry.Nodes(time.Now()) },
+		Addresses: p.Metrics.Traffic().Addresses(),
+		Nodes:     func() []api.Node { return o.Registry.Nodes(time.Now()) },
 	})
 	if err != nil {
 		return nil, err
@@ -147,7 +148,7 @@ func Open(ctx context.Context, o Options) (_ *Pipeline, err error) {
 
 	p.Intake, err = intake.Open(intake.Options{
 		Path: filepath.Join(o.DataDir, senderNamesFile), Identify: p.Senders.Identify, Idle: p.writeIdle,
-		AddGap: p.Metrics.Traffic().AddGap, Damaged: o.Damaged, Log: log,
+		Addresses: p.Metrics.Traffic().Addresses(), AddGap: p.Metrics.Traffic().AddGap, Damaged: o.Damaged, Log: log,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("open the names of senders: %w", err)

@@ -98,6 +98,11 @@ func (s *Service) arrived(o binnacle.Origin, attrs wire.Attrs, a arrival) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	one := s.senderLocked(id, o)
+	if a.signal != logs { // The origin of logs is only what their resource says.
+		one.origin = o
+		one.origin.Peer = netip.Addr{}
+		one.addressKey = meaning.AddressKey(o, attrs)
+	}
 	one.dialect = a.dialect.Or(one.dialect)
 	if o.Managed {
 		s.groups.ofNodes[o.Group] = true
@@ -145,14 +150,12 @@ func (s *Service) senderLocked(id senderID, o binnacle.Origin) *sender {
 	one := senders[id]
 	if one == nil {
 		one = &sender{origin: o, dialect: dialect.Conventions, signals: map[string]time.Time{}, first: time.Now()}
+		one.addressKey = id.addressKey(o.Managed)
 		if len(senders) >= maxSenders {
 			s.overflowed = time.Now()
 			dropOldest(senders, (*sender).priority)
 		}
 		senders[id] = one
-	}
-	if o.Peer.IsValid() {
-		one.origin = o
 	}
 	return one
 }
@@ -176,8 +179,7 @@ func (s *Service) Resume(known []activity.Sender) {
 		s.senderLocked(senderID{instance: n.ID}, binnacle.Origin{Managed: true, Node: n.ID, Group: n.Group}).last = time.Now()
 	}
 	for _, k := range known {
-		peer, _ := netip.ParseAddr(k.Peer) // zero if it had none
-		one := s.senderLocked(senderID{k.ID, k.Service}, binnacle.Origin{Peer: peer})
+		one := s.senderLocked(senderID{k.ID, k.Service}, binnacle.Origin{})
 		one.last, one.signals[metrics], one.durations = k.LastSeen, k.LastSeen, true
 		one.first = time.Time{}
 		one.isResumed = true

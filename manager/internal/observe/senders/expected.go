@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/netip"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -32,7 +33,10 @@ func (s *Service) restoreSources() {
 		stored.heard = now
 		stored.Gateways = maps.Clone(stored.Gateways)
 		for id, g := range stored.Gateways {
-			stored.Gateways[id] = gateway{Address: g.Address, SilentAfter: g.SilentAfter, heard: now}
+			at := senderID{id, stored.Service}.addressKey(stored.isManaged())
+			from, _ := netip.ParseAddr(g.Address) // It is zero if the gateway had none.
+			s.o.Addresses.Restore(at, from)
+			stored.Gateways[id] = gateway{SilentAfter: g.SilentAfter, heard: now, addressKey: at}
 		}
 		s.sources[key] = &stored
 	}
@@ -72,7 +76,11 @@ func (s *Service) changedSources() map[string]*source {
 	for key, src := range s.sources {
 		if !maps.EqualFunc(src.Gateways, stored[key].Gateways, gateway.resembles) {
 			copied := *src
-			copied.Gateways = maps.Clone(src.Gateways)
+			copied.Gateways = map[binnacle.NodeID]gateway{}
+			for id, g := range src.Gateways {
+				g.Address = s.o.Addresses.LastOfMetrics(g.addressKey)
+				copied.Gateways[id] = g
+			}
 			changes[key] = &copied
 		}
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/addresses"
 	"github.com/binnacle-project/binnacle/internal/counts/krakend"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/otlp"
@@ -48,6 +49,7 @@ func (r replica) send(t *testing.T, s *Service, metricNames ...string) binnacle.
 	if err != nil {
 		t.Fatal(err)
 	}
+	s.o.Addresses.NoteMetrics(addresses.OfService(binnacle.NodeID(r.id), r.service), replicaHost)
 	_, group := s.Identify(binnacle.Origin{Peer: replicaHost}, &batch.Resources[0])
 	if _, err := s.WriteMetrics(t.Context(), binnacle.Origin{Peer: replicaHost}, batch); err != nil {
 		t.Fatal(err)
@@ -57,7 +59,7 @@ func (r replica) send(t *testing.T, s *Service, metricNames ...string) binnacle.
 
 func openGrouped(t *testing.T, store *state.Store, grouping Grouping) *Service {
 	s, err := Open(t.Context(), Options{
-		State: store, Grouping: grouping, Log: testkit.Log(t),
+		State: store, Addresses: new(addresses.Book), Grouping: grouping, Log: testkit.Log(t),
 		Interval: func(binnacle.NodeID) time.Duration { return 10 * time.Second },
 		Nodes:    func() []api.Node { return []api.Node{{ID: "n-1", Group: "edge"}} },
 	})

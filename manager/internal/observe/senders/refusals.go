@@ -2,6 +2,7 @@ package senders
 
 import (
 	"maps"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -14,6 +15,7 @@ type refusalID struct{ address, userAgent, signal, reason string }
 
 type refusal struct {
 	api.RefusedSender
+	from  netip.Addr
 	first time.Time
 }
 
@@ -37,7 +39,7 @@ func (s *Service) Refused(r otlp.Refused) {
 			s.overflowed = time.Now()
 			dropOldest(s.refusals, func(r *refusal) time.Time { return r.LastSeen })
 		}
-		one = &refusal{first: time.Now()}
+		one = &refusal{from: r.Peer, first: time.Now()}
 		one.RefusedSender = api.RefusedSender{Address: id.address, UserAgent: id.userAgent, Signal: id.signal, Reason: id.reason}
 		s.refusals[id] = one
 	}
@@ -71,7 +73,7 @@ func (s *Service) RefusalOf(instance binnacle.NodeID) *api.RefusedSender {
 		return nil
 	}
 	for _, r := range s.refusals {
-		if r.Address == one.address() && refusesMetrics(r) && r.explains(one.signals[metrics], s.SilentAfter(instance)) {
+		if s.o.Addresses.Has(one.addressKey, r.from) && refusesMetrics(r) && r.explains(one.signals[metrics], s.SilentAfter(instance)) {
 			return new(r.RefusedSender)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/binnacle-project/binnacle/internal/counts/addresses"
 	"github.com/binnacle-project/binnacle/internal/counts/conventions"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
@@ -32,20 +33,27 @@ func (src *source) noteRoutes(requests *wire.Metric) {
 	}
 }
 
+func (src *source) sharesAddress(other *source, book *addresses.Book) bool {
+	for _, g := range src.Gateways {
+		for _, h := range other.Gateways {
+			if book.AreTogether(g.addressKey, h.addressKey) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // isRenameOf reports whether src has begun just as old stopped, and serves what that did.
-func (src *source) isRenameOf(old *source) bool {
+func (src *source) isRenameOf(old *source, book *addresses.Book) bool {
 	gainsEnvironment := old.Environment == "" && src.Service == old.Service
 	if !src.Native || src.began.IsZero() || (src.Environment != old.Environment && !gainsEnvironment) {
 		return false
 	}
 	firstStop := old.heard
-	sharesAddress := false
 	for _, g := range old.Gateways {
 		if g.heard.Before(firstStop) {
 			firstStop = g.heard
-		}
-		for _, next := range src.Gateways {
-			sharesAddress = sharesAddress || next.Address == g.Address
 		}
 	}
 	beganLater := src.began.After(old.heard) || src.began.Sub(old.began) > renameOverlap
@@ -53,7 +61,7 @@ func (src *source) isRenameOf(old *source) bool {
 		return false
 	}
 	if len(src.routes) == 0 || len(old.routes) == 0 {
-		return sharesAddress || gainsEnvironment
+		return gainsEnvironment || src.sharesAddress(old, book)
 	}
 	shared := 0
 	for route := range src.routes {
@@ -76,7 +84,7 @@ func (s *Service) followRenamesLocked() {
 			continue
 		}
 		for _, next := range s.sources {
-			if next == old || !next.heard.After(old.heard) || !next.isRenameOf(old) {
+			if next == old || !next.heard.After(old.heard) || !next.isRenameOf(old, s.o.Addresses) {
 				continue
 			}
 			s.o.Log.Info("a service of gateways has another name", "from", old.deployment.key(), "to", next.deployment.key())

@@ -2,13 +2,13 @@ package senders
 
 import (
 	"maps"
-	"net/netip"
 	"net/url"
 	"slices"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/addresses"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 )
 
@@ -46,12 +46,13 @@ type source struct {
 }
 
 type gateway struct {
+	// Address is set only in the control state.
 	Address     string        `json:"address,omitempty"`
 	SilentAfter time.Duration `json:"silent_after"`
 
 	// heard is the arrival of its last export. Until the first after a restart, it is the time of that restart.
-	heard time.Time
-	peer  netip.Addr // of which Address is the text
+	heard      time.Time
+	addressKey addresses.Key
 }
 
 func (src *source) isManaged() bool { return src.Group != "" }
@@ -111,25 +112,23 @@ func (s *Service) reportedLocked(id senderID, one *sender) {
 		return
 	case !isKnown:
 		g.SilentAfter = silentAfter(0, src.isManaged())
-		s.succeedLocked(src, id.instance, one.address())
+		s.succeedLocked(src, id.instance, one.addressKey)
 	}
-	if g.peer != one.origin.Peer {
-		g.peer, g.Address = one.origin.Peer, one.address()
-	}
+	g.addressKey = one.addressKey
 	g.heard = one.last
 	src.Gateways[id.instance] = g
 }
 
 // succeedLocked drops a gateway that is new in one source from the others. It is a node that has changed its group,
 // or it has joined the cluster and reports as a node from its former address.
-func (s *Service) succeedLocked(next *source, id binnacle.NodeID, address string) {
+func (s *Service) succeedLocked(next *source, id binnacle.NodeID, at addresses.Key) {
 	for key, src := range s.sources {
 		if src == next {
 			continue
 		}
-		mayHaveJoined := next.isManaged() && src.Native && address != ""
+		mayHaveJoined := next.isManaged() && src.Native
 		maps.DeleteFunc(src.Gateways, func(other binnacle.NodeID, g gateway) bool {
-			if mayHaveJoined && g.Address == address {
+			if mayHaveJoined && s.o.Addresses.AreTogether(g.addressKey, at) {
 				return true
 			}
 			if src.predatesGroups && src.Service == next.Service {
@@ -181,7 +180,7 @@ func (s *Service) Reporting() []Reporting {
 func (s *Service) reportingLocked(group binnacle.Group, sources []*source) Reporting {
 	newest := slices.MaxFunc(sources, func(a, b *source) int { return a.heard.Compare(b.heard) })
 	r := Reporting{Group: group, Managed: newest.isManaged(), Heard: newest.heard, SilentAfter: minSilence}
-	addresses := map[string]bool{}
+	var keys []addresses.Key
 	for _, src := range sources {
 		for id, g := range src.Gateways {
 			if interval := s.o.Interval(id); interval != 0 { // Otherwise the stored time holds.
@@ -196,7 +195,7 @@ func (s *Service) reportingLocked(group binnacle.Group, sources []*source) Repor
 		for id, g := range src.Gateways {
 			r.Gateways = append(r.Gateways, id)
 			r.SilentAfter = max(r.SilentAfter, g.SilentAfter)
-			addresses[g.Address] = true
+			keys = append(keys, g.addressKey)
 		}
 	}
 	slices.Sort(r.Gateways)
@@ -204,7 +203,8 @@ func (s *Service) reportingLocked(group binnacle.Group, sources []*source) Repor
 		if !refusesMetrics(refusal) || !refusal.LastSeen.After(r.Heard) || time.Since(refusal.LastSeen) > r.SilentAfter {
 			continue
 		}
-		isOwn := addresses[refusal.Address] && refusal.explains(r.Heard, r.SilentAfter)
+		hasAddress := func(k addresses.Key) bool { return s.o.Addresses.Has(k, refusal.from) }
+		isOwn := slices.ContainsFunc(keys, hasAddress) && refusal.explains(r.Heard, r.SilentAfter)
 		isBetter := r.Refusal == nil || (isOwn && !r.IsRefused) || (isOwn == r.IsRefused && refusal.LastSeen.After(r.Refusal.LastSeen))
 		if isBetter {
 			r.Refusal, r.IsRefused = new(refusal.RefusedSender), isOwn

@@ -17,6 +17,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/addresses"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 	"github.com/binnacle-project/binnacle/internal/storage/mirror"
 	"github.com/binnacle-project/binnacle/state"
@@ -41,8 +42,10 @@ type Options struct {
 	Receiver func() api.OTLPReceiver
 	// Interval is that of the store of traffic. It is called with the Service locked.
 	Interval func(binnacle.NodeID) time.Duration
-	Grouping Grouping
-	Log      *slog.Logger
+	// Addresses has the address of each export before the Service gets that export.
+	Addresses *addresses.Book
+	Grouping  Grouping
+	Log       *slog.Logger
 }
 
 // A Service keeps the lists and the declarations. It is safe for concurrent use.
@@ -69,10 +72,19 @@ type senderID struct {
 	service  string // empty for a node
 }
 
+// addressKey returns the key of a stored sender.
+func (id senderID) addressKey(managed bool) addresses.Key {
+	if managed {
+		return addresses.OfNode(id.instance)
+	}
+	return addresses.OfService(id.instance, id.service)
+}
+
 type sender struct {
-	origin  binnacle.Origin
-	dialect *dialect.Dialect
-	signals map[string]time.Time
+	origin     binnacle.Origin // without its Peer
+	addressKey addresses.Key
+	dialect    *dialect.Dialect
+	signals    map[string]time.Time
 	// first is zero for a sender from before the start.
 	first, last time.Time
 	environment string
@@ -89,14 +101,6 @@ type sender struct {
 	formerGroup binnacle.Group
 	// sourceKey is the key of the source for which a gateway last reported.
 	sourceKey string
-}
-
-// address returns where the sender's last export came from, or "".
-func (one *sender) address() string {
-	if !one.origin.Peer.IsValid() {
-		return ""
-	}
-	return one.origin.Peer.Unmap().String()
 }
 
 // isNative reports whether a sender is an unmanaged gateway without a declaration.
@@ -176,11 +180,11 @@ func (s *Service) Others() []api.Sender {
 
 // Counts sums up the list.
 func (s *Service) Counts() *api.SenderCounts {
-	addresses := map[string]bool{}
+	refused := map[string]bool{}
 	for _, r := range s.Refusals() {
-		addresses[r.Address] = true
+		refused[r.Address] = true
 	}
-	counts := &api.SenderCounts{Refused: len(addresses)}
+	counts := &api.SenderCounts{Refused: len(refused)}
 	for _, one := range s.Others() {
 		if one.Counted {
 			counts.Counted++
@@ -206,7 +210,7 @@ func (s *Service) describeLocked(id senderID, one *sender) api.Sender {
 	item := api.Sender{
 		Environment: one.environment,
 		ID:          id.instance, Name: string(id.instance), Service: id.service, Product: one.dialect.Product, Role: string(role), Group: group,
-		Signals: maps.Clone(one.signals), LastSeen: one.last, Address: one.address(), Counted: one.isCounted(role), Advice: one.advice(role),
+		Signals: maps.Clone(one.signals), LastSeen: one.last, Address: s.o.Addresses.Last(one.addressKey), Counted: one.isCounted(role), Advice: one.advice(role),
 	}
 	item.InTotal = item.Counted && !dialect.IsProxy(group)
 	return item

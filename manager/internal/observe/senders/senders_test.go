@@ -11,6 +11,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/addresses"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/otlp"
@@ -30,7 +31,7 @@ func memory(t *testing.T) *state.Store {
 func open(t *testing.T, store *state.Store, nodes ...api.Node) *Service {
 	t.Helper()
 	s, err := Open(t.Context(), Options{
-		State: store, Interval: func(binnacle.NodeID) time.Duration { return 0 },
+		State: store, Addresses: new(addresses.Book), Interval: func(binnacle.NodeID) time.Duration { return 0 },
 		Nodes: func() []api.Node { return nodes }, Receiver: func() (r api.OTLPReceiver) { return r }, Log: testkit.Log(t),
 	})
 	if err != nil {

@@ -17,6 +17,8 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/counts/addresses"
+	"github.com/binnacle-project/binnacle/internal/counts/meaning"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
@@ -35,9 +37,10 @@ type site struct {
 	exporters map[string]*exporter
 	intervals sync.Map // by the IDs of all gateways that have run
 
-	senders *senders.Service // nil while the manager is away
-	watcher *Watcher
-	stop    func()
+	senders   *senders.Service
+	addresses *addresses.Book // nil while the manager is away
+	watcher   *Watcher
+	stop      func()
 }
 
 type exporter struct {
@@ -68,7 +71,8 @@ func (s *site) start() {
 		every, _ := s.intervals.Load(id)
 		return every.(time.Duration)
 	}
-	list, err := senders.Open(ctx, senders.Options{State: s.store, Interval: interval, Nodes: func() []api.Node { return nil }, Log: quiet})
+	s.addresses = new(addresses.Book)
+	list, err := senders.Open(ctx, senders.Options{State: s.store, Addresses: s.addresses, Interval: interval, Nodes: func() []api.Node { return nil }, Log: quiet})
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -112,6 +116,7 @@ func (s *site) export(e *exporter, since time.Time) {
 	res := wire.Resource{Metrics: []wire.Metric{{Scope: binnacle.ScopeGateway, Name: binnacle.MetricServerDuration}}}
 	res.Attrs.Put("service.name", "edge")
 	res.Attrs.Put("service.instance.id", string(e.Node))
+	s.addresses.NoteMetrics(meaning.AddressKey(e.Origin, res.Attrs), e.Peer)
 	if _, err := s.senders.WriteMetrics(s.t.Context(), e.Origin, &wire.Metrics{Resources: []wire.Resource{res}}); err != nil {
 		s.t.Fatal(err)
 	}

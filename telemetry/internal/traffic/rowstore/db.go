@@ -20,6 +20,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/addresses"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/storage/pebbledir"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
@@ -77,6 +78,8 @@ type DB struct {
 	ahead    atomic.Bool // memory has exports that were not stored
 	zstd     *zstd.Encoder
 	nextOpen atomic.Int64
+
+	addresses addresses.Book
 
 	commits atomic.Uint64 // counts the batches that Sync must bring to disk
 	syncing sync.Mutex    // guards synced; taken before life

@@ -3,9 +3,9 @@ package rowstore
 import (
 	"errors"
 	"math"
-	"net/netip"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/addresses"
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic"
 )
 
@@ -19,8 +19,8 @@ type Export struct {
 	Shift int64
 	// ServiceName and Version are those of its resource.
 	ServiceName, Version string
-	// Peer is the address from which it came, if that is known.
-	Peer netip.Addr
+	// AddressKey finds its sender in DB.Addresses.
+	AddressKey addresses.Key
 	// Readmitted is when the node got a new ID. What its streams had by then is counted under the old one.
 	Readmitted int64
 	// Continues is up to when the process was counted elsewhere, if Writer.Last will give its points of then.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/addresses"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic"
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/increases"
@@ -244,13 +245,8 @@ func (w *Writer) noteEstimate(s *AttrSet, from, to int64) {
 	}
 }
 
-// maxPeers is how many Collectors of one process are remembered.
-const maxPeers = 16
-
-func (l *live) notePeer(peer netip.Addr) {
-	others := slices.DeleteFunc(l.peers, func(known netip.Addr) bool { return known == peer })
-	l.peers = slices.Insert(others[:min(len(others), maxPeers-1)], 0, peer)
-}
+// Addresses implements tally.Store.
+func (db *DB) Addresses() *addresses.Book { return &db.addresses }
 
 // NoteRefusal notes that points from an address were refused before they could be read.
 func (db *DB) NoteRefusal(peer netip.Addr, retryable bool) {
@@ -259,12 +255,13 @@ func (db *DB) NoteRefusal(peer netip.Addr, retryable bool) {
 	now := time.Now().UnixMilli()
 	db.refused = now
 	for p := range db.awake {
-		if !slices.Contains(p.peers, peer) || !peer.IsValid() || p.isService() {
+		if p.isService() || !db.addresses.Has(p.addressKey, peer) {
 			continue
 		}
 		p.refused = now
+		wasInThatRequest := now-p.heard < increases.ExportSkew && db.addresses.LastOfMetrics(p.addressKey) == peer.Unmap().String()
 		// Nothing makes up for a delta, or for a point that each export has and that is always refused.
-		switch wasInThatRequest := p.peers[0] == peer && now-p.heard < increases.ExportSkew; {
+		switch {
 		case retryable || p.Managed:
 		case wasInThatRequest:
 			db.losses.add(loss{max(p.Before, p.Newest-p.Patience()), p.Newest, api.GapRefused, p.Group, p.Node})
@@ -300,7 +297,7 @@ func refusedUntil(refused, now int64) int64 {
 }
 
 // refusedSinceOpeningLocked is refusedSince for the gateways that have not been heard since the store opened, as
-// after a change of the token. Their addresses are not stored, so any refusal can be theirs.
+// after a change of the token. Their addresses can have changed meanwhile, so any refusal can be theirs.
 func (db *DB) refusedSinceOpeningLocked(now int64) (all []loss) {
 	if db.resumed || db.refused == 0 {
 		return nil

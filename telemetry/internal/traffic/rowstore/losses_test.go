@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/addresses"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/increases"
@@ -23,8 +24,15 @@ import (
 func newStockGateway(name string) *gateway {
 	g := newGateway(name, 0)
 	g.Managed = false
-	g.Peer = netip.MustParseAddr("192.0.2.1")
+	g.AddressKey = addresses.OfService(g.Node, "")
 	return g
+}
+
+// refuse notes that an export of g was refused.
+func (s *site) refuse(g *gateway, retryable bool) {
+	from := netip.MustParseAddr("192.0.2.1")
+	s.Addresses().NoteMetrics(g.AddressKey, from)
+	s.NoteRefusal(from, retryable)
 }
 
 // tick lets a step pass, in which g serves n requests, and writes its export.
@@ -99,7 +107,7 @@ func TestRefusedExports(t *testing.T) {
 				for range 30 {
 					g.serveMany(10)
 					s.pass(tally.Step)
-					s.NoteRefusal(g.Peer, false)
+					s.refuse(g, false)
 				}
 				s.wantGap(api.GapRefused, last, time.Now())
 
@@ -128,11 +136,11 @@ func TestARefusedDeltaIsAGap(t *testing.T) {
 		s.tick(g, 10)
 		last := time.Now()
 		s.pass(tally.Step)
-		s.NoteRefusal(g.Peer, true)
+		s.refuse(g, true)
 		if gaps := s.Gaps(last, time.Now()); len(gaps) > 0 {
 			t.Errorf("while it can come again: got the gaps %v", gaps)
 		}
-		s.NoteRefusal(g.Peer, false)
+		s.refuse(g, false)
 		s.wantGap(api.GapRefused, last, time.Now())
 	})
 }

@@ -1,12 +1,12 @@
 package rowstore
 
 import (
-	"net/netip"
 	"slices"
 
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/addresses"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic"
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/increases"
@@ -34,7 +34,7 @@ type process struct {
 	predecessor uint32
 	// untracked is the time of its last export with a stream that has no rows of its own, or 0.
 	untracked int64
-	// refused is when an export from one of its peers was last refused, or 0.
+	// refused is when an export from one of its addresses was last refused, or 0.
 	refused int64
 	// shift is the Export.Shift of its last export. Start times before doubtedStarts show no reset; see followShift.
 	shift, doubtedStarts int64
@@ -53,8 +53,8 @@ type live struct {
 	unstored        []remainder
 	replicas        replicas
 	unrouted        unrouted
-	lostStreams     int64        // the value of untracked when the streams were restored
-	peers           []netip.Addr // from which its exports have come, the last one first
+	lostStreams     int64 // the value of untracked when the streams were restored
+	addressKey      addresses.Key
 	budget          Budget
 	charged, hidden int // streams
 }

@@ -151,7 +151,7 @@ func (w *Writer) begin() error {
 		db.unexpected++
 	}
 	p.heard = now
-	p.notePeer(w.Peer)
+	p.addressKey = w.AddressKey
 	if w.IsKrakenD {
 		p.sent |= ofKrakenD
 	}
