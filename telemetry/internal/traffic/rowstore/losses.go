@@ -186,24 +186,6 @@ func (w *Writer) noteUncounted(s *AttrSet, p *increases.Point, c increases.Chang
 	if c.Verdict == increases.Baseline && w.diff.Count > 0 && !wasCountedUnderOldID {
 		w.lose(s, api.GapUndated, c.From)
 	}
-	if !c.Reset || w.Managed || s.Signal != tally.Responses {
-		return
-	}
-	// The process before this one may have served requests after its last export that has arrived.
-	previous := w.state.Arrival.Previous
-	ended := p.Time
-	if p.HasStart() {
-		ended = p.Start
-	}
-	switch {
-	case previous == 0, ended-previous < increases.ExportSkew: // That export was its final one.
-	case w.p.refused > previous:
-		w.db.losses.add(loss{previous, ended, api.GapRefused, w.p.Group, w.p.Node})
-	case w.db.missedExportsOf(w.p, previous, ended):
-		w.db.losses.add(loss{previous, min(ended, w.db.opened), api.GapMissing, w.p.Group, w.p.Node})
-	case w.p.splits() && w.p.losesLastRequests():
-		w.db.losses.add(loss{previous, min(ended, previous+w.p.Patience()), api.GapStopped, w.p.Group, w.p.Node})
-	}
 }
 
 // missedExportsOf reports whether p, whose last export is of one time, was running when the store closed, and

@@ -79,6 +79,9 @@ func (w *Writer) countOverflow(m *metric, others *AttrSet, st *stream, p *increa
 	default:
 		return
 	}
+	if c.Reset {
+		w.noteReset(others, p)
+	}
 	w.noteUncounted(others, p, c)
 	st.set(new(p.Pack(&w.arena)), &w.scratch)
 }

@@ -44,15 +44,10 @@ func (r *run) lastBefore(at int64) int64 {
 }
 
 // noteRun adds an export with traffic to its run.
-func (w *Writer) noteRun(n *node, hasResets bool) {
+func (w *Writer) noteRun(n *node) {
 	if w.Managed || w.Service {
 		return
 	}
-	isDelta := slices.ContainsFunc(w.metrics, func(m *metric) bool { return m.Delta })
-	// A part of an export can have only new streams, and those can have start times of their own.
-	isPart := w.p.splits() || w.isFurtherPart
-	showsStart := !isDelta && !w.hasUnknownStart() && (!isPart || hasResets || w.IsKrakenD)
-
 	// The empty exports were those of this process, or of one that intake could not tell from it.
 	n.runs = slices.DeleteFunc(n.runs, func(r *run) bool {
 		return r.isIdle && r.hasVersionOf(&w.Export) && r.newest >= w.Start
@@ -60,10 +55,8 @@ func (w *Writer) noteRun(n *node, hasResets bool) {
 	var found *run
 	for _, r := range slices.Backward(n.runs) {
 		start := w.Start - w.Shift + r.shift
-		last := r.lastBefore(w.Time)
-		// Other products can begin each point at the time of the one before.
-		followsLast := start > last || (start == last && w.IsKrakenD)
-		startedSince := showsStart && followsLast && start != r.start
+		last := r.lastBefore(w.Time) - r.shift + w.Shift
+		startedSince := start != r.start && w.startedAfter(last)
 		if !r.hasVersionOf(&w.Export) || startedSince {
 			continue
 		}
@@ -76,7 +69,7 @@ func (w *Writer) noteRun(n *node, hasResets bool) {
 	}
 	found.add(&w.Export, n.interval)
 	found.isIdle = false
-	found.neverIdle = w.IsKrakenD && !isDelta
+	found.neverIdle = w.IsKrakenD && !w.hasDeltas()
 	if w.Start != 0 && !w.hasUnknownStart() {
 		found.start = min(cmp.Or(found.start, w.Start), w.Start)
 	}

@@ -10,22 +10,37 @@ import (
 
 func (p *process) losesLastRequests() bool { return p.isKrakenD() && p.isGatewayWithoutSpool() }
 
+func (p *process) expectedInterval() int64 { return p.ExpectedWithin() * 2 / 3 }
+
 // stopLoss returns the time in which p may have served requests after its newest export, which is one interval.
 func (p *process) stopLoss() loss {
-	return loss{p.Newest, p.Newest + p.ExpectedWithin()*2/3, api.GapStopped, p.Group, p.Node}
+	return loss{p.Newest, p.Newest + p.expectedInterval(), api.GapStopped, p.Group, p.Node}
 }
 
-// noteRestart notes that time if the export is the first of another run under the same labels. A part of
-// a split export can have only new streams, so there it takes a reset; see noteUncounted.
-func (w *Writer) noteRestart() {
+// noteStop notes the time in which the run before a restart may have served requests after its last export.
+func (w *Writer) noteStop() {
 	p := w.p
-	hasExported := p.Newest >= p.First
-	startedSince := w.Start > p.Newest+increases.ExportSkew && !w.hasUnknownStart()
-	if p.losesLastRequests() && hasExported && startedSince && !p.splits() {
-		l := p.stopLoss()
-		l.to = min(l.to, w.Start)
-		w.db.losses.add(l)
+	l := loss{from: w.state.Arrival.Previous, to: w.restart.at, group: p.Group, node: p.Node}
+	// Deltas show no restart, but they do show a time that none of them covers.
+	if p.losesLastRequests() && w.hasDeltas() && !p.splits() && !w.hasUnknownStart() && l.from >= p.First {
+		l.to = w.Start
 	}
+	hadFinalExport := l.to-l.from < increases.ExportSkew
+	switch {
+	case l.from == 0, hadFinalExport, !p.isGatewayWithoutSpool():
+		return
+	case p.refused > l.from:
+		l.cause = api.GapRefused
+	case w.db.missedExportsOf(p, l.from, l.to):
+		l.cause = api.GapMissing
+		l.to = min(l.to, w.db.opened)
+	case p.losesLastRequests():
+		l.cause = api.GapStopped
+		l.to = min(l.to, l.from+w.formerInterval)
+	default:
+		return
+	}
+	w.db.losses.add(l)
 }
 
 // stopsLocked returns that time of each gateway that has not returned. It follows from the stored processes,

@@ -111,6 +111,7 @@ func (w *Writer) addRows(m *metric, s *AttrSet, p *increases.Point, c increases.
 	next := p.Pack(&w.arena)
 	if c.Reset {
 		w.points(s).Resets++
+		w.noteReset(s, p)
 	}
 	w.noteUncounted(s, p, c)
 	if c.ZeroAt != 0 {

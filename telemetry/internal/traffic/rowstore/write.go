@@ -28,6 +28,9 @@ type Writer struct {
 	isFurtherPart bool
 	// hasIncreased says that the export adds requests or calls.
 	hasIncreased bool
+	restart      restart
+	// formerInterval is the interval of the process before this export.
+	formerInterval int64
 	// awaitsSpool says that the follower gets an unstored export only when it comes again. withheld has the
 	// streams of which that is so.
 	awaitsSpool bool
@@ -68,6 +71,7 @@ func (db *DB) newWriterLocked() *Writer {
 	w.p = nil
 	w.err = nil
 	w.hasIncreased = false
+	w.restart = restart{}
 	w.awaitsSpool = false
 	w.withheld = nil
 	w.metrics = w.metrics[:0]
@@ -117,11 +121,12 @@ func (db *DB) Write(x Export, add func(*Writer)) error {
 			w.p.sent |= inParts
 		}
 		w.update().AwaitsParts = w.p.AwaitsParts()
+		w.findRestart()
+		w.noteStop()
 		for _, m := range w.metrics {
 			w.endMetric(m)
 		}
 		hasRequests := w.update().Points.All > 0
-		hasResets := w.update().Points.Resets > 0
 		w.settle()
 		db.chargeLocked(w.p)
 		if err := w.commit(); err != nil {
@@ -129,7 +134,7 @@ func (db *DB) Write(x Export, add func(*Writer)) error {
 		}
 		n := db.nodes[x.Node]
 		n.followInterval(&w.p.Timeline)
-		w.noteRun(n, hasResets)
+		w.noteRun(n)
 		db.exportedLocked(n, x, hasRequests)
 		return nil
 	})
@@ -178,7 +183,7 @@ func (w *Writer) begin() error {
 	w.correctBeginning()
 	waited := p.Waits()
 	w.isFurtherPart = !w.Managed && max(w.Time-p.Newest, p.Newest-w.Time) < increases.ExportSkew
-	w.noteRestart()
+	w.formerInterval = p.expectedInterval()
 	arrival := p.Arrive(w.Time)
 	if w.Managed && arrival.SpreadUntil != 0 { // A node's steps are otherwise exact.
 		db.losses.add(loss{arrival.Previous, arrival.SpreadUntil, api.GapEstimated, p.Group, p.Node})
@@ -368,25 +373,6 @@ func (w *Writer) endMetric(m *metric) {
 			m.setAbsent(st, true)
 			w.row(&AttrSet{id: id, family: m.family}, m.time, cumulative|absent, traffic.Packed{})
 		}
-	}
-}
-
-// endEarlierRun sets the rows of the streams to zero that a restarted gateway has not used yet. Their start
-// times are not stored, so once they had been restored, their next point could pass for an increase.
-func (w *Writer) endEarlierRun(m *metric) {
-	hasRestarted := w.update().Points.Resets > 0 && w.Start >= w.state.Arrival.Previous && !w.hasUnknownStart()
-	if !hasRestarted || m.Delta || w.p.Shared {
-		return
-	}
-	for id, st := range m.streams {
-		if st.export == w.serial || st.ended {
-			continue
-		}
-		st.ended = true
-		m.setAbsent(st, true)
-		s := &AttrSet{id: id, family: m.family}
-		w.row(s, m.time, cumulative|absolute|hidden, traffic.Packed{Scale: st.point().Scale})
-		w.row(s, m.time, cumulative|absent, traffic.Packed{})
 	}
 }
 
