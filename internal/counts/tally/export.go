@@ -47,3 +47,6 @@ const BucketsPerOctave = 8
 func BucketOf(d time.Duration) int {
 	return int(math.Ceil(math.Log2(d.Seconds())*BucketsPerOctave)) - 1
 }
+
+// ExportSkew is how far the times of one export's metrics may differ.
+const ExportSkew = time.Second / 2

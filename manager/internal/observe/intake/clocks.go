@@ -115,7 +115,7 @@ func isOnTime(lag, estimate time.Duration) bool { return (lag - estimate).Abs() 
 // estimateFor returns the estimate for an export. Its parts and its repetitions get the same.
 func (c *senderClock) estimateFor(sent, arrived time.Time) time.Duration {
 	for _, earlier := range slices.Backward(c.recent) {
-		if sent.Sub(earlier.sent).Abs() < exportSkew {
+		if sent.Sub(earlier.sent).Abs() < tally.ExportSkew {
 			return earlier.shift
 		}
 	}
@@ -142,7 +142,7 @@ func (c *senderClock) estimateFor(sent, arrived time.Time) time.Duration {
 // time since the delay began is reported as misplaced.
 func (c *senderClock) shiftInOrder(sent, arrived time.Time) time.Duration {
 	// Exports that are closer than this could pass for the parts of one.
-	const spacing = 2 * exportSkew
+	const spacing = 2 * tally.ExportSkew
 
 	if len(c.recent) == 0 {
 		return c.estimate
@@ -206,7 +206,7 @@ func (c *senderClock) keepOrder(sent, arrived time.Time) {
 	}
 	last := c.recent[len(c.recent)-1]
 	lastAt := last.sent.Add(last.shift)
-	wouldPrecede := sent.After(last.sent) && sent.Add(c.estimate).Sub(lastAt) < exportSkew
+	wouldPrecede := sent.After(last.sent) && sent.Add(c.estimate).Sub(lastAt) < tally.ExportSkew
 	if wouldPrecede && c.estimate < 0 && lastAt.Sub(arrived) < tally.Step {
 		c.estimate += tally.Step
 	}

@@ -13,9 +13,6 @@ import (
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
-// exportSkew is how far the times of one export's metrics may differ.
-const exportSkew = time.Second / 2
-
 // hostAttributes name the place where a process runs, the most telling one first.
 //
 // Source: OpenTelemetry semantic conventions, "Resource".

@@ -231,7 +231,7 @@ func TestADrainingBacklogStaysInOrder(t *testing.T) {
 					time.Sleep(max(pause, time.Until(sent)))
 				}
 				r.sendAt(s, 1, sent)
-				if r.at.Sub(previous) <= exportSkew {
+				if r.at.Sub(previous) <= tally.ExportSkew {
 					t.Fatalf("pause %v, export %d: got the time %v; want one after %v", pause, i, r.at, previous)
 				}
 				isMarked := slices.ContainsFunc(r.gaps, func(g tally.Gap) bool { return g.Since.Before(r.at) && g.Until.After(r.at) })

@@ -11,6 +11,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/addresses"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
@@ -148,7 +149,7 @@ func (n *names) ofMetrics(res *wire.Resource, given string, peer netip.Addr, arr
 	defer n.mu.Unlock()
 	p := n.withStartOf(x)
 	if p != nil {
-		p.IsStable = p.IsStable || apart(x.time, p.Newest) > exportSkew
+		p.IsStable = p.IsStable || apart(x.time, p.Newest) > tally.ExportSkew
 	} else {
 		p = n.withResourceOf(x, peer)
 	}
@@ -183,7 +184,7 @@ func (n *names) withResourceOf(x *export, peer netip.Addr) *process {
 	equal := n.byResource[x.resource.hash()]
 	var sibling *process
 	for _, p := range equal {
-		isPart := apart(x.time, p.Newest) <= exportSkew && p.sighted != nil && !x.contradicts(p.sighted)
+		isPart := apart(x.time, p.Newest) <= tally.ExportSkew && p.sighted != nil && !x.contradicts(p.sighted)
 		if isPart && (sibling == nil || apart(x.time, p.Newest) < apart(x.time, sibling.Newest)) {
 			sibling = p
 		}
@@ -216,7 +217,7 @@ func (x *export) hasMovedStartOf(p *process) bool {
 	}
 	moved := apart(x.start, p.Start)
 	elapsed := time.Duration(x.time - p.Newest)
-	jitters := moved <= imprecision && elapsed > moved+exportSkew
+	jitters := moved <= imprecision && elapsed > moved+tally.ExportSkew
 	slides := elapsed > imprecision && (elapsed-moved).Abs() <= imprecision && time.Duration(x.time-x.start) > longestInterval
 	return jitters || slides
 }
@@ -275,7 +276,7 @@ func (n *names) note(p *process, x *export, peer netip.Addr, arrived time.Time) 
 	if p.sighted == nil {
 		p.sighted = map[uint64]sighting{}
 	}
-	if apart(x.time, p.Newest) > exportSkew {
+	if apart(x.time, p.Newest) > tally.ExportSkew {
 		clear(p.sighted)
 	}
 	p.Newest = x.time

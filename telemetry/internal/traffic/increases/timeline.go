@@ -3,7 +3,9 @@ package increases
 import (
 	"cmp"
 	"slices"
+	"time"
 
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic"
 )
 
@@ -47,6 +49,8 @@ type Gap struct {
 type Arrival struct {
 	// Previous is the time of the export before it, or 0 if that is unknown.
 	Previous int64
+	// IsFurtherPart says that a part of the export has arrived before. A node does not split its exports.
+	IsFurtherPart bool
 	// FillsGap says that the export was missing.
 	FillsGap bool
 	// SpreadUntil is the end of that gap if it had been closed, and so its requests spread. Otherwise it is 0.
@@ -54,8 +58,8 @@ type Arrival struct {
 }
 
 const (
-	// ExportSkew is how far the times of one export's metrics may differ.
-	ExportSkew = traffic.Second / 2
+	// ExportSkew is tally.ExportSkew in milliseconds.
+	ExportSkew = int64(tally.ExportSkew / time.Millisecond)
 	// MaxInterval is the longest regular time between two exports. It is the lookback of PromQL,
 	// beyond which a sender's series would have holes.
 	MaxInterval = 5 * traffic.Minute
@@ -166,7 +170,7 @@ func (t *Timeline) Arrive(at int64) Arrival {
 		return Arrival{Previous: t.Before}
 	case at > t.Newest-ExportSkew: // It is a further part of the newest export.
 		t.Newest = max(t.Newest, at)
-		return Arrival{Previous: t.Before}
+		return Arrival{Previous: t.Before, IsFurtherPart: !t.OfNode}
 	}
 	for i, g := range t.Gaps {
 		if g.From < at && at < g.To-ExportSkew {

@@ -50,7 +50,7 @@ func (w *Writer) findRestart() {
 // startedAfter reports whether the process of the export began after an export of time last.
 func (w *Writer) startedAfter(last int64) bool {
 	// A part of an export can have only new streams, and those can have start times of their own.
-	isPart := w.p.splits() || w.isFurtherPart
+	isPart := w.p.splits() || w.state.Arrival.IsFurtherPart
 	showsStart := !w.hasDeltas() && !w.hasUnknownStart() && (!isPart || w.restart.hasResets || w.IsKrakenD)
 	// Other products can begin each point at the time of the one before.
 	return showsStart && (w.Start > last || (w.Start == last && w.IsKrakenD))

@@ -24,8 +24,6 @@ type Writer struct {
 	batch batch
 	p     *process
 	err   error
-	// isFurtherPart says that the process has sent an export of this time before.
-	isFurtherPart bool
 	// hasIncreased says that the export adds requests or calls.
 	hasIncreased bool
 	restart      restart
@@ -117,7 +115,7 @@ func (db *DB) Write(x Export, add func(*Writer)) error {
 		}
 		add(w)
 		w.addDebuts()
-		if w.isFurtherPart && w.hasIncreased { // A repeated export adds nothing.
+		if w.state.Arrival.IsFurtherPart && w.hasIncreased { // A repeated export adds nothing.
 			w.p.sent |= inParts
 		}
 		w.update().AwaitsParts = w.p.AwaitsParts()
@@ -182,14 +180,13 @@ func (w *Writer) begin() error {
 
 	w.correctBeginning()
 	waited := p.Waits()
-	w.isFurtherPart = !w.Managed && max(w.Time-p.Newest, p.Newest-w.Time) < increases.ExportSkew
 	w.formerInterval = p.expectedInterval()
 	arrival := p.Arrive(w.Time)
 	if w.Managed && arrival.SpreadUntil != 0 { // A node's steps are otherwise exact.
 		db.losses.add(loss{arrival.Previous, arrival.SpreadUntil, api.GapEstimated, p.Group, p.Node})
 	}
 	// The reason of a failure follows from its call, which can be in another part.
-	if p.splits() && !w.isFurtherPart && w.Time == p.Newest && p.Before != 0 {
+	if p.splits() && !arrival.IsFurtherPart && w.Time == p.Newest && p.Before != 0 {
 		p.AwaitParts()
 	}
 	if !waited || arrival.FillsGap {
