@@ -18,8 +18,6 @@ type Timeline struct {
 	Doubt int64
 	// OfNode says that the process is a worker of a node.
 	OfNode bool
-	// FollowsOutage says that the first export to arrive may have overtaken a spool. It is not stored.
-	FollowsOutage bool
 	// Shared says that replicas have sent under the labels of the process.
 	Shared bool
 	// Sparse says that the process has left out unchanged points.
@@ -191,11 +189,7 @@ func (t *Timeline) Arrive(at int64) Arrival {
 // skipsBoundary reports whether an export of time at shows that a node's export at the end of a step
 // is missing. That finds the short outages of a node that exports several times a step, as in a bake.
 func (t *Timeline) skipsBoundary(at int64) bool {
-	alignment := traffic.Second
-	if t.lastInterval() == 0 && !t.FollowsOutage { // Nothing else tells it from an older node, which exports at any time.
-		alignment = traffic.Step
-	}
-	isAligned := t.OfNode && at%alignment <= traffic.Slack
+	isAligned := t.OfNode && at%traffic.Second <= traffic.Slack
 	spansBoundary := traffic.StartOf(at, traffic.Step) > t.Newest
 	return isAligned && spansBoundary && at-t.Newest > t.lastInterval()*3/2
 }

@@ -28,7 +28,6 @@ type node struct {
 	newest  int64 // the newest
 	idle    int64 // the newest without traffic
 	counted int64 // the newest with traffic
-	resumed int64 // the first after the last outage
 	// busy is the time of a worker's last export if that had requests. Otherwise it is 0.
 	busy int64
 
@@ -43,7 +42,6 @@ type node struct {
 
 	// These are times by the manager's clock.
 	heard        int64 // an export has arrived
-	late         int64 // an export has arrived that a newer one had overtaken
 	delayed      int64 // an export has arrived late, in order or not
 	progressed   int64 // the gap has opened or shrunk
 	longestPause int64 // between two such moments
@@ -105,12 +103,6 @@ func (db *DB) heardLocked(x *Export) *node {
 	}
 	at, now := x.Time, time.Now().UnixMilli()
 	n.followClock(x)
-	n.newest = cmp.Or(n.newest, at)
-	if at-n.newest > outage {
-		n.resumed = at
-	} else if n.newest-at > outage {
-		n.late = now
-	}
 	n.newest = max(n.newest, at)
 
 	at = min(at, now)
@@ -220,6 +212,22 @@ func (db *DB) restoreNodesLocked() {
 		n.heard = n.reached
 		n.restoreRun(p)
 		db.nodes[p.Node] = n
+	}
+	for _, p := range db.senders {
+		if n := db.nodes[p.Node]; n != nil && p.Managed {
+			n.restoreGap(p, db.opened)
+		}
+	}
+}
+
+// restoreGap extends the gap of a node over the open ones of a stored process.
+func (n *node) restoreGap(p *process, now int64) {
+	for _, g := range p.Gaps {
+		if g.Open {
+			n.filled = min(cmp.Or(n.filled, g.From), g.From)
+			n.gapEnd = max(n.gapEnd, g.To)
+			n.progressed = now
+		}
 	}
 }
 

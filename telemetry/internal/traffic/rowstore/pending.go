@@ -32,9 +32,6 @@ func (db *DB) overdueLocked(p *process, now int64) bool {
 	expectsSpool := p.Managed && slices.ContainsFunc(p.Gaps, func(g increases.Gap) bool { return g.Open && g.To-g.From > outage })
 	if expectsSpool {
 		patience = spoolPatience
-		if n := db.nodes[p.Node]; n != nil {
-			since = max(since, n.late)
-		}
 	}
 	return p.Waits() && now-since >= patience
 }

@@ -166,7 +166,6 @@ func (w *Writer) begin() error {
 	if err := db.inheritLocked(p); err != nil {
 		return err
 	}
-	p.FollowsOutage = p.Newest == 0 && w.mayFollowOutage()
 	n := db.heardLocked(&w.Export)
 	if p.Newest == 0 {
 		p.Newest = cmp.Or(w.Continues, w.beginning(n))
@@ -278,21 +277,14 @@ func (w *Writer) beginning(n *node) (from int64) {
 // hasUnknownStart reports whether no point of the export says since when it has counted. See increases.Point.HasStart.
 func (w *Writer) hasUnknownStart() bool { return w.Start >= w.Time }
 
-// mayFollowOutage reports whether the manager may have been out of reach when the process of the export started.
-func (w *Writer) mayFollowOutage() bool {
-	startedWhileClosed := w.db.closed != 0 && w.Start < w.db.opened
-	n := w.db.nodes[w.Node]
-	return startedWhileClosed || (n != nil && n.newest != 0 && (n.newest < w.Start || n.resumed >= w.Start))
-}
-
 // beginningOfWorker is beginning for a process of a node, which has only one name.
 func (w *Writer) beginningOfWorker(n *node) int64 {
 	m := &w.db.meta
 	predatesStore := w.Start < cmp.Or(m.switched(), m.created) && w.Time-w.Start > outage
 	// No export of such a node is missing, and its last one had no requests.
-	wasIdle := w.Start >= w.db.opened && n.resumed < w.Start && n.idle > w.Time-outage
+	wasIdle := w.Start >= w.db.opened && n.gapEnd < w.Start && n.idle > w.Time-outage
 	// A worker that was busy before the outage would be known, so its start is that of a wrong clock.
-	beganInOutage := n.counted != 0 && n.resumed > n.counted && w.Readmitted == 0
+	beganInOutage := n.counted != 0 && n.gapEnd > n.counted && w.Readmitted == 0
 	switch {
 	case predatesStore && beganInOutage:
 		return n.counted
