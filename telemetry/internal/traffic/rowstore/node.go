@@ -70,6 +70,9 @@ func (n *node) lateAfter() int64 {
 	return tally.LateAfter(time.Duration(n.interval)*time.Millisecond, n.managed).Milliseconds()
 }
 
+// dueAfter returns the longest time between two exports of a node that has none missing. Recent ranges wait that long.
+func (n *node) dueAfter() int64 { return n.lateAfter() / 2 }
+
 // Heard notes an export that has no traffic.
 func (db *DB) Heard(x *Export) {
 	db.mu.Lock()
@@ -107,11 +110,16 @@ func (db *DB) heardLocked(x *Export) *node {
 
 	at = min(at, now)
 	n.reached = min(n.reached, now) // A clock may have been set back.
+	// Even one missing export takes long to come over a slow link.
+	isOverdue := x.Managed && now-at > traffic.Step
 	switch {
-	case at-n.reached > n.lateAfter():
+	case at-n.reached > n.lateAfter(), isOverdue && at-n.reached > n.dueAfter():
 		if !n.hasGap(now) {
 			n.filled = n.reached
 			n.longestPause = 0
+		}
+		if isOverdue {
+			n.longestPause = max(n.longestPause, now-at)
 		}
 		n.gapEnd = at
 		n.progressed = now
@@ -148,7 +156,7 @@ func (db *DB) exportedLocked(n *node, x Export, hasRequests bool) {
 		if hasRequests {
 			n.busy = max(n.busy, x.Time)
 		}
-		n.due = n.heard + n.lateAfter()/2 // Recent ranges wait for one and a half intervals.
+		n.due = n.heard + n.dueAfter()
 	default:
 		n.busy = 0
 	}
@@ -174,7 +182,9 @@ func (n *node) isInBacklog(at, now int64) bool {
 
 	isInGap := n.hasGap(now) && at < n.gapEnd+traffic.Second
 	followsLateExport := now-n.delayed < reorderPatience && now-at > transit
-	return isInGap || followsLateExport || now-at > n.lateAfter()
+	// The delay of another sender can be a small error of its clock.
+	isOverdue := n.managed && now-at > traffic.Step
+	return isInGap || isOverdue || followsLateExport || now-at > n.lateAfter()
 }
 
 // missingSinceLocked returns the time from which exports of a gateway are due and have not arrived, or 0.

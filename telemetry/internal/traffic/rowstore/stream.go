@@ -148,7 +148,8 @@ func (w *Writer) addLate(m *metric, s *AttrSet, st *stream, p *increases.Point) 
 	waiting, found := w.pendingAround(s, p.Time)
 	if !found {
 		// Its requests have been counted. It needs a sample, unless the stream was constant over its gap.
-		wasConstant := state.Arrival.FillsGap && w.p.Waits() && p.Repeats(&state.Last)
+		fillsOpenGap := state.Arrival.FillsGap && state.Arrival.SpreadUntil == 0
+		wasConstant := fillsOpenGap && p.Repeats(&state.Last)
 		if !wasConstant {
 			w.points(s).OutOfOrder++
 			w.sample(m, s, p.Time, 0, w.arena.Pack(&p.Value))
