@@ -234,8 +234,13 @@ func (c *comparison) incidents() {
 		for _, e := range in.Episodes {
 			sentence := e.Sentence(func(t time.Time) string { return t.Format(time.TimeOnly) })
 			titles = append(titles, sentence)
+			if strings.Contains(sentence, "only on") {
+				c.differs("got %q; want no node to be blamed, because the backend has failed for all", sentence)
+			}
 			if strings.Contains(sentence, "service "+stockService) {
 				right.least += q.answer(c.log, period{e.Since.Truncate(step), cmp.Or(e.Until, c.whole.until)})[stock].least
+			} else {
+				c.compareOutage(period{e.Since, e.Until}, sentence)
 			}
 		}
 	}
@@ -244,5 +249,18 @@ func (c *comparison) incidents() {
 	}
 	if got < right.least || got > right.most {
 		c.differs("got %v failed requests; want %v to %v, in %q", got, right.least, right.most, titles)
+	}
+}
+
+// compareOutage wants an episode of the nodes to lie within the outage. Estimated steps can have its failures too.
+func (c *comparison) compareOutage(episode period, sentence string) {
+	outage := period{c.begin.Add(outageFrom - step), c.begin.Add(outageUntil + step)}
+	for _, b := range c.log {
+		if isError(b.Key) && b.estimate != (period{}) {
+			return
+		}
+	}
+	if episode.since.Before(outage.since) || episode.until.After(outage.until) {
+		c.differs("got %q; want a time within %v", sentence, outage)
 	}
 }

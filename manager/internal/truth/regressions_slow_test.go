@@ -207,6 +207,40 @@ var regressions = []struct {
 		fullDisk{at: 315500 * ms, lasting: 150 * sec},
 		timing{midnight: 210 * sec, stockPhase: 5345 * ms, replicaLag: 1 * sec},
 	}},
+	{"one export is overtaken in a backlog", 60225, []trouble{
+		restarts{210614 * ms, 121565 * ms, 288449 * ms, 301307 * ms},
+		replica{},
+		backlog{at: 149 * sec, growing: 70 * sec},
+		refusingManager{at: 219502 * ms, lasting: 20 * sec},
+		timing{midnight: 170 * sec, stockPhase: 5530 * ms, replicaLag: 1 * sec},
+	}},
+	{"a second outage holds up the spool of the first", 60073, []trouble{
+		slowStock{interval: 120 * sec},
+		managerRestart{at: 189 * sec, lasting: 60 * sec},
+		backlog{at: 159 * sec, growing: 90 * sec},
+		refusingManager{at: 304309 * ms, lasting: 120 * sec},
+		timing{midnight: 320 * sec, stockPhase: 5357 * ms, replicaLag: 20 * ms},
+	}},
+	{"one spool brings the start of the outage after its end", 50102, []trouble{
+		fastExports{interval: 2 * sec},
+		spool{node: 2, at: 335375 * ms, lasting: 50 * sec},
+		slowManager{response: 1 * sec},
+		backlog{at: 159 * sec, growing: 90 * sec},
+		timing{midnight: 250 * sec, stockPhase: 3768 * ms, replicaLag: 1 * sec},
+	}},
+	{"the spools of the outage come one after another", 1, []trouble{
+		spool{node: 0, at: 330500 * ms, lasting: 110 * sec},
+		spool{node: 1, at: 330500 * ms, lasting: 150 * sec},
+		spool{node: 2, at: 330500 * ms, lasting: 190 * sec},
+		toldAs("All requests to"),
+	}},
+	{"one slow spool reaches the outage before the others", 1, []trouble{
+		fastExports{interval: 2 * sec},
+		slowManager{response: 1 * sec},
+		spool{node: 0, at: 350500 * ms, lasting: 90 * sec},
+		spool{node: 1, at: 270500 * ms, lasting: 170 * sec},
+		spool{node: 2, at: 270500 * ms, lasting: 170 * sec},
+	}},
 	{"the outage happens on a full disk", 1, []trouble{fullDisk{at: 325500 * ms, lasting: 150 * sec}}},
 }
 

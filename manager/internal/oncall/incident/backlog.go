@@ -62,6 +62,40 @@ func amidHarm(late map[*report]ratio, usual float64) (sum ratio) {
 	return sum
 }
 
+// lateHarmAt returns the time of a place's harm, and reports whether most of that harm has arrived late.
+func (w *window) lateHarmAt(place subject) (h lateHarm, isLate bool) {
+	var late float64
+	for _, r := range w.harmed {
+		if _, harmed := place.selects(r.report, r.row); harmed && r.isLate {
+			late += r.n
+			h = lateHarm{earliest(cmp.Or(h.first, r.until), r.until), latest(h.last, r.until)}
+		}
+	}
+	return h, late > majority*w.sum(place, anyRow)
+}
+
+// othersDuring returns the requests of a wider place, without those of a narrow one, from the time of some late
+// harm. What other nodes report when a spool arrives is of another time, and does not show that they were spared.
+func (w *window) othersDuring(h lateHarm, wider, narrow subject) (sum ratio) {
+	for _, p := range w.kept {
+		if p.group != w.group || p.until.Before(h.first) || p.until.After(h.last) {
+			continue
+		}
+		for i := range p.rows {
+			r := &p.rows[i]
+			selected, harmed := wider.selects(p, r)
+			if isNarrow, _ := narrow.selects(p, r); isNarrow || !selected {
+				continue
+			}
+			sum.Requests += r.n
+			if harmed && r.symptom == w.symptom {
+				sum.Harmed += r.n
+			}
+		}
+	}
+	return sum
+}
+
 // A pastOutage is a critical cause that has ended.
 type pastOutage struct {
 	place        subject

@@ -55,6 +55,8 @@ type cause struct {
 	harmed    float64
 	consumers map[*profile]float64
 	lockout   lockout
+	// late is the part of harmed that has arrived late.
+	late float64
 	// unseen is the time in seconds for which the manager was away. Its harm is estimated.
 	unseen float64
 	// earlier counts the harmed requests from before a restart.
@@ -119,6 +121,9 @@ func (c *cause) count(p *report, r *row) {
 		if r.owner == nil {
 			r.owner = c
 			c.harmed += r.n
+			if p.isLate {
+				c.late += r.n
+			}
 			c.status = int(r.status)
 			if r.consumer != nil {
 				c.consumers[r.consumer] += r.n
@@ -414,7 +419,7 @@ func (c *cause) finding(g *group) finding {
 	f.limits = map[subject]float64{}
 	f.harmed += c.unseen*c.all.excess(c.Usual)/max(c.seconds, 1) - min(c.harmed, c.all.Harmed-c.all.excess(c.Usual))
 	if times := c.onSomeNodes(); times > 0 {
-		f.confined = true
+		f.confined = c.late <= majority*c.harmed // Otherwise the other nodes may not have reported that time.
 		f.share = max(f.share, min(1, c.Share*times))
 	}
 	for p, r := range c.subjects {

@@ -320,7 +320,11 @@ func (w *window) withoutBystanders(p part) part {
 	}
 	all, _ := w.requests(wider)
 	r := ratio{all, w.sum(wider, anyRow)}
-	if everywhere || p.differs(r.minus(p.ratio)) < partEvidence/2 {
+	others := r.minus(p.ratio)
+	if h, isLate := w.lateHarmAt(p.place); isLate {
+		others = w.othersDuring(h, wider, p.place)
+	}
+	if everywhere || p.differs(others) < partEvidence/2 {
 		p, _ = w.rate(wider, r, cmp.Or(w.group.profiles[wider], p.profile))
 	}
 	return p

@@ -10,7 +10,8 @@ type window struct {
 	group   *group
 	symptom *symptom
 	reports []*report
-	seconds float64 // that the reports cover
+	kept    []*report // of all groups and times
+	seconds float64   // that the reports cover
 	// harmed has the rows with the symptom, apart from those of strangers.
 	harmed []placedRow
 }
@@ -23,7 +24,7 @@ type placedRow struct {
 
 // window returns the reports that the ticks from since on have seen. s may be nil.
 func (j *judge) window(g *group, s *symptom, since time.Time) *window {
-	w := &window{group: g, symptom: s}
+	w := &window{group: g, symptom: s, kept: j.reports}
 	first, _ := slices.BinarySearchFunc(j.reports, since.Add(-tick+tickDelay), func(p *report, t time.Time) int { return p.at.Compare(t) })
 	for _, p := range j.reports[first:] {
 		if p.group != g {
