@@ -241,6 +241,13 @@ var regressions = []struct {
 		spool{node: 1, at: 270500 * ms, lasting: 170 * sec},
 		spool{node: 2, at: 270500 * ms, lasting: 170 * sec},
 	}},
+	{"an export is refused at a Collector that its gateway has not used", 70059, []trouble{
+		slowStock{interval: 60 * sec},
+		collectorPool{},
+		replica{},
+		refusedStock{at: 159 * sec, lasting: 20 * sec},
+		timing{midnight: 180 * sec, stockPhase: 8682 * ms, replicaLag: 20 * ms},
+	}},
 	{"the outage happens on a full disk", 1, []trouble{fullDisk{at: 325500 * ms, lasting: 150 * sec}}},
 }
 
