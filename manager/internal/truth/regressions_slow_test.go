@@ -248,6 +248,12 @@ var regressions = []struct {
 		refusedStock{at: 159 * sec, lasting: 20 * sec},
 		timing{midnight: 180 * sec, stockPhase: 8682 * ms, replicaLag: 20 * ms},
 	}},
+	{"a spool from before the outage arrives during it", 71041, []trouble{
+		spool{node: 2, at: 255224 * ms, lasting: 110 * sec},
+		refusingManager{at: 160523 * ms, lasting: 110 * sec},
+		timing{midnight: 250 * sec, stockPhase: 1791 * ms, replicaLag: 1 * sec},
+		toldAs("All requests to"),
+	}},
 	{"the outage happens on a full disk", 1, []trouble{fullDisk{at: 325500 * ms, lasting: 150 * sec}}},
 }
 

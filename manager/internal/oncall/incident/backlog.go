@@ -2,6 +2,7 @@ package incident
 
 import (
 	"cmp"
+	"slices"
 	"time"
 )
 
@@ -60,6 +61,25 @@ func amidHarm(late map[*report]ratio, usual float64) (sum ratio) {
 		}
 	}
 	return sum
+}
+
+// isSpoolBefore reports whether a report is late, and has only requests from before a time. Its successes show
+// neither that a node is spared from harm that began then, nor that the harm has ended.
+func (p *report) isSpoolBefore(t time.Time) bool { return p.isLate && !p.until.After(t) }
+
+// dropEarlierSpools removes the late reports from before all harm of the window.
+func (w *window) dropEarlierSpools() {
+	if len(w.harmed) == 0 {
+		return
+	}
+	first := slices.MinFunc(w.harmed, func(a, b placedRow) int { return a.since.Compare(b.since) })
+	w.reports = slices.DeleteFunc(w.reports, func(p *report) bool {
+		isEarlier := p != first.report && p.isSpoolBefore(first.since)
+		if isEarlier {
+			w.seconds -= p.seconds
+		}
+		return isEarlier
+	})
 }
 
 // lateHarmAt returns the time of a place's harm, and reports whether most of that harm has arrived late.

@@ -115,6 +115,9 @@ func (c *cause) count(p *report, r *row) {
 	if s := r.symptom; !selected || (s != nil && s != c.symptom && ((c.Symptom.ofCall() && s.ofCredentials() && r.backend == nil) || r.ofStrangers())) {
 		return
 	}
+	if r.symptom != c.symptom && p.isSpoolBefore(c.beginning.since) {
+		return
+	}
 	add := ratio{Requests: r.n}
 	if harmed && r.symptom == c.symptom && (r.owner == nil || r.owner == c) {
 		add.Harmed = r.n

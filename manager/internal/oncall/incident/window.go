@@ -38,6 +38,7 @@ func (j *judge) window(g *group, s *symptom, since time.Time) *window {
 			}
 		}
 	}
+	w.dropEarlierSpools()
 	return w
 }
 
