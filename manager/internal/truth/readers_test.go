@@ -234,7 +234,7 @@ func (c *comparison) incidents() {
 		for _, e := range in.Episodes {
 			sentence := e.Sentence(func(t time.Time) string { return t.Format(time.TimeOnly) })
 			titles = append(titles, sentence)
-			if strings.Contains(sentence, "only on") {
+			if strings.Contains(sentence, "only on") && len(c.spared) == 0 {
 				c.differs("got %q; want no node to be blamed, because the backend has failed for all", sentence)
 			}
 			if strings.Contains(sentence, "service "+stockService) {

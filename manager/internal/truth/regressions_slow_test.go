@@ -254,8 +254,24 @@ var regressions = []struct {
 		timing{midnight: 250 * sec, stockPhase: 1791 * ms, replicaLag: 1 * sec},
 		toldAs("All requests to"),
 	}},
+	{"the outage of one node arrives late", 1, []trouble{
+		spares{0, 2},
+		spool{node: 1, at: 330500 * ms, lasting: 120 * sec},
+		toldAs("only on gw-02"),
+	}},
+	{"the outage of one node arrives in a slow spool", 2, []trouble{
+		spares{0, 2},
+		slowManager{response: 2 * sec},
+		spool{node: 1, at: 330500 * ms, lasting: 120 * sec},
+		toldAs("only on gw-02"),
+	}},
 	{"the outage happens on a full disk", 1, []trouble{fullDisk{at: 325500 * ms, lasting: 150 * sec}}},
 }
+
+// spares keeps the outage from some nodes.
+type spares []int
+
+func (nodes spares) addTo(s *scenario) { s.spared = nodes }
 
 // toldAs wants an incident to have some words.
 type toldAs string

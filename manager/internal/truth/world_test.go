@@ -61,7 +61,7 @@ func (s *scenario) play(t *testing.T) (differences map[string][]string) {
 // run serves all requests, and returns when the manager has all their exports.
 func (w *world) run() {
 	f := fleet.New(w.seed, fleet.Size{Nodes: nodeCount + 1, Endpoints: 6, Backends: 3, Callers: 4, Rate: 8})
-	requests := listRequests(f)
+	requests := w.listRequests(f)
 	ofStock := func(r *fleet.Request) bool { return r.Node == nodeCount }
 	f.Nodes = f.Nodes[:nodeCount]
 	f.Script = slices.Values(slices.DeleteFunc(slices.Clone(requests), ofStock))
@@ -109,7 +109,7 @@ func (w *world) run() {
 }
 
 // listRequests returns the requests of a run. Backends fail only during the outage.
-func listRequests(f *fleet.Fleet) (list []*fleet.Request) {
+func (s *scenario) listRequests(f *fleet.Fleet) (list []*fleet.Request) {
 	for r := range f.Requests() {
 		if r.At >= length-2*time.Second {
 			break
@@ -117,7 +117,7 @@ func listRequests(f *fleet.Fleet) (list []*fleet.Request) {
 		inOutage := r.Endpoint == f.Endpoints[0] && r.At >= outageFrom && r.At < outageUntil
 		for i := range r.Calls {
 			r.Calls[i] = fleet.Call{Latency: min(r.Calls[i].Latency, time.Second), Status: http.StatusOK, Bytes: 100}
-			if inOutage {
+			if inOutage && !slices.Contains(s.spared, r.Node) {
 				r.Calls[i].Status = http.StatusServiceUnavailable
 			}
 		}
