@@ -265,6 +265,11 @@ var regressions = []struct {
 		spool{node: 1, at: 330500 * ms, lasting: 120 * sec},
 		toldAs("only on gw-02"),
 	}},
+	{"the last failure of the outage is in a spool", 72184, []trouble{
+		slowStock{interval: 60 * sec},
+		spool{node: 2, at: 335756 * ms, lasting: 110 * sec},
+		timing{midnight: 330 * sec, stockPhase: 8215 * ms, replicaLag: 1 * sec},
+	}},
 	{"the outage happens on a full disk", 1, []trouble{fullDisk{at: 325500 * ms, lasting: 150 * sec}}},
 }
 

@@ -43,11 +43,14 @@ func (q *question) laterEnd(ctx context.Context, r tally.Reader) (end time.Time,
 	_, until := q.steps()
 	steps, err := q.readSteps(ctx, r, until)
 	for _, step := range steps {
-		if q.isCalm(step.ratio) {
-			break
-		}
-		if step.Requests > 0 {
+		isCalm := q.isCalm(step.ratio)
+		// The first calm step can have the requests that were in flight at the recovery.
+		hasLastHarm := step.share() > clearRatio*q.usual()
+		if step.Requests > 0 && (!isCalm || hasLastHarm) {
 			end = step.start.Add(tally.Step)
+		}
+		if isCalm {
+			break
 		}
 	}
 	return end, err
@@ -96,10 +99,16 @@ func (q *question) isCalm(step ratio) bool {
 	// A thin step in which nearly all requests are harmed counts only if the symptom is usually rarer than this.
 	const rareShare = 0.1
 
+	usual := q.usual()
+	isThinOutage := step.share() >= nearlyAll && usual <= rareShare
+	return step.Requests > 0 && step.above(usual) < partEvidence/2 && !isThinOutage
+}
+
+// usual returns the highest share that a symptom of the question usually has.
+func (q *question) usual() float64 {
 	usual := baseShare
 	for _, s := range q.scopes {
 		usual = max(usual, s.Usual)
 	}
-	isThinOutage := step.share() >= nearlyAll && usual <= rareShare
-	return step.Requests > 0 && step.above(usual) < partEvidence/2 && !isThinOutage
+	return usual
 }
