@@ -254,7 +254,7 @@ func (c *comparison) incidents() {
 
 // compareOutage wants an episode of the nodes to lie within the outage. Estimated steps can have its failures too.
 func (c *comparison) compareOutage(episode period, sentence string) {
-	outage := period{c.begin.Add(outageFrom - step), c.begin.Add(outageUntil + step)}
+	outage := period{c.begin.Add(outageFrom - step), c.begin.Add(outageUntil - c.recoversEarly + step)}
 	for _, b := range c.log {
 		if isError(b.Key) && b.estimate != (period{}) {
 			return

@@ -4,6 +4,7 @@ package truth
 
 import (
 	"testing"
+	"time"
 )
 
 // regressions are scenarios that once had a wrong count. They do not depend on the table of troubles.
@@ -270,6 +271,17 @@ var regressions = []struct {
 		spool{node: 2, at: 335756 * ms, lasting: 110 * sec},
 		timing{midnight: 330 * sec, stockPhase: 8215 * ms, replicaLag: 1 * sec},
 	}},
+	{"the outage of one node arrives after the manager has restarted", 1, []trouble{
+		spares{0, 2},
+		spool{node: 1, at: 330500 * ms, lasting: 200 * sec},
+		managerRestart{at: 459 * sec, lasting: 10 * sec},
+		toldAs("only on gw-02"),
+	}},
+	{"a short outage lies within a long spool", 1, []trouble{
+		shortOutage{lasting: 30 * sec},
+		refusingManager{at: 60500 * ms, lasting: 450 * sec},
+		toldAs("All requests to"),
+	}},
 	{"the outage happens on a full disk", 1, []trouble{fullDisk{at: 325500 * ms, lasting: 150 * sec}}},
 }
 
@@ -277,6 +289,10 @@ var regressions = []struct {
 type spares []int
 
 func (nodes spares) addTo(s *scenario) { s.spared = nodes }
+
+type shortOutage struct{ lasting time.Duration }
+
+func (t shortOutage) addTo(s *scenario) { s.recoversEarly = outageUntil - outageFrom - t.lasting }
 
 // toldAs wants an incident to have some words.
 type toldAs string

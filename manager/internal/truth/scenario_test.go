@@ -45,6 +45,8 @@ type scenario struct {
 	outages int
 	// hidesOutage says that the counts of the outage may reach the manager only after it.
 	hidesOutage bool
+	// recoversEarly shortens the outage.
+	recoversEarly time.Duration
 	// spared has the indexes of the nodes that the outage does not reach.
 	spared []int
 	// told is a part of the sentence of an incident.

@@ -114,7 +114,7 @@ func (s *scenario) listRequests(f *fleet.Fleet) (list []*fleet.Request) {
 		if r.At >= length-2*time.Second {
 			break
 		}
-		inOutage := r.Endpoint == f.Endpoints[0] && r.At >= outageFrom && r.At < outageUntil
+		inOutage := r.Endpoint == f.Endpoints[0] && r.At >= outageFrom && r.At < outageUntil-s.recoversEarly
 		for i := range r.Calls {
 			r.Calls[i] = fleet.Call{Latency: min(r.Calls[i].Latency, time.Second), Status: http.StatusOK, Bytes: 100}
 			if inOutage && !slices.Contains(s.spared, r.Node) {

@@ -12,17 +12,25 @@ import (
 // A lateHarm has the ends of the first and the last late report of a round that have one symptom.
 type lateHarm struct{ first, last time.Time }
 
+// with returns h extended by a report. One that makes up for lost reports stands for all their intervals.
+func (h lateHarm) with(p *report) lateHarm {
+	first := earliest(p.since.Add(exportInterval), p.until)
+	return lateHarm{earliest(cmp.Or(h.first, first), first), latest(h.last, p.until)}
+}
+
+func (h lateHarm) hasEndOf(p *report) bool { return !p.until.Before(h.first) && !p.until.After(h.last) }
+
 // noteLate notes the symptoms of a late report.
 func (g *group) noteLate(p *report) {
 	if g.late == nil {
 		g.late = map[*symptom]lateHarm{}
 	}
-	// A report that makes up for lost ones stands for all their intervals.
-	first := earliest(p.since.Add(exportInterval), p.until)
+	if len(p.rows) > 0 {
+		g.lateReports = append(g.lateReports, p)
+	}
 	for i := range p.rows {
 		if s := p.rows[i].symptom; s != nil {
-			h := g.late[s]
-			g.late[s] = lateHarm{earliest(cmp.Or(h.first, first), first), latest(h.last, p.until)}
+			g.late[s] = g.late[s].with(p)
 		}
 	}
 }
@@ -67,18 +75,20 @@ func amidHarm(late map[*report]ratio, usual float64) (sum ratio) {
 // neither that a node is spared from harm that began then, nor that the harm has ended.
 func (p *report) isSpoolBefore(t time.Time) bool { return p.isLate && !p.until.After(t) }
 
-// dropEarlierSpools removes the late reports from before all harm of the window.
-func (w *window) dropEarlierSpools() {
+// trimSpools removes the late reports from before and after all harm of the window.
+func (w *window) trimSpools() {
 	if len(w.harmed) == 0 {
 		return
 	}
 	first := slices.MinFunc(w.harmed, func(a, b placedRow) int { return a.since.Compare(b.since) })
+	last := slices.MaxFunc(w.harmed, func(a, b placedRow) int { return a.until.Compare(b.until) })
 	w.reports = slices.DeleteFunc(w.reports, func(p *report) bool {
-		isEarlier := p != first.report && p.isSpoolBefore(first.since)
-		if isEarlier {
+		isEarlier := p.since.Before(first.since) && p.isSpoolBefore(first.since)
+		isLater := p.isLate && p.since.After(last.until)
+		if isEarlier || isLater {
 			w.seconds -= p.seconds
 		}
-		return isEarlier
+		return isEarlier || isLater
 	})
 }
 
@@ -88,7 +98,7 @@ func (w *window) lateHarmAt(place subject) (h lateHarm, isLate bool) {
 	for _, r := range w.harmed {
 		if _, harmed := place.selects(r.report, r.row); harmed && r.isLate {
 			late += r.n
-			h = lateHarm{earliest(cmp.Or(h.first, r.until), r.until), latest(h.last, r.until)}
+			h = h.with(r.report)
 		}
 	}
 	return h, late > majority*w.sum(place, anyRow)
@@ -98,7 +108,7 @@ func (w *window) lateHarmAt(place subject) (h lateHarm, isLate bool) {
 // harm. What other nodes report when a spool arrives is of another time, and does not show that they were spared.
 func (w *window) othersDuring(h lateHarm, wider, narrow subject) (sum ratio) {
 	for _, p := range w.kept {
-		if p.group != w.group || p.until.Before(h.first) || p.until.After(h.last) {
+		if p.group != w.group || !h.hasEndOf(p) {
 			continue
 		}
 		for i := range p.rows {

@@ -360,9 +360,6 @@ func (c *cause) concentration() float64 {
 // onSomeNodes returns how many times the share on the harmed nodes exceeds that of the place, if the others
 // are plainly spared, and otherwise 0. A place names one node at most, and a zone has several.
 func (c *cause) onSomeNodes() float64 {
-	// Nodes are spared if their share is this many times lower.
-	const sparedRatio = 10
-
 	var hit ratio
 	var n float64
 	for p, r := range c.subjects {
@@ -370,7 +367,7 @@ func (c *cause) onSomeNodes() float64 {
 			hit, n = hit.plus(*r), n+1
 		}
 	}
-	if rest := c.all.minus(hit); c.Place.Revision != 0 || hit.Harmed < leastHarmed*n || rest.share() > hit.share()/sparedRatio || hit.differs(rest) < alarmEvidence {
+	if c.Place.Revision != 0 || hit.Harmed < leastHarmed*n || !hit.spares(c.all.minus(hit)) {
 		return 0
 	}
 	return hit.share() / c.all.share()
@@ -386,6 +383,8 @@ type finding struct {
 	harmless bool
 	// confined says that only its nodes are harmed.
 	confined bool
+	// isLate says that most of its harm has arrived late.
+	isLate bool
 	// flood is the digest of the flooder, if there is one.
 	flood string
 	// limits has the durations from which the requests to the harmed endpoints are slow.
@@ -421,8 +420,9 @@ func (c *cause) finding(g *group) finding {
 	f.reach = ratio{c.around, c.recent.Harmed}.share()
 	f.limits = map[subject]float64{}
 	f.harmed += c.unseen*c.all.excess(c.Usual)/max(c.seconds, 1) - min(c.harmed, c.all.Harmed-c.all.excess(c.Usual))
+	f.isLate = c.late > majority*c.harmed
 	if times := c.onSomeNodes(); times > 0 {
-		f.confined = c.late <= majority*c.harmed // Otherwise the other nodes may not have reported that time.
+		f.confined = !f.isLate // Otherwise the requests of the others are of another time; see sparedOtherNodes.
 		f.share = max(f.share, min(1, c.Share*times))
 	}
 	for p, r := range c.subjects {

@@ -84,14 +84,20 @@ func (q *question) readSteps(ctx context.Context, r tally.Reader, from time.Time
 		step.start = edges[i]
 		then := q.at(step.start)
 		for k, row := range t.Rows {
-			_, isHarmed := q.endpoints[endpointOf(k)]
-			if isHarmed && q.selects(k, anyConsumer, func(*symptom) bool { return true }) {
-				failed, late := then.count(k, row, anyConsumer)
-				step.ratio = step.plus(ratio{row.Requests(), failed + late})
-			}
+			step.ratio = step.plus(then.ratioOf(k, row))
 		}
 	}
 	return steps, nil
+}
+
+// ratioOf returns the requests of a row, if it is of a harmed endpoint and place.
+func (q *question) ratioOf(k tally.Key, row *tally.Row) ratio {
+	_, isHarmed := q.endpoints[endpointOf(k)]
+	if !isHarmed || !q.selects(k, anyConsumer, func(*symptom) bool { return true }) {
+		return ratio{}
+	}
+	failed, late := q.count(k, row, anyConsumer)
+	return ratio{row.Requests(), failed + late}
 }
 
 // isCalm reports whether a step has requests, and lacks the harm.

@@ -63,8 +63,9 @@ type group struct {
 	declared   map[subject]bool
 	declaredBy binnacle.Revision
 
-	// late has the harm of the late reports in its round.
-	late map[*symptom]lateHarm
+	// lateReports has the late reports of its round, and late their harm.
+	lateReports []*report
+	late        map[*symptom]lateHarm
 	// outages has the last critical causes that have ended.
 	outages []pastOutage
 }
@@ -314,6 +315,7 @@ func (j *judge) judge(now time.Time, whole map[binnacle.Group]bool) (findings []
 			j.compareNodes(g, now)
 			j.findSilences(g, now)
 			g.seconds = 0
+			g.lateReports = nil
 			clear(g.late)
 		}
 		for _, c := range g.causes {
@@ -339,6 +341,7 @@ func (g *group) test(now time.Time, whole bool) (alarms []alarm) {
 		minDisplacedShare = 0.1
 	)
 
+	bursts := g.findBursts()
 	for _, p := range g.all {
 		if p.step.requests > 0 {
 			p.First, p.Last = cmp.Or(p.First, now), now
@@ -357,11 +360,11 @@ func (g *group) test(now time.Time, whole bool) (alarms []alarm) {
 			if t.step == 0 && t.excursion == nil {
 				continue
 			}
-			t.observe(p, seconds, now)
+			t.observe(p, bursts[t].outside, seconds, now)
 			if t.excursion == nil {
 				continue
 			}
-			t.excursion.addBacklog(g.late[t.symptom], now)
+			t.excursion.addBacklog(cmp.Or(bursts[t].lateHarm, g.late[t.symptom]), now)
 			if !whole {
 				t.skipLearningClump()
 			}

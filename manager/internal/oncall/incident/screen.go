@@ -14,6 +14,8 @@ type screening struct {
 	// passed is set for good once it is neither harmless nor usual.
 	passed bool
 	change change
+	// confined is the answer of sparedOtherNodes.
+	confined bool
 	// at and reach are those of the last time that it was usual.
 	at    time.Time
 	reach float64
@@ -28,9 +30,10 @@ func (w *Watcher) screen(ctx context.Context, now time.Time, findings []finding)
 		if !s.passed && !f.over && !f.harmless && (f.until.Sub(s.at) >= recheckEvery || f.reach > 2*s.reach) && !w.isRevoked(&f, now) {
 			limited, cancel := context.WithDeadline(ctx, deadline)
 			usual, readErr := w.hasPrecedent(limited, &f, f.until.In(now.Location()))
+			confined, nodesErr := w.sparedOtherNodes(limited, &f)
 			cancel()
-			s = (screening{passed: !usual, at: f.until, reach: f.reach})
-			err = errors.Join(err, readErr)
+			s = (screening{passed: !usual, confined: confined, at: f.until, reach: f.reach})
+			err = errors.Join(err, readErr, nodesErr)
 			if s.passed {
 				found, _, _ := describe(cluster{f}, w.names(), "")
 				s.change = w.changeBefore(ctx, &found, f.beginning)
@@ -44,6 +47,7 @@ func (w *Watcher) screen(ctx context.Context, now time.Time, findings []finding)
 			delete(w.screened, f.id)
 		}
 		f.change = s.change
+		f.confined = f.confined || (f.isLate && s.confined)
 		if s.passed {
 			passed = append(passed, f)
 		}

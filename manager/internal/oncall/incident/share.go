@@ -236,8 +236,9 @@ func (t *tracker) dispersion(n float64, d time.Duration) float64 {
 	return dispersion
 }
 
-// observe takes the requests that were reported to a subject since the last tick.
-func (t *tracker) observe(p *profile, seconds float64, now time.Time) {
+// observe takes the requests that were reported to a subject since the last tick. It learns from the untested
+// ones, but leaves them out of its charts.
+func (t *tracker) observe(p *profile, untested ratio, seconds float64, now time.Time) {
 	const (
 		// The first chart is tuned for the smallest share that matters, and the last for an outage.
 		smallFactor = 2.5
@@ -248,7 +249,7 @@ func (t *tracker) observe(p *profile, seconds float64, now time.Time) {
 		middleSlope = 4
 	)
 
-	r := ratio{max(p.step.requests, t.step), t.step}
+	r := ratio{max(p.step.requests, t.step), t.step}.minus(untested)
 	known, spread := t.known, t.spread
 	t.block += t.step
 	t.step = 0

@@ -38,7 +38,7 @@ func (j *judge) window(g *group, s *symptom, since time.Time) *window {
 			}
 		}
 	}
-	w.dropEarlierSpools()
+	w.trimSpools()
 	return w
 }
 
