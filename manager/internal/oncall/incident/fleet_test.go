@@ -52,6 +52,8 @@ type fleet struct {
 	follows bool
 	cutOff  bool
 	budgets budgets
+	// expectedErr is an error with which the history may fail.
+	expectedErr error
 
 	revoked   string // a consumer
 	revokedAt time.Time
@@ -185,7 +187,7 @@ func (f *fleet) second() {
 	if err := errors.Join(f.watcher.detect(f.t.Context(), f.now), f.watcher.recount(f.t.Context(), f.now), f.watcher.readEndpoints(f.t.Context())); err != nil {
 		f.t.Fatal(err)
 	}
-	if err := f.watcher.keep(f.t.Context(), f.now, f.started); err != nil {
+	if err := f.watcher.keep(f.t.Context(), f.now, f.started); err != nil && !errors.Is(err, f.expectedErr) {
 		f.t.Fatal(err)
 	}
 }

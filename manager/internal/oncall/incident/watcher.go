@@ -126,7 +126,8 @@ type Watcher struct {
 	hearing   hearing // others read only its field opened
 	groups    int     // with gateways that report
 
-	// Only keep uses this.
+	// Only keep uses these.
+	unwritten unwritten
 	linesSeen map[string]time.Time
 }
 
@@ -336,7 +337,10 @@ func (w *Watcher) keep(ctx context.Context, now, started time.Time) error {
 		}
 	}
 	current := slices.Concat(*w.current.Load(), lineRecords(lines, alerts, w.linesSeen, now))
-	skipped, err := w.history.write(ctx, now, append(plan(open, current, now, started), w.history.corrections(current)...))
+	current = append(w.unwritten.forgotten(current), current...)
+	entries := slices.Concat(w.unwritten.missed(w.history, current), plan(open, current, now, started), w.history.corrections(current))
+	skipped, err := w.history.write(ctx, now, entries)
+	w.unwritten.note(current, err)
 	w.skipped.Add(skipped)
 	return err
 }
