@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 )
 
@@ -54,6 +55,30 @@ func (q *question) laterEnd(ctx context.Context, r tally.Reader) (end time.Time,
 		}
 	}
 	return end, err
+}
+
+// hasInexactEdge reports whether the first or the last step of an episode has requests of other times.
+func (q *question) hasInexactEdge(r tally.Reader, since, until time.Time) bool {
+	if r.Store() == nil {
+		return false
+	}
+	gaps := r.Store().Gaps(since, since.Add(tally.Step))
+	if !q.until.IsZero() {
+		gaps = append(gaps, r.Store().Gaps(until.Add(-tally.Step), until)...)
+	}
+	return slices.ContainsFunc(gaps, func(g tally.Gap) bool {
+		movesRequests := g.Cause == string(api.GapEstimated) || g.Cause == string(api.GapClock)
+		return movesRequests && slices.ContainsFunc(q.scopes, func(s scope) bool {
+			return s.Place.Group == g.Group && (s.Place.Node == "" || s.Place.Node == g.Node)
+		})
+	})
+}
+
+func (r *record) markInexact() {
+	if r.Wording.Subject != "" {
+		r.Wording.Inexact = true
+		r.Summary = r.Wording.phrases(&r.Incident)
+	}
 }
 
 // hasRecoveredFrom returns question.hasRecovered.

@@ -66,6 +66,8 @@ type figures struct {
 	harm
 	// until is that of the question, and ended the later end that the store shows, or zero.
 	since, until, ended time.Time
+	// isInexact says that the store has some of the requests in other steps than their own.
+	isInexact bool
 	// at is when they were read, and next when that is due again.
 	at, next time.Time
 }
@@ -103,6 +105,12 @@ func (w *Watcher) takeFigures(ctx context.Context, e *episode) {
 	consumers := e.ConsumerCount
 	got := (*w.figures.Load())[e]
 	best, isStored := w.bestHarm(got.harm, e.seen)
+	if got.isInexact {
+		e.markInexact()
+		if e.seen.requests > best.requests { // The store has spread the rest too thin to be found.
+			best, isStored = e.seen, false
+		}
+	}
 	e.harm = best
 	e.setHarm(e.harm)
 	if !isStored {
@@ -110,6 +118,9 @@ func (w *Watcher) takeFigures(ctx context.Context, e *episode) {
 		return
 	}
 	e.Counted = got.at.UTC()
+	if got.isInexact { // Such steps cannot correct the times that the detector has seen.
+		return
+	}
 	if got.until.Equal(e.Until) && got.ended.After(e.Until) {
 		e.end(got.ended)
 	}
@@ -171,6 +182,7 @@ func (w *Watcher) answer(ctx context.Context, q question, now time.Time) (got fi
 		}
 	}
 	edges := q.edges(got.since, cmp.Or(got.ended, q.until, now.Truncate(tally.Step)).Add(tally.Step-1).Truncate(tally.Step))
+	got.isInexact = q.hasInexactEdge(w.reader(), edges[0], edges[len(edges)-1])
 	for i, until := range edges[1:] {
 		part, err := w.readHarm(ctx, *q.at(edges[i]), edges[i], until, now)
 		if err != nil {

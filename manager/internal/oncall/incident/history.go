@@ -129,6 +129,9 @@ func (s *stored) take(r record) {
 		r.takeCounts(&s.record)
 		s.record = r
 	} else {
+		if r.Wording.Inexact && len(s.Parts) == 0 {
+			s.markInexact()
+		}
 		s.UsualSince = cmp.Or(s.UsualSince, r.UsualSince)
 		if r.Since.Before(s.Since) && len(s.Parts) == 0 {
 			s.Since = r.Since

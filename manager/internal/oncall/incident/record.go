@@ -181,7 +181,8 @@ func (r *record) hasMoved(old *record) bool {
 
 // corrects reports whether r has counted all of an earlier record again, with another result.
 func (r *record) corrects(old *record) bool {
-	return r.recounts(old) && (r.Requests != old.Requests || r.Since.Before(old.Since) || !slices.Equal(r.WorstHit, old.WorstHit))
+	isNowInexact := r.Wording.Inexact && !old.Wording.Inexact && len(old.Parts) == 0
+	return r.recounts(old) && (isNowInexact || r.Requests != old.Requests || r.Since.Before(old.Since) || !slices.Equal(r.WorstHit, old.WorstHit))
 }
 
 func (r *record) recounts(old *record) bool {

@@ -38,6 +38,8 @@ type wording struct {
 	Named bool `json:"named,omitempty"`
 	// Traced is the reason that the cause has from spans, if the counts do not know it.
 	Traced reason.Reason `json:"traced,omitempty"`
+	// Inexact says that some of its requests count at other times than their own.
+	Inexact bool `json:"inexact,omitempty"`
 	// Advice follows the sentence while the incident lasts.
 	Advice string `json:"advice,omitempty"`
 }
@@ -59,6 +61,9 @@ func (w wording) phrases(in *api.Incident) []api.Phrase {
 	list = append(list, api.Phrase{Text: w.Where + ": "}, api.Phrase{Text: in.Cause, Link: in.Examples}, api.Phrase{Text: "."})
 	if text := api.OriginSentence(in.Origins); text != "" {
 		list = append(list, api.Phrase{Text: " " + text})
+	}
+	if w.Inexact {
+		list = append(list, api.Phrase{Text: " The times and the share may be inexact, because exports were lost or misdated."})
 	}
 	if w.Advice != "" && in.Until.IsZero() {
 		list = append(list, api.Phrase{Text: " " + w.Advice + "."})
