@@ -13,6 +13,8 @@ type Delivery struct {
 	Managed bool
 	// Newest is the time of its newest export. Heard is when any export of it last arrived.
 	Newest, Heard time.Time
+	// SpooledSince is the time from which a node's spool is still due, although newer exports have arrived, or zero.
+	SpooledSince time.Time
 	// LateAfter is the age from which Newest shows that exports are missing.
 	LateAfter time.Duration
 }
@@ -29,4 +31,16 @@ func LateAfter(interval time.Duration, managed bool) time.Duration {
 	}
 	// Nodes export every two seconds during a bake, and return to a step without notice.
 	return min(missedExports*max(interval, Step), longest)
+}
+
+// Replaces reports whether a replica whose first export is of time started has taken the place of a silent one,
+// which has exported from first to last.
+func Replaces(started, first, last time.Time) bool {
+	const (
+		// Replicas whose first exports lie within startedTogether belong to one deploy.
+		startedTogether = 30 * time.Second
+		// rolloutOverlap is how long a replica may run beside the one that replaces it.
+		rolloutOverlap = 5 * time.Minute
+	)
+	return started.After(last) || (started.Sub(first) > startedTogether && last.Sub(started) < rolloutOverlap)
 }

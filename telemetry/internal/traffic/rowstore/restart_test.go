@@ -39,6 +39,20 @@ func TestARestartIsARunAndAGap(t *testing.T) {
 	}
 }
 
+func TestAStopWhileTheStoreIsClosed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t)
+		s.runKrakenD([]string{"/a"})
+		last := time.Now()
+		s.check(s.Close())
+		time.Sleep(4 * tally.Step)
+		s.open()
+		restarted := time.Now()
+		s.runKrakenD([]string{"/a"})
+		s.wantGap(api.GapStopped, last, restarted)
+	})
+}
+
 // runKrakenD writes three exports of a new process, with a part for each route. It returns the number of requests.
 func (s *site) runKrakenD(routes []string) (served float64) {
 	var parts []*gateway

@@ -1,7 +1,11 @@
 package rowstore
 
 import (
+	"time"
+
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/increases"
 )
 
@@ -12,9 +16,12 @@ func (p *process) losesLastRequests() bool { return p.isKrakenD() && p.isGateway
 
 func (p *process) expectedInterval() int64 { return p.ExpectedWithin() * 2 / 3 }
 
-// stopLoss returns the time in which p may have served requests after its newest export, which is one interval.
-func (p *process) stopLoss() loss {
-	return loss{p.Newest, p.Newest + p.expectedInterval(), api.GapStopped, p.Group, p.Node}
+// unheardUntil returns the time from which the store could have got the export after one of time last.
+func (db *DB) unheardUntil(last, interval int64) int64 {
+	if wasRunning := db.closed-last < interval*3/2; wasRunning {
+		return max(last, db.opened)
+	}
+	return last
 }
 
 // noteStop notes the time in which the run before a restart may have served requests after its last export.
@@ -33,10 +40,10 @@ func (w *Writer) noteStop() {
 		l.cause = api.GapRefused
 	case w.db.missedExportsOf(p, l.from, l.to):
 		l.cause = api.GapMissing
-		l.to = min(l.to, w.db.opened)
+		l.to = min(l.to, w.db.opened+w.formerInterval)
 	case p.losesLastRequests():
 		l.cause = api.GapStopped
-		l.to = min(l.to, l.from+w.formerInterval)
+		l.to = min(l.to, w.db.unheardUntil(l.from, w.formerInterval)+w.formerInterval)
 	default:
 		return
 	}
@@ -46,17 +53,27 @@ func (w *Writer) noteStop() {
 // stopsLocked returns that time of each gateway that has not returned. It follows from the stored processes,
 // so replicas that come and go take none of maxLosses.
 func (db *DB) stopsLocked(now int64) (all []loss) {
+	youngest := map[binnacle.Group]int64{}
+	for p := range db.awake {
+		if p.isGatewayWithoutSpool() {
+			youngest[p.Group] = max(youngest[p.Group], p.First)
+		}
+	}
 	for _, p := range db.senders {
 		if !p.losesLastRequests() || p.refused > p.Newest {
 			continue
 		}
-		silentSince := p.Newest
-		if wasRunning := db.closed-p.Newest < p.ExpectedWithin(); wasRunning {
-			silentSince = max(silentSince, db.opened)
+		silentSince := db.unheardUntil(p.Newest, p.expectedInterval())
+		if now-silentSince <= p.ExpectedWithin() {
+			continue
 		}
-		if now-silentSince > p.ExpectedWithin() {
-			all = append(all, p.stopLoss())
+		l := loss{p.Newest, silentSince + p.expectedInterval(), api.GapStopped, p.Group, p.Node}
+		// A gateway that nothing has replaced may only be cut off.
+		isReplaced := tally.Replaces(time.UnixMilli(youngest[p.Group]), time.UnixMilli(p.First), time.UnixMilli(p.Newest))
+		if !isReplaced && now-silentSince <= tally.MaxDelay.Milliseconds() {
+			l.to = now
 		}
+		all = append(all, l)
 	}
 	return all
 }
