@@ -2,6 +2,7 @@ package truth
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -93,7 +94,9 @@ func (c *comparison) recentTraffic() {
 			c.differs("the last minute ended %v before %v; want at most %v", age, p.at, maxAge)
 		}
 		for _, list := range []api.TrafficList{p.recent, p.hour} {
-			if !lacksExports(list) {
+			isStop := func(g api.UsageGap) bool { return g.Cause == api.GapStopped && !g.Until.Before(list.Until) }
+			namesSilence := c.cutsOffStock && slices.ContainsFunc(list.Gaps, isStop)
+			if !lacksExports(list) && !namesSilence {
 				whole++
 				c.compare(fmt.Sprint("the answer of ", p.at), question{by: "node"}, period{list.Since, list.Until}, countsOfRows(list.Rows))
 			}

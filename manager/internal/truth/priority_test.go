@@ -31,14 +31,7 @@ func (c *comparison) priorities() {
 
 // checkStatus wants a line about late counts if a node has been unheard for long, and none if no export is lacking.
 func (w *world) checkStatus(p *probe) {
-	nodes := slices.Clone(p.nodes)
-	for i := range nodes {
-		if nodes[i].Managed { // Nobody polls for them.
-			nodes[i].State = api.Alive
-			nodes[i].StateSince = time.Time{}
-		}
-	}
-	lines := w.manager.pipeline.Attention(nodes)
+	lines := w.statusLines(p.nodes)
 	namesDelay := slices.ContainsFunc(lines, func(t api.Trouble) bool { return strings.HasPrefix(t.Key, "counts/") })
 	isUnheard := slices.ContainsFunc(w.gateways[:nodeCount], func(g *gateway) bool {
 		return time.Since(time.Unix(0, g.link.agent.delivered.Load())) > 3*step
@@ -46,6 +39,17 @@ func (w *world) checkStatus(p *probe) {
 	if (isUnheard && !namesDelay) || (namesDelay && p.behind == 0) {
 		w.manager.noteFault("at %v the manager had lacked an export for %v, and the status had %v", p.at, p.behind, lines)
 	}
+}
+
+func (w *world) statusLines(listed []api.Node) []api.Trouble {
+	nodes := slices.Clone(listed)
+	for i := range nodes {
+		if nodes[i].Managed { // Nobody polls for them.
+			nodes[i].State = api.Alive
+			nodes[i].StateSince = time.Now() // Having just returned is no evidence of health.
+		}
+	}
+	return w.manager.pipeline.Attention(nodes)
 }
 
 // expectOutageIsSeen runs at the end of the outage.

@@ -45,6 +45,8 @@ type scenario struct {
 	outages int
 	// hidesOutage says that the counts of the outage may reach the manager only after it.
 	hidesOutage bool
+	// cutsOffStock says that the stock gateway falls silent, so the manager may think that it has stopped.
+	cutsOffStock bool
 	// recoversEarly shortens the outage.
 	recoversEarly time.Duration
 	// spared has the indexes of the nodes that the outage does not reach.

@@ -54,13 +54,35 @@ func (p *Pipeline) refusedForSpace() string {
 	return strings.Join(refused, " and ")
 }
 
-// A lateGateway is running, and its newest counts are older than three of its intervals.
+// A lateGateway may be running, and its counts lack more than three of its intervals.
 type lateGateway struct {
 	node *api.Node
 	tally.Delivery
+	// refusal is why its exports do not arrive, or nil.
+	refusal *api.RefusedSender
 }
 
 func (g *lateGateway) isSilent(now time.Time) bool { return now.Sub(g.Heard) > g.LateAfter }
+
+// lacksOnlySpool reports whether its newest counts are fresh.
+func (g *lateGateway) lacksOnlySpool(now time.Time) bool { return now.Sub(g.Newest) <= g.LateAfter }
+
+// mayHaveStopped reports whether nothing shows that it still runs.
+func (g *lateGateway) mayHaveStopped(now time.Time) bool {
+	return !g.node.Managed && g.isSilent(now) && g.refusal == nil
+}
+
+// isMissed reports whether the status names a gateway that is late.
+func (g *lateGateway) isMissed(now time.Time, othersReport bool) bool {
+	isAlive := g.node.State == api.Alive
+	switch {
+	case g.node.Managed || !othersReport: // A node that is down has its own line, and a silent group has an incident.
+		return isAlive
+	case g.mayHaveStopped(now): // A replica that has been replaced leaves the list before it is down.
+		return !isAlive && now.Sub(g.Heard) <= tally.MaxDelay
+	}
+	return true
+}
 
 // lateGateways returns those among some gateways by group.
 func (p *Pipeline) lateGateways(nodes []api.Node, now time.Time) map[binnacle.Group][]lateGateway {
@@ -68,53 +90,73 @@ func (p *Pipeline) lateGateways(nodes []api.Node, now time.Time) map[binnacle.Gr
 	for _, d := range p.Metrics.Traffic().Deliveries() {
 		deliveries[d.Node] = d
 	}
-	late := map[binnacle.Group][]lateGateway{}
+	var all []lateGateway
 	hasFresh := map[binnacle.Group]bool{}
 	for i := range nodes {
 		n := &nodes[i]
 		d, isKnown := deliveries[n.ID]
 		if !isKnown {
-			d = tally.Delivery{Newest: p.opened, LateAfter: tally.LateAfter(0, n.Managed)}
+			d = tally.Delivery{Newest: p.reachableSince(n), LateAfter: tally.LateAfter(0, n.Managed)}
 		}
-		if n.Managed && n.StateSince.After(d.Newest) && now.Sub(d.Heard) > d.LateAfter { // It has only just started.
-			d.Newest = n.StateSince
-		}
-		switch {
-		case n.State != api.Alive:
-		case now.Sub(d.Newest) <= d.LateAfter:
+		isFresh := now.Sub(d.Newest) <= d.LateAfter
+		if isFresh && n.State == api.Alive {
 			hasFresh[n.Group] = true
-		default:
-			late[n.Group] = append(late[n.Group], lateGateway{n, d})
+		}
+		if !isFresh || !d.SpooledSince.IsZero() {
+			all = append(all, lateGateway{n, d, p.Senders.RefusalOf(n.ID)})
 		}
 	}
-	// Nothing shows that a silent unmanaged gateway runs. While others of its group report, it has been replaced.
-	for group := range hasFresh {
-		late[group] = slices.DeleteFunc(late[group], func(g lateGateway) bool { return !g.node.Managed && g.isSilent(now) })
-		if len(late[group]) == 0 {
-			delete(late, group)
+	late := map[binnacle.Group][]lateGateway{}
+	for _, g := range all {
+		if group := g.node.Group; g.isMissed(now, hasFresh[group]) {
+			late[group] = append(late[group], g)
 		}
 	}
 	return late
 }
 
+// reachableSince returns the time from which a gateway could have delivered exports.
+func (p *Pipeline) reachableSince(n *api.Node) time.Time {
+	if n.Managed && n.StateSince.After(p.opened) {
+		return n.StateSince
+	}
+	return p.opened
+}
+
+// isLasting reports whether a gateway that runs has been late for long.
+func (p *Pipeline) isLasting(g *lateGateway, now time.Time) bool {
+	if g.node.State != api.Alive && g.refusal == nil {
+		return false
+	}
+	delay := min(now.Sub(g.Newest), now.Sub(p.reachableSince(g.node)))
+	return delay > g.LateAfter+lastingDelay
+}
+
 // delayLine says how old the counts of a group are, and why.
 func (p *Pipeline) delayLine(group binnacle.Group, late []lateGateway, now time.Time) api.Trouble {
-	oldest := slices.MinFunc(late, func(a, b lateGateway) int { return a.Newest.Compare(b.Newest) })
-	who := binnacle.Line(cmp.Or(oldest.node.Name, string(oldest.node.ID)))
+	slices.SortFunc(late, func(a, b lateGateway) int { return a.Newest.Compare(b.Newest) })
+	lasting := slices.IndexFunc(late, func(g lateGateway) bool { return p.isLasting(&g, now) })
+	worst := &late[max(lasting, 0)]
+	who := binnacle.Line(cmp.Or(worst.node.Name, string(worst.node.ID)))
 	if len(late) > 1 {
 		who += " and " + words.Plural(len(late)-1, "other gateway")
 	}
-	age := now.Sub(oldest.Newest)
 	line := api.Trouble{
 		Key: "counts/" + cmp.Or(string(group), "unmanaged") + "/late", Severity: api.Info, Group: group, Link: "/senders",
 		Subject: "The counts of " + who,
-		Text:    fmt.Sprintf("are over %s old, because %s, so newer failures are not known", roughly(age), p.causeOfDelay(&oldest, now)),
+		Text:    p.describeDelay(worst, now),
 	}
-	isLasting := min(age, now.Sub(p.opened)) > oldest.LateAfter+lastingDelay
-	if isLasting && !p.hasSilenceIncident(group) {
+	if lasting >= 0 && !p.hasSilenceIncident(group) {
 		line.Severity = api.Warning
 	}
 	return line
+}
+
+func (p *Pipeline) describeDelay(g *lateGateway, now time.Time) string {
+	if g.lacksOnlySpool(now) {
+		return fmt.Sprintf("lack a time that began over %s ago, because a spool is still due, so its failures are not known", roughly(now.Sub(g.SpooledSince)))
+	}
+	return fmt.Sprintf("are over %s old, because %s, so newer failures are not known", roughly(now.Sub(g.Newest)), p.causeOfDelay(g, now))
 }
 
 // roughly rounds an age down. The text of a line is a label of its alert, so it should seldom change.
@@ -129,18 +171,19 @@ func roughly(age time.Duration) string {
 }
 
 func (p *Pipeline) causeOfDelay(g *lateGateway, now time.Time) string {
-	refusal := p.Senders.RefusalOf(g.node.ID)
 	switch {
 	case p.Metrics.ReadOnly():
 		return "the manager cannot write to its disk"
 	case p.Receiver.IsOverloaded():
 		return "the manager is overloaded"
-	case refusal != nil:
-		return "the manager refuses the exports (" + strings.ReplaceAll(refusal.Reason, "_", " ") + ")"
+	case g.refusal != nil:
+		return "the manager refuses the exports (" + strings.ReplaceAll(g.refusal.Reason, "_", " ") + ")"
 	case !g.isSilent(now):
 		return "the manager or the network is too slow for the exports"
 	case g.Heard.Before(p.opened):
 		return "no export has arrived since the manager started"
+	case g.node.State != api.Alive:
+		return "the gateway has stopped or is cut off"
 	}
 	return "no exports arrive"
 }

@@ -59,22 +59,35 @@ func (s *Service) Refusals() []api.RefusedSender {
 	return list
 }
 
-// RefusalOf returns a refusal of metrics from a sender's address since its last export of them, or nil.
+// RefusalOf returns a recent refusal of metrics from a sender's address since its last export of them, or nil.
 func (s *Service) RefusalOf(instance binnacle.NodeID) *api.RefusedSender {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if len(s.refusals) == 0 {
+		return nil
+	}
 	one := s.nodes[senderID{instance: instance}]
-	for id, other := range s.others {
-		if id.instance == instance {
-			one = other
-		}
+	if one == nil {
+		one = s.otherLocked(instance)
 	}
 	if one == nil {
 		return nil
 	}
+	silentAfter := s.SilentAfter(instance)
 	for _, r := range s.refusals {
-		if s.o.Addresses.Has(one.addressKey, r.from) && refusesMetrics(r) && r.explains(one.signals[metrics], s.SilentAfter(instance)) {
+		isRecent := time.Since(r.LastSeen) <= silentAfter
+		if isRecent && s.o.Addresses.Has(one.addressKey, r.from) && refusesMetrics(r) && r.explains(one.signals[metrics], silentAfter) {
 			return new(r.RefusedSender)
+		}
+	}
+	return nil
+}
+
+// otherLocked returns a sender with an instance ID that is no node, or nil.
+func (s *Service) otherLocked(instance binnacle.NodeID) *sender {
+	for id, one := range s.others {
+		if id.instance == instance {
+			return one
 		}
 	}
 	return nil

@@ -5,15 +5,12 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/telemetry/activity"
 )
 
-const (
-	// rolloutOverlap is how long a replica may run beside the one that replaces it.
-	rolloutOverlap = 5 * time.Minute
-	// missedFor is how long a replica that nothing has replaced is shown as down, while others of its group report.
-	missedFor = time.Hour
-)
+// missedFor is how long a replica that nothing has replaced is shown as down, while others of its group report.
+const missedFor = time.Hour
 
 // WithoutReplaced leaves out the silent gateways that nobody misses: those that a later one has replaced, those
 // of a service that has been renamed, and those of an environment that may vanish. s may be nil.
@@ -39,11 +36,20 @@ func (s *Service) WithoutReplaced(all []activity.Sender) []activity.Sender {
 		started, hasOthers := newest[g.Group]
 		one := s.others[senderID{g.ID, g.Service}]
 		if one == nil || one.sourceKey == "" { // It has not reported since the manager started.
-			return hasOthers
+			return hasOthers && (started.After(g.LastSeen) || !s.isExpectedLocked(g.ID))
 		}
-		isReplaced := started.Sub(one.first) > renameOverlap && g.LastSeen.Sub(started) < rolloutOverlap
-		isReplaced = isReplaced || started.After(g.LastSeen)
+		isReplaced := tally.Replaces(started, one.first, g.LastSeen)
 		isUnexpected := s.sources[one.sourceKey] == nil || s.o.Grouping.isEphemeral(one.environment)
 		return isReplaced || isUnexpected || (hasOthers && time.Since(g.LastSeen) > missedFor)
 	})
+}
+
+// isExpectedLocked reports whether a gateway is among those that reported last for their source.
+func (s *Service) isExpectedLocked(id binnacle.NodeID) bool {
+	for _, src := range s.sources {
+		if _, found := src.Gateways[id]; found {
+			return true
+		}
+	}
+	return false
 }

@@ -272,17 +272,31 @@ func (db *DB) Interval(id binnacle.NodeID) time.Duration {
 func (db *DB) Deliveries() []tally.Delivery {
 	db.mu.Lock()
 	defer db.mu.Unlock()
+	spools := db.spoolsLocked()
 	all := make([]tally.Delivery, 0, len(db.nodes))
 	for id, n := range db.nodes {
 		if n.isGateway {
 			all = append(all, tally.Delivery{
 				Node: id, Group: n.group, Managed: n.managed,
-				Newest: time.UnixMilli(n.reached), Heard: time.UnixMilli(n.heard),
+				Newest: time.UnixMilli(n.reached), Heard: time.UnixMilli(n.heard), SpooledSince: spools[id],
 				LateAfter: time.Duration(n.lateAfter()) * time.Millisecond,
 			})
 		}
 	}
 	return all
+}
+
+// spoolsLocked returns Delivery.SpooledSince by node. A node that was stopped has a gap too, but none of its processes has.
+func (db *DB) spoolsLocked() map[binnacle.NodeID]time.Time {
+	now := time.Now().UnixMilli()
+	since := map[binnacle.NodeID]time.Time{}
+	for p := range db.awake {
+		n := db.nodes[p.Node]
+		if n != nil && p.expectsSpool() && n.hasGap(now) && n.gapEnd-n.filled > n.lateAfter() {
+			since[p.Node] = time.UnixMilli(n.filled)
+		}
+	}
+	return since
 }
 
 // AwaitsSpools reports whether any gateway has exports under way that newer ones have overtaken.

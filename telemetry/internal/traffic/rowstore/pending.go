@@ -29,11 +29,14 @@ func (db *DB) overdueLocked(p *process, now int64) bool {
 	p.waiting = min(p.waiting, now)                 // The clock may have been set back.
 	since := max(p.waiting, db.opened+traffic.Step) // Senders need a step to find a manager that has started.
 	patience := reorderPatience
-	expectsSpool := p.Managed && slices.ContainsFunc(p.Gaps, func(g increases.Gap) bool { return g.Open && g.To-g.From > outage })
-	if expectsSpool {
+	if p.expectsSpool() {
 		patience = spoolPatience
 	}
 	return p.Waits() && now-since >= patience
+}
+
+func (p *process) expectsSpool() bool {
+	return p.Managed && slices.ContainsFunc(p.Gaps, func(g increases.Gap) bool { return g.Open && g.To-g.From > outage })
 }
 
 // A pending increase is the part of a stream between two points with an open gap between them.
