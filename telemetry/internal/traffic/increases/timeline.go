@@ -134,6 +134,11 @@ func (t *Timeline) Waits() bool {
 	return slices.ContainsFunc(t.Gaps, func(g Gap) bool { return g.Open })
 }
 
+// followsOpenGap reports whether exports just before the newest are awaited. That time is no interval.
+func (t *Timeline) followsOpenGap() bool {
+	return slices.ContainsFunc(t.Gaps, func(g Gap) bool { return g.Open && !g.ForParts && g.From == t.Before })
+}
+
 // gapBetween returns the first open gap that ends in (from, to]. A gap without room for a missing
 // export matters only to the export at its end.
 func (t *Timeline) gapBetween(from, to int64) (Gap, bool) {
@@ -156,7 +161,7 @@ func (t *Timeline) Arrive(at int64) Arrival {
 		if t.Newest != 0 && (at-t.Newest > patience || t.skipsBoundary(at)) {
 			t.Gaps = append(t.Gaps, Gap{From: t.Newest, To: at, Open: true})
 		}
-		if !t.OfNode {
+		if !t.OfNode && !t.followsOpenGap() {
 			t.EarlierInterval = t.lastInterval()
 		}
 		t.earlierPause = 0

@@ -129,6 +129,22 @@ func TestRefusedExports(t *testing.T) {
 	}
 }
 
+func TestLostExportsAreEstimatedAlthoughTheNextComesAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, g := newSite(t), newStockGateway("stock")
+		s.tick(g, 10)
+		s.tick(g, 10)
+		last := time.Now()
+		s.pass(4 * time.Minute)
+		s.tick(g, 250)
+		resumed := time.Now()
+		s.pass(2 * time.Second)
+		s.write(g.export())
+		s.pass(tally.Step)
+		s.wantGap(api.GapEstimated, last, resumed)
+	})
+}
+
 func TestARefusedDeltaIsAGap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, g := newSite(t), newStockGateway("stock")
