@@ -244,7 +244,8 @@ func (c *comparison) incidents() {
 			}
 		}
 	}
-	if !slices.ContainsFunc(titles, func(title string) bool { return strings.Contains(title, c.told) }) {
+	isOfNodes := func(title string) bool { return !strings.Contains(title, "in service "+stockService+" failed") }
+	if !slices.ContainsFunc(titles, func(title string) bool { return isOfNodes(title) && strings.Contains(title, c.told) }) {
 		c.differs("got %q; want one with %q", titles, c.told)
 	}
 	if got < right.least || got > right.most {

@@ -282,6 +282,22 @@ var regressions = []struct {
 		refusingManager{at: 60500 * ms, lasting: 450 * sec},
 		toldAs("All requests to"),
 	}},
+	{"one node has reported only the time after the outage", 1000187, []trouble{
+		spool{node: 0, at: 280500 * ms, lasting: 110 * sec},
+		spool{node: 1, at: 380500 * ms, lasting: 150 * sec},
+		spool{node: 2, at: 380500 * ms, lasting: 50 * sec},
+		slowManager{response: 2 * sec},
+		shortOutage{lasting: 30 * sec},
+		timing{midnight: 380 * sec, stockPhase: 3469 * ms, replicaLag: 1 * sec},
+		toldAs("All requests to"),
+	}},
+	{"a node is cut off just after its first failures", 1000260, []trouble{
+		spares{0, 2},
+		spool{node: 0, at: 380500 * ms, lasting: 120 * sec},
+		spool{node: 1, at: 370500 * ms, lasting: 70 * sec},
+		timing{midnight: 380 * sec, stockPhase: 7640 * ms, replicaLag: 1 * sec},
+		toldAs("only on gw-02"),
+	}},
 	{"the outage happens on a full disk", 1, []trouble{fullDisk{at: 325500 * ms, lasting: 150 * sec}}},
 }
 

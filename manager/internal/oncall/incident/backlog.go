@@ -53,22 +53,24 @@ func (t *tracker) skipLearningClump() {
 	}
 }
 
-// amidHarm sums the late reports between the first and the last that clearly have harm. A backlog also brings
-// the time before and after an outage, which would dilute its share.
-func amidHarm(late map[*report]ratio, usual float64) (sum ratio) {
-	var since, until time.Time
-	for p, r := range late {
+// amidHarm sums the reports between the first and the last that clearly have harm, without and with those two.
+// A backlog also brings the time before and after an outage, which would dilute its share.
+func amidHarm(reports map[*report]ratio, usual float64) (inner, whole ratio) {
+	var h lateHarm
+	for p, r := range reports {
 		if r.above(usual) >= partEvidence/2 {
-			since = earliest(cmp.Or(since, p.until), p.until)
-			until = latest(until, p.since)
+			h = h.with(p)
 		}
 	}
-	for p, r := range late {
-		if !p.since.Before(since) && !p.until.After(until) {
-			sum = sum.plus(r)
+	for p, r := range reports {
+		if h.hasEndOf(p) {
+			whole = whole.plus(r)
+		}
+		if !p.since.Before(h.first) && p.until.Before(h.last) {
+			inner = inner.plus(r)
 		}
 	}
-	return sum
+	return inner, whole
 }
 
 // isSpoolBefore reports whether a report is late, and has only requests from before a time. Its successes show

@@ -65,7 +65,9 @@ type cause struct {
 	all      ratio
 	subjects map[*profile]*ratio
 	seconds  float64
-	octaves  map[*profile]ratio // sums the recent durations of slow requests, by endpoint
+	// heard has the start of each node's first report among them.
+	heard   map[*profile]time.Time
+	octaves map[*profile]ratio // sums the recent durations of slow requests, by endpoint
 
 	step, recent  ratio
 	recentSeconds float64
@@ -95,6 +97,7 @@ func (c *cause) forget() {
 	c.all = ratio{}
 	c.step = ratio{}
 	c.subjects = map[*profile]*ratio{}
+	c.heard = map[*profile]time.Time{}
 	c.octaves = map[*profile]ratio{}
 	c.recovery = 0
 }
@@ -144,6 +147,7 @@ func (c *cause) count(p *report, r *row) {
 	}
 	c.step = c.step.plus(add)
 	c.all = c.all.plus(add)
+	c.heard[p.node] = earliest(cmp.Or(c.heard[p.node], p.since), p.since)
 	p.each(r, func(s *profile, counts bool) {
 		sum := c.subjects[s]
 		if sum == nil {
@@ -361,13 +365,18 @@ func (c *cause) concentration() float64 {
 // are plainly spared, and otherwise 0. A place names one node at most, and a zone has several.
 func (c *cause) onSomeNodes() float64 {
 	var hit ratio
+	var afterwards ratio // of the nodes that have reported only the time after the harm
 	var n float64
 	for p, r := range c.subjects {
-		if p.Subject.Node != "" && c.hits(r) {
+		switch {
+		case p.Subject.Node == "":
+		case c.hits(r):
 			hit, n = hit.plus(*r), n+1
+		case !c.last.IsZero() && !c.heard[p].Before(c.last):
+			afterwards = afterwards.plus(*r)
 		}
 	}
-	if c.Place.Revision != 0 || hit.Harmed < leastHarmed*n || !hit.spares(c.all.minus(hit)) {
+	if c.Place.Revision != 0 || hit.Harmed < leastHarmed*n || !hit.spares(c.all.minus(hit).minus(afterwards)) {
 		return 0
 	}
 	return hit.share() / c.all.share()

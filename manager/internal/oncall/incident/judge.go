@@ -360,6 +360,9 @@ func (g *group) test(now time.Time, whole bool) (alarms []alarm) {
 			if t.step == 0 && t.excursion == nil {
 				continue
 			}
+			if !whole && t.excursion != nil { // The successes of the other gateways can end it now.
+				t.skipLearningClump()
+			}
 			t.observe(p, bursts[t].outside, seconds, now)
 			if t.excursion == nil {
 				continue

@@ -112,16 +112,14 @@ func (w *window) claim(c *cause, now time.Time) {
 		}
 	}
 	var first ratio // each node's first report began before the harm
-	late := map[*report]ratio{}
+	byReport := map[*report]ratio{}
 	w.each(c.Place, func(p *report, r *row) {
 		if r.symptom == w.symptom && r.owner != nil && r.owner.over {
 			r.owner = c // the cause that has ended keeps its count
 		}
 		before := c.step
 		c.count(p, r)
-		if p.isLate {
-			late[p] = late[p].plus(c.step.minus(before))
-		}
+		byReport[p] = byReport[p].plus(c.step.minus(before))
 		if r.owner == c {
 			calm(w.group.profile, true)
 			p.each(r, calm)
@@ -136,8 +134,12 @@ func (w *window) claim(c *cause, now time.Time) {
 	c.step = ratio{}
 	c.reviewed = now
 	later := c.recent.minus(first)
-	if amid := amidHarm(late, c.Usual); amid.Harmed >= minLaterHarmed {
-		later = amid
+	switch inner, whole := amidHarm(byReport, c.Usual); {
+	case c.late == 0:
+	case inner.Harmed >= minLaterHarmed:
+		later = inner
+	case whole.Harmed >= majority*c.recent.Harmed && whole.share() > later.share():
+		later = whole
 	}
 	if later.Harmed >= minLaterHarmed {
 		c.recent, c.recentSeconds = later, c.seconds*later.Requests/c.recent.Requests
