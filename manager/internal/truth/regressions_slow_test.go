@@ -298,6 +298,13 @@ var regressions = []struct {
 		timing{midnight: 380 * sec, stockPhase: 7640 * ms, replicaLag: 1 * sec},
 		toldAs("only on gw-02"),
 	}},
+	{"the first failures of one node look like a clump of the backend", 1000240, []trouble{
+		spares{0, 2},
+		spool{node: 1, at: 390500 * ms, lasting: 10 * sec},
+		fastExports{interval: 5 * sec},
+		timing{midnight: 380 * sec, stockPhase: 9698 * ms, replicaLag: 1 * sec},
+		toldAs("only on gw-02"),
+	}},
 	{"the outage happens on a full disk", 1, []trouble{fullDisk{at: 325500 * ms, lasting: 150 * sec}}},
 }
 

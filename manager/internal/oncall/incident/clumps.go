@@ -15,6 +15,10 @@ func (w *window) isUsualAtBackend(p part, alarmed *tracker) bool {
 		flakyPenalty = 1.5
 	)
 
+	// The clumps of a backend reach all nodes. It may only have learned the first failures of this one.
+	if p.place.Node != "" && p.share() >= nearlyAll && p.spares(w.others(p.place, p.ratio)) {
+		return false
+	}
 	for backend := range w.blamed(p.place) {
 		t := backend.failedCalls(w.symptom)
 		place := p.place.and(backend.Subject)
