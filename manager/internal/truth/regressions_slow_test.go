@@ -305,6 +305,13 @@ var regressions = []struct {
 		timing{midnight: 380 * sec, stockPhase: 9698 * ms, replicaLag: 1 * sec},
 		toldAs("only on gw-02"),
 	}},
+	{"the rest of an outage arrives when other nodes have returned", 1000367, []trouble{
+		spares{0, 2},
+		spool{node: 0, at: 340500 * ms, lasting: 100 * sec},
+		spool{node: 1, at: 380500 * ms, lasting: 120 * sec},
+		spool{node: 2, at: 300500 * ms, lasting: 140 * sec},
+		timing{midnight: 380 * sec, stockPhase: 6481 * ms, replicaLag: 1 * sec},
+	}},
 	{"the outage happens on a full disk", 1, []trouble{fullDisk{at: 325500 * ms, lasting: 150 * sec}}},
 }
 

@@ -128,6 +128,22 @@ func (w *window) othersDuring(h lateHarm, wider, narrow subject) (sum ratio) {
 	return sum
 }
 
+// isLatePartOf reports whether a finding has late harm with the symptom, an endpoint and the time of an episode.
+// Its place can differ, because other gateways had reported then. A second incident would count the same requests.
+func (f *finding) isLatePartOf(e *episode) bool {
+	if !f.isLate || !e.hasSymptom(f) || f.until.Before(e.Since) {
+		return false
+	}
+	// The report that follows the end has lost its symptom to dismissKnownHarm.
+	if !e.lasts() && f.beginning.since.Sub(e.Until) > together {
+		return false
+	}
+	return slices.ContainsFunc(f.endpoints, func(h hit) bool {
+		_, isShared := e.endpoints[h.subject]
+		return isShared
+	})
+}
+
 // A pastOutage is a critical cause that has ended.
 type pastOutage struct {
 	place        subject

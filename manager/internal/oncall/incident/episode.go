@@ -115,6 +115,7 @@ func (in *incident) episodeOf(f *finding, now time.Time) *episode {
 	for _, fits := range []func(*episode) bool{
 		func(e *episode) bool { return e.findings.has(f) },
 		func(e *episode) bool { return e.takes(f) },
+		f.isLatePartOf,
 		func(e *episode) bool {
 			return e == in.episodes[len(in.episodes)-1] && (e.isRepeatedBy(f) || len(in.episodes) >= maxEpisodes)
 		},
@@ -167,7 +168,7 @@ func (e *episode) add(f finding) {
 		if former := api.CertainOrigins(e.Origins); len(former) > 0 {
 			e.Origins, e.FormerOrigins = nil, former
 		}
-		if f.until.After(e.Until) { // Otherwise it is a late report of the same time.
+		if f.until.After(e.Until) && !f.isLatePartOf(e) { // Otherwise it is a late report of the same time.
 			e.Returns++
 		}
 		e.reached = e.Until

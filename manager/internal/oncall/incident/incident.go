@@ -65,7 +65,7 @@ func (w *Watcher) follow(ctx context.Context, now time.Time, findings []finding)
 			}
 		}
 		e := in.episodeOf(&f, now)
-		if !in.closed.IsZero() && !e.Announced.Equal(now) && f.until.After(in.Until) {
+		if !in.closed.IsZero() && !e.Announced.Equal(now) && f.until.After(in.Until) && !f.isLatePartOf(e) {
 			in.Returns++
 		}
 		e.add(f)
@@ -100,6 +100,7 @@ func (w *Watcher) incidentOf(f *finding) *incident {
 		func(in *incident) bool {
 			return slices.ContainsFunc(in.episodes, func(e *episode) bool { return e.findings.has(f) })
 		},
+		func(in *incident) bool { return slices.ContainsFunc(in.episodes, f.isLatePartOf) },
 		func(in *incident) bool { return f.change.prompt && in.keys[rolloutPrefix+f.change.rollout] },
 		func(in *incident) bool { return sharesKey(in) && len(in.findings()) > 0 },
 		func(in *incident) bool { return in.findings().includes(f) },
