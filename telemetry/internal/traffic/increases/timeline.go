@@ -134,6 +134,16 @@ func (t *Timeline) Waits() bool {
 	return slices.ContainsFunc(t.Gaps, func(g Gap) bool { return g.Open })
 }
 
+// WholeUntil returns the start of the first open gap, if that lies before a limit, and otherwise the limit.
+func (t *Timeline) WholeUntil(limit int64) int64 {
+	for _, g := range t.Gaps {
+		if g.Open {
+			return min(g.From, limit)
+		}
+	}
+	return limit
+}
+
 // followsOpenGap reports whether exports just before the newest are awaited. That time is no interval.
 func (t *Timeline) followsOpenGap() bool {
 	return slices.ContainsFunc(t.Gaps, func(g Gap) bool { return g.Open && !g.ForParts && g.From == t.Before })

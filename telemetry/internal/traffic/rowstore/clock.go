@@ -27,14 +27,14 @@ func (p *process) followShift(shift, at int64) {
 }
 
 // replaceDoubtedStart gives a cumulative point the start time of its stream, if its own is in doubt. A new
-// stream may then have begun at any time since the export before.
+// stream may then have begun at any time since the export before, or within a gap if sparse exports have left it out.
 func (w *Writer) replaceDoubtedStart(m *metric, st *stream, p *increases.Point) {
 	switch {
 	case p.Start >= w.p.doubtedStarts || m.Delta:
 	case st.at != 0:
 		p.Start = st.start
 	case w.state.Arrival.Previous != 0:
-		p.Start = min(p.Start, w.state.Arrival.Previous)
+		p.Start = min(p.Start, w.p.WholeUntil(w.state.Arrival.Previous))
 	}
 }
 

@@ -126,10 +126,7 @@ func (db *DB) EachExpected(f func(Progress)) {
 		return
 	}
 	for _, p := range db.senders {
-		until := p.Newest
-		if i := slices.IndexFunc(p.Gaps, func(g increases.Gap) bool { return g.Open }); i >= 0 {
-			until = p.Gaps[i].From
-		}
+		until := p.WholeUntil(p.Newest)
 		wasRunning := db.closed-max(until, p.refused) < p.ExpectedWithin()
 		if wasRunning && until < db.opened && now-db.opened <= p.ExpectedWithin() {
 			f(p.progress(until))

@@ -16,12 +16,11 @@ import (
 type restart struct {
 	// at is when the new run began, or 0 if there is none.
 	at int64
-	// hasResets says that some streams count from zero again, and isOfAllStreams that all have begun since.
-	hasResets, isOfAllStreams bool
+	// hasResets says that some streams count from zero again.
+	hasResets bool
+	// isCertain says that no stream of the earlier run can go on.
+	isCertain bool
 }
-
-// isCertain reports whether no stream of the earlier run can go on.
-func (r restart) isCertain() bool { return r.hasResets && r.isOfAllStreams }
 
 // noteReset notes a point that counts from zero again.
 func (w *Writer) noteReset(s *AttrSet, p *increases.Point) {
@@ -43,7 +42,7 @@ func (w *Writer) findRestart() {
 	hasEarlierRun := previous >= w.p.First || w.restart.hasResets
 	if hasEarlierRun && w.startedAfter(previous) {
 		w.restart.at = w.Start
-		w.restart.isOfAllStreams = true
+		w.restart.isCertain = w.restart.hasResets || w.IsKrakenD // All its streams have the start of the process.
 	}
 }
 
@@ -63,7 +62,7 @@ func (w *Writer) hasDeltas() bool {
 // endEarlierRun sets the rows of the streams to zero that a restarted gateway has not used yet. Their start
 // times are not stored, so once they had been restored, their next point could pass for an increase.
 func (w *Writer) endEarlierRun(m *metric) {
-	if !w.restart.isCertain() || m.Delta || w.p.Shared {
+	if !w.restart.isCertain || m.Delta || w.p.Shared {
 		return
 	}
 	for id, st := range m.streams {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic"
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/increases"
 )
 
@@ -56,6 +57,18 @@ func (u *unstoredCounts) add(t unstoredTime) {
 
 func (u *unstoredCounts) endsBefore(at int64) bool {
 	return !slices.ContainsFunc(u.times, func(t unstoredTime) bool { return t.to >= at })
+}
+
+// storedUntilLocked returns the time up to which the steps are whole when the disk has just filled. Pending increases
+// stay out of their steps until there is room.
+func (db *DB) storedUntilLocked() int64 {
+	until := time.Now().UnixMilli() - traffic.Step
+	for p := range db.awake {
+		if !p.isService() {
+			until = p.WholeUntil(until)
+		}
+	}
+	return until
 }
 
 // beginUnstored decides what the follower gets of an export that is not stored.

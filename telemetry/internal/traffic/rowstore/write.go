@@ -103,7 +103,7 @@ func (db *DB) Write(x Export, add func(*Writer)) error {
 			x.Unstored = true
 		case x.Unstored:
 			if !db.ahead.Swap(true) {
-				db.aheadSince = time.Now().UnixMilli() - traffic.Step
+				db.aheadSince = db.storedUntilLocked()
 			}
 		case db.ahead.Load():
 			return errUnavailable
