@@ -55,7 +55,8 @@ func wantCounted(t *testing.T, s *Store, calls bool, want map[string]float64) {
 
 // TestUnusualTraffic wants the same samples with and without the store of traffic, and each request counted once.
 func TestUnusualTraffic(t *testing.T) {
-	start := time.Now().Add(-50 * time.Second)
+	// These are the times of an older node, whose exports close no step.
+	start := time.Now().Add(-50 * time.Second).Truncate(tally.Step).Add(5 * time.Second)
 	first := func(ms pmetric.MetricSlice) pmetric.ExponentialHistogramDataPoint {
 		return ms.At(0).ExponentialHistogram().DataPoints().At(0)
 	}

@@ -165,10 +165,21 @@ func (t *Timeline) gapBetween(from, to int64) (Gap, bool) {
 
 // Arrive adds an export of time at. That can open a gap, or shorten or divide one.
 func (t *Timeline) Arrive(at int64) Arrival {
+	if t.lastInterval() == 0 { // Nothing else tells a node from an older one, which exports at any time.
+		return t.arrive(at, traffic.Step)
+	}
+	return t.arrive(at, traffic.Second)
+}
+
+// ArriveAfterOutage is Arrive for a first export that may have overtaken a spool.
+func (t *Timeline) ArriveAfterOutage(at int64) Arrival { return t.arrive(at, traffic.Second) }
+
+// arrive takes an export at a multiple of alignment for that of a node which also exports at the end of each step.
+func (t *Timeline) arrive(at, alignment int64) Arrival {
 	patience := t.Patience()
 	switch {
 	case at > t.Newest+ExportSkew:
-		if t.Newest != 0 && (at-t.Newest > patience || t.skipsBoundary(at)) {
+		if t.Newest != 0 && (at-t.Newest > patience || t.skipsBoundary(at, alignment)) {
 			t.Gaps = append(t.Gaps, Gap{From: t.Newest, To: at, Open: true})
 		}
 		if !t.OfNode && !t.followsOpenGap() {
@@ -203,8 +214,8 @@ func (t *Timeline) Arrive(at int64) Arrival {
 
 // skipsBoundary reports whether an export of time at shows that a node's export at the end of a step
 // is missing. That finds the short outages of a node that exports several times a step, as in a bake.
-func (t *Timeline) skipsBoundary(at int64) bool {
-	isAligned := t.OfNode && at%traffic.Second <= traffic.Slack
+func (t *Timeline) skipsBoundary(at, alignment int64) bool {
+	isAligned := t.OfNode && at%alignment <= traffic.Slack
 	spansBoundary := traffic.StartOf(at, traffic.Step) > t.Newest
 	return isAligned && spansBoundary && at-t.Newest > t.lastInterval()*3/2
 }

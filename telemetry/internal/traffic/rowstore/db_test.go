@@ -172,7 +172,6 @@ func TestALateExportAcrossTheSwitch(t *testing.T) {
 			o.CountedUntil = func(int64) int64 { return spooled.Time - 2*traffic.Second }
 		})
 		s.write(spooled)
-		s.pass(2 * tally.Step) // An export from the end of its first step could still come.
 		s.wantTotal(begin, time.Now(), 100)
 	})
 }

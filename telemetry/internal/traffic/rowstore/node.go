@@ -176,6 +176,15 @@ func (n *node) hasGap(now int64) bool {
 	return n.gapEnd != 0 && now >= n.progressed && now-n.progressed <= patience
 }
 
+// wasCutOffLocked reports whether a node may have been unable to deliver its exports at some time.
+func (db *DB) wasCutOffLocked(id binnacle.NodeID, at int64) bool {
+	if wasClosed := db.closed != 0 && at < db.opened; wasClosed {
+		return true
+	}
+	n := db.nodes[id]
+	return n != nil && n.newest != 0 && (n.newest < at || n.gapEnd >= at)
+}
+
 // isInBacklog reports whether an export of time at belongs to a backlog, even if it is recent.
 func (n *node) isInBacklog(at, now int64) bool {
 	const transit = 2 * traffic.Second

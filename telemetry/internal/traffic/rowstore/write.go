@@ -166,6 +166,10 @@ func (w *Writer) begin() error {
 	if err := db.inheritLocked(p); err != nil {
 		return err
 	}
+	arrive := p.Arrive
+	if p.Newest == 0 && db.wasCutOffLocked(w.Node, w.Start) {
+		arrive = p.ArriveAfterOutage
+	}
 	n := db.heardLocked(&w.Export)
 	if p.Newest == 0 {
 		p.Newest = cmp.Or(w.Continues, w.beginning(n))
@@ -180,7 +184,7 @@ func (w *Writer) begin() error {
 	w.correctBeginning()
 	waited := p.Waits()
 	w.formerInterval = p.expectedInterval()
-	arrival := p.Arrive(w.Time)
+	arrival := arrive(w.Time)
 	if w.Managed && arrival.SpreadUntil != 0 { // A node's steps are otherwise exact.
 		db.losses.add(loss{arrival.Previous, arrival.SpreadUntil, api.GapEstimated, p.Group, p.Node})
 	}
