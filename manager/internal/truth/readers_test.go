@@ -234,8 +234,8 @@ func (c *comparison) incidents() {
 		for _, e := range in.Episodes {
 			sentence := e.Sentence(func(t time.Time) string { return t.Format(time.TimeOnly) })
 			titles = append(titles, sentence)
-			if strings.Contains(sentence, "only on") && len(c.spared) == 0 {
-				c.differs("got %q; want no node to be blamed, because the backend has failed for all", sentence)
+			if strings.Contains(sentence, ", only ") && len(c.spared) == 0 {
+				c.differs("got %q; want no node or revision to be blamed, because the backend has failed for all", sentence)
 			}
 			if strings.Contains(sentence, "service "+stockService) {
 				right.least += q.answer(c.log, period{e.Since.Truncate(step), cmp.Or(e.Until, c.whole.until)})[stock].least

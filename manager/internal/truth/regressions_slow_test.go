@@ -348,6 +348,12 @@ var regressions = []struct {
 		fullDisk{at: 345500 * ms, lasting: 130 * sec},
 		timing{midnight: 140 * sec, stockPhase: 496 * ms, replicaLag: 1 * sec},
 	}},
+	{"the start of the outage arrives during a rollback", 100148, []trouble{
+		rolloutAndRollback{at: 418204 * ms},
+		refusingManager{at: 343306 * ms, lasting: 50 * sec},
+		fullDisk{at: 355500 * ms, lasting: 150 * sec},
+		timing{midnight: 380 * sec, stockPhase: 1647 * ms, replicaLag: 20 * ms},
+	}},
 	{"the outage happens on a full disk", 1, []trouble{fullDisk{at: 325500 * ms, lasting: 150 * sec}}},
 }
 

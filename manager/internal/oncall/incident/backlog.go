@@ -131,11 +131,10 @@ func (w *window) othersDuring(h lateHarm, wider, narrow subject) (sum ratio) {
 // isLatePartOf reports whether a finding has late harm with the symptom, an endpoint and the time of an episode.
 // Its place can differ, because other gateways had reported then. A second incident would count the same requests.
 func (f *finding) isLatePartOf(e *episode) bool {
-	if !f.isLate || !e.hasSymptom(f) || f.until.Before(e.Since) {
-		return false
-	}
-	// The report that follows the end has lost its symptom to dismissKnownHarm.
-	if !e.lasts() && f.beginning.since.Sub(e.Until) > together {
+	// The reports that touch the episode have lost their symptom to dismissKnownHarm.
+	isEarlier := e.Since.Sub(f.until) > together
+	isLater := !e.lasts() && f.beginning.since.Sub(e.Until) > together
+	if !f.isLate || !e.hasSymptom(f) || isEarlier || isLater {
 		return false
 	}
 	return slices.ContainsFunc(f.endpoints, func(h hit) bool {

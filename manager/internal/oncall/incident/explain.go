@@ -381,6 +381,9 @@ func (w *window) isMixOfUsual(p part) bool {
 // consumers. here has those of the place.
 func (w *window) others(place subject, here ratio) ratio {
 	wider := subject{Group: place.Group, Method: place.Method, Route: place.Route, Backend: place.Backend}
+	if h, isLate := w.lateHarmAt(place); isLate {
+		return w.othersDuring(h, wider, place)
+	}
 	all, _ := w.requests(wider)
 	return ratio{all, w.sum(wider, anyRow)}.minus(here)
 }
