@@ -354,6 +354,18 @@ var regressions = []struct {
 		fullDisk{at: 355500 * ms, lasting: 150 * sec},
 		timing{midnight: 380 * sec, stockPhase: 1647 * ms, replicaLag: 20 * ms},
 	}},
+	{"the final export of a worker overtakes the end of a step", 110080, []trouble{
+		restarts{300288 * ms, 180787 * ms, 157361 * ms, 371581 * ms},
+		rolloutAndRollback{at: 409422 * ms},
+		spool{node: 2, at: 165431 * ms, lasting: 100 * sec},
+		noRetention{},
+		splitExports{},
+		newAttributes{at: 229412 * ms},
+		slowManager{response: 1 * sec},
+		backlog{at: 159 * sec, growing: 110 * sec},
+		refusingManager{at: 182661 * ms, lasting: 50 * sec},
+		timing{midnight: 230 * sec, stockPhase: 2470 * ms, replicaLag: 1 * sec},
+	}},
 	{"the outage happens on a full disk", 1, []trouble{fullDisk{at: 325500 * ms, lasting: 150 * sec}}},
 }
 

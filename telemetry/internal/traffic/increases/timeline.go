@@ -134,6 +134,13 @@ func (t *Timeline) Waits() bool {
 	return slices.ContainsFunc(t.Gaps, func(g Gap) bool { return g.Open })
 }
 
+// WasSkipped reports whether the newest export has overtaken one of time at without opening a gap. The final export
+// of a worker can do that, because it comes at any moment.
+func (t *Timeline) WasSkipped(at int64) bool {
+	hasGap := len(t.Gaps) > 0 && t.Gaps[len(t.Gaps)-1].To > at
+	return t.HasInterval() && !hasGap && at > t.Before+ExportSkew && at < t.Newest-ExportSkew
+}
+
 // WholeUntil returns the start of the first open gap, if that lies before a limit, and otherwise the limit.
 func (t *Timeline) WholeUntil(limit int64) int64 {
 	for _, g := range t.Gaps {

@@ -188,6 +188,9 @@ func (w *Writer) begin() error {
 	if w.Managed && arrival.SpreadUntil != 0 { // A node's steps are otherwise exact.
 		db.losses.add(loss{arrival.Previous, arrival.SpreadUntil, api.GapEstimated, p.Group, p.Node})
 	}
+	if w.Managed && p.WasSkipped(w.Time) && traffic.StartOf(w.Time, traffic.Step) != traffic.StartOf(p.Newest, traffic.Step) {
+		db.losses.add(loss{p.Before, p.Newest, api.GapEstimated, p.Group, p.Node})
+	}
 	// The reason of a failure follows from its call, which can be in another part.
 	if p.splits() && !arrival.IsFurtherPart && w.Time == p.Newest && p.Before != 0 {
 		p.AwaitParts()
