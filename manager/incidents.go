@@ -14,10 +14,10 @@ import (
 	"github.com/binnacle-project/binnacle/rollout/configdiff"
 )
 
-// openIncidents connects the watcher to the traffic, the event log and the alert rules.
-func (m *Manager) openIncidents(ctx context.Context) (err error) {
+// incidentOptions connects the watcher to the traffic, the rollouts and the consumers.
+func (m *Manager) incidentOptions() incident.Options {
 	secret := sha256.Sum256(append([]byte("binnacle incidents "), m.authority.Key().Seed()...))
-	m.incidents, err = m.pipeline.OpenIncidents(ctx, m.traceStore(), incident.Options{
+	return incident.Options{
 		Secret: secret[:], Erased: m.consumers.Erased, Consumers: m.consumers.Names, Traffic: m.evidence(),
 		Endpoints: func(ctx context.Context, g binnacle.Group, n binnacle.Revision) ([]api.Endpoint, error) {
 			_, config, err := m.rollout.Revision(ctx, g, n)
@@ -27,12 +27,9 @@ func (m *Manager) openIncidents(ctx context.Context) (err error) {
 			return endpoints.Summaries(config)
 		},
 		Rollouts: m.rollout.Rollouts, Spares: m.spares, Revoked: m.credentials.IsRevoked, Budgets: m.objectives,
-		Lines:  func(ctx context.Context) []api.Trouble { return m.operatorAPI.Attention(ctx) }, // it opens later
-		Firing: m.alerts.Firing, Alert: m.alerts.Wake,
 		Aged:  m.date.Aged,
 		Ready: m.readyForQueries, Leads: m.store.Leads, CutOff: m.group.CutOff,
-	})
-	return err
+	}
 }
 
 func (m *Manager) scanner() requests.Scanner {

@@ -23,7 +23,6 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/alerting/evaluator"
-	"github.com/binnacle-project/binnacle/alerting/notify"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/audit"
 	"github.com/binnacle-project/binnacle/events"
@@ -60,6 +59,7 @@ import (
 	"github.com/binnacle-project/binnacle/rollout"
 	"github.com/binnacle-project/binnacle/state"
 	"github.com/binnacle-project/binnacle/state/damage"
+	"github.com/binnacle-project/binnacle/state/diskspace"
 	"github.com/binnacle-project/binnacle/telemetry/activity"
 	tsmetrics "github.com/binnacle-project/binnacle/telemetry/metrics"
 	"github.com/binnacle-project/binnacle/telemetry/traces"
@@ -106,7 +106,6 @@ type Manager struct {
 	backups     *backup.Regular
 	alerts      *evaluator.Evaluator
 	silences    *silences.Store
-	notifier    *notify.Notifier
 	incidents   *incident.Watcher
 	self        *selfTelemetry
 	diagnostics *diagnostics.Service
@@ -303,16 +302,6 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		Diagnostics: m.diagnostics.Add, Shares: m.shares, Quotas: m.quotas, Credentials: m.credentials.Page, TakeBack: m.takeBackCredentials, Group: m.group, MaxPolls: o.MaxPolls, MemoryInUse: func() uint64 { return uint64(readMemory().inUse()) }, Log: m.log, Metrics: m.set,
 	})
 
-	if err := m.openAlerts(); err != nil {
-		return nil, err
-	}
-	if err := m.openIncidents(ctx); err != nil {
-		return nil, err
-	}
-	if err := m.openSilences(ctx); err != nil {
-		return nil, err
-	}
-
 	if m.proxies, err = access.ParseTrustedProxies(o.TrustedProxies); err != nil {
 		return nil, err
 	}
@@ -333,20 +322,23 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 	}
 	usage := &limits.Watch{
 		Metrics: m.metrics, Activity: m.activity, MaxSeries: o.maxSeries(debug.SetMemoryLimit(-1)), Heap: o.seriesHeap,
-		Dir: o.DataDir, MetricsBytes: o.MetricsMaxBytes, TracesBytes: o.TracesMaxBytes, Name: m.nodeName,
+		Dir: o.DataDir, DiskUsage: diskspace.Usage, MetricsBytes: o.MetricsMaxBytes, TracesBytes: o.TracesMaxBytes, Name: m.nodeName,
 	}
-	m.operatorAPI = operatorapi.New(operatorapi.Options{
+	err = m.openOnCall(ctx, operatorapi.Options{
 		Consumers: m.consumers, Credentials: m.credentials,
 		SSO: provider, ClusterKey: m.rotator, Group: m.group, Replication: m.replication,
 		Store: m.store, Events: m.events, Access: m.access, Tokens: m.tokens, Registry: m.registry, Keeper: m.keeper,
-		Rollout: m.rollout, Metrics: m.metrics, Traces: m.traces, Activity: m.activity, Audit: m.audit, Refusals: m.refusals,
+		Rollout: m.rollout, Audit: m.audit, Refusals: m.refusals,
 		Telemetry: m.evidence(), TraceAPI: m.traceAPI(), TraceStore: m.traceStore(), Remotes: m.remotes.status, Limits: usage.Troubles,
 		Cluster: m.authority.Cluster(), Name: m.name, Started: m.started, Flags: o.Flags,
 		Addresses: func() (string, string) { return m.HTTPAddr(), m.NodeAddr() },
 		Ready:     m.readyForQueries, Abandoned: m.abandoned, AuditLogs: m.auditLogs, Lease: m.nodeAPI.Lease, Drop: m.drop, WriteMetrics: m.writeMetrics,
-		Notifier: m.notifier, Silences: m.silences, Firing: m.alerts.Firing, Incidents: m.incidents, History: m.incidents, EncryptedKeys: o.keyEncrypter(), BackupCounts: m.backupCounts,
-		Senders: m.senders, Grafana: o.firstDashboard(), Notice: o.Notice, StrictTransport: o.TLSCert != "", Log: m.log,
+		EncryptedKeys: o.keyEncrypter(), BackupCounts: m.backupCounts,
+		Grafana: o.firstDashboard(), Notice: o.Notice, StrictTransport: o.TLSCert != "", Log: m.log,
 	})
+	if err != nil {
+		return nil, err
+	}
 	m.operatorAPI.Add(m.features()...)
 	m.handler = m.operatorAPI.Handler()
 

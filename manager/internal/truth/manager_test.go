@@ -7,10 +7,12 @@ import (
 	"encoding/pem"
 	"fmt"
 	"log/slog"
+	"math"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -20,19 +22,25 @@ import (
 	"go.opentelemetry.io/collector/pdata/pmetric/pmetricotlp"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/alerting/evaluator"
+	"github.com/binnacle-project/binnacle/alerting/notify"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/licensing"
+	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/manager/internal/fleet/nodes"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/filters"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/live"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/pipeline"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/traffic"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident"
+	"github.com/binnacle-project/binnacle/manager/internal/self/limits"
 	"github.com/binnacle-project/binnacle/manager/nodeapi"
+	"github.com/binnacle-project/binnacle/manager/operatorapi"
 	"github.com/binnacle-project/binnacle/manager/peering"
 	"github.com/binnacle-project/binnacle/manager/replication"
 	"github.com/binnacle-project/binnacle/membership"
@@ -78,7 +86,9 @@ type manager struct {
 	nodePort  http.Handler
 	telemetry tally.Metrics
 	incidents *incident.Watcher
+	api       *operatorapi.API
 	routes    *http.ServeMux
+	chat      chat
 
 	ownMetrics *vm.Set
 }
@@ -135,7 +145,7 @@ func (m *manager) start() {
 	p, err := pipeline.Open(ctx, pipeline.Options{
 		MetricsStore: metrics.Options{History: 400 * 24 * time.Hour, Discard: m.discardsSamples, MaxSeriesUnmanaged: m.maxStockSeries},
 		State:        m.state, DataDir: m.dir, Events: m.events, Registry: m.view.Registry, Replication: replicator, Log: m.log, Metrics: set,
-		DiskUsage: func(string) (free, size uint64, _ error) { return m.freeBytes.Load(), diskSize, nil },
+		DiskUsage: m.diskUsage,
 		Ports:     func() api.OTLPReceiver { return api.OTLPReceiver{} },
 	})
 	check(m.t, err)
@@ -147,14 +157,7 @@ func (m *manager) start() {
 		traffic.Embedded
 		tally.Progress
 	}{traffic.Embedded{Store: p.Metrics}, p.Activity}
-	m.incidents, err = p.OpenIncidents(ctx, p.Traces.Reader(), incident.Options{
-		Traffic: m.telemetry, Rollouts: m.view.Rollout.Rollouts, Ready: replicator.Ready, Leads: m.state.Leads,
-		Lines:  func(context.Context) []api.Trouble { return nil },
-		Firing: func() []api.Alert { return nil },
-		CutOff: func() bool { return false },
-		Alert:  func() {},
-	})
-	check(m.t, err)
+	m.openOnCall(ctx, replicator)
 	m.addRoutes()
 	nodePort := http.NewServeMux()
 	nodeapi.New(nodeapi.Options{
@@ -164,9 +167,7 @@ func (m *manager) start() {
 	m.nodePort = nodePort
 
 	var loops sync.WaitGroup
-	for _, f := range append(p.Features(), feature.Feature{Run: m.incidents.Run}) {
-		loops.Go(func() { check(m.t, f.Run(ctx)) })
-	}
+	loops.Go(func() { check(m.t, m.api.Run(ctx)) })
 	m.running = true
 	m.stop = func() {
 		m.running = false
@@ -178,6 +179,47 @@ func (m *manager) start() {
 		check(m.t, p.Close())
 		check(m.t, replicator.Close(m.t.Context()))
 	}
+}
+
+func (m *manager) diskUsage(string) (free, size uint64, _ error) {
+	return m.freeBytes.Load(), diskSize, nil
+}
+
+// openOnCall opens the incidents, the status, the rules and the receivers with their default settings.
+func (m *manager) openOnCall(ctx context.Context, replicator *replication.Replicator) {
+	p := m.pipeline
+	usage := &limits.Watch{
+		Metrics: p.Metrics, Activity: p.Activity, Dir: m.dir, DiskUsage: m.diskUsage,
+		Heap: func() (live, most int64) { return 0, math.MaxInt64 },
+		Name: func(binnacle.NodeID) string { return "" },
+	}
+	rights, err := access.Open(ctx, access.Options{Store: m.state, TokensDir: filepath.Join(m.dir, "tokens"), Log: m.log})
+	check(m.t, err)
+	s, err := oncall.Open(ctx, oncall.Options{
+		Incidents: incident.Options{
+			Traffic: m.telemetry, Rollouts: m.view.Rollout.Rollouts, Ready: replicator.Ready, Leads: m.state.Leads,
+			CutOff: func() bool { return false },
+		},
+		Status: operatorapi.Options{
+			Store: m.state, Events: m.events, Registry: m.view.Registry, Keeper: m.view.Keeper, Rollout: m.view.Rollout,
+			TraceStore: p.Traces.Reader(), Replication: replicator, Lease: m.view.Lease, Limits: usage.Troubles,
+			Access: rights, Name: alone{}.Self().Name, Log: m.log,
+			Addresses: func() (operators, nodes string) { return "", "" },
+		},
+		Rules: evaluator.Options{
+			Interval: 15 * sec, WriteOwn: m.ownMetrics.WritePrometheus, Appendable: p.Metrics.RuleAppendable(), Log: m.log,
+		},
+		Receivers: notify.Options{
+			Settings:  notify.Settings{Webhooks: []string{"slack=http://chat.test/"}, Repeat: notify.DefaultRepeat},
+			Transport: &m.chat, Dir: filepath.Join(m.dir, "alerts"), Log: m.log,
+		},
+		Pipeline: p,
+		Cluster:  "truth",
+		Metrics:  m.ownMetrics,
+	})
+	check(m.t, err)
+	m.incidents = s.Incidents
+	m.api = s.API
 }
 
 // alone is a group of one manager.
@@ -226,7 +268,9 @@ func (m *manager) addRoutes() {
 	m.routes = http.NewServeMux()
 	m.routes.Handle("/prometheus/", m.view.Metrics.Handler("/prometheus/api/v1"))
 	serviceAt := m.view.Senders.ServiceAt
+	overview := slices.IndexFunc(m.api.Features(), func(f feature.Feature) bool { return f.Name == "overview" })
 	for _, f := range []feature.Feature{
+		m.api.Features()[overview],
 		traffic.API{Reader: traffic.Reader{Metrics: m.telemetry, Recent: new(tally.Recent)}, Catalog: &filters.Catalog{Metrics: m.telemetry}, Services: m.view.Services, ServiceAt: serviceAt}.Feature(),
 		live.API{Activity: m.view.Activity, ServiceAt: serviceAt}.Feature(),
 		nodes.API{View: m.view}.Feature(),

@@ -10,7 +10,6 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/report/words"
-	"github.com/binnacle-project/binnacle/state/diskspace"
 	"github.com/binnacle-project/binnacle/telemetry/metrics"
 )
 
@@ -33,7 +32,7 @@ func (w *Watch) diskLimits(senders []metrics.Sender) []limit {
 		store("metrics", w.MetricsBytes, "shorten --metrics-retention", w.mostSeries(senders)),
 		store("traces", w.TracesBytes, "shorten --traces-retention or set --traces-sample", func() string { return "" }),
 	}
-	if free, size, err := diskspace.Usage(w.Dir); err == nil { // The stores log an error.
+	if free, size, err := w.DiskUsage(w.Dir); err == nil { // The stores log an error.
 		all = append(all, diskLimit(folders, int64(free), int64(size)))
 	}
 	return all

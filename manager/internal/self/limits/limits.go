@@ -36,6 +36,8 @@ type Watch struct {
 	// Dir is the data directory. MetricsBytes and TracesBytes limit two of its folders, unless they are 0.
 	Dir                       string
 	MetricsBytes, TracesBytes int64
+	// DiskUsage is diskspace.Usage, unless a test replaces it.
+	DiskUsage func(dir string) (free, size uint64, err error)
 	// Name returns the name of an enrolled node, or "".
 	Name func(binnacle.NodeID) string
 

@@ -18,13 +18,14 @@ import (
 	"github.com/binnacle-project/binnacle/internal/testing/fleet"
 	"github.com/binnacle-project/binnacle/otlp"
 	"github.com/binnacle-project/binnacle/otlp/wire"
+	"github.com/binnacle-project/binnacle/state/diskspace"
 	"github.com/binnacle-project/binnacle/telemetry/activity"
 	"github.com/binnacle-project/binnacle/telemetry/metrics"
 )
 
 // play sends a minute of the small fleet to stores with these limits.
 func play(t *testing.T, series metrics.Options, streams activity.Options) *Watch {
-	w := &Watch{Dir: t.TempDir(), MaxSeries: series.MaxSeries, Name: func(id binnacle.NodeID) string { return "node " + string(id) }}
+	w := &Watch{DiskUsage: diskspace.Usage, Dir: t.TempDir(), MaxSeries: series.MaxSeries, Name: func(id binnacle.NodeID) string { return "node " + string(id) }}
 	w.Heap = func() (int64, int64) { return 1e9, math.MaxInt64 }
 	series.Dir = filepath.Join(w.Dir, "metrics")
 	var err error

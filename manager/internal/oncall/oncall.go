@@ -1,0 +1,184 @@
+// Package oncall assembles the way from the traffic to a message, for package manager and for the test that
+// compares all messages with the clients' log:
+//
+//	incidents, deploys and other features → status → alert rules → receivers
+//
+// The packages below it do the work. Stores, listeners and tokens are left to its caller.
+package oncall
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	vm "github.com/VictoriaMetrics/metrics"
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/alerting/evaluator"
+	"github.com/binnacle-project/binnacle/alerting/notify"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/manager/internal/feature"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/deploys"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/pipeline"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/silences"
+	"github.com/binnacle-project/binnacle/manager/operatorapi"
+	"github.com/binnacle-project/binnacle/telemetry/metrics"
+)
+
+// Options configure a Service. All are required.
+type Options struct {
+	// These have what an operator sets, and what comes from the rest of the manager. Open fills in what
+	// connects the parts.
+	Incidents incident.Options
+	Status    operatorapi.Options
+	Rules     evaluator.Options
+	Receivers notify.Options
+
+	Pipeline *pipeline.Pipeline
+	// Cluster is the label "cluster" of the alerts that are sent.
+	Cluster string
+	Metrics *vm.Set
+}
+
+// A Service has the parts that tell people what is wrong. API.Run runs their loops.
+type Service struct {
+	Incidents *incident.Watcher
+	// API has the status. The caller adds the features that are not among these parts.
+	API      *operatorapi.API
+	Rules    *evaluator.Evaluator
+	Notifier *notify.Notifier
+	Silences *silences.Store
+
+	o       Options
+	deploys *deploys.Watcher
+}
+
+// Open opens the parts. They call each other in a circle, so none may run before all are open.
+func Open(ctx context.Context, o Options) (*Service, error) {
+	s := &Service{o: o}
+	if err := s.openNotifier(); err != nil {
+		return nil, fmt.Errorf("set up the alert receivers: %w", err)
+	}
+	if err := s.openRules(); err != nil {
+		return nil, fmt.Errorf("--alert-rules: %w", err)
+	}
+	if err := s.openIncidents(ctx); err != nil {
+		return nil, err
+	}
+	if err := s.openSilences(ctx); err != nil {
+		return nil, err
+	}
+	s.deploys = deploys.New(deploys.Options{
+		Runs:    o.Pipeline.Runs,
+		Traffic: o.Incidents.Traffic,
+		Events:  o.Status.Events,
+		Leads:   func() bool { return o.Incidents.Leads() && o.Incidents.Ready() },
+		Log:     o.Status.Log,
+	})
+	s.openStatus()
+	return s, nil
+}
+
+func (s *Service) openNotifier() (err error) {
+	o := s.o.Receivers
+	o.Store = s.o.Status.Store
+	o.Labels = map[string]string{"cluster": s.o.Cluster}
+	o.Instance = s.o.Status.Name
+	o.Metrics = s.o.Metrics
+	o.Incident = s.incidentOf
+	o.Silenced = func(a api.Alert, in api.Incident, at time.Time) bool {
+		return s.Silences.Matching(a, in, at) != nil
+	}
+	o.Covered = func(a api.Alert) bool { return s.Incidents.Covers(a) }
+	o.Sent = func(ctx context.Context, id, text string) error {
+		return s.Incidents.Append(ctx, id, api.TimelineEntry{Kind: "notified", Text: text})
+	}
+	s.Notifier, err = notify.Open(o)
+	return err
+}
+
+// incidentOf is notify.Options.Incident.
+func (s *Service) incidentOf(a api.Alert, id string) (api.Incident, bool) {
+	in, ok := s.Silences.Incident(a, id)
+	cause := s.Incidents.CauseOf(a)
+	if cause != "" && id == "" { // The history may not have the alert yet.
+		in.Kind = api.IncidentAlert
+		in.Cause = cause
+		return in, true
+	}
+	return in, ok
+}
+
+func (s *Service) openRules() (err error) {
+	o := s.o.Rules
+	o.Query = s.query
+	o.Queryable = s.o.Pipeline.Metrics.Queryable()
+	o.OwnLabels = labels.FromStrings(binnacle.LabelJob, binnacle.ServiceManager, binnacle.LabelInstance, s.o.Status.Name)
+	o.Notify = s.Notifier.Update
+	o.Hold = s.Notifier.Hold
+	o.Metrics = s.o.Metrics
+	s.Rules, err = evaluator.New(o)
+	return err
+}
+
+// query fails while the store takes nothing. The missing data would resolve every alert about traffic otherwise.
+func (s *Service) query(ctx context.Context, expr string, at time.Time) (promql.Vector, error) {
+	store := s.o.Pipeline.Metrics
+	if store.ReadOnly() {
+		return nil, metrics.ErrReadOnly
+	}
+	return store.Query(ctx, expr, at)
+}
+
+func (s *Service) openIncidents(ctx context.Context) (err error) {
+	o := s.o.Incidents
+	o.Lines = func(ctx context.Context) []api.Trouble { return s.API.Attention(ctx) }
+	o.Firing = s.Rules.Firing
+	o.Alert = s.Rules.Wake
+	s.Incidents, err = s.o.Pipeline.OpenIncidents(ctx, s.o.Status.TraceStore, o)
+	return err
+}
+
+func (s *Service) openSilences(ctx context.Context) (err error) {
+	s.Silences, err = silences.Open(ctx, silences.Options{
+		State:   s.o.Status.Store,
+		History: s.Incidents,
+		Firing:  s.Rules.Firing,
+		Cluster: s.o.Cluster,
+		Log:     s.o.Receivers.Log.With("component", "alerts"),
+		NodeName: func(id binnacle.NodeID) string {
+			record, _ := s.o.Status.Registry.Record(id)
+			return cmp.Or(record.Name, string(id))
+		},
+	})
+	return err
+}
+
+// openStatus builds the list of what is wrong, and gives it to the alert rules as gauges.
+func (s *Service) openStatus() {
+	o, p := s.o.Status, s.o.Pipeline
+	o.Metrics = p.Metrics
+	o.Traces = p.Traces
+	o.Activity = p.Activity
+	o.Senders = p.Senders
+	o.Notifier = s.Notifier
+	o.Silences = s.Silences
+	o.Firing = s.Rules.Firing
+	o.Incidents = s.Incidents
+	o.History = s.Incidents
+	s.API = operatorapi.New(o)
+	s.API.Add(p.Features()...)
+	s.API.Add(
+		s.deploys.Feature(),
+		s.Incidents.Feature(),
+		silences.API{Silences: s.Silences, History: s.Incidents}.Feature(),
+		feature.Feature{Name: "incidents", Run: s.Incidents.Run},
+		feature.Feature{Name: "alert rules", Run: s.Rules.Run},
+		feature.Feature{Name: "alert receivers", Run: s.Notifier.Run},
+	)
+	s.o.Metrics.RegisterMetricsWriter(s.API.WriteGauges)
+}

@@ -1,0 +1,102 @@
+package truth
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+// A chat is a Slack webhook without a socket.
+type chat struct {
+	mu    sync.Mutex // guards lines
+	lines []line
+}
+
+// A line is what a message says of one alert.
+type line struct {
+	at time.Time
+	// message numbers the message that has the line.
+	message     int
+	state, text string
+}
+
+var stateAndText = regexp.MustCompile(`(?m)^\*?([A-Z]{6,})\*? (.*)$`)
+
+// RoundTrip takes a message.
+func (c *chat) RoundTrip(req *http.Request) (*http.Response, error) {
+	defer req.Body.Close()
+	var body struct{ Text string }
+	if err := json.NewDecoder(req.Body).Decode(&body); err != nil {
+		return nil, err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	message := len(c.lines)
+	for _, m := range stateAndText.FindAllStringSubmatch(body.Text, -1) {
+		c.lines = append(c.lines, line{time.Now(), message, m[1], m[2]})
+	}
+	return httptest.NewRecorder().Result(), nil
+}
+
+func (c *chat) read() []line {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Clone(c.lines)
+}
+
+func (l line) String() string {
+	return fmt.Sprintf("%s %s %s", l.at.UTC().Format(time.TimeOnly), l.state, l.text)
+}
+
+func (l line) has(words string) bool { return strings.Contains(l.text, words) }
+
+func (l line) isEnd() bool { return l.state == "RESOLVED" || l.state == "CLOSED" }
+
+// A topic is what a line is about.
+type topic string
+
+const (
+	ofRequests  topic = "harmed requests"
+	ofUsual4xx  topic = "a backend's usual 4xx"
+	ofAbsence   topic = "missing requests"
+	ofSilence   topic = "silent gateways"
+	ofCrashLoop topic = "a crash loop"
+	ofDisk      topic = "the disk"
+)
+
+func (l line) topic() topic {
+	switch {
+	case l.has("return_error_code"):
+		return ofUsual4xx
+	case l.has("per second before"):
+		return ofAbsence
+	case l.has("No gateway"):
+		return ofSilence
+	case l.has("restarted") && l.has("crash loop"):
+		return ofCrashLoop
+	case l.has("disk"):
+		return ofDisk
+	}
+	return ofRequests
+}
+
+var (
+	// claimedTimes matches the start and the end in a sentence. The time of a deploy follows another verb.
+	claimedTimes    = regexp.MustCompile(`(?:since|from|at) (\d\d:\d\d) UTC(?: to (\d\d:\d\d) UTC)?`)
+	claimedLength   = regexp.MustCompile(`It lasted (\w+)`)
+	claimedRequests = regexp.MustCompile(`Affected: ([\d,]+) request`)
+	claimedPercent  = regexp.MustCompile(`About (\d+) % of`)
+	presentTense    = regexp.MustCompile(`\b(have|has) .* since \d`)
+)
+
+// minute returns the start of the minute that a line of the same day names.
+func (l line) minute(clock string) time.Time {
+	sinceMidnight, _ := time.ParseDuration(strings.Replace(clock, ":", "h", 1) + "m") // The pattern has only digits.
+	return l.at.Truncate(24 * time.Hour).Add(sinceMidnight)
+}
