@@ -48,6 +48,7 @@ import (
 	"github.com/binnacle-project/binnacle/otlp"
 	"github.com/binnacle-project/binnacle/rollout"
 	"github.com/binnacle-project/binnacle/state"
+	"github.com/binnacle-project/binnacle/state/diskspace"
 	"github.com/binnacle-project/binnacle/state/statetest"
 	"github.com/binnacle-project/binnacle/telemetry/metrics"
 )
@@ -145,7 +146,7 @@ func (m *manager) start() {
 	p, err := pipeline.Open(ctx, pipeline.Options{
 		MetricsStore: metrics.Options{History: 400 * 24 * time.Hour, Discard: m.discardsSamples, MaxSeriesUnmanaged: m.maxStockSeries},
 		State:        m.state, DataDir: m.dir, Events: m.events, Registry: m.view.Registry, Replication: replicator, Log: m.log, Metrics: set,
-		DiskUsage: m.diskUsage,
+		DiskUsage: func(string) (free, size uint64, _ error) { return m.freeBytes.Load(), diskSize, nil },
 		Ports:     func() api.OTLPReceiver { return api.OTLPReceiver{} },
 	})
 	check(m.t, err)
@@ -181,15 +182,14 @@ func (m *manager) start() {
 	}
 }
 
-func (m *manager) diskUsage(string) (free, size uint64, _ error) {
-	return m.freeBytes.Load(), diskSize, nil
-}
-
 // openOnCall opens the incidents, the status, the rules and the receivers with their default settings.
 func (m *manager) openOnCall(ctx context.Context, replicator *replication.Replicator) {
 	p := m.pipeline
 	usage := &limits.Watch{
-		Metrics: p.Metrics, Activity: p.Activity, Dir: m.dir, DiskUsage: m.diskUsage,
+		Metrics: p.Metrics, Activity: p.Activity, Dir: m.dir,
+		Stat: func(string) (diskspace.Disk, error) {
+			return diskspace.Disk{FreeBytes: m.freeBytes.Load(), Bytes: diskSize}, nil
+		},
 		Heap: func() (live, most int64) { return 0, math.MaxInt64 },
 		Name: func(binnacle.NodeID) string { return "" },
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/report/words"
+	"github.com/binnacle-project/binnacle/state/diskspace"
 	"github.com/binnacle-project/binnacle/telemetry/metrics"
 )
 
@@ -32,10 +33,34 @@ func (w *Watch) diskLimits(senders []metrics.Sender) []limit {
 		store("metrics", w.MetricsBytes, "shorten --metrics-retention", w.mostSeries(senders)),
 		store("traces", w.TracesBytes, "shorten --traces-retention or set --traces-sample", func() string { return "" }),
 	}
-	if free, size, err := w.DiskUsage(w.Dir); err == nil { // The stores log an error.
-		all = append(all, diskLimit(folders, int64(free), int64(size)))
+	switch d, err := w.Stat(w.Dir); {
+	case err != nil: // The stores log it.
+	case lacksInodes(d):
+		all = append(all, inodeLimit(d))
+	default:
+		all = append(all, diskLimit(folders, int64(d.FreeBytes), int64(d.Bytes)))
 	}
 	return all
+}
+
+// lacksInodes reports whether a disk has few inodes, and would run out of them before its bytes.
+func lacksInodes(d diskspace.Disk) bool {
+	// A program that fills the disk with small files needs some time for so many.
+	const ampleInodes = 50_000
+
+	bytesAreFull := d.FreeBytes < ample && d.FreeBytes <= d.Free()
+	return d.HasFewInodes() && d.FreeInodes < ampleInodes && !bytesAreFull
+}
+
+// inodeLimit returns the use of the disk's inodes. It has the key of diskLimit, because the effect is the same.
+func inodeLimit(d diskspace.Disk) limit {
+	most := max(int64(d.Inodes)-reserve/diskspace.BytesPerInode, 1)
+	return limit{
+		key: "disk", subject: "The manager's disk", link: "/managers", severity: api.Critical,
+		used: int64(d.Inodes - d.FreeInodes), max: most, name: words.Exact(int(most)) + " inodes",
+		effect: "changes and telemetry are refused", remedy: "delete files, which `du --inodes` finds",
+		user: func() string { return "" },
+	}
 }
 
 // diskLimit returns the use of the disk. A disk that others fill counts only once it has less left

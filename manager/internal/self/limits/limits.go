@@ -14,6 +14,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/report/words"
+	"github.com/binnacle-project/binnacle/state/diskspace"
 	"github.com/binnacle-project/binnacle/telemetry/activity"
 	"github.com/binnacle-project/binnacle/telemetry/metrics"
 )
@@ -36,8 +37,8 @@ type Watch struct {
 	// Dir is the data directory. MetricsBytes and TracesBytes limit two of its folders, unless they are 0.
 	Dir                       string
 	MetricsBytes, TracesBytes int64
-	// DiskUsage is diskspace.Usage, unless a test replaces it.
-	DiskUsage func(dir string) (free, size uint64, err error)
+	// Stat describes the disk of a folder.
+	Stat func(dir string) (diskspace.Disk, error)
 	// Name returns the name of an enrolled node, or "".
 	Name func(binnacle.NodeID) string
 

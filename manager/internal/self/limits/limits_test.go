@@ -25,7 +25,7 @@ import (
 
 // play sends a minute of the small fleet to stores with these limits.
 func play(t *testing.T, series metrics.Options, streams activity.Options) *Watch {
-	w := &Watch{DiskUsage: diskspace.Usage, Dir: t.TempDir(), MaxSeries: series.MaxSeries, Name: func(id binnacle.NodeID) string { return "node " + string(id) }}
+	w := &Watch{Stat: diskspace.Stat, Dir: t.TempDir(), MaxSeries: series.MaxSeries, Name: func(id binnacle.NodeID) string { return "node " + string(id) }}
 	w.Heap = func() (int64, int64) { return 1e9, math.MaxInt64 }
 	series.Dir = filepath.Join(w.Dir, "metrics")
 	var err error
@@ -143,6 +143,18 @@ func TestDisk(t *testing.T) {
 	f(1, 1, 100, api.Warning)
 	f(1, 0.1, 100, api.Critical)
 	f(0.2, 0.8, 1, "")
+}
+
+func TestInodes(t *testing.T) {
+	for free, want := range map[uint64]api.Severity{100_000: "", 40_000: api.Warning, 100: api.Critical} {
+		var got api.Severity
+		if d := (diskspace.Disk{FreeBytes: 9e9, Bytes: 10e9, FreeInodes: free, Inodes: 655_360}); lacksInodes(d) {
+			got = inodeLimit(d).trouble().Severity
+		}
+		if got != want {
+			t.Errorf("with %d free inodes: got %q; want %q", free, got, want)
+		}
+	}
 }
 
 func TestMain(m *testing.M) {
