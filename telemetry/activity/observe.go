@@ -48,6 +48,10 @@ func (in *ingest) publish(x *rowstore.Update) {
 	o := &in.observed
 	o.FailedCalls = x.Suspects
 	since := min(cmp.Or(x.Previous*1e6, in.from), in.at)
+	// No gateway has reported the time before a new process began. It was not a time without requests.
+	if started := x.Start * 1e6; !in.origin.Managed && started > since+int64(tally.ExportSkew) && started < in.at {
+		since = started
+	}
 	isTooOld := in.wall-since > max(int64(tally.MaxDelay), in.lateAfter)
 	// An export after a gap that adds nothing does not show that there were no requests. Its spool does.
 	mayOvertakeSpool := in.at-since > in.lateAfter && len(x.List) == 0
