@@ -60,6 +60,8 @@ type lateGateway struct {
 	tally.Delivery
 	// refusal is why its exports do not arrive, or nil.
 	refusal *api.RefusedSender
+	// hasLeft says that it may have stopped, while others of its group report.
+	hasLeft bool
 }
 
 func (g *lateGateway) isSilent(now time.Time) bool { return now.Sub(g.Heard) > g.LateAfter }
@@ -103,12 +105,13 @@ func (p *Pipeline) lateGateways(nodes []api.Node, now time.Time) map[binnacle.Gr
 			hasFresh[n.Group] = true
 		}
 		if !isFresh || !d.SpooledSince.IsZero() {
-			all = append(all, lateGateway{n, d, p.Senders.RefusalOf(n.ID)})
+			all = append(all, lateGateway{node: n, Delivery: d, refusal: p.Senders.RefusalOf(n.ID)})
 		}
 	}
 	late := map[binnacle.Group][]lateGateway{}
 	for _, g := range all {
 		if group := g.node.Group; g.isMissed(now, hasFresh[group]) {
+			g.hasLeft = hasFresh[group] && g.mayHaveStopped(now)
 			late[group] = append(late[group], g)
 		}
 	}
@@ -141,8 +144,13 @@ func (p *Pipeline) delayLine(group binnacle.Group, late []lateGateway, now time.
 	if len(late) > 1 {
 		who += " and " + words.Plural(len(late)-1, "other gateway")
 	}
+	// The summary names late counts. Replicas that leave while others report are no reason to doubt the counts.
+	kind := "/left"
+	if slices.ContainsFunc(late, func(g lateGateway) bool { return !g.hasLeft }) {
+		kind = "/late"
+	}
 	line := api.Trouble{
-		Key: "counts/" + cmp.Or(string(group), "unmanaged") + "/late", Severity: api.Info, Group: group, Link: "/senders",
+		Key: "counts/" + cmp.Or(string(group), "unmanaged") + kind, Severity: api.Info, Group: group, Link: "/senders",
 		Subject: "The counts of " + who,
 		Text:    p.describeDelay(worst, now),
 	}

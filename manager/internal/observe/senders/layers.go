@@ -65,6 +65,8 @@ func (one *sender) layerAdvice() string {
 	switch {
 	case one.dialect != dialect.KrakenD:
 		return ""
+	case one.signals[metrics].IsZero() && time.Since(one.last) > silentAfter(0, false):
+		return "It has stopped sending before its first export of metrics, so its requests are not counted."
 	case one.signals[metrics].IsZero():
 		return "It has sent no metrics yet, and traffic is counted from those. If none follow, set disable_metrics of its exporter to false" + where
 	case one.lacksRequests():

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/telemetry/activity"
 )
@@ -20,28 +21,67 @@ func (s *Service) WithoutReplaced(all []activity.Sender) []activity.Sender {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	isSilent := func(g activity.Sender) bool { return g.Gateway && time.Since(g.LastSeen) > s.SilentAfter(g.ID) }
-	// newest has the first export of each group's youngest gateway that reports.
-	newest := map[binnacle.Group]time.Time{}
+	gone := s.replacedLocked(all)
+	return slices.DeleteFunc(all, func(g activity.Sender) bool { return gone[g.ID] })
+}
+
+// successors is what the gateways of a group show that have outlived another.
+type successors struct {
+	// started is the first export of the youngest, and heard the latest export of all.
+	started, heard time.Time
+}
+
+// replacedLocked returns the gateways that nobody misses. It judges each by those that have outlived it, whether
+// they still report or not, so an outage brings none of them back.
+func (s *Service) replacedLocked(all []activity.Sender) map[binnacle.NodeID]bool {
+	byGroup := map[binnacle.Group][]activity.Sender{}
 	for _, g := range all {
-		one := s.others[senderID{g.ID, g.Service}]
-		if one != nil && g.Gateway && !isSilent(g) && !one.first.Before(newest[g.Group]) {
-			newest[g.Group] = one.first
+		if g.Gateway {
+			byGroup[g.Group] = append(byGroup[g.Group], g)
 		}
 	}
-	return slices.DeleteFunc(all, func(g activity.Sender) bool {
-		if !isSilent(g) {
-			return false
+	gone := map[binnacle.NodeID]bool{}
+	for _, list := range byGroup {
+		slices.SortFunc(list, func(a, b activity.Sender) int { return b.LastSeen.Compare(a.LastSeen) })
+		var next successors
+		counted := 0 // The gateways before this index are in next.
+		for _, g := range list {
+			silentAfter := s.SilentAfter(g.ID)
+			for ; list[counted].LastSeen.Sub(g.LastSeen) > silentAfter/2; counted++ {
+				next.add(list[counted], s.others[senderID{list[counted].ID, list[counted].Service}])
+			}
+			gone[g.ID] = time.Since(g.LastSeen) > silentAfter && s.isReplacedLocked(g, next)
 		}
-		started, hasOthers := newest[g.Group]
-		one := s.others[senderID{g.ID, g.Service}]
-		if one == nil || one.sourceKey == "" { // It has not reported since the manager started.
-			return hasOthers && (started.After(g.LastSeen) || !s.isExpectedLocked(g.ID))
-		}
-		isReplaced := tally.Replaces(started, one.first, g.LastSeen)
-		isUnexpected := s.sources[one.sourceKey] == nil || s.o.Grouping.isEphemeral(one.environment)
-		return isReplaced || isUnexpected || (hasOthers && time.Since(g.LastSeen) > missedFor)
-	})
+	}
+	return gone
+}
+
+func (n *successors) add(g activity.Sender, one *sender) {
+	if one != nil && one.first.After(n.started) {
+		n.started = one.first
+	}
+	if g.LastSeen.After(n.heard) {
+		n.heard = g.LastSeen
+	}
+}
+
+func (s *Service) isReplacedLocked(g activity.Sender, next successors) bool {
+	isOutlived := !next.heard.IsZero()
+	one := s.others[senderID{g.ID, g.Service}]
+	if one == nil || one.sourceKey == "" { // It has not reported since the manager started.
+		return isOutlived && (next.started.After(g.LastSeen) || !s.isExpectedLocked(g.ID))
+	}
+	isUnexpected := s.sources[one.sourceKey] == nil || s.o.Grouping.isEphemeral(one.environment)
+	return isUnexpected || tally.Replaces(next.started, one.first, g.LastSeen) || next.heard.Sub(g.LastSeen) > missedFor
+}
+
+// withoutReplaced is WithoutReplaced for the list of senders.
+func (s *Service) withoutReplaced(list []api.Sender) []api.Sender {
+	gateways := s.Complete(nil)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	gone := s.replacedLocked(gateways)
+	return slices.DeleteFunc(list, func(one api.Sender) bool { return one.Counted && gone[one.ID] })
 }
 
 // isExpectedLocked reports whether a gateway is among those that reported last for their source.

@@ -145,7 +145,7 @@ func (s *Service) Run(ctx context.Context) error {
 
 // List returns the senders, those with advice first and nodes last.
 func (s *Service) List() api.SenderList {
-	list := api.SenderList{Items: s.Others(), Refused: s.Refusals(), Declarations: s.Declarations(), Receiver: s.o.Receiver()}
+	list := api.SenderList{Items: s.withoutReplaced(s.Others()), Refused: s.Refusals(), Declarations: s.Declarations(), Receiver: s.o.Receiver()}
 	nodes := s.o.Nodes()
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -185,7 +185,7 @@ func (s *Service) Counts() *api.SenderCounts {
 		refused[r.Address] = true
 	}
 	counts := &api.SenderCounts{Refused: len(refused)}
-	for _, one := range s.Others() {
+	for _, one := range s.withoutReplaced(s.Others()) {
 		if one.Counted {
 			counts.Counted++
 		} else {
