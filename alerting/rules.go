@@ -201,7 +201,7 @@ func Rules() []Rule {
 		troubleRule(TroubleRule, Critical),
 		troubleRule(TroubleWarningRule, Warning),
 		{
-			Name: "BinnacleBackendErrors", For: 3 * time.Minute, Severity: Critical, Traffic: true, Redundant: true,
+			Name: BackendErrorsRule, For: 3 * time.Minute, Severity: Critical, Traffic: true, Redundant: true,
 			// For is longer than the window, so one short burst does not fire. Nor do a few
 			// errors of a backend that is rarely called.
 			Expr: `(sum by (server_address, server_port) (increase(backend:http_client_request_duration_seconds_count{outcome="error"}[2m])) >= 5)` +
@@ -217,7 +217,7 @@ func Rules() []Rule {
 			Description: "Nodes send its calls to the backend's healthy hosts, if there are any, and keep retrying it. Run `binnacle backends show` to see the error and the affected nodes.",
 		},
 		{
-			Name: "BinnacleFleetErrors", For: 5 * time.Minute, Severity: Critical, Traffic: true, Redundant: true,
+			Name: FleetErrorsRule, For: 5 * time.Minute, Severity: Critical, Traffic: true, Redundant: true,
 			Expr: `sum by (group) (rate(group:http_server_request_duration_seconds_count{outcome="error"}[5m]))` +
 				` / sum by (group) (rate(group:http_server_request_duration_seconds_count[5m])) > 0.05`,
 			Summary:     "Error rate above 5 % {{ with $labels.group }}in group {{ . }}{{ else }}on unmanaged gateways{{ end }}",

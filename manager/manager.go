@@ -322,7 +322,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 	}
 	usage := &limits.Watch{
 		Metrics: m.metrics, Activity: m.activity, MaxSeries: o.maxSeries(debug.SetMemoryLimit(-1)), Heap: o.seriesHeap,
-		Dir: o.DataDir, DiskUsage: diskspace.Usage, MetricsBytes: o.MetricsMaxBytes, TracesBytes: o.TracesMaxBytes, Name: m.nodeName,
+		Dir: o.DataDir, Stat: diskspace.Stat, MetricsBytes: o.MetricsMaxBytes, TracesBytes: o.TracesMaxBytes, Name: m.nodeName,
 	}
 	err = m.openOnCall(ctx, operatorapi.Options{
 		Consumers: m.consumers, Credentials: m.credentials,

@@ -11,9 +11,11 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"net/url"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
@@ -72,6 +74,9 @@ type Evaluator struct {
 	failures *metrics.Counter
 	groups   []*rules.Group // a copy, since manager is locked while it waits for evaluations to stop
 
+	// pending has the alerts that wait out their "for", by group. It is replaced, never changed.
+	pending atomic.Pointer[map[string][]api.Alert]
+
 	wake    chan struct{}
 	ownTurn sync.Mutex // held while the group that reads own is evaluated
 
@@ -104,6 +109,7 @@ func New(o Options) (*Evaluator, error) {
 		opts: o, file: file, own: own, cancel: cancel, wake: make(chan struct{}, 1), byGroup: map[string][]api.Alert{}, failing: map[rules.Rule]bool{},
 		failures: o.Metrics.NewCounter("binnacle_alerts_evaluation_failures_total"),
 	}
+	e.pending.Store(&map[string][]api.Alert{})
 	e.manager = rules.NewManager(&rules.ManagerOptions{
 		Context: ctx, GroupLoader: file, QueryFunc: e.query, ExternalURL: page,
 		Appendable: o.Appendable, Queryable: o.Queryable, OutageTolerance: outageTolerance,
@@ -162,6 +168,14 @@ func (e *Evaluator) Firing() []api.Alert {
 	return e.firingLocked()
 }
 
+// Pending returns the alerts whose condition holds, but not yet for long enough. Options.Notify may call it.
+func (e *Evaluator) Pending() (all []api.Alert) {
+	for _, alerts := range *e.pending.Load() {
+		all = append(all, alerts...)
+	}
+	return all
+}
+
 func (e *Evaluator) firingLocked() []api.Alert {
 	all := []api.Alert{}
 	for _, alerts := range e.byGroup {
@@ -199,7 +213,7 @@ func (e *Evaluator) evaluate(ctx context.Context, g *rules.Group, at time.Time) 
 func (e *Evaluator) publish(g *rules.Group) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	var firing []api.Alert
+	var firing, pending []api.Alert
 	for _, rule := range g.AlertingRules() {
 		err := rule.LastError()
 		if err != nil {
@@ -212,12 +226,18 @@ func (e *Evaluator) publish(g *rules.Group) {
 		active := rule.ActiveAlerts()
 		redundant := len(active) > 0 && e.file.redundant(rule)
 		for _, a := range active {
+			alert := api.Alert{Labels: a.Labels.Map(), Annotations: a.Annotations.Map(), Since: a.ActiveAt.UTC(), Redundant: redundant}
 			if a.State == rules.StateFiring {
-				firing = append(firing, api.Alert{Labels: a.Labels.Map(), Annotations: a.Annotations.Map(), Since: a.ActiveAt.UTC(), Redundant: redundant})
+				firing = append(firing, alert)
+			} else {
+				pending = append(pending, alert)
 			}
 		}
 	}
 	e.byGroup[g.Name()] = firing
+	allPending := maps.Clone(*e.pending.Load())
+	allPending[g.Name()] = pending
+	e.pending.Store(&allPending)
 	if e.opts.Hold != nil {
 		e.holdLocked(time.Now())
 	}

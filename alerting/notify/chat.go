@@ -42,7 +42,7 @@ func (m message) lines() []chatLine {
 	for i, e := range shown {
 		severity, sentence := e.says()
 		state, summary, since := string(severity), short(sentence), e.Since.UTC().Format(moment)
-		timed := alerting.IncidentOf(e.Alert) != "" // its sentence has its times, and its alert lags behind
+		timed := alerting.IncidentOf(e.Alert) != "" || e.hasAccount // its sentence has its times, and its alert lags behind
 		if e.resolved() || e.step == stepEnd {
 			if !timed {
 				summary += fmt.Sprintf(" (%s to %s)", since, e.Ended.UTC().Format(moment))

@@ -23,6 +23,8 @@ type entry struct {
 	keepsState bool
 	// hasPages is set if the receiver is PagerDuty.
 	hasPages bool
+	// hasAccount says that its sentence is that of Options.Review, and isInDoubt that its incident may not be over.
+	hasAccount, isInDoubt bool
 	told
 
 	// heldUntil keeps an alert of the last run, or of another manager, firing until a rule confirms it.
@@ -126,6 +128,8 @@ func (e entry) next(format string, repeat time.Duration, now time.Time) step {
 		switch {
 		case e.muted, e.Closed && (e.resolved() || e.over()):
 			return ""
+		case e.Redundant && forPeople(format) && (e.resolved() || e.over() || !e.heldUntil.IsZero()):
+			return "" // It is news only while its harm is known to last.
 		case e.resolved():
 			return stepEnd
 		case isChat(format) && e.Closed && e.Incident.Returns > 0 && !e.hasNews() && !alerting.Worse(e.Severity(), e.Worst):
@@ -135,9 +139,9 @@ func (e entry) next(format string, repeat time.Duration, now time.Time) step {
 	}
 	acknowledged := e.Incident.Acknowledged != nil
 	switch {
-	case isChat(format) && e.over() && now.Sub(e.Incident.Until) >= e.recoveredAfter():
+	case isChat(format) && e.over() && !e.isInDoubt && now.Sub(e.Incident.Until) >= e.recoveredAfter():
 		return stepEnd
-	case forPeople(format) && !e.heldUntil.IsZero() && e.over() && now.Sub(e.Incident.Until) < alerting.ReopenWithin:
+	case forPeople(format) && !e.heldUntil.IsZero() && e.over() && !e.hasAccount && now.Sub(e.Incident.Until) < alerting.ReopenWithin:
 		return "" // a restart has ended its alert early
 	case e.resolved():
 		return stepEnd
@@ -161,7 +165,7 @@ func (e entry) next(format string, repeat time.Duration, now time.Time) step {
 	// Only a chat is sure to wake nobody who has acknowledged.
 	case !e.muted && e.untold() != nil && (isChat(format) || !acknowledged):
 		return stepOrigin
-	case e.muted, acknowledged, e.over():
+	case e.muted, acknowledged, e.over(), e.isAdvice():
 		return ""
 	}
 	if repeat > 0 && now.Sub(e.Sent) >= repeat {

@@ -42,6 +42,9 @@ func (o *Options) role() role {
 
 // private reports whether a conversation is this manager's alone, whether it leads or not.
 func (r *receiver) private(e *entry) bool {
+	if forPeople(r.target.format) && alerting.IsOfDisk(e.Alert) { // Only some alerts of that topic name their manager.
+		return true
+	}
 	return r.target.format == formatAlertmanager || r.opts.Instance != "" && e.Labels[binnacle.LabelInstance] == r.opts.Instance
 }
 
@@ -87,6 +90,8 @@ func (r *receiver) due() (due []notice, soon bool) {
 			continue // the update that changed it has asked for another round
 		}
 		e.Incident, e.outage, e.located, e.muted = found.Incident, found.outage, found.located, found.muted
+		e.hasAccount = found.hasAccount
+		e.isInDoubt = found.isInDoubt
 		next := e.next(r.target.format, r.opts.Repeat, now)
 		_, isStored := stored[key]
 		takesOver := ro.leads && !r.private(e) && now.Sub(r.followed) < settle
@@ -111,6 +116,9 @@ func (r *receiver) due() (due []notice, soon bool) {
 		}
 	}
 	slices.SortFunc(due, func(a, b notice) int { return cmp.Or(a.Ended.Compare(b.Ended), alerting.Compare(a.Alert, b.Alert)) })
+	if forPeople(r.target.format) {
+		slices.SortStableFunc(due, func(a, b notice) int { return cmp.Compare(b.urgency(), a.urgency()) })
+	}
 	return due, soon
 }
 
@@ -118,9 +126,7 @@ func (r *receiver) due() (due []notice, soon bool) {
 func (r *receiver) lookUp(e *entry) {
 	e.keepsState = !isChat(r.target.format)
 	e.hasPages = r.target.format == formatPagerDuty
-	a := e.Alert // as the rules gave it, since its labels are its key
-	a.Labels = maps.Clone(a.Labels)
-	maps.DeleteFunc(a.Labels, func(name, value string) bool { return r.opts.Labels[name] == value })
+	a := r.asRaised(e.Alert) // Its labels are its key.
 	if r.opts.Incident != nil {
 		var id string
 		if e.resolved() || !e.heldUntil.IsZero() {
@@ -129,6 +135,11 @@ func (r *receiver) lookUp(e *entry) {
 		if in, ok := r.opts.Incident(a, id); ok {
 			e.take(in)
 		}
+	}
+	if forPeople(r.target.format) {
+		account, _ := r.review(a, e.open())
+		e.takeAccount(account)
+		e.isInDoubt = e.open() && e.over() && alerting.IncidentOf(a) != "" && r.continues(a)
 	}
 	e.muted = !e.open() && !r.filter.admits(e)
 	if forPeople(r.target.format) && !e.open() && r.isCovered(a) {
@@ -167,8 +178,8 @@ func (e *entry) take(in api.Incident) {
 	if news := in.News(); !news.Announced.IsZero() {
 		e.Incident.Episodes = []api.IncidentEpisode{news}
 	}
-	// No rule of this manager may have seen the end or the return, so the alert's sentence has the wrong tense.
-	if e.over() && !e.heldUntil.IsZero() || e.Closed && len(in.Episodes) > 0 {
+	// No rule may have seen the end or the return yet, so that the alert's sentence has the wrong tense.
+	if len(in.Summary) > 0 && (e.over() || e.Closed && alerting.IncidentOf(e.Alert) != "") {
 		e.annotate("summary", in.Sentence(utcClock))
 	}
 }

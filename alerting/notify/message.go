@@ -66,6 +66,9 @@ func (m message) link(id string) string {
 func (e entry) outcome() string {
 	lasted := cmp.Or(e.Incident.Until, e.Ended).Sub(cmp.Or(e.Incident.Since, e.Since))
 	text := "It lasted " + max(lasted.Round(time.Second), time.Second).String()
+	if e.Incident.Returns > 0 {
+		text += ", with pauses"
+	}
 	return strings.Join(strings.Fields(text+". "+e.ending()+" "+e.Incident.Harm()), " ")
 }
 

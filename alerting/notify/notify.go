@@ -59,6 +59,14 @@ type Options struct {
 	// Covered reports whether the conversation of an incident stands for an alert. People then do not
 	// get the alert. It may be nil.
 	Covered func(api.Alert) bool
+	// Review returns the account that people get in place of an alert's own words, severity and times. It reports
+	// false if the alert needs none. An account without a summary is not ready, and one with an end ends the
+	// conversation. isOpen says that the receiver is owed an end, and the alert need then no longer fire.
+	// Review must not block, and may be nil.
+	Review func(a api.Alert, isOpen bool) (api.Incident, bool)
+	// Continues reports whether the trouble of an alert may go on, although that alert or its incident has ended.
+	// People then do not hear of an end yet. It must not block, and may be nil.
+	Continues func(api.Alert) bool
 
 	// Transport makes the requests; nil means http.DefaultTransport.
 	Transport http.RoundTripper

@@ -27,10 +27,10 @@ func fingerprint(labels map[string]string) string {
 	return model.Fingerprint(model.LabelsToSignature(labels)).String()
 }
 
-// keyOf names the conversation of an alert. For people, an incident has one at any severity.
+// keyOf names the conversation of an alert. For people, a trouble has one at any severity.
 func keyOf(a api.Alert, format string) string {
-	if in := alerting.IncidentOf(a); in != "" && forPeople(format) {
-		return fingerprint(map[string]string{"incident": in})
+	if forPeople(format) {
+		return fingerprint(alerting.TopicOf(a))
 	}
 	return fingerprint(a.Labels)
 }
@@ -47,7 +47,9 @@ func (q queue) update(alerts []api.Alert, format string, now time.Time) (dropped
 	}
 	var resolved []string
 	for key, e := range q {
-		switch a, fires := firing[key]; {
+		a, fires := firing[key]
+		fires = fires && !e.hasEased(a)
+		switch {
 		case fires && e.resolved():
 			*e = entry{Alert: a, told: e.told, queued: now, routingKey: e.routingKey}
 		case fires:

@@ -39,6 +39,9 @@ func (r *receiver) load() error {
 		})
 		return os.Rename(path, aside)
 	}
+	for _, e := range q {
+		e.Shared = e.Shared && !r.private(e) // An earlier version has shared more conversations.
+	}
 	r.queue, r.saved = q, b
 	return nil
 }

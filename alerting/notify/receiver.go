@@ -86,6 +86,9 @@ func newReceiver(name string, t target, o Options) *receiver {
 func (r *receiver) update(firing []api.Alert) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if forPeople(r.target.format) {
+		firing = r.forPeopleLocked(firing)
+	}
 	r.dropped.Add(r.queue.update(firing, r.target.format, time.Now().UTC()))
 	select {
 	case r.wake <- struct{}{}:

@@ -20,12 +20,10 @@ const (
 // there, and a copy of the queue.
 func (r *receiver) merged() (stored map[string]entry, copied queue) {
 	stored, copied = map[string]entry{}, queue{}
-	if r.told != nil {
-		prefix := r.target.id() + "/"
-		for key, e := range r.told.All() {
-			if key, ok := strings.CutPrefix(key, prefix); ok && key == keyOf(e.Alert, r.target.format) && !r.private(&e) {
-				stored[key] = e
-			}
+	for _, e := range r.storedEntries() {
+		key := keyOf(e.Alert, r.target.format)
+		if !r.private(&e) && !e.Sent.Before(stored[key].Sent) {
+			stored[key] = e
 		}
 	}
 	r.mu.Lock()
@@ -37,21 +35,38 @@ func (r *receiver) merged() (stored map[string]entry, copied queue) {
 	return stored, copied
 }
 
+// storedEntries returns the receiver's conversations by their keys in the control state. Earlier versions have given
+// some of them other keys than keyOf does.
+func (r *receiver) storedEntries() map[string]entry {
+	own := map[string]entry{}
+	if r.told == nil {
+		return own
+	}
+	for key, e := range r.told.All() {
+		if strings.HasPrefix(key, r.target.id()+"/") {
+			own[key] = e
+		}
+	}
+	return own
+}
+
 // share writes to the control state what this manager has told the receiver. Alerts go out also
 // when that fails, since a lost quorum is one of the things they report.
 func (r *receiver) share(ctx context.Context) {
 	if r.told == nil {
 		return
 	}
-	stored, entries := r.merged()
-	changes, prefix := map[string]*entry{}, r.target.id()+"/"
+	_, entries := r.merged()
+	changes := map[string]*entry{}
+	for key, old := range r.storedEntries() {
+		e := entries[keyOf(old.Alert, r.target.format)]
+		if e != nil && !e.Shared && (!r.private(e) || r.opts.role().leads) {
+			changes[key] = nil
+		}
+	}
 	for key, e := range entries {
-		switch _, isStored := stored[key]; {
-		case e.Shared, r.private(e):
-		case e.open():
-			changes[prefix+key] = e
-		case isStored:
-			changes[prefix+key] = nil
+		if e.open() && !e.Shared && !r.private(e) {
+			changes[r.target.id()+"/"+key] = e
 		}
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), storeTimeout)

@@ -50,13 +50,16 @@ func newStatus(conn *connection) *cobra.Command {
 }
 
 // unlistedAlerts returns the critical alerts that are not silenced, if h has nothing critical. The summary
-// leaves out alerts that an incident stands for, but they can fire without it, as between two outages.
+// leaves out alerts that an incident stands for, but they can fire without it, as between two outages. A redundant
+// alert has a line for as long as its harm lasts.
 func unlistedAlerts(ctx context.Context, c *api.Client, h *api.Health) []api.Alert {
 	if h == nil || slices.ContainsFunc(h.Attention, func(t api.Trouble) bool { return t.Severity == api.Critical }) {
 		return nil
 	}
 	alerts, _ := c.Alerts(ctx) // Health checks run this command, also without the right to read alerts.
-	return slices.DeleteFunc(alerts.Firing, func(a api.Alert) bool { return a.Severity() != api.Critical || len(a.SilencedBy) > 0 })
+	return slices.DeleteFunc(alerts.Firing, func(a api.Alert) bool {
+		return a.Severity() != api.Critical || len(a.SilencedBy) > 0 || a.Redundant
+	})
 }
 
 // isHeld reports whether an alert fires only because its incident, which has ended, may be reopened.

@@ -17,7 +17,7 @@ func alertTroubles(s *Seen, known []api.Trouble) (out []api.Trouble) {
 		switch {
 		case a.Redundant && a.Name() == "BinnacleBackendHostEjected": // if it harms clients, there is an incident too
 			severity = api.Info
-		case a.Redundant && alerting.IsCovered(a, s.Incidents), alerting.HasLine(a, known):
+		case a.Redundant, alerting.HasLine(a, known): // A fixed rule has a line of its own while its harm lasts.
 			continue
 		}
 		out = append(out, api.Trouble{

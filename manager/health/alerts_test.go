@@ -10,18 +10,12 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 )
 
-func TestRedundantAlertsNeedAttentionUnlessCovered(t *testing.T) {
+func TestRedundantAlertsAreNoLines(t *testing.T) {
 	alert := func(name string, redundant bool) api.Alert {
 		return api.Alert{Labels: map[string]string{"alertname": name, "severity": "critical"}, Redundant: redundant}
 	}
-	uncovered := alert("Uncovered", true)
-	uncovered.Labels["server_address"] = "reviews"
-	ended := api.Incident{Kind: api.IncidentFailing, Severity: api.Critical, Groups: []binnacle.Group{""}, Until: time.Now()}
-	if got := alertTroubles(&Seen{Incidents: []api.Incident{ended}, Alerts: api.Alerts{Firing: []api.Alert{uncovered, alert("Covered", true)}}}, nil); len(got) != 1 || got[0].Text != "Uncovered" {
-		t.Errorf("got %+v; want only the alert whose backend no incident has", got)
-	}
 	_, got := say(Seen{Alerts: api.Alerts{Firing: []api.Alert{
-		alert("BinnacleBackendHostEjected", true), alert("BinnacleFleetErrors", false),
+		alert("BinnacleBackendHostEjected", true), alert("BinnacleFleetErrors", false), alert("BinnacleBackendErrors", true),
 	}}})
 	if want := "critical: Alert: BinnacleFleetErrors; info: Alert: BinnacleBackendHostEjected"; strings.Join(got, "; ") != want {
 		t.Errorf("got %q; want %q", got, want)

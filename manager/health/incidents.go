@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -24,12 +25,21 @@ func incidentTroubles(s *Seen, rollouts []api.Rollout) (out []api.Trouble) {
 		}
 		// Clients that do not know Incident write Since after the text.
 		var text strings.Builder
+		var since time.Time // That of the sentence, which is later than the incident's if the cause has returned.
 		for _, p := range in.Summary[1:] {
-			text.WriteString(strings.TrimSuffix(p.Text, " since "))
+			if since.IsZero() || p.Time.IsZero() {
+				text.WriteString(strings.TrimSuffix(p.Text, " since "))
+			} else {
+				text.WriteString(p.Time.UTC().Format("15:04 UTC"))
+			}
+			since = cmp.Or(since, p.Time)
+		}
+		if in.Returns == 0 {
+			since = in.Since
 		}
 		out = append(out, api.Trouble{
 			Key: in.Key, Severity: in.Severity, Subject: in.Summary[0].Text, Text: strings.Trim(text.String(), " ."),
-			Link: in.Link, Since: in.Since, Incident: in,
+			Link: in.Link, Since: cmp.Or(since, in.Since), Incident: in,
 		})
 	}
 	return out

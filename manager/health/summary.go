@@ -85,7 +85,7 @@ func nodesAndNews(s *Seen, troubles []api.Trouble) (nodes, phrases []api.Phrase)
 // lateCounts names a delay of counts that is no warning yet. The summary cannot claim health meanwhile.
 func lateCounts(troubles []api.Trouble) []api.Phrase {
 	for _, t := range troubles {
-		if t.Severity == api.Info && strings.HasPrefix(t.Key, "counts/") {
+		if t.Severity == api.Info && strings.HasPrefix(t.Key, "counts/") && strings.HasSuffix(t.Key, "/late") {
 			return nameTrouble(&t)
 		}
 	}

@@ -23,6 +23,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/deploys"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/pipeline"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/fixedrules"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/silences"
 	"github.com/binnacle-project/binnacle/manager/operatorapi"
@@ -55,6 +56,7 @@ type Service struct {
 
 	o       Options
 	deploys *deploys.Watcher
+	fixed   *fixedrules.Reviewer
 }
 
 // Open opens the parts. They call each other in a circle, so none may run before all are open.
@@ -79,6 +81,14 @@ func Open(ctx context.Context, o Options) (*Service, error) {
 		Leads:   func() bool { return o.Incidents.Leads() && o.Incidents.Ready() },
 		Log:     o.Status.Log,
 	})
+	s.fixed = fixedrules.New(fixedrules.Options{
+		Traffic:   o.Incidents.Traffic,
+		Firing:    s.Rules.Firing,
+		Incidents: s.Incidents.Current,
+		Describe:  s.Incidents.Describe,
+		Wake:      s.Rules.Wake,
+		Log:       o.Status.Log,
+	})
 	s.openStatus()
 	return s, nil
 }
@@ -93,24 +103,14 @@ func (s *Service) openNotifier() (err error) {
 	o.Silenced = func(a api.Alert, in api.Incident, at time.Time) bool {
 		return s.Silences.Matching(a, in, at) != nil
 	}
-	o.Covered = func(a api.Alert) bool { return s.Incidents.Covers(a) }
+	o.Covered = func(a api.Alert) bool { return s.Incidents.Covers(a) || s.fixed.Covers(a) }
+	o.Review = s.review
+	o.Continues = s.continues
 	o.Sent = func(ctx context.Context, id, text string) error {
 		return s.Incidents.Append(ctx, id, api.TimelineEntry{Kind: "notified", Text: text})
 	}
 	s.Notifier, err = notify.Open(o)
 	return err
-}
-
-// incidentOf is notify.Options.Incident.
-func (s *Service) incidentOf(a api.Alert, id string) (api.Incident, bool) {
-	in, ok := s.Silences.Incident(a, id)
-	cause := s.Incidents.CauseOf(a)
-	if cause != "" && id == "" { // The history may not have the alert yet.
-		in.Kind = api.IncidentAlert
-		in.Cause = cause
-		return in, true
-	}
-	return in, ok
 }
 
 func (s *Service) openRules() (err error) {
@@ -174,6 +174,7 @@ func (s *Service) openStatus() {
 	s.API.Add(p.Features()...)
 	s.API.Add(
 		s.deploys.Feature(),
+		s.fixed.Feature(),
 		s.Incidents.Feature(),
 		silences.API{Silences: s.Silences, History: s.Incidents}.Feature(),
 		feature.Feature{Name: "incidents", Run: s.Incidents.Run},

@@ -65,7 +65,7 @@ const isCritical = (t: Trouble): boolean => t.severity === "critical";
 /** What needs attention. The summary leaves out alerts that an incident stands for, but they can fire without it, as between two outages. */
 function useTroubles(store: Store): { troubles: readonly Trouble[]; held: readonly Alert[] } {
   const { attention: known = [], incidents } = useStore(store, (s) => s.overview?.cluster.health) ?? {};
-  const firing = useData(store, alertsPath).body?.firing?.filter((a) => severityOf(a) === "critical" && !a.silenced_by) ?? [];
+  const firing = useData(store, alertsPath).body?.firing?.filter((a) => severityOf(a) === "critical" && !a.silenced_by && !a.redundant) ?? [];
   if (known.some(isCritical)) return { troubles: known, held: [] };
   const held = firing.filter((a) => isHeld(a, incidents));
   const open = firing.filter((a) => !held.includes(a));

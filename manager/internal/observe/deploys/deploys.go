@@ -3,6 +3,7 @@
 // The store of traffic says which processes have run. changes.go finds those that have replaced others, and
 // course.go says which of these changes are one deploy. traffic.go reads the requests of old and new processes,
 // blame.go takes out what a deploy cannot have caused, and verdict.go lets package gate judge the rest.
+// crashloop.go finds processes that keep restarting, and attention.go tells of them.
 //
 // The event log is the only record (record.go). The leader derives all else anew, so any manager can take over.
 package deploys
@@ -45,6 +46,7 @@ type Options struct {
 // A Watcher records deploys and their verdicts. It is safe for concurrent use.
 type Watcher struct {
 	o       Options
+	opened  time.Time
 	pending atomic.Pointer[map[uint64]api.Deploy] // the deploys without a verdict, as of the last round
 
 	// Only Run uses the rest.
@@ -56,7 +58,7 @@ type Watcher struct {
 
 // New returns a Watcher that is ready to Run.
 func New(o Options) *Watcher {
-	w := &Watcher{o: o, latest: map[service]recorded{}, trials: map[service]*trial{}}
+	w := &Watcher{o: o, opened: time.Now(), latest: map[service]recorded{}, trials: map[service]*trial{}}
 	w.pending.Store(new(map[uint64]api.Deploy))
 	return w
 }
@@ -90,11 +92,7 @@ func (w *Watcher) round(ctx context.Context) error {
 		return err
 	}
 	now := time.Now()
-	runs := map[service][]tally.Run{}
-	for _, r := range w.o.Runs(now.Add(-runsWithin)) {
-		of := serviceOf(r.Group, r.Service)
-		runs[of] = append(runs[of], r)
-	}
+	runs := w.runsByService(now)
 	for of, d := range w.latest {
 		switch {
 		case runs[of] != nil:

@@ -9,9 +9,9 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 )
 
-// Feature declares the route and the loop.
+// Feature declares the route, the loop and the lines of the status.
 func (w *Watcher) Feature() feature.Feature {
-	return feature.Feature{Name: "deploys", Run: w.Run, Routes: []feature.Route{{
+	return feature.Feature{Name: "deploys", Run: w.Run, Attention: w.attention, Routes: []feature.Route{{
 		Pattern: "GET /v1/deploys", Role: access.Viewer, AtLeader: feature.Always,
 		ID: "listDeploys", Tag: "events", Summary: "List the deploys of unmanaged gateways with their verdicts", Command: "deploys",
 		Details: "The newest is first. The range selects those that have started or were renewed within it.",

@@ -121,6 +121,7 @@ func (w *Watcher) startBurn(ctx context.Context, now time.Time, o *api.Objective
 		in.episodes = nil
 		in.Parts = nil
 		in.Returns++
+		in.Returned = o.BurningSince
 	} else {
 		change := w.changeBefore(ctx, &in.Incident, beginning{seen: in.Since.Add(time.Minute)})
 		in.Change = change.phrases
@@ -147,7 +148,7 @@ func (w *Watcher) startBurn(ctx context.Context, now time.Time, o *api.Objective
 	in.Wording = wording{Subject: "The error budget of " + subject, Present: "has been burning fast", Past: "burned fast"}
 	in.Cause = fmt.Sprintf("%s %% of requests %s, and the objective allows %s %%",
 		words.Number(100*float64(o.LastMinutes.Bad())/float64(o.LastMinutes.Requests), 2), bad, words.Number(100-o.Target, 3))
-	in.Summary = in.Wording.phrases(&in.Incident)
+	in.summarize()
 	in.opened = now
 	return in
 }

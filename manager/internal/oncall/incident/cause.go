@@ -37,6 +37,19 @@ type cause struct {
 	absence   absenceState
 	// spread is when its harm began at its present place, and last is the end of the latest report with some.
 	spread, last time.Time
+	// relapse is the end of the latest report with harm during a recovery. It counts if it undoes the recovery.
+	relapse time.Time
+	// firstEnd is the end of the first report with harm. gap is the time of one since the last tick that makes up for
+	// lost exports, or zero.
+	firstEnd time.Time
+	gap      lateHarm
+	others   otherFailures
+	// afterFirst has the requests of the place since firstEnd.
+	afterFirst ratio
+	// isMixed says that it has been a part of an outage with several symptoms.
+	isMixed bool
+	// isDown says that an endpoint's streak has made it critical.
+	isDown bool
 	// flooder is the consumer that has used up a shared limit, or nil.
 	flooder *profile
 	// accepted says that it is over because it has become usual.
@@ -57,8 +70,9 @@ type cause struct {
 	lockout   lockout
 	// late is the part of harmed that has arrived late.
 	late float64
-	// unseen is the time in seconds for which the manager was away. Its harm is estimated.
-	unseen float64
+	// unseen is the time in seconds for which the manager was away. Its harm is estimated, except for the part
+	// madeUp, which a long report has brought.
+	unseen, madeUp float64
 	// earlier counts the harmed requests from before a restart.
 	earlier float64
 	// all and subjects have the requests of the place, over seconds.
@@ -75,6 +89,7 @@ type cause struct {
 	recovery      float64 // evidence that it has ended
 	least, back   float64 // the lowest rate of the other requests, and the evidence that theirs is as before
 	idle          float64 // seconds without a request
+	spared        float64 // requests since the last harmed one
 
 	reviewed time.Time
 	until    time.Time // the last tick that saw it
@@ -100,6 +115,8 @@ func (c *cause) forget() {
 	c.heard = map[*profile]time.Time{}
 	c.octaves = map[*profile]ratio{}
 	c.recovery = 0
+	c.others = otherFailures{}
+	c.afterFirst = ratio{}
 }
 
 func (c *cause) move(to part) {
@@ -130,7 +147,9 @@ func (c *cause) count(p *report, r *row) {
 			if p.isLate {
 				c.late += r.n
 			}
-			c.status = int(r.status)
+			if c.status < http.StatusInternalServerError || !c.Symptom.Class.mayBeStrangers() { // A 500 is the worse news.
+				c.status = int(r.status)
+			}
 			if r.consumer != nil {
 				c.consumers[r.consumer] += r.n
 			}
@@ -139,11 +158,19 @@ func (c *cause) count(p *report, r *row) {
 			}
 		}
 		if p.since.Before(c.until) || c.recovery == 0 { // later ones are the usual failures
-			c.last = latest(c.last, p.until)
+			c.noteHarm(p)
+		} else {
+			c.relapse = latest(c.relapse, p.until)
 		}
 		if c.Symptom.Class == slow {
 			c.octaves[r.endpoint] = c.octaves[r.endpoint].times(octaveDecay).plus(ratio{r.n, r.n * float64(r.octave)})
 		}
+	}
+	if harmed {
+		c.countOther(p, r)
+	}
+	if !c.firstEnd.IsZero() && !p.since.Before(c.firstEnd) {
+		c.afterFirst = c.afterFirst.plus(add)
 	}
 	c.step = c.step.plus(add)
 	c.all = c.all.plus(add)
@@ -159,6 +186,42 @@ func (c *cause) count(p *report, r *row) {
 			sum.Harmed += add.Harmed
 		}
 	})
+}
+
+// noteHarm takes the times of a report with harm.
+func (c *cause) noteHarm(p *report) {
+	// A longer report is not that of a usual interval.
+	const longestInterval = 90 * time.Second
+
+	goesOn := !c.last.IsZero() && p.since.Sub(c.last) <= longestInterval
+	if goesOn && p.isLate && p.until.Sub(p.since) > longestInterval {
+		c.gap = lateHarm{p.since, p.until}
+	}
+	if p.isLate {
+		c.madeUp = min(max(c.madeUp, p.until.Sub(p.since).Seconds()), c.unseen)
+	}
+	c.firstEnd = earliest(cmp.Or(c.firstEnd, p.until), p.until)
+	c.last = latest(c.last, p.until)
+}
+
+// endWithinGap estimates when harm has ended that a long report has only in part. It was going on when that
+// report began.
+func (c *cause) endWithinGap(step ratio) {
+	gap := c.gap
+	c.gap = lateHarm{}
+	if !gap.last.IsZero() && c.last.Equal(gap.last) && step.share() < c.Share-shareNoise {
+		c.last = gap.first.Add(time.Duration(float64(gap.last.Sub(gap.first)) * step.share() / c.Share))
+	}
+}
+
+// hasRecoveredInThinTraffic reports whether an outage has been over for a minute. Its share makes even a few
+// successes in a row unlikely.
+func (c *cause) hasRecoveredInThinTraffic(now time.Time) bool {
+	// Two successes are enough after a total outage.
+	const maxShare = 0.96
+
+	evidence := -c.spared * math.Log(1-min(c.Share, maxShare))
+	return c.Share >= majority && evidence >= recoveryEvidence && now.Sub(latest(c.until, c.last)) >= time.Minute
 }
 
 // follow takes the requests since the last tick, and ends the cause after enough that went well.
@@ -182,10 +245,16 @@ func (c *cause) follow(g *group, now time.Time) {
 		idleRequests   = 10
 		minIdleSeconds = 30
 		maxIdleSeconds = 15 * 60
+		// An endpoint that is down can have a request only every hour.
+		maxDownIdleSeconds = 6 * 3600
 	)
 
 	step := c.step
 	c.step = ratio{}
+	// A request that fails in another way shows no recovery, unless another cause tells of it.
+	telling := ratio{step.Requests - c.others.step, step.Harmed}
+	c.others.step = 0
+	c.endWithinGap(step)
 	c.seconds += g.seconds
 	if c.accepted {
 		return
@@ -198,6 +267,10 @@ func (c *cause) follow(g *group, now time.Time) {
 	if step.Requests > 0 {
 		c.idle = 0
 	}
+	c.spared += telling.Requests
+	if step.Harmed > 0 {
+		c.spared = 0
+	}
 	left := max(decay(time.Duration(g.seconds*1e9), recentMemory), min(1, recentHarmed/max(c.recent.Harmed, tiny), recentRequests/max(c.recent.Requests, 1)))
 	c.recent = c.recent.times(left).plus(step)
 	c.recentSeconds = c.recentSeconds*left + g.seconds
@@ -208,8 +281,9 @@ func (c *cause) follow(g *group, now time.Time) {
 	}
 	harmful := min(max(c.Share/2, 2*c.Usual+harmfulMargin), outageShare, (1+c.Usual)/2)
 	harmful = max(harmful, c.Usual+(1-c.Usual)/headroomParts)
-	if c.recovery = max(0, c.recovery+step.evidence(c.Usual, harmful)); c.recovery == 0 && step.Requests > 0 {
+	if c.recovery = max(0, c.recovery+telling.evidence(c.Usual, harmful)); c.recovery == 0 && step.Requests > 0 {
 		c.until = now
+		c.last = latest(c.last, c.relapse)
 		c.assess(g)
 	}
 	// Strangers may go on being rejected when the clients are back.
@@ -217,11 +291,18 @@ func (c *cause) follow(g *group, now time.Time) {
 		left := max(minServedPart, 1-c.Share, min(c.least/c.before, maxServedPart))
 		c.back = max(0, c.back-(step.Requests-step.Harmed)*math.Log(left)-(1-left)*c.before*g.seconds)
 	}
-	patience := min(max(idleRequests*c.seconds/max(c.all.Requests, 1), minIdleSeconds), maxIdleSeconds)
+	patience := max(idleRequests*c.seconds/max(c.all.Requests, 1), minIdleSeconds)
+	if c.isDown {
+		patience = min(max(patience, maxIdleSeconds), maxDownIdleSeconds)
+	} else {
+		patience = min(patience, maxIdleSeconds)
+	}
 	c.over = (c.recovery >= recoveryEvidence && now.Sub(c.until) >= exportInterval) || c.back >= recoveryEvidence+c.before*exportInterval.Seconds()/2 || c.idle > patience
+	c.over = c.over || c.hasRecoveredInThinTraffic(now)
 	// A node, a revision or a host of a backend also becomes idle when its requests are served elsewhere.
-	mayHaveMoved := c.Place.Node != "" || c.Place.Revision != 0 || (c.Place.Backend != "" && g.step.requests > 0)
-	if c.idle > patience && c.recovery == 0 && c.Symptom.Class == failed && !mayHaveMoved {
+	isReplaceable := c.Place.Node != "" || c.Place.Revision != 0
+	hasMoved := isReplaceable || (c.Place.Backend != "" && c.hasMoved())
+	if c.idle > patience && c.spared == 0 && !hasMoved {
 		c.ending = endingIdle
 	}
 	c.over = c.over || (c.Place.Revision != 0 && c.Place.Revision != g.revision && c.idle > reportDelay.Seconds() && !g.isMixed(now))
@@ -394,6 +475,8 @@ type finding struct {
 	confined bool
 	// isLate says that most of its harm has arrived late.
 	isLate bool
+	// isRestored says that the history has it from before a restart, and no timely report has shown it since.
+	isRestored bool
 	// flood is the digest of the flooder, if there is one.
 	flood string
 	// limits has the durations from which the requests to the harmed endpoints are slow.
@@ -428,8 +511,14 @@ func (c *cause) finding(g *group) finding {
 	}
 	f.reach = ratio{c.around, c.recent.Harmed}.share()
 	f.limits = map[subject]float64{}
-	f.harmed += c.unseen*c.all.excess(c.Usual)/max(c.seconds, 1) - min(c.harmed, c.all.Harmed-c.all.excess(c.Usual))
+	f.harmed += (c.unseen-c.madeUp)*c.all.excess(c.Usual)/max(c.seconds, 1) - min(c.harmed, c.all.Harmed-c.all.excess(c.Usual))
 	f.isLate = c.late > majority*c.harmed
+	f.isRestored = c.unseen > 0 && c.harmed == c.late
+	c.describeOthers(&f)
+	// An endpoint that serves nothing can also have its usual rejections.
+	if c.isTotal() && (c.Symptom.Class == failed || c.afterFirst.share() >= nearlyAll) {
+		f.share = 1
+	}
 	if times := c.onSomeNodes(); times > 0 {
 		f.confined = !f.isLate // Otherwise the requests of the others are of another time; see sparedOtherNodes.
 		f.share = max(f.share, min(1, c.Share*times))

@@ -77,7 +77,7 @@ func (q *question) hasInexactEdge(r tally.Reader, since, until time.Time) bool {
 func (r *record) markInexact() {
 	if r.Wording.Subject != "" {
 		r.Wording.Inexact = true
-		r.Summary = r.Wording.phrases(&r.Incident)
+		r.summarize()
 	}
 }
 

@@ -38,6 +38,8 @@ type episode struct {
 	floor time.Time
 	// reached is the latest end of its causes. One that arrives late can have ended before another.
 	reached time.Time
+	// isMixed says that it is an outage with failures that no cause has. isResumed says that it began before a restart.
+	isMixed, isResumed bool
 
 	// narrow is its last moment at about its first width.
 	narrow moment
@@ -170,6 +172,7 @@ func (e *episode) add(f finding) {
 		}
 		if f.until.After(e.Until) && !f.isLatePartOf(e) { // Otherwise it is a late report of the same time.
 			e.Returns++
+			e.Returned = latest(f.beginning.since, e.Until).UTC()
 		}
 		e.reached = e.Until
 		e.Until = time.Time{}
@@ -182,6 +185,7 @@ func (e *episode) add(f finding) {
 		e.name(f.change)
 		e.worded = time.Time{}
 	}
+	e.isMixed = e.isMixed || f.isMixed
 	e.findings = append(slices.DeleteFunc(e.findings, func(old finding) bool { return old.id == f.id }), f)
 	if e.Scopes == nil {
 		e.cover()

@@ -55,8 +55,12 @@ type question struct {
 	floor, since, until time.Time
 	// earlier has the questions of the episodes before it.
 	earlier []question
-	// hasRival says that another episode has derived failures of the same endpoint and time.
+	// hasRival says that another episode has failures of the same endpoint and time.
 	hasRival bool
+	// later has the symptoms of such episodes that have begun after it.
+	later []symptom
+	// isMixed and isResumed are those of the episode.
+	isMixed, isResumed bool
 	// hasRecovered says that the episode has ended because its harm did, and that none has followed it.
 	hasRecovered bool
 }
@@ -81,10 +85,11 @@ func (in *incident) questions() (list []question) {
 		}
 		list = append(list, question{
 			of: e, scopes: e.Scopes, endpoints: e.endpoints, flooder: e.Flooder,
-			floor: e.floor, since: latest(e.Since, e.floor), until: e.Until, earlier: slices.Clip(list),
-			hasRecovered: in.hasRecoveredFrom(e),
+			floor: e.floor, since: latest(e.Since, e.floor), until: e.Until,
+			hasRecovered: in.hasRecoveredFrom(e), isMixed: e.isMixed, isResumed: e.isResumed,
 		})
 	}
+	relate(list)
 	return list
 }
 
@@ -128,7 +133,7 @@ func (w *Watcher) takeFigures(ctx context.Context, e *episode) {
 		if e.Since = got.since.UTC(); e.change.at.After(e.Since.Add(tally.Step)) {
 			e.name(w.changeBefore(ctx, &e.Incident, beginning{since: e.Since, seen: e.Since.Add(tally.Step)}))
 		}
-		e.Summary = e.Wording.phrases(&e.Incident)
+		e.summarize()
 	}
 }
 
@@ -176,7 +181,8 @@ func (w *Watcher) answer(ctx context.Context, q question, now time.Time) (got fi
 	if got.since, err = q.start(ctx, w.reader()); err != nil {
 		return got, err
 	}
-	if q.hasRecovered && w.lastLate.Load() > q.until.UnixNano() {
+	mayEndLater := q.isResumed || w.lastLate.Load() > q.until.UnixNano()
+	if q.hasRecovered && mayEndLater {
 		if got.ended, err = q.laterEnd(ctx, w.reader()); err != nil {
 			return got, err
 		}
@@ -285,11 +291,19 @@ func (q *question) endingAs(status int, why reason.Reason) func(*symptom) bool {
 			return s.Class == redirected && tally.IsRedirect(status)
 		case !q.hasRival && s.mayBeUnexplained(status, why):
 			return true
-		case why == reason.BackendStatus:
-			return (why == s.Reason || why == s.Call) && (s.Status == status || status == http.StatusInternalServerError) // as an endpoint that decodes responds
+		case q.isMixed && s.Class == failed && why.Result(status) == reason.Failed && status >= http.StatusInternalServerError:
+			return s.matches(status, why) || !slices.ContainsFunc(q.later, func(o symptom) bool { return o.matches(status, why) })
 		}
-		return why == s.Call || (why == s.Reason && (s.Status == status || s.ofCall() || why == reason.Incomplete))
+		return s.matches(status, why)
 	}
+}
+
+// matches reports whether the responses with a status and a reason have a symptom.
+func (s *symptom) matches(status int, why reason.Reason) bool {
+	if why == reason.BackendStatus {
+		return (why == s.Reason || why == s.Call) && (s.Status == status || status == http.StatusInternalServerError) // as an endpoint that decodes responds
+	}
+	return why == s.Call || (why == s.Reason && (s.Status == status || s.ofCall() || why == reason.Incomplete))
 }
 
 // count returns the harmed requests of a row of the traffic.
@@ -297,7 +311,7 @@ func (q *question) count(k tally.Key, row *tally.Row, consumer string) (failed, 
 	for _, f := range row.Failures {
 		blamed := k
 		blamed.Backend = f.Backend
-		if q.owns(blamed, consumer, q.endingAs(f.Status, f.Reason)) {
+		if q.owns(blamed, consumer, f.Status, f.Reason) {
 			failed += f.N
 		}
 	}
@@ -318,7 +332,7 @@ func (q *question) countUsage(row *tally.UsageRow, consumer string) (failed, lat
 	k := tally.Key{Group: row.Group, Node: row.Node, Method: row.Method, Route: row.Route}
 	var served float64
 	for _, r := range row.Results {
-		if q.owns(k, consumer, q.endingAs(r.Status, r.Reason)) {
+		if q.owns(k, consumer, r.Status, r.Reason) {
 			failed += float64(r.N)
 		} else if r.Reason == "" {
 			served += float64(r.N)

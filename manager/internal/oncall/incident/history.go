@@ -137,7 +137,7 @@ func (s *stored) take(r record) {
 			s.Since = r.Since
 			s.Change = r.Change
 			s.Rollout = r.Rollout
-			s.Summary = s.Wording.phrases(&s.Incident)
+			s.summarize()
 		}
 	}
 }
@@ -148,6 +148,9 @@ func (h *history) corrections(current []record) (entries []entry) {
 		if s := h.latest(r.Key); s != nil && !r.Until.IsZero() && !s.Until.IsZero() && r.continues(&s.record) && r.corrects(&s.record) {
 			corrected := *s
 			corrected.take(r)
+			if r.Until.After(corrected.Until) {
+				corrected.end(r.Until)
+			}
 			entries = append(entries, entry{record: corrected.record})
 		}
 	}

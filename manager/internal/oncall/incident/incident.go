@@ -34,6 +34,8 @@ type incident struct {
 	keys map[string]bool
 	// lockedOut has the digests of the consumers whose silence was among its causes.
 	lockedOut []string
+	// isRestored is set until a timely report shows an incident that the history had as open.
+	isRestored bool
 
 	opened, closed time.Time
 }
@@ -69,6 +71,7 @@ func (w *Watcher) follow(ctx context.Context, now time.Time, findings []finding)
 			in.Returns++
 		}
 		e.add(f)
+		in.isRestored = in.isRestored && f.isRestored
 		in.closed = time.Time{}
 		for _, key := range f.keys() {
 			in.keys[key] = true

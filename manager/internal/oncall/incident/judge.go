@@ -259,6 +259,9 @@ func (g *group) count(p *report, r *row) {
 	if r.unmatched() {
 		return
 	}
+	if r.endpoint != nil {
+		r.endpoint.noteResult(p, r)
+	}
 	f := flow{requests: r.n}
 	switch {
 	case r.symptom == nil:
@@ -311,6 +314,7 @@ func (j *judge) judge(now time.Time, whole map[binnacle.Group]bool) (findings []
 			alarms := g.test(now, whole[name])
 			slices.SortStableFunc(alarms, func(a, b alarm) int { return cmp.Compare(b.evidence, a.evidence) })
 			j.explainAll(g, alarms, now)
+			j.findDown(g, now)
 			j.compareRevisions(g, now)
 			j.compareNodes(g, now)
 			j.findSilences(g, now)

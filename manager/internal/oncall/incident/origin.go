@@ -166,7 +166,7 @@ func (e *episode) takeSighting(s sighting) {
 
 func (r *record) setOrigins(origins []api.IncidentOrigin) {
 	r.Origins = origins
-	r.Summary = r.Wording.phrases(&r.Incident)
+	r.summarize()
 }
 
 // handOver ends an episode where its origin ended, and returns the episode of another.

@@ -39,9 +39,31 @@ func (q *question) edges(since, until time.Time) []time.Time {
 	return slices.Concat([]time.Time{since}, slices.CompactFunc(inner, time.Time.Equal), []time.Time{until})
 }
 
-// owns reports whether q selects some requests, and no earlier episode does.
-func (q *question) owns(k tally.Key, consumer string, fits func(*symptom) bool) bool {
-	return q.selects(k, consumer, fits) && !slices.ContainsFunc(q.earlier, func(old question) bool { return old.selects(k, consumer, fits) })
+// owns reports whether q selects the requests with a status and a reason, and no earlier episode does.
+func (q *question) owns(k tally.Key, consumer string, status int, why reason.Reason) bool {
+	return q.selects(k, consumer, q.endingAs(status, why)) && !slices.ContainsFunc(q.earlier, func(old question) bool {
+		old.hasRival = q.hasRival
+		return old.selects(k, consumer, old.endingAs(status, why))
+	})
+}
+
+// relate tells the questions of one incident about each other. They are in the order of their episodes.
+func relate(list []question) {
+	for i := range list {
+		q := &list[i]
+		q.earlier = list[:i:i]
+		for j := i + 1; j < len(list); j++ {
+			next := &list[j]
+			if !q.isRival(*next) {
+				continue
+			}
+			q.isMixed = q.isMixed || next.isMixed
+			next.isMixed = q.isMixed
+			for _, s := range next.scopes {
+				q.later = append(q.later, s.Symptom)
+			}
+		}
+	}
 }
 
 func (s *symptom) isDerivedFailure() bool {
@@ -60,8 +82,8 @@ func (s *symptom) mayBeUnexplained(status int, why reason.Reason) bool {
 // isRival reports whether another episode could claim the same unexplained failures as q.
 func (q *question) isRival(other question) bool {
 	endsBefore := func(a, b *question) bool { return !a.until.IsZero() && a.until.Before(b.since) }
-	isDerived := slices.ContainsFunc(other.scopes, func(s scope) bool { return s.Symptom.isDerivedFailure() })
-	if other.of == q.of || !isDerived || endsBefore(q, &other) || endsBefore(&other, q) {
+	fails := slices.ContainsFunc(other.scopes, func(s scope) bool { return s.Symptom.isDerivedFailure() || s.Symptom.Class == failed })
+	if other.of == q.of || !fails || endsBefore(q, &other) || endsBefore(&other, q) {
 		return false
 	}
 	for endpoint := range other.endpoints {

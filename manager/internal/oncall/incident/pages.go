@@ -96,6 +96,11 @@ func (c *cause) assess(g *group) {
 		c.least = max(c.served(), tiny)
 	}
 	e := extent{c.Share * max(c.concentration(), c.onSomeNodes()), c.harmed, c.recent.Harmed / max(c.recentSeconds, 1), c.until.Sub(c.Onset) + exportInterval}
+	withOthers := c.withOthers()
+	c.isMixed = c.isMixed || withOthers > 1
+	e.share *= withOthers
+	e.requests *= withOthers
+	e.perSecond *= withOthers
 	if c.Symptom.Class == failed {
 		e.share = (e.share - c.Usual) / (1 - c.Usual)
 	}
@@ -110,7 +115,7 @@ func (c *cause) assess(g *group) {
 	} else if !c.Symptom.ofCall() {
 		e.requests = c.lostOf(g, e)
 	}
-	clump := c.Share <= c.clumps && (e.lasted <= blockLength+tick || c.all.share()*max(1, c.onSomeNodes())*c.seconds < longClump.Seconds())
+	clump := c.Share*withOthers <= c.clumps && (e.lasted <= blockLength+tick || c.all.share()*max(1, c.onSomeNodes())*c.seconds < longClump.Seconds())
 	c.Critical = c.Critical || (!clump && c.injury(g).pages(e))
 }
 

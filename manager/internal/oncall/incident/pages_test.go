@@ -106,7 +106,7 @@ func TestWhatPages(t *testing.T) {
 			f.run(70 * time.Second)
 			f.route("/a", 10).fail = f.share(1, status(403))
 			f.run(40 * time.Second)
-			f.want(strings.Join(f.lines(), "\n"), "^All requests .* rejected .*$")
+			f.want(strings.Join(f.lines(), "\n"), "^All requests .* (rejected|had client errors) .*$")
 		}, api.Critical},
 		{"a scanner in a pause", afterAPause("", tokenMissing), ""},
 	} {

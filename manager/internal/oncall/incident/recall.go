@@ -88,6 +88,9 @@ func (w *Watcher) recall(ctx context.Context, g *group, now time.Time) error {
 		if p := w.judge.endpoint(g, k.Method, k.Route); p != nil {
 			p.First, p.Last = q.Since, q.Until
 			p.blockStart = now
+			if row.Outcomes[binnacle.OK] > 0 {
+				p.Served = q.Since
+			}
 			g.First = q.Since
 			g.blockStart = now
 			p.learnFrom(row, q.Until.Sub(q.Since))

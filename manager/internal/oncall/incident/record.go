@@ -37,9 +37,13 @@ type record struct {
 	// Parts has its episodes, if there are several. Announced is set only in those.
 	Parts     []record  `json:"parts,omitempty"`
 	Announced time.Time `json:"announced,omitzero"`
+	// Returned is when its cause last came back, or zero.
+	Returned time.Time `json:"returned,omitzero"`
 
 	// harmed selects its requests at any endpoint. It is zero if a user agent cannot be its cause.
 	harmed api.RequestQuery
+	// isUnconfirmed says that it was open at a restart, and that no timely report has shown it since.
+	isUnconfirmed bool
 }
 
 func (r *record) ofTraffic() bool { return strings.HasPrefix(r.Key, keyPrefix) }
@@ -95,7 +99,7 @@ func (r *record) describeAs(o *record) {
 	r.Size = o.Size
 	r.Causes = o.Causes
 	r.harmed = o.harmed
-	r.Summary = r.Wording.phrases(&r.Incident)
+	r.summarize()
 }
 
 func (r *record) setHarm(h harm) {
@@ -114,6 +118,9 @@ func (r *record) title() string {
 	if _, place, ok := strings.Cut(r.Wording.Subject, "equests "); ok && what != "" {
 		if harm, ok := strings.CutPrefix(r.Wording.Past, "were "); ok && harm != "" {
 			what = strings.ToUpper(harm[:1]) + harm[1:] + " requests"
+		}
+		if r.Wording.Past == hadClientErrors {
+			what = "Client errors of requests"
 		}
 		return words.Clip(what+" "+place, maxTitle)
 	}
@@ -182,7 +189,7 @@ func (r *record) hasMoved(old *record) bool {
 // corrects reports whether r has counted all of an earlier record again, with another result.
 func (r *record) corrects(old *record) bool {
 	isNowInexact := r.Wording.Inexact && !old.Wording.Inexact && len(old.Parts) == 0
-	return r.recounts(old) && (isNowInexact || r.Requests != old.Requests || r.Since.Before(old.Since) || !slices.Equal(r.WorstHit, old.WorstHit))
+	return r.recounts(old) && (isNowInexact || r.Requests != old.Requests || r.Since.Before(old.Since) || r.Until.After(old.Until) || !slices.Equal(r.WorstHit, old.WorstHit))
 }
 
 func (r *record) recounts(old *record) bool {
@@ -237,12 +244,14 @@ func (w *Watcher) resume(s stored, now time.Time) {
 	if r.Kind == api.IncidentBurn {
 		return
 	}
+	in.isRestored = true
 	for _, p := range r.parts() {
 		e := episodeFrom(p, now)
 		in.episodes = append(in.episodes, e)
 		if !e.lasts() {
 			continue
 		}
+		e.resume()
 		for _, c := range p.Causes {
 			g := w.judge.group(c.Place.Group)
 			w.judge.causes++
@@ -253,6 +262,9 @@ func (w *Watcher) resume(s stored, now time.Time) {
 			c.begin(w.judge.intern(c.Symptom), now)
 			// Its last share counts for ten requests.
 			c.recent = (ratio{resumedRequests, resumedRequests * c.Share})
+			if c.Rate == 0 { // Its harm may have ended before this start.
+				c.last = latest(c.Onset, s.Written.Add(-reportDelay))
+			}
 			if c.Rate > 0 {
 				c.recent = ratio{resumedRequests * (1 - c.Share), resumedRequests}
 				c.recentSeconds = resumedRequests / c.Rate
@@ -267,6 +279,18 @@ func (w *Watcher) resume(s stored, now time.Time) {
 		if len(e.findings) == 0 {
 			e.end(now)
 		}
+	}
+}
+
+// resume lets the store count an episode from before a restart, also if no report shows its endpoints again.
+func (e *episode) resume() {
+	e.isResumed = true
+	if e.Kind != api.IncidentFailing || len(e.Endpoints) < e.EndpointCount || len(e.Endpoints) == 0 {
+		return
+	}
+	e.endpoints = map[subject]float64{}
+	for _, at := range e.Endpoints {
+		e.endpoints[subject{Group: at.Group, Method: at.Method, Route: at.Route}] = 0
 	}
 }
 
@@ -352,5 +376,5 @@ func (r *record) end(at time.Time) {
 		return
 	}
 	pinLinks(&r.Incident)
-	r.Summary = r.Wording.phrases(&r.Incident)
+	r.summarize()
 }

@@ -132,6 +132,7 @@ func (w *window) claim(c *cause, now time.Time) {
 	c.recent = c.step
 	c.recentSeconds = c.seconds
 	c.step = ratio{}
+	c.others.step = 0
 	c.reviewed = now
 	later := c.recent.minus(first)
 	switch inner, whole := amidHarm(byReport, c.Usual); {

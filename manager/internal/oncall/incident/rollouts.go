@@ -22,8 +22,11 @@ const (
 	harmShowsWithin = 2*exportInterval + 2*tick
 )
 
-// Covers reports whether the conversation of an incident stands for an alert.
+// Covers reports whether the conversation of an incident stands for an alert, or may have done so before a restart.
 func (w *Watcher) Covers(a api.Alert) bool {
+	if alerting.IncidentOf(a) != "" {
+		return w.isUnconfirmed(a)
+	}
 	return w.coversRollout(a) || w.coversNodes(a) || (a.Redundant && alerting.IsCovered(a, w.Current()))
 }
 

@@ -155,7 +155,7 @@ func TestIncidentsAreNamed(t *testing.T) {
 			r := f.route("/a", 1)
 			r.consumer = "globex"
 			return func() { r.fail = f.share(1, failure{reason: reason.BackendStatus, status: 403, backend: true}) }
-		}, `^All requests of one consumer to GET /a have been rejected since .*: status 403 from backend orders:80\.`},
+		}, `^All requests of one consumer to GET /a have had client errors since .*: status 403 from backend orders:80\.`},
 		{"one consumer's key", long, promise + exportInterval, func(f *fleet) func() {
 			f.route("/a", 30).consumer = "acme"
 			r := f.route("/a", 1)
@@ -170,7 +170,7 @@ func TestIncidentsAreNamed(t *testing.T) {
 			f.hold(0, time.Minute)
 			bot.rate = 20
 			return func() { acme.fail = denied }
-		}, `^All requests of one consumer to GET /a have been rejected`},
+		}, `^All requests of one consumer to GET /a have had client errors`},
 		{"an outage behind a bot", 0, promise, func(f *fleet) func() {
 			denied := f.share(1, failure{reason: reason.BackendStatus, status: 401, backend: true})
 			users := f.route("/login", 8)
@@ -178,7 +178,7 @@ func TestIncidentsAreNamed(t *testing.T) {
 			f.route("/login", 5).fail = denied
 			f.hold(0, 80*time.Second)
 			return func() { users.fail = denied }
-		}, `^All requests to GET /login have been rejected since 10:01: status 401 from backend orders:80\.`},
+		}, `^All requests to GET /login have had client errors since 10:01: status 401 from backend orders:80\.`},
 		{"a dead backend beside a bot", long, promise + exportInterval, func(f *fleet) func() {
 			f.route("/e0", 15).fail = f.share(1, tokenMissing)
 			return failAll(f.manyRoutes(1, 4), f.share(1, noConnection))

@@ -59,6 +59,9 @@ func combine(parts []record) record {
 	if others != nil {
 		r.Summary = append(slices.Clip(r.Summary), api.Phrase{Text: " Also: " + strings.Join(others, "; ") + "."})
 	}
+	if r.Until.Truncate(time.Minute).After(told[0].Until) { // Times are shown in minutes.
+		r.Summary = append(slices.Clip(r.Summary), api.Phrase{Text: " The incident ended at "}, api.Phrase{Time: r.Until}, api.Phrase{Text: "."})
+	}
 	for _, p := range parts {
 		r.Since = earliest(r.Since, p.Since)
 		r.Counted = latest(r.Counted, p.Counted)

@@ -61,6 +61,11 @@ type profile struct {
 	First, Last, Admitted time.Time
 	// Changed is the onset of the last loss that was accepted. The days before it do not show what is usual.
 	Changed time.Time
+	// Served is the end of the latest report in which an endpoint has served a request.
+	Served time.Time
+
+	servedSince time.Time // the start of that report
+	streak      streak
 
 	earlier hourRate
 	name    string      // of a consumer

@@ -153,6 +153,7 @@ func (w *Watcher) addUnreported(r senders.Reporting, hadTraffic bool) bool {
 		in.Until = time.Time{}
 		in.Ending = ""
 		in.Returns++
+		in.Returned = r.Heard.UTC()
 	}
 	if !in.hasGroup(r.Group) {
 		in.Groups = append(slices.Clip(in.Groups), r.Group)
@@ -196,10 +197,7 @@ func (w *Watcher) reviewUnreported(now time.Time, in *incident, groups []senders
 	}
 	if len(silent) > 0 {
 		in.Wording, in.Cause = w.unreportedWording(silent)
-		if in.Returns > 0 {
-			in.Wording.Present += " steadily"
-		}
-		in.Summary = in.Wording.phrases(&in.Incident)
+		in.summarize()
 		return
 	}
 	switch {
@@ -233,7 +231,7 @@ func (w *Watcher) unreportedWording(silent []senders.Reporting) (text wording, c
 	}), "its gateways")
 	text = wording{
 		Subject: "No gateway of " + w.names().groupNames(groups), Present: "has reported", Past: "reported",
-		Advice: "To retire a gateway, run: binnacle nodes forget NAME",
+		Advice: "Check that they run, and that they reach the manager. To retire a gateway, run: binnacle nodes forget NAME",
 	}
 	if len(groups) == 1 && groups[0] == "" && w.names().unnamed == "" {
 		text.Subject = "No unmanaged gateway without a group"

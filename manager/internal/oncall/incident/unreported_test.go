@@ -174,7 +174,7 @@ func TestSilentGatewaysPageOnce(t *testing.T) {
 				s.want(4*every, "")
 				clear(s.exporters)
 				s.want(silentAfter, "")
-				s.want(10*time.Second, `critical No .* has reported since 00:0\d: an outage of a and b, or only of the telemetry\. To retire .* nodes forget NAME\.`)
+				s.want(10*time.Second, `critical No .* has reported since 00:0\d: an outage of a and b, or only of the telemetry\. Check that they run, .* To retire .* nodes forget NAME\.`)
 				s.stop()
 				s.start()
 				s.want(10*time.Minute, stillSilent)

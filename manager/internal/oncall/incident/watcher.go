@@ -305,6 +305,7 @@ func (w *Watcher) publish() {
 	inquiries := map[*episode]evidence.Inquiry{}
 	for i, in := range w.incidents {
 		records[i] = in.record
+		records[i].isUnconfirmed = in.isRestored
 		own := in.questions()
 		questions = append(questions, own...)
 		if len(own) > 0 && in.Until.IsZero() {

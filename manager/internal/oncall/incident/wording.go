@@ -24,6 +24,8 @@ const (
 	maxListed = 20
 	// unreported ends a cause that the manager had to infer.
 	unreported = "the gateway does not report the reason"
+	// hadClientErrors is the past verb of requests whose clients got a backend's 4xx.
+	hadClientErrors = "had client errors"
 )
 
 // A wording holds the parts of an incident's sentence.
@@ -44,13 +46,19 @@ type wording struct {
 	Advice string `json:"advice,omitempty"`
 }
 
-// phrases returns the Summary of an incident.
-func (w wording) phrases(in *api.Incident) []api.Phrase {
+// summarize writes the Summary of a record.
+func (r *record) summarize() { r.Summary = r.Wording.phrases(&r.Incident, r.Returned) }
+
+// phrases returns the Summary of an incident. returned is when its cause last came back, or zero.
+func (w wording) phrases(in *api.Incident, returned time.Time) []api.Phrase {
+	hasReturned := in.Returns > 0 && in.Until.IsZero() && returned.After(in.Since)
 	list := []api.Phrase{{Text: w.Subject, Severity: in.Severity, Link: in.Link}}
 	if in.Returns > 0 {
 		w.Past += " intermittently"
 	}
 	switch {
+	case hasReturned:
+		list = append(list, api.Phrase{Text: " " + w.Present + " since "}, api.Phrase{Time: returned})
 	case in.Until.IsZero():
 		list = append(list, api.Phrase{Text: " " + w.Present + " since "}, api.Phrase{Time: in.Since})
 	case in.Until.Truncate(time.Minute).Equal(in.Since.Truncate(time.Minute)): // times are shown in minutes
@@ -59,11 +67,14 @@ func (w wording) phrases(in *api.Incident) []api.Phrase {
 		list = append(list, api.Phrase{Text: " " + w.Past + " from "}, api.Phrase{Time: in.Since}, api.Phrase{Text: " to "}, api.Phrase{Time: in.Until})
 	}
 	list = append(list, api.Phrase{Text: w.Where + ": "}, api.Phrase{Text: in.Cause, Link: in.Examples}, api.Phrase{Text: "."})
+	if hasReturned {
+		list = append(list, api.Phrase{Text: " It first happened at "}, api.Phrase{Time: in.Since}, api.Phrase{Text: "."})
+	}
 	if text := api.OriginSentence(in.Origins); text != "" {
 		list = append(list, api.Phrase{Text: " " + text})
 	}
 	if w.Inexact {
-		list = append(list, api.Phrase{Text: " The times and the share may be inexact, because exports were lost or misdated."})
+		list = append(list, api.Phrase{Text: " The times and figures may be inexact, because exports were lost or misdated."})
 	}
 	if w.Advice != "" && in.Until.IsZero() {
 		list = append(list, api.Phrase{Text: " " + w.Advice + "."})
@@ -138,10 +149,7 @@ func describe(all cluster, n names, agent string) (api.Incident, wording, size) 
 	default:
 		w.Subject = quantity(s.Share) + " " + target
 		w.Present, w.Past = c.verbs(lead)
-		in.Cause = failureCause(lead.Symptom, backends)
-		if lead.flood != "" {
-			in.Cause += ", because one consumer floods it"
-		}
+		in.Cause = lead.describeCause(backends)
 	}
 	in.Backends = in.Backends[:min(len(in.Backends), maxBackendsListed)]
 	in.Nodes = in.Nodes[:min(len(in.Nodes), maxListed)]
@@ -251,12 +259,38 @@ func silenceWording(c cluster, share float64, target string) (w wording, cause s
 	return w, "there were about " + twoDigits(rate) + " per second before, and the gateways are still reporting"
 }
 
+// result returns what the clients of a finding have got.
+func (f *finding) result() reason.Kind {
+	return f.Symptom.Reason.Result(cmp.Or(f.status, f.Symptom.Status))
+}
+
+// describeCause says why the requests of a finding fail, and what clients get if that is another status.
+func (f *finding) describeCause(backends []binnacle.BackendID) string {
+	text := failureCause(f.Symptom, backends)
+	isClientStatus := f.Symptom.Status < http.StatusInternalServerError
+	if f.Symptom.Reason == reason.BackendStatus && isClientStatus && f.Symptom.Status != 0 && f.status >= http.StatusInternalServerError {
+		text += ", passed to clients as " + strconv.Itoa(f.status)
+	}
+	if f.flood != "" {
+		text += ", because one consumer floods it"
+	}
+	return text
+}
+
+// verbs say what clients have got. The class of a symptom only says how it is judged.
 func (c cluster) verbs(lead *finding) (present, past string) {
 	verb := lead.Symptom.Class
 	mixed := slices.ContainsFunc(c, func(f finding) bool { return f.Symptom.Class == failed })
+	isDenial := verb == rejected || verb == refused
 	switch {
 	case mixed:
 		return "have failed", "failed"
+	case isDenial && lead.Symptom.Reason == reason.Incomplete:
+		verb = incomplete
+	case isDenial && lead.result() == reason.Failed:
+		return "have failed", "failed"
+	case isDenial && lead.result() == reason.ClientError:
+		return "have " + hadClientErrors, hadClientErrors
 	case verb == abandoned:
 		return "have gone unanswered", "went unanswered"
 	case verb == empty:

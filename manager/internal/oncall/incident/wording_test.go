@@ -50,7 +50,7 @@ func TestDescribe(t *testing.T) {
 		in, w, _ := describe(tt.findings, names{node: func(id binnacle.NodeID) string { return string(id) }, severalGroups: true}, "")
 		in.Since = time.Date(2030, 1, 1, 10, 20, 0, 0, time.UTC)
 		setLinks(&in, &tt.findings[0])
-		in.Summary = w.phrases(&in)
+		in.Summary = w.phrases(&in, time.Time{})
 		if got := in.Sentence(clock); got != tt.want || in.Link != tt.link || in.Examples != tt.examples || in.Severity != tt.severity {
 			t.Errorf("got:\n%s %s %s %s\nwant:\n%s %s %s %s", in.Severity, got, in.Link, in.Examples, tt.severity, tt.want, tt.link, tt.examples)
 		}
@@ -91,7 +91,7 @@ func TestChangeBefore(t *testing.T) {
 func TestIncidentWithinOneMinute(t *testing.T) {
 	since := time.Date(2030, 1, 1, 10, 20, 5, 0, time.UTC)
 	in := api.Incident{Since: since, Until: since.Add(30 * time.Second), Cause: "a timeout"}
-	in.Summary = wording{Subject: "GET /a", Past: "failed"}.phrases(&in)
+	in.Summary = wording{Subject: "GET /a", Past: "failed"}.phrases(&in, time.Time{})
 	if got, want := in.Sentence(clock), "GET /a failed at 10:20: a timeout."; got != want {
 		t.Errorf("got %q; want %q", got, want)
 	}

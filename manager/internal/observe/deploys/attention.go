@@ -1,0 +1,167 @@
+package deploys
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/alerting"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/report/words"
+)
+
+// This file tells of crash loops. Each manager derives them from the processes that it knows.
+
+// crashLoopTrouble is the label "trouble" of their alerts.
+const crashLoopTrouble = "deploys/crash-loop"
+
+// runsByService returns the processes that have exported lately.
+func (w *Watcher) runsByService(now time.Time) map[service][]tally.Run {
+	runs := map[service][]tally.Run{}
+	for _, r := range w.o.Runs(now.Add(-runsWithin)) {
+		of := serviceOf(r.Group, r.Service)
+		runs[of] = append(runs[of], r)
+	}
+	return runs
+}
+
+// fleets yields the services in order, with their processes.
+func (w *Watcher) fleets(yield func(service, *fleet) bool) {
+	now := time.Now()
+	runs := w.runsByService(now)
+	for _, of := range slices.SortedFunc(maps.Keys(runs), func(a, b service) int { return cmp.Compare(a.name, b.name) }) {
+		if !yield(of, newFleet(runs[of], now, w.opened)) {
+			return
+		}
+	}
+}
+
+// attention returns a line for each service that is in a crash loop.
+func (w *Watcher) attention([]api.Node) (lines []api.Trouble) {
+	for of, f := range w.fleets {
+		loop := f.crashLoop()
+		if loop == nil || !f.lasts(loop) {
+			continue
+		}
+		lines = append(lines, api.Trouble{
+			Key:      "deploys/" + string(of.group) + "/" + binnacle.Line(of.name) + "/crash-loop",
+			Severity: loop.severity(),
+			Group:    of.group,
+			Subject:  of.title(),
+			Text:     fmt.Sprintf("has been in a crash loop, with %s,", words.Plural(len(loop), "restart")),
+			Since:    loop[0].Start.UTC(),
+			Link:     "/events",
+		})
+	}
+	return lines
+}
+
+func (s service) title() string { return "Service " + binnacle.Line(s.name) }
+
+func (l restartLoop) severity() api.Severity {
+	if l.isFast() {
+		return api.Critical
+	}
+	return api.Warning
+}
+
+// IsLooping reports whether a service of some groups is in a crash loop.
+func (w *Watcher) IsLooping(groups []binnacle.Group) bool {
+	return slices.ContainsFunc(w.attention(nil), func(t api.Trouble) bool { return slices.Contains(groups, t.Group) })
+}
+
+// Review is notify.Options.Review for the alerts about crash loops. Their accounts have the times of the restarts,
+// which the alert lags behind by minutes.
+func (w *Watcher) Review(a api.Alert, _ bool) (api.Incident, bool) {
+	if !alerting.IsTroubleRule(a.Name()) || a.Labels["trouble"] != crashLoopTrouble {
+		return api.Incident{}, false
+	}
+	var account api.Incident
+	for of, f := range w.fleets {
+		if string(of.group) != a.Labels[binnacle.LabelGroup] {
+			continue
+		}
+		own, ok := w.accountOf(of, f, a.Since)
+		if ok && own.Until.IsZero() {
+			return own, true
+		}
+		if ok && own.Until.After(account.Until) {
+			account = own
+		}
+	}
+	if account.Until.IsZero() && time.Since(w.opened) < minCalm { // No process has reported since the start.
+		return account, true
+	}
+	return account, !account.Until.IsZero()
+}
+
+// accountOf tells of a service's crash loop, whose alert began at a time. It reports false if there was none.
+func (w *Watcher) accountOf(of service, f *fleet, alerted time.Time) (api.Incident, bool) {
+	in := api.Incident{Kind: api.IncidentOther, Groups: []binnacle.Group{of.group}}
+	loop := f.crashLoop()
+	// A manager that starts knows only the last process of each name.
+	lacksEarlier := alerted.Before(w.opened)
+	switch {
+	case loop == nil && !lacksEarlier:
+		return in, false
+	case loop == nil:
+		return accountAfterRestart(of, f, alerted)
+	}
+
+	in.Since = loop[0].Start.UTC()
+	restarts := fmt.Sprintf("restarted %d times", len(loop))
+	inexact := ""
+	mayLackStart := loop[0].Start.Before(w.opened.Add(loopWithin)) && f.has(func(p *process) bool { return p.IsRestored })
+	if lacksEarlier || mayLackStart {
+		restarts = fmt.Sprintf("restarted at least %d times", len(loop))
+		inexact = inexactAfterRestart
+	}
+	if !f.lasts(loop) {
+		in.Until = loop.last().Start.UTC()
+		if !f.has(func(p *process) bool { return !p.hasEnded }) {
+			in.Ending = "Its gateways no longer report, so nothing shows that it has recovered."
+		}
+		in.Summary = []api.Phrase{
+			{Text: of.title() + " was in a crash loop from "}, {Time: in.Since}, {Text: " to "}, {Time: in.Until},
+			{Text: ": a gateway " + restarts + "." + inexact},
+		}
+		return in, true
+	}
+
+	in.Severity = loop.severity()
+	advice := " Quick deploys without a new version look the same."
+	if loop.isFast() {
+		advice = " Check its log and its memory limit."
+	}
+	apart := loop.last().Start.Sub(loop[0].Start) / time.Duration(len(loop)-1)
+	in.Summary = []api.Phrase{
+		{Text: of.title() + " has been in a crash loop since "}, {Time: in.Since},
+		{Text: fmt.Sprintf(": a gateway has %s, about every %v. Requests that reach no gateway are not counted.", restarts, apart.Round(time.Second))},
+		{Text: advice + inexact},
+	}
+	return in, true
+}
+
+const inexactAfterRestart = " The times may be inexact, because the manager has restarted."
+
+// accountAfterRestart tells of a crash loop from before the manager started. It goes on until all processes have
+// lived for longer than those of a loop do.
+func accountAfterRestart(of service, f *fleet, alerted time.Time) (api.Incident, bool) {
+	if len(f.processes) == 0 {
+		return api.Incident{}, false
+	}
+	last := f.processes[len(f.processes)-1]
+	if f.now.Sub(last.Start) < loopWithin {
+		return api.Incident{}, true
+	}
+	in := api.Incident{Kind: api.IncidentOther, Groups: []binnacle.Group{of.group}, Since: alerted, Until: later(last.Start, alerted).UTC()}
+	in.Summary = []api.Phrase{
+		{Text: of.title() + " was in a crash loop until "}, {Time: last.Start.UTC()},
+		{Text: ", when a gateway last restarted." + inexactAfterRestart},
+	}
+	return in, true
+}

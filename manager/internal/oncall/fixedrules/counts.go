@@ -1,0 +1,196 @@
+package fixedrules
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+)
+
+// maxEndpoints bounds the endpoints that an account lists, and that a query names.
+const maxEndpoints = 20
+
+// counts are those of one endpoint in some time.
+type counts struct {
+	requests, served float64
+	// errors are those that the alert is about. converted is the part of them for which a backend gave a 4xx.
+	errors, converted float64
+	// failures has the errors by their response, and calls the failed calls of the route.
+	failures, calls []tally.Count
+}
+
+// traffic has the counts of some time by endpoint. Calls have no method.
+type traffic map[api.IncidentEndpoint]*counts
+
+// A source says what is counted for an alert.
+type source struct {
+	subject
+	// ofCalls counts the calls to the backend, in place of the requests that they have failed.
+	ofCalls bool
+	// endpoints narrows the queries, unless it is nil.
+	endpoints []api.IncidentEndpoint
+}
+
+// read returns the traffic between each two edges.
+func (s source) read(ctx context.Context, m tally.Metrics, edges ...time.Time) ([]traffic, error) {
+	q := tally.Query{Scope: tally.OfGroup(s.group), By: tally.ByGroup | tally.ByEndpoint, Blame: true, Brief: true}
+	if len(s.endpoints) <= maxEndpoints {
+		for _, e := range s.endpoints {
+			q.Route.Only = append(q.Route.Only, filter.Endpoint{Route: e.Route})
+		}
+	}
+	reader := tally.Reader{Metrics: m}
+	requests, err := reader.ReadSteps(ctx, q, edges)
+	if err != nil {
+		return nil, err
+	}
+	q.Calls = true
+	q.Backend = filter.Is(s.backend)
+	q.By |= tally.ByBackend | tally.ByStatus
+	calls, err := reader.ReadSteps(ctx, q, edges)
+	if err != nil {
+		return nil, err
+	}
+	steps := make([]traffic, len(requests))
+	for i := range steps {
+		if s.ofCalls {
+			steps[i] = countCalls(calls[i])
+		} else {
+			steps[i] = s.countRequests(requests[i], calls[i])
+		}
+	}
+	return steps, nil
+}
+
+func (s source) countRequests(requests, calls tally.Tally) traffic {
+	failedCalls := map[api.IncidentEndpoint][]tally.Count{} // by group and route
+	for k, row := range calls.Rows {
+		if k.Status == 0 || k.Status >= http.StatusBadRequest {
+			at := api.IncidentEndpoint{Group: k.Group, Route: k.Route}
+			failedCalls[at] = append(failedCalls[at], tally.Count{Key: k, N: row.Requests()})
+		}
+	}
+	all := traffic{}
+	for k, row := range requests.Rows {
+		if s.backend == "" && k.Group != s.group { // A query cannot select the empty group.
+			continue
+		}
+		c := &counts{requests: row.Requests(), served: row.Outcomes[binnacle.OK]}
+		c.calls = failedCalls[api.IncidentEndpoint{Group: k.Group, Route: k.Route}]
+		for _, f := range row.Failures {
+			if s.counts(f.Key) {
+				c.errors += f.N
+				c.failures = append(c.failures, f)
+			}
+		}
+		c.converted = converted(row.Failures, c.calls)
+		if s.backend != "" { // Its rule does not count a 4xx.
+			c.errors = max(0, c.errors-c.converted)
+			c.converted = 0
+		}
+		all[api.IncidentEndpoint{Group: k.Group, Method: k.Method, Route: k.Route}] = c
+	}
+	return all
+}
+
+// counts reports whether a response is among those that the alert is about.
+func (s source) counts(response tally.Key) bool {
+	if s.backend != "" {
+		return response.Backend == s.backend && response.Reason.Result(response.Status) == reason.Failed
+	}
+	return response.Status >= http.StatusInternalServerError || response.Reason == reason.Truncated
+}
+
+// converted returns how many responses are a 500 for a backend's 4xx. Counts do not say which call belongs to which
+// response, so the calls that have failed in other ways take their responses first.
+func converted(responses, calls []tally.Count) float64 {
+	var internalErrors, clientCalls float64
+	for _, r := range responses {
+		switch {
+		case r.Reason != reason.BackendStatus:
+		case r.Status == http.StatusInternalServerError:
+			internalErrors += r.N
+		case isClientStatus(r.Status): // It was passed on.
+			clientCalls -= r.N
+		}
+	}
+	for _, c := range calls {
+		if isClientStatus(c.Status) {
+			clientCalls += c.N
+		} else {
+			internalErrors -= c.N
+		}
+	}
+	return max(0, min(internalErrors, clientCalls))
+}
+
+func isClientStatus(status int) bool {
+	return status >= http.StatusBadRequest && status < http.StatusInternalServerError
+}
+
+func countCalls(calls tally.Tally) traffic {
+	all := traffic{}
+	for k, row := range calls.Rows {
+		at := api.IncidentEndpoint{Group: k.Group}
+		c := cmp.Or(all[at], new(counts))
+		all[at] = c
+		c.requests += row.Requests()
+		if n := row.Outcomes[binnacle.Error]; n > 0 {
+			k.Reason = reason.OfCall(k.Status, "")
+			c.errors += n
+			c.failures = append(c.failures, tally.Count{Key: k, N: n})
+		}
+	}
+	return all
+}
+
+// A ratio counts requests, and those of them that are harmed.
+type ratio struct{ requests, harmed float64 }
+
+func (r ratio) share() float64 { return r.harmed / max(r.requests, 1) }
+
+// sum adds up some endpoints, or all for nil. harmed says which requests of an endpoint count.
+func (t traffic) sum(endpoints []api.IncidentEndpoint, harmed func(api.IncidentEndpoint, *counts) float64) (r ratio) {
+	for e, c := range t {
+		if endpoints == nil || slices.Contains(endpoints, e) {
+			r.requests += c.requests
+			r.harmed += harmed(e, c)
+		}
+	}
+	return r
+}
+
+// worst returns the endpoints that have at least a share of harmed requests, those with the most first.
+func (t traffic) worst(minShare float64, harmed func(api.IncidentEndpoint, *counts) float64) []api.IncidentEndpoint {
+	list := slices.DeleteFunc(slices.Collect(maps.Keys(t)), func(e api.IncidentEndpoint) bool {
+		return ratio{t[e].requests, harmed(e, t[e])}.share() < minShare
+	})
+	slices.SortFunc(list, func(a, b api.IncidentEndpoint) int {
+		return cmp.Or(cmp.Compare(harmed(b, t[b]), harmed(a, t[a])), cmp.Compare(a.Route, b.Route), cmp.Compare(a.Method, b.Method))
+	})
+	return list
+}
+
+// mostFrequent returns the key with the highest sum among the counts that match, or zero.
+func mostFrequent(list []tally.Count, matches func(tally.Key) bool) (best tally.Key) {
+	sums := map[tally.Key]float64{}
+	for _, c := range list {
+		k := tally.Key{Backend: c.Backend, Status: c.Status, Reason: c.Reason, Derived: c.Derived}
+		if !matches(k) {
+			continue
+		}
+		sums[k] += c.N
+		if sums[k] > sums[best] {
+			best = k
+		}
+	}
+	return best
+}

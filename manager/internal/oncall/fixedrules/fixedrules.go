@@ -1,0 +1,247 @@
+// Package fixedrules words the alerts of the two rules that apply a fixed threshold to the share of errors.
+//
+// These rules find steady failures, which the detector of incidents takes for usual. But they know neither endpoints
+// nor causes, and they fire for minutes after a recovery. So a Reviewer reads the stored traffic, and gives each such
+// alert an account in the form of an incident. People and the status get the account, and programs get the alert.
+//
+// counts.go reads the traffic, course.go finds the start and the end of harm in it, usual.go tells a backend's usual
+// 4xx from other failures, and account.go decides what people hear.
+package fixedrules
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/alerting"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/wait/sleep"
+	"github.com/binnacle-project/binnacle/manager/internal/feature"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident"
+)
+
+const (
+	reviewEvery  = tally.Step
+	reviewWithin = 25 * time.Second
+	// keptFor is how long a case is kept after anybody has needed it.
+	keptFor = 15 * time.Minute
+	// maxCases bounds the cases. Further alerts keep the words of their rule.
+	maxCases = 50
+)
+
+// Options configure a Reviewer. All are required.
+type Options struct {
+	Traffic tally.Metrics
+	Firing  func() []api.Alert
+	// Incidents returns those of the traffic that last or have just ended.
+	Incidents func() []api.Incident
+	Describe  func(api.Incident, incident.Failures) api.Incident
+	// Wake has the receivers look at the alerts again. It must not block.
+	Wake func()
+	Log  *slog.Logger
+}
+
+// A Reviewer keeps the accounts. It is safe for concurrent use.
+type Reviewer struct {
+	o Options
+
+	mu    sync.Mutex // guards cases; no option is called while it is held
+	cases map[subject]*alertCase
+}
+
+// A subject is what an alert is about: a backend, or else a group.
+type subject struct {
+	group   binnacle.Group
+	backend binnacle.BackendID
+}
+
+// An alertCase is an alert with what has been found out about it.
+type alertCase struct {
+	alert api.Alert
+	// fired is when the alert last fired, and asked when a receiver last had it open.
+	fired, asked time.Time
+	findings
+}
+
+// New returns a Reviewer whose Feature must run.
+func New(o Options) *Reviewer { return &Reviewer{o: o, cases: map[subject]*alertCase{}} }
+
+// Feature declares the loop and the lines of the status.
+func (r *Reviewer) Feature() feature.Feature {
+	return feature.Feature{Name: "fixed rules", Run: r.run, Attention: r.attention}
+}
+
+// subjectOf reports false for the alerts of all other rules.
+func subjectOf(a api.Alert) (subject, bool) {
+	port, _ := strconv.Atoi(a.Labels["server_port"]) // It is 0 if there is none.
+	switch a.Name() {
+	case alerting.BackendErrorsRule:
+		return subject{backend: binnacle.MakeBackendID(a.Labels["server_address"], port)}, a.Redundant
+	case alerting.FleetErrorsRule:
+		return subject{group: binnacle.Group(a.Labels[binnacle.LabelGroup])}, a.Redundant
+	}
+	return subject{}, false
+}
+
+// Review is notify.Options.Review for the alerts of the two rules. If the traffic cannot be read, an alert keeps the
+// words and the severity of its rule.
+func (r *Reviewer) Review(a api.Alert, isOpen bool) (api.Incident, bool) {
+	s, isFixed := subjectOf(a)
+	if !isFixed {
+		return api.Incident{}, false
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	c := r.caseLocked(s, a)
+	if c == nil {
+		return api.Incident{}, false
+	}
+	if isOpen {
+		c.asked = time.Now()
+	}
+	return c.account, !c.isUnread || len(c.account.Summary) > 0
+}
+
+// caseLocked finds or adds the case of an alert. It returns nil if there are too many.
+func (r *Reviewer) caseLocked(s subject, a api.Alert) *alertCase {
+	if r.cases[s] == nil && len(r.cases) < maxCases {
+		r.cases[s] = &alertCase{alert: a}
+	}
+	return r.cases[s]
+}
+
+// Covers reports whether an alert of a group only repeats the account of a backend.
+func (r *Reviewer) Covers(a api.Alert) bool {
+	s, isFixed := subjectOf(a)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return isFixed && r.isCoveredLocked(s)
+}
+
+func (r *Reviewer) isCoveredLocked(s subject) bool {
+	// The backend must have most of the group's failures.
+	const minShare = 0.8
+
+	c := r.cases[s]
+	if c == nil || s.backend != "" || c.account.Severity != api.Critical {
+		return false
+	}
+	for backend, n := range c.blamed {
+		other := r.cases[subject{backend: backend}]
+		if backend != "" && other != nil && other.lasts() && n >= minShare {
+			return true
+		}
+	}
+	return false
+}
+
+// attention returns a line for each account that lasts, unless an incident or another account tells of it.
+func (r *Reviewer) attention([]api.Node) (lines []api.Trouble) {
+	incidents := r.o.Incidents()
+	firing := r.o.Firing()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for s, c := range r.cases {
+		isAdvice := c.account.Severity == api.Warning
+		if c.lasts() && !r.isCoveredLocked(s) && (isAdvice || !alerting.IsCovered(c.alert, incidents)) {
+			lines = append(lines, lineOf(c.alert, c.account))
+		}
+	}
+	for _, a := range firing {
+		s, isFixed := subjectOf(a)
+		c := r.cases[s]
+		lacksAccount := (c == nil && len(r.cases) >= maxCases) || (c != nil && c.isUnread && len(c.account.Summary) == 0)
+		if isFixed && lacksAccount && !alerting.IsCovered(a, incidents) {
+			lines = append(lines, api.Trouble{Key: alerting.Key(a), Severity: a.Severity(), Subject: "Alert:", Text: a.Summary(), Link: "/alerts", Since: a.Since})
+		}
+	}
+	return lines
+}
+
+// lineOf leaves the time out of the sentence, because readers write it after the text.
+func lineOf(a api.Alert, account api.Incident) api.Trouble {
+	var text strings.Builder
+	for _, p := range account.Summary[1:] {
+		text.WriteString(strings.TrimSuffix(p.Text, " since "))
+	}
+	return api.Trouble{
+		Key:      alerting.Key(a),
+		Severity: account.Severity,
+		Subject:  account.Summary[0].Text,
+		Text:     strings.Trim(text.String(), " ."),
+		Link:     account.Link,
+	}
+}
+
+func (r *Reviewer) run(ctx context.Context) error {
+	var failing bool
+	for sleep.For(ctx, reviewEvery) == nil {
+		err := r.reviewAll(ctx)
+		if err != nil && !failing && ctx.Err() == nil {
+			r.o.Log.Warn("alerts about errors keep the words of their rules, because the traffic cannot be read", "err", err)
+		}
+		failing = err != nil
+	}
+	return nil
+}
+
+func (r *Reviewer) reviewAll(ctx context.Context) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, reviewWithin)
+	defer cancel()
+	now := time.Now()
+	cases := r.dueCases(now)
+	if len(cases) == 0 {
+		return nil
+	}
+	incidents := r.o.Incidents()
+	var hasNews bool
+	for s, c := range cases {
+		v := review{Options: &r.o, subject: s, alertCase: c, now: now, isCovered: alerting.IsCovered(c.alert, incidents)}
+		found, readErr := v.next(ctx)
+		if readErr != nil {
+			found = c.findings
+			err = errors.Join(err, readErr)
+		}
+		found.isUnread = readErr != nil
+		hasNews = hasNews || found.lasts() != c.lasts() || found.account.Severity != c.account.Severity
+		r.mu.Lock()
+		r.cases[s].findings = found
+		r.mu.Unlock()
+	}
+	if hasNews {
+		r.o.Wake()
+	}
+	return err
+}
+
+// dueCases notes the alerts that fire, forgets the cases that nobody needs, and returns copies of the others.
+func (r *Reviewer) dueCases(now time.Time) map[subject]alertCase {
+	firing := slices.DeleteFunc(r.o.Firing(), func(a api.Alert) bool { return !a.Redundant })
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, a := range firing {
+		s, isFixed := subjectOf(a)
+		if !isFixed {
+			continue
+		}
+		if c := r.caseLocked(s, a); c != nil {
+			c.alert, c.fired = a, now
+		}
+	}
+	maps.DeleteFunc(r.cases, func(_ subject, c *alertCase) bool {
+		return !c.lasts() && now.Sub(c.fired) > keptFor && now.Sub(c.asked) > keptFor
+	})
+	copies := map[subject]alertCase{}
+	for s, c := range r.cases {
+		copies[s] = *c
+	}
+	return copies
+}
