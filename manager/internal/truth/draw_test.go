@@ -69,8 +69,8 @@ func pick[T any](rng *rand.Rand, choices ...T) T { return choices[rng.IntN(len(c
 
 var nanoseconds = regexp.MustCompile(`\d+000000\b`)
 
-// literalOf returns some troubles as they would stand in a regression.
-func literalOf(all []trouble) string {
+// literalOf returns troubles or a scene as they would stand in a regression.
+func literalOf(all any) string {
 	text := strings.ReplaceAll(fmt.Sprintf("%#v", all), "truth.", "")
 	return nanoseconds.ReplaceAllStringFunc(text, func(number string) string {
 		if seconds, isWhole := strings.CutSuffix(number, "000000000"); isWhole {

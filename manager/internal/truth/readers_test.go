@@ -83,8 +83,12 @@ func (c *comparison) compare(what string, q question, p period, got counts) {
 			want[series] = bounds{}
 		}
 	}
+	slack := c.misplaced
+	if p == c.whole {
+		slack = 0
+	}
 	for series, right := range want {
-		if n := got[series]; !(n >= right.least && n <= right.most) {
+		if n := got[series]; !(n >= right.least-slack && n <= right.most+slack) {
 			c.differs("%s in %v, series %v: got %v; want %v to %v", what, p, series, n, right.least, right.most)
 		}
 	}

@@ -28,6 +28,8 @@ type stockGateway struct {
 	started  time.Time
 	// host is the name that a Collector has found for it, or "".
 	host string
+	// version is that of its next process, or "".
+	version string
 	// hasBothConventions makes it report each request under the new name too.
 	hasBothConventions bool
 
@@ -48,6 +50,9 @@ func (g *stockGateway) start() {
 	attrs := []attribute.KeyValue{attribute.String("service.name", stockService)}
 	if g.host != "" {
 		attrs = append(attrs, attribute.String("host.name", g.host))
+	}
+	if g.version != "" {
+		attrs = append(attrs, attribute.String("service.version", g.version))
 	}
 	g.provider = sdk.NewMeterProvider(
 		sdk.WithResource(resource.NewSchemaless(attrs...)),

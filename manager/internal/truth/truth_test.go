@@ -62,8 +62,15 @@ func storeOneSpan() error {
 func TestCountsEqualTheLog(t *testing.T) { playSeeds(t, *firstSeed, *seedCount) }
 
 func playSeeds(t *testing.T, first, count uint64) {
+	// Under this many troubles at once, the manual allows a step to be off by one request.
+	const manyTroubles = 3
+
 	for seed := first; seed < first+count; seed++ {
-		t.Run(fmt.Sprint("seed ", seed), newScenario(seed, drawTroubles(seed)...).test)
+		s := newScenario(seed, drawTroubles(seed)...)
+		if len(s.troubles)-1 >= manyTroubles { // The last one is only the timing.
+			s.misplaced = 1
+		}
+		t.Run(fmt.Sprint("seed ", seed), s.test)
 	}
 }
 

@@ -1,0 +1,96 @@
+//go:build slow && !race
+
+package truth
+
+import (
+	"slices"
+	"testing"
+	"time"
+)
+
+// TestEachScene plays the scenes that the first seeds have left out.
+func TestEachScene(t *testing.T) {
+	if rest := len(scenes) - int(*seedCount); rest > 0 {
+		playTeams(t, *firstSeed+*seedCount, uint64(rest))
+	}
+}
+
+// TestMessageRegressions plays scenes that once had an untrue message.
+func TestMessageRegressions(t *testing.T) {
+	for name, c := range map[string]struct {
+		seed  uint64
+		setup teamSetup
+		scene scene
+	}{
+		"usual 404s become 500": {
+			1, teamSetup{replicas: 1, period: 30 * sec, rate: 3, usual: turnedInto500, warmUp: 12 * minute},
+			calm{},
+		},
+		"the manager restarts after a recovery": {
+			1, teamSetup{replicas: 1, period: 10 * sec, rate: 3, warmUp: 12 * minute, restart: 6 * minute, downtime: 20 * sec},
+			outage{"cart", 3 * minute, 1, []response{refused}},
+		},
+		"an outage ends while the manager is away": {
+			1, teamSetup{replicas: 2, period: 10 * sec, rate: 3, warmUp: 12 * minute, restart: 2 * minute, downtime: 3 * minute},
+			outage{"cart", 3 * minute, 1, []response{refused}},
+		},
+		"two causes take turns in thin traffic": {
+			2, teamSetup{replicas: 1, period: 30 * sec, rate: 0.2, usual: passedOn, warmUp: 749 * sec},
+			outage{"catalog", 4 * minute, 1, []response{unavailable, refused, refused}},
+		},
+	} {
+		t.Run(name, func(t *testing.T) { playTeam(t, c.seed, c.setup, c.scene) })
+	}
+}
+
+// steadyFault begins before the first request, so the detector takes it for usual.
+type steadyFault struct {
+	share    float64
+	response response
+}
+
+func (s steadyFault) addTo(w *team) {
+	w.faults = append(w.faults, &fault{-time.Hour, 0, products.backend, s.share, []response{s.response}})
+}
+
+// TestOnlyUsual4xxAreWarnings wants one conversation for other failures that a fixed rule finds. It is critical, and
+// ends with them.
+func TestOnlyUsual4xxAreWarnings(t *testing.T) {
+	for name, c := range map[string]struct {
+		usual usual4xx
+		scene scene
+		cause string
+	}{
+		"steady 503s":              {no4xx, steadyFault{0.16, unavailable}, "status 503 from backend catalog"},
+		"the endpoint serves none": {no4xx, steadyFault{1, wrongPath}, "status 404 from backend catalog"},
+		"the share of 404s rises":  {turnedInto500, outage{"catalog", 8 * minute, 0.5, []response{wrongPath}}, "status 404 from backend catalog"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			setup := teamSetup{replicas: 1, period: 10 * sec, rate: 3, usual: c.usual, warmUp: 20 * minute}
+			readChat(t, 1, setup, c.scene, func(r *reading) { r.wantOneCritical(c.cause) })
+		})
+	}
+}
+
+func (r *reading) wantOneCritical(cause string) {
+	critical := slices.DeleteFunc(slices.Clone(r.lines), func(l line) bool { return l.state != "CRITICAL" })
+	if len(critical) != 1 {
+		r.t.Errorf("got %d critical lines; want 1", len(critical))
+		return
+	}
+	h := r.harms[0]
+	if l := critical[0]; !l.has(cause) || !l.has(products.String()) || l.at.After(h.until) {
+		r.untrue(l, "does not tell of %s at %v in %v", cause, products, h.period)
+	}
+	for _, l := range r.lines {
+		if l.isEnd() && l.at.Before(h.until) {
+			r.untrue(l, "comes during %v", h.period)
+		}
+		if !l.isEnd() && l.at.After(h.until.Add(r.reportingDelay())) {
+			r.untrue(l, "comes after %v", h.period)
+		}
+	}
+	if !slices.ContainsFunc(r.lines, line.isEnd) {
+		r.untrue(critical[0], "has no end")
+	}
+}

@@ -1,0 +1,349 @@
+package truth
+
+import (
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// TestMessagesAreTrue plays scenes to small teams, and compares each message with the log of their world.
+func TestMessagesAreTrue(t *testing.T) { playTeams(t, *firstSeed, *seedCount) }
+
+func playTeams(t *testing.T, first, count uint64) {
+	for seed := first; seed < first+count; seed++ {
+		setup, s := drawTeam(seed)
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { playTeam(t, seed, setup, s) })
+	}
+}
+
+func playTeam(t *testing.T, seed uint64, setup teamSetup, s scene) {
+	readChat(t, seed, setup, s, (*reading).checkAll)
+}
+
+// readChat plays a scene, and checks what the chat has got.
+func readChat(t *testing.T, seed uint64, setup teamSetup, s scene, check func(*reading)) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(10 * time.Hour)
+		w := &team{teamSetup: setup, t: t, rng: rand.New(rand.NewPCG(seed, 2)), manager: newManager(t, false)}
+		s.addTo(w)
+		w.run()
+		r := &reading{team: w, harms: w.harms(), lines: w.manager.chat.read()}
+		check(r)
+		if t.Failed() || testing.Verbose() {
+			r.print()
+			t.Logf("to keep this scene, give it a name among the regressions: %d, %s, %s", seed, literalOf(setup), literalOf(s))
+		}
+	})
+}
+
+// A reading compares a chat with what has happened.
+type reading struct {
+	*team
+	harms []harm
+	lines []line
+}
+
+func (r *reading) print() {
+	var all []string
+	for _, h := range r.harms {
+		all = append(all, fmt.Sprintf("%s in %v: %d requests, critical at %s", h.topic, h.period, len(h.visits), h.critical.UTC().Format(time.TimeOnly)))
+	}
+	if r.restart != 0 {
+		all = append(all, fmt.Sprint("the manager was away in ", r.away()))
+	}
+	for _, l := range r.lines {
+		all = append(all, l.String())
+	}
+	r.t.Log("\n" + strings.Join(all, "\n"))
+}
+
+func (r *reading) untrue(l line, format string, args ...any) {
+	r.t.Errorf("the %s of %s %s", l.state, l.at.UTC().Format(time.TimeOnly), fmt.Sprintf(format, args...))
+}
+
+func (w *team) away() period {
+	stopped := w.begin.Add(w.restart)
+	return period{stopped, stopped.Add(w.downtime)}
+}
+
+// A conversation is the lines of one topic since its last end.
+type conversation struct {
+	first    line
+	critical time.Time // of its first critical line, or zero
+}
+
+func (r *reading) checkAll() {
+	open := map[topic]*conversation{}
+	ended := map[topic]time.Time{}
+	var toldCritical []line
+	for i, l := range r.lines {
+		topic := l.topic()
+		if i > 0 && r.lines[i-1].message == l.message && r.lines[i-1].isEnd() && !l.isEnd() {
+			r.untrue(l, "stands below an end")
+		}
+		c := open[topic]
+		if c == nil {
+			c = &conversation{first: l}
+			open[topic] = c
+		}
+		switch topic {
+		case ofUsual4xx:
+			r.checkUsual4xx(l, c)
+		case ofAbsence:
+			r.checkAbsence(l)
+		default:
+			r.checkLine(l, c, r.known(topic, ended[topic], l.at))
+		}
+		if l.state == "CRITICAL" || l.state == "RETURNED" {
+			c.critical = l.at
+			toldCritical = append(toldCritical, l)
+		}
+		if l.isEnd() {
+			delete(open, topic)
+			ended[topic] = l.at
+		}
+	}
+	for topic, c := range open {
+		if topic != ofUsual4xx && topic != ofAbsence {
+			r.untrue(c.first, "has no end")
+		}
+	}
+	for _, h := range r.harms {
+		r.checkIsTold(h)
+	}
+	// In thinner traffic, the share can stay below the rule's threshold by chance.
+	if r.usual == turnedInto500 && r.rate >= 3 && open[ofUsual4xx] == nil {
+		r.t.Error("nobody is warned that usual 404s become 500")
+	}
+}
+
+// known returns the harms of a topic that began before now. The last one must be news since the previous end.
+func (r *reading) known(t topic, previousEnd, now time.Time) []harm {
+	found := slices.DeleteFunc(slices.Clone(r.harms), func(h harm) bool { return h.topic != t || h.since.After(now) })
+	if len(found) > 0 && found[len(found)-1].until.Before(previousEnd.Add(-r.period)) {
+		return nil
+	}
+	return found
+}
+
+func (r *reading) checkLine(l line, c *conversation, harms []harm) {
+	if len(harms) == 0 {
+		r.untrue(l, "tells of no harm that is new")
+		return
+	}
+	last := harms[len(harms)-1]
+	isNews := l.has("New episode") || l.has("Escalated")
+	switch {
+	case l.isEnd():
+		r.checkEnd(l, harms)
+	case l != c.first && !isNews, l.has("Escalated") && !c.critical.IsZero():
+		r.untrue(l, "repeats what was told")
+	case l.state == "CRITICAL" && !c.critical.IsZero() && l.at.Sub(last.until) > r.reportingDelay():
+		r.untrue(l, "is about harm that is over, and that was told")
+	case l.state == "CRITICAL" && last.topic == ofCrashLoop && last.critical.IsZero():
+		r.untrue(l, "is about processes that live for minutes")
+	}
+	if last.topic == ofDisk || l.has("may be inexact") {
+		return
+	}
+	r.checkTimes(l, harms)
+	if last.topic == ofRequests {
+		r.checkWords(l, last)
+	}
+}
+
+// checkEnd wants RESOLVED only after a recovery. What a gateway has not exported yet cannot be known.
+func (r *reading) checkEnd(l line, harms []harm) {
+	if presentTense.MatchString(l.text) {
+		r.untrue(l, "says that the harm goes on")
+	}
+	for _, h := range harms {
+		if h.since.Before(l.at.Add(-2*r.period)) && h.until.After(l.at) {
+			r.untrue(l, "comes during %s in %v", h.topic, h.period)
+		}
+		if h.topic != ofRequests || l.state == "CLOSED" || h.until.After(l.at) {
+			continue
+		}
+		isServedAgain := slices.ContainsFunc(r.visits, func(v visit) bool {
+			return v.to.backend == h.visits[0].to.backend && v.response == served && v.at.After(h.until) && v.at.Before(l.at)
+		})
+		if !isServedAgain {
+			r.untrue(l, "comes although no request has been served since")
+		}
+	}
+}
+
+// slack returns how much earlier and later than a harm's first or last sign its time may be told. An export has
+// no times of single requests, and a lost one makes the next longer.
+func (r *reading) slack(h harm) time.Duration {
+	slack := r.period + step
+	if r.restart != 0 {
+		slack += r.period + r.downtime
+	}
+	if len(h.visits) > 0 && h.visits[0].fault.share < 1 { // Its first and last few failures look like chance.
+		slack += 4 * h.until.Sub(h.since) / time.Duration(len(h.visits))
+	}
+	if h.topic != ofRequests { // A process shows only by its exports.
+		slack += r.period
+	}
+	return slack
+}
+
+func (r *reading) checkTimes(l line, harms []harm) {
+	last := harms[len(harms)-1]
+	if l.isEnd() && last.until.After(l.at.Add(-r.reportingDelay())) && len(harms) > 1 { // That one is not known yet.
+		harms = harms[:len(harms)-1]
+		last = harms[len(harms)-1]
+	}
+	slack := r.slack(last)
+	isWithin := func(claimed string, actual time.Time) bool {
+		minute := l.minute(claimed)
+		return actual.After(minute.Add(-slack)) && actual.Before(minute.Add(time.Minute+slack))
+	}
+	m := claimedTimes.FindStringSubmatch(l.text)
+	if m == nil {
+		r.untrue(l, "has no time")
+		return
+	}
+	if l.has("New episode") {
+		return
+	}
+	// A sentence about several stretches has to say so.
+	first := last
+	if l.has("intermittently") {
+		first = harms[0]
+	}
+	if !isWithin(m[1], first.since) {
+		r.untrue(l, "has another start than %v", first.period)
+	}
+	if !l.isEnd() {
+		return
+	}
+	if ofAll := claimedEnd.FindStringSubmatch(l.text); ofAll != nil {
+		m[2] = ofAll[1]
+	}
+	if m[2] != "" && !isWithin(m[2], last.until) {
+		r.untrue(l, "has another end than %v", last.period)
+	}
+	length, err := time.ParseDuration(claimedLength.FindStringSubmatch(l.text)[1])
+	if whole := last.until.Sub(first.since); err != nil || (length-whole).Abs() > 2*slack {
+		r.untrue(l, "has another length than %v", whole)
+	}
+	if last.topic == ofRequests {
+		r.checkCount(l, period{first.since, last.until}, last)
+	}
+}
+
+// checkCount wants all harmed requests. Those that usually get the same response can be among them.
+func (r *reading) checkCount(l line, p period, h harm) {
+	m := claimedRequests.FindStringSubmatch(l.text)
+	if m == nil {
+		r.untrue(l, "does not count the requests")
+		return
+	}
+	got, _ := strconv.Atoi(strings.ReplaceAll(m[1], ",", "")) // The pattern has only digits and commas.
+	var least, most int
+	for _, v := range r.visits {
+		isNear := v.at.After(p.since.Add(-r.slack(h))) && v.at.Before(p.until.Add(r.slack(h)))
+		if !isNear || v.to.backend != h.visits[0].to.backend || v.status != h.visits[0].status {
+			continue
+		}
+		most++
+		if v.fault != nil {
+			least++
+		}
+	}
+	if h.visits[0].fault.share < 1 {
+		least -= 4 // as in slack
+	}
+	if got < least || got > most {
+		r.untrue(l, "counts %d requests; want %d to %d", got, least, most)
+	}
+}
+
+// checkWords wants a line to say what clients got, where, and how many of them.
+func (r *reading) checkWords(l line, h harm) {
+	v := h.visits[0]
+	verb := "failed"
+	switch {
+	case v.response == lockedOut:
+		verb = "rejected"
+	case v.status < http.StatusInternalServerError:
+		verb = "client errors"
+	}
+	for _, word := range []string{"failed", "rejected", "client errors"} {
+		if l.has(word) != (word == verb) {
+			r.untrue(l, "does not say that clients got status %d", v.status)
+		}
+	}
+	if !slices.ContainsFunc(h.visits, func(v visit) bool { return l.has(v.to.String()) }) {
+		r.untrue(l, "names no harmed endpoint")
+	}
+	share := 1.0
+	if m := claimedPercent.FindStringSubmatch(l.text); m != nil {
+		percent, _ := strconv.ParseFloat(m[1], 64) // The pattern has only digits.
+		share = percent / 100
+	}
+	// The first export of an outage also has requests from before it, and the share of a few requests varies.
+	const firstError, lastError, partialError = 0.3, 0.1, 0.35
+	allowed := firstError
+	if v.fault.share < 1 {
+		allowed = partialError
+	} else if l.isEnd() {
+		allowed = lastError
+	}
+	if math.Abs(share-v.fault.share) > allowed {
+		r.untrue(l, "has another share than %.0f %%", 100*v.fault.share)
+	}
+}
+
+func (r *reading) checkUsual4xx(l line, c *conversation) {
+	if r.usual != turnedInto500 || l.state != "WARNING" || l != c.first || !l.has(products.String()) || !l.has(stockService) {
+		r.untrue(l, "is not the one warning about the usual 404s of %v in %s", products, stockService)
+	}
+}
+
+// checkAbsence wants requests to be missing only if clients have left, or gateways were down.
+func (r *reading) checkAbsence(l line) {
+	isDown := slices.ContainsFunc(r.harms, func(h harm) bool { return h.topic == ofSilence && h.since.Before(l.at) })
+	switch {
+	case isDown && l.has("still reporting"):
+		r.untrue(l, "says that gateways report which were down")
+	case !isDown && r.leaves == 0:
+		r.untrue(l, "tells of requests that have arrived")
+	}
+}
+
+// checkIsTold wants the chat to know of critical harm in time. A manager that restarts begins anew.
+func (r *reading) checkIsTold(h harm) {
+	due := h.critical.Add(h.within)
+	if away := r.away(); r.restart != 0 && away.until.After(h.since.Add(-r.period)) && away.since.Before(due) {
+		due = away.until.Add(due.Sub(h.since) + r.period + r.downtime)
+		if due.After(h.until) {
+			return
+		}
+	}
+	var isOpen, wasCritical bool
+	for _, l := range r.lines {
+		if l.topic() != h.topic || l.at.After(due) || (l.isEnd() && l.at.After(h.until)) {
+			continue
+		}
+		isOpen = !l.isEnd()
+		wasCritical = wasCritical || l.state == "CRITICAL"
+	}
+	if !h.critical.IsZero() && !(isOpen && wasCritical) {
+		r.t.Errorf("nobody knows by %s that %s in %v is critical", due.UTC().Format(time.TimeOnly), h.topic, h.period)
+	}
+	isTold := slices.ContainsFunc(r.lines, func(l line) bool { return l.topic() == h.topic })
+	if h.topic == ofCrashLoop && r.restart == 0 && !isTold {
+		r.t.Errorf("nobody hears of %s in %v", h.topic, h.period)
+	}
+}

@@ -1,0 +1,259 @@
+package truth
+
+import (
+	"cmp"
+	"math/rand/v2"
+	"net/http"
+	"net/netip"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+)
+
+// This file plays a small team's fleet of stock gateways behind a load balancer.
+
+// A teamSetup is what a team runs, and the clients that it has.
+type teamSetup struct {
+	replicas int
+	period   time.Duration
+	// rate is that of the requests per second, without those to the rare endpoint.
+	rate  float64
+	usual usual4xx
+	// warmUp is the healthy time before the scene.
+	warmUp time.Duration
+	// restart is how long after the scene's start the manager stops for downtime, unless it is 0.
+	restart, downtime time.Duration
+}
+
+// A usual4xx is what the gateway does with the 404s that the catalog gives to some requests all day.
+type usual4xx int
+
+const (
+	no4xx usual4xx = iota
+	passedOn
+	turnedInto500
+)
+
+// An endpoint has one backend.
+type endpoint struct {
+	method, route string
+	backend       binnacle.BackendID
+}
+
+func (e *endpoint) String() string { return e.method + " " + e.route }
+
+var (
+	products = &endpoint{http.MethodGet, "/products/{id}", "catalog"}
+	getCart  = &endpoint{http.MethodGet, "/cart", "cart"}
+	postCart = &endpoint{http.MethodPost, "/cart/items", "cart"}
+	checkout = &endpoint{http.MethodPost, "/checkout", "payments"}
+)
+
+// A response is the status that a client gets, and that of the call behind it.
+type response struct{ status, call int }
+
+// noCall stands for the call of a request that the gateway rejects. A call without a response has the status 0.
+const noCall = -1
+
+var (
+	served      = response{http.StatusOK, http.StatusOK}
+	refused     = response{http.StatusInternalServerError, 0}
+	unavailable = response{http.StatusInternalServerError, http.StatusServiceUnavailable}
+	wrongPath   = response{http.StatusInternalServerError, http.StatusNotFound}
+	notFound    = response{http.StatusNotFound, http.StatusNotFound}
+	lockedOut   = response{http.StatusUnauthorized, noCall}
+)
+
+// A fault gives a share of the requests to a backend's endpoints one of some responses. Its times count from
+// the start of the scene.
+type fault struct {
+	from, until time.Duration
+	backend     binnacle.BackendID
+	share       float64
+	responses   []response
+}
+
+// A visit is a line of the clients' log.
+type visit struct {
+	at time.Time
+	to *endpoint
+	response
+	// fault is nil for a request that has got what it usually would.
+	fault *fault
+}
+
+// A life is the time for which a process has run. Its end is zero while it runs.
+type life struct {
+	period
+	replica int
+	version string
+}
+
+// A team is a small fleet that is being played.
+type team struct {
+	teamSetup
+	t       *testing.T
+	rng     *rand.Rand
+	manager *manager
+	// begin is the start of the scene.
+	begin time.Time
+
+	// The scene sets these.
+	faults  []*fault
+	steps   []teamAction
+	lasting time.Duration
+	// leaves is when the clients of the faults' backends stop, unless it is 0.
+	leaves time.Duration
+
+	mu       sync.Mutex // guards running
+	gateways []*stockGateway
+	running  []*stockGateway
+
+	// The log of the world has the requests that have reached a gateway, the processes, and the times in which the
+	// disk was low and full.
+	visits            []visit
+	lives             []life
+	diskLow, diskFull period
+}
+
+type teamAction struct {
+	after time.Duration
+	do    func()
+}
+
+func (w *team) at(after time.Duration, do func()) { w.steps = append(w.steps, teamAction{after, do}) }
+
+// aftermath is how long a run goes on after its scene, so that all conversations end.
+const aftermath = 13 * time.Minute
+
+// run plays the scene, and returns at the end of its aftermath.
+func (w *team) run() {
+	w.manager.start()
+	for i := range w.replicas {
+		peer := netip.AddrFrom4([4]byte{192, 0, 2, byte(1 + i)})
+		l := &link{t: w.t, origin: binnacle.Origin{Peer: peer}, manager: w.manager, turn: make(chan struct{}, 1)}
+		g := &stockGateway{gateway: &gateway{link: l}, t: w.t, interval: w.period, version: "1", turn: make(chan struct{}, 1)}
+		w.gateways = append(w.gateways, g)
+		time.Sleep(time.Duration(w.rng.Int64N(int64(w.period))))
+		w.startReplica(i)
+	}
+	w.begin = time.Now().Add(w.warmUp)
+	end := w.begin.Add(max(w.lasting, w.restart+w.downtime) + aftermath)
+	if w.restart != 0 {
+		w.at(w.restart, w.stopManager)
+		w.at(w.restart+w.downtime, w.startManager)
+	}
+
+	var clients sync.WaitGroup
+	clients.Go(func() { w.sendRequests(end) })
+	slices.SortStableFunc(w.steps, func(a, b teamAction) int { return cmp.Compare(a.after, b.after) })
+	for _, s := range w.steps {
+		time.Sleep(time.Until(w.begin.Add(s.after)))
+		s.do()
+	}
+	clients.Wait()
+	for _, g := range w.running {
+		g.stop()
+	}
+	w.manager.stop()
+}
+
+// sendRequests sends requests at random times.
+func (w *team) sendRequests(end time.Time) {
+	const checkoutRate = 1. / 40
+
+	for rate := w.rate + checkoutRate; time.Now().Before(end); {
+		time.Sleep(time.Duration(w.rng.ExpFloat64() / rate * float64(time.Second)))
+		to := pick(w.rng, products, products, getCart, postCart)
+		if w.rng.Float64() < checkoutRate/rate {
+			to = checkout
+		}
+		w.send(to)
+	}
+}
+
+func (w *team) send(to *endpoint) {
+	const usualShare, expiredShare = 0.16, 0.02
+
+	v := visit{at: time.Now(), to: to, response: served}
+	switch chance := w.rng.Float64(); {
+	case to == products && w.usual == passedOn && chance < usualShare:
+		v.response = notFound
+	case to == products && w.usual == turnedInto500 && chance < usualShare:
+		v.response = wrongPath
+	case to == getCart && chance < expiredShare:
+		v.response = lockedOut
+	}
+	now := time.Since(w.begin)
+	for _, f := range w.faults {
+		if f.backend != to.backend {
+			continue
+		}
+		if w.leaves != 0 && now >= w.leaves {
+			return
+		}
+		if v.call != noCall && now >= f.from && now < f.until && w.rng.Float64() < f.share {
+			v.response = pick(w.rng, f.responses...)
+			v.fault = f
+		}
+	}
+	w.serve(v)
+}
+
+// serve gives a request to a replica. Without one, the load balancer responds, and no telemetry can show that.
+func (w *team) serve(v visit) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	turn := w.rng.IntN(w.replicas)
+	if len(w.running) == 0 {
+		return
+	}
+	g := w.running[turn%len(w.running)]
+	e := entry{Key: tally.Key{Method: v.to.method, Route: v.to.route, Status: v.status}, took: 15 * ms}
+	g.measure(e)
+	if v.call != noCall {
+		e.Backend, e.Status = v.to.backend, v.call
+		g.measure(e)
+	}
+	w.visits = append(w.visits, v)
+}
+
+func (w *team) startReplica(i int) {
+	g := w.gateways[i]
+	g.start()
+	w.lives = append(w.lives, life{period{since: time.Now()}, i, g.version})
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.running = append(w.running, g)
+}
+
+// killReplica ends a process without a last export, as KrakenD always does.
+func (w *team) killReplica(i int) {
+	g := w.gateways[i]
+	w.mu.Lock()
+	w.running = slices.DeleteFunc(w.running, func(other *stockGateway) bool { return other == g })
+	w.mu.Unlock()
+	g.link.cuts.Add(1)
+	g.stop()
+	g.link.cuts.Add(-1)
+	last := slices.IndexFunc(w.lives, func(l life) bool { return l.replica == i && l.until.IsZero() })
+	w.lives[last].until = time.Now()
+}
+
+func (w *team) stopManager() {
+	for _, g := range w.gateways {
+		g.link.cuts.Add(1)
+	}
+	w.manager.stop()
+}
+
+func (w *team) startManager() {
+	w.manager.start()
+	for _, g := range w.gateways {
+		g.link.cuts.Add(-1)
+	}
+}
