@@ -11,7 +11,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
-	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
 )
 
 const (
@@ -43,7 +43,7 @@ type findings struct {
 
 	// These say what a critical account counts.
 	source   source
-	failures incident.Failures
+	failures wording.Failures
 	unusual  map[api.IncidentEndpoint]float64
 	// blamed has each backend's part of the failures.
 	blamed map[binnacle.BackendID]float64
@@ -184,12 +184,12 @@ func (v *review) describeHarm(ctx context.Context, t traffic) (found findings, i
 }
 
 // causeOf returns the most frequent response, with the most frequent failed call of its backend.
-func causeOf(responses, calls []tally.Count) incident.Failures {
+func causeOf(responses, calls []tally.Count) wording.Failures {
 	response := mostFrequent(responses, func(tally.Key) bool { return true })
 	call := mostFrequent(calls, func(k tally.Key) bool { return k.Backend == response.Backend })
 	switch {
 	case call.Backend == "":
-		return incident.Failures{Response: response}
+		return wording.Failures{Response: response}
 	case call.Status != 0:
 		call.Reason = reason.BackendStatus
 	case response.Reason == reason.BackendStatus || response.Reason == reason.Incomplete:
@@ -197,7 +197,7 @@ func causeOf(responses, calls []tally.Count) incident.Failures {
 	default:
 		call.Reason = response.Reason
 	}
-	return incident.Failures{Response: response, Call: call}
+	return wording.Failures{Response: response, Call: call}
 }
 
 // readCourse returns the stretches of a critical account's harm since a time.

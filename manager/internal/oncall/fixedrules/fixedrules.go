@@ -25,7 +25,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
-	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
 )
 
 const (
@@ -43,7 +43,7 @@ type Options struct {
 	Firing  func() []api.Alert
 	// Incidents returns those of the traffic that last or have just ended.
 	Incidents func() []api.Incident
-	Describe  func(api.Incident, incident.Failures) api.Incident
+	Describe  func(api.Incident, wording.Failures) api.Incident
 	// Wake has the receivers look at the alerts again. It must not block.
 	Wake func()
 	Log  *slog.Logger

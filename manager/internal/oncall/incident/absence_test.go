@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/detector"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
 func TestLostTrafficStaysOpenForADay(t *testing.T) {
@@ -15,11 +17,11 @@ func TestLostTrafficStaysOpenForADay(t *testing.T) {
 		r.rate = 0
 		f.await(1, time.Minute)
 		f.hold(1, 70*time.Minute)
-		f.now = f.now.Add(acceptAfter - 80*time.Minute)
+		f.now = f.now.Add(detector.AcceptAfter - 80*time.Minute)
 		f.hold(1, 5*time.Minute)
 		f.await(0, 10*time.Minute)
 		f.hold(0, 5*time.Minute)
-		if in := f.only(1); in.Ending != endingDay || in.Severity != api.Critical {
+		if in := f.only(1); in.Ending != harm.EndingDay || in.Severity != api.Critical {
 			f.t.Errorf("got %s, %q; want a critical incident that has not recovered", in.Severity, in.Ending)
 		}
 	})
@@ -81,7 +83,7 @@ func workingDays(t *testing.T) (*fleet, *route) {
 		f.run(2 * time.Hour)
 		r.rate = 0
 		f.run(70 * time.Minute)
-		f.skip(day - 250*time.Minute)
+		f.skip(harm.Day - 250*time.Minute)
 	}
 	return f, r
 }
@@ -110,8 +112,8 @@ func TestLossEndsWhenEarlierDaysHadNoTrafficEither(t *testing.T) {
 	f.await(1, 2*time.Minute)
 	f.hold(1, 75*time.Minute)
 	f.await(0, 10*time.Minute)
-	if got := f.history()[0].Ending; got != endingUsual {
-		t.Errorf("got %q; want %q", got, endingUsual)
+	if got := f.history()[0].Ending; got != harm.EndingUsual {
+		t.Errorf("got %q; want %q", got, harm.EndingUsual)
 	}
 }
 
@@ -128,6 +130,6 @@ func TestDailyPeakMayMove(t *testing.T) {
 		}
 		r.latency = 20 * time.Millisecond
 		f.run(2 * time.Minute)
-		f.skip(day + later - 32*time.Minute)
+		f.skip(harm.Day + later - 32*time.Minute)
 	}
 }

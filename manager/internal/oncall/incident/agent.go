@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 )
 
 const (
@@ -44,7 +46,7 @@ func (a *agents) of(key string) string {
 }
 
 // update searches for the user agents of the incidents that are due, and forgets all others.
-func (a *agents) update(ctx context.Context, records []record, now time.Time) (err error) {
+func (a *agents) update(ctx context.Context, records []history.Record, now time.Time) (err error) {
 	const (
 		// The search repeats less often as the incident ages, because its answer seldom changes.
 		searchesPerAge = 8
@@ -56,7 +58,7 @@ func (a *agents) update(ctx context.Context, records []record, now time.Time) (e
 	a.mu.Unlock()
 	found := map[string]agent{}
 	for _, r := range records {
-		if !r.Until.IsZero() || r.harmed == (api.RequestQuery{}) {
+		if !r.Until.IsZero() || r.Selector == (api.RequestQuery{}) {
 			continue
 		}
 		got := old[r.Key]
@@ -74,16 +76,16 @@ func (a *agents) update(ctx context.Context, records []record, now time.Time) (e
 }
 
 // search compares the requests at an incident's worst endpoints. It returns last if it cannot read them.
-func (a *agents) search(ctx context.Context, r *record, last string) (string, error) {
+func (a *agents) search(ctx context.Context, r *history.Record, last string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, agentsEvery)
 	defer cancel()
 	var harmed, served []api.KeptRequest
 	for _, e := range r.Endpoints[:min(len(r.Endpoints), agentEndpoints)] {
-		q := r.harmed
+		q := r.Selector
 		q.Group = e.Group
 		q.Method = e.Method
 		q.Route = e.Route
-		q.Since = r.Since.Add(reportDelay)
+		q.Since = r.Since.Add(harm.ReportDelay)
 		q.Limit = agentSample
 		found, err := a.find(ctx, q)
 		if err != nil {
@@ -127,16 +129,16 @@ func sharedAgent(harmed, served []api.KeptRequest, last string) (best string) {
 
 	inHarmed := products(harmed)
 	inServed := products(served)
-	most := float64(partEvidence)
+	most := float64(harm.PartEvidence)
 	for _, name := range slices.Sorted(maps.Keys(inHarmed)) {
-		with := ratio{float64(len(harmed)), inHarmed[name]}
-		without := ratio{float64(len(served)), inServed[name]}
-		evidence := with.differs(without)
+		with := harm.Ratio{Requests: float64(len(harmed)), Harmed: inHarmed[name]}
+		without := harm.Ratio{Requests: float64(len(served)), Harmed: inServed[name]}
+		evidence := with.Differs(without)
 		if name == last {
 			evidence *= 2
 		}
 		// A version follows its product in this order, and wins a tie.
-		if with.share() >= minAgentShare && without.share() <= with.share()/2 && (evidence > most || (evidence == most && strings.HasPrefix(name, best+"/"))) {
+		if with.Share() >= minAgentShare && without.Share() <= with.Share()/2 && (evidence > most || (evidence == most && strings.HasPrefix(name, best+"/"))) {
 			best, most = name, evidence
 		}
 	}

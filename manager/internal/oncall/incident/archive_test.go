@@ -3,7 +3,6 @@ package incident
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -12,6 +11,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
 func TestIncidentOutlivesItsSources(t *testing.T) {
@@ -21,7 +21,7 @@ func TestIncidentOutlivesItsSources(t *testing.T) {
 	f.run(time.Minute)
 	for _, rollout := range []string{"r1", "r2"} {
 		f.rollouts = append(f.rollouts, api.Rollout{ID: rollout, Group: simGroup, Started: f.now, Confirmed: []binnacle.NodeID{"gw-1"}})
-		f.run(exportInterval)
+		f.run(harm.ExportInterval)
 		r.fail = f.share(1, noConnection)
 		f.await(1, time.Minute)
 		f.run(10 * time.Second)
@@ -61,31 +61,5 @@ func TestIncidentOutlivesItsSources(t *testing.T) {
 		if slices.ContainsFunc([]string{"acme", "192.0.2.1", "/7"}, func(s string) bool { return strings.Contains(string(kv.Value), s) }) {
 			t.Errorf("%s tells the caller: %s", kv.Key, kv.Value)
 		}
-	}
-}
-
-func TestNoiseDisplacesNoOutage(t *testing.T) {
-	now := time.Date(2030, 1, 1, 10, 0, 0, 0, time.UTC)
-	ended := func(id, key string, until time.Time) *stored {
-		return &stored{record: record{Incident: api.Incident{ID: id, Key: key, Severity: api.Critical, Until: until}}}
-	}
-	all := append(slices.Repeat([]*stored{ended("noise", "alert/a", now)}, maxKept+1),
-		ended("outage", keyPrefix, now.AddDate(0, -13, 1)), ended("old", keyPrefix, now.AddDate(0, -13, -1)), ended("open", "alert/b", time.Time{}))
-	if got, want := expired(all, now), []string{"noise", "old"}; !slices.Equal(got, want) {
-		t.Errorf("got %q; want %q", got, want)
-	}
-}
-
-func TestTimelineIsBounded(t *testing.T) {
-	note := api.TimelineEntry{Actor: "admin"}
-	timeline := slices.Repeat([]api.TimelineEntry{note}, maxEntries)
-	for i := range 300 {
-		timeline, _ = extend(timeline, api.TimelineEntry{Text: fmt.Sprint(i)})
-	}
-	if len(timeline) != 2*maxEntries || timeline[maxEntries].Text != "0" || timeline[len(timeline)-1].Text != "299" {
-		t.Errorf("got %v; want all notes, and the first and the latest entries", timeline)
-	}
-	if _, err := extend(timeline, note); !errors.Is(err, ErrTimelineFull) {
-		t.Errorf("one more note: got %v; want ErrTimelineFull", err)
 	}
 }

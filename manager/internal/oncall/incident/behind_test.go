@@ -16,6 +16,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	reference "github.com/binnacle-project/binnacle/internal/testing/fleet"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/otlp"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 	"github.com/binnacle-project/binnacle/telemetry/activity"
@@ -53,7 +54,7 @@ func TestLateTelemetryIsNoStop(t *testing.T) {
 				go func() { _, _ = sim.Run(t.Context(), stop+time.Minute) }()
 				stopped := func(in api.Incident) bool { return in.Kind == api.IncidentNoTraffic }
 				for !slices.ContainsFunc(w.Current(), stopped) && time.Since(begin) < stop+3*time.Minute {
-					time.Sleep(tick)
+					time.Sleep(harm.Tick)
 				}
 				if at := time.Since(begin); at < stop || at >= stop+3*time.Minute {
 					t.Errorf("got %+v after %v; want a stop of the traffic soon after %v", w.Current(), at, stop)

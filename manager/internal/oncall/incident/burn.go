@@ -12,6 +12,9 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/report/words"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/objectives"
 )
 
@@ -88,7 +91,7 @@ func (w *Watcher) followBurns(ctx context.Context, now time.Time) (news bool) {
 func (w *Watcher) incidentOfBurn(o *api.Objective) (worst *incident) {
 	for _, in := range w.incidents {
 		switch {
-		case !in.closed.IsZero(), in.isUnreported():
+		case !in.closed.IsZero(), in.IsUnreported():
 		case slices.Contains(in.Objectives, o.ObjectiveID):
 			return in
 		case !objectives.Concerns(&in.Incident, o) && in.Key != burnKey(o.Group):
@@ -99,7 +102,7 @@ func (w *Watcher) incidentOfBurn(o *api.Objective) (worst *incident) {
 	return worst
 }
 
-func burnKey(g binnacle.Group) string { return keyPrefix + "burn/" + string(g) }
+func burnKey(g binnacle.Group) string { return history.KeyPrefix + "burn/" + string(g) }
 
 // isAfterglow reports whether a burn is that of an incident which has just ended. It asks the
 // history, because the manager may have restarted since.
@@ -113,7 +116,7 @@ func (w *Watcher) isAfterglow(ctx context.Context, now time.Time, o *api.Objecti
 
 // startBurn opens the incident of a group's burns, or reopens it.
 func (w *Watcher) startBurn(ctx context.Context, now time.Time, o *api.Objective) *incident {
-	in := newIncident(record{Group: o.Group, Incident: api.Incident{Key: burnKey(o.Group), Since: o.BurningSince, Groups: []binnacle.Group{o.Group}}})
+	in := newIncident(history.Record{Group: o.Group, Incident: api.Incident{Key: burnKey(o.Group), Since: o.BurningSince, Groups: []binnacle.Group{o.Group}}})
 	if i := slices.IndexFunc(w.incidents, func(old *incident) bool { return old.Key == in.Key }); i >= 0 {
 		in = w.incidents[i]
 		in.closed = time.Time{}
@@ -123,10 +126,10 @@ func (w *Watcher) startBurn(ctx context.Context, now time.Time, o *api.Objective
 		in.Returns++
 		in.Returned = o.BurningSince
 	} else {
-		change := w.changeBefore(ctx, &in.Incident, beginning{seen: in.Since.Add(time.Minute)})
-		in.Change = change.phrases
-		in.Rollout = change.rollout
-		in.Since = latest(in.Since, change.at.UTC())
+		change := w.changeBefore(ctx, &in.Incident, harm.Beginning{Seen: in.Since.Add(time.Minute)})
+		in.Change = change.Phrases
+		in.Rollout = change.Rollout
+		in.Since = harm.Latest(in.Since, change.At.UTC())
 		w.incidents = append(w.incidents, in)
 	}
 	subject := "group " + string(o.Group)
@@ -145,10 +148,10 @@ func (w *Watcher) startBurn(ctx context.Context, now time.Time, o *api.Objective
 	in.Kind = api.IncidentBurn
 	in.Severity = api.Critical
 	in.Link = objectives.Link(o.ObjectiveID)
-	in.Wording = wording{Subject: "The error budget of " + subject, Present: "has been burning fast", Past: "burned fast"}
+	in.Wording = wording.Parts{Subject: "The error budget of " + subject, Present: "has been burning fast", Past: "burned fast"}
 	in.Cause = fmt.Sprintf("%s %% of requests %s, and the objective allows %s %%",
 		words.Number(100*float64(o.LastMinutes.Bad())/float64(o.LastMinutes.Requests), 2), bad, words.Number(100-o.Target, 3))
-	in.summarize()
+	in.Summarize()
 	in.opened = now
 	return in
 }
@@ -173,7 +176,7 @@ func (w *Watcher) endBurns(ctx context.Context, now time.Time, all []api.Objecti
 		}
 		if now.Sub(last) > burnPatience {
 			in.closed = now
-			in.end(last)
+			in.End(last)
 		} else {
 			seen[in.Key] = last
 		}
@@ -199,11 +202,11 @@ func (w *Watcher) harmOfBurns(ctx context.Context, in *incident) uint64 {
 // explainsBurn reports whether a finding names the cause of an incident that only burns had. The
 // finding then takes that incident over. One that began after the incident was opened is another cause,
 // and must not hide in an incident that may be acknowledged.
-func (w *Watcher) explainsBurn(f *finding, in *incident) bool {
-	if !in.isBurn() || f.over || f.Onset.Add(-reportDelay).After(in.opened) {
+func (w *Watcher) explainsBurn(f *harm.Finding, in *incident) bool {
+	if !in.isBurn() || f.Over || f.Onset.Add(-harm.ReportDelay).After(in.opened) {
 		return false
 	}
-	found, _, _ := describe(cluster{*f}, w.names(), "")
+	found, _, _ := wording.Describe(harm.Cluster{*f}, w.names(), "")
 	return slices.ContainsFunc(w.o.Budgets.Current(), func(o api.Objective) bool {
 		return slices.Contains(in.Objectives, o.ObjectiveID) && objectives.Concerns(&found, &o)
 	})

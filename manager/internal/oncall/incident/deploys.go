@@ -10,6 +10,8 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
 )
 
 // deployNoticedWithin is how long after its harm a deploy may be noticed. Without a new version, that
@@ -20,19 +22,19 @@ const deployNoticedWithin = 5 * time.Minute
 const deployEventPrefix = "deploy."
 
 // deployBefore returns the latest deploy of unmanaged gateways that can be the cause of an incident, or no change.
-func (w *Watcher) deployBefore(ctx context.Context, in *api.Incident, b beginning) (c change) {
-	if b.seen.IsZero() {
+func (w *Watcher) deployBefore(ctx context.Context, in *api.Incident, b harm.Beginning) (c harm.Change) {
+	if b.Seen.IsZero() {
 		return c
 	}
-	list, _ := w.o.Events.List(ctx, events.Filter{Kind: deployEventPrefix, Since: b.seen.Add(-rolloutsWithin), Until: b.seen})
+	list, _ := w.o.Events.List(ctx, events.Filter{Kind: deployEventPrefix, Since: b.Seen.Add(-rolloutsWithin), Until: b.Seen})
 	for _, e := range list {
 		var d api.Deploy
 		isMark := e.Kind == events.DeployStarted || e.Kind == events.DeployRestarted
 		if !isMark || !slices.Contains(in.Groups, e.Group) || json.Unmarshal(e.Data, &d) != nil {
 			continue
 		}
-		clientsLeft := in.Kind == api.IncidentNoTraffic && b.since.Sub(e.Time) > leftWithin
-		isOfBackend := len(in.Backends) > 0 && in.Reason != string(reason.BackendTimeout) && b.sound.Sub(d.Detected) > provenAfter
+		clientsLeft := in.Kind == api.IncidentNoTraffic && b.Since.Sub(e.Time) > leftWithin
+		isOfBackend := len(in.Backends) > 0 && in.Reason != string(reason.BackendTimeout) && b.Sound.Sub(d.Detected) > provenAfter
 		if clientsLeft || isOfBackend {
 			continue
 		}
@@ -41,23 +43,23 @@ func (w *Watcher) deployBefore(ctx context.Context, in *api.Incident, b beginnin
 			what, verb = "Version "+d.Version+" of "+d.Service, " was deployed at "
 		}
 		link := fmt.Sprintf("/events?id=%d", e.ID)
-		c = change{at: e.Time, phrases: []api.Phrase{{Text: " "}, {Text: what, Link: link}, {Text: verb}, {Time: e.Time}, {Text: "."}}}
+		c = harm.Change{At: e.Time, Phrases: []api.Phrase{{Text: " "}, {Text: what, Link: link}, {Text: verb}, {Time: e.Time}, {Text: "."}}}
 	}
 	return c
 }
 
 // addLateDeploy names a deploy that was noticed after the harm that it began.
-func (w *Watcher) addLateDeploy(ctx context.Context, s *screening, f finding, now time.Time) {
-	if !s.passed || now.Sub(f.beginning.seen) > deployNoticedWithin {
+func (w *Watcher) addLateDeploy(ctx context.Context, s *screening, f harm.Finding, now time.Time) {
+	if !s.passed || now.Sub(f.Beginning.Seen) > deployNoticedWithin {
 		return
 	}
-	recent, _ := w.o.Events.List(ctx, events.Filter{Kind: deployEventPrefix, Since: f.beginning.seen.Add(-deployNoticedWithin), Limit: 1})
+	recent, _ := w.o.Events.List(ctx, events.Filter{Kind: deployEventPrefix, Since: f.Beginning.Seen.Add(-deployNoticedWithin), Limit: 1})
 	if len(recent) == 0 {
 		return
 	}
-	found, _, _ := describe(cluster{f}, w.names(), "")
-	if c := w.deployBefore(ctx, &found, f.beginning); c.at.After(s.change.at) {
+	found, _, _ := wording.Describe(harm.Cluster{f}, w.names(), "")
+	if c := w.deployBefore(ctx, &found, f.Beginning); c.At.After(s.change.At) {
 		s.change = c
-		s.change.isLate = true
+		s.change.IsLate = true
 	}
 }

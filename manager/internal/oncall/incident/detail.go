@@ -9,6 +9,8 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/evidence"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 	"github.com/binnacle-project/binnacle/state"
 )
 
@@ -16,18 +18,18 @@ const (
 	// tidyEvery is how often the leader expires incidents, and saves the evidence of up to savesAtOnce.
 	tidyEvery, savesAtOnce = time.Minute, 20
 	// patience is how long after an end a store that fails is asked again for evidence.
-	patience = day
+	patience = harm.Day
 )
 
 // Detail returns an incident with its evidence and its timeline. An unknown id is a state.ErrNotFound.
 func (w *Watcher) Detail(ctx context.Context, id string) (d api.IncidentDetail, err error) {
-	s := w.history.get(id)
+	s := w.history.Get(id)
 	if s == nil {
 		return d, fmt.Errorf("incident %s: %w", id, state.ErrNotFound)
 	}
 	d.Incident, _ = w.freshest(s)
 	if s.HasEvidence && !d.Until.IsZero() {
-		if d.IncidentEvidence, _, err = state.GetJSON[api.IncidentEvidence](ctx, w.o.Store, keyOf(evidencePrefix, id)); err != nil {
+		if d.IncidentEvidence, err = w.history.SavedEvidence(ctx, id); err != nil {
 			return d, err
 		}
 		// The saved examples stand in for traces that have expired or cannot be read.
@@ -38,7 +40,7 @@ func (w *Watcher) Detail(ctx context.Context, id string) (d api.IncidentDetail, 
 		d.IncidentEvidence = w.sources().Gather(ctx, &d.Incident, time.Now())
 	}
 	w.sources().Illustrate(ctx, &d)
-	timeline, err := w.history.timeline(ctx, id)
+	timeline, err := w.history.Timeline(ctx, id)
 	if len(timeline) > 0 && timeline[0].Kind == "started" { // late reports may have moved it
 		timeline[0].Time = d.Since
 	}
@@ -63,8 +65,8 @@ func (w *Watcher) tidy(ctx context.Context, now time.Time) (err error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, tidyEvery)
 	defer cancel()
-	due := slices.DeleteFunc(w.history.all(), func(s *stored) bool {
-		return s.HasEvidence || s.version == 0 || s.Until.IsZero() || now.Sub(s.Until) < evidence.CompleteAfter
+	due := slices.DeleteFunc(w.history.All(), func(s *history.Stored) bool {
+		return s.HasEvidence || !s.IsWritten() || s.Until.IsZero() || now.Sub(s.Until) < evidence.CompleteAfter
 	})
 	for _, s := range due[:min(len(due), savesAtOnce)] {
 		err = errors.Join(err, w.saveEvidence(ctx, *s, now))
@@ -72,17 +74,14 @@ func (w *Watcher) tidy(ctx context.Context, now time.Time) (err error) {
 	if w.o.Aged != nil {
 		now = w.o.Aged()
 	}
-	return errors.Join(err, w.history.expire(ctx, now))
+	return errors.Join(err, w.history.Expire(ctx, now))
 }
 
-func (w *Watcher) saveEvidence(ctx context.Context, s stored, now time.Time) error {
+func (w *Watcher) saveEvidence(ctx context.Context, s history.Stored, now time.Time) error {
 	e := w.sources().Gather(ctx, &s.Incident, now)
 	if len(e.Warnings) > 0 && now.Sub(s.Until) < patience {
 		return fmt.Errorf("incident %s: %s", s.ID, e.Warnings[0])
 	}
-	s.HasEvidence = true
 	e.ExampleRequests = evidence.WithoutCallers(e.ExampleRequests)
-	w.history.writing.Lock()
-	defer w.history.writing.Unlock()
-	return w.history.put(ctx, s, evidencePrefix, e)
+	return w.history.SaveEvidence(ctx, s, e)
 }

@@ -7,14 +7,15 @@ import (
 	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 )
 
 // This file keeps a message back while the traffic does not bear out what an incident says.
 
 // recordOf returns the current record of an incident's alert, or nil.
-func (w *Watcher) recordOf(a api.Alert) *record {
+func (w *Watcher) recordOf(a api.Alert) *history.Record {
 	records := *w.current.Load()
-	i := slices.IndexFunc(records, func(r record) bool { return r.Key == alerting.Key(a) })
+	i := slices.IndexFunc(records, func(r history.Record) bool { return r.Key == alerting.Key(a) })
 	if i < 0 {
 		return nil
 	}
@@ -25,7 +26,7 @@ func (w *Watcher) recordOf(a api.Alert) *record {
 // have been told, and lost with a full disk.
 func (w *Watcher) isUnconfirmed(a api.Alert) bool {
 	r := w.recordOf(a)
-	return r != nil && r.isUnconfirmed && r.Until.IsZero()
+	return r != nil && r.IsUnconfirmed && r.Until.IsZero()
 }
 
 // MayReturn reports whether the incident of an alert has recovered, but shows first signs of a return: an export is
@@ -35,21 +36,12 @@ func (w *Watcher) MayReturn(a api.Alert) bool {
 	switch {
 	case r == nil || r.Until.IsZero() || r.Ending != "":
 		return false
-	case r.isUnreported():
+	case r.IsUnreported():
 		return slices.ContainsFunc(w.o.Gateways.Reporting(), func(g senders.Reporting) bool {
 			return slices.Contains(r.Groups, g.Group) && time.Since(g.Heard) > g.SilentAfter/3+exportLeeway
 		})
 	case r.Kind != api.IncidentFailing:
 		return false
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return slices.ContainsFunc(r.Endpoints, func(e api.IncidentEndpoint) bool {
-		g := w.judge.groups[e.Group]
-		if g == nil {
-			return false
-		}
-		p := g.endpoint(e.Method, e.Route)
-		return p != nil && p.isFailing() && p.streak.until.After(r.Until)
-	})
+	return slices.ContainsFunc(r.Endpoints, func(e api.IncidentEndpoint) bool { return w.detector.IsFailing(e, r.Until) })
 }

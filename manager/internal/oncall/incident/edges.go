@@ -7,6 +7,8 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 )
 
 // This file finds the start and the end of an episode in the stored steps.
@@ -24,7 +26,7 @@ func (q *question) start(ctx context.Context, r tally.Reader) (time.Time, error)
 			return since, err
 		}
 		for _, step := range slices.Backward(steps) {
-			if step.start.Before(q.floor) || q.isCalm(step.ratio) {
+			if step.start.Before(q.floor) || q.isCalm(step.Ratio) {
 				return since, nil
 			}
 			if step.Requests > 0 {
@@ -44,9 +46,9 @@ func (q *question) laterEnd(ctx context.Context, r tally.Reader) (end time.Time,
 	_, until := q.steps()
 	steps, err := q.readSteps(ctx, r, until)
 	for _, step := range steps {
-		isCalm := q.isCalm(step.ratio)
+		isCalm := q.isCalm(step.Ratio)
 		// The first calm step can have the requests that were in flight at the recovery.
-		hasLastHarm := step.share() > clearRatio*q.usual()
+		hasLastHarm := step.Share() > harm.ClearRatio*q.usual()
 		if step.Requests > 0 && (!isCalm || hasLastHarm) {
 			end = step.start.Add(tally.Step)
 		}
@@ -68,17 +70,10 @@ func (q *question) hasInexactEdge(r tally.Reader, since, until time.Time) bool {
 	}
 	return slices.ContainsFunc(gaps, func(g tally.Gap) bool {
 		movesRequests := g.Cause == string(api.GapEstimated) || g.Cause == string(api.GapClock)
-		return movesRequests && slices.ContainsFunc(q.scopes, func(s scope) bool {
+		return movesRequests && slices.ContainsFunc(q.scopes, func(s history.Scope) bool {
 			return s.Place.Group == g.Group && (s.Place.Node == "" || s.Place.Node == g.Node)
 		})
 	})
-}
-
-func (r *record) markInexact() {
-	if r.Wording.Subject != "" {
-		r.Wording.Inexact = true
-		r.summarize()
-	}
 }
 
 // hasRecoveredFrom returns question.hasRecovered.
@@ -90,7 +85,7 @@ func (in *incident) hasRecoveredFrom(e *episode) bool {
 // A storedStep has the requests to the endpoints of an episode.
 type storedStep struct {
 	start time.Time
-	ratio
+	harm.Ratio
 }
 
 // readSteps returns stepsBack steps from a time on.
@@ -109,35 +104,35 @@ func (q *question) readSteps(ctx context.Context, r tally.Reader, from time.Time
 		step.start = edges[i]
 		then := q.at(step.start)
 		for k, row := range t.Rows {
-			step.ratio = step.plus(then.ratioOf(k, row))
+			step.Ratio = step.Plus(then.ratioOf(k, row))
 		}
 	}
 	return steps, nil
 }
 
 // ratioOf returns the requests of a row, if it is of a harmed endpoint and place.
-func (q *question) ratioOf(k tally.Key, row *tally.Row) ratio {
-	_, isHarmed := q.endpoints[endpointOf(k)]
-	if !isHarmed || !q.selects(k, anyConsumer, func(*symptom) bool { return true }) {
-		return ratio{}
+func (q *question) ratioOf(k tally.Key, row *tally.Row) harm.Ratio {
+	_, isHarmed := q.endpoints[harm.EndpointOf(k)]
+	if !isHarmed || !q.selects(k, anyConsumer, func(*harm.Symptom) bool { return true }) {
+		return harm.Ratio{}
 	}
 	failed, late := q.count(k, row, anyConsumer)
-	return ratio{row.Requests(), failed + late}
+	return harm.Ratio{Requests: row.Requests(), Harmed: failed + late}
 }
 
 // isCalm reports whether a step has requests, and lacks the harm.
-func (q *question) isCalm(step ratio) bool {
+func (q *question) isCalm(step harm.Ratio) bool {
 	// A thin step in which nearly all requests are harmed counts only if the symptom is usually rarer than this.
 	const rareShare = 0.1
 
 	usual := q.usual()
-	isThinOutage := step.share() >= nearlyAll && usual <= rareShare
-	return step.Requests > 0 && step.above(usual) < partEvidence/2 && !isThinOutage
+	isThinOutage := step.Share() >= harm.NearlyAll && usual <= rareShare
+	return step.Requests > 0 && step.Above(usual) < harm.PartEvidence/2 && !isThinOutage
 }
 
 // usual returns the highest share that a symptom of the question usually has.
 func (q *question) usual() float64 {
-	usual := baseShare
+	usual := harm.BaseShare
 	for _, s := range q.scopes {
 		usual = max(usual, s.Usual)
 	}

@@ -10,6 +10,9 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
 )
 
 const (
@@ -17,23 +20,23 @@ const (
 	maxEpisodes = 12
 	// together is how far apart the symptoms of one event may begin.
 	together = 15 * time.Second
-	// settleWithin is how long an episode takes to show its extent. muchWider times that begins another.
-	settleWithin, muchWider = 15 * time.Second, 2.5
+	// settleWithin is how long an episode takes to show its extent.
+	settleWithin = 15 * time.Second
 )
 
 // An episode is the part of an incident with one cause and one extent.
 type episode struct {
 	// record is how it is at present, and worst how it was at its worst moment.
-	record
-	worst record
+	history.Record
+	worst history.Record
 	// findings has the latest of each cause that lasts. Those that are over are summed in past.
-	findings cluster
-	past     harm
+	findings harm.Cluster
+	past     harm.Sum
 	// seen is all harm by the detector's count, and harm that by the store's, once there is one.
-	seen, harm harm
+	seen, harm harm.Sum
 	// endpoints has the harmed ones with their limits of latency. It is replaced, never changed.
-	endpoints map[subject]float64
-	change    change
+	endpoints map[harm.Subject]float64
+	change    harm.Change
 	// floor is the end of the last episode with the same symptom and group.
 	floor time.Time
 	// reached is the latest end of its causes. One that arrives late can have ended before another.
@@ -49,75 +52,56 @@ type episode struct {
 	detected, worded time.Time
 }
 
-// A width says how far harm reaches.
-type width struct {
-	Reach     float64 `json:"reach"`
-	Share     float64 `json:"share"`
-	Endpoints int     `json:"endpoints"`
-	// Places counts the nodes or consumers, if the harm is confined to some.
-	Places int `json:"places,omitempty"`
-}
-
-func (c cluster) width() width {
-	d := c.deciding()
-	return width{c.reach(), d.share(), len(d.endpoints()), len(d.nodes()) + len(places(d, func(s subject) string { return s.Consumer }))}
-}
-
-// dwarfs reports whether harm is much wider than before. More traffic at the same place does not make it so.
-func (w width) dwarfs(o width) bool {
-	return o.Reach > 0 && w.Reach >= muchWider*o.Reach && (w.Endpoints > o.Endpoints || w.Share >= 2*o.Share || w.Places != o.Places)
-}
-
 type moment struct {
 	at    time.Time
-	worst record
-	seen  harm
+	worst history.Record
+	seen  harm.Sum
 }
 
 func (e *episode) lasts() bool { return e.Until.IsZero() }
 
 // hasSymptom reports whether a finding fails as the episode has.
-func (e *episode) hasSymptom(f *finding) bool {
-	return slices.ContainsFunc(e.Scopes, func(s scope) bool { return s.Symptom == f.Symptom || s.Symptom.sameCall(&f.Symptom) })
+func (e *episode) hasSymptom(f *harm.Finding) bool {
+	return slices.ContainsFunc(e.Scopes, func(s history.Scope) bool { return s.Symptom == f.Symptom || s.Symptom.SameCall(&f.Symptom) })
 }
 
 func (e *episode) hasGroup(g binnacle.Group) bool {
-	return slices.ContainsFunc(e.Scopes, func(s scope) bool { return s.Place.Group == g })
+	return slices.ContainsFunc(e.Scopes, func(s history.Scope) bool { return s.Place.Group == g })
 }
 
 // isRepeatedBy reports whether a finding is the return of an episode's cause.
-func (e *episode) isRepeatedBy(f *finding) bool {
-	_, there := e.endpoints[subject{Group: f.Place.Group, Method: f.Place.Method, Route: f.Place.Route}]
-	elsewhere := f.Place.isEndpoint() && !there && len(e.endpoints) > 0 && !slices.ContainsFunc(e.Scopes, func(s scope) bool { return !s.Place.isEndpoint() })
-	return e.hasSymptom(f) && !elsewhere && e.UsualSince.IsZero() && !cluster{*f}.width().dwarfs(e.Width)
+func (e *episode) isRepeatedBy(f *harm.Finding) bool {
+	_, there := e.endpoints[harm.Subject{Group: f.Place.Group, Method: f.Place.Method, Route: f.Place.Route}]
+	elsewhere := f.Place.IsEndpoint() && !there && len(e.endpoints) > 0 && !slices.ContainsFunc(e.Scopes, func(s history.Scope) bool { return !s.Place.IsEndpoint() })
+	return e.hasSymptom(f) && !elsewhere && e.UsualSince.IsZero() && !harm.Cluster{*f}.Width().Dwarfs(e.Width)
 }
 
 // beganWith reports whether a finding is of the event that began an episode.
-func (e *episode) beganWith(f *finding) bool {
-	return f.beginning.since.Sub(e.Since).Abs() <= together || (f.change.prompt && e.change.prompt && f.change.rollout == e.Rollout)
+func (e *episode) beganWith(f *harm.Finding) bool {
+	return f.Beginning.Since.Sub(e.Since).Abs() <= together || (f.Change.Prompt && e.change.Prompt && f.Change.Rollout == e.Rollout)
 }
 
 // takes reports whether a finding is another side of an episode that lasts.
-func (e *episode) takes(f *finding) bool {
+func (e *episode) takes(f *harm.Finding) bool {
 	// A finding that reaches this many times fewer requests is a side effect.
 	const minorRatio = 10
 
 	if len(e.findings) == 0 {
 		return false
 	}
-	related := e.findings.includes(f) || slices.ContainsFunc(e.findings, func(o finding) bool {
-		return len(f.endpoints) == 0 || len(o.endpoints) == 0 || max(f.within(&o), o.within(f)) >= majority
+	related := e.findings.Includes(f) || slices.ContainsFunc(e.findings, func(o harm.Finding) bool {
+		return len(f.Endpoints) == 0 || len(o.Endpoints) == 0 || max(f.Within(&o), o.Within(f)) >= harm.Majority
 	})
-	minor := f.rank() >= e.findings[0].rank() && f.reach < e.findings.reach()/minorRatio
+	minor := f.Rank() >= e.findings[0].Rank() && f.Reach < e.findings.Reach()/minorRatio
 	return e.hasSymptom(f) || (related && (minor || e.beganWith(f)))
 }
 
 // episodeOf returns the episode of a finding, which may be a new one.
-func (in *incident) episodeOf(f *finding, now time.Time) *episode {
+func (in *incident) episodeOf(f *harm.Finding, now time.Time) *episode {
 	for _, fits := range []func(*episode) bool{
-		func(e *episode) bool { return e.findings.has(f) },
+		func(e *episode) bool { return e.findings.Has(f) },
 		func(e *episode) bool { return e.takes(f) },
-		f.isLatePartOf,
+		func(e *episode) bool { return e.hasLatePart(f) },
 		func(e *episode) bool {
 			return e == in.episodes[len(in.episodes)-1] && (e.isRepeatedBy(f) || len(in.episodes) >= maxEpisodes)
 		},
@@ -139,8 +123,8 @@ func (in *incident) episodeOf(f *finding, now time.Time) *episode {
 			e.floor = old.Until
 		}
 	}
-	e.Since = latest(f.beginning.since, e.floor).UTC()
-	e.name(f.change)
+	e.Since = harm.Latest(f.Beginning.Since, e.floor).UTC()
+	e.name(f.Change)
 	if in.isBurn() {
 		e.Since, e.Severity = in.Since, in.Severity
 	}
@@ -149,30 +133,30 @@ func (in *incident) episodeOf(f *finding, now time.Time) *episode {
 }
 
 // name sets the change before an episode, which cannot have begun earlier.
-func (e *episode) name(c change) {
+func (e *episode) name(c harm.Change) {
 	e.change = c
-	e.Change = c.phrases
-	e.Rollout = c.rollout
-	e.Since = latest(e.Since, c.at.UTC())
+	e.Change = c.Phrases
+	e.Rollout = c.Rollout
+	e.Since = harm.Latest(e.Since, c.At.UTC())
 }
 
 // add takes the latest finding of a cause.
-func (e *episode) add(f finding) {
+func (e *episode) add(f harm.Finding) {
 	if !e.lasts() {
 		// A second try of a rollout is named. A cause that keeps returning needs no change to explain it.
-		if c := f.change; e.Returns == 0 && c.at.After(e.Until) {
+		if c := f.Change; e.Returns == 0 && c.At.After(e.Until) {
 			e.change = c
-			e.Change = c.phrases
-			e.Rollout = c.rollout
+			e.Change = c.Phrases
+			e.Rollout = c.Rollout
 		}
 		// The same symptom may now have another origin.
-		e.trail = trail{pause: moment{e.Until, e.worst, e.seen}, resumed: latest(f.beginning.since, e.Until)}
+		e.trail = trail{pause: moment{e.Until, e.worst, e.seen}, resumed: harm.Latest(f.Beginning.Since, e.Until)}
 		if former := api.CertainOrigins(e.Origins); len(former) > 0 {
 			e.Origins, e.FormerOrigins = nil, former
 		}
-		if f.until.After(e.Until) && !f.isLatePartOf(e) { // Otherwise it is a late report of the same time.
+		if f.Until.After(e.Until) && !e.hasLatePart(&f) { // Otherwise it is a late report of the same time.
 			e.Returns++
-			e.Returned = latest(f.beginning.since, e.Until).UTC()
+			e.Returned = harm.Latest(f.Beginning.Since, e.Until).UTC()
 		}
 		e.reached = e.Until
 		e.Until = time.Time{}
@@ -180,13 +164,13 @@ func (e *episode) add(f finding) {
 		e.Ending = ""
 		e.worded = time.Time{}
 	}
-	isFirstCause := len(e.findings) > 0 && f.beginning.since.Sub(e.Since) <= together
-	if f.change.isLate && isFirstCause && f.change.at.After(e.change.at) {
-		e.name(f.change)
+	isFirstCause := len(e.findings) > 0 && f.Beginning.Since.Sub(e.Since) <= together
+	if f.Change.IsLate && isFirstCause && f.Change.At.After(e.change.At) {
+		e.name(f.Change)
 		e.worded = time.Time{}
 	}
-	e.isMixed = e.isMixed || f.isMixed
-	e.findings = append(slices.DeleteFunc(e.findings, func(old finding) bool { return old.id == f.id }), f)
+	e.isMixed = e.isMixed || f.IsMixed
+	e.findings = append(slices.DeleteFunc(e.findings, func(old harm.Finding) bool { return old.ID == f.ID }), f)
 	if e.Scopes == nil {
 		e.cover()
 	}
@@ -194,23 +178,23 @@ func (e *episode) add(f finding) {
 
 // cover adds the findings to what the episode counts.
 func (e *episode) cover() {
-	endpoints := map[subject]float64{}
+	endpoints := map[harm.Subject]float64{}
 	for _, f := range e.findings {
 		s := scopeOf(&f)
-		switch known := slices.ContainsFunc(e.Scopes, func(o scope) bool { return o.Place == s.Place && o.Symptom == s.Symptom }); {
+		switch known := slices.ContainsFunc(e.Scopes, func(o history.Scope) bool { return o.Place == s.Place && o.Symptom == s.Symptom }); {
 		case known:
-		case len(e.Scopes) < maxSaved:
+		case len(e.Scopes) < harm.MaxSaved:
 			e.Scopes = append(slices.Clip(e.Scopes), s)
 		default:
 			s.Estimated = true
-			e.Scopes = append(e.Scopes[:maxSaved:maxSaved], s)
+			e.Scopes = append(e.Scopes[:harm.MaxSaved:harm.MaxSaved], s)
 		}
-		for _, h := range f.endpoints {
-			if _, known := e.endpoints[h.subject]; !known {
-				endpoints[h.subject] = f.limits[h.subject]
+		for _, h := range f.Endpoints {
+			if _, known := e.endpoints[h.Subject]; !known {
+				endpoints[h.Subject] = f.Limits[h.Subject]
 			}
 		}
-		e.Flooder = cmp.Or(e.Flooder, f.flood)
+		e.Flooder = cmp.Or(e.Flooder, f.Flood)
 	}
 	if len(endpoints) > 0 {
 		maps.Copy(endpoints, e.endpoints)
@@ -224,28 +208,28 @@ func (w *Watcher) advance(ctx context.Context, now time.Time, in *incident, e *e
 	// The reach of an episode can vary by this factor without having become wider.
 	const steadyGrowth = 1.5
 
-	slices.SortStableFunc(e.findings, byWeight)
-	e.seen = e.past.plus(e.findings)
-	over := slices.DeleteFunc(slices.Clone(e.findings), func(f finding) bool { return !f.over })
-	e.findings = slices.DeleteFunc(e.findings, func(f finding) bool { return f.over })
-	e.past = e.past.plus(over)
+	slices.SortStableFunc(e.findings, harm.ByWeight)
+	e.seen = e.past.Plus(e.findings)
+	over := slices.DeleteFunc(slices.Clone(e.findings), func(f harm.Finding) bool { return !f.Over })
+	e.findings = slices.DeleteFunc(e.findings, func(f harm.Finding) bool { return f.Over })
+	e.past = e.past.Plus(over)
 	for _, f := range over {
-		e.reached = latest(e.reached, f.until)
+		e.reached = harm.Latest(e.reached, f.Until)
 	}
 	if len(e.findings) == 0 {
-		last := slices.MaxFunc(over, func(a, b finding) int { return a.until.Compare(b.until) })
+		last := slices.MaxFunc(over, func(a, b harm.Finding) int { return a.Until.Compare(b.Until) })
 		e.close(e.reached)
-		e.Ending = last.ending
-		if last.accepted {
+		e.Ending = last.Ending
+		if last.Accepted {
 			e.UsualSince = now.UTC()
 		}
 		return nil
 	}
-	is := e.findings.width()
+	is := e.findings.Width()
 	if now.Sub(e.detected) <= settleWithin && is.Reach > e.Width.Reach {
 		e.Width = is
 	}
-	if is.dwarfs(e.Width) && len(in.episodes) < maxEpisodes {
+	if is.Dwarfs(e.Width) && len(in.episodes) < maxEpisodes {
 		return w.split(ctx, now, e)
 	}
 	e.cover()
@@ -256,7 +240,7 @@ func (w *Watcher) advance(ctx context.Context, now time.Time, in *incident, e *e
 		e.Announced = now.UTC()
 	}
 	if is.Reach <= steadyGrowth*e.Width.Reach {
-		e.narrow = moment{now.Add(-tick).Truncate(exportInterval), e.worst, e.seen}
+		e.narrow = moment{now.Add(-harm.Tick).Truncate(harm.ExportInterval), e.worst, e.seen}
 	}
 	return w.locate(ctx, now, in, e)
 }
@@ -273,8 +257,8 @@ func (in *incident) hasPagedFor(e *episode) bool {
 func (w *Watcher) split(ctx context.Context, now time.Time, e *episode) *episode {
 	at := e.narrow.at
 	for _, f := range e.findings {
-		if f.spread.After(e.detected) && at.Sub(f.spread) < time.Minute {
-			at = earliest(at, f.spread.Truncate(exportInterval))
+		if f.Spread.After(e.detected) && at.Sub(f.Spread) < time.Minute {
+			at = harm.Earliest(at, f.Spread.Truncate(harm.ExportInterval))
 		}
 	}
 	return w.splitAt(ctx, now, e, moment{at, e.narrow.worst, e.narrow.seen}, at)
@@ -282,11 +266,11 @@ func (w *Watcher) split(ctx context.Context, now time.Time, e *episode) *episode
 
 // splitAt ends an episode as it was at some moment, and returns one with its findings that begins at a time.
 func (w *Watcher) splitAt(ctx context.Context, now time.Time, e *episode, end moment, at time.Time) *episode {
-	next := &episode{findings: e.findings, past: e.past.and(end.seen, -1), floor: at, detected: now}
+	next := &episode{findings: e.findings, past: e.past.And(end.seen, -1), floor: at, detected: now}
 	next.Since = at.UTC()
 	next.Announced = now.UTC()
-	found, _, _ := describe(next.findings, w.names(), "")
-	next.name(w.changeBefore(ctx, &found, beginning{since: at, seen: at.Add(exportInterval)}))
+	found, _, _ := wording.Describe(next.findings, w.names(), "")
+	next.name(w.changeBefore(ctx, &found, harm.Beginning{Since: at, Seen: at.Add(harm.ExportInterval)}))
 	e.findings = nil
 	e.worst = end.worst
 	e.seen = end.seen
@@ -297,15 +281,15 @@ func (w *Watcher) splitAt(ctx context.Context, now time.Time, e *episode, end mo
 
 // close ends an episode with the sentence of its worst moment.
 func (e *episode) close(at time.Time) {
-	e.record = e.atWorst()
-	e.end(at)
+	e.Record = e.atWorst()
+	e.End(at)
 }
 
 // atWorst returns the record of the worst moment, with the present times and counts.
-func (e *episode) atWorst() record {
-	r := e.record
+func (e *episode) atWorst() history.Record {
+	r := e.Record
 	if e.lasts() && e.worst.Severity != "" {
-		r.describeAs(&e.worst)
+		r.DescribeAs(&e.worst)
 		r.Causes = e.Causes
 	}
 	return r
@@ -313,31 +297,46 @@ func (e *episode) atWorst() record {
 
 // word writes an episode's sentence anew if that is due.
 func (w *Watcher) word(ctx context.Context, now time.Time, in *incident, e *episode) {
-	var got record
-	got.Incident, got.Wording, got.Size = describe(e.findings, w.names(), w.agents.of(in.Key))
+	var got history.Record
+	got.Incident, got.Wording, got.Size = wording.Describe(e.findings, w.names(), w.agents.of(in.Key))
 	w.takeTracedCause(ctx, now, e, &got)
 	if e.Severity == api.Critical { // going back would resolve its alert and fire another
 		got.Severity = api.Critical
 	}
 	unknown := len(got.Endpoints) == 0 && len(e.Endpoints) > 0 && !e.worded.IsZero() // as after a restart
-	if got.Severity == e.Severity && !got.Size.exceeds(e.Size) && ((now.Sub(e.worded) < rewordEvery && !got.hasMoved(&e.record)) || unknown) {
+	if got.Severity == e.Severity && !got.Size.Exceeds(e.Size) && ((now.Sub(e.worded) < rewordEvery && !got.HasMoved(&e.Record)) || unknown) {
 		return
 	}
 	got.Since = e.Since
-	got.Causes = e.findings.causes()
-	harmed := setLinks(&got.Incident, e.findings.lead())
+	got.Causes = e.findings.Causes()
+	harmed := wording.SetLinks(&got.Incident, e.findings.Lead())
 	if harmed.Slow && slices.ContainsFunc(got.Groups, w.isUnmanaged) { // Only Binnacle's gateway marks slow requests.
 		harmed.Slow = false
-		harmed.MinDuration = e.findings.lead().slowFrom()
+		harmed.MinDuration = e.findings.Lead().SlowFrom()
 		got.Examples = strings.Replace(got.Examples, "slow=true", "min="+harmed.MinDuration.String(), 1)
 	}
-	if e.findings.mayShareAgent() {
-		got.harmed = harmed
+	if e.findings.MayShareAgent() {
+		got.Selector = harmed
 	}
-	e.describeAs(&got)
+	e.DescribeAs(&got)
 	// What is left after some causes have ended is no better explanation.
 	e.worded = now
-	if e.replaces(&e.worst) && (e.past.requests <= 0 || e.Size.Endpoints >= e.worst.Size.Endpoints || e.Severity != e.worst.Severity) {
-		e.worst = e.record
+	if e.Replaces(&e.worst) && (e.past.Requests <= 0 || e.Size.Endpoints >= e.worst.Size.Endpoints || e.Severity != e.worst.Severity) {
+		e.worst = e.Record
 	}
+}
+
+// hasLatePart reports whether a finding has late harm with the symptom, an endpoint and the time of an episode.
+// Its place can differ, because other gateways had reported then. A second incident would count the same requests.
+func (e *episode) hasLatePart(f *harm.Finding) bool {
+	// The reports that touch the episode have lost their symptom to dismissKnownHarm.
+	isEarlier := e.Since.Sub(f.Until) > together
+	isLater := !e.lasts() && f.Beginning.Since.Sub(e.Until) > together
+	if !f.IsLate || !e.hasSymptom(f) || isEarlier || isLater {
+		return false
+	}
+	return slices.ContainsFunc(f.Endpoints, func(h harm.Hit) bool {
+		_, isShared := e.endpoints[h.Subject]
+		return isShared
+	})
 }

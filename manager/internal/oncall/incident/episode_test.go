@@ -190,7 +190,7 @@ func TestRecordOfAnEarlierVersionIsOneEpisode(t *testing.T) {
 	f.run(time.Minute)
 	r.fail = f.share(1, status(503))
 	f.run(time.Minute)
-	key := keyOf(recordsPrefix, f.only(2).ID)
+	key := fmt.Sprintf("incidents/records/%010s", f.only(2).ID)
 	fields, _, err := state.GetJSON[map[string]any](t.Context(), f.store, key)
 	for _, name := range []string{"parts", "scopes", "counted", "slow"} {
 		delete(fields, name)

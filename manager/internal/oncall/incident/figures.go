@@ -12,6 +12,8 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 )
 
 // The detector sees only the reports that come on time. So an episode takes its figures from the query
@@ -22,16 +24,7 @@ const (
 	countWithin = 25 * time.Second
 )
 
-// A scope selects the stored requests of a cause.
-type scope struct {
-	Place   subject `json:"place"`
-	Symptom symptom `json:"symptom"`
-	Usual   float64 `json:"usual,omitempty"`
-	// Estimated says that they did not arrive, or that the count has them among those of strangers.
-	Estimated bool `json:"estimated,omitempty"`
-}
-
-func scopeOf(f *finding) scope {
+func scopeOf(f *harm.Finding) history.Scope {
 	const (
 		// Stored counts include the usual rejections, so they stand for lost requests only if those are this
 		// many times more.
@@ -41,16 +34,16 @@ func scopeOf(f *finding) scope {
 	)
 
 	if f.Rate > 0 { // its requests have lost their endpoint or their consumer
-		return scope{subject{Group: f.Place.Group}, f.Symptom, 1, f.Symptom.Class == missing || f.Usual > f.Rate/rateOverUsual}
+		return history.Scope{Place: harm.Subject{Group: f.Place.Group}, Symptom: f.Symptom, Usual: 1, Estimated: f.Symptom.Class == harm.Missing || f.Usual > f.Rate/rateOverUsual}
 	}
-	return scope{f.Place, f.Symptom, f.Usual, f.Symptom.Class.mayBeStrangers() && f.Usual > f.Share/shareOverUsual}
+	return history.Scope{Place: f.Place, Symptom: f.Symptom, Usual: f.Usual, Estimated: f.Symptom.Class.MayBeStrangers() && f.Usual > f.Share/shareOverUsual}
 }
 
 // A question asks for the figures of an episode. It shares nothing that changes.
 type question struct {
 	of                  *episode // only names it
-	scopes              []scope
-	endpoints           map[subject]float64
+	scopes              []history.Scope
+	endpoints           map[harm.Subject]float64
 	flooder             string
 	floor, since, until time.Time
 	// earlier has the questions of the episodes before it.
@@ -58,7 +51,7 @@ type question struct {
 	// hasRival says that another episode has failures of the same endpoint and time.
 	hasRival bool
 	// later has the symptoms of such episodes that have begun after it.
-	later []symptom
+	later []harm.Symptom
 	// isMixed and isResumed are those of the episode.
 	isMixed, isResumed bool
 	// hasRecovered says that the episode has ended because its harm did, and that none has followed it.
@@ -67,7 +60,7 @@ type question struct {
 
 // figures answer a question.
 type figures struct {
-	harm
+	harm.Sum
 	// until is that of the question, and ended the later end that the store shows, or zero.
 	since, until, ended time.Time
 	// isInexact says that the store has some of the requests in other steps than their own.
@@ -80,12 +73,12 @@ type figures struct {
 func (in *incident) questions() (list []question) {
 	for _, e := range in.episodes {
 		// One from before a restart may not know its endpoints.
-		if (e.endpoints == nil && e.floor.Equal(e.Since)) || slices.ContainsFunc(e.Scopes, func(s scope) bool { return s.Estimated }) {
+		if (e.endpoints == nil && e.floor.Equal(e.Since)) || slices.ContainsFunc(e.Scopes, func(s history.Scope) bool { return s.Estimated }) {
 			continue
 		}
 		list = append(list, question{
 			of: e, scopes: e.Scopes, endpoints: e.endpoints, flooder: e.Flooder,
-			floor: e.floor, since: latest(e.Since, e.floor), until: e.Until,
+			floor: e.floor, since: harm.Latest(e.Since, e.floor), until: e.Until,
 			hasRecovered: in.hasRecoveredFrom(e), isMixed: e.isMixed, isResumed: e.isResumed,
 		})
 	}
@@ -94,13 +87,13 @@ func (in *incident) questions() (list []question) {
 }
 
 // bestHarm returns the harm by the store's count, or by the detector's if the store lacks it.
-func (w *Watcher) bestHarm(stored, seen harm) (_ harm, isStored bool) {
+func (w *Watcher) bestHarm(stored, seen harm.Sum) (_ harm.Sum, isStored bool) {
 	// A remote engine with far fewer requests is behind.
-	if stored.requests == 0 || (w.reader().Store() == nil && stored.requests < seen.requests/clearRatio) {
+	if stored.Requests == 0 || (w.reader().Store() == nil && stored.Requests < seen.Requests/harm.ClearRatio) {
 		return seen, false
 	}
-	if len(stored.consumers) == 0 { // rejected credentials have none
-		stored.consumers = harm{}.and(seen, stored.requests/max(seen.requests, 1)).consumers
+	if len(stored.Consumers) == 0 { // rejected credentials have none
+		stored.Consumers = harm.Sum{}.And(seen, stored.Requests/max(seen.Requests, 1)).Consumers
 	}
 	return stored, true
 }
@@ -109,15 +102,15 @@ func (w *Watcher) bestHarm(stored, seen harm) (_ harm, isStored bool) {
 func (w *Watcher) takeFigures(ctx context.Context, e *episode) {
 	consumers := e.ConsumerCount
 	got := (*w.figures.Load())[e]
-	best, isStored := w.bestHarm(got.harm, e.seen)
+	best, isStored := w.bestHarm(got.Sum, e.seen)
 	if got.isInexact {
-		e.markInexact()
-		if e.seen.requests > best.requests { // The store has spread the rest too thin to be found.
+		e.MarkInexact()
+		if e.seen.Requests > best.Requests { // The store has spread the rest too thin to be found.
 			best, isStored = e.seen, false
 		}
 	}
 	e.harm = best
-	e.setHarm(e.harm)
+	e.SetHarm(e.harm)
 	if !isStored {
 		e.ConsumerCount = max(e.ConsumerCount, consumers)
 		return
@@ -127,13 +120,13 @@ func (w *Watcher) takeFigures(ctx context.Context, e *episode) {
 		return
 	}
 	if got.until.Equal(e.Until) && got.ended.After(e.Until) {
-		e.end(got.ended)
+		e.End(got.ended)
 	}
 	if got.since.Before(e.Since.Truncate(tally.Step)) {
-		if e.Since = got.since.UTC(); e.change.at.After(e.Since.Add(tally.Step)) {
-			e.name(w.changeBefore(ctx, &e.Incident, beginning{since: e.Since, seen: e.Since.Add(tally.Step)}))
+		if e.Since = got.since.UTC(); e.change.At.After(e.Since.Add(tally.Step)) {
+			e.name(w.changeBefore(ctx, &e.Incident, harm.Beginning{Since: e.Since, Seen: e.Since.Add(tally.Step)}))
 		}
-		e.summarize()
+		e.Summarize()
 	}
 }
 
@@ -194,13 +187,13 @@ func (w *Watcher) answer(ctx context.Context, q question, now time.Time) (got fi
 		if err != nil {
 			return got, err
 		}
-		got.harm = got.and(part, 1)
+		got.Sum = got.And(part, 1)
 	}
 	return got, nil
 }
 
 // readHarm counts the requests of a question in a range of whole steps.
-func (w *Watcher) readHarm(ctx context.Context, q question, since, until, now time.Time) (got harm, _ error) {
+func (w *Watcher) readHarm(ctx context.Context, q question, since, until, now time.Time) (got harm.Sum, _ error) {
 	query := q.query()
 	query.Since = since
 	query.Until = until
@@ -208,13 +201,13 @@ func (w *Watcher) readHarm(ctx context.Context, q question, since, until, now ti
 	if err != nil {
 		return got, err
 	}
-	hit := map[subject]float64{}
+	hit := map[harm.Subject]float64{}
 	for k, row := range t.Rows {
 		failed, late := q.count(k, row, "")
-		got.requests = got.requests + failed + late
-		got.slow += late
+		got.Requests = got.Requests + failed + late
+		got.Slow += late
 		if failed > 0 {
-			hit[endpointOf(k)] = 0
+			hit[harm.EndpointOf(k)] = 0
 		}
 	}
 	maps.Copy(hit, q.endpoints)
@@ -224,18 +217,18 @@ func (w *Watcher) readHarm(ctx context.Context, q question, since, until, now ti
 		return got, nil
 	}
 	used, err := store.Usage(ctx, tally.UsageQuery{Scope: query.Scope, By: query.By&^tally.ByStatus | tally.ByConsumer, Since: query.Since, Until: query.Until})
-	got.consumers = map[string]float64{}
+	got.Consumers = map[string]float64{}
 	for _, row := range used.Rows {
-		digest := digestOf(w.o.Secret, row.Consumer)
+		digest := harm.DigestOf(w.o.Secret, row.Consumer)
 		failed, late := q.countUsage(&row, digest)
 		failedAnyway, lateAnyway := q.countUsage(&row, "") // these are counted already
 		if digest == q.flooder {
 			failed, late = 0, 0
 		}
-		got.requests = got.requests + failed + late - failedAnyway - lateAnyway
-		got.slow = got.slow + late - lateAnyway
+		got.Requests = got.Requests + failed + late - failedAnyway - lateAnyway
+		got.Slow = got.Slow + late - lateAnyway
 		if failed+late > 0 && row.Consumer != "" {
-			got.consumers[digest] += failed + late
+			got.Consumers[digest] += failed + late
 		}
 	}
 	return got, err
@@ -260,7 +253,7 @@ func (q *question) query() tally.Query {
 		if s.Place.Node != "" {
 			query.By |= tally.ByNode
 		}
-		query.Latency = query.Latency || s.Symptom.Class == slow
+		query.Latency = query.Latency || s.Symptom.Class == harm.Slow
 	}
 	query.Scope = tally.OfEndpoint(group, "", route)
 	return query
@@ -271,9 +264,9 @@ const anyConsumer = "*"
 
 // selects reports whether the requests of a key and a consumer are in a scope whose symptom fits. Those
 // that blame no backend count for the backends of their endpoint.
-func (q *question) selects(k tally.Key, consumer string, fits func(*symptom) bool) bool {
-	_, harmed := q.endpoints[endpointOf(k)]
-	return slices.ContainsFunc(q.scopes, func(s scope) bool {
+func (q *question) selects(k tally.Key, consumer string, fits func(*harm.Symptom) bool) bool {
+	_, harmed := q.endpoints[harm.EndpointOf(k)]
+	return slices.ContainsFunc(q.scopes, func(s history.Scope) bool {
 		p := s.Place
 		return p.Group == k.Group && (p.Route == "" || (p.Route == k.Route && p.Method == k.Method)) && (p.Node == "" || p.Node == k.Node) &&
 			(p.Backend == "" || p.Backend == k.Backend || (k.Backend == "" && harmed)) &&
@@ -281,29 +274,23 @@ func (q *question) selects(k tally.Key, consumer string, fits func(*symptom) boo
 	})
 }
 
-func ofClass(c class) func(*symptom) bool { return func(s *symptom) bool { return s.Class == c } }
-
-// endingAs matches the symptoms of the responses with a status and a reason.
-func (q *question) endingAs(status int, why reason.Reason) func(*symptom) bool {
-	return func(s *symptom) bool {
-		switch {
-		case why == "":
-			return s.Class == redirected && tally.IsRedirect(status)
-		case !q.hasRival && s.mayBeUnexplained(status, why):
-			return true
-		case q.isMixed && s.Class == failed && why.Result(status) == reason.Failed && status >= http.StatusInternalServerError:
-			return s.matches(status, why) || !slices.ContainsFunc(q.later, func(o symptom) bool { return o.matches(status, why) })
-		}
-		return s.matches(status, why)
-	}
+func ofClass(c harm.Class) func(*harm.Symptom) bool {
+	return func(s *harm.Symptom) bool { return s.Class == c }
 }
 
-// matches reports whether the responses with a status and a reason have a symptom.
-func (s *symptom) matches(status int, why reason.Reason) bool {
-	if why == reason.BackendStatus {
-		return (why == s.Reason || why == s.Call) && (s.Status == status || status == http.StatusInternalServerError) // as an endpoint that decodes responds
+// endingAs matches the symptoms of the responses with a status and a reason.
+func (q *question) endingAs(status int, why reason.Reason) func(*harm.Symptom) bool {
+	return func(s *harm.Symptom) bool {
+		switch {
+		case why == "":
+			return s.Class == harm.Redirected && tally.IsRedirect(status)
+		case !q.hasRival && s.MayBeUnexplained(status, why):
+			return true
+		case q.isMixed && s.Class == harm.Failed && why.Result(status) == reason.Failed && status >= http.StatusInternalServerError:
+			return s.Matches(status, why) || !slices.ContainsFunc(q.later, func(o harm.Symptom) bool { return o.Matches(status, why) })
+		}
+		return s.Matches(status, why)
 	}
-	return why == s.Call || (why == s.Reason && (s.Status == status || s.ofCall() || why == reason.Incomplete))
 }
 
 // count returns the harmed requests of a row of the traffic.
@@ -315,14 +302,14 @@ func (q *question) count(k tally.Key, row *tally.Row, consumer string) (failed, 
 			failed += f.N
 		}
 	}
-	if q.selects(k, consumer, ofClass(redirected)) {
+	if q.selects(k, consumer, ofClass(harm.Redirected)) {
 		failed += row.Redirects
 	}
-	if q.selects(k, consumer, ofClass(empty)) {
+	if q.selects(k, consumer, ofClass(harm.Empty)) {
 		failed += row.Empty
 	}
-	if limit := q.endpoints[endpointOf(k)]; limit > 0 && k.Status < http.StatusBadRequest && q.selects(k, consumer, ofClass(slow)) {
-		late, _ = slower(bucketsOf(row), limit)
+	if limit := q.endpoints[harm.EndpointOf(k)]; limit > 0 && k.Status < http.StatusBadRequest && q.selects(k, consumer, ofClass(harm.Slow)) {
+		late, _ = harm.Slower(harm.BucketsOf(row), limit)
 	}
 	return failed, min(late, max(0, row.Requests()-failed))
 }
@@ -338,8 +325,10 @@ func (q *question) countUsage(row *tally.UsageRow, consumer string) (failed, lat
 			served += float64(r.N)
 		}
 	}
-	if limit := q.endpoints[endpointOf(k)]; limit > 0 && q.selects(k, consumer, ofClass(slow)) {
+	if limit := q.endpoints[harm.EndpointOf(k)]; limit > 0 && q.selects(k, consumer, ofClass(harm.Slow)) {
 		late = min(served, float64(row.Above(limit)))
 	}
 	return failed, late
 }
+
+func (w *Watcher) reader() tally.Reader { return tally.Reader{Metrics: w.o.Traffic} }

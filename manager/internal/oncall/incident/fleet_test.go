@@ -22,6 +22,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
 	"github.com/binnacle-project/binnacle/internal/testing/tallytest"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/state"
 	"github.com/binnacle-project/binnacle/state/statetest"
 )
@@ -100,7 +101,7 @@ type request struct {
 const simGroup = "shop"
 
 func newFleet(t testing.TB, seed uint64, nodes int) *fleet {
-	f := &fleet{t: t, rand: rand.New(rand.NewPCG(seed, 1)), dir: t.TempDir(), store: statetest.Memory(t), interval: exportInterval, traffic: new(tallytest.Store)}
+	f := &fleet{t: t, rand: rand.New(rand.NewPCG(seed, 1)), dir: t.TempDir(), store: statetest.Memory(t), interval: harm.ExportInterval, traffic: new(tallytest.Store)}
 	f.start = time.Date(2030, 1, 1, 10, 0, 0, 0, time.UTC)
 	f.now = f.start
 	for i := range nodes {
@@ -112,7 +113,7 @@ func newFleet(t testing.TB, seed uint64, nodes int) *fleet {
 
 // stop ends the Watcher, as a stop of the manager does.
 func (f *fleet) stop() {
-	if err := f.watcher.save(f.now); err != nil {
+	if err := f.watcher.detector.Save(f.now); err != nil {
 		f.t.Fatal(err)
 	}
 	f.watcher = nil
@@ -184,7 +185,7 @@ func (f *fleet) second() {
 	if f.watcher == nil || f.now.Unix()%2 != 0 {
 		return
 	}
-	if err := errors.Join(f.watcher.detect(f.t.Context(), f.now), f.watcher.recount(f.t.Context(), f.now), f.watcher.readEndpoints(f.t.Context())); err != nil {
+	if err := errors.Join(f.watcher.detect(f.t.Context(), f.now), f.watcher.recount(f.t.Context(), f.now), f.watcher.detector.ReadEndpoints(f.t.Context())); err != nil {
 		f.t.Fatal(err)
 	}
 	if err := f.watcher.keep(f.t.Context(), f.now, f.started); err != nil && !errors.Is(err, f.expectedErr) {
@@ -238,9 +239,9 @@ func (f *fleet) export(n *simNode) {
 		if err := u.Decode(b); err != nil {
 			f.t.Fatal(err)
 		}
-		f.watcher.judge.observeUsage(binnacle.Origin{Group: simGroup, Node: n.id}, &u, f.now)
+		f.watcher.detector.ObserveUsage(binnacle.Origin{Group: simGroup, Node: n.id}, &u, f.now)
 	}
-	f.watcher.judge.observe(x, f.now)
+	f.watcher.detector.Observe(x, f.now)
 }
 
 func (f *fleet) run(d time.Duration) {

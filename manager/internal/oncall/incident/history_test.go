@@ -12,65 +12,22 @@ import (
 	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 )
-
-func TestPlan(t *testing.T) {
-	now := time.Date(2030, 1, 1, 10, 0, 0, 0, time.UTC)
-	ago := func(minutes int) time.Time { return now.Add(-time.Duration(minutes) * time.Minute) }
-	rec := func(since int, change func(*record)) record {
-		r := record{Incident: api.Incident{Key: "k", Since: ago(since), Severity: api.Warning}, Size: size{Endpoints: 2, Share: 0.5}}
-		if change != nil {
-			change(&r)
-		}
-		return r
-	}
-	ended := func(r *record) { r.Until = ago(2) }
-	open := func(since, written int) map[string]stored {
-		return map[string]stored{"k": {record: rec(since, nil), Written: ago(written)}}
-	}
-	for _, tt := range []struct {
-		name    string
-		open    map[string]stored
-		current []record
-		started int
-		want    string
-	}{
-		{"new", nil, []record{rec(1, nil)}, 60, "started 09:59"},
-		{"unchanged", open(9, 9), []record{rec(9, nil)}, 60, ""},
-		{"better", open(9, 9), []record{rec(9, func(r *record) { r.Size = size{Endpoints: 1, Share: 0.2} })}, 60, ""},
-		{"critical, and seen later by this leader", open(9, 9), []record{rec(8, func(r *record) { r.Severity = api.Critical })}, 60, "updated 09:51"},
-		{"more endpoints", open(9, 9), []record{rec(9, func(r *record) { r.Size.Endpoints = 3 })}, 60, "updated 09:51"},
-		{"lasts for hours", open(400, 400), []record{rec(400, nil)}, 500, "updated 03:20"},
-		{"ended", open(9, 9), []record{rec(9, ended)}, 60, "ended 09:51"},
-		{"its end is recorded already", nil, []record{rec(9, ended)}, 60, ""},
-		{"ended and back", open(9, 9), []record{rec(9, ended), rec(1, nil)}, 60, "ended 09:51, started 09:59"},
-		{"its return is recorded already", open(1, 1), []record{rec(9, ended), rec(1, nil)}, 60, ""},
-		{"gone", open(9, 9), nil, 60, "ended 09:51"},
-		{"not back yet after a restart", open(9, 9), nil, 1, ""},
-		{"not back after a restart", open(9, 9), nil, 3, "ended 09:51"},
-	} {
-		var got []string
-		for _, e := range plan(tt.open, tt.current, now, ago(tt.started)) {
-			got = append(got, strings.TrimPrefix(e.kind, eventPrefix)+" "+clock(e.Since))
-		}
-		if strings.Join(got, ", ") != tt.want {
-			t.Errorf("%s: got %q; want %q", tt.name, got, tt.want)
-		}
-	}
-}
 
 func TestMigrateALineThatComesBack(t *testing.T) {
 	at := func(minute int) time.Time { return time.Date(2030, 1, 1, 10, minute, 0, 0, time.UTC) }
 	var list []api.Event
 	for _, until := range []time.Time{{}, at(2), at(2), {}, at(5), at(5), {}} {
-		data, _ := json.Marshal(record{Incident: api.Incident{Key: "k", Since: at(0), Until: until}})
+		data, _ := json.Marshal(history.Record{Incident: api.Incident{Key: "k", Since: at(0), Until: until}})
 		list = append(list, api.Event{Kind: events.IncidentUpdated, Data: data})
 	}
 	var got []string
 	f := newFleet(t, 1, 1)
 	f.events = list
 	f.restart()
-	f.run(tick)
+	f.run(harm.Tick)
 	f.events = nil
 	f.restart()
 	for _, in := range slices.Backward(f.history()) {
@@ -111,6 +68,8 @@ func TestLinesAndAlertsAreRecorded(t *testing.T) {
 }
 
 func TestStormLeavesRoomInTheLog(t *testing.T) {
+	const maxLines = 100
+
 	f := newFleet(t, 1, 1)
 	f.watcher.o.Firing = func() (alerts []api.Alert) {
 		for i := range 500 {

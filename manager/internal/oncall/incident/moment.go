@@ -8,6 +8,8 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 )
 
 // The figures of an incident that lasts are up to some minutes old. A reader who shows them beside the
@@ -18,19 +20,19 @@ const maxRecounted = 10
 
 // A countable is an incident that lasts, with all that counting it again needs. It shares nothing that changes.
 type countable struct {
-	record
+	history.Record
 	episodes []countableEpisode
 }
 
 type countableEpisode struct {
-	seen, harm harm
+	seen, harm harm.Sum
 	// question is nil if the store cannot count the episode.
 	question *question
 }
 
 // countable returns a snapshot of an incident with its questions.
 func (in *incident) countable(questions []question) countable {
-	c := countable{record: in.record}
+	c := countable{Record: in.Record}
 	for _, e := range in.episodes {
 		part := countableEpisode{seen: e.seen, harm: e.harm}
 		if i := slices.IndexFunc(questions, func(q question) bool { return q.of == e }); i >= 0 {
@@ -73,25 +75,25 @@ func (w *Watcher) Recount(ctx context.Context, list []api.Incident, since, until
 }
 
 // countUntil returns the record of an incident with its harm before the end of a step.
-func (w *Watcher) countUntil(ctx context.Context, c countable, until time.Time) (record, error) {
-	r := c.record
+func (w *Watcher) countUntil(ctx context.Context, c countable, until time.Time) (history.Record, error) {
+	r := c.Record
 	r.Parts = slices.Clone(r.Parts)
-	var all harm
+	var all harm.Sum
 	for i, e := range c.episodes {
 		h, err := w.harmUntil(ctx, e, until)
 		if err != nil {
 			return r, err
 		}
 		if i < len(r.Parts) {
-			r.Parts[i].setHarm(h)
+			r.Parts[i].SetHarm(h)
 		}
-		all = all.and(h, 1)
+		all = all.And(h, 1)
 	}
-	r.setHarm(all)
+	r.SetHarm(all)
 	return r, nil
 }
 
-func (w *Watcher) harmUntil(ctx context.Context, e countableEpisode, until time.Time) (harm, error) {
+func (w *Watcher) harmUntil(ctx context.Context, e countableEpisode, until time.Time) (harm.Sum, error) {
 	if e.question == nil {
 		return e.harm, nil
 	}
@@ -100,10 +102,10 @@ func (w *Watcher) harmUntil(ctx context.Context, e countableEpisode, until time.
 		return e.harm, nil
 	}
 	if !q.since.Before(until) {
-		return harm{}, nil
+		return harm.Sum{}, nil
 	}
 	q.until = until
 	got, err := w.answer(ctx, q, time.Now())
-	h, _ := w.bestHarm(got.harm, e.seen)
+	h, _ := w.bestHarm(got.Sum, e.seen)
 	return h, err
 }

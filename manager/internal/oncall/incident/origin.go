@@ -6,7 +6,6 @@ import (
 	"errors"
 	"maps"
 	"net/http"
-	"reflect"
 	"slices"
 	"strconv"
 	"time"
@@ -14,6 +13,8 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/evidence"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 )
 
 // Traces are read in a loop of their own, so neither detection nor the first message waits for them.
@@ -51,11 +52,11 @@ func (in *incident) inquire(inquiries map[*episode]evidence.Inquiry) {
 		if len(e.findings) == 0 {
 			continue
 		}
-		q := evidence.Inquiry{Since: latest(e.Since, e.trail.resumed), HealthyUntil: in.Since}
-		deciding := e.findings.deciding()
+		q := evidence.Inquiry{Since: harm.Latest(e.Since, e.trail.resumed), HealthyUntil: in.Since}
+		deciding := e.findings.Deciding()
 		for rank := range evidence.MaxHarms { // the findings take turns
 			for i := range deciding {
-				if h, ok := deciding[i].harmAt(rank); ok && len(q.Harms) < evidence.MaxHarms && !slices.Contains(q.Harms, h) {
+				if h, ok := harmAt(&deciding[i], rank); ok && len(q.Harms) < evidence.MaxHarms && !slices.Contains(q.Harms, h) {
 					q.Harms = append(q.Harms, h)
 				}
 			}
@@ -67,18 +68,18 @@ func (in *incident) inquire(inquiries map[*episode]evidence.Inquiry) {
 }
 
 // harmAt selects the requests of a finding at one of its endpoints, if backends can have harmed them.
-func (f *finding) harmAt(rank int) (h evidence.Harm, ok bool) {
-	if rank >= len(f.endpoints) || f.Rate > 0 {
+func harmAt(f *harm.Finding, rank int) (h evidence.Harm, ok bool) {
+	if rank >= len(f.Endpoints) || f.Rate > 0 {
 		return h, false
 	}
-	at, s := f.endpoints[rank].subject, f.Symptom
+	at, s := f.Endpoints[rank].Subject, f.Symptom
 	h.RequestQuery = api.RequestQuery{Group: at.Group, Method: at.Method, Route: at.Route, Node: f.Place.Node}
 	switch {
-	case s.Class == slow:
-		h.MinDuration = time.Duration(f.limits[at] * float64(time.Second))
+	case s.Class == harm.Slow:
+		h.MinDuration = time.Duration(f.Limits[at] * float64(time.Second))
 		return h, h.MinDuration > 0
-	case s.Derived && f.status != 0:
-		h.Status = strconv.Itoa(f.status)
+	case s.Derived && f.Status != 0:
+		h.Status = strconv.Itoa(f.Status)
 	case s.Reason == reason.BreakerOpen: // only the calls that it lets through show why
 		h.Reason = string(cmp.Or(s.Call, s.Reason))
 	case cmp.Or(s.Call, s.Reason) == reason.BackendStatus && s.Status >= http.StatusBadRequest:
@@ -88,9 +89,9 @@ func (f *finding) harmAt(rank int) (h evidence.Harm, ok bool) {
 	default:
 		h.Reason = string(s.Reason)
 		// Responses are incomplete whatever has failed, so the reason alone would also select those of the next fault.
-		h.NoCallStatus = s.Class == incomplete && !slices.Contains([]reason.Reason{"", reason.Unknown, reason.BackendStatus, reason.BreakerOpen}, s.Call)
+		h.NoCallStatus = s.Class == harm.Incomplete && !slices.Contains([]reason.Reason{"", reason.Unknown, reason.BackendStatus, reason.BreakerOpen}, s.Call)
 	}
-	return h, s.ofCall() || s.Class == abandoned || s.Reason == reason.BackendStatus
+	return h, s.OfCall() || s.Class == harm.Abandoned || s.Reason == reason.BackendStatus
 }
 
 // trace answers the inquiries that have been due longest.
@@ -121,7 +122,7 @@ func (w *Watcher) trace(ctx context.Context, now time.Time) (err error) {
 // keep leading elsewhere.
 func (w *Watcher) locate(ctx context.Context, now time.Time, in *incident, e *episode) *episode {
 	got, t := (*w.sightings.Load())[e], &e.trail
-	if len(got.origins) == 0 || !got.newest.After(latest(t.newest, t.resumed)) {
+	if len(got.origins) == 0 || !got.newest.After(harm.Latest(t.newest, t.resumed)) {
 		return nil
 	}
 	t.newest = got.newest
@@ -130,7 +131,7 @@ func (w *Watcher) locate(ctx context.Context, now time.Time, in *incident, e *ep
 	known := slices.Concat(had, e.FormerOrigins)
 	young := got.newest.Sub(t.named) <= settleWithin
 	// Of two faults that began together, one may show a moment later.
-	if len(known) > 0 && !covers(known, found) && (!young || !covers(found, known)) {
+	if len(known) > 0 && !history.CoversOrigins(known, found) && (!young || !history.CoversOrigins(found, known)) {
 		if t.rival.at.IsZero() {
 			t.rival = moment{got.newest, e.worst, e.seen}
 		}
@@ -148,7 +149,7 @@ func (w *Watcher) locate(ctx context.Context, now time.Time, in *incident, e *ep
 	case len(had) == 0 && (len(found) > 0 || len(e.Origins) == 0):
 		t.named = got.newest
 		e.takeSighting(got)
-	case !covers(found, had): // what is left after one has ended is no better explanation
+	case !history.CoversOrigins(found, had): // what is left after one has ended is no better explanation
 	case young, confined(found) > confined(had), settled && !slices.EqualFunc(got.origins, e.Origins, saysTheSame):
 		e.takeSighting(got)
 	}
@@ -161,18 +162,13 @@ func (e *episode) takeSighting(s sighting) {
 	}
 	e.trail.changed = s.newest
 	e.trail.rival = moment{}
-	e.setOrigins(s.origins)
-}
-
-func (r *record) setOrigins(origins []api.IncidentOrigin) {
-	r.Origins = origins
-	r.summarize()
+	e.SetOrigins(s.origins)
 }
 
 // handOver ends an episode where its origin ended, and returns the episode of another.
 func (w *Watcher) handOver(ctx context.Context, now time.Time, in *incident, e *episode, s sighting) *episode {
 	end := e.trail.rival
-	end.at = latest(end.at.Truncate(exportInterval), e.Since.Add(exportInterval))
+	end.at = harm.Latest(end.at.Truncate(harm.ExportInterval), e.Since.Add(harm.ExportInterval))
 	since := end.at
 	if e.FormerOrigins != nil && !e.trail.resumed.IsZero() { // it only seemed to return
 		end, since = e.trail.pause, e.trail.resumed
@@ -181,7 +177,9 @@ func (w *Watcher) handOver(ctx context.Context, now time.Time, in *incident, e *
 	next := w.splitAt(ctx, now, e, end, since)
 	next.Origins = s.origins
 	next.trail = trail{newest: s.newest, named: s.newest, changed: s.newest}
-	if slices.ContainsFunc(in.episodes, func(o *episode) bool { return covers(api.CertainOrigins(o.Origins), api.CertainOrigins(s.origins)) }) {
+	if slices.ContainsFunc(in.episodes, func(o *episode) bool {
+		return history.CoversOrigins(api.CertainOrigins(o.Origins), api.CertainOrigins(s.origins))
+	}) {
 		next.Announced = time.Time{}
 	}
 	return next
@@ -189,32 +187,23 @@ func (w *Watcher) handOver(ctx context.Context, now time.Time, in *incident, e *
 
 // agreeOnOrigins takes from the leader's record what this manager has not found, or found later.
 // A change of leader then repeats no message.
-func (in *incident) agreeOnOrigins(s *stored) {
+func (in *incident) agreeOnOrigins(s *history.Stored) {
 	if s == nil || !s.Until.IsZero() || max(1, len(s.Parts)) != len(in.episodes) {
 		return
 	}
-	for i, p := range s.parts() {
+	for i, p := range s.AllParts() {
 		e := in.episodes[i]
 		origins := api.CertainOrigins(p.Origins)
 		if len(origins) == 0 || !p.Until.IsZero() || p.Kind != e.Kind || p.Reason != e.Reason || e.FormerOrigins != nil {
 			continue
 		}
 		if len(api.CertainOrigins(e.Origins)) == 0 {
-			e.setOrigins(p.Origins)
+			e.SetOrigins(p.Origins)
 		}
 		if !p.Announced.IsZero() && e.Announced.Sub(p.Announced).Abs() <= 2*longestPause && e.Severity == p.Severity {
 			e.Announced = p.Announced
 		}
 	}
-}
-
-// covers reports whether all of some origins are known. A call that fails to reach a service stands for that service.
-func covers(known, some []api.IncidentOrigin) bool {
-	return !slices.ContainsFunc(some, func(a api.IncidentOrigin) bool {
-		return !slices.ContainsFunc(known, func(b api.IncidentOrigin) bool {
-			return cmp.Or(a.Call, a.Service) == cmp.Or(b.Call, b.Service) && (a.Service == b.Service || a.Call != b.Call)
-		})
-	})
 }
 
 // confined counts the origins that name a version or an instance.
@@ -232,25 +221,4 @@ func saysTheSame(a, b api.IncidentOrigin) bool {
 	const sameDelayFactor = 1.5
 
 	return a.Where() == b.Where() && (a.Calls > 0) == (b.Calls > 0) && a.Doubt == b.Doubt && a.Error == b.Error && a.Delay <= sameDelayFactor*b.Delay
-}
-
-// hasOtherOrigins reports whether r has the episodes of an earlier record, but not their origins.
-func (r *record) hasOtherOrigins(old *record) bool {
-	return len(r.Parts) == len(old.Parts) && !slices.EqualFunc(r.parts(), old.parts(), func(a, b record) bool {
-		return len(a.Origins)+len(a.FormerOrigins) == 0 || reflect.DeepEqual(a.Origins, b.Origins)
-	})
-}
-
-// newOrigins returns a sentence for each episode with an origin that an earlier record lacks. old may be nil.
-func (r *record) newOrigins(old *record) (sentences []string) {
-	for i, p := range r.parts() {
-		var known []api.IncidentOrigin
-		if old != nil && i < len(old.parts()) {
-			known = slices.Concat(api.CertainOrigins(old.parts()[i].Origins), old.parts()[i].FormerOrigins)
-		}
-		if !covers(known, api.CertainOrigins(p.Origins)) {
-			sentences = append(sentences, api.OriginSentence(p.Origins))
-		}
-	}
-	return sentences
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/evidence"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
 // runWithOrigin lets time pass in which all traces lead to a service.
@@ -29,7 +30,7 @@ func (f *fleet) runWithOrigin(service string, d time.Duration) {
 func (f *fleet) wantOrigins(services ...string) []api.IncidentEpisode {
 	f.t.Helper()
 	in := f.only(len(services))
-	for _, shown := range []api.Incident{in, f.watcher.show(f.watcher.history.get(in.ID).record)} {
+	for _, shown := range []api.Incident{in, f.watcher.show(f.watcher.history.Get(in.ID).Record)} {
 		for i, service := range services {
 			e := shown.Episodes[i]
 			if service != "" {
@@ -90,19 +91,19 @@ func TestOrigins(t *testing.T) {
 	scene(t, "a follower has the leader's", func(f *fleet) {
 		f.failInPayments()
 		f.follows = true
-		f.watcher.incidents[0].episodes[0].setOrigins(nil)
+		f.watcher.incidents[0].episodes[0].SetOrigins(nil)
 		f.watcher.sightings.Store(new(map[*episode]sighting))
-		f.run(2 * tick)
+		f.run(2 * harm.Tick)
 		f.wantOrigins("payments")
 	})
 }
 
 func TestIncompleteResponsesAreSelectedByTheirCall(t *testing.T) {
 	harmOf := func(call tally.Key) evidence.Harm {
-		var f finding
-		f.Symptom = symptomOf(tally.Key{Reason: reason.Incomplete, Status: 200}, call)
-		f.endpoints = []hit{{}}
-		h, _ := f.harmAt(0)
+		var f harm.Finding
+		f.Symptom = harm.SymptomOf(tally.Key{Reason: reason.Incomplete, Status: 200}, call)
+		f.Endpoints = []harm.Hit{{}}
+		h, _ := harmAt(&f, 0)
 		return h
 	}
 	if h := harmOf(tally.Key{Reason: reason.ConnectionRefused}); !h.NoCallStatus {

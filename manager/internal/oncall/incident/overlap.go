@@ -1,12 +1,13 @@
 package incident
 
 import (
-	"net/http"
 	"slices"
 	"time"
 
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 )
 
 // Two episodes can select the same stored requests. For example, the store does not say what the call of an
@@ -66,23 +67,10 @@ func relate(list []question) {
 	}
 }
 
-func (s *symptom) isDerivedFailure() bool {
-	return s.Derived && s.Reason.Describe().Kind == reason.Failed && s.Reason != reason.Incomplete
-}
-
-// mayBeUnexplained reports whether some failures and a symptom differ only in that one of them has no derived
-// reason. One fault has both kinds if a circuit breaker stops some of its calls.
-func (s *symptom) mayBeUnexplained(status int, why reason.Reason) bool {
-	if !s.isDerivedFailure() || status != http.StatusInternalServerError {
-		return false
-	}
-	return why == reason.Unknown || (s.Reason == reason.Unknown && s.Status == status)
-}
-
 // isRival reports whether another episode could claim the same unexplained failures as q.
 func (q *question) isRival(other question) bool {
 	endsBefore := func(a, b *question) bool { return !a.until.IsZero() && a.until.Before(b.since) }
-	fails := slices.ContainsFunc(other.scopes, func(s scope) bool { return s.Symptom.isDerivedFailure() || s.Symptom.Class == failed })
+	fails := slices.ContainsFunc(other.scopes, func(s history.Scope) bool { return s.Symptom.IsDerivedFailure() || s.Symptom.Class == harm.Failed })
 	if other.of == q.of || !fails || endsBefore(q, &other) || endsBefore(&other, q) {
 		return false
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
 // The store does not say why a response was incomplete, so both episodes select those of the merged endpoint.
@@ -23,7 +24,7 @@ func TestEpisodesShareNoRequest(t *testing.T) {
 		failAll(routes, nil)()
 		f.run(2 * time.Minute)
 		in := f.only(2)
-		if second := in.Episodes[1].Since; in.Requests != failed || second.Sub(changed).Abs() > 2*exportInterval {
+		if second := in.Episodes[1].Since; in.Requests != failed || second.Sub(changed).Abs() > 2*harm.ExportInterval {
 			f.t.Errorf("got %d requests, and a second episode since %v; want %d and %v", in.Requests, second, failed, changed)
 		}
 	})

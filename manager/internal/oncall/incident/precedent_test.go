@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
 // skip lets time pass without any report.
@@ -32,8 +33,8 @@ func TestWhatRecursIsQuiet(t *testing.T) {
 		want   []api.Severity
 	}{
 		{"an hourly job, at last worse", time.Hour, slowly, []api.Severity{warning, warning, none, warning}},
-		{"a nightly job, at last worse", day, slowly, []api.Severity{warning, none, none, warning}},
-		{"closing time", day, func(_ *fleet, r *route, _ bool) { r.rate = 0 }, []api.Severity{critical, none, none}},
+		{"a nightly job, at last worse", harm.Day, slowly, []api.Severity{warning, none, none, warning}},
+		{"closing time", harm.Day, func(_ *fleet, r *route, _ bool) { r.rate = 0 }, []api.Severity{critical, none, none}},
 		{"failures", time.Hour, func(f *fleet, r *route, _ bool) { r.fail = f.share(1, noConnection) }, []api.Severity{critical, critical, critical}},
 	} {
 		f := newFleet(t, 1, 1)
@@ -66,7 +67,7 @@ func TestUsualComesFromTheStore(t *testing.T) {
 		f.stop()
 		for range 2 {
 			f.run(time.Hour)
-			f.skip(day - time.Hour)
+			f.skip(harm.Day - time.Hour)
 		}
 		f.dir = t.TempDir()
 		change(f, r)
@@ -86,7 +87,7 @@ func TestDeclaredLevelIsUsual(t *testing.T) {
 		scene(t, name, func(f *fleet) {
 			routes := f.manyRoutes(2, 6)
 			declare := func() error {
-				return f.watcher.history.declareUsual(t.Context(), f.history()[0].ID, api.TimelineEntry{Time: f.now})
+				return f.watcher.history.DeclareUsual(t.Context(), f.history()[0].ID, api.TimelineEntry{Time: f.now})
 			}
 			f.hold(0, 3*time.Minute)
 			change(f, routes)
@@ -94,7 +95,7 @@ func TestDeclaredLevelIsUsual(t *testing.T) {
 			if err := declare(); err != nil {
 				f.t.Fatal(err)
 			}
-			f.await(0, 3*tick)
+			f.await(0, 3*harm.Tick)
 			f.hold(0, 3*time.Minute)
 			f.restart()
 			f.hold(0, 3*time.Minute)

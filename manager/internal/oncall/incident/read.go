@@ -2,14 +2,14 @@ package incident
 
 import (
 	"context"
-	"crypto/hmac"
-	"crypto/sha256"
-	"encoding/hex"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
 )
 
 // Current returns the incidents of the traffic that last, and those that ended in the last minutes.
@@ -25,13 +25,13 @@ func (w *Watcher) Current() (list []api.Incident) {
 // that end of the range open.
 func (w *Watcher) List(_ context.Context, since, until time.Time) (list []api.Incident, err error) {
 	listed := map[string]bool{}
-	add := func(r *record) {
+	add := func(r *history.Record) {
 		if (r.Until.IsZero() || !r.Until.Before(since)) && (until.IsZero() || !r.Since.After(until)) {
 			list = append(list, w.show(*r))
 			listed[r.ID] = true
 		}
 	}
-	all := w.history.all() // first, so that none is stored between the two reads and listed twice
+	all := w.history.All() // first, so that none is stored between the two reads and listed twice
 	for _, r := range w.live() {
 		if r.Until.IsZero() {
 			add(&r)
@@ -39,7 +39,7 @@ func (w *Watcher) List(_ context.Context, since, until time.Time) (list []api.In
 	}
 	for _, s := range all {
 		if !listed[s.ID] {
-			add(&s.record)
+			add(&s.Record)
 		}
 	}
 	slices.SortStableFunc(list, func(a, b api.Incident) int { return b.Since.Compare(a.Since) })
@@ -47,13 +47,13 @@ func (w *Watcher) List(_ context.Context, since, until time.Time) (list []api.In
 }
 
 // Get returns the incident with an id.
-func (w *Watcher) Get(id string) (api.Incident, bool) { return w.freshest(w.history.get(id)) }
+func (w *Watcher) Get(id string) (api.Incident, bool) { return w.freshest(w.history.Get(id)) }
 
 // Latest returns the latest incident with a key, among those that have an id.
-func (w *Watcher) Latest(key string) (api.Incident, bool) { return w.freshest(w.history.latest(key)) }
+func (w *Watcher) Latest(key string) (api.Incident, bool) { return w.freshest(w.history.Latest(key)) }
 
 // freshest returns a stored incident as the detector sees it, if it lasts. s may be nil.
-func (w *Watcher) freshest(s *stored) (api.Incident, bool) {
+func (w *Watcher) freshest(s *history.Stored) (api.Incident, bool) {
 	if s == nil {
 		return api.Incident{}, false
 	}
@@ -62,16 +62,16 @@ func (w *Watcher) freshest(s *stored) (api.Incident, bool) {
 			return w.show(r), true
 		}
 	}
-	return w.show(s.record), true
+	return w.show(s.Record), true
 }
 
 // live returns the detector's records, with the ids and starts of those that are stored.
-func (w *Watcher) live() []record {
+func (w *Watcher) live() []history.Record {
 	records := slices.Clone(*w.current.Load())
 	for i := range records {
 		r := &records[i]
 		r.ID = ""
-		if s := w.history.latest(r.Key); s != nil && r.continues(&s.record) {
+		if s := w.history.Latest(r.Key); s != nil && r.Continues(&s.Record) {
 			r.ID, r.Since = s.ID, s.Since
 		}
 	}
@@ -79,12 +79,12 @@ func (w *Watcher) live() []record {
 }
 
 // show returns the incident of a record, with the names of those consumers that are known.
-func (w *Watcher) show(r record) api.Incident {
-	r.Title = r.title()
-	r.tell()
+func (w *Watcher) show(r history.Record) api.Incident {
+	r.Title = r.MakeTitle()
+	r.SetEpisodes()
 	estimated := false
 	for _, c := range r.Causes {
-		estimated = estimated || c.Rate > 0 || c.Symptom.ofCredentials() // see findLockedOut
+		estimated = estimated || c.Rate > 0 || c.Symptom.OfCredentials() // see findLockedOut
 	}
 	for _, v := range r.WorstHit {
 		if name := w.nameOf(&r, v.Digest); name != "" {
@@ -98,10 +98,8 @@ func (w *Watcher) show(r record) api.Incident {
 }
 
 // nameOf returns the name of a record's consumer, or "" if that is not known or erased.
-func (w *Watcher) nameOf(r *record, digest string) string {
-	w.mu.Lock()
-	name := w.judge.nameOf(r.Groups, digest)
-	w.mu.Unlock()
+func (w *Watcher) nameOf(r *history.Record, digest string) string {
+	name := w.detector.NameOf(r.Groups, digest)
 	if name == "" && w.o.Consumers != nil {
 		name = w.counted.nameOf(digest, &w.o)
 	}
@@ -109,16 +107,6 @@ func (w *Watcher) nameOf(r *record, digest string) string {
 		return ""
 	}
 	return name
-}
-
-// digestOf returns what stands for a consumer's name in all that is stored.
-func digestOf(secret []byte, name string) string {
-	// This many bytes make a collision unlikely among millions of consumers.
-	const digestBytes = 8
-
-	mac := hmac.New(sha256.New, secret)
-	mac.Write([]byte(name))
-	return hex.EncodeToString(mac.Sum(nil)[:digestBytes])
 }
 
 // countedNames finds the consumers that have not called lately. It reads their names at most once a minute.
@@ -135,8 +123,18 @@ func (c *countedNames) nameOf(digest string, o *Options) string {
 		c.byDigest = map[string]string{}
 		c.read = time.Now()
 		for _, name := range o.Consumers() {
-			c.byDigest[digestOf(o.Secret, name)] = name
+			c.byDigest[harm.DigestOf(o.Secret, name)] = name
 		}
 	}
 	return c.byDigest[digest]
+}
+
+// Append adds an entry to the timeline of an incident; see history.History.Append.
+func (w *Watcher) Append(ctx context.Context, id string, e api.TimelineEntry) error {
+	return w.history.Append(ctx, id, e)
+}
+
+// Describe gives some failures the sentence of an incident. in has their times, groups, endpoints and backends.
+func (w *Watcher) Describe(in api.Incident, f wording.Failures) api.Incident {
+	return wording.Names{Service: w.o.ServiceAt, Unnamed: w.o.UnnamedService()}.DescribeFailures(in, f)
 }

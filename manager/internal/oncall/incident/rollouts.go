@@ -9,6 +9,8 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 )
 
 // A bad rollout shows as harm in the traffic, as a line, as an alert, and as a line of each node that
@@ -19,7 +21,7 @@ const (
 	rolloutPrefix     = "rollout/"
 	rolloutFailedRule = "BinnacleRolloutFailed"
 	// harmShowsWithin is how long after a rollback the detector may still find what it took back.
-	harmShowsWithin = 2*exportInterval + 2*tick
+	harmShowsWithin = 2*harm.ExportInterval + 2*harm.Tick
 )
 
 // Covers reports whether the conversation of an incident stands for an alert, or may have done so before a restart.
@@ -44,7 +46,7 @@ func (w *Watcher) coversRollout(a api.Alert) bool {
 // CauseOf returns why the rollout of an alert has failed, or "" for any other alert.
 func (w *Watcher) CauseOf(a api.Alert) string {
 	if r := w.failedRollout(a); r != nil {
-		return clip(r.Reason)
+		return history.Clip(r.Reason)
 	}
 	return ""
 }
@@ -67,10 +69,10 @@ func (w *Watcher) failedRollout(a api.Alert) (last *api.Rollout) {
 
 // hasIncident reports whether an episode began while a rollout ran, and names it.
 func (w *Watcher) hasIncident(r *api.Rollout) bool {
-	names := func(in record) bool {
-		return in.ofTraffic() && slices.ContainsFunc(in.parts(), func(p record) bool { return p.Rollout == r.ID && (r.Ended.IsZero() || p.Since.Before(r.Ended)) })
+	names := func(in history.Record) bool {
+		return in.OfTraffic() && slices.ContainsFunc(in.AllParts(), func(p history.Record) bool { return p.Rollout == r.ID && (r.Ended.IsZero() || p.Since.Before(r.Ended)) })
 	}
-	return slices.ContainsFunc(*w.current.Load(), names) || slices.ContainsFunc(w.history.all(), func(s *stored) bool { return s.Written.After(r.Started) && names(s.record) })
+	return slices.ContainsFunc(*w.current.Load(), names) || slices.ContainsFunc(w.history.All(), func(s *history.Stored) bool { return s.Written.After(r.Started) && names(s.Record) })
 }
 
 // oncePerRollout returns the lines and alerts that need a record. The alert of a failed rollout stands

@@ -18,6 +18,8 @@ import (
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 )
 
 // API serves the incidents.
@@ -80,10 +82,10 @@ func (w *Watcher) declareUsual(r *http.Request) (api.TimelineEntry, error) {
 		return api.TimelineEntry{}, httpkit.Fail(http.StatusForbidden, "this needs the role operator for all groups of incident %s", in.ID)
 	}
 	e := api.TimelineEntry{Time: time.Now().UTC(), Kind: "usual", Actor: p.Name, Text: "Declared this level usual."}
-	if err := w.history.declareUsual(r.Context(), in.ID, e); err != nil {
+	if err := w.history.DeclareUsual(r.Context(), in.ID, e); err != nil {
 		return api.TimelineEntry{}, err
 	}
-	if strings.HasPrefix(in.Key, unreportedPrefix) {
+	if strings.HasPrefix(in.Key, history.UnreportedPrefix) {
 		return e, w.retireSilent(r.Context(), &in)
 	}
 	return e, nil
@@ -116,7 +118,7 @@ func (a API) listIncidents(r *http.Request) ([]api.Incident, error) {
 	if w, counts := a.Incidents.(*Watcher); counts && recount && len(list) > 0 {
 		list, err = feature.Search(r, func(ctx context.Context) ([]api.Incident, error) {
 			now := time.Now()
-			return list, w.Recount(ctx, list, since, earliest(cmp.Or(until, now), now))
+			return list, w.Recount(ctx, list, since, harm.Earliest(cmp.Or(until, now), now))
 		})
 		if err != nil {
 			return nil, feature.SearchProblem(err, nil)
@@ -180,7 +182,7 @@ func (a API) addIncidentNote(r *http.Request, body feature.Body[api.IncidentNote
 	if e.Text == "" || len(e.Text) > maxNoteBytes {
 		return api.TimelineEntry{}, httpkit.Fail(http.StatusBadRequest, "the text of a note must have 1 to %d bytes, not %d", maxNoteBytes, len(e.Text))
 	}
-	if err = a.History.Append(r.Context(), in.ID, e); errors.Is(err, ErrTimelineFull) {
+	if err = a.History.Append(r.Context(), in.ID, e); errors.Is(err, history.ErrTimelineFull) {
 		return api.TimelineEntry{}, httpkit.Fail(http.StatusConflict, "incident %s takes no more notes: %v", in.ID, err)
 	} else if err != nil {
 		return api.TimelineEntry{}, err

@@ -4,6 +4,8 @@ import (
 	"flag"
 	"fmt"
 	"math"
+	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -13,6 +15,8 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/detector"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
 var seeds = flag.Uint64("seeds", 3, "how many seeds each simulation plays")
@@ -101,23 +105,23 @@ func TestIncidentsAreNamed(t *testing.T) {
 			r := f.route("/new", 0)
 			return func() { r.rate, r.fail = 2, f.share(1, scriptError) }
 		}, `^All requests to GET /new have failed since 10:00: script error\.`},
-		{"a hang from the first request", short, promise + exportInterval, func(f *fleet) func() {
+		{"a hang from the first request", short, promise + harm.ExportInterval, func(f *fleet) func() {
 			r := f.route("/new", 0)
 			return func() {
 				r.rate, r.fail = 5, f.share(1, failure{reason: reason.ClientGaveUp, status: 499, backend: true})
 			}
 		}, `^All requests to GET /new have gone unanswered since 10:00: client gave up waiting for backend orders:80\.`},
-		{"a hang that holds clients back", long, promise + exportInterval, func(f *fleet) func() {
+		{"a hang that holds clients back", long, promise + harm.ExportInterval, func(f *fleet) func() {
 			r := f.route("/a", 20)
 			return func() { r.rate, r.fail = 0.7, f.share(1, failure{reason: reason.ClientGaveUp, status: 499}) }
 		}, `requests to GET /a have gone unanswered since .*: client gave up\.`},
-		{"a partial failure", long, promise + exportInterval, func(f *fleet) func() {
+		{"a partial failure", long, promise + harm.ExportInterval, func(f *fleet) func() {
 			return failAll(f.manyRoutes(1, 20), f.share(0.2, noConnection))
 		}, `^About [123]\d % of requests to GET /e0 have failed`},
 		{"a few even failures after a short history", long, 2 * time.Minute, func(f *fleet) func() {
 			return failAll(f.manyRoutes(1, 30), f.share(0.05, noConnection))
 		}, `^About \d+ % of requests to GET /e0 have failed`},
-		{"half of the tokens have expired", blockLength, promise, func(f *fleet) func() {
+		{"half of the tokens have expired", harm.BlockLength, promise, func(f *fleet) func() {
 			return failAll(f.manyRoutes(1, 20), f.share(0.5, failure{reason: reason.TokenExpired, status: 401}))
 		}, `^About [456]\d % of requests to GET /e0 have been rejected since 10:00: token expired`},
 		{"all tokens are missing", short, promise, func(f *fleet) func() {
@@ -156,7 +160,7 @@ func TestIncidentsAreNamed(t *testing.T) {
 			r.consumer = "globex"
 			return func() { r.fail = f.share(1, failure{reason: reason.BackendStatus, status: 403, backend: true}) }
 		}, `^All requests of one consumer to GET /a have had client errors since .*: status 403 from backend orders:80\.`},
-		{"one consumer's key", long, promise + exportInterval, func(f *fleet) func() {
+		{"one consumer's key", long, promise + harm.ExportInterval, func(f *fleet) func() {
 			f.route("/a", 30).consumer = "acme"
 			r := f.route("/a", 1)
 			r.consumer = "globex"
@@ -179,14 +183,14 @@ func TestIncidentsAreNamed(t *testing.T) {
 			f.hold(0, 80*time.Second)
 			return func() { users.fail = denied }
 		}, `^All requests to GET /login have had client errors since 10:01: status 401 from backend orders:80\.`},
-		{"a dead backend beside a bot", long, promise + exportInterval, func(f *fleet) func() {
+		{"a dead backend beside a bot", long, promise + harm.ExportInterval, func(f *fleet) func() {
 			f.route("/e0", 15).fail = f.share(1, tokenMissing)
 			return failAll(f.manyRoutes(1, 4), f.share(1, noConnection))
 		}, `^All requests to GET /e0 have failed`},
 		{"empty responses", long, promise, func(f *fleet) func() {
 			return failAll(f.manyRoutes(1, 5), f.share(1, failure{empty: true}))
 		}, `^All requests to GET /e0 have had empty responses since`},
-		{"most of the traffic is lost", 12 * time.Minute, promise + exportInterval, func(f *fleet) func() {
+		{"most of the traffic is lost", 12 * time.Minute, promise + harm.ExportInterval, func(f *fleet) func() {
 			r := f.route("/a", 30)
 			return func() { r.rate = 9 }
 		}, `^About [67]\d % of requests to group shop have been missing since`},
@@ -194,7 +198,7 @@ func TestIncidentsAreNamed(t *testing.T) {
 			a, b := f.route("/a", 10), f.route("/b", 10)
 			return func() { a.latency, b.latency = time.Second, time.Second }
 		}, `^Requests to GET /a and GET /b have been slow since 10:00: backend orders:80 is slow, and they take .*s instead of \d\d ms at GET /[ab]\.`},
-		{"a slow backend after a cold start", 0, time.Minute + exportInterval, func(f *fleet) func() {
+		{"a slow backend after a cold start", 0, time.Minute + harm.ExportInterval, func(f *fleet) func() {
 			r := f.route("/a", 3)
 			r.latency = time.Second
 			f.run(time.Second)
@@ -221,7 +225,7 @@ func TestIncidentsAreNamed(t *testing.T) {
 			f.revision = 1
 			return func() { f.nodes[0].canary, r.fail = 2, onFirstNode(f.share(0.12, tokenMissing)) }
 		}, `rejected since .*, only with revision 2 on gw-1: token missing\.`},
-		{"a removed route behind a scanner", long, promise + exportInterval, func(f *fleet) func() {
+		{"a removed route behind a scanner", long, promise + harm.ExportInterval, func(f *fleet) func() {
 			r, lost := f.manyRoutes(2, 2)[0], f.route("", 30)
 			f.revision, lost.fail = 1, f.share(1, noRoute)
 			return func() { f.revision, r.rate, lost.rate = 2, 0, 32 }
@@ -244,7 +248,7 @@ func TestIncidentsAreNamed(t *testing.T) {
 					f.t.Fatalf("not named after %v", tt.within)
 				}
 			}
-			f.run(exportInterval) // the parts of one cause may show one report apart
+			f.run(harm.ExportInterval) // the parts of one cause may show one report apart
 			f.hold(1, time.Minute)
 			f.want(f.lines()[0], tt.want)
 		})
@@ -293,7 +297,7 @@ func TestCountOutlastsARestartWithoutTraffic(t *testing.T) {
 	before := f.history()[0].Requests
 	r.rate = 0
 	f.restart()
-	f.run(tick)
+	f.run(harm.Tick)
 	if f.history()[0].Requests < before*9/10 {
 		t.Errorf("got %d requests; want about %d", f.history()[0].Requests, before)
 	}
@@ -374,7 +378,7 @@ func TestBrokenEndpointIsNamedAgainAfterAPause(t *testing.T) {
 		f.run(time.Minute)
 		good.rate, bad.rate = 30, 15
 		f.run(time.Minute)
-		f.want(f.await(1, tick)[0], "script error")
+		f.want(f.await(1, harm.Tick)[0], "script error")
 		open := f.watcher.Current()
 		f.want(fmt.Sprint(open[len(open)-1].Endpoints), "/bad")
 	})
@@ -431,7 +435,7 @@ func TestWarningBecomesUsualAfterADay(t *testing.T) {
 	f.hold(0, time.Minute)
 	r.latency = time.Second
 	f.await(1, time.Minute)
-	f.now = f.now.Add(acceptAfter - 5*time.Minute)
+	f.now = f.now.Add(detector.AcceptAfter - 5*time.Minute)
 	f.hold(1, 3*time.Minute)
 	f.await(0, 2*time.Minute)
 	f.hold(0, 10*time.Minute)
@@ -617,17 +621,22 @@ func FuzzSaved(f *testing.F) {
 	sim := newFleet(f, 1, 1)
 	sim.route("/a", 5).fail = sim.share(0.02, noConnection)
 	sim.run(time.Minute)
-	b, err := sim.watcher.judge.encode(sim.now)
+	sim.stop()
+	const file = "usual.gob"
+	b, err := os.ReadFile(filepath.Join(sim.dir, file))
 	if err != nil {
 		f.Fatal(err)
 	}
 	f.Add(b)
 	f.Fuzz(func(t *testing.T, b []byte) {
 		sim := newFleet(t, 1, 1)
-		if sim.watcher.judge.decode(b, sim.now) == nil {
-			sim.route("/a", 5).fail = sim.share(1, noConnection)
-			sim.run(time.Minute)
+		sim.stop()
+		if err := os.WriteFile(filepath.Join(sim.dir, file), b, 0o600); err != nil {
+			t.Fatal(err)
 		}
+		sim.restart()
+		sim.route("/a", 5).fail = sim.share(1, noConnection)
+		sim.run(time.Minute)
 	})
 }
 

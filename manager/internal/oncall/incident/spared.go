@@ -5,15 +5,17 @@ import (
 	"slices"
 
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 )
 
 // sparedOtherNodes reports whether the store shows that late harm was confined to the nodes of its finding. The
-// judge keeps the reports of the others only for some minutes, and not across a restart.
-func (w *Watcher) sparedOtherNodes(ctx context.Context, f *finding) (bool, error) {
-	if w.o.Traffic == nil || !f.isLate || f.Place.Node != "" || f.Place.Revision != 0 || len(f.nodes) == 0 {
+// detector keeps the reports of the others only for some minutes, and not across a restart.
+func (w *Watcher) sparedOtherNodes(ctx context.Context, f *harm.Finding) (bool, error) {
+	if w.o.Traffic == nil || !f.IsLate || f.Place.Node != "" || f.Place.Revision != 0 || len(f.Nodes) == 0 {
 		return false, nil
 	}
-	q := question{scopes: []scope{scopeOf(f)}, endpoints: f.limits, since: f.beginning.since, until: f.until}
+	q := question{scopes: []history.Scope{scopeOf(f)}, endpoints: f.Limits, since: f.Beginning.Since, until: f.Until}
 	query := q.query()
 	query.By |= tally.ByNode
 	query.Since, query.Until = q.steps()
@@ -21,21 +23,13 @@ func (w *Watcher) sparedOtherNodes(ctx context.Context, f *finding) (bool, error
 	if err != nil {
 		return false, err
 	}
-	var named, others ratio
+	var named, others harm.Ratio
 	for k, row := range t.Rows {
 		sum := &others
-		if slices.ContainsFunc(f.nodes, func(h hit) bool { return h.Node == k.Node }) {
+		if slices.ContainsFunc(f.Nodes, func(h harm.Hit) bool { return h.Node == k.Node }) {
 			sum = &named
 		}
-		*sum = sum.plus(q.ratioOf(k, row))
+		*sum = sum.Plus(q.ratioOf(k, row))
 	}
-	return named.spares(others), nil
-}
-
-// spares reports whether the harm of some nodes has plainly spared the others.
-func (r ratio) spares(others ratio) bool {
-	// Nodes are spared if their share is this many times lower.
-	const sparedRatio = 10
-
-	return others.share() <= r.share()/sparedRatio && r.differs(others) >= alarmEvidence
+	return named.Spares(others), nil
 }

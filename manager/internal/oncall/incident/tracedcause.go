@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"math"
 	"net/http"
 	"strconv"
 	"time"
@@ -13,6 +12,9 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/report/words"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
 )
 
 // The counts of a stock KrakenD say that calls got no response, or nothing at all. Its spans have the errors.
@@ -34,9 +36,9 @@ type tracedCause struct {
 }
 
 // takeTracedCause gives a description the cause from spans, if they know more than the counts.
-func (w *Watcher) takeTracedCause(ctx context.Context, now time.Time, e *episode, got *record) {
-	s := e.findings.lead().Symptom
-	if w.o.Requests == nil || !s.Derived || !s.ofCall() || len(got.Endpoints) == 0 {
+func (w *Watcher) takeTracedCause(ctx context.Context, now time.Time, e *episode, got *history.Record) {
+	s := e.findings.Lead().Symptom
+	if w.o.Requests == nil || !s.Derived || !s.OfCall() || len(got.Endpoints) == 0 {
 		return
 	}
 	if !now.Before(e.traced.next) {
@@ -55,13 +57,13 @@ func (w *Watcher) takeTracedCause(ctx context.Context, now time.Time, e *episode
 	if len(got.Backends) == 0 && t.backend != "" {
 		got.Backends = []binnacle.BackendID{t.backend}
 	}
-	traced := symptom{Reason: t.reason}
+	traced := harm.Symptom{Reason: t.reason}
 	if t.reason == reason.BreakerOpen && counted != reason.Unknown && counted != reason.Incomplete {
 		traced.Call = counted
 		traced.Status = s.Status
 	}
 	got.Wording.Traced = t.reason
-	got.Cause = failureCause(traced, w.names().withServices(got.Backends))
+	got.Cause = wording.FailureCause(traced, w.names().WithServices(got.Backends))
 	got.Cause += fmt.Sprintf(", as %d of %s show", t.n, words.Plural(t.of, "traced request"))
 }
 
@@ -70,11 +72,11 @@ func (w *Watcher) searchCause(ctx context.Context, e *episode, at api.IncidentEn
 	ctx, cancel := context.WithTimeout(ctx, tracedWithin)
 	defer cancel()
 	q := api.RequestQuery{Group: at.Group, Method: at.Method, Route: at.Route, Since: e.Since, Limit: tracedSample}
-	switch lead := e.findings.lead(); {
+	switch lead := e.findings.Lead(); {
 	case lead.Symptom.Reason == reason.Incomplete:
 		q.Reason = string(reason.Incomplete)
 	default:
-		q.Status = strconv.Itoa(cmp.Or(lead.status, http.StatusInternalServerError))
+		q.Status = strconv.Itoa(cmp.Or(lead.Status, http.StatusInternalServerError))
 	}
 	list, err := w.o.Requests(ctx, q)
 	if err != nil {
@@ -102,12 +104,4 @@ func (w *Watcher) searchCause(ctx context.Context, e *episode, at api.IncidentEn
 		return tracedCause{}
 	}
 	return found
-}
-
-// slowFrom returns a duration between the usual one of a slow finding and its present one.
-func (f *finding) slowFrom() time.Duration {
-	const shortest = 50 * time.Millisecond
-
-	between := time.Duration(math.Sqrt(f.usually*f.took) * float64(time.Second))
-	return max(between.Round(time.Millisecond), shortest)
 }

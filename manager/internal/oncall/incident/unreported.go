@@ -15,14 +15,16 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/detector"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
 )
 
-// The judge counts only the time that reports cover, so it cannot see gateways that stop reporting.
+// The detector counts only the time that reports cover, so it cannot see gateways that stop reporting.
 // This file gives their groups an incident, which has no episodes.
 
 const (
-	// unreportedPrefix begins the keys of those incidents.
-	unreportedPrefix = keyPrefix + "unreported/"
 	// exportLeeway lets an export arrive that is only a moment late.
 	exportLeeway = 5 * time.Second
 	// maxReconnect bounds the further time that exporters get after the manager was away. Their pauses between
@@ -72,8 +74,6 @@ func (h *hearing) isBack(r senders.Reporting, now time.Time) bool {
 	return r.Heard.After(h.opened) && now.Sub(r.Heard) < r.SilentAfter
 }
 
-func (r *record) isUnreported() bool { return strings.HasPrefix(r.Key, unreportedPrefix) }
-
 // followUnreported gives the groups whose gateways are all silent an incident, and ends the incidents of those that are
 // back or retired. It reports whether an incident has started or become critical.
 func (w *Watcher) followUnreported(ctx context.Context, now time.Time, groups []senders.Reporting) (news bool, err error) {
@@ -83,7 +83,7 @@ func (w *Watcher) followUnreported(ctx context.Context, now time.Time, groups []
 		if silent <= r.SilentAfter+exportLeeway {
 			continue
 		}
-		if silent >= acceptAfter {
+		if silent >= detector.AcceptAfter {
 			err = errors.Join(err, w.retire(ctx, r.Group))
 			continue
 		}
@@ -98,7 +98,7 @@ func (w *Watcher) followUnreported(ctx context.Context, now time.Time, groups []
 	}
 	w.hearing.hadTraffic = hadTraffic
 	for _, in := range w.incidents {
-		if in.isUnreported() && in.closed.IsZero() {
+		if in.IsUnreported() && in.closed.IsZero() {
 			w.reviewUnreported(now, in, groups)
 		}
 	}
@@ -110,22 +110,19 @@ func (w *Watcher) retire(ctx context.Context, g binnacle.Group) error {
 	if !w.o.Leads() {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, readWithin)
+	ctx, cancel := context.WithTimeout(ctx, detector.ReadWithin)
 	defer cancel()
 	return w.o.Gateways.RetireGroup(ctx, g)
 }
 
 // hadTraffic reports whether a group had requests in the day before its last export. A store that cannot be read excuses nothing.
 func (w *Watcher) hadTraffic(ctx context.Context, r senders.Reporting) bool {
-	since := r.Heard.Add(-day)
-	w.mu.Lock()
-	g := w.judge.groups[r.Group]
-	isRemembered := g != nil && g.Last.After(since)
-	w.mu.Unlock()
+	since := r.Heard.Add(-harm.Day)
+	isRemembered := w.detector.LastRequest(r.Group).After(since)
 	if isRemembered || w.reader().Store() == nil {
 		return isRemembered
 	}
-	ctx, cancel := context.WithTimeout(ctx, readWithin)
+	ctx, cancel := context.WithTimeout(ctx, detector.ReadWithin)
 	defer cancel()
 	t, err := w.reader().Read(ctx, tally.Query{Scope: tally.OfGroup(r.Group), By: tally.ByGroup, Since: since, Until: r.Heard.Add(tally.Step)})
 	row := t.Rows[tally.Key{Group: r.Group}]
@@ -143,8 +140,8 @@ func (in *incident) hasGroup(g binnacle.Group) bool {
 func (w *Watcher) addUnreported(r senders.Reporting, hadTraffic bool) bool {
 	in := w.unreportedOf(r)
 	if in == nil {
-		key := w.freeKey(unreportedPrefix + cmp.Or(plainGroup(r.Group), "unmanaged"))
-		in = newIncident(record{Group: r.Group, Incident: api.Incident{Key: key, Kind: api.IncidentNoTraffic, Since: r.Heard.UTC(), Link: "/nodes"}})
+		key := w.freeKey(history.UnreportedPrefix + cmp.Or(plainGroup(r.Group), "unmanaged"))
+		in = newIncident(history.Record{Group: r.Group, Incident: api.Incident{Key: key, Kind: api.IncidentNoTraffic, Since: r.Heard.UTC(), Link: "/nodes"}})
 		w.incidents = append(w.incidents, in)
 	}
 	returns := !in.closed.IsZero()
@@ -170,7 +167,7 @@ func (w *Watcher) addUnreported(r senders.Reporting, hadTraffic bool) bool {
 func (w *Watcher) unreportedOf(r senders.Reporting) (found *incident) {
 	for _, in := range w.incidents {
 		switch {
-		case !in.isUnreported():
+		case !in.IsUnreported():
 		case in.hasGroup(r.Group):
 			return in
 		case in.closed.IsZero() && r.Heard.Sub(in.Since).Abs() <= silentTogether:
@@ -189,7 +186,7 @@ func (w *Watcher) reviewUnreported(now time.Time, in *incident, groups []senders
 		case !in.hasGroup(r.Group):
 		case w.hearing.isBack(r, now):
 			back++
-		case w.hearing.silentFor(r, now) >= acceptAfter:
+		case w.hearing.silentFor(r, now) >= detector.AcceptAfter:
 			expired++
 		default:
 			silent = append(silent, r)
@@ -197,22 +194,22 @@ func (w *Watcher) reviewUnreported(now time.Time, in *incident, groups []senders
 	}
 	if len(silent) > 0 {
 		in.Wording, in.Cause = w.unreportedWording(silent)
-		in.summarize()
+		in.Summarize()
 		return
 	}
 	switch {
 	case back == len(in.Groups):
-	case expired > 0 || now.Sub(in.Since) >= acceptAfter:
-		in.Ending = endingUnreported
+	case expired > 0 || now.Sub(in.Since) >= detector.AcceptAfter:
+		in.Ending = harm.EndingUnreported
 	default:
-		in.Ending = endingRetired
+		in.Ending = harm.EndingRetired
 	}
 	in.closed = now
-	in.end(now)
+	in.End(now)
 }
 
 // unreportedWording says which gateways are silent, and what the manager knows of the reason.
-func (w *Watcher) unreportedWording(silent []senders.Reporting) (text wording, cause string) {
+func (w *Watcher) unreportedWording(silent []senders.Reporting) (text wording.Parts, cause string) {
 	// An unmanaged gateway chooses its own name.
 	const maxNameBytes = 60
 
@@ -226,14 +223,14 @@ func (w *Watcher) unreportedWording(silent []senders.Reporting) (text wording, c
 			refused = r
 		}
 	}
-	who := cmp.Or(named(gateways, "gateway", func(id binnacle.NodeID) string {
-		return words.Clip(binnacle.Line(w.names().node(id)), maxNameBytes)
+	who := cmp.Or(wording.Named(gateways, "gateway", func(id binnacle.NodeID) string {
+		return words.Clip(binnacle.Line(w.names().Node(id)), maxNameBytes)
 	}), "its gateways")
-	text = wording{
-		Subject: "No gateway of " + w.names().groupNames(groups), Present: "has reported", Past: "reported",
+	text = wording.Parts{
+		Subject: "No gateway of " + w.names().GroupNames(groups), Present: "has reported", Past: "reported",
 		Advice: "Check that they run, and that they reach the manager. To retire a gateway, run: binnacle nodes forget NAME",
 	}
-	if len(groups) == 1 && groups[0] == "" && w.names().unnamed == "" {
+	if len(groups) == 1 && groups[0] == "" && w.names().Unnamed == "" {
 		text.Subject = "No unmanaged gateway without a group"
 	}
 	cause = "an outage of " + who + ", or only of the telemetry"
@@ -248,19 +245,19 @@ func (w *Watcher) unreportedWording(silent []senders.Reporting) (text wording, c
 }
 
 // resumeUnreported continues an incident that the history has as open.
-func (w *Watcher) resumeUnreported(s stored) {
+func (w *Watcher) resumeUnreported(s history.Stored) {
 	if w.o.Gateways != nil {
-		w.incidents = append(w.incidents, newIncident(s.record))
+		w.incidents = append(w.incidents, newIncident(s.Record))
 	}
 }
 
 // agreeOnUnreported gives an incident the key under which the leader has stored one of its groups.
-func (w *Watcher) agreeOnUnreported(in *incident, open map[string]stored) {
+func (w *Watcher) agreeOnUnreported(in *incident, open map[string]history.Stored) {
 	if _, isStored := open[in.Key]; isStored || !in.closed.IsZero() {
 		return
 	}
 	for key, s := range open {
-		if s.isUnreported() && !w.hasKey(key) && slices.ContainsFunc(s.Groups, in.hasGroup) {
+		if s.IsUnreported() && !w.hasKey(key) && slices.ContainsFunc(s.Groups, in.hasGroup) {
 			in.Key, in.Group = key, s.Group
 			return
 		}
@@ -269,7 +266,7 @@ func (w *Watcher) agreeOnUnreported(in *incident, open map[string]stored) {
 
 // retireSilent stops expecting the gateways of those groups of an incident that do not report.
 func (w *Watcher) retireSilent(ctx context.Context, in *api.Incident) error {
-	concerned := newIncident(record{Incident: *in})
+	concerned := newIncident(history.Record{Incident: *in})
 	for _, r := range w.o.Gateways.Reporting() {
 		if concerned.hasGroup(r.Group) && !w.hearing.isBack(r, time.Now()) {
 			if err := w.o.Gateways.RetireGroup(ctx, r.Group); err != nil {
@@ -298,7 +295,7 @@ func (w *Watcher) coversNodes(a api.Alert) bool {
 	for _, in := range *w.current.Load() {
 		// The rules take a moment to see that the nodes are back or retired.
 		isFresh := in.Until.IsZero() || now.Sub(in.Until) < time.Minute
-		if in.isUnreported() && isFresh && slices.ContainsFunc(in.Groups, concerns) {
+		if in.IsUnreported() && isFresh && slices.ContainsFunc(in.Groups, concerns) {
 			return true
 		}
 	}
@@ -315,7 +312,7 @@ func (w *Watcher) isUnmanaged(g binnacle.Group) bool {
 
 // IsUnreported reports whether an incident lasts because the gateways of a group do not report.
 func (w *Watcher) IsUnreported(g binnacle.Group) bool {
-	return slices.ContainsFunc(*w.current.Load(), func(r record) bool {
-		return r.isUnreported() && r.Until.IsZero() && slices.Contains(r.Groups, g)
+	return slices.ContainsFunc(*w.current.Load(), func(r history.Record) bool {
+		return r.IsUnreported() && r.Until.IsZero() && slices.Contains(r.Groups, g)
 	})
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/otlp"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 	"github.com/binnacle-project/binnacle/state"
@@ -285,10 +286,10 @@ func TestRetiredGatewaysHaveNotRecovered(t *testing.T) {
 		retire("a")
 		s.want(10*time.Second, stillSilent)
 		retire("b")
-		s.want(10*time.Second, silentNoMore+" "+endingRetired)
+		s.want(10*time.Second, silentNoMore+" "+harm.EndingRetired)
 		s.stop()
 		s.start()
-		s.want(15*time.Minute, silentNoMore+" "+endingRetired)
+		s.want(15*time.Minute, silentNoMore+" "+harm.EndingRetired)
 	})
 }
 

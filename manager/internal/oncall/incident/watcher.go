@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -21,12 +20,11 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/evidence"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/detector"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
 	"github.com/binnacle-project/binnacle/state"
-)
-
-const (
-	// tickDelay lets the reports of a tick's last moment arrive.
-	tickDelay = 100 * time.Millisecond
 )
 
 // Options configure a Watcher. Those from Store on are required.
@@ -69,7 +67,7 @@ type Options struct {
 	Store *state.Store
 	// Incomplete returns the time from which a group's telemetry is still to come, or zero.
 	Incomplete func(binnacle.Group) time.Time
-	Events     Events
+	Events     history.Events
 	// Node looks up an enrolled node.
 	Node     func(binnacle.NodeID) (Node, bool)
 	Rollouts func(context.Context) ([]api.Rollout, error)
@@ -95,7 +93,7 @@ type Node struct {
 // A Watcher finds incidents and keeps their history. It is safe for concurrent use.
 type Watcher struct {
 	o       Options
-	current atomic.Pointer[[]record] // the oldest first
+	current atomic.Pointer[[]history.Record] // the oldest first
 	skipped *metrics.Counter
 
 	// detect asks, and recount answers.
@@ -111,13 +109,11 @@ type Watcher struct {
 	inquiries atomic.Pointer[map[*episode]evidence.Inquiry]
 	sightings atomic.Pointer[map[*episode]sighting]
 
-	agents  agents
-	counted countedNames
-	history *history
-	news    chan struct{} // wakes keep
-
-	mu    sync.Mutex // guards judge; no option is called while it is held
-	judge *judge
+	agents   agents
+	counted  countedNames
+	detector *detector.Detector
+	history  *history.History
+	news     chan struct{} // wakes keep
 
 	// Only detect uses these.
 	incidents []*incident
@@ -125,10 +121,6 @@ type Watcher struct {
 	burns     burns
 	hearing   hearing // others read only its field opened
 	groups    int     // with gateways that report
-
-	// Only keep uses these.
-	unwritten unwritten
-	linesSeen map[string]time.Time
 }
 
 // Open reads from the history which incidents lasted when the manager stopped. Run continues them.
@@ -137,22 +129,24 @@ func Open(ctx context.Context, o Options) (*Watcher, error) { return open(ctx, t
 func open(ctx context.Context, now time.Time, o Options) (*Watcher, error) {
 	o.Log = o.Log.With("component", "incidents")
 	w := &Watcher{
-		o: o, judge: newJudge(o.Secret), agents: agents{find: o.Requests}, news: make(chan struct{}, 1),
+		o: o, agents: agents{find: o.Requests}, news: make(chan struct{}, 1),
 		screened: map[int]screening{}, asked: make(chan struct{}, 1),
-		linesSeen: map[string]time.Time{}, skipped: o.Metrics.NewCounter("binnacle_incident_records_skipped_total"),
+		skipped: o.Metrics.NewCounter("binnacle_incident_records_skipped_total"),
 	}
 	w.figures.Store(new(map[*episode]figures))
 	w.sightings.Store(new(map[*episode]sighting))
-	w.history = newHistory(&o)
-	if err := w.load(now); err != nil {
+	w.history = history.New(o.Store, o.Events, o.Log)
+	var err error
+	w.detector, err = detector.Open(now, detector.Options{Dir: o.Dir, Secret: o.Secret, Traffic: o.Traffic, Revoked: o.Revoked, Endpoints: o.Endpoints, Log: o.Log})
+	if err != nil {
 		return nil, err
 	}
-	w.hearing = hearing{opened: now, ticked: w.judge.saved}
-	if err := w.history.migrate(ctx, false); err != nil {
+	w.hearing = hearing{opened: now, ticked: w.detector.Saved()}
+	if err := w.history.Migrate(ctx, false); err != nil {
 		return nil, fmt.Errorf("read the open incidents: %w", err)
 	}
-	for _, s := range w.history.open() {
-		if s.ofTraffic() {
+	for _, s := range w.history.Open() {
+		if s.OfTraffic() {
 			w.resume(s, now)
 		}
 	}
@@ -165,17 +159,17 @@ func open(ctx context.Context, now time.Time, o Options) (*Watcher, error) {
 func (w *Watcher) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	started := time.Now()
-	wg.Go(func() { w.history.follower.Run(ctx, w.history.apply) })
+	wg.Go(func() { w.history.Follow(ctx) })
 	wg.Go(func() {
 		w.every(ctx, tidyEvery, nil, "the evidence of incidents is not saved, or old ones are not removed", func(now time.Time) error { return w.tidy(ctx, now) })
 	})
 	wg.Go(func() {
 		w.every(ctx, recordEvery, w.news, "incidents are not recorded", func(now time.Time) error { return w.keep(ctx, now, started) })
 	})
-	wg.Go(func() { w.every(ctx, saveEvery, nil, "what is usual for the traffic is not saved", w.save) })
+	wg.Go(func() { w.every(ctx, saveEvery, nil, "what is usual for the traffic is not saved", w.detector.Save) })
 	if w.o.Endpoints != nil {
 		wg.Go(func() {
-			w.every(ctx, tick, nil, "the endpoints of a revision are not known", func(time.Time) error { return w.readEndpoints(ctx) })
+			w.every(ctx, harm.Tick, nil, "the endpoints of a revision are not known", func(time.Time) error { return w.detector.ReadEndpoints(ctx) })
 		})
 	}
 	if w.o.Requests != nil {
@@ -185,17 +179,17 @@ func (w *Watcher) Run(ctx context.Context) error {
 	}
 	if w.o.Traces != nil {
 		wg.Go(func() {
-			w.every(ctx, tick, nil, "the origins of incidents are not known", func(now time.Time) error { return w.trace(ctx, now) })
+			w.every(ctx, harm.Tick, nil, "the origins of incidents are not known", func(now time.Time) error { return w.trace(ctx, now) })
 		})
 	}
 	if w.o.Traffic != nil {
 		wg.Go(func() {
-			w.every(ctx, tidyEvery, w.asked, "the figures of incidents are estimates, because the traffic cannot be read", func(now time.Time) error { return w.recount(ctx, now.Add(-tick)) })
+			w.every(ctx, tidyEvery, w.asked, "the figures of incidents are estimates, because the traffic cannot be read", func(now time.Time) error { return w.recount(ctx, now.Add(-harm.Tick)) })
 		})
 	}
-	w.every(ctx, tick, nil, "only recent traffic says what is usual, because the stored traffic cannot be read", func(now time.Time) error { return w.detect(ctx, now) })
+	w.every(ctx, harm.Tick, nil, "only recent traffic says what is usual, because the stored traffic cannot be read", func(now time.Time) error { return w.detect(ctx, now) })
 	wg.Wait()
-	if err := w.save(time.Now()); err != nil {
+	if err := w.detector.Save(time.Now()); err != nil {
 		w.o.Log.Warn("what is usual for the traffic is not saved", "err", err)
 	}
 	return nil
@@ -209,17 +203,13 @@ func (w *Watcher) Observe(x *tally.Export) {
 	if x.IsLate {
 		w.lastLate.Store(time.Now().UnixNano())
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.judge.observe(x, time.Now())
+	w.detector.Observe(x, time.Now())
 }
 
 // ObserveUsage takes a report that tells the consumers of a node's next export. It keeps no
 // reference to r.
 func (w *Watcher) ObserveUsage(from binnacle.Origin, r *usage.Report) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.judge.observeUsage(from, r.Clone(), time.Now())
+	w.detector.ObserveUsage(from, r.Clone(), time.Now())
 }
 
 // every calls do at each multiple of the interval, and when it is woken. It logs the first of a series of errors.
@@ -231,7 +221,7 @@ func (w *Watcher) every(ctx context.Context, interval time.Duration, wake <-chan
 			return
 		case <-wake:
 			now = time.Now()
-		case <-time.After(time.Until(time.Now().Truncate(interval).Add(interval + tickDelay))):
+		case <-time.After(time.Until(time.Now().Truncate(interval).Add(interval + harm.TickDelay))):
 			now = time.Now().Truncate(interval)
 		}
 		err := do(now)
@@ -243,33 +233,18 @@ func (w *Watcher) every(ctx context.Context, interval time.Duration, wake <-chan
 }
 
 // detect takes one tick, also if it returns an error of the store.
-func (w *Watcher) detect(ctx context.Context, now time.Time) (err error) {
-	w.mu.Lock()
-	groups := slices.Collect(maps.Values(w.judge.groups))
-	w.mu.Unlock()
-	whole := map[binnacle.Group]bool{}
+func (w *Watcher) detect(ctx context.Context, now time.Time) error {
 	seesAll := w.o.Ready() && !w.o.CutOff()
-	for _, g := range groups {
-		whole[g.Subject.Group] = seesAll && w.o.Incomplete(g.Subject.Group).IsZero()
-		if err == nil { // the others have their turn at the next tick
-			err = w.recall(ctx, g, now)
-		}
-		if err == nil && whole[g.Subject.Group] {
-			err = w.findLateStart(ctx, g, now)
-		}
-	}
 	var expected []senders.Reporting
 	if w.o.Gateways != nil {
 		expected = w.o.Gateways.Reporting()
 	}
-
-	w.mu.Lock()
-	for name, g := range w.judge.groups {
-		g.isExpected = slices.ContainsFunc(expected, func(r senders.Reporting) bool { return r.Group == name })
+	isWhole := func(g binnacle.Group) bool { return seesAll && w.o.Incomplete(g).IsZero() }
+	isExpected := func(g binnacle.Group) bool {
+		return slices.ContainsFunc(expected, func(r senders.Reporting) bool { return r.Group == g })
 	}
-	findings := w.judge.judge(now, whole)
-	w.groups = w.judge.reporting()
-	w.mu.Unlock()
+	findings, err := w.detector.Tick(ctx, now, isWhole, isExpected)
+	w.groups = w.detector.Reporting()
 
 	findings, screenErr := w.screen(ctx, now, findings)
 	news := w.follow(ctx, now, findings)
@@ -281,7 +256,7 @@ func (w *Watcher) detect(ctx context.Context, now time.Time) (err error) {
 		err = errors.Join(err, retireErr)
 	}
 	if len(findings) > 0 || len(w.hearing.hadTraffic) > 0 {
-		w.agree(w.history.open())
+		w.agree(w.history.Open())
 	}
 	w.publish()
 	if news {
@@ -299,13 +274,13 @@ func wake(loop chan<- struct{}) {
 }
 
 func (w *Watcher) publish() {
-	records := make([]record, len(w.incidents))
+	records := make([]history.Record, len(w.incidents))
 	var questions []question
 	countables := map[string]countable{}
 	inquiries := map[*episode]evidence.Inquiry{}
 	for i, in := range w.incidents {
-		records[i] = in.record
-		records[i].isUnconfirmed = in.isRestored
+		records[i] = in.Record
+		records[i].IsUnconfirmed = in.isRestored
 		own := in.questions()
 		questions = append(questions, own...)
 		if len(own) > 0 && in.Until.IsZero() {
@@ -326,22 +301,12 @@ func (w *Watcher) publish() {
 
 // keep brings the history up to date, if this manager leads.
 func (w *Watcher) keep(ctx context.Context, now, started time.Time) error {
-	if err := w.history.migrate(ctx, w.o.Leads()); err != nil || !w.history.migrated || !w.o.Leads() || !w.o.Ready() {
-		clear(w.linesSeen)
+	if err := w.history.Migrate(ctx, w.o.Leads()); err != nil || !w.history.IsMigrated() || !w.o.Leads() || !w.o.Ready() {
+		w.history.Pause()
 		return err
 	}
 	lines, alerts := w.oncePerRollout(w.o.Lines(ctx), w.o.Firing())
-	open := w.history.open()
-	for _, t := range lines {
-		if _, ok := open[t.Key]; ok { // an earlier leader has waited for it
-			w.linesSeen[t.Key] = now.Add(-lineAfter)
-		}
-	}
-	current := slices.Concat(*w.current.Load(), lineRecords(lines, alerts, w.linesSeen, now))
-	current = append(w.unwritten.forgotten(current), current...)
-	entries := slices.Concat(w.unwritten.missed(w.history, current), plan(open, current, now, started), w.history.corrections(current))
-	skipped, err := w.history.write(ctx, now, entries)
-	w.unwritten.note(current, err)
+	skipped, err := w.history.Update(ctx, *w.current.Load(), lines, alerts, now, started)
 	w.skipped.Add(skipped)
 	return err
 }
@@ -355,12 +320,22 @@ func (w *Watcher) writeMetrics(out io.Writer) {
 	for _, r := range *w.current.Load() {
 		if r.Severity != api.Info {
 			fmt.Fprintf(out, `binnacle_incident{incident="%s",group="%s",severity="%s",summary="%s"} 1`+"\n",
-				label(strings.TrimPrefix(r.Key, keyPrefix)), label(string(r.Group)), label(string(r.Severity)), label(r.Sentence(utcClock)))
+				label(strings.TrimPrefix(r.Key, history.KeyPrefix)), label(string(r.Group)), label(string(r.Severity)), label(r.Sentence(wording.UTCClock)))
 			hasEnded := 1
 			if r.Until.IsZero() {
 				hasEnded = 0 // A series that merely ended would linger for five minutes.
 			}
-			fmt.Fprintf(out, `binnacle_incident_ended{incident="%s"} %d`+"\n", label(strings.TrimPrefix(r.Key, keyPrefix)), hasEnded)
+			fmt.Fprintf(out, `binnacle_incident_ended{incident="%s"} %d`+"\n", label(strings.TrimPrefix(r.Key, history.KeyPrefix)), hasEnded)
 		}
 	}
 }
+
+const (
+	// saveEvery is how often what is usual is written to disk.
+	saveEvery = 5 * time.Minute
+)
+
+const (
+	// recordEvery is how often the history takes the other lines of the summary and the alerts.
+	recordEvery = 5 * time.Second
+)

@@ -1,0 +1,93 @@
+package detector
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
+)
+
+func (c *cause) finding(g *group) harm.Finding {
+	f := harm.Finding{
+		Cause: c.Cause, ID: c.id, Beginning: c.beginning, Spread: c.spread, Until: cmp.Or(c.last, c.until),
+		Harmed: c.harmed, Over: c.over, Accepted: c.accepted, Ending: c.ending,
+		EndpointShare: min(1, c.Share*c.concentration()), Consumers: map[string]float64{}, Status: c.status, Harmless: c.isHarmless(),
+	}
+	if c.Rate > 0 {
+		f.Reach = min(1, c.Rate*c.Share/max(g.Volume.Level.perSecond(), c.Rate))
+		c.describeSilence(&f)
+		return f
+	}
+	f.Reach = harm.Ratio{Requests: c.around, Harmed: c.recent.Harmed}.Share()
+	f.Limits = map[harm.Subject]float64{}
+	f.Harmed += (c.unseen-c.madeUp)*c.all.Excess(c.Usual)/max(c.seconds, 1) - min(c.harmed, c.all.Harmed-c.all.Excess(c.Usual))
+	f.IsLate = c.late > harm.Majority*c.harmed
+	f.IsRestored = c.unseen > 0 && c.harmed == c.late
+	c.describeOthers(&f)
+	// An endpoint that serves nothing can also have its usual rejections.
+	if c.isTotal() && (c.Symptom.Class == harm.Failed || c.afterFirst.Share() >= harm.NearlyAll) {
+		f.EndpointShare = 1
+	}
+	if times := c.onSomeNodes(); times > 0 {
+		f.Confined = !f.IsLate // Otherwise the requests of the others are of another time; see sparedOtherNodes.
+		f.EndpointShare = max(f.EndpointShare, min(1, c.Share*times))
+	}
+	for p, r := range c.subjects {
+		if !c.hits(r) {
+			continue
+		}
+		h := harm.Hit{Subject: p.Subject, Ratio: r.Times(1 / max(c.seconds, 1))}
+		switch {
+		case h.IsEndpoint():
+			f.Endpoints = append(f.Endpoints, h)
+			f.Limits[h.Subject] = p.Latency.Limit
+		case h.Backend != "":
+			f.Backends = append(f.Backends, h)
+		case h.Node != "":
+			f.Nodes = append(f.Nodes, h)
+		case h.Consumer != "":
+			f.Consumers[h.Consumer] = max(c.consumers[p], r.Harmed)
+		}
+	}
+	for _, list := range [][]harm.Hit{f.Endpoints, f.Backends, f.Nodes} {
+		slices.SortFunc(list, func(a, b harm.Hit) int { return cmp.Or(cmp.Compare(b.Harmed, a.Harmed), a.Compare(b.Subject)) })
+	}
+	f.Backends = c.blamed(f.Backends)
+	if len(f.Nodes) >= len(g.senders) {
+		f.Nodes = nil // none stands out
+	}
+	c.lockout.name(&f)
+	if c.flooder != nil {
+		f.Flood = c.flooder.Subject.Consumer
+		f.Harmed = max(0, f.Harmed-c.consumers[c.flooder])
+		delete(f.Consumers, f.Flood)
+	}
+	if len(f.Endpoints) > 0 && c.Symptom.Class == harm.Slow {
+		if p := g.profiles[f.Endpoints[0].Subject]; p != nil && c.octaves[p].Requests > 0 {
+			f.Took = math.Exp2(c.octaves[p].Harmed / c.octaves[p].Requests)
+			f.Usually = p.Latency.Median
+		}
+	}
+	return f
+}
+
+// blamed returns the harmed backends that are to blame. A cause at a node, a revision or a
+// consumer shows at all their backends, and blames one only if it shows nowhere else.
+func (c *cause) blamed(backends []harm.Hit) []harm.Hit {
+	if c.Place.Backend != "" && !c.Symptom.OfCredentials() {
+		return []harm.Hit{{Subject: harm.Subject{Group: c.Place.Group, Backend: c.Place.Backend}}}
+	}
+	all := c.all.Excess(c.Usual) / max(c.seconds, 1)
+	blamed := 0.0
+	for _, b := range backends {
+		blamed += b.Harmed
+	}
+	switch {
+	case blamed < all/2:
+		return nil
+	case c.Place.Node == "" && c.Place.Revision == 0 && c.Place.Consumer == "" && !c.Symptom.Class.MayBeStrangers(), len(backends) == 1:
+		return backends
+	}
+	return nil
+}

@@ -1,0 +1,171 @@
+package detector
+
+import (
+	"cmp"
+	"net/http"
+	"time"
+
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
+)
+
+// An injury is a kind of harm, as far as paging tells them apart.
+type injury string
+
+const (
+	failures  injury = "Failures"
+	denials   injury = "Denials"
+	redirects injury = "Redirects"
+	absence   injury = "Missing requests"
+	// nuisance never pages: slowness, one consumer's mistakes, and the limits of single clients.
+	nuisance injury = ""
+)
+
+// An extent measures harm.
+type extent struct {
+	// share is the harmed share of the requests at the harmed endpoints, beyond the usual one. For missing requests
+	// it is their share of the group.
+	share               float64
+	requests, perSecond float64
+	lasted              time.Duration
+}
+
+// pages lists the harm that is critical: what reaches all figures of a row. The manual has the same table.
+var pages = []struct {
+	injury
+	extent
+}{
+	{failures, extent{share: 0.2, requests: 20}},
+	{failures, extent{share: 0.1, requests: 20, lasted: 40 * time.Second}},
+	{denials, extent{share: 0.5, requests: 20}},
+	{denials, extent{share: 0.25, requests: 100, lasted: 40 * time.Second}},
+	{redirects, extent{share: 0.8, requests: 100, perSecond: 1}},
+	{absence, extent{share: 0.95, requests: 250, perSecond: 5}},
+	{absence, extent{share: 0.95, requests: 1000}},
+	{absence, extent{share: 0.95, requests: 250, lasted: 10 * time.Minute}},
+	{absence, extent{share: 0.88, requests: 1000, perSecond: 5}}, // nine tenths, as exactly as a share is known
+}
+
+func (i injury) pages(e extent) bool {
+	for _, row := range pages {
+		if row.injury == i && e.share >= row.share && e.requests >= row.requests && e.perSecond >= row.perSecond && e.lasted >= row.lasted {
+			return true
+		}
+	}
+	return false
+}
+
+func (c *cause) injury(g *group) injury {
+	s := &c.Symptom
+	// All requests of a group's only consumer are those of everybody, unless the status blames their content.
+	ownMistake := s.MayBeMistake() && c.isOfOneConsumer() && c.Place.Revision == 0 && c.Place.Node == "" &&
+		(c.Place.Consumer != "" || len(g.consumers) > 1 || s.Status == http.StatusConflict || s.Status == http.StatusUnprocessableEntity)
+	switch {
+	case s.Class == harm.Slow, s.IsEarned(), ownMistake:
+		return nuisance
+	case s.Class == harm.Failed:
+		return failures
+	case s.Class == harm.Redirected:
+		return redirects
+	case s.Class == harm.Missing:
+		return absence
+	}
+	return denials
+}
+
+func (c *cause) isOfOneConsumer() bool {
+	for _, n := range c.consumers {
+		if n >= harm.NearlyAll*c.harmed {
+			return true
+		}
+	}
+	return c.Place.Consumer != ""
+}
+
+// isHarmless reports whether a cause hits only those who have brought it about.
+func (c *cause) isHarmless() bool {
+	if c.flooder != nil {
+		return c.harmed-c.consumers[c.flooder] < leastHarmed/2
+	}
+	return c.Symptom.Reason == reason.TokenRevoked || (c.Symptom.IsEarned() && c.isOfOneConsumer())
+}
+
+// assess updates the share and the severity.
+func (c *cause) assess(g *group) {
+	c.Share = c.recent.Share()
+	if c.least == 0 || c.served() < c.least {
+		c.least = max(c.served(), harm.Tiny)
+	}
+	e := extent{c.Share * max(c.concentration(), c.onSomeNodes()), c.harmed, c.recent.Harmed / max(c.recentSeconds, 1), c.until.Sub(c.Onset) + harm.ExportInterval}
+	withOthers := c.withOthers()
+	c.isMixed = c.isMixed || withOthers > 1
+	e.share *= withOthers
+	e.requests *= withOthers
+	e.perSecond *= withOthers
+	if c.Symptom.Class == harm.Failed {
+		e.share = (e.share - c.Usual) / (1 - c.Usual)
+	}
+	if e.share >= outageShare { // an outage that is about to be critical begins so, and makes one message
+		e.requests += harm.BlockLength.Seconds() * e.perSecond
+	}
+	c.findFlooder()
+	if c.subjects[c.flooder] != nil {
+		c.flooder.flooded = c.until
+		e.share = c.all.Minus(*c.subjects[c.flooder]).Share()
+		e.requests = c.harmed - c.consumers[c.flooder]
+	} else if !c.Symptom.OfCall() {
+		e.requests = c.lostOf(g, e)
+	}
+	clump := c.Share*withOthers <= c.clumps && (e.lasted <= harm.BlockLength+harm.Tick || c.all.Share()*max(1, c.onSomeNodes())*c.seconds < longClump.Seconds())
+	c.Critical = c.Critical || (!clump && c.injury(g).pages(e))
+}
+
+// lostOf returns how many of the harmed requests clients have lost. Those that come on top of the usual
+// ones take nothing away.
+func (c *cause) lostOf(g *group, e extent) float64 {
+	expected := c.before * c.seconds
+	served := c.all.Requests - c.all.Harmed
+	v := &cmp.Or(g.profiles[c.Place], g.profile).Volume
+	switch missing := expected - served; {
+	case expected == 0:
+	case c.served() >= c.before*(1-c.Share/harm.ClearRatio):
+		return 0
+	case !c.mayBeStrangers():
+	case c.all.Harmed > 2*missing && missing >= outageShare*expected: // beside strangers, only the missing requests are those of clients
+		return missing
+	case c.all.Harmed > 2*missing:
+		return 0
+	case e.share < harm.NearlyAll && len(c.consumers) == 0 && v.evidence(served, served, expected, c.seconds) < harm.AlarmEvidence: // a stranger may have come in a lull
+		return 0
+	}
+	return e.requests
+}
+
+// findFlooder looks for the consumer that sends most requests to a shared limit, and far more than it used to.
+func (c *cause) findFlooder() {
+	if !c.Symptom.OfSharedLimit() || c.flooder != nil {
+		return
+	}
+	for p := range c.consumers {
+		r, v := c.subjects[p], &p.Volume
+		if r == nil || r.Requests <= c.all.Requests/2 {
+			continue
+		}
+		before := min(v.Day.perSecond(), max(0, v.Day.Count+v.block.Count-r.Requests)/max(v.Day.Seconds+v.block.Seconds-c.seconds, 1))
+		if r.Requests >= 2*before*c.seconds || c.until.Sub(p.flooded) < time.Hour { // its last flood has raised its rate
+			c.flooder = p
+		}
+	}
+}
+
+// assessSilence updates the severity of a silence.
+func (c *cause) assessSilence(g *group) {
+	e := extent{c.Share, c.harmed, c.Rate, c.until.Sub(c.Onset) + harm.ExportInterval}
+	e.requests += c.earlier
+	// After an hour, the rate before says little about this time of the day. A further loss is a cause of its own.
+	isOutdated := c.absence.isRebased && e.lasted > time.Hour
+	if c.isAbsence() && (c.isOfPart(g) || c.NeverBegan || isOutdated) {
+		return
+	}
+	c.Critical = c.Critical || c.injury(g).pages(e)
+}

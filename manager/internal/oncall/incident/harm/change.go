@@ -1,0 +1,46 @@
+package harm
+
+import (
+	"slices"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+)
+
+// A Change is what happened last before an incident.
+type Change struct {
+	At      time.Time // zero if nothing did
+	Rollout string
+	Phrases []api.Phrase
+	// Prompt says that the rollout brought a new revision, and the harm followed at once.
+	Prompt bool
+	// IsLate says that it is a deploy that was noticed after the harm.
+	IsLate bool
+}
+
+// A Beginning says when and under what a cause began.
+type Beginning struct {
+	// Since is the start of the first report with harm. The one that proved it began at proven, if that
+	// is known, and had arrived when it was seen.
+	Since, Proven, Seen time.Time
+	// Sound is the last time from which its place still served requests well, if that is known.
+	Sound time.Time
+	// Gap is the mean time between two harmed requests.
+	Gap time.Duration
+	// Under has the revisions that had the harm by then.
+	Under []binnacle.Revision
+}
+
+// Clears reports whether the harm was there without a rollout's move at some time.
+func (b Beginning) Clears(r *api.Rollout, at time.Time) bool {
+	switch {
+	case r.Strategy == "restart":
+		return !b.Proven.IsZero() && b.Proven.Before(r.Started.Truncate(time.Second))
+	case b.Under == nil:
+		return false
+	case at.Equal(r.Ended):
+		return slices.Contains(b.Under, r.To)
+	}
+	return !slices.Contains(b.Under, r.To) || (r.From != r.To && slices.Contains(b.Under, r.From))
+}

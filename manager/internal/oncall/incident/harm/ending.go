@@ -1,0 +1,14 @@
+package harm
+
+// These sentences say why an incident has ended although nothing shows a recovery. They are its api.Incident.Ending.
+const (
+	EndingDeclared = "It has not recovered: an operator has declared this level usual."
+	EndingDay      = "It has not recovered: after a day, this level now counts as usual."
+	EndingMild     = "It has not recovered: the rise is small and has lasted, so this level now counts as usual."
+	EndingUsual    = "The requests have not returned, but earlier days show that this level is usual at this time."
+	EndingIdle     = "No request has come since, so nothing shows that it has recovered."
+	// EndingUnseen is for harm in a group that is no longer expected to report.
+	EndingUnseen     = "Its gateways no longer report, so nothing shows that it has recovered."
+	EndingRetired    = "The gateways have not returned: they were retired."
+	EndingUnreported = "The gateways have not returned: after a day, they are no longer expected."
+)

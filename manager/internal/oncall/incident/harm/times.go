@@ -1,0 +1,34 @@
+package harm
+
+import "time"
+
+const (
+	// Tick is the time between two verdicts.
+	Tick = 2 * time.Second
+	// TickDelay lets the reports of a tick's last moment arrive.
+	TickDelay = 100 * time.Millisecond
+	// ExportInterval is how often nodes report by default.
+	ExportInterval = 10 * time.Second
+	// ReportDelay is how long before a tick the requests may lie that it sees first.
+	ReportDelay = ExportInterval + Tick
+	// Day ignores changes of the clock.
+	Day = 24 * time.Hour
+	// BlockLength is the time within which requests are not taken to be independent.
+	BlockLength = 30 * time.Second
+)
+
+// Latest returns the later of two times.
+func Latest(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
+}
+
+// Earliest returns the earlier of two times.
+func Earliest(a, b time.Time) time.Time {
+	if b.Before(a) {
+		return b
+	}
+	return a
+}

@@ -1,0 +1,283 @@
+package history
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/words"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
+)
+
+// A Record is an incident as the history keeps it. Its other fields let a manager that starts
+// continue the incident. It holds no consumer's name.
+type Record struct {
+	api.Incident
+	// Group labels its alert. It stays the same when the incident spreads to other groups.
+	Group    binnacle.Group `json:"group,omitempty"`
+	Wording  wording.Parts  `json:"wording,omitzero"`
+	Size     harm.Size      `json:"size,omitzero"`
+	WorstHit []harm.Victim  `json:"worst_hit,omitempty"`
+	Causes   []harm.Cause   `json:"causes,omitempty"`
+	// Width is the width of an episode when it had settled.
+	Width harm.Width `json:"width,omitzero"`
+	// Slow counts the harmed requests that were only slow. Flooder is the digest of CausedBy.
+	Slow    uint64 `json:"slow,omitempty"`
+	Flooder string `json:"flooder,omitempty"`
+	// Scopes select its requests, and Counted is when they were read from the store.
+	Scopes  []Scope   `json:"scopes,omitempty"`
+	Counted time.Time `json:"counted,omitzero"`
+	// FormerOrigins has the origins from before its cause returned, until traces show the present ones.
+	FormerOrigins []api.IncidentOrigin `json:"former_origins,omitempty"`
+	// Parts has its episodes, if there are several. Announced is set only in those.
+	Parts     []Record  `json:"parts,omitempty"`
+	Announced time.Time `json:"announced,omitzero"`
+	// Returned is when its cause last came back, or zero.
+	Returned time.Time `json:"returned,omitzero"`
+
+	// Selector finds its requests at any endpoint. It is zero if a user agent cannot be its cause.
+	Selector api.RequestQuery `json:"-"`
+	// IsUnconfirmed says that it was open at a restart, and that no timely report has shown it since.
+	IsUnconfirmed bool `json:"-"`
+}
+
+// OfTraffic reports whether r is neither an alert nor another line of the summary.
+func (r *Record) OfTraffic() bool { return strings.HasPrefix(r.Key, KeyPrefix) }
+
+// Continues reports whether r is the same incident as an earlier record with its key. Only incidents
+// of the traffic are reopened.
+func (r *Record) Continues(old *Record) bool {
+	if !r.Until.IsZero() && r.Until.Before(old.Since) {
+		return false
+	}
+	return old.Until.IsZero() || (r.OfTraffic() && r.Since.Before(old.Until))
+}
+
+// succeed makes r the next record of its key after last. It returns last if both are one incident,
+// and nil otherwise.
+func (r *Record) succeed(last *Record) *Record {
+	if !r.Continues(last) {
+		r.Since = harm.Latest(r.Since, last.Until) // a line can come back with the start that it had
+		return nil
+	}
+	r.ID = last.ID
+	r.takeStart(last)
+	r.takeCounts(last)
+	if last.Until.IsZero() {
+		r.UsualSince = cmp.Or(r.UsualSince, last.UsualSince)
+	}
+	return last
+}
+
+// takeStart keeps the start that is stored, unless the count has shown an earlier one.
+func (r *Record) takeStart(old *Record) {
+	if r.Counted.IsZero() || old.Since.Before(r.Since) {
+		r.Since = old.Since
+	}
+}
+
+// DescribeAs takes from another record what is wrong and where.
+func (r *Record) DescribeAs(o *Record) {
+	r.Kind = o.Kind
+	r.Severity = o.Severity
+	r.Cause = o.Cause
+	r.Reason = o.Reason
+	r.Link = o.Link
+	r.Examples = o.Examples
+	r.Groups = o.Groups
+	r.Backends = o.Backends
+	r.Nodes = o.Nodes
+	r.Revision = o.Revision
+	r.UserAgent = o.UserAgent
+	r.Endpoints = o.Endpoints
+	r.EndpointCount = o.EndpointCount
+	r.Wording = o.Wording
+	r.Size = o.Size
+	r.Causes = o.Causes
+	r.Selector = o.Selector
+	r.Summarize()
+}
+
+// SetHarm sets the counts.
+func (r *Record) SetHarm(h harm.Sum) {
+	victims := h.Victims()
+	r.Requests = uint64(max(0, h.Requests) + harm.HalfRequest)
+	r.Slow = uint64(max(0, h.Slow) + harm.HalfRequest)
+	r.ConsumerCount = len(victims)
+	r.WorstHit = slices.Clone(victims[:min(len(victims), maxWorstHit)])
+}
+
+// MakeTitle says what is wrong and where, in words that stay true after the end.
+func (r *Record) MakeTitle() string {
+	const maxTitle = 120
+	what := map[api.IncidentKind]string{api.IncidentFailing: "Failed requests", api.IncidentSlow: "Slow requests", api.IncidentNoTraffic: "Missing requests"}[r.Kind]
+	// The subject of the traffic's sentences is a quantity of requests, and then their place.
+	if _, place, ok := strings.Cut(r.Wording.Subject, "equests "); ok && what != "" {
+		if harm, ok := strings.CutPrefix(r.Wording.Past, "were "); ok && harm != "" {
+			what = strings.ToUpper(harm[:1]) + harm[1:] + " requests"
+		}
+		if r.Wording.Past == wording.HadClientErrors {
+			what = "Client errors of requests"
+		}
+		return words.Clip(what+" "+place, maxTitle)
+	}
+	subject, rest, _ := strings.Cut(r.Sentence(wording.UTCClock), ": ")
+	if r.Kind == api.IncidentAlert {
+		subject = rest
+	} else if r.Wording.Subject != "" {
+		subject = r.Wording.Subject + " " + r.Wording.Past
+	}
+	return words.Clip(strings.TrimSuffix(subject, "."), maxTitle)
+}
+
+// Replaces reports whether the history should keep r instead of old: it is worse, or knows better
+// what the cause is.
+func (r *Record) Replaces(old *Record) bool {
+	// More nodes with so much less reach are what is left of an incident, and no wider one.
+	const recoveredReach = 0.7
+
+	if r.IsUnreported() && len(r.Groups) > len(old.Groups) {
+		return true
+	}
+	if len(r.Parts)+len(old.Parts) > 0 {
+		return r.tellsMore(old)
+	}
+	if r.Severity != old.Severity {
+		return old.Severity == "" || r.Severity == api.Critical || old.Severity == api.Info
+	}
+	if r.Kind != old.Kind && old.Kind != api.IncidentBurn {
+		return harm.RankOf(r.Kind) < harm.RankOf(old.Kind)
+	}
+	if (len(r.Nodes) > 0 && len(r.Nodes) < len(old.Nodes)) || (len(r.Nodes) > len(old.Nodes) && r.Size.Reach < recoveredReach*old.Size.Reach) { // some have recovered
+		return false
+	}
+	milder := old.Size.Share > r.Size.Share+harm.ShareNoise || old.Size.Seconds > harm.DurationNoise*r.Size.Seconds
+	moved := r.HasMoved(old)
+	spread := len(old.Causes) > 0 && old.Causes[0].Place.Consumer != "" && r.ConsumerCount > 2*old.ConsumerCount
+	return spread || (!milder && (r.Size.Exceeds(old.Size) || moved)) || (moved && r.Size.Endpoints > old.Size.Endpoints)
+}
+
+// HasMoved reports whether r names another cause or place than old.
+func (r *Record) HasMoved(old *Record) bool {
+	return r.Reason != old.Reason || r.Wording.Where != old.Wording.Where || (r.Wording.Named && !old.Wording.Named) ||
+		(r.Wording.Traced != "" && r.Wording.Traced != old.Wording.Traced) ||
+		r.UserAgent != old.UserAgent || !slices.Equal(r.Backends, old.Backends) || !slices.Equal(r.Nodes, old.Nodes)
+}
+
+// corrects reports whether r has counted all of an earlier record again, with another result.
+func (r *Record) corrects(old *Record) bool {
+	isNowInexact := r.Wording.Inexact && !old.Wording.Inexact && len(old.Parts) == 0
+	return r.recounts(old) && (isNowInexact || r.Requests != old.Requests || r.Since.Before(old.Since) || r.Until.After(old.Until) || !slices.Equal(r.WorstHit, old.WorstHit))
+}
+
+func (r *Record) recounts(old *Record) bool {
+	return r.Counted.After(old.Counted) && r.Since.Sub(old.Since) < harm.ExportInterval && len(r.Parts) >= len(old.Parts)
+}
+
+// takeCounts copies the figures of a later count, and otherwise those that are higher.
+func (r *Record) takeCounts(from *Record) {
+	if recounts := from.recounts(r); recounts || (from.Requests >= r.Requests && !r.recounts(from)) {
+		r.Requests = from.Requests
+		r.Slow = from.Slow
+		r.WorstHit = from.WorstHit
+		r.Counted = from.Counted
+		r.ConsumerCount = max(r.ConsumerCount, from.ConsumerCount)
+		if recounts {
+			r.ConsumerCount = from.ConsumerCount
+			r.Scopes = from.Scopes
+		}
+	}
+	r.Returns = max(r.Returns, from.Returns)
+	if from.Width.Reach > r.Width.Reach {
+		r.Width = from.Width
+	}
+	if len(from.Objectives) > len(r.Objectives) {
+		r.Objectives = from.Objectives
+	}
+}
+
+// Subjects returns those keys of its findings that a record still shows.
+func (r *Record) Subjects() []string {
+	_, first, _ := strings.Cut(strings.TrimPrefix(r.Key, KeyPrefix), "/")
+	keys := []string{first}
+	if strings.HasPrefix(first, "backend/") && len(r.Backends) <= harm.MaxSeparate {
+		for _, b := range r.Backends {
+			keys = append(keys, "backend/"+string(b))
+		}
+	}
+	return keys
+}
+
+// End sets the end of an incident, and puts its sentence into the past.
+func (r *Record) End(at time.Time) {
+	r.Until = harm.Latest(at.UTC(), r.Since.Add(time.Second))
+	if r.FormerOrigins != nil {
+		r.Origins = r.FormerOrigins
+		r.FormerOrigins = nil
+	}
+	r.Causes = nil
+	if len(r.Parts) > 0 {
+		r.Parts = slices.Clone(r.Parts)
+		for i := range r.Parts {
+			r.Parts[i].End(cmp.Or(r.Parts[i].Until, at))
+		}
+		all := Combine(r.Parts)
+		r.DescribeAs(&all)
+		r.Summary = all.Summary
+		r.Change = all.Change
+		r.Rollout = all.Rollout
+		r.Origins = all.Origins
+		return
+	}
+	if r.Wording == (wording.Parts{}) {
+		return
+	}
+	wording.PinLinks(&r.Incident)
+	r.Summarize()
+}
+
+// A Scope selects the stored requests of a cause.
+type Scope struct {
+	Place   harm.Subject `json:"place"`
+	Symptom harm.Symptom `json:"symptom"`
+	Usual   float64      `json:"usual,omitempty"`
+	// Estimated says that they did not arrive, or that the count has them among those of strangers.
+	Estimated bool `json:"estimated,omitempty"`
+}
+
+// MarkInexact says in the sentence that exports were lost or misdated.
+func (r *Record) MarkInexact() {
+	if r.Wording.Subject != "" {
+		r.Wording.Inexact = true
+		r.Summarize()
+	}
+}
+
+// IsUnreported reports whether r is about silent gateways.
+func (r *Record) IsUnreported() bool { return strings.HasPrefix(r.Key, UnreportedPrefix) }
+
+// Summarize writes the Summary of a record.
+func (r *Record) Summarize() { r.Summary = r.Wording.Phrases(&r.Incident, r.Returned) }
+
+const (
+	// KeyPrefix begins the keys of incidents in the traffic.
+	KeyPrefix = "incident/"
+	// MaxOpen bounds the incidents that last at one time.
+	MaxOpen = 50
+	// maxWorstHit bounds the consumers that an incident names.
+	maxWorstHit = 5
+)
+
+const (
+	// UnreportedPrefix begins the keys of those incidents.
+	UnreportedPrefix = KeyPrefix + "unreported/"
+)
+
+const (
+	// KeptPerOpen is how many incidents are kept for each that may be open, because ended ones can reopen.
+	KeptPerOpen = 4
+)

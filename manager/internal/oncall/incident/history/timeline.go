@@ -1,0 +1,143 @@
+package history
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/manager/httpkit"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
+	"github.com/binnacle-project/binnacle/state"
+)
+
+// maxEntries bounds the manager's entries in a timeline, and again those of people.
+const maxEntries = 100
+
+// ErrTimelineFull is returned for a person's entry that has no room.
+var ErrTimelineFull = fmt.Errorf("its timeline has %d entries by people, which is the limit", maxEntries)
+
+// observations returns what the step from old to r adds to a timeline. old is nil for a new incident.
+func observations(old, r *Record, now time.Time) (list []api.TimelineEntry) {
+	add := func(at time.Time, kind, text string) {
+		list = append(list, api.TimelineEntry{Time: at.UTC(), Kind: kind, Text: text})
+	}
+	what := r.observed()
+	if old == nil {
+		add(r.Since, "started", "The incident began.")
+	}
+	var known int
+	if old != nil {
+		known = len(old.AllParts())
+	}
+	for i, p := range r.Parts {
+		if i >= max(known, 1) {
+			add(p.Since, "episode", fmt.Sprintf("Episode %d began with the severity %s. %s", i+1, p.Severity, p.observed()))
+		}
+	}
+	switch {
+	case !r.Until.IsZero() && old != nil && !old.Until.IsZero(): // a correction
+	case !r.Until.IsZero():
+		add(r.Until, "ended", strings.TrimSpace("The incident ended. "+r.Ending))
+	case old == nil:
+		add(harm.Latest(now, r.Since), "detected", "Detected with the severity "+string(r.Severity)+". "+what)
+	case len(r.Parts) > known:
+	case !old.Until.IsZero():
+		add(now, "reopened", "The cause returned. "+what)
+	case r.Severity != old.Severity:
+		add(now, "escalated", "The severity rose to "+string(r.Severity)+". "+what)
+	case r.Wording != old.Wording || r.Cause != old.Cause:
+		add(now, "updated", what)
+	}
+	for _, text := range r.NewOrigins(old) {
+		add(now, "origin", text)
+	}
+	return list
+}
+
+// observed says what a record is about, without times.
+func (r *Record) observed() string {
+	if w := r.Wording; w != (wording.Parts{}) {
+		return sentence(w.Subject + " " + w.Past + w.Where + ": " + r.Cause)
+	}
+	return sentence(r.MakeTitle())
+}
+
+// extend adds entries to a timeline. Of the manager's own, it keeps the first and the latest.
+func extend(timeline []api.TimelineEntry, entries ...api.TimelineEntry) ([]api.TimelineEntry, error) {
+	for _, e := range entries {
+		var alike []int
+		for i, old := range timeline {
+			if (old.Actor == "") == (e.Actor == "") {
+				alike = append(alike, i)
+			}
+		}
+		if len(alike) >= maxEntries {
+			if e.Actor != "" {
+				return nil, ErrTimelineFull
+			}
+			middle := alike[maxEntries/2]
+			timeline = slices.Delete(timeline, middle, middle+1)
+		}
+		timeline = append(timeline, e)
+	}
+	return timeline, nil
+}
+
+// Timeline returns the stored timeline of an incident, extended by entries.
+func (a *archive) Timeline(ctx context.Context, id string, entries ...api.TimelineEntry) ([]api.TimelineEntry, error) {
+	timeline, _, err := state.GetJSON[[]api.TimelineEntry](ctx, a.store, keyOf(timelinesPrefix, id))
+	if err != nil && !errors.Is(err, state.ErrNotFound) {
+		return nil, err
+	}
+	return extend(timeline, entries...)
+}
+
+// DeclareUsual stores that the present level of an incident is usual. Each manager then ends it.
+func (h *History) DeclareUsual(ctx context.Context, id string, e api.TimelineEntry) error {
+	h.writing.Lock()
+	defer h.writing.Unlock()
+	s := h.Get(id)
+	isOutage := func(p Record) bool {
+		return slices.ContainsFunc(p.Causes, func(c harm.Cause) bool { return c.Symptom.Class == harm.Failed && c.Share > harm.Majority })
+	}
+	switch {
+	case s == nil || !s.IsWritten():
+		return fmt.Errorf("incident %s: %w", id, state.ErrNotFound)
+	case !s.Until.IsZero():
+		return httpkit.Fail(http.StatusConflict, "incident %s has ended, so it has no level to declare usual", id)
+	case !s.OfTraffic() || s.Kind == api.IncidentBurn:
+		return httpkit.Fail(http.StatusConflict, "incident %s does not compare traffic with what is usual; silence it instead", id)
+	case slices.ContainsFunc(s.AllParts(), isOutage):
+		return httpkit.Fail(http.StatusConflict, "most requests of incident %s fail, which is never usual; silence it instead", id)
+	}
+	timeline, err := h.Timeline(ctx, id, e)
+	if err != nil {
+		return err
+	}
+	declared := *s
+	declared.UsualSince = e.Time
+	return h.put(ctx, declared, timelinesPrefix, timeline)
+}
+
+// Append adds an entry to the timeline of an incident. Its time defaults to now. Only the leader can do
+// that. An unknown id is a state.ErrNotFound.
+func (h *History) Append(ctx context.Context, id string, e api.TimelineEntry) error {
+	h.writing.Lock()
+	defer h.writing.Unlock()
+	if s := h.Get(id); s == nil || !s.IsWritten() {
+		return fmt.Errorf("incident %s: %w", id, state.ErrNotFound)
+	}
+	e.Time = cmp.Or(e.Time, time.Now()).UTC()
+	timeline, err := h.Timeline(ctx, id, e)
+	if err == nil {
+		_, err = state.PutJSON(ctx, h.store, keyOf(timelinesPrefix, id), timeline)
+	}
+	return err
+}

@@ -1,0 +1,105 @@
+package wording
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"strconv"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
+)
+
+// describeCause says why the requests of a finding fail, and what clients get if that is another status.
+func describeCause(f *harm.Finding, backends []binnacle.BackendID) string {
+	text := FailureCause(f.Symptom, backends)
+	isClientStatus := f.Symptom.Status < http.StatusInternalServerError
+	if f.Symptom.Reason == reason.BackendStatus && isClientStatus && f.Symptom.Status != 0 && f.Status >= http.StatusInternalServerError {
+		text += ", passed to clients as " + strconv.Itoa(f.Status)
+	}
+	if f.Flood != "" {
+		text += ", because one consumer floods it"
+	}
+	return text
+}
+
+func backendNames(backends []binnacle.BackendID) string {
+	list := Named(backends, "backend", func(b binnacle.BackendID) string { return string(b) })
+	switch {
+	case len(backends) == 1:
+		return "backend " + list
+	case len(backends) <= harm.MaxNamed:
+		return "backends " + list
+	}
+	return list
+}
+
+// FailureCause says why requests fail, such as "connection refused (backend billing:80)".
+func FailureCause(s harm.Symptom, backends []binnacle.BackendID) string {
+	if s.Reason == "" {
+		text := map[harm.Class]string{harm.Empty: "the body has at most two bytes", harm.Redirected: "status 3xx"}[s.Class]
+		if len(backends) > 0 {
+			text += " (" + backendNames(backends) + ")"
+		}
+		return cmp.Or(text, unreported)
+	}
+	isTranslated := s.Reason == reason.ClientGaveUp || s.Reason == reason.Incomplete || s.Class == harm.Refused
+	if s.Derived && len(backends) == 0 && !isTranslated {
+		return "status " + strconv.Itoa(s.Status) + "; " + unreported
+	}
+	why, then := cmp.Or(s.Call, s.Reason), ""
+	if s.Reason == reason.BreakerOpen && why != s.Reason {
+		then = ", " + s.Reason.Describe().Text
+	}
+	text := why.Describe().Text
+	switch {
+	case len(backends) == 0 && why == reason.BackendStatus && s.Status >= http.StatusBadRequest:
+		text = "status " + strconv.Itoa(s.Status) + " from backends"
+	case len(backends) == 0:
+	case why == reason.BackendStatus && s.Status >= http.StatusBadRequest:
+		text = "status " + strconv.Itoa(s.Status) + " from " + backendNames(backends)
+	case why == reason.ClientGaveUp:
+		text += " waiting for " + backendNames(backends)
+	case why == reason.BackendTimeout:
+		text = "timeout of " + backendNames(backends)
+	case why == reason.NoResponse:
+		text = "no response from " + backendNames(backends)
+	default:
+		text += " (" + backendNames(backends) + ")"
+	}
+	return text + then
+}
+
+// slowCause compares the latency with the usual one, and names the backends that are slow too.
+func slowCause(f *harm.Finding, backends []binnacle.BackendID) string {
+	text := "they take more than twice the usual time"
+	if f.Took > 0 {
+		text = fmt.Sprintf("they take %s instead of %s", duration(f.Took), duration(f.Usually))
+	}
+	if f.Took > 0 && len(f.Endpoints) > 1 {
+		text += " at " + f.Endpoints[0].Method + " " + f.Endpoints[0].Route
+	}
+	switch len(backends) {
+	case 0:
+		return text
+	case 1:
+		return backendNames(backends) + " is slow, and " + text
+	}
+	return backendNames(backends) + " are slow, and " + text
+}
+
+func twoDigits(v float64) string {
+	rounded, _ := strconv.ParseFloat(strconv.FormatFloat(v, 'g', 2, 64), 64) // a number that was just formatted parses
+	return strconv.FormatFloat(rounded, 'f', -1, 64)
+}
+
+func duration(seconds float64) string {
+	// With two digits, this many seconds would be 1000 ms.
+	const roundsToSecond = 0.995
+
+	if seconds < roundsToSecond {
+		return twoDigits(1000*seconds) + " ms"
+	}
+	return twoDigits(seconds) + " s"
+}

@@ -1,0 +1,251 @@
+package wording
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/report/words"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
+)
+
+const (
+	// unreported ends a cause that the manager had to infer.
+	unreported = "the gateway does not report the reason"
+	// HadClientErrors is the past verb of requests whose clients got a backend's 4xx.
+	HadClientErrors = "had client errors"
+)
+
+// Names says what nodes, backends and groups are called in a sentence.
+type Names struct {
+	Node    func(binnacle.NodeID) string
+	Service func(binnacle.BackendID) string // may be nil
+	// SeveralGroups says that an endpoint's name alone does not tell its group.
+	SeveralGroups bool
+	// Unnamed is the service of the empty group, if it has only one.
+	Unnamed string
+}
+
+// WithServices puts the names of services before those addresses that do not tell them.
+func (n Names) WithServices(backends []binnacle.BackendID) []binnacle.BackendID {
+	if n.Service == nil || len(backends) > harm.MaxNamed {
+		return backends
+	}
+	backends = slices.Clone(backends)
+	for i, b := range backends {
+		if name := n.Service(b); !strings.HasPrefix(string(b), name) {
+			backends[i] = binnacle.BackendID(name+" at ") + b
+		}
+	}
+	return backends
+}
+
+// Describe returns what a cluster of findings says, without times and counts. agent is the user agent that
+// its requests share, if any.
+func Describe(all harm.Cluster, n Names, agent string) (api.Incident, Parts, harm.Size) {
+	// A backend can have many hosts, but the record must stay small.
+	const maxBackendsListed = 10 * harm.MaxListed
+
+	lead, c := all.Lead(), all.Deciding()
+	endpoints := c.Endpoints()
+	in := api.Incident{Kind: lead.Kind(), Severity: api.Warning, Groups: all.Groups(), Backends: c.Backends(), Nodes: c.Nodes(), EndpointCount: len(endpoints)}
+	for _, e := range endpoints[:min(len(endpoints), harm.MaxListed)] {
+		in.Endpoints = append(in.Endpoints, api.IncidentEndpoint{Group: e.Group, Method: e.Method, Route: e.Route})
+	}
+	if revisions := harm.Places(c, func(s harm.Subject) binnacle.Revision { return s.Revision }); len(revisions) == 1 {
+		in.Revision = revisions[0]
+	}
+	if all.MayShareAgent() {
+		in.UserAgent = agent
+	}
+	if !lead.Symptom.Derived {
+		in.Reason = string(lead.Symptom.Reason)
+	}
+	s := harm.Size{Endpoints: len(endpoints), Share: c.Share(), Reach: c.Reach(), Seconds: lead.Took}
+	if slices.ContainsFunc(all, func(f harm.Finding) bool { return f.Critical }) {
+		in.Severity = api.Critical
+	}
+
+	target, where := n.target(c, &in, endpoints)
+	backends := n.WithServices(in.Backends)
+	w := Parts{Where: where, Named: !slices.Equal(backends, in.Backends)}
+	switch in.Kind {
+	case api.IncidentSlow:
+		w.Subject = "Requests " + target
+		w.Present = "have been slow"
+		w.Past = "were slow"
+		if s.Share < harm.Majority {
+			w.Subject = quantity(s.Share) + " " + target
+		}
+		in.Cause = slowCause(lead, backends)
+	case api.IncidentNoTraffic:
+		w, in.Cause = silenceWording(c, s.Share, target)
+	default:
+		w.Subject = quantity(s.Share) + " " + target
+		w.Present, w.Past = verbs(c, lead)
+		in.Cause = describeCause(lead, backends)
+	}
+	in.Backends = in.Backends[:min(len(in.Backends), maxBackendsListed)]
+	in.Nodes = in.Nodes[:min(len(in.Nodes), harm.MaxListed)]
+	return in, w, s
+}
+
+// GroupNames names some groups, or counts them.
+func (n Names) GroupNames(groups []binnacle.Group) string {
+	return Named(groups, "group", func(g binnacle.Group) string {
+		if g == "" && n.Unnamed != "" {
+			return "service " + n.Unnamed
+		}
+		if g == "" {
+			return "unmanaged gateways"
+		}
+		return "group " + string(g)
+	})
+}
+
+// endpointNames names an endpoint once, although several groups may have it.
+func endpointNames(endpoints []harm.Subject) string {
+	var distinct []string
+	isListed := map[string]bool{}
+	for _, e := range endpoints {
+		if name := e.Method + " " + e.Route; !isListed[name] {
+			isListed[name] = true
+			distinct = append(distinct, name)
+		}
+	}
+	return Named(distinct, "endpoint", func(name string) string { return name })
+}
+
+// target names whose requests are affected, such as "to GET /orders". where follows the time.
+func (n Names) target(c harm.Cluster, in *api.Incident, endpoints []harm.Subject) (target, where string) {
+	groups := n.GroupNames(in.Groups)
+	target = "to " + endpointNames(endpoints)
+	if n.SeveralGroups {
+		target += " in " + groups
+	}
+	if len(endpoints) == 0 {
+		target = "to " + groups
+	}
+	// A node, a revision or a consumer with many endpoints is named instead of those.
+	broad := len(endpoints) == 0 || (len(endpoints) > harm.MaxNamed && len(in.Backends) == 0)
+	if consumers := len(harm.Places(c, func(s harm.Subject) string { return s.Consumer })); consumers > 0 {
+		whose := "of " + words.Agree(consumers, "one consumer", words.Plural(consumers, "consumer"))
+		target = whose + " " + target
+		if broad && !n.SeveralGroups {
+			target, broad = whose, false
+		}
+	}
+	var only []string
+	if in.Revision != 0 {
+		only = append(only, fmt.Sprintf("with revision %d", in.Revision))
+	}
+	if in.UserAgent != "" {
+		only = append(only, "from user agent "+in.UserAgent)
+	}
+	if len(in.Nodes) > 0 {
+		only = append(only, "on "+Named(in.Nodes, "node", n.Node))
+	}
+	switch {
+	case len(only) == 0:
+		return target, ""
+	case broad && in.UserAgent == "": // the share is not that of the user agent's requests
+		return strings.Join(only, " "), ""
+	}
+	return target, ", only " + strings.Join(only, " ")
+}
+
+func silenceWording(c harm.Cluster, share float64, target string) (w Parts, cause string) {
+	const (
+		// A loss of nine tenths is still told as a percentage.
+		almostNoneShare = 0.95
+		// From this loss on, the few requests that are left were under way.
+		noneShare = 0.99
+	)
+
+	var rate, ofGroup float64
+	rates := map[harm.Subject]float64{} // a further loss at a place is a part of the first
+	for _, f := range c {
+		rate += max(0, f.Rate-rates[f.Place])
+		rates[f.Place] = max(rates[f.Place], f.Rate)
+		if f.Place.IsGroup() {
+			ofGroup = max(ofGroup, f.Rate)
+		}
+	}
+	rate = cmp.Or(ofGroup, rate)
+	w = Parts{Subject: "No requests " + target, Present: "have arrived", Past: "arrived"}
+	if share < almostNoneShare {
+		w = Parts{Subject: quantity(share) + " " + target, Present: "have been missing", Past: "were missing"}
+	} else if slices.ContainsFunc(c, harm.Finding.BeganAsPartialLoss) {
+		w = Parts{Subject: "First some and then almost all requests " + target, Present: "have been missing", Past: "were missing"}
+	} else if share < noneShare {
+		w.Subject = "Almost no requests " + target
+	}
+	if c[0].NeverBegan {
+		return w, "earlier days had about " + twoDigits(rate) + " per second at this time, and the gateways are still reporting"
+	}
+	return w, "there were about " + twoDigits(rate) + " per second before, and the gateways are still reporting"
+}
+
+// verbs say what clients have got. The class of a symptom only says how it is judged.
+func verbs(c harm.Cluster, lead *harm.Finding) (present, past string) {
+	verb := lead.Symptom.Class
+	mixed := slices.ContainsFunc(c, func(f harm.Finding) bool { return f.Symptom.Class == harm.Failed })
+	isDenial := verb == harm.Rejected || verb == harm.Refused
+	switch {
+	case mixed:
+		return "have failed", "failed"
+	case isDenial && lead.Symptom.Reason == reason.Incomplete:
+		verb = harm.Incomplete
+	case isDenial && lead.Result() == reason.Failed:
+		return "have failed", "failed"
+	case isDenial && lead.Result() == reason.ClientError:
+		return "have " + HadClientErrors, HadClientErrors
+	case verb == harm.Abandoned:
+		return "have gone unanswered", "went unanswered"
+	case verb == harm.Empty:
+		return "have had empty responses", "had empty responses"
+	case verb == harm.Refused:
+		verb = harm.Rejected
+	}
+	return "have been " + string(verb), "were " + string(verb)
+}
+
+// Named lists up to maxNamed items in order of their names, and counts more.
+func Named[T any](items []T, noun string, name func(T) string) string {
+	if len(items) > harm.MaxNamed {
+		return words.Plural(len(items), noun)
+	}
+	list := make([]string, len(items))
+	for i, item := range items {
+		list[i] = name(item)
+	}
+	slices.Sort(list)
+	return words.And(list)
+}
+
+// quantity rounds a share of requests, so that the sentence does not flicker.
+func quantity(share float64) string {
+	const (
+		// A higher share could be rounded to 100 %.
+		nearlyAllWording = 0.95
+		// Lower shares are told to one percent, and higher ones to percentStep.
+		finePercents = 0.075
+		percentStep  = 5
+	)
+
+	switch {
+	case share >= harm.AllShare:
+		return "All requests"
+	case share >= nearlyAllWording:
+		return "Nearly all requests"
+	}
+	if share < finePercents {
+		return fmt.Sprintf("About %.0f %% of requests", max(1, math.Round(share*100)))
+	}
+	return fmt.Sprintf("About %.0f %% of requests", percentStep*math.Round(share*(100/percentStep)))
+}
