@@ -38,6 +38,22 @@ func TestMessageRegressions(t *testing.T) {
 			2, teamSetup{replicas: 1, period: 30 * sec, rate: 0.2, usual: passedOn, warmUp: 749 * sec},
 			outage{"catalog", 4 * minute, 1, []response{unavailable, refused, refused}},
 		},
+		"an outage begins while a rule fires for usual 404s": {
+			1057, teamSetup{replicas: 2, period: 30 * sec, rate: 3, usual: turnedInto500, warmUp: 846 * sec},
+			outage{"catalog", 336 * sec, 1, []response{refused}},
+		},
+		"the count has 503s and usual 404s as one": {
+			1, teamSetup{replicas: 1, period: 10 * sec, rate: 10, usual: turnedInto500, warmUp: 12 * minute},
+			outage{"catalog", 2 * minute, 1, []response{unavailable}},
+		},
+		"the manager restarts during a thin outage": {
+			1060, teamSetup{replicas: 1, period: 30 * sec, rate: 0.2, usual: turnedInto500, warmUp: 836 * sec, restart: 192 * sec, downtime: 38 * sec},
+			outage{"payments", 785 * sec, 1, []response{unavailable}},
+		},
+		"the manager restarts after an outage of 404s": {
+			1025, teamSetup{replicas: 1, period: 30 * sec, rate: 0.2, warmUp: 889 * sec, restart: 602 * sec, downtime: 20 * sec},
+			outage{"cart", 384 * sec, 1, []response{wrongPath}},
+		},
 	} {
 		t.Run(name, func(t *testing.T) { playTeam(t, c.seed, c.setup, c.scene) })
 	}

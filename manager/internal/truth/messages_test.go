@@ -257,7 +257,9 @@ func (r *reading) checkCount(l line, p period, h harm) {
 			continue
 		}
 		most++
-		if v.fault != nil {
+		// As the manual says, the 500s of one export share a cause, which at an edge can be the usual one.
+		isAtEdge := v.at.Before(p.since.Add(r.period)) || v.at.After(p.until.Add(-r.period))
+		if v.fault != nil && !(isAtEdge && v.to == products && r.usual == turnedInto500) {
 			least++
 		}
 	}
@@ -300,9 +302,35 @@ func (r *reading) checkWords(l line, h harm) {
 	} else if l.isEnd() {
 		allowed = lastError
 	}
-	if math.Abs(share-v.fault.share) > allowed {
+	// The share of an early line may be that since the start that it gives.
+	isSinceStart := !l.isEnd() && share < v.fault.share && share >= r.shareSince(l, h)
+	if math.Abs(share-v.fault.share) > allowed && !isSinceStart {
 		r.untrue(l, "has another share than %.0f %%", 100*v.fault.share)
 	}
+}
+
+// shareSince returns the harmed share of a backend's requests from the start that a line gives until shortly before it.
+func (r *reading) shareSince(l line, h harm) float64 {
+	m := claimedTimes.FindStringSubmatch(l.text)
+	if m == nil {
+		return 1
+	}
+	since := later(l.minute(m[1]), h.since.Add(-r.period))
+	var all, harmed float64
+	for _, v := range r.visits {
+		if v.to.backend != h.visits[0].to.backend || v.at.Before(since) || v.at.After(l.at.Add(-r.period/2)) {
+			continue
+		}
+		all++
+		if v.fault != nil {
+			harmed++
+		}
+	}
+	return harmed / max(all, 1)
+}
+
+func later(a, b time.Time) time.Time {
+	return slices.MaxFunc([]time.Time{a, b}, time.Time.Compare)
 }
 
 func (r *reading) checkUsual4xx(l line, c *conversation) {

@@ -99,7 +99,7 @@ type clientsLeave struct {
 func (s clientsLeave) addTo(w *team) {
 	w.faults = append(w.faults, &fault{0, s.after, "cart", 1, []response{s.response}})
 	w.leaves = s.after
-	w.lasting = s.after + 5*minute
+	w.lasting = max(s.after, w.restart) + 5*minute // A restart makes the manager wait anew for a request.
 }
 
 // crashLoop kills all replicas at once, again and again.

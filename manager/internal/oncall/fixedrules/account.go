@@ -20,6 +20,8 @@ const (
 	threshold = 0.05
 	// lookBack is how long before its alert the start of harm is searched.
 	lookBack = 30 * time.Minute
+	// detectedWithin is how long new harm is left to the detector, if the rule was firing for another reason.
+	detectedWithin = 10 * time.Minute
 	// A critical account ends without proof of a recovery when its rule has not fired for silentFor.
 	silentFor = 15 * time.Minute
 	// adviceEvery is how often a warning is reviewed. It ends after adviceFor without a converted response.
@@ -111,7 +113,12 @@ func (v *review) findHarm(ctx context.Context, recent traffic) (_ findings, isHa
 	if err != nil || len(all) == 0 || all[len(all)-1].calm >= doubtEvidence {
 		return found, false, err
 	}
-	v.tell(&found, all[len(all)-1], false)
+	last := all[len(all)-1]
+	firedBefore := v.lasts() || last.since.After(v.alert.Since)
+	if firedBefore && v.now.Sub(last.since) < detectedWithin {
+		return found, false, nil
+	}
+	v.tell(&found, last, false)
 	return found, true, nil
 }
 
@@ -303,6 +310,9 @@ func (v *review) advise(ctx context.Context, recent traffic, wasTold bool) (find
 		return f, err
 	}
 	advice := v.adviceOn(recent, endpoints)
+	if isSteady, err := v.isSteady(ctx, advice.source); err != nil || !isSteady {
+		return f, err
+	}
 	all, err := v.readStretches(ctx, &advice, v.until().Add(-window), convertedOf)
 	if err != nil || (len(all) > 0 && all[len(all)-1].calm >= doubtEvidence) { // They have stopped.
 		return f, err

@@ -27,6 +27,9 @@ type counts struct {
 	failures, calls []tally.Count
 }
 
+// convertedShare leaves out the requests that have failed in other ways, so an outage does not change it.
+func (c *counts) convertedShare() ratio { return ratio{c.served + c.converted, c.converted} }
+
 // traffic has the counts of some time by endpoint. Calls have no method.
 type traffic map[api.IncidentEndpoint]*counts
 
@@ -112,13 +115,15 @@ func (s source) counts(response tally.Key) bool {
 // converted returns how many responses are a 500 for a backend's 4xx. Counts do not say which call belongs to which
 // response, so the calls that have failed in other ways take their responses first.
 func converted(responses, calls []tally.Count) float64 {
-	var internalErrors, clientCalls float64
+	var serverErrors, candidates, clientCalls float64
 	for _, r := range responses {
+		if r.Status >= http.StatusInternalServerError {
+			serverErrors += r.N
+		}
 		switch {
-		case r.Reason != reason.BackendStatus:
-		case r.Status == http.StatusInternalServerError:
-			internalErrors += r.N
-		case isClientStatus(r.Status): // It was passed on.
+		case r.Status == http.StatusInternalServerError && (r.Reason == reason.BackendStatus || r.Derived):
+			candidates += r.N // All 500s of one export have the same derived reason.
+		case r.Reason == reason.BackendStatus && isClientStatus(r.Status): // It was passed on.
 			clientCalls -= r.N
 		}
 	}
@@ -126,10 +131,10 @@ func converted(responses, calls []tally.Count) float64 {
 		if isClientStatus(c.Status) {
 			clientCalls += c.N
 		} else {
-			internalErrors -= c.N
+			serverErrors -= c.N
 		}
 	}
-	return max(0, min(internalErrors, clientCalls))
+	return max(0, min(serverErrors, candidates, clientCalls))
 }
 
 func isClientStatus(status int) bool {

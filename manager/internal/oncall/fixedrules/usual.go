@@ -3,6 +3,7 @@ package fixedrules
 import (
 	"context"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
@@ -44,8 +45,8 @@ func (v *review) unusualEndpoints(ctx context.Context, recent traffic) (map[api.
 		if before == nil {
 			continue
 		}
-		usual := ratio{before.requests, before.converted}
-		if hasRisen(usual, ratio{recent[e].requests, recent[e].converted}) {
+		usual := before.convertedShare()
+		if hasRisen(usual, recent[e].convertedShare()) {
 			unusual[e] = usual.share()
 		}
 	}
@@ -74,5 +75,16 @@ func failed(unusual map[api.IncidentEndpoint]float64) func(api.IncidentEndpoint,
 		return c.errors - usual*c.served/(1-usual)
 	}
 }
+
+// isSteady reports whether the endpoints of an account have both served and converted in each half of the window.
+// The remains of an outage have not.
+func (v *review) isSteady(ctx context.Context, s source) (bool, error) {
+	halves, err := s.read(ctx, v.Traffic, v.until().Add(-window), v.until().Add(-window/2), v.until())
+	return !slices.ContainsFunc(halves, func(t traffic) bool {
+		return t.sum(s.endpoints, convertedOf).harmed == 0 || t.sum(s.endpoints, servedOf).harmed == 0
+	}), err
+}
+
+func servedOf(_ api.IncidentEndpoint, c *counts) float64 { return c.served }
 
 func convertedOf(_ api.IncidentEndpoint, c *counts) float64 { return c.converted }

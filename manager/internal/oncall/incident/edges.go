@@ -13,15 +13,16 @@ import (
 
 // This file finds the start and the end of an episode in the stored steps.
 
-// They are searched in stepsBack steps at a time, and the start for up to maxBack.
-const stepsBack, maxBack = 12, 6 * time.Hour
+// They are searched in stepsBack steps at a time, and the start for up to maxBack. That search ends at a pause of
+// maxPause.
+const stepsBack, maxBack, maxPause = 12, 6 * time.Hour, 10 * time.Minute
 
 // start returns the start of the first step with the harm. It passes over steps without requests.
 func (q *question) start(ctx context.Context, r tally.Reader) (time.Time, error) {
 	since := q.since.Truncate(tally.Step)
-	for from := (time.Time{}); r.Store() != nil && !from.Equal(since) && q.since.Sub(since) < maxBack; {
-		from = since
-		steps, err := q.readSteps(ctx, r, from.Add(-stepsBack*tally.Step))
+	for from := since; r.Store() != nil && since.Sub(from) < maxPause && q.since.Sub(since) < maxBack; {
+		from = from.Add(-stepsBack * tally.Step)
+		steps, err := q.readSteps(ctx, r, from)
 		if err != nil {
 			return since, err
 		}
@@ -132,7 +133,7 @@ func (q *question) isCalm(step harm.Ratio) bool {
 
 // usual returns the highest share that a symptom of the question usually has.
 func (q *question) usual() float64 {
-	usual := harm.BaseShare
+	usual := max(harm.BaseShare, q.lookAlike)
 	for _, s := range q.scopes {
 		usual = max(usual, s.Usual)
 	}

@@ -41,6 +41,8 @@ type episode struct {
 	floor time.Time
 	// reached is the latest end of its causes. One that arrives late can have ended before another.
 	reached time.Time
+	// lookAlike is the highest of its findings.
+	lookAlike float64
 	// isMixed says that it is an outage with failures that no cause has. isResumed says that it began before a restart.
 	isMixed, isResumed bool
 
@@ -169,6 +171,7 @@ func (e *episode) add(f harm.Finding) {
 		e.name(f.Change)
 		e.worded = time.Time{}
 	}
+	e.lookAlike = max(e.lookAlike, f.LookAlike)
 	e.isMixed = e.isMixed || f.IsMixed
 	e.findings = append(slices.DeleteFunc(e.findings, func(old harm.Finding) bool { return old.ID == f.ID }), f)
 	if e.Scopes == nil {

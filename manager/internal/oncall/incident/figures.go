@@ -52,7 +52,8 @@ type question struct {
 	hasRival bool
 	// later has the symptoms of such episodes that have begun after it.
 	later []harm.Symptom
-	// isMixed and isResumed are those of the episode.
+	// lookAlike, isMixed and isResumed are those of the episode.
+	lookAlike          float64
 	isMixed, isResumed bool
 	// hasRecovered says that the episode has ended because its harm did, and that none has followed it.
 	hasRecovered bool
@@ -79,7 +80,7 @@ func (in *incident) questions() (list []question) {
 		list = append(list, question{
 			of: e, scopes: e.Scopes, endpoints: e.endpoints, flooder: e.Flooder,
 			floor: e.floor, since: harm.Latest(e.Since, e.floor), until: e.Until,
-			hasRecovered: in.hasRecoveredFrom(e), isMixed: e.isMixed, isResumed: e.isResumed,
+			hasRecovered: in.hasRecoveredFrom(e), lookAlike: e.lookAlike, isMixed: e.isMixed, isResumed: e.isResumed,
 		})
 	}
 	relate(list)

@@ -119,7 +119,7 @@ func (d *Detector) IsFailing(e api.IncidentEndpoint, after time.Time) bool {
 		return false
 	}
 	p := g.endpoint(e.Method, e.Route)
-	return p != nil && p.isFailing() && p.streak.until.After(after)
+	return p != nil && p.isFailing() && p.Streak.Until.After(after)
 }
 
 // NameOf returns the name of a consumer that has called one of some groups lately, or "".

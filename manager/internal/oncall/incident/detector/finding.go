@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
@@ -25,6 +26,10 @@ func (c *cause) finding(g *group) harm.Finding {
 	f.IsLate = c.late > harm.Majority*c.harmed
 	f.IsRestored = c.unseen > 0 && c.harmed == c.late
 	c.describeOthers(&f)
+	if c.Symptom.Class == harm.Failed {
+		f.LookAlike = c.usualClientErrors()
+		f.Beginning.Since = c.startBeforeRestart(f.Beginning.Since)
+	}
 	// An endpoint that serves nothing can also have its usual rejections.
 	if c.isTotal() && (c.Symptom.Class == harm.Failed || c.afterFirst.Share() >= harm.NearlyAll) {
 		f.EndpointShare = 1
@@ -90,4 +95,18 @@ func (c *cause) blamed(backends []harm.Hit) []harm.Hit {
 		return backends
 	}
 	return nil
+}
+
+// usualClientErrors returns the highest usual share of a backend's 4xx among the harmed endpoints.
+func (c *cause) usualClientErrors() (highest float64) {
+	for p := range c.harmedEndpoints {
+		var share float64
+		for _, t := range p.Trackers {
+			if t.Symptom.Reason == reason.BackendStatus && t.Symptom.Class == harm.Rejected {
+				share += t.Usual.Single.Share()
+			}
+		}
+		highest = max(highest, share)
+	}
+	return highest
 }

@@ -21,9 +21,9 @@ type profile struct {
 	Changed time.Time
 	// Served is the end of the latest report in which an endpoint has served a request.
 	Served time.Time
+	Streak streak
 
-	servedSince time.Time // the start of that report
-	streak      streak
+	servedSince time.Time // the start of the report that ends at Served
 
 	earlier hourRate
 	name    string      // of a consumer

@@ -55,6 +55,7 @@ func (j *judge) decode(b []byte, now time.Time) error {
 			t.symptom = j.intern(t.Symptom)
 		}
 		p.blockStart = now
+		p.Streak.restore(now.Sub(all.Time))
 		if now.Sub(all.Time) > time.Hour { // the rate may be that of another time of day
 			p.Volume = volume{Busy: p.Volume.Busy}
 		}

@@ -19,11 +19,15 @@ const (
 	downAfter    = 5 * time.Minute
 )
 
-// A streak is the failures of an endpoint since it last served a request.
+// A streak is the failures of an endpoint since it last served a request. Its exported fields outlive a restart.
 type streak struct {
-	failures float64
-	// since and until bound the reports that have them, and onset is when the first of those arrived.
-	since, until, onset time.Time
+	Failures float64
+	// Since and Until bound the reports that have them.
+	Since, Until time.Time
+
+	// onset is when this process got the first of those, and isRestored says that an earlier process got some.
+	onset      time.Time
+	isRestored bool
 	// newest counts the failures of the last report.
 	newest  float64
 	symptom *harm.Symptom // of the last failure
@@ -38,60 +42,82 @@ func (p *profile) noteResult(of *report, r *row) {
 	case s == nil || s.IsServed():
 		p.Served = harm.Latest(p.Served, of.until)
 		p.servedSince = harm.Latest(p.servedSince, of.since)
-		p.streak.interrupt(of)
+		p.Streak.interrupt(of)
 	case s.Class == harm.Failed:
-		p.streak.add(of, r)
+		p.Streak.add(of, r)
 	case s.Reason == reason.BackendStatus && r.status < http.StatusInternalServerError:
-		p.streak.interrupt(of)
+		p.Streak.interrupt(of)
 	}
 }
 
 func (s *streak) add(p *report, r *row) {
-	if s.failures == 0 {
-		s.since, s.onset = p.since, p.at
+	if s.Failures == 0 {
+		s.Since = p.since
 	}
-	if !p.until.Equal(s.until) {
+	s.onset = cmp.Or(s.onset, p.at)
+	if !p.until.Equal(s.Until) {
 		s.newest = 0
 	}
-	s.failures += r.n
+	s.Failures += r.n
 	s.newest += r.n
-	s.until = harm.Latest(s.until, p.until)
+	s.Until = harm.Latest(s.Until, p.until)
 	s.symptom = r.symptom
 }
 
 // interrupt begins a streak anew. The failures of the same report can have come after the success.
 func (s *streak) interrupt(p *report) {
-	if s.failures == 0 || !p.until.Equal(s.until) {
+	if s.Failures == 0 || !p.until.Equal(s.Until) {
 		*s = streak{}
 		return
 	}
-	*s = streak{failures: s.newest, newest: s.newest, since: p.since, until: p.until, onset: p.at, symptom: s.symptom}
+	*s = streak{Failures: s.newest, newest: s.newest, Since: p.since, Until: p.until, onset: p.at, symptom: s.symptom}
+}
+
+// restore continues a streak that was saved some time ago. After a crash, the manager can have seen a success since.
+func (s *streak) restore(age time.Duration) {
+	const maxAge = 3 * time.Minute
+
+	if age > maxAge {
+		*s = streak{}
+	}
+	s.isRestored = s.Failures > 0
+}
+
+// startBeforeRestart returns the start of a cause that was found at since, or the earlier one of a restored streak.
+func (c *cause) startBeforeRestart(since time.Time) time.Time {
+	for p := range c.harmedEndpoints {
+		if p.Streak.isRestored && p.isFailing() {
+			since = harm.Earliest(since, p.Streak.Since)
+		}
+	}
+	return since
 }
 
 // isFailing reports whether all requests of an endpoint's latest report have failed.
-func (p *profile) isFailing() bool { return p.streak.until.After(p.Served) }
+func (p *profile) isFailing() bool { return p.Streak.Until.After(p.Served) }
 
 func (p *profile) isDown() bool {
-	s := &p.streak
-	return s.failures >= downRequests && s.until.Sub(s.since) >= downAfter && !p.Served.IsZero() && p.isFailing()
+	s := &p.Streak
+	isSeen := s.symptom != nil // A restored streak needs one more failure.
+	return isSeen && s.Failures >= downRequests && s.Until.Sub(s.Since) >= downAfter && !p.Served.IsZero() && p.isFailing()
 }
 
 // findDown gives each endpoint that is down a critical cause, once.
 func (j *judge) findDown(g *group, now time.Time) {
 	for _, p := range g.all {
-		if p.streak.hasCause || !p.isDown() {
+		if p.Streak.hasCause || !p.isDown() {
 			continue
 		}
 		if g.failingAt(p) == nil && len(g.causes) < maxCauses {
-			w := j.window(g, p.streak.symptom, p.streak.onset)
+			w := j.window(g, p.Streak.symptom, p.Streak.onset)
 			all, _ := w.requests(p.Subject)
 			place, _ := w.rate(p.Subject, harm.Ratio{Requests: all, Harmed: w.sum(p.Subject, anyRow)}, p)
-			j.blame(w, place, p.streak.onset, now)
+			j.blame(w, place, p.Streak.onset, now)
 		}
 		if c := g.failingAt(p); c != nil {
 			c.Critical = true
 			c.isDown = true
-			p.streak.hasCause = true
+			p.Streak.hasCause = true
 		}
 	}
 }

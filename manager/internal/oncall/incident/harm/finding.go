@@ -43,6 +43,9 @@ type Finding struct {
 	IsMixed bool
 	// EndpointShare is the harmed share at the harmed endpoints.
 	EndpointShare float64
+	// LookAlike is the usual share of a backend's 4xx at those endpoints, if its requests fail. A gateway can turn
+	// those into 500, and the stored traffic then has them among its own.
+	LookAlike float64
 	// Reach is the part of its group's requests that it harms.
 	Reach    float64
 	Harmless bool
