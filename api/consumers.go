@@ -113,6 +113,8 @@ type ConsumerReason struct {
 	Reason
 	Status int    `json:"status"`
 	Count  uint64 `json:"count"`
+	// Result is client_error if the client got a backend's 4xx, and otherwise Kind.
+	Result string `json:"result,omitempty"`
 }
 
 // ConsumerExport answers GET /v1/consumers/export in JSON. Its fields are those of ConsumerList.

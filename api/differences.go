@@ -20,6 +20,7 @@ type TrafficDifferences struct {
 // TrafficDifference is a count that has changed.
 type TrafficDifference struct {
 	// What is failed, rejected, abandoned, slow or requests. Only the last is also listed if it has fallen.
+	// If the query asks for results, it can also be client_error, and failed then leaves those out.
 	What string `json:"what"`
 	// SlowerThan is the duration from which a request counts as slow, in seconds.
 	SlowerThan float64 `json:"slower_than,omitempty"`

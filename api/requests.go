@@ -44,6 +44,11 @@ type RequestQuery struct {
 	MinDuration, MaxDuration time.Duration
 	// Filters adds further values, exclusions, prefixes of routes and classes of statuses.
 	Filters Filters
+	// Result lists values of KeptRequest.Result, separated by commas.
+	Result string
+	// CallResult is such a list for calls to backends, which are judged by their own statuses. It selects
+	// the requests that made such a call. If the query selects backends, the call must be to one of them.
+	CallResult string
 }
 
 // RequestList answers GET /v1/requests.
@@ -76,6 +81,8 @@ type KeptRequest struct {
 	Slow      bool            `json:"slow,omitempty"`
 	// Kind is served, or the kind of Reason.
 	Kind string `json:"kind,omitempty"`
+	// Result is what the client got: client_error for a backend's 4xx, and otherwise Kind.
+	Result string `json:"result,omitempty"`
 	// Reason is empty if the request was served in full. ReasonText and Derived are as Text and
 	// Derived of ReasonCount.
 	Reason     string `json:"reason,omitempty"`
@@ -94,7 +101,10 @@ func (c *Client) Requests(ctx context.Context, q RequestQuery) (RequestList, err
 	if err != nil {
 		return RequestList{}, err
 	}
-	params := map[string]string{"trace_id": q.TraceID, "request_id": q.RequestID, "client": q.Client, "path": q.Path, "kind": q.Kind}
+	params := map[string]string{
+		"trace_id": q.TraceID, "request_id": q.RequestID, "client": q.Client, "path": q.Path,
+		"kind": q.Kind, "result": q.Result, "call_result": q.CallResult,
+	}
 	for name, d := range map[string]time.Duration{"min": q.MinDuration, "max": q.MaxDuration} {
 		if d != 0 {
 			params[name] = d.String()

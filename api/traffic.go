@@ -50,6 +50,8 @@ type TrafficQuery struct {
 	Top int
 	// Rank is what Top compares: requests (the default), failures, or latency, which is the p95.
 	Rank string
+	// Results lets TrafficDifferences compare client errors apart from failed requests. Traffic ignores it.
+	Results bool
 }
 
 // TrafficList answers GET /v1/traffic.
@@ -149,7 +151,7 @@ type LatencySplit struct {
 type Reason struct {
 	// Reason is the identifier, such as unknown_key.
 	Reason string `json:"reason"`
-	// Kind is failed, rejected or abandoned.
+	// Kind is failed, rejected or abandoned. It does not depend on the status, so it is failed for a client error too.
 	Kind string `json:"kind"`
 	// Text is a short phrase, such as "unknown signing key".
 	Text string `json:"text"`
@@ -159,6 +161,9 @@ type Reason struct {
 type ReasonCount struct {
 	Reason
 	Count uint64 `json:"count"`
+	// PassedOn is the part of Count whose result is client_error: the client got a backend's 4xx. The
+	// result of the others is Kind. A call to a backend is judged by its own status.
+	PassedOn uint64 `json:"passed_on,omitempty"`
 	// Derived says that the manager inferred the reason from status codes and error types,
 	// because the gateway reports none. A reason can occur both derived and reported.
 	Derived bool `json:"derived,omitempty"`
@@ -192,6 +197,7 @@ type EndpointChanges struct {
 
 // Traffic calls GET /v1/traffic.
 func (c *Client) Traffic(ctx context.Context, q TrafficQuery) (TrafficList, error) {
+	q.Results = false
 	params, err := q.FilterParams()
 	if err != nil {
 		return TrafficList{}, err
@@ -205,7 +211,7 @@ func (c *Client) Traffic(ctx context.Context, q TrafficQuery) (TrafficList, erro
 // encode returns the parameters of q without its filters and Top.
 func (q TrafficQuery) encode() string {
 	params := map[string]string{"by": string(q.By), "rank": q.Rank}
-	for name, set := range map[string]bool{"calls": q.Calls, "blame": q.Blame, "brief": q.Brief, "idle": q.Idle} {
+	for name, set := range map[string]bool{"calls": q.Calls, "blame": q.Blame, "brief": q.Brief, "idle": q.Idle, "results": q.Results} {
 		if set {
 			params[name] = "true"
 		}

@@ -166,7 +166,8 @@ func usageOf(c usage.Counts) api.ConsumerUsage {
 		if r.Reason != "" {
 			d := r.Reason.Describe()
 			why := api.Reason{Reason: string(d.Reason), Kind: string(d.Kind), Text: d.Text}
-			u.Reasons = append(u.Reasons, api.ConsumerReason{Reason: why, Status: r.Status, Count: r.N})
+			result := r.Reason.Result(r.Status)
+			u.Reasons = append(u.Reasons, api.ConsumerReason{Reason: why, Status: r.Status, Count: r.N, Result: string(result)})
 		}
 	}
 	slices.SortStableFunc(u.Reasons, func(a, b api.ConsumerReason) int { return cmp.Compare(b.Count, a.Count) })

@@ -50,6 +50,12 @@ func (f *finder) branches() []api.RequestQuery {
 		choices(f.filter.Method.Only, func(q *api.RequestQuery, v string) { q.Method = v }),
 	}
 	branches := []api.RequestQuery{{RequestID: f.RequestID, Client: f.Client, Path: f.Path, Failed: f.Failed, Slow: f.Slow, Kind: f.Kind, MinDuration: f.MinDuration}}
+	// Each result has searches of its own, so a list of results is always divided.
+	if f.Result != "" {
+		branches = divide(branches, choices(resultsIn(f.Result), func(q *api.RequestQuery, v reason.Kind) { q.Result = string(v) }))
+	} else if f.CallResult != "" {
+		branches = divide(branches, choices(resultsIn(f.CallResult), func(q *api.RequestQuery, v reason.Kind) { q.CallResult = string(v) }))
+	}
 	for _, values := range dimensions {
 		if len(values) == 1 {
 			branches = divide(branches, values)

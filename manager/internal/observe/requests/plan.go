@@ -1,6 +1,7 @@
 package requests
 
 import (
+	"cmp"
 	"maps"
 	"net/http"
 	"strconv"
@@ -59,6 +60,7 @@ func with(searches []tags, key string, values ...string) (out []tags) {
 // plan returns searches that together find the requests of q. The fallback is for when they find
 // nothing: it covers other spellings, and gateways that report no reasons.
 func plan(q api.RequestQuery) (searches, fallback []tags) {
+	q = withKindOfResult(q)
 	ofNode := with(with([]tags{{}}, binnacle.AttrGroup, string(q.Group)), attrInstance, string(q.Node))
 	s := with(with(with(ofNode, tagKind, "server"), attrMethod, q.Method), attrRoute, route.Forms(q.Route)...)
 	if q.RequestID != "" { // few requests have it, so no other tag is needed
@@ -76,8 +78,13 @@ func plan(q api.RequestQuery) (searches, fallback []tags) {
 	if q.Slow {
 		s = with(s, reason.AttributeSlow, "true")
 	}
+	onlyFailures := cmp.Or(q.Result, q.CallResult) == string(reason.Failed)
 	if q.Backend != "" && q.Client == "" && q.Consumer == "" && q.Path == "" && !q.Slow && q.MinDuration == 0 {
-		return append(with(with(s, reason.AttributeBackend, string(q.Backend)), reason.Attribute, q.Reason), callsTo(ofNode, q)...), nil
+		blamed := with(with(s, reason.AttributeBackend, string(q.Backend)), reason.Attribute, q.Reason)
+		if onlyFailures { // The other searches can stop among the backend's client errors.
+			blamed = append(with(blamed, tagError, "true"), blamed...)
+		}
+		return append(blamed, callsTo(ofNode, q)...), nil
 	}
 	class, isClass := strings.CutSuffix(q.Status, "xx")
 	// The span of a stock KrakenD keeps the status that it was sent with.
@@ -92,6 +99,10 @@ func plan(q api.RequestQuery) (searches, fallback []tags) {
 		return append(with(s, reason.Attribute, q.Reason), derivedAs(s, why, "")...), nil
 	case q.Reason != "":
 		return with(s, reason.Attribute, q.Reason), derivedAs(s, reason.Reason(q.Reason), "")
+	case q.Status == "" && q.Result == string(reason.ClientError):
+		return clientErrorSearches(s), nil
+	case q.Status == "" && onlyFailures:
+		return failureSearches(s), nil
 	case q.Failed && (q.Status == "" || q.Status < "4"):
 		var all []string
 		for _, d := range reason.All {

@@ -102,6 +102,9 @@ func normalize(q *api.RequestQuery) error {
 	default:
 		return fmt.Errorf("kind %q: want served, rejected, failed or abandoned", q.Kind)
 	}
+	if err := cmp.Or(checkResults("result", q.Result), checkResults("call_result", q.CallResult)); err != nil {
+		return err
+	}
 	if q.MaxDuration != 0 && q.MaxDuration < q.MinDuration {
 		return fmt.Errorf("no request is longer than %v and shorter than %v", q.MinDuration, q.MaxDuration)
 	}
@@ -260,7 +263,7 @@ func (f *finder) warn(text string) {
 
 func (f *finder) matches(r request) bool {
 	return r.meets(&f.filter) && is(f.RequestID, r.RequestID) && is(f.Client, r.Client) && is(f.Path, r.Path) &&
-		(!f.Failed || r.Reason != "") && (!f.Slow || r.Slow) && is(f.Kind, r.Kind) &&
+		(!f.Failed || r.Reason != "") && (!f.Slow || r.Slow) && is(f.Kind, r.Kind) && f.matchesResults(&r) &&
 		r.Duration >= f.MinDuration.Seconds() && (f.MaxDuration == 0 || r.Duration <= f.MaxDuration.Seconds()) &&
 		!r.Time.Before(f.Since) && (f.Until.IsZero() || !r.Time.After(f.Until))
 }

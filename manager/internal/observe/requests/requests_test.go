@@ -167,7 +167,7 @@ func TestFind(t *testing.T) {
 	list, err := Find(t.Context(), store, api.RequestQuery{TraceID: "4"})
 	want := api.KeptRequest{
 		Time: at(4).UTC(), TraceID: fmt.Sprintf("%032x", 4), SpanID: "0100000000000000", Duration: 0.001, Method: "GET", Path: "/users/7", Route: "/users/{id}",
-		Status: 500, Group: "legacy", Node: "old", Kind: "failed", Reason: "dns", ReasonText: "DNS lookup failed", Derived: true, Error: "lookup", Backend: "users:81",
+		Status: 500, Group: "legacy", Node: "old", Kind: "failed", Result: "failed", Reason: "dns", ReasonText: "DNS lookup failed", Derived: true, Error: "lookup", Backend: "users:81",
 	}
 	if err != nil || !slices.Equal(list.Items, []api.KeptRequest{want}) {
 		t.Errorf("got %+v, %v; want %+v", list.Items, err, want)
@@ -184,6 +184,43 @@ func TestFind(t *testing.T) {
 			t.Errorf("as the operator of one group, %+v: got %v, %v", q, numbers(list), err)
 		}
 	}
+}
+
+func TestFindByResult(t *testing.T) {
+	const orders, toOrders = "http.route=/orders ", "server.address=orders server.port=81 "
+	const blamed = " binnacle.reason=backend_status binnacle.backend=orders:81"
+	td := ptrace.NewTraces()
+	addRequest(td, 1, "edge/a", orders+"status=500 error"+blamed, toOrders+"status=404 error")
+	addRequest(td, 2, "edge/a", orders+"status=502 error"+blamed, toOrders+"status=502 error")
+	addRequest(td, 3, "edge/a", orders+"status=204"+blamed, toOrders+"status=204")
+	addRequest(td, 4, "edge/a", orders+"status=503 error binnacle.reason=rate_limit")
+	addRequest(td, 5, "edge/a", orders+"status=401 binnacle.reason=keys_unavailable")
+	addRequest(td, 6, "edge/a", orders+"status=200", toOrders+"status=200")
+	addRequest(td, 7, "stock", orders+"status=409")
+	addRequest(td, 8, "edge/a", orders+"status=404"+blamed, toOrders+"status=404 error")
+	// More client errors follow than a search reads.
+	const later = 100
+	for n := later; n < later+maxPages*laterPage; n++ {
+		addRequest(td, n, "edge/a", orders+"status=404"+blamed)
+	}
+	store := storeOf(t, td)
+	f := func(q api.RequestQuery, want ...int) {
+		t.Helper()
+		list, err := Find(t.Context(), store, q)
+		if err != nil || !slices.Equal(numbers(list), want) {
+			t.Errorf("%+v: got %v, %v; want %v", q, numbers(list), err, want)
+		}
+	}
+	until := at(later - 1)
+	f(api.RequestQuery{Result: "failed"}, 5, 3, 2, 1)
+	f(api.RequestQuery{Result: "failed", Backend: "orders:81"}, 2, 1)
+	f(api.RequestQuery{Until: until, Result: "client_error"}, 8, 7)
+	f(api.RequestQuery{Until: until, Result: "client_error,rejected"}, 8, 7, 4)
+	f(api.RequestQuery{Until: until, Result: "failed", Status: "4xx"}, 5)
+	f(api.RequestQuery{Until: until, Result: "served"}, 6)
+	f(api.RequestQuery{Until: until, Kind: "failed", Reason: "backend_status"}, 8, 3, 2, 1)
+	f(api.RequestQuery{Until: until, CallResult: "client_error", Backend: "orders:81"}, 8, 1)
+	f(api.RequestQuery{Until: until, CallResult: "failed", Backend: "orders:81"}, 3, 2)
 }
 
 func TestSearchesDoNotGrowWithValues(t *testing.T) {
@@ -208,7 +245,7 @@ func TestSearchSaysThatItStopped(t *testing.T) {
 }
 
 func TestInvalidQueries(t *testing.T) {
-	for _, q := range []api.RequestQuery{{Status: "4x"}, {Status: "600"}, {Reason: "token expired"}, {Client: "gw-1"}, {TraceID: "xyz"}, {Kind: "bad"}, {Revision: "new"}} {
+	for _, q := range []api.RequestQuery{{Status: "4x"}, {Status: "600"}, {Reason: "token expired"}, {Client: "gw-1"}, {TraceID: "xyz"}, {Kind: "bad"}, {Result: "failed,bad"}, {CallResult: "4xx"}, {Revision: "new"}} {
 		if _, err := Find(t.Context(), nil, q); !errors.Is(err, ErrQuery) {
 			t.Errorf("%+v: got %v; want ErrQuery", q, err)
 		}

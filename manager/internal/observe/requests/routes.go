@@ -36,7 +36,9 @@ var params = append([]spec.Param{
 	spec.Query("client", spec.Text, "The client's IP address."),
 	spec.Query("path", spec.Text, "The request's path, without its query."),
 	spec.Query("failed", spec.Boolean, "Selects requests that were not served in full."),
-	spec.Query("kind", spec.Text, "One of served, rejected, failed and abandoned."),
+	spec.Query("kind", spec.Text, "One of served, rejected, failed and abandoned. Client errors count as failed."),
+	spec.Query("result", spec.Text, "What the client got: a list of served, client_error, rejected, failed and abandoned, separated by commas."),
+	spec.Query("call_result", spec.Text, "Such a list for a call to a backend, which is judged by its own status."),
 	spec.Query("min", spec.Text, "The shortest duration, such as 250ms."),
 	spec.Query("max", spec.Text, "The longest duration."),
 	spec.Query("slow", spec.Boolean, "Selects unusually slow requests."),
@@ -114,6 +116,8 @@ func isRefuted(n api.QueryNotice, typed filters.Typed, found []api.KeptRequest) 
 func requestQueryOf(r *http.Request) (q api.RequestQuery, err error) {
 	get := r.URL.Query().Get
 	q = api.RequestQuery{TraceID: get("trace_id"), RequestID: get("request_id"), Client: get("client"), Path: get("path"), Kind: get("kind")}
+	q.Result = strings.Join(r.URL.Query()["result"], ",")
+	q.CallResult = strings.Join(r.URL.Query()["call_result"], ",")
 	for name, to := range map[string]*bool{"failed": &q.Failed, "slow": &q.Slow} {
 		if s := get(name); s != "" {
 			if *to, err = strconv.ParseBool(s); err != nil {

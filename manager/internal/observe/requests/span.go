@@ -29,6 +29,7 @@ type request struct {
 	// countedAs is the reason that it has in the counts.
 	countedAs reason.Reason
 	called    []binnacle.BackendID
+	calls     []span
 	// service is the backend by the name that its gateway has for it, if any.
 	service binnacle.BackendID
 }
@@ -143,7 +144,9 @@ func requestOf(s span, group binnacle.Group, below []span) request {
 			r.Status = krakend.StatusClientLeft
 		}
 	}
+	r.calls = calls
 	r.Kind = string(kindOf(reason.Reason(r.Reason)))
+	r.Result = string(resultOf(reason.Reason(r.Reason), r.Status))
 	if r.Reason != "" {
 		r.ReasonText = reason.Reason(r.Reason).Describe().Text
 	}

@@ -9,6 +9,8 @@ import (
 	"slices"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/report/results"
 )
 
 const (
@@ -31,7 +33,11 @@ type pair struct {
 type count struct {
 	what       string
 	slowerThan float64
+	// isResult says that what is a result, and not the kind of a reason.
+	isResult bool
 }
+
+var clientErrors = count{what: string(reason.ClientError), isResult: true}
 
 // Differences compares the range of q with as much time before it, and finds the values of each
 // dimension that explain what has changed.
@@ -49,7 +55,7 @@ func (r Reader) Differences(ctx context.Context, q api.TrafficQuery) (api.Traffi
 	total, calls := totals[0], q.Calls || asked.Backend.Narrows()
 	q.Since, q.Until = out.Since, out.Until
 	q.Last = 0
-	changed := changedCounts(total)
+	changed := changedCounts(total, q.Results)
 	if len(changed) == 0 {
 		return out, nil
 	}
@@ -114,11 +120,14 @@ func (r Reader) readPairs(ctx context.Context, q api.TrafficQuery) (ranges api.T
 }
 
 // changedCounts returns the counts that differ by more than chance.
-func changedCounts(total pair) []count {
-	counts := []count{{what: "failed"}, {what: "rejected"}, {what: "abandoned"}}
+func changedCounts(total pair, byResult bool) []count {
+	counts := []count{{what: "failed", isResult: byResult}, {what: "rejected"}, {what: "abandoned"}}
+	if byResult {
+		counts = slices.Insert(counts, 1, clientErrors)
+	}
 	if l := total.before.Latency; l != nil {
 		// A fast endpoint that slows down can stay below the p95 of all, so several limits are tried.
-		limits := []count{{"slow", 2 * l.P99}, {"slow", 1.25 * l.P95}, {"slow", 2 * l.P50}}
+		limits := []count{{what: "slow", slowerThan: 2 * l.P99}, {what: "slow", slowerThan: 1.25 * l.P95}, {what: "slow", slowerThan: 2 * l.P50}}
 		counts = append(counts, slices.MaxFunc(limits, func(a, b count) int { return cmp.Compare(a.deviations(total), b.deviations(total)) }))
 	}
 	return slices.DeleteFunc(append(counts, count{what: "requests"}), func(c count) bool {
@@ -131,6 +140,8 @@ func (c count) in(row timedRow) (n float64) {
 	switch {
 	case c.what == "requests":
 		return float64(row.Requests)
+	case c.isResult:
+		return float64(results.Count(row.Reasons, reason.Kind(c.what)))
 	case c.what != "slow":
 		for _, r := range row.Reasons {
 			if r.Kind == c.what {
@@ -167,6 +178,9 @@ func (c count) explain(total pair, values []pair, calls bool) []api.DifferingVal
 	change, found := got-expected, []api.DifferingValue{}
 	for _, v := range values {
 		expected, got := c.of(v)
+		if v.by == "backend" && !calls && c.isResult {
+			got += c.correction(v, total)
+		}
 		share, usual := min((got-expected)/change, 1), float64(v.before.Requests)/float64(max(total.before.Requests, 1))
 		if total.before.Requests == 0 {
 			usual = float64(v.during.Requests) / float64(total.during.Requests)
@@ -184,6 +198,20 @@ func (c count) explain(total pair, values []pair, calls bool) []api.DifferingVal
 	}
 	slices.SortStableFunc(found, func(a, b api.DifferingValue) int { return cmp.Compare(b.Share, a.Share) })
 	return found[:min(len(found), maxValues)]
+}
+
+// correction returns what to add to a backend's count, so that it explains the results of requests. If the
+// backend's 4xx have risen by more than all clients' have, the gateways have turned the excess into failures.
+func (c count) correction(backend, total pair) float64 {
+	rise := func(p pair) float64 {
+		expected, got := clientErrors.of(p)
+		return max(0, got-expected)
+	}
+	notPassedOn := max(0, rise(backend)-rise(total))
+	if c == clientErrors {
+		return -notPassedOn
+	}
+	return notPassedOn
 }
 
 // selectable reports whether a filter can name the value.

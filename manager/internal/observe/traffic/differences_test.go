@@ -84,6 +84,60 @@ func TestDifferences(t *testing.T) {
 	})
 }
 
+// backendResponds lets the backend of /orders respond to 40 calls with one status, and the gateway with another.
+func backendResponds(toCall, toClient int) func(a, b *sender) {
+	return func(a, _ *sender) {
+		a.serve("/orders", toClient, reason.BackendStatus, 40, 0.01)
+		a.call("/orders", "orders", fmt.Sprint("http.response.status_code=", toCall), reason.BackendStatus, 40, 0.01)
+	}
+}
+
+func TestClientErrorsAreApartFromFailures(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		r, at := playSteps(t, usual, backendResponds(404, 404), usual, backendResponds(404, 500), usual, backendResponds(503, 503))
+		counts := func(q api.TrafficQuery, want string) {
+			t.Helper()
+			q.Since, q.Until = at(0), at(6)
+			list, err := r.Read(t.Context(), q)
+			var got []string
+			for _, row := range list.Rows {
+				for _, c := range row.Reasons {
+					got = append(got, fmt.Sprintf("%d %s, %d passed on", c.Count, c.Kind, c.PassedOn))
+				}
+			}
+			if err != nil || strings.Join(got, "; ") != want {
+				t.Errorf("%+v: got %q, %v; want %q", q, got, err, want)
+			}
+		}
+		counts(api.TrafficQuery{}, "120 failed, 40 passed on")
+		counts(api.TrafficQuery{By: "reason"}, "120 failed, 40 passed on")
+		counts(api.TrafficQuery{By: "backend"}, "120 failed, 80 passed on")
+		counts(api.TrafficQuery{By: "backend,reason"}, "120 failed, 80 passed on")
+		counts(api.TrafficQuery{By: "backend,endpoint"}, "120 failed, 80 passed on")
+
+		differs := func(i int, results bool, want string) {
+			t.Helper()
+			list, err := r.Differences(t.Context(), api.TrafficQuery{Since: at(i), Until: at(i + 1), Results: results})
+			var got []string
+			for _, d := range list.Items {
+				got = append(got, d.What)
+				for _, v := range d.Values {
+					if v.By == "backend" {
+						got = append(got, fmt.Sprint(v.Row.Backend, " ", v.Count))
+					}
+				}
+			}
+			if err != nil || strings.Join(got, " ") != want {
+				t.Errorf("step %d with results=%t: got %q, %v; want %q", i, results, got, err, want)
+			}
+		}
+		differs(1, false, "failed orders:81 40")
+		differs(1, true, "client_error orders:81 40")
+		differs(3, true, "failed orders:81 40")
+		differs(5, true, "failed orders:81 40")
+	})
+}
+
 // watchedUsage counts the queries for consumers.
 type watchedUsage struct {
 	Embedded

@@ -45,6 +45,10 @@ var trafficParams = append([]spec.Param{
 	spec.Query("rank", spec.OneOf(rankRequests, rankFailures, rankLatency), "What top compares. The latency is the p95."),
 }, selectingParams...)
 
+var differencesParams = append([]spec.Param{
+	spec.Query("results", spec.Boolean, "Compares client errors, which are the 4xx of backends that clients got, apart from failed requests."),
+}, selectingParams...)
+
 // Feature declares the routes.
 func (a API) Feature() feature.Feature {
 	return feature.Feature{Name: "traffic", Routes: []feature.Route{{
@@ -57,7 +61,7 @@ func (a API) Feature() feature.Feature {
 		Pattern: "GET /v1/traffic/differences", Role: access.Viewer,
 		ID: "getTrafficDifferences", Tag: "traffic", Summary: "Explain how a time range differs from the time before it", Command: spec.NoCommand,
 		Details: "Consumers are named only to callers with the rights of GET /v1/consumers.",
-		Params:  selectingParams,
+		Params:  differencesParams,
 		Handler: feature.OK(a.getDifferences),
 	}, {
 		Pattern: "GET /v1/reasons", Role: access.Viewer,
@@ -83,7 +87,7 @@ func parseQuery(r *http.Request) (q api.TrafficQuery, err error) {
 			return q, httpkit.Fail(http.StatusBadRequest, "step=%q: want a duration such as 10s, 5m or 1d", text)
 		}
 	}
-	for name, to := range map[string]*bool{"calls": &q.Calls, "blame": &q.Blame, "brief": &q.Brief, "idle": &q.Idle} {
+	for name, to := range map[string]*bool{"calls": &q.Calls, "blame": &q.Blame, "brief": &q.Brief, "idle": &q.Idle, "results": &q.Results} {
 		var invalid error
 		if *to, invalid = strconv.ParseBool(cmp.Or(get(name), "false")); invalid != nil {
 			return q, httpkit.Fail(http.StatusBadRequest, "%s=%q: want true or false", name, get(name))
@@ -142,7 +146,7 @@ func (a API) getTraffic(r *http.Request) (api.TrafficList, error) {
 }
 
 func (a API) getDifferences(r *http.Request) (api.TrafficDifferences, error) {
-	differences, notices, err := search(a, r, selectingParams, Reader.Differences)
+	differences, notices, err := search(a, r, differencesParams, Reader.Differences)
 	differences.Notices = notices
 	return differences, err
 }

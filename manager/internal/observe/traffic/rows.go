@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"math"
+	"net/http"
 	"slices"
 	"time"
 
@@ -29,6 +30,7 @@ type cause struct {
 // failures counts the failures of a row that have one cause.
 type failures struct {
 	n        float64
+	passedOn float64
 	statuses ranking[int]
 	nodes    ranking[binnacle.NodeID]
 	backends ranking[binnacle.BackendID]
@@ -50,6 +52,9 @@ func rowOf(k tally.Key, w *tally.Row, calls bool, length time.Duration) api.Traf
 		Requests: whole(w.Requests()), Errors: whole(w.Outcomes[binnacle.Error]), ClientErrors: whole(w.Outcomes[binnacle.ClientError]), Limited: whole(w.Outcomes[binnacle.Limited]),
 		Latency: quantiles(w.Latency), Reasons: sortedReasons(w.Failures, calls), Statuses: map[int]uint64{},
 	}
+	if calls {
+		setPassedOnCalls(out.Reasons, out.ClientErrors)
+	}
 	for status, n := range w.Statuses {
 		out.Statuses[status] = whole(n)
 	}
@@ -58,6 +63,19 @@ func rowOf(k tally.Key, w *tally.Row, calls bool, length time.Duration) api.Traf
 	}
 	out.RequestsPerSecond = float64(out.Requests) / length.Seconds()
 	return out
+}
+
+// setPassedOnCalls divides the calls that got a 4xx among the reasons that such a call can have.
+// Gateways report the reasons of calls without their statuses.
+func setPassedOnCalls(reasons []api.ReasonCount, clientErrors uint64) {
+	for i := range reasons {
+		c := &reasons[i]
+		c.PassedOn = 0
+		if reason.Reason(c.Reason.Reason).Result(http.StatusBadRequest) == reason.ClientError {
+			c.PassedOn = min(c.Count, clientErrors)
+			clientErrors -= c.PassedOn
+		}
+	}
 }
 
 // idleRow returns the row of an endpoint or a consumer without requests.
@@ -111,6 +129,9 @@ func sortedReasons(counts []tally.Count, calls bool) []api.ReasonCount {
 			causes[cause{c.Reason, c.Derived}] = f
 		}
 		f.n += c.N
+		if c.Reason.Result(c.Status) == reason.ClientError {
+			f.passedOn += c.N
+		}
 		f.statuses[c.Status] += c.N
 		if c.Node != "" {
 			f.nodes[c.Node] += c.N
@@ -122,7 +143,7 @@ func sortedReasons(counts []tally.Count, calls bool) []api.ReasonCount {
 	list := make([]api.ReasonCount, 0, len(causes))
 	for c, f := range causes {
 		out := api.ReasonCount{
-			Reason: Describe(c.reason), Count: whole(f.n), Derived: c.derived,
+			Reason: Describe(c.reason), Count: whole(f.n), PassedOn: whole(f.passedOn), Derived: c.derived,
 			NodeCount: len(f.nodes), Nodes: append([]binnacle.NodeID{}, f.nodes.top(maxNamed)...), Backends: f.backends.top(maxNamed),
 		}
 		if !calls {
