@@ -54,7 +54,7 @@ func TestConsumerFromKeyToPage(t *testing.T) {
 	n.stop(t) // which exports at once
 	testkit.WaitFor(t, "the command lists both consumers", func() error {
 		out := strings.Join(strings.Fields(c.must("consumers")), " ")
-		if !strings.Contains(out, "acme (new) 3 0") || !strings.Contains(out, odd+" (new) 2 1") {
+		if !strings.Contains(out, "acme (new) 3 0 0 0") || !strings.Contains(out, odd+" (new) 2 0 1 0") {
 			return fmt.Errorf("got %s", out)
 		}
 		return nil

@@ -12,6 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/report/results"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
@@ -142,12 +144,24 @@ func showConsumers(ctx context.Context, cmd *cobra.Command, conn *connection, c 
 	return o.period.conclude(cmd.ErrOrStderr(), o.period.warnings(p, since, until))
 }
 
+// reasonCountsOf returns the reasons of some usage as a row of traffic has them.
+func reasonCountsOf(u api.ConsumerUsage) (counts []api.ReasonCount) {
+	for _, r := range u.Reasons {
+		c := api.ReasonCount{Reason: r.Reason, Status: r.Status, Count: r.Count}
+		if r.Result == string(reason.ClientError) {
+			c.PassedOn = r.Count
+		}
+		counts = append(counts, c)
+	}
+	return counts
+}
+
 func printConsumers(w io.Writer, q api.ConsumerQuery, list api.ConsumerList, names nodeNames) {
 	by := func(key string) bool { return strings.Contains(cmp.Or(q.By, "consumer"), key) }
 	listed := by("consumer") && q.Consumer == ""
-	printf(w, "%s from %s to %s, %s", words.Count(list.Total.Requests, "request"), clock(list.Since), clock(list.Until), words.Count(list.Total.Failures, "failure"))
+	printf(w, "%s from %s to %s: %s", words.Count(list.Total.Requests, "request"), clock(list.Since), clock(list.Until), resultsText(reasonCountsOf(list.Total)))
 	if listed {
-		printf(w, "; %s, %d with failures, %d new", words.Count(list.Consumers, "consumer"), list.Failing, list.New)
+		printf(w, "; %s, %d not always served, %d new", words.Count(list.Consumers, "consumer"), list.Failing, list.New)
 	} else if len(list.Rows) > 0 && !list.Rows[0].FirstSeen.IsZero() {
 		printf(w, "; first seen %s, last seen %s", clock(list.Rows[0].FirstSeen), clock(list.Rows[0].LastSeen))
 	}
@@ -167,7 +181,7 @@ func printConsumers(w io.Writer, q api.ConsumerQuery, list api.ConsumerList, nam
 	}
 	fmt.Fprintln(w)
 	line("TIME", "CONSUMER", "GROUP", "ENDPOINT", "NODE", "REVISION")
-	fmt.Fprintln(w, "REQUESTS\tFAILURES\tP50\tP99\tLAST\tTOP REASON")
+	fmt.Fprintln(w, "REQUESTS\tCLIENT_ERRORS\tREJECTED\tFAILED\tP50\tP99\tLAST\tTOP REASON")
 	for _, r := range list.Rows {
 		name, endpoint, p50, p99, why := cmp.Or(r.Consumer, "(others)"), "(no route)", dash, dash, dash
 		if r.New {
@@ -179,11 +193,17 @@ func printConsumers(w io.Writer, q api.ConsumerQuery, list api.ConsumerList, nam
 		if r.Latency != nil {
 			p50, p99 = duration(r.Latency.P50), duration(r.Latency.P99)
 		}
-		if len(r.Reasons) > 0 {
-			why = fmt.Sprintf("%s (%d)", r.Reasons[0].Text, r.Reasons[0].Status)
+		reasons := reasonCountsOf(r.ConsumerUsage)
+		if len(reasons) > 0 {
+			top := withClientErrorsApart(reasons)[0]
+			why = fmt.Sprintf("%s (%d)", top.Text, top.Status)
 		}
 		line(r.Time.Local().Format(time.DateTime), name, string(r.Group), endpoint, names.of(r.Node), r.Revision.String())
-		printf(w, "%d\t%d\t%s\t%s\t%s\t%s\n", r.Requests, r.Failures, p50, p99, clock(r.LastRequest), why)
+		printf(w, "%d\t", r.Requests)
+		for _, result := range []reason.Kind{reason.ClientError, reason.Rejected, reason.Failed} {
+			printf(w, "%d\t", results.Count(reasons, result))
+		}
+		printf(w, "%s\t%s\t%s\t%s\n", p50, p99, clock(r.LastRequest), why)
 	}
 	if list.More > 0 {
 		printf(w, "\nand %d more; see --limit and --export\n", list.More)

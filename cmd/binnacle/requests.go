@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
 )
 
 func newRequests(conn *connection) *cobra.Command {
@@ -23,6 +24,7 @@ its calls to backends.
 
 ` + filtersHelp,
 		Example: `  binnacle requests --failed --since 10:20 --until 10:25
+  binnacle requests --result client_error,rejected
   binnacle requests --request-id 7f3c9a
   binnacle requests --status 5xx --route '/users/{id}'`,
 		Args: noArgs,
@@ -56,8 +58,9 @@ its calls to backends.
 	f.StringVar(&q.RequestID, "request-id", "", "only with this `ID` in X-Request-Id")
 	f.StringVar(&q.Client, "client", "", "only from this IP `ADDRESS`")
 	f.StringVar(&q.Path, "path", "", "only for this `PATH`, such as /users/7")
-	f.BoolVar(&q.Failed, "failed", false, "only requests that failed, were rejected, or lost their client")
-	f.StringVar(&q.Kind, "outcome", "", "only requests with this `OUTCOME`: served, rejected, failed or abandoned")
+	f.BoolVar(&q.Failed, "failed", false, "only requests that were not served in full, whatever their result")
+	f.StringVar(&q.Kind, "outcome", "", "only requests with this `OUTCOME`: served, rejected, failed or abandoned; failed includes client errors")
+	f.StringVar(&q.Result, "result", "", "only requests whose clients got one of these `RESULTS`: served, client_error, rejected, failed, abandoned")
 	f.DurationVar(&q.MinDuration, "min-duration", 0, "only requests that took at least this `DURATION`")
 	f.DurationVar(&q.MaxDuration, "max-duration", 0, "only requests that took at most this `DURATION`")
 	f.BoolVar(&q.Slow, "slow", false, "only unusually slow requests")
@@ -73,7 +76,11 @@ func printRequests(w io.Writer, list []api.KeptRequest, names nodeNames) {
 	}
 	fmt.Fprintln(w, "TIME\tTRACE\tNODE\tCLIENT\tREQUEST\tSTATUS\tDURATION\tREASON")
 	for _, r := range list {
-		why := reasonText(r.ReasonText, r.Derived)
+		text := r.ReasonText
+		if r.Result == string(reason.ClientError) {
+			text = clientErrorText(r.Reason, text)
+		}
+		why := reasonText(text, r.Derived)
 		if r.Backend != "" {
 			why += " at " + string(r.Backend)
 		}

@@ -17,7 +17,9 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/internal/report/results"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
@@ -47,9 +49,10 @@ func newTraffic(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "traffic [KEYS | endpoint METHOD ROUTE]",
 		Short: "Count served, rejected and failed requests; filter, group and compare them",
-		Long: `Traffic counts the requests that meet all filters, grouped as --by says. A request is served, rejected
-on purpose, or failed because the gateway or a backend could not do its work. With --compare, each
-figure is followed by its change, and the largest change comes first.
+		Long: `Traffic counts the requests that meet all filters, grouped as --by says. A request is served, a
+client error if its client got a backend's 4xx, rejected on purpose, or failed because the gateway or a
+backend could not do its work. With --compare, each figure is followed by its change, and the largest
+change comes first.
 
 With only a range, --group, --node, --backend, --method or --route, the table has shares instead: FAILURES
 are all requests that were not served, and ERRORS those with a 5xx status. For one endpoint it then also
@@ -104,7 +107,7 @@ func (t *trafficFlags) register(f *pflag.FlagSet) {
 	t.within.register(f, trafficDefault)
 	f.StringSliceVar(&t.by, "by", nil, "group by one or more `KEYS`: "+strings.Join(trafficDimensions, ", "))
 	f.StringVar(&t.compare, "compare", "", "compare with an earlier `PERIOD`: before, yesterday, last-week, or a duration to go back")
-	f.StringVar(&t.order, "sort", "requests", "sort the table by this `COLUMN`, or by its change: requests, served, rejected, failed, p50 or p99")
+	f.StringVar(&t.order, "sort", "requests", "sort the table by this `COLUMN`, or by its change: requests, served, client_errors, rejected, failed, p50 or p99")
 	f.StringVar(&t.step, "step", "", "also tell rows apart by steps of this `DURATION`, such as 1h or 1d, by the clocks of --time-zone")
 	f.StringVar(&t.export, "export", "", exportUsage)
 	t.selected = newFilterFlags(f, "CODE", "count the calls to this `BACKEND` instead of requests")
@@ -290,6 +293,7 @@ func shareOf(n, all uint64) string {
 func topReasons(reasons []api.ReasonCount) string {
 	const most = 2
 	var parts []string
+	reasons = withClientErrorsApart(reasons)
 	for _, r := range reasons[:min(most, len(reasons))] {
 		parts = append(parts, fmt.Sprintf("%d %s", r.Count, reasonText(r.Text, r.Derived)))
 	}
@@ -297,6 +301,32 @@ func topReasons(reasons []api.ReasonCount) string {
 		parts = append(parts, words.Count(len(reasons)-most, "more reason"))
 	}
 	return firstOf(strings.Join(parts, ", "), dash)
+}
+
+// withClientErrorsApart gives the client errors of each reason an entry of their own. The most frequent come first.
+func withClientErrorsApart(reasons []api.ReasonCount) (parts []api.ReasonCount) {
+	for _, r := range reasons {
+		passedOn := r
+		passedOn.Count = r.PassedOn
+		passedOn.Text = clientErrorText(r.Reason.Reason, r.Text)
+		r.Count -= r.PassedOn
+		if passedOn.Count > 0 {
+			parts = append(parts, passedOn)
+		}
+		if r.Count > 0 || passedOn.Count == 0 {
+			parts = append(parts, r)
+		}
+	}
+	slices.SortStableFunc(parts, func(a, b api.ReasonCount) int { return cmp.Compare(b.Count, a.Count) })
+	return parts
+}
+
+// clientErrorText returns the text of a reason whose requests are client errors.
+func clientErrorText(id, text string) string {
+	if id == string(reason.BackendStatus) {
+		return "client error from the backend"
+	}
+	return "client error, " + text
 }
 
 func reasonText(text string, derived bool) string {
@@ -315,8 +345,18 @@ func printReasons(w io.Writer, list *api.TrafficList, names nodeNames) {
 	if len(list.Rows) > 0 {
 		row = list.Rows[0]
 	}
-	printf(w, "\n%s and %s %s\n", words.Count(row.Requests, "request"), words.Count(row.Failures, "failure"), rangeText(*list, time.Local))
+	printf(w, "\n%s %s: %s\n", words.Count(row.Requests, "request"), rangeText(*list, time.Local), resultsText(row.Reasons))
 	printReasonTable(w, row, names)
+}
+
+// resultsText is "9 client errors, 2 rejected, 0 failed".
+func resultsText(reasons []api.ReasonCount) string {
+	clientErrors := words.Count(results.Count(reasons, reason.ClientError), "client error")
+	text := fmt.Sprintf("%s, %d rejected, %d failed", clientErrors, results.Count(reasons, reason.Rejected), results.Count(reasons, reason.Failed))
+	if abandoned := results.Count(reasons, reason.Abandoned); abandoned > 0 {
+		text += fmt.Sprintf(", %d abandoned", abandoned)
+	}
+	return text
 }
 
 func printReasonTable(w io.Writer, row api.TrafficRow, names nodeNames) {
@@ -324,7 +364,7 @@ func printReasonTable(w io.Writer, row api.TrafficRow, names nodeNames) {
 		return
 	}
 	fmt.Fprintln(w, "\nREASON\tID\tCOUNT\tSHARE\tNODES\tBACKENDS")
-	for _, r := range row.Reasons {
+	for _, r := range withClientErrorsApart(row.Reasons) {
 		nodes := names.list(r.Nodes)
 		if r.NodeCount > len(r.Nodes) {
 			nodes = fmt.Sprintf("%d nodes", r.NodeCount)

@@ -35,6 +35,9 @@ func TestTraffic(t *testing.T) {
 		switch back := noon.Sub(list.Since); {
 		case q.Get("consumer") == "acme" && q.Get("status") == "401" && q.Get("revision") == "2" && q.Get("reason") == "role" && q.Get("route") == "/a":
 			list.Rows = []api.TrafficRow{row("/a", 3, 3, "role", "rejected")}
+		case q.Get("route") == "/orders":
+			list.Rows = []api.TrafficRow{row("/orders", 20, 9, "backend_status", "failed")}
+			list.Rows[0].Reasons[0].PassedOn = 7
 		case q.Has("reason"), q.Get("revision") == "0":
 		case back == 0:
 			list.Rows = []api.TrafficRow{row("/a", 100, 10, "role", "rejected"), row("/b", 20, 5, "breaker_open", "failed")}
@@ -57,15 +60,17 @@ func TestTraffic(t *testing.T) {
 	}
 	f("", 0, "GROUP METHOD ENDPOINT REQUESTS RATE FAILURES ERRORS P50 P99 REASONS g GET /a 100 0/s 10.00 %")
 	f("nodes,backends", 0, "NODE BACKEND REQUESTS RATE FAILURES")
-	f("--by endpoints", 0, "SERVED REJECTED FAILED P50 P99 REASONS g GET /a 100 90 10 0 – – 10 x g GET /b 20 15 0 5")
+	f("--by endpoints", 0, "SERVED CLIENT_ERRORS REJECTED FAILED P50 P99 REASONS g GET /a 100 90 0 10 0 – – 10 x g GET /b 20 15 0 0 5")
+	f("--by endpoint --route /orders", 0, "/orders 20 11 7 0 2 – – 7 client error from the backend, 2 x")
+	f("--route /orders --export csv", 0, ",20,11,9,0,0,")
 	f("--by revision,statuses --by endpoint", 0, "GROUP REVISION STATUS METHOD ENDPOINT REQUESTS")
 	f("reason", 0, "REASON REQUESTS SERVED")
 	f("--revision 0", 0, "No requests")
 	f("--sort failed", 0, "REASONS g GET /b")
-	f("--by endpoint --backend b:80", 0, "/b 25 20 0 5")
-	f("--consumer acme --status 401 --revision 2 --reason role --endpoint /a", 0, "/a 3 0 3 0")
-	f("--compare before", 0, "REASONS g GET /gone 0 (-50) 0 (-49) 0 0 (-1) – – – g GET /b 20 (+20) 15 (+15) 0 5 (+5) – – 5 x g GET /a 100 (+1)")
-	f("--compare last-week", 0, "/a 100 90 (-6) 10 (+6) 0")
+	f("--by endpoint --backend b:80", 0, "/b 25 20 0 0 5")
+	f("--consumer acme --status 401 --revision 2 --reason role --endpoint /a", 0, "/a 3 0 0 3 0")
+	f("--compare before", 0, "REASONS g GET /gone 0 (-50) 0 (-49) 0 0 0 (-1) – – – g GET /b 20 (+20) 15 (+15) 0 0 5 (+5) – – 5 x g GET /a 100 (+1)")
+	f("--compare last-week", 0, "/a 100 90 (-6) 0 10 (+6) 0")
 	f("--compare 1w", 0, "scales its counts")
 	f("--compare yesterday", 0, "No requests are stored")
 	f("--compare before -o json", 0, `"before": { "by": "endpoint", "since": "2026-03-10T11:30:00Z"`)

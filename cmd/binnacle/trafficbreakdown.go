@@ -14,6 +14,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/report/results"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
@@ -28,6 +29,7 @@ type measure struct {
 var measures = []measure{
 	{name: "requests", of: func(r api.TrafficRow) float64 { return float64(r.Requests) }},
 	{name: "served", of: served},
+	{name: "client_errors", of: countOf(reason.ClientError)},
 	{name: "rejected", of: countOf(reason.Rejected)},
 	{name: "failed", of: countOf(reason.Failed)},
 	{name: "p50", of: latencyOf(func(l api.Latency) float64 { return l.P50 }), isLatency: true},
@@ -36,15 +38,8 @@ var measures = []measure{
 
 func served(r api.TrafficRow) float64 { return float64(r.Requests - min(r.Failures, r.Requests)) }
 
-func countOf(kind reason.Kind) func(api.TrafficRow) float64 {
-	return func(r api.TrafficRow) (n float64) {
-		for _, c := range r.Reasons {
-			if c.Kind == string(kind) {
-				n += float64(c.Count)
-			}
-		}
-		return n
-	}
+func countOf(result reason.Kind) func(api.TrafficRow) float64 {
+	return func(r api.TrafficRow) float64 { return float64(results.Count(r.Reasons, result)) }
 }
 
 func latencyOf(pick func(api.Latency) float64) func(api.TrafficRow) float64 {
@@ -76,7 +71,7 @@ type breakdownOptions struct {
 func parseBreakdown(order, compare string) (o breakdownOptions, err error) {
 	i := slices.IndexFunc(measures, func(m measure) bool { return strings.EqualFold(m.name, order) })
 	if i < 0 {
-		return o, usageError{fmt.Errorf("--sort %q: want requests, served, rejected, failed, p50 or p99", order)}
+		return o, usageError{fmt.Errorf("--sort %q: want requests, served, client_errors, rejected, failed, p50 or p99", order)}
 	}
 	o = breakdownOptions{order: measures[i], compare: compare != ""}
 	switch compare {
@@ -93,7 +88,7 @@ func parseBreakdown(order, compare string) (o breakdownOptions, err error) {
 	return o, nil
 }
 
-// A breakdown divides traffic into served, rejected and failed requests.
+// A breakdown divides traffic by what the clients got.
 type breakdown struct {
 	api.TrafficList
 	// Before is the range that it is compared with, if any.

@@ -83,6 +83,7 @@ func printEndpointTraffic(w io.Writer, e endpointTraffic, during string, names n
 	printf(w, "endpoint\t%s %s\ngroup\t%s\n", e.Method, e.Route, firstOf(string(e.Group), dash))
 	printf(w, "requests\t%d %s, %s\n", e.Requests, during, perSecondText(e.RequestsPerSecond))
 	printf(w, "failures\t%d, %s\nstatus codes\t%s\n", e.Failures, shareOf(e.Failures, e.Requests), statusesText(e.Statuses))
+	printf(w, "results\t%s\n", resultsText(e.Reasons))
 	if l := e.Latency; l != nil {
 		printf(w, "latency\tp50 %s, p95 %s, p99 %s\n", duration(l.P50), duration(l.P95), duration(l.P99))
 	}
