@@ -20,11 +20,11 @@ func backend() Dashboard {
 	addCallReasons(&g, hosts.matchers)
 	g.row("Failures by node and backend")
 	calls := pairs.among(hosts.matchers)
-	g.add(table("Node x backend", "Over the whole time range. Red on every node means that the backend has failed; red on one node means that the node could not reach it.",
-		[]column{nodeColumn, backendColumns[0], backendColumns[1], {"Value #A", "Total", "locale"}, {"Value #B", "Failed", "percentunit"}, {"Value #C", "p99", "s"}},
+	g.add(table("Node x backend", "Over the whole time range. Errors are calls with a 5xx or without a response. Red on every node means that the backend has failed; red on one node means that the node could not reach it.",
+		[]column{nodeColumn, backendColumns[0], backendColumns[1], {"Value #A", "Total", "locale"}, {"Value #B", "Errors", "percentunit"}, {"Value #C", "p99", "s"}},
 		query(namedInRange("round("+total(calls.all(), calls.by)+" > 0)"), ""),
-		query(namedInRange(calls.failedShare(wholeRange)), ""),
-		query(namedInRange(calls.p99(wholeRange)+" >= 0"), "")).sortedBy("Failed").hide("instance").opens("node", "instance"), 24, 10)
+		query(namedInRange(calls.share(calls.rates(calls.statuses, wholeRange)(isErrorStatus), wholeRange)), ""),
+		query(namedInRange(calls.p99(wholeRange)+" >= 0"), "")).sortedBy("Errors").hide("instance").opens("node", "instance"), 24, 10)
 	for _, p := range pairCharts(calls) {
 		g.add(p.opens("node", "instance"), 12, 10)
 	}

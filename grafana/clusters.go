@@ -58,14 +58,17 @@ type clusterRates struct{ requests, failed, p99 string }
 // sink to 0 as a cluster falls silent. So the window ends a little earlier, and a sample must follow it.
 func clusterRatesOver(over string) clusterRates {
 	const isComplete = " and on (" + tenantLabel + ") present_over_time(" + clusterRequests + "[" + inTransit + "])"
-	failures := binnacle.RollupNodeIrregular + "{" + dialect.NoProxies + "," + failedReasons() + "}"
 	rate := func(selector string) string {
 		return "sum" + byTenant + "(rate(" + selector + over + " offset " + inTransit + "))"
 	}
+	irregular := func(matchers ...string) string {
+		return rate(binnacle.RollupNodeIrregular + selector(append(matchers, dialect.NoProxies)...))
+	}
+	failures := withoutVariables(failedRequests(irregular, tenantLabel))
 	requests := "histogram_count(" + rate(clusterRequests) + ")"
 	return clusterRates{
 		requests: requests + isComplete,
-		failed:   "clamp_max((" + rate(failures) + " or 0 * " + requests + ") / (" + requests + " > 0), 1)" + isComplete,
+		failed:   "clamp_max((" + failures + " or 0 * " + requests + ") / (" + requests + " > 0), 1)" + isComplete,
 		p99:      "histogram_quantile(0.99, " + rate(clusterRequests) + ") >= 0" + isComplete,
 	}
 }

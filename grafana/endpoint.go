@@ -8,12 +8,11 @@ const ofEndpoint = `http_route=~"$endpoint"`
 func endpoint() Dashboard {
 	var g grid
 	routes := endpoints.among(ofGroup + "," + ofEndpoint)
-	rejected := rates(routes.reasons, selector(routes.matchers, isRejected), routes.by) + " > 0"
 	for _, p := range []Panel{
 		topSeries("Requests", "Requests per second by endpoint.", "reqps", routes.evenRequests(), routes.legend),
 		routes.failureChart("Failed by endpoint"),
-		series("Rejected by endpoint", "Requests per second that a gateway refused on purpose. A rise often means a faulty client or broken authentication.", "reqps", false,
-			query(rejected, routes.legend)).highest().optional(noneCharted),
+		series("Client errors and rejections by endpoint", meaningOfRefused+" A rise often means a faulty client or broken authentication.", "reqps", false,
+			query(routes.refusals()+" > 0", routes.legend)).highest().optional(noneCharted),
 		routes.latencyChart("Latency p99"),
 	} {
 		g.add(p.opens("endpoint", "http_route"), 12, 10)
@@ -25,10 +24,9 @@ func endpoint() Dashboard {
 	addRequestReasons(&g, routes.reasons, routes.matchers)
 	g.fold("Shares of failed and incomplete responses")
 	g.add(routes.shareChart("Failed share", routes.failedShare(window)).highest().coarse(), 12, 9)
-	partial := routes
-	partial.failed = hasReason + "," + statusLabel + `=~"[23].."`
+	partial := routes.rates(routes.reasons, window)(hasReason, statusLabel+`=~"[23].."`)
 	g.add(topSeries("Incomplete responses", "Share of responses that have a successful status, but lack data from a backend.", "percentunit",
-		partial.failedShare(window), routes.legend).warn(errorLevels()...), 12, 9)
+		routes.share(partial, window), routes.legend).warn(errorLevels()...), 12, 9)
 	g.fold("Latency in detail")
 	latencyDetails(&g, "Requests", routes.all(), endpointColumns, routes.legend, toEndpoint)
 	endpointOfNodes(&g, routes)

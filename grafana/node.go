@@ -12,7 +12,8 @@ func node() Dashboard {
 	each := nodes.among(chosen)
 	g.add(series("Requests", "Requests per second of the selected nodes, by outcome.", "reqps", true,
 		query("sum by (outcome) "+ofGateways(evenPerSecond(binnacle.RollupNode, ofNode, "instance, outcome")), "{{outcome}}")).byOutcome(), 8, 9)
-	g.add(each.shareChart("Failed by node", namedNodes(ofGateways(each.failedShare(window)))), 8, 9)
+	failedShare := each.share(nodes.among(ofGroup).failures(window), window) // The division selects the chosen nodes.
+	g.add(each.shareChart("Failed by node", namedNodes(ofGateways(failedShare))), 8, 9)
 	g.add(series("Latency", "Response time quantiles across the selected nodes.", "s", false,
 		query("histogram_quantile(0.5, "+gatewayRates(ofNode)+")", "p50"),
 		query("histogram_quantile(0.95, "+gatewayRates(ofNode)+")", "p95"),

@@ -27,9 +27,12 @@ func overview() Dashboard {
 	g.row("Endpoints that fail or are slow")
 	routes := endpoints.among(dialect.NoProxies)
 	columns := slices.Concat(endpointColumns, []column{statusColumn, reasonColumn})
+	totals := func(matchers ...string) string {
+		return increases(routes.reasons, selector(append([]string{routes.matchers}, matchers...)...), labelsOf(columns))
+	}
 	g.add(routes.failureChart("Failed by endpoint").opens("endpoint", "http_route"), 8, 9)
 	g.add(toEndpoint(mostFrequent("Failed requests by endpoint and status", "The status is the one that clients got.",
-		increases(routes.reasons, selector(routes.matchers, isFailed), labelsOf(columns)), columns...)), 8, 9)
+		failedRequests(totals, labelsOf(columns)), columns...)), 8, 9)
 	g.add(routes.latencyChart("Latency p99 by endpoint").opens("endpoint", "http_route"), 8, 9)
 
 	g.row("Backends that fail or are slow")
@@ -66,10 +69,10 @@ func overviewTiles(g *grid) {
 		"count("+incidents+") or 0 * count(binnacle_page_info)", calm, above(1, colorError)).link("Show the incidents", pageURL+"/incidents"), 3, 4)
 	g.add(stat("Served", "Requests per second that got a whole response."+noProxies, "reqps",
 		"clamp_min(("+successes+" or vector(0)) - ("+partial+" or vector(0)), 0)", none, above(1e-9, colorOK)), 4, 4)
-	g.add(stat("Rejected", "Requests per second that a gateway refused on purpose."+noProxies, "reqps",
-		irregular(isRejected)+orZero, none, above(1e-9, colorClientError)).link(showRequests, pageURL+"/requests?kind=rejected"), 4, 4)
+	g.add(stat("Client errors and rejections", meaningOfRefused+noProxies, "reqps",
+		total.refusals()+orZero, none, above(1e-9, colorClientError)).link(showRequests, pageURL+"/requests?result=client_error,rejected"), 4, 4)
 	g.add(stat("Failed", "Requests per second."+meaningOfFailed+noProxies, "reqps",
-		irregular(isFailed)+orZero, none, above(1e-9, colorError)).link(showRequests, pageURL+"/requests?kind=failed"), 4, 4)
+		total.failures(window)+orZero, none, above(1e-9, colorError)).link(showRequests, pageURL+"/requests?result=failed"), 4, 4)
 	g.add(stat("Latency p99", "99th percentile of request duration."+noProxies, "s", total.p99(window)), 3, 4)
 	g.add(servingNodes(selector(total.matchers)).link("Show the nodes", pageURL+"/nodes"), 3, 4)
 	g.add(lostNodes(), 3, 4)

@@ -25,7 +25,7 @@ import (
 // series. Panels of one title follow each other. Totals over the range are given per second.
 var known = map[string]map[string][]float64{
 	"overview.json": {
-		"Open incidents": {1}, "Served": {29}, "Rejected": {0}, "Failed": {11}, "Latency p99": {0.125}, "Serving nodes": {2},
+		"Open incidents": {1}, "Served": {29}, "Client errors and rejections": {0}, "Failed": {11}, "Latency p99": {0.125}, "Serving nodes": {2},
 		"Incidents": {1}, "Running revisions": {2}, "Requests by group": {40}, "Failed by group": {0.275}, "Latency p99 by group": {0.125},
 		"Nodes lost": {0}, "Failed by endpoint": {11}, "Failed requests by endpoint and status": {11}, "Latency p99 by endpoint": {2 * 0.125},
 		"Failed by backend": {4}, "Error statuses by backend": {2}, "Latency p99 by backend": {2 * 0.0625},
@@ -62,7 +62,7 @@ var known = map[string]map[string][]float64{
 	},
 	"endpoint.json": { // of /a, which has no errors
 		"Unserved requests by reason": {9}, "Unserved requests by endpoint and reason": {9},
-		"Requests": {36}, "Failed by endpoint": {9}, "Failed share": {0.25}, "Rejected by endpoint": {noLine}, "Latency p99": {0.125}, "Slow requests and their traces": {0.125},
+		"Requests": {36}, "Failed by endpoint": {9}, "Failed share": {0.25}, "Client errors and rejections by endpoint": {noLine}, "Latency p99": {0.125}, "Slow requests and their traces": {0.125},
 		"Latency distribution": {36}, "Responses by status code": {36, noLine}, "Mean response size": {2560. / 18},
 		"Requests in total": {36, 36, 0.125, 0.125}, "Requests ranked": {36, 36, 0.125, 0.125},
 		"Requests: percentiles": seven(0.125), "Requests: mean": {0.125}, "Requests: p95": {0.125},

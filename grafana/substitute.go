@@ -7,8 +7,7 @@ import "strings"
 func Substitute(expr string) string {
 	return strings.NewReplacer(
 		"$__rate_interval", "2m", "$__interval_ms", "10000", "$__interval", "2m", "$__range_s", "3600", "$__range", "1h",
-		"$rejected", rejectedVariable.Query, "$not_failed", notFailedVariable.Query,
 		"$service", ".*", "$route", ".*",
 		"$group", groupVariable.AllValue, "$node", ".*", "$backend", ".*", "$port", ".*", "$endpoint", ".*", "$instance", ".*", "$revision", ".*",
-	).Replace(expr)
+	).Replace(withoutVariables(expr))
 }

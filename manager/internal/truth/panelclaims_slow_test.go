@@ -23,7 +23,6 @@ var panelClaims = map[string][]string{
 
 	"Requests":             {"rate all requests"},
 	"Served":               {"rate served requests"},
-	"Rejected":             {"rate rejected requests"},
 	"overview/Failed":      {"rate failed requests"},
 	"fleet/Failed":         {"share failed requests"},
 	"Latency p99":          {"p99 all requests"},
@@ -52,12 +51,14 @@ var panelClaims = map[string][]string{
 
 	"endpoint/Requests":       {"rate all requests route"},
 	"Failed by endpoint":      {"rate failed requests route"},
-	"Rejected by endpoint":    {"rate rejected requests route"},
 	"endpoint/Latency p99":    {"p99 all requests route"},
 	"Latency p99 by endpoint": {"p99 all requests route"},
 	"Busiest":                 {"total all requests route"},
 	"Failing":                 {"share failed requests route"},
 	"Slowest":                 {"p99 all requests route"},
+
+	"Client errors and rejections":             {"rate refused requests"},
+	"Client errors and rejections by endpoint": {"rate refused requests route"},
 
 	"Calls by backend":                {"rate all calls backend"},
 	"Failed by backend":               {"rate failed calls backend"},
@@ -66,7 +67,7 @@ var panelClaims = map[string][]string{
 	"node/Calls":                      {"rate all calls node backend"},
 	"Failed by node and backend":      {"rate failed calls node backend"},
 	"Latency p99 by node and backend": {"p99 all calls node backend"},
-	"Node x backend":                  {"total all calls node backend", "share failed calls node backend", "p99 all calls node backend"},
+	"Node x backend":                  {"total all calls node backend", "share from500 calls node backend", "p99 all calls node backend"},
 
 	"Requests by revision":                 {"rate all requests group"},
 	"Error ratio by revision":              {"share from500 requests group"},
@@ -89,8 +90,10 @@ var claimSelections = map[string]func(entry) bool{
 	"all":      func(entry) bool { return true },
 	"served":   func(e entry) bool { return e.Reason == "" },
 	"unserved": func(e entry) bool { return e.Reason != "" },
-	"failed":   func(e entry) bool { return e.Reason != "" && e.Reason.Describe().Kind == reason.Failed },
-	"rejected": func(e entry) bool { return e.Reason != "" && e.Reason.Describe().Kind == reason.Rejected },
+	"failed":   func(e entry) bool { return e.Reason != "" && e.Reason.Result(e.Status) == reason.Failed },
+	"refused": func(e entry) bool {
+		return slices.Contains([]reason.Kind{reason.ClientError, reason.Rejected}, e.Reason.Result(e.Status))
+	},
 	"below400": func(e entry) bool { return e.Status < http.StatusBadRequest },
 	"from400":  func(e entry) bool { return e.Status >= http.StatusBadRequest },
 	"from500":  func(e entry) bool { return e.Status >= http.StatusInternalServerError },
