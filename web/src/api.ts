@@ -489,12 +489,14 @@ export interface ConsumerList {
 export interface ConsumerReason {
   /** `reason` is the identifier, such as unknown_key. */
   reason: string;
-  /** `kind` is failed, rejected or abandoned. */
+  /** `kind` is failed, rejected or abandoned. It does not depend on the status, so it is failed for a client error too. */
   kind: string;
   /** `text` is a short phrase, such as "unknown signing key". */
   text: string;
   status: number;
   count: number;
+  /** `result` is client_error if the client got a backend's 4xx, and otherwise Kind. */
+  result?: string;
 }
 
 /** ConsumerRow is the usage of one key. Only the keys that the list is grouped by are set. */
@@ -1289,6 +1291,8 @@ export interface KeptRequest {
   slow?: boolean;
   /** `kind` is served, or the kind of `reason`. */
   kind?: string;
+  /** `result` is what the client got: client_error for a backend's 4xx, and otherwise `kind`. */
+  result?: string;
   /** `reason` is empty if the request was served in full. `reason_text` and `derived` are as Text and `derived` of ReasonCount. */
   reason?: string;
   /** `reason` is empty if the request was served in full. `reason_text` and `derived` are as Text and `derived` of ReasonCount. */
@@ -1967,7 +1971,7 @@ export interface Quotas {
 export interface Reason {
   /** `reason` is the identifier, such as unknown_key. */
   reason: string;
-  /** `kind` is failed, rejected or abandoned. */
+  /** `kind` is failed, rejected or abandoned. It does not depend on the status, so it is failed for a client error too. */
   kind: string;
   /** `text` is a short phrase, such as "unknown signing key". */
   text: string;
@@ -1977,11 +1981,13 @@ export interface Reason {
 export interface ReasonCount {
   /** `reason` is the identifier, such as unknown_key. */
   reason: string;
-  /** `kind` is failed, rejected or abandoned. */
+  /** `kind` is failed, rejected or abandoned. It does not depend on the status, so it is failed for a client error too. */
   kind: string;
   /** `text` is a short phrase, such as "unknown signing key". */
   text: string;
   count: number;
+  /** `passed_on` is the part of `count` whose result is client_error: the client got a backend's 4xx. The result of the others is Kind. A call to a backend is judged by its own status. */
+  passed_on?: number;
   /** `derived` says that the manager inferred the reason from status codes and error types, because the gateway reports none. A reason can occur both derived and reported. */
   derived?: boolean;
   /** `status` is the most frequent status code of these requests, or 0 for calls to a backend. */
@@ -2512,7 +2518,7 @@ export interface Traffic {
 
 /** TrafficDifference is a count that has changed. */
 export interface TrafficDifference {
-  /** `what` is failed, rejected, abandoned, slow or requests. Only the last is also listed if it has fallen. */
+  /** `what` is failed, rejected, abandoned, slow or requests. Only the last is also listed if it has fallen. If the query asks for results, it can also be client_error, and failed then leaves those out. */
   what: string;
   /** `slower_than` is the duration from which a request counts as slow, in seconds. */
   slower_than?: number;
