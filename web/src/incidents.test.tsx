@@ -65,7 +65,8 @@ describe("during an incident", () => {
     [ENDPOINT, "method=GET&amp;route=%2Faccount"], ["/backends/b%3A1", "backend=b%3A1"], ["/nodes/n-1", "node=n-1"],
   ])("%s keeps its filter on the way to a reason and to the requests", (path, filter) => {
     expect(draw(path)).toMatch(new RegExp(`href="/traffic\\?${filter}[^"]*&amp;reason=unknown_key"`));
-    expect(draw(path)).toContain(`href="/requests?${filter}&amp;kind=failed&amp;w=15m"`);
+    const result = filter.startsWith("backend") ? "call_result" : "result";
+    expect(draw(path)).toContain(`href="/requests?${filter}&amp;${result}=failed&amp;w=15m"`);
   });
   test("a store that is waited for is not blamed", () => {
     const origins = [{ ...origin, service: "ledger", waits: "connection", calls: 40, usual_calls: 1, no_longer_calls: "Memcached" }];

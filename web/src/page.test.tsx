@@ -39,6 +39,20 @@ describe("overview", () => {
     const b = html.slice(html.indexOf('data-testid="backend-row-billing:8080"'));
     expect(b.match(/<td[^>]*data-col="failed"[^>]*>[^<]*/)?.[0]).toMatch(/data-value="1034".*>1,034$/);
   });
+  test("shows a backend's 4xx with the rejections, and links each tile to its results", () => {
+    const reasons = [reason("backend_status", 10, { passed_on: 9 }), reason("role", 2, { kind: "rejected" })];
+    const row = trafficRow({ method: "GET", route: "/orders", requests: 100, reasons });
+    const admin: Me = { name: "admin", role: "admin", rights: [] };
+    const drawn = (path: string) => page(path, o, NOW, admin, answered(path, { ...traffic(row), total: row }));
+    const html = drawn("/traffic");
+    expect(tag(html, "tile-rejected")).toContain('data-value="11"');
+    expect(tag(html, "tile-failed")).toContain('data-value="1"');
+    expect(tag(html, "requests-rejected")).toContain("/requests?result=client_error%2Crejected&");
+    expect(tag(html, "requests-failed")).toContain("/requests?result=failed&");
+    expect(html).toMatch(/data-col="client_errors"[^>]*data-value="9"/);
+    expect(html).toContain(">client error from the backend</a>");
+    expect(tag(drawn("/traffic?by=backend"), "requests-failed")).toContain("/requests?call_result=failed&");
+  });
   test("says what is wrong", () => {
     expect(html).toContain('<a href="/nodes" class="tone-bad">1 of 2 nodes</a>');
     expect(html).toMatch(/is down since <\/span><span>\w+ 23 \d\d:\d\d<\/span>/);

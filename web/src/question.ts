@@ -11,7 +11,7 @@ import { type Dimension, DIMENSIONS, rangeOf, stepFor } from "./traffic";
 export const COMPARISONS = { previous: "the period before", "1d": "yesterday", "7d": "last week" } as const;
 
 /** Which rows of the table get a line in the charts, by the API's rank. */
-export const RANKS = { requests: "busiest", failures: "most failed or rejected", latency: "slowest" } as const;
+export const RANKS = { requests: "busiest", failures: "most often not served", latency: "slowest" } as const;
 export type Rank = keyof typeof RANKS;
 
 /** So many lines can be told apart by their colors. */
@@ -53,6 +53,8 @@ export function blames(q: Question): boolean {
 }
 
 export const countsCalls = (q: Question, table = 0): boolean => hasBackend(q, table) && !blames(q);
+/** Selects the requests behind a figure. One of calls leads to the requests that made them. */
+export const withResults = (q: Question, results: readonly string[]): Search => ({ [countsCalls(q) ? "call_result" : "result"]: results.join() });
 export const hasConsumers = (q: Question): boolean => Boolean(q.filters.consumer || q.filters.not_consumer || q.tables[0]?.includes("consumer"));
 
 /** Without a choice, a table tells apart the first thing that the filters leave open. */
@@ -167,4 +169,4 @@ export function answerNeed(q: Question): Need<Answer> {
   return { path: JSON.stringify(q), every: refreshEvery(q.window), costly: true, read };
 }
 
-export const differencesPath = (q: Question, selected: Fixed): Path<TrafficDifferences> => during("/v1/traffic/differences", selected, paramsOf(q));
+export const differencesPath = (q: Question, selected: Fixed): Path<TrafficDifferences> => during("/v1/traffic/differences", selected, { ...paramsOf(q), results: "true" });

@@ -6,7 +6,8 @@ import { type Params, type Values, valuesOf, withParams } from "./routes";
 /** The parameters that select requests, with their names for people. The last three are only for traces. */
 const LABELS = {
   trace_id: "trace", request_id: "X-Request-Id", client: "client", consumer: "consumer", method: "method", path: "path", route: "endpoint", route_prefix: "endpoints below",
-  status: "status", reason: "reason", kind: "outcome", failed: "failed or rejected", slow: "unusually slow", group: "group", node: "node", revision: "revision", backend: "backend",
+  status: "status", reason: "reason", result: "result", call_result: "result of a call",
+  kind: "outcome", failed: "not served", slow: "unusually slow", group: "group", node: "node", revision: "revision", backend: "backend",
   min: "longer than", max: "shorter than", service: "service", operation: "operation", tags: "attributes",
 } as const;
 
@@ -38,7 +39,7 @@ export function searchOf(query: URLSearchParams): Search {
 export const filtersOf = (query: URLSearchParams): Search => Object.fromEntries(Object.entries(searchOf(query)).filter(([key]) => isCounted(key)));
 
 /** The choices of the views, and the parameters of the API that the page sets by itself. */
-const OTHER_KEYS = ["w", "from", "to", "select", "by", "chart", "compare", "show", "cells", "quotas", "q", "sort", "limit", "since", "until", "step", "top", "rank", "calls", "blame", "brief", "idle"];
+const OTHER_KEYS = ["w", "from", "to", "select", "by", "chart", "compare", "show", "cells", "quotas", "q", "sort", "limit", "since", "until", "step", "top", "rank", "calls", "blame", "brief", "idle", "results"];
 
 /** The parameters that the page does not know. It hands them on, so that the manager says what they may have meant. */
 export const straysOf = (query: URLSearchParams): Params => Object.fromEntries([...query].filter(([key]) => ![...KEYS, ...OTHER_KEYS].includes(key)));

@@ -7,10 +7,10 @@ import { plurals, singles } from "./terms";
 export function spanTags(search: Search): { tags: Record<string, string>; ignored: Condition[] } {
   const s = singles(search);
   const { address, port } = splitBackend(s.backend ?? "");
-  const ignored = [...plurals(search), ...(["kind", "failed"] as const).filter((key) => s[key] && s[key] !== "failed")];
+  const ignored = [...plurals(search), ...(["kind", "result", "call_result", "failed"] as const).filter((key) => s[key] && s[key] !== "failed")];
   const tags = Object.entries({
     "http.request.header.x-request-id": s.request_id && JSON.stringify([s.request_id]), "client.address": s.client, "url.path": s.path, "http.route": s.route,
-    "http.request.method": s.method, "http.response.status_code": s.status, error: s.kind === "failed" && "true",
+    "http.request.method": s.method, "http.response.status_code": s.status, error: [s.kind, s.result, s.call_result].includes("failed") && "true",
     "binnacle.consumer": s.consumer, "binnacle.reason": s.reason, "binnacle.slow": s.slow, "binnacle.group": s.group, "binnacle.revision": s.revision,
     "service.instance.id": s.node, "server.address": address, "server.port": port,
   }).filter(([, value]) => value);

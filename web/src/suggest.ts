@@ -14,11 +14,12 @@ export function classify(input: string): Search {
   if (text === "") return {};
   const header = /^x-request-id:\s*(.+)/i.exec(text)?.[1];
   if (header) return { request_id: header };
+  if (/^client[ _]errors?$/.test(text)) return { result: "client_error" };
   const [, key = "", value = ""] = NAMED.exec(text) ?? [];
   if (key) return { [key.toLowerCase().replace("endpoint", "route")]: value };
   const [, sign, amount, unit] = /^([<>]?)=?\s*(\d+(?:\.\d+)?)\s*(us|µs|ms|s|m)$/.exec(text) ?? [];
   if (amount) return { [sign === "<" ? "max" : "min"]: amount + unit };
-  if (/^(served|rejected|failed|abandoned)$/.test(text)) return { kind: text };
+  if (/^(served|rejected|failed|abandoned)$/.test(text)) return { result: text };
   if (text === "slow") return { slow: "true" };
   if (/^(GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS)$/.test(text)) return { method: text };
   if (/^[a-z][\w.-]*=[^=]/.test(text)) return { tags: text };

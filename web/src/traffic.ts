@@ -1,13 +1,31 @@
 // The answers of GET /v1/traffic in the shapes that tiles, charts and tables draw. Pure functions;
 // times are Unix seconds.
 
-import type { Latency, ReasonCount, TrafficList, TrafficRow } from "./api";
+import type { KeptRequest, Latency, ReasonCount, TrafficList, TrafficRow } from "./api";
 import { type Fixed, fixed } from "./routes";
 import type { Search } from "./search";
 
 /** What can become of a request. Each has one color, the custom property of its name. */
-export const KINDS = ["served", "abandoned", "rejected", "failed"] as const;
+export const KINDS = ["served", "abandoned", "client_error", "rejected", "failed"] as const;
 export type Kind = (typeof KINDS)[number];
+
+/** The words for a result of the API. */
+export const nameOfResult = (result: string): string => result.replaceAll("_", " ");
+
+const clientErrorText = (reason = "", text = ""): string => (reason === "backend_status" ? "client error from the backend" : `client error, ${text}`);
+
+/** Why a request was not served in full. */
+export const reasonOf = (r: KeptRequest): string | undefined => (r.result === "client_error" ? clientErrorText(r.reason, r.reason_text) : r.reason_text);
+
+/** The parts of some reasons that have certain results, the most frequent first. The manager says which are client errors. */
+export function reasonsWith(reasons: readonly ReasonCount[], results: readonly Kind[] = KINDS): ReasonCount[] {
+  const parts = reasons.flatMap((r) => {
+    const passedOn = r.passed_on ?? 0;
+    const text = clientErrorText(r.reason, r.text);
+    return [{ ...r, count: r.count - passedOn }, { ...r, kind: "client_error", text, count: passedOn }];
+  });
+  return parts.filter((r) => r.count > 0 && results.includes(r.kind as Kind)).sort((a, b) => b.count - a.count);
+}
 
 /** The kinds add up to requests. */
 export type Counts = Record<Kind | "requests", number> & { latency?: Partial<Latency> | null };
@@ -17,8 +35,8 @@ export const NO_CALLS = ["breaker_open", "client_gave_up"];
 
 export function countsOf(row: TrafficRow | undefined, calls = false): Counts {
   const requests = row?.requests ?? 0;
-  const counts = { requests, served: requests, abandoned: 0, rejected: 0, failed: 0, latency: row?.latency ?? null };
-  for (const r of row?.reasons ?? []) {
+  const counts = { requests, served: requests, abandoned: 0, client_error: 0, rejected: 0, failed: 0, latency: row?.latency ?? null };
+  for (const r of reasonsWith(row?.reasons ?? [])) {
     if (calls && NO_CALLS.includes(r.reason)) continue;
     counts[r.kind as Kind] += r.count;
     counts.served -= r.count;
@@ -131,9 +149,10 @@ export function restOf(total: Counts, parts: readonly Counts[]): Counts {
 
 /** The same for its reasons, the most frequent first. */
 export function reasonsBeyond(total: TrafficRow | undefined, parts: readonly TrafficRow[]): ReasonCount[] {
-  const listed = new Map<string, number>();
-  for (const r of parts.flatMap((part) => part.reasons ?? [])) listed.set(r.reason, (listed.get(r.reason) ?? 0) + r.count);
-  return (total?.reasons ?? []).map((r) => ({ ...r, count: r.count - (listed.get(r.reason) ?? 0) })).filter((r) => r.count > 0).sort((a, b) => b.count - a.count);
+  const listed = parts.flatMap((part) => part.reasons ?? []);
+  const beyond = (r: ReasonCount, key: "count" | "passed_on"): number => listed.reduce((n, other) => (other.reason === r.reason ? n - (other[key] ?? 0) : n), r[key] ?? 0);
+  const rest = (total?.reasons ?? []).map((r) => ({ ...r, count: beyond(r, "count"), passed_on: beyond(r, "passed_on") }));
+  return rest.filter((r) => r.count > 0).sort((a, b) => b.count - a.count);
 }
 
 /** The rows of a list, by a key. */

@@ -9,7 +9,7 @@ import { trafficHref } from "../routes";
 import type { Search } from "../search";
 import { type Store, useNaming, useStore } from "../store";
 import { narrowed, singles } from "../terms";
-import { type Counts, countsOf, DIMENSIONS, type Line, linesOf, reasonsBeyond, restOf, shareOf } from "../traffic";
+import { type Counts, countsOf, DIMENSIONS, type Line, linesOf, reasonsBeyond, reasonsWith, restOf, shareOf } from "../traffic";
 import { useChoices } from "./choices";
 import { useEjections } from "./ejections";
 import { useIncidents } from "./incidents";
@@ -36,6 +36,7 @@ export function countColumns<T>(of: (row: T) => Counts, noun: string, before?: (
   };
   return [
     ...compared("requests", noun, (c) => c.requests, exact),
+    column("client_errors", "Client errors", (c) => c.client_error, exact),
     column("rejected", "Rejected", (c) => c.rejected, exact),
     ...compared("failed", "Failed", (c) => c.failed, exact),
     column("share", "Failed share", (c) => shareOf(c, "failed"), ratio),
@@ -102,7 +103,7 @@ export function Breakdown({ store, answer, table, lines }: { store: Store; answe
   const columns: Column<Line>[] = [...names, ...figures];
   if (!answer.before) {
     columns.splice(by.length + 1, 0, partColumn(table === 0 ? (answer.course.total?.requests ?? 0) : lines.reduce((sum, l) => sum + l.requests, 0)), RATE);
-    columns.push({ key: "why", label: by.includes("reason") ? "Details" : "Main reason", sort: (l) => l.row.reasons?.[0]?.text, cell: (l) => <Why line={l} href={href} named={by.includes("reason")} all={table === 0 ? answer.course.total : undefined} /> });
+    columns.push({ key: "why", label: by.includes("reason") ? "Details" : "Main reason", sort: (l) => reasonsWith(l.row.reasons ?? [])[0]?.text, cell: (l) => <Why line={l} href={href} named={by.includes("reason")} all={table === 0 ? answer.course.total : undefined} /> });
   }
   if (!whole) columns.splice(by.length, 0, requestsTrend(trends, (l) => l.row));
   if ((by.join() === "consumer" && !Object.keys(question.filters).some((key) => /status|reason/.test(key))) || (question.idle && lines.some((l) => l.requests === 0))) columns.push(LAST_REQUEST);
@@ -142,7 +143,7 @@ const LAST_REQUEST: Column<Line> = {
 
 /** A line's most frequent reason. If the line is named after it, this says where it occurred. */
 function Why({ line, href, named, all }: { line: Line; all: TrafficRow | undefined; href: (filter: Search) => string; named: boolean }) {
-  const [top, ...others] = line.row.reasons ?? [];
+  const [top, ...others] = named ? (line.row.reasons ?? []) : reasonsWith(line.row.reasons ?? []);
   if (!top) return <span class="zero">{NONE}</span>;
   if (named) {
     const where = [top.status && `status ${top.status}`, top.node_count && plural(top.node_count, "node"), top.derived && "derived from the status"];

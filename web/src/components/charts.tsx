@@ -8,15 +8,17 @@ import type { Exemplar } from "../exemplars";
 import { between, clock, exact, ratio, seconds, short, span, when } from "../format";
 import { traceHref } from "../routes";
 import { managerNow, type Store, useEvents, useStore } from "../store";
-import { type Counts, KINDS, shareOf, type Step } from "../traffic";
+import { type Counts, KINDS, nameOfResult, shareOf, type Step } from "../traffic";
 import { plain } from "../words";
 import { useMedia, WALL } from "./media";
 import { type Dot, type Line, type Mark, Plot, PLOT_INSET, type PlotProps } from "./plot";
 
 const BEFORE: Line = { label: "before", stroke: "before", width: 1 };
-const COUNT_LINES: readonly Line[] = [...KINDS.map((kind) => ({ label: kind, stroke: kind, bar: true })), BEFORE];
+const COUNT_LINES: readonly Line[] = [...KINDS.map((kind) => ({ label: nameOfResult(kind), stroke: kind, bar: true })), BEFORE];
 const FAILED: Line = { label: "failed", stroke: "failed", bar: true };
 const FAILED_LINES = [FAILED, BEFORE];
+/** The legend has these only if they occur. */
+const RARE = ["abandoned", "client_error"];
 const QUANTILES = ["p99", "p95", "p50"] as const;
 const LATENCY_LINES: readonly Line[] = QUANTILES.map((q) => ({ label: q, stroke: q, ...(q === "p50" ? { dash: [4, 3] } : {}) }));
 
@@ -78,7 +80,7 @@ export function Charts({ store, title, noun, choice, steps, total, before, exemp
   const [at, earlier] = step ? [step, columns.earlier[hover ?? -1]] : [total, before?.total];
   const length = stepLength(steps);
   const shared = { ...axis, ...selection, marks, onHover: setHover };
-  const kinds = KINDS.filter((kind) => kind !== "abandoned" || total.abandoned > 0).map((kind) => ({ line: { label: kind, stroke: kind }, value: exact(Math.max(0, at[kind])) }));
+  const kinds = KINDS.filter((kind) => !RARE.includes(kind) || total[kind] > 0).map((kind) => ({ line: { label: nameOfResult(kind), stroke: kind }, value: exact(Math.max(0, at[kind])) }));
   const quantiles = QUANTILES.map((q) => ({ line: { label: q, stroke: q }, value: seconds(at.latency?.[q]) }));
   const compared = (value: (c: Counts) => string) => (earlier ? [{ line: BEFORE, value: value(earlier) }] : []);
   return (

@@ -8,13 +8,13 @@ import { exemplarsNeed } from "../exemplars";
 import { asDuration, between, change, exact, parseTime, plural, rate, ratio, seconds, when } from "../format";
 import { concerns, periodOf } from "../health";
 import { navigate } from "../navigate";
-import { type Answer, answerNeed, asUnderstood, countsCalls, type Question, questionOf } from "../question";
+import { type Answer, answerNeed, asUnderstood, countsCalls, type Question, questionOf, withResults } from "../question";
 import { remoteNotice } from "../remote";
 import type { Loaded } from "../resources";
 import { lengthOf, requestsHref, selectionOf, withKey, withoutZoom } from "../routes";
 import type { Search } from "../search";
 import { type Store, useData, useStore } from "../store";
-import { type Counts, countsOf, NO_CALLS, rangeOf, shareOf, type Step, stepsOf } from "../traffic";
+import { type Counts, countsOf, type Kind, NO_CALLS, rangeOf, reasonsWith, shareOf, type Step, stepsOf } from "../traffic";
 import { beginning, stepsSince } from "../young";
 import { Pending } from "./act";
 import { Charts } from "./charts";
@@ -128,18 +128,20 @@ function Tiles({ store, answer: { question, course }, total, last, before }: { s
     </div>
   );
   const count = (n: number | null | undefined): string => exact(n ?? 0);
-  const unserved = (kind: "rejected" | "failed", name: string) => {
-    const [top, ...others] = course.total?.reasons?.filter((r) => r.kind === kind) ?? [];
-    const detail = `${ratio(shareOf(total, kind))} · ${top?.text}${others.length > 0 ? ` +${others.length} more` : ""}`;
-    return tile(kind, <><span class={`swatch swatch-${kind}`} />{name}</>, (c) => c[kind], count, total[kind] > 0 ? detail : "none", { kind }, `List ${kind}`);
+  const unserved = (id: Kind, results: Kind[], name: string, link: string) => {
+    const sum = (c: Counts): number => results.reduce((n, result) => n + c[result], 0);
+    const [top, ...others] = reasonsWith(course.total?.reasons ?? [], results);
+    const share = shareOf({ ...total, [id]: sum(total) }, id);
+    const detail = `${ratio(share)} · ${top?.text}${others.length > 0 ? ` +${others.length} more` : ""}`;
+    return tile(id, <><span class={`swatch swatch-${id}`} />{name}</>, sum, count, sum(total) > 0 ? detail : "none", withResults(question, results), link);
   };
   const rates = last && last.to - last.from <= 60 ? `${rate(last.requests / (last.to - last.from))} in the last whole step` : `${rate(total.requests / lengthOf(rangeOf(course)))} over the whole range`;
   const { p50, p95 = 0, p99 } = total.latency ?? {};
   return (
     <dl class="tiles">
       {tile("requests", countsCalls(question) ? "Calls" : "Requests", (c) => c.requests, count, rates, {}, "List requests")}
-      {unserved("rejected", "Rejected")}
-      {unserved("failed", "Failed")}
+      {unserved("rejected", ["client_error", "rejected"], "Client errors and rejections", "List")}
+      {unserved("failed", ["failed"], "Failed", "List failed")}
       {tile("p95", "Latency, p95", (c) => c.latency?.p95, seconds, `p50 ${seconds(p50)} · p99\u00a0${seconds(p99)}`, { min: asDuration(p95) }, "List slower")}
     </dl>
   );

@@ -4,7 +4,7 @@ import { useEffect, useRef } from "preact/hooks";
 import { mayReadRequests } from "../access";
 import type { TrafficDifference } from "../api";
 import { asDuration, between, exact, seconds, span } from "../format";
-import { countsCalls, differencesPath, type Question } from "../question";
+import { countsCalls, differencesPath, type Question, withResults } from "../question";
 import { type Fixed, lengthOf, requestsHref, trafficHref, withKey, withWindow } from "../routes";
 import type { Search } from "../search";
 import { type Store, useData, useNaming, useStore } from "../store";
@@ -14,6 +14,7 @@ import { Pending } from "./act";
 
 function headline({ what, count, expected, slower_than }: TrafficDifference, noun: string): string {
   const amount = `${exact(Math.abs(count - expected))} ${count > expected ? "more" : "fewer"}`;
+  if (what === "client_error") return `${amount} client errors`;
   return `${amount} ${what === "requests" ? noun : what === "slow" ? `slower than ${seconds(slower_than)}` : what}`;
 }
 
@@ -24,7 +25,7 @@ export function Differences({ store, question, selected }: { store: Store; quest
   const panel = useRef<HTMLElement>(null);
   useEffect(() => void panel.current?.scrollIntoView({ block: "nearest" }), [selected.from, selected.to, got.state]);
   const requests = (d: TrafficDifference | undefined, filter: Search = {}) => {
-    const search = d?.slower_than ? { min: asDuration(d.slower_than) } : d && d.what !== "requests" ? { kind: d.what } : {};
+    const search = d?.slower_than ? { min: asDuration(d.slower_than) } : d && d.what !== "requests" ? withResults(question, [d.what]) : {};
     return mayReadRequests(store.state.me) && <a class="aside linkish" href={requestsHref({ ...narrowed(question.filters, filter), ...search }, selected)}>requests</a>;
   };
   return (

@@ -10,11 +10,11 @@ import type { Loaded } from "../resources";
 import { trafficHref, valuesOf } from "../routes";
 import { type Store, useNodeNames } from "../store";
 import { termsOf } from "../terms";
-import { countsOf, type Step, stepsOf } from "../traffic";
+import { countsOf, type Kind, type Step, stepsOf } from "../traffic";
 import { Charts } from "./charts";
 
-/** An incident's own chart outlives the short steps of the traffic. It does not tell failed requests from rejected ones. */
-function storedSteps({ points, step }: IncidentChart, kind: "failed" | "rejected") {
+/** An incident's own chart outlives the short steps of the traffic. It does not tell the results of unserved requests apart. */
+function storedSteps({ points, step }: IncidentChart, kind: Kind) {
   const total = countsOf(undefined);
   const steps = (points ?? []).map((p): Step => {
     const [to, requests, unserved] = [Date.parse(p.time) / 1000 + step / 2, p.requests * step, (p.failures ?? 0) * step];
@@ -22,6 +22,12 @@ function storedSteps({ points, step }: IncidentChart, kind: "failed" | "rejected
   });
   for (const s of steps) for (const key of ["requests", "served", kind] as const) total[key] += s[key];
   return { steps, total };
+}
+
+/** Only the title of an incident says what its clients got. */
+function resultOf({ title = "" }: IncidentDetail): Kind {
+  if (title.startsWith("Client errors")) return "client_error";
+  return title.startsWith("Rejected") ? "rejected" : "failed";
 }
 
 /** More names than this are only counted. */
@@ -37,7 +43,7 @@ export function IncidentCharts({ store, incident: i, got: { body, state } }: { s
   const visible = f.route || (i.requests ?? 0) >= requests / 100;
   const stored = requests > 0 && visible && (course?.step ?? 0) <= Math.max(1800, i.chart?.step ?? 0) ? undefined : i.chart;
   const drawn = useMemo(
-    () => (stored ? storedSteps(stored, i.title?.startsWith("Rejected") ? "rejected" : "failed") : course && { steps: stepsOf(course), total: countsOf(course.total) }),
+    () => (stored ? storedSteps(stored, resultOf(i)) : course && { steps: stepsOf(course), total: countsOf(course.total) }),
     [course, stored],
   );
   if (!drawn || (!body && state === "loading")) return null;

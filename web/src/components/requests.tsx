@@ -6,6 +6,7 @@ import { requestHref, traceHref, withKeys } from "../routes";
 import type { Search } from "../search";
 import { managerNow, type Store, useNodeNames } from "../store";
 import type { TraceView } from "../trace";
+import { nameOfResult, reasonOf } from "../traffic";
 import { useChoices } from "./choices";
 import { Shape, Time } from "./marks";
 import { Scatter } from "./scatter";
@@ -16,21 +17,21 @@ export function RequestTable({ store, requests, empty }: { store: Store; request
   const filter = (key: keyof Search, value: string | undefined, name = value) =>
     value ? <a href={withKeys(store.state.route.query, { trace_id: "", request_id: "", [key]: value })} title="Add this filter"><bdi>{name}</bdi></a> : NONE;
   const why = (r: KeptRequest) => (r.reason ? (
-    <>{filter("reason", r.reason, r.reason_text)}{r.backend && <> at {filter("backend", r.backend)}</>}{r.error && <> <code class="errortext">{r.error}</code></>}</>
+    <>{filter("reason", r.reason, reasonOf(r))}{r.backend && <> at {filter("backend", r.backend)}</>}{r.error && <> <code class="errortext">{r.error}</code></>}</>
   ) : <span class="aside">{r.slow ? "served, but unusually slow" : "served"}</span>);
   const columns: Column<KeptRequest>[] = [
-    { key: "path", label: "Request", sort: (r) => r.path, cell: (r) => <span title={r.path}><span class={`swatch swatch-${r.kind}`} title={r.kind} />{r.method} {r.path}</span> },
+    { key: "path", label: "Request", sort: (r) => r.path, cell: (r) => <span title={r.path}><span class={`swatch swatch-${r.result}`} title={nameOfResult(r.result ?? "")} />{r.method} {r.path}</span> },
     { key: "time", label: "Time", sort: (r) => parseTime(r.time), cell: (r) => <Time at={parseTime(r.time)} now={now} exact /> },
     { key: "status", label: "Status", num: true, sort: (r) => r.status, cell: (r) => r.status || NONE },
     { key: "duration", label: "Duration", unit: "seconds", num: true, sort: (r) => r.duration, raw: (r) => r.duration, cell: (r) => seconds(r.duration) },
-    { key: "reason", label: "Reason", wrap: true, sort: (r) => r.reason_text, cell: why },
+    { key: "reason", label: "Reason", wrap: true, sort: reasonOf, cell: why },
     { key: "consumer", label: "Consumer", sort: (r) => r.consumer, cell: (r) => <span class="message">{filter("consumer", r.consumer)}</span> },
     { key: "client", label: "Client", sort: (r) => r.client, cell: (r) => filter("client", r.client) },
     { key: "node", label: "Node", sort: (r) => nameOf(r.node ?? ""), cell: (r) => filter("node", r.node, nameOf(r.node ?? "")) },
   ];
   return (
     <div class="found">
-      <Scatter points={requests.map((r) => ({ name: `${r.method} ${r.path}`, href: requestHref(r), time: Date.parse(r.time), duration: r.duration, kind: r.kind ?? "served" }))} />
+      <Scatter points={requests.map((r) => ({ name: `${r.method} ${r.path}`, href: requestHref(r), time: Date.parse(r.time), duration: r.duration, kind: r.result ?? "served" }))} />
       <Table
         {...choices} caption="Requests" columns={columns.filter((c) => c.key !== "consumer" || requests.some((r) => r.consumer))} rows={requests}
         id={(r) => r.trace_id + r.span_id} testid={(r) => `request-row-${r.span_id}`} href={requestHref} empty={empty}
@@ -39,10 +40,18 @@ export function RequestTable({ store, requests, empty }: { store: Store; request
   );
 }
 
+const TRACE_TONES = { served: "good", client_error: "warn", failed: "bad" } as const;
+
+/** The span of a call that got a 4xx is an error, also if the client of the trace only got that 4xx. */
+function resultOfTrace(t: TraceView): keyof typeof TRACE_TONES {
+  if (t.errors === 0) return "served";
+  return t.status.startsWith("4") && !t.rows[0]?.failed ? "client_error" : "failed";
+}
+
 export function TraceTable({ store, traces, empty }: { store: Store; traces: readonly TraceView[]; empty: string }) {
   return (
     <div>
-      <Scatter points={traces.map((t) => ({ name: t.name, href: traceHref(t.id), time: t.start / 1000, duration: t.duration / 1e6, kind: t.errors > 0 ? "failed" : "served" }))} />
+      <Scatter points={traces.map((t) => ({ name: t.name, href: traceHref(t.id), time: t.start / 1000, duration: t.duration / 1e6, kind: resultOfTrace(t) }))} />
       <Table
         {...useChoices(store, true)} caption="Traces" columns={traceColumns(managerNow(store.state, Date.now()))} rows={traces} order={(a, b) => b.start - a.start}
         id={(t) => t.id} testid={(t) => `trace-row-${t.id}`} href={(t) => traceHref(t.id)} empty={empty}
@@ -53,7 +62,7 @@ export function TraceTable({ store, traces, empty }: { store: Store; traces: rea
 
 function traceColumns(now: number): Column<TraceView>[] {
   return [
-    { key: "name", label: "Trace", sort: (t) => t.name, cell: (t) => <><Shape tone={t.errors > 0 ? "bad" : "good"} /> {t.name}</> },
+    { key: "name", label: "Trace", sort: (t) => t.name, cell: (t) => <><Shape tone={TRACE_TONES[resultOfTrace(t)]} /> {t.name}</> },
     { key: "service", label: "Service", sort: (t) => t.service, cell: (t) => t.service },
     { key: "status", label: "Status", num: true, sort: (t) => Number(t.status), cell: (t) => <span class={Number(t.status) >= 500 ? "tone-bad" : undefined}>{t.status || "–"}</span> },
     { key: "duration", label: "Duration", unit: "seconds", num: true, sort: (t) => t.duration, raw: (t) => t.duration / 1e6, cell: (t) => seconds(t.duration / 1e6) },

@@ -2,6 +2,7 @@
 
 import { extent, logTicks, needsLog } from "../axis";
 import { seconds, when } from "../format";
+import { nameOfResult } from "../traffic";
 
 /** Times are Unix milliseconds, and durations seconds. */
 export function Scatter({ points }: { points: readonly { name: string; href: string; time: number; duration: number; kind: string }[] }) {
@@ -19,7 +20,7 @@ export function Scatter({ points }: { points: readonly { name: string; href: str
       <div class="field">
         {ticks.map((t) => <span key={t} class="tickline" style={{ top: `${y(t)}%` }} aria-hidden="true"><span>{seconds(t)}</span></span>)}
         {points.map((p) => (
-          <a key={p.href} class={`point swatch-${p.kind}`} href={p.href} tabIndex={-1} style={{ left: `${x(p.time)}%`, top: `${y(p.duration)}%` }} title={`${p.name}, ${seconds(p.duration)}, ${p.kind}`} />
+          <a key={p.href} class={`point swatch-${p.kind}`} href={p.href} tabIndex={-1} style={{ left: `${x(p.time)}%`, top: `${y(p.duration)}%` }} title={`${p.name}, ${seconds(p.duration)}, ${nameOfResult(p.kind)}`} />
         ))}
       </div>
       <figcaption><span>{when(from, Date.now(), true)}</span><span>{when(to, Date.now(), true)}</span></figcaption>

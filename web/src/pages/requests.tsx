@@ -16,9 +16,17 @@ import { type Store, useData, useStore } from "../store";
 import { selectsUnknown } from "../terms";
 import { viewTrace } from "../trace";
 
+const RESULTS: Record<string, string> = { "": "All", served: "Served", client_error: "Client errors", rejected: "Rejected", failed: "Failed" };
+
+/** A link can ask for several results, or for a rare one. That choice is then offered too. */
+function resultOptions(chosen: string): Record<string, string> {
+  const names = chosen.split(",").map((result) => RESULTS[result] ?? result);
+  return { ...RESULTS, [chosen]: names.join(" or ") };
+}
+
 export function RequestsPage({ store }: { store: Store }) {
   const { page, query } = useStore(store, (s) => s.route);
-  const { kind = "", service = "", operation = "", ...chips } = searchOf(query);
+  const { result = "", service = "", operation = "", ...chips } = searchOf(query);
   const traces = page === "traces";
   const [services, operations] = [useData(store, servicesPath).body?.data, useData(store, operationsPath(service)).body?.data];
   const options = (known: readonly string[] | null | undefined, chosen: string) => ({ chosen, options: Object.fromEntries(["", ...(known ?? []), chosen].map((name) => [name, name || "any"])) });
@@ -26,7 +34,7 @@ export function RequestsPage({ store }: { store: Store }) {
     <section class="grouped" aria-labelledby="title">
       <header class="bar"><h1 id="title">{traces ? "Traces" : "Requests"}</h1>{byID(chips) ? <span class="aside">An id is searched at any time.</span> : <WindowPicker store={store} />}</header>
       <Filters store={store} search={chips} hint={`An id, a name, a path, a client address, 5xx, >500ms${traces ? " or key=value" : " or slow"}`}>
-        <Choice store={store} label="Outcome" name="kind" chosen={kind} options={{ "": "All", served: "Served", rejected: "Rejected", failed: "Failed" }} also={{ failed: "" }} />
+        <Choice store={store} label="Result" name="result" chosen={result} options={resultOptions(result)} also={{ failed: "", kind: "", call_result: "" }} />
         {traces && <Select store={store} label="Service" name="service" {...options(services, service)} also={{ operation: "" }} />}
         {traces && (service || operation) && <Select store={store} label="Operation" name="operation" {...options(operations, operation)} />}
       </Filters>

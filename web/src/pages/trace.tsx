@@ -13,6 +13,7 @@ import { tracePath, traceRequestsPath } from "../resources";
 import { backendHref, consumerHref, endpointHref, nodeHref, requestsHref, traceHref, withKeys } from "../routes";
 import { managerNow, type Store, useData, useStore } from "../store";
 import { causeOf, drawn, errorOf, type SpanRow, tagOf, type TraceView, viewTrace } from "../trace";
+import { reasonOf } from "../traffic";
 
 const NO_NODES: Node[] = [];
 
@@ -78,10 +79,11 @@ const MOST_ERROR = 200;
 function Outcome({ r, cause }: { r: KeptRequest | undefined; cause: SpanRow | undefined }) {
   if (!r && !cause) return null;
   // The gateway's reason says more than the errors of its own span and its calls.
-  const behind = r?.reason && [cause, cause?.parent].some((s) => s?.span.spanID === r.span_id) ? undefined : cause;
+  const isOwn = r?.reason && [cause, cause?.parent].some((s) => s?.span.spanID === r.span_id);
+  const behind = isOwn || r?.result === "client_error" ? undefined : cause;
   const error = behind ? errorOf(behind.span) : "";
   return (
-    <div class={!r || r.kind === "failed" ? "note concern concern-bad" : r.reason || r.slow || cause ? "note concern" : "note concern good"} data-testid="outcome">
+    <div class={!r || r.result === "failed" ? "note concern concern-bad" : r.reason || r.slow || cause ? "note concern" : "note concern good"} data-testid="outcome">
       {behind && (
         <p class="sentence" data-testid="cause">
           In <bdi>{behind.service}</bdi>, <bdi>{behind.span.operationName}</bdi>{behind.calls && <> to <bdi>{behind.calls}</bdi></>} failed
@@ -100,7 +102,7 @@ function RequestOutcome({ r, leads }: { r: KeptRequest; leads: boolean }) {
     <>
       <p class={leads ? "sentence" : undefined}>
         {r.method} {r.path} got {r.status || "no response"}
-        {r.reason ? <>: <strong>{r.reason_text}</strong></> : r.slow && `, but took an unusually long ${seconds(r.duration)}`}
+        {r.reason ? <>: <strong>{reasonOf(r)}</strong></> : r.slow && `, but took an unusually long ${seconds(r.duration)}`}
         {r.backend && <> at <a href={backendHref(r.backend)}>{r.backend}</a></>}.
       </p>
       {r.error && <p><code>{r.error}</code></p>}

@@ -66,7 +66,7 @@ export function TrafficPage({ store }: { store: Store }) {
 
 /** The parts of a table that can be shown alone, by the key show. */
 const PARTS: Record<string, { label: string; keep: (l: Line) => boolean }> = {
-  failing: { label: "Failed or rejected", keep: (l) => l.served < l.requests },
+  failing: { label: "Not served", keep: (l) => l.served < l.requests },
   new: { label: "New", keep: (l) => l.row.new === true },
   quiet: { label: "Without requests", keep: (l) => l.requests === 0 },
 };
