@@ -176,10 +176,16 @@ func (c count) deviations(p pair) float64 {
 func (c count) explain(total pair, values []pair, calls bool) []api.DifferingValue {
 	expected, got := c.of(total)
 	change, found := got-expected, []api.DifferingValue{}
+	converted := convertedShare(total, values)
 	for _, v := range values {
 		expected, got := c.of(v)
 		if v.by == "backend" && !calls && c.isResult {
-			got += c.correction(v, total)
+			// A backend's counts are calls, but they must explain the results of requests.
+			if c == clientErrors {
+				got -= converted * v.clientErrorRise()
+			} else {
+				got += converted * v.clientErrorRise()
+			}
 		}
 		share, usual := min((got-expected)/change, 1), float64(v.before.Requests)/float64(max(total.before.Requests, 1))
 		if total.before.Requests == 0 {
@@ -200,18 +206,21 @@ func (c count) explain(total pair, values []pair, calls bool) []api.DifferingVal
 	return found[:min(len(found), maxValues)]
 }
 
-// correction returns what to add to a backend's count, so that it explains the results of requests. If the
-// backend's 4xx have risen by more than all clients' have, the gateways have turned the excess into failures.
-func (c count) correction(backend, total pair) float64 {
-	rise := func(p pair) float64 {
-		expected, got := clientErrors.of(p)
-		return max(0, got-expected)
+// clientErrorRise returns how many more client errors a pair has than expected.
+func (p pair) clientErrorRise() float64 {
+	expected, got := clientErrors.of(p)
+	return max(0, got-expected)
+}
+
+// convertedShare returns the part of the backends' added 4xx that no client got. The gateways have turned those into failures.
+func convertedShare(total pair, values []pair) float64 {
+	ofBackends := 0.0
+	for _, v := range values {
+		if v.by == "backend" {
+			ofBackends += v.clientErrorRise()
+		}
 	}
-	notPassedOn := max(0, rise(backend)-rise(total))
-	if c == clientErrors {
-		return -notPassedOn
-	}
-	return notPassedOn
+	return max(0, ofBackends-total.clientErrorRise()) / max(ofBackends, 1)
 }
 
 // selectable reports whether a filter can name the value.
