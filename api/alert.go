@@ -61,6 +61,8 @@ type AlertReceiver struct {
 	LastDelivery time.Time `json:"last_delivery,omitzero"`
 	// Error says why the last attempt failed. It is empty after a success.
 	Error string `json:"error,omitempty"`
+	// Notice says what a test message lacked, such as a link. Only the outcome of a test has it.
+	Notice string `json:"notice,omitempty"`
 }
 
 // Alerts calls GET /v1/alerts.

@@ -16,6 +16,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/auth/secreturl"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit/pagerduty"
 	"github.com/binnacle-project/binnacle/state"
@@ -231,7 +232,7 @@ func TestPagerDutyAcrossKeys(t *testing.T) {
 func TestExplanationQuotesNoSecret(t *testing.T) {
 	req := httptest.NewRequest(http.MethodPost, "https://chat.test/hooks/hidden?sig=signed", nil)
 	for body, want := range map[string]string{"channel_is_archived\n": "channel_is_archived", "no hook hidden": "", "bad: signed": "", "unknown routed": "", "<html>": ""} {
-		if got := explanation(body, req, "routed"); got != want {
+		if got := secreturl.Explanation(body, req, "routed"); got != want {
 			t.Errorf("%q: got %q; want %q", body, got, want)
 		}
 	}

@@ -62,11 +62,15 @@ func (m message) email(from, to netmail.Address) *mail.Msg {
 	msg.SetDateWithValue(m.now)
 	msg.SetMessageIDWithValue(n.mailID() + domain)
 	subject := t.Subject
+	// Some servers replace the Message-ID. All mails refer to one root, which keeps them together even then.
+	references := "<" + t.ID + ".thread" + domain + ">"
 	if t.ID != n.mailID() {
+		first := "<" + t.ID + domain + ">"
 		subject = "Re: " + subject
-		msg.SetGenHeader(mail.HeaderInReplyTo, "<"+t.ID+domain+">")
-		msg.SetGenHeader(mail.HeaderReferences, "<"+t.ID+domain+">")
+		references += " " + first
+		msg.SetGenHeader(mail.HeaderInReplyTo, first)
 	}
+	msg.SetGenHeader(mail.HeaderReferences, references)
 	msg.Subject(literalHeader(subject))
 	msg.SetUserAgent("binnacle/" + binnacle.Version)
 	msg.SetGenHeader("Auto-Submitted", "auto-generated") // This prevents out-of-office replies.

@@ -108,7 +108,7 @@ func TestIncidentIsOneThread(t *testing.T) {
 		}
 		ids[id] = true
 	}
-	if m := next(critical, api.Incident{ID: "8"}, "CRITICAL"); m.Header.Get("References") != "" {
+	if m := next(critical, api.Incident{ID: "8"}, "CRITICAL"); strings.Contains(m.Header.Get("References"), first.Header.Get("References")) {
 		t.Errorf("another incident continues the thread: %v", m.Header)
 	}
 }

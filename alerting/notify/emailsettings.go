@@ -23,6 +23,9 @@ type EmailSettings struct {
 	URL string
 	// User and PasswordFile are the login; both or neither. The file is read for each mail.
 	User, PasswordFile string
+	// HELO is the name with which the manager greets the server. Empty means the host name if that
+	// has a domain, and otherwise the domain of From.
+	HELO string
 }
 
 // The schemes of EmailSettings.URL.
@@ -36,9 +39,10 @@ var defaultSMTPPorts = map[string]string{schemeSTARTTLS: "587", schemeTLS: "465"
 
 // A mailbox is one recipient, and the way to reach it.
 type mailbox struct {
-	from, to           mail.Address
-	server             url.URL // It always has a port.
-	user, passwordFile string
+	from, to mail.Address
+	server   url.URL // It always has a port.
+	helo     string
+	login    *mailLogin // All mailboxes share it. It is nil without a user.
 }
 
 // targets returns one target for each address.
@@ -63,6 +67,10 @@ func (s EmailSettings) targets() ([]target, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--alert-email-from: want the sender's address, such as binnacle@example.com: %w", err)
 	}
+	if s.HELO != "" && !isHELOName(s.HELO) {
+		return nil, fmt.Errorf("--alert-smtp-helo %q: want a full host name such as binnacle.example.com, or an address such as [192.0.2.1]", s.HELO)
+	}
+	login := newMailLogin(s.User, s.PasswordFile)
 	var all []target
 	for _, list := range s.To {
 		addresses, err := mail.ParseAddressList(list)
@@ -73,7 +81,7 @@ func (s EmailSettings) targets() ([]target, error) {
 			if slices.ContainsFunc(all, func(t target) bool { return t.mailbox.to.Address == to.Address }) {
 				continue
 			}
-			box := mailbox{from: *from, to: *to, server: *server, user: s.User, passwordFile: s.PasswordFile}
+			box := mailbox{from: *from, to: *to, server: *server, helo: s.HELO, login: login}
 			all = append(all, target{format: formatEmail, mailbox: box})
 		}
 	}
@@ -115,17 +123,4 @@ func parseSMTPURL(text string) (*url.URL, error) {
 		return nil, errors.New("port 465 expects TLS from the start: use smtps://")
 	}
 	return u, nil
-}
-
-// readPassword returns the one line of a file. Unlike a token, it may have spaces.
-func readPassword(path string) (string, error) {
-	text, err := readSecretFile(path)
-	if err != nil {
-		return "", err
-	}
-	password := strings.Trim(text, "\r\n")
-	if password == "" || strings.ContainsAny(password, "\r\n") || len(text) == maxSecretBytes {
-		return "", fmt.Errorf("%s: want exactly one line", path)
-	}
-	return password, nil
 }

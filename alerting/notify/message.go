@@ -26,7 +26,7 @@ func forPeople(format string) bool { return format != formatAlertmanager && form
 
 // isChat reports whether a format shows each message beside the earlier ones, as a mailbox does too.
 func isChat(format string) bool {
-	return format == formatSlack || format == formatTeams || format == formatEmail
+	return format == formatSlack || format == formatTeams || format == formatEmail || format == formatDiscord || format == formatTelegram
 }
 
 // formats make the JSON body of a request.
@@ -36,6 +36,8 @@ var formats = map[string]func(message) any{
 	formatSlack:        message.slack,
 	formatTeams:        message.teams,
 	formatPagerDuty:    message.pagerDuty,
+	formatDiscord:      message.discord,
+	formatTelegram:     message.telegram,
 }
 
 // message is what one request tells.

@@ -1,5 +1,5 @@
 // Package notify delivers alerts to Alertmanagers, to PagerDuty, to mailboxes, and to webhooks for Slack,
-// Teams and plain JSON. It is told which alerts fire, and holds a conversation about each
+// Teams, Discord, Telegram and plain JSON. It is told which alerts fire, and holds a conversation about each
 // with each receiver: a start, perhaps an escalation, episodes and repeats, and an end. Schedules and
 // chains of escalation are left to the receivers.
 //
@@ -14,6 +14,7 @@ import (
 	"log/slog"
 	"maps"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 
@@ -88,6 +89,7 @@ func Open(o Options) (*Notifier, error) {
 	if err := format.Check("alerts", o.Dir, formatVersion); err != nil {
 		return nil, err
 	}
+	o.Email.warnOfPassword(o.Log)
 	n := &Notifier{opts: o}
 	if o.Store != nil {
 		// A manager that has lost the lead, or was cut off, still has to store what it sent.
@@ -166,18 +168,34 @@ func (n *Notifier) Test(ctx context.Context, actor string) []api.AlertReceiver {
 	test := entry{Alert: n.withLabels(api.Alert{
 		// Without the time, Alertmanager would take a second test for the first.
 		Labels:      map[string]string{"alertname": "BinnacleTest", "severity": string(api.Warning), "sent": now.Format(time.RFC3339)},
-		Annotations: map[string]string{"summary": "Test alert from Binnacle", "description": actor + " sent it. Nothing is wrong."},
+		Annotations: map[string]string{"summary": "Test alert from Binnacle", "description": n.testDescription(actor)},
 		Since:       now,
 	})}
 	list := make([]api.AlertReceiver, len(n.receivers))
+	for _, r := range n.receivers {
+		r.target.mailbox.login.allowAttempt()
+	}
 	var wg sync.WaitGroup
 	for i, r := range n.receivers {
 		wg.Go(func() {
 			err := r.deliver(ctx, []notice{{test, stepStart}})
 			list[i] = r.status()
 			list[i].Error = errorText(err)
+			list[i].Notice = n.testNotice()
 		})
 	}
 	wg.Wait()
 	return list
+}
+
+// testNotice says what a test message lacks, or returns "".
+func (n *Notifier) testNotice() string {
+	if n.opts.PageURL != "" {
+		return ""
+	}
+	return "Messages have no link to their incident: set --alert-page-url."
+}
+
+func (n *Notifier) testDescription(actor string) string {
+	return strings.TrimSpace(actor + " sent it. Nothing is wrong. " + n.testNotice())
 }

@@ -1,16 +1,11 @@
 package notify
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
-	"io"
 	"log/slog"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -18,16 +13,14 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
-	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/auth/redact"
+	"github.com/binnacle-project/binnacle/internal/auth/secreturl"
 	"github.com/binnacle-project/binnacle/internal/storage/mirror"
 	"github.com/binnacle-project/binnacle/internal/wait/retry"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 )
 
 const (
-	requestTimeout = 10 * time.Second
 	// maxBatch bounds the alerts of one request to a few hundred KB.
 	maxBatch = 500
 	// The pause after a failure doubles from firstPause up to maxPause. A receiver may
@@ -51,6 +44,7 @@ type receiver struct {
 	log    *slog.Logger
 	client *http.Client
 	wake   chan struct{}
+	pace   pacer
 
 	sent, failures, dropped *metrics.Counter
 
@@ -64,17 +58,14 @@ type receiver struct {
 	queue        queue
 	lastDelivery time.Time
 	lastErr      error
+	unconfirmed  unconfirmed
 }
 
 func newReceiver(name string, t target, o Options) *receiver {
 	r := &receiver{
 		name: name, target: t, opts: o, log: o.Log.With("component", "alerts", "receiver", name),
 		wake: make(chan struct{}, 1), queue: queue{},
-		client: &http.Client{
-			Transport: o.Transport, Timeout: requestTimeout,
-			// A redirected POST becomes a GET, whose 200 would pass for a delivery.
-			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-		},
+		client:   secreturl.NewClient(o.Transport, o.timeout()),
 		sent:     o.Metrics.NewCounter(`binnacle_alerts_sent_total{receiver="` + name + `"}`),
 		failures: o.Metrics.NewCounter(`binnacle_alerts_send_failures_total{receiver="` + name + `"}`),
 		dropped:  o.Metrics.NewCounter(`binnacle_alerts_dropped_total{receiver="` + name + `"}`),
@@ -149,6 +140,8 @@ func (r *receiver) flush(ctx context.Context) (soon bool, err error) {
 		size, pause = 1, pagerDutyPause
 	case formatEmail:
 		size, pause = 1, mailPause
+	case formatDiscord, formatTelegram:
+		size, pause = maxChatAlerts, chatLimits[r.target.format].pause
 	}
 	// A mail whose content is rejected lets the others pass, and is tried again in the next round.
 	rejected := map[string]bool{}
@@ -160,10 +153,11 @@ func (r *receiver) flush(ctx context.Context) (soon bool, err error) {
 		if rejection != nil {
 			due = slices.DeleteFunc(due, func(n notice) bool { return rejected[keyOf(n.Alert, formatEmail)] })
 		}
+		due = r.withoutUnconfirmed(due)
 		if len(due) == 0 {
 			return soon, rejection
 		}
-		batch := due[:min(len(due), size)]
+		batch := r.fitting(due[:min(len(due), size)])
 		err := r.deliver(ctx, batch)
 		if refused, ok := errors.AsType[*refusal](err); ok && refused.status == http.StatusBadRequest && r.target.format == formatPagerDuty {
 			r.putAside(batch[0], key)
@@ -244,6 +238,7 @@ func (r *receiver) deliver(ctx context.Context, batch []notice) error {
 		r.log.Info("alert delivery has recovered")
 	}
 	r.lastErr = err
+	r.noteOutcomeLocked(batch, err)
 	if err != nil {
 		r.failures.Inc()
 		return err
@@ -259,85 +254,4 @@ func (r *receiver) deliver(ctx context.Context, batch []notice) error {
 		}
 	}
 	return nil
-}
-
-// post sends one message. Viewers read its errors, so they hold no URL and no key.
-func (r *receiver) post(ctx context.Context, key string, batch []notice) error {
-	m := message{receiver: r.name, routingKey: key, page: r.opts.PageURL, alerts: batch, now: time.Now().UTC()}
-	if r.target.format == formatEmail {
-		return r.target.mailbox.send(ctx, m)
-	}
-	req, err := r.request(ctx, m)
-	if err != nil {
-		return withoutURL(err)
-	}
-	resp, err := r.client.Do(req)
-	if err != nil {
-		return withoutURL(err)
-	}
-	defer resp.Body.Close()
-	body, _ := io.ReadAll(io.LimitReader(resp.Body, 4<<10)) // the status decides
-	if resp.StatusCode/100 == 2 {
-		return nil
-	}
-	return &refusal{resp.StatusCode, retry.After(resp.Header, maxRetryAfter), explanation(string(body), req, key)}
-}
-
-// explanation returns what a receiver says about its refusal, such as channel_is_archived. It
-// returns "" for a web page, and for a text that quotes a part of the URL or a credential.
-func explanation(body string, req *http.Request, key string) string {
-	const minSecret, maxText = 6, 200
-	sent := strings.Join([]string{req.URL.User.String(), req.URL.Path, req.URL.RequestURI(), req.Header.Get("Authorization"), key}, " ")
-	for part := range strings.FieldsFuncSeq(sent, func(r rune) bool { return strings.ContainsRune(" /?&=:%", r) }) {
-		if len(part) >= minSecret && strings.Contains(body, part) {
-			return ""
-		}
-	}
-	if body = strings.Join(strings.Fields(body), " "); strings.ContainsAny(body, "</") {
-		return ""
-	}
-	return binnacle.Line(redact.Masker{}.Line(body, maxText))
-}
-
-func (r *receiver) request(ctx context.Context, m message) (*http.Request, error) {
-	u, err := r.target.address()
-	if err != nil {
-		return nil, err
-	}
-	body, err := json.Marshal(formats[r.target.format](m))
-	if err != nil {
-		return nil, err
-	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, u.String(), bytes.NewReader(body))
-	if err != nil {
-		return nil, err
-	}
-	req.Header.Set("Content-Type", "application/json")
-	req.Header.Set("User-Agent", "binnacle/"+binnacle.Version)
-	if r.target.tokenFile != "" {
-		token, err := readSecret(r.target.tokenFile)
-		if err != nil {
-			return nil, err
-		}
-		req.Header.Set("Authorization", "Bearer "+token)
-	}
-	return req, nil
-}
-
-func withoutURL(err error) error {
-	if e, ok := errors.AsType[*url.Error](err); ok {
-		return e.Err
-	}
-	return err
-}
-
-// refusal is an answer other than 2xx.
-type refusal struct {
-	status      int
-	retryAfter  time.Duration
-	explanation string
-}
-
-func (r *refusal) Error() string {
-	return strings.TrimSuffix(fmt.Sprintf("the response was %d %s: %s", r.status, http.StatusText(r.status), r.explanation), ": ")
 }

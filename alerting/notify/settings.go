@@ -1,22 +1,28 @@
 package notify
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 	"time"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
+	"github.com/binnacle-project/binnacle/internal/auth/secretfile"
+	"github.com/binnacle-project/binnacle/internal/auth/secreturl"
 )
 
 // DefaultRepeat is the default of Settings.Repeat, and that of Alertmanager.
 const DefaultRepeat = 4 * time.Hour
+
+// DefaultTimeout is the default of Settings.Timeout. Mail servers delay their greeting and scan a
+// mail before they take it, and some webhooks do their work before they respond.
+const DefaultTimeout = 30 * time.Second
+
+// maxTimeout is the upper bound of Settings.Timeout.
+const maxTimeout = 5 * time.Minute
 
 // Settings are what an operator chooses.
 type Settings struct {
@@ -24,7 +30,7 @@ type Settings struct {
 	Alertmanagers         []string
 	AlertmanagerTokenFile string
 	// Webhooks have the form [FORMAT=]URL, and WebhookFiles [FORMAT=]FILE, where the
-	// file holds the URL. FORMAT is slack, teams or json, the default.
+	// file holds the URL. FORMAT is slack, teams, discord, telegram or json, the default.
 	Webhooks, WebhookFiles []string
 	// PagerDutyKeyFiles each hold the integration key of a service. They need PagerDutyURL.
 	PagerDutyKeyFiles []string
@@ -37,6 +43,8 @@ type Settings struct {
 	// Repeat is the time after which a webhook is told again of an alert that still
 	// fires; 0 means never.
 	Repeat time.Duration
+	// Timeout bounds one request to a receiver, or one session with the mail server; 0 means DefaultTimeout.
+	Timeout time.Duration
 	// PageURL is where browsers reach the manager. Messages link to it if it is set.
 	PageURL string
 }
@@ -49,6 +57,8 @@ func (s Settings) Validate() error {
 	}
 	return err
 }
+
+func (s Settings) timeout() time.Duration { return cmp.Or(s.Timeout, DefaultTimeout) }
 
 // target is where a receiver is and what it reads. Files are read for each request,
 // so a secret can be replaced without a restart.
@@ -71,7 +81,7 @@ func (t target) routingKey() (string, error) {
 	if t.format != formatPagerDuty {
 		return "", nil
 	}
-	key, err := readSecret(t.keyFile)
+	key, err := secretfile.Word(t.keyFile)
 	if err == nil && len(key) != routingKeyLength {
 		return "", fmt.Errorf("%s has %d characters: want the %d of an integration key for the Events API v2", t.keyFile, len(key), routingKeyLength)
 	}
@@ -93,11 +103,11 @@ func (s Settings) targets() ([]target, error) {
 	}
 	for i, w := range s.Webhooks {
 		format, u := splitFormat(w)
-		add("--alert-webhook [slack=|teams=|json=]URL", i, target{format: format, url: u})
+		add("--alert-webhook [discord=|telegram=|slack=|teams=|json=]URL", i, target{format: format, url: u})
 	}
 	for i, w := range s.WebhookFiles {
 		format, file := splitFormat(w)
-		add("--alert-webhook-file [slack=|teams=|json=]FILE", i, target{format: format, urlFile: file})
+		add("--alert-webhook-file [discord=|telegram=|slack=|teams=|json=]FILE", i, target{format: format, urlFile: file})
 	}
 	for i, file := range s.PagerDutyKeyFiles {
 		t := target{format: formatPagerDuty, url: s.PagerDutyURL, keyFile: file}
@@ -110,15 +120,18 @@ func (s Settings) targets() ([]target, error) {
 	all = append(all, mailboxes...)
 	errs = append(errs, err)
 	if s.AlertmanagerTokenFile != "" {
-		if _, err := readSecret(s.AlertmanagerTokenFile); err != nil {
+		if _, err := secretfile.Word(s.AlertmanagerTokenFile); err != nil {
 			errs = append(errs, fmt.Errorf("--alertmanager-token-file: %w", err))
 		}
 	}
 	if s.Repeat != 0 && s.Repeat < time.Minute {
 		errs = append(errs, fmt.Errorf("--alert-repeat %v: want at least 1m, or 0 for never", s.Repeat))
 	}
+	if s.timeout() < time.Second || s.timeout() > maxTimeout {
+		errs = append(errs, fmt.Errorf("--alert-timeout %v: want 1s to %v", s.Timeout, maxTimeout))
+	}
 	if s.PageURL != "" {
-		if _, err := parseURL(s.PageURL); err != nil {
+		if _, err := secreturl.Parse(s.PageURL); err != nil {
 			errs = append(errs, fmt.Errorf("--alert-page-url: %w", err))
 		}
 	}
@@ -128,7 +141,7 @@ func (s Settings) targets() ([]target, error) {
 func splitFormat(s string) (format, rest string) {
 	format, rest, _ = strings.Cut(s, "=")
 	switch format = strings.ToLower(format); format {
-	case formatSlack, formatTeams, formatJSON:
+	case formatSlack, formatTeams, formatDiscord, formatTelegram, formatJSON:
 		return format, rest
 	}
 	return formatJSON, s
@@ -143,53 +156,21 @@ func (t target) address() (u *url.URL, err error) {
 	}
 	text := t.url
 	if t.urlFile != "" {
-		if text, err = readSecret(t.urlFile); err != nil {
+		if text, err = secretfile.Word(t.urlFile); err != nil {
 			return nil, err
 		}
 	}
-	if u, err = parseURL(text); err != nil {
+	if u, err = secreturl.Parse(text); err != nil {
 		return nil, err
 	}
 	if t.format == formatAlertmanager && !strings.HasSuffix(u.Path, alertmanagerPath) {
 		u = u.JoinPath(alertmanagerPath)
 	}
-	return u, nil
-}
-
-func parseURL(text string) (*url.URL, error) {
-	u, err := url.Parse(text)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" {
-		return nil, errors.New("want a URL that begins with http:// or https:// and a host")
+	switch t.format {
+	case formatDiscord:
+		return confirmedByDiscord(u), nil
+	case formatTelegram:
+		return u, checkTelegramURL(u)
 	}
 	return u, nil
-}
-
-// maxSecretBytes is far more than any URL or token needs.
-const maxSecretBytes = 16 << 10
-
-// readSecret returns the one line of a file in UTF-8 or UTF-16.
-func readSecret(path string) (string, error) {
-	text, err := readSecretFile(path)
-	if err != nil {
-		return "", err
-	}
-	words := strings.Fields(text)
-	if len(words) != 1 || len(text) == maxSecretBytes {
-		return "", fmt.Errorf("%s: want exactly one line, without spaces", path)
-	}
-	return words[0], nil
-}
-
-// readSecretFile returns up to maxSecretBytes of a file, as UTF-8.
-func readSecretFile(path string) (string, error) {
-	if strings.Contains(path, "://") {
-		return "", errors.New("want a file name, not a URL")
-	}
-	f, err := os.Open(path)
-	if err != nil {
-		return "", err
-	}
-	defer f.Close()
-	b, err := io.ReadAll(io.LimitReader(transform.NewReader(f, unicode.BOMOverride(transform.Nop)), maxSecretBytes))
-	return string(b), err
 }

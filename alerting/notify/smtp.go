@@ -6,15 +6,17 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/textproto"
+	"os"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/wneessen/go-mail"
+	"github.com/wneessen/go-mail/smtp"
 )
 
 const (
-	// mailTimeout bounds a whole session. Servers delay their greeting, and scan a mail before they take it.
-	mailTimeout = 20 * time.Second
 	// mailPause spreads the mails of many alerts, because servers limit their rate.
 	mailPause = 500 * time.Millisecond
 	// maxSMTPErrorBytes bounds what is shown of a server's response.
@@ -24,67 +26,107 @@ const (
 // errMailRejected means that a server has refused the content of one mail. It may take others.
 var errMailRejected = errors.New("the server rejected the mail")
 
+// A mailSession is a connection that is ready for a mail.
+type mailSession struct {
+	client   *mail.Client
+	conn     *smtp.Client
+	password string
+}
+
 // send delivers a message with one notice. Viewers read its errors, so they hold no password.
-func (b mailbox) send(ctx context.Context, m message) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, mailTimeout)
+func (b mailbox) send(ctx context.Context, m message, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	var password string
-	if b.user != "" {
-		password, err = readPassword(b.passwordFile)
-		if err != nil {
-			return err
-		}
+	var s mailSession
+	err := b.login.attempt(ctx, func(password string) (err error) {
+		s, err = b.connect(ctx, password)
+		return err
+	})
+	if err != nil && ctx.Err() != nil {
+		return fmt.Errorf("the server has not taken the mail within %v: check the port, and use smtps:// if it expects TLS from the start", timeout)
 	}
-	client, err := b.client(ctx, password)
 	if err != nil {
 		return err
 	}
 	msg := m.email(b.from, b.to)
-	err = client.DialAndSendWithContext(ctx, msg)
-	switch {
-	case err == nil, msg.IsDelivered(): // A session that ends badly must not send the mail twice.
+	err = s.client.SendWithSMTPClient(s.conn, msg)
+	timedOut := ctx.Err() != nil
+	_ = s.client.CloseWithSMTPClient(s.conn) // A session that ends badly must not send the mail twice.
+	if err == nil || msg.IsDelivered() {
 		return nil
-	case ctx.Err() != nil:
-		return fmt.Errorf("the server has not taken the mail within %v: check the port, and use smtps:// if it expects TLS from the start", mailTimeout)
 	}
-	text := err.Error()
-	if password != "" {
-		text = strings.ReplaceAll(text, password, "…")
+	if timedOut {
+		return timeoutError(timeout)
 	}
-	text = clip(text, maxSMTPErrorBytes)
 	if failed, ok := errors.AsType[*mail.SendError](err); ok && failed.Reason == mail.ErrSMTPDataClose && failed.ErrorCode() >= 500 {
-		return fmt.Errorf("%w: %s", errMailRejected, text)
+		return fmt.Errorf("%w: %s", errMailRejected, s.describe(err))
 	}
-	return errors.New(text)
+	return errors.New(s.describe(err))
 }
 
-// client returns a client whose connection is closed when ctx ends. The library's own would
+// describe returns the text of an error without the password, which a server may quote.
+func (s mailSession) describe(err error) string {
+	text := err.Error()
+	if password := strings.TrimSpace(s.password); password != "" {
+		text = strings.ReplaceAll(text, password, "…")
+	}
+	return clip(text, maxSMTPErrorBytes)
+}
+
+// connect greets the server and logs in. The connection is closed when ctx ends. The library's own would
 // outlast both the context and a failed login.
-func (b mailbox) client(ctx context.Context, password string) (*mail.Client, error) {
-	dial := func(context.Context, string, string) (net.Conn, error) {
-		conn, err := new(net.Dialer).DialContext(ctx, "tcp", b.server.Host)
-		if err != nil {
-			return nil, err
-		}
-		context.AfterFunc(ctx, func() { _ = conn.Close() })
-		if b.server.Scheme == schemeTLS {
-			return tls.Client(conn, &tls.Config{ServerName: b.server.Hostname()}), nil
-		}
-		return conn, nil
+func (b mailbox) connect(ctx context.Context, password string) (s mailSession, err error) {
+	s.password = password
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", b.server.Host)
+	if err != nil {
+		return s, err
+	}
+	context.AfterFunc(ctx, func() { _ = conn.Close() })
+	s.client, err = mail.NewClient(b.server.Hostname(), b.clientOptions(conn, password)...)
+	if err != nil {
+		return s, err
+	}
+	s.conn, err = s.client.DialToSMTPClientWithContext(ctx)
+	if isLoginRefusal(err) {
+		return s, fmt.Errorf("%w: %s", errLoginRefused, s.describe(errors.Unwrap(err)))
+	}
+	if err != nil {
+		return s, errors.New(s.describe(err))
+	}
+	return s, nil
+}
+
+// isLoginRefusal reports whether a server has responded to AUTH with a permanent failure. The library
+// names the failed command only in the text of its error.
+func isLoginRefusal(err error) bool {
+	reply, ok := errors.AsType[*textproto.Error](err)
+	return ok && reply.Code >= 500 && strings.HasPrefix(err.Error(), "SMTP AUTH failed")
+}
+
+func (b mailbox) clientOptions(conn net.Conn, password string) []mail.Option {
+	if b.server.Scheme == schemeTLS {
+		conn = tls.Client(conn, &tls.Config{ServerName: b.server.Hostname()})
 	}
 	startTLS := mail.NoTLS
 	if b.server.Scheme == schemeSTARTTLS {
 		startTLS = mail.TLSMandatory
 	}
+	host, _ := os.Hostname() // heloName passes over an empty one
 	options := []mail.Option{
-		mail.WithDialContextFunc(dial),
+		mail.WithDialContextFunc(func(context.Context, string, string) (net.Conn, error) { return conn, nil }),
+		mail.WithHELO(b.heloName(host, conn.LocalAddr())),
 		mail.WithTLSPolicy(startTLS),
-		mail.WithTimeout(2 * mailTimeout), // The context ends first.
+		mail.WithTimeout(2 * maxTimeout), // The context ends first.
 	}
-	if b.user != "" {
+	// A relay may bounce a mail that asks for SMTPUTF8, if the next server lacks it.
+	needsUTF8 := strings.ContainsFunc(b.from.Address+b.to.Address, func(r rune) bool { return r > unicode.MaxASCII })
+	if !needsUTF8 {
+		options = append(options, mail.WithoutSMTPUTF8())
+	}
+	if b.login != nil {
 		// Many servers offer further mechanisms that their accounts cannot use.
 		preferred := mail.WithOpportunisticSMTPAuth(mail.SMTPAuthPlain, mail.SMTPAuthLogin)
-		options = append(options, preferred, mail.WithUsername(b.user), mail.WithPassword(password))
+		options = append(options, preferred, mail.WithUsername(b.login.user), mail.WithPassword(password))
 	}
-	return mail.NewClient(b.server.Hostname(), options...)
+	return options
 }

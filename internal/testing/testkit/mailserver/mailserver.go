@@ -14,6 +14,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/emersion/go-sasl"
@@ -34,18 +35,24 @@ type Server struct {
 	// CAFile holds its certificate, which names 127.0.0.1 and is the same for all servers.
 	CAFile string
 	Mails  <-chan Mail
+	// Logins counts the attempts to log in.
+	Logins *atomic.Int64
 }
 
 // Mail is a mail whose subject and body are decoded.
 type Mail struct {
 	Header        mail.Header
 	Subject, Body string
+	// HELO is the name with which the client has greeted.
+	HELO string
 }
 
-// Answers reports whether mail programs show m in the thread of first.
+// Answers reports whether mail programs show m in the thread of first. They share a reference, so that
+// also holds behind a server that replaces each Message-ID.
 func (m Mail) Answers(first Mail) bool {
 	id := first.Header.Get("Message-ID")
-	refers := m.Header.Get("In-Reply-To") == id && m.Header.Get("References") == id
+	root := first.Header.Get("References")
+	refers := m.Header.Get("In-Reply-To") == id && root != "" && m.Header.Get("References") == root+" "+id
 	return refers && m.Header.Get("Message-ID") != id && m.Subject == "Re: "+first.Subject
 }
 
@@ -85,9 +92,14 @@ func Serve(t testing.TB, scheme string, ln net.Listener) *Server {
 	}
 
 	mails := make(chan Mail, 100)
+	logins := new(atomic.Int64)
 	isRelay := scheme == "smtp+insecure"
-	server := smtp.NewServer(smtp.BackendFunc(func(*smtp.Conn) (smtp.Session, error) {
-		return &session{mails: mails, admitted: isRelay}, nil
+	server := smtp.NewServer(smtp.BackendFunc(func(c *smtp.Conn) (smtp.Session, error) {
+		// Postfix does the same with reject_non_fqdn_helo_hostname.
+		if !strings.ContainsAny(c.Hostname(), ".[") {
+			return nil, &smtp.SMTPError{Code: 504, Message: "need a fully qualified host name"}
+		}
+		return &session{mails: mails, logins: logins, helo: c.Hostname(), admitted: isRelay}, nil
 	}))
 	if !isRelay {
 		server.TLSConfig = &tls.Config{Certificates: lender.TLS.Certificates}
@@ -97,12 +109,14 @@ func Serve(t testing.TB, scheme string, ln net.Listener) *Server {
 	}
 	go func() { _ = server.Serve(ln) }() // It ends with Close.
 	t.Cleanup(func() { _ = server.Close() })
-	return &Server{URL: scheme + "://" + ln.Addr().String(), CAFile: caFile, Mails: mails}
+	return &Server{URL: scheme + "://" + ln.Addr().String(), CAFile: caFile, Mails: mails, Logins: logins}
 }
 
 // session implements smtp.AuthSession.
 type session struct {
 	mails    chan<- Mail
+	logins   *atomic.Int64
+	helo     string
 	admitted bool
 }
 
@@ -110,6 +124,7 @@ func (s *session) AuthMechanisms() []string { return []string{sasl.Plain} }
 
 func (s *session) Auth(string) (sasl.Server, error) {
 	return sasl.NewPlainServer(func(_, user, password string) error {
+		s.logins.Add(1)
 		s.admitted = user == User && password == Password
 		if !s.admitted {
 			return &smtp.SMTPError{Code: 535, Message: "wrong password " + password}
@@ -140,6 +155,7 @@ func (s *session) Data(r io.Reader) error {
 	if strings.Contains(m.Subject, Rejected) {
 		return &smtp.SMTPError{Code: 554, Message: "this looks like spam"}
 	}
+	m.HELO = s.helo
 	s.mails <- m
 	return nil
 }

@@ -1,0 +1,102 @@
+package notify
+
+import (
+	"net/http"
+	"net/url"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+)
+
+const formatDiscord = "discord"
+
+// The limits of a webhook.
+//
+// Source: Discord's developer documentation, "Execute Webhook" and "Rate Limits".
+const (
+	maxDiscordLength = 2000
+	// discordInterval keeps below 30 messages a minute in one channel.
+	discordInterval = 2100 * time.Millisecond
+	// discordSuppressEmbeds is the flag that turns the previews of links off.
+	discordSuppressEmbeds = 1 << 2
+)
+
+// confirmedByDiscord adds wait=true to a webhook's URL. Without it, Discord reports success for a
+// message that it has not saved.
+func confirmedByDiscord(u *url.URL) *url.URL {
+	query := u.Query()
+	query.Set("wait", "true")
+	u.RawQuery = query.Encode()
+	return u
+}
+
+// discordPause returns the time until a used-up rate limit allows the next request.
+func discordPause(h http.Header) time.Duration {
+	if h.Get("X-RateLimit-Remaining") != "0" {
+		return 0
+	}
+	seconds, _ := strconv.ParseFloat(h.Get("X-RateLimit-Reset-After"), 64) // 0 if it is missing
+	return boundedSeconds(seconds, maxPause)
+}
+
+// discord is the body for a webhook of Discord.
+func (m message) discord() any {
+	// Escapes can make even one alert too long. Its lines are then cut, so that the link remains.
+	const cutBytes = 50
+	content := m.discordContent(m.lines())
+	for limit := maxChatBytes; utf16Length(content) > maxDiscordLength && limit > 0; limit -= cutBytes {
+		lines := m.lines()
+		for i := range lines {
+			lines[i].text = clip(lines[i].text, limit)
+		}
+		content = m.discordContent(lines)
+	}
+	return object{
+		"content":          content,
+		"allowed_mentions": object{"parse": []string{}},
+		"flags":            discordSuppressEmbeds,
+	}
+}
+
+func (m message) fitsDiscord() bool {
+	return utf16Length(m.discordContent(m.lines())) <= maxDiscordLength
+}
+
+func (m message) discordContent(lines []chatLine) string {
+	var b strings.Builder
+	for _, l := range lines {
+		if l.state != "" {
+			b.WriteString("**" + strings.ToUpper(l.state) + "** ")
+		}
+		b.WriteString(discordText(l.text))
+		if link := m.ownLink(l); link != "" {
+			b.WriteString(" <" + link + ">")
+		}
+		b.WriteString("\n")
+	}
+	b.WriteString(discordText(m.title()))
+	if link := m.footer(); link != "" {
+		b.WriteString(" <" + link + ">")
+	}
+	return b.String()
+}
+
+var (
+	// discordSyntax matches the characters of Discord's markup, mentions, emoji and links.
+	discordSyntax = regexp.MustCompile("[-\\\\*_~`|<>\\[\\]()@#:.]")
+	// discordListItem matches the number that would begin a list.
+	discordListItem = regexp.MustCompile(`^(\d+)\.( |$)`)
+)
+
+// discordText escapes one line, so that Discord shows it as it is. Plain words get no backslashes,
+// which would count toward the length.
+func discordText(line string) string {
+	words := strings.Split(line, " ")
+	for i, word := range words {
+		if !isPlainWord(word) {
+			words[i] = discordSyntax.ReplaceAllString(word, `\$0`)
+		}
+	}
+	return discordListItem.ReplaceAllString(strings.Join(words, " "), `$1\.$2`)
+}
