@@ -1,0 +1,196 @@
+// Package heartbeat proves to an outside watchdog that the manager can still alert. It calls the
+// watchdog's URL each minute, and stops while an outage would tell nobody. The watchdog then raises the alarm.
+//
+// It only reads the state of rules and receivers, and sends nothing to the receivers.
+package heartbeat
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+	"github.com/prometheus/prometheus/rules"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/auth/secreturl"
+	"github.com/binnacle-project/binnacle/internal/wait/sleep"
+	"github.com/binnacle-project/binnacle/manager/internal/feature"
+)
+
+const (
+	// interval is the time between two heartbeats.
+	interval = time.Minute
+	// retryAfter follows a failed call, so that one failure does not trip a watchdog that waits two minutes.
+	retryAfter = 30 * time.Second
+	// checkEvery is how soon a new leader, or a manager that has recovered, sends a heartbeat.
+	checkEvery = 2 * time.Second
+	// callTimeout bounds one call.
+	callTimeout = 15 * time.Second
+)
+
+// Options configure the feature. All but Transport are required.
+type Options struct {
+	Settings
+	// Rules returns the groups of alert rules, and Receivers the state of each receiver.
+	Rules     func() []*rules.Group
+	Receivers func() []api.AlertReceiver
+	// Leads reports whether this manager leads its group. CutOffSince returns since when it has had no
+	// leader, or the zero time.
+	Leads       func() bool
+	CutOffSince func() time.Time
+
+	// Transport makes the requests; nil means http.DefaultTransport.
+	Transport http.RoundTripper
+	Log       *slog.Logger
+	Metrics   *metrics.Set
+}
+
+// heart sends the heartbeats of one manager.
+type heart struct {
+	opts           Options
+	log            *slog.Logger
+	client         *http.Client
+	sent, failures *metrics.Counter
+
+	// Only run touches these.
+	started  time.Time
+	next     time.Time // of the next call
+	backlogs backlogs
+	// forgives is set after a success. One failure is then no warning.
+	forgives bool
+
+	mu       sync.Mutex // guards what follows
+	withheld obstacle
+	failure  error
+}
+
+// Feature declares the loop and its warnings. It does nothing without a URL.
+func Feature(o Options) feature.Feature {
+	f := feature.Feature{Name: "heartbeat"}
+	if !o.IsSet() {
+		return f
+	}
+	h := &heart{
+		opts:     o,
+		log:      o.Log.With("component", "heartbeat"),
+		client:   secreturl.NewClient(o.Transport, callTimeout),
+		sent:     o.Metrics.NewCounter("binnacle_heartbeats_sent_total"),
+		failures: o.Metrics.NewCounter("binnacle_heartbeat_failures_total"),
+		backlogs: backlogs{},
+	}
+	f.Run = h.run
+	f.Attention = h.attention
+	return f
+}
+
+func (h *heart) run(ctx context.Context) error {
+	h.started = time.Now()
+	for sleep.For(ctx, checkEvery) == nil {
+		h.check(ctx, time.Now())
+	}
+	return nil
+}
+
+// speaks reports whether this manager delivers the alerts of its cluster. A follower has no messages
+// to send, so its heartbeat would hide that the leader cannot deliver.
+func (h *heart) speaks() bool {
+	return h.opts.Leads() || !h.opts.CutOffSince().IsZero()
+}
+
+// check sends a heartbeat if one is due and true.
+func (h *heart) check(ctx context.Context, now time.Time) {
+	isBlocked := h.backlogs.update(h.opts.Receivers(), now)
+	if !h.speaks() {
+		h.setWithheld(none)
+		h.setFailure(nil)
+		return
+	}
+	switch progress := progressOf(h.opts.Rules(), h.started, now); {
+	case progress == starting:
+		return
+	case progress == stalled:
+		h.setWithheld(rulesStalled)
+		return
+	case isBlocked:
+		h.setWithheld(receiversBlocked)
+		return
+	}
+	h.setWithheld(none)
+	if !now.Before(h.next) {
+		h.beat(ctx, now)
+	}
+}
+
+func (h *heart) beat(ctx context.Context, now time.Time) {
+	err := h.call(ctx)
+	if ctx.Err() != nil {
+		return
+	}
+	if err == nil {
+		h.sent.Inc()
+		h.next = now.Add(interval)
+	} else {
+		h.failures.Inc()
+		h.next = now.Add(retryAfter)
+	}
+	if err == nil || !h.forgives {
+		h.setFailure(err)
+	}
+	h.forgives = err == nil
+}
+
+func (h *heart) setFailure(err error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if err != nil && h.failure == nil {
+		h.log.Warn("the watchdog does not accept heartbeats", "err", err)
+	}
+	h.failure = err
+}
+
+// An obstacle is a reason to withhold the heartbeat.
+type obstacle string
+
+const (
+	none             obstacle = ""
+	rulesStalled     obstacle = "alert rules are not evaluated"
+	receiversBlocked obstacle = "messages have waited two minutes at every receiver"
+)
+
+func (h *heart) setWithheld(reason obstacle) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	switch reason {
+	case h.withheld:
+	case none:
+		h.log.Info("heartbeats are no longer withheld")
+	default:
+		h.log.Warn("heartbeats are withheld, so the watchdog will raise its alarm", "reason", string(reason))
+	}
+	h.withheld = reason
+}
+
+func (h *heart) attention([]api.Node) []api.Trouble {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	line := api.Trouble{Severity: api.Warning, Link: "/incidents"}
+	switch {
+	case h.withheld != none:
+		line.Key = "heartbeat/withheld"
+		line.Subject = "The heartbeat"
+		line.Text = "is withheld, because " + string(h.withheld)
+		if h.withheld == receiversBlocked { // Each receiver has its own warning.
+			line.Severity = api.Info
+		}
+	case h.failure != nil:
+		line.Key = "heartbeat/watchdog"
+		line.Subject = "The watchdog"
+		line.Text = "is not accepting heartbeats: " + h.failure.Error()
+	default:
+		return nil
+	}
+	return []api.Trouble{line}
+}
