@@ -8,6 +8,9 @@ import (
 	"io/fs"
 	"net/http"
 	"net/url"
+	"time"
+
+	"github.com/binnacle-project/binnacle/internal/paths/urlprefix"
 )
 
 // loginNotes says why a visitor sees the login page, by the query's "error".
@@ -27,16 +30,35 @@ var loginNotes = map[string]string{
 
 // Marks in login.html that are replaced.
 const (
-	markNote = "<!-- note -->"
-	markNext = "<!-- next -->"
-	markSSO  = "<!-- sso -->"
+	markReload   = "<!-- reload -->"
+	markNote     = "<!-- note -->"
+	markNext     = "<!-- next -->"
+	markRemember = "<!-- remember -->"
+	markSSO      = "<!-- sso -->"
 )
 
-type offerKey struct{}
+// LoginForm says what the login page offers.
+type LoginForm struct {
+	// SSO offers single sign-on.
+	SSO bool
+	// Remember is how long a person may choose to stay logged in; 0 offers no such choice.
+	Remember time.Duration
+	// Reload is a path of the manager that the page loads at once. It may be empty.
+	Reload string
+}
+
+type formKey struct{}
+
+// WithLoginForm returns r so that the login page shows that form.
+func WithLoginForm(r *http.Request, form LoginForm) *http.Request {
+	return r.WithContext(context.WithValue(r.Context(), formKey{}, form))
+}
 
 // OfferSSO returns r so that the login page offers single sign-on, or does not.
+//
+// Deprecated: Use WithLoginForm.
 func OfferSSO(r *http.Request, offer bool) *http.Request {
-	return r.WithContext(context.WithValue(r.Context(), offerKey{}, offer))
+	return WithLoginForm(r, LoginForm{SSO: offer})
 }
 
 // serveLogin writes the login page. The query's "next" comes back with the form:
@@ -47,21 +69,51 @@ func serveLogin(w http.ResponseWriter, r *http.Request, files fs.FS) {
 		http.Error(w, "the login page cannot be read", http.StatusInternalServerError)
 		return
 	}
-	note, next := "", ""
+	prefix := urlprefix.Of(r)
+	page = prefix.HTML(page)
+	// fill replaces a mark. It escapes the texts.
+	fill := func(mark, format string, texts ...any) {
+		for i, text := range texts {
+			texts[i] = html.EscapeString(fmt.Sprint(text))
+		}
+		page = bytes.Replace(page, []byte(mark), fmt.Appendf(nil, format, texts...), 1)
+	}
+	form, _ := r.Context().Value(formKey{}).(LoginForm)
+	next := r.URL.Query().Get("next")
+	if form.Reload != "" {
+		fill(markReload, `<meta http-equiv="refresh" content="0;url=%s" />`, prefix.Join(form.Reload))
+	}
 	if text := loginNotes[r.URL.Query().Get("error")]; text != "" {
-		note = fmt.Sprintf(`<p class="note" role="alert">%s</p>`, html.EscapeString(text))
+		fill(markNote, `<p class="note" role="alert">%s</p>`, text)
 	}
-	if path := r.URL.Query().Get("next"); path != "" {
-		next = fmt.Sprintf(`<input type="hidden" name="next" value="%s" />`, html.EscapeString(path))
+	if next != "" {
+		fill(markNext, `<input type="hidden" name="next" value="%s" />`, next)
 	}
-	if offer, _ := r.Context().Value(offerKey{}).(bool); offer {
-		link := "/login/sso?next=" + url.QueryEscape(r.URL.Query().Get("next"))
-		page = bytes.Replace(page, []byte(markSSO), fmt.Appendf(nil, `<p><a class="sso" href="%s">Log in with single sign-on</a></p>`, html.EscapeString(link)), 1)
+	if form.Remember > 0 {
+		fill(markRemember, `<label class="remember"><input type="checkbox" name="remember" /> Stay logged in for %s</label>`, lengthOf(form.Remember))
 	}
-	page = bytes.Replace(page, []byte(markNote), []byte(note), 1)
-	page = bytes.Replace(page, []byte(markNext), []byte(next), 1)
+	if form.SSO {
+		// These are links, because the content security policy keeps a form from leading to the provider.
+		link := prefix.Join("/login/sso?next=" + url.QueryEscape(next))
+		fill(markSSO, `<p><a class="sso" href="%s">Log in with single sign-on</a></p>`+markSSO, link)
+		if form.Remember > 0 {
+			fill(markSSO, `<p><a href="%s">Use single sign-on, and stay logged in for %s</a></p>`, link+"&remember=1", lengthOf(form.Remember))
+		}
+	}
+	for _, unused := range []string{markReload, markNote, markNext, markRemember, markSSO} {
+		fill(unused, "")
+	}
 	h := w.Header()
 	h.Set("Content-Type", contentType("login.html"))
 	h.Set("Cache-Control", "no-store")
 	_, _ = w.Write(page) // a visitor who has left is no error
+}
+
+// lengthOf writes a duration of many hours in whole hours or days.
+func lengthOf(d time.Duration) string {
+	const day = 24 * time.Hour
+	if d >= 2*day && d%day == 0 {
+		return fmt.Sprintf("%d days", d/day)
+	}
+	return fmt.Sprintf("%d hours", d/time.Hour)
 }

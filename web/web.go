@@ -24,6 +24,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/binnacle-project/binnacle/internal/paths/urlprefix"
 )
 
 //go:embed all:dist
@@ -128,7 +130,7 @@ func newHandler(files fs.FS) http.Handler {
 				http.NotFound(w, r)
 				return
 			}
-			a.serve(w, r)
+			a.below(urlprefix.Of(r)).serve(w, r)
 		}
 	}
 	fixed := func(name string) http.HandlerFunc {
@@ -169,6 +171,14 @@ type asset struct {
 	// zipped is nil where gzip saves nothing worth a header.
 	zipped []byte
 	etag   string
+}
+
+// below returns the asset of a manager with a prefix. Only HTML has absolute paths.
+func (a asset) below(prefix urlprefix.Prefix) asset {
+	if prefix == "" || path.Ext(a.name) != ".html" {
+		return a
+	}
+	return asset{name: a.name, body: prefix.HTML(a.body), etag: a.etag + string(prefix)}
 }
 
 // minSaved is how many bytes compression must save before it is used: less than

@@ -43,7 +43,9 @@ type Options struct {
 	AnonymousRole string
 	// Secure marks the session cookie for HTTPS only.
 	Secure bool
-	Log    *slog.Logger
+	// Remember is how long a person may choose to stay logged in; 0 means that there is no such choice.
+	Remember time.Duration
+	Log      *slog.Logger
 }
 
 // Access answers who a request comes from. It is safe for concurrent use.
@@ -51,6 +53,7 @@ type Access struct {
 	store      *state.Store
 	follower   *state.Follower
 	secure     bool
+	remember   time.Duration
 	anonymous  *Role // nil: viewer from loopback
 	log        *slog.Logger
 	limiter    loginLimiter
@@ -114,7 +117,7 @@ func HolderOf(ctx context.Context, s *state.Store, id string) (Principal, error)
 // Open loads tokens and sessions. The first start makes the three token files.
 func Open(ctx context.Context, o Options) (*Access, error) {
 	a := &Access{
-		secure: o.Secure, log: o.Log, limiter: newLoginLimiter(),
+		secure: o.Secure, remember: o.Remember, log: o.Log, limiter: newLoginLimiter(),
 		tokens: map[string]token{}, sessions: map[string]session{}, codes: map[string]code{}, ended: map[string]bool{},
 	}
 	if a.log == nil {

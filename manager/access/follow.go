@@ -88,7 +88,7 @@ func (a *Access) apply(c state.Change) error {
 			return fmt.Errorf("decode a session: %w", err)
 		}
 		if s.ID != "" { // those of the first format are adopted at the start, or not at all
-			a.begin(s)
+			a.begin(a.shortened(s))
 		}
 	}
 	return nil

@@ -83,15 +83,7 @@ func (a *Access) LoginWithCode(w http.ResponseWriter, r *http.Request, c string)
 
 // LoginWithToken opens a session for the holder of an API token.
 func (a *Access) LoginWithToken(w http.ResponseWriter, r *http.Request, t string) error {
-	if !a.limiter.allow(r) {
-		return ErrTooManyLogins
-	}
-	p, ok := a.byToken(t)
-	if !ok {
-		a.limiter.failed(r)
-		return ErrBadToken
-	}
-	return a.OpenSession(w, r, p)
+	return a.LoginAndRemember(w, r, t, false)
 }
 
 // Logout ends the session of a request.

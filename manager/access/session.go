@@ -10,11 +10,12 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/paths/urlprefix"
 	"github.com/binnacle-project/binnacle/state"
 )
 
 const (
-	// SessionLife is how long a browser stays logged in.
+	// SessionLife is how long a browser stays logged in, unless the person chooses a longer time.
 	SessionLife   = 12 * time.Hour
 	cookieName    = "binnacle_session"
 	sessionPrefix = "access/sessions/"
@@ -42,10 +43,14 @@ type session struct {
 // OpenSession logs a browser in as p, for SessionLife and no longer than the login
 // of p lasts.
 func (a *Access) OpenSession(w http.ResponseWriter, r *http.Request, p Principal) error {
+	return a.openSession(w, r, p, SessionLife)
+}
+
+func (a *Access) openSession(w http.ResponseWriter, r *http.Request, p Principal, life time.Duration) error {
 	cookie, now := randomText(32), time.Now().UTC()
 	s := session{
 		ID: "s-" + randomText(8), Hash: hash(cookie), Token: p.Token, Opener: p.Session,
-		Address: peerOf(r), Created: now, Expires: now.Add(SessionLife),
+		Address: peerOf(r), Created: now, Expires: now.Add(life),
 	}
 	if p.Token == "" {
 		s.Principal = p
@@ -68,7 +73,7 @@ func (a *Access) OpenSession(w http.ResponseWriter, r *http.Request, p Principal
 
 func (a *Access) cookie(r *http.Request, value string, maxAge int) *http.Cookie {
 	return &http.Cookie{
-		Name: cookieName, Value: value, Path: "/", MaxAge: maxAge,
+		Name: cookieName, Value: value, Path: cmp.Or(string(urlprefix.Of(r)), "/"), MaxAge: maxAge,
 		HttpOnly: true, Secure: a.secure || IsHTTPS(r), SameSite: http.SameSiteStrictMode,
 	}
 }
@@ -118,6 +123,7 @@ func (a *Access) loadSessions(ctx context.Context) error {
 	}
 	slices.SortFunc(stored, func(x, y session) int { return x.Created.Compare(y.Created) }) // openers first
 	for _, s := range stored {
+		s = a.shortened(s)
 		if s.ID == "" {
 			s = a.adopt(s)
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/paths/urlprefix"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
@@ -57,7 +58,7 @@ func (a *API) guard(rt feature.Route) httpkit.HandlerFunc {
 				return nil
 			}
 			w.Header().Set("WWW-Authenticate", "Bearer")
-			return httpkit.Fail(http.StatusUnauthorized, "log in at /login, or send Authorization: Bearer TOKEN")
+			return httpkit.Fail(http.StatusUnauthorized, "log in at %s, or send Authorization: Bearer TOKEN", urlprefix.Of(r).Join("/login"))
 		}
 		need := "role " + rt.Role.String()
 		if rt.Right != "" {

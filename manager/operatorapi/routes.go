@@ -1,9 +1,9 @@
 package operatorapi
 
 import (
-	"io"
 	"net/http"
 
+	"github.com/binnacle-project/binnacle/internal/paths/urlprefix"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
@@ -78,6 +78,6 @@ func handleUnknown(w http.ResponseWriter, r *http.Request) error {
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.WriteHeader(http.StatusNotFound)
-	_, err := io.WriteString(w, unknownPage)
+	_, err := w.Write(urlprefix.Of(r).HTML([]byte(unknownPage)))
 	return err
 }

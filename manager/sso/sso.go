@@ -20,6 +20,7 @@ import (
 	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
 
+	"github.com/binnacle-project/binnacle/internal/paths/urlprefix"
 	"github.com/binnacle-project/binnacle/manager/access"
 )
 
@@ -148,14 +149,15 @@ const CallbackPath = "/login/sso/callback"
 // Callback returns the redirect URL for r. The provider checks it against the
 // registered ones.
 func (p *Provider) Callback(r *http.Request) string {
+	prefix := urlprefix.Of(r)
 	if p.options.URL != "" {
-		return strings.TrimSuffix(p.options.URL, "/") + CallbackPath
+		return strings.TrimSuffix(prefix.Complete(p.options.URL), "/") + CallbackPath
 	}
 	scheme := "http"
 	if access.IsHTTPS(r) {
 		scheme = "https"
 	}
-	return scheme + "://" + r.Host + CallbackPath
+	return scheme + "://" + r.Host + prefix.Join(CallbackPath)
 }
 
 // ErrUnavailable means that the provider is unreachable or does not speak OpenID

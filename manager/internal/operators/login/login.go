@@ -20,7 +20,8 @@ func (a API) logIn(w http.ResponseWriter, r *http.Request) error {
 		return httpkit.Fail(http.StatusBadRequest, "the login form: %v", err)
 	}
 	next := localPath(r.PostFormValue("next"))
-	err := a.Access.LoginWithToken(w, r, strings.TrimSpace(r.PostFormValue("token")))
+	token := strings.TrimSpace(r.PostFormValue("token"))
+	err := a.Access.LoginAndRemember(w, r, token, isChosen(r.PostFormValue("remember")))
 	feature.CallOf(r.Context()).Refuse(err)
 	switch {
 	case errors.Is(err, access.ErrBadToken):
@@ -37,14 +38,22 @@ func (a API) logIn(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
+// isChosen reports whether a checkbox or a parameter is set.
+func isChosen(value string) bool { return value == "on" || value == "1" || value == "true" }
+
 // loginPage logs in the holder of a one-time code, else shows the form.
 func (a API) loginPage(page httpkit.HandlerFunc) httpkit.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		code := r.URL.Query().Get("code")
-		if code == "" {
-			return page(w, web.OfferSSO(r, a.SSO != nil))
-		}
 		w.Header().Set("Cache-Control", "no-store")
+		if code == "" && a.resumes(r) {
+			http.Redirect(w, r, r.URL.Query().Get("next"), http.StatusSeeOther)
+			return nil
+		}
+		if code == "" {
+			form := web.LoginForm{SSO: a.SSO != nil, Remember: a.Access.Remember(), Reload: resumePath(r)}
+			return page(w, web.WithLoginForm(r, form))
+		}
 		err := a.Access.LoginWithCode(w, r, code)
 		feature.CallOf(r.Context()).Refuse(err)
 		switch {

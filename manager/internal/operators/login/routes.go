@@ -36,7 +36,7 @@ func (a API) Feature() feature.Feature {
 	a.people = &people{provider: a.SSO, access: a.Access, leads: a.Store.Leads, log: a.Log, unsaved: map[string]sso.Person{}}
 	routes := []feature.Route{{
 		Pattern: "POST /login", Open: true,
-		ID: "logIn", Tag: "access", Summary: "Log a browser in with the form fields `token` and `next`", Command: spec.NoCommand,
+		ID: "logIn", Tag: "access", Summary: "Log a browser in with the form fields `token`, `next` and `remember`", Command: spec.NoCommand,
 		Handler: feature.Handler{Serve: a.logIn, Body: spec.Form, Responses: redirected},
 	}, {
 		Pattern: "POST /logout", Open: true,
@@ -47,6 +47,7 @@ func (a API) Feature() feature.Feature {
 		ID: "beginSingleSignOn", Tag: "access", Summary: "Send a browser to the identity provider", Command: "login sso",
 		Params: []spec.Param{
 			spec.Query("next", spec.Text, "The path to open after the login."),
+			spec.Query("remember", spec.Text, "With 1, the browser stays logged in for the manager's --remember-login."),
 			spec.Query("port", spec.Number, "The local port of a command that waits for the login."),
 			spec.Query("challenge", spec.Text, "With port, the SHA-256 hash of that command's secret, in base64url."),
 		},

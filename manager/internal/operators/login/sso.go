@@ -15,6 +15,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/auth/loginlimit"
+	"github.com/binnacle-project/binnacle/internal/paths/urlprefix"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
@@ -28,6 +29,8 @@ const attemptCookie = "binnacle-login"
 type attempt struct {
 	sso.Attempt
 	Next string `json:"next"`
+	// Remember is set if the person has chosen to stay logged in.
+	Remember bool `json:"remember,omitempty"`
 	// Port and Challenge are those of a command line that waits on the browser's
 	// machine; 0 for a login to the page.
 	Port      int    `json:"port,omitempty"`
@@ -44,7 +47,7 @@ func (a API) beginSingleSignOn(w http.ResponseWriter, r *http.Request) error {
 		return errNoSSO()
 	}
 	q := r.URL.Query()
-	at := attempt{Next: localPath(q.Get("next")), Challenge: q.Get("challenge")}
+	at := attempt{Next: localPath(q.Get("next")), Remember: isChosen(q.Get("remember")), Challenge: q.Get("challenge")}
 	if q.Has("port") {
 		port, err := strconv.ParseUint(q.Get("port"), 10, 16)
 		if err != nil || port == 0 || at.Challenge == "" {
@@ -63,7 +66,7 @@ func (a API) beginSingleSignOn(w http.ResponseWriter, r *http.Request) error {
 	}
 	// Lax: the way back begins at the provider.
 	http.SetCookie(w, &http.Cookie{
-		Name: attemptCookie, Value: base64.RawURLEncoding.EncodeToString(b), Path: "/login/sso", MaxAge: 600,
+		Name: attemptCookie, Value: base64.RawURLEncoding.EncodeToString(b), Path: urlprefix.Of(r).Join("/login/sso"), MaxAge: 600,
 		HttpOnly: true, Secure: access.IsHTTPS(r), SameSite: http.SameSiteLaxMode,
 	})
 	w.Header().Set("Cache-Control", "no-store")
@@ -83,13 +86,13 @@ func (a API) finishSingleSignOn(w http.ResponseWriter, r *http.Request) error {
 			_ = json.Unmarshal(b, &at) // one that does not decode fits no answer
 		}
 	}
-	http.SetCookie(w, &http.Cookie{Name: attemptCookie, Path: "/login/sso", MaxAge: -1, HttpOnly: true})
+	http.SetCookie(w, &http.Cookie{Name: attemptCookie, Path: urlprefix.Of(r).Join("/login/sso"), MaxAge: -1, HttpOnly: true})
 	w.Header().Set("Cache-Control", "no-store")
 	who, err := a.SSO.Finish(r.Context(), at.Attempt, a.SSO.Callback(r), r.URL.Query())
 	if err != nil {
 		return a.ssoFailed(w, r, err)
 	}
-	life := access.SessionLife // nobody can use a browser's token after that
+	life := a.Access.SessionLifeFor(at.Remember) // nobody can use a browser's token after that
 	if at.Port != 0 {
 		life = 0
 	}
@@ -106,13 +109,14 @@ func (a API) finishSingleSignOn(w http.ResponseWriter, r *http.Request) error {
 		http.Redirect(w, r, fmt.Sprintf("http://127.0.0.1:%d/?code=%s", at.Port, url.QueryEscape(code)), http.StatusSeeOther)
 		return nil
 	}
-	if err := a.Access.LoginWithToken(w, r, t.Secret); err != nil {
+	if err := a.Access.LoginAndRemember(w, r, t.Secret, at.Remember); err != nil {
 		return err
 	}
 	// A redirect would still count as coming from the provider, and the browser
 	// would keep the session's cookie back. A page of ours begins anew.
+	next := urlprefix.Of(r).Join(localPath(at.Next))
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	_, err = fmt.Fprintf(w, "<!doctype html><title>Binnacle</title><meta http-equiv=\"refresh\" content=\"0;url=%[1]s\"><a href=\"%[1]s\">You are logged in</a>\n", html.EscapeString(localPath(at.Next)))
+	_, err = fmt.Fprintf(w, "<!doctype html><title>Binnacle</title><meta http-equiv=\"refresh\" content=\"0;url=%[1]s\"><a href=\"%[1]s\">You are logged in</a>\n", html.EscapeString(next))
 	return err
 }
 
