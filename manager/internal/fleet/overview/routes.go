@@ -52,6 +52,11 @@ func (a API) Feature() feature.Feature {
 		ID: "getCluster", Tag: "cluster", Summary: "Get the state of the cluster and what needs attention", Command: "status",
 		Handler: feature.OK(a.getCluster),
 	}, {
+		Pattern: "GET /v1/overview", Role: access.Viewer,
+		ID: "getOverview", Tag: "traffic", Summary: "Get the latest overview of the stream", Command: spec.NoCommand,
+		Details: "The page polls this behind a proxy that buffers the stream.",
+		Handler: feature.Handler{Serve: a.getOverview, Responses: spec.OK(api.Overview{})},
+	}, {
 		Pattern: "GET /v1/activity/stream", Role: access.Viewer,
 		ID: "streamActivity", Tag: "traffic", Summary: "Stream an overview every two seconds", Command: "top",
 		Details: "These are server-sent events. The data of `overview` is an Overview, and that of `event` is an Event.",
