@@ -35,7 +35,7 @@ type AlertOptions struct {
 }
 
 func defaultAlertOptions() AlertOptions {
-	return AlertOptions{Settings: notify.Settings{Repeat: notify.DefaultRepeat, PagerDutyURL: notify.DefaultPagerDutyURL}, Interval: ownInterval}
+	return AlertOptions{Settings: notify.Settings{Repeat: notify.DefaultRepeat, Timeout: notify.DefaultTimeout, PagerDutyURL: notify.DefaultPagerDutyURL}, Interval: ownInterval}
 }
 
 // The bounds of AlertOptions.Interval. After a restart an alert is back with the

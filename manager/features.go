@@ -27,9 +27,11 @@ func (m *Manager) features() []feature.Feature {
 		}).Feature(),
 		diagnostics.API{Diagnostics: m.diagnostics, Registry: m.registry}.Feature(),
 		feature.Feature{Name: "harmful rollouts", Run: m.stopHarmfulRollouts},
+		m.heartbeatFeature(),
 		m.incidents.Feature(),
 		objectives.API{Objectives: m.objectives}.Feature(),
 		quotas.API{Quotas: m.quotas}.Feature(),
+		m.setup.Feature(),
 		shares.API{Shares: m.shares}.Feature(),
 		silences.API{Silences: m.silences, History: m.incidents}.Feature(),
 	)

@@ -29,6 +29,7 @@ import (
 	"github.com/binnacle-project/binnacle/events"
 	"github.com/binnacle-project/binnacle/internal/buildinfo"
 	"github.com/binnacle-project/binnacle/internal/logs/eventsink"
+	"github.com/binnacle-project/binnacle/internal/paths/urlprefix"
 	"github.com/binnacle-project/binnacle/licensing"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/backup"
@@ -43,6 +44,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/objectives"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/setup"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/silences"
 	"github.com/binnacle-project/binnacle/manager/internal/self/clock"
 	"github.com/binnacle-project/binnacle/manager/internal/self/limits"
@@ -116,6 +118,8 @@ type Manager struct {
 	nodeAPI     *nodeapi.API
 	operatorAPI *operatorapi.API
 	handler     http.Handler // of operatorAPI
+	prefix      urlprefix.Prefix
+	setup       *setup.API
 
 	revocations *revocations.Keeper // they outlive a restore of the store
 	programs    programs
@@ -176,6 +180,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		}
 	}()
 	buildinfo.Register(m.set)
+	m.takePrefix()
 	if m.date, err = clock.Open(o.DataDir, m.log); err != nil {
 		return nil, err
 	}
@@ -227,7 +232,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 	if m.tokens, err = membership.OpenTokens(membership.TokensOptions{Store: m.store, Fingerprint: m.authority.Newest().Fingerprint(), Log: o.Log}); err != nil {
 		return nil, fmt.Errorf("open the join tokens: %w", err)
 	}
-	rights := access.Options{Store: m.store, TokensDir: o.tokensDir(), AnonymousRole: o.AnonymousRole, Secure: o.secure(), Log: o.Log}
+	rights := access.Options{Store: m.store, TokensDir: o.tokensDir(), AnonymousRole: o.AnonymousRole, Secure: o.secure(), Remember: o.RememberLogin, Log: o.Log}
 	if len(o.CredentialsDirs) > 0 {
 		m.tokens.Declare(m.declared.current)
 		rights.Declared = &m.declared.current
@@ -347,7 +352,13 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		Notifier: m.notifier, Silences: m.silences, Firing: m.alerts.Firing, Incidents: m.incidents, History: m.incidents, EncryptedKeys: o.keyEncrypter(), BackupCounts: m.backupCounts,
 		Senders: m.senders, Grafana: o.firstDashboard(), Notice: o.Notice, StrictTransport: o.TLSCert != "", Log: m.log,
 	})
+	if err := m.openSetup(ctx); err != nil {
+		return nil, err
+	}
 	m.operatorAPI.Add(m.features()...)
+	if err := m.checkPrefix(); err != nil {
+		return nil, err
+	}
 	m.handler = m.operatorAPI.Handler()
 
 	// Listeners last.

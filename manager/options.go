@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/paths/urlprefix"
 	"github.com/binnacle-project/binnacle/licensing"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
@@ -94,6 +95,10 @@ type Options struct {
 	// TrustedProxies are the addresses or networks of the proxies in front of HTTPAddr.
 	// Their X-Forwarded-For header names the client.
 	TrustedProxies []string
+	// HTTPPrefix is the path below which a proxy serves the page and the API, such as /binnacle. It may be empty.
+	HTTPPrefix string
+	// RememberLogin is how long a person may choose to stay logged in; 0 offers no such choice.
+	RememberLogin time.Duration
 	// OTLPAnonymous lets senders without a token use the OTLP ports from
 	// anywhere, not only from loopback.
 	OTLPAnonymous bool
@@ -204,6 +209,8 @@ type Options struct {
 
 	// Alerts are the rules that the manager evaluates, and their receivers.
 	Alerts AlertOptions
+	// Heartbeat names the watchdog that notices when the manager can no longer alert.
+	Heartbeat HeartbeatOptions
 
 	// DNSAddr answers discovery by DNS, over UDP and TCP; empty means off. It is
 	// open to whoever reaches it. DNSZone is its domain, and DNSTTL, in whole
@@ -329,6 +336,13 @@ func (o Options) Validate() error {
 	if _, err := access.ParseTrustedProxies(o.TrustedProxies); err != nil {
 		errs = append(errs, err)
 	}
+	if _, err := urlprefix.Parse(o.HTTPPrefix); err != nil {
+		bad("--http-prefix: %w", err)
+	}
+	if o.RememberLogin != 0 && (o.RememberLogin <= access.SessionLife || o.RememberLogin > access.MaxRemember) {
+		bad("--remember-login %v: want more than 12h and at most 30d, or 0 to offer no choice", o.RememberLogin)
+	}
+	errs = append(errs, o.Heartbeat.settings().Validate())
 	errs = append(errs, o.validateGroup())
 	if _, err := keyset.ParseRecipients(o.BackupRecipients); err != nil && len(o.BackupRecipients) > 0 {
 		bad("--backup-recipient: %v", err)

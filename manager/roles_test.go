@@ -94,6 +94,7 @@ var oneGroup = map[string]bool{
 	"GET /v1/consumers/export": true,
 
 	"PUT /v1/senders/declarations/{service}": false, "DELETE /v1/senders/declarations/{service}": false,
+	"PUT /v1/setup/{id}/dismissal": false, "DELETE /v1/setup/{id}/dismissal": false,
 	// TestAcknowledgeAndSilence checks that these stay within its group.
 	"POST /v1/silences": true, "DELETE /v1/silences/{id}": true,
 	"POST /v1/incidents/{id}/acknowledgement": true, "DELETE /v1/incidents/{id}/acknowledgement": true,

@@ -69,7 +69,7 @@ func (m *Manager) Run(ctx context.Context) (err error) {
 	}
 	run("gossip keys", func(ctx context.Context) error { return m.keys.Run(ctx, m.registry.GossipReports, m.gossipKeysChanged) })
 
-	operator := httpkit.Server(m.self.instrument(m.handler), m.log)
+	operator := httpkit.Server(m.prefix.Wrap(m.self.instrument(m.handler)), m.log)
 	m.group.HandleForwarded(operatorapi.ForwardedPrefix, operator.Handler)
 	operator.Handler = m.proxies.Wrap(operator.Handler) // a follower forwards the client's address
 	httpLn := m.httpLn

@@ -145,6 +145,7 @@ func (m *Manager) PageURL() (page, caFile, fingerprint string) {
 	if m.pageTLS != nil {
 		page = "https://" + addr
 	}
+	page += string(m.prefix)
 	if m.pageCA != nil {
 		caFile, fingerprint = m.pageCA.CAFile(), m.pageCA.Fingerprint()
 	}

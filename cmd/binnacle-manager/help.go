@@ -17,8 +17,8 @@ type topic struct {
 // topics are in the order of the help. The longest prefix decides, and the first topic takes the rest.
 var topics = []topic{
 	{"general use", []string{""}},
-	{"addresses and TLS", []string{"http-addr", "node-addr", "gossip-addr", "advertise", "tls", "trusted-proxy"}},
-	{"tokens and single sign-on", []string{"tokens-", "join-token", "reader-token", "credentials-", "anonymous-role", "oidc-"}},
+	{"addresses and TLS", []string{"http-addr", "http-prefix", "node-addr", "gossip-addr", "advertise", "tls", "trusted-proxy"}},
+	{"tokens and single sign-on", []string{"tokens-", "join-token", "reader-token", "credentials-", "anonymous-role", "remember-login", "oidc-"}},
 	{"nodes and the license", []string{"license", "lease-", "seat-", "down-after", "forget-", "max-polls"}},
 	{"receiving telemetry", []string{"otlp-"}},
 	{"metrics and queries", []string{"metrics-", "query-"}},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/spf13/cobra"
 	"go.yaml.in/yaml/v3"
@@ -51,12 +52,17 @@ func printAlerts(w io.Writer, alerts api.Alerts) {
 	}
 }
 
+// testAlertTimeout is longer than a manager may wait for a receiver.
+const testAlertTimeout = 7 * time.Minute
+
 func newAlertTest(conn *connection) *cobra.Command {
 	return &cobra.Command{
 		Use: "test", Short: "Send a test alert to each receiver of the manager", Args: noArgs,
 		Long: `Test makes the manager send the alert BinnacleTest, of severity warning, to each receiver, whatever its
 limits and the silences. It fails if one of them does not accept it.`,
-		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, _ []string) error {
+		RunE: conn.calling(func(_ context.Context, c *api.Client, cmd *cobra.Command, _ []string) error {
+			ctx, cancel := context.WithTimeout(cmd.Context(), testAlertTimeout)
+			defer cancel()
 			outcomes, err := c.TestAlert(ctx)
 			if err != nil {
 				return err
@@ -65,6 +71,9 @@ limits and the silences. It fails if one of them does not accept it.`,
 				fmt.Fprintln(w, "RECEIVER\tHOST\tRESULT")
 				for _, r := range outcomes {
 					printf(w, "%s\t%s\t%s\n", r.Name, r.Host, firstOf(r.Error, "delivered"))
+				}
+				if len(outcomes) > 0 && outcomes[0].Notice != "" {
+					printf(w, "\n%s\n", outcomes[0].Notice)
 				}
 			}); err != nil {
 				return err
