@@ -109,6 +109,8 @@ export interface AlertReceiver {
   last_delivery?: string;
   /** `error` says why the last attempt failed. It is empty after a success. */
   error?: string;
+  /** `notice` says what a test message lacked, such as a link. Only the outcome of a test has it. */
+  notice?: string;
 }
 
 /** A list of AlertReceiver objects. */
@@ -2360,6 +2362,26 @@ export interface Settings {
   platform: string;
   /** `flags` has the value of each flag, wherever it was set. Values that may be secret are replaced by REDACTED. It is empty for a manager that another program embeds. */
   flags?: Record<string, string>;
+}
+
+/** SetupStep is a setting that a cluster needs, so that an outage reaches a person. A step that is not done is advice, and causes no alert. */
+export interface SetupStep {
+  /** `id` is receiver, links, heartbeat or versions. */
+  id: string;
+  done: boolean;
+  /** `dismissed` is set if an operator has taken the step off the overview. */
+  dismissed?: boolean;
+  /** `title` says what is missing while the step is not done. */
+  title: string;
+  /** `text` says what to do. Code stands between backticks. */
+  text: string;
+  /** `setting` is the flag or key to add, with an example value. */
+  setting: string;
+}
+
+/** A list of SetupStep objects. */
+export interface SetupStepList {
+  items: SetupStep[];
 }
 
 /** Severity says how soon a person should look. */
