@@ -60,6 +60,10 @@ export default defineConfig({
       ? { "/v1": { target: manager, headers }, "/prometheus": { target: manager, headers } }
       : {},
   },
+  // Scripts find their files relative to themselves, so they work below any --http-prefix.
+  experimental: {
+    renderBuiltUrl: (_, { hostType }) => (hostType === "html" ? undefined : { relative: true }),
+  },
   build: {
     emptyOutDir: false,
     target: "es2022",

@@ -252,6 +252,7 @@ export function makeFake({ scene: sceneName = process.env.SCENE ?? "demo" }) {
         return json(res, makeTraffic(scene, makeOverview(sceneName, scene, started), url.searchParams));
       case "/v1/traffic/differences":
       case "/v1/alerts":
+      case "/v1/setup":
       case "/v1/consumers":
       case "/v1/groups":
       case "/v1/reasons":

@@ -15,6 +15,9 @@ export interface Action extends Call {
   group?: string;
 }
 
+/** No group has this name, so operators of some groups are not offered the action. */
+const WHOLE_CLUSTER = "*";
+
 const esc = encodeURIComponent;
 const post = (key: string, path: string, body?: unknown): Action => ({ key, role: "operator", method: "POST", path, ...(body === undefined ? {} : { body }) });
 const change = (group: string, key: string, path: string, body?: unknown): Action => ({ ...post(key, path, body), group });
@@ -55,6 +58,7 @@ export const endSilence = (id: string): Action => ({ ...post("silence", `/v1/sil
 export const declareGateway = (service: string, position: string): Action => ({ ...post("declare", `/v1/senders/declarations/${esc(service)}`, { position }), method: "PUT" });
 export const undeclareGateway = (service: string): Action => ({ ...post("declare", `/v1/senders/declarations/${esc(service)}`), method: "DELETE" });
 export const sendTestAlert: Action = { ...post("test-alert", "/v1/alerts/test"), role: "admin" };
+export const dismissSetupStep = (id: string): Action => ({ ...change(WHOLE_CLUSTER, `setup/${id}`, `/v1/setup/${esc(id)}/dismissal`), method: "PUT" });
 export const createToken = (body: Record<string, unknown>): Action => ({ ...post("token", "/v1/tokens", body), role: "admin" });
 /** The page has asked before: the manager need not. */
 export const revokeToken = (id: string): Action => ({ key: `token/${id}`, role: "admin", method: "DELETE", path: `/v1/tokens/${esc(id)}?confirm=true` });

@@ -2,6 +2,7 @@
 
 import type { Event, EventList, Fault, Me, Problem } from "./api";
 import { parseTime } from "./format";
+import { withPrefix } from "./prefix";
 
 /** An answer other than 2xx, or none. */
 export class CallError extends Error {
@@ -42,7 +43,7 @@ async function call<T>(c: Call, signal: AbortSignal): Promise<{ body: T; headers
   }
   let answer: Response;
   try {
-    answer = await fetch(c.path, init);
+    answer = await fetch(withPrefix(c.path), init);
   } catch (err) {
     if (signal.aborted) throw err;
     const late = err instanceof DOMException && err.name === "TimeoutError";

@@ -5,11 +5,15 @@
 import type { Event, Overview } from "./api";
 import { CallError, listEvents, send, whoAmI } from "./client";
 import type { Get, Need } from "./need";
+import { Poller } from "./poller";
+import { currentPath, withPrefix } from "./prefix";
 import { LOADING, needs } from "./resources";
 import { managerNow, type State, type Store } from "./store";
 
 /** A stream that says nothing for so long is taken as dead: five steps. */
 const SILENCE_MS = 10_000;
+/** A proxy that buffers holds the stream back. After this much silence, the page tries to poll instead. */
+const BUFFERED_MS = 4000;
 /** Retries begin here, double, and stay below MAX_RETRY_MS, with jitter. */
 const MIN_RETRY_MS = 1000;
 const MAX_RETRY_MS = 15_000;
@@ -44,6 +48,10 @@ export function pauseAfter(took: number, every: number, nodes = 0): number {
 export class Live {
   readonly #store: Store;
   #stream: EventSource | undefined;
+  readonly #poller = new Poller({
+    overview: (overview) => this.#polled(overview),
+    failed: (err) => this.#lost(err instanceof Error ? err.message : String(err)),
+  });
   #tries = 0;
   #retry: number | undefined;
   #watchdog: number | undefined;
@@ -120,6 +128,7 @@ export class Live {
     this.#paused = true;
     this.#abort.abort();
     this.#stream?.close();
+    this.#poller.stop();
     for (const r of this.#readers.values()) r.stop();
     this.#readers.clear();
     for (const t of [this.#retry, this.#watchdog, this.#eventsTimer]) clearTimeout(t);
@@ -140,9 +149,10 @@ export class Live {
   #open(): void {
     clearTimeout(this.#retry);
     this.#stream?.close();
-    const stream = new EventSource("/v1/activity/stream");
+    const stream = new EventSource(withPrefix("/v1/activity/stream"));
     this.#stream = stream;
     this.#watch();
+    this.#poller.startAfter(BUFFERED_MS);
     stream.addEventListener("overview", (e: MessageEvent<string>) => {
       if (stream !== this.#stream) return;
       let overview: Overview;
@@ -154,6 +164,7 @@ export class Live {
       }
       this.#tries = 0;
       this.#watch();
+      this.#poller.startAfter(BUFFERED_MS);
       this.#store.takeOverview(overview, Date.now());
     });
     stream.addEventListener("event", (e: MessageEvent<string>) => {
@@ -170,6 +181,16 @@ export class Live {
     };
   }
 
+  /** A poll has overtaken the stream, so the page polls from now on. It tries the stream again after a failure or a pause. */
+  #polled(overview: Overview): void {
+    this.#stream?.close();
+    this.#stream = undefined;
+    this.#tries = 0;
+    this.#watch();
+    this.#store.takeOverview(overview, Date.now());
+    void this.#readEvents();
+  }
+
   async #whoAmI(): Promise<void> {
     const { me, clock } = await whoAmI(this.#abort.signal);
     this.#store.takeVisitor(me, clock, Date.now());
@@ -184,6 +205,7 @@ export class Live {
   #lost(problem: string): void {
     this.#stream?.close();
     this.#stream = undefined;
+    this.#poller.stop();
     clearTimeout(this.#watchdog);
     this.#store.lose(problem, Date.now());
     this.#retry = window.setTimeout(() => this.#open(), retryDelay(this.#tries++, Math.random()));
@@ -208,6 +230,7 @@ export class Live {
       if (signal.aborted) return;
       this.#store.set({ eventsProblem: err instanceof Error ? err.message : String(err) });
     }
+    clearTimeout(this.#eventsTimer); // Readings overlap if the manager is slower than the polls.
     if (!signal.aborted) this.#eventsTimer = window.setTimeout(() => void this.#readEvents(), EVENTS_MS);
   }
 }
@@ -263,5 +286,5 @@ class Reader {
 
 /** Goes to the login page, which leads back here. */
 function toLogin(): void {
-  location.assign(`/login?error=ended&next=${encodeURIComponent(location.pathname + location.search)}`);
+  location.assign(withPrefix(`/login?error=ended&next=${encodeURIComponent(currentPath() + location.search)}`));
 }

@@ -1,17 +1,18 @@
 // Moves between views without loading the page again: links stay plain links,
 // and one listener turns clicks on them into changes of the route.
 
+import { currentPath, withoutPrefix, withPrefix } from "./prefix";
 import { parseRoute, withOwnWindow, withSameWindow } from "./routes";
 import { filtersOf } from "./search";
 import { managerNow, type Store } from "./store";
 
 /** Goes to a path of the page; a mere query ("?w=1h", or "" for none) changes that of the current view. */
 export function navigate(store: Store, to: string, replace = false): void {
-  const path = withOwnWindow(to === "" || to.startsWith("?") ? location.pathname + to : to, managerNow(store.state, Date.now()) / 1000);
+  const path = withOwnWindow(to === "" || to.startsWith("?") ? currentPath() + to : to, managerNow(store.state, Date.now()) / 1000);
   const subject = (): string => JSON.stringify([store.state.route.page, filtersOf(store.state.route.query)]);
   const [before, page] = [subject(), store.state.route.page];
-  if (replace) history.replaceState(null, "", path);
-  else history.pushState(null, "", path);
+  if (replace) history.replaceState(null, "", withPrefix(path));
+  else history.pushState(null, "", withPrefix(path));
   store.set({ route: parseRoute(path) });
   if (subject() !== before) scrollTo(0, 0);
   // A screen reader goes on with the new view.
@@ -20,11 +21,13 @@ export function navigate(store: Store, to: string, replace = false): void {
 
 /** Follows links, back and forward. Called once. */
 export function followLinks(store: Store): void {
-  addEventListener("popstate", () => store.set({ route: parseRoute(location.pathname + location.search) }));
+  addEventListener("popstate", () => store.set({ route: parseRoute(currentPath() + location.search) }));
   const follow = (e: MouseEvent): void => {
     const link = e.target instanceof Element ? e.target.closest("a") : null;
     if (e.defaultPrevented || !link || link.target !== "" || link.hasAttribute("download") || link.origin !== location.origin) return;
-    const plain = link.pathname + link.search;
+    const address = link.pathname + link.search;
+    if (withPrefix(address) !== address) return; // It leads to another program on this host.
+    const plain = withoutPrefix(address);
     if (parseRoute(plain).page === undefined || link.hash !== "") return;
     const path = link.closest("[data-sets-window]") ? plain : withSameWindow(plain, store.state.route);
     if (e.type === "click" && e.button === 0 && !(e.metaKey || e.ctrlKey || e.shiftKey || e.altKey)) {
@@ -32,8 +35,8 @@ export function followLinks(store: Store): void {
       navigate(store, path);
     } else if (path !== plain) {
       // The browser opens a tab or its menu, and reads the address right after this event.
-      link.href = path;
-      setTimeout(() => (link.href = plain));
+      link.href = withPrefix(path);
+      setTimeout(() => (link.href = address));
     }
   };
   for (const type of ["click", "auxclick", "contextmenu"] as const) document.addEventListener(type, follow);

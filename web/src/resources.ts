@@ -5,7 +5,7 @@
 import { lacks, may, mayReadConsumers, mayReadRequests } from "./access";
 import type {
   Alerts, APIKeys, AuditList, AuditVerdict, BudgetReport, Clients, ConsumerList, Diff, EndpointChanges, EndpointList, EventList, Group, GroupList, GroupShares, Incident, IncidentDetail, IncidentList,
-  License, ManagerGroup, Me, Node, NodeLogs, ObjectiveList, Quotas, ReasonList, RequestList, RevisionList, Revocations, Rollout, RolloutList, SenderList, SessionList, SilenceList, TokenList, TrafficList, Trouble, Verdict,
+  License, ManagerGroup, Me, Node, NodeLogs, ObjectiveList, Quotas, ReasonList, RequestList, RevisionList, Revocations, Rollout, RolloutList, SenderList, SessionList, SetupStepList, SilenceList, TokenList, TrafficList, Trouble, Verdict,
 } from "./api";
 import { exemplarsNeed } from "./exemplars";
 import { parseTime } from "./format";
@@ -49,6 +49,7 @@ export const managersPath: Path<ManagerGroup> = "/v1/managers";
 export const tokensPath: Path<TokenList> = "/v1/tokens";
 export const sendersPath: Path<SenderList> = "/v1/senders";
 export const alertsPath: Path<Alerts> = "/v1/alerts";
+export const setupPath: Path<SetupStepList> = "/v1/setup";
 export const auditPath: Path<AuditList> = "/v1/audit?limit=1000";
 export const auditVerdictPath: Path<AuditVerdict> = "/v1/audit/verify";
 export const sessionsPath: Path<SessionList> = "/v1/sessions";
@@ -258,7 +259,7 @@ export function needs(s: NeedsOf): Need[] {
   const names = me ? [namesNeed(me)] : [];
   switch (page) {
     case "overview":
-      return [...course, ...trends, each(alertsPath, 5000), ...(s.nodes().length === 0 ? [each(sendersPath, FAST)] : [])];
+      return [...course, ...trends, each(alertsPath, 5000), each(setupPath), ...(s.nodes().length === 0 ? [each(sendersPath, FAST)] : [])];
     case "senders":
       return [each(sendersPath, FAST)];
     case "incidents":

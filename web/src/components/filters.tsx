@@ -3,6 +3,7 @@
 import type { ComponentChildren } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { navigate } from "../navigate";
+import { currentPath } from "../prefix";
 import { namesNeed } from "../resources";
 import { withSameWindow } from "../routes";
 import { byID, isExclusion, isFilter, labelOf, type Search, searchOf } from "../search";
@@ -32,7 +33,7 @@ export function Filters({ store, search, hint, children }: { store: Store; searc
   const found = text ? suggest(text, names, page === "traffic") : [];
   const add = (more: Search): void => {
     // Each view hands on what only another can search for.
-    const path = more.service || more.operation || more.tags ? "/traces" : byID(more) || (page === "traffic" && !isFilter(more)) ? "/requests" : location.pathname;
+    const path = more.service || more.operation || more.tags ? "/traces" : byID(more) || (page === "traffic" && !isFilter(more)) ? "/requests" : currentPath();
     navigate(store, withSameWindow(path + withTerms(query, addToSearch(more, searchOf(query))), store.state.route));
     setText("");
   };

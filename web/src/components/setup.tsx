@@ -2,6 +2,7 @@
 
 import type { Manager } from "../api";
 import { isLoopback, portOf } from "../exporter";
+import { PREFIX } from "../prefix";
 import { sendersPath } from "../resources";
 import { type Store, useData, useStore } from "../store";
 import { CopyBlock } from "./copyblock";
@@ -44,7 +45,7 @@ export function Setup({ store }: { store: Store }) {
           <li><p>Restart it, and send it some requests. It appears on this page with its first export, and so does the reason if it is refused.</p></li>
           <li id="grafana">
             {cluster?.grafana ? <p>Open <a href={cluster.grafana}>the dashboards in Grafana</a>. If they are missing, install them:</p> : <p>Install the dashboards in your Grafana, and open <em>Binnacle / Overview</em>. If the manager runs with <code>--grafana-url</code>, this page links to it.</p>}
-            <CopyBlock testid="grafana-command" text={`binnacle grafana provision --url GRAFANA_URL --grafana-token-file grafana.token \\\n  --manager-url ${location.origin} --reader-token-file reader.token`} />
+            <CopyBlock testid="grafana-command" text={`binnacle grafana provision --url GRAFANA_URL --grafana-token-file grafana.token \\\n  --manager-url ${location.origin}${PREFIX} --reader-token-file reader.token`} />
             <p>
               For a Grafana in a container, the host in <code>--manager-url</code> is the manager's service, or <code>host.docker.internal</code>.
               {receiver?.api && isLoopback(receiver.api) && <> This manager's API listens only on loopback, so first start it with <code>--http-addr :{portOf(receiver.api)}</code>.</>}

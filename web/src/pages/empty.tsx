@@ -2,6 +2,7 @@
 
 import { useState } from "preact/hooks";
 import { Setup } from "../components/setup";
+import { SetupList } from "../components/setuplist";
 import { span } from "../format";
 import { type Store, useNow } from "../store";
 import { Senders } from "./senders";
@@ -20,6 +21,7 @@ export function Empty({ store }: { store: Store }) {
         <Senders store={store} />
       </section>
       <Setup store={store} />
+      <SetupList store={store} />
     </>
   );
 }

@@ -70,7 +70,7 @@ function Receivers({ store, receivers, now }: { store: Store; receivers: AlertRe
       <Progress store={store} of={sendTestAlert.key} done={outcome} />
       <Table
         caption="Alert receivers" columns={columns} rows={receivers} id={(r) => r.name} testid={(r) => `receiver-${r.name}`} sort={sort} onSort={setSort}
-        empty="No receivers are configured. Start the manager with --alertmanager-url or --alert-webhook-file."
+        empty="No receivers are configured. Start the manager with --alert-webhook-file, --alert-email, --alert-pagerduty-key-file or --alertmanager-url."
       />
     </section>
   );
@@ -78,5 +78,5 @@ function Receivers({ store, receivers, now }: { store: Store; receivers: AlertRe
 
 function outcome(d: Doing): string {
   const all = (d.body as AlertReceiverList).items ?? [];
-  return `${exact(all.filter((r) => !r.error).length)} of ${plural(all.length, "receiver")} accepted the test alert.`;
+  return `${exact(all.filter((r) => !r.error).length)} of ${plural(all.length, "receiver")} accepted the test alert. ${all[0]?.notice ?? ""}`.trim();
 }

@@ -8,6 +8,7 @@ import { NodesTable } from "../components/fleet";
 import { Example, IncidentHistory, IncidentList, PastSentence, Phrases, useIncidents } from "../components/incidents";
 import { Shape, toneWord } from "../components/marks";
 import { useMedia, WALL } from "../components/media";
+import { SetupList } from "../components/setuplist";
 import { WindowPicker } from "../components/window";
 import { exact, hoverTime, parseTime, plural, rate, ratio, seconds, when } from "../format";
 import { isHeld, mayReturn, severityOf, TONES } from "../health";
@@ -26,6 +27,7 @@ export function OverviewPage({ store }: { store: Store }) {
   if (!overview) return <Frame store={store} />;
   if (!overview.nodes?.length && !store.state.route.query.has("w") && w.kind === "live" && !troubles.some(isCritical)) return <Empty store={store} />;
   const lines = w.kind === "live" ? troubles.filter((t) => !t.incident) : [];
+  const isUrgent = troubles.some(isCritical);
   const { activity, grafana = "/senders#grafana" } = overview.cluster;
   return (
     <>
@@ -40,6 +42,7 @@ export function OverviewPage({ store }: { store: Store }) {
         {w.kind === "live" ? <Sentence store={store} overview={overview} troubles={troubles} held={held.length} past={past} answer={got.body} /> : <PastSentence store={store} />}
         {got.state === "failed" && activity && <p class="recap">In the last minute: {rate(activity.requests_per_second)}, {ratio(activity.error_ratio)} failed, p95 {seconds(activity.latency?.p95)}.</p>}
       </section>
+      {!isUrgent && <SetupList store={store} />}
       <div class="upper">
         <Course store={store} got={got} />
         <div class={lines.length > 0 ? "side" : "side alone"}>
@@ -56,6 +59,7 @@ export function OverviewPage({ store }: { store: Store }) {
           <NodesTable store={store} whole={false} traffic={got.body?.tables[2]} />
         </section>
       </div>
+      {isUrgent && <SetupList store={store} />}
     </>
   );
 }

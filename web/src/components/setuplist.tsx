@@ -1,0 +1,43 @@
+// What is missing until an outage reaches a phone. Each line opens to its exact setting.
+
+import { dismissSetupStep } from "../actions";
+import type { SetupStep } from "../api";
+import { setupPath } from "../resources";
+import { type Store, useData } from "../store";
+import { Act, Progress } from "./act";
+import { CopyBlock } from "./copyblock";
+
+export function SetupList({ store }: { store: Store }) {
+  const steps = useData(store, setupPath).body?.items ?? [];
+  const missing = steps.filter((step) => !step.done && !step.dismissed);
+  if (missing.length === 0) return null;
+  return (
+    <section class="setuplist" aria-labelledby="setuplist-title" data-testid="setup-list">
+      <h2 id="setuplist-title">Finish the setup</h2>
+      <ul>
+        {missing.map((step) => (
+          <Step key={step.id} store={store} step={step} />
+        ))}
+      </ul>
+    </section>
+  );
+}
+
+function Step({ store, step }: { store: Store; step: SetupStep }) {
+  const dismiss = dismissSetupStep(step.id);
+  // Code stands between backticks, so it is in every second part.
+  const parts = step.text.split("`");
+  return (
+    <li data-testid={`setup-${step.id}`}>
+      <details>
+        <summary>
+          {step.title} <code>{step.setting}</code>
+        </summary>
+        <p>{parts.map((part, i) => (i % 2 === 1 ? <code key={i}>{part}</code> : part))}</p>
+        <CopyBlock text={step.setting} testid={`setting-${step.id}`} />
+      </details>
+      <Act store={store} action={dismiss} label="Dismiss" testid={`dismiss-${step.id}`} />
+      <Progress store={store} of={dismiss.key} done={() => ""} />
+    </li>
+  );
+}
