@@ -308,6 +308,7 @@ drill-incidents: TEST = ./e2e TestDrillIncidents ## Play incidents and healthy s
 drill-mail: TEST = ./e2e TestDrillMail ## Follow the Compose recipe, stop a backend, and expect one mail and an answer to it at the recovery; four minutes.
 drill-membership: TEST = ./e2e 'TestDrill(FullLicense|FullNodeDisk|ManagerWithNewAddress|Clone|LicenseLimits|Review)' ## Watch clients through a full license, a full disk, a manager's new address, a clone and reviewed pushes; four minutes.
 drill-objectives: TEST = ./e2e TestDrillObjectives ## Compare an error budget with the counts of clients, through a rollout, restarts and an outage; two minutes.
+drill-phone: TEST = ./e2e 'TestDrill(Watchdog|Phone)' ## Time a watchdog while a manager is dead or blocked, and follow a link on a phone behind two nginx; eight minutes.
 drill-pods: TEST = ./telemetry/metrics TestDrillPods ## Play 400 days of gateways whose pods and backends change daily, and print memory, disk and the time to start; eight minutes.
 drill-origins: e2e/testdata/traced-service/node_modules
 drill-origins: TEST = ./e2e TestDrillOrigins ## Play 20 faults in Node.js services and Redis, and check the origin of each incident; three minutes. SEED=n varies them.
