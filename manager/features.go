@@ -21,8 +21,10 @@ func (m *Manager) features() []feature.Feature {
 		credentiallists.API{Credentials: m.credentials, Store: m.store, Registry: m.registry, Rollout: m.rollout, Started: m.started, Restored: m.restored}.Feature(),
 		diagnostics.API{Diagnostics: m.diagnostics, Registry: m.registry}.Feature(),
 		feature.Feature{Name: "harmful rollouts", Run: m.stopHarmfulRollouts},
+		m.heartbeatFeature(),
 		objectives.API{Objectives: m.objectives}.Feature(),
 		quotas.API{Quotas: m.quotas}.Feature(),
+		m.setup.Feature(),
 		shares.API{Shares: m.shares}.Feature(),
 	}
 }

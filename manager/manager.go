@@ -28,6 +28,7 @@ import (
 	"github.com/binnacle-project/binnacle/events"
 	"github.com/binnacle-project/binnacle/internal/buildinfo"
 	"github.com/binnacle-project/binnacle/internal/logs/eventsink"
+	"github.com/binnacle-project/binnacle/internal/paths/urlprefix"
 	"github.com/binnacle-project/binnacle/licensing"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/backup"
@@ -42,6 +43,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/objectives"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/setup"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/silences"
 	"github.com/binnacle-project/binnacle/manager/internal/self/clock"
 	"github.com/binnacle-project/binnacle/manager/internal/self/limits"
@@ -115,6 +117,8 @@ type Manager struct {
 	nodeAPI     *nodeapi.API
 	operatorAPI *operatorapi.API
 	handler     http.Handler // of operatorAPI
+	prefix      urlprefix.Prefix
+	setup       *setup.API
 
 	revocations *revocations.Keeper // they outlive a restore of the store
 	programs    programs
@@ -175,6 +179,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		}
 	}()
 	buildinfo.Register(m.set)
+	m.takePrefix()
 	if m.date, err = clock.Open(o.DataDir, m.log); err != nil {
 		return nil, err
 	}
@@ -226,7 +231,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 	if m.tokens, err = membership.OpenTokens(membership.TokensOptions{Store: m.store, Fingerprint: m.authority.Newest().Fingerprint(), Log: o.Log}); err != nil {
 		return nil, fmt.Errorf("open the join tokens: %w", err)
 	}
-	rights := access.Options{Store: m.store, TokensDir: o.tokensDir(), AnonymousRole: o.AnonymousRole, Secure: o.secure(), Log: o.Log}
+	rights := access.Options{Store: m.store, TokensDir: o.tokensDir(), AnonymousRole: o.AnonymousRole, Secure: o.secure(), Remember: o.RememberLogin, Log: o.Log}
 	if len(o.CredentialsDirs) > 0 {
 		m.tokens.Declare(m.declared.current)
 		rights.Declared = &m.declared.current
@@ -339,7 +344,13 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := m.openSetup(ctx); err != nil {
+		return nil, err
+	}
 	m.operatorAPI.Add(m.features()...)
+	if err := m.checkPrefix(); err != nil {
+		return nil, err
+	}
 	m.handler = m.operatorAPI.Handler()
 
 	// Listeners last.
