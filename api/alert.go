@@ -22,8 +22,8 @@ type Alert struct {
 	// Since is when the rule first gave this result.
 	Since time.Time `json:"since"`
 	// Redundant is set by the built-in rules that apply a fixed threshold to what incidents report.
-	// Such an alert goes to Alertmanager and JSON webhooks. While an incident covers it, chats do not get it,
-	// and it needs no attention.
+	// Such an alert goes to Alertmanager and JSON webhooks. People are told of it only while its harm lasts,
+	// and no incident covers it.
 	Redundant bool `json:"redundant,omitempty"`
 	// SilencedBy has the ids of the silences that match it now.
 	SilencedBy []string `json:"silenced_by,omitempty"`

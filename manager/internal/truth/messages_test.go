@@ -302,23 +302,19 @@ func (r *reading) checkWords(l line, h harm) {
 	} else if l.isEnd() {
 		allowed = lastError
 	}
-	// The share of an early line may be that since the start that it gives.
-	isSinceStart := !l.isEnd() && share < v.fault.share && share >= r.shareSince(l, h)
-	if math.Abs(share-v.fault.share) > allowed && !isSinceStart {
+	isDiluted := share < v.fault.share && share >= r.dilutedShare(l, h)
+	if math.Abs(share-v.fault.share) > allowed && !isDiluted {
 		r.untrue(l, "has another share than %.0f %%", 100*v.fault.share)
 	}
 }
 
-// shareSince returns the harmed share of a backend's requests from the start that a line gives until shortly before it.
-func (r *reading) shareSince(l line, h harm) float64 {
-	m := claimedTimes.FindStringSubmatch(l.text)
-	if m == nil {
-		return 1
-	}
-	since := later(l.minute(m[1]), h.since.Add(-r.period))
+// dilutedShare returns the harmed share of a backend's requests in the exports that can have had the harm by the
+// time of a line. The first and the last of those also have other requests.
+func (r *reading) dilutedShare(l line, h harm) float64 {
 	var all, harmed float64
 	for _, v := range r.visits {
-		if v.to.backend != h.visits[0].to.backend || v.at.Before(since) || v.at.After(l.at.Add(-r.period/2)) {
+		isNear := v.at.After(h.since.Add(-r.period)) && v.at.Before(h.until.Add(r.period))
+		if v.to.backend != h.visits[0].to.backend || !isNear || v.at.After(l.at.Add(-r.period/2)) {
 			continue
 		}
 		all++
@@ -327,10 +323,6 @@ func (r *reading) shareSince(l line, h harm) float64 {
 		}
 	}
 	return harmed / max(all, 1)
-}
-
-func later(a, b time.Time) time.Time {
-	return slices.MaxFunc([]time.Time{a, b}, time.Time.Compare)
 }
 
 func (r *reading) checkUsual4xx(l line, c *conversation) {
