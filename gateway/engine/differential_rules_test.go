@@ -52,8 +52,15 @@ var conflictsAreRefused = allowing("A conflict gets 400", func(r generatedReques
 	return repeats && verifiedOwner.MatchString(r.pattern) && is.call == "" && strings.HasPrefix(is.response, "400")
 })
 
-// callRules lead from 275c3f23 to this gateway. The last four restore what 00338813 did, so the
-// comparison with that release decides whether their outcome is right.
+// callRulesSince has the rules that lead from each release to this gateway.
+var callRulesSince = map[string][]callRule{
+	"00338813": earlierCallRules,
+	"275c3f23": callRules,
+	"02899b12": {},
+}
+
+// callRules lead from 275c3f23 to this gateway. The last four allow any outcome, so the comparisons
+// with the other releases decide whether it is right.
 var callRules = []callRule{
 	pairsArrive,
 	conflictsAreRefused,

@@ -107,6 +107,15 @@ func startCurrentGateway(t *testing.T, config []byte) string {
 // Their backend calls and responses must be equal, except where a named rule says otherwise.
 // Each release is compared with this gateway, so a break that the last one brought is found too.
 func TestCallsDifferOnlyByNamedRules(t *testing.T) {
+	if last := released.Commits[len(released.Commits)-1]; callRulesSince[last] == nil {
+		t.Errorf("callRulesSince lacks the release %s", last)
+	}
+	for _, commit := range slices.Sorted(maps.Keys(callRulesSince)) {
+		t.Run(commit, func(t *testing.T) { compareCalls(t, commit, callRulesSince[commit]) })
+	}
+}
+
+func compareCalls(t *testing.T, commit string, rules []callRule) {
 	const patterns = 150
 	random := rand.New(rand.NewPCG(*callSeed, 0))
 	var endpoints []string
@@ -137,18 +146,17 @@ func TestCallsDifferOnlyByNamedRules(t *testing.T) {
 		"@comment": "${env:SHOP_AUDIENCE} ${env:SHOP_ORIGIN} ${env:SHOP_ACCOUNT}"`
 	for _, undecoded := range []bool{false, true} {
 		config := withService(host, fmt.Sprintf(service, undecoded), strings.ReplaceAll(strings.Join(endpoints, ","), "$HOST", host))
+		old := startReleasedGateway(t, commit, config)
 		current := startCurrentGateway(t, config)
-		older, last := startReleasedGateway(t, "00338813", config), startReleasedGateway(t, "275c3f23", config)
 		for _, r := range requests {
 			if undecoded && r.varied != variedParameter { // the setting concerns only parameters
 				continue
 			}
 			now := recorder.play(t, r.to(t, current))
-			inLast := recorder.play(t, r.to(t, last))
-			inOlder := recorder.play(t, r.to(t, older))
+			was := recorder.play(t, r.to(t, old))
 			used["requests"]++
-			if !explains(callRules, r, inLast, now, used) || !explains(earlierCallRules, r, inOlder, now, used) {
-				t.Errorf("seed %d: %+v:\n00338813: %+v\n275c3f23: %+v\n     now: %+v", *callSeed, r, inOlder, inLast, now)
+			if !explains(rules, r, was, now, used) {
+				t.Errorf("seed %d: %+v:\n%s: %+v\n     now: %+v", *callSeed, r, commit, was, now)
 			}
 		}
 	}
@@ -158,7 +166,7 @@ func TestCallsDifferOnlyByNamedRules(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, rule := range slices.Concat(callRules, earlierCallRules) {
+	for _, rule := range rules {
 		if !strings.Contains(string(notes), "| "+rule.name+" |") {
 			t.Errorf("docs/upgrading.md lacks the rule %q", rule.name)
 		}

@@ -32,10 +32,12 @@ var Newest = time.Date(2026, 12, 31, 21, 0, 0, 0, time.UTC)
 //go:embed testdata
 var files embed.FS
 
-// WithData returns the releases whose stored data are recorded, oldest first. A release that
-// raised no format version has only its lists.
+// withoutData are the releases that raised no format version, and so have only their lists.
+var withoutData = []string{"275c3f23", "02899b12"}
+
+// WithData returns the releases whose stored data are recorded, oldest first.
 func WithData() []string {
-	return slices.DeleteFunc(slices.Clone(Commits), func(commit string) bool { return commit == "275c3f23" })
+	return slices.DeleteFunc(slices.Clone(Commits), func(commit string) bool { return slices.Contains(withoutData, commit) })
 }
 
 func read(t testing.TB, commit, name string) []byte {
