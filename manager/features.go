@@ -9,6 +9,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/observe/backendnames"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/deploys"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/diagnostics"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/emptygroup"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/objectives"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/silences"
 )
@@ -26,6 +27,7 @@ func (m *Manager) features() []feature.Feature {
 			Leads: func() bool { return m.store.Leads() && m.readyForQueries() },
 		}).Feature(),
 		diagnostics.API{Diagnostics: m.diagnostics, Registry: m.registry}.Feature(),
+		emptygroup.API{IsLeft: m.senders.HasLeftEmptyGroup, Rules: m.ruleGroups, Silences: m.silences.List}.Feature(),
 		feature.Feature{Name: "harmful rollouts", Run: m.stopHarmfulRollouts},
 		m.incidents.Feature(),
 		objectives.API{Objectives: m.objectives}.Feature(),

@@ -101,6 +101,9 @@ type Options struct {
 	TracesKeepCredentials bool
 	// SingleUnmanagedGroup counts all undeclared gateways in the empty group, whatever their service and environment.
 	SingleUnmanagedGroup bool
+	// SplitUnmanagedGroup gives each service and environment its own group, if they share the empty one since
+	// a version before 0.6.0. The cluster remembers that.
+	SplitUnmanagedGroup bool
 	// EphemeralEnvironments has patterns of the environments whose gateways may vanish without an incident.
 	EphemeralEnvironments []string
 	// GrafanaURL is where browsers reach a Grafana with the dashboards. The page links to it. It may be empty.
@@ -300,6 +303,9 @@ func (o Options) Validate() error {
 	}
 	if _, err := traces.ParseRules(o.TracesSample...); err != nil {
 		bad("--traces-sample: %w", err)
+	}
+	if o.SingleUnmanagedGroup && o.SplitUnmanagedGroup {
+		bad("--single-unmanaged-group and --split-unmanaged-group contradict each other: set only one")
 	}
 	for _, pattern := range o.EphemeralEnvironments {
 		if _, err := path.Match(pattern, ""); err != nil {

@@ -43,7 +43,7 @@ func (m *Manager) openTelemetry(ctx context.Context) error {
 		},
 		Receiver:      otlp.Options{MaxBytes: o.MaxRequestBytes, NodeOf: m.nodeOfProgram},
 		DiscardsSpans: o.TracesRetention == 0, KeepsCredentials: o.TracesKeepCredentials,
-		Grouping: senders.Grouping{Single: o.SingleUnmanagedGroup, Ephemeral: o.EphemeralEnvironments},
+		Grouping: senders.Grouping{Single: o.SingleUnmanagedGroup, Split: o.SplitUnmanagedGroup, Ephemeral: o.EphemeralEnvironments},
 
 		OpenRemote: m.extendStores, Observe: m.observeExport, Usage: m.consumers, Damaged: m.damaged,
 		State: m.store, DataDir: o.DataDir, DiskUsage: diskspace.Usage, Events: m.events, Registry: m.registry,

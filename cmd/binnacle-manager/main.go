@@ -126,6 +126,7 @@ admin.token, reader.token and otlp.token. With --credentials-dir it creates no t
 	f.StringVar(&o.GrafanaURL, "grafana-url", o.GrafanaURL, "`URL` at which browsers reach Grafana, for a link from the web UI to the dashboards")
 	f.StringVar(&o.Notice, "notice", o.Notice, "a line of `TEXT` that the web UI shows above every view; backticks mark code")
 	f.BoolVar(&o.SingleUnmanagedGroup, "single-unmanaged-group", o.SingleUnmanagedGroup, "count all undeclared gateways as one group, instead of one for each service and environment")
+	f.BoolVar(&o.SplitUnmanagedGroup, "split-unmanaged-group", o.SplitUnmanagedGroup, "give each service and environment its own group, if they still share one from before version 0.6.0")
 	f.StringSliceVar(&o.EphemeralEnvironments, "ephemeral-environments", o.EphemeralEnvironments, "`NAMES` of environments whose unmanaged gateways may vanish without an incident, such as staging,preview-*")
 	f.BoolVar(&o.TracesKeepCredentials, "traces-keep-credentials", o.TracesKeepCredentials, "do not mask headers such as Authorization, and query parameters such as access_token, in arriving spans")
 	f.BoolVar(&o.OTLPAnonymous, "otlp-anonymous", o.OTLPAnonymous, "accept OTLP without a token from any address, not only from loopback")

@@ -63,7 +63,7 @@ func (a *API) addCore() {
 		live.API{Activity: a.Activity, ServiceAt: a.Senders.ServiceAt}.Feature(),
 		traffic.API{Reader: traffic.Reader{Metrics: a.Telemetry, Recent: new(tally.Recent), Settled: new(tally.Settled), Unreplicated: a.Replication.MissingCounts, NodeName: a.nodeName}, Catalog: a.catalog, Services: view.Services, ServiceAt: a.Senders.ServiceAt}.Feature(),
 		requests.API{TraceStore: a.TraceStore, Declarations: a.Senders.Groups, Catalog: a.catalog}.Feature(),
-		datasources.API{Metrics: a.Metrics, TraceAPI: a.TraceAPI, TraceStore: a.TraceStore, Replication: a.Replication, Log: a.Log}.Feature(),
+		datasources.API{Metrics: a.Metrics, TraceAPI: a.TraceAPI, TraceStore: a.TraceStore, Replication: a.Replication, HasLeftEmptyGroup: a.Senders.HasLeftEmptyGroup, Log: a.Log}.Feature(),
 		revisions.API{Rollout: a.Rollout, Registry: a.Registry, Activity: a.Activity}.Feature(),
 		previews.API{Rollout: a.Rollout}.Feature(),
 		edits.API{Rollout: a.Rollout, Activity: a.Activity}.Feature(),

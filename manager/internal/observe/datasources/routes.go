@@ -22,12 +22,14 @@ type API struct {
 	TraceAPI    http.Handler
 	TraceStore  jaegerapi.Store
 	Replication *replication.Replicator // nil answers all queries here
-	Log         *slog.Logger
+	// HasLeftEmptyGroup is that of package senders.
+	HasLeftEmptyGroup func() bool
+	Log               *slog.Logger
 }
 
 // Feature declares the routes.
 func (a API) Feature() feature.Feature {
-	promAPI, traceAPI := withWarnings(a.Metrics.Handler(promPrefix)), hidingConsumers(a.TraceAPI)
+	promAPI, traceAPI := a.withWarnings(a.Metrics.Handler(promPrefix)), hidingConsumers(a.TraceAPI)
 	if r := a.Replication; r != nil {
 		promAPI, traceAPI = r.Queries(replication.Metrics, promAPI), r.Queries(replication.Traces, traceAPI)
 	}

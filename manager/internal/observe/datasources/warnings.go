@@ -3,15 +3,18 @@ package datasources
 import (
 	"bytes"
 	"encoding/json"
+	"io"
 	"net/http"
+	"net/url"
 	"strings"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/emptygroup"
 )
 
 // withWarnings adds to the responses of the Prometheus API what their headers say about missing
 // data. Grafana shows warnings, and reads no headers.
-func withWarnings(h http.Handler) http.Handler {
+func (a API) withWarnings(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var warnings []string
 		if since := w.Header().Get(api.HeaderStale); since != "" {
@@ -19,6 +22,9 @@ func withWarnings(h http.Handler) http.Handler {
 		}
 		if times := w.Header().Values("Binnacle-Incomplete"); len(times) > 0 {
 			warnings = append(warnings, "this manager lacks data for "+strings.Join(times, ", "))
+		}
+		if a.HasLeftEmptyGroup() && emptygroup.InQuery(queryOf(r)) {
+			warnings = append(warnings, "this query "+emptygroup.Warning)
 		}
 		if warnings == nil {
 			h.ServeHTTP(w, r)
@@ -31,6 +37,19 @@ func withWarnings(h http.Handler) http.Handler {
 		w.WriteHeader(held.status)
 		_, _ = w.Write(addWarnings(held.body.Bytes(), warnings)) // the client may be gone
 	})
+}
+
+// queryOf returns the PromQL of a call, and leaves its body to be read again.
+func queryOf(r *http.Request) string {
+	const maxFormBytes = 64 << 10 // A longer query gets no warning.
+
+	head, _ := io.ReadAll(io.LimitReader(r.Body, maxFormBytes)) // The store reports an error.
+	r.Body = struct {
+		io.Reader
+		io.Closer
+	}{io.MultiReader(bytes.NewReader(head), r.Body), r.Body}
+	form, _ := url.ParseQuery(string(head) + "&" + r.URL.RawQuery)
+	return form.Get("query")
 }
 
 // addWarnings returns a body that is no JSON object as it is.

@@ -188,4 +188,5 @@ func (s *Service) Resume(known []activity.Sender) {
 			one.dialect = idleGateway // its next export names the product
 		}
 	}
+	s.resumeEmptyGroupLocked(known)
 }

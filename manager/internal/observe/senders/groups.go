@@ -42,6 +42,8 @@ const (
 type Grouping struct {
 	// Single puts all into the empty group.
 	Single bool
+	// Split parts those that share the empty group because of an upgrade.
+	Split bool
 	// Ephemeral has patterns of the environments that may vanish, as for path.Match.
 	Ephemeral []string
 }
@@ -59,7 +61,7 @@ type deployment struct {
 	Environment string `json:"environment,omitempty"`
 }
 
-// nobody has the empty group if several deployments shared it before an upgrade. What was usual for all of
+// nobody has the empty group once the deployments that shared it have parted. What was usual for all of
 // them would raise alerts for one. No sender can have this service.
 var nobody = deployment{Service: binnacle.ServiceManager}
 
@@ -87,6 +89,12 @@ func (d deployment) groupName() string {
 type storedDeployment struct {
 	deployment
 	Seen time.Time `json:"seen,omitzero"`
+	// Only the record of the empty group has the following fields; see sharedgroup.go.
+
+	// Upgraded is when a manager first found the gateways of an older version in that group.
+	Upgraded time.Time `json:"upgraded,omitzero"`
+	// Single says that all undeclared gateways go on sharing it.
+	Single bool `json:"single,omitempty"`
 }
 
 type seenDeployment struct {
@@ -99,54 +107,39 @@ type derivedGroups struct {
 	stored *mirror.Map[storedDeployment]
 	seen   map[deployment]*seenDeployment
 	// proposal is this manager's choice for the empty group. It outweighs the stored one until proposedUntil.
-	proposal      *deployment
+	proposal      *storedDeployment
 	proposedUntil time.Time
-	// ungrouped has the gateways that an older version had in the empty group.
-	ungrouped map[binnacle.NodeID]bool
+	// ungrouped has the services of the gateways that shared the empty group, and have not exported since the start.
+	ungrouped map[binnacle.NodeID]string
+	// upgraded is as in storedDeployment. It is zero if no older version had them there.
+	upgraded time.Time
 	// ofNodes has the groups that nodes have had since the start.
 	ofNodes map[binnacle.Group]bool
 }
 
-// unnamed returns the deployment with the empty group, or nil if there has been none.
-func (g *derivedGroups) unnamed() *deployment {
+// unnamed returns the record of the empty group, or nil if nobody has had that group.
+func (g *derivedGroups) unnamed() *storedDeployment {
 	stored, isStored := g.stored.All()[unnamedKey]
 	if isStored && time.Now().After(g.proposedUntil) {
-		return new(stored.deployment)
+		return &stored
 	}
 	return g.proposal
 }
 
-func (g *derivedGroups) propose(d deployment) {
-	g.proposal = new(d)
+func (g *derivedGroups) propose(d storedDeployment) {
+	g.proposal = &d
 	g.proposedUntil = time.Now().Add(proposalLasts)
 }
 
-// restoreGroups follows restoreSources.
+// restoreGroups reads the stored groups.
 func (s *Service) restoreGroups() {
 	g := &s.groups
 	g.seen = map[deployment]*seenDeployment{}
-	g.ungrouped = map[binnacle.NodeID]bool{}
 	g.ofNodes = map[binnacle.Group]bool{binnacle.DefaultGroup: true}
 	for key, d := range g.stored.All() {
 		if key != unnamedKey {
 			g.seen[d.deployment] = &seenDeployment{d.groupName(), d.Seen}
 		}
-	}
-	if g.unnamed() != nil || s.o.Grouping.Single {
-		return
-	}
-	services := 0
-	for _, src := range s.sources {
-		if src.Native && s.groupLocked(src.Service) == "" {
-			services++
-			src.predatesGroups = true
-			for id := range src.Gateways {
-				g.ungrouped[id] = true
-			}
-		}
-	}
-	if services > 1 {
-		g.propose(nobody)
 	}
 }
 
@@ -156,9 +149,9 @@ func (s *Service) noteDeploymentLocked(d deployment, id binnacle.NodeID) {
 	switch unnamed := g.unnamed(); {
 	case s.o.Grouping.Single:
 	case unnamed == nil:
-		g.proposal = new(d)
-	case g.ungrouped[id] && *unnamed != d:
-		g.propose(nobody)
+		g.proposal = &storedDeployment{deployment: d, Upgraded: g.upgraded}
+	case unnamed.deployment != d && unnamed.deployment != nobody && g.wasUngrouped(d, id):
+		g.proposeForSeveral()
 	}
 	delete(g.ungrouped, id)
 
@@ -176,7 +169,7 @@ func (s *Service) noteDeploymentLocked(d deployment, id binnacle.NodeID) {
 // derivedGroupLocked returns the group of undeclared gateways. It is never one of nodes, or a declared one.
 func (s *Service) derivedGroupLocked(d deployment) binnacle.Group {
 	g := &s.groups
-	if unnamed := g.unnamed(); s.o.Grouping.Single || unnamed == nil || *unnamed == d {
+	if unnamed := g.unnamed(); s.isSingleLocked() || unnamed == nil || unnamed.deployment == d {
 		return ""
 	}
 	var group binnacle.Group
@@ -210,12 +203,16 @@ func (s *Service) changedGroups() map[string]*storedDeployment {
 	g := &s.groups
 	stored := g.stored.All()
 	changes := map[string]*storedDeployment{}
-	if old, isStored := stored[unnamedKey]; g.unnamed() != nil && (!isStored || old.deployment != *g.unnamed()) {
-		changes[unnamedKey] = &storedDeployment{deployment: *g.unnamed()}
+	if unnamed := g.unnamed(); unnamed != nil {
+		want := *unnamed
+		want.Single = want.Single && !s.o.Grouping.Split
+		if old, isStored := stored[unnamedKey]; !isStored || old.deployment != want.deployment || old.Single != want.Single {
+			changes[unnamedKey] = &want
+		}
 	}
 	for d, known := range g.seen {
 		if known.last.Sub(stored[d.key()].Seen) > seenPrecision {
-			changes[d.key()] = &storedDeployment{d, known.last}
+			changes[d.key()] = &storedDeployment{deployment: d, Seen: known.last}
 		}
 	}
 	for key, d := range stored {
@@ -249,7 +246,7 @@ func (s *Service) UnnamedService() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	d := s.groups.unnamed()
-	if d == nil || *d == nobody || s.o.Grouping.Single {
+	if d == nil || d.deployment == nobody || s.o.Grouping.Single {
 		return ""
 	}
 	name := words.Clip(binnacle.Line(d.Service), maxBytes)

@@ -57,7 +57,7 @@ func (r replica) send(t *testing.T, s *Service, metricNames ...string) binnacle.
 	return group
 }
 
-func openGrouped(t *testing.T, store *state.Store, grouping Grouping) *Service {
+func openGrouped(t *testing.T, store *state.Store, grouping Grouping, known ...activity.Sender) *Service {
 	s, err := Open(t.Context(), Options{
 		State: store, Addresses: new(addresses.Book), Grouping: grouping, Log: testkit.Log(t),
 		Interval: func(binnacle.NodeID) time.Duration { return 10 * time.Second },
@@ -66,7 +66,7 @@ func openGrouped(t *testing.T, store *state.Store, grouping Grouping) *Service {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.Resume(nil)
+	s.Resume(known)
 	go s.Run(t.Context())
 	return s
 }
@@ -128,24 +128,6 @@ func TestTheEmptyGroupOutlastsARestart(t *testing.T) {
 			t.Errorf("got the group %q for the first export after a restart; want shop-staging", got)
 		}
 	})
-}
-
-func TestAnUpgradeSilencesNoGroup(t *testing.T) {
-	const released = `{"service":"shop","native":true,"gateways":{"a":{"silent_after":60000000000},"b":{"silent_after":60000000000}}}`
-	for want, replicas := range map[string][]replica{
-		`[""], silent []`: {production},
-		`["shop-production" "shop-staging"], silent []`: {production, staging},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			store := memory(t)
-			if err := store.Txn(t.Context(), nil, []state.Op{state.OpPut(expectedPrefix+"services/shop", []byte(released))}); err != nil {
-				t.Fatal(err)
-			}
-			if got := serve(t, openGrouped(t, store, Grouping{}), replicas...); got != want {
-				t.Errorf("got %s; want %s", got, want)
-			}
-		})
-	}
 }
 
 func TestDerivedGroupsAreBoundedAndValid(t *testing.T) {

@@ -88,8 +88,8 @@ func (s *Service) followRenamesLocked() {
 				continue
 			}
 			s.o.Log.Info("a service of gateways has another name", "from", old.deployment.key(), "to", next.deployment.key())
-			if unnamed := s.groups.unnamed(); unnamed != nil && *unnamed == old.deployment {
-				s.groups.propose(next.deployment)
+			if unnamed := s.groups.unnamed(); unnamed != nil && unnamed.deployment == old.deployment {
+				s.groups.propose(storedDeployment{deployment: next.deployment})
 			}
 			delete(s.sources, key)
 			break

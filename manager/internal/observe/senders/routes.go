@@ -16,7 +16,7 @@ type API struct {
 // Feature declares the routes and the loop.
 func (a API) Feature() feature.Feature {
 	target := feature.Target{Kind: "service", Wildcard: "service", Description: "The service.name of some senders."}
-	return feature.Feature{Name: "senders", Run: a.Senders.Run, Routes: []feature.Route{{
+	return feature.Feature{Name: "senders", Run: a.Senders.Run, Attention: a.Senders.sharedGroupTroubles, Routes: []feature.Route{{
 		Pattern: "GET /v1/senders", Role: access.Viewer,
 		ID: "listSenders", Tag: "nodes", Summary: "List who sends telemetry, and who was refused", Command: "senders",
 		Handler: feature.OK(a.listSenders),
