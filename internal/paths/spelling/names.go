@@ -60,6 +60,15 @@ func SameQueryName(a, b string) bool {
 	}
 }
 
+// EqualQueryName reports whether two names in a query are spellings of one name, such as user_id and
+// userId. Unlike SameQueryName, it tells a part such as id[$ne] from its whole.
+func EqualQueryName(a, b string) bool {
+	letters := func(name string) string {
+		return strings.Join(strings.FieldsFunc(foldQueryName(name), separatesWords), "")
+	}
+	return letters(a) == letters(b)
+}
+
 // foldQueryName also ends a name where a C string would end.
 func foldQueryName(name string) string {
 	name, _, _ = strings.Cut(fold(name), "\x00")

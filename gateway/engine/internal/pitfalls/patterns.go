@@ -44,6 +44,35 @@ func AdviseOnPattern(env *module.Env, remote *config.Backend, calls *urlpattern.
 	}
 	if options.Repeatable == nil {
 		a.adviseOnRepeats(calls)
+		a.adviseOnLinks(calls)
+	}
+	a.adviseOnRepeatableClaims()
+}
+
+// adviseOnRepeatableClaims names the items of @repeatable that let a client add a value to a claim.
+func (a patternAdvisor) adviseOnRepeatableClaims() {
+	const advice = `"@repeatable" lets a client add its own value to a name that a claim fills, and many backends read the last one; remove the name from that list, or if the backend combines both values, also list it in "@repeatable_claims"`
+
+	claimed := a.env.Pattern(a.remote).ClaimedNames()
+	for _, name := range callrules.UnconfirmedRepeatable(a.endpoint) {
+		if !slices.Contains(claimed, name) {
+			continue
+		}
+		a.advise(advice+": found %q", name)
+		// A start logs the advice on a file. A revision may have been pushed before this advice existed.
+		if a.env.Revision != 0 {
+			a.env.Log.Warn("the configuration has a warning", "revision", a.env.Revision, "path", a.env.Path(a.remote), "warning", advice)
+		}
+	}
+}
+
+// adviseOnLinks names the links of a backend that gets all the names which its endpoint forwards.
+func (a patternAdvisor) adviseOnLinks(calls *urlpattern.Builder) {
+	if len(a.endpoint.QueryString) == 0 || len(a.remote.QueryStringsToPass) > 0 {
+		return
+	}
+	for _, p := range calls.Links() {
+		a.advise(`if this value has a query with a name that input_query_strings forwards, a request with another value gets 400; list only other names in this backend's own input_query_strings, or if the backend combines both, list the name in "@repeatable" in the endpoint's extra_config, or else set that to []: found {%s}`, p)
 	}
 }
 
@@ -55,7 +84,7 @@ func (a patternAdvisor) adviseOnRepeats(calls *urlpattern.Builder) {
 	}
 	for _, name := range filled {
 		if forwarded(name) && calls.Reserves(name) {
-			a.advise(`url_pattern fills a name that input_query_strings forwards, so a request with another value gets 400; if the backend combines both, list the name in "@repeatable" in the endpoint's extra_config, or else set that to []: found %q`, name)
+			a.advise(`url_pattern fills a name that input_query_strings forwards, so a request with another value gets 400; if that value is for another backend, list only other names in this backend's own input_query_strings; if the backend combines both, list the name in "@repeatable" in the endpoint's extra_config, or else set that to []: found %q`, name)
 		}
 	}
 	if i := slices.IndexFunc(constant, forwarded); i >= 0 && a.env.First("a constant that clients repeat") {

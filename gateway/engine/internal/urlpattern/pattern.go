@@ -189,6 +189,21 @@ func (p *Pattern) QueryNames() (constant, filled []string) {
 	return constant, filled
 }
 
+// ClaimedNames returns the names in the query whose pairs have a claim.
+func (p *Pattern) ClaimedNames() (names []string) {
+	for _, pair := range p.query {
+		if pair.trusted == nil || pair.trusted.Source != Claim {
+			continue
+		}
+		var text strings.Builder
+		for _, part := range pair.parts {
+			text.WriteString(part.text)
+		}
+		names = append(names, namesOf(text.String())...)
+	}
+	return names
+}
+
 // Literals returns the texts of the path before, between and after its placeholders.
 func (p *Pattern) Literals() []string {
 	literals := []string{""}

@@ -29,6 +29,21 @@ func (b *Builder) Reserves(name string) bool {
 	})
 }
 
+// Links returns the placeholders whose values bring names that they reserve, such as a link with a query.
+func (b *Builder) Links() (links []*Placeholder) {
+	for _, s := range b.path {
+		if s.link && s.Source == Response && s.Last {
+			links = append(links, s.Placeholder)
+		}
+	}
+	for _, p := range b.pattern.query {
+		if len(p.parts) == 1 && p.namedBy != nil && p.namedBy.Source == Response {
+			links = append(links, p.namedBy)
+		}
+	}
+	return links
+}
+
 // A reservation has the encoded pairs that one source has filled, and the names that they reserve.
 type reservation struct {
 	pairs string
@@ -39,10 +54,16 @@ func (b *Builder) reserve(pairs string, source Source) reservation {
 	return reservation{pairs, b.reservedNames(pairs, source)}
 }
 
-// has reports whether the reserved pairs have all the values of a name, so that a repeat adds nothing.
+// has reports whether a repeat of a name adds nothing. That holds if each of its values is empty, or is
+// one that the reserved pairs have for any spelling of the name.
 func (r reservation) has(name string, values []string) bool {
-	own := spelling.Query(r.pairs)[name]
-	return !slices.ContainsFunc(values, func(value string) bool { return !slices.Contains(own, value) })
+	harmless := []string{""}
+	for ownName, ownValues := range spelling.Query(r.pairs) {
+		if spelling.EqualQueryName(name, ownName) {
+			harmless = append(harmless, ownValues...)
+		}
+	}
+	return !slices.ContainsFunc(values, func(value string) bool { return !slices.Contains(harmless, value) })
 }
 
 // removeRepeats removes exact repeats of reserved pairs from the client's query, and from the pairs

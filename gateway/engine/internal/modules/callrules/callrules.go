@@ -1,5 +1,5 @@
 // Package callrules is the module of the keys that adjust how calls are built and judged: @as_path,
-// @optional, @repeatable and @backend_keeps. Package urlpattern and the checks of paths apply them.
+// @optional, @repeatable, @repeatable_claims and @backend_keeps. Package urlpattern and the checks of paths apply them.
 package callrules
 
 import (
@@ -20,6 +20,8 @@ const (
 	optional     = "@optional"
 	repeatable   = "@repeatable"
 	backendKeeps = "@backend_keeps"
+	// repeatableClaims changes no call. It only confirms items of repeatable.
+	repeatableClaims = "@repeatable_claims"
 
 	// These are the items of backendKeeps.
 	escapedSlash, emptySegment = "%2F", "//"
@@ -36,6 +38,9 @@ var Module = module.Module{
 	}, {
 		Name: repeatable, Levels: module.AtEndpoint, Preview: module.Contained, Traits: module.Fast, Check: wantList(repeatable, `names in a query, as in ["tag"]`),
 		Note: "Lists the [reserved names](calls.md#reserved-names) of a query to which clients may add values. List one only if the backend combines its values.",
+	}, {
+		Name: repeatableClaims, Levels: module.AtEndpoint, Preview: module.Contained, Traits: module.Fast, Check: wantList(repeatableClaims, `names in a query, as in ["filter"]`),
+		Note: "Confirms the names in `@repeatable` [that a claim fills](calls.md#reserved-names), which otherwise get a warning.",
 	}, {
 		Name: backendKeeps, Levels: module.AtService | module.AtEndpoint, Preview: module.Contained, Traits: module.Fast | module.Admits, Check: checkKept,
 		Note: "Lists the spellings that backends take literally, `%2F` and `//`, so that [checks judge only that reading](routes.md#the-path-that-checks-see).",
@@ -75,6 +80,12 @@ func isEscapedSlash(item string) bool { return strings.EqualFold(item, escapedSl
 // Options returns the lists of an endpoint. A list that the file lacks is nil.
 func Options(e *config.EndpointConfig) urlpattern.Options {
 	return urlpattern.Options{AsPath: list(e.ExtraConfig[asPath]), Optional: list(e.ExtraConfig[optional]), Repeatable: list(e.ExtraConfig[repeatable])}
+}
+
+// UnconfirmedRepeatable returns the names in @repeatable that @repeatable_claims lacks.
+func UnconfirmedRepeatable(e *config.EndpointConfig) []string {
+	confirmed := list(e.ExtraConfig[repeatableClaims])
+	return slices.DeleteFunc(list(e.ExtraConfig[repeatable]), func(name string) bool { return slices.Contains(confirmed, name) })
 }
 
 // Kept returns what the backends of e take literally. If e is nil, it returns the service's setting.
