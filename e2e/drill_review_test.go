@@ -18,7 +18,7 @@ func TestDrillReview(t *testing.T) {
 	end := watchClients(t, c.nodes...)
 	removes := jsonFile(t, b.config())
 	inTerminal := func(answer, command string) string {
-		return fmt.Sprintf(`echo %s | script -qec '%s' /dev/null`, answer, command)
+		return fmt.Sprintf(`echo %s | CI= script -qec '%s' /dev/null`, answer, command)
 	}
 	c.shell(3, "breaking differences in its preview", inTerminal("n", "binnacle config push --rollout all "+removes))
 	c.shell(0, "limits GET /served to a timeout", "binnacle endpoint set GET /served --timeout 1us --dry-run")

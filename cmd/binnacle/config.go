@@ -52,7 +52,7 @@ next ones follow; a revision that is worse is rolled back. Push waits for the ro
 if it does not complete.
 
 In a terminal, a rollout previews first, without live calls, and asks before it breaks something or removes
-a protection. --yes skips both, unless the group requires previews.
+a protection. --yes or CI=true skips both, unless the group requires previews. --timeout bounds the question.
 
 With --preview the file is first tried on copies of live requests, as by "binnacle config preview".
 Nothing is pushed if that finds breaking differences (exit code 6) or has no evidence (7), unless you

@@ -72,7 +72,7 @@ func (e *editFlags) run(cmd *cobra.Command, conn *connection, send sendEdit) err
 
 // submit makes an edit, after the review of its rollout if one is due.
 func (e *editFlags) submit(cmd *cobra.Command, c *api.Client, send sendEdit) (api.Edited, error) {
-	r := &review{cmd: cmd, c: c, group: e.group, yes: e.yes, skip: e.SkipPreview != ""}
+	r := &review{cmd: cmd, c: c, group: e.group, yes: e.yes, timeout: editTimeout, skip: e.SkipPreview != ""}
 	rollsOut := e.Rollout != "" && !e.DryRun
 	if rollsOut && !e.SkipQueue && r.isAttended() {
 		if err := r.ofEdit(send, e.EditOptions); err != nil {

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -29,6 +29,8 @@ type review struct {
 	c     *api.Client
 	group binnacle.Group
 	yes   bool
+	// timeout bounds the wait for an answer.
+	timeout time.Duration
 	// skip leaves out the preview, because it has run or is not wanted.
 	skip bool
 	// demanded is set once the manager has refused the rollout. consented is set once harm was accepted.
@@ -37,8 +39,7 @@ type review struct {
 
 // isAttended reports whether a person can see and answer a question.
 func (r *review) isAttended() bool {
-	in, ok := r.cmd.InOrStdin().(*os.File)
-	return !r.yes && ok && isTerminal(in) && isTerminal(r.cmd.OutOrStdout()) && isTerminal(r.cmd.ErrOrStderr())
+	return !r.yes && !runsInPipeline() && hasTerminal(r.cmd)
 }
 
 // isDemanded reports whether err may be the refusal of a group that requires a review.
@@ -127,8 +128,9 @@ func (r *review) run(d api.Diff, start func() (api.Preview, error)) (err error) 
 	if !r.isAttended() {
 		return fmt.Errorf("%w, because group %s requires consent to that; if it is intended, add --yes", errNoConsent, r.group)
 	}
-	if confirm(r.cmd, "Roll it out to group "+string(r.group)+"?") != nil {
-		return errNoConsent
+	ask := func() error { return confirm(r.cmd, "Roll it out to group "+string(r.group)+"?") }
+	if err := awaitConsent(r.cmd.Context(), r.timeout, ask); err != nil {
+		return err
 	}
 	r.consented = true
 	return nil

@@ -87,7 +87,7 @@ func (r *rolloutFlags) request(n binnacle.Revision) (api.NewRollout, error) {
 
 // prepareReview must be called before start.
 func (r *rolloutFlags) prepareReview(cmd *cobra.Command, c *api.Client, g binnacle.Group) {
-	r.review = &review{cmd: cmd, c: c, group: g, yes: r.yes, skip: r.skipPreview != ""}
+	r.review = &review{cmd: cmd, c: c, group: g, yes: r.yes, timeout: r.waitFor(cmd), skip: r.skipPreview != ""}
 }
 
 // start shows what changes, and starts the rollout.
