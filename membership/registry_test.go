@@ -966,3 +966,26 @@ func TestNodeOfProcess(t *testing.T) {
 		}
 	})
 }
+
+func TestNodeThatReturnsAtAnotherGossipAddress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, statetest.Memory(t), nil)
+		rec, _ := c.enroll("gw-1")
+		before := gossip.Member{ID: rec.ID, Gossip: netip.MustParseAddrPort("192.0.2.1:9898")}
+		hear := func(kind gossip.Kind, conditions int) {
+			t.Helper()
+			c.reg.SetGossip(gossip.Event{Kind: kind, Member: before, At: time.Now(), Cause: "both"})
+			testkit.Step(time.Second)
+			c.reg.Polled(rec.ID, testPeer)
+			if n, _ := c.reg.Get(rec.ID, time.Now()); len(n.Conditions) != conditions {
+				t.Errorf("after %s: got the conditions %+v; want %d", kind, n.Conditions, conditions)
+			}
+		}
+		c.report(rec.ID, func(st *api.Status) { st.GossipAddress = before.Gossip.String() })
+		hear(gossip.Alive, 0)
+		c.report(rec.ID, func(st *api.Status) { st.GossipAddress = "192.0.2.2:9898" })
+		hear(gossip.Conflict, 1)
+		hear(gossip.ConflictEnded, 0)
+		hear(gossip.Dead, 0)
+	})
+}

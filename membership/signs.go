@@ -61,7 +61,13 @@ func (r *Registry) SetGossip(e gossip.Event) {
 			s.UDPBlocked = time.Time{}
 		case gossip.Conflict:
 			s.Conflict, s.ConflictCause = e.At, e.Cause
+		case gossip.ConflictEnded:
+			s.Conflict, s.ConflictCause = time.Time{}, ""
 		default:
+			if e.Kind != gossip.Alive && e.Member.Gossip.String() == n.gossipAddressBefore {
+				n.forgetGossip(e.At)
+				return
+			}
 			n.gossiped = e.Member.Meta
 			// The newest word counts; an alive that repeats one does not move
 			// its time.
@@ -75,6 +81,22 @@ func (r *Registry) SetGossip(e gossip.Event) {
 			}
 		}
 	})
+}
+
+// moveGossip notes that the node leaves its gossip address. The death of that address is not its own.
+func (n *node) moveGossip(now time.Time) {
+	n.gossipAddressBefore = n.gossipAddress
+	if n.signs.Gossip != gossip.Alive {
+		n.forgetGossip(now)
+	}
+}
+
+// forgetGossip drops what gossip has said of a former address. The node then has Periods.GossipGrace to
+// appear at its new one.
+func (n *node) forgetGossip(now time.Time) {
+	s := &n.signs
+	s.Gossip, s.GossipAt = "", now
+	s.GossipWrong, s.GossipWrongSince = time.Time{}, time.Time{}
 }
 
 // recordContact records an authenticated contact with the node, and revives it if it was lost
@@ -107,6 +129,9 @@ func (n *node) applyStatus(st api.Status, now time.Time) {
 	if n.address != address {
 		n.forgetReach()
 		n.addressBefore = n.address
+	}
+	if gossip != "" && n.gossipAddress != "" && gossip != n.gossipAddress {
+		n.moveGossip(now)
 	}
 	n.serving, n.address, n.gossipAddress, n.versionName = st.Serving, address, gossip, st.Version
 	if st.Draining != !n.signs.DrainingSince.IsZero() {

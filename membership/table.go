@@ -72,8 +72,10 @@ type node struct {
 	serving       bool
 	address       string
 	gossipAddress string
-	versionName   string
-	gossipKey     string // the keyring it reported
+	// gossipAddressBefore is the one that it has reported before, if any.
+	gossipAddressBefore string
+	versionName         string
+	gossipKey           string // the keyring it reported
 }
 
 // has reports whether id is registered, also if revoked.

@@ -53,7 +53,10 @@ type Gossip struct {
 	mu      sync.Mutex // guards what follows; nothing else is locked under it
 	members map[binnacle.NodeID]Member
 	meta    Metadata
-	closed  bool
+	// started and closed say whether goroutines may use list.
+	started, closed bool
+	// claimed has the ids whose two addresses are being checked.
+	claimed map[binnacle.NodeID]bool
 	// tcpOnly holds the members that answered only over TCP since the last UDP
 	// answer from anyone.
 	tcpOnly       map[binnacle.NodeID]bool
@@ -89,6 +92,7 @@ func Start(ctx context.Context, o Options) (*Gossip, error) {
 		announce: make(chan struct{}, 1),
 		calls:    make(chan netip.AddrPort, maxCalls),
 		members:  make(map[binnacle.NodeID]Member),
+		claimed:  make(map[binnacle.NodeID]bool),
 		tcpOnly:  make(map[binnacle.NodeID]bool),
 		keys:     slices.Clone(o.Keys),
 		meta:     o.Meta,
@@ -101,6 +105,9 @@ func Start(ctx context.Context, o Options) (*Gossip, error) {
 		g.cancel()
 		return nil, fmt.Errorf("start gossip on %s: %w", o.Bind, err)
 	}
+	g.mu.Lock()
+	g.started = true
+	g.mu.Unlock()
 	g.registerGauges(o.Metrics)
 	g.wg.Go(g.deliver)
 	g.wg.Go(g.announceChanges)

@@ -505,3 +505,30 @@ func TestEventQueue(t *testing.T) {
 func simAddr(part byte, i int) netip.AddrPort {
 	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, part, byte(i >> 8), byte(i)}), binnacle.PortGossip)
 }
+
+func TestOnlyALivingCopyIsAConflict(t *testing.T) {
+	for _, isKilled := range []bool{true, false} {
+		inBubble(t, func(t *testing.T, gt *gossipTest) {
+			m, heard := gt.manager(nil)
+			one := identity(t, gt.a, "n-one")
+			first := gt.start(one, seedOf(m))
+			testkit.WaitFor(t, "n-one joined", func() bool { return sees(m, "n-one", Alive) })
+			if isKilled {
+				first.Close()
+			}
+			second := gt.start(one, seedOf(m))
+			testkit.Step(20 * time.Second)
+			if got := heard.has("n-one", Conflict); got == isKilled || heard.has("n-one", ConflictEnded) {
+				t.Fatalf("the first is killed: %v; got a conflict: %v, and its end: %v", isKilled, got, heard.has("n-one", ConflictEnded))
+			}
+			if isKilled {
+				if got := m.Members()[0]; got.State != Alive || got.Gossip != second.Addr() {
+					t.Errorf("got %+v; want it alive at %s", got, second.Addr())
+				}
+				return
+			}
+			first.Close()
+			testkit.WaitFor(t, "the conflict ends", func() bool { return heard.has("n-one", ConflictEnded) })
+		})
+	}
+}

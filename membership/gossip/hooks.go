@@ -36,8 +36,7 @@ func (h *hooks) NotifyAlive(n *memberlist.Node) error {
 		g.count.refused("certificate").Inc()
 		return err
 	}
-	addr, _ := netip.AddrFromSlice(n.Addr)
-	switch seen := netip.AddrPortFrom(addr.Unmap(), n.Port); {
+	switch seen := addressOf(n); {
 	case string(rec.id) != n.Name:
 		g.count.refused("name").Inc()
 		return fmt.Errorf("it presents the metadata of %s", rec.id)
@@ -67,8 +66,12 @@ func (h *hooks) NotifyLeave(n *memberlist.Node) { h.g.onLeave(binnacle.NodeID(n.
 
 // NotifyConflict is called when two addresses claim one id.
 func (h *hooks) NotifyConflict(existing, other *memberlist.Node) {
-	h.g.change(binnacle.NodeID(existing.Name), func(*Member) Kind { return Conflict },
-		fmt.Sprintf("both %s and %s gossip under this id: is a state folder shared or copied?", existing.Address(), other.Address()))
+	h.g.onClaim(claim{binnacle.NodeID(existing.Name), addressOf(existing), addressOf(other)})
+}
+
+func addressOf(n *memberlist.Node) netip.AddrPort {
+	addr, _ := netip.AddrFromSlice(n.Addr)
+	return netip.AddrPortFrom(addr.Unmap(), n.Port)
 }
 
 // AckPayload adds nothing to acknowledgments.

@@ -25,8 +25,10 @@ const (
 	// UDPOpen that it answers over UDP again.
 	UDPBlocked Kind = "udp_blocked"
 	UDPOpen    Kind = "udp_open"
-	// Conflict means that a process at another address uses the member's ID.
-	Conflict Kind = "conflict"
+	// Conflict means that processes at two addresses answer under the member's ID, and
+	// ConflictEnded that one of them has fallen silent.
+	Conflict      Kind = "conflict"
+	ConflictEnded Kind = "conflict_ended"
 )
 
 // Event is a hint about one member.

@@ -40,7 +40,7 @@ func keyOf(e Event) eventKey {
 	switch e.Kind {
 	case UDPBlocked, UDPOpen:
 		return eventKey{e.Member.ID, UDPBlocked}
-	case Conflict:
+	case Conflict, ConflictEnded:
 		return eventKey{e.Member.ID, Conflict}
 	}
 	return eventKey{e.Member.ID, Alive}
