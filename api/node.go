@@ -162,7 +162,7 @@ type Status struct {
 	Leaving bool `json:"leaving,omitempty"`
 	// Commit identifies the source of the agent's build. Version 0.1.0 reports none.
 	Commit string `json:"commit,omitempty"`
-	// NotReady is set by a new node that has refused its group's revision. It then
+	// NotReady is set by a new node that has no routes yet, or has refused its group's revision. It then
 	// fails its health check, and also reports Draining.
 	NotReady bool `json:"not_ready,omitempty"`
 	// Exemption says why the node's allow block would refuse the running revision, if

@@ -72,7 +72,7 @@ func printStatus(out io.Writer, s agent.NodeStatus, now time.Time) error {
 		serving = "serving on " + s.Status.Address
 	}
 	if s.Status.NotReady {
-		serving += ", not ready until it runs a revision"
+		serving += ", not ready until it runs what its group wants"
 	} else if s.Status.Draining {
 		serving += ", draining"
 	}

@@ -12,6 +12,9 @@ import (
 //
 // This never applies to a node that has once run what its group wanted, even if that was
 // its own file. Otherwise one bad first rollout would take a whole group out of service.
+//
+// A new node whose own file has no routes at all fails its health check from its start,
+// until it runs what its group wants.
 
 // markEstablished records that the node runs what its group wants, or once did.
 func (s *supervisor) markEstablished() {
@@ -35,10 +38,16 @@ func (s *supervisor) markRefusedFirst() {
 // notReady reports whether the node must fail its health check. A node whose lease has
 // ended ignores its plan and could never recover, so it is ready.
 func (s *supervisor) notReady() bool {
-	if s.a.turnedAway.Load() && s.lacksRoutes() {
+	if s.awaitsRoutes(s.run) {
 		return true
 	}
 	return s.ledger.RefusedFirst && (s.a.plan.Load() == nil || s.a.lease.member())
+}
+
+// awaitsRoutes reports whether run serves nothing, while the node's group may have something to serve.
+func (s *supervisor) awaitsRoutes(run *prepared) bool {
+	isUnheard := !s.ledger.Established || s.a.turnedAway.Load()
+	return isUnheard && s.lacksRoutes(run)
 }
 
 // markTurnedAway records that a manager refuses the node, which will therefore get no routes.
@@ -54,16 +63,16 @@ func (a *Agent) isMember() bool {
 	return a.join == joinMember
 }
 
-// lacksRoutes reports whether the node runs an own file that serves nothing. The file of a supervised
+// lacksRoutes reports whether run is an own file that serves nothing. The file of a supervised
 // program may have any format, so it is taken to have routes.
-func (s *supervisor) lacksRoutes() bool {
-	if s.run == nil || s.run.ref.Number != 0 || s.a.opts.Program != nil {
+func (s *supervisor) lacksRoutes(run *prepared) bool {
+	if run == nil || run.ref.Number != 0 || s.a.opts.Program != nil {
 		return false
 	}
-	if s.run.hasRoutes == nil {
-		s.run.hasRoutes = new(hasRoutes(s.run.effective))
+	if run.hasRoutes == nil {
+		run.hasRoutes = new(hasRoutes(run.effective))
 	}
-	return !*s.run.hasRoutes
+	return !*run.hasRoutes
 }
 
 // hasRoutes reports whether a configuration has an endpoint, an agent or a folder to serve.

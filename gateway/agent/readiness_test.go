@@ -105,3 +105,32 @@ func TestExemptionIsReported(t *testing.T) {
 		t.Errorf("got the exemption %q for a permitted revision", got)
 	}
 }
+
+func TestNodeWithoutRoutesAwaitsItsGroup(t *testing.T) {
+	testkit.Parallel(t)
+	m := newManager(t)
+	n := newNode(t, m)
+	n.write(n.file, fmt.Appendf(nil, `{"version": 3, "port": %d, "listen_ip": "127.0.0.1", "endpoints": []}`, n.port))
+	addr := fmt.Sprint("127.0.0.1:", n.port)
+	m.stop()
+	n.run()
+	var first int
+	testkit.WaitFor(t, "a response", func() error {
+		resp, err := http.Get("http://" + addr + "/__health")
+		if err != nil {
+			return err
+		}
+		first = resp.StatusCode
+		return resp.Body.Close()
+	})
+	if first != http.StatusServiceUnavailable {
+		t.Errorf("the first health check without a manager: got %d; want 503", first)
+	}
+
+	m.start() // Its group has no revision.
+	awaitHealth(t, addr, http.StatusOK)
+	n.stop()
+	m.stop()
+	n.run()
+	awaitHealth(t, addr, http.StatusOK)
+}

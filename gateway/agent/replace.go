@@ -85,6 +85,13 @@ func (s *supervisor) activate(ctx context.Context, p *process.Process, next *pre
 			o.limit = nil // so that sendLimit retries
 		}
 	}
+	if s.awaitsRoutes(next) { // so that not even the first health check passes
+		if err := p.Drain(ctx, true); err != nil {
+			s.log.Warn("could not make a new worker fail its health check", "err", err)
+		} else {
+			o.draining = true
+		}
+	}
 	s.a.shares.handOver(ctx, p)
 	// A worker accepts connections just before it confirms. A stop at that moment must
 	// drain it rather than kill it, so the confirmation gets a little longer.
