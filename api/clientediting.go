@@ -97,6 +97,18 @@ func (c *Client) RequirePreview(ctx context.Context, g binnacle.Group, on bool) 
 	return err
 }
 
+// RequireLivePreview makes the rollouts of a group need a preview, which may repeat reads against backends.
+func (c *Client) RequireLivePreview(ctx context.Context, g binnacle.Group) error {
+	_, err := call[json.RawMessage](ctx, c, http.MethodPut, groupPath(g, "/require-preview?live_calls=true"), nil)
+	return err
+}
+
+// SetAside keeps a revision out of later edits, until a rollout names it.
+func (c *Client) SetAside(ctx context.Context, g binnacle.Group, n binnacle.Revision) error {
+	_, err := call[json.RawMessage](ctx, c, http.MethodPost, groupPath(g, "/revisions/"+n.String()+"/set-aside"), nil)
+	return err
+}
+
 // RevisionETag is the ETag of a revision's configuration and sources.
 func RevisionETag(n binnacle.Revision) string { return `"` + n.String() + `"` }
 

@@ -63,6 +63,10 @@ type Group struct {
 	Git string `json:"git,omitempty"`
 	// RequirePreview is set if each rollout needs a preview, and consent to any harm that it finds.
 	RequirePreview bool `json:"require_preview,omitempty"`
+	// PreviewLiveCalls is set if the required preview may repeat reads against backends.
+	PreviewLiveCalls bool `json:"preview_live_calls,omitempty"`
+	// SetAside is a revision whose rollout was refused, and which waits for a decision; 0 if there is none.
+	SetAside binnacle.Revision `json:"set_aside,omitempty"`
 	// RollbackTo is the revision that a rollback leads to; 0 if there is none.
 	RollbackTo binnacle.Revision `json:"rollback_to,omitempty"`
 	Revisions  int               `json:"revisions"`

@@ -2,6 +2,7 @@ package api
 
 import (
 	"net/url"
+	"strconv"
 
 	"github.com/binnacle-project/binnacle"
 )
@@ -69,6 +70,8 @@ type EditOptions struct {
 	SkipQueue bool
 	// Preview makes a dry run start a preview without live calls.
 	Preview bool
+	// LiveCalls lets that preview repeat reads against backends.
+	LiveCalls bool
 	// Consent and SkipPreview are as in NewRollout.
 	Consent     bool
 	SkipPreview string
@@ -88,7 +91,7 @@ func (o EditOptions) query() url.Values {
 	}
 	if o.Preview {
 		q.Set("preview", "true")
-		q.Set("live_calls", "false")
+		q.Set("live_calls", strconv.FormatBool(o.LiveCalls))
 	}
 	return q
 }

@@ -121,6 +121,13 @@ type PlanRevision struct {
 	// Since is when somebody ordered it. What failed is tried again by a newer
 	// order, where a try costs traffic.
 	Since time.Time `json:"since,omitzero"`
+
+	// A node only keeps the following fields, and returns them to a restored manager.
+
+	// Canary is set while the node has the revision ahead of its group.
+	Canary bool `json:"canary,omitempty"`
+	// PreviewRequired is since when the group requires previews, if it does.
+	PreviewRequired time.Time `json:"preview_required,omitzero"`
 }
 
 // RestartOrder asks for one graceful restart of the worker.

@@ -52,7 +52,8 @@ type NewRevision struct {
 	// Sources are what Config was rendered from, if it was.
 	Sources *Sources
 	// ForRollout says that a rollout follows. An unknown group is then refused as a
-	// likely typo, unless Format is set or the configuration names the group.
+	// likely typo, unless Format is set or the configuration names the group. The revision
+	// becomes the current one only when its rollout is accepted.
 	ForRollout bool
 	// KeepCurrent stores the revision without making it the one that the next edit changes.
 	KeepCurrent bool

@@ -101,6 +101,11 @@ type Rollout struct {
 	// Untested lists up to 50 added or changed endpoints that got no request while the
 	// rollout was watched. It is set when the rollout completes.
 	Untested []string `json:"untested,omitempty"`
+	// Absent lists up to 50 nodes of the group that were away when the rollout began. They get
+	// the group's revision when they return.
+	Absent []binnacle.NodeID `json:"absent,omitempty"`
+	// PreviewWaived says why the rollout had no preview, although its group requires one.
+	PreviewWaived string `json:"preview_waived,omitempty"`
 	// Report compares before and after; it is written when a rollout ends.
 	Report *RolloutReport `json:"report,omitempty"`
 }

@@ -15,12 +15,16 @@ type ServedRevision struct {
 	PlanRevision
 	// Config is empty until the manager asks for it.
 	Config []byte `json:"config,omitempty"`
+	// Former is the revision that the node served before, if it still has that. A rollback may lead to it.
+	Former *ServedRevision `json:"former,omitempty"`
 }
 
 // ServedReceipt is the response to a ServedRevision.
 type ServedReceipt struct {
 	// NeedsConfig asks the node to repeat the call with the configuration.
 	NeedsConfig bool `json:"needs_config,omitempty"`
+	// NeedsFormerConfig asks for the same with the configuration of Former.
+	NeedsFormerConfig bool `json:"needs_former_config,omitempty"`
 	// Serial is that of the first plan that the node may follow.
 	Serial uint64 `json:"serial"`
 }

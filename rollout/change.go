@@ -53,6 +53,19 @@ func (c *change) editGroup(g binnacle.Group, edit func(*groupRecord)) {
 	}
 }
 
+// editRevision changes the record of a revision, at most once in a change. edit must replace
+// what the record points to instead of modifying it.
+func (c *change) editRevision(old *storedRevision, edit func(*revisionRecord)) {
+	record := old.revisionRecord
+	edit(&record)
+	c.put(revisionKey(old.Group, old.Number), old.version, record, func(version int64) {
+		grp := c.groupLocked(old.Group)
+		if i := slices.Index(grp.revisions, old); i >= 0 {
+			grp.revisions[i] = &storedRevision{record, version}
+		}
+	})
+}
+
 // editRollout changes the record of a rollout and returns what is stored. edit is called
 // twice: first on a copy to store, and after the write on the record in memory. That
 // preserves answers that arrived during the write. If the rollout has ended, the stored

@@ -87,7 +87,10 @@ func (ct *controller) checkRollout(g binnacle.Group, r api.NewRollout, author st
 // has what was asked for. The caller holds db.writeMu.
 func (ct *controller) submit(ctx context.Context, rec rolloutRecord, queue bool) (out api.Rollout, err error) {
 	g := rec.Group
-	alive := ct.fleet.alive(g)
+	if err := ct.noteLateProofs(ctx); err != nil {
+		return out, err
+	}
+	alive, absent := ct.fleet.alive(g), ct.fleet.absent(g)
 	err = ct.db.commit(ctx, "group "+string(g), func(c *change) error {
 		if c.revisionLocked(g, rec.To) == nil && rec.Strategy != StrategyRestart {
 			return c.noRevisionLocked(g, rec.To)
@@ -110,7 +113,7 @@ func (ct *controller) submit(ctx context.Context, rec rolloutRecord, queue bool)
 			c.record(events.RolloutQueued, out, out.Author, out.Reason)
 			return nil
 		}
-		out, err = ct.begin(c, r, alive)
+		out, err = ct.begin(c, r, alive, absent)
 		return err
 	})
 	return out, err
@@ -135,14 +138,17 @@ func (ct *controller) preempt(ctx context.Context, rec rolloutRecord) (api.Rollo
 }
 
 // begin activates a new or queued rollout, superseding the group's active one. alive
-// are the nodes of the group.
-func (ct *controller) begin(c *change, r *rollout, alive []binnacle.NodeID) (api.Rollout, error) {
+// and absent are the nodes of the group.
+func (ct *controller) begin(c *change, r *rollout, alive, absent []binnacle.NodeID) (api.Rollout, error) {
 	g := r.rec.Group
 	slices.Sort(alive)
 	begun := &rollout{number: r.number, rec: r.rec.clone()}
 	rec, desired := &begun.rec, c.groupLocked(g).desired
 	rec.From, rec.Before, rec.State, rec.Reason, rec.Started = desired.Number, desired.Order, api.RolloutRunning, "", now()
 	rec.FromSince = desired.Since
+	if len(absent) > 0 {
+		rec.Absent = absent[:min(len(absent), maxAbsent)]
+	}
 	message, err := ct.strategyOf(rec.Strategy).begin(c, begun, alive)
 	if err != nil {
 		return api.Rollout{}, err
@@ -170,6 +176,9 @@ func (ct *controller) reconcile(ctx context.Context) {
 	ct.db.writeMu.Lock()
 	defer ct.db.writeMu.Unlock()
 	ct.ledgers.observeMissed(ctx)
+	if err := ct.noteLateProofs(ctx); err != nil && ctx.Err() == nil {
+		ct.log.Warn("could not store that nodes serve their revision; retrying", "err", err)
+	}
 	ct.db.mu.Lock()
 	var under []*rollout
 	for _, r := range ct.db.rollouts {
@@ -197,9 +206,9 @@ func (ct *controller) advanceRollout(ctx context.Context, r *rollout, at time.Ti
 	case queued && !free, st.Ended(): // the failure of an earlier rollout may have just ended it
 		return nil
 	case queued:
-		alive := ct.fleet.alive(g)
+		alive, absent := ct.fleet.alive(g), ct.fleet.absent(g)
 		return ct.db.commit(ctx, "group "+string(g), func(c *change) error {
-			_, err := ct.begin(c, r, alive)
+			_, err := ct.begin(c, r, alive, absent)
 			return err
 		})
 	}

@@ -18,7 +18,7 @@
 //	bakeNotifier     asks for more frequent roll-ups during a rollout
 //	reporter         compares the traffic before and after a rollout
 //	repairer         handles nodes that drift from their revision or give it up
-//	restorer         takes back the revisions that nodes serve after a restore
+//	restorer         takes back the revisions that nodes have served after a restore
 //
 // A strategy decides in a pure function. Its decision is durable before any node sees it.
 package rollout

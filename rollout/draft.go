@@ -21,6 +21,7 @@ type draft struct {
 	config       []byte // what nodes get
 	source       []byte // YAML, TOML, or api.Sources as JSON; nil if there is none
 	keepCurrent  bool   // it does not become the current revision
+	forRollout   bool   // it does so only when its rollout is accepted
 	// warnings include details, unlike the public ones in Revision.
 	warnings []api.Fault
 }
@@ -37,7 +38,7 @@ func newDraft(g binnacle.Group, format string, r api.NewRevision) (*draft, error
 	if err := checkCommit(r.Commit, r.CommitURL); err != nil {
 		return nil, err
 	}
-	d := &draft{format: format, text: r.Config, config: r.Config, keepCurrent: r.KeepCurrent, Revision: api.Revision{
+	d := &draft{format: format, text: r.Config, config: r.Config, keepCurrent: r.KeepCurrent, forRollout: r.ForRollout, Revision: api.Revision{
 		Group: g, Author: r.Author, Message: r.Message, Created: now(), Commit: r.Commit, CommitURL: r.CommitURL,
 	}}
 	if format == formatKrakenD { // nodes always get JSON

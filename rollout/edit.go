@@ -97,7 +97,7 @@ func (ed *editor) tryEdit(ctx context.Context, g binnacle.Group, e Edit, asked *
 		out.Preview = &p
 	}
 	if e.Rollout != nil && !e.DryRun {
-		if err := ed.previewer.checkRequired(ctx, ed.differ, d.Revision, d.config, *e.Rollout); err != nil {
+		if asked.PreviewWaived, err = ed.previewer.checkRequired(ctx, ed.differ, d.Revision, d.config, *e.Rollout); err != nil {
 			return out, err
 		}
 	}
@@ -222,6 +222,7 @@ func (ed *editor) gather(c *change, asked rolloutRecord, to binnacle.Revision) *
 	out := c.editRollout(last, func(rec *rolloutRecord) {
 		rec.State, rec.From, rec.To = api.RolloutQueued, desired, to
 		rec.Reason, rec.Expect = reason, union(rec.Expect, asked.Expect)
+		rec.PreviewWaived = asked.PreviewWaived // A preview covers the earlier edits too.
 		rec.GathersUntil = at.Add(min(editsPauseFor, editsGatherFor-at.Sub(rec.Started)))
 		if rec.Strategy == StrategyAll { // an edit that asked for gates gets them
 			rec.Strategy, rec.Steps = asked.Strategy, asked.Steps

@@ -22,6 +22,22 @@ type fleet struct {
 // alive returns the live nodes of a group. The caller owns the slice.
 func (f *fleet) alive(g binnacle.Group) []binnacle.NodeID { return f.nodes.InGroup(g) }
 
+// absent returns the nodes of a group that are neither alive nor have left in order, sorted.
+func (f *fleet) absent(g binnacle.Group) []binnacle.NodeID {
+	alive := setOf(f.alive(g))
+	var ids []binnacle.NodeID
+	f.db.mu.Lock()
+	for id, n := range f.db.nodes {
+		if n.group == g && !alive[id] {
+			ids = append(ids, id)
+		}
+	}
+	f.db.mu.Unlock()
+	left := f.departed(ids)
+	slices.Sort(ids)
+	return slices.DeleteFunc(ids, func(id binnacle.NodeID) bool { return left[id] })
+}
+
 // serving counts the live nodes of a group, and those that serve without polling.
 func (f *fleet) serving(g binnacle.Group) int {
 	n := len(f.alive(g))

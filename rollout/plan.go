@@ -96,6 +96,8 @@ func (pl *planner) planLocked(id binnacle.NodeID, n *node, g binnacle.Group, grp
 	}
 	if want.Number > 0 {
 		p.Revision = &api.PlanRevision{RevisionRef: want.RevisionRef, Signature: want.Signature, Since: want.Since}
+		p.Revision.Canary = steps != 0 || want.Canary
+		p.Revision.PreviewRequired = grp.rec.requiredSince()
 	}
 	if n.order.Restart != "" {
 		p.Restart = &api.RestartOrder{ID: n.order.Restart}

@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 
@@ -20,6 +21,11 @@ func notFound(detail string, args ...any) *api.Problem {
 
 func conflict(detail string, args ...any) *api.Problem {
 	return problem(http.StatusConflict, "Conflict", detail, args...)
+}
+
+func isConflict(err error) bool {
+	p, ok := errors.AsType[*api.Problem](err)
+	return ok && p.Status == http.StatusConflict
 }
 
 func invalid(detail string, args ...any) *api.Problem {

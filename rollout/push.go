@@ -38,7 +38,10 @@ func (rs *revisionStore) create(ctx context.Context, g binnacle.Group, r api.New
 	}
 	old := rs.byHash(g, d.SHA256)
 	if old != nil {
-		d.Warnings, d.warnings = old.Warnings, old.Warnings
+		// A stored revision stays valid under stricter rules, but it gets today's warnings.
+		if err := rs.validate(ctx, d, true); err != nil {
+			d.Warnings, d.warnings = old.Warnings, old.Warnings
+		}
 	} else if err := rs.validate(ctx, d, r.DryRun); err != nil {
 		return api.CreatedRevision{}, err
 	}
@@ -49,6 +52,9 @@ func (rs *revisionStore) create(ctx context.Context, g binnacle.Group, r api.New
 		created = api.CreatedRevision{Revision: old.Revision, Existing: true}
 	}
 	created.Warnings = append(groupWarnings, d.warnings...)
+	if err == nil && created.Existing && !r.DryRun {
+		created.Warnings = append(created.Warnings, rs.asideWarnings(d, created.Number)...)
+	}
 	return created, err
 }
 
@@ -125,7 +131,7 @@ func (rs *revisionStore) validate(ctx context.Context, d *draft, dryRun bool) (e
 	return p
 }
 
-// push makes d the current revision: a new one, or the one that has its bytes.
+// push makes d the current revision, unless it is set aside: a new one, or the one that has its bytes.
 func (rs *revisionStore) push(ctx context.Context, d *draft) (api.CreatedRevision, error) {
 	rs.db.writeMu.Lock()
 	defer rs.db.writeMu.Unlock()
@@ -154,14 +160,10 @@ func (rs *revisionStore) pushAgain(ctx context.Context, old *storedRevision, d *
 		record.Commit, record.CommitURL = d.Commit, d.CommitURL
 	}
 	err = rs.db.commit(ctx, "group "+string(g), func(c *change) error {
-		c.editGroup(g, func(group *groupRecord) { group.Current, group.Pushed = old.Number, old.Number })
-		if record.SourceBlob != old.SourceBlob || record.Commit != old.Commit {
-			c.put(revisionKey(g, old.Number), old.version, record, func(version int64) {
-				grp := c.groupLocked(g)
-				if i := slices.Index(grp.revisions, old); i >= 0 {
-					grp.revisions[i] = &storedRevision{record, version}
-				}
-			})
+		record.Aside = c.asideForPush(d, old.Number, old)
+		c.editGroup(g, func(group *groupRecord) { group.notePush(old.Number, record.Aside) })
+		if record.SourceBlob != old.SourceBlob || record.Commit != old.Commit || record.Aside != old.Aside {
+			c.editRevision(old, func(r *revisionRecord) { *r = record })
 		}
 		return nil
 	})
@@ -193,11 +195,13 @@ func (rs *revisionStore) add(ctx context.Context, d *draft, with func(*change, b
 		}
 		group.Format = d.format
 		group.Last++
+		var aside *asideRecord
 		switch {
 		case d.keepCurrent:
 			group.Current = grp.current()
 		case d.Parent == 0: // only an edit comes with a parent
-			group.Current, group.Pushed = group.Last, group.Last
+			aside = c.asideForPush(d, group.Last, nil)
+			group.notePush(group.Last, aside)
 		default:
 			group.Current = group.Last
 		}
@@ -209,7 +213,7 @@ func (rs *revisionStore) add(ctx context.Context, d *draft, with func(*change, b
 		for _, r := range old {
 			c.ops = append(c.ops, state.OpDelete(revisionKey(g, r.Number)))
 		}
-		record := revisionRecord{Revision: rev, Signature: api.SignRevision(rs.key, rs.cluster, g, rev.RevisionRef), Blob: ref, SourceBlob: source}
+		record := revisionRecord{Revision: rev, Signature: api.SignRevision(rs.key, rs.cluster, g, rev.RevisionRef), Blob: ref, SourceBlob: source, Aside: aside}
 		c.put(groupKey(g), grp.version, group, func(version int64) { grp.rec, grp.version = group, version })
 		c.put(revisionKey(g, rev.Number), 0, record, func(version int64) {
 			grp.revisions = slices.DeleteFunc(grp.revisions, func(r *storedRevision) bool { return slices.Contains(old, r) })
@@ -248,7 +252,7 @@ func (rs *revisionStore) beyondHistoryLocked(g binnacle.Group, grp *groupState) 
 	if excess <= 0 {
 		return nil
 	}
-	inUse := map[binnacle.Revision]bool{grp.desired.Number: true}
+	inUse := map[binnacle.Revision]bool{grp.desired.Number: true, grp.current(): true, rs.db.rollbackToLocked(g): true}
 	for _, r := range rs.db.rollouts {
 		if r.rec.Group == g {
 			inUse[r.rec.From], inUse[r.rec.To] = true, true

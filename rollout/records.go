@@ -92,6 +92,16 @@ type groupRecord struct {
 	Git string `json:"git,omitempty"`
 	// RequirePreview is as in api.Group.
 	RequirePreview bool `json:"require_preview,omitempty"`
+	// PreviewLiveCalls is as in api.Group.
+	PreviewLiveCalls bool `json:"preview_live_calls,omitempty"`
+	// RequirementSet is when somebody last set RequirePreview. Older records lack it.
+	RequirementSet time.Time `json:"requirement_set,omitzero"`
+	// RequirementLost is set if nodes know of a later requirement, which a restore has lost.
+	RequirementLost bool `json:"requirement_lost,omitempty"`
+	// CouldPreview is set once a node that could preview has been forgotten.
+	CouldPreview bool `json:"could_preview,omitempty"`
+	// Waiting is the revision that was set aside last, until it or another push is accepted.
+	Waiting binnacle.Revision `json:"waiting,omitempty"`
 	// Restore is set once a node has returned its revision to a restored manager.
 	Restore restoreRecord `json:"restore,omitzero"`
 }
@@ -108,6 +118,8 @@ type desiredRecord struct {
 	// Fine makes the group's nodes export every two seconds, while a rollout reads their
 	// telemetry.
 	Fine bool `json:"fine,omitempty"`
+	// Canary is set in the record of a node that was ahead of its group before a restore.
+	Canary bool `json:"canary,omitempty"`
 }
 
 // stepsRecord lists the nodes that a stepped rollout has moved to its revision ahead of
@@ -124,6 +136,10 @@ type revisionRecord struct {
 	Blob      blob.Ref `json:"blob"`
 	// SourceBlob holds what the configuration was made from, if Source is set.
 	SourceBlob blob.Ref `json:"source_blob,omitzero"`
+	// Aside is set from a refusal until a rollout of the revision is accepted.
+	Aside *asideRecord `json:"aside,omitempty"`
+	// Served is set if nodes have returned the revision after a restore.
+	Served *servedRecord `json:"served,omitempty"`
 }
 
 type rolloutRecord struct {

@@ -13,20 +13,6 @@ import (
 // maxSkipReason bounds the reason for skipping a preview, which the audit log keeps.
 const maxSkipReason = 200
 
-// RequirePreview sets whether the rollouts of group g need a preview, and returns the previous setting.
-func (s *Service) RequirePreview(ctx context.Context, g binnacle.Group, on bool) (before bool, err error) {
-	if err := s.fleet.checkGroup(g); err != nil {
-		return false, err
-	}
-	s.db.writeMu.Lock()
-	defer s.db.writeMu.Unlock()
-	err = s.db.commit(ctx, "group "+string(g), func(c *change) error {
-		c.editGroup(g, func(group *groupRecord) { before, group.RequirePreview = group.RequirePreview, on })
-		return nil
-	})
-	return before, err
-}
-
 // needsConsent reports whether an impact breaks something or removes a protection.
 func needsConsent(i api.Impact) bool {
 	switch i.Kind {
@@ -38,44 +24,101 @@ func needsConsent(i api.Impact) bool {
 	return false
 }
 
-// isRequired reports whether a rollout of the configuration with this hash needs a preview.
-func (pv *previewer) isRequired(g binnacle.Group, sha string) bool {
+// A demand is what a group demands of one rollout.
+type demand struct {
+	preview, consent bool
+	// waived says why a group that requires previews demands none.
+	waived string
+}
+
+// demandOf returns what a rollout of the configuration with this hash needs.
+func (pv *previewer) demandOf(g binnacle.Group, sha string) demand {
 	pv.db.mu.Lock()
 	grp := pv.db.groupLocked(g)
+	isRequired, desired := grp.rec.RequirePreview, grp.desired
 	back := pv.db.revisionLocked(g, pv.db.rollbackToLocked(g))
-	isExempt := grp.desired.Number == 0 || grp.desired.SHA256 == sha || back != nil && back.SHA256 == sha
-	required := grp.rec.RequirePreview && !isExempt
+	couldPreview := pv.db.couldPreviewLocked(g)
 	pv.db.mu.Unlock()
-	return required && slices.ContainsFunc(pv.chooseNodes(g), isAble)
+	switch {
+	case !isRequired, desired.SHA256 == sha:
+		return demand{}
+	case desired.Number == 0:
+		return demand{waived: "it is the group's first revision"}
+	case back != nil && back.SHA256 == sha:
+		return demand{waived: "a rollback leads to this revision"}
+	case slices.ContainsFunc(pv.chooseNodes(g), isAble):
+		return demand{preview: true, consent: true}
+	case couldPreview:
+		return demand{consent: true, waived: "the nodes that can preview are away"}
+	}
+	return demand{waived: "no node of the group can preview"}
+}
+
+// couldPreviewLocked reports whether a group has had a node that can preview.
+func (m *memory) couldPreviewLocked(g binnacle.Group) bool {
+	for _, n := range m.nodes {
+		if n.group == g && whyNoPreview(n.ledger) == "" {
+			return true
+		}
+	}
+	return m.groupLocked(g).rec.CouldPreview
+}
+
+// rememberPreviews keeps what couldPreviewLocked needs of a node that is about to be forgotten.
+func (c *change) rememberPreviews(id binnacle.NodeID) {
+	if n := c.nodes[id]; n != nil && whyNoPreview(n.ledger) == "" && c.groupLocked(n.group).rec.Last > 0 {
+		c.editGroup(n.group, func(group *groupRecord) { group.CouldPreview = true })
+	}
 }
 
 func isAble(n api.PreviewNode) bool { return n.State != api.PreviewNodeUnable }
 
 // checkRequired refuses a rollout that lacks the preview or the consent that its group requires.
-func (pv *previewer) checkRequired(ctx context.Context, df *differ, rev api.Revision, config []byte, asked api.NewRollout) error {
+// Otherwise it returns why a required preview is waived, or "".
+func (pv *previewer) checkRequired(ctx context.Context, df *differ, rev api.Revision, config []byte, asked api.NewRollout) (waived string, _ error) {
 	g := rev.Group
 	if len(asked.SkipPreview) > maxSkipReason {
-		return invalid("the reason for skipping the preview is %d bytes long; the limit is %d", len(asked.SkipPreview), maxSkipReason)
+		return "", invalid("the reason for skipping the preview is %d bytes long; the limit is %d", len(asked.SkipPreview), maxSkipReason)
 	}
-	if strings.TrimSpace(asked.SkipPreview) != "" || !pv.isRequired(g, rev.SHA256) {
-		return nil
+	need := pv.demandOf(g, rev.SHA256)
+	if !need.consent {
+		return need.waived, nil
+	}
+	if strings.TrimSpace(asked.SkipPreview) != "" {
+		return "the caller has skipped it", nil
 	}
 	pv.db.mu.Lock()
 	p, desired := pv.db.groupLocked(g).preview, pv.db.groupLocked(g).desired
+	stored := pv.db.revisionLocked(g, rev.Number)
 	pv.db.mu.Unlock()
 	isCurrent := p.SHA256 == rev.SHA256 && !p.Started.Before(desired.Since)
-	if !isCurrent || p.running() || !slices.ContainsFunc(p.Nodes, isAble) {
-		return conflict("group %s requires a preview of this configuration on its nodes: run one first, or give a reason with --skip-preview (skip_preview)", g)
+	hasPreview := isCurrent && !p.running() && slices.ContainsFunc(p.Nodes, isAble)
+	switch {
+	case hasPreview:
+		need.waived = ""
+	case need.preview:
+		return "", conflict("group %s requires a preview of this configuration on its nodes: run one first, or give a reason with --skip-preview (skip_preview)", g)
+	default:
+		p = previewRecord{}
 	}
 	if asked.Consent {
-		return nil
+		return need.waived, nil
 	}
 	d, err := df.withDesired(ctx, g, config)
 	if err != nil {
-		return err
+		return "", err
 	}
-	if harms := findings.Harms(d, p.Verdict); len(harms) > 0 {
-		return conflict("group %s requires your consent, because the change %s: add --yes (consent)", g, harms[0])
+	harms := findings.Harms(d, p.Verdict)
+	// An earlier preview may have found what the diff does not show.
+	wasRefused := stored != nil && stored.Aside != nil && stored.Aside.Refused
+	if wasRefused && !hasPreview {
+		harms = append(harms, "was refused before, and no node can preview it now")
 	}
-	return nil
+	switch {
+	case len(harms) == 0:
+		return need.waived, nil
+	case findings.LacksLiveCalls(&p.Preview):
+		return "", conflict("group %s requires your consent, because the change %s: compare the calls that differ with --preview (live_calls), or add --yes (consent)", g, harms[0])
+	}
+	return "", conflict("group %s requires your consent, because the change %s: add --yes (consent)", g, harms[0])
 }

@@ -79,7 +79,7 @@ func (m *memory) standingLocked(id binnacle.NodeID, g binnacle.Group, served api
 		return standingReplaced
 	case served.RevisionRef == want.RevisionRef:
 		return standingSame
-	case served.Number > restore.Last, served.Since.After(restore.Backup.Since):
+	case served.Number > restore.Last, served.Since.After(restore.Backup.Since), m.isNewerThanOriginLocked(g, served):
 		return standingNewer
 	case restore.Diverged && served.RevisionRef == restore.Backup.RevisionRef:
 		return standingSame
@@ -99,11 +99,19 @@ type restorer struct {
 // signed it for that group. Only the leader may call it.
 func (s *Service) TakeBack(ctx context.Context, id binnacle.NodeID, g binnacle.Group, served api.ServedRevision, keys []ed25519.PublicKey) (api.ServedReceipt, error) {
 	s.planner.register(id, g)
-	isSigned := slices.ContainsFunc(keys, func(key ed25519.PublicKey) bool {
-		return api.VerifyRevision(key, s.revisions.cluster, g, served.PlanRevision) == nil
-	})
-	needsConfig, err := s.restorer.takeBack(ctx, id, g, served, isSigned)
-	return api.ServedReceipt{NeedsConfig: needsConfig, Serial: s.Plan(id, g).Serial}, err
+	isSigned := func(r api.PlanRevision) bool {
+		return slices.ContainsFunc(keys, func(key ed25519.PublicKey) bool { return api.VerifyRevision(key, s.revisions.cluster, g, r) == nil })
+	}
+	var receipt api.ServedReceipt
+	var err error
+	receipt.NeedsConfig, err = s.restorer.takeBack(ctx, id, g, served, isSigned(served.PlanRevision))
+	// Without the revision that has replaced it, the former one would count as the newest.
+	isTaken := err == nil && s.revisions.returned(g, served.RevisionRef) != nil
+	if former := served.Former; isTaken && former != nil && former.Since.Before(served.Since) && isSigned(former.PlanRevision) {
+		receipt.NeedsFormerConfig, err = s.restorer.takeBackFormer(ctx, id, g, *former)
+	}
+	receipt.Serial = s.Plan(id, g).Serial
+	return receipt, err
 }
 
 func (rr *restorer) takeBack(ctx context.Context, id binnacle.NodeID, g binnacle.Group, served api.ServedRevision, isSigned bool) (needsConfig bool, err error) {
@@ -126,10 +134,25 @@ func (rr *restorer) takeBack(ctx context.Context, id binnacle.NodeID, g binnacle
 	if rev == nil {
 		rev, err = rr.revisions.addReturned(ctx, id, g, served)
 	}
+	if err != nil {
+		return false, err
+	}
+	err = rr.db.commit(ctx, "group "+string(g), func(c *change) error {
+		c.noteRequirement(g, served.PreviewRequired)
+		if !served.Canary {
+			c.noteServed(rev, served.Number, served.Since)
+		}
+		// The backup may follow an earlier restore. An undone rollout must not revive what the node kept then.
+		kept := c.nodeLocked(id).order.Kept
+		if is == standingReplaced && kept != nil && served.Since.After(kept.Revision.Since) {
+			c.editOrder(id, func(o *orderRecord) { o.Kept = nil })
+		}
+		return nil
+	})
 	if err != nil || is == standingReplaced {
 		return false, err
 	}
-	kept := desiredRecord{RevisionRef: rev.RevisionRef, Signature: rev.Signature, Since: served.Since, Order: restore.Backup.Order}
+	kept := desiredRecord{RevisionRef: rev.RevisionRef, Signature: rev.Signature, Since: served.Since, Order: restore.Backup.Order, Canary: served.Canary}
 	return false, rr.db.commit(ctx, "group "+string(g), func(c *change) error {
 		if is == standingNewer && (!restore.Diverged || restore.Epoch != c.epoch) {
 			restore.Diverged, restore.Epoch = true, c.epoch
@@ -209,6 +232,10 @@ func (c *change) settle(g binnacle.Group, alive int) {
 		return
 	}
 	chosen := c.nodes[most[0]].order.Kept.Revision
+	if rev := c.revisionLocked(g, chosen.Number); rev != nil && chosen.Canary { // It is the group's revision now.
+		c.noteServed(rev, chosen.Number, chosen.Since)
+	}
+	chosen.Canary = false
 	c.setGroup(g, chosen, stepsRecord{})
 	c.editGroup(g, func(group *groupRecord) {
 		group.Restore.Settled = true
@@ -230,19 +257,12 @@ func (m *memory) keepersLocked(g binnacle.Group) map[binnacle.Revision][]binnacl
 	return keepers
 }
 
-// Troubles returns a line for each group that serves something else than a restored backup says.
-func (s *Service) Troubles() (lines []api.Trouble) {
-	s.db.mu.Lock()
-	defer s.db.mu.Unlock()
-	for _, g := range sortedKeys(s.db.groups) {
-		if s.db.groups[g].diverged() {
-			lines = append(lines, api.Trouble{
-				Key: "restore/" + string(g), Severity: api.Warning, Group: g, Link: "/config",
-				Subject: "Group " + string(g), Text: s.db.describeDivergenceLocked(g),
-			})
-		}
+// divergenceTroubleLocked returns the line of a group that serves something else than a restored backup says.
+func (m *memory) divergenceTroubleLocked(g binnacle.Group) api.Trouble {
+	return api.Trouble{
+		Key: "restore/" + string(g), Severity: api.Warning, Group: g, Link: "/config",
+		Subject: "Group " + string(g), Text: m.describeDivergenceLocked(g),
 	}
-	return lines
 }
 
 func (m *memory) describeDivergenceLocked(g binnacle.Group) string {

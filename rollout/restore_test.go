@@ -12,7 +12,6 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
-	"github.com/binnacle-project/binnacle/state"
 	"github.com/binnacle-project/binnacle/state/statetest"
 )
 
@@ -32,16 +31,7 @@ func restored(t *testing.T) (*bench, map[int]api.ServedRevision) {
 	lost.start(t, def, lost.push(t, def, 3).Number)
 	orders[3] = api.ServedRevision{PlanRevision: *lost.Plan("n1", def).Revision, Config: config(3)}
 	stop()
-	empty := statetest.Memory(t)
-	if _, err := empty.LoadSnapshot(t.Context(), &backup); err != nil {
-		t.Fatal(err)
-	}
-	store, err := state.OpenMemoryAgain(t.Context(), state.Options{}, empty)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = store.Close() })
-	b := open(t, store, lost.fleet)
+	b := open(t, restoreStore(t, backup.Bytes()), lost.fleet)
 	b.run(t)
 	return b, orders
 }
@@ -124,7 +114,7 @@ func TestRestoreVerifiesWhatNodesReturn(t *testing.T) {
 
 // FuzzTakeBack lets a node change any field of the revision that it returns.
 func FuzzTakeBack(f *testing.F) {
-	for _, seed := range []string{`{}`, `{"number": 7}`, `{"signature": ""}`, `{"sha256": "0"}`, `{"config": "e30="}`} {
+	for _, seed := range []string{`{}`, `{"number": 7}`, `{"signature": ""}`, `{"sha256": "0"}`, `{"config": "e30="}`, `{"former": {"number": 7, "config": "e30="}}`} {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, changes []byte) {
@@ -146,4 +136,56 @@ func FuzzTakeBack(f *testing.F) {
 			}
 		})
 	})
+}
+
+func TestARollbackDoesNotLeadToACanarysRevision(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := statetest.Memory(t)
+		lost, _, stop := stepped(t, store)
+		var backup bytes.Buffer
+		if err := store.Snapshot(t.Context(), &backup); err != nil {
+			t.Fatal(err)
+		}
+		lost.steps(t, 2)
+		lost.live(t, 3*time.Second)
+		canary := api.ServedRevision{PlanRevision: *lost.Plan("n1", def).Revision}
+		stop()
+
+		b := open(t, restoreStore(t, backup.Bytes()), lost.fleet)
+		b.run(t)
+		b.start(t, def, b.push(t, def, 3).Number)
+		b.giveBack(t, canary, "n1")
+		b.live(t, 3*time.Second)
+		if got, err := b.Rollback(t.Context(), def, "ann"); err != nil || canary.Number != 2 || got.To != 1 {
+			t.Errorf("with a canary on revision %d: got %+v, %v; want a rollback to revision 1", canary.Number, got, err)
+		}
+	})
+}
+
+func TestARestoreNamesALostRequirement(t *testing.T) {
+	for _, isLifted := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t, 1)
+			require := func(on bool) {
+				_, err := w.RequirePreview(t.Context(), def, on)
+				w.must(err)
+				w.pass()
+			}
+			require(false)
+			w.takeBackup()
+			require(true)
+			if isLifted {
+				require(false)
+			}
+			w.replaceManager()
+			w.pass()
+			if got := w.Troubles(); (got == nil) != isLifted {
+				t.Errorf("the requirement is lifted: %v; got the lines %v", isLifted, got)
+			}
+			require(false)
+			if got := w.Troubles(); got != nil {
+				t.Errorf("after a decision: got the lines %v", got)
+			}
+		})
+	}
 }

@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"math"
 	"slices"
 
 	"github.com/binnacle-project/binnacle"
@@ -13,6 +14,8 @@ type pastRollout struct {
 	Completed bool
 	Failed    bool
 	Rollback  bool
+	// ServedAs is set if a restore has lost the rollout. It is the number under which nodes served To.
+	ServedAs binnacle.Revision
 }
 
 // rollbackTarget returns the revision that a group goes back to: the newest that
@@ -20,29 +23,107 @@ type pastRollout struct {
 // back since. history is oldest first. 0 means that there is none.
 func rollbackTarget(history []pastRollout, desired binnacle.Revision) binnacle.Revision {
 	bad := map[binnacle.Revision]bool{desired: true, 0: true}
-	for _, p := range slices.Backward(history) {
-		if p.Completed && !bad[p.To] {
+	// A rollback has also passed over the lost rollouts between itself and its target.
+	passedUntil := map[binnacle.Revision]bool{}
+	// A lost rollout to a lower number than the lost one before it was most likely a rollback.
+	highest := binnacle.Revision(math.MaxUint64)
+	for i, p := range slices.Backward(history) {
+		delete(passedUntil, p.To)
+		isLost := p.ServedAs != 0
+		isPassed := isLost && (len(passedUntil) > 0 || p.ServedAs > highest)
+		if p.Completed && !bad[p.To] && !isPassed {
 			return p.To
 		}
 		if p.Rollback {
-			bad[p.From] = true
+			bad[p.From], passedUntil[p.To] = true, true
 		}
 		if p.Failed {
 			bad[p.To] = true
+		}
+		if isLost {
+			highest = min(highest, p.ServedAs)
+			markLeftBehind(history[:i], p.To, bad)
 		}
 	}
 	return 0
 }
 
-// rollbackToLocked is the rollbackTarget of a group.
-func (m *memory) rollbackToLocked(g binnacle.Group) binnacle.Revision {
-	var history []pastRollout
-	for _, r := range m.rollouts {
-		if r.rec.Group == g && r.rec.Strategy != StrategyRestart {
-			history = append(history, pastRollout{r.rec.From, r.rec.To, r.rec.State == api.RolloutCompleted, r.rec.State == api.RolloutFailed, r.rec.Rollback})
+// markLeftBehind takes a lost rollout to a revision that had completed before for a rollback. It adds
+// the revisions in between to bad.
+func markLeftBehind(earlier []pastRollout, to binnacle.Revision, bad map[binnacle.Revision]bool) {
+	for i, p := range slices.Backward(earlier) {
+		if p.Completed && p.To == to {
+			for _, between := range earlier[i+1:] {
+				bad[between.To] = true
+			}
+			return
 		}
 	}
-	return rollbackTarget(history, m.groupLocked(g).desired.Number)
+}
+
+// rollbackToLocked is the rollbackTarget of a group. A revision that no node has served is the last resort.
+func (m *memory) rollbackToLocked(g binnacle.Group) binnacle.Revision {
+	desired := m.groupLocked(g).desired.Number
+	if to := rollbackTarget(m.historyLocked(g, false), desired); to != 0 {
+		return to
+	}
+	return rollbackTarget(m.historyLocked(g, true), desired)
+}
+
+// historyLocked returns the rollouts of a group, and among them those that a restore has lost.
+func (m *memory) historyLocked(g binnacle.Group, withUnproven bool) (history []pastRollout) {
+	returned := m.returnedLocked(g)
+	var lastCompleted binnacle.Revision
+	addReturned := func() {
+		rev := returned[0]
+		returned = returned[1:]
+		if rev.Number != lastCompleted { // Otherwise the backup knows how it came to be served.
+			history = append(history, pastRollout{To: rev.Number, Completed: true, ServedAs: rev.Served.Number})
+			lastCompleted = rev.Number
+		}
+	}
+	for _, r := range m.rollouts {
+		rec := &r.rec
+		if rec.Group != g || rec.Strategy == StrategyRestart {
+			continue
+		}
+		for len(returned) > 0 && returned[0].Served.precedes(r) {
+			addReturned()
+		}
+		isItsOrder := len(returned) > 0 && returned[0].Number == rec.To && returned[0].Served.Since.Equal(rec.Started)
+		if isItsOrder && rec.State != api.RolloutCompleted && rec.State != api.RolloutSuperseded {
+			returned = returned[1:] // The rollout has failed, was aborted, or has yet to end.
+		}
+		isCompleted := rec.State == api.RolloutCompleted && (withUnproven || !rec.isUnproven())
+		history = append(history, pastRollout{From: rec.From, To: rec.To, Completed: isCompleted, Failed: rec.State == api.RolloutFailed, Rollback: rec.Rollback})
+		if isCompleted {
+			lastCompleted = rec.To
+		}
+	}
+	for len(returned) > 0 {
+		addReturned()
+	}
+	return history
+}
+
+func (s *servedRecord) precedes(r *rollout) bool {
+	return r.number >= s.Before || r.rec.Started.After(s.Since)
+}
+
+// returnedLocked returns the revisions that nodes have returned, in the order in which they were served.
+// While nodes keep them, it leaves out those that came after the group's revision.
+func (m *memory) returnedLocked(g binnacle.Group) (returned []*storedRevision) {
+	grp := m.groupLocked(g)
+	for _, rev := range grp.revisions {
+		if rev.Served == nil {
+			continue
+		}
+		if isAhead := grp.diverged() && rev.Served.Since.After(grp.desired.Since); !isAhead {
+			returned = append(returned, rev)
+		}
+	}
+	slices.SortFunc(returned, func(a, b *storedRevision) int { return a.Served.Since.Compare(b.Served.Since) })
+	return returned
 }
 
 // neededRolloutsLocked returns the rollouts that groups need for their rollbacks, however many
@@ -56,7 +137,7 @@ func (m *memory) neededRolloutsLocked() map[*rollout]bool {
 		if seen[g]++; seen[g] == 1 {
 			unproven[g] = map[binnacle.Revision]bool{m.groupLocked(g).desired.Number: true, m.rollbackToLocked(g): true}
 		}
-		proves := r.rec.State == api.RolloutCompleted && r.rec.Strategy != StrategyRestart && unproven[g][r.rec.To]
+		proves := r.rec.State == api.RolloutCompleted && r.rec.Strategy != StrategyRestart && !r.rec.isUnproven() && unproven[g][r.rec.To]
 		if proves {
 			delete(unproven[g], r.rec.To)
 		}

@@ -27,4 +27,11 @@ func TestRollbackTarget(t *testing.T) {
 	f(2, 1, done(0, 1), done(1, 2), done(2, 3), back(3, 2)) // further back
 	f(1, 0, done(0, 1), done(1, 2), done(2, 3), back(3, 2), back(2, 1))
 	f(3, 2, done(0, 1), done(1, 2), back(2, 1), done(1, 2), done(2, 3)) // 2 was tried again and held
+
+	lost := func(to binnacle.Revision) pastRollout { return pastRollout{To: to, Completed: true, ServedAs: to} }
+	f(5, 4, done(0, 1), done(1, 2), lost(3), lost(4), done(4, 5))
+	f(2, 1, done(0, 1), done(1, 2), done(2, 3), lost(2))          // a lost rollback
+	f(3, 2, done(0, 2), lost(4), lost(3))                         // one that a node has missed
+	f(2, 3, done(0, 1), done(1, 3), lost(2))                      // 2 had waited, and was no rollback
+	f(2, 1, done(0, 1), done(1, 2), lost(3), lost(4), back(4, 2)) // 3 was returned late
 }

@@ -35,6 +35,8 @@ const (
 	keepRollouts = 500
 	// keepOfGroup is how many of its newest rollouts a group keeps beyond that bound.
 	keepOfGroup = 20
+	// maxAbsent bounds the absent nodes that a rollout lists.
+	maxAbsent = 50
 	// awayAfter is how long a node that should confirm may be gone before a
 	// rollout goes on without it. It gets the revision when it is back.
 	awayAfter = time.Minute

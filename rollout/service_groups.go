@@ -19,18 +19,43 @@ func (s *Service) Groups(ctx context.Context) ([]api.Group, error) {
 	out := make([]api.Group, 0, len(names))
 	for _, g := range names {
 		grp := s.db.groupLocked(g)
+		var waiting binnacle.Revision
+		if rev := s.db.waitingLocked(g); rev != nil {
+			waiting = rev.Number
+		}
 		out = append(out, api.Group{
-			Name:           g,
-			Format:         grp.rec.Format,
-			Desired:        grp.desired.Number,
-			Current:        grp.current(),
-			Git:            grp.rec.Git,
-			RequirePreview: grp.rec.RequirePreview,
-			RollbackTo:     s.db.rollbackToLocked(g),
-			Revisions:      len(grp.revisions),
+			Name:             g,
+			Format:           grp.rec.Format,
+			Desired:          grp.desired.Number,
+			Current:          grp.current(),
+			Git:              grp.rec.Git,
+			RequirePreview:   grp.rec.RequirePreview,
+			PreviewLiveCalls: grp.rec.PreviewLiveCalls,
+			SetAside:         waiting,
+			RollbackTo:       s.db.rollbackToLocked(g),
+			Revisions:        len(grp.revisions),
 		})
 	}
 	return out, nil
+}
+
+// Troubles returns the lines of the status about restores and about revisions that are set aside.
+func (s *Service) Troubles() (lines []api.Trouble) {
+	s.db.mu.Lock()
+	defer s.db.mu.Unlock()
+	for _, g := range sortedKeys(s.db.groups) {
+		grp := s.db.groups[g]
+		if grp.diverged() {
+			lines = append(lines, s.db.divergenceTroubleLocked(g))
+		}
+		if grp.rec.RequirementLost {
+			lines = append(lines, lostRequirementTrouble(g))
+		}
+		if rev := s.db.waitingLocked(g); rev != nil {
+			lines = append(lines, asideTrouble(rev))
+		}
+	}
+	return lines
 }
 
 // CheckGroup returns an *api.Problem if there is no group g. The error lists the

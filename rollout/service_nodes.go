@@ -128,6 +128,9 @@ func (s *Service) Forget(id binnacle.NodeID) error {
 	s.db.writeMu.Lock()
 	defer s.db.writeMu.Unlock()
 	return s.db.commit(ctx, "node "+string(id), func(c *change) error {
+		if s.db.kv.Leads() {
+			c.rememberPreviews(id)
+		}
 		// The node leaves memory at once, even if the write fails.
 		c.forgetLocked(id)
 		for _, r := range c.rollouts {

@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -12,7 +13,7 @@ import (
 // StartRollout starts a rollout of a revision to group g. When it returns, the rollout
 // is durable and the nodes' polls have been woken. If the active rollout has the same
 // revision and strategy, it is returned instead. Any other is superseded or waited for,
-// according to r.WhenBusy.
+// according to r.WhenBusy. A revision that lacks a required preview or consent is set aside.
 func (s *Service) StartRollout(ctx context.Context, g binnacle.Group, r api.NewRollout, author string) (api.Rollout, error) {
 	if err := s.fleet.checkGroup(g); err != nil {
 		return api.Rollout{}, err
@@ -22,14 +23,21 @@ func (s *Service) StartRollout(ctx context.Context, g binnacle.Group, r api.NewR
 		return api.Rollout{}, err
 	}
 	rev, config, err := s.revisions.read(ctx, g, r.Revision)
-	if err == nil {
-		err = s.previewer.checkRequired(ctx, s.differ, rev, config, r)
+	if err != nil {
+		return api.Rollout{}, err
+	}
+	rec.PreviewWaived, err = s.previewer.checkRequired(ctx, s.differ, rev, config, r)
+	if isConflict(err) {
+		return api.Rollout{}, cmp.Or(s.SetAside(context.WithoutCancel(ctx), g, rev.Number), err)
 	}
 	if err != nil {
 		return api.Rollout{}, err
 	}
 	s.db.writeMu.Lock()
 	defer s.db.writeMu.Unlock()
+	if err := s.revisions.takeUp(ctx, g, rev.Number); err != nil {
+		return api.Rollout{}, err
+	}
 	return s.controller.submit(ctx, rec, r.WhenBusy == WhenBusyQueue)
 }
 
@@ -57,10 +65,15 @@ func (s *Service) RollbackFrom(ctx context.Context, g binnacle.Group, from binna
 	if err := s.fleet.checkGroup(g); err != nil {
 		return api.Rollout{}, err
 	}
+	hasNodes := len(s.fleet.alive(g))+len(s.fleet.absent(g)) > 0
 	s.db.writeMu.Lock()
 	defer s.db.writeMu.Unlock()
+	if err := s.controller.noteLateProofs(ctx); err != nil {
+		return api.Rollout{}, err
+	}
 	var inSteps rolloutRecord
 	s.db.mu.Lock()
+	awaitsNodes := hasNodes && s.db.awaitsReturnsLocked(g)
 	have, to := s.db.groupLocked(g).desired.Number, s.db.rollbackToLocked(g)
 	if r := s.db.activeLocked(g); r != nil && r.rec.Strategy == StrategySteps {
 		if inSteps = r.rec.clone(); !inSteps.Rollback {
@@ -75,6 +88,8 @@ func (s *Service) RollbackFrom(ctx context.Context, g binnacle.Group, from binna
 		return inSteps.Rollout, nil
 	case inSteps.ID != "":
 		return s.abort(ctx, inSteps.ID, author)
+	case awaitsNodes:
+		return api.Rollout{}, conflict("the manager was restored, and does not know yet what the nodes of group %s serve: try again when they have reconnected, or start a rollout to the revision you want", g)
 	case to == 0:
 		return api.Rollout{}, conflict("group %s has no earlier revision that completed a rollout: start a rollout to the revision you want", g)
 	}
@@ -113,6 +128,10 @@ func (s *Service) abort(ctx context.Context, id, actor string) (out api.Rollout,
 		out = c.editRollout(r, func(rec *rolloutRecord) {
 			rec.State, rec.Ended, rec.Gate = api.RolloutAborted, desired.Since, nil
 			rec.Reason = fmt.Sprintf("aborted by %s; the group rolls back to revision %d", actor, rec.From)
+			isAsking := len(rec.Steps) > 0 && rec.Steps[rec.Step].State == api.StepAsking
+			if isAsking && rec.Steps[rec.Step].Verdict != nil {
+				rec.Reason += "; its gate lacked evidence: " + rec.Steps[rec.Step].Verdict.Reason
+			}
 			if rec.Strategy == StrategyRestart {
 				rec.Reason = "aborted by " + actor
 			}

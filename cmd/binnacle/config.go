@@ -53,6 +53,7 @@ if it does not complete.
 
 In a terminal, a rollout previews first, without live calls, and asks before it breaks something or removes
 a protection. --yes or CI=true skips both, unless the group requires previews. --timeout bounds the question.
+A revision whose rollout is refused is set aside: edits do not build on it.
 
 With --preview the file is first tried on copies of live requests, as by "binnacle config preview".
 Nothing is pushed if that finds breaking differences (exit code 6) or has no evidence (7), unless you

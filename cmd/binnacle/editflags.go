@@ -22,6 +22,7 @@ type editFlags struct {
 	group     binnacle.Group
 	expect    []string
 	yes, wait bool
+	preview   bool
 }
 
 func groupFlag(cmd *cobra.Command, g *binnacle.Group) {
@@ -40,6 +41,7 @@ func (e *editFlags) register(cmd *cobra.Command) *cobra.Command {
 	f.BoolVar(&e.wait, "wait", false, "wait for the rollout to finish")
 	f.BoolVarP(&e.yes, "yes", "y", false, yesUsage)
 	f.StringVar(&e.SkipPreview, "skip-preview", "", skipPreviewUsage)
+	f.BoolVar(&e.preview, "preview", false, previewUsage)
 	cmd.PreRunE = func(*cobra.Command, []string) error {
 		e.Expect = strings.Join(e.expect, ",")
 		if e.Rollout == "" && (e.Expect != "" || e.SkipQueue) {
@@ -47,6 +49,9 @@ func (e *editFlags) register(cmd *cobra.Command) *cobra.Command {
 		}
 		if e.Rollout == "" && (e.Steps != "" || e.wait) {
 			return usageError{errors.New("--steps and --wait require --rollout")}
+		}
+		if e.Rollout == "" && e.preview {
+			return usageError{errors.New("--preview requires --rollout")}
 		}
 		_, err := (&rolloutFlags{strategy: firstOf(e.Rollout, "all"), steps: e.Steps}).request(0)
 		return err
@@ -72,9 +77,9 @@ func (e *editFlags) run(cmd *cobra.Command, conn *connection, send sendEdit) err
 
 // submit makes an edit, after the review of its rollout if one is due.
 func (e *editFlags) submit(cmd *cobra.Command, c *api.Client, send sendEdit) (api.Edited, error) {
-	r := &review{cmd: cmd, c: c, group: e.group, yes: e.yes, timeout: editTimeout, skip: e.SkipPreview != ""}
+	r := &review{cmd: cmd, c: c, group: e.group, yes: e.yes, timeout: editTimeout, liveCalls: e.preview, skip: e.SkipPreview != ""}
 	rollsOut := e.Rollout != "" && !e.DryRun
-	if rollsOut && !e.SkipQueue && r.isAttended() {
+	if rollsOut && (e.preview || !e.SkipQueue && r.isAttended()) {
 		if err := r.ofEdit(send, e.EditOptions); err != nil {
 			return api.Edited{}, err
 		}
@@ -134,6 +139,9 @@ func (e *editFlags) report(cmd *cobra.Command, conn *connection, c *api.Client, 
 		printf(out, "nothing changed: group %s stays at revision %d\n", edited.Group, edited.Number)
 	default:
 		printf(out, "revision %d of group %s: %s\n", edited.Number, edited.Group, edited.Message)
+	}
+	if edited.Rollout != nil {
+		printWaiver(out, *edited.Rollout)
 	}
 	switch ro := edited.Rollout; {
 	case ro != nil && e.wait:

@@ -17,6 +17,7 @@ import (
 
 const (
 	yesUsage         = "roll out without a question, even if an endpoint that has traffic is removed or a required preview finds harm"
+	previewUsage     = "first try the change on copies of live requests, and repeat the reads that differ against backends"
 	skipPreviewUsage = "roll out without a preview, even if the group requires one; the audit log keeps this `TEXT` as the reason"
 )
 
@@ -33,6 +34,8 @@ type review struct {
 	timeout time.Duration
 	// skip leaves out the preview, because it has run or is not wanted.
 	skip bool
+	// liveCalls is set by --preview. The review then also happens in a script.
+	liveCalls bool
 	// demanded is set once the manager has refused the rollout. consented is set once harm was accepted.
 	demanded, consented bool
 }
@@ -41,6 +44,9 @@ type review struct {
 func (r *review) isAttended() bool {
 	return !r.yes && !runsInPipeline() && hasTerminal(r.cmd)
 }
+
+// isWanted reports whether the review comes first, even if the manager does not demand it.
+func (r *review) isWanted() bool { return r.liveCalls || r.isAttended() }
 
 // isDemanded reports whether err may be the refusal of a group that requires a review.
 func (r *review) isDemanded(ctx context.Context, err error) bool {
@@ -65,7 +71,7 @@ func (r *review) ofConfig(config []byte) error {
 		return err
 	}
 	return r.run(d, func() (api.Preview, error) {
-		return r.c.StartPreview(ctx, r.group, config, api.PreviewOptions{NoLiveCalls: true})
+		return r.c.StartPreview(ctx, r.group, config, api.PreviewOptions{NoLiveCalls: !r.allowsLiveCalls(ctx)})
 	})
 }
 
@@ -94,7 +100,7 @@ func (r *review) ofEdit(send sendEdit, o api.EditOptions) error {
 		return err
 	}
 	return r.run(*tried.Diff, func() (api.Preview, error) {
-		o.Diff, o.Preview = false, true
+		o.Diff, o.Preview, o.LiveCalls = false, true, r.allowsLiveCalls(ctx)
 		tried, err := send(ctx, r.c, o)
 		if p, ok := errors.AsType[*api.Problem](err); ok && p.Status == http.StatusBadRequest {
 			printf(r.cmd.ErrOrStderr(), "warning: this manager is too old to preview an edit without live calls\n")
@@ -109,6 +115,9 @@ func (r *review) run(d api.Diff, start func() (api.Preview, error)) (err error) 
 	var p api.Preview
 	changes := len(d.Endpoints)+len(d.Service) > 0
 	if !r.skip && d.From != 0 && (changes || r.demanded) {
+		if !r.demanded && !r.liveCalls {
+			printf(r.cmd.ErrOrStderr(), "previewing the change first; in an emergency, press Ctrl-C and add --yes\n")
+		}
 		if p, err = r.preview(start); err != nil {
 			return err
 		}
@@ -122,11 +131,11 @@ func (r *review) run(d api.Diff, start func() (api.Preview, error)) (err error) 
 	for _, harm := range harms {
 		printf(r.cmd.ErrOrStderr(), "! the change %s\n", harm)
 	}
-	if hasUnsentCalls(p) {
-		printf(r.cmd.ErrOrStderr(), "Calls that differ were not sent. With --preview, the reads among them are sent and compared.\n")
+	if findings.LacksLiveCalls(&p) {
+		printf(r.cmd.ErrOrStderr(), "Calls that differ were not sent. With --preview, the reads among them are sent and compared. `binnacle config require-preview --live-calls` allows that for the group.\n")
 	}
 	if !r.isAttended() {
-		return fmt.Errorf("%w, because group %s requires consent to that; if it is intended, add --yes", errNoConsent, r.group)
+		return r.refusal(p)
 	}
 	ask := func() error { return confirm(r.cmd, "Roll it out to group "+string(r.group)+"?") }
 	if err := awaitConsent(r.cmd.Context(), r.timeout, ask); err != nil {
@@ -136,15 +145,40 @@ func (r *review) run(d api.Diff, start func() (api.Preview, error)) (err error) 
 	return nil
 }
 
-func hasUnsentCalls(p api.Preview) bool {
-	for _, e := range p.Endpoints {
-		for _, d := range e.Differences {
-			if d.Unsent {
-				return true
-			}
-		}
+// refusal returns the error for harm that nobody can be asked about.
+func (r *review) refusal(p api.Preview) error {
+	why := "the change needs consent"
+	if r.demanded {
+		why = fmt.Sprintf("group %s requires consent to that", r.group)
 	}
-	return false
+	if findings.LacksLiveCalls(&p) {
+		return fmt.Errorf("%w, because %s; to compare the calls that differ, add --preview; to accept the change untested, add --yes", errNoConsent, why)
+	}
+	return fmt.Errorf("%w, because %s; if it is intended, add --yes", errNoConsent, why)
+}
+
+// allowsLiveCalls reports whether the preview may repeat reads against backends.
+func (r *review) allowsLiveCalls(ctx context.Context) bool {
+	if r.liveCalls {
+		return true
+	}
+	g, err := findGroup(ctx, r.c, r.group)
+	return err == nil && g.PreviewLiveCalls
+}
+
+// setAside tells the manager if err has refused revision n, so that no later edit carries it. It returns err.
+func (r *review) setAside(n binnacle.Revision, err error) error {
+	if !errors.Is(err, errNoConsent) && !errors.Is(err, errNeedsYes) {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(r.cmd.Context(), callTimeout)
+	defer cancel()
+	if failure := r.c.SetAside(ctx, r.group, n); failure != nil {
+		printf(r.cmd.ErrOrStderr(), "warning: could not set revision %d aside, so later edits may carry it: %v\n", n, failure)
+	} else {
+		printf(r.cmd.ErrOrStderr(), "revision %d is set aside: edits do not build on it\n", n)
+	}
+	return err
 }
 
 func (r *review) preview(start func() (api.Preview, error)) (api.Preview, error) {
@@ -163,13 +197,26 @@ func (r *review) preview(start func() (api.Preview, error)) (api.Preview, error)
 
 func newConfigRequirePreview(conn *connection) *cobra.Command {
 	var group binnacle.Group
-	var off bool
+	var off, liveCalls bool
 	cmd := &cobra.Command{
 		Use: "require-preview", Short: "Require a preview before each rollout of a group", Args: noArgs,
 		Long: `Require-preview makes the manager refuse a rollout that had no preview, or that breaks something or removes
 a protection without consent. Pushes and edits then run the preview by themselves, also in scripts, where
---yes gives the consent. Rollbacks, first revisions and groups whose nodes cannot preview are exempt.`,
+--yes gives the consent. While the nodes are away, the preview is waived, but consent is not. Rollbacks, first
+revisions and groups whose nodes never could preview are exempt.
+
+With --live-calls, that preview sends the reads that differ to the backends, so that a moved path or a renamed
+host needs no consent.`,
 		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, _ []string) error {
+			if off && liveCalls {
+				return usageError{errors.New("specify --off or --live-calls, not both")}
+			}
+			if liveCalls {
+				if err := requireLivePreview(ctx, c, group); err != nil {
+					return err
+				}
+				return conn.done(cmd, result{"group": group, "require_preview": true, "preview_live_calls": true}, "group %s requires a preview with live calls before each rollout\n", group)
+			}
 			if err := c.RequirePreview(ctx, group, !off); err != nil {
 				return err
 			}
@@ -182,5 +229,18 @@ a protection without consent. Pushes and edits then run the preview by themselve
 	}
 	groupFlag(cmd, &group)
 	cmd.Flags().BoolVar(&off, "off", false, "allow rollouts without a preview again")
+	cmd.Flags().BoolVar(&liveCalls, "live-calls", false, "let the required preview send a GET or HEAD to a backend if its call differs from the running revision's")
 	return cmd
+}
+
+// requireLivePreview checks the result, because an older manager ignores the parameter.
+func requireLivePreview(ctx context.Context, c *api.Client, group binnacle.Group) error {
+	if err := c.RequireLivePreview(ctx, group); err != nil {
+		return err
+	}
+	g, err := findGroup(ctx, c, group)
+	if err == nil && !g.PreviewLiveCalls {
+		return fmt.Errorf("group %s requires previews, but this manager is too old for --live-calls; upgrade it", group)
+	}
+	return err
 }

@@ -19,6 +19,7 @@ var errNeedsYes = errors.New("an endpoint that has traffic would be removed, so 
 func newRollout(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{Use: "rollout", Short: "Start, watch and control rollouts"}
 	var group string
+	var preview bool
 	var flags rolloutFlags
 	start := &cobra.Command{
 		Use: "start REVISION", Short: "Roll out a revision to a group", Args: exactArgs(1),
@@ -35,9 +36,10 @@ func newRollout(conn *connection) *cobra.Command {
 				return err
 			}
 			flags.prepareReview(cmd, client, binnacle.Group(group))
-			if flags.review.isAttended() {
+			flags.review.liveCalls = preview
+			if flags.review.isWanted() {
 				if err := flags.review.ofRevision(n); err != nil {
-					return err
+					return flags.review.setAside(n, err)
 				}
 			}
 			ctx, cancel := context.WithTimeout(cmd.Context(), flags.waitFor(cmd))
@@ -56,6 +58,7 @@ func newRollout(conn *connection) *cobra.Command {
 	start.Flags().StringVar(&group, "group", string(binnacle.DefaultGroup), "`GROUP` to roll out to")
 	start.Flags().StringVar(&flags.strategy, "strategy", "all", "`STRATEGY`: all or steps")
 	start.Flags().StringVar(&flags.strategy, "rollout", "all", "the same as --strategy")
+	start.Flags().BoolVar(&preview, "preview", false, previewUsage)
 	flags.register(start.Flags())
 	var evidence bool
 	status := &cobra.Command{

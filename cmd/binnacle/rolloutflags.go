@@ -90,8 +90,14 @@ func (r *rolloutFlags) prepareReview(cmd *cobra.Command, c *api.Client, g binnac
 	r.review = &review{cmd: cmd, c: c, group: g, yes: r.yes, timeout: r.waitFor(cmd), skip: r.skipPreview != ""}
 }
 
-// start shows what changes, and starts the rollout.
+// start shows what changes, and starts the rollout. It sets a revision aside if it refuses it.
 func (r *rolloutFlags) start(ctx context.Context, w io.Writer, c *api.Client, g binnacle.Group, n binnacle.Revision) (api.Rollout, error) {
+	ro, err := r.startReviewed(ctx, w, c, g, n)
+	printWaiver(w, ro)
+	return ro, r.review.setAside(n, err)
+}
+
+func (r *rolloutFlags) startReviewed(ctx context.Context, w io.Writer, c *api.Client, g binnacle.Group, n binnacle.Revision) (api.Rollout, error) {
 	req, err := r.request(n)
 	if err != nil {
 		return api.Rollout{}, err
@@ -115,8 +121,15 @@ func (r *rolloutFlags) start(ctx context.Context, w io.Writer, c *api.Client, g 
 	if err := r.review.ofRevision(n); err != nil {
 		return ro, err
 	}
-	req.Consent = r.review.consented || hasAccepted
+	req.Consent = r.review.consented || hasAccepted || r.yes
 	return c.StartRollout(ctx, g, req)
+}
+
+// printWaiver says why a rollout had no preview, if its group requires one.
+func printWaiver(w io.Writer, ro api.Rollout) {
+	if ro.PreviewWaived != "" {
+		printf(w, "the required preview was waived, because %s\n", ro.PreviewWaived)
+	}
 }
 
 // printStarted reports a rollout that the command does not follow.

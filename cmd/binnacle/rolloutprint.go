@@ -119,6 +119,10 @@ func progress(ro api.Rollout) string {
 		}
 	}
 	switch {
+	case all == 0 && ro.State == api.RolloutCompleted && len(ro.Absent) > 0:
+		line += ", but the group's nodes are away, and get the revision when they return"
+	case all == 0 && ro.State == api.RolloutCompleted && ro.From != 0:
+		line += ", no node of the group is running"
 	case all == 0 && ro.State == api.RolloutCompleted:
 		line += ", no node is in the group yet"
 	case ro.State == api.RolloutQueued, ro.Strategy == "steps" && all == 0:
@@ -181,6 +185,7 @@ func printRollout(w io.Writer, ro api.Rollout, names nodeNames) {
 		when += ", took " + exact(ro.Ended.Sub(ro.Started))
 	}
 	printf(w, "%s\n", when)
+	printWaiver(w, ro)
 	if len(ro.Expect) > 0 {
 		printf(w, "expected: %s\n", strings.Join(ro.Expect, ", "))
 	}

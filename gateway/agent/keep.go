@@ -32,6 +32,7 @@ func mandateOf(p api.Plan, id *identity) mandate {
 	}
 	m := mandate{Cluster: id.Cluster, Group: id.Group, Epoch: p.Epoch, Revision: *p.Revision}
 	m.Revision.Since = m.Revision.Since.UTC() // so that mandates can be compared
+	m.Revision.PreviewRequired = m.Revision.PreviewRequired.UTC()
 	return m
 }
 
@@ -42,6 +43,10 @@ type receipt struct{ epoch, serial uint64 }
 func (s *supervisor) recordMandate(p api.Plan, id *identity) {
 	m := mandateOf(p, id)
 	if s.run.ref == s.desired(p) && m != s.ledger.Mandate {
+		last := s.ledger.Mandate
+		if last.Revision.SHA256 != m.Revision.SHA256 && s.ledger.proven(last.Revision.RevisionRef) {
+			s.ledger.Former = last
+		}
 		s.ledger.Mandate = m
 		s.saveLedger()
 	}
@@ -86,23 +91,52 @@ func (s *supervisor) tryReturn(ctx context.Context, epoch uint64, id *identity) 
 	return false
 }
 
-// returnRevision sends the mandate, and the configuration if the manager lacks it.
+// returnRevision sends the mandate and the former one, and each configuration that the manager lacks.
 func (s *supervisor) returnRevision(ctx context.Context, id *identity) (api.ServedReceipt, error) {
 	ctx, cancel := context.WithTimeout(ctx, returnTimeout)
 	defer cancel()
-	served := api.ServedRevision{PlanRevision: s.ledger.Mandate.Revision}
-	got, err := s.a.managers.client().ReturnRevision(ctx, id.NodeID, served)
-	if err != nil || !got.NeedsConfig {
+	send := func(served api.ServedRevision) (api.ServedReceipt, error) {
+		return s.a.managers.client().ReturnRevision(ctx, id.NodeID, served)
+	}
+	served := api.ServedRevision{PlanRevision: s.ledger.Mandate.Revision, Former: s.formerRevision(id)}
+	got, err := send(served)
+	if err == nil && got.NeedsConfig {
+		whole := served
+		if whole.Config = s.configToReturn(served.RevisionRef); whole.Config == nil {
+			return got, nil
+		}
+		got, err = send(whole)
+	}
+	if err != nil || !got.NeedsFormerConfig || served.Former == nil {
 		return got, err
 	}
-	c := s.run.config
-	if c.ref != served.RevisionRef { // the node restarted before the revision became last good
-		c, err = s.load(served.RevisionRef)
-	}
-	if err != nil {
-		s.log.Warn("the revision cannot be returned, because it is no longer on disk", "revision", served.Number, "err", err)
+	if served.Former.Config = s.configToReturn(served.Former.RevisionRef); served.Former.Config == nil {
 		return got, nil
 	}
-	served.Config = c.raw
-	return s.a.managers.client().ReturnRevision(ctx, id.NodeID, served)
+	if _, err := send(served); err != nil { // The node must follow its plans all the same.
+		s.log.Warn("could not return the former revision, so no rollback leads to it", "revision", served.Former.Number, "err", err)
+	}
+	return got, nil
+}
+
+// formerRevision returns the former mandate if it is of the node's present group, and otherwise nil.
+func (s *supervisor) formerRevision(id *identity) *api.ServedRevision {
+	former := s.ledger.Former
+	if former.Cluster != id.Cluster || former.Group != id.Group {
+		return nil
+	}
+	return &api.ServedRevision{PlanRevision: former.Revision}
+}
+
+// configToReturn returns the bytes of a revision, or nil if the node no longer has them.
+func (s *supervisor) configToReturn(ref api.RevisionRef) []byte {
+	if s.run.ref == ref {
+		return s.run.config.raw
+	}
+	c, err := s.load(ref)
+	if err != nil {
+		s.log.Warn("the revision cannot be returned, because it is no longer on disk", "revision", ref.Number, "err", err)
+		return nil
+	}
+	return c.raw
 }

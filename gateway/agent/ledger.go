@@ -28,6 +28,8 @@ type ledger struct {
 	RefusedFirst bool `json:"refused_first,omitempty"`
 	// Mandate is zero while the node is meant to run its own file; see keep.go.
 	Mandate mandate `json:"mandate,omitzero"`
+	// Former is the last mandate for another revision that has become last good.
+	Former mandate `json:"former_mandate,omitzero"`
 }
 
 // stoppedFor reports whether the revision of p has already interrupted a working program

@@ -163,9 +163,9 @@ func (s *supervisor) reconcile(ctx context.Context) {
 }
 
 func (s *supervisor) saveLedger() {
-	signed := s.ledger.Mandate
-	s.ledger = redactAll(s.a.redactor, s.ledger) // the next agent may not know the values
-	s.ledger.Mandate = signed                    // its names may equal such a value
+	signed, former := s.ledger.Mandate, s.ledger.Former
+	s.ledger = redactAll(s.a.redactor, s.ledger)       // the next agent may not know the values
+	s.ledger.Mandate, s.ledger.Former = signed, former // their names may equal such a value
 	if err := s.a.state.saveJSON(fileLedger, s.ledger); err != nil {
 		s.log.Error("could not save the ledger", "err", err)
 	}

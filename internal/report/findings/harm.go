@@ -17,3 +17,20 @@ func Harms(d api.Diff, verdict api.PreviewVerdict) (harms []string) {
 	}
 	return harms
 }
+
+// hasUnsentCalls reports whether a preview has a difference only because it did not send a call.
+func hasUnsentCalls(p *api.Preview) bool {
+	for _, e := range p.Endpoints {
+		for _, d := range e.Differences {
+			if d.Unsent {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// LacksLiveCalls reports whether a preview is breaking, and live calls could have shown that it is not.
+func LacksLiveCalls(p *api.Preview) bool {
+	return p.Verdict == api.PreviewBreaking && !p.LiveCalls && hasUnsentCalls(p)
+}

@@ -153,7 +153,7 @@ func (a API) edit(w http.ResponseWriter, r *http.Request, message string, change
 	}
 	if out.Rollout != nil {
 		feature.Changed(r.Context(), "rollout", "", out.Rollout.ID)
-		previews.AuditConsent(r, *e.Rollout)
+		previews.AuditConsent(r, *e.Rollout, *out.Rollout)
 	}
 	if e.DryRun || out.Unchanged {
 		feature.CallOf(r.Context()).Unchanged = out.Rollout == nil

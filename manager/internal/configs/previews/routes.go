@@ -50,6 +50,7 @@ func (a API) Feature() feature.Feature {
 	}, {
 		Pattern: "PUT /v1/groups/{group}/require-preview", Role: access.Admin, Target: feature.Group,
 		ID: "requirePreview", Tag: "revisions", Summary: "Require a preview before each rollout of a group", Command: "config require-preview",
+		Params:  []spec.Param{spec.Query("live_calls", &spec.Schema{Type: "boolean", Default: false}, "Lets that preview repeat reads against backends.")},
 		Handler: feature.Done(a.setRequired),
 	}, {
 		Pattern: "DELETE /v1/groups/{group}/require-preview", Role: access.Admin, Target: feature.Group,
@@ -108,8 +109,9 @@ func Audit(r *http.Request, p api.Preview) {
 	feature.Changed(r.Context(), "candidate", "", p.SHA256)
 }
 
-// AuditConsent puts the consent to a rollout, or the reason for skipping its preview, into the audit log.
-func AuditConsent(r *http.Request, asked api.NewRollout) {
+// AuditConsent puts the consent to a rollout, and the reason why it had no preview, into the audit log.
+func AuditConsent(r *http.Request, asked api.NewRollout, started api.Rollout) {
+	feature.Changed(r.Context(), "preview_waived", "", started.PreviewWaived)
 	feature.Changed(r.Context(), "skip_preview", "", asked.SkipPreview)
 	if asked.Consent {
 		feature.Changed(r.Context(), "consent", "", "true")
@@ -121,12 +123,19 @@ func (a API) setRequired(r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	on := r.Method == http.MethodPut
-	before, err := a.Rollout.RequirePreview(r.Context(), g, on)
-	if err == nil {
-		feature.Changed(r.Context(), "require_preview", strconv.FormatBool(before), strconv.FormatBool(on))
+	want := rollout.Requirement{Preview: r.Method == http.MethodPut}
+	if text := r.URL.Query().Get("live_calls"); text != "" && want.Preview {
+		if want.LiveCalls, err = strconv.ParseBool(text); err != nil {
+			return httpkit.Fail(http.StatusBadRequest, "live_calls=%.40q: want true or false", text)
+		}
 	}
-	return err
+	before, err := a.Rollout.SetRequirement(r.Context(), g, want)
+	if err != nil {
+		return err
+	}
+	feature.Changed(r.Context(), "require_preview", strconv.FormatBool(before.Preview), strconv.FormatBool(want.Preview))
+	feature.Changed(r.Context(), "preview_live_calls", strconv.FormatBool(before.LiveCalls), strconv.FormatBool(want.LiveCalls))
+	return nil
 }
 
 func (a API) getPreview(r *http.Request) (api.Preview, error) {

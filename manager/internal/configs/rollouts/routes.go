@@ -32,6 +32,11 @@ func (a API) Feature() feature.Feature {
 		ID: "startRollout", Tag: "rollouts", Summary: "Roll out a revision", Command: "rollout start REVISION",
 		Handler: feature.CreatedWith(a.startRollout),
 	}, {
+		Pattern: "POST /v1/groups/{group}/revisions/{n}/set-aside", Role: access.Operator, Scope: feature.OfGroup, Target: feature.Group,
+		ID: "setRevisionAside", Tag: "rollouts", Summary: "Keep a refused revision out of later edits", Command: "rollout start REVISION",
+		Params:  []spec.Param{spec.Path("n", spec.Number, "The number of a revision.")},
+		Handler: feature.Done(a.setAside),
+	}, {
 		Pattern: "POST /v1/groups/{group}/rollback", Role: access.Operator, Scope: feature.OfGroup, Target: feature.Group,
 		ID: "rollBack", Tag: "rollouts", Summary: "Return to the previous revision that completed a rollout", Command: "rollback",
 		Params:  []spec.Param{spec.Query("from", spec.Number, "Refuses the rollback if the group is no longer at this revision.")},
@@ -86,8 +91,24 @@ func (a API) startRollout(r *http.Request, body feature.Body[api.NewRollout]) (a
 	if err != nil {
 		return api.Rollout{}, err
 	}
-	previews.AuditConsent(r, n)
+	previews.AuditConsent(r, n, ro)
 	return audited(r, ro), nil
+}
+
+func (a API) setAside(r *http.Request) error {
+	g, err := feature.PathGroup(r)
+	if err != nil {
+		return err
+	}
+	n, err := strconv.ParseUint(r.PathValue("n"), 10, 64)
+	if err != nil {
+		return httpkit.Fail(http.StatusBadRequest, "the path must have the number of a revision, not %.40q", r.PathValue("n"))
+	}
+	if err := a.Rollout.SetAside(r.Context(), g, binnacle.Revision(n)); err != nil {
+		return err
+	}
+	feature.Changed(r.Context(), "set_aside", "", binnacle.Revision(n).String())
+	return nil
 }
 
 func (a API) rollBack(r *http.Request) (api.Rollout, error) {

@@ -1,0 +1,448 @@
+package rollout_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
+	"github.com/binnacle-project/binnacle/rollout"
+	"github.com/binnacle-project/binnacle/state"
+	"github.com/binnacle-project/binnacle/state/statetest"
+)
+
+// TestSafeguardsHoldInAnyOrder draws pushes, edits, refusals, rollbacks, restores and absences for a
+// group that requires previews. It checks two rules:
+//
+//  1. No node gets a change that lacks consent.
+//  2. A rollback leads to the newest earlier revision that was served, and was not undone.
+func TestSafeguardsHoldInAnyOrder(t *testing.T) {
+	const actions = 30
+	for seed := range testkit.Bulk(300, 12) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(t, uint64(seed))
+				for range actions {
+					w.act()
+				}
+			})
+		})
+	}
+}
+
+// guardedEndpoints is the number of validators that a mistake can remove.
+const guardedEndpoints = 4
+
+// A guardedFile is a configuration. Its name has the rest of its description.
+type guardedFile struct {
+	change int
+	// open has a bit for each endpoint without its validator.
+	open uint
+}
+
+func (f guardedFile) bytes() []byte {
+	var endpoints []string
+	for i := range guardedEndpoints {
+		extra := `"extra_config": {"auth/validator": {"alg": "RS256", "jwk_url": "https://keys.test"}},`
+		if f.open&(1<<i) != 0 {
+			extra = ""
+		}
+		endpoints = append(endpoints, fmt.Sprintf(`{"endpoint": "/e%d", %s "backend": [{"url_pattern": "/"}]}`, i, extra))
+	}
+	return fmt.Appendf(nil, `{"version": 3, "name": "%d %d", "host": ["http://a.test"], "endpoints": [%s]}`, f.change, f.open, strings.Join(endpoints, ","))
+}
+
+func parseGuardedFile(t *testing.T, config []byte) (f guardedFile) {
+	var top struct{ Name string }
+	if err := json.Unmarshal(config, &top); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := fmt.Sscan(top.Name, &f.change, &f.open); err != nil {
+		t.Fatal(err)
+	}
+	return f
+}
+
+// A servedOrder is an order to run a file that a node has carried out and proven.
+type servedOrder struct {
+	file  guardedFile
+	since time.Time
+	// proven is when the manager learned of it, and undone when it was rolled back.
+	proven, undone time.Time
+	// isLost and undoingIsLost say that a restore has removed those facts from the manager.
+	isLost, undoingIsLost bool
+}
+
+// A worldNode follows its plans, as an agent does.
+type worldNode struct {
+	id     binnacle.NodeID
+	isAway bool
+	// held is its last order. It returns that to a manager with another epoch.
+	held  api.ServedRevision
+	epoch uint64
+	runs  *servedOrder
+	// ran is the order for another file before that.
+	ran *servedOrder
+}
+
+// A world is a manager, its nodes, and what has really happened to them.
+type world struct {
+	*bench
+	t     *testing.T
+	dice  *rand.Rand
+	store *state.Store
+	stop  func()
+	nodes []*worldNode
+	story []string
+
+	changes int
+	// accepted has a bit for each endpoint whose opening has had consent.
+	accepted uint
+	refused  []guardedFile
+	served   []*servedOrder // by since
+
+	backup     []byte
+	backupTime time.Time
+	isHeard    bool // a node has called since the last restore
+}
+
+func newWorld(t *testing.T, seed uint64) *world {
+	w := &world{t: t, dice: rand.New(rand.NewPCG(seed, 0)), store: statetest.Memory(t)}
+	w.nodes = []*worldNode{{id: "n1"}, {id: "n2"}, {id: "n3"}}
+	w.bench = open(t, w.store, nil)
+	w.stop = w.run(t)
+	w.pass()
+	w.rollOut(w.pushFile(guardedFile{}, true), false)
+	w.pass()
+	_, err := w.RequirePreview(t.Context(), def, true)
+	w.must(err)
+	w.takeBackup()
+	return w
+}
+
+func (w *world) tell(format string, args ...any) {
+	w.story = append(w.story, fmt.Sprintf(format, args...))
+}
+
+func (w *world) fail(format string, args ...any) {
+	w.t.Helper()
+	w.t.Fatalf("%s, after:\n%s", fmt.Sprintf(format, args...), strings.Join(w.story, "\n"))
+}
+
+func (w *world) must(err error) {
+	w.t.Helper()
+	if err != nil {
+		w.fail("%v", err)
+	}
+}
+
+func (w *world) act() {
+	actions := []func(){
+		w.pushHarmless, w.pushHarmless, w.pushMistake, w.pushMistake, w.accept, w.edit, w.edit, w.pushAndAbort,
+		w.rollBack, w.rollBack, w.rollBack, w.takeBackup, w.restore, w.moveNodes, w.moveNodes,
+	}
+	actions[w.dice.IntN(len(actions))]()
+	w.pass()
+}
+
+// pass lets the nodes follow their plans until rollouts and restores have settled.
+func (w *world) pass() {
+	const longestWait = 65 * time.Second // for nodes that are away
+
+	for range 2 {
+		w.poll(true)
+		testkit.Step(2 * time.Second)
+	}
+	for _, d := range []time.Duration{11 * time.Second, longestWait} {
+		if len(w.Running()) > 0 || w.isDiverged() {
+			testkit.Step(d)
+			w.poll(true)
+			testkit.Step(2 * time.Second)
+		}
+	}
+}
+
+// poll has each present node carry out its plan, and prove it if asked to.
+func (w *world) poll(proves bool) {
+	var alive []binnacle.NodeID
+	for _, n := range w.nodes {
+		if !n.isAway {
+			alive = append(alive, n.id)
+		}
+	}
+	w.fleet.set(def, alive...)
+	for _, n := range w.nodes {
+		if !n.isAway {
+			w.follow(n, proves)
+		}
+	}
+}
+
+func (w *world) follow(n *worldNode, proves bool) {
+	ctx := w.t.Context()
+	w.isHeard = true
+	if n.runs != nil && n.epoch != w.store.Epoch() {
+		_, err := w.TakeBack(ctx, n.id, def, n.held, validKeys)
+		w.must(err)
+		n.runs.isLost = false
+		if n.ran != nil {
+			n.ran.isLost = false
+		}
+	}
+	n.epoch = w.store.Epoch()
+	st := api.Status{Serving: true, Previews: api.PreviewsSupported}
+	if order := w.Plan(n.id, def).Revision; order != nil {
+		file := w.fileOf(order.Number)
+		if file.open&^w.accepted != 0 {
+			w.fail("rule 1: %s gets %+v, which nobody has accepted", n.id, file)
+		}
+		st.Applied = &api.LedgerEntry{RevisionRef: order.RevisionRef, Time: time.Now()}
+		st.Attempted = st.Applied
+		if proves {
+			st.LastGood = st.Applied
+			if n.runs != nil && n.runs.file != file {
+				n.ran = n.runs
+				n.held.Former = &api.ServedRevision{PlanRevision: n.held.PlanRevision, Config: n.held.Config}
+			}
+			n.held.PlanRevision, n.held.Config = *order, file.bytes()
+			n.runs = w.noteServed(file, order.Since)
+		}
+	}
+	w.must(w.Report(ctx, n.id, def, st))
+}
+
+func (w *world) noteServed(file guardedFile, since time.Time) *servedOrder {
+	i, isKnown := slices.BinarySearchFunc(w.served, since, func(s *servedOrder, t time.Time) int { return s.since.Compare(t) })
+	if !isKnown {
+		w.served = slices.Insert(w.served, i, &servedOrder{file: file, since: since, proven: time.Now()})
+	}
+	w.served[i].isLost = false
+	return w.served[i]
+}
+
+func (w *world) fileOf(n binnacle.Revision) guardedFile {
+	_, config, err := w.Revision(w.t.Context(), def, n)
+	w.must(err)
+	return parseGuardedFile(w.t, config)
+}
+
+// nextFile returns a harmless change of what the group should run.
+func (w *world) nextFile() guardedFile {
+	w.changes++
+	return guardedFile{w.changes, w.fileOf(w.GroupRevision(def).Number).open}
+}
+
+func (w *world) pushFile(f guardedFile, forRollout bool) binnacle.Revision {
+	created, err := w.CreateRevision(w.t.Context(), def, api.NewRevision{Config: f.bytes(), Format: "krakend", ForRollout: forRollout})
+	w.must(err)
+	return created.Number
+}
+
+// rollOut starts a rollout as the command line does: it previews once the manager demands that.
+func (w *world) rollOut(n binnacle.Revision, consent bool) (_ api.Rollout, isStarted bool) {
+	ctx := w.t.Context()
+	ro, err := w.StartRollout(ctx, def, api.NewRollout{Revision: n}, "ann")
+	if status(err) == http.StatusConflict {
+		p, previewErr := w.StartPreview(ctx, def, w.fileOf(n).bytes(), api.PreviewOptions{}, "ann")
+		w.must(previewErr)
+		for _, node := range p.Nodes {
+			w.must(w.ReportPreview(ctx, node.ID, def, p.ID, api.PreviewReport{State: api.PreviewNodeDone}))
+		}
+		ro, err = w.StartRollout(ctx, def, api.NewRollout{Revision: n, Consent: consent}, "ann")
+	}
+	if status(err) != http.StatusConflict {
+		w.must(err)
+	}
+	return ro, err == nil
+}
+
+func (w *world) pushHarmless() {
+	f := w.nextFile()
+	w.tell("push %+v", f)
+	if _, isStarted := w.rollOut(w.pushFile(f, w.dice.IntN(2) == 0), false); !isStarted {
+		w.fail("a harmless push was refused")
+	}
+}
+
+func (w *world) pushMistake() {
+	f := w.nextFile()
+	mistake := uint(1) << w.dice.IntN(guardedEndpoints)
+	if w.accepted&mistake != 0 {
+		return
+	}
+	f.open |= mistake
+	w.tell("push the mistake %+v", f)
+	w.rollOut(w.pushFile(f, w.dice.IntN(2) == 0), false)
+	w.refused = append(w.refused, f)
+}
+
+// accept rolls out the last refused file with consent.
+func (w *world) accept() {
+	if len(w.refused) == 0 {
+		return
+	}
+	f := w.refused[len(w.refused)-1]
+	w.refused = nil
+	w.tell("accept %+v", f)
+	w.accepted |= f.open
+	if _, isStarted := w.rollOut(w.pushFile(f, true), true); !isStarted {
+		w.fail("a push with consent was refused")
+	}
+}
+
+// edit makes a harmless edit, and skips its preview.
+func (w *world) edit() {
+	w.changes++
+	w.tell("edit %d", w.changes)
+	change := func(d rollout.Document) ([]byte, *api.Sources, error) {
+		return guardedFile{w.changes, parseGuardedFile(w.t, d.Config).open}.bytes(), nil, nil
+	}
+	_, err := w.Edit(w.t.Context(), def, rollout.Edit{Change: change, Rollout: &api.NewRollout{SkipPreview: "harmless"}})
+	w.must(err)
+}
+
+// pushAndAbort takes a rollout back before it is proven, as a failure does.
+func (w *world) pushAndAbort() {
+	f := w.nextFile()
+	w.tell("push %+v, and abort", f)
+	ro, _ := w.rollOut(w.pushFile(f, true), false)
+	w.poll(false)
+	if _, err := w.Abort(w.t.Context(), ro.ID, "ann"); err != nil {
+		w.fail("abort: %v", err)
+	}
+	for _, n := range w.nodes {
+		if n.isAway || !n.runs.undone.IsZero() {
+			continue
+		}
+		got := w.fileOf(w.Plan(n.id, def).Revision.Number)
+		isOlder := func(s *servedOrder) bool { return s.file == got && s.since.Before(n.runs.since) }
+		isNewer := func(s *servedOrder) bool { return s.file == got && !s.since.Before(n.runs.since) }
+		if slices.ContainsFunc(w.served, isOlder) && !slices.ContainsFunc(w.served, isNewer) && w.isLatest(n.runs) {
+			w.fail("rule 2: the abort takes %s from %+v back to %+v", n.id, n.runs.file, got)
+		}
+	}
+}
+
+// isLatest reports whether s is the newest order that was served.
+func (w *world) isLatest(s *servedOrder) bool { return s == w.served[len(w.served)-1] }
+
+func (w *world) rollBack() {
+	from := w.fileOf(w.GroupRevision(def).Number)
+	allowed := w.rollbackTargets(from)
+	ro, err := w.Rollback(w.t.Context(), def, "ann")
+	if status(err) == http.StatusConflict && (len(allowed) == 0 || !w.isHeard || !allowed[len(allowed)-1].undone.IsZero()) {
+		w.tell("a rollback is refused")
+		return
+	}
+	w.must(err)
+	got := w.fileOf(ro.To)
+	w.tell("roll back from %+v to %+v", from, got)
+	i := slices.IndexFunc(allowed, func(s *servedOrder) bool { return s.file == got })
+	hasTarget := len(allowed) > 0 && allowed[len(allowed)-1].undone.IsZero()
+	if i < 0 && hasTarget {
+		w.fail("rule 2: the rollback leads to %+v; want %+v", got, allowed[len(allowed)-1].file)
+	}
+	for _, s := range w.served {
+		isPassed := i >= 0 && s.since.After(allowed[i].since)
+		if isPassed || s.file == from {
+			s.undone, s.undoingIsLost = time.Now(), false
+		}
+	}
+}
+
+// rollbackTargets returns the right target of a rollback last. Before it are those that the manager
+// may choose, because their own rollback was lost in a restore.
+func (w *world) rollbackTargets(from guardedFile) (allowed []*servedOrder) {
+	earlier := w.served
+	if w.isDiverged() {
+		since := w.Plan("new", def).Revision.Since
+		earlier = slices.DeleteFunc(slices.Clone(earlier), func(s *servedOrder) bool { return s.since.After(since) })
+		w.must(w.Forget("new"))
+	}
+	for _, s := range slices.Backward(earlier) {
+		willReturn := !w.isHeard && slices.ContainsFunc(w.nodes, func(n *worldNode) bool { return n.runs == s || n.ran == s })
+		switch {
+		case s.file == from, s.isLost && !willReturn:
+		case s.undone.IsZero():
+			return append(allowed, s)
+		case s.undoingIsLost:
+			allowed = append(allowed, s)
+		}
+	}
+	return allowed
+}
+
+// isDiverged reports whether nodes keep their own revisions after a restore.
+func (w *world) isDiverged() bool {
+	return slices.ContainsFunc(w.Troubles(), func(line api.Trouble) bool { return line.Key == "restore/"+string(def) })
+}
+
+func (w *world) takeBackup() {
+	w.tell("back up")
+	var backup bytes.Buffer
+	w.must(w.store.Snapshot(w.t.Context(), &backup))
+	w.backup, w.backupTime = backup.Bytes(), time.Now()
+}
+
+// replaceManager starts a manager from the backup.
+func (w *world) replaceManager() {
+	w.tell("restore")
+	w.stop()
+	w.store = restoreStore(w.t, w.backup)
+	w.bench = open(w.t, w.store, w.fleet)
+	w.stop = w.run(w.t)
+	w.isHeard = false
+	for _, s := range w.served {
+		s.isLost = s.isLost || s.proven.After(w.backupTime)
+		s.undoingIsLost = s.undoingIsLost || s.undone.After(w.backupTime)
+	}
+	testkit.Step(time.Second)
+}
+
+// restore replaces the manager. Half of the time, something happens before the nodes return.
+func (w *world) restore() {
+	w.replaceManager()
+	early := []func(){w.pushHarmless, w.pushAndAbort, w.rollBack}
+	if i := w.dice.IntN(2 * len(early)); i < len(early) {
+		early[i]()
+	}
+	w.pass()
+	w.takeBackup() // Only one restore lacks each fact.
+}
+
+// restoreStore opens a snapshot under a new epoch.
+func restoreStore(t *testing.T, snapshot []byte) *state.Store {
+	empty := statetest.Memory(t)
+	if _, err := empty.LoadSnapshot(t.Context(), bytes.NewReader(snapshot)); err != nil {
+		t.Fatal(err)
+	}
+	store, err := state.OpenMemoryAgain(t.Context(), state.Options{}, empty)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = store.Close() })
+	return store
+}
+
+// moveNodes sends all nodes away, or brings all back, or changes one.
+func (w *world) moveNodes() {
+	choice := w.dice.IntN(len(w.nodes) + 3)
+	for i, n := range w.nodes {
+		switch {
+		case choice == i:
+			n.isAway = !n.isAway
+		case choice >= len(w.nodes):
+			n.isAway = choice == len(w.nodes)
+		}
+	}
+	w.tell("away: %v %v %v", w.nodes[0].isAway, w.nodes[1].isAway, w.nodes[2].isAway)
+}
