@@ -209,7 +209,7 @@ func (rs *revisionStore) add(ctx context.Context, d *draft, with func(*change, b
 		if rev.Parent == 0 && len(grp.revisions) > 0 {
 			rev.Parent = grp.revisions[len(grp.revisions)-1].Number
 		}
-		old = rs.beyondHistoryLocked(g, grp)
+		old = rs.beyondHistoryLocked(g, grp, group.Current)
 		for _, r := range old {
 			c.ops = append(c.ops, state.OpDelete(revisionKey(g, r.Number)))
 		}
@@ -246,13 +246,13 @@ func (rs *revisionStore) putSource(ctx context.Context, d *draft) (blob.Ref, err
 }
 
 // beyondHistoryLocked returns the oldest unreferenced revisions that must go to make
-// room for a new one.
-func (rs *revisionStore) beyondHistoryLocked(g binnacle.Group, grp *groupState) []*storedRevision {
+// room for a new one. current is the group's current revision with it.
+func (rs *revisionStore) beyondHistoryLocked(g binnacle.Group, grp *groupState, current binnacle.Revision) []*storedRevision {
 	excess := len(grp.revisions) + 1 - rs.keep
 	if excess <= 0 {
 		return nil
 	}
-	inUse := map[binnacle.Revision]bool{grp.desired.Number: true, grp.current(): true, rs.db.rollbackToLocked(g): true}
+	inUse := map[binnacle.Revision]bool{grp.desired.Number: true, current: true, rs.db.rollbackToLocked(g): true}
 	for _, r := range rs.db.rollouts {
 		if r.rec.Group == g {
 			inUse[r.rec.From], inUse[r.rec.To] = true, true
