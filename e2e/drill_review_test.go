@@ -32,6 +32,7 @@ func TestDrillReview(t *testing.T) {
 	next["name"] = "urgent"
 	c.shell(0, "completed", "binnacle config push --rollout all --skip-preview outage "+jsonFile(t, next))
 	c.shell(0, "outage", "binnacle audit -o json")
+	c.shell(0, "preview_waived", "binnacle audit -o json")
 	end()
 
 	defer startLoad(c.nodes, "/served").stop()

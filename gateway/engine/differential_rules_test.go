@@ -52,18 +52,11 @@ var conflictsAreRefused = allowing("A conflict gets 400", func(r generatedReques
 	return repeats && verifiedOwner.MatchString(r.pattern) && is.call == "" && strings.HasPrefix(is.response, "400")
 })
 
-// harmlessRepeatsAreDropped requires that the call has the verified owner, and no other.
-var harmlessRepeatsAreDropped = allowing("A verified name is not repeated", func(r generatedRequest, was, is callOutcome) bool {
-	isHarmless := r.query == "owner=" || r.query == "OWNER=u1" || r.text() == "owner"
-	wasRefused := was.call == "" && strings.HasPrefix(was.response, "400")
-	return isHarmless && wasRefused && strings.Count(strings.ToLower(is.call), "owner") >= 1 && !strings.Contains(is.call, "OWNER")
-})
-
 // callRulesSince has the rules that lead from each release to this gateway.
 var callRulesSince = map[string][]callRule{
 	"00338813": earlierCallRules,
 	"275c3f23": callRules,
-	"02899b12": {harmlessRepeatsAreDropped},
+	"02899b12": {},
 }
 
 // callRules lead from 275c3f23 to this gateway. The last four allow any outcome, so the comparisons
