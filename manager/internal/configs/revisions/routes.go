@@ -54,7 +54,7 @@ func (a API) Feature() feature.Feature {
 			spec.Query("commit", spec.Text, "The commit that the configuration comes from."),
 			spec.Query("commit_url", spec.Text, "The web address of that commit."),
 			spec.Query("keep_current", spec.Boolean, "Stores the revision without making it the one that the next edit changes."),
-			spec.Query("for_rollout", spec.Boolean, "Refuses an unknown group as a likely typo, unless format is set or the configuration names the group."),
+			spec.Query("for_rollout", spec.Boolean, "Refuses an unknown group as a likely typo, unless format is set or the configuration names the group. The revision becomes the current one only when its rollout is accepted."),
 		},
 		Handler: feature.Handler{Serve: a.createRevision, Body: configbody.Pushed, Responses: []spec.Response{
 			{Status: 200, Text: "This was a dry run, or the revision already exists.", Content: spec.JSON(api.CreatedRevision{})},
