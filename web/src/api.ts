@@ -929,6 +929,10 @@ export interface Group {
   git?: string;
   /** `require_preview` is set if each rollout needs a preview, and consent to any harm that it finds. */
   require_preview?: boolean;
+  /** `preview_live_calls` is set if the required preview may repeat reads against backends. */
+  preview_live_calls?: boolean;
+  /** `set_aside` is a revision whose rollout was refused, and which waits for a decision; 0 if there is none. */
+  set_aside?: number;
   /** `rollback_to` is the revision that a rollback leads to; 0 if there is none. */
   rollback_to?: number;
   revisions: number;
@@ -2198,6 +2202,10 @@ export interface Rollout {
   expect?: string[];
   /** `untested` lists up to 50 added or changed endpoints that got no request while the rollout was watched. It is set when the rollout completes. */
   untested?: string[];
+  /** `absent` lists up to 50 nodes of the group that were away when the rollout began. They get the group's revision when they return. */
+  absent?: string[];
+  /** `preview_waived` says why the rollout had no preview, although its group requires one. */
+  preview_waived?: string;
   /** `report` compares before and after; it is written when a rollout ends. */
   report?: RolloutReport;
 }
