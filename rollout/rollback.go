@@ -43,6 +43,8 @@ func rollbackTarget(history []pastRollout, desired binnacle.Revision) binnacle.R
 		if isLost {
 			highest = min(highest, p.ServedAs)
 			markLeftBehind(history[:i], p.To, bad)
+		} else {
+			highest = math.MaxUint64 // Before another restore, the numbers were given out anew.
 		}
 	}
 	return 0

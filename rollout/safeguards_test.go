@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"net/http"
 	"slices"
@@ -80,6 +81,15 @@ type servedOrder struct {
 	proven, undone time.Time
 	// isLost and undoingIsLost say that a restore has removed those facts from the manager.
 	isLost, undoingIsLost bool
+	// wasLost says that the manager knows it only from a node, which does not say whether it was a rollback.
+	wasLost bool
+}
+
+// noteKnown records that the manager knows of the order, which may be nil.
+func (s *servedOrder) noteKnown() {
+	if s != nil && s.isLost {
+		s.isLost, s.wasLost, s.proven = false, true, time.Now()
+	}
 }
 
 // A worldNode follows its plans, as an agent does.
@@ -193,10 +203,8 @@ func (w *world) follow(n *worldNode, proves bool) {
 	if n.runs != nil && n.epoch != w.store.Epoch() {
 		_, err := w.TakeBack(ctx, n.id, def, n.held, validKeys)
 		w.must(err)
-		n.runs.isLost = false
-		if n.ran != nil {
-			n.ran.isLost = false
-		}
+		n.runs.noteKnown()
+		n.ran.noteKnown()
 	}
 	n.epoch = w.store.Epoch()
 	st := api.Status{Serving: true, Previews: api.PreviewsSupported}
@@ -225,7 +233,7 @@ func (w *world) noteServed(file guardedFile, since time.Time) *servedOrder {
 	if !isKnown {
 		w.served = slices.Insert(w.served, i, &servedOrder{file: file, since: since, proven: time.Now()})
 	}
-	w.served[i].isLost = false
+	w.served[i].noteKnown()
 	return w.served[i]
 }
 
@@ -337,9 +345,9 @@ func (w *world) isLatest(s *servedOrder) bool { return s == w.served[len(w.serve
 
 func (w *world) rollBack() {
 	from := w.fileOf(w.GroupRevision(def).Number)
-	allowed := w.rollbackTargets(from)
+	allowed, hasTarget := w.rollbackTargets(from)
 	ro, err := w.Rollback(w.t.Context(), def, "ann")
-	if status(err) == http.StatusConflict && (len(allowed) == 0 || !w.isHeard || !allowed[len(allowed)-1].undone.IsZero()) {
+	if status(err) == http.StatusConflict && (!hasTarget || !w.isHeard) {
 		w.tell("a rollback is refused")
 		return
 	}
@@ -347,7 +355,6 @@ func (w *world) rollBack() {
 	got := w.fileOf(ro.To)
 	w.tell("roll back from %+v to %+v", from, got)
 	i := slices.IndexFunc(allowed, func(s *servedOrder) bool { return s.file == got })
-	hasTarget := len(allowed) > 0 && allowed[len(allowed)-1].undone.IsZero()
 	if i < 0 && hasTarget {
 		w.fail("rule 2: the rollback leads to %+v; want %+v", got, allowed[len(allowed)-1].file)
 	}
@@ -359,26 +366,32 @@ func (w *world) rollBack() {
 	}
 }
 
-// rollbackTargets returns the right target of a rollback last. Before it are those that the manager
-// may choose, because their own rollback was lost in a restore.
-func (w *world) rollbackTargets(from guardedFile) (allowed []*servedOrder) {
+// rollbackTargets returns the right target of a rollback last, if there is one. Before it are those of
+// which a restored manager cannot know whether they were rolled back: that fact is lost, or the lost
+// order after them was for an older file.
+func (w *world) rollbackTargets(from guardedFile) (allowed []*servedOrder, hasTarget bool) {
 	earlier := w.served
 	if w.isDiverged() {
 		since := w.Plan("new", def).Revision.Since
 		earlier = slices.DeleteFunc(slices.Clone(earlier), func(s *servedOrder) bool { return s.since.After(since) })
 		w.must(w.Forget("new"))
 	}
+	oldestLost := math.MaxInt
 	for _, s := range slices.Backward(earlier) {
+		looksRolledBack := s.wasLost && s.file.change > oldestLost
+		if s.wasLost {
+			oldestLost = min(oldestLost, s.file.change)
+		}
 		willReturn := !w.isHeard && slices.ContainsFunc(w.nodes, func(n *worldNode) bool { return n.runs == s || n.ran == s })
 		switch {
 		case s.file == from, s.isLost && !willReturn:
-		case s.undone.IsZero():
-			return append(allowed, s)
-		case s.undoingIsLost:
+		case s.undone.IsZero() && !looksRolledBack:
+			return append(allowed, s), true
+		case s.undone.IsZero(), s.undoingIsLost:
 			allowed = append(allowed, s)
 		}
 	}
-	return allowed
+	return allowed, false
 }
 
 // isDiverged reports whether nodes keep their own revisions after a restore.
@@ -391,6 +404,7 @@ func (w *world) takeBackup() {
 	var backup bytes.Buffer
 	w.must(w.store.Snapshot(w.t.Context(), &backup))
 	w.backup, w.backupTime = backup.Bytes(), time.Now()
+	testkit.Step(time.Second) // What follows is later than the backup.
 }
 
 // replaceManager starts a manager from the backup.
