@@ -28,7 +28,7 @@ import (
 //  2. A rollback leads to the newest earlier revision that was served, and was not undone.
 func TestSafeguardsHoldInAnyOrder(t *testing.T) {
 	const actions = 30
-	for seed := range testkit.Bulk(300, 12) {
+	for seed := range testkit.Bulk(300, 20) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(t, uint64(seed))
