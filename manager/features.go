@@ -8,6 +8,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/backendnames"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/diagnostics"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/emptygroup"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/objectives"
 )
 
@@ -20,6 +21,7 @@ func (m *Manager) features() []feature.Feature {
 		consumers.API{Consumers: m.consumers, Store: m.store, Resolve: m.operatorAPI.ResolveFilters, Log: m.log}.Feature(),
 		credentiallists.API{Credentials: m.credentials, Store: m.store, Registry: m.registry, Rollout: m.rollout, Started: m.started, Restored: m.restored}.Feature(),
 		diagnostics.API{Diagnostics: m.diagnostics, Registry: m.registry}.Feature(),
+		emptygroup.API{IsLeft: m.senders.HasLeftEmptyGroup, Rules: m.ruleGroups, Silences: m.silences.List}.Feature(),
 		feature.Feature{Name: "harmful rollouts", Run: m.stopHarmfulRollouts},
 		m.heartbeatFeature(),
 		objectives.API{Objectives: m.objectives}.Feature(),
