@@ -71,6 +71,7 @@ func (m *Manager) openOnCall(ctx context.Context, status operatorapi.Options) er
 	m.incidents = s.Incidents
 	m.operatorAPI = s.API
 	m.alerts = s.Rules
+	m.notifier = s.Notifier
 	m.silences = s.Silences
 	m.set.RegisterMetricsWriter(m.writeCertificateExpiry)
 	return nil

@@ -23,6 +23,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/alerting/evaluator"
+	"github.com/binnacle-project/binnacle/alerting/notify"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/audit"
 	"github.com/binnacle-project/binnacle/events"
@@ -107,6 +108,7 @@ type Manager struct {
 	refusals    *audit.Refusals
 	backups     *backup.Regular
 	alerts      *evaluator.Evaluator
+	notifier    *notify.Notifier
 	silences    *silences.Store
 	incidents   *incident.Watcher
 	self        *selfTelemetry
