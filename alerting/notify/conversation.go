@@ -18,6 +18,8 @@ type entry struct {
 	outage api.IncidentEpisode
 	// located has those of its episodes that last and have an origin.
 	located []api.IncidentEpisode
+	// announced counts the episodes of its incident that have been announced.
+	announced int
 	// sentence is that of its incident at present, and keepsState is set unless the receiver is a chat.
 	sentence   string
 	keepsState bool
@@ -56,6 +58,8 @@ type told struct {
 	Acknowledged bool         `json:"acknowledged,omitempty"`
 	// News is when the latest episode that it has heard of was announced.
 	News time.Time `json:"news,omitzero"`
+	// Episodes counts the announced episodes that it has heard of. Earlier versions have left it 0.
+	Episodes int `json:"episodes_told,omitempty"`
 	// Origins has a line for the place of each origin that it has heard of since then.
 	Origins string `json:"origins,omitempty"`
 	// Pages counts the further alerts that an escalation and episodes have opened in PagerDuty.
@@ -95,9 +99,6 @@ func (e entry) hasRecovered(now time.Time) bool {
 	end := e.outage.Until
 	return !end.IsZero() && now.Sub(end) >= e.recoveredAfter() && (!e.over() || e.Incident.Until.Sub(end) > 20*time.Second)
 }
-
-// hasNews reports whether an episode was announced since the last message. Managers find one a moment apart.
-func (e entry) hasNews() bool { return e.Incident.News().Announced.After(e.News.Add(5 * time.Second)) }
 
 // A step is a kind of message. Its value is its name in a timeline.
 type step string
@@ -181,6 +182,7 @@ func (n notice) taken(now time.Time) told {
 	}
 	t := told{Sent: now, Worst: n.Worst, Acknowledged: n.step == stepAcknowledge, Closed: n.step == stepEnd, DedupKey: n.dedupKey()}
 	t.News, t.Pages, t.Origins = n.Incident.News().Announced, n.page(), n.originsTold()
+	t.Episodes = n.announced
 	severity, _ := n.says()
 	if n.step == stepStart || n.step == stepEscalation {
 		t.Worst = n.Severity()
@@ -189,7 +191,7 @@ func (n notice) taken(now time.Time) told {
 	}
 	t.Recovered = n.step == stepRecovery || n.Recovered && !n.outage.Until.IsZero()
 	if n.step == stepRecovery {
-		t.News = n.News
+		t.News, t.Episodes = n.News, n.told.Episodes
 	}
 	if t.Closed && t.Pages > 0 { // each page needs its end
 		t.Closed, t.Pages = false, t.Pages-1

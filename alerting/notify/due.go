@@ -175,9 +175,7 @@ func (e *entry) take(in api.Incident) {
 			e.outage = p
 		}
 	}
-	if news := in.News(); !news.Announced.IsZero() {
-		e.Incident.Episodes = []api.IncidentEpisode{news}
-	}
+	e.takeNews(in)
 	// No rule may have seen the end or the return yet, so that the alert's sentence has the wrong tense.
 	if len(in.Summary) > 0 && (e.over() || e.Closed && alerting.IncidentOf(e.Alert) != "") {
 		e.annotate("summary", in.Sentence(utcClock))

@@ -60,3 +60,32 @@ func TestWorstNewsComesFirst(t *testing.T) {
 		}
 	})
 }
+
+func TestEpisodesOfOneMomentAreAllTold(t *testing.T) {
+	episode := func(text string, severity api.Severity, announced time.Time) api.IncidentEpisode {
+		return api.IncidentEpisode{Severity: severity, Summary: []api.Phrase{{Text: text}}, Announced: announced}
+	}
+	now := time.Date(2030, 1, 1, 10, 0, 0, 0, time.UTC)
+	in := api.Incident{Episodes: []api.IncidentEpisode{
+		episode("First.", api.Critical, time.Time{}),
+		episode("Slow.", api.Warning, now),
+		episode("Down.", api.Critical, now),
+	}}
+	e := entry{Alert: critical}
+	e.take(in)
+	n := notice{e, stepEpisode}
+	if severity, text := n.says(); severity != api.Critical || text != "Down. Slow." {
+		t.Errorf("got %s %q; want both new episodes, the critical one first", severity, text)
+	}
+
+	e.told = n.taken(now)
+	e.take(in)
+	if e.hasNews() {
+		t.Error("the same episodes are news again")
+	}
+	in.Episodes = append(in.Episodes, episode("Also down.", api.Critical, now.Add(2*time.Second)))
+	e.take(in)
+	if _, text := (notice{e, stepEpisode}).says(); !e.hasNews() || text != "Also down." {
+		t.Errorf("two seconds later: got the news %t with %q; want the further episode", e.hasNews(), text)
+	}
+}

@@ -89,7 +89,7 @@ func (l line) topic() topic {
 var (
 	// claimedTimes matches the start and the end in a sentence. The time of a deploy follows another verb.
 	claimedTimes    = regexp.MustCompile(`(?:since|from|at) (\d\d:\d\d) UTC(?: to (\d\d:\d\d) UTC)?`)
-	claimedEnd      = regexp.MustCompile(`The incident ended at (\d\d:\d\d) UTC`)
+	claimedWhole    = regexp.MustCompile(`The whole incident ran from (\d\d:\d\d) UTC to (\d\d:\d\d) UTC`)
 	claimedLength   = regexp.MustCompile(`It lasted (\w+)`)
 	claimedRequests = regexp.MustCompile(`Affected: ([\d,]+) request`)
 	claimedPercent  = regexp.MustCompile(`About (\d+) % of`)

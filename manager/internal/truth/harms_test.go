@@ -20,6 +20,11 @@ type harm struct {
 	visits []visit
 }
 
+// looksUsualAtFirst reports whether the first and last few requests of a harm could be chance, or expired tokens.
+func (h harm) looksUsualAtFirst() bool {
+	return h.visits[0].fault.share < 1 || h.visits[0].response == lockedOut
+}
+
 func (w *team) harms() []harm {
 	return slices.Concat(w.harmedRequests(), w.silences(), w.crashLoops(), w.fullDisk())
 }
@@ -47,8 +52,12 @@ func (w *team) harmedRequests() (all []harm) {
 // criticalAt returns when the requests of a fault reached a row of the manual's table, or zero. All faults have
 // the share of a row.
 func criticalAt(f *fault, visits []visit) time.Time {
-	const enough, thinEnough, thinFor = 20, 5, 5 * minute
+	const thinEnough, thinFor = 5, 5 * minute
 
+	enough := 20
+	if visits[0].response == lockedOut { // Rejections must be told from those of a scanner.
+		enough *= 2
+	}
 	isFailure := visits[0].call == 0 || visits[0].call >= http.StatusInternalServerError
 	byEndpoint := map[*endpoint][]visit{}
 	for i, v := range visits {

@@ -188,7 +188,7 @@ func (r *reading) slack(h harm) time.Duration {
 	if r.restart != 0 {
 		slack += r.period + r.downtime
 	}
-	if len(h.visits) > 0 && h.visits[0].fault.share < 1 { // Its first and last few failures look like chance.
+	if len(h.visits) > 0 && h.looksUsualAtFirst() {
 		slack += 4 * h.until.Sub(h.since) / time.Duration(len(h.visits))
 	}
 	if h.topic != ofRequests { // A process shows only by its exports.
@@ -208,7 +208,10 @@ func (r *reading) checkTimes(l line, harms []harm) {
 		minute := l.minute(claimed)
 		return actual.After(minute.Add(-slack)) && actual.Before(minute.Add(time.Minute+slack))
 	}
-	m := claimedTimes.FindStringSubmatch(l.text)
+	m := claimedWhole.FindStringSubmatch(l.text)
+	if m == nil {
+		m = claimedTimes.FindStringSubmatch(l.text)
+	}
 	if m == nil {
 		r.untrue(l, "has no time")
 		return
@@ -226,9 +229,6 @@ func (r *reading) checkTimes(l line, harms []harm) {
 	}
 	if !l.isEnd() {
 		return
-	}
-	if ofAll := claimedEnd.FindStringSubmatch(l.text); ofAll != nil {
-		m[2] = ofAll[1]
 	}
 	if m[2] != "" && !isWithin(m[2], last.until) {
 		r.untrue(l, "has another end than %v", last.period)
@@ -263,12 +263,22 @@ func (r *reading) checkCount(l line, p period, h harm) {
 			least++
 		}
 	}
-	if h.visits[0].fault.share < 1 {
+	if h.looksUsualAtFirst() {
 		least -= 4 // as in slack
 	}
+	least -= r.unnoticed(h)
 	if got < least || got > most {
 		r.untrue(l, "counts %d requests; want %d to %d", got, least, most)
 	}
+}
+
+// unnoticed returns the harmed requests that the manual lets a count lack: those of a first or last export in which
+// they were too few to stand out.
+func (r *reading) unnoticed(h harm) int {
+	const fewShare, fewRequests = 0.1, 2
+
+	perExport := float64(len(h.visits)) * r.period.Seconds() / max(h.until.Sub(h.since), r.period).Seconds()
+	return max(fewRequests, int(fewShare*perExport))
 }
 
 // checkWords wants a line to say what clients got, where, and how many of them.
@@ -288,6 +298,9 @@ func (r *reading) checkWords(l line, h harm) {
 	}
 	if !slices.ContainsFunc(h.visits, func(v visit) bool { return l.has(v.to.String()) }) {
 		r.untrue(l, "names no harmed endpoint")
+	}
+	if l.has("only on") {
+		r.untrue(l, "blames a replica, although all have had the fault")
 	}
 	share := 1.0
 	if m := claimedPercent.FindStringSubmatch(l.text); m != nil {

@@ -11,7 +11,6 @@ import (
 	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
-	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
 // This file tells of crash loops. Each manager derives them from the processes that it knows.
@@ -52,7 +51,7 @@ func (w *Watcher) attention([]api.Node) (lines []api.Trouble) {
 			Severity: loop.severity(),
 			Group:    of.group,
 			Subject:  of.title(),
-			Text:     fmt.Sprintf("has been in a crash loop, with %s,", words.Plural(len(loop), "restart")),
+			Text:     "has been in a crash loop",
 			Since:    loop[0].Start.UTC(),
 			Link:     "/events",
 		})
@@ -140,7 +139,7 @@ func (w *Watcher) accountOf(of service, f *fleet, alerted time.Time) (api.Incide
 	apart := loop.last().Start.Sub(loop[0].Start) / time.Duration(len(loop)-1)
 	in.Summary = []api.Phrase{
 		{Text: of.title() + " has been in a crash loop since "}, {Time: in.Since},
-		{Text: fmt.Sprintf(": a gateway has %s, about every %v. Requests that reach no gateway are not counted.", restarts, apart.Round(time.Second))},
+		{Text: fmt.Sprintf(": a gateway has %s, about every %v. Clients can get errors meanwhile, which no gateway counts.", restarts, apart.Round(time.Second))},
 		{Text: advice + inexact},
 	}
 	return in, true

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
@@ -133,8 +134,11 @@ func (q *question) isCalm(step harm.Ratio) bool {
 
 // usual returns the highest share that a symptom of the question usually has.
 func (q *question) usual() float64 {
-	usual := max(harm.BaseShare, q.lookAlike)
+	usual := harm.BaseShare
 	for _, s := range q.scopes {
+		if q.isMixed || s.Symptom.Reason == reason.BackendStatus {
+			usual = max(usual, q.lookAlike)
+		}
 		usual = max(usual, s.Usual)
 	}
 	return usual

@@ -68,7 +68,9 @@ type cause struct {
 	subjects map[*profile]*harm.Ratio
 	seconds  float64
 	// heard has the start of each node's first report among them.
-	heard   map[*profile]time.Time
+	heard map[*profile]time.Time
+	// lagging has the end of each node's last report among them, if that was long.
+	lagging map[*profile]time.Time
 	octaves map[*profile]harm.Ratio // sums the recent durations of slow requests, by endpoint
 
 	step, recent  harm.Ratio
@@ -101,6 +103,7 @@ func (c *cause) forget() {
 	c.step = harm.Ratio{}
 	c.subjects = map[*profile]*harm.Ratio{}
 	c.heard = map[*profile]time.Time{}
+	c.lagging = map[*profile]time.Time{}
 	c.octaves = map[*profile]harm.Ratio{}
 	c.recovery = 0
 	c.others = otherFailures{}
@@ -163,6 +166,9 @@ func (c *cause) count(p *report, r *row) {
 	c.step = c.step.Plus(add)
 	c.all = c.all.Plus(add)
 	c.heard[p.node] = harm.Earliest(cmp.Or(c.heard[p.node], p.since), p.since)
+	if p.isLong() {
+		c.lagging[p.node] = p.until
+	}
 	p.each(r, func(s *profile, counts bool) {
 		sum := c.subjects[s]
 		if sum == nil {
@@ -430,22 +436,31 @@ func (c *cause) concentration() float64 {
 	return max(1, hit.Share()/c.all.Share())
 }
 
+// isLagging reports whether a node with a long interval has yet to report the latest harm of a young cause.
+func (c *cause) isLagging(node *profile) bool {
+	const youngFor = time.Minute
+
+	until := c.lagging[node]
+	return !until.IsZero() && until.Before(c.last.Add(-harm.Tick)) && until.Sub(c.firstEnd) < youngFor
+}
+
 // onSomeNodes returns how many times the share on the harmed nodes exceeds that of the place, if the others
 // are plainly spared, and otherwise 0. A place names one node at most, and a zone has several.
 func (c *cause) onSomeNodes() float64 {
 	var hit harm.Ratio
-	var afterwards harm.Ratio // of the nodes that have reported only the time after the harm
+	var otherTime harm.Ratio // of the nodes that have reported only the time before or after the harm
 	var n float64
 	for p, r := range c.subjects {
 		switch {
 		case p.Subject.Node == "":
 		case c.hits(r):
 			hit, n = hit.Plus(*r), n+1
-		case !c.last.IsZero() && !c.heard[p].Before(c.last):
-			afterwards = afterwards.Plus(*r)
+		case !c.last.IsZero() && !c.heard[p].Before(c.last),
+			c.isLagging(p):
+			otherTime = otherTime.Plus(*r)
 		}
 	}
-	if c.Place.Revision != 0 || hit.Harmed < leastHarmed*n || !hit.Spares(c.all.Minus(hit).Minus(afterwards)) {
+	if c.Place.Revision != 0 || hit.Harmed < leastHarmed*n || !hit.Spares(c.all.Minus(hit).Minus(otherTime)) {
 		return 0
 	}
 	return hit.Share() / c.all.Share()

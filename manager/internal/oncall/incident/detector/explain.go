@@ -109,6 +109,9 @@ func (w *window) best(within part, requests map[*profile]float64) (best part, ok
 		if requests[s] >= requests[w.group.profile] && (s.Subject.Revision != 0 || s.Subject.Node != "") {
 			continue // the only one explains nothing, and would hide the smaller places
 		}
+		if w.isAheadOfOthers(s.Subject) {
+			continue
+		}
 		if r := s.Subject.Revision; r != 0 && r < w.group.newest {
 			continue // it only looks worse if the newer one fails in another way
 		}
@@ -329,6 +332,26 @@ func (w *window) withoutBystanders(p part) part {
 		p, _ = w.rate(wider, r, cmp.Or(w.group.profiles[wider], p.profile))
 	}
 	return p
+}
+
+// isAheadOfOthers reports whether no other node has reported the time of a node's first harm yet. A round does not
+// wait for gateways with long intervals.
+func (w *window) isAheadOfOthers(place harm.Subject) bool {
+	if place.Node == "" {
+		return false
+	}
+	var first *report
+	w.each(place, func(p *report, r *row) {
+		if first == nil && r.symptom == w.symptom {
+			first = p
+		}
+	})
+	if first == nil || !first.isLong() {
+		return false
+	}
+	return !slices.ContainsFunc(w.reports, func(p *report) bool {
+		return p.node != first.node && !p.until.Before(first.until.Add(-harm.Tick))
+	})
 }
 
 // reportedFirst reports whether a node may only be the first whose report lies wholly within the harm.

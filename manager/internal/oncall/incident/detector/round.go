@@ -52,6 +52,11 @@ func (j *judge) closeRound(g *group, now time.Time) bool {
 	return true
 }
 
+// isLong reports whether a timely report covers more time than a round waits for.
+func (p *report) isLong() bool {
+	return !p.isLate && p.until.Sub(p.since) > harm.ExportInterval+harm.ExportInterval/2
+}
+
 // covered returns the time of an export's requests by the manager's clock.
 func covered(x *tally.Export, now time.Time) (since, until time.Time) {
 	var skew time.Duration

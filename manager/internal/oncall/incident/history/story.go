@@ -42,7 +42,7 @@ func Combine(parts []Record) Record {
 	var others []string
 	for _, p := range told[1:] {
 		if p.Cause != r.Cause && len(others) < harm.MaxNamed {
-			others = harm.Union(others, []string{p.Cause})
+			others = harm.Union(others, []string{p.Cause + elsewhere(&p, &told[0])})
 		}
 		if p.Until.After(r.Until) {
 			r.Until, r.UsualSince = p.Until, p.UsualSince
@@ -61,9 +61,6 @@ func Combine(parts []Record) Record {
 	if others != nil {
 		r.Summary = append(slices.Clip(r.Summary), api.Phrase{Text: " Also: " + strings.Join(others, "; ") + "."})
 	}
-	if r.Until.Truncate(time.Minute).After(told[0].Until) { // Times are shown in minutes.
-		r.Summary = append(slices.Clip(r.Summary), api.Phrase{Text: " The incident ended at "}, api.Phrase{Time: r.Until}, api.Phrase{Text: "."})
-	}
 	for _, p := range parts {
 		r.Since = harm.Earliest(r.Since, p.Since)
 		r.Counted = harm.Latest(r.Counted, p.Counted)
@@ -72,8 +69,26 @@ func Combine(parts []Record) Record {
 			r.Severity = p.Severity
 		}
 	}
+	isLonger := r.Until.Truncate(time.Minute).After(told[0].Until) || told[0].Since.Truncate(time.Minute).After(r.Since)
+	if isLonger && !r.Until.IsZero() { // Times are shown in minutes.
+		whole := []api.Phrase{{Text: " The whole incident ran from "}, {Time: r.Since}, {Text: " to "}, {Time: r.Until}, {Text: "."}}
+		r.Summary = slices.Concat(r.Summary, whole)
+	}
 	r.Announced, r.Scopes = time.Time{}, nil
 	return r
+}
+
+// elsewhere names the first endpoint of an episode, if another episode has none of its endpoints.
+func elsewhere(p, lead *Record) string {
+	isShared := slices.ContainsFunc(p.Endpoints, func(e api.IncidentEndpoint) bool { return slices.Contains(lead.Endpoints, e) })
+	if isShared || len(p.Endpoints) == 0 || len(lead.Endpoints) == 0 {
+		return ""
+	}
+	text := ", at " + p.Endpoints[0].Method + " " + p.Endpoints[0].Route
+	if p.EndpointCount > 1 {
+		text += " and others"
+	}
+	return text
 }
 
 // confinedTo joins two lists of places, of which an empty one stands for all.
