@@ -48,4 +48,9 @@ func printSetupSteps(w io.Writer, steps []api.SetupStep) {
 		}
 		printf(w, "%s\t%s\t%s\n", step.ID, state, setting)
 	}
+	for _, step := range steps {
+		if !step.Done && !step.Dismissed {
+			printf(w, "\n%s. %s\n", step.Title, step.Text)
+		}
+	}
 }

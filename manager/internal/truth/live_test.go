@@ -37,8 +37,8 @@ func (w *world) scheduleProbes() {
 	for after := w.stockInterval + step; after < length; after += step {
 		window := w.windows[turn%len(w.windows)]
 		turn++
-		// Nothing else happens that late in a second.
-		offset := time.Duration(1+w.rng.IntN(8))*time.Second + 900*time.Millisecond
+		// Readers share live activity for two seconds, so a probe must ask before the status does.
+		offset := time.Duration(1+w.rng.IntN(8)/2)*2*time.Second + time.Millisecond
 		w.at(after.Truncate(step)+offset, func(w *world) { w.probe(window) })
 	}
 }

@@ -54,6 +54,18 @@ func TestMessageRegressions(t *testing.T) {
 			1025, teamSetup{replicas: 1, period: 30 * sec, rate: 0.2, warmUp: 889 * sec, restart: 602 * sec, downtime: 20 * sec},
 			outage{"cart", 384 * sec, 1, []response{wrongPath}},
 		},
+		"new 404s begin beside usual ones": {
+			3137, teamSetup{replicas: 1, period: 10 * sec, rate: 3, usual: passedOn, warmUp: 1026 * sec},
+			outage{"cart", 249 * sec, 1, []response{notFound}},
+		},
+		"the manager restarts after a crash loop": {
+			3092, teamSetup{replicas: 2, period: 10 * sec, rate: 10, warmUp: 1144 * sec, restart: 368 * sec, downtime: 15 * sec},
+			crashLoop{40 * sec, 11 * sec},
+		},
+		"a fixed rule is quicker than the detector": {
+			3123, teamSetup{replicas: 2, period: 30 * sec, rate: 0.2, warmUp: 1176 * sec},
+			outage{"cart", 641 * sec, 0.35, []response{unavailable}},
+		},
 	} {
 		t.Run(name, func(t *testing.T) { playTeam(t, c.seed, c.setup, c.scene) })
 	}

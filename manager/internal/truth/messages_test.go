@@ -83,7 +83,7 @@ type conversation struct {
 func (r *reading) checkAll() {
 	open := map[topic]*conversation{}
 	ended := map[topic]time.Time{}
-	var toldCritical []line
+	wasCritical := map[topic]bool{}
 	for i, l := range r.lines {
 		topic := l.topic()
 		if i > 0 && r.lines[i-1].message == l.message && r.lines[i-1].isEnd() && !l.isEnd() {
@@ -102,9 +102,9 @@ func (r *reading) checkAll() {
 		default:
 			r.checkLine(l, c, r.known(topic, ended[topic], l.at))
 		}
-		if l.state == "CRITICAL" || l.state == "RETURNED" {
+		if l.state == "CRITICAL" || (l.state == "RETURNED" && wasCritical[topic]) {
 			c.critical = l.at
-			toldCritical = append(toldCritical, l)
+			wasCritical[topic] = true
 		}
 		if l.isEnd() {
 			delete(open, topic)

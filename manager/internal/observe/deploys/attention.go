@@ -107,6 +107,8 @@ func (w *Watcher) accountOf(of service, f *fleet, alerted time.Time) (api.Incide
 	switch {
 	case loop == nil && !lacksEarlier:
 		return in, false
+	case loop == nil && f.now.Sub(w.opened) < minCalm: // The next crash can still come.
+		return api.Incident{}, true
 	case loop == nil:
 		return accountAfterRestart(of, f, alerted)
 	}
@@ -115,7 +117,9 @@ func (w *Watcher) accountOf(of service, f *fleet, alerted time.Time) (api.Incide
 	restarts := fmt.Sprintf("restarted %d times", len(loop))
 	inexact := ""
 	mayLackStart := loop[0].Start.Before(w.opened.Add(loopWithin)) && f.has(func(p *process) bool { return p.IsRestored })
-	if lacksEarlier || mayLackStart {
+	before := f.restarts()[loop[0]]
+	beganUnseen := before.Start.Before(w.opened) && lifeOf(before) < loopWithin
+	if lacksEarlier || mayLackStart || beganUnseen {
 		restarts = fmt.Sprintf("restarted at least %d times", len(loop))
 		inexact = inexactAfterRestart
 	}
@@ -145,7 +149,7 @@ func (w *Watcher) accountOf(of service, f *fleet, alerted time.Time) (api.Incide
 	return in, true
 }
 
-const inexactAfterRestart = " The times may be inexact, because the manager has restarted."
+const inexactAfterRestart = " The times may be inexact, because the manager has not seen all restarts."
 
 // accountAfterRestart tells of a crash loop from before the manager started. It goes on until all processes have
 // lived for longer than those of a loop do.

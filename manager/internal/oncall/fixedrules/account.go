@@ -20,7 +20,7 @@ const (
 	threshold = 0.05
 	// lookBack is how long before its alert the start of harm is searched.
 	lookBack = 30 * time.Minute
-	// detectedWithin is how long new harm is left to the detector, if the rule was firing for another reason.
+	// detectedWithin is how long new harm is left to the detector.
 	detectedWithin = 10 * time.Minute
 	// A critical account ends without proof of a recovery when its rule has not fired for silentFor.
 	silentFor = 15 * time.Minute
@@ -42,6 +42,9 @@ type findings struct {
 	isUnread bool
 	// reviewed is the time of the last review, and ended when that found the end of the account.
 	reviewed, ended time.Time
+
+	// suspected is since when there have been other failures beside the usual 4xx of a warning, or zero.
+	suspected time.Time
 
 	// These say what a critical account counts.
 	source   source
@@ -98,6 +101,11 @@ func (v *review) next(ctx context.Context) (findings, error) {
 
 // findHarm returns a critical account if other failures than a backend's usual 4xx make the rule fire, and go on.
 func (v *review) findHarm(ctx context.Context, recent traffic) (_ findings, isHarm bool, _ error) {
+	// So many requests show that an endpoint was sound before.
+	const minEarlier = 20
+
+	suspected := v.suspected
+	v.suspected = time.Time{}
 	found, isHarm, err := v.describeHarm(ctx, recent)
 	if err != nil || !isHarm {
 		return found, false, err
@@ -114,8 +122,13 @@ func (v *review) findHarm(ctx context.Context, recent traffic) (_ findings, isHa
 		return found, false, err
 	}
 	last := all[len(all)-1]
-	firedBefore := v.lasts() || last.since.After(v.alert.Since)
-	if firedBefore && v.now.Sub(last.since) < detectedWithin {
+	// Harm that has a beginning is the detector's. Beside usual 4xx, the steps are too noisy to show that.
+	hasBegun := last.earlier >= minEarlier && v.now.Sub(last.since) < detectedWithin
+	if v.lasts() {
+		v.suspected = cmp.Or(suspected, v.now)
+		hasBegun = v.now.Sub(v.suspected) < detectedWithin
+	}
+	if hasBegun {
 		return found, false, nil
 	}
 	v.tell(&found, last, false)

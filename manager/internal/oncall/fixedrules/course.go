@@ -23,8 +23,8 @@ type stretch struct {
 	harmed       float64
 	// calm is the evidence that it has ended.
 	calm float64
-	// later counts the requests after it.
-	later float64
+	// earlier counts the requests before it, and later those after it.
+	earlier, later float64
 }
 
 func (s stretch) hasEnded() bool { return s.calm >= endEvidence }
@@ -37,17 +37,18 @@ func stretches(steps []ratio, edges []time.Time, share float64) (all []stretch) 
 	share = min(max(share, minShare), maxShare)
 	calmShare := share / calmRatio
 	var s stretch
-	var harm, skipped float64
+	var harm, skipped, requests float64
 	for i, step := range steps {
 		evidence := step.harmed*math.Log(share/calmShare) + (step.requests-step.harmed)*math.Log((1-share)/(1-calmShare))
 		if harm < beginEvidence {
 			if harm == 0 {
-				s, skipped = stretch{since: edges[i]}, 0
+				s, skipped = stretch{since: edges[i], earlier: requests}, 0
 			}
 			harm = max(0, harm+evidence)
 		} else {
 			s.calm = max(0, s.calm-evidence)
 		}
+		requests += step.requests
 		skipped += step.harmed
 		s.later += step.requests
 		// The last step of the harm also has requests from after it.

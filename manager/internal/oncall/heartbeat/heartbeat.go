@@ -173,24 +173,25 @@ func (h *heart) setWithheld(reason obstacle) {
 	h.withheld = reason
 }
 
-func (h *heart) attention([]api.Node) []api.Trouble {
+func (h *heart) attention([]api.Node) (lines []api.Trouble) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	line := api.Trouble{Severity: api.Warning, Link: "/incidents"}
-	switch {
-	case h.withheld != none:
+	// A failure lasts until a call succeeds, also while none is made.
+	if h.failure != nil {
+		line.Key = "heartbeat/watchdog"
+		line.Subject = "The watchdog"
+		line.Text = "is not accepting heartbeats: " + h.failure.Error()
+		lines = append(lines, line)
+	}
+	if h.withheld != none {
 		line.Key = "heartbeat/withheld"
 		line.Subject = "The heartbeat"
 		line.Text = "is withheld, because " + string(h.withheld)
 		if h.withheld == receiversBlocked { // Each receiver has its own warning.
 			line.Severity = api.Info
 		}
-	case h.failure != nil:
-		line.Key = "heartbeat/watchdog"
-		line.Subject = "The watchdog"
-		line.Text = "is not accepting heartbeats: " + h.failure.Error()
-	default:
-		return nil
+		lines = append(lines, line)
 	}
-	return []api.Trouble{line}
+	return lines
 }

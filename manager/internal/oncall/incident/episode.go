@@ -43,8 +43,8 @@ type episode struct {
 	reached time.Time
 	// lookAlike is the highest of its findings.
 	lookAlike float64
-	// isMixed says that it is an outage with failures that no cause has. isResumed says that it began before a restart.
-	isMixed, isResumed bool
+	// isResumed says that it began before a restart.
+	isResumed bool
 
 	// narrow is its last moment at about its first width.
 	narrow moment
@@ -172,7 +172,7 @@ func (e *episode) add(f harm.Finding) {
 		e.worded = time.Time{}
 	}
 	e.lookAlike = max(e.lookAlike, f.LookAlike)
-	e.isMixed = e.isMixed || f.IsMixed
+	e.IsMixed = e.IsMixed || f.IsMixed
 	e.findings = append(slices.DeleteFunc(e.findings, func(old harm.Finding) bool { return old.ID == f.ID }), f)
 	if e.Scopes == nil {
 		e.cover()

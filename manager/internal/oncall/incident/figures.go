@@ -80,7 +80,7 @@ func (in *incident) questions() (list []question) {
 		list = append(list, question{
 			of: e, scopes: e.Scopes, endpoints: e.endpoints, flooder: e.Flooder,
 			floor: e.floor, since: harm.Latest(e.Since, e.floor), until: e.Until,
-			hasRecovered: in.hasRecoveredFrom(e), lookAlike: e.lookAlike, isMixed: e.isMixed, isResumed: e.isResumed,
+			hasRecovered: in.hasRecoveredFrom(e), lookAlike: e.lookAlike, isMixed: e.IsMixed, isResumed: e.isResumed,
 		})
 	}
 	relate(list)
@@ -269,6 +269,9 @@ func (q *question) selects(k tally.Key, consumer string, fits func(*harm.Symptom
 	_, harmed := q.endpoints[harm.EndpointOf(k)]
 	return slices.ContainsFunc(q.scopes, func(s history.Scope) bool {
 		p := s.Place
+		if p.IsGroup() && s.Symptom.IsClientStatus() && !harmed { // Other endpoints have their usual 4xx.
+			return false
+		}
 		return p.Group == k.Group && (p.Route == "" || (p.Route == k.Route && p.Method == k.Method)) && (p.Node == "" || p.Node == k.Node) &&
 			(p.Backend == "" || p.Backend == k.Backend || (k.Backend == "" && harmed)) &&
 			(p.Consumer == "" || p.Consumer == consumer || consumer == anyConsumer) && fits(&s.Symptom)

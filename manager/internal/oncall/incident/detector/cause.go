@@ -48,6 +48,8 @@ type cause struct {
 	id      int
 	symptom *harm.Symptom
 	status  int
+	// statuses has that of each endpoint's latest harmed response.
+	statuses map[*profile]int
 	// clumps is the share up to which it may be one of its backend's clumps. It must then outlast a long one to be critical.
 	clumps float64
 	before float64 // the rate of admitted requests before, or 0
@@ -91,6 +93,7 @@ func (c *cause) begin(s *harm.Symptom, now time.Time) {
 	c.reviewed = now
 	c.until = now
 	c.consumers = map[*profile]float64{}
+	c.statuses = map[*profile]int{}
 	c.beginning.Since = cmp.Or(c.beginning.Since, c.Onset.Add(-harm.ReportDelay))
 	c.beginning.Seen = harm.Latest(c.beginning.Seen, c.Onset)
 	c.spread = c.beginning.Since
@@ -141,6 +144,7 @@ func (c *cause) count(p *report, r *row) {
 			if c.status < http.StatusInternalServerError || !c.Symptom.Class.MayBeStrangers() { // A 500 is the worse news.
 				c.status = int(r.status)
 			}
+			c.statuses[r.endpoint] = int(r.status)
 			if r.consumer != nil {
 				c.consumers[r.consumer] += r.n
 			}
@@ -417,6 +421,19 @@ func (c *cause) hits(r *harm.Ratio) bool {
 		(r.Above(c.Usual) >= hitEvidence || r.Share() >= harm.NearlyAll)
 }
 
+// isUsualAt reports whether an endpoint in a wider place only has the 4xx that its backend always gives.
+func (c *cause) isUsualAt(p *profile, r *harm.Ratio) bool {
+	if !c.Symptom.IsClientStatus() || !p.Subject.IsEndpoint() || c.Place.IsEndpoint() {
+		return false
+	}
+	t := p.tracker(c.symptom)
+	if t == nil {
+		return false
+	}
+	usual := t.Usual.Single.Share()
+	return usual > c.Usual && r.Above(usual) < harm.PartEvidence/2 && r.Share() < harm.NearlyAll
+}
+
 // concentration returns how many times the share at the harmed endpoints exceeds that of the place.
 // Thin traffic cannot tell which endpoints are spared.
 func (c *cause) concentration() float64 {
@@ -426,7 +443,7 @@ func (c *cause) concentration() float64 {
 	var hit harm.Ratio
 	var n float64
 	for p, r := range c.subjects {
-		if p.Subject.IsEndpoint() && c.hits(r) {
+		if p.Subject.IsEndpoint() && c.hits(r) && !c.isUsualAt(p, r) {
 			hit, n = hit.Plus(*r), n+1
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"math"
 	"slices"
 
-	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
@@ -39,7 +38,7 @@ func (c *cause) finding(g *group) harm.Finding {
 		f.EndpointShare = max(f.EndpointShare, min(1, c.Share*times))
 	}
 	for p, r := range c.subjects {
-		if !c.hits(r) {
+		if !c.hits(r) || c.isUsualAt(p, r) {
 			continue
 		}
 		h := harm.Hit{Subject: p.Subject, Ratio: r.Times(1 / max(c.seconds, 1))}
@@ -57,6 +56,9 @@ func (c *cause) finding(g *group) harm.Finding {
 	}
 	for _, list := range [][]harm.Hit{f.Endpoints, f.Backends, f.Nodes} {
 		slices.SortFunc(list, func(a, b harm.Hit) int { return cmp.Or(cmp.Compare(b.Harmed, a.Harmed), a.Compare(b.Subject)) })
+	}
+	if c.Symptom.IsClientStatus() && c.Place.IsGroup() && len(f.Endpoints) > 0 { // Others may treat their 4xx differently.
+		f.Status = cmp.Or(c.statuses[g.profiles[f.Endpoints[0].Subject]], f.Status)
 	}
 	f.Backends = c.blamed(f.Backends)
 	if len(f.Nodes) >= len(g.senders) {
@@ -102,7 +104,7 @@ func (c *cause) usualClientErrors() (highest float64) {
 	for p := range c.harmedEndpoints {
 		var share float64
 		for _, t := range p.Trackers {
-			if t.Symptom.Reason == reason.BackendStatus && t.Symptom.Class == harm.Rejected {
+			if t.Symptom.IsClientStatus() {
 				share += t.Usual.Single.Share()
 			}
 		}

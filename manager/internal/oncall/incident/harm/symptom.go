@@ -85,6 +85,11 @@ func (s *Symptom) OfCredentials() bool {
 	return s.Reason != reason.BackendStatus && (s.Status == http.StatusUnauthorized || s.Status == http.StatusForbidden)
 }
 
+// IsClientStatus reports whether a backend has responded with a 4xx that can be the client's own fault.
+func (s *Symptom) IsClientStatus() bool {
+	return s.Class == Rejected && s.Reason == reason.BackendStatus
+}
+
 // LacksCredentials reports whether the client has sent none.
 func (s *Symptom) LacksCredentials() bool {
 	return s.Reason == reason.TokenMissing || s.Reason == reason.APIKeyMissing || s.Reason == reason.CredentialsMissing

@@ -38,6 +38,8 @@ type Record struct {
 	Announced time.Time `json:"announced,omitzero"`
 	// Returned is when its cause last came back, or zero.
 	Returned time.Time `json:"returned,omitzero"`
+	// IsMixed says that it is an outage with failures that no cause has.
+	IsMixed bool `json:"mixed,omitempty"`
 
 	// Selector finds its requests at any endpoint. It is zero if a user agent cannot be its cause.
 	Selector api.RequestQuery `json:"-"`
@@ -192,6 +194,7 @@ func (r *Record) takeCounts(from *Record) {
 		}
 	}
 	r.Returns = max(r.Returns, from.Returns)
+	r.IsMixed = r.IsMixed || from.IsMixed
 	if from.Width.Reach > r.Width.Reach {
 		r.Width = from.Width
 	}

@@ -16,6 +16,9 @@ func describeCause(f *harm.Finding, backends []binnacle.BackendID) string {
 	text := FailureCause(f.Symptom, backends)
 	isClientStatus := f.Symptom.Status < http.StatusInternalServerError
 	if f.Symptom.Reason == reason.BackendStatus && isClientStatus && f.Symptom.Status != 0 && f.Status >= http.StatusInternalServerError {
+		if len(backends) == 0 {
+			text = "status " + strconv.Itoa(f.Symptom.Status) + " from backends"
+		}
 		text += ", passed to clients as " + strconv.Itoa(f.Status)
 	}
 	if f.Flood != "" {
