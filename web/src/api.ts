@@ -88,7 +88,7 @@ export interface Alert {
   annotations: Record<string, string>;
   /** `since` is when the rule first gave this result. */
   since: string;
-  /** `redundant` is set by the built-in rules that apply a fixed threshold to what incidents report. Such an alert goes to Alertmanager and JSON webhooks. While an incident covers it, chats do not get it, and it needs no attention. */
+  /** `redundant` is set by the built-in rules that apply a fixed threshold to what incidents report. Such an alert goes to Alertmanager and JSON webhooks. People are told of it only while its harm lasts, and no incident covers it. */
   redundant?: boolean;
   /** `silenced_by` has the ids of the silences that match it now. */
   silenced_by?: string[];
