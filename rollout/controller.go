@@ -146,6 +146,7 @@ func (ct *controller) begin(c *change, r *rollout, alive, absent []binnacle.Node
 	rec, desired := &begun.rec, c.groupLocked(g).desired
 	rec.From, rec.Before, rec.State, rec.Reason, rec.Started = desired.Number, desired.Order, api.RolloutRunning, "", now()
 	rec.FromSince = desired.Since
+	rec.HadNoNodes = len(alive) == 0
 	if len(absent) > 0 {
 		rec.Absent = absent[:min(len(absent), maxAbsent)]
 	}

@@ -177,6 +177,8 @@ type rolloutRecord struct {
 	// finished ones.
 	Restart   *nodeRestart `json:"turn,omitempty"`
 	Restarted []restarted  `json:"restarted,omitempty"`
+	// HadNoNodes says that no node was alive at its start. Older records lack it.
+	HadNoNodes bool `json:"had_no_nodes,omitempty"`
 }
 
 func (r rolloutRecord) clone() rolloutRecord {

@@ -91,6 +91,8 @@ func (pv *previewer) checkRequired(ctx context.Context, df *differ, rev api.Revi
 	p, desired := pv.db.groupLocked(g).preview, pv.db.groupLocked(g).desired
 	stored := pv.db.revisionLocked(g, rev.Number)
 	pv.db.mu.Unlock()
+	// A change can carry the harm that the last preview found in other bytes, and the diff need not show it.
+	lastWasHarmful := p.SHA256 != desired.SHA256 && len(findings.Harms(api.Diff{}, p.Verdict)) > 0
 	isCurrent := p.SHA256 == rev.SHA256 && !p.Started.Before(desired.Since)
 	hasPreview := isCurrent && !p.running() && slices.ContainsFunc(p.Nodes, isAble)
 	switch {
@@ -113,6 +115,9 @@ func (pv *previewer) checkRequired(ctx context.Context, df *differ, rev api.Revi
 	wasRefused := stored != nil && stored.Aside != nil && stored.Aside.Refused
 	if wasRefused && !hasPreview {
 		harms = append(harms, "was refused before, and no node can preview it now")
+	}
+	if lastWasHarmful && !hasPreview {
+		harms = append(harms, "follows a preview that found harm, and no node can preview it now")
 	}
 	switch {
 	case len(harms) == 0:

@@ -55,3 +55,32 @@ func TestRequiredPreview(t *testing.T) {
 	b.joinForPreview(t, api.PreviewsSupervised)
 	f("a group that cannot preview", api.NewRollout{Revision: 5}, 0)
 }
+
+func TestHarmfulPreviewHoldsWhileNodesAreAway(t *testing.T) {
+	b := open(t, statetest.Memory(t), nil)
+	ctx := t.Context()
+	node := b.joinForPreview(t, api.PreviewsSupported)[0]
+	for n := range 3 {
+		b.push(t, def, n+1)
+	}
+	if _, err := b.RequirePreview(ctx, def, true); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := b.StartRollout(ctx, def, api.NewRollout{Revision: 1}, "ann"); err != nil {
+		t.Fatal(err)
+	}
+	p, err := b.StartPreview(ctx, def, config(2), api.PreviewOptions{}, "ann")
+	if err == nil {
+		err = b.ReportPreview(ctx, node, def, p.ID, api.PreviewReport{State: api.PreviewNodeFailed})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	b.fleet.set(def)
+	if _, err := b.StartRollout(ctx, def, api.NewRollout{Revision: 3}, "ann"); status(err) != http.StatusConflict {
+		t.Errorf("other bytes without consent: got %v; want a conflict", err)
+	}
+	if _, err := b.StartRollout(ctx, def, api.NewRollout{Revision: 3, Consent: true}, "ann"); err != nil {
+		t.Errorf("with consent: got %v; want a rollout", err)
+	}
+}

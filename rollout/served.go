@@ -114,7 +114,7 @@ func (m *memory) knowsLocked(g binnacle.Group, e *api.LedgerEntry) bool {
 
 // isUnproven reports whether a rollout has completed while its nodes were away, and none has served it since.
 func (rec *rolloutRecord) isUnproven() bool {
-	return rec.State == api.RolloutCompleted && len(rec.Confirmed) == 0 && len(rec.Absent) > 0
+	return rec.State == api.RolloutCompleted && len(rec.Confirmed) == 0 && (len(rec.Absent) > 0 || rec.HadNoNodes)
 }
 
 // noteLateProofs adds a confirmation to each unproven rollout whose revision a node has served by now.

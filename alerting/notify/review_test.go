@@ -2,7 +2,9 @@ package notify
 
 import (
 	"slices"
+	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/binnacle-project/binnacle/alerting"
@@ -46,17 +48,22 @@ func TestStoredAlertJoinsItsConversation(t *testing.T) {
 }
 
 func TestWorstNewsComesFirst(t *testing.T) {
-	withTrio(t, Settings{}, func(g *trio) {
-		g.fire(down("a")...)
-		testkit.Step(time.Hour / 2)
-		g.fire(troubleAlert(alerting.TroubleWarningRule, "warning", "node/lease"), down("z")[0])
+	synctest.Test(t, func(t *testing.T) {
+		h := &hook{}
+		n, _ := start(t, Options{Settings: Settings{Webhooks: []string{"slack=" + hookURL}}, Dir: t.TempDir(), Transport: h})
+		n.Update(down("a"))
+		testkit.Step(time.Hour)
+		h.got = nil
+		n.Update([]api.Alert{troubleAlert(alerting.TroubleWarningRule, "warning", "node/lease"), down("z")[0]})
 		testkit.Step(time.Minute)
-		var got []string
-		for _, e := range g.pager.Events()[1:] {
-			got = append(got, e.Action+" "+e.Payload.Severity)
+		var states []string
+		for _, line := range h.got {
+			if state, isFirst := strings.CutPrefix(line, "*"); isFirst {
+				states = append(states, strings.Split(state, "*")[0])
+			}
 		}
-		if want := []string{"trigger critical", "trigger warning", "resolve critical"}; !slices.Equal(got, want) {
-			t.Errorf("got %q; want %q", got, want)
+		if want := []string{"CRITICAL", "WARNING", "RESOLVED"}; !slices.Equal(states, want) {
+			t.Errorf("got %q; want the states %q", h.got, want)
 		}
 	})
 }

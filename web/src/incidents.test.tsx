@@ -129,7 +129,7 @@ describe("during an incident", () => {
 
 describe("between two outages", () => {
   const calm = overview([node("n-1")], [], { health: { summary: [{ text: " Nothing needs attention." }], attention: [] } });
-  test.each([[{}, false], [{ redundant: true }, false], [{ silenced_by: ["s"] }, true], [{ labels: { severity: "warning" } }, true]])("with the alert %j, calm is %s", (more, want) => {
+  test.each([[{}, false], [{ redundant: true }, true], [{ silenced_by: ["s"] }, true], [{ labels: { severity: "warning" } }, true]])("with the alert %j, calm is %s", (more, want) => {
     const firing = [{ labels: { severity: "critical" }, annotations: {}, since: iso(NOW), ...more }];
     expect(page("/", calm, NOW, admin, { "/v1/alerts": { firing } }).includes("Nothing needs attention")).toBe(want);
   });

@@ -121,7 +121,7 @@ type derivedGroups struct {
 func (g *derivedGroups) unnamed() *storedDeployment {
 	stored, isStored := g.stored.All()[unnamedKey]
 	if isStored && time.Now().After(g.proposedUntil) {
-		return &stored
+		return new(stored) // With &stored, each export would allocate.
 	}
 	return g.proposal
 }
@@ -169,7 +169,7 @@ func (s *Service) noteDeploymentLocked(d deployment, id binnacle.NodeID) {
 // derivedGroupLocked returns the group of undeclared gateways. It is never one of nodes, or a declared one.
 func (s *Service) derivedGroupLocked(d deployment) binnacle.Group {
 	g := &s.groups
-	if unnamed := g.unnamed(); s.isSingleLocked() || unnamed == nil || unnamed.deployment == d {
+	if unnamed := g.unnamed(); unnamed == nil || s.isSingle(unnamed) || unnamed.deployment == d {
 		return ""
 	}
 	var group binnacle.Group

@@ -84,8 +84,10 @@ func (g *derivedGroups) proposeForSeveral() {
 }
 
 // isSingleLocked reports whether all undeclared gateways are counted in the empty group.
-func (s *Service) isSingleLocked() bool {
-	unnamed := s.groups.unnamed()
+func (s *Service) isSingleLocked() bool { return s.isSingle(s.groups.unnamed()) }
+
+// isSingle is isSingleLocked for the record of the empty group, which may be nil.
+func (s *Service) isSingle(unnamed *storedDeployment) bool {
 	return s.o.Grouping.Single || unnamed != nil && unnamed.Single && !s.o.Grouping.Split
 }
 
