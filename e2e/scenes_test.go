@@ -150,7 +150,7 @@ var scenes = []scene{
 		s.client("/orders", 2*usualRate)
 		return far.refuse
 	}},
-	{"app-version", `GET /orders.* rejected since .*status 400 from backend 127`, func(s *stage) func() {
+	{"app-version", `GET /orders.* had client errors since .*status 400 from backend 127`, func(s *stage) func() {
 		b, old := serveOrders(s, func(e object) { withoutEncoding(e); e["input_headers"] = []string{"User-Agent"} })
 		old.agent, s.client("/orders", 2*usualRate).agent = "Shop/5.1 (Pixel 8)", "Shop/5.2 (Pixel 8)"
 		s.finally = `only from user agent Shop/5\.2: `
