@@ -14,7 +14,13 @@ import (
 )
 
 // TestMessagesAreTrue plays scenes to small teams, and compares each message with the log of their world.
-func TestMessagesAreTrue(t *testing.T) { playTeams(t, *firstSeed, *seedCount) }
+func TestMessagesAreTrue(t *testing.T) {
+	if testing.Short() { // The race detector is slow, so it gets one outage.
+		playTeams(t, 1, 1)
+		return
+	}
+	playTeams(t, *firstSeed, *seedCount)
+}
 
 func playTeams(t *testing.T, first, count uint64) {
 	for seed := first; seed < first+count; seed++ {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/prometheus/prometheus/promql"
 
+	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/grafana"
 	"github.com/binnacle-project/binnacle/internal/testing/panelsteps"
 )
@@ -115,12 +116,13 @@ func wantTile(m promql.Matrix, want int) error {
 	return nil
 }
 
-// currentIncidents returns the start of each incident that has not ended, as its summary words it.
+// currentIncidents returns the start of each incident of the traffic that has not ended, as its summary words it.
 func (v viewing) currentIncidents() (starts []string) {
 	all, err := v.manager.incidents.List(v.t.Context(), v.begin, time.Time{})
 	v.check(err)
 	for _, in := range all {
-		if in.Until.IsZero() && in.Severity != "info" {
+		isOfTraffic := in.Kind != api.IncidentOther && in.Kind != api.IncidentAlert
+		if isOfTraffic && in.Until.IsZero() && in.Severity != "info" {
 			starts = append(starts, in.Since.UTC().Format("15:04 UTC"))
 		}
 	}
