@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/rules"
@@ -72,7 +73,7 @@ func inExpr(expr parser.Expr) bool {
 // namesOwnSeries reports whether m names a metric that is no roll-up. The own series of undeclared
 // gateways have no group, so the empty one still selects them.
 func namesOwnSeries(m *labels.Matcher) bool {
-	return m.Name == labels.MetricName && m.Type == labels.MatchEqual && !strings.Contains(m.Value, ":")
+	return m.Name == model.MetricNameLabel && m.Type == labels.MatchEqual && !strings.Contains(m.Value, ":")
 }
 
 // selectsEmptyGroup reports whether m takes the empty group, but not the groups that have replaced it.
