@@ -60,6 +60,10 @@ type Incident struct {
 	// Requests counts the requests that were affected. For IncidentNoTraffic it
 	// estimates those that did not arrive.
 	Requests uint64 `json:"requests,omitempty"`
+	// Estimated says that Requests is an estimate, because the count has the affected requests among usual ones.
+	Estimated bool `json:"estimated,omitempty"`
+	// ReportedUsers counts the users that the traced requests name, if gateways report them. More can be affected.
+	ReportedUsers int `json:"reported_users,omitempty"`
 	// ConsumerCount counts the known consumers that were harmed, and Consumers lists up to five
 	// of them, the worst hit first. Readers without the right to see consumers do not get that list.
 	ConsumerCount int                `json:"consumer_count,omitempty"`
@@ -168,10 +172,17 @@ func (i *Incident) Sentence(moment func(time.Time) string) string {
 // Harm says in a sentence how many requests and consumers were affected. It may be empty.
 func (i *Incident) Harm() string {
 	var counts []string
-	if i.Requests > 0 && i.Kind == IncidentNoTraffic {
+	switch {
+	case i.Requests == 0:
+	case i.Kind == IncidentNoTraffic:
 		counts = append(counts, "about "+words.Count(i.Requests, "missing request"))
-	} else if i.Requests > 0 {
+	case i.Estimated:
+		counts = append(counts, "about "+words.Count(i.Requests, "request"))
+	default:
 		counts = append(counts, words.Count(i.Requests, "request"))
+	}
+	if i.ReportedUsers > 0 {
+		counts = append(counts, "at least "+words.Count(i.ReportedUsers, "reported user"))
 	}
 	if i.ConsumerCount > 0 {
 		counts = append(counts, words.Count(i.ConsumerCount, "consumer"))

@@ -160,6 +160,7 @@ func (e *entry) take(in api.Incident) {
 	e.Incident = api.Incident{
 		ID: in.ID, Kind: in.Kind, Since: in.Since, Until: in.Until, Requests: in.Requests, ConsumerCount: in.ConsumerCount, Returns: in.Returns,
 		Groups: in.Groups, Backends: in.Backends, Nodes: in.Nodes, Acknowledged: in.Acknowledged, UsualSince: in.UsualSince, Ending: in.Ending,
+		Estimated: in.Estimated, ReportedUsers: in.ReportedUsers,
 	}
 	if in.Kind == api.IncidentAlert {
 		e.Incident.Cause = in.Cause

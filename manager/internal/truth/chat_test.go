@@ -91,7 +91,7 @@ var (
 	claimedTimes    = regexp.MustCompile(`(?:since|from|at) (\d\d:\d\d) UTC(?: to (\d\d:\d\d) UTC)?`)
 	claimedWhole    = regexp.MustCompile(`The whole incident ran from (\d\d:\d\d) UTC to (\d\d:\d\d) UTC`)
 	claimedLength   = regexp.MustCompile(`It lasted (\w+)`)
-	claimedRequests = regexp.MustCompile(`Affected: ([\d,]+) request`)
+	claimedRequests = regexp.MustCompile(`Affected: (?:about )?([\d,]+) request`)
 	claimedPercent  = regexp.MustCompile(`About (\d+) % of`)
 	presentTense    = regexp.MustCompile(`\b(have|has) .* since \d`)
 )

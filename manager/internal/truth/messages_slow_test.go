@@ -62,6 +62,14 @@ func TestMessageRegressions(t *testing.T) {
 			3092, teamSetup{replicas: 2, period: 10 * sec, rate: 10, warmUp: 1144 * sec, restart: 368 * sec, downtime: 15 * sec},
 			crashLoop{40 * sec, 11 * sec},
 		},
+		"a second cause becomes an episode at one endpoint": {
+			5150, teamSetup{replicas: 1, period: 10 * sec, rate: 3, usual: turnedInto500, warmUp: 825 * sec},
+			outage{"cart", 61 * sec, 1, []response{unavailable, refused, refused}},
+		},
+		"the manager restarts while half of the traffic is missing": {
+			2095, teamSetup{replicas: 2, period: 30 * sec, rate: 3, usual: passedOn, warmUp: 1134 * sec, restart: 636 * sec, downtime: 28 * sec},
+			clientsLeave{263 * sec, wrongPath},
+		},
 		"a fixed rule is quicker than the detector": {
 			3123, teamSetup{replicas: 2, period: 30 * sec, rate: 0.2, warmUp: 1176 * sec},
 			outage{"cart", 641 * sec, 0.35, []response{unavailable}},

@@ -273,6 +273,11 @@ func (r *reading) checkCount(l line, p period, h harm) {
 		least -= 4 // as in slack
 	}
 	least -= r.unnoticed(h)
+	if l.has("Affected: about") {
+		const estimateParts = 10 // An estimate may be off by one such part.
+		least -= least / estimateParts
+		most += most / estimateParts
+	}
 	if got < least || got > most {
 		r.untrue(l, "counts %d requests; want %d to %d", got, least, most)
 	}
@@ -358,6 +363,8 @@ func (r *reading) checkAbsence(l line) {
 		r.untrue(l, "says that gateways report which were down")
 	case !isDown && r.leaves == 0:
 		r.untrue(l, "tells of requests that have arrived")
+	case !isDown && l.state == "RESOLVED":
+		r.untrue(l, "comes although the clients have left for good")
 	}
 }
 

@@ -50,8 +50,8 @@ type question struct {
 	earlier []question
 	// hasRival says that another episode has failures of the same endpoint and time.
 	hasRival bool
-	// later has the symptoms of such episodes that have begun after it.
-	later []harm.Symptom
+	// later has the questions of such episodes that have begun after it.
+	later []question
 	// lookAlike, isMixed and isResumed are those of the episode.
 	lookAlike          float64
 	isMixed, isResumed bool
@@ -70,11 +70,16 @@ type figures struct {
 	at, next time.Time
 }
 
+// isEstimated reports whether the store cannot count an episode.
+func (e *episode) isEstimated() bool {
+	return slices.ContainsFunc(e.Scopes, func(s history.Scope) bool { return s.Estimated })
+}
+
 // questions returns a question for each episode that the store can count.
 func (in *incident) questions() (list []question) {
 	for _, e := range in.episodes {
 		// One from before a restart may not know its endpoints.
-		if (e.endpoints == nil && e.floor.Equal(e.Since)) || slices.ContainsFunc(e.Scopes, func(s history.Scope) bool { return s.Estimated }) {
+		if (e.endpoints == nil && e.floor.Equal(e.Since)) || e.isEstimated() {
 			continue
 		}
 		list = append(list, question{
@@ -184,7 +189,7 @@ func (w *Watcher) answer(ctx context.Context, q question, now time.Time) (got fi
 	edges := q.edges(got.since, cmp.Or(got.ended, q.until, now.Truncate(tally.Step)).Add(tally.Step-1).Truncate(tally.Step))
 	got.isInexact = q.hasInexactEdge(w.reader(), edges[0], edges[len(edges)-1])
 	for i, until := range edges[1:] {
-		part, err := w.readHarm(ctx, *q.at(edges[i]), edges[i], until, now)
+		part, err := w.readHarm(ctx, q.at(edges[i]).withLaterAt(edges[i]), edges[i], until, now)
 		if err != nil {
 			return got, err
 		}
@@ -282,8 +287,8 @@ func ofClass(c harm.Class) func(*harm.Symptom) bool {
 	return func(s *harm.Symptom) bool { return s.Class == c }
 }
 
-// endingAs matches the symptoms of the responses with a status and a reason.
-func (q *question) endingAs(status int, why reason.Reason) func(*harm.Symptom) bool {
+// endingAs matches the symptoms of the responses with a key, a status and a reason.
+func (q *question) endingAs(k tally.Key, status int, why reason.Reason) func(*harm.Symptom) bool {
 	return func(s *harm.Symptom) bool {
 		switch {
 		case why == "":
@@ -291,7 +296,7 @@ func (q *question) endingAs(status int, why reason.Reason) func(*harm.Symptom) b
 		case !q.hasRival && s.MayBeUnexplained(status, why):
 			return true
 		case q.isMixed && s.Class == harm.Failed && why.Result(status) == reason.Failed && status >= http.StatusInternalServerError:
-			return s.Matches(status, why) || !slices.ContainsFunc(q.later, func(o harm.Symptom) bool { return o.Matches(status, why) })
+			return s.Matches(status, why) || !q.leavesToLater(k, status, why)
 		}
 		return s.Matches(status, why)
 	}

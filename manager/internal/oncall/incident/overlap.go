@@ -18,21 +18,45 @@ func (q *question) steps() (since, until time.Time) {
 	return q.since.Truncate(tally.Step), q.until.Add(tally.Step - 1).Truncate(tally.Step)
 }
 
+// ofStep returns the questions of the episodes that touch the step that begins at a time.
+func ofStep(all []question, step time.Time) []question {
+	return slices.DeleteFunc(slices.Clone(all), func(q question) bool {
+		since, until := q.steps()
+		return step.Before(since) || (!until.IsZero() && !step.Before(until))
+	})
+}
+
 // at returns the question for the step that begins at a time. It has only the earlier episodes of that step.
 func (q *question) at(step time.Time) *question {
 	then := *q
-	then.earlier = slices.DeleteFunc(slices.Clone(q.earlier), func(old question) bool {
-		since, until := old.steps()
-		return step.Before(since) || (!until.IsZero() && !step.Before(until))
-	})
+	then.earlier = ofStep(q.earlier, step)
 	return &then
 }
 
-// edges divides a range where earlier episodes begin or end.
+// withLaterAt returns q with only the later episodes of a step. The search for an episode's start needs all of them,
+// because it looks at the steps before that start.
+func (q *question) withLaterAt(step time.Time) question {
+	then := *q
+	then.later = ofStep(q.later, step)
+	then.earlier = slices.Clone(q.earlier)
+	for i := range then.earlier {
+		then.earlier[i].later = ofStep(then.earlier[i].later, step)
+	}
+	return then
+}
+
+// leavesToLater reports whether a later episode counts the failures with a key, a status and a reason.
+func (q *question) leavesToLater(k tally.Key, status int, why reason.Reason) bool {
+	return slices.ContainsFunc(q.later, func(next question) bool {
+		return next.selects(k, anyConsumer, func(s *harm.Symptom) bool { return s.Matches(status, why) })
+	})
+}
+
+// edges divides a range where other episodes begin or end.
 func (q *question) edges(since, until time.Time) []time.Time {
 	var inner []time.Time
-	for _, old := range q.earlier {
-		began, ended := old.steps()
+	for _, other := range slices.Concat(q.earlier, q.later) {
+		began, ended := other.steps()
 		inner = append(inner, began, ended)
 	}
 	inner = slices.DeleteFunc(inner, func(t time.Time) bool { return !t.After(since) || !t.Before(until) })
@@ -42,9 +66,9 @@ func (q *question) edges(since, until time.Time) []time.Time {
 
 // owns reports whether q selects the requests with a status and a reason, and no earlier episode does.
 func (q *question) owns(k tally.Key, consumer string, status int, why reason.Reason) bool {
-	return q.selects(k, consumer, q.endingAs(status, why)) && !slices.ContainsFunc(q.earlier, func(old question) bool {
+	return q.selects(k, consumer, q.endingAs(k, status, why)) && !slices.ContainsFunc(q.earlier, func(old question) bool {
 		old.hasRival = q.hasRival
-		return old.selects(k, consumer, old.endingAs(status, why))
+		return old.selects(k, consumer, old.endingAs(k, status, why))
 	})
 }
 
@@ -60,9 +84,7 @@ func relate(list []question) {
 			}
 			q.isMixed = q.isMixed || next.isMixed
 			next.isMixed = q.isMixed
-			for _, s := range next.scopes {
-				q.later = append(q.later, s.Symptom)
-			}
+			q.later = append(q.later, *next)
 		}
 	}
 }

@@ -48,6 +48,7 @@ func (c *cause) rebaseAfter(g *group) time.Duration {
 // resumeAbsence continues an absence of which a restart has kept only the exported fields.
 func (c *cause) resumeAbsence(g *group, now time.Time) {
 	c.absence.left = pace{c.recent.Requests, c.recentSeconds}
+	c.absence.deepest = c.Share
 	c.absence.isRebased = c.NeverBegan || now.Sub(c.Onset) > c.rebaseAfter(g)
 	c.absence.isPartial = c.absence.isRebased && !c.Place.IsGroup()
 }
@@ -84,9 +85,11 @@ func (c *cause) followAbsence(g *group, arrived, recent float64, now time.Time) 
 	// This is the cumulative sum for Poisson counts, of the former rate against the present one.
 	left := min(max(1-c.Share, leastLeft), 1-recoveredLoss)
 	c.recovery = max(0, c.recovery+arrived*math.Log(returnedPart/left)-(returnedPart-left)*c.Rate*g.seconds)
+	// A loss that was little deeper than recoveredLoss reaches that by chance.
+	isMostlyBack := lasting < min(recoveredLoss, a.deepest/2)
 	p := g.profiles[c.Place]
 	switch {
-	case recent < recoveredLoss && (c.recovery >= 2*recoveryEvidence || lasting < recoveredLoss):
+	case recent < recoveredLoss && (c.recovery >= 2*recoveryEvidence || isMostlyBack):
 		c.over = true
 		c.notePause(g, p)
 	case p != nil && c.isUsualNow(p):

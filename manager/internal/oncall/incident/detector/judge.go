@@ -77,6 +77,8 @@ type sender struct {
 	revision     binnacle.Revision
 	rate         pace
 	usage        []*usage.Report // waits for its export
+	// hasGap says that its last export has covered no time.
+	hasGap bool
 }
 
 func (s *sender) weight() float64 {
@@ -223,7 +225,10 @@ func (j *judge) observe(x *tally.Export, now time.Time) {
 	g.round.reports = append(g.round.reports, p)
 
 	seconds := max(0, x.Until.Sub(harm.Latest(x.Since, s.until)).Seconds())
-	if wasOvertaken { // The export after its gap has covered no time.
+	// The export after a gap covers no time. Its requests follow, from a spool or once the store has waited for one.
+	fillsGap := wasOvertaken || (s.hasGap && x.Until.Equal(s.until))
+	s.hasGap = !x.Until.After(x.Since)
+	if fillsGap {
 		seconds = x.Until.Sub(x.Since).Seconds()
 	} else if s.until.Sub(x.Until) > time.Minute { // its clock was set back
 		s.until = x.Until

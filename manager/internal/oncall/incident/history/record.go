@@ -194,6 +194,8 @@ func (r *Record) takeCounts(from *Record) {
 		}
 	}
 	r.Returns = max(r.Returns, from.Returns)
+	r.Estimated = r.Estimated || from.Estimated
+	r.ReportedUsers = max(r.ReportedUsers, from.ReportedUsers)
 	r.IsMixed = r.IsMixed || from.IsMixed
 	if from.Width.Reach > r.Width.Reach {
 		r.Width = from.Width
