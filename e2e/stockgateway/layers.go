@@ -1,11 +1,15 @@
 package main
 
 import (
+	"context"
 	"io"
+	"net/http"
 
 	"github.com/gin-gonic/gin"
 	"github.com/krakend/krakend-circuitbreaker/v3/gobreaker"
 	breaker "github.com/krakend/krakend-circuitbreaker/v3/gobreaker/proxy"
+	cors "github.com/krakend/krakend-cors/v2"
+	corsmux "github.com/krakend/krakend-cors/v2/mux"
 	jose "github.com/krakend/krakend-jose/v2"
 	josegin "github.com/krakend/krakend-jose/v2/gin"
 	otellura "github.com/krakend/krakend-otel/lura"
@@ -28,6 +32,7 @@ var namespaces = map[string]string{
 	"proxy":               proxy.Namespace,
 	"qos/circuit-breaker": gobreaker.Namespace,
 	"router":              luragin.Namespace,
+	"security/cors":       cors.Namespace,
 }
 
 // newRouter assembles the layers in KrakenD's order. In each layer, telemetry is outermost.
@@ -35,11 +40,22 @@ func newRouter(service config.ServiceConfig, log logging.Logger) router.Factory 
 	gin.SetMode(gin.ReleaseMode)
 	return luragin.NewFactory(luragin.Config{
 		Engine:         luragin.NewEngine(service, luragin.EngineOptions{Logger: log, Writer: io.Discard}),
-		RunServer:      otellura.GlobalRunServer(log, server.RunServerWithLoggerFactory(log)),
+		RunServer:      serverLayer(log),
 		HandlerFactory: endpointLayer(log),
 		ProxyFactory:   otellura.ProxyFactory(proxy.NewDefaultFactory(backendLayer(log), log)),
 		Logger:         log,
 	})
+}
+
+// serverLayer responds to preflights before the router sees them.
+func serverLayer(log logging.Logger) luragin.RunServerFunc {
+	serve := otellura.GlobalRunServer(log, server.RunServerWithLoggerFactory(log))
+	return func(ctx context.Context, service config.ServiceConfig, handler http.Handler) error {
+		if policy := corsmux.NewWithLogger(service.ExtraConfig, log); policy != nil {
+			handler = policy.Handler(handler)
+		}
+		return serve(ctx, service, handler)
+	}
 }
 
 // endpointLayer checks the token of a request, and then its rate limit.
@@ -50,12 +66,13 @@ func endpointLayer(log logging.Logger) luragin.HandlerFactory {
 	return otelgin.New(layer)
 }
 
-// backendLayer passes a call through the circuit breaker, and then through the rate limit of its backend.
+// backendLayer passes a call through the circuit breaker, the rate limit and the conditions of its backend.
 func backendLayer(log logging.Logger) proxy.BackendFactory {
 	layer := func(backend *config.Backend) proxy.Proxy {
 		execute := otellura.HTTPRequestExecutorFromConfig(client.NewHTTPClient, backend)
 		return proxy.NewHTTPProxyWithHTTPExecutor(backend, execute, backend.Decoder)
 	}
+	layer = withConditions(layer, log)
 	layer = backendlimit.BackendFactory(log, layer)
 	layer = breaker.BackendFactory(layer, log)
 	return otellura.BackendFactory(layer)

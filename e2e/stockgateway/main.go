@@ -3,6 +3,9 @@
 //
 //	stockgateway run -c krakend.json
 //	stockgateway check -c krakend.json
+//	stockgateway run -c krakend.json --as 2.9
+//
+// With --as, it exports as that version of KrakenD does: 2.6.1, 2.9, 2.11 or 2.13. It logs each block that it ignores.
 //
 // It is a module of its own, so that the dependencies of those libraries are not Binnacle's.
 package main
@@ -12,6 +15,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"slices"
 	"syscall"
 
 	kotel "github.com/krakend/krakend-otel"
@@ -27,8 +31,17 @@ func main() {
 }
 
 func run(args []string) error {
+	register := kotel.Register
+	if i := slices.Index(args, "--as"); i >= 0 && i+1 < len(args) {
+		r, err := releaseOf(args[i+1])
+		if err != nil {
+			return err
+		}
+		register = r.register
+		args = slices.Concat(args[:i], args[i+2:])
+	}
 	if len(args) != 3 || (args[0] != "run" && args[0] != "check") {
-		return fmt.Errorf("got the arguments %q; want run -c FILE, or check -c FILE", args)
+		return fmt.Errorf("got the arguments %q; want run -c FILE [--as VERSION], or check -c FILE", args)
 	}
 	config.ExtraConfigAlias = namespaces
 	service, err := config.NewParser().Parse(args[2])
@@ -36,6 +49,9 @@ func run(args []string) error {
 		return fmt.Errorf("parsing the configuration file: %w", err)
 	}
 	service.Normalize()
+	for _, sentence := range ignoredBlocks(service) {
+		fmt.Fprintln(os.Stderr, "WARNING", sentence)
+	}
 	if args[0] == "check" {
 		fmt.Fprintln(os.Stderr, "Syntax OK!")
 		return nil
@@ -48,7 +64,7 @@ func run(args []string) error {
 	// KrakenD gives its telemetry the context that a signal cancels. The final export therefore fails.
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
-	stopTelemetry, err := kotel.Register(ctx, log, service)
+	stopTelemetry, err := register(ctx, log, service)
 	if err != nil {
 		return fmt.Errorf("starting telemetry: %w", err)
 	}
