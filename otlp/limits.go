@@ -10,7 +10,7 @@ import (
 
 // limits bounds one request. All are inclusive.
 type limits struct {
-	elements   int   // resources, scopes, metrics, points, spans, events, links, exemplars …
+	elements   int   // resources, scopes, metrics, points, spans, events, links …
 	attributes int   // of one parent
 	events     int   // events and links of one span
 	depth      int   // of nested values

@@ -36,8 +36,8 @@ type Options struct {
 	// times their size.
 	MaxBytes int64
 	// MaxElements bounds the resources, scopes, metrics, data points, spans,
-	// events, links and exemplars of one request, all together. Default
-	// 100,000.
+	// events and links of one request, all together. Default 100,000. A request
+	// keeps half as many exemplars, and further ones are dropped.
 	MaxElements int
 	// MaxAttributes bounds the attributes of one span, point or resource. Further
 	// ones are left out, and a point that has more is refused. Default 128.

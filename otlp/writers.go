@@ -88,7 +88,7 @@ func (w *writers) observe(res *wire.Resource, peer netip.Addr, now time.Time) (c
 		from = fmt.Sprintf("from %s and from %s", before, peer)
 	}
 	return fmt.Sprintf("two processes send as service.name %q, service.instance.id %q, %s, and overwrite each other's series: give each a unique "+
-		"service.instance.id, for example with OTEL_RESOURCE_ATTRIBUTES=service.instance.id=NAME", service, instance, from)
+		"service.instance.id, for example with OTEL_RESOURCE_ATTRIBUTES=service.instance.id=NAME (KrakenD takes that from version 2.12)", service, instance, from)
 }
 
 // startWentBack reports whether a counter's start time has gone back.

@@ -41,6 +41,15 @@ type Value struct {
 // StrValue returns s as a value.
 func StrValue(s string) Value { return Value{Type: Str, data: s} }
 
+// BoolValue returns a value of the type Bool.
+func BoolValue(b bool) Value {
+	v := Value{Type: Bool}
+	if b {
+		v.num = 1
+	}
+	return v
+}
+
 // Int returns the value of an Int.
 func (v Value) Int() int64 { return int64(v.num) }
 

@@ -59,6 +59,10 @@ func (a *Attr) message() []byte {
 		return a.raw
 	}
 	value := protowire.AppendString(protowire.AppendTag(nil, 1, protowire.BytesType), a.Value.data)
+	if a.Value.Type == Bool {
+		const boolField = 2
+		value = protowire.AppendVarint(protowire.AppendTag(nil, boolField, protowire.VarintType), a.Value.num)
+	}
 	kv := protowire.AppendString(protowire.AppendTag(nil, 1, protowire.BytesType), a.Key)
 	return appendMessage(kv, 2, value)
 }

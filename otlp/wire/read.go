@@ -12,7 +12,7 @@ func (e *LimitError) Error() string { return fmt.Sprintf("more than %d %s", e.Li
 
 // Limits bound one request. All are inclusive.
 type Limits struct {
-	Elements   int // resources, scopes, metrics, points, exemplars …
+	Elements   int // resources, scopes, metrics, points, spans …
 	Attributes int // of one parent
 	Events     int // events and links of one span
 	Depth      int // of nested values
@@ -20,6 +20,9 @@ type Limits struct {
 	// error stops the read.
 	Memory func(total int64) error
 }
+
+// elementsPerExemplar gives the exemplars of a request a limit of their own: that of the elements, divided by it.
+const elementsPerExemplar = 2
 
 // Wire types. The tag of a field is its number and its type.
 const (
@@ -47,7 +50,8 @@ func (m *Metrics) read(c checker) (checker, error) {
 // Source: opentelemetry-proto v1, metrics.
 type reader struct {
 	checker
-	m *Metrics
+	m         *Metrics
+	exemplars int // counts also those that are cut
 }
 
 // checker is the state of one pass over a request. It enforces the limits, and reads

@@ -65,7 +65,7 @@ func (r *reader) point(of Type, b []byte) error {
 				}
 				attrs.extend(&r.checker, from, i)
 			case field == f.exemplars && of != Summary:
-				err = r.exemplar(v)
+				err = r.exemplar(b[from:i], v)
 			case field == 6 && of == Summary:
 				err = r.quantile(v)
 			default:
@@ -201,11 +201,15 @@ func (r *reader) buckets(u *Buckets, b []byte) error {
 	return w.err("buckets")
 }
 
-func (r *reader) exemplar(b []byte) error {
-	if err := r.element(); err != nil {
-		return err
-	}
+// exemplar reads the exemplar b, or cuts its field if the request has too many. An SDK can keep one for each series
+// and CPU, and they must not cost the request its points.
+func (r *reader) exemplar(field, b []byte) error {
 	m := r.m
+	if r.exemplars++; r.exemplars > r.lim.Elements/elementsPerExemplar {
+		r.exceed("exemplars", r.lim.Elements/elementsPerExemplar)
+		return r.cut(field)
+	}
+	r.pdataCost += elementCost
 	if err := grow(&r.checker, &m.exemplars, 1, exemplarBytes); err != nil {
 		return err
 	}
