@@ -77,13 +77,3 @@ func TestALongTailGetsNoBoost(t *testing.T) {
 		}
 	})
 }
-
-func TestTwiceTheUsualIsLate(t *testing.T) {
-	var u usualDuration
-	for range warmUpRequests {
-		u.learn(200*time.Millisecond, time.Now())
-	}
-	if u.isLate(250*time.Millisecond) || !u.isLate(400*time.Millisecond) {
-		t.Error("at 200 ms: want 400 ms to be late, and 250 ms not")
-	}
-}

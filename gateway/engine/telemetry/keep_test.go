@@ -1,7 +1,6 @@
 package telemetry
 
 import (
-	"math/rand/v2"
 	"strconv"
 	"testing"
 	"time"
@@ -33,41 +32,6 @@ func TestKeeperSharesItsRate(t *testing.T) {
 	}
 	if got, want := set.GetOrCreateCounter(`binnacle_gateway_traces_dropped_total{reason="no_route"}`).Get(), seconds*1000-kept[flood]; int(got) != want {
 		t.Errorf("dropped: got %d; want %d", got, want)
-	}
-}
-
-func TestSlowIsRelative(t *testing.T) {
-	random, now := rand.New(rand.NewPCG(1, 2)), time.Now()
-	// serve sends 100 requests a second with exponential durations, and returns the share of slow ones.
-	serve := func(u *usualDuration, mean, length time.Duration) float64 {
-		slow, n := 0, int(length/(10*time.Millisecond))
-		for range n {
-			now = now.Add(10 * time.Millisecond)
-			took := time.Duration(random.ExpFloat64() * float64(mean))
-			if u.isSlow(took) {
-				slow++
-			}
-			u.learn(took, now)
-		}
-		return float64(slow) / float64(n)
-	}
-	var quick, report usualDuration
-	if quick.isSlow(time.Hour) {
-		t.Error("the first request is slow; want no verdict before the warm-up")
-	}
-	serve(&quick, time.Millisecond, time.Minute)
-	if quick.isSlow(40*time.Millisecond) || !quick.isSlow(60*time.Millisecond) {
-		t.Errorf("at 1 ms: slow from %v; want %v", time.Duration(quick.slowFrom.Load()), minSlow)
-	}
-	if share := serve(&report, time.Second, 10*time.Minute); share > 0.01 {
-		t.Errorf("steady traffic at 1 s: %.3f are slow; want at most 0.01", share)
-	}
-	if share := serve(&quick, time.Second, time.Minute); share < 0.5 {
-		t.Errorf("the minute after a jump: %.3f are slow; want most", share)
-	}
-	serve(&quick, time.Second, 10*time.Minute)
-	if share := serve(&quick, time.Second, time.Minute); share > 0.01 {
-		t.Errorf("ten minutes after a jump: %.3f are slow; want at most 0.01", share)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/slow"
 )
 
 // Metrics of response bodies. Endpoints get counters only, because a third histogram
@@ -45,7 +46,7 @@ type responseCounters struct {
 	// merged is set by the first merged response. From then on incomplete is exported,
 	// even at 0, so that rate() sees its first increase.
 	merged atomic.Bool
-	usual  usualDuration
+	usual  slow.Usual
 	boost  boost
 }
 

@@ -281,11 +281,11 @@ func (s *Scope) judge(rec *recorder, o outcome, took time.Duration, end time.Tim
 		s.t.failedRequests.add(requestFailure{o.method, rec.route.Template, o.status, f.Reason})
 	}
 	if c := rec.route.responses; c != nil {
-		rec.slow = c.usual.isSlow(took)
+		rec.slow = c.usual.IsSlow(took)
 		incomplete := f.Reason != "" && o.status < http.StatusBadRequest
-		s.t.booster.observe(&c.boost, o.status >= statusClientGone || incomplete, c.usual.isLate(took))
+		s.t.booster.observe(&c.boost, o.status >= statusClientGone || incomplete, c.usual.IsLate(took))
 		if f.Reason == "" {
-			c.usual.learn(took, end)
+			c.usual.Learn(took, end)
 		}
 	}
 }

@@ -8,16 +8,16 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
 	"github.com/binnacle-project/binnacle/internal/auth/credentials"
+	"github.com/binnacle-project/binnacle/internal/counts/usage"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
 const (
 	// maxName is the length of the longest name of a consumer, in bytes.
-	maxName = 128
+	maxName = usage.MaxShownName
 	// maxPseudonyms bounds those that are remembered, at 100 to 250 bytes each.
 	maxPseudonyms = 1 << 15
 )
@@ -61,13 +61,8 @@ func (n *Namer) Name(identity string) string {
 		return ""
 	case n.key != "":
 		return n.pseudonym(identity)
-	case len(identity) <= maxName && binnacle.Line(identity) == identity:
-		return identity
 	}
-	// The hash keeps apart the identities that differ only in what is cut off or written out.
-	sum := sha256.Sum256([]byte(identity))
-	text, suffix := binnacle.Line(identity), "~"+hex.EncodeToString(sum[:8])
-	return strings.ToValidUTF8(text[:min(len(text), maxName-len(suffix))], "") + suffix
+	return usage.NameOf(identity)
 }
 
 func (n *Namer) pseudonym(identity string) string {

@@ -1,4 +1,6 @@
-package telemetry
+// Package slow tells which requests are unusually slow for their endpoint. Nodes use it for their own requests,
+// and the manager for the spans of a stock KrakenD.
+package slow
 
 import (
 	"sync"
@@ -21,9 +23,9 @@ const (
 	stepDown = 0.995
 )
 
-// usualDuration estimates the 90th percentile of an endpoint's successful requests. Most
+// Usual estimates the 90th percentile of an endpoint's successful requests. Most
 // requests only read it. It is safe for concurrent use.
-type usualDuration struct {
+type Usual struct {
 	slowFrom  atomic.Int64 // a time.Duration; 0 during the warm-up
 	learnFrom atomic.Int64 // Unix nanoseconds
 
@@ -32,16 +34,17 @@ type usualDuration struct {
 	estimate float64 // nanoseconds
 }
 
-func (u *usualDuration) isSlow(took time.Duration) bool {
+// IsSlow reports whether a request has taken much longer than usual.
+func (u *Usual) IsSlow(took time.Duration) bool {
 	from := u.slowFrom.Load()
 	return from > 0 && int64(took) >= from
 }
 
-// isLate is a lower bar than isSlow. One such request means little, but many show a slowdown.
-func (u *usualDuration) isLate(took time.Duration) bool { return took >= minSlow && u.isSlow(2*took) }
+// IsLate is a lower bar than IsSlow. One such request means little, but many show a slowdown.
+func (u *Usual) IsLate(took time.Duration) bool { return took >= minSlow && u.IsSlow(2*took) }
 
-// learn takes the duration of a successful request that ended at now.
-func (u *usualDuration) learn(took time.Duration, now time.Time) {
+// Learn takes the duration of a successful request that ended at now.
+func (u *Usual) Learn(took time.Duration, now time.Time) {
 	// The second condition holds after the clock was set back.
 	if wait := u.learnFrom.Load() - now.UnixNano(); wait > 0 && wait <= int64(2*learnInterval) {
 		return
