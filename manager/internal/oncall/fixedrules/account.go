@@ -118,6 +118,12 @@ func (v *review) findHarm(ctx context.Context, recent traffic) (_ findings, isHa
 		since = v.account.Until
 	}
 	all, err := v.readCourse(ctx, &found, since)
+	// A window that has only the tail of an outage takes it for a small share, which any calm seems to fit.
+	if err == nil && len(all) > 0 && all[len(all)-1].share() > 2*found.failures.Share {
+		whole := found
+		whole.failures.Share = all[len(all)-1].share()
+		all, err = v.readCourse(ctx, &whole, since)
+	}
 	if err != nil || len(all) == 0 || all[len(all)-1].calm >= doubtEvidence {
 		return found, false, err
 	}

@@ -70,7 +70,54 @@ func (s source) read(ctx context.Context, m tally.Metrics, edges ...time.Time) (
 			steps[i] = s.countRequests(requests[i], calls[i])
 		}
 	}
+	if !s.ofCalls {
+		alignConverted(steps)
+	}
+	if s.backend != "" && !s.ofCalls {
+		dropConverted(steps)
+	}
 	return steps, nil
+}
+
+// alignConverted takes all errors of an endpoint for converted if its 4xx explain them over all steps together. The
+// store spreads the calls and the responses of an export separately, so they can differ in each step and at the edges.
+func alignConverted(steps []traffic) {
+	// So many responses can have their calls just outside the range.
+	const atEdges = 2
+
+	whole := map[api.IncidentEndpoint]*counts{}
+	for _, t := range steps {
+		for e, c := range t {
+			sum := cmp.Or(whole[e], new(counts))
+			whole[e] = sum
+			sum.errors += c.errors
+			sum.failures = append(sum.failures, c.failures...)
+			sum.calls = append(sum.calls, c.calls...)
+		}
+	}
+	for e, sum := range whole {
+		failsOtherwise := slices.ContainsFunc(sum.calls, func(c tally.Count) bool { return !isClientStatus(c.Status) })
+		hasOtherReason := slices.ContainsFunc(sum.failures, func(c tally.Count) bool { return c.Reason != reason.BackendStatus })
+		n := converted(sum.failures, sum.calls)
+		if failsOtherwise || hasOtherReason || n == 0 || sum.errors > n+atEdges {
+			continue
+		}
+		for _, t := range steps {
+			if c := t[e]; c != nil {
+				c.converted = c.errors
+			}
+		}
+	}
+}
+
+// dropConverted leaves out the converted errors, because the rule of a backend does not count a 4xx.
+func dropConverted(steps []traffic) {
+	for _, t := range steps {
+		for _, c := range t {
+			c.errors = max(0, c.errors-c.converted)
+			c.converted = 0
+		}
+	}
 }
 
 func (s source) countRequests(requests, calls tally.Tally) traffic {
@@ -95,10 +142,6 @@ func (s source) countRequests(requests, calls tally.Tally) traffic {
 			}
 		}
 		c.converted = converted(row.Failures, c.calls)
-		if s.backend != "" { // Its rule does not count a 4xx.
-			c.errors = max(0, c.errors-c.converted)
-			c.converted = 0
-		}
 		all[api.IncidentEndpoint{Group: k.Group, Method: k.Method, Route: k.Route}] = c
 	}
 	return all

@@ -23,11 +23,14 @@ type stretch struct {
 	harmed       float64
 	// calm is the evidence that it has ended.
 	calm float64
-	// earlier counts the requests before it, and later those after it.
-	earlier, later float64
+	// earlier counts the requests before it, and later those after it. requests includes both.
+	earlier, later, requests float64
 }
 
 func (s stretch) hasEnded() bool { return s.calm >= endEvidence }
+
+// share returns the harmed part of its own requests.
+func (s stretch) share() float64 { return ratio{s.requests - s.earlier - s.later, s.harmed}.share() }
 
 // stretches returns the times in which some steps have had about a share of harm, by Page's cumulative sums.
 func stretches(steps []ratio, edges []time.Time, share float64) (all []stretch) {
@@ -49,6 +52,7 @@ func stretches(steps []ratio, edges []time.Time, share float64) (all []stretch) 
 			s.calm = max(0, s.calm-evidence)
 		}
 		requests += step.requests
+		s.requests = requests
 		skipped += step.harmed
 		s.later += step.requests
 		// The last step of the harm also has requests from after it.
