@@ -32,6 +32,16 @@ type Latency struct {
 	P50 float64 `json:"p50"`
 	P95 float64 `json:"p95"`
 	P99 float64 `json:"p99"`
+	// A range is set if a stock KrakenD has counted the quantile in so wide a bucket that the figure is only a guess.
+	P50Range DurationRange `json:"p50_range,omitzero"`
+	P95Range DurationRange `json:"p95_range,omitzero"`
+	P99Range DurationRange `json:"p99_range,omitzero"`
+}
+
+// DurationRange is a range of seconds. A bound of zero is none.
+type DurationRange struct {
+	Min float64 `json:"min,omitempty"`
+	Max float64 `json:"max,omitempty"`
 }
 
 // ActivityBy names what an activity listing is keyed by.

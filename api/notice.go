@@ -2,7 +2,7 @@ package api
 
 // QueryNotice says that a query may not select what its author meant.
 type QueryNotice struct {
-	// Kind is interpreted, unknown_value or unknown_parameter.
+	// Kind is interpreted, unknown_value, unknown_parameter or traced_only.
 	Kind string `json:"kind"`
 	// Parameter is the name of the parameter, such as not_route.
 	Parameter string `json:"parameter"`
@@ -23,4 +23,6 @@ const (
 	NoticeUnknownValue = "unknown_value"
 	// NoticeUnknownParameter means that a parameter was ignored.
 	NoticeUnknownParameter = "unknown_parameter"
+	// NoticeTracedOnly means that the counts of a stock KrakenD lack a value, which GET /v1/requests finds in its spans.
+	NoticeTracedOnly = "traced_only"
 )

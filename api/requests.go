@@ -20,7 +20,7 @@ type RequestQuery struct {
 	RequestID string
 	// Client is the client's IP address.
 	Client string
-	// Consumer is the name of a verified consumer. It needs the right to see consumers.
+	// Consumer is the name of a verified consumer, or of a reported user. It needs the right to see consumers.
 	Consumer string
 	// Path is the request's path without its query, and Route the endpoint's template.
 	Path, Method, Route string
@@ -79,6 +79,10 @@ type KeptRequest struct {
 	Group     binnacle.Group  `json:"group,omitempty"`
 	Node      binnacle.NodeID `json:"node,omitempty"`
 	Slow      bool            `json:"slow,omitempty"`
+	// ClientIsPeer says that Client is only the address of a stock KrakenD's connection, which can be that of a load balancer.
+	ClientIsPeer bool `json:"client_is_peer,omitempty"`
+	// ConsumerIsReported says that Consumer is from a header of the request, which a client may have forged.
+	ConsumerIsReported bool `json:"consumer_is_reported,omitempty"`
 	// Kind is served, or the kind of Reason.
 	Kind string `json:"kind,omitempty"`
 	// Result is what the client got: client_error for a backend's 4xx, and otherwise Kind.
@@ -93,13 +97,60 @@ type KeptRequest struct {
 	// Error is the text of the error, and Backend the backend that is to blame.
 	Error   string             `json:"error,omitempty"`
 	Backend binnacle.BackendID `json:"backend,omitempty"`
+	// BackendStatus is the status of that backend's response, if the client has got another.
+	BackendStatus int `json:"backend_status,omitempty"`
+}
+
+// RequestSummary answers GET /v1/requests/summary. It covers only the requests in the trace store.
+type RequestSummary struct {
+	// Since and Until are the range that was read.
+	Since time.Time `json:"since"`
+	Until time.Time `json:"until"`
+	// IsPartial says that the range has too many requests, so that only the newest were read.
+	IsPartial bool `json:"partial,omitempty"`
+	Requests  int  `json:"requests"`
+	// Latency has exact quantiles of the requests, and Slowest is the longest duration in seconds.
+	Latency *Latency `json:"latency,omitempty"`
+	Slowest float64  `json:"slowest,omitempty"`
+	// Clients lists the busiest of ClientCount addresses.
+	Clients     []TracedCaller `json:"clients"`
+	ClientCount int            `json:"client_count"`
+	// Consumers lists the busiest of ConsumerCount names. Only a caller who may see consumers gets any.
+	Consumers     []TracedCaller `json:"consumers"`
+	ConsumerCount int            `json:"consumer_count"`
+	// Warnings and Notices are as in RequestList.
+	Warnings []string      `json:"warnings,omitempty"`
+	Notices  []QueryNotice `json:"notices,omitzero"`
+}
+
+func (s RequestSummary) notices() []QueryNotice { return s.Notices }
+
+// TracedCaller is a client or a consumer with its traced requests.
+type TracedCaller struct {
+	Name string `json:"name"`
+	// IsUnverified says that some of its requests have KeptRequest.ClientIsPeer, or KeptRequest.ConsumerIsReported.
+	IsUnverified bool `json:"unverified,omitempty"`
+	Requests     int  `json:"requests"`
+	Rejected     int  `json:"rejected"`
+	Failed       int  `json:"failed"`
+	// Last is the start of its newest request.
+	Last time.Time `json:"last"`
 }
 
 // Requests calls GET /v1/requests.
 func (c *Client) Requests(ctx context.Context, q RequestQuery) (RequestList, error) {
+	return searchRequests[RequestList](ctx, c, "/v1/requests", q)
+}
+
+// RequestSummary calls GET /v1/requests/summary. The Limit of q bounds its lists.
+func (c *Client) RequestSummary(ctx context.Context, q RequestQuery) (RequestSummary, error) {
+	return searchRequests[RequestSummary](ctx, c, "/v1/requests/summary", q)
+}
+
+func searchRequests[T filtered](ctx context.Context, c *Client, path string, q RequestQuery) (none T, _ error) {
 	filters, err := q.FilterParams()
 	if err != nil {
-		return RequestList{}, err
+		return none, err
 	}
 	params := map[string]string{
 		"trace_id": q.TraceID, "request_id": q.RequestID, "client": q.Client, "path": q.Path,
@@ -119,5 +170,5 @@ func (c *Client) Requests(ctx context.Context, q RequestQuery) (RequestList, err
 	if q.Limit != 0 {
 		params["limit"] = strconv.Itoa(q.Limit)
 	}
-	return callFiltered[RequestList](ctx, c, "/v1/requests?"+rangeQuery(q.Since, q.Until, params), filters)
+	return callFiltered[T](ctx, c, path+"?"+rangeQuery(q.Since, q.Until, params), filters)
 }

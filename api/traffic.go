@@ -61,6 +61,8 @@ type TrafficList struct {
 	// the hours or days that are kept of it.
 	Since time.Time `json:"since"`
 	Until time.Time `json:"until"`
+	// DataSince is set if the range begins before the first stored export of the selected gateways, and is the time of that.
+	DataSince time.Time `json:"data_since,omitzero"`
 	// IncompleteSince is the start of the first gap that lacks requests. The counts before it are whole.
 	IncompleteSince time.Time `json:"incomplete_since,omitzero"`
 	// Gaps lists the first 20 times of the range whose counts are too low or estimated. MoreGaps counts the others.

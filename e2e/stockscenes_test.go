@@ -36,6 +36,8 @@ type stockScene struct {
 	endpoint, backend string
 	fault             http.HandlerFunc // nil keeps it healthy
 	dies, merges      bool
+	// hasCondition adds a backend that only every other request calls, and isStatic takes away the host of its own.
+	hasCondition, isStatic bool
 	// leavesAfter is when every fourth client gives up, unless it is 0.
 	leavesAfter time.Duration
 
@@ -54,6 +56,8 @@ func respondWithStatus(status int, body string) http.HandlerFunc {
 	}
 }
 
+const sceneBreaker = `"extra_config": {"qos/circuit-breaker": {"interval": 60, "timeout": 600, "max_errors": 2}},`
+
 var stockScenes = []stockScene{
 	{name: "dead", dies: true, reason: reason.ConnectionRefused, stockCounts: []reason.Reason{reason.NoResponse}, cause: "connection refused"},
 	{
@@ -67,7 +71,7 @@ var stockScenes = []stockScene{
 	},
 	{name: "merge", merges: true, dies: true, reason: reason.Incomplete, cause: "connection refused"},
 	{
-		name: "breaker", backend: `"extra_config": {"qos/circuit-breaker": {"interval": 60, "timeout": 600, "max_errors": 2}},`,
+		name: "breaker", backend: sceneBreaker,
 		fault:  respondWithStatus(http.StatusInternalServerError, "{}"),
 		reason: reason.BreakerOpen, stockCounts: []reason.Reason{reason.Unknown, reason.BackendStatus}, cause: "circuit breaker open",
 	},
@@ -78,28 +82,35 @@ var stockScenes = []stockScene{
 	},
 	{name: "leaving", leavesAfter: 2 * time.Second, reason: reason.ClientGaveUp},
 	{name: "concurrent", endpoint: `"concurrent_calls": 3,`},
+	{name: "static", isStatic: true, endpoint: `"extra_config": {"proxy": {"static": {"strategy": "always", "data": {"static": true}}}},`},
+	{name: "conditional", hasCondition: true},
+	{
+		name: "guarded", hasCondition: true, merges: true, backend: sceneBreaker, fault: respondWithStatus(http.StatusInternalServerError, "{}"),
+		reason: reason.Incomplete, cause: "circuit breaker open",
+	},
 }
 
 // A sceneRun plays all scenes against one gateway.
 type sceneRun struct {
 	*cluster
 	isStock bool
+	// version is that of KrakenD which the stock gateway emulates.
+	version string
 	gateway string
 	faulty  atomic.Bool
 	mortal  []*httptest.Server
 
 	mu sync.Mutex // guards what follows
-	// statuses is the clients' log by route and status, and incomplete counts its responses that lack a part.
-	statuses   map[string]uint64
-	incomplete uint64
+	// statuses is the clients' log by route and status, and incomplete counts its responses that lack a part, by route.
+	statuses, incomplete map[string]uint64
 }
 
 func TestANodeAndAStockKrakenDTellTheSame(t *testing.T) {
 	testkit.Parallel(t)
-	for _, kind := range []string{"node", "stock"} {
+	for _, kind := range testkit.Bulk([]string{"node", "2.6.1", "2.9", "2.11", "2.13"}, []string{"node", "2.6.1", "2.13"}) {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
-			r := &sceneRun{cluster: startManager(t), isStock: kind == "stock", statuses: map[string]uint64{}}
+			r := &sceneRun{cluster: startManager(t), isStock: kind != "node", version: kind, statuses: map[string]uint64{}, incomplete: map[string]uint64{}}
 			r.startGateway()
 			ctx, stop := context.WithCancel(t.Context())
 			var clients sync.WaitGroup
@@ -157,13 +168,20 @@ func (r *sceneRun) startGateway() {
 	var endpoints []json.RawMessage
 	for i, s := range stockScenes {
 		backends := fmt.Sprintf(`{%s "url_pattern": "/%s", "host": [%q]}`, s.backend, s.name, r.startBackend(i, s))
+		if s.isStatic {
+			backends = `{"url_pattern": "/", "host": []}`
+		}
+		if s.hasCondition {
+			backends += fmt.Sprintf(`, {"url_pattern": "/more", "host": [%q], "extra_config": {"validation/cel": [{"check_expr": "'more' in req_querystring"}]}}`, healthy)
+		}
 		if s.merges {
 			backends += fmt.Sprintf(`, {"url_pattern": "/", "host": [%q]}`, healthy)
 		}
 		members := strings.ReplaceAll(s.endpoint, "HEALTHY", healthy)
-		endpoints = append(endpoints, fmt.Appendf(nil, `{%s "endpoint": "/%s/{id}", "input_query_strings": ["hang"], "backend": [%s]}`, members, s.name, backends))
+		endpoints = append(endpoints, fmt.Appendf(nil, `{%s "endpoint": "/%s/{id}", "input_query_strings": ["hang", "more"], "backend": [%s]}`, members, s.name, backends))
 	}
-	conf := map[string]any{"version": 3, "timeout": "20s", "endpoints": endpoints}
+	extra := map[string]any{"security/cors": map[string]any{"allow_origins": []string{sceneOrigin}}}
+	conf := map[string]any{"version": 3, "timeout": "20s", "endpoints": endpoints, "extra_config": extra}
 	if !r.isStock {
 		r.gateway = r.addNode("gw", conf).addr
 		r.waitStates(time.Minute, map[string]api.NodeState{"gw": api.Alive})
@@ -173,12 +191,12 @@ func (r *sceneRun) startGateway() {
 	r.gateway = fmt.Sprint("127.0.0.1:", port)
 	conf["listen_ip"] = "127.0.0.1"
 	conf["port"] = port
-	conf["extra_config"] = json.RawMessage(fmt.Sprintf(`{"telemetry/opentelemetry": {
+	extra["telemetry/opentelemetry"] = json.RawMessage(fmt.Sprintf(`{
 		"service_name": "shop", "metric_reporting_period": 10, "layers": {"global": {"report_headers": true}},
-		"exporters": {"otlp": [{"name": "binnacle", "host": "127.0.0.1", "port": %d}]}}}`, netip.MustParseAddrPort(r.grpc).Port()))
+		"exporters": {"otlp": [{"name": "binnacle", "host": "127.0.0.1", "port": %d}]}}`, netip.MustParseAddrPort(r.grpc).Port()))
 	file := filepath.Join(r.dir, "krakend.json")
 	writeJSON(r.t, file, conf)
-	startCommand(r.t, "stock", stockGatewayProgram(r.t), "run", "-c", file)
+	startCommand(r.t, "stock", stockGatewayProgram(r.t), "run", "-c", file, "--as", r.version)
 	testkit.WaitFor(r.t, "the stock gateway listens", listens(r.gateway))
 }
 
@@ -187,18 +205,41 @@ func (r *sceneRun) sendRequests(ctx context.Context) {
 	defer requests.Wait()
 	for i := 0; sleep.For(ctx, 200*time.Millisecond) == nil; i++ {
 		for _, s := range stockScenes {
-			requests.Go(func() { r.send(s, s.leavesAfter != 0 && i%4 == 0) })
+			requests.Go(func() { r.send(s, i) })
 		}
+		requests.Go(r.sendPreflight)
 	}
 }
 
-const sceneToken = "not.a.token"
+const sceneToken, sceneOrigin = "not.a.token", "https://shop.example"
 
-func (r *sceneRun) send(s stockScene, leaves bool) {
+func (r *sceneRun) sendPreflight() {
+	req := must(http.NewRequest(http.MethodOptions, "http://"+r.gateway+"/concurrent/7", nil))
+	req.Header.Set("Origin", sceneOrigin)
+	req.Header.Set("Access-Control-Request-Method", http.MethodGet)
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		r.t.Error(err)
+		return
+	}
+	resp.Body.Close()
+	if got := resp.Header.Get("Access-Control-Allow-Origin"); got != sceneOrigin {
+		r.t.Errorf("a preflight: got status %d and the origin %q; want %q", resp.StatusCode, got, sceneOrigin)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.statuses[fmt.Sprint(http.MethodOptions, " ", resp.StatusCode)]++
+}
+
+// send makes the request of a scene in round i.
+func (r *sceneRun) send(s stockScene, i int) {
 	client := http.Client{Timeout: time.Minute}
 	req := must(http.NewRequest(http.MethodGet, "http://"+r.gateway+"/"+s.name+"/7", nil))
 	req.Header.Set("Authorization", "Bearer "+sceneToken)
-	if leaves {
+	if s.hasCondition && i%2 == 0 {
+		req.URL.RawQuery = "more=1"
+	}
+	if s.leavesAfter != 0 && i%4 == 0 {
 		client.Timeout = s.leavesAfter
 		req.URL.RawQuery = "hang=1"
 	}
@@ -213,7 +254,7 @@ func (r *sceneRun) send(s stockScene, leaves bool) {
 	defer r.mu.Unlock()
 	r.statuses[fmt.Sprint(s.route(), " ", status)]++
 	if isIncomplete {
-		r.incomplete++
+		r.incomplete[s.route()]++
 	}
 }
 
@@ -264,6 +305,9 @@ func (r *sceneRun) compareCounts() (err error) {
 	statuses, reasons := map[string]uint64{}, map[string]uint64{}
 	var counted, sent uint64
 	for _, row := range must(r.client.Traffic(r.t.Context(), api.TrafficQuery{By: "endpoint,status", Last: time.Hour})).Rows {
+		if row.Method == http.MethodOptions {
+			row.Route = row.Method
+		}
 		statuses[fmt.Sprint(row.Route, " ", row.Status)] += row.Requests
 		counted += row.Requests
 	}
@@ -276,10 +320,16 @@ func (r *sceneRun) compareCounts() (err error) {
 			err = errors.Join(err, fmt.Errorf("%s: got %d requests; want %d", key, statuses[key], n))
 		}
 	}
-	if got := reasons["/merge/{id} incomplete"]; counted != sent || !r.isClose(got, r.incomplete) {
-		err = errors.Join(err, fmt.Errorf("got %d requests, of which %d are incomplete; want %d and %d", counted, got, sent, r.incomplete))
+	if counted != sent {
+		err = errors.Join(err, fmt.Errorf("got %d requests; want %d", counted, sent))
 	}
 	for _, s := range stockScenes {
+		got, want := reasons[s.route()+" incomplete"], r.incomplete[s.route()]
+		// Beside a condition, the export in which the breaker opens counts only the failures whose spans have arrived. It has 50 requests.
+		isEstimate := r.isStock && s.hasCondition && want > 0 && got <= want+1 && got+50 >= want
+		if !r.isClose(got, want) && !isEstimate {
+			err = errors.Join(err, fmt.Errorf("%s: got %d incomplete responses; want %d", s.name, got, want))
+		}
 		if !slices.ContainsFunc(r.countedAs(s), func(why reason.Reason) bool { return reasons[s.route()+" "+string(why)] > 0 }) {
 			err = errors.Join(err, fmt.Errorf("%s: got the reasons %v; want %v", s.name, reasons, r.countedAs(s)))
 		}
@@ -310,7 +360,7 @@ func (r *sceneRun) compareRequests() (err error) {
 			continue
 		}
 		got := failed[0]
-		namesBackend := s.cause == "" || s.reason == reason.BreakerOpen || strings.HasPrefix(string(got.Backend), sceneHost(i))
+		namesBackend := s.cause == "" || s.backend == sceneBreaker || strings.HasPrefix(string(got.Backend), sceneHost(i))
 		if got.Reason != string(s.reason) || !namesBackend {
 			err = errors.Join(err, fmt.Errorf("%s: got %+v; want the reason %s", s.name, got, s.reason))
 		}

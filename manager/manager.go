@@ -337,6 +337,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		Store: m.store, Events: m.events, Access: m.access, Tokens: m.tokens, Registry: m.registry, Keeper: m.keeper,
 		Rollout: m.rollout, Audit: m.audit, Refusals: m.refusals,
 		Telemetry: m.evidence(), TraceAPI: m.traceAPI(), TraceStore: m.traceStore(), Remotes: m.remotes.status, Limits: usage.Troubles,
+		TraceRetention: m.traceRetention(), UserHeader: m.opts.UserHeader,
 		Cluster: m.authority.Cluster(), Name: m.name, Started: m.started, Flags: o.Flags,
 		Addresses: func() (string, string) { return m.HTTPAddr(), m.NodeAddr() },
 		Ready:     m.readyForQueries, Abandoned: m.abandoned, AuditLogs: m.auditLogs, Lease: m.nodeAPI.Lease, Drop: m.drop, WriteMetrics: m.writeMetrics,

@@ -10,9 +10,14 @@ import (
 	"path"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"time"
 
+	"golang.org/x/net/http/httpguts"
+
 	"github.com/binnacle-project/binnacle"
+
+	"github.com/binnacle-project/binnacle/internal/auth/redact"
 	"github.com/binnacle-project/binnacle/internal/paths/urlprefix"
 	"github.com/binnacle-project/binnacle/licensing"
 	"github.com/binnacle-project/binnacle/manager/access"
@@ -104,6 +109,8 @@ type Options struct {
 	OTLPAnonymous bool
 	// TracesKeepCredentials stores the headers and query parameters of spans as they arrive.
 	TracesKeepCredentials bool
+	// UserHeader is the header that names the user in the proxy spans of a stock KrakenD. It may be empty.
+	UserHeader string
 	// SingleUnmanagedGroup counts all undeclared gateways in the empty group, whatever their service and environment.
 	SingleUnmanagedGroup bool
 	// SplitUnmanagedGroup gives each service and environment its own group, if they share the empty one since
@@ -314,6 +321,13 @@ func (o Options) Validate() error {
 	if o.SingleUnmanagedGroup && o.SplitUnmanagedGroup {
 		bad("--single-unmanaged-group and --split-unmanaged-group contradict each other: set only one")
 	}
+	switch {
+	case o.UserHeader == "":
+	case !httpguts.ValidHeaderFieldName(o.UserHeader):
+		bad("--user-header %q: want the name of one header, such as X-User", o.UserHeader)
+	case holdsCredential(o.UserHeader):
+		bad("--user-header %q: that name suggests a credential; use a header with the user's name or ID, such as one of propagate_claims", o.UserHeader)
+	}
 	for _, pattern := range o.EphemeralEnvironments {
 		if _, err := path.Match(pattern, ""); err != nil {
 			bad("--ephemeral-environments %q: want a name, or a pattern such as preview-*", pattern)
@@ -464,4 +478,10 @@ func (o Options) tokensDir() string {
 // freesSeatOnStop reports whether nobody has chosen a SeatHold.
 func (o Options) freesSeatOnStop() bool {
 	return !o.HoldSeatOnStop && o.SeatHold == DefaultOptions().SeatHold
+}
+
+// holdsCredential reports whether the name of a header suggests that. One such as X-Auth-User does not.
+func holdsCredential(header string) bool {
+	name := strings.ToLower(header)
+	return strings.HasSuffix(name, "authorization") || redact.SecretHeader(strings.ReplaceAll(name, "auth", ""))
 }

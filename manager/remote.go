@@ -16,6 +16,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/krakend"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/traffic"
@@ -220,9 +221,17 @@ func (m *Manager) traceAPI() http.Handler {
 	return jaegerapi.New(jaegerapi.Options{Store: m.traceStore(), Queries: m.opts.QueryConcurrency, Log: m.log, Metrics: m.set})
 }
 
+// traceRetention returns how long traceStore keeps spans, or 0 if a remote engine decides that.
+func (m *Manager) traceRetention() time.Duration {
+	if m.remotes.traces != nil {
+		return 0
+	}
+	return m.opts.TracesRetention
+}
+
 // traceStore returns what traceAPI reads.
 func (m *Manager) traceStore() jaegerapi.Store {
-	shown := consumers.Traces{Store: m.traces.Reader(), Erased: m.consumers.Erased}
+	shown := consumers.Traces{Store: m.traces.Reader(), Erased: m.consumers.Erased, UserAttribute: krakend.HeaderAttribute(m.opts.UserHeader)}
 	if m.remotes.traces != nil {
 		shown.Store = m.remotes.traces
 	}

@@ -89,6 +89,7 @@ var oneGroup = map[string]bool{
 	"GET /jaeger/api/":         true, // it gets the spans of its group
 	"GET /api/traces":          true,
 	"GET /v1/requests":         true,
+	"GET /v1/requests/summary": true,
 	"GET /v1/clients":          true, // it gets the clients of its group
 	"GET /v1/consumers":        true, // likewise
 	"GET /v1/consumers/export": true,

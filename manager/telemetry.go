@@ -42,7 +42,7 @@ func (m *Manager) openTelemetry(ctx context.Context) error {
 			Sampling: traces.Sampling{Rules: rules, Window: o.TracesSampleWindow, MaxBytes: o.TracesSampleBytes},
 		},
 		Receiver:      otlp.Options{MaxBytes: o.MaxRequestBytes, NodeOf: m.nodeOfProgram},
-		DiscardsSpans: o.TracesRetention == 0, KeepsCredentials: o.TracesKeepCredentials,
+		DiscardsSpans: o.TracesRetention == 0, KeepsCredentials: o.TracesKeepCredentials, UserHeader: o.UserHeader,
 		Grouping: senders.Grouping{Single: o.SingleUnmanagedGroup, Split: o.SplitUnmanagedGroup, Ephemeral: o.EphemeralEnvironments},
 
 		OpenRemote: m.extendStores, Observe: m.observeExport, Usage: m.consumers, Damaged: m.damaged,

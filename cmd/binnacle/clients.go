@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -21,7 +23,8 @@ func newClients(conn *connection) *cobra.Command {
 		Short: "List the busiest and the most rejected clients of the last five minutes",
 		Long: `Clients ranks clients by their requests, and by the requests that the gateway rejected.
 A client is the name of its API key, or else its address.
-Counts are estimated in bounded memory. A single number is exact, and a range holds the true count.`,
+Counts are estimated in bounded memory. A single number is exact, and a range holds the true count.
+Only nodes count their clients. Those of other gateways come from traced requests, as with binnacle requests --summary.`,
 		Example: `  binnacle clients
   binnacle clients --node gw-1 --limit 50`,
 		Args: noArgs,
@@ -32,16 +35,14 @@ Counts are estimated in bounded memory. A single number is exact, and a range ho
 					return err
 				}
 			}
-			clients, err := c.Clients(ctx, filter)
+			clients, err := readClients(ctx, c, filter)
 			if err != nil {
 				return err
 			}
 			warnUnreachable(cmd.ErrOrStderr(), clients.Unreachable)
-			return conn.print(cmd.OutOrStdout(), clients, func(w io.Writer) {
-				printf(w, "%s since %s, %d of them rejected\n", words.Count(clients.Busiest.Total, "request"), clock(clients.Since), clients.Rejected.Total)
-				printRanking(w, "BUSIEST", clients.Busiest)
-				printRanking(w, "MOST REJECTED", clients.Rejected)
-			})
+			err = conn.print(cmd.OutOrStdout(), clients, clients.print)
+			printWarnings(cmd.ErrOrStderr(), clients.warnings)
+			return err
 		}),
 	}
 	f := cmd.Flags()
@@ -49,6 +50,47 @@ Counts are estimated in bounded memory. A single number is exact, and a range ho
 	f.StringVar(&node, "node", "", "only the clients of this `NODE`, by name or id")
 	f.IntVar(&limit, "limit", 10, "list at most this `NUMBER` of clients in each table")
 	return conn.watchable(cmd)
+}
+
+// topClients are those that nodes have counted, or else those of the traced requests of other gateways.
+type topClients struct {
+	api.Clients
+	Traced *api.RequestSummary `json:"traced,omitempty"`
+
+	warnings []string
+}
+
+func readClients(ctx context.Context, c *api.Client, filter api.ClientFilter) (top topClients, err error) {
+	const period = 5 * time.Minute
+
+	nodes, _ := c.Nodes(ctx) // A caller who may not list them gets only the clients of nodes.
+	hasUnmanaged := slices.ContainsFunc(nodes, func(n api.Node) bool {
+		return !n.Managed && (filter.Group == "" || n.Group == filter.Group) && (filter.Node == "" || n.ID == filter.Node)
+	})
+	if !hasUnmanaged || filter.Node == "" {
+		top.Clients, err = c.Clients(ctx, filter)
+	}
+	if err != nil || !hasUnmanaged {
+		return top, err
+	}
+	if top.Busiest.Total > 0 {
+		top.warnings = []string{"These are only the clients of nodes. For those of an unmanaged gateway, name its --group or --node."}
+		return top, nil
+	}
+	traced, err := c.RequestSummary(ctx, api.RequestQuery{Since: time.Now().Add(-period), Group: filter.Group, Node: filter.Node, Limit: filter.Limit})
+	top.Traced = &traced
+	top.warnings = traced.Warnings
+	return top, err
+}
+
+func (top topClients) print(w io.Writer) {
+	if top.Traced != nil {
+		printRequestSummary(w, *top.Traced)
+		return
+	}
+	printf(w, "%s since %s, %d of them rejected\n", words.Count(top.Busiest.Total, "request"), clock(top.Since), top.Rejected.Total)
+	printRanking(w, "BUSIEST", top.Busiest)
+	printRanking(w, "MOST REJECTED", top.Rejected)
 }
 
 func printRanking(w io.Writer, title string, r api.ClientRanking) {

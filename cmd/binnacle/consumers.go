@@ -101,16 +101,23 @@ func eraseConsumer(cmd *cobra.Command, conn *connection, o consumersFlags) error
 	}
 	return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
 		before, err := c.Consumers(ctx, api.ConsumerQuery{Consumer: name, Since: time.Unix(0, 0)})
+		// A reported user has no usage. The erasure goes on if the search fails.
+		traced, _ := c.Requests(ctx, api.RequestQuery{Consumer: name, Since: time.Unix(0, 0), Limit: 1})
 		if err == nil {
 			err = c.EraseConsumer(ctx, name)
 		}
 		if err != nil {
 			return err
 		}
-		if before.Total.Requests == 0 {
+		isOnlyTraced := before.Total.Requests == 0 && len(traced.Items) > 0
+		if before.Total.Requests == 0 && !isOnlyTraced {
 			printf(cmd.ErrOrStderr(), "warning: no usage was stored under this name; check its spelling\n")
 		}
 		return conn.print(cmd.OutOrStdout(), api.ConsumerErasure{Consumer: name}, func(w io.Writer) {
+			if isOnlyTraced {
+				printf(w, "Erased %s from the traced requests. It had no usage. If it calls again, those requests have its name.\n", name)
+				return
+			}
 			printf(w, "Erased %s, with %s. If it calls again, it is counted as a new consumer.\n", name, words.Count(before.Total.Requests, "request"))
 		})
 	})
@@ -167,7 +174,8 @@ func printConsumers(w io.Writer, q api.ConsumerQuery, list api.ConsumerList, nam
 	}
 	fmt.Fprintln(w)
 	if len(list.Rows) == 0 {
-		fmt.Fprintln(w, "No consumer matches. Only requests with a verified caller are counted.")
+		fmt.Fprintln(w, "No consumer matches. Only requests with a verified caller are counted, and only at nodes.")
+		fmt.Fprintln(w, "For the callers of a stock KrakenD, run `binnacle requests --summary`.")
 		return
 	} else if q.Show == api.ShowQuiet {
 		fmt.Fprintln(w, "These have not called in that time. The counts are those of the seven days before.")

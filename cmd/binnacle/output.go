@@ -215,7 +215,7 @@ func p99(a *api.Activity) string {
 	if a == nil || a.Latency == nil {
 		return dash
 	}
-	return duration(a.Latency.P99)
+	return p99Text(a.Latency)
 }
 
 func total(a *api.Activity) string {
@@ -302,9 +302,9 @@ func quantile(a *api.Activity, q int) string {
 	}
 	switch q {
 	case 50:
-		return duration(a.Latency.P50)
+		return p50Text(a.Latency)
 	case 95:
-		return duration(a.Latency.P95)
+		return p95Text(a.Latency)
 	}
-	return duration(a.Latency.P99)
+	return p99Text(a.Latency)
 }

@@ -15,16 +15,19 @@ func newRequests(conn *connection) *cobra.Command {
 	var q api.RequestQuery
 	var within rangeFlags
 	var selected filterFlags
+	var summarizes bool
 	cmd := &cobra.Command{
 		Use:   "requests",
 		Short: "Find failed, rejected, slow and sampled requests, newest first",
 		Long: `Requests searches the requests that gateways have recorded: failed, rejected and unusually slow ones up to a rate
 limit, and a sample of the others. A request must meet all conditions. binnacle traces show TRACE prints
-its calls to backends.
+its calls to backends. A stock KrakenD records all requests by default.
 
 ` + filtersHelp,
 		Example: `  binnacle requests --failed --since 10:20 --until 10:25
   binnacle requests --result client_error,rejected
+  binnacle requests --consumer user-17 --since 10:42 --until 10:43
+  binnacle requests --summary --route /v1/reports --since 1d
   binnacle requests --request-id 7f3c9a
   binnacle requests --status 5xx --route '/users/{id}'`,
 		Args: noArgs,
@@ -40,15 +43,16 @@ its calls to backends.
 			if q.Filters, err = resolveNames(ctx, c, params); err != nil {
 				return err
 			}
+			if summarizes {
+				return conn.showRequestSummary(ctx, cmd, c, q)
+			}
 			list, err := c.Requests(ctx, q)
 			if err != nil {
 				return err
 			}
 			printNotices(cmd.ErrOrStderr(), list.Notices, q.Filters != "" && len(list.Items) == 0)
 			err = conn.print(cmd.OutOrStdout(), list.Items, func(w io.Writer) { printRequests(w, list.Items, namesOfNodes(ctx, c)) })
-			for _, w := range list.Warnings {
-				printf(cmd.ErrOrStderr(), "%s\n", w)
-			}
+			printWarnings(cmd.ErrOrStderr(), list.Warnings)
 			return err
 		}),
 	}
@@ -64,6 +68,7 @@ its calls to backends.
 	f.DurationVar(&q.MinDuration, "min-duration", 0, "only requests that took at least this `DURATION`")
 	f.DurationVar(&q.MaxDuration, "max-duration", 0, "only requests that took at most this `DURATION`")
 	f.BoolVar(&q.Slow, "slow", false, "only unusually slow requests")
+	f.BoolVar(&summarizes, "summary", false, "show who has made the requests and how long they took, instead of listing them")
 	selected = newFilterFlags(f, "STATUS", "only requests that called this `BACKEND`, or failed because of it")
 	f.IntVar(&q.Limit, "limit", 20, "show at most this `NUMBER`, up to 500")
 	return conn.watchable(cmd)
@@ -81,6 +86,9 @@ func printRequests(w io.Writer, list []api.KeptRequest, names nodeNames) {
 			text = clientErrorText(r.Reason, text)
 		}
 		why := reasonText(text, r.Derived)
+		if r.BackendStatus != 0 {
+			why += fmt.Sprintf(" (status %d)", r.BackendStatus)
+		}
 		if r.Backend != "" {
 			why += " at " + string(r.Backend)
 		}
@@ -91,7 +99,9 @@ func printRequests(w io.Writer, list []api.KeptRequest, names nodeNames) {
 			why = "slow"
 		}
 		client := firstOf(r.Client, dash)
-		if r.Consumer != "" {
+		if r.ConsumerIsReported {
+			client += " (" + r.Consumer + ", reported)"
+		} else if r.Consumer != "" {
 			client += " (" + r.Consumer + ")"
 		}
 		printf(w, "%s\t%s\t%s\t%s\t%s %.80s\t%d\t%s\t%s\n", r.Time.Local().Format("01-02 15:04:05.000"), r.TraceID, names.of(r.Node), client,

@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -195,8 +196,31 @@ func readTraffic(ctx context.Context, cmd *cobra.Command, c *api.Client, q api.T
 	}
 	if list, err = c.Traffic(ctx, q); err == nil {
 		printLimits(cmd.ErrOrStderr(), q, list, within)
+		printTracedOnly(ctx, cmd, c, q, list)
 	}
 	return list, err
+}
+
+// printTracedOnly lists some of the requests that a query selects, if only spans know them. They go to
+// the standard error, because they are no part of the counts.
+func printTracedOnly(ctx context.Context, cmd *cobra.Command, c *api.Client, q api.TrafficQuery, list api.TrafficList) {
+	const shown = 5
+
+	if !slices.ContainsFunc(list.Notices, func(n api.QueryNotice) bool { return n.Kind == api.NoticeTracedOnly }) {
+		return
+	}
+	params, _ := q.FilterParams() // The manager has accepted them.
+	found, err := c.Requests(ctx, api.RequestQuery{Since: list.Since, Until: q.Until, Filters: api.Filters(params.Encode()), Limit: shown})
+	noteLeftOut(cmd, "traced requests", err)
+	if len(found.Items) == 0 {
+		printWarnings(cmd.ErrOrStderr(), found.Warnings)
+		return
+	}
+	w := tabwriter.NewWriter(cmd.ErrOrStderr(), 0, 0, 2, ' ', 0)
+	printf(w, "These are the newest traced requests; `binnacle requests` with the same filters lists more.\n")
+	printRequests(w, found.Items, namesOfNodes(ctx, c))
+	printf(w, "\n")
+	_ = w.Flush() // Nothing can be done if the standard error fails.
 }
 
 func withRange(q api.TrafficQuery, within rangeFlags) (_ api.TrafficQuery, err error) {
@@ -215,6 +239,9 @@ func printLimits(stderr io.Writer, q api.TrafficQuery, list api.TrafficList, wit
 	warnings := coverage(api.Period{Since: list.Since, Until: list.Until}, since, until, usage.Step, timesIn(within.location()))
 	if until.After(time.Now()) {
 		warnings = append(warnings, "the range is not over, so the counts end at "+at(list.Until))
+	}
+	if !list.DataSince.IsZero() && (within.since != "" || within.until != "") {
+		warnings = append(warnings, "the range begins before the first data, so the counts cover only the time from "+at(list.DataSince)+" on")
 	}
 	if !list.IncompleteSince.IsZero() {
 		warnings = append(warnings, "the counts from "+at(list.IncompleteSince)+" on are incomplete")

@@ -24,6 +24,8 @@ type measure struct {
 	of   func(api.TrafficRow) float64
 	// isLatency marks seconds, which are NaN if unknown. The others are counts.
 	isLatency bool
+	// quantileText prints such a measure of a row.
+	quantileText func(*api.Latency) string
 }
 
 var measures = []measure{
@@ -32,8 +34,8 @@ var measures = []measure{
 	{name: "client_errors", of: countOf(reason.ClientError)},
 	{name: "rejected", of: countOf(reason.Rejected)},
 	{name: "failed", of: countOf(reason.Failed)},
-	{name: "p50", of: latencyOf(func(l api.Latency) float64 { return l.P50 }), isLatency: true},
-	{name: "p99", of: latencyOf(func(l api.Latency) float64 { return l.P99 }), isLatency: true},
+	{name: "p50", of: latencyOf(func(l api.Latency) float64 { return l.P50 }), isLatency: true, quantileText: p50Text},
+	{name: "p99", of: latencyOf(func(l api.Latency) float64 { return l.P99 }), isLatency: true, quantileText: p99Text},
 }
 
 func served(r api.TrafficRow) float64 { return float64(r.Requests - min(r.Failures, r.Requests)) }
@@ -233,6 +235,20 @@ func (b breakdown) change(m measure, p *rowPair) float64 {
 // figure is a cell such as "120 (+20)".
 func (b breakdown) figure(m measure, p *rowPair) string {
 	text := m.text(m.of(p.now))
+	if m.isLatency && p.now.Latency != nil {
+		now := m.quantileText(p.now.Latency)
+		before := now
+		if p.before.Latency != nil {
+			before = m.quantileText(p.before.Latency)
+		}
+		// A difference from or to a range would be a guess.
+		switch isRange := now != text || (p.before.Latency != nil && before != m.text(m.of(p.before))); {
+		case isRange && before != now:
+			return now + " (was " + before + ")"
+		case isRange:
+			return now
+		}
+	}
 	switch change := b.change(m, p); {
 	case change > 0:
 		text += " (+" + m.text(change) + ")"

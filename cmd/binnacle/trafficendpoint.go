@@ -85,7 +85,7 @@ func printEndpointTraffic(w io.Writer, e endpointTraffic, during string, names n
 	printf(w, "failures\t%d, %s\nstatus codes\t%s\n", e.Failures, shareOf(e.Failures, e.Requests), statusesText(e.Statuses))
 	printf(w, "results\t%s\n", resultsText(e.Reasons))
 	if l := e.Latency; l != nil {
-		printf(w, "latency\tp50 %s, p95 %s, p99 %s\n", duration(l.P50), duration(l.P95), duration(l.P99))
+		printf(w, "latency\tp50 %s, p95 %s, p99 %s\n", p50Text(l), p95Text(l), p99Text(l))
 	}
 	if s := e.Split; s != nil {
 		printf(w, "mean\t%s in the gateway, %s waiting for backends\n", duration(s.Gateway), duration(s.Backends))

@@ -90,6 +90,10 @@ type Options struct {
 	TraceAPI http.Handler
 	// TraceStore is what TraceAPI reads; nil means Traces.
 	TraceStore jaegerapi.Store
+	// TraceRetention is how long TraceStore keeps spans, or 0 if that is not known.
+	TraceRetention time.Duration
+	// UserHeader is the header that names the users of stock gateways, or "".
+	UserHeader string
 	// Remotes returns the state of the remote engines; nil means that there are none.
 	Remotes func() []api.Remote
 	// Limits returns the limits that are near or reached; nil means that there are none.

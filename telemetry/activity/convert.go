@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/binnacle-project/binnacle/internal/counts/krakend"
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/rowstore"
 )
 
@@ -21,6 +22,8 @@ const maxBounds = 400
 type bounds struct {
 	upper   []float64 // seconds, strictly rising
 	coarser uint8     // of increases, see fit
+	// isKrakenD says that they are those of a stock KrakenD.
+	isKrakenD bool
 	// spread maps each source bucket onto ours.
 	spread []spread
 }
@@ -66,6 +69,7 @@ func newBounds(upper []float64) (b *bounds, ok bool) {
 		b.spread[i].prepare()
 	}
 	b.coarser = fit(upper)
+	b.isKrakenD = krakend.AreBounds(upper)
 	return b, true
 }
 

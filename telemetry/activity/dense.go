@@ -83,6 +83,16 @@ func (d *dense) quantiles(qs, out []float64) {
 	}
 }
 
+// shareBelow returns the share of the observations up to the upper bound of a bucket.
+func (d *dense) shareBelow(seconds float64) float64 {
+	end := int(math.Round(math.Log2(seconds)*(1<<scale))) - minIndex
+	n := d.zero
+	for p := d.lo; p <= d.hi && p < end; p++ {
+		n += d.n[p]
+	}
+	return float64(n) / float64(d.count())
+}
+
 // pack appends d in the compact form that slots and the checkpoint use:
 //
 //	uvarint zero

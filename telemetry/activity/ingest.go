@@ -19,9 +19,10 @@ type ingest struct {
 	export
 	observed observed
 
-	// sharedRequests and sharedSlots are for the keys of export.shared.
-	sharedRequests uint64
-	sharedSlots    slots
+	// These are for the keys of export.shared.
+	sharedHasOtherBuckets bool
+	sharedRequests        uint64
+	sharedSlots           slots
 
 	// The rest is scratch memory.
 	inc     increase
@@ -139,7 +140,8 @@ func (in *ingest) addAll(list []rowstore.Increase, to destination, f func(*place
 	}
 	// The node, its group, its revision and the cluster get the sum of all requests.
 	in.sharedSlots = append(in.sharedSlots[:0], in.compactor.compact(in.sharedSlots)...)
-	in.record(in.shared, to, in.sharedRequests, in.sharedSlots)
+	in.record(in.shared, to, in.sharedRequests, in.sharedSlots, in.sharedHasOtherBuckets)
+	in.sharedHasOtherBuckets = false
 	in.sharedRequests = 0
 	in.sharedSlots = in.sharedSlots[:0]
 }
@@ -158,8 +160,10 @@ func (in *ingest) add(p *place, inc *increase, stepEnd int64, to destination) {
 		one = in.slotOf(inc, column, stepEnd)
 	}
 	own := in.touch(p)
-	in.record(own[:], to, requests, one)
+	hasOtherBuckets := len(inc.buckets) > 0 && (p.bounds == nil || !p.bounds.isKrakenD)
+	in.record(own[:], to, requests, one, hasOtherBuckets)
 	if p.Signal != tally.Calls {
+		in.sharedHasOtherBuckets = in.sharedHasOtherBuckets || hasOtherBuckets
 		in.sharedRequests += requests
 		in.sharedSlots = append(in.sharedSlots, one...)
 	}
@@ -174,11 +178,12 @@ func (in *ingest) slotOf(inc *increase, column binnacle.Outcome, stepEnd int64) 
 }
 
 // record adds requests and their slots to the keys that are not nil.
-func (in *ingest) record(keys []*key, to destination, requests uint64, more slots) {
+func (in *ingest) record(keys []*key, to destination, requests uint64, more slots, hasOtherBuckets bool) {
 	for _, k := range keys {
 		if k == nil {
 			continue
 		}
+		k.hasOtherBuckets = k.hasOtherBuckets || hasOtherBuckets
 		if to.totals {
 			k.total += requests
 		}

@@ -61,9 +61,11 @@ type key struct {
 	version     uint32 // counts the changes of slots
 	compactions uint32 // counts the changes that have moved slots
 	dropped     bool   // it has left the index
-	slots       slots
-	id          keyID
-	sums        [numWindows]*sum // nil until that window is read
+	// hasOtherBuckets says that some of its durations have come in other buckets than KrakenD's.
+	hasOtherBuckets bool
+	slots           slots
+	id              keyID
+	sums            [numWindows]*sum // nil until that window is read
 }
 
 // touch notes a point of time t.

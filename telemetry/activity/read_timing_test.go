@@ -52,7 +52,7 @@ func hourOfFleet(b *testing.B) (a *Aggregator, step func() int64) {
 					inc.buckets = append(inc.buckets, bucket{i, 5})
 				}
 				k.touch(at)
-				a.in.record([]*key{k}, destination{true, true}, inc.count, a.in.slotOf(&inc, binnacle.OK, traffic.Floor(at+1, storeStep)))
+				a.in.record([]*key{k}, destination{true, true}, inc.count, a.in.slotOf(&inc, binnacle.OK, traffic.Floor(at+1, storeStep)), true)
 			}
 		}
 		return now

@@ -33,7 +33,7 @@ func TestSlotsHoldWhatWasAdded(t *testing.T) {
 			}
 			all = append(all, r)
 			one := in.slotOf(&increase{count: 1, buckets: []bucket{{r.bucket, 1}}}, r.column, r.stepEnd)
-			in.record([]*key{&k}, destination{windows: true}, 1, one)
+			in.record([]*key{&k}, destination{windows: true}, 1, one, true)
 		}
 
 		i := rng.IntN(numWindows)

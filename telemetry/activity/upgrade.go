@@ -133,7 +133,7 @@ func (a *Aggregator) refillFromSeries(ctx context.Context, since time.Time, old 
 					}
 					inc := c.since(last)
 					to := destination{totals: column != incomplete && old != nil && t*1e6 > old.Upgraded, windows: true}
-					in.record(keys, to, inc.count, in.slotOf(&inc, column, traffic.Ceil(t*1e6, storeStep)))
+					in.record(keys, to, inc.count, in.slotOf(&inc, column, traffic.Ceil(t*1e6, storeStep)), true)
 				}
 				last = c
 				return true

@@ -8,6 +8,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
+	"github.com/binnacle-project/binnacle/internal/counts/krakend"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic"
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/rowstore"
@@ -189,6 +190,9 @@ func (k *key) cachedSum(i int, w window, latency *dense) *sum {
 	}
 	offset = k.slots.from(offset, w.since)
 	*s = k.slots[offset:].sumOf(w, latency)
+	if s.timed && !k.hasOtherBuckets {
+		krakend.SetRanges(&s.latency, latency.shareBelow)
+	}
 	s.version = k.version
 	s.compactions = k.compactions
 	s.offset = uint32(offset)

@@ -32,6 +32,7 @@ import (
 	"github.com/prometheus/prometheus/tsdb"
 	"github.com/prometheus/prometheus/util/compression"
 
+	"github.com/binnacle-project/binnacle/internal/counts/krakend"
 	"github.com/binnacle-project/binnacle/internal/storage/filelock"
 	"github.com/binnacle-project/binnacle/state/damage"
 	"github.com/binnacle-project/binnacle/state/format"
@@ -50,6 +51,8 @@ type Store struct {
 	traffic   *rowstore.DB   // nil without Options.History
 	views     *views.Querier // nil unless traffic has the gateways' series
 	attrSets  attrSetCache
+	omissions krakend.Omissions
+	hosts     krakend.Hosts
 	continued atomic.Value // a lastPointsFunc; see ContinueCounts
 	// dropBefore is the time (Unix ms) up to which blocks go, to keep both stores within MaxBytes.
 	dropBefore atomic.Int64

@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/prometheus/tsdb"
 
+	"github.com/binnacle-project/binnacle/internal/counts/krakend"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/rowstore"
@@ -35,7 +36,7 @@ func (s *Store) openTraffic() (err error) {
 	rows := rowstore.Options{
 		Dir: filepath.Join(o.Dir, tally.StoreFolder), Retention: countedDetail, History: o.History,
 		MaxNames: countedNames, MaxExemplars: o.MaxExemplars, MaxSamples: o.Query.MaxSamples,
-		Rollups: views.Checkpointer{}, Aged: o.Aged, Damaged: o.Damaged, Log: s.log,
+		Rollups: views.Checkpointer{}, Aged: o.Aged, Damaged: o.Damaged, Log: s.log, Omissions: &s.omissions, Hosts: &s.hosts,
 		Full: func() bool {
 			s.space.refresh()
 			return s.space.full.Load()
@@ -65,6 +66,17 @@ func (s *Store) Traffic() tally.Store {
 		return nil
 	}
 	return s.traffic
+}
+
+// Omissions takes what the spans of stock gateways show of their incomplete responses.
+func (s *Store) Omissions() *krakend.Omissions { return &s.omissions }
+
+// Hosts takes the backends that the spans of stock gateways name.
+func (s *Store) Hosts() *krakend.Hosts { return &s.hosts }
+
+// History returns what the series of stock gateways have shown of an endpoint. It needs Options.History.
+func (s *Store) History(method, route string) krakend.History {
+	return s.traffic.History(method, route)
 }
 
 // SyncTraffic returns when the requests of all earlier calls of WriteMetrics are on disk. Concurrent calls

@@ -19,6 +19,12 @@ const (
 	seriesBackend = "krakend_backend_duration"
 )
 
+// The labels with which a backend's series name their endpoint.
+const (
+	labelEndpointRoute  = "krakend_endpoint_route"
+	labelEndpointMethod = "krakend_endpoint_method"
+)
+
 // StatusClientLeft is the status under which a node counts a request whose client has left.
 const StatusClientLeft = 499
 
@@ -36,12 +42,13 @@ type Stage struct {
 
 	endpoint endpoint // of a proxy
 	target   target   // of a backend
+	route    string   // of a backend's endpoint
 }
 
 // StageOf returns the Stage of a stored series, or nil if it has none.
 func StageOf(series labels.Labels) *Stage {
 	name := series.Get("__name__")
-	if name != SeriesProxy && name != seriesBackend {
+	if (name != SeriesProxy && name != seriesBackend) || series.Has(tally.LabelOverflow) {
 		return nil
 	}
 	return &Stage{
@@ -50,11 +57,12 @@ func StageOf(series labels.Labels) *Stage {
 		isCanceled: series.Get("canceled") == "true",
 		endpoint:   endpoint{tally.Method(series.Get(tally.LabelMethod)), route.Template(series.Get(tally.LabelRoute))},
 		target:     targetOf(series),
+		route:      route.Template(series.Get(labelEndpointRoute)),
 	}
 }
 
 func targetOf(series labels.Labels) target {
-	return target{series.Get("krakend_endpoint_route"), series.Get(tally.LabelRoute)}
+	return target{series.Get(labelEndpointRoute), series.Get(tally.LabelRoute)}
 }
 
 // An Increase is what one series has counted in an export.
@@ -102,17 +110,19 @@ type Counts struct {
 	canceledBackends map[target]uint64
 	// unavailable has the calls with status 503 by route.
 	unavailable map[string]uint64
+	backends    map[string]backendCounts // by route
 }
 
 // Reset makes c ready for an export.
 func (c *Counts) Reset() {
 	if c.endpoints == nil {
-		*c = Counts{map[endpoint]endpointCounts{}, map[call]uint64{}, map[target]uint64{}, map[string]uint64{}}
+		*c = Counts{map[endpoint]endpointCounts{}, map[call]uint64{}, map[target]uint64{}, map[string]uint64{}, map[string]backendCounts{}}
 	}
 	clear(c.endpoints)
 	clear(c.canceledCalls)
 	clear(c.canceledBackends)
 	clear(c.unavailable)
+	clear(c.backends)
 }
 
 // NeedsTranslation reports whether an increase can make an export differ from that of a node. Most exports have none.
@@ -123,6 +133,7 @@ func NeedsTranslation(signal tally.Signal, status int, stage *Stage) bool {
 
 // Add notes an increase.
 func (c *Counts) Add(inc Increase) {
+	c.addToBackends(inc)
 	switch stage := inc.Stage; {
 	case inc.Signal == tally.Responses:
 		at := endpoint{inc.Key.Method, inc.Key.Route}
@@ -199,17 +210,4 @@ func (c *Counts) takeCanceledCalls(inc Increase) (n uint64) {
 	n = min(inc.N, c.canceledBackends[to.target])
 	c.canceledBackends[to.target] -= n
 	return n
-}
-
-// Incomplete yields the successful responses that lack a part, by endpoint.
-func (c *Counts) Incomplete(yield func(tally.Count) bool) {
-	for at, e := range c.endpoints {
-		// The proxy counts whole failures as incomplete too. The layers are collected one after the other,
-		// so either bound alone could be off by a request that ends meanwhile.
-		failed := e.internalErrors - e.canceledErrors()
-		n := min(minus(e.lacking, failed), e.partial()-e.canceledSuccesses())
-		if n > 0 && !yield(tally.Count{Key: tally.Key{Method: at.method, Route: at.route}, N: float64(n)}) {
-			return
-		}
-	}
 }

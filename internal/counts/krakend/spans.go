@@ -7,12 +7,17 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/binnacle-project/binnacle/internal/counts/conventions"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/route"
+	"github.com/binnacle-project/binnacle/internal/counts/slow"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/counts/usage"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
@@ -29,7 +34,7 @@ const (
 
 // IsAdded reports whether Spans adds an attribute with Binnacle's prefix.
 func IsAdded(name string) bool {
-	return name == reason.Attribute || name == reason.AttributeBackend || name == AttributeClient
+	return slices.Contains([]string{reason.Attribute, reason.AttributeBackend, reason.AttributeSlow, AttributeClient, usage.Attribute}, name)
 }
 
 // A failure is what the spans below some span show.
@@ -41,6 +46,8 @@ type failure struct {
 	status int
 	// isIncomplete says that the proxy has not completed the response.
 	isIncomplete bool
+	// omitted is the AttributeOmitted of the request, if it is served all the same.
+	omitted string
 }
 
 // A memory keeps at least the newest maxRemembered entries.
@@ -72,8 +79,15 @@ type spanID struct {
 // A span ends before its parent, so it arrives in the same export or in an earlier one. Each layer therefore
 // leaves what it knows for the span above it.
 type Spans struct {
-	mu    sync.Mutex // guards what follows
-	below memory[spanID, failure]
+	// UserAttribute is the attribute of a proxy span that names the user, or "".
+	UserAttribute string
+	// History returns that of an endpoint. If it is nil, no endpoint has one.
+	History func(method, route string) History
+
+	mu             sync.Mutex // guards what follows
+	below          memory[spanID, failure]
+	earlierCallers memory[spanID, caller]
+	usual          memory[serviceEndpoint, *slow.Usual]
 	// lastFailed has the backend whose calls have opened a circuit breaker, since no span names it afterwards.
 	lastFailed memory[[3]string, string]
 }
@@ -81,13 +95,14 @@ type Spans struct {
 // A span has the attributes that the translation reads. Its texts point into the request.
 type span struct {
 	*wire.Span
-	stage, address, client, url, err, route, endpoint string
+	stage, address, client, url, err, method, route, endpoint string
+	forwardedFor, user                                        string
 
 	status                          int
 	isComplete, isCanceled, hasPath bool
 }
 
-func read(from *wire.Span) span {
+func read(from *wire.Span, userAttribute string) span {
 	s := span{Span: from}
 	for a := range from.Attrs.All() {
 		switch a.Key {
@@ -95,6 +110,8 @@ func read(from *wire.Span) span {
 			s.stage = a.Value.View()
 		case "krakend.endpoint.route":
 			s.endpoint = a.Value.View()
+		case "http.request.method":
+			s.method = a.Value.View()
 		case "http.route":
 			s.route = a.Value.View()
 		case "http.response.status_code":
@@ -113,6 +130,11 @@ func read(from *wire.Span) span {
 			s.isComplete = a.Value.Bool()
 		case "canceled":
 			s.isCanceled = a.Value.Bool()
+		case AttributeForwardedFor:
+			s.forwardedFor = firstValue(a.Value)
+		}
+		if a.Key == userAttribute && a.Key != "" {
+			s.user = firstValue(a.Value)
 		}
 	}
 	return s
@@ -121,9 +143,11 @@ func read(from *wire.Span) span {
 // A translation is that of one resource.
 type translation struct {
 	*Spans
-	sender string
+	sender, service string
 	// called has the backend of each call by the span above it.
 	called map[[8]byte]string
+	// callers has them by their server spans. Their texts point into the request.
+	callers map[spanID]caller
 }
 
 // Translate edits the spans of a resource that are KrakenD's.
@@ -134,7 +158,7 @@ func (all *Spans) Translate(res *wire.ResourceSpans) {
 			continue
 		}
 		for i := range scope.Spans {
-			switch s := read(&scope.Spans[i]); {
+			switch s := read(&scope.Spans[i], all.UserAttribute); {
 			case s.Kind == int32(ptrace.SpanKindClient):
 				calls = append(calls, s)
 			case s.Kind == int32(ptrace.SpanKindServer):
@@ -151,7 +175,8 @@ func (all *Spans) Translate(res *wire.ResourceSpans) {
 	}
 	res.Edited = true
 	sender, _ := res.Attrs.Get("service.instance.id")
-	t := translation{all, keep(sender.View()), make(map[[8]byte]string, len(calls))}
+	service, _ := res.Attrs.Get("service.name")
+	t := translation{Spans: all, sender: keep(sender.View()), service: keep(service.View()), called: make(map[[8]byte]string, len(calls))}
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	for i := range calls {
@@ -166,6 +191,7 @@ func (all *Spans) Translate(res *wire.ResourceSpans) {
 	for i := range servers {
 		t.server(&servers[i])
 	}
+	t.keepCallers()
 }
 
 func (t *translation) call(s *span) {
@@ -214,6 +240,7 @@ func (t *translation) backend(s *span) {
 }
 
 func (t *translation) proxy(s *span) {
+	t.noteCaller(s)
 	f := t.stage(s)
 	// The error of a merge is a list, which hides from the span that its client has left.
 	if s.isCanceled || strings.HasSuffix(s.err, "context canceled") {
@@ -236,6 +263,8 @@ func (t *translation) stage(s *span) failure {
 		f.status = s.status
 	case s.isCanceled:
 		f.reason = reason.ClientGaveUp
+	case s.err != "" && f.reason == "" && t.omission(s) != "":
+		return failure{omitted: t.omission(s), text: keep(s.err)}
 	case s.err != "" && (f.reason == "" || f.reason == reason.ClientGaveUp):
 		f.reason = cmp.Or(reasonOfError(s.err), reason.Unknown)
 		if strings.HasSuffix(s.err, "EOF") && t.called[s.ID] != "" { // The body was empty or cut off.
@@ -250,6 +279,37 @@ func (t *translation) stage(s *span) failure {
 	return f
 }
 
+// omission returns the AttributeOmitted that the error of a stage stands for, or "".
+func (t *translation) omission(s *span) string {
+	switch {
+	case withoutConditions(s.err) == "":
+		return ByCondition
+	case s.err != errorOfNoHosts:
+		return ""
+	case t.History == nil || t.History(tally.Method(s.method), route.Template(s.route)).IsStatic():
+		return withoutHosts
+	}
+	return ""
+}
+
+// isSlow reports whether a request has taken much longer than usual at its endpoint.
+func (t *translation) isSlow(s *span, isServed bool) bool {
+	if s.route == "" || s.Start == 0 || s.End < s.Start {
+		return false
+	}
+	usual := t.usual.get(serviceEndpoint{t.service, endpoint{s.method, s.route}})
+	if usual == nil {
+		usual = new(slow.Usual)
+		t.usual.put(serviceEndpoint{t.service, endpoint{keep(s.method), keep(s.route)}}, usual)
+	}
+	took := time.Duration(s.End - s.Start)
+	isSlow := usual.IsSlow(took)
+	if isServed {
+		usual.Learn(took, time.Unix(0, int64(s.End)))
+	}
+	return isSlow
+}
+
 // leave keeps a failure for the span above s. Among siblings, the first that was not canceled counts.
 func (t *translation) leave(s *span, f failure) {
 	above := spanID{s.TraceID, s.Parent}
@@ -261,8 +321,13 @@ func (t *translation) leave(s *span, f failure) {
 func (t *translation) server(s *span) {
 	f := t.below.get(spanID{s.TraceID, s.ID})
 	why := reason.OfResponse(s.status, "", s.route != "")
+	if f.omitted != "" && why != "" { // Nothing was left to serve.
+		f = failure{reason: reason.Unknown, text: f.text}
+	}
 	var cause reason.Reason
 	switch {
+	case f.omitted != "" && f.reason == "":
+		f = failure{omitted: f.omitted}
 	case f.reason == reason.ClientGaveUp && (f.isIncomplete || why != ""):
 		why = f.reason
 	case why == "" && f.isIncomplete:
@@ -276,9 +341,14 @@ func (t *translation) server(s *span) {
 		why = ""
 		f = failure{}
 	}
+	who := t.takeCaller(s)
 	added := []wire.Attr{
-		text(AttributeClient, Host(s.client)), text(AttributeCause, string(cause)),
+		text(AttributeClient, cmp.Or(who.client, Host(s.client))), text(usage.Attribute, who.user),
+		text(AttributeCause, string(cause)), text(AttributeOmitted, f.omitted),
 		text(reason.Attribute, string(why)), text(reason.AttributeError, f.text), text(reason.AttributeBackend, f.backend),
+	}
+	if t.isSlow(s, why == "" && s.status < http.StatusBadRequest) {
+		added = append(added, wire.Attr{Key: reason.AttributeSlow, Value: wire.BoolValue(true)})
 	}
 	if path, _, _ := strings.Cut(s.url, "?"); !s.hasPath && strings.HasPrefix(path, "/") {
 		added = append(added, text(conventions.Path.Current(), path))

@@ -3,6 +3,7 @@
 package meaning
 
 import (
+	"bytes"
 	"math"
 	"slices"
 	"strconv"
@@ -129,7 +130,23 @@ func (m Metric) Key(attrs wire.PointAttrs) (k tally.Key) {
 		k = m.conventionalKey(attrs)
 	}
 	k.Method, k.Outcome, k.Status = tally.Method(k.Method), binnacle.OutcomeOf(k.Status, k.ErrorType), min(max(k.Status, 0), 999)
+	if k.Status == 0 && IsOverflow(attrs) { // The outcome is unknown, and so no failure.
+		k.Outcome = binnacle.OK
+	}
 	return k
+}
+
+// IsOverflow reports whether a point is the one in which an SDK counts all that exceeds its limit of series.
+//
+// Source: OpenTelemetry specification, "Metrics SDK", "Cardinality limits".
+func IsOverflow(attrs wire.PointAttrs) bool {
+	const name = "otel.metric.overflow"
+
+	if !bytes.Contains(attrs, []byte(name)) { // This spares most points the reading of their attributes.
+		return false
+	}
+	_, isOverflow := attrs.Get(name)
+	return isOverflow
 }
 
 // HasUnknownOutcomes reports whether a metric of dialect d counts requests whose outcome its sender does not know.

@@ -61,6 +61,9 @@ func KeyOf(l labels.Labels) Key {
 		Derived: l.Has(LabelDerived), Empty: l.Has(LabelEmpty),
 	}
 	k.Outcome = binnacle.OutcomeOf(k.Status, k.ErrorType)
+	if l.Has(LabelOverflow) { // The outcome is unknown, and so no failure.
+		k.Outcome = binnacle.OK
+	}
 	outcome := l.Get(binnacle.LabelOutcome)
 	for o := range binnacle.NumOutcomes {
 		if o.String() == outcome {

@@ -28,6 +28,8 @@ type Store interface {
 	SeenSenders() iter.Seq[Key]
 	SeenKeys(...Signal) iter.Seq[Key]
 	Created() time.Time
+	// FirstExport returns the time of the first stored export of some gateways, or zero.
+	FirstExport(selects func(binnacle.Group, binnacle.NodeID) bool) time.Time
 	Since() time.Time
 	Elsewhere(since, until time.Time) [][2]time.Time
 	Resolution(at time.Time) time.Duration
@@ -150,6 +152,24 @@ func (r Reader) Gaps(since, until time.Time) []Gap {
 		}
 	}
 	return gaps
+}
+
+// FirstExportSlack is how long before the first export a range may begin without lacking anything. That export
+// has the requests since its gateway started.
+const FirstExportSlack = time.Minute
+
+// FirstExport returns when the data of some gateways begins. It is zero if they have none, or if a remote engine or
+// an earlier store may have more.
+func (r Reader) FirstExport(selects func(binnacle.Group, binnacle.NodeID) bool) time.Time {
+	store := r.Store()
+	if _, isRemote := r.Metrics.(Sources); isRemote || store == nil {
+		return time.Time{}
+	}
+	first := store.FirstExport(selects)
+	if first.IsZero() || len(store.Elsewhere(time.Unix(0, 0), first)) > 0 {
+		return time.Time{}
+	}
+	return first
 }
 
 // StoreHas reports whether the store has all traffic of a range.

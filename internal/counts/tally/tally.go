@@ -33,6 +33,8 @@ const (
 	LabelEmpty   = "empty"
 	// LabelLate numbers the further series of a roll-up that have late requests.
 	LabelLate = "late"
+	// LabelOverflow marks the series in which an SDK counts all that exceeds its limit of series.
+	LabelOverflow = "otel_metric_overflow"
 )
 
 // Key says which requests or calls are counted. Fields that do not apply are zero.

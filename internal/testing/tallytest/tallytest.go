@@ -113,6 +113,9 @@ func sumOf(points []point, latency bool) (sum tally.Sum) {
 // SeenSenders implements tally.Store.
 func (s *Store) SeenSenders() iter.Seq[tally.Key] { return s.SeenKeys(tally.Responses) }
 
+// FirstExport implements tally.Store. It does not know.
+func (*Store) FirstExport(func(binnacle.Group, binnacle.NodeID) bool) time.Time { return time.Time{} }
+
 // SeenKeys implements tally.Store.
 func (s *Store) SeenKeys(signals ...tally.Signal) iter.Seq[tally.Key] {
 	s.mu.Lock()

@@ -41,6 +41,8 @@ type Options struct {
 	Addresses *addresses.Book
 	// Identify decides the role and the group of a sender.
 	Identify func(binnacle.Origin, *wire.Resource) (dialect.Role, binnacle.Group)
+	// DropAlias gets an instance ID that only the spans of a gateway have, with their service.
+	DropAlias func(binnacle.NodeID, string)
 	// Idle gets the requests that have resources but no points, instead of the next sink.
 	Idle func(context.Context, binnacle.Origin, *wire.Metrics)
 	// AddGap notes a time whose counts are wrong, because a clock had not been corrected yet.
@@ -122,6 +124,11 @@ func (in *Intake) Sink(next otlp.Sink) otlp.Sink {
 				attrs := &td.Resources[i].Attrs
 				if given, ok := nameOfAddress(o, *attrs); ok {
 					renamed.add(attrs, given, in.names.ofResource(*attrs, given, o.Peer))
+				} else if name := in.countedName(o, &td.Resources[i]); name != "" {
+					stated := meaning.Text(*attrs, attrInstance)
+					in.o.DropAlias(binnacle.NodeID(stated), meaning.Text(*attrs, attrService))
+					id, _ := attrs.Get(attrInstance)
+					renamed.add(attrs, id.View(), name)
 				}
 				in.o.Addresses.NoteSpans(meaning.AddressKey(o, *attrs), o.Peer)
 			}

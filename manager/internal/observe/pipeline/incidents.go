@@ -30,6 +30,7 @@ func (p *Pipeline) OpenIncidents(ctx context.Context, spans jaegerapi.Store, o i
 	o.Requests = func(ctx context.Context, q api.RequestQuery) (api.RequestList, error) {
 		return requests.Find(ctx, spans, q, p.Senders.Groups()...)
 	}
+	o.HasReportedUsers = p.o.UserHeader != ""
 	o.Node = func(id binnacle.NodeID) (incident.Node, bool) {
 		record, ok := p.o.Registry.Record(id)
 		return incident.Node{Name: record.Name, Group: record.Group}, ok

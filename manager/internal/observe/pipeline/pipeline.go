@@ -56,7 +56,9 @@ type Options struct {
 	DiscardsSpans bool
 	// KeepsCredentials turns the masking of spans off.
 	KeepsCredentials bool
-	Grouping         senders.Grouping
+	// UserHeader names the user of a stock KrakenD's request, or is empty.
+	UserHeader string
+	Grouping   senders.Grouping
 
 	// OpenRemote is called when the stores and the senders are open, and before anything is written.
 	OpenRemote func(*Pipeline) (Remote, error)
@@ -147,13 +149,16 @@ func Open(ctx context.Context, o Options) (_ *Pipeline, err error) {
 	}
 
 	p.Intake, err = intake.Open(intake.Options{
-		Path: filepath.Join(o.DataDir, senderNamesFile), Identify: p.Senders.Identify, Idle: p.writeIdle,
+		Path: filepath.Join(o.DataDir, senderNamesFile), Identify: p.Senders.Identify, Idle: p.writeIdle, DropAlias: p.Senders.DropAlias,
 		Addresses: p.Metrics.Traffic().Addresses(), AddGap: p.Metrics.Traffic().AddGap, Damaged: o.Damaged, Log: log,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("open the names of senders: %w", err)
 	}
 	p.closers = append(p.closers, p.Intake.Close)
+	p.stockSpans.UserAttribute = krakend.HeaderAttribute(o.UserHeader)
+	p.stockSpans.History = p.Metrics.History
+	p.recallConditions(ctx)
 	p.disk = newDiskGuard(p)
 	p.connect(remote)
 	return p, nil

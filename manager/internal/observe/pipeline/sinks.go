@@ -14,6 +14,10 @@ func (p *Pipeline) storeMetrics(ctx context.Context, o binnacle.Origin, md *wire
 }
 
 func (p *Pipeline) storeSpans(ctx context.Context, o binnacle.Origin, td *wire.Traces) (otlp.Result, error) {
+	for i := range td.Resources {
+		p.Metrics.Omissions().Observe(&td.Resources[i])
+		p.Metrics.Hosts().Observe(&td.Resources[i])
+	}
 	if p.o.DiscardsSpans {
 		return otlp.Result{}, nil
 	}

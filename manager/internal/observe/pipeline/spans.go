@@ -18,22 +18,48 @@ func (p *Pipeline) receiveSpans(ctx context.Context, o binnacle.Origin, td *wire
 	for i := range td.Resources {
 		res := &td.Resources[i]
 		if !p.o.KeepsCredentials {
-			maskCredentials(res)
+			maskCredentials(res, p.stockSpans.UserAttribute)
 		}
 		p.stockSpans.Translate(res)
+		maskUser(res, p.stockSpans.UserAttribute)
 	}
 	return p.o.Replication.WriteTraces(ctx, o, td)
 }
 
-// maskCredentials masks the spans of all but Binnacle's gateways, which do that themselves.
-func maskCredentials(res *wire.ResourceSpans) {
+// maskCredentials masks the spans of all but Binnacle's gateways, which do that themselves. It leaves the attribute
+// with the user to maskUser.
+func maskCredentials(res *wire.ResourceSpans, userAttribute string) {
+	mask := func(a wire.Attr) (string, bool) {
+		if a.Key == userAttribute {
+			return "", false
+		}
+		return masked(a)
+	}
 	for _, scope := range res.Scopes {
 		if dialect.OfScope(scope.Name) == dialect.Binnacle {
 			continue
 		}
 		for i := range scope.Spans {
 			s := &scope.Spans[i]
-			if mayHaveCredentials(s.Attrs) && s.ReplaceAttrs(masked) {
+			if mayHaveCredentials(s.Attrs) && s.ReplaceAttrs(mask) {
+				res.Edited = true
+			}
+		}
+	}
+}
+
+// maskUser masks the attribute of the header that names the user, which may be "". The name then stands only on the
+// span of the request, where the rights to consumers and erasures apply even after the header has changed.
+func maskUser(res *wire.ResourceSpans, attribute string) {
+	if attribute == "" {
+		return
+	}
+	key := []byte(attribute)
+	mask := func(a wire.Attr) (string, bool) { return redact.Redacted, a.Key == attribute }
+	for _, scope := range res.Scopes {
+		for i := range scope.Spans {
+			s := &scope.Spans[i]
+			if bytes.Contains(s.Attrs, key) && s.ReplaceAttrs(mask) {
 				res.Edited = true
 			}
 		}

@@ -41,8 +41,9 @@ func edited(t *testing.T, spans *krakend.Spans, body []byte) []byte {
 		return nil
 	}
 	for i := range batch.Resources {
-		maskCredentials(&batch.Resources[i])
+		maskCredentials(&batch.Resources[i], spans.UserAttribute)
 		spans.Translate(&batch.Resources[i])
+		maskUser(&batch.Resources[i], spans.UserAttribute)
 	}
 	encoded, _ := batch.AppendRequest(nil)
 	if err := again.Read(encoded, spanLimits); err != nil || again.Spans() != batch.Spans() {
@@ -82,8 +83,54 @@ func TestEditedSpansAreEncodedAcrossExports(t *testing.T) {
 	}
 }
 
+// serverAttributes plays a proxy span and then its server span, and returns the attributes of the latter.
+func serverAttributes(t *testing.T, spans *krakend.Spans, proxy map[string]any, status int) map[string]any {
+	proxy["krakend.stage"] = "proxy"
+	if stage := edited(t, spans, stockSpan(t, 2, ptrace.SpanKindInternal, proxy)); bytes.Contains(stage, []byte("alice")) {
+		t.Errorf("the user is left in %q", stage)
+	}
+	request := map[string]any{"http.route": "/home", "http.response.status_code": status, "client.address": "10.0.0.2:4000"}
+	td, err := new(ptrace.ProtoUnmarshaler).UnmarshalTraces(edited(t, spans, stockSpan(t, 1, ptrace.SpanKindServer, request)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return td.ResourceSpans().At(0).ScopeSpans().At(0).Spans().At(0).Attributes().AsRaw()
+}
+
+func TestProxySpansTellTheirRequests(t *testing.T) {
+	const condition = "request aborted by evaluator #0"
+	header := func(value string) []any { return []any{value} }
+	for _, c := range []struct {
+		name   string
+		proxy  map[string]any
+		status int
+		want   map[string]any
+	}{
+		{
+			"a caller", map[string]any{"complete": true, krakend.AttributeForwardedFor: header("::ffff:192.0.2.7"), "http.request.header.x-auth-user": header("alice")}, 200,
+			map[string]any{krakend.AttributeClient: "192.0.2.7", "binnacle.consumer": "alice"},
+		},
+		{"no address", map[string]any{"complete": true, krakend.AttributeForwardedFor: header("<b>")}, 200, map[string]any{krakend.AttributeClient: "10.0.0.2"}},
+		{"static data", map[string]any{"error": "no hosts available"}, 200, map[string]any{reason.Attribute: nil}},
+		{"no hosts and no data", map[string]any{"error": "no hosts available"}, 500, map[string]any{reason.AttributeError: "no hosts available"}},
+		{"two conditions", map[string]any{"error": condition + "\n" + condition}, 200, map[string]any{reason.Attribute: nil, krakend.AttributeOmitted: krakend.ByCondition}},
+		{"a condition and a breaker", map[string]any{"error": condition + "\ncircuit breaker is open"}, 200, map[string]any{krakend.AttributeCause: "breaker_open"}},
+		{"a condition leaves nothing", map[string]any{"error": condition}, 500, map[string]any{reason.Attribute: "unknown", krakend.AttributeOmitted: nil}},
+	} {
+		got := serverAttributes(t, &krakend.Spans{UserAttribute: krakend.HeaderAttribute("X-Auth-User")}, c.proxy, c.status)
+		for key, want := range c.want {
+			if got[key] != want {
+				t.Errorf("%s: got %s=%v; want %v", c.name, key, got[key], want)
+			}
+		}
+	}
+}
+
 func FuzzEditedSpans(f *testing.F) {
 	f.Add(stockSpan(f, 1, ptrace.SpanKindServer, failedRequest))
 	f.Add(stockSpan(f, 3, ptrace.SpanKindClient, map[string]any{"server.address": "pay:80", "http.response.status_code": 502}))
-	f.Fuzz(func(t *testing.T, body []byte) { edited(t, new(krakend.Spans), body) })
+	f.Add(stockSpan(f, 2, ptrace.SpanKindInternal, map[string]any{"krakend.stage": "proxy", krakend.AttributeForwardedFor: []any{"::1"}, "http.request.header.x-user": []any{"a"}}))
+	f.Fuzz(func(t *testing.T, body []byte) {
+		edited(t, &krakend.Spans{UserAttribute: krakend.HeaderAttribute("X-User")}, body)
+	})
 }

@@ -26,7 +26,7 @@ func (f *finder) groupOf(service, environment string, isGateway bool) binnacle.G
 func (f *finder) servicesOf(g binnacle.Group) (services []string) {
 	for _, d := range f.declared {
 		isSelected := g == d.Group || (g == "" && d.Position != api.PositionDerived) // A search among all finds the others anyway.
-		if isSelected && f.filter.Group.Has(d.Group) {
+		if isSelected && f.filter.Group.Has(d.Group) && !slices.Contains(services, d.Service) {
 			services = append(services, d.Service)
 		}
 	}

@@ -52,7 +52,7 @@ func Find(ctx context.Context, store jaegerapi.Store, q api.RequestQuery, declar
 		f.warn(jaegerapi.NotKept)
 	}
 	if len(f.found.Items) == 0 && q.Slow {
-		f.warn("Only Binnacle's gateway marks requests as slow. For other gateways, search by a minimum duration.")
+		f.warn("A request is slow if it takes three times as long as usual at its endpoint, at a node or a stock KrakenD. For other requests, search by a minimum duration.")
 	}
 	for _, why := range f.filter.Reason.Only {
 		if len(f.found.Items) == 0 && !slices.Contains(reason.All, why.Describe()) {

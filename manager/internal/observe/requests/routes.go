@@ -20,6 +20,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/filters"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/grouptraces"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
 	"github.com/binnacle-project/binnacle/telemetry/traces/jaegerapi"
 )
 
@@ -28,6 +29,12 @@ type API struct {
 	TraceStore   jaegerapi.Store
 	Declarations func() []api.Declaration
 	Catalog      *filters.Catalog
+	// UserHeader is the header that names the users of stock gateways, or "".
+	UserHeader string
+	// Fleet returns the gateways. It may be nil.
+	Fleet func() senders.Fleet
+	// Retention is how long the trace store keeps spans, or 0 if that is not known.
+	Retention time.Duration
 }
 
 var params = append([]spec.Param{
@@ -53,41 +60,105 @@ func (a API) Feature() feature.Feature {
 		Details: "The default range is the last hour, or unlimited with trace_id or request_id.",
 		Params:  params,
 		Handler: feature.OK(a.listRequests),
+	}, {
+		Pattern: "GET /v1/requests/summary", Role: access.Operator, Right: access.RightTracesRead, Scope: feature.AnyGroup,
+		ID: "summarizeRequests", Tag: "traffic", Summary: "Get the clients, consumers and durations of the requests in the trace store", Command: "requests --summary",
+		Details: "It reads the newest 10,000 requests that GET /v1/requests would find. The limit bounds each list of callers.",
+		Params:  params,
+		Handler: feature.OK(a.summarizeRequests),
 	}}}
+}
+
+// A question is what a call asks, as far as its caller may know.
+type question struct {
+	api.RequestQuery
+	typed   filters.Typed
+	notices []api.QueryNotice
+	find    search
+	// hasStock says that it selects stock gateways, whose spans the caller may read.
+	hasStock bool
+	// warnings say what the range lacks.
+	warnings []string
+}
+
+// answer reads the question of a call, and gives it to respond.
+func answer[T any](a API, r *http.Request, respond func(context.Context, question) (T, error)) (none T, _ error) {
+	query, err := requestQueryOf(r)
+	if err != nil {
+		return none, err
+	}
+	typed, err := filters.Read(r, params)
+	if err != nil {
+		return none, err
+	}
+	q := question{RequestQuery: query, typed: typed, notices: typed.Notices}
+	q.Filters = typed.Encoded
+	result, err := feature.Search(r, func(ctx context.Context) (T, error) {
+		p := feature.Caller(ctx)
+		if p.Role >= access.Viewer { // The right to read traces does not include the names in the traffic.
+			q.Filters, q.notices = a.Catalog.Resolve(ctx, typed, q.Since, q.Until)
+		}
+		if r.URL.Query().Get("since") != "" {
+			q.warnings = a.explainRange(q.Since, &typed.Filter)
+		}
+		if !p.May(access.Operator, access.RightTracesRead) || typed.Consumer.Narrows() && !feature.SeesConsumers(p) && len(p.Groups()) > 0 {
+			q.find = func(ctx context.Context, query api.RequestQuery) (api.RequestList, error) {
+				return a.findInGroups(ctx, query, p.Groups(), typed.Group.Only)
+			}
+			return respond(ctx, q)
+		}
+		if !feature.SeesConsumers(p) {
+			ctx = consumers.WithoutNames(ctx)
+			if typed.Consumer.Narrows() {
+				return none, httpkit.Fail(http.StatusForbidden, "%v", consumers.ErrHidden)
+			}
+		}
+		q.hasStock = a.selectsStock(&typed.Filter)
+		q.find = func(ctx context.Context, query api.RequestQuery) (api.RequestList, error) {
+			return Find(ctx, a.TraceStore, query, a.Declarations()...)
+		}
+		return respond(ctx, q)
+	})
+	if err != nil {
+		return none, feature.SearchProblem(err, ErrQuery)
+	}
+	return result, nil
 }
 
 // listRequests searches the traces that the caller may read.
 func (a API) listRequests(r *http.Request) (api.RequestList, error) {
-	q, err := requestQueryOf(r)
-	if err != nil {
-		return api.RequestList{}, err
-	}
-	typed, err := filters.Read(r, params)
-	if err != nil {
-		return api.RequestList{}, err
-	}
-	notices := typed.Notices
-	q.Filters = typed.Encoded
-	list, err := feature.Search(r, func(ctx context.Context) (api.RequestList, error) {
-		p := feature.Caller(ctx)
-		if p.Role >= access.Viewer { // The right to read traces does not include the names in the traffic.
-			q.Filters, notices = a.Catalog.Resolve(ctx, typed, q.Since, q.Until)
+	return answer(a, r, func(ctx context.Context, q question) (api.RequestList, error) {
+		list, err := q.find(ctx, q.RequestQuery)
+		if err != nil {
+			return list, err
 		}
-		if !p.May(access.Operator, access.RightTracesRead) || typed.Consumer.Narrows() && !feature.SeesConsumers(p) && len(p.Groups()) > 0 {
-			return a.findInGroups(ctx, q, p.Groups(), typed.Group.Only)
-		} else if !feature.SeesConsumers(p) {
-			ctx = consumers.WithoutNames(ctx)
-			if typed.Consumer.Narrows() {
-				return api.RequestList{}, httpkit.Fail(http.StatusForbidden, "%v", consumers.ErrHidden)
-			}
-		}
-		return Find(ctx, a.TraceStore, q, a.Declarations()...)
+		lacks, err := a.explainLack(ctx, q, need{client: q.Client != "", user: q.typed.Consumer.Only != nil})
+		list.Warnings = slices.Concat(list.Warnings, q.warnings, lacks)
+		list.Notices = q.noticesBeside(list.Items)
+		return list, err
 	})
-	if err != nil {
-		return api.RequestList{}, feature.SearchProblem(err, ErrQuery)
-	}
-	list.Notices = slices.DeleteFunc(notices, func(n api.QueryNotice) bool { return isRefuted(n, typed, list.Items) })
-	return list, nil
+}
+
+// summarizeRequests sums up the traces that the caller may read.
+func (a API) summarizeRequests(r *http.Request) (api.RequestSummary, error) {
+	return answer(a, r, func(ctx context.Context, q question) (api.RequestSummary, error) {
+		s, err := summarize(ctx, q.find, q.RequestQuery)
+		if err != nil {
+			return s, err
+		}
+		lacks, err := a.explainLack(ctx, q, need{client: true, user: feature.SeesConsumers(feature.Caller(ctx))})
+		s.Warnings = slices.Concat(s.Warnings, q.warnings, lacks)
+		s.Notices = q.noticesBeside(nil)
+		return s, err
+	})
+}
+
+// noticesBeside returns the notices that still hold after some requests were found.
+func (q question) noticesBeside(found []api.KeptRequest) []api.QueryNotice {
+	return slices.DeleteFunc(q.notices, func(n api.QueryNotice) bool {
+		mayBeReported := q.hasStock && n.Parameter == filter.Consumer // No list has the users of stock gateways.
+		return mayBeReported || isRefuted(n, q.typed, found)
+	})
 }
 
 // findInGroups searches only the groups that the caller operates, and says so if the query has asked for more.

@@ -2,6 +2,8 @@ package requests
 
 import (
 	"cmp"
+	"net/http"
+	"slices"
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/ptrace"
@@ -138,6 +140,8 @@ func requestOf(s span, group binnacle.Group, below []span) request {
 	r.countedAs = reason.Reason(r.Reason)
 	if s.dialect == dialect.KrakenD {
 		r.Client = cmp.Or(s.attr(krakend.AttributeClient), r.Client)
+		r.ClientIsPeer = !slices.ContainsFunc(below, span.hasClient)
+		r.ConsumerIsReported = r.Consumer != ""
 		r.Cause = s.attr(krakend.AttributeCause)
 		r.countedAs = krakend.CountedAs(r.countedAs)
 		if r.countedAs == reason.ClientGaveUp {
@@ -145,12 +149,38 @@ func requestOf(s span, group binnacle.Group, below []span) request {
 		}
 	}
 	r.calls = calls
+	r.BackendStatus = r.backendStatus()
 	r.Kind = string(kindOf(reason.Reason(r.Reason)))
 	r.Result = string(resultOf(reason.Reason(r.Reason), r.Status))
 	if r.Reason != "" {
 		r.ReasonText = reason.Reason(r.Reason).Describe().Text
 	}
 	return r
+}
+
+// hasClient reports whether a span of a stock KrakenD has the client that its router found.
+func (s span) hasClient() bool {
+	_, hasHeader := s.Attributes().Get(krakend.AttributeForwardedFor)
+	return hasHeader && s.attr("krakend.stage") == "proxy"
+}
+
+// backendStatus returns KeptRequest.BackendStatus.
+func (r *request) backendStatus() int {
+	if reason.Reason(cmp.Or(r.Cause, r.Reason)) != reason.BackendStatus && r.Reason != string(reason.Incomplete) {
+		return 0
+	}
+	found := 0
+	for _, call := range r.calls {
+		status, _ := conventions.OutcomeOf(call.Attributes())
+		isBlamed := call.backend() == r.Backend || (r.service != "" && r.service == r.Backend)
+		if isBlamed && status != http.StatusOK { // A gateway that decodes the response also fails on a 204 or a redirect.
+			found = max(found, status)
+		}
+	}
+	if found == r.Status {
+		return 0
+	}
+	return found
 }
 
 // derive infers the reason of a request from its status and its failed calls.

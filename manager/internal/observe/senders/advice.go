@@ -39,7 +39,7 @@ func (one *sender) advice(role dialect.Role) string {
 	case one.isCounted(role) && one.hasUnknownOutcomes:
 		return adviceGRPC
 	case one.isCounted(role):
-		return ""
+		return one.stockAdvice()
 	case product != "":
 		return "It has sent no metrics yet, and traffic is counted from those. Check that it exports them."
 	}

@@ -27,9 +27,9 @@ type arrival struct {
 	dialect                                  *dialect.Dialect
 	durations, isScraped, hasUnknownOutcomes bool
 	layers                                   layers
-	// isIdle says that it has no points. requests is its histogram of those, or nil.
-	isIdle   bool
-	requests *wire.Metric
+	// isIdle says that it has no points. requests and calls are its histograms of those, or nil.
+	isIdle          bool
+	requests, calls *wire.Metric
 }
 
 // WriteMetrics implements otlp.Sink.
@@ -45,6 +45,9 @@ func (s *Service) WriteMetrics(_ context.Context, o binnacle.Origin, m *wire.Met
 			if layerOf(m.Name) == serverLayer {
 				a.durations = true
 				a.requests = m
+			}
+			if layerOf(m.Name) == callLayer {
+				a.calls = m
 			}
 			a.isScraped = a.isScraped || (d == dialect.Conventions && strings.HasPrefix(m.Name, "traefik_"))
 			a.hasUnknownOutcomes = a.hasUnknownOutcomes || meaning.HasUnknownOutcomes(m, d)
@@ -107,12 +110,19 @@ func (s *Service) arrived(o binnacle.Origin, attrs wire.Attrs, a arrival) {
 	if o.Managed {
 		s.groups.ofNodes[o.Group] = true
 	} else {
-		one.environment = meaning.Text(attrs, dialect.EnvironmentAttributes...)
+		one.noteEnvironment(attrs, a.signal)
 	}
 	if a.isIdle && !o.Managed && s.isGatewayServiceLocked(id.service) {
 		one.dialect = one.dialect.Or(idleGateway)
 	}
-	one.isResumed = false
+	if a.requests != nil && !o.Managed {
+		one.hasOverflow = hasOverflow(a.requests)
+	}
+	if a.calls != nil && a.dialect == dialect.KrakenD {
+		one.lacksBackends = lacksBackends(a.calls)
+	}
+	// The group of a gateway from before the start holds until its metrics show their environment.
+	one.isResumed = one.isResumed && a.signal != metrics
 	one.noteLayers(a)
 	one.durations = one.durations || a.durations
 	one.isScraped = one.isScraped || a.isScraped

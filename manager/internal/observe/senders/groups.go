@@ -236,7 +236,7 @@ func (s *Service) Groups() []api.Declaration {
 			list = append(list, api.Declaration{Service: d.Service, Environment: d.Environment, Group: group, Position: api.PositionDerived})
 		}
 	}
-	return list
+	return append(list, s.tracedGroupsLocked()...)
 }
 
 // UnnamedService returns what the gateways of the empty group are called, or "" if they are not of one service.

@@ -16,7 +16,7 @@ type API struct {
 // Feature declares the routes and the loop.
 func (a API) Feature() feature.Feature {
 	target := feature.Target{Kind: "service", Wildcard: "service", Description: "The service.name of some senders."}
-	return feature.Feature{Name: "senders", Run: a.Senders.Run, Attention: a.Senders.sharedGroupTroubles, Routes: []feature.Route{{
+	return feature.Feature{Name: "senders", Run: a.Senders.Run, Attention: a.attention, Routes: []feature.Route{{
 		Pattern: "GET /v1/senders", Role: access.Viewer,
 		ID: "listSenders", Tag: "nodes", Summary: "List who sends telemetry, and who was refused", Command: "senders",
 		Handler: feature.OK(a.listSenders),
@@ -29,6 +29,10 @@ func (a API) Feature() feature.Feature {
 		ID: "undeclareGateway", Tag: "nodes", Summary: "Stop counting a service as a gateway", Command: "senders undeclare SERVICE",
 		Handler: feature.Done(a.undeclareGateway),
 	}}}
+}
+
+func (a API) attention(nodes []api.Node) []api.Trouble {
+	return append(a.Senders.sharedGroupTroubles(nodes), a.Senders.stockTroubles()...)
 }
 
 func (a API) listSenders(*http.Request) (api.SenderList, error) { return a.Senders.List(), nil }

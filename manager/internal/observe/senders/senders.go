@@ -87,7 +87,12 @@ type sender struct {
 	signals    map[string]time.Time
 	// first is zero for a sender from before the start.
 	first, last time.Time
-	environment string
+	// environment is that of its metrics, and version that of its spans.
+	environment, version string
+	// traced has when its spans last named each environment. Processes at one address can share a sender's spans.
+	traced map[string]time.Time
+	// hasOverflow and lacksBackends describe its last histograms of requests and of calls; see stock.go.
+	hasOverflow, lacksBackends bool
 	// layers has the metrics of KrakenD that it has sent.
 	layers layers
 	// durations is true once it has sent a histogram of requests.
@@ -96,7 +101,7 @@ type sender struct {
 	isScraped bool
 	// hasUnknownOutcomes is true once it has reported requests without their outcome.
 	hasUnknownOutcomes bool
-	// isResumed says that it has not exported since the start. formerGroup is then its group.
+	// isResumed says that it has not exported metrics since the start. formerGroup is then its group.
 	isResumed   bool
 	formerGroup binnacle.Group
 	// sourceKey is the key of the source for which a gateway last reported.
@@ -198,7 +203,7 @@ func (s *Service) Counts() *api.SenderCounts {
 	return counts
 }
 
-func (s *Service) describeLocked(id senderID, one *sender) api.Sender {
+func (s *Service) roleLocked(id senderID, one *sender) (dialect.Role, binnacle.Group) {
 	role, group := dialect.Declared(s.groupLocked).RoleOf(one.origin, id.service, one.dialect)
 	switch {
 	case role != dialect.Gateway || group != "":
@@ -207,6 +212,11 @@ func (s *Service) describeLocked(id senderID, one *sender) api.Sender {
 	default:
 		group = s.derivedGroupLocked(deployment{id.service, one.environment})
 	}
+	return role, group
+}
+
+func (s *Service) describeLocked(id senderID, one *sender) api.Sender {
+	role, group := s.roleLocked(id, one)
 	item := api.Sender{
 		Environment: one.environment,
 		ID:          id.instance, Name: string(id.instance), Service: id.service, Product: one.dialect.Product, Role: string(role), Group: group,

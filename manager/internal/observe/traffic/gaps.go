@@ -17,6 +17,9 @@ func (r Reader) addGaps(list *api.TrafficList, reader tally.Reader, asked *tally
 	if !r.forCaller {
 		return
 	}
+	if first := reader.FirstExport(asked.Selects); first.Sub(list.Since) > tally.FirstExportSlack {
+		list.DataSince = first.UTC()
+	}
 	var all []api.UsageGap
 	if !list.IncompleteSince.IsZero() {
 		all = append(all, api.UsageGap{Since: list.IncompleteSince, Until: list.Until, Cause: api.GapLate, Group: asked.Group.Single()})

@@ -18,6 +18,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/filters"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
 )
 
 // API serves the traffic tables.
@@ -28,6 +29,8 @@ type API struct {
 	Services func() map[binnacle.NodeID]bool
 	// ServiceAt returns the name of a backend, or "".
 	ServiceAt func(binnacle.BackendID) string
+	// Fleet returns the gateways. It may be nil.
+	Fleet func() senders.Fleet
 }
 
 var selectingParams = append([]spec.Param{
@@ -126,8 +129,12 @@ func search[T any](a API, r *http.Request, params []spec.Param, read func(Reader
 	}
 	reader.services = a.Services()
 	reader.forCaller = true
+	if a.Fleet != nil {
+		reader.fleet = a.Fleet()
+	}
 	result, err = feature.Search(r, func(ctx context.Context) (T, error) {
 		q.Filters, notices = a.Catalog.Resolve(ctx, typed, q.Since, q.Until)
+		notices = reader.withTracedNotices(notices, q)
 		return read(reader, ctx, q)
 	})
 	if err != nil {

@@ -20,6 +20,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
 	"github.com/binnacle-project/binnacle/telemetry/metrics"
 )
 
@@ -55,6 +56,7 @@ type Reader struct {
 	NodeName func(binnacle.NodeID) string
 
 	services       map[binnacle.NodeID]bool // see API.Services
+	fleet          senders.Fleet
 	hidesConsumers bool
 	// forCaller is set for the API. The manager's own readers get no lasting gaps, for which they would wait in
 	// vain, and their ranges are widened, so that they cover all of an incident.
@@ -172,9 +174,11 @@ func (r Reader) readRequests(ctx context.Context, q api.TrafficQuery, asked tall
 			note(&list, noSplit)
 		}
 	}
+	ranges := newRanger(r.fleet, &asked)
 	for i, t := range steps {
 		for k, counted := range t.Rows {
 			row := rowOf(k, counted, asked.Calls, edges[i+1].Sub(edges[i]))
+			ranges.setRanges(&row, counted)
 			row.Split = splits[k]
 			row.Rest = k == restKey
 			if q.Step != 0 {
@@ -197,7 +201,9 @@ func (r Reader) readRequests(ctx context.Context, q api.TrafficQuery, asked tall
 		list.IncompleteSince = earliest(cmp.Or(list.IncompleteSince, since), since)
 	}
 	if q.Step != 0 && asked.By == 0 {
-		list.Total = new(rowOf(tally.Key{}, tally.Total(steps), asked.Calls, list.Until.Sub(list.Since)))
+		total := tally.Total(steps)
+		list.Total = new(rowOf(tally.Key{}, total, asked.Calls, list.Until.Sub(list.Since)))
+		ranges.setRanges(list.Total, total)
 	}
 	if err == nil && q.Idle {
 		asked.Since = list.Since

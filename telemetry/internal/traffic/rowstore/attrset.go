@@ -168,6 +168,8 @@ type attrSets struct {
 	byName     map[string][]*AttrSet
 	// calls has the backends that each route has called.
 	calls map[call]bool
+	// ofHistory has those that make the krakend.History of each route.
+	ofHistory map[string][]*AttrSet
 }
 
 type call struct {
@@ -178,7 +180,7 @@ type call struct {
 var identitySeed = maphash.MakeSeed()
 
 func newAttrSets(next uint32) attrSets {
-	return attrSets{make([]*AttrSet, max(next, heartbeatID+1)), map[uint64]*AttrSet{}, map[string][]*AttrSet{}, map[call]bool{}}
+	return attrSets{make([]*AttrSet, max(next, heartbeatID+1)), map[uint64]*AttrSet{}, map[string][]*AttrSet{}, map[call]bool{}, map[string][]*AttrSet{}}
 }
 
 func (all *attrSets) find(s *AttrSet) *AttrSet {
@@ -206,6 +208,9 @@ func (all *attrSets) add(s *AttrSet) {
 	all.byName[s.Name()] = append(all.byName[s.Name()], s)
 	if s.Signal <= tally.Calls && s.Key.Backend != "" && s.Key.Route != "" {
 		all.calls[call{s.Key.Backend, s.Key.Route}] = true
+	}
+	if route := krakend.RouteOfHistory(s.Signal, s.Labels, s.stage); route != "" {
+		all.ofHistory[route] = append(all.ofHistory[route], s)
 	}
 }
 

@@ -21,6 +21,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/addresses"
+	"github.com/binnacle-project/binnacle/internal/counts/krakend"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/storage/pebbledir"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
@@ -57,6 +58,9 @@ type Options struct {
 
 	// Rollups may be nil if nobody reads roll-ups.
 	Rollups RollupSource
+	// Omissions and Hosts have what the spans of stock gateways show. They may be nil.
+	Omissions *krakend.Omissions
+	Hosts     *krakend.Hosts
 
 	Damaged damage.Reporter
 	Log     *slog.Logger

@@ -44,9 +44,11 @@ type process struct {
 
 // live is the part of a process that is not stored, because its rows add up to it.
 type live struct {
-	metrics   map[family]*metric
-	heard     int64 // by the manager's clock, as is waiting
-	waiting   int64 // when a gap last opened or shrank
+	metrics map[family]*metric
+	heard   int64 // by the manager's clock, as is waiting
+	waiting int64 // when a gap last opened or shrank
+	// service is the Export.ServiceName of its last export. Pending increases are counted without an export.
+	service   string
 	inherited map[uint64]Inherited
 	pending   pendingCache
 	// unstored has the pending increases of split exports while the disk is full.

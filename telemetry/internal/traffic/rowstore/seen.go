@@ -3,8 +3,11 @@ package rowstore
 import (
 	"iter"
 	"maps"
+	"math"
 	"slices"
+	"time"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 )
 
@@ -19,6 +22,23 @@ func (db *DB) SeenSenders() iter.Seq[tally.Key] {
 			}
 		}
 	}
+}
+
+// FirstExport implements tally.Store.
+func (db *DB) FirstExport(selects func(binnacle.Group, binnacle.NodeID) bool) time.Time {
+	kept := db.Since()
+	db.mu.Lock()
+	defer db.mu.Unlock()
+	first := int64(math.MaxInt64)
+	for _, p := range db.processes {
+		if p != nil && !p.isService() && !p.isAggregate() && selects(p.Group, p.Node) {
+			first = min(first, p.oldest)
+		}
+	}
+	if first == math.MaxInt64 {
+		return time.Time{}
+	}
+	return time.UnixMilli(max(first, kept.UnixMilli()))
 }
 
 // SeenKeys implements tally.Store.

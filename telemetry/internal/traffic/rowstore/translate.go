@@ -1,6 +1,11 @@
 package rowstore
 
 import (
+	"cmp"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+
 	"github.com/binnacle-project/binnacle/internal/counts/krakend"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic"
@@ -29,9 +34,6 @@ func (w *Writer) newIncreases(yield func(int, *AttrSet) bool) {
 }
 
 func (w *Writer) needsTranslation() bool {
-	if !w.p.isKrakenD() {
-		return false
-	}
 	for _, s := range w.newIncreases {
 		if krakend.NeedsTranslation(s.Signal, s.Key.Status, s.stage) {
 			return true
@@ -40,7 +42,26 @@ func (w *Writer) needsTranslation() bool {
 	return false
 }
 
+// addHosts gives the calls of an old version the hosts that its spans have named.
+func (w *Writer) addHosts() {
+	for i, s := range w.newIncreases {
+		if !krakend.LacksHost(s.Signal, &s.Key) || w.rows[i].Count == 0 {
+			continue
+		}
+		meaning := s.Meaning
+		meaning.Key.Backend = w.db.o.Hosts.Of(w.p.service, s.Labels)
+		if meaning.Key.Backend != "" {
+			w.moveToTwin(i, s, meaning, w.rows[i].Count)
+		}
+	}
+}
+
 func (w *Writer) translate() {
+	if !w.p.isKrakenD() {
+		return
+	}
+	w.p.service = cmp.Or(w.ServiceName, w.p.service, w.p.Labels.Get(binnacle.LabelJob))
+	w.addHosts()
 	if !w.needsTranslation() {
 		return
 	}
@@ -57,9 +78,33 @@ func (w *Writer) translate() {
 			w.moveToTwin(i, s, Meaning{Signal: signal, Key: key}, n)
 		}
 	}
-	for c := range w.layers.Incomplete {
+	for c := range w.layers.Incomplete(w.knownOf) {
 		w.report.Add(tally.Incomplete, c)
 	}
+}
+
+// knownOf returns what earlier exports and the spans show of an endpoint.
+func (w *Writer) knownOf(method, route string) (krakend.History, krakend.Evidence) {
+	// The times of spans are not corrected.
+	since := time.UnixMilli(min(w.from, w.Time) - w.p.shift)
+	until := time.UnixMilli(w.Time - w.p.shift)
+	return w.db.historyLocked(method, route, w.Time), w.db.o.Omissions.Of(w.p.service, method, route, since, until)
+}
+
+// History returns what the series of stock gateways have shown of an endpoint.
+func (db *DB) History(method, route string) krakend.History {
+	db.mu.Lock()
+	defer db.mu.Unlock()
+	return db.historyLocked(method, route, time.Now().UnixMilli())
+}
+
+func (db *DB) historyLocked(method, route string, now int64) (h krakend.History) {
+	for _, s := range db.attrSets.ofHistory[route] {
+		if now-(s.usedOn+traffic.Day) < krakend.HistoryLength.Milliseconds() {
+			h.Add(method, krakend.Increase{Signal: s.Signal, Key: &s.Key, Series: s.Labels, Stage: s.stage})
+		}
+	}
+	return h
 }
 
 // moveToTwin gives n of a row's requests another meaning. Their durations are a fair share of the row's.
