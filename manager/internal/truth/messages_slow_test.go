@@ -70,6 +70,30 @@ func TestMessageRegressions(t *testing.T) {
 			2095, teamSetup{replicas: 2, period: 30 * sec, rate: 3, usual: passedOn, warmUp: 1134 * sec, restart: 636 * sec, downtime: 28 * sec},
 			clientsLeave{263 * sec, wrongPath},
 		},
+		"the calls of usual 404s fall into other steps than their responses": {
+			10137, teamSetup{replicas: 1, period: 30 * sec, rate: 0.2, usual: turnedInto500, warmUp: 989 * sec, restart: 429 * sec, downtime: 39 * sec},
+			quickDeploys{129 * sec},
+		},
+		"a partial outage begins with calm steps": {
+			10299, teamSetup{replicas: 1, period: 30 * sec, rate: 0.7, warmUp: 939 * sec, restart: 92 * sec, downtime: 36 * sec},
+			outage{"cart", 267 * sec, 0.35, []response{unavailable}},
+		},
+		"a wrong path beside usual 404s lasts until its clients leave": {
+			10207, teamSetup{replicas: 1, period: 30 * sec, rate: 0.7, usual: passedOn, warmUp: 1104 * sec},
+			clientsLeave{293 * sec, wrongPath},
+		},
+		"a rule sees only the tail of an outage after a restart": {
+			20106, teamSetup{replicas: 2, period: 10 * sec, rate: 0.2, warmUp: 751 * sec, restart: 824 * sec, downtime: 29 * sec},
+			returningOutage{213 * sec, 285 * sec},
+		},
+		"one export has the reason of the rarer cause": {
+			20090, teamSetup{replicas: 1, period: 30 * sec, rate: 3, usual: passedOn, warmUp: 724 * sec},
+			outage{"cart", 261 * sec, 1, []response{unavailable, refused, refused}},
+		},
+		"the manager restarts after the clients of an outage have left": {
+			30151, teamSetup{replicas: 2, period: 10 * sec, rate: 10, usual: turnedInto500, warmUp: 1126 * sec, restart: 570 * sec, downtime: 29 * sec},
+			clientsLeave{336 * sec, refused},
+		},
 		"a fixed rule is quicker than the detector": {
 			3123, teamSetup{replicas: 2, period: 30 * sec, rate: 0.2, warmUp: 1176 * sec},
 			outage{"cart", 641 * sec, 0.35, []response{unavailable}},

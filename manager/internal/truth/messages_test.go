@@ -239,7 +239,15 @@ func (r *reading) checkTimes(l line, harms []harm) {
 	if m[2] != "" && !isWithin(m[2], last.until) {
 		r.untrue(l, "has another end than %v", last.period)
 	}
-	length, err := time.ParseDuration(claimedLength.FindStringSubmatch(l.text)[1])
+	lasted := claimedLength.FindStringSubmatch(l.text)
+	if l.has("A warning has outlasted it") { // The incident goes on, so it has no length or count yet.
+		return
+	}
+	if lasted == nil {
+		r.untrue(l, "has no length")
+		return
+	}
+	length, err := time.ParseDuration(lasted[1])
 	if whole := last.until.Sub(first.since); err != nil || (length-whole).Abs() > 2*slack {
 		r.untrue(l, "has another length than %v", whole)
 	}
@@ -265,7 +273,9 @@ func (r *reading) checkCount(l line, p period, h harm) {
 		most++
 		// As the manual says, the 500s of one export share a cause, which at an edge can be the usual one.
 		isAtEdge := v.at.Before(p.since.Add(r.period)) || v.at.After(p.until.Add(-r.period))
-		if v.fault != nil && !(isAtEdge && v.to == products && r.usual == turnedInto500) {
+		// As it says too, a few rejections at an endpoint that the line does not name look like those of a bot.
+		isUnnamedLockout := v.response == lockedOut && !l.has(v.to.String())
+		if v.fault != nil && !isUnnamedLockout && !(isAtEdge && v.to == products && r.usual == turnedInto500) {
 			least++
 		}
 	}

@@ -2,6 +2,7 @@ package incident
 
 import (
 	"context"
+	"math"
 	"slices"
 	"time"
 
@@ -18,9 +19,11 @@ import (
 // maxPause.
 const stepsBack, maxBack, maxPause = 12, 6 * time.Hour, 10 * time.Minute
 
-// start returns the start of the first step with the harm. It passes over steps without requests.
+// start returns the start of the first step with the harm. It passes over steps without requests, and over calm ones
+// that chance explains.
 func (q *question) start(ctx context.Context, r tally.Reader) (time.Time, error) {
 	since := q.since.Truncate(tally.Step)
+	var calm float64 // requests since the step that begins at since
 	for from := since; r.Store() != nil && since.Sub(from) < maxPause && q.since.Sub(since) < maxBack; {
 		from = from.Add(-stepsBack * tally.Step)
 		steps, err := q.readSteps(ctx, r, from)
@@ -28,15 +31,29 @@ func (q *question) start(ctx context.Context, r tally.Reader) (time.Time, error)
 			return since, err
 		}
 		for _, step := range slices.Backward(steps) {
-			if step.start.Before(q.floor) || q.isCalm(step.Ratio) {
+			isCalm := q.isCalm(step.Ratio)
+			if isCalm {
+				calm += step.Requests
+			}
+			if step.start.Before(q.floor) || (isCalm && !q.maySpare(calm)) {
 				return since, nil
 			}
-			if step.Requests > 0 {
+			if step.Requests > 0 && !isCalm {
 				since = step.start
+				calm = 0
 			}
 		}
 	}
 	return since, nil
+}
+
+// maySpare reports whether partial harm can spare so many requests in a row by chance.
+func (q *question) maySpare(requests float64) bool {
+	// Harm that is rarer than this has no start that single requests could show.
+	const minShare = 0.1
+
+	isPartial := q.share >= minShare && q.share < harm.NearlyAll
+	return isPartial && -requests*math.Log1p(-q.share) < harm.PartEvidence/2
 }
 
 // laterEnd returns the end of the harmed steps that directly follow an episode, or zero. When exports arrive out

@@ -45,6 +45,8 @@ type episode struct {
 	lookAlike float64
 	// isResumed says that it began before a restart.
 	isResumed bool
+	// searches find its requests at each of its endpoints.
+	searches []api.RequestQuery
 
 	// narrow is its last moment at about its first width.
 	narrow moment
@@ -171,6 +173,7 @@ func (e *episode) add(f harm.Finding) {
 		e.name(f.Change)
 		e.worded = time.Time{}
 	}
+	e.noteSearch(&f)
 	e.lookAlike = max(e.lookAlike, f.LookAlike)
 	e.IsMixed = e.IsMixed || f.IsMixed
 	e.findings = append(slices.DeleteFunc(e.findings, func(old harm.Finding) bool { return old.ID == f.ID }), f)
@@ -313,7 +316,7 @@ func (w *Watcher) word(ctx context.Context, now time.Time, in *incident, e *epis
 	got.Since = e.Since
 	got.Causes = e.findings.Causes()
 	harmed := wording.SetLinks(&got.Incident, e.findings.Lead())
-	if harmed.Slow && slices.ContainsFunc(got.Groups, w.isUnmanaged) { // Only Binnacle's gateway marks slow requests.
+	if harmed.Slow && slices.ContainsFunc(got.Groups, w.isUnmanaged) { // Not all other gateways have their slow requests marked.
 		harmed.Slow = false
 		harmed.MinDuration = e.findings.Lead().SlowFrom()
 		got.Examples = strings.Replace(got.Examples, "slow=true", "min="+harmed.MinDuration.String(), 1)

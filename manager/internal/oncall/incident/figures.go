@@ -52,8 +52,8 @@ type question struct {
 	hasRival bool
 	// later has the questions of such episodes that have begun after it.
 	later []question
-	// lookAlike, isMixed and isResumed are those of the episode.
-	lookAlike          float64
+	// share, lookAlike, isMixed and isResumed are those of the episode.
+	share, lookAlike   float64
 	isMixed, isResumed bool
 	// hasRecovered says that the episode has ended because its harm did, and that none has followed it.
 	hasRecovered bool
@@ -75,6 +75,13 @@ func (e *episode) isEstimated() bool {
 	return slices.ContainsFunc(e.Scopes, func(s history.Scope) bool { return s.Estimated })
 }
 
+// isDerivedOutage reports whether nearly all requests of an episode fail at a gateway that reports no reasons. The
+// failures of one export then share a reason, which can be that of a second cause by chance.
+func (e *episode) isDerivedOutage() bool {
+	isDerived := func(s history.Scope) bool { return s.Symptom.Class == harm.Failed && s.Symptom.Derived }
+	return e.Size.Share >= harm.NearlyAll && slices.ContainsFunc(e.Scopes, isDerived)
+}
+
 // questions returns a question for each episode that the store can count.
 func (in *incident) questions() (list []question) {
 	for _, e := range in.episodes {
@@ -85,7 +92,7 @@ func (in *incident) questions() (list []question) {
 		list = append(list, question{
 			of: e, scopes: e.Scopes, endpoints: e.endpoints, flooder: e.Flooder,
 			floor: e.floor, since: harm.Latest(e.Since, e.floor), until: e.Until,
-			hasRecovered: in.hasRecoveredFrom(e), lookAlike: e.lookAlike, isMixed: e.IsMixed, isResumed: e.isResumed,
+			hasRecovered: in.hasRecoveredFrom(e), share: e.Size.Share, lookAlike: e.lookAlike, isMixed: e.IsMixed || e.isDerivedOutage(), isResumed: e.isResumed,
 		})
 	}
 	relate(list)

@@ -161,7 +161,9 @@ func (w *Watcher) update(ctx context.Context, now time.Time, in *incident) {
 		}
 	}
 	in.agreeOnOrigins(stored)
+	users := max(in.ReportedUsers, w.users.of(in))
 	in.sumUp()
+	in.ReportedUsers = users
 	if in.closed.IsZero() && !in.Until.IsZero() {
 		in.closed = now
 	}

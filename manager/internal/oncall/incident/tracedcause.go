@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
@@ -30,7 +31,9 @@ const (
 type tracedCause struct {
 	reason  reason.Reason // empty if there is none
 	backend binnacle.BackendID
-	n, of   int
+	// status is that of the backend's response, or 0.
+	status int
+	n, of  int
 	// next is when to search again.
 	next time.Time
 }
@@ -38,12 +41,14 @@ type tracedCause struct {
 // takeTracedCause gives a description the cause from spans, if they know more than the counts.
 func (w *Watcher) takeTracedCause(ctx context.Context, now time.Time, e *episode, got *history.Record) {
 	s := e.findings.Lead().Symptom
-	if w.o.Requests == nil || !s.Derived || !s.OfCall() || len(got.Endpoints) == 0 {
+	// Before KrakenD 2.9, the counts do not name the backend, also of a 4xx.
+	lacksBackend := len(got.Backends) == 0 && s.Reason == reason.BackendStatus
+	if w.o.Requests == nil || !s.Derived || !(s.OfCall() || lacksBackend) || len(got.Endpoints) == 0 {
 		return
 	}
 	if !now.Before(e.traced.next) {
 		// A cause that is known keeps its numbers, so that the sentence does not change with each search.
-		if found := w.searchCause(ctx, e, got.Endpoints[0]); found.reason != "" && found.reason != e.traced.reason {
+		if found := w.searchCause(ctx, e, sampledEndpoints(got)); found.reason != "" && found.reason != e.traced.reason {
 			e.traced = found
 		}
 		const searchesPerAge = 8
@@ -51,53 +56,75 @@ func (w *Watcher) takeTracedCause(ctx context.Context, now time.Time, e *episode
 	}
 	t := e.traced
 	counted := cmp.Or(s.Call, s.Reason)
-	if t.reason == "" || t.reason == counted {
+	addsBackend := len(got.Backends) == 0 && t.backend != ""
+	if t.reason == "" || (t.reason == counted && !addsBackend) {
 		return
 	}
-	if len(got.Backends) == 0 && t.backend != "" {
+	if addsBackend {
 		got.Backends = []binnacle.BackendID{t.backend}
 	}
-	traced := harm.Symptom{Reason: t.reason}
+	traced := harm.Symptom{Reason: t.reason, Status: t.status}
 	if t.reason == reason.BreakerOpen && counted != reason.Unknown && counted != reason.Incomplete {
 		traced.Call = counted
 		traced.Status = s.Status
 	}
 	got.Wording.Traced = t.reason
 	got.Cause = wording.FailureCause(traced, w.names().WithServices(got.Backends))
+	if clientStatus := e.findings.Lead().Status; wording.IsConverted(traced, clientStatus) {
+		got.Cause += ", passed to clients as " + strconv.Itoa(clientStatus)
+	}
 	got.Cause += fmt.Sprintf(", as %d of %s show", t.n, words.Plural(t.of, "traced request"))
 }
 
-// searchCause reads the newest failed requests of an endpoint.
-func (w *Watcher) searchCause(ctx context.Context, e *episode, at api.IncidentEndpoint) (found tracedCause) {
+// sampledEndpoints returns the endpoints whose requests show the cause. Without a backend, they need not have the same.
+func sampledEndpoints(r *history.Record) []api.IncidentEndpoint {
+	if len(r.Backends) > 0 {
+		return r.Endpoints[:1]
+	}
+	return r.Endpoints[:min(len(r.Endpoints), harm.MaxNamed)]
+}
+
+// searchCause reads the newest failed requests of some endpoints.
+func (w *Watcher) searchCause(ctx context.Context, e *episode, endpoints []api.IncidentEndpoint) (found tracedCause) {
 	ctx, cancel := context.WithTimeout(ctx, tracedWithin)
 	defer cancel()
-	q := api.RequestQuery{Group: at.Group, Method: at.Method, Route: at.Route, Since: e.Since, Limit: tracedSample}
+	q := api.RequestQuery{Since: e.Since, Limit: tracedSample / len(endpoints)}
 	switch lead := e.findings.Lead(); {
 	case lead.Symptom.Reason == reason.Incomplete:
 		q.Reason = string(reason.Incomplete)
 	default:
 		q.Status = strconv.Itoa(cmp.Or(lead.Status, http.StatusInternalServerError))
 	}
-	list, err := w.o.Requests(ctx, q)
-	if err != nil {
-		w.o.Log.Debug("could not read the cause of an incident from spans", "err", err)
-		return found
-	}
-	counts := map[reason.Reason]int{}
-	for _, r := range list.Items {
-		if r.Group != at.Group { // A query cannot select the empty group.
-			continue
+	var failed []api.KeptRequest
+	for _, at := range endpoints {
+		q.Group = at.Group
+		q.Method = at.Method
+		q.Route = at.Route
+		list, err := w.o.Requests(ctx, q)
+		if err != nil {
+			w.o.Log.Debug("could not read the cause of an incident from spans", "err", err)
+			return found
 		}
+		// A query cannot select the empty group.
+		failed = append(failed, slices.DeleteFunc(list.Items, func(r api.KeptRequest) bool { return r.Group != at.Group })...)
+	}
+	counts := map[tracedCause]int{}
+	for _, r := range failed {
 		found.of++
 		why := reason.Reason(cmp.Or(r.Cause, r.Reason))
 		if r.Derived || why == reason.Unknown || why == reason.Incomplete {
 			continue
 		}
-		counts[why]++
-		if counts[why] > found.n {
+		key := tracedCause{reason: why}
+		if len(endpoints) > 1 { // One backend must not be blamed for the failures of others.
+			key.backend = r.Backend
+		}
+		counts[key]++
+		if counts[key] > found.n {
 			found.reason = why
 			found.backend = r.Backend
-			found.n = counts[why]
+			found.status = cmp.Or(r.BackendStatus, r.Status)
+			found.n = counts[key]
 		}
 	}
 	if 2*found.n <= found.of {

@@ -47,6 +47,8 @@ type Options struct {
 	Revoked func(g binnacle.Group, name string, since time.Time) bool
 	// Requests searches the requests that gateways have kept.
 	Requests func(context.Context, api.RequestQuery) (api.RequestList, error)
+	// HasReportedUsers says that those of stock gateways can name a user.
+	HasReportedUsers bool
 	// Traces has their traces, and ServiceAt returns the name of a backend, or "".
 	Traces    evidence.Traces
 	ServiceAt func(binnacle.BackendID) string
@@ -110,6 +112,7 @@ type Watcher struct {
 	sightings atomic.Pointer[map[*episode]sighting]
 
 	agents   agents
+	users    reportedUsers
 	counted  countedNames
 	detector *detector.Detector
 	history  *history.History
@@ -132,6 +135,9 @@ func open(ctx context.Context, now time.Time, o Options) (*Watcher, error) {
 		o: o, agents: agents{find: o.Requests}, news: make(chan struct{}, 1),
 		screened: map[int]screening{}, asked: make(chan struct{}, 1),
 		skipped: o.Metrics.NewCounter("binnacle_incident_records_skipped_total"),
+	}
+	if o.HasReportedUsers {
+		w.users.find = o.Requests
 	}
 	w.figures.Store(new(map[*episode]figures))
 	w.sightings.Store(new(map[*episode]sighting))
@@ -175,6 +181,11 @@ func (w *Watcher) Run(ctx context.Context) error {
 	if w.o.Requests != nil {
 		wg.Go(func() {
 			w.every(ctx, agentsEvery, nil, "the user agents of incidents are not known", func(now time.Time) error { return w.agents.update(ctx, *w.current.Load(), now) })
+		})
+	}
+	if w.users.find != nil {
+		wg.Go(func() {
+			w.every(ctx, usersEvery, nil, "the users of incidents are not counted", func(now time.Time) error { return w.users.update(ctx, now) })
 		})
 	}
 	if w.o.Traces != nil {
@@ -290,6 +301,7 @@ func (w *Watcher) publish() {
 			in.inquire(inquiries)
 		}
 	}
+	w.users.ask(w.incidents)
 	w.inquiries.Store(&inquiries)
 	w.current.Store(&records)
 	w.questions.Store(&questions)

@@ -265,6 +265,10 @@ func (c *cause) follow(g *group, now time.Time) {
 	if step.Requests > 0 {
 		c.idle = 0
 	}
+	c.IdleSince = time.Time{}
+	if c.idle > 0 {
+		c.IdleSince = c.last
+	}
 	c.spared += telling.Requests
 	if step.Harmed > 0 {
 		c.spared = 0

@@ -1,6 +1,7 @@
 package detector
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -64,7 +65,7 @@ func (d *Detector) Resume(recorded harm.Cause, harmed float64, written, now time
 	c.begin(d.judge.intern(c.Symptom), now)
 	c.recent = harm.Ratio{Requests: resumedRequests, Harmed: resumedRequests * c.Share}
 	if c.Rate == 0 { // Its harm may have ended before this start.
-		c.last = harm.Latest(c.Onset, written.Add(-harm.ReportDelay))
+		c.last = cmp.Or(c.IdleSince, harm.Latest(c.Onset, written.Add(-harm.ReportDelay)))
 	}
 	if c.Rate > 0 {
 		c.recent = harm.Ratio{Requests: resumedRequests * (1 - c.Share), Harmed: resumedRequests}

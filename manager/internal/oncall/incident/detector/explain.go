@@ -133,6 +133,9 @@ func (w *window) best(within part, requests map[*profile]float64) (best part, ok
 func (w *window) explain() (parts []part) {
 	all, requests := w.requests(w.group.Subject)
 	whole, significant := w.rate(w.group.Subject, harm.Ratio{Requests: all, Harmed: w.sum(w.group.Subject, anyRow)}, w.group.profile)
+	if w.symptom.IsClientStatus() {
+		whole = w.withUsualOfEndpoints(whole, requests)
+	}
 	consumers, together := w.deniedConsumers(requests)
 	var score float64
 	for len(parts) < maxParts {
@@ -162,6 +165,20 @@ func (w *window) explain() (parts []part) {
 		return []part{whole}
 	}
 	return parts
+}
+
+// withUsualOfEndpoints scores a whole group against what is usual at its endpoints, if that is more. The group does not
+// learn the 4xx that one endpoint always has, so they would make it look better than the place of new ones.
+func (w *window) withUsualOfEndpoints(whole part, requests map[*profile]float64) part {
+	var expected float64
+	for _, p := range w.group.all {
+		if t := p.tracker(w.symptom); t != nil && p.Subject.IsEndpoint() {
+			expected += requests[p] * t.expected()
+		}
+	}
+	whole.usual = max(whole.usual, expected/max(whole.Requests, 1))
+	whole.score = harm.Ratio{Requests: whole.Requests, Harmed: whole.Excess(whole.usual)}.Above(harm.BaseShare) - cost(whole.place)
+	return whole
 }
 
 // deniedConsumers returns the consumers that are denied access, and the sum of their scores. A few can explain the

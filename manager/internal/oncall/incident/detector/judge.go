@@ -77,8 +77,8 @@ type sender struct {
 	revision     binnacle.Revision
 	rate         pace
 	usage        []*usage.Report // waits for its export
-	// hasGap says that its last export has covered no time.
-	hasGap bool
+	// gapEnd is the time of its last export that has covered no time.
+	gapEnd time.Time
 }
 
 func (s *sender) weight() float64 {
@@ -226,8 +226,10 @@ func (j *judge) observe(x *tally.Export, now time.Time) {
 
 	seconds := max(0, x.Until.Sub(harm.Latest(x.Since, s.until)).Seconds())
 	// The export after a gap covers no time. Its requests follow, from a spool or once the store has waited for one.
-	fillsGap := wasOvertaken || (s.hasGap && x.Until.Equal(s.until))
-	s.hasGap = !x.Until.After(x.Since)
+	fillsGap := wasOvertaken || x.Until.Equal(s.gapEnd)
+	if !x.Until.After(x.Since) {
+		s.gapEnd = x.Until
+	}
 	if fillsGap {
 		seconds = x.Until.Sub(x.Since).Seconds()
 	} else if s.until.Sub(x.Until) > time.Minute { // its clock was set back

@@ -21,6 +21,8 @@ type Cause struct {
 	Critical bool    `json:"critical,omitempty"`
 	// Rate is set only for a silence, and is that of the requests before it.
 	Rate float64 `json:"rate,omitempty"`
+	// IdleSince is the end of its last harm, if its place has had no request since.
+	IdleSince time.Time `json:"idle_since,omitzero"`
 	// NeverBegan is set for an absence whose Rate is that of earlier days.
 	NeverBegan bool `json:"never_began,omitempty"`
 }

@@ -176,7 +176,7 @@ func (s *Stored) take(r Record) {
 // corrections returns the entries for incidents that have ended, and whose figures late reports have changed.
 func (h *History) corrections(current []Record) (entries []entry) {
 	for _, r := range current {
-		if s := h.Latest(r.Key); s != nil && !r.Until.IsZero() && !s.Until.IsZero() && r.Continues(&s.Record) && r.corrects(&s.Record) {
+		if s := h.Latest(r.Key); s != nil && !r.Until.IsZero() && !s.Until.IsZero() && r.Continues(&s.Record) && (r.corrects(&s.Record) || r.ReportedUsers > s.ReportedUsers) {
 			corrected := *s
 			corrected.take(r)
 			if r.Until.After(corrected.Until) {

@@ -14,8 +14,7 @@ import (
 // describeCause says why the requests of a finding fail, and what clients get if that is another status.
 func describeCause(f *harm.Finding, backends []binnacle.BackendID) string {
 	text := FailureCause(f.Symptom, backends)
-	isClientStatus := f.Symptom.Status < http.StatusInternalServerError
-	if f.Symptom.Reason == reason.BackendStatus && isClientStatus && f.Symptom.Status != 0 && f.Status >= http.StatusInternalServerError {
+	if IsConverted(f.Symptom, f.Status) {
 		if len(backends) == 0 {
 			text = "status " + strconv.Itoa(f.Symptom.Status) + " from backends"
 		}
@@ -25,6 +24,12 @@ func describeCause(f *harm.Finding, backends []binnacle.BackendID) string {
 		text += ", because one consumer floods it"
 	}
 	return text
+}
+
+// IsConverted reports whether clients get a 5xx for a backend's response that is none.
+func IsConverted(s harm.Symptom, clientStatus int) bool {
+	isNoServerError := s.Status != 0 && s.Status < http.StatusInternalServerError
+	return s.Reason == reason.BackendStatus && isNoServerError && clientStatus >= http.StatusInternalServerError
 }
 
 func backendNames(backends []binnacle.BackendID) string {
