@@ -17,6 +17,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/membership/pki"
 )
 
@@ -311,7 +312,7 @@ func TestSimCrash(t *testing.T) {
 
 // Loss alone kills nobody.
 func TestSimLoss(t *testing.T) {
-	simulate(t, 50, func(s *sim) {
+	simulate(t, testkit.Bulk(50, 24), func(s *sim) {
 		lasts := 10 * time.Minute
 		if os.Getenv("BINNACLE_HEAVY") == "" {
 			lasts = 2 * time.Minute
@@ -319,7 +320,7 @@ func TestSimLoss(t *testing.T) {
 		s.net.rule(0.3, nil)
 		time.Sleep(lasts)
 		d := s.falseDeaths()
-		t.Logf("50 members, 30%% loss for %v: %d false deaths, %d suspicions; promised 0 deaths", lasts, len(d), s.heard(Suspect))
+		t.Logf("%d members, 30%% loss for %v: %d false deaths, %d suspicions; promised 0 deaths", len(s.members), lasts, len(d), s.heard(Suspect))
 		if len(d) > 0 {
 			t.Error(d)
 		}
@@ -328,8 +329,9 @@ func TestSimLoss(t *testing.T) {
 
 // Members that stall take no healthy one with them.
 func TestSimStall(t *testing.T) {
-	simulate(t, 64, func(s *sim) {
-		stalled := []*simMember{s.members[1+s.dice.IntN(31)], s.members[32+s.dice.IntN(32)]}
+	half := testkit.Bulk(32, 16)
+	simulate(t, 2*half, func(s *sim) {
+		stalled := []*simMember{s.members[1+s.dice.IntN(half-1)], s.members[half+s.dice.IntN(half)]}
 		for _, m := range stalled {
 			s.doomed.Store(m.id.ID, true)
 		}
@@ -341,7 +343,7 @@ func TestSimStall(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		d := s.falseDeaths(stalled...)
-		t.Logf("2 of 64 members stall 16 s of each 16.016 s for three minutes: %d false deaths at healthy ones; promised 0", len(d))
+		t.Logf("2 of %d members stall 16 s of each 16.016 s for three minutes: %d false deaths at healthy ones; promised 0", 2*half, len(d))
 		if len(d) > 0 {
 			t.Error(d)
 		}

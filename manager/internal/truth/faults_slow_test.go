@@ -8,10 +8,15 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/pcommon"
 	"go.opentelemetry.io/collector/pdata/pmetric"
+
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
-// TestEachTrouble plays enough further seeds for each row of the table to have its turn.
-func TestEachTrouble(t *testing.T) { playSeeds(t, *firstSeed+*seedCount, uint64(len(table))) }
+// TestEachTrouble plays enough further seeds for each row of the table to have its turn. Only the nightly run
+// has time for all of them; the regressions repeat most troubles for each change.
+func TestEachTrouble(t *testing.T) {
+	playSeeds(t, *firstSeed+*seedCount, uint64(testkit.Bulk(len(table), len(table)/4)))
+}
 
 // TestFaultsAreFound spoils one export of a node, and wants the readers to differ from the log.
 func TestFaultsAreFound(t *testing.T) {
