@@ -5,7 +5,7 @@
 import { lacks, may, mayReadConsumers, mayReadRequests } from "./access";
 import type {
   Alerts, APIKeys, AuditList, AuditVerdict, BudgetReport, Clients, ConsumerList, Diff, EndpointChanges, EndpointList, EventList, Group, GroupList, GroupShares, Incident, IncidentDetail, IncidentList,
-  License, ManagerGroup, Me, Node, NodeLogs, ObjectiveList, Quotas, ReasonList, RequestList, RevisionList, Revocations, Rollout, RolloutList, SenderList, SessionList, SetupStepList, SilenceList, TokenList, TrafficList, Trouble, Verdict,
+  License, ManagerGroup, Me, Node, NodeLogs, ObjectiveList, Quotas, ReasonList, RequestList, RequestSummary, RevisionList, Revocations, Rollout, RolloutList, SenderList, SessionList, SetupStepList, SilenceList, TokenList, TrafficList, Trouble, Verdict,
 } from "./api";
 import { exemplarsNeed } from "./exemplars";
 import { parseTime } from "./format";
@@ -118,6 +118,14 @@ export function searchPaths(route: Route, me: Me | undefined, data: NeedsOf["dat
   const [body, second] = [loaded(data, path(search)).body, secondSearch(search, mayReadConsumers(me))];
   return second && body && !body.items?.length ? [path(search), path(second)] : [path(search)];
 }
+
+/** Who has made the requests that a view of /requests finds, if it is asked for. */
+export const callersPath = (route: Route): Path<RequestSummary> | undefined =>
+  route.query.get("show") === "callers" ? during("/v1/requests/summary", windowOf(route), { ...searchOf(route.query), limit: "20" }) : undefined;
+
+/** The clients of the last five minutes by traces. They stand in if nodes have counted none. */
+export const tracedClientsPath = (node: string, counted: Clients | undefined): Path<RequestSummary> | undefined =>
+  counted?.busiest.total === 0 && !node ? withParams("/v1/requests/summary", { since: "5m", limit: "20" }) : undefined;
 
 /** The search behind a view of /traces. The page's own calls would fill one that names no service, operation or attribute. */
 export function tracesPath(route: Route): Path<JaegerList<JaegerTrace>> {
@@ -281,10 +289,15 @@ export function needs(s: NeedsOf): Need[] {
         ...(f.consumer ? [each(everPath(f.consumer), 60_000), ...(quotas ? [each(quotasPath(quotas, f.consumer))] : [])] : []),
       ];
     }
-    case "requests":
-      return [...searchPaths(s.route, me, data).map(once), ...names]; // rows that move cannot be read or clicked
-    case "clients":
-      return [each(clientsPath(query.get("node") ?? ""), 5000)];
+    case "requests": {
+      const callers = callersPath(s.route);
+      return [...(callers ? [callers] : searchPaths(s.route, me, data)).map(once), ...names]; // rows that move cannot be read or clicked
+    }
+    case "clients": {
+      const node = query.get("node") ?? "";
+      const traced = tracedClientsPath(node, loaded(data, clientsPath(node)).body);
+      return [each(clientsPath(node), 5000), ...(traced ? [each(traced)] : [])];
+    }
     case "objectives":
       return [costly(objectivesPath, SLOW)];
     case "objective":

@@ -17,6 +17,7 @@ import { Mark, Time } from "./marks";
 import { Matrix } from "./matrix";
 import { requestsTrend, useTrends } from "./sparkline";
 import { arrange, type Column, FEW, Table } from "./table";
+import { isRange, type Quantile, quantile } from "../latency";
 
 /** The figures that every table of traffic has. With before, three of them get their change. */
 export function countColumns<T>(of: (row: T) => Counts, noun: string, before?: (row: T) => Counts): Column<T>[] {
@@ -34,15 +35,21 @@ export function countColumns<T>(of: (row: T) => Counts, noun: string, before?: (
     const cell = (row: T) => <span class="delta">{change(figure(of(row)), figure(before(row)), format)}</span>;
     return [column(key, label, figure, format), { key: `${key}_change`, label: `${label} change`, num: true, sort: raw, raw, cell }];
   };
+  const latency = (name: Quantile, minor = false): Column<T> => {
+    const plain = column(name, name, (c) => c.latency?.[name], seconds, minor);
+    return { ...plain, cell: (row) => (isRange(of(row).latency, name) ? quantile(of(row).latency, name) : plain.cell(row)) };
+  };
+  const latencyChange = compared("p95", "p95", (c) => (isRange(c.latency, "p95") ? null : c.latency?.p95), seconds).slice(1);
   return [
     ...compared("requests", noun, (c) => c.requests, exact),
     column("client_errors", "Client errors", (c) => c.client_error, exact),
     column("rejected", "Rejected", (c) => c.rejected, exact),
     ...compared("failed", "Failed", (c) => c.failed, exact),
     column("share", "Failed share", (c) => shareOf(c, "failed"), ratio),
-    ...(before ? [] : [column("p50", "p50", (c) => c.latency?.p50, seconds, true)]),
-    ...compared("p95", "p95", (c) => c.latency?.p95, seconds),
-    ...(before ? [] : [column("p99", "p99", (c) => c.latency?.p99, seconds, true)]),
+    ...(before ? [] : [latency("p50", true)]),
+    latency("p95"),
+    ...latencyChange,
+    ...(before ? [] : [latency("p99", true)]),
   ];
 }
 

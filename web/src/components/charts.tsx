@@ -12,6 +12,7 @@ import { type Counts, KINDS, nameOfResult, shareOf, type Step } from "../traffic
 import { plain } from "../words";
 import { useMedia, WALL } from "./media";
 import { type Dot, type Line, type Mark, Plot, PLOT_INSET, type PlotProps } from "./plot";
+import { quantile } from "../latency";
 
 const BEFORE: Line = { label: "before", stroke: "before", width: 1 };
 const COUNT_LINES: readonly Line[] = [...KINDS.map((kind) => ({ label: nameOfResult(kind), stroke: kind, bar: true })), BEFORE];
@@ -81,7 +82,7 @@ export function Charts({ store, title, noun, choice, steps, total, before, exemp
   const length = stepLength(steps);
   const shared = { ...axis, ...selection, marks, onHover: setHover };
   const kinds = KINDS.filter((kind) => !RARE.includes(kind) || total[kind] > 0).map((kind) => ({ line: { label: nameOfResult(kind), stroke: kind }, value: exact(Math.max(0, at[kind])) }));
-  const quantiles = QUANTILES.map((q) => ({ line: { label: q, stroke: q }, value: seconds(at.latency?.[q]) }));
+  const quantiles = QUANTILES.map((q) => ({ line: { label: q, stroke: q }, value: quantile(at.latency, q) }));
   const compared = (value: (c: Counts) => string) => (earlier ? [{ line: BEFORE, value: value(earlier) }] : []);
   return (
     <section class="charts" aria-labelledby="charts-title">

@@ -21,6 +21,7 @@ import { Charts } from "./charts";
 import { Differences } from "./differences";
 import { useIncidents } from "./incidents";
 import { ChartChoice, SeriesCharts } from "./seriescharts";
+import { isRange, quantile } from "../latency";
 
 /** The answer to a view's question. The last one stays while the next is loading, so that nothing jumps. */
 export function useAnswer(store: Store, question?: Question): Loaded<Answer> {
@@ -62,8 +63,10 @@ const SHOWN_GAPS = 3;
 export function Incomplete({ list }: { list: TrafficList | undefined }) {
   const since = parseTime(list?.incomplete_since);
   const gaps = list?.gaps ?? [];
-  if (since === undefined && gaps.length === 0) return null;
   const now = Date.now();
+  const first = parseTime(list?.data_since);
+  const begins = first !== undefined && <p class="aside" data-testid="data-since">The data begins at {when(first, now, true)}, after the start of this range.</p>;
+  if (since === undefined && gaps.length === 0) return begins || null;
   const more = gaps.length - SHOWN_GAPS + (list?.more_gaps ?? 0);
   const sentence = (g: UsageGap): string => {
     const node = g.node ? ` of ${g.node_name ?? g.node}` : g.stops ? ` at ${plural(g.stops, "stop")}` : "";
@@ -71,11 +74,14 @@ export function Incomplete({ list }: { list: TrafficList | undefined }) {
   };
   const headline = gaps.every((g) => g.cause === "stopped") ? "A few requests may be missing." : "Some counts are estimates.";
   return (
-    <p class="note" role="status" data-testid="incomplete">
-      <strong>{since === undefined ? headline : `Counts since ${when(since, now, true)} are incomplete.`}</strong>
-      {gaps.slice(0, SHOWN_GAPS).map(sentence).join("")}
-      {more > 0 && ` A shorter range shows ${plural(more, "more gap")}.`}
-    </p>
+    <>
+      {begins}
+      <p class="note" role="status" data-testid="incomplete">
+        <strong>{since === undefined ? headline : `Counts since ${when(since, now, true)} are incomplete.`}</strong>
+        {gaps.slice(0, SHOWN_GAPS).map(sentence).join("")}
+        {more > 0 && ` A shorter range shows ${plural(more, "more gap")}.`}
+      </p>
+    </>
   );
 }
 
@@ -122,7 +128,7 @@ function Tiles({ store, answer: { question, course }, total, last, before }: { s
   const tile = (id: string, name: ComponentChildren, of: (c: Counts) => number | undefined, format: typeof seconds, detail: string, search: Search, link: string) => (
     <div class="panel">
       <dt>{name}</dt>
-      <dd><strong data-testid={`tile-${id}`} data-value={of(total)}>{format(of(total))}</strong> {before && <span class="delta" title={`before: ${format(of(before))}`}>{change(of(total), of(before), format)}</span>}</dd>
+      <dd><strong data-testid={`tile-${id}`} data-value={of(total)}>{id === "p95" ? quantile(total.latency, id) : format(of(total))}</strong> {before && !(id === "p95" && [total, before].some((c) => isRange(c.latency, id))) && <span class="delta" title={`before: ${format(of(before))}`}>{change(of(total), of(before), format)}</span>}</dd>
       <dd class="aside" title={detail}>{detail}</dd>
       {linked && Boolean(of(total)) && <dd class="to"><a href={requestsHref({ ...question.filters, ...search }, question.window)} data-testid={`requests-${id}`}>{link}</a></dd>}
     </div>
@@ -136,13 +142,13 @@ function Tiles({ store, answer: { question, course }, total, last, before }: { s
     return tile(id, <><span class={`swatch swatch-${id}`} />{name}</>, sum, count, sum(total) > 0 ? detail : "none", withResults(question, results), link);
   };
   const rates = last && last.to - last.from <= 60 ? `${rate(last.requests / (last.to - last.from))} in the last whole step` : `${rate(total.requests / lengthOf(rangeOf(course)))} over the whole range`;
-  const { p50, p95 = 0, p99 } = total.latency ?? {};
+  const slowerFrom = total.latency?.p95_range?.min ?? total.latency?.p95_range?.max ?? total.latency?.p95 ?? 0;
   return (
     <dl class="tiles">
       {tile("requests", countsCalls(question) ? "Calls" : "Requests", (c) => c.requests, count, rates, {}, "List requests")}
       {unserved("rejected", ["client_error", "rejected"], "Client errors and rejections", "List")}
       {unserved("failed", ["failed"], "Failed", "List failed")}
-      {tile("p95", "Latency, p95", (c) => c.latency?.p95, seconds, `p50 ${seconds(p50)} · p99\u00a0${seconds(p99)}`, { min: asDuration(p95) }, "List slower")}
+      {tile("p95", "Latency, p95", (c) => c.latency?.p95, seconds, `p50 ${quantile(total.latency, "p50")} · p99\u00a0${quantile(total.latency, "p99")}`, { min: asDuration(slowerFrom) }, "List slower")}
     </dl>
   );
 }

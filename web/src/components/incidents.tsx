@@ -36,7 +36,7 @@ export function useIncidents(store: Store, ended = false): readonly Incident[] {
 }
 
 const requestsOf = (i: Incident): string =>
-  !i.requests ? "" : i.kind === "no_traffic" ? `about ${plural(i.requests, "missing request")}` : plural(i.requests, "request");
+  !i.requests ? "" : i.kind === "no_traffic" ? `about ${plural(i.requests, "missing request")}` : (i.estimated ? "about " : "") + plural(i.requests, "request");
 
 export const lasted = (i: Incident, now: number): string => span((parseTime(i.until) ?? now) - (parseTime(i.since) ?? now));
 
@@ -83,7 +83,7 @@ export function IncidentList({ store, incidents, cards }: { store: Store; incide
 
 /** Says how many requests and consumers an incident has harmed, who was hit worst, and how often it returned. */
 function Harm({ incident: i }: { incident: Incident }) {
-  const counts = [requestsOf(i), i.consumer_count && plural(i.consumer_count, "consumer")].filter(Boolean).join(" and ");
+  const counts = [requestsOf(i), i.reported_users && `at least ${plural(i.reported_users, "reported user")}`, i.consumer_count && plural(i.consumer_count, "consumer")].filter(Boolean).join(" and ");
   if (!counts && !i.returns) return null;
   return (
     <p class="harm" data-testid="harm">

@@ -8,6 +8,7 @@ import { type Line, shareOf, type Value } from "../traffic";
 import { Choice } from "./choices";
 import { Mark } from "./marks";
 import { compare } from "./table";
+import { quantile } from "../latency";
 
 /** More rows and columns are left to the table below. Up to few columns have room for level names. */
 const MOST = { rows: 100, columns: 40, few: 8 };
@@ -47,9 +48,9 @@ export function Matrix({ store, lines, noun, href, tone, isEjected }: MatrixProp
   const cell = (row: Value, column: Value) => {
     const [l, filter] = [cells.get(JSON.stringify([row.id, column.id])), { ...row.filter, ...column.filter }];
     if (!l) return <td key={column.id} class="shade-none"><span class="sr">none</span></td>;
-    const title = `${row.name}, ${column.name}: ${exact(l.failed)} of ${exact(l.requests)} failed, p95 ${seconds(l.latency?.p95)}${isEjected(l) ? ", ejected" : ""}`;
+    const title = `${row.name}, ${column.name}: ${exact(l.failed)} of ${exact(l.requests)} failed, p95 ${quantile(l.latency, "p95")}${isEjected(l) ? ", ejected" : ""}`;
     const color = l.failed > 0 && chosen === "failed" ? (tone(column.filter) ?? tone(row.filter)) : undefined;
-    return <td key={column.id} class={`shade-${color ?? shade(l)}`}><a href={href(filter)} title={title}>{isEjected(l) && "× "}{format(of(l) ?? 0)}</a></td>;
+    return <td key={column.id} class={`shade-${color ?? shade(l)}`}><a href={href(filter)} title={title}>{isEjected(l) && "× "}{chosen === "p95" ? quantile(l.latency, chosen) : format(of(l) ?? 0)}</a></td>;
   };
   return (
     <div class="matrixpanel">

@@ -3,6 +3,7 @@
 import type { QueryNotice } from "../api";
 import { type Store, useNodeNames, useStore } from "../store";
 import { corrected } from "../terms";
+import { carried } from "../search";
 
 export function Notices({ store, notices = [] }: { store: Store; notices: readonly QueryNotice[] | undefined }) {
   const query = useStore(store, (s) => s.route.query);
@@ -14,6 +15,7 @@ export function Notices({ store, notices = [] }: { store: Store; notices: readon
         <p key={n.parameter + n.text} class={n.kind === "interpreted" ? "notice aside" : "notice note row"} role="status" data-testid="notice">
           <span>{n.text}</span>
           {n.nearest && <a class="button" href={href(n, n.nearest)} data-testid="correct"><span>Use <bdi>{nodeName(n.nearest)}</bdi></span></a>}
+          {n.kind === "traced_only" && <a class="button" href={carried("/requests", query)} data-testid="traced">List these requests</a>}
           {n.kind !== "interpreted" && <a class="button" href={href(n, "")}>Remove it</a>}
         </p>
       ))}

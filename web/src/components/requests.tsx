@@ -17,7 +17,7 @@ export function RequestTable({ store, requests, empty }: { store: Store; request
   const filter = (key: keyof Search, value: string | undefined, name = value) =>
     value ? <a href={withKeys(store.state.route.query, { trace_id: "", request_id: "", [key]: value })} title="Add this filter"><bdi>{name}</bdi></a> : NONE;
   const why = (r: KeptRequest) => (r.reason ? (
-    <>{filter("reason", r.reason, reasonOf(r))}{r.backend && <> at {filter("backend", r.backend)}</>}{r.error && <> <code class="errortext">{r.error}</code></>}</>
+    <>{filter("reason", r.reason, reasonOf(r))}{r.backend_status && ` (status ${r.backend_status})`}{r.backend && <> at {filter("backend", r.backend)}</>}{r.error && <> <code class="errortext">{r.error}</code></>}</>
   ) : <span class="aside">{r.slow ? "served, but unusually slow" : "served"}</span>);
   const columns: Column<KeptRequest>[] = [
     { key: "path", label: "Request", sort: (r) => r.path, cell: (r) => <span title={r.path}><span class={`swatch swatch-${r.result}`} title={nameOfResult(r.result ?? "")} />{r.method} {r.path}</span> },
@@ -25,7 +25,7 @@ export function RequestTable({ store, requests, empty }: { store: Store; request
     { key: "status", label: "Status", num: true, sort: (r) => r.status, cell: (r) => r.status || NONE },
     { key: "duration", label: "Duration", unit: "seconds", num: true, sort: (r) => r.duration, raw: (r) => r.duration, cell: (r) => seconds(r.duration) },
     { key: "reason", label: "Reason", wrap: true, sort: reasonOf, cell: why },
-    { key: "consumer", label: "Consumer", sort: (r) => r.consumer, cell: (r) => <span class="message">{filter("consumer", r.consumer)}</span> },
+    { key: "consumer", label: "Consumer", sort: (r) => r.consumer, cell: (r) => <span class="message">{filter("consumer", r.consumer)}{r.consumer_is_reported && <span class="aside"> reported</span>}</span> },
     { key: "client", label: "Client", sort: (r) => r.client, cell: (r) => filter("client", r.client) },
     { key: "node", label: "Node", sort: (r) => nameOf(r.node ?? ""), cell: (r) => filter("node", r.node, nameOf(r.node ?? "")) },
   ];

@@ -14,6 +14,7 @@ import { axisOf, ChartsHeader, countTick, type FrameProps, Marks, middleOf, step
 import { Choice, Select } from "./choices";
 import { useMedia, WALL } from "./media";
 import { type Line, Plot, type PlotProps } from "./plot";
+import { quantile } from "../latency";
 
 /** Chooses between the total and the grouping, and which rows get a line if not all can. */
 export function ChartChoice({ store, hasRest }: { store: Store; hasRest: boolean }) {
@@ -76,7 +77,7 @@ export function SeriesCharts({ store, title, noun, choice, answer, ranked, ...se
                     </th>
                     <td>{exact(at.requests)}</td>
                     <td>{exact(failures.of(at))}</td>
-                    <td data-value={p95(at)}>{seconds(p95(at))}</td>
+                    <td data-value={p95(at)}>{quantile(at.latency, "p95")}</td>
                   </tr>
                 );
               })}

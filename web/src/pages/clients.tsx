@@ -7,14 +7,16 @@ import { Unreachable } from "../components/logs";
 import { Time } from "../components/marks";
 import { type Column, Table } from "../components/table";
 import { exact, parseTime, plural, ratio } from "../format";
-import { clientsPath } from "../resources";
+import { clientsPath, tracedClientsPath } from "../resources";
 import { nodeHref, requestsHref } from "../routes";
 import type { Search } from "../search";
 import { managerNow, type Store, useData, useNodeNames, useStore } from "../store";
+import { Callers } from "../components/callers";
 
 export function ClientsPage({ store }: { store: Store }) {
   const node = useStore(store, (s) => s.route.query.get("node") ?? "");
   const got = useData(store, clientsPath(node));
+  const traced = tracedClientsPath(node, got.body);
   const nameOf = useNodeNames(store);
   const now = managerNow(store.state, Date.now());
   return (
@@ -27,7 +29,8 @@ export function ClientsPage({ store }: { store: Store }) {
         <Unreachable managers={got.body?.unreachable} />
       </section>
       <Pending what="The clients" state={got.state} problem={got.problem} has={got.body !== undefined}>
-        {got.body && (
+        {traced && <Callers store={store} path={traced} hrefOf={(caller) => requestsHref({ ...caller, since: "5m" })} />}
+        {got.body && !traced && (
           <div class="halves">
             <Ranking name="Busiest" ranking={got.body.busiest} search={{ node }} />
             <Ranking name="Most rejected" ranking={got.body.rejected} search={{ node, kind: "rejected" }} />

@@ -5,7 +5,7 @@ import type { Endpoint } from "../api";
 import { Pending } from "../components/act";
 import { GitNote } from "../components/revision";
 import { type Column, Table } from "../components/table";
-import { NONE, plural, rate, ratio, seconds } from "../format";
+import { NONE, plural, rate, ratio } from "../format";
 import { navigate } from "../navigate";
 import { endpointsPath, groupsPath, lastMinutePath, revisionsPath, takesForms } from "../resources";
 import { revisionName } from "../rollouts";
@@ -13,6 +13,7 @@ import { editEndpointHref, editHref, groupHref, trafficHref, withKey } from "../
 import { type Store, useData, useStore } from "../store";
 import { failedShares } from "../traffic";
 import { Shares } from "./shares";
+import { quantile } from "../latency";
 
 const hosts = (e: Endpoint): string[] => [...new Set((e.backends ?? []).flatMap((b) => b.hosts ?? []).map((h) => h.replace(/^https?:\/\//, "")))];
 const nameOf = (e: Endpoint): string => `${e.method} ${e.path}`;
@@ -23,7 +24,7 @@ const columnsWith = (failed: ReadonlyMap<string, number | null>): Column<Endpoin
   { key: "method", label: "Method", sort: (e) => e.method, cell: (e) => e.method },
   { key: "rate", label: "Requests", num: true, sort: (e) => e.activity?.requests_per_second, raw: (e) => e.activity?.requests_per_second, cell: (e) => rate(e.activity?.requests_per_second) },
   { key: "ratio", label: "Failed", num: true, sort: (e) => failed.get(nameOf(e)), cell: (e) => ratio(failed.get(nameOf(e))) },
-  { key: "p99", label: "p99", num: true, sort: (e) => e.activity?.latency?.p99, cell: (e) => seconds(e.activity?.latency?.p99) },
+  { key: "p99", label: "p99", num: true, sort: (e) => e.activity?.latency?.p99, cell: (e) => quantile(e.activity?.latency, "p99") },
   { key: "backends", label: "Backends", sort: (e) => e.backends?.[0]?.hosts?.[0], cell: (e) => cut(hosts(e).join(", ")) },
   { key: "limit", label: "Rate limit", title: "per node, unless stated otherwise", sort: (e) => e.rate_limit, cell: (e) => cut(e.rate_limit ?? "") },
   { key: "access", label: "Access", title: "based on the endpoint's authentication settings", sort: (e) => e.access, cell: (e) => cut(e.access) },

@@ -48,7 +48,8 @@ function Report({ store, incident, now }: { store: Store; incident: IncidentDeta
           <Fact name="Start"><Time at={since} now={now} exact /></Fact>
           <Fact name="End" testid="incident-end">{until ? <Time at={until} now={now} exact /> : "ongoing"}</Fact>
           <Fact name="Duration">{lasted(i, now)}</Fact>
-          {i.requests && <Fact name={i.kind === "no_traffic" ? "Missing requests, about" : "Affected requests"} testid="affected">{exact(i.requests)}</Fact>}
+          {i.requests && <Fact name={i.kind === "no_traffic" ? "Missing requests, about" : i.estimated ? "Affected requests, about" : "Affected requests"} testid="affected">{exact(i.requests)}</Fact>}
+          {i.reported_users && <Fact name="Reported users, at least" testid="users">{exact(i.reported_users)}</Fact>}
           {i.consumer_count && <Fact name="Consumers">{exact(i.consumer_count)}</Fact>}
           {i.caused_by && <Fact name="Caused by"><a href={then(consumerHref(i.caused_by))}><bdi>{i.caused_by}</bdi></a></Fact>}
           {i.usual_since && <Fact name="Usual since"><Time at={parseTime(i.usual_since)} now={now} exact /></Fact>}

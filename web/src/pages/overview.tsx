@@ -10,7 +10,7 @@ import { Shape, toneWord } from "../components/marks";
 import { useMedia, WALL } from "../components/media";
 import { SetupList } from "../components/setuplist";
 import { WindowPicker } from "../components/window";
-import { exact, hoverTime, parseTime, plural, rate, ratio, seconds, when } from "../format";
+import { exact, hoverTime, parseTime, plural, rate, ratio, when } from "../format";
 import { isHeld, mayReturn, severityOf, TONES } from "../health";
 import { type Answer, atMomentOf } from "../question";
 import { oncePerIncident, withoutIncidents } from "../recap";
@@ -19,6 +19,7 @@ import { managerNow, type Store, useData, useEvents, useNow, useStore, useWindow
 import { rangeOf } from "../traffic";
 import { Empty } from "./empty";
 import { EventList } from "./events";
+import { quantile } from "../latency";
 
 export function OverviewPage({ store }: { store: Store }) {
   const overview = useStore(store, (s) => s.overview);
@@ -40,7 +41,7 @@ export function OverviewPage({ store }: { store: Store }) {
           <WindowPicker store={store} shown={got.body && rangeOf(got.body.course)} />
         </header>
         {w.kind === "live" ? <Sentence store={store} overview={overview} troubles={troubles} held={held.length} past={past} answer={got.body} /> : <PastSentence store={store} />}
-        {got.state === "failed" && activity && <p class="recap">In the last minute: {rate(activity.requests_per_second)}, {ratio(activity.error_ratio)} failed, p95 {seconds(activity.latency?.p95)}.</p>}
+        {got.state === "failed" && activity && <p class="recap">In the last minute: {rate(activity.requests_per_second)}, {ratio(activity.error_ratio)} failed, p95 {quantile(activity.latency, "p95")}.</p>}
       </section>
       {!isUrgent && <SetupList store={store} />}
       <div class="upper">

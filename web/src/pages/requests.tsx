@@ -8,13 +8,14 @@ import { Notices } from "../components/notices";
 import { RequestTable, TraceTable } from "../components/requests";
 import { WindowPicker } from "../components/window";
 import { and, exact } from "../format";
-import { limitOf, MOST_REQUESTS, operationsPath, searchPaths, servicesPath, tracesPath } from "../resources";
-import { withKey } from "../routes";
+import { callersPath, limitOf, MOST_REQUESTS, operationsPath, searchPaths, servicesPath, tracesPath } from "../resources";
+import { withKey, withKeys } from "../routes";
 import { byID, carried, labelOf, searchOf } from "../search";
 import { spanTags } from "../spantags";
 import { type Store, useData, useStore } from "../store";
 import { selectsUnknown } from "../terms";
 import { viewTrace } from "../trace";
+import { Callers } from "../components/callers";
 
 const RESULTS: Record<string, string> = { "": "All", served: "Served", client_error: "Client errors", rejected: "Rejected", failed: "Failed" };
 
@@ -35,6 +36,7 @@ export function RequestsPage({ store }: { store: Store }) {
       <header class="bar"><h1 id="title">{traces ? "Traces" : "Requests"}</h1>{byID(chips) ? <span class="aside">An id is searched at any time.</span> : <WindowPicker store={store} />}</header>
       <Filters store={store} search={chips} hint={`An id, a name, a path, a client address, 5xx, >500ms${traces ? " or key=value" : " or slow"}`}>
         <Choice store={store} label="Result" name="result" chosen={result} options={resultOptions(result)} also={{ failed: "", kind: "", call_result: "" }} />
+        {!traces && <Choice store={store} label="Show" name="show" chosen={query.get("show") ?? ""} options={{ "": "Requests", callers: "Callers" }} />}
         {traces && <Select store={store} label="Service" name="service" {...options(services, service)} also={{ operation: "" }} />}
         {traces && (service || operation) && <Select store={store} label="Operation" name="operation" {...options(operations, operation)} />}
       </Filters>
@@ -44,6 +46,12 @@ export function RequestsPage({ store }: { store: Store }) {
 }
 
 function Requests({ store }: { store: Store }) {
+  const route = useStore(store, (s) => s.route);
+  const callers = callersPath(route);
+  return callers ? <Callers store={store} path={callers} hrefOf={(caller) => withKeys(route.query, { ...caller, show: "" })} /> : <Listed store={store} />;
+}
+
+function Listed({ store }: { store: Store }) {
   const route = useStore(store, (s) => s.route);
   const paths = searchPaths(route, store.state.me, useStore(store, (s) => s.data));
   const found = useData(store, paths.at(-1));

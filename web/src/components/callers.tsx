@@ -1,0 +1,114 @@
+// Who has made some traced requests, and how long those took.
+
+import { useState } from "preact/hooks";
+import type { RequestSummary, TracedCaller } from "../api";
+import { exact, plural, ratio, seconds } from "../format";
+import type { Path } from "../need";
+import type { Search } from "../search";
+import { type Store, useData } from "../store";
+import { Pending } from "./act";
+import { type Column, Table } from "./table";
+
+interface Props {
+  store: Store;
+  path: Path<RequestSummary> | undefined;
+  /** Returns the address of the requests of one caller. */
+  hrefOf: (caller: Search) => string;
+}
+
+export function Callers({ store, path, hrefOf }: Props) {
+  const got = useData(store, path);
+  const s = got.body;
+  return (
+    <Pending what="The callers" state={got.state} problem={got.problem} has={s !== undefined}>
+      {s?.warnings?.map((text) => (
+        <p key={text} class="note">
+          {text}
+        </p>
+      ))}
+      {s && <p data-testid="summary">{sentenceOf(s)}</p>}
+      {s && s.requests > 0 && (
+        <div class="halves">
+          <Ranking
+            noun="client"
+            mark="connection"
+            busiest={s.clients ?? []}
+            count={s.client_count}
+            requests={s.requests}
+            href={(c) => hrefOf({ client: c.name })}
+          />
+          {s.consumer_count > 0 && (
+            <Ranking
+              noun="consumer"
+              mark="reported"
+              busiest={s.consumers ?? []}
+              count={s.consumer_count}
+              requests={s.requests}
+              href={(c) => hrefOf({ consumer: c.name })}
+            />
+          )}
+        </div>
+      )}
+    </Pending>
+  );
+}
+
+function sentenceOf({ partial, requests, latency, slowest }: RequestSummary): string {
+  const basis = `This rests on ${partial ? "the newest " : ""}${plural(requests, "traced request")}.`;
+  if (!latency) return basis;
+  const quantiles = `p50 ${seconds(latency.p50)}, p95 ${seconds(latency.p95)}, p99 ${seconds(latency.p99)}`;
+  return `${basis} They took ${quantiles}, and at most ${seconds(slowest)}.`;
+}
+
+interface RankingProps {
+  noun: string;
+  /** Follows the names that are not verified. */
+  mark: string;
+  busiest: readonly TracedCaller[];
+  count: number;
+  requests: number;
+  href: (c: TracedCaller) => string;
+}
+
+function Ranking({ noun, mark, busiest, count, requests, href }: RankingProps) {
+  const [sort, setSort] = useState("");
+  const figure = (key: "requests" | "rejected" | "failed", label: string): Column<TracedCaller> => ({
+    key,
+    label,
+    num: true,
+    sort: (c) => c[key],
+    raw: (c) => c[key],
+    cell: (c) => exact(c[key]),
+  });
+  const name = (c: TracedCaller) => (
+    <span>
+      <bdi>{c.name}</bdi> {c.unverified && <span class="aside">{mark}</span>}
+    </span>
+  );
+  const columns: Column<TracedCaller>[] = [
+    { key: "name", label: "Name", sort: (c) => c.name, cell: name },
+    figure("requests", "Requests"),
+    { key: "share", label: "Share", num: true, sort: (c) => c.requests, cell: (c) => ratio(c.requests / requests) },
+    figure("rejected", "Rejected"),
+    figure("failed", "Failed"),
+  ];
+  const title = busiest.length < count ? `The busiest of ${plural(count, noun)}` : plural(count, noun);
+  return (
+    <section aria-label={title} data-testid={`${noun}s`}>
+      <header class="bar">
+        <h2>{title}</h2>
+      </header>
+      <Table
+        caption={title}
+        columns={columns}
+        rows={busiest}
+        id={(c) => c.name}
+        testid={(c) => `${noun}-row-${c.name}`}
+        href={href}
+        sort={sort}
+        onSort={setSort}
+        empty="None."
+      />
+    </section>
+  );
+}
