@@ -36,13 +36,53 @@ type Deploy struct {
 	// that do not count, because the old processes had them too.
 	Harm   []DeployFinding `json:"harm,omitempty"`
 	Shared []DeployFinding `json:"shared,omitempty"`
+	// Notices lists up to 20 endpoints whose steady 401s and 403s have stopped. They fail no deploy.
+	Notices []DeployFinding `json:"notices,omitempty"`
+	// Seen is set with the verdict. Those of earlier versions lack it.
+	Seen *DeploySeen `json:"seen,omitempty"`
+}
+
+// DeploySeen is the traffic on which a verdict rests. It has only requests that matched an endpoint.
+type DeploySeen struct {
+	// Text says it in two sentences.
+	Text string `json:"text"`
+	// Before is the traffic of the replaced version from BeforeSince to BeforeUntil.
+	Before      DeployTraffic `json:"before"`
+	BeforeSince time.Time     `json:"before_since,omitzero"`
+	BeforeUntil time.Time     `json:"before_until,omitzero"`
+	// After is the traffic of the new processes from AfterSince to AfterUntil.
+	After      DeployTraffic `json:"after"`
+	AfterSince time.Time     `json:"after_since,omitzero"`
+	AfterUntil time.Time     `json:"after_until,omitzero"`
+	// UsualEndpoints counts the endpoints that had requests before, and CalledEndpoints those of them that had some after.
+	UsualEndpoints  int `json:"usual_endpoints"`
+	CalledEndpoints int `json:"called_endpoints"`
+	// Endpoints lists up to 40: those with findings, and then the busiest. MoreEndpoints counts the others.
+	Endpoints     []DeployEndpoint `json:"endpoints,omitempty"`
+	MoreEndpoints int              `json:"more_endpoints,omitempty"`
+}
+
+// DeployEndpoint is the traffic of one endpoint before and after a deploy.
+type DeployEndpoint struct {
+	Endpoint string        `json:"endpoint"`
+	Before   DeployTraffic `json:"before"`
+	After    DeployTraffic `json:"after"`
+}
+
+// DeployTraffic counts requests on one side of a deploy.
+type DeployTraffic struct {
+	Requests float64 `json:"requests"`
+	// Failed counts server errors and incomplete responses, and Rejected the responses with a 4xx status.
+	Failed   float64  `json:"failed"`
+	Rejected float64  `json:"rejected"`
+	Latency  *Latency `json:"latency,omitempty"`
 }
 
 // DeployFinding is one way in which an endpoint does badly after a deploy.
 type DeployFinding struct {
-	// Endpoint is "GET /users/{id}", or empty for harm that shows only in all traffic together.
+	// Endpoint is "GET /users/{id}", "OPTIONS" for all preflights, or empty for harm that shows only in all traffic together.
 	Endpoint string `json:"endpoint,omitempty"`
-	// What is failing, rejecting, slow or vanished.
+	// What is failing, rejecting, slow, vanished, unanswered for preflights, or admitting if 401s and 403s have stopped.
 	What string `json:"what"`
 	// Threshold, in seconds, is what "slow" means for the endpoint.
 	Threshold float64 `json:"threshold,omitempty"`

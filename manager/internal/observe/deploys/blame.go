@@ -17,6 +17,8 @@ const (
 	minBad = 3
 	// lastLooks is the number of looks that show how processes did at their end, or do now.
 	lastLooks = 3
+	// These are probabilities that steady requests have stopped by chance.
+	suspect, certain = 0.05, 0.001
 )
 
 // evidence is a trial's traffic as the gate gets it.
@@ -48,7 +50,7 @@ func (t *trial) weigh() *evidence {
 	oldLooks := t.lastOldLooks()
 	for endpoint, c := range all {
 		for s := range symptoms {
-			if endpoint == unrouted || c.bad[s] < minBad {
+			if !isEndpoint(endpoint) || c.bad[s] < minBad {
 				continue
 			}
 			old, isShared := e.sharedBy(oldLooks, endpoint, s, c)
@@ -139,11 +141,7 @@ func (e *evidence) excuse(endpoint string, s symptom) {
 // findVanished gives the additional requests without a route to the steady endpoints that have lost all of
 // theirs. Any others are those of scanners, and do not count.
 func (e *evidence) findVanished(all traffic) {
-	// These are probabilities that an endpoint has had no request by chance.
-	const suspect, certain = 0.05, 0.001
-
-	usualTotal := e.usual.routed().requests + e.usual[unrouted].requests
-	total := all.routed().requests + all[unrouted].requests
+	usualTotal, total := e.usual.everything(), all.everything()
 	if usualTotal == 0 {
 		return
 	}
@@ -152,10 +150,11 @@ func (e *evidence) findVanished(all traffic) {
 	var lost float64 // of the usual requests
 	for endpoint, c := range e.usual {
 		expected := c.requests / usualTotal * total
-		if endpoint == unrouted || all[endpoint].requests > 0 || excess < max(expected/2, minBad) {
+		if !isEndpoint(endpoint) || all[endpoint].requests > 0 || excess < max(expected/2, minBad) {
 			continue
 		}
-		chance := max(math.Exp(-expected), math.Pow(e.idleShare(endpoint), float64(len(e.new)-1)))
+		idle := e.idleShare(func(look traffic) float64 { return look[endpoint].requests })
+		chance := max(math.Exp(-expected), math.Pow(idle, float64(len(e.new)-1)))
 		if chance < certain {
 			e.vanished[endpoint] = true
 			lost += c.requests
@@ -172,11 +171,11 @@ func (e *evidence) findVanished(all traffic) {
 	}
 }
 
-// idleShare returns the share of the looks before the deploy in which an endpoint had no request.
-func (t *trial) idleShare(endpoint string) float64 {
+// idleShare returns the share of the looks before the deploy in which a count is zero.
+func (t *trial) idleShare(count func(traffic) float64) float64 {
 	var idle float64
 	for _, look := range t.before {
-		if look[endpoint].requests == 0 {
+		if count(look) == 0 {
 			idle++
 		}
 	}

@@ -3,7 +3,8 @@
 // The store of traffic says which processes have run. changes.go finds those that have replaced others, and
 // course.go says which of these changes are one deploy. traffic.go reads the requests of old and new processes,
 // blame.go takes out what a deploy cannot have caused, and verdict.go lets package gate judge the rest.
-// crashloop.go finds processes that keep restarting, and attention.go tells of them.
+// preflights.go and denials.go look at what browsers and strangers get, and seen.go sums up the evidence.
+// presence.go says whether a service has come back. crashloop.go finds processes that keep restarting, and attention.go tells of them.
 //
 // The event log is the only record (record.go). The leader derives all else anew, so any manager can take over.
 package deploys
@@ -15,6 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
@@ -24,6 +26,8 @@ import (
 const (
 	roundEvery   = time.Second
 	roundTimeout = 30 * time.Second
+	// A round that begins stalledAfter the one before shows that the manager was suspended.
+	stalledAfter = 15 * time.Second
 	// catchUp lets a new leader read the last events of the one before.
 	catchUp = 3 * time.Second
 	// runsWithin is how long ended processes are considered. A deploy must be noticed within noticeWithin,
@@ -35,7 +39,9 @@ const (
 // Options configure a Watcher. All are required.
 type Options struct {
 	// Runs returns the processes that have exported since a time.
-	Runs    func(since time.Time) []tally.Run
+	Runs func(since time.Time) []tally.Run
+	// Refusal returns a refusal of exports that can explain why a group has been silent since a time, or nil.
+	Refusal func(g binnacle.Group, since time.Time) *api.RefusedSender
 	Traffic tally.Metrics
 	Events  *events.Log
 	// Leads reports whether this manager leads, and has the telemetry of its group.
@@ -48,6 +54,8 @@ type Watcher struct {
 	o       Options
 	opened  time.Time
 	pending atomic.Pointer[map[uint64]api.Deploy] // the deploys without a verdict, as of the last round
+	// returned is when this manager last began to lead, or went on after a stall.
+	returned atomic.Pointer[time.Time]
 
 	// Only Run uses the rest.
 	leadsSince time.Time
@@ -60,6 +68,7 @@ type Watcher struct {
 func New(o Options) *Watcher {
 	w := &Watcher{o: o, opened: time.Now(), latest: map[service]recorded{}, trials: map[service]*trial{}}
 	w.pending.Store(new(map[uint64]api.Deploy))
+	w.returned.Store(&w.opened)
 	return w
 }
 
@@ -67,7 +76,13 @@ func New(o Options) *Watcher {
 func (w *Watcher) Run(ctx context.Context) error {
 	var failing bool
 	w.leadsSince = time.Now()
+	lastRound := time.Now()
 	for sleep.For(ctx, roundEvery) == nil {
+		now := time.Now().Round(0) // The monotonic clock stands still while a machine sleeps.
+		if now.Sub(lastRound) > stalledAfter || !w.o.Leads() {
+			w.returned.Store(&now)
+		}
+		lastRound = now
 		if !w.o.Leads() {
 			w.leadsSince = time.Now()
 			clear(w.trials)
@@ -120,7 +135,8 @@ func (w *Watcher) follow(ctx context.Context, of service, f *fleet) error {
 	if d.ID != 0 && d.Result == "" {
 		t := w.trials[of]
 		if t == nil || t.deploy.ID != d.ID || !t.since.Equal(c.since) {
-			t = newTrial(d.Deploy, c, f.interval)
+			t = newTrial(d, c, f.interval)
+			t.isGone = func() bool { return w.Presence(of.group, of.name, d.Started).State == api.PresenceGone }
 			w.trials[of] = t
 		}
 		if err := t.advance(ctx, tally.Reader{Metrics: w.o.Traffic}, f, c); err != nil {

@@ -59,6 +59,42 @@ func onTop(r request) func(*world) {
 	}
 }
 
+// besides adds some requests a second to those of the clients.
+func besides(perSecond float64, r request) func(*world) {
+	return func(w *world) {
+		usual := w.clients
+		w.clients = func() []request {
+			all := usual()
+			for at := w.dice.ExpFloat64(); at < perSecond; at += w.dice.ExpFloat64() {
+				all = append(all, r)
+			}
+			return all
+		}
+	}
+}
+
+var (
+	browsers     = besides(1, request{preflights, http.StatusNoContent, 0.001})
+	thinBrowsers = func(w *world) {
+		w.clients = w.shop(0.3)
+		besides(0.3, request{preflights, http.StatusNoContent, 0.001})(w)
+	}
+	scansOptions = besides(3, request{preflights, http.StatusNotFound, 0.001})
+	withoutToken = besides(0.5, request{checkout, http.StatusUnauthorized, 0.001})
+)
+
+func answersPreflights(endpoint string, status int) fault {
+	return func(r *request) {
+		if strings.HasPrefix(r.endpoint, preflights) {
+			r.endpoint, r.status = endpoint, status
+		}
+	}
+}
+
+var dropsCORS = build{"v2", answersPreflights(preflights, http.StatusMethodNotAllowed)}
+
+const unanswered = "v2 fail, OPTIONS unanswered"
+
 func crashLoop(replicas int, b build) func(*world) {
 	return func(w *world) {
 		for _, backOff := range []int{1, 10, 20, 40, 80} {
@@ -205,6 +241,24 @@ var scenes = []scene{
 		w.startManager()
 	}},
 	{name: "new leader", want: "v2 " + failing, prepare: func(w *world) { w.handoverAt = time.Now().Add(160 * time.Second) }, play: rolling(build{"v2", breaks})},
+	{name: "preflights refused", want: unanswered, prepare: browsers, play: rolling(dropsCORS), isPrompt: true},
+	{name: "preflights refused in thin traffic", want: unanswered, prepare: thinBrowsers, play: atOnce(dropsCORS)},
+	{name: "preflights need a token", want: unanswered, prepare: browsers, play: atOnce(build{"v2", answersPreflights("OPTIONS /checkout", http.StatusUnauthorized)})},
+	{name: "preflights lose their route", want: "v2 pass", prepare: besides(3, request{"OPTIONS /checkout", http.StatusNoContent, 0.001}),
+		play: atOnce(build{"v2", answersPreflights(preflights, http.StatusNoContent)})},
+	{name: "scanner among browsers", want: "v2 pass", prepare: browsers, play: func(w *world) {
+		w.recreate(v2)
+		scansOptions(w)
+	}},
+	{name: "scanner without browsers", want: "v2 pass", play: onTop(request{preflights, http.StatusNotFound, 0.001})},
+	{name: "authentication dropped", want: "v2 pass, notice POST /checkout admitting", prepare: withoutToken,
+		play: atOnce(build{"v2", func(r *request) { r.status = http.StatusOK }})},
+	{name: "authentication kept", want: "v2 pass", prepare: withoutToken, play: atOnce(v2)},
+	{name: "new processes die", want: "v2 fail", play: func(w *world) {
+		w.recreate(v2)
+		w.play(25)
+		w.stopOldest(3)
+	}},
 }
 
 func TestScenes(t *testing.T) {

@@ -15,10 +15,12 @@ const maxFindings, maxNamed = 20, 3
 
 // The values of api.DeployFinding.What.
 const (
-	whatFailing   = "failing"
-	whatRejecting = "rejecting"
-	whatSlow      = "slow"
-	whatVanished  = "vanished"
+	whatFailing    = "failing"
+	whatRejecting  = "rejecting"
+	whatSlow       = "slow"
+	whatVanished   = "vanished"
+	whatUnanswered = "unanswered"
+	whatAdmitting  = "admitting"
 )
 
 func (e *evidence) finding(endpoint string, s symptom, fresh, old counts) api.DeployFinding {
@@ -72,7 +74,12 @@ func describeAll(all []api.DeployFinding) string {
 
 func describe(f api.DeployFinding) string {
 	subject := cmp.Or(f.Endpoint, "the gateway")
-	if f.What == whatVanished {
+	switch f.What {
+	case whatUnanswered:
+		return fmt.Sprintf("preflights are no longer answered, which locks browsers out (%.0f of %.0f OPTIONS requests were refused, against %.0f of %.0f)", f.New.Bad, f.New.Requests, f.Old.Bad, f.Old.Requests)
+	case whatAdmitting:
+		return fmt.Sprintf("%s no longer responds with 401 or 403 (0 of %.0f requests, against %.0f of %.0f)", subject, f.New.Requests, f.Old.Bad, f.Old.Requests)
+	case whatVanished:
 		return fmt.Sprintf("%s has vanished (about %.0f requests found no route)", subject, f.New.Bad)
 	}
 	return fmt.Sprintf("%s is %s (%.0f of %.0f requests, against %.0f of %.0f)", subject, f.What, f.New.Bad, f.New.Requests, f.Old.Bad, f.Old.Requests)

@@ -42,12 +42,16 @@ func (w *Watcher) recordVerdict(ctx context.Context, d api.Deploy) error {
 	if len(d.Shared) > 0 {
 		message += "; as on the old processes, " + describeAll(d.Shared)
 	}
+	if len(d.Notices) > 0 {
+		message += "; " + describeAll(d.Notices)
+	}
+	message += ". " + d.Seen.Text
 	d.Decided = time.Now().UTC()
 	return w.record(ctx, d, kind, d.Decided, message)
 }
 
 func (w *Watcher) record(ctx context.Context, d api.Deploy, kind string, at time.Time, message string) error {
-	data, err := json.Marshal(d)
+	data, err := encode(d)
 	if err == nil && w.o.Leads() {
 		_, err = w.o.Events.Append(ctx, api.Event{Time: at, Kind: kind, Group: d.Group, Actor: "manager", Message: message, Data: data})
 	}
@@ -55,6 +59,25 @@ func (w *Watcher) record(ctx context.Context, d api.Deploy, kind string, at time
 		return fmt.Errorf("record the event %s of %s: %w", kind, d.Service, err)
 	}
 	return nil
+}
+
+// encode returns the data of an event. Its lists are shortened if long names would not let it fit.
+func encode(d api.Deploy) ([]byte, error) {
+	// The message needs the rest.
+	const maxBytes = events.MaxEventBytes * 3 / 4
+
+	data, err := json.Marshal(d)
+	for n := maxFindings; err == nil && len(data) > maxBytes && n > 0; n /= 2 {
+		seen := *d.Seen
+		seen.Endpoints = seen.Endpoints[:min(n, len(seen.Endpoints))]
+		seen.MoreEndpoints += len(d.Seen.Endpoints) - len(seen.Endpoints)
+		d.Seen = &seen
+		for _, list := range []*[]api.DeployFinding{&d.Harm, &d.Shared, &d.Notices} {
+			*list = (*list)[:min(n, len(*list))]
+		}
+		data, err = json.Marshal(d)
+	}
+	return data, err
 }
 
 func deployOf(e api.Event) (d api.Deploy, ok bool) {
@@ -69,6 +92,8 @@ type recorded struct {
 	// isRollback says that it has closely followed a harmful one, and has no verdict yet. What replaces its
 	// processes is then the next try, which must not be compared with the harmful ones.
 	isRollback bool
+	// previousStart is when the processes of the deploy before it began, or zero.
+	previousStart time.Time
 }
 
 // readLatest brings the latest deploy of each service up to date.
@@ -83,7 +108,11 @@ func (w *Watcher) readLatest(ctx context.Context) error {
 		of := service{d.Group, d.Service}
 		before := w.latest[of]
 		followsHarm := len(before.Harm) > 0 && d.Started.Sub(before.Decided) <= longestPause
-		w.latest[of] = recorded{d, followsHarm && d.Result == ""}
+		previousStart := before.previousStart
+		if before.ID != d.ID {
+			previousStart = later(before.Started, before.Renewed)
+		}
+		w.latest[of] = recorded{d, followsHarm && d.Result == "", previousStart}
 	}
 	return err
 }

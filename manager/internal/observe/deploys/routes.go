@@ -2,14 +2,18 @@ package deploys
 
 import (
 	"net/http"
+	"time"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/schema/openapi/spec"
 	"github.com/binnacle-project/binnacle/manager/access"
+	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 )
 
-// Feature declares the route, the loop and the lines of the status.
+// Feature declares the routes, the loop and the lines of the status.
 func (w *Watcher) Feature() feature.Feature {
 	return feature.Feature{Name: "deploys", Run: w.Run, Attention: w.attention, Routes: []feature.Route{{
 		Pattern: "GET /v1/deploys", Role: access.Viewer, AtLeader: feature.Always,
@@ -17,7 +21,30 @@ func (w *Watcher) Feature() feature.Feature {
 		Details: "The newest is first. The range selects those that have started or were renewed within it.",
 		Params:  []spec.Param{feature.SinceParam, feature.UntilParam},
 		Handler: feature.List(w.listDeploys),
+	}, {
+		Pattern: "GET /v1/deploys/presence", Role: access.Viewer, AtLeader: feature.Always,
+		ID: "getPresence", Tag: "events", Summary: "Say whether the unmanaged gateways of a service have come back", Command: "deploys wait",
+		Details: "A gateway that never starts is no deploy, because it sends nothing. service and since are required.",
+		Params: []spec.Param{
+			spec.Query("service", spec.Text, "The service.name of the gateways."), groupParam,
+			spec.Query("since", spec.Text, "The time at which the deploy began: "+timerange.Forms+"."),
+		},
+		Handler: feature.OK(w.getPresence),
 	}}}
+}
+
+var groupParam = spec.Query("group", spec.Text, "The group of the gateways, as GET /v1/senders has it. The default is the group without a name.")
+
+func (w *Watcher) getPresence(r *http.Request) (api.Presence, error) {
+	q := r.URL.Query()
+	if q.Get("service") == "" || q.Get("since") == "" {
+		return api.Presence{}, httpkit.Fail(http.StatusBadRequest, "service and since are required; GET /v1/senders lists the services")
+	}
+	since, err := timerange.Time(q.Get("since"), time.Now())
+	if err != nil {
+		return api.Presence{}, httpkit.Fail(http.StatusBadRequest, "since %v", err)
+	}
+	return w.Presence(binnacle.Group(q.Get("group")), q.Get("service"), since), nil
 }
 
 func (w *Watcher) listDeploys(r *http.Request) ([]api.Deploy, error) {

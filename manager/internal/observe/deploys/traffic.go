@@ -8,9 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/prometheus/prometheus/promql"
-	"github.com/prometheus/prometheus/promql/parser/posrange"
-
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/krakend"
@@ -28,7 +25,12 @@ const (
 	maxEndpoints = 2000
 	// unrouted stands for the requests that matched no endpoint.
 	unrouted = ""
+	// preflights stands for all requests with the method OPTIONS. Those with a route also count at their endpoint,
+	// and the refused ones without a route as unrouted.
+	preflights = http.MethodOptions
 )
+
+func isEndpoint(key string) bool { return key != unrouted && key != preflights }
 
 // A symptom is one way in which a request can go badly.
 type symptom int
@@ -44,10 +46,13 @@ const (
 type counts struct {
 	requests float64
 	bad      [symptoms]float64
+	// denied is the part of the rejected ones that got 401 or 403.
+	denied float64
 }
 
 func (c counts) plus(other counts) counts {
 	c.requests += other.requests
+	c.denied += other.denied
 	for s, n := range other.bad {
 		c.bad[s] += n
 	}
@@ -70,12 +75,15 @@ func (t traffic) add(other traffic) {
 // routed returns the sum of all endpoints.
 func (t traffic) routed() (all counts) {
 	for endpoint, c := range t {
-		if endpoint != unrouted {
+		if isEndpoint(endpoint) {
 			all = all.plus(c)
 		}
 	}
 	return all
 }
+
+// everything counts the requests with and without a route, apart from the answered preflights without one.
+func (t traffic) everything() float64 { return t.routed().requests + t[unrouted].requests }
 
 func sum(looks []traffic) traffic {
 	all := traffic{}
@@ -91,22 +99,29 @@ type trial struct {
 	since  time.Time // that of its course
 	look   time.Duration
 	read   time.Time // the end of the last look
+	// previousStart is when the processes of the deploy before began, or zero.
+	previousStart time.Time
+	// isGone reports whether the service has certainly stopped reporting.
+	isGone func() bool
 
 	// before is the traffic of the old processes before the deploy. old and new cover the same times since.
 	before, old, new []traffic
 	names            map[string]string     // of the endpoints
 	thresholds       map[string][2]float64 // of slow and verySlow
 	opinion          api.VerdictResult     // as of the last look
+	// served and serving are the sums of before and of new, with their latencies.
+	served, serving side
 }
 
-func newTrial(d api.Deploy, c course, interval time.Duration) *trial {
+func newTrial(r recorded, c course, interval time.Duration) *trial {
+	d := r.Deploy
 	if c.renewals > 0 {
 		d.Renewed = c.since.UTC()
 	}
 	d.Reason = "the new processes have reported no requests"
 	return &trial{
 		deploy: d, since: c.since, look: max(interval.Round(tally.Step), tally.Step), read: c.since.Truncate(tally.Step),
-		names: map[string]string{}, thresholds: map[string][2]float64{},
+		previousStart: r.previousStart, names: map[string]string{}, thresholds: map[string][2]float64{},
 	}
 }
 
@@ -151,15 +166,19 @@ func (f *fleet) namesOf(some []*process, from, to time.Time) (names []binnacle.N
 
 // readBefore reads the time before the deploy, without the warm-up of the old processes if enough is left.
 func (t *trial) readBefore(ctx context.Context, r tally.Reader, f *fleet) error {
-	old := t.oldOnes(f)
+	old := slices.DeleteFunc(t.oldOnes(f), func(p *process) bool { return p.Version != t.deploy.PreviousVersion })
 	// The manager has restarted since these took the names of old processes.
 	heirs := f.where(func(p *process) bool { return p.IsRestored && t.isNew(p) })
 	end := t.deploy.Started.Truncate(tally.Step)
-	var looks, warmLooks []map[string]*tally.Row
+	var looks, warmLooks []look
 	for from := end.Add(-measure.BaselineFor.Truncate(t.look)); from.Before(end); from = from.Add(t.look) {
 		names := f.namesOf(old, from, from.Add(t.look))
 		for _, p := range heirs {
 			names = append(names, p.Node)
+		}
+		if from.Before(t.previousStart) {
+			// A restarted manager takes all that a name has served for one process.
+			names = slices.DeleteFunc(names, f.isRestored)
 		}
 		rows, err := t.readRows(ctx, r, names, from)
 		if err != nil {
@@ -168,11 +187,11 @@ func (t *trial) readBefore(ctx context.Context, r tally.Reader, f *fleet) error 
 		if len(names) == 0 {
 			continue
 		}
-		looks = append(looks, rows)
+		looks = append(looks, look{from, rows})
 		isCold := func(p *process) bool { return p.Start.Before(from.Add(t.look)) && from.Sub(p.Start) < warmUp }
 		isLast := end.Sub(from) <= lastLooks*t.look // These show the faults that the old processes share.
 		if isLast || !slices.ContainsFunc(old, isCold) {
-			warmLooks = append(warmLooks, rows)
+			warmLooks = append(warmLooks, look{from, rows})
 		}
 	}
 	if len(warmLooks) > lastLooks {
@@ -182,24 +201,29 @@ func (t *trial) readBefore(ctx context.Context, r tally.Reader, f *fleet) error 
 	return nil
 }
 
+// A look is the rows of one interval, by endpoint.
+type look struct {
+	from time.Time
+	rows map[string]*tally.Row
+}
+
+func (f *fleet) isRestored(name binnacle.NodeID) bool {
+	return f.has(func(p *process) bool { return p.Node == name && p.IsRestored })
+}
+
 // setBefore derives the thresholds of latency from the looks before the deploy, and counts those by them.
-func (t *trial) setBefore(looks []map[string]*tally.Row) {
-	whole := map[string]*tally.Row{}
-	for _, rows := range looks {
-		for endpoint, row := range rows {
-			whole[endpoint] = addRows(whole[endpoint], row)
-		}
+func (t *trial) setBefore(looks []look) {
+	for _, l := range looks {
+		t.served.add(l.rows, l.from, l.from.Add(t.look))
 	}
-	for endpoint, row := range whole {
-		if endpoint != unrouted && row.Latency != nil && row.Requests() >= minTimed {
-			p50, _ := promql.HistogramQuantile(0.5, row.Latency, "", posrange.PositionRange{})
-			p99, _ := promql.HistogramQuantile(0.99, row.Latency, "", posrange.PositionRange{})
-			t.thresholds[endpoint] = measure.SlowAfter(p50, p99, true)
+	for endpoint, row := range t.served.rows {
+		if isEndpoint(endpoint) && row.Latency != nil && row.Requests() >= minTimed {
+			t.thresholds[endpoint] = measure.SlowAfter(quantile(0.5, row.Latency), quantile(0.99, row.Latency), true)
 		}
 	}
 	t.before = make([]traffic, len(looks))
-	for i, rows := range looks {
-		t.before[i] = t.count(rows, true)
+	for i, l := range looks {
+		t.before[i] = t.count(l.rows, true)
 	}
 }
 
@@ -209,16 +233,24 @@ func (t *trial) readLook(ctx context.Context, r tally.Reader, f *fleet) error {
 	warm := f.where(func(p *process) bool { return t.isNew(p) && from.Sub(p.Start) >= warmUp })
 	cold := f.where(func(p *process) bool { return t.isNew(p) && from.Sub(p.Start) < warmUp })
 	old, fresh := traffic{}, traffic{}
+	var newRows []map[string]*tally.Row
 	for _, cohort := range []struct {
 		processes []*process
 		into      traffic
 		isTimed   bool
-	}{{t.oldOnes(f), old, true}, {warm, fresh, true}, {cold, fresh, false}} {
+		isNew     bool
+	}{{t.oldOnes(f), old, true, false}, {warm, fresh, true, true}, {cold, fresh, false, true}} {
 		rows, err := t.readRows(ctx, r, f.namesOf(cohort.processes, from, to), from)
 		if err != nil {
 			return err
 		}
 		cohort.into.add(t.count(rows, cohort.isTimed))
+		if cohort.isNew {
+			newRows = append(newRows, rows)
+		}
+	}
+	for _, rows := range newRows {
+		t.serving.add(rows, from, to)
 	}
 	t.old = append(t.old, old)
 	t.new = append(t.new, fresh)
@@ -240,6 +272,12 @@ func (t *trial) readRows(ctx context.Context, r tally.Reader, names []binnacle.N
 	}
 	rows := map[string]*tally.Row{}
 	for k, row := range result.Rows {
+		if k.Method == http.MethodOptions {
+			rows[preflights] = addRows(rows[preflights], row)
+		}
+		if k.Method == http.MethodOptions && k.Route == "" {
+			row = withoutAnswered(row)
+		}
 		endpoint := unrouted
 		if k.Route != "" {
 			name := k.Method + " " + k.Route
@@ -254,6 +292,13 @@ func (t *trial) readRows(ctx context.Context, r tally.Reader, names []binnacle.N
 	return rows, nil
 }
 
+// withoutAnswered returns the refused requests of a row. A gateway that begins to answer preflights itself has lost no route.
+func withoutAnswered(row *tally.Row) *tally.Row {
+	refused := *row
+	refused.Outcomes[binnacle.OK] = 0
+	return &refused
+}
+
 // addRows returns the sum of two rows, of which a may be nil.
 func addRows(a, b *tally.Row) *tally.Row {
 	if a == nil {
@@ -262,18 +307,24 @@ func addRows(a, b *tally.Row) *tally.Row {
 	return tally.Total([]tally.Tally{{Rows: map[tally.Key]*tally.Row{{}: a}}, {Rows: map[tally.Key]*tally.Row{{}: b}}})
 }
 
+// countsOf returns all counts of a row but the slow requests.
+func countsOf(row *tally.Row) counts {
+	c := counts{requests: row.Requests(), denied: row.Statuses[http.StatusUnauthorized] + row.Statuses[http.StatusForbidden]}
+	c.bad[failed] = row.Outcomes[binnacle.Error]
+	// Clients that leave because they wait too long show in the latency.
+	c.bad[rejected] = max(0, row.Outcomes[binnacle.ClientError]+row.Outcomes[binnacle.Limited]-row.Statuses[krakend.StatusClientLeft])
+	for _, f := range row.Failures {
+		if isIncomplete := f.Status >= http.StatusOK && f.Status < http.StatusMultipleChoices; isIncomplete {
+			c.bad[failed] = min(c.bad[failed]+f.N, c.requests)
+		}
+	}
+	return c
+}
+
 func (t *trial) count(rows map[string]*tally.Row, isTimed bool) traffic {
 	all := make(traffic, len(rows))
 	for endpoint, row := range rows {
-		c := counts{requests: row.Requests()}
-		c.bad[failed] = row.Outcomes[binnacle.Error]
-		// Clients that leave because they wait too long show in the latency.
-		c.bad[rejected] = max(0, row.Outcomes[binnacle.ClientError]+row.Outcomes[binnacle.Limited]-row.Statuses[krakend.StatusClientLeft])
-		for _, f := range row.Failures {
-			if isIncomplete := f.Status >= http.StatusOK && f.Status < http.StatusMultipleChoices; isIncomplete {
-				c.bad[failed] = min(c.bad[failed]+f.N, c.requests)
-			}
-		}
+		c := countsOf(row)
 		if after, ok := t.thresholds[endpoint]; ok && isTimed && row.Latency != nil && row.Latency.Count > 0 {
 			c.bad[slow] = math.Round(row.Slower(after[0]))
 			c.bad[verySlow] = math.Round(row.Slower(after[1]))

@@ -49,6 +49,9 @@ func (t *trial) advance(ctx context.Context, r tally.Reader, f *fleet, c course)
 	case c.next != nil:
 		d.Result = api.VerdictInconclusive
 		d.Reason = "the next deploy began before there was a verdict"
+	case isOver && t.isGone():
+		d.Result = api.VerdictFail
+		d.Reason = "the new processes have stopped reporting, and no other process reports"
 	case isOver && !t.hasRunningProcess(f):
 		d.Result = api.VerdictInconclusive
 		d.Reason = "the new processes have stopped reporting"
@@ -57,6 +60,17 @@ func (t *trial) advance(ctx context.Context, r tally.Reader, f *fleet, c course)
 	case isOver:
 		d.Result = api.VerdictInconclusive
 	}
+	if d.Result == "" {
+		return nil
+	}
+	if t.before == nil {
+		if err := t.readBefore(ctx, r, f); err != nil {
+			d.Result = ""
+			return err
+		}
+	}
+	d.Notices = t.stoppedDenials()
+	d.Seen = t.seen()
 	return nil
 }
 
@@ -97,9 +111,10 @@ func (t *trial) judge(f *fleet, c course) {
 	d := &t.deploy
 	d.Control = v.Control
 	d.Shared = largest(e.shared)
-	d.Harm = largest(e.harm(v))
+	lost, mayBeLost := t.lostPreflights()
+	d.Harm = largest(append(e.harm(v), lost...))
 	t.opinion = v.Result
-	if e.mayHaveVanished {
+	if e.mayHaveVanished || mayBeLost {
 		t.opinion = api.VerdictInconclusive
 	}
 	requests := sum(t.new).routed().requests
@@ -141,7 +156,7 @@ func (e *evidence) askGate() (v api.Verdict) {
 		control.add(e.control[i])
 		look := gate.Look{All: sides(canary.routed(), control.routed(), e.usual.routed()), Endpoints: map[string]gate.Sides{}}
 		for endpoint, c := range canary {
-			if endpoint != unrouted {
+			if isEndpoint(endpoint) {
 				look.Endpoints[endpoint] = sides(c, control[endpoint], e.usual[endpoint])
 			}
 		}
@@ -207,7 +222,7 @@ func (e *evidence) harm(v api.Verdict) (found []api.DeployFinding) {
 	// The deploy has failed, so the report does not wait for proof about each endpoint.
 	for endpoint, fresh := range canary {
 		for s := range symptoms {
-			if endpoint != unrouted && standsOut(s, fresh, reference[endpoint]) {
+			if isEndpoint(endpoint) && standsOut(s, fresh, reference[endpoint]) {
 				found = append(found, e.finding(endpoint, s, fresh, reference[endpoint]))
 			}
 		}
@@ -251,5 +266,8 @@ func (e *evidence) lasts(endpoint string, s symptom, newShare, oldShare float64)
 			looks++
 		}
 	}
-	return isHarmed && looks >= max(lastingLooks, int(lastingFor/e.look))
+	return isHarmed && looks >= e.looksToLast()
 }
+
+// looksToLast returns the number of looks in which harm must show.
+func (t *trial) looksToLast() int { return max(lastingLooks, int(lastingFor/t.look)) }

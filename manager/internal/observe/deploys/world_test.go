@@ -76,7 +76,7 @@ type world struct {
 }
 
 type request struct {
-	endpoint string // empty if no route matches
+	endpoint string // empty if no route matches, and only the method for a preflight without a route
 	status   int
 	seconds  float64
 }
@@ -171,7 +171,7 @@ func (w *world) startManager() {
 	features := append(p.Features(), feature.Feature{Run: w.incidents.Run})
 	for i := range w.watchers {
 		leads := func() bool { return (i == 1) == (!w.handoverAt.IsZero() && time.Now().After(w.handoverAt)) }
-		w.watchers[i] = New(Options{Runs: p.Runs, Traffic: counts, Events: w.events, Leads: leads, Log: log})
+		w.watchers[i] = New(Options{Runs: p.Runs, Refusal: p.Senders.RefusalSince, Traffic: counts, Events: w.events, Leads: leads, Log: log})
 		features = append(features, w.watchers[i].Feature())
 	}
 	var loops sync.WaitGroup
@@ -278,7 +278,10 @@ func (w *world) serve(r *replica, req request) {
 		}
 	}
 	method, route, hasRoute := strings.Cut(req.endpoint, " ")
-	if !hasRoute {
+	switch {
+	case req.endpoint == preflights:
+		route = fmt.Sprint(req.status, " ", http.StatusText(req.status))
+	case !hasRoute:
 		method, route, req.status = http.MethodGet, "404 Not Found", http.StatusNotFound
 	}
 	r.durations.Record(w.t.Context(), req.seconds, metric.WithAttributes(
@@ -319,6 +322,9 @@ func (w *world) summary() string {
 		}
 		for _, f := range d.Shared {
 			text += fmt.Sprintf(", shared %s %s", f.Endpoint, f.What)
+		}
+		for _, f := range d.Notices {
+			text += fmt.Sprintf(", notice %s %s", f.Endpoint, f.What)
 		}
 		all = append(all, text)
 	}

@@ -59,6 +59,26 @@ func (s *Service) Refusals() []api.RefusedSender {
 	return list
 }
 
+// RefusalSince returns a refusal of metrics that can explain why a group has been silent since a time, or nil.
+// New processes can have new addresses, so one from any address counts if it has begun since then.
+func (s *Service) RefusalSince(g binnacle.Group, since time.Time) *api.RefusedSender {
+	for _, r := range s.Reporting() {
+		if r.Group == g && r.IsRefused {
+			return r.Refusal
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var latest *api.RefusedSender
+	for _, r := range s.refusals {
+		goesOn := time.Since(r.LastSeen) <= 2*minSilence
+		if refusesMetrics(r) && goesOn && r.first.After(since) && (latest == nil || r.LastSeen.After(latest.LastSeen)) {
+			latest = new(r.RefusedSender)
+		}
+	}
+	return latest
+}
+
 // RefusalOf returns a recent refusal of metrics from a sender's address since its last export of them, or nil.
 func (s *Service) RefusalOf(instance binnacle.NodeID) *api.RefusedSender {
 	s.mu.Lock()

@@ -1,0 +1,144 @@
+package deploys
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/prometheus/prometheus/model/histogram"
+	"github.com/prometheus/prometheus/promql"
+	"github.com/prometheus/prometheus/promql/parser/posrange"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/report/words"
+)
+
+// This file says what a verdict has seen. In thin traffic, that is all there is to say.
+
+// maxListed bounds the endpoints that a verdict lists.
+const maxListed = 40
+
+// A side is all that the old processes have served before a deploy, or the new ones since.
+type side struct {
+	since, until time.Time
+	rows         map[string]*tally.Row
+}
+
+func (s *side) add(rows map[string]*tally.Row, from, to time.Time) {
+	if s.rows == nil {
+		s.rows = map[string]*tally.Row{}
+		s.since = from.UTC()
+	}
+	s.until = to.UTC()
+	for endpoint, row := range rows {
+		s.rows[endpoint] = addRows(s.rows[endpoint], row)
+	}
+}
+
+// total returns the sum of all endpoints.
+func (s *side) total() (all *tally.Row) {
+	for endpoint, row := range s.rows {
+		if isEndpoint(endpoint) {
+			all = addRows(all, row)
+		}
+	}
+	return all
+}
+
+// trafficOf sums up a row, which may be nil.
+func trafficOf(row *tally.Row) api.DeployTraffic {
+	if row == nil {
+		return api.DeployTraffic{}
+	}
+	c := countsOf(row)
+	return api.DeployTraffic{Requests: c.requests, Failed: c.bad[failed], Rejected: c.bad[rejected], Latency: latencyOf(row.Latency)}
+}
+
+func latencyOf(h *histogram.FloatHistogram) *api.Latency {
+	if h == nil {
+		return nil
+	}
+	l := api.Latency{P50: quantile(0.5, h), P95: quantile(0.95, h), P99: quantile(0.99, h)}
+	if all := l.P50 + l.P95 + l.P99; math.IsNaN(all) || math.IsInf(all, 0) {
+		return nil
+	}
+	return &l
+}
+
+func quantile(q float64, h *histogram.FloatHistogram) float64 {
+	seconds, _ := promql.HistogramQuantile(q, h, "", posrange.PositionRange{})
+	return seconds
+}
+
+// seen sums up the looks so far.
+func (t *trial) seen() *api.DeploySeen {
+	s := &api.DeploySeen{
+		Before: trafficOf(t.served.total()), BeforeSince: t.served.since, BeforeUntil: t.served.until,
+		After: trafficOf(t.serving.total()), AfterSince: t.serving.since, AfterUntil: t.serving.until,
+	}
+	for _, endpoint := range slices.Sorted(maps.Keys(t.names)) {
+		e := api.DeployEndpoint{
+			Endpoint: words.Clip(t.names[endpoint], maxText),
+			Before:   trafficOf(t.served.rows[endpoint]),
+			After:    trafficOf(t.serving.rows[endpoint]),
+		}
+		if e.Before.Requests > 0 {
+			s.UsualEndpoints++
+		}
+		if e.Before.Requests > 0 && e.After.Requests > 0 {
+			s.CalledEndpoints++
+		}
+		if e.Before.Requests+e.After.Requests > 0 {
+			s.Endpoints = append(s.Endpoints, e)
+		}
+	}
+	t.rank(s.Endpoints)
+	s.MoreEndpoints = max(0, len(s.Endpoints)-maxListed)
+	s.Endpoints = s.Endpoints[:len(s.Endpoints)-s.MoreEndpoints]
+	s.Text = describeSeen(s)
+	return s
+}
+
+// rank puts the endpoints with findings first, and then the busiest.
+func (t *trial) rank(all []api.DeployEndpoint) {
+	named := map[string]int{}
+	for _, f := range slices.Concat(t.deploy.Harm, t.deploy.Notices, t.deploy.Shared) {
+		named[f.Endpoint] = 1
+	}
+	slices.SortStableFunc(all, func(a, b api.DeployEndpoint) int {
+		return cmp.Or(named[b.Endpoint]-named[a.Endpoint], cmp.Compare(b.Before.Requests+b.After.Requests, a.Before.Requests+a.After.Requests))
+	})
+}
+
+func describeSeen(s *api.DeploySeen) string {
+	before := "No requests of the old ones are known."
+	if s.Before.Requests > 0 {
+		before = fmt.Sprintf("The old ones had %s%s.", requestsOf(s.Before), describeResults(s.Before))
+	}
+	if s.After.Requests == 0 {
+		return "The new processes had no requests to an endpoint. " + before
+	}
+	var reach string
+	if s.UsualEndpoints > 0 {
+		reach = fmt.Sprintf(" and reached %d of %s", s.CalledEndpoints, words.Plural(s.UsualEndpoints, "usual endpoint"))
+	}
+	return fmt.Sprintf("The new processes had %s%s%s. %s", requestsOf(s.After), reach, describeResults(s.After), before)
+}
+
+func requestsOf(t api.DeployTraffic) string {
+	return words.Plural(int(math.Round(t.Requests)), "request")
+}
+
+func describeResults(t api.DeployTraffic) string {
+	text := fmt.Sprintf(": %.0f failed, %.0f got a 4xx", t.Failed, t.Rejected)
+	if l := t.Latency; l != nil {
+		text += fmt.Sprintf(", median %s, p95 %s", milliseconds(l.P50), milliseconds(l.P95))
+	}
+	return text
+}
+
+func milliseconds(seconds float64) string { return words.Number(seconds*1000, 2) + " ms" }
