@@ -19,6 +19,14 @@ const (
 	ImpactProtectionLost = "protection_lost"
 	// ImpactForwardingLost means that a header or a query parameter no longer reaches a backend.
 	ImpactForwardingLost = "forwarding_lost"
+	// ImpactCheckLost means that an endpoint or the service loses a check, or its roles, scopes, audience or issuer,
+	// and that ImpactProtectionLost does not say so.
+	ImpactCheckLost = "check_lost"
+	// ImpactLimitLost means that an endpoint or the service loses a rate limit or a quota.
+	ImpactLimitLost = "limit_lost"
+	// ImpactCORSMethodLost and ImpactCORSHeaderLost mean that CORS no longer allows a method or a header.
+	ImpactCORSMethodLost = "cors_method_lost"
+	ImpactCORSHeaderLost = "cors_header_lost"
 	// ImpactTimeoutExceeded means that recent requests took longer than a new timeout allows.
 	ImpactTimeoutExceeded = "timeout_exceeded"
 	// ImpactOtherGroup means that the file's cluster block names another group.
@@ -28,7 +36,7 @@ const (
 // Impact is a part of a change that can lock out clients or expose data, with the use by consumers in the last seven days.
 type Impact struct {
 	Kind string `json:"kind"`
-	// Subject is an endpoint, such as "GET /users/{id}", an origin, or the name of an API key.
+	// Subject is an endpoint, such as "GET /users/{id}", "service", an origin, a method, a header, or the name of an API key.
 	Subject  string `json:"subject"`
 	Requests uint64 `json:"requests"`
 	// Consumers counts those who made the requests, and Names has the busiest of them.

@@ -39,9 +39,7 @@ func (df *differ) exceededTimeouts(ctx context.Context, g binnacle.Group, before
 			slower += row.Slower(t.Limit.Seconds())
 			all += row.Requests()
 		}
-		// Cutting off rare outliers is what a timeout is for.
-		const minShare = 0.001
-		if math.Round(slower) >= max(1, minShare*all) {
+		if configdiff.CutsOffTooMany(slower, all) {
 			text := fmt.Sprintf("limits %s to a %s of %v, which about %.0f of its %.0f requests in the last 24 hours exceeded", t.Endpoint, t.Key, t.Limit, slower, all)
 			found = append(found, api.Impact{Kind: api.ImpactTimeoutExceeded, Subject: t.Endpoint, Requests: uint64(math.Round(slower)), Text: text})
 		}

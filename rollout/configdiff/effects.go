@@ -39,15 +39,13 @@ func Effects(before, after []byte) (found []api.Impact) {
 	}
 	lost := lostOrigins(before, after)
 	for _, origin := range slices.Sorted(maps.Keys(lost)) {
-		pages, where := "the origin "+origin, lost[origin][0]
+		pages := "the origin " + origin
 		if origin == "*" {
 			pages = "every origin"
 		}
-		if n := len(lost[origin]); n > 1 {
-			where = words.Plural(n, "endpoint")
-		}
-		add(api.ImpactOriginLost, origin, "no longer allows %s in security/cors for %s, so browsers there refuse the responses", pages, where)
+		add(api.ImpactOriginLost, origin, "no longer allows %s in security/cors for %s, so browsers there refuse the responses", pages, someEndpoints(lost[origin]))
 	}
+	found = slices.Concat(found, weakenedChecks(old, now, found), lostLimits(old, now), lostByBrowsers(old, now))
 	for _, c := range is.NewClosures(was) {
 		add(api.ImpactPathClosed, doors.Name(c.Endpoint), "makes %s respond with 400 to %s", doors.Name(c.Endpoint), c)
 	}

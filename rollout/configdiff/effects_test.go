@@ -56,6 +56,24 @@ func TestEffects(t *testing.T) {
 	f(origins(`"https://a.test", "https://b.test"`), origins(`"https://a.test"`), "origin_lost https://b.test")
 	f(origins(`"https://a.test"`), origins(`"https://*.test"`), "")
 	f(origins(""), e("/a", "/", "", ""), "origin_lost *")
+
+	cors := func(method, settings string) string {
+		return fmt.Sprintf(`{"endpoint": "/a", "method": %q, "extra_config": {"security/cors": {%s}}, "backend": [{"url_pattern": "/"}]}`, method, settings)
+	}
+	f(cors("PUT", `"allow_methods": ["GET", "put"]`), cors("PUT", `"allow_methods": ["GET"]`), "cors_method_lost PUT")
+	f(cors("PUT", `"allow_methods": ["PUT"]`), cors("PUT", ""), "cors_method_lost PUT")
+	f(cors("GET", `"allow_methods": ["GET", "PUT"]`), cors("GET", ""), "")
+	f(cors("GET", `"allow_headers": ["A", "B"]`), cors("GET", `"allow_headers": ["a"]`), "cors_header_lost B")
+	f(cors("GET", `"allow_headers": ["A"]`), cors("GET", `"allow_headers": ["*"]`), "")
+
+	limited := func(block, rates string) string { return e("/a", "/", `"qos/ratelimit/`+block+`": {`+rates+`}`, "") }
+	f(limited("router", `"max_rate": 5`), e("/a", "/", "", ""), "limit_lost GET /a")
+	f(limited("router", `"max_rate": 5`), limited("router", `"max_rate": 0`), "limit_lost GET /a")
+	f(limited("router", `"max_rate": 5, "client_max_rate": 1`), limited("router", `"max_rate": 5`), "limit_lost GET /a")
+	f(limited("router", `"max_rate": 5`), limited("router/redis", `"max_rate": 50`), "")
+
+	f(guarded, e("/me", "/v2/me", "", ""), "check_lost GET /me")
+	f(e("/me", "/me", `"auth/validator": {"alg": "RS256", "roles": ["admin"]}`, ""), guarded, "check_lost GET /me")
 }
 
 func TestNewNamesRemoveNothing(t *testing.T) {

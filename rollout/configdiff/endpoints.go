@@ -1,6 +1,7 @@
 package configdiff
 
 import (
+	"math"
 	"net/http"
 	"slices"
 	"time"
@@ -103,6 +104,25 @@ func ShorterTimeouts(before, after []byte) (shorter []Timeout) {
 		}
 	}
 	return shorter
+}
+
+// Timeouts returns those of all endpoints of a configuration.
+func Timeouts(raw []byte) (all []Timeout) {
+	f := read(raw)
+	if f == nil {
+		return nil
+	}
+	for _, e := range f.Config.Endpoints {
+		all = append(all, timeoutOf(f, e))
+	}
+	return all
+}
+
+// CutsOffTooMany reports whether a timeout that some of all requests have exceeded is too short.
+func CutsOffTooMany(slower, all float64) bool {
+	// Cutting off rare outliers is what a timeout is for.
+	const minShare = 0.001
+	return math.Round(slower) >= max(1, minShare*all)
 }
 
 func timeoutOf(f *krakendfile.File, e *config.EndpointConfig) Timeout {
