@@ -39,11 +39,15 @@ func (w *Watcher) deployBefore(ctx context.Context, in *api.Incident, b harm.Beg
 			continue
 		}
 		what, verb := "Service "+d.Service, " was restarted at "
+		end := "."
 		if e.Kind == events.DeployStarted && d.Version != "" {
 			what, verb = "Version "+d.Version+" of "+d.Service, " was deployed at "
 		}
-		link := fmt.Sprintf("/events?id=%d", e.ID)
-		c = harm.Change{At: e.Time, Phrases: []api.Phrase{{Text: " "}, {Text: what, Link: link}, {Text: verb}, {Time: e.Time}, {Text: "."}}}
+		if e.Kind == events.DeployStarted && d.PreviousVersion != "" && d.PreviousVersion != "undefined" { // KrakenD sends that for none.
+			end = ", in place of version " + d.PreviousVersion + "."
+		}
+		link := fmt.Sprintf("/deploys/%d", e.ID)
+		c = harm.Change{At: e.Time, Phrases: []api.Phrase{{Text: " "}, {Text: what, Link: link}, {Text: verb}, {Time: e.Time}, {Text: end}}}
 	}
 	return c
 }
