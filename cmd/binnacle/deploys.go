@@ -8,12 +8,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
 func newDeploys(conn *connection) *cobra.Command {
 	var within rangeFlags
 	cmd := &cobra.Command{
-		Use: "deploys", Short: "List the deploys of unmanaged gateways; wait for the verdict on one", Args: noArgs,
+		Use: "deploys", Short: "List the deploys of unmanaged gateways; check a file before one, or wait for its verdict", Args: noArgs,
 		RunE: printing(conn, func(ctx context.Context, c *api.Client, _ []string) ([]api.Deploy, error) {
 			since, until, err := within.times()
 			if err != nil {
@@ -23,7 +24,7 @@ func newDeploys(conn *connection) *cobra.Command {
 		}, printDeploys),
 	}
 	within.register(cmd.Flags(), "")
-	cmd.AddCommand(newDeploysWait(conn))
+	cmd.AddCommand(newDeploysCheck(conn), newDeploysWait(conn))
 	return conn.watchable(cmd)
 }
 
@@ -35,8 +36,20 @@ func printDeploys(w io.Writer, list []api.Deploy) {
 	fmt.Fprintln(w, "STARTED\tSERVICE\tGROUP\tCHANGE\tVERDICT\tREASON")
 	for _, d := range list {
 		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", clock(d.Started), d.Service, firstOf(string(d.Group), dash), changeOfDeploy(d),
-			firstOf(string(d.Result), "pending"), firstOf(d.Reason, dash))
+			firstOf(string(d.Result), "pending"), firstOf(reasonOfDeploy(d), dash))
 	}
+}
+
+// reasonOfDeploy adds to the reason what would make a reader look closer.
+func reasonOfDeploy(d api.Deploy) string {
+	reason := d.Reason
+	if n := len(d.Notices); n > 0 {
+		reason += "; the 401s and 403s of " + words.Count(n, "endpoint") + " have stopped"
+	}
+	if d.Seen != nil {
+		reason += ". " + d.Seen.Text
+	}
+	return reason
 }
 
 func changeOfDeploy(d api.Deploy) string {
@@ -48,6 +61,13 @@ func changeOfDeploy(d api.Deploy) string {
 
 func printDeploy(w io.Writer, d api.Deploy) {
 	printf(w, "%s: %s\n", d.Result, d.Reason)
+	if d.Seen != nil {
+		printf(w, "%s\n", d.Seen.Text)
+	}
+	for _, f := range d.Notices {
+		printf(w, "warning: %s no longer responds with 401 or 403 (0 of %.0f requests, against %.0f of %.0f); check that it is still protected\n",
+			f.Endpoint, f.New.Requests, f.Old.Bad, f.Old.Requests)
+	}
 	if len(d.Harm)+len(d.Shared) == 0 {
 		return
 	}

@@ -5,17 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 )
@@ -28,10 +24,10 @@ var (
 
 // A deployWait says which deploy is awaited, and for how long.
 type deployWait struct {
-	since                         time.Time
-	service, environment, version string
-	group                         binnacle.Group
-	startTimeout, timeout         time.Duration
+	serviceFlags
+	since                 time.Time
+	version               string
+	startTimeout, timeout time.Duration
 }
 
 func newDeploysWait(conn *connection) *cobra.Command {
@@ -43,8 +39,8 @@ func newDeploysWait(conn *connection) *cobra.Command {
 deploy. The command can then start before, during or after the deploy, and never answers for an earlier one.
 It needs only a reader's token, and rolls nothing back.
 
-Exit codes: 0 no harm was found; 4 the deploy does harm; 7 it is inconclusive, as with too little traffic;
-8 no deploy was seen.`,
+Exit codes: 0 no harm was found; 4 the deploy does harm, or the gateways have not come back; 7 it is inconclusive,
+as with too little traffic, or the manager cannot know whether they have; 8 no deploy was seen.`,
 		Example: `  started=$(date -u +%FT%TZ)
   helm upgrade krakend ./chart --wait
   binnacle deploys wait --since "$started"`,
@@ -63,11 +59,9 @@ Exit codes: 0 no harm was found; 4 the deploy does harm; 7 it is inconclusive, a
 	}
 	f := cmd.Flags()
 	f.StringVar(&since, "since", "", "ignore deploys that began before this `TIME` (required): now, "+timerange.Forms)
-	f.StringVar(&o.service, "service", "", "`NAME` of the gateways' service, if there are several")
-	f.StringVar(&o.environment, "environment", "", "`NAME` of their environment, if there are several")
-	f.StringVar((*string)(&o.group), "group", "", "`NAME` of their group, in place of service and environment")
+	o.register(f)
 	f.StringVar(&o.version, "version", "", "ignore deploys whose service.version is not this `VERSION`")
-	f.DurationVar(&o.startTimeout, "start-timeout", 3*time.Minute, "exit with 8 if no deploy is seen within this `DURATION`")
+	f.DurationVar(&o.startTimeout, "start-timeout", 3*time.Minute, "after this `DURATION`, exit with 4 if no gateway reports any more, and else with 8 if no deploy is seen")
 	f.DurationVar(&o.timeout, "timeout", 15*time.Minute, "exit with 7 if the deploy has no verdict within this `DURATION`")
 	return cmd
 }
@@ -86,7 +80,7 @@ func (o deployWait) run(cmd *cobra.Command, conn *connection) error {
 	if err := o.chooseService(senders.Items, cmd.Flags()); err != nil {
 		return err
 	}
-	d, err := o.await(cmd.Context(), conn.progress(cmd), client.Deploys)
+	d, err := o.await(cmd.Context(), conn.progress(cmd), client)
 	if err != nil {
 		return err
 	}
@@ -102,44 +96,30 @@ func (o deployWait) run(cmd *cobra.Command, conn *connection) error {
 	return errUnjudgedDeploy
 }
 
-// chooseService sets the service and the group. The flags must leave only one, or staging could answer for production.
-func (o *deployWait) chooseService(senders []api.Sender, flags *pflag.FlagSet) error {
-	fits := func(flag, wanted, value string) bool { return !flags.Changed(flag) || wanted == value }
-	choices := map[string]bool{}
-	var found []api.Sender
-	for _, s := range senders {
-		if s.Role != string(dialect.Gateway) {
-			continue
-		}
-		choices[fmt.Sprintf("--service %q --environment %q", s.Service, s.Environment)] = true
-		if fits("service", o.service, s.Service) && fits("environment", o.environment, s.Environment) && fits("group", string(o.group), string(s.Group)) {
-			found = append(found, s)
-		}
-	}
-	list := strings.Join(slices.Sorted(maps.Keys(choices)), "\n  ")
-	switch {
-	case len(choices) == 0:
-		return fmt.Errorf("%w, because no unmanaged gateway has reported; `binnacle senders` lists who has", errNoDeploy)
-	case len(found) == 0:
-		return usageError{fmt.Errorf("no unmanaged gateway matches the flags; choose one of:\n  %s", list)}
-	case slices.ContainsFunc(found, func(s api.Sender) bool { return s.Service != found[0].Service || s.Group != found[0].Group }):
-		return usageError{fmt.Errorf("there are several services or environments; choose one of:\n  %s", list)}
-	}
-	o.service = found[0].Service
-	o.group = found[0].Group
-	return nil
+// deploySource is what a wait asks of the manager.
+type deploySource interface {
+	Deploys(ctx context.Context, since, until time.Time) ([]api.Deploy, error)
+	Presence(ctx context.Context, g binnacle.Group, service string, since time.Time) (api.Presence, error)
 }
 
 // await returns the deploy with its result. It outlasts a restart of the manager.
-func (o deployWait) await(ctx context.Context, progress io.Writer, list func(ctx context.Context, since, until time.Time) ([]api.Deploy, error)) (api.Deploy, error) {
+func (o deployWait) await(ctx context.Context, progress io.Writer, manager deploySource) (api.Deploy, error) {
 	printf(progress, "waiting for a deploy of %s since %s\n", o.service, clock(o.since))
 	var shown api.Deploy
 	for began := time.Now(); ; {
 		var all []api.Deploy
+		var presence api.Presence
+		isDue := time.Since(began) >= min(o.startTimeout, o.timeout)
 		err := patience(o.timeout-time.Since(began)).do(ctx, progress, func() (err error) {
 			ctx, cancel := context.WithTimeout(ctx, callTimeout)
 			defer cancel()
-			all, err = list(ctx, o.since.Add(-time.Hour), time.Time{}) // By the manager's clock, since may be in the future.
+			if isDue {
+				presence, err = manager.Presence(ctx, o.group, o.service, o.since)
+			}
+			if err != nil && !lacksRoute(err) {
+				return err
+			}
+			all, err = manager.Deploys(ctx, o.since.Add(-time.Hour), time.Time{}) // By the manager's clock, since may be in the future.
 			return err
 		})
 		if err != nil {
@@ -156,8 +136,14 @@ func (o deployWait) await(ctx context.Context, progress io.Writer, list func(ctx
 			return d, nil
 		case d.Result != "":
 			return d, nil
-		case d.ID == 0 && waited >= min(o.startTimeout, o.timeout):
+		case presence.State == api.PresenceGone, presence.State == api.PresenceUnknown && d.ID == 0:
+			return o.withoutReturn(d, presence), nil
+		case d.ID == 0 && presence.State == api.PresenceAbsent:
+			return d, fmt.Errorf("%w since %s: no process of %s has reported then or since; `binnacle senders` lists who has", errNoDeploy, clock(o.since), o.service)
+		case d.ID == 0 && isDue && presence.State != api.PresenceOverdue:
 			return d, fmt.Errorf("%w since %s: no process of %s was replaced, or the new ones send no telemetry; `binnacle deploys` lists the earlier ones", errNoDeploy, clock(o.since), o.service)
+		case d.ID == 0 && isDue:
+			// The next exports show whether the gateways are gone.
 		case waited >= o.timeout:
 			d.Result = api.VerdictInconclusive
 			d.Reason = "there was no verdict within --timeout: " + d.Reason
@@ -170,6 +156,22 @@ func (o deployWait) await(ctx context.Context, progress io.Writer, list func(ctx
 			return d, err
 		}
 	}
+}
+
+// withoutReturn gives its result to a deploy after which no process reports. d is zero if none ever did.
+func (o deployWait) withoutReturn(d api.Deploy, p api.Presence) api.Deploy {
+	if d.ID == 0 {
+		d = api.Deploy{Group: o.group, Service: o.service, Started: o.since.UTC(), Detected: time.Now().UTC()}
+	}
+	d.Decided = time.Now().UTC()
+	if p.State == api.PresenceUnknown {
+		d.Result = api.VerdictInconclusive
+		d.Reason = fmt.Sprintf("no process of %s reports, but they may still serve, because %s", o.service, p.Doubt)
+		return d
+	}
+	d.Result = api.VerdictFail
+	d.Reason = fmt.Sprintf("%s has not come back: no process has reported since %s; the new ones do not start, or cannot reach the manager", o.service, clock(p.LastExport))
+	return d
 }
 
 // first returns the oldest deploy that is awaited, or the zero one. all has the newest first.

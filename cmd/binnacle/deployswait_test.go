@@ -4,12 +4,67 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net/http"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 )
+
+// scriptedManager is away until a time. Its presence follows from the time since then.
+type scriptedManager struct {
+	returns  time.Time
+	list     []api.Deploy
+	presence func(time.Duration) (api.Presence, error)
+}
+
+func (m scriptedManager) Deploys(context.Context, time.Time, time.Time) ([]api.Deploy, error) {
+	if time.Now().Before(m.returns) {
+		return nil, api.ErrUnreachable
+	}
+	return m.list, nil
+}
+
+func (m scriptedManager) Presence(context.Context, binnacle.Group, string, time.Time) (api.Presence, error) {
+	return m.presence(time.Since(m.returns))
+}
+
+func always(state string) func(time.Duration) (api.Presence, error) {
+	return func(time.Duration) (api.Presence, error) { return api.Presence{State: state}, nil }
+}
+
+func waitFor(ctx context.Context, since time.Time, m scriptedManager) (api.Deploy, error) {
+	o := deployWait{since: since, serviceFlags: serviceFlags{service: "shop"}, startTimeout: time.Minute, timeout: 5 * time.Minute}
+	return o.await(ctx, io.Discard, m)
+}
+
+func TestWaitForGatewaysThatStayAway(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := func(name string, list []api.Deploy, presence func(time.Duration) (api.Presence, error), want api.VerdictResult, wantErr error) {
+			t.Helper()
+			began := time.Now()
+			got, err := waitFor(t.Context(), began, scriptedManager{began, list, presence})
+			if got.Result != want || !errors.Is(err, wantErr) || time.Since(began) < time.Minute {
+				t.Errorf("%s: got %q and %v after %v; want %q and %v after a minute", name, got.Result, err, time.Since(began), want, wantErr)
+			}
+		}
+		f("never starts", nil, always(api.PresenceGone), api.VerdictFail, nil)
+		f("starts and dies", []api.Deploy{{ID: 1, Service: "shop", Started: time.Now()}}, always(api.PresenceGone), api.VerdictFail, nil)
+		f("manager away", nil, always(api.PresenceUnknown), api.VerdictInconclusive, nil)
+		f("down before", nil, always(api.PresenceAbsent), "", errNoDeploy)
+		f("stops just in time", nil, func(waited time.Duration) (api.Presence, error) {
+			if waited < 70*time.Second {
+				return api.Presence{State: api.PresenceOverdue}, nil
+			}
+			return api.Presence{State: api.PresenceGone}, nil
+		}, api.VerdictFail, nil)
+		f("older manager", nil, func(time.Duration) (api.Presence, error) {
+			return api.Presence{}, &api.Problem{Status: http.StatusNotFound}
+		}, "", errNoDeploy)
+	})
+}
 
 func TestWaitAnswersOnlyForItsDeploy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -33,14 +88,7 @@ func TestWaitAnswersOnlyForItsDeploy(t *testing.T) {
 			{"never judged", []api.Deploy{deploy(2, 0, ""), earlier}, api.VerdictInconclusive, nil},
 			{"replaced early", []api.Deploy{replaced}, api.VerdictInconclusive, nil},
 		} {
-			returns := time.Now().Add(10 * time.Second)
-			o := deployWait{since: since, service: "shop", startTimeout: time.Minute, timeout: 5 * time.Minute}
-			got, err := o.await(t.Context(), io.Discard, func(context.Context, time.Time, time.Time) ([]api.Deploy, error) {
-				if time.Now().Before(returns) {
-					return nil, api.ErrUnreachable
-				}
-				return tt.list, nil
-			})
+			got, err := waitFor(t.Context(), since, scriptedManager{time.Now().Add(10 * time.Second), tt.list, always(api.PresenceReporting)})
 			if got.Result != tt.want || !errors.Is(err, tt.err) {
 				t.Errorf("%s: got %q and %v; want %q and %v", tt.name, got.Result, err, tt.want, tt.err)
 			}
@@ -54,7 +102,7 @@ func TestWaitNeedsOneService(t *testing.T) {
 		{Role: "gateway", Service: "shop", Environment: "staging", Group: "shop-staging"},
 	}
 	flags := newDeploysWait(new(connection)).Flags()
-	o := deployWait{environment: "staging"}
+	o := serviceFlags{environment: "staging"}
 	if _, ok := errors.AsType[usageError](o.chooseService(senders, flags)); !ok {
 		t.Error("without flags: want an error of usage")
 	}

@@ -73,13 +73,13 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	case errors.Is(err, errNeedsYes), errors.Is(err, errNoConsent), errors.Is(err, errEdited):
 		printf(stderr, "binnacle: %v\n", document(err.Error()))
 		return exitRefused
-	case errors.Is(err, errRollout), errors.Is(err, errHarmfulDeploy):
+	case errors.Is(err, errRollout), errors.Is(err, errHarmfulDeploy), errors.Is(err, errHarmfulFile):
 		printf(stderr, "binnacle: %v\n", document(err.Error()))
 		return exitRollout
 	case errors.Is(err, errBreaking), errors.Is(err, errDifferent):
 		printf(stderr, "binnacle: %v\n", err)
 		return exitBreaking
-	case errors.Is(err, errInconclusive), errors.Is(err, errPartial), errors.Is(err, errUnjudgedDeploy):
+	case errors.Is(err, errInconclusive), errors.Is(err, errPartial), errors.Is(err, errUnjudgedDeploy), errors.Is(err, errUnjudgedFile):
 		printf(stderr, "binnacle: %v\n", err)
 		return exitInconclusive
 	case errors.Is(err, errNoDeploy):

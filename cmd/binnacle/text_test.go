@@ -108,12 +108,13 @@ func wickedManager(t *testing.T, refuses bool) string {
 		"GET /v1/groups/default/api-keys": filled[api.APIKeys](), "POST /v1/groups/default/api-keys": filled[api.CreatedAPIKey](),
 		"/v1/groups/default/api-keys/revoke": filled[api.CredentialChange](),
 		"/v1/alerts":                         filled[api.Alerts](), "/v1/alerts/test": list[api.AlertReceiver](),
-		"GET /v1/silences":   list[api.Silence](),
-		"POST /v1/silences":  filled[api.Silence](),
-		"/v1/deploys":        list[api.Deploy](),
-		"/v1/objectives":     list[api.Objective](),
-		"/v1/incidents/{id}": filled[api.IncidentDetail](),
-		"/jaeger/api/traces": filled[traceAnswer](), "/jaeger/api/traces/{id}": filled[traceAnswer](),
+		"GET /v1/silences":    list[api.Silence](),
+		"POST /v1/silences":   filled[api.Silence](),
+		"/v1/deploys":         list[api.Deploy](),
+		"/v1/deploys/history": filled[api.UseHistory](),
+		"/v1/objectives":      list[api.Objective](),
+		"/v1/incidents/{id}":  filled[api.IncidentDetail](),
+		"/jaeger/api/traces":  filled[traceAnswer](), "/jaeger/api/traces/{id}": filled[traceAnswer](),
 		"/jaeger/api/services": services, "/jaeger/api/services/{s}/operations": services, "/prometheus/api/v1/{kind}": series,
 	} {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(answer) })
@@ -140,7 +141,7 @@ func TestTextStaysText(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("BINNACLE_CONTEXTS", filepath.Join(dir, "contexts.yaml"))
 	file := filepath.Join(dir, "krakend.json")
-	if err := os.WriteFile(file, []byte("{}"), 0o600); err != nil {
+	if err := os.WriteFile(file, []byte(`{"version": 3}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	// What stands for the arguments in a command's line of use.

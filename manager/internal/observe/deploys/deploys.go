@@ -4,7 +4,8 @@
 // course.go says which of these changes are one deploy. traffic.go reads the requests of old and new processes,
 // blame.go takes out what a deploy cannot have caused, and verdict.go lets package gate judge the rest.
 // preflights.go and denials.go look at what browsers and strangers get, and seen.go sums up the evidence.
-// presence.go says whether a service has come back. crashloop.go finds processes that keep restarting, and attention.go tells of them.
+// presence.go says whether a service has come back, and history.go reads the traffic for the check of a file.
+// crashloop.go finds processes that keep restarting, and attention.go tells of them.
 //
 // The event log is the only record (record.go). The leader derives all else anew, so any manager can take over.
 package deploys

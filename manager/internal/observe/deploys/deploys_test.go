@@ -315,7 +315,7 @@ func (s scene) run(w *world) {
 }
 
 func (w *world) expectIncidentOf(d api.Deploy) {
-	namesDeploy := func(p api.Phrase) bool { return p.Link == fmt.Sprint("/events?id=", d.ID) }
+	namesDeploy := func(p api.Phrase) bool { return p.Link == fmt.Sprint("/deploys/", d.ID) }
 	for _, e := range must(w.events.List(w.t.Context(), events.Filter{Kind: events.IncidentStarted})) {
 		var started api.Incident
 		w.check(json.Unmarshal(e.Data, &started))

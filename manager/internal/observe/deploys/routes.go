@@ -2,6 +2,7 @@ package deploys
 
 import (
 	"net/http"
+	"strconv"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -22,6 +23,11 @@ func (w *Watcher) Feature() feature.Feature {
 		Params:  []spec.Param{feature.SinceParam, feature.UntilParam},
 		Handler: feature.List(w.listDeploys),
 	}, {
+		Pattern: "GET /v1/deploys/{id}", Role: access.Viewer, AtLeader: feature.Always,
+		ID: "getDeploy", Tag: "events", Summary: "Get one deploy with its verdict", Command: spec.NoCommand,
+		Params:  []spec.Param{spec.Path("id", spec.Text, "The id of the deploy.")},
+		Handler: feature.OK(w.getDeploy),
+	}, {
 		Pattern: "GET /v1/deploys/presence", Role: access.Viewer, AtLeader: feature.Always,
 		ID: "getPresence", Tag: "events", Summary: "Say whether the unmanaged gateways of a service have come back", Command: "deploys wait",
 		Details: "A gateway that never starts is no deploy, because it sends nothing. service and since are required.",
@@ -30,7 +36,27 @@ func (w *Watcher) Feature() feature.Feature {
 			spec.Query("since", spec.Text, "The time at which the deploy began: "+timerange.Forms+"."),
 		},
 		Handler: feature.OK(w.getPresence),
+	}, {
+		Pattern: "GET /v1/deploys/history", Role: access.Viewer,
+		ID: "getUseHistory", Tag: "events", Summary: "Get the use of a group's endpoints in the last 30 days, to check a file against it", Command: "deploys check",
+		Params: []spec.Param{groupParam},
+		Handler: feature.OK(func(r *http.Request) (api.UseHistory, error) {
+			return w.History(r.Context(), binnacle.Group(r.URL.Query().Get("group")))
+		}),
 	}}}
+}
+
+func (w *Watcher) getDeploy(r *http.Request) (api.Deploy, error) {
+	all, err := w.List(r.Context(), time.Time{}, time.Time{})
+	if err != nil {
+		return api.Deploy{}, err
+	}
+	for _, d := range all {
+		if strconv.FormatUint(d.ID, 10) == r.PathValue("id") {
+			return d, nil
+		}
+	}
+	return api.Deploy{}, httpkit.Fail(http.StatusNotFound, "there is no deploy %q; GET /v1/deploys lists those that the event log still has", r.PathValue("id"))
 }
 
 var groupParam = spec.Query("group", spec.Text, "The group of the gateways, as GET /v1/senders has it. The default is the group without a name.")

@@ -1,0 +1,240 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/cmd/internal/deploycheck"
+	"github.com/binnacle-project/binnacle/internal/report/words"
+)
+
+var (
+	errHarmfulFile  = errors.New("the file can harm clients")
+	errUnjudgedFile = errors.New("the file could not be cleared")
+)
+
+// A deployCheck has the flags of `deploys check`.
+type deployCheck struct {
+	serviceFlags
+	old, markdown string
+	accept        []string
+	minDays       int
+}
+
+func newDeploysCheck(conn *connection) *cobra.Command {
+	var o deployCheck
+	cmd := &cobra.Command{
+		Use: "check FILE", Short: "Check a gateway's file against the traffic of the last 30 days, before you deploy it", Args: exactArgs(1),
+		Long: `Check names the endpoints that had requests and that FILE lacks, the timeouts that served requests exceeded, and
+the endpoints that nobody calls. With --old it also names lost authentication, limits, headers and CORS settings.
+The files never leave this machine. It needs only a reader's token, and the gateways need not have joined.
+
+Exit codes: 0 no harm was found; 2 a file cannot be read; 4 the file can harm clients; 7 the stored traffic is
+too little to tell.`,
+		Example: `  binnacle deploys check krakend.json
+  git show main:krakend.json | binnacle deploys check krakend.json --old - --markdown comment.md
+  binnacle deploys check krakend.json --old running.json --accept 'GET /v1/orders'`,
+		RunE: func(cmd *cobra.Command, args []string) error { return o.run(cmd, conn, args[0]) },
+	}
+	f := cmd.Flags()
+	o.register(f)
+	f.StringVar(&o.old, "old", "", "the `FILE` that the gateways run now; - reads standard input")
+	f.StringArrayVar(&o.accept, "accept", nil, "accept a `FINDING`: the removal of an endpoint such as 'GET /orders', or KIND:SUBJECT, or all of a KIND; repeatable")
+	f.IntVar(&o.minDays, "min-days", 7, "exit with 7 if the answer depends on traffic, and fewer than this `NUMBER` of days had requests")
+	f.StringVar(&o.markdown, "markdown", "", "also write the result to `FILE` as Markdown, for a pull request; - prints it in place of the text")
+	return cmd
+}
+
+func (o deployCheck) run(cmd *cobra.Command, conn *connection, name string) error {
+	in, err := o.input(cmd, name)
+	if err != nil {
+		return err
+	}
+	err = conn.call(cmd, func(ctx context.Context, c *api.Client) (err error) {
+		in.History, err = o.history(ctx, c, cmd)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	r := deploycheck.Check(in)
+	if err := o.print(cmd.OutOrStdout(), conn, r); err != nil {
+		return err
+	}
+	switch r.Result {
+	case api.VerdictPass:
+		return nil
+	case api.VerdictFail:
+		return errHarmfulFile
+	}
+	return errUnjudgedFile
+}
+
+// input returns all of a check but its history. An error is one of usage.
+func (o deployCheck) input(cmd *cobra.Command, name string) (in deploycheck.Input, err error) {
+	const maxDays = 30
+
+	switch {
+	case o.minDays < 1 || o.minDays > maxDays:
+		return in, usageError{fmt.Errorf("--min-days must be from 1 to %d, but is %d", maxDays, o.minDays)}
+	case name == "-" && o.old == "-":
+		return in, usageError{errors.New("only one of FILE and --old can be standard input")}
+	case o.old == "" && cmd.Flags().Changed("old"):
+		return in, usageError{errors.New("--old is empty: name the file that the gateways run, or leave the flag out")}
+	}
+	in.MinDays = o.minDays
+	for _, text := range o.accept {
+		a, err := deploycheck.ParseAcceptance(text)
+		if err != nil {
+			return in, usageError{fmt.Errorf("--accept: %w", err)}
+		}
+		in.Accept = append(in.Accept, a)
+	}
+	in.New, err = readToCheck(cmd.InOrStdin(), name)
+	if err == nil && o.old != "" {
+		in.Old, err = readToCheck(cmd.InOrStdin(), o.old)
+	}
+	return in, err
+}
+
+func readToCheck(stdin io.Reader, name string) (*deploycheck.File, error) {
+	text, _, err := readConfig(stdin, name)
+	if err != nil {
+		return nil, err
+	}
+	f, err := deploycheck.Read(name, text)
+	if name == "-" {
+		name = "standard input"
+	}
+	if err != nil {
+		return nil, usageError{fmt.Errorf("%s cannot be read, so nothing was checked: %w", name, err)}
+	}
+	return f, nil
+}
+
+// history returns the traffic of the group that the flags choose. It is empty if no gateway has ever reported.
+func (o deployCheck) history(ctx context.Context, c *api.Client, cmd *cobra.Command) (api.UseHistory, error) {
+	senders, err := c.Senders(ctx)
+	if err != nil {
+		return api.UseHistory{}, err
+	}
+	// The senders are those of the last day, but a group can have traffic from before.
+	if !cmd.Flags().Changed("group") {
+		err = o.chooseService(senders.Items, cmd.Flags())
+	}
+	if err != nil && !errors.Is(err, errNoDeploy) {
+		return api.UseHistory{}, err
+	}
+	h, err := c.UseHistory(ctx, o.group)
+	if lacksRoute(err) {
+		return h, errors.New("the manager is too old for this check: upgrade it")
+	}
+	return h, err
+}
+
+// lacksRoute reports whether an error is that of a manager which is older than the call.
+func lacksRoute(err error) bool {
+	p, ok := errors.AsType[*api.Problem](err)
+	return ok && p.Status == http.StatusNotFound
+}
+
+func (o deployCheck) print(w io.Writer, conn *connection, r deploycheck.Report) error {
+	if o.markdown == "-" {
+		_, err := io.WriteString(w, checkMarkdown(r))
+		return err
+	}
+	err := conn.print(w, r, func(w io.Writer) { printCheck(w, r) })
+	if err != nil || o.markdown == "" {
+		return err
+	}
+	return os.WriteFile(o.markdown, []byte(checkMarkdown(r)), 0o644)
+}
+
+// maxShownNotes bounds the notes of one kind in the text and the Markdown. A young manager knows few endpoints of a large file.
+const maxShownNotes = 20
+
+// shownFindings returns the findings for people, and the number of the others.
+func shownFindings(r deploycheck.Report) (shown []deploycheck.Finding, more int) {
+	notes := map[string]int{}
+	for _, f := range r.Findings {
+		if f.Level == deploycheck.Note {
+			notes[f.Kind]++
+		}
+		if f.Level != deploycheck.Note || notes[f.Kind] <= maxShownNotes {
+			shown = append(shown, f)
+		}
+	}
+	return shown, len(r.Findings) - len(shown)
+}
+
+// acceptFlags returns the flags that would let the file pass. Many findings of a kind take one flag.
+func acceptFlags(r deploycheck.Report) string {
+	const maxOfKind = 5
+
+	counts := map[string]int{}
+	open := slices.DeleteFunc(slices.Clone(r.Findings), func(f deploycheck.Finding) bool { return f.Accept == "" })
+	for _, f := range open {
+		counts[f.Kind]++
+	}
+	var flags []string
+	for _, f := range open {
+		flag := "--accept " + words.Argument(f.Accept)
+		if counts[f.Kind] > maxOfKind {
+			flag = "--accept " + f.Kind
+		}
+		if !slices.Contains(flags, flag) {
+			flags = append(flags, flag)
+		}
+	}
+	return strings.Join(flags, " ")
+}
+
+func printCheck(w io.Writer, r deploycheck.Report) {
+	shown, more := shownFindings(r)
+	for _, f := range shown {
+		printf(w, "%s\tthe file %s\n", f.Level, f.Text)
+	}
+	if more > 0 {
+		printf(w, "%s\tthere are %d more, which -o json lists\n", deploycheck.Note, more)
+	}
+	for _, text := range r.Unmatched {
+		printf(w, "%s\t--accept %s matches no finding\n", deploycheck.Note, words.Argument(text))
+	}
+	if len(shown)+len(r.Unmatched) > 0 {
+		fmt.Fprintln(w)
+	}
+	printf(w, "%s: %s\n%s\n", r.Result, r.Reason, r.Evidence)
+	if flags := acceptFlags(r); flags != "" {
+		printf(w, "If that is intended, add %s\n", flags)
+	}
+}
+
+func checkMarkdown(r deploycheck.Report) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "### Check against traffic: %s\n\n%s%s. %s\n", r.Result, strings.ToUpper(r.Reason[:1]), r.Reason[1:], r.Evidence)
+	shown, _ := shownFindings(r)
+	shown = shown[:min(len(shown), maxMarkdownRows)]
+	if len(shown) > 0 {
+		b.WriteString("\n| | The file | `--accept` |\n|---|---|---|\n")
+	}
+	for _, f := range shown {
+		level := string(f.Level)
+		if f.Level == deploycheck.Harm {
+			level = "**harm**"
+		}
+		fmt.Fprintf(&b, "| %s | %s | %s |\n", level, markdownText(f.Text), markdownText(f.Accept))
+	}
+	if more := len(r.Findings) - len(shown); more > 0 {
+		fmt.Fprintf(&b, "\nThe table leaves out %s.\n", words.Count(more, "more finding"))
+	}
+	return b.String()
+}

@@ -1,0 +1,64 @@
+package deploycheck
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/route"
+)
+
+// An Acceptance lets some findings pass.
+type Acceptance struct {
+	text string
+	// subject is empty for all findings of the kind.
+	kind, subject string
+}
+
+var endpointName = regexp.MustCompile(`^([A-Za-z]+)\s+(/.*)$`)
+
+// ParseAcceptance reads "GET /orders" for a removal, or "KIND:SUBJECT", or "KIND". An endpoint alone accepts
+// nothing but its removal, so that a flag which stays in a pipeline hides no later loss.
+func ParseAcceptance(text string) (Acceptance, error) {
+	a := Acceptance{text: text, kind: api.ImpactEndpointRemoved, subject: strings.TrimSpace(text)}
+	if !endpointName.MatchString(a.subject) {
+		kind, subject, hasSubject := strings.Cut(a.subject, ":")
+		a.kind, a.subject = kind, strings.TrimSpace(subject)
+		if !slices.Contains(harmful, kind) || (hasSubject && a.subject == "") {
+			return a, fmt.Errorf("want an endpoint such as 'GET /orders', or KIND:SUBJECT, or KIND, but got %q; the kinds are %s", text, strings.Join(harmful, ", "))
+		}
+	}
+	if parts := endpointName.FindStringSubmatch(a.subject); parts != nil {
+		a.subject = strings.ToUpper(parts[1]) + " " + route.Template(parts[2])
+	}
+	return a, nil
+}
+
+func (a Acceptance) covers(f Finding) bool {
+	return a.kind == f.Kind && (a.subject == "" || slices.Contains(identitiesOf(a.subject), route.Identity(f.Subject)))
+}
+
+// accept changes the levels of the accepted findings, and tells the others how to be accepted. It returns
+// the acceptances that have matched none.
+func accept(findings []Finding, all []Acceptance) (unmatched []string) {
+	for _, a := range all {
+		if !slices.ContainsFunc(findings, a.covers) {
+			unmatched = append(unmatched, a.text)
+		}
+	}
+	for i := range findings {
+		f := &findings[i]
+		switch {
+		case f.Level == Note:
+		case slices.ContainsFunc(all, func(a Acceptance) bool { return a.covers(*f) }):
+			f.Level = Accepted
+		case f.Kind == api.ImpactEndpointRemoved:
+			f.Accept = f.Subject
+		default:
+			f.Accept = f.Kind + ":" + f.Subject
+		}
+	}
+	return unmatched
+}
