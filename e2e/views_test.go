@@ -234,6 +234,7 @@ func checkViews(p *tab, c *cluster, b *backends, ids map[string]string, rollout 
 		{"/config/default/upload", `document.querySelector('[data-testid="config-text"]') !== null`},
 		{"/config/default/diff?from=1&to=2", `document.querySelector('[data-testid="sides"]') !== null`},
 		{at("rollouts", rollout), shows("rollout-state", "completed")},
+		{"/deploys", `document.querySelector('[data-testid^="rollout-row-"]') !== null`},
 		{"/traces?service=binnacle-gateway", `document.querySelectorAll('[data-testid^="trace-row-"]').length > 3`},
 		{at("traces", strings.Repeat("ab", 16)), shows("span-details", "<img src=x") + " && " + shows("cause", "<img src=x")},
 		{"/alerts", `document.body.textContent.includes('No receivers are configured')`},

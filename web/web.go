@@ -55,6 +55,8 @@ func Pages() []string {
 		"/{$}",
 		"/incidents",
 		"/incidents/{id}",
+		"/deploys",
+		"/deploys/{id}",
 		"/traffic",
 		"/endpoints",
 		"/endpoint",

@@ -12,6 +12,8 @@ import { AuditPage } from "./pages/audit";
 import { ClientsPage } from "./pages/clients";
 import { ConfigPage } from "./pages/config";
 import { CredentialsPage } from "./pages/credentials";
+import { DeployPage } from "./pages/deploy";
+import { DeploysPage } from "./pages/deploys";
 import { DiffPage } from "./pages/diff";
 import { EditPage } from "./pages/edit";
 import { EventsPage } from "./pages/events";
@@ -92,6 +94,10 @@ function view(store: Store, route: Route) {
       return <IncidentsPage store={store} />;
     case "incident":
       return <IncidentPage store={store} id={route.id} key={route.id} />;
+    case "deploys":
+      return <DeploysPage store={store} />;
+    case "deploy":
+      return <DeployPage store={store} id={route.id} key={route.id} />;
     case "traffic":
       return <TrafficPage store={store} />;
     case "requests":

@@ -175,8 +175,8 @@ describe("roles", () => {
   const me = (role: Me["role"], name: string = role): Me => ({ name, role, rights: [] });
   const links = (html: string): string[] => [...html.slice(html.indexOf("<nav"), html.indexOf("</nav>")).matchAll(/>([A-Z][a-z]+)</g)].map((m) => m[1] ?? "");
   test("what a role may not do is not offered", () => {
-    expect(links(page("/", o, NOW, me("viewer")))).toEqual(["Overview", "Incidents", "Traffic", "Cluster"]);
-    expect(links(page("/", o, NOW, me("admin")))).toEqual(["Overview", "Incidents", "Traffic", "Requests", "Configuration", "Cluster"]);
+    expect(links(page("/", o, NOW, me("viewer")))).toEqual(["Overview", "Incidents", "Deploys", "Traffic", "Cluster"]);
+    expect(links(page("/", o, NOW, me("admin")))).toEqual(["Overview", "Incidents", "Deploys", "Traffic", "Requests", "Configuration", "Cluster"]);
     expect([me("operator"), me("admin")].map((who) => page("/nodes", o, NOW, who).includes('href="/tokens"'))).toEqual([false, true]);
     expect(page("/nodes/n-1", o, NOW, me("viewer"))).not.toContain("node-actions");
     expect(page("/nodes/n-1", o, NOW, me("operator"))).toContain("Drain gw-1");

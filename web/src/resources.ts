@@ -7,6 +7,7 @@ import type {
   Alerts, APIKeys, AuditList, AuditVerdict, BudgetReport, Clients, ConsumerList, Diff, EndpointChanges, EndpointList, EventList, Group, GroupList, GroupShares, Incident, IncidentDetail, IncidentList,
   License, ManagerGroup, Me, Node, NodeLogs, ObjectiveList, Quotas, ReasonList, RequestList, RevisionList, Revocations, Rollout, RolloutList, SenderList, SessionList, SetupStepList, SilenceList, TokenList, TrafficList, Trouble, Verdict,
 } from "./api";
+import { deployIDOf, deployPath, deploysPath, examplesPath } from "./deploys";
 import { exemplarsNeed } from "./exemplars";
 import { parseTime } from "./format";
 import { mayReturn } from "./health";
@@ -267,7 +268,15 @@ export function needs(s: NeedsOf): Need[] {
     case "incident": {
       const incident = loaded(data, incidentPath(id)).body;
       const rollout = incidentRolloutPath(incident, me);
-      return [costly(incidentPath(id), 5000), ...(incident?.chart ? [answerNeed(questionAbout(incident))] : []), ...(rollout ? [each(rollout, 5000), each(groupsPath, 5000)] : [])];
+      const deploy = deployIDOf(incident);
+      return [costly(incidentPath(id), 5000), ...(deploy ? [each(deployPath(deploy))] : []), ...(incident?.chart ? [answerNeed(questionAbout(incident))] : []), ...(rollout ? [each(rollout, 5000), each(groupsPath, 5000)] : [])];
+    }
+    case "deploys":
+      return [each(deploysPath(w), 5000), ...(may(me, "operator") ? [each(rolloutsPath, 5000)] : [])];
+    case "deploy": {
+      const d = loaded(data, deployPath(id)).body;
+      const every = d?.result ? 0 : 5000;
+      return [each(deployPath(id), every), ...(d && mayReadRequests(me) ? [each(examplesPath(d), every)] : [])];
     }
     case "traffic": {
       const [f, quotas, configured] = [singles(meant.filters), query.get("quotas"), configuredNeed(meant, me)];

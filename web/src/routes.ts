@@ -4,7 +4,7 @@
 import { between, windowName } from "./format";
 
 export type Page =
-  | "incidents" | "incident"
+  | "incidents" | "incident" | "deploys" | "deploy"
   | "overview" | "traffic" | "requests" | "clients" | "nodes" | "node" | "senders"
   | "config" | "group" | "upload" | "edit" | "groupEndpoints" | "editEndpoint" | "credentials" | "diff" | "rollout" | "objectives" | "objective"
   | "traces" | "trace" | "license" | "managers" | "tokens" | "events" | "audit";
@@ -18,6 +18,8 @@ export const PATTERNS: readonly { pattern: string; page: Page; moved?: (id: stri
   { pattern: "/{$}", page: "overview" },
   { pattern: "/incidents", page: "incidents" },
   { pattern: "/incidents/{id}", page: "incident" },
+  { pattern: "/deploys", page: "deploys" },
+  { pattern: "/deploys/{id}", page: "deploy" },
   { pattern: "/traffic", page: "traffic" },
   { pattern: "/endpoints", page: "traffic", moved: () => ({}) },
   { pattern: "/endpoint", page: "traffic", moved: () => ({}) },
@@ -166,7 +168,7 @@ export function formatLength(seconds: number): string {
 
 /** Views that show the window, or hand it on to the next view. In a diff, from and to are revisions. */
 const WINDOWED: readonly (Page | undefined)[] = [
-  "overview", "incidents", "traffic", "nodes", "node", "requests", "clients", "traces", "trace", "events", "config", "group", "rollout",
+  "overview", "incidents", "deploys", "traffic", "nodes", "node", "requests", "clients", "traces", "trace", "events", "config", "group", "rollout",
 ];
 
 const WINDOW_KEYS = ["w", "from", "to"];
@@ -243,7 +245,7 @@ const validRange = (from = 0, to = 0): Fixed | undefined => (from > 0 && to - fr
 /** What a view covers until a window is chosen, in seconds. */
 function usualLength(page: Page | undefined): number {
   if (!WINDOWED.includes(page)) return LONGEST; // These have no picker, and list all their events.
-  return page === "incidents" || page === "events" ? 30 * 86400 : page === "requests" || page === "traces" ? 3600 : 900;
+  return page === "incidents" || page === "deploys" || page === "events" ? 30 * 86400 : page === "requests" || page === "traces" ? 3600 : 900;
 }
 
 /** Reads the window: ?w=1h, or ?from=&to= in Unix seconds. */

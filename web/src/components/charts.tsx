@@ -4,6 +4,7 @@
 import type { ComponentChildren } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { extent, needsLog } from "../axis";
+import { markOf } from "../deploys";
 import type { Exemplar } from "../exemplars";
 import { between, clock, exact, ratio, seconds, short, span, when } from "../format";
 import { traceHref } from "../routes";
@@ -144,16 +145,21 @@ export function useMarks(store: Store, { from, to }: { from: number; to: number 
   return useMemo(() => {
     const [names, now] = [new Map((nodes ?? []).map((n) => [n.id, n.name || n.id])), managerNow(store.state, Date.now())];
     const marked = events.filter((e) => MARKED.test(e.kind)).slice(0, MOST_MARKS);
-    return marked.map((e) => ({ id: e.id, time: Date.parse(e.time) / 1000, words: `${when(Date.parse(e.time), now)} ${plain(e.message, names)}` }));
+    return marked.map((e) => ({ id: e.id, time: Date.parse(e.time) / 1000, words: `${when(Date.parse(e.time), now)} ${plain(e.message, names)}`, ...markOf(e) }));
   }, [events, nodes?.length]);
 }
 
+/** Of two labels within this part of a chart, only the later one is drawn. */
+const LABEL_ROOM = 0.1;
+
 /** Small flags over the charts, one for each marked event, that say and link to it. */
 export function Marks({ marks, from, to }: { marks: readonly Mark[]; from: number; to: number }) {
+  const hasRoom = (m: Mark): boolean => !marks.some((later) => later.label && later.time > m.time && later.time - m.time < LABEL_ROOM * (to - from));
   return (
     <div class="marks" style={{ marginLeft: `${PLOT_INSET.left}px`, marginRight: `${PLOT_INSET.right}px` }}>
       {marks.map((m) => (
-        <a key={m.id} class={m.time > (from + to) / 2 ? "mark mark-late" : "mark"} href={`/events?id=${m.id}`} aria-label={m.words} style={{ left: `${(100 * (m.time - from)) / (to - from)}%` }}>
+        <a key={m.id} class={m.time > (from + to) / 2 ? "mark mark-late" : "mark"} href={m.href ?? `/events?id=${m.id}`} aria-label={m.words} style={{ left: `${(100 * (m.time - from)) / (to - from)}%` }}>
+          {m.label && hasRoom(m) && <span class="mark-label" data-testid="mark-label">{m.label}</span>}
           <span class="tip" role="tooltip">{m.words}</span>
         </a>
       ))}

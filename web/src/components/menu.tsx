@@ -1,4 +1,4 @@
-// The navigation: six entries, of which some have several views.
+// The navigation: seven entries, of which some have several views.
 
 import { lacks } from "../access";
 import { type Page, withSameWindow } from "../routes";
@@ -18,6 +18,7 @@ const ENTRIES: Record<string, readonly [Tab, ...Tab[]]> = {
     { href: "/incidents", label: "Incidents and alerts", pages: ["incidents", "incident"] },
     { href: "/objectives", label: "Objectives", pages: ["objectives", "objective"] },
   ],
+  Deploys: [{ href: "/deploys", label: "Deploys", pages: ["deploys", "deploy"] }],
   Traffic: [{ href: "/traffic", label: "Traffic", pages: ["traffic"] }],
   Requests: [
     { href: "/requests", label: "Requests", pages: ["requests", "trace"] },

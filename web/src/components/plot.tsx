@@ -25,6 +25,9 @@ export interface Mark {
   time: number;
   id: number;
   words: string;
+  /** A short text beside it, and where it leads if not to its event. */
+  label?: string;
+  href?: string;
 }
 
 /** A point laid over the chart, that leads somewhere. */

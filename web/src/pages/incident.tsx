@@ -4,20 +4,22 @@ import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { may, mayReadConsumers } from "../access";
 import { acknowledge, addNote, declareUsual, unacknowledge } from "../actions";
-import type { Incident, IncidentDetail, IncidentEpisode, KeptRequest, TimelineEntry } from "../api";
+import type { Incident, IncidentDetail, IncidentEpisode, TimelineEntry } from "../api";
 import { Act, Pending, Progress } from "../components/act";
 import { useAnswer } from "../components/course";
+import { BeganWithDeploy } from "../components/deploys";
+import { ExampleRequest } from "../components/examplerequest";
 import { Fact, Facts, Gone } from "../components/facts";
 import { IncidentCharts } from "../components/incidentchart";
 import { lasted, Phrases, sentenceOf } from "../components/incidents";
 import { Shape, Time } from "../components/marks";
 import { Origins } from "../components/origins";
 import { SilenceButton } from "../components/silences";
-import { exact, NONE, parseTime, plural, seconds } from "../format";
+import { exact, parseTime, plural } from "../format";
 import { mayReturn, TONES } from "../health";
 import { atMomentOf, questionAbout } from "../question";
 import { incidentPath, incidentRolloutPath } from "../resources";
-import { aroundHref, consumerHref, endpointHref, objectiveHref, requestHref } from "../routes";
+import { aroundHref, consumerHref, endpointHref, objectiveHref } from "../routes";
 import { managerNow, type Store, useData, useNow, useStore } from "../store";
 import { TakeBack, TakeBackProgress } from "./rollout";
 
@@ -41,6 +43,7 @@ function Report({ store, incident, now }: { store: Store; incident: IncidentDeta
     <>
       <section aria-labelledby="title">
         <header class="bar"><h1 id="title"><span class="crumb"><a href="/incidents">Incident</a> {i.id} / </span>{i.title}</h1></header>
+        <BeganWithDeploy store={store} incident={i} />
         <p class="cause" data-testid="cause"><Phrases phrases={sentenceOf(i)} now={now} link={then} /></p>
         {i.until && i.ending && <p class="note concern" data-testid="ending"><strong>{i.ending}</strong></p>}
         <Facts>
@@ -81,7 +84,7 @@ function Report({ store, incident, now }: { store: Store; incident: IncidentDeta
       </div>
       {i.example_requests && (
         <Part title="Example requests" timed more={i.examples && <a href={then(i.examples)}>All affected requests</a>}>
-          {i.example_requests.map((r) => <Request key={r.time + r.span_id} r={r} now={now} />)}
+          {i.example_requests.map((r) => <ExampleRequest key={r.time + r.span_id} r={r} now={now} />)}
         </Part>
       )}
       {i.changes && <Part title="Changes before it" timed><Entries entries={i.changes} now={now} /></Part>}
@@ -113,20 +116,6 @@ function Episode({ e, now }: { e: IncidentEpisode; now: number }) {
 }
 
 const More = ({ count }: { count: number }) => (count > 0 ? <li class="aside">and {exact(count)} more</li> : null);
-
-/** A request whose trace has expired has no link. */
-function Request({ r, now }: { r: KeptRequest; now: number }) {
-  const name = `${r.method} ${r.path}`;
-  return (
-    <li>
-      <Time at={parseTime(r.time)} now={now} exact />
-      <span>
-        {r.trace_id ? <a href={requestHref(r)} data-testid="example">{name}</a> : name} got {r.status || NONE} after {seconds(r.duration)}
-        {r.consumer && <> for <bdi>{r.consumer}</bdi></>} <code class="errortext">{r.error ?? r.reason_text}</code>
-      </span>
-    </li>
-  );
-}
 
 function Entries({ entries, now }: { entries: readonly TimelineEntry[]; now: number }) {
   return (

@@ -1,0 +1,89 @@
+import { expect, test } from "vitest";
+import type { Deploy, Incident, Me } from "./api";
+import { deployPath, deploysPath, exampleParams, markOf } from "./deploys";
+import { NOW, overview } from "./fixtures";
+import { page, tag } from "./fixtures.render";
+import { incidentPath, needs, rolloutsPath } from "./resources";
+import { parseRoute, windowOf } from "./routes";
+
+const ago = (minutes: number): string => new Date(Date.now() - minutes * 60_000).toISOString();
+const as = (role: Me["role"]): Me => ({ name: "ann", role, rights: [] });
+const before = { requests: 218, failed: 0, rejected: 0, latency: { p50: 0.03, p95: 0.05, p99: 0.07 } };
+const after = { requests: 42, failed: 42, rejected: 0 };
+
+const failed: Deploy = {
+  id: 7,
+  service: "shop",
+  version: "<b>1.5.0",
+  previous_version: "1.4.0",
+  started: ago(30),
+  detected: ago(30),
+  decided: ago(29),
+  result: "fail",
+  reason: "POST /checkout is failing",
+  harm: [
+    { endpoint: "POST /checkout", what: "failing", new: { requests: 42, bad: 42 }, old: { requests: 218, bad: 0 } },
+  ],
+  seen: {
+    text: "They had 42 requests.",
+    before,
+    after,
+    usual_endpoints: 1,
+    called_endpoints: 1,
+    endpoints: [{ endpoint: "POST /checkout", before, after }],
+  },
+};
+
+test("deploys and rollouts share one list, the newest first", () => {
+  const rollout = (id: string, started: string) => ({ id, group: "eu", from: 1, to: 2, state: "completed", started });
+  const html = page("/deploys", overview([]), NOW, as("operator"), {
+    [deploysPath(windowOf(parseRoute("/deploys")))]: { items: [failed] },
+    [rolloutsPath]: { items: [rollout("1", ago(60 * 24 * 40)), rollout("2", ago(40)), rollout("3", ago(20))] },
+  });
+  expect(html.match(/(deploy|rollout)-row-\d/g)).toEqual(["rollout-row-3", "deploy-row-7", "rollout-row-2"]);
+  expect(html).toContain("1.4.0 → &lt;b>1.5.0");
+});
+
+test("a viewer reads neither rollouts nor requests", () => {
+  const data = new Map([[deployPath("7"), { state: "ready" as const, body: failed, problem: "", status: 200 }]]);
+  const paths = (path: string, role: Me["role"]): string =>
+    needs({ route: parseRoute(path), me: as(role), data, nodes: () => [], troubles: [] })
+      .map((n) => n.path)
+      .join(" ");
+  expect(paths("/deploys", "operator") + paths("/deploys/7", "operator")).toMatch(/rollouts.*requests/);
+  expect(paths("/deploys", "viewer") + paths("/deploys/7", "viewer")).not.toMatch(/rollouts|requests/);
+});
+
+test("a deploy shows each endpoint before and after", () => {
+  const html = page("/deploys/7", overview([]), NOW, as("viewer"), { [deployPath("7")]: failed });
+  expect(html.replaceAll(/<[^>]*>/g, "")).toContain("POST /checkout218 → 420 → 42");
+  expect(exampleParams(failed)).toEqual({ group: "", method: "POST", route: "/checkout", failed: "true" });
+});
+
+test("the marks of a deploy lead to it", () => {
+  const event = { time: ago(1), actor: "manager", message: "" };
+  const { id: _, ...started } = failed;
+  expect(markOf({ ...event, id: 7, kind: "deploy.started", data: started })).toEqual({
+    href: "/deploys/7",
+    label: "<b>1.5.0",
+  });
+  expect(markOf({ ...event, id: 9, kind: "deploy.failed", data: failed })).toEqual({ href: "/deploys/7" });
+});
+
+test("only an incident that followed a deploy at once began with it", () => {
+  const draw = (since: string): string => {
+    const incident: Partial<Incident> = {
+      id: "2",
+      severity: "critical",
+      since,
+      change: [{ text: "Version", link: "/deploys/7" }],
+    };
+    return page("/incidents/2", overview([]), NOW, as("viewer"), {
+      [incidentPath("2")]: incident,
+      [deployPath("7")]: failed,
+    });
+  };
+  const html = draw(ago(29.5));
+  expect(html).toMatch(/which failed its check\..*shop ran 1\.4\.0\..*data-testid="cause"/);
+  expect(tag(draw(ago(5)), "began-with")).toBe("");
+});

@@ -1,0 +1,101 @@
+// What the page says of deploys, and where it leads from them. Pure functions.
+
+import type { Deploy, DeployFinding, DeployList, Event, Incident, RequestList } from "./api";
+import { exact, parseTime, seconds } from "./format";
+import { during, type Path } from "./need";
+import { type Fixed, fixed, type Params, parseRoute, type Window } from "./routes";
+
+export const deploysPath = (w: Window): Path<DeployList> => during("/v1/deploys", w);
+export const deployPath = (id: string): Path<Deploy> => `/v1/deploys/${encodeURIComponent(id)}`;
+export const deployHref = (id: number | undefined): string => `/deploys/${id}`;
+
+/** KrakenD's exporter sends this in place of a version. */
+const UNNAMED = "undefined";
+
+export const versionName = (version: string | undefined): string =>
+  version && version !== UNNAMED ? version : "no version";
+
+export const isRestart = (d: Deploy): boolean => d.version === d.previous_version;
+
+/** "1.4.0 → 1.5.0". */
+export function changeOf(d: Deploy): string {
+  return isRestart(d) ? "Restart" : `${versionName(d.previous_version)} → ${versionName(d.version)}`;
+}
+
+/** The label and the target of the mark of an event, if it is one of a deploy. */
+export function markOf(e: Event): { label?: string; href?: string } {
+  if (!e.kind.startsWith("deploy.")) return {};
+  const d = (e.data ?? {}) as Deploy;
+  const href = deployHref(d.id ?? e.id);
+  if (e.kind === "deploy.failed") return { href };
+  return { href, label: isRestart(d) ? "restart" : versionName(d.version) };
+}
+
+/** The id of the deploy that an incident names as the change before it. */
+export function deployIDOf(i: Incident | undefined): string | undefined {
+  const routes = (i?.change ?? []).map((p) => parseRoute(p.link ?? ""));
+  return routes.find((r) => r.page === "deploy")?.id;
+}
+
+/** Harm that begins this soon after a deploy has begun with it, in milliseconds. */
+const PROMPT = 120_000;
+
+/** An incident names any deploy of the hour before it. It began with one only if it followed at once, or in time to fail it. */
+export function beganWith(i: Incident, d: Deploy): boolean {
+  const since = Date.parse(i.since);
+  const failedAt = d.result === "fail" ? parseTime(d.decided) : undefined;
+  return since - Date.parse(d.started) <= PROMPT || (failedAt !== undefined && since <= failedAt);
+}
+
+/** A deploy is judged within this many seconds, unless its gateways export seldom. */
+const JUDGED_FOR = 300;
+
+/** The time in which the new processes were judged. */
+export function judgedWindow(d: Deploy): Fixed {
+  const from = Date.parse(d.renewed ?? d.started) / 1000;
+  const decided = parseTime(d.decided);
+  return fixed(Math.floor(from), Math.ceil(decided === undefined ? from + JUDGED_FOR : decided / 1000));
+}
+
+/** As long before the deploy as after it. */
+export function aroundDeploy(d: Deploy): Fixed {
+  const { to } = judgedWindow(d);
+  return fixed(Math.floor(Date.parse(d.started) / 1000) - JUDGED_FOR, to);
+}
+
+/** The filter of an endpoint such as "GET /users/{id}". */
+export function endpointParams(endpoint = ""): Params {
+  const [method = "", route = ""] = endpoint.split(/ (.*)/s);
+  return { method, route };
+}
+
+/** Selects the requests that show the largest harm, or else all of the group. */
+export function exampleParams(d: Deploy): Params {
+  const group = d.group ?? "";
+  const f = d.harm?.[0];
+  if (!f) return { group };
+  if (f.what === "vanished") return { group, reason: "no_route" };
+  const symptom: Params =
+    f.what === "slow" ? { min: `${Math.floor((f.threshold ?? 0) * 1000)}ms` } : { failed: "true" };
+  return { group, ...endpointParams(f.endpoint), ...symptom };
+}
+
+export const examplesPath = (d: Deploy): Path<RequestList> =>
+  during("/v1/requests", judgedWindow(d), { ...exampleParams(d), limit: "10" });
+
+/** Says what a finding is about, without its endpoint. */
+export function findingWords(f: DeployFinding): string {
+  const counts = `${exact(f.new.bad)} of ${exact(f.new.requests)} requests, against ${exact(f.old.bad)} of ${exact(f.old.requests)}`;
+  switch (f.what) {
+    case "vanished":
+      return `has vanished: about ${exact(f.new.bad)} requests found no route`;
+    case "unanswered":
+      return `requests (preflights) are refused, which locks browsers out: ${counts}`;
+    case "admitting":
+      return `no longer responds with 401 or 403: ${counts}`;
+    case "slow":
+      return `is slower than ${seconds(f.threshold)}: ${counts}`;
+    default:
+      return `is ${f.what}: ${counts}`;
+  }
+}
