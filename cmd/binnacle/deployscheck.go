@@ -81,11 +81,9 @@ func (o deployCheck) run(cmd *cobra.Command, conn *connection, name string) erro
 
 // input returns all of a check but its history. An error is one of usage.
 func (o deployCheck) input(cmd *cobra.Command, name string) (in deploycheck.Input, err error) {
-	const maxDays = 30
-
 	switch {
-	case o.minDays < 1 || o.minDays > maxDays:
-		return in, usageError{fmt.Errorf("--min-days must be from 1 to %d, but is %d", maxDays, o.minDays)}
+	case o.minDays < 1 || o.minDays > deploycheck.MaxDays:
+		return in, usageError{fmt.Errorf("--min-days must be from 1 to %d, but is %d", deploycheck.MaxDays, o.minDays)}
 	case name == "-" && o.old == "-":
 		return in, usageError{errors.New("only one of FILE and --old can be standard input")}
 	case o.old == "" && cmd.Flags().Changed("old"):

@@ -70,6 +70,9 @@ func TestEffects(t *testing.T) {
 	f(limited("router", `"max_rate": 5`), e("/a", "/", "", ""), "limit_lost GET /a")
 	f(limited("router", `"max_rate": 5`), limited("router", `"max_rate": 0`), "limit_lost GET /a")
 	f(limited("router", `"max_rate": 5, "client_max_rate": 1`), limited("router", `"max_rate": 5`), "limit_lost GET /a")
+	const spared = `"extra_config": {"qos/ratelimit/proxy": {"max_rate": 9}},`
+	f(e("/a", "/", `"qos/ratelimit/router": {"max_rate": 5}`, spared), e("/a", "/", "", spared), "limit_lost GET /a")
+	f(e("/a", "/", "", spared), e("/a", "/", "", ""), "limit_lost GET /a")
 	f(limited("router", `"max_rate": 5`), limited("router/redis", `"max_rate": 50`), "")
 
 	f(guarded, e("/me", "/v2/me", "", ""), "check_lost GET /me")

@@ -20,35 +20,35 @@ import (
 // service is the subject of a loss that concerns all endpoints.
 const service = "service"
 
-// limitsIn names the kinds of limits in some blocks. A limit that moves to another block is kept.
-func limitsIn(extras ...config.ExtraConfig) map[string]bool {
+// limitsIn names the kinds of limits in some blocks. A limit that moves to another of them is kept.
+func limitsIn(extra config.ExtraConfig) map[string]bool {
 	found := map[string]bool{}
-	for _, extra := range extras {
-		for key, value := range extra {
-			name := blocks.Find(key).Name
-			settings, _ := value.(map[string]any)
-			switch {
-			case krakendfile.MeansOff(value):
-			case name == "governance/quota":
-				found["quota"] = true
-			case name == "qos/ratelimit/tiered":
-				found["rate limit"] = true
-				found["rate limit for each client"] = true
-			case strings.HasPrefix(name, "qos/ratelimit/"):
-				found["rate limit"] = found["rate limit"] || !krakendfile.MeansOff(settings["max_rate"])
-				found["rate limit for each client"] = found["rate limit for each client"] || !krakendfile.MeansOff(settings["client_max_rate"])
-			}
+	for key, value := range extra {
+		name := blocks.Find(key).Name
+		settings, _ := value.(map[string]any)
+		switch {
+		case krakendfile.MeansOff(value):
+		case name == "governance/quota":
+			found["quota"] = true
+		case name == "qos/ratelimit/tiered":
+			found["rate limit"] = true
+			found["rate limit for each client"] = true
+		case strings.HasPrefix(name, "qos/ratelimit/"):
+			found["rate limit"] = found["rate limit"] || !krakendfile.MeansOff(settings["max_rate"])
+			found["rate limit for each client"] = found["rate limit for each client"] || !krakendfile.MeansOff(settings["client_max_rate"])
 		}
 	}
 	return found
 }
 
 func limitsOf(e *config.EndpointConfig) map[string]bool {
-	extras := []config.ExtraConfig{e.ExtraConfig}
+	found := limitsIn(e.ExtraConfig)
 	for _, b := range e.Backend {
-		extras = append(extras, b.ExtraConfig)
+		for kind, has := range limitsIn(b.ExtraConfig) {
+			found["backend's "+kind] = found["backend's "+kind] || has
+		}
 	}
-	return limitsIn(extras...)
+	return found
 }
 
 // lostLimits returns the rate limits and quotas that are gone. One that has moved to the service is not.

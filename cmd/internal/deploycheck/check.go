@@ -12,6 +12,9 @@ import (
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
+// MaxDays is the length of the history.
+const MaxDays = 30
+
 // A Level says what a finding means for the deploy.
 type Level string
 
@@ -127,11 +130,11 @@ func (in *Input) evidence() string {
 	}
 	text := "The manager has no requests of the last 30 days."
 	if h.Days > 0 {
-		text = fmt.Sprintf("The manager has %s to %s, from %s since %s.",
-			plural(requests, "request"), words.Plural(len(h.Endpoints), "endpoint"), words.Plural(h.Days, "day"), h.Since.Format(time.DateOnly))
+		text = fmt.Sprintf("The manager has %s to %s, on %d of the last %d days.",
+			plural(requests, "request"), words.Plural(len(h.Endpoints), "endpoint"), min(h.Days, MaxDays), MaxDays)
 	}
 	if h.Days < in.MinDays {
-		text += fmt.Sprintf(" It takes requests on %s to call an endpoint unused.", words.Plural(in.MinDays, "day"))
+		text += fmt.Sprintf(" With fewer than %s, an endpoint without requests may still be in use.", words.Plural(in.MinDays, "day"))
 	}
 	if h.Unnamed > 0 {
 		text += fmt.Sprintf(" It has lost the endpoints of %s, because there were too many.", plural(h.Unnamed, "more request"))

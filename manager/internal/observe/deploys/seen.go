@@ -76,9 +76,10 @@ func quantile(q float64, h *histogram.FloatHistogram) float64 {
 
 // seen sums up the looks so far.
 func (t *trial) seen() *api.DeploySeen {
+	before, after := t.served.total(), t.serving.total()
 	s := &api.DeploySeen{
-		Before: trafficOf(t.served.total()), BeforeSince: t.served.since, BeforeUntil: t.served.until,
-		After: trafficOf(t.serving.total()), AfterSince: t.serving.since, AfterUntil: t.serving.until,
+		Before: trafficOf(before), BeforeSince: t.served.since, BeforeUntil: t.served.until,
+		After: trafficOf(after), AfterSince: t.serving.since, AfterUntil: t.serving.until,
 	}
 	for _, endpoint := range slices.Sorted(maps.Keys(t.names)) {
 		e := api.DeployEndpoint{
@@ -99,7 +100,7 @@ func (t *trial) seen() *api.DeploySeen {
 	t.rank(s.Endpoints)
 	s.MoreEndpoints = max(0, len(s.Endpoints)-maxListed)
 	s.Endpoints = s.Endpoints[:len(s.Endpoints)-s.MoreEndpoints]
-	s.Text = describeSeen(s)
+	s.Text = describeSeen(s, before, after)
 	return s
 }
 
@@ -114,31 +115,54 @@ func (t *trial) rank(all []api.DeployEndpoint) {
 	})
 }
 
-func describeSeen(s *api.DeploySeen) string {
-	before := "No requests of the old ones are known."
+func describeSeen(s *api.DeploySeen, before, after *tally.Row) string {
+	old := "No requests of the old ones are known."
 	if s.Before.Requests > 0 {
-		before = fmt.Sprintf("The old ones had %s%s.", requestsOf(s.Before), describeResults(s.Before))
+		old = fmt.Sprintf("The old ones had %s: %s.", requestsOf(s.Before), describeResults(before))
 	}
 	if s.After.Requests == 0 {
-		return "The new processes had no requests to an endpoint. " + before
+		return "The new processes had no requests to an endpoint. " + old
 	}
 	var reach string
 	if s.UsualEndpoints > 0 {
 		reach = fmt.Sprintf(" and reached %d of %s", s.CalledEndpoints, words.Plural(s.UsualEndpoints, "usual endpoint"))
 	}
-	return fmt.Sprintf("The new processes had %s%s%s. %s", requestsOf(s.After), reach, describeResults(s.After), before)
+	return fmt.Sprintf("The new processes had %s%s: %s. %s", requestsOf(s.After), reach, describeResults(after), old)
 }
 
 func requestsOf(t api.DeployTraffic) string {
-	return words.Plural(int(math.Round(t.Requests)), "request")
+	return words.Plural(int(whole(t.Requests)), "request")
 }
 
-func describeResults(t api.DeployTraffic) string {
-	text := fmt.Sprintf(": %.0f failed, %.0f got a 4xx", t.Failed, t.Rejected)
-	if l := t.Latency; l != nil {
-		text += fmt.Sprintf(", median %s, p95 %s", milliseconds(l.P50), milliseconds(l.P95))
+func describeResults(row *tally.Row) string {
+	t := trafficOf(row)
+	text := fmt.Sprintf("%.0f failed, %.0f got a 4xx", t.Failed, t.Rejected)
+	if t.Latency != nil {
+		buckets := measuredBuckets(row.Latency)
+		text += fmt.Sprintf(", median %s, p95 %s", describeQuantile(0.5, buckets), describeQuantile(0.95, buckets))
 	}
 	return text
 }
 
-func milliseconds(seconds float64) string { return words.Number(seconds*1000, 2) + " ms" }
+// describeQuantile names the bucket of a quantile. A figure within a wide one would be a guess.
+func describeQuantile(q float64, buckets []share) string {
+	const roundingError = 1e-9
+
+	var b api.DurationBucket
+	var reached float64
+	for _, s := range buckets {
+		b = s.bucket
+		reached += s.part
+		if reached >= q-roundingError {
+			break
+		}
+	}
+	milliseconds := func(seconds float64) string { return words.Number(seconds*1000, 3) }
+	switch {
+	case b.UpTo == 0 && b.Over > 0:
+		return "over " + milliseconds(b.Over) + " ms"
+	case b.Over == 0:
+		return "under " + milliseconds(b.UpTo) + " ms"
+	}
+	return milliseconds(b.Over) + " to " + milliseconds(b.UpTo) + " ms"
+}

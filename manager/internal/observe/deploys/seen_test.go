@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"net/http"
+	"regexp"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -49,8 +50,9 @@ func TestAThinVerdictSaysWhatItSaw(t *testing.T) {
 		if before < 0.02 || before > 0.05 || after < 0.05 || after > 0.075 {
 			t.Errorf("got the medians %v and %v; want the buckets of 30 and 60 ms", before, after)
 		}
-		if want := fmt.Sprintf("had %.0f requests and reached 1 of 2 usual endpoints", s.After.Requests); !strings.Contains(s.Text, want) {
-			t.Errorf("got %q; want it to contain %q", s.Text, want)
+		want := fmt.Sprintf(`had %.0f requests and reached 1 of 2 usual endpoints: 0 failed.*median 50 to 75 ms.*old ones.*median 20 to 50 ms`, s.After.Requests)
+		if !regexp.MustCompile(want).MatchString(s.Text) {
+			t.Errorf("got %q; want it to match %q", s.Text, want)
 		}
 	})
 }
