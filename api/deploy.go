@@ -44,12 +44,14 @@ type Deploy struct {
 
 // DeploySeen is the traffic on which a verdict rests. It has only requests that matched an endpoint.
 type DeploySeen struct {
-	// Text says it in two sentences.
+	// Text says it in sentences.
 	Text string `json:"text"`
 	// Before is the traffic of the replaced version from BeforeSince to BeforeUntil.
 	Before      DeployTraffic `json:"before"`
 	BeforeSince time.Time     `json:"before_since,omitzero"`
 	BeforeUntil time.Time     `json:"before_until,omitzero"`
+	// BeforeVersion is that version. It is not the deploy's PreviousVersion if that never had a request.
+	BeforeVersion string `json:"before_version,omitempty"`
 	// After is the traffic of the new processes from AfterSince to AfterUntil.
 	After      DeployTraffic `json:"after"`
 	AfterSince time.Time     `json:"after_since,omitzero"`

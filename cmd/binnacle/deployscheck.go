@@ -12,8 +12,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/cmd/internal/deploycheck"
+	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
@@ -136,7 +138,25 @@ func (o deployCheck) history(ctx context.Context, c *api.Client, cmd *cobra.Comm
 	if lacksRoute(err) {
 		return h, errors.New("the manager is too old for this check: upgrade it")
 	}
+	groups := groupChoices(senders.Items)
+	isUnknown := h.Days == 0 && len(groups) > 0 && !slices.Contains(groups, groupChoice(o.group))
+	if err == nil && isUnknown {
+		return h, usageError{fmt.Errorf("the group %q has no gateways and no traffic; choose one of:\n  %s", o.group, strings.Join(groups, "\n  "))}
+	}
 	return h, err
+}
+
+func groupChoice(g binnacle.Group) string { return fmt.Sprintf("--group %q", g) }
+
+// groupChoices returns a flag for each group of gateways or nodes.
+func groupChoices(senders []api.Sender) (flags []string) {
+	for _, s := range senders {
+		if s.Role != string(dialect.Service) {
+			flags = append(flags, groupChoice(s.Group))
+		}
+	}
+	slices.Sort(flags)
+	return slices.Compact(flags)
 }
 
 // lacksRoute reports whether an error is that of a manager which is older than the call.

@@ -24,7 +24,9 @@ func TestCheckKeepsTheFileOnItsMachine(t *testing.T) {
 			t.Errorf("the manager got:\n%s", sent)
 		}
 		var answer any = api.SenderList{Items: []api.Sender{{Role: "gateway", Service: "shop"}}}
-		if r.URL.Path == "/v1/deploys/history" {
+		if r.FormValue("group") != "" {
+			answer = api.UseHistory{}
+		} else if r.URL.Path == "/v1/deploys/history" {
 			answer = api.UseHistory{Days: 3, Endpoints: []api.EndpointUse{{Endpoint: "GET /<b>|@all", Requests: 5}}}
 		}
 		_ = json.NewEncoder(w).Encode(answer)
@@ -49,6 +51,7 @@ func TestCheckKeepsTheFileOnItsMachine(t *testing.T) {
 	f(good, exitInconclusive, "too little history", "--accept", "GET /<b>|@all")
 	f(good, 0, "pass", "--accept", "endpoint_removed", "--min-days", "3")
 	f(good, exitUsage, "want an endpoint", "--accept", "/orders")
+	f(good, exitUsage, "no gateways and no traffic", "--group", "mistyped")
 	f(good, exitUsage, "missing.json", "--old", "missing.json")
 	f(`{"version": 3, "timeout": "`+secret+`"}`, exitUsage, "line 1")
 	f(`{"version": 3, "port": {{ .port }}}`, exitUsage, "template")

@@ -137,7 +137,7 @@ func (w *Watcher) follow(ctx context.Context, of service, f *fleet) error {
 		t := w.trials[of]
 		if t == nil || t.deploy.ID != d.ID || !t.since.Equal(c.since) {
 			t = newTrial(d, c, f.interval)
-			t.isGone = func() bool { return w.Presence(of.group, of.name, d.Started).State == api.PresenceGone }
+			t.presence = func() api.Presence { return w.Presence(of.group, of.name, d.Started) }
 			w.trials[of] = t
 		}
 		if err := t.advance(ctx, tally.Reader{Metrics: w.o.Traffic}, f, c); err != nil {

@@ -254,6 +254,21 @@ var scenes = []scene{
 	{name: "authentication dropped", want: "v2 pass, notice POST /checkout admitting", prepare: withoutToken,
 		play: atOnce(build{"v2", func(r *request) { r.status = http.StatusOK }})},
 	{name: "authentication kept", want: "v2 pass", prepare: withoutToken, play: atOnce(v2)},
+	{name: "harm after a refused file", want: "refused inconclusive; v2 " + failing, play: func(w *world) {
+		w.stopOldest(3)
+		for _, backOff := range []int{10, 20} {
+			w.add(1, build{version: "refused"})
+			w.export(w.replicas[0])
+			w.stopOldest(1)
+			w.play(backOff)
+		}
+		w.add(3, build{"v2", breaks})
+	}},
+	{name: "harm after a long outage", want: "v2 " + failing, play: func(w *world) {
+		w.stopOldest(3)
+		w.play(11 * 60)
+		w.add(3, build{"v2", breaks})
+	}},
 	{name: "new processes die", want: "v2 fail", play: func(w *world) {
 		w.recreate(v2)
 		w.play(25)

@@ -21,10 +21,11 @@ func (w *Watcher) recordStart(ctx context.Context, d api.Deploy) error {
 	if d.Version == d.PreviousVersion {
 		return w.record(ctx, d, events.DeployRestarted, d.Started, d.Service+" was restarted")
 	}
-	const none = "(none)"
-	message := fmt.Sprintf("%s was deployed: version %s replaces %s", d.Service, cmp.Or(d.Version, none), cmp.Or(d.PreviousVersion, none))
+	message := fmt.Sprintf("%s was deployed: version %s replaces %s", d.Service, versionName(d.Version), versionName(d.PreviousVersion))
 	return w.record(ctx, d, events.DeployStarted, d.Started, message)
 }
+
+func versionName(version string) string { return cmp.Or(version, "(none)") }
 
 func (w *Watcher) recordVerdict(ctx context.Context, d api.Deploy) error {
 	kind, verb := events.DeployInconclusive, "is inconclusive"

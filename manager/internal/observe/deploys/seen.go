@@ -100,7 +100,11 @@ func (t *trial) seen() *api.DeploySeen {
 	t.rank(s.Endpoints)
 	s.MoreEndpoints = max(0, len(s.Endpoints)-maxListed)
 	s.Endpoints = s.Endpoints[:len(s.Endpoints)-s.MoreEndpoints]
+	s.BeforeVersion = t.servedVersion
 	s.Text = describeSeen(s, before, after)
+	if s.BeforeVersion != t.deploy.PreviousVersion && s.Before.Requests > 0 {
+		s.Text += fmt.Sprintf(" They had the version %s, because %s served nothing.", versionName(s.BeforeVersion), versionName(t.deploy.PreviousVersion))
+	}
 	return s
 }
 

@@ -101,8 +101,8 @@ type trial struct {
 	read   time.Time // the end of the last look
 	// previousStart is when the processes of the deploy before began, or zero.
 	previousStart time.Time
-	// isGone reports whether the service has certainly stopped reporting.
-	isGone func() bool
+	// presence says whether the service still reports.
+	presence func() api.Presence
 
 	// before is the traffic of the old processes before the deploy. old and new cover the same times since.
 	before, old, new []traffic
@@ -111,6 +111,8 @@ type trial struct {
 	opinion          api.VerdictResult     // as of the last look
 	// served and serving are the sums of before and of new, with their latencies.
 	served, serving side
+	// servedVersion is the version of the processes in before.
+	servedVersion string
 }
 
 func newTrial(r recorded, c course, interval time.Duration) *trial {
@@ -121,7 +123,8 @@ func newTrial(r recorded, c course, interval time.Duration) *trial {
 	d.Reason = "the new processes have reported no requests"
 	return &trial{
 		deploy: d, since: c.since, look: max(interval.Round(tally.Step), tally.Step), read: c.since.Truncate(tally.Step),
-		previousStart: r.previousStart, names: map[string]string{}, thresholds: map[string][2]float64{},
+		previousStart: r.previousStart, servedVersion: d.PreviousVersion,
+		names: map[string]string{}, thresholds: map[string][2]float64{},
 	}
 }
 
@@ -129,8 +132,29 @@ func (t *trial) isNew(p *process) bool { return p.Version == t.deploy.Version &&
 
 // oldOnes returns the processes that served when the deploy began.
 func (t *trial) oldOnes(f *fleet) []*process {
+	return t.lastOnes(f, f.where(t.isEarlier))
+}
+
+func (t *trial) isEarlier(p *process) bool {
+	return isOld(p, t.deploy.Started) || p.Version != t.deploy.Version
+}
+
+// replacedOnes returns the processes of the version that the deploy has replaced. One that never had a request, as
+// that of a failed deploy, has replaced none.
+func (t *trial) replacedOnes(f *fleet) []*process {
+	hasServed := func(p *process) bool { return t.isEarlier(p) && (!p.isStartEstimated || p.IsRestored) }
+	old := t.lastOnes(f, f.where(hasServed))
+	version := t.deploy.PreviousVersion
+	old = slices.DeleteFunc(old, func(p *process) bool { return p.Start.After(t.deploy.Started) })
+	if len(old) > 0 && !slices.ContainsFunc(old, func(p *process) bool { return p.Version == version }) {
+		version = old[len(old)-1].Version
+	}
+	return slices.DeleteFunc(old, func(p *process) bool { return p.Version != version })
+}
+
+// lastOnes takes over some processes, and returns those that ran last before the deploy.
+func (t *trial) lastOnes(f *fleet, all []*process) []*process {
 	d := &t.deploy
-	all := f.where(func(p *process) bool { return isOld(p, d.Started) || p.Version != d.Version })
 	var lastServed time.Time
 	for _, p := range all {
 		lastServed = later(lastServed, p.Newest)
@@ -166,10 +190,19 @@ func (f *fleet) namesOf(some []*process, from, to time.Time) (names []binnacle.N
 
 // readBefore reads the time before the deploy, without the warm-up of the old processes if enough is left.
 func (t *trial) readBefore(ctx context.Context, r tally.Reader, f *fleet) error {
-	old := slices.DeleteFunc(t.oldOnes(f), func(p *process) bool { return p.Version != t.deploy.PreviousVersion })
+	old := t.replacedOnes(f)
 	// The manager has restarted since these took the names of old processes.
 	heirs := f.where(func(p *process) bool { return p.IsRestored && t.isNew(p) })
 	end := t.deploy.Started.Truncate(tally.Step)
+	var lastServed time.Time
+	for _, p := range old {
+		lastServed = later(lastServed, p.Newest)
+		t.servedVersion = p.Version
+	}
+	followsOutage := len(old) > 0 && len(heirs) == 0 && end.Sub(lastServed) > handover+t.look
+	if followsOutage {
+		end = lastServed.Truncate(tally.Step).Add(tally.Step)
+	}
 	var looks, warmLooks []look
 	for from := end.Add(-measure.BaselineFor.Truncate(t.look)); from.Before(end); from = from.Add(t.look) {
 		names := f.namesOf(old, from, from.Add(t.look))
@@ -177,8 +210,7 @@ func (t *trial) readBefore(ctx context.Context, r tally.Reader, f *fleet) error 
 			names = append(names, p.Node)
 		}
 		if from.Before(t.previousStart) {
-			// A restarted manager takes all that a name has served for one process.
-			names = slices.DeleteFunc(names, f.isRestored)
+			names = slices.DeleteFunc(names, func(name binnacle.NodeID) bool { return f.hidesDeploy(name, t.previousStart) })
 		}
 		rows, err := t.readRows(ctx, r, names, from)
 		if err != nil {
@@ -207,8 +239,10 @@ type look struct {
 	rows map[string]*tally.Row
 }
 
-func (f *fleet) isRestored(name binnacle.NodeID) bool {
-	return f.has(func(p *process) bool { return p.Node == name && p.IsRestored })
+// hidesDeploy reports whether the process of a name may be two, one on either side of a deploy. A restarted manager
+// takes all that a name has served for one process.
+func (f *fleet) hidesDeploy(name binnacle.NodeID, started time.Time) bool {
+	return f.has(func(p *process) bool { return p.Node == name && p.IsRestored && p.Newest.After(started) })
 }
 
 // setBefore derives the thresholds of latency from the looks before the deploy, and counts those by them.

@@ -49,7 +49,7 @@ func (t *trial) advance(ctx context.Context, r tally.Reader, f *fleet, c course)
 	case c.next != nil:
 		d.Result = api.VerdictInconclusive
 		d.Reason = "the next deploy began before there was a verdict"
-	case isOver && t.isGone():
+	case t.isGone(f, isOver):
 		d.Result = api.VerdictFail
 		d.Reason = "the new processes have stopped reporting, and no other process reports"
 	case isOver && !t.hasRunningProcess(f):
@@ -72,6 +72,15 @@ func (t *trial) advance(ctx context.Context, r tally.Reader, f *fleet, c course)
 	d.Notices = t.stoppedDenials()
 	d.Seen = t.seen()
 	return nil
+}
+
+// isGone reports whether no process of the service has reported for longer than a restart takes, or until the trial is over.
+func (t *trial) isGone(f *fleet, isOver bool) bool {
+	if t.hasRunningProcess(f) {
+		return false
+	}
+	p := t.presence()
+	return p.State == api.PresenceGone && (isOver || f.now.Sub(p.LastExport) > longestPause)
 }
 
 func (t *trial) hasRunningProcess(f *fleet) bool {
