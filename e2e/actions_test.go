@@ -219,7 +219,7 @@ func tokensAndLicense(p *tab, c *cluster) {
 	p.logIn(secret)
 	p.wait("the overview is there", `location.pathname === '/' && `+isLive)
 	nav := eval[string](p, `[...document.querySelectorAll('.top nav a')].map(a => a.textContent).join(' ')`)
-	if nav != "Overview Incidents Traffic Cluster" {
+	if nav != "Overview Incidents Deploys Traffic Cluster" {
 		t.Errorf("a viewer is offered %q", nav)
 	}
 	p.open(c.base + "/tokens")

@@ -150,7 +150,7 @@ export function useMarks(store: Store, { from, to }: { from: number; to: number 
 }
 
 /** Of two labels within this part of a chart, only the later one is drawn. */
-const LABEL_ROOM = 0.1;
+const LABEL_ROOM = 0.15;
 
 /** Small flags over the charts, one for each marked event, that say and link to it. */
 export function Marks({ marks, from, to }: { marks: readonly Mark[]; from: number; to: number }) {

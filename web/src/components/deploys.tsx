@@ -27,7 +27,7 @@ export function BeganWithDeploy({ store, incident }: { store: Store; incident: I
   const outcome = d.result ? OUTCOMES[d.result] : "is still being judged";
   const before = isRestart(d)
     ? "Its version did not change."
-    : `Before it, ${d.service} ran ${versionName(d.previous_version)}.`;
+    : `Before it, ${d.service} ran ${versionName(d.seen?.before_version ?? d.previous_version)}.`;
   return (
     <p class="cause" data-testid="began-with">
       <strong>

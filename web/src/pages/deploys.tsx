@@ -71,9 +71,9 @@ export function DeploysPage({ store }: { store: Store }) {
   ];
   const columns: Column<Row>[] = [
     { key: "change", label: "Change", sort: (r) => r.change, cell: (r) => <bdi>{r.change}</bdi> },
+    { key: "state", label: "Verdict", sort: (r) => r.state, cell: (r) => r.verdict },
     { key: "of", label: "Service", sort: (r) => r.of, cell: (r) => <bdi>{r.of}</bdi> },
     { key: "started", label: "Started", sort: (r) => r.started, cell: (r) => <Time at={r.started} now={now} /> },
-    { key: "verdict", label: "Verdict", sort: (r) => r.state, cell: (r) => r.verdict },
     { key: "reason", label: "Reason", wrap: true, sort: (r) => r.reason, cell: (r) => r.reason || NONE },
   ];
   return (
