@@ -55,7 +55,7 @@ func runInCluster(t *testing.T, tools string) {
 	dir = must(filepath.Abs(dir))
 	path := tools + "/bin:" + dir + "/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 	for _, program := range strings.Fields(`etcd kube-apiserver kube-controller-manager kube-scheduler kube-proxy kubelet
-		kubectl helm containerd ctr runc nft ip nsenter openssl ` + tools + "/cni/bridge") {
+		kubectl helm containerd ctr runc nft ip nsenter openssl jq ` + tools + "/cni/bridge") {
 		if exec.Command("env", "PATH="+path, "which", program).Run() != nil {
 			t.Fatalf("%s is missing. Run scripts/install-kubernetes, which installs Kubernetes, Helm, etcd, containerd, runc, nftables and the CNI plugins.", program)
 		}
@@ -83,7 +83,7 @@ func runInCluster(t *testing.T, tools string) {
 func prepare(t *testing.T, dir string) {
 	self := must(os.Executable())
 	run(t, "sh", "-ec", `mkdir -p "$0"; chmod 755 "$0"; rm -rf "$0"/chart "$0"/released "$0"/bin; mkdir "$0"/released "$0"/bin
-		cp -rL cluster.sh ../chart ../*.yaml "$0"; cp "$1"/bin/binnacle "$0"/bin; cp -f "$2" "$0"/test; cp -f "$2" "$0"/dns; cp -f "$2" "$0"/pause
+		cp -rL cluster.sh ../chart ../*.yaml "$1"/docs/tasks/check-deploy.md "$0"; cp "$1"/bin/binnacle "$0"/bin; cp -f "$2" "$0"/test; cp -f "$2" "$0"/dns; cp -f "$2" "$0"/pause
 		git -C "$1" archive "$3":packaging/kubernetes/chart | tar -x -C "$0"/released --exclude files`, dir, checkout, self, released)
 	programs := []string{"binnacle", "binnacle-manager", "binnacle-gateway"}
 	writeImage(t, dir+"/pause.tar", dir, []string{"pause"}, "test")

@@ -56,6 +56,7 @@ func TestKubernetes(t *testing.T) {
 		t.Run("GeneratedSecret", func(t *testing.T) { onlyExports(t, false) })
 		t.Run("OwnSecret", func(t *testing.T) { onlyExports(t, true) })
 	})
+	t.Run("Pipeline", pipeline)
 	t.Run("Apply", func(t *testing.T) {
 		t.Run("Template", applyTemplate)
 		t.Run("Manifest", applyManifest)
