@@ -57,6 +57,10 @@ too little to tell.`,
 }
 
 func (o deployCheck) run(cmd *cobra.Command, conn *connection, name string) error {
+	// The result of an earlier run must not outlast an error.
+	if err := o.writeMarkdown("### Check against traffic: not done\n\nThe job's log has the error.\n"); err != nil {
+		return err
+	}
 	in, err := o.input(cmd, name)
 	if err != nil {
 		return err
@@ -92,12 +96,9 @@ func (o deployCheck) input(cmd *cobra.Command, name string) (in deploycheck.Inpu
 		return in, usageError{errors.New("--old is empty: name the file that the gateways run, or leave the flag out")}
 	}
 	in.MinDays = o.minDays
-	for _, text := range o.accept {
-		a, err := deploycheck.ParseAcceptance(text)
-		if err != nil {
-			return in, usageError{fmt.Errorf("--accept: %w", err)}
-		}
-		in.Accept = append(in.Accept, a)
+	in.Accept, err = parseAcceptances(o.accept)
+	if err != nil {
+		return in, err
 	}
 	in.New, err = readToCheck(cmd.InOrStdin(), name)
 	if err == nil && o.old != "" {
@@ -171,10 +172,17 @@ func (o deployCheck) print(w io.Writer, conn *connection, r deploycheck.Report) 
 		return err
 	}
 	err := conn.print(w, r, func(w io.Writer) { printCheck(w, r) })
-	if err != nil || o.markdown == "" {
+	if err != nil {
 		return err
 	}
-	return os.WriteFile(o.markdown, []byte(checkMarkdown(r)), 0o644)
+	return o.writeMarkdown(checkMarkdown(r))
+}
+
+func (o deployCheck) writeMarkdown(text string) error {
+	if o.markdown == "" || o.markdown == "-" {
+		return nil
+	}
+	return os.WriteFile(o.markdown, []byte(text), 0o644)
 }
 
 // maxShownNotes bounds the notes of one kind in the text and the Markdown. A young manager knows few endpoints of a large file.
@@ -194,26 +202,29 @@ func shownFindings(r deploycheck.Report) (shown []deploycheck.Finding, more int)
 	return shown, len(r.Findings) - len(shown)
 }
 
-// acceptFlags returns the flags that would let the file pass. Many findings of a kind take one flag.
+// acceptFlags returns a flag for each finding that decides the result.
 func acceptFlags(r deploycheck.Report) string {
-	const maxOfKind = 5
-
-	counts := map[string]int{}
-	open := slices.DeleteFunc(slices.Clone(r.Findings), func(f deploycheck.Finding) bool { return f.Accept == "" })
-	for _, f := range open {
-		counts[f.Kind]++
-	}
 	var flags []string
-	for _, f := range open {
+	for _, f := range r.Findings {
+		decides := f.Level == deploycheck.Harm || r.Result != api.VerdictFail
 		flag := "--accept " + words.Argument(f.Accept)
-		if counts[f.Kind] > maxOfKind {
-			flag = "--accept " + f.Kind
-		}
-		if !slices.Contains(flags, flag) {
+		if decides && f.Accept != "" && !slices.Contains(flags, flag) {
 			flags = append(flags, flag)
 		}
 	}
 	return strings.Join(flags, " ")
+}
+
+// parseAcceptances reads the values of --accept.
+func parseAcceptances(texts []string) (all []deploycheck.Acceptance, _ error) {
+	for _, text := range texts {
+		a, err := deploycheck.ParseAcceptance(text)
+		if err != nil {
+			return nil, usageError{fmt.Errorf("--accept: %w", err)}
+		}
+		all = append(all, a)
+	}
+	return all, nil
 }
 
 func printCheck(w io.Writer, r deploycheck.Report) {

@@ -54,5 +54,11 @@ func TestCheckKeepsTheFileOnItsMachine(t *testing.T) {
 	f(good, exitUsage, "no gateways and no traffic", "--group", "mistyped")
 	f(good, exitUsage, "missing.json", "--old", "missing.json")
 	f(`{"version": 3, "timeout": "`+secret+`"}`, exitUsage, "line 1")
-	f(`{"version": 3, "port": {{ .port }}}`, exitUsage, "template")
+
+	comment := filepath.Join(dir, "comment.md")
+	f(good, exitRollout, "fail", "--markdown", comment)
+	f(`{"version": 3, "port": {{ .port }}}`, exitUsage, "template", "--markdown", comment)
+	if text, _ := os.ReadFile(comment); !bytes.Contains(text, []byte("not done")) {
+		t.Errorf("after an error, the Markdown is %q", text)
+	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/cmd/internal/deploycheck"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 )
@@ -27,12 +28,14 @@ type deployWait struct {
 	serviceFlags
 	since                 time.Time
 	version               string
+	accept                []deploycheck.Acceptance
 	startTimeout, timeout time.Duration
 }
 
 func newDeploysWait(conn *connection) *cobra.Command {
 	var o deployWait
 	var since string
+	var accept []string
 	cmd := &cobra.Command{
 		Use: "wait --since TIME", Short: "Wait for the verdict on a deploy", Args: noArgs,
 		Long: `Wait prints the verdict on the first deploy or restart that began after --since. Note that time before you
@@ -54,6 +57,9 @@ as with too little traffic, or the manager cannot know whether they have; 8 no d
 			if o.startTimeout <= 0 || o.timeout <= 0 {
 				return usageError{errors.New("--start-timeout and --timeout must be positive")}
 			}
+			if o.accept, err = parseAcceptances(accept); err != nil {
+				return err
+			}
 			return o.run(cmd, conn)
 		},
 	}
@@ -61,6 +67,7 @@ as with too little traffic, or the manager cannot know whether they have; 8 no d
 	f.StringVar(&since, "since", "", "ignore deploys that began before this `TIME` (required): now, "+timerange.Forms)
 	o.register(f)
 	f.StringVar(&o.version, "version", "", "ignore deploys whose service.version is not this `VERSION`")
+	f.StringArrayVar(&accept, "accept", nil, "exit with 7 if the only harm is this `FINDING` of deploys check: an endpoint such as 'GET /orders' has vanished, or 'endpoint_restricted:GET /orders' rejects more; repeatable")
 	f.DurationVar(&o.startTimeout, "start-timeout", 3*time.Minute, "after this `DURATION`, exit with 4 if no gateway reports any more, and else with 8 if no deploy is seen")
 	f.DurationVar(&o.timeout, "timeout", 15*time.Minute, "exit with 7 if the deploy has no verdict within this `DURATION`")
 	return cmd
@@ -134,6 +141,10 @@ func (o deployWait) await(ctx context.Context, progress io.Writer, manager deplo
 			d.Result = api.VerdictInconclusive // The pass may be that of its rollback.
 			d.Reason = "its processes were replaced at " + clock(d.Renewed) + ", and only their successors have passed"
 			return d, nil
+		case d.Result == api.VerdictFail && o.accepts(d.Harm):
+			d.Result = api.VerdictInconclusive // The verdict has ended before it could rule out other harm.
+			d.Reason = "the only harm so far was accepted: " + d.Reason
+			return d, nil
 		case d.Result != "":
 			return d, nil
 		case presence.State == api.PresenceGone, presence.State == api.PresenceUnknown && d.ID == 0:
@@ -156,6 +167,18 @@ func (o deployWait) await(ctx context.Context, progress io.Writer, manager deplo
 			return d, err
 		}
 	}
+}
+
+// accepts reports whether there is harm, and all of it was meant.
+func (o deployWait) accepts(harm []api.DeployFinding) bool {
+	// A list of this length may have left some out.
+	const maxFindings = 20
+
+	kinds := map[string]string{"vanished": api.ImpactEndpointRemoved, "rejecting": api.ImpactEndpointRestricted}
+	isUnmeant := func(f api.DeployFinding) bool {
+		return !slices.ContainsFunc(o.accept, func(a deploycheck.Acceptance) bool { return a.Covers(kinds[f.What], f.Endpoint) })
+	}
+	return len(harm) > 0 && len(harm) < maxFindings && !slices.ContainsFunc(harm, isUnmeant)
 }
 
 // withoutReturn gives its result to a deploy after which no process reports. d is zero if none ever did.

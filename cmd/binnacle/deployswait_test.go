@@ -96,6 +96,25 @@ func TestWaitAnswersOnlyForItsDeploy(t *testing.T) {
 	})
 }
 
+func TestWaitAcceptsOnlyWhatWasMeant(t *testing.T) {
+	accept, err := parseAcceptances([]string{"GET /old", "endpoint_restricted:GET /me"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := func(want api.VerdictResult, harm ...api.DeployFinding) {
+		t.Helper()
+		o := deployWait{accept: accept, startTimeout: time.Minute, timeout: time.Minute}
+		got, err := o.await(t.Context(), io.Discard, scriptedManager{list: []api.Deploy{{ID: 1, Result: api.VerdictFail, Harm: harm}}})
+		if got.Result != want || err != nil {
+			t.Errorf("%v: got %q and %v; want %q", harm, got.Result, err, want)
+		}
+	}
+	removed := api.DeployFinding{Endpoint: "GET /old", What: "vanished"}
+	f(api.VerdictInconclusive, removed, api.DeployFinding{Endpoint: "GET /me", What: "rejecting"})
+	f(api.VerdictFail, removed, api.DeployFinding{Endpoint: "GET /me", What: "failing"})
+	f(api.VerdictFail)
+}
+
 func TestWaitNeedsOneService(t *testing.T) {
 	senders := []api.Sender{
 		{Role: "gateway", Service: "shop", Environment: "production"},

@@ -17,6 +17,9 @@ type Acceptance struct {
 	kind, subject string
 }
 
+// acceptable adds a kind that fails no check, but that can fail the deploy.
+var acceptable = append([]string{api.ImpactEndpointRestricted}, harmful...)
+
 var endpointName = regexp.MustCompile(`^([A-Za-z]+)\s+(/.*)$`)
 
 // ParseAcceptance reads "GET /orders" for a removal, or "KIND:SUBJECT", or "KIND". An endpoint alone accepts
@@ -26,8 +29,8 @@ func ParseAcceptance(text string) (Acceptance, error) {
 	if !endpointName.MatchString(a.subject) {
 		kind, subject, hasSubject := strings.Cut(a.subject, ":")
 		a.kind, a.subject = kind, strings.TrimSpace(subject)
-		if !slices.Contains(harmful, kind) || (hasSubject && a.subject == "") {
-			return a, fmt.Errorf("want an endpoint such as 'GET /orders', or KIND:SUBJECT, or KIND, but got %q; the kinds are %s", text, strings.Join(harmful, ", "))
+		if !slices.Contains(acceptable, kind) || (hasSubject && a.subject == "") {
+			return a, fmt.Errorf("want an endpoint such as 'GET /orders', or KIND:SUBJECT, or KIND, but got %q; the kinds are %s", text, strings.Join(acceptable, ", "))
 		}
 	}
 	if parts := endpointName.FindStringSubmatch(a.subject); parts != nil {
@@ -36,9 +39,12 @@ func ParseAcceptance(text string) (Acceptance, error) {
 	return a, nil
 }
 
-func (a Acceptance) covers(f Finding) bool {
-	return a.kind == f.Kind && (a.subject == "" || slices.Contains(identitiesOf(a.subject), route.Identity(f.Subject)))
+// Covers reports whether a accepts a kind of change to a subject.
+func (a Acceptance) Covers(kind, subject string) bool {
+	return a.kind == kind && (a.subject == "" || slices.Contains(identitiesOf(a.subject), route.Identity(subject)))
 }
+
+func (a Acceptance) covers(f Finding) bool { return a.Covers(f.Kind, f.Subject) }
 
 // accept changes the levels of the accepted findings, and tells the others how to be accepted. It returns
 // the acceptances that have matched none.

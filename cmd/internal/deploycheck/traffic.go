@@ -123,6 +123,8 @@ func (in *Input) timeouts(u uses) (found []Finding) {
 			f.Text = fmt.Sprintf("%s, which %d of its %s exceeded", limits, certain, plural(e.Requests, "request"))
 		case isShorter[t.Endpoint] && perhaps > 0:
 			f.Text = fmt.Sprintf("%s, which up to %d of its %s may have exceeded; the gateway's buckets are too wide to tell", limits, perhaps, plural(e.Requests, "request"))
+		case isShorter[t.Endpoint] && !in.hasEnoughHistory() && e.Requests == 0:
+			f.Text = limits + ", and the manager has no requests to compare that with"
 		case isShorter[t.Endpoint] && !in.hasEnoughHistory():
 			f.Text = fmt.Sprintf("%s, which none of its %s exceeded", limits, plural(e.Requests, "request"))
 		default:

@@ -57,7 +57,8 @@ func (t *trial) weigh() *evidence {
 			if isShared && (s == failed || standsOut(s, c, e.usual[endpoint])) {
 				e.shared = append(e.shared, e.finding(endpoint, s, c, old))
 			}
-			if isShared || e.hasPassed(endpoint, s, c, recent[endpoint]) || (s == rejected && e.areStrangers(endpoint)) {
+			isRightlyRejected := s == rejected && (e.areStrangers(endpoint) || e.deniesAsFormerly(endpoint, c))
+			if isShared || e.hasPassed(endpoint, s, c, recent[endpoint]) || isRightlyRejected {
 				e.excuse(endpoint, s)
 			}
 		}

@@ -5,8 +5,10 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/route"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
@@ -60,4 +62,40 @@ func (t *trial) wouldHaveDenied(endpoints []string, usual, fresh traffic) bool {
 	lastThird := last(t.before, (len(t.before)+2)/3)
 	chance := max(math.Exp(-expected), math.Pow(t.idleShare(deniedIn), float64(len(t.new))))
 	return chance < unlikely && deniedIn(sum(lastThird)) > 0
+}
+
+// repairedWithin is how long after their end the denials of an endpoint may return without being harm.
+const repairedWithin = 7 * day
+
+// formerDenials are those of an endpoint before a deploy stopped them.
+type formerDenials struct {
+	api.Sample
+	stopped time.Time
+}
+
+// unguardedAt returns the denials that a deploy or those before it have stopped, and that may return at a time.
+func (d recorded) unguardedAt(at time.Time) map[string]formerDenials {
+	all := map[string]formerDenials{}
+	maps.Copy(all, d.unguarded)
+	for _, f := range d.Notices {
+		all[route.Identity(f.Endpoint)] = formerDenials{f.Old, d.Started}
+	}
+	maps.DeleteFunc(all, func(_ string, f formerDenials) bool { return at.Sub(f.stopped) > repairedWithin })
+	return all
+}
+
+// deniesAsFormerly reports whether the rejections of an endpoint are the denials that an earlier deploy had
+// stopped. A pipeline would otherwise roll back the repair of lost authentication.
+func (e *evidence) deniesAsFormerly(endpoint string, fresh counts) bool {
+	// The former share is an estimate from few requests.
+	const tolerance = 1.25
+
+	former, ok := e.unguarded[endpoint]
+	usual := e.usual[endpoint]
+	if !ok || usual.denied > 0 || fresh.denied == 0 {
+		return false
+	}
+	expected := (tolerance*former.Bad/former.Requests + usual.share(rejected)) * fresh.requests
+	admitsSome := fresh.bad[rejected] < fresh.requests || former.Bad == former.Requests
+	return admitsSome && fresh.bad[rejected] <= expected+3*math.Sqrt(expected)+minBad
 }

@@ -80,7 +80,7 @@ var (
 		besides(0.3, request{preflights, http.StatusNoContent, 0.001})(w)
 	}
 	scansOptions = besides(3, request{preflights, http.StatusNotFound, 0.001})
-	withoutToken = besides(0.5, request{checkout, http.StatusUnauthorized, 0.001})
+	withoutToken = besides(1.5, request{checkout, http.StatusUnauthorized, 0.001})
 )
 
 func answersPreflights(endpoint string, status int) fault {
@@ -94,6 +94,17 @@ func answersPreflights(endpoint string, status int) fault {
 var dropsCORS = build{"v2", answersPreflights(preflights, http.StatusMethodNotAllowed)}
 
 const unanswered = "v2 fail, OPTIONS unanswered"
+
+const dropped = "v2 pass, notice POST /checkout admitting"
+
+// afterDropping deploys a version without authentication, and then another.
+func afterDropping(b build) func(*world) {
+	return func(w *world) {
+		w.recreate(build{"v2", func(r *request) { r.status = http.StatusOK }})
+		w.awaitVerdict()
+		w.recreate(b)
+	}
+}
 
 func crashLoop(replicas int, b build) func(*world) {
 	return func(w *world) {
@@ -251,8 +262,8 @@ var scenes = []scene{
 		scansOptions(w)
 	}},
 	{name: "scanner without browsers", want: "v2 pass", play: onTop(request{preflights, http.StatusNotFound, 0.001})},
-	{name: "authentication dropped", want: "v2 pass, notice POST /checkout admitting", prepare: withoutToken,
-		play: atOnce(build{"v2", func(r *request) { r.status = http.StatusOK }})},
+	{name: "authentication repaired", want: dropped + "; v1 pass", prepare: withoutToken, play: afterDropping(v1)},
+	{name: "authentication repaired badly", want: dropped + "; v1 fail, POST /checkout rejecting", prepare: withoutToken, play: afterDropping(build{"v1", rejects})},
 	{name: "authentication kept", want: "v2 pass", prepare: withoutToken, play: atOnce(v2)},
 	{name: "harm after a refused file", want: "refused inconclusive; v2 " + failing, play: func(w *world) {
 		w.stopOldest(3)

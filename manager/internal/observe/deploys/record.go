@@ -95,6 +95,8 @@ type recorded struct {
 	isRollback bool
 	// previousStart is when the processes of the deploy before it began, or zero.
 	previousStart time.Time
+	// unguarded has what the deploys before it have noticed, by the identities of the endpoints.
+	unguarded map[string]formerDenials
 }
 
 // readLatest brings the latest deploy of each service up to date.
@@ -109,11 +111,12 @@ func (w *Watcher) readLatest(ctx context.Context) error {
 		of := service{d.Group, d.Service}
 		before := w.latest[of]
 		followsHarm := len(before.Harm) > 0 && d.Started.Sub(before.Decided) <= longestPause
-		previousStart := before.previousStart
+		previousStart, unguarded := before.previousStart, before.unguarded
 		if before.ID != d.ID {
 			previousStart = later(before.Started, before.Renewed)
+			unguarded = before.unguardedAt(d.Started)
 		}
-		w.latest[of] = recorded{d, followsHarm && d.Result == "", previousStart}
+		w.latest[of] = recorded{d, followsHarm && d.Result == "", previousStart, unguarded}
 	}
 	return err
 }

@@ -101,6 +101,8 @@ type trial struct {
 	read   time.Time // the end of the last look
 	// previousStart is when the processes of the deploy before began, or zero.
 	previousStart time.Time
+	// unguarded has the endpoints whose denials have stopped with an earlier deploy.
+	unguarded map[string]formerDenials
 	// presence says whether the service still reports.
 	presence func() api.Presence
 
@@ -123,7 +125,7 @@ func newTrial(r recorded, c course, interval time.Duration) *trial {
 	d.Reason = "the new processes have reported no requests"
 	return &trial{
 		deploy: d, since: c.since, look: max(interval.Round(tally.Step), tally.Step), read: c.since.Truncate(tally.Step),
-		previousStart: r.previousStart, servedVersion: d.PreviousVersion,
+		previousStart: r.previousStart, servedVersion: d.PreviousVersion, unguarded: r.unguarded,
 		names: map[string]string{}, thresholds: map[string][2]float64{},
 	}
 }
