@@ -672,13 +672,24 @@ export interface Deploy {
   harm?: DeployFinding[];
   /** `harm` lists up to 20 findings that have failed the deploy, the largest first. `shared` lists up to 20 that do not count, because the old processes had them too. */
   shared?: DeployFinding[];
+  /** `notices` lists up to 20 endpoints whose steady 401s and 403s have stopped. They fail no deploy. */
+  notices?: DeployFinding[];
+  /** `seen` is set with the verdict. Those of earlier versions lack it. */
+  seen?: DeploySeen;
+}
+
+/** DeployEndpoint is the traffic of one endpoint before and after a deploy. */
+export interface DeployEndpoint {
+  endpoint: string;
+  before: DeployTraffic;
+  after: DeployTraffic;
 }
 
 /** DeployFinding is one way in which an endpoint does badly after a deploy. */
 export interface DeployFinding {
-  /** `endpoint` is "GET /users/{id}", or empty for harm that shows only in all traffic together. */
+  /** `endpoint` is "GET /users/{id}", "OPTIONS" for all preflights, or empty for harm that shows only in all traffic together. */
   endpoint?: string;
-  /** `what` is failing, rejecting, slow or vanished. */
+  /** `what` is failing, rejecting, slow, vanished, unanswered for preflights, or admitting if 401s and 403s have stopped. */
   what: string;
   /** `threshold`, in seconds, is what "slow" means for the endpoint. */
   threshold?: number;
@@ -691,6 +702,44 @@ export interface DeployFinding {
 /** A list of Deploy objects. */
 export interface DeployList {
   items: Deploy[];
+}
+
+/** DeploySeen is the traffic on which a verdict rests. It has only requests that matched an endpoint. */
+export interface DeploySeen {
+  /** `text` says it in sentences. */
+  text: string;
+  /** `before` is the traffic of the replaced version from `before_since` to `before_until`. */
+  before: DeployTraffic;
+  /** `before` is the traffic of the replaced version from `before_since` to `before_until`. */
+  before_since?: string;
+  /** `before` is the traffic of the replaced version from `before_since` to `before_until`. */
+  before_until?: string;
+  /** `before_version` is that version. It is not the deploy's PreviousVersion if that never had a request. */
+  before_version?: string;
+  /** `after` is the traffic of the new processes from `after_since` to `after_until`. */
+  after: DeployTraffic;
+  /** `after` is the traffic of the new processes from `after_since` to `after_until`. */
+  after_since?: string;
+  /** `after` is the traffic of the new processes from `after_since` to `after_until`. */
+  after_until?: string;
+  /** `usual_endpoints` counts the endpoints that had requests before, and `called_endpoints` those of them that had some after. */
+  usual_endpoints: number;
+  /** `usual_endpoints` counts the endpoints that had requests before, and `called_endpoints` those of them that had some after. */
+  called_endpoints: number;
+  /** `endpoints` lists up to 40: those with findings, and then the busiest. `more_endpoints` counts the others. */
+  endpoints?: DeployEndpoint[];
+  /** `endpoints` lists up to 40: those with findings, and then the busiest. `more_endpoints` counts the others. */
+  more_endpoints?: number;
+}
+
+/** DeployTraffic counts requests on one side of a deploy. */
+export interface DeployTraffic {
+  requests: number;
+  /** `failed` counts server errors and incomplete responses, and `rejected` the responses with a 4xx status. */
+  failed: number;
+  /** `failed` counts server errors and incomplete responses, and `rejected` the responses with a 4xx status. */
+  rejected: number;
+  latency?: Latency;
 }
 
 /** DeviceLogin says how a person confirms a login on any device. */
@@ -739,6 +788,14 @@ export interface DifferingValue {
   count: number;
   /** `share` is its part of the change, up to 1. */
   share: number;
+}
+
+/** DurationBucket counts the requests that took more than `over` seconds, and at most `up_to`. */
+export interface DurationBucket {
+  over: number;
+  /** `up_to` is missing in a bucket without an upper bound. */
+  up_to?: number;
+  requests: number;
 }
 
 /** Edited answers an edit. */
@@ -828,6 +885,19 @@ export interface EndpointDiff {
 export interface EndpointList {
   revision: number;
   items: Endpoint[] | null;
+}
+
+/** EndpointUse is the use of one endpoint. */
+export interface EndpointUse {
+  /** `endpoint` is "GET /users/{id}". */
+  endpoint: string;
+  requests: number;
+  /** `rejected` counts those that got a 4xx status. */
+  rejected: number;
+  /** `last_request` is the start of a step, whose length grows with its age from ten seconds to a day. It is missing if only a remote engine has the requests. */
+  last_request?: string;
+  /** `durations` has the requests that were served in full, the fastest first. Empty buckets are left out. */
+  durations?: DurationBucket[];
 }
 
 /** Event is one entry of the event log. */
@@ -990,7 +1060,7 @@ export interface History {
 /** Impact is a part of a change that can lock out clients or expose data, with the use by consumers in the last seven days. */
 export interface Impact {
   kind: string;
-  /** `subject` is an endpoint, such as "GET /users/{id}", an origin, or the name of an API key. */
+  /** `subject` is an endpoint, such as "GET /users/{id}", "service", an origin, a method, a header, or the name of an API key. */
   subject: string;
   requests: number;
   /** `consumers` counts those who made the requests, and `names` has the busiest of them. */
@@ -1807,6 +1877,16 @@ export interface Phrase {
   severity?: Severity;
   /** `severity` is set on what is wrong, and `link` is the path of its view on the page. */
   link?: string;
+}
+
+/** Presence says whether the unmanaged gateways of a service have come back since a time. */
+export interface Presence {
+  /** `state` is reporting, overdue, gone, unknown or absent. */
+  state: string;
+  /** `last_export` is when an export of the service last arrived, if the manager knows that. */
+  last_export?: string;
+  /** `doubt` says why the state is unknown. */
+  doubt?: string;
 }
 
 /** Preview compares a candidate with what a group runs, on copies of live requests. */
@@ -2805,6 +2885,20 @@ export interface UsageGap {
   node_name?: string;
   /** `stops` is set if the gap stands for that many of the cause "stopped". The time between them is whole. */
   stops?: number;
+}
+
+/** UseHistory says how the endpoints of a group were used in the last 30 days. A file can be checked against it. */
+export interface UseHistory {
+  /** `since` and `until` are the range that was read. */
+  since: string;
+  /** `since` and `until` are the range that was read. */
+  until: string;
+  /** `days` counts the days of UTC with requests to an endpoint. */
+  days: number;
+  /** `endpoints` has those with requests, the busiest first. */
+  endpoints: EndpointUse[] | null;
+  /** `unnamed` counts the requests whose endpoints the store has merged at its limit. */
+  unnamed?: number;
 }
 
 /** Verdict is what a gate found, with its evidence. */
