@@ -672,13 +672,24 @@ export interface Deploy {
   harm?: DeployFinding[];
   /** `harm` lists up to 20 findings that have failed the deploy, the largest first. `shared` lists up to 20 that do not count, because the old processes had them too. */
   shared?: DeployFinding[];
+  /** `notices` lists up to 20 endpoints whose steady 401s and 403s have stopped. They fail no deploy. */
+  notices?: DeployFinding[];
+  /** `seen` is set with the verdict. Those of earlier versions lack it. */
+  seen?: DeploySeen;
+}
+
+/** DeployEndpoint is the traffic of one endpoint before and after a deploy. */
+export interface DeployEndpoint {
+  endpoint: string;
+  before: DeployTraffic;
+  after: DeployTraffic;
 }
 
 /** DeployFinding is one way in which an endpoint does badly after a deploy. */
 export interface DeployFinding {
-  /** `endpoint` is "GET /users/{id}", or empty for harm that shows only in all traffic together. */
+  /** `endpoint` is "GET /users/{id}", "OPTIONS" for all preflights, or empty for harm that shows only in all traffic together. */
   endpoint?: string;
-  /** `what` is failing, rejecting, slow or vanished. */
+  /** `what` is failing, rejecting, slow, vanished, unanswered for preflights, or admitting if 401s and 403s have stopped. */
   what: string;
   /** `threshold`, in seconds, is what "slow" means for the endpoint. */
   threshold?: number;
@@ -691,6 +702,44 @@ export interface DeployFinding {
 /** A list of Deploy objects. */
 export interface DeployList {
   items: Deploy[];
+}
+
+/** DeploySeen is the traffic on which a verdict rests. It has only requests that matched an endpoint. */
+export interface DeploySeen {
+  /** `text` says it in sentences. */
+  text: string;
+  /** `before` is the traffic of the replaced version from `before_since` to `before_until`. */
+  before: DeployTraffic;
+  /** `before` is the traffic of the replaced version from `before_since` to `before_until`. */
+  before_since?: string;
+  /** `before` is the traffic of the replaced version from `before_since` to `before_until`. */
+  before_until?: string;
+  /** `before_version` is that version. It is not the deploy's PreviousVersion if that never had a request. */
+  before_version?: string;
+  /** `after` is the traffic of the new processes from `after_since` to `after_until`. */
+  after: DeployTraffic;
+  /** `after` is the traffic of the new processes from `after_since` to `after_until`. */
+  after_since?: string;
+  /** `after` is the traffic of the new processes from `after_since` to `after_until`. */
+  after_until?: string;
+  /** `usual_endpoints` counts the endpoints that had requests before, and `called_endpoints` those of them that had some after. */
+  usual_endpoints: number;
+  /** `usual_endpoints` counts the endpoints that had requests before, and `called_endpoints` those of them that had some after. */
+  called_endpoints: number;
+  /** `endpoints` lists up to 40: those with findings, and then the busiest. `more_endpoints` counts the others. */
+  endpoints?: DeployEndpoint[];
+  /** `endpoints` lists up to 40: those with findings, and then the busiest. `more_endpoints` counts the others. */
+  more_endpoints?: number;
+}
+
+/** DeployTraffic counts requests on one side of a deploy. */
+export interface DeployTraffic {
+  requests: number;
+  /** `failed` counts server errors and incomplete responses, and `rejected` the responses with a 4xx status. */
+  failed: number;
+  /** `failed` counts server errors and incomplete responses, and `rejected` the responses with a 4xx status. */
+  rejected: number;
+  latency?: Latency;
 }
 
 /** DeviceLogin says how a person confirms a login on any device. */
@@ -741,10 +790,12 @@ export interface DifferingValue {
   share: number;
 }
 
-/** DurationRange is a range of seconds. A bound of zero is none. */
-export interface DurationRange {
-  min?: number;
-  max?: number;
+/** DurationBucket counts the requests that took more than `over` seconds, and at most `up_to`. */
+export interface DurationBucket {
+  over: number;
+  /** `up_to` is missing in a bucket without an upper bound. */
+  up_to?: number;
+  requests: number;
 }
 
 /** Edited answers an edit. */
@@ -834,6 +885,19 @@ export interface EndpointDiff {
 export interface EndpointList {
   revision: number;
   items: Endpoint[] | null;
+}
+
+/** EndpointUse is the use of one endpoint. */
+export interface EndpointUse {
+  /** `endpoint` is "GET /users/{id}". */
+  endpoint: string;
+  requests: number;
+  /** `rejected` counts those that got a 4xx status. */
+  rejected: number;
+  /** `last_request` is the start of a step, whose length grows with its age from ten seconds to a day. It is missing if only a remote engine has the requests. */
+  last_request?: string;
+  /** `durations` has the requests that were served in full, the fastest first. Empty buckets are left out. */
+  durations?: DurationBucket[];
 }
 
 /** Event is one entry of the event log. */
@@ -996,7 +1060,7 @@ export interface History {
 /** Impact is a part of a change that can lock out clients or expose data, with the use by consumers in the last seven days. */
 export interface Impact {
   kind: string;
-  /** `subject` is an endpoint, such as "GET /users/{id}", an origin, or the name of an API key. */
+  /** `subject` is an endpoint, such as "GET /users/{id}", "service", an origin, a method, a header, or the name of an API key. */
   subject: string;
   requests: number;
   /** `consumers` counts those who made the requests, and `names` has the busiest of them. */
@@ -1035,10 +1099,6 @@ export interface Incident {
   origins?: IncidentOrigin[];
   /** `requests` counts the requests that were affected. For "no_traffic" it estimates those that did not arrive. */
   requests?: number;
-  /** `estimated` says that `requests` is an estimate, because the count has the affected requests among usual ones. */
-  estimated?: boolean;
-  /** `reported_users` counts the users that the traced requests name, if gateways report them. More can be affected. */
-  reported_users?: number;
   /** `consumer_count` counts the known consumers that were harmed, and `consumers` lists up to five of them, the worst hit first. Readers without the right to see consumers do not get that list. */
   consumer_count?: number;
   /** `consumer_count` counts the known consumers that were harmed, and `consumers` lists up to five of them, the worst hit first. Readers without the right to see consumers do not get that list. */
@@ -1126,10 +1186,6 @@ export interface IncidentDetail {
   origins?: IncidentOrigin[];
   /** `requests` counts the requests that were affected. For "no_traffic" it estimates those that did not arrive. */
   requests?: number;
-  /** `estimated` says that `requests` is an estimate, because the count has the affected requests among usual ones. */
-  estimated?: boolean;
-  /** `reported_users` counts the users that the traced requests name, if gateways report them. More can be affected. */
-  reported_users?: number;
   /** `consumer_count` counts the known consumers that were harmed, and `consumers` lists up to five of them, the worst hit first. Readers without the right to see consumers do not get that list. */
   consumer_count?: number;
   /** `consumer_count` counts the known consumers that were harmed, and `consumers` lists up to five of them, the worst hit first. Readers without the right to see consumers do not get that list. */
@@ -1309,10 +1365,6 @@ export interface KeptRequest {
   group?: string;
   node?: string;
   slow?: boolean;
-  /** `client_is_peer` says that `client` is only the address of a stock KrakenD's connection, which can be that of a load balancer. */
-  client_is_peer?: boolean;
-  /** `consumer_is_reported` says that `consumer` is from a header of the request, which a client may have forged. */
-  consumer_is_reported?: boolean;
   /** `kind` is served, or the kind of `reason`. */
   kind?: string;
   /** `result` is what the client got: client_error for a backend's 4xx, and otherwise `kind`. */
@@ -1329,8 +1381,6 @@ export interface KeptRequest {
   error?: string;
   /** `error` is the text of the error, and `backend` the backend that is to blame. */
   backend?: string;
-  /** `backend_status` is the status of that backend's response, if the client has got another. */
-  backend_status?: number;
 }
 
 /** KeyChange is the body of POST /v1/cluster-key/rotate and POST /v1/cluster-key/end-old. */
@@ -1350,10 +1400,6 @@ export interface Latency {
   p50: number;
   p95: number;
   p99: number;
-  /** A range is set if a stock KrakenD has counted the quantile in so wide a bucket that the figure is only a guess. */
-  p50_range?: DurationRange;
-  p95_range?: DurationRange;
-  p99_range?: DurationRange;
 }
 
 /** LatencySplit divides the mean duration of an endpoint's requests, in seconds. Requests whose client gave up are left out. */
@@ -1833,6 +1879,16 @@ export interface Phrase {
   link?: string;
 }
 
+/** Presence says whether the unmanaged gateways of a service have come back since a time. */
+export interface Presence {
+  /** `state` is reporting, overdue, gone, unknown or absent. */
+  state: string;
+  /** `last_export` is when an export of the service last arrived, if the manager knows that. */
+  last_export?: string;
+  /** `doubt` says why the state is unknown. */
+  doubt?: string;
+}
+
 /** Preview compares a candidate with what a group runs, on copies of live requests. */
 export interface Preview {
   id: string;
@@ -1947,7 +2003,7 @@ export interface Problem {
 
 /** QueryNotice says that a query may not select what its author meant. */
 export interface QueryNotice {
-  /** `kind` is interpreted, unknown_value, unknown_parameter or traced_only. */
+  /** `kind` is interpreted, unknown_value or unknown_parameter. */
   kind: string;
   /** `parameter` is the name of the parameter, such as not_route. */
   parameter: string;
@@ -2122,33 +2178,6 @@ export interface RequestList {
   /** `warnings` say what the search left out, or why a request may not have been kept. */
   warnings?: string[];
   /** `notices` name the values that were interpreted or are unknown. It is absent only from the answers of older managers. */
-  notices?: QueryNotice[];
-}
-
-/** RequestSummary answers GET /v1/requests/summary. It covers only the requests in the trace store. */
-export interface RequestSummary {
-  /** `since` and `until` are the range that was read. */
-  since: string;
-  /** `since` and `until` are the range that was read. */
-  until: string;
-  /** `partial` says that the range has too many requests, so that only the newest were read. */
-  partial?: boolean;
-  requests: number;
-  /** `latency` has exact quantiles of the requests, and `slowest` is the longest duration in seconds. */
-  latency?: Latency;
-  /** `latency` has exact quantiles of the requests, and `slowest` is the longest duration in seconds. */
-  slowest?: number;
-  /** `clients` lists the busiest of `client_count` addresses. */
-  clients: TracedCaller[] | null;
-  /** `clients` lists the busiest of `client_count` addresses. */
-  client_count: number;
-  /** `consumers` lists the busiest of `consumer_count` names. Only a caller who may see consumers gets any. */
-  consumers: TracedCaller[] | null;
-  /** `consumers` lists the busiest of `consumer_count` names. Only a caller who may see consumers gets any. */
-  consumer_count: number;
-  /** `warnings` and `notices` are as in RequestList. */
-  warnings?: string[];
-  /** `warnings` and `notices` are as in RequestList. */
   notices?: QueryNotice[];
 }
 
@@ -2589,18 +2618,6 @@ export interface TokenList {
   items: Token[];
 }
 
-/** TracedCaller is a client or a consumer with its traced requests. */
-export interface TracedCaller {
-  name: string;
-  /** `unverified` says that some of its requests have `KeptRequest.client_is_peer`, or `KeptRequest.consumer_is_reported`. */
-  unverified?: boolean;
-  requests: number;
-  rejected: number;
-  failed: number;
-  /** `last` is the start of its newest request. */
-  last: string;
-}
-
 /** Traffic is what an endpoint served in a window. */
 export interface Traffic {
   requests: number;
@@ -2643,8 +2660,6 @@ export interface TrafficList {
   since: string;
   /** `since` and `until` are the range that was read. Both have moved back to a multiple of ten seconds, or of the hours or days that are kept of it. */
   until: string;
-  /** `data_since` is set if the range begins before the first stored export of the selected gateways, and is the time of that. */
-  data_since?: string;
   /** `incomplete_since` is the start of the first gap that lacks requests. The counts before it are whole. */
   incomplete_since?: string;
   /** `gaps` lists the first 20 times of the range whose counts are too low or estimated. `more_gaps` counts the others. */
@@ -2870,6 +2885,20 @@ export interface UsageGap {
   node_name?: string;
   /** `stops` is set if the gap stands for that many of the cause "stopped". The time between them is whole. */
   stops?: number;
+}
+
+/** UseHistory says how the endpoints of a group were used in the last 30 days. A file can be checked against it. */
+export interface UseHistory {
+  /** `since` and `until` are the range that was read. */
+  since: string;
+  /** `since` and `until` are the range that was read. */
+  until: string;
+  /** `days` counts the days of UTC with requests to an endpoint. */
+  days: number;
+  /** `endpoints` has those with requests, the busiest first. */
+  endpoints: EndpointUse[] | null;
+  /** `unnamed` counts the requests whose endpoints the store has merged at its limit. */
+  unnamed?: number;
 }
 
 /** Verdict is what a gate found, with its evidence. */

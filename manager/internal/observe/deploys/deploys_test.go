@@ -59,6 +59,53 @@ func onTop(r request) func(*world) {
 	}
 }
 
+// besides adds some requests a second to those of the clients.
+func besides(perSecond float64, r request) func(*world) {
+	return func(w *world) {
+		usual := w.clients
+		w.clients = func() []request {
+			all := usual()
+			for at := w.dice.ExpFloat64(); at < perSecond; at += w.dice.ExpFloat64() {
+				all = append(all, r)
+			}
+			return all
+		}
+	}
+}
+
+var (
+	browsers     = besides(1, request{preflights, http.StatusNoContent, 0.001})
+	thinBrowsers = func(w *world) {
+		w.clients = w.shop(0.3)
+		besides(0.3, request{preflights, http.StatusNoContent, 0.001})(w)
+	}
+	scansOptions = besides(3, request{preflights, http.StatusNotFound, 0.001})
+	withoutToken = besides(1.5, request{checkout, http.StatusUnauthorized, 0.001})
+)
+
+func answersPreflights(endpoint string, status int) fault {
+	return func(r *request) {
+		if strings.HasPrefix(r.endpoint, preflights) {
+			r.endpoint, r.status = endpoint, status
+		}
+	}
+}
+
+var dropsCORS = build{"v2", answersPreflights(preflights, http.StatusMethodNotAllowed)}
+
+const unanswered = "v2 fail, OPTIONS unanswered"
+
+const dropped = "v2 pass, notice POST /checkout admitting"
+
+// afterDropping deploys a version without authentication, and then another.
+func afterDropping(b build) func(*world) {
+	return func(w *world) {
+		w.recreate(build{"v2", func(r *request) { r.status = http.StatusOK }})
+		w.awaitVerdict()
+		w.recreate(b)
+	}
+}
+
 func crashLoop(replicas int, b build) func(*world) {
 	return func(w *world) {
 		for _, backOff := range []int{1, 10, 20, 40, 80} {
@@ -205,6 +252,39 @@ var scenes = []scene{
 		w.startManager()
 	}},
 	{name: "new leader", want: "v2 " + failing, prepare: func(w *world) { w.handoverAt = time.Now().Add(160 * time.Second) }, play: rolling(build{"v2", breaks})},
+	{name: "preflights refused", want: unanswered, prepare: browsers, play: rolling(dropsCORS), isPrompt: true},
+	{name: "preflights refused in thin traffic", want: unanswered, prepare: thinBrowsers, play: atOnce(dropsCORS)},
+	{name: "preflights need a token", want: unanswered, prepare: browsers, play: atOnce(build{"v2", answersPreflights("OPTIONS /checkout", http.StatusUnauthorized)})},
+	{name: "preflights lose their route", want: "v2 pass", prepare: besides(3, request{"OPTIONS /checkout", http.StatusNoContent, 0.001}),
+		play: atOnce(build{"v2", answersPreflights(preflights, http.StatusNoContent)})},
+	{name: "scanner among browsers", want: "v2 pass", prepare: browsers, play: func(w *world) {
+		w.recreate(v2)
+		scansOptions(w)
+	}},
+	{name: "scanner without browsers", want: "v2 pass", play: onTop(request{preflights, http.StatusNotFound, 0.001})},
+	{name: "authentication repaired", want: dropped + "; v1 pass", prepare: withoutToken, play: afterDropping(v1)},
+	{name: "authentication repaired badly", want: dropped + "; v1 fail, POST /checkout rejecting", prepare: withoutToken, play: afterDropping(build{"v1", rejects})},
+	{name: "authentication kept", want: "v2 pass", prepare: withoutToken, play: atOnce(v2)},
+	{name: "harm after a refused file", want: "refused inconclusive; v2 " + failing, play: func(w *world) {
+		w.stopOldest(3)
+		for _, backOff := range []int{10, 20} {
+			w.add(1, build{version: "refused"})
+			w.export(w.replicas[0])
+			w.stopOldest(1)
+			w.play(backOff)
+		}
+		w.add(3, build{"v2", breaks})
+	}},
+	{name: "harm after a long outage", want: "v2 " + failing, play: func(w *world) {
+		w.stopOldest(3)
+		w.play(11 * 60)
+		w.add(3, build{"v2", breaks})
+	}},
+	{name: "new processes die", want: "v2 fail", play: func(w *world) {
+		w.recreate(v2)
+		w.play(25)
+		w.stopOldest(3)
+	}},
 }
 
 func TestScenes(t *testing.T) {
@@ -261,7 +341,7 @@ func (s scene) run(w *world) {
 }
 
 func (w *world) expectIncidentOf(d api.Deploy) {
-	namesDeploy := func(p api.Phrase) bool { return p.Link == fmt.Sprint("/events?id=", d.ID) }
+	namesDeploy := func(p api.Phrase) bool { return p.Link == fmt.Sprint("/deploys/", d.ID) }
 	for _, e := range must(w.events.List(w.t.Context(), events.Filter{Kind: events.IncidentStarted})) {
 		var started api.Incident
 		w.check(json.Unmarshal(e.Data, &started))

@@ -21,10 +21,11 @@ func (w *Watcher) recordStart(ctx context.Context, d api.Deploy) error {
 	if d.Version == d.PreviousVersion {
 		return w.record(ctx, d, events.DeployRestarted, d.Started, d.Service+" was restarted")
 	}
-	const none = "(none)"
-	message := fmt.Sprintf("%s was deployed: version %s replaces %s", d.Service, cmp.Or(d.Version, none), cmp.Or(d.PreviousVersion, none))
+	message := fmt.Sprintf("%s was deployed: version %s replaces %s", d.Service, versionName(d.Version), versionName(d.PreviousVersion))
 	return w.record(ctx, d, events.DeployStarted, d.Started, message)
 }
+
+func versionName(version string) string { return cmp.Or(version, "(none)") }
 
 func (w *Watcher) recordVerdict(ctx context.Context, d api.Deploy) error {
 	kind, verb := events.DeployInconclusive, "is inconclusive"
@@ -42,12 +43,16 @@ func (w *Watcher) recordVerdict(ctx context.Context, d api.Deploy) error {
 	if len(d.Shared) > 0 {
 		message += "; as on the old processes, " + describeAll(d.Shared)
 	}
+	if len(d.Notices) > 0 {
+		message += "; " + describeAll(d.Notices)
+	}
+	message += ". " + d.Seen.Text
 	d.Decided = time.Now().UTC()
 	return w.record(ctx, d, kind, d.Decided, message)
 }
 
 func (w *Watcher) record(ctx context.Context, d api.Deploy, kind string, at time.Time, message string) error {
-	data, err := json.Marshal(d)
+	data, err := encode(d)
 	if err == nil && w.o.Leads() {
 		_, err = w.o.Events.Append(ctx, api.Event{Time: at, Kind: kind, Group: d.Group, Actor: "manager", Message: message, Data: data})
 	}
@@ -55,6 +60,25 @@ func (w *Watcher) record(ctx context.Context, d api.Deploy, kind string, at time
 		return fmt.Errorf("record the event %s of %s: %w", kind, d.Service, err)
 	}
 	return nil
+}
+
+// encode returns the data of an event. Its lists are shortened if long names would not let it fit.
+func encode(d api.Deploy) ([]byte, error) {
+	// The message needs the rest.
+	const maxBytes = events.MaxEventBytes * 3 / 4
+
+	data, err := json.Marshal(d)
+	for n := maxFindings; err == nil && len(data) > maxBytes && n > 0; n /= 2 {
+		seen := *d.Seen
+		seen.Endpoints = seen.Endpoints[:min(n, len(seen.Endpoints))]
+		seen.MoreEndpoints += len(d.Seen.Endpoints) - len(seen.Endpoints)
+		d.Seen = &seen
+		for _, list := range []*[]api.DeployFinding{&d.Harm, &d.Shared, &d.Notices} {
+			*list = (*list)[:min(n, len(*list))]
+		}
+		data, err = json.Marshal(d)
+	}
+	return data, err
 }
 
 func deployOf(e api.Event) (d api.Deploy, ok bool) {
@@ -69,6 +93,10 @@ type recorded struct {
 	// isRollback says that it has closely followed a harmful one, and has no verdict yet. What replaces its
 	// processes is then the next try, which must not be compared with the harmful ones.
 	isRollback bool
+	// previousStart is when the processes of the deploy before it began, or zero.
+	previousStart time.Time
+	// unguarded has what the deploys before it have noticed, by the identities of the endpoints.
+	unguarded map[string]formerDenials
 }
 
 // readLatest brings the latest deploy of each service up to date.
@@ -83,7 +111,12 @@ func (w *Watcher) readLatest(ctx context.Context) error {
 		of := service{d.Group, d.Service}
 		before := w.latest[of]
 		followsHarm := len(before.Harm) > 0 && d.Started.Sub(before.Decided) <= longestPause
-		w.latest[of] = recorded{d, followsHarm && d.Result == ""}
+		previousStart, unguarded := before.previousStart, before.unguarded
+		if before.ID != d.ID {
+			previousStart = later(before.Started, before.Renewed)
+			unguarded = before.unguardedAt(d.Started)
+		}
+		w.latest[of] = recorded{d, followsHarm && d.Result == "", previousStart, unguarded}
 	}
 	return err
 }
