@@ -241,7 +241,7 @@ func printLimits(stderr io.Writer, q api.TrafficQuery, list api.TrafficList, wit
 		warnings = append(warnings, "the range is not over, so the counts end at "+at(list.Until))
 	}
 	if !list.DataSince.IsZero() && (within.since != "" || within.until != "") {
-		warnings = append(warnings, "the range begins before the first data, so the counts cover only the time from "+at(list.DataSince)+" on")
+		warnings = append(warnings, "the range begins before the first data, which is the export of "+at(list.DataSince)+"; rates count the time before as idle")
 	}
 	if !list.IncompleteSince.IsZero() {
 		warnings = append(warnings, "the counts from "+at(list.IncompleteSince)+" on are incomplete")

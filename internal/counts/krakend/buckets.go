@@ -4,6 +4,10 @@ import (
 	"math"
 	"slices"
 
+	"github.com/prometheus/prometheus/model/histogram"
+	"github.com/prometheus/prometheus/promql"
+	"github.com/prometheus/prometheus/promql/parser/posrange"
+
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 )
@@ -12,6 +16,17 @@ import (
 //
 // Source: krakend-otel 0.14.0, config/histogram_buckets.go.
 var bounds = []float64{0.01, 0.02, 0.05, 0.075, 0.1, 0.125, 0.15, 0.175, 0.2, 0.25, 0.3, 0.35, 0.5, 0.75, 1, 1.5, 2, 3.5, 5, 10}
+
+// Bounds returns those bounds. The last bucket has none.
+func Bounds() []float64 { return slices.Clone(bounds) }
+
+// SetRangesOf is SetRanges for the quantiles of a histogram of the store of traffic.
+func SetRangesOf(l *api.Latency, h *histogram.FloatHistogram) {
+	SetRanges(l, func(seconds float64) float64 {
+		share, _ := promql.HistogramFraction(math.Inf(-1), seconds, h, "", posrange.PositionRange{})
+		return share
+	})
+}
 
 // AreBounds reports whether a histogram has KrakenD's buckets.
 func AreBounds(seconds []float64) bool { return slices.Equal(seconds, bounds) }

@@ -65,7 +65,7 @@ export function Incomplete({ list }: { list: TrafficList | undefined }) {
   const gaps = list?.gaps ?? [];
   const now = Date.now();
   const first = parseTime(list?.data_since);
-  const begins = first !== undefined && <p class="aside" data-testid="data-since">The data begins at {when(first, now, true)}, after the start of this range.</p>;
+  const begins = first !== undefined && <p class="aside" data-testid="data-since">The data begins with the export of {when(first, now, true)}, after the start of this range.</p>;
   if (since === undefined && gaps.length === 0) return begins || null;
   const more = gaps.length - SHOWN_GAPS + (list?.more_gaps ?? 0);
   const sentence = (g: UsageGap): string => {

@@ -19,7 +19,8 @@ import {
   findingWords,
   judgedWindow,
 } from "../deploys";
-import { between, exact, NONE, parseTime, plural, seconds } from "../format";
+import { between, exact, NONE, parseTime, plural } from "../format";
+import { quantile } from "../latency";
 import { requestsHref, trafficHref } from "../routes";
 import { managerNow, type Store, useData, useStore } from "../store";
 
@@ -110,11 +111,11 @@ function Findings({ title, list }: { title: string; list: readonly DeployFinding
 function compared(
   label: string,
   of: (t: DeployTraffic) => number | undefined,
-  format: (n: number) => string,
+  format: (n: number, t: DeployTraffic) => string,
 ): Column<DeployEndpoint> {
   const text = (t: DeployTraffic): string => {
     const n = of(t);
-    return n === undefined ? NONE : format(n);
+    return n === undefined ? NONE : format(n, t);
   };
   return {
     key: label,
@@ -134,8 +135,8 @@ const COLUMNS: Column<DeployEndpoint>[] = [
   compared("Requests", (t) => t.requests, exact),
   compared("Failed", (t) => t.failed, exact),
   compared("4xx", (t) => t.rejected, exact),
-  compared("Median", (t) => t.latency?.p50, seconds),
-  compared("p95", (t) => t.latency?.p95, seconds),
+  compared("Median", (t) => t.latency?.p50, (_, t) => quantile(t.latency, "p50")),
+  compared("p95", (t) => t.latency?.p95, (_, t) => quantile(t.latency, "p95")),
 ];
 
 function Endpoints({ store, d, seen, now }: Props & { seen: DeploySeen }) {

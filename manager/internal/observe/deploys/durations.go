@@ -7,15 +7,13 @@ import (
 	"github.com/prometheus/prometheus/model/histogram"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/krakend"
 )
 
 // The store spreads the requests of a wide bucket evenly over its own narrow ones, which would make a request
 // of 2.1 s count against a timeout of 3 s. This file gets the buckets back in which a gateway has measured.
 
-// stockBounds are the upper bounds of a stock KrakenD's buckets, in seconds. Its last bucket has none.
-//
-// Source: krakend-otel 0.14.0, config.TimeBucketsOpt.
-var stockBounds = []float64{.01, .02, .05, .075, .1, .125, .15, .175, .2, .25, .3, .35, .5, .75, 1, 1.5, 2, 3.5, 5, 10}
+var stockBounds = krakend.Bounds()
 
 type storedBucket = histogram.Bucket[float64]
 
@@ -27,10 +25,7 @@ type share struct {
 
 // measuredBuckets returns the buckets of a histogram with requests, the fastest first.
 func measuredBuckets(h *histogram.FloatHistogram) (all []share) {
-	var stored []storedBucket
-	for it := h.AllBucketIterator(); it.Next(); {
-		stored = append(stored, it.At())
-	}
+	stored := storedBuckets(h)
 	add := func(over, upTo, n float64) {
 		if math.IsInf(upTo, 1) {
 			upTo = 0
@@ -50,6 +45,13 @@ func measuredBuckets(h *histogram.FloatHistogram) (all []share) {
 		over, slower = bound, beyond
 	}
 	add(over, math.Inf(1), slower)
+	return all
+}
+
+func storedBuckets(h *histogram.FloatHistogram) (all []storedBucket) {
+	for it := h.AllBucketIterator(); it.Next(); {
+		all = append(all, it.At())
+	}
 	return all
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/prometheus/promql/parser/posrange"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/krakend"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
@@ -65,6 +66,9 @@ func latencyOf(h *histogram.FloatHistogram) *api.Latency {
 	l := api.Latency{P50: quantile(0.5, h), P95: quantile(0.95, h), P99: quantile(0.99, h)}
 	if all := l.P50 + l.P95 + l.P99; math.IsNaN(all) || math.IsInf(all, 0) {
 		return nil
+	}
+	if !h.UsesCustomBuckets() && isSpread(storedBuckets(h)) {
+		krakend.SetRangesOf(&l, h)
 	}
 	return &l
 }

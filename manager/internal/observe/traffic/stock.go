@@ -2,11 +2,7 @@ package traffic
 
 import (
 	"fmt"
-	"math"
 	"slices"
-
-	"github.com/prometheus/prometheus/promql"
-	"github.com/prometheus/prometheus/promql/parser/posrange"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
@@ -34,13 +30,9 @@ func newRanger(fleet senders.Fleet, asked *tally.Query) *ranger {
 }
 
 func (r *ranger) setRanges(row *api.TrafficRow, counted *tally.Row) {
-	if row.Latency == nil || !r.isOfStock(row.Group, row.Node) {
-		return
+	if row.Latency != nil && r.isOfStock(row.Group, row.Node) {
+		krakend.SetRangesOf(row.Latency, counted.Latency)
 	}
-	krakend.SetRanges(row.Latency, func(seconds float64) float64 {
-		share, _ := promql.HistogramFraction(math.Inf(-1), seconds, counted.Latency, "", posrange.PositionRange{})
-		return share
-	})
 }
 
 func (r *ranger) isOfStock(group binnacle.Group, node binnacle.NodeID) bool {
