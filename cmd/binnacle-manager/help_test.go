@@ -29,7 +29,7 @@ func TestHelpByTopic(t *testing.T) {
 func TestUnitsInTheEnvironment(t *testing.T) {
 	flags := newRun(io.Discard).Flags()
 	env := map[string]string{"BINNACLE_METRICS_RETENTION": "15d", "BINNACLE_METRICS_MAX_BYTES": "10GB", "BINNACLE_LOG_LEVEL": "INFO"}
-	if err := fillFlags(flags, "", func(name string) (string, bool) { v, ok := env[name]; return v, ok }); err != nil {
+	if _, err := fillFlags(flags, "", func(name string) (string, bool) { v, ok := env[name]; return v, ok }); err != nil {
 		t.Fatal(err)
 	}
 	got := publicFlags(flags)

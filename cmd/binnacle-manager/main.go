@@ -58,7 +58,8 @@ func newRoot(stderr io.Writer) *cobra.Command {
 	}
 	root.AddCommand(newRun(stderr), newRestore(), newRecover())
 	version.Add(root, "binnacle-manager version", cobra.NoArgs).PreRunE = func(cmd *cobra.Command, _ []string) error {
-		return setFlags(cmd.Flags(), "", nil, os.LookupEnv)
+		_, err := setFlags(cmd.Flags(), "", nil, os.LookupEnv)
+		return err
 	}
 	return root
 }
@@ -76,17 +77,22 @@ Each flag can also be set in the environment, as BINNACLE_ and its name in capit
 the environment, which overrides the file. Durations take s, m, h, d, w and y. Sizes take units such as
 MB and GB (powers of 1000), or MiB and GiB.
 
+An empty variable for a receiver of alerts counts as unset. Any other empty variable overrides the file.
+The variables for webhooks, Alertmanagers and PagerDuty take several values, separated by commas.
+
 The first start creates the cluster key, a community license, and in --tokens-dir the files join.token,
 admin.token, reader.token and otlp.token. With --credentials-dir it creates no tokens.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := fillFlags(cmd.Flags(), configFile, os.LookupEnv); err != nil {
+			empty, err := fillFlags(cmd.Flags(), configFile, os.LookupEnv)
+			if err != nil {
 				return err
 			}
 			log, err := newLogger(stderr, logLevel, logFormat)
 			if err != nil {
 				return err
 			}
+			empty.report(log)
 			if o.DataDir == blankFolder || o.TokensDir == blankFolder {
 				log.Warn("data-dir or tokens-dir is blank, so the folder of an earlier version stays in use; stop the manager, rename the folder and set the key", "folder", blankFolder)
 			}
@@ -211,7 +217,7 @@ func announce(w io.Writer, o manager.Options, m *manager.Manager) {
 
 // fillFlags sets the flags that the command line left out, from the
 // environment, else from the file. An unknown key in the file is an error.
-func fillFlags(flags *pflag.FlagSet, file string, env func(string) (string, bool)) error {
+func fillFlags(flags *pflag.FlagSet, file string, env func(string) (string, bool)) (emptyVariables, error) {
 	if file == "" {
 		file, _ = env("BINNACLE_CONFIG")
 	}
@@ -219,20 +225,20 @@ func fillFlags(flags *pflag.FlagSet, file string, env func(string) (string, bool
 	if file != "" {
 		b, err := os.ReadFile(file)
 		if errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("--config %s: no such file", file)
+			return emptyVariables{}, fmt.Errorf("--config %s: no such file", file)
 		} else if err != nil {
-			return fmt.Errorf("--config: %w", err)
+			return emptyVariables{}, fmt.Errorf("--config: %w", err)
 		}
 		if values, err = decodeSettings(b); err != nil {
-			return fmt.Errorf("--config %s: %w", file, err)
+			return emptyVariables{}, fmt.Errorf("--config %s: %w", file, err)
 		}
 	}
 	if err := liftTelemetry(values, flags); err != nil {
-		return fmt.Errorf("--config %s: %w", file, err)
+		return emptyVariables{}, fmt.Errorf("--config %s: %w", file, err)
 	}
 	for key := range values {
 		if flags.Lookup(key) == nil || key == "config" || key == "help" {
-			return fmt.Errorf("--config %s: %q is not a setting: the keys must be flag names (see --help)", file, key)
+			return emptyVariables{}, fmt.Errorf("--config %s: %q is not a setting: the keys must be flag names (see --help)", file, key)
 		}
 	}
 	return setFlags(flags, file, values, env)
@@ -245,21 +251,31 @@ func fillSharedFlags(cmd *cobra.Command, _ []string) error {
 	all := pflag.NewFlagSet(cmd.Name(), pflag.ContinueOnError)
 	all.AddFlagSet(cmd.Flags())
 	all.AddFlagSet(newRun(io.Discard).Flags()) // skips the names that cmd has
-	return fillFlags(all, cmd.Flag("config").Value.String(), os.LookupEnv)
+	_, err := fillFlags(all, cmd.Flag("config").Value.String(), os.LookupEnv)
+	return err
 }
 
 // setFlags sets the flags that the command line left out, from the environment, else from the
 // values of the file.
-func setFlags(flags *pflag.FlagSet, file string, values map[string]any, env func(string) (string, bool)) error {
+func setFlags(flags *pflag.FlagSet, file string, values map[string]any, env func(string) (string, bool)) (emptyVariables, error) {
+	var empty emptyVariables
 	var errs []error
 	flags.VisitAll(func(f *pflag.Flag) {
 		if f.Changed {
 			return
 		}
 		name := "BINNACLE_" + strings.ToUpper(strings.ReplaceAll(f.Name, "-", "_"))
-		if v, ok := env(name); ok {
+		v, isSet := env(name)
+		if isSet && namesNoReceiver(f.Name, v) {
+			empty.ignored = append(empty.ignored, name)
+			isSet = false
+		}
+		if isSet && v == "" && hasValue(values[f.Name]) {
+			empty.overriding = append(empty.overriding, name)
+		}
+		if isSet {
 			f.Changed = true
-			if err := f.Value.Set(v); err != nil {
+			if err := setFromVariable(f, v); err != nil {
 				errs = append(errs, fmt.Errorf("%s=%q: %w", name, v, err))
 			}
 		} else if v, ok := values[f.Name]; ok {
@@ -269,7 +285,7 @@ func setFlags(flags *pflag.FlagSet, file string, values map[string]any, env func
 			}
 		}
 	})
-	return errors.Join(errs...)
+	return empty, errors.Join(errs...)
 }
 
 func newLogger(w io.Writer, level, format string) (*slog.Logger, error) {

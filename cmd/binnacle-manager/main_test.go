@@ -25,7 +25,7 @@ func TestFillFlags(t *testing.T) {
 		if err := f.Parse(args); err != nil {
 			t.Fatal(err)
 		}
-		err = fillFlags(f, file, func(name string) (string, bool) { v, ok := env[name]; return v, ok })
+		_, err = fillFlags(f, file, func(name string) (string, bool) { v, ok := env[name]; return v, ok })
 		return dir, rules, err
 	}
 	list := "data-dir: /file\ntraces-sample:\n- \"errors: status=error keep=100%\"\n- \"rest: keep=5%\"\n"

@@ -18,7 +18,7 @@ func TestPackagedConfiguration(t *testing.T) {
 	if err := os.WriteFile(file, regexp.MustCompile(`(?m)^#(\w)`).ReplaceAll(text, []byte("$1")), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := fillFlags(newRun(io.Discard).Flags(), file, func(string) (string, bool) { return "", false }); err != nil {
+	if _, err := fillFlags(newRun(io.Discard).Flags(), file, func(string) (string, bool) { return "", false }); err != nil {
 		t.Error(err)
 	}
 }

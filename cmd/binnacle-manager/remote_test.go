@@ -22,7 +22,7 @@ func TestTelemetryBlock(t *testing.T) {
 			t.Fatal(err)
 		}
 		f := newRun(io.Discard).Flags()
-		err := fillFlags(f, file, func(string) (string, bool) { return "", false })
+		_, err := fillFlags(f, file, func(string) (string, bool) { return "", false })
 		if got := fmt.Sprint(f.Lookup("metrics-read").Value, f.Lookup("metrics-retention").Value, err); !strings.Contains(got, want) {
 			t.Errorf("%q: got %s; want %s", text, got, want)
 		}

@@ -14,7 +14,7 @@ func TestSettingsMeanWhatTheySay(t *testing.T) {
 			t.Fatal(err)
 		}
 		flags := newRun(io.Discard).Flags()
-		err := fillFlags(flags, "manager.yaml", func(string) (string, bool) { return "", false })
+		_, err := fillFlags(flags, "manager.yaml", func(string) (string, bool) { return "", false })
 		if got := flags.Lookup(name).Value.String(); err != nil || got != want {
 			t.Errorf("%q: got --%s=%q, %v; want %q", text, name, got, err, want)
 		}
