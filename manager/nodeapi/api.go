@@ -98,14 +98,17 @@ type API struct {
 func New(o Options) *API {
 	files := openFiles()
 	mostPolls, mostConns := nodeBounds(o.MaxPolls, files)
+	polls := newPolls(mostPolls, o.MemoryInUse, o.Metrics)
 	if mostPolls < o.MaxPolls {
-		o.Log.Warn("the limit on open files is too low for --max-polls; raise it (LimitNOFILE, ulimit -n) to serve more nodes", "files", files, "polls", mostPolls)
+		polls.nearLimit = sync.OnceFunc(func() {
+			o.Log.Warn("the polls of nodes are near the limit that open files allow; raise it (LimitNOFILE, ulimit -n) to serve more nodes", "files", files, "polls", mostPolls)
+		})
 	}
 	return &API{
 		authority: o.Authority, registry: o.Registry, keeper: o.Keeper, rollout: o.Rollout, receiver: o.Receiver,
 		group: o.Group, diagnostics: o.Diagnostics, shares: o.Shares, quotas: o.Quotas, credentials: o.Credentials, takeBack: o.TakeBack, audit: o.Audit, refusals: o.Refusals, log: o.Log, set: o.Metrics,
 		usage: o.Usage, usageReports: make(chan struct{}, maxUsageReports),
-		sparse: o.Sparse, leases: newLeases(), polls: newPolls(mostPolls, o.MemoryInUse, o.Metrics), maxConns: mostConns,
+		sparse: o.Sparse, leases: newLeases(), polls: polls, maxConns: mostConns,
 	}
 }
 

@@ -27,6 +27,8 @@ type polls struct {
 	max  int
 	soft uint64 // bytes in use beyond which none is taken; 0 is no bound
 	used func() uint64
+	// nearLimit is called for each poll that is admitted beyond nearLimitShare of max. It may be nil.
+	nearLimit func()
 
 	answering chan struct{}   // holds one of each poll that is being answered
 	stopped   context.Context // ends at stop
@@ -42,6 +44,9 @@ type polls struct {
 	wg                     sync.WaitGroup // counts held
 	tooMany, shortOfMemory *metrics.Counter
 }
+
+// nearLimitShare leaves an operator time to raise the limit before polls are refused.
+const nearLimitShare = 0.8
 
 // spareFiles is the number of file descriptors reserved for uses other than nodes.
 const spareFiles = 1024
@@ -123,6 +128,10 @@ func (p *polls) admit(h *parkedPoll, seen int, now time.Time) error {
 	}
 	p.held[h] = struct{}{}
 	p.wg.Add(1)
+	isNearLimit := float64(len(p.held)) >= nearLimitShare*float64(p.max)
+	if isNearLimit && p.nearLimit != nil {
+		p.nearLimit()
+	}
 	if p.licenses != seen {
 		h.answerBy(now)
 	}

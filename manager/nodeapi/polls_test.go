@@ -7,6 +7,7 @@ import (
 	"math"
 	"net"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -82,5 +83,24 @@ func TestPreferWait(t *testing.T) {
 func TestPreferWaitIsCapped(t *testing.T) {
 	if got := preferWait(http.Header{"Prefer": {"wait=86400"}}, maxWait); got != maxWait {
 		t.Errorf("got %v; want %v", got, maxWait)
+	}
+}
+
+func TestOpenFilesWarnOnlyNearTheirLimit(t *testing.T) {
+	var log strings.Builder
+	// No limit on open files allows this many polls.
+	p := New(Options{MaxPolls: math.MaxInt, Log: slog.New(slog.NewTextHandler(&log, nil)), Metrics: metrics.NewSet()}).polls
+	p.max = 10
+	for held := 1; held <= p.max; held++ {
+		if err := p.admit(&parkedPoll{}, p.seen(), time.Now()); err != nil {
+			t.Fatal(err)
+		}
+		want := 0
+		if held >= 8 {
+			want = 1
+		}
+		if got := strings.Count(log.String(), "open files"); got != want {
+			t.Errorf("%d of %d polls: got %d warnings; want %d", held, p.max, got, want)
+		}
 	}
 }
