@@ -19,6 +19,10 @@ var proxies = []string{
 	"h2o", "pound", "stunnel", "stunnel4", "socat", "cloudflared", "ngrok", "tailscaled", "frpc",
 }
 
+// istioSidecar is the address from which Istio passes on the connections of other pods. Its
+// process is in another container, where the manager cannot see it.
+var istioSidecar = netip.MustParseAddr("127.0.0.6")
+
 // neighbours knows which connections from loopback were made by a proxy, from the
 // kernel's tables (proc(5)). Without them, as on macOS, it knows none.
 type neighbours struct {

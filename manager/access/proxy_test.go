@@ -118,3 +118,12 @@ func TestSourcePortSharedWithAProxy(t *testing.T) {
 	f("to the manager's other port, beside a client with its port", true, proxyTo(other), socket{local: other, remote: source}, client)
 	f("to another program", false, proxyTo(other), socket{local: other, remote: source, foreign: true})
 }
+
+func TestIstioSidecarIsNotLocal(t *testing.T) {
+	a := open(t, Options{})
+	for remote, want := range map[string]bool{"127.0.0.6:1": false, "[::ffff:127.0.0.6]:1": false, "127.0.0.5:1": true} {
+		if got := a.IsLocal(remote); got != want {
+			t.Errorf("IsLocal(%s): got %v; want %v", remote, got, want)
+		}
+	}
+}

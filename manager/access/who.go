@@ -76,6 +76,9 @@ func (a *Access) IsLocal(remote string) bool {
 	if err != nil || !peer.Addr().Unmap().IsLoopback() {
 		return false
 	}
+	if peer.Addr().Unmap() == istioSidecar {
+		return false
+	}
 	return !a.neighbours.isProxy(netip.AddrPortFrom(peer.Addr().Unmap(), peer.Port()))
 }
 
