@@ -108,6 +108,7 @@ func runMember(ctx context.Context, o Options, block *Block) error {
 	ao.DieWithParent, ao.WorkerCommand = o.DieWithParent, o.WorkerCommand
 	ao.LogFormat, ao.LogLevel = o.LogFormat, o.LogLevel
 	ao.Log, ao.Metrics, ao.ReadFile = o.Log, o.Metrics, o.read
+	ao.OwnFileApplied = func(raw []byte) { publishHealth(raw, o.Log) }
 	ao.Labels = map[string]string{}
 	maps.Copy(ao.Labels, o.Labels)
 	maps.Copy(ao.Labels, block.Labels)

@@ -50,6 +50,7 @@ func runStandalone(ctx context.Context, o Options, raw []byte) error {
 	if err := s.bring(ctx, raw); err != nil {
 		return fmt.Errorf("%s: %w", o.ConfigFile, err)
 	}
+	publishHealth(raw, s.log)
 	s.log.Info("serving standalone", "address", s.ln.Addr().String(), "file", o.ConfigFile)
 	notifyService(agent.PhaseReady)
 	for {
@@ -140,6 +141,7 @@ func (s *standalone) reload(ctx context.Context) {
 		s.log.Error("could not reload the configuration file; keeping the previous configuration", "file", s.opts.ConfigFile, "err", err)
 		return
 	}
+	publishHealth(raw, s.log)
 	logWarnings(ctx, s.log, s.opts.ConfigFile)
 	s.log.Info("reloaded the configuration file", "file", s.opts.ConfigFile)
 }

@@ -21,6 +21,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/binnacle-project/binnacle/internal/healthfile"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
@@ -87,8 +88,14 @@ func TestServerChanges(t *testing.T) {
 				block = s.lonely()
 			}
 			s.write("one", block)
+			t.Setenv(healthfile.Variable, filepath.Join(t.TempDir(), "health"))
+			healthy := func() error {
+				_, err := healthfile.Check(t.Context())
+				return err
+			}
 			p := startProc(t, s.file)
 			s.serves("one")
+			testkit.WaitFor(t, "the health check to find the port", healthy)
 			reload := func() { p.cmd.Process.Signal(syscall.SIGHUP) }
 
 			before := s.port
@@ -105,6 +112,7 @@ func TestServerChanges(t *testing.T) {
 			s.secured(cert, key)
 			reload()
 			testkit.WaitFor(t, "TLS", func() bool { return s.serial() == 1 })
+			testkit.WaitFor(t, "the health check to follow to another port and to TLS", healthy)
 
 			// The same file, and another certificate in its place.
 			s.certificate(2)

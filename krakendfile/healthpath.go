@@ -23,6 +23,14 @@ func keepHealthPath(rev, mine map[string]json.RawMessage) (json.RawMessage, bool
 	return edit(objectOrEmpty(extra), map[string]json.RawMessage{"router": router}, same), true
 }
 
+// HealthPath returns the path of a configuration's health endpoint, or "" if that is disabled.
+func HealthPath(raw []byte) string {
+	var config map[string]json.RawMessage
+	_ = json.Unmarshal(raw, &config) // The engine reports a faulty file.
+	_, _, path := healthPathOf(config)
+	return path
+}
+
 // healthPathOf returns a configuration's extra_config, its router block, and its health path.
 // The path is empty if the health endpoint is disabled.
 func healthPathOf(config map[string]json.RawMessage) (extra, router json.RawMessage, path string) {

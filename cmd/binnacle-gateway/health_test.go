@@ -17,3 +17,13 @@ func TestHealth(t *testing.T) {
 		server.Close()
 	}
 }
+
+func TestHealthInAContainerNeverExitsWith2(t *testing.T) {
+	t.Setenv("BINNACLE_HEALTH_URL", "::")
+	if got := run(t.Context(), []string{"health"}, io.Discard, io.Discard); got != exitUsage {
+		t.Errorf("health: got exit code %d; want %d", got, exitUsage)
+	}
+	if got := run(t.Context(), []string{"health", "--container"}, io.Discard, io.Discard); got != exitFailed {
+		t.Errorf("health --container: got exit code %d; want %d", got, exitFailed)
+	}
+}

@@ -26,6 +26,7 @@ import (
 	"github.com/binnacle-project/binnacle/cmd/internal/cli"
 	_ "github.com/binnacle-project/binnacle/cmd/internal/startlog"
 	"github.com/binnacle-project/binnacle/cmd/internal/version"
+	"github.com/binnacle-project/binnacle/internal/healthfile"
 	"github.com/binnacle-project/binnacle/internal/logs/jsonlog"
 	"github.com/binnacle-project/binnacle/manager"
 )
@@ -99,7 +100,10 @@ admin.token, reader.token and otlp.token. With --credentials-dir it creates no t
 			o.Log, o.Flags = log, publicFlags(cmd.Flags())
 			o.HoldSeatOnStop = cmd.Flags().Changed("seat-hold")
 			manager.LimitMemory(o.Log)
-			return manager.Serve(cmd.Context(), o, func(m *manager.Manager) { announce(cmd.OutOrStdout(), o, m) })
+			return manager.Serve(cmd.Context(), o, func(m *manager.Manager) {
+				publishHealth(m, log)
+				announce(cmd.OutOrStdout(), o, m)
+			})
 		},
 	}
 	f := cmd.Flags()
@@ -187,6 +191,12 @@ admin.token, reader.token and otlp.token. With --credentials-dir it creates no t
 	cli.AcceptUnits(f) // also for the commands that read the settings of run
 	cmd.SetUsageFunc(usageByTopic)
 	return cmd
+}
+
+// publishHealth tells the health check of a container where the manager listens.
+func publishHealth(m *manager.Manager, log *slog.Logger) {
+	page, _, _ := m.PageURL()
+	healthfile.Publish(healthfile.Endpoint{Addr: m.HTTPAddr(), TLS: strings.HasPrefix(page, "https:"), Path: "/readyz"}, log)
 }
 
 // announce tells a person where things are.

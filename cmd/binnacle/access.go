@@ -62,18 +62,6 @@ func newLogin(conn *connection) *cobra.Command {
 	return cmd
 }
 
-func newHealth(conn *connection) *cobra.Command {
-	return &cobra.Command{
-		Use: "health", Short: "Check whether the manager is ready (exit code 0: ready, 3: starting or stopping, 5: unreachable)", Args: noArgs,
-		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, _ []string) error {
-			if err := c.Ready(ctx); err != nil {
-				return err
-			}
-			return conn.print(cmd.OutOrStdout(), map[string]string{"status": "ready"}, func(w io.Writer) { fmt.Fprintln(w, "ready") })
-		}),
-	}
-}
-
 func newDiscovery(conn *connection) *cobra.Command {
 	var group, format string
 	cmd := &cobra.Command{

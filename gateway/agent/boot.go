@@ -15,6 +15,7 @@ func (s *supervisor) boot(ctx context.Context) error {
 		return err
 	}
 	s.worker = inherited
+	s.a.opts.OwnFileApplied(s.own.raw)
 	for _, p := range replaced { // they serve until another does, and may hold local revocations
 		if c, ok := p.Conductor.(workerConductor); ok {
 			s.a.credentials.attach(c.client)
@@ -82,6 +83,7 @@ func (s *supervisor) reread(ctx context.Context) {
 		return
 	}
 	s.runner.saveOwn(own)
+	s.a.opts.OwnFileApplied(own)
 	s.refused = refusal{}
 	s.log.Info("reloaded the node's own file", "file", file, "note", "changes to the @cluster block take effect when the agent restarts")
 }

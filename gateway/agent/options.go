@@ -97,6 +97,9 @@ type Options struct {
 
 	// Notify is called at each change of phase. It may be nil.
 	Notify func(Phase)
+	// OwnFileApplied gets the node's own file at the start, and after each reload that took effect.
+	// It may be nil.
+	OwnFileApplied func(raw []byte)
 
 	Log     *slog.Logger
 	Metrics *metrics.Set
@@ -137,6 +140,9 @@ func (o *Options) validate() error {
 	}
 	if o.VerifyLease == nil {
 		o.VerifyLease = licensing.VerifyLease
+	}
+	if o.OwnFileApplied == nil {
+		o.OwnFileApplied = func([]byte) {}
 	}
 	if o.ReadFile == nil {
 		o.ReadFile = os.ReadFile
