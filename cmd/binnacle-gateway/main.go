@@ -28,6 +28,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway"
 	"github.com/binnacle-project/binnacle/gateway/agent"
 	"github.com/binnacle-project/binnacle/gateway/worker"
+	"github.com/binnacle-project/binnacle/internal/storage/fileowner"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
@@ -56,6 +57,8 @@ const workerCommand = "worker"
 // usageError marks errors of flags and arguments.
 type usageError struct{ error }
 
+func (e usageError) Unwrap() error { return e.error }
+
 // errFaults ends a check that found faults, which are printed already.
 var errFaults = errors.New("the configuration is invalid")
 
@@ -68,7 +71,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	root.SetOut(stdout)
 	root.SetErr(stderr)
 	cli.Apply(root)
-	err := root.ExecuteContext(ctx)
+	err := fileowner.Explain(root.ExecuteContext(ctx))
 	var u usageError
 	switch {
 	case err == nil:

@@ -13,6 +13,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/storage/backupfile"
+	"github.com/binnacle-project/binnacle/internal/storage/fileowner"
 	"github.com/binnacle-project/binnacle/internal/storage/tardir"
 	"github.com/binnacle-project/binnacle/state"
 )
@@ -50,7 +51,7 @@ binnacle-manager restore reads the backup.`,
 			next := args[0] + ".part"
 			f, err := os.OpenFile(next, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 			if err != nil {
-				return usageError{err}
+				return usageError{fmt.Errorf("%w; `binnacle backup -` writes to standard output instead", fileowner.Explain(err))}
 			}
 			defer os.Remove(next)
 			defer f.Close()

@@ -16,6 +16,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/auth/declared"
+	"github.com/binnacle-project/binnacle/internal/storage/fileowner"
 )
 
 // defaultManager is asked when neither flag nor environment nor context name
@@ -117,7 +118,7 @@ func (c *connection) credentials() (target, string, error) {
 	token := os.Getenv("BINNACLE_TOKEN")
 	if t.TokenFile != "" {
 		if token, err = declared.ReadText(t.TokenFile); err != nil {
-			return target{}, "", usageError{fmt.Errorf("--token-file: %w", err)}
+			return target{}, "", usageError{fmt.Errorf("--token-file: %w", fileowner.Explain(err))}
 		}
 	}
 	return t, token, nil

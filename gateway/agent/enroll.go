@@ -12,6 +12,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/auth/declared"
+	"github.com/binnacle-project/binnacle/internal/storage/fileowner"
 	"github.com/binnacle-project/binnacle/internal/wait/retry"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 	"github.com/binnacle-project/binnacle/membership"
@@ -144,7 +145,7 @@ func (a *Agent) enrollAt(ctx context.Context, c *api.NodeClient, req api.EnrollR
 func (a *Agent) token() (membership.JoinToken, error) {
 	text, err := declared.ReadText(a.opts.TokenFile)
 	if err != nil {
-		return membership.JoinToken{}, fmt.Errorf("join token (token_file of the @cluster block): %w", err)
+		return membership.JoinToken{}, fmt.Errorf("join token (token_file of the @cluster block): %w", fileowner.Explain(err))
 	}
 	tok, err := parseToken(text)
 	if err != nil {

@@ -28,6 +28,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/storage/fileowner"
 	"github.com/binnacle-project/binnacle/state"
 	"github.com/binnacle-project/binnacle/state/atomicfile"
 )
@@ -73,7 +74,7 @@ type Source struct {
 func Write(ctx context.Context, s Source, now time.Time) (Info, error) {
 	b, err := write(ctx, s, now.UTC().Truncate(time.Second))
 	if err != nil {
-		return b, fmt.Errorf("create a backup in %s: %w", s.Dir, err)
+		return b, fmt.Errorf("create a backup in %s: %w", s.Dir, fileowner.Explain(err))
 	}
 	return b, nil
 }

@@ -12,6 +12,8 @@ import (
 
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
+
+	"github.com/binnacle-project/binnacle/internal/storage/fileowner"
 )
 
 // MaxBytes is far more than any URL or token needs.
@@ -43,7 +45,7 @@ func Read(path string) (string, error) {
 	}
 	f, err := os.Open(path)
 	if err != nil {
-		return "", err
+		return "", fileowner.Explain(err)
 	}
 	defer f.Close()
 	decoded := transform.NewReader(f, unicode.BOMOverride(transform.Nop))
