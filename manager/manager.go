@@ -247,6 +247,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 	if m.restored, err = start.Note(ctx, m.access, m.tokens); err != nil {
 		return nil, err
 	}
+	start.ProvideAdminToken(ctx, restore.AdminToken{DataDir: o.DataDir, File: o.adminTokenFile(), Access: m.access, Audit: m.audit})
 	if err := o.shareTokens(); err != nil {
 		return nil, err
 	}

@@ -8,10 +8,10 @@ import (
 	"log/slog"
 	"net"
 	"os"
-	"path/filepath"
 	"slices"
 
 	"github.com/binnacle-project/binnacle/manager/backup"
+	"github.com/binnacle-project/binnacle/manager/internal/keys/restore"
 	"github.com/binnacle-project/binnacle/manager/peering"
 )
 
@@ -87,19 +87,20 @@ func (m *Manager) findCluster(ctx context.Context) (err error) {
 func (m *Manager) restoreFirst(ctx context.Context) error {
 	o := m.opts
 	// All declared members are empty, so there is no group at their addresses that this could end.
-	restore := RestoreOptions{DataDir: o.DataDir, State: o.State, IdentityFile: o.RestoreIdentityFile, Force: len(o.Join.Members) > 0, Log: o.Log}
-	from := o.RestoreFrom
-	if info, err := os.Stat(from); err == nil && info.IsDir() {
-		restore.KeysDir, from = filepath.Clean(from), backup.Info{Path: from}.Snapshot()
+	options := restore.Options{DataDir: o.DataDir, State: o.State, IdentityFile: o.RestoreIdentityFile, Force: len(o.Join.Members) > 0, Log: o.Log}
+	from, folder, err := backup.Locate(o.RestoreFrom)
+	if err != nil {
+		return err
 	}
+	options.KeysDir = folder
 	f, err := os.Open(from)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	done, err := RestoreBackup(ctx, f, restore)
+	done, err := restore.BackupAtStart(ctx, f, options)
 	if err == nil {
-		m.log.Info("restored the cluster from a backup", "file", o.RestoreFrom, "taken", done.Snapshot.Taken, "entries", done.Snapshot.Keys)
+		m.log.Info("restored the cluster from a backup", "file", cmp.Or(folder, from), "taken", done.Snapshot.Taken, "entries", done.Snapshot.Keys)
 	}
 	return err
 }

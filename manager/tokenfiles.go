@@ -34,3 +34,11 @@ func (o Options) shareTokens() error {
 	}
 	return nil
 }
+
+// adminTokenFile returns the path of admin.token, or "" if the tokens are declared.
+func (o Options) adminTokenFile() string {
+	if len(o.CredentialsDirs) > 0 {
+		return ""
+	}
+	return filepath.Join(o.tokensDir(), "admin.token")
+}

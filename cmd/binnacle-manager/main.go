@@ -4,7 +4,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,7 +12,6 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -21,13 +19,12 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-	"golang.org/x/term"
 
 	"github.com/binnacle-project/binnacle/cmd/internal/cli"
 	_ "github.com/binnacle-project/binnacle/cmd/internal/startlog"
 	"github.com/binnacle-project/binnacle/cmd/internal/version"
-	"github.com/binnacle-project/binnacle/internal/healthfile"
 	"github.com/binnacle-project/binnacle/internal/logs/jsonlog"
+	"github.com/binnacle-project/binnacle/internal/storage/fileowner"
 	"github.com/binnacle-project/binnacle/manager"
 )
 
@@ -36,7 +33,7 @@ func main() {
 	err := run(ctx, os.Args[1:], os.Stdout, os.Stderr)
 	stop()
 	if err != nil {
-		fmt.Fprintf(os.Stderr, "binnacle-manager: %v\n", err)
+		fmt.Fprintf(os.Stderr, "binnacle-manager: %v\n", fileowner.Explain(err))
 		os.Exit(1)
 	}
 }
@@ -191,38 +188,6 @@ admin.token, reader.token and otlp.token. With --credentials-dir it creates no t
 	cli.AcceptUnits(f) // also for the commands that read the settings of run
 	cmd.SetUsageFunc(usageByTopic)
 	return cmd
-}
-
-// publishHealth tells the health check of a container where the manager listens.
-func publishHealth(m *manager.Manager, log *slog.Logger) {
-	page, _, _ := m.PageURL()
-	healthfile.Publish(healthfile.Endpoint{Addr: m.HTTPAddr(), TLS: strings.HasPrefix(page, "https:"), Path: "/readyz"}, log)
-}
-
-// announce tells a person where things are.
-func announce(w io.Writer, o manager.Options, m *manager.Manager) {
-	dir := o.TokensDir
-	if dir == "" {
-		dir = filepath.Join(o.DataDir, "tokens")
-	}
-	base, ca, sum := m.PageURL()
-	tokens, admin := dir+" (join, admin, reader, otlp)", filepath.Join(dir, "admin.token")
-	if len(o.CredentialsDirs) > 0 {
-		tokens, admin = "declared in "+strings.Join(o.CredentialsDirs, ", "), "FILE"
-	} else if m.Joined() {
-		tokens, admin = "use the tokens of the other managers", "admin.token"
-	}
-	fmt.Fprintf(w, "page and API   %s\nnodes          https://%s\n", base, m.NodeAddr())
-	fmt.Fprintf(w, "OTLP           %s (HTTP), %s (gRPC)\ntokens         %s\n", cmp.Or(m.OTLPHTTPAddr(), "off"), cmp.Or(m.OTLPGRPCAddr(), "off"), tokens)
-	if ca != "" {
-		fmt.Fprintf(w, "authority      %s (SHA-256 %s): add it to the trusted CAs of browsers and clients\n", ca, sum)
-	}
-	if f, ok := w.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
-		fmt.Fprintf(w, "one-time login %s/login?code=%s\n", base, m.LoginCode())
-		return
-	}
-	// Logs are read by more people than may be admin.
-	fmt.Fprintf(w, "login          binnacle login --manager %s --token-file %s prints a link\n", base, admin)
 }
 
 // fillFlags sets the flags that the command line left out, from the

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -28,7 +27,8 @@ if there is one. No state, key or count is ever overwritten. Usage and budgets a
 from the backup until the next start.
 
 The cluster key must be in the backup or in the "ca" directory of --data-dir. Restore exits with 1 if
-the key is missing, or if another manager of the cluster has a quorum.
+the key is missing, or if another manager of the cluster has a quorum. After a restore with that key, the
+next start writes a new admin.token, unless that file is valid or the manager has --credentials-dir.
 
 Nodes keep the revisions that they serve, and return them to the manager. "binnacle status" says where
 they differ from the backup. Nodes of 0.5.0 and older go back to the backup's revision. Other changes
@@ -43,8 +43,8 @@ of consumers, copy your newest "revocations" directory into --data-dir.`,
 			if from == "" {
 				return errors.New("--from is missing: specify the backup to restore")
 			}
-			if info, err := os.Stat(from); err == nil && info.IsDir() {
-				o.KeysDir, from = filepath.Clean(from), backup.Info{Path: from}.Snapshot()
+			if from, o.KeysDir, err = backup.Locate(from); err != nil {
+				return fmt.Errorf("--from: %w", err)
 			}
 			in := io.NopCloser(cmd.InOrStdin())
 			if from != "-" {
@@ -69,7 +69,7 @@ of consumers, copy your newest "revocations" directory into --data-dir.`,
 	f := cmd.Flags()
 	f.String("config", "", sharedConfigUsage)
 	f.StringVar(&o.DataDir, "data-dir", o.DataDir, "the manager's data directory (`DIR`)")
-	f.StringVar(&from, "from", "", "the backup: a `FILE`, - for standard input, or the folder of a scheduled backup")
+	f.StringVar(&from, "from", "", "the backup: a `FILE`, - for standard input, a scheduled backup, or the folder of those for the newest")
 	f.StringVar(&o.IdentityFile, "identity-file", "", "`FILE` with the age identity that decrypts the cluster key in the backup")
 	f.StringSliceVar(&o.Join, "join", nil, "also check for a working group at the node port `HOST[:PORT]`; repeatable")
 	f.BoolVar(&o.NewCluster, "new-cluster", false, "restore without the backup's cluster key; every node must enroll again")

@@ -58,6 +58,29 @@ type Options struct {
 // the counts that the data directory lacks. It changes nothing if the backup is damaged, if the result
 // would be another cluster, or if the cluster still has a quorum.
 func Backup(ctx context.Context, from io.Reader, o Options) (state.Restored, error) {
+	return o.restore(ctx, from, adviceOfRestore)
+}
+
+// BackupAtStart is Backup for --restore-from. Its errors name the flags of the command run.
+func BackupAtStart(ctx context.Context, from io.Reader, o Options) (state.Restored, error) {
+	return o.restore(ctx, from, adviceOfRun)
+}
+
+// advice has the parts of errors that depend on the command, because each has other flags.
+type advice struct {
+	identityFlag string
+	// newCluster and force say how to restore despite a refusal.
+	newCluster, force string
+}
+
+var (
+	adviceOfRestore = advice{identityFlag: "--identity-file", newCluster: "add --new-cluster", force: "add --force"}
+	adviceOfRun     = advice{identityFlag: "--restore-identity-file", newCluster: useRestore, force: useRestore}
+)
+
+const useRestore = "use the command `binnacle-manager restore`, whose help says how"
+
+func (o Options) restore(ctx context.Context, from io.Reader, advice advice) (state.Restored, error) {
 	encrypted, from, err := backupfile.Split(from)
 	if err != nil {
 		return state.Restored{}, err
@@ -97,7 +120,7 @@ func Backup(ctx context.Context, from io.Reader, o Options) (state.Restored, err
 	}
 	undo, err := missing.Write(o.DataDir)
 	if err == nil {
-		err = o.check(ctx, origin, encrypted != nil)
+		err = o.check(ctx, origin, encrypted != nil, advice)
 	}
 	var done state.Restored
 	if err == nil {
@@ -109,7 +132,10 @@ func Backup(ctx context.Context, from io.Reader, o Options) (state.Restored, err
 	if err := o.installCounts(counts, done.Snapshot.Taken); err != nil {
 		return done, fmt.Errorf("the control state is restored, but not the counts; remove the state and restore again: %w", err)
 	}
-	return done, nil
+	if o.NewCluster {
+		return done, nil
+	}
+	return done, noteRestoreWithKey(o.DataDir)
 }
 
 // unnamedFile returns a file in dir that disappears when it is closed. A container may have
@@ -147,17 +173,17 @@ func (o Options) missingKeys(encrypted []byte) (keys keyset.Set, err error) {
 
 // check refuses a restore that would found another cluster or end a working group. The keys
 // are already in the data directory.
-func (o Options) check(ctx context.Context, origin peering.Origin, backupHasKey bool) error {
-	const orNew = "To create a new cluster instead, in which every node must enroll again, add --new-cluster"
+func (o Options) check(ctx context.Context, origin peering.Origin, backupHasKey bool, advice advice) error {
+	orNew := "To create a new cluster instead, in which every node must enroll again, " + advice.newCluster
 	dir := filepath.Join(o.DataDir, "ca")
 	if _, err := os.Stat(pki.CertFile(dir)); errors.Is(err, fs.ErrNotExist) {
 		switch {
 		case o.NewCluster:
 			return nil
 		case backupHasKey:
-			return errors.New("the cluster key in the backup is encrypted: name the age identity that decrypts it with --identity-file. " + orNew)
+			return fmt.Errorf("the cluster key in the backup is encrypted: name the age identity that decrypts it with %s. %s", advice.identityFlag, orNew)
 		}
-		return fmt.Errorf("the cluster key is neither in the backup nor in %s: copy the folder ca there, or restore a backup taken with --include-key. %s", dir, orNew)
+		return fmt.Errorf("the cluster key is neither in the backup nor in %s: copy the folder ca there, or restore a backup that has the key, such as a scheduled one. %s", dir, orNew)
 	}
 	authority, err := pki.OpenAuthority(dir)
 	if err != nil {
@@ -176,7 +202,7 @@ func (o Options) check(ctx context.Context, origin peering.Origin, backupHasKey 
 	addr, err := peering.FindQuorum(ctx, authority, o.DataDir, append(origin.Addrs, o.Join...))
 	if addr != "" {
 		return fmt.Errorf("the manager at %s has a quorum, and a restore would end its group and lose all changes since the backup: "+
-			"start this manager with --join %[1]s instead. To restore anyway, add --force", addr)
+			"start this manager with --join %[1]s instead. To restore anyway, %s", addr, advice.force)
 	}
 	return err
 }
