@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,6 +32,8 @@ type Options struct {
 	// and has said that it is not ready; nil is what the block says, or the
 	// agent's default.
 	DrainDelay *time.Duration
+	// DefaultDrainDelay, if not nil, replaces the agent's default.
+	DefaultDrainDelay *time.Duration
 	// Labels are added to those of the @cluster block, which take precedence.
 	Labels map[string]string
 	// WorkerCommand starts a worker; empty is this program's worker command.
@@ -112,8 +115,8 @@ func runMember(ctx context.Context, o Options, block *Block) error {
 	ao.Labels = map[string]string{}
 	maps.Copy(ao.Labels, o.Labels)
 	maps.Copy(ao.Labels, block.Labels)
-	if o.DrainDelay != nil {
-		ao.DrainDelay = *o.DrainDelay
+	if delay := cmp.Or(o.DrainDelay, (*time.Duration)(block.DrainDelay), o.DefaultDrainDelay); delay != nil {
+		ao.DrainDelay = *delay
 	}
 	return runAgent(ctx, ao, o.Reload)
 }

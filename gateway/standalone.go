@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -40,8 +41,8 @@ type standalone struct {
 // runStandalone serves raw until ctx ends, then drains.
 func runStandalone(ctx context.Context, o Options, raw []byte) error {
 	s := &standalone{opts: o, log: o.Log.With("component", "gateway"), delay: agent.DefaultOptions().DrainDelay}
-	if o.DrainDelay != nil {
-		s.delay = *o.DrainDelay
+	if delay := cmp.Or(o.DrainDelay, o.DefaultDrainDelay); delay != nil {
+		s.delay = *delay
 	}
 	s.drains, s.endDrains = context.WithCancel(context.Background())
 	defer s.endDrains()

@@ -121,7 +121,11 @@ func newRun() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "run -c FILE",
 		Short: "Serve a configuration; with an @cluster block in it, as a node of a cluster",
-		Args:  krakendArgs,
+		Long: `Run serves a configuration. With an @cluster block in it, the gateway is a node of a cluster.
+
+If it is started as root and BINNACLE_RUN_AS is UID:GID, it changes to that user before it reads the file.
+BINNACLE_DEFAULT_DRAIN_DELAY sets the delay that applies without --drain-delay and drain_delay.`,
+		Args: krakendArgs,
 	}
 	file := config(cmd)
 	dieWithParent := cmd.Flags().Bool("die-with-parent", false, "always stop the worker when this process exits (for demos and tests); otherwise the worker keeps serving after a crash")
@@ -147,12 +151,19 @@ func newRun() *cobra.Command {
 		if *port < 0 || *port > 65535 {
 			return usageError{fmt.Errorf("--port %d: want a port from 1 to 65535", *port)}
 		}
+		defaultDelay, err := defaultDrainDelay()
+		if err != nil {
+			return err
+		}
+		if err := leaveRoot(); err != nil {
+			return err
+		}
 		maps.DeleteFunc(*labels, func(_, value string) bool { return value == "" })
 		set := metrics.NewSet()
 		log, flush := openLog(cmd.ErrOrStderr(), set, *format, l)
 		defer flush()
 		return gateway.Run(cmd.Context(), gateway.Options{
-			DrainDelay: delay, Overrides: gateway.Overrides{Port: *port, Debug: *debug > 0},
+			DrainDelay: delay, DefaultDrainDelay: defaultDelay, Overrides: gateway.Overrides{Port: *port, Debug: *debug > 0},
 			ConfigFile: *file, DieWithParent: *dieWithParent, Labels: *labels,
 			LogFormat: *format, LogLevel: l.String(), Reload: hup,
 			Log: log, Metrics: set,

@@ -24,6 +24,9 @@ import (
 // imageUser is the conventional "nonroot" user of images without a distribution.
 const imageUser = 65532
 
+// healthFile is in /dev/shm, which each container can write, even with a read-only root.
+const healthFile = "BINNACLE_HEALTH_FILE=/dev/shm/binnacle-health"
+
 // image says how a service runs in a container. Each has an image of its own
 // because an image has only one health check.
 type image struct {
@@ -31,23 +34,25 @@ type image struct {
 	args, env, health []string
 	ports             map[string]struct{}
 
-	// Only a variant sets these. variant ends its name, and files returns its last layer.
-	variant, dir, entrypoint, path string
-	user                           int
-	files                          func(r *release, arch string) *tree
+	// files returns the last layer. It may be nil.
+	files func(r *release, arch string) *tree
+
+	// Only a variant sets these. variant ends its name, and user is UID:GID.
+	variant, dir, entrypoint, path, user string
 }
 
 var images = []image{{
 	program: gateway,
 	args:    []string{"run", "-c", "/etc/binnacle/krakend.json"},
-	env:     []string{"STATE_DIRECTORY=/data/gateway"},
-	health:  []string{"CMD", gateway.name, "health"},
+	env:     []string{"STATE_DIRECTORY=/data/gateway", healthFile},
+	health:  []string{"CMD", gateway.name, "health", "--container"},
 	ports:   map[string]struct{}{"8080/tcp": {}, "9898/tcp": {}, "9898/udp": {}},
 }, {
 	program: manager,
 	args:    []string{"run"},
-	env:     []string{"BINNACLE_DATA_DIR=/data/manager", "BINNACLE_HTTP_ADDR=:9897"},
-	health:  []string{"CMD", cli.name, "health"},
+	env:     []string{"BINNACLE_DATA_DIR=/data/manager", "BINNACLE_HTTP_ADDR=:9897", healthFile},
+	health:  []string{"CMD", cli.name, "health", "--container"},
+	files:   (*release).backupsFolder,
 	ports:   map[string]struct{}{"9897/tcp": {}, "9898/tcp": {}, "9898/udp": {}, "9899/tcp": {}, "4317/tcp": {}, "4318/tcp": {}},
 }}
 
@@ -58,9 +63,9 @@ func (r *release) writeImages() error {
 	if err != nil {
 		return err
 	}
-	for _, spec := range append(slices.Clone(images), standIn) {
+	for _, spec := range append(slices.Clone(images), standIn, officialStandIn) {
 		title, archs := spec.name+spec.variant, r.archs
-		if spec.variant == standIn.variant {
+		if spec.variant != "" {
 			if archs = r.standInArchs(); archs == nil {
 				continue
 			}
@@ -109,6 +114,13 @@ func (r *release) baseFiles() *tree {
 	return t
 }
 
+// backupsFolder returns a place for backups. A new volume that covers it inherits the owner.
+func (r *release) backupsFolder(string) *tree {
+	t := newTree()
+	t.files["backups/"] = file{mode: 0o700, owner: imageUser}
+	return t
+}
+
 // buildImage gives each program a layer, so that both images share the gateway's.
 func (r *release) buildImage(spec image, arch string, base v1.Layer) (v1.Image, error) {
 	created := v1.Time{Time: r.time}
@@ -127,7 +139,7 @@ func (r *release) buildImage(spec image, arch string, base v1.Layer) (v1.Image, 
 		if err != nil {
 			return nil, err
 		}
-		layers = append(layers, mutate.Addendum{Layer: layer, History: v1.History{Created: created, CreatedBy: "files of the variant"}})
+		layers = append(layers, mutate.Addendum{Layer: layer, History: v1.History{Created: created, CreatedBy: "files of the image"}})
 	}
 	var health *v1.HealthConfig
 	if spec.health != nil {
@@ -138,7 +150,7 @@ func (r *release) buildImage(spec image, arch string, base v1.Layer) (v1.Image, 
 	img, err := mutate.ConfigFile(img, &v1.ConfigFile{
 		OS: "linux", Architecture: arch, Created: created, RootFS: v1.RootFS{Type: "layers"},
 		Config: v1.Config{
-			User:         fmt.Sprintf("%d:%[1]d", cmp.Or(spec.user, imageUser)),
+			User:         cmp.Or(spec.user, fmt.Sprintf("%d:%[1]d", imageUser)),
 			WorkingDir:   spec.dir,
 			Entrypoint:   []string{cmp.Or(spec.entrypoint, "/usr/local/bin/"+spec.name)},
 			Cmd:          spec.args,

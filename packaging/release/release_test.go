@@ -85,6 +85,8 @@ func TestRelease(t *testing.T) {
 		{"tar -xzOf *.tgz binnacle/Chart.yaml binnacle/files/dashboards/fleet.json", "appVersion: 1.2.3-rc.1"},
 		{"skopeo --override-os linux --override-arch arm64 inspect --config oci-archive:binnacle-gateway_1.2.3-rc.1.oci.tar", `"User": "65532:65532"`},
 		{"tar -xOf binnacle-gateway-krakend_*_arm64.docker.tar --wildcards '*.tar.gz' | tar -tvzi", "usr/bin/krakend -> ../local/bin/binnacle-gateway"},
+		{"tar -xOf binnacle-gateway-krakend-official_*_arm64.docker.tar --wildcards 'sha256:*'", "BINNACLE_RUN_AS=1000:"},
+		{"tar -xOf binnacle-manager_*_arm64.docker.tar --wildcards '*.tar.gz' | tar -tvzi", " backups/"},
 		{"grep image: *-group.yaml", `"binnacle-manager:1.2.3-rc.1"`},
 		{"grep purl *_amd64.cdx.json", "pkg:npm/preact@"},
 		{`jq -r '.components[] | select(.purl // "" | startswith("pkg:npm")) | .licenses[0].license.id' *_amd64.cdx.json`, "Apache-2.0"},

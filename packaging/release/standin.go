@@ -7,13 +7,13 @@ import (
 	"strings"
 )
 
-// This file has the variant of the gateway's image that stands in for KrakenD's.
+// This file has the variant of the gateway's image that stands in for devopsfaith/krakend.
 
 // standIn has no health check, like KrakenD's image, because files choose their ports.
 var standIn = image{
 	program:    gateway,
 	variant:    "-krakend",
-	user:       krakendUser,
+	user:       "1000:1000",
 	dir:        "/etc/krakend",
 	entrypoint: "/entrypoint.sh",
 	path:       "/usr/local/bin:/usr/bin:/bin",
