@@ -62,6 +62,14 @@ dist: web web/node_modules ## Build a release into dist/. ARCHS="amd64 arm64" an
 manifests: ## Render the plain Kubernetes manifests from the chart.
 	$(GO) -C packaging test ./kubernetes -run TestManifests -update
 
+.PHONY: page-licenses
+page-licenses: web/node_modules ## Collect the licenses of the page's libraries for the Dockerfile.
+	$(GO) -C packaging test ./release -run TestPageLicenses -update
+
+.PHONY: test-docker
+test-docker: ## Run the manual's commands for containers, and twelve Dockerfiles; needs Debian, and Docker with Compose. SCENES=regexp chooses some.
+	@scripts/test-docker
+
 .PHONY: test-dist
 test-dist: ## Install, upgrade and purge the packages in dist/ on a fresh Debian, and run its images; needs root, debootstrap and systemd-nspawn.
 	@scripts/test-dist

@@ -211,7 +211,7 @@ func (p *composeProject) create(name string, s composeService, host *netHost) {
 
 	id := strings.ToLower(rand.Text()[:12])
 	root := "/run/" + id
-	shell(p.t, p.dir, `mkdir -p "$1/data" "$1/tmp"`, root)
+	shell(p.t, p.dir, `mkdir -p "$1/data" "$1/tmp" "$1/dev/shm"`, root)
 	system := []string{bin + ":/usr/local/bin", "/proc:/proc", "/dev/null:/dev/null", "./hosts:/etc/hosts", "./certs:/etc/ssl/certs"}
 	for _, volume := range append(system, s.Volumes...) {
 		parts := strings.Split(volume, ":")

@@ -49,7 +49,7 @@ func TestDistImages(t *testing.T) {
 				mustRun(t, "tar", "-xzf", filepath.Join(archive, layer), "-C", root)
 			}
 			mustRun(t, "install", "-D", "../packaging/linux/krakend.json", root+"/etc/binnacle/krakend.json")
-			mustRun(t, "mkdir", root+"/proc")
+			mustRun(t, "mkdir", "-p", "-m", "1777", root+"/proc", root+"/dev/shm")
 
 			config := image.Config
 			inside := slices.Concat([]string{"--mount-proc=" + root + "/proc", "env", "-i"}, config.Env, []string{"/usr/sbin/chroot", "--userspec=" + config.User, root})
