@@ -41,7 +41,8 @@ manager:
   replicas: 1
   # Flags of "binnacle-manager run". The chart sets addresses, folders and the group.
   config:
-    # Sidecars and port forwards arrive from loopback, so loopback needs a token too.
+    # Sidecars and port forwards arrive from loopback, so the API needs a token there too.
+    # OTLP from loopback needs none, unless it comes from a known proxy such as Istio's sidecar.
     anonymous-role: nobody
     log-format: json
     # These release replaced pods whose join token is not short-lived.

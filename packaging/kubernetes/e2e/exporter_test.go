@@ -56,15 +56,15 @@ func onlyExports(t *testing.T, ownSecret bool) {
 	notes := run(t, "helm", "get", "notes", "binnacle", "--namespace", r.namespace)
 	t.Log(notes)
 	blocks := regexp.MustCompile(`(?m)(^  .*\n?)+`).FindAllString(notes, -1)
-	if len(blocks) != 4 {
-		t.Fatalf("the notes have %d blocks; want the token, the variables, the exporter and the login", len(blocks))
+	if len(blocks) != 6 {
+		t.Fatalf("the notes have %d blocks; want the token, two of variables, the pause, the exporter and the login", len(blocks))
 	}
 
 	run(t, "sh", "-ec", strings.Replace(blocks[0], "-n default", "-n "+shop.namespace, 1))
 	config := fmt.Sprintf(`{"version": 3, "port": 8080, "extra_config": {%s},
-		"endpoints": [{"endpoint": "/orders", "backend": [{"host": [%q], "url_pattern": "/ok"}]}]}`, blocks[2], backendURL)
+		"endpoints": [{"endpoint": "/orders", "backend": [{"host": [%q], "url_pattern": "/ok"}]}]}`, blocks[4], backendURL)
 	shop.kubectl(t, "create", "configmap", "krakend", "--from-literal=krakend.json="+config)
-	variables := strings.ReplaceAll("\n"+blocks[1], "\n", "\n        ")
+	variables := strings.ReplaceAll("\n"+strings.Join(blocks[1:4], ""), "\n", "\n        ")
 	shop.kubectl(t, "create", "-f", write(t, "krakend.yaml", usersDeployment+variables))
 	shop.kubectl(t, "rollout", "status", "deployment/krakend", "--timeout="+patience.String())
 	gateway := shop.pods(t, "krakend")[0].Status.PodIP
@@ -74,7 +74,7 @@ func onlyExports(t *testing.T, ownSecret bool) {
 		}
 	}
 
-	browser := logIn(t, blocks[3])
+	browser := logIn(t, blocks[5])
 	eventually(t, func() error {
 		var traffic struct{ Total struct{ Requests float64 } }
 		err := decode(browser, must(http.NewRequest(http.MethodGet, "http://localhost:9897/v1/traffic?step=1m", nil)), &traffic)

@@ -21,6 +21,17 @@ Add this to the container of its Deployment:
     - name: OTEL_EXPORTER_OTLP_HEADERS
       value: Authorization=Bearer%20$(OTLP_TOKEN)
 
+From KrakenD 2.12 on, add these to env, so that gateways have the names of their pods:
+
+    - name: POD_NAME
+      valueFrom: {fieldRef: {fieldPath: metadata.name}}
+    - name: OTEL_RESOURCE_ATTRIBUTES
+      value: service.instance.id=$(POD_NAME)
+
+Give the container this pause too, so that a stopping pod exports its last counts:
+
+  lifecycle: {preStop: {sleep: {seconds: 15}}}
+
 Add this key to the top-level extra_config of its krakend.json:
 
   "telemetry/opentelemetry": {
