@@ -55,7 +55,7 @@ func (p *composeProject) followRecipe() string {
 
 	p.merge(blocksOf(composeTask, "yaml")[0])
 	p.write("krakend.json", fmt.Sprintf(file, ", "+blocksOf(composeTask, "json")[0]))
-	return p.run(blocksOf(composeTask, "sh")[0])
+	return p.run(blocksOf(composeTask, "sh")[1]) // The first block builds the image.
 }
 
 // browser returns a client with cookies, which reaches the published ports.

@@ -19,7 +19,7 @@ func TestDrillMail(t *testing.T) {
 		shell(t, p.dir, `cp "$1" certs/ca-certificates.crt`, server.CAFile)
 		p.write("smtp.password", mailserver.Password+"\n")
 		p.merge(blocksOf(composeTask, "yaml")[1])
-		p.run(blocksOf(composeTask, "sh")[1])
+		p.run(blocksOf(composeTask, "sh")[2])
 
 		// expect sends requests until a mail arrives. With an empty text, none may arrive in that time.
 		expect := func(text string, within time.Duration) (m mailserver.Mail) {

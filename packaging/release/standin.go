@@ -66,7 +66,7 @@ func (r *release) standInArchs() (archs []string) {
 			_, err = r.command(nil, "sh", "-ec", fetchShell, "sh", arch, r.shellDir(arch))
 		}
 		if err != nil {
-			log.Printf("The image for KrakenD is left out for %s, because apt could not fetch busybox-static. Build it on Debian.", arch)
+			log.Printf("An image for KrakenD is left out for %s, because apt could not fetch busybox-static. Build it on Debian.", arch)
 			continue
 		}
 		archs = append(archs, arch)
