@@ -1,0 +1,2 @@
+FROM krakend:2.13
+COPY krakend.json /etc/krakend/krakend.json

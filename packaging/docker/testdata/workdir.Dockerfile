@@ -1,0 +1,3 @@
+FROM krakend:2.13
+WORKDIR /app
+COPY krakend.json .
