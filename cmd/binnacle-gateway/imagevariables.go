@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// This file has the variables by which an image sets what run does under any entry point.
+// This file has the variables by which an image sets what the program does under any entry point.
 
 const (
 	runAsVariable      = "BINNACLE_RUN_AS"
@@ -29,6 +29,9 @@ func leaveRoot() error {
 	if os.Geteuid() != 0 {
 		return nil
 	}
+	if out, ok := renderedByRoot(); ok {
+		_ = os.Lchown(out, user, group) // If this fails, so does the rendering, which says why.
+	}
 	// The user comes last, because only root may change groups.
 	err := syscall.Setgroups(nil)
 	if err == nil {
@@ -41,6 +44,25 @@ func leaveRoot() error {
 		return fmt.Errorf("change from root to %s=%s: %w: start the container as that user, or with the capabilities SETUID and SETGID", runAsVariable, text, err)
 	}
 	return nil
+}
+
+// shareRendering lets the user of runAsVariable read what a check has rendered as root, as in a Dockerfile.
+func shareRendering() error {
+	out, ok := renderedByRoot()
+	if !ok || os.Getenv(runAsVariable) == "" {
+		return nil
+	}
+	return os.Chmod(out, 0o644)
+}
+
+// renderedByRoot returns the file of FC_OUT, if both it and this process belong to root.
+func renderedByRoot() (path string, ok bool) {
+	path = os.Getenv("FC_OUT")
+	info, err := os.Lstat(path)
+	if err != nil || os.Getenv("FC_ENABLE") == "" || os.Geteuid() != 0 {
+		return "", false
+	}
+	return path, info.Mode().IsRegular() && info.Sys().(*syscall.Stat_t).Uid == 0
 }
 
 func parseUser(text string) (user, group int, ok bool) {

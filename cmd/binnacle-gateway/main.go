@@ -253,7 +253,7 @@ func newCheck() *cobra.Command {
 		if len(r.Faults) > 0 || slices.ContainsFunc(r.Examples, fails) {
 			return errFaults
 		}
-		return nil
+		return shareRendering()
 	}
 	return cmd
 }
