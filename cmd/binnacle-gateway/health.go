@@ -53,7 +53,7 @@ path, and does not verify its certificate.`,
 		if err != nil {
 			return cmp.Or(output.Print(cmd, map[string]any{"ready": false, "error": err.Error()}, ""), err)
 		}
-		return output.Print(cmd, map[string]any{"ready": true}, "%s\n", status)
+		return output.Print(cmd, map[string]any{"ready": true, "status": status}, "%s\n", status)
 	}
 	return cmd
 }

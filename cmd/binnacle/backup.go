@@ -51,7 +51,7 @@ binnacle-manager restore reads the backup.`,
 			next := args[0] + ".part"
 			f, err := os.OpenFile(next, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 			if err != nil {
-				return usageError{fmt.Errorf("%w; `binnacle backup -` writes to standard output instead", fileowner.Explain(err))}
+				return usageError{fmt.Errorf("%w; `binnacle backup -` needs no file, and writes to standard output", fileowner.ExplainToPerson(err))}
 			}
 			defer os.Remove(next)
 			defer f.Close()

@@ -118,7 +118,7 @@ func (c *connection) credentials() (target, string, error) {
 	token := os.Getenv("BINNACLE_TOKEN")
 	if t.TokenFile != "" {
 		if token, err = declared.ReadText(t.TokenFile); err != nil {
-			return target{}, "", usageError{fmt.Errorf("--token-file: %w", fileowner.Explain(err))}
+			return target{}, "", usageError{fmt.Errorf("--token-file: %w", fileowner.ExplainToPerson(err))}
 		}
 	}
 	return t, token, nil

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 )
 
 // explained is an error to which Explain has added its words.
@@ -20,11 +21,26 @@ func (e explained) Error() string { return e.error.Error() + ": " + e.words }
 
 func (e explained) Unwrap() error { return e.error }
 
-// Explain adds the user, the owner and a remedy to an error of permission over a file.
-// It returns any other error, and nil, unchanged.
-func Explain(err error) error { return explain(err, os.Geteuid()) }
+// sharedFolders belong to the system, so no remedy may change their owner.
+var sharedFolders = []string{
+	"/", "/etc", "/home", "/media", "/mnt", "/opt", "/root", "/run", "/srv", "/tmp",
+	"/usr", "/usr/local", "/var", "/var/backups", "/var/lib", "/var/log", "/var/run",
+}
 
-func explain(err error, user int) error {
+// denial is a file or folder that is in a user's way.
+type denial struct {
+	path        string
+	user, owner int
+}
+
+// Explain adds the user, the owner and a remedy to a service's error of permission over a file.
+// It returns any other error, and nil, unchanged.
+func Explain(err error) error { return explain(err, os.Geteuid(), denial.remedyForService) }
+
+// ExplainToPerson is Explain for the command line, whose user must not take files away from a service.
+func ExplainToPerson(err error) error { return explain(err, os.Geteuid(), denial.remedyForPerson) }
+
+func explain(err error, user int, remedy func(denial) string) error {
 	_, isExplained := errors.AsType[explained](err)
 	denied, ok := errors.AsType[*fs.PathError](err)
 	if isExplained || !ok || !errors.Is(denied, fs.ErrPermission) {
@@ -35,18 +51,23 @@ func explain(err error, user int) error {
 	if !ok {
 		return err
 	}
-	words := fmt.Sprintf("this program runs as user %d, and %s belongs to user %d with mode %04o. ", user, path, owner, info.Mode().Perm())
-	isRootFolder := path == filepath.Dir(path)
-	switch {
-	case owner == user:
-		words += "Allow the access with chmod, or in the machine's security policy"
-	case isRootFolder:
-		words += fmt.Sprintf("Use a path that user %d may access", user)
-	default:
-		words += fmt.Sprintf("Use a path that user %d may access or, if no other program needs this one, "+
-			"run `chown -R %[1]d %s` as root; for a mounted path, do that outside the container", user, path)
+	facts := fmt.Sprintf("this program runs as user %d, and %s belongs to user %d with mode %04o. ", user, path, owner, info.Mode().Perm())
+	if owner == user {
+		return explained{err, facts + "Allow the access with chmod, or in the machine's security policy"}
 	}
-	return explained{err, words}
+	return explained{err, facts + remedy(denial{path, user, owner})}
+}
+
+func (d denial) remedyForService() string {
+	if slices.Contains(sharedFolders, d.path) {
+		return fmt.Sprintf("Use a path that user %d may access; as root, `install -d -o %[1]d FOLDER` creates one", d.user)
+	}
+	return fmt.Sprintf("Use a path that user %d may access or, if no other program needs this one, "+
+		"run `chown -R %[1]d %s` as root; for a mounted path, do that outside the container", d.user, d.path)
+}
+
+func (d denial) remedyForPerson() string {
+	return fmt.Sprintf("Use a path that user %d may access, or run the command as user %d", d.user, d.owner)
 }
 
 // obstacle returns the file at path, or else the deepest folder on the way that this process can see.
