@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -49,6 +50,7 @@ func NewRegular(o Options) *Regular {
 		r.log.Warn("could not list existing backups", "err", err)
 	} else if len(list) > 0 {
 		r.last = list[len(list)-1].Taken
+		r.warnOfOtherCluster(list)
 	}
 	o.Metrics.NewGauge("binnacle_backup_age_seconds", func() float64 {
 		r.mu.Lock()
@@ -59,6 +61,16 @@ func NewRegular(o Options) *Regular {
 		return time.Since(r.last).Seconds()
 	})
 	return r
+}
+
+// warnOfOtherCluster tells an operator if all backups are of other clusters, as after a lost volume.
+func (r *Regular) warnOfOtherCluster(list []Info) {
+	if slices.ContainsFunc(list, func(b Info) bool { return b.Cluster == r.o.Cluster }) {
+		return
+	}
+	r.log.Warn("the backups belong to another cluster, whose tokens this manager refuses; if it has lost its data, stop it, "+
+		"empty its data directory, and run `binnacle-manager restore --from BACKUP` before new backups replace the old ones",
+		"backup", list[len(list)-1].Path)
 }
 
 // Now makes a backup, and deletes those beyond Keep.
