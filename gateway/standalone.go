@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -40,8 +41,8 @@ type standalone struct {
 // runStandalone serves raw until ctx ends, then drains.
 func runStandalone(ctx context.Context, o Options, raw []byte) error {
 	s := &standalone{opts: o, log: o.Log.With("component", "gateway"), delay: agent.DefaultOptions().DrainDelay}
-	if o.DrainDelay != nil {
-		s.delay = *o.DrainDelay
+	if delay := cmp.Or(o.DrainDelay, o.DefaultDrainDelay); delay != nil {
+		s.delay = *delay
 	}
 	s.drains, s.endDrains = context.WithCancel(context.Background())
 	defer s.endDrains()
@@ -50,6 +51,7 @@ func runStandalone(ctx context.Context, o Options, raw []byte) error {
 	if err := s.bring(ctx, raw); err != nil {
 		return fmt.Errorf("%s: %w", o.ConfigFile, err)
 	}
+	publishHealth(raw, s.log)
 	s.log.Info("serving standalone", "address", s.ln.Addr().String(), "file", o.ConfigFile)
 	notifyService(agent.PhaseReady)
 	for {
@@ -140,6 +142,7 @@ func (s *standalone) reload(ctx context.Context) {
 		s.log.Error("could not reload the configuration file; keeping the previous configuration", "file", s.opts.ConfigFile, "err", err)
 		return
 	}
+	publishHealth(raw, s.log)
 	logWarnings(ctx, s.log, s.opts.ConfigFile)
 	s.log.Info("reloaded the configuration file", "file", s.opts.ConfigFile)
 }

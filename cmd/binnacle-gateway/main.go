@@ -28,6 +28,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway"
 	"github.com/binnacle-project/binnacle/gateway/agent"
 	"github.com/binnacle-project/binnacle/gateway/worker"
+	"github.com/binnacle-project/binnacle/internal/storage/fileowner"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
@@ -56,6 +57,8 @@ const workerCommand = "worker"
 // usageError marks errors of flags and arguments.
 type usageError struct{ error }
 
+func (e usageError) Unwrap() error { return e.error }
+
 // errFaults ends a check that found faults, which are printed already.
 var errFaults = errors.New("the configuration is invalid")
 
@@ -68,7 +71,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	root.SetOut(stdout)
 	root.SetErr(stderr)
 	cli.Apply(root)
-	err := root.ExecuteContext(ctx)
+	err := fileowner.Explain(root.ExecuteContext(ctx))
 	var u usageError
 	switch {
 	case err == nil:
@@ -118,7 +121,11 @@ func newRun() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "run -c FILE",
 		Short: "Serve a configuration; with an @cluster block in it, as a node of a cluster",
-		Args:  krakendArgs,
+		Long: `Run serves a configuration. With an @cluster block in it, the gateway is a node of a cluster.
+
+If it is started as root and BINNACLE_RUN_AS is UID:GID, it changes to that user before it reads the file.
+BINNACLE_DEFAULT_DRAIN_DELAY sets the delay that applies without --drain-delay and drain_delay.`,
+		Args: krakendArgs,
 	}
 	file := config(cmd)
 	dieWithParent := cmd.Flags().Bool("die-with-parent", false, "always stop the worker when this process exits (for demos and tests); otherwise the worker keeps serving after a crash")
@@ -144,12 +151,19 @@ func newRun() *cobra.Command {
 		if *port < 0 || *port > 65535 {
 			return usageError{fmt.Errorf("--port %d: want a port from 1 to 65535", *port)}
 		}
+		defaultDelay, err := defaultDrainDelay()
+		if err != nil {
+			return err
+		}
+		if err := leaveRoot(); err != nil {
+			return err
+		}
 		maps.DeleteFunc(*labels, func(_, value string) bool { return value == "" })
 		set := metrics.NewSet()
 		log, flush := openLog(cmd.ErrOrStderr(), set, *format, l)
 		defer flush()
 		return gateway.Run(cmd.Context(), gateway.Options{
-			DrainDelay: delay, Overrides: gateway.Overrides{Port: *port, Debug: *debug > 0},
+			DrainDelay: delay, DefaultDrainDelay: defaultDelay, Overrides: gateway.Overrides{Port: *port, Debug: *debug > 0},
 			ConfigFile: *file, DieWithParent: *dieWithParent, Labels: *labels,
 			LogFormat: *format, LogLevel: l.String(), Reload: hup,
 			Log: log, Metrics: set,
@@ -239,7 +253,7 @@ func newCheck() *cobra.Command {
 		if len(r.Faults) > 0 || slices.ContainsFunc(r.Examples, fails) {
 			return errFaults
 		}
-		return nil
+		return shareRendering()
 	}
 	return cmd
 }

@@ -4,7 +4,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,7 +12,6 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -21,12 +19,12 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-	"golang.org/x/term"
 
 	"github.com/binnacle-project/binnacle/cmd/internal/cli"
 	_ "github.com/binnacle-project/binnacle/cmd/internal/startlog"
 	"github.com/binnacle-project/binnacle/cmd/internal/version"
 	"github.com/binnacle-project/binnacle/internal/logs/jsonlog"
+	"github.com/binnacle-project/binnacle/internal/storage/fileowner"
 	"github.com/binnacle-project/binnacle/manager"
 )
 
@@ -35,7 +33,7 @@ func main() {
 	err := run(ctx, os.Args[1:], os.Stdout, os.Stderr)
 	stop()
 	if err != nil {
-		fmt.Fprintf(os.Stderr, "binnacle-manager: %v\n", err)
+		fmt.Fprintf(os.Stderr, "binnacle-manager: %v\n", fileowner.Explain(err))
 		os.Exit(1)
 	}
 }
@@ -58,7 +56,8 @@ func newRoot(stderr io.Writer) *cobra.Command {
 	}
 	root.AddCommand(newRun(stderr), newRestore(), newRecover())
 	version.Add(root, "binnacle-manager version", cobra.NoArgs).PreRunE = func(cmd *cobra.Command, _ []string) error {
-		return setFlags(cmd.Flags(), "", nil, os.LookupEnv)
+		_, err := setFlags(cmd.Flags(), "", nil, os.LookupEnv)
+		return err
 	}
 	return root
 }
@@ -76,24 +75,32 @@ Each flag can also be set in the environment, as BINNACLE_ and its name in capit
 the environment, which overrides the file. Durations take s, m, h, d, w and y. Sizes take units such as
 MB and GB (powers of 1000), or MiB and GiB.
 
+An empty variable for a receiver of alerts counts as unset. Any other empty variable overrides the file.
+The variables for webhooks, Alertmanagers and PagerDuty take several values, separated by commas.
+
 The first start creates the cluster key, a community license, and in --tokens-dir the files join.token,
 admin.token, reader.token and otlp.token. With --credentials-dir it creates no tokens.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := fillFlags(cmd.Flags(), configFile, os.LookupEnv); err != nil {
+			empty, err := fillFlags(cmd.Flags(), configFile, os.LookupEnv)
+			if err != nil {
 				return err
 			}
 			log, err := newLogger(stderr, logLevel, logFormat)
 			if err != nil {
 				return err
 			}
+			empty.report(log)
 			if o.DataDir == blankFolder || o.TokensDir == blankFolder {
 				log.Warn("data-dir or tokens-dir is blank, so the folder of an earlier version stays in use; stop the manager, rename the folder and set the key", "folder", blankFolder)
 			}
 			o.Log, o.Flags = log, publicFlags(cmd.Flags())
 			o.HoldSeatOnStop = cmd.Flags().Changed("seat-hold")
 			manager.LimitMemory(o.Log)
-			return manager.Serve(cmd.Context(), o, func(m *manager.Manager) { announce(cmd.OutOrStdout(), o, m) })
+			return manager.Serve(cmd.Context(), o, func(m *manager.Manager) {
+				publishHealth(m, log)
+				announce(cmd.OutOrStdout(), o, m)
+			})
 		},
 	}
 	f := cmd.Flags()
@@ -184,35 +191,9 @@ admin.token, reader.token and otlp.token. With --credentials-dir it creates no t
 	return cmd
 }
 
-// announce tells a person where things are.
-func announce(w io.Writer, o manager.Options, m *manager.Manager) {
-	dir := o.TokensDir
-	if dir == "" {
-		dir = filepath.Join(o.DataDir, "tokens")
-	}
-	base, ca, sum := m.PageURL()
-	tokens, admin := dir+" (join, admin, reader, otlp)", filepath.Join(dir, "admin.token")
-	if len(o.CredentialsDirs) > 0 {
-		tokens, admin = "declared in "+strings.Join(o.CredentialsDirs, ", "), "FILE"
-	} else if m.Joined() {
-		tokens, admin = "use the tokens of the other managers", "admin.token"
-	}
-	fmt.Fprintf(w, "page and API   %s\nnodes          https://%s\n", base, m.NodeAddr())
-	fmt.Fprintf(w, "OTLP           %s (HTTP), %s (gRPC)\ntokens         %s\n", cmp.Or(m.OTLPHTTPAddr(), "off"), cmp.Or(m.OTLPGRPCAddr(), "off"), tokens)
-	if ca != "" {
-		fmt.Fprintf(w, "authority      %s (SHA-256 %s): add it to the trusted CAs of browsers and clients\n", ca, sum)
-	}
-	if f, ok := w.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
-		fmt.Fprintf(w, "one-time login %s/login?code=%s\n", base, m.LoginCode())
-		return
-	}
-	// Logs are read by more people than may be admin.
-	fmt.Fprintf(w, "login          binnacle login --manager %s --token-file %s prints a link\n", base, admin)
-}
-
 // fillFlags sets the flags that the command line left out, from the
 // environment, else from the file. An unknown key in the file is an error.
-func fillFlags(flags *pflag.FlagSet, file string, env func(string) (string, bool)) error {
+func fillFlags(flags *pflag.FlagSet, file string, env func(string) (string, bool)) (emptyVariables, error) {
 	if file == "" {
 		file, _ = env("BINNACLE_CONFIG")
 	}
@@ -220,20 +201,20 @@ func fillFlags(flags *pflag.FlagSet, file string, env func(string) (string, bool
 	if file != "" {
 		b, err := os.ReadFile(file)
 		if errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("--config %s: no such file", file)
+			return emptyVariables{}, fmt.Errorf("--config %s: no such file", file)
 		} else if err != nil {
-			return fmt.Errorf("--config: %w", err)
+			return emptyVariables{}, fmt.Errorf("--config: %w", err)
 		}
 		if values, err = decodeSettings(b); err != nil {
-			return fmt.Errorf("--config %s: %w", file, err)
+			return emptyVariables{}, fmt.Errorf("--config %s: %w", file, err)
 		}
 	}
 	if err := liftTelemetry(values, flags); err != nil {
-		return fmt.Errorf("--config %s: %w", file, err)
+		return emptyVariables{}, fmt.Errorf("--config %s: %w", file, err)
 	}
 	for key := range values {
 		if flags.Lookup(key) == nil || key == "config" || key == "help" {
-			return fmt.Errorf("--config %s: %q is not a setting: the keys must be flag names (see --help)", file, key)
+			return emptyVariables{}, fmt.Errorf("--config %s: %q is not a setting: the keys must be flag names (see --help)", file, key)
 		}
 	}
 	return setFlags(flags, file, values, env)
@@ -246,21 +227,31 @@ func fillSharedFlags(cmd *cobra.Command, _ []string) error {
 	all := pflag.NewFlagSet(cmd.Name(), pflag.ContinueOnError)
 	all.AddFlagSet(cmd.Flags())
 	all.AddFlagSet(newRun(io.Discard).Flags()) // skips the names that cmd has
-	return fillFlags(all, cmd.Flag("config").Value.String(), os.LookupEnv)
+	_, err := fillFlags(all, cmd.Flag("config").Value.String(), os.LookupEnv)
+	return err
 }
 
 // setFlags sets the flags that the command line left out, from the environment, else from the
 // values of the file.
-func setFlags(flags *pflag.FlagSet, file string, values map[string]any, env func(string) (string, bool)) error {
+func setFlags(flags *pflag.FlagSet, file string, values map[string]any, env func(string) (string, bool)) (emptyVariables, error) {
+	var empty emptyVariables
 	var errs []error
 	flags.VisitAll(func(f *pflag.Flag) {
 		if f.Changed {
 			return
 		}
 		name := "BINNACLE_" + strings.ToUpper(strings.ReplaceAll(f.Name, "-", "_"))
-		if v, ok := env(name); ok {
+		v, isSet := env(name)
+		if isSet && namesNoReceiver(f.Name, v) {
+			empty.ignored = append(empty.ignored, name)
+			isSet = false
+		}
+		if isSet && v == "" && hasValue(values[f.Name]) {
+			empty.overriding = append(empty.overriding, name)
+		}
+		if isSet {
 			f.Changed = true
-			if err := f.Value.Set(v); err != nil {
+			if err := setFromVariable(f, v); err != nil {
 				errs = append(errs, fmt.Errorf("%s=%q: %w", name, v, err))
 			}
 		} else if v, ok := values[f.Name]; ok {
@@ -270,7 +261,7 @@ func setFlags(flags *pflag.FlagSet, file string, values map[string]any, env func
 			}
 		}
 	})
-	return errors.Join(errs...)
+	return empty, errors.Join(errs...)
 }
 
 func newLogger(w io.Writer, level, format string) (*slog.Logger, error) {
