@@ -284,11 +284,16 @@ func describe(path string) (Info, error) {
 }
 
 // Prune deletes all but the newest keep backups in dir. Only the newest two keep the usage of
-// consumers, which is large and only grows.
+// consumers, which is large and only grows. If the oldest backups are of another cluster, the last of
+// those stays whole, because a manager that has lost its data founds a new cluster beside them.
 func Prune(dir string, keep int) error {
 	list, err := List(dir)
 	if err != nil {
 		return err
+	}
+	last := slices.IndexFunc(list, func(b Info) bool { return b.Cluster != list[0].Cluster }) - 1
+	if last >= 0 && list[last].Cluster != list[len(list)-1].Cluster {
+		list = slices.Delete(list, last, last+1)
 	}
 	var errs []error
 	for _, b := range list[:max(0, len(list)-keep)] {

@@ -69,7 +69,7 @@ func (r *Regular) warnOfOtherCluster(list []Info) {
 		return
 	}
 	r.log.Warn("the backups belong to another cluster, whose tokens this manager refuses; if it has lost its data, stop it, "+
-		"empty its data directory, and run `binnacle-manager restore --from BACKUP` before new backups replace the old ones",
+		"empty its data directory, and run `binnacle-manager restore --from BACKUP`",
 		"backup", list[len(list)-1].Path)
 }
 

@@ -1,9 +1,12 @@
 package backup
 
 import (
+	"fmt"
+	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -27,5 +30,26 @@ func TestBackupsOfAnotherClusterWarn(t *testing.T) {
 		if got := strings.Contains(log.String(), old); got != want {
 			t.Errorf("cluster %s: got the log %q; want a warning that names the backup: %v", cluster, &log, want)
 		}
+	}
+}
+
+func TestPruneKeepsTheLastBackupOfALostCluster(t *testing.T) {
+	dir := t.TempDir()
+	for i, cluster := range []string{"c-lost", "c-lost", "c-new", "c-new", "c-new"} {
+		folder := filepath.Join(dir, fmt.Sprintf("2026010%dT000000Z", i+1))
+		if err := os.Mkdir(folder, 0o700); err != nil {
+			t.Fatal(err)
+		}
+		manifest := fmt.Appendf(nil, `{"cluster": %q, "taken": "2026-01-0%dT00:00:00Z"}`, cluster, i+1)
+		if err := os.WriteFile(filepath.Join(folder, fileManifest), manifest, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := Prune(dir, 1); err != nil {
+		t.Fatal(err)
+	}
+	left, err := fs.Glob(os.DirFS(dir), "*")
+	if want := []string{"20260102T000000Z", "20260105T000000Z"}; err != nil || !slices.Equal(left, want) {
+		t.Errorf("got the backups %v, %v; want %v", left, err, want)
 	}
 }

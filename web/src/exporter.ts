@@ -46,5 +46,7 @@ export const TOKEN_VARIABLE: Record<Place, string> = {
   - name: OTLP_TOKEN
     valueFrom: {secretKeyRef: {name: binnacle-otlp, key: token}}
   - name: OTEL_EXPORTER_OTLP_HEADERS
-    value: Authorization=Bearer%20$(OTLP_TOKEN)`,
+    value: Authorization=Bearer%20$(OTLP_TOKEN)
+# so that a stopping pod exports its last counts
+lifecycle: {preStop: {sleep: {seconds: 15}}}`,
 };
