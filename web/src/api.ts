@@ -798,6 +798,12 @@ export interface DurationBucket {
   requests: number;
 }
 
+/** DurationRange is a range of seconds. A bound of zero is none. */
+export interface DurationRange {
+  min?: number;
+  max?: number;
+}
+
 /** Edited answers an edit. */
 export interface Edited {
   number: number;
@@ -1099,6 +1105,10 @@ export interface Incident {
   origins?: IncidentOrigin[];
   /** `requests` counts the requests that were affected. For "no_traffic" it estimates those that did not arrive. */
   requests?: number;
+  /** `estimated` says that `requests` is an estimate, because the count has the affected requests among usual ones. */
+  estimated?: boolean;
+  /** `reported_users` counts the users that the traced requests name, if gateways report them. More can be affected. */
+  reported_users?: number;
   /** `consumer_count` counts the known consumers that were harmed, and `consumers` lists up to five of them, the worst hit first. Readers without the right to see consumers do not get that list. */
   consumer_count?: number;
   /** `consumer_count` counts the known consumers that were harmed, and `consumers` lists up to five of them, the worst hit first. Readers without the right to see consumers do not get that list. */
@@ -1186,6 +1196,10 @@ export interface IncidentDetail {
   origins?: IncidentOrigin[];
   /** `requests` counts the requests that were affected. For "no_traffic" it estimates those that did not arrive. */
   requests?: number;
+  /** `estimated` says that `requests` is an estimate, because the count has the affected requests among usual ones. */
+  estimated?: boolean;
+  /** `reported_users` counts the users that the traced requests name, if gateways report them. More can be affected. */
+  reported_users?: number;
   /** `consumer_count` counts the known consumers that were harmed, and `consumers` lists up to five of them, the worst hit first. Readers without the right to see consumers do not get that list. */
   consumer_count?: number;
   /** `consumer_count` counts the known consumers that were harmed, and `consumers` lists up to five of them, the worst hit first. Readers without the right to see consumers do not get that list. */
@@ -1365,6 +1379,10 @@ export interface KeptRequest {
   group?: string;
   node?: string;
   slow?: boolean;
+  /** `client_is_peer` says that `client` is only the address of a stock KrakenD's connection, which can be that of a load balancer. */
+  client_is_peer?: boolean;
+  /** `consumer_is_reported` says that `consumer` is from a header of the request, which a client may have forged. */
+  consumer_is_reported?: boolean;
   /** `kind` is served, or the kind of `reason`. */
   kind?: string;
   /** `result` is what the client got: client_error for a backend's 4xx, and otherwise `kind`. */
@@ -1381,6 +1399,8 @@ export interface KeptRequest {
   error?: string;
   /** `error` is the text of the error, and `backend` the backend that is to blame. */
   backend?: string;
+  /** `backend_status` is the status of that backend's response, if the client has got another. */
+  backend_status?: number;
 }
 
 /** KeyChange is the body of POST /v1/cluster-key/rotate and POST /v1/cluster-key/end-old. */
@@ -1400,6 +1420,10 @@ export interface Latency {
   p50: number;
   p95: number;
   p99: number;
+  /** A range is set if a stock KrakenD has counted the quantile in so wide a bucket that the figure is only a guess. */
+  p50_range?: DurationRange;
+  p95_range?: DurationRange;
+  p99_range?: DurationRange;
 }
 
 /** LatencySplit divides the mean duration of an endpoint's requests, in seconds. Requests whose client gave up are left out. */
@@ -2003,7 +2027,7 @@ export interface Problem {
 
 /** QueryNotice says that a query may not select what its author meant. */
 export interface QueryNotice {
-  /** `kind` is interpreted, unknown_value or unknown_parameter. */
+  /** `kind` is interpreted, unknown_value, unknown_parameter or traced_only. */
   kind: string;
   /** `parameter` is the name of the parameter, such as not_route. */
   parameter: string;
@@ -2178,6 +2202,33 @@ export interface RequestList {
   /** `warnings` say what the search left out, or why a request may not have been kept. */
   warnings?: string[];
   /** `notices` name the values that were interpreted or are unknown. It is absent only from the answers of older managers. */
+  notices?: QueryNotice[];
+}
+
+/** RequestSummary answers GET /v1/requests/summary. It covers only the requests in the trace store. */
+export interface RequestSummary {
+  /** `since` and `until` are the range that was read. */
+  since: string;
+  /** `since` and `until` are the range that was read. */
+  until: string;
+  /** `partial` says that the range has too many requests, so that only the newest were read. */
+  partial?: boolean;
+  requests: number;
+  /** `latency` has exact quantiles of the requests, and `slowest` is the longest duration in seconds. */
+  latency?: Latency;
+  /** `latency` has exact quantiles of the requests, and `slowest` is the longest duration in seconds. */
+  slowest?: number;
+  /** `clients` lists the busiest of `client_count` addresses. */
+  clients: TracedCaller[] | null;
+  /** `clients` lists the busiest of `client_count` addresses. */
+  client_count: number;
+  /** `consumers` lists the busiest of `consumer_count` names. Only a caller who may see consumers gets any. */
+  consumers: TracedCaller[] | null;
+  /** `consumers` lists the busiest of `consumer_count` names. Only a caller who may see consumers gets any. */
+  consumer_count: number;
+  /** `warnings` and `notices` are as in RequestList. */
+  warnings?: string[];
+  /** `warnings` and `notices` are as in RequestList. */
   notices?: QueryNotice[];
 }
 
@@ -2618,6 +2669,18 @@ export interface TokenList {
   items: Token[];
 }
 
+/** TracedCaller is a client or a consumer with its traced requests. */
+export interface TracedCaller {
+  name: string;
+  /** `unverified` says that some of its requests have `KeptRequest.client_is_peer`, or `KeptRequest.consumer_is_reported`. */
+  unverified?: boolean;
+  requests: number;
+  rejected: number;
+  failed: number;
+  /** `last` is the start of its newest request. */
+  last: string;
+}
+
 /** Traffic is what an endpoint served in a window. */
 export interface Traffic {
   requests: number;
@@ -2660,6 +2723,8 @@ export interface TrafficList {
   since: string;
   /** `since` and `until` are the range that was read. Both have moved back to a multiple of ten seconds, or of the hours or days that are kept of it. */
   until: string;
+  /** `data_since` is set if the range begins before the first stored export of the selected gateways, and is the time of that. */
+  data_since?: string;
   /** `incomplete_since` is the start of the first gap that lacks requests. The counts before it are whole. */
   incomplete_since?: string;
   /** `gaps` lists the first 20 times of the range whose counts are too low or estimated. `more_gaps` counts the others. */

@@ -135,8 +135,16 @@ const COLUMNS: Column<DeployEndpoint>[] = [
   compared("Requests", (t) => t.requests, exact),
   compared("Failed", (t) => t.failed, exact),
   compared("4xx", (t) => t.rejected, exact),
-  compared("Median", (t) => t.latency?.p50, (_, t) => quantile(t.latency, "p50")),
-  compared("p95", (t) => t.latency?.p95, (_, t) => quantile(t.latency, "p95")),
+  compared(
+    "Median",
+    (t) => t.latency?.p50,
+    (_, t) => quantile(t.latency, "p50"),
+  ),
+  compared(
+    "p95",
+    (t) => t.latency?.p95,
+    (_, t) => quantile(t.latency, "p95"),
+  ),
 ];
 
 function Endpoints({ store, d, seen, now }: Props & { seen: DeploySeen }) {
