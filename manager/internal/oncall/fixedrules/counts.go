@@ -71,6 +71,7 @@ func (s source) read(ctx context.Context, m tally.Metrics, edges ...time.Time) (
 		}
 	}
 	if !s.ofCalls {
+		addLoneCalls(steps, calls)
 		alignConverted(steps)
 	}
 	if s.backend != "" && !s.ofCalls {
@@ -79,35 +80,73 @@ func (s source) read(ctx context.Context, m tally.Metrics, edges ...time.Time) (
 	return steps, nil
 }
 
-// alignConverted takes all errors of an endpoint for converted if its 4xx explain them over all steps together. The
+// endpointsOf returns the endpoints that have counts in any step.
+func endpointsOf(steps []traffic) []api.IncidentEndpoint {
+	all := traffic{}
+	for _, t := range steps {
+		maps.Copy(all, t)
+	}
+	return slices.Collect(maps.Keys(all))
+}
+
+// addLoneCalls adds the failed calls of the steps in which their endpoint has no request, as happens in thin traffic.
+func addLoneCalls(steps []traffic, calls []tally.Tally) {
+	endpoints := endpointsOf(steps)
+	for i, t := range steps {
+		byRoute := failedCallsOf(calls[i])
+		for _, e := range endpoints {
+			lone := byRoute[api.IncidentEndpoint{Group: e.Group, Route: e.Route}]
+			if t[e] == nil && lone != nil {
+				t[e] = &counts{calls: lone}
+			}
+		}
+	}
+}
+
+// alignConverted takes the errors of an endpoint for converted if its 4xx explain them over many steps together. The
 // store spreads the calls and the responses of an export separately, so they can differ in each step and at the edges.
 func alignConverted(steps []traffic) {
-	// So many responses can have their calls just outside the range.
+	// So many responses can have their calls just outside the steps.
 	const atEdges = 2
 
-	whole := map[api.IncidentEndpoint]*counts{}
-	for _, t := range steps {
-		for e, c := range t {
-			sum := cmp.Or(whole[e], new(counts))
-			whole[e] = sum
+	for _, e := range endpointsOf(steps) {
+		usual := withoutOtherFailures(steps, e)
+		var sum counts
+		for _, c := range usual {
 			sum.errors += c.errors
 			sum.failures = append(sum.failures, c.failures...)
 			sum.calls = append(sum.calls, c.calls...)
 		}
-	}
-	for e, sum := range whole {
-		failsOtherwise := slices.ContainsFunc(sum.calls, func(c tally.Count) bool { return !isClientStatus(c.Status) })
-		hasOtherReason := slices.ContainsFunc(sum.failures, func(c tally.Count) bool { return c.Reason != reason.BackendStatus })
 		n := converted(sum.failures, sum.calls)
-		if failsOtherwise || hasOtherReason || n == 0 || sum.errors > n+atEdges {
+		if n == 0 || sum.errors > n+atEdges {
 			continue
 		}
-		for _, t := range steps {
-			if c := t[e]; c != nil {
-				c.converted = c.errors
-			}
+		for _, c := range usual {
+			c.converted = c.errors
 		}
 	}
+}
+
+// withoutOtherFailures returns the counts of an endpoint in the steps whose exports have no failures but 4xx.
+func withoutOtherFailures(steps []traffic, e api.IncidentEndpoint) (usual []*counts) {
+	// An export of a minute is spread over this many steps.
+	const exportSteps = int(time.Minute / tally.Step)
+
+	failsOtherwise := func(t traffic) bool { return t[e] != nil && t[e].failsOtherwise() }
+	for i, t := range steps {
+		near := steps[max(0, i-exportSteps):min(len(steps), i+exportSteps+1)]
+		if t[e] != nil && !slices.ContainsFunc(near, failsOtherwise) {
+			usual = append(usual, t[e])
+		}
+	}
+	return usual
+}
+
+// failsOtherwise reports whether a call or a response has failed for another reason than a backend's 4xx.
+func (c *counts) failsOtherwise() bool {
+	hasOtherCall := slices.ContainsFunc(c.calls, func(call tally.Count) bool { return !isClientStatus(call.Status) })
+	hasOtherReason := slices.ContainsFunc(c.failures, func(f tally.Count) bool { return f.Reason != reason.BackendStatus })
+	return hasOtherCall || hasOtherReason
 }
 
 // dropConverted leaves out the converted errors, because the rule of a backend does not count a 4xx.
@@ -120,14 +159,20 @@ func dropConverted(steps []traffic) {
 	}
 }
 
-func (s source) countRequests(requests, calls tally.Tally) traffic {
-	failedCalls := map[api.IncidentEndpoint][]tally.Count{} // by group and route
+// failedCallsOf returns the failed calls by group and route.
+func failedCallsOf(calls tally.Tally) map[api.IncidentEndpoint][]tally.Count {
+	byRoute := map[api.IncidentEndpoint][]tally.Count{}
 	for k, row := range calls.Rows {
 		if k.Status == 0 || k.Status >= http.StatusBadRequest {
 			at := api.IncidentEndpoint{Group: k.Group, Route: k.Route}
-			failedCalls[at] = append(failedCalls[at], tally.Count{Key: k, N: row.Requests()})
+			byRoute[at] = append(byRoute[at], tally.Count{Key: k, N: row.Requests()})
 		}
 	}
+	return byRoute
+}
+
+func (s source) countRequests(requests, calls tally.Tally) traffic {
+	failedCalls := failedCallsOf(calls)
 	all := traffic{}
 	for k, row := range requests.Rows {
 		if s.backend == "" && k.Group != s.group { // A query cannot select the empty group.
