@@ -58,6 +58,18 @@ func TestMessageRegressions(t *testing.T) {
 			3137, teamSetup{replicas: 1, period: 10 * sec, rate: 3, usual: passedOn, warmUp: 1026 * sec},
 			outage{"cart", 249 * sec, 1, []response{notFound}},
 		},
+		"new 404s are first placed at the whole service": {
+			40205, teamSetup{replicas: 1, period: 10 * sec, rate: 3, usual: turnedInto500, warmUp: 843 * sec},
+			outage{"cart", 453 * sec, 1, []response{notFound}},
+		},
+		"the manager restarts just after the clients have left": {
+			40099, teamSetup{replicas: 1, period: 10 * sec, rate: 10, warmUp: 1177 * sec, restart: 256 * sec, downtime: 16 * sec},
+			clientsLeave{249 * sec, refused},
+		},
+		"an outage begins amid few usual 404s": {
+			40082, teamSetup{replicas: 1, period: 30 * sec, rate: 0.2, usual: turnedInto500, warmUp: 770 * sec},
+			outage{"catalog", 163 * sec, 1, []response{unavailable, refused, unavailable}},
+		},
 		"the manager restarts after a crash loop": {
 			3092, teamSetup{replicas: 2, period: 10 * sec, rate: 10, warmUp: 1144 * sec, restart: 368 * sec, downtime: 15 * sec},
 			crashLoop{40 * sec, 11 * sec},

@@ -95,10 +95,12 @@ func (q *question) hasInexactEdge(r tally.Reader, since, until time.Time) bool {
 	})
 }
 
-// hasRecoveredFrom returns question.hasRecovered.
-func (in *incident) hasRecoveredFrom(e *episode) bool {
+// mayHaveTail returns question.mayHaveTail.
+func (in *incident) mayHaveTail(e *episode) bool {
 	isFollowed := slices.ContainsFunc(in.episodes, func(next *episode) bool { return next != e && !next.floor.Before(e.Until) })
-	return !e.lasts() && e.Ending == "" && e.UsualSince.IsZero() && !isFollowed
+	// After a restart, the detector has not seen the last harm, even if no request has followed it.
+	isOver := e.Ending == "" || e.isResumed
+	return !e.lasts() && isOver && e.UsualSince.IsZero() && !isFollowed
 }
 
 // A storedStep has the requests to the endpoints of an episode.

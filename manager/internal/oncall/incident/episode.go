@@ -208,6 +208,22 @@ func (e *episode) cover() {
 	}
 }
 
+// hasNarrowed reports whether the 4xx of a young episode were first placed at a whole group, and now at a part of it.
+// The first few requests cannot tell the new 4xx from those that other endpoints always have.
+func (e *episode) hasNarrowed(now time.Time) bool {
+	// Two more exports of a stock gateway arrive in this time.
+	const young = time.Minute
+
+	if len(e.Scopes) != 1 || len(e.findings) != 1 || e.isResumed || e.past.Requests > 0 {
+		return false
+	}
+	first := e.Scopes[0]
+	latest := &e.findings[0]
+	isSame := first.Symptom == latest.Symptom && first.Symptom.IsClientStatus()
+	hasMoved := first.Place.IsGroup() && !latest.Place.IsGroup()
+	return isSame && hasMoved && len(latest.Endpoints) > 0 && now.Sub(e.detected) <= young
+}
+
 // advance takes over the findings of one tick. It returns the next episode if they have become much wider,
 // or have another origin.
 func (w *Watcher) advance(ctx context.Context, now time.Time, in *incident, e *episode) *episode {
@@ -237,6 +253,10 @@ func (w *Watcher) advance(ctx context.Context, now time.Time, in *incident, e *e
 	}
 	if is.Dwarfs(e.Width) && len(in.episodes) < maxEpisodes {
 		return w.split(ctx, now, e)
+	}
+	if e.hasNarrowed(now) {
+		e.Scopes = nil
+		e.endpoints = nil
 	}
 	e.cover()
 	severity := e.Severity

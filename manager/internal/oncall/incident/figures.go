@@ -55,8 +55,8 @@ type question struct {
 	// share, lookAlike, isMixed and isResumed are those of the episode.
 	share, lookAlike   float64
 	isMixed, isResumed bool
-	// hasRecovered says that the episode has ended because its harm did, and that none has followed it.
-	hasRecovered bool
+	// mayHaveTail says that the episode has ended with the last harm that the detector saw, and that none has followed it.
+	mayHaveTail bool
 }
 
 // figures answer a question.
@@ -92,7 +92,7 @@ func (in *incident) questions() (list []question) {
 		list = append(list, question{
 			of: e, scopes: e.Scopes, endpoints: e.endpoints, flooder: e.Flooder,
 			floor: e.floor, since: harm.Latest(e.Since, e.floor), until: e.Until,
-			hasRecovered: in.hasRecoveredFrom(e), share: e.Size.Share, lookAlike: e.lookAlike, isMixed: e.IsMixed || e.isDerivedOutage(), isResumed: e.isResumed,
+			mayHaveTail: in.mayHaveTail(e), share: e.Size.Share, lookAlike: e.lookAlike, isMixed: e.IsMixed || e.isDerivedOutage(), isResumed: e.isResumed,
 		})
 	}
 	relate(list)
@@ -188,7 +188,7 @@ func (w *Watcher) answer(ctx context.Context, q question, now time.Time) (got fi
 		return got, err
 	}
 	mayEndLater := q.isResumed || w.lastLate.Load() > q.until.UnixNano()
-	if q.hasRecovered && mayEndLater {
+	if q.mayHaveTail && mayEndLater {
 		if got.ended, err = q.laterEnd(ctx, w.reader()); err != nil {
 			return got, err
 		}
