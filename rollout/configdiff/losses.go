@@ -24,16 +24,16 @@ const service = "service"
 func limitsIn(extra config.ExtraConfig) map[string]bool {
 	found := map[string]bool{}
 	for key, value := range extra {
-		name := blocks.Find(key).Name
+		block := blocks.Find(key)
 		settings, _ := value.(map[string]any)
 		switch {
 		case krakendfile.MeansOff(value):
-		case name == "governance/quota":
+		case block.ChargesQuota:
 			found["quota"] = true
-		case name == "qos/ratelimit/tiered":
+		case block.LimitsTiers:
 			found["rate limit"] = true
 			found["rate limit for each client"] = true
-		case strings.HasPrefix(name, "qos/ratelimit/"):
+		case strings.HasPrefix(block.Name, "qos/ratelimit/"):
 			found["rate limit"] = found["rate limit"] || !krakendfile.MeansOff(settings["max_rate"])
 			found["rate limit for each client"] = found["rate limit for each client"] || !krakendfile.MeansOff(settings["client_max_rate"])
 		}

@@ -34,6 +34,9 @@ type Block struct {
 	// ServesFiles is set if it serves a folder, and ForBrowsers if it says which origins are allowed.
 	ServesFiles bool `json:"serves_files,omitempty"`
 	ForBrowsers bool `json:"for_browsers,omitempty"`
+	// ChargesQuota is set if it charges a quota, and LimitsTiers if it has rate limits by tier.
+	ChargesQuota bool `json:"charges_quota,omitempty"`
+	LimitsTiers  bool `json:"limits_tiers,omitempty"`
 	// Restricts is set if the block decides who may call. Its Neutral keys have no part in that.
 	Restricts bool     `json:"restricts,omitempty"`
 	Neutral   []string `json:"neutral,omitempty"`

@@ -22,6 +22,8 @@ func Blocks() []byte {
 		b := blocks.Block{Name: n.Name, Aliases: n.Names()[1:], Secrets: n.Secrets, Restricts: n.Is(module.Restricts)}
 		b.Guards, b.AtBackend = n.Is(module.Guards), n.Levels&module.AtBackend != 0
 		b.ServesFiles, b.ForBrowsers = n.Is(module.ServesFiles), n.Is(module.ForBrowsers)
+		b.ChargesQuota = n.Is(module.ChargesQuota)
+		b.LimitsTiers = n.Is(module.LimitsTiers)
 		if n.Auth != nil {
 			b.Credential, b.Reasons, b.Neutral = n.Auth.Credential, n.Auth.Reasons, n.Auth.Neutral
 		}

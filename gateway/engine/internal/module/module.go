@@ -215,6 +215,10 @@ const (
 	ForBrowsers
 	// ServesFiles marks a block that serves the folder in its key path.
 	ServesFiles
+	// ChargesQuota marks a block that charges a quota.
+	ChargesQuota
+	// LimitsTiers marks a block that has the rate limits of each tier of clients.
+	LimitsTiers
 	// Exclusive marks a check that no edition of KrakenD has. Neither it nor a key in it is ever ignored.
 	Exclusive
 	// WritesBodies marks a block of a backend that makes the body of each call, with its type and length.

@@ -38,7 +38,7 @@ func (w *Watcher) Feature() feature.Feature {
 		Handler: feature.OK(w.getPresence),
 	}, {
 		Pattern: "GET /v1/deploys/history", Role: access.Viewer,
-		ID: "getUseHistory", Tag: "events", Summary: "Get the use of a group's endpoints in the last 30 days, to check a file against it", Command: "deploys check",
+		ID: "getUseHistory", Tag: "events", Summary: "Get the use of a group's endpoints in the last 30 days, to check a file against it", Command: "deploys check FILE",
 		Params: []spec.Param{groupParam},
 		Handler: feature.OK(func(r *http.Request) (api.UseHistory, error) {
 			return w.History(r.Context(), binnacle.Group(r.URL.Query().Get("group")))

@@ -37,7 +37,7 @@ var Module = module.Module{
 		Name: nsQuota, Levels: module.AtService | module.AtEndpoint | module.AtBackend, Enterprise: true, Shape: quotaShape{}, Preview: module.Stateful,
 		Note:  "[charges a quota](quotas.md). Health checks and requests that the gateway rejects are free",
 		Check: checkAddresses, Stateless: matchTiers, Own: []module.Key{{Name: keyPrefix, Help: "Counts IPv6 addresses by a prefix of this length, in a tier with the strategy ip.", In: []string{"tiers"}}},
-		Traits: module.Guards, FastIf: func(block any) bool { return !weighsBody(block) },
+		Traits: module.Guards | module.ChargesQuota, FastIf: func(block any) bool { return !weighsBody(block) },
 		StreamObstacle: func(block any) string { return map[bool]string{true: "weight_key"}[weighsBody(block)] },
 		Help: map[string]string{
 			"quota_name":              "The name of a quota in governance/processors.",

@@ -71,7 +71,7 @@ var Module = module.Module{
 	}, {
 		Name: nsTiered, Levels: module.AtService | module.AtEndpoint, Enterprise: true, Shape: tieredShape[routerLimitShape, redisLimitShape]{}, Exact: true,
 		Note:    "[limits for each tier](quotas.md#rate-limits-by-tier). A request that matches no tier has none",
-		Preview: module.Stateful, Traits: module.Fast, Check: tieredPitfalls,
+		Preview: module.Stateful, Traits: module.Fast | module.LimitsTiers, Check: tieredPitfalls,
 		Help: map[string]string{
 			"tier_key": "The header that holds the tier. Fill it by propagate_claims or propagate_role.",
 			"tiers":    "The first tier that matches applies its ratelimit and ratelimit_redis.",
