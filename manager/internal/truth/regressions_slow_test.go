@@ -5,6 +5,8 @@ package truth
 import (
 	"testing"
 	"time"
+
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // regressions are scenarios that once had a wrong count. They do not depend on the table of troubles.
@@ -383,8 +385,11 @@ type toldAs string
 
 func (words toldAs) addTo(s *scenario) { s.told = string(words) }
 
+// TestRegressions plays every third regression, and all of them in a bulk run.
 func TestRegressions(t *testing.T) {
-	for _, r := range regressions {
+	stride := testkit.Bulk(1, 3)
+	for i := 0; i < len(regressions); i += stride {
+		r := regressions[i]
 		t.Run(r.name, newScenario(r.seed, r.troubles...).test)
 	}
 }
