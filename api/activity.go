@@ -90,4 +90,6 @@ type Overview struct {
 	Backends []Backend `json:"backends"`
 	// Recent is the newest step of the charts, per Step seconds.
 	Recent *Activity `json:"recent"`
+	// News is that of the Headline, for the same moment as the health of Cluster.
+	News []Phrase `json:"news,omitempty"`
 }

@@ -226,15 +226,7 @@ func total(a *api.Activity) string {
 }
 
 // duration prints seconds with three significant digits.
-func duration(s float64) string {
-	switch {
-	case s < 1e-3:
-		return words.Number(s*1e6, 3) + " µs"
-	case s < 1:
-		return words.Number(s*1e3, 3) + " ms"
-	}
-	return words.Number(s, 3) + " s"
-}
+func duration(s float64) string { return words.Seconds(s) }
 
 // clock prints a moment as the page does: the time of day, and the day once that is
 // not today.

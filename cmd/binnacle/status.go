@@ -11,6 +11,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
 func newStatus(conn *connection) *cobra.Command {
@@ -25,11 +26,11 @@ func newStatus(conn *connection) *cobra.Command {
 					return err
 				}
 				return conn.print(cmd.OutOrStdout(), cl, func(w io.Writer) {
-					printHarm(w, cl.Health)
-					printSummary(w, cl.Health, unlistedAlerts(ctx, c, cl.Health))
+					health := printHeadline(ctx, w, c, cl.Health)
+					printSummary(w, health, unlistedAlerts(ctx, c, cl.Health))
 					printAttention(w, cl.Health)
 					printf(w, "cluster\t%s\tmanager %s, up %s, commit %s\n", cl.ID, cl.Version, since(cl.Started), firstOf(cl.Commit, "unknown"))
-					printf(w, "nodes\t%s\t%d unmanaged\n", states(cl.Nodes), cl.Unmanaged)
+					printGateways(w, &cl)
 					if s := cl.Senders; s != nil && (*s != api.SenderCounts{} || cl.License.SeatsUsed == 0) {
 						printf(w, "senders\t%s\tbesides nodes; see `binnacle senders`\n", senderKinds(*s))
 					}
@@ -47,6 +48,46 @@ func newStatus(conn *connection) *cobra.Command {
 			})
 		},
 	})
+}
+
+// printHeadline prints the sentences about each service, and the incidents that last. It returns h with the
+// summary that is left to print. An older manager has no headline, and its summary stays whole.
+func printHeadline(ctx context.Context, w io.Writer, c *api.Client, h *api.Health) *api.Health {
+	const most = 10
+
+	headline, err := c.Headline(ctx)
+	if err != nil || len(headline.Services) == 0 || h == nil {
+		printHarm(w, h)
+		return h
+	}
+	for _, s := range headline.Services[:min(len(headline.Services), most)] {
+		printf(w, "%s\n%s\n", sentenceOf(s.Traffic), sentenceOf(s.Gateways))
+	}
+	if more := len(headline.Services) - most; more > 0 {
+		printf(w, "`binnacle traffic --by group` lists %s.\n", words.Count(more, "more service"))
+	}
+	printf(w, "\n")
+	printHarm(w, h)
+	rest := *h
+	rest.Summary = headline.News
+	return &rest
+}
+
+func sentenceOf(phrases []api.Phrase) string {
+	return strings.TrimSpace((&api.Health{Summary: phrases}).Sentence(clock))
+}
+
+// printGateways counts the gateways. It speaks of nodes only if there are any, or no gateway at all.
+func printGateways(w io.Writer, cl *api.Cluster) {
+	managed := 0
+	for _, n := range cl.Nodes {
+		managed += n
+	}
+	if managed == 0 && cl.Unmanaged > 0 {
+		printf(w, "gateways\t%d unmanaged\tsee `binnacle nodes`\n", cl.Unmanaged)
+		return
+	}
+	printf(w, "nodes\t%s\t%d unmanaged\n", states(cl.Nodes), cl.Unmanaged)
 }
 
 // unlistedAlerts returns the critical alerts that are not silenced, if h has nothing critical. The summary
@@ -68,7 +109,7 @@ func isHeld(a api.Alert, h *api.Health) bool {
 	return alerting.IncidentOf(a) != "" && !lasts
 }
 
-// printSummary prints the manager's sentence, which scripts expect first, and the alerts that it leaves out.
+// printSummary prints the manager's sentence, and the alerts that it leaves out.
 func printSummary(w io.Writer, h *api.Health, unlisted []api.Alert) {
 	open := slices.DeleteFunc(slices.Clone(unlisted), func(a api.Alert) bool { return isHeld(a, h) })
 	sentence := h.Sentence(clock)
@@ -81,6 +122,7 @@ func printSummary(w io.Writer, h *api.Health, unlisted []api.Alert) {
 	case held > 1:
 		sentence += fmt.Sprintf(" %d critical incidents have ended; their alerts are held for ten minutes in case they return.", held)
 	}
+	sentence = strings.TrimSpace(sentence)
 	if len(open) == 0 {
 		if sentence != "" {
 			printf(w, "%s\n\n", sentence)
@@ -91,7 +133,7 @@ func printSummary(w io.Writer, h *api.Health, unlisted []api.Alert) {
 	if len(open) > 1 {
 		count = fmt.Sprintf("%d critical alerts are", len(open))
 	}
-	printf(w, "%s %s open.\n", sentence, count)
+	printf(w, "%s\n", strings.TrimSpace(sentence+" "+count+" open."))
 	const most = 3
 	for _, a := range open[:min(len(open), most)] {
 		printf(w, "  For %s: %s\n", since(a.Since), a.Summary())

@@ -4,6 +4,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/report/words"
@@ -15,7 +16,27 @@ const named = 2
 // Summary says in a sentence or two how many nodes serve, what fails and since when.
 // If clients are harmed, that comes first. It holds no number that moves while the fleet is calm.
 func Summary(s *Seen, troubles []api.Trouble) []api.Phrase {
-	nodes, news := nodesAndNews(s, troubles)
+	return summarize(s, troubles, &subject{lead: serving(s), noun: "Node", several: " are"})
+}
+
+// News is Summary without its count of the nodes, for those who show it after the sentences of Services.
+func News(s *Seen, troubles []api.Trouble) []api.Phrase {
+	about := &subject{noun: "Gateway", several: " gateways are"}
+	if len(s.Nodes) == 0 {
+		about.lead = serving(s)
+	}
+	return summarize(s, troubles, about)
+}
+
+// A subject says how a summary speaks of the gateways.
+type subject struct {
+	lead    []api.Phrase // the sentence that counts them, if any
+	noun    string       // stands before the name of one
+	several string       // follows the number of those that do not respond
+}
+
+func summarize(s *Seen, troubles []api.Trouble, about *subject) []api.Phrase {
+	nodes, news := nodesAndNews(s, troubles, about)
 	phrases := slices.Concat(nodes, news)
 	if len(news) > 1 && slices.ContainsFunc(s.Incidents, func(in api.Incident) bool { return needsAttention(&in) }) {
 		phrases = slices.Concat(news, []api.Phrase{{Text: " "}}, nodes)
@@ -33,9 +54,9 @@ func Summary(s *Seen, troubles []api.Trouble) []api.Phrase {
 }
 
 // nodesAndNews returns the sentences about the nodes, and those about all else, which begin with a space.
-func nodesAndNews(s *Seen, troubles []api.Trouble) (nodes, phrases []api.Phrase) {
+func nodesAndNews(s *Seen, troubles []api.Trouble, about *subject) (nodes, phrases []api.Phrase) {
 	unseen := append(uncounted(s), lateCounts(troubles)...)
-	nodes = serving(s)
+	nodes = about.lead
 	var rest, gone []api.Trouble
 	for _, t := range troubles {
 		switch {
@@ -54,7 +75,7 @@ func nodesAndNews(s *Seen, troubles []api.Trouble) (nodes, phrases []api.Phrase)
 		return nodes, append(underWayPhrases(troubles), api.Phrase{Text: " Nothing needs attention."})
 	}
 	if len(gone) > 1 { // many nodes in trouble are one piece of news
-		nodes = append(nodes, api.Phrase{Text: " " + words.Exact(len(gone)) + " are not responding"})
+		nodes = append(nodes, api.Phrase{Text: " " + words.Exact(len(gone)) + about.several + " not responding"})
 		if first := gone[0].Since; !first.IsZero() { // the oldest comes first
 			nodes = append(nodes, api.Phrase{Text: ", the first since "}, api.Phrase{Time: first})
 		}
@@ -64,7 +85,7 @@ func nodesAndNews(s *Seen, troubles []api.Trouble) (nodes, phrases []api.Phrase)
 	shown := rest[:min(named, len(rest))]
 	for i, t := range shown {
 		if t.Incident == nil {
-			phrases = append(phrases, nameTrouble(&t)...)
+			phrases = append(phrases, nameTrouble(&t, about.noun)...)
 			continue
 		}
 		phrases = append(append(phrases, api.Phrase{Text: " "}), t.Incident.Summary...)
@@ -85,11 +106,15 @@ func nodesAndNews(s *Seen, troubles []api.Trouble) (nodes, phrases []api.Phrase)
 // lateCounts names a delay of counts that is no warning yet. The summary cannot claim health meanwhile.
 func lateCounts(troubles []api.Trouble) []api.Phrase {
 	for _, t := range troubles {
-		if t.Severity == api.Info && strings.HasPrefix(t.Key, "counts/") && strings.HasSuffix(t.Key, "/late") {
-			return nameTrouble(&t)
+		if t.Severity == api.Info && isLateCounts(&t) {
+			return nameTrouble(&t, "")
 		}
 	}
 	return nil
+}
+
+func isLateCounts(t *api.Trouble) bool {
+	return strings.HasPrefix(t.Key, "counts/") && strings.HasSuffix(t.Key, "/late")
 }
 
 // underWayPhrases names the rollouts that go as ordered.
@@ -119,14 +144,14 @@ func without(all, some []api.Trouble) (rest []api.Trouble) {
 }
 
 // nameTrouble is one trouble as a sentence. What a node's state is due to stands in
-// the list.
-func nameTrouble(t *api.Trouble) []api.Phrase {
+// the list. noun stands before the name of a node.
+func nameTrouble(t *api.Trouble, noun string) []api.Phrase {
 	kind, text := " ", t.Text
 	switch {
 	case strings.HasPrefix(t.Key, remoteKey):
 		text, _, _ = strings.Cut(text, ": ")
 	case strings.HasPrefix(t.Key, nodeKey):
-		kind = " Node "
+		kind = " " + noun + " "
 		if slices.Contains([]string{"state", api.CondExempt, api.CondStranded, api.CondRevocationsUnsaved, api.CondStateUnsaved, api.CondNotPolling}, path.Base(t.Key)) {
 			text, _, _ = strings.Cut(text, ": ")
 		}
@@ -142,32 +167,42 @@ func nameTrouble(t *api.Trouble) []api.Phrase {
 	return append(phrases, api.Phrase{Text: "."})
 }
 
-// serving says how many nodes serve, of those that should. Drained ones are asked not
-// to, and are counted apart.
-func serving(s *Seen) []api.Phrase {
-	var want, serve, drained, unmanaged int
-	for i := range s.Nodes {
-		n := &s.Nodes[i]
+// servingCount divides gateways by what they do. Drained ones are asked not to serve, and are counted apart.
+type servingCount struct {
+	expected, serving, drained int // managed nodes
+	unmanaged                  int // those that report
+}
+
+func countServing(nodes []api.Node, now time.Time) (count servingCount) {
+	for i := range nodes {
+		n := &nodes[i]
 		leaseless := n.State == api.Left && condition(n, api.CondLeaseEnded) != nil
 		switch {
 		case !n.Managed && n.State != api.Alive: // it has a line of its own
 		case !n.Managed:
-			unmanaged++
+			count.unmanaged++
 		case n.State == api.Left && !leaseless: // by its own will
 		case condition(n, api.CondNotPolling) != nil:
-			want++
-			serve++
+			count.expected++
+			count.serving++
 		case condition(n, api.CondNotReady) != nil:
-			want++
+			count.expected++
 		case condition(n, api.CondDraining) != nil:
-			drained++
+			count.drained++
 		default:
-			want++
-			if n.State == api.Alive || n.State == api.Suspect || leaseless && s.Now.Sub(n.LastPoll) < heard {
-				serve++
+			count.expected++
+			if n.State == api.Alive || n.State == api.Suspect || leaseless && now.Sub(n.LastPoll) < heard {
+				count.serving++
 			}
 		}
 	}
+	return count
+}
+
+// serving says how many nodes serve, of those that should.
+func serving(s *Seen) []api.Phrase {
+	count := countServing(s.Nodes, s.Now)
+	want, serve, drained, unmanaged := count.expected, count.serving, count.drained, count.unmanaged
 	apart := ""
 	if drained == 1 {
 		apart = ", 1 is drained"

@@ -43,14 +43,18 @@ func (a *API) addCore() {
 	group := managers.API{Group: a.Group, Registry: a.Registry, Name: a.Name}
 	firing := alerts.API{Firing: a.Firing, Notifier: a.Notifier, Silences: a.Silences}
 	incidents := incident.API{Incidents: a.Incidents, History: a.History, Marked: a.Silences.Marked}
-	a.overview = overview.API{
-		View: view, Events: a.Events, Group: a.Group, Cluster: a.Cluster, Name: a.Name, Started: a.Started, Stopping: a.stopping,
-		Addresses: a.Addresses, Managers: group.Status, CutOffSince: a.cutOffSince, Alerts: firing.Current, Incidents: incidents.Current,
-		Troubles: a.troubles, Remotes: a.Remotes, Limits: a.Limits, Grafana: a.Grafana, Notice: a.Notice,
-	}
 	a.catalog = &filters.Catalog{
 		Metrics: a.Telemetry, Configs: a.Rollout, Consumers: a.Consumers, Keys: a.Credentials,
 		Nodes: func() []api.Node { return view.All(time.Now(), feature.ShortWindow) },
+	}
+	counts := traffic.API{
+		Reader:  traffic.Reader{Metrics: a.Telemetry, Recent: new(tally.Recent), Settled: new(tally.Settled), Unreplicated: a.Replication.MissingCounts, NodeName: a.nodeName},
+		Catalog: a.catalog, Services: view.Services, ServiceAt: a.Senders.ServiceAt, Fleet: a.Senders.Fleet,
+	}
+	a.overview = overview.API{
+		View: view, Events: a.Events, Group: a.Group, Cluster: a.Cluster, Name: a.Name, Started: a.Started, Stopping: a.stopping,
+		Addresses: a.Addresses, Managers: group.Status, CutOffSince: a.cutOffSince, Alerts: firing.Current, Incidents: incidents.Current,
+		Troubles: a.troubles, Remotes: a.Remotes, Limits: a.Limits, Grafana: a.Grafana, Notice: a.Notice, LastMinute: counts.LastMinute,
 	}
 	a.Add(
 		status.API{Name: a.Name, Flags: a.Flags, Ready: a.Ready, Abandoned: a.Abandoned, WriteMetrics: a.WriteMetrics}.Feature(),
@@ -61,7 +65,7 @@ func (a *API) addCore() {
 		discovery.API{Registry: a.Registry, Rollout: a.Rollout}.Feature(),
 		license.API{Keeper: a.Keeper, Nodes: view, Traffic: a.Telemetry}.Feature(),
 		live.API{Activity: a.Activity, ServiceAt: a.Senders.ServiceAt}.Feature(),
-		traffic.API{Reader: traffic.Reader{Metrics: a.Telemetry, Recent: new(tally.Recent), Settled: new(tally.Settled), Unreplicated: a.Replication.MissingCounts, NodeName: a.nodeName}, Catalog: a.catalog, Services: view.Services, ServiceAt: a.Senders.ServiceAt, Fleet: a.Senders.Fleet}.Feature(),
+		counts.Feature(),
 		requests.API{TraceStore: a.TraceStore, Declarations: a.Senders.Groups, Catalog: a.catalog, Fleet: a.Senders.Fleet, UserHeader: a.UserHeader, Retention: a.TraceRetention}.Feature(),
 		datasources.API{Metrics: a.Metrics, TraceAPI: a.TraceAPI, TraceStore: a.TraceStore, Replication: a.Replication, HasLeftEmptyGroup: a.Senders.HasLeftEmptyGroup, Log: a.Log}.Feature(),
 		revisions.API{Rollout: a.Rollout, Registry: a.Registry, Activity: a.Activity}.Feature(),

@@ -1033,6 +1033,16 @@ export interface GroupShares {
   unreachable?: string[];
 }
 
+/** Headline says how the API is doing now. The overview and `binnacle status` begin with it. */
+export interface Headline {
+  /** `services` has one entry for each group that has gateways, the worst first. */
+  services: ServiceHeadline[] | null;
+  /** `news` is what the summary of Health says, without its count of the nodes. */
+  news: Phrase[] | null;
+  /** `last_minute` is the traffic of all services. It is missing if it could not be read. */
+  last_minute?: LastMinute;
+}
+
 /** Health says in words how the cluster is. The web UI and `binnacle status` both show it. */
 export interface Health {
   /** `summary` is what a person reads first: how many nodes serve, what fails and since when. Its phrases follow each other without anything between. */
@@ -1413,6 +1423,14 @@ export interface KeyChange {
 export interface KeyProgress {
   moved: number;
   not_moved: NotMoved[] | null;
+}
+
+/** LastMinute is the traffic of the newest minute that the gateways have reported. */
+export interface LastMinute {
+  until: string;
+  /** `partial` is set if the counts do not cover the whole minute, so that the rate is too low. */
+  partial?: boolean;
+  traffic: TrafficRow;
 }
 
 /** Latency holds quantiles in seconds. */
@@ -1853,6 +1871,8 @@ export interface Overview {
   backends: Backend[] | null;
   /** `recent` is the newest step of the charts, per Step seconds. */
   recent: Activity | null;
+  /** `news` is that of the Headline, for the same moment as the health of `cluster`. */
+  news?: Phrase[];
 }
 
 /** PeriodBudget is the budget of an objective for a range, such as a month. */
@@ -2467,6 +2487,17 @@ export interface SenderList {
   truncated?: boolean;
   declarations: Declaration[] | null;
   receiver: OTLPReceiver;
+}
+
+/** ServiceHeadline has two sentences about one service. */
+export interface ServiceHeadline {
+  group: string;
+  /** `severity` is that of the worst trouble of the service. It is empty if nothing needs attention. */
+  severity?: Severity;
+  /** `traffic` gives the health, the rate and the latency of the last minute. */
+  traffic: Phrase[] | null;
+  /** `gateways` gives the gateways, their version, the last deploy and where alerts go. */
+  gateways: Phrase[] | null;
 }
 
 /** ServicePart is a version of a service, an instance, or both. */

@@ -101,8 +101,12 @@ func (a API) overview() api.Overview {
 		at = now
 	}
 	c := a.cluster(nodes)
-	c.Health = a.health(context.Background(), c, nodes)
-	return api.Overview{Time: at, Cluster: c, Nodes: nodes, Backends: backends, Recent: recent}
+	var news []api.Phrase
+	if seen := a.seen(context.Background(), c, nodes); seen != nil {
+		c.Health = health.Of(seen)
+		news = health.News(seen, c.Health.Attention)
+	}
+	return api.Overview{Time: at, Cluster: c, Nodes: nodes, Backends: backends, Recent: recent, News: news}
 }
 
 // failingOnly leaves the cells with errors: the whole matrix of a large fleet is

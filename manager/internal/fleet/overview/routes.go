@@ -40,6 +40,7 @@ type API struct {
 	Troubles    func([]api.Node) []api.Trouble // of all features
 	Remotes     func() []api.Remote            // may be nil
 	Limits      func() []api.Trouble           // may be nil
+	LastMinute  func(context.Context, api.ActivityBy) (api.TrafficList, error)
 
 	hub *hub
 }
@@ -51,6 +52,10 @@ func (a API) Feature() feature.Feature {
 		Pattern: "GET /v1/cluster", Role: access.Viewer,
 		ID: "getCluster", Tag: "cluster", Summary: "Get the state of the cluster and what needs attention", Command: "status",
 		Handler: feature.OK(a.getCluster),
+	}, {
+		Pattern: "GET /v1/headline", Role: access.Viewer,
+		ID: "getHeadline", Tag: "cluster", Summary: "Get two sentences about each service, and the traffic of the last minute", Command: "status",
+		Handler: feature.OK(a.getHeadline),
 	}, {
 		Pattern: "GET /v1/overview", Role: access.Viewer,
 		ID: "getOverview", Tag: "traffic", Summary: "Get the latest overview of the stream", Command: spec.NoCommand,

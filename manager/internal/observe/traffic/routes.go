@@ -112,7 +112,7 @@ func search[T any](a API, r *http.Request, params []spec.Param, read func(Reader
 	if err != nil {
 		return result, nil, err
 	}
-	reader := a.Reader
+	reader := a.callersReader()
 	if p := feature.Caller(r.Context()); !feature.SeesConsumers(p) {
 		var foreign binnacle.Group
 		for _, g := range typed.Group.Only {
@@ -127,11 +127,6 @@ func search[T any](a API, r *http.Request, params []spec.Param, read func(Reader
 			return result, nil, feature.ConsumersForbidden(p, foreign)
 		}
 	}
-	reader.services = a.Services()
-	reader.forCaller = true
-	if a.Fleet != nil {
-		reader.fleet = a.Fleet()
-	}
 	result, err = feature.Search(r, func(ctx context.Context) (T, error) {
 		q.Filters, notices = a.Catalog.Resolve(ctx, typed, q.Since, q.Until)
 		notices = reader.withTracedNotices(notices, q)
@@ -141,6 +136,23 @@ func search[T any](a API, r *http.Request, params []spec.Param, read func(Reader
 		err = feature.SearchProblem(err, ErrQuery)
 	}
 	return result, notices, err
+}
+
+// callersReader returns a Reader that aligns ranges as the API does.
+func (a API) callersReader() Reader {
+	reader := a.Reader
+	reader.services = a.Services()
+	reader.forCaller = true
+	if a.Fleet != nil {
+		reader.fleet = a.Fleet()
+	}
+	return reader
+}
+
+// LastMinute returns what GET /v1/traffic?since=1m answers for one grouping.
+func (a API) LastMinute(ctx context.Context, by api.ActivityBy) (api.TrafficList, error) {
+	q := api.TrafficQuery{By: by, Since: time.Now().Add(-time.Minute), Last: time.Minute, Brief: true}
+	return a.callersReader().Read(ctx, q)
 }
 
 func (a API) getTraffic(r *http.Request) (api.TrafficList, error) {

@@ -1,0 +1,126 @@
+package health
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/alerting"
+	"github.com/binnacle-project/binnacle/api"
+)
+
+// Services says in two sentences how each service is doing, the worst first. A service is a group that has gateways.
+// lastMinute is the traffic by group, or nil if it could not be read. deploys are the events of deploys, the newest last.
+func Services(s *Seen, troubles []api.Trouble, lastMinute *api.TrafficList, deploys []api.Event) []api.ServiceHeadline {
+	gateways := map[binnacle.Group][]api.Node{}
+	for _, n := range s.Nodes {
+		gateways[n.Group] = append(gateways[n.Group], n)
+	}
+	list := []api.ServiceHeadline{}
+	for _, group := range slices.Sorted(maps.Keys(gateways)) {
+		one := service{seen: s, group: group, gateways: gateways[group], isOnly: len(gateways) == 1}
+		one.addTroubles(troubles)
+		if one.isRetired() {
+			continue
+		}
+		list = append(list, api.ServiceHeadline{
+			Group:    group,
+			Severity: one.worst.Severity,
+			Traffic:  one.trafficSentence(lastMinute),
+			Gateways: one.gatewaysSentence(deploys),
+		})
+	}
+	slices.SortStableFunc(list, func(a, b api.ServiceHeadline) int {
+		return cmp.Compare(weights[b.Severity], weights[a.Severity])
+	})
+	return list
+}
+
+// weights orders the severities that need attention.
+var weights = map[api.Severity]int{api.Warning: 1, api.Critical: 2}
+
+// A service is one group as the headline sees it.
+type service struct {
+	seen     *Seen
+	group    binnacle.Group
+	gateways []api.Node
+	isOnly   bool // no other group has gateways
+
+	worst  api.Trouble // zero if nothing needs attention
+	isLate bool        // its counts lag behind
+}
+
+// addTroubles notes the worst of the troubles that concern the service.
+func (s *service) addTroubles(troubles []api.Trouble) {
+	add := func(t api.Trouble) {
+		if weights[t.Severity] > weights[s.worst.Severity] {
+			s.worst = t
+		}
+	}
+	// An incident comes before other troubles of its severity. One that a failed rollout stands for has no line.
+	for i := range s.seen.Incidents {
+		in := &s.seen.Incidents[i]
+		if needsAttention(in) && (len(in.Groups) == 0 || slices.Contains(in.Groups, s.group)) {
+			add(api.Trouble{Severity: in.Severity, Link: in.Link, Incident: in})
+		}
+	}
+	for _, t := range troubles {
+		switch {
+		case t.Incident != nil, !s.isConcernedBy(&t):
+		case isLateCounts(&t):
+			s.isLate = true
+		case !s.hasRecoveredFrom(t.Key):
+			add(t)
+		}
+	}
+}
+
+// isConcernedBy reports whether a trouble is about the service. The empty group is that of the first
+// unmanaged service, but troubles of the manager have it too.
+func (s *service) isConcernedBy(t *api.Trouble) bool {
+	for _, a := range s.seen.Alerts.Firing {
+		if alerting.Key(a) != t.Key {
+			continue
+		}
+		if group := a.Labels[binnacle.LabelGroup]; group != "" {
+			return group == string(s.group)
+		}
+		return a.Redundant && (s.group == "" || s.isOnly) // The fixed rules are about traffic.
+	}
+	isAboutGateways := strings.HasPrefix(t.Key, "deploys/") || isLateCounts(t)
+	return t.Group == s.group && (s.group != "" || isAboutGateways)
+}
+
+// hasRecoveredFrom reports whether the rollout with this key has been rolled back. Its line stays for a day,
+// but says nothing about the traffic any more.
+func (s *service) hasRecoveredFrom(key string) bool {
+	return slices.ContainsFunc(s.seen.Rollouts, func(r api.Rollout) bool {
+		return rolloutKey+r.ID == key && r.State == api.RolloutFailed
+	})
+}
+
+// isRetired reports whether all gateways have gone, and nobody misses them.
+func (s *service) isRetired() bool {
+	count := countServing(s.gateways, s.seen.Now)
+	return count == servingCount{} && s.worst.Severity == "" && !s.isOnly
+}
+
+func (s *service) name() string {
+	for _, n := range s.gateways {
+		if n.Service != "" {
+			return n.Service
+		}
+	}
+	hasNoName := s.group == "" || s.group == binnacle.DefaultGroup
+	switch {
+	case hasNoName && s.isOnly:
+		return "The API"
+	case s.group == "":
+		return "The unnamed service"
+	case hasNoName:
+		return "The default group"
+	}
+	return string(s.group)
+}

@@ -1,0 +1,106 @@
+package health
+
+import (
+	"net/url"
+	"slices"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/report/results"
+	"github.com/binnacle-project/binnacle/internal/report/words"
+)
+
+// healthyShare is the share of failed requests from which a service is not called healthy, also if no incident is open.
+const healthyShare = 0.01
+
+// trafficSentence gives the health, the rate and the latency: "shop is healthy: 14 requests a second, none failed, p95 51 ms."
+func (s *service) trafficSentence(lastMinute *api.TrafficList) []api.Phrase {
+	var row api.TrafficRow
+	if lastMinute != nil {
+		if i := slices.IndexFunc(lastMinute.Rows, func(r api.TrafficRow) bool { return r.Group == s.group }); i >= 0 {
+			row = lastMinute.Rows[i]
+		}
+	}
+	count := countServing(s.gateways, s.seen.Now)
+	isSilent := count.serving+count.unmanaged+count.drained == 0
+	failed := results.Count(row.Reasons, reason.Failed)
+
+	phrases := []api.Phrase{{Text: s.name(), Link: s.trafficLink()}, {Text: " "}}
+	// unknown ends a sentence that has no figures. alone is its predicate if nothing needs attention.
+	unknown := func(alone, afterTrouble string) []api.Phrase {
+		if s.worst.Severity == "" {
+			return append(phrases, api.Phrase{Text: alone + "."})
+		}
+		return append(phrases, s.trouble(), api.Phrase{Text: ": " + afterTrouble + "."})
+	}
+	switch {
+	case isSilent:
+		return unknown("is not reporting, so its traffic is unknown", "no gateway reports its traffic")
+	case lastMinute == nil:
+		return unknown("has traffic that could not be read", "its traffic could not be read")
+	case s.isLate:
+		return unknown("reports late, so its traffic of the last minute is not known", "its counts are late")
+	case row.Requests == 0:
+		return unknown("has reported no requests in the last minute", "no requests were reported in the last minute")
+	case s.worst.Severity != "":
+		phrases = append(phrases, s.trouble())
+	case float64(failed) >= healthyShare*float64(row.Requests):
+		phrases = append(phrases, api.Phrase{Text: "has failures"})
+	default:
+		phrases = append(phrases, api.Phrase{Text: "is healthy"})
+	}
+	text := ": " + volume(&row, lastMinute) + ", " + failures(failed, row.Requests)
+	if l := row.Latency; l != nil {
+		text += ", p95 " + words.Quantile(l.P95, l.P95Range.Min, l.P95Range.Max)
+	}
+	return append(phrases, api.Phrase{Text: text + "."})
+}
+
+func (s *service) trafficLink() string {
+	if s.group == "" {
+		return "/traffic"
+	}
+	return "/traffic?group=" + url.QueryEscape(string(s.group))
+}
+
+// trouble is the predicate of a service that needs attention.
+func (s *service) trouble() api.Phrase {
+	text := "needs attention"
+	switch {
+	case s.worst.Incident == nil:
+	case s.worst.Severity == api.Critical:
+		text = "has a critical incident"
+	default:
+		text = "has an incident"
+	}
+	return api.Phrase{Text: text, Severity: s.worst.Severity, Link: s.worst.Link}
+}
+
+// volume gives the rate. A count takes its place in thin traffic, and while the data is younger than the minute.
+func volume(row *api.TrafficRow, list *api.TrafficList) string {
+	count := words.Plural(int(row.Requests), "request")
+	if !list.DataSince.IsZero() {
+		return count + " so far"
+	}
+	text := count + " in the last minute"
+	if row.RequestsPerSecond > 1 {
+		text = words.Number(row.RequestsPerSecond, 3) + " requests a second in the last minute"
+	}
+	if !list.ReportedUntil.IsZero() || !list.IncompleteSince.IsZero() {
+		return "at least " + text
+	}
+	return text
+}
+
+// failures gives the failed requests, and their share unless that is all of them.
+func failures(failed, requests uint64) string {
+	// A reason can be reported a step before its request.
+	switch failed = min(failed, requests); failed {
+	case 0:
+		return "none failed"
+	case requests:
+		return "all failed"
+	}
+	percent := 100 * float64(failed) / float64(requests)
+	return words.Exact(int(failed)) + " failed (" + words.Number(min(percent, 99.9), 3) + " %)"
+}

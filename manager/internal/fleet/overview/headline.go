@@ -1,0 +1,58 @@
+package overview
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/manager/health"
+	"github.com/binnacle-project/binnacle/manager/internal/feature"
+)
+
+// trafficTimeout bounds the reads of the last minute. Health checks run `binnacle status`, so a store
+// that hangs must not hold up the rest of the headline.
+const trafficTimeout = 3 * time.Second
+
+func (a API) getHeadline(r *http.Request) (api.Headline, error) {
+	byGroup, total := a.lastMinute(r.Context())
+	deploys, err := a.Events.List(r.Context(), events.Filter{Kind: "deploy."})
+	if err != nil {
+		return api.Headline{}, err
+	}
+	nodes := a.All(time.Now(), feature.ShortWindow)
+	seen := a.seen(r.Context(), a.cluster(nodes), nodes)
+	if seen == nil {
+		return api.Headline{}, context.Canceled
+	}
+	troubles := health.Troubles(seen)
+	return api.Headline{
+		Services:   health.Services(seen, troubles, byGroup, deploys),
+		News:       health.News(seen, troubles),
+		LastMinute: total,
+	}, nil
+}
+
+// lastMinute reads the traffic of each group and of the cluster. It returns nil for what it cannot read,
+// and the sentences then say so.
+func (a API) lastMinute(ctx context.Context) (*api.TrafficList, *api.LastMinute) {
+	ctx, cancel := context.WithTimeout(ctx, trafficTimeout)
+	defer cancel()
+	byGroup, err := a.LastMinute(ctx, api.ByGroup)
+	if err != nil {
+		return nil, nil
+	}
+	cluster, err := a.LastMinute(ctx, api.ByCluster)
+	if err != nil {
+		return &byGroup, nil
+	}
+	total := &api.LastMinute{
+		Until:   cluster.Until,
+		Partial: !cluster.DataSince.IsZero() || !cluster.ReportedUntil.IsZero() || !cluster.IncompleteSince.IsZero(),
+	}
+	if len(cluster.Rows) > 0 {
+		total.Traffic = cluster.Rows[0]
+	}
+	return &byGroup, total
+}
