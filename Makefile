@@ -43,8 +43,8 @@ binaries: web
 	@scripts/build $(BIN)
 
 .PHONY: run
-run: build ## Build everything and start a demo cluster.
-	$(BIN)/binnacle demo --dir demo-data $(DEMO_ARGS)
+run: build ## Build everything and start a demo cluster that plays a fault and a harmful change.
+	$(BIN)/binnacle demo --dir demo-data --story $(DEMO_ARGS)
 
 .PHONY: test
 test: build ## Run the unit and in-process tests, and one short run of the programs.

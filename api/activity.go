@@ -92,4 +92,6 @@ type Overview struct {
 	Recent *Activity `json:"recent"`
 	// News is that of the Headline, for the same moment as the health of Cluster.
 	News []Phrase `json:"news,omitempty"`
+	// HasRevisions is set if any group has a revision.
+	HasRevisions bool `json:"has_revisions,omitempty"`
 }

@@ -69,12 +69,15 @@ func startBackends(at func(i int) string, s *scene, receivers []string) (stop fu
 	billing := http.NewServeMux()
 	billing.HandleFunc(keysPath, serveKeys)
 	billing.Handle("/", s.during(garbage, maintenancePage, s.during(flaky, failing(billingFailShare, answerAfter(fast)), answerAfter(fast))))
+	search := http.NewServeMux()
+	search.Handle(mistypedSearch, http.NotFoundHandler())
+	search.Handle("/", s.during(hang, neverAnswer, answerAfter(longTail)))
 	backends := map[string]*backend{
 		"orders": {
 			handler: afterPayments(inner.addr, s.during(slow, answerAfter(func() time.Duration { return slowBy + fast() }), answerAfter(fast))),
 			down:    func() bool { return s.is(outage) },
 		},
-		"search":  {handler: s.during(hang, neverAnswer, answerAfter(longTail))},
+		"search":  {handler: search},
 		"billing": {handler: billing},
 		"stock":   {handler: answerAfter(fast), down: stockIsAway},
 	}

@@ -1,7 +1,8 @@
 // Package demo runs a cluster with traffic on one machine, for `binnacle demo` and
 // `make run`. It starts a manager and a few gateways as real processes, and four
 // healthy backends that send traces. A load generator finds the gateways through the
-// manager's discovery endpoint. Backends and traffic can play an incident on request.
+// manager's discovery endpoint. Backends and traffic can play an incident on request,
+// or a story by themselves.
 package demo
 
 import (
@@ -42,7 +43,12 @@ type Options struct {
 	Incident string
 	// Out gets a line per step.
 	Out io.Writer
+	// Story plays a fault and then a harmful change, and prints the manager's chat messages.
+	// Incident takes its place, and without traffic there is none.
+	Story bool
 }
+
+func (o Options) tellsStory() bool { return o.Story && o.Incident == "" && o.RequestsPerSecond > 0 }
 
 // DefaultOptions are those of `binnacle demo` without flags.
 func DefaultOptions() Options {
@@ -104,7 +110,12 @@ func Run(ctx context.Context, o Options) (err error) {
 	if err := l.checkPorts(); err != nil {
 		return err
 	}
-	say := func(format string, args ...any) { fmt.Fprintf(o.Out, format+"\n", args...) }
+	var saying sync.Mutex
+	say := func(format string, args ...any) {
+		saying.Lock()
+		defer saying.Unlock()
+		fmt.Fprintf(o.Out, format+"\n", args...)
+	}
 	began := time.Now()
 
 	if err := writeIncident(o.Dir, noIncident); err != nil { // that of the last run is over
@@ -120,6 +131,16 @@ func Run(ctx context.Context, o Options) (err error) {
 		say("backend     %-8s http://%s", name, l.backend(name))
 	}
 
+	var messages *chat
+	var managerFlags []string
+	if o.tellsStory() {
+		if messages, err = startChat(say); err != nil {
+			return fmt.Errorf("start the demo's chat: %w", err)
+		}
+		defer messages.close()
+		managerFlags = []string{"--alert-webhook", "slack=" + messages.url, "--alert-page-url", "http://" + l.http()}
+	}
+
 	procs := newProcesses(filepath.Join(o.Dir, "logs"), environment(o))
 	defer func() {
 		say("stopping    nodes drain and leave, then the manager stops")
@@ -127,7 +148,7 @@ func Run(ctx context.Context, o Options) (err error) {
 		say("stopped     data stays in %s", o.Dir)
 	}()
 
-	if err := startManagers(ctx, o, l, procs, say); err != nil {
+	if err := startManagers(ctx, o, l, procs, managerFlags, say); err != nil {
 		return err
 	}
 	base := "http://" + l.http()
@@ -153,7 +174,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	if err := waitAlive(ctx, client, o.Nodes, procs, say); err != nil {
 		return err
 	}
-	if err := rollOutConfig(ctx, client, l); err != nil {
+	if err := rollOutFirstConfig(ctx, client, l, o.tellsStory()); err != nil {
 		say("revision    none was made, and the nodes serve what they have: %v", err)
 	}
 
@@ -183,6 +204,10 @@ func Run(ctx context.Context, o Options) (err error) {
 		say("incident    %s starts after %.0f s of normal traffic", o.Incident, incidentDelay.Seconds())
 	}
 	wg.Go(func() { s.follow(trafficCtx, o.Dir, o.Incident, say) })
+	if o.tellsStory() {
+		told := &story{options: o, layout: l, client: client, chat: messages, scene: &s, say: say}
+		wg.Go(func() { told.run(trafficCtx) })
+	}
 
 	if l.managers > 1 {
 		<-ctx.Done() // the managers of a group are there to be killed

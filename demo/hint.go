@@ -16,6 +16,9 @@ func incidentCommand(o Options, name string) string {
 
 // notice is the line that the page shows.
 func notice(o Options) string {
+	if o.tellsStory() {
+		return storyNotice
+	}
 	return fmt.Sprintf("This is a demo. To cause an incident, run `%s`. To stop it, replace `%s` with `%s`.", incidentCommand(o, outage), outage, noIncident)
 }
 

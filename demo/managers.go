@@ -41,8 +41,8 @@ func (l layout) receivers() (addrs []string) {
 	return addrs
 }
 
-// startManagers starts all managers at once and waits until they are ready.
-func startManagers(ctx context.Context, o Options, l layout, procs *processes, say func(string, ...any)) error {
+// startManagers starts all managers at once and waits until they are ready. Each also gets flags.
+func startManagers(ctx context.Context, o Options, l layout, procs *processes, flags []string, say func(string, ...any)) error {
 	secret := filepath.Join(o.Dir, "managers.secret")
 	if l.managers > 1 {
 		if err := os.WriteFile(secret, []byte(rand.Text()+rand.Text()), 0o600); err != nil {
@@ -57,6 +57,7 @@ func startManagers(ctx context.Context, o Options, l layout, procs *processes, s
 			"--otlp-grpc-addr", m.otlpGRPC(), "--otlp-http-addr", m.otlpHTTP(),
 			"--gateway-binary", filepath.Join(o.BinDir, "binnacle-gateway"),
 		}
+		args = append(args, flags...)
 		if l.managers > 1 {
 			args = append(args, "--name", string(rune('a'+i)), "--join-secret-file", secret)
 		}

@@ -30,6 +30,7 @@ func newDemo(conn *connection) *cobra.Command {
 	f.Float64Var(&o.RequestsPerSecond, "rate", o.RequestsPerSecond, "requests per second to generate; 0 generates none (`NUMBER`)")
 	f.StringVar(&o.BinDir, "bin-dir", o.BinDir, "`DIR` of binnacle-manager and binnacle-gateway (default beside this program)")
 	f.StringVar(&o.Incident, "incident", o.Incident, "`NAME` of an incident to play after 90 s of normal traffic; \"demo incident --help\" lists them")
+	f.BoolVar(&o.Story, "story", o.Story, "play a fault and then a harmful change, and print the chat messages; --incident takes its place")
 	cmd.AddCommand(newDemoBackends(), newDemoTraffic(conn), newDemoIncident())
 	return cmd
 }

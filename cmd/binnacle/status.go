@@ -37,7 +37,7 @@ func newStatus(conn *connection) *cobra.Command {
 					if cl.Activity == nil {
 						printf(w, "activity\tnone reported\t\n")
 					} else {
-						printf(w, "activity\t%s, %s errors, p99 %s\t%s in total\n", rate(cl.Activity), ratio(cl.Activity), p99(cl.Activity), total(cl.Activity))
+						printf(w, "activity\t%s, %s errors%s, p99 %s\t%s in total\n", rate(cl.Activity), ratio(cl.Activity), incompleteShare(cl.Activity), p99(cl.Activity), total(cl.Activity))
 					}
 					printf(w, "license\t%s, %s\t%d of %s seats\n", cl.License.Plan, cl.License.State, cl.License.SeatsUsed, seats(cl.License.Seats))
 					printExemptions(w, cl.Health)
@@ -75,6 +75,14 @@ func printHeadline(ctx context.Context, w io.Writer, c *api.Client, h *api.Healt
 
 func sentenceOf(phrases []api.Phrase) string {
 	return strings.TrimSpace((&api.Health{Summary: phrases}).Sentence(clock))
+}
+
+// incompleteShare gives the failures that have no status of an error. The headline counts them as failed too.
+func incompleteShare(a *api.Activity) string {
+	if a.Incomplete == 0 || a.Requests == 0 {
+		return ""
+	}
+	return fmt.Sprintf(", %.2f %% incomplete", 100*float64(a.Incomplete)/float64(a.Requests))
 }
 
 // printGateways counts the gateways. It speaks of nodes only if there are any, or no gateway at all.

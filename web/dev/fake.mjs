@@ -253,6 +253,7 @@ export function makeFake({ scene: sceneName = process.env.SCENE ?? "demo" }) {
       case "/v1/traffic/differences":
       case "/v1/alerts":
       case "/v1/setup":
+      case "/v1/headline":
       case "/v1/consumers":
       case "/v1/groups":
       case "/v1/reasons":

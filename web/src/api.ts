@@ -1873,6 +1873,8 @@ export interface Overview {
   recent: Activity | null;
   /** `news` is that of the Headline, for the same moment as the health of `cluster`. */
   news?: Phrase[];
+  /** `has_revisions` is set if any group has a revision. */
+  has_revisions?: boolean;
 }
 
 /** PeriodBudget is the budget of an objective for a range, such as a month. */

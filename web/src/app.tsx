@@ -3,7 +3,7 @@
 import type { ComponentChildren } from "preact";
 import { useEffect } from "preact/hooks";
 import { anonymous, lacks } from "./access";
-import type { Node } from "./api";
+import type { Incident, Node } from "./api";
 import { ManagerNotice } from "./components/managernotice";
 import { Menu, tabOf, Tabs } from "./components/menu";
 import { NoAccess } from "./components/noaccess";
@@ -44,12 +44,20 @@ function titleOf({ page, id: pathID, query }: Route, nodes: readonly Node[]): st
   return page === "overview" || !name ? "Binnacle" : `${id ? `${(page === "node" && nodes.find((n) => n.id === id)?.name) || id} · ` : ""}${name} · Binnacle`;
 }
 
+/** What stands before the title of the browser's tab while a critical incident lasts. */
+function alarmOf(incidents: readonly Incident[]): string {
+  const [worst, ...others] = incidents.filter((i) => i.severity === "critical");
+  if (!worst) return "";
+  return others.length > 0 ? `🔴 ${others.length + 1} critical incidents · ` : `🔴 Critical: ${worst.title || worst.cause} · `;
+}
+
 export function App({ store }: { store: Store }) {
   const route = useStore(store, (s) => s.route);
   useStore(store, (s) => s.me); // the role decides which view is drawn
+  const alarm = useStore(store, (s) => alarmOf(s.overview?.cluster.health?.incidents ?? []));
   useEffect(() => {
-    document.title = titleOf(route, store.state.overview?.nodes ?? []);
-  }, [route]);
+    document.title = alarm + titleOf(route, store.state.overview?.nodes ?? []);
+  }, [route, alarm]);
   return (
     <>
       <a class="skip" href="#main">Skip to content</a>
@@ -198,7 +206,7 @@ function Fresh({ store, children }: { store: Store; children: ComponentChildren 
     <>
       {stale > 0 && (
         <p class="stale-note" role="alert" data-testid="stale">
-          <strong>No longer live<span aria-hidden="true">: the data is {span(stale)} old</span>.</strong> {link.problem ? `${link.problem[0]?.toUpperCase()}${link.problem.slice(1)}` : "The manager is not responding"}; the nodes keep serving without it. Reconnecting…
+          <strong>No longer live<span aria-hidden="true">: the data is {span(stale)} old</span>.</strong> {link.problem ? `${link.problem[0]?.toUpperCase()}${link.problem.slice(1)}` : "The manager is not responding"}; the gateways keep serving without it. Reconnecting…
         </p>
       )}
       <main id="main" tabIndex={-1} class={stale > 0 ? "stale" : undefined}>{children}</main>

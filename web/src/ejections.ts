@@ -18,5 +18,5 @@ export function ejectionsIn(samples: readonly Sample[] = []): Ejections {
 
 /** "is ejected by gw-1 and gw-2". */
 export function ejectedBy(nodes: ReadonlySet<string>, nameOf: (id: string) => string, now: boolean): string {
-  return `${now ? "is" : "was"} ejected by ${nodes.size <= 3 ? and([...nodes].map(nameOf).sort()) : plural(nodes.size, "node")}`;
+  return `${now ? "is" : "was"} ejected by ${nodes.size <= 3 ? and([...nodes].map(nameOf).sort()) : plural(nodes.size, "gateway")}`;
 }

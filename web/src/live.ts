@@ -83,10 +83,10 @@ export class Live {
   #follow(): void {
     if (this.#paused) return;
     const { route, me, data, inView, turn } = this.#store.state;
-    // The size of the fleet and its incidents decide about a few needs; its traffic, about none.
+    // The size of the fleet and its troubles decide about a few needs; its traffic, about none.
     const { overview } = this.#store.state;
-    const examples = overview?.cluster.health?.attention?.map((t) => t.incident?.examples).join(" ");
-    const fleet = `${overview?.nodes?.length ?? 0}/${examples}`;
+    const troubles = overview?.cluster.health?.attention?.map((t) => [t.key, t.severity, t.incident?.examples]).join(" ");
+    const fleet = `${overview?.nodes?.length ?? 0}/${troubles}`;
     const seen = this.#seen;
     if (seen && seen.route === route && seen.me === me && seen.data === data && seen.inView === inView && seen.turn === turn && this.#fleet === fleet) return;
     this.#seen = { route, me, data, inView, turn };

@@ -4,7 +4,7 @@
 
 import { lacks, may, mayReadConsumers, mayReadRequests } from "./access";
 import type {
-  Alerts, APIKeys, AuditList, AuditVerdict, BudgetReport, Clients, ConsumerList, Diff, EndpointChanges, EndpointList, EventList, Group, GroupList, GroupShares, Incident, IncidentDetail, IncidentList,
+  Alerts, APIKeys, AuditList, AuditVerdict, BudgetReport, Clients, ConsumerList, Diff, EndpointChanges, EndpointList, EventList, Group, GroupList, GroupShares, Headline, Incident, IncidentDetail, IncidentList,
   License, ManagerGroup, Me, Node, NodeLogs, ObjectiveList, Quotas, ReasonList, RequestList, RequestSummary, RevisionList, Revocations, Rollout, RolloutList, SenderList, SessionList, SetupStepList, SilenceList, TokenList, TrafficList, Trouble, Verdict,
 } from "./api";
 import { deployIDOf, deployPath, deploysPath, examplesPath } from "./deploys";
@@ -207,6 +207,12 @@ export function takesForms(revisions: RevisionList | undefined, number: number |
   return source !== "yaml" && source !== "toml";
 }
 
+/** The headline is read again at once when the troubles change, so that it agrees with the incidents of the stream. */
+export const headlineNeed = (troubles: readonly Trouble[]): Need<Headline> => ({
+  path: `headline with ${troubles.map((t) => `${t.key} ${t.severity}`).join()}`, every: 5000, costly: true,
+  read: (get) => get<Headline>("/v1/headline"),
+});
+
 /** The last minute of all groups, or of the endpoints of one. */
 export const lastMinutePath = (group = ""): Path<TrafficList> => trafficPath({ kind: "live", seconds: 60 }, { by: group ? "endpoint" : "group", group });
 
@@ -268,7 +274,7 @@ export function needs(s: NeedsOf): Need[] {
   const names = me ? [namesNeed(me)] : [];
   switch (page) {
     case "overview":
-      return [...course, ...trends, each(alertsPath, 5000), each(setupPath), ...(s.nodes().length === 0 ? [each(sendersPath, FAST)] : [])];
+      return [...(w.kind === "live" ? [headlineNeed(s.troubles)] : []), ...course, ...trends, each(alertsPath, 5000), each(setupPath), ...(s.nodes().length === 0 ? [each(sendersPath, FAST)] : [])];
     case "senders":
       return [each(sendersPath, FAST)];
     case "incidents":

@@ -33,9 +33,9 @@ export function dotsOf(r: Rollout, step?: RolloutStep): Dot[] {
 
 /** How much of the group a step brings the revision to: "1 node", "10 %". */
 export function stepSize(s: NewStep): string {
-  if (s.nodes) return plural(s.nodes, "node");
+  if (s.nodes) return plural(s.nodes, "gateway");
   const p = s.percent ?? 100;
-  return p >= 100 ? "all nodes" : `${p}\u00a0%`;
+  return p >= 100 ? "all gateways" : `${p}\u00a0%`;
 }
 
 /** What a step is at, in words with its times. */
@@ -45,7 +45,7 @@ export function stepWords(s: RolloutStep, now: number): string {
     case "waiting":
       return s.bake > 0 ? `then bakes for ${span(s.bake * 1000)}` : "no gate";
     case "rolling":
-      return "updating nodes";
+      return "updating gateways";
     case "baking": {
       const left = baked === undefined ? s.bake * 1000 : baked + s.bake * 1000 - now;
       return left > 0 ? `baking, ${span(left)} left` : "baking, waiting for more data";
@@ -74,17 +74,17 @@ export function nextWords(r: Rollout, now: number): string {
     case "paused":
       return "It is paused until you resume it. A failing gate still rolls it back.";
     case "rolling_back":
-      return `The updated nodes are rolling back to ${revisionName(r.from)}.`;
+      return `The updated gateways are rolling back to ${revisionName(r.from)}.`;
     case "running":
       break;
     default:
       return "";
   }
-  if (!step) return r.pending?.length ? `It completes when ${plural(r.pending.length, "more node has", "more nodes have")} responded.` : "";
+  if (!step) return r.pending?.length ? `It completes when ${plural(r.pending.length, "more gateway has", "more gateways have")} responded.` : "";
   const then = after ? `the rollout continues to ${stepSize(after)}` : "the rollout is complete";
   switch (step.state) {
     case "rolling":
-      return `Nodes apply the revision; ${step.bake > 0 ? `then they are monitored for ${span(step.bake * 1000)}` : `then ${then}`}.`;
+      return `Gateways apply the revision; ${step.bake > 0 ? `then they are monitored for ${span(step.bake * 1000)}` : `then ${then}`}.`;
     case "baking": {
       const end = (parseTime(step.bake_started) ?? now) + step.bake * 1000;
       return end > now ? `The gate decides in ${span(end - now)} at the earliest; when it passes, ${then}.` : `The gate is waiting for more data; when it passes, ${then}.`;
@@ -97,7 +97,7 @@ export function nextWords(r: Rollout, now: number): string {
 }
 
 /** "revision 7", or "the nodes' own files" for 0. */
-export const revisionName = (n: number): string => (n === 0 ? "the nodes' own files" : `revision ${n}`);
+export const revisionName = (n: number): string => (n === 0 ? "the gateways' own files" : `revision ${n}`);
 
 /** What promoting does, as its button says it. */
 export function promoteLabel(r: Rollout): string {
@@ -177,7 +177,7 @@ export function reaching(steps: readonly NewStep[], size: number): NewStep[] {
 export function stepsProblem(steps: readonly NewStep[]): string {
   if (steps.length === 0) return "Add at least one step.";
   for (const [i, s] of steps.entries()) {
-    if (!((s.nodes ?? 0) > 0 !== (s.percent ?? 0) > 0)) return `Step ${i + 1} needs a number of nodes or a percentage.`;
+    if (!((s.nodes ?? 0) > 0 !== (s.percent ?? 0) > 0)) return `Step ${i + 1} needs a number of gateways or a percentage.`;
     if ((s.percent ?? 0) > 100) return `Step ${i + 1}: at most 100 %.`;
     if (!(s.bake >= 0)) return `Step ${i + 1} needs a bake time; use 0 for none.`;
   }

@@ -191,6 +191,11 @@ export function useData<T>(store: Store, path: Path<T> | undefined): Loaded<T> {
   return useStore(store, (s) => loaded(s.data, path));
 }
 
+/** Whether the cluster has managed gateways, or configurations for them. Until then, what needs them is out of the way. */
+export function useManaged(store: Store): boolean {
+  return useStore(store, (s) => Boolean(s.overview?.has_revisions || s.overview?.nodes?.some((n) => n.managed)));
+}
+
 /** The window of time that the URL names. */
 export function useWindow(store: Store): Window {
   const route = useStore(store, (s) => s.route);

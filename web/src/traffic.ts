@@ -86,7 +86,7 @@ export function stepsOf(list: TrafficList, rows = list.rows ?? [], calls = false
 }
 
 export const DIMENSIONS = {
-  endpoint: "Endpoint", consumer: "Consumer", backend: "Backend", node: "Node", reason: "Reason", status: "Status", revision: "Revision", group: "Group",
+  endpoint: "Endpoint", consumer: "Consumer", backend: "Backend", node: "Gateway", reason: "Reason", status: "Status", revision: "Revision", group: "Group",
 } as const;
 export type Dimension = keyof typeof DIMENSIONS;
 

@@ -119,7 +119,8 @@ export function Breakdown({ store, answer, table, lines }: { store: Store; answe
     status: String(row.status ?? ""), node: [row.node ?? "", values[by.indexOf("node")]?.name ?? ""], reason: (row.reasons ?? []).flatMap((r) => [r.reason, r.text]),
   });
   const tones = new Map(lines.map((l) => [l, tone(l.values[0]?.filter)]));
-  const order = (a: Line, b: Line): number => Number(a.id === "rest") - Number(b.id === "rest") || byTone(tones.get(a), tones.get(b)) || b.requests - a.requests;
+  const byFailures = (a: Line, b: Line): number => (whole ? 0 : b.failed - a.failed);
+  const order = (a: Line, b: Line): number => Number(a.id === "rest") - Number(b.id === "rest") || byTone(tones.get(a), tones.get(b)) || byFailures(a, b) || b.requests - a.requests;
   const shown = { ...choices, columns, rows: lines, order, ...(whole || lines.length > FEW ? { fields, fieldNames: FIELD_NAMES } : {}) };
   const link = (l: Line): string => (l.values.some((v) => v.filter) ? href(filterOf(l)) : "");
   return (
@@ -153,7 +154,7 @@ function Why({ line, href, named, all }: { line: Line; all: TrafficRow | undefin
   const [top, ...others] = named ? (line.row.reasons ?? []) : reasonsWith(line.row.reasons ?? []);
   if (!top) return <span class="zero">{NONE}</span>;
   if (named) {
-    const where = [top.status && `status ${top.status}`, top.node_count && plural(top.node_count, "node"), top.derived && "derived from the status"];
+    const where = [top.status && `status ${top.status}`, top.node_count && plural(top.node_count, "gateway"), top.derived && "derived from the status"];
     return <span class="aside">{[...where, ...(top.backends ?? []).slice(0, 2)].filter(Boolean).join(" · ")}</span>;
   }
   const more = others.length > 0 && <span class="aside" title={others.map((r) => r.text).join(", ")}>&nbsp;+{others.length} more</span>;

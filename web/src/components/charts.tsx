@@ -53,7 +53,7 @@ export function ChartsHeader({ title, choice, steps, step }: Pick<ChartsProps, "
     <header class="bar">
       <h2 id="charts-title">{title}</h2>
       {choice}
-      <span class="aside hint">Drag over a spike to see what is different.{steps.some((s) => s.partial) && " Hatched steps are not complete."}</span>
+      <span class="aside hint">Drag over a spike, or mark it with Shift and the arrow keys, to see what is different.{steps.some((s) => s.partial) && " Hatched steps are not complete."}</span>
       <span class="cursor-time" data-testid="cursor-time">{between(from * 1000, to * 1000, Date.now())}{step?.partial && ", not complete"}</span>
     </header>
   );

@@ -70,7 +70,7 @@ function Quotas({ store, name, group }: { store: Store; name: string; group: str
   ];
   return (
     <section aria-label={`Quotas in ${group}`} data-testid="quotas">
-      {got.status === 409 ? <p class="calm">No running node of this group has quotas. They are set with <code>governance/quota</code>.</p> : (
+      {got.status === 409 ? <p class="calm">No running gateway of this group has quotas. They are set with <code>governance/quota</code>.</p> : (
         <Pending what="The quotas" state={got.state} problem={got.problem} has={got.body !== undefined}>
           <Table
             caption="Quotas" columns={columns} rows={items} id={(q) => JSON.stringify([q.quota, q.tier, q.key, q.unit])} testid={(q) => `quota-row-${q.quota}`}

@@ -1,27 +1,24 @@
 // The traffic of a view over time: its tiles, its charts, and what is different in a selected time.
 
-import type { ComponentChildren } from "preact";
 import { useMemo, useRef } from "preact/hooks";
-import { mayReadRequests } from "../access";
-import type { GapCause, TrafficList, UsageGap } from "../api";
+import type { GapCause, LastMinute, TrafficList, UsageGap } from "../api";
 import { exemplarsNeed } from "../exemplars";
-import { asDuration, between, change, exact, parseTime, plural, rate, ratio, seconds, when } from "../format";
+import { between, parseTime, plural, when } from "../format";
 import { concerns, periodOf } from "../health";
 import { navigate } from "../navigate";
-import { type Answer, answerNeed, asUnderstood, countsCalls, type Question, questionOf, withResults } from "../question";
+import { type Answer, answerNeed, asUnderstood, countsCalls, type Question, questionOf } from "../question";
 import { remoteNotice } from "../remote";
 import type { Loaded } from "../resources";
-import { lengthOf, requestsHref, selectionOf, withKey, withoutZoom } from "../routes";
-import type { Search } from "../search";
+import { selectionOf, withKey, withoutZoom } from "../routes";
 import { type Store, useData, useStore } from "../store";
-import { type Counts, countsOf, type Kind, NO_CALLS, rangeOf, reasonsWith, shareOf, type Step, stepsOf } from "../traffic";
+import { countsOf, NO_CALLS, rangeOf, stepsOf } from "../traffic";
 import { beginning, stepsSince } from "../young";
 import { Pending } from "./act";
 import { Charts } from "./charts";
 import { Differences } from "./differences";
 import { useIncidents } from "./incidents";
 import { ChartChoice, SeriesCharts } from "./seriescharts";
-import { isRange, quantile } from "../latency";
+import { Tiles } from "./tiles";
 
 /** The answer to a view's question. The last one stays while the next is loading, so that nothing jumps. */
 export function useAnswer(store: Store, question?: Question): Loaded<Answer> {
@@ -32,13 +29,13 @@ export function useAnswer(store: Store, question?: Question): Loaded<Answer> {
   return { ...got, body: last.current };
 }
 
-export function Course({ store, got }: { store: Store; got: Loaded<Answer> }) {
+export function Course({ store, got, lastMinute }: { store: Store; got: Loaded<Answer>; lastMinute?: LastMinute | undefined }) {
   const notice = useStore(store, (s) => remoteNotice(s.overview?.cluster.remotes, Date.now()));
   return (
     <div class="course" aria-busy={got.state === "loading"}>
       {notice && <p class="problem" role="status">{notice}</p>}
       <Pending what="The traffic" state={got.state} problem={got.problem} has={got.body !== undefined}>
-        {got.body && <Drawn store={store} answer={got.body} />}
+        {got.body && <Drawn store={store} answer={got.body} lastMinute={lastMinute} />}
       </Pending>
     </div>
   );
@@ -85,7 +82,7 @@ export function Incomplete({ list }: { list: TrafficList | undefined }) {
   );
 }
 
-function Drawn({ store, answer }: { store: Store; answer: Answer }) {
+function Drawn({ store, answer, lastMinute }: { store: Store; answer: Answer; lastMinute: LastMinute | undefined }) {
   const query = useStore(store, (s) => s.route.query);
   const { question, course } = answer;
   const [calls, selected] = [countsCalls(question), selectionOf(query)];
@@ -113,42 +110,11 @@ function Drawn({ store, answer }: { store: Store; answer: Answer }) {
   return (
     <>
       <Incomplete list={course} />
-      <Tiles store={store} answer={answer} total={now.total} last={question.window.kind === "live" ? now.steps.findLast((s) => !s.partial) : undefined} before={before?.total} />
+      <Tiles store={store} answer={answer} total={now.total} last={question.window.kind === "live" ? now.steps.findLast((s) => !s.partial) : undefined} before={before?.total} lastMinute={lastMinute} />
       {then && <p class="aside" data-testid="compared">Compared with {between(then.from * 1000, then.to * 1000, Date.now())}{before?.total.requests === 0 && ", of which no traffic is stored"}.</p>}
       {stopped.length > 0 && <p class="aside">Not among these calls: {stopped.map((r) => `${plural(r.count, "attempt")} (${r.text})`).join(", ")}.</p>}
       {answer.ranked ? <SeriesCharts {...frame} answer={answer} ranked={answer.ranked} /> : <Charts {...frame} steps={steps} total={now.total} before={before} exemplars={exemplars} />}
       {selected && <Differences store={store} question={question} selected={selected} />}
     </>
-  );
-}
-
-/** Each tile leads to its requests. */
-function Tiles({ store, answer: { question, course }, total, last, before }: { store: Store; answer: Answer; total: Counts; last: Step | undefined; before: Counts | undefined }) {
-  const linked = useStore(store, (s) => mayReadRequests(s.me));
-  const tile = (id: string, name: ComponentChildren, of: (c: Counts) => number | undefined, format: typeof seconds, detail: string, search: Search, link: string) => (
-    <div class="panel">
-      <dt>{name}</dt>
-      <dd><strong data-testid={`tile-${id}`} data-value={of(total)}>{id === "p95" ? quantile(total.latency, id) : format(of(total))}</strong> {before && !(id === "p95" && [total, before].some((c) => isRange(c.latency, id))) && <span class="delta" title={`before: ${format(of(before))}`}>{change(of(total), of(before), format)}</span>}</dd>
-      <dd class="aside" title={detail}>{detail}</dd>
-      {linked && Boolean(of(total)) && <dd class="to"><a href={requestsHref({ ...question.filters, ...search }, question.window)} data-testid={`requests-${id}`}>{link}</a></dd>}
-    </div>
-  );
-  const count = (n: number | null | undefined): string => exact(n ?? 0);
-  const unserved = (id: Kind, results: Kind[], name: string, link: string) => {
-    const sum = (c: Counts): number => results.reduce((n, result) => n + c[result], 0);
-    const [top, ...others] = reasonsWith(course.total?.reasons ?? [], results);
-    const share = shareOf({ ...total, [id]: sum(total) }, id);
-    const detail = `${ratio(share)} · ${top?.text}${others.length > 0 ? ` +${others.length} more` : ""}`;
-    return tile(id, <><span class={`swatch swatch-${id}`} />{name}</>, sum, count, sum(total) > 0 ? detail : "none", withResults(question, results), link);
-  };
-  const rates = last && last.to - last.from <= 60 ? `${rate(last.requests / (last.to - last.from))} in the last whole step` : `${rate(total.requests / lengthOf(rangeOf(course)))} over the whole range`;
-  const slowerFrom = total.latency?.p95_range?.min ?? total.latency?.p95_range?.max ?? total.latency?.p95 ?? 0;
-  return (
-    <dl class="tiles">
-      {tile("requests", countsCalls(question) ? "Calls" : "Requests", (c) => c.requests, count, rates, {}, "List requests")}
-      {unserved("rejected", ["client_error", "rejected"], "Client errors and rejections", "List")}
-      {unserved("failed", ["failed"], "Failed", "List failed")}
-      {tile("p95", "Latency, p95", (c) => c.latency?.p95, seconds, `p50 ${quantile(total.latency, "p50")} · p99\u00a0${quantile(total.latency, "p99")}`, { min: asDuration(slowerFrom) }, "List slower")}
-    </dl>
   );
 }

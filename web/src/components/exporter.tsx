@@ -36,7 +36,7 @@ export function Exporter({ receiver }: { receiver: OTLPReceiver }) {
         ))}
       </p>
       {ports
-        .filter((p) => isLoopback(p.at))
+        .filter((p) => place !== "machine" && isLoopback(p.at))
         .map(({ name, at }) => (
           <p key={name} class="note" data-testid="loopback">
             The port for {name} listens only on loopback, so no container or other machine reaches it. For those, start
@@ -49,7 +49,7 @@ export function Exporter({ receiver }: { receiver: OTLPReceiver }) {
       </p>
       <CopyBlock key={place} testid="exporter-block" text={exporterBlock(receiver, place)} />
       <p>
-        <HostAdvice place={place} /> Other gateways export to port{" "}
+        <HostAdvice place={place} isLocal={isLoopback(address)} /> Other gateways export to port{" "}
         {ports.map((p) => `${portOf(p.at)} (${p.name})`).join(" or ")}.
       </p>
       {protocol === "http" && (
@@ -83,7 +83,9 @@ export function Exporter({ receiver }: { receiver: OTLPReceiver }) {
   );
 }
 
-function HostAdvice({ place }: { place: Place }) {
+function HostAdvice({ place, isLocal }: { place: Place; isLocal: boolean }) {
+  if (place === "machine" && isLocal)
+    return <>The manager listens only on loopback, so the gateway must run on its machine.</>;
   if (place === "machine")
     return (
       <>

@@ -21,6 +21,11 @@ function Silence({ since, now }: { since: number | undefined; now: number }) {
   return <span class="silent">{since === undefined ? "no data yet" : `no data since ${when(since, now)}`}</span>;
 }
 
+/** Marks a gateway that has joined the cluster. The others only send telemetry. */
+export function ManagedBadge({ node }: { node: Node }) {
+  return node.managed ? <span class="tag" title="has joined the cluster, and gets its configuration from the manager">managed</span> : null;
+}
+
 const BADNESS: Record<NodeState, number> = { down: 0, unreachable: 1, suspect: 2, alive: 3, left: 4 };
 
 /** What a node runs: its confirmed revision, and the one it should run where that differs. */
@@ -38,13 +43,12 @@ const toneOfNode = (incidents: readonly Incident[], n: Node) => toneOf(incidents
 
 function nodeColumns(now: number, incidents: readonly Incident[], traffic: Column<Node>[]): Column<Node>[] {
   return [
-    { key: "name", label: "Node", sort: (n) => n.name || n.id, raw: (n) => n.name || n.id, cell: (n) => <span title={n.id}><Mark tone={toneOfNode(incidents, n)} />{n.name || n.id}</span> },
+    { key: "name", label: "Gateway", sort: (n) => n.name || n.id, raw: (n) => n.name || n.id, cell: (n) => <span title={n.id}><Mark tone={toneOfNode(incidents, n)} />{n.name || n.id}<ManagedBadge node={n} /></span> },
     {
-      key: "state", label: "State", sort: (n) => BADNESS[n.state],
+      key: "state", label: "State", sort: (n) => BADNESS[n.state], raw: (n) => [n.state, ...(n.managed ? [] : ["unmanaged"]), ...(n.conditions ?? []).map((c) => c.kind.replaceAll("_", " "))].join(" "),
       cell: (n) => (
         <>
           <StateMark state={n.state} title={[n.state_cause, parseTime(n.state_since) === undefined ? "" : `since ${when(parseTime(n.state_since) ?? 0, now)}`].filter(Boolean).join(", ") || undefined} />
-          {!n.managed && <span class="tag" title="sends telemetry but is not enrolled">unmanaged</span>}
           {(n.conditions ?? []).map((c) => <span key={c.kind} class="tag" title={c.cause}>{c.kind.replaceAll("_", " ")}</span>)}
         </>
       ),
@@ -69,7 +73,7 @@ function withInventory(columns: Column<Node>[], nodes: readonly Node[], now: num
   if (!nodes.some((n) => n.certificates?.length)) return [...columns, version];
   return [...columns.map((c) => (c.key === "address" ? { ...c, least: true } : c)), version, {
     key: "certificate", label: "Certificate", title: "time until the first certificate expires", sort: (n) => parseTime(n.certificates?.[0]?.expires),
-    cell: ({ certificates: all = [] }) => (all[0] ? <><Expiry certificate={all[0]} now={now} />{all.some((c) => c.problem) && <span class="tag" title="the node could not reload its certificate files">ignored</span>}</> : NONE),
+    cell: ({ certificates: all = [] }) => (all[0] ? <><Expiry certificate={all[0]} now={now} />{all.some((c) => c.problem) && <span class="tag" title="the gateway could not reload its certificate files">ignored</span>}</> : NONE),
   }];
 }
 
@@ -89,7 +93,7 @@ export function NodesTable({ store, whole, traffic, steps }: { store: Store; who
   const known = new Set(live?.map((n) => n.id));
   // Beside the tiles, the table also needs the nodes that have served and are gone.
   const removed = (traffic?.rows ?? []).filter((r) => !whole && !known.has(r.node ?? "")).map((r): Node => ({
-    id: r.node ?? "", name: "", group: "", address: "", version: "", managed: true, state: "left", state_cause: "removed from the cluster", conditions: null, lease: null, ledger: null, activity: null,
+    id: r.node ?? "", name: "", group: "", address: "", version: "", managed: false, state: "left", state_cause: "removed from the cluster", conditions: null, lease: null, ledger: null, activity: null,
   }));
   const nodes = [...(live ?? []), ...removed];
   const tone = (n: Node) => toneOfNode(incidents, n);
@@ -98,11 +102,11 @@ export function NodesTable({ store, whole, traffic, steps }: { store: Store; who
   const columns = whole ? withInventory(basic, nodes, now) : basic.filter((c) => c.key !== "address");
   return (
     <Table
-      caption="Nodes" columns={columns} rows={nodes} brief={!whole} {...choices} onView={(drawn) => inView.onView(drawn.map((n) => ({ node: n.id })))}
+      caption="Gateways" columns={columns} rows={nodes} brief={!whole} {...choices} onView={(drawn) => inView.onView(drawn.map((n) => ({ node: n.id })))}
       id={(n) => n.id} testid={(n) => `node-row-${n.id}`} href={(n) => (known.has(n.id) ? nodeHref(n.id) : trafficHref({ node: n.id }))}
       order={(a, b) => BADNESS[a.state] - BADNESS[b.state] || byTone(tone(a), tone(b)) || (a.name || a.id).localeCompare(b.name || b.id, "en", { numeric: true })}
       {...(whole || nodes.length > FEW ? { fields: nodeFields, fieldNames: NODE_FIELDS, hint: "state:down group:eu" } : {})}
-      empty={live ? "No nodes have enrolled or sent telemetry yet." : "Loading…"}
+      empty={live ? <>No gateway has sent telemetry yet. <a href="/senders">Add one</a></> : "Loading…"}
     />
   );
 }
@@ -128,7 +132,7 @@ export function NodeCard({ store, id }: { store: Store; id: string }) {
   if (!n) return null;
   return (
     <div class="panel card">
-      <strong>{n.name || n.id}</strong>
+      <strong>{n.name || n.id}<ManagedBadge node={n} /></strong>
       <StateMark state={n.state} />
       <span class="aside">{[n.group && `group ${n.group}`, n.managed && `revision: ${revisionOf(n).text}`, n.address].filter(Boolean).join(" · ")}</span>
       <span class="apart"><a class="button" href={nodeHref(id)}>Log, history and actions</a></span>

@@ -49,7 +49,7 @@ export function IncidentCharts({ store, incident: i, got: { body, state } }: { s
   if (!drawn || (!body && state === "loading")) return null;
   const endpoints = named(termsOf(f).filter((t) => t.key === "route").map((t) => t.value), "endpoint");
   const groups = named(valuesOf(f.group).map((group) => `group ${group}`), "group");
-  const nodes = named(valuesOf(f.node).map(nodeName), "node");
+  const nodes = named(valuesOf(f.node).map(nodeName), "gateway");
   const scope = stored?.scope ?? (endpoints || groups || "all gateways") + (nodes && ` on ${nodes}`);
   return (
     <Charts

@@ -18,7 +18,7 @@ export function NodeLog({ store, node }: { store: Store; node: Node }) {
   return (
     <section aria-labelledby="log-title" data-testid="log">
       <header class="bar"><h2 id="log-title">Warnings and errors</h2><span class="aside">{windowLabel(w, now)}</span></header>
-      {!may(me, "operator", "", node.group) ? <p class="calm">You need the operator role to view a node's log.</p> : (
+      {!may(me, "operator", "", node.group) ? <p class="calm">You need the operator role to view a gateway's log.</p> : (
         <Pending what="The log" state={got.state} problem={got.problem} has={got.body !== undefined}>
           <Unreachable managers={got.body?.unreachable} />
           {lines.length === 0 ? <p class="calm">None. The manager keeps only the most recent lines.</p> : (

@@ -1,9 +1,9 @@
-// The navigation: seven entries, of which some have several views.
+// The navigation: seven entries, of which some have several views. Those that need a managed gateway appear with the first one.
 
 import { lacks } from "../access";
 import { type Page, withSameWindow } from "../routes";
 import { carried } from "../search";
-import { type Store, useStore } from "../store";
+import { type Store, useManaged, useStore } from "../store";
 
 interface Tab {
   href: string;
@@ -27,7 +27,7 @@ const ENTRIES: Record<string, readonly [Tab, ...Tab[]]> = {
   ],
   Configuration: [{ href: "/config", label: "Configuration", pages: ["config", "group", "upload", "edit", "groupEndpoints", "editEndpoint", "credentials", "diff", "rollout"] }],
   Cluster: [
-    { href: "/nodes", label: "Nodes", pages: ["nodes", "node"] },
+    { href: "/nodes", label: "Gateways", pages: ["nodes", "node"] },
     { href: "/senders", label: "Senders", pages: ["senders"] },
     { href: "/managers", label: "Managers", pages: ["managers"] },
     { href: "/events", label: "Events", pages: ["events"] },
@@ -40,17 +40,23 @@ const ENTRIES: Record<string, readonly [Tab, ...Tab[]]> = {
 /** The tab that a view belongs to. */
 export const tabOf = (page: Page | undefined): Tab | undefined => Object.values(ENTRIES).flat().find((t) => page && t.pages.includes(page));
 
+/** These views have nothing for a team without managed gateways. Their addresses still work. */
+const NEED_NODES: readonly Page[] = ["config", "objectives", "license"];
+
 /** Filters stay on the way between these views. */
 const FILTERED: readonly (Page | undefined)[] = ["traffic", "requests", "traces"];
 
 function Links({ store, name, tabs }: { store: Store; name: string; tabs: readonly Tab[] }) {
   const route = useStore(store, (s) => s.route);
   const me = useStore(store, (s) => s.me);
+  const isManaged = useManaged(store);
+  const isCurrent = (t: Tab): boolean => t.pages.some((p) => p === route.page);
+  const isOffered = (t: Tab): boolean => !lacks(me, t.pages[0]) && (isManaged || isCurrent(t) || !NEED_NODES.includes(t.pages[0]));
   const href = (t: Tab): string =>
     withSameWindow(t.pages[0] !== route.page && FILTERED.includes(route.page) && FILTERED.includes(t.pages[0]) ? carried(t.href, route.query) : t.href, route);
   return (
     <nav aria-label={name}>
-      {tabs.filter((t) => !lacks(me, t.pages[0])).map((t) => <a key={t.href} href={href(t)} aria-current={t.pages.some((p) => p === route.page) ? "page" : undefined}>{t.label}</a>)}
+      {tabs.filter(isOffered).map((t) => <a key={t.href} href={href(t)} aria-current={isCurrent(t) ? "page" : undefined}>{t.label}</a>)}
     </nav>
   );
 }

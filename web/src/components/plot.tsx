@@ -5,6 +5,7 @@ import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import uPlot from "uplot";
 import "uplot/dist/uPlot.min.css";
 import { logTicks } from "../axis";
+import { type KeyMark, moveMark, timeOfMark } from "../chartkeys";
 import { clock, dayOf } from "../format";
 import type { Step } from "../traffic";
 
@@ -223,6 +224,42 @@ function drawMarks(u: uPlot, marks: readonly Mark[]): void {
   ctx.restore();
 }
 
+/** Lets the keyboard do what a drag does. It returns the attributes of a chart that takes keys. */
+function useKeys(plot: { current: uPlot | undefined }, { steps, onSelect, label }: PlotProps) {
+  const mark = useRef<KeyMark | undefined>(undefined);
+  if (!steps || !onSelect) return {};
+  const show = (next: KeyMark | undefined): void => {
+    mark.current = next;
+    const u = plot.current;
+    if (!u) return;
+    const time = next && timeOfMark(next, steps);
+    const step = next && steps[next.cursor];
+    const [left, right] = time ? [u.valToPos(time.from, "x"), u.valToPos(time.to, "x")] : [0, 0];
+    u.setSelect({ left, top: 0, width: right - left, height: u.over.clientHeight }, false);
+    u.setCursor({ left: step ? u.valToPos((step.from + step.to) / 2, "x") : OUTSIDE, top: 0 });
+  };
+  const onKeyDown = (e: KeyboardEvent): void => {
+    if (e.altKey || e.ctrlKey || e.metaKey) return;
+    const time = mark.current && timeOfMark(mark.current, steps);
+    const moved = moveMark(mark.current, e.key, e.shiftKey, steps.length);
+    if (!moved && !(time && ["Enter", "Escape"].includes(e.key))) return;
+    e.preventDefault();
+    show(moved);
+    if (time && e.key === "Enter") onSelect(time.from, time.to);
+  };
+  return {
+    role: "application",
+    "aria-roledescription": "chart",
+    "aria-label": `${label}. The arrow keys mark a step, Shift widens the mark, and Enter selects it.`,
+    tabIndex: 0,
+    onKeyDown,
+    onBlur: () => show(undefined),
+  } as const;
+}
+
+/** A cursor at this position is hidden. */
+const OUTSIDE = -10;
+
 export function Plot(props: PlotProps) {
   const box = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | undefined>(undefined);
@@ -276,7 +313,8 @@ export function Plot(props: PlotProps) {
     if (props.dots) plot.current?.setData(props.columns as uPlot.AlignedData); // the scale covers them, too
   }, [props.dots]);
 
-  const canvas = <div class="plot" ref={box} data-testid={props.testid} role="img" aria-label={props.label} />;
+  const keys = useKeys(plot, props);
+  const canvas = <div class="plot" ref={box} data-testid={props.testid} role="img" aria-label={props.label} {...keys} />;
   if (!props.dots) return canvas;
   // Links stand beside the picture, not in it: a picture's parts are not read out.
   return (

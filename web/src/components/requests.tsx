@@ -27,7 +27,7 @@ export function RequestTable({ store, requests, empty }: { store: Store; request
     { key: "reason", label: "Reason", wrap: true, sort: reasonOf, cell: why },
     { key: "consumer", label: "Consumer", sort: (r) => r.consumer, cell: (r) => <span class="message">{filter("consumer", r.consumer)}{r.consumer_is_reported && <span class="aside"> reported</span>}</span> },
     { key: "client", label: "Client", sort: (r) => r.client, cell: (r) => filter("client", r.client) },
-    { key: "node", label: "Node", sort: (r) => nameOf(r.node ?? ""), cell: (r) => filter("node", r.node, nameOf(r.node ?? "")) },
+    { key: "node", label: "Gateway", sort: (r) => nameOf(r.node ?? ""), cell: (r) => filter("node", r.node, nameOf(r.node ?? "")) },
   ];
   return (
     <div class="found">

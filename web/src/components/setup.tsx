@@ -53,7 +53,7 @@ export function Setup({ store }: { store: Store }) {
           </li>
         </ol>
       </div>
-      <div>
+      <div id="join">
         <h2>Or let it join, to manage it too</h2>
         <ol>
           <li>

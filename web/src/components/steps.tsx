@@ -54,11 +54,11 @@ const DOT_WORDS: Record<DotState, string> = { confirmed: "confirmed", pending: "
 const MOST_DOTS = 120;
 
 export function Dots({ dots, nameOf }: { dots: readonly Dot[]; nameOf: (id: string) => string }) {
-  if (dots.length === 0) return <p class="silent">no nodes yet</p>;
+  if (dots.length === 0) return <p class="silent">no gateways yet</p>;
   const counts = Object.entries(DOT_WORDS).map(([s, w]) => [dots.filter((d) => d.state === s).length, w] as const).filter(([n]) => n > 0);
   return (
     <div class="dotbox">
-      <ul class="dots" aria-label="Nodes">
+      <ul class="dots" aria-label="Gateways">
         {dots.slice(0, MOST_DOTS).map((d) => (
           <li key={d.node}>
             <a class={`nodedot nodedot-${d.state}`} href={nodeHref(d.node)} title={`${nameOf(d.node)}: ${DOT_WORDS[d.state]}${d.reason ? `, ${d.reason}` : ""}`} aria-label={`${nameOf(d.node)}: ${DOT_WORDS[d.state]}`} />
@@ -79,7 +79,7 @@ export function StepPath({ r, now, nameOf, shown, hrefOf }: { r: Rollout; now: n
       <ol class="path">
         <li class={`step step-${r.state === "completed" ? "passed" : r.state === "failed" ? "failed" : underWay(r.state) ? "rolling" : "waiting"}`} aria-current={underWay(r.state) ? "step" : undefined}>
           <p class="stepname">{r.strategy === "restart" ? "One at a time" : "All at once"}</p>
-          <p class="stepwords">{r.strategy === "restart" ? "each node drains, restarts and becomes ready before the next" : "no gate and no comparison"}</p>
+          <p class="stepwords">{r.strategy === "restart" ? "each gateway drains, restarts and becomes ready before the next" : "no gate and no comparison"}</p>
           <Dots dots={dotsOf(r)} nameOf={nameOf} />
         </li>
       </ol>
@@ -91,7 +91,7 @@ export function StepPath({ r, now, nameOf, shown, hrefOf }: { r: Rollout; now: n
         <li key={i} class={`step step-${s.state}${i === shown ? " step-shown" : ""}`} aria-current={underWay(r.state) && i === (r.step ?? 0) ? "step" : undefined} data-testid={`step-${i}`}>
           <p class="stepname">
             <StepShape s={s} />
-            {i === steps.length - 1 ? "all nodes" : stepSize(s)}
+            {i === steps.length - 1 ? "all gateways" : stepSize(s)}
           </p>
           <p class="stepwords">{stepWords(s, now)}</p>
           {(s.added?.length ?? 0) > 0 && <Dots dots={dotsOf(r, s)} nameOf={nameOf} />}

@@ -69,6 +69,9 @@ const FIRST_ROWS = 36;
 const SPARE = 12;
 const VIEW_PAUSE_MS = 100;
 
+/** Exports keep the names of their columns and files, in which a gateway is a node as in the API. */
+export const exportedName = (label: string): string => label.replace(/^Gateway(s?)$/, "Node$1");
+
 /** Splits "-errors" into column and direction. */
 export function parseSort(sort: string): { key: string; down: boolean } {
   return sort.startsWith("-") ? { key: sort.slice(1), down: true } : { key: sort, down: false };
@@ -123,8 +126,8 @@ export function Table<T>(p: TableProps<T>) {
   // Only the rows in view are on the page, so all are drawn once more beside it.
   const save = (): void => {
     const [table, columns] = [document.createElement("table"), p.columns.filter((c) => c.label !== "")];
-    render(<tbody><tr>{columns.map((c) => <th key={c.key}>{c.label}{c.unit && ` (${c.unit})`}</th>)}</tr>{rows.map((r) => <Row key={p.id(r)} row={r} p={{ ...p, columns }} />)}</tbody>, table);
-    saveCSV(p.caption, table);
+    render(<tbody><tr>{columns.map((c) => <th key={c.key}>{exportedName(c.label)}{c.unit && ` (${c.unit})`}</th>)}</tr>{rows.map((r) => <Row key={p.id(r)} row={r} p={{ ...p, columns }} />)}</tbody>, table);
+    saveCSV(exportedName(p.caption), table);
     render(null, table);
   };
 

@@ -52,7 +52,7 @@ export function Editor(p: EditorProps) {
   const source = p.endpoint && base.about?.source;
   return (
     <>
-      {base.revision === 0 && <p class="note">The nodes of {name} run their own files, which the manager cannot read. Paste one here. The first revision replaces all their endpoints.</p>}
+      {base.revision === 0 && <p class="note">The gateways of {name} run their own files, which the manager cannot read. Paste one here. The first revision replaces all their endpoints.</p>}
       {source && !p.readOnly && <p class="note">This configuration is generated from {source === "template" ? "templates" : source.toUpperCase()}. <a href={editHref(name)}>Edit the source</a> to keep its comments and structure.</p>}
       {orphan && <div class="note" role="alert"><p>Your draft is based on a revision that is no longer stored. These were your changes. <button type="button" class="linkish" onClick={() => session.discardOrphan()}>Discard the draft</button></p><pre class="excerpt">{orphan}</pre></div>}
       {newer && <Newer session={session} base={base} newer={newer} />}

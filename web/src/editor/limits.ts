@@ -17,8 +17,8 @@ function sums(block: unknown, nodes: number, onRedis: boolean, all: string, each
     if (typeof rate !== "number" || rate <= 0) return [];
     const who = key === "max_rate" ? all : each;
     if (onRedis) return `${who}: ${per(rate)} in total, counted in Redis.`;
-    if (key === "max_rate" && valueAt(block, ["@scope"]) === "group") return `${who}: ${per(rate)} in total, divided among the nodes by demand.`;
-    if (nodes <= 1) return `${who}: ${per(rate)} on each node. Each additional node adds the same amount.`;
+    if (key === "max_rate" && valueAt(block, ["@scope"]) === "group") return `${who}: ${per(rate)} in total, divided among the gateways by demand.`;
+    if (nodes <= 1) return `${who}: ${per(rate)} on each gateway. Each additional gateway adds the same amount.`;
     return `${who}: ${per(rate)} on each of ${exact(nodes)} nodes: ${key === "max_rate" ? "" : "up to "}${per(rate * nodes)} in total.`;
   });
 }

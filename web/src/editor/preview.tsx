@@ -27,8 +27,8 @@ function EndpointResult({ e }: { e: PreviewEndpoint }) {
 }
 
 function nodeSentence(n: PreviewNode): string {
-  if (n.state === "failed") return `Node ${n.name}: ${n.detail}`;
-  return `Node ${n.name} ${n.state === "unable" ? "cannot preview" : "ended early"}: ${n.detail}`;
+  if (n.state === "failed") return `Gateway ${n.name}: ${n.detail}`;
+  return `Gateway ${n.name} ${n.state === "unable" ? "cannot preview" : "ended early"}: ${n.detail}`;
 }
 
 export function PreviewResult({ preview: p }: { preview: Preview }) {

@@ -48,7 +48,7 @@ export function Review({ store, group, session, base }: { store: Store; group: s
         {result && !result.ended
           ? <button type="button" class="button" onClick={() => session.stopPreview()} data-testid="preview">Stop the preview</button>
           : <button type="button" class="button" disabled={saving || preview === "starting"} onClick={() => void session.preview(group)} data-testid="preview">{preview === "starting" ? "Starting the preview…" : "Preview on live traffic"}</button>}
-        <span class="aside">Nodes test the draft on copies of live requests for up to a minute. Clients get only the running revision's responses. Changed GETs are sent to backends again, except those marked with @side_effects.</span>
+        <span class="aside">Gateways test the draft on copies of live requests for up to a minute. Clients get only the running revision's responses. Changed GETs are sent to backends again, except those marked with @side_effects.</span>
       </div>
       {previewProblem && <p class="problem" role="alert">Preview error: {previewProblem}.</p>}
       {result && <PreviewResult preview={result} />}
@@ -58,7 +58,7 @@ export function Review({ store, group, session, base }: { store: Store; group: s
       <div class="row">
         <button type="button" class="button button-primary" disabled={saving} onClick={() => void save(true)} data-testid="keep-and-roll-out">Save and roll out…</button>
         <button type="button" class="button" disabled={saving} onClick={() => void save(false)} data-testid="keep">Save as a revision</button>
-        <span class="aside">Nodes receive it when you roll out this revision or a later edit.</span>
+        <span class="aside">Gateways receive it when you roll out this revision or a later edit.</span>
       </div>
     </section>
   );

@@ -55,16 +55,16 @@ export function TryForm({ session, base, group, goTo }: Props) {
           <label class="field wide">Body<textarea rows={3} value={body} spellcheck={false} onInput={(e) => setTyped({ ...typed, body: e.currentTarget.value })} /></label>
         </div>
         <p class="row">
-          <button type="submit" class="button" disabled={state.busy} data-testid="try-send">{state.busy ? "A node is trying it…" : "Send to the draft"}</button>
+          <button type="submit" class="button" disabled={state.busy} data-testid="try-send">{state.busy ? "A gateway is trying it…" : "Send to the draft"}</button>
           <label><input type="checkbox" checked={writes} onChange={(e) => setTyped({ ...typed, writes: e.currentTarget.checked })} /> Really send writes</label>
-          <span class="aside">A node runs the draft in a separate process. The request is audited, and nothing of it is stored.</span>
+          <span class="aside">A gateway runs the draft in a separate process. The request is audited, and nothing of it is stored.</span>
         </p>
         {state.problem && <p class="problem" role="alert" data-testid="try-problem">Not tried: {state.problem}.</p>}
         {tried && <Explanation tried={tried} goTo={stale ? undefined : goTo} />}
         {tried && (
           <p class="row" role="status">
             {state.saved ? "The example is in your draft." : stale && "The draft has changed since this request."}
-            {state.saved && tried.result.variables && ` Credentials became references: set ${tried.result.variables.join(", ")} on the nodes, and permit that in allow.env.`}
+            {state.saved && tried.result.variables && ` Credentials became references: set ${tried.result.variables.join(", ")} on the gateways, and permit that in allow.env.`}
             {!stale && withExample(tried, base) && <button type="button" class="button" onClick={() => save(tried)} data-testid="try-save">Save as an example</button>}
           </p>
         )}

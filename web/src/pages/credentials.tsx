@@ -21,7 +21,7 @@ interface Props {
 
 const LIVES: readonly (readonly [string, number])[] = [["1 hour", 3600], ["1 day", 86400], ["7 days", 7 * 86400], ["90 days", 90 * 86400], ["1 year", 365 * 86400]];
 
-const onNodes = (c: Coverage): string => `on ${exact(c.confirmed)} of ${plural(c.nodes, "node")}`;
+const onNodes = (c: Coverage): string => `on ${exact(c.confirmed)} of ${plural(c.nodes, "gateway")}`;
 const outcome = (verb: string) => (d: Doing) => `${verb} ${onNodes((d.body as CredentialChange).coverage)}`;
 const itemsOf = (text: string, separator: string): string[] => text.split(separator).map((item) => item.trim()).filter(Boolean);
 
@@ -72,10 +72,10 @@ function Revocations({ store, group }: Props) {
     { key: "value", label: "Value", sort: (r) => r.value, cell: (r) => <span class="message" title={r.value}>{r.value}</span> },
     { key: "revoked", label: "Revoked", sort: (r) => parseTime(r.revoked), cell: (r) => <Time at={parseTime(r.revoked)} now={now} /> },
     { key: "expires", label: "Expires", sort: (r) => parseTime(r.expires), cell: (r) => expiry(r.expires, now) },
-    { key: "nodes", label: "Nodes", num: true, sort: (r) => r.confirmed, cell: (r) => <span class={r.confirmed < nodes ? "tone-warn" : undefined}>{exact(r.confirmed)} of {exact(nodes)}</span> },
+    { key: "nodes", label: "Gateways", num: true, sort: (r) => r.confirmed, cell: (r) => <span class={r.confirmed < nodes ? "tone-warn" : undefined}>{exact(r.confirmed)} of {exact(nodes)}</span> },
     {
       key: "do", label: "", title: "Actions", sort: () => undefined,
-      cell: (r) => <Act store={store} action={liftRevocation(group, r.claim, r.value)} label="Lift" title="Lift this revocation?" testid={`lift-${r.value}`} effect={<p>Tokens whose <code>{r.claim}</code> is <code>{r.value}</code> will be accepted again on {plural(nodes, "node")}.</p>} />,
+      cell: (r) => <Act store={store} action={liftRevocation(group, r.claim, r.value)} label="Lift" title="Lift this revocation?" testid={`lift-${r.value}`} effect={<p>Tokens whose <code>{r.claim}</code> is <code>{r.value}</code> will be accepted again on {plural(nodes, "gateway")}.</p>} />,
     },
   ];
   return (
@@ -121,7 +121,7 @@ function NewRevocation({ store, group, nodes }: Props & { nodes: number }) {
         <div class="row">
           <Act
             store={store} action={action} label="Revoke" danger disabled={claim.trim() === "" || values.length === 0} title={`Revoke ${plural(values.length, "value")} of ${claim}?`} testid="revoke-jwts"
-            effect={<p>For {span(life)}, {plural(nodes, "node")} will reject every token with one of these values, including tokens issued later.</p>} after={(d) => d.state === "done" && setText("")}
+            effect={<p>For {span(life)}, {plural(nodes, "gateway")} will reject every token with one of these values, including tokens issued later.</p>} after={(d) => d.state === "done" && setText("")}
           />
         </div>
         <Progress store={store} of={action.key} done={outcome("Revoked")} />
@@ -151,7 +151,7 @@ function APIKeys({ store, group }: Props) {
       key: "do", label: "", title: "Actions", sort: () => undefined,
       cell: (k) => !k.revoked && (
         <More label="Actions" testid="actions">
-          <Act store={store} action={revokeAPIKey(group, k.name)} label="Revoke" danger title={`Revoke ${k.name}?`} testid={`revoke-key-${k.name}`} effect={<p>{plural(got.body?.coverage.nodes ?? 0, "node")} will refuse this key. This cannot be undone.</p>} />
+          <Act store={store} action={revokeAPIKey(group, k.name)} label="Revoke" danger title={`Revoke ${k.name}?`} testid={`revoke-key-${k.name}`} effect={<p>{plural(got.body?.coverage.nodes ?? 0, "gateway")} will refuse this key. This cannot be undone.</p>} />
         </More>
       ),
     },

@@ -96,7 +96,9 @@ export function DeploysPage({ store }: { store: Store }) {
         />
       </Pending>
       {rollouts.state === "failed" && <p class="problem">The rollouts are missing: {rollouts.problem}</p>}
-      {hasNodes && me && !may(me, "operator") && <p class="aside">The rollouts of nodes need the role operator.</p>}
+      {hasNodes && me && !may(me, "operator") && (
+        <p class="aside">The rollouts of managed gateways need the role operator.</p>
+      )}
     </>
   );
 }

@@ -51,7 +51,7 @@ export function GroupPage({ store, id }: { store: Store; id: string }) {
         <GitNote group={g} />
         <Facts>
           <Fact name="Desired" testid="group-desired">{g.desired === 0 ? "own files" : `revision ${g.desired}`}</Fact>
-          <Fact name="Running">{runs.length === 0 ? NONE : runs.map((x) => <span key={x.revision} class={x.revision !== g.desired ? "tone-warn" : undefined}>{plural(x.nodes.length, "node")} on {x.revision === 0 ? "own file" : `revision ${x.revision}`}{" "}</span>)}</Fact>
+          <Fact name="Running">{runs.length === 0 ? NONE : runs.map((x) => <span key={x.revision} class={x.revision !== g.desired ? "tone-warn" : undefined}>{plural(x.nodes.length, "gateway")} on {x.revision === 0 ? "own file" : `revision ${x.revision}`}{" "}</span>)}</Fact>
           <Fact name="Format">{g.format}</Fact>
         </Facts>
         <div class="actions">
@@ -65,13 +65,13 @@ export function GroupPage({ store, id }: { store: Store; id: string }) {
                 {back !== undefined && (
                   <Act
                     store={store} action={rollBack(id, g.desired)} label={`Roll back to ${back}`} danger testid="rollback"
-                    effect={<p><strong>{plural(alive, "node")}</strong> of {id} will roll back from revision {g.desired} to <strong>{back}</strong>, the last working revision. The group serves {rate(g.activity?.requests_per_second)}.</p>}
+                    effect={<p><strong>{plural(alive, "gateway")}</strong> of {id} will roll back from revision {g.desired} to <strong>{back}</strong>, the last working revision. The group serves {rate(g.activity?.requests_per_second)}.</p>}
                     after={(d) => d.state === "done" && navigate(store, rolloutHref((d.body as Rollout).id))}
                   />
                 )}
                 <Act
-                  store={store} action={restartGroup(id)} label={`Restart ${plural(alive, "node")}`} disabled={alive === 0 || running !== undefined} testid="restart-group"
-                  effect={<p>The workers of <strong>{plural(alive, "node")}</strong> are restarted one at a time. Each drains, restarts and becomes ready before the next. The group serves {rate(g.activity?.requests_per_second)}.</p>}
+                  store={store} action={restartGroup(id)} label={`Restart ${plural(alive, "gateway")}`} disabled={alive === 0 || running !== undefined} testid="restart-group"
+                  effect={<p>The workers of <strong>{plural(alive, "gateway")}</strong> are restarted one at a time. Each drains, restarts and becomes ready before the next. The group serves {rate(g.activity?.requests_per_second)}.</p>}
                   after={(d) => d.state === "done" && (d.body as Rollout | undefined)?.id && navigate(store, rolloutHref((d.body as Rollout).id))}
                 />
               </More>
@@ -113,7 +113,7 @@ function RevisionTable({ store, group, revisions, desired, current, nodes }: { s
     { key: "number", label: "Revision", sort: (r) => r.number, raw: (r) => r.number, cell: (r) => <>{r.number}{r.number === desired && <span class="tag">desired</span>}{r.number === current && current !== desired && <span class="tag" title="the next edit is based on it">current</span>}</> },
     { key: "message", label: "Message", sort: (r) => r.message, cell: (r) => <span class="message" title={r.message}>{r.message || NONE}</span> },
     ...(revisions.some((r) => r.commit) ? [{ key: "commit", label: "Commit", sort: (r: Revision) => r.commit, cell: (r: Revision) => (r.commit ? <Commit revision={r} /> : NONE) }] : []),
-    { key: "nodes", label: "Nodes", title: "nodes that confirmed it", num: true, sort: (r) => on(r.number), cell: (r) => (on(r.number) === 0 ? NONE : exact(on(r.number))) },
+    { key: "nodes", label: "Gateways", title: "gateways that confirmed it", num: true, sort: (r) => on(r.number), cell: (r) => (on(r.number) === 0 ? NONE : exact(on(r.number))) },
     { key: "author", label: "By", sort: (r) => r.author, cell: (r) => r.author || NONE },
     { key: "created", label: "Created", sort: (r) => parseTime(r.created), cell: (r) => <Time at={parseTime(r.created)} now={now} /> },
     { key: "bytes", label: "Size", num: true, minor: true, sort: (r) => r.bytes, cell: (r) => bytes(r.bytes) },
@@ -131,7 +131,7 @@ function RevisionTable({ store, group, revisions, desired, current, nodes }: { s
     },
   ];
   const newest = [...revisions].sort((a, b) => b.number - a.number);
-  return <Table caption="Revisions" columns={columns} rows={newest} id={(r) => String(r.number)} testid={(r) => `revision-row-${r.number}`} sort={sort} onSort={setSort} brief empty="No revisions have been uploaded yet. The nodes run their own files." />;
+  return <Table caption="Revisions" columns={columns} rows={newest} id={(r) => String(r.number)} testid={(r) => `revision-row-${r.number}`} sort={sort} onSort={setSort} brief empty="No revisions have been uploaded yet. The gateways run their own files." />;
 }
 
 /** Chooses how a revision is brought to the group, and starts it. */
@@ -159,13 +159,13 @@ function RolloutForm({ store, revision, desired, required, size, traffic, runnin
       <fieldset class="choice">
         <legend class="sr">Strategy</legend>
         <label><input type="radio" name="strategy" checked={strategy === "steps"} onChange={() => setStrategy("steps")} data-testid="strategy-steps" /> In steps, with gates</label>
-        <label><input type="radio" name="strategy" checked={strategy === "all"} onChange={() => setStrategy("all")} data-testid="strategy-all" /> To all {plural(size, "node")} at once</label>
+        <label><input type="radio" name="strategy" checked={strategy === "all"} onChange={() => setStrategy("all")} data-testid="strategy-all" /> To all {plural(size, "gateway")} at once</label>
       </fieldset>
       {strategy === "steps" ? (
         <>
-          <p class="aside">After each step, a gate compares the telemetry of the updated nodes with that of the others. If the gate fails, all updated nodes roll back. If there are too few requests, the rollout waits.</p>
+          <p class="aside">After each step, a gate compares the telemetry of the updated gateways with that of the others. If the gate fails, all updated gateways roll back. If there are too few requests, the rollout waits.</p>
           <table class="steplist">
-            <thead><tr><th scope="col">Step</th><th scope="col" colSpan={2}>Size</th><th scope="col">Bake time (seconds)</th><th scope="col">Nodes</th><td /></tr></thead>
+            <thead><tr><th scope="col">Step</th><th scope="col" colSpan={2}>Size</th><th scope="col">Bake time (seconds)</th><th scope="col">Gateways</th><td /></tr></thead>
             <tbody>
               {steps.map((s, i) => (
                 <tr key={i}>
@@ -173,7 +173,7 @@ function RolloutForm({ store, revision, desired, required, size, traffic, runnin
                   <td><input type="number" min={1} aria-label={`Step ${i + 1} reaches`} value={s.nodes ?? s.percent ?? ""} onInput={(e) => change(i, s.nodes !== undefined ? { nodes: Number(e.currentTarget.value), bake: s.bake } : { percent: Number(e.currentTarget.value), bake: s.bake })} /></td>
                   <td>
                     <select aria-label={`Unit of step ${i + 1}`} value={s.nodes !== undefined ? "nodes" : "percent"} onChange={(e) => change(i, e.currentTarget.value === "nodes" ? { nodes: s.percent ?? 1, bake: s.bake } : { percent: s.nodes ?? 100, bake: s.bake })}>
-                      <option value="nodes">nodes</option>
+                      <option value="nodes">gateways</option>
                       <option value="percent">%</option>
                     </select>
                   </td>
@@ -187,7 +187,7 @@ function RolloutForm({ store, revision, desired, required, size, traffic, runnin
           <button type="button" class="linkish" onClick={() => setSteps([...steps.slice(0, -1), { percent: 50, bake: 120 }, ...steps.slice(-1)])}>Add a step</button>
         </>
       ) : (
-        <p class="note">All nodes are updated at once, without a gate. The revision is rolled back only if it crashes workers or most requests fail. Nodes refuse a revision that they cannot build.</p>
+        <p class="note">All gateways are updated at once, without a gate. The revision is rolled back only if it crashes workers or most requests fail. Gateways refuse a revision that they cannot build.</p>
       )}
       <label class="field">Expected effects, which do not fail the rollout
         <input type="text" value={expected} placeholder="none" onInput={(e) => setExpected(e.currentTarget.value)} data-testid="expect" />
@@ -199,11 +199,11 @@ function RolloutForm({ store, revision, desired, required, size, traffic, runnin
           <Act
             store={store} action={action} primary disabled={problem !== "" || size === 0 || (revision.number !== desired && diff !== undefined && diff.body === undefined && diff.state !== "failed")} testid="start-rollout"
             incomplete={previews && previewing === "running"}
-            label={strategy === "steps" ? `Start with ${steps[0] ? stepSize(steps[0]) : ""}` : `Roll out to ${plural(size, "node")}`} title={`Roll out revision ${revision.number} to ${group}?`}
+            label={strategy === "steps" ? `Start with ${steps[0] ? stepSize(steps[0]) : ""}` : `Roll out to ${plural(size, "gateway")}`} title={`Roll out revision ${revision.number} to ${group}?`}
             effect={
               <>
                 <p>
-                  {strategy === "steps" ? <><strong>{steps[0] ? plural(reach(steps[0], size), "node") : ""}</strong> of {exact(size)} {reach(steps[0] ?? { bake: 0 }, size) === 1 ? "gets" : "get"} revision {revision.number} first</> : <><strong>{plural(size, "node")}</strong> get revision {revision.number} now</>}, in place of {revisionName(desired)}. The group serves <strong>{traffic}</strong>.
+                  {strategy === "steps" ? <><strong>{steps[0] ? plural(reach(steps[0], size), "gateway") : ""}</strong> of {exact(size)} {reach(steps[0] ?? { bake: 0 }, size) === 1 ? "gets" : "get"} revision {revision.number} first</> : <><strong>{plural(size, "gateway")}</strong> get revision {revision.number} now</>}, in place of {revisionName(desired)}. The group serves <strong>{traffic}</strong>.
                 </p>
                 {diff?.body?.removes_traffic && <p class="tone-bad">{removed(diff.body)}</p>}
                 {diff?.body && <Impacts of={diff.body} />}
@@ -214,7 +214,7 @@ function RolloutForm({ store, revision, desired, required, size, traffic, runnin
             }
             after={(d) => d.state === "done" && navigate(store, rolloutHref((d.body as Rollout).id))}
           />
-          {size === 0 && <span class="aside">No node of {group} is alive.</span>}
+          {size === 0 && <span class="aside">No gateway of {group} is alive.</span>}
         </div>
         <Progress store={store} of={action.key} />
       </div>

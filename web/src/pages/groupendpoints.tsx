@@ -26,7 +26,7 @@ const columnsWith = (failed: ReadonlyMap<string, number | null>): Column<Endpoin
   { key: "ratio", label: "Failed", num: true, sort: (e) => failed.get(nameOf(e)), cell: (e) => ratio(failed.get(nameOf(e))) },
   { key: "p99", label: "p99", num: true, sort: (e) => e.activity?.latency?.p99, cell: (e) => quantile(e.activity?.latency, "p99") },
   { key: "backends", label: "Backends", sort: (e) => e.backends?.[0]?.hosts?.[0], cell: (e) => cut(hosts(e).join(", ")) },
-  { key: "limit", label: "Rate limit", title: "per node, unless stated otherwise", sort: (e) => e.rate_limit, cell: (e) => cut(e.rate_limit ?? "") },
+  { key: "limit", label: "Rate limit", title: "per gateway, unless stated otherwise", sort: (e) => e.rate_limit, cell: (e) => cut(e.rate_limit ?? "") },
   { key: "access", label: "Access", title: "based on the endpoint's authentication settings", sort: (e) => e.access, cell: (e) => cut(e.access) },
 ];
 

@@ -51,16 +51,16 @@ function About({ store, l }: { store: Store; l: License }) {
         <Fact name="Expires">{expires === undefined ? "never" : <><Time at={expires} now={now} /> <span class={expires < now ? "tone-bad" : "aside"}>{expires < now ? `${span(now - expires)} ago` : `in ${span(expires - now)}`}</span></>}</Fact>
         <Fact name="Grace period">{l.grace > 0 ? span(l.grace * 1000) : "none"}</Fact>
         <Fact name="Leases"><span class={leases.fallen ? "tone-bad" : leases.warning ? "tone-warn" : undefined} data-testid="leases">{`${exact(leases.valid ?? 0)} valid, ${exact(leases.warning ?? 0)} overdue, ${exact(leases.fallen ?? 0)} expired`}</span></Fact>
-        <Fact name="Without the manager, nodes serve">{`for ${span(l.lease_life * 1000)} as usual${l.fallback_rate === null ? "" : `, then with at most ${rate(l.fallback_rate)} each`}`}</Fact>
+        <Fact name="Without the manager, gateways serve">{`for ${span(l.lease_life * 1000)} as usual${l.fallback_rate === null ? "" : `, then with at most ${rate(l.fallback_rate)} each`}`}</Fact>
         <Fact name="Customer">{l.customer || NONE}</Fact>
         <Fact name="Features">{l.features?.length ? l.features.join(", ") : NONE}</Fact>
         <Fact name="Issuer">{l.issuer || NONE}</Fact>
         <Fact name="ID">{l.id ? <code>{l.id}</code> : NONE}</Fact>
       </Facts>
       {l.seats > 0 && <progress class={full ? "seats full" : "seats"} max={l.seats} value={Math.min(l.seats, l.seats_used)} aria-label="Seats used" />}
-      {l.over_seats ? <p class="note">{`${plural(l.over_seats, "node is", "nodes are")} over the seat limit. Existing leases stay valid until they expire, but no new ones are issued until a seat is free.`}</p> : null}
-      {full && <p class="note">All seats are in use, so new nodes are rejected. Forget nodes that are permanently gone, or install a larger license.</p>}
-      <p class="aside">The license never stops a node from serving. A node without a lease is limited to the rate above.</p>
+      {l.over_seats ? <p class="note">{`${plural(l.over_seats, "managed gateway is", "managed gateways are")} over the seat limit. Existing leases stay valid until they expire, but no new ones are issued until a seat is free.`}</p> : null}
+      {full && <p class="note">All seats are in use, so no further gateway can join. Forget gateways that are permanently gone, or install a larger license.</p>}
+      <p class="aside">The license never stops a gateway from serving. A managed gateway without a lease is limited to the rate above.</p>
     </>
   );
 }
@@ -76,7 +76,7 @@ function Install({ store }: { store: Store }) {
           <textarea class="code" rows={4} spellcheck={false} value={text} onInput={(e) => setText(e.currentTarget.value)} placeholder="eyJ…" data-testid="license-text" />
         </label>
         <div class="actions">
-          <div class="row"><Act store={store} action={action} label="Install the license" primary disabled={text.trim() === ""} testid="license-install" effect={<p>If its signature is valid, it replaces the current license on all nodes immediately. Existing leases stay valid until they expire.</p>} after={(d) => d.state === "done" && setText("")} /></div>
+          <div class="row"><Act store={store} action={action} label="Install the license" primary disabled={text.trim() === ""} testid="license-install" effect={<p>If its signature is valid, it replaces the current license on all managed gateways immediately. Existing leases stay valid until they expire.</p>} after={(d) => d.state === "done" && setText("")} /></div>
           <Progress store={store} of={action.key} done={() => "Installed."} />
         </div>
       </div>

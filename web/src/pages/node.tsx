@@ -25,6 +25,7 @@ import { groupHref } from "../routes";
 import { managerNow, type Store, useData, useNow, useStore } from "../store";
 import { rangeOf } from "../traffic";
 import { CopyBlock } from "../components/copyblock";
+import { ManagedBadge } from "../components/fleet";
 import { joinBlock, managerAddress } from "../components/setup";
 import { EventList } from "./events";
 
@@ -34,23 +35,25 @@ export function NodePage({ store, id }: { store: Store; id: string }) {
   const me = useStore(store, (s) => s.me);
   const now = managerNow(store.state, Date.now());
   const n = overview?.nodes?.find((x) => x.id === id);
-  if (!n) return <Gone what="node" id={id} loading={!overview} href="/nodes" all="All nodes" />;
+  if (!n) return <Gone what="gateway" id={id} loading={!overview} href="/nodes" all="All gateways" />;
   return (
     <>
       <section aria-labelledby="title">
         <header class="bar">
           <h1 id="title">{n.name || n.id}</h1>
+          <ManagedBadge node={n} />
           <StateMark state={n.state} why={leaseEnded(n) ? "lease ended" : undefined} />
           <span class="aside">{n.state_cause}{parseTime(n.state_since) !== undefined && <> since <Time at={parseTime(n.state_since)} now={now} /></>}</span>
           <WindowPicker store={store} shown={got.body && rangeOf(got.body.course)} />
         </header>
         <Concerns store={store} answer={got.body} keep={(i) => concerns(i, { node: id })} />
-        {!n.managed && n.group && <p class="note">This is <a href="/senders">a declared gateway</a>. The manager counts its requests, and does not configure it.</p>}
+        {!n.managed && n.group && <p class="aside">The manager counts the requests of this gateway, and does not configure it. <a href="/senders">Senders</a> says why it is in group {n.group}.</p>}
         {!n.managed && !n.group && (
-          <div class="note" data-testid="unmanaged">
-            <p>This gateway sends telemetry but is not enrolled: it uses no seat, receives no configuration and is ignored by gates. To manage it, add this key to the top-level <code>extra_config</code> of its <code>krakend.json</code> and start it with <code>binnacle-gateway run</code>; it keeps serving as before.</p>
+          <details class="aside" data-testid="unmanaged">
+            <summary>The manager counts the requests of this gateway, and does not configure it.</summary>
+            <p>To manage it too, add this key to the top-level <code>extra_config</code> of its <code>krakend.json</code> and start it with <code>binnacle-gateway run</code>; it keeps serving as before, and takes a seat of the license.</p>
             <CopyBlock text={joinBlock(managerAddress(overview?.cluster.managers ?? [], location.hostname))} />
-          </div>
+          </details>
         )}
         {(n.conditions ?? []).map((c) => (
           <p key={c.kind} class="note"><strong>{c.kind.replaceAll("_", " ")}</strong>: {c.cause}, since <Time at={parseTime(c.since)} now={now} /></p>
@@ -103,7 +106,7 @@ function NodeActions({ store, n }: { store: Store; n: Node }) {
             store={store} action={drainNode(n.id)} label={`Drain ${name}`} danger testid="drain"
             effect={
               <>
-                <p><strong>{traffic}</strong> move to {others === 0 ? <strong class="tone-bad">no other node of group {n.group}: its clients will not be served</strong> : <strong>{plural(others, "node")}</strong>}.</p>
+                <p><strong>{traffic}</strong> move to {others === 0 ? <strong class="tone-bad">no other gateway of group {n.group}: its clients will not be served</strong> : <strong>{plural(others, "gateway")}</strong>}.</p>
                 <p>{name} keeps running, reports not ready, and responds with <code>Connection: close</code> until it is undrained.</p>
               </>
             }
@@ -117,7 +120,7 @@ function NodeActions({ store, n }: { store: Store; n: Node }) {
           <>
             <Act
               store={store} action={forgetNode(n.id)} label={`Forget ${name}`} danger testid="forget" after={(d) => d.state === "done" && navigate(store, "/nodes")}
-              effect={<p>{name} loses its identity{gone ? "" : ` and falls back to its own file and the fallback rate; it serves ${traffic} now`}. It can enroll again with a valid join token. The gossip key is rotated on all other nodes.</p>}
+              effect={<p>{name} loses its identity{gone ? "" : ` and falls back to its own file and the fallback rate; it serves ${traffic} now`}. It can enroll again with a valid join token. The gossip key is rotated on all other gateways.</p>}
             />
             <Act
               store={store} action={revokeNode(n.id)} label={`Revoke ${name}`} danger after={(d) => d.state === "done" && navigate(store, "/nodes")}

@@ -1,4 +1,4 @@
-// All nodes.
+// All gateways.
 
 import { Incomplete } from "../components/course";
 import { NodesTable } from "../components/fleet";
@@ -12,13 +12,12 @@ export function NodesPage({ store }: { store: Store }) {
   const overview = useStore(store, (s) => s.overview);
   const w = useWindow(store);
   const [traffic, steps] = [useData(store, trafficPath(w, { by: "node" })), useData(store, sparklinesPath(w))];
-  const counts = Object.entries(overview?.cluster.nodes ?? {}).filter(([, n]) => n > 0);
-  const unmanaged = overview?.cluster.unmanaged ?? 0;
-  const states = [...counts.map(([state, n]) => `${exact(n)} ${state}`), ...(unmanaged > 0 ? [`${exact(unmanaged)} unmanaged`] : [])];
+  const all = (overview?.nodes ?? []).map((n) => n.state);
+  const states = [...new Set(all)].map((state) => `${exact(all.filter((s) => s === state).length)} ${state}`);
   return (
     <section aria-labelledby="title">
       <header class="bar">
-        <h1 id="title">Nodes</h1>
+        <h1 id="title">Gateways</h1>
         <span class="aside">{states.join(", ")}</span>
         <WindowPicker store={store} />
       </header>

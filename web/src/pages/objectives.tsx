@@ -8,12 +8,13 @@ import { Chart } from "../components/charts";
 import { Fact, Facts, Gone } from "../components/facts";
 import { Shape, Time } from "../components/marks";
 import { type Line, Plot } from "../components/plot";
+import { NeedsNode } from "../components/needsnode";
 import { type Column, Table } from "../components/table";
 import { NoAccess } from "../components/noaccess";
 import { exact, NONE, parseTime, plural, seconds, short, sig3, span, when } from "../format";
 import { budgetPath, objectivesPath } from "../resources";
 import { consumerHref, objectiveHref } from "../routes";
-import { managerNow, type Store, useData, useStore } from "../store";
+import { managerNow, type Store, useData, useManaged, useStore } from "../store";
 
 type Budget = Omit<ConsumerBudget, "consumer">;
 
@@ -49,9 +50,9 @@ const BUDGET: Column<Budget>[] = [
 /** Says what the counts lack. The objectives of a group mostly lack the same. */
 function Gaps({ list, now }: { list: readonly Objective[]; now: number }) {
   const gaps = list.flatMap((o) => [
-    o.unreported_seconds > 0 && `No node of group ${o.group} reported for ${span(o.unreported_seconds * 1000)}. That time does not count as served.`,
+    o.unreported_seconds > 0 && `No gateway of group ${o.group} reported for ${span(o.unreported_seconds * 1000)}. That time does not count as served.`,
     o.incomplete_since && `The counts of group ${o.group} since ${when(parseTime(o.incomplete_since) ?? 0, now)} are incomplete, because reports are late or lost.`,
-    o.uncounted_nodes && `Group ${o.group} has ${plural(o.uncounted_nodes, "node")} with an older version or manager, another program or another file, whose requests are not counted.`,
+    o.uncounted_nodes && `Group ${o.group} has ${plural(o.uncounted_nodes, "gateway")} with an older version or manager, another program or another file, whose requests are not counted.`,
   ]);
   return <>{[...new Set(gaps)].filter(Boolean).map((text) => <p key={text} class="below" data-testid="gap"><Shape tone="warn" /> {text}</p>)}</>;
 }
@@ -60,6 +61,7 @@ export function ObjectivesPage({ store }: { store: Store }) {
   const [sort, setSort] = useState("");
   const got = useData(store, objectivesPath);
   const list = got.body?.items ?? [];
+  const isManaged = useManaged(store);
   const several = new Set(list.map((o) => o.group)).size > 1;
   const columns: Column<Objective>[] = [
     { key: "name", label: "Objective", sort: (o) => `${o.group} ${o.name}`, cell: (o) => nameOf(o) + (several ? ` in ${o.group}` : "") },
@@ -68,13 +70,16 @@ export function ObjectivesPage({ store }: { store: Store }) {
     ...BUDGET,
     { key: "burn", label: "Burn rate", title: "in the last hour", num: true, sort: (o) => o.last_hour.rate, cell: burnOf },
   ];
+  if (got.body && list.length === 0 && !isManaged) {
+    return <NeedsNode title="Objectives">Managed gateways count their requests against the objectives in their configuration. A stock KrakenD ignores those.</NeedsNode>;
+  }
   return (
     <section aria-labelledby="title">
       <header class="bar"><h1 id="title">Objectives</h1></header>
       <Pending what="The objectives" state={got.state} problem={got.problem} has={got.body !== undefined}>
         <Table
           caption="Objectives" columns={columns} rows={list} sort={sort} onSort={setSort} order={(a, b) => rank(a) - rank(b)}
-          id={objectiveHref} href={objectiveHref} testid={(o) => `objective-${o.name}`} empty="No node reports an objective."
+          id={objectiveHref} href={objectiveHref} testid={(o) => `objective-${o.name}`} empty="No managed gateway reports an objective."
         />
       </Pending>
       <Gaps list={list} now={managerNow(store.state, Date.now())} />

@@ -8,7 +8,15 @@ import { Notices } from "../components/notices";
 import { RequestTable, TraceTable } from "../components/requests";
 import { WindowPicker } from "../components/window";
 import { and, exact } from "../format";
-import { callersPath, limitOf, MOST_REQUESTS, operationsPath, searchPaths, servicesPath, tracesPath } from "../resources";
+import {
+  callersPath,
+  limitOf,
+  MOST_REQUESTS,
+  operationsPath,
+  searchPaths,
+  servicesPath,
+  tracesPath,
+} from "../resources";
 import { withKey, withKeys } from "../routes";
 import { byID, carried, labelOf, searchOf } from "../search";
 import { spanTags } from "../spantags";
@@ -17,7 +25,13 @@ import { selectsUnknown } from "../terms";
 import { viewTrace } from "../trace";
 import { Callers } from "../components/callers";
 
-const RESULTS: Record<string, string> = { "": "All", served: "Served", client_error: "Client errors", rejected: "Rejected", failed: "Failed" };
+const RESULTS: Record<string, string> = {
+  "": "All",
+  served: "Served",
+  client_error: "Client errors",
+  rejected: "Rejected",
+  failed: "Failed",
+};
 
 /** A link can ask for several results, or for a rare one. That choice is then offered too. */
 function resultOptions(chosen: string): Record<string, string> {
@@ -29,16 +43,54 @@ export function RequestsPage({ store }: { store: Store }) {
   const { page, query } = useStore(store, (s) => s.route);
   const { result = "", service = "", operation = "", ...chips } = searchOf(query);
   const traces = page === "traces";
-  const [services, operations] = [useData(store, servicesPath).body?.data, useData(store, operationsPath(service)).body?.data];
-  const options = (known: readonly string[] | null | undefined, chosen: string) => ({ chosen, options: Object.fromEntries(["", ...(known ?? []), chosen].map((name) => [name, name || "any"])) });
+  const [services, operations] = [
+    useData(store, servicesPath).body?.data,
+    useData(store, operationsPath(service)).body?.data,
+  ];
+  const options = (known: readonly string[] | null | undefined, chosen: string) => ({
+    chosen,
+    options: Object.fromEntries(["", ...(known ?? []), chosen].map((name) => [name, name || "any"])),
+  });
   return (
     <section class="grouped" aria-labelledby="title">
-      <header class="bar"><h1 id="title">{traces ? "Traces" : "Requests"}</h1>{byID(chips) ? <span class="aside">An id is searched at any time.</span> : <WindowPicker store={store} />}</header>
-      <Filters store={store} search={chips} hint={`An id, a name, a path, a client address, 5xx, >500ms${traces ? " or key=value" : " or slow"}`}>
-        <Choice store={store} label="Result" name="result" chosen={result} options={resultOptions(result)} also={{ failed: "", kind: "", call_result: "" }} />
-        {!traces && <Choice store={store} label="Show" name="show" chosen={query.get("show") ?? ""} options={{ "": "Requests", callers: "Callers" }} />}
-        {traces && <Select store={store} label="Service" name="service" {...options(services, service)} also={{ operation: "" }} />}
-        {traces && (service || operation) && <Select store={store} label="Operation" name="operation" {...options(operations, operation)} />}
+      <header class="bar">
+        <h1 id="title">{traces ? "Traces" : "Requests"}</h1>
+        {byID(chips) ? <span class="aside">An id is searched at any time.</span> : <WindowPicker store={store} />}
+      </header>
+      <Filters
+        store={store}
+        search={chips}
+        hint={`An id, a name, a path, a client address, 5xx, >500ms${traces ? " or key=value" : " or slow"}`}
+      >
+        <Choice
+          store={store}
+          label="Result"
+          name="result"
+          chosen={result}
+          options={resultOptions(result)}
+          also={{ failed: "", kind: "", call_result: "" }}
+        />
+        {!traces && (
+          <Choice
+            store={store}
+            label="Show"
+            name="show"
+            chosen={query.get("show") ?? ""}
+            options={{ "": "Requests", callers: "Callers" }}
+          />
+        )}
+        {traces && (
+          <Select
+            store={store}
+            label="Service"
+            name="service"
+            {...options(services, service)}
+            also={{ operation: "" }}
+          />
+        )}
+        {traces && (service || operation) && (
+          <Select store={store} label="Operation" name="operation" {...options(operations, operation)} />
+        )}
       </Filters>
       {traces ? <Traces store={store} /> : <Requests store={store} />}
     </section>
@@ -48,12 +100,20 @@ export function RequestsPage({ store }: { store: Store }) {
 function Requests({ store }: { store: Store }) {
   const route = useStore(store, (s) => s.route);
   const callers = callersPath(route);
-  return callers ? <Callers store={store} path={callers} hrefOf={(caller) => withKeys(route.query, { ...caller, show: "" })} /> : <Listed store={store} />;
+  return callers ? (
+    <Callers store={store} path={callers} hrefOf={(caller) => withKeys(route.query, { ...caller, show: "" })} />
+  ) : (
+    <Listed store={store} />
+  );
 }
 
 function Listed({ store }: { store: Store }) {
   const route = useStore(store, (s) => s.route);
-  const paths = searchPaths(route, store.state.me, useStore(store, (s) => s.data));
+  const paths = searchPaths(
+    route,
+    store.state.me,
+    useStore(store, (s) => s.data),
+  );
   const found = useData(store, paths.at(-1));
   const [items, id] = [found.body?.items ?? [], byID(searchOf(route.query))];
   const notices = useData(store, paths[0]).body?.notices;
@@ -61,9 +121,15 @@ function Listed({ store }: { store: Store }) {
   return (
     <Pending what="The requests" state={found.state} problem={found.problem} has={found.body !== undefined}>
       <Notices store={store} notices={notices} />
-      {paths.length > 1 && items.length > 0 && !id && <p class="note">No request failed with exactly this reason. These requests called the backend and failed.</p>}
+      {paths.length > 1 && items.length > 0 && !id && (
+        <p class="note">No request failed with exactly this reason. These requests called the backend and failed.</p>
+      )}
       <Found query={route.query} count={items.length} warnings={found.body?.warnings ?? []} />
-      <RequestTable store={store} requests={items} empty={id ? "No stored request has this id, and nothing has this name." : NOTHING} />
+      <RequestTable
+        store={store}
+        requests={items}
+        empty={id ? "No stored request has this id, and nothing has this name." : NOTHING}
+      />
     </Pending>
   );
 }
@@ -74,12 +140,19 @@ function Traces({ store }: { store: Store }) {
   const traces = useMemo(() => (found.body?.data ?? []).map(viewTrace), [found.body]);
   const ignored = spanTags(searchOf(route.query)).ignored.map((key) => `“${labelOf(key)}”`);
   const ofSearch = found.body?.warnings ?? found.body?.data?.flatMap((t) => t.warnings ?? []).slice(0, 1) ?? [];
-  const warnings = [...ofSearch, ...(ignored.length > 0 ? [`Traces are not filtered by ${and(ignored)} in this form. The list of requests is.`] : [])];
+  const warnings = [
+    ...ofSearch,
+    ...(ignored.length > 0
+      ? [`Traces are not filtered by ${and(ignored)} in this form. The list of requests is.`]
+      : []),
+  ];
   return (
     <Pending what="The traces" state={found.state} problem={found.problem} has={found.body !== undefined}>
       <Found query={route.query} count={traces.length} warnings={warnings} />
       <TraceTable store={store} traces={traces} empty={NOTHING} />
-      <p class="aside">One span must match all filters. The manager's own traces are listed if you choose its service.</p>
+      <p class="aside">
+        One span must match all filters. The manager's own traces are listed if you choose its service.
+      </p>
     </Pending>
   );
 }
@@ -90,10 +163,21 @@ function Found({ query, count, warnings }: { query: URLSearchParams; count: numb
   const cut = count >= limitOf(query);
   return (
     <>
-      {warnings.map((w) => <p key={w} class="note">{w[0]?.toUpperCase()}{w.slice(1)}</p>)}
+      {warnings.map((w) => (
+        <p key={w} class="note">
+          {w[0]?.toUpperCase()}
+          {w.slice(1)}
+        </p>
+      ))}
       <p class="aside">
-        {cut ? `These are the newest ${exact(count)}.` : `${exact(count)} found.`} {cut && count < MOST_REQUESTS && <><a href={withKey(query, "limit", String(MOST_REQUESTS))}>Show {MOST_REQUESTS}</a>. </>}
-        Gateways store failed, rejected and unusually slow requests up to a limit, and a sample of the others. <a href={carried("/traffic", query)}>Traffic</a> counts them all.
+        {cut ? `These are the newest ${exact(count)}.` : `${exact(count)} found.`}{" "}
+        {cut && count < MOST_REQUESTS && (
+          <>
+            <a href={withKey(query, "limit", String(MOST_REQUESTS))}>Show {MOST_REQUESTS}</a>.{" "}
+          </>
+        )}
+        Gateways store failed, rejected and unusually slow requests up to a limit, and a sample of the others.{" "}
+        <a href={carried("/traffic", query)}>Traffic</a> counts them all.
       </p>
     </>
   );

@@ -70,7 +70,7 @@ export function RolloutPage({ store, id }: { store: Store; id: string }) {
           </ul>
         )}
       </section>
-      {step?.verdict && <Evidence store={store} r={r} v={step.verdict} open={isOpen(step)} name={shown === (r.steps?.length ?? 0) - 1 ? "all nodes" : stepSize(step)} now={now} nameOf={nameOf} />}
+      {step?.verdict && <Evidence store={store} r={r} v={step.verdict} open={isOpen(step)} name={shown === (r.steps?.length ?? 0) - 1 ? "all gateways" : stepSize(step)} now={now} nameOf={nameOf} />}
       {r.report && <Report report={r.report} now={now} />}
     </>
   );
@@ -102,7 +102,7 @@ function Steer({ store, r }: { store: Store; r: Rollout }) {
             store={store} action={steerRollout(r, "promote")} label={promoteLabel(r)} primary={r.steps?.[r.step ?? 0]?.state === "asking"} testid="promote"
             effect={
               <>
-                <p>This skips the step's gate and is recorded under your name. {after ? <><strong>{plural(more, "more node")}</strong> {more === 1 ? "gets" : "get"} revision {r.to}: {exact(Math.min(group.length, count + more))} of {exact(group.length)} will then have it.</> : <>All {exact(group.length)} nodes keep revision {r.to}.</>}</p>
+                <p>This skips the step's gate and is recorded under your name. {after ? <><strong>{plural(more, "more gateway")}</strong> {more === 1 ? "gets" : "get"} revision {r.to}: {exact(Math.min(group.length, count + more))} of {exact(group.length)} will then have it.</> : <>All {exact(group.length)} gateways keep revision {r.to}.</>}</p>
                 {verdict && <p>Gate result: <VerdictMark result={verdict.result} />: {verdict.reason}</p>}
               </>
             }
@@ -139,14 +139,14 @@ export function TakeBack({ store, r, follow = false }: { store: Store; r: Rollou
       {underWay(r.state) && r.state !== "rolling_back" && (
         <Act
           store={store} action={steerRollout(r, "abort")} danger testid="abort"
-          label={r.strategy === "restart" ? "Stop restarting" : count === 0 ? "Abort" : `Roll back ${plural(count, "node")} to ${r.from === 0 ? "own files" : r.from}`}
-          effect={r.strategy === "restart" ? <p>The remaining nodes will not be restarted.</p> : <p>The rollout ends, and <strong>{plural(count, "node")}</strong> will roll back to {revisionName(r.from)}. The group serves {traffic}.</p>}
+          label={r.strategy === "restart" ? "Stop restarting" : count === 0 ? "Abort" : `Roll back ${plural(count, "gateway")} to ${r.from === 0 ? "own files" : r.from}`}
+          effect={r.strategy === "restart" ? <p>The remaining gateways will not be restarted.</p> : <p>The rollout ends, and <strong>{plural(count, "gateway")}</strong> will roll back to {revisionName(r.from)}. The group serves {traffic}.</p>}
         />
       )}
       {r.state === "completed" && r.strategy !== "restart" && back !== undefined && (
         <Act
-          store={store} action={rollBack(r.group, r.to)} label={`Roll back ${plural(group.length, "node")} from ${r.to} to ${back}`} danger testid="rollback"
-          effect={<p><strong>{plural(group.length, "node")}</strong> will roll back to revision {back}, the previous working revision. The group serves {traffic}.</p>}
+          store={store} action={rollBack(r.group, r.to)} label={`Roll back ${plural(group.length, "gateway")} from ${r.to} to ${back}`} danger testid="rollback"
+          effect={<p><strong>{plural(group.length, "gateway")}</strong> will roll back to revision {back}, the previous working revision. The group serves {traffic}.</p>}
           after={(d) => follow && d.state === "done" && navigate(store, rolloutHref((d.body as Rollout).id))}
         />
       )}
@@ -178,9 +178,9 @@ function Evidence({ store, r, v, open, name, now, nameOf }: { store: Store; r: R
       </header>
       <p class={v.result === "fail" ? "problem bad" : open || v.result === "pass" ? "note good" : "note"}>{sentenceOf(v.reason)}</p>
       <Facts>
-        <Fact name={`Canary, ${plural(v.canaries?.length ?? 0, "node")}`}>{list(v.canaries)}</Fact>
+        <Fact name={`Canary, ${plural(v.canaries?.length ?? 0, "gateway")}`}>{list(v.canaries)}</Fact>
         {v.lockout?.names && <Fact name={`Locked out, ${plural(v.lockout.consumers, "consumer")}`}>{v.lockout.names.join(", ")}</Fact>}
-        <Fact name="Control">{v.control === "before" ? "the same nodes, before the step" : list(v.controls)}</Fact>
+        <Fact name="Control">{v.control === "before" ? "the same gateways, before the step" : list(v.controls)}</Fact>
         {from !== undefined && at !== undefined && <Fact name="Window">{span(at - from)}</Fact>}
       </Facts>
       {path && <EvidenceCharts store={store} path={path} revisions={v.control === "before" ? [r.to] : [r.to, r.from]} />}
@@ -286,7 +286,7 @@ function SaturationTable({ list, at, open }: { list: readonly Saturation[]; at: 
     <PlainTable name="Saturation">
       <table class="rows" data-testid="saturation">
         <caption class="sr">CPU and memory of canary and control</caption>
-        <thead><tr><th scope="col">Per node</th><th scope="col">Result</th><th scope="col" class="num" title="Minimum over the last 30 s">Canary</th><th scope="col" class="num" title="Maximum over the same period, or over the minutes before the step">Control</th><th scope="col" class="num">Limit</th><th scope="col">Query</th></tr></thead>
+        <thead><tr><th scope="col">Per gateway</th><th scope="col">Result</th><th scope="col" class="num" title="Minimum over the last 30 s">Canary</th><th scope="col" class="num" title="Maximum over the same period, or over the minutes before the step">Control</th><th scope="col" class="num">Limit</th><th scope="col">Query</th></tr></thead>
         <tbody>
           {list.map((c) => {
             const format = c.what === "memory" ? bytes : cores;

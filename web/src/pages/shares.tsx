@@ -13,7 +13,7 @@ const limitName = (s: NodeShare): string => `${s.method} ${s.path}${s.backend ? 
 const COLUMNS: readonly Column<NodeShare>[] = [
   { key: "endpoint", label: "Endpoint", sort: limitName, cell: limitName },
   { key: "limit", label: "Limit", title: "for the whole group", num: true, sort: (s) => s.rate, cell: (s) => rate(s.rate) },
-  { key: "node", label: "Node", sort: (s) => s.name, cell: (s) => s.name },
+  { key: "node", label: "Gateway", sort: (s) => s.name, cell: (s) => s.name },
   { key: "demand", label: "Demand", title: "including the requests that the limit refused", num: true, sort: (s) => s.demand, cell: (s) => rate(s.demand) },
   { key: "share", label: "Share", num: true, sort: (s) => s.fraction, cell: (s) => ratio(s.fraction) },
   { key: "allows", label: "Allows", num: true, sort: (s) => s.fraction * s.rate, cell: (s) => rate(s.fraction * s.rate) },
@@ -28,7 +28,7 @@ export function Shares({ store, group }: { store: Store; group: string }) {
     <section aria-labelledby="shares-title" data-testid="shares">
       <header class="bar">
         <h2 id="shares-title">Shares of the group's rate limits</h2>
-        {shares.unreachable && <span class="aside">without the nodes of manager {shares.unreachable.join(", ")}, which does not respond</span>}
+        {shares.unreachable && <span class="aside">without the gateways of manager {shares.unreachable.join(", ")}, which does not respond</span>}
       </header>
       <Table
         caption="Shares" columns={COLUMNS} rows={shares.items} id={(s) => `${limitName(s)} ${s.node}`} testid={(s) => `share-row-${s.name}`}

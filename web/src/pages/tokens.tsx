@@ -39,7 +39,7 @@ export function TokensPage({ store }: { store: Store }) {
           <More label="Actions" testid="actions">
             <Act
               store={store} action={revokeToken(t.id)} label="Revoke" danger title={`Revoke ${t.name || t.id}?`} testid={`revoke-${t.id}`}
-              effect={t.kind === "join" ? <p>Nodes can no longer join with it. The {t.uses === 1 ? "node" : `${exact(t.uses)} nodes`} that already joined {t.uses === 1 ? "is" : "are"} not affected.</p> : <LossOf t={t} tokens={got.body?.items ?? []} sessions={sessions.body?.items ?? []} />}
+              effect={t.kind === "join" ? <p>Gateways can no longer join with it. The {t.uses === 1 ? "node" : `${exact(t.uses)} gateways`} that already joined {t.uses === 1 ? "is" : "are"} not affected.</p> : <LossOf t={t} tokens={got.body?.items ?? []} sessions={sessions.body?.items ?? []} />}
             />
           </More>
           <Progress store={store} of={revokeToken(t.id).key} />
@@ -144,7 +144,7 @@ function NewToken({ store }: { store: Store }) {
       <header class="bar"><h2 id="new-title">Create a token</h2></header>
       {made ? (
         <div class="panel form" data-testid="made-token">
-          <p><strong>This is shown once.</strong> {made.kind === "join" ? <>Save it in a file on the node with mode 0600, and set <code>token_file</code> in the <code>@cluster</code> block to that path.</> : <>Send it as <code>Authorization: Bearer …</code>, or log in with it.</>}</p>
+          <p><strong>This is shown once.</strong> {made.kind === "join" ? <>Save it in a file on the gateway with mode 0600, and set <code>token_file</code> in the <code>@cluster</code> block to that path.</> : <>Send it as <code>Authorization: Bearer …</code>, or log in with it.</>}</p>
           <CopyBlock text={made.secret} />
           <div class="row"><button type="button" class="button button-plain" onClick={() => store.progress(action.key, undefined)}>I have saved it</button></div>
         </div>
@@ -152,7 +152,7 @@ function NewToken({ store }: { store: Store }) {
         <div class="panel form">
           <fieldset class="choice">
             <legend class="sr">Kind</legend>
-            <label><input type="radio" name="kind" checked={kind === "join"} onChange={() => setKind("join")} /> For nodes to join</label>
+            <label><input type="radio" name="kind" checked={kind === "join"} onChange={() => setKind("join")} /> For gateways to join</label>
             <label><input type="radio" name="kind" checked={kind === "api"} onChange={() => setKind("api")} data-testid="kind-api" /> For the API and the page</label>
           </fieldset>
           <div class="row fields">
@@ -162,7 +162,7 @@ function NewToken({ store }: { store: Store }) {
                 <label class="field short">Group <input list="groups" value={group} onInput={(e) => setGroup(e.currentTarget.value)} /></label>
                 <datalist id="groups">{known.map((g) => <option key={g} value={g} />)}</datalist>
                 <label class="field short">Uses <input type="number" min={0} value={uses} onInput={(e) => setUses(Math.max(0, Math.floor(Number(e.currentTarget.value))))} title="0 means no limit" /></label>
-                <label class="field short" title="Short-lived nodes, such as pods, are forgotten soon after they leave or become unreachable.">Nodes
+                <label class="field short" title="Short-lived gateways, such as pods, are forgotten soon after they leave or become unreachable.">Gateways
                   <select value={shortLived ? "short" : "long"} onChange={(e) => setShortLived(e.currentTarget.value === "short")} data-testid="token-nodes">
                     <option value="long">long-lived</option>
                     <option value="short">short-lived</option>

@@ -63,7 +63,7 @@ export function TracePage({ store, id }: { store: Store; id: string }) {
             <Links span={row.span} view={view} />
             <Tags name="Attributes" tags={row.span.tags} />
             {(row.span.logs ?? []).map((l, i) => <Tags key={i} name={`Event at ${seconds((l.timestamp - view.start) / 1e6)}`} tags={l.fields} />)}
-            {node && <p>On node <a href={nodeHref(node.id)}>{node.name || node.id}</a></p>}
+            {node && <p>On gateway <a href={nodeHref(node.id)}>{node.name || node.id}</a></p>}
             <Tags name="Resource" tags={process?.tags ?? []} />
           </section>
         )}

@@ -19,7 +19,7 @@ import { concerns } from "../health";
 import { type Answer, asUnderstood, blames, COMPARISONS, countsCalls, hasConsumers, type Question, questionOf, sameRange } from "../question";
 import { configuredNeed, type Loaded } from "../resources";
 import { trafficHref } from "../routes";
-import { type Store, useData, useStore } from "../store";
+import { type Store, useData, useManaged, useStore } from "../store";
 import { selectsUnknown, singles } from "../terms";
 import { type Dimension, DIMENSIONS, type Line, rangeOf } from "../traffic";
 
@@ -80,9 +80,11 @@ function Grouped({ store, question, got: { body: answer, state } }: { store: Sto
   // Consumers are not counted by backend.
   const fits = (d: Dimension, beside?: Dimension): boolean =>
     d === "consumer" ? mayReadConsumers(store.state.me, f.group) && !f.backend && !f.not_backend && beside !== "backend" : d !== "backend" || (!f.consumer && !f.not_consumer && beside !== "consumer");
-  const dimensions = Object.keys(DIMENSIONS) as Dimension[];
+  // Only managed gateways have revisions.
+  const isManaged = useManaged(store);
+  const dimensions = (Object.keys(DIMENSIONS) as Dimension[]).filter((d) => d !== "revision" || isManaged || by.includes(d));
   const firsts = dimensions.filter((d) => fits(d)).map((d) => [d, DIMENSIONS[d]]);
-  const seconds = dimensions.filter((d) => d !== by[0] && fits(d, by[0])).map((d) => [`${by[0]},${d}`, d]);
+  const seconds = dimensions.filter((d) => d !== by[0] && fits(d, by[0])).map((d) => [`${by[0]},${d}`, DIMENSIONS[d].toLowerCase()]);
   const parts = Object.entries(PARTS).filter(([key, p]) => key === show || all.some(p.keep) || (key === "quiet" && question.idle));
   return (
     <section class="grouped" aria-label="Table" aria-busy={state === "loading"}>

@@ -75,7 +75,7 @@ export function UploadPage({ store, id }: { store: Store; id: string }) {
           <label class="field short">Group format (cannot be changed later)
             <select value={format} onChange={(e) => setFormat(e.currentTarget.value)}>
               <option value="krakend">krakend: parsed, built and compared by endpoints</option>
-              <option value="opaque">opaque: for a supervised program, checked by the node's own command</option>
+              <option value="opaque">opaque: for a supervised program, checked by the gateway's own command</option>
             </select>
           </label>
         )}
@@ -83,7 +83,7 @@ export function UploadPage({ store, id }: { store: Store; id: string }) {
           <div class="row">
             <Act store={store} action={check} label="Check" disabled={text.trim() === ""} testid="check" />
             <Act store={store} action={push} label="Push" primary disabled={text.trim() === "" || Boolean(group?.git)} testid="push" />
-            <span class="aside">Push saves it as a revision. Nodes are not affected until you roll it out.</span>
+            <span class="aside">Push saves it as a revision. Gateways are not affected until you roll it out.</span>
           </div>
           {last?.state === "running" && <Progress store={store} of={last === pushed ? push.key : check.key} />}
         </div>
@@ -97,7 +97,7 @@ export function UploadPage({ store, id }: { store: Store; id: string }) {
       )}
       {made && (
         <div class="note good" role="status" data-testid="made">
-          <p><strong>{made.existing ? `This is identical to revision ${made.number}.` : `Revision ${made.number} is saved.`}</strong> No node runs it until you roll it out.</p>
+          <p><strong>{made.existing ? `This is identical to revision ${made.number}.` : `Revision ${made.number} is saved.`}</strong> No gateway runs it until you roll it out.</p>
           <Warnings faults={made.warnings ?? []} />
           <p class="links">
             <a href={`${groupHref(id)}?rollout=${made.number}`} data-testid="to-rollout">Roll it out…</a>

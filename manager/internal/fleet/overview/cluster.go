@@ -106,7 +106,12 @@ func (a API) overview() api.Overview {
 		c.Health = health.Of(seen)
 		news = health.News(seen, c.Health.Attention)
 	}
-	return api.Overview{Time: at, Cluster: c, Nodes: nodes, Backends: backends, Recent: recent, News: news}
+	return api.Overview{Time: at, Cluster: c, Nodes: nodes, Backends: backends, Recent: recent, News: news, HasRevisions: a.hasRevisions()}
+}
+
+func (a API) hasRevisions() bool {
+	groups, _ := a.Rollout.Groups(context.Background()) // It fails only if its context has ended.
+	return slices.ContainsFunc(groups, func(g api.Group) bool { return g.Revisions > 0 })
 }
 
 // failingOnly leaves the cells with errors: the whole matrix of a large fleet is

@@ -65,6 +65,7 @@ func (s Sources) Gather(ctx context.Context, in *api.Incident, now time.Time) (e
 
 // around returns the events that concern an incident, before and after its start.
 func around(in *api.Incident, list []api.Event) (before, after []api.TimelineEntry) {
+	isOfRequests := slices.Contains([]api.IncidentKind{api.IncidentFailing, api.IncidentSlow, api.IncidentBurn}, in.Kind)
 	for _, e := range list {
 		hasGroup := e.Group != "" || strings.HasPrefix(e.Kind, "deploy.") // Unmanaged gateways can have the empty one.
 		if !slices.Contains(told, e.Kind) || hasGroup && len(in.Groups) > 0 && !slices.Contains(in.Groups, e.Group) {
@@ -75,10 +76,13 @@ func around(in *api.Incident, list []api.Event) (before, after []api.TimelineEnt
 			entry.Actor = e.Actor
 		}
 		// An incident can have the start of its rollout, whose event is a moment later.
-		if e.Time.Before(in.Since.Add(time.Second)) {
-			before = append(before, entry)
-		} else {
+		switch {
+		case !e.Time.Before(in.Since.Add(time.Second)):
 			after = append(after, entry)
+		case isOfRequests && strings.HasPrefix(e.Kind, "manager."):
+			// Gateways serve without the manager, so its starts and stops change no request.
+		default:
+			before = append(before, entry)
 		}
 	}
 	if len(after) > maxEvents {

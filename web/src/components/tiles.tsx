@@ -1,0 +1,177 @@
+// The four figures above the charts. Each leads to the requests that it has counted.
+
+import type { ComponentChildren } from "preact";
+import { mayReadRequests } from "../access";
+import type { LastMinute } from "../api";
+import { asDuration, change, clock, exact, rate, ratio, seconds } from "../format";
+import { isRange, quantile } from "../latency";
+import { type Answer, countsCalls, withResults } from "../question";
+import { lengthOf, requestsHref, windowLabel } from "../routes";
+import type { Search } from "../search";
+import { type Store, useStore } from "../store";
+import { type Counts, countsOf, type Kind, rangeOf, reasonsWith, shareOf, type Step } from "../traffic";
+
+interface TilesProps {
+  store: Store;
+  answer: Answer;
+  total: Counts;
+  /** The newest whole step of a live range. */
+  last: Step | undefined;
+  before: Counts | undefined;
+  /** If this is set, it is shown large, and the range is shown small. */
+  lastMinute: LastMinute | undefined;
+}
+
+interface Tile {
+  id: string;
+  name: ComponentChildren;
+  /** The figure of a range. */
+  value: (c: Counts) => number | undefined;
+  /** Writes that figure, and its change. */
+  text: (c: Counts) => string;
+  change: string;
+  detail: string;
+  /** Writes the last minute. */
+  now: (c: Counts, minute: LastMinute) => string;
+  /** What stands after the range's figure when that is small. */
+  brief: string;
+  search: Search;
+  link: string;
+}
+
+export function Tiles(props: TilesProps) {
+  const { store, answer, total, before, lastMinute } = props;
+  const { filters, window: range } = answer.question;
+  const isLinked = useStore(store, (s) => mayReadRequests(s.me));
+  const tiles = [
+    requestsTile(props),
+    unservedTile(props, "rejected", ["client_error", "rejected"], "Client errors and rejections", "List"),
+    unservedTile(props, "failed", ["failed"], "Failed", "List failed"),
+    latencyTile(props),
+  ];
+  const rangeName = windowLabel(range, Date.now()).toLowerCase();
+  return (
+    <dl class={lastMinute ? "tiles with-minute" : "tiles"}>
+      {tiles.map((tile) => {
+        const marks = { "data-testid": `tile-${tile.id}`, "data-value": tile.value(total) };
+        const link = isLinked && Boolean(tile.value(total)) && (
+          <a href={requestsHref({ ...filters, ...tile.search }, range)} data-testid={`requests-${tile.id}`}>
+            {tile.link}
+          </a>
+        );
+        return (
+          <div class="panel" key={tile.id}>
+            <dt>{tile.name}</dt>
+            {lastMinute ? (
+              <>
+                <dd title={`The minute until ${clock(Date.parse(lastMinute.until), true)}`}>
+                  <strong data-testid={`minute-${tile.id}`}>
+                    {tile.now(countsOf(lastMinute.traffic), lastMinute)}
+                  </strong>{" "}
+                  <span class="aside minute">last minute</span>
+                </dd>
+                <dd class="aside range" title={tile.detail}>
+                  <span>
+                    {rangeName}: <span {...marks}>{tile.text(total)}</span>
+                    {tile.brief}
+                  </span>{" "}
+                  {link}
+                </dd>
+              </>
+            ) : (
+              <>
+                <dd>
+                  <strong {...marks}>{tile.text(total)}</strong>{" "}
+                  {before && tile.change && (
+                    <span class="delta" title={`before: ${tile.text(before)}`}>
+                      {tile.change}
+                    </span>
+                  )}
+                </dd>
+                <dd class="aside" title={tile.detail}>
+                  {tile.detail}
+                </dd>
+                {link && <dd class="to">{link}</dd>}
+              </>
+            )}
+          </div>
+        );
+      })}
+    </dl>
+  );
+}
+
+const count = (n: number | null | undefined): string => exact(n ?? 0);
+
+/** A step that is longer than this is not "now". */
+const LONGEST_NOW = 60;
+
+function requestsTile({ answer, total, last, before }: TilesProps): Tile {
+  const isNow = last && last.to - last.from <= LONGEST_NOW;
+  const detail = isNow
+    ? `${rate(last.requests / (last.to - last.from))} now`
+    : `${rate(total.requests / lengthOf(rangeOf(answer.course)))} over the whole range`;
+  return {
+    id: "requests",
+    name: countsCalls(answer.question) ? "Calls" : "Requests",
+    value: (c) => c.requests,
+    text: (c) => count(c.requests),
+    change: before ? change(total.requests, before.requests, count) : "",
+    detail,
+    // A part of a minute gives no rate.
+    now: (c, minute) => (minute.partial ? count(c.requests) : rate(minute.traffic.requests_per_second)),
+    brief: "",
+    search: {},
+    link: "List requests",
+  };
+}
+
+function unservedTile(
+  { answer, total, before }: TilesProps,
+  id: Kind,
+  results: Kind[],
+  name: string,
+  link: string,
+): Tile {
+  const sum = (c: Counts): number => results.reduce((n, result) => n + c[result], 0);
+  const share = (c: Counts): string => ratio(shareOf({ ...c, [id]: sum(c) }, id));
+  const [top, ...others] = reasonsWith(answer.course.total?.reasons ?? [], results);
+  const more = others.length > 0 ? ` +${others.length} more` : "";
+  const hasAny = sum(total) > 0;
+  return {
+    id,
+    name: (
+      <>
+        <span class={`swatch swatch-${id}`} />
+        {name}
+      </>
+    ),
+    value: sum,
+    text: (c) => count(sum(c)),
+    change: before ? change(sum(total), sum(before), count) : "",
+    detail: hasAny ? `${share(total)} · ${top?.text}${more}` : "none",
+    now: share,
+    brief: hasAny ? ` (${share(total)})` : "",
+    search: withResults(answer.question, results),
+    link,
+  };
+}
+
+function latencyTile({ total, before }: TilesProps): Tile {
+  const { latency } = total;
+  const isComparable = before && !isRange(latency, "p95") && !isRange(before.latency, "p95");
+  const slowerFrom = latency?.p95_range?.min ?? latency?.p95_range?.max ?? latency?.p95 ?? 0;
+  const text = (c: Counts): string => quantile(c.latency, "p95");
+  return {
+    id: "p95",
+    name: "Latency, p95",
+    value: (c) => c.latency?.p95,
+    text,
+    change: isComparable ? change(latency?.p95, before.latency?.p95, seconds) : "",
+    detail: `p50 ${quantile(latency, "p50")} · p99\u00a0${quantile(latency, "p99")}`,
+    now: text,
+    brief: "",
+    search: { min: asDuration(slowerFrom) },
+    link: "List slower",
+  };
+}
