@@ -29,7 +29,7 @@ import (
 )
 
 // Each file testdata/formats/COMMIT.tar.gz is the data directory of a manager of
-// that commit, the first that wrote one of the formats in docs/reference/operations.md. To add
+// that commit, the first that wrote one of the formats in docs/contributing/formats.md. To add
 // one, build that commit's manager and run
 //
 //	go test ./manager -run TestStoredFormats -write-formats COMMIT=path/to/binnacle-manager

@@ -162,13 +162,17 @@ func compareCalls(t *testing.T, commit string, rules []callRule) {
 	}
 	t.Logf("differences by rule: %v", used)
 
-	notes, err := os.ReadFile("../../docs/upgrading.md")
-	if err != nil {
-		t.Fatal(err)
+	var notes []byte
+	for _, file := range []string{"../../docs/upgrading.md", "../../CHANGELOG.md"} {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		notes = append(notes, text...)
 	}
 	for _, rule := range rules {
 		if !strings.Contains(string(notes), "| "+rule.name+" |") {
-			t.Errorf("docs/upgrading.md lacks the rule %q", rule.name)
+			t.Errorf("the upgrade notes lack the rule %q", rule.name)
 		}
 		if used[rule.name] == 0 && *callSeed == defaultCallSeed {
 			t.Errorf("no request falls under the rule %q", rule.name)
