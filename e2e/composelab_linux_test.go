@@ -58,7 +58,7 @@ func withCompose(t *testing.T, test func(*composeProject)) {
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	shell(t, "..", `mkdir "$1/bin" "$1/e2e" "$1/docs"
 		ln "$2"/binnacle "$2"/binnacle-manager "$2"/binnacle-gateway "$2"/stockgateway "$1/bin"
-		cp "$3" "$1/e2e/test"; cp -r docs/tasks "$1/docs"; cp -r Dockerfile compose compose.yaml "$1"
+		cp "$3" "$1/e2e/test"; cp -r docs/tasks docs/guide "$1/docs"; cp -r Dockerfile compose compose.yaml "$1"
 		chmod -R a+rX "$1"`, dir, bin, must(os.Executable()))
 	again := inside("./test", "-test.v", "-test.timeout=15m", "-test.run=^"+t.Name()+"$")
 	again.Dir = dir + "/e2e"

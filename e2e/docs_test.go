@@ -24,7 +24,7 @@ import (
 // cluster. In all others commands and flags are only checked.
 var runDocs = []string{
 	"README.md", "docs/guide/try-it.md", "docs/guide/join.md", "docs/tasks/backup.md", "docs/tasks/unattended.md", "docs/tasks/grafana.md",
-	"docs/tasks/flood.md", "docs/tasks/revoke-token.md", "docs/tasks/api-keys.md",
+	"docs/tasks/flood.md", "docs/tasks/revoke-token.md", "docs/tasks/api-keys.md", "docs/tasks/coding-agent.md", "docs/tasks/weekly-summary.md",
 	"docs/reference/monitoring.md", "docs/reference/incidents.md", "docs/reference/playbooks.md",
 }
 
@@ -180,6 +180,7 @@ func (d *docs) run(cmd command, real bool) {
 			d.checked++
 			shown, _, _ := strings.Cut(text, " -- ") // what follows is another program's
 			shown, _, _ = strings.Cut(shown, " > ")
+			shown, _, _ = strings.Cut(shown, " < ")
 			shown, _, _ = strings.Cut(shown, " || ")
 			if out, err := d.shell(shown + " --help"); err != nil {
 				fail("%v\n%s", err, out)

@@ -30,6 +30,8 @@ import (
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
+const firstGuide = "docs/guide/monitor.md"
+
 // blocksOf returns the fenced blocks of one language in a document, without the indentation of a list.
 func blocksOf(file, language string) (blocks []string) {
 	fence := regexp.MustCompile("(?s)( *)```" + language + "(\n.*?)```")
@@ -52,6 +54,7 @@ func TestOneExporterBlock(t *testing.T) {
 	for file, parts := range map[string][]string{
 		"docs/tasks/monitor-krakend.md": {exporterBlock("10.0.0.5")},
 		"docs/tasks/monitor-compose.md": {exporterBlock("binnacle"), composeVariable, "binnacle-manager:" + binnacle.Version},
+		firstGuide:                      {exporterBlock("binnacle"), composeVariable, blocksOf("docs/tasks/monitor-compose.md", "sh")[0]},
 		kubernetesTask:                  {exporterBlock("binnacle-manager.binnacle")},
 		"web/src/exporter.ts":           {template.Replace(exporterBlock("HOST")), template.Replace(composeVariable), blocksOf(kubernetesTask, "yaml")[0]},
 	} {
