@@ -319,6 +319,7 @@ drill-deploys: TEST = ./e2e TestDrillDeploys ## Deploy faults to three stock gat
 drill-incidents: TEST = ./e2e TestDrillIncidents ## Play incidents and healthy situations on real processes, and time the summary. SCENES=regexp chooses some; HOLD=name keeps one playing.
 drill-mail: TEST = ./e2e TestDrillMail ## Follow the Compose recipe, stop a backend, and expect one mail and an answer to it at the recovery; four minutes.
 drill-guide: TEST = ./e2e TestDrillGuide ## Follow the first guide with a stock gateway, and print what the guide quotes; five minutes.
+drill-story: TEST = ./e2e TestDrillStory ## Watch the story of `make run` until the demo is calm; five minutes.
 drill-membership: TEST = ./e2e 'TestDrill(FullLicense|FullNodeDisk|ManagerWithNewAddress|Clone|LicenseLimits|Review)' ## Watch clients through a full license, a full disk, a manager's new address, a clone and reviewed pushes; four minutes.
 drill-objectives: TEST = ./e2e TestDrillObjectives ## Compare an error budget with the counts of clients, through a rollout, restarts and an outage; two minutes.
 drill-phone: TEST = ./e2e 'TestDrill(Watchdog|Phone)' ## Time a watchdog while a manager is dead or blocked, and follow a link on a phone behind two nginx; eight minutes.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -88,7 +89,8 @@ func (s *story) playFault(ctx context.Context) error {
 	if err := s.play(noIncident); err != nil {
 		return err
 	}
-	return s.awaitMessage(ctx, "the recovery", "RECOVERED")
+	s.tell("Redis is back, and the page will soon show it. The chat hears of it after about 90 s, in case the failures return.")
+	return s.awaitMessage(ctx, "the recovery", "RESOLVED", "RECOVERED")
 }
 
 // tellConsumers names the customers whom the incident has hit. Chat messages leave out their names.
@@ -118,13 +120,13 @@ func (s *story) play(incident string) error {
 	return writeIncident(s.options.Dir, incident)
 }
 
-// awaitMessage waits until the chat gets a message that has a word.
-func (s *story) awaitMessage(ctx context.Context, about, word string) error {
+// awaitMessage waits until the chat gets a message that has one of some words.
+func (s *story) awaitMessage(ctx context.Context, about string, wanted ...string) error {
 	timeout := time.After(stepTimeout)
 	for {
 		select {
 		case text := <-s.chat.posted:
-			if strings.Contains(text, word) {
+			if slices.ContainsFunc(wanted, func(word string) bool { return strings.Contains(text, word) }) {
 				return nil
 			}
 		case <-timeout:
@@ -136,9 +138,6 @@ func (s *story) awaitMessage(ctx context.Context, about, word string) error {
 }
 
 func (s *story) playHarmfulChange(ctx context.Context) error {
-	if err := sleep.For(ctx, readingTime); err != nil {
-		return err
-	}
 	if !s.scene.is(noIncident) {
 		return errInterrupted
 	}
@@ -158,11 +157,14 @@ func (s *story) playHarmfulChange(ctx context.Context) error {
 	if err := s.awaitRollback(ctx, rollout.ID); err != nil {
 		return err
 	}
-	if err := sleep.For(ctx, 2*readingTime); err != nil {
+	if err := s.awaitMessage(ctx, "the failed rollout", "A rollout of"); err != nil {
+		return err
+	}
+	if err := sleep.For(ctx, readingTime); err != nil {
 		return err
 	}
 	// A failed rollout needs attention until another one follows.
-	s.tell("The change was stopped before it reached the other gateways. Its author now rolls out the right configuration.")
+	s.tell("The author of the change now rolls out the right configuration.")
 	return rollOutConfig(ctx, s.client, s.layout)
 }
 
@@ -175,6 +177,7 @@ func (s *story) awaitRollback(ctx context.Context, id string) error {
 		case err != nil:
 			return err
 		case r.State == api.RolloutFailed:
+			s.tell("The manager has stopped the change and taken it back:\n    %s", r.Reason)
 			return nil
 		case r.State.Ended():
 			return fmt.Errorf("the gate did not stop the rollout, which is %s", r.State)

@@ -43,7 +43,7 @@ func clickActions(p *tab, c *cluster, b *backends, ids map[string]string) {
 	p.wait("the question is there again", `document.querySelector('dialog[open]') !== null`)
 	// A browser tells of a close a moment later: who asks again before that is asked.
 	eval[bool](p, `(() => { document.querySelector('dialog[open]').close(); document.querySelector('[data-testid="drain"]').click(); return true; })()`)
-	p.confirm("move to 2 nodes")
+	p.confirm("move to 2 gateways")
 	testkit.WaitFor(t, "gw-1 drains", func() error { return draining("gw-1") })
 	p.wait("the page shows it", shows("node-actions", "Draining"))
 	p.act("undrain")
@@ -148,7 +148,7 @@ func uploadAndRollOut(p *tab, c *cluster, b *backends) {
 	p.typeInto("expect", "rate_limit, slow")
 	p.click("start-rollout")
 	p.endPreview()
-	p.confirm("3 nodes")
+	p.confirm("3 gateways")
 	p.wait("the rollout's page is there", `location.pathname.startsWith('/rollouts/')`)
 	state(api.RolloutCompleted)
 	if got := rollout().Expect; !slices.Equal(got, []string{"rate_limit", "slow"}) {
@@ -157,7 +157,7 @@ func uploadAndRollOut(p *tab, c *cluster, b *backends) {
 	p.open(c.base + "/config/default")
 	p.wait("3 is desired", shows("group-desired", "revision 3"))
 	p.act("rollback")
-	p.confirm("3 nodes")
+	p.confirm("3 gateways")
 	p.wait("the rollout's page is there", `location.pathname.startsWith('/rollouts/')`)
 	state(api.RolloutCompleted)
 	if r := rollout(); r.To != 1 {

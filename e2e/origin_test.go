@@ -108,6 +108,7 @@ func checkOneMoment(p *tab, origin string) {
 			p.t.Errorf("%s: the incident has %d requests, and the chart %d", view, got[0], got[1])
 		}
 	}
+	p.wait("the browser's tab shows the incident", `document.title.includes('Critical: Failed requests')`)
 	p.wait("the card has the origin, and the summary does not repeat it", shows("findings", origin)+" && !"+shows("sentence", "/pay"))
 	agree("the overview")
 	p.click("incident")

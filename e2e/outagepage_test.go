@@ -57,6 +57,26 @@ func showsCounts(requests, failed int) string {
 		"requests", requests, "failed", failed, "requests", requests, "failed", failed)
 }
 
+// checkLastMinute compares the last minute of the headline with the steps of the log that lie within it.
+func checkLastMinute(t *testing.T, c *cluster, log clientLog) {
+	t.Helper()
+	minute := must(c.client.Headline(t.Context())).LastMinute
+	if minute == nil {
+		t.Fatal("the headline has no last minute")
+	}
+	var requests, failed int
+	for step := range log.served {
+		age := minute.Until.Sub(log.begin.Add(time.Duration(step) * tally.Step))
+		if age > 0 && age <= time.Minute {
+			requests += log.served[step] + log.failed[step]
+			failed += log.failed[step]
+		}
+	}
+	if got := minute.Traffic; int(got.Requests) != requests || int(got.Failures) != failed {
+		t.Errorf("the last minute has %d requests and %d failures; the client had %d and %d", got.Requests, got.Failures, requests, failed)
+	}
+}
+
 // playOutage sends acme's orders and globex's searches for three steps. The backend of the orders
 // is down for ten seconds, from the middle of the second step on.
 func playOutage(t *testing.T, c *cluster) (log clientLog) {
@@ -140,6 +160,7 @@ func TestOutageOnPage(t *testing.T) {
 		return len(rows) == 1 && int(rows[0].Requests) >= all && int(must(c.client.Consumers(t.Context(), api.ConsumerQuery{})).Total.Requests) >= all &&
 			len(must(c.client.Requests(t.Context(), api.RequestQuery{Failed: true})).Items) >= failed
 	})
+	checkLastMinute(t, c, log)
 	counts := func(what string, requests, failed int) {
 		t.Helper()
 		p.wait("tiles and table "+what, showsCounts(requests, failed))

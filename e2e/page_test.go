@@ -108,7 +108,7 @@ func checkPage(t *testing.T, c *cluster, b *backends) {
 	visible(`[data-testid="chart-requests"] canvas`)
 	visible(`[data-testid="chart-failed"] canvas`)
 	visible(`[data-testid="chart-latency"] canvas`)
-	sentence, err := chromedp.Run(ctx, chromedp.Text(`[data-testid="sentence"]`))
+	sentence, err := chromedp.Run(ctx, chromedp.Text(`[data-testid="service"]`))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -116,7 +116,7 @@ func checkPage(t *testing.T, c *cluster, b *backends) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !strings.Contains(sentence, "3") {
+	if !strings.Contains(sentence, "3 gateways") {
 		t.Errorf("the sentence does not name the three nodes: %q", sentence)
 	}
 	t.Logf("the page says: %s", sentence)

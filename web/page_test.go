@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto/input"
 	cdplog "github.com/chromedp/cdproto/log"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
@@ -299,7 +300,7 @@ func TestOverviewInBrowser(t *testing.T) {
 		if title := eval[string](p, `document.title`); title != "Binnacle" {
 			t.Errorf("title %q; want Binnacle", title)
 		}
-		if got := eval[string](p, `document.querySelector('[data-testid="node-row-n-1"] [data-col="name"]').textContent`); got != hostile {
+		if got := eval[string](p, `document.querySelector('[data-testid="node-row-n-1"] [data-col="name"]').textContent`); got != hostile+"managed" {
 			t.Errorf("the name reads %q; want %q", got, hostile)
 		}
 	})
@@ -321,6 +322,18 @@ func TestOverviewInBrowser(t *testing.T) {
 			t.Fatal(err)
 		}
 		p.wait("the zoom is gone", `location.search === ''`)
+	})
+
+	t.Run("the keyboard selects a time", func(t *testing.T) {
+		eval[chromedp.Void](p, `document.querySelector('[data-testid="chart-requests"]').focus()`)
+		widen := chromedp.KeyEvent(kb.ArrowLeft, chromedp.KeyModifiers(input.ModifierShift))
+		if err := chromedp.Do(p.ctx, chromedp.KeyEvent(kb.End), chromedp.KeyEvent(kb.ArrowLeft), widen, widen, chromedp.KeyEvent(kb.Enter)); err != nil {
+			t.Fatal(err)
+		}
+		const threeSteps = `(([, from, to]) => to - from === 30)(/select=(\d+)-(\d+)/.exec(location.search) ?? [])`
+		p.wait("three steps are explained", threeSteps+` && document.querySelector('[data-testid="differences"] .parts') !== null`)
+		eval[chromedp.Void](p, `history.back()`)
+		p.wait("the selection is gone", `location.search === ''`)
 	})
 
 	t.Run("an exemplar leads to its trace", func(t *testing.T) {

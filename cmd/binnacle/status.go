@@ -26,7 +26,7 @@ func newStatus(conn *connection) *cobra.Command {
 					return err
 				}
 				return conn.print(cmd.OutOrStdout(), cl, func(w io.Writer) {
-					health := printHeadline(ctx, w, c, cl.Health)
+					health := printHeadline(ctx, w, c, &cl)
 					printSummary(w, health, unlistedAlerts(ctx, c, cl.Health))
 					printAttention(w, cl.Health)
 					printf(w, "cluster\t%s\tmanager %s, up %s, commit %s\n", cl.ID, cl.Version, since(cl.Started), firstOf(cl.Commit, "unknown"))
@@ -50,11 +50,13 @@ func newStatus(conn *connection) *cobra.Command {
 	})
 }
 
-// printHeadline prints the sentences about each service, and the incidents that last. It returns h with the
-// summary that is left to print. An older manager has no headline, and its summary stays whole.
-func printHeadline(ctx context.Context, w io.Writer, c *api.Client, h *api.Health) *api.Health {
+// printHeadline prints the sentences about each service, and the incidents that last. It returns the health with
+// the summary that is left to print. That stays whole if there are nodes, because scripts look for their count,
+// and if the manager is too old to have a headline.
+func printHeadline(ctx context.Context, w io.Writer, c *api.Client, cl *api.Cluster) *api.Health {
 	const most = 10
 
+	h := cl.Health
 	headline, err := c.Headline(ctx)
 	if err != nil || len(headline.Services) == 0 || h == nil {
 		printHarm(w, h)
@@ -68,9 +70,21 @@ func printHeadline(ctx context.Context, w io.Writer, c *api.Client, h *api.Healt
 	}
 	printf(w, "\n")
 	printHarm(w, h)
+	if hasNodes(cl) {
+		return h
+	}
 	rest := *h
 	rest.Summary = headline.News
 	return &rest
+}
+
+func hasNodes(cl *api.Cluster) bool {
+	for _, count := range cl.Nodes {
+		if count > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 func sentenceOf(phrases []api.Phrase) string {
@@ -87,11 +101,7 @@ func incompleteShare(a *api.Activity) string {
 
 // printGateways counts the gateways. It speaks of nodes only if there are any, or no gateway at all.
 func printGateways(w io.Writer, cl *api.Cluster) {
-	managed := 0
-	for _, n := range cl.Nodes {
-		managed += n
-	}
-	if managed == 0 && cl.Unmanaged > 0 {
+	if !hasNodes(cl) && cl.Unmanaged > 0 {
 		printf(w, "gateways\t%d unmanaged\tsee `binnacle nodes`\n", cl.Unmanaged)
 		return
 	}

@@ -64,8 +64,8 @@ func TestHeadlineOfTheTraffic(t *testing.T) {
 	}{
 		"calm":               {with(), minuteOf(840, 0, 0), "shop is healthy: " + rate + ", none failed, p95 51 ms."},
 		"passed-on 404s":     {with(), minuteOf(840, 90, 90), "shop is healthy: " + rate + ", none failed, p95 51 ms."},
-		"a rare failure":     {with(), minuteOf(840, 1, 0), "shop is healthy: " + rate + ", 1 failed (0.119 %), p95 51 ms."},
-		"before an incident": {with(), minuteOf(840, 84, 0), "shop has failures: " + rate + ", 84 failed (10 %), p95 51 ms."},
+		"a rare failure":     {with(), minuteOf(840, 1, 0), "shop is healthy: " + rate + ", 0.119 % failed, p95 51 ms."},
+		"before an incident": {with(), minuteOf(840, 84, 0), "shop has failures: " + rate + ", 10 % failed, p95 51 ms."},
 		"thin traffic":       {with(), minuteOf(1, 0, 0), "shop is healthy: 1 request in the last minute, none failed, p95 51 ms."},
 		"the first exports":  {with(), young, "shop is healthy: 120 requests so far, none failed, p95 51 ms."},
 		"an export is due":   {with(), lagging, "shop is healthy: at least " + rate + ", none failed, p95 51 ms."},

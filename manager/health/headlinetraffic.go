@@ -92,7 +92,7 @@ func volume(row *api.TrafficRow, list *api.TrafficList) string {
 	return text
 }
 
-// failures gives the failed requests, and their share unless that is all of them.
+// failures gives the share of the requests that have failed. Rounding never makes it all.
 func failures(failed, requests uint64) string {
 	// A reason can be reported a step before its request.
 	switch failed = min(failed, requests); failed {
@@ -102,5 +102,5 @@ func failures(failed, requests uint64) string {
 		return "all failed"
 	}
 	percent := 100 * float64(failed) / float64(requests)
-	return words.Exact(int(failed)) + " failed (" + words.Number(min(percent, 99.9), 3) + " %)"
+	return words.Number(min(percent, 99.9), 3) + " % failed"
 }

@@ -98,7 +98,7 @@ describe("states that are easily forgotten", () => {
     expect(html).toContain("manager.example:9899");
   });
   test("gone", () => {
-    expect(page("/nodes/n-9", overview([node("n-1")]))).toContain("There is no node n-9");
+    expect(page("/nodes/n-9", overview([node("n-1")]))).toContain("There is no gateway n-9");
     expect(page("/nope", overview([node("n-1")]))).toContain("Page not found");
   });
   test("lost before anything came", () => {

@@ -10,20 +10,20 @@ const rollout = (over: Partial<Rollout>): Rollout => ({
 });
 
 test("sizes of steps", () => {
-  expect(stepSize({ nodes: 1, bake: 0 })).toBe("1 node");
+  expect(stepSize({ nodes: 1, bake: 0 })).toBe("1 gateway");
   expect(stepSize({ percent: 10, bake: 0 })).toBe("10\u00a0%");
-  expect(stepSize({ percent: 100, bake: 0 })).toBe("all nodes");
+  expect(stepSize({ percent: 100, bake: 0 })).toBe("all gateways");
   expect([reach({ percent: 10, bake: 0 }, 30), reach({ percent: 10, bake: 0 }, 31), reach({ percent: 1, bake: 0 }, 5), reach({ nodes: 9, bake: 0 }, 5)]).toEqual([3, 4, 1, 5]);
 });
 
 describe("what comes next", () => {
   test.each<[string, Rollout, string]>([
     ["baking", rollout({}), "The gate decides in 1\u00a0min at the earliest; when it passes, the rollout continues to 50\u00a0%."],
-    ["asking", rollout({ steps: [step({ nodes: 1, state: "asking" }), step({ percent: 100 })] }), "The gate needs more traffic or your decision. If you promote it, the rollout continues to all nodes."],
+    ["asking", rollout({ steps: [step({ nodes: 1, state: "asking" }), step({ percent: 100 })] }), "The gate needs more traffic or your decision. If you promote it, the rollout continues to all gateways."],
     ["the last step", rollout({ step: 2, steps: [step({}), step({}), step({ percent: 100, state: "baking", bake_started: iso(NOW - 200_000) })] }), "The gate is waiting for more data; when it passes, the rollout is complete."],
-    ["rolling", rollout({ steps: [step({ nodes: 1, state: "rolling", bake: 0 }), step({ percent: 100 })] }), "Nodes apply the revision; then the rollout continues to all nodes."],
-    ["rolling back", rollout({ state: "rolling_back" }), "The updated nodes are rolling back to revision 41."],
-    ["all at once", rollout({ strategy: "all", steps: [], pending: ["b", "c"] }), "It completes when 2 more nodes have responded."],
+    ["rolling", rollout({ steps: [step({ nodes: 1, state: "rolling", bake: 0 }), step({ percent: 100 })] }), "Gateways apply the revision; then the rollout continues to all gateways."],
+    ["rolling back", rollout({ state: "rolling_back" }), "The updated gateways are rolling back to revision 41."],
+    ["all at once", rollout({ strategy: "all", steps: [], pending: ["b", "c"] }), "It completes when 2 more gateways have responded."],
     ["over", rollout({ state: "completed" }), ""],
   ])("%s", (_name, r, want) => expect(nextWords(r, NOW)).toBe(want));
   test("buttons say what they do", () => {
@@ -37,7 +37,7 @@ describe("what comes next", () => {
   });
 });
 
-test("nodes as dots", () => {
+test("gateways as dots", () => {
   const r = rollout({ confirmed: ["a", "b"], pending: ["c"], refused: { d: "no such plugin" }, returned: ["b"] });
   expect(dotsOf(r).map((d) => `${d.node} ${d.state}`)).toEqual(["a confirmed", "b returned", "c pending", "d refused"]);
   expect(dotsOf(r, step({ added: ["d", "e"] }))).toEqual([{ node: "d", state: "refused", reason: "no such plugin" }, { node: "e", state: "waiting" }]);
@@ -54,12 +54,12 @@ test("comparisons", () => {
 test("what is wrong with steps", () => {
   expect(stepsProblem([{ nodes: 1, bake: 60 }, { percent: 100, bake: 0 }])).toBe("");
   expect(stepsProblem([])).toContain("at least one");
-  expect(stepsProblem([{ bake: 1 }])).toBe("Step 1 needs a number of nodes or a percentage.");
+  expect(stepsProblem([{ bake: 1 }])).toBe("Step 1 needs a number of gateways or a percentage.");
   expect(stepsProblem([{ percent: 100, bake: Number.NaN }])).toContain("bake time");
   expect(stepsProblem([{ percent: 50, bake: 1 }])).toBe("The last step must be 100 %.");
 });
 
-test("which revision how many nodes run", () => {
+test("which revision how many gateways run", () => {
   const on = (id: string, number: number) => node(id, { ledger: { desired: null, attempted: null, applied: { number, sha256: "x", time: iso(NOW) }, last_good: null } });
   expect(spread([on("a", 1), on("b", 2), on("c", 2), node("d", { group: "eu" }), node("e", { ledger: null })], "default").map((s) => [s.revision, s.nodes.length])).toEqual([[2, 2], [1, 1], [0, 1]]);
 });

@@ -29,7 +29,8 @@ type Store interface {
 var ErrTooMuch = errors.New("use a shorter range or specify the service")
 
 // NotKept explains why a request may have no trace.
-const NotKept = "Gateways keep only a sample of successful requests (10 % by default), and failed or slow ones up to a rate. " +
+const NotKept = "Nodes keep only a sample of successful requests (10 % by default), and failed or slow ones up to a rate. " +
+	"A stock KrakenD keeps the share that its trace_sample_rate says, and reports a request ID only with layers.global.report_headers. " +
 	"A trace takes some seconds to arrive, and is kept for the manager's --traces-retention unless --traces-sample drops it."
 
 // Answer is the result of a query.

@@ -43,20 +43,26 @@ export const tabOf = (page: Page | undefined): Tab | undefined => Object.values(
 /** These views have nothing for a team without managed gateways. Their addresses still work. */
 const NEED_NODES: readonly Page[] = ["config", "objectives", "license"];
 
+/** The tabs that the visitor can use, and the current one. */
+function useOffered(store: Store, tabs: readonly Tab[]): Tab[] {
+  const page = useStore(store, (s) => s.route.page);
+  const me = useStore(store, (s) => s.me);
+  const isManaged = useManaged(store);
+  const isOfUse = (t: Tab): boolean => isManaged || !NEED_NODES.includes(t.pages[0]) || t.pages.some((p) => p === page);
+  return tabs.filter((t) => !lacks(me, t.pages[0]) && isOfUse(t));
+}
+
 /** Filters stay on the way between these views. */
 const FILTERED: readonly (Page | undefined)[] = ["traffic", "requests", "traces"];
 
 function Links({ store, name, tabs }: { store: Store; name: string; tabs: readonly Tab[] }) {
   const route = useStore(store, (s) => s.route);
-  const me = useStore(store, (s) => s.me);
-  const isManaged = useManaged(store);
-  const isCurrent = (t: Tab): boolean => t.pages.some((p) => p === route.page);
-  const isOffered = (t: Tab): boolean => !lacks(me, t.pages[0]) && (isManaged || isCurrent(t) || !NEED_NODES.includes(t.pages[0]));
+  const offered = useOffered(store, tabs);
   const href = (t: Tab): string =>
     withSameWindow(t.pages[0] !== route.page && FILTERED.includes(route.page) && FILTERED.includes(t.pages[0]) ? carried(t.href, route.query) : t.href, route);
   return (
     <nav aria-label={name}>
-      {tabs.filter(isOffered).map((t) => <a key={t.href} href={href(t)} aria-current={isCurrent(t) ? "page" : undefined}>{t.label}</a>)}
+      {offered.map((t) => <a key={t.href} href={href(t)} aria-current={t.pages.some((p) => p === route.page) ? "page" : undefined}>{t.label}</a>)}
     </nav>
   );
 }
@@ -69,5 +75,5 @@ export const Menu = ({ store }: { store: Store }) => <Links store={store} name="
 export function Tabs({ store }: { store: Store }) {
   const current = tabOf(useStore(store, (s) => s.route.page));
   const [name, tabs = []] = Object.entries(ENTRIES).find(([, all]) => current && all.includes(current)) ?? [];
-  return tabs.length > 1 ? <div class="tabs"><Links store={store} name={`Views of ${name}`} tabs={tabs} /></div> : null;
+  return useOffered(store, tabs).length > 1 ? <div class="tabs"><Links store={store} name={`Views of ${name}`} tabs={tabs} /></div> : null;
 }
