@@ -14,7 +14,7 @@ func Markdown(root *cobra.Command, env string) string {
 	if env != "" {
 		b.WriteString("Each flag can also be set in the environment under the name given, and in the YAML file of `--config` under its own name.\n")
 	}
-	b.WriteString("A command without a line of usage needs no arguments.\n")
+	b.WriteString("A command without a line of usage needs no arguments. The blocks of code are examples.\n")
 
 	commands := listed(root)
 	shared := sharedFlags(commands, env)
@@ -62,7 +62,7 @@ func writeCommand(b *strings.Builder, cmd *cobra.Command) {
 		fmt.Fprintf(b, "\nUsage: `%s`\n", cmd.UseLine())
 	}
 	if cmd.Example != "" {
-		fmt.Fprintf(b, "\nExamples:\n\n```sh\n%s\n```\n", unindent(cmd.Example))
+		fmt.Fprintf(b, "\n```sh\n%s\n```\n", unindent(cmd.Example))
 	}
 }
 

@@ -52,9 +52,10 @@ func Compatibility(page []byte) []byte {
 	})
 }
 
+// compatibilityTable lists the namespaces of one edition. Those that differ only in name share a row.
 func compatibilityTable(enterprise bool) string {
-	var out strings.Builder
-	out.WriteString("| namespace | where | here | notes |\n|---|---|---|---|\n")
+	var rows []string // each without its first cell
+	names := map[string][]string{}
 	for _, n := range slices.SortedFunc(slices.Values(modules.Table.Namespaces), func(a, b *module.Namespace) int { return strings.Compare(a.Name, b.Name) }) {
 		if n.Enterprise != enterprise || krakendfile.IsComment(n.Name) {
 			continue
@@ -66,7 +67,17 @@ func compatibilityTable(enterprise bool) string {
 		for _, u := range n.Unread {
 			note += fmt.Sprintf(". `%s`: %s, because %s%s", strings.Join(u.Keys, "`, `"), u.Support, map[module.Support]string{module.Refused: "without it "}[u.Support], u.Note)
 		}
-		fmt.Fprintf(&out, "| `%s` | %s | %s | %s |\n", n.Name, n.Levels, n.Support, note)
+		row := fmt.Sprintf("%s | %s | %s", n.Levels, n.Support, note)
+		if names[row] == nil {
+			rows = append(rows, row)
+		}
+		names[row] = append(names[row], n.Name)
+	}
+
+	var out strings.Builder
+	out.WriteString("| namespace | where | here | notes |\n|---|---|---|---|\n")
+	for _, row := range rows {
+		fmt.Fprintf(&out, "| `%s` | %s |\n", strings.Join(names[row], "`, `"), row)
 	}
 	return out.String()
 }
