@@ -11,9 +11,11 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// minSharing is the number of commands from which a flag is described only once.
-// Below it, the reader would follow a link to save a single row.
-const minSharing = 3
+// Below these numbers, the reader would follow a link to save very little.
+const (
+	minSharing  = 3 // commands with an equal flag, for it to be listed as shared
+	minRepeated = 3 // flags that equal those of an earlier command, for a link to that command
+)
 
 // A flagRow is a flag with its line in a table.
 type flagRow struct{ name, line string }
@@ -69,23 +71,63 @@ func sharedFlags(commands []*cobra.Command, env string) []flagRow {
 	return slices.CompactFunc(rows, func(a, b flagRow) bool { return a.name == b.name })
 }
 
-// writeFlags writes a table of a command's own flags, and names those that it shares.
-func writeFlags(b *strings.Builder, rows, shared []flagRow, env string) {
-	var own []flagRow
-	var names []string
+// A flagWriter writes the flags of a page's commands, and links to those that the page describes elsewhere.
+type flagWriter struct {
+	env    string
+	shared []flagRow
+	tables []flagTable // those written so far
+}
+
+// A flagTable is the rows that stand in the section of a command.
+type flagTable struct {
+	command string
+	rows    []flagRow
+}
+
+func (w *flagWriter) write(b *strings.Builder, cmd *cobra.Command) {
+	shared, own := split(flagRows(cmd, w.env), w.shared)
+
+	var links []string
+	for _, earlier := range w.tables {
+		same, rest := split(own, earlier.rows)
+		if len(same) < minRepeated {
+			continue
+		}
+		own = rest
+		anchor := strings.ReplaceAll(earlier.command, " ", "-")
+		links = append(links, fmt.Sprintf("As in [%s](#%s): %s", earlier.command, anchor, names(same)))
+	}
+	if len(shared) > 0 {
+		links = append(links, "[Shared flags](#shared-flags): "+names(shared))
+	}
+
+	if len(own) > 0 {
+		writeTable(b, own, w.env)
+		w.tables = append(w.tables, flagTable{cmd.CommandPath(), own})
+	}
+	for _, link := range links {
+		fmt.Fprintf(b, "\n%s\n", link)
+	}
+}
+
+// split divides rows into those that known has, and the others.
+func split(rows, known []flagRow) (same, others []flagRow) {
 	for _, row := range rows {
-		if slices.Contains(shared, row) {
-			names = append(names, "`--"+row.name+"`")
+		if slices.Contains(known, row) {
+			same = append(same, row)
 		} else {
-			own = append(own, row)
+			others = append(others, row)
 		}
 	}
-	if len(own) > 0 {
-		writeTable(b, own, env)
+	return same, others
+}
+
+func names(rows []flagRow) string {
+	var all []string
+	for _, row := range rows {
+		all = append(all, "`--"+row.name+"`")
 	}
-	if len(names) > 0 {
-		fmt.Fprintf(b, "\n[Shared flags](#shared-flags): %s\n", strings.Join(names, ", "))
-	}
+	return strings.Join(all, ", ")
 }
 
 func writeTable(b *strings.Builder, rows []flagRow, env string) {

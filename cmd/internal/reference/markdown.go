@@ -18,9 +18,10 @@ func Markdown(root *cobra.Command, env string) string {
 
 	commands := listed(root)
 	shared := sharedFlags(commands, env)
+	flags := flagWriter{env: env, shared: shared}
 	for _, cmd := range commands {
 		writeCommand(&b, cmd)
-		writeFlags(&b, flagRows(cmd, env), shared, env)
+		flags.write(&b, cmd)
 	}
 	if len(shared) > 0 {
 		b.WriteString("\n## Shared flags\n\nThese flags mean the same in each command that lists them as shared.\n")
