@@ -92,7 +92,7 @@ var (
 	claimedWhole    = regexp.MustCompile(`The whole incident ran from (\d\d:\d\d) UTC to (\d\d:\d\d) UTC`)
 	claimedLength   = regexp.MustCompile(`It lasted (\w+)`)
 	claimedRequests = regexp.MustCompile(`Affected: (?:about )?([\d,]+) request`)
-	claimedPercent  = regexp.MustCompile(`About (\d+) % of`)
+	claimedPercent  = regexp.MustCompile(`(About|At least) (\d+) % of`)
 	presentTense    = regexp.MustCompile(`\b(have|has) .* since \d`)
 )
 

@@ -110,6 +110,22 @@ func TestMessageRegressions(t *testing.T) {
 			3123, teamSetup{replicas: 2, period: 30 * sec, rate: 0.2, warmUp: 1176 * sec},
 			outage{"cart", 641 * sec, 0.35, []response{unavailable}},
 		},
+		"the first long export has mostly the time before an outage": {
+			40206, teamSetup{replicas: 2, period: 30 * sec, rate: 10, warmUp: 924 * sec},
+			returningOutage{153 * sec, 300 * sec},
+		},
+		"the other replica has had only other endpoints and another cause": {
+			40070, teamSetup{replicas: 2, period: 30 * sec, rate: 0.2, warmUp: 970 * sec},
+			outage{"catalog", 356 * sec, 1, []response{unavailable, refused, refused}},
+		},
+		"the store has an earlier start than the detector": {
+			40262, teamSetup{replicas: 2, period: 10 * sec, rate: 0.2, usual: passedOn, warmUp: 1154 * sec},
+			outage{"cart", 217 * sec, 1, []response{unavailable, refused, unavailable}},
+		},
+		"the last export of an outage with two causes has little of it": {
+			50006, teamSetup{replicas: 1, period: 10 * sec, rate: 3, usual: passedOn, warmUp: 846 * sec},
+			outage{"catalog", 177 * sec, 1, []response{unavailable, refused, refused}},
+		},
 	} {
 		t.Run(name, func(t *testing.T) { playTeam(t, c.seed, c.setup, c.scene) })
 	}

@@ -323,9 +323,10 @@ func (r *reading) checkWords(l line, h harm) {
 	if l.has("only on") {
 		r.untrue(l, "blames a replica, although all have had the fault")
 	}
-	share := 1.0
+	share, isLowerBound := 1.0, false
 	if m := claimedPercent.FindStringSubmatch(l.text); m != nil {
-		percent, _ := strconv.ParseFloat(m[1], 64) // The pattern has only digits.
+		isLowerBound = m[1] == "At least"
+		percent, _ := strconv.ParseFloat(m[2], 64) // The pattern has only digits.
 		share = percent / 100
 	}
 	// The first export of an outage also has requests from before it, and the share of a few requests varies.
@@ -336,7 +337,9 @@ func (r *reading) checkWords(l line, h harm) {
 	} else if l.isEnd() {
 		allowed = lastError
 	}
-	isDiluted := share < v.fault.share && share >= r.dilutedShare(l, h)
+	// A line that rests on long exports must say that its share is too low.
+	isShortDiluted := r.period <= step && share >= r.dilutedShare(l, h)
+	isDiluted := share < v.fault.share && (isLowerBound || isShortDiluted)
 	if math.Abs(share-v.fault.share) > allowed && !isDiluted {
 		r.untrue(l, "has another share than %.0f %%", 100*v.fault.share)
 	}

@@ -63,11 +63,12 @@ func (q *question) laterEnd(ctx context.Context, r tally.Reader) (end time.Time,
 		return end, nil
 	}
 	_, until := q.steps()
-	steps, err := q.readSteps(ctx, r, until)
-	for _, step := range steps {
+	then := q.withLaterAt(until) // An episode that has ended earlier takes none of the last harm.
+	steps, err := then.readSteps(ctx, r, until)
+	for i, step := range steps {
 		isCalm := q.isCalm(step.Ratio)
 		// The first calm step can have the requests that were in flight at the recovery.
-		hasLastHarm := step.Share() > harm.ClearRatio*q.usual()
+		hasLastHarm := step.Share() > harm.ClearRatio*q.usualAfter(steps[i+1:])
 		if step.Requests > 0 && (!isCalm || hasLastHarm) {
 			end = step.start.Add(tally.Step)
 		}
@@ -76,6 +77,22 @@ func (q *question) laterEnd(ctx context.Context, r tally.Reader) (end time.Time,
 		}
 	}
 	return end, err
+}
+
+// usualAfter returns the usual share, or the lower one of some steps after a recovery. A gateway that passes on
+// a backend's 4xx has none that look like the harm.
+func (q *question) usualAfter(steps []storedStep) float64 {
+	// Fewer requests could lack the usual failures by chance.
+	const minRequests = 50
+
+	var sum harm.Ratio
+	for _, step := range steps {
+		sum = sum.Plus(step.Ratio)
+	}
+	if sum.Requests < minRequests {
+		return q.usual()
+	}
+	return min(q.usual(), max(sum.Share(), harm.BaseShare))
 }
 
 // hasInexactEdge reports whether the first or the last step of an episode has requests of other times.
@@ -95,11 +112,18 @@ func (q *question) hasInexactEdge(r tally.Reader, since, until time.Time) bool {
 	})
 }
 
+// hasEndedUnseen reports whether an episode of stock gateways has ended before the manager started again. They have no
+// spool, so one export has made up for those that were lost, and its requests are spread over that time.
+func (q *question) hasEndedUnseen() bool {
+	isDerived := slices.ContainsFunc(q.scopes, func(s history.Scope) bool { return s.Symptom.Derived })
+	return isDerived && !q.until.IsZero() && q.until.Before(q.resumed)
+}
+
 // mayHaveTail returns question.mayHaveTail.
 func (in *incident) mayHaveTail(e *episode) bool {
 	isFollowed := slices.ContainsFunc(in.episodes, func(next *episode) bool { return next != e && !next.floor.Before(e.Until) })
 	// After a restart, the detector has not seen the last harm, even if no request has followed it.
-	isOver := e.Ending == "" || e.isResumed
+	isOver := e.Ending == "" || e.isResumed()
 	return !e.lasts() && isOver && e.UsualSince.IsZero() && !isFollowed
 }
 

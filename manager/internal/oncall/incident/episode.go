@@ -43,8 +43,8 @@ type episode struct {
 	reached time.Time
 	// lookAlike is the highest of its findings.
 	lookAlike float64
-	// isResumed says that it began before a restart.
-	isResumed bool
+	// resumed is when the manager has started again, if it began before that.
+	resumed time.Time
 	// searches find its requests at each of its endpoints.
 	searches []api.RequestQuery
 
@@ -64,6 +64,8 @@ type moment struct {
 
 func (e *episode) lasts() bool { return e.Until.IsZero() }
 
+func (e *episode) isResumed() bool { return !e.resumed.IsZero() }
+
 // hasSymptom reports whether a finding fails as the episode has.
 func (e *episode) hasSymptom(f *harm.Finding) bool {
 	return slices.ContainsFunc(e.Scopes, func(s history.Scope) bool { return s.Symptom == f.Symptom || s.Symptom.SameCall(&f.Symptom) })
@@ -82,7 +84,14 @@ func (e *episode) isRepeatedBy(f *harm.Finding) bool {
 
 // beganWith reports whether a finding is of the event that began an episode.
 func (e *episode) beganWith(f *harm.Finding) bool {
-	return f.Beginning.Since.Sub(e.Since).Abs() <= together || (f.Change.Prompt && e.change.Prompt && f.Change.Rollout == e.Rollout)
+	// An outage with several symptoms can show a rare one only with a later export.
+	const mixedTogether = time.Minute
+
+	within := together
+	if e.IsMixed && f.Symptom.Class == harm.Failed {
+		within = mixedTogether
+	}
+	return f.Beginning.Since.Sub(e.Since).Abs() <= within || (f.Change.Prompt && e.change.Prompt && f.Change.Rollout == e.Rollout)
 }
 
 // takes reports whether a finding is another side of an episode that lasts.
@@ -214,7 +223,7 @@ func (e *episode) hasNarrowed(now time.Time) bool {
 	// Two more exports of a stock gateway arrive in this time.
 	const young = time.Minute
 
-	if len(e.Scopes) != 1 || len(e.findings) != 1 || e.isResumed || e.past.Requests > 0 {
+	if len(e.Scopes) != 1 || len(e.findings) != 1 || e.isResumed() || e.past.Requests > 0 {
 		return false
 	}
 	first := e.Scopes[0]

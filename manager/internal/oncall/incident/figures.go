@@ -52,9 +52,10 @@ type question struct {
 	hasRival bool
 	// later has the questions of such episodes that have begun after it.
 	later []question
-	// share, lookAlike, isMixed and isResumed are those of the episode.
-	share, lookAlike   float64
-	isMixed, isResumed bool
+	// resumed, share, lookAlike and isMixed are those of the episode.
+	resumed          time.Time
+	share, lookAlike float64
+	isMixed          bool
 	// mayHaveTail says that the episode has ended with the last harm that the detector saw, and that none has followed it.
 	mayHaveTail bool
 }
@@ -92,7 +93,7 @@ func (in *incident) questions() (list []question) {
 		list = append(list, question{
 			of: e, scopes: e.Scopes, endpoints: e.endpoints, flooder: e.Flooder,
 			floor: e.floor, since: harm.Latest(e.Since, e.floor), until: e.Until,
-			mayHaveTail: in.mayHaveTail(e), share: e.Size.Share, lookAlike: e.lookAlike, isMixed: e.IsMixed || e.isDerivedOutage(), isResumed: e.isResumed,
+			mayHaveTail: in.mayHaveTail(e), share: e.Size.Share, lookAlike: e.lookAlike, isMixed: e.IsMixed || e.isDerivedOutage(), resumed: e.resumed,
 		})
 	}
 	relate(list)
@@ -135,12 +136,39 @@ func (w *Watcher) takeFigures(ctx context.Context, e *episode) {
 	if got.until.Equal(e.Until) && got.ended.After(e.Until) {
 		e.End(got.ended)
 	}
-	if got.since.Before(e.Since.Truncate(tally.Step)) {
-		if e.Since = got.since.UTC(); e.change.At.After(e.Since.Add(tally.Step)) {
-			e.name(w.changeBefore(ctx, &e.Incident, harm.Beginning{Since: e.Since, Seen: e.Since.Add(tally.Step)}))
-		}
-		e.Summarize()
+	w.moveStartBack(ctx, e, got.since)
+}
+
+// findStart corrects the start of a new episode at once. Its first message does not wait for recount.
+func (w *Watcher) findStart(ctx context.Context, in *incident, e *episode) {
+	// The first message waits no longer than this.
+	const startWithin = 500 * time.Millisecond
+
+	questions := in.questions()
+	i := slices.IndexFunc(questions, func(q question) bool { return q.of == e })
+	if i < 0 {
+		return
 	}
+	q := &questions[i]
+	q.hasRival = slices.ContainsFunc(questions, q.isRival)
+	readCtx, cancel := context.WithTimeout(ctx, startWithin)
+	defer cancel()
+	// recount repeats a read that fails, and reports its error.
+	if since, err := q.start(readCtx, w.reader()); err == nil && !q.hasInexactEdge(w.reader(), since, since) {
+		w.moveStartBack(ctx, e, since)
+	}
+}
+
+// moveStartBack gives an episode the start that the store shows, if that is in an earlier step.
+func (w *Watcher) moveStartBack(ctx context.Context, e *episode, since time.Time) {
+	if !since.Before(e.Since.Truncate(tally.Step)) {
+		return
+	}
+	e.Since = since.UTC()
+	if e.change.At.After(e.Since.Add(tally.Step)) {
+		e.name(w.changeBefore(ctx, &e.Incident, harm.Beginning{Since: e.Since, Seen: e.Since.Add(tally.Step)}))
+	}
+	e.Summarize()
 }
 
 // recount answers the questions that are due. Long episodes are counted less often, and those that have
@@ -187,14 +215,15 @@ func (w *Watcher) answer(ctx context.Context, q question, now time.Time) (got fi
 	if got.since, err = q.start(ctx, w.reader()); err != nil {
 		return got, err
 	}
-	mayEndLater := q.isResumed || w.lastLate.Load() > q.until.UnixNano()
+	// The last export of an outage can have only a symptom that the detector does not follow.
+	mayEndLater := !q.resumed.IsZero() || q.isMixed || w.lastLate.Load() > q.until.UnixNano()
 	if q.mayHaveTail && mayEndLater {
 		if got.ended, err = q.laterEnd(ctx, w.reader()); err != nil {
 			return got, err
 		}
 	}
 	edges := q.edges(got.since, cmp.Or(got.ended, q.until, now.Truncate(tally.Step)).Add(tally.Step-1).Truncate(tally.Step))
-	got.isInexact = q.hasInexactEdge(w.reader(), edges[0], edges[len(edges)-1])
+	got.isInexact = q.hasInexactEdge(w.reader(), edges[0], edges[len(edges)-1]) || q.hasEndedUnseen()
 	for i, until := range edges[1:] {
 		part, err := w.readHarm(ctx, q.at(edges[i]).withLaterAt(edges[i]), edges[i], until, now)
 		if err != nil {

@@ -155,6 +155,9 @@ func (w *Watcher) update(ctx context.Context, now time.Time, in *incident) {
 				in.episodes = append(in.episodes, next)
 			}
 		}
+		if e.detected.Equal(now) {
+			w.findStart(ctx, in, e)
+		}
 		w.takeFigures(ctx, e)
 		if stored != nil && e.lasts() && stored.UsualSince.After(e.found()) {
 			w.detector.Accept(harm.EndingDeclared, e.findings...)

@@ -82,6 +82,9 @@ func (w *Watcher) live() []history.Record {
 func (w *Watcher) show(r history.Record) api.Incident {
 	r.Title = r.MakeTitle()
 	r.SetEpisodes()
+	if why := r.Wording.Traced; why != "" {
+		r.TracedCause = why.Describe().Text
+	}
 	estimated := false
 	for _, c := range r.Causes {
 		estimated = estimated || c.Rate > 0 || c.Symptom.OfCredentials() // see findLockedOut

@@ -49,7 +49,7 @@ func (w *Watcher) resume(s history.Stored, now time.Time) {
 
 // resume lets the store count an episode from before a restart, also if no report shows its endpoints again.
 func (e *episode) resume() {
-	e.isResumed = true
+	e.resumed = time.Now()
 	if e.Kind != api.IncidentFailing || len(e.Endpoints) < e.EndpointCount || len(e.Endpoints) == 0 {
 		return
 	}

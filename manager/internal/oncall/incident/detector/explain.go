@@ -342,6 +342,9 @@ func (w *window) withoutBystanders(p part) part {
 	all, _ := w.requests(wider)
 	r := harm.Ratio{Requests: all, Harmed: w.sum(wider, anyRow)}
 	others := r.Minus(p.Ratio)
+	if p.place.Revision == 0 {
+		others.Requests -= w.unlike(wider, p.place)
+	}
 	if h, isLate := w.lateHarmAt(p.place); isLate {
 		others = w.othersDuring(h, wider, p.place)
 	}
@@ -349,6 +352,25 @@ func (w *window) withoutBystanders(p part) part {
 		p, _ = w.rate(wider, r, cmp.Or(w.group.profiles[wider], p.profile))
 	}
 	return p
+}
+
+// unlike counts the requests of a wider place outside a node that do not show that they are spared: those to endpoints
+// without harm at that node, and those that fail in another way.
+func (w *window) unlike(wider, node harm.Subject) (n float64) {
+	isHarmed := map[*profile]bool{}
+	w.each(node, func(_ *report, r *row) {
+		isHarmed[r.endpoint] = isHarmed[r.endpoint] || r.symptom == w.symptom
+	})
+	w.each(wider, func(p *report, r *row) {
+		if isAtNode, _ := p.selects(&node, r); isAtNode || r.symptom == w.symptom {
+			return
+		}
+		failsOtherwise := r.symptom != nil && r.symptom.Class == harm.Failed && w.symptom.Class == harm.Failed
+		if failsOtherwise || !isHarmed[r.endpoint] {
+			n += r.n
+		}
+	})
+	return n
 }
 
 // isAheadOfOthers reports whether no other node has reported the time of a node's first harm yet. A round does not

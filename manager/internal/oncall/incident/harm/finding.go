@@ -45,6 +45,8 @@ type Finding struct {
 	IsMixed bool
 	// EndpointShare is the harmed share at the harmed endpoints.
 	EndpointShare float64
+	// IsDiluted says that EndpointShare rests on long reports that also have the time before the harm, so it is a lower bound.
+	IsDiluted bool
 	// LookAlike is the usual share of a backend's 4xx at those endpoints, if its requests fail. A gateway can turn
 	// those into 500, and the stored traffic then has them among its own.
 	LookAlike float64

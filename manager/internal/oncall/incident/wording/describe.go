@@ -87,6 +87,9 @@ func Describe(all harm.Cluster, n Names, agent string) (api.Incident, Parts, har
 		w, in.Cause = silenceWording(c, s.Share, target)
 	default:
 		w.Subject = quantity(s.Share) + " " + target
+		if slices.ContainsFunc(c, func(f harm.Finding) bool { return f.IsDiluted }) {
+			w.Subject = leastQuantity(s.Share) + " " + target
+		}
 		w.Present, w.Past = verbs(c, lead)
 		in.Cause = describeCause(lead, backends)
 	}
@@ -228,16 +231,28 @@ func Named[T any](items []T, noun string, name func(T) string) string {
 	return words.And(list)
 }
 
+const (
+	// A higher share could be rounded to 100 %.
+	nearlyAllWording = 0.95
+	// Lower shares are told to one percent, and higher ones to percentStep.
+	finePercents = 0.075
+	percentStep  = 5
+)
+
+// leastQuantity is quantity for a share that is a lower bound, so it rounds down.
+func leastQuantity(share float64) string {
+	percent := int(100 * share)
+	if share >= nearlyAllWording || percent == 0 {
+		return quantity(share)
+	}
+	if share >= finePercents {
+		percent -= percent % percentStep
+	}
+	return fmt.Sprintf("At least %d %% of requests", percent)
+}
+
 // quantity rounds a share of requests, so that the sentence does not flicker.
 func quantity(share float64) string {
-	const (
-		// A higher share could be rounded to 100 %.
-		nearlyAllWording = 0.95
-		// Lower shares are told to one percent, and higher ones to percentStep.
-		finePercents = 0.075
-		percentStep  = 5
-	)
-
 	switch {
 	case share >= harm.AllShare:
 		return "All requests"
