@@ -55,6 +55,8 @@ type Incident struct {
 	// binnacle.reason behind it. Reason is empty if the gateways do not report one.
 	Cause  string `json:"cause,omitempty"`
 	Reason string `json:"reason,omitempty"`
+	// TracedCause is the text of the reason that Cause has from spans, if the counts of the gateways lack it.
+	TracedCause string `json:"traced_cause,omitempty"`
 	// Origins says where the traces of the affected requests lead, if backends send spans. Summary tells it too.
 	Origins []IncidentOrigin `json:"origins,omitempty"`
 	// Requests counts the requests that were affected. For IncidentNoTraffic it

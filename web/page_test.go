@@ -14,7 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/chromedp/cdproto/input"
 	cdplog "github.com/chromedp/cdproto/log"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
@@ -326,7 +325,7 @@ func TestOverviewInBrowser(t *testing.T) {
 
 	t.Run("the keyboard selects a time", func(t *testing.T) {
 		eval[chromedp.Void](p, `document.querySelector('[data-testid="chart-requests"]').focus()`)
-		widen := chromedp.KeyEvent(kb.ArrowLeft, chromedp.KeyModifiers(input.ModifierShift))
+		widen := chromedp.KeyEvent(kb.ArrowLeft, chromedp.KeyModifiers(chromedp.ModifierShift))
 		if err := chromedp.Do(p.ctx, chromedp.KeyEvent(kb.End), chromedp.KeyEvent(kb.ArrowLeft), widen, widen, chromedp.KeyEvent(kb.Enter)); err != nil {
 			t.Fatal(err)
 		}

@@ -63,7 +63,8 @@ func TestHeadlineOfTheTraffic(t *testing.T) {
 		want   string
 	}{
 		"calm":               {with(), minuteOf(840, 0, 0), "shop is healthy: " + rate + ", none failed, p95 51 ms."},
-		"passed-on 404s":     {with(), minuteOf(840, 90, 90), "shop is healthy: " + rate + ", none failed, p95 51 ms."},
+		"passed-on 404s":     {with(), minuteOf(840, 30, 30), "shop is healthy: " + rate + ", none failed, p95 51 ms."},
+		"many 404s":          {with(), minuteOf(840, 420, 420), "shop is serving: " + rate + ", none failed, 50 % got client errors or were rejected, p95 51 ms."},
 		"a rare failure":     {with(), minuteOf(840, 1, 0), "shop is healthy: " + rate + ", 0.119 % failed, p95 51 ms."},
 		"before an incident": {with(), minuteOf(840, 84, 0), "shop has failures: " + rate + ", 10 % failed, p95 51 ms."},
 		"thin traffic":       {with(), minuteOf(1, 0, 0), "shop is healthy: 1 request in the last minute, none failed, p95 51 ms."},

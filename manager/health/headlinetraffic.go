@@ -13,6 +13,10 @@ import (
 // healthyShare is the share of failed requests from which a service is not called healthy, also if no incident is open.
 const healthyShare = 0.01
 
+// notableShare is the share of client errors and rejections from which the sentence names them, and no longer says
+// "healthy". Most APIs have some.
+const notableShare = 0.1
+
 // trafficSentence gives the health, the rate and the latency: "shop is healthy: 14 requests a second, none failed, p95 51 ms."
 func (s *service) trafficSentence(lastMinute *api.TrafficList) []api.Phrase {
 	var row api.TrafficRow
@@ -46,14 +50,25 @@ func (s *service) trafficSentence(lastMinute *api.TrafficList) []api.Phrase {
 		phrases = append(phrases, s.trouble())
 	case float64(failed) >= healthyShare*float64(row.Requests):
 		phrases = append(phrases, api.Phrase{Text: "has failures"})
+	case refusedShare(&row) >= notableShare:
+		phrases = append(phrases, api.Phrase{Text: "is serving"})
 	default:
 		phrases = append(phrases, api.Phrase{Text: "is healthy"})
 	}
 	text := ": " + volume(&row, lastMinute) + ", " + failures(failed, row.Requests)
+	if share := refusedShare(&row); share >= notableShare {
+		text += ", " + words.Number(100*share, 3) + " % got client errors or were rejected"
+	}
 	if l := row.Latency; l != nil {
 		text += ", p95 " + words.Quantile(l.P95, l.P95Range.Min, l.P95Range.Max)
 	}
 	return append(phrases, api.Phrase{Text: text + "."})
+}
+
+// refusedShare returns the share of client errors and rejections in a row that has requests.
+func refusedShare(row *api.TrafficRow) float64 {
+	refused := results.Count(row.Reasons, reason.ClientError) + results.Count(row.Reasons, reason.Rejected)
+	return min(1, float64(refused)/float64(row.Requests))
 }
 
 func (s *service) trafficLink() string {
@@ -86,7 +101,7 @@ func volume(row *api.TrafficRow, list *api.TrafficList) string {
 	if row.RequestsPerSecond > 1 {
 		text = words.Number(row.RequestsPerSecond, 3) + " requests a second in the last minute"
 	}
-	if !list.ReportedUntil.IsZero() || !list.IncompleteSince.IsZero() {
+	if !list.ReportedUntil.IsZero() || !list.IncompleteSince.IsZero() || len(list.Gaps) > 0 {
 		return "at least " + text
 	}
 	return text

@@ -1111,6 +1111,8 @@ export interface Incident {
   cause?: string;
   /** `cause` is the part of `summary` that says why, and `reason` is the value of binnacle.reason behind it. `reason` is empty if the gateways do not report one. */
   reason?: string;
+  /** `traced_cause` is the text of the reason that `cause` has from spans, if the counts of the gateways lack it. */
+  traced_cause?: string;
   /** `origins` says where the traces of the affected requests lead, if backends send spans. `summary` tells it too. */
   origins?: IncidentOrigin[];
   /** `requests` counts the requests that were affected. For "no_traffic" it estimates those that did not arrive. */
@@ -1202,6 +1204,8 @@ export interface IncidentDetail {
   cause?: string;
   /** `cause` is the part of `summary` that says why, and `reason` is the value of binnacle.reason behind it. `reason` is empty if the gateways do not report one. */
   reason?: string;
+  /** `traced_cause` is the text of the reason that `cause` has from spans, if the counts of the gateways lack it. */
+  traced_cause?: string;
   /** `origins` says where the traces of the affected requests lead, if backends send spans. `summary` tells it too. */
   origins?: IncidentOrigin[];
   /** `requests` counts the requests that were affected. For "no_traffic" it estimates those that did not arrive. */

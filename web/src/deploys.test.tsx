@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import type { Deploy, Incident, Me } from "./api";
-import { deployPath, deploysPath, exampleParams, markOf } from "./deploys";
+import { beganWith, deployPath, deploysPath, exampleParams, markOf } from "./deploys";
 import { NOW, overview } from "./fixtures";
 import { page, tag } from "./fixtures.render";
 import { incidentPath, needs, rolloutsPath } from "./resources";
@@ -86,4 +86,12 @@ test("only an incident that followed a deploy at once began with it", () => {
   const html = draw(ago(29.5));
   expect(html).toMatch(/which failed its check\..*shop ran 1\.4\.0\..*data-testid="cause"/);
   expect(tag(draw(ago(5)), "began-with")).toBe("");
+});
+
+test("an episode that follows a rollback and its pass did not begin with it", () => {
+  const rollback = { ...failed, result: "pass", started: ago(10), decided: ago(9) } as const;
+  const change = [{ text: "Version", link: "/deploys/7" }];
+  const incidentWith = (since: string) => ({ since: ago(12), episodes: [{ since, change }] }) as Incident;
+  expect(beganWith(incidentWith(ago(8.5)), rollback)).toBe(false);
+  expect(beganWith(incidentWith(ago(9.5)), rollback)).toBe(true);
 });

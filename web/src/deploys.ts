@@ -40,9 +40,14 @@ export function deployIDOf(i: Incident | undefined): string | undefined {
 /** Harm that begins this soon after a deploy has begun with it, in milliseconds. */
 const PROMPT = 120_000;
 
-/** An incident names any deploy of the hour before it. It began with one only if it followed at once, or in time to fail it. */
+/**
+ * An incident names any deploy of the hour before it. It began with one only if it followed at once, or in time to fail it.
+ * Of several episodes, the last one that names the deploy decides. One that began after a pass did not begin with the deploy.
+ */
 export function beganWith(i: Incident, d: Deploy): boolean {
-  const since = Date.parse(i.since);
+  const episode = i.episodes?.findLast((e) => e.change?.some((p) => p.link === deployHref(d.id)));
+  const since = Date.parse((episode ?? i).since);
+  if (d.result === "pass" && since >= (parseTime(d.decided) ?? Infinity)) return false;
   const failedAt = d.result === "fail" ? parseTime(d.decided) : undefined;
   return since - Date.parse(d.started) <= PROMPT || (failedAt !== undefined && since <= failedAt);
 }
@@ -93,6 +98,8 @@ export function findingWords(f: DeployFinding): string {
       return `requests (preflights) are refused, which locks browsers out: ${counts}`;
     case "admitting":
       return `no longer responds with 401 or 403: ${counts}`;
+    case "rejecting":
+      return `responds with 4xx: ${counts}`;
     case "slow":
       return `is slower than ${seconds(f.threshold)}: ${counts}`;
     default:

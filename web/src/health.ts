@@ -27,6 +27,12 @@ export function concerns(i: Incident, f: Search): boolean {
   return f.node ? Boolean(i.nodes?.length) : admits(f, "revision", String(i.revision));
 }
 
+/** What the traces of incidents have shown about the failures that some filters select, if they all agree. */
+export function tracedCauseOf(incidents: readonly Incident[], f: Search): string | undefined {
+  const causes = new Set(incidents.flatMap((i) => (i.traced_cause && concerns(i, f) ? i.traced_cause : [])));
+  return causes.size === 1 ? [...causes][0] : undefined;
+}
+
 /** For ten minutes after its end, an incident's alert fires on, and its cause reopens it. */
 export const mayReturn = (i: Incident, now: number): boolean => !["alert", "other"].includes(i.kind) && now - Date.parse(i.until ?? "") < 600_000;
 

@@ -108,7 +108,7 @@ describe("during an incident", () => {
     const first = { kind: "failing", severity: "critical", summary: [{ text: evil }], since: iso(NOW - 60_000), failed: 177, slow: 0 };
     const data = { "/v1/incidents/7": { ...incident, episodes: [first, { ...first, since: iso(NOW), severity: "warning", failed: 0, slow: 40 }] } };
     const html = page("/incidents/7", o, NOW, admin, data);
-    expect(html).toMatch(/data-testid="usual".*critical, 177 failed<.*warning, 40 slow</);
+    expect(html).toMatch(/data-testid="usual".*critical, 177 not served<.*warning, 40 slow</);
     expect(html).not.toContain("<img src=x");
     expect(tag(page("/incidents/7", o, NOW, viewer, data), "usual")).toBe("");
   });

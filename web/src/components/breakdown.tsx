@@ -3,7 +3,7 @@
 import { useMemo } from "preact/hooks";
 import type { TrafficRow } from "../api";
 import { change, exact, NONE, parseTime, plural, rate, ratio, seconds } from "../format";
-import { byTone, concerns, toneOf } from "../health";
+import { byTone, concerns, toneOf, tracedCauseOf } from "../health";
 import { type Answer, countsCalls, sameRange } from "../question";
 import { trafficHref } from "../routes";
 import type { Search } from "../search";
@@ -85,6 +85,7 @@ export function BriefTable({ store, answer, table }: { store: Store; answer: Ans
 export function Breakdown({ store, answer, table, lines }: { store: Store; answer: Answer; table: number; lines: readonly Line[] }) {
   const whole = useStore(store, (s) => s.route.page === "traffic");
   const [choices, incidents, ejections] = [useChoices(store, whole), useIncidents(store), useEjections(store)];
+  const history = useIncidents(store, true);
   const { question } = answer;
   const { trends, onView } = useTrends(store, whole ? undefined : question.tables[table]?.[0]);
   if (!answer.tables[table]) return <p class="waiting">Reading the table…</p>;
@@ -110,7 +111,7 @@ export function Breakdown({ store, answer, table, lines }: { store: Store; answe
   const columns: Column<Line>[] = [...names, ...figures];
   if (!answer.before) {
     columns.splice(by.length + 1, 0, partColumn(table === 0 ? (answer.course.total?.requests ?? 0) : lines.reduce((sum, l) => sum + l.requests, 0)), RATE);
-    columns.push({ key: "why", label: by.includes("reason") ? "Details" : "Main reason", sort: (l) => reasonsWith(l.row.reasons ?? [])[0]?.text, cell: (l) => <Why line={l} href={href} named={by.includes("reason")} all={table === 0 ? answer.course.total : undefined} /> });
+    columns.push({ key: "why", label: by.includes("reason") ? "Details" : "Main reason", sort: (l) => reasonsWith(l.row.reasons ?? [])[0]?.text, cell: (l) => <Why line={l} href={href} named={by.includes("reason")} all={table === 0 ? answer.course.total : undefined} traced={tracedCauseOf(history, filterOf(l))} /> });
   }
   if (!whole) columns.splice(by.length, 0, requestsTrend(trends, (l) => l.row));
   if ((by.join() === "consumer" && !Object.keys(question.filters).some((key) => /status|reason/.test(key))) || (question.idle && lines.some((l) => l.requests === 0))) columns.push(LAST_REQUEST);
@@ -150,7 +151,7 @@ const LAST_REQUEST: Column<Line> = {
 };
 
 /** A line's most frequent reason. If the line is named after it, this says where it occurred. */
-function Why({ line, href, named, all }: { line: Line; all: TrafficRow | undefined; href: (filter: Search) => string; named: boolean }) {
+function Why({ line, href, named, all, traced }: { line: Line; traced: string | undefined; all: TrafficRow | undefined; href: (filter: Search) => string; named: boolean }) {
   const [top, ...others] = named ? (line.row.reasons ?? []) : reasonsWith(line.row.reasons ?? []);
   if (!top) return <span class="zero">{NONE}</span>;
   if (named) {
@@ -160,5 +161,6 @@ function Why({ line, href, named, all }: { line: Line; all: TrafficRow | undefin
   const more = others.length > 0 && <span class="aside" title={others.map((r) => r.text).join(", ")}>&nbsp;+{others.length} more</span>;
   // By endpoint or status, a call is known only to have had no response. The total says why.
   const exactly = top.reason === "no_response" && !all?.reasons?.some((r) => r.reason === top.reason) && all?.reasons?.filter((r) => r.reason.startsWith("connection_")).map((r) => r.text).join(" or ");
-  return <>{exactly || line.id === "rest" ? exactly || top.text : <a href={href({ ...filterOf(line), reason: top.reason })}>{top.text}</a>}{more}</>;
+  const traces = !exactly && traced && top.derived && top.reason === "no_response" && <span class="aside"> (traces: {traced})</span>;
+  return <>{exactly || line.id === "rest" ? exactly || top.text : <a href={href({ ...filterOf(line), reason: top.reason })}>{top.text}</a>}{traces}{more}</>;
 }

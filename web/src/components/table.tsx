@@ -70,7 +70,7 @@ const SPARE = 12;
 const VIEW_PAUSE_MS = 100;
 
 /** Exports keep the names of their columns and files, in which a gateway is a node as in the API. */
-export const exportedName = (label: string): string => label.replace(/^Gateway(s?)$/, "Node$1");
+export const exportedName = (label: string): string => label.replace(/^(?:Managed g|G)ateway(s?)$/, "Node$1");
 
 /** Splits "-errors" into column and direction. */
 export function parseSort(sort: string): { key: string; down: boolean } {

@@ -105,7 +105,7 @@ function Part({ title, timed, more, children }: { title: string; timed?: boolean
 }
 
 function Episode({ e, now }: { e: IncidentEpisode; now: number }) {
-  const counts = [e.failed && `${exact(e.failed)} failed`, e.slow && `${exact(e.slow)} slow`, e.missing && `about ${exact(e.missing)} missing`];
+  const counts = [e.failed && `${exact(e.failed)} not served`, e.slow && `${exact(e.slow)} slow`, e.missing && `about ${exact(e.missing)} missing`];
   return (
     <li data-testid="episode">
       <Time at={parseTime(e.since)} now={now} exact />

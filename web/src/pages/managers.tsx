@@ -43,7 +43,7 @@ function columns(now: number): Column<Manager>[] {
   return [
     { key: "name", label: "Name", sort: (m) => m.name, cell: (m) => <>{m.name}{m.self && <span class="aside"> (this one)</span>}</> },
     { key: "role", label: "Role", title: "A follower votes and can lead. A copy does neither.", sort: (m) => m.role, cell: (m) => <Role of={m} now={now} /> },
-    { key: "nodes", label: "Gateways", title: "Gateways that poll it", num: true, sort: (m) => m.nodes ?? 0, cell: (m) => exact(m.nodes ?? 0) },
+    { key: "nodes", label: "Managed gateways", title: "those that poll this manager", num: true, sort: (m) => m.nodes ?? 0, cell: (m) => exact(m.nodes ?? 0) },
     { key: "history", label: "History", title: "Other managers serve the telemetry that it is missing", sort: history, cell: ifAnswers(history) },
     { key: "lag", label: "Lag", title: "How far its telemetry is behind", num: true, sort: (m) => m.history?.lag ?? 0, cell: ifAnswers((m) => seconds(m.history?.lag)) },
     { key: "clock", label: "Clock", title: "How far its clock is ahead", num: true, sort: (m) => m.clock ?? 0, cell: ifAnswers((m) => seconds(m.clock)) },

@@ -13,7 +13,7 @@ import { exact, NONE, parseTime, span } from "../format";
 import { navigate } from "../navigate";
 import { groupsPath, sessionsPath, tokensPath } from "../resources";
 import { withKey } from "../routes";
-import { managerNow, type Store, useData, useStore } from "../store";
+import { managerNow, type Store, useData, useManaged, useStore } from "../store";
 import { CopyBlock } from "../components/copyblock";
 
 const FIELDS = ["kind", "name", "role", "group", "id"] as const;
@@ -39,7 +39,7 @@ export function TokensPage({ store }: { store: Store }) {
           <More label="Actions" testid="actions">
             <Act
               store={store} action={revokeToken(t.id)} label="Revoke" danger title={`Revoke ${t.name || t.id}?`} testid={`revoke-${t.id}`}
-              effect={t.kind === "join" ? <p>Gateways can no longer join with it. The {t.uses === 1 ? "node" : `${exact(t.uses)} gateways`} that already joined {t.uses === 1 ? "is" : "are"} not affected.</p> : <LossOf t={t} tokens={got.body?.items ?? []} sessions={sessions.body?.items ?? []} />}
+              effect={t.kind === "join" ? <p>Gateways can no longer join with it. The {t.uses === 1 ? "gateway" : `${exact(t.uses)} gateways`} that already joined {t.uses === 1 ? "is" : "are"} not affected.</p> : <LossOf t={t} tokens={got.body?.items ?? []} sessions={sessions.body?.items ?? []} />}
             />
           </More>
           <Progress store={store} of={revokeToken(t.id).key} />
@@ -125,7 +125,7 @@ const LIVES: readonly (readonly [string, number])[] = [["1 hour", 3600], ["1 day
 
 function NewToken({ store }: { store: Store }) {
   const groups = useData(store, groupsPath);
-  const [kind, setKind] = useState<"join" | "api">("join");
+  const [kind, setKind] = useState<"join" | "api">(useManaged(store) ? "join" : "api");
   const [name, setName] = useState("");
   const [role, setRole] = useState("viewer");
   const [rights, setRights] = useState<readonly string[]>([]);
@@ -152,7 +152,7 @@ function NewToken({ store }: { store: Store }) {
         <div class="panel form">
           <fieldset class="choice">
             <legend class="sr">Kind</legend>
-            <label><input type="radio" name="kind" checked={kind === "join"} onChange={() => setKind("join")} /> For gateways to join</label>
+            <label><input type="radio" name="kind" checked={kind === "join"} onChange={() => setKind("join")} /> For managed gateways to join</label>
             <label><input type="radio" name="kind" checked={kind === "api"} onChange={() => setKind("api")} data-testid="kind-api" /> For the API and the page</label>
           </fieldset>
           <div class="row fields">

@@ -15,9 +15,12 @@ import (
 // that hangs must not hold up the rest of the headline.
 const trafficTimeout = 3 * time.Second
 
+// deployEventPrefix begins the kinds of all events of deploys.
+const deployEventPrefix = "deploy."
+
 func (a API) getHeadline(r *http.Request) (api.Headline, error) {
 	byGroup, total := a.lastMinute(r.Context())
-	deploys, err := a.Events.List(r.Context(), events.Filter{Kind: "deploy."})
+	deploys, err := a.Events.List(r.Context(), events.Filter{Kind: deployEventPrefix})
 	if err != nil {
 		return api.Headline{}, err
 	}
@@ -49,7 +52,7 @@ func (a API) lastMinute(ctx context.Context) (*api.TrafficList, *api.LastMinute)
 	}
 	total := &api.LastMinute{
 		Until:   cluster.Until,
-		Partial: !cluster.DataSince.IsZero() || !cluster.ReportedUntil.IsZero() || !cluster.IncompleteSince.IsZero(),
+		Partial: !cluster.DataSince.IsZero() || !cluster.ReportedUntil.IsZero() || !cluster.IncompleteSince.IsZero() || len(cluster.Gaps) > 0,
 	}
 	if len(cluster.Rows) > 0 {
 		total.Traffic = cluster.Rows[0]

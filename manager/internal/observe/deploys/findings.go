@@ -79,6 +79,8 @@ func describe(f api.DeployFinding) string {
 		return fmt.Sprintf("preflights are no longer answered, which locks browsers out (%.0f of %.0f OPTIONS requests were refused, against %.0f of %.0f)", f.New.Bad, f.New.Requests, f.Old.Bad, f.Old.Requests)
 	case whatAdmitting:
 		return fmt.Sprintf("%s no longer responds with 401 or 403 (0 of %.0f requests, against %.0f of %.0f)", subject, f.New.Requests, f.Old.Bad, f.Old.Requests)
+	case whatRejecting: // These are rejections and client errors.
+		return fmt.Sprintf("%s responds with 4xx (%.0f of %.0f requests, against %.0f of %.0f)", subject, f.New.Bad, f.New.Requests, f.Old.Bad, f.Old.Requests)
 	case whatVanished:
 		return fmt.Sprintf("%s has vanished (about %.0f requests found no route)", subject, f.New.Bad)
 	}

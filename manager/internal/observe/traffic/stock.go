@@ -1,6 +1,7 @@
 package traffic
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -50,6 +51,7 @@ func (r *ranger) isOfStock(group binnacle.Group, node binnacle.NodeID) bool {
 
 // withTracedNotices adds a notice for each reason and consumer of a query that only the spans of stock gateways know.
 func (r Reader) withTracedNotices(notices []api.QueryNotice, q api.TrafficQuery) []api.QueryNotice {
+	q.By = cmp.Or(q.By, api.ByCluster)
 	asked, err := queryOf(q)
 	if hasStock, _ := r.fleet.Stock(asked.Selects); err != nil || !hasStock {
 		return notices
