@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // TestEachScene plays the scenes that the first seeds have left out.
@@ -15,8 +17,10 @@ func TestEachScene(t *testing.T) {
 	}
 }
 
-// TestMessageRegressions plays scenes that once had an untrue message.
+// TestMessageRegressions plays scenes that once had an untrue message. It plays those whose seed is a multiple of
+// three, and all in a bulk run.
 func TestMessageRegressions(t *testing.T) {
+	stride := uint64(testkit.Bulk(1, 3))
 	for name, c := range map[string]struct {
 		seed  uint64
 		setup teamSetup
@@ -127,7 +131,9 @@ func TestMessageRegressions(t *testing.T) {
 			outage{"catalog", 177 * sec, 1, []response{unavailable, refused, refused}},
 		},
 	} {
-		t.Run(name, func(t *testing.T) { playTeam(t, c.seed, c.setup, c.scene) })
+		if c.seed%stride == 0 {
+			t.Run(name, func(t *testing.T) { playTeam(t, c.seed, c.setup, c.scene) })
+		}
 	}
 }
 
