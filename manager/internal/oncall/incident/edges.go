@@ -57,14 +57,20 @@ func (q *question) maySpare(requests float64) bool {
 }
 
 // laterEnd returns the end of the harmed steps that directly follow an episode, or zero. When exports arrive out
-// of order, the detector sees a recovery before the last of the harm.
-func (q *question) laterEnd(ctx context.Context, r tally.Reader) (end time.Time, _ error) {
+// of order, the detector sees a recovery before the last of the harm. Unless it may have missed reports, the end
+// moves only where hardly any usual failures look like the harm.
+func (q *question) laterEnd(ctx context.Context, r tally.Reader, mayBeUnseen bool) (end time.Time, _ error) {
+	const hardlyAny = 0.02
+
 	if r.Store() == nil {
 		return end, nil
 	}
 	_, until := q.steps()
 	then := q.withLaterAt(until) // An episode that has ended earlier takes none of the last harm.
 	steps, err := then.readSteps(ctx, r, until)
+	if err != nil || !mayBeUnseen && q.usualAfter(steps[1:]) > hardlyAny {
+		return end, err
+	}
 	for i, step := range steps {
 		isCalm := q.isCalm(step.Ratio)
 		// The first calm step can have the requests that were in flight at the recovery.
@@ -76,7 +82,7 @@ func (q *question) laterEnd(ctx context.Context, r tally.Reader) (end time.Time,
 			break
 		}
 	}
-	return end, err
+	return end, nil
 }
 
 // usualAfter returns the usual share, or the lower one of some steps after a recovery. A gateway that passes on

@@ -84,8 +84,8 @@ func (e *episode) isRepeatedBy(f *harm.Finding) bool {
 
 // beganWith reports whether a finding is of the event that began an episode.
 func (e *episode) beganWith(f *harm.Finding) bool {
-	// An outage with several symptoms can show a rare one only with a later export.
-	const mixedTogether = time.Minute
+	// An outage with several symptoms can show a rare one only with the next export of a stock gateway.
+	const mixedTogether = 30 * time.Second
 
 	within := together
 	if e.IsMixed && f.Symptom.Class == harm.Failed {

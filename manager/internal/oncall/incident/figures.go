@@ -215,10 +215,10 @@ func (w *Watcher) answer(ctx context.Context, q question, now time.Time) (got fi
 	if got.since, err = q.start(ctx, w.reader()); err != nil {
 		return got, err
 	}
-	// The last export of an outage can have only a symptom that the detector does not follow.
-	mayEndLater := !q.resumed.IsZero() || q.isMixed || w.lastLate.Load() > q.until.UnixNano()
-	if q.mayHaveTail && mayEndLater {
-		if got.ended, err = q.laterEnd(ctx, w.reader()); err != nil {
+	mayBeUnseen := !q.resumed.IsZero() || w.lastLate.Load() > q.until.UnixNano()
+	// The last export of an outage can also have only a symptom that the detector does not follow.
+	if q.mayHaveTail && (mayBeUnseen || q.isMixed) {
+		if got.ended, err = q.laterEnd(ctx, w.reader(), mayBeUnseen); err != nil {
 			return got, err
 		}
 	}

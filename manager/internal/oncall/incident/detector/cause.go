@@ -465,6 +465,14 @@ func (c *cause) isLagging(node *profile) bool {
 	return !until.IsZero() && until.Before(c.last.Add(-harm.Tick)) && until.Sub(c.firstEnd) < youngFor
 }
 
+// isDiluted reports whether the share of a young cause rests on long reports that also have the time before it.
+func (c *cause) isDiluted() bool {
+	const youngFor = time.Minute
+
+	isHigherSince := c.afterFirst.Requests == 0 || c.afterFirst.Share() > c.Share+harm.ShareNoise
+	return len(c.lagging) > 0 && c.last.Sub(c.firstEnd) < youngFor && isHigherSince
+}
+
 // onSomeNodes returns how many times the share on the harmed nodes exceeds that of the place, if the others
 // are plainly spared, and otherwise 0. A place names one node at most, and a zone has several.
 func (c *cause) onSomeNodes() float64 {

@@ -22,7 +22,7 @@ func (c *cause) finding(g *group) harm.Finding {
 	f.Reach = harm.Ratio{Requests: c.around, Harmed: c.recent.Harmed}.Share()
 	f.Limits = map[harm.Subject]float64{}
 	f.Harmed += (c.unseen-c.madeUp)*c.all.Excess(c.Usual)/max(c.seconds, 1) - min(c.harmed, c.all.Harmed-c.all.Excess(c.Usual))
-	f.IsDiluted = len(c.lagging) > 0 && c.afterFirst.Requests == 0
+	f.IsDiluted = c.isDiluted()
 	f.IsLate = c.late > harm.Majority*c.harmed
 	f.IsRestored = c.unseen > 0 && c.harmed == c.late
 	c.describeOthers(&f)
