@@ -13,7 +13,12 @@ import (
 
 // Services says in two sentences how each service is doing, the worst first. A service is a group that has gateways.
 // lastMinute is the traffic by group, or nil if it could not be read. deploys are the events of deploys, the newest last.
+//
+// A manager that is cut off from its group cannot know, and returns none. Its summary then begins by saying so.
 func Services(s *Seen, troubles []api.Trouble, lastMinute *api.TrafficList, deploys []api.Event) []api.ServiceHeadline {
+	if !s.CutOff.IsZero() {
+		return []api.ServiceHeadline{}
+	}
 	gateways := map[binnacle.Group][]api.Node{}
 	for _, n := range s.Nodes {
 		gateways[n.Group] = append(gateways[n.Group], n)

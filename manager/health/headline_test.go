@@ -177,6 +177,12 @@ func TestHeadlineHasTheWorstServiceFirst(t *testing.T) {
 	}
 }
 
+func TestCutOffManagerCallsNoServiceHealthy(t *testing.T) {
+	if got := servicesOf(Seen{Nodes: []api.Node{node("a", ofShop)}, CutOff: now}, minuteOf(840, 0, 0)); len(got) > 0 {
+		t.Errorf("got %q, want no sentence", sentence(got[0].Traffic))
+	}
+}
+
 func TestNewsLeavesTheCountToTheHeadline(t *testing.T) {
 	down := in(api.Down, "", time.Minute)
 	for want, nodes := range map[string][]api.Node{
