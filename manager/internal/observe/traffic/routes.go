@@ -12,6 +12,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/schema/openapi/spec"
 	"github.com/binnacle-project/binnacle/manager/access"
@@ -152,7 +153,13 @@ func (a API) callersReader() Reader {
 // LastMinute returns what GET /v1/traffic?since=1m answers for one grouping.
 func (a API) LastMinute(ctx context.Context, by api.ActivityBy) (api.TrafficList, error) {
 	q := api.TrafficQuery{By: by, Since: time.Now().Add(-time.Minute), Last: time.Minute, Brief: true}
-	return a.callersReader().Read(ctx, q)
+	list, err := a.callersReader().Read(ctx, q)
+	// Other ranges tolerate a start shortly before the first export, but that would be much of this one.
+	all := func(binnacle.Group, binnacle.NodeID) bool { return true }
+	if first := (tally.Reader{Metrics: a.Reader.Metrics}).FirstExport(all); err == nil && first.After(list.Since) {
+		list.DataSince = first.UTC()
+	}
+	return list, err
 }
 
 func (a API) getTraffic(r *http.Request) (api.TrafficList, error) {
