@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 	"github.com/binnacle-project/binnacle/state"
 )
 
@@ -41,19 +42,13 @@ func (w *watched) poll() bool {
 // Run watches the license file, the issuer keys, the store and the end of the
 // license, until ctx ends.
 func (k *Keeper) Run(ctx context.Context) error {
-	tick := time.NewTicker(k.o.Poll)
-	defer tick.Stop()
 	var following sync.WaitGroup
 	defer following.Wait()
 	following.Go(func() { k.follower.Run(ctx, k.reload) })
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-			k.poll(ctx)
-		}
+	for sleep.ToTick(ctx, k.o.Poll) == nil {
+		k.poll(ctx)
 	}
+	return nil
 }
 
 // reload loads the license state that any manager has stored.

@@ -3,9 +3,12 @@ package manager
 import (
 	"context"
 	"os"
+	"runtime"
 	"runtime/debug"
 	rm "runtime/metrics"
 	"time"
+
+	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 )
 
 // By default the heap grows to twice what is alive before the garbage collector runs. Most of a
@@ -32,6 +35,9 @@ const (
 	mostGrowth = 256 << 20
 	// tuneEvery is how often the pace is set. New series can fill the least headroom in half a second.
 	tuneEvery = 200 * time.Millisecond
+	// quietBytes is the most that a quiet manager allocates in collectEvery. It has the least headroom, so its
+	// pace needs no change before the next collection.
+	quietBytes = leastHeadroom / 2
 )
 
 // memory is the state of the heap at one time. Sizes are in bytes.
@@ -79,15 +85,11 @@ func (m *Manager) tuneGC(ctx context.Context) error {
 	if os.Getenv("GOGC") != "" {
 		return nil
 	}
-	tick := time.NewTicker(tuneEvery)
-	defer tick.Stop()
 	var past [collectEvery / tuneEvery]memory
 	var collected memory
 	for i, was := 0, 100; ; i = (i + 1) % len(past) {
-		select {
-		case <-ctx.Done():
+		if sleep.ToTick(ctx, tuneEvery) != nil {
 			return nil
-		case <-tick.C:
 		}
 		now := readMemory()
 		now.series = int64(m.metrics.SeriesInMemory())
@@ -95,11 +97,29 @@ func (m *Manager) tuneGC(ctx context.Context) error {
 			collected = now
 		}
 		p := gcPercent(now, past[i], collected, m.nodeAPI.Polls())
+		isQuiet := now.allocated-past[i].allocated < quietBytes
 		past[i] = now
 		// Setting it stops the world for a moment, so small changes are left out.
 		if p > was+5 || p < was-5 || p == 100 && was != 100 {
 			was = p
 			debug.SetGCPercent(p)
 		}
+		if isQuiet {
+			for j := range past {
+				past[j] = now
+			}
+			awaitCollection(ctx)
+		}
+	}
+}
+
+// awaitCollection returns after the next garbage collection, or when ctx ends.
+func awaitCollection(ctx context.Context) {
+	collected := make(chan struct{})
+	// The object is a pointer, because tiny objects without one share their memory with others.
+	runtime.AddCleanup(new(*byte), func(c chan struct{}) { close(c) }, collected)
+	select {
+	case <-collected:
+	case <-ctx.Done():
 	}
 }

@@ -47,17 +47,21 @@ type reconciler struct {
 
 // run reconciles until ctx ends.
 func (r *reconciler) run(ctx context.Context) {
-	tick := time.NewTicker(reconcileInterval)
-	defer tick.Stop()
+	tick := sleep.NextTick(reconcileInterval)
 	failing := false
+	var checked time.Time
 	for {
 		var err error
 		select {
 		case <-ctx.Done():
 			return
 		case <-r.table.kick:
+			if sleep.For(ctx, minReconcileGap-time.Since(checked)) != nil {
+				return
+			}
 			err = r.reconcileTouched(ctx)
-		case <-tick.C:
+		case <-tick:
+			tick = sleep.NextTick(reconcileInterval)
 			r.prober.reachNodes(ctx, time.Now())
 			err = r.reconcileAll(ctx)
 		}
@@ -65,9 +69,7 @@ func (r *reconciler) run(ctx context.Context) {
 			r.log.Warn("could not save node states; will retry", "err", err)
 		}
 		failing = err != nil
-		if sleep.For(ctx, minReconcileGap) != nil {
-			return
-		}
+		checked = time.Now()
 	}
 }
 

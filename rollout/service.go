@@ -98,8 +98,7 @@ func (s *Service) Run(ctx context.Context) error {
 	defer s.trier.exams.Wait() // they end with ctx
 	background.Go(func() { s.runGates(ctx) })
 	background.Go(func() { s.db.follower.Run(ctx, s.db.follow) })
-	tick := time.NewTicker(flushEvery)
-	defer tick.Stop()
+	tick := sleep.NextTick(flushEvery)
 	for {
 		select {
 		case <-ctx.Done():
@@ -130,7 +129,8 @@ func (s *Service) Run(ctx context.Context) error {
 				s.planner.markGossipChanged()  // retry after a pause
 				_ = sleep.For(ctx, flushEvery) // the loop sees the end of ctx
 			}
-		case <-tick.C:
+		case <-tick:
+			tick = sleep.NextTick(flushEvery)
 			s.bakes.notify()
 			if !s.db.kv.Leads() {
 				continue

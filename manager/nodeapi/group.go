@@ -10,6 +10,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/peering"
 	"github.com/binnacle-project/binnacle/membership"
@@ -97,18 +98,15 @@ func (a *API) checkCurrent(r *http.Request) error {
 // nodes away while this manager is behind.
 func (a *API) FollowGroup(ctx context.Context) error {
 	a.group.Handle("GET "+pathContacts, httpkit.Serve(a.log, a.serveContacts(rand.Text())))
+	if a.group.AwaitGroup(ctx) != nil {
+		return nil
+	}
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { a.group.ForEachPeer(ctx, a.followContacts) })
 
-	tick := time.NewTicker(peering.HeartbeatEvery)
-	defer tick.Stop()
-	for current, wasBehind := time.Now(), false; ; {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
+	current, wasBehind := time.Now(), false
+	for sleep.ToTick(ctx, peering.HeartbeatEvery) == nil {
 		behind := a.behind()
 		switch {
 		case behind && !wasBehind:
@@ -123,4 +121,5 @@ func (a *API) FollowGroup(ctx context.Context) error {
 			current = time.Now()
 		}
 	}
+	return nil
 }

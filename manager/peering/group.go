@@ -126,10 +126,13 @@ func (g *Group) Run(ctx context.Context, local Local) error {
 	defer wg.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	wg.Go(func() { g.repeat(ctx, time.Second, "the rotation of the cluster key", g.keys.tendRotation) })
+	if g.AwaitGroup(ctx) != nil {
+		return nil
+	}
 	wg.Go(func() { g.repeat(ctx, HeartbeatEvery, "leader election", g.election.elect) })
 	wg.Go(func() { g.repeat(ctx, time.Second, "member maintenance", g.registrar.reconcileMembers) })
 	wg.Go(func() { g.repeat(ctx, time.Second, "the search for moved members", g.registrar.findMoved) })
-	wg.Go(func() { g.repeat(ctx, time.Second, "the rotation of the cluster key", g.keys.tendRotation) })
 	ended := make(chan error, 2)
 	if len(g.o.Join.Members) > 0 {
 		d := g.declaration
@@ -139,7 +142,7 @@ func (g *Group) Run(ctx context.Context, local Local) error {
 			ended <- d.repeatAsMember(ctx, standingEvery, "the check of this manager's membership", d.checkStanding)
 		})
 	}
-	for sleep.For(ctx, HeartbeatEvery) == nil {
+	for sleep.ToTick(ctx, HeartbeatEvery) == nil {
 		g.noteCutOff()
 		if len(ended) > 0 && ctx.Err() == nil {
 			return <-ended

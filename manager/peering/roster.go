@@ -42,8 +42,9 @@ type roster struct {
 	reconfigure sync.Mutex // held while members or keys change
 	loading     sync.Mutex // keeps an older list of members from replacing a newer one
 
-	mu      sync.Mutex // guards what follows
-	members []member   // by name; replaced, never changed
+	mu      sync.Mutex    // guards what follows
+	members []member      // by name; replaced, never changed
+	loaded  chan struct{} // closed and replaced with members
 	heard   map[string]heard
 	lastLed time.Time // when this manager last led, or heard from a leader
 	cutOff  time.Time // since when it has been cut off; zero if it is not
@@ -51,6 +52,7 @@ type roster struct {
 
 func newRoster(o Options) (_ *roster, err error) {
 	ro := &roster{o: o, log: o.Log.With("component", "peering"), started: time.Now(), heard: make(map[string]heard), lastLed: time.Now()}
+	ro.loaded = make(chan struct{})
 	if ro.id, err = openIdentity(o.DataDir); err != nil {
 		return nil, err
 	}
@@ -70,6 +72,31 @@ func (ro *roster) all() []member {
 	ro.mu.Lock()
 	defer ro.mu.Unlock()
 	return ro.members
+}
+
+// nextLoad returns a channel that is closed when the members may have changed.
+func (ro *roster) nextLoad() <-chan struct{} {
+	ro.mu.Lock()
+	defer ro.mu.Unlock()
+	return ro.loaded
+}
+
+// AwaitGroup waits until there is a group to watch, or returns the error of ctx if that ends first. A manager
+// that never had a peer has none, unless its etcd is external or its members are declared.
+func (ro *roster) AwaitGroup(ctx context.Context) error {
+	for {
+		loaded := ro.nextLoad()
+		// A manager that joins is in raft before its copy of the state lists any member.
+		isGroup := len(ro.all()) > 0 || len(ro.raftMembers()) > 1 || len(ro.o.Join.Members) > 0
+		if isGroup {
+			return nil
+		}
+		select {
+		case <-loaded:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
 }
 
 // member finds a member by its id or its name.
@@ -153,6 +180,8 @@ func (ro *roster) loadMembers(ctx context.Context) error {
 		ro.lastLed = time.Now()
 	}
 	ro.members = all
+	close(ro.loaded)
+	ro.loaded = make(chan struct{})
 	ro.mu.Unlock()
 	if err := ro.rememberPeers(); err != nil {
 		ro.log.Warn("could not save the addresses of the other managers", "err", err)
@@ -217,7 +246,8 @@ func (ro *roster) ForEachPeer(ctx context.Context, f func(context.Context, Peer)
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	running := make(map[Peer]context.CancelFunc)
-	for ok := true; ok; ok = sleep.For(ctx, HeartbeatEvery) == nil {
+	for ctx.Err() == nil {
+		loaded := ro.nextLoad()
 		peers := ro.Peers()
 		for p, cancel := range running {
 			if !slices.Contains(peers, p) {
@@ -232,12 +262,16 @@ func (ro *roster) ForEachPeer(ctx context.Context, f func(context.Context, Peer)
 				wg.Go(func() { f(ctx, p) })
 			}
 		}
+		select {
+		case <-loaded:
+		case <-ctx.Done():
+		}
 	}
 }
 
 // repeat calls step until ctx ends, and logs the first of each row of failures.
 func (ro *roster) repeat(ctx context.Context, every time.Duration, what string, step func(context.Context) error) {
-	for failing := false; sleep.For(ctx, every) == nil; {
+	for failing := false; sleep.ToTick(ctx, every) == nil; {
 		one, cancel := context.WithTimeout(ctx, state.LeadFor)
 		err := step(one)
 		cancel()

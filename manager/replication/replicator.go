@@ -223,7 +223,7 @@ func (r *Replicator) trackPeers(ctx context.Context, live <-chan struct{}) {
 		if compares {
 			store.Release(r.comparedByAll())
 		}
-		if sleep.For(ctx, time.Second) != nil {
+		if sleep.ToTick(ctx, time.Second) != nil {
 			return
 		}
 	}

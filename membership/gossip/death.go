@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 )
 
 // A reported death is confirmed before it counts. With packet loss, a suspect's
@@ -58,8 +59,7 @@ func (g *Gossip) confirmDeaths() {
 // deliver passes events to OnEvent. It also expires old suspicions, because
 // memberlist does not report every refutation.
 func (g *Gossip) deliver() {
-	tick := time.NewTicker(g.probeInterval)
-	defer tick.Stop()
+	tick := sleep.NextTick(g.probeInterval)
 	for {
 		select {
 		case <-g.queue.wake:
@@ -69,7 +69,8 @@ func (g *Gossip) deliver() {
 					g.opts.OnEvent(e)
 				}
 			}
-		case now := <-tick.C:
+		case now := <-tick:
+			tick = sleep.NextTick(g.probeInterval)
 			g.tidy(now)
 		case <-g.ctx.Done():
 			return

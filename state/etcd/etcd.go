@@ -166,6 +166,8 @@ type engine struct {
 	closed  bool
 	// relieve asks the maintenance to make room at the quota.
 	relieve chan struct{}
+	// adding tells probeQuorum that a member is about to be added.
+	adding chan struct{}
 	// confirmed is when a quorum last answered.
 	confirmed atomic.Pointer[time.Time]
 
@@ -186,7 +188,7 @@ func openEngine(ctx context.Context, o Options, f state.Feed) (_ *engine, err er
 	}
 	e := &engine{
 		log: o.Log, retries: o.Metrics.GetOrCreateCounter(`binnacle_state_retries_total`), feed: f, quota: o.QuotaBytes,
-		relieve: make(chan struct{}, 1), guard: newGuard(o.Dir, o.MinFreeBytes, o.Log),
+		relieve: make(chan struct{}, 1), adding: make(chan struct{}, 1), guard: newGuard(o.Dir, o.MinFreeBytes, o.Log),
 	}
 	isNew := !Exists(o.Dir)
 	defer func() {

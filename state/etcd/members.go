@@ -120,6 +120,10 @@ func (m *Members) Advertise(ctx context.Context, addr string) error {
 
 // Add makes room for a learner at addr.
 func (m *Members) Add(ctx context.Context, addr string) error {
+	select {
+	case m.e.adding <- struct{}{}:
+	default: // An earlier call has said so.
+	}
 	_, err := m.e.client.MemberAddAsLearner(ctx, []string{peerURL(addr)})
 	return err
 }

@@ -54,6 +54,14 @@ func (e *engine) stopped() bool {
 
 // probeQuorum keeps HasQuorum up to date until ctx ends.
 func (e *engine) probeQuorum(ctx context.Context) {
+	isOnlyMember := e.server != nil && len(e.server.Server.Cluster().Members()) == 1
+	if isOnlyMember { // It is its own quorum until it adds another.
+		select {
+		case <-e.adding:
+		case <-ctx.Done():
+			return
+		}
+	}
 	for !e.stopped() {
 		if e.alone() {
 			e.confirm(time.Now())

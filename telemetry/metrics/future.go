@@ -32,7 +32,7 @@ func (s *Store) headLead(now time.Time) (int64, bool) {
 func (s *Store) admitThePresent(ctx context.Context) {
 	window := s.opts.OutOfOrder.Milliseconds()
 	var flushed time.Time // zero while the head is in the present
-	for sleep.For(ctx, time.Second) == nil {
+	for sleep.ToTick(ctx, time.Second) == nil {
 		lead, isAhead := s.headLead(time.Now())
 		if !isAhead {
 			s.db.Head().SetOutOfOrderTimeWindow(window, nil)

@@ -56,7 +56,7 @@ func (s *Store) guardHead(ctx context.Context) {
 			}
 			s.db.ForceHeadMMap()
 		}
-		if sleep.For(ctx, syncInterval) != nil {
+		if sleep.ToTick(ctx, syncInterval) != nil {
 			return
 		}
 	}

@@ -34,6 +34,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/internal/counts/krakend"
 	"github.com/binnacle-project/binnacle/internal/storage/filelock"
+	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 	"github.com/binnacle-project/binnacle/state/damage"
 	"github.com/binnacle-project/binnacle/state/format"
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/changes"
@@ -223,8 +224,7 @@ func (s *Store) dbOptions() *tsdb.Options {
 // can lose, and frees the memory of series that have ended. It returns nil
 // after ctx has ended. Compaction and retention run with or without it.
 func (s *Store) Run(ctx context.Context) error {
-	syncTick := time.NewTicker(syncInterval)
-	defer syncTick.Stop()
+	syncTick := sleep.NextTick(syncInterval)
 	sweepTick := time.NewTicker(sweepInterval)
 	defer sweepTick.Stop()
 	syncer := newLogSyncer(s.opts.Dir)
@@ -244,7 +244,8 @@ func (s *Store) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			s.syncLogs(syncer)
 			return nil
-		case now := <-syncTick.C:
+		case now := <-syncTick:
+			syncTick = sleep.NextTick(syncInterval)
 			s.syncLogs(syncer)
 			s.recordLimitEvents(ctx, now)
 			s.table.memoryShort.Store(s.opts.MemoryShort != nil && s.opts.MemoryShort())

@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/binnacle-project/binnacle/internal/storage/pebbledir"
+	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 	"github.com/binnacle-project/binnacle/telemetry/traces/internal/block"
 )
 
@@ -114,8 +115,7 @@ func Open(o Options) (*Store, error) {
 // Run flushes spans every half second and applies retention until ctx ends. It
 // returns the result of a final flush.
 func (s *Store) Run(ctx context.Context) error {
-	flush := time.NewTicker(flushInterval)
-	defer flush.Stop()
+	flush := sleep.NextTick(flushInterval)
 	retain := time.NewTicker(time.Minute)
 	defer retain.Stop()
 	s.checkSpace()
@@ -124,7 +124,8 @@ func (s *Store) Run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return s.flush()
-		case <-flush.C:
+		case <-flush:
+			flush = sleep.NextTick(flushInterval)
 			if err := errors.Join(s.flush(), s.decide()); err != nil {
 				s.log.Error("could not write spans; will retry", "err", err)
 			}

@@ -94,6 +94,7 @@ func (d *Dir) openDB(change ...func(*pebble.Options)) (*pebble.DB, error) {
 		return nil, fmt.Errorf("%w: %w", errInUse, err)
 	}
 	opts.Lock = lock
+	opts.Experimental.CompactionScheduler = NewScheduler()
 	db, err := pebble.Open(d.o.Dir, opts)
 	if err != nil {
 		return nil, errors.Join(err, lock.Close())

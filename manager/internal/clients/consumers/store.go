@@ -275,6 +275,7 @@ func (s *Store) openAndLoad(dir string) (*pebble.DB, error) {
 		o.Levels[i].BlockSize = 32 << 10
 	}
 	o.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionBalanced })
+	o.Experimental.CompactionScheduler = pebbledir.NewScheduler()
 	s.fence.Store(pebbledir.NewFence(o, s.o.Log))
 	db, err := pebble.Open(dir, o)
 	if err != nil {

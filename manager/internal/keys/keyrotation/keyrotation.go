@@ -17,6 +17,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 	"github.com/binnacle-project/binnacle/manager/backup"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/credentiallists"
@@ -202,12 +203,7 @@ func (k *Rotator) updateJoinToken(fingerprint string) error {
 func (k *Rotator) Run(ctx context.Context) error {
 	backedUp, announced, failing := k.KeyPlan(), api.KeyPlan{}, false
 	var backupFailed time.Time
-	for tick := time.Tick(time.Second); ; {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick:
-		}
+	for sleep.ToTick(ctx, time.Second) == nil {
 		var err error
 		keys := k.KeyPlan()
 		// Nodes that have moved refuse a restore of an earlier backup.
@@ -233,4 +229,5 @@ func (k *Rotator) Run(ctx context.Context) error {
 		}
 		failing = err != nil
 	}
+	return nil
 }

@@ -78,7 +78,7 @@ func (w *Watcher) Run(ctx context.Context) error {
 	var failing bool
 	w.leadsSince = time.Now()
 	lastRound := time.Now()
-	for sleep.For(ctx, roundEvery) == nil {
+	for sleep.ToTick(ctx, roundEvery) == nil {
 		now := time.Now().Round(0) // The monotonic clock stands still while a machine sleeps.
 		if now.Sub(lastRound) > stalledAfter || !w.o.Leads() {
 			w.returned.Store(&now)

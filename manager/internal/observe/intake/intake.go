@@ -71,7 +71,7 @@ const saveInterval = time.Second
 func (in *Intake) Run(ctx context.Context) error {
 	var failing bool
 	var swept time.Time
-	for sleep.For(ctx, saveInterval) == nil {
+	for sleep.ToTick(ctx, saveInterval) == nil {
 		if time.Since(swept) >= time.Minute {
 			swept = time.Now()
 			in.names.forgetSilent(swept)

@@ -60,7 +60,7 @@ func (a API) run(ctx context.Context) error {
 		if err != nil {
 			a.Log.Warn("could not record the state of the clock", "err", err)
 		}
-		if sleep.For(ctx, lookInterval) != nil {
+		if sleep.ToTick(ctx, lookInterval) != nil {
 			return nil
 		}
 	}

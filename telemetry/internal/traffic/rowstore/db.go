@@ -272,11 +272,10 @@ const retryPause = 10 * time.Second
 
 // Run calls Maintain each second until ctx ends.
 func (db *DB) Run(ctx context.Context) {
-	for pause := time.Second; sleep.For(ctx, pause) == nil; {
-		pause = time.Second
+	for sleep.ToTick(ctx, time.Second) == nil {
 		if err := db.Maintain(ctx); err != nil && ctx.Err() == nil {
 			db.o.Log.Error("could not maintain the store of traffic; will retry", "err", err)
-			pause = retryPause
+			_ = sleep.For(ctx, retryPause) // The loop sees the end of ctx.
 		}
 	}
 }
