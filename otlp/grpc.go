@@ -157,9 +157,9 @@ func (w callStats) TagRPC(ctx context.Context, info *stats.RPCTagInfo) context.C
 func (w callStats) HandleRPC(ctx context.Context, s stats.RPCStats) {
 	switch s := s.(type) {
 	case *stats.Begin:
-		w.r.admission.inFlight.Add(1)
+		w.r.admission.calls.Add(1)
 	case *stats.End:
-		w.r.admission.leave()
+		w.r.admission.calls.Add(-1)
 		if c, ok := ctx.Value(callKey{}).(*call); ok && !c.handled && s.Error != nil {
 			ref := classify(classifyReceive(s.Error))
 			w.r.meters.done(c.sig, overGRPC, c.start, Result{}, ref.reason)

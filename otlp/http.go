@@ -112,8 +112,11 @@ func (h *httpHandler) serve(w http.ResponseWriter, req *http.Request, json bool)
 	if h.sig == logsSignal && h.r.o.Logs == nil {
 		return nil, none, errLogs
 	}
-	if err := h.r.admission.enter(); err != nil {
-		return nil, none, err
+	mayWait := h.sig == metricsSignal || !h.r.IsOverloaded()
+	if err := h.r.admission.enter(ctx, mayWait); err != nil {
+		ref := classify(err)
+		ref.isSpooled = origin.Managed
+		return nil, none, ref
 	}
 	defer h.r.admission.leave()
 	sh := h.r.budget.reserve(origin.Peer)

@@ -92,7 +92,7 @@ func newMeters(set *metrics.Set) *meters {
 
 // registerGauges registers the gauges that read the receiver's state.
 func (m *meters) registerGauges(r *Receiver) {
-	m.set.GetOrCreateGauge("binnacle_otlp_requests_in_flight", func() float64 { return float64(r.admission.inFlight.Load()) })
+	m.set.GetOrCreateGauge("binnacle_otlp_requests_in_flight", func() float64 { return float64(r.admission.inFlight()) })
 	m.set.GetOrCreateGauge("binnacle_otlp_decoding_bytes", func() float64 { return float64(r.budget.used.Load()) })
 	m.set.GetOrCreateGauge("binnacle_otlp_messages_reading", func() float64 { return float64(len(r.reading)) })
 	m.set.GetOrCreateGauge("binnacle_otlp_memory_short", func() float64 {

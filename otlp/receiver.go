@@ -60,7 +60,8 @@ type Options struct {
 	// of the memory limit of the Go runtime (GOMEMLIMIT), and no check where
 	// there is none; negative turns the check off.
 	SoftMemory int64
-	// MaxInFlight limits the requests in progress. Default 512.
+	// MaxInFlight limits the requests in progress, over HTTP and over gRPC each. Eight times as many
+	// may wait over HTTP, for five seconds. Default 512.
 	MaxInFlight int
 	// Gather is how long a small HTTP export of metrics may wait to be processed
 	// with others, which saves CPU. 0 turns this off.

@@ -315,7 +315,7 @@ func TestHTTPOnly(t *testing.T) {
 		}
 	})
 	testkit.WaitFor(t, "the decoding budget to be given back", func() bool { return r.budget.used.Load() == 0 })
-	testkit.WaitFor(t, "all requests to leave", func() bool { return r.admission.inFlight.Load() == 0 })
+	testkit.WaitFor(t, "all requests to leave", func() bool { return r.admission.inFlight() == 0 })
 }
 
 func TestLogsOverGRPC(t *testing.T) {
@@ -392,7 +392,7 @@ func TestEveryRequestIsCounted(t *testing.T) {
 			}
 		}
 	}
-	testkit.WaitFor(t, "all requests to leave", func() bool { return r.admission.inFlight.Load() == 0 })
+	testkit.WaitFor(t, "all requests to leave", func() bool { return r.admission.inFlight() == 0 })
 }
 
 func TestBudget(t *testing.T) {
@@ -448,14 +448,14 @@ func TestBudget(t *testing.T) {
 func TestTooManyInFlight(t *testing.T) {
 	busyMeters := newBusyMeters(metrics.NewSet())
 	g := newAdmission(1, -1, &busyMeters)
-	if err := g.enter(); err != nil {
+	if err := g.enter(t.Context(), false); err != nil {
 		t.Fatal(err)
 	}
-	if err := g.enter(); classify(err).reason != busy {
+	if err := g.enter(t.Context(), false); classify(err).reason != busy {
 		t.Errorf("second: got %v; want busy", err)
 	}
 	g.leave()
-	if err := g.enter(); err != nil {
+	if err := g.enter(t.Context(), false); err != nil {
 		t.Errorf("after leaving: %v", err)
 	}
 }
@@ -636,7 +636,7 @@ func FuzzHTTP(f *testing.F) {
 		default:
 			t.Fatalf("status %d", w.status)
 		}
-		if r.budget.used.Load() != 0 || r.admission.inFlight.Load() != 0 {
+		if r.budget.used.Load() != 0 || r.admission.inFlight() != 0 {
 			t.Fatal("the request left something behind")
 		}
 		if r.meters.panics.Get() != 0 {

@@ -59,6 +59,8 @@ type refusal struct {
 	reason reason
 	retry  time.Duration // 0: not retryable
 	err    error
+	// isSpooled says that the sender is a node, which keeps the export until it is taken.
+	isSpooled bool
 }
 
 func (e *refusal) Error() string { return e.err.Error() }

@@ -12,8 +12,8 @@ type Refused struct {
 	UserAgent, Signal string
 	// Reason is one of a few identifiers. Message may quote the sender.
 	Reason, Message string
-	// LosesMetrics says that data points were refused before the Sink saw them. Retryable says that the
-	// sender may send them again.
+	// LosesMetrics says that data points were refused before the Sink saw them. It is false if a node was
+	// turned away at admission, because its spool keeps them. Retryable says that the sender may send them again.
 	LosesMetrics, Retryable bool
 }
 
@@ -29,7 +29,7 @@ func (r *Receiver) report(from Sender, sig signal, ref *refusal) {
 	if ref.reason != gone {
 		r.o.Refused(Refused{
 			Peer: from.Peer.Addr(), UserAgent: from.Header("User-Agent"), Signal: string(sig), Reason: reasons[ref.reason].label, Message: ref.Error(),
-			LosesMetrics: sig == metricsSignal, Retryable: ref.retry > 0,
+			LosesMetrics: sig == metricsSignal && !ref.isSpooled, Retryable: ref.retry > 0,
 		})
 	}
 }

@@ -150,7 +150,7 @@ func TestMessageThatStops(t *testing.T) {
 			t.Errorf("afterwards: %v; want the span accepted", err)
 		}
 		synctest.Wait()
-		if n := r.admission.inFlight.Load(); n != 0 || len(r.reading) != 0 {
+		if n := r.admission.inFlight(); n != 0 || len(r.reading) != 0 {
 			t.Errorf("%d requests in work, %d being read; want none", n, len(r.reading))
 		}
 	})
