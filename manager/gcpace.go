@@ -7,8 +7,6 @@ import (
 	"runtime/debug"
 	rm "runtime/metrics"
 	"time"
-
-	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 )
 
 // By default the heap grows to twice what is alive before the garbage collector runs. Most of a
@@ -19,8 +17,10 @@ const (
 	// takes about one percent of a core.
 	collectEvery = 30 * time.Second
 	// leastHeadroom and leastShare bound the headroom from below, in bytes and as a divisor of
-	// what is alive. A burst of allocations gets more only after tuneEvery.
+	// what is alive. A burst of allocations gets more only after a collection.
 	leastHeadroom, leastShare = 64 << 20, 8
+	// smallShare lowers leastHeadroom for a small heap, which is quick to collect. It is also a divisor.
+	smallShare = 4
 	// pollBytes is what a held poll takes, with its TLS connection and stacks. Polls make no
 	// garbage, so they get no headroom.
 	pollBytes = 26 << 10
@@ -33,11 +33,8 @@ const (
 	liveSeriesBytes = 2500
 	// mostGrowth bounds that estimate for a small heap. A larger heap may double by it.
 	mostGrowth = 256 << 20
-	// tuneEvery is how often the pace is set. New series can fill the least headroom in half a second.
+	// tuneEvery is how often the pace is set while series arrive. They can fill the least headroom in half a second.
 	tuneEvery = 200 * time.Millisecond
-	// quietBytes is the most that a quiet manager allocates in collectEvery. It has the least headroom, so its
-	// pace needs no change before the next collection.
-	quietBytes = leastHeadroom / 2
 )
 
 // memory is the state of the heap at one time. Sizes are in bytes.
@@ -64,7 +61,7 @@ func readMemory() memory {
 }
 
 // gcPercent returns the pace of the garbage collector. earlier is the state of collectEvery ago,
-// and collected the first one after the last collection. A small heap gets 100, the runtime's default.
+// and collected the first one after the last collection.
 func gcPercent(now, earlier, collected memory, polls int) int {
 	known := now.inUse()
 	if known == 0 {
@@ -76,50 +73,74 @@ func gcPercent(now, earlier, collected memory, polls int) int {
 	if now.limit > 0 { // Leave most of the free memory to queries and compactions, which come without notice.
 		most = min(most, (now.limit-all)/3)
 	}
-	headroom := max(min(now.allocated-earlier.allocated, most), leastHeadroom, all/leastShare)
+	headroom := max(min(now.allocated-earlier.allocated, most), min(leastHeadroom, all/smallShare), all/leastShare)
 	return int(100 * (grown + min(headroom, all)) / known)
 }
 
-// tuneGC sets the pace of the garbage collector as the load changes, unless GOGC is set.
+// A look is the state of the heap at a known time.
+type look struct {
+	memory
+	at time.Time
+}
+
+// pastLooks has the looks of the last collectEvery, and the one before them.
+type pastLooks []look
+
+// add notes a look, and returns the state of collectEvery before it. If the look before that time is older, the
+// allocations since then count as evenly spread.
+func (p *pastLooks) add(now look) memory {
+	*p = append(*p, now)
+	for len(*p) > 1 && now.at.Sub((*p)[1].at) >= collectEvery {
+		*p = (*p)[1:]
+	}
+	earlier := (*p)[0]
+	if age := now.at.Sub(earlier.at); age > collectEvery {
+		share := collectEvery.Seconds() / age.Seconds()
+		earlier.allocated = now.allocated - int64(share*float64(now.allocated-earlier.allocated))
+	}
+	return earlier.memory
+}
+
+// tuneGC sets the pace of the garbage collector after each collection, and also between them while new
+// series arrive. It does nothing if GOGC is set.
 func (m *Manager) tuneGC(ctx context.Context) error {
 	if os.Getenv("GOGC") != "" {
 		return nil
 	}
-	var past [collectEvery / tuneEvery]memory
-	var collected memory
-	for i, was := 0, 100; ; i = (i + 1) % len(past) {
-		if sleep.ToTick(ctx, tuneEvery) != nil {
-			return nil
-		}
+	past := pastLooks{{at: time.Now()}}
+	var collected, last memory
+	collection := nextCollection()
+	for was := 100; ; {
 		now := readMemory()
 		now.series = int64(m.metrics.SeriesInMemory())
 		if now.collections != collected.collections {
 			collected = now
 		}
-		p := gcPercent(now, past[i], collected, m.nodeAPI.Polls())
-		isQuiet := now.allocated-past[i].allocated < quietBytes
-		past[i] = now
+		p := gcPercent(now, past.add(look{now, time.Now()}), collected, m.nodeAPI.Polls())
 		// Setting it stops the world for a moment, so small changes are left out.
 		if p > was+5 || p < was-5 || p == 100 && was != 100 {
 			was = p
 			debug.SetGCPercent(p)
 		}
-		if isQuiet {
-			for j := range past {
-				past[j] = now
-			}
-			awaitCollection(ctx)
+		var soon <-chan time.Time
+		if now.series > last.series {
+			soon = time.After(tuneEvery)
+		}
+		last = now
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-soon:
+		case <-collection:
+			collection = nextCollection()
 		}
 	}
 }
 
-// awaitCollection returns after the next garbage collection, or when ctx ends.
-func awaitCollection(ctx context.Context) {
+// nextCollection returns a channel that is closed after the next garbage collection.
+func nextCollection() <-chan struct{} {
 	collected := make(chan struct{})
 	// The object is a pointer, because tiny objects without one share their memory with others.
 	runtime.AddCleanup(new(*byte), func(c chan struct{}) { close(c) }, collected)
-	select {
-	case <-collected:
-	case <-ctx.Done():
-	}
+	return collected
 }

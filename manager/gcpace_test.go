@@ -1,6 +1,12 @@
 package manager
 
-import "testing"
+import (
+	"runtime"
+	"testing"
+	"time"
+
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
+)
 
 func TestGCPercent(t *testing.T) {
 	const mib = 1 << 20
@@ -10,7 +16,9 @@ func TestGCPercent(t *testing.T) {
 		polls, want          int
 	}{
 		{"just started", 0, 0, 0, 0, 100},
-		{"small", 40, 2, 1, 100, 100},
+		{"small and quiet", 40, 2, 1, 100, 25},
+		{"small with some garbage", 40, 2, 21, 100, 50},
+		{"small and busy", 40, 2, 900, 100, 100},
 		{"some telemetry", 240, 10, 900, 100, 75},
 		{"much telemetry, few nodes", 400, 20, 900, 100, 64},
 		{"the same with less garbage", 400, 20, 105, 100, 25},
@@ -57,4 +65,33 @@ func TestNewSeriesAreNoGarbage(t *testing.T) {
 			t.Errorf("%s: got %d; want %d", c.name, got, c.want)
 		}
 	}
+}
+
+func TestRecentAllocations(t *testing.T) {
+	var past pastLooks
+	began := time.Now()
+	for _, c := range []struct {
+		at              time.Duration
+		allocated, want int64
+	}{
+		{0, 100, 0},
+		{collectEvery / 2, 150, 50},
+		{collectEvery, 300, 200},
+		{collectEvery * 3 / 2, 400, 250},
+		{collectEvery * 11 / 2, 800, 100},
+	} {
+		earlier := past.add(look{memory{allocated: c.allocated}, began.Add(c.at)})
+		if got := c.allocated - earlier.allocated; got != c.want {
+			t.Errorf("after %v: got %d bytes; want %d", c.at, got, c.want)
+		}
+	}
+	if len(past) != 2 {
+		t.Errorf("got %d looks; want the last two", len(past))
+	}
+}
+
+func TestACollectionIsNoticed(t *testing.T) {
+	collection := nextCollection()
+	runtime.GC()
+	testkit.Receive(t, collection)
 }
