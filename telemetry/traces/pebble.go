@@ -9,9 +9,9 @@ import (
 )
 
 const (
-	// memTable is the size of one Pebble memtable and of its log file. Two or three
+	// minMemTable and maxMemTable bound the size of one Pebble memtable and of its log file. Two or three
 	// logs exist at a time.
-	memTable = 16 << 20
+	minMemTable, maxMemTable = 4 << 20, 16 << 20
 	// memTables is how many memtables may fill before writes block. It is Pebble's
 	// default.
 	memTables = 2
@@ -36,8 +36,10 @@ func (s *Store) newDir() *pebbledir.Dir {
 // pebbleOptions tunes Pebble for few large values that are compressed already
 // and many small keys that are random.
 func pebbleOptions(o Options) *pebble.Options {
+	// Even thin traffic fills the memtables within hours, so they shrink with the cache under a small memory limit.
+	memTable := min(max(o.CacheBytes, minMemTable), maxMemTable)
 	opts := &pebble.Options{
-		MemTableSize:                memTable,
+		MemTableSize:                uint64(memTable),
 		MemTableStopWritesThreshold: memTables,
 		// Pebble subtracts its memtables from the cache size, so add them here. The rest mostly holds index pages.
 		CacheSize:    memTables*memTable + o.CacheBytes/2,

@@ -20,7 +20,7 @@ func TestPageCache(t *testing.T) {
 		t.Fatal(err)
 	}
 	// Beside the hours that are searched.
-	for i := range uint32(memTables * memTable >> 20) {
+	for i := range uint32(memTables * maxMemTable >> 20) {
 		v := make([]byte, 1<<20)
 		for j := range v {
 			v[j] = byte(r.Uint32())
@@ -39,7 +39,7 @@ func TestPageCache(t *testing.T) {
 	search()
 	before := s.db.Metrics().BlockCache.Hits
 	search()
-	if m := s.db.Metrics(); m.BlockCache.Hits == before || m.MemTable.Size < memTable {
+	if m := s.db.Metrics(); m.BlockCache.Hits == before || m.MemTable.Size < maxMemTable {
 		t.Errorf("a second search: %d hits more, with %d bytes of memtables and %d of cache", m.BlockCache.Hits-before, m.MemTable.Size, m.BlockCache.Size)
 	}
 }
