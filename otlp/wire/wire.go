@@ -121,15 +121,13 @@ type Point struct {
 	Exemplars []Exemplar
 	Quantiles []Quantile // of summaries
 
-	// Cell is set by a sink that has looked up the point's series, for the sinks
-	// after it. It may be nil.
+	// Deprecated: Nothing sets or reads Cell.
 	Cell *Cell
 }
 
-// A Cell is a cache slot of one series that lasts across requests. The metrics store
-// lends it to live activity, which saves a second lookup. Points share a cell if
-// their origin, resource attributes, scope, metric, type and key are equal.
-// Concurrent requests may share one, so the user of Of must lock.
+// A Cell is the type of Point.Cell.
+//
+// Deprecated: Nothing sets or reads a Cell.
 type Cell struct{ Of any }
 
 // Buckets is one side of an exponential histogram.

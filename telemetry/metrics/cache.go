@@ -243,7 +243,6 @@ type shape struct {
 	layout    *layout     // of native histograms whose buckets vary
 	held      *recyclable // the newest sample, see native
 	newest    int64       // its time, Unix ms
-	cell      wire.Cell   // lent to live activity
 	bounds    *bounds     // of explicit histograms
 	quantiles []float64   // of summaries
 	classic   []*Series   // classic series: see classicSeries, summarySeries

@@ -145,9 +145,6 @@ func (w *writer) findPoint(res *resource, fam *family, dp *wire.Point) (*point, 
 		w.linkPoint(fam, p)
 		if p.alive() {
 			w.hits++
-			if p.shape != nil {
-				dp.Cell = &p.shape.cell
-			}
 			return p, nil
 		}
 	}
@@ -175,9 +172,6 @@ func (w *writer) findPoint(res *resource, fam *family, dp *wire.Point) (*point, 
 		res.points++
 		w.added++
 		res.owner.points.Add(1)
-		if fresh.shape != nil {
-			dp.Cell = &fresh.shape.cell
-		}
 	default:
 		w.uncached++
 	}
