@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/changes"
 )
 
 // syncInterval limits the loss in a power failure. The TSDB writes each commit at
@@ -18,6 +20,8 @@ const syncInterval = 500 * time.Millisecond
 // pages. It is not safe for concurrent use.
 type logSyncer struct {
 	logs []*syncedLog
+	// covered is the version of the TSDB's appends that syncAfter has last brought to disk.
+	covered changes.Version
 }
 
 // syncedLog is one log directory and its newest segment.
@@ -44,6 +48,18 @@ func (l *logSyncer) sync() error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// syncAfter is sync, but does not look at the files if nothing was appended since its last success.
+func (l *logSyncer) syncAfter(appends changes.Version) error {
+	if appends == l.covered {
+		return nil
+	}
+	err := l.sync()
+	if err == nil {
+		l.covered = appends
+	}
+	return err
 }
 
 func (l *logSyncer) close() {
@@ -132,7 +148,7 @@ func newestSegment(dir string) (string, error) {
 // the next commit, at the senders.
 func (s *Store) syncLogs(l *logSyncer) {
 	start := time.Now()
-	err := errors.Join(l.sync(), s.SyncTraffic())
+	err := errors.Join(l.syncAfter(s.appends.Version()), s.SyncTraffic())
 	s.self.syncSeconds.UpdateDuration(start)
 	if err != nil {
 		s.self.syncErrors.Inc()

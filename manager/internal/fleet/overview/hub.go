@@ -67,17 +67,21 @@ func newHub(make_ func() api.Overview) *hub {
 func (h *hub) run(ctx context.Context) error {
 	tick := time.NewTicker(overviewInterval)
 	defer tick.Stop()
+	var due <-chan time.Time // nil without viewers
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-h.wake:
-		case <-tick.C:
+			tick.Reset(overviewInterval)
+			due = tick.C
+		case <-due:
 		}
 		h.mu.Lock()
 		n := h.viewers
 		h.mu.Unlock()
 		if n == 0 {
+			due = nil
 			continue
 		}
 		e := &edition{overview: h.make(), encoded: map[string][]byte{}}

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/report/words"
@@ -22,7 +23,8 @@ const (
 )
 
 func (w *Watch) diskLimits(senders []metrics.Sender) []limit {
-	folders := folderSizes(w.Dir)
+	d, err := w.Stat(w.Dir)
+	folders := w.foldersLocked(int64(d.FreeBytes))
 	store := func(name string, most int64, remedy string, user func() string) limit {
 		return limit{
 			key: name + "_bytes", subject: "The " + name + " store", used: folders[name], max: most, name: gigabytes(most) + " on disk", severity: api.Warning,
@@ -33,7 +35,7 @@ func (w *Watch) diskLimits(senders []metrics.Sender) []limit {
 		store("metrics", w.MetricsBytes, "shorten --metrics-retention", w.mostSeries(senders)),
 		store("traces", w.TracesBytes, "shorten --traces-retention or set --traces-sample", func() string { return "" }),
 	}
-	switch d, err := w.Stat(w.Dir); {
+	switch {
 	case err != nil: // The stores log it.
 	case lacksInodes(d):
 		all = append(all, inodeLimit(d))
@@ -41,6 +43,21 @@ func (w *Watch) diskLimits(senders []metrics.Sender) []limit {
 		all = append(all, diskLimit(folders, int64(d.FreeBytes), int64(d.Bytes)))
 	}
 	return all
+}
+
+// foldersLocked returns the bytes in each folder. Far from every limit, it uses an earlier measurement again.
+func (w *Watch) foldersLocked(free int64) map[string]int64 {
+	const farValidFor = time.Minute
+
+	var own int64
+	for _, size := range w.folders {
+		own += size
+	}
+	isFar := w.MetricsBytes == 0 && w.TracesBytes == 0 && free >= 2*max(own, ample)
+	if !isFar || time.Since(w.measured) >= farValidFor {
+		w.folders, w.measured = folderSizes(w.Dir), time.Now()
+	}
+	return w.folders
 }
 
 // lacksInodes reports whether a disk has few inodes, and would run out of them before its bytes.

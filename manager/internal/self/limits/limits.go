@@ -45,6 +45,9 @@ type Watch struct {
 	mu     sync.Mutex // guards what follows
 	looked time.Time
 	found  []api.Trouble
+	// folders has the bytes in each folder of Dir, as of measured.
+	folders  map[string]int64
+	measured time.Time
 }
 
 // Troubles returns a line for each limit that is near or reached.
