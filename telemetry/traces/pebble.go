@@ -1,6 +1,8 @@
 package traces
 
 import (
+	"time"
+
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
 
@@ -16,6 +18,22 @@ const (
 	// default.
 	memTables = 2
 )
+
+// emptyEvery is how often the memtable is written to a table. Pebble doubles a memtable whenever it is full, and
+// keeps the earlier ones. Thin traffic would grow them all to their limit within a day.
+const emptyEvery = 5 * time.Minute
+
+// emptyMemTable begins to write the memtable to a table. The next one is no larger, unless this one was half full.
+func (s *Store) emptyMemTable() error {
+	s.mu.Lock()
+	canWrite := s.db != nil && !s.full && s.dir.Err() == nil
+	s.mu.Unlock()
+	if !canWrite || s.db.Metrics().WAL.Size == 0 {
+		return nil
+	}
+	_, err := s.db.AsyncFlush()
+	return err
+}
 
 // formatVersion is the store's format on disk. It covers the keys, the blocks and
 // Pebble's format.
@@ -36,7 +54,7 @@ func (s *Store) newDir() *pebbledir.Dir {
 // pebbleOptions tunes Pebble for few large values that are compressed already
 // and many small keys that are random.
 func pebbleOptions(o Options) *pebble.Options {
-	// Even thin traffic fills the memtables within hours, so they shrink with the cache under a small memory limit.
+	// Under a small memory limit, the memtables shrink with the cache.
 	memTable := min(max(o.CacheBytes, minMemTable), maxMemTable)
 	opts := &pebble.Options{
 		MemTableSize:                uint64(memTable),

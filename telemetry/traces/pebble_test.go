@@ -1,11 +1,13 @@
 package traces
 
 import (
+	"context"
 	"math/rand/v2"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/telemetry/traces/internal/spantest"
 )
 
@@ -42,4 +44,27 @@ func TestPageCache(t *testing.T) {
 	if m := s.db.Metrics(); m.BlockCache.Hits == before || m.MemTable.Size < maxMemTable {
 		t.Errorf("a second search: %d hits more, with %d bytes of memtables and %d of cache", m.BlockCache.Hits-before, m.MemTable.Size, m.BlockCache.Size)
 	}
+}
+
+func TestThinTrafficKeepsTheMemTableSmall(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		s, _ := newStore(t)
+		ctx, cancel := context.WithCancel(t.Context())
+		done := make(chan error, 1)
+		go func() { done <- s.Run(ctx) }()
+		const rounds, roundBytes = 24, 64 << 10
+		for i := range uint32(rounds) {
+			if err := s.db.Set(seqKey(1, kindBlock, i), make([]byte, roundBytes), pebble.NoSync); err != nil {
+				t.Fatal(err)
+			}
+			testkit.Step(emptyEvery)
+		}
+		if got := s.db.Metrics().MemTable.Size; got >= rounds*roundBytes {
+			t.Errorf("got %d bytes of memtables; want less than the %d that were written", got, rounds*roundBytes)
+		}
+		cancel()
+		if err := <-done; err != nil {
+			t.Fatal(err)
+		}
+	})
 }

@@ -118,6 +118,8 @@ func (s *Store) Run(ctx context.Context) error {
 	flush := sleep.NextTick(flushInterval)
 	retain := time.NewTicker(time.Minute)
 	defer retain.Stop()
+	empty := time.NewTicker(emptyEvery)
+	defer empty.Stop()
 	s.checkSpace()
 	s.applyRetention()
 	for {
@@ -133,6 +135,10 @@ func (s *Store) Run(ctx context.Context) error {
 			s.repairTables()
 		case <-retain.C:
 			s.applyRetention()
+		case <-empty.C:
+			if err := s.emptyMemTable(); err != nil {
+				s.log.Warn("could not write the trace store's memtable to a table", "err", err)
+			}
 		}
 	}
 }
