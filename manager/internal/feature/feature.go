@@ -20,7 +20,7 @@ type Feature struct {
 	Routes []Route
 	// Run is the feature's loop. It returns when ctx ends. An earlier error stops the manager.
 	Run func(ctx context.Context) error
-	// Attention returns the feature's lines in the list of what needs attention.
+	// Attention returns the feature's lines in the list of what needs attention. The nodes may lack their activity.
 	Attention func(nodes []api.Node) []api.Trouble
 }
 

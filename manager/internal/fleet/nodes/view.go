@@ -29,9 +29,15 @@ type View struct {
 // All returns managed nodes with their lease, ledger and activity, and after
 // them the unmanaged senders.
 func (v View) All(now time.Time, window time.Duration) []api.Node {
+	return v.all(now, v.Activity.Nodes(window))
+}
+
+// WithoutActivity is All without the activity of the nodes, which is the costliest part.
+func (v View) WithoutActivity(now time.Time) []api.Node { return v.all(now, nil) }
+
+func (v View) all(now time.Time, act map[binnacle.NodeID]*api.Activity) []api.Node {
 	nodes := v.Registry.Nodes(now)
 	over := v.Registry.OverSeats(v.Keeper.Seats(), now)
-	act := v.Activity.Nodes(window)
 	for i := range nodes {
 		v.complete(&nodes[i], act[nodes[i].ID])
 		showLease(&nodes[i], over, now)

@@ -77,17 +77,25 @@ func (a API) seen(ctx context.Context, c api.Cluster, nodes []api.Node) *health.
 	return seen
 }
 
+// seenNow is seen for the loops that run while nobody looks. It does not add up the activity, because
+// incidents say what is wrong with the traffic.
+func (a API) seenNow(ctx context.Context) *health.Seen {
+	c := api.Cluster{License: a.Keeper.Summary()}
+	if a.Remotes != nil {
+		c.Remotes = a.Remotes()
+	}
+	return a.seen(ctx, c, a.WithoutActivity(time.Now()))
+}
+
 // WriteGauges writes what needs attention now as the metrics that the alert rules read.
 func (a API) WriteGauges(w io.Writer) {
-	nodes := a.All(time.Now(), feature.ShortWindow)
-	health.WriteMetrics(w, a.seen(context.Background(), a.cluster(nodes), nodes))
+	health.WriteMetrics(w, a.seenNow(context.Background()))
 }
 
 // Attention returns what needs attention now, as GET /v1/cluster lists it.
 func (a API) Attention(ctx context.Context) []api.Trouble {
-	nodes := a.All(time.Now(), feature.ShortWindow)
-	if h := a.health(ctx, a.cluster(nodes), nodes); h != nil {
-		return h.Attention
+	if seen := a.seenNow(ctx); seen != nil {
+		return health.Of(seen).Attention
 	}
 	return nil
 }
