@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/textparse"
 	"github.com/prometheus/prometheus/promql"
@@ -79,12 +80,25 @@ func (m *ownMetrics) reach(l labels.Labels) (ms int64) {
 	return ms
 }
 
+// maySelect reports whether a rule may read the series of a line, by its name. Rules read few of them, and
+// this costs far less than parsing.
+func (m *ownMetrics) maySelect(line []byte) bool {
+	name := line[:max(bytes.IndexAny(line, "{ "), 0)]
+	isOtherName := func(matcher *labels.Matcher) bool {
+		return matcher.Name == model.MetricNameLabel && matcher.Type == labels.MatchEqual && matcher.Value != string(name)
+	}
+	return slices.ContainsFunc(m.selectors, func(s selector) bool { return !slices.ContainsFunc(s.matchers, isOtherName) })
+}
+
 // scrape adds the current values and drops the samples that no rule reads any more.
 func (m *ownMetrics) scrape(at time.Time) {
 	var text bytes.Buffer
 	m.write(&text)
 	now := at.UnixMilli()
 	for line := range bytes.Lines(text.Bytes()) {
+		if !m.maySelect(line) {
+			continue
+		}
 		l, v, ok := m.parse(line)
 		if !ok || m.reach(l) == 0 {
 			continue
