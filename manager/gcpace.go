@@ -10,7 +10,7 @@ import (
 )
 
 // By default the heap grows to twice what is alive before the garbage collector runs. Most of a
-// large manager's heap lives long: held polls, series, streams and roll-ups. So the manager gives
+// large manager's heap lives long: held polls, series and streams. So the manager gives
 // it only as much headroom as keeps collections rare.
 const (
 	// collectEvery is the time that the headroom should last. A collection for 1,000 nodes then

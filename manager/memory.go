@@ -53,7 +53,7 @@ func traceCache(memory int64) int64 { return min(max(memory/64, 4<<20), 64<<20) 
 const (
 	defaultMaxSeries = 2_000_000
 	// seriesBytes is the part of the memory limit that a series with thin traffic needs. It covers
-	// the live activity and roll-ups that come with it, and the garbage between two collections.
+	// the live activity that comes with it, and the garbage between two collections.
 	// A busy series takes twice as much; see memoryShort.
 	seriesBytes = 3 << 10
 	// seriesShare is the share of the memory limit from which new series are refused. From four

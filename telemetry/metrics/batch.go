@@ -14,8 +14,8 @@ import (
 // at once.
 //
 // A large batch uses several appenders. The TSDB pools each appender's map of
-// histograms and clears it after use. One appender for all roll-ups would make every
-// later request clear a map of twenty thousand entries.
+// histograms and clears it after use. One appender for a whole batch would make every
+// later request clear a map of that size.
 type Batch struct {
 	s    *Store
 	apps []storage.AppenderV2 // the last one is appended to

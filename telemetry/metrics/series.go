@@ -42,7 +42,7 @@ func (s *Series) Labels() labels.Labels { return s.lbls }
 
 // Series returns a handle for the series with the given labels, which must be
 // sorted and hold __name__. No series is stored until a batch appends to it.
-// Handles made this way are for the manager's own series (roll-ups): they are
+// Handles made this way are for the manager's own series: they are
 // under no cardinality limit. Two handles of equal labels work side by side.
 func (s *Store) Series(lbls labels.Labels) *Series { return &Series{lbls: lbls} }
 
