@@ -98,12 +98,20 @@ func (a *API) checkCurrent(r *http.Request) error {
 // nodes away while this manager is behind.
 func (a *API) FollowGroup(ctx context.Context) error {
 	a.group.Handle("GET "+pathContacts, httpkit.Serve(a.log, a.serveContacts(rand.Text())))
-	if a.group.AwaitGroup(ctx) != nil {
-		return nil
-	}
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	wg.Go(func() { a.group.ForEachPeer(ctx, a.followContacts) })
+	metPeer := make(chan struct{})
+	notePeer := sync.OnceFunc(func() { close(metPeer) })
+	wg.Go(func() {
+		a.group.ForEachPeer(ctx, func(ctx context.Context, p peering.Peer) {
+			notePeer()
+			a.followContacts(ctx, p)
+		})
+	})
+	select {
+	case <-metPeer: // A single manager is never behind.
+	case <-ctx.Done():
+	}
 
 	current, wasBehind := time.Now(), false
 	for sleep.ToTick(ctx, peering.HeartbeatEvery) == nil {

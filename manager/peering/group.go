@@ -127,7 +127,7 @@ func (g *Group) Run(ctx context.Context, local Local) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	wg.Go(func() { g.repeat(ctx, time.Second, "the rotation of the cluster key", g.keys.tendRotation) })
-	if g.AwaitGroup(ctx) != nil {
+	if g.awaitMembers(ctx) != nil {
 		return nil
 	}
 	wg.Go(func() { g.repeat(ctx, HeartbeatEvery, "leader election", g.election.elect) })

@@ -81,9 +81,9 @@ func (ro *roster) nextLoad() <-chan struct{} {
 	return ro.loaded
 }
 
-// AwaitGroup waits until there is a group to watch, or returns the error of ctx if that ends first. A manager
+// awaitMembers waits until there is a group to watch, or returns the error of ctx if that ends first. A manager
 // that never had a peer has none, unless its etcd is external or its members are declared.
-func (ro *roster) AwaitGroup(ctx context.Context) error {
+func (ro *roster) awaitMembers(ctx context.Context) error {
 	for {
 		loaded := ro.nextLoad()
 		// A manager that joins is in raft before its copy of the state lists any member.

@@ -23,7 +23,7 @@ func TestChangesOfTheMembersWakeTheirWatchers(t *testing.T) {
 		defer g.Close()
 		g.store = statetest.Memory(t)
 		var isGroup, followsPeer atomic.Bool
-		go func() { isGroup.Store(g.AwaitGroup(t.Context()) == nil) }()
+		go func() { isGroup.Store(g.awaitMembers(t.Context()) == nil) }()
 		go g.ForEachPeer(t.Context(), func(ctx context.Context, _ Peer) {
 			followsPeer.Store(true)
 			<-ctx.Done()
