@@ -10,6 +10,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/peering"
 	"github.com/binnacle-project/binnacle/membership"
@@ -99,16 +100,21 @@ func (a *API) FollowGroup(ctx context.Context) error {
 	a.group.Handle("GET "+pathContacts, httpkit.Serve(a.log, a.serveContacts(rand.Text())))
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	wg.Go(func() { a.group.ForEachPeer(ctx, a.followContacts) })
+	metPeer := make(chan struct{})
+	notePeer := sync.OnceFunc(func() { close(metPeer) })
+	wg.Go(func() {
+		a.group.ForEachPeer(ctx, func(ctx context.Context, p peering.Peer) {
+			notePeer()
+			a.followContacts(ctx, p)
+		})
+	})
+	select {
+	case <-metPeer: // A single manager is never behind.
+	case <-ctx.Done():
+	}
 
-	tick := time.NewTicker(peering.HeartbeatEvery)
-	defer tick.Stop()
-	for current, wasBehind := time.Now(), false; ; {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
+	current, wasBehind := time.Now(), false
+	for sleep.ToTick(ctx, peering.HeartbeatEvery) == nil {
 		behind := a.behind()
 		switch {
 		case behind && !wasBehind:
@@ -123,4 +129,5 @@ func (a *API) FollowGroup(ctx context.Context) error {
 			current = time.Now()
 		}
 	}
+	return nil
 }
