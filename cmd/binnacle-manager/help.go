@@ -23,7 +23,7 @@ var topics = []topic{
 	{"receiving telemetry", []string{"otlp-"}},
 	{"metrics and queries", []string{"metrics-", "query-"}},
 	{"traces", []string{"traces-"}},
-	{"remote engines", []string{
+	{"remote storage", []string{
 		"forward-", "remote-", "logs-", "metrics-write", "metrics-read", "metrics-engine", "metrics-headers",
 		"traces-write", "traces-read", "traces-engine", "traces-headers",
 	}},

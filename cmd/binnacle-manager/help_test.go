@@ -18,7 +18,7 @@ func TestHelpByTopic(t *testing.T) {
 			t.Errorf("--%s is listed %d times", f.Name, n)
 		}
 	})
-	for flag, title := range map[string]string{"data-dir": "general use", "metrics-retention": "metrics and queries", "metrics-read": "remote engines"} {
+	for flag, title := range map[string]string{"data-dir": "general use", "metrics-retention": "metrics and queries", "metrics-read": "remote storage"} {
 		_, section, _ := strings.Cut(help.String(), "Flags for "+title+":\n")
 		if section, _, _ = strings.Cut(section, "\n\n"); !strings.Contains(section, "      --"+flag+" ") {
 			t.Errorf("--%s is not under %q:\n%s", flag, title, section)

@@ -145,7 +145,7 @@ admin.token, reader.token and otlp.token. With --credentials-dir it creates no t
 	f.StringVar(&o.TLS, "tls", o.TLS, "auto serves the web UI and the API over HTTPS with a generated CA, stored in tls below --data-dir (`MODE`)")
 	f.DurationVar(&o.MetricsRetention, "metrics-retention", o.MetricsRetention, "how long metrics are kept (`DURATION`)")
 	f.DurationVar(&o.TrafficRetention, "traffic-retention", o.TrafficRetention, "how long the counts of traffic are kept, by hour and then by day; at least --metrics-retention (`DURATION`)")
-	f.DurationVar(&o.LocalTrafficRetention, "local-traffic-retention", o.LocalTrafficRetention, "replaces --traffic-retention if --metrics-retention is 0; at least a day, and older counts are estimated from the remote engine (`DURATION`)")
+	f.DurationVar(&o.LocalTrafficRetention, "local-traffic-retention", o.LocalTrafficRetention, "replaces --traffic-retention if --metrics-retention is 0; at least a day, and older counts are estimated from remote storage (`DURATION`)")
 	f.DurationVar(&o.ConsumersRetention, "consumers-retention", o.ConsumersRetention, "how long the usage and the names of consumers are kept; 0 keeps none (`DURATION`)")
 	f.DurationVar(&o.TracesRetention, "traces-retention", o.TracesRetention, "how long traces are kept (`DURATION`)")
 	f.StringVar(&o.MetricsHistograms, "metrics-histograms", o.MetricsHistograms, "how histograms are stored: native, classic or both (`FORM`)")

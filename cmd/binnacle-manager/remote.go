@@ -22,7 +22,7 @@ func remoteFlags(f *pflag.FlagSet, o *manager.Options) {
 	f.StringVar(&t.HeadersFile, "traces-headers-file", "", "`FILE` with headers for writing and reading traces, one \"Name: value\" per line")
 	f.StringVar(&o.LogsWrite, "logs-write", "", "`URL` to send logs to over OTLP/HTTP (/v1/logs is appended), instead of --forward-otlp; without a destination, logs are rejected")
 	f.StringVar(&o.LogsHeadersFile, "logs-headers-file", "", "`FILE` with headers for writing logs, one \"Name: value\" per line")
-	f.DurationVar(&o.RemoteTimeout, "remote-timeout", o.RemoteTimeout, "timeout of a query to a remote engine (`DURATION`)")
+	f.DurationVar(&o.RemoteTimeout, "remote-timeout", o.RemoteTimeout, "timeout of a query to remote storage (`DURATION`)")
 }
 
 // liftTelemetry moves the settings of the file's telemetry block to the top.

@@ -102,7 +102,7 @@ A Grafana in a container does not reach 127.0.0.1. Start the manager with --http
 			if err := in.Install(cmd.Context()); err != nil {
 				return err
 			}
-			in.Say("open the dashboard Overview first; start the manager with --grafana-url to link its page to it")
+			in.Say("open the dashboard Overview first; start the manager with --grafana-url to link its web UI to it")
 			return conn.done(cmd, result{"url": in.URL}, "")
 		},
 	}
