@@ -118,7 +118,9 @@ func (w *Watcher) accountOf(of service, f *fleet, alerted time.Time) (api.Incide
 	inexact := ""
 	mayLackStart := loop[0].Start.Before(w.opened.Add(loopWithin)) && f.has(func(p *process) bool { return p.IsRestored })
 	before := f.restarts()[loop[0]]
-	beganUnseen := before.Start.Before(w.opened) && lifeOf(before) < loopWithin
+	apart := loop.last().Start.Sub(loop[0].Start) / time.Duration(len(loop)-1)
+	// At this pace, an earlier process has started before the manager, and may have ended before its next export.
+	beganUnseen := before.Start.Add(-apart).Before(w.opened) && lifeOf(before) < loopWithin
 	if lacksEarlier || mayLackStart || beganUnseen {
 		restarts = fmt.Sprintf("restarted at least %d times", len(loop))
 		inexact = inexactAfterRestart
@@ -140,7 +142,6 @@ func (w *Watcher) accountOf(of service, f *fleet, alerted time.Time) (api.Incide
 	if loop.isFast() {
 		advice = " Check its log and its memory limit."
 	}
-	apart := loop.last().Start.Sub(loop[0].Start) / time.Duration(len(loop)-1)
 	in.Summary = []api.Phrase{
 		{Text: of.title() + " has been in a crash loop since "}, {Time: in.Since},
 		{Text: fmt.Sprintf(": a gateway has %s, about every %v. Clients can get errors meanwhile, which no gateway counts.", restarts, apart.Round(time.Second))},
@@ -149,7 +150,7 @@ func (w *Watcher) accountOf(of service, f *fleet, alerted time.Time) (api.Incide
 	return in, true
 }
 
-const inexactAfterRestart = " The times may be inexact, because the manager has not seen all restarts."
+const inexactAfterRestart = " The times may be inexact, because the manager may not have seen all restarts."
 
 // accountAfterRestart tells of a crash loop from before the manager started. It goes on until all processes have
 // lived for longer than those of a loop do.
