@@ -130,6 +130,26 @@ func TestMessageRegressions(t *testing.T) {
 			50006, teamSetup{replicas: 1, period: 10 * sec, rate: 3, usual: passedOn, warmUp: 846 * sec},
 			outage{"catalog", 177 * sec, 1, []response{unavailable, refused, refused}},
 		},
+		"new 404s move away from an endpoint that turns its usual ones into 500": {
+			60209, teamSetup{replicas: 2, period: 10 * sec, rate: 0.7, usual: turnedInto500, warmUp: 978 * sec},
+			outage{"cart", 372 * sec, 1, []response{notFound}},
+		},
+		"new 404s stay placed at the whole service": {
+			60137, teamSetup{replicas: 2, period: 30 * sec, rate: 0.7, usual: turnedInto500, warmUp: 1010 * sec},
+			outage{"cart", 256 * sec, 1, []response{notFound}},
+		},
+		"a short outage is mostly in its first and last export": {
+			60174, teamSetup{replicas: 1, period: 30 * sec, rate: 0.2, usual: passedOn, warmUp: 796 * sec},
+			returningOutage{115 * sec, 182 * sec},
+		},
+		"usual 404s that are passed on do not hide the end of a thin outage": {
+			60194, teamSetup{replicas: 1, period: 30 * sec, rate: 0.7, usual: passedOn, warmUp: 1007 * sec},
+			outage{"catalog", 354 * sec, 1, []response{unavailable, refused, refused}},
+		},
+		"the manager restarts just before it would see a crash loop": {
+			60212, teamSetup{replicas: 2, period: 30 * sec, rate: 3, usual: passedOn, warmUp: 997 * sec, restart: 180 * sec, downtime: 17 * sec},
+			crashLoop{50 * sec, 13 * sec},
+		},
 	} {
 		if c.seed%stride == 0 {
 			t.Run(name, func(t *testing.T) { playTeam(t, c.seed, c.setup, c.scene) })

@@ -215,6 +215,7 @@ func (r *reading) checkTimes(l line, harms []harm) {
 		return actual.After(minute.Add(-slack)) && actual.Before(minute.Add(time.Minute+slack))
 	}
 	m := claimedWhole.FindStringSubmatch(l.text)
+	isOfAll := m != nil && isWithin(m[1], harms[0].since)
 	if m == nil {
 		m = claimedTimes.FindStringSubmatch(l.text)
 	}
@@ -227,7 +228,7 @@ func (r *reading) checkTimes(l line, harms []harm) {
 	}
 	// A sentence about several stretches has to say so.
 	first := last
-	if l.has("intermittently") {
+	if isOfAll || l.has("intermittently") {
 		first = harms[0]
 	}
 	if !isWithin(m[1], first.since) {

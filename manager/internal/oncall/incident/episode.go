@@ -184,6 +184,7 @@ func (e *episode) add(f harm.Finding) {
 	}
 	e.noteSearch(&f)
 	e.lookAlike = max(e.lookAlike, f.LookAlike)
+	e.Estimated = e.Estimated || f.IsAmongLookAlikes
 	e.IsMixed = e.IsMixed || f.IsMixed
 	e.findings = append(slices.DeleteFunc(e.findings, func(old harm.Finding) bool { return old.ID == f.ID }), f)
 	if e.Scopes == nil {

@@ -193,7 +193,7 @@ func (in *incident) sumUp() {
 	r.Group = in.Group
 	r.Objectives = in.Objectives
 	r.Returns = in.Returns
-	r.Estimated = slices.ContainsFunc(in.episodes, (*episode).isEstimated)
+	r.Estimated = slices.ContainsFunc(in.episodes, func(e *episode) bool { return e.Estimated || e.isEstimated() })
 	count := r.ConsumerCount
 	r.SetHarm(all)
 	r.ConsumerCount = max(r.ConsumerCount, count)

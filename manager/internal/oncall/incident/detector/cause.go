@@ -50,6 +50,9 @@ type cause struct {
 	status  int
 	// statuses has that of each endpoint's latest harmed response.
 	statuses map[*profile]int
+	// usualAt has the usual share of a backend's 4xx at each endpoint and backend, from before the cause owned
+	// them. Their trackers learn a lower one meanwhile.
+	usualAt map[*profile]float64
 	// clumps is the share up to which it may be one of its backend's clumps. It must then outlast a long one to be critical.
 	clumps float64
 	before float64 // the rate of admitted requests before, or 0
@@ -94,6 +97,7 @@ func (c *cause) begin(s *harm.Symptom, now time.Time) {
 	c.until = now
 	c.consumers = map[*profile]float64{}
 	c.statuses = map[*profile]int{}
+	c.usualAt = map[*profile]float64{}
 	c.beginning.Since = cmp.Or(c.beginning.Since, c.Onset.Add(-harm.ReportDelay))
 	c.beginning.Seen = harm.Latest(c.beginning.Seen, c.Onset)
 	c.spread = c.beginning.Since
@@ -152,9 +156,11 @@ func (c *cause) count(p *report, r *row) {
 				c.clumps = p.group.clumpShare(r.backend, c.symptom)
 			}
 		}
-		if p.since.Before(c.until) || c.recovery == 0 { // later ones are the usual failures
+		switch sofar := c.subjects[r.endpoint]; {
+		case sofar != nil && c.isUsualAt(r.endpoint, sofar): // These go on after the harm.
+		case p.since.Before(c.until) || c.recovery == 0: // later ones are the usual failures
 			c.noteHarm(p)
-		} else {
+		default:
 			c.relapse = harm.Latest(c.relapse, p.until)
 		}
 		if c.Symptom.Class == harm.Slow {
@@ -178,6 +184,7 @@ func (c *cause) count(p *report, r *row) {
 		if sum == nil {
 			sum = new(harm.Ratio)
 			c.subjects[s] = sum
+			c.noteUsualAt(s)
 		}
 		sum.Requests += r.n
 		if counts {
@@ -425,16 +432,24 @@ func (c *cause) hits(r *harm.Ratio) bool {
 		(r.Above(c.Usual) >= hitEvidence || r.Share() >= harm.NearlyAll)
 }
 
-// isUsualAt reports whether an endpoint in a wider place only has the 4xx that its backend always gives.
+// noteUsualAt adds a subject to usualAt, if it belongs there.
+func (c *cause) noteUsualAt(p *profile) {
+	_, isKnown := c.usualAt[p]
+	isEndpointOrBackend := p.Subject.IsEndpoint() || p.Subject.Backend != ""
+	if isKnown || !isEndpointOrBackend || !c.Symptom.IsClientStatus() {
+		return
+	}
+	if t := p.tracker(c.symptom); t != nil {
+		c.usualAt[p] = t.Usual.Single.Share()
+	}
+}
+
+// isUsualAt reports whether an endpoint or a backend in a wider place only has the 4xx that it always has.
 func (c *cause) isUsualAt(p *profile, r *harm.Ratio) bool {
-	if !c.Symptom.IsClientStatus() || !p.Subject.IsEndpoint() || c.Place.IsEndpoint() {
+	if c.Place.IsEndpoint() || c.Place == p.Subject {
 		return false
 	}
-	t := p.tracker(c.symptom)
-	if t == nil {
-		return false
-	}
-	usual := t.Usual.Single.Share()
+	usual := c.usualAt[p]
 	return usual > c.Usual && r.Above(usual) < harm.PartEvidence/2 && r.Share() < harm.NearlyAll
 }
 
@@ -465,12 +480,12 @@ func (c *cause) isLagging(node *profile) bool {
 	return !until.IsZero() && until.Before(c.last.Add(-harm.Tick)) && until.Sub(c.firstEnd) < youngFor
 }
 
-// isDiluted reports whether the share of a young cause rests on long reports that also have the time before it.
+// isDiluted reports whether the share of a cause rests on a few long reports. The first and the last of those also
+// have the time around the harm.
 func (c *cause) isDiluted() bool {
-	const youngFor = time.Minute
+	const shortFor = 2 * time.Minute
 
-	isHigherSince := c.afterFirst.Requests == 0 || c.afterFirst.Share() > c.Share+harm.ShareNoise
-	return len(c.lagging) > 0 && c.last.Sub(c.firstEnd) < youngFor && isHigherSince
+	return len(c.lagging) > 0 && c.last.Sub(c.firstEnd) < shortFor
 }
 
 // onSomeNodes returns how many times the share on the harmed nodes exceeds that of the place, if the others

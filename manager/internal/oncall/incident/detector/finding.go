@@ -28,6 +28,7 @@ func (c *cause) finding(g *group) harm.Finding {
 	c.describeOthers(&f)
 	if c.Symptom.Class == harm.Failed {
 		f.LookAlike = c.usualClientErrors()
+		f.IsAmongLookAlikes = c.isAmongLookAlikes()
 		f.Beginning.Since = c.startBeforeRestart(f.Beginning.Since)
 	}
 	// An endpoint that serves nothing can also have its usual rejections.
@@ -58,8 +59,8 @@ func (c *cause) finding(g *group) harm.Finding {
 	for _, list := range [][]harm.Hit{f.Endpoints, f.Backends, f.Nodes} {
 		slices.SortFunc(list, func(a, b harm.Hit) int { return cmp.Or(cmp.Compare(b.Harmed, a.Harmed), a.Compare(b.Subject)) })
 	}
-	if c.Symptom.IsClientStatus() && c.Place.IsGroup() && len(f.Endpoints) > 0 { // Others may treat their 4xx differently.
-		f.Status = cmp.Or(c.statuses[g.profiles[f.Endpoints[0].Subject]], f.Status)
+	if c.Symptom.IsClientStatus() {
+		f.Status = cmp.Or(c.statusAt(g, f.Endpoints), f.Status)
 	}
 	f.Backends = c.blamed(f.Backends)
 	if len(f.Nodes) >= len(g.senders) {
@@ -78,6 +79,18 @@ func (c *cause) finding(g *group) harm.Finding {
 		}
 	}
 	return f
+}
+
+// statusAt returns the worst status that clients get for a backend's 4xx at the harmed endpoints, or 0. Other
+// endpoints may treat their 4xx differently, and a cause can have owned those before it found its place.
+func (c *cause) statusAt(g *group, endpoints []harm.Hit) (worst int) {
+	if c.Place.IsGroup() { // Only the first is certainly no bystander.
+		endpoints = endpoints[:min(len(endpoints), 1)]
+	}
+	for _, e := range endpoints {
+		worst = max(worst, c.statuses[g.profiles[e.Subject]])
+	}
+	return worst
 }
 
 // blamed returns the harmed backends that are to blame. A cause at a node, a revision or a
@@ -100,9 +113,13 @@ func (c *cause) blamed(backends []harm.Hit) []harm.Hit {
 	return nil
 }
 
-// usualClientErrors returns the highest usual share of a backend's 4xx among the harmed endpoints.
+// usualClientErrors returns the highest usual share of a backend's 4xx among the harmed endpoints, apart from
+// those that are known to pass it on.
 func (c *cause) usualClientErrors() (highest float64) {
 	for p := range c.harmedEndpoints {
+		if p.passesOn4xx() {
+			continue
+		}
 		var share float64
 		for _, t := range p.Trackers {
 			if t.Symptom.IsClientStatus() {
@@ -112,4 +129,14 @@ func (c *cause) usualClientErrors() (highest float64) {
 		highest = max(highest, share)
 	}
 	return highest
+}
+
+// isAmongLookAlikes reports whether a stock gateway turns the usual 4xx of a harmed endpoint into 500.
+func (c *cause) isAmongLookAlikes() bool {
+	for p := range c.harmedEndpoints {
+		if c.Symptom.Derived && p.converts4xx() {
+			return true
+		}
+	}
+	return false
 }

@@ -45,11 +45,13 @@ type Finding struct {
 	IsMixed bool
 	// EndpointShare is the harmed share at the harmed endpoints.
 	EndpointShare float64
-	// IsDiluted says that EndpointShare rests on long reports that also have the time before the harm, so it is a lower bound.
+	// IsDiluted says that EndpointShare rests on long reports that also have the time around the harm, so it is a lower bound.
 	IsDiluted bool
 	// LookAlike is the usual share of a backend's 4xx at those endpoints, if its requests fail. A gateway can turn
 	// those into 500, and the stored traffic then has them among its own.
 	LookAlike float64
+	// IsAmongLookAlikes says that a stock gateway does so. The 500s of one export then share a reason, so no count is exact.
+	IsAmongLookAlikes bool
 	// Reach is the part of its group's requests that it harms.
 	Reach    float64
 	Harmless bool
