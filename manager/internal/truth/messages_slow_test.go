@@ -150,6 +150,10 @@ func TestMessageRegressions(t *testing.T) {
 			60212, teamSetup{replicas: 2, period: 30 * sec, rate: 3, usual: passedOn, warmUp: 997 * sec, restart: 180 * sec, downtime: 17 * sec},
 			crashLoop{50 * sec, 13 * sec},
 		},
+		"an outage begins in the export that makes up for a restart": {
+			70074, teamSetup{replicas: 1, period: 10 * sec, rate: 10, usual: turnedInto500, warmUp: 876 * sec, restart: 410 * sec, downtime: 35 * sec},
+			returningOutage{130 * sec, 309 * sec},
+		},
 	} {
 		if c.seed%stride == 0 {
 			t.Run(name, func(t *testing.T) { playTeam(t, c.seed, c.setup, c.scene) })

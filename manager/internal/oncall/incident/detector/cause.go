@@ -32,6 +32,8 @@ type cause struct {
 	firstEnd time.Time
 	gap      lateHarm
 	others   otherFailures
+	// beganInLongReport says that its first report is longer than longReport, as one after lost exports is.
+	beganInLongReport bool
 	// afterFirst has the requests of the place since firstEnd.
 	afterFirst harm.Ratio
 	// isMixed says that it has been a part of an outage with several symptoms.
@@ -204,6 +206,9 @@ func (c *cause) noteHarm(p *report) {
 	}
 	if p.isLate {
 		c.madeUp = min(max(c.madeUp, p.until.Sub(p.since).Seconds()), c.unseen)
+	}
+	if c.firstEnd.IsZero() {
+		c.beganInLongReport = p.until.Sub(p.since) > longReport
 	}
 	c.firstEnd = harm.Earliest(cmp.Or(c.firstEnd, p.until), p.until)
 	c.last = harm.Latest(c.last, p.until)
@@ -485,7 +490,8 @@ func (c *cause) isLagging(node *profile) bool {
 func (c *cause) isDiluted() bool {
 	const shortFor = 2 * time.Minute
 
-	return len(c.lagging) > 0 && c.last.Sub(c.firstEnd) < shortFor
+	hasLongReports := len(c.lagging) > 0 || c.beganInLongReport
+	return hasLongReports && c.last.Sub(c.firstEnd) < shortFor
 }
 
 // onSomeNodes returns how many times the share on the harmed nodes exceeds that of the place, if the others

@@ -52,9 +52,12 @@ func (j *judge) closeRound(g *group, now time.Time) bool {
 	return true
 }
 
-// isLong reports whether a timely report covers more time than a round waits for.
+// longReport is the time that a round waits for.
+const longReport = harm.ExportInterval + harm.ExportInterval/2
+
+// isLong reports whether a timely report covers more than that.
 func (p *report) isLong() bool {
-	return !p.isLate && p.until.Sub(p.since) > harm.ExportInterval+harm.ExportInterval/2
+	return !p.isLate && p.until.Sub(p.since) > longReport
 }
 
 // covered returns the time of an export's requests by the manager's clock.
