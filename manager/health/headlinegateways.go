@@ -63,7 +63,7 @@ func (s *service) versions() string {
 	for _, n := range s.gateways {
 		switch {
 		case n.State != api.Alive:
-		case !n.Managed && n.Version != "":
+		case !n.Managed && n.Version != "" && n.Version != "undefined": // KrakenD sends that for none.
 			names = append(names, "version "+words.Clip(binnacle.Line(n.Version), maxBytes))
 		case n.Ledger != nil && n.Ledger.Applied != nil && n.Ledger.Applied.Number > 0:
 			names = append(names, fmt.Sprintf("revision %d", n.Ledger.Applied.Number))
