@@ -87,12 +87,41 @@ func TestAnOldUnknownProcessKeepsItsPast(t *testing.T) {
 }
 
 func TestAnIdleGatewayCountsItsFirstRequests(t *testing.T) {
+	for _, idleExports := range []int{1, 3, 15, 180} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newSite(t)
+			s.pass(time.Minute)
+			g, began := newStockGateway("stock"), time.Now()
+			for range idleExports {
+				s.pass(tally.Step)
+				s.Heard(&g.export().Export)
+			}
+			lastIdle := time.Now()
+			s.tick(g, 70)
+			s.pass(5 * time.Minute)
+			s.wantTotal(began, lastIdle, 0)
+			s.wantTotal(lastIdle, lastIdle.Add(tally.Step), 70)
+			if gaps := s.Gaps(began, time.Now()); len(gaps) > 0 {
+				t.Errorf("after %d empty exports: got the gaps %v; want none", idleExports, gaps)
+			}
+		})
+	}
+}
+
+func TestAnIdleReplicaDoesNotDateTheRequestsOfAnother(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, g := newSite(t), newStockGateway("stock")
-		s.pass(30 * time.Minute)
-		s.Heard(&g.export().Export)
-		s.tick(g, 7)
-		s.wantTotal(time.Now().Add(-tally.Step), time.Now(), 7)
+		const interval = 3 * tally.Step
+		s, idle := newSite(t), newStockGateway("stock")
+		for range 3 {
+			s.pass(interval)
+			s.Heard(&idle.export().Export)
+		}
+		s.pass(tally.Step)
+		g, began := newStockGateway("stock"), time.Now()
+		s.pass(interval - tally.Step)
+		s.Heard(&idle.export().Export)
+		s.tick(g, 90)
+		s.wantTotal(began, began.Add(tally.Step), 30)
 	})
 }
 

@@ -272,11 +272,14 @@ func (w *Writer) beginning(n *node) (from int64) {
 
 	wasIdle := n.idle > w.Start && n.idle < w.Time-increases.ExportSkew && w.Time-n.idle <= increases.MaxInterval
 	beganWhileClosed := w.db.closed != 0 && w.Start >= w.db.closed && w.Time-w.db.opened <= maxFirstInterval
+	isYoung := w.Time-w.Start <= maxFirstInterval || beganWhileClosed
+	// An empty export before the first of this process was that of a replica which intake cannot tell from it.
+	hasExportedBefore := w.Time-w.Start > n.interval*3/2
 	switch {
-	case w.Time-w.Start <= maxFirstInterval, beganWhileClosed:
-		return w.Start
-	case wasIdle && w.Start != 0:
+	case wasIdle && w.Start != 0 && (hasExportedBefore || !isYoung):
 		return n.idle
+	case isYoung:
+		return w.Start
 	}
 	return 0
 }
