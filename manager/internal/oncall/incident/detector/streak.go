@@ -147,7 +147,9 @@ func (c *cause) harmedEndpoints(yield func(*profile) bool) {
 // has requests from before the harm, and in thin traffic those dilute the share for minutes.
 func (c *cause) isTotal() bool {
 	for p := range c.harmedEndpoints {
-		if !p.servedSince.Before(c.firstEnd) || !c.last.After(p.Served) {
+		// After a restart of the manager, firstEnd is not that of the first report with the harm.
+		hasServedMeanwhile := c.unseen > 0 && p.Served.After(c.Onset)
+		if hasServedMeanwhile || !p.servedSince.Before(c.firstEnd) || !c.last.After(p.Served) {
 			return false
 		}
 	}
