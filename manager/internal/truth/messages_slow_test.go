@@ -154,6 +154,14 @@ func TestMessageRegressions(t *testing.T) {
 			70074, teamSetup{replicas: 1, period: 10 * sec, rate: 10, usual: turnedInto500, warmUp: 876 * sec, restart: 410 * sec, downtime: 35 * sec},
 			returningOutage{130 * sec, 309 * sec},
 		},
+		"the last gateway stops two exports after a restart of the manager": {
+			80206, teamSetup{replicas: 1, period: 30 * sec, rate: 10, usual: passedOn, warmUp: 967 * sec, restart: 232 * sec, downtime: 39 * sec},
+			replicasLeave{340 * sec, 273 * sec},
+		},
+		"all of the first few requests after a restart fail by chance": {
+			80115, teamSetup{replicas: 2, period: 10 * sec, rate: 0.7, usual: passedOn, warmUp: 734 * sec, restart: 305 * sec, downtime: 37 * sec},
+			outage{"cart", 381 * sec, 0.35, []response{unavailable}},
+		},
 	} {
 		if c.seed%stride == 0 {
 			t.Run(name, func(t *testing.T) { playTeam(t, c.seed, c.setup, c.scene) })

@@ -26,6 +26,8 @@ type Timeline struct {
 	EarlierInterval int64
 	// earlierPause is that interval if it was longer than MaxInterval. It is not stored.
 	earlierPause int64
+	// Resumed is the time of the first export after the store was closed, or 0. It is not stored.
+	Resumed int64
 	// Gaps are in the order of time.
 	Gaps []Gap
 }
@@ -81,6 +83,8 @@ func (t *Timeline) Interval() int64 {
 	switch {
 	case !t.HasInterval():
 		return 0
+	case t.hasJustResumed():
+		return t.EarlierInterval
 	case last > MaxInterval: // One such pause is an outage, and two in a row are an interval.
 		return min(last, t.earlierPause)
 	case followsGap:
@@ -89,6 +93,12 @@ func (t *Timeline) Interval() int64 {
 	// A sender that is no node exports early when it stops, and goes on under the same labels. So
 	// one short interval says nothing.
 	return max(last, t.EarlierInterval)
+}
+
+// hasJustResumed reports whether the store was closed between the last two exports of a sender that is no node.
+// That time is no interval.
+func (t *Timeline) hasJustResumed() bool {
+	return !t.OfNode && t.Before < t.Resumed && t.Resumed <= t.Newest && t.EarlierInterval != 0
 }
 
 // Patience returns the longest time between two exports that has no export missing. That is one and
@@ -189,7 +199,7 @@ func (t *Timeline) arrive(at, alignment int64) Arrival {
 		if t.Newest != 0 && (at-t.Newest > patience || t.skipsBoundary(at, alignment)) {
 			t.Gaps = append(t.Gaps, Gap{From: t.Newest, To: at, Open: true})
 		}
-		if !t.OfNode && !t.followsOpenGap() {
+		if !t.OfNode && !t.followsOpenGap() && !t.hasJustResumed() {
 			t.EarlierInterval = t.lastInterval()
 		}
 		t.earlierPause = 0

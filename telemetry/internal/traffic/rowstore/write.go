@@ -184,6 +184,9 @@ func (w *Writer) begin() error {
 	w.correctBeginning()
 	waited := p.Waits()
 	w.formerInterval = p.expectedInterval()
+	if p.HasInterval() && p.Newest < db.opened && w.Time >= db.opened {
+		p.Resumed = w.Time
+	}
 	arrival := arrive(w.Time)
 	if w.Managed && arrival.SpreadUntil != 0 { // A node's steps are otherwise exact.
 		db.losses.add(loss{arrival.Previous, arrival.SpreadUntil, api.GapEstimated, p.Group, p.Node})
