@@ -87,12 +87,16 @@ func TestAnOldUnknownProcessKeepsItsPast(t *testing.T) {
 }
 
 func TestAnIdleGatewayCountsItsFirstRequests(t *testing.T) {
-	for _, idleExports := range []int{1, 3, 15, 180} {
+	for _, c := range []struct {
+		unheard     time.Duration
+		idleExports int
+	}{{0, 2}, {0, 15}, {0, 180}, {30 * time.Minute, 1}} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newSite(t)
 			s.pass(time.Minute)
 			g, began := newStockGateway("stock"), time.Now()
-			for range idleExports {
+			s.pass(c.unheard)
+			for range c.idleExports {
 				s.pass(tally.Step)
 				s.Heard(&g.export().Export)
 			}
@@ -102,7 +106,7 @@ func TestAnIdleGatewayCountsItsFirstRequests(t *testing.T) {
 			s.wantTotal(began, lastIdle, 0)
 			s.wantTotal(lastIdle, lastIdle.Add(tally.Step), 70)
 			if gaps := s.Gaps(began, time.Now()); len(gaps) > 0 {
-				t.Errorf("after %d empty exports: got the gaps %v; want none", idleExports, gaps)
+				t.Errorf("after %d empty exports: got the gaps %v; want none", c.idleExports, gaps)
 			}
 		})
 	}

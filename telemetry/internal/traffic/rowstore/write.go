@@ -277,7 +277,7 @@ func (w *Writer) beginning(n *node) (from int64) {
 	beganWhileClosed := w.db.closed != 0 && w.Start >= w.db.closed && w.Time-w.db.opened <= maxFirstInterval
 	isYoung := w.Time-w.Start <= maxFirstInterval || beganWhileClosed
 	// An empty export before the first of this process was that of a replica which intake cannot tell from it.
-	hasExportedBefore := w.Time-w.Start > n.interval*3/2
+	hasExportedBefore := n.interval != 0 && w.Time-w.Start > n.interval*3/2
 	switch {
 	case wasIdle && w.Start != 0 && (hasExportedBefore || !isYoung):
 		return n.idle
