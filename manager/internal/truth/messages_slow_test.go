@@ -162,6 +162,10 @@ func TestMessageRegressions(t *testing.T) {
 			80115, teamSetup{replicas: 2, period: 10 * sec, rate: 0.7, usual: passedOn, warmUp: 734 * sec, restart: 305 * sec, downtime: 37 * sec},
 			outage{"cart", 381 * sec, 0.35, []response{unavailable}},
 		},
+		"an endpoint's usual 404s look like new ones for one export": {
+			92155, teamSetup{replicas: 1, period: 10 * sec, rate: 3, usual: turnedInto500, warmUp: 1027 * sec, restart: 443 * sec, downtime: 10 * sec},
+			clientsLeave{246 * sec, wrongPath},
+		},
 	} {
 		if c.seed%stride == 0 {
 			t.Run(name, func(t *testing.T) { playTeam(t, c.seed, c.setup, c.scene) })

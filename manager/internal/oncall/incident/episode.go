@@ -230,8 +230,8 @@ func (e *episode) hasNarrowed(now time.Time) bool {
 	first := e.Scopes[0]
 	latest := &e.findings[0]
 	isSame := first.Symptom == latest.Symptom && first.Symptom.IsClientStatus()
-	hasMoved := first.Place.IsGroup() && !latest.Place.IsGroup()
-	return isSame && hasMoved && len(latest.Endpoints) > 0 && now.Sub(e.detected) <= young
+	isSmaller := !latest.Place.IsGroup() || len(latest.Endpoints) < len(e.endpoints)
+	return isSame && first.Place.IsGroup() && isSmaller && len(latest.Endpoints) > 0 && now.Sub(e.detected) <= young
 }
 
 // advance takes over the findings of one tick. It returns the next episode if they have become much wider,
