@@ -103,7 +103,7 @@ test-truth: ## Compare every count with the clients' log on fresh seeds: some te
 	$(GO) test -count=1 -timeout 0 -skip TestMessagesAreTrue ./manager/internal/truth -truth.first $${SEED:-$$(date +%s)} -truth.seeds $(or $(SEEDS),200)
 
 .PHONY: test-messages
-test-messages: ## Compare every chat message with the clients' log on fresh seeds, as test-truth does. A few in a hundred still fail, so no workflow runs it.
+test-messages: ## Compare every chat message with the clients' log on fresh seeds, as test-truth does. About one in a hundred still fails, so no workflow runs it.
 	$(GO) test -count=1 -timeout 0 -run TestMessagesAreTrue ./manager/internal/truth -truth.first $${SEED:-$$(date +%s)} -truth.seeds $(or $(SEEDS),200)
 
 .PHONY: test-net
