@@ -12,10 +12,13 @@ import (
 	"time"
 )
 
-// A chat is a Slack webhook without a socket.
-type chat struct {
-	mu    sync.Mutex // guards lines
-	lines []line
+// chatHost is that of the Slack webhook which gets all alerts.
+const chatHost = "chat.test"
+
+// inboxes are Slack and JSON webhooks without sockets.
+type inboxes struct {
+	mu    sync.Mutex        // guards lines
+	lines map[string][]line // by host
 }
 
 // A line is what a message says of one alert.
@@ -24,30 +27,53 @@ type line struct {
 	// message numbers the message that has the line.
 	message     int
 	state, text string
+	// rule and group are labels, which only a JSON webhook gets.
+	rule, group string
 }
 
 var stateAndText = regexp.MustCompile(`(?m)^\*?([A-Z]{6,})\*? (.*)$`)
 
 // RoundTrip takes a message.
-func (c *chat) RoundTrip(req *http.Request) (*http.Response, error) {
+func (in *inboxes) RoundTrip(req *http.Request) (*http.Response, error) {
 	defer req.Body.Close()
-	var body struct{ Text string }
+	var body struct {
+		Text   string
+		Alerts []struct {
+			Status              string
+			Labels, Annotations map[string]string
+		}
+	}
 	if err := json.NewDecoder(req.Body).Decode(&body); err != nil {
 		return nil, err
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	message := len(c.lines)
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	lines := in.lines[req.URL.Host]
+	message := len(lines)
 	for _, m := range stateAndText.FindAllStringSubmatch(body.Text, -1) {
-		c.lines = append(c.lines, line{time.Now(), message, m[1], m[2]})
+		lines = append(lines, line{at: time.Now(), message: message, state: m[1], text: m[2]})
 	}
+	for _, a := range body.Alerts {
+		state := a.Status
+		if state == "firing" {
+			state = a.Labels["severity"]
+		}
+		l := line{at: time.Now(), message: message, state: strings.ToUpper(state), text: a.Annotations["summary"]}
+		l.rule = a.Labels["alertname"]
+		l.group = a.Labels["group"]
+		lines = append(lines, l)
+	}
+	if in.lines == nil {
+		in.lines = map[string][]line{}
+	}
+	in.lines[req.URL.Host] = lines
 	return httptest.NewRecorder().Result(), nil
 }
 
-func (c *chat) read() []line {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return slices.Clone(c.lines)
+func (in *inboxes) read(host string) []line {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	return slices.Clone(in.lines[host])
 }
 
 func (l line) String() string {

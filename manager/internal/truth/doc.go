@@ -10,6 +10,9 @@
 // TestMessagesAreTrue plays one scene to a small team, and compares each line of its chat with what has
 // happened. To add a scene, add a row to the table in scenes_test.go.
 //
+// TestNeighborsHideNothing plays such a scene twice, the second time beside another environment that has faults of its
+// own. The team must hear the same.
+//
 // To play other seeds than the first few:
 //
 //	go test ./manager/internal/truth -truth.first 1000 -truth.seeds 200

@@ -38,6 +38,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/observe/traffic"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/silences"
 	"github.com/binnacle-project/binnacle/manager/internal/self/limits"
 	"github.com/binnacle-project/binnacle/manager/nodeapi"
 	"github.com/binnacle-project/binnacle/manager/operatorapi"
@@ -89,7 +90,10 @@ type manager struct {
 	incidents *incident.Watcher
 	api       *operatorapi.API
 	routes    *http.ServeMux
-	chat      chat
+	silences  *silences.Store
+	// receivers has the settings for the inboxes, which get the messages.
+	receivers notify.Settings
+	inboxes   inboxes
 
 	ownMetrics *vm.Set
 }
@@ -101,6 +105,7 @@ func newManager(t *testing.T, discardsSamples bool) *manager {
 	check(t, err)
 	m.authority = ca
 	m.freeBytes.Store(diskSize)
+	m.receivers = notify.Settings{Webhooks: []string{"slack=http://" + chatHost}, Repeat: notify.DefaultRepeat}
 	m.events, err = events.Open(ctx, events.Options{Store: m.state, Log: m.log, Metrics: vm.NewSet()})
 	check(t, err)
 	m.tokens, err = membership.OpenTokens(membership.TokensOptions{Store: m.state, Fingerprint: ca.Fingerprint(), Log: m.log})
@@ -210,8 +215,8 @@ func (m *manager) openOnCall(ctx context.Context, replicator *replication.Replic
 			Interval: 15 * sec, WriteOwn: m.ownMetrics.WritePrometheus, Appendable: p.Metrics.RuleAppendable(), Log: m.log,
 		},
 		Receivers: notify.Options{
-			Settings:  notify.Settings{Webhooks: []string{"slack=http://chat.test/"}, Repeat: notify.DefaultRepeat},
-			Transport: &m.chat, Dir: filepath.Join(m.dir, "alerts"), Log: m.log,
+			Settings:  m.receivers,
+			Transport: &m.inboxes, Dir: filepath.Join(m.dir, "alerts"), Log: m.log,
 		},
 		Pipeline: p,
 		Cluster:  "truth",
@@ -219,6 +224,7 @@ func (m *manager) openOnCall(ctx context.Context, replicator *replication.Replic
 	})
 	check(m.t, err)
 	m.incidents = s.Incidents
+	m.silences = s.Silences
 	m.api = s.API
 }
 

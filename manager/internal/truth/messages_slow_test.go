@@ -205,7 +205,7 @@ func TestOnlyUsual4xxAreWarnings(t *testing.T) {
 func (r *reading) wantOneCritical(cause string) {
 	critical := slices.DeleteFunc(slices.Clone(r.lines), func(l line) bool { return l.state != "CRITICAL" })
 	if len(critical) != 1 {
-		r.t.Errorf("got %d critical lines; want 1", len(critical))
+		r.fail("got %d critical lines; want 1", len(critical))
 		return
 	}
 	h := r.harms[0]

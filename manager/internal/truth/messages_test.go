@@ -41,8 +41,11 @@ func readChat(t *testing.T, seed uint64, setup teamSetup, s scene, check func(*r
 		w := &team{teamSetup: setup, t: t, rng: rand.New(rand.NewPCG(seed, 2)), manager: newManager(t, false)}
 		s.addTo(w)
 		w.run()
-		r := &reading{team: w, harms: w.harms(), lines: w.manager.chat.read()}
+		r := &reading{team: w, harms: w.harms(), lines: w.manager.inboxes.read(chatHost)}
 		check(r)
+		for _, fault := range r.faults {
+			t.Error(fault)
+		}
 		if t.Failed() || testing.Verbose() {
 			r.print()
 			t.Logf("to keep this scene, give it a name among the regressions: %d, %s, %s", seed, literalOf(setup), literalOf(s))
@@ -55,6 +58,12 @@ type reading struct {
 	*team
 	harms []harm
 	lines []line
+	// faults has what the checks have found.
+	faults []string
+}
+
+func (r *reading) fail(format string, args ...any) {
+	r.faults = append(r.faults, fmt.Sprintf(format, args...))
 }
 
 func (r *reading) print() {
@@ -72,7 +81,7 @@ func (r *reading) print() {
 }
 
 func (r *reading) untrue(l line, format string, args ...any) {
-	r.t.Errorf("the %s of %s %s", l.state, l.at.UTC().Format(time.TimeOnly), fmt.Sprintf(format, args...))
+	r.fail("the %s of %s %s", l.state, l.at.UTC().Format(time.TimeOnly), fmt.Sprintf(format, args...))
 }
 
 func (w *team) away() period {
@@ -127,7 +136,7 @@ func (r *reading) checkAll() {
 	}
 	// In thinner traffic, the share can stay below the rule's threshold by chance.
 	if r.usual == turnedInto500 && r.rate >= 3 && open[ofUsual4xx] == nil {
-		r.t.Error("nobody is warned that usual 404s become 500")
+		r.fail("nobody is warned that usual 404s become 500")
 	}
 }
 
@@ -400,10 +409,10 @@ func (r *reading) checkIsTold(h harm) {
 		wasCritical = wasCritical || l.state == "CRITICAL"
 	}
 	if !h.critical.IsZero() && !(isOpen && wasCritical) {
-		r.t.Errorf("nobody knows by %s that %s in %v is critical", due.UTC().Format(time.TimeOnly), h.topic, h.period)
+		r.fail("nobody knows by %s that %s in %v is critical", due.UTC().Format(time.TimeOnly), h.topic, h.period)
 	}
 	isTold := slices.ContainsFunc(r.lines, func(l line) bool { return l.topic() == h.topic })
 	if h.topic == ofCrashLoop && r.restart == 0 && !isTold {
-		r.t.Errorf("nobody hears of %s in %v", h.topic, h.period)
+		r.fail("nobody hears of %s in %v", h.topic, h.period)
 	}
 }

@@ -171,10 +171,12 @@ func (s replicasLeave) addTo(w *team) {
 	w.lasting = s.alone + s.down
 }
 
-// status returns what `binnacle status` reads. It reports false unless the manager has had time to hear all gateways.
+// status returns what `binnacle status` reads. It reports false unless the manager has had time to hear all
+// gateways, and they are all of one environment.
 func (w *team) status() (api.Cluster, bool) {
 	now := time.Since(w.begin)
-	if w.restart != 0 && now >= w.restart && now < w.restart+w.downtime+w.period+step {
+	isRestarting := w.restart != 0 && now >= w.restart && now < w.restart+w.downtime+w.period+step
+	if isRestarting || w.environment != "" {
 		return api.Cluster{}, false
 	}
 	return get[api.Cluster](w.manager, "/v1/cluster"), true

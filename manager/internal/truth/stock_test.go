@@ -28,8 +28,8 @@ type stockGateway struct {
 	started  time.Time
 	// host is the name that a Collector has found for it, or "".
 	host string
-	// version is that of its next process, or "".
-	version string
+	// version is that of its next process, or "". So is environment.
+	version, environment string
 	// hasBothConventions makes it report each request under the new name too.
 	hasBothConventions bool
 
@@ -53,6 +53,9 @@ func (g *stockGateway) start() {
 	}
 	if g.version != "" {
 		attrs = append(attrs, attribute.String("service.version", g.version))
+	}
+	if g.environment != "" {
+		attrs = append(attrs, attribute.String("deployment.environment.name", g.environment))
 	}
 	g.provider = sdk.NewMeterProvider(
 		sdk.WithResource(resource.NewSchemaless(attrs...)),

@@ -99,8 +99,13 @@ type team struct {
 	t       *testing.T
 	rng     *rand.Rand
 	manager *manager
-	// begin is the start of the scene.
-	begin time.Time
+	// begin is the start of the scene, and end that of its aftermath.
+	begin, end time.Time
+	// environment is that of its gateways, or "". Their addresses are in one subnet.
+	environment string
+	subnet      byte
+	// neighbor has other gateways that report to the manager, or is nil.
+	neighbor *team
 
 	// The scene sets these.
 	faults  []*fault
@@ -133,23 +138,39 @@ const aftermath = 13 * time.Minute
 // run plays the scene, and returns at the end of its aftermath.
 func (w *team) run() {
 	w.manager.start()
+	w.startGateways()
+	w.schedule()
+	w.play()
+	w.manager.stop()
+}
+
+func (w *team) startGateways() {
 	for i := range w.replicas {
-		peer := netip.AddrFrom4([4]byte{192, 0, 2, byte(1 + i)})
+		peer := netip.AddrFrom4([4]byte{192, 0, 2 + w.subnet, byte(1 + i)})
 		l := &link{t: w.t, origin: binnacle.Origin{Peer: peer}, manager: w.manager, turn: make(chan struct{}, 1)}
-		g := &stockGateway{gateway: &gateway{link: l}, t: w.t, interval: w.period, version: "1", turn: make(chan struct{}, 1)}
+		g := &stockGateway{gateway: &gateway{link: l}, t: w.t, interval: w.period, turn: make(chan struct{}, 1)}
+		g.version = "1"
+		g.environment = w.environment
 		w.gateways = append(w.gateways, g)
 		time.Sleep(time.Duration(w.rng.Int64N(int64(w.period))))
 		w.startReplica(i)
 	}
+}
+
+// schedule sets the times of the scene, and adds the restart of the manager.
+func (w *team) schedule() {
 	w.begin = time.Now().Add(w.warmUp)
-	end := w.begin.Add(max(w.lasting, w.restart+w.downtime) + aftermath)
+	w.end = w.begin.Add(max(w.lasting, w.restart+w.downtime) + aftermath)
 	if w.restart != 0 {
 		w.at(w.restart, w.stopManager)
 		w.at(w.restart+w.downtime, w.startManager)
 	}
+}
 
+// play sends requests and takes the steps of the scene. It stops the gateways at the end.
+func (w *team) play() {
 	var clients sync.WaitGroup
-	clients.Go(func() { w.sendRequests(end) })
+	clients.Go(func() { w.sendRequests() })
 	slices.SortStableFunc(w.steps, func(a, b teamAction) int { return cmp.Compare(a.after, b.after) })
 	for _, s := range w.steps {
 		time.Sleep(time.Until(w.begin.Add(s.after)))
@@ -159,14 +180,13 @@ func (w *team) run() {
 	for _, g := range w.running {
 		g.stop()
 	}
-	w.manager.stop()
 }
 
 // sendRequests sends requests at random times.
-func (w *team) sendRequests(end time.Time) {
+func (w *team) sendRequests() {
 	const checkoutRate = 1. / 40
 
-	for rate := w.rate + checkoutRate; time.Now().Before(end); {
+	for rate := w.rate + checkoutRate; time.Now().Before(w.end); {
 		time.Sleep(time.Duration(w.rng.ExpFloat64() / rate * float64(time.Second)))
 		to := pick(w.rng, products, products, getCart, postCart)
 		if w.rng.Float64() < checkoutRate/rate {
@@ -244,8 +264,16 @@ func (w *team) killReplica(i int) {
 	w.lives[last].until = time.Now()
 }
 
+// allGateways returns those of the team and of its neighbor.
+func (w *team) allGateways() []*stockGateway {
+	if w.neighbor == nil {
+		return w.gateways
+	}
+	return slices.Concat(w.gateways, w.neighbor.gateways)
+}
+
 func (w *team) stopManager() {
-	for _, g := range w.gateways {
+	for _, g := range w.allGateways() {
 		g.link.cuts.Add(1)
 	}
 	w.manager.stop()
@@ -253,7 +281,7 @@ func (w *team) stopManager() {
 
 func (w *team) startManager() {
 	w.manager.start()
-	for _, g := range w.gateways {
+	for _, g := range w.allGateways() {
 		g.link.cuts.Add(-1)
 	}
 }
