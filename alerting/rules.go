@@ -2,6 +2,7 @@ package alerting
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/prometheus/common/model"
@@ -58,6 +59,9 @@ func IncidentOf(a api.Alert) string {
 	return a.Labels["incident"]
 }
 
+// IsOfSilentGateways reports whether an alert is that of an incident whose gateways do not report.
+func IsOfSilentGateways(a api.Alert) bool { return strings.HasPrefix(IncidentOf(a), "unreported/") }
+
 // Key returns the api.Incident.Key of an alert's incident.
 func Key(a api.Alert) string {
 	if in := IncidentOf(a); in != "" {
@@ -71,7 +75,7 @@ func Key(a api.Alert) string {
 func incidentRule(name string, severity Severity) Rule {
 	return Rule{
 		Name: name, Severity: severity, Expr: fmt.Sprintf(`max by (job, incident, group) (binnacle_incident{severity=%q})`, severity),
-		Summary: `{{ with printf "binnacle_incident{incident=%q}" $labels.incident | query }}{{ . | first | label "summary" }}` +
+		Summary: `{{ with printf "binnacle_incident{incident=%q,group=%q}" $labels.incident $labels.group | query }}{{ . | first | label "summary" }}` +
 			`{{ else }}Incident {{ $labels.incident }}{{ end }}`,
 		Description: "The overview links to the endpoints and to example requests. `binnacle incidents` lists this and earlier incidents.",
 	}
@@ -208,6 +212,17 @@ func Rules() []Rule {
 				` / sum by (server_address, server_port) (increase(backend:http_client_request_duration_seconds_count[2m])) > 0.1`,
 			Summary:     "Backend {{ $labels.server_address }}{{ with $labels.server_port }}:{{ . }}{{ end }} has an error rate above 10 %",
 			Description: "Run `binnacle backends show` to see which nodes are affected. If all of them are, check the backend; otherwise check the network of those nodes.",
+		},
+		{
+			Name: GroupBackendErrorsRule, For: 3 * time.Minute, Severity: Critical, Traffic: true, Redundant: true,
+			// The rule above adds up all groups, so the calls of one can hide the errors of another.
+			Expr: `(sum by (group, server_address, server_port) (increase(backend:http_client_request_duration_seconds_count{outcome="error"}[2m])) >= 5)` +
+				` / sum by (group, server_address, server_port) (increase(backend:http_client_request_duration_seconds_count[2m])) > 0.1` +
+				` and on (server_address, server_port) count by (server_address, server_port)` +
+				` (count by (group, server_address, server_port) (backend:http_client_request_duration_seconds_count)) > 1`,
+			Summary: "Backend {{ $labels.server_address }}{{ with $labels.server_port }}:{{ . }}{{ end }} has an error rate above 10 %" +
+				" {{ with $labels.group }}in group {{ . }}{{ else }}on unmanaged gateways{{ end }}",
+			Description: "Other groups call a backend of the same name. Run `binnacle backends show` to see which nodes are affected.",
 		},
 		{
 			Name: "BinnacleBackendHostEjected", For: 30 * time.Second, Severity: Warning, Traffic: true, Redundant: true,

@@ -10,7 +10,9 @@ import (
 // The rules that apply a fixed threshold to the share of errors.
 const (
 	BackendErrorsRule = "BinnacleBackendErrors"
-	FleetErrorsRule   = "BinnacleFleetErrors"
+	// GroupBackendErrorsRule fires for one group, if several call a backend of the same name.
+	GroupBackendErrorsRule = "BinnacleGroupBackendErrors"
+	FleetErrorsRule        = "BinnacleFleetErrors"
 )
 
 // These rules and kinds of lines tell of the steps in which a manager's disk fills up.
@@ -37,7 +39,7 @@ func TopicOf(a api.Alert) map[string]string {
 		return map[string]string{"trouble": "disk"}
 	case IsTroubleRule(name):
 		return withRule(a.Labels, TroubleWarningRule, Warning)
-	case name == FleetErrorsRule, name == BackendErrorsRule:
+	case name == FleetErrorsRule, name == BackendErrorsRule, name == GroupBackendErrorsRule:
 		return withRule(a.Labels, name, Critical)
 	}
 	return a.Labels

@@ -120,17 +120,18 @@ func TroubleKind(key string) string {
 }
 
 // IsCovered reports whether one of some incidents tells of the failures for which a redundant alert fires: those
-// of its backend, or else of its group.
+// of its backend, or else of its group. Only BackendErrorsRule lacks a group, and then any group counts.
 func IsCovered(a api.Alert, incidents []api.Incident) bool {
 	address, isOfBackend := a.Labels["server_address"]
 	port, _ := strconv.Atoi(a.Labels["server_port"]) // 0 if it has none
 	return slices.ContainsFunc(incidents, func(in api.Incident) bool {
+		isOfGroup := slices.Contains(in.Groups, binnacle.Group(a.Labels[binnacle.LabelGroup]))
 		switch {
-		case in.Severity == api.Info:
+		case in.Severity == api.Info, !isOfGroup && a.Name() != BackendErrorsRule:
 			return false
 		case isOfBackend:
 			return slices.Contains(in.Backends, binnacle.MakeBackendID(address, port))
 		}
-		return in.Kind == api.IncidentFailing && slices.Contains(in.Groups, binnacle.Group(a.Labels[binnacle.LabelGroup]))
+		return in.Kind == api.IncidentFailing
 	})
 }

@@ -124,6 +124,9 @@ type IncidentEpisode struct {
 	Rollout  string       `json:"rollout,omitempty"`
 	Ending   string       `json:"ending,omitempty"`
 
+	// Groups is set only if the gateways of several groups have fallen silent together. Each group then has an episode.
+	Groups []binnacle.Group `json:"groups,omitempty"`
+
 	Origins []IncidentOrigin `json:"origins,omitempty"`
 	// Failed counts the requests that were not served in full, and Slow those that were served late.
 	// Missing estimates those that did not arrive.

@@ -43,6 +43,10 @@ func (m message) lines() []chatLine {
 		severity, sentence := e.says()
 		state, summary, since := string(severity), short(sentence), e.Since.UTC().Format(moment)
 		timed := alerting.IncidentOf(e.Alert) != "" || e.hasAccount // its sentence has its times, and its alert lags behind
+		if e.step == stepGroupEnd {
+			lines = append(lines, e.groupEndLines()...)
+			continue
+		}
 		if e.resolved() || e.step == stepEnd {
 			if !timed {
 				summary += fmt.Sprintf(" (%s to %s)", since, e.Ended.UTC().Format(moment))

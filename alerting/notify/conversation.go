@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
 )
@@ -18,6 +19,10 @@ type entry struct {
 	outage api.IncidentEpisode
 	// located has those of its episodes that last and have an origin.
 	located []api.IncidentEpisode
+	// returnedGroups has the episodes of the silent groups that have returned before the others, the first one first.
+	returnedGroups []api.IncidentEpisode
+	// companions is the result of Options.Companions, while a chat has had no message.
+	companions []binnacle.Group
 	// announced counts the episodes of its incident that have been announced.
 	announced int
 	// sentence is that of its incident at present, and keepsState is set unless the receiver is a chat.
@@ -68,6 +73,8 @@ type told struct {
 	PagesAcknowledged int `json:"pages_acknowledged,omitempty"`
 	// Recovered is set if it has heard that only a warning is left.
 	Recovered bool `json:"recovered,omitempty"`
+	// GroupReturned is when the last of the returned groups that it has heard of came back.
+	GroupReturned time.Time `json:"group_returned,omitzero"`
 	// Closed is set if the message was the end.
 	Closed bool `json:"closed,omitempty"`
 	// DedupKey is the name under which PagerDuty knows the conversation.
@@ -86,12 +93,15 @@ func (e entry) resolved() bool { return !e.Ended.IsZero() }
 // over reports whether the incident has ended. Its alert fires for as long as it can be reopened.
 func (e entry) over() bool { return !e.Incident.Until.IsZero() }
 
+// firstRecovery is recoveredAfter for a cause that has never returned.
+const firstRecovery = 90 * time.Second
+
 // recoveredAfter returns how long an incident must be over before a chat hears of that. A cause that flaps
 // faster makes no messages. The time doubles with each return, and stays below alerting.ReopenWithin.
 func (e entry) recoveredAfter() time.Duration {
-	const first, maxDoublings = 90 * time.Second, 2
+	const maxDoublings = 2
 
-	return first << min(max(e.Incident.Returns, 0), maxDoublings)
+	return firstRecovery << min(max(e.Incident.Returns, 0), maxDoublings)
 }
 
 // hasRecovered reports whether the critical harm is over, although a warning has outlasted it.
@@ -111,6 +121,7 @@ const (
 	stepPage        step = "a new page"
 	stepRecovery    step = "the recovery"
 	stepReturn      step = "the return"
+	stepGroupEnd    step = "the end in a group"
 	stepAcknowledge step = "the acknowledgement"
 	stepRepeat      step = "a repeat"
 	stepEnd         step = "the end"
@@ -140,6 +151,8 @@ func (e entry) next(format string, repeat time.Duration, now time.Time) step {
 	}
 	acknowledged := e.Incident.Acknowledged != nil
 	switch {
+	case isChat(format) && len(e.untoldReturns(now)) > 0:
+		return stepGroupEnd
 	case isChat(format) && e.over() && !e.isInDoubt && now.Sub(e.Incident.Until) >= e.recoveredAfter():
 		return stepEnd
 	case forPeople(format) && !e.heldUntil.IsZero() && e.over() && !e.hasAccount && now.Sub(e.Incident.Until) < alerting.ReopenWithin:
@@ -180,9 +193,20 @@ func (n notice) taken(now time.Time) told {
 	if !now.After(n.Sent) {
 		now = n.Sent.Add(1)
 	}
+	if n.step == stepGroupEnd {
+		t := n.told
+		t.Sent = now
+		t.Shared = false
+		t.GroupReturned = n.returnedGroups[len(n.returnedGroups)-1].Until
+		return t
+	}
 	t := told{Sent: now, Worst: n.Worst, Acknowledged: n.step == stepAcknowledge, Closed: n.step == stepEnd, DedupKey: n.dedupKey()}
 	t.News, t.Pages, t.Origins = n.Incident.News().Announced, n.page(), n.originsTold()
 	t.Episodes = n.announced
+	t.GroupReturned = n.GroupReturned
+	if n.step == stepStart { // It has not heard of the groups that were back by then.
+		t.GroupReturned = now
+	}
 	severity, _ := n.says()
 	if n.step == stepStart || n.step == stepEscalation {
 		t.Worst = n.Severity()

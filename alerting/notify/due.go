@@ -68,7 +68,7 @@ func (r *receiver) waiting() (n int) {
 }
 
 // due returns the messages to send now, firing alerts first, and forgets the conversations that are
-// finished. soon is set if another message waits for its id.
+// finished. soon is set if another message waits for its id, or for the incident of another group.
 func (r *receiver) due() (due []notice, soon bool) {
 	ro := r.opts.role() // first, since a manager that leads has all that its predecessor stored
 	stored, entries := r.merged()
@@ -91,6 +91,7 @@ func (r *receiver) due() (due []notice, soon bool) {
 		}
 		e.Incident, e.outage, e.located, e.muted = found.Incident, found.outage, found.located, found.muted
 		e.hasAccount = found.hasAccount
+		e.returnedGroups = found.returnedGroups
 		e.isInDoubt = found.isInDoubt
 		next := e.next(r.target.format, r.opts.Repeat, now)
 		_, isStored := stored[key]
@@ -111,10 +112,19 @@ func (r *receiver) due() (due []notice, soon bool) {
 		case next == stepStart && (ro.leads || ro.cutOff.IsZero() && alerting.IncidentOf(e.Alert) != "") &&
 			r.opts.Incident != nil && !e.Redundant && e.Incident.ID == "" && now.Sub(e.queued) < idWithin:
 			soon = true
+		case next == stepGroupEnd:
+			found.returnedGroups = found.untoldReturns(now)
+			due = append(due, notice{*found, next})
 		default:
 			due = append(due, notice{*found, next})
 		}
 	}
+	// The incidents of all entries must be up to date for this.
+	due = slices.DeleteFunc(due, func(n notice) bool {
+		waits := n.step == stepStart && len(r.awaitedLocked(&n.entry, now)) > 0
+		soon = soon || waits
+		return waits
+	})
 	slices.SortFunc(due, func(a, b notice) int { return cmp.Or(a.Ended.Compare(b.Ended), alerting.Compare(a.Alert, b.Alert)) })
 	if forPeople(r.target.format) {
 		slices.SortStableFunc(due, func(a, b notice) int { return cmp.Compare(b.urgency(), a.urgency()) })
@@ -132,9 +142,15 @@ func (r *receiver) lookUp(e *entry) {
 		if e.resolved() || !e.heldUntil.IsZero() {
 			id = e.Incident.ID
 		}
-		if in, ok := r.opts.Incident(a, id); ok {
+		switch in, ok := r.opts.Incident(a, id); {
+		case ok && len(in.Groups) > 1 && alerting.IncidentOf(a) != "":
+			r.takeShared(e, in)
+		case ok:
 			e.take(in)
 		}
+	}
+	if isChat(r.target.format) && e.Sent.IsZero() && r.opts.Companions != nil && time.Since(e.queued) < companionsWithin {
+		e.companions = r.opts.Companions(a)
 	}
 	if forPeople(r.target.format) {
 		account, _ := r.review(a, e.open())
@@ -166,13 +182,14 @@ func (e *entry) take(in api.Incident) {
 		e.Incident.Cause = in.Cause
 	}
 	e.outage, e.located = api.IncidentEpisode{}, nil
+	e.returnedGroups = nil
 	e.sentence = in.Sentence(utcClock)
 	for _, p := range in.Episodes {
 		if p.Until.IsZero() && alerting.IncidentOf(e.Alert) != "" && e.hearsOriginsOf(p) {
 			e.located = append(e.located, p)
 		}
 		later := p.Until.IsZero() || !e.outage.Until.IsZero() && p.Until.After(e.outage.Until)
-		if p.Severity == api.Critical && (e.outage.Severity == "" || later) {
+		if p.Severity == api.Critical && p.Groups == nil && (e.outage.Severity == "" || later) {
 			e.outage = p
 		}
 	}

@@ -26,6 +26,10 @@ func (f filter) admits(e *entry) bool {
 	return !alerting.Worse(f.severity, e.Severity()) && (f.groups == nil || slices.ContainsFunc(f.groups, concerned))
 }
 
+func (f filter) hasGroup(g binnacle.Group) bool {
+	return f.groups == nil || slices.Contains(f.groups, string(g))
+}
+
 // names returns the name of each target, such as slack-1.
 func names(targets []target) (list []string) {
 	count := map[string]int{}

@@ -26,6 +26,9 @@ var chatLimits = map[string]chatLimit{
 
 // fitting returns the first notices of a batch that fit into one message. It returns at least one.
 func (r *receiver) fitting(batch []notice) []notice {
+	if isChat(r.target.format) {
+		batch = withFirstOfEachGroup(batch)
+	}
 	limit, isLimited := chatLimits[r.target.format]
 	for isLimited && len(batch) > 1 && !limit.fits(r.message(batch)) {
 		batch = batch[:len(batch)-1]

@@ -20,6 +20,7 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/storage/mirror"
 	"github.com/binnacle-project/binnacle/state"
@@ -68,6 +69,12 @@ type Options struct {
 	// Continues reports whether the trouble of an alert may go on, although that alert or its incident has ended.
 	// People then do not hear of an end yet. It must not block, and may be nil.
 	Continues func(api.Alert) bool
+
+	// PartOf returns what an incident of several groups says of some of them. It may be nil.
+	PartOf func(api.Incident, []binnacle.Group) api.Incident
+	// Companions returns the other groups that show the symptom of an alert's incident. A chat waits a few seconds
+	// for their incidents, so that it gets all in one message. It may be nil.
+	Companions func(api.Alert) []binnacle.Group
 
 	// Transport makes the requests; nil means http.DefaultTransport.
 	Transport http.RoundTripper

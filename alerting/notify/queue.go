@@ -7,6 +7,7 @@ import (
 
 	"github.com/prometheus/common/model"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
 )
@@ -39,8 +40,10 @@ func keyOf(a api.Alert, format string) string {
 // alerts first, and then refuses new ones; dropped counts both.
 func (q queue) update(alerts []api.Alert, format string, now time.Time) (dropped int) {
 	firing := map[string]api.Alert{}
+	groups := map[string][]binnacle.Group{}
 	for _, a := range alerts {
 		key := keyOf(a, format)
+		groups[key] = append(groups[key], groupOf(a))
 		if other, ok := firing[key]; !ok || alerting.Worse(a.Severity(), other.Severity()) {
 			firing[key] = a
 		}
@@ -48,8 +51,10 @@ func (q queue) update(alerts []api.Alert, format string, now time.Time) (dropped
 	var resolved []string
 	for key, e := range q {
 		a, fires := firing[key]
-		fires = fires && !e.hasEased(a)
+		fires = fires && !e.hasEased(a) && !e.isSucceededBy(groups[key])
 		switch {
+		case fires && !e.open() && !slices.Contains(groups[key], groupOf(e.Alert)): // What it was told is of another group.
+			*e = entry{Alert: a, told: told{Sent: e.Sent, Closed: e.Closed, Shared: e.Shared}, queued: now}
 		case fires && e.resolved():
 			*e = entry{Alert: a, told: e.told, queued: now, routingKey: e.routingKey}
 		case fires:

@@ -18,6 +18,10 @@ func (r *receiver) forPeopleLocked(firing []api.Alert) (lasting []api.Alert) {
 		key := keyOf(a, r.target.format)
 		e := r.queue[key]
 		isOpen := e != nil && e.open()
+		isToldOf := isOpen && groupOf(e.Alert) == groupOf(a)
+		if alerting.IncidentOf(a) != "" && !r.filter.hasGroup(groupOf(a)) && !isToldOf {
+			continue // It must not stand for the alert of another group in the same incident.
+		}
 		account, isReviewed := r.review(a, isOpen)
 		if isReviewed && !lasts(account, isOpen) {
 			continue
@@ -112,7 +116,7 @@ func (n notice) urgency() int {
 
 	severity, _ := n.says()
 	switch n.step {
-	case stepEnd:
+	case stepEnd, stepGroupEnd:
 		return ended
 	case stepRecovery:
 		return recovered

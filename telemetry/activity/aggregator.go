@@ -72,14 +72,23 @@ func (a *Aggregator) Unmanaged() []Sender {
 // IncompleteSince returns the time from which the counts of a group lack telemetry that is still
 // to come, or the zero time if they are whole. An empty group stands for all.
 func (a *Aggregator) IncompleteSince(g binnacle.Group) time.Time {
-	since := a.db.IncompleteSince(g)
+	return a.incompleteSince(func(own binnacle.Group) bool { return g == "" || g == own })
+}
+
+// GroupIncompleteSince is IncompleteSince, but the empty group stands only for the gateways without a group.
+func (a *Aggregator) GroupIncompleteSince(g binnacle.Group) time.Time {
+	return a.incompleteSince(func(own binnacle.Group) bool { return g == own })
+}
+
+func (a *Aggregator) incompleteSince(selects func(binnacle.Group) bool) time.Time {
+	since := a.db.IncompleteSinceFunc(selects)
 	if a.in.writer == nil {
 		return since
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for group, held := range a.in.writer.heldSince {
-		if (g == "" || g == group) && (since.IsZero() || held < since.UnixMilli()) {
+		if selects(group) && (since.IsZero() || held < since.UnixMilli()) {
 			since = time.UnixMilli(held)
 		}
 	}

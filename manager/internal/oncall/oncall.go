@@ -81,10 +81,13 @@ func Open(ctx context.Context, o Options) (*Service, error) {
 		Events:  o.Status.Events,
 		Leads:   func() bool { return o.Incidents.Leads() && o.Incidents.Ready() },
 		Log:     o.Status.Log,
+
+		UnnamedService: o.Pipeline.Senders.UnnamedService,
 	})
 	s.fixed = fixedrules.New(fixedrules.Options{
 		Traffic:   o.Incidents.Traffic,
 		Firing:    s.Rules.Firing,
+		Pending:   s.Rules.Pending,
 		Incidents: s.Incidents.Current,
 		Describe:  s.Incidents.Describe,
 		Wake:      s.Rules.Wake,
@@ -107,6 +110,8 @@ func (s *Service) openNotifier() (err error) {
 	o.Covered = func(a api.Alert) bool { return s.Incidents.Covers(a) || s.fixed.Covers(a) }
 	o.Review = s.review
 	o.Continues = s.continues
+	o.PartOf = func(in api.Incident, groups []binnacle.Group) api.Incident { return s.Incidents.PartOf(in, groups) }
+	o.Companions = func(a api.Alert) []binnacle.Group { return s.Incidents.Companions(a) }
 	o.Sent = func(ctx context.Context, id, text string) error {
 		return s.Incidents.Append(ctx, id, api.TimelineEntry{Kind: "notified", Text: text})
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -50,7 +51,7 @@ func (w *Watcher) attention([]api.Node) (lines []api.Trouble) {
 			Key:      "deploys/" + string(of.group) + "/" + binnacle.Line(of.name) + "/crash-loop",
 			Severity: loop.severity(),
 			Group:    of.group,
-			Subject:  of.title(),
+			Subject:  w.titleOf(of),
 			Text:     "has been in a crash loop",
 			Since:    loop[0].Start.UTC(),
 			Link:     "/events",
@@ -59,7 +60,19 @@ func (w *Watcher) attention([]api.Node) (lines []api.Trouble) {
 	return lines
 }
 
-func (s service) title() string { return "Service " + binnacle.Line(s.name) }
+// titleOf names a service so that its environments can be told apart.
+func (w *Watcher) titleOf(s service) string {
+	name := binnacle.Line(s.name)
+	if s.group != "" && string(s.group) != name {
+		return "Service " + name + " in group " + string(s.group)
+	}
+	if s.group == "" && w.o.UnnamedService != nil {
+		if withEnvironment := w.o.UnnamedService(); strings.HasPrefix(withEnvironment, name+" (") {
+			name = withEnvironment
+		}
+	}
+	return "Service " + name
+}
 
 func (l restartLoop) severity() api.Severity {
 	if l.isFast() {
@@ -110,7 +123,7 @@ func (w *Watcher) accountOf(of service, f *fleet, alerted time.Time) (api.Incide
 	case loop == nil && f.now.Sub(w.opened) < minCalm: // The next crash can still come.
 		return api.Incident{}, true
 	case loop == nil:
-		return accountAfterRestart(of, f, alerted)
+		return w.accountAfterRestart(of, f, alerted)
 	}
 
 	in.Since = loop[0].Start.UTC()
@@ -131,7 +144,7 @@ func (w *Watcher) accountOf(of service, f *fleet, alerted time.Time) (api.Incide
 			in.Ending = "Its gateways no longer report, so nothing shows that it has recovered."
 		}
 		in.Summary = []api.Phrase{
-			{Text: of.title() + " was in a crash loop from "}, {Time: in.Since}, {Text: " to "}, {Time: in.Until},
+			{Text: w.titleOf(of) + " was in a crash loop from "}, {Time: in.Since}, {Text: " to "}, {Time: in.Until},
 			{Text: ": a gateway " + restarts + "." + inexact},
 		}
 		return in, true
@@ -143,7 +156,7 @@ func (w *Watcher) accountOf(of service, f *fleet, alerted time.Time) (api.Incide
 		advice = " Check its log and its memory limit."
 	}
 	in.Summary = []api.Phrase{
-		{Text: of.title() + " has been in a crash loop since "}, {Time: in.Since},
+		{Text: w.titleOf(of) + " has been in a crash loop since "}, {Time: in.Since},
 		{Text: fmt.Sprintf(": a gateway has %s, about every %v. Clients can get errors meanwhile, which no gateway counts.", restarts, apart.Round(time.Second))},
 		{Text: advice + inexact},
 	}
@@ -154,7 +167,7 @@ const inexactAfterRestart = " The times may be inexact, because the manager may 
 
 // accountAfterRestart tells of a crash loop from before the manager started. It goes on until all processes have
 // lived for longer than those of a loop do.
-func accountAfterRestart(of service, f *fleet, alerted time.Time) (api.Incident, bool) {
+func (w *Watcher) accountAfterRestart(of service, f *fleet, alerted time.Time) (api.Incident, bool) {
 	if len(f.processes) == 0 {
 		return api.Incident{}, false
 	}
@@ -164,7 +177,7 @@ func accountAfterRestart(of service, f *fleet, alerted time.Time) (api.Incident,
 	}
 	in := api.Incident{Kind: api.IncidentOther, Groups: []binnacle.Group{of.group}, Since: alerted, Until: later(last.Start, alerted).UTC()}
 	in.Summary = []api.Phrase{
-		{Text: of.title() + " was in a crash loop until "}, {Time: last.Start.UTC()},
+		{Text: w.titleOf(of) + " was in a crash loop until "}, {Time: last.Start.UTC()},
 		{Text: ", when a gateway last restarted." + inexactAfterRestart},
 	}
 	return in, true

@@ -48,6 +48,8 @@ type Options struct {
 	// Leads reports whether this manager leads, and has the telemetry of its group.
 	Leads func() bool
 	Log   *slog.Logger
+	// UnnamedService returns what the gateways of the empty group are called, or "". It may be nil.
+	UnnamedService func() string
 }
 
 // A Watcher records deploys and their verdicts. It is safe for concurrent use.

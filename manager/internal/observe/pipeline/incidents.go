@@ -22,7 +22,7 @@ func (p *Pipeline) OpenIncidents(ctx context.Context, spans jaegerapi.Store, o i
 	o.Events = p.o.Events
 	o.Log = p.o.Log
 	o.Metrics = p.o.Metrics
-	o.Incomplete = p.Activity.IncompleteSince
+	o.Incomplete = p.Activity.GroupIncompleteSince
 	o.Gateways = p.Senders
 	o.UnnamedService = p.Senders.UnnamedService
 	o.ServiceAt = p.Senders.ServiceAt

@@ -110,7 +110,12 @@ func (s *Service) arrived(o binnacle.Origin, attrs wire.Attrs, a arrival) {
 	if o.Managed {
 		s.groups.ofNodes[o.Group] = true
 	} else {
+		former := one.environment
+		isFirst := one.signals[metrics].IsZero()
 		one.noteEnvironment(attrs, a.signal)
+		if a.signal == metrics && one.environment != "" && (isFirst || one.environment != former) {
+			s.forgetTracedLocked(deployment{id.service, one.environment})
+		}
 	}
 	if a.isIdle && !o.Managed && s.isGatewayServiceLocked(id.service) {
 		one.dialect = one.dialect.Or(idleGateway)

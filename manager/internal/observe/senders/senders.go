@@ -89,8 +89,8 @@ type sender struct {
 	first, last time.Time
 	// environment is that of its metrics, and version that of its spans.
 	environment, version string
-	// traced has when its spans last named each environment. Processes at one address can share a sender's spans.
-	traced map[string]time.Time
+	// traced has the environments that its spans have named. Processes at one address can share a sender's spans.
+	traced map[string]tracedTimes
 	// hasOverflow and lacksBackends describe its last histograms of requests and of calls; see stock.go.
 	hasOverflow, lacksBackends bool
 	// layers has the metrics of KrakenD that it has sent.

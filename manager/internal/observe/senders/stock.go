@@ -1,6 +1,7 @@
 package senders
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -42,6 +43,23 @@ func lacksBackends(calls *wire.Metric) bool {
 	return isSet && address.View() == ""
 }
 
+// tracedTimes are when the spans of a sender first and last named an environment.
+type tracedTimes struct{ first, last time.Time }
+
+// firstMetricsWithin is how long after its first spans a process can send its first metrics. SDKs export every minute
+// by default.
+const firstMetricsWithin = 75 * time.Second
+
+// forgetTracedLocked takes an environment from the spans of other senders, now that a new process has named it in its
+// metrics. Its first spans were taken for theirs, because it had no name yet.
+func (s *Service) forgetTracedLocked(d deployment) {
+	for id, one := range s.others {
+		if id.service == d.Service {
+			delete(one.traced, d.Environment)
+		}
+	}
+}
+
 // noteEnvironment takes the environment from the metrics, by which requests are counted. Spans stand in until those
 // arrive. It must precede the update of the sender's signals.
 func (one *sender) noteEnvironment(attrs wire.Attrs, signal string) {
@@ -53,11 +71,12 @@ func (one *sender) noteEnvironment(attrs wire.Attrs, signal string) {
 	}
 	if signal == traces && environment != "" {
 		if one.traced == nil {
-			one.traced = map[string]time.Time{}
+			one.traced = map[string]tracedTimes{}
 		}
-		one.traced[environment] = time.Now()
+		now := time.Now()
+		one.traced[environment] = tracedTimes{cmp.Or(one.traced[environment].first, now), now}
 		if len(one.traced) > maxTraced {
-			dropOldest(one.traced, func(t time.Time) time.Time { return t })
+			dropOldest(one.traced, func(t tracedTimes) time.Time { return t.last })
 		}
 		one.version = meaning.Text(attrs, "service.version")
 	}
@@ -76,7 +95,7 @@ func (one *sender) otherEnvironments() (names []string) {
 		return nil
 	}
 	for name, seen := range one.traced {
-		if name != one.environment && one.signals[traces].Sub(seen) < goneAfter {
+		if name != one.environment && one.signals[traces].Sub(seen.last) < goneAfter {
 			names = append(names, name)
 		}
 	}
@@ -127,7 +146,10 @@ func (s *Service) stockTroubles() (lines []api.Trouble) {
 	for id, one := range s.others {
 		isSilent := time.Since(one.last) > silentAfter(s.o.Interval(id.instance), false)
 		isParted := s.groupLocked(id.service) == "" && !s.o.Grouping.Single
-		if others := one.otherEnvironments(); len(others) > 0 && isParted && !isSilent {
+		others := slices.DeleteFunc(one.otherEnvironments(), func(name string) bool {
+			return time.Since(one.traced[name].first) < firstMetricsWithin
+		})
+		if len(others) > 0 && isParted && !isSilent {
 			environments[id.service] = append(environments[id.service], others...)
 			versions[id.service] = max(versions[id.service], one.version)
 		}

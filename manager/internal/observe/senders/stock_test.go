@@ -5,12 +5,14 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"go.opentelemetry.io/collector/pdata/pmetric"
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
@@ -51,6 +53,10 @@ func TestAnEnvironmentThatOnlySpansName(t *testing.T) {
 			if !slices.Contains(s.Groups(), api.Declaration{Service: "shop", Environment: "production", Group: counted, Position: api.PositionDerived}) {
 				t.Errorf("got the groups %+v; want the spans of production in %q", s.Groups(), counted)
 			}
+			for range firstMetricsWithin / (15 * time.Second) {
+				testkit.Step(15 * time.Second)
+				old.send(t, s)
+			}
 			if lines := s.stockTroubles(); len(lines) != 1 || !strings.Contains(lines[0].Text, want) {
 				t.Errorf("version %s: got the lines %+v; want one with %q", version, lines, want)
 			}
@@ -59,6 +65,27 @@ func TestAnEnvironmentThatOnlySpansName(t *testing.T) {
 			old.send(t, s)
 			if lines := s.stockTroubles(); len(lines) > 0 {
 				t.Errorf("with the environment in its metrics: got the lines %+v; want none", lines)
+			}
+		})
+	}
+}
+
+func TestFirstSpansOfAnotherEnvironmentRaiseNoWarning(t *testing.T) {
+	for _, untilMetrics := range []time.Duration{5 * time.Second, time.Minute} {
+		synctest.Test(t, func(t *testing.T) {
+			s := openGrouped(t, memory(t), Grouping{})
+			live := replica{"a", "shop", "", "/orders"}
+			live.send(t, s)
+			live.trace(t, s, "staging", "2.13.8") // Staging has the same address, and no name of its own yet.
+			for waited := time.Duration(0); waited < 5*time.Minute; waited += 5 * time.Second {
+				live.send(t, s)
+				if waited >= untilMetrics {
+					replica{"b", "shop", "staging", "/orders"}.send(t, s)
+				}
+				if lines := s.stockTroubles(); len(lines) > 0 {
+					t.Fatalf("after %v: got the lines %+v; want none", waited, lines)
+				}
+				testkit.Step(5 * time.Second)
 			}
 		})
 	}

@@ -105,11 +105,16 @@ func (s Sources) Examples(ctx context.Context, in *api.Incident) ([]api.KeptRequ
 		Method: q.Get("method"), Route: q.Get("route"), Status: q.Get("status"), Reason: q.Get("reason"),
 	}
 	query.MinDuration, _ = time.ParseDuration(q.Get("min")) // Most links have none.
+	if query.Group == "" && len(in.Groups) > 0 {
+		query.Limit = scanned
+	}
 	latest, err := s.Requests(ctx, query)
+	latest.Items = slices.DeleteFunc(latest.Items, func(k api.KeptRequest) bool { return !concerns(in, k) })
+	latest.Items = latest.Items[:min(len(latest.Items), maxExamples)]
 	if err != nil || s.Traces == nil || len(latest.Items) < maxExamples {
 		return latest.Items, err
 	}
-	list, err := s.wholeExamples(ctx, query, in.Origins)
+	list, err := s.wholeExamples(ctx, query, in)
 	for _, r := range latest.Items {
 		if !slices.Contains(list, r) {
 			list = append(list, r)
@@ -118,6 +123,11 @@ func (s Sources) Examples(ctx context.Context, in *api.Incident) ([]api.KeptRequ
 	list = list[:min(len(list), maxExamples)]
 	slices.SortFunc(list, func(a, b api.KeptRequest) int { return b.Time.Compare(a.Time) })
 	return list, err
+}
+
+// concerns reports whether a request is of an incident's groups. A query cannot select the empty group.
+func concerns(in *api.Incident, k api.KeptRequest) bool {
+	return len(in.Groups) == 0 || slices.Contains(in.Groups, k.Group)
 }
 
 // calledURL matches a URL in the text of an error. What follows its host can come from the caller.

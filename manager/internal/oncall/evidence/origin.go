@@ -97,7 +97,9 @@ func (s *sampler) read(ctx context.Context, h Harm, since, until time.Time) []*o
 	var whole, others []*origin.Request
 	h.Since, h.Until, h.Limit = since, until, scanned
 	s.err = s.traces.Scan(ctx, h.RequestQuery, func(k api.KeptRequest, td ptrace.Traces) bool {
-		if s.until.Sub(k.Time).Seconds() < k.Duration || h.Blamed != "" && k.Backend != "" && k.Backend != h.Blamed {
+		isUnderWay := s.until.Sub(k.Time).Seconds() < k.Duration
+		isOfOtherBackend := h.Blamed != "" && k.Backend != "" && k.Backend != h.Blamed
+		if isUnderWay || isOfOtherBackend || k.Group != h.Group { // A query cannot select the empty group.
 			return true
 		}
 		switch r := origin.Read(td, k); {
@@ -113,12 +115,12 @@ func (s *sampler) read(ctx context.Context, h Harm, since, until time.Time) []*o
 }
 
 // wholeExamples returns requests whose traces go beyond the gateway, beginning with one for each origin.
-func (s Sources) wholeExamples(ctx context.Context, q api.RequestQuery, origins []api.IncidentOrigin) (list []api.KeptRequest, err error) {
+func (s Sources) wholeExamples(ctx context.Context, q api.RequestQuery, in *api.Incident) (list []api.KeptRequest, err error) {
 	q.Until, q.Limit = cmp.Or(q.Until, time.Now().Add(-origin.SpansWithin)), scanned
-	unseen := slices.Clone(origins)
+	unseen := slices.Clone(in.Origins)
 	err = s.Traces.Scan(ctx, q, func(k api.KeptRequest, td ptrace.Traces) bool {
 		r, before := origin.Read(td, k), len(unseen)
-		if r == nil || !r.Whole() {
+		if r == nil || !r.Whole() || !concerns(in, k) {
 			return true
 		}
 		unseen = slices.DeleteFunc(unseen, func(o api.IncidentOrigin) bool {

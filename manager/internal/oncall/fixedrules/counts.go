@@ -65,7 +65,7 @@ func (s source) read(ctx context.Context, m tally.Metrics, edges ...time.Time) (
 	steps := make([]traffic, len(requests))
 	for i := range steps {
 		if s.ofCalls {
-			steps[i] = countCalls(calls[i])
+			steps[i] = s.countCalls(calls[i])
 		} else {
 			steps[i] = s.countRequests(requests[i], calls[i])
 		}
@@ -175,7 +175,7 @@ func (s source) countRequests(requests, calls tally.Tally) traffic {
 	failedCalls := failedCallsOf(calls)
 	all := traffic{}
 	for k, row := range requests.Rows {
-		if s.backend == "" && k.Group != s.group { // A query cannot select the empty group.
+		if !s.isOfAnyGroup && k.Group != s.group { // A query cannot select the empty group.
 			continue
 		}
 		c := &counts{requests: row.Requests(), served: row.Outcomes[binnacle.OK]}
@@ -229,9 +229,12 @@ func isClientStatus(status int) bool {
 	return status >= http.StatusBadRequest && status < http.StatusInternalServerError
 }
 
-func countCalls(calls tally.Tally) traffic {
+func (s source) countCalls(calls tally.Tally) traffic {
 	all := traffic{}
 	for k, row := range calls.Rows {
+		if !s.isOfAnyGroup && k.Group != s.group {
+			continue
+		}
 		at := api.IncidentEndpoint{Group: k.Group}
 		c := cmp.Or(all[at], new(counts))
 		all[at] = c

@@ -1,4 +1,4 @@
-// Package fixedrules words the alerts of the two rules that apply a fixed threshold to the share of errors.
+// Package fixedrules words the alerts of the rules that apply a fixed threshold to the share of errors.
 //
 // These rules find steady failures, which the detector of incidents takes for usual. But they know neither endpoints
 // nor causes, and they fire for minutes after a recovery. So a Reviewer reads the stored traffic, and gives each such
@@ -39,8 +39,8 @@ const (
 
 // Options configure a Reviewer. All are required.
 type Options struct {
-	Traffic tally.Metrics
-	Firing  func() []api.Alert
+	Traffic         tally.Metrics
+	Firing, Pending func() []api.Alert
 	// Incidents returns those of the traffic that last or have just ended.
 	Incidents func() []api.Incident
 	Describe  func(api.Incident, wording.Failures) api.Incident
@@ -57,10 +57,12 @@ type Reviewer struct {
 	cases map[subject]*alertCase
 }
 
-// A subject is what an alert is about: a backend, or else a group.
+// A subject is what an alert is about: a group, or a backend in it.
 type subject struct {
 	group   binnacle.Group
 	backend binnacle.BackendID
+	// isOfAnyGroup says that the alert has no group. Its account is that of the group with the most failures.
+	isOfAnyGroup bool
 }
 
 // An alertCase is an alert with what has been found out about it.
@@ -82,16 +84,20 @@ func (r *Reviewer) Feature() feature.Feature {
 // subjectOf reports false for the alerts of all other rules.
 func subjectOf(a api.Alert) (subject, bool) {
 	port, _ := strconv.Atoi(a.Labels["server_port"]) // It is 0 if there is none.
+	backend := binnacle.MakeBackendID(a.Labels["server_address"], port)
+	group := binnacle.Group(a.Labels[binnacle.LabelGroup])
 	switch a.Name() {
 	case alerting.BackendErrorsRule:
-		return subject{backend: binnacle.MakeBackendID(a.Labels["server_address"], port)}, a.Redundant
+		return subject{backend: backend, isOfAnyGroup: true}, a.Redundant
+	case alerting.GroupBackendErrorsRule:
+		return subject{group: group, backend: backend}, a.Redundant
 	case alerting.FleetErrorsRule:
-		return subject{group: binnacle.Group(a.Labels[binnacle.LabelGroup])}, a.Redundant
+		return subject{group: group}, a.Redundant
 	}
 	return subject{}, false
 }
 
-// Review is notify.Options.Review for the alerts of the two rules. If the traffic cannot be read, an alert keeps the
+// Review is notify.Options.Review for the alerts of those rules. If the traffic cannot be read, an alert keeps the
 // words and the severity of its rule.
 func (r *Reviewer) Review(a api.Alert, isOpen bool) (api.Incident, bool) {
 	s, isFixed := subjectOf(a)
@@ -135,12 +141,31 @@ func (r *Reviewer) isCoveredLocked(s subject) bool {
 		return false
 	}
 	for backend, n := range c.blamed {
-		other := r.cases[subject{backend: backend}]
-		if backend != "" && other != nil && other.lasts() && n >= minShare {
+		own := r.cases[subject{group: s.group, backend: backend}]
+		ofAny := r.cases[subject{backend: backend, isOfAnyGroup: true}]
+		if backend != "" && n >= minShare && (own.tellsOf(s.group) || ofAny.tellsOf(s.group)) {
 			return true
 		}
 	}
 	return false
+}
+
+// tellsOf reports whether a case has an account of a group that lasts. c may be nil.
+func (c *alertCase) tellsOf(g binnacle.Group) bool {
+	return c != nil && c.lasts() && slices.Contains(c.account.Groups, g)
+}
+
+// yields reports whether the other rule for the same backend tells of the failures. The rule for each group takes
+// precedence, unless people have heard the other one already.
+func yields(s subject, cases map[subject]alertCase, alerts []api.Alert) bool {
+	if s.isOfAnyGroup {
+		return slices.ContainsFunc(alerts, func(a api.Alert) bool {
+			other, isFixed := subjectOf(a)
+			return isFixed && !other.isOfAnyGroup && other.backend == s.backend
+		})
+	}
+	ofAny := cases[subject{backend: s.backend, isOfAnyGroup: true}]
+	return s.backend != "" && ofAny.tellsOf(s.group)
 }
 
 // attention returns a line for each account that lasts, unless an incident or another account tells of it.
@@ -202,9 +227,11 @@ func (r *Reviewer) reviewAll(ctx context.Context) (err error) {
 		return nil
 	}
 	incidents := r.o.Incidents()
+	alerts := slices.Concat(r.o.Firing(), r.o.Pending())
 	var hasNews bool
 	for s, c := range cases {
-		v := review{Options: &r.o, subject: s, alertCase: c, now: now, isCovered: alerting.IsCovered(c.alert, incidents)}
+		v := review{Options: &r.o, subject: s, alertCase: c, now: now}
+		v.isCovered = alerting.IsCovered(c.alert, incidents) || yields(s, cases, alerts)
 		found, readErr := v.next(ctx)
 		if readErr != nil {
 			found = c.findings

@@ -95,7 +95,9 @@ func (a *agents) search(ctx context.Context, r *history.Record, last string) (st
 		if err != nil {
 			return last, err
 		}
-		harmed = append(harmed, found.Items...)
+		isOfOtherGroup := func(k api.KeptRequest) bool { return k.Group != e.Group } // A query cannot select the empty group.
+		all.Items = slices.DeleteFunc(all.Items, isOfOtherGroup)
+		harmed = append(harmed, slices.DeleteFunc(found.Items, isOfOtherGroup)...)
 		served = append(served, slices.DeleteFunc(all.Items, func(k api.KeptRequest) bool { return k.Reason != "" || k.Slow })...)
 	}
 	return sharedAgent(harmed, served, last), nil

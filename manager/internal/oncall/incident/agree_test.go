@@ -21,8 +21,8 @@ func TestManagersAgreeOnAKey(t *testing.T) {
 		t.Error("after a restart, the failures are another incident")
 	}
 
-	late := &Watcher{}
-	other, same := late.start(&harm.Finding{}), late.start(failing)
+	late := newFleet(t, 1, 1).watcher
+	other, same := late.start(&harm.Finding{}, time.Now()), late.start(failing, time.Now())
 	same.keys[failing.Keys()[0]] = true
 	late.agree(map[string]history.Stored{key: slowness})
 	if same.Key != key || other.Key == key {

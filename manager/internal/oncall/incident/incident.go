@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -55,7 +54,7 @@ func (w *Watcher) follow(ctx context.Context, now time.Time, findings []harm.Fin
 	for _, f := range findings {
 		in := w.incidentOf(&f)
 		if in == nil {
-			if in = w.start(&f); in == nil {
+			if in = w.start(&f, now); in == nil {
 				continue
 			}
 		}
@@ -86,16 +85,20 @@ func (w *Watcher) follow(ctx context.Context, now time.Time, findings []harm.Fin
 	return news
 }
 
-// incidentOf returns the incident that has a finding's cause, or else one that it belongs to.
+// incidentOf returns the incident that has a finding's cause, or else one of its group that it belongs to.
 func (w *Watcher) incidentOf(f *harm.Finding) *incident {
+	hasCause := func(in *incident) bool {
+		return slices.ContainsFunc(in.episodes, func(e *episode) bool { return e.findings.Has(f) })
+	}
+	if i := slices.IndexFunc(w.incidents, hasCause); i >= 0 {
+		return w.incidents[i]
+	}
+	ofGroup := slices.DeleteFunc(slices.Clone(w.incidents), func(in *incident) bool { return !in.isOf(f.Place.Group) })
 	keys := f.Keys()
 	sharesKey := func(in *incident) bool {
 		return slices.ContainsFunc(keys, func(key string) bool { return in.keys[key] })
 	}
 	for _, fits := range []func(*incident) bool{
-		func(in *incident) bool {
-			return slices.ContainsFunc(in.episodes, func(e *episode) bool { return e.findings.Has(f) })
-		},
 		func(in *incident) bool {
 			return slices.ContainsFunc(in.episodes, func(e *episode) bool { return e.hasLatePart(f) })
 		},
@@ -108,46 +111,30 @@ func (w *Watcher) incidentOf(f *harm.Finding) *incident {
 				(in.lockedOut == nil || slices.ContainsFunc(in.lockedOut, func(c string) bool { return f.Consumers[c] > 0 }))
 		},
 	} {
-		if i := slices.IndexFunc(w.incidents, fits); i >= 0 {
-			return w.incidents[i]
+		if i := slices.IndexFunc(ofGroup, fits); i >= 0 {
+			return ofGroup[i]
 		}
 	}
 	return nil
 }
 
-// start adds an incident, unless there are too many. Its key follows from its cause, so the managers
-// of a group agree on it.
-func (w *Watcher) start(f *harm.Finding) *incident {
-	open := 0
-	for _, in := range w.incidents {
-		if in.closed.IsZero() {
-			open++
-		}
-	}
-	if open >= history.MaxOpen || len(w.incidents) >= history.KeptPerOpen*history.MaxOpen || f.Over {
+// start adds an incident, unless its group has too many. Its key follows from its cause, so managers agree on it.
+func (w *Watcher) start(f *harm.Finding, now time.Time) *incident {
+	g := f.Place.Group
+	if f.Over || !w.hasRoom(g) {
 		return nil
 	}
-	in := newIncident(history.Record{Group: f.Place.Group, Incident: api.Incident{Key: w.freeKey(history.KeyPrefix + f.Name())}})
+	in := newIncident(history.Record{Group: g, Incident: api.Incident{Key: w.keyFor(history.KeyPrefix+f.Name(), g, now)}})
 	w.incidents = append(w.incidents, in)
 	return in
-}
-
-func (w *Watcher) hasKey(key string) bool {
-	return slices.ContainsFunc(w.incidents, func(in *incident) bool { return in.Key == key })
-}
-
-// freeKey returns a key, with a number if an incident has it already.
-func (w *Watcher) freeKey(wanted string) string {
-	key := wanted
-	for n := 2; w.hasKey(key); n++ {
-		key = wanted + "/" + strconv.Itoa(n)
-	}
-	return key
 }
 
 // update brings the episodes of an incident up to date, and sums them up.
 func (w *Watcher) update(ctx context.Context, now time.Time, in *incident) {
 	stored := w.history.Latest(in.Key)
+	if stored != nil && stored.Group != in.Group {
+		stored = nil
+	}
 	for i := 0; i < len(in.episodes); i++ {
 		e := in.episodes[i]
 		if len(e.findings) > 0 {
@@ -200,7 +187,14 @@ func (in *incident) sumUp() {
 	in.Record = r
 }
 
+// names is for the loop that detects, and groupNames for any other too.
 func (w *Watcher) names() wording.Names {
+	names := w.groupNames()
+	names.SeveralGroups = w.groups > 1
+	return names
+}
+
+func (w *Watcher) groupNames() wording.Names {
 	var unnamed string
 	if w.o.UnnamedService != nil {
 		unnamed = w.o.UnnamedService()
@@ -211,6 +205,6 @@ func (w *Watcher) names() wording.Names {
 			n, _ := w.o.Node(id)
 			return cmp.Or(n.Name, string(id))
 		},
-		Service: w.o.ServiceAt, SeveralGroups: w.groups > 1,
+		Service: w.o.ServiceAt,
 	}
 }

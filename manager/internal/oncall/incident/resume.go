@@ -82,6 +82,7 @@ func episodeFrom(r history.Record, now time.Time) *episode {
 // agree gives incidents the keys under which the leader has stored them. A key follows from the
 // first symptom, which may differ between managers. It also adds the episodes that this one has missed.
 func (w *Watcher) agree(open map[string]history.Stored) {
+	w.yieldKeys(open)
 	for _, in := range w.incidents {
 		if in.IsUnreported() {
 			w.agreeOnUnreported(in, open)
@@ -96,8 +97,10 @@ func (w *Watcher) agree(open map[string]history.Stored) {
 			continue
 		}
 		for key, s := range open {
-			if s.OfTraffic() && !w.hasKey(key) && slices.ContainsFunc(s.Subjects(), func(subject string) bool { return in.keys[subject] }) {
-				in.Key, in.Group = key, s.Group
+			isOfGroup := s.OfTraffic() && !s.IsUnreported() && s.Group == in.Group
+			sharesKey := slices.ContainsFunc(s.Subjects(), func(subject string) bool { return in.keys[subject] })
+			if isOfGroup && sharesKey && !w.hasKey(key) {
+				in.Key = key
 				break
 			}
 		}

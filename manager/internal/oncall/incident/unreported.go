@@ -22,7 +22,7 @@ import (
 )
 
 // The detector counts only the time that reports cover, so it cannot see gateways that stop reporting.
-// This file gives their groups an incident, which has no episodes.
+// This file gives their groups an incident, and silentgroups.go lets several groups share one.
 
 const (
 	// exportLeeway lets an export arrive that is only a moment late.
@@ -34,6 +34,9 @@ const (
 	maxTickGap = 30 * time.Second
 	// silentTogether is how far apart the last exports of groups may be that one outage has hit.
 	silentTogether = 90 * time.Second
+
+	silentLink      = "/nodes"
+	adviceOnSilence = "Check that they run, and that they reach the manager. To retire a gateway, run: binnacle nodes forget NAME"
 )
 
 // Gateways knows which gateways are expected to report; see senders.Service.
@@ -75,25 +78,26 @@ func (h *hearing) isBack(r senders.Reporting, now time.Time) bool {
 }
 
 // followUnreported gives the groups whose gateways are all silent an incident, and ends the incidents of those that are
-// back or retired. It reports whether an incident has started or become critical.
+// back or retired. It reports whether an incident has started, become critical or gained a group.
 func (w *Watcher) followUnreported(ctx context.Context, now time.Time, groups []senders.Reporting) (news bool, err error) {
 	hadTraffic := map[binnacle.Group]bool{}
+	awaitsOthers := w.awaitsOthers(now, groups)
 	for _, r := range groups {
 		silent := w.hearing.silentFor(r, now)
-		if silent <= r.SilentAfter+exportLeeway {
+		had, isKnown := w.hearing.hadTraffic[r.Group]
+		if silent <= r.SilentAfter+exportLeeway || (awaitsOthers && !isKnown) {
 			continue
 		}
 		if silent >= detector.AcceptAfter {
 			err = errors.Join(err, w.retire(ctx, r.Group))
 			continue
 		}
-		had, isKnown := w.hearing.hadTraffic[r.Group]
 		if !isKnown {
 			had = w.hadTraffic(ctx, r)
 		}
 		hadTraffic[r.Group] = had
 		if had || !r.Managed { // idle nodes have their own lines
-			news = w.addUnreported(r, had) || news
+			news = w.addUnreported(r, had, now) || news
 		}
 	}
 	w.hearing.hadTraffic = hadTraffic
@@ -103,6 +107,26 @@ func (w *Watcher) followUnreported(ctx context.Context, now time.Time, groups []
 		}
 	}
 	return news, err
+}
+
+// awaitsOthers reports whether the groups that have just fallen silent should wait for one that is about to. Gateways
+// that stop at one moment have made their last exports at different moments of an interval.
+func (w *Watcher) awaitsOthers(now time.Time, groups []senders.Reporting) bool {
+	const longestWait = harm.ExportInterval - harm.Tick
+
+	var waited time.Duration
+	next := harm.ExportInterval
+	for _, r := range groups {
+		overdue := w.hearing.silentFor(r, now) - r.SilentAfter - exportLeeway
+		_, isKnown := w.hearing.hadTraffic[r.Group]
+		switch {
+		case overdue <= 0:
+			next = min(next, -overdue)
+		case !isKnown && overdue < silentTogether:
+			waited = max(waited, overdue)
+		}
+	}
+	return waited > 0 && waited+next <= longestWait
 }
 
 // retire has the leader stop expecting the gateways of a group.
@@ -136,124 +160,139 @@ func (in *incident) hasGroup(g binnacle.Group) bool {
 	return slices.ContainsFunc(in.Groups, func(own binnacle.Group) bool { return plainGroup(own) == plainGroup(g) })
 }
 
-// addUnreported adds a silent group to the incident of its outage. It reports whether that has started or become critical.
-func (w *Watcher) addUnreported(r senders.Reporting, hadTraffic bool) bool {
-	in := w.unreportedOf(r)
+// addUnreported adds a silent group to the incident of its outage. It reports whether that is news.
+func (w *Watcher) addUnreported(r senders.Reporting, hadTraffic bool, now time.Time) bool {
+	in := w.unreportedOf(r, now)
 	if in == nil {
 		key := w.freeKey(history.UnreportedPrefix + cmp.Or(plainGroup(r.Group), "unmanaged"))
-		in = newIncident(history.Record{Group: r.Group, Incident: api.Incident{Key: key, Kind: api.IncidentNoTraffic, Since: r.Heard.UTC(), Link: "/nodes"}})
+		in = newIncident(history.Record{Group: r.Group, Incident: api.Incident{Key: key, Kind: api.IncidentNoTraffic, Since: r.Heard.UTC()}})
+		in.opened = now
 		w.incidents = append(w.incidents, in)
 	}
-	returns := !in.closed.IsZero()
-	if returns {
-		in.closed = time.Time{}
-		in.Until = time.Time{}
-		in.Ending = ""
-		in.Returns++
-		in.Returned = r.Heard.UTC()
+	one := silentGroup(&in.Record, r.Group)
+	isNews := one == nil || !one.Until.IsZero()
+	// People have heard that a group is back only if it was for some time.
+	joinsLater := in.closed.IsZero() && !in.opened.Equal(now) && (one == nil || now.Sub(cmp.Or(one.Until, now)) >= silentTogether)
+	switch {
+	case one == nil:
+		groups := []binnacle.Group{r.Group}
+		in.SilentGroups = append(in.SilentGroups, history.Record{
+			Group:    r.Group,
+			Incident: api.Incident{Kind: api.IncidentNoTraffic, Since: r.Heard.UTC(), Groups: groups, Link: silentLink},
+		})
+		one = &in.SilentGroups[len(in.SilentGroups)-1]
+	case !one.Until.IsZero():
+		one.Until = time.Time{}
+		one.Ending = ""
+		one.Returns++
+		one.Returned = r.Heard.UTC()
 	}
-	if !in.hasGroup(r.Group) {
-		in.Groups = append(slices.Clip(in.Groups), r.Group)
+	if joinsLater {
+		one.Announced = now.UTC()
 	}
-	before := in.Severity
-	in.Severity = cmp.Or(in.Severity, api.Warning)
+	in.closed = time.Time{}
+	before := one.Severity
+	one.Severity = cmp.Or(one.Severity, api.Warning)
 	if hadTraffic {
-		in.Severity = api.Critical
+		one.Severity = api.Critical
 	}
-	return returns || in.Severity != before
+	return isNews || one.Severity != before
 }
 
 // unreportedOf returns the incident that has a group, or else one whose groups fell silent with it, or nil.
-func (w *Watcher) unreportedOf(r senders.Reporting) (found *incident) {
+func (w *Watcher) unreportedOf(r senders.Reporting, now time.Time) (found *incident) {
 	for _, in := range w.incidents {
+		one := silentGroup(&in.Record, r.Group)
 		switch {
 		case !in.IsUnreported():
-		case in.hasGroup(r.Group):
+		case one != nil && now.Sub(cmp.Or(one.Until, now)) <= reopenWithin:
 			return in
-		case in.closed.IsZero() && r.Heard.Sub(in.Since).Abs() <= silentTogether:
+		case one == nil && in.closed.IsZero() && r.Heard.Sub(in.Since).Abs() <= silentTogether:
 			found = in
 		}
 	}
 	return found
 }
 
-// reviewUnreported words an incident by those of its groups that are still silent, and ends it if there are none.
+// reviewUnreported ends the silence of the groups that are back or retired, and words that of the others.
 func (w *Watcher) reviewUnreported(now time.Time, in *incident, groups []senders.Reporting) {
-	var silent []senders.Reporting
-	var back, expired int
-	for _, r := range groups {
-		switch {
-		case !in.hasGroup(r.Group):
-		case w.hearing.isBack(r, now):
-			back++
-		case w.hearing.silentFor(r, now) >= detector.AcceptAfter:
-			expired++
-		default:
-			silent = append(silent, r)
+	for i := range in.SilentGroups {
+		one := &in.SilentGroups[i]
+		if !one.Until.IsZero() {
+			continue
 		}
+		at := slices.IndexFunc(groups, func(r senders.Reporting) bool { return plainGroup(r.Group) == plainGroup(one.Group) })
+		isExpected := at >= 0
+		switch {
+		case isExpected && w.hearing.isBack(groups[at], now):
+		case isExpected && w.hearing.silentFor(groups[at], now) < detector.AcceptAfter:
+			w.wordUnreported(one, groups[at])
+			continue
+		case isExpected || now.Sub(one.Since) >= detector.AcceptAfter:
+			one.Ending = harm.EndingUnreported
+		default:
+			one.Ending = harm.EndingRetired
+		}
+		one.End(now)
 	}
-	if len(silent) > 0 {
-		in.Wording, in.Cause = w.unreportedWording(silent)
-		in.Summarize()
-		return
+	w.sumUpSilent(&in.Record)
+	if !in.Until.IsZero() {
+		in.closed = now
 	}
-	switch {
-	case back == len(in.Groups):
-	case expired > 0 || now.Sub(in.Since) >= detector.AcceptAfter:
-		in.Ending = harm.EndingUnreported
-	default:
-		in.Ending = harm.EndingRetired
-	}
-	in.closed = now
-	in.End(now)
 }
 
-// unreportedWording says which gateways are silent, and what the manager knows of the reason.
-func (w *Watcher) unreportedWording(silent []senders.Reporting) (text wording.Parts, cause string) {
+// wordUnreported says which gateways of a group are silent, and what the manager knows of the reason.
+func (w *Watcher) wordUnreported(one *history.Record, silent senders.Reporting) {
+	one.Gateways = silent.Gateways
+	one.Wording = wording.Parts{Subject: w.silentSubject([]binnacle.Group{silent.Group}), Present: "has reported", Past: "reported"}
+	one.Cause = w.outageOf(silent.Gateways)
+	switch r := silent.Refusal; {
+	case silent.IsRefused:
+		one.Wording.Where = ", because the manager refuses the exports"
+		one.Cause = fmt.Sprintf("%s from %s; binnacle senders says what to change", strings.ReplaceAll(r.Reason, "_", " "), r.Address)
+	case r != nil:
+		one.Cause += fmt.Sprintf("; the manager refuses exports from %s (%s)", r.Address, strings.ReplaceAll(r.Reason, "_", " "))
+	}
+	one.Summarize()
+}
+
+func (w *Watcher) silentSubject(groups []binnacle.Group) string {
+	names := w.groupNames()
+	if len(groups) == 1 && groups[0] == "" && names.Unnamed == "" {
+		return "No unmanaged gateway without a group"
+	}
+	return "No gateway of " + names.GroupNames(groups)
+}
+
+// outageOf returns the cause of the silence of some gateways.
+func (w *Watcher) outageOf(gateways []binnacle.NodeID) string {
 	// An unmanaged gateway chooses its own name.
 	const maxNameBytes = 60
 
-	var groups []binnacle.Group
-	var gateways []binnacle.NodeID
-	refused := silent[0]
-	for _, r := range silent {
-		groups = append(groups, r.Group)
-		gateways = append(gateways, r.Gateways...)
-		if r.IsRefused || refused.Refusal == nil {
-			refused = r
-		}
-	}
-	who := cmp.Or(wording.Named(gateways, "gateway", func(id binnacle.NodeID) string {
-		return words.Clip(binnacle.Line(w.names().Node(id)), maxNameBytes)
-	}), "its gateways")
-	text = wording.Parts{
-		Subject: "No gateway of " + w.names().GroupNames(groups), Present: "has reported", Past: "reported",
-		Advice: "Check that they run, and that they reach the manager. To retire a gateway, run: binnacle nodes forget NAME",
-	}
-	if len(groups) == 1 && groups[0] == "" && w.names().Unnamed == "" {
-		text.Subject = "No unmanaged gateway without a group"
-	}
-	cause = "an outage of " + who + ", or only of the telemetry"
-	switch r := refused.Refusal; {
-	case refused.IsRefused:
-		text.Where = ", because the manager refuses the exports"
-		cause = fmt.Sprintf("%s from %s; binnacle senders says what to change", strings.ReplaceAll(r.Reason, "_", " "), r.Address)
-	case r != nil:
-		cause += fmt.Sprintf("; the manager refuses exports from %s (%s)", r.Address, strings.ReplaceAll(r.Reason, "_", " "))
-	}
-	return text, cause
+	who := wording.Named(gateways, "gateway", func(id binnacle.NodeID) string {
+		return words.Clip(binnacle.Line(w.groupNames().Node(id)), maxNameBytes)
+	})
+	return "an outage of " + cmp.Or(who, "its gateways") + ", or only of the telemetry"
 }
 
 // resumeUnreported continues an incident that the history has as open.
 func (w *Watcher) resumeUnreported(s history.Stored) {
 	if w.o.Gateways != nil {
-		w.incidents = append(w.incidents, newIncident(s.Record))
+		w.incidents = append(w.incidents, newIncident(withSilentGroups(s.Record)))
 	}
 }
 
-// agreeOnUnreported gives an incident the key under which the leader has stored one of its groups.
+// agreeOnUnreported gives an incident the key under which the leader has stored one of its groups. It also takes over
+// which groups the leader has announced, so that a change of leader repeats none.
 func (w *Watcher) agreeOnUnreported(in *incident, open map[string]history.Stored) {
-	if _, isStored := open[in.Key]; isStored || !in.closed.IsZero() {
+	s, isStored := open[in.Key]
+	for _, stored := range s.SilentGroups {
+		one := silentGroup(&in.Record, stored.Group)
+		if one != nil && one.Returns == stored.Returns {
+			one.Announced = stored.Announced
+		}
+	}
+	if isStored || !in.closed.IsZero() {
 		return
 	}
 	for key, s := range open {
@@ -293,10 +332,12 @@ func (w *Watcher) coversNodes(a api.Alert) bool {
 	}
 	now := time.Now()
 	for _, in := range *w.current.Load() {
-		// The rules take a moment to see that the nodes are back or retired.
-		isFresh := in.Until.IsZero() || now.Sub(in.Until) < time.Minute
-		if in.IsUnreported() && isFresh && slices.ContainsFunc(in.Groups, concerns) {
-			return true
+		for _, one := range in.SilentGroups {
+			// The rules take a moment to see that the nodes are back or retired.
+			isFresh := one.Until.IsZero() || now.Sub(one.Until) < time.Minute
+			if isFresh && concerns(one.Group) {
+				return true
+			}
 		}
 	}
 	return slices.ContainsFunc(w.o.Gateways.Reporting(), func(r senders.Reporting) bool {
@@ -313,6 +354,7 @@ func (w *Watcher) isUnmanaged(g binnacle.Group) bool {
 // IsUnreported reports whether an incident lasts because the gateways of a group do not report.
 func (w *Watcher) IsUnreported(g binnacle.Group) bool {
 	return slices.ContainsFunc(*w.current.Load(), func(r history.Record) bool {
-		return r.IsUnreported() && r.Until.IsZero() && slices.Contains(r.Groups, g)
+		one := silentGroup(&r, g)
+		return one != nil && one.Until.IsZero()
 	})
 }

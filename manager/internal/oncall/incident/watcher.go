@@ -67,7 +67,8 @@ type Options struct {
 
 	// Store keeps the history.
 	Store *state.Store
-	// Incomplete returns the time from which a group's telemetry is still to come, or zero.
+	// Incomplete returns the time from which a group's telemetry is still to come, or zero. The empty group
+	// stands only for itself.
 	Incomplete func(binnacle.Group) time.Time
 	Events     history.Events
 	// Node looks up an enrolled node.
@@ -123,7 +124,7 @@ type Watcher struct {
 	screened  map[int]screening // by cause
 	burns     burns
 	hearing   hearing // others read only its field opened
-	groups    int     // with gateways that report
+	groups    int     // with gateways that report, or should
 }
 
 // Open reads from the history which incidents lasted when the manager stopped. Run continues them.
@@ -255,7 +256,7 @@ func (w *Watcher) detect(ctx context.Context, now time.Time) error {
 		return slices.ContainsFunc(expected, func(r senders.Reporting) bool { return r.Group == g })
 	}
 	findings, err := w.detector.Tick(ctx, now, isWhole, isExpected)
-	w.groups = w.detector.Reporting()
+	w.groups = max(w.detector.Reporting(), len(expected))
 
 	findings, screenErr := w.screen(ctx, now, findings)
 	news := w.follow(ctx, now, findings)
@@ -291,6 +292,7 @@ func (w *Watcher) publish() {
 	inquiries := map[*episode]evidence.Inquiry{}
 	for i, in := range w.incidents {
 		records[i] = in.Record
+		records[i].SilentGroups = slices.Clone(in.SilentGroups)
 		records[i].IsUnconfirmed = in.isRestored
 		own := in.questions()
 		questions = append(questions, own...)
@@ -326,19 +328,27 @@ func (w *Watcher) keep(ctx context.Context, now, started time.Time) error {
 var labelValue = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 
 // writeMetrics writes the gauge that the alert rules read. An incident stays in it for as long as it
-// can be reopened, so a cause that returns fires no second alert.
+// can be reopened, so a cause that returns fires no second alert. It has a series for each of its groups.
 func (w *Watcher) writeMetrics(out io.Writer) {
 	label := func(s string) string { return labelValue.Replace(binnacle.Line(s)) }
 	for _, r := range *w.current.Load() {
-		if r.Severity != api.Info {
-			fmt.Fprintf(out, `binnacle_incident{incident="%s",group="%s",severity="%s",summary="%s"} 1`+"\n",
-				label(strings.TrimPrefix(r.Key, history.KeyPrefix)), label(string(r.Group)), label(string(r.Severity)), label(r.Sentence(wording.UTCClock)))
-			hasEnded := 1
-			if r.Until.IsZero() {
-				hasEnded = 0 // A series that merely ended would linger for five minutes.
-			}
-			fmt.Fprintf(out, `binnacle_incident_ended{incident="%s"} %d`+"\n", label(strings.TrimPrefix(r.Key, history.KeyPrefix)), hasEnded)
+		if r.Severity == api.Info {
+			continue
 		}
+		name := label(strings.TrimPrefix(r.Key, history.KeyPrefix))
+		for _, one := range r.ByGroup() {
+			hasExpired := len(r.SilentGroups) > 1 && !one.Until.IsZero() && time.Since(one.Until) > reopenWithin
+			if hasExpired {
+				continue
+			}
+			fmt.Fprintf(out, `binnacle_incident{incident="%s",group="%s",severity="%s",summary="%s"} 1`+"\n",
+				name, label(string(one.Group)), label(string(one.Severity)), label(one.Sentence(wording.UTCClock)))
+		}
+		hasEnded := 1
+		if r.Until.IsZero() {
+			hasEnded = 0 // A series that merely ended would linger for five minutes.
+		}
+		fmt.Fprintf(out, `binnacle_incident_ended{incident="%s"} %d`+"\n", name, hasEnded)
 	}
 }
 

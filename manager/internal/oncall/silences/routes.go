@@ -2,9 +2,7 @@ package silences
 
 import (
 	"net/http"
-	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -101,11 +99,7 @@ func (a API) createSilence(r *http.Request, body feature.Body[api.SilenceRequest
 	case groups == nil:
 		return api.Silence{}, httpkit.Fail(http.StatusForbidden, "%s operates only some groups: add a matcher group=NAME for one of them", p.Name)
 	case by == LabelIncidentID: // the incident may spread to the groups of others
-		var names []string
-		for _, g := range groups {
-			names = append(names, regexp.QuoteMeta(string(g)))
-		}
-		req.Matchers = append(req.Matchers, api.Matcher{Name: binnacle.LabelGroup, Op: "=~", Value: strings.Join(names, "|")})
+		req.Matchers = append(req.Matchers, matcherOf(groups))
 	}
 	s, err := a.Silences.Create(r.Context(), req, p.Name)
 	if err != nil {

@@ -104,6 +104,7 @@ func (s *Store) Get(id string) (api.Silence, error) {
 // Create adds a silence, and forgets the oldest of those that have expired.
 func (s *Store) Create(ctx context.Context, r api.SilenceRequest, author string) (api.Silence, error) {
 	now := time.Now().UTC()
+	r.Matchers = s.confined(r.Matchers)
 	created, err := newSilence(r, now)
 	if err != nil {
 		return api.Silence{}, httpkit.Fail(http.StatusBadRequest, "%v", err)

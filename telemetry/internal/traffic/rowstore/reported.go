@@ -11,7 +11,12 @@ import (
 
 // IncompleteSince returns the time from which the counts of a group lack exports that are due, or
 // the zero time. An empty group stands for all.
-func (db *DB) IncompleteSince(g binnacle.Group) (since time.Time) {
+func (db *DB) IncompleteSince(g binnacle.Group) time.Time {
+	return db.IncompleteSinceFunc(func(own binnacle.Group) bool { return g == "" || g == own })
+}
+
+// IncompleteSinceFunc is IncompleteSince for the groups that a function selects.
+func (db *DB) IncompleteSinceFunc(selects func(binnacle.Group) bool) (since time.Time) {
 	db.mu.Lock()
 	defer db.mu.Unlock()
 	if db.ahead.Load() {
@@ -24,7 +29,7 @@ func (db *DB) IncompleteSince(g binnacle.Group) (since time.Time) {
 	}
 	now := time.Now().UnixMilli()
 	for id, n := range db.nodes {
-		if !n.isGateway || (g != "" && g != n.group) {
+		if !n.isGateway || !selects(n.group) {
 			continue
 		}
 		if from := db.missingSinceLocked(id, n, now); from != 0 {
@@ -32,7 +37,7 @@ func (db *DB) IncompleteSince(g binnacle.Group) (since time.Time) {
 		}
 	}
 	for p := range db.awake {
-		if p.isService() || (g != "" && g != p.Group) {
+		if p.isService() || !selects(p.Group) {
 			continue
 		}
 		for _, h := range p.Gaps {

@@ -111,8 +111,8 @@ func (w *window) lateHarmAt(place harm.Subject) (h lateHarm, isLate bool) {
 // othersDuring returns the requests of a wider place, without those of a narrow one, from the time of some late
 // harm. What other nodes report when a spool arrives is of another time, and does not show that they were spared.
 func (w *window) othersDuring(h lateHarm, wider, narrow harm.Subject) (sum harm.Ratio) {
-	for _, p := range w.kept {
-		if p.group != w.group || !h.hasEndOf(p) {
+	for _, p := range w.group.reports {
+		if !h.hasEndOf(p) {
 			continue
 		}
 		for i := range p.rows {

@@ -128,3 +128,21 @@ func (d *Detector) NameOf(groups []binnacle.Group, digest string) string {
 	defer d.mu.Unlock()
 	return d.judge.nameOf(groups, digest)
 }
+
+// GroupsWith returns the groups in which a symptom has risen since some time, whether or not that has raised an alarm.
+func (d *Detector) GroupsWith(s harm.Symptom, since time.Time) (groups []binnacle.Group) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	symptom := d.judge.symptoms[s]
+	isRising := func(p *profile) bool {
+		t := p.tracker(symptom)
+		return t != nil && t.excursion != nil && t.excursion.highest().last.After(since)
+	}
+	isNew := func(c *cause) bool { return c.symptom == symptom && c.Onset.After(since) }
+	for name, g := range d.judge.groups {
+		if isRising(g.profile) || slices.ContainsFunc(g.causes, isNew) {
+			groups = append(groups, name)
+		}
+	}
+	return groups
+}

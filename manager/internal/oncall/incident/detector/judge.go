@@ -18,7 +18,7 @@ const (
 	maxProfiles, maxSymptoms = 50_000, 2000
 	// forgetAfter is how long a subject without requests is remembered.
 	forgetAfter = 8 * harm.Day
-	// Explanations read the reports of the last keepRows, and of those the newest maxRows rows.
+	// Explanations read the reports of the last keepRows. Beyond maxRows, the group with the most rows loses its oldest.
 	keepRows, maxRows = 15 * time.Minute, 75_000
 	// displacedEvidence is the log-likelihood ratio that tells strangers from clients who lose service.
 	displacedEvidence = 7
@@ -32,10 +32,9 @@ type judge struct {
 	symptoms map[harm.Symptom]*harm.Symptom
 	splitter splitter
 
-	reports []*report // the oldest first
-	rows    int       // in reports
-	causes  int       // ever found
-	swept   time.Time
+	rows   int // in the reports of all groups
+	causes int // ever found
+	swept  time.Time
 	// saved is the time of the file that it was read from, or zero.
 	saved time.Time
 }
@@ -51,8 +50,11 @@ type group struct {
 	// weight sums those of the senders, and seconds is the time that the reports since the last tick cover.
 	weight, seconds float64
 	round           round
-	causes          []*cause
-	idle            idleness
+	// reports has those of its closed rounds, the oldest first, and rows counts their rows.
+	reports []*report
+	rows    int
+	causes  []*cause
+	idle    idleness
 	// isExpected is set while its gateways are expected to report, also if they do not.
 	isExpected bool
 	// recalled is the hour for which the stored history was last read.
@@ -460,6 +462,7 @@ func (j *judge) sweep(now time.Time) {
 
 	j.swept = now
 	for name, g := range j.groups {
+		j.dropOldReports(g, now)
 		g.weight = 0
 		for id, s := range g.senders {
 			if now.Sub(s.heard) > senderSilence {
@@ -481,6 +484,7 @@ func (j *judge) sweep(now time.Time) {
 		})
 		if len(g.all) == 1 && len(g.senders)+len(g.causes) == 0 {
 			delete(j.groups, name)
+			j.rows -= g.rows
 			j.profiles--
 		}
 	}

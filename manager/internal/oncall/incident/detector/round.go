@@ -39,17 +39,42 @@ func (j *judge) closeRound(g *group, now time.Time) bool {
 	for _, p := range r.reports {
 		p.at, p.seconds = now, p.seconds*scale
 		if len(p.rows) > 0 {
-			j.reports = append(j.reports, p)
+			g.reports = append(g.reports, p)
+			g.rows += len(p.rows)
 			j.rows += len(p.rows)
 		}
 	}
-	for len(j.reports) > 0 && (j.rows > maxRows || now.Sub(j.reports[0].at) > keepRows) {
-		j.rows -= len(j.reports[0].rows)
-		j.reports[0] = nil
-		j.reports = j.reports[1:]
+	j.dropOldReports(g, now)
+	for j.rows > maxRows {
+		j.dropReport(j.largestGroup())
 	}
 	*r = round{mark: harm.Latest(r.mark, now.Add(-harm.Tick).Truncate(harm.ExportInterval)).Add(harm.ExportInterval)}
 	return true
+}
+
+func (j *judge) dropOldReports(g *group, now time.Time) {
+	for len(g.reports) > 0 && now.Sub(g.reports[0].at) > keepRows {
+		j.dropReport(g)
+	}
+}
+
+// dropReport forgets the oldest report of a group.
+func (j *judge) dropReport(g *group) {
+	rows := len(g.reports[0].rows)
+	g.rows -= rows
+	j.rows -= rows
+	g.reports[0] = nil
+	g.reports = g.reports[1:]
+}
+
+// largestGroup returns the group with the most rows. A thin group needs minutes of reports, which a busy one must not displace.
+func (j *judge) largestGroup() (largest *group) {
+	for _, g := range j.groups {
+		if largest == nil || g.rows > largest.rows {
+			largest = g
+		}
+	}
+	return largest
 }
 
 // longReport is the time that a round waits for.

@@ -12,8 +12,7 @@ type window struct {
 	group   *group
 	symptom *harm.Symptom
 	reports []*report
-	kept    []*report // of all groups and times
-	seconds float64   // that the reports cover
+	seconds float64 // that the reports cover
 	// harmed has the rows with the symptom, apart from those of strangers.
 	harmed []placedRow
 }
@@ -26,12 +25,9 @@ type placedRow struct {
 
 // window returns the reports that the ticks from since on have seen. s may be nil.
 func (j *judge) window(g *group, s *harm.Symptom, since time.Time) *window {
-	w := &window{group: g, symptom: s, kept: j.reports}
-	first, _ := slices.BinarySearchFunc(j.reports, since.Add(-harm.Tick+harm.TickDelay), func(p *report, t time.Time) int { return p.at.Compare(t) })
-	for _, p := range j.reports[first:] {
-		if p.group != g {
-			continue
-		}
+	w := &window{group: g, symptom: s}
+	first, _ := slices.BinarySearchFunc(g.reports, since.Add(-harm.Tick+harm.TickDelay), func(p *report, t time.Time) int { return p.at.Compare(t) })
+	for _, p := range g.reports[first:] {
 		w.reports = append(w.reports, p)
 		w.seconds += p.seconds
 		for i := range p.rows {

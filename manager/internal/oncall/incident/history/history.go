@@ -188,14 +188,16 @@ func (h *History) corrections(current []Record) (entries []entry) {
 	return entries
 }
 
-// write stores the entries that the budgets allow. Ends and counts need none. It returns how many it left out.
+// write stores the entries that the budgets allow. Ends, counts and a group's first incident need none.
+// It returns how many it left out.
 func (h *History) write(ctx context.Context, now time.Time, entries []entry) (skipped int, err error) {
 	for _, e := range entries {
 		budget := h.lineBudget
 		if e.OfTraffic() {
 			budget = h.trafficBudget
 		}
-		if e.kind != events.IncidentEnded && e.kind != "" && !budget.AllowN(now, 1) {
+		needsBudget := e.kind != events.IncidentEnded && e.kind != ""
+		if needsBudget && !budget.AllowN(now, 1) && !h.isFirstOfGroup(&e) {
 			skipped++
 			continue
 		}
@@ -206,6 +208,7 @@ func (h *History) write(ctx context.Context, now time.Time, entries []entry) (sk
 			continue
 		}
 		e.Parts = nil
+		e.SilentGroups = nil
 		e.Scopes = nil
 		e.Origins = nil
 		e.FormerOrigins = nil // an event is small

@@ -17,7 +17,7 @@ import (
 // continue the incident. It holds no consumer's name.
 type Record struct {
 	api.Incident
-	// Group labels its alert. It stays the same when the incident spreads to other groups.
+	// Group is the first of its groups. It has others only if it is about silent gateways, or from a version up to 0.7.
 	Group    binnacle.Group `json:"group,omitempty"`
 	Wording  wording.Parts  `json:"wording,omitzero"`
 	Size     harm.Size      `json:"size,omitzero"`
@@ -36,6 +36,9 @@ type Record struct {
 	// Parts has its episodes, if there are several. Announced is set only in those.
 	Parts     []Record  `json:"parts,omitempty"`
 	Announced time.Time `json:"announced,omitzero"`
+	// SilentGroups has a record for each group, if it is about silent gateways. Only those have Gateways.
+	SilentGroups []Record          `json:"silent_groups,omitempty"`
+	Gateways     []binnacle.NodeID `json:"gateways,omitempty"`
 	// Returned is when its cause last came back, or zero.
 	Returned time.Time `json:"returned,omitzero"`
 	// IsMixed says that it is an outage with failures that no cause has.
@@ -53,7 +56,8 @@ func (r *Record) OfTraffic() bool { return strings.HasPrefix(r.Key, KeyPrefix) }
 // Continues reports whether r is the same incident as an earlier record with its key. Only incidents
 // of the traffic are reopened.
 func (r *Record) Continues(old *Record) bool {
-	if !r.Until.IsZero() && r.Until.Before(old.Since) {
+	isOfOtherGroup := r.OfTraffic() && !r.IsUnreported() && r.Group != old.Group
+	if isOfOtherGroup || (!r.Until.IsZero() && r.Until.Before(old.Since)) {
 		return false
 	}
 	return old.Until.IsZero() || (r.OfTraffic() && r.Since.Before(old.Until))
@@ -63,7 +67,9 @@ func (r *Record) Continues(old *Record) bool {
 // and nil otherwise.
 func (r *Record) succeed(last *Record) *Record {
 	if !r.Continues(last) {
-		r.Since = harm.Latest(r.Since, last.Until) // a line can come back with the start that it had
+		if r.Group == last.Group {
+			r.Since = harm.Latest(r.Since, last.Until) // a line can come back with the start that it had
+		}
 		return nil
 	}
 	r.ID = last.ID
@@ -142,7 +148,7 @@ func (r *Record) Replaces(old *Record) bool {
 	// More nodes with so much less reach are what is left of an incident, and no wider one.
 	const recoveredReach = 0.7
 
-	if r.IsUnreported() && len(r.Groups) > len(old.Groups) {
+	if r.IsUnreported() && r.hasOtherSilentGroups(old) {
 		return true
 	}
 	if len(r.Parts)+len(old.Parts) > 0 {
@@ -208,6 +214,7 @@ func (r *Record) takeCounts(from *Record) {
 // Subjects returns those keys of its findings that a record still shows.
 func (r *Record) Subjects() []string {
 	_, first, _ := strings.Cut(strings.TrimPrefix(r.Key, KeyPrefix), "/")
+	first = strings.TrimSuffix(first, GroupSuffix(r.Group))
 	keys := []string{first}
 	if strings.HasPrefix(first, "backend/") && len(r.Backends) <= harm.MaxSeparate {
 		for _, b := range r.Backends {
@@ -271,7 +278,7 @@ func (r *Record) Summarize() { r.Summary = r.Wording.Phrases(&r.Incident, r.Retu
 const (
 	// KeyPrefix begins the keys of incidents in the traffic.
 	KeyPrefix = "incident/"
-	// MaxOpen bounds the incidents that last at one time.
+	// MaxOpen bounds the incidents that last at one time in one group.
 	MaxOpen = 50
 	// maxWorstHit bounds the consumers that an incident names.
 	maxWorstHit = 5

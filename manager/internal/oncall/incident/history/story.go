@@ -112,6 +112,10 @@ func (r *Record) SetEpisodes() {
 	if !r.OfTraffic() || r.Kind == api.IncidentBurn {
 		return
 	}
+	if len(r.SilentGroups) > 1 {
+		r.Episodes = r.silentEpisodes()
+		return
+	}
 	var present api.Severity
 	r.Episodes = nil
 	for _, p := range r.AllParts() {
