@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"log/slog"
 	"math"
@@ -120,7 +121,19 @@ func newManager(t *testing.T, discardsSamples bool) *manager {
 	m.view.Rollout, err = rollout.Open(ctx, rollout.Options{Store: m.state, Events: m.events, Nodes: m.view.Registry, Cluster: ca.Cluster(), Key: ca.Key(), Log: m.log})
 	check(t, err)
 	m.view.Lease = func(binnacle.NodeID) *api.LeaseInfo { return nil }
+	m.unfollow(m.events.Run, m.view.Registry.Run, m.view.Keeper.Run, m.view.Rollout.Run)
 	return m
+}
+
+// unfollow ends the loops that only follow other managers. Writes to the control state would wait for them otherwise.
+func (m *manager) unfollow(loops ...func(context.Context) error) {
+	ended, cancel := context.WithCancel(m.t.Context())
+	cancel()
+	for _, run := range loops {
+		if err := run(ended); !errors.Is(err, context.Canceled) {
+			check(m.t, err)
+		}
+	}
 }
 
 func (m *manager) enroll(name string) (binnacle.NodeID, *x509.Certificate) {
@@ -200,6 +213,7 @@ func (m *manager) openOnCall(ctx context.Context, replicator *replication.Replic
 	}
 	rights, err := access.Open(ctx, access.Options{Store: m.state, TokensDir: filepath.Join(m.dir, "tokens"), Log: m.log})
 	check(m.t, err)
+	m.unfollow(rights.Run)
 	s, err := oncall.Open(ctx, oncall.Options{
 		Incidents: incident.Options{
 			Traffic: m.telemetry, Rollouts: m.view.Rollout.Rollouts, Ready: replicator.Ready, Leads: m.state.Leads,

@@ -161,8 +161,7 @@ func (w *team) addReactions(n neighborhood) {
 			}
 		}
 	}
-	// The loop of the silences runs at whole seconds. Waiting for their mutex would stop the virtual clock.
-	for after := n.offset + 500*ms; after < w.lasting+5*minute; after += lookEvery {
+	for after := n.offset; after < w.lasting+5*minute; after += lookEvery {
 		w.at(after, look)
 	}
 }
