@@ -158,6 +158,14 @@ var situations = map[string]struct{ fires, quiet string }{
 		backend:http_client_request_duration_seconds_count{server_address="busy",outcome="error"} 0+30x90
 		backend:http_client_request_duration_seconds_count{server_address="busy",outcome="ok"} 0+1000x90`,
 	},
+	"BinnacleGroupBackendErrors": {`
+		backend:http_client_request_duration_seconds_count{group="shop",server_address="billing",outcome="error"} 0x80 30+30x9
+		backend:http_client_request_duration_seconds_count{group="shop",server_address="billing",outcome="ok"} 0+70x90
+		backend:http_client_request_duration_seconds_count{group="test",server_address="billing",outcome="ok"} 0+1000x90`, `
+		backend:http_client_request_duration_seconds_count{group="shop",server_address="both",outcome="ok"} 0+70x90
+		backend:http_client_request_duration_seconds_count{group="test",server_address="both",outcome="error"} 0+1x90
+		backend:http_client_request_duration_seconds_count{group="test",server_address="both",outcome="ok"} 0+70x90`,
+	},
 	"BinnacleRemoteRefuses": {
 		`binnacle_forward_refusing{signal="metrics",instance="m"} 0x88 1 1`,
 		`binnacle_forward_refusing{signal="metrics",instance="m"} 1x80 0x9`,

@@ -70,6 +70,17 @@ func Key(a api.Alert) string {
 	return fmt.Sprintf("alert/%s/%x", a.Name(), model.LabelsToSignature(a.Labels))
 }
 
+// These descriptions are the same for every incident and for every problem.
+const (
+	incidentDescription = "The overview links to the endpoints and to example requests. `binnacle incidents` lists this and earlier incidents."
+	troubleDescription  = "Run `binnacle status` to list all that needs attention."
+)
+
+// IsGeneric reports whether a description says nothing about its alert. Chats do not get it.
+func IsGeneric(description string) bool {
+	return description == incidentDescription || description == troubleDescription
+}
+
 // incidentRule fires for each incident of one severity. The sentence changes as the incident does,
 // so it is looked up and is not one of the alert's labels. Grafana's templates have no queries.
 func incidentRule(name string, severity Severity) Rule {
@@ -77,7 +88,7 @@ func incidentRule(name string, severity Severity) Rule {
 		Name: name, Severity: severity, Expr: fmt.Sprintf(`max by (job, incident, group) (binnacle_incident{severity=%q})`, severity),
 		Summary: `{{ with printf "binnacle_incident{incident=%q,group=%q}" $labels.incident $labels.group | query }}{{ . | first | label "summary" }}` +
 			`{{ else }}Incident {{ $labels.incident }}{{ end }}`,
-		Description: "The overview links to the endpoints and to example requests. `binnacle incidents` lists this and earlier incidents.",
+		Description: incidentDescription,
 	}
 }
 
@@ -165,9 +176,11 @@ func Rules() []Rule {
 		},
 		{
 			Name: "BinnacleTelemetryRefused", For: 15 * time.Minute, Severity: Warning,
-			Expr:        `sum by (job, instance, reason) (rate(binnacle_metrics_points_rejected_total[5m])) > 0`,
-			Summary:     "The manager {{ $labels.instance }} is rejecting metric data points: {{ $labels.reason }}",
-			Description: "Run `binnacle events` to see the senders. The series limits are --metrics-max-series and --metrics-max-series-per-node.",
+			Expr:    `sum by (job, instance, reason) (rate(binnacle_metrics_points_rejected_total[5m])) > 0`,
+			Summary: "The manager {{ $labels.instance }} is rejecting metric data points: {{ $labels.reason }}",
+			Description: `{{ if match "limit" $labels.reason }}` +
+				"Run `binnacle events` to see the senders. The series limits are --metrics-max-series and --metrics-max-series-per-node." +
+				"{{ else }}Run `binnacle senders` to see who sends them, and what to change.{{ end }}",
 		},
 		{
 			Name: "BinnacleDamage", Severity: Warning,
@@ -240,17 +253,17 @@ func Rules() []Rule {
 		},
 		{
 			Name: "BinnacleRemoteRefuses", Expr: `binnacle_forward_refusing == 1`, Severity: Critical,
-			Summary:     "The remote engine is rejecting the {{ $labels.signal }} of {{ $labels.instance }}",
+			Summary:     "Remote storage is rejecting the {{ $labels.signal }} of {{ $labels.instance }}",
 			Description: "Run `binnacle status` to see its response. Check the URL, the token and the tenant before the queue fills up.",
 		},
 		{
 			Name: "BinnacleRemoteAway", Expr: `binnacle_forward_lag_seconds > 60 or binnacle_remote_up == 0`, For: 3 * time.Minute, Severity: Warning,
-			Summary:     "The remote engine for {{ $labels.signal }} is unreachable or lagging",
-			Description: "Telemetry is queued on the disk of {{ $labels.instance }}. Gates and alerts that query the engine are delayed.",
+			Summary:     "Remote storage for {{ $labels.signal }} is unreachable or lagging",
+			Description: "Telemetry is queued on the disk of {{ $labels.instance }}. Gates and alerts that query remote storage are delayed.",
 		},
 		{
 			Name: "BinnacleRemoteLoss", Expr: `increase(binnacle_forward_items_total{result!="sent"}[10m]) > 0`, Severity: Warning,
-			Summary:     "Some {{ $labels.signal }} did not reach the remote engine: {{ $labels.result }}",
+			Summary:     "Some {{ $labels.signal }} did not reach remote storage: {{ $labels.result }}",
 			Description: "Check `binnacle status` and the log of {{ $labels.instance }} for the reason.",
 		},
 	}

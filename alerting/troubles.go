@@ -33,7 +33,7 @@ func troubleRule(name string, severity Severity) Rule {
 		Expr: fmt.Sprintf(`max by (job, trouble, group) (binnacle_trouble{severity=%q})`, severity),
 		Summary: fmt.Sprintf(`{{ with printf "binnacle_trouble{trouble=%%q,group=%%q,severity='%s'}" $labels.trouble $labels.group | query }}`, severity) +
 			`{{ . | first | label "summary" }}{{ else }}Trouble {{ $labels.trouble }}{{ end }}`,
-		Description: "Run `binnacle status` to list all that needs attention.",
+		Description: troubleDescription,
 	}
 }
 

@@ -36,10 +36,10 @@ func (f Federation) Validate() error {
 	u, err := url.Parse(f.URL)
 	isHTTP := err == nil && u.Host != "" && (u.Scheme == "http" || u.Scheme == "https")
 	if !isHTTP {
-		return errors.New("the engine's URL must be that of its Prometheus API, such as http://cortex:9009/prometheus")
+		return errors.New("the URL of remote storage must be that of its Prometheus API, such as http://cortex:9009/prometheus")
 	}
 	if u.User != nil {
-		return errors.New("the engine's URL has credentials, which Grafana would show to its users: send them in the Authorization header")
+		return errors.New("the URL of remote storage has credentials, which Grafana would show to its users: send them in the Authorization header")
 	}
 	for i, tenant := range f.Tenants {
 		if !tenantName.MatchString(tenant) || tenant == "." || tenant == ".." {
@@ -50,7 +50,7 @@ func (f Federation) Validate() error {
 		}
 	}
 	if len(f.Tenants) < 2 {
-		return errors.New("name at least two tenants, because the engine does not label the series of a single one")
+		return errors.New("name at least two tenants, because remote storage does not label the series of a single one")
 	}
 	if strings.ContainsAny(f.Authorization, "\r\n") {
 		return errors.New(`the engine's Authorization header has several lines: want one, such as "Bearer TOKEN"`)
@@ -108,8 +108,8 @@ func (in Installer) InstallFederation(ctx context.Context, f Federation) error {
 		return err
 	}
 	if err := in.checkSource(ctx, FederationUID); err != nil {
-		return fmt.Errorf("everything is installed, but Grafana cannot read from the engine at %s: check that Grafana can reach this address and that the engine has tenant federation enabled: %w", f.URL, err)
+		return fmt.Errorf("everything is installed, but Grafana cannot read from remote storage at %s: check that Grafana can reach this address and that remote storage has tenant federation enabled: %w", f.URL, err)
 	}
-	in.say("Grafana can query the engine")
+	in.say("Grafana can query remote storage")
 	return nil
 }

@@ -61,7 +61,7 @@ func (m *Manager) openRemotes() (err error) {
 	fo := o.forward()
 	fo.Metrics, fo.Damaged = m.set, m.damaged
 	if r.forward, err = forward.Open(fo); err != nil {
-		return fmt.Errorf("open the queues to remote engines: %w", err)
+		return fmt.Errorf("open the queues to remote storage: %w", err)
 	}
 	m.onStop("forwarding", func(context.Context) error { return r.forward.Close() })
 
@@ -152,7 +152,7 @@ func (r ruleResults) Appender(ctx context.Context) storage.Appender {
 	return tsmetrics.TapFloats(r.m.tapOnce(ctx), r.m.metrics.RuleAppendable().Appender(ctx))
 }
 
-var errCongested = otlp.Retry(errors.New("the queue to the remote engine cannot be written: the manager's disk is full or too slow"), 5*time.Second)
+var errCongested = otlp.Retry(errors.New("the queue to remote storage cannot be written: the manager's disk is full or too slow"), 5*time.Second)
 
 // forwarding returns the sink for what this manager receives itself: local, and
 // then the remote engines.

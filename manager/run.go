@@ -45,7 +45,7 @@ func (m *Manager) Run(ctx context.Context) (err error) {
 	run("events", m.events.Run)
 	run("tokens and sessions", m.access.Run)
 	run("declared credentials", m.followDeclared)
-	run("remote engines", m.remotes.run)
+	run("remote storage", m.remotes.run)
 	run("node registry", m.registry.Run)
 	run("license", m.keeper.Run)
 	run("license changes", m.nodeAPI.FollowLicense)

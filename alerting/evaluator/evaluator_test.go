@@ -169,8 +169,8 @@ func TestOnlyBuiltInRulesAreRedundant(t *testing.T) {
 			}
 		})
 	}
-	f("a copy", "", "", "BinnacleBackendErrors", "BinnacleFleetErrors", "BinnacleBackendHostEjected")
-	f("another threshold", "> 0.05", "> 0.02", "BinnacleBackendErrors", "BinnacleBackendHostEjected")
+	f("a copy", "", "", "BinnacleBackendErrors", "BinnacleFleetErrors", "BinnacleGroupBackendErrors", "BinnacleBackendHostEjected")
+	f("another threshold", "> 0.05", "> 0.02", "BinnacleBackendErrors", "BinnacleGroupBackendErrors", "BinnacleBackendHostEjected")
 	f("no rule for incidents", "alert: BinnacleIncident", "alert: Other")
 }
 

@@ -49,7 +49,7 @@ func (m message) lines() []chatLine {
 		}
 		if e.resolved() || e.step == stepEnd {
 			if !timed {
-				summary += fmt.Sprintf(" (%s to %s)", since, e.Ended.UTC().Format(moment))
+				summary = fmt.Sprintf("The alert “%s” fired from %s to %s.", strings.TrimSuffix(summary, "."), since, e.Ended.UTC().Format(moment))
 			}
 			state = stateResolved
 			if e.ending() != "" {
@@ -81,7 +81,7 @@ func (m message) lines() []chatLine {
 		lines = append(lines, chatLine{state, summary, e.Incident.ID})
 		description := e.Annotations["description"]
 		follows := i+1 < len(shown) && !shown[i+1].resolved() && shown[i+1].Annotations["description"] == description
-		if description != "" && !follows {
+		if description != "" && !follows && !alerting.IsGeneric(description) {
 			lines = append(lines, chatLine{text: short(description)})
 		}
 	}
@@ -102,12 +102,28 @@ func (m message) title() string {
 	return strings.TrimSpace("Binnacle " + short(m.alerts[0].Labels["cluster"]))
 }
 
-// footer returns the address that the title links to: that of the incident, if there is only one.
+// footer returns the address at the end of a message: that of the incident, if there is only one.
 func (m message) footer() string {
 	if len(m.alerts) > 1 {
 		return m.link("")
 	}
 	return m.link(m.alerts[0].Incident.ID)
+}
+
+// linkLabel says what the link to an incident opens, or the link to all alerts if id is empty.
+func linkLabel(id string) string {
+	if id == "" {
+		return "Open the alerts"
+	}
+	return "Open incident " + id
+}
+
+// footerLabel says what the footer opens.
+func (m message) footerLabel() string {
+	if len(m.alerts) > 1 {
+		return linkLabel("")
+	}
+	return linkLabel(m.alerts[0].Incident.ID)
 }
 
 // ownLink returns the address of a line's incident, unless the footer has it.
@@ -147,13 +163,13 @@ func (m message) slack() any {
 		}
 		b.WriteString(slackText.Replace(l.text))
 		if link := m.ownLink(l); link != "" {
-			fmt.Fprintf(&b, " "+linkForm, slackText.Replace(link), "Open")
+			fmt.Fprintf(&b, " "+linkForm, slackText.Replace(link), linkLabel(l.incident))
 		}
 		b.WriteString("\n")
 	}
 	title := slackText.Replace(m.title())
 	if link := m.footer(); link != "" {
-		title = fmt.Sprintf(linkForm, slackText.Replace(link), title)
+		title += " · " + fmt.Sprintf(linkForm, slackText.Replace(link), m.footerLabel())
 	}
 	return object{"text": b.String() + title, "mrkdwn": markup, "unfurl_links": false}
 }
@@ -174,13 +190,13 @@ func (m message) teams() any {
 		}
 		runs = append(runs, object{"type": "TextRun", "text": l.text, "isSubtle": l.state == ""})
 		if link := m.ownLink(l); link != "" {
-			runs = append(runs, object{"type": "TextRun", "text": " Open", "color": "accent", "selectAction": object{"type": "Action.OpenUrl", "url": link}})
+			runs = append(runs, object{"type": "TextRun", "text": " " + linkLabel(l.incident), "color": "accent", "selectAction": object{"type": "Action.OpenUrl", "url": link}})
 		}
 		body = append(body, object{"type": "RichTextBlock", "inlines": runs})
 	}
 	card := object{"type": "AdaptiveCard", "version": "1.2", "body": body, "msteams": object{"width": "full"}}
 	if link := m.footer(); link != "" {
-		card["actions"] = []object{{"type": "Action.OpenUrl", "title": "Open in Binnacle", "url": link}}
+		card["actions"] = []object{{"type": "Action.OpenUrl", "title": m.footerLabel(), "url": link}}
 	}
 	return object{"type": "message", "attachments": []object{{"contentType": "application/vnd.microsoft.card.adaptive", "content": card}}}
 }

@@ -17,6 +17,8 @@ type entry struct {
 	Incident api.Incident `json:"incident,omitzero"`
 	// outage is the critical episode of its incident that lasts, or else the one that ended last.
 	outage api.IncidentEpisode
+	// hasNewFault says that requests have begun to fail in another way since that outage. Its recovery is then no news.
+	hasNewFault bool
 	// located has those of its episodes that last and have an origin.
 	located []api.IncidentEpisode
 	// returnedGroups has the episodes of the silent groups that have returned before the others, the first one first.
@@ -106,8 +108,12 @@ func (e entry) recoveredAfter() time.Duration {
 
 // hasRecovered reports whether the critical harm is over, although a warning has outlasted it.
 func (e entry) hasRecovered(now time.Time) bool {
+	// A warning that ends within this time of the outage has ended with it.
+	const together = 20 * time.Second
+
 	end := e.outage.Until
-	return !end.IsZero() && now.Sub(end) >= e.recoveredAfter() && (!e.over() || e.Incident.Until.Sub(end) > 20*time.Second)
+	isOutlasted := !e.over() || e.Incident.Until.Sub(end) > together
+	return !end.IsZero() && now.Sub(end) >= e.recoveredAfter() && isOutlasted && !e.hasNewFault
 }
 
 // A step is a kind of message. Its value is its name in a timeline.
@@ -213,7 +219,8 @@ func (n notice) taken(now time.Time) told {
 	} else if n.isNews() && alerting.Worse(severity, t.Worst) {
 		t.Worst = severity
 	}
-	t.Recovered = n.step == stepRecovery || n.Recovered && !n.outage.Until.IsZero()
+	hadAllClear := n.Recovered || n.Closed
+	t.Recovered = n.step == stepRecovery || hadAllClear && !n.outage.Until.IsZero()
 	if n.step == stepRecovery {
 		t.News, t.Episodes = n.News, n.told.Episodes
 	}

@@ -364,6 +364,6 @@ func TestSmallerEpisodeNeverReplacesAPage(t *testing.T) {
 			in.Summary, in.Episodes = slowness.Summary, []api.IncidentEpisode{outage, slowness}
 		})
 		fire("Some are slow.")
-		wantPage(g.managers[0].opts.Repeat, "All failed. A warning has outlasted it.")
+		wantPage(g.managers[0].opts.Repeat, "All failed. A warning outlasted it.")
 	})
 }

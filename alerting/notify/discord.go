@@ -77,7 +77,7 @@ func (m message) discordContent(lines []chatLine) string {
 	}
 	b.WriteString(discordText(m.title()))
 	if link := m.footer(); link != "" {
-		b.WriteString(" <" + link + ">")
+		b.WriteString(" · " + m.footerLabel() + ": <" + link + ">")
 	}
 	return b.String()
 }

@@ -91,6 +91,7 @@ func (r *receiver) due() (due []notice, soon bool) {
 		}
 		e.Incident, e.outage, e.located, e.muted = found.Incident, found.outage, found.located, found.muted
 		e.hasAccount = found.hasAccount
+		e.hasNewFault = found.hasNewFault
 		e.returnedGroups = found.returnedGroups
 		e.isInDoubt = found.isInDoubt
 		next := e.next(r.target.format, r.opts.Repeat, now)
@@ -193,6 +194,13 @@ func (e *entry) take(in api.Incident) {
 			e.outage = p
 		}
 	}
+	e.hasNewFault = slices.ContainsFunc(in.Episodes, func(p api.IncidentEpisode) bool {
+		// The last export of one fault can be the first of the next.
+		const shared = 30 * time.Second
+
+		followsOutage := p.Since.After(e.outage.Since) && p.Since.After(e.outage.Until.Add(-shared))
+		return p.Kind == api.IncidentFailing && followsOutage
+	})
 	e.takeNews(in)
 	// No rule may have seen the end or the return yet, so that the alert's sentence has the wrong tense.
 	if len(in.Summary) > 0 && (e.over() || e.Closed && alerting.IncidentOf(e.Alert) != "") {

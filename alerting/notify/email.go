@@ -83,7 +83,10 @@ func (m message) email(from, to netmail.Address) *mail.Msg {
 		}
 		body.WriteString(l.text + "\n\n")
 	}
-	body.WriteString(m.title() + "\n" + m.footer())
+	body.WriteString(m.title() + "\n")
+	if link := m.footer(); link != "" {
+		body.WriteString(m.footerLabel() + ": " + link)
+	}
 	msg.SetBodyString(mail.TypeTextPlain, body.String())
 	return msg
 }

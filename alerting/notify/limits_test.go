@@ -61,10 +61,10 @@ func TestShortChatsHoldAConversation(t *testing.T) {
 		got := strings.Join(s.after(time.Minute), "\n---\n")
 		want := `CRITICAL @ann is down (since Jan 1 00:00 UTC)
 Look at it.
-Binnacle prod https://page.invalid/alerts
+Binnacle prod · Open the alerts: https://page.invalid/alerts
 ---
-RESOLVED @ann is down (Jan 1 00:00 UTC to Jan 1 00:01 UTC) It lasted 1m0s.
-Binnacle prod https://page.invalid/alerts`
+RESOLVED The alert “@ann is down” fired from Jan 1 00:00 UTC to Jan 1 00:01 UTC. It lasted 1m0s.
+Binnacle prod · Open the alerts: https://page.invalid/alerts`
 		if got != want {
 			t.Errorf("got\n%s\nwant\n%s", got, want)
 		}

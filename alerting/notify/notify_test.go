@@ -380,8 +380,8 @@ func TestChatMessages(t *testing.T) {
 	want := `*CRITICAL* &lt;!channel&gt; [x](y) is down (since Jan 2 03:04 UTC)
 *CRITICAL* b is down (since Jan 2 03:04 UTC)
 Look at it.
-*RESOLVED* c is down (Jan 2 03:04 UTC to Jan 2 04:04 UTC) It lasted 1h0m0s. <https://page.invalid/incidents/7|Open>
-<https://page.invalid/alerts|Binnacle prod>`
+*RESOLVED* The alert “c is down” fired from Jan 2 03:04 UTC to Jan 2 04:04 UTC. It lasted 1h0m0s. <https://page.invalid/incidents/7|Open incident 7>
+Binnacle prod · <https://page.invalid/alerts|Open the alerts>`
 	if got := m.slack().(object)["text"]; got != want {
 		t.Errorf("Slack: got\n%s\nwant\n%s", got, want)
 	}

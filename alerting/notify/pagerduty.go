@@ -55,7 +55,7 @@ func (m message) pagerDuty() any {
 	}
 	event := object{"routing_key": m.routingKey, "event_action": action, "dedup_key": key, "payload": payload, "client": "Binnacle"}
 	if link := m.link(n.Incident.ID); link != "" {
-		event["client_url"], event["links"] = link, []object{{"href": link, "text": "Open in Binnacle"}}
+		event["client_url"], event["links"] = link, []object{{"href": link, "text": linkLabel(n.Incident.ID)}}
 	}
 	return event
 }

@@ -19,7 +19,7 @@ func (r *receiver) forPeopleLocked(firing []api.Alert) (lasting []api.Alert) {
 		e := r.queue[key]
 		isOpen := e != nil && e.open()
 		isToldOf := isOpen && groupOf(e.Alert) == groupOf(a)
-		if alerting.IncidentOf(a) != "" && !r.filter.hasGroup(groupOf(a)) && !isToldOf {
+		if alerting.IsOfSilentGateways(a) && !r.filter.hasGroup(groupOf(a)) && !isToldOf {
 			continue // It must not stand for the alert of another group in the same incident.
 		}
 		account, isReviewed := r.review(a, isOpen)

@@ -50,9 +50,9 @@ func (n notice) state() (api.Severity, string) {
 // outlasted returns what follows the sentence of an outage that has left a warning behind.
 func outlasted(outage api.IncidentEpisode) string {
 	if outage.Ending != "" {
-		return " " + outage.Ending + " A warning has outlasted it."
+		return " " + outage.Ending + " A warning outlasted it."
 	}
-	return " A warning has outlasted it."
+	return " A warning outlasted it."
 }
 
 func (e entry) summaryWithCause() string {

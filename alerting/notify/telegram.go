@@ -76,7 +76,7 @@ func (m message) telegramText() (t styledText) {
 	}
 	t.addLiteral(m.title())
 	if link := m.footer(); link != "" {
-		t.add(" " + link)
+		t.add(" · " + m.footerLabel() + ": " + link)
 	}
 	return t
 }

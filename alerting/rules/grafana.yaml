@@ -505,7 +505,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: Run `binnacle events` to see the senders. The series limits are --metrics-max-series and --metrics-max-series-per-node.
+          description: '{{ if match "limit" $labels.reason }}Run `binnacle events` to see the senders. The series limits are --metrics-max-series and --metrics-max-series-per-node.{{ else }}Run `binnacle senders` to see who sends them, and what to change.{{ end }}'
           summary: 'The manager {{ $labels.instance }} is rejecting metric data points: {{ $labels.reason }}'
         data:
           - refId: situation
@@ -751,7 +751,7 @@ groups:
           severity: critical
         annotations:
           description: The overview links to the endpoints and to example requests. `binnacle incidents` lists this and earlier incidents.
-          summary: '{{ with printf "binnacle_incident{incident=%q}" $labels.incident | query }}{{ . | first | label "summary" }}{{ else }}Incident {{ $labels.incident }}{{ end }}'
+          summary: '{{ with printf "binnacle_incident{incident=%q,group=%q}" $labels.incident $labels.group | query }}{{ . | first | label "summary" }}{{ else }}Incident {{ $labels.incident }}{{ end }}'
         data:
           - refId: situation
             datasourceUid: binnacle-metrics
@@ -786,7 +786,7 @@ groups:
           severity: warning
         annotations:
           description: The overview links to the endpoints and to example requests. `binnacle incidents` lists this and earlier incidents.
-          summary: '{{ with printf "binnacle_incident{incident=%q}" $labels.incident | query }}{{ . | first | label "summary" }}{{ else }}Incident {{ $labels.incident }}{{ end }}'
+          summary: '{{ with printf "binnacle_incident{incident=%q,group=%q}" $labels.incident $labels.group | query }}{{ . | first | label "summary" }}{{ else }}Incident {{ $labels.incident }}{{ end }}'
         data:
           - refId: situation
             datasourceUid: binnacle-metrics
@@ -916,6 +916,41 @@ groups:
               expression: situation
               refId: fires
               type: threshold
+      - uid: binnacle-group-backend-errors
+        title: BinnacleGroupBackendErrors
+        condition: fires
+        for: 3m
+        noDataState: OK
+        execErrState: Error
+        labels:
+          severity: critical
+        annotations:
+          description: Other groups call a backend of the same name. Run `binnacle backends show` to see which nodes are affected.
+          summary: Backend {{ $labels.server_address }}{{ with $labels.server_port }}:{{ . }}{{ end }} has an error rate above 10 % {{ with $labels.group }}in group {{ . }}{{ else }}on unmanaged gateways{{ end }}
+        data:
+          - refId: situation
+            datasourceUid: binnacle-metrics
+            relativeTimeRange:
+              from: 600
+              to: 0
+            model:
+              expr: ((sum by (group, server_address, server_port) (increase(backend:http_client_request_duration_seconds_count{outcome="error"}[2m])) >= 5) / sum by (group, server_address, server_port) (increase(backend:http_client_request_duration_seconds_count[2m])) > 0.1 and on (server_address, server_port) count by (server_address, server_port) (count by (group, server_address, server_port) (backend:http_client_request_duration_seconds_count)) > 1) ^ 0
+              instant: true
+              refId: situation
+          - refId: fires
+            datasourceUid: __expr__
+            relativeTimeRange:
+              from: 600
+              to: 0
+            model:
+              conditions:
+                - evaluator:
+                    params:
+                      - 0
+                    type: gt
+              expression: situation
+              refId: fires
+              type: threshold
       - uid: binnacle-backend-host-ejected
         title: BinnacleBackendHostEjected
         condition: fires
@@ -996,7 +1031,7 @@ groups:
           severity: critical
         annotations:
           description: Run `binnacle status` to see its response. Check the URL, the token and the tenant before the queue fills up.
-          summary: The remote engine is rejecting the {{ $labels.signal }} of {{ $labels.instance }}
+          summary: Remote storage is rejecting the {{ $labels.signal }} of {{ $labels.instance }}
         data:
           - refId: situation
             datasourceUid: binnacle-metrics
@@ -1030,8 +1065,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: Telemetry is queued on the disk of {{ $labels.instance }}. Gates and alerts that query the engine are delayed.
-          summary: The remote engine for {{ $labels.signal }} is unreachable or lagging
+          description: Telemetry is queued on the disk of {{ $labels.instance }}. Gates and alerts that query remote storage are delayed.
+          summary: Remote storage for {{ $labels.signal }} is unreachable or lagging
         data:
           - refId: situation
             datasourceUid: binnacle-metrics
@@ -1066,7 +1101,7 @@ groups:
           severity: warning
         annotations:
           description: Check `binnacle status` and the log of {{ $labels.instance }} for the reason.
-          summary: 'Some {{ $labels.signal }} did not reach the remote engine: {{ $labels.result }}'
+          summary: 'Some {{ $labels.signal }} did not reach remote storage: {{ $labels.result }}'
         data:
           - refId: situation
             datasourceUid: binnacle-metrics

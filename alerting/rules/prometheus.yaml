@@ -119,7 +119,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          description: Run `binnacle events` to see the senders. The series limits are --metrics-max-series and --metrics-max-series-per-node.
+          description: '{{ if match "limit" $labels.reason }}Run `binnacle events` to see the senders. The series limits are --metrics-max-series and --metrics-max-series-per-node.{{ else }}Run `binnacle senders` to see who sends them, and what to change.{{ end }}'
           summary: 'The manager {{ $labels.instance }} is rejecting metric data points: {{ $labels.reason }}'
       - alert: BinnacleDamage
         expr: (increase(binnacle_metrics_blocks_quarantined_total[1h]) > 0 or (binnacle_metrics_blocks_quarantined_total unless last_over_time(binnacle_metrics_blocks_quarantined_total[1h] offset 1h)) > 0) or (increase(binnacle_traces_files_quarantined_total[1h]) > 0 or (binnacle_traces_files_quarantined_total unless last_over_time(binnacle_traces_files_quarantined_total[1h] offset 1h)) > 0)
@@ -170,14 +170,14 @@ groups:
           severity: critical
         annotations:
           description: The overview links to the endpoints and to example requests. `binnacle incidents` lists this and earlier incidents.
-          summary: '{{ with printf "binnacle_incident{incident=%q}" $labels.incident | query }}{{ . | first | label "summary" }}{{ else }}Incident {{ $labels.incident }}{{ end }}'
+          summary: '{{ with printf "binnacle_incident{incident=%q,group=%q}" $labels.incident $labels.group | query }}{{ . | first | label "summary" }}{{ else }}Incident {{ $labels.incident }}{{ end }}'
       - alert: BinnacleIncidentWarning
         expr: max by (job, incident, group) (binnacle_incident{severity="warning"})
         labels:
           severity: warning
         annotations:
           description: The overview links to the endpoints and to example requests. `binnacle incidents` lists this and earlier incidents.
-          summary: '{{ with printf "binnacle_incident{incident=%q}" $labels.incident | query }}{{ . | first | label "summary" }}{{ else }}Incident {{ $labels.incident }}{{ end }}'
+          summary: '{{ with printf "binnacle_incident{incident=%q,group=%q}" $labels.incident $labels.group | query }}{{ . | first | label "summary" }}{{ else }}Incident {{ $labels.incident }}{{ end }}'
       - alert: BinnacleTrouble
         expr: max by (job, trouble, group) (binnacle_trouble{severity="critical"})
         for: 30s
@@ -200,22 +200,22 @@ groups:
           severity: critical
         annotations:
           description: Run `binnacle status` to see its response. Check the URL, the token and the tenant before the queue fills up.
-          summary: The remote engine is rejecting the {{ $labels.signal }} of {{ $labels.instance }}
+          summary: Remote storage is rejecting the {{ $labels.signal }} of {{ $labels.instance }}
       - alert: BinnacleRemoteAway
         expr: binnacle_forward_lag_seconds > 60 or binnacle_remote_up == 0
         for: 3m
         labels:
           severity: warning
         annotations:
-          description: Telemetry is queued on the disk of {{ $labels.instance }}. Gates and alerts that query the engine are delayed.
-          summary: The remote engine for {{ $labels.signal }} is unreachable or lagging
+          description: Telemetry is queued on the disk of {{ $labels.instance }}. Gates and alerts that query remote storage are delayed.
+          summary: Remote storage for {{ $labels.signal }} is unreachable or lagging
       - alert: BinnacleRemoteLoss
         expr: increase(binnacle_forward_items_total{result!="sent"}[10m]) > 0
         labels:
           severity: warning
         annotations:
           description: Check `binnacle status` and the log of {{ $labels.instance }} for the reason.
-          summary: 'Some {{ $labels.signal }} did not reach the remote engine: {{ $labels.result }}'
+          summary: 'Some {{ $labels.signal }} did not reach remote storage: {{ $labels.result }}'
   - name: binnacle-traffic
     rules:
       - alert: BinnacleBackendErrors
@@ -226,6 +226,14 @@ groups:
         annotations:
           description: Run `binnacle backends show` to see which nodes are affected. If all of them are, check the backend; otherwise check the network of those nodes.
           summary: Backend {{ $labels.server_address }}{{ with $labels.server_port }}:{{ . }}{{ end }} has an error rate above 10 %
+      - alert: BinnacleGroupBackendErrors
+        expr: (sum by (group, server_address, server_port) (increase(backend:http_client_request_duration_seconds_count{outcome="error"}[2m])) >= 5) / sum by (group, server_address, server_port) (increase(backend:http_client_request_duration_seconds_count[2m])) > 0.1 and on (server_address, server_port) count by (server_address, server_port) (count by (group, server_address, server_port) (backend:http_client_request_duration_seconds_count)) > 1
+        for: 3m
+        labels:
+          severity: critical
+        annotations:
+          description: Other groups call a backend of the same name. Run `binnacle backends show` to see which nodes are affected.
+          summary: Backend {{ $labels.server_address }}{{ with $labels.server_port }}:{{ . }}{{ end }} has an error rate above 10 % {{ with $labels.group }}in group {{ . }}{{ else }}on unmanaged gateways{{ end }}
       - alert: BinnacleBackendHostEjected
         expr: count by (group, server_address, server_port) (max by (group, instance, server_address, server_port) (last_over_time(binnacle_gateway_backend_ejected[25s])) == 1)
         for: 30s

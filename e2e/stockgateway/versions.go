@@ -20,7 +20,6 @@ import (
 	"go.opentelemetry.io/otel/exporters/otlp/otlpmetric/otlpmetricgrpc"
 	collector "go.opentelemetry.io/proto/otlp/collector/metrics/v1"
 	common "go.opentelemetry.io/proto/otlp/common/v1"
-	metrics "go.opentelemetry.io/proto/otlp/metrics/v1"
 	"google.golang.org/grpc"
 )
 
@@ -124,28 +123,5 @@ func (r release) editor(conf *otelconfig.ConfigData) grpc.UnaryClientInterceptor
 			}
 		}
 		return invoke(ctx, method, request, reply, conn, options...)
-	}
-}
-
-// dropBackends empties the addresses of calls. Two hosts of one backend would then have equal points, so it suits
-// only files with one host for each.
-func dropBackends(res *metrics.ResourceMetrics) {
-	drop := func(attrs []*common.KeyValue) []*common.KeyValue {
-		for _, a := range attrs {
-			if a.Key == "server.address" {
-				a.Value = &common.AnyValue{Value: &common.AnyValue_StringValue{}}
-			}
-		}
-		return slices.DeleteFunc(attrs, func(a *common.KeyValue) bool { return a.Key == "server.port" })
-	}
-	for _, scope := range res.ScopeMetrics {
-		for _, m := range scope.Metrics {
-			for _, p := range m.GetHistogram().GetDataPoints() {
-				p.Attributes = drop(p.Attributes)
-			}
-			for _, p := range m.GetSum().GetDataPoints() {
-				p.Attributes = drop(p.Attributes)
-			}
-		}
 	}
 }

@@ -150,8 +150,8 @@ func (l *lane) count(r record, a answer) {
 		rejected, why = int(r.items), a.err.Error()
 	}
 	if rejected > 0 {
-		l.log.Warn("the remote engine refused forwarded telemetry", "items", rejected, "of", r.items, "err", why)
-		l.status.lost("the remote engine rejected the data: " + why)
+		l.log.Warn("remote storage refused forwarded telemetry", "items", rejected, "of", r.items, "err", why)
+		l.status.lost("remote storage rejected the data: " + why)
 	}
 	l.meters.refused.Add(rejected)
 	l.meters.sent.Add(int(r.items) - rejected)

@@ -19,7 +19,7 @@ import (
 )
 
 // ErrUnavailable is wrapped by errors that are the engine's fault, not the query's.
-var ErrUnavailable = errors.New("the remote engine is not responding")
+var ErrUnavailable = errors.New("remote storage is not responding")
 
 const (
 	// maxAnswer bounds one answer, uncompressed. It holds some two million points.
@@ -96,7 +96,7 @@ func statusOf(err error) int {
 	return 0
 }
 
-var errTooLarge = fmt.Errorf("the response of the remote engine is larger than %d MiB: narrow the query", maxAnswer>>20)
+var errTooLarge = fmt.Errorf("the response of remote storage is larger than %d MiB: narrow the query", maxAnswer>>20)
 
 // call makes one request and returns the body of its answer.
 func (c *client) call(ctx context.Context, method, path string, form url.Values) ([]byte, error) {
@@ -109,7 +109,7 @@ func (c *client) call(ctx context.Context, method, path string, form url.Values)
 	case err == nil, errors.Is(err, errTooLarge), errors.Is(err, context.Canceled):
 		return body, err
 	case status == http.StatusBadRequest, status == http.StatusNotFound, status == http.StatusUnprocessableEntity:
-		return nil, fmt.Errorf("the remote engine refused the query: %w", err)
+		return nil, fmt.Errorf("remote storage refused the query: %w", err)
 	}
 	c.failures.Inc()
 	select {
@@ -187,13 +187,13 @@ func (c *client) watch(ctx context.Context, probe func(context.Context) error) {
 			if old != nil {
 				since = old.since
 			} else {
-				c.Log.Warn("the remote engine is not responding to queries", "err", err)
+				c.Log.Warn("remote storage is not responding to queries", "err", err)
 			}
 			c.outage.Store(&outage{since, err.Error()})
 			pause = probeAway
 		case old != nil:
 			c.outage.Store(nil)
-			c.Log.Info("the remote engine responds to queries again")
+			c.Log.Info("remote storage responds to queries again")
 		}
 		select {
 		case <-time.After(pause):

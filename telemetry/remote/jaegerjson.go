@@ -146,5 +146,5 @@ func parseID(id []byte, text string) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("the remote engine sent the malformed id %.40q", text)
+	return fmt.Errorf("remote storage sent the malformed id %.40q", text)
 }

@@ -68,6 +68,6 @@ func (j *jaeger) servicesFor(ctx context.Context, q jaegerapi.Query) (services, 
 
 // leftOut returns the warning of a search that has covered only the first maxServices.
 func leftOut(services []string, advice string) string {
-	return fmt.Sprintf("Only %d of %d services were searched at the remote engine, so the results lack those of others, such as %q. %s",
+	return fmt.Sprintf("Only %d of %d services were searched in remote storage, so the results lack those of others, such as %q. %s",
 		maxServices, len(services), services[maxServices], advice)
 }

@@ -101,7 +101,7 @@ func decodeV3Traces(body []byte, err error) ([]ptrace.Traces, error) {
 		case errors.Is(err, io.EOF):
 			return splitByTrace(all)
 		case m.Error != nil:
-			return nil, fmt.Errorf("the remote engine failed during its response: %.300q", m.Error.Message)
+			return nil, fmt.Errorf("remote storage failed during its response: %.300q", m.Error.Message)
 		case err != nil, len(m.Result) == 0:
 			return nil, fmt.Errorf("%w: %.100q", errNotJaeger, body)
 		}

@@ -215,13 +215,13 @@ func (q *query) there(ctx context.Context, s steps) *promql.Result {
 		res.Value = scalarOf(v, s.start) // MetricsQL has no scalars
 	}
 	if got := res.Value.Type(); got != want {
-		return &promql.Result{Err: fmt.Errorf("the remote engine returned a %s instead of a %s", got, want)}
+		return &promql.Result{Err: fmt.Errorf("remote storage returned a %s instead of a %s", got, want)}
 	}
 	if inParts {
 		res.Value = assemble(res.Value)
 	}
 	if !behind.IsZero() && s.end().After(behind) {
-		res.Warnings.Add(fmt.Errorf("%w: what arrived since %s has not reached the remote engine yet", metrics.ErrIncomplete, behind.UTC().Format(time.RFC3339)))
+		res.Warnings.Add(fmt.Errorf("%w: what arrived since %s has not reached remote storage yet", metrics.ErrIncomplete, behind.UTC().Format(time.RFC3339)))
 	}
 	return res
 }

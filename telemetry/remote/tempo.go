@@ -123,7 +123,7 @@ func decodeTempoTrace(body []byte, err error) ([]ptrace.Traces, error) {
 		}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the remote engine sent a malformed trace: %w", err)
+		return nil, fmt.Errorf("remote storage sent a malformed trace: %w", err)
 	}
 	return []ptrace.Traces{td}, nil
 }

@@ -104,7 +104,7 @@ func (l line) topic() topic {
 		return ofAbsence
 	case l.has("No gateway"):
 		return ofSilence
-	case l.has("restarted") && l.has("crash loop"):
+	case claimedRestarts.MatchString(l.text):
 		return ofCrashLoop
 	case l.has("disk"):
 		return ofDisk
@@ -114,12 +114,15 @@ func (l line) topic() topic {
 
 var (
 	// claimedTimes matches the start and the end in a sentence. The time of a deploy follows another verb.
-	claimedTimes    = regexp.MustCompile(`(?:since|from|at) (\d\d:\d\d) UTC(?: to (\d\d:\d\d) UTC)?`)
+	claimedTimes    = regexp.MustCompile(`(?:since|from|at|until) (\d\d:\d\d) UTC(?: to (\d\d:\d\d) UTC)?`)
 	claimedWhole    = regexp.MustCompile(`The whole incident ran from (\d\d:\d\d) UTC to (\d\d:\d\d) UTC`)
 	claimedLength   = regexp.MustCompile(`It lasted (\w+)`)
 	claimedRequests = regexp.MustCompile(`Affected: (?:about )?([\d,]+) request`)
 	claimedPercent  = regexp.MustCompile(`(About|At least) (\d+) % of`)
-	presentTense    = regexp.MustCompile(`\b(have|has) .* since \d`)
+	claimedRestarts = regexp.MustCompile(`crash loop|restarted .*times|kept restarting|restarted again`)
+	presentTense    = regexp.MustCompile(`\b(have|has|is|are|does|take|shows?|begins?|refuses|says|waits|fails?)\b`)
+	// ofThePresent matches what a closing may say in the present tense: a quoted alert, and why it is no recovery.
+	ofThePresent = regexp.MustCompile(`“.*”|(No request has come|It has not recovered|Too few requests have|The \w+ have not returned|Its gateways no longer)[^.]*\.|may not have seen`)
 )
 
 // minute returns the start of the minute that a line of the same day names.

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"testing"
 	"time"
-
-	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 // TestEachScene plays the scenes that the first seeds have left out.
@@ -17,10 +15,8 @@ func TestEachScene(t *testing.T) {
 	}
 }
 
-// TestMessageRegressions plays scenes that once had an untrue message. It plays those whose seed is a multiple of
-// three, and all in a bulk run.
+// TestMessageRegressions plays scenes that once had an untrue message.
 func TestMessageRegressions(t *testing.T) {
-	stride := uint64(testkit.Bulk(1, 3))
 	for name, c := range map[string]struct {
 		seed  uint64
 		setup teamSetup
@@ -167,9 +163,18 @@ func TestMessageRegressions(t *testing.T) {
 			clientsLeave{246 * sec, wrongPath},
 		},
 	} {
-		if c.seed%stride == 0 {
-			t.Run(name, func(t *testing.T) { playTeam(t, c.seed, c.setup, c.scene) })
-		}
+		t.Run(name, func(t *testing.T) { playTeam(t, c.seed, c.setup, c.scene) })
+	}
+	for name, seed := range map[string]uint64{
+		"a partial fault in thin traffic begins before the detector sees it": 70071,
+		"a partial fault has few requests for its share":                     92283,
+		"two reasons are critical only together":                             70130,
+		"a thin outage is critical in time":                                  92095,
+		"nearly all requests of a thin outage fail":                          80047,
+		"the second reason of a thin outage is no news":                      92282,
+	} {
+		setup, s := drawTeam(seed)
+		t.Run(name, func(t *testing.T) { playTeam(t, seed, setup, s) })
 	}
 }
 

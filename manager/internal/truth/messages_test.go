@@ -2,7 +2,6 @@ package truth
 
 import (
 	"fmt"
-	"math"
 	"math/rand/v2"
 	"net/http"
 	"slices"
@@ -166,7 +165,13 @@ func (r *reading) checkLine(l line, c *conversation, harms []harm) {
 	case l.state == "CRITICAL" && last.topic == ofCrashLoop && last.critical.IsZero():
 		r.untrue(l, "is about processes that live for minutes")
 	}
-	if last.topic == ofDisk || l.has("may be inexact") {
+	if last.topic == ofDisk {
+		return
+	}
+	if l.has("may be inexact") && !r.hasLostExports(l, harms[0]) {
+		r.untrue(l, "doubts its figures, although no export was lost or late")
+	}
+	if l.has("may not have seen all restarts") && r.hasLostExports(l, harms[0]) { // It has no start to compare.
 		return
 	}
 	r.checkTimes(l, harms)
@@ -175,10 +180,20 @@ func (r *reading) checkLine(l line, c *conversation, harms []harm) {
 	}
 }
 
+// hasLostExports reports whether the manager was away between the export before a harm and a line about it.
+func (r *reading) hasLostExports(l line, h harm) bool {
+	earliest := h.since.Add(-2 * r.period)
+	if h.topic == ofCrashLoop { // The manager must have seen the whole life before the first restart.
+		earliest = h.since.Add(-10 * minute)
+	}
+	away := r.away()
+	return r.restart != 0 && away.since.Before(l.at) && away.until.After(earliest)
+}
+
 // checkEnd wants RESOLVED only after a recovery. What a gateway has not exported yet cannot be known.
 func (r *reading) checkEnd(l line, harms []harm) {
-	if presentTense.MatchString(l.text) {
-		r.untrue(l, "says that the harm goes on")
+	if verb := presentTense.FindString(ofThePresent.ReplaceAllString(l.text, "")); verb != "" {
+		r.untrue(l, "has %q in the present tense", verb)
 	}
 	for _, h := range harms {
 		if h.since.Before(l.at.Add(-2*r.period)) && h.until.After(l.at) {
@@ -232,9 +247,6 @@ func (r *reading) checkTimes(l line, harms []harm) {
 		r.untrue(l, "has no time")
 		return
 	}
-	if l.has("New episode") {
-		return
-	}
 	// A sentence about several stretches has to say so.
 	first := last
 	if isOfAll || l.has("intermittently") {
@@ -250,7 +262,7 @@ func (r *reading) checkTimes(l line, harms []harm) {
 		r.untrue(l, "has another end than %v", last.period)
 	}
 	lasted := claimedLength.FindStringSubmatch(l.text)
-	if l.has("A warning has outlasted it") { // The incident goes on, so it has no length or count yet.
+	if l.has("A warning outlasted it") { // The incident goes on, so it has no length or count yet.
 		return
 	}
 	if lasted == nil {
@@ -281,22 +293,21 @@ func (r *reading) checkCount(l line, p period, h harm) {
 			continue
 		}
 		most++
-		// As the manual says, the 500s of one export share a cause, which at an edge can be the usual one.
-		isAtEdge := v.at.Before(p.since.Add(r.period)) || v.at.After(p.until.Add(-r.period))
-		// As it says too, a few rejections at an endpoint that the line does not name look like those of a bot.
+		// As the manual says, a few rejections at an endpoint that the line does not name look like those of a bot.
 		isUnnamedLockout := v.response == lockedOut && !l.has(v.to.String())
-		if v.fault != nil && !isUnnamedLockout && !(isAtEdge && v.to == products && r.usual == turnedInto500) {
+		if v.fault != nil && !isUnnamedLockout {
 			least++
 		}
 	}
 	if h.looksUsualAtFirst() {
 		least -= 4 // as in slack
 	}
-	least -= r.unnoticed(h)
-	if l.has("Affected: about") {
-		const estimateParts = 10 // An estimate may be off by one such part.
-		least -= least / estimateParts
-		most += most / estimateParts
+	// Only denials are counted by their reason, which does not stand out in each export.
+	if h.visits[0].status < http.StatusInternalServerError {
+		least -= r.unnoticed(h)
+	}
+	if l.has("Affected: about") && h.visits[0].status >= http.StatusInternalServerError {
+		r.untrue(l, "estimates failed requests that the store has")
 	}
 	if got < least || got > most {
 		r.untrue(l, "counts %d requests; want %d to %d", got, least, most)
@@ -333,43 +344,60 @@ func (r *reading) checkWords(l line, h harm) {
 	if l.has("only on") {
 		r.untrue(l, "blames a replica, although all have had the fault")
 	}
+	r.checkShare(l, h)
+}
+
+// checkShare holds the share of a line against the requests to the endpoints that it names, from the first harmed one
+// on. The line can have read them up to any time since its exports were due.
+func (r *reading) checkShare(l line, h harm) {
+	// A share is rounded to 5 %, and a few requests at its ends can be counted in or out.
+	const roundingError, edgeRequests = 0.1, 2
+
 	share, isLowerBound := 1.0, false
 	if m := claimedPercent.FindStringSubmatch(l.text); m != nil {
 		isLowerBound = m[1] == "At least"
 		percent, _ := strconv.ParseFloat(m[2], 64) // The pattern has only digits.
 		share = percent / 100
 	}
-	// The first export of an outage also has requests from before it, and the share of a few requests varies.
-	const firstError, lastError, partialError = 0.3, 0.1, 0.35
-	allowed := firstError
-	if v.fault.share < 1 {
-		allowed = partialError
-	} else if l.isEnd() {
-		allowed = lastError
+	least, most := 1.0, 0.0
+	for until := l.at.Add(-r.reportingDelay()); !until.After(l.at); until = until.Add(sec) {
+		p := period{h.since.Add(-precision), slices.MinFunc([]time.Time{until, h.until}, time.Time.Compare)}
+		harmed, all := r.countNamed(l, h, p)
+		if harmed == 0 {
+			continue
+		}
+		allowed := roundingError + edgeRequests/all
+		most = max(most, harmed/all+allowed)
+		if isLowerBound { // The exports at both ends also have the time around the harm.
+			_, all = r.countNamed(l, h, period{p.since.Add(-r.period - step), p.until.Add(r.period + step)})
+		}
+		least = min(least, harmed/all-allowed)
 	}
-	// A line that rests on long exports must say that its share is too low.
-	isShortDiluted := r.period <= step && share >= r.dilutedShare(l, h)
-	isDiluted := share < v.fault.share && (isLowerBound || isShortDiluted)
-	if math.Abs(share-v.fault.share) > allowed && !isDiluted {
-		r.untrue(l, "has another share than %.0f %%", 100*v.fault.share)
+	if share < least || share > most {
+		r.untrue(l, "has another share than %.0f to %.0f %%", 100*least, 100*most)
 	}
 }
 
-// dilutedShare returns the harmed share of a backend's requests in the exports that can have had the harm by the
-// time of a line. The first and the last of those also have other requests.
-func (r *reading) dilutedShare(l line, h harm) float64 {
-	var all, harmed float64
-	for _, v := range r.visits {
-		isNear := v.at.After(h.since.Add(-r.period)) && v.at.Before(h.until.Add(r.period))
-		if v.to.backend != h.visits[0].to.backend || !isNear || v.at.After(l.at.Add(-r.period/2)) {
+// countNamed counts the requests of a period to the endpoints that a line names, and those with the status of a harm.
+func (r *reading) countNamed(l line, h harm, p period) (harmed, all float64) {
+	first, _ := slices.BinarySearchFunc(r.visits, p.since, func(v visit, t time.Time) int { return v.at.Compare(t) })
+	isNamed := map[*endpoint]bool{}
+	for _, e := range []*endpoint{products, getCart, postCart, checkout} {
+		isNamed[e] = l.has(e.String()+" ") || l.has(e.String()+",")
+	}
+	for _, v := range r.visits[first:] {
+		if v.at.After(p.until) {
+			break
+		}
+		if !isNamed[v.to] {
 			continue
 		}
 		all++
-		if v.fault != nil {
+		if v.status == h.visits[0].status {
 			harmed++
 		}
 	}
-	return harmed / max(all, 1)
+	return harmed, all
 }
 
 func (r *reading) checkUsual4xx(l line, c *conversation) {

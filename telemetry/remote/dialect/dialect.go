@@ -43,7 +43,7 @@ const SumBound = "sum"
 // and the query yields the classic ones as cumulative buckets and sums, told apart by le.
 func (d Dialect) Rewrite(e parser.Expr) (query string, inParts bool, err error) {
 	if d.cost(e) > maxCost {
-		return "", false, errors.New("the query is too large to be rewritten for the remote engine: split it up")
+		return "", false, errors.New("the query is too large to be rewritten for remote storage: split it up")
 	}
 	histograms := d.yieldsHistograms(e)
 	joinable := e.Type() == parser.ValueTypeVector // no operator joins range vectors

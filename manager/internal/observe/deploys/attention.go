@@ -52,7 +52,7 @@ func (w *Watcher) attention([]api.Node) (lines []api.Trouble) {
 			Severity: loop.severity(),
 			Group:    of.group,
 			Subject:  w.titleOf(of),
-			Text:     "has been in a crash loop",
+			Text:     loop.summary(),
 			Since:    loop[0].Start.UTC(),
 			Link:     "/events",
 		})
@@ -72,6 +72,14 @@ func (w *Watcher) titleOf(s service) string {
 		}
 	}
 	return "Service " + name
+}
+
+// summary calls a loop a crash loop only if deploys cannot explain it.
+func (l restartLoop) summary() string {
+	if l.isFast() {
+		return "has been in a crash loop"
+	}
+	return "has kept restarting"
 }
 
 func (l restartLoop) severity() api.Severity {
@@ -147,18 +155,26 @@ func (w *Watcher) accountOf(of service, f *fleet, alerted time.Time) (api.Incide
 			{Text: w.titleOf(of) + " was in a crash loop from "}, {Time: in.Since}, {Text: " to "}, {Time: in.Until},
 			{Text: ": a gateway " + restarts + "." + inexact},
 		}
+		if !loop.isFast() {
+			in.Summary[0].Text = w.titleOf(of) + " " + restarts + " from "
+			in.Summary[len(in.Summary)-1].Text = "." + inexact
+		}
 		return in, true
 	}
 
 	in.Severity = loop.severity()
-	advice := " Quick deploys without a new version look the same."
+	const unseenErrors = " Clients can get errors meanwhile, which no gateway counts."
+	pace := fmt.Sprintf("about every %v.", apart.Round(time.Second))
 	if loop.isFast() {
-		advice = " Check its log and its memory limit."
+		in.Summary = []api.Phrase{
+			{Text: w.titleOf(of) + " has been in a crash loop since "}, {Time: in.Since},
+			{Text: ": a gateway has " + restarts + ", " + pace + unseenErrors + " Check its log and its memory limit." + inexact},
+		}
+		return in, true
 	}
 	in.Summary = []api.Phrase{
-		{Text: w.titleOf(of) + " has been in a crash loop since "}, {Time: in.Since},
-		{Text: fmt.Sprintf(": a gateway has %s, about every %v. Clients can get errors meanwhile, which no gateway counts.", restarts, apart.Round(time.Second))},
-		{Text: advice + inexact},
+		{Text: w.titleOf(of) + " has " + restarts + " since "}, {Time: in.Since},
+		{Text: ", " + pace + " Unless those were deploys without a new version, it is in a crash loop." + unseenErrors + inexact},
 	}
 	return in, true
 }
@@ -177,8 +193,8 @@ func (w *Watcher) accountAfterRestart(of service, f *fleet, alerted time.Time) (
 	}
 	in := api.Incident{Kind: api.IncidentOther, Groups: []binnacle.Group{of.group}, Since: alerted, Until: later(last.Start, alerted).UTC()}
 	in.Summary = []api.Phrase{
-		{Text: w.titleOf(of) + " was in a crash loop until "}, {Time: last.Start.UTC()},
-		{Text: ", when a gateway last restarted." + inexactAfterRestart},
+		{Text: w.titleOf(of) + " restarted again and again until "}, {Time: last.Start.UTC()},
+		{Text: "." + inexactAfterRestart},
 	}
 	return in, true
 }

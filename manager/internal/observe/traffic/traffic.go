@@ -220,7 +220,7 @@ var (
 	noLatencyByReason = api.Unsplit{What: "latency", Text: "Gateways measure latency by status, so a reason that shares its status with another has none."}
 	noSplit           = api.Unsplit{What: "latency", Text: "The range is too long to divide the latency between gateway and backends."}
 	noMethods         = api.Unsplit{What: "method", Text: "Calls to backends are not counted by the method of their endpoint, so all methods of a route count alike."}
-	noRevisions       = api.Unsplit{What: "revision", Text: "Part of the range is from before the store of traffic, or in a remote engine. These counts include all revisions there."}
+	noRevisions       = api.Unsplit{What: "revision", Text: "Part of the range is from before the store of traffic, or in remote storage. These counts include all revisions there."}
 )
 
 func note(list *table, u api.Unsplit) {

@@ -125,9 +125,10 @@ func (s Sources) Examples(ctx context.Context, in *api.Incident) ([]api.KeptRequ
 	return list, err
 }
 
-// concerns reports whether a request is of an incident's groups. A query cannot select the empty group.
+// concerns reports whether a request that the search of an incident has found is of its group. A query cannot select
+// the empty group.
 func concerns(in *api.Incident, k api.KeptRequest) bool {
-	return len(in.Groups) == 0 || slices.Contains(in.Groups, k.Group)
+	return !slices.Equal(in.Groups, []binnacle.Group{""}) || k.Group == ""
 }
 
 // calledURL matches a URL in the text of an error. What follows its host can come from the caller.

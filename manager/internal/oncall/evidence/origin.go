@@ -99,7 +99,8 @@ func (s *sampler) read(ctx context.Context, h Harm, since, until time.Time) []*o
 	s.err = s.traces.Scan(ctx, h.RequestQuery, func(k api.KeptRequest, td ptrace.Traces) bool {
 		isUnderWay := s.until.Sub(k.Time).Seconds() < k.Duration
 		isOfOtherBackend := h.Blamed != "" && k.Backend != "" && k.Backend != h.Blamed
-		if isUnderWay || isOfOtherBackend || k.Group != h.Group { // A query cannot select the empty group.
+		isOfOtherGroup := h.Group == "" && k.Group != "" // A query cannot select the empty group.
+		if isUnderWay || isOfOtherBackend || isOfOtherGroup {
 			return true
 		}
 		switch r := origin.Read(td, k); {

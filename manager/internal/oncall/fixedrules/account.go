@@ -4,13 +4,14 @@ import (
 	"cmp"
 	"context"
 	"net/url"
-	"slices"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/failures"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
 )
 
@@ -46,12 +47,9 @@ type findings struct {
 	// suspected is since when there have been other failures beside the usual 4xx of a warning, or zero.
 	suspected time.Time
 
-	// These say what a critical account counts.
-	source   source
+	// query selects the failures of the account, and failures is their last measurement.
+	query    failures.Query
 	failures wording.Failures
-	unusual  map[api.IncidentEndpoint]float64
-	// blamed has each backend's part of the failures.
-	blamed map[binnacle.BackendID]float64
 }
 
 func (f *findings) lasts() bool { return len(f.account.Summary) > 0 && f.account.Until.IsZero() }
@@ -83,7 +81,14 @@ func (v *review) next(ctx context.Context) (findings, error) {
 		return v.findings, nil
 	}
 
-	recent, err := source{subject: v.subject}.read(ctx, v.Traffic, v.until().Add(-window), v.until())
+	searched := v.until().Add(-window)
+	if isResumed {
+		searched = v.alert.Since.Add(-window)
+	}
+	if err := v.chooseGroup(ctx, searched); err != nil {
+		return findings{}, err
+	}
+	recent, err := v.survey(ctx, nil, v.until().Add(-window), v.until())
 	if err != nil {
 		return findings{}, err
 	}
@@ -99,37 +104,55 @@ func (v *review) next(ctx context.Context) (findings, error) {
 	return v.advise(ctx, recent[0], isAdvice || isResumed)
 }
 
-// findHarm returns a critical account if other failures than a backend's usual 4xx make the rule fire, and go on.
-func (v *review) findHarm(ctx context.Context, recent traffic) (_ findings, isHarm bool, _ error) {
-	// So many requests show that an endpoint was sound before.
-	const minEarlier = 20
+func (v *review) reader() tally.Reader { return tally.Reader{Metrics: v.Traffic} }
 
+// scope selects what the alert is about, at some endpoints or at all.
+func (v *review) scope(endpoints []api.IncidentEndpoint) failures.Scope {
+	s := failures.Scope{Group: v.group, Endpoints: endpoints}
+	if v.backend != "" {
+		s.Backends = []binnacle.BackendID{v.backend}
+	}
+	return s
+}
+
+func (v *review) survey(ctx context.Context, endpoints []api.IncidentEndpoint, edges ...time.Time) ([]failures.Traffic, error) {
+	return failures.Survey(ctx, v.reader(), v.scope(endpoints), edges...)
+}
+
+// chooseGroup gives an alert without a group the one whose calls to its backend have failed most often.
+func (v *review) chooseGroup(ctx context.Context, since time.Time) error {
+	if !v.isOfAnyGroup {
+		return nil
+	}
+	q := tally.Query{By: tally.ByGroup, Since: since.Truncate(tally.Step), Until: v.until()}
+	q.Calls = true
+	q.Backend = filter.Is(v.backend)
+	calls, err := v.reader().Read(ctx, q)
+	var most float64
+	for k, row := range calls.Rows {
+		if n := row.Outcomes[binnacle.Error]; n > most {
+			v.group, most = k.Group, n
+		}
+	}
+	return err
+}
+
+// findHarm returns a critical account if other failures than a backend's usual 4xx make the rule fire, and go on.
+func (v *review) findHarm(ctx context.Context, recent failures.Traffic) (_ findings, isHarm bool, _ error) {
 	suspected := v.suspected
 	v.suspected = time.Time{}
-	found, isHarm, err := v.describeHarm(ctx, recent)
+	found, isHarm, err := v.locate(ctx, recent)
 	if err != nil || !isHarm {
 		return found, false, err
 	}
-	since := v.alert.Since.Add(-lookBack)
-	if v.now.Sub(since) > 2*lookBack { // The alert has long fired for a backend's usual 4xx, or under an incident.
-		since = v.now.Add(-2 * lookBack)
-	}
-	if v.account.Until.After(since) {
-		since = v.account.Until
-	}
-	all, err := v.readCourse(ctx, &found, since)
-	// A window that has only the tail of an outage takes it for a small share, which any calm seems to fit.
-	if err == nil && len(all) > 0 && all[len(all)-1].share() > 2*found.failures.Share {
-		whole := found
-		whole.failures.Share = all[len(all)-1].share()
-		all, err = v.readCourse(ctx, &whole, since)
-	}
-	if err != nil || len(all) == 0 || all[len(all)-1].calm >= doubtEvidence {
+	floor := harm.Latest(v.now.Add(-2*lookBack), v.account.Until)
+	err = v.measure(ctx, &found, v.until().Add(-window), floor)
+	m := &found.failures
+	if err != nil || m.Harmed == 0 || m.MayHaveEnded() {
 		return found, false, err
 	}
-	last := all[len(all)-1]
 	// Harm that has a beginning is the detector's. Beside usual 4xx, the steps are too noisy to show that.
-	hasBegun := last.earlier >= minEarlier && v.now.Sub(last.since) < detectedWithin
+	hasBegun := m.HasBeginning && v.now.Sub(m.Since) < detectedWithin
 	if v.lasts() {
 		v.suspected = cmp.Or(suspected, v.now)
 		hasBegun = v.now.Sub(v.suspected) < detectedWithin
@@ -137,253 +160,147 @@ func (v *review) findHarm(ctx context.Context, recent traffic) (_ findings, isHa
 	if hasBegun {
 		return found, false, nil
 	}
-	v.tell(&found, last, false)
+	v.tell(&found, false)
 	return found, true, nil
 }
 
 // resume returns the account of an alert that was told as critical before a restart. Its harm may have ended since.
-func (v *review) resume(ctx context.Context, recent traffic) (findings, error) {
-	found, isHarm, err := v.describeHarm(ctx, recent)
+func (v *review) resume(ctx context.Context, recent failures.Traffic) (findings, error) {
+	since := v.alert.Since.Truncate(tally.Step)
+	found, isHarm, err := v.locate(ctx, recent)
 	if err == nil && !isHarm {
-		var first []traffic
-		since := v.alert.Since.Truncate(tally.Step)
-		if first, err = (source{subject: v.subject}).read(ctx, v.Traffic, since.Add(-window), since.Add(window)); err == nil {
-			found, isHarm, err = v.describeHarm(ctx, first[0])
+		var first []failures.Traffic
+		if first, err = v.survey(ctx, nil, since.Add(-window), since.Add(window)); err == nil {
+			found, isHarm, err = v.locate(ctx, first[0])
 		}
 	}
-	var all []stretch
 	if err == nil && isHarm {
-		all, err = v.readCourse(ctx, &found, v.alert.Since.Add(-lookBack))
+		err = v.measure(ctx, &found, since.Add(-window), since.Add(-lookBack))
 	}
-	if len(all) == 0 {
-		return findings{account: api.Incident{Until: v.now}, reviewed: v.now, ended: v.now}, err
+	if found.failures.Harmed == 0 {
+		return v.gone(), err
 	}
-	last := all[len(all)-1]
-	v.tell(&found, last, last.hasEnded())
+	v.tell(&found, found.failures.HasEnded())
 	return found, nil
 }
 
-// describeHarm finds the endpoints and the cause of the failures in some traffic. It reports false if they are
-// mostly a backend's usual 4xx.
-func (v *review) describeHarm(ctx context.Context, t traffic) (found findings, isHarm bool, err error) {
+// gone returns findings that end a conversation without a sentence.
+func (v *review) gone() findings {
+	return findings{account: api.Incident{Until: v.now}, reviewed: v.now, ended: v.now}
+}
+
+// locate finds the endpoints of the failures in some traffic. It reports false if they are mostly a backend's usual 4xx.
+func (v *review) locate(ctx context.Context, t failures.Traffic) (found findings, isHarm bool, err error) {
 	// BinnacleBackendErrors needs as many errors.
 	const minBlamed = 5
 
-	found = findings{source: source{subject: v.subject}, reviewed: v.now}
-	if found.unusual, err = v.unusualEndpoints(ctx, t); err != nil {
+	found = findings{reviewed: v.now}
+	unusual, err := v.unusualEndpoints(ctx, t)
+	if err != nil {
 		return found, false, err
 	}
-	harmed := failed(found.unusual)
-	if v.backend != "" && t.sum(nil, harmed).harmed < minBlamed { // Retries or other hosts have saved the requests.
-		found.source.ofCalls = true
-		calls, err := found.source.read(ctx, v.Traffic, v.until().Add(-window), v.until())
+	harmed := failedBeyond(unusual)
+	scope := v.scope(nil)
+	scope.OfCalls = v.backend != "" && t.Sum(nil, harmed).Harmed < minBlamed // Retries or other hosts have saved the requests.
+	if scope.OfCalls {
+		calls, err := failures.Survey(ctx, v.reader(), scope, v.until().Add(-window), v.until())
 		if err != nil {
 			return found, false, err
 		}
 		t = calls[0]
 	}
-	all := t.sum(nil, harmed)
-	usual := t.sum(nil, func(_ api.IncidentEndpoint, c *counts) float64 { return c.errors }).harmed - all.harmed
-	endpoints := t.worst(threshold/2, harmed)
-	if len(endpoints) == 0 || (all.share() <= threshold && all.harmed < usual) {
+	all := t.Sum(nil, harmed)
+	usual := t.Sum(nil, failedOf).Harmed - all.Harmed
+	scope.Endpoints = t.Worst(threshold/2, harmed)
+	if len(scope.Endpoints) == 0 || (all.Share() <= threshold && all.Harmed < usual) {
 		return found, false, nil
 	}
 
-	var responses, calls []tally.Count
-	found.blamed = map[binnacle.BackendID]float64{}
-	for _, e := range endpoints {
-		responses = append(responses, t[e].failures...)
-		_, isUnusual := found.unusual[e]
-		for _, c := range t[e].calls {
-			if isUnusual || !isClientStatus(c.Status) {
-				calls = append(calls, c)
-			}
+	found.query = failures.Query{Scope: scope, IgnoresConverted: true}
+	for _, e := range scope.Endpoints {
+		if share, isUnusual := unusual[e]; isUnusual {
+			found.query.IgnoresConverted = false
+			found.query.Usual = max(found.query.Usual, share)
 		}
-		blamed := mostFrequent(t[e].failures, func(tally.Key) bool { return true }).Backend
-		found.blamed[blamed] += harmed(e, t[e]) / all.harmed
 	}
-	found.failures = causeOf(responses, calls)
-	found.failures.Share = t.sum(endpoints, harmed).share()
-	found.failures.OfCalls = found.source.ofCalls
-	found.source.endpoints = endpoints
 	return found, true, nil
 }
 
-// causeOf returns the most frequent response, with the most frequent failed call of its backend.
-func causeOf(responses, calls []tally.Count) wording.Failures {
-	response := mostFrequent(responses, func(tally.Key) bool { return true })
-	call := mostFrequent(calls, func(k tally.Key) bool { return k.Backend == response.Backend })
-	switch {
-	case call.Backend == "":
-		return wording.Failures{Response: response}
-	case call.Status != 0:
-		call.Reason = reason.BackendStatus
-	case response.Reason == reason.BackendStatus || response.Reason == reason.Incomplete:
-		call.Reason = reason.NoResponse
-	default:
-		call.Reason = response.Reason
+// measure measures the failures of an account that lie in the time since a start, or lead up to that from a floor.
+func (v *review) measure(ctx context.Context, f *findings, since, floor time.Time) error {
+	q := f.query
+	q.Known = failures.Period{Since: harm.Latest(since, floor)}
+	q.IsWindow = true
+	q.Bounds = failures.Period{Since: floor, Until: v.until()}
+	q.Blur = failures.Blur(v.reader(), q.Group)
+	m, err := failures.Measure(ctx, v.reader(), q)
+	if err == nil && m.Harmed > 0 {
+		f.failures.Result = m
+		f.failures.OfCalls = q.OfCalls
 	}
-	return wording.Failures{Response: response, Call: call}
-}
-
-// readCourse returns the stretches of a critical account's harm since a time.
-func (v *review) readCourse(ctx context.Context, f *findings, since time.Time) ([]stretch, error) {
-	return v.readStretches(ctx, f, since, failed(f.unusual))
-}
-
-// readStretches returns the stretches of what a function counts at the endpoints of an account.
-func (v *review) readStretches(ctx context.Context, f *findings, since time.Time, harmed func(api.IncidentEndpoint, *counts) float64) ([]stretch, error) {
-	edges := edgesOf(since, v.until())
-	if len(edges) < 2 {
-		return nil, nil
-	}
-	s := f.source
-	if s.ofCalls {
-		s.endpoints = nil
-	}
-	steps, err := s.read(ctx, v.Traffic, edges...)
-	ratios := make([]ratio, len(steps))
-	for i, t := range steps {
-		ratios[i] = t.sum(f.source.endpoints, harmed)
-	}
-	return stretches(ratios, edges, f.failures.Share), err
+	return err
 }
 
 // follow brings a critical account up to date.
 func (v *review) follow(ctx context.Context, f findings) (findings, error) {
-	all, err := v.readCourse(ctx, &f, f.account.Since)
-	if err != nil {
+	since := f.account.Since
+	if err := v.measure(ctx, &f, since, since); err != nil {
 		return f, err
 	}
-	s := stretch{since: f.account.Since, until: v.until(), harmed: float64(f.account.Requests)}
-	if len(all) > 0 {
-		s = all[len(all)-1]
-		s.since = f.account.Since
-		for _, earlier := range all[:len(all)-1] { // Long steps can show a pause that short ones did not.
-			s.harmed += earlier.harmed
-		}
-	}
+	m := &f.failures
+	m.Since = since
 	isSilent := v.now.Sub(cmp.Or(v.fired, f.reviewed)) > silentFor
 	switch {
-	case s.hasEnded() || !isSilent || s.calm >= doubtEvidence:
-	case v.now.Sub(s.until) > window:
+	case !isSilent || m.MayHaveEnded():
+	case v.now.Sub(m.Until) > window:
 		f.account.Ending = endingIdle
 	default:
 		f.account.Ending = endingBelow
 	}
-	v.tell(&f, s, s.hasEnded() || isSilent)
+	v.tell(&f, m.HasEnded() || isSilent)
 	return f, nil
 }
 
 // tell writes a critical account.
-func (v *review) tell(f *findings, s stretch, hasEnded bool) {
-	in := v.accountOf(f.source.endpoints)
+func (v *review) tell(f *findings, hasEnded bool) {
+	m := &f.failures
+	in := v.accountOf(f)
 	in.Severity = api.Critical
-	in.Since = s.since.UTC()
+	in.Since = m.Since.UTC()
 	in.Ending = f.account.Ending
-	if !f.source.ofCalls {
-		in.Requests = uint64(s.harmed + 0.5)
+	if !m.OfCalls {
+		in.Requests = uint64(m.Harmed + harm.HalfRequest)
 	}
 	if hasEnded {
-		in.Until = s.until.UTC()
+		in.Until = m.Until.UTC()
 		f.ended = v.now
 	}
-	f.account = v.Describe(in, f.failures)
+	f.account = v.Describe(in, *m)
 }
 
-// accountOf returns an account with the places of some endpoints.
-func (v *review) accountOf(endpoints []api.IncidentEndpoint) api.Incident {
-	in := api.Incident{Kind: api.IncidentFailing, Link: "/endpoints"}
-	for _, e := range endpoints {
-		if !slices.Contains(in.Groups, e.Group) {
-			in.Groups = append(in.Groups, e.Group)
-		}
-		if e.Route != "" {
-			in.Endpoints = append(in.Endpoints, e)
-		}
-	}
+// accountOf returns an account with the place of some failures.
+func (v *review) accountOf(f *findings) api.Incident {
+	in := api.Incident{Kind: api.IncidentFailing, Groups: []binnacle.Group{f.query.Group}, Link: "/endpoints"}
 	if v.backend != "" {
 		in.Link = "/backends/" + url.PathEscape(string(v.backend))
 	}
 	return in
 }
 
-// advise returns the warning about a backend's usual 4xx, if there are some. wasTold says that people know of it.
-// It outlasts its alert, which comes and goes with a share near the threshold.
-func (v *review) advise(ctx context.Context, recent traffic, wasTold bool) (findings, error) {
-	f := v.findings
-	f.reviewed = v.now
-	if wasTold {
-		return v.followAdvice(ctx, f)
-	}
-	// A share that has risen is no matter for advice, and the failures of a finished outage are none either.
-	if v.now.Sub(f.ended) < window || recent.sum(nil, convertedOf).share() < threshold/2 {
-		return f, nil
-	}
-	unusual, err := v.unusualEndpoints(ctx, recent)
-	endpoints := slices.DeleteFunc(recent.worst(threshold/2, convertedOf), func(e api.IncidentEndpoint) bool {
-		_, isUnusual := unusual[e]
-		return isUnusual || recent[e].served == 0
-	})
-	if err != nil || len(endpoints) == 0 {
-		return f, err
-	}
-	advice := v.adviceOn(recent, endpoints)
-	if isSteady, err := v.isSteady(ctx, advice.source); err != nil || !isSteady {
-		return f, err
-	}
-	all, err := v.readStretches(ctx, &advice, v.until().Add(-window), convertedOf)
-	if err != nil || (len(all) > 0 && all[len(all)-1].calm >= doubtEvidence) { // They have stopped.
-		return f, err
-	}
-	return advice, nil
-}
+// mostBlamed returns the backend that has most of the failures, or "".
+func (f *findings) mostBlamed() binnacle.BackendID {
+	const minShare = 0.8
 
-func (v *review) adviceOn(t traffic, endpoints []api.IncidentEndpoint) findings {
-	var responses, calls []tally.Count
-	for _, e := range endpoints {
-		responses = append(responses, t[e].failures...)
-		calls = append(calls, t[e].calls...)
+	var all float64
+	byBackend := map[binnacle.BackendID]float64{}
+	for _, r := range f.failures.Reasons {
+		all += r.N
+		byBackend[r.Backend] += r.N
 	}
-	responses = slices.DeleteFunc(responses, func(c tally.Count) bool { return c.Reason != reason.BackendStatus })
-	calls = slices.DeleteFunc(calls, func(c tally.Count) bool { return !isClientStatus(c.Status) })
-	f := findings{source: source{subject: v.subject, endpoints: endpoints}, failures: causeOf(responses, calls), reviewed: v.now}
-	f.failures.Share = t.sum(endpoints, convertedOf).share()
-	f.failures.Advice = adviceOnConverted
-	in := v.accountOf(endpoints)
-	in.Severity = api.Warning
-	in.Since = v.alert.Since
-	f.account = v.Describe(in, f.failures)
-	return f
-}
-
-// followAdvice ends the warning when a backend's 4xx reaches clients, or when there has been none for long.
-func (v *review) followAdvice(ctx context.Context, f findings) (findings, error) {
-	// So many 4xx would not all be missing by chance.
-	const enoughMissing = 20
-
-	until := v.until()
-	s := source{subject: v.subject, endpoints: f.source.endpoints}
-	steps, err := s.read(ctx, v.Traffic, until.Add(-adviceFor).Truncate(time.Hour), until.Add(-lookBack), until)
-	if err != nil {
-		return f, err
-	}
-	day, recent := steps[0], steps[1]
-	if !f.lasts() { // The manager has restarted.
-		for _, t := range []traffic{recent, day} {
-			if endpoints := t.worst(threshold/2, convertedOf); len(endpoints) > 0 {
-				return v.adviceOn(t, endpoints), nil
-			}
+	for backend, n := range byBackend {
+		if n >= minShare*all {
+			return backend
 		}
-		return findings{account: api.Incident{Until: v.now}, reviewed: v.now, ended: v.now}, nil
 	}
-	lately := recent.sum(s.endpoints, convertedOf)
-	isMissing := lately.requests*f.failures.Share >= enoughMissing || day.sum(s.endpoints, convertedOf).harmed == 0
-	if lately.harmed == 0 && isMissing {
-		in := f.account
-		in.Until = until.Add(-lookBack).UTC()
-		f.account = v.Describe(in, f.failures)
-		f.ended = v.now
-	}
-	return f, nil
+	return ""
 }

@@ -4,8 +4,8 @@
 // nor causes, and they fire for minutes after a recovery. So a Reviewer reads the stored traffic, and gives each such
 // alert an account in the form of an incident. People and the status get the account, and programs get the alert.
 //
-// counts.go reads the traffic, course.go finds the start and the end of harm in it, usual.go tells a backend's usual
-// 4xx from other failures, and account.go decides what people hear.
+// Package failures measures that traffic. account.go decides what people hear of it, and usual.go what they hear
+// of a backend's usual 4xx.
 package fixedrules
 
 import (
@@ -133,21 +133,14 @@ func (r *Reviewer) Covers(a api.Alert) bool {
 }
 
 func (r *Reviewer) isCoveredLocked(s subject) bool {
-	// The backend must have most of the group's failures.
-	const minShare = 0.8
-
 	c := r.cases[s]
 	if c == nil || s.backend != "" || c.account.Severity != api.Critical {
 		return false
 	}
-	for backend, n := range c.blamed {
-		own := r.cases[subject{group: s.group, backend: backend}]
-		ofAny := r.cases[subject{backend: backend, isOfAnyGroup: true}]
-		if backend != "" && n >= minShare && (own.tellsOf(s.group) || ofAny.tellsOf(s.group)) {
-			return true
-		}
-	}
-	return false
+	backend := c.mostBlamed()
+	own := r.cases[subject{group: s.group, backend: backend}]
+	ofAny := r.cases[subject{backend: backend, isOfAnyGroup: true}]
+	return backend != "" && (own.tellsOf(s.group) || ofAny.tellsOf(s.group))
 }
 
 // tellsOf reports whether a case has an account of a group that lasts. c may be nil.

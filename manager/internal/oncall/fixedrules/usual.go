@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/failures"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
 // KrakenD responds with 500 if a backend does with a 4xx, unless the file says otherwise. That is a flaw of the
@@ -15,19 +17,36 @@ import (
 // adviceOnConverted names the setting.
 const adviceOnConverted = `To pass that status on, set "return_error_code": true in the backend's "backend/http"`
 
+// A count selects some of an endpoint's requests.
+type count = func(api.IncidentEndpoint, *failures.Counts) float64
+
+func failedOf(_ api.IncidentEndpoint, c *failures.Counts) float64 { return c.Failed }
+
+func servedOf(_ api.IncidentEndpoint, c *failures.Counts) float64 { return c.Served }
+
+func convertedOf(_ api.IncidentEndpoint, c *failures.Counts) float64 { return c.Converted }
+
+// convertedShare leaves out the requests that have failed in other ways, so an outage does not change it.
+func convertedShare(c *failures.Counts) harm.Ratio {
+	return harm.Ratio{Requests: c.Served + c.Converted, Harmed: c.Converted}
+}
+
 // unusualEndpoints returns those whose converted responses are not usual, with the share that would be.
-func (v *review) unusualEndpoints(ctx context.Context, recent traffic) (map[api.IncidentEndpoint]float64, error) {
+func (v *review) unusualEndpoints(ctx context.Context, recent failures.Traffic) (map[api.IncidentEndpoint]float64, error) {
 	// Fewer requests can all be for deleted records.
 	const minRequests = 5
 
+	if v.backend != "" { // The rule of a backend does not count a 4xx.
+		return nil, nil
+	}
 	unusual := map[api.IncidentEndpoint]float64{}
 	var serving []api.IncidentEndpoint
 	for e, c := range recent {
 		switch {
-		case c.converted == 0:
-		case c.served > 0:
+		case c.Converted == 0:
+		case c.Served > 0:
 			serving = append(serving, e)
-		case c.converted >= minRequests:
+		case c.Converted >= minRequests:
 			unusual[e] = 0
 		}
 	}
@@ -36,55 +55,125 @@ func (v *review) unusualEndpoints(ctx context.Context, recent traffic) (map[api.
 	}
 	// The rise can have begun before the window of the rule.
 	until := v.until().Add(-2 * window)
-	earlier, err := source{subject: v.subject, endpoints: serving}.read(ctx, v.Traffic, until.Add(-24*time.Hour).Truncate(time.Hour), until)
+	earlier, err := v.survey(ctx, serving, until.Add(-24*time.Hour).Truncate(time.Hour), until)
 	if err != nil {
 		return nil, err
 	}
 	for _, e := range serving {
-		before := earlier[0][e]
-		if before == nil {
-			continue
-		}
-		usual := before.convertedShare()
-		if hasRisen(usual, recent[e].convertedShare()) {
-			unusual[e] = usual.share()
+		if before := earlier[0][e]; before != nil && hasRisen(convertedShare(before), convertedShare(recent[e])) {
+			unusual[e] = convertedShare(before).Share()
 		}
 	}
 	return unusual, nil
 }
 
 // hasRisen reports whether a share is clearly higher than before, and by more than chance.
-func hasRisen(before, now ratio) bool {
+func hasRisen(before, now harm.Ratio) bool {
 	// The test repeats all day, so it needs many standard deviations.
 	const deviations = 5
 
-	both := ratio{before.requests + now.requests, before.harmed + now.harmed}.share()
-	noise := math.Sqrt(both * (1 - both) * (1/before.requests + 1/now.requests))
-	isClear := now.share() >= min(2*before.share(), (1+before.share())/2)
-	return isClear && now.share()-before.share() > deviations*noise
+	both := before.Plus(now).Share()
+	noise := math.Sqrt(both * (1 - both) * (1/before.Requests + 1/now.Requests))
+	isClear := now.Share() >= min(2*before.Share(), (1+before.Share())/2)
+	return isClear && now.Share()-before.Share() > deviations*noise
 }
 
-// failed returns the function that counts the errors of an endpoint without its usual converted ones. unusual has
-// the usual share of each endpoint at which they have risen.
-func failed(unusual map[api.IncidentEndpoint]float64) func(api.IncidentEndpoint, *counts) float64 {
-	return func(e api.IncidentEndpoint, c *counts) float64 {
+// failedBeyond counts the failures of an endpoint without its usual converted ones. unusual has the usual share of
+// each endpoint at which they have risen.
+func failedBeyond(unusual map[api.IncidentEndpoint]float64) count {
+	return func(e api.IncidentEndpoint, c *failures.Counts) float64 {
 		usual, isUnusual := unusual[e]
-		if !isUnusual || c.converted <= usual*c.requests {
-			return c.errors - c.converted
+		if !isUnusual || c.Converted <= usual*c.Requests {
+			return c.Failed - c.Converted
 		}
-		return c.errors - usual*c.served/(1-usual)
+		return c.Failed - usual*c.Served/(1-usual)
 	}
 }
 
-// isSteady reports whether the endpoints of an account have both served and converted in each half of the window.
-// The remains of an outage have not.
-func (v *review) isSteady(ctx context.Context, s source) (bool, error) {
-	halves, err := s.read(ctx, v.Traffic, v.until().Add(-window), v.until().Add(-window/2), v.until())
-	return !slices.ContainsFunc(halves, func(t traffic) bool {
-		return t.sum(s.endpoints, convertedOf).harmed == 0 || t.sum(s.endpoints, servedOf).harmed == 0
+// advise returns the warning about a backend's usual 4xx, if there are some. wasTold says that people know of it.
+// It outlasts its alert, which comes and goes with a share near the threshold.
+func (v *review) advise(ctx context.Context, recent failures.Traffic, wasTold bool) (findings, error) {
+	// The advice is about all 5xx of its endpoints, so at most one such part may have other reasons.
+	const otherParts = 4
+
+	f := v.findings
+	f.reviewed = v.now
+	if wasTold {
+		return v.followAdvice(ctx, f)
+	}
+	// A share that has risen is no matter for advice, and the failures of a finished outage are none either.
+	if v.backend != "" || v.now.Sub(f.ended) < window || recent.Sum(nil, convertedOf).Share() < threshold/2 {
+		return f, nil
+	}
+	unusual, err := v.unusualEndpoints(ctx, recent)
+	endpoints := slices.DeleteFunc(recent.Worst(threshold/2, convertedOf), func(e api.IncidentEndpoint) bool {
+		_, isUnusual := unusual[e]
+		hasOtherFailures := recent[e].Failed-recent[e].Converted > recent[e].Converted/otherParts
+		return isUnusual || hasOtherFailures || recent[e].Served == 0
+	})
+	if err != nil || len(endpoints) == 0 {
+		return f, err
+	}
+	if isSteady, err := v.isSteady(ctx, endpoints); err != nil || !isSteady {
+		return f, err
+	}
+	advice, err := v.adviceOn(ctx, endpoints, v.until().Add(-window))
+	if err != nil || !advice.lasts() || advice.failures.MayHaveEnded() {
+		return f, err
+	}
+	return advice, nil
+}
+
+// isSteady reports whether some endpoints have both served and converted in each half of the window. The remains of an
+// outage have not.
+func (v *review) isSteady(ctx context.Context, endpoints []api.IncidentEndpoint) (bool, error) {
+	halves, err := v.survey(ctx, endpoints, v.until().Add(-window), v.until().Add(-window/2), v.until())
+	return !slices.ContainsFunc(halves, func(t failures.Traffic) bool {
+		return t.Sum(endpoints, convertedOf).Harmed == 0 || t.Sum(endpoints, servedOf).Harmed == 0
 	}), err
 }
 
-func servedOf(_ api.IncidentEndpoint, c *counts) float64 { return c.served }
+// adviceOn returns the warning about the failures of some endpoints since a time. It has no account if there are none.
+func (v *review) adviceOn(ctx context.Context, endpoints []api.IncidentEndpoint, since time.Time) (findings, error) {
+	f := findings{query: failures.Query{Scope: v.scope(endpoints)}, reviewed: v.now}
+	if err := v.measure(ctx, &f, since, since); err != nil || f.failures.Harmed == 0 {
+		return f, err
+	}
+	f.failures.Advice = adviceOnConverted
+	in := v.accountOf(&f)
+	in.Severity = api.Warning
+	in.Since = v.alert.Since
+	f.account = v.Describe(in, f.failures)
+	return f, nil
+}
 
-func convertedOf(_ api.IncidentEndpoint, c *counts) float64 { return c.converted }
+// followAdvice ends the warning when a backend's 4xx reaches clients, or when there has been none for long.
+func (v *review) followAdvice(ctx context.Context, f findings) (findings, error) {
+	// So many 4xx would not all be missing by chance.
+	const enoughMissing = 20
+
+	until := v.until()
+	endpoints := f.query.Endpoints
+	edges := []time.Time{until.Add(-adviceFor).Truncate(time.Hour), until.Add(-lookBack), until}
+	steps, err := v.survey(ctx, endpoints, edges...)
+	if err != nil {
+		return f, err
+	}
+	if !f.lasts() { // The manager has restarted.
+		for i, t := range slices.Backward(steps) {
+			if endpoints := t.Worst(threshold/2, convertedOf); len(endpoints) > 0 {
+				return v.adviceOn(ctx, endpoints, edges[i])
+			}
+		}
+		return v.gone(), nil
+	}
+	day, lately := steps[0].Sum(endpoints, convertedOf), steps[1].Sum(endpoints, convertedOf)
+	isMissing := lately.Requests*f.failures.Share >= enoughMissing || day.Harmed == 0
+	if lately.Harmed == 0 && isMissing {
+		in := f.account
+		in.Until = until.Add(-lookBack).UTC()
+		f.account = v.Describe(in, f.failures)
+		f.ended = v.now
+	}
+	return f, nil
+}

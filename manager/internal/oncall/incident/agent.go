@@ -95,7 +95,7 @@ func (a *agents) search(ctx context.Context, r *history.Record, last string) (st
 		if err != nil {
 			return last, err
 		}
-		isOfOtherGroup := func(k api.KeptRequest) bool { return k.Group != e.Group } // A query cannot select the empty group.
+		isOfOtherGroup := func(k api.KeptRequest) bool { return e.Group == "" && k.Group != "" } // A query cannot select the empty group.
 		all.Items = slices.DeleteFunc(all.Items, isOfOtherGroup)
 		harmed = append(harmed, slices.DeleteFunc(found.Items, isOfOtherGroup)...)
 		served = append(served, slices.DeleteFunc(all.Items, func(k api.KeptRequest) bool { return k.Reason != "" || k.Slow })...)

@@ -6,8 +6,8 @@
 //  1. Package detector finds the causes of harm. screen.go leaves out those that are harmless or usual.
 //     unreported.go adds gateways that stop reporting, and burn.go objectives that burn fast.
 //  2. incident.go joins the causes that belong together, and episode.go puts them in order. Package wording writes
-//     their sentences. change.go adds the change before them, agent.go their user agent, origin.go where their traces
-//     lead, and figures.go their counts.
+//     their sentences. change.go adds the change before them, agent.go their user agent, and origin.go where their
+//     traces lead. figures.go reads their counts, times and shares from the store, with package failures.
 //  3. Package history records starts and ends in the control state, and detail.go adds their evidence. resume.go
 //     continues what it has as open.
 //

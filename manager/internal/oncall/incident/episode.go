@@ -10,6 +10,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/failures"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
@@ -41,8 +42,15 @@ type episode struct {
 	floor time.Time
 	// reached is the latest end of its causes. One that arrives late can have ended before another.
 	reached time.Time
-	// lookAlike is the highest of its findings.
-	lookAlike float64
+	// recovered is when the detector has last seen its end, and pauses has the times before each return.
+	recovered time.Time
+	pauses    []failures.Period
+	// blamed has the backends of its failures. It is nil if some blame none, which blamesNone remembers.
+	blamed     []binnacle.BackendID
+	blamesNone bool
+	// figures are the latest from the store. isMeasured says that they have its requests.
+	figures    figures
+	isMeasured bool
 	// resumed is when the manager has started again, if it began before that.
 	resumed time.Time
 	// searches find its requests at each of its endpoints.
@@ -50,8 +58,10 @@ type episode struct {
 
 	// narrow is its last moment at about its first width.
 	narrow moment
-	trail  trail
-	traced tracedCause
+	// unmixed is its last moment before another reason joined.
+	unmixed moment
+	trail   trail
+	traced  tracedCause
 
 	detected, worded time.Time
 }
@@ -71,28 +81,39 @@ func (e *episode) hasSymptom(f *harm.Finding) bool {
 	return slices.ContainsFunc(e.Scopes, func(s history.Scope) bool { return s.Symptom == f.Symptom || s.Symptom.SameCall(&f.Symptom) })
 }
 
-func (e *episode) hasGroup(g binnacle.Group) bool {
-	return slices.ContainsFunc(e.Scopes, func(s history.Scope) bool { return s.Place.Group == g })
-}
-
 // isRepeatedBy reports whether a finding is the return of an episode's cause.
 func (e *episode) isRepeatedBy(f *harm.Finding) bool {
-	_, there := e.endpoints[harm.Subject{Group: f.Place.Group, Method: f.Place.Method, Route: f.Place.Route}]
-	elsewhere := f.Place.IsEndpoint() && !there && len(e.endpoints) > 0 && !slices.ContainsFunc(e.Scopes, func(s history.Scope) bool { return !s.Place.IsEndpoint() })
-	return e.hasSymptom(f) && !elsewhere && e.UsualSince.IsZero() && !harm.Cluster{*f}.Width().Dwarfs(e.Width)
+	_, isThere := e.endpoints[harm.Subject{Group: f.Place.Group, Method: f.Place.Method, Route: f.Place.Route}]
+	wasWider := slices.ContainsFunc(e.Scopes, func(s history.Scope) bool { return !s.Place.IsEndpoint() })
+	isElsewhere := f.Place.IsEndpoint() && !isThere && len(e.endpoints) > 0 && !wasWider
+	return e.hasSymptom(f) && !isElsewhere && e.UsualSince.IsZero() && !e.isDwarfedBy(f)
 }
+
+func (e *episode) isDwarfedBy(f *harm.Finding) bool { return harm.Cluster{*f}.Width().Dwarfs(e.Width) }
 
 // beganWith reports whether a finding is of the event that began an episode.
 func (e *episode) beganWith(f *harm.Finding) bool {
-	// An outage with several symptoms can show a rare one only with the next export of a stock gateway.
-	const mixedTogether = 30 * time.Second
-
-	within := together
-	if e.IsMixed && f.Symptom.Class == harm.Failed {
-		within = mixedTogether
-	}
-	return f.Beginning.Since.Sub(e.Since).Abs() <= within || (f.Change.Prompt && e.change.Prompt && f.Change.Rollout == e.Rollout)
+	isOfSameRollout := f.Change.Prompt && e.change.Prompt && f.Change.Rollout == e.Rollout
+	return f.Beginning.Since.Sub(e.Since).Abs() <= together || isOfSameRollout
 }
+
+// isFailedBy reports whether a finding fails the requests of an episode for another reason. That is news only if it
+// is much wider, follows a new rollout, or lasts; see splitAtChange.
+func (e *episode) isFailedBy(f *harm.Finding) bool {
+	alternates := slices.ContainsFunc(e.findings, func(o harm.Finding) bool { return f.AlternatesWith(&o) })
+	if f.Symptom.Class == harm.Incomplete { // The endpoints that merge go with the failures of their backend.
+		isElsewhere := func(h harm.Hit) bool {
+			_, isHarmed := e.endpoints[h.Subject]
+			return !isHarmed
+		}
+		alternates = e.isOfFailures() && e.findings.Includes(f) && !slices.ContainsFunc(f.Endpoints, isElsewhere)
+	}
+	hasOwnRollout := f.Change.Prompt && f.Change.Rollout != e.Rollout
+	return alternates && !hasOwnRollout && (e.hadAllAlong(f) || !e.isDwarfedBy(f))
+}
+
+// hadAllAlong reports whether a finding had begun when an episode was found.
+func (e *episode) hadAllAlong(f *harm.Finding) bool { return f.Beginning.Since.Before(e.detected) }
 
 // takes reports whether a finding is another side of an episode that lasts.
 func (e *episode) takes(f *harm.Finding) bool {
@@ -106,7 +127,7 @@ func (e *episode) takes(f *harm.Finding) bool {
 		return len(f.Endpoints) == 0 || len(o.Endpoints) == 0 || max(f.Within(&o), o.Within(f)) >= harm.Majority
 	})
 	minor := f.Rank() >= e.findings[0].Rank() && f.Reach < e.findings.Reach()/minorRatio
-	return e.hasSymptom(f) || (related && (minor || e.beganWith(f)))
+	return e.hasSymptom(f) || e.isFailedBy(f) || (related && (minor || e.beganWith(f)))
 }
 
 // episodeOf returns the episode of a finding, which may be a new one.
@@ -131,8 +152,7 @@ func (in *incident) episodeOf(f *harm.Finding, now time.Time) *episode {
 		if (old.isRepeatedBy(f) && (old.Severity == api.Critical || !f.Critical)) || old.beganWith(f) {
 			e.Announced = time.Time{}
 		}
-		// A group whose exports are rare or late shows its harm after the others have recovered.
-		if old.hasSymptom(f) && old.hasGroup(f.Place.Group) {
+		if old.hasSymptom(f) {
 			e.floor = old.Until
 		}
 	}
@@ -170,6 +190,7 @@ func (e *episode) add(f harm.Finding) {
 		if f.Until.After(e.Until) && !e.hasLatePart(&f) { // Otherwise it is a late report of the same time.
 			e.Returns++
 			e.Returned = harm.Latest(f.Beginning.Since, e.Until).UTC()
+			e.notePause(failures.Period{Since: e.Until, Until: e.Returned})
 		}
 		e.reached = e.Until
 		e.Until = time.Time{}
@@ -183,12 +204,38 @@ func (e *episode) add(f harm.Finding) {
 		e.worded = time.Time{}
 	}
 	e.noteSearch(&f)
-	e.lookAlike = max(e.lookAlike, f.LookAlike)
-	e.Estimated = e.Estimated || f.IsAmongLookAlikes
-	e.IsMixed = e.IsMixed || f.IsMixed
+	if len(e.findings) > 0 && !e.hasSymptom(&f) && f.Symptom.Class == harm.Failed {
+		e.unmixed = moment{f.Beginning.Since, e.atWorst(), e.seen}
+		if e.hadAllAlong(&f) { // The first cause had only a part of the width.
+			e.Width = append(slices.Clone(e.findings), f).Width()
+		}
+	}
 	e.findings = append(slices.DeleteFunc(e.findings, func(old harm.Finding) bool { return old.ID == f.ID }), f)
 	if e.Scopes == nil {
 		e.cover()
+	}
+}
+
+func (e *episode) notePause(p failures.Period) {
+	// A cause can flap all day. Further pauses count for its share.
+	const maxPauses = 100
+
+	if len(e.pauses) < maxPauses {
+		e.pauses = append(slices.Clip(e.pauses), p)
+	}
+}
+
+// blame notes the backends of some failures.
+func (e *episode) blame(f *harm.Finding) {
+	if !isFailure(scopeOf(f)) || len(f.Endpoints) == 0 {
+		return
+	}
+	e.blamesNone = e.blamesNone || len(f.Backends) == 0
+	for _, h := range f.Backends {
+		e.blamed = harm.Union(e.blamed, []binnacle.BackendID{h.Backend})
+	}
+	if e.blamesNone {
+		e.blamed = nil
 	}
 }
 
@@ -210,6 +257,7 @@ func (e *episode) cover() {
 				endpoints[h.Subject] = f.Limits[h.Subject]
 			}
 		}
+		e.blame(&f)
 		e.Flooder = cmp.Or(e.Flooder, f.Flood)
 	}
 	if len(endpoints) > 0 {
@@ -251,6 +299,7 @@ func (w *Watcher) advance(ctx context.Context, now time.Time, in *incident, e *e
 	if len(e.findings) == 0 {
 		last := slices.MaxFunc(over, func(a, b harm.Finding) int { return a.Until.Compare(b.Until) })
 		e.close(e.reached)
+		e.recovered = now
 		e.Ending = last.Ending
 		if last.Accepted {
 			e.UsualSince = now.UTC()
@@ -264,6 +313,9 @@ func (w *Watcher) advance(ctx context.Context, now time.Time, in *incident, e *e
 	if is.Dwarfs(e.Width) && len(in.episodes) < maxEpisodes {
 		return w.split(ctx, now, e)
 	}
+	if next := w.splitAtChange(ctx, now, in, e); next != nil {
+		return next
+	}
 	if e.hasNarrowed(now) {
 		e.Scopes = nil
 		e.endpoints = nil
@@ -271,6 +323,10 @@ func (w *Watcher) advance(ctx context.Context, now time.Time, in *incident, e *e
 	e.cover()
 	severity := e.Severity
 	w.word(ctx, now, in, e)
+	if e.detected.Equal(now) {
+		w.measureFirst(ctx, e, now)
+	}
+	w.takeFigures(ctx, e)
 	// The severity of an incident cannot rise twice, so this would tell nobody.
 	if severity == api.Warning && e.Severity == api.Critical && in.Severity == api.Critical && !in.hasPagedFor(e) {
 		e.Announced = now.UTC()
@@ -298,6 +354,25 @@ func (w *Watcher) split(ctx context.Context, now time.Time, e *episode) *episode
 		}
 	}
 	return w.splitAt(ctx, now, e, moment{at, e.narrow.worst, e.narrow.seen}, at)
+}
+
+// splitAtChange ends an episode where its leading reason has given way for good, and returns that of the new reason.
+func (w *Watcher) splitAtChange(ctx context.Context, now time.Time, in *incident, e *episode) *episode {
+	end := e.unmixed
+	isFound := e.hasMeasuredFailures() && e.figures.Changed.After(e.Since)
+	if !isFound || end.at.IsZero() || len(in.episodes) >= maxEpisodes {
+		return nil
+	}
+	end.at = e.figures.Changed
+	next := w.splitAt(ctx, now, e, end, end.at)
+	e.Scopes = end.worst.Scopes
+	isKnown := func(o *episode) bool {
+		return o != e && o.isRepeatedBy(&next.findings[0]) && o.Severity == e.Severity
+	}
+	if slices.ContainsFunc(in.episodes, isKnown) {
+		next.Announced = time.Time{}
+	}
+	return next
 }
 
 // splitAt ends an episode as it was at some moment, and returns one with its findings that begins at a time.
@@ -334,18 +409,25 @@ func (e *episode) atWorst() history.Record {
 // word writes an episode's sentence anew if that is due.
 func (w *Watcher) word(ctx context.Context, now time.Time, in *incident, e *episode) {
 	var got history.Record
-	got.Incident, got.Wording, got.Size = wording.Describe(e.findings, w.names(), w.agents.of(in.Key))
+	findings := e.leadByReason()
+	got.Incident, got.Wording, got.Size = wording.Describe(findings, w.names(), w.agents.of(in.Key))
 	w.takeTracedCause(ctx, now, e, &got)
+	got.Since = e.Since
+	if got.Wording.Past == wording.Failed && !e.isMeasured {
+		got.Wording.Subject = wording.Estimated(got.Wording.Subject, got.Size.Share)
+	}
+	w.takeShare(e, &got)
 	if e.Severity == api.Critical { // going back would resolve its alert and fire another
 		got.Severity = api.Critical
 	}
 	unknown := len(got.Endpoints) == 0 && len(e.Endpoints) > 0 && !e.worded.IsZero() // as after a restart
-	if got.Severity == e.Severity && !got.Size.Exceeds(e.Size) && ((now.Sub(e.worded) < rewordEvery && !got.HasMoved(&e.Record)) || unknown) {
+	isWorse := got.Severity != e.Severity || got.Size.Exceeds(e.Size)
+	isDue := now.Sub(e.worded) >= rewordEvery || got.HasMoved(&e.Record) || got.Wording.Others != e.Wording.Others
+	if !isWorse && (!isDue || unknown) {
 		return
 	}
-	got.Since = e.Since
 	got.Causes = e.findings.Causes()
-	harmed := wording.SetLinks(&got.Incident, e.findings.Lead())
+	harmed := wording.SetLinks(&got.Incident, findings.Lead())
 	if harmed.Slow && slices.ContainsFunc(got.Groups, w.isUnmanaged) { // Not all other gateways have their slow requests marked.
 		harmed.Slow = false
 		harmed.MinDuration = e.findings.Lead().SlowFrom()
@@ -357,7 +439,10 @@ func (w *Watcher) word(ctx context.Context, now time.Time, in *incident, e *epis
 	e.DescribeAs(&got)
 	// What is left after some causes have ended is no better explanation.
 	e.worded = now
-	if e.Replaces(&e.worst) && (e.past.Requests <= 0 || e.Size.Endpoints >= e.worst.Size.Endpoints || e.Severity != e.worst.Severity) {
+	isWhole := e.past.Requests <= 0 || e.Size.Endpoints >= e.worst.Size.Endpoints || e.Severity != e.worst.Severity
+	// The leading reason is that of all its failures so far.
+	hasOtherReason := e.hasMeasuredFailures() && e.Cause != e.worst.Cause && slices.Equal(e.Backends, e.worst.Backends) && !e.HasMoved(&e.worst)
+	if (e.Replaces(&e.worst) || hasOtherReason) && isWhole {
 		e.worst = e.Record
 	}
 }

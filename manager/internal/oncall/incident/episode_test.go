@@ -10,6 +10,8 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/failures"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/state"
 )
 
@@ -76,7 +78,7 @@ func TestEpisodesTellTheStoryInOrder(t *testing.T) {
 			f.restart()
 			in := f.only(3)
 			e := in.Episodes
-			f.want(in.Sentence(clock), `^All requests to 4 endpoints failed .*connection refused.* Also: status 500 .* is slow`)
+			f.want(in.Sentence(clock), `^All requests to 4 endpoints failed .*connection refused.* Also: status 500 .* was slow`)
 			if e[0].Failed != failed[0] || e[1].Failed != failed[1] || e[2].Slow < 180 || e[2].Failed > 0 || in.Requests != failed[0]+failed[1]+e[2].Slow {
 				f.t.Errorf("got %d, %d and %d of %d; want %v and the slow ones", e[0].Failed, e[1].Failed, e[2].Slow, in.Requests, failed)
 			}
@@ -189,7 +191,7 @@ func TestRecordOfAnEarlierVersionIsOneEpisode(t *testing.T) {
 	r.fail = f.share(1, noConnection)
 	f.run(time.Minute)
 	r.fail = f.share(1, status(503))
-	f.run(time.Minute)
+	f.run(failures.LastingChange + 2*harm.ExportInterval)
 	key := fmt.Sprintf("incidents/records/%010s", f.only(2).ID)
 	fields, _, err := state.GetJSON[map[string]any](t.Context(), f.store, key)
 	for _, name := range []string{"parts", "scopes", "counted", "slow"} {

@@ -50,6 +50,7 @@ func (in *incident) findings() (all harm.Cluster) {
 // It reports whether an incident has started, become critical or gained an episode or an origin.
 func (w *Watcher) follow(ctx context.Context, now time.Time, findings []harm.Finding) (news bool) {
 	w.incidents = slices.DeleteFunc(w.incidents, func(in *incident) bool { return !in.closed.IsZero() && now.Sub(in.closed) > reopenWithin })
+	w.firstFiguresBy = time.Now().Add(firstFiguresWithin)
 	slices.SortStableFunc(findings, harm.ByWeight)
 	for _, f := range findings {
 		in := w.incidentOf(&f)
@@ -142,10 +143,9 @@ func (w *Watcher) update(ctx context.Context, now time.Time, in *incident) {
 				in.episodes = append(in.episodes, next)
 			}
 		}
-		if e.detected.Equal(now) {
-			w.findStart(ctx, in, e)
+		if len(e.findings) == 0 {
+			w.takeFigures(ctx, e)
 		}
-		w.takeFigures(ctx, e)
 		if stored != nil && e.lasts() && stored.UsualSince.After(e.found()) {
 			w.detector.Accept(harm.EndingDeclared, e.findings...)
 		}

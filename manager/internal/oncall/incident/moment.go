@@ -105,7 +105,8 @@ func (w *Watcher) harmUntil(ctx context.Context, e countableEpisode, until time.
 		return harm.Sum{}, nil
 	}
 	q.until = until
+	q.ceiling = until
 	got, err := w.answer(ctx, q, time.Now())
-	h, _ := w.bestHarm(got.Sum, e.seen)
+	h, _ := bestHarm(got.sum, e.seen)
 	return h, err
 }

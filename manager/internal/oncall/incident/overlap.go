@@ -6,100 +6,79 @@ import (
 
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/failures"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 )
 
-// Two episodes can select the same stored requests. For example, the store does not say what the call of an
-// incomplete response met. Such a failure belongs to the earlier episode for as long as that lasts.
+// Two episodes can select the same stored requests. Those belong to the episode that has their reason. If both or
+// neither have it, they belong to the earlier episode of an incident for as long as that lasts.
 
-// steps returns the start of an episode's first step, and the end of its last. The end is zero while it lasts.
-func (q *question) steps() (since, until time.Time) {
-	return q.since.Truncate(tally.Step), q.until.Add(tally.Step - 1).Truncate(tally.Step)
+// A rival is the question of another episode with some of the same endpoints.
+type rival struct {
+	question
+	isEarlier bool
 }
 
-// ofStep returns the questions of the episodes that touch the step that begins at a time.
-func ofStep(all []question, step time.Time) []question {
-	return slices.DeleteFunc(slices.Clone(all), func(q question) bool {
-		since, until := q.steps()
-		return step.Before(since) || (!until.IsZero() && !step.Before(until))
-	})
-}
-
-// at returns the question for the step that begins at a time. It has only the earlier episodes of that step.
-func (q *question) at(step time.Time) *question {
-	then := *q
-	then.earlier = ofStep(q.earlier, step)
-	return &then
-}
-
-// withLaterAt returns q with only the later episodes of a step. The search for an episode's start needs all of them,
-// because it looks at the steps before that start.
-func (q *question) withLaterAt(step time.Time) question {
-	then := *q
-	then.later = ofStep(q.later, step)
-	then.earlier = slices.Clone(q.earlier)
-	for i := range then.earlier {
-		then.earlier[i].later = ofStep(then.earlier[i].later, step)
-	}
-	return then
-}
-
-// leavesToLater reports whether a later episode counts the failures with a key, a status and a reason.
-func (q *question) leavesToLater(k tally.Key, status int, why reason.Reason) bool {
-	return slices.ContainsFunc(q.later, func(next question) bool {
-		return next.selects(k, anyConsumer, func(s *harm.Symptom) bool { return s.Matches(status, why) })
-	})
-}
-
-// edges divides a range where other episodes begin or end.
-func (q *question) edges(since, until time.Time) []time.Time {
-	var inner []time.Time
-	for _, other := range slices.Concat(q.earlier, q.later) {
-		began, ended := other.steps()
-		inner = append(inner, began, ended)
-	}
-	inner = slices.DeleteFunc(inner, func(t time.Time) bool { return !t.After(since) || !t.Before(until) })
-	slices.SortFunc(inner, time.Time.Compare)
-	return slices.Concat([]time.Time{since}, slices.CompactFunc(inner, time.Time.Equal), []time.Time{until})
-}
-
-// owns reports whether q selects the requests with a status and a reason, and no earlier episode does.
-func (q *question) owns(k tally.Key, consumer string, status int, why reason.Reason) bool {
-	return q.selects(k, consumer, q.endingAs(k, status, why)) && !slices.ContainsFunc(q.earlier, func(old question) bool {
-		old.hasRival = q.hasRival
-		return old.selects(k, consumer, old.endingAs(k, status, why))
-	})
-}
-
-// relate tells the questions of one incident about each other. They are in the order of their episodes.
+// relate tells the questions about their rivals. Those of one incident are in the order of their episodes.
 func relate(list []question) {
 	for i := range list {
 		q := &list[i]
-		q.earlier = list[:i:i]
-		for j := i + 1; j < len(list); j++ {
-			next := &list[j]
-			if !q.isRival(*next) {
-				continue
+		for j, other := range list {
+			if j != i && q.sharesEndpoint(&other) {
+				other.rivals = nil
+				q.rivals = append(q.rivals, rival{other, other.in == q.in && j < i})
 			}
-			q.isMixed = q.isMixed || next.isMixed
-			next.isMixed = q.isMixed
-			q.later = append(q.later, *next)
 		}
 	}
 }
 
-// isRival reports whether another episode could claim the same unexplained failures as q.
-func (q *question) isRival(other question) bool {
-	endsBefore := func(a, b *question) bool { return !a.until.IsZero() && a.until.Before(b.since) }
-	fails := slices.ContainsFunc(other.scopes, func(s history.Scope) bool { return s.Symptom.IsDerivedFailure() || s.Symptom.Class == harm.Failed })
-	if other.of == q.of || !fails || endsBefore(q, &other) || endsBefore(&other, q) {
-		return false
-	}
+func (q *question) sharesEndpoint(other *question) bool {
 	for endpoint := range other.endpoints {
 		if _, isShared := q.endpoints[endpoint]; isShared {
 			return true
 		}
 	}
 	return false
+}
+
+// steps returns the start of an episode's first step, and the end of its last. The end is zero while it lasts.
+func (q *question) steps() (since, until time.Time) {
+	return q.since.Truncate(tally.Step), q.until.Add(tally.Step - 1).Truncate(tally.Step)
+}
+
+// hasReason reports whether the responses with a key, a status and a reason have a symptom of an episode.
+func (q *question) hasReason(k tally.Key, status int, why reason.Reason) bool {
+	return slices.ContainsFunc(q.scopes, func(s history.Scope) bool {
+		isOfBackend := s.Place.Backend == "" || k.Backend == "" || s.Place.Backend == k.Backend
+		return isOfBackend && s.Place.Consumer == "" && s.Symptom.Matches(status, why)
+	})
+}
+
+// isOfRival reports whether another episode counts some responses of the step that begins at a time.
+func (q *question) isOfRival(step time.Time, k tally.Key, status int, why reason.Reason) bool {
+	hasReason := q.hasReason(k, status, why)
+	return slices.ContainsFunc(q.rivals, func(r rival) bool {
+		since, until := r.steps()
+		_, hasEndpoint := r.endpoints[harm.EndpointOf(k)]
+		if !hasEndpoint || step.Before(since) || (!until.IsZero() && !step.Before(until)) {
+			return false
+		}
+		if r.hasReason(k, status, why) {
+			return !hasReason || r.isEarlier
+		}
+		return !hasReason && r.isEarlier && r.isOfFailures && failures.Is(status, why)
+	})
+}
+
+// edges divides a range where rivals begin or end.
+func (q *question) edges(since, until time.Time) []time.Time {
+	var inner []time.Time
+	for _, r := range q.rivals {
+		began, ended := r.steps()
+		inner = append(inner, began, ended)
+	}
+	inner = slices.DeleteFunc(inner, func(t time.Time) bool { return !t.After(since) || !t.Before(until) })
+	slices.SortFunc(inner, time.Time.Compare)
+	return slices.Concat([]time.Time{since}, slices.CompactFunc(inner, time.Time.Equal), []time.Time{until})
 }

@@ -31,11 +31,12 @@ func (w *Watcher) resume(s history.Stored, now time.Time) {
 	in.isRestored = true
 	for _, p := range r.AllParts() {
 		e := episodeFrom(p, now)
+		e.restoreEndpoints()
 		in.episodes = append(in.episodes, e)
 		if !e.lasts() {
 			continue
 		}
-		e.resume()
+		e.resumed = time.Now()
 		for _, c := range p.Causes {
 			f := w.detector.Resume(c, float64(p.Requests)/float64(len(p.Causes)), s.Written, now)
 			e.findings = append(e.findings, f)
@@ -47,11 +48,13 @@ func (w *Watcher) resume(s history.Stored, now time.Time) {
 	}
 }
 
-// resume lets the store count an episode from before a restart, also if no report shows its endpoints again.
-func (e *episode) resume() {
-	e.resumed = time.Now()
+// restoreEndpoints lets the store count an episode from before a restart, also if no report shows its endpoints again.
+func (e *episode) restoreEndpoints() {
 	if e.Kind != api.IncidentFailing || len(e.Endpoints) < e.EndpointCount || len(e.Endpoints) == 0 {
 		return
+	}
+	if len(e.Backends) > 0 && e.Wording.Traced == "" {
+		e.blamed = e.Backends
 	}
 	e.endpoints = map[harm.Subject]float64{}
 	for _, at := range e.Endpoints {

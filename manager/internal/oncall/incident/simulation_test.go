@@ -186,7 +186,7 @@ func TestIncidentsAreNamed(t *testing.T) {
 		{"a dead backend beside a bot", long, promise + harm.ExportInterval, func(f *fleet) func() {
 			f.route("/e0", 15).fail = f.share(1, tokenMissing)
 			return failAll(f.manyRoutes(1, 4), f.share(1, noConnection))
-		}, `^All requests to GET /e0 have failed`},
+		}, `^All admitted requests to GET /e0 have failed`},
 		{"empty responses", long, promise, func(f *fleet) func() {
 			return failAll(f.manyRoutes(1, 5), f.share(1, failure{empty: true}))
 		}, `^All requests to GET /e0 have had empty responses since`},
@@ -229,7 +229,7 @@ func TestIncidentsAreNamed(t *testing.T) {
 			r, lost := f.manyRoutes(2, 2)[0], f.route("", 30)
 			f.revision, lost.fail = 1, f.share(1, noRoute)
 			return func() { f.revision, r.rate, lost.rate = 2, 0, 32 }
-		}, `^All requests to GET /e0 have been rejected since .*: no route\.`},
+		}, `^All requests to GET /e0 have been rejected since .*: the route has vanished \(no route, status 404\)\.`},
 		{"a removed route", long, promise, func(f *fleet) func() {
 			r, lost := f.manyRoutes(2, 5)[0], f.route("", 1)
 			lost.fail = f.share(1, noRoute)
@@ -237,7 +237,7 @@ func TestIncidentsAreNamed(t *testing.T) {
 				r.rate, lost.rate = 0, 6
 				f.rollouts = []api.Rollout{{ID: "r7", Group: simGroup, To: 7, State: api.RolloutCompleted, Started: f.now, Confirmed: []binnacle.NodeID{"gw-1"}}}
 			}
-		}, `^All requests to GET /e0 have been rejected since 10:03: no route\. Revision 7 was rolled out at 10:03\.$`},
+		}, `^All requests to GET /e0 have been rejected since 10:03: the route has vanished \(no route, status 404\)\. Revision 7 was rolled out at 10:03\.$`},
 	} {
 		simulate(t, tt.name, func(f *fleet) {
 			begin := tt.setUp(f)
@@ -506,7 +506,7 @@ func TestCauseThatReturnsReopensItsIncident(t *testing.T) {
 			h[0].ConsumerCount != 1 || len(h[0].Consumers) != 1 || h[0].Consumers[0].Name != "acme" {
 			f.t.Fatalf("got %+v; want one incident that returned twice, with about %d requests of acme", h, failed)
 		}
-		f.want(h[0].Sentence(clock), `^(All|Nearly all) requests to GET /a failed intermittently from 10:0[12] to 10:(09|10)`)
+		f.want(h[0].Sentence(clock), `^About [45]\d % of requests to GET /a failed intermittently from 10:0[12] to 10:(09|10)`)
 		for _, e := range f.events {
 			if strings.Contains(string(e.Data)+e.Message, "acme") {
 				f.t.Errorf("an event names the consumer: %s", e.Data)

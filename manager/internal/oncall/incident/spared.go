@@ -29,7 +29,7 @@ func (w *Watcher) sparedOtherNodes(ctx context.Context, f *harm.Finding) (bool, 
 		if slices.ContainsFunc(f.Nodes, func(h harm.Hit) bool { return h.Node == k.Node }) {
 			sum = &named
 		}
-		*sum = sum.Plus(q.ratioOf(k, row))
+		*sum = sum.Plus(q.ratioOf(query.Since, k, row))
 	}
 	return named.Spares(others), nil
 }

@@ -300,7 +300,7 @@ func TestOutageOutlastsItsGateway(t *testing.T) {
 		a.failed = true
 		s.run(time.Minute)
 		clear(s.exporters)
-		s.want(15*time.Minute, stillSilent+"\ncritical All requests .* have failed since .*")
+		s.want(15*time.Minute, stillSilent+"\ncritical About 100 % of requests .* have failed since .*")
 	})
 }
 

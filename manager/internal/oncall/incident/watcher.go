@@ -100,10 +100,10 @@ type Watcher struct {
 	skipped *metrics.Counter
 
 	// detect asks, and recount answers.
-	questions atomic.Pointer[[]question]
-	figures   atomic.Pointer[map[*episode]figures]
-	asked     chan struct{} // wakes recount
-	lastLate  atomic.Int64  // when a late export last came, in Unix ns
+	asking   atomic.Pointer[[]question]
+	figures  atomic.Pointer[map[*episode]figures]
+	asked    chan struct{} // wakes recount
+	lastLate atomic.Int64  // when a late export last came, in Unix ns
 
 	// countables has the incidents that last, by key.
 	countables atomic.Pointer[map[string]countable]
@@ -124,7 +124,9 @@ type Watcher struct {
 	screened  map[int]screening // by cause
 	burns     burns
 	hearing   hearing // others read only its field opened
-	groups    int     // with gateways that report, or should
+	// firstFiguresBy is the deadline of measureFirst in this tick.
+	firstFiguresBy time.Time
+	groups         int // with gateways that report, or should
 }
 
 // Open reads from the history which incidents lasted when the manager stopped. Run continues them.
@@ -287,17 +289,16 @@ func wake(loop chan<- struct{}) {
 
 func (w *Watcher) publish() {
 	records := make([]history.Record, len(w.incidents))
-	var questions []question
+	questions := w.questions()
 	countables := map[string]countable{}
 	inquiries := map[*episode]evidence.Inquiry{}
 	for i, in := range w.incidents {
 		records[i] = in.Record
 		records[i].SilentGroups = slices.Clone(in.SilentGroups)
 		records[i].IsUnconfirmed = in.isRestored
-		own := in.questions()
-		questions = append(questions, own...)
-		if len(own) > 0 && in.Until.IsZero() {
-			countables[in.Key] = in.countable(own)
+		isCounted := slices.ContainsFunc(questions, func(q question) bool { return q.in == in })
+		if isCounted && in.Until.IsZero() {
+			countables[in.Key] = in.countable(questions)
 		}
 		if w.o.Traces != nil {
 			in.inquire(inquiries)
@@ -306,7 +307,7 @@ func (w *Watcher) publish() {
 	w.users.ask(w.incidents)
 	w.inquiries.Store(&inquiries)
 	w.current.Store(&records)
-	w.questions.Store(&questions)
+	w.asking.Store(&questions)
 	w.countables.Store(&countables)
 	if len(questions) > 0 {
 		wake(w.asked)

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
@@ -22,19 +23,9 @@ func (c *cause) finding(g *group) harm.Finding {
 	f.Reach = harm.Ratio{Requests: c.around, Harmed: c.recent.Harmed}.Share()
 	f.Limits = map[harm.Subject]float64{}
 	f.Harmed += (c.unseen-c.madeUp)*c.all.Excess(c.Usual)/max(c.seconds, 1) - min(c.harmed, c.all.Harmed-c.all.Excess(c.Usual))
-	f.IsDiluted = c.isDiluted()
+	f.MayBeCritical = !c.mayBeClump && c.injury(g) != nuisance
 	f.IsLate = c.late > harm.Majority*c.harmed
 	f.IsRestored = c.unseen > 0 && c.harmed == c.late
-	c.describeOthers(&f)
-	if c.Symptom.Class == harm.Failed {
-		f.LookAlike = c.usualClientErrors()
-		f.IsAmongLookAlikes = c.isAmongLookAlikes()
-		f.Beginning.Since = c.startBeforeRestart(f.Beginning.Since)
-	}
-	// An endpoint that serves nothing can also have its usual rejections.
-	if c.isTotal() && (c.Symptom.Class == harm.Failed || c.afterFirst.Share() >= harm.NearlyAll) {
-		f.EndpointShare = 1
-	}
 	if times := c.onSomeNodes(); times > 0 {
 		f.Confined = !f.IsLate // Otherwise the requests of the others are of another time; see sparedOtherNodes.
 		f.EndpointShare = max(f.EndpointShare, min(1, c.Share*times))
@@ -63,6 +54,7 @@ func (c *cause) finding(g *group) harm.Finding {
 		f.Status = cmp.Or(c.statusAt(g, f.Endpoints), f.Status)
 	}
 	f.Backends = c.blamed(f.Backends)
+	f.Callees = g.sharedCallees(f.Endpoints)
 	if len(f.Nodes) >= len(g.senders) {
 		f.Nodes = nil // none stands out
 	}
@@ -113,30 +105,14 @@ func (c *cause) blamed(backends []harm.Hit) []harm.Hit {
 	return nil
 }
 
-// usualClientErrors returns the highest usual share of a backend's 4xx among the harmed endpoints, apart from
-// those that are known to pass it on.
-func (c *cause) usualClientErrors() (highest float64) {
-	for p := range c.harmedEndpoints {
-		if p.passesOn4xx() {
-			continue
+// sharedCallees returns the backends that all of some endpoints call.
+func (g *group) sharedCallees(endpoints []harm.Hit) (shared []binnacle.BackendID) {
+	for i, e := range endpoints {
+		r := cmp.Or(g.routes[e.Route], new(routeCalls))
+		for j := 0; i == 0 && j < len(r.callees); j++ {
+			shared = append(shared, r.callees[j].backend.Subject.Backend)
 		}
-		var share float64
-		for _, t := range p.Trackers {
-			if t.Symptom.IsClientStatus() {
-				share += t.Usual.Single.Share()
-			}
-		}
-		highest = max(highest, share)
+		shared = slices.DeleteFunc(shared, func(id binnacle.BackendID) bool { return r.callee(id) == nil })
 	}
-	return highest
-}
-
-// isAmongLookAlikes reports whether a stock gateway turns the usual 4xx of a harmed endpoint into 500.
-func (c *cause) isAmongLookAlikes() bool {
-	for p := range c.harmedEndpoints {
-		if c.Symptom.Derived && p.converts4xx() {
-			return true
-		}
-	}
-	return false
+	return shared
 }

@@ -71,6 +71,7 @@ type group struct {
 	late        map[*harm.Symptom]lateHarm
 	// outages has the last critical causes that have ended.
 	outages []pastOutage
+	known   []knownCause
 }
 
 // A sender is a gateway. Its reports cover the group's time in proportion to its part of the traffic.
@@ -222,6 +223,8 @@ func (j *judge) observe(x *tally.Export, now time.Time) {
 	}
 	if x.IsLate {
 		g.noteLate(p)
+	} else {
+		g.noteRelapses()
 	}
 	j.splitter.holdLatency()
 	g.round.reports = append(g.round.reports, p)
@@ -325,6 +328,7 @@ func (j *judge) judge(now time.Time, whole map[binnacle.Group]bool) (findings []
 			slices.SortStableFunc(alarms, func(a, b alarm) int { return cmp.Compare(b.evidence, a.evidence) })
 			j.explainAll(g, alarms, now)
 			j.findDown(g, now)
+			j.findRelapses(g, now)
 			j.compareRevisions(g, now)
 			j.compareNodes(g, now)
 			j.findSilences(g, now)
@@ -336,6 +340,7 @@ func (j *judge) judge(now time.Time, whole map[binnacle.Group]bool) (findings []
 			c.expire(g, now)
 			findings = append(findings, c.finding(g))
 			g.noteOutage(c)
+			g.noteRecovery(c)
 		}
 		g.causes = slices.DeleteFunc(g.causes, func(c *cause) bool { return c.over })
 	}
@@ -367,6 +372,7 @@ func (g *group) test(now time.Time, whole bool) (alarms []alarm) {
 		if p.Subject.Node != "" {
 			seconds, p.seconds = p.seconds, 0
 		}
+		failed := p.failedInStep()
 		for _, t := range p.Trackers {
 			if t.excused > 0 && p.isCrowdedOut() {
 				alarms = append(alarms, alarm{p, t, p.Volume.fall.onset, harm.AlarmEvidence, certain})
@@ -377,7 +383,11 @@ func (g *group) test(now time.Time, whole bool) (alarms []alarm) {
 			if !whole && t.excursion != nil { // The successes of the other gateways can end it now.
 				t.skipLearningClump()
 			}
-			t.observe(p, bursts[t].outside, seconds, now)
+			untested := bursts[t].outside
+			if t.Symptom.Class == harm.Failed && untested.Requests == 0 { // Failures with another reason show no calm.
+				untested.Requests = failed - t.step
+			}
+			t.observe(p, untested, seconds, now)
 			if t.excursion == nil {
 				continue
 			}
@@ -414,6 +424,16 @@ func (g *group) test(now time.Time, whole bool) (alarms []alarm) {
 		}
 	}
 	return alarms
+}
+
+// failedInStep counts the failed requests since the last tick that no cause has, whatever their reasons.
+func (p *profile) failedInStep() (n float64) {
+	for _, t := range p.Trackers {
+		if t.Symptom.Class == harm.Failed {
+			n += t.step
+		}
+	}
+	return n
 }
 
 func (p *profile) learn(length time.Duration, now time.Time) {

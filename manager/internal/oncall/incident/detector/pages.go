@@ -46,6 +46,26 @@ var pages = []struct {
 	{absence, extent{share: 0.88, requests: 1000, perSecond: 5}}, // nine tenths, as exactly as a share is known
 }
 
+// beyond returns an extent with only the part of its share that is not usual.
+func (e extent) beyond(usual float64) extent {
+	e.share = (e.share - usual) / (1 - usual)
+	return e
+}
+
+// soon adds the next requests to an outage. One that is about to be critical then begins so, and makes one message.
+func (e extent) soon() extent {
+	if e.share >= outageShare {
+		e.requests += harm.BlockLength.Seconds() * e.perSecond
+	}
+	return e
+}
+
+// AreFailuresCritical applies the rows for failures to some requests that have failed within a time.
+func AreFailuresCritical(share, usual, requests float64, lasted time.Duration) bool {
+	e := extent{share, requests, requests / max(lasted, harm.ExportInterval).Seconds(), lasted}
+	return failures.pages(e.beyond(usual).soon())
+}
+
 func (i injury) pages(e extent) bool {
 	for _, row := range pages {
 		if row.injury == i && e.share >= row.share && e.requests >= row.requests && e.perSecond >= row.perSecond && e.lasted >= row.lasted {
@@ -97,17 +117,10 @@ func (c *cause) assess(g *group) {
 		c.least = max(c.served(), harm.Tiny)
 	}
 	e := extent{c.Share * max(c.concentration(), c.onSomeNodes()), c.harmed, c.recent.Harmed / max(c.recentSeconds, 1), c.until.Sub(c.Onset) + harm.ExportInterval}
-	withOthers := c.withOthers()
-	c.isMixed = c.isMixed || withOthers > 1
-	e.share *= withOthers
-	e.requests *= withOthers
-	e.perSecond *= withOthers
 	if c.Symptom.Class == harm.Failed {
-		e.share = (e.share - c.Usual) / (1 - c.Usual)
+		e = e.beyond(c.Usual)
 	}
-	if e.share >= outageShare { // an outage that is about to be critical begins so, and makes one message
-		e.requests += harm.BlockLength.Seconds() * e.perSecond
-	}
+	e = e.soon()
 	c.findFlooder()
 	if c.subjects[c.flooder] != nil {
 		c.flooder.flooded = c.until
@@ -116,8 +129,9 @@ func (c *cause) assess(g *group) {
 	} else if !c.Symptom.OfCall() {
 		e.requests = c.lostOf(g, e)
 	}
-	clump := c.Share*withOthers <= c.clumps && (e.lasted <= harm.BlockLength+harm.Tick || c.all.Share()*max(1, c.onSomeNodes())*c.seconds < longClump.Seconds())
-	c.Critical = c.Critical || (!clump && c.injury(g).pages(e))
+	isShort := e.lasted <= harm.BlockLength+harm.Tick || c.all.Share()*max(1, c.onSomeNodes())*c.seconds < longClump.Seconds()
+	c.mayBeClump = c.Share <= c.clumps && isShort
+	c.Critical = c.Critical || (!c.mayBeClump && c.injury(g).pages(e))
 }
 
 // lostOf returns how many of the harmed requests clients have lost. Those that come on top of the usual

@@ -1,7 +1,6 @@
 package detector
 
 import (
-	"net/http"
 	"time"
 
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
@@ -24,13 +23,9 @@ type profile struct {
 	Served time.Time
 	Streak streak
 
-	servedSince time.Time // the start of the report that ends at Served
-
 	earlier hourRate
 	name    string      // of a consumer
 	route   *routeCalls // of an endpoint
-	// statusFor4xx is what the client of an endpoint has got for the latest 4xx of a backend, or 0.
-	statusFor4xx int
 
 	step       flow       // since the last tick
 	dry        float64    // seconds since it last admitted a request
@@ -41,10 +36,6 @@ type profile struct {
 	flooded    time.Time  // when a consumer last used up a shared limit
 	harmed     time.Time  // when a cause last owned one of its requests
 }
-
-func (p *profile) converts4xx() bool { return p.statusFor4xx >= http.StatusInternalServerError }
-
-func (p *profile) passesOn4xx() bool { return p.statusFor4xx != 0 && !p.converts4xx() }
 
 // maxTrackers bounds the symptoms that are tested at one subject.
 const maxTrackers = 64

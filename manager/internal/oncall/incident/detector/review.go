@@ -136,7 +136,6 @@ func (w *window) claim(c *cause, now time.Time) {
 	c.recent = c.step
 	c.recentSeconds = c.seconds
 	c.step = harm.Ratio{}
-	c.others.step = 0
 	c.reviewed = now
 	later := c.recent.Minus(first)
 	switch inner, whole := amidHarm(byReport, c.Usual); {

@@ -295,9 +295,6 @@ func (s *splitter) addIrregular(c, call tally.Count) {
 		r.backend = s.called(rt, c.Backend)
 	}
 	r.symptom = s.intern(harm.SymptomOf(c.Key, call.Key))
-	if e.endpoint != nil && r.symptom.IsClientStatus() {
-		e.endpoint.statusFor4xx = c.Status
-	}
 	if c.Empty {
 		e.empty += c.N
 	}

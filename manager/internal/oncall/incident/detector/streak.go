@@ -25,9 +25,8 @@ type streak struct {
 	// Since and Until bound the reports that have them.
 	Since, Until time.Time
 
-	// onset is when this process got the first of those, and isRestored says that an earlier process got some.
-	onset      time.Time
-	isRestored bool
+	// onset is when this process got the first of those.
+	onset time.Time
 	// newest counts the failures of the last report.
 	newest  float64
 	symptom *harm.Symptom // of the last failure
@@ -41,7 +40,6 @@ func (p *profile) noteResult(of *report, r *row) {
 	switch s := r.symptom; {
 	case s == nil || s.IsServed():
 		p.Served = harm.Latest(p.Served, of.until)
-		p.servedSince = harm.Latest(p.servedSince, of.since)
 		p.Streak.interrupt(of)
 	case s.Class == harm.Failed:
 		p.Streak.add(of, r)
@@ -80,17 +78,6 @@ func (s *streak) restore(age time.Duration) {
 	if age > maxAge {
 		*s = streak{}
 	}
-	s.isRestored = s.Failures > 0
-}
-
-// startBeforeRestart returns the start of a cause that was found at since, or the earlier one of a restored streak.
-func (c *cause) startBeforeRestart(since time.Time) time.Time {
-	for p := range c.harmedEndpoints {
-		if p.Streak.isRestored && p.isFailing() {
-			since = harm.Earliest(since, p.Streak.Since)
-		}
-	}
-	return since
 }
 
 // isFailing reports whether all requests of an endpoint's latest report have failed.
@@ -109,10 +96,7 @@ func (j *judge) findDown(g *group, now time.Time) {
 			continue
 		}
 		if g.failingAt(p) == nil && len(g.causes) < maxCauses {
-			w := j.window(g, p.Streak.symptom, p.Streak.onset)
-			all, _ := w.requests(p.Subject)
-			place, _ := w.rate(p.Subject, harm.Ratio{Requests: all, Harmed: w.sum(p.Subject, anyRow)}, p)
-			j.blame(w, place, p.Streak.onset, now)
+			j.blameStreak(g, p, p.Streak, p.Subject, now)
 		}
 		if c := g.failingAt(p); c != nil {
 			c.Critical = true
@@ -120,6 +104,14 @@ func (j *judge) findDown(g *group, now time.Time) {
 			p.Streak.hasCause = true
 		}
 	}
+}
+
+// blameStreak gives the failures of an endpoint's streak a cause at a place.
+func (j *judge) blameStreak(g *group, endpoint *profile, s streak, place harm.Subject, now time.Time) {
+	w := j.window(g, s.symptom, s.onset)
+	all, _ := w.requests(place)
+	p, _ := w.rate(place, harm.Ratio{Requests: all, Harmed: w.sum(place, anyRow)}, endpoint)
+	j.blame(w, p, s.onset, now)
 }
 
 // failingAt returns a cause that owns failures of an endpoint, or nil.
@@ -141,19 +133,6 @@ func (c *cause) harmedEndpoints(yield func(*profile) bool) {
 			return
 		}
 	}
-}
-
-// isTotal reports whether the endpoints of a cause have served nothing since its first report. That report also
-// has requests from before the harm, and in thin traffic those dilute the share for minutes.
-func (c *cause) isTotal() bool {
-	for p := range c.harmedEndpoints {
-		// After a restart of the manager, firstEnd is not that of the first report with the harm.
-		hasServedMeanwhile := c.unseen > 0 && p.Served.After(c.Onset)
-		if hasServedMeanwhile || !p.servedSince.Before(c.firstEnd) || !c.last.After(p.Served) {
-			return false
-		}
-	}
-	return c.all.Harmed >= downRequests && c.Place.Consumer == ""
 }
 
 // hasMoved reports whether an endpoint of a cause has served a request since the harm, perhaps at another place.

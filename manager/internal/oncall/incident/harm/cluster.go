@@ -86,34 +86,71 @@ func (f *Finding) Name() string {
 // Includes reports whether a finding is another side of the cluster's cause: it is at the same
 // endpoints, and is either what follows from failures, or the same symptom at another host or node.
 func (c Cluster) Includes(f *Finding) bool {
+	return slices.ContainsFunc(c, func(other Finding) bool { return f.belongsTo(&other) })
+}
+
+func (f *Finding) belongsTo(other *Finding) bool {
 	// Findings with one symptom belong together if they share this much of their endpoints.
 	const sameOverlap = 0.8
 
-	for i := range c {
-		other := &c[i]
-		follows := f.follows() || other.follows()
-		same := f.Symptom == other.Symptom
-		together := same && f.Onset.Sub(other.Onset).Abs() < 2*time.Minute
-		switch {
-		case f.Place.Group != other.Place.Group:
-		case together && f.Place.Node != "" && other.Place.Node != "" && f.Place.Backend == other.Place.Backend,
-			together && f.Place.Consumer != "" && other.Place.Consumer != "",
-			together && f.Symptom.Class == Rejected && f.Place.Consumer+other.Place.Consumer != "", // as with one release of a client
-			(same || (f.Symptom.OfCall() && other.Symptom.OfCall() && f.Symptom.Class != other.Symptom.Class)) &&
-				len(f.Backends) == 1 && len(other.Backends) == 1 && f.Backends[0].Subject == other.Backends[0].Subject:
-			return true
-		case f.Place.Node != other.Place.Node || f.Place.Consumer != other.Place.Consumer:
-		case same && (f.Place.IsGroup() || other.Place.IsGroup()):
-			return true
-		case same:
-			if min(f.Within(other), other.Within(f)) >= sameOverlap {
-				return true
-			}
-		case follows && (min(f.Within(other), other.Within(f)) >= Majority || (len(f.Backends)+len(other.Backends) == 0 && max(f.Within(other), other.Within(f)) >= NearlyAll)):
-			return true
-		}
+	if f.Place.Group != other.Place.Group {
+		return false
 	}
-	return false
+	if f.sharesSource(other) {
+		return true
+	}
+	if f.Place.Node != other.Place.Node || f.Place.Consumer != other.Place.Consumer {
+		return false
+	}
+	least, most := f.Within(other), other.Within(f)
+	least, most = min(least, most), max(least, most)
+	switch {
+	case f.Symptom == other.Symptom:
+		return f.Place.IsGroup() || other.Place.IsGroup() || least >= sameOverlap
+	case f.follows() || other.follows():
+		blamesNone := len(f.Backends)+len(other.Backends) == 0
+		return least >= Majority || (blamesNone && most >= NearlyAll)
+	}
+	return f.AlternatesWith(other) && len(f.Backends)+len(other.Backends) == 0
+}
+
+// sharesSource reports whether two findings have one source, whatever their endpoints are.
+func (f *Finding) sharesSource(other *Finding) bool {
+	const together = 2 * time.Minute
+
+	isSame := f.Symptom == other.Symptom
+	beganTogether := f.Onset.Sub(other.Onset).Abs() < together
+	areOnNodes := f.Place.Node != "" && other.Place.Node != "" && f.Place.Backend == other.Place.Backend
+	areOfConsumers := f.Place.Consumer != "" && other.Place.Consumer != ""
+	isOfClient := f.Symptom.Class == Rejected && f.Place.Consumer+other.Place.Consumer != "" // as with one release of it
+	if isSame && beganTogether && (areOnNodes || areOfConsumers || isOfClient) {
+		return true
+	}
+	// A backend fails the endpoints that call it alone, and leaves those that merge incomplete.
+	failsAndMerges := f.Symptom.OfCall() && other.Symptom.OfCall() && f.Symptom.Class != other.Symptom.Class
+	if len(f.Backends) == 1 && len(other.Backends) == 1 {
+		return (isSame || failsAndMerges) && f.Backends[0].Subject == other.Backends[0].Subject
+	}
+	// No call fails if a backend's response cannot be decoded, so the counts blame none.
+	sharesSuspect := slices.ContainsFunc(f.suspects(), func(id binnacle.BackendID) bool { return slices.Contains(other.suspects(), id) })
+	return failsAndMerges && beganTogether && sharesSuspect
+}
+
+// suspects returns the backends that are to blame, or else those that can be.
+func (f *Finding) suspects() []binnacle.BackendID {
+	if len(f.Backends) == 0 {
+		return f.Callees
+	}
+	return Cluster{*f}.Backends()
+}
+
+// AlternatesWith reports whether two findings are failures at the same endpoints, and blame no different backends.
+func (f *Finding) AlternatesWith(other *Finding) bool {
+	bothFail := f.Symptom.Class == Failed && other.Symptom.Class == Failed
+	sharesBackend := len(f.Backends) == 0 || len(other.Backends) == 0 || slices.ContainsFunc(f.Backends, func(h Hit) bool {
+		return slices.ContainsFunc(other.Backends, func(o Hit) bool { return o.Backend == h.Backend })
+	})
+	return bothFail && sharesBackend && max(f.Within(other), other.Within(f)) >= Majority
 }
 
 // follows reports whether a symptom often comes with another one.

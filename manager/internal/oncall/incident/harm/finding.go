@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 )
 
@@ -41,17 +42,10 @@ type Finding struct {
 	Over, Accepted bool
 	// Ending says why it is over, if that is no recovery.
 	Ending string
-	// IsMixed says that it stands for an outage with failures that no other finding has.
-	IsMixed bool
 	// EndpointShare is the harmed share at the harmed endpoints.
 	EndpointShare float64
-	// IsDiluted says that EndpointShare rests on long reports that also have the time around the harm, so it is a lower bound.
-	IsDiluted bool
-	// LookAlike is the usual share of a backend's 4xx at those endpoints, if its requests fail. A gateway can turn
-	// those into 500, and the stored traffic then has them among its own.
-	LookAlike float64
-	// IsAmongLookAlikes says that a stock gateway does so. The 500s of one export then share a reason, so no count is exact.
-	IsAmongLookAlikes bool
+	// MayBeCritical is false for harm that never is, and while it may be one of its backend's usual bursts.
+	MayBeCritical bool
 	// Reach is the part of its group's requests that it harms.
 	Reach    float64
 	Harmless bool
@@ -69,7 +63,9 @@ type Finding struct {
 	Change Change
 	// Endpoints, Backends and Nodes have the harmed ones, the worst first.
 	Endpoints, Backends, Nodes []Hit
-	Consumers                  map[string]float64 // by digest
+	// Callees has the backends that all those endpoints call, whether or not they are to blame.
+	Callees   []binnacle.BackendID
+	Consumers map[string]float64 // by digest
 	// Took and Usually are durations of the worst endpoint in seconds, if it is slow.
 	Took, Usually float64
 	// Status is the status of the latest harmed response.

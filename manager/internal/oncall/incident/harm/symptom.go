@@ -116,20 +116,6 @@ func (s *Symptom) Matches(status int, why reason.Reason) bool {
 	return why == s.Call || (why == s.Reason && (s.Status == status || s.OfCall() || why == reason.Incomplete))
 }
 
-// IsDerivedFailure reports whether requests fail at a gateway that reports no reasons.
-func (s *Symptom) IsDerivedFailure() bool {
-	return s.Derived && s.Reason.Describe().Kind == reason.Failed && s.Reason != reason.Incomplete
-}
-
-// MayBeUnexplained reports whether some failures and a symptom differ only in that one of them has no derived
-// reason. One fault has both kinds if a circuit breaker stops some of its calls.
-func (s *Symptom) MayBeUnexplained(status int, why reason.Reason) bool {
-	if !s.IsDerivedFailure() || status != http.StatusInternalServerError {
-		return false
-	}
-	return why == reason.Unknown || (s.Reason == reason.Unknown && s.Status == status)
-}
-
 // IsServed reports whether the client has got a successful response all the same.
 func (s *Symptom) IsServed() bool {
 	return s.Class == Slow || s.Class == Empty || s.Class == Redirected || s.Reason == reason.Incomplete

@@ -148,12 +148,19 @@ func plan(open map[string]Stored, current []Record, now, started time.Time) (ent
 	return entries
 }
 
-// take brings a stored record up to date. It keeps the sentence of the worst moment.
+// take brings a stored record up to date. It keeps the cause of the worst moment.
 func (s *Stored) take(r Record) {
 	r.takeStart(&s.Record)
 	if len(r.Parts) == 0 && r.hasOtherOrigins(&s.Record) {
 		s.FormerOrigins = r.FormerOrigins
 		s.SetOrigins(r.Origins)
+	}
+	if !r.Counted.IsZero() && !r.Until.IsZero() && r.rewords(&s.Record) {
+		s.Wording.Subject = r.Wording.Subject
+		s.Endpoints = r.Endpoints
+		s.EndpointCount = r.EndpointCount
+		s.Size = r.Size
+		s.Summarize()
 	}
 	s.takeCounts(&r)
 	if r.Replaces(&s.Record) || (len(r.Parts) > 0 && len(r.Parts) == len(s.Parts)) {

@@ -41,8 +41,6 @@ type Record struct {
 	Gateways     []binnacle.NodeID `json:"gateways,omitempty"`
 	// Returned is when its cause last came back, or zero.
 	Returned time.Time `json:"returned,omitzero"`
-	// IsMixed says that it is an outage with failures that no cause has.
-	IsMixed bool `json:"mixed,omitempty"`
 
 	// Selector finds its requests at any endpoint. It is zero if a user agent cannot be its cause.
 	Selector api.RequestQuery `json:"-"`
@@ -179,7 +177,15 @@ func (r *Record) HasMoved(old *Record) bool {
 // corrects reports whether r has counted all of an earlier record again, with another result.
 func (r *Record) corrects(old *Record) bool {
 	isNowInexact := r.Wording.Inexact && !old.Wording.Inexact && len(old.Parts) == 0
-	return r.recounts(old) && (isNowInexact || r.Requests != old.Requests || r.Since.Before(old.Since) || r.Until.After(old.Until) || !slices.Equal(r.WorstHit, old.WorstHit))
+	hasOtherCounts := r.Requests != old.Requests || !slices.Equal(r.WorstHit, old.WorstHit)
+	isLonger := r.Since.Before(old.Since) || r.Until.After(old.Until)
+	return r.recounts(old) && (isNowInexact || hasOtherCounts || isLonger || r.rewords(old))
+}
+
+// rewords reports whether r has another share or other endpoints than a record of the same episode.
+func (r *Record) rewords(old *Record) bool {
+	isSameHarm := len(r.Parts)+len(old.Parts) == 0 && r.Wording.Past == old.Wording.Past && r.Wording.Where == old.Wording.Where
+	return isSameHarm && r.Kind == api.IncidentFailing && r.Wording.Subject != old.Wording.Subject
 }
 
 func (r *Record) recounts(old *Record) bool {
@@ -188,6 +194,12 @@ func (r *Record) recounts(old *Record) bool {
 
 // takeCounts copies the figures of a later count, and otherwise those that are higher.
 func (r *Record) takeCounts(from *Record) {
+	isEstimated := r.Estimated || from.Estimated
+	if from.recounts(r) {
+		isEstimated = from.Estimated
+	} else if r.recounts(from) {
+		isEstimated = r.Estimated
+	}
 	if recounts := from.recounts(r); recounts || (from.Requests >= r.Requests && !r.recounts(from)) {
 		r.Requests = from.Requests
 		r.Slow = from.Slow
@@ -200,9 +212,8 @@ func (r *Record) takeCounts(from *Record) {
 		}
 	}
 	r.Returns = max(r.Returns, from.Returns)
-	r.Estimated = r.Estimated || from.Estimated
+	r.Estimated = isEstimated
 	r.ReportedUsers = max(r.ReportedUsers, from.ReportedUsers)
-	r.IsMixed = r.IsMixed || from.IsMixed
 	if from.Width.Reach > r.Width.Reach {
 		r.Width = from.Width
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
 )
 
 // This file has what records say of their episodes. A record with one episode is that episode, as are
@@ -42,7 +43,7 @@ func Combine(parts []Record) Record {
 	var others []string
 	for _, p := range told[1:] {
 		if p.Cause != r.Cause && len(others) < harm.MaxNamed {
-			others = harm.Union(others, []string{p.Cause + elsewhere(&p, &told[0])})
+			others = harm.Union(others, []string{wording.InTense(p.Cause, &p.Incident) + elsewhere(&p, &told[0])})
 		}
 		if p.Until.After(r.Until) {
 			r.Until, r.UsualSince = p.Until, p.UsualSince

@@ -237,4 +237,17 @@ func TestRecordings(t *testing.T) {
 		all.addInjected(faults, injected)
 	}
 	all.print(out, "all")
+	all.checkFloor(t)
+}
+
+// checkFloor fails if the detector does worse than it has done on the public recordings.
+func (p *replay) checkFloor(t *testing.T) {
+	const maxMissed, maxFalsePages = 1, 2
+
+	if missed := p.faults - p.faultsFound; missed > maxMissed {
+		t.Errorf("missed %d of %d injected faults; want at most %d", missed, p.faults, maxMissed)
+	}
+	if p.falsePages > maxFalsePages {
+		t.Errorf("got %d false critical incidents; want at most %d", p.falsePages, maxFalsePages)
+	}
 }

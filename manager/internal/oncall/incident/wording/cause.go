@@ -52,6 +52,9 @@ func FailureCause(s harm.Symptom, backends []binnacle.BackendID) string {
 		}
 		return cmp.Or(text, unreported)
 	}
+	if s.Reason == reason.NoRoute {
+		return "the route has vanished (no route, status 404)"
+	}
 	isTranslated := s.Reason == reason.ClientGaveUp || s.Reason == reason.Incomplete || s.Class == harm.Refused
 	if s.Derived && len(backends) == 0 && !isTranslated {
 		return "status " + strconv.Itoa(s.Status) + "; " + unreported

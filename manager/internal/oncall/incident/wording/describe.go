@@ -3,7 +3,6 @@ package wording
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 
@@ -17,6 +16,8 @@ import (
 const (
 	// unreported ends a cause that the manager had to infer.
 	unreported = "the gateway does not report the reason"
+	// Failed is the past verb of requests whose clients got a 5xx.
+	Failed = "failed"
 	// HadClientErrors is the past verb of requests whose clients got a backend's 4xx.
 	HadClientErrors = "had client errors"
 )
@@ -63,14 +64,20 @@ func Describe(all harm.Cluster, n Names, agent string) (api.Incident, Parts, har
 	if all.MayShareAgent() {
 		in.UserAgent = agent
 	}
-	if !lead.Symptom.Derived {
-		in.Reason = string(lead.Symptom.Reason)
-	}
 	s := harm.Size{Endpoints: len(endpoints), Share: c.Share(), Reach: c.Reach(), Seconds: lead.Took}
 	if slices.ContainsFunc(all, func(f harm.Finding) bool { return f.Critical }) {
 		in.Severity = api.Critical
 	}
 
+	failed, others := splitFailed(c, lead)
+	if len(others) > 0 {
+		lead = &failed[0]
+		endpoints = failed.Endpoints()
+		s.Share = failed.Share()
+	}
+	if !lead.Symptom.Derived {
+		in.Reason = string(lead.Symptom.Reason)
+	}
 	target, where := n.target(c, &in, endpoints)
 	backends := n.WithServices(in.Backends)
 	w := Parts{Where: where, Named: !slices.Equal(backends, in.Backends)}
@@ -87,15 +94,45 @@ func Describe(all harm.Cluster, n Names, agent string) (api.Incident, Parts, har
 		w, in.Cause = silenceWording(c, s.Share, target)
 	default:
 		w.Subject = quantity(s.Share) + " " + target
-		if slices.ContainsFunc(c, func(f harm.Finding) bool { return f.IsDiluted }) {
-			w.Subject = leastQuantity(s.Share) + " " + target
-		}
-		w.Present, w.Past = verbs(c, lead)
+		w.Present, w.Past = verbs(lead)
+		w.Others = describeOthers(others, endpoints)
 		in.Cause = describeCause(lead, backends)
 	}
 	in.Backends = in.Backends[:min(len(in.Backends), maxBackendsListed)]
 	in.Nodes = in.Nodes[:min(len(in.Nodes), harm.MaxListed)]
 	return in, w, s
+}
+
+// splitFailed returns the findings of failed requests and the others, if a cluster has both and its lead is or
+// follows from a failure. A sentence then says that requests have failed, and names the others apart.
+func splitFailed(c harm.Cluster, lead *harm.Finding) (failed, others harm.Cluster) {
+	if !lead.Symptom.OfCall() && lead.Symptom.Class != harm.Abandoned {
+		return nil, nil
+	}
+	for _, f := range c {
+		if f.Symptom.Class == harm.Failed {
+			failed = append(failed, f)
+		} else {
+			others = append(others, f)
+		}
+	}
+	if failed == nil {
+		return nil, nil
+	}
+	return failed, others
+}
+
+// describeOthers says what has happened at the endpoints of some findings, unless they are named already.
+func describeOthers(others harm.Cluster, named []harm.Subject) Clause {
+	for i := range others {
+		alike := slices.DeleteFunc(slices.Clone(others), func(f harm.Finding) bool { return f.Symptom.Class != others[i].Symptom.Class })
+		endpoints := slices.DeleteFunc(alike.Endpoints(), func(e harm.Subject) bool { return slices.Contains(named, e) })
+		if len(endpoints) > 0 {
+			present, past := verbs(&others[i])
+			return Clause{"Requests to " + endpointNames(endpoints), present, past}
+		}
+	}
+	return Clause{}
 }
 
 // GroupNames names some groups, or counts them.
@@ -124,23 +161,27 @@ func endpointNames(endpoints []harm.Subject) string {
 	return Named(distinct, "endpoint", func(name string) string { return name })
 }
 
-// target names whose requests are affected, such as "to GET /orders". where follows the time.
+// to names some endpoints of some groups, such as "to GET /orders".
+func (n Names) to(endpoints []harm.Subject, groups []binnacle.Group) string {
+	switch {
+	case len(endpoints) == 0:
+		return "to " + n.GroupNames(groups)
+	case n.SeveralGroups:
+		return "to " + endpointNames(endpoints) + " in " + n.GroupNames(groups)
+	}
+	return "to " + endpointNames(endpoints)
+}
+
+// target names the requests that a share is one of. where follows the time.
 func (n Names) target(c harm.Cluster, in *api.Incident, endpoints []harm.Subject) (target, where string) {
-	groups := n.GroupNames(in.Groups)
-	target = "to " + endpointNames(endpoints)
-	if n.SeveralGroups {
-		target += " in " + groups
-	}
-	if len(endpoints) == 0 {
-		target = "to " + groups
-	}
-	// A node, a revision or a consumer with many endpoints is named instead of those.
-	broad := len(endpoints) == 0 || (len(endpoints) > harm.MaxNamed && len(in.Backends) == 0)
+	target = n.to(endpoints, in.Groups)
 	if consumers := len(harm.Places(c, func(s harm.Subject) string { return s.Consumer })); consumers > 0 {
 		whose := "of " + words.Agree(consumers, "one consumer", words.Plural(consumers, "consumer"))
-		target = whose + " " + target
-		if broad && !n.SeveralGroups {
-			target, broad = whose, false
+		// The requests of a consumer that is locked out have no endpoints.
+		if len(endpoints) == 0 && !n.SeveralGroups {
+			target = whose
+		} else {
+			target = whose + " " + target
 		}
 	}
 	var only []string
@@ -153,11 +194,8 @@ func (n Names) target(c harm.Cluster, in *api.Incident, endpoints []harm.Subject
 	if len(in.Nodes) > 0 {
 		only = append(only, "on "+Named(in.Nodes, "node", n.Node))
 	}
-	switch {
-	case len(only) == 0:
+	if len(only) == 0 {
 		return target, ""
-	case broad && in.UserAgent == "": // the share is not that of the user agent's requests
-		return strings.Join(only, " "), ""
 	}
 	return target, ", only " + strings.Join(only, " ")
 }
@@ -195,17 +233,16 @@ func silenceWording(c harm.Cluster, share float64, target string) (w Parts, caus
 }
 
 // verbs say what clients have got. The class of a symptom only says how it is judged.
-func verbs(c harm.Cluster, lead *harm.Finding) (present, past string) {
+func verbs(lead *harm.Finding) (present, past string) {
 	verb := lead.Symptom.Class
-	mixed := slices.ContainsFunc(c, func(f harm.Finding) bool { return f.Symptom.Class == harm.Failed })
 	isDenial := verb == harm.Rejected || verb == harm.Refused
 	switch {
-	case mixed:
-		return "have failed", "failed"
+	case verb == harm.Failed:
+		return "have " + Failed, Failed
 	case isDenial && lead.Symptom.Reason == reason.Incomplete:
 		verb = harm.Incomplete
 	case isDenial && lead.Result() == reason.Failed:
-		return "have failed", "failed"
+		return "have " + Failed, Failed
 	case isDenial && lead.Result() == reason.ClientError:
 		return "have " + HadClientErrors, HadClientErrors
 	case verb == harm.Abandoned:
@@ -229,38 +266,4 @@ func Named[T any](items []T, noun string, name func(T) string) string {
 	}
 	slices.Sort(list)
 	return words.And(list)
-}
-
-const (
-	// A higher share could be rounded to 100 %.
-	nearlyAllWording = 0.95
-	// Lower shares are told to one percent, and higher ones to percentStep.
-	finePercents = 0.075
-	percentStep  = 5
-)
-
-// leastQuantity is quantity for a share that is a lower bound, so it rounds down.
-func leastQuantity(share float64) string {
-	percent := int(100 * share)
-	if share >= nearlyAllWording || percent == 0 {
-		return quantity(share)
-	}
-	if share >= finePercents {
-		percent -= percent % percentStep
-	}
-	return fmt.Sprintf("At least %d %% of requests", percent)
-}
-
-// quantity rounds a share of requests, so that the sentence does not flicker.
-func quantity(share float64) string {
-	switch {
-	case share >= harm.AllShare:
-		return "All requests"
-	case share >= nearlyAllWording:
-		return "Nearly all requests"
-	}
-	if share < finePercents {
-		return fmt.Sprintf("About %.0f %% of requests", max(1, math.Round(share*100)))
-	}
-	return fmt.Sprintf("About %.0f %% of requests", percentStep*math.Round(share*(100/percentStep)))
 }

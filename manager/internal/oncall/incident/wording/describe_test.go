@@ -36,10 +36,10 @@ func TestDescribe(t *testing.T) {
 		{
 			[]harm.Finding{
 				failing("eu", "/a", 1, harm.Symptom{Class: harm.Failed, Reason: reason.BreakerOpen, Status: 500, Call: reason.TLS}, billing, ""),
-				failing("us", "/b", 0.95, harm.Symptom{Class: harm.Incomplete, Reason: reason.Incomplete, Status: 200}, billing, ""),
+				failing("eu", "/b", 0.95, harm.Symptom{Class: harm.Incomplete, Reason: reason.Incomplete, Status: 200}, billing, ""),
 			},
-			"Nearly all requests to GET /a and GET /b in group eu and group us have failed since 10:20: TLS handshake failed (backend billing:80), circuit breaker open.",
-			"/backends/billing:80", "/requests?backend=billing%3A80&reason=breaker_open&" + since, api.Critical,
+			"All requests to GET /a in group eu have failed since 10:20: TLS handshake failed (backend billing:80), circuit breaker open. Requests to GET /b have been incomplete.",
+			"/backends/billing:80", "/requests?backend=billing%3A80&group=eu&reason=breaker_open&" + since, api.Critical,
 		},
 		{
 			[]harm.Finding{failing("", "/a", 0.3, denied, nil, ""), failing("", "/b", 0.3, denied, nil, "")},

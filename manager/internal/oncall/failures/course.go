@@ -1,0 +1,294 @@
+package failures
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
+)
+
+// The evidence in this file is the log-likelihood ratio between the share of the harm and the usual one.
+const (
+	// beginEvidence begins a stretch of harm, and endEvidence ends it. The end needs more, because steady harm gives
+	// it a chance with each failure.
+	beginEvidence, endEvidence = 4, 12
+	// From doubtEvidence on, harm may be over.
+	doubtEvidence = 3
+	// From edgeEvidence on, a step beside the harm has some of it.
+	edgeEvidence = 2
+)
+
+// A Period is the time (Since, Until].
+type Period struct{ Since, Until time.Time }
+
+func (p Period) overlaps(o Period) bool { return p.Since.Before(o.Until) && o.Since.Before(p.Until) }
+
+func (p Period) length() time.Duration { return p.Until.Sub(p.Since) }
+
+// A Search says where to look for harm.
+type Search struct {
+	// Known is a time with the harm. Its end is zero while that lasts.
+	Known Period
+	// IsWindow says that the harm is only somewhere in Known, if anywhere.
+	IsWindow bool
+	// Bounds limits the harm. Its start may be zero.
+	Bounds Period
+	// Usual is the share of the requests that look harmed at other times too.
+	Usual float64
+	// Pauses are left out of the share, unless they have all of the harm.
+	Pauses []Period
+	// Blur is the result of the function Blur.
+	Blur time.Duration
+}
+
+// A Step has the requests of a short time.
+type Step struct {
+	Period
+	harm.Ratio
+	// Unusual is the part of the harmed requests that shows when the harm began and ended.
+	Unusual float64
+}
+
+// A Course says when harm began and ended, and how many requests it hit.
+type Course struct {
+	// Period ends with the last harmed step, even if the harm lasts. It is zero if a window has no harm.
+	Period
+	harm.Ratio
+	// Share is the harmed part of the requests, apart from the exports that also have the time around the harm.
+	// IsLowerBound says that all its exports may be such.
+	Share        float64
+	IsLowerBound bool
+	// Unusual and UnusualShare are Harmed and Share without the requests that show nothing; see Step.
+	Unusual, UnusualShare float64
+	// HasBeginning says that requests were served well before it.
+	HasBeginning bool
+
+	// calm is the evidence that it has ended.
+	calm float64
+}
+
+// HasEnded reports whether enough requests have been served well since the harm.
+func (c *Course) HasEnded() bool { return c.calm >= endEvidence }
+
+// MayHaveEnded reports whether the last requests suggest that.
+func (c *Course) MayHaveEnded() bool { return c.calm >= doubtEvidence }
+
+// Trace finds the course of any harm. read returns a step between each two edges; Trace fills in their periods.
+func Trace(ctx context.Context, s Search, read func(context.Context, []time.Time) ([]Step, error)) (c Course, _ error) {
+	// The search goes back for firstLook. While it finds no calm before the start, it goes furtherLook before that.
+	const firstLook, furtherLook, maxLooks = 2 * time.Minute, 12 * time.Minute, 4
+
+	around, look := s.Known.Since, firstLook
+	for range maxLooks {
+		edges := s.edges(around, look)
+		if len(edges) < 2 {
+			break
+		}
+		steps, err := read(ctx, edges)
+		if err != nil {
+			return c, err
+		}
+		for i := range steps {
+			steps[i].Period = Period{edges[i], edges[i+1]}
+		}
+		var isStartSure bool
+		c, isStartSure = s.courseOf(steps)
+		hasLookedFar := look == furtherLook && !c.Since.Before(around)
+		if isStartSure || hasLookedFar || c.Since.IsZero() || !edges[0].After(s.Bounds.Since) {
+			break
+		}
+		around, look = harm.Earliest(c.Since, around), furtherLook
+	}
+	return c, nil
+}
+
+// edges divides the time from some while before a start. Only the steps near that start and near the end are short,
+// which bounds their number.
+func (s *Search) edges(start time.Time, look time.Duration) (edges []time.Time) {
+	const (
+		longSteps = 12
+		// A change of the leading reason must fit into the short steps at the end, and so must a window.
+		afterStart, beforeEnd, beforeEndOfWindow = 90 * time.Second, 150 * time.Second, 10 * time.Minute
+	)
+
+	last := ceil(s.Bounds.Until)
+	middle := Period{start.Add(afterStart), cmp.Or(s.Known.Until, last).Add(-beforeEnd)}
+	if s.IsWindow {
+		middle.Until = last.Add(-beforeEndOfWindow)
+	}
+	long := max(middle.length()/longSteps, tally.Step).Truncate(tally.Step)
+	for t := harm.Latest(start.Add(-look), s.Bounds.Since).Truncate(tally.Step); t.Before(last); {
+		edges = append(edges, t)
+		if t.Before(middle.Since) || t.Add(long).After(middle.Until) {
+			t = t.Add(tally.Step)
+		} else {
+			t = t.Add(long)
+		}
+	}
+	return append(edges, last)
+}
+
+func ceil(t time.Time) time.Time { return t.Add(tally.Step - 1).Truncate(tally.Step) }
+
+// A span selects the steps [from, to).
+type span struct{ from, to int }
+
+func (p span) isEmpty() bool { return p.from >= p.to }
+
+func (p span) union(o span) span {
+	switch {
+	case p.isEmpty():
+		return o
+	case o.isEmpty():
+		return p
+	}
+	return span{min(p.from, o.from), max(p.to, o.to)}
+}
+
+func sumOf(steps []Step) (sum harm.Ratio) {
+	for _, step := range steps {
+		sum = sum.Plus(step.Ratio)
+	}
+	return sum
+}
+
+func (step *Step) unusual() harm.Ratio {
+	return harm.Ratio{Requests: max(step.Requests, step.Unusual), Harmed: step.Unusual}
+}
+
+func unusualOf(steps []Step) (sum harm.Ratio) {
+	for i := range steps {
+		sum = sum.Plus(steps[i].unusual())
+	}
+	return sum
+}
+
+// courseOf finds the harm in some steps, and reports whether enough calm precedes it.
+func (s *Search) courseOf(steps []Step) (c Course, isStartSure bool) {
+	const (
+		// The share of the harm and its bounds depend on each other, and settle within a few rounds.
+		rounds = 3
+		// So many requests show that an endpoint was sound, however small the share of the harm is.
+		minEarlier = 20
+	)
+
+	known := s.knownSpan(steps)
+	found := known
+	var t test
+	for range rounds {
+		t = newTest(unusualOf(steps[found.from:found.to]).Share(), s.Usual)
+		found, c.calm = t.stretchesAt(steps, known)
+		if found.isEmpty() {
+			break
+		}
+	}
+	found = t.withEdges(steps, found, s.Blur)
+	if !s.IsWindow {
+		found = found.union(trimmed(steps, known))
+	}
+	if found.isEmpty() {
+		return Course{}, true
+	}
+
+	c.Period = Period{steps[found.from].Since, steps[found.to-1].Until}
+	c.Ratio = sumOf(steps[found.from:found.to])
+	c.Share, c.IsLowerBound = s.shareOf(steps[found.from:found.to])
+	c.Unusual = min(c.Harmed, unusualOf(steps[found.from:found.to]).Harmed)
+	c.UnusualShare = c.Share * c.Unusual / max(c.Harmed, 1)
+	earlier := unusualOf(steps[:found.from])
+	isStartSure = -t.evidence(earlier) >= endEvidence
+	c.HasBeginning = isStartSure || earlier.Requests >= minEarlier
+	return c, isStartSure
+}
+
+// knownSpan returns the steps that overlap the known time.
+func (s *Search) knownSpan(steps []Step) (known span) {
+	p := Period{s.Known.Since, cmp.Or(s.Known.Until, steps[len(steps)-1].Until)}
+	for i := range steps {
+		if steps[i].overlaps(p) {
+			known = known.union(span{i, i + 1})
+		}
+	}
+	return known
+}
+
+// trimmed returns a span without the steps at its ends that have no harm.
+func trimmed(steps []Step, p span) span {
+	for !p.isEmpty() && steps[p.from].Harmed == 0 {
+		p.from++
+	}
+	for !p.isEmpty() && steps[p.to-1].Harmed == 0 {
+		p.to--
+	}
+	return p
+}
+
+// A test tells the share of some harm from the usual one.
+type test struct{ share, usual float64 }
+
+func newTest(share, usual float64) test {
+	// Neither one failure nor one success is proof.
+	const minShare, maxShare = 0.02, 0.9
+
+	usual = min(max(usual, harm.BaseShare), maxShare)
+	clearlyMore := min(2*usual, (1+usual)/2)
+	return test{max(min(share, maxShare), minShare, clearlyMore), usual}
+}
+
+func (t test) evidence(r harm.Ratio) float64 { return r.Evidence(t.share, t.usual) }
+
+// stretchesAt returns the span from the first to the last stretch of harm that touches some steps, and the evidence
+// that the last one has ended. Page's cumulative sums give each stretch its likeliest start and end.
+func (t test) stretchesAt(steps []Step, known span) (all span, calmAfter float64) {
+	var stretch span
+	var sum, calm float64
+	keep := func() {
+		if sum >= beginEvidence && stretch.from < known.to && stretch.to > known.from {
+			all = all.union(stretch)
+			calmAfter = calm
+		}
+	}
+	for i := range steps {
+		evidence := t.evidence(steps[i].unusual())
+		if sum < beginEvidence {
+			if sum == 0 {
+				stretch.from = i
+			}
+			sum = max(0, sum+evidence)
+		} else {
+			calm = max(0, calm-evidence)
+		}
+		if calm == 0 && evidence > 0 {
+			stretch.to = i + 1
+		}
+		if calm >= endEvidence {
+			keep()
+			sum, calm = 0, 0
+		}
+	}
+	keep()
+	return all, calmAfter
+}
+
+// withEdges extends a span by the neighboring steps that have a little of its harm. The first and the last export
+// of an outage also have the time around it.
+func (t test) withEdges(steps []Step, p span, blur time.Duration) span {
+	// If a step usually has fewer harmed requests than this, even one is of the harm.
+	const rarely = 0.25
+
+	if p.isEmpty() {
+		return p
+	}
+	reach := max(blur/2, tally.Step)
+	near := Period{steps[p.from].Since.Add(-reach), steps[p.to-1].Until.Add(reach)}
+	for i := range steps {
+		r := steps[i].unusual()
+		hasHarm := r.Above(t.usual) >= edgeEvidence || (r.Harmed > 0 && r.Requests*t.usual < rarely)
+		if hasHarm && steps[i].overlaps(near) {
+			p = p.union(span{i, i + 1})
+		}
+	}
+	return p
+}

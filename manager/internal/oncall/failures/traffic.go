@@ -1,0 +1,313 @@
+package failures
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
+)
+
+// A Scope selects requests of one group. Its other fields select all if they are zero.
+type Scope struct {
+	Group     binnacle.Group
+	Endpoints []api.IncidentEndpoint
+	Nodes     []binnacle.NodeID
+	Revision  binnacle.Revision
+	// Backends leaves out the failures that are blamed on other backends.
+	Backends []binnacle.BackendID
+	// Spreads adds the endpoints at which those backends fail about as often as at Endpoints.
+	Spreads bool
+	// OfCalls counts the calls to Backends in place of requests. Calls have no endpoints.
+	OfCalls bool
+	// IsOfOther reports whether the failures with a key, in the step that begins at a time, belong to another
+	// measurement. It may be nil.
+	IsOfOther func(time.Time, tally.Key) bool
+}
+
+// Is reports whether a response with a status and a reason has failed.
+func Is(status int, why reason.Reason) bool {
+	return status >= http.StatusInternalServerError || why == reason.Truncated
+}
+
+func isClientStatus(status int) bool {
+	return status >= http.StatusBadRequest && status < http.StatusInternalServerError
+}
+
+// Counts are those of one or more endpoints in some time.
+type Counts struct {
+	// Requests leaves out those that the gateway has rejected, and those whose clients have given up.
+	Requests, Rejected float64
+	Served, Failed     float64
+	// Converted is the part of Failed that is a 500 for a backend's 4xx.
+	Converted float64
+
+	// responses has the failed ones, and calls the failed calls of the route.
+	responses, calls []tally.Count
+}
+
+// add adds the counts of another endpoint or time. Endpoints with one route have the same calls, so it leaves those out.
+func (c *Counts) add(o *Counts) {
+	c.Requests += o.Requests
+	c.Rejected += o.Rejected
+	c.Served += o.Served
+	c.Failed += o.Failed
+	c.Converted += o.Converted
+	c.responses = append(c.responses, o.responses...)
+}
+
+// Ratio returns the requests, and those of them that have failed.
+func (c *Counts) Ratio() harm.Ratio { return harm.Ratio{Requests: c.Requests, Harmed: c.Failed} }
+
+// Traffic has the counts of some time by endpoint.
+type Traffic map[api.IncidentEndpoint]*Counts
+
+// A sample is the traffic of one step.
+type sample struct {
+	Traffic
+	// calls has the failed calls by route.
+	calls map[string][]tally.Count
+}
+
+// sum adds up some endpoints.
+func (s sample) sum(endpoints []api.IncidentEndpoint) (sum Counts) {
+	isAdded := map[string]bool{}
+	for _, e := range endpoints {
+		if c := s.Traffic[e]; c != nil {
+			sum.add(c)
+		}
+		if calls := s.calls[e.Route]; calls != nil && !isAdded[e.Route] {
+			isAdded[e.Route] = true
+			sum.calls = append(sum.calls, calls...)
+		}
+	}
+	return sum
+}
+
+// Survey returns the traffic of a scope between each two edges. The ranges must be long enough to hold several exports.
+func Survey(ctx context.Context, r tally.Reader, s Scope, edges ...time.Time) ([]Traffic, error) {
+	samples, err := s.read(ctx, r, edges)
+	all := make([]Traffic, len(samples))
+	for i, one := range samples {
+		all[i] = one.Traffic
+		for _, c := range one.Traffic {
+			if c.isOnlyConverted() {
+				c.Converted = c.Failed
+			}
+		}
+	}
+	return all, err
+}
+
+// query returns the narrowest query that has the requests of a scope.
+func (s *Scope) query() tally.Query {
+	q := tally.Query{By: tally.ByEndpoint, Blame: true, Brief: true}
+	q.Group.Only = []binnacle.Group{s.Group} // With filter.Is, the empty group would stand for all.
+	q.Node.Only = s.Nodes
+	q.Revision = filter.Is(s.Revision)
+	hasUnmatched := slices.ContainsFunc(s.Endpoints, func(e api.IncidentEndpoint) bool { return e.Route == "" })
+	if len(s.Endpoints) <= harm.MaxListed && !s.Spreads && !s.OfCalls && !hasUnmatched {
+		for _, e := range s.Endpoints {
+			q.Route.Only = append(q.Route.Only, filter.Endpoint{Route: e.Route})
+		}
+	}
+	return q
+}
+
+// read returns the traffic between each two edges.
+func (s *Scope) read(ctx context.Context, r tally.Reader, edges []time.Time) ([]sample, error) {
+	ofCalls := s.query()
+	ofCalls.Calls = true
+	ofCalls.Blame = false
+	ofCalls.Backend.Only = s.Backends
+	ofCalls.By |= tally.ByBackend | tally.ByStatus
+	samples := make([]sample, len(edges)-1)
+	if s.OfCalls {
+		calls, err := r.ReadSteps(ctx, ofCalls, edges)
+		for i, t := range calls {
+			samples[i].Traffic = Traffic{{Group: s.Group}: countCalls(t)}
+		}
+		return samples, err
+	}
+
+	requests, err := r.ReadSteps(ctx, s.query(), edges)
+	if err != nil {
+		return nil, err
+	}
+	var needsCalls bool
+	for i, t := range requests {
+		samples[i].Traffic = make(Traffic, len(t.Rows))
+		for k, row := range t.Rows {
+			c := s.countRequests(edges[i], k, row)
+			samples[i].Traffic[api.IncidentEndpoint{Group: s.Group, Method: k.Method, Route: k.Route}] = c
+			needsCalls = needsCalls || slices.ContainsFunc(c.responses, isExplainedByCalls)
+		}
+	}
+	if !needsCalls {
+		return samples, nil
+	}
+	calls, err := r.ReadSteps(ctx, ofCalls, edges)
+	for i, t := range calls {
+		samples[i].calls = failedCallsOf(t)
+		for e, c := range samples[i].Traffic {
+			c.calls = samples[i].calls[e.Route]
+			c.Converted = min(c.Failed, converted(requests[i].Rows[tally.Key{Method: e.Method, Route: e.Route}].Failures, c.calls))
+		}
+	}
+	return samples, err
+}
+
+// countRequests counts the row of an endpoint in the step that begins at a time.
+func (s *Scope) countRequests(at time.Time, endpoint tally.Key, row *tally.Row) *Counts {
+	c := &Counts{Served: row.Outcomes[binnacle.OK]}
+	c.Requests = c.Served
+	for _, f := range row.Failures {
+		switch result := f.Reason.Result(f.Status); {
+		case Is(f.Status, f.Reason):
+			c.Requests += f.N
+			f.Method, f.Route = endpoint.Method, endpoint.Route
+			if s.has(at, f.Key) {
+				c.Failed += f.N
+				c.responses = append(c.responses, f)
+			}
+		case result == reason.ClientError:
+			c.Requests += f.N
+		case result == reason.Rejected:
+			c.Rejected += f.N
+		}
+	}
+	return c
+}
+
+// has reports whether some failures belong to a scope.
+func (s *Scope) has(at time.Time, k tally.Key) bool {
+	isOfOtherBackend := s.Backends != nil && k.Backend != "" && !slices.Contains(s.Backends, k.Backend)
+	return !isOfOtherBackend && (s.IsOfOther == nil || !s.IsOfOther(at, k))
+}
+
+func countCalls(calls tally.Tally) *Counts {
+	c := new(Counts)
+	for k, row := range calls.Rows {
+		failed := row.Outcomes[binnacle.Error]
+		c.Requests += row.Requests()
+		c.Served += row.Outcomes[binnacle.OK]
+		c.Failed += failed
+		if failed > 0 {
+			k.Reason = reason.OfCall(k.Status, "")
+			c.responses = append(c.responses, tally.Count{Key: k, N: failed})
+		}
+	}
+	return c
+}
+
+// failedCallsOf returns the failed calls by route.
+func failedCallsOf(calls tally.Tally) map[string][]tally.Count {
+	byRoute := map[string][]tally.Count{}
+	for k, row := range calls.Rows {
+		if k.Status == 0 || k.Status >= http.StatusBadRequest {
+			byRoute[k.Route] = append(byRoute[k.Route], tally.Count{Key: k, N: row.Requests()})
+		}
+	}
+	return byRoute
+}
+
+// isExplainedByCalls reports whether the calls know more than the reason of some responses. That lacks the backend's
+// status, and all 500s in one export of a stock gateway have the same.
+func isExplainedByCalls(response tally.Count) bool {
+	return response.Derived || response.Reason == reason.BackendStatus
+}
+
+// converted returns how many responses of an endpoint are a 500 for a backend's 4xx. Counts do not say which call
+// belongs to which response, so the calls that have failed in other ways take their responses first.
+func converted(responses, calls []tally.Count) float64 {
+	var serverErrors, candidates, clientCalls float64
+	for _, r := range responses {
+		if r.Status >= http.StatusInternalServerError {
+			serverErrors += r.N
+		}
+		switch {
+		case r.Status == http.StatusInternalServerError && isExplainedByCalls(r):
+			candidates += r.N
+		case r.Reason == reason.BackendStatus && isClientStatus(r.Status): // It was passed on.
+			clientCalls -= r.N
+		}
+	}
+	for _, c := range calls {
+		if isClientStatus(c.Status) {
+			clientCalls += c.N
+		} else {
+			serverErrors -= c.N
+		}
+	}
+	return max(0, min(serverErrors, candidates, clientCalls))
+}
+
+// isOnlyConverted reports whether a backend's 4xx explain all failures of a range. The store spreads the calls and the
+// responses of an export separately, so their numbers differ at its edges.
+func (c *Counts) isOnlyConverted() bool {
+	const atEdges = 2
+
+	hasOtherCall := slices.ContainsFunc(c.calls, func(call tally.Count) bool { return !isClientStatus(call.Status) })
+	hasOtherReason := slices.ContainsFunc(c.responses, func(r tally.Count) bool {
+		return r.Reason != reason.BackendStatus || r.Status != http.StatusInternalServerError
+	})
+	return !hasOtherCall && !hasOtherReason && c.Failed <= c.Converted+atEdges
+}
+
+// clientCalls counts the calls that have got a 4xx.
+func (c *Counts) clientCalls() (n float64) {
+	for _, call := range c.calls {
+		if isClientStatus(call.Status) {
+			n += call.N
+		}
+	}
+	return n
+}
+
+// unconverted returns the failures of a short step that stand for no 4xx. It counts their calls where it can, because
+// a response can be in another step than its call.
+func (c *Counts) unconverted() (n float64) {
+	for _, call := range c.calls {
+		if !isClientStatus(call.Status) {
+			n += call.N
+		}
+	}
+	for _, r := range c.responses {
+		isOfGateway := r.Backend == "" && !isExplainedByCalls(r)
+		hasNoCall := isOfGateway || r.Reason == reason.Unknown || r.Reason == reason.BreakerOpen
+		if hasNoCall {
+			n += r.N
+		}
+	}
+	return n
+}
+
+// Worst returns the endpoints at which a function counts at least a share of the requests, those with the most first.
+func (t Traffic) Worst(minShare float64, count func(api.IncidentEndpoint, *Counts) float64) (list []api.IncidentEndpoint) {
+	for e, c := range t {
+		if n := count(e, c); n > 0 && n >= minShare*c.Requests {
+			list = append(list, e)
+		}
+	}
+	slices.SortFunc(list, func(a, b api.IncidentEndpoint) int {
+		return cmp.Or(cmp.Compare(count(b, t[b]), count(a, t[a])), cmp.Compare(a.Route, b.Route), cmp.Compare(a.Method, b.Method))
+	})
+	return list
+}
+
+// Sum adds up the requests of some endpoints, or of all for nil. count says which of them are harmed.
+func (t Traffic) Sum(endpoints []api.IncidentEndpoint, count func(api.IncidentEndpoint, *Counts) float64) (r harm.Ratio) {
+	for e, c := range t {
+		if endpoints == nil || slices.Contains(endpoints, e) {
+			r = r.Plus(harm.Ratio{Requests: c.Requests, Harmed: count(e, c)})
+		}
+	}
+	return r
+}
