@@ -183,7 +183,7 @@ var scenes = []scene{
 		s.client("/orders", usualRate)
 		return b.refuse
 	}},
-	{"removed-route", `GET /orders.* rejected since .*: no route\. Revision 1 was rolled out`, func(s *stage) func() {
+	{"removed-route", `GET /orders.* rejected since .*: the route has vanished.* Revision 1 was rolled out`, func(s *stage) func() {
 		b := s.backend()
 		s.node(drillConfig(drillEndpoint("/orders", b.URL), drillEndpoint("/cart", b.URL)))
 		s.client("/orders", usualRate)

@@ -172,6 +172,10 @@ func TestMessageRegressions(t *testing.T) {
 		"a thin outage is critical in time":                                  92095,
 		"nearly all requests of a thin outage fail":                          80047,
 		"the second reason of a thin outage is no news":                      92282,
+		"the pause of an outage is long":                                     120030,
+		"an outage returns in thin traffic":                                  120102,
+		"the pause of an outage ends within a step":                          120246,
+		"usual rejections lie beside a lockout":                              120137,
 	} {
 		setup, s := drawTeam(seed)
 		t.Run(name, func(t *testing.T) { playTeam(t, seed, setup, s) })

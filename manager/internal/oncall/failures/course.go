@@ -16,8 +16,6 @@ const (
 	beginEvidence, endEvidence = 4, 12
 	// From doubtEvidence on, harm may be over.
 	doubtEvidence = 3
-	// From edgeEvidence on, a step beside the harm has some of it.
-	edgeEvidence = 2
 )
 
 // A Period is the time (Since, Until].
@@ -104,28 +102,35 @@ func Trace(ctx context.Context, s Search, read func(context.Context, []time.Time
 	return c, nil
 }
 
-// edges divides the time from some while before a start. Only the steps near that start and near the end are short,
-// which bounds their number.
+// edges divides the time from some while before a start. Only the steps near that start, the last pauses and the end
+// are short, which bounds their number.
 func (s *Search) edges(start time.Time, look time.Duration) (edges []time.Time) {
 	const (
-		longSteps = 12
+		longSteps, exactPauses = 12, 8
 		// A change of the leading reason must fit into the short steps at the end, and so must a window.
 		afterStart, beforeEnd, beforeEndOfWindow = 90 * time.Second, 150 * time.Second, 10 * time.Minute
 	)
 
+	first := harm.Latest(start.Add(-look), s.Bounds.Since).Truncate(tally.Step)
 	last := ceil(s.Bounds.Until)
 	middle := Period{start.Add(afterStart), cmp.Or(s.Known.Until, last).Add(-beforeEnd)}
 	if s.IsWindow {
 		middle.Until = last.Add(-beforeEndOfWindow)
 	}
+	exact := []Period{{first, middle.Since}, {middle.Until, last}}
+	for _, p := range s.Pauses[max(0, len(s.Pauses)-exactPauses):] {
+		exact = append(exact, Period{p.Since.Add(-s.Blur), p.Since.Add(tally.Step)}, Period{p.Until, p.Until.Add(s.Blur)})
+	}
 	long := max(middle.length()/longSteps, tally.Step).Truncate(tally.Step)
-	for t := harm.Latest(start.Add(-look), s.Bounds.Since).Truncate(tally.Step); t.Before(last); {
+	for t := first; t.Before(last); {
 		edges = append(edges, t)
-		if t.Before(middle.Since) || t.Add(long).After(middle.Until) {
-			t = t.Add(tally.Step)
-		} else {
-			t = t.Add(long)
+		next := t.Add(long)
+		for _, p := range exact {
+			if p.overlaps(Period{t, next}) {
+				next = harm.Latest(p.Since.Truncate(tally.Step), t.Add(tally.Step))
+			}
 		}
+		t = next
 	}
 	return append(edges, last)
 }
@@ -275,8 +280,8 @@ func (t test) stretchesAt(steps []Step, known span) (all span, calmAfter float64
 // withEdges extends a span by the neighboring steps that have a little of its harm. The first and the last export
 // of an outage also have the time around it.
 func (t test) withEdges(steps []Step, p span, blur time.Duration) span {
-	// If a step usually has fewer harmed requests than this, even one is of the harm.
-	const rarely = 0.25
+	// Beside more frequent look-alikes, a few requests prove nothing.
+	const rareShare = 0.01
 
 	if p.isEmpty() {
 		return p
@@ -285,7 +290,7 @@ func (t test) withEdges(steps []Step, p span, blur time.Duration) span {
 	near := Period{steps[p.from].Since.Add(-reach), steps[p.to-1].Until.Add(reach)}
 	for i := range steps {
 		r := steps[i].unusual()
-		hasHarm := r.Above(t.usual) >= edgeEvidence || (r.Harmed > 0 && r.Requests*t.usual < rarely)
+		hasHarm := r.Above(t.usual) >= beginEvidence || (t.usual <= rareShare && r.Share() > harm.ClearRatio*t.usual)
 		if hasHarm && steps[i].overlaps(near) {
 			p = p.union(span{i, i + 1})
 		}

@@ -76,10 +76,12 @@ func undiluted(steps []Step, blur time.Duration) harm.Ratio {
 	// So many harmed requests in a row are an outage, if they are one of outageParts of all. The steps of a second
 	// export have about that much when its first message is due.
 	const outageRequests, outageParts = 5, 5
+	// The ends are known to be diluted in most cases, so that needs little evidence.
+	const dilutionEvidence = 2
 
 	whole := sumOf(steps)
 	since, until := steps[0].Since, steps[len(steps)-1].Until
-	best, bestEvidence := whole, float64(edgeEvidence)
+	best, bestEvidence := whole, float64(dilutionEvidence)
 	var outage harm.Ratio
 	for from := 0; from < len(steps) && steps[from].Since.Sub(since) <= blur; from++ {
 		for to := len(steps); to > from && until.Sub(steps[to-1].Until) <= blur; to-- {

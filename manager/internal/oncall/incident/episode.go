@@ -10,7 +10,6 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/manager/internal/oncall/failures"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
@@ -21,7 +20,7 @@ const (
 	maxEpisodes = 12
 	// together is how far apart the symptoms of one event may begin.
 	together = 15 * time.Second
-	// settleWithin is how long an episode takes to show its extent.
+	// settleWithin is how long an episode takes to show its extent, unless its gateways export less often.
 	settleWithin = 15 * time.Second
 )
 
@@ -42,9 +41,8 @@ type episode struct {
 	floor time.Time
 	// reached is the latest end of its causes. One that arrives late can have ended before another.
 	reached time.Time
-	// recovered is when the detector has last seen its end, and pauses has the times before each return.
+	// recovered is when the detector has last seen its end.
 	recovered time.Time
-	pauses    []failures.Period
 	// blamed has the backends of its failures. It is nil if some blame none, which blamesNone remembers.
 	blamed     []binnacle.BackendID
 	blamesNone bool
@@ -190,7 +188,7 @@ func (e *episode) add(f harm.Finding) {
 		if f.Until.After(e.Until) && !e.hasLatePart(&f) { // Otherwise it is a late report of the same time.
 			e.Returns++
 			e.Returned = harm.Latest(f.Beginning.Since, e.Until).UTC()
-			e.notePause(failures.Period{Since: e.Until, Until: e.Returned})
+			e.notePause(history.Pause{Since: e.Until, Until: e.Returned})
 		}
 		e.reached = e.Until
 		e.Until = time.Time{}
@@ -216,12 +214,12 @@ func (e *episode) add(f harm.Finding) {
 	}
 }
 
-func (e *episode) notePause(p failures.Period) {
+func (e *episode) notePause(p history.Pause) {
 	// A cause can flap all day. Further pauses count for its share.
 	const maxPauses = 100
 
-	if len(e.pauses) < maxPauses {
-		e.pauses = append(slices.Clip(e.pauses), p)
+	if len(e.Pauses) < maxPauses {
+		e.Pauses = append(slices.Clip(e.Pauses), p)
 	}
 }
 
@@ -307,7 +305,7 @@ func (w *Watcher) advance(ctx context.Context, now time.Time, in *incident, e *e
 		return nil
 	}
 	is := e.findings.Width()
-	if now.Sub(e.detected) <= settleWithin && is.Reach > e.Width.Reach {
+	if now.Sub(e.detected) <= max(settleWithin, e.figures.blur/2) && is.Reach > e.Width.Reach {
 		e.Width = is
 	}
 	if is.Dwarfs(e.Width) && len(in.episodes) < maxEpisodes {

@@ -29,6 +29,8 @@ type figures struct {
 	failures.Result
 	// usual is the share that the course was tested against.
 	usual float64
+	// blur is that of its search.
+	blur time.Duration
 	// isInexact says that the store has some of the requests in other steps than their own.
 	isInexact bool
 	// at is when they were read, and next when that is due again.
@@ -111,7 +113,7 @@ func (w *Watcher) measure(ctx context.Context, q question, now time.Time) (got f
 	r := w.reader()
 	// The latest export can have arrived since the tick.
 	s := q.search(r, now.Add(harm.Tick))
-	got = figures{asked: q, usual: s.Usual, at: now}
+	got = figures{asked: q, usual: s.Usual, blur: s.Blur, at: now}
 	if q.isOfFailures {
 		err = got.measureFailures(ctx, r, q.failuresQuery(s))
 	} else if r.Store() != nil {

@@ -109,8 +109,11 @@ func (w *Watcher) questions() (list []question) {
 func (w *Watcher) questionOf(in *incident, e *episode) question {
 	q := question{
 		of: e, in: in, scopes: e.Scopes, endpoints: e.endpoints, flooder: e.Flooder, resumed: e.resumed,
-		floor: e.floor, since: harm.Latest(e.Since, e.floor), until: e.Until, ceiling: w.ceilingOf(in, e), pauses: e.pauses,
+		floor: e.floor, since: harm.Latest(e.Since, e.floor), until: e.Until, ceiling: w.ceilingOf(in, e),
 		isOfFailures: e.isOfFailures(), backends: e.blamed, only: confinementOf(&e.Incident),
+	}
+	for _, p := range e.Pauses {
+		q.pauses = append(q.pauses, failures.Period(p))
 	}
 	if e.lasts() && e.Returned.After(q.since) { // Its sentence is about the time since the return.
 		q.pauses = []failures.Period{{Since: q.since.Add(-harm.Day), Until: e.Returned}}

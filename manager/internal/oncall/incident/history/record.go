@@ -41,11 +41,19 @@ type Record struct {
 	Gateways     []binnacle.NodeID `json:"gateways,omitempty"`
 	// Returned is when its cause last came back, or zero.
 	Returned time.Time `json:"returned,omitzero"`
+	// Pauses has the time before each return. Its share leaves them out.
+	Pauses []Pause `json:"pauses,omitempty"`
 
 	// Selector finds its requests at any endpoint. It is zero if a user agent cannot be its cause.
 	Selector api.RequestQuery `json:"-"`
 	// IsUnconfirmed says that it was open at a restart, and that no timely report has shown it since.
 	IsUnconfirmed bool `json:"-"`
+}
+
+// A Pause lasts from a recovery until the cause returns.
+type Pause struct {
+	Since time.Time `json:"since"`
+	Until time.Time `json:"until"`
 }
 
 // OfTraffic reports whether r is neither an alert nor another line of the summary.
@@ -212,6 +220,9 @@ func (r *Record) takeCounts(from *Record) {
 		}
 	}
 	r.Returns = max(r.Returns, from.Returns)
+	if len(from.Pauses) > len(r.Pauses) {
+		r.Pauses = from.Pauses
+	}
 	r.Estimated = isEstimated
 	r.ReportedUsers = max(r.ReportedUsers, from.ReportedUsers)
 	if from.Width.Reach > r.Width.Reach {
