@@ -118,8 +118,15 @@ func playNeighbors(t *testing.T, seed uint64, setup teamSetup, s scene, n neighb
 
 // readingAt returns a reading of the lines at a receiver that have a name.
 func (w *team) readingAt(host, name string) *reading {
-	lines := slices.DeleteFunc(w.manager.inboxes.read(host), func(l line) bool { return !l.has(name) })
+	lines := slices.DeleteFunc(w.manager.inboxes.read(host), func(l line) bool {
+		return !l.has(name) && w.hasNeighborAt(l.at)
+	})
 	return &reading{team: w, harms: w.harms(), lines: lines}
+}
+
+// hasNeighborAt reports whether staging has served a request by some time. Until then, production needs no name.
+func (w *team) hasNeighborAt(t time.Time) bool {
+	return w.neighbor != nil && slices.ContainsFunc(w.neighbor.visits, func(v visit) bool { return v.at.Before(t) })
 }
 
 // alertsOf returns a reading of the alerts that a route for a group gets from the JSON webhook.
