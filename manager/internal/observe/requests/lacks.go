@@ -20,7 +20,9 @@ const (
 		setReportHeaders + "."
 	lacksUserHeader = "A stock KrakenD reports no users by itself. Start the manager with --user-header NAME, such as a header of propagate_claims, and " +
 		setReportHeaders + "."
-	lacksHeaders = "The spans of a stock KrakenD have no headers, and so no users. To get them, " + setReportHeaders + "."
+	lacksHeaders      = "The spans of a stock KrakenD have no headers, and so no users. To get them, " + setReportHeaders + "."
+	forwardUserHeader = "At each endpoint that has a token, set it with propagate_claims, and add it to input_headers. " +
+		"A first input_headers must also list Content-Type, or request bodies lose their type."
 	lacksRefused = "Only traced requests are searched. Those that a stock KrakenD refuses itself, as with a 401, have no user, and the address of the connection."
 )
 
@@ -78,7 +80,7 @@ func (a API) explainLack(ctx context.Context, q question, needs need) ([]string,
 	case lacksProxyHeaders:
 		warnings = append(warnings, lacksHeaders)
 	case !hasUsers && len(sample.Items) > 0:
-		warnings = append(warnings, "The latest requests of the range lack the header "+a.UserHeader+". Add it to the input_headers of each endpoint that has users.")
+		warnings = append(warnings, "The latest requests of the range lack the header "+a.UserHeader+". "+forwardUserHeader)
 	}
 	if warnings == nil {
 		warnings = append(warnings, lacksRefused)

@@ -23,7 +23,7 @@ func TestASearchNamesTheSettingThatItLacks(t *testing.T) {
 		{need{client: true}, "", withoutUser, "Only traced requests"},
 		{need{user: true}, "", withoutUser, "--user-header"},
 		{need{user: true}, "X-User", withoutHeaders, "report_headers"},
-		{need{user: true}, "X-User", withoutUser, "input_headers"},
+		{need{user: true}, "X-User", withoutUser, "input_headers must also list Content-Type"},
 		{need{user: true}, "X-User", withUser, "Only traced requests"},
 	} {
 		find := func(context.Context, api.RequestQuery) (api.RequestList, error) {
