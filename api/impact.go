@@ -15,7 +15,8 @@ const (
 	ImpactPathClosed = "path_closed"
 	// ImpactPathTaken means that a new endpoint gets requests that an old one served.
 	ImpactPathTaken = "path_taken"
-	// ImpactProtectionLost means that an endpoint makes a call without the checks or filters that it had.
+	// ImpactProtectionLost means that an endpoint makes a call without the checks or filters that it had, or lets
+	// clients set a header that came from their tokens.
 	ImpactProtectionLost = "protection_lost"
 	// ImpactForwardingLost means that a header or a query parameter no longer reaches a backend.
 	ImpactForwardingLost = "forwarding_lost"
@@ -27,6 +28,8 @@ const (
 	// ImpactCORSMethodLost and ImpactCORSHeaderLost mean that CORS no longer allows a method or a header.
 	ImpactCORSMethodLost = "cors_method_lost"
 	ImpactCORSHeaderLost = "cors_header_lost"
+	// ImpactCORSAccessLost means that browsers lose credentials, an exposed header, private networks or the answers to preflights.
+	ImpactCORSAccessLost = "cors_access_lost"
 	// ImpactTimeoutExceeded means that recent requests took longer than a new timeout allows.
 	ImpactTimeoutExceeded = "timeout_exceeded"
 	// ImpactOtherGroup means that the file's cluster block names another group.

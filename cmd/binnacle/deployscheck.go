@@ -17,6 +17,7 @@ import (
 	"github.com/binnacle-project/binnacle/cmd/internal/deploycheck"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 	"github.com/binnacle-project/binnacle/internal/report/words"
+	"github.com/binnacle-project/binnacle/internal/schema/effective"
 )
 
 var (
@@ -28,6 +29,7 @@ var (
 type deployCheck struct {
 	serviceFlags
 	old, markdown string
+	gateway       string
 	accept        []string
 	minDays       int
 }
@@ -37,7 +39,8 @@ func newDeploysCheck(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "check FILE", Short: "Check a gateway's file against the traffic of the last 30 days, before you deploy it", Args: exactArgs(1),
 		Long: `Check names the endpoints that had requests and that FILE lacks, the timeouts that served requests exceeded, and
-the endpoints that nobody calls. With --old it also names lost authentication, limits, headers and CORS settings.
+the endpoints that nobody calls. With --old it compares what is in effect in both files: who gets in, what backends
+receive, what browsers may do, and limits. It lists each other change as not judged.
 The files never leave this machine. It needs only a reader's token, and the gateways need not have joined.
 
 Exit codes: 0 no harm was found; 2 a file cannot be read; 4 the file can harm clients; 7 the stored traffic is
@@ -51,6 +54,7 @@ too little to tell.`,
 	o.register(f)
 	f.StringVar(&o.old, "old", "", "the `FILE` that the gateways run now; - reads standard input")
 	f.StringArrayVar(&o.accept, "accept", nil, "accept a `FINDING`: the removal of an endpoint such as 'GET /orders', or KIND:SUBJECT, or all of a KIND; repeatable")
+	f.StringVar(&o.gateway, "gateway", "", "the `PROGRAM` that runs the file: krakend, enterprise or binnacle; by default the telemetry and the running file tell")
 	f.IntVar(&o.minDays, "min-days", 7, "exit with 7 if the answer depends on traffic, and fewer than this `NUMBER` of days had requests")
 	f.StringVar(&o.markdown, "markdown", "", "also write the result to `FILE` as Markdown, for a pull request; - prints it in place of the text")
 	return cmd
@@ -65,9 +69,8 @@ func (o deployCheck) run(cmd *cobra.Command, conn *connection, name string) erro
 	if err != nil {
 		return err
 	}
-	err = conn.call(cmd, func(ctx context.Context, c *api.Client) (err error) {
-		in.History, err = o.history(ctx, c, cmd)
-		return err
+	err = conn.call(cmd, func(ctx context.Context, c *api.Client) error {
+		return o.addTraffic(ctx, c, cmd, &in)
 	})
 	if err != nil {
 		return err
@@ -94,8 +97,15 @@ func (o deployCheck) input(cmd *cobra.Command, name string) (in deploycheck.Inpu
 		return in, usageError{errors.New("only one of FILE and --old can be standard input")}
 	case o.old == "" && cmd.Flags().Changed("old"):
 		return in, usageError{errors.New("--old is empty: name the file that the gateways run, or leave the flag out")}
+	case o.gateway != "" && !slices.Contains(effective.Gateways, effective.Gateway(o.gateway)):
+		return in, usageError{fmt.Errorf("--gateway must be krakend, enterprise or binnacle, but is %q", o.gateway)}
 	}
 	in.MinDays = o.minDays
+	in.Gateway = effective.Gateway(o.gateway)
+	for _, variable := range os.Environ() {
+		name, _, _ := strings.Cut(variable, "=")
+		in.Variables = append(in.Variables, name)
+	}
 	in.Accept, err = parseAcceptances(o.accept)
 	if err != nil {
 		return in, err
@@ -122,29 +132,58 @@ func readToCheck(stdin io.Reader, name string) (*deploycheck.File, error) {
 	return f, nil
 }
 
-// history returns the traffic of the group that the flags choose. It is empty if no gateway has ever reported.
-func (o deployCheck) history(ctx context.Context, c *api.Client, cmd *cobra.Command) (api.UseHistory, error) {
+// addTraffic adds the traffic of the group that the flags choose, and what its senders tell. The history is empty
+// if no gateway has ever reported.
+func (o deployCheck) addTraffic(ctx context.Context, c *api.Client, cmd *cobra.Command, in *deploycheck.Input) error {
 	senders, err := c.Senders(ctx)
 	if err != nil {
-		return api.UseHistory{}, err
+		return err
 	}
 	// The senders are those of the last day, but a group can have traffic from before.
 	if !cmd.Flags().Changed("group") {
 		err = o.chooseService(senders.Items, cmd.Flags())
 	}
 	if err != nil && !errors.Is(err, errNoDeploy) {
-		return api.UseHistory{}, err
+		return err
 	}
-	h, err := c.UseHistory(ctx, o.group)
+	in.History, err = c.UseHistory(ctx, o.group)
 	if lacksRoute(err) {
-		return h, errors.New("the manager is too old for this check: upgrade it")
+		return errors.New("the manager is too old for this check: upgrade it")
 	}
 	groups := groupChoices(senders.Items)
-	isUnknown := h.Days == 0 && len(groups) > 0 && !slices.Contains(groups, groupChoice(o.group))
+	isUnknown := in.History.Days == 0 && len(groups) > 0 && !slices.Contains(groups, groupChoice(o.group))
 	if err == nil && isUnknown {
-		return h, usageError{fmt.Errorf("the group %q has no gateways and no traffic; choose one of:\n  %s", o.group, strings.Join(groups, "\n  "))}
+		return usageError{fmt.Errorf("the group %q has no gateways and no traffic; choose one of:\n  %s", o.group, strings.Join(groups, "\n  "))}
 	}
-	return h, err
+	gateways := slices.DeleteFunc(senders.Items, func(s api.Sender) bool { return s.Group != o.group || s.Role == string(dialect.Service) })
+	in.Source = sourceOf(o.group, gateways)
+	if in.Gateway == "" && areBinnacle(gateways) {
+		in.Gateway = effective.Binnacle
+	}
+	return err
+}
+
+func sourceOf(group binnacle.Group, gateways []api.Sender) deploycheck.Source {
+	collect := func(of func(api.Sender) string) (names []string) {
+		for _, s := range gateways {
+			if of(s) != "" {
+				names = append(names, of(s))
+			}
+		}
+		slices.Sort(names)
+		return slices.Compact(names)
+	}
+	return deploycheck.Source{
+		Group:        group,
+		Services:     collect(func(s api.Sender) string { return s.Service }),
+		Environments: collect(func(s api.Sender) string { return s.Environment }),
+	}
+}
+
+// areBinnacle reports whether the telemetry of all gateways is that of binnacle-gateway. A supervised KrakenD sends its own.
+func areBinnacle(gateways []api.Sender) bool {
+	isOther := func(s api.Sender) bool { return s.Product != dialect.Binnacle.Product }
+	return len(gateways) > 0 && !slices.ContainsFunc(gateways, isOther)
 }
 
 func groupChoice(g binnacle.Group) string { return fmt.Sprintf("--group %q", g) }
@@ -188,28 +227,30 @@ func (o deployCheck) writeMarkdown(text string) error {
 // maxShownNotes bounds the notes of one kind in the text and the Markdown. A young manager knows few endpoints of a large file.
 const maxShownNotes = 20
 
-// shownFindings returns the findings for people, and the number of the others.
-func shownFindings(r deploycheck.Report) (shown []deploycheck.Finding, more int) {
+// shownLines returns the lines for people, and the number of the others.
+func shownLines(r deploycheck.Report) (shown []deploycheck.Line, more int) {
 	notes := map[string]int{}
-	for _, f := range r.Findings {
-		if f.Level == deploycheck.Note {
-			notes[f.Kind]++
+	lines := r.Lines()
+	for _, l := range lines {
+		if l.Level == deploycheck.Note {
+			notes[l.Kind]++
 		}
-		if f.Level != deploycheck.Note || notes[f.Kind] <= maxShownNotes {
-			shown = append(shown, f)
+		if l.Level != deploycheck.Note || notes[l.Kind] <= maxShownNotes {
+			shown = append(shown, l)
 		}
 	}
-	return shown, len(r.Findings) - len(shown)
+	return shown, len(lines) - len(shown)
 }
 
-// acceptFlags returns a flag for each finding that decides the result.
-func acceptFlags(r deploycheck.Report) string {
+// acceptFlags returns the flags that accept the lines of one level.
+func acceptFlags(r deploycheck.Report, level deploycheck.Level) string {
 	var flags []string
-	for _, f := range r.Findings {
-		decides := f.Level == deploycheck.Harm || r.Result != api.VerdictFail
-		flag := "--accept " + words.Argument(f.Accept)
-		if decides && f.Accept != "" && !slices.Contains(flags, flag) {
-			flags = append(flags, flag)
+	for _, l := range r.Lines() {
+		for _, value := range l.Accept {
+			flag := "--accept " + words.Argument(value)
+			if l.Level == level && !slices.Contains(flags, flag) {
+				flags = append(flags, flag)
+			}
 		}
 	}
 	return strings.Join(flags, " ")
@@ -228,9 +269,9 @@ func parseAcceptances(texts []string) (all []deploycheck.Acceptance, _ error) {
 }
 
 func printCheck(w io.Writer, r deploycheck.Report) {
-	shown, more := shownFindings(r)
-	for _, f := range shown {
-		printf(w, "%s\tthe file %s\n", f.Level, f.Text)
+	shown, more := shownLines(r)
+	for _, l := range shown {
+		printf(w, "%s\tthe file %s\n", l.Level, l.Text)
 	}
 	if more > 0 {
 		printf(w, "%s\tthere are %d more, which -o json lists\n", deploycheck.Note, more)
@@ -241,29 +282,43 @@ func printCheck(w io.Writer, r deploycheck.Report) {
 	if len(shown)+len(r.Unmatched) > 0 {
 		fmt.Fprintln(w)
 	}
-	printf(w, "%s: %s\n%s\n", r.Result, r.Reason, r.Evidence)
-	if flags := acceptFlags(r); flags != "" {
-		printf(w, "If that is intended, add %s\n", flags)
+	printf(w, "%s: %s\n", r.Result, r.Reason)
+	decisive := deploycheck.Unknown
+	if r.Result == api.VerdictFail {
+		decisive = deploycheck.Harm
 	}
+	if flags := acceptFlags(r, decisive); flags != "" {
+		printf(w, "If that is intended, add %s\nGive `deploys wait` the same flags.\n", flags)
+	}
+	if flags := acceptFlags(r, deploycheck.Note); flags != "" {
+		printf(w, "If the stricter checks are meant to refuse clients, give `deploys wait` %s\n", flags)
+	}
+	printf(w, "%s\n", r.Evidence)
 }
 
 func checkMarkdown(r deploycheck.Report) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "### Check against traffic: %s\n\n%s%s. %s\n", r.Result, strings.ToUpper(r.Reason[:1]), r.Reason[1:], r.Evidence)
-	shown, _ := shownFindings(r)
+	fmt.Fprintf(&b, "### Check against traffic: %s\n\n%s%s.\n", r.Result, strings.ToUpper(r.Reason[:1]), r.Reason[1:])
+	shown, more := shownLines(r)
+	more += max(0, len(shown)-maxMarkdownRows)
 	shown = shown[:min(len(shown), maxMarkdownRows)]
 	if len(shown) > 0 {
 		b.WriteString("\n| | The file | `--accept` |\n|---|---|---|\n")
 	}
-	for _, f := range shown {
-		level := string(f.Level)
-		if f.Level == deploycheck.Harm {
+	for _, l := range shown {
+		level := string(l.Level)
+		if l.Level == deploycheck.Harm {
 			level = "**harm**"
 		}
-		fmt.Fprintf(&b, "| %s | %s | %s |\n", level, markdownText(f.Text), markdownText(f.Accept))
+		var values []string
+		for _, value := range l.Accept {
+			values = append(values, markdownText(value))
+		}
+		fmt.Fprintf(&b, "| %s | %s | %s |\n", level, markdownText(l.Text), strings.Join(values, "<br>"))
 	}
-	if more := len(r.Findings) - len(shown); more > 0 {
+	if more > 0 {
 		fmt.Fprintf(&b, "\nThe table leaves out %s.\n", words.Count(more, "more finding"))
 	}
+	fmt.Fprintf(&b, "\n%s\n", markdownText(r.Evidence))
 	return b.String()
 }

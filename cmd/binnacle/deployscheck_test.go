@@ -52,6 +52,9 @@ func TestCheckKeepsTheFileOnItsMachine(t *testing.T) {
 	f(good, 0, "pass", "--accept", "endpoint_removed", "--min-days", "3")
 	f(good, exitUsage, "want an endpoint", "--accept", "/orders")
 	f(good, exitUsage, "no gateways and no traffic", "--group", "mistyped")
+	f(good, exitRollout, "of the service shop, on 3 of the last 30 days. The file was read as KrakenD Community Edition")
+	f(good, exitRollout, "read as binnacle-gateway", "--gateway", "binnacle")
+	f(good, exitUsage, "--gateway must be", "--gateway", "nginx")
 	f(good, exitUsage, "missing.json", "--old", "missing.json")
 	f(`{"version": 3, "timeout": "`+secret+`"}`, exitUsage, "line 1")
 

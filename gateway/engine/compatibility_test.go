@@ -84,6 +84,7 @@ var namesBlocks = map[string]string{
 	"otlp":                               "its advice quotes the block of KrakenD's exporter",
 	"gateway/advice":                     "each of KrakenD's numbered rules is about one block",
 	"krakendfile/endpoints":              "the flags of an endpoint edit its limits and its validator",
+	"internal/schema/effective":          "it knows which blocks KrakenD runs, and what their settings mean there",
 	"internal/auth/credentials":          "the manager lists the API keys of a revision",
 	"manager/internal/oncall/fixedrules": "a warning tells the team of a stock KrakenD where a setting belongs",
 }

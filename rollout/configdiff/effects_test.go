@@ -60,7 +60,7 @@ func TestEffects(t *testing.T) {
 	cors := func(method, settings string) string {
 		return fmt.Sprintf(`{"endpoint": "/a", "method": %q, "extra_config": {"security/cors": {%s}}, "backend": [{"url_pattern": "/"}]}`, method, settings)
 	}
-	f(cors("PUT", `"allow_methods": ["GET", "put"]`), cors("PUT", `"allow_methods": ["GET"]`), "cors_method_lost PUT")
+	f(cors("PUT", `"allow_methods": ["GET", "PUT"]`), cors("PUT", `"allow_methods": ["GET", "put"]`), "cors_method_lost PUT")
 	f(cors("PUT", `"allow_methods": ["PUT"]`), cors("PUT", ""), "cors_method_lost PUT")
 	f(cors("GET", `"allow_methods": ["GET", "PUT"]`), cors("GET", ""), "")
 	f(cors("GET", `"allow_headers": ["A", "B"]`), cors("GET", `"allow_headers": ["a"]`), "cors_header_lost B")
@@ -69,7 +69,7 @@ func TestEffects(t *testing.T) {
 	limited := func(block, rates string) string { return e("/a", "/", `"qos/ratelimit/`+block+`": {`+rates+`}`, "") }
 	f(limited("router", `"max_rate": 5`), e("/a", "/", "", ""), "limit_lost GET /a")
 	f(limited("router", `"max_rate": 5`), limited("router", `"max_rate": 0`), "limit_lost GET /a")
-	f(limited("router", `"max_rate": 5, "client_max_rate": 1`), limited("router", `"max_rate": 5`), "limit_lost GET /a")
+	f(limited("router", `"max_rate": 5, "client_max_rate": 1, "strategy": "ip"`), limited("router", `"max_rate": 5`), "limit_lost GET /a")
 	const spared = `"extra_config": {"qos/ratelimit/proxy": {"max_rate": 9}},`
 	f(e("/a", "/", `"qos/ratelimit/router": {"max_rate": 5}`, spared), e("/a", "/", "", spared), "limit_lost GET /a")
 	f(e("/a", "/", "", spared), e("/a", "/", "", ""), "limit_lost GET /a")

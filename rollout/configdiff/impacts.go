@@ -9,6 +9,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/auth/credentials"
 	"github.com/binnacle-project/binnacle/internal/counts/route"
 	"github.com/binnacle-project/binnacle/internal/schema/blocks"
+	"github.com/binnacle-project/binnacle/internal/schema/effective/changes"
 )
 
 // Impacts returns the kinds and subjects of the changes that can lock out clients. There are none
@@ -27,7 +28,7 @@ func Impacts(before, after []byte) (found []api.Impact) {
 		is, kept := byIdentity[route.Identity(name)]
 		restricts := func(b blocks.Block) bool {
 			own := blockIn(b, is)
-			return b.Restricts && own != nil && (tightens(b, blockIn(b, oldEnds[name]), own) || tightens(b, blockIn(b, oldTop), blockIn(b, newTop)))
+			return b.Restricts && own != nil && (changes.Tightens(b, blockIn(b, oldEnds[name]), own) || changes.Tightens(b, blockIn(b, oldTop), blockIn(b, newTop)))
 		}
 		if !kept {
 			found = append(found, api.Impact{Kind: api.ImpactEndpointRemoved, Subject: name})
@@ -43,26 +44,6 @@ func blockIn(b blocks.Block, owner any) any {
 	fields, _ := owner.(map[string]any)
 	extra, _ := fields["extra_config"].(map[string]any)
 	return b.In(extra)
-}
-
-// tightens reports whether a block may refuse a client that it let in before.
-func tightens(b blocks.Block, was, is any) bool {
-	before, _ := was.(map[string]any)
-	after, ok := is.(map[string]any)
-	if !ok || before == nil {
-		return is != nil && !b.Implies(was, is)
-	}
-	after = maps.Clone(after)
-	if b.Name == credentials.Namespace {
-		delete(after, "keys") // see keyImpacts
-	}
-	for _, key := range b.Secrets { // a further password locks nobody out
-		had, _ := before[key].(map[string]any)
-		if has, ok := after[key].(map[string]any); ok && b.Implies(has, had) {
-			delete(after, key)
-		}
-	}
-	return !b.Implies(before, after)
 }
 
 // keyImpacts returns one impact for each name that loses a key or a role.

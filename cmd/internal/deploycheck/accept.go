@@ -44,7 +44,9 @@ func (a Acceptance) Covers(kind, subject string) bool {
 	return a.kind == kind && (a.subject == "" || slices.Contains(identitiesOf(a.subject), route.Identity(subject)))
 }
 
-func (a Acceptance) covers(f Finding) bool { return a.Covers(f.Kind, f.Subject) }
+func (a Acceptance) covers(f Finding) bool {
+	return a.Covers(f.Kind, f.Subject) || (f.topic != "" && a.Covers(f.Kind, f.topic))
+}
 
 // accept changes the levels of the accepted findings, and tells the others how to be accepted. It returns
 // the acceptances that have matched none.
@@ -56,9 +58,12 @@ func accept(findings []Finding, all []Acceptance) (unmatched []string) {
 	}
 	for i := range findings {
 		f := &findings[i]
+		isCovered := slices.ContainsFunc(all, func(a Acceptance) bool { return a.covers(*f) })
+		// A stricter check passes here, but its rejections can fail the deploy.
+		canFailDeploy := f.Kind == api.ImpactEndpointRestricted && !isCovered
 		switch {
-		case f.Level == Note:
-		case slices.ContainsFunc(all, func(a Acceptance) bool { return a.covers(*f) }):
+		case f.Level == Note && !canFailDeploy:
+		case isCovered:
 			f.Level = Accepted
 		case f.Kind == api.ImpactEndpointRemoved:
 			f.Accept = f.Subject

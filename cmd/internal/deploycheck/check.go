@@ -1,15 +1,16 @@
 // Package deploycheck judges a gateway's file against the traffic that a manager has stored, on the user's machine.
-// What follows from two files is left to package configdiff, and the output to the command binnacle.
+// What follows from two files is left to package changes, and the output to the command binnacle.
 package deploycheck
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/report/words"
+	"github.com/binnacle-project/binnacle/internal/schema/effective"
+	"github.com/binnacle-project/binnacle/internal/schema/effective/changes"
 )
 
 // MaxDays is the length of the history.
@@ -29,11 +30,8 @@ const (
 
 var levels = []Level{Harm, Unknown, Accepted, Note}
 
-// The kinds of findings that are no api.Impact.
-const (
-	kindUnused       = "endpoint_unused"
-	kindBlockRemoved = "block_removed"
-)
+// kindUnused is the kind of an endpoint without requests.
+const kindUnused = "endpoint_unused"
 
 // A Finding is one thing that the file changes or shows.
 type Finding struct {
@@ -47,6 +45,12 @@ type Finding struct {
 	LastRequest time.Time `json:"last_request,omitzero"`
 	// Accept is the value of --accept that lets the finding pass.
 	Accept string `json:"accept,omitempty"`
+	// Endpoints has those that a change to the file concerns.
+	Endpoints []string `json:"endpoints,omitempty"`
+
+	// phrase is the same for the findings that are shown as one, and topic accepts them together. Both can be empty.
+	phrase changes.Phrase
+	topic  string
 }
 
 // A Report is the result of a check.
@@ -68,6 +72,35 @@ type Input struct {
 	// MinDays is the number of days with requests from which an endpoint without any counts as unused.
 	MinDays int
 	Accept  []Acceptance
+	// Gateway runs the files. If it is empty, the running file tells the edition of KrakenD.
+	Gateway effective.Gateway
+	Source  Source
+	// Variables has the names of the environment's variables.
+	Variables []string
+}
+
+// A check is an Input with what is in effect of its files.
+type check struct {
+	Input
+	// old is nil without the running file.
+	old, now *effective.File
+	uses     uses
+	// doubts has a sentence for each thing that can have blinded the check.
+	doubts []string
+}
+
+func newCheck(in Input) *check {
+	c := &check{Input: in, uses: newUses(in.History)}
+	// Only a file that runs shows the edition. A new block of Enterprise can be the very mistake.
+	if c.Gateway == "" && effective.HasEnterpriseBlocks(cmp.Or(in.Old, in.New).File) {
+		c.Gateway = effective.Enterprise
+	}
+	c.Gateway = cmp.Or(c.Gateway, effective.Community)
+	c.now = effective.Read(in.New.File, c.Gateway)
+	if in.Old != nil {
+		c.old = effective.Read(in.Old.File, c.Gateway)
+	}
+	return c
 }
 
 func (in *Input) hasEnoughHistory() bool {
@@ -84,9 +117,10 @@ func (in *Input) unproven() Level {
 
 // Check judges a file.
 func Check(in Input) Report {
-	uses := newUses(in.History)
-	r := Report{Evidence: in.evidence(), Findings: []Finding{}}
-	r.Findings = append(r.Findings, slices.Concat(in.removals(uses), in.timeouts(uses), in.changes(uses), in.unused(uses))...)
+	c := newCheck(in)
+	r := Report{Findings: []Finding{}}
+	r.Findings = append(r.Findings, slices.Concat(c.removals(), c.timeouts(), c.changes(), c.unused())...)
+	r.Evidence = c.evidence()
 	r.Unmatched = accept(r.Findings, in.Accept)
 	slices.SortStableFunc(r.Findings, func(a, b Finding) int {
 		return cmp.Compare(slices.Index(levels, a.Level), slices.Index(levels, b.Level))
@@ -110,39 +144,23 @@ func Check(in Input) Report {
 		r.Result = api.VerdictPass
 		r.Reason = "no harm was found"
 	}
+	if n := r.countLines(func(l Line) bool { return l.Kind == changes.NotJudged }); n > 0 {
+		r.Reason += "; " + words.Plural(n, "change") + words.Agree(n, " was", " were") + " not judged"
+	}
 	return r
 }
 
-func (r *Report) count(l Level) (n int) {
-	for _, f := range r.Findings {
-		if f.Level == l {
+func (r *Report) count(level Level) int {
+	return r.countLines(func(l Line) bool { return l.Level == level })
+}
+
+func (r *Report) countLines(matches func(Line) bool) (n int) {
+	for _, l := range r.Lines() {
+		if matches(l) {
 			n++
 		}
 	}
 	return n
-}
-
-func (in *Input) evidence() string {
-	h := in.History
-	var requests uint64
-	for _, e := range h.Endpoints {
-		requests += e.Requests
-	}
-	text := "The manager has no requests of the last 30 days."
-	if h.Days > 0 {
-		text = fmt.Sprintf("The manager has %s to %s, on %d of the last %d days.",
-			plural(requests, "request"), words.Plural(len(h.Endpoints), "endpoint"), min(h.Days, MaxDays), MaxDays)
-	}
-	if h.Days < in.MinDays {
-		text += fmt.Sprintf(" With fewer than %s, an endpoint without requests may still be in use.", words.Plural(in.MinDays, "day"))
-	}
-	if h.Unnamed > 0 {
-		text += fmt.Sprintf(" It has lost the endpoints of %s, because there were too many.", plural(h.Unnamed, "more request"))
-	}
-	if in.Old == nil {
-		text += " Without the old file, lost authentication, limits, headers and CORS settings were not looked for."
-	}
-	return text
 }
 
 func plural(n uint64, noun string) string { return words.Plural(int(n), noun) }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/schema/effective"
 )
 
 func endpoint(path, more string) string {
@@ -36,6 +37,7 @@ func TestCheck(t *testing.T) {
 		{Endpoint: "GET /users/{name}", Requests: 900},
 		{Endpoint: "GET /report", Requests: 2000, Durations: []api.DurationBucket{{UpTo: 1, Requests: 1979}, {Over: 2, UpTo: 3.5, Requests: 20}, {Over: 10, Requests: 1}}},
 	}}
+	search := api.UseHistory{Days: 30, Endpoints: []api.EndpointUse{{Endpoint: "GET /items:search", Requests: 60}}}
 	young, merged := month, month
 	young.Days = 2
 	merged.Unnamed = 1
@@ -52,17 +54,23 @@ func TestCheck(t *testing.T) {
 		{"other method", nil, []string{users, endpoint("/report", `"method": "POST",`)}, month, "", "fail; harm endpoint_removed GET /report; note endpoint_unused POST /report"},
 		{"wildcard", nil, []string{endpoint("/users/*", ""), report}, month, "", "pass"},
 		{"gone already", []string{report}, []string{report}, month, "", "pass"},
-		{"added", []string{report}, []string{report, idle}, month, "", "pass"},
+		{"added", []string{report}, []string{report, idle}, month, "", "pass; note endpoint_added GET /idle"},
 		{"accepted", nil, []string{report}, month, "get /users/:id", "pass; accepted endpoint_removed GET /users/{name}"},
 		{"idle removed", []string{report, idle}, []string{report}, month, "", "pass; note endpoint_removed GET /idle"},
+		{"colon", nil, []string{endpoint("/items:search", "")}, search, "", "pass"},
+		{"colon removed", []string{endpoint("/items:search", "")}, nil, search, "", "fail; harm endpoint_removed GET /items:search"},
+		{"colon accepted", nil, nil, search, "GET /items:search", "pass; accepted endpoint_removed GET /items:search"},
+		{"wider path", []string{report}, []string{endpoint("/{kind}", "")}, month, "", "pass; note endpoint_replaced GET /{kind}; note not_judged GET /{kind}"},
+		{"wider path existed", []string{report, endpoint("/{kind}", "")}, []string{endpoint("/{kind}", "")}, month, "", "fail; harm endpoint_removed GET /report; note endpoint_unused GET /{kind}"},
 
 		{"young", nil, []string{users, report}, young, "", "inconclusive"},
 		{"young and harmful", nil, []string{users}, young, "", "fail; harm endpoint_removed GET /report"},
-		{"young with nothing removed", []string{report}, []string{report, idle}, young, "", "pass"},
+		{"young with nothing removed", []string{report}, []string{report, idle}, young, "", "pass; note endpoint_added GET /idle"},
 		{"young with a removal", []string{report, idle}, []string{report}, young, "", "inconclusive; unknown endpoint_removed GET /idle"},
 		{"merged endpoints", []string{report, idle}, []string{report}, merged, "", "inconclusive; unknown endpoint_removed GET /idle"},
 
 		{"timeout", nil, []string{users, within("2s")}, month, "", "fail; harm timeout_exceeded GET /report"},
+		{"timeout of concurrent calls", []string{within("4s")}, []string{endpoint("/report", `"timeout": "2.5s", "concurrent_calls": 2,`)}, month, "", "fail; harm timeout_exceeded GET /report; note not_judged GET /report"},
 		{"timeout unchanged", []string{within("2s")}, []string{within("2s")}, month, "", "pass; note timeout_exceeded GET /report"},
 		{"timeout within a bucket", []string{report}, []string{within("3s")}, month, "", "inconclusive; unknown timeout_exceeded GET /report"},
 		{"timeout of an outlier", []string{report}, []string{within("5s")}, month, "", "pass; note timeout_exceeded GET /report"},
@@ -100,6 +108,7 @@ func FuzzCheck(f *testing.F) {
 	guarded := endpoint("/a/{id}", `"input_headers": ["A"], "extra_config": {"auth/validator": {"roles": ["a"]}, "qos/ratelimit/router": {"max_rate": 1}},`)
 	f.Add(text(guarded, endpoint("/b", "")), text(endpoint("/a/{n}", "")), "limit_lost")
 	f.Add("version: 3\nextra_config: {security/cors: {allow_methods: [PUT]}}", `{"version": 3, "endpoints": [null]}`, "GET /a")
+	f.Add(text(guarded), text(endpoint("/a/{id}", `"extra_config": {"auth/validator": {"scopes": 1, "propagate_claims": [[]]}, "security/cors": []},`)), "")
 	f.Fuzz(func(t *testing.T, before, after, accept string) {
 		_, _ = ParseAcceptance(accept)
 		old, errOld := Read("", []byte(before))
@@ -118,6 +127,8 @@ func FuzzCheck(f *testing.F) {
 				t.Errorf("--accept %q does not accept %+v: %v", finding.Accept, finding, err)
 			}
 		}
-		Check(in)
+		for _, in.Gateway = range effective.Gateways {
+			Check(in)
+		}
 	})
 }

@@ -1,47 +1,80 @@
 package deploycheck
 
 import (
+	"encoding/json"
+	"errors"
+	"fmt"
 	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 
+	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/route"
-	"github.com/binnacle-project/binnacle/internal/paths/doors"
+	"github.com/binnacle-project/binnacle/internal/schema/effective"
 	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
 // A File is a gateway's configuration that could be read.
-type File struct {
-	*krakendfile.File
-	// names has the endpoints in their order, and identities the forms under which gateways report them.
-	names      []string
-	identities map[string]bool
-}
+type File struct{ *krakendfile.File }
 
 // dynamicRouting matches the parameters that only KrakenD Enterprise fills in. Lura refuses them.
 var dynamicRouting = regexp.MustCompile(`\{(input_(?:headers|query_strings)\.[^{}"]*)\}`)
 
+// errTemplate replaces the many faults of a file that has not been rendered.
+var errTemplate = errors.New("it is a template: render it with FC_ENABLE=1 FC_OUT=rendered.json krakend check -c FILE, and check the result")
+
 // Read parses a configuration, and does not judge its blocks. The extension of name selects the format, or
-// else the text does. An error is a *krakendfile.Error, whose text has no value of the file.
+// else the text does. The text of an error has no value of the file.
 func Read(name string, text []byte) (*File, error) {
 	source, err := krakendfile.NewSource(name, text)
+	if err != nil && templateAction.Match(text) {
+		return nil, errTemplate
+	}
 	if err != nil {
 		return nil, err
 	}
-	if krakendfile.CheckSyntax(source.JSON) == nil {
+	isJSON := krakendfile.CheckSyntax(source.JSON) == nil
+	if isJSON {
 		source = source.With(dynamicRouting.ReplaceAll(source.JSON, []byte("-$1-")))
 	}
-	f := &File{File: krakendfile.Read(source, krakendfile.ToCheck), identities: map[string]bool{}}
-	if len(f.Faults) > 0 {
-		return nil, &krakendfile.Error{Faults: f.Faults}
+	f := krakendfile.Read(source, krakendfile.ToCheck)
+	switch {
+	case len(f.Faults) == 0:
+		return &File{f}, nil
+	case !isJSON && templateAction.Match(text), hasActionAt(source.JSON, f.Faults):
+		return nil, errTemplate
+	case len(f.Faults) > maxFaults:
+		return nil, fmt.Errorf("%w; and %d more", &krakendfile.Error{Faults: f.Faults[:maxFaults]}, len(f.Faults)-maxFaults)
 	}
-	for _, e := range f.Config.Endpoints {
-		name := doors.Name(e)
-		f.names = append(f.names, name)
-		for _, id := range identitiesOf(name) {
-			f.identities[id] = true
+	return nil, &krakendfile.Error{Faults: f.Faults}
+}
+
+// maxFaults keeps an error readable when one mistake is repeated at every endpoint.
+const maxFaults = 5
+
+// templateAction matches the start of an action in Go's templates.
+var templateAction = regexp.MustCompile(`\{\{-?\s*[.$a-z/(]`)
+
+// hasActionAt reports whether the value of some fault has an action. Elsewhere one can belong to a block that renders bodies.
+func hasActionAt(text []byte, faults []api.Fault) bool {
+	var document any
+	_ = json.Unmarshal(text, &document) // What is not JSON has no values.
+	return slices.ContainsFunc(faults, func(f api.Fault) bool {
+		value := document
+		for _, key := range strings.Split(f.Path, "/")[1:] {
+			switch parent := value.(type) {
+			case map[string]any:
+				value = parent[key]
+			case []any:
+				if i, err := strconv.Atoi(key); err == nil && i >= 0 && i < len(parent) {
+					value = parent[i]
+				}
+			}
 		}
-	}
-	return f, nil
+		written, _ := value.(string)
+		return templateAction.MatchString(written)
+	})
 }
 
 // identitiesOf returns the forms of an endpoint in the traffic. A stock KrakenD reports a wildcard as a parameter.
@@ -53,4 +86,21 @@ func identitiesOf(name string) []string {
 	return []string{id}
 }
 
-func (f *File) has(endpoint string) bool { return f.identities[route.Identity(endpoint)] }
+// An endpointSet has the forms under which gateways report the endpoints of a file.
+type endpointSet map[string]bool
+
+func endpointsOf(f *effective.File) endpointSet {
+	all := endpointSet{}
+	for _, e := range f.Endpoints {
+		all.add(e.Name)
+	}
+	return all
+}
+
+func (s endpointSet) add(endpoint string) {
+	for _, id := range identitiesOf(endpoint) {
+		s[id] = true
+	}
+}
+
+func (s endpointSet) has(endpoint string) bool { return s[route.Identity(endpoint)] }

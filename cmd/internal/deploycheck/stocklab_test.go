@@ -148,6 +148,7 @@ func startLab(t *testing.T, program string, file object) (_ *lab, stop func()) {
 		t.Fatal(err)
 	}
 	gateway := exec.Command(program, "run", "-c", name)
+	gateway.Env = append(os.Environ(), "GOGC=800") // It lives for a second, and hundreds are started.
 	if err := gateway.Start(); err != nil {
 		t.Fatal(err)
 	}

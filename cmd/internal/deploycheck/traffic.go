@@ -7,6 +7,8 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/route"
+	"github.com/binnacle-project/binnacle/internal/schema/effective"
+	"github.com/binnacle-project/binnacle/internal/schema/effective/changes"
 	"github.com/binnacle-project/binnacle/rollout/configdiff"
 )
 
@@ -47,15 +49,30 @@ func describeUse(e api.EndpointUse) string {
 	return text + ", the last on " + e.LastRequest.UTC().Format(time.DateOnly)
 }
 
+func listOf(endpoints []string) string { return changes.Phrase{}.For(endpoints) }
+
+// about returns a finding that is shown together with others of the same phrase.
+func about(endpoint string, level Level, kind string, p changes.Phrase) Finding {
+	endpoints := []string{endpoint}
+	return Finding{Level: level, Kind: kind, Subject: endpoint, Text: p.For(endpoints), Endpoints: endpoints, phrase: p}
+}
+
 // removals returns the endpoints that the new file lacks, the busiest first.
-func (in *Input) removals(u uses) (found []Finding) {
+func (c *check) removals() (found []Finding) {
+	served := endpointsOf(c.now)
 	verb := "lacks"
-	if in.Old != nil {
+	var existed endpointSet
+	// An old file without endpoints is the wrong one, and must not excuse what the new one lacks.
+	if c.old != nil && len(c.old.Endpoints) > 0 {
 		verb = "removes"
+		existed = endpointsOf(c.old)
+		for _, p := range changes.Pairs(c.old, c.now) {
+			served.add(p.Was.Name)
+		}
 	}
-	for _, e := range in.History.Endpoints {
-		wasGone := in.Old != nil && !in.Old.has(e.Endpoint)
-		if in.New.has(e.Endpoint) || wasGone {
+	for _, e := range c.History.Endpoints {
+		wasGone := existed != nil && !existed.has(e.Endpoint)
+		if served.has(e.Endpoint) || wasGone {
 			continue
 		}
 		found = append(found, Finding{
@@ -63,27 +80,34 @@ func (in *Input) removals(u uses) (found []Finding) {
 			Text: fmt.Sprintf("%s %s, which had %s", verb, e.Endpoint, describeUse(e)),
 		})
 	}
-	if in.Old == nil {
+	if c.old == nil {
 		return found
 	}
-	for _, name := range in.Old.names {
-		if !in.New.has(name) && u.of(name).Requests == 0 {
-			text := "removes " + name + ", of which the manager has no requests"
-			found = append(found, Finding{Level: in.unproven(), Kind: api.ImpactEndpointRemoved, Subject: name, Text: text})
+	skipped := c.skipped()
+	for _, e := range c.old.Endpoints {
+		switch {
+		case served.has(e.Name), c.uses.of(e.Name).Requests > 0:
+		case slices.Contains(skipped, e.Name):
+			found = append(found, about(e.Name, Unknown, api.ImpactEndpointRemoved, changes.Phrase{Before: "removes ", After: ", whose requests skip_paths hides"}))
+		default:
+			found = append(found, about(e.Name, c.unproven(), api.ImpactEndpointRemoved, changes.Phrase{Before: "removes ", After: withoutRequests}))
 		}
 	}
 	return found
 }
 
+const withoutRequests = ", of which the manager has no requests"
+
 // unused returns the endpoints that nobody calls. One that the change adds is not among them.
-func (in *Input) unused(u uses) (found []Finding) {
-	if in.History.Days == 0 {
+func (c *check) unused() (found []Finding) {
+	if c.History.Days == 0 {
 		return nil
 	}
-	for _, name := range in.New.names {
-		isAdded := in.Old != nil && !in.Old.has(name)
-		if !isAdded && u.of(name).Requests == 0 {
-			found = append(found, Finding{Level: Note, Kind: kindUnused, Subject: name, Text: "has " + name + ", of which the manager has no requests"})
+	existed := endpointsOf(c.running())
+	skipped := c.skipped()
+	for _, e := range c.now.Endpoints {
+		if existed.has(e.Name) && c.uses.of(e.Name).Requests == 0 && !slices.Contains(skipped, e.Name) {
+			found = append(found, about(e.Name, Note, kindUnused, changes.Phrase{Before: "has ", After: withoutRequests}))
 		}
 	}
 	return found
@@ -104,42 +128,79 @@ func slowerThan(limit time.Duration, e api.EndpointUse) (certain, perhaps uint64
 }
 
 // timeouts returns those that served requests have exceeded. With the old file, only a shorter one is harm.
-func (in *Input) timeouts(u uses) (found []Finding) {
-	isShorter := map[string]bool{}
-	if in.Old != nil {
-		for _, t := range configdiff.ShorterTimeouts(in.Old.Source.JSON, in.New.Source.JSON) {
-			isShorter[t.Endpoint] = true
-		}
+func (c *check) timeouts() (found []Finding) {
+	var shorter []changes.Pair
+	if c.old != nil {
+		shorter = changes.ShorterTimeouts(c.old, c.now)
 	}
-	for _, t := range configdiff.Timeouts(in.New.Source.JSON) {
-		e := u.of(t.Endpoint)
-		certain, perhaps := slowerThan(t.Limit, e)
-		limits := fmt.Sprintf("limits %s to a %s of %v", t.Endpoint, t.Key, t.Limit)
-		f := Finding{Level: Note, Kind: api.ImpactTimeoutExceeded, Subject: t.Endpoint, Requests: certain}
-		switch {
-		case certain > 0 && perhaps > 0:
-			f.Text = fmt.Sprintf("%s, which at least %d of its %s exceeded", limits, certain, plural(e.Requests, "request"))
-		case certain > 0:
-			f.Text = fmt.Sprintf("%s, which %d of its %s exceeded", limits, certain, plural(e.Requests, "request"))
-		case isShorter[t.Endpoint] && perhaps > 0:
-			f.Text = fmt.Sprintf("%s, which up to %d of its %s may have exceeded; the gateway's buckets are too wide to tell", limits, perhaps, plural(e.Requests, "request"))
-		case isShorter[t.Endpoint] && !in.hasEnoughHistory() && e.Requests == 0:
-			f.Text = limits + ", and the manager has no requests to compare that with"
-		case isShorter[t.Endpoint] && !in.hasEnoughHistory():
-			f.Text = fmt.Sprintf("%s, which none of its %s exceeded", limits, plural(e.Requests, "request"))
-		default:
+	skipped := c.skipped()
+	isShorter := map[*effective.Endpoint]bool{}
+	for _, p := range shorter {
+		isShorter[p.Is] = true
+		found = append(found, c.shorterTimeout(p, slices.Contains(skipped, p.Was.Name))...)
+	}
+	for _, e := range c.now.Endpoints {
+		use := c.uses.of(e.Name)
+		certain, _ := slowerThan(e.Timeout().Limit, use)
+		if isShorter[e] || certain == 0 {
 			continue
 		}
-		mayBeNew := in.Old == nil || isShorter[t.Endpoint]
-		switch {
-		case mayBeNew && configdiff.CutsOffTooMany(float64(certain), float64(e.Requests)):
+		f := exceeded(e, use)
+		isTooShort := configdiff.CutsOffTooMany(float64(certain), float64(use.Requests))
+		if isTooShort && (c.old == nil || len(c.old.Endpoints) == 0) {
 			f.Level = Harm
-		case isShorter[t.Endpoint] && configdiff.CutsOffTooMany(float64(certain+perhaps), float64(e.Requests)):
-			f.Level = Unknown
-		case isShorter[t.Endpoint]:
-			f.Level = in.unproven()
+		}
+		if isTooShort && e.Timeout().IsInherited {
+			c.doubt("requests took longer than a top-level timeout of the file; if the gateways have a variable such as KRAKEND_TIMEOUT, write its value into the file")
 		}
 		found = append(found, f)
 	}
 	return found
+}
+
+func limitPhrase(e *effective.Endpoint, rest string) changes.Phrase {
+	t := e.Timeout()
+	return changes.Phrase{Before: "limits ", After: fmt.Sprintf(" to a %s of %v%s", t.Key, t.Limit, rest)}
+}
+
+// exceeded returns a note on an endpoint whose timeout some requests have certainly exceeded.
+func exceeded(e *effective.Endpoint, use api.EndpointUse) Finding {
+	certain, perhaps := slowerThan(e.Timeout().Limit, use)
+	count := fmt.Sprint(certain)
+	if perhaps > 0 {
+		count = "at least " + count
+	}
+	rest := fmt.Sprintf(", which %s of its %s exceeded", count, plural(use.Requests, "request"))
+	return Finding{Level: Note, Kind: api.ImpactTimeoutExceeded, Subject: e.Name, Requests: certain, Text: limitPhrase(e, rest).For([]string{e.Name})}
+}
+
+// shorterTimeout returns a finding, unless enough traffic shows that no request needs the time that an endpoint loses.
+func (c *check) shorterTimeout(p changes.Pair, isSkipped bool) []Finding {
+	use := c.uses.of(p.Was.Name)
+	certain, perhaps := slowerThan(p.Is.Timeout().Limit, use)
+	finding := func(rest string) Finding {
+		return about(p.Is.Name, Note, api.ImpactTimeoutExceeded, limitPhrase(p.Is, rest))
+	}
+	var f Finding
+	switch {
+	case certain > 0:
+		f = exceeded(p.Is, use)
+	case perhaps > 0:
+		f = finding(fmt.Sprintf(", which up to %d of its %s may have exceeded; the gateway's buckets are too wide to tell", perhaps, plural(use.Requests, "request")))
+	case use.Requests == 0 && (isSkipped || !c.hasEnoughHistory()):
+		f = finding(", and the manager has no requests to compare that with")
+	case !c.hasEnoughHistory():
+		f = finding(", which no stored request exceeded")
+	default:
+		return nil
+	}
+	switch {
+	case configdiff.CutsOffTooMany(float64(certain), float64(use.Requests)):
+		f.Level = Harm
+	case configdiff.CutsOffTooMany(float64(certain+perhaps), float64(use.Requests)), isSkipped:
+		f.Level = Unknown
+	default:
+		f.Level = c.unproven()
+	}
+	return []Finding{f}
 }

@@ -5,13 +5,23 @@ import (
 	"strings"
 )
 
-var parameterName = regexp.MustCompile(`\{[^{}/]*\}`)
+var (
+	parameterName = regexp.MustCompile(`\{[^{}/]*\}`)
+	// To KrakenD's router, a colon begins a parameter anywhere in a segment. A stock KrakenD reports such a
+	// route as /items:search, and binnacle-gateway as /items{search}.
+	colonParameter = regexp.MustCompile(`:[^/]+`)
+)
 
 // Identity returns what clients see of an endpoint such as "GET /users/{id}". That leaves out the
 // names of parameters, and the method of the catch-all, which serves all methods.
 func Identity(endpoint string) string {
-	if _, route, _ := strings.Cut(endpoint, " "); route == "/__catchall" {
+	_, route, _ := strings.Cut(endpoint, " ")
+	if route == "/__catchall" {
 		return route
 	}
-	return parameterName.ReplaceAllString(endpoint, "{}")
+	identity := parameterName.ReplaceAllString(endpoint, "{}")
+	if strings.HasPrefix(route, "/") && strings.Contains(identity, ":") {
+		return colonParameter.ReplaceAllString(identity, "{}")
+	}
+	return identity
 }

@@ -28,3 +28,19 @@ func TestForms(t *testing.T) {
 		}
 	}
 }
+
+func TestIdentity(t *testing.T) {
+	for in, want := range map[string]string{
+		"GET /users/{id}":             "GET /users/{}",
+		"POST /v1/items:search":       "POST /v1/items{}",
+		"POST /v1/items{search}":      "POST /v1/items{}",
+		"POST /v1/{shop}/items:x/top": "POST /v1/{}/items{}/top",
+		"PUT /__catchall":             "/__catchall",
+		"GET orders:80@file":          "GET orders:80@file",
+		"https://app.test:8443":       "https://app.test:8443",
+	} {
+		if got := Identity(in); got != want {
+			t.Errorf("Identity(%q): got %q; want %q", in, got, want)
+		}
+	}
+}

@@ -134,6 +134,9 @@ func NewPlan(endpoints []*config.EndpointConfig, hosts map[*config.Backend][]str
 	return p
 }
 
+// Unguarded returns the plan of a gateway that refuses no side doors, as KrakenD does.
+func (p *Plan) Unguarded() *Plan { return &Plan{routes: p.routes, calls: p.calls} }
+
 // wholeCalls returns the calls whose response is that of e. A part of a merge is not.
 func (p *Plan) wholeCalls(e *config.EndpointConfig) []*Door {
 	calls := slices.DeleteFunc(slices.Clone(p.calls[e]), func(d *Door) bool { return routing.IsShadow(d.Backend) })

@@ -1,0 +1,159 @@
+package changes
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/route"
+	"github.com/binnacle-project/binnacle/internal/paths/routing"
+	"github.com/binnacle-project/binnacle/internal/schema/blocks"
+	"github.com/binnacle-project/binnacle/internal/schema/effective"
+)
+
+// A Pair is an endpoint of the old file, and the one that gets its requests in the new file.
+type Pair struct{ Was, Is *effective.Endpoint }
+
+// IsReplaced reports whether the new endpoint has a wider path, as /reports/{kind} is for /reports/daily.
+func (p Pair) IsReplaced() bool { return p.Was.Identity != p.Is.Identity }
+
+// Pairs returns one for each old endpoint that is still served.
+func Pairs(old, now *effective.File) (pairs []Pair) {
+	kept := byName(now)
+	existed := byName(old)
+	added := slices.DeleteFunc(slices.Clone(now.Endpoints), func(e *effective.Endpoint) bool { return existed[e.Identity] != nil })
+	for _, was := range old.Endpoints {
+		is := kept[was.Name]
+		if is == nil {
+			is = kept[was.Identity]
+		}
+		// An endpoint that existed before has another purpose, even if its path matches.
+		if is == nil && len(added) > 0 {
+			if successor := receiver(was, now.Endpoints); slices.Contains(added, successor) {
+				is = successor
+			}
+		}
+		if is != nil {
+			pairs = append(pairs, Pair{was, is})
+		}
+	}
+	return pairs
+}
+
+// byName returns the endpoints by their names and by their identities.
+func byName(f *effective.File) map[string]*effective.Endpoint {
+	all := map[string]*effective.Endpoint{}
+	for _, e := range f.Endpoints {
+		all[e.Identity] = e
+	}
+	for _, e := range f.Endpoints {
+		all[e.Name] = e
+	}
+	return all
+}
+
+// receiver returns the endpoint to which the router gives all requests of a removed one, or nil.
+func receiver(was *effective.Endpoint, all []*effective.Endpoint) (best *effective.Endpoint) {
+	const parameter = "{}"
+	segments := func(e *effective.Endpoint) []string { return strings.Split(e.Identity, "/") }
+	covers := func(wide, narrow string) bool {
+		return wide == narrow || (wide == parameter && narrow != "" && narrow != "*")
+	}
+	// The router prefers a literal to a parameter, from left to right.
+	literalFirst := func(a, b string) int {
+		switch {
+		case a == b:
+			return 0
+		case b == parameter:
+			return -1
+		}
+		return 1
+	}
+	wanted := segments(was)
+	for _, e := range all {
+		own := segments(e)
+		if slices.EqualFunc(own, wanted, covers) && (best == nil || slices.CompareFunc(own, segments(best), literalFirst) < 0) {
+			best = e
+		}
+	}
+	return best
+}
+
+// A callPair is a backend that an endpoint has in both files.
+type callPair struct{ was, is *effective.Call }
+
+// calls pairs the backends by what they are asked, and the rest in their order if as many remain on both sides.
+func (p Pair) calls() (pairs []callPair) {
+	purpose := func(c *effective.Call) string {
+		return route.Identity(c.Config.Method+" "+routing.BackendTemplate(c.Config)) + " " + c.Config.Group
+	}
+	var unpaired []*effective.Call
+	free := slices.Clone(p.Is.Calls)
+	for _, was := range p.Was.Calls {
+		isAlike := func(is *effective.Call) bool { return purpose(is) == purpose(was) }
+		i := slices.IndexFunc(free, func(is *effective.Call) bool { return isAlike(is) && slices.Equal(is.Hosts, was.Hosts) })
+		if i < 0 {
+			i = slices.IndexFunc(free, isAlike)
+		}
+		if i < 0 {
+			unpaired = append(unpaired, was)
+			continue
+		}
+		pairs = append(pairs, callPair{was, free[i]})
+		free = slices.Delete(free, i, i+1)
+	}
+	if len(unpaired) == len(free) || len(pairs) == 0 {
+		for i := range min(len(unpaired), len(free)) {
+			pairs = append(pairs, callPair{unpaired[i], free[i]})
+		}
+	}
+	return pairs
+}
+
+// isServed reports whether requests get past the validator in both files. Otherwise nothing behind it can change.
+func (p Pair) isServed() bool { return !p.Was.RefusesAll() && !p.Is.RefusesAll() }
+
+// routes finds the new endpoints, and the requests that go elsewhere or are refused because of them.
+func (c *comparison) routes() {
+	isPaired := map[*effective.Endpoint]bool{}
+	for _, p := range c.pairs {
+		isPaired[p.Is] = true
+		if p.IsReplaced() {
+			c.add(p.Is, EndpointReplaced, "", phrase("serves the requests of %s with the new @", p.Was.Name))
+		}
+	}
+	for _, e := range c.now.Endpoints {
+		authenticates := func(b blocks.Block) bool { return b.Credential != "" && e.Blocks[b.Name] != nil }
+		switch {
+		case isPaired[e]:
+		case slices.ContainsFunc(blocks.All(), authenticates):
+			c.add(e, EndpointAdded, "", phrase("adds @, with authentication"))
+		default:
+			c.add(e, EndpointAdded, "", phrase("adds @, without a block that authenticates"))
+		}
+	}
+
+	was, is := c.old.Plan(), c.now.Plan()
+	endpoints := c.byConfig()
+	for _, closure := range is.NewClosures(was) {
+		c.add(endpoints[closure.Endpoint], api.ImpactPathClosed, "", phrase("makes @ respond with 400 to %s", closure))
+	}
+	for _, t := range is.Takeovers(was) {
+		c.add(endpoints[t.Old], api.ImpactPathTaken, "", phrase("lets the new %s take over requests from @", endpoints[t.New].Name))
+	}
+}
+
+// longerTimeouts finds the endpoints that get more time.
+func (c *comparison) longerTimeouts() {
+	for _, p := range c.pairs {
+		was, is := p.Was.Timeout().Limit, p.Is.Timeout().Limit
+		if is > was {
+			c.add(p.Is, Widened, "", phrase("gives @ %v in place of %v", is, was))
+		}
+	}
+}
+
+// ShorterTimeouts returns the pairs whose new endpoint gets less time.
+func ShorterTimeouts(old, now *effective.File) []Pair {
+	return slices.DeleteFunc(Pairs(old, now), func(p Pair) bool { return p.Is.Timeout().Limit >= p.Was.Timeout().Limit })
+}
