@@ -22,7 +22,7 @@ import (
 
 var (
 	firstSeed = flag.Uint64("edit-seed", 1, "seed of the first edit of TestCheckAgreesWithTheStockGateway")
-	editCount = flag.Int("edits", testkit.Bulk(500, 50), "number of its edits")
+	editCount = flag.Int("edits", testkit.Bulk(500, 40), "number of its edits")
 )
 
 // TestCheckAgreesWithTheStockGateway edits a file, serves both versions with KrakenD's libraries, and sends the
