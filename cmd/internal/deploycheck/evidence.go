@@ -64,6 +64,10 @@ func (c *check) evidence() string {
 	case len(c.old.Endpoints) == 0:
 		c.doubt("the --old file has no endpoints, so nothing that an endpoint loses could be found; give the rendered file that runs")
 	}
+	// KrakenD Enterprise has blocks that hold templates of bodies.
+	if c.Gateway != effective.Enterprise && templateAction.Match(c.New.Source.JSON) {
+		c.doubt("the file looks like a template, whose values were not compared; render it first")
+	}
 	c.doubtNames()
 	c.doubtSkippedPaths()
 	c.doubtVariables()

@@ -98,6 +98,7 @@ func TestEvidenceWarnsOfBlindSpots(t *testing.T) {
 	f(Input{New: withTelemetry(`"service_name": "admin"`, used)}, api.VerdictPass, `"admin"`)
 	f(Input{New: withTelemetry(`"deploy_env": "staging"`, used)}, api.VerdictPass, `"staging"`)
 	f(Input{New: file(t, used), Variables: []string{"KRAKEND_TIMEOUT"}}, api.VerdictPass, "KRAKEND_TIMEOUT")
+	f(Input{New: withTelemetry(`"service_version": "{{ .commit }}"`, used)}, api.VerdictPass, "template")
 	f(Input{Old: file(t), New: file(t, hidden)}, api.VerdictFail, "--old")
 	f(Input{Old: withTelemetry(`"skip_paths": ["/hidden/:id"]`, used, hidden), New: file(t, used)}, api.VerdictInconclusive, "skip_paths")
 

@@ -164,10 +164,11 @@ func HasReference(value any) bool {
 	return strings.Contains(string(text), "${")
 }
 
-// IsComment reports whether a key is a comment. Only binnacle-gateway has settings that begin with @.
+// IsComment reports whether a key is a comment. Only binnacle-gateway has settings that begin with @, and $ref
+// includes another file in KrakenD Enterprise.
 func (f *File) IsComment(key string) bool {
 	isOwnKey := f.Gateway == Binnacle && strings.HasPrefix(key, "@") && !strings.HasPrefix(key, "@comment")
-	return blocks.IsComment(key) && !isOwnKey
+	return blocks.IsComment(key) && !isOwnKey && key != "$ref"
 }
 
 // Plan returns the ways to the backends.

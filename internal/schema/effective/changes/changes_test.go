@@ -76,6 +76,7 @@ func TestBetween(t *testing.T) {
 	f(stock, "", `"version": 3`, `"@comment": "new", "version": 3`)
 	f(stock, "", `"auth/validator"`, `"github.com/devopsfaith/krakend-jose/validator"`)
 	f(stock, "not_judged service; not_judged POST /a", `"http://shop"`, `"http://store"`, `"alg"`, `"leeway": "1m", "alg"`)
+	f(stock, "not_judged service", `"version": 3`, `"$ref": "more.json", "version": 3`)
 
 	// Who gets in.
 	f(stock, "check_lost POST /a", `"scopes_key": "scope",`, "")
@@ -94,6 +95,7 @@ func TestBetween(t *testing.T) {
 	f(stock, "changed GET /open; widened GET /open", `"/open",`, `"/open", "input_headers": ["Accept"],`)
 	f(stock, "changed GET /open", `"/open",`, `"/open", "input_headers": ["Content-Type"],`)
 	f(stock, "check_lost service; not_judged service", `"10.0.0.0/8"`, ``)
+	f(stock, "widened GET /new; endpoint_added GET /new", `"endpoints": [`, `"endpoints": [{"endpoint": "/new", "input_headers": ["*"], "backend": [{"url_pattern": "/new"}]},`)
 
 	// What browsers may do.
 	f(stock, "cors_access_lost credentials", `"allow_credentials": true`, `"allow_credentials": false`)
@@ -134,6 +136,15 @@ func TestChangesShowNoSecrets(t *testing.T) {
 		if text, _ := json.Marshal(all); len(all) == 0 || strings.Contains(string(text), secret) {
 			t.Errorf("%s: got %s; want changes without the secret", g, text)
 		}
+	}
+}
+
+func TestKeysOfBlocksAreNeverStructural(t *testing.T) {
+	with := func(value string) *effective.File {
+		return read(t, edited(t, `"router"`, `"telemetry/logging": {"backend": `+value+`}, "router"`), effective.Community)
+	}
+	if got, want := summary(Between(with("1"), with("2"))), "not_judged service"; got != want {
+		t.Errorf("got %q; want %q", got, want)
 	}
 }
 

@@ -28,6 +28,23 @@ func (c *comparison) inputs() {
 			c.forgeries(p, identities)
 		}
 	}
+	for _, o := range c.owners() {
+		if o.isNew && !o.isBackend {
+			c.newForgeries(o.endpoint, identities)
+		}
+	}
+}
+
+// newForgeries notes the trusted headers that clients can set at a new endpoint. Its backend may not read them there.
+func (c *comparison) newForgeries(e *effective.Endpoint, identities map[identityHeader]bool) {
+	claimed := e.ClaimHeaders()
+	for _, call := range e.Calls {
+		for _, name := range trustedBy(call, identities) {
+			if _, isSet := claimed[name]; !isSet && e.Headers(call).Has(name) {
+				c.add(e, Widened, "", phrase("forwards the client's own %s at the new @, which the same host gets from tokens elsewhere", shown(name)))
+			}
+		}
+	}
 }
 
 // An inputList collects headers and parameters over the backends of an endpoint.

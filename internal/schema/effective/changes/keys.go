@@ -74,7 +74,7 @@ func (c *comparison) otherKeys() {
 func (c *comparison) changedKeys(was, is map[string]any) []string {
 	keys := unique(slices.Concat(slices.Collect(maps.Keys(was)), slices.Collect(maps.Keys(is))))
 	return slices.DeleteFunc(keys, func(key string) bool {
-		return c.now.IsComment(key) || slices.Contains(structural, key) || reflect.DeepEqual(was[key], is[key])
+		return c.now.IsComment(key) || reflect.DeepEqual(was[key], is[key])
 	})
 }
 
@@ -90,7 +90,7 @@ func (c *comparison) keysOf(o owner) {
 	}
 	for _, key := range c.changedKeys(o.was.Keys, o.is.Keys) {
 		isMethodOfPair := key == "method" && !o.isBackend
-		if !isMethodOfPair {
+		if !isMethodOfPair && !slices.Contains(structural, key) {
 			sort(key, areaOf("", key), o.was.Keys[key], o.is.Keys[key])
 		}
 	}
