@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/auth/credentials"
 	"github.com/binnacle-project/binnacle/internal/schema/effective/changes"
 	"github.com/binnacle-project/binnacle/rollout/configdiff"
 )
@@ -34,7 +35,7 @@ func (c *check) changes() (found []Finding) {
 
 // keyChanges returns the API keys that lose access.
 func (c *check) keyChanges() (found []Finding) {
-	if c.Old == nil {
+	if c.old == nil || c.old.Blocks[credentials.Namespace] == nil {
 		return nil
 	}
 	for _, i := range configdiff.Impacts(c.Old.Source.JSON, c.New.Source.JSON) {

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/schema/effective"
+	"github.com/binnacle-project/binnacle/internal/schema/effective/changes"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
@@ -74,6 +76,29 @@ func TestStricterChecksNameTheFlagsOfWait(t *testing.T) {
 			t.Errorf("%q cover %s: got %t; want %t", lines[0].Accept, endpoint, got, want)
 		}
 	}
+}
+
+func TestEditionFollowsTheRunningFile(t *testing.T) {
+	withBlock := func(block string, endpoints ...string) *File {
+		return mustRead(t, strings.Replace(text(endpoints...), "{", `{"extra_config": {`+block+`},`, 1))
+	}
+	const (
+		shared = `"qos/ratelimit/service": {"max_rate": 5}`
+		keys   = `"auth/api-keys": {"keys": [{"key": "k1", "@name": "acme"}]}`
+	)
+	open := endpoint("/a", "")
+	limited := endpoint("/a", `"extra_config": {"qos/ratelimit/router": {"max_rate": 5}},`)
+	f := func(in Input, want api.VerdictResult, kind string) {
+		t.Helper()
+		r := Check(in)
+		if r.Result != want || !slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Kind == kind }) {
+			t.Errorf("got %s with %+v; want %s with %s", r.Result, r.Findings, want, kind)
+		}
+	}
+	f(Input{Old: file(t, limited), New: withBlock(shared, open)}, api.VerdictFail, api.ImpactLimitLost)
+	f(Input{Old: file(t, limited), New: withBlock(shared, open), Gateway: effective.Enterprise}, api.VerdictPass, changes.BlockIgnored)
+	f(Input{Old: withBlock(shared, open), New: file(t, open)}, api.VerdictFail, api.ImpactLimitLost)
+	f(Input{Old: withBlock(keys, limited), New: withBlock(shared, open)}, api.VerdictPass, api.ImpactKeyRemoved)
 }
 
 func TestEvidenceWarnsOfBlindSpots(t *testing.T) {
