@@ -10,17 +10,16 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/cmd/internal/deploycheck"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
-	"github.com/binnacle-project/binnacle/internal/wait/sleep"
+	"github.com/binnacle-project/binnacle/internal/wait/deploywait"
 )
 
 var (
-	errHarmfulDeploy  = errors.New("the deploy does harm")
-	errUnjudgedDeploy = errors.New("the deploy could not be judged")
-	errNoDeploy       = errors.New("no deploy was seen")
+	errHarmfulDeploy  = deploywait.ErrHarmful
+	errUnjudgedDeploy = deploywait.ErrUnjudged
+	errNoDeploy       = deploywait.ErrNoDeploy
 )
 
 // A deployWait says which deploy is awaited, and for how long.
@@ -94,116 +93,32 @@ func (o deployWait) run(cmd *cobra.Command, conn *connection) error {
 	if err := conn.print(cmd.OutOrStdout(), d, func(w io.Writer) { printDeploy(w, d) }); err != nil {
 		return err
 	}
-	switch d.Result {
-	case api.VerdictPass:
-		return nil
-	case api.VerdictFail:
-		return errHarmfulDeploy
-	}
-	return errUnjudgedDeploy
-}
-
-// deploySource is what a wait asks of the manager.
-type deploySource interface {
-	Deploys(ctx context.Context, since, until time.Time) ([]api.Deploy, error)
-	Presence(ctx context.Context, g binnacle.Group, service string, since time.Time) (api.Presence, error)
+	return deploywait.Err(d.Result)
 }
 
 // await returns the deploy with its result. It outlasts a restart of the manager.
-func (o deployWait) await(ctx context.Context, progress io.Writer, manager deploySource) (api.Deploy, error) {
+func (o deployWait) await(ctx context.Context, progress io.Writer, manager deploywait.Manager) (api.Deploy, error) {
 	printf(progress, "waiting for a deploy of %s since %s\n", o.service, clock(o.since))
-	var shown api.Deploy
-	for began := time.Now(); ; {
-		var all []api.Deploy
-		var presence api.Presence
-		isDue := time.Since(began) >= min(o.startTimeout, o.timeout)
-		err := patience(o.timeout-time.Since(began)).do(ctx, progress, func() (err error) {
-			ctx, cancel := context.WithTimeout(ctx, callTimeout)
-			defer cancel()
-			if isDue {
-				presence, err = manager.Presence(ctx, o.group, o.service, o.since)
-			}
-			if err != nil && !lacksRoute(err) {
-				return err
-			}
-			all, err = manager.Deploys(ctx, o.since.Add(-time.Hour), time.Time{}) // By the manager's clock, since may be in the future.
-			return err
-		})
-		if err != nil {
-			return shown, err
-		}
-		d := o.first(all)
-		if d.ID != 0 && d.ID != shown.ID {
+	wait := deploywait.Wait{
+		Group:        o.group,
+		Service:      o.service,
+		Since:        o.since,
+		Version:      o.version,
+		Accepts:      o.accepts,
+		StartTimeout: o.startTimeout,
+		Timeout:      o.timeout,
+		Clock:        clock,
+		Retry: func(ctx context.Context, within time.Duration, call func() error) error {
+			return patience(within).do(ctx, progress, call)
+		},
+		Found: func(d api.Deploy) {
 			printf(progress, "%s: %s at %s\n", d.Service, changeOfDeploy(d), clock(d.Started))
-		}
-		switch waited := time.Since(began); {
-		case d.Result == api.VerdictPass && !d.Renewed.IsZero() && !d.Started.Before(o.since):
-			d.Result = api.VerdictInconclusive // The pass may be that of its rollback.
-			d.Reason = "its processes were replaced at " + clock(d.Renewed) + ", and only their successors have passed"
-			return d, nil
-		case d.Result == api.VerdictFail && o.accepts(d.Harm):
-			d.Result = api.VerdictInconclusive // The verdict has ended before it could rule out other harm.
-			d.Reason = "the only harm so far was accepted: " + d.Reason
-			return d, nil
-		case d.Result != "":
-			return d, nil
-		case presence.State == api.PresenceGone, presence.State == api.PresenceUnknown && d.ID == 0:
-			return o.withoutReturn(d, presence), nil
-		case d.ID == 0 && presence.State == api.PresenceAbsent:
-			return d, fmt.Errorf("%w since %s: no process of %s has reported then or since; `binnacle senders` lists who has", errNoDeploy, clock(o.since), o.service)
-		case d.ID == 0 && isDue && presence.State != api.PresenceOverdue:
-			return d, fmt.Errorf("%w since %s: no process of %s was replaced, or the new ones send no telemetry; `binnacle deploys` lists the earlier ones", errNoDeploy, clock(o.since), o.service)
-		case d.ID == 0 && isDue:
-			// The next exports show whether the gateways are gone.
-		case waited >= o.timeout:
-			d.Result = api.VerdictInconclusive
-			d.Reason = "there was no verdict within --timeout: " + d.Reason
-			return d, nil
-		case d.Reason != shown.Reason && d.Reason != "":
-			printf(progress, "waiting: %s\n", d.Reason)
-		}
-		shown = d
-		if err := sleep.For(ctx, retryEvery); err != nil {
-			return d, err
-		}
+		},
+		Waiting: func(reason string) { printf(progress, "waiting: %s\n", reason) },
 	}
+	return wait.Run(ctx, manager)
 }
 
-// accepts reports whether there is harm, and all of it was meant.
-func (o deployWait) accepts(harm []api.DeployFinding) bool {
-	// A list of this length may have left some out.
-	const maxFindings = 20
-
-	kinds := map[string]string{"vanished": api.ImpactEndpointRemoved, "rejecting": api.ImpactEndpointRestricted}
-	isUnmeant := func(f api.DeployFinding) bool {
-		return !slices.ContainsFunc(o.accept, func(a deploycheck.Acceptance) bool { return a.Covers(kinds[f.What], f.Endpoint) })
-	}
-	return len(harm) > 0 && len(harm) < maxFindings && !slices.ContainsFunc(harm, isUnmeant)
-}
-
-// withoutReturn gives its result to a deploy after which no process reports. d is zero if none ever did.
-func (o deployWait) withoutReturn(d api.Deploy, p api.Presence) api.Deploy {
-	if d.ID == 0 {
-		d = api.Deploy{Group: o.group, Service: o.service, Started: o.since.UTC(), Detected: time.Now().UTC()}
-	}
-	d.Decided = time.Now().UTC()
-	if p.State == api.PresenceUnknown {
-		d.Result = api.VerdictInconclusive
-		d.Reason = fmt.Sprintf("no process of %s reports, but they may still serve, because %s", o.service, p.Doubt)
-		return d
-	}
-	d.Result = api.VerdictFail
-	d.Reason = fmt.Sprintf("%s has not come back: no process has reported since %s; the new ones do not start, or cannot reach the manager", o.service, clock(p.LastExport))
-	return d
-}
-
-// first returns the oldest deploy that is awaited, or the zero one. all has the newest first.
-func (o deployWait) first(all []api.Deploy) api.Deploy {
-	for _, d := range slices.Backward(all) {
-		isRecent := !d.Started.Before(o.since) || (!d.Renewed.Before(o.since) && !d.CrashLoop)
-		if isRecent && d.Service == o.service && d.Group == o.group && (o.version == "" || o.version == d.Version) {
-			return d
-		}
-	}
-	return api.Deploy{}
+func (o deployWait) accepts(kind, endpoint string) bool {
+	return slices.ContainsFunc(o.accept, func(a deploycheck.Acceptance) bool { return a.Covers(kind, endpoint) })
 }

@@ -30,7 +30,7 @@ var layers = [][]string{
 	{"internal/testing/fleet"},
 	{"manager", "gateway", "demo"},
 	{"otlp", "telemetry/metrics", "telemetry/traces", "telemetry/activity", "telemetry/remote", "membership", "licensing", "rollout", "audit", "alerting", "grafana", "web"},
-	{"events", "telemetry/internal/traffic", "internal/storage/backupfile", "internal/logs/eventsink"},
+	{"events", "internal/wait/deploywait", "telemetry/internal/traffic", "internal/storage/backupfile", "internal/logs/eventsink"},
 	{"krakendfile", "internal/logs/nodelog", "internal/counts/topclients", "internal/report/findings", "internal/auth/credentials", "internal/schema/openapi", "internal/counts/sparse", "internal/report/postmortem", "internal/report/results", "internal/report/sheet", "internal/storage/mirror", "internal/storage/pebbledir", "internal/counts/meaning", "internal/counts/krakend", "internal/storage/tardir"},
 	{"api", "state", "otlp/wire"},
 	{"internal"}, // shared helpers; one that needs more than the root is listed in a higher layer

@@ -58,6 +58,13 @@ type world struct {
 	period  time.Duration
 	// sharesAddress makes all exports come from one address, as behind a Collector. isCutOff loses them.
 	sharesAddress, isCutOff bool
+	// service and environment are those of the replicas that start next.
+	service, environment string
+	// backends has the host that each endpoint calls. Other endpoints report no calls.
+	backends map[string]string
+	// served and exported may be nil. They are told of each response and of each export.
+	served   func(*replica, request)
+	exported func(*replica)
 
 	replicas []*replica
 	started  int
@@ -96,6 +103,7 @@ type replica struct {
 	reader       *sdk.ManualReader
 	exporter     sdk.Exporter
 	durations    metric.Float64Histogram
+	calls        metric.Float64Histogram
 }
 
 func must[T any](v T, err error) T {
@@ -115,6 +123,7 @@ func (w *world) check(err error) {
 func newWorld(t *testing.T, seed uint64) *world {
 	w := &world{t: t, dice: rand.New(rand.NewPCG(seed, 1)), period: 10 * time.Second, dir: t.TempDir(), state: statetest.Memory(t)}
 	w.clients = w.shop(20)
+	w.service = "shop"
 	log := testkit.LogAt(t, slog.LevelError)
 	ca := must(pki.OpenAuthority(filepath.Join(w.dir, "ca")))
 	tokens := must(membership.OpenTokens(membership.TokensOptions{Store: w.state, Fingerprint: ca.Fingerprint(), Log: log}))
@@ -212,10 +221,15 @@ func (w *world) add(n int, b build) {
 		client := &http.Client{Transport: link{w, netip.AddrFrom4([4]byte{192, 0, 2, byte(1 + w.started)})}}
 		r := &replica{build: b, started: time.Now(), due: time.Now().Add(w.period), reader: sdk.NewManualReader()}
 		r.exporter = must(otlpmetrichttp.New(w.t.Context(), otlpmetrichttp.WithEndpointURL("http://manager.test/v1/metrics"), otlpmetrichttp.WithHTTPClient(client)))
-		of := resource.NewSchemaless(attribute.String("service.name", "shop"), attribute.String("service.version", b.version))
+		names := []attribute.KeyValue{attribute.String("service.name", w.service), attribute.String("service.version", b.version)}
+		if w.environment != "" {
+			names = append(names, attribute.String("deployment.environment", w.environment))
+		}
+		of := resource.NewSchemaless(names...)
 		meter := sdk.NewMeterProvider(sdk.WithResource(of), sdk.WithReader(r.reader)).Meter("io.krakend.krakend-otel")
 		bounds := metric.WithExplicitBucketBoundaries(0.01, 0.02, 0.05, 0.075, 0.1, 0.125, 0.15, 0.175, 0.2, 0.25, 0.3, 0.35, 0.5, 0.75, 1, 1.5, 2, 3.5, 5, 10)
 		r.durations = must(meter.Float64Histogram(binnacle.MetricKrakendServerDuration, bounds))
+		r.calls = must(meter.Float64Histogram(binnacle.MetricKrakendClientDuration, bounds))
 		w.replicas = append(w.replicas, r)
 	}
 }
@@ -263,6 +277,9 @@ func (w *world) export(r *replica) {
 	r.due = r.due.Add(w.period)
 	var points metricdata.ResourceMetrics
 	w.check(r.reader.Collect(w.t.Context(), &points))
+	if w.exported != nil {
+		w.exported(r)
+	}
 	if !w.isCutOff {
 		w.exports.Go(func() { w.check(r.exporter.Export(w.t.Context(), &points)) })
 	}
@@ -286,6 +303,32 @@ func (w *world) serve(r *replica, req request) {
 	}
 	r.durations.Record(w.t.Context(), req.seconds, metric.WithAttributes(
 		attribute.String("http.request.method", method), attribute.String("http.route", route), attribute.Int("http.response.status_code", req.status)))
+	w.call(r, req)
+	if w.served != nil {
+		w.served(r, req)
+	}
+}
+
+// call records the backend call of a request. The status 500 stands for a backend that does not respond.
+func (w *world) call(r *replica, req request) {
+	host := w.backends[req.endpoint]
+	if host == "" || req.status == http.StatusUnauthorized {
+		return
+	}
+	status := req.status
+	if status == http.StatusInternalServerError {
+		status = 0
+	}
+	method, route, _ := strings.Cut(req.endpoint, " ")
+	r.calls.Record(w.t.Context(), req.seconds, metric.WithAttributes(
+		attribute.String("http.request.method", method),
+		attribute.String("http.route", route),
+		attribute.String("krakend.endpoint.method", method),
+		attribute.String("krakend.endpoint.route", route),
+		attribute.String("server.address", host),
+		attribute.Int("server.port", 80),
+		attribute.Int("http.response.status_code", status),
+	))
 }
 
 // deploys returns the oldest first.

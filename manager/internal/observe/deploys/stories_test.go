@@ -1,0 +1,128 @@
+package deploys
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
+)
+
+var stories = flag.Uint64("deploys.stories", 0, "the number of seeded stories, from -deploys.seed on")
+
+// TestStories checks the exit codes of seeded stories against two rules:
+//
+//   - Harm that nobody accepted, that still lasts under the last deploy, and that would fail a deploy alone,
+//     gives 4 to some job.
+//   - A harmless deploy gets no 4, unless it follows a harmful one that was cut short, or the old processes
+//     exported fewer than three failures of the outage.
+func TestStories(t *testing.T) {
+	n := *stories
+	if n == 0 {
+		n = testkit.Bulk[uint64](100, 8)
+	}
+	for seed := *firstSeed; seed < *firstSeed+n; seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { drawStory(seed).check(t) })
+	}
+}
+
+func (s story) run(t *testing.T) (accounts []account) {
+	synctest.Test(t, func(t *testing.T) { accounts = s.play(newWorld(t, s.seed)) })
+	return accounts
+}
+
+func (s story) check(t *testing.T) {
+	accounts := s.run(t)
+	if endpoint := s.hiddenHarm(t, accounts); endpoint != "" {
+		t.Errorf("hidden harm: no job exits with 4 for %s", endpoint)
+	}
+	for i := range s.releases {
+		if accounts[i+1].code == exitHarm && s.isBlameless(t, i, accounts) {
+			t.Errorf("false blame: the job of release %d exits with 4", i+1)
+		}
+	}
+	t.Log(s.describe(accounts))
+}
+
+// hiddenHarm returns an endpoint that breaks the first rule, or "".
+func (s story) hiddenHarm(t *testing.T, accounts []account) string {
+	last := s.releases[len(s.releases)-1]
+	for _, endpoint := range slices.Sorted(maps.Keys(last.harm)) {
+		began := slices.IndexFunc(s.releases, func(r release) bool { return r.harm[endpoint] == last.harm[endpoint] })
+		if slices.ContainsFunc(accounts[began+1:], func(a account) bool { return a.code == exitHarm }) {
+			continue
+		}
+		// The same clients meet only this harm, in a single deploy at the time of the last one.
+		single := original
+		single.at = last.at
+		single.version = last.version
+		single.rollSeconds = last.rollSeconds
+		single.harm = map[string]string{endpoint: last.harm[endpoint]}
+		alone := s
+		alone.outage = nil
+		alone.releases = []release{single}
+		if alone.run(t)[1].code == exitHarm {
+			return endpoint
+		}
+	}
+	return ""
+}
+
+// isBlameless reports whether the second rule protects the i-th release.
+func (s story) isBlameless(t *testing.T, i int, accounts []account) bool {
+	if len(added(s.releases[i].harm, s.before(i).harm)) > 0 {
+		return false
+	}
+	if s.looksLikeCrash(i) || s.looksLikeCrash(i+1) {
+		t.Logf("exempt: release %d shares its verdict with another", i+1)
+		return false
+	}
+	return !s.followsUnjudgedHarm(i, accounts) && !s.hasUnseenOutage(i, accounts)
+}
+
+// looksLikeCrash reports whether the i-th release replaces processes of its own version so soon that no telemetry
+// tells it from their crash. The manual says that both are then one deploy.
+func (s story) looksLikeCrash(i int) bool {
+	if i == 0 || i == len(s.releases) || s.releases[i].version != s.before(i).version {
+		return false
+	}
+	return time.Duration(s.releases[i].at-s.before(i).at)*time.Second <= longestPause
+}
+
+// followsUnjudgedHarm reports whether the i-th release has a change of an earlier one that was replaced before
+// its job had a verdict. The manager does not know what that job has accepted, so a removal on purpose counts too.
+func (s story) followsUnjudgedHarm(i int, accounts []account) bool {
+	r := s.releases[i]
+	for k := i - 1; k >= 0 && s.wasCutShort(k, accounts); k-- {
+		before := s.before(k)
+		if len(added(r.harm, before.harm))+len(added(r.meant, before.meant)) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+func (s story) wasCutShort(i int, accounts []account) bool {
+	a := accounts[i+1]
+	untilNext := time.Duration(s.releases[i+1].at-s.releases[i].at) * time.Second
+	return a.code != exitPass && a.code != exitHarm && a.took > untilNext
+}
+
+// hasUnseenOutage reports whether the i-th release was failed for an outage of which the old processes have
+// exported fewer than three failures. A release that began in the outage and was cut short is no witness of it.
+func (s story) hasUnseenOutage(i int, accounts []account) bool {
+	for i > 0 && s.wasCutShort(i-1, accounts) && s.before(i).at >= s.outageAt {
+		i--
+	}
+	var exported int
+	for _, a := range accounts[:i+1] {
+		for _, n := range a.outageFailures {
+			exported += n
+		}
+	}
+	return s.outage != nil && exported < minBad
+}
