@@ -29,6 +29,9 @@ type Deploy struct {
 	Reason  string        `json:"reason,omitempty"`
 	// CrashLoop says that it has failed because its processes keep restarting.
 	CrashLoop bool `json:"crash_loop,omitempty"`
+	// CutShort says that the next deploy began before the verdict, or before the end of its follow-up. Later deploys
+	// are then compared with the version before this one.
+	CutShort bool `json:"cut_short,omitempty"`
 	// Control is "nodes" if the old processes were compared over the same time, and "before" if the time
 	// before the deploy took their place.
 	Control string `json:"control,omitempty"`
@@ -36,10 +39,28 @@ type Deploy struct {
 	// that do not count, because the old processes had them too.
 	Harm   []DeployFinding `json:"harm,omitempty"`
 	Shared []DeployFinding `json:"shared,omitempty"`
+	// Excused lists up to 40 endpoints whose requests fail but do not count, each with its reason. It includes
+	// the shared ones. MoreExcused counts the others.
+	Excused     []DeployFinding `json:"excused,omitempty"`
+	MoreExcused int             `json:"more_excused,omitempty"`
+	// FollowUp is set if the deploy has failed only for harm that can have been meant.
+	FollowUp *DeployFollowUp `json:"follow_up,omitempty"`
 	// Notices lists up to 20 endpoints whose steady 401s and 403s have stopped. They fail no deploy.
 	Notices []DeployFinding `json:"notices,omitempty"`
 	// Seen is set with the verdict. Those of earlier versions lack it.
 	Seen *DeploySeen `json:"seen,omitempty"`
+}
+
+// DeployFollowUp is the judgment that goes on after endpoints have vanished or begun to reject requests. A job
+// may have accepted those findings, and then needs to know whether there is other harm.
+type DeployFollowUp struct {
+	// Harm lists up to 20 findings that came after the verdict.
+	Harm []DeployFinding `json:"harm,omitempty"`
+	// Result is the verdict on everything but the endpoints that have vanished or reject requests.
+	// Result and Decided are missing until it is final. Reason then says what it waits for.
+	Result  VerdictResult `json:"result,omitempty"`
+	Decided time.Time     `json:"decided,omitzero"`
+	Reason  string        `json:"reason,omitempty"`
 }
 
 // DeploySeen is the traffic on which a verdict rests. It has only requests that matched an endpoint.
@@ -50,7 +71,7 @@ type DeploySeen struct {
 	Before      DeployTraffic `json:"before"`
 	BeforeSince time.Time     `json:"before_since,omitzero"`
 	BeforeUntil time.Time     `json:"before_until,omitzero"`
-	// BeforeVersion is that version. It is not the deploy's PreviousVersion if that never had a request.
+	// BeforeVersion is that version. It is not the deploy's PreviousVersion if that never had a request, or was cut short.
 	BeforeVersion string `json:"before_version,omitempty"`
 	// After is the traffic of the new processes from AfterSince to AfterUntil.
 	After      DeployTraffic `json:"after"`
@@ -91,6 +112,19 @@ type DeployFinding struct {
 	// New and Old count the requests of the new and the old processes. New is an estimate for a vanished endpoint.
 	New Sample `json:"new"`
 	Old Sample `json:"old"`
+	// Why says why an excused finding does not count.
+	Why string `json:"why,omitempty"`
+}
+
+// Impact returns the kind of change by which a job can accept the finding, or "" if it cannot be accepted.
+func (f DeployFinding) Impact() string {
+	switch f.What {
+	case "vanished":
+		return ImpactEndpointRemoved
+	case "rejecting":
+		return ImpactEndpointRestricted
+	}
+	return ""
 }
 
 // Deploys calls GET /v1/deploys. A zero time does not bound the range.

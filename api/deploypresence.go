@@ -31,6 +31,15 @@ type Presence struct {
 	LastExport time.Time `json:"last_export,omitzero"`
 	// Doubt says why the state is unknown.
 	Doubt string `json:"doubt,omitempty"`
+	// RenamedTo lists the names that the service has taken since the given time, the current one last.
+	// The state is then that of its current name.
+	RenamedTo []ServiceName `json:"renamed_to,omitempty"`
+}
+
+// ServiceName names the unmanaged gateways of one service in one group.
+type ServiceName struct {
+	Group   binnacle.Group `json:"group,omitempty"`
+	Service string         `json:"service"`
 }
 
 // Presence calls GET /v1/deploys/presence.

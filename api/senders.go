@@ -41,6 +41,10 @@ type Sender struct {
 	Service string `json:"service,omitempty"`
 	// Environment is its deployment.environment, if it has one.
 	Environment string `json:"environment,omitempty"`
+	// ServiceSince is the first export of its service in its environment, if the manager has seen that.
+	ServiceSince time.Time `json:"service_since,omitzero"`
+	// FormerService is the name that its service had before a rename within the last hour.
+	FormerService string `json:"former_service,omitempty"`
 	// Product is set if its telemetry is that of a known gateway, such as Traefik.
 	Product string `json:"product,omitempty"`
 	Address string `json:"address,omitempty"`

@@ -20,7 +20,7 @@ var kinds = []string{
 	RolloutSuperseded, LicenseInstalled, LicenseRefused, LicenseWarning, LicenseExpired, TokenCreated,
 	TokenRevoked, LoginFailed, MetricsSeriesLimit, OTLPIdentityConflict, OTLPSenderRefused,
 	IncidentStarted, IncidentUpdated, IncidentEnded, PreviewEnded,
-	DeployStarted, DeployRestarted, DeployPassed, DeployFailed, DeployInconclusive,
+	DeployStarted, DeployRestarted, DeployPassed, DeployFailed, DeployInconclusive, DeployUpdated,
 }
 
 // beginCountingLocked creates a group's counters at 0 for all kinds. A scraper sees an

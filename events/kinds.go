@@ -122,6 +122,8 @@ const (
 	DeployFailed = "deploy.failed"
 	// DeployInconclusive: a deploy or restart could not be judged, as with too little traffic.
 	DeployInconclusive = "deploy.inconclusive"
+	// DeployUpdated: the other endpoints of a deploy that failed for removed or restricted ones have been judged.
+	DeployUpdated = "deploy.updated"
 
 	// IncidentStarted: a problem was detected, or an alert fired; the event's data holds the incident.
 	IncidentStarted = "incident.started"

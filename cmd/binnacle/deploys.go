@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -43,6 +44,9 @@ func printDeploys(w io.Writer, list []api.Deploy) {
 // reasonOfDeploy adds to the reason what would make a reader look closer.
 func reasonOfDeploy(d api.Deploy) string {
 	reason := d.Reason
+	if d.FollowUp != nil {
+		reason += "; at the other endpoints: " + d.FollowUp.Reason
+	}
 	if n := len(d.Notices); n > 0 {
 		reason += "; the 401s and 403s of " + words.Count(n, "endpoint") + " have stopped"
 	}
@@ -68,19 +72,35 @@ func printDeploy(w io.Writer, d api.Deploy) {
 		printf(w, "warning: %s no longer responds with 401 or 403 (0 of %.0f requests, against %.0f of %.0f); check that it is still protected\n",
 			f.Endpoint, f.New.Requests, f.Old.Bad, f.Old.Requests)
 	}
-	if len(d.Harm)+len(d.Shared) == 0 {
+	printDeployFindings(w, d)
+}
+
+func printDeployFindings(w io.Writer, d api.Deploy) {
+	harm := d.Harm
+	if d.FollowUp != nil {
+		harm = slices.Concat(harm, d.FollowUp.Harm)
+	}
+	excused := d.Excused
+	if len(excused) == 0 {
+		excused = d.Shared // An older manager has only these.
+	}
+	if len(harm)+len(excused) == 0 {
 		return
 	}
-	fmt.Fprintln(w, "\nENDPOINT\tFINDING\tNEW PROCESSES\tOLD PROCESSES\tBLAMED")
-	printFindings := func(list []api.DeployFinding, blamed string) {
+	fmt.Fprintln(w, "\nENDPOINT\tFINDING\tNEW PROCESSES\tOLD PROCESSES\tBLAMED\tWHY NOT")
+	printRows := func(list []api.DeployFinding, blamed string) {
 		for _, f := range list {
 			what := f.What
 			if f.Threshold > 0 {
 				what += ", over " + duration(f.Threshold)
 			}
-			printf(w, "%s\t%s\t%.0f of %.0f\t%.0f of %.0f\t%s\n", firstOf(f.Endpoint, "all"), what, f.New.Bad, f.New.Requests, f.Old.Bad, f.Old.Requests, blamed)
+			printf(w, "%s\t%s\t%.0f of %.0f\t%.0f of %.0f\t%s\t%s\n", firstOf(f.Endpoint, "all"), what,
+				f.New.Bad, f.New.Requests, f.Old.Bad, f.Old.Requests, blamed, firstOf(f.Why, dash))
 		}
 	}
-	printFindings(d.Harm, "yes")
-	printFindings(d.Shared, "no")
+	printRows(harm, "yes")
+	printRows(excused, "no")
+	if d.MoreExcused > 0 {
+		printf(w, "The table leaves out %s with fewer bad requests.\n", words.Count(d.MoreExcused, "finding"))
+	}
 }

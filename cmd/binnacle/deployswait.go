@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/cmd/internal/deploycheck"
@@ -29,6 +30,7 @@ type deployWait struct {
 	version               string
 	accept                []deploycheck.Acceptance
 	startTimeout, timeout time.Duration
+	dryRun                bool
 }
 
 func newDeploysWait(conn *connection) *cobra.Command {
@@ -39,10 +41,12 @@ func newDeploysWait(conn *connection) *cobra.Command {
 		Use: "wait --since TIME", Short: "Wait for the verdict on a deploy", Args: noArgs,
 		Long: `Wait prints the verdict on the first deploy or restart that began after --since. Note that time before you
 deploy. The command can then start before, during or after the deploy, and never answers for an earlier one.
-It needs only a reader's token, and rolls nothing back.
+It needs only a reader's token, and rolls nothing back. After a finding that --accept covers, it waits until the
+other endpoints have been judged.
 
 Exit codes: 0 no harm was found; 4 the deploy does harm, or the gateways have not come back; 7 it is inconclusive,
-as with too little traffic, or the manager cannot know whether they have; 8 no deploy was seen.`,
+as with too little traffic, an earlier outage or only accepted harm, or the manager cannot know whether the gateways
+have come back; 8 no deploy was seen.`,
 		Example: `  started=$(date -u +%FT%TZ)
   helm upgrade krakend ./chart --wait
   binnacle deploys wait --since "$started"`,
@@ -69,6 +73,7 @@ as with too little traffic, or the manager cannot know whether they have; 8 no d
 	f.StringArrayVar(&accept, "accept", nil, "exit with 7 if the only harm is this `FINDING` of deploys check: an endpoint such as 'GET /orders' has vanished, or 'endpoint_restricted:GET /orders' rejects more; repeatable")
 	f.DurationVar(&o.startTimeout, "start-timeout", 3*time.Minute, "after this `DURATION`, exit with 4 if no gateway reports any more, and else with 8 if no deploy is seen")
 	f.DurationVar(&o.timeout, "timeout", 15*time.Minute, "exit with 7 if the deploy has no verdict within this `DURATION`")
+	f.BoolVar(&o.dryRun, "dry-run", false, "check the flags, the token and the choice of the service, and wait for nothing; run this before you deploy")
 	return cmd
 }
 
@@ -83,7 +88,11 @@ func (o deployWait) run(cmd *cobra.Command, conn *connection) error {
 	if err != nil {
 		return err
 	}
-	if err := o.chooseService(senders.Items, cmd.Flags()); err != nil {
+	err = o.chooseDeployed(senders.Items, cmd.Flags())
+	if o.dryRun && errors.Is(err, errNoDeploy) {
+		return nil // The deploy can start the first gateway.
+	}
+	if err != nil || o.dryRun {
 		return err
 	}
 	d, err := o.await(cmd.Context(), conn.progress(cmd), client)
@@ -94,6 +103,27 @@ func (o deployWait) run(cmd *cobra.Command, conn *connection) error {
 		return err
 	}
 	return deploywait.Err(d.Result)
+}
+
+// chooseDeployed sets the service and the group. A deploy that renames its service has both names on the list for
+// a while, so services that have begun since the job count only if no other matches.
+func (o *deployWait) chooseDeployed(senders []api.Sender, flags *pflag.FlagSet) error {
+	earlier := slices.DeleteFunc(slices.Clone(senders), func(s api.Sender) bool { return s.ServiceSince.After(o.since) })
+	if o.chooseService(earlier, flags) == nil {
+		return nil
+	}
+	err := o.chooseService(senders, flags)
+	if err == nil || !flags.Changed("service") {
+		return err
+	}
+	// The old name may have left the list already.
+	successors := slices.DeleteFunc(slices.Clone(senders), func(s api.Sender) bool { return s.FormerService != o.service })
+	isListed := slices.ContainsFunc(senders, func(s api.Sender) bool { return s.Service == o.service })
+	if isListed || len(successors) == 0 {
+		return err
+	}
+	o.service = successors[0].Service
+	return o.chooseService(successors, flags)
 }
 
 // await returns the deploy with its result. It outlasts a restart of the manager.

@@ -5,9 +5,12 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/spf13/pflag"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
@@ -129,4 +132,57 @@ func TestWaitNeedsOneService(t *testing.T) {
 	if err != nil || o.group != "shop-staging" {
 		t.Errorf("with --environment: got the group %q and %v; want shop-staging", o.group, err)
 	}
+}
+
+func TestWaitFollowsUpAcceptedHarm(t *testing.T) {
+	accept, err := parseAcceptances([]string{"GET /old", "GET /older"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	vanished := func(endpoint string) []api.DeployFinding {
+		return []api.DeployFinding{{Endpoint: endpoint, What: "vanished"}}
+	}
+	synctest.Test(t, func(t *testing.T) {
+		f := func(want api.VerdictResult, wantWait bool, rest api.DeployFollowUp) {
+			t.Helper()
+			o := deployWait{accept: accept, startTimeout: time.Minute, timeout: time.Minute}
+			d := api.Deploy{ID: 1, Result: api.VerdictFail, Harm: vanished("GET /old"), FollowUp: &rest}
+			began := time.Now()
+			got, err := o.await(t.Context(), io.Discard, scriptedManager{list: []api.Deploy{d}, presence: always(api.PresenceReporting)})
+			if hasWaited := time.Since(began) > 0; got.Result != want || hasWaited != wantWait || err != nil {
+				t.Errorf("%+v: got %q and %v after %v; want %q", rest, got.Result, err, time.Since(began), want)
+			}
+		}
+		f(api.VerdictInconclusive, true, api.DeployFollowUp{})
+		f(api.VerdictInconclusive, true, api.DeployFollowUp{Harm: vanished("GET /older")})
+		f(api.VerdictInconclusive, false, api.DeployFollowUp{Result: api.VerdictPass, Harm: vanished("GET /older")})
+		f(api.VerdictFail, false, api.DeployFollowUp{Harm: vanished("GET /cart")})
+		f(api.VerdictFail, false, api.DeployFollowUp{Result: api.VerdictFail})
+	})
+}
+
+func TestWaitChoosesARenamedService(t *testing.T) {
+	since := time.Now()
+	old := api.Sender{Role: "gateway", Service: "shop"}
+	renamed := api.Sender{Role: "gateway", Service: "store", Group: "store", ServiceSince: since.Add(time.Second), FormerService: "shop"}
+	other := api.Sender{Role: "gateway", Service: "admin", Group: "admin"}
+	f := func(flag, want string, senders ...api.Sender) {
+		t.Helper()
+		o := deployWait{since: since}
+		flags := pflag.NewFlagSet("wait", pflag.ContinueOnError)
+		o.register(flags)
+		if err := flags.Parse(strings.Fields(flag)); err != nil {
+			t.Fatal(err)
+		}
+		err := o.chooseDeployed(senders, flags)
+		if (err == nil) != (want != "") || (err == nil && o.service != want) {
+			t.Errorf("%q among %+v: got %q and %v; want %q", flag, senders, o.service, err, want)
+		}
+	}
+	f("", "shop", old, renamed)
+	f("", "store", renamed)
+	f("--service store", "store", old, renamed, other)
+	f("--service shop", "store", renamed, other)
+	f("", "", old, renamed, other)
+	f("--service shp", "", renamed, other)
 }

@@ -118,6 +118,7 @@ func rolloutClause(r *api.Rollout) []api.Phrase {
 var deployOutcomes = map[string]string{
 	events.DeployPassed:       "passed",
 	events.DeployFailed:       "failed",
+	events.DeployUpdated:      "failed",
 	events.DeployInconclusive: "was inconclusive",
 }
 

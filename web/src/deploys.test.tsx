@@ -60,6 +60,29 @@ test("a deploy shows each endpoint before and after", () => {
   expect(exampleParams(failed)).toEqual({ group: "", method: "POST", route: "/checkout", failed: "true" });
 });
 
+test("harm after the verdict and excused failures are shown", () => {
+  const sample = { new: { requests: 9, bad: 9 }, old: { requests: 50, bad: 0 } };
+  const d: Deploy = {
+    ...failed,
+    reason: "GET /promo has vanished",
+    harm: [{ endpoint: "GET /promo", what: "vanished", ...sample }],
+    follow_up: {
+      result: "fail",
+      reason: "GET /cart is failing",
+      harm: [{ endpoint: "GET /cart", what: "failing", ...sample }],
+    },
+    excused: [{ endpoint: "GET /me", what: "failing", why: "it was a burst", ...sample }],
+  };
+  const textOf = (html: string): string => html.replaceAll(/<[^>]*>/g, "");
+  const report = textOf(page("/deploys/7", overview([]), NOW, as("viewer"), { [deployPath("7")]: d }));
+  expect(report).toContain("Harm found after the verdictGET /cart is failing: 9 of 9");
+  expect(report).toMatch(/GET \/me is failing: 9 of 9.*because it was a burst/);
+  const list = page("/deploys", overview([]), NOW, as("viewer"), {
+    [deploysPath(windowOf(parseRoute("/deploys")))]: { items: [d] },
+  });
+  expect(textOf(list)).toContain("GET /promo has vanished; at the other endpoints: GET /cart is failing");
+});
+
 test("the marks of a deploy lead to it", () => {
   const event = { time: ago(1), actor: "manager", message: "" };
   const { id: _, ...started } = failed;

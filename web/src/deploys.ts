@@ -48,17 +48,18 @@ export function beganWith(i: Incident, d: Deploy): boolean {
   const episode = i.episodes?.findLast((e) => e.change?.some((p) => p.link === deployHref(d.id)));
   const since = Date.parse((episode ?? i).since);
   if (d.result === "pass" && since >= (parseTime(d.decided) ?? Infinity)) return false;
-  const failedAt = d.result === "fail" ? parseTime(d.decided) : undefined;
+  const lastVerdict = d.follow_up?.result === "fail" ? d.follow_up : d;
+  const failedAt = lastVerdict.result === "fail" ? parseTime(lastVerdict.decided) : undefined;
   return since - Date.parse(d.started) <= PROMPT || (failedAt !== undefined && since <= failedAt);
 }
 
 /** A deploy is judged within this many seconds, unless its gateways export seldom. */
 const JUDGED_FOR = 300;
 
-/** The time in which the new processes were judged. */
+/** The time in which the new processes were judged, with the follow-up of the verdict. */
 export function judgedWindow(d: Deploy): Fixed {
   const from = Date.parse(d.renewed ?? d.started) / 1000;
-  const decided = parseTime(d.decided);
+  const decided = parseTime(d.follow_up ? d.follow_up.decided : d.decided);
   return fixed(Math.floor(from), Math.ceil(decided === undefined ? from + JUDGED_FOR : decided / 1000));
 }
 
@@ -74,10 +75,10 @@ export function endpointParams(endpoint = ""): Params {
   return { method, route };
 }
 
-/** Selects the requests that show the largest harm, or else all of the group. */
+/** Selects the requests that show the largest harm, or else all of the group. Later harm is less likely to be meant. */
 export function exampleParams(d: Deploy): Params {
   const group = d.group ?? "";
-  const f = d.harm?.[0];
+  const f = d.follow_up?.harm?.[0] ?? d.harm?.[0];
   if (!f) return { group };
   if (f.what === "vanished") return { group, reason: "no_route" };
   const symptom: Params =

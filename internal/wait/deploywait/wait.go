@@ -77,6 +77,8 @@ func (w Wait) Run(ctx context.Context, manager Manager) (api.Deploy, error) {
 			return d, nil
 		case presence.State == api.PresenceGone, presence.State == api.PresenceUnknown && d.ID == 0:
 			return w.withoutReturn(d, presence), nil
+		case d.ID == 0 && presence.State == api.PresenceReporting && len(presence.RenamedTo) > 0:
+			return w.withoutReturn(d, presence), nil
 		case d.ID == 0 && presence.State == api.PresenceAbsent:
 			return d, fmt.Errorf("%w since %s: no process of %s has reported then or since; `binnacle senders` lists who has", ErrNoDeploy, w.Clock(w.Since), w.Service)
 		case d.ID == 0 && isDue && presence.State != api.PresenceOverdue:
@@ -123,14 +125,15 @@ func (w Wait) poll(ctx context.Context, manager Manager, isDue bool) (_ api.Depl
 	}
 	// By the manager's clock, Since may be in the future.
 	all, err := manager.Deploys(ctx, w.Since.Add(-time.Hour), time.Time{})
-	return w.first(all), presence, err
+	return w.first(all, presence.RenamedTo), presence, err
 }
 
 // first returns the oldest deploy that is awaited, or the zero one. all has the newest first.
-func (w Wait) first(all []api.Deploy) api.Deploy {
+func (w Wait) first(all []api.Deploy, renamedTo []api.ServiceName) api.Deploy {
+	names := append([]api.ServiceName{{Group: w.Group, Service: w.Service}}, renamedTo...)
 	for _, d := range slices.Backward(all) {
 		isRecent := !d.Started.Before(w.Since) || (!d.Renewed.Before(w.Since) && !d.CrashLoop)
-		isOfService := d.Service == w.Service && d.Group == w.Group
+		isOfService := slices.Contains(names, api.ServiceName{Group: d.Group, Service: d.Service})
 		if isRecent && isOfService && (w.Version == "" || w.Version == d.Version) {
 			return d
 		}
@@ -138,12 +141,19 @@ func (w Wait) first(all []api.Deploy) api.Deploy {
 	return api.Deploy{}
 }
 
-// withoutReturn gives its result to a deploy after which no process reports. d is zero if none ever did.
+// withoutReturn gives its result to a deploy after which no process of the service's name reports. d is zero if
+// none ever did.
 func (w Wait) withoutReturn(d api.Deploy, p api.Presence) api.Deploy {
 	if d.ID == 0 {
 		d = api.Deploy{Group: w.Group, Service: w.Service, Started: w.Since.UTC(), Detected: time.Now().UTC()}
 	}
 	d.Decided = time.Now().UTC()
+	if p.State == api.PresenceReporting {
+		current := p.RenamedTo[len(p.RenamedTo)-1]
+		d.Result = api.VerdictInconclusive
+		d.Reason = fmt.Sprintf("%s goes on as the service %q in the group %q, where no deploy was seen", w.Service, current.Service, current.Group)
+		return d
+	}
 	if p.State == api.PresenceUnknown {
 		d.Result = api.VerdictInconclusive
 		d.Reason = fmt.Sprintf("no process of %s reports, but they may still serve, because %s", w.Service, p.Doubt)

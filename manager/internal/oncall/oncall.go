@@ -77,6 +77,7 @@ func Open(ctx context.Context, o Options) (*Service, error) {
 	s.deploys = deploys.New(deploys.Options{
 		Runs:    o.Pipeline.Runs,
 		Refusal: o.Pipeline.Senders.RefusalSince,
+		Renames: o.Pipeline.Senders.Renames,
 		Traffic: o.Incidents.Traffic,
 		Events:  o.Status.Events,
 		Leads:   func() bool { return o.Incidents.Leads() && o.Incidents.Ready() },

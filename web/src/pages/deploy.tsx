@@ -56,6 +56,11 @@ function Report({ store, d, now }: Props) {
         <p class="cause" data-testid="verdict">
           <DeployVerdict d={d} /> {d.reason}
         </p>
+        {d.follow_up && (
+          <p data-testid="follow-up">
+            At the other endpoints{d.follow_up.result ? "" : ", so far"}: {d.follow_up.reason}
+          </p>
+        )}
         {d.seen && <p data-testid="seen">{d.seen.text}</p>}
         <Facts>
           <Fact name="Started">
@@ -73,8 +78,14 @@ function Report({ store, d, now }: Props) {
         </Facts>
       </section>
       <Findings title="Harm" list={d.harm} />
+      <Findings title="Harm found after the verdict" list={d.follow_up?.harm} />
       <Findings title="Check that these are still protected" list={d.notices} />
-      <Findings title="Not blamed, because the old processes had it too" list={d.shared} />
+      {d.excused ? (
+        <Findings title="Not counted against the deploy" list={d.excused} />
+      ) : (
+        <Findings title="Not blamed, because the old processes had it too" list={d.shared} />
+      )}
+      {d.more_excused && <p class="aside below">{plural(d.more_excused, "more finding")} had fewer bad requests.</p>}
       {d.seen ? (
         <Endpoints store={store} d={d} seen={d.seen} now={now} />
       ) : (
@@ -99,6 +110,7 @@ function Findings({ title, list }: { title: string; list: readonly DeployFinding
           <li key={f.endpoint + f.what} data-testid="finding">
             <span>
               <strong>{f.endpoint ?? "The gateway"}</strong> {findingWords(f)}
+              {f.why && <span class="aside">, which does not count because {f.why}</span>}
             </span>
           </li>
         ))}

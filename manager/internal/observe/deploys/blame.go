@@ -33,38 +33,56 @@ type evidence struct {
 	// mayHaveVanished says that it is too early to tell that of some endpoint.
 	mayHaveVanished bool
 	shared          []api.DeployFinding
+	// why says why some symptoms do not count.
+	why map[complaint]string
+	// hasOutage says that only an earlier outage excuses some failures.
+	hasOutage bool
 }
 
 func (t *trial) weigh() *evidence {
 	// minControl is the part of the new processes' requests that the old ones must have to be a control.
 	const minControl = 0.1
 
-	e := &evidence{trial: t, usual: sum(t.before), vanished: map[string]bool{}}
+	e := &evidence{trial: t, usual: sum(t.before), vanished: map[string]bool{}, why: map[complaint]string{}}
 	for i := range t.new {
 		e.canary = append(e.canary, maps.Clone(t.new[i]))
 		e.control = append(e.control, maps.Clone(t.old[i]))
 	}
 	e.isBeside = sum(last(t.old, 1)).routed().requests > minControl*sum(last(t.new, 1)).routed().requests
 	all := sum(t.new)
+	removed := e.excuseReported(all)
 	recent := sum(last(t.new, lastLooks))
 	oldLooks := t.lastOldLooks()
 	for endpoint, c := range all {
 		for s := range symptoms {
-			if !isEndpoint(endpoint) || c.bad[s] < minBad {
+			if !isEndpoint(endpoint) || c.bad[s] < minBad || e.why[complaint{endpoint, s}] != "" {
 				continue
 			}
 			old, isShared := e.sharedBy(oldLooks, endpoint, s, c)
-			if isShared && (s == failed || standsOut(s, c, e.usual[endpoint])) {
-				e.shared = append(e.shared, e.finding(endpoint, s, c, old))
-			}
-			isRightlyRejected := s == rejected && (e.areStrangers(endpoint) || e.deniesAsFormerly(endpoint, c))
-			if isShared || e.hasPassed(endpoint, s, c, recent[endpoint]) || isRightlyRejected {
-				e.excuse(endpoint, s)
+			switch {
+			case isShared && !t.wasRepaired(endpoint, s, c):
+				e.share(endpoint, s, c, old)
+			case e.hasPassed(endpoint, s, c, recent[endpoint]):
+				e.excuse(endpoint, s, whyEnded)
+			case s == rejected && e.areStrangers(endpoint):
+				e.excuse(endpoint, s, whyStrangers)
+			case s == rejected && e.deniesAsFormerly(endpoint, c):
+				e.excuse(endpoint, s, whyDeniesAgain)
+			case s == failed:
+				e.excuseOutage(endpoint)
 			}
 		}
 	}
-	e.findVanished(all)
+	e.findVanished(all, removed)
 	return e
+}
+
+// share excuses a symptom that the old processes had too, and lists it if it matters.
+func (e *evidence) share(endpoint string, s symptom, fresh, old counts) {
+	if s == failed || standsOut(s, fresh, e.usual[endpoint]) {
+		e.shared = append(e.shared, e.finding(endpoint, s, fresh, old))
+	}
+	e.excuse(endpoint, s, whyShared)
 }
 
 func last(looks []traffic, n int) []traffic { return looks[max(0, len(looks)-n):] }
@@ -130,7 +148,8 @@ func (e *evidence) areStrangers(endpoint string) bool {
 }
 
 // excuse takes one symptom of an endpoint out of all sides.
-func (e *evidence) excuse(endpoint string, s symptom) {
+func (e *evidence) excuse(endpoint string, s symptom, why string) {
+	e.why[complaint{endpoint, s}] = why
 	for _, side := range slices.Concat(e.canary, e.control, []traffic{e.usual}) {
 		if c, ok := side[endpoint]; ok {
 			c.bad[s] = 0
@@ -140,8 +159,9 @@ func (e *evidence) excuse(endpoint string, s symptom) {
 }
 
 // findVanished gives the additional requests without a route to the steady endpoints that have lost all of
-// theirs. Any others are those of scanners, and do not count.
-func (e *evidence) findVanished(all traffic) {
+// theirs. Any others are those of scanners, and do not count. Neither do those of the endpoints whose removal
+// has been reported.
+func (e *evidence) findVanished(all traffic, removed map[string]bool) {
 	usualTotal, total := e.usual.everything(), all.everything()
 	if usualTotal == 0 {
 		return
@@ -152,6 +172,10 @@ func (e *evidence) findVanished(all traffic) {
 	for endpoint, c := range e.usual {
 		expected := c.requests / usualTotal * total
 		if !isEndpoint(endpoint) || all[endpoint].requests > 0 || excess < max(expected/2, minBad) {
+			continue
+		}
+		if removed[endpoint] {
+			lost += c.requests
 			continue
 		}
 		idle := e.idleShare(func(look traffic) float64 { return look[endpoint].requests })

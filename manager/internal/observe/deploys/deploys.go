@@ -3,8 +3,11 @@
 // The store of traffic says which processes have run. changes.go finds those that have replaced others, and
 // course.go says which of these changes are one deploy. traffic.go reads the requests of old and new processes,
 // blame.go takes out what a deploy cannot have caused, and verdict.go lets package gate judge the rest.
+// baseline.go chooses the version to compare with, past.go reads what happened before the deploy, and outage.go finds
+// the outages in it. followup.go judges on after harm that may have been meant, and excuses.go says what did not count.
 // preflights.go and denials.go look at what browsers and strangers get, and seen.go sums up the evidence.
-// presence.go says whether a service has come back, and history.go reads the traffic for the check of a file.
+// presence.go says whether a service has come back, and renames.go follows it to another name.
+// history.go reads the traffic for the check of a file.
 // crashloop.go finds processes that keep restarting, and attention.go tells of them.
 //
 // The event log is the only record (record.go). The leader derives all else anew, so any manager can take over.
@@ -22,6 +25,7 @@ import (
 	"github.com/binnacle-project/binnacle/events"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
 )
 
 const (
@@ -43,6 +47,8 @@ type Options struct {
 	Runs func(since time.Time) []tally.Run
 	// Refusal returns a refusal of exports that can explain why a group has been silent since a time, or nil.
 	Refusal func(g binnacle.Group, since time.Time) *api.RefusedSender
+	// Renames returns the recent renames of services, the oldest first.
+	Renames func() []senders.Rename
 	Traffic tally.Metrics
 	Events  *events.Log
 	// Leads reports whether this manager leads, and has the telemetry of its group.
@@ -54,7 +60,7 @@ type Options struct {
 type Watcher struct {
 	o       Options
 	opened  time.Time
-	pending atomic.Pointer[map[uint64]api.Deploy] // the deploys without a verdict, as of the last round
+	pending atomic.Pointer[map[uint64]api.Deploy] // the deploys that are being judged, as of the last round
 	// returned is when this manager last began to lead, or went on after a stall.
 	returned atomic.Pointer[time.Time]
 
@@ -63,6 +69,7 @@ type Watcher struct {
 	latest     map[service]recorded
 	lastEvent  uint64
 	trials     map[service]*trial
+	renames    renames
 }
 
 // New returns a Watcher that is ready to Run.
@@ -103,16 +110,18 @@ func (w *Watcher) Run(ctx context.Context) error {
 func (w *Watcher) round(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
 	defer cancel()
+	w.renames = w.o.Renames()
+	w.moveRenamed()
 	err := w.readLatest(ctx)
 	if err != nil {
 		return err
 	}
 	now := time.Now()
-	runs := w.runsByService(now)
+	runs := w.renames.byService(w.o.Runs(now.Add(-runsWithin)))
 	for of, d := range w.latest {
 		switch {
 		case runs[of] != nil:
-		case d.Result == "":
+		case isOpen(d.Deploy):
 			runs[of] = nil // It still needs its verdict.
 		default:
 			delete(w.latest, of)
@@ -123,7 +132,7 @@ func (w *Watcher) round(ctx context.Context) error {
 	}
 	pending := map[uint64]api.Deploy{}
 	for _, t := range w.trials {
-		pending[t.deploy.ID] = t.deploy
+		pending[t.deploy.ID] = t.report()
 	}
 	w.pending.Store(&pending)
 	return err
@@ -133,20 +142,9 @@ func (w *Watcher) round(ctx context.Context) error {
 func (w *Watcher) follow(ctx context.Context, of service, f *fleet) error {
 	d := w.latest[of]
 	c := f.courseOf(d)
-	if d.ID != 0 && d.Result == "" {
-		t := w.trials[of]
-		if t == nil || t.deploy.ID != d.ID || !t.since.Equal(c.since) {
-			t = newTrial(d, c, f.interval)
-			t.presence = func() api.Presence { return w.Presence(of.group, of.name, d.Started) }
-			w.trials[of] = t
-		}
-		if err := t.advance(ctx, tally.Reader{Metrics: w.o.Traffic}, f, c); err != nil {
-			return err
-		}
-		if t.deploy.Result == "" {
-			return nil
-		}
-		if err := w.recordVerdict(ctx, t.deploy); err != nil {
+	if d.ID != 0 && isOpen(d.Deploy) {
+		report, err := w.judge(ctx, of, f, c)
+		if err != nil || isOpen(report) {
 			return err
 		}
 	}
@@ -158,4 +156,26 @@ func (w *Watcher) follow(ctx context.Context, of service, f *fleet) error {
 		Group: of.group, Service: of.name, Version: c.next.new.Version, PreviousVersion: c.next.previousVersion,
 		Started: c.next.new.Start.UTC(), Detected: f.now.UTC(),
 	})
+}
+
+// judge advances the trial of a service's latest deploy, and records its verdict or the end of its follow-up.
+// It returns the deploy as it stands then.
+func (w *Watcher) judge(ctx context.Context, of service, f *fleet, c course) (api.Deploy, error) {
+	d := w.latest[of]
+	t := w.trials[of]
+	if t == nil || !t.isAbout(d.Deploy, c) {
+		t = newTrial(d, c, f.interval)
+		t.groups = w.renames.groupsOf(of)
+		t.presence = func() api.Presence { return w.Presence(of.group, of.name, d.Started) }
+		w.trials[of] = t
+	}
+	err := t.advance(ctx, tally.Reader{Metrics: w.o.Traffic}, f, c)
+	report := t.report()
+	switch {
+	case err != nil || t.deploy.Result == "":
+		return report, err
+	case t.isFollowUp():
+		return report, w.recordFollowUp(ctx, report)
+	}
+	return report, w.recordVerdict(ctx, report)
 }

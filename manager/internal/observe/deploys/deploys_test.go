@@ -320,8 +320,14 @@ func (s scene) run(w *world) {
 	if got := w.summary(); got != s.want {
 		t.Fatalf("got %q; want %q (one address: %v)\n%+v", got, s.want, w.sharesAddress, all)
 	}
-	if got := len(must(w.events.List(t.Context(), events.Filter{Kind: eventPrefix}))); got != 2*len(all) {
-		t.Errorf("got %d events; want a marker and a verdict for each of %d deploys", got, len(all))
+	want := 2 * len(all)
+	for _, d := range all {
+		if d.FollowUp != nil && d.FollowUp.Result != "" {
+			want++
+		}
+	}
+	if got := len(must(w.events.List(t.Context(), events.Filter{Kind: eventPrefix}))); got != want {
+		t.Errorf("got %d events; want %d: a marker and a verdict for each deploy, and one for each follow-up", got, want)
 	}
 	if !s.isPrompt {
 		return

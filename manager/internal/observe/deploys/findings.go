@@ -39,9 +39,8 @@ func (e *evidence) finding(endpoint string, s symptom, fresh, old counts) api.De
 	return f
 }
 
-// largest returns the findings with the most bad requests, one for each endpoint and kind. Slow requests come
-// last, because they were served.
-func largest(all []api.DeployFinding) (kept []api.DeployFinding) {
+// sortFindings puts those with the most bad requests first. Slow requests come last, because they were served.
+func sortFindings(all []api.DeployFinding) {
 	rank := map[string]int{whatSlow: 1}
 	slices.SortFunc(all, func(a, b api.DeployFinding) int {
 		return cmp.Or(
@@ -52,6 +51,11 @@ func largest(all []api.DeployFinding) (kept []api.DeployFinding) {
 			cmp.Compare(b.Threshold, a.Threshold),
 		)
 	})
+}
+
+// largest returns the first of the sorted findings, one for each endpoint and kind.
+func largest(all []api.DeployFinding) (kept []api.DeployFinding) {
+	sortFindings(all)
 	for _, f := range all {
 		repeats := slices.ContainsFunc(kept, func(k api.DeployFinding) bool { return k.Endpoint == f.Endpoint && k.What == f.What })
 		if !repeats && len(kept) < maxFindings {

@@ -8,16 +8,25 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
 )
 
 // A process that never starts sends nothing, so it is no deploy. This file says whether a service has come back at all.
 
-// Presence says whether a service that reported at a time still does.
+// Presence says whether a service that reported at a time still does, under that name or a new one.
 func (w *Watcher) Presence(g binnacle.Group, name string, since time.Time) api.Presence {
 	of := serviceOf(g, name)
-	runs := slices.DeleteFunc(w.o.Runs(since.Add(-runsWithin)), func(r tally.Run) bool { return serviceOf(r.Group, r.Service) != of })
-	interval := usualInterval(runs)
+	// Gateways that were running already have not come back in the place of others.
+	renamed := renames(slices.DeleteFunc(w.o.Renames(), func(r senders.Rename) bool {
+		return named(r.From) == of && r.Began.Before(since) && r.Recognized.After(since)
+	}))
 	var p api.Presence
+	for _, next := range renamed.successors(of, since) {
+		of = next
+		p.RenamedTo = append(p.RenamedTo, api.ServiceName{Group: of.group, Service: of.name})
+	}
+	runs := renamed.byService(w.o.Runs(since.Add(-runsWithin)))[of]
+	interval := usualInterval(runs)
 	for _, r := range runs {
 		p.LastExport = later(p.LastExport, r.Heard.UTC())
 	}
@@ -28,7 +37,7 @@ func (w *Watcher) Presence(g binnacle.Group, name string, since time.Time) api.P
 	// Exporters can take minutes to connect again, so only an export shows that the manager misses none.
 	returned := *w.returned.Load()
 	wasAway := returned.After(p.LastExport) && since.Sub(returned) <= goneAfter
-	refusal := w.o.Refusal(g, since)
+	refusal := w.o.Refusal(of.group, since)
 
 	switch {
 	case time.Now().Before(last.overdueAt()):

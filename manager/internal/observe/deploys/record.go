@@ -35,12 +35,8 @@ func (w *Watcher) recordVerdict(ctx context.Context, d api.Deploy) error {
 	case api.VerdictFail:
 		kind, verb = events.DeployFailed, "failed"
 	}
-	subject := "the restart of " + d.Service
-	if d.Version != d.PreviousVersion {
-		subject = "the deploy of " + d.Service
-	}
-	message := fmt.Sprintf("%s %s: %s", subject, verb, d.Reason)
-	if len(d.Shared) > 0 {
+	message := fmt.Sprintf("%s %s: %s", subjectOf(d), verb, d.Reason)
+	if len(d.Shared) > 0 && d.Result == api.VerdictFail { // Any other reason names them.
 		message += "; as on the old processes, " + describeAll(d.Shared)
 	}
 	if len(d.Notices) > 0 {
@@ -49,6 +45,19 @@ func (w *Watcher) recordVerdict(ctx context.Context, d api.Deploy) error {
 	message += ". " + d.Seen.Text
 	d.Decided = time.Now().UTC()
 	return w.record(ctx, d, kind, d.Decided, message)
+}
+
+func (w *Watcher) recordFollowUp(ctx context.Context, d api.Deploy) error {
+	d.FollowUp.Decided = time.Now().UTC()
+	message := fmt.Sprintf("the other endpoints of %s have been judged: %s. %s", subjectOf(d), d.FollowUp.Reason, d.Seen.Text)
+	return w.record(ctx, d, events.DeployUpdated, d.FollowUp.Decided, message)
+}
+
+func subjectOf(d api.Deploy) string {
+	if d.Version == d.PreviousVersion {
+		return "the restart of " + d.Service
+	}
+	return "the deploy of " + d.Service
 }
 
 func (w *Watcher) record(ctx context.Context, d api.Deploy, kind string, at time.Time, message string) error {
@@ -73,7 +82,8 @@ func encode(d api.Deploy) ([]byte, error) {
 		seen.Endpoints = seen.Endpoints[:min(n, len(seen.Endpoints))]
 		seen.MoreEndpoints += len(d.Seen.Endpoints) - len(seen.Endpoints)
 		d.Seen = &seen
-		for _, list := range []*[]api.DeployFinding{&d.Harm, &d.Shared, &d.Notices} {
+		d.MoreExcused += max(0, len(d.Excused)-n)
+		for _, list := range []*[]api.DeployFinding{&d.Harm, &d.Shared, &d.Excused, &d.Notices} {
 			*list = (*list)[:min(n, len(*list))]
 		}
 		data, err = json.Marshal(d)
@@ -93,8 +103,8 @@ type recorded struct {
 	// isRollback says that it has closely followed a harmful one, and has no verdict yet. What replaces its
 	// processes is then the next try, which must not be compared with the harmful ones.
 	isRollback bool
-	// previousStart is when the processes of the deploy before it began, or zero.
-	previousStart time.Time
+	// earlier has the deploy before it, and those of the hour before that one. The newest is last.
+	earlier []api.Deploy
 	// unguarded has what the deploys before it have noticed, by the identities of the endpoints.
 	unguarded map[string]formerDenials
 }
@@ -108,17 +118,23 @@ func (w *Watcher) readLatest(ctx context.Context) error {
 		if !ok {
 			continue
 		}
-		of := service{d.Group, d.Service}
+		of := w.keyOf(d)
 		before := w.latest[of]
-		followsHarm := len(before.Harm) > 0 && d.Started.Sub(before.Decided) <= longestPause
-		previousStart, unguarded := before.previousStart, before.unguarded
-		if before.ID != d.ID {
-			previousStart = later(before.Started, before.Renewed)
+		followsHarm := len(before.Harm) > 0 && d.Started.Sub(lastFailure(before.Deploy)) <= longestPause
+		earlier, unguarded := before.earlier, before.unguarded
+		if before.ID != 0 && before.ID != d.ID {
+			earlier = before.withEarlier()
 			unguarded = before.unguardedAt(d.Started)
 		}
-		w.latest[of] = recorded{d, followsHarm && d.Result == "", previousStart, unguarded}
+		w.latest[of] = recorded{d, followsHarm && d.Result == "", earlier, unguarded}
 	}
 	return err
+}
+
+// withEarlier returns a deploy after those of the hour before it.
+func (r recorded) withEarlier() []api.Deploy {
+	isOutdated := func(d api.Deploy) bool { return r.Started.Sub(d.Started) > runsWithin }
+	return append(slices.DeleteFunc(slices.Clone(r.earlier), isOutdated), r.Deploy)
 }
 
 // List returns the deploys that have started or were renewed within a range, the newest first. A zero time does
@@ -129,7 +145,7 @@ func (w *Watcher) List(ctx context.Context, since, until time.Time) ([]api.Deplo
 	byID := map[uint64]api.Deploy{}
 	for _, e := range list {
 		d, ok := deployOf(e)
-		if current, isPending := pending[d.ID]; isPending && d.Result == "" && current.Result == "" {
+		if current, isPending := pending[d.ID]; isPending && isOpen(d) && isOpen(current) && d.Result == current.Result {
 			d = current
 		}
 		if ok && !later(d.Started, d.Renewed).Before(since) && (until.IsZero() || !d.Started.After(until)) {

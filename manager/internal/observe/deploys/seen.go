@@ -106,7 +106,11 @@ func (t *trial) seen() *api.DeploySeen {
 	s.Endpoints = s.Endpoints[:len(s.Endpoints)-s.MoreEndpoints]
 	s.BeforeVersion = t.servedVersion
 	s.Text = describeSeen(s, before, after)
-	if s.BeforeVersion != t.deploy.PreviousVersion && s.Before.Requests > 0 {
+	switch {
+	case s.Before.Requests == 0:
+	case len(t.baseline.skipped) > 0:
+		s.Text += fmt.Sprintf(" They were %s, because a deploy since then was cut short.", t.baselineName())
+	case s.BeforeVersion != t.deploy.PreviousVersion:
 		s.Text += fmt.Sprintf(" They had the version %s, because %s served nothing.", versionName(s.BeforeVersion), versionName(t.deploy.PreviousVersion))
 	}
 	return s
@@ -115,8 +119,11 @@ func (t *trial) seen() *api.DeploySeen {
 // rank puts the endpoints with findings first, and then the busiest.
 func (t *trial) rank(all []api.DeployEndpoint) {
 	named := map[string]int{}
-	for _, f := range slices.Concat(t.deploy.Harm, t.deploy.Notices, t.deploy.Shared) {
+	for _, f := range t.deploy.Excused {
 		named[f.Endpoint] = 1
+	}
+	for _, f := range slices.Concat(t.failed.Harm, t.laterHarm, t.deploy.Harm, t.deploy.Notices, t.deploy.Shared) {
+		named[f.Endpoint] = 2
 	}
 	slices.SortStableFunc(all, func(a, b api.DeployEndpoint) int {
 		return cmp.Or(named[b.Endpoint]-named[a.Endpoint], cmp.Compare(b.Before.Requests+b.After.Requests, a.Before.Requests+a.After.Requests))

@@ -95,12 +95,19 @@ func sum(looks []traffic) traffic {
 
 // A trial is the evidence about one deploy. Its lists have an element for each look, which covers one interval.
 type trial struct {
+	// deploy has the verdict of this trial. That of a follow-up is only a part of the report.
 	deploy api.Deploy
 	since  time.Time // that of its course
 	look   time.Duration
 	read   time.Time // the end of the last look
-	// previousStart is when the processes of the deploy before began, or zero.
-	previousStart time.Time
+	// groups has those in which the traffic of the service is stored.
+	groups []binnacle.Group
+	// baseline says with which processes the new ones are compared, and past what happened before the deploy.
+	baseline baseline
+	past     past
+	// failed is the recorded verdict that this trial follows up, or zero. laterHarm has what it has found since.
+	failed    api.Deploy
+	laterHarm []api.DeployFinding
 	// unguarded has the endpoints whose denials have stopped with an earlier deploy.
 	unguarded map[string]formerDenials
 	// presence says whether the service still reports.
@@ -111,6 +118,10 @@ type trial struct {
 	names            map[string]string     // of the endpoints
 	thresholds       map[string][2]float64 // of slow and verySlow
 	opinion          api.VerdictResult     // as of the last look
+	// hasOutage says that only an earlier outage excuses some failures, as of the last look.
+	hasOutage bool
+	// isConcluded says that the verdict is complete, and only waits to be recorded.
+	isConcluded bool
 	// served and serving are the sums of before and of new, with their latencies.
 	served, serving side
 	// servedVersion is the version of the processes in before.
@@ -118,63 +129,29 @@ type trial struct {
 }
 
 func newTrial(r recorded, c course, interval time.Duration) *trial {
-	d := r.Deploy
-	if c.renewals > 0 {
-		d.Renewed = c.since.UTC()
-	}
-	d.Reason = "the new processes have reported no requests"
-	return &trial{
-		deploy: d, since: c.since, look: max(interval.Round(tally.Step), tally.Step), read: c.since.Truncate(tally.Step),
-		previousStart: r.previousStart, servedVersion: d.PreviousVersion, unguarded: r.unguarded,
+	t := &trial{
+		deploy: r.Deploy, since: c.since, look: max(interval.Round(tally.Step), tally.Step), read: c.since.Truncate(tally.Step),
+		baseline: r.baseline(), servedVersion: r.PreviousVersion, unguarded: r.unguarded,
 		names: map[string]string{}, thresholds: map[string][2]float64{},
 	}
+	if r.Result != "" {
+		t.failed = r.Deploy
+		t.deploy.Result = ""
+		t.deploy.Harm = nil
+	}
+	if c.renewals > 0 {
+		t.deploy.Renewed = c.since.UTC()
+	}
+	t.deploy.Reason = "the new processes have reported no requests"
+	return t
+}
+
+// isAbout reports whether the trial is the one that a recorded deploy needs.
+func (t *trial) isAbout(d api.Deploy, c course) bool {
+	return t.deploy.ID == d.ID && t.since.Equal(c.since) && t.failed.Result == d.Result
 }
 
 func (t *trial) isNew(p *process) bool { return p.Version == t.deploy.Version && !isOld(p, t.since) }
-
-// oldOnes returns the processes that served when the deploy began.
-func (t *trial) oldOnes(f *fleet) []*process {
-	return t.lastOnes(f, f.where(t.isEarlier))
-}
-
-func (t *trial) isEarlier(p *process) bool {
-	return isOld(p, t.deploy.Started) || p.Version != t.deploy.Version
-}
-
-// replacedOnes returns the processes of the version that the deploy has replaced. One that never had a request, as
-// that of a failed deploy, has replaced none.
-func (t *trial) replacedOnes(f *fleet) []*process {
-	hasServed := func(p *process) bool { return t.isEarlier(p) && (!p.isStartEstimated || p.IsRestored) }
-	old := t.lastOnes(f, f.where(hasServed))
-	version := t.deploy.PreviousVersion
-	old = slices.DeleteFunc(old, func(p *process) bool { return p.Start.After(t.deploy.Started) })
-	if len(old) > 0 && !slices.ContainsFunc(old, func(p *process) bool { return p.Version == version }) {
-		version = old[len(old)-1].Version
-	}
-	return slices.DeleteFunc(old, func(p *process) bool { return p.Version != version })
-}
-
-// lastOnes takes over some processes, and returns those that ran last before the deploy.
-func (t *trial) lastOnes(f *fleet, all []*process) []*process {
-	d := &t.deploy
-	var lastServed time.Time
-	for _, p := range all {
-		lastServed = later(lastServed, p.Newest)
-	}
-	if lastServed.After(d.Started) {
-		lastServed = d.Started
-	}
-	replaced := f.replacements()
-	return slices.DeleteFunc(all, func(p *process) bool {
-		// A replica that has just joined older ones can be the first new one, whose start looked like scaling or a crash.
-		hasJoined := f.has(func(e *process) bool {
-			isOfSameRoll := replaced[p] != nil && p.Start.Sub(e.Start) <= longestPause
-			return e.First.Before(p.Start) && e.ranAt(lastServed) && !isOfSameRoll
-		})
-		mayBeNew := hasJoined && p.Version == d.Version && d.Started.Sub(p.Start) <= longestPause
-		return mayBeNew || p.overdueAt().Before(lastServed)
-	})
-}
 
 // namesOf returns the names whose requests in a range are only those of some processes.
 func (f *fleet) namesOf(some []*process, from, to time.Time) (names []binnacle.NodeID) {
@@ -190,12 +167,27 @@ func (f *fleet) namesOf(some []*process, from, to time.Time) (names []binnacle.N
 	return names
 }
 
-// readBefore reads the time before the deploy, without the warm-up of the old processes if enough is left.
+// readBefore reads the baseline. If the manager no longer knows its processes, the replaced ones stand in.
 func (t *trial) readBefore(ctx context.Context, r tally.Reader, f *fleet) error {
-	old := t.replacedOnes(f)
+	looks, err := t.readBaseline(ctx, r, f)
+	hasRequests := slices.ContainsFunc(looks, func(l look) bool { return len(l.rows) > 0 })
+	if err == nil && !hasRequests && len(t.baseline.skipped) > 0 {
+		t.baseline = t.baseline.withoutSkipping(t.deploy)
+		return t.readBefore(ctx, r, f)
+	}
+	if err == nil {
+		t.setBefore(looks)
+	}
+	return err
+}
+
+// readBaseline reads the last minutes of the baseline, without the warm-up of its processes if enough is left.
+func (t *trial) readBaseline(ctx context.Context, r tally.Reader, f *fleet) ([]look, error) {
+	base := t.baseline
+	old := base.replacedOnes(f)
 	// The manager has restarted since these took the names of old processes.
 	heirs := f.where(func(p *process) bool { return p.IsRestored && t.isNew(p) })
-	end := t.deploy.Started.Truncate(tally.Step)
+	end := base.successor.Started.Truncate(tally.Step)
 	var lastServed time.Time
 	for _, p := range old {
 		lastServed = later(lastServed, p.Newest)
@@ -211,12 +203,12 @@ func (t *trial) readBefore(ctx context.Context, r tally.Reader, f *fleet) error 
 		for _, p := range heirs {
 			names = append(names, p.Node)
 		}
-		if from.Before(t.previousStart) {
-			names = slices.DeleteFunc(names, func(name binnacle.NodeID) bool { return f.hidesDeploy(name, t.previousStart) })
+		if from.Before(base.began) {
+			names = slices.DeleteFunc(names, func(name binnacle.NodeID) bool { return f.hidesDeploy(name, base.began) })
 		}
 		rows, err := t.readRows(ctx, r, names, from)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if len(names) == 0 {
 			continue
@@ -229,10 +221,9 @@ func (t *trial) readBefore(ctx context.Context, r tally.Reader, f *fleet) error 
 		}
 	}
 	if len(warmLooks) > lastLooks {
-		looks = warmLooks
+		return warmLooks, nil
 	}
-	t.setBefore(looks)
-	return nil
+	return looks, nil
 }
 
 // A look is the rows of one interval, by endpoint.
@@ -275,7 +266,7 @@ func (t *trial) readLook(ctx context.Context, r tally.Reader, f *fleet) error {
 		into      traffic
 		isTimed   bool
 		isNew     bool
-	}{{t.oldOnes(f), old, true, false}, {warm, fresh, true, true}, {cold, fresh, false, true}} {
+	}{{t.baseline.oldOnes(f), old, true, false}, {warm, fresh, true, true}, {cold, fresh, false, true}} {
 		rows, err := t.readRows(ctx, r, f.namesOf(cohort.processes, from, to), from)
 		if err != nil {
 			return err
@@ -300,12 +291,22 @@ func (t *trial) readRows(ctx context.Context, r tally.Reader, names []binnacle.N
 		return nil, nil
 	}
 	q := tally.Query{By: tally.ByEndpoint, Since: from, Until: from.Add(t.look), Reasons: true, Latency: true}
-	q.Group.Only = []binnacle.Group{t.deploy.Group}
-	q.Node.Only = names
+	q.Scope = t.scopeOf(names)
 	result, err := r.Read(ctx, q)
 	if err != nil {
 		return nil, fmt.Errorf("read the traffic of %s: %w", t.deploy.Service, err)
 	}
+	return t.byEndpoint(result), nil
+}
+
+func (t *trial) scopeOf(names []binnacle.NodeID) (s tally.Scope) {
+	s.Group.Only = t.groups
+	s.Node.Only = names
+	return s
+}
+
+// byEndpoint adds up the rows of endpoints that clients cannot tell apart, and notes their names.
+func (t *trial) byEndpoint(result tally.Tally) map[string]*tally.Row {
 	rows := map[string]*tally.Row{}
 	for k, row := range result.Rows {
 		if k.Method == http.MethodOptions {
@@ -325,7 +326,7 @@ func (t *trial) readRows(ctx context.Context, r tally.Reader, names []binnacle.N
 		}
 		rows[endpoint] = addRows(rows[endpoint], row)
 	}
-	return rows, nil
+	return rows
 }
 
 // withoutAnswered returns the refused requests of a row. A gateway that begins to answer preflights itself has lost no route.
@@ -350,11 +351,16 @@ func countsOf(row *tally.Row) counts {
 	// Clients that leave because they wait too long show in the latency.
 	c.bad[rejected] = max(0, row.Outcomes[binnacle.ClientError]+row.Outcomes[binnacle.Limited]-row.Statuses[krakend.StatusClientLeft])
 	for _, f := range row.Failures {
-		if isIncomplete := f.Status >= http.StatusOK && f.Status < http.StatusMultipleChoices; isIncomplete {
+		if isIncomplete(f.Key) {
 			c.bad[failed] = min(c.bad[failed]+f.N, c.requests)
 		}
 	}
 	return c
+}
+
+// isIncomplete reports whether a failed request has got a part of its response.
+func isIncomplete(failure tally.Key) bool {
+	return failure.Status >= http.StatusOK && failure.Status < http.StatusMultipleChoices
 }
 
 func (t *trial) count(rows map[string]*tally.Row, isTimed bool) traffic {

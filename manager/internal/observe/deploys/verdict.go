@@ -37,7 +37,12 @@ func (t *trial) advance(ctx context.Context, r tally.Reader, f *fleet, c course)
 		if err := t.readLook(ctx, r, f); err != nil {
 			return err
 		}
-		t.judge(f, c)
+		if err := t.readPast(ctx, r, f); err != nil {
+			return err
+		}
+		if t.hasCaughtUp() {
+			t.judge(f, c)
+		}
 	}
 	isOver := !t.read.Before(deadline) || f.now.Sub(later(deadline, f.watchedSince)) > lastingLooks*t.look
 	switch {
@@ -48,6 +53,7 @@ func (t *trial) advance(ctx context.Context, r tally.Reader, f *fleet, c course)
 		d.Reason = "the new processes keep restarting"
 	case c.next != nil:
 		d.Result = api.VerdictInconclusive
+		d.CutShort = true
 		d.Reason = "the next deploy began before there was a verdict"
 	case t.isGone(f, isOver):
 		d.Result = api.VerdictFail
@@ -60,7 +66,7 @@ func (t *trial) advance(ctx context.Context, r tally.Reader, f *fleet, c course)
 	case isOver:
 		d.Result = api.VerdictInconclusive
 	}
-	if d.Result == "" {
+	if d.Result == "" || t.isConcluded {
 		return nil
 	}
 	if t.before == nil {
@@ -69,6 +75,10 @@ func (t *trial) advance(ctx context.Context, r tally.Reader, f *fleet, c course)
 			return err
 		}
 	}
+	if d.Result != api.VerdictFail {
+		d.Reason += describeExcused(d.Excused, d.MoreExcused)
+	}
+	t.isConcluded = true
 	d.Notices = t.stoppedDenials()
 	d.Seen = t.seen()
 	return nil
@@ -122,6 +132,12 @@ func (t *trial) judge(f *fleet, c course) {
 	d.Shared = largest(e.shared)
 	lost, mayBeLost := t.lostPreflights()
 	d.Harm = largest(append(e.harm(v), lost...))
+	if t.noteLaterHarm() {
+		t.judge(f, c)
+		return
+	}
+	d.Excused, d.MoreExcused = e.excused(d.Harm)
+	t.hasOutage = e.hasOutage
 	t.opinion = v.Result
 	if e.mayHaveVanished || mayBeLost {
 		t.opinion = api.VerdictInconclusive
@@ -133,7 +149,7 @@ func (t *trial) judge(f *fleet, c course) {
 	switch {
 	case len(d.Harm) > 0:
 		d.Result = api.VerdictFail
-		d.Reason = describeAll(d.Harm)
+		d.Reason = describeAll(d.Harm) + t.describeWayBack(d.Harm)
 	case requests < gate.EnoughRequests:
 		d.Reason = fmt.Sprintf("too little traffic: the new processes have served %.0f of the %d requests that are needed", requests, gate.EnoughRequests)
 	case t.opinion != api.VerdictPass:
@@ -147,9 +163,15 @@ func (t *trial) judge(f *fleet, c course) {
 	}
 }
 
+// pass ends a trial that has found no harm. An outage can hide some, so it leaves the deploy inconclusive.
 func (t *trial) pass() {
-	t.deploy.Result = api.VerdictPass
-	t.deploy.Reason = fmt.Sprintf("no harm found in %.0f requests", sum(t.new).routed().requests)
+	d := &t.deploy
+	d.Result = api.VerdictPass
+	d.Reason = fmt.Sprintf("no harm found in %.0f requests", sum(t.new).routed().requests)
+	if t.hasOutage {
+		d.Result = api.VerdictInconclusive
+		d.Reason += ", but an outage that began before the deploy can hide some"
+	}
 }
 
 // askGate plays all looks to a new gate, because a later look can change what is blamed in earlier ones.
@@ -228,10 +250,15 @@ func (e *evidence) harm(v api.Verdict) (found []api.DeployFinding) {
 	if len(found)+len(overall) == 0 {
 		return nil
 	}
-	// The deploy has failed, so the report does not wait for proof about each endpoint.
+	// The deploy has failed, so the report does not wait for proof about each endpoint. If the harm may have been
+	// meant, a guess could fail a job that has accepted it. The follow-up then looks for that proof.
+	mayBeMeant := areAcceptable(found) && areAcceptable(overall)
+	lacksEndpoint := len(found) == 0 && len(e.vanished) == 0
 	for endpoint, fresh := range canary {
 		for s := range symptoms {
-			if isEndpoint(endpoint) && standsOut(s, fresh, reference[endpoint]) {
+			mayGuess := !mayBeMeant || (s == rejected && lacksEndpoint)
+			hasVanished := s == rejected && e.vanished[endpoint]
+			if hasVanished || (isEndpoint(endpoint) && mayGuess && standsOut(s, fresh, reference[endpoint])) {
 				found = append(found, e.finding(endpoint, s, fresh, reference[endpoint]))
 			}
 		}
@@ -242,10 +269,14 @@ func (e *evidence) harm(v api.Verdict) (found []api.DeployFinding) {
 	return found
 }
 
-// standsOut reports whether a symptom is far more common than it was.
+// standsOut reports whether a symptom is far more common than it was, in more than a few requests.
 func standsOut(s symptom, fresh, old counts) bool {
+	return fresh.bad[s] >= 2*minBad && isFarMoreCommon(s, fresh, old)
+}
+
+func isFarMoreCommon(s symptom, fresh, old counts) bool {
 	const times, points = 4, 0.05
-	return fresh.bad[s] >= 2*minBad && fresh.share(s) >= times*old.share(s)+points
+	return fresh.share(s) >= times*old.share(s)+points
 }
 
 // looksSlow reports whether an endpoint is slow in the last looks. The requests of the warm-up can hide that from the gate.

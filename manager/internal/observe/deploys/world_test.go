@@ -129,6 +129,9 @@ func newWorld(t *testing.T, seed uint64) *world {
 	tokens := must(membership.OpenTokens(membership.TokensOptions{Store: w.state, Fingerprint: ca.Fingerprint(), Log: log}))
 	w.registry = must(membership.OpenRegistry(t.Context(), membership.RegistryOptions{Store: w.state, Authority: ca, Tokens: tokens, DownAfter: time.Hour, Log: log}))
 	w.events = must(events.Open(t.Context(), events.Options{Store: w.state, Log: log}))
+	// A write of the control state waits for all its followers.
+	go func() { w.check(w.registry.Run(t.Context())) }()
+	go func() { w.check(w.events.Run(t.Context())) }()
 	return w
 }
 
@@ -180,7 +183,7 @@ func (w *world) startManager() {
 	features := append(p.Features(), feature.Feature{Run: w.incidents.Run})
 	for i := range w.watchers {
 		leads := func() bool { return (i == 1) == (!w.handoverAt.IsZero() && time.Now().After(w.handoverAt)) }
-		w.watchers[i] = New(Options{Runs: p.Runs, Refusal: p.Senders.RefusalSince, Traffic: counts, Events: w.events, Leads: leads, Log: log})
+		w.watchers[i] = New(Options{Runs: p.Runs, Refusal: p.Senders.RefusalSince, Renames: p.Senders.Renames, Traffic: counts, Events: w.events, Leads: leads, Log: log})
 		features = append(features, w.watchers[i].Feature())
 	}
 	var loops sync.WaitGroup

@@ -1,11 +1,13 @@
 package senders
 
 import (
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/addresses"
 	"github.com/binnacle-project/binnacle/internal/counts/conventions"
 	"github.com/binnacle-project/binnacle/otlp/wire"
@@ -19,7 +21,46 @@ const (
 	renameOverlap = 30 * time.Second
 	// routesPerExport and maxRoutes bound the sample of a source's routes.
 	routesPerExport, maxRoutes = 32, 512
+	// keepRenames is how long a rename is remembered, and maxRenames bounds their number.
+	keepRenames = time.Hour
+	maxRenames  = 100
 )
+
+// A Rename says that the gateways of a service go on under another name or environment.
+type Rename struct {
+	From, To api.ServiceName
+	// Interim is the name of the new gateways until the rename was recognized. It differs from To if they
+	// have taken over the empty group.
+	Interim api.ServiceName
+	// Began is the first export of the new gateways, and Recognized is when the manager saw the rename.
+	Began, Recognized time.Time
+}
+
+// Renames returns the recent renames, the oldest first.
+func (s *Service) Renames() []Rename {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.followRenamesLocked()
+	return slices.Clone(s.renames)
+}
+
+func (s *Service) nameLocked(src *source) api.ServiceName {
+	g, _ := s.groupOfLocked(src)
+	return api.ServiceName{Group: g, Service: src.Service}
+}
+
+// describeServiceLocked adds to a sender when its service began, and what that was called before.
+func (s *Service) describeServiceLocked(item *api.Sender, one *sender) {
+	src := s.sources[one.sourceKey]
+	if src != nil && !src.isManaged() && !s.o.Grouping.isEphemeral(src.Environment) {
+		item.ServiceSince = src.began
+	}
+	for _, r := range s.renames {
+		if r.To.Service == item.Service && r.To.Group == item.Group && r.From.Service != item.Service {
+			item.FormerService = r.From.Service
+		}
+	}
+}
 
 // noteRoutes adds some routes of a histogram of requests.
 func (src *source) noteRoutes(requests *wire.Metric) {
@@ -74,6 +115,7 @@ func (src *source) isRenameOf(old *source, book *addresses.Book) bool {
 
 // followRenamesLocked drops the sources that go on under another name. The empty group passes on with them.
 func (s *Service) followRenamesLocked() {
+	s.renames = slices.DeleteFunc(s.renames, func(r Rename) bool { return time.Since(r.Recognized) > keepRenames })
 	for key, old := range s.sources {
 		var patience time.Duration
 		for _, g := range old.Gateways {
@@ -84,13 +126,18 @@ func (s *Service) followRenamesLocked() {
 			continue
 		}
 		for _, next := range s.sources {
-			if next == old || !next.heard.After(old.heard) || !next.isRenameOf(old, s.o.Addresses) {
+			// The source of an ephemeral environment is dropped again and again, so it always seems to have just begun.
+			mayHaveRun := s.o.Grouping.isEphemeral(next.Environment)
+			if next == old || mayHaveRun || !next.heard.After(old.heard) || !next.isRenameOf(old, s.o.Addresses) {
 				continue
 			}
 			s.o.Log.Info("a service of gateways has another name", "from", old.deployment.key(), "to", next.deployment.key())
+			rename := Rename{From: s.nameLocked(old), Interim: s.nameLocked(next), Began: next.began, Recognized: time.Now()}
 			if unnamed := s.groups.unnamed(); unnamed != nil && unnamed.deployment == old.deployment {
 				s.groups.propose(storedDeployment{deployment: next.deployment})
 			}
+			rename.To = s.nameLocked(next)
+			s.renames = append(s.renames[max(0, len(s.renames)+1-maxRenames):], rename)
 			delete(s.sources, key)
 			break
 		}

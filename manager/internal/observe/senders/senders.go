@@ -64,6 +64,7 @@ type Service struct {
 	sources       map[string]*source                // by their keys
 	services      map[gatewayService]*storedService // that have exported since the start
 	groups        derivedGroups
+	renames       []Rename  // the oldest first
 	overflowed    time.Time // when an entry last found no room
 }
 
@@ -223,6 +224,7 @@ func (s *Service) describeLocked(id senderID, one *sender) api.Sender {
 		Signals: maps.Clone(one.signals), LastSeen: one.last, Address: s.o.Addresses.Last(one.addressKey), Counted: one.isCounted(role), Advice: one.advice(role),
 	}
 	item.InTotal = item.Counted && !dialect.IsProxy(group)
+	s.describeServiceLocked(&item, one)
 	return item
 }
 
