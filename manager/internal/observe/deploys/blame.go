@@ -19,6 +19,8 @@ const (
 	lastLooks = 3
 	// These are probabilities that steady requests have stopped by chance.
 	suspect, certain = 0.05, 0.001
+	// An endpoint with this share of failures was broken before, however usual that had become.
+	broken = 0.5
 )
 
 // evidence is a trial's traffic as the gate gets it.
@@ -73,8 +75,19 @@ func (t *trial) weigh() *evidence {
 			}
 		}
 	}
+	e.forgetRepaired(all)
 	e.findVanished(all, removed)
 	return e
+}
+
+// forgetRepaired takes the failures of the endpoints that the deploy has repaired out of the old sides. In the sum of
+// all traffic, they would make up for new failures elsewhere.
+func (e *evidence) forgetRepaired(all traffic) {
+	for endpoint, c := range all {
+		if isEndpoint(endpoint) && c.bad[failed] == 0 && e.usual[endpoint].share(failed) > broken {
+			e.excuse(endpoint, failed, whyEnded)
+		}
+	}
 }
 
 // share excuses a symptom that the old processes had too, and lists it if it matters.
@@ -94,8 +107,6 @@ func (t *trial) lastOldLooks() []traffic { return slices.Concat(last(t.before, l
 func (e *evidence) sharedBy(oldLooks []traffic, endpoint string, s symptom, fresh counts) (old counts, _ bool) {
 	// A fault that began within the last export of a process is diluted there.
 	const nearly, diluted = 0.75, 0.4
-	// An endpoint with this share of failures was broken before, however usual that had become.
-	const broken = 0.5
 
 	usual := e.usual[endpoint].share(s)
 	part := diluted

@@ -241,6 +241,14 @@ func TestAnEarlierOutageIsNotBlamed(t *testing.T) {
 	})
 }
 
+func TestARepairMakesUpForNoHarm(t *testing.T) {
+	inShop(t, "an endpoint returns broken", timetable{profile: 3, login: 6}, func(w *world) {
+		w.expect(w.deploy(withFaults("v2", failsAt(profile), without(login))), exitHarm)
+		w.play(60)
+		w.expect(w.deploy(withFaults("v3", failsAt(login))), exitHarm, "POST /login is failing")
+	})
+}
+
 func TestAVerdictNamesAllFailures(t *testing.T) {
 	inShop(t, "three reasons", timetable{cart: 1, profile: 1, login: 50}, func(w *world) {
 		w.outside = failsAt(cart)
@@ -280,6 +288,13 @@ func TestARenamedServiceIsNotGone(t *testing.T) {
 	inRename("an environment", "shop", "production", v2, passes)
 	inRename("with harm", "storefront", "", withFaults("v2", failsAt(cart)), func(w *world, j *job) {
 		w.expect(j, exitHarm, "GET /cart is failing")
+	})
+	inRename("an environment and its rollback", "shop", "production", v2, func(w *world, first *job) {
+		w.expect(first, exitPass)
+		second := w.startJob("")
+		w.environment = ""
+		w.recreate(v1)
+		w.expect(second, exitPass)
 	})
 	inRename("and then gone", "storefront", "", v2, func(w *world, j *job) {
 		w.play(45)

@@ -146,6 +146,7 @@ func (w *Watcher) List(ctx context.Context, since, until time.Time) ([]api.Deplo
 	for _, e := range list {
 		d, ok := deployOf(e)
 		if current, isPending := pending[d.ID]; isPending && isOpen(d) && isOpen(current) && d.Result == current.Result {
+			current.Decided = d.Decided
 			d = current
 		}
 		if ok && !later(d.Started, d.Renewed).Before(since) && (until.IsZero() || !d.Started.After(until)) {

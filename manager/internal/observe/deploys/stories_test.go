@@ -53,10 +53,17 @@ func (s story) hiddenHarm(t *testing.T, accounts []account) string {
 	last := s.releases[len(s.releases)-1]
 	for _, endpoint := range slices.Sorted(maps.Keys(last.harm)) {
 		began := slices.IndexFunc(s.releases, func(r release) bool { return r.harm[endpoint] == last.harm[endpoint] })
+		for s.looksLikeCrash(began) {
+			began--
+		}
 		if slices.ContainsFunc(accounts[began+1:], func(a account) bool { return a.code == exitHarm }) {
 			continue
 		}
-		// The same clients meet only this harm, in a single deploy at the time of the last one.
+		// The same clients meet only this harm, in a single deploy at the time of the last one. In thin traffic, the
+		// verdict depends on the requests before it, so those are the ones of the last release that was judged.
+		for began > 0 && s.wasCutShort(began-1, accounts) {
+			began--
+		}
 		single := original
 		single.at = last.at
 		single.version = last.version
@@ -64,6 +71,8 @@ func (s story) hiddenHarm(t *testing.T, accounts []account) string {
 		single.harm = map[string]string{endpoint: last.harm[endpoint]}
 		alone := s
 		alone.outage = nil
+		alone.delay = last.at - s.releases[began].at
+		alone.startAt = s.before(began).at + alone.delay
 		alone.releases = []release{single}
 		if alone.run(t)[1].code == exitHarm {
 			return endpoint
@@ -90,7 +99,9 @@ func (s story) looksLikeCrash(i int) bool {
 	if i == 0 || i == len(s.releases) || s.releases[i].version != s.before(i).version {
 		return false
 	}
-	return time.Duration(s.releases[i].at-s.before(i).at)*time.Second <= longestPause
+	// The life of a process is known only up to its last export.
+	const unseen = 10 * time.Second
+	return time.Duration(s.releases[i].at-s.before(i).at)*time.Second <= shortLife+unseen
 }
 
 // followsUnjudgedHarm reports whether the i-th release has a change of an earlier one that was replaced before

@@ -24,6 +24,10 @@ type story struct {
 	// outage has the endpoints that fail from the second outageAt on, whatever runs.
 	outage   []string
 	outageAt int
+	// Those endpoints are quiet from outageAt to the second quietUntil, as when their clients back off.
+	quietUntil int
+	// The original starts at the second startAt. Until the first deploy, it gets the requests of delay seconds earlier.
+	startAt, delay int
 }
 
 // A release is one deploy of a story.
@@ -74,11 +78,15 @@ func drawStory(seed uint64) story {
 		hasVersions:   dice.IntN(3) > 0,
 		sharesAddress: dice.IntN(2) == 0,
 	}
-	// An outage would hide harm at its endpoints, so the two never meet.
+	// An outage may hide harm at its backend, so the two never meet.
 	harmable := []string{"GET /cart", checkout, "GET /account", "POST /login"}
 	if dice.IntN(3) == 0 {
-		s.outage = pick(dice, harmable[:2], harmable[2:], harmable[1:2], harmable[2:3])
-		harmable = slices.DeleteFunc(slices.Clone(harmable), func(e string) bool { return slices.Contains(s.outage, e) })
+		carts, users := harmable[:2], harmable[2:]
+		s.outage = pick(dice, carts, users, carts[1:], users[:1])
+		harmable = carts
+		if slices.Contains(carts, s.outage[0]) {
+			harmable = users
+		}
 	}
 	all := []release{original}
 	at := firstDeployAt + dice.IntN(10)
@@ -92,7 +100,12 @@ func drawStory(seed uint64) story {
 		at += s.replicas*r.rollSeconds + int(spreadOver(dice, 15, 400))
 	}
 	s.releases = all[1:]
-	s.outageAt = pick(dice, s.releases...).at - int(spreadOver(dice, 10, 200))
+	during := pick(dice, s.releases...)
+	s.outageAt = during.at - int(spreadOver(dice, 10, 200))
+	if dice.IntN(2) == 0 {
+		s.outageAt = during.at - 60 - dice.IntN(120)
+		s.quietUntil = during.at
+	}
 	return s
 }
 
@@ -179,6 +192,9 @@ func (s story) play(w *world) []account {
 	var second int
 	w.clients = func() []request {
 		second++
+		if second <= s.releases[0].at {
+			return s.requestsAt(second - s.delay)
+		}
 		return s.requestsAt(second)
 	}
 	w.outside = func(req *request) {
@@ -205,6 +221,7 @@ func (s story) play(w *world) []account {
 
 	w.startManager()
 	defer w.stopManager()
+	w.play(s.startAt)
 	w.add(s.replicas, original.build())
 	var jobs []*job
 	for i, r := range s.releases {
@@ -239,10 +256,17 @@ func (s story) startJob(w *world, i int) *job {
 
 // requestsAt depends only on the seed and the second, so a variant of a story has the same clients.
 func (s story) requestsAt(second int) (all []request) {
+	// quietRate is the requests a second of a quiet endpoint.
+	const quietRate = 0.04
+
 	dice := rand.New(rand.NewPCG(s.seed, uint64(1000+second)))
 	for _, e := range market {
+		isQuiet := s.outageAt < second && second <= s.quietUntil && slices.Contains(s.outage, e.endpoint)
 		for at := dice.ExpFloat64(); at < e.part*s.perSecond; at += dice.ExpFloat64() {
-			all = append(all, request{e.endpoint, http.StatusOK, 0.03 * math.Exp(dice.NormFloat64()/2)})
+			r := request{e.endpoint, http.StatusOK, 0.03 * math.Exp(dice.NormFloat64()/2)}
+			if !isQuiet || at < quietRate {
+				all = append(all, r)
+			}
 		}
 	}
 	return all

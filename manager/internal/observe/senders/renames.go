@@ -34,6 +34,8 @@ type Rename struct {
 	Interim api.ServiceName
 	// Began is the first export of the new gateways, and Recognized is when the manager saw the rename.
 	Began, Recognized time.Time
+
+	from, to deployment
 }
 
 // Renames returns the recent renames, the oldest first.
@@ -85,10 +87,12 @@ func (src *source) sharesAddress(other *source, book *addresses.Book) bool {
 	return false
 }
 
-// isRenameOf reports whether src has begun just as old stopped, and serves what that did.
-func (src *source) isRenameOf(old *source, book *addresses.Book) bool {
+// isRenameOf reports whether src has begun just as old stopped, and serves what that did. A service loses
+// its environment only in the rollback of one of the earlier renames.
+func (src *source) isRenameOf(old *source, earlier []Rename, book *addresses.Book) bool {
+	isRollback := slices.ContainsFunc(earlier, func(r Rename) bool { return r.from == src.deployment && r.to == old.deployment })
 	gainsEnvironment := old.Environment == "" && src.Service == old.Service
-	if !src.Native || src.began.IsZero() || (src.Environment != old.Environment && !gainsEnvironment) {
+	if !src.Native || src.began.IsZero() || (src.Environment != old.Environment && !gainsEnvironment && !isRollback) {
 		return false
 	}
 	firstStop := old.heard
@@ -128,11 +132,13 @@ func (s *Service) followRenamesLocked() {
 		for _, next := range s.sources {
 			// The source of an ephemeral environment is dropped again and again, so it always seems to have just begun.
 			mayHaveRun := s.o.Grouping.isEphemeral(next.Environment)
-			if next == old || mayHaveRun || !next.heard.After(old.heard) || !next.isRenameOf(old, s.o.Addresses) {
+			if next == old || mayHaveRun || !next.heard.After(old.heard) || !next.isRenameOf(old, s.renames, s.o.Addresses) {
 				continue
 			}
 			s.o.Log.Info("a service of gateways has another name", "from", old.deployment.key(), "to", next.deployment.key())
 			rename := Rename{From: s.nameLocked(old), Interim: s.nameLocked(next), Began: next.began, Recognized: time.Now()}
+			rename.from = old.deployment
+			rename.to = next.deployment
 			if unnamed := s.groups.unnamed(); unnamed != nil && unnamed.deployment == old.deployment {
 				s.groups.propose(storedDeployment{deployment: next.deployment})
 			}
