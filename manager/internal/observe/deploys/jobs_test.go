@@ -244,7 +244,7 @@ func TestAnEarlierOutageIsNotBlamed(t *testing.T) {
 func TestARepairMakesUpForNoHarm(t *testing.T) {
 	inShop(t, "an endpoint returns broken", timetable{profile: 3, login: 6}, func(w *world) {
 		w.expect(w.deploy(withFaults("v2", failsAt(profile), without(login))), exitHarm)
-		w.play(60)
+		w.play(300)
 		w.expect(w.deploy(withFaults("v3", failsAt(login))), exitHarm, "POST /login is failing")
 	})
 }
