@@ -33,13 +33,21 @@ type Presence struct {
 	Doubt string `json:"doubt,omitempty"`
 	// RenamedTo lists the names that the service has taken since the given time, the current one last.
 	// The state is then that of its current name.
-	RenamedTo []ServiceName `json:"renamed_to,omitempty"`
+	RenamedTo *[]ServiceName `json:"renamed_to,omitempty"`
 }
 
 // ServiceName names the unmanaged gateways of one service in one group.
 type ServiceName struct {
 	Group   binnacle.Group `json:"group,omitempty"`
 	Service string         `json:"service"`
+}
+
+// NewNames returns RenamedTo, which is a pointer only to keep Presence comparable.
+func (p Presence) NewNames() []ServiceName {
+	if p.RenamedTo == nil {
+		return nil
+	}
+	return *p.RenamedTo
 }
 
 // Presence calls GET /v1/deploys/presence.

@@ -77,7 +77,7 @@ func (w Wait) Run(ctx context.Context, manager Manager) (api.Deploy, error) {
 			return d, nil
 		case presence.State == api.PresenceGone, presence.State == api.PresenceUnknown && d.ID == 0:
 			return w.withoutReturn(d, presence), nil
-		case d.ID == 0 && presence.State == api.PresenceReporting && len(presence.RenamedTo) > 0:
+		case d.ID == 0 && presence.State == api.PresenceReporting && len(presence.NewNames()) > 0:
 			return w.withoutReturn(d, presence), nil
 		case d.ID == 0 && presence.State == api.PresenceAbsent:
 			return d, fmt.Errorf("%w since %s: no process of %s has reported then or since; `binnacle senders` lists who has", ErrNoDeploy, w.Clock(w.Since), w.Service)
@@ -125,7 +125,7 @@ func (w Wait) poll(ctx context.Context, manager Manager, isDue bool) (_ api.Depl
 	}
 	// By the manager's clock, Since may be in the future.
 	all, err := manager.Deploys(ctx, w.Since.Add(-time.Hour), time.Time{})
-	return w.first(all, presence.RenamedTo), presence, err
+	return w.first(all, presence.NewNames()), presence, err
 }
 
 // first returns the oldest deploy that is awaited, or the zero one. all has the newest first.
@@ -149,7 +149,8 @@ func (w Wait) withoutReturn(d api.Deploy, p api.Presence) api.Deploy {
 	}
 	d.Decided = time.Now().UTC()
 	if p.State == api.PresenceReporting {
-		current := p.RenamedTo[len(p.RenamedTo)-1]
+		names := p.NewNames()
+		current := names[len(names)-1]
 		d.Result = api.VerdictInconclusive
 		d.Reason = fmt.Sprintf("%s goes on as the service %q in the group %q, where no deploy was seen", w.Service, current.Service, current.Group)
 		return d

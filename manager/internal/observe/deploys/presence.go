@@ -23,7 +23,7 @@ func (w *Watcher) Presence(g binnacle.Group, name string, since time.Time) api.P
 	var p api.Presence
 	for _, next := range renamed.successors(of, since) {
 		of = next
-		p.RenamedTo = append(p.RenamedTo, api.ServiceName{Group: of.group, Service: of.name})
+		p.RenamedTo = new(append(p.NewNames(), api.ServiceName{Group: of.group, Service: of.name}))
 	}
 	runs := renamed.byService(w.o.Runs(since.Add(-runsWithin)))[of]
 	interval := usualInterval(runs)
