@@ -666,12 +666,20 @@ export interface Deploy {
   reason?: string;
   /** `crash_loop` says that it has failed because its processes keep restarting. */
   crash_loop?: boolean;
+  /** `cut_short` says that the next deploy began before the verdict, or before the end of its follow-up. Later deploys are then compared with the version before this one. */
+  cut_short?: boolean;
   /** `control` is "nodes" if the old processes were compared over the same time, and "before" if the time before the deploy took their place. */
   control?: string;
   /** `harm` lists up to 20 findings that have failed the deploy, the largest first. `shared` lists up to 20 that do not count, because the old processes had them too. */
   harm?: DeployFinding[];
   /** `harm` lists up to 20 findings that have failed the deploy, the largest first. `shared` lists up to 20 that do not count, because the old processes had them too. */
   shared?: DeployFinding[];
+  /** `excused` lists up to 40 endpoints whose requests fail but do not count, each with its reason. It includes the shared ones. `more_excused` counts the others. */
+  excused?: DeployFinding[];
+  /** `excused` lists up to 40 endpoints whose requests fail but do not count, each with its reason. It includes the shared ones. `more_excused` counts the others. */
+  more_excused?: number;
+  /** `follow_up` is set if the deploy has failed only for harm that can have been meant. */
+  follow_up?: DeployFollowUp;
   /** `notices` lists up to 20 endpoints whose steady 401s and 403s have stopped. They fail no deploy. */
   notices?: DeployFinding[];
   /** `seen` is set with the verdict. Those of earlier versions lack it. */
@@ -697,6 +705,20 @@ export interface DeployFinding {
   new: Sample;
   /** `new` and `old` count the requests of the new and the old processes. `new` is an estimate for a vanished endpoint. */
   old: Sample;
+  /** `why` says why an excused finding does not count. */
+  why?: string;
+}
+
+/** DeployFollowUp is the judgment that goes on after endpoints have vanished or begun to reject requests. A job may have accepted those findings, and then needs to know whether there is other harm. */
+export interface DeployFollowUp {
+  /** `harm` lists up to 20 findings that came after the verdict. */
+  harm?: DeployFinding[];
+  /** `result` is the verdict on everything but the endpoints that have vanished or reject requests. `result` and `decided` are missing until it is final. `reason` then says what it waits for. */
+  result?: VerdictResult;
+  /** `result` is the verdict on everything but the endpoints that have vanished or reject requests. `result` and `decided` are missing until it is final. `reason` then says what it waits for. */
+  decided?: string;
+  /** `result` is the verdict on everything but the endpoints that have vanished or reject requests. `result` and `decided` are missing until it is final. `reason` then says what it waits for. */
+  reason?: string;
 }
 
 /** A list of Deploy objects. */
@@ -714,7 +736,7 @@ export interface DeploySeen {
   before_since?: string;
   /** `before` is the traffic of the replaced version from `before_since` to `before_until`. */
   before_until?: string;
-  /** `before_version` is that version. It is not the deploy's PreviousVersion if that never had a request. */
+  /** `before_version` is that version. It is not the deploy's PreviousVersion if that never had a request, or was cut short. */
   before_version?: string;
   /** `after` is the traffic of the new processes from `after_since` to `after_until`. */
   after: DeployTraffic;
@@ -1937,6 +1959,8 @@ export interface Presence {
   last_export?: string;
   /** `doubt` says why the state is unknown. */
   doubt?: string;
+  /** `renamed_to` lists the names that the service has taken since the given time, the current one last. The state is then that of its current name. */
+  renamed_to?: ServiceName[];
 }
 
 /** Preview compares a candidate with what a group runs, on copies of live requests. */
@@ -2456,6 +2480,10 @@ export interface Sender {
   service?: string;
   /** `environment` is its deployment.environment, if it has one. */
   environment?: string;
+  /** `service_since` is the first export of its service in its environment, if the manager has seen that. */
+  service_since?: string;
+  /** `former_service` is the name that its service had before a rename within the last hour. */
+  former_service?: string;
   /** `product` is set if its telemetry is that of a known gateway, such as Traefik. */
   product?: string;
   address?: string;
@@ -2504,6 +2532,12 @@ export interface ServiceHeadline {
   traffic: Phrase[] | null;
   /** `gateways` gives the gateways, their version, the last deploy and where alerts go. */
   gateways: Phrase[] | null;
+}
+
+/** ServiceName names the unmanaged gateways of one service in one group. */
+export interface ServiceName {
+  group?: string;
+  service: string;
 }
 
 /** ServicePart is a version of a service, an instance, or both. */
