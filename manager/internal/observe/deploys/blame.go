@@ -19,6 +19,8 @@ const (
 	lastLooks = 3
 	// These are probabilities that steady requests have stopped by chance.
 	suspect, certain = 0.05, 0.001
+	// An endpoint with this share of failures was broken before, however usual that had become.
+	broken = 0.5
 )
 
 // evidence is a trial's traffic as the gate gets it.
@@ -33,38 +35,67 @@ type evidence struct {
 	// mayHaveVanished says that it is too early to tell that of some endpoint.
 	mayHaveVanished bool
 	shared          []api.DeployFinding
+	// why says why some symptoms do not count.
+	why map[complaint]string
+	// hasOutage says that only an earlier outage excuses some failures.
+	hasOutage bool
 }
 
 func (t *trial) weigh() *evidence {
 	// minControl is the part of the new processes' requests that the old ones must have to be a control.
 	const minControl = 0.1
 
-	e := &evidence{trial: t, usual: sum(t.before), vanished: map[string]bool{}}
+	e := &evidence{trial: t, usual: sum(t.before), vanished: map[string]bool{}, why: map[complaint]string{}}
 	for i := range t.new {
 		e.canary = append(e.canary, maps.Clone(t.new[i]))
 		e.control = append(e.control, maps.Clone(t.old[i]))
 	}
 	e.isBeside = sum(last(t.old, 1)).routed().requests > minControl*sum(last(t.new, 1)).routed().requests
 	all := sum(t.new)
+	removed := e.excuseReported(all)
 	recent := sum(last(t.new, lastLooks))
 	oldLooks := t.lastOldLooks()
 	for endpoint, c := range all {
 		for s := range symptoms {
-			if !isEndpoint(endpoint) || c.bad[s] < minBad {
+			if !isEndpoint(endpoint) || c.bad[s] < minBad || e.why[complaint{endpoint, s}] != "" {
 				continue
 			}
 			old, isShared := e.sharedBy(oldLooks, endpoint, s, c)
-			if isShared && (s == failed || standsOut(s, c, e.usual[endpoint])) {
-				e.shared = append(e.shared, e.finding(endpoint, s, c, old))
-			}
-			isRightlyRejected := s == rejected && (e.areStrangers(endpoint) || e.deniesAsFormerly(endpoint, c))
-			if isShared || e.hasPassed(endpoint, s, c, recent[endpoint]) || isRightlyRejected {
-				e.excuse(endpoint, s)
+			switch {
+			case isShared && !t.wasRepaired(endpoint, s, c):
+				e.share(endpoint, s, c, old)
+			case e.hasPassed(endpoint, s, c, recent[endpoint]):
+				e.excuse(endpoint, s, whyEnded)
+			case s == rejected && e.areStrangers(endpoint):
+				e.excuse(endpoint, s, whyStrangers)
+			case s == rejected && e.deniesAsFormerly(endpoint, c):
+				e.excuse(endpoint, s, whyDeniesAgain)
+			case s == failed:
+				e.excuseOutage(endpoint)
 			}
 		}
 	}
-	e.findVanished(all)
+	e.forgetRepaired(all)
+	e.findVanished(all, removed)
 	return e
+}
+
+// forgetRepaired takes the failures of the endpoints that the deploy has repaired out of the old sides. In the sum of
+// all traffic, they would make up for new failures elsewhere.
+func (e *evidence) forgetRepaired(all traffic) {
+	for endpoint, c := range all {
+		if isEndpoint(endpoint) && c.bad[failed] == 0 && e.usual[endpoint].share(failed) > broken {
+			e.excuse(endpoint, failed, whyEnded)
+		}
+	}
+}
+
+// share excuses a symptom that the old processes had too, and lists it if it matters.
+func (e *evidence) share(endpoint string, s symptom, fresh, old counts) {
+	if s == failed || standsOut(s, fresh, e.usual[endpoint]) {
+		e.shared = append(e.shared, e.finding(endpoint, s, fresh, old))
+	}
+	e.excuse(endpoint, s, whyShared)
 }
 
 func last(looks []traffic, n int) []traffic { return looks[max(0, len(looks)-n):] }
@@ -76,8 +107,6 @@ func (t *trial) lastOldLooks() []traffic { return slices.Concat(last(t.before, l
 func (e *evidence) sharedBy(oldLooks []traffic, endpoint string, s symptom, fresh counts) (old counts, _ bool) {
 	// A fault that began within the last export of a process is diluted there.
 	const nearly, diluted = 0.75, 0.4
-	// An endpoint with this share of failures was broken before, however usual that had become.
-	const broken = 0.5
 
 	usual := e.usual[endpoint].share(s)
 	part := diluted
@@ -130,7 +159,8 @@ func (e *evidence) areStrangers(endpoint string) bool {
 }
 
 // excuse takes one symptom of an endpoint out of all sides.
-func (e *evidence) excuse(endpoint string, s symptom) {
+func (e *evidence) excuse(endpoint string, s symptom, why string) {
+	e.why[complaint{endpoint, s}] = why
 	for _, side := range slices.Concat(e.canary, e.control, []traffic{e.usual}) {
 		if c, ok := side[endpoint]; ok {
 			c.bad[s] = 0
@@ -140,8 +170,9 @@ func (e *evidence) excuse(endpoint string, s symptom) {
 }
 
 // findVanished gives the additional requests without a route to the steady endpoints that have lost all of
-// theirs. Any others are those of scanners, and do not count.
-func (e *evidence) findVanished(all traffic) {
+// theirs. Any others are those of scanners, and do not count. Neither do those of the endpoints whose removal
+// has been reported.
+func (e *evidence) findVanished(all traffic, removed map[string]bool) {
 	usualTotal, total := e.usual.everything(), all.everything()
 	if usualTotal == 0 {
 		return
@@ -152,6 +183,10 @@ func (e *evidence) findVanished(all traffic) {
 	for endpoint, c := range e.usual {
 		expected := c.requests / usualTotal * total
 		if !isEndpoint(endpoint) || all[endpoint].requests > 0 || excess < max(expected/2, minBad) {
+			continue
+		}
+		if removed[endpoint] {
+			lost += c.requests
 			continue
 		}
 		idle := e.idleShare(func(look traffic) float64 { return look[endpoint].requests })
