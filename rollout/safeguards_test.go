@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -19,19 +18,23 @@ import (
 	"github.com/binnacle-project/binnacle/rollout"
 	"github.com/binnacle-project/binnacle/state"
 	"github.com/binnacle-project/binnacle/state/statetest"
+	"github.com/binnacle-project/binnacle/telemetry/metrics"
 )
 
-// TestSafeguardsHoldInAnyOrder draws pushes, edits, refusals, rollbacks, restores and absences for a
-// group that requires previews. It checks two rules:
+// TestSafeguardsHoldInAnyOrder draws pushes, edits, drafts, refusals, rollbacks, reverts, restores and
+// absences for a group that requires previews. It checks these rules:
 //
-//  1. No node gets a change that lacks consent.
-//  2. A rollback leads to the newest earlier revision that was served, and was not undone.
+//  1. Apart from ways back, no node gets harm unless the command that consented made that change or
+//     named its revision. Nothing else is refused.
+//  2. A rollback leads to the newest earlier revision that was served, and was not undone. A revert by
+//     push undoes a revision as a rollback does.
+//  3. The clients that a revert locks out again do not undo it.
 func TestSafeguardsHoldInAnyOrder(t *testing.T) {
 	const actions = 30
 	for seed := range testkit.Bulk(300, 20) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t, uint64(seed))
+			trafficTest(t, func(t *testing.T, traffic *metrics.Store) {
+				w := newWorldWith(t, uint64(seed), traffic)
 				for range actions {
 					w.act()
 				}
@@ -111,12 +114,14 @@ type world struct {
 	dice  *rand.Rand
 	store *state.Store
 	stop  func()
-	nodes []*worldNode
-	story []string
+	// traffic outlasts the managers. It is nil in a world without clients.
+	traffic *metrics.Store
+	nodes   []*worldNode
+	story   []string
 
 	changes int
-	// accepted has a bit for each endpoint whose opening has had consent.
-	accepted uint
+	// approved has the files that nodes may get.
+	approved map[guardedFile]bool
 	refused  []guardedFile
 	served   []*servedOrder // by since
 
@@ -125,10 +130,13 @@ type world struct {
 	isHeard    bool // a node has called since the last restore
 }
 
-func newWorld(t *testing.T, seed uint64) *world {
-	w := &world{t: t, dice: rand.New(rand.NewPCG(seed, 0)), store: statetest.Memory(t)}
+func newWorld(t *testing.T, seed uint64) *world { return newWorldWith(t, seed, nil) }
+
+func newWorldWith(t *testing.T, seed uint64, traffic *metrics.Store) *world {
+	w := &world{t: t, dice: rand.New(rand.NewPCG(seed, 0)), store: statetest.Memory(t), traffic: traffic}
+	w.approved = map[guardedFile]bool{{}: true}
 	w.nodes = []*worldNode{{id: "n1"}, {id: "n2"}, {id: "n3"}}
-	w.bench = open(t, w.store, nil)
+	w.bench = open(t, w.store, nil, w.configure)
 	w.stop = w.run(t)
 	w.pass()
 	w.rollOut(w.pushFile(guardedFile{}, true), false)
@@ -137,6 +145,12 @@ func newWorld(t *testing.T, seed uint64) *world {
 	w.must(err)
 	w.takeBackup()
 	return w
+}
+
+func (w *world) configure(o *rollout.Options) {
+	if w.traffic != nil {
+		o.Telemetry = w.traffic
+	}
 }
 
 func (w *world) tell(format string, args ...any) {
@@ -159,6 +173,7 @@ func (w *world) act() {
 	actions := []func(){
 		w.pushHarmless, w.pushHarmless, w.pushMistake, w.pushMistake, w.accept, w.edit, w.edit, w.pushAndAbort,
 		w.rollBack, w.rollBack, w.rollBack, w.takeBackup, w.restore, w.moveNodes, w.moveNodes,
+		w.storeDraft, w.storeDraft, w.storeDraft, w.edit, w.acceptDrafts, w.dropDraft, w.revert, w.leakAndRevert,
 	}
 	actions[w.dice.IntN(len(actions))]()
 	w.pass()
@@ -210,7 +225,7 @@ func (w *world) follow(n *worldNode, proves bool) {
 	st := api.Status{Serving: true, Previews: api.PreviewsSupported}
 	if order := w.Plan(n.id, def).Revision; order != nil {
 		file := w.fileOf(order.Number)
-		if file.open&^w.accepted != 0 {
+		if !w.approved[file] {
 			w.fail("rule 1: %s gets %+v, which nobody has accepted", n.id, file)
 		}
 		st.Applied = &api.LedgerEntry{RevisionRef: order.RevisionRef, Time: time.Now()}
@@ -243,11 +258,19 @@ func (w *world) fileOf(n binnacle.Revision) guardedFile {
 	return parseGuardedFile(w.t, config)
 }
 
+// desiredFile returns what the group should run.
+func (w *world) desiredFile() guardedFile { return w.fileOf(w.GroupRevision(def).Number) }
+
 // nextFile returns a harmless change of what the group should run.
 func (w *world) nextFile() guardedFile {
 	w.changes++
-	return guardedFile{w.changes, w.fileOf(w.GroupRevision(def).Number).open}
+	f := guardedFile{w.changes, w.desiredFile().open}
+	w.approved[f] = true
+	return f
 }
+
+// anyEndpoint returns the bit of one endpoint.
+func (w *world) anyEndpoint() uint { return 1 << w.dice.IntN(guardedEndpoints) }
 
 func (w *world) pushFile(f guardedFile, forRollout bool) binnacle.Revision {
 	created, err := w.CreateRevision(w.t.Context(), def, api.NewRevision{Config: f.bytes(), Format: "krakend", ForRollout: forRollout})
@@ -260,17 +283,24 @@ func (w *world) rollOut(n binnacle.Revision, consent bool) (_ api.Rollout, isSta
 	ctx := w.t.Context()
 	ro, err := w.StartRollout(ctx, def, api.NewRollout{Revision: n}, "ann")
 	if status(err) == http.StatusConflict {
-		p, previewErr := w.StartPreview(ctx, def, w.fileOf(n).bytes(), api.PreviewOptions{}, "ann")
-		w.must(previewErr)
-		for _, node := range p.Nodes {
-			w.must(w.ReportPreview(ctx, node.ID, def, p.ID, api.PreviewReport{State: api.PreviewNodeDone}))
-		}
+		w.preview(w.fileOf(n).bytes(), api.PreviewFindings{})
 		ro, err = w.StartRollout(ctx, def, api.NewRollout{Revision: n, Consent: consent}, "ann")
 	}
 	if status(err) != http.StatusConflict {
 		w.must(err)
 	}
 	return ro, err == nil
+}
+
+// preview runs a preview in which each node has the given findings.
+func (w *world) preview(config []byte, found api.PreviewFindings) {
+	ctx := w.t.Context()
+	p, err := w.StartPreview(ctx, def, config, api.PreviewOptions{}, "ann")
+	w.must(err)
+	for _, node := range p.Nodes {
+		report := api.PreviewReport{State: api.PreviewNodeDone, PreviewFindings: found}
+		w.must(w.ReportPreview(ctx, node.ID, def, p.ID, report))
+	}
 }
 
 func (w *world) pushHarmless() {
@@ -283,8 +313,8 @@ func (w *world) pushHarmless() {
 
 func (w *world) pushMistake() {
 	f := w.nextFile()
-	mistake := uint(1) << w.dice.IntN(guardedEndpoints)
-	if w.accepted&mistake != 0 {
+	mistake := w.anyEndpoint()
+	if f.open&mistake != 0 {
 		return
 	}
 	f.open |= mistake
@@ -301,21 +331,10 @@ func (w *world) accept() {
 	f := w.refused[len(w.refused)-1]
 	w.refused = nil
 	w.tell("accept %+v", f)
-	w.accepted |= f.open
+	w.approved[f] = true
 	if _, isStarted := w.rollOut(w.pushFile(f, true), true); !isStarted {
 		w.fail("a push with consent was refused")
 	}
-}
-
-// edit makes a harmless edit, and skips its preview.
-func (w *world) edit() {
-	w.changes++
-	w.tell("edit %d", w.changes)
-	change := func(d rollout.Document) ([]byte, *api.Sources, error) {
-		return guardedFile{w.changes, parseGuardedFile(w.t, d.Config).open}.bytes(), nil, nil
-	}
-	_, err := w.Edit(w.t.Context(), def, rollout.Edit{Change: change, Rollout: &api.NewRollout{SkipPreview: "harmless"}})
-	w.must(err)
 }
 
 // pushAndAbort takes a rollout back before it is proven, as a failure does.
@@ -344,7 +363,7 @@ func (w *world) pushAndAbort() {
 func (w *world) isLatest(s *servedOrder) bool { return s == w.served[len(w.served)-1] }
 
 func (w *world) rollBack() {
-	from := w.fileOf(w.GroupRevision(def).Number)
+	from := w.desiredFile()
 	allowed, hasTarget := w.rollbackTargets(from)
 	ro, err := w.Rollback(w.t.Context(), def, "ann")
 	if status(err) == http.StatusConflict && (!hasTarget || !w.isHeard) {
@@ -358,8 +377,17 @@ func (w *world) rollBack() {
 	if i < 0 && hasTarget {
 		w.fail("rule 2: the rollback leads to %+v; want %+v", got, allowed[len(allowed)-1].file)
 	}
+	var target *servedOrder
+	if i >= 0 {
+		target = allowed[i]
+	}
+	w.noteUndone(from, target)
+}
+
+// noteUndone records that the group has gone back from a file to an order, which may be nil.
+func (w *world) noteUndone(from guardedFile, target *servedOrder) {
 	for _, s := range w.served {
-		isPassed := i >= 0 && s.since.After(allowed[i].since)
+		isPassed := target != nil && s.since.After(target.since)
 		if isPassed || s.file == from {
 			s.undone, s.undoingIsLost = time.Now(), false
 		}
@@ -412,7 +440,7 @@ func (w *world) replaceManager() {
 	w.tell("restore")
 	w.stop()
 	w.store = restoreStore(w.t, w.backup)
-	w.bench = open(w.t, w.store, w.fleet)
+	w.bench = open(w.t, w.store, w.fleet, w.configure)
 	w.stop = w.run(w.t)
 	w.isHeard = false
 	for _, s := range w.served {
