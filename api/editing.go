@@ -72,7 +72,7 @@ type EditOptions struct {
 	Preview bool
 	// LiveCalls lets that preview repeat reads against backends.
 	LiveCalls bool
-	// Consent and SkipPreview are as in NewRollout.
+	// Consent and SkipPreview are as in NewRollout. They do not cover the drafts that the edit carries.
 	Consent     bool
 	SkipPreview string
 }
@@ -105,6 +105,8 @@ type Edited struct {
 	Unchanged bool `json:"unchanged"`
 	// ImpactList compares it with what the group should run. It is empty if Diff has the same.
 	ImpactList
+	// Drafts lists the revisions that were stored without a rollout and that the edit carries, oldest first.
+	Drafts []Draft `json:"drafts,omitempty"`
 	// Diff compares what the group should run with the result.
 	Diff *Diff `json:"diff,omitempty"`
 	// Rollout brings the edit to the nodes, together with others of the same time.

@@ -29,6 +29,8 @@ type Revision struct {
 	// Commit and CommitURL name the commit that it was pushed from.
 	Commit    string `json:"commit,omitempty"`
 	CommitURL string `json:"commit_url,omitempty"`
+	// State is set only in the list of a group's revisions.
+	State RevisionState `json:"state,omitempty"`
 }
 
 // NewRevision is what POST /v1/groups/{g}/revisions takes. Config is the request

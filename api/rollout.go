@@ -106,6 +106,9 @@ type Rollout struct {
 	Absent []binnacle.NodeID `json:"absent,omitempty"`
 	// PreviewWaived says why the rollout had no preview, although its group requires one.
 	PreviewWaived string `json:"preview_waived,omitempty"`
+	// WayBack is set if it has the content that a rollback would have chosen. Responses with the status 401
+	// or 403 then do not fail it, and the revision that it leaves counts as rolled back.
+	WayBack bool `json:"way_back,omitempty"`
 	// Report compares before and after; it is written when a rollout ends.
 	Report *RolloutReport `json:"report,omitempty"`
 }

@@ -73,9 +73,10 @@ func TestRepeatedPushKeepsRollbacks(t *testing.T) {
 	}
 	push(file("next"), true, 7)
 
-	// A rollback passes over that rollout.
+	// A rollback passes over that rollout. Without a further revision, the person's push would be a way back.
+	push(file("last"), true, 8)
 	c.must("config", "push", adopted, "--rollout=all")
 	push(adopted, true, 6)
 	c.must("rollback")
-	push(adopted, false, 7)
+	push(adopted, false, 8)
 }

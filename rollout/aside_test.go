@@ -2,6 +2,7 @@ package rollout_test
 
 import (
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -23,7 +24,8 @@ func (w *world) wantCurrent(when string, current, setAside binnacle.Revision) {
 	w.t.Helper()
 	groups, err := w.Groups(w.t.Context())
 	w.must(err)
-	if g := groups[0]; g.Current != current || g.SetAside != setAside || (w.Troubles() != nil) != (setAside != 0) {
+	isListed := slices.ContainsFunc(w.Troubles(), func(line api.Trouble) bool { return line.Key == "set-aside/"+string(def) })
+	if g := groups[0]; g.Current != current || g.SetAside != setAside || isListed != (setAside != 0) {
 		w.t.Errorf("%s: got %+v and %v; want the current revision %d, and %d set aside", when, g, w.Troubles(), current, setAside)
 	}
 }

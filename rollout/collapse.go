@@ -66,7 +66,7 @@ func (cc *collapseChecker) check(ctx context.Context, r *rollout, at time.Time) 
 		From:   rec.Started, At: at,
 		Baseline:     measure.Cohort{Group: rec.Group, Revision: rec.From, Nodes: some, Since: rec.FromSince},
 		BaselineFrom: rec.Started.Add(-collapseBaseline), BaselineTo: rec.Started,
-		Intent: rec.Expect,
+		Intent: intentOf(rec.Rollout),
 	}
 	q.Changes, _ = cc.differ.changes(ctx, rec.Group, rec.From, rec.To)
 	found, err := measure.FindCollapse(ctx, cc.telemetry, q)

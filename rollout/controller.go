@@ -147,6 +147,9 @@ func (ct *controller) begin(c *change, r *rollout, alive, absent []binnacle.Node
 	rec.From, rec.Before, rec.State, rec.Reason, rec.Started = desired.Number, desired.Order, api.RolloutRunning, "", now()
 	rec.FromSince = desired.Since
 	rec.HadNoNodes = len(alive) == 0
+	if !rec.Rollback && rec.Strategy != StrategyRestart {
+		rec.WayBack = c.isWayBackLocked(g, rec.To, len(alive)+len(absent) > 0)
+	}
 	if len(absent) > 0 {
 		rec.Absent = absent[:min(len(absent), maxAbsent)]
 	}

@@ -8,7 +8,7 @@
 //	store            holds all records in memory; its commit is the only way to write one
 //	fleet            knows which groups exist and which nodes are alive
 //	revisionStore    validates, stores and reads revisions
-//	editor           applies edits to a group's current revision
+//	editor           applies edits to a group's current revision, and reviews the drafts that they carry
 //	differ           compares revisions
 //	planner          builds each node's plan
 //	ledgerKeeper     records what nodes report

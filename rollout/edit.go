@@ -88,6 +88,10 @@ func (ed *editor) tryEdit(ctx context.Context, g binnacle.Group, e Edit, asked *
 	} else if !e.DryRun {
 		out.ImpactList = ed.differ.impactsOnDesired(ctx, g, d.config)
 	}
+	if out.Drafts, err = ed.carriedDrafts(ctx, current, d); err != nil {
+		return out, err
+	}
+	markBlocking(out.Drafts, ed.previewer.demandOf(g, d.SHA256))
 	if e.Preview != nil {
 		d.Author = e.Author // also of a draft that changes nothing
 		p, err := ed.previewer.start(ctx, d, *e.Preview)
@@ -97,6 +101,9 @@ func (ed *editor) tryEdit(ctx context.Context, g binnacle.Group, e Edit, asked *
 		out.Preview = &p
 	}
 	if e.Rollout != nil && !e.DryRun {
+		if err := checkDrafts(g, out.Drafts); err != nil {
+			return out, err
+		}
 		if asked.PreviewWaived, err = ed.previewer.checkRequired(ctx, ed.differ, d.Revision, d.config, *e.Rollout); err != nil {
 			return out, err
 		}

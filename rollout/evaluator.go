@@ -105,7 +105,7 @@ func (e *evaluator) evaluate(ctx context.Context, r *rollout, cache *bakeCache) 
 		*cache = bakeCache{since: q.From, reader: measure.NewReader(e.telemetry)}
 		cache.changes, cache.removedKeys = e.differ.changes(ctx, rec.Group, rec.From, rec.To)
 	}
-	q.Changes, q.Intent, q.Consumers, q.RemovedKeys = cache.changes, rec.Expect, e.differ.consumers, cache.removedKeys
+	q.Changes, q.Intent, q.Consumers, q.RemovedKeys = cache.changes, intentOf(rec.Rollout), e.differ.consumers, cache.removedKeys
 
 	query, cancel := context.WithTimeout(ctx, evaluationTimeout)
 	defer cancel()

@@ -43,8 +43,8 @@ func (df *differ) impactsOnDesired(ctx context.Context, g binnacle.Group, config
 	return df.impacts(ctx, g, old, config)
 }
 
-// impacts returns whom a change touches.
-func (df *differ) impacts(ctx context.Context, g binnacle.Group, before, after []byte) api.ImpactList {
+// allImpacts returns whom a change touches, those with the most requests first.
+func (df *differ) allImpacts(ctx context.Context, g binnacle.Group, before, after []byte) []api.Impact {
 	all := append(configdiff.Effects(before, after), df.withUse(ctx, g, configdiff.Impacts(before, after))...)
 	all = append(all, df.exceededTimeouts(ctx, g, before, after)...)
 	if named := groupIn(after); named != "" && named != g && named != groupIn(before) {
@@ -52,6 +52,12 @@ func (df *differ) impacts(ctx context.Context, g binnacle.Group, before, after [
 		all = slices.Insert(all, 0, api.Impact{Kind: api.ImpactOtherGroup, Subject: string(named), Text: text})
 	}
 	slices.SortStableFunc(all, func(a, b api.Impact) int { return cmp.Compare(b.Requests, a.Requests) })
+	return all
+}
+
+// impacts is allImpacts with a bounded list.
+func (df *differ) impacts(ctx context.Context, g binnacle.Group, before, after []byte) api.ImpactList {
+	all := df.allImpacts(ctx, g, before, after)
 	for i := range all {
 		all[i].NeedsConsent = needsConsent(all[i])
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/schema/blocks"
 	"github.com/binnacle-project/binnacle/rollout/measure"
 )
 
@@ -38,7 +39,7 @@ func blames(in *api.Incident, ro api.Rollout) bool {
 // isIntended reports whether the operator has asked for the harm. As at a gate, that includes the
 // rejection of a removed key. The controls have no new endpoint, so its rejections prove nothing.
 func (s *Service) isIntended(ctx context.Context, in *api.Incident, ro api.Rollout) bool {
-	if measure.Intent(ro.Expect).Excuses(in) {
+	if measure.Intent(ro.Expect).Excuses(in) || ro.WayBack && s.isOfDenials(ctx, in, ro) {
 		return true
 	}
 	changes, removedKeys := s.differ.changes(ctx, ro.Group, ro.From, ro.To)
@@ -49,6 +50,23 @@ func (s *Service) isIntended(ctx context.Context, in *api.Incident, ro api.Rollo
 	isOld := func(e api.IncidentEndpoint) bool { return !slices.Contains(changes.Added, e.Method+" "+e.Route) }
 	onlyAdded := len(in.Endpoints) > 0 && !slices.ContainsFunc(in.Endpoints, isOld)
 	return onlyAdded && (in.Kind == api.IncidentSlow || why.Describe().Kind == reason.Rejected)
+}
+
+// isOfDenials reports whether the requests of an incident got 401 or 403. It also does so while the
+// traffic cannot be read, because the next round asks again.
+func (s *Service) isOfDenials(ctx context.Context, in *api.Incident, ro api.Rollout) bool {
+	why := reason.Reason(in.Reason)
+	if in.Kind != api.IncidentFailing {
+		return false
+	}
+	if blocks.Rejects(why) || s.differ.telemetry == nil {
+		return blocks.Rejects(why)
+	}
+	ctx, cancel := context.WithTimeout(ctx, collapseTimeout)
+	defer cancel()
+	canary := measure.Cohort{Group: ro.Group, Revision: ro.To}
+	areDenials, err := measure.AreDenials(ctx, s.differ.telemetry, canary, why, ro.Started, now())
+	return areDenials || err != nil
 }
 
 // failFor rolls a rollout back if it has control nodes, and is no rollback itself.

@@ -43,13 +43,14 @@ type modelState struct {
 	Running   modelRollout
 	Queue     [modelQueue]modelRollout // the first first; an ID of 0 is none
 	// Past has of each rollout, by number, what a rollback has to know: To if it
-	// completed, and From if it was a rollback itself.
+	// completed, and From if it was a rollback itself, or a way back that was not aborted.
 	Past [modelRollouts]struct{ To, From uint8 }
 }
 
 type modelRollout struct {
 	ID, From, To    uint8
 	Steps, Rollback bool
+	WayBack         bool  // it leads where a rollback would have led
 	Ahead           uint8 // nodes that have seen To, as bits
 }
 
@@ -108,8 +109,9 @@ func (s modelState) movedOn() []modelState {
 // begin makes a rollout the one under way; another one is superseded.
 func (s modelState) begin(r modelRollout) modelState {
 	r.From = s.Desired
+	r.WayBack = !r.Rollback && !s.rollbackAborts() && r.To == s.rollbackTarget()
 	s.Running = r
-	if r.Rollback {
+	if r.Rollback || r.WayBack {
 		s.Past[r.ID-1].From = r.From
 	}
 	if !r.Steps {
@@ -170,24 +172,39 @@ func (s modelState) abort(id uint8) (modelState, modelOut) {
 	case s.Running.ID != id:
 		return s, modelOut{Refused: 409}
 	}
+	if s.Running.WayBack {
+		s.Past[id-1].From = 0
+	}
 	s.Desired, s.Running = s.Running.From, modelRollout{}
 	return s, modelOut{Got: id}
 }
 
-// rollback goes back to the newest revision that completed a rollout and was not
-// rolled back since; a rollout in steps it aborts.
+// rollback goes back to its target, or aborts a rollout in steps.
 func (s modelState) rollback() (modelState, modelOut) {
-	if s.Running.ID != 0 && s.Running.Steps {
+	if s.rollbackAborts() {
 		return s.abort(s.Running.ID)
 	}
+	if to := s.rollbackTarget(); to != 0 {
+		return s.start(modelIn{Arg: to}, true)
+	}
+	return s, modelOut{Refused: 409}
+}
+
+// rollbackAborts reports whether a rollout in steps is under way that is no way back.
+func (s modelState) rollbackAborts() bool {
+	return s.Running.ID != 0 && s.Running.Steps && !s.Running.WayBack
+}
+
+// rollbackTarget is the newest revision that completed a rollout and was not rolled back since, or 0.
+func (s modelState) rollbackTarget() uint8 {
 	left := map[uint8]bool{0: true, s.Desired: true}
 	for i := int(s.Rollouts) - 1; i >= 0; i-- {
 		if to := s.Past[i].To; !left[to] {
-			return s.start(modelIn{Arg: to}, true)
+			return to
 		}
 		left[s.Past[i].From] = true
 	}
-	return s, modelOut{Refused: 409}
+	return 0
 }
 
 // poll returns the states in which a node may be told got.

@@ -82,7 +82,8 @@ func TestRestoreKeepsWhatIsServed(t *testing.T) {
 				}
 				b.start(t, def, 1)
 				b.giveBack(t, orders[c.served[0]], "n1") // too late to count
-				if got := b.on(1); got != "n1 n2 n3 n4 n5" || b.Troubles() != nil {
+				isOfPush := func(line api.Trouble) bool { return line.Key == "drafts/"+string(def) }
+				if got := b.on(1); got != "n1 n2 n3 n4 n5" || len(slices.DeleteFunc(b.Troubles(), isOfPush)) > 0 {
 					t.Errorf("after a rollout, %q have its revision, with the troubles %v", got, b.Troubles())
 				}
 			})

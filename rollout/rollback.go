@@ -97,7 +97,7 @@ func (m *memory) historyLocked(g binnacle.Group, withUnproven bool) (history []p
 			returned = returned[1:] // The rollout has failed, was aborted, or has yet to end.
 		}
 		isCompleted := rec.State == api.RolloutCompleted && (withUnproven || !rec.isUnproven())
-		history = append(history, pastRollout{From: rec.From, To: rec.To, Completed: isCompleted, Failed: rec.State == api.RolloutFailed, Rollback: rec.Rollback})
+		history = append(history, pastRollout{From: rec.From, To: rec.To, Completed: isCompleted, Failed: rec.State == api.RolloutFailed, Rollback: m.rollsBackLocked(r)})
 		if isCompleted {
 			lastCompleted = rec.To
 		}

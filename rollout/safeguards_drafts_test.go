@@ -2,7 +2,9 @@ package rollout_test
 
 import (
 	"net/http"
+	"slices"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/rollout"
 )
@@ -73,6 +75,28 @@ func (w *world) acceptDrafts() {
 	}
 }
 
-// dropDraft drops the current revision if it is a draft.
+// dropDraft drops one of the drafts, if there are any.
 func (w *world) dropDraft() {
+	drafts := w.inState(api.RevisionDraft)
+	if len(drafts) == 0 {
+		return
+	}
+	i := w.dice.IntN(len(drafts))
+	w.tell("drop the draft %+v", w.fileOf(drafts[i]))
+	w.must(w.DropDraft(w.t.Context(), def, drafts[i]))
+	if left := w.inState(api.RevisionDraft); !slices.Equal(left, drafts[:i]) {
+		w.fail("the drafts %v are left of %v; want those before %d", left, drafts, drafts[i])
+	}
+}
+
+// inState returns the revisions that have a state.
+func (w *world) inState(state api.RevisionState) (found []binnacle.Revision) {
+	revisions, err := w.Revisions(w.t.Context(), def)
+	w.must(err)
+	for _, rev := range revisions {
+		if rev.State == state {
+			found = append(found, rev.Number)
+		}
+	}
+	return found
 }

@@ -53,12 +53,7 @@ func (w *world) revert() {
 	}
 	target := allowed[0]
 	w.tell("revert from %+v to %+v", from, target.file)
-	anonymous := func(f guardedFile, endpoint int) response {
-		if f.open&(1<<endpoint) != 0 {
-			return response{status: http.StatusOK}
-		}
-		return response{http.StatusUnauthorized, reason.TokenMissing}
-	}
+	anonymous := guardedWith(response{http.StatusUnauthorized, reason.TokenMissing})
 	w.serve(from.open, anonymous)
 	if _, isStarted := w.rollOut(w.pushFile(target.file, true), false); !isStarted {
 		w.fail("a revert was refused")
@@ -76,6 +71,16 @@ func (w *world) revert() {
 type response struct {
 	status int
 	reason reason.Reason
+}
+
+// guardedWith returns the responses of files whose validators give r.
+func guardedWith(r response) func(guardedFile, int) response {
+	return func(f guardedFile, endpoint int) response {
+		if f.open&(1<<endpoint) != 0 {
+			return response{status: http.StatusOK}
+		}
+		return r
+	}
 }
 
 // serve lets the present nodes answer requests to some endpoints for 20 seconds, by the files of their plans.
@@ -96,19 +101,20 @@ func (w *world) serve(endpoints uint, respond func(f guardedFile, endpoint int) 
 				}
 			}
 			origin := binnacle.Origin{Managed: true, Node: n.id, Group: def, Revision: revision}
-			_, _, err := w.traffic.WriteMetrics(w.t.Context(), origin, w.export(interval, responses))
+			_, _, err := w.traffic.WriteMetrics(w.t.Context(), origin, w.export(n.id, interval, responses))
 			w.must(err)
 		}
 	}
 }
 
 // export returns a node's export of the last interval, in which each route has had the same number of requests.
-func (w *world) export(interval time.Duration, responses map[string]response) *wire.Metrics {
+func (w *world) export(id binnacle.NodeID, interval time.Duration, responses map[string]response) *wire.Metrics {
 	const requests = 100
 
 	md := pmetric.NewMetrics()
 	resource := md.ResourceMetrics().AppendEmpty()
 	resource.Resource().Attributes().PutStr("service.name", binnacle.ServiceGateway)
+	resource.Resource().Attributes().PutStr("service.instance.id", string(id))
 	all := resource.ScopeMetrics().AppendEmpty().Metrics()
 	durations := all.AppendEmpty()
 	durations.SetName("http.server.request.duration")

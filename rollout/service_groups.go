@@ -39,7 +39,7 @@ func (s *Service) Groups(ctx context.Context) ([]api.Group, error) {
 	return out, nil
 }
 
-// Troubles returns the lines of the status about restores and about revisions that are set aside.
+// Troubles returns the lines of the status about restores, drafts and revisions that are set aside.
 func (s *Service) Troubles() (lines []api.Trouble) {
 	s.db.mu.Lock()
 	defer s.db.mu.Unlock()
@@ -53,6 +53,9 @@ func (s *Service) Troubles() (lines []api.Trouble) {
 		}
 		if rev := s.db.waitingLocked(g); rev != nil {
 			lines = append(lines, asideTrouble(rev))
+		}
+		if line, found := s.db.draftsTroubleLocked(g); found {
+			lines = append(lines, line)
 		}
 	}
 	return lines

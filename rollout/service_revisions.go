@@ -47,7 +47,7 @@ func (s *Service) Edit(ctx context.Context, g binnacle.Group, e Edit) (api.Edite
 	return s.editor.apply(ctx, g, e, asked)
 }
 
-// Revisions returns the history of a group, newest last.
+// Revisions returns the history of a group with the state of each revision, newest last.
 func (s *Service) Revisions(ctx context.Context, g binnacle.Group) ([]api.Revision, error) {
 	if err := cmp.Or(ctx.Err(), s.fleet.checkGroup(g)); err != nil {
 		return nil, err
@@ -56,8 +56,11 @@ func (s *Service) Revisions(ctx context.Context, g binnacle.Group) ([]api.Revisi
 	defer s.db.mu.Unlock()
 	out := []api.Revision{}
 	if grp := s.db.groups[g]; grp != nil {
+		states := s.db.statesLocked(g)
 		for _, r := range grp.revisions {
-			out = append(out, r.Revision)
+			listed := r.Revision
+			listed.State = states[r.Number]
+			out = append(out, listed)
 		}
 	}
 	return out, nil

@@ -54,7 +54,7 @@ func (s *Service) RestartGroup(ctx context.Context, g binnacle.Group, author str
 
 // Rollback moves group g back to the newest revision that completed a rollout
 // and neither failed nor was rolled back since. A rollout in steps that is under way is aborted
-// instead: the group has not left its revision yet.
+// instead, because the group has not left its revision yet. If that rollout is a way back, it is finished at once.
 func (s *Service) Rollback(ctx context.Context, g binnacle.Group, author string) (api.Rollout, error) {
 	return s.RollbackFrom(ctx, g, 0, author)
 }
@@ -71,29 +71,20 @@ func (s *Service) RollbackFrom(ctx context.Context, g binnacle.Group, from binna
 	if err := s.controller.noteLateProofs(ctx); err != nil {
 		return api.Rollout{}, err
 	}
-	var inSteps rolloutRecord
 	s.db.mu.Lock()
-	awaitsNodes := hasNodes && s.db.awaitsReturnsLocked(g)
-	have, to := s.db.groupLocked(g).desired.Number, s.db.rollbackToLocked(g)
-	if r := s.db.activeLocked(g); r != nil && r.rec.Strategy == StrategySteps {
-		if inSteps = r.rec.clone(); !inSteps.Rollback {
-			have = inSteps.To
-		}
+	plan, err := s.db.planRollbackLocked(g, from, hasNodes)
+	var followed api.Rollout
+	if plan.Follows != "" {
+		followed = s.db.rolloutLocked(plan.Follows).rec.clone().Rollout
 	}
 	s.db.mu.Unlock()
 	switch {
-	case from != 0 && from != have:
-		return api.Rollout{}, conflict("group %s is on revision %d, not on %d: nothing was rolled back", g, have, from)
-	case inSteps.Rollback: // aborting it would bring the bad revision back
-		return inSteps.Rollout, nil
-	case inSteps.ID != "":
-		return s.abort(ctx, inSteps.ID, author)
-	case awaitsNodes:
-		return api.Rollout{}, conflict("the manager was restored, and does not know yet what the nodes of group %s serve: try again when they have reconnected, or start a rollout to the revision you want", g)
-	case to == 0:
-		return api.Rollout{}, conflict("group %s has no earlier revision that completed a rollout: start a rollout to the revision you want", g)
+	case err != nil || plan.Follows != "":
+		return followed, err
+	case plan.Aborts != "":
+		return s.abort(ctx, plan.Aborts, author)
 	}
-	return s.controller.submit(ctx, rolloutRecord{Rollout: api.Rollout{Group: g, To: to, Strategy: StrategyAll, Author: author}, Rollback: true}, false)
+	return s.controller.submit(ctx, rolloutRecord{Rollout: api.Rollout{Group: g, To: plan.To, Strategy: StrategyAll, Author: author}, Rollback: true}, false)
 }
 
 // Abort ends a rollout that is under way and returns the group to its previous revision.

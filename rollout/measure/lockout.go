@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"net/http"
 	"slices"
 	"time"
 
@@ -152,8 +151,8 @@ func refusals(c byconsumer.Counts, in Intent, mayLoseKey bool) (n gate.Counts, w
 		n.Requests += float64(r.N)
 		byGateway := r.Reason.Describe().Kind == reason.Rejected && (r.Reason != reason.APIKeyInvalid || mayLoseKey) &&
 			!slices.Contains([]reason.Reason{reason.TokenExpired, reason.TokenRevoked, reason.RateLimitShare}, r.Reason)
-		byBackend := r.Reason == reason.BackendStatus && (r.Status == http.StatusUnauthorized || r.Status == http.StatusForbidden)
-		if (byGateway || byBackend) && !in.hasReason(r.Reason) {
+		byBackend := r.Reason == reason.BackendStatus && isDenial(r.Status)
+		if (byGateway || byBackend) && !in.hasResponse(r.Reason, r.Status) {
 			n.Bad, why = n.Bad+float64(r.N), r.Reason
 		}
 	}
@@ -201,7 +200,7 @@ func (r *Reader) rejections(ctx context.Context, q Experiment, from, to time.Tim
 	for k, row := range rows {
 		name := newName(r.renamed, k.Method+" "+k.Route)
 		for _, c := range row.Failures {
-			if c.Status != http.StatusUnauthorized && c.Status != http.StatusForbidden || !isUnrecognized(c.Reason) || q.Intent.hasReason(c.Reason) {
+			if !isDenial(c.Status) || !isUnrecognized(c.Reason) || q.Intent.hasResponse(c.Reason, c.Status) {
 				continue
 			}
 			sum := out[name]

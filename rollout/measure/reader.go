@@ -128,7 +128,7 @@ func tallyOf(row *tally.Row, slow [2]float64, in Intent) gate.Tally {
 			continue
 		}
 		unexpected := 0.0
-		if !in.hasReason(f.Reason) {
+		if !in.hasResponse(f.Reason, f.Status) {
 			unexpected = f.N
 			t.Responses.Reasons[string(f.Reason)] += f.N
 		}

@@ -3,6 +3,7 @@
 package rollouts
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"slices"
@@ -23,6 +24,8 @@ type API struct {
 	Rollout *rollout.Service
 }
 
+var fromParam = spec.Query("from", spec.Number, "Refuses the rollback if the group is no longer at this revision.")
+
 // Feature declares the routes.
 func (a API) Feature() feature.Feature {
 	target := feature.Target{Kind: "rollout", Wildcard: "id", Description: "The id of a rollout."}
@@ -33,13 +36,21 @@ func (a API) Feature() feature.Feature {
 		Handler: feature.CreatedWith(a.startRollout),
 	}, {
 		Pattern: "POST /v1/groups/{group}/revisions/{n}/set-aside", Role: access.Operator, Scope: feature.OfGroup, Target: feature.Group,
-		ID: "setRevisionAside", Tag: "rollouts", Summary: "Keep a refused revision out of later edits", Command: "rollout start REVISION",
-		Params:  []spec.Param{spec.Path("n", spec.Number, "The number of a revision.")},
+		ID: "setRevisionAside", Tag: "rollouts", Summary: "Keep a refused revision or a draft out of later edits", Command: "config drop REVISION",
+		Params: []spec.Param{
+			spec.Path("n", spec.Number, "The number of a revision."),
+			spec.Query("drop", spec.Boolean, "Drops a draft for good: the drafts before it stay, and the status does not name it."),
+		},
 		Handler: feature.Done(a.setAside),
+	}, {
+		Pattern: "GET /v1/groups/{group}/rollback", Role: access.Operator, Scope: feature.OfGroup, Target: feature.Group,
+		ID: "planRollback", Tag: "rollouts", Summary: "Say what a rollback would do", Command: "rollback --dry-run",
+		Params:  []spec.Param{fromParam},
+		Handler: feature.OK(a.planRollback), Errors: []int{409},
 	}, {
 		Pattern: "POST /v1/groups/{group}/rollback", Role: access.Operator, Scope: feature.OfGroup, Target: feature.Group,
 		ID: "rollBack", Tag: "rollouts", Summary: "Return to the previous revision that completed a rollout", Command: "rollback",
-		Params:  []spec.Param{spec.Query("from", spec.Number, "Refuses the rollback if the group is no longer at this revision.")},
+		Params:  []spec.Param{fromParam},
 		Handler: feature.Created(a.rollBack),
 	}, {
 		Pattern: "POST /v1/groups/{group}/restart", Role: access.Operator, Scope: feature.OfGroup, Target: feature.Group,
@@ -104,25 +115,49 @@ func (a API) setAside(r *http.Request) error {
 	if err != nil {
 		return httpkit.Fail(http.StatusBadRequest, "the path must have the number of a revision, not %.40q", r.PathValue("n"))
 	}
-	if err := a.Rollout.SetAside(r.Context(), g, binnacle.Revision(n)); err != nil {
+	drops, err := strconv.ParseBool(cmp.Or(r.URL.Query().Get("drop"), "false"))
+	if err != nil {
+		return httpkit.Fail(http.StatusBadRequest, "drop must be true or false")
+	}
+	setAside := a.Rollout.SetAside
+	if drops {
+		setAside = a.Rollout.DropDraft
+	}
+	if err := setAside(r.Context(), g, binnacle.Revision(n)); err != nil {
 		return err
 	}
 	feature.Changed(r.Context(), "set_aside", "", binnacle.Revision(n).String())
 	return nil
 }
 
-func (a API) rollBack(r *http.Request) (api.Rollout, error) {
+// rollbackOf returns the group of a rollback and the revision to leave, which is 0 for any.
+func rollbackOf(r *http.Request) (binnacle.Group, binnacle.Revision, error) {
 	g, err := feature.PathGroup(r)
+	if err != nil {
+		return "", 0, err
+	}
+	text := cmp.Or(r.URL.Query().Get("from"), "0")
+	from, err := strconv.ParseUint(text, 10, 64)
+	if err != nil {
+		return "", 0, httpkit.Fail(http.StatusBadRequest, "from must be the number of a revision, not %.40q", text)
+	}
+	return g, binnacle.Revision(from), nil
+}
+
+func (a API) planRollback(r *http.Request) (api.RollbackPlan, error) {
+	g, from, err := rollbackOf(r)
+	if err != nil {
+		return api.RollbackPlan{}, err
+	}
+	return a.Rollout.PlanRollback(g, from)
+}
+
+func (a API) rollBack(r *http.Request) (api.Rollout, error) {
+	g, from, err := rollbackOf(r)
 	if err != nil {
 		return api.Rollout{}, err
 	}
-	var from uint64
-	if text := r.URL.Query().Get("from"); text != "" {
-		if from, err = strconv.ParseUint(text, 10, 64); err != nil {
-			return api.Rollout{}, httpkit.Fail(http.StatusBadRequest, "from must be the number of a revision, not %.40q", text)
-		}
-	}
-	ro, err := a.Rollout.RollbackFrom(r.Context(), g, binnacle.Revision(from), feature.Caller(r.Context()).Name)
+	ro, err := a.Rollout.RollbackFrom(r.Context(), g, from, feature.Caller(r.Context()).Name)
 	if err != nil {
 		return api.Rollout{}, err
 	}

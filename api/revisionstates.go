@@ -1,0 +1,71 @@
+package api
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+
+	"github.com/binnacle-project/binnacle"
+)
+
+// RevisionState says what has become of a revision.
+type RevisionState string
+
+// The states of a revision. If several apply, it has the first.
+const (
+	// RevisionDesired is the revision that the nodes of the group should run.
+	RevisionDesired RevisionState = "desired"
+	// RevisionRollingOut is the target of a rollout that is under way or queued.
+	RevisionRollingOut RevisionState = "rolling_out"
+	// RevisionDraft was stored without a rollout, and the next edit carries it.
+	RevisionDraft RevisionState = "draft"
+	// RevisionSetAside was refused or dropped, or is an edit of such a revision. Edits do not build on it.
+	RevisionSetAside RevisionState = "set_aside"
+	// RevisionFailed has failed its last rollout.
+	RevisionFailed RevisionState = "failed"
+	// RevisionRolledBack was left by a rollback, a way back or an abort.
+	RevisionRolledBack RevisionState = "rolled_back"
+	// RevisionReplaced has run on nodes until another revision followed it.
+	RevisionReplaced RevisionState = "replaced"
+	// RevisionStored has reached no node by any rollout that the manager still keeps.
+	RevisionStored RevisionState = "stored"
+)
+
+// Draft is a revision that was stored without a rollout, and that an edit carries.
+type Draft struct {
+	Revision binnacle.Revision `json:"revision"`
+	Author   string            `json:"author,omitempty"`
+	Message  string            `json:"message,omitempty"`
+	// Harms lists its effects that need consent, and that the edit keeps. Each begins with a verb.
+	Harms []string `json:"harms,omitempty"`
+	// Blocks is set if the group refuses a rollout of the edit for those harms, whatever its consent.
+	Blocks bool `json:"blocks,omitempty"`
+}
+
+// ProblemHarmfulDraft is the Type of the Problem that refuses an edit for the harm of a draft.
+const ProblemHarmfulDraft = "urn:binnacle:problem:harmful-draft"
+
+// RollbackPlan says what a rollback would do now.
+type RollbackPlan struct {
+	Group binnacle.Group `json:"group"`
+	// From is the revision that nodes would leave, and To the one that they would get. 0 is their own file.
+	From binnacle.Revision `json:"from"`
+	To   binnacle.Revision `json:"to"`
+	// Aborts is the id of the rollout in steps that it would abort, instead of starting a rollout.
+	Aborts string `json:"aborts,omitempty"`
+	// Follows is the id of a rollback that is under way already. Nothing would change.
+	Follows string `json:"follows,omitempty"`
+}
+
+// RollbackPlan calls GET /v1/groups/{g}/rollback. It fails as RollbackFrom would. Managers of version
+// 0.7 and before lack the route.
+func (c *Client) RollbackPlan(ctx context.Context, g binnacle.Group, from binnacle.Revision) (RollbackPlan, error) {
+	return call[RollbackPlan](ctx, c, http.MethodGet, groupPath(g, "/rollback?from="+from.String()), nil)
+}
+
+// DropDraft sets a draft aside with the edits on top of it, and keeps the drafts before it. Managers of
+// version 0.7 set those aside too.
+func (c *Client) DropDraft(ctx context.Context, g binnacle.Group, n binnacle.Revision) error {
+	_, err := call[json.RawMessage](ctx, c, http.MethodPost, groupPath(g, "/revisions/"+n.String()+"/set-aside?drop=true"), nil)
+	return err
+}

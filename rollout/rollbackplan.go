@@ -1,0 +1,45 @@
+package rollout
+
+import (
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+)
+
+// PlanRollback returns what [Service.RollbackFrom] would do now, or its error. It changes nothing.
+func (s *Service) PlanRollback(g binnacle.Group, from binnacle.Revision) (api.RollbackPlan, error) {
+	if err := s.fleet.checkGroup(g); err != nil {
+		return api.RollbackPlan{}, err
+	}
+	hasNodes := len(s.fleet.alive(g))+len(s.fleet.absent(g)) > 0
+	s.db.mu.Lock()
+	defer s.db.mu.Unlock()
+	return s.db.planRollbackLocked(g, from, hasNodes)
+}
+
+// planRollbackLocked decides what a rollback does. from is the revision to leave, or 0 for any.
+func (m *memory) planRollbackLocked(g binnacle.Group, from binnacle.Revision, hasNodes bool) (api.RollbackPlan, error) {
+	plan := api.RollbackPlan{Group: g, From: m.groupLocked(g).desired.Number, To: m.rollbackToLocked(g)}
+	// During a rollout in steps, the group has not left its revision yet.
+	if r := m.activeLocked(g); r != nil && r.rec.Strategy == StrategySteps {
+		switch {
+		case r.rec.Rollback: // Aborting it would bring the bad revision back.
+			plan.To, plan.Follows = r.rec.To, r.rec.ID
+		case r.rec.State == api.RolloutRollingBack:
+			return api.RollbackPlan{}, conflict("rollout %s has failed, and is taking group %s back to revision %d already: nothing more was rolled back", r.rec.ID, g, r.rec.From)
+		case m.rollsBackLocked(r): // So would aborting a way back. The rollback finishes it at once.
+			plan.To = r.rec.To
+		default:
+			plan.From, plan.To, plan.Aborts = r.rec.To, r.rec.From, r.rec.ID
+		}
+	}
+	switch {
+	case from != 0 && from != plan.From:
+		return api.RollbackPlan{}, conflict("group %s is on revision %d, not on %d: nothing was rolled back", g, plan.From, from)
+	case plan.Follows != "" || plan.Aborts != "":
+	case hasNodes && m.awaitsReturnsLocked(g):
+		return api.RollbackPlan{}, conflict("the manager was restored, and does not know yet what the nodes of group %s serve: try again when they have reconnected, or start a rollout to the revision you want", g)
+	case plan.To == 0:
+		return api.RollbackPlan{}, conflict("group %s has no earlier revision that completed a rollout: start a rollout to the revision you want", g)
+	}
+	return plan, nil
+}
