@@ -78,6 +78,14 @@ func readClients(ctx context.Context, c *api.Client, filter api.ClientFilter) (t
 		return top, nil
 	}
 	traced, err := c.RequestSummary(ctx, api.RequestQuery{Since: time.Now().Add(-period), Group: filter.Group, Node: filter.Node, Limit: filter.Limit})
+	if lacksRoute(err) {
+		top.warnings = []string{"These are only the clients of nodes. For those of unmanaged gateways, upgrade the manager."}
+		if filter.Node != "" {
+			top.Clients, err = c.Clients(ctx, filter)
+			return top, err
+		}
+		return top, nil
+	}
 	top.Traced = &traced
 	top.warnings = traced.Warnings
 	return top, err

@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -24,7 +25,7 @@ import (
 
 func newConfig(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{Use: "config", Short: "Push and edit configurations, and show their history"}
-	cmd.AddCommand(newConfigPush(conn), newConfigPreview(conn), newConfigPull(conn), newConfigEdit(conn), newConfigPatch(conn), newConfigGit(conn),
+	cmd.AddCommand(newConfigPush(conn), newConfigPreview(conn), newConfigPull(conn), newConfigEdit(conn), newConfigPatch(conn), newConfigDrop(conn), newConfigGit(conn),
 		newConfigDiff(conn), newConfigHistory(conn), newConfigShow(conn), newConfigGroups(conn), newConfigRequirePreview(conn), newConfigSchema())
 	return cmd
 }
@@ -319,10 +320,7 @@ func printDiff(w io.Writer, d api.Diff) {
 	if d.To > 0 {
 		to = "revision " + d.To.String()
 	}
-	from := "each node's own file"
-	if d.From > 0 {
-		from = "revision " + d.From.String()
-	}
+	from := revisionName(d.From)
 	if len(d.Endpoints)+len(d.Service) == 0 && d.Lines == "" {
 		printf(w, "no difference between %s and %s\n", from, to)
 		return
@@ -434,8 +432,18 @@ func newConfigHistory(conn *connection) *cobra.Command {
 	var group string
 	cmd := &cobra.Command{
 		Use:   "history",
-		Short: "List the revisions of a group, newest last",
-		Args:  noArgs,
+		Short: "List the revisions of a group with their states, newest last",
+		Long: `History gives each revision one state:
+
+  desired      the nodes should run it
+  rolling out  a rollout of it is under way or queued
+  draft        it was stored without a rollout, and the next edit carries it
+  set aside    it was refused or dropped, and edits do not build on it
+  failed       its last rollout failed
+  rolled back  a rollback, a revert or an abort has left it
+  replaced     nodes ran it until another revision followed
+  stored       no rollout that the manager keeps has brought it to a node`,
+		Args: noArgs,
 		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, _ []string) error {
 			revs, err := c.Revisions(ctx, binnacle.Group(group))
 			if err != nil {
@@ -446,9 +454,11 @@ func newConfigHistory(conn *connection) *cobra.Command {
 				return err
 			}
 			return conn.print(cmd.OutOrStdout(), revs, func(w io.Writer) {
-				fmt.Fprintln(w, "REVISION\tRUNS ON\tSHA256\tCREATED\tAUTHOR\tBYTES\tMESSAGE")
+				fmt.Fprintln(w, "REVISION\tRUNS ON\tSHA256\tCREATED\tAUTHOR\tBYTES\tMESSAGE\tSTATE")
 				for _, r := range revs {
-					printf(w, "%d\t%s\t%.12s\t%s\t%s\t%d\t%s\n", r.Number, firstOf(runs[r.Number], dash), r.SHA256, r.Created.Local().Format(time.DateTime), r.Author, r.Bytes, messageWithCommit(r))
+					state := strings.ReplaceAll(string(r.State), "_", " ") // An older manager gives none.
+					printf(w, "%d\t%s\t%.12s\t%s\t%s\t%d\t%s\t%s\n", r.Number, firstOf(runs[r.Number], dash), r.SHA256, r.Created.Local().Format(time.DateTime),
+						r.Author, r.Bytes, firstOf(messageWithCommit(r), dash), firstOf(state, dash))
 				}
 			})
 		}),
@@ -566,13 +576,21 @@ func newConfigGroups(conn *connection) *cobra.Command {
 		RunE: printing(conn, func(ctx context.Context, c *api.Client, _ []string) ([]api.Group, error) {
 			return c.Groups(ctx)
 		}, func(w io.Writer, gs []api.Group) {
-			fmt.Fprintln(w, "GROUP\tFORMAT\tDESIRED\tREVISIONS\tNODES\tREQUESTS\tERRORS\tP99")
+			fmt.Fprintln(w, "GROUP\tFORMAT\tDESIRED\tREVISIONS\tNODES\tREQUESTS\tERRORS\tP99\tCURRENT\tPREVIEW")
 			for _, g := range gs {
 				desired := "own files"
 				if g.Desired > 0 {
 					desired = g.Desired.String()
 				}
-				printf(w, "%s\t%s\t%s\t%d\t%d\t%s\t%s\t%s\n", g.Name, g.Format, desired, g.Revisions, g.Nodes, rate(g.Activity), ratio(g.Activity), p99(g.Activity))
+				current, preview := dash, "optional"
+				if g.Current > 0 {
+					current = g.Current.String()
+				}
+				if g.RequirePreview {
+					preview = "required"
+				}
+				printf(w, "%s\t%s\t%s\t%d\t%d\t%s\t%s\t%s\t%s\t%s\n", g.Name, g.Format, desired, g.Revisions, g.Nodes,
+					rate(g.Activity), ratio(g.Activity), p99(g.Activity), current, preview)
 			}
 		}),
 	})

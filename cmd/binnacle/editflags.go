@@ -108,8 +108,9 @@ func (e *editFlags) sendChecked(cmd *cobra.Command, c *api.Client, send sendEdit
 		if err != nil || e.DryRun {
 			return tried, err
 		}
-		if tried.Diff != nil && tried.Diff.RemovesTraffic {
+		if tried.Diff != nil && tried.Diff.RemovesTraffic && !isBlocked(tried) {
 			printDiff(cmd.ErrOrStderr(), *tried.Diff)
+			printDrafts(cmd.ErrOrStderr(), tried.Drafts)
 			return tried, errNeedsYes
 		}
 	}
@@ -131,6 +132,7 @@ func (e *editFlags) report(cmd *cobra.Command, conn *connection, c *api.Client, 
 		printDiff(out, *edited.Diff)
 	}
 	printImpacts(out, edited.ImpactList)
+	printDrafts(conn.progress(cmd), edited.Drafts)
 	switch {
 	case e.DryRun:
 		printf(out, "the edit is valid; nothing was stored\n")

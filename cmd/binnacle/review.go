@@ -51,7 +51,7 @@ func (r *review) isWanted() bool { return r.liveCalls || r.isAttended() }
 // isDemanded reports whether err may be the refusal of a group that requires a review.
 func (r *review) isDemanded(ctx context.Context, err error) bool {
 	p, refused := errors.AsType[*api.Problem](err)
-	if !refused || p.Status != http.StatusConflict {
+	if !refused || p.Status != http.StatusConflict || p.Type == api.ProblemHarmfulDraft {
 		return false
 	}
 	g, err := findGroup(ctx, r.c, r.group)
@@ -96,8 +96,11 @@ func (r *review) ofEdit(send sendEdit, o api.EditOptions) error {
 	defer cancel()
 	o.DryRun, o.Diff = true, true
 	tried, err := send(ctx, r.c, o)
-	if err != nil || tried.Diff == nil {
+	if err != nil || tried.Diff == nil || isBlocked(tried) {
 		return err
+	}
+	if r.isAttended() { // A script gets them with the result.
+		printDrafts(r.cmd.ErrOrStderr(), tried.Drafts)
 	}
 	return r.run(*tried.Diff, func() (api.Preview, error) {
 		o.Diff, o.Preview, o.LiveCalls = false, true, r.allowsLiveCalls(ctx)
@@ -202,8 +205,9 @@ func newConfigRequirePreview(conn *connection) *cobra.Command {
 		Use: "require-preview", Short: "Require a preview before each rollout of a group", Args: noArgs,
 		Long: `Require-preview makes the manager refuse a rollout that had no preview, or that breaks something or removes
 a protection without consent. Pushes and edits then run the preview by themselves, also in scripts, where
---yes gives the consent. While the nodes are away, the preview is waived, but consent is not. Rollbacks, first
-revisions and groups whose nodes never could preview are exempt.
+--yes gives the consent. That of an edit does not cover the drafts that the edit carries. While the nodes
+are away, the preview is waived, but consent is not. Rollbacks, first revisions and groups whose nodes
+never could preview are exempt.
 
 With --live-calls, that preview sends the reads that differ to the backends, so that a moved path or a renamed
 host needs no consent.`,

@@ -138,31 +138,6 @@ func steer(conn *connection, word, short string, call func(*api.Client, context.
 	}
 }
 
-func newRollback(conn *connection) *cobra.Command {
-	var group string
-	var from uint64
-	cmd := &cobra.Command{
-		Use: "rollback", Short: "Roll back a group to the last revision that completed a rollout", Args: noArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			client, err := conn.client()
-			if err != nil {
-				return err
-			}
-			ro, err := client.RollbackFrom(cmd.Context(), binnacle.Group(group), binnacle.Revision(from))
-			if err != nil {
-				return err
-			}
-			if ro.State == api.RolloutAborted { // one in steps was under way
-				return conn.done(cmd, ro, "rollout %s is aborted: %s\n", ro.ID, ro.Reason)
-			}
-			return conn.follow(cmd.Context(), cmd, client, follower{}, ro)
-		},
-	}
-	cmd.Flags().StringVar(&group, "group", string(binnacle.DefaultGroup), "`GROUP` to roll back")
-	cmd.Flags().Uint64Var(&from, "from", 0, "roll back only if the group is still on this `REVISION`")
-	return cmd
-}
-
 func newRestart(conn *connection) *cobra.Command {
 	var group string
 	cmd := &cobra.Command{

@@ -125,10 +125,13 @@ func (r *rolloutFlags) startReviewed(ctx context.Context, w io.Writer, c *api.Cl
 	return c.StartRollout(ctx, g, req)
 }
 
-// printWaiver says why a rollout had no preview, if its group requires one.
+// printWaiver says which of the usual checks are waived for a rollout, and why.
 func printWaiver(w io.Writer, ro api.Rollout) {
 	if ro.PreviewWaived != "" {
 		printf(w, "the required preview was waived, because %s\n", ro.PreviewWaived)
+	}
+	if ro.WayBack {
+		printf(w, "this is a way back, because a rollback leads to the same content: new 401s and 403s do not fail it\n")
 	}
 }
 

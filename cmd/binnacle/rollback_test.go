@@ -1,0 +1,87 @@
+package main
+
+import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/binnacle-project/binnacle/api"
+)
+
+// responses has what a manager answers, by the pattern of a route.
+type responses map[string]any
+
+// runAt runs a command at a manager with the given responses, and returns its output. A response may be a handler.
+func runAt(t *testing.T, manager responses, args ...string) (string, int) {
+	mux := http.NewServeMux()
+	for pattern, response := range manager {
+		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
+			if serve, isHandler := response.(func(http.ResponseWriter, *http.Request)); isHandler {
+				serve(w, r)
+			} else if err := json.NewEncoder(w).Encode(response); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	server := httptest.NewServer(mux)
+	defer server.Close()
+	var out strings.Builder
+	code := run(t.Context(), append([]string{"--manager", server.URL}, args...), &out, &out)
+	return out.String(), code
+}
+
+var reopens = api.Diff{
+	From: 3, To: 2, Endpoints: []api.EndpointDiff{{Endpoint: "GET /account", Change: "changed"}},
+	ImpactList: api.ImpactList{Impacts: []api.Impact{{Text: "exposes at GET /account what its token protected", NeedsConsent: true}}},
+}
+
+func TestNoDiffHoldsARollbackUp(t *testing.T) {
+	for want, diff := range map[string]any{
+		"exposes at GET /account": reopens,
+		"could not read":          func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusInternalServerError) },
+		"took too long":           func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() },
+	} {
+		out, code := runAt(t, responses{
+			"POST /v1/groups/default/rollback": api.Rollout{ID: "r4", From: 3, To: 2, State: api.RolloutCompleted},
+			"GET /v1/groups/default/diff":      diff,
+		}, "rollback")
+		if code != 0 || !strings.Contains(out, want) || !strings.Contains(out, "completed") {
+			t.Errorf("got the exit code %d and %q; want a completed rollback and %q", code, out, want)
+		}
+	}
+}
+
+func TestRollbackDryRunOnlyReads(t *testing.T) {
+	var writes atomic.Int32
+	older := responses{
+		"POST /v1/groups/default/rollback": func(http.ResponseWriter, *http.Request) { writes.Add(1) },
+		"GET /v1/groups":                   api.List[api.Group]{Items: []api.Group{{Name: "default", Desired: 3, RollbackTo: 2}}},
+		"GET /v1/rollouts":                 api.List[api.Rollout]{},
+		"GET /v1/groups/default/diff":      reopens,
+	}
+	newer := responses{"GET /v1/groups/default/rollback": api.RollbackPlan{Group: "default", From: 3, To: 2}, "GET /v1/groups/default/diff": reopens}
+	for _, manager := range []responses{older, newer} {
+		out, code := runAt(t, manager, "rollback", "--dry-run")
+		if code != 0 || writes.Load() > 0 || !strings.Contains(out, "from revision 3 to revision 2") || !strings.Contains(out, "exposes at") {
+			t.Errorf("got the exit code %d, %d writes and %q; want the target and its effects", code, writes.Load(), out)
+		}
+	}
+	if out, code := runAt(t, older, "rollback", "--dry-run", "--from", "2"); code != exitRefused {
+		t.Errorf("from another revision: got the exit code %d and %q; want a refusal", code, out)
+	}
+}
+
+func TestClientsAtAManagerWithoutSummaries(t *testing.T) {
+	manager := responses{
+		"GET /v1/nodes":   api.List[api.Node]{Items: []api.Node{{ID: "stock", Name: "stock"}}},
+		"GET /v1/clients": api.Clients{},
+	}
+	for _, args := range [][]string{{"clients"}, {"clients", "--node", "stock"}} {
+		if out, code := runAt(t, manager, args...); code != 0 || !strings.Contains(out, "only the clients of nodes") {
+			t.Errorf("%v: got the exit code %d and %q; want the clients of nodes", args, code, out)
+		}
+	}
+}
