@@ -162,8 +162,9 @@ type Status struct {
 	Leaving bool `json:"leaving,omitempty"`
 	// Commit identifies the source of the agent's build. Version 0.1.0 reports none.
 	Commit string `json:"commit,omitempty"`
-	// NotReady is set by a new node that has no routes yet, or has refused its group's revision. It then
-	// fails its health check, and also reports Draining.
+	// NotReady is set by a new node that has no routes yet, or has refused its group's revision, and by a
+	// restarted node that can run none of its stored revisions. It then fails its health check,
+	// and also reports Draining.
 	NotReady bool `json:"not_ready,omitempty"`
 	// Exemption says why the node's allow block would refuse the running revision, if
 	// that runs only because it is older than the rule.

@@ -132,7 +132,16 @@ func (s *supervisor) load(ref api.RevisionRef) (config, error) {
 		return s.own, nil
 	}
 	raw, err := s.a.state.loadConfig(ref.SHA256)
-	return config{ref, raw}, err
+	return config{ref: ref, raw: raw}, err
+}
+
+// applyStored applies a configuration that is on this node.
+func (s *supervisor) applyStored(ctx context.Context, ref api.RevisionRef) error {
+	c, err := s.load(ref)
+	if err != nil {
+		return err
+	}
+	return s.apply(ctx, c, false)
 }
 
 // fetch returns the bytes of a revision from disk or from the manager, verified by
@@ -148,7 +157,7 @@ func (s *supervisor) fetch(ctx context.Context, ref api.RevisionRef) (config, er
 	if err := s.a.state.saveConfig(ref.SHA256, raw); err != nil {
 		s.log.Error("could not save a configuration; after a restart, the node will need a manager to fetch it again", "err", err)
 	}
-	return config{ref, raw}, nil
+	return config{ref: ref, raw: raw}, nil
 }
 
 // download returns the configuration with the given hash from the manager.
@@ -235,9 +244,11 @@ func (s *supervisor) recordApplied(next *prepared) {
 	s.run = next
 	s.a.shares.follow(s.worker)
 	s.healthy, s.unhealthy = true, 0
-	s.ledger.recordApplied(next.ref, now.UTC())
-	if last := s.ledger.Attempted; last == nil || last.RevisionRef != next.ref && !s.ledger.failureIsFinal() {
-		s.ledger.recordAttempt(next.ref, now.UTC())
+	if !next.unavailable {
+		s.ledger.recordApplied(next.ref, now.UTC())
+		if last := s.ledger.Attempted; last == nil || last.RevisionRef != next.ref && !s.ledger.failureIsFinal() {
+			s.ledger.recordAttempt(next.ref, now.UTC())
+		}
 	}
 	s.report() // first, so that a slow disk does not delay the report
 	s.saveLedger()

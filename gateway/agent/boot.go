@@ -8,7 +8,8 @@ import (
 )
 
 // boot starts the first worker without a manager. It tries the last good
-// configuration, the one before it, and then the node's own file.
+// configuration, the one before it, and then the node's own file, unless the node
+// must be unavailable instead.
 func (s *supervisor) boot(ctx context.Context) error {
 	inherited, replaced, err := s.runner.takeOver(ctx, s.own.raw)
 	if err != nil {
@@ -22,7 +23,12 @@ func (s *supervisor) boot(ctx context.Context) error {
 		}
 	}
 	var errs []error
-	for _, ref := range s.ledger.bootOrder() {
+	order := s.ledger.bootOrder()
+	for _, ref := range order {
+		if ref.Number == 0 && !s.mayStartWithOwnFile() {
+			errs = append(errs, s.becomeUnavailable(ctx, order[0], errs[0]))
+			break
+		}
 		c, err := s.load(ref)
 		if err == nil {
 			err = s.apply(ctx, c, false)
@@ -69,6 +75,12 @@ func (s *supervisor) reread(ctx context.Context) {
 	before := s.own
 	s.own = ownConfig(own)
 	c := s.run.config
+	if c.unavailable { // The new file may be what the stored revisions lacked.
+		s.runner.saveOwn(own)
+		s.a.opts.OwnFileApplied(own)
+		s.stored, s.refused = storedRetry{}, refusal{}
+		return
+	}
 	if c.ref.Number == 0 {
 		c = s.own
 	} else if !renew {

@@ -36,6 +36,6 @@ func (a *Agent) fetchFromPeers(ctx context.Context) error {
 func (s *supervisor) reconcileBootstrap(ctx context.Context) {
 	if got := s.a.fromPeer.Load(); got != nil && !s.triedFromPeer {
 		s.triedFromPeer = true
-		s.attempt(ctx, config{got.Revision, got.Config}, api.Plan{})
+		s.attempt(ctx, config{ref: got.Revision, raw: got.Config}, api.Plan{})
 	}
 }

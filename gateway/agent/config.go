@@ -10,10 +10,12 @@ import (
 type config struct {
 	ref api.RevisionRef // number 0 is the node's own file
 	raw []byte
+	// unavailable is set only in unavailableConfig.
+	unavailable bool
 }
 
 // ownConfig returns the config for the content of the node's own file.
-func ownConfig(raw []byte) config { return config{api.RevisionRef{SHA256: hashOf(raw)}, raw} }
+func ownConfig(raw []byte) config { return config{ref: api.RevisionRef{SHA256: hashOf(raw)}, raw: raw} }
 
 // prepared is a config that is ready to serve on this node, with its history here.
 type prepared struct {

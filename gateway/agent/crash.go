@@ -24,7 +24,8 @@ func (s *supervisor) restartAfterCrash(ctx context.Context) {
 	err := s.respawn(ctx)
 	if err == nil {
 		s.log.Info("the worker is running again", "worker_pid", s.worker.PID, "revision", run.ref.Number)
-		if s.ledger.Applied == nil || s.ledger.Applied.RevisionRef != run.ref {
+		isUnrecorded := s.ledger.Applied == nil || s.ledger.Applied.RevisionRef != run.ref
+		if isUnrecorded && !run.unavailable {
 			s.ledger.recordApplied(run.ref, time.Now().UTC()) // it fell back to this
 			s.saveLedger()
 		}
@@ -81,6 +82,10 @@ func (s *supervisor) handleCrash() {
 // the node's own file. The next reconcile starts the worker.
 func (s *supervisor) fallBack(cause error) {
 	bad := s.run
+	if bad.unavailable { // The node's own file must not take its place.
+		s.startAt = time.Now().Add(restartDelay(bad.crashes, time.Now()))
+		return
+	}
 	s.ledger.Unproven = nil
 	s.ledger.dropLastGood(bad.ref)
 	s.ledger.recordRefusal(bad.ref, time.Now().UTC(), api.WorkerDied+", which was rolled back: "+cause.Error())

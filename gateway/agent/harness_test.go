@@ -409,8 +409,24 @@ func (n *node) configAt(port int, name, more string) []byte {
 }`, port, more, n.backend.URL, name)
 }
 
-// run starts the agent; its end is checked at the end of the test.
+// run starts the agent, and waits until it serves.
 func (n *node) run() *node {
+	n.t.Helper()
+	done := n.start()
+	testkit.WaitFor(n.t, "the node to serve", func() bool {
+		select {
+		case err := <-done:
+			done <- err
+			n.t.Fatalf("agent ended: %v", err)
+		default:
+		}
+		return n.agent.Status().Worker.Serving
+	})
+	return n
+}
+
+// start starts the agent, and returns where its result goes. That is checked at the end of the test.
+func (n *node) start() chan error {
 	n.t.Helper()
 	exe, err := os.Executable()
 	if err != nil {
@@ -458,16 +474,7 @@ func (n *node) run() *node {
 			n.t.Errorf("agent: %v", err)
 		}
 	})
-	testkit.WaitFor(n.t, "the node to serve", func() bool {
-		select {
-		case err := <-done:
-			done <- err
-			n.t.Fatalf("agent ended: %v", err)
-		default:
-		}
-		return n.agent.Status().Worker.Serving
-	})
-	return n
+	return done
 }
 
 // status asks the node for a path, and returns the status of the answer and

@@ -62,7 +62,8 @@ func (s *supervisor) keepsRevision(ctx context.Context, p api.Plan, id *identity
 		s.retryAt = time.Time{}
 		return true
 	}
-	isRestored := hasRevision && held.Cluster == id.Cluster && held.Group == id.Group && held.Epoch != p.Epoch
+	hadRevision := hasRevision || held.Revision.Number != 0 && s.isUnavailable()
+	isRestored := hadRevision && held.Cluster == id.Cluster && held.Group == id.Group && held.Epoch != p.Epoch
 	if isRestored && s.receipt.epoch != p.Epoch && !s.tryReturn(ctx, p.Epoch, id) {
 		return true
 	}

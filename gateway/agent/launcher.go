@@ -215,7 +215,7 @@ func (c *prepared) applyTo(ctx context.Context, p *process.Process) error {
 	}
 	substitutions := maps.Clone(c.substitutions)
 	maps.DeleteFunc(substitutions, func(text, _ string) bool { return len(text) > maxSubstituted })
-	return worker.apply(ctx, control.Apply{Ref: c.ref, Config: c.effective, Substitutions: substitutions})
+	return worker.apply(ctx, control.Apply{Ref: c.ref, Config: c.effective, Substitutions: substitutions, Unavailable: c.unavailable})
 }
 
 func (c workerConductor) Probe(ctx context.Context) error {

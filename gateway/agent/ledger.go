@@ -131,9 +131,14 @@ func (l *ledger) lastGood() *api.LedgerEntry {
 	return &e
 }
 
-// bootOrder lists the configurations to try at a start or a fallback: the last good
-// ones, newest first, and then the node's own file as a zero ref.
+// bootOrder lists the configurations to try at a start or a fallback: the stored
+// revisions, and then the node's own file as a zero ref.
 func (l *ledger) bootOrder() []api.RevisionRef {
+	return append(l.storedRevisions(), api.RevisionRef{})
+}
+
+// storedRevisions lists the last good revisions since the node's own file, newest first.
+func (l *ledger) storedRevisions() []api.RevisionRef {
 	var order []api.RevisionRef
 	for _, e := range l.LastGood {
 		if e.Number == 0 {
@@ -141,5 +146,5 @@ func (l *ledger) bootOrder() []api.RevisionRef {
 		}
 		order = append(order, e.RevisionRef)
 	}
-	return append(order, api.RevisionRef{})
+	return order
 }

@@ -51,7 +51,7 @@ func (s *supervisor) recordProbe(r probeResult) {
 		s.certificates = r.certificates
 	}
 	s.killIfUnhealthy(r)
-	if !s.run.streak.record(r.ok, time.Now(), s.a.opts.ServedAfter) {
+	if s.run.unavailable || !s.run.streak.record(r.ok, time.Now(), s.a.opts.ServedAfter) {
 		return
 	}
 	if good := s.ledger.lastGood(); good != nil && good.RevisionRef == s.run.ref {

@@ -46,6 +46,9 @@ func (s *supervisor) notReady() bool {
 
 // awaitsRoutes reports whether run serves nothing, while the node's group may have something to serve.
 func (s *supervisor) awaitsRoutes(run *prepared) bool {
+	if run != nil && run.unavailable {
+		return true
+	}
 	isUnheard := !s.ledger.Established || s.a.turnedAway.Load()
 	return isUnheard && s.lacksRoutes(run)
 }

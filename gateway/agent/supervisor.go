@@ -32,6 +32,7 @@ type supervisor struct {
 	restarting bool           // a program is restarting, so the node reports that it drains
 	ordered    orders         // as last accepted by the worker
 	refused    refusal        // the last desired revision that cannot be run
+	stored     storedRetry    // while the node is unavailable
 	retryAt    time.Time      // of a failed fetch; zero if there is none
 	retries    int            // of the fetch
 	startAt    time.Time      // when to start a worker again
@@ -113,11 +114,13 @@ func (s *supervisor) loop(ctx context.Context) {
 // nextTry returns the time until the next retry of a fetch or a start.
 func (s *supervisor) nextTry() time.Duration {
 	d := time.Hour
-	if !s.retryAt.IsZero() && s.worker != nil {
+	if !s.retryAt.IsZero() && !s.needsWorker() {
 		d = min(d, time.Until(s.retryAt))
 	}
-	if s.worker == nil {
+	if s.needsWorker() {
 		d = min(d, time.Until(s.startAt))
+	} else if s.isUnavailable() {
+		d = min(d, time.Until(s.stored.at))
 	}
 	return max(d, 0)
 }
@@ -125,7 +128,7 @@ func (s *supervisor) nextTry() time.Duration {
 // reconcile starts a worker if there is none. It then applies the desired revision, any
 // restart order, the drain order and the export interval.
 func (s *supervisor) reconcile(ctx context.Context) {
-	if s.worker == nil {
+	if s.needsWorker() {
 		if time.Now().Before(s.startAt) {
 			return
 		}
@@ -134,11 +137,12 @@ func (s *supervisor) reconcile(ctx context.Context) {
 			s.restartAfterCrash(ctx)
 		}
 	}
+	s.retryStored(ctx)
 	s.sendLimit(ctx)
 	s.sendDrain(ctx) // a new worker must not wait for a slow fetch
 	defer s.sendDrain(ctx)
 	p := s.a.plan.Load()
-	if p == nil && s.worker != nil {
+	if p == nil && !s.needsWorker() {
 		s.reconcileBootstrap(ctx)
 	}
 	if p == nil || !s.a.lease.member() {
@@ -148,7 +152,7 @@ func (s *supervisor) reconcile(ctx context.Context) {
 	if id := s.a.identity.Load(); id != nil && (s.run.ref.Number != 0 || !s.a.credentials.lacking()) {
 		s.reconcileRevision(ctx, *p, id)
 	}
-	if s.worker == nil {
+	if s.worker == nil || s.isUnavailable() && s.a.opts.Program != nil {
 		return
 	}
 	if p.Restart != nil && p.Restart.ID != s.ledger.RestartDone && s.run != nil {
@@ -179,7 +183,7 @@ func (s *supervisor) report() {
 	st := api.Status{
 		Version: binnacle.Version, Commit: buildinfo.Commit(), Address: s.a.advertised(), GossipAddress: s.a.gossipAdvertised(),
 		Serving:  s.worker != nil && s.run != nil && !s.worker.Gone() && (s.runner.failureThreshold() == 0 || s.healthy),
-		Draining: s.ordered.draining || s.restarting, Restarts: s.runner.restarts(), LeaseEnded: !s.a.lease.member(),
+		Draining: s.ordered.draining || s.restarting || s.isUnavailable(), Restarts: s.runner.restarts(), LeaseEnded: !s.a.lease.member(),
 		Attempted: s.ledger.Attempted, Applied: s.ledger.Applied, LastGood: s.ledger.lastGood(),
 		RestartDone: s.ledger.RestartDone, GossipKeyID: s.a.gossip.keyID(), NotReady: s.notReady(),
 		Crashes: s.a.metric("binnacle_agent_worker_crashes_total").Get(), Previews: s.previewSupport(), Certificates: s.certificates,

@@ -92,7 +92,7 @@ func (r *workerRunner) prepare(own []byte, c config) (*prepared, error) {
 	next := &prepared{config: c}
 	merged := c.raw
 	var err error
-	if c.ref.Number != 0 {
+	if c.ref.Number != 0 || c.unavailable {
 		if merged, next.overridden, err = krakendfile.Merge(own, c.raw); err != nil {
 			return nil, fmt.Errorf("merge the revision with the node's own file: %w", err)
 		}

@@ -67,6 +67,8 @@ type Apply struct {
 	// Leave limits what a pushed configuration may access on this machine. It is nil
 	// for the node's own file, which has no limits.
 	Leave *Leave `json:"leave,omitempty"`
+	// Unavailable is that of engine.Config. An older worker ignores it, so Config must have no routes.
+	Unavailable bool `json:"unavailable,omitempty"`
 }
 
 // Preview is the job of a candidate; see Launch.Candidate.

@@ -172,6 +172,9 @@ func (e *Engine) ApplyConfig(ctx context.Context, c *Config, ref api.RevisionRef
 		e.refused.Inc()
 		return fmt.Errorf("apply revision %d: %w", ref.Number, err)
 	}
+	if c.Unavailable {
+		g.router = http.HandlerFunc(serveUnavailable)
+	}
 	slices.Sort(g.warnings)
 	for _, name := range slices.Compact(g.warnings) {
 		e.log.Warn("extra_config has no effect here and is ignored", "namespace", name, "revision", ref.Number)
@@ -242,7 +245,7 @@ func (e *Engine) serve(w http.ResponseWriter, r *http.Request) {
 	}
 	g := e.acquire()
 	if g == nil {
-		http.Error(w, "no configuration is loaded", http.StatusServiceUnavailable)
+		serveUnavailable(w, r)
 		return
 	}
 	defer g.release()
@@ -250,6 +253,10 @@ func (e *Engine) serve(w http.ResponseWriter, r *http.Request) {
 		e.asked.Store(time.Now().UnixNano())
 	}
 	g.entry.ServeHTTP(w, r)
+}
+
+func serveUnavailable(w http.ResponseWriter, _ *http.Request) {
+	http.Error(w, "no configuration is loaded", http.StatusServiceUnavailable)
 }
 
 // acquire returns the current generation, held; nil when there is none. A

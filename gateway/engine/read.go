@@ -45,6 +45,8 @@ type Config struct {
 	// Substitutions maps the texts that would reveal the values of references to what telemetry
 	// shows in their place. Whoever resolved the references may set it.
 	Substitutions map[string]string
+	// Unavailable makes the engine answer every request with 503, whatever the configuration's routes.
+	Unavailable bool
 
 	file *krakendfile.File
 }

@@ -98,26 +98,28 @@ func (t *Traffic) Apply(ctx context.Context, raw []byte, ref api.RevisionRef) er
 
 // ApplyFile is Apply for the file of a standalone gateway. substitutions are those of engine.Config.
 func (t *Traffic) ApplyFile(ctx context.Context, raw []byte, substitutions map[string]string) error {
-	return t.apply(ctx, raw, api.RevisionRef{}, nil, substitutions)
+	return t.apply(ctx, control.Apply{Config: raw, Substitutions: substitutions})
 }
 
 // ApplyWithin is Apply for a pushed revision, which may use only the files, credentials
 // and Lua libraries in leave. A nil leave allows all.
 func (t *Traffic) ApplyWithin(ctx context.Context, raw []byte, ref api.RevisionRef, leave *engine.Leave) error {
-	return t.apply(ctx, raw, ref, leave, nil)
+	return t.apply(ctx, control.Apply{Ref: ref, Config: raw, Leave: (*control.Leave)(leave)})
 }
 
-func (t *Traffic) apply(ctx context.Context, raw []byte, ref api.RevisionRef, leave *engine.Leave, substitutions map[string]string) error {
+func (t *Traffic) apply(ctx context.Context, order control.Apply) error {
+	ref, leave := order.Ref, (*engine.Leave)(order.Leave)
 	t.applying.Lock()
 	defer t.applying.Unlock()
-	conf, err := engine.Parse(raw)
+	conf, err := engine.Parse(order.Config)
 	if err != nil {
 		if t.opts.Metrics != nil {
 			t.opts.Metrics.GetOrCreateCounter(`binnacle_gateway_applies_total{result="refused"}`).Inc()
 		}
 		return refused(fmt.Errorf("apply revision %d: %w", ref.Number, err))
 	}
-	conf.Substitutions = substitutions
+	conf.Substitutions = order.Substitutions
+	conf.Unavailable = order.Unavailable
 	conf.RestrictExporters(leave, t.opts.Log)
 	t.mu.Lock()
 	eng, stopping := t.engine, t.stopping

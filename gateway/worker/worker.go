@@ -266,7 +266,7 @@ func (w *worker) handle(ctx context.Context, method string, body json.RawMessage
 		if a.Leave != nil && a.Leave.Env == nil { // an upgrade replaces the worker before its agent
 			a.Leave.Env = []string{"*"}
 		}
-		if err := w.traffic.apply(ctx, a.Config, a.Ref, (*engine.Leave)(a.Leave), a.Substitutions); err != nil {
+		if err := w.traffic.apply(ctx, a); err != nil {
 			return nil, nil, err
 		}
 		return w.status(), nil, nil
