@@ -186,6 +186,31 @@ func (w *Writer) noteUncounted(s *AttrSet, p *increases.Point, c increases.Chang
 	}
 }
 
+// noteDuplicate notes the requests of a point that was taken for a repeated one, unless it is known to be that.
+// A Collector can deliver equal points in different requests, and deltas in any order. Nodes use no Collector.
+func (w *Writer) noteDuplicate(m *metric, s *AttrSet, st *stream, form increases.Form, p *increases.Point) {
+	last := &w.state.Last
+	isOther := last.At != p.Time || last.Count != p.Count
+	if form.Delta && m.streams[s.id] == st { // Streams beyond a limit have no log.
+		isOther = m.deltas[st].doubts(p.Time, p.Count)
+	}
+	if isOther && !w.Managed {
+		w.loseEqualPoint(s, form, p)
+	}
+}
+
+// loseEqualPoint notes the requests of a point that is dropped because its stream has another for that time.
+func (w *Writer) loseEqualPoint(s *AttrSet, form increases.Form, p *increases.Point) {
+	if p.Count == 0 {
+		return
+	}
+	since := w.state.Arrival.Previous
+	if p.HasStart() && (form.Delta || w.p.Newest == w.p.First) {
+		since = p.Start
+	}
+	w.lose(s, api.GapRefused, since)
+}
+
 // missedExportsOf reports whether p, whose last export is of one time, was running when the store closed, and
 // could not deliver its last export before it ended.
 func (db *DB) missedExportsOf(p *process, last, ended int64) bool {

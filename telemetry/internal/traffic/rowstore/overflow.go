@@ -76,6 +76,9 @@ func (w *Writer) countOverflow(m *metric, others *AttrSet, st *stream, p *increa
 		w.touch(others, p.Time)
 		w.count(others, p.Time, c.From, hidden, w.arena.Pack(&w.diff))
 	case increases.Baseline, increases.Unchanged:
+	case increases.Duplicate:
+		w.noteDuplicate(m, others, st, state.Form, p)
+		return
 	default:
 		return
 	}

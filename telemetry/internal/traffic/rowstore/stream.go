@@ -29,6 +29,7 @@ func (w *Writer) Add(s *AttrSet, form increases.Form, p *increases.Point) (previ
 		st.continued = false
 		m.seen++
 	} else if st.at == p.Time {
+		w.loseEqualPoint(s, form, p)
 		return 0, ErrCollision
 	}
 	w.touch(s, p.Time)
@@ -61,6 +62,7 @@ func (w *Writer) addTo(m *metric, s *AttrSet, st *stream, form increases.Form, p
 		m.seen--
 	case increases.Duplicate:
 		w.points(s).Duplicates++
+		w.noteDuplicate(m, s, st, form, p)
 	case increases.Conflict:
 		w.points(s).Conflicts++
 		w.lose(s, api.GapRefused, w.state.Arrival.Previous)
@@ -179,7 +181,7 @@ func (w *Writer) addDelta(m *metric, s *AttrSet, st *stream, p *increases.Point,
 	if previous := w.state.Arrival.Previous; previous != 0 && p.Start > previous+increases.ExportSkew {
 		w.p.Expect(previous, w.Time)
 	}
-	m.logDelta(st, p.Time)
+	m.logDelta(st, p.Time, p.Count)
 	m.setAbsent(st, false)
 	// The row is cumulative so that a restart can restore the time of the stream.
 	w.count(s, p.Time, c.From, cumulative|hidden, w.arena.Pack(&w.diff))
