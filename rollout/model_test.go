@@ -2,6 +2,7 @@ package rollout_test
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"context"
 	"crypto/ed25519"
@@ -40,14 +41,22 @@ type modelState struct {
 	Last      uint8               // the last number given to a revision
 	Rollouts  uint8               // the last number given to a rollout
 	Desired   uint8
-	Running   modelRollout
-	Queue     [modelQueue]modelRollout // the first first; an ID of 0 is none
+	// Order is the rollout that has ordered the desired revision.
+	Order   modelOrder
+	Running modelRollout
+	Queue   [modelQueue]modelRollout // the first first; an ID of 0 is none
 	// Past has of each rollout, by number, what a rollback has to know: To if it
 	// completed, and From if it was a rollback itself, or a way back that was not aborted.
 	Past [modelRollouts]struct{ To, From uint8 }
 }
 
+// modelOrder is a rollout, and the revision to which a rollback may undo it if there is no earlier one.
+type modelOrder struct{ ID, Undo uint8 }
+
 type modelRollout struct {
+	// Order is what it makes the group's order, and Before the order when it began.
+	Order, Before   modelOrder
+	SafeOrigin      uint8 // the desired revision when it was asked for as a way back
 	ID, From, To    uint8
 	Steps, Rollback bool
 	WayBack         bool  // it leads where a rollback would have led
@@ -94,7 +103,7 @@ func (s modelState) movedOn() []modelState {
 		switch {
 		case s.Running.ID != 0:
 			s.Past[s.Running.ID-1].To = s.Running.To
-			s.Desired, s.Running = s.Running.To, modelRollout{}
+			s.Desired, s.Order, s.Running = s.Running.To, s.Running.Order, modelRollout{}
 		case s.Queue[0].ID != 0:
 			next := s.Queue[0]
 			copy(s.Queue[:], s.Queue[1:])
@@ -109,13 +118,17 @@ func (s modelState) movedOn() []modelState {
 // begin makes a rollout the one under way; another one is superseded.
 func (s modelState) begin(r modelRollout) modelState {
 	r.From = s.Desired
-	r.WayBack = !r.Rollback && !s.rollbackAborts() && r.To == s.rollbackTarget()
+	r.WayBack = !r.Rollback && s.isWayBack(r.To)
+	r.Order, r.Before = modelOrder{ID: r.ID}, s.Order
+	if r.WayBack && r.From != 0 && r.From == r.SafeOrigin && s.Past[s.Order.ID-1].To != 0 {
+		r.Order.Undo = r.From
+	}
 	s.Running = r
 	if r.Rollback || r.WayBack {
 		s.Past[r.ID-1].From = r.From
 	}
 	if !r.Steps {
-		s.Desired = r.To
+		s.Desired, s.Order = r.To, r.Order
 	}
 	return s
 }
@@ -148,6 +161,9 @@ func (s modelState) start(in modelIn, rollback bool) (modelState, modelOut) {
 	}
 	s.Rollouts++
 	r := modelRollout{ID: s.Rollouts, To: in.Arg, Steps: in.Steps, Rollback: rollback}
+	if s.isWayBack(in.Arg) {
+		r.SafeOrigin = s.Desired
+	}
 	if in.Queue && (s.Running.ID != 0 || s.Queue[0].ID != 0) {
 		for i := range s.Queue {
 			if s.Queue[i].ID == 0 {
@@ -175,7 +191,7 @@ func (s modelState) abort(id uint8) (modelState, modelOut) {
 	if s.Running.WayBack {
 		s.Past[id-1].From = 0
 	}
-	s.Desired, s.Running = s.Running.From, modelRollout{}
+	s.Desired, s.Order, s.Running = s.Running.From, s.Running.Before, modelRollout{}
 	return s, modelOut{Got: id}
 }
 
@@ -184,11 +200,13 @@ func (s modelState) rollback() (modelState, modelOut) {
 	if s.rollbackAborts() {
 		return s.abort(s.Running.ID)
 	}
-	if to := s.rollbackTarget(); to != 0 {
+	if to := cmp.Or(s.rollbackTarget(), s.Order.Undo); to != 0 {
 		return s.start(modelIn{Arg: to}, true)
 	}
 	return s, modelOut{Refused: 409}
 }
+
+func (s modelState) isWayBack(to uint8) bool { return !s.rollbackAborts() && to == s.rollbackTarget() }
 
 // rollbackAborts reports whether a rollout in steps is under way that is no way back.
 func (s modelState) rollbackAborts() bool {

@@ -146,6 +146,8 @@ type rolloutRecord struct {
 	api.Rollout
 	SHA256   string `json:"sha256"`
 	Rollback bool   `json:"rollback,omitempty"`
+	// SafeOrigin is the revision that a way back was asked to leave, if a return to it would lose no protection.
+	SafeOrigin binnacle.Revision `json:"safe_origin,omitempty"`
 	// Epoch is that of the control state when the rollout was asked for. Older records lack it.
 	Epoch uint64 `json:"epoch,omitempty"`
 	// GathersUntil is set for a rollout of edits (edit.go). It is the earliest time to

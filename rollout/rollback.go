@@ -63,8 +63,16 @@ func markLeftBehind(earlier []pastRollout, to binnacle.Revision, bad map[binnacl
 	}
 }
 
-// rollbackToLocked is the rollbackTarget of a group. A revision that no node has served is the last resort.
+// rollbackToLocked returns the revision that a rollback of a group leads to, or 0.
 func (m *memory) rollbackToLocked(g binnacle.Group) binnacle.Revision {
+	if to := m.earlierLocked(g); to != 0 {
+		return to
+	}
+	return m.safeOriginLocked(g)
+}
+
+// earlierLocked is the rollbackTarget of a group. A revision that no node has served comes last.
+func (m *memory) earlierLocked(g binnacle.Group) binnacle.Revision {
 	desired := m.groupLocked(g).desired.Number
 	if to := rollbackTarget(m.historyLocked(g, false), desired); to != 0 {
 		return to

@@ -38,6 +38,7 @@ func (s *Service) StartRollout(ctx context.Context, g binnacle.Group, r api.NewR
 	if err := s.revisions.takeUp(ctx, g, rev.Number); err != nil {
 		return api.Rollout{}, err
 	}
+	rec.SafeOrigin = s.safeOriginOf(ctx, g, rev.Number, config)
 	return s.controller.submit(ctx, rec, r.WhenBusy == WhenBusyQueue)
 }
 

@@ -1,10 +1,12 @@
 package rollout
 
 import (
+	"context"
 	"slices"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/rollout/configdiff"
 	"github.com/binnacle-project/binnacle/rollout/measure"
 )
 
@@ -14,7 +16,8 @@ import (
 // isWayBackLocked reports whether a rollout of revision n that begins now is a way back.
 func (m *memory) isWayBackLocked(g binnacle.Group, n binnacle.Revision, hasNodes bool) bool {
 	plan, err := m.planRollbackLocked(g, 0, hasNodes)
-	if err != nil {
+	goesForward := plan.Aborts == "" && m.earlierLocked(g) == 0
+	if err != nil || goesForward {
 		return false
 	}
 	asked, left, chosen := m.revisionLocked(g, n), m.revisionLocked(g, plan.From), m.revisionLocked(g, plan.To)
@@ -22,6 +25,44 @@ func (m *memory) isWayBackLocked(g binnacle.Group, n binnacle.Revision, hasNodes
 		return false
 	}
 	return asked.SHA256 == chosen.SHA256 && asked.SHA256 != left.SHA256
+}
+
+// safeOriginOf returns the SafeOrigin of a rollout of revision n, whose content is config. The caller
+// holds db.writeMu.
+func (s *Service) safeOriginOf(ctx context.Context, g binnacle.Group, n binnacle.Revision, config []byte) binnacle.Revision {
+	s.db.mu.Lock()
+	isWayBack, origin := s.db.isWayBackLocked(g, n, false), s.db.groupLocked(g).desired.Number
+	s.db.mu.Unlock()
+	if !isWayBack {
+		return 0
+	}
+	_, left, err := s.revisions.read(ctx, g, origin)
+	if err != nil || slices.ContainsFunc(configdiff.Effects(config, left), losesProtection) {
+		return 0
+	}
+	return origin
+}
+
+func losesProtection(i api.Impact) bool {
+	return i.Kind == api.ImpactProtectionLost || i.Kind == api.ImpactCheckLost
+}
+
+// safeOriginLocked returns the revision that a way back has left for the group's present one, if that is
+// safe and has completed a rollout. A group that has no earlier revision can still undo the way back then.
+func (m *memory) safeOriginLocked(g binnacle.Group) binnacle.Revision {
+	r := m.rolloutLocked(rolloutID(m.groupLocked(g).desired.Order))
+	if r == nil || !r.rec.WayBack || r.rec.From != r.rec.SafeOrigin || r.rec.From == r.rec.To {
+		return 0
+	}
+	left := m.revisionLocked(g, r.rec.From)
+	if left == nil {
+		return 0
+	}
+	origin := m.rolloutByOrderLocked(g, desiredRecord{RevisionRef: left.RevisionRef, Order: r.rec.Before})
+	if origin == nil || origin.rec.State != api.RolloutCompleted {
+		return 0
+	}
+	return r.rec.From
 }
 
 // intentOf returns the effects that do not count against a rollout.

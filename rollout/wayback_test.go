@@ -96,6 +96,28 @@ func TestARollbackFinishesAWayBack(t *testing.T) {
 	})
 }
 
+func TestAGroupWithTwoRevisionsUndoesOnlyASafeWayBack(t *testing.T) {
+	for opened, want := range map[uint]binnacle.Revision{0: 2, 1: 0} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t, 1)
+			second := guardedFile{change: 1, open: opened}
+			w.refused = []guardedFile{second}
+			w.accept()
+			w.pass()
+			w.rollOut(1, false)
+			w.pass()
+			if got, _ := w.PlanRollback(def, 0); got.To != want {
+				t.Errorf("after a way back from %+v: got a rollback to %d; want %d", second, got.To, want)
+			}
+			if ro, _ := w.rollOut(2, true); ro.WayBack {
+				t.Errorf("%+v is taken for a way back when it is pushed again", second)
+			}
+			w.pass()
+			w.wantRollbackTo("after that push", 1)
+		})
+	}
+}
+
 func TestIncidentsDuringAWayBack(t *testing.T) {
 	for got, want := range map[response]api.RolloutState{
 		{http.StatusUnauthorized, reason.TokenMissing}:         api.RolloutRunning,
