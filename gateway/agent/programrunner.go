@@ -56,7 +56,7 @@ func (r *programRunner) check(ctx context.Context, next *prepared) error {
 
 func (r *programRunner) launch(_ context.Context, next, current *prepared, old *process.Process, _ orders) (*process.Process, func(bool), error) {
 	finish := func(serves bool) {
-		if serves || current == nil || current.ref == next.ref {
+		if serves || current == nil || current.unavailable || current.ref == next.ref {
 			return
 		}
 		if err := r.program.PutBack(current.effective); err != nil {
