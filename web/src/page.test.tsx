@@ -192,6 +192,14 @@ describe("roles", () => {
     expect(buttons("/config/eu", "eu")).toEqual(["rollback", "restart-group"]);
     expect([...buttons("/rollouts/r1", "shop"), ...buttons("/config/eu", "shop")]).toEqual([]);
   });
+  test("each revision has its state", () => {
+    const revision = (number: number, state: string) => ({ number, state, sha256: "ab", group: "eu", parent: 0, created: iso(NOW), bytes: 1 });
+    const html = page("/config/eu", o, NOW, me("operator"), {
+      "/v1/groups": { items: [{ name: "eu", format: "krakend", desired: 1, current: 3, revisions: 3, nodes: 1, activity: null }] },
+      "/v1/groups/eu/revisions": { items: [revision(1, "desired"), revision(2, "rolled_back"), revision(3, "draft")] },
+    });
+    expect([...html.matchAll(/"revision-state">([^<]*)/g)].map((m) => m[1])).toEqual(["draft", "rolled back", "desired"]);
+  });
   test("a rollout offers the rollback only while its group runs its revision", () => {
     const rollout = { id: "r1", group: "eu", from: 5, to: 6, strategy: "all", state: "completed", started: iso(NOW), confirmed: ["n-1"], pending: [] };
     const on = (desired: number, back: number): string => {

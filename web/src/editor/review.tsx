@@ -2,6 +2,7 @@
 // else's revision before it is merged.
 
 import { useEffect, useRef } from "preact/hooks";
+import { CarriedDrafts } from "../components/revisionstate";
 import { navigate } from "../navigate";
 import { SideBySide, Structure } from "../pages/diff";
 import { revisionName } from "../rollouts";
@@ -42,6 +43,7 @@ export function Review({ store, group, session, base }: { store: Store; group: s
   return (
     <section class="panel form review" aria-labelledby="review-title" data-testid="review-panel">
       <h2 id="review-title" ref={title} tabIndex={-1}>Changes from {revisionName(review?.diff?.from ?? 0)}, which the group should be running now</h2>
+      <CarriedDrafts drafts={review?.drafts} />
       {review?.diff && <Structure d={review.diff} />}
       <FileChanges base={base} files={files} name="Your draft" />
       <div class="row">

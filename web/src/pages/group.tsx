@@ -11,6 +11,8 @@ import { Impacts } from "../components/impacts";
 import { Time } from "../components/marks";
 import { More } from "../components/more";
 import { Commit, GitNote } from "../components/revision";
+import { RevisionStateMark } from "../components/revisionstate";
+import { RollbackEffects } from "../components/rollbackeffects";
 import { type Previewing, RolloutPreview } from "../components/rolloutpreview";
 import { RolloutMark, RolloutProgress } from "../components/steps";
 import { type Column, Table } from "../components/table";
@@ -53,6 +55,7 @@ export function GroupPage({ store, id }: { store: Store; id: string }) {
           <Fact name="Desired" testid="group-desired">{g.desired === 0 ? "own files" : `revision ${g.desired}`}</Fact>
           <Fact name="Running">{runs.length === 0 ? NONE : runs.map((x) => <span key={x.revision} class={x.revision !== g.desired ? "tone-warn" : undefined}>{plural(x.nodes.length, "gateway")} on {x.revision === 0 ? "own file" : `revision ${x.revision}`}{" "}</span>)}</Fact>
           <Fact name="Format">{g.format}</Fact>
+          {g.require_preview && <Fact name="Preview">required</Fact>}
         </Facts>
         <div class="actions">
           <div class="row">
@@ -65,7 +68,12 @@ export function GroupPage({ store, id }: { store: Store; id: string }) {
                 {back !== undefined && (
                   <Act
                     store={store} action={rollBack(id, g.desired)} label={`Roll back to ${back}`} danger testid="rollback"
-                    effect={<p><strong>{plural(alive, "gateway")}</strong> of {id} will roll back from revision {g.desired} to <strong>{back}</strong>, the last working revision. The group serves {rate(g.activity?.requests_per_second)}.</p>}
+                    effect={
+                      <>
+                        <p><strong>{plural(alive, "gateway")}</strong> of {id} will roll back from revision {g.desired} to <strong>{back}</strong>, the last working revision. The group serves {rate(g.activity?.requests_per_second)}.</p>
+                        {g.desired > 0 && <RollbackEffects group={id} from={g.desired} to={back} />}
+                      </>
+                    }
                     after={(d) => d.state === "done" && navigate(store, rolloutHref((d.body as Rollout).id))}
                   />
                 )}
@@ -110,7 +118,7 @@ function RevisionTable({ store, group, revisions, desired, current, nodes }: { s
   const [sort, setSort] = useState("");
   const on = (n: number): number => nodes.find((x) => x.revision === n)?.nodes.length ?? 0;
   const columns: Column<Revision>[] = [
-    { key: "number", label: "Revision", sort: (r) => r.number, raw: (r) => r.number, cell: (r) => <>{r.number}{r.number === desired && <span class="tag">desired</span>}{r.number === current && current !== desired && <span class="tag" title="the next edit is based on it">current</span>}</> },
+    { key: "number", label: "Revision", sort: (r) => r.number, raw: (r) => r.number, cell: (r) => <>{r.number}{r.number === current && current !== desired && <span class="tag" title="the next edit is based on it">current</span>}</> },
     { key: "message", label: "Message", sort: (r) => r.message, cell: (r) => <span class="message" title={r.message}>{r.message || NONE}</span> },
     ...(revisions.some((r) => r.commit) ? [{ key: "commit", label: "Commit", sort: (r: Revision) => r.commit, cell: (r: Revision) => (r.commit ? <Commit revision={r} /> : NONE) }] : []),
     { key: "nodes", label: "Gateways", title: "gateways that confirmed it", num: true, sort: (r) => on(r.number), cell: (r) => (on(r.number) === 0 ? NONE : exact(on(r.number))) },
@@ -119,6 +127,7 @@ function RevisionTable({ store, group, revisions, desired, current, nodes }: { s
     { key: "bytes", label: "Size", num: true, minor: true, sort: (r) => r.bytes, cell: (r) => bytes(r.bytes) },
     { key: "sha256", label: "SHA-256", minor: true, least: true, sort: (r) => r.sha256, cell: (r) => <code title={r.sha256}>{r.sha256.slice(0, 12)}</code> },
     { key: "warnings", label: "Warnings", minor: true, num: true, sort: (r) => r.warnings?.length ?? 0, cell: (r) => (r.warnings?.length ? <span title={r.warnings.map((w) => w.message).join("\n")}>{exact(r.warnings.length)}</span> : NONE) },
+    { key: "standing", label: "State", sort: (r) => r.state, cell: (r) => <RevisionStateMark state={r.state} /> },
     {
       key: "do", label: "", sort: () => undefined,
       cell: (r) => (

@@ -10,6 +10,7 @@ import { axisOf, Chart, Marks, middleOf, useMarks } from "../components/charts";
 import { Fact, Facts, Gone } from "../components/facts";
 import { Time } from "../components/marks";
 import { type Line, Plot } from "../components/plot";
+import { RollbackEffects } from "../components/rollbackeffects";
 import { isOpen, RolloutMark, StepPath, VerdictMark } from "../components/steps";
 import { PlainTable } from "../components/table";
 import { and, bytes, exact, NONE, parseTime, plural, rate, ratio, seconds, sig3, span } from "../format";
@@ -146,7 +147,12 @@ export function TakeBack({ store, r, follow = false }: { store: Store; r: Rollou
       {r.state === "completed" && r.strategy !== "restart" && back !== undefined && (
         <Act
           store={store} action={rollBack(r.group, r.to)} label={`Roll back ${plural(group.length, "gateway")} from ${r.to} to ${back}`} danger testid="rollback"
-          effect={<p><strong>{plural(group.length, "gateway")}</strong> will roll back to revision {back}, the previous working revision. The group serves {traffic}.</p>}
+          effect={
+            <>
+              <p><strong>{plural(group.length, "gateway")}</strong> will roll back to revision {back}, the previous working revision. The group serves {traffic}.</p>
+              <RollbackEffects group={r.group} from={r.to} to={back} />
+            </>
+          }
           after={(d) => follow && d.state === "done" && navigate(store, rolloutHref((d.body as Rollout).id))}
         />
       )}
