@@ -24,7 +24,7 @@ type secretNode struct {
 
 func withSecret(n *node) secretNode {
 	dir := n.t.TempDir()
-	n.allow = krakendfile.AllowList{Files: []string{filepath.Join(dir, "*")}}
+	n.allow = krakendfile.AllowList{Files: []string{dir + "/"}}
 	s := secretNode{n, filepath.Join(dir, "secret")}
 	s.mount()
 	return s
@@ -114,7 +114,7 @@ func TestUnavailableNodeFollowsItsPlan(t *testing.T) {
 	testkit.Parallel(t)
 	for want, order := range map[string]func(*node){
 		"two": func(n *node) { n.m.push(2, n.config("two")) },
-		"own": func(n *node) { n.m.change(func(p *api.Plan) { p.Revision = nil }) },
+		"own": func(n *node) { n.m.change(func(p *api.Plan) { p.Serial, p.Revision = p.Serial+1, nil }) },
 	} {
 		m := newManager(t)
 		n := withSecret(newNode(t, m))
