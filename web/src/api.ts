@@ -583,6 +583,8 @@ export interface CreatedRevision {
   commit?: string;
   /** `commit` and `commit_url` name the commit that it was pushed from. */
   commit_url?: string;
+  /** `state` is set only in the list of a group's revisions. */
+  state?: RevisionState;
   existing: boolean;
   impacts?: Impact[];
   /** `more_impacts` counts those that did not fit into the list. */
@@ -790,6 +792,17 @@ export interface DifferingValue {
   share: number;
 }
 
+/** Draft is a revision that was stored without a rollout, and that an edit carries. */
+export interface Draft {
+  revision: number;
+  author?: string;
+  message?: string;
+  /** `harms` lists its effects that need consent, and that the edit keeps. Each begins with a verb. */
+  harms?: string[];
+  /** `blocks` is set if the group refuses a rollout of the edit for those harms, whatever its consent. */
+  blocks?: boolean;
+}
+
 /** DurationBucket counts the requests that took more than `over` seconds, and at most `up_to`. */
 export interface DurationBucket {
   over: number;
@@ -823,11 +836,15 @@ export interface Edited {
   commit?: string;
   /** `commit` and `commit_url` name the commit that it was pushed from. */
   commit_url?: string;
+  /** `state` is set only in the list of a group's revisions. */
+  state?: RevisionState;
   /** `unchanged` says that the edit changed nothing. Revision is the current one then. */
   unchanged: boolean;
   impacts?: Impact[];
   /** `more_impacts` counts those that did not fit into the list. */
   more_impacts?: number;
+  /** `drafts` lists the revisions that were stored without a rollout and that the edit carries, oldest first. */
+  drafts?: Draft[];
   /** `diff` compares what the group should run with the result. */
   diff?: Diff;
   /** `rollout` brings the edit to the nodes, together with others of the same time. */
@@ -2288,12 +2305,17 @@ export interface Revision {
   commit?: string;
   /** `commit` and `commit_url` name the commit that it was pushed from. */
   commit_url?: string;
+  /** `state` is set only in the list of a group's revisions. */
+  state?: RevisionState;
 }
 
 /** A list of Revision objects. */
 export interface RevisionList {
   items: Revision[];
 }
+
+/** RevisionState says what has become of a revision. */
+export type RevisionState = "desired" | "rolling_out" | "draft" | "set_aside" | "failed" | "rolled_back" | "replaced" | "stored";
 
 /** Revocation is one revoked value of a claim. */
 export interface Revocation {
@@ -2337,6 +2359,19 @@ export interface RevokedNode {
   detail?: string;
 }
 
+/** RollbackPlan says what a rollback would do now. */
+export interface RollbackPlan {
+  group: string;
+  /** `from` is the revision that nodes would leave, and `to` the one that they would get. 0 is their own file. */
+  from: number;
+  /** `from` is the revision that nodes would leave, and `to` the one that they would get. 0 is their own file. */
+  to: number;
+  /** `aborts` is the id of the rollout in steps that it would abort, instead of starting a rollout. */
+  aborts?: string;
+  /** `follows` is the id of a rollback that is under way already. Nothing would change. */
+  follows?: string;
+}
+
 /** Rollout brings a group from one revision to another, or restarts its nodes one after the other (strategy "restart"). */
 export interface Rollout {
   id: string;
@@ -2371,6 +2406,8 @@ export interface Rollout {
   absent?: string[];
   /** `preview_waived` says why the rollout had no preview, although its group requires one. */
   preview_waived?: string;
+  /** `way_back` is set if it has the content that a rollback would have chosen. Responses with the status 401 or 403 then do not fail it, and the revision that it leaves counts as rolled back. */
+  way_back?: boolean;
   /** `report` compares before and after; it is written when a rollout ends. */
   report?: RolloutReport;
 }
