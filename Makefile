@@ -106,6 +106,10 @@ test-truth: ## Compare every count with the clients' log on fresh seeds: some te
 test-messages: ## Compare every chat message with the clients' log on fresh seeds, as test-truth does. About one in a hundred still fails, so no workflow runs it.
 	$(GO) test -count=1 -timeout 0 -run TestMessagesAreTrue ./manager/internal/truth -truth.first $${SEED:-$$(date +%s)} -truth.seeds $(or $(SEEDS),200)
 
+.PHONY: test-neighbors
+test-neighbors: ## Check on fresh seeds that staging hides no harm of production, as test-truth does: some twenty minutes.
+	$(GO) test -tags nomsgpack,slow -count=1 -timeout 0 -run TestNeighborsHideNothing ./manager/internal/truth -truth.first $${SEED:-$$(date +%s)} -truth.seeds $(or $(SEEDS),200)
+
 .PHONY: test-net
 test-net: binaries ## Membership with real processes in network namespaces; needs root, ip and iptables.
 	BINNACLE_NET=1 $(GO) test -tags nomsgpack,slow,e2e,drill -count=1 -timeout 30m -run '^TestNet' -v ./e2e

@@ -1325,6 +1325,8 @@ export interface IncidentEpisode {
   reason?: string;
   rollout?: string;
   ending?: string;
+  /** `groups` is set only if the gateways of several groups have fallen silent together. Each group then has an episode. */
+  groups?: string[];
   origins?: IncidentOrigin[];
   /** `failed` counts the requests that were not served in full, and `slow` those that were served late. `missing` estimates those that did not arrive. */
   failed: number;
