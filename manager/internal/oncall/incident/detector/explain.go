@@ -109,9 +109,6 @@ func (w *window) best(within part, requests map[*profile]float64) (best part, ok
 		if requests[s] >= requests[w.group.profile] && (s.Subject.Revision != 0 || s.Subject.Node != "") {
 			continue // the only one explains nothing, and would hide the smaller places
 		}
-		if w.isAheadOfOthers(s.Subject) {
-			continue
-		}
 		if r := s.Subject.Revision; r != 0 && r < w.group.newest {
 			continue // it only looks worse if the newer one fails in another way
 		}
@@ -120,8 +117,10 @@ func (w *window) best(within part, requests map[*profile]float64) (best part, ok
 			of = within.profile
 		}
 		p, significant := w.rate(within.place.And(s.Subject), harm.Ratio{Requests: max(requests[s], n), Harmed: n}, of)
-		if significant && p.place != within.place && p.place.And(s.Subject) == s.Subject.And(p.place) &&
-			(!ok || p.score > best.score || (p.score == best.score && p.place.Compare(best.place) < 0)) {
+		isInside := p.place != within.place && p.place.And(s.Subject) == s.Subject.And(p.place)
+		isBetter := !ok || p.score > best.score || (p.score == best.score && p.place.Compare(best.place) < 0)
+		// The last condition reads all rows, which is too slow to do for each node of a large fleet.
+		if significant && isInside && isBetter && !w.isAheadOfOthers(s.Subject) {
 			best, ok = p, true
 		}
 	}
