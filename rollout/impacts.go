@@ -144,6 +144,9 @@ func describeImpact(i api.Impact, g binnacle.Group, others bool) string {
 	case api.ImpactKeyReplaced: // its name would also revoke the key that remains
 		return "removes " + key + unrevoked + "`" + revoke + "--from-file FILE`"
 	}
+	if strings.Contains(i.Subject, "${") { // Only the nodes know the value of such a key.
+		return "removes " + key + unrevoked + "`" + revoke + "--from-file FILE`"
+	}
 	return "removes " + key + unrevoked + "`" + revoke + words.Argument(i.Subject) + "`"
 }
 

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/binnacle-project/binnacle/api"
 )
 
 // boot starts the first worker without a manager. It tries the last good
@@ -24,6 +26,9 @@ func (s *supervisor) boot(ctx context.Context) error {
 	}
 	var errs []error
 	order := s.ledger.bootOrder()
+	if !s.mayStartWithOwnFile() {
+		order = append(s.ledger.startRevisions(), api.RevisionRef{})
+	}
 	for _, ref := range order {
 		if ref.Number == 0 && !s.mayStartWithOwnFile() {
 			errs = append(errs, s.becomeUnavailable(ctx, order[0], errs[0]))

@@ -137,6 +137,13 @@ func (l *ledger) bootOrder() []api.RevisionRef {
 	return append(l.storedRevisions(), api.RevisionRef{})
 }
 
+// startRevisions lists the stored revisions with which a member of a cluster may start. One that is later than
+// the last good revision was left by a rollback or a revert, which may have closed a leak.
+func (l *ledger) startRevisions() []api.RevisionRef {
+	stored := l.storedRevisions()
+	return slices.DeleteFunc(slices.Clone(stored), func(ref api.RevisionRef) bool { return ref.Number > stored[0].Number })
+}
+
 // storedRevisions lists the last good revisions since the node's own file, newest first.
 func (l *ledger) storedRevisions() []api.RevisionRef {
 	var order []api.RevisionRef

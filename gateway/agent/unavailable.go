@@ -65,7 +65,7 @@ func (s *supervisor) retryStored(ctx context.Context) {
 	if !s.isUnavailable() || time.Now().Before(s.stored.at) {
 		return
 	}
-	for _, ref := range s.ledger.storedRevisions() {
+	for _, ref := range s.ledger.startRevisions() {
 		err := s.applyStored(ctx, ref)
 		if err == nil {
 			s.log.Info("serving", "revision", ref.Number, "sha256", ref.SHA256, "address", s.a.advertised())

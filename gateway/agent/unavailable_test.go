@@ -110,6 +110,20 @@ func TestNodeWithoutItsSecretRunsAnEarlierRevision(t *testing.T) {
 	n.run().awaitHealthy("one")
 }
 
+func TestNodeWithoutItsSecretRunsNoRevisionThatWasRolledBack(t *testing.T) {
+	testkit.Parallel(t)
+	m := newManager(t)
+	n := withSecret(newNode(t, m))
+	n.run()
+	m.proven(m.push(1, n.needing("one")))
+	m.proven(m.push(2, n.config("leak")))
+	m.proven(m.push(1, n.needing("one")))
+	n.stopAndUnmount()
+	n.run().wantUnavailable()
+	n.mount()
+	n.awaitHealthy("one-secret")
+}
+
 func TestUnavailableNodeFollowsItsPlan(t *testing.T) {
 	testkit.Parallel(t)
 	for want, order := range map[string]func(*node){

@@ -98,7 +98,8 @@ func playNeighbors(t *testing.T, seed uint64, setup teamSetup, s scene, n neighb
 
 	// The sentences must be true too. Those of steady faults have no start that a log could confirm.
 	_, isSteady := s.(steadyFault)
-	if want.checkAll(); len(want.faults) == 0 && !isSteady {
+	want.checkAll()
+	if len(want.faults) == 0 && !isSteady {
 		chat.checkOwnLines()
 		if limited := readings["the limited receiver"]; limited != nil {
 			limited.checkAll()

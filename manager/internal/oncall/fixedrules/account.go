@@ -43,6 +43,8 @@ type findings struct {
 	isUnread bool
 	// reviewed is the time of the last review, and ended when that found the end of the account.
 	reviewed, ended time.Time
+	// due is the earliest time at which a critical account is measured again.
+	due time.Time
 
 	// suspected is since when there have been other failures beside the usual 4xx of a warning, or zero.
 	suspected time.Time
@@ -74,7 +76,7 @@ func (v *review) next(ctx context.Context) (findings, error) {
 	isAdvice := v.lasts() && v.account.Severity == api.Warning
 	switch {
 	case v.lasts() && !isAdvice:
-		return v.follow(ctx, v.findings)
+		return v.followIfDue(ctx)
 	case isAdvice && v.now.Sub(v.reviewed) < adviceEvery:
 		return v.findings, nil
 	case !isAdvice && !isResumed && (!fires || v.isCovered):
@@ -102,6 +104,20 @@ func (v *review) next(ctx context.Context) (findings, error) {
 		}
 	}
 	return v.advise(ctx, recent[0], isAdvice || isResumed)
+}
+
+// followIfDue follows a critical account. That takes milliseconds for a few gateways, but reads many rows for a
+// large fleet, so it then rests for a multiple of the time that it took.
+func (v *review) followIfDue(ctx context.Context) (findings, error) {
+	const restFactor, maxRest = 50, time.Minute
+
+	if v.now.Before(v.due) {
+		return v.findings, nil
+	}
+	began := time.Now()
+	found, err := v.follow(ctx, v.findings)
+	found.due = v.now.Add(min(restFactor*time.Since(began), maxRest))
+	return found, err
 }
 
 func (v *review) reader() tally.Reader { return tally.Reader{Metrics: v.Traffic} }
