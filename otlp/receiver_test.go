@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"net/netip"
+	"runtime"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -222,6 +223,11 @@ func TestAnswers(t *testing.T) {
 					opts, identify := tt.opts, tt.identify
 					if identify == nil {
 						identify = anyone
+					}
+					if opts.DecodeBytes > 0 {
+						// A batch that another test has pooled needs no more memory. Two collections empty a pool.
+						runtime.GC()
+						runtime.GC()
 					}
 					sink := &memSink{res: tt.res, err: tt.err}
 					opts.Sink = sink
