@@ -47,6 +47,17 @@ func (f *fleet) serving(g binnacle.Group) int {
 	return n
 }
 
+// supervises reports whether a node of a group that is alive supervises another gateway.
+func (f *fleet) supervises(g binnacle.Group) bool {
+	alive := f.alive(g)
+	f.db.mu.Lock()
+	defer f.db.mu.Unlock()
+	return slices.ContainsFunc(alive, func(id binnacle.NodeID) bool {
+		n := f.db.nodes[id]
+		return n != nil && n.ledger.Previews == api.PreviewsSupervised
+	})
+}
+
 // nodeName returns the name of a node, or "" if it is unknown.
 func (f *fleet) nodeName(id binnacle.NodeID) string {
 	if names, ok := f.nodes.(Names); ok {

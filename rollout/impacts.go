@@ -45,7 +45,11 @@ func (df *differ) impactsOnDesired(ctx context.Context, g binnacle.Group, config
 
 // allImpacts returns whom a change touches, those with the most requests first.
 func (df *differ) allImpacts(ctx context.Context, g binnacle.Group, before, after []byte) []api.Impact {
-	all := append(configdiff.Effects(before, after), df.withUse(ctx, g, configdiff.Impacts(before, after))...)
+	effects := configdiff.Effects
+	if df.fleet.supervises(g) {
+		effects = configdiff.EffectsOnKrakenD
+	}
+	all := append(effects(before, after), df.withUse(ctx, g, configdiff.Impacts(before, after))...)
 	all = append(all, df.exceededTimeouts(ctx, g, before, after)...)
 	if named := groupIn(after); named != "" && named != g && named != groupIn(before) {
 		text := fmt.Sprintf("gives group %s a file whose %s block names the group %s", g, binnacle.ConfigBlock, named)

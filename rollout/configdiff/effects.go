@@ -15,7 +15,23 @@ var effectKinds = append([]string{api.ImpactPathClosed, api.ImpactPathTaken}, ch
 // Effects returns what follows from two configurations of binnacle-gateway whatever their traffic, with its text. No
 // gate would notice it: a browser refuses a response that was served, and exposed data fails nobody.
 func Effects(before, after []byte) (found []api.Impact) {
-	old, now := read(before), read(after)
+	return effectsBetween(read(before), read(after))
+}
+
+// EffectsOnKrakenD is Effects for a KrakenD, whose edition the earlier configuration shows.
+func EffectsOnKrakenD(before, after []byte) []api.Impact {
+	old, now := parse(before), parse(after)
+	if old == nil || now == nil {
+		return nil
+	}
+	edition := effective.Community
+	if effective.HasEnterpriseBlocks(old) {
+		edition = effective.Enterprise
+	}
+	return effectsBetween(effective.Read(old, edition), effective.Read(now, edition))
+}
+
+func effectsBetween(old, now *effective.File) (found []api.Impact) {
 	if old == nil || now == nil {
 		return nil
 	}
@@ -27,14 +43,22 @@ func Effects(before, after []byte) (found []api.Impact) {
 	return found
 }
 
-// read returns nil for what is no gateway's configuration.
+// read returns a configuration as binnacle-gateway runs it, or nil.
 func read(raw []byte) *effective.File {
+	if f := parse(raw); f != nil {
+		return effective.Read(f, effective.Binnacle)
+	}
+	return nil
+}
+
+// parse returns nil for what is no gateway's configuration.
+func parse(raw []byte) *krakendfile.File {
 	source, err := krakendfile.NewSource("", raw)
 	if err != nil {
 		return nil
 	}
 	if f := krakendfile.Read(source, krakendfile.ToCheck); len(f.Faults) == 0 {
-		return effective.Read(f, effective.Binnacle)
+		return f
 	}
 	return nil
 }
