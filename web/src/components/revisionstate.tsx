@@ -17,7 +17,11 @@ const MEANINGS: Record<RevisionState, string> = {
 
 export function RevisionStateMark({ state }: { state: RevisionState | undefined }) {
   if (!state) return <>{NONE}</>;
-  return <span title={MEANINGS[state]} data-testid="revision-state">{state.replace("_", " ")}</span>;
+  return (
+    <span title={MEANINGS[state]} data-testid="revision-state">
+      {state.replace("_", " ")}
+    </span>
+  );
 }
 
 export function CarriedDrafts({ drafts }: { drafts: readonly Draft[] | undefined }) {
@@ -26,8 +30,14 @@ export function CarriedDrafts({ drafts }: { drafts: readonly Draft[] | undefined
     <ul class="impacts" data-testid="carried-drafts">
       {drafts.map((d) => (
         <li key={d.revision} class={d.harms?.length ? "tone-bad" : undefined}>
-          This includes revision {d.revision} by {d.author || "somebody"}, which was stored without a rollout{d.message && ` (${d.message})`}.
-          {d.harms?.map((harm) => <span key={harm}> It <Sentence text={harm} />.</span>)}
+          This includes revision {d.revision} by {d.author || "somebody"}, which was stored without a rollout
+          {d.message && ` (${d.message})`}.
+          {d.harms?.map((harm) => (
+            <span key={harm}>
+              {" "}
+              It <Sentence text={harm} />.
+            </span>
+          ))}
         </li>
       ))}
     </ul>
