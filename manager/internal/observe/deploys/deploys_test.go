@@ -251,7 +251,7 @@ var scenes = []scene{
 		w.stopManager()
 		w.startManager()
 	}},
-	{name: "new leader", want: "v2 " + failing, prepare: func(w *world) { w.handoverAt = time.Now().Add(160 * time.Second) }, play: rolling(build{"v2", breaks})},
+	{name: "new leader", want: "v2 " + failing, prepare: func(w *world) { w.handoverAt.Store(new(time.Now().Add(160 * time.Second))) }, play: rolling(build{"v2", breaks})},
 	{name: "preflights refused", want: unanswered, prepare: browsers, play: rolling(dropsCORS), isPrompt: true},
 	{name: "preflights refused in thin traffic", want: unanswered, prepare: thinBrowsers, play: atOnce(dropsCORS)},
 	{name: "preflights need a token", want: unanswered, prepare: browsers, play: atOnce(build{"v2", answersPreflights("OPTIONS /checkout", http.StatusUnauthorized)})},

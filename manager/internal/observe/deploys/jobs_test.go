@@ -111,7 +111,7 @@ func TestAnAcceptedFindingEndsNothing(t *testing.T) {
 		}
 	})
 	inShop(t, "a new leader", timetable{promo: 1, checkout: 15}, func(w *world) {
-		w.handoverAt = time.Now().Add(66 * time.Second)
+		w.handoverAt.Store(new(time.Now().Add(66 * time.Second)))
 		w.expect(w.deploy(withFaults("v2", without(promo), failsAt(checkout)), removal+promo), exitHarm, "POST /checkout is failing")
 	})
 	inShop(t, "two removals", timetable{promo: 1, legacy: 12}, func(w *world) {

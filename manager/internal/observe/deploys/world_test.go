@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -76,9 +77,9 @@ type world struct {
 	registry  *membership.Registry
 	pipeline  *pipeline.Pipeline
 	incidents *incident.Watcher
-	// Two watchers stand for the managers of a group. The second leads from handoverAt on, unless that is zero.
+	// Two watchers stand for the managers of a group. The second leads from handoverAt on, unless that is nil.
 	watchers    [2]*Watcher
-	handoverAt  time.Time
+	handoverAt  atomic.Pointer[time.Time]
 	stopManager func()
 }
 
@@ -182,7 +183,10 @@ func (w *world) startManager() {
 	}))
 	features := append(p.Features(), feature.Feature{Run: w.incidents.Run})
 	for i := range w.watchers {
-		leads := func() bool { return (i == 1) == (!w.handoverAt.IsZero() && time.Now().After(w.handoverAt)) }
+		leads := func() bool {
+			at := w.handoverAt.Load()
+			return (i == 1) == (at != nil && time.Now().After(*at))
+		}
 		w.watchers[i] = New(Options{Runs: p.Runs, Refusal: p.Senders.RefusalSince, Renames: p.Senders.Renames, Traffic: counts, Events: w.events, Leads: leads, Log: log})
 		features = append(features, w.watchers[i].Feature())
 	}
