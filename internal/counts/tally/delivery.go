@@ -33,14 +33,14 @@ func LateAfter(interval time.Duration, managed bool) time.Duration {
 	return min(missedExports*max(interval, Step), longest)
 }
 
+// RolloutOverlap is how long a replica may run beside the one that replaces it.
+const RolloutOverlap = 5 * time.Minute
+
 // Replaces reports whether a replica whose first export is of time started has taken the place of a silent one,
 // which has exported from first to last.
 func Replaces(started, first, last time.Time) bool {
-	const (
-		// Replicas whose first exports lie within startedTogether belong to one deploy.
-		startedTogether = 30 * time.Second
-		// rolloutOverlap is how long a replica may run beside the one that replaces it.
-		rolloutOverlap = 5 * time.Minute
-	)
-	return started.After(last) || (started.Sub(first) > startedTogether && last.Sub(started) < rolloutOverlap)
+	// Replicas whose first exports lie within startedTogether belong to one deploy.
+	const startedTogether = 30 * time.Second
+
+	return started.After(last) || (started.Sub(first) > startedTogether && last.Sub(started) < RolloutOverlap)
 }

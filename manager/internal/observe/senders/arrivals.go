@@ -113,6 +113,9 @@ func (s *Service) arrived(o binnacle.Origin, attrs wire.Attrs, a arrival) {
 		former := one.environment
 		isFirst := one.signals[metrics].IsZero()
 		one.noteEnvironment(attrs, a.signal)
+		if a.signal == metrics {
+			s.noteReleaseLocked(id, one, attr(attrs, "service.version"))
+		}
 		if a.signal == metrics && one.environment != "" && (isFirst || one.environment != former) {
 			s.forgetTracedLocked(deployment{id.service, one.environment})
 		}

@@ -30,11 +30,16 @@ type replica struct{ id, service, environment, route string }
 
 // send returns the group of an export.
 func (r replica) send(t *testing.T, s *Service, metricNames ...string) binnacle.Group {
+	return r.sendVersion(t, s, "", metricNames...)
+}
+
+func (r replica) sendVersion(t *testing.T, s *Service, version string, metricNames ...string) binnacle.Group {
 	md := pmetric.NewMetrics()
 	rm := md.ResourceMetrics().AppendEmpty()
 	rm.Resource().Attributes().PutStr("service.name", r.service)
 	rm.Resource().Attributes().PutStr("service.instance.id", r.id)
 	rm.Resource().Attributes().PutStr("deployment.environment", r.environment)
+	rm.Resource().Attributes().PutStr("service.version", version)
 	if r.route != "" && metricNames == nil {
 		metricNames = []string{binnacle.MetricKrakendServerDuration}
 	}
@@ -160,6 +165,45 @@ func TestOnlyAMissedReplicaIsListed(t *testing.T) {
 			list := s.WithoutReplaced(s.Complete(nil))
 			if got := slices.ContainsFunc(list, func(g activity.Sender) bool { return g.ID == "a" }); got != isListed {
 				t.Errorf("with %v running: got %v", after, list)
+			}
+		})
+	}
+}
+
+func TestReplacedGatewaysLeaveTheList(t *testing.T) {
+	// A phase has gateways such as "a1", which is the name a with version 1.
+	type phase struct {
+		gateways string
+		exports  int
+	}
+	for name, tt := range map[string]struct {
+		phases []phase
+		want   string
+	}{
+		"40 s after a deploy":          {[]phase{{"a1", 12}, {"a1 b2", 1}, {"b2", 4}}, "b"},
+		"a rollback to the first name": {[]phase{{"a1", 12}, {"a1 b2", 1}, {"b2", 40}, {"a1 b2", 1}, {"a1", 9}}, "a"},
+		"two deploys within a minute":  {[]phase{{"a1", 2}, {"b2", 2}, {"a3", 9}}, "a"},
+		"names return without version": {[]phase{{"a0", 12}, {"b0", 40}, {"a0", 9}}, "a"},
+		"one never returns in place":   {[]phase{{"a1 b1", 40}, {"a2 b1", 2}, {"a2", 9}}, "a b"},
+		"one restarts, the other dies": {[]phase{{"a1 b1", 40}, {"b1", 5}, {"a1", 9}}, "a b"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := openGrouped(t, memory(t), Grouping{})
+			for _, p := range tt.phases {
+				for range p.exports {
+					testkit.Step(10 * time.Second)
+					for _, g := range strings.Fields(p.gateways) {
+						replica{g[:1], "shop", "production", "/orders"}.sendVersion(t, s, g[1:])
+					}
+					replica{"z", "shop", "staging", "/orders"}.send(t, s)
+				}
+			}
+			var names []string
+			for _, g := range s.WithoutReplaced(s.Complete(nil)) {
+				names = append(names, string(g.ID))
+			}
+			if got := strings.Join(names, " "); got != tt.want+" z" {
+				t.Errorf("%s: got the gateways %q; want %q", name, got, tt.want+" z")
 			}
 		})
 	}

@@ -29,6 +29,8 @@ func (s *Service) WithoutReplaced(all []activity.Sender) []activity.Sender {
 type successors struct {
 	// started is the first export of the youngest, and heard the latest export of all.
 	started, heard time.Time
+	// release is the version of the youngest.
+	release string
 }
 
 // replacedLocked returns the gateways that nobody misses. It judges each by those that have outlived it, whether
@@ -46,11 +48,11 @@ func (s *Service) replacedLocked(all []activity.Sender) map[binnacle.NodeID]bool
 		var next successors
 		counted := 0 // The gateways before this index are in next.
 		for _, g := range list {
-			silentAfter := s.SilentAfter(g.ID)
-			for ; list[counted].LastSeen.Sub(g.LastSeen) > silentAfter/2; counted++ {
+			lateAfter := s.lateAfter(g.ID)
+			for ; list[counted].LastSeen.Sub(g.LastSeen) > lateAfter/2; counted++ {
 				next.add(list[counted], s.others[senderID{list[counted].ID, list[counted].Service}])
 			}
-			gone[g.ID] = time.Since(g.LastSeen) > silentAfter && s.isReplacedLocked(g, next)
+			gone[g.ID] = time.Since(g.LastSeen) > lateAfter && s.isReplacedLocked(g, next)
 		}
 	}
 	return gone
@@ -59,20 +61,59 @@ func (s *Service) replacedLocked(all []activity.Sender) map[binnacle.NodeID]bool
 func (n *successors) add(g activity.Sender, one *sender) {
 	if one != nil && one.first.After(n.started) {
 		n.started = one.first
+		n.release = one.release
 	}
 	if g.LastSeen.After(n.heard) {
 		n.heard = g.LastSeen
 	}
 }
 
+// replace reports whether the youngest has taken the place of a gateway whose last export is of time last.
+// Replicas of one deploy share their version, so another version needs no time between the starts.
+func (n successors) replace(one *sender, last time.Time) bool {
+	isNextVersion := n.release != one.release && n.started.After(one.first) && last.Sub(n.started) < tally.RolloutOverlap
+	return isNextVersion || tally.Replaces(n.started, one.first, last)
+}
+
+// isReplacedLocked judges a gateway that is late. One with a successor is gone at once, and any other only when it is silent.
 func (s *Service) isReplacedLocked(g activity.Sender, next successors) bool {
 	isOutlived := !next.heard.IsZero()
+	isSilent := time.Since(g.LastSeen) > s.SilentAfter(g.ID)
 	one := s.others[senderID{g.ID, g.Service}]
 	if one == nil || one.sourceKey == "" { // It has not reported since the manager started.
-		return isOutlived && (next.started.After(g.LastSeen) || !s.isExpectedLocked(g.ID))
+		return isSilent && isOutlived && (next.started.After(g.LastSeen) || !s.isExpectedLocked(g.ID))
 	}
 	isUnexpected := s.sources[one.sourceKey] == nil || s.o.Grouping.isEphemeral(one.environment)
-	return isUnexpected || tally.Replaces(next.started, one.first, g.LastSeen) || next.heard.Sub(g.LastSeen) > missedFor
+	isForgotten := next.heard.Sub(g.LastSeen) > missedFor
+	return next.replace(one, g.LastSeen) || isSilent && (isUnexpected || isForgotten)
+}
+
+func (s *Service) lateAfter(id binnacle.NodeID) time.Duration {
+	return tally.LateAfter(s.o.Interval(id), false)
+}
+
+// noteReleaseLocked notes the version of an export of metrics. A name that returns after its gateway was replaced
+// is a new gateway, which can replace others in turn. A restart in place replaces nobody.
+func (s *Service) noteReleaseLocked(id senderID, one *sender, release string) {
+	last := one.signals[metrics]
+	isNewProcess := release != one.release || time.Since(last) > s.lateAfter(id.instance)
+	if isNewProcess && !last.IsZero() && s.hasSuccessorLocked(id, one) {
+		one.first = time.Now()
+	}
+	one.release = release
+}
+
+// hasSuccessorLocked reports whether another gateway of its deployment has taken the place of a sender.
+func (s *Service) hasSuccessorLocked(id senderID, one *sender) bool {
+	last := one.signals[metrics]
+	for otherID, other := range s.others {
+		isPeer := otherID.service == id.service && other.environment == one.environment && other.sourceKey != ""
+		next := successors{started: other.first, release: other.release}
+		if isPeer && other.signals[metrics].After(last) && next.replace(one, last) {
+			return true
+		}
+	}
+	return false
 }
 
 // withoutReplaced is WithoutReplaced for the list of senders.

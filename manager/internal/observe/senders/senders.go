@@ -86,8 +86,10 @@ type sender struct {
 	addressKey addresses.Key
 	dialect    *dialect.Dialect
 	signals    map[string]time.Time
-	// first is zero for a sender from before the start.
+	// first is zero for a sender from before the start. It begins anew when the name of a replaced gateway returns.
 	first, last time.Time
+	// release is the version of its metrics.
+	release string
 	// environment is that of its metrics, and version that of its spans.
 	environment, version string
 	// traced has the environments that its spans have named. Processes at one address can share a sender's spans.

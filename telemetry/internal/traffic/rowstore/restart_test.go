@@ -53,6 +53,22 @@ func TestAStopWhileTheStoreIsClosed(t *testing.T) {
 	})
 }
 
+func TestANameThatReturnsReplacesAnother(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t)
+		for _, name := range []string{"blue", "green", "blue"} {
+			g := newStockGateway(name)
+			g.IsKrakenD = true
+			for range 12 {
+				s.tick(g, 1)
+			}
+		}
+		if gaps := s.Gaps(time.Now().Add(-time.Minute), time.Now()); len(gaps) > 0 {
+			t.Errorf("got the gaps %v two minutes after the last deploy; want none", gaps)
+		}
+	})
+}
+
 // runKrakenD writes three exports of a new process, with a part for each route. It returns the number of requests.
 func (s *site) runKrakenD(routes []string) (served float64) {
 	var parts []*gateway

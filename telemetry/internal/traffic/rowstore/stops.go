@@ -56,7 +56,7 @@ func (db *DB) stopsLocked(now int64) (all []loss) {
 	youngest := map[binnacle.Group]int64{}
 	for p := range db.awake {
 		if p.isGatewayWithoutSpool() {
-			youngest[p.Group] = max(youngest[p.Group], p.First)
+			youngest[p.Group] = max(youngest[p.Group], db.presentSinceLocked(p))
 		}
 	}
 	for _, p := range db.senders {
@@ -69,11 +69,28 @@ func (db *DB) stopsLocked(now int64) (all []loss) {
 		}
 		l := loss{p.Newest, silentSince + p.expectedInterval(), api.GapStopped, p.Group, p.Node}
 		// A gateway that nothing has replaced may only be cut off.
-		isReplaced := tally.Replaces(time.UnixMilli(youngest[p.Group]), time.UnixMilli(p.First), time.UnixMilli(p.Newest))
+		isReplaced := tally.Replaces(time.UnixMilli(youngest[p.Group]), time.UnixMilli(db.presentSinceLocked(p)), time.UnixMilli(p.Newest))
 		if !isReplaced && now-silentSince <= tally.MaxDelay.Milliseconds() {
 			l.to = now
 		}
 		all = append(all, l)
 	}
 	return all
+}
+
+// presentSinceLocked returns the first export of a gateway, or the one with which its name returned after an absence.
+// Deploys can alternate between two addresses.
+func (db *DB) presentSinceLocked(p *process) int64 {
+	n := db.nodes[p.Node]
+	if n == nil {
+		return p.First
+	}
+	for i := len(n.runs) - 1; i > 0; i-- {
+		before := n.runs[i-1]
+		lateAfter := tally.LateAfter(time.Duration(before.interval)*time.Millisecond, false)
+		if n.runs[i].first-before.newest > lateAfter.Milliseconds() {
+			return max(p.First, n.runs[i].first)
+		}
+	}
+	return p.First
 }
