@@ -92,6 +92,8 @@ type Overview struct {
 	Recent *Activity `json:"recent"`
 	// News is that of the Headline, for the same moment as the health of Cluster.
 	News []Phrase `json:"news,omitempty"`
+	// Remarks are the sentences of the news that no entry of what needs attention has: what the manager cannot see.
+	Remarks []Phrase `json:"remarks,omitempty"`
 	// HasRevisions is set if any group has a revision.
 	HasRevisions bool `json:"has_revisions,omitempty"`
 }

@@ -18,7 +18,7 @@ type Headline struct {
 	LastMinute *LastMinute `json:"last_minute,omitempty"`
 }
 
-// ServiceHeadline has two sentences about one service.
+// ServiceHeadline describes one service, in two sentences and as the fields of a row.
 type ServiceHeadline struct {
 	Group binnacle.Group `json:"group"`
 	// Severity is that of the worst trouble of the service. It is empty if nothing needs attention.
@@ -27,6 +27,61 @@ type ServiceHeadline struct {
 	Traffic []Phrase `json:"traffic"`
 	// Gateways gives the gateways, their version, the last deploy and where alerts go.
 	Gateways []Phrase `json:"gateways"`
+
+	// Name is what people call it, and Link is the path of its traffic on the page.
+	Name  string       `json:"name"`
+	Link  string       `json:"link"`
+	State ServiceState `json:"state"`
+	// StateLink is the path of what needs attention, if anything does.
+	StateLink string `json:"state_link,omitempty"`
+	// LastMinute is missing if the state says that the traffic is not known.
+	LastMinute *LastMinute `json:"last_minute,omitempty"`
+	// Serving counts the gateways that serve, of the Expected ones that should. Drained ones are in neither.
+	Serving  int `json:"serving"`
+	Expected int `json:"expected"`
+	Drained  int `json:"drained,omitempty"`
+	// Versions names what the live gateways run, such as "version 1.4.0" or "revision 3".
+	Versions   []string       `json:"versions,omitempty"`
+	LastChange *ServiceChange `json:"last_change,omitempty"`
+	// Receivers names where its alerts go, such as "Slack". It leaves out those whose last delivery failed.
+	Receivers []string `json:"receivers,omitempty"`
+}
+
+// ServiceState says in a word how a service is doing.
+type ServiceState string
+
+// The states of a service.
+const (
+	// ServiceIncident means that an incident of the service lasts.
+	ServiceIncident ServiceState = "incident"
+	// ServiceTroubled means that something else about it needs attention, such as a node that is down.
+	ServiceTroubled ServiceState = "troubled"
+	// ServiceBadDeploy means that it runs a deploy that has failed its check.
+	ServiceBadDeploy ServiceState = "bad_deploy"
+	// ServiceSilent means that none of its gateways reports.
+	ServiceSilent ServiceState = "silent"
+	// ServiceUnknown means that its counts are late, or could not be read.
+	ServiceUnknown ServiceState = "unknown"
+	// ServiceFailures means that at least 1 % of its requests have failed, without an incident.
+	ServiceFailures ServiceState = "failures"
+	// ServiceRefusals means that at least 10 % of its requests got client errors or were rejected.
+	ServiceRefusals ServiceState = "refusals"
+	// ServiceHealthy means that it has requests, and none of the above.
+	ServiceHealthy ServiceState = "healthy"
+	// ServiceIdle means that it has reported no requests in the last minute.
+	ServiceIdle ServiceState = "idle"
+)
+
+// ServiceChange is the newest change to what the gateways of a service run.
+type ServiceChange struct {
+	// Kind is deploy, restart or rollout.
+	Kind    string    `json:"kind"`
+	Started time.Time `json:"started"`
+	// Outcome is the predicate of a sentence, such as "passed" or "is being checked".
+	Outcome string `json:"outcome"`
+	Link    string `json:"link"`
+	// Severity is set if it has failed and still runs.
+	Severity Severity `json:"severity,omitempty"`
 }
 
 // LastMinute is the traffic of the newest minute that the gateways have reported.

@@ -57,6 +57,8 @@ type Trouble struct {
 	// Incident is set if the trouble was found in the traffic. Its Summary and Change
 	// then say the same as Subject, Text and Since, with links.
 	Incident *Incident `json:"incident,omitempty"`
+	// Averted is set for a rollout that its gate has stopped and taken back. No request is harmed any more.
+	Averted bool `json:"averted,omitempty"`
 }
 
 // Sentence writes the summary as one text; moment writes times.

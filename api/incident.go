@@ -66,6 +66,9 @@ type Incident struct {
 	Estimated bool `json:"estimated,omitempty"`
 	// ReportedUsers counts the users that the traced requests name, if gateways report them. More can be affected.
 	ReportedUsers int `json:"reported_users,omitempty"`
+	// UserLinks are the paths on the page that list those users, without a range. The users of slow
+	// requests have a path of their own, which comes last.
+	UserLinks []string `json:"user_links,omitempty"`
 	// ConsumerCount counts the known consumers that were harmed, and Consumers lists up to five
 	// of them, the worst hit first. Readers without the right to see consumers do not get that list.
 	ConsumerCount int                `json:"consumer_count,omitempty"`

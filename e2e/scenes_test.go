@@ -191,7 +191,7 @@ var scenes = []scene{
 		return func() { s.rollOut(drillConfig(drillEndpoint("/cart", b.URL)), "all") }
 	}},
 	// Either the rollout takes the revision back, or the incident names it.
-	{"bad-rollout", `denied by a rule\. Revision 1 was rolled out|^Rollout of revision 1 .* failed`, func(s *stage) func() {
+	{"bad-rollout", `denied by a rule\. Revision 1 was rolled out|^Rollout of revision 1 .* (failed|was stopped and rolled back)`, func(s *stage) func() {
 		b, _ := serveOrders(s, nil)
 		e := drillEndpoint("/orders", b.URL)
 		e["extra_config"] = object{"validation/cel": []object{{"check_expr": "req_method == 'POST'"}}}

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -189,6 +190,19 @@ func (l *callerLab) compareUsers() error {
 	all = slices.DeleteFunc(all, func(in api.Incident) bool { return in.Kind != api.IncidentFailing })
 	if len(all) != 1 || all[0].ReportedUsers != want || all[0].ConsumerCount != 0 {
 		return fmt.Errorf("got the incidents %+v; want one with %d reported users and no consumer", all, want)
+	}
+	if len(all[0].UserLinks) != 1 {
+		return fmt.Errorf("got the links %q; want one to the users", all[0].UserLinks)
+	}
+	query := must(url.Parse(all[0].UserLinks[0])).Query()
+	query.Del("show")
+	query.Set("limit", "500")
+	var listed api.RequestSummary
+	if err := l.get("/v1/requests/summary?"+query.Encode(), l.token("admin.token"), &listed); err != nil {
+		return err
+	}
+	if len(listed.Consumers) != want {
+		return fmt.Errorf("%s lists %d users; want %d", all[0].UserLinks[0], len(listed.Consumers), want)
 	}
 	return nil
 }

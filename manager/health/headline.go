@@ -11,7 +11,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 )
 
-// Services says in two sentences how each service is doing, the worst first. A service is a group that has gateways.
+// Services says how each service is doing, the worst first. A service is a group that has gateways.
 // lastMinute is the traffic by group, or nil if it could not be read. deploys are the events of deploys, the newest last.
 //
 // A manager that is cut off from its group cannot know, and returns none. Its summary then begins by saying so.
@@ -30,17 +30,27 @@ func Services(s *Seen, troubles []api.Trouble, lastMinute *api.TrafficList, depl
 		if one.isRetired() {
 			continue
 		}
-		list = append(list, api.ServiceHeadline{
-			Group:    group,
-			Severity: one.worst.Severity,
-			Traffic:  one.trafficSentence(lastMinute),
-			Gateways: one.gatewaysSentence(deploys),
-		})
+		one.addLastChange(deploys)
+		list = append(list, one.headline(lastMinute))
 	}
 	slices.SortStableFunc(list, func(a, b api.ServiceHeadline) int {
-		return cmp.Compare(weights[b.Severity], weights[a.Severity])
+		return cmp.Or(
+			cmp.Compare(weights[b.Severity], weights[a.Severity]),
+			cmp.Compare(stateWeights[b.State], stateWeights[a.State]),
+			cmp.Compare(strings.ToLower(a.Name), strings.ToLower(b.Name)),
+		)
 	})
 	return list
+}
+
+// stateWeights orders the services of one severity. The calm states are equal, so that their rows keep their places.
+var stateWeights = map[api.ServiceState]int{
+	api.ServiceIncident:  6,
+	api.ServiceTroubled:  5,
+	api.ServiceBadDeploy: 4,
+	api.ServiceSilent:    3,
+	api.ServiceUnknown:   2,
+	api.ServiceFailures:  1,
 }
 
 // weights orders the severities that need attention.
@@ -53,8 +63,31 @@ type service struct {
 	gateways []api.Node
 	isOnly   bool // no other group has gateways
 
-	worst  api.Trouble // zero if nothing needs attention
-	isLate bool        // its counts lag behind
+	worst      api.Trouble        // zero if nothing needs attention
+	isLate     bool               // its counts lag behind
+	lastChange *api.ServiceChange // nil if there has been none
+}
+
+func (s *service) headline(lastMinute *api.TrafficList) api.ServiceHeadline {
+	count := countServing(s.gateways, s.seen.Now)
+	minute := s.minuteOf(lastMinute)
+	return api.ServiceHeadline{
+		Group:      s.group,
+		Severity:   s.worst.Severity,
+		Traffic:    s.trafficSentence(lastMinute),
+		Gateways:   s.gatewaysSentence(),
+		Name:       s.name(),
+		Link:       s.trafficLink(),
+		State:      s.state(minute),
+		StateLink:  s.stateLink(),
+		LastMinute: minute,
+		Serving:    count.serving + count.unmanaged,
+		Expected:   count.expected + count.unmanaged,
+		Drained:    count.drained,
+		Versions:   s.versions(),
+		LastChange: s.lastChange,
+		Receivers:  s.receivers(),
+	}
 }
 
 // addTroubles notes the worst of the troubles that concern the service.

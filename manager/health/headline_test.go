@@ -151,6 +151,13 @@ func TestHeadlineOfTheGateways(t *testing.T) {
 			nil,
 			"2 of 3 gateways serve revision 3 and revision 4, and 1 is drained; the last rollout (02:50) is in progress; nobody is alerted.",
 		},
+		"another chat in Slack's format": {
+			Seen{Nodes: shop[:1], Alerts: receivers(
+				api.AlertReceiver{Name: "slack-1", Host: "hooks.slack.com"}, api.AlertReceiver{Name: "slack-2", Host: "chat.example:8065"},
+			)},
+			nil,
+			"1 gateway serves version 1.4.0; alerts go to Slack and the chat at chat.example:8065.",
+		},
 		"silence": {Seen{Nodes: shop[2:]}, nil, "No gateway is reporting; nobody is alerted."},
 	} {
 		if got := sentence(servicesOf(tt.seen, nil, tt.deploys...)[0].Gateways); got != tt.want {
@@ -172,7 +179,7 @@ func TestHeadlineHasTheWorstServiceFirst(t *testing.T) {
 	for _, s := range servicesOf(seen, nil) {
 		got = append(got, string(s.Group)+"="+string(s.Severity))
 	}
-	if want := []string{"us=critical", "=", "eu="}; !slices.Equal(got, want) {
+	if want := []string{"us=critical", "eu=", "="}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -2,21 +2,20 @@ package health
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/events"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
 // gatewaysSentence gives the gateways, their version, the last deploy and where alerts go.
-func (s *service) gatewaysSentence(deploys []api.Event) []api.Phrase {
+func (s *service) gatewaysSentence() []api.Phrase {
 	phrases := s.servingClause()
-	for _, clause := range [][]api.Phrase{s.lastChangeClause(deploys), s.alertsClause()} {
+	for _, clause := range [][]api.Phrase{s.lastChangeClause(), s.alertsClause()} {
 		if len(clause) > 0 {
 			phrases = append(phrases, api.Phrase{Text: "; "})
 			phrases = append(phrases, clause...)
@@ -33,8 +32,8 @@ func (s *service) servingClause() []api.Phrase {
 
 	subject := api.Phrase{Text: words.Plural(serving, "gateway"), Link: "/nodes"}
 	predicate := words.Agree(serving, " is serving", " are serving")
-	if runs := s.versions(); runs != "" && serving > 0 {
-		predicate = words.Agree(serving, " serves ", " serve ") + runs
+	if runs := s.versions(); len(runs) > 0 && serving > 0 {
+		predicate = words.Agree(serving, " serves ", " serve ") + words.And(runs)
 	}
 	switch {
 	case serving < expected:
@@ -54,7 +53,7 @@ func (s *service) servingClause() []api.Phrase {
 }
 
 // versions names what the live gateways run: the revisions of nodes, and the versions of the others.
-func (s *service) versions() string {
+func (s *service) versions() []string {
 	const (
 		most     = 3
 		maxBytes = 40 // A sender chooses its own version.
@@ -75,67 +74,22 @@ func (s *service) versions() string {
 	names = slices.Compact(names)
 	switch {
 	case slices.Equal(names, []string{"an unnamed version"}):
-		return ""
+		return nil
 	case len(names) > most:
-		return words.Plural(len(names), "version")
+		return []string{words.Plural(len(names), "version")}
 	}
-	return words.And(names)
+	return names
 }
 
 // lastChangeClause gives the outcome of the newest rollout or deploy. It is empty if there has been none.
-func (s *service) lastChangeClause(deploys []api.Event) []api.Phrase {
-	for _, r := range slices.Backward(s.seen.Rollouts) {
-		if r.Group == s.group {
-			return rolloutClause(&r)
-		}
-	}
-	for _, e := range slices.Backward(deploys) {
-		if e.Group == s.group {
-			return deployClause(&e)
-		}
-	}
-	return nil
-}
-
-var rolloutOutcomes = map[api.RolloutState]string{
-	api.RolloutQueued:      "is queued",
-	api.RolloutRunning:     "is in progress",
-	api.RolloutPaused:      "is paused",
-	api.RolloutRollingBack: "is being rolled back",
-	api.RolloutCompleted:   "was completed",
-	api.RolloutFailed:      "failed",
-	api.RolloutAborted:     "was aborted",
-	api.RolloutSuperseded:  "was superseded",
-}
-
-func rolloutClause(r *api.Rollout) []api.Phrase {
-	return []api.Phrase{
-		{Text: "the last rollout", Link: link("rollouts", r.ID)},
-		{Text: " ("}, {Time: r.Started}, {Text: ") " + rolloutOutcomes[r.State]},
-	}
-}
-
-var deployOutcomes = map[string]string{
-	events.DeployPassed:       "passed",
-	events.DeployFailed:       "failed",
-	events.DeployUpdated:      "failed",
-	events.DeployInconclusive: "was inconclusive",
-}
-
-func deployClause(e *api.Event) []api.Phrase {
-	var d api.Deploy
-	if err := json.Unmarshal(e.Data, &d); err != nil {
+func (s *service) lastChangeClause() []api.Phrase {
+	c := s.lastChange
+	if c == nil {
 		return nil
 	}
-	subject := "the last deploy"
-	if d.Version == d.PreviousVersion {
-		subject = "the last restart"
-	}
-	id := cmp.Or(d.ID, e.ID) // The event that marks a deploy gives it its ID.
-	outcome := cmp.Or(deployOutcomes[e.Kind], "is being checked")
 	return []api.Phrase{
-		{Text: subject, Link: link("deploys", fmt.Sprint(id))},
-		{Text: " ("}, {Time: d.Started}, {Text: ") " + outcome},
+		{Text: "the last " + c.Kind, Link: c.Link},
+		{Text: " ("}, {Time: c.Started}, {Text: ") " + c.Outcome},
 	}
 }
 
@@ -151,17 +105,41 @@ var receiverNames = map[string]string{
 	"telegram":     "Telegram",
 }
 
+// receiverName says where a receiver's messages go. Other chats take Slack's format too, so their hosts name them.
+func receiverName(r *api.AlertReceiver) string {
+	format, _, _ := strings.Cut(r.Name, "-")
+	host := (&url.URL{Host: r.Host}).Hostname()
+	isSlack := host == "" || strings.HasSuffix(host, ".slack.com") || strings.HasSuffix(host, ".slack-gov.com")
+	if format == "slack" && !isSlack {
+		return "the chat at " + r.Host
+	}
+	return cmp.Or(receiverNames[format], r.Name)
+}
+
+func (s *service) isHeardBy(r *api.AlertReceiver) bool {
+	return r.Groups == "" || slices.Contains(strings.Split(r.Groups, ","), string(s.group))
+}
+
+// receivers names those that hear of the service, and accept its messages.
+func (s *service) receivers() (names []string) {
+	for _, r := range s.seen.Alerts.Receivers {
+		name := receiverName(&r)
+		if s.isHeardBy(&r) && r.Error == "" && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
 // alertsClause names the receivers that hear of the service.
 func (s *service) alertsClause() []api.Phrase {
 	var names []string
 	for _, r := range s.seen.Alerts.Receivers {
-		hearsOfIt := r.Groups == "" || slices.Contains(strings.Split(r.Groups, ","), string(s.group))
-		format, _, _ := strings.Cut(r.Name, "-")
-		name := cmp.Or(receiverNames[format], r.Name)
+		name := receiverName(&r)
 		if r.Error != "" {
 			name += " (whose last delivery failed)"
 		}
-		if hearsOfIt && !slices.Contains(names, name) {
+		if s.isHeardBy(&r) && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}

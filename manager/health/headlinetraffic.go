@@ -2,7 +2,6 @@ package health
 
 import (
 	"net/url"
-	"slices"
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
@@ -19,15 +18,7 @@ const notableShare = 0.1
 
 // trafficSentence gives the health, the rate and the latency: "shop is healthy: 14 requests a second, none failed, p95 51 ms."
 func (s *service) trafficSentence(lastMinute *api.TrafficList) []api.Phrase {
-	var row api.TrafficRow
-	if lastMinute != nil {
-		if i := slices.IndexFunc(lastMinute.Rows, func(r api.TrafficRow) bool { return r.Group == s.group }); i >= 0 {
-			row = lastMinute.Rows[i]
-		}
-	}
-	count := countServing(s.gateways, s.seen.Now)
-	isSilent := count.serving+count.unmanaged+count.drained == 0
-	failed := results.Count(row.Reasons, reason.Failed)
+	minute := s.minuteOf(lastMinute)
 
 	phrases := []api.Phrase{{Text: s.name(), Link: s.trafficLink()}, {Text: " "}}
 	// unknown ends a sentence that has no figures. alone is its predicate if nothing needs attention.
@@ -38,24 +29,26 @@ func (s *service) trafficSentence(lastMinute *api.TrafficList) []api.Phrase {
 		return append(phrases, s.trouble(), api.Phrase{Text: ": " + afterTrouble + "."})
 	}
 	switch {
-	case isSilent:
+	case s.isSilent():
 		return unknown("is not reporting, so its traffic is unknown", "no gateway reports its traffic")
 	case lastMinute == nil:
 		return unknown("has traffic that could not be read", "its traffic could not be read")
 	case s.isLate:
 		return unknown("reports late, so its traffic of the last minute is not known", "its counts are late")
-	case row.Requests == 0:
+	case minute.Traffic.Requests == 0:
 		return unknown("has reported no requests in the last minute", "no requests were reported in the last minute")
 	case s.worst.Severity != "":
 		phrases = append(phrases, s.trouble())
-	case float64(failed) >= healthyShare*float64(row.Requests):
+	case s.state(minute) == api.ServiceFailures:
 		phrases = append(phrases, api.Phrase{Text: "has failures"})
-	case refusedShare(&row) >= notableShare:
+	case s.state(minute) == api.ServiceRefusals:
 		phrases = append(phrases, api.Phrase{Text: "is serving"})
 	default:
 		phrases = append(phrases, api.Phrase{Text: "is healthy"})
 	}
-	text := ": " + volume(&row, lastMinute) + ", " + failures(failed, row.Requests)
+	row := minute.Traffic
+	failed := results.Count(row.Reasons, reason.Failed)
+	text := ": " + s.volume(&row, lastMinute) + ", " + failures(failed, row.Requests)
 	if share := refusedShare(&row); share >= notableShare {
 		text += ", " + words.Number(100*share, 3) + " % got client errors or were rejected"
 	}
@@ -82,6 +75,8 @@ func (s *service) trafficLink() string {
 func (s *service) trouble() api.Phrase {
 	text := "needs attention"
 	switch {
+	case s.worst.Key == badDeployKey:
+		text = "runs a deploy that failed"
 	case s.worst.Incident == nil:
 	case s.worst.Severity == api.Critical:
 		text = "has a critical incident"
@@ -92,7 +87,7 @@ func (s *service) trouble() api.Phrase {
 }
 
 // volume gives the rate. A count takes its place in thin traffic, and while the data is younger than the minute.
-func volume(row *api.TrafficRow, list *api.TrafficList) string {
+func (s *service) volume(row *api.TrafficRow, list *api.TrafficList) string {
 	count := words.Plural(int(row.Requests), "request")
 	if !list.DataSince.IsZero() {
 		return count + " so far"
@@ -101,7 +96,7 @@ func volume(row *api.TrafficRow, list *api.TrafficList) string {
 	if row.RequestsPerSecond > 1 {
 		text = words.Number(row.RequestsPerSecond, 3) + " requests a second in the last minute"
 	}
-	if !list.ReportedUntil.IsZero() || !list.IncompleteSince.IsZero() || len(list.Gaps) > 0 {
+	if s.lacksCounts(list) {
 		return "at least " + text
 	}
 	return text

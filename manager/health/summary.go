@@ -28,6 +28,23 @@ func News(s *Seen, troubles []api.Trouble) []api.Phrase {
 	return summarize(s, troubles, about)
 }
 
+// calm ends a summary that has no trouble to name.
+var calm = api.Phrase{Text: " Nothing needs attention."}
+
+// NewsAfter returns the news without a claim of calm that the state of a service would contradict.
+func NewsAfter(services []api.ServiceHeadline, news []api.Phrase) []api.Phrase {
+	contradicts := func(s api.ServiceHeadline) bool { return s.Severity != "" || s.State == api.ServiceFailures }
+	if !slices.ContainsFunc(services, contradicts) {
+		return news
+	}
+	return slices.DeleteFunc(slices.Clone(news), func(p api.Phrase) bool { return p == calm })
+}
+
+// Remarks says what the manager cannot see, as far as no trouble does.
+func Remarks(s *Seen) []api.Phrase {
+	return append(cutOff(s), uncounted(s)...)
+}
+
 // A subject says how a summary speaks of the gateways.
 type subject struct {
 	lead    []api.Phrase // the sentence that counts them, if any
@@ -44,13 +61,18 @@ func summarize(s *Seen, troubles []api.Trouble, about *subject) []api.Phrase {
 			phrases = phrases[1:]
 		}
 	}
-	if !s.CutOff.IsZero() {
-		phrases = append([]api.Phrase{
-			{Text: "This manager has been cut off", Severity: api.Critical, Link: "/managers"}, {Text: " from its group since "}, {Time: s.CutOff},
-			{Text: ", so what follows may be out of date. "},
-		}, phrases...)
+	return append(cutOff(s), phrases...)
+}
+
+// cutOff returns the sentence that precedes all others while the manager is cut off from its group.
+func cutOff(s *Seen) []api.Phrase {
+	if s.CutOff.IsZero() {
+		return nil
 	}
-	return phrases
+	return []api.Phrase{
+		{Text: "This manager has been cut off", Severity: api.Critical, Link: "/managers"}, {Text: " from its group since "}, {Time: s.CutOff},
+		{Text: ", so what follows may be out of date. "},
+	}
 }
 
 // nodesAndNews returns the sentences about the nodes, and those about all else, which begin with a space.
@@ -72,7 +94,7 @@ func nodesAndNews(s *Seen, troubles []api.Trouble, about *subject) (nodes, phras
 		return append(nodes, unseen...), underWayPhrases(troubles)
 	}
 	if len(rest) == 0 {
-		return nodes, append(underWayPhrases(troubles), api.Phrase{Text: " Nothing needs attention."})
+		return nodes, append(underWayPhrases(troubles), calm)
 	}
 	if len(gone) > 1 { // many nodes in trouble are one piece of news
 		nodes = append(nodes, api.Phrase{Text: " " + words.Exact(len(gone)) + about.several + " not responding"})

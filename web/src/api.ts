@@ -1160,6 +1160,8 @@ export interface Incident {
   estimated?: boolean;
   /** `reported_users` counts the users that the traced requests name, if gateways report them. More can be affected. */
   reported_users?: number;
+  /** `user_links` are the paths on the page that list those users, without a range. The users of slow requests have a path of their own, which comes last. */
+  user_links?: string[];
   /** `consumer_count` counts the known consumers that were harmed, and `consumers` lists up to five of them, the worst hit first. Readers without the right to see consumers do not get that list. */
   consumer_count?: number;
   /** `consumer_count` counts the known consumers that were harmed, and `consumers` lists up to five of them, the worst hit first. Readers without the right to see consumers do not get that list. */
@@ -1253,6 +1255,8 @@ export interface IncidentDetail {
   estimated?: boolean;
   /** `reported_users` counts the users that the traced requests name, if gateways report them. More can be affected. */
   reported_users?: number;
+  /** `user_links` are the paths on the page that list those users, without a range. The users of slow requests have a path of their own, which comes last. */
+  user_links?: string[];
   /** `consumer_count` counts the known consumers that were harmed, and `consumers` lists up to five of them, the worst hit first. Readers without the right to see consumers do not get that list. */
   consumer_count?: number;
   /** `consumer_count` counts the known consumers that were harmed, and `consumers` lists up to five of them, the worst hit first. Readers without the right to see consumers do not get that list. */
@@ -1918,6 +1922,8 @@ export interface Overview {
   recent: Activity | null;
   /** `news` is that of the Headline, for the same moment as the health of `cluster`. */
   news?: Phrase[];
+  /** `remarks` are the sentences of the news that no entry of what needs attention has: what the manager cannot see. */
+  remarks?: Phrase[];
   /** `has_revisions` is set if any group has a revision. */
   has_revisions?: boolean;
 }
@@ -2562,7 +2568,19 @@ export interface SenderList {
   receiver: OTLPReceiver;
 }
 
-/** ServiceHeadline has two sentences about one service. */
+/** ServiceChange is the newest change to what the gateways of a service run. */
+export interface ServiceChange {
+  /** `kind` is deploy, restart or rollout. */
+  kind: string;
+  started: string;
+  /** `outcome` is the predicate of a sentence, such as "passed" or "is being checked". */
+  outcome: string;
+  link: string;
+  /** `severity` is set if it has failed and still runs. */
+  severity?: Severity;
+}
+
+/** ServiceHeadline describes one service, in two sentences and as the fields of a row. */
 export interface ServiceHeadline {
   group: string;
   /** `severity` is that of the worst trouble of the service. It is empty if nothing needs attention. */
@@ -2571,6 +2589,26 @@ export interface ServiceHeadline {
   traffic: Phrase[] | null;
   /** `gateways` gives the gateways, their version, the last deploy and where alerts go. */
   gateways: Phrase[] | null;
+  /** `name` is what people call it, and `link` is the path of its traffic on the page. */
+  name: string;
+  /** `name` is what people call it, and `link` is the path of its traffic on the page. */
+  link: string;
+  state: ServiceState;
+  /** `state_link` is the path of what needs attention, if anything does. */
+  state_link?: string;
+  /** `last_minute` is missing if the state says that the traffic is not known. */
+  last_minute?: LastMinute;
+  /** `serving` counts the gateways that serve, of the `expected` ones that should. `drained` ones are in neither. */
+  serving: number;
+  /** `serving` counts the gateways that serve, of the `expected` ones that should. `drained` ones are in neither. */
+  expected: number;
+  /** `serving` counts the gateways that serve, of the `expected` ones that should. `drained` ones are in neither. */
+  drained?: number;
+  /** `versions` names what the live gateways run, such as "version 1.4.0" or "revision 3". */
+  versions?: string[];
+  last_change?: ServiceChange;
+  /** `receivers` names where its alerts go, such as "Slack". It leaves out those whose last delivery failed. */
+  receivers?: string[];
 }
 
 /** ServiceName names the unmanaged gateways of one service in one group. */
@@ -2585,6 +2623,9 @@ export interface ServicePart {
   version?: string;
   instance?: string;
 }
+
+/** ServiceState says in a word how a service is doing. */
+export type ServiceState = "incident" | "troubled" | "bad_deploy" | "silent" | "unknown" | "failures" | "refusals" | "healthy" | "idle";
 
 /** Session is a browser that is logged in. */
 export interface Session {
@@ -2917,6 +2958,8 @@ export interface Trouble {
   longer?: boolean;
   /** `incident` is set if the trouble was found in the traffic. Its Summary and Change then say the same as `subject`, `text` and `since`, with links. */
   incident?: Incident;
+  /** `averted` is set for a rollout that its gate has stopped and taken back. No request is harmed any more. */
+  averted?: boolean;
 }
 
 /** TryCall is a call to a backend, or one of a script. */
@@ -3060,6 +3103,8 @@ export interface UsageGap {
   node_name?: string;
   /** `stops` is set if the gap stands for that many of the cause "stopped". The time between them is whole. */
   stops?: number;
+  /** `groups` lists the groups of those stops. */
+  groups?: string[];
 }
 
 /** UseHistory says how the endpoints of a group were used in the last 30 days. A file can be checked against it. */

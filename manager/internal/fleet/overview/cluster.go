@@ -109,12 +109,13 @@ func (a API) overview() api.Overview {
 		at = now
 	}
 	c := a.cluster(nodes)
-	var news []api.Phrase
+	var news, remarks []api.Phrase
 	if seen := a.seen(context.Background(), c, nodes); seen != nil {
 		c.Health = health.Of(seen)
 		news = health.News(seen, c.Health.Attention)
+		remarks = health.Remarks(seen)
 	}
-	return api.Overview{Time: at, Cluster: c, Nodes: nodes, Backends: backends, Recent: recent, News: news, HasRevisions: a.hasRevisions()}
+	return api.Overview{Time: at, Cluster: c, Nodes: nodes, Backends: backends, Recent: recent, News: news, Remarks: remarks, HasRevisions: a.hasRevisions()}
 }
 
 func (a API) hasRevisions() bool {

@@ -30,9 +30,10 @@ func (a API) getHeadline(r *http.Request) (api.Headline, error) {
 		return api.Headline{}, context.Canceled
 	}
 	troubles := health.Troubles(seen)
+	services := health.Services(seen, troubles, byGroup, deploys)
 	return api.Headline{
-		Services:   health.Services(seen, troubles, byGroup, deploys),
-		News:       health.News(seen, troubles),
+		Services:   services,
+		News:       health.NewsAfter(services, health.News(seen, troubles)),
 		LastMinute: total,
 	}, nil
 }

@@ -54,7 +54,7 @@ func (a API) Feature() feature.Feature {
 		Handler: feature.OK(a.getCluster),
 	}, {
 		Pattern: "GET /v1/headline", Role: access.Viewer,
-		ID: "getHeadline", Tag: "cluster", Summary: "Get two sentences about each service, and the traffic of the last minute", Command: "status",
+		ID: "getHeadline", Tag: "cluster", Summary: "Get the state of each service, and the traffic of the last minute", Command: "status",
 		Handler: feature.OK(a.getHeadline),
 	}, {
 		Pattern: "GET /v1/overview", Role: access.Viewer,

@@ -74,7 +74,10 @@ func joinStops(all []api.UsageGap) (joined []api.UsageGap) {
 	for _, g := range stops {
 		one.Since = earliest(one.Since, g.Since)
 		one.Until = latest(one.Until, g.Until)
+		one.Groups = append(one.Groups, g.Group)
 	}
+	slices.Sort(one.Groups)
+	one.Groups = slices.Compact(one.Groups)
 	return append(joined, one)
 }
 

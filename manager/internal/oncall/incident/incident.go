@@ -151,9 +151,14 @@ func (w *Watcher) update(ctx context.Context, now time.Time, in *incident) {
 		}
 	}
 	in.agreeOnOrigins(stored)
-	users := max(in.ReportedUsers, w.users.of(in))
+	users, links := in.ReportedUsers, in.UserLinks
+	if found := w.users.of(in); found > 0 && found >= users { // A restart forgets the searches that found the others.
+		users = found
+		links = wording.UserLinks(in.harmedRequests())
+	}
 	in.sumUp()
 	in.ReportedUsers = users
+	in.UserLinks = links
 	if in.closed.IsZero() && !in.Until.IsZero() {
 		in.closed = now
 	}

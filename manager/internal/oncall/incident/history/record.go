@@ -224,7 +224,10 @@ func (r *Record) takeCounts(from *Record) {
 		r.Pauses = from.Pauses
 	}
 	r.Estimated = isEstimated
-	r.ReportedUsers = max(r.ReportedUsers, from.ReportedUsers)
+	if from.ReportedUsers > r.ReportedUsers {
+		r.ReportedUsers = from.ReportedUsers
+		r.UserLinks = from.UserLinks
+	}
 	if from.Width.Reach > r.Width.Reach {
 		r.Width = from.Width
 	}

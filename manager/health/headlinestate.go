@@ -1,0 +1,74 @@
+package health
+
+import (
+	"net/url"
+	"slices"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/report/results"
+)
+
+// state judges a service by its troubles, and then by its last minute. That is nil if it is not known.
+func (s *service) state(minute *api.LastMinute) api.ServiceState {
+	switch {
+	case s.worst.Incident != nil:
+		return api.ServiceIncident
+	case s.worst.Key == badDeployKey:
+		return api.ServiceBadDeploy
+	case s.worst.Severity != "":
+		return api.ServiceTroubled
+	case s.isSilent():
+		return api.ServiceSilent
+	case minute == nil:
+		return api.ServiceUnknown
+	}
+	row := &minute.Traffic
+	failed := results.Count(row.Reasons, reason.Failed)
+	switch {
+	case row.Requests == 0:
+		return api.ServiceIdle
+	case float64(failed) >= healthyShare*float64(row.Requests):
+		return api.ServiceFailures
+	case refusedShare(row) >= notableShare:
+		return api.ServiceRefusals
+	}
+	return api.ServiceHealthy
+}
+
+func (s *service) stateLink() string {
+	if in := s.worst.Incident; in != nil && in.ID != "" {
+		return "/incidents/" + url.PathEscape(in.ID)
+	}
+	return s.worst.Link
+}
+
+func (s *service) isSilent() bool {
+	count := countServing(s.gateways, s.seen.Now)
+	return count.serving+count.unmanaged+count.drained == 0
+}
+
+// minuteOf returns the service's part of the traffic by group. It returns nil if that is not known.
+func (s *service) minuteOf(list *api.TrafficList) *api.LastMinute {
+	if list == nil || s.isLate || s.isSilent() {
+		return nil
+	}
+	minute := &api.LastMinute{Until: list.Until, Partial: !list.DataSince.IsZero() || s.lacksCounts(list)}
+	if i := slices.IndexFunc(list.Rows, func(r api.TrafficRow) bool { return r.Group == s.group }); i >= 0 {
+		minute.Traffic = list.Rows[i]
+	}
+	return minute
+}
+
+// lacksCounts reports whether some requests of the service may be missing. The gap of another service is none of its own.
+func (s *service) lacksCounts(list *api.TrafficList) bool {
+	return !list.ReportedUntil.IsZero() || list.MoreGaps > 0 || slices.ContainsFunc(list.Gaps, s.hasGap)
+}
+
+func (s *service) hasGap(g api.UsageGap) bool {
+	if len(g.Groups) > 0 {
+		return slices.Contains(g.Groups, s.group)
+	}
+	isOfAnyGateway := g.Group == "" && g.Node == ""
+	return isOfAnyGateway || g.Group == s.group
+}

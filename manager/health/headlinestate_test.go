@@ -1,0 +1,112 @@
+package health
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/events"
+)
+
+func inStaging(n *api.Node) { n.Managed, n.Group, n.Version = false, "shop-staging", "1.4.0" }
+
+// twoServices returns the gateways of shop and shop-staging, and a calm minute of both.
+func twoServices() (Seen, *api.TrafficList) {
+	minute := minuteOf(840, 0, 0)
+	minute.Rows = append(minute.Rows, minute.Rows[0])
+	minute.Rows[1].Group = "shop-staging"
+	return Seen{Nodes: []api.Node{node("a", ofShop), node("b", inStaging)}}, minute
+}
+
+func statesOf(services []api.ServiceHeadline) string {
+	var states []string
+	for _, s := range services {
+		states = append(states, s.Name+"="+string(s.State))
+	}
+	return strings.Join(states, " ")
+}
+
+func TestFailedDeployWarnsWhileItRuns(t *testing.T) {
+	event := func(kind string, d api.Deploy) api.Event {
+		data, err := json.Marshal(d)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return api.Event{Kind: kind, Group: "shop-staging", Data: data}
+	}
+	bad := api.Deploy{Version: "1.4.0", PreviousVersion: "1.3.0", Started: now.Add(-48 * time.Hour), Decided: now.Add(-47 * time.Hour)}
+	withdrawn, meant, next := bad, bad, bad
+	withdrawn.Version = "1.5.0"
+	meant.FollowUp = &api.DeployFollowUp{Result: api.VerdictPass}
+	next.Started = now
+	const (
+		warned = "shop-staging=bad_deploy shop=healthy"
+		quiet  = "shop=healthy shop-staging=healthy"
+	)
+	for name, tt := range map[string]struct {
+		deploys []api.Event
+		want    string
+	}{
+		"it runs":                  {[]api.Event{event(events.DeployStarted, bad), event(events.DeployFailed, bad)}, warned},
+		"its gateways are gone":    {[]api.Event{event(events.DeployFailed, withdrawn)}, quiet},
+		"a removal two days ago":   {[]api.Event{event(events.DeployUpdated, meant)}, quiet},
+		"a verdict after the next": {[]api.Event{event(events.DeployStarted, next), event(events.DeployUpdated, bad)}, quiet},
+	} {
+		seen, minute := twoServices()
+		services := servicesOf(seen, minute, tt.deploys...)
+		if got := statesOf(services); got != tt.want {
+			t.Errorf("%s: got %q; want %q", name, got, tt.want)
+		}
+		if isCalm := len(NewsAfter(services, []api.Phrase{calm})) > 0; isCalm != (tt.want == quiet) {
+			t.Errorf("%s: got calm news: %v", name, isCalm)
+		}
+	}
+}
+
+func TestFailuresWithoutAnIncidentAreNotCalm(t *testing.T) {
+	seen, minute := twoServices()
+	minute.Rows[1].Reasons = minuteOf(840, 144, 0).Rows[0].Reasons
+	services := servicesOf(seen, minute)
+	if got, want := statesOf(services), "shop-staging=failures shop=healthy"; got != want {
+		t.Errorf("got %q; want %q", got, want)
+	}
+	if news := NewsAfter(services, []api.Phrase{calm}); len(news) > 0 {
+		t.Errorf("got the news %q; want none", sentence(news))
+	}
+}
+
+func TestGapConcernsOnlyItsService(t *testing.T) {
+	for name, tt := range map[string]struct {
+		gap           api.UsageGap
+		shop, staging bool
+	}{
+		"a stop of shop":    {api.UsageGap{Node: "a"}, true, false},
+		"a stop of staging": {api.UsageGap{Node: "b", Group: "shop-staging"}, false, true},
+		"stops of shop":     {api.UsageGap{Stops: 2, Groups: []binnacle.Group{""}}, true, false},
+		"a gap of all":      {api.UsageGap{Cause: api.GapLate}, true, true},
+	} {
+		seen, minute := twoServices()
+		minute.Gaps = []api.UsageGap{tt.gap}
+		services := servicesOf(seen, minute)
+		for i, want := range []bool{tt.shop, tt.staging} {
+			s := services[i]
+			if s.LastMinute.Partial != want || strings.Contains(sentence(s.Traffic), "at least") != want {
+				t.Errorf("%s: got %q; want a partial minute: %v", name, sentence(s.Traffic), want)
+			}
+		}
+	}
+}
+
+func TestStoppedRolloutIsAvertedOnceAllNodesAreBack(t *testing.T) {
+	for want, returned := range map[bool][]binnacle.NodeID{true: {"a", "b"}, false: {"a"}} {
+		r := api.Rollout{State: api.RolloutFailed, Reason: "the gate failed: errors", Confirmed: []binnacle.NodeID{"a", "b"}, Returned: returned}
+		got := rolloutTrouble(&r, nil)
+		readsAsStopped := got.Text == "was stopped and rolled back, because its gate found harm: errors"
+		if got.Averted != want || readsAsStopped != want {
+			t.Errorf("with %v back: got %+v", returned, got)
+		}
+	}
+}
