@@ -285,7 +285,7 @@ func TestOverviewInBrowser(t *testing.T) {
 		{"requests of the node", value("node-row-n-1", "requests"), "1234567"},
 		{"failed calls of the backend", value("backend-row-billing.internal:8080", "failed"), "321"},
 		{"requests of the cluster", eval[string](p, `document.querySelector('[data-testid="tile-requests"]').dataset.value`), "1234567"},
-		{"the sentence", eval[string](p, `document.querySelector('[data-testid="sentence"]').textContent.split('.')[0]`), "1 of 2 nodes serving"},
+		{"the sentence", eval[string](p, `document.querySelector('[data-testid="sentence"]').textContent.split('.')[0]`), "2 things need attention"},
 	} {
 		if tt.got != tt.want {
 			t.Errorf("%s: got %s; want %s", tt.what, tt.got, tt.want)

@@ -28,6 +28,10 @@ const failed: Deploy = {
     text: "They had 42 requests.",
     before,
     after,
+    before_since: ago(40),
+    before_until: ago(30),
+    after_since: ago(30),
+    after_until: ago(29),
     usual_endpoints: 1,
     called_endpoints: 1,
     endpoints: [{ endpoint: "POST /checkout", before, after }],
@@ -54,9 +58,10 @@ test("a viewer reads neither rollouts nor requests", () => {
   expect(paths("/deploys", "viewer") + paths("/deploys/7", "viewer")).not.toMatch(/rollouts|requests/);
 });
 
-test("a deploy shows each endpoint before and after", () => {
+test("a deploy compares the rates and shares of each endpoint, and exports its counts", () => {
   const html = page("/deploys/7", overview([]), NOW, as("viewer"), { [deployPath("7")]: failed });
-  expect(html.replaceAll(/<[^>]*>/g, "")).toContain("POST /checkout218 → 420 → 42");
+  expect(html.replaceAll(/<[^>]*>/g, "")).toMatch(/POST \/checkout0\.363\s\/s → 0\.7\s\/s0 → 100\s%/);
+  expect(html).toContain('data-value="218 → 42"');
   expect(exampleParams(failed)).toEqual({ group: "", method: "POST", route: "/checkout", failed: "true" });
 });
 

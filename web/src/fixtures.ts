@@ -1,6 +1,6 @@
 // Values for tests, each a full and calm thing that a test changes.
 
-import type { Activity, Backend, Node, Overview, ReasonCount, TrafficList, TrafficRow } from "./api";
+import type { Activity, Backend, Node, Overview, ReasonCount, ServiceHeadline, TrafficList, TrafficRow } from "./api";
 
 export const NOW = Date.UTC(2026, 10, 23, 2, 50, 0);
 
@@ -44,4 +44,20 @@ export const traffic = (...rows: TrafficRow[]): TrafficList => ({ by: "cluster",
 
 export function reason(name: string, count: number, over: Partial<ReasonCount> = {}): ReasonCount {
   return { reason: name, kind: "failed", text: name, count, node_count: 1, nodes: ["n-1"], ...over };
+}
+
+/** A healthy service. */
+export function service(name: string, more: Partial<ServiceHeadline> = {}): ServiceHeadline {
+  const traffic = trafficRow({ requests: 600 });
+  const row = { name, link: `/traffic?group=${name}`, serving: 1, expected: 1, versions: ["version 1.4.0"] };
+  return {
+    group: name,
+    traffic: [],
+    gateways: [],
+    state: "healthy",
+    last_minute: { until: iso(NOW), traffic },
+    receivers: ["Slack"],
+    ...row,
+    ...more,
+  };
 }

@@ -1,11 +1,14 @@
 // The top of the overview, and what a team without managed gateways is offered.
 
 import { expect, test } from "vitest";
-import type { Headline, Me, Node, Overview } from "./api";
+import type { Headline, Me, Node, Overview, ServiceHeadline, Trouble, UsageGap } from "./api";
 import { exportedName } from "./components/table";
-import { iso, node, NOW, overview, reason, traffic, trafficRow } from "./fixtures";
+import { iso, node, NOW, overview, reason, service, traffic, trafficRow } from "./fixtures";
 import { answered, page, tag } from "./fixtures.render";
-import { headlineNeed } from "./resources";
+import { answerNeed, questionOf } from "./question";
+import { headlineNeed, type Loaded, needs } from "./resources";
+import { parseRoute } from "./routes";
+import { receiversOf } from "./services";
 
 const ADMIN: Me = { name: "admin", role: "admin", rights: [] };
 const STOCK = node("shop@10.0.0.1", { managed: false, group: "", ledger: null });
@@ -16,7 +19,7 @@ function overviewOf(...nodes: Node[]): Overview {
 }
 
 const HEADLINE: Headline = {
-  services: [{ group: "", traffic: [{ text: "shop has failures." }], gateways: [{ text: "1 gateway serves." }] }],
+  services: [service("shop", { group: "", state: "failures" })],
   news: [],
   last_minute: { until: iso(NOW), traffic: trafficRow({ requests: 600, reasons: [reason("dns", 600)] }) },
 };
@@ -32,9 +35,125 @@ function drawnOverview(headline = HEADLINE): string {
 test("the overview begins with the service, and has the worst endpoint before the events", () => {
   const html = drawnOverview();
   expect(html).toMatch(
-    /shop has failures.*1 gateway serves.*All else is well.*GET \/broken.*GET \/busy.*latest-title/s,
+    /shop has failures, but no incident is open.*1\.4\.0.*1\sgateway.*GET \/broken.*GET \/busy.*latest-title/s,
   );
   expect(html).not.toContain("no managed nodes");
+});
+
+interface Scene {
+  services?: ServiceHeadline[];
+  attention?: Trouble[];
+  receivers?: object[];
+  gaps?: UsageGap[];
+  path?: string;
+}
+
+/** Draws a view of two healthy services, or of what a scene changes. */
+function drawn({
+  services = [service("shop"), service("admin")],
+  attention = [],
+  receivers = [],
+  gaps = [],
+  path = "/",
+}: Scene) {
+  const fleet = overview([STOCK], [], { health: { summary: [], attention } });
+  const data = {
+    ...answered(path, { ...traffic(), gaps }),
+    [headlineNeed(attention).path]: { services, news: [] },
+    "/v1/alerts": { firing: [], receivers },
+  };
+  return page(path, fleet, NOW, ADMIN, data);
+}
+
+const count = (html: string, text: string | RegExp): number => html.split(text).length - 1;
+const COLOR = /(item|service|shape|tone)-(warn|bad)|class="note"/;
+
+test("twenty healthy services have a row each and no color, and their receiver stands once", () => {
+  const html = drawn({ services: Array.from({ length: 20 }, (_, i) => service(`s${i}`)) });
+  expect(count(html, 'data-testid="service"')).toBe(20);
+  expect(html).toContain("All 20 services are healthy. Nothing needs attention.");
+  expect(count(html, "Slack")).toBe(1);
+  expect(html).not.toMatch(COLOR);
+});
+
+test("a receiver of some services is named with them", () => {
+  const paged = service("shop", { receivers: ["Slack", "PagerDuty"] });
+  expect(receiversOf([paged, service("admin")])).toEqual([
+    "Alerts go to Slack.",
+    "Alerts of shop also go to PagerDuty.",
+  ]);
+  expect(receiversOf([service("shop"), service("admin", { receivers: [] })]).at(-1)).toBe(
+    "Alerts of admin reach nobody.",
+  );
+});
+
+const warning = (key: string, text: string): Trouble => ({
+  key,
+  severity: "warning",
+  subject: "It",
+  text,
+  link: "/incidents",
+});
+const refusing = [{ name: "slack-1", error: "status 404" }];
+
+test.each<[string, Scene, string]>([
+  ["a dead watchdog", { attention: [warning("heartbeat/watchdog", "is deaf")] }, "is deaf"],
+  [
+    "a receiver with waiting messages",
+    { attention: [warning("receiver/slack-1", "status 404")], receivers: refusing },
+    "status 404",
+  ],
+  ["a receiver without any", { receivers: refusing }, "status 404"],
+  [
+    "counts that stay away",
+    { attention: [{ ...warning("counts/shop/left", "is not known"), severity: "info" }] },
+    "is not known",
+  ],
+])("%s is amber, once, above the services", (_, scene, text) => {
+  const html = drawn(scene);
+  expect(count(html, text)).toBe(1);
+  expect(html).toMatch(new RegExp(`1\\sthing needs attention.*item-warn.*${text}.*data-testid="service"`));
+});
+
+test("a failed deploy that still runs colors its row", () => {
+  const last_change = { kind: "deploy", started: iso(NOW), outcome: "failed, and still runs", link: "/deploys/7" };
+  const html = drawn({
+    services: [service("shop", { state: "bad_deploy", severity: "warning", last_change }), service("admin")],
+  });
+  expect(html).toMatch(/shop needs attention\..*service-warn.*still runs.*service-calm/);
+});
+
+test("a change that its gate has caught needs nobody", () => {
+  const html = drawn({ attention: [{ ...warning("rollout/r1", "was stopped"), severity: "critical", averted: true }] });
+  expect(html).toMatch(/Nothing needs attention.*A harmful change was caught/);
+  expect(html).not.toMatch(COLOR);
+});
+
+test("a stop is a footnote of its service, unless its gateway is missed", () => {
+  const gaps: UsageGap[] = [{ since: iso(NOW - 9000), until: iso(NOW), cause: "stopped", stops: 2, groups: ["admin"] }];
+  const html = drawn({ gaps });
+  expect(html).not.toMatch(COLOR);
+  expect(html.split('data-testid="service"').map((row) => row.includes(">*</span>"))).toEqual([false, false, true]);
+  expect(tag(drawn({ gaps, path: "/traffic" }), "stops")).toContain("A few requests of admin may be missing");
+  const attention = [{ ...warning("counts/admin/left", ""), group: "admin" }];
+  expect(tag(drawn({ gaps, path: "/traffic", attention }), "incomplete")).toContain('class="note"');
+});
+
+test("charts with less than the last minute are read again at once, and no tile has their count", () => {
+  const route = parseRoute("/");
+  const outdatedBy = (requests: number) => {
+    const bodies = {
+      ...answered("/", traffic(trafficRow({ requests, reasons: [reason("dns", requests)] }))),
+      [headlineNeed([]).path]: HEADLINE,
+    };
+    const ready = (body: unknown): Loaded<unknown> => ({ state: "ready", body, problem: "", status: 200 });
+    const data = new Map(Object.entries(bodies).map(([path, body]) => [path, ready(body)]));
+    const all = needs({ route, me: ADMIN, data, nodes: () => [STOCK], troubles: [] });
+    expect(tag(page("/", overviewOf(STOCK), NOW, ADMIN, bodies), "tile-requests") === "").toBe(requests === 0);
+    return all.find((n) => n.path === answerNeed(questionOf(route)).path)?.outdatedBy;
+  };
+  expect(outdatedBy(0)).toBeDefined();
+  expect(outdatedBy(600)).toBeUndefined();
 });
 
 test("a tile has the last minute large, and the range beside its link", () => {

@@ -3,10 +3,10 @@
 import { describe, expect, test } from "vitest";
 import type { Incident, KeptRequest, Me } from "./api";
 import { parseMatchers } from "./components/silences";
-import { activity, backend, iso, node, NOW, overview, reason, traffic, trafficRow } from "./fixtures";
+import { activity, backend, iso, node, NOW, overview, reason, service, traffic, trafficRow } from "./fixtures";
 import { answered, page, tag } from "./fixtures.render";
 import { oncePerIncident } from "./recap";
-import { needs } from "./resources";
+import { headlineNeed, needs } from "./resources";
 import { parseRoute } from "./routes";
 
 const evil = `<img src=x onerror=alert(1)>"'&`;
@@ -81,7 +81,7 @@ describe("during an incident", () => {
     expect(page(`/?${PAST}`, o, NOW, admin, data)).toContain("closed, no recovery seen");
   });
   test("the overview leads with who is harmed", () => {
-    expect(draw("/")).toMatch(/href="\/incidents\/7".*and 6\sothers.*1,234\srequests.*It is broken.*class="charts"/);
+    expect(draw("/")).toMatch(/1\sthing needs attention.*href="\/incidents\/7".*and 6\sothers.*1,234\srequests.*class="charts"/);
     expect(draw("/")).not.toContain('data-testid="attention"');
   });
   test("its card has the origin, and nothing is said twice", () => {
@@ -89,7 +89,8 @@ describe("during an incident", () => {
     const change = [{ text: " It began with a rollout." }];
     const incidents = [{ ...incident, cause: "timeout", summary: sentence, change }];
     const html = page("/", overview([node("n-1")], [], { health: { summary: [...sentence, ...change, ...summary], attention: [], incidents } }), NOW, admin);
-    expect(html).toMatch(/on gw-1: timeout.*begin in payments.*with a rollout.*data-testid="sentence"><span>It is broken.<\/span><\/p>/);
+    expect(html).toMatch(/on gw-1: timeout.*begin in payments.*with a rollout/);
+    for (const text of ["timeout", "begin in payments", "with a rollout"]) expect(html.split(text)).toHaveLength(2);
     const events = ["7", "8", "7"].map((id, n) => ({ id: n, kind: "incident.updated", time: "", actor: "", message: "", data: { id } }));
     expect(oncePerIncident(events).map((e) => e.id)).toEqual([0, 1]);
   });
@@ -129,21 +130,22 @@ describe("during an incident", () => {
 
 describe("between two outages", () => {
   const calm = overview([node("n-1")], [], { health: { summary: [{ text: " Nothing needs attention." }], attention: [] } });
+  const healthy = { [headlineNeed([]).path]: { services: [service("shop")] } };
   test.each([[{}, false], [{ redundant: true }, true], [{ silenced_by: ["s"] }, true], [{ labels: { severity: "warning" } }, true]])("with the alert %j, calm is %s", (more, want) => {
     const firing = [{ labels: { severity: "critical" }, annotations: {}, since: iso(NOW), ...more }];
-    expect(page("/", calm, NOW, admin, { "/v1/alerts": { firing } }).includes("Nothing needs attention")).toBe(want);
+    expect(page("/", calm, NOW, admin, { ...healthy, "/v1/alerts": { firing } }).includes("Nothing needs attention")).toBe(want);
   });
   test("the alert of an incident that has ended is held, not open", () => {
     const firing = [{ labels: { alertname: "BinnacleIncident", incident: "k", severity: "critical" }, annotations: {}, since: iso(NOW) }];
-    const html = page("/", calm, NOW, admin, { "/v1/alerts": { firing } });
+    const html = page("/", calm, NOW, admin, { ...healthy, "/v1/alerts": { firing } });
     expect(html).toContain("its alert is held");
-    expect(html).not.toMatch(/is open|needs attention/i);
+    expect(html).not.toMatch(/item-bad|needs attention/i);
   });
   test.each([[1, true], [11, false]])("%d minutes after its end, an incident is on the overview and has its buttons: %s", (minutes, want) => {
     const ended = { ...incident, until: iso(Date.now() - minutes * 60_000) };
     const data = { "/v1/incidents/7": ended, "/v1/incidents?since=900s": { items: [ended] }, "/v1/alerts": {} };
     for (const id of ["acknowledge", "silence"]) expect(tag(page("/incidents/7", calm, NOW, admin, data), id) !== "").toBe(want);
-    expect(/may return.*data-testid="sentence"/.test(page("/", calm, NOW, admin, data))).toBe(want);
+    expect(/may return.*class="course"/.test(page("/", calm, NOW, admin, data))).toBe(want);
   });
 });
 

@@ -107,7 +107,8 @@ export class Live {
     const fresh: Reader[] = [];
     for (const [path, need] of wanted) {
       const have = this.#readers.get(path);
-      if (have && !again) continue;
+      const isOutdated = have?.noteOutdated(need.outdatedBy);
+      if (have && !again && !isOutdated) continue;
       const reader = have ?? new Reader(this.#store, need);
       this.#readers.set(path, reader);
       fresh.push(reader);
@@ -241,10 +242,22 @@ class Reader {
   readonly #need: Need;
   #abort = new AbortController();
   #timer: number | undefined;
+  #isReading = false;
+  #outdatedBy: string | undefined;
+  /** The next reading must not reuse the last answer. */
+  #isOutdated = false;
 
   constructor(store: Store, need: Need) {
     this.#store = store;
     this.#need = need;
+  }
+
+  /** Reports whether a reading is due at once. One that is under way is left to end, however slow it is. */
+  noteOutdated(by: string | undefined): boolean {
+    if (by === undefined || by === this.#outdatedBy || this.#isReading) return false;
+    this.#outdatedBy = by;
+    this.#isOutdated = true;
+    return true;
   }
 
   /** Reads now, and then at its interval. A reading under way is given up. */
@@ -255,27 +268,33 @@ class Reader {
     const { path, every, text, costly, minor } = this.#need;
     const began = performance.now();
     const have = this.#store.state.data.get(path) ?? LOADING;
+    const last = this.#isOutdated ? undefined : have.body;
+    this.#isOutdated = false;
+    this.#isReading = true;
     let pending = true;
     try {
       const get: Get = (address) => send({ method: "GET", path: address, ...(text ? { text } : {}) }, abort.signal);
       const preview = (body: unknown): void => {
         if (pending && !abort.signal.aborted && have.body === undefined) this.#timer = window.setTimeout(() => this.#store.takeData(path, { ...LOADING, state: "ready", body }), PREVIEW_MS);
       };
-      const body = await (this.#need.read?.(get, managerNow(this.#store.state, Date.now()) / 1000, have.body, preview) ?? get(path));
+      const body = await (this.#need.read?.(get, managerNow(this.#store.state, Date.now()) / 1000, last, preview) ?? get(path));
       if (abort.signal.aborted) return;
+      this.#isReading = false;
       this.#store.takeData(path, { state: "ready", body, problem: "", status: 200 });
     } catch (err) {
       if (abort.signal.aborted) return;
+      this.#isReading = false;
       const status = err instanceof CallError ? err.status : 0;
       if (status === 401) toLogin();
       this.#store.takeData(path, { state: "failed", body: have.body, problem: err instanceof Error ? err.message : String(err), status });
     }
     pending = false;
+    if (abort.signal.aborted) return; // The answer has led to the next reading.
     clearTimeout(this.#timer);
     const took = performance.now() - began;
     const least = minor ? Math.max(every, Math.min(MINOR.maxPause, took * MINOR.factor)) : every;
     const pause = costly ? pauseAfter(took, least, this.#store.state.overview?.nodes?.length) : every;
-    if (every > 0 && !abort.signal.aborted) this.#timer = window.setTimeout(() => void this.read(), pause);
+    if (every > 0) this.#timer = window.setTimeout(() => void this.read(), pause);
   }
 
   stop(): void {

@@ -9,6 +9,7 @@ import { withOwnWindow } from "./routes";
 import { Store } from "./store";
 import "./styles/tokens.css";
 import "./styles/page.css";
+import "./styles/overview.css";
 
 const root = document.getElementById("app");
 if (!root) throw new Error("index.html has no element #app");

@@ -18,6 +18,8 @@ export interface Need<T = unknown> {
   costly?: true;
   /** It only adds to a view, so a slow reading is repeated later still. */
   minor?: true;
+  /** Another reading has shown that the last answer is out of date. Each new value has it read again at once. */
+  outdatedBy?: string | undefined;
   /**
    * Puts the answer together from several calls, and path only names it. now is the manager's time in Unix seconds.
    * A first reading can pass a part to preview, which is shown if the rest takes long.

@@ -54,10 +54,9 @@ describe("overview", () => {
     expect(tag(drawn("/traffic?by=backend"), "requests-failed")).toContain("/requests?call_result=failed&");
   });
   test("says what is wrong", () => {
-    expect(html).toContain('<a href="/nodes" class="tone-bad">1 of 2 nodes</a>');
-    expect(html).toMatch(/is down since <\/span><span>\w+ 23 \d\d:\d\d<\/span>/);
+    expect(html).toMatch(/shape-bad.*1\sthing needs attention.*is down<.*since \w+ 23 \d\d:\d\d</);
     expect(html).toContain('<li class="item item-bad"><a href="/nodes/n-2">');
-    expect(html).toContain('<h3>In progress</h3><ul><li class="item item-info"><a href="/nodes/n-1">');
+    expect(html).toContain('data-testid="notes"><ul><li class="item item-info"><a href="/nodes/n-1">');
     expect(html).toContain("no data yet");
   });
   test("marks traffic that is still to come", () => {

@@ -1,7 +1,7 @@
 // What a view asks about the traffic, and how the answer is read. Tiles, charts and tables are
 // read for one range and replaced together, so that they add up.
 
-import type { Incident, IncidentDetail, IncidentList, TrafficDifferences, TrafficList } from "./api";
+import type { Incident, IncidentDetail, IncidentList, Node, TrafficDifferences, TrafficList } from "./api";
 import { during, type Get, type Need, type Path, refreshEvery } from "./need";
 import { around, type Fixed, fixed, lengthOf, type Params, pinned, type Route, valuesOf, type Window, windowOf } from "./routes";
 import { filtersOf, type Search, straysOf } from "./search";
@@ -85,12 +85,17 @@ export const asUnderstood = (q: Question, answer: Answer | undefined): Question 
 /** An incident with more groups or nodes than this is not selected by their names. */
 const MOST_NAMED = 20;
 
+/** No value of the filter group selects the empty group. An incident of that group is selected by excluding these others. */
+export function groupsBeside({ groups = [] }: Incident, nodes: readonly Node[]): string[] {
+  return groups.includes("") ? [...new Set(nodes.map((n) => n.group))].filter((g) => !groups.includes(g)).toSorted() : [];
+}
+
 /** The traffic around an incident, as narrowly as filters can select it. */
-export function questionAbout(i: IncidentDetail): Question {
+export function questionAbout(i: IncidentDetail, nodes: readonly Node[]): Question {
   const terms = (key: Term["key"], values: string[] = []): Term[] => (values.length > MOST_NAMED || values.includes("") ? [] : values.toSorted().map((value) => ({ key, value })));
   const { endpoints = [], endpoint_count: count = 0 } = i;
   const listsAll = i.reason !== "no_route" && endpoints.length >= count && endpoints.every((e) => e.route);
-  const filters = searchFrom([...terms("group", i.groups), ...terms("node", i.nodes), ...terms("route", listsAll ? endpoints.map(joinEndpoint) : [])]);
+  const filters = searchFrom([...terms("group", i.groups), ...terms("not_group", groupsBeside(i, nodes)), ...terms("node", i.nodes), ...terms("route", listsAll ? endpoints.map(joinEndpoint) : [])]);
   const now = Date.parse(i.chart?.points?.at(-1)?.time ?? i.since) / 1000;
   return { filters, tables: [], window: around(Date.parse(i.since) / 1000, i.until ? Date.parse(i.until) / 1000 : undefined, now) };
 }

@@ -1,7 +1,7 @@
 // Divides what the manager says about incidents among the parts of the overview, so that
 // each sentence stands there once. Pure functions.
 
-import type { Event, Incident, Phrase } from "./api";
+import type { Event, Incident } from "./api";
 
 /** The summary of an incident of the traffic has these phrases in a row: the place with a colon, the cause, a period, and further sentences. */
 function aroundCause({ summary, cause }: Incident): { place: string; further: string } {
@@ -16,19 +16,6 @@ export const causeOf = (i: Incident): string => aroundCause(i).place + (i.cause 
 
 /** The sentences about the origin, about other causes, and about what to do. */
 export const findingsOf = (i: Incident): string => aroundCause(i).further;
-
-/** The manager's summary without the sentences of some incidents. */
-export function withoutIncidents(summary: readonly Phrase[], incidents: readonly Incident[]): Phrase[] {
-  const left = [...summary];
-  const standsAt = (at: number, run: readonly Phrase[]): boolean => run.every((p, i) => p.text === left[at + i]?.text && p.time === left[at + i]?.time);
-  for (const { summary: sentence, change = [] } of incidents) {
-    const at = sentence ? left.findIndex((_, i) => standsAt(i, sentence)) : -1;
-    if (at < 0) continue;
-    left.splice(at, sentence?.length);
-    if (standsAt(at, change)) left.splice(at, change.length);
-  }
-  return left;
-}
 
 /** Keeps the first event of each incident, and all other events. */
 export function oncePerIncident(events: readonly Event[]): Event[] {

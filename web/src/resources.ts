@@ -5,21 +5,23 @@
 import { lacks, may, mayReadConsumers, mayReadRequests } from "./access";
 import type {
   Alerts, APIKeys, AuditList, AuditVerdict, BudgetReport, Clients, ConsumerList, Diff, EndpointChanges, EndpointList, EventList, Group, GroupList, GroupShares, Headline, Incident, IncidentDetail, IncidentList,
-  License, ManagerGroup, Me, Node, NodeLogs, ObjectiveList, Quotas, ReasonList, RequestList, RequestSummary, RevisionList, Revocations, Rollout, RolloutList, SenderList, SessionList, SetupStepList, SilenceList, TokenList, TrafficList, Trouble, Verdict,
+  LastMinute, License, ManagerGroup, Me, Node, NodeLogs, ObjectiveList, Quotas, ReasonList, RequestList, RequestSummary, RevisionList, Revocations, Rollout, RolloutList, SenderList, SessionList, SetupStepList, SilenceList, TokenList, TrafficList, Trouble, Verdict,
 } from "./api";
 import { deployIDOf, deployPath, deploysPath, examplesPath } from "./deploys";
 import { exemplarsNeed } from "./exemplars";
 import { parseTime } from "./format";
+import { guessPath } from "./guess";
 import { mayReturn } from "./health";
 import type { JaegerList, JaegerTrace } from "./jaeger";
 import { during, type Need, type Path, refreshEvery } from "./need";
 import { answerNeed, asUnderstood, countsCalls, differencesPath, hasConsumers, type Question, questionAbout, questionOf, trafficPath } from "./question";
 import { fixed, lengthOf, parseRoute, type Route, selectionOf, type Window, windowOf, withKeys, withParams } from "./routes";
 import { byID, type Search, searchOf, secondSearch, straysOf } from "./search";
+import { serviceTrendsNeed } from "./services";
 import { spanTags } from "./spantags";
 import type { Name } from "./suggest";
 import { admits, admitsEndpoint, singles } from "./terms";
-import { stepFor } from "./traffic";
+import { lagsBehind, stepFor } from "./traffic";
 import { type InView, TREND_STEPS, trendNeed } from "./trends";
 
 export interface PromAnswer<T> {
@@ -113,16 +115,19 @@ export const limitOf = (q: URLSearchParams, most = MOST_REQUESTS): number => Mat
 export const traceRequestsPath = (id: string): Path<RequestList> => withParams("/v1/requests", { trace_id: id });
 
 /** The searches behind a view of /requests: its own, and a second one if that found nothing and another may. */
-export function searchPaths(route: Route, me: Me | undefined, data: NeedsOf["data"]): Path<RequestList>[] {
+export function searchPaths(route: Route, data: NeedsOf["data"]): Path<RequestList>[] {
   const [search, limit] = [searchOf(route.query), String(limitOf(route.query))];
   const path = (s: Search): Path<RequestList> => (byID(s) ? withParams("/v1/requests", { ...s, limit }) : during("/v1/requests", windowOf(route), { ...straysOf(route.query), ...s, limit }));
-  const [body, second] = [loaded(data, path(search)).body, secondSearch(search, mayReadConsumers(me))];
+  const [body, second] = [loaded(data, path(search)).body, secondSearch(search)];
   return second && body && !body.items?.length ? [path(search), path(second)] : [path(search)];
 }
 
+/** The API lists no more callers. */
+const MOST_CALLERS = 500;
+
 /** Who has made the requests that a view of /requests finds, if it is asked for. */
 export const callersPath = (route: Route): Path<RequestSummary> | undefined =>
-  route.query.get("show") === "callers" ? during("/v1/requests/summary", windowOf(route), { ...searchOf(route.query), limit: "20" }) : undefined;
+  route.query.get("show") === "callers" ? during("/v1/requests/summary", windowOf(route), { ...searchOf(route.query), limit: String(MOST_CALLERS) }) : undefined;
 
 /** The clients of the last five minutes by traces. They stand in if nodes have counted none. */
 export const tracedClientsPath = (node: string, counted: Clients | undefined): Path<RequestSummary> | undefined =>
@@ -213,6 +218,13 @@ export const headlineNeed = (troubles: readonly Trouble[]): Need<Headline> => ({
   read: (get) => get<Headline>("/v1/headline"),
 });
 
+/** The charts and the last minute are read apart. This names the newer one for that which lags behind it. */
+function outdatedOf(course: TrafficList | undefined, minute: LastMinute | undefined): { charts?: string; minute?: string } {
+  if (!course || !minute) return {};
+  if (lagsBehind(course, minute)) return { charts: `${minute.until} ${minute.traffic.requests}` };
+  return Date.parse(minute.until) < Date.parse(course.until) ? { minute: course.until } : {};
+}
+
 /** The last minute of all groups, or of the endpoints of one. */
 export const lastMinutePath = (group = ""): Path<TrafficList> => trafficPath({ kind: "live", seconds: 60 }, { by: group ? "endpoint" : "group", group });
 
@@ -273,8 +285,13 @@ export function needs(s: NeedsOf): Need[] {
   ];
   const names = me ? [namesNeed(me)] : [];
   switch (page) {
-    case "overview":
-      return [...(w.kind === "live" ? [headlineNeed(s.troubles)] : []), ...course, ...trends, each(alertsPath, 5000), each(setupPath), ...(s.nodes().length === 0 ? [each(sendersPath, FAST)] : [])];
+    case "overview": {
+      const headline = headlineNeed(s.troubles);
+      const [charted, minute] = [loaded(data, answer.path).body?.course, loaded(data, headline.path).body?.last_minute];
+      const { charts: outdatedBy, minute: laterRange } = w.kind === "live" ? outdatedOf(charted, minute) : {};
+      const live = w.kind === "live" ? [{ ...headline, outdatedBy: laterRange }, { ...serviceTrendsNeed(w), outdatedBy }] : [];
+      return [...live, ...course.map((n) => (n === answer ? { ...n, outdatedBy } : n)), ...trends, each(alertsPath, 5000), each(setupPath), ...(s.nodes().length === 0 ? [each(sendersPath, FAST)] : [])];
+    }
     case "senders":
       return [each(sendersPath, FAST)];
     case "incidents":
@@ -283,7 +300,7 @@ export function needs(s: NeedsOf): Need[] {
       const incident = loaded(data, incidentPath(id)).body;
       const rollout = incidentRolloutPath(incident, me);
       const deploy = deployIDOf(incident);
-      return [costly(incidentPath(id), 5000), ...(deploy ? [each(deployPath(deploy))] : []), ...(incident?.chart ? [answerNeed(questionAbout(incident))] : []), ...(rollout ? [each(rollout, 5000), each(groupsPath, 5000)] : [])];
+      return [costly(incidentPath(id), 5000), ...(deploy ? [each(deployPath(deploy))] : []), ...(incident?.chart ? [answerNeed(questionAbout(incident, s.nodes()))] : []), ...(rollout ? [each(rollout, 5000), each(groupsPath, 5000)] : [])];
     }
     case "deploys":
       return [each(deploysPath(w), 5000), ...(may(me, "operator") ? [each(rolloutsPath, 5000)] : [])];
@@ -305,8 +322,8 @@ export function needs(s: NeedsOf): Need[] {
       ];
     }
     case "requests": {
-      const callers = callersPath(s.route);
-      return [...(callers ? [callers] : searchPaths(s.route, me, data)).map(once), ...names]; // rows that move cannot be read or clicked
+      const only = guessPath(query) ?? callersPath(s.route);
+      return [...(only ? [only] : searchPaths(s.route, data)).map(once), ...names]; // rows that move cannot be read or clicked
     }
     case "clients": {
       const node = query.get("node") ?? "";

@@ -195,3 +195,9 @@ export function spread(nodes: readonly Node[], group: string): { revision: numbe
   }
   return [...by].map(([revision, list]) => ({ revision, nodes: list })).sort((a, b) => b.revision - a.revision);
 }
+
+/** Whether its gate has stopped a rollout, and all nodes that had its revision have left it. */
+export function isAverted({ state, reason, confirmed, returned = [] }: Rollout): boolean {
+  const isStopped = state === "failed" && Boolean(reason?.startsWith("the gate failed: "));
+  return isStopped && returned.length > 0 && (confirmed ?? []).every((id) => returned.includes(id));
+}

@@ -44,8 +44,8 @@ test.each([
 ])("%s and %s", (query, text, want) => expect(searchFrom(addToSearch(classify(text), searchOf(new URLSearchParams(query))))).toEqual(want));
 
 test("a backend's reason falls back to its failed requests", () => {
-  expect(secondSearch({ backend: "b:1", reason: "dns" }, true)).toEqual({ backend: "b:1", reason: "", failed: "true" });
-  expect(secondSearch({ reason: "dns" }, true)).toBeUndefined();
+  expect(secondSearch({ backend: "b:1", reason: "dns" })).toEqual({ backend: "b:1", reason: "", failed: "true" });
+  expect(secondSearch({ reason: "dns" })).toBeUndefined();
 });
 
 test.each([["Globex", { consumer: "globex" }], ["glob", { consumer: "globex" }], ["node:gw-1", { node: "n-1" }], ["ticket-1", { request_id: "ticket-1" }]])("the box knows names: %s", (text, want) => {

@@ -39,7 +39,7 @@ export function searchOf(query: URLSearchParams): Search {
 export const filtersOf = (query: URLSearchParams): Search => Object.fromEntries(Object.entries(searchOf(query)).filter(([key]) => isCounted(key)));
 
 /** The choices of the views, and the parameters of the API that the page sets by itself. */
-const OTHER_KEYS = ["w", "from", "to", "select", "by", "chart", "compare", "show", "cells", "quotas", "q", "sort", "limit", "since", "until", "step", "top", "rank", "calls", "blame", "brief", "idle", "results"];
+const OTHER_KEYS = ["w", "from", "to", "select", "by", "chart", "compare", "show", "cells", "quotas", "q", "sort", "limit", "since", "until", "step", "top", "rank", "calls", "blame", "brief", "idle", "results", "find", "typed"];
 
 /** The parameters that the page does not know. It hands them on, so that the manager says what they may have meant. */
 export const straysOf = (query: URLSearchParams): Params => Object.fromEntries([...query].filter(([key]) => ![...KEYS, ...OTHER_KEYS].includes(key)));
@@ -55,11 +55,10 @@ export const byID = (s: Search): boolean => Boolean(s.trace_id || s.request_id);
 export const HEX_ID = /^[0-9a-f]{32}$/i;
 
 /**
- * What to search for when a search finds nothing. An id that no trace has may be an X-Request-Id, and that a consumer. The reason
+ * What to search for when a search finds nothing. An id that no trace has may be an X-Request-Id. The reason
  * of a backend's call is not always that of the request: a merged response is incomplete, whatever the call met.
  */
-export function secondSearch(s: Search, consumers: boolean): Search | undefined {
-  if (s.request_id && consumers) return { ...s, request_id: "", consumer: s.request_id };
+export function secondSearch(s: Search): Search | undefined {
   if (s.trace_id && HEX_ID.test(s.trace_id)) return { ...s, trace_id: "", request_id: s.trace_id };
   return s.backend && s.reason ? { ...s, reason: "", failed: "true" } : undefined;
 }

@@ -1,7 +1,7 @@
 // The answers of GET /v1/traffic in the shapes that tiles, charts and tables draw. Pure functions;
 // times are Unix seconds.
 
-import type { KeptRequest, Latency, ReasonCount, TrafficList, TrafficRow } from "./api";
+import type { KeptRequest, LastMinute, Latency, ReasonCount, TrafficList, TrafficRow } from "./api";
 import { type Fixed, fixed } from "./routes";
 import type { Search } from "./search";
 
@@ -165,4 +165,10 @@ export function rowsBy(list: TrafficList | undefined, keyOf: (row: TrafficRow) =
     all.set(key, rows);
   }
   return all;
+}
+
+/** Whether a range that ends now was read before the last minute was, and has less than that minute alone. */
+export function lagsBehind(course: TrafficList, minute: LastMinute): boolean {
+  const [all, part] = [countsOf(course.total), countsOf(minute.traffic)];
+  return all.requests < part.requests || all.failed < part.failed;
 }

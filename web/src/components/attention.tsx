@@ -1,16 +1,20 @@
-// The list of what needs attention.
+// The list of what needs attention, and that of what needs nobody.
 
-import type { Alert, Trouble } from "../api";
+import type { Alert, AlertReceiver, Trouble } from "../api";
 import { exact, hoverTime, parseTime, plural, when } from "../format";
+import { hidesFailures } from "../gaps";
 import { isHeld, severityOf, TONES } from "../health";
 import { alertsPath } from "../resources";
-import { managerNow, type Store, useData, useStore } from "../store";
+import { type Store, useData, useStore } from "../store";
 import { Shape, toneWord } from "./marks";
 
-export const isCritical = (t: Trouble): boolean => t.severity === "critical";
+/** Whether somebody must act. Only then does a trouble have a color. */
+export const needsAction = (t: Trouble): boolean => t.severity !== "info" && !t.averted;
+
+export const isCritical = (t: Trouble): boolean => t.severity === "critical" && needsAction(t);
 
 export function attentionWords(troubles: readonly Trouble[]): string {
-  const count = troubles.filter((t) => t.severity !== "info").length;
+  const count = troubles.filter(needsAction).length;
   return count === 0 ? "" : `${plural(count, "thing needs", "things need")} attention`;
 }
 
@@ -19,14 +23,30 @@ export function attentionWords(troubles: readonly Trouble[]): string {
  * alerts that an incident stands for, but they can fire without it, as between two outages.
  */
 export function useTroubles(store: Store): { troubles: readonly Trouble[]; held: readonly Alert[] } {
-  const { attention: known = [], incidents } = useStore(store, (s) => s.overview?.cluster.health) ?? {};
-  const firing = useData(store, alertsPath).body?.firing ?? [];
-  if (known.some(isCritical)) return { troubles: known, held: [] };
-  const critical = firing.filter((a) => severityOf(a) === "critical" && !a.silenced_by && !a.redundant);
+  const { attention = [], incidents } = useStore(store, (s) => s.overview?.cluster.health) ?? {};
+  const { firing, receivers } = useData(store, alertsPath).body ?? {};
+  const failing = (receivers ?? []).filter((r) => r.error).map(troubleOfReceiver);
+  const unlisted = failing.filter((f) => !attention.some((t) => t.key === f.key));
+  const known = [...attention.map(asShown), ...unlisted];
+  if (known.some((t) => t.severity === "critical")) return { troubles: known, held: [] };
+  const critical = (firing ?? []).filter((a) => severityOf(a) === "critical" && !a.silenced_by && !a.redundant);
   const held = critical.filter((a) => isHeld(a, incidents));
   const open = critical.filter((a) => !held.includes(a));
   return { troubles: [...open.map(troubleOf), ...known], held };
 }
+
+/** Missing counts alert nobody at first. They are amber at once, because the page would look calm without them. */
+const asShown = (t: Trouble): Trouble =>
+  t.severity === "info" && hidesFailures(t) ? { ...t, severity: "warning" } : t;
+
+/** The manager lists a receiver only while messages wait for it. The next one would fail too. */
+const troubleOfReceiver = ({ name, error }: AlertReceiver): Trouble => ({
+  key: `receiver/${name}`,
+  severity: "warning",
+  subject: `Receiver ${name}`,
+  text: `did not accept its last message: ${error}`,
+  link: "/incidents",
+});
 
 const troubleOf = ({ labels, annotations, since }: Alert): Trouble => ({
   key: JSON.stringify(labels),
@@ -37,13 +57,35 @@ const troubleOf = ({ labels, annotations, since }: Alert): Trouble => ({
   since,
 });
 
-/** More lines than this are folded. */
-const MOST_LINES = 12;
+/** More lines than this are folded, so that the services stay in view. */
+const MOST_LINES = 5;
 
-export function Attention({ store, lines }: { store: Store; lines: readonly Trouble[] }) {
-  const now = managerNow(store.state, Date.now());
-  const troubles = lines.filter((t) => t.severity !== "info");
-  const notices = lines.filter((t) => t.severity === "info");
+interface ListProps {
+  lines: readonly Trouble[];
+  now: number;
+}
+
+/** What somebody must act on. */
+export function Attention({ lines, now }: ListProps) {
+  if (lines.length === 0) return null;
+  return (
+    <section class="attention" aria-label="Needs attention" data-testid="attention">
+      <Lines lines={lines} now={now} />
+    </section>
+  );
+}
+
+/** What is in progress, or has been dealt with. */
+export function Notes({ lines, now }: ListProps) {
+  if (lines.length === 0) return null;
+  return (
+    <section class="attention" aria-label="Needs no action" data-testid="notes">
+      <Lines lines={lines} now={now} />
+    </section>
+  );
+}
+
+function Lines({ lines, now }: ListProps) {
   const list = (some: readonly Trouble[]) => (
     <ul>
       {some.map((t) => (
@@ -52,43 +94,34 @@ export function Attention({ store, lines }: { store: Store; lines: readonly Trou
     </ul>
   );
   return (
-    <section class="attention" aria-labelledby="attention-title" data-testid="attention">
-      <header class="bar">
-        <h2 id="attention-title">{troubles.length > 0 ? "Needs attention" : "In progress"}</h2>
-      </header>
-      {troubles.length > 0 && list(troubles.slice(0, MOST_LINES))}
-      {troubles.length > MOST_LINES && (
+    <>
+      {list(lines.slice(0, MOST_LINES))}
+      {lines.length > MOST_LINES && (
         <details>
-          <summary>{exact(troubles.length - MOST_LINES)} more</summary>
-          {list(troubles.slice(MOST_LINES))}
+          <summary>{exact(lines.length - MOST_LINES)} more</summary>
+          {list(lines.slice(MOST_LINES))}
         </details>
       )}
-      {notices.length > 0 && (
-        <>
-          {troubles.length > 0 && <h3>In progress</h3>}
-          {list(notices.slice(0, MOST_LINES))}
-          {notices.length > MOST_LINES && <p class="aside">and {exact(notices.length - MOST_LINES)} more</p>}
-        </>
-      )}
-    </section>
+    </>
   );
 }
 
 function Line({ trouble: t, now }: { trouble: Trouble; now: number }) {
-  const tone = TONES[t.severity];
+  const tone = t.averted ? "info" : TONES[t.severity];
   const since = parseTime(t.since);
   return (
     <li class={`item item-${tone}`}>
       <a href={t.link}>
-        <Shape tone={tone} />
+        <Shape tone={t.averted ? "good" : tone} />
         <span>
           <span class="sr">{toneWord(tone)}: </span>
-          <strong>{t.subject}</strong> {t.text}
+          {t.averted ? <strong>A harmful change was caught. </strong> : <strong>{t.subject}</strong>}
+          {t.averted && t.subject} {t.text}
         </span>
         {since !== undefined && (
           <span class="since">
             <time dateTime={t.since} title={hoverTime(since, now)}>
-              since {when(since, now)}
+              {t.averted ? "at" : "since"} {when(since, now)}
             </time>
           </span>
         )}

@@ -137,7 +137,7 @@ export function Breakdown({ store, answer, table, lines }: { store: Store; answe
 
 function partColumn(all: number): Column<Line> {
   const raw = (l: Line) => (all > 0 ? l.requests / all : null);
-  return { key: "part", label: "Of all", num: true, minor: true, sort: raw, raw, cell: (l) => ratio(raw(l)) };
+  return { key: "part", label: "Of all", num: true, least: true, sort: raw, raw, cell: (l) => ratio(raw(l)) };
 }
 
 const RATE: Column<Line> = {

@@ -29,17 +29,10 @@ export function Callers({ store, path, hrefOf }: Props) {
       {s && <p data-testid="summary">{sentenceOf(s)}</p>}
       {s && s.requests > 0 && (
         <div class="halves">
-          <Ranking
-            noun="client"
-            mark="connection"
-            busiest={s.clients ?? []}
-            count={s.client_count}
-            requests={s.requests}
-            href={(c) => hrefOf({ client: c.name })}
-          />
           {s.consumer_count > 0 && (
             <Ranking
               noun="consumer"
+              word={s.consumers?.every((c) => c.unverified) ? "user" : "consumer"}
               mark="reported"
               busiest={s.consumers ?? []}
               count={s.consumer_count}
@@ -47,6 +40,15 @@ export function Callers({ store, path, hrefOf }: Props) {
               href={(c) => hrefOf({ consumer: c.name })}
             />
           )}
+          <Ranking
+            noun="client"
+            word="client"
+            mark="connection"
+            busiest={s.clients ?? []}
+            count={s.client_count}
+            requests={s.requests}
+            href={(c) => hrefOf({ client: c.name })}
+          />
         </div>
       )}
     </Pending>
@@ -62,6 +64,8 @@ function sentenceOf({ partial, requests, latency, slowest }: RequestSummary): st
 
 interface RankingProps {
   noun: string;
+  /** Stands for the noun in the heading. */
+  word: string;
   /** Follows the names that are not verified. */
   mark: string;
   busiest: readonly TracedCaller[];
@@ -70,7 +74,7 @@ interface RankingProps {
   href: (c: TracedCaller) => string;
 }
 
-function Ranking({ noun, mark, busiest, count, requests, href }: RankingProps) {
+function Ranking({ noun, word, mark, busiest, count, requests, href }: RankingProps) {
   const [sort, setSort] = useState("");
   const figure = (key: "requests" | "rejected" | "failed", label: string): Column<TracedCaller> => ({
     key,
@@ -86,13 +90,14 @@ function Ranking({ noun, mark, busiest, count, requests, href }: RankingProps) {
     </span>
   );
   const columns: Column<TracedCaller>[] = [
-    { key: "name", label: "Name", sort: (c) => c.name, cell: name },
+    { key: "name", label: "Name", sort: (c) => c.name, raw: (c) => c.name, cell: name },
     figure("requests", "Requests"),
     { key: "share", label: "Share", num: true, sort: (c) => c.requests, cell: (c) => ratio(c.requests / requests) },
     figure("rejected", "Rejected"),
     figure("failed", "Failed"),
   ];
-  const title = busiest.length < count ? `The busiest of ${plural(count, noun)}` : plural(count, noun);
+  const isCut = busiest.length < count;
+  const title = isCut ? `The busiest ${exact(busiest.length)} of ${plural(count, word)}` : plural(count, word);
   return (
     <section aria-label={title} data-testid={`${noun}s`}>
       <header class="bar">
@@ -108,7 +113,13 @@ function Ranking({ noun, mark, busiest, count, requests, href }: RankingProps) {
         sort={sort}
         onSort={setSort}
         empty="None."
+        brief
       />
+      {isCut && (
+        <p class="aside below">
+          The list and its export end at {exact(busiest.length)} names. A filter or a shorter range shows the others.
+        </p>
+      )}
     </section>
   );
 }

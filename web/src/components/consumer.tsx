@@ -1,14 +1,14 @@
 // The card of one consumer with its quotas, and the exports of usage.
 
 import { useState } from "preact/hooks";
-import { may } from "../access";
+import { may, mayReadRequests } from "../access";
 import { eraseConsumer, resetQuotas } from "../actions";
 import type { QuotaWindow } from "../api";
 import { exact, parseTime, plural } from "../format";
 import { during } from "../need";
 import type { Question } from "../question";
 import { everPath, quotasPath } from "../resources";
-import { withKey } from "../routes";
+import { requestsHref, withKey } from "../routes";
 import { managerNow, type Store, useData, useStore } from "../store";
 import { plurals, singles } from "../terms";
 import { Act, Pending, Progress } from "./act";
@@ -38,6 +38,19 @@ export function ConsumerCard({ store, name }: { store: Store; name: string }) {
       <Progress store={store} of={erase.key} done={() => "erased"} />
       {group && <Quotas store={store} name={name} group={group} />}
     </div>
+  );
+}
+
+/** Stock gateways count no consumers, so their users are listed from traces. */
+export function ReportedUsers({ store, question }: { store: Store; question: Question }) {
+  const hasStock = useStore(store, (s) => s.overview?.nodes?.some((n) => !n.managed));
+  if (!hasStock || !mayReadRequests(store.state.me)) return null;
+  const isOne = Boolean(question.filters.consumer);
+  return (
+    <p data-testid="reported-users">
+      Gateways that only send telemetry count no consumers, but their traces can name users.{" "}
+      <a href={requestsHref({ ...question.filters, show: isOne ? "" : "callers" }, question.window)}>{isOne ? "List the requests of this user" : "List the busiest users"}</a>.
+    </p>
   );
 }
 

@@ -1,9 +1,9 @@
 // The traffic of a view over time: its tiles, its charts, and what is different in a selected time.
 
 import { useMemo, useRef } from "preact/hooks";
-import type { GapCause, LastMinute, TrafficList, UsageGap } from "../api";
+import type { LastMinute, TrafficList } from "../api";
 import { exemplarsNeed } from "../exemplars";
-import { between, parseTime, plural, when } from "../format";
+import { between, plural } from "../format";
 import { concerns, periodOf } from "../health";
 import { navigate } from "../navigate";
 import { type Answer, answerNeed, asUnderstood, countsCalls, type Question, questionOf } from "../question";
@@ -16,6 +16,7 @@ import { beginning, stepsSince } from "../young";
 import { Pending } from "./act";
 import { Charts } from "./charts";
 import { Differences } from "./differences";
+import { Incomplete } from "./gaps";
 import { useIncidents } from "./incidents";
 import { ChartChoice, SeriesCharts } from "./seriescharts";
 import { Tiles } from "./tiles";
@@ -38,47 +39,6 @@ export function Course({ store, got, lastMinute }: { store: Store; got: Loaded<A
         {got.body && <Drawn store={store} answer={got.body} lastMinute={lastMinute} />}
       </Pending>
     </div>
-  );
-}
-
-const GAP_TEXTS: Record<GapCause, string> = {
-  late: "this manager has not received all of that telemetry",
-  unclosed: "a worker is gone, and its last reports have not arrived",
-  missing: "this manager lacks some reports",
-  unreplicated: "this manager lacks telemetry that other managers have",
-  restored: "the restored backup does not have this time",
-  damaged: "the store was damaged",
-  refused: "the manager has refused exports",
-  undated: "requests of unknown times are not counted",
-  clock: "a clock was wrong, so the requests count at other times",
-  estimated: "exports were lost, so the requests are spread evenly",
-  stopped: "a KrakenD that stops does not report the requests since its last export",
-};
-
-const SHOWN_GAPS = 3;
-
-export function Incomplete({ list }: { list: TrafficList | undefined }) {
-  const since = parseTime(list?.incomplete_since);
-  const gaps = list?.gaps ?? [];
-  const now = Date.now();
-  const first = parseTime(list?.data_since);
-  const begins = first !== undefined && <p class="aside" data-testid="data-since">The data begins with the export of {when(first, now, true)}, after the start of this range.</p>;
-  if (since === undefined && gaps.length === 0) return begins || null;
-  const more = gaps.length - SHOWN_GAPS + (list?.more_gaps ?? 0);
-  const sentence = (g: UsageGap): string => {
-    const node = g.node ? ` of ${g.node_name ?? g.node}` : g.stops ? ` at ${plural(g.stops, "stop")}` : "";
-    return ` Traffic${node}, ${between(Date.parse(g.since), Date.parse(g.until), now)}: ${GAP_TEXTS[g.cause]}.`;
-  };
-  const headline = gaps.every((g) => g.cause === "stopped") ? "A few requests may be missing." : "Some counts are estimates.";
-  return (
-    <>
-      {begins}
-      <p class="note" role="status" data-testid="incomplete">
-        <strong>{since === undefined ? headline : `Counts since ${when(since, now, true)} are incomplete.`}</strong>
-        {gaps.slice(0, SHOWN_GAPS).map(sentence).join("")}
-        {more > 0 && ` A shorter range shows ${plural(more, "more gap")}.`}
-      </p>
-    </>
   );
 }
 
@@ -109,7 +69,7 @@ function Drawn({ store, answer, lastMinute }: { store: Store; answer: Answer; la
   };
   return (
     <>
-      <Incomplete list={course} />
+      <Incomplete store={store} list={course} />
       <Tiles store={store} answer={answer} total={now.total} last={question.window.kind === "live" ? now.steps.findLast((s) => !s.partial) : undefined} before={before?.total} lastMinute={lastMinute} />
       {then && <p class="aside" data-testid="compared">Compared with {between(then.from * 1000, then.to * 1000, Date.now())}{before?.total.requests === 0 && ", of which no traffic is stored"}.</p>}
       {stopped.length > 0 && <p class="aside">Not among these calls: {stopped.map((r) => `${plural(r.count, "attempt")} (${r.text})`).join(", ")}.</p>}

@@ -18,11 +18,15 @@ export function DeployVerdict({ d }: { d: Deploy }) {
 
 const OUTCOMES = { pass: "passed its check", fail: "failed its check", inconclusive: "could not be judged" };
 
-/** Stands first in an incident that began with a deploy. */
-export function BeganWithDeploy({ store, incident }: { store: Store; incident: Incident }) {
+/** The deploy with which an incident began, if there is one. */
+export function useDeployBehind(store: Store, incident: Incident): Deploy | undefined {
   const id = deployIDOf(incident);
   const d = useData(store, id === undefined ? undefined : deployPath(id)).body;
-  if (!d || !beganWith(incident, d)) return null;
+  return d && beganWith(incident, d) ? d : undefined;
+}
+
+/** Stands first in an incident that began with a deploy. */
+export function BeganWithDeploy({ d }: { d: Deploy }) {
   const what = isRestart(d) ? `a restart of ${d.service}` : `the deploy of ${versionName(d.version)} of ${d.service}`;
   const outcome = d.result ? OUTCOMES[d.result] : "is still being judged";
   const before = isRestart(d)

@@ -2,12 +2,14 @@
 
 import type { ComponentChildren } from "preact";
 import { useMemo, useState } from "preact/hooks";
+import { mayReadConsumers } from "../access";
+import { guessHref, isGuess } from "../guess";
 import { navigate } from "../navigate";
 import { currentPath } from "../prefix";
 import { namesNeed } from "../resources";
 import { withSameWindow } from "../routes";
 import { byID, isExclusion, isFilter, labelOf, type Search, searchOf } from "../search";
-import { type Store, useData, useNodeNames, useStore } from "../store";
+import { type Store, useData, useManaged, useNodeNames, useStore } from "../store";
 import { excluding, type Name, suggest } from "../suggest";
 import { addToSearch, type Term, termsOf, withTerms } from "../terms";
 
@@ -31,7 +33,16 @@ export function Filters({ store, search, hint, children }: { store: Store; searc
   const [text, setText] = useState("");
   const [names, nodeName] = [useNames(store), useNodeNames(store)];
   const found = text ? suggest(text, names, page === "traffic") : [];
+  const mayBeUser = (s: Search): boolean => isGuess(s, text) && mayReadConsumers(store.state.me);
+  const findUser = (): void => {
+    navigate(store, withSameWindow(guessHref(store.state.route, text), store.state.route));
+    setText("");
+  };
+  // Stock gateways have no verified consumers, only the users that their requests name.
+  const hasOnlyUsers = !useManaged(store) && page !== "traffic";
+  const label = (key: Term["key"]): string => (hasOnlyUsers ? labelOf(key).replace("consumer", "user") : labelOf(key));
   const add = (more: Search): void => {
+    if (mayBeUser(more)) return findUser();
     // Each view hands on what only another can search for.
     const path = more.service || more.operation || more.tags ? "/traces" : byID(more) || (page === "traffic" && !isFilter(more)) ? "/requests" : currentPath();
     navigate(store, withSameWindow(path + withTerms(query, addToSearch(more, searchOf(query))), store.state.route));
@@ -61,17 +72,18 @@ export function Filters({ store, search, hint, children }: { store: Store; searc
       <form role="search" onSubmit={submit} onKeyDown={move}>
         {chips.map((term, i) => (
           <button key={`${term.key} ${term.value}`} type="button" class={isExclusion(term.key) ? "chip chip-not" : "chip"} title="Remove this filter" data-testid={`filter-${term.key}`} onClick={() => remove(term)}>
-            <span class="sr">Remove </span>{isAlternative(term, chips[i - 1]) && "or "}{labelOf(term.key)} <strong><bdi>{nameOf(term)}</bdi></strong> <span aria-hidden="true">×</span>
+            <span class="sr">Remove </span>{isAlternative(term, chips[i - 1]) && "or "}{label(term.key)} <strong><bdi>{nameOf(term)}</bdi></strong> <span aria-hidden="true">×</span>
           </button>
         ))}
         <input value={text} onInput={(e) => setText(e.currentTarget.value)} aria-label={hint} placeholder={hint} spellcheck={false} autocomplete="off" data-testid="search" />
         <button type="submit" class="button" data-testid="find">{page === "traffic" ? "Filter" : "Search"}</button>
-        {found.length === 0 && text.trim() !== "" && <p class="popup aside" role="status">No known name contains this. For a rare consumer, write consumer:NAME.</p>}
+        {found.length === 0 && text.trim() !== "" && <p class="popup aside" role="status">No known name contains this. For a rare consumer, write consumer:NAME.
+          {mayBeUser({ request_id: text.trim() }) && <button type="button" class="linkish" onClick={findUser}>Search the requests for this user</button>}</p>}
         {found.length > 0 && (
           <ul class="popup" aria-label="Suggestions">
             {found.map((n) => (
               <li key={JSON.stringify(n.search)}>
-                <button type="button" onClick={() => add(n.search)}><span class="aside">{n.kind}</span> <bdi>{n.name}</bdi></button>
+                <button type="button" onClick={() => add(n.search)}><span class="aside">{mayBeUser(n.search) ? "user or X-Request-Id" : n.kind}</span> <bdi>{n.name}</bdi></button>
                 {isFilter(n.search) && !Object.keys(n.search).some(isExclusion) && (
                   <button type="button" class="exclude" onClick={() => add(excluding(n).search)} data-testid="exclude">Exclude<span class="sr"> {n.name}</span></button>
                 )}

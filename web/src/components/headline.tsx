@@ -1,15 +1,17 @@
-// The top of the overview: two sentences for each service, the incidents, and what else needs attention.
+// The top of the overview: a verdict, what needs doing, the services, and then what needs nobody.
 
 import { useRef } from "preact/hooks";
-import type { Headline as HeadlineBody, Incident, Overview, Phrase, ServiceHeadline, Trouble } from "../api";
+import type { Headline as HeadlineBody, Incident, Overview, ServiceHeadline, Trouble } from "../api";
 import { plural } from "../format";
 import { mayReturn } from "../health";
 import { type Answer, atMomentOf } from "../question";
-import { withoutIncidents } from "../recap";
 import { alertsPath, headlineNeed } from "../resources";
+import { toneOfService, verdictOf } from "../services";
 import { managerNow, type Store, useData, useStore } from "../store";
-import { attentionWords } from "./attention";
+import { Attention, isCritical, needsAction, Notes } from "./attention";
 import { Example, IncidentList, Phrases } from "./incidents";
+import { Shape } from "./marks";
+import { Services } from "./services";
 
 /** The manager's headline. The last one stays while the next is loading, so that nothing jumps. */
 export function useHeadline(store: Store): HeadlineBody | undefined {
@@ -21,9 +23,7 @@ export function useHeadline(store: Store): HeadlineBody | undefined {
   return last.current;
 }
 
-const MOST_SERVICES = 3;
 const MOST_INCIDENTS = 5;
-const CALM = " Nothing needs attention.";
 
 interface HeadlineProps {
   store: Store;
@@ -37,79 +37,69 @@ interface HeadlineProps {
 }
 
 export function Headline({ store, overview, services, troubles, held, past, answer }: HeadlineProps) {
-  const { summary = [], attention = [], incidents: current = [] } = overview.cluster.health ?? {};
+  const { incidents: current = [] } = overview.cluster.health ?? {};
+  const { remarks = [] } = overview;
   const now = managerNow(store.state, Date.now());
   const areAlertsUnread = useData(store, alertsPath).state === "loading";
 
   const isCurrent = (i: Incident): boolean => current.some((c) => c.key === i.key);
-  const recent = past.filter((i) => i.severity === "critical" && mayReturn(i, now) && !i.silenced_by && !isCurrent(i));
-  const incidents = [...current, ...recent];
-  const cards = incidents.slice(0, MOST_INCIDENTS).map((i) => atMomentOf(answer, i));
-
-  const openAlerts = troubles.length - attention.length;
-  const mayBeCalm = incidents.length + openAlerts + held === 0 && !areAlertsUnread;
-  const news = withoutIncidents(overview.news ?? summary, cards).filter((p) => p.text !== CALM || mayBeCalm);
-  const phrases = [...openAlertsPhrases(openAlerts), ...news, ...heldPhrases(held)];
-  const isCalm = phrases.some((p) => p.text === CALM);
-  const isLeading = services.length === 0 && incidents.length === 0;
+  const ended = past.filter((i) => i.severity === "critical" && mayReturn(i, now) && !i.silenced_by && !isCurrent(i));
+  const cards = (some: readonly Incident[]) => some.slice(0, MOST_INCIDENTS).map((i) => atMomentOf(answer, i));
+  const lines = troubles.filter((t) => !t.incident);
+  const isSure = !areAlertsUnread && remarks.length + current.length + ended.length + held === 0;
   return (
     <>
-      <Services services={services} now={now} />
-      {cards.length > 0 && <IncidentList store={store} incidents={cards} cards />}
-      {incidents.length > MOST_INCIDENTS && (
-        <p>
-          <a href="/incidents">{plural(incidents.length - MOST_INCIDENTS, "more incident")}</a>
+      <Verdict store={store} overview={overview} services={services} troubles={troubles} isSure={isSure} />
+      {remarks.length > 0 && (
+        <p class="note" data-testid="remarks">
+          <Phrases phrases={remarks} now={now} />
         </p>
       )}
-      <p class={isLeading && !isCalm ? "sentence" : "recap"} data-testid="sentence">
-        <Phrases phrases={phrases} now={now} />
-      </p>
+      {current.length > 0 && <IncidentList store={store} incidents={cards(current)} cards />}
+      {current.length > MOST_INCIDENTS && (
+        <p>
+          <a href="/incidents">{plural(current.length - MOST_INCIDENTS, "more incident")}</a>
+        </p>
+      )}
       {current[0] && <Example store={store} incident={current[0]} />}
-      <p class="sr" role="status">
-        {attentionWords(troubles) || (isCalm ? "Nothing needs attention" : "")}
-      </p>
+      <Attention lines={lines.filter(needsAction)} now={now} />
+      <Services store={store} services={services} course={answer?.course} now={now} />
+      <Notes lines={lines.filter((t) => !needsAction(t))} now={now} />
+      {ended.length > 0 && <IncidentList store={store} incidents={cards(ended)} />}
+      {held > 0 && <p class="aside">{heldWords(held)}</p>}
     </>
   );
 }
 
-/** The worst services come first. The others are folded, so that a fleet of many groups keeps its charts in view. */
-function Services({ services, now }: { services: readonly ServiceHeadline[]; now: number }) {
-  const list = (some: readonly ServiceHeadline[]) =>
-    some.map((s) => (
-      <div key={s.group} class="service" data-testid="service">
-        <p class="sentence">
-          <Phrases phrases={s.traffic ?? []} now={now} />
-        </p>
-        <p class="service-gateways">
-          <Phrases phrases={s.gateways ?? []} now={now} />
-        </p>
-      </div>
-    ));
-  const folded = services.slice(MOST_SERVICES);
+type VerdictProps = Pick<HeadlineProps, "store" | "overview" | "services" | "troubles"> & { isSure: boolean };
+
+function Verdict({ store, overview, services, troubles, isSure }: VerdictProps) {
+  const open = troubles.filter(needsAction);
+  const troubled = services.filter(toneOfService);
+  const isOfRow = (t: Trouble): boolean => troubled.some((s) => concernsService(t, s));
+  const others = open.filter((t) => !isOfRow(t)).length;
+  const isBad = open.some(isCritical) || services.some((s) => s.severity === "critical");
+  const hasGateways = Boolean(overview.nodes?.length);
+  const problem = useData(store, headlineNeed(overview.cluster.health?.attention ?? []).path).problem;
   return (
-    <div class={services.length > 1 ? "services several" : "services"}>
-      {list(services.slice(0, MOST_SERVICES))}
-      {folded.length > 0 && (
-        <details>
-          <summary>{plural(folded.length, "more service")}</summary>
-          {list(folded)}
-        </details>
-      )}
-    </div>
+    <p class="sentence verdict" role="status" data-testid="sentence">
+      {open.length + troubled.length > 0 && <Shape tone={isBad ? "bad" : "warn"} />}
+      {!hasGateways && "No gateway is reporting to this manager. "}
+      {problem && "The state of the services could not be read. "}
+      {verdictOf(services, others, isSure) || "\u00a0"}
+    </p>
   );
 }
 
-function openAlertsPhrases(count: number): Phrase[] {
-  if (count <= 0) return [];
-  const text = `${plural(count, "critical alert is", "critical alerts are")} open.`;
-  return [{ text, severity: "critical", link: "/incidents" }, { text: " " }];
+/** The troubles of the manager have the empty group too, like those of the first unmanaged service. */
+function concernsService(t: Trouble, s: ServiceHeadline): boolean {
+  if (t.incident) return t.incident.groups?.includes(s.group) ?? true;
+  const isAboutGateways = /^(deploys|counts)\//.test(t.key);
+  const isItsAlert = t.key.startsWith("alert/") && t.link === s.state_link;
+  return isItsAlert || ((t.group ?? "") === s.group && (s.group !== "" || isAboutGateways));
 }
 
-function heldPhrases(count: number): Phrase[] {
-  if (count === 0) return [];
-  if (count === 1)
-    return [{ text: " 1 critical incident has ended; its alert is held for ten minutes in case it returns." }];
-  return [
-    { text: ` ${count} critical incidents have ended; their alerts are held for ten minutes in case they return.` },
-  ];
+function heldWords(count: number): string {
+  if (count === 1) return "1 critical incident has ended; its alert is held for ten minutes in case it returns.";
+  return `${count} critical incidents have ended; their alerts are held for ten minutes in case they return.`;
 }

@@ -36,7 +36,7 @@ const named = (names: string[], noun: string): string => (names.length > MOST_NA
 
 export function IncidentCharts({ store, incident: i, got: { body, state } }: { store: Store; incident: IncidentDetail; got: Loaded<Answer> }) {
   const nodeName = useNodeNames(store);
-  const { filters: f, window } = questionAbout(i);
+  const { filters: f, window } = questionAbout(i, store.state.overview?.nodes ?? []);
   const course = body?.course;
   const requests = course?.total?.requests ?? 0;
   // An incident may not list all its endpoints, and a small one would vanish in the traffic of its group.

@@ -11,6 +11,7 @@ import { consumerHref, incidentHref, requestHref, windowLabel } from "../routes"
 import { managerNow, type Store, useData, useNow, useStore, useWindow } from "../store";
 import { Pending } from "./act";
 import { Shape, Time } from "./marks";
+import { UserLinks } from "./userlinks";
 
 export function Phrases({ phrases, now, link = (href) => href }: { phrases: readonly Phrase[]; now: number; link?: (href: string) => string }) {
   return (
@@ -41,17 +42,26 @@ const requestsOf = (i: Incident): string =>
 export const lasted = (i: Incident, now: number): string => span((parseTime(i.until) ?? now) - (parseTime(i.since) ?? now));
 
 /** Names the consumers that were hit worst, and counts the others. */
-function whom({ consumers = [], consumer_count: count = 0 }: Incident): string {
+function whom({ consumers = [], consumer_count: count = 0, reported_users: users }: Incident): string {
+  if (count === 0) return users ? `at least ${plural(users, "user")}` : "";
   const names = consumers.slice(0, 2).map((c) => c.name);
-  return count === 0 ? "" : and(count > names.length ? [...names, plural(count - names.length, names.length > 0 ? "other" : "consumer")] : names);
+  return and(count > names.length ? [...names, plural(count - names.length, names.length > 0 ? "other" : "consumer")] : names);
 }
+
+/** What stands before the title of an incident that is over. */
+export const endingOf = (i: Incident): string => (!i.until ? "" : i.ending || i.usual_since ? "Closed" : "Ended");
 
 function stateOf(i: Incident, now: number): string {
   if (i.until && (i.ending || i.usual_since)) return "closed, no recovery seen";
-  if (i.until && !mayReturn(i, now)) return "ended";
+  if (i.until) return `ended ${when(Date.parse(i.until), now)}${mayReturn(i, now) ? ", may return" : ""}`;
   if (i.acknowledged) return "acknowledged";
-  if (i.silenced_by) return "silenced";
-  return i.until ? `ended ${when(Date.parse(i.until), now)}, may return` : "ongoing";
+  return i.silenced_by ? "silenced" : "ongoing";
+}
+
+/** An incident that is over has no color, and its severity comes second. */
+function Status({ incident: i, now }: { incident: Incident; now: number }) {
+  if (i.until) return <span>{stateOf(i, now)}<small>was {i.severity}</small></span>;
+  return <span><Shape tone={TONES[i.severity]} /> {i.severity}<small>{stateOf(i, now)}</small></span>;
 }
 
 /** The origin, and the change before the start. The card is a link, so they have none. */
@@ -69,8 +79,8 @@ export function IncidentList({ store, incidents, cards }: { store: Store; incide
       {incidents.map((i) => (
         <li key={i.key + i.since}>
           <a href={incidentHref(i)} class={i.until ? undefined : `lasts lasts-${TONES[i.severity]}`} data-testid="incident">
-            <span><strong>{i.title}</strong><small>{causeOf(i)}</small></span>
-            <span><Shape tone={TONES[i.severity]} /> {i.severity}<small>{stateOf(i, now)}</small></span>
+            <span>{i.until && <span class="ended">{endingOf(i)}: </span>}<strong>{i.title}</strong><small>{causeOf(i)}</small></span>
+            <Status incident={i} now={now} />
             <span>{lasted(i, now)}<small>{i.until ? "from" : "since"} <Time at={parseTime(i.since)} now={now} /></small></span>
             <span>{whom(i)}<small data-testid="affected">{requestsOf(i)}</small></span>
             {cards && <Findings incident={i} now={now} />}
@@ -105,6 +115,7 @@ export function Example({ store, incident }: { store: Store; incident: Incident 
       {r && <a href={requestHref(r)} data-testid="example">Example: {r.method} {r.path}</a>}
       {r?.error && <code class="errortext">{r.error}</code>}
       <a href={incident.examples} data-testid="examples">All affected requests</a>
+      <UserLinks store={store} incident={incident} label="All affected users" />
     </p>
   );
 }

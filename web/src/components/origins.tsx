@@ -5,12 +5,12 @@ import type { IncidentOrigin } from "../api";
 import { exact, plural, seconds } from "../format";
 import { traceHref } from "../routes";
 
-export function Origins({ origins }: { origins: readonly IncidentOrigin[] }) {
+export function Origins({ origins, followsDeploy }: { origins: readonly IncidentOrigin[]; followsDeploy: boolean }) {
   const title = origins.every((o) => o.doubt) ? "Where the traces end" : origins.every((o) => o.doubt || o.waits) ? "Where requests wait" : "Origin";
   return (
     <section aria-label={title}>
       <header class="bar"><h2>{title}</h2></header>
-      <ol class="panel part">{origins.map((o) => <Origin key={`${o.service} ${o.call} ${o.doubt}`} o={o} />)}</ol>
+      <ol class="panel part">{origins.map((o) => <Origin key={`${o.service} ${o.call} ${o.doubt}`} o={o} followsDeploy={followsDeploy} />)}</ol>
     </section>
   );
 }
@@ -23,7 +23,12 @@ function waiting(o: IncidentOrigin): string {
   return `${o.service ?? "The gateway"} waits for ${awaited}${calls}${gone}.`;
 }
 
-function Origin({ o }: { o: IncidentOrigin }) {
+function doubtOf(o: IncidentOrigin, followsDeploy: boolean): string {
+  if (o.doubt === "disputed") return "These traces end here, but too many others lead elsewhere.";
+  return followsDeploy ? "The traces end here. Check first what the deploy has changed in this call." : "The traces end here, so the cause may lie further on.";
+}
+
+function Origin({ o, followsDeploy }: { o: IncidentOrigin; followsDeploy: boolean }) {
   const hops = ["gateway", ...(o.path ?? [])];
   const only = [o.only?.version && `version ${o.only.version}`, o.only?.instance && `instance ${o.only.instance}`].filter(Boolean).join(", ");
   const end = o.doubt ? "hop hop-doubt" : o.waits ? "hop hop-awaited" : "hop hop-origin";
@@ -42,7 +47,7 @@ function Origin({ o }: { o: IncidentOrigin }) {
       </div>
       {o.waits && <p data-testid="waits">{waiting(o)}</p>}
       {o.in_transit && <p>Most of that time passes between its spans and those of its neighbors, so the network may be at fault.</p>}
-      {o.doubt && <p>{o.doubt === "disputed" ? "These traces end here, but too many others lead elsewhere." : "The traces end here, so the cause may lie further on."}</p>}
+      {o.doubt && <p>{doubtOf(o, followsDeploy)}</p>}
       {o.error_text && <code class="errortext">{o.error_text}</code>}
       {o.advice && <p class="aside">{o.advice}</p>}
     </li>

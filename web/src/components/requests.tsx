@@ -1,5 +1,6 @@
 // What a search has found, as points and as a table.
 
+import type { ComponentChildren } from "preact";
 import type { KeptRequest } from "../api";
 import { exact, NONE, parseTime, seconds } from "../format";
 import { requestHref, traceHref, withKeys } from "../routes";
@@ -12,7 +13,7 @@ import { Shape, Time } from "./marks";
 import { Scatter } from "./scatter";
 import { type Column, Table } from "./table";
 
-export function RequestTable({ store, requests, empty }: { store: Store; requests: readonly KeptRequest[]; empty: string }) {
+export function RequestTable({ store, requests, empty }: { store: Store; requests: readonly KeptRequest[]; empty: ComponentChildren }) {
   const [choices, nameOf, now] = [useChoices(store, true), useNodeNames(store), managerNow(store.state, Date.now())];
   const filter = (key: keyof Search, value: string | undefined, name = value) =>
     value ? <a href={withKeys(store.state.route.query, { trace_id: "", request_id: "", [key]: value })} title="Add this filter"><bdi>{name}</bdi></a> : NONE;

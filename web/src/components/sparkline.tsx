@@ -53,29 +53,32 @@ interface Kind {
   failed?: Figure;
 }
 
-function column<T>({ key, title, figure, format, failed }: Kind, trends: Trends | undefined, keyOf: (row: T) => Partial<TrafficRow>): Column<T> {
-  const sharedTop = highest(trends?.peers ?? [], figure);
-  const cell = (row: T) => {
-    const steps = trends?.of(keyOf(row)) ?? [];
-    if (steps.length === 0) return null;
-    const peak = highest(steps, figure);
-    return (
-      <svg class="spark" width={SIZE.w} height={SIZE.h} role="img">
-        <title>{`${title}: up to ${format(peak)}`}</title>
-        <path class="spark-zero" d={`M1,${SIZE.h - 0.5}H${SIZE.w - 1}`} />
-        <path d={pathOf(steps, figure, sharedTop || peak)} />
-        {failed && highest(steps, failed) > VISIBLE * peak && <path class="spark-failed" d={pathOf(steps, failed, sharedTop || peak)} />}
-      </svg>
-    );
-  };
-  return { key, label: "", title, sort: () => 0, cell };
+/** One line. Without a top that it shares with others, its own peak is the top. */
+export function Sparkline({ kind, steps, sharedTop = 0 }: { kind: Kind; steps: readonly Step[]; sharedTop?: number }) {
+  if (steps.length === 0) return null;
+  const { title, figure, format, failed } = kind;
+  const peak = highest(steps, figure);
+  return (
+    <svg class="spark" width={SIZE.w} height={SIZE.h} role="img">
+      <title>{`${title}: up to ${format(peak)}`}</title>
+      <path class="spark-zero" d={`M1,${SIZE.h - 0.5}H${SIZE.w - 1}`} />
+      <path d={pathOf(steps, figure, sharedTop || peak)} />
+      {failed && highest(steps, failed) > VISIBLE * peak && <path class="spark-failed" d={pathOf(steps, failed, sharedTop || peak)} />}
+    </svg>
+  );
 }
 
-const REQUESTS: Kind = {
+function column<T>(kind: Kind, trends: Trends | undefined, keyOf: (row: T) => Partial<TrafficRow>): Column<T> {
+  const sharedTop = highest(trends?.peers ?? [], kind.figure);
+  const cell = (row: T) => <Sparkline kind={kind} steps={trends?.of(keyOf(row)) ?? []} sharedTop={sharedTop} />;
+  return { key: kind.key, label: "", title: kind.title, sort: () => 0, cell };
+}
+
+export const REQUESTS: Kind = {
   key: "trend", title: "Rate over time", format: rate, figure: (s) => rateOf(s, s.requests),
   failed: (s) => rateOf(s, s.failed),
 };
-const LATENCY: Kind = { key: "p95-trend", title: "p95 over time", format: seconds, figure: (s) => s.latency?.p95 };
+export const LATENCY: Kind = { key: "p95-trend", title: "p95 over time", format: seconds, figure: (s) => s.latency?.p95 };
 
 export const requestsTrend = <T,>(trends: Trends | undefined, keyOf: (row: T) => Partial<TrafficRow>): Column<T> => column(REQUESTS, trends, keyOf);
 export const latencyTrend = <T,>(trends: Trends | undefined, keyOf: (row: T) => Partial<TrafficRow>): Column<T> => ({ ...column(LATENCY, trends, keyOf), minor: true });

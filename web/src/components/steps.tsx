@@ -3,7 +3,7 @@
 import type { Rollout, RolloutState, RolloutStep, VerdictResult } from "../api";
 import { exact, plural } from "../format";
 import type { Tone } from "../health";
-import { dotsOf, type Dot, type DotState, stepSize, stepWords, underWay, VERDICT_WORDS } from "../rollouts";
+import { type Dot, dotsOf, type DotState, isAverted, stepSize, stepWords, underWay, VERDICT_WORDS } from "../rollouts";
 import { nodeHref } from "../routes";
 import { Shape } from "./marks";
 
@@ -12,11 +12,11 @@ const TONES: Record<RolloutState, Tone | "good" | "gone"> = { queued: "gone", ru
 /** A rollout's state: a shape and the word. */
 export function RolloutMark({ r }: { r: Rollout }) {
   const asks = r.state === "running" && r.steps?.[r.step ?? 0]?.state === "asking";
-  const tone = asks ? "warn" : (TONES[r.state] ?? "gone");
+  const tone = asks ? "warn" : isAverted(r) ? "gone" : (TONES[r.state] ?? "gone");
   return (
     <span class={`state state-${tone}`} title={r.reason}>
       <Shape tone={tone} />
-      {asks ? "needs a decision" : r.state.replaceAll("_", " ")}
+      {asks ? "needs a decision" : isAverted(r) ? "failed, rolled back" : r.state.replaceAll("_", " ")}
     </span>
   );
 }

@@ -9,7 +9,7 @@ import { type Answer, countsCalls, withResults } from "../question";
 import { lengthOf, requestsHref, windowLabel } from "../routes";
 import type { Search } from "../search";
 import { type Store, useStore } from "../store";
-import { type Counts, countsOf, type Kind, rangeOf, reasonsWith, shareOf, type Step } from "../traffic";
+import { type Counts, countsOf, type Kind, lagsBehind, rangeOf, reasonsWith, shareOf, type Step } from "../traffic";
 
 interface TilesProps {
   store: Store;
@@ -50,6 +50,7 @@ export function Tiles(props: TilesProps) {
     latencyTile(props),
   ];
   const rangeName = windowLabel(range, Date.now()).toLowerCase();
+  const isBehind = lastMinute && lagsBehind(answer.course, lastMinute);
   return (
     <dl class={lastMinute ? "tiles with-minute" : "tiles"}>
       {tiles.map((tile) => {
@@ -72,8 +73,8 @@ export function Tiles(props: TilesProps) {
                 </dd>
                 <dd class="aside range" title={tile.detail}>
                   <span>
-                    {rangeName}: <span {...marks}>{tile.text(total)}</span>
-                    {tile.brief}
+                    {rangeName}: {isBehind ? "counting…" : <span {...marks}>{tile.text(total)}</span>}
+                    {!isBehind && tile.brief}
                   </span>{" "}
                   {link}
                 </dd>

@@ -19,7 +19,7 @@ import {
   findingWords,
   judgedWindow,
 } from "../deploys";
-import { between, exact, NONE, parseTime, plural } from "../format";
+import { between, exact, NONE, parseTime, plural, rate, ratio } from "../format";
 import { quantile } from "../latency";
 import { requestsHref, trafficHref } from "../routes";
 import { managerNow, type Store, useData, useStore } from "../store";
@@ -119,44 +119,71 @@ function Findings({ title, list }: { title: string; list: readonly DeployFinding
   );
 }
 
+/** One side of the comparison: the traffic of an endpoint, and the seconds in which it was seen. */
+interface Side {
+  traffic: DeployTraffic;
+  seconds: number;
+}
+
+interface Figure {
+  label: string;
+  value: (s: Side) => number | undefined;
+  text: (value: number, s: Side) => string;
+  /** The count behind a rate or a share. It is shown on hover, and exported. */
+  count?: (t: DeployTraffic) => number;
+}
+
+const shareOf = (count: number, { requests }: DeployTraffic): number | undefined =>
+  requests > 0 ? Math.min(1, count / requests) : undefined;
+
+/** The times before and after differ in length, so counts could not be compared. */
+const FIGURES: Figure[] = [
+  {
+    label: "Requests",
+    value: (s) => (s.seconds > 0 ? s.traffic.requests / s.seconds : undefined),
+    text: rate,
+    count: (t) => t.requests,
+  },
+  { label: "Failed", value: (s) => shareOf(s.traffic.failed, s.traffic), text: ratio, count: (t) => t.failed },
+  { label: "4xx", value: (s) => shareOf(s.traffic.rejected, s.traffic), text: ratio, count: (t) => t.rejected },
+  { label: "Median", value: (s) => s.traffic.latency?.p50, text: (_, s) => quantile(s.traffic.latency, "p50") },
+  { label: "p95", value: (s) => s.traffic.latency?.p95, text: (_, s) => quantile(s.traffic.latency, "p95") },
+];
+
+const secondsBetween = (since = "", until = ""): number => (Date.parse(until) - Date.parse(since)) / 1000;
+
 /** A column with one figure before and after. */
-function compared(
-  label: string,
-  of: (t: DeployTraffic) => number | undefined,
-  format: (n: number, t: DeployTraffic) => string,
-): Column<DeployEndpoint> {
-  const text = (t: DeployTraffic): string => {
-    const n = of(t);
-    return n === undefined ? NONE : format(n, t);
+function compared(seen: DeploySeen, { label, value, text, count }: Figure): Column<DeployEndpoint> {
+  const before = (e: DeployEndpoint): Side => ({
+    traffic: e.before,
+    seconds: secondsBetween(seen.before_since, seen.before_until),
+  });
+  const after = (e: DeployEndpoint): Side => ({
+    traffic: e.after,
+    seconds: secondsBetween(seen.after_since, seen.after_until),
+  });
+  const write = (s: Side): string => {
+    const n = value(s);
+    return n === undefined ? NONE : text(n, s);
   };
+  const counts = (e: DeployEndpoint) => count && `${exact(count(e.before))} → ${exact(count(e.after))}`;
   return {
     key: label,
     label,
     num: true,
-    sort: (e) => of(e.after),
+    sort: (e) => value(after(e)),
+    raw: counts,
     cell: (e) => (
-      <span>
-        <span class="aside">{text(e.before)} →</span> {text(e.after)}
+      <span title={count && `Counts: ${counts(e)}`}>
+        <span class="aside">{write(before(e))} →</span> {write(after(e))}
       </span>
     ),
   };
 }
 
-const COLUMNS: Column<DeployEndpoint>[] = [
+const columnsOf = (seen: DeploySeen): Column<DeployEndpoint>[] => [
   { key: "endpoint", label: "Endpoint", sort: (e) => e.endpoint, cell: (e) => e.endpoint },
-  compared("Requests", (t) => t.requests, exact),
-  compared("Failed", (t) => t.failed, exact),
-  compared("4xx", (t) => t.rejected, exact),
-  compared(
-    "Median",
-    (t) => t.latency?.p50,
-    (_, t) => quantile(t.latency, "p50"),
-  ),
-  compared(
-    "p95",
-    (t) => t.latency?.p95,
-    (_, t) => quantile(t.latency, "p95"),
-  ),
+  ...FIGURES.map((figure) => compared(seen, figure)),
 ];
 
 function Endpoints({ store, d, seen, now }: Props & { seen: DeploySeen }) {
@@ -173,7 +200,7 @@ function Endpoints({ store, d, seen, now }: Props & { seen: DeploySeen }) {
       <Table
         {...useChoices(store, false)}
         caption="Endpoints before and after"
-        columns={COLUMNS}
+        columns={columnsOf(seen)}
         rows={seen.endpoints ?? []}
         id={(e) => e.endpoint}
         testid={(e) => `endpoint-row-${e.endpoint}`}

@@ -7,19 +7,21 @@ import { acknowledge, addNote, declareUsual, unacknowledge } from "../actions";
 import type { Incident, IncidentDetail, IncidentEpisode, TimelineEntry } from "../api";
 import { Act, Pending, Progress } from "../components/act";
 import { useAnswer } from "../components/course";
-import { BeganWithDeploy } from "../components/deploys";
+import { BeganWithDeploy, useDeployBehind } from "../components/deploys";
 import { ExampleRequest } from "../components/examplerequest";
 import { Fact, Facts, Gone } from "../components/facts";
 import { IncidentCharts } from "../components/incidentchart";
-import { lasted, Phrases, sentenceOf } from "../components/incidents";
+import { endingOf, lasted, Phrases, sentenceOf } from "../components/incidents";
 import { Shape, Time } from "../components/marks";
 import { Origins } from "../components/origins";
 import { SilenceButton } from "../components/silences";
+import { UserLinks, useUserHrefs } from "../components/userlinks";
 import { exact, parseTime, plural } from "../format";
 import { mayReturn, TONES } from "../health";
 import { atMomentOf, questionAbout } from "../question";
 import { incidentPath, incidentRolloutPath } from "../resources";
-import { aroundHref, consumerHref, endpointHref, objectiveHref } from "../routes";
+import { aroundHref, consumerHref, endpointHref, fixed, MIN_ZOOM, objectiveHref, trafficHref } from "../routes";
+import type { Search } from "../search";
 import { managerNow, type Store, useData, useNow, useStore } from "../store";
 import { TakeBack, TakeBackProgress } from "./rollout";
 
@@ -35,25 +37,29 @@ export function IncidentPage({ store, id }: { store: Store; id: string }) {
 }
 
 function Report({ store, incident, now }: { store: Store; incident: IncidentDetail; now: number }) {
-  const traffic = useAnswer(store, questionAbout(incident));
+  const question = questionAbout(incident, useStore(store, (s) => s.overview?.nodes) ?? []);
+  const traffic = useAnswer(store, question);
   const i = atMomentOf(traffic.body, incident);
   const [since = now, until] = [parseTime(i.since), parseTime(i.until)];
   const then = (href: string): string => aroundHref(href, since / 1000, until && until / 1000, now / 1000);
+  const listsUsers = useUserHrefs(store, i).length > 0;
+  const consumers = mayReadConsumers(store.state.me, i.groups) && consumersHref(incident, question.filters, now);
+  const deploy = useDeployBehind(store, i);
   return (
     <>
       <section aria-labelledby="title">
-        <header class="bar"><h1 id="title"><span class="crumb"><a href="/incidents">Incident</a> {i.id} / </span>{i.title}</h1></header>
-        <BeganWithDeploy store={store} incident={i} />
+        <header class="bar"><h1 id="title"><span class="crumb"><a href="/incidents">Incident</a> {i.id} / </span>{i.until && `${endingOf(i)}: `}{i.title}</h1></header>
+        {deploy && <BeganWithDeploy d={deploy} />}
         <p class="cause" data-testid="cause"><Phrases phrases={sentenceOf(i)} now={now} link={then} /></p>
         {i.until && i.ending && <p class="note concern" data-testid="ending"><strong>{i.ending}</strong></p>}
         <Facts>
-          <Fact name="Severity"><Shape tone={TONES[i.severity]} /> {i.severity}</Fact>
+          <Fact name="Severity">{i.until ? "was" : <Shape tone={TONES[i.severity]} />} {i.severity}</Fact>
           <Fact name="Start"><Time at={since} now={now} exact /></Fact>
           <Fact name="End" testid="incident-end">{until ? <Time at={until} now={now} exact /> : "ongoing"}</Fact>
           <Fact name="Duration">{lasted(i, now)}</Fact>
           {i.requests && <Fact name={i.kind === "no_traffic" ? "Missing requests, about" : i.estimated ? "Affected requests, about" : "Affected requests"} testid="affected">{exact(i.requests)}</Fact>}
-          {i.reported_users && <Fact name="Reported users, at least" testid="users">{exact(i.reported_users)}</Fact>}
-          {i.consumer_count && <Fact name="Consumers">{exact(i.consumer_count)}</Fact>}
+          {i.reported_users && <Fact name="Reported users, at least" testid="users">{listsUsers ? <UserLinks store={store} incident={i} label={exact(i.reported_users)} /> : exact(i.reported_users)}</Fact>}
+          {i.consumer_count && <Fact name="Consumers">{consumers ? <a href={consumers} data-testid="all-consumers">{exact(i.consumer_count)}</a> : exact(i.consumer_count)}</Fact>}
           {i.caused_by && <Fact name="Caused by"><a href={then(consumerHref(i.caused_by))}><bdi>{i.caused_by}</bdi></a></Fact>}
           {i.usual_since && <Fact name="Usual since"><Time at={parseTime(i.usual_since)} now={now} exact /></Fact>}
           {i.returns && <Fact name="Reopened">{plural(i.returns, "time")}</Fact>}
@@ -62,7 +68,7 @@ function Report({ store, incident, now }: { store: Store; incident: IncidentDeta
       </section>
       <Respond store={store} i={i} now={now} />
       {i.warnings?.map((w) => <p key={w} class="problem">{w}</p>)}
-      {i.origins && <Origins origins={i.origins} />}
+      {i.origins && <Origins origins={i.origins} followsDeploy={deploy !== undefined && deploy.result !== "pass"} />}
       {i.episodes && i.episodes.length > 1 && (
         <Part title="Episodes" timed>{i.episodes.map((e) => <Episode key={e.since + e.cause} e={e} now={now} />)}</Part>
       )}
@@ -93,6 +99,14 @@ function Report({ store, incident, now }: { store: Store; incident: IncidentDeta
       <NoteForm store={store} i={i} />
     </>
   );
+}
+
+/** The consumers of an incident's endpoints in its time. Unless it was slow, only those are shown who were not always served. */
+function consumersHref(i: Incident, filters: Search, now: number): string {
+  const from = Math.floor(Date.parse(i.since) / 1000);
+  const to = Math.max(from + MIN_ZOOM, Math.ceil((parseTime(i.until) ?? now) / 1000));
+  const wasSlow = i.kind === "slow" || i.episodes?.some((e) => e.slow > 0);
+  return trafficHref({ ...filters, by: "consumer", show: wasSlow ? "" : "failing" }, fixed(from, to));
 }
 
 function Part({ title, timed, more, children }: { title: string; timed?: boolean; more?: ComponentChildren; children: ComponentChildren }) {

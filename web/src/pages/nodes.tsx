@@ -1,6 +1,6 @@
 // All gateways.
 
-import { Incomplete } from "../components/course";
+import { Incomplete } from "../components/gaps";
 import { NodesTable } from "../components/fleet";
 import { WindowPicker } from "../components/window";
 import { exact } from "../format";
@@ -22,7 +22,7 @@ export function NodesPage({ store }: { store: Store }) {
         <WindowPicker store={store} />
       </header>
       {traffic.problem && <p class="problem" role="status">The traffic could not be loaded: {traffic.problem}.</p>}
-      <Incomplete list={traffic.body} />
+      <Incomplete store={store} list={traffic.body} />
       <NodesTable store={store} whole traffic={traffic.body} steps={steps.body} />
     </section>
   );

@@ -1,8 +1,8 @@
-// How is the API doing? The headline, the tiles and charts, what needs attention, the tables and the newest
+// How is the API doing? What needs attention, the services, the tiles and charts, the tables and the newest
 // events. Before the first gateway, the page says how to add one.
 
 import type { Event, Overview, Trouble } from "../api";
-import { Attention, attentionWords, isCritical, useTroubles } from "../components/attention";
+import { attentionWords, isCritical, useTroubles } from "../components/attention";
 import { BriefTable } from "../components/breakdown";
 import { Course, useAnswer } from "../components/course";
 import { NodesTable } from "../components/fleet";
@@ -34,7 +34,6 @@ export function OverviewPage({ store }: { store: Store }) {
   const hasChosenRange = store.state.route.query.has("w") || !isLive;
   if (!overview.nodes?.length && !hasChosenRange && !isUrgent) return <Empty store={store} />;
 
-  const lines = isLive ? troubles.filter((t) => !t.incident) : [];
   const hasHistory = !isLive || past.some((i) => i.until && !mayReturn(i, Date.now()));
   const { activity, grafana = "/senders#grafana" } = overview.cluster;
   return (
@@ -70,10 +69,7 @@ export function OverviewPage({ store }: { store: Store }) {
         )}
       </section>
       {!isUrgent && <SetupList store={store} />}
-      <div class={lines.length > 0 ? "upper with-attention" : "upper"}>
-        <Course store={store} got={got} lastMinute={isLive ? headline?.last_minute : undefined} />
-        {lines.length > 0 && <Attention store={store} lines={lines} />}
-      </div>
+      <Course store={store} got={got} lastMinute={isLive ? headline?.last_minute : undefined} />
       {got.body && <BriefTable store={store} answer={got.body} table={0} />}
       <div class="pairs wall">
         {got.body && <BriefTable store={store} answer={got.body} table={1} />}

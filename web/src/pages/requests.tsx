@@ -1,6 +1,7 @@
 // The one search. It lists the requests that gateways have stored, or the traces of any service.
 
-import { useMemo } from "preact/hooks";
+import { useEffect, useMemo } from "preact/hooks";
+import { mayReadConsumers } from "../access";
 import { Pending } from "../components/act";
 import { Choice, Select } from "../components/choices";
 import { Filters } from "../components/filters";
@@ -8,6 +9,8 @@ import { Notices } from "../components/notices";
 import { RequestTable, TraceTable } from "../components/requests";
 import { WindowPicker } from "../components/window";
 import { and, exact } from "../format";
+import { decided, guessPath, wasGuessed } from "../guess";
+import { navigate } from "../navigate";
 import {
   callersPath,
   limitOf,
@@ -17,7 +20,7 @@ import {
   servicesPath,
   tracesPath,
 } from "../resources";
-import { withKey, withKeys } from "../routes";
+import { lengthOf, type Route, windowLabel, windowOf, withKey, withKeys, withWindow } from "../routes";
 import { byID, carried, labelOf, searchOf } from "../search";
 import { spanTags } from "../spantags";
 import { type Store, useData, useStore } from "../store";
@@ -60,7 +63,7 @@ export function RequestsPage({ store }: { store: Store }) {
       <Filters
         store={store}
         search={chips}
-        hint={`An id, a name, a path, a client address, 5xx, >500ms${traces ? " or key=value" : " or slow"}`}
+        hint={`A user, an id, a path, a client address, 5xx, >500ms${traces ? " or key=value" : " or slow"}`}
       >
         <Choice
           store={store}
@@ -99,6 +102,7 @@ export function RequestsPage({ store }: { store: Store }) {
 
 function Requests({ store }: { store: Store }) {
   const route = useStore(store, (s) => s.route);
+  if (guessPath(route.query)) return <Guess store={store} query={route.query} />;
   const callers = callersPath(route);
   return callers ? (
     <Callers store={store} path={callers} hrefOf={(caller) => withKeys(route.query, { ...caller, show: "" })} />
@@ -107,29 +111,33 @@ function Requests({ store }: { store: Store }) {
   );
 }
 
+/** Waits for the search that tells an id from a user, and then goes on to one of them. */
+function Guess({ store, query }: { store: Store; query: URLSearchParams }) {
+  const got = useData(store, guessPath(query));
+  const isUser = !got.body?.items?.length && mayReadConsumers(store.state.me);
+  useEffect(() => {
+    if (got.state !== "loading") navigate(store, decided(query, isUser), true);
+  }, [got.state, query]);
+  return <p class="waiting">Searching…</p>;
+}
+
 function Listed({ store }: { store: Store }) {
   const route = useStore(store, (s) => s.route);
-  const paths = searchPaths(
-    route,
-    store.state.me,
-    useStore(store, (s) => s.data),
-  );
+  const data = useStore(store, (s) => s.data);
+  const paths = searchPaths(route, data);
   const found = useData(store, paths.at(-1));
   const [items, id] = [found.body?.items ?? [], byID(searchOf(route.query))];
   const notices = useData(store, paths[0]).body?.notices;
-  if (items.length === 0 && selectsUnknown(notices)) return <Notices store={store} notices={notices} />;
+  if (items.length === 0 && selectsUnknown(notices) && !wasGuessed(route.query))
+    return <Notices store={store} notices={notices} />;
   return (
     <Pending what="The requests" state={found.state} problem={found.problem} has={found.body !== undefined}>
       <Notices store={store} notices={notices} />
       {paths.length > 1 && items.length > 0 && !id && (
         <p class="note">No request failed with exactly this reason. These requests called the backend and failed.</p>
       )}
-      <Found query={route.query} count={items.length} warnings={found.body?.warnings ?? []} />
-      <RequestTable
-        store={store}
-        requests={items}
-        empty={id ? "No stored request has this id, and nothing has this name." : NOTHING}
-      />
+      <Found route={route} count={items.length} warnings={found.body?.warnings ?? []} />
+      <RequestTable store={store} requests={items} empty={<Nothing query={route.query} />} />
     </Pending>
   );
 }
@@ -148,7 +156,7 @@ function Traces({ store }: { store: Store }) {
   ];
   return (
     <Pending what="The traces" state={found.state} problem={found.problem} has={found.body !== undefined}>
-      <Found query={route.query} count={traces.length} warnings={warnings} />
+      <Found route={route} count={traces.length} warnings={warnings} />
       <TraceTable store={store} traces={traces} empty={NOTHING} />
       <p class="aside">
         One span must match all filters. The manager's own traces are listed if you choose its service.
@@ -159,7 +167,46 @@ function Traces({ store }: { store: Store }) {
 
 const NOTHING = "Nothing stored matches. Choose a longer range, or remove a filter.";
 
-function Found({ query, count, warnings }: { query: URLSearchParams; count: number; warnings: readonly string[] }) {
+function Nothing({ query }: { query: URLSearchParams }) {
+  const { request_id: id, trace_id: trace } = searchOf(query);
+  if (wasGuessed(query)) return <>No stored request has this id, and none in this range has this user.</>;
+  if (!id) return <>{trace ? "No stored request has this id." : NOTHING}</>;
+  return (
+    <>
+      No stored request has this id.{" "}
+      <a href={withKeys(query, { request_id: "", consumer: id })}>Search for a user of this name</a>.
+    </>
+  );
+}
+
+/** The range that a search for a user offers, in seconds. People complain of what has happened in the last days. */
+const WEEK = 7 * 86_400;
+
+/** Says which range was searched, and offers a longer one in the search for a user. */
+function Searched({ route }: { route: Route }) {
+  const search = searchOf(route.query);
+  if (byID(search)) return <>.</>;
+  const w = windowOf(route);
+  const offersWeek = search.consumer && w.kind === "live" && lengthOf(w) < WEEK;
+  return (
+    <>
+      {w.kind === "live" ? " in the " : " in the range "}
+      <strong data-testid="searched">{windowLabel(w, Date.now())}</strong>.
+      {offersWeek && (
+        <>
+          {" "}
+          <a href={withWindow(route.query, { kind: "live", seconds: WEEK })} data-sets-window>
+            Search the last 7 days
+          </a>
+          .
+        </>
+      )}
+    </>
+  );
+}
+
+function Found({ route, count, warnings }: { route: Route; count: number; warnings: readonly string[] }) {
+  const { query } = route;
   const cut = count >= limitOf(query);
   return (
     <>
@@ -170,7 +217,8 @@ function Found({ query, count, warnings }: { query: URLSearchParams; count: numb
         </p>
       ))}
       <p class="aside">
-        {cut ? `These are the newest ${exact(count)}.` : `${exact(count)} found.`}{" "}
+        {cut ? `These are the newest ${exact(count)}` : `${exact(count)} found`}
+        <Searched route={route} />{" "}
         {cut && count < MOST_REQUESTS && (
           <>
             <a href={withKey(query, "limit", String(MOST_REQUESTS))}>Show {MOST_REQUESTS}</a>.{" "}

@@ -18,7 +18,7 @@ import { navigate } from "../navigate";
 import type { Path } from "../need";
 import { evidencePath, groupsPath, loaded, revisionsPath, rolloutPath, shownStep } from "../resources";
 import { diffHref, groupHref, nodeHref, rolloutHref, withKey } from "../routes";
-import { byBadness, evalue, nextWords, promoteLabel, question, reach, revisionName, share, stepSize, touched, underWay } from "../rollouts";
+import { byBadness, evalue, isAverted, nextWords, promoteLabel, question, reach, revisionName, share, stepSize, touched, underWay } from "../rollouts";
 import { managerNow, type Store, useData, useNow, useStore } from "../store";
 import { shareOf, type Step, stepsOf } from "../traffic";
 
@@ -47,7 +47,8 @@ export function RolloutPage({ store, id }: { store: Store; id: string }) {
           <span data-testid="rollout-state" data-value={r.state}><RolloutMark r={r} /></span>
           <RevisionMessage store={store} r={r} />
         </header>
-        {r.reason && <p class={r.state === "failed" || r.state === "rolling_back" ? "problem bad" : "note"} data-testid="rollout-reason">{sentenceOf(r.reason)}</p>}
+        {isAverted(r) && <p class="cause" data-testid="averted"><strong>The gate caught this change at {plural(r.returned?.length ?? 0, "gateway")}, and it was rolled back.</strong></p>}
+        {r.reason && <p class={isAverted(r) ? "note good" : r.state === "failed" || r.state === "rolling_back" ? "problem bad" : "note"} data-testid="rollout-reason">{sentenceOf(r.reason)}</p>}
         {r.untested && <p class="note" data-testid="untested">Changed, but not tested by any request: {and(r.untested)}.</p>}
         <Facts>
           <Fact name="Started"><Time at={parseTime(r.started)} now={now} exact /></Fact>

@@ -4,7 +4,7 @@ import { useMemo } from "preact/hooks";
 import { mayReadConsumers } from "../access";
 import { Breakdown, useLines } from "../components/breakdown";
 import { Choice, Select } from "../components/choices";
-import { ConsumerCard, UsageExports } from "../components/consumer";
+import { ConsumerCard, ReportedUsers, UsageExports } from "../components/consumer";
 import { Course, useAnswer } from "../components/course";
 import { EjectionNote } from "../components/ejections";
 import { EndpointCard } from "../components/endpoint";
@@ -82,6 +82,7 @@ function Grouped({ store, question, got: { body: answer, state } }: { store: Sto
     d === "consumer" ? mayReadConsumers(store.state.me, f.group) && !f.backend && !f.not_backend && beside !== "backend" : d !== "backend" || (!f.consumer && !f.not_consumer && beside !== "consumer");
   // Only managed gateways have revisions.
   const isManaged = useManaged(store);
+  const lacksConsumers = !isManaged && by[0] === "consumer" && all.every((l) => l.id === "rest");
   const dimensions = (Object.keys(DIMENSIONS) as Dimension[]).filter((d) => d !== "revision" || isManaged || by.includes(d));
   const firsts = dimensions.filter((d) => fits(d)).map((d) => [d, DIMENSIONS[d]]);
   const seconds = dimensions.filter((d) => d !== by[0] && fits(d, by[0])).map((d) => [`${by[0]},${d}`, DIMENSIONS[d].toLowerCase()]);
@@ -96,9 +97,10 @@ function Grouped({ store, question, got: { body: answer, state } }: { store: Sto
           <Select store={store} label="Show" name="show" chosen={PARTS[show] ? show : ""} options={Object.fromEntries([["", `All (${exact(all.length)})`], ...parts.map(([key, p]) => [key, `${p.label} (${exact(all.filter(p.keep).length)})`])])} />
         </span>
       </div>
-      {answer && <Breakdown store={store} answer={answer} table={0} lines={lines} />}
+      {hasConsumers(question) && <ReportedUsers store={store} question={question} />}
+      {answer && !lacksConsumers && <Breakdown store={store} answer={answer} table={0} lines={lines} />}
       {answer && limitsOf(answer, all).map((text) => <p key={text} class="aside">{text}</p>)}
-      {answer && hasConsumers(answer.question) && <UsageExports question={answer.question} />}
+      {answer && isManaged && hasConsumers(answer.question) && <UsageExports question={answer.question} />}
     </section>
   );
 }

@@ -1,0 +1,187 @@
+// The services of the overview: one row for each, the worst first, and below them what holds for several.
+
+import { useMemo, useState } from "preact/hooks";
+import type { LastMinute, ServiceChange, ServiceHeadline, TrafficList } from "../api";
+import { exact, NONE, parseTime, plural, rate, ratio } from "../format";
+import { stoppedGroups } from "../gaps";
+import { TONES } from "../health";
+import { quantile } from "../latency";
+import { receiversOf, serviceTrendsNeed, stateWords, toneOfService } from "../services";
+import { type Store, useData, useWindow } from "../store";
+import { countsOf, shareOf, type Step } from "../traffic";
+import { trendsOf } from "../trends";
+import { Shape, Time } from "./marks";
+import { LATENCY, REQUESTS, Sparkline } from "./sparkline";
+
+/** More rows than this are folded. */
+const MOST_ROWS = 24;
+/** With more services than this, a calm one has a single line on a phone. */
+const FEW_SERVICES = 6;
+
+interface Props {
+  store: Store;
+  services: readonly ServiceHeadline[];
+  /** The traffic of the range, whose gaps get a footnote. */
+  course: TrafficList | undefined;
+  now: number;
+}
+
+export function Services({ store, services, course, now }: Props) {
+  const [showsAll, setShowsAll] = useState(false);
+  const list = useData(store, serviceTrendsNeed(useWindow(store)).path).body;
+  const trends = useMemo(() => list && trendsOf(list, "group"), [list]);
+  if (services.length === 0) return null;
+
+  // The lines of a young cluster begin with its first whole step.
+  const begun = (parseTime(list?.data_since) ?? 0) / 1000;
+  const stepsOf = (s: ServiceHeadline): Step[] => {
+    const all = trends?.of({ group: s.group }) ?? [];
+    return all.filter((step) => step.from >= begun);
+  };
+  const shown = showsAll ? services : services.slice(0, MOST_ROWS);
+  const stopped = stoppedGroups(course?.gaps);
+  return (
+    <>
+      <div class={services.length > FEW_SERVICES ? "services many" : "services"}>
+        <table>
+          <caption class="sr">Services in the last minute</caption>
+          <Head />
+          <tbody>
+            {shown.map((s) => (
+              <Row key={s.group} service={s} steps={stepsOf(s)} hasStopped={stopped.includes(s.group)} now={now} />
+            ))}
+          </tbody>
+        </table>
+      </div>
+      <p class="aside footnotes">
+        {shown.length < services.length && (
+          <button type="button" class="linkish" onClick={() => setShowsAll(true)}>
+            Show {plural(services.length - shown.length, "more service")}
+          </button>
+        )}
+        <span data-testid="receivers">
+          {receiversOf(services).join(" ")} <a href="/incidents">Receivers</a>
+        </span>
+        {shown.some((s) => stopped.includes(s.group)) && <span data-testid="stops">* {STOPS}</span>}
+      </p>
+    </>
+  );
+}
+
+const STOPS =
+  "A few requests of this range may be missing, because a KrakenD that stops does not report its last ones.";
+
+function Head() {
+  return (
+    <thead>
+      <tr>
+        <th scope="col">Service</th>
+        <th scope="col">State</th>
+        <th scope="col">Requests, last minute</th>
+        <th scope="col" data-col="failed">
+          Failed
+        </th>
+        <th scope="col">Latency, p95</th>
+        <th scope="col">Runs</th>
+        <th scope="col">Last deploy</th>
+      </tr>
+    </thead>
+  );
+}
+
+interface RowProps {
+  service: ServiceHeadline;
+  steps: readonly Step[];
+  hasStopped: boolean;
+  now: number;
+}
+
+function Row({ service: s, steps, hasStopped, now }: RowProps) {
+  const tone = toneOfService(s);
+  const counts = countsOf(s.last_minute?.traffic);
+  const isCalm = !tone && s.state !== "failures";
+  return (
+    <tr class={isCalm ? "service-calm" : `service-${tone ?? "info"}`} data-testid="service" data-state={s.state}>
+      <th scope="row" data-col="name">
+        <a href={s.link} title={s.name}>
+          <bdi>{s.name}</bdi>
+        </a>
+        {hasStopped && (
+          <span class="aside" title={STOPS}>
+            *
+          </span>
+        )}
+      </th>
+      <td data-col="state">
+        <State service={s} />
+      </td>
+      <td data-col="rate">
+        <span class="figure">{rateOf(s.last_minute)}</span>
+        <Sparkline kind={REQUESTS} steps={steps} />
+      </td>
+      <td data-col="failed" data-label="failed" class={counts.failed > 0 ? undefined : "zero"}>
+        {ratio(shareOf(counts, "failed"))}
+      </td>
+      <td data-col="p95" data-label="p95">
+        <span class="figure">{quantile(counts.latency, "p95")}</span>
+        <Sparkline kind={LATENCY} steps={steps} />
+      </td>
+      <td data-col="runs">
+        <Runs service={s} />
+      </td>
+      <td data-col="change">
+        {s.last_change ? <Change change={s.last_change} now={now} /> : <span class="zero">{NONE}</span>}
+      </td>
+    </tr>
+  );
+}
+
+/** A minute that lacks some counts gives a rate that is too low. */
+function rateOf(minute: LastMinute | undefined): string {
+  if (!minute) return NONE;
+  const perSecond = minute.traffic.requests_per_second ?? 0;
+  return (minute.partial && perSecond > 0 ? "≥\u00a0" : "") + rate(perSecond);
+}
+
+function State({ service: s }: { service: ServiceHeadline }) {
+  const tone = toneOfService(s);
+  const shape = tone ?? (s.state === "healthy" ? "good" : "info");
+  const words = (
+    <>
+      <Shape tone={shape} />
+      {stateWords(s)}
+    </>
+  );
+  if (!s.state_link) return <span class={`state state-${shape}`}>{words}</span>;
+  return (
+    <a class={`state state-${shape}`} href={s.state_link}>
+      {words}
+    </a>
+  );
+}
+
+function Runs({ service: { versions = [], serving, expected, drained } }: { service: ServiceHeadline }) {
+  if (expected + (drained ?? 0) === 0) return <a href="/nodes">no gateway reports</a>;
+  const version = versions.map((v) => v.replace(/^version /, "")).join(", ");
+  const gateways =
+    serving < expected ? `${exact(serving)} of ${plural(expected, "gateway")}` : plural(serving, "gateway");
+  return (
+    <>
+      {version && <bdi>{version} </bdi>}
+      <a class="aside" href="/nodes">
+        {version && "on "}
+        {gateways}
+        {drained ? `, ${exact(drained)} drained` : ""}
+      </a>
+    </>
+  );
+}
+
+function Change({ change: c, now }: { change: ServiceChange; now: number }) {
+  return (
+    <a href={c.link} class={c.severity && `tone-${TONES[c.severity]}`}>
+      <span class={c.kind === "restart" ? undefined : "kind"}>{c.kind} </span>
+      <Time at={parseTime(c.started)} now={now} /> {c.outcome}
+    </a>
+  );
+}
