@@ -20,14 +20,16 @@ const (
 	readingTime = 10 * time.Second
 	// stepTimeout bounds each wait for the manager.
 	stepTimeout = 3 * time.Minute
+	// remindEvery is how often the terminal says that the story still waits.
+	remindEvery = 15 * time.Second
 	// canaryBake is how long the gate would watch the canary if it found no harm.
 	canaryBake = 2 * time.Minute
 )
 
 // storyNotice is what the page says during the story.
-const storyNotice = "This demo plays a story; the terminal shows its chat messages. " +
-	"1. In the first minute, Redis fails behind a backend: watch the overview name the cause and the customers, and recover. " +
-	"2. A harmful change is stopped at one gateway: see Deploys. Then all is calm."
+const storyNotice = "This demo plays a story. Its chat is a stand-in that prints each alert in the terminal. " +
+	"1. Redis fails behind a backend: watch the overview name the cause and the customers, and recover. " +
+	"2. A harmful change is caught at one gateway, and rolled back. After three minutes all is calm."
 
 // mistypedSearch is a path that the search backend does not have.
 const mistypedSearch = "/serach" //nolint:misspell // It is the story's typo.
@@ -45,7 +47,8 @@ type story struct {
 	scene   *scene
 	say     func(string, ...any)
 
-	playing string // the incident that the story has started
+	playing  string   // the incident that the story has started
+	messages []string // those that the chat has got
 }
 
 func (s *story) run(ctx context.Context) {
@@ -53,6 +56,9 @@ func (s *story) run(ctx context.Context) {
 	err := s.playFault(ctx)
 	if err == nil {
 		err = s.playHarmfulChange(ctx)
+	}
+	if err == nil {
+		err = s.awaitMessage(ctx, "the all-clear of part 1", "RESOLVED", "RECOVERED")
 	}
 	switch {
 	case ctx.Err() != nil:
@@ -89,8 +95,16 @@ func (s *story) playFault(ctx context.Context) error {
 	if err := s.play(noIncident); err != nil {
 		return err
 	}
-	s.tell("Redis is back, and the page will soon show it. The chat hears of it after about 90 s, in case the failures return.")
-	return s.awaitMessage(ctx, "the recovery", "RESOLVED", "RECOVERED")
+	s.tell("Redis is back. The chat hears of it after about 90 s, in case the failures return. The story goes on meanwhile.")
+	return s.await(ctx, "the overview to show that the incident has ended", s.hasNoIncident)
+}
+
+func (s *story) hasNoIncident(ctx context.Context) (bool, error) {
+	cluster, err := s.client.Cluster(ctx)
+	if err != nil || cluster.Health == nil {
+		return false, err
+	}
+	return len(cluster.Health.Incidents) == 0, nil
 }
 
 // tellConsumers names the customers whom the incident has hit. Chat messages leave out their names.
@@ -120,21 +134,42 @@ func (s *story) play(incident string) error {
 	return writeIncident(s.options.Dir, incident)
 }
 
-// awaitMessage waits until the chat gets a message that has one of some words.
-func (s *story) awaitMessage(ctx context.Context, about string, wanted ...string) error {
-	timeout := time.After(stepTimeout)
+// await waits until something has happened, and says in the terminal what that is.
+func (s *story) await(ctx context.Context, what string, hasHappened func(context.Context) (bool, error)) error {
+	began := time.Now()
+	var told time.Time
 	for {
-		select {
-		case text := <-s.chat.posted:
-			if slices.ContainsFunc(wanted, func(word string) bool { return strings.Contains(text, word) }) {
-				return nil
-			}
-		case <-timeout:
-			return fmt.Errorf("no message told of %s within %v", about, stepTimeout)
-		case <-ctx.Done():
-			return ctx.Err()
+		if ok, err := hasHappened(ctx); ok || err != nil {
+			return err
+		}
+		waited := time.Since(began).Round(time.Second)
+		switch {
+		case waited >= stepTimeout:
+			return fmt.Errorf("waited %v in vain for %s", stepTimeout, what)
+		case told.IsZero():
+			s.say("waiting     for %s", what)
+			told = time.Now()
+		case time.Since(told) >= remindEvery:
+			s.say("waiting     for %s (%v so far)", what, waited)
+			told = time.Now()
+		}
+		if err := sleep.For(ctx, time.Second); err != nil {
+			return err
 		}
 	}
+}
+
+// awaitMessage waits until the chat has got a message with one of some words. It may have come during an earlier step.
+func (s *story) awaitMessage(ctx context.Context, about string, wanted ...string) error {
+	isWanted := func(text string) bool {
+		return slices.ContainsFunc(wanted, func(word string) bool { return strings.Contains(text, word) })
+	}
+	return s.await(ctx, "the chat to get "+about, func(context.Context) (bool, error) {
+		for len(s.chat.posted) > 0 {
+			s.messages = append(s.messages, <-s.chat.posted)
+		}
+		return slices.ContainsFunc(s.messages, isWanted), nil
+	})
 }
 
 func (s *story) playHarmfulChange(ctx context.Context) error {
@@ -157,7 +192,7 @@ func (s *story) playHarmfulChange(ctx context.Context) error {
 	if err := s.awaitRollback(ctx, rollout.ID); err != nil {
 		return err
 	}
-	if err := s.awaitMessage(ctx, "the failed rollout", "A rollout of"); err != nil {
+	if err := s.awaitMessage(ctx, "the news for the change's author", "A rollout of"); err != nil {
 		return err
 	}
 	if err := sleep.For(ctx, readingTime); err != nil {
@@ -169,21 +204,20 @@ func (s *story) playHarmfulChange(ctx context.Context) error {
 }
 
 func (s *story) awaitRollback(ctx context.Context, id string) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, stepTimeout, fmt.Errorf("the rollout did not end within %v", stepTimeout))
-	defer cancel()
-	for sleep.For(ctx, time.Second) == nil {
+	return s.await(ctx, "the gate to compare that gateway with the others", func(ctx context.Context) (bool, error) {
 		r, err := s.client.Rollout(ctx, id)
 		switch {
 		case err != nil:
-			return err
+			return false, err
 		case r.State == api.RolloutFailed:
-			s.tell("The manager has stopped the change and taken it back:\n    %s", r.Reason)
-			return nil
+			s.tell("Caught: the manager has stopped the change at one gateway, and rolled it back. Nobody had to act. It found:\n    %s",
+				strings.TrimPrefix(r.Reason, "the gate failed: "))
+			return true, nil
 		case r.State.Ended():
-			return fmt.Errorf("the gate did not stop the rollout, which is %s", r.State)
+			return false, fmt.Errorf("the gate did not stop the rollout, which is %s", r.State)
 		}
-	}
-	return context.Cause(ctx)
+		return false, nil
+	})
 }
 
 // withTypo returns the demo's configuration with a typo in the path that GET /search calls.

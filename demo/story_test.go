@@ -7,6 +7,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 )
 
 func TestChatPrintsAMessageWithItsLink(t *testing.T) {
@@ -28,6 +30,23 @@ func TestChatPrintsAMessageWithItsLink(t *testing.T) {
 	if status := post(`<html>`); status != http.StatusBadRequest {
 		t.Errorf("no JSON: got status %d, want 400", status)
 	}
+}
+
+func TestStorySaysWhatItWaitsFor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var out strings.Builder
+		s := story{chat: &chat{posted: make(chan string, 2)}, say: func(format string, args ...any) { fmt.Fprintf(&out, format+"\n", args...) }}
+		s.chat.posted <- "RESOLVED"
+		time.AfterFunc(20*time.Second, func() { s.chat.posted <- "A rollout" })
+		// The second message that it asks for has come first.
+		if err := errors.Join(s.awaitMessage(t.Context(), "news", "rollout"), s.awaitMessage(t.Context(), "the end", "RESOLVED")); err != nil {
+			t.Fatal(err)
+		}
+		want := "waiting     for the chat to get news\nwaiting     for the chat to get news (15s so far)\n"
+		if out.String() != want {
+			t.Errorf("got %q, want %q", out.String(), want)
+		}
+	})
 }
 
 func TestStoryLeavesTheVisitorsIncidentAlone(t *testing.T) {
