@@ -25,6 +25,8 @@ type baseline struct {
 	// soundSince is the start of the first deploy after the last one before them that has failed or was cut short.
 	// The failures of older processes can be the harm of that deploy.
 	soundSince time.Time
+	// hasFailed says that their own deploy has failed.
+	hasFailed bool
 }
 
 func (r recorded) baseline() baseline {
@@ -35,6 +37,7 @@ func (r recorded) baseline() baseline {
 	}
 	for i, d := range r.earlier[:first] {
 		b.began = later(d.Started, d.Renewed)
+		b.hasFailed = d.Result == api.VerdictFail
 		if i > 0 && isSuspect(r.earlier[i-1]) {
 			b.soundSince = d.Started
 		}

@@ -285,6 +285,18 @@ var scenes = []scene{
 		w.play(25)
 		w.stopOldest(3)
 	}},
+	{name: "rollback of fast failures", want: "v2 " + failing + "; v1 pass", play: func(w *world) {
+		w.recreate(build{"v2", atCheckout(func(r *request) { r.status, r.seconds = http.StatusInternalServerError, 0.001 })})
+		w.awaitVerdict()
+		w.play(120)
+		w.recreate(v1)
+	}, prepare: func(w *world) {
+		w.outside = atCheckout(func(r *request) {
+			if r.status == http.StatusOK {
+				r.seconds += 0.2
+			}
+		})
+	}},
 }
 
 func TestScenes(t *testing.T) {

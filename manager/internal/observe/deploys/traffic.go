@@ -244,7 +244,7 @@ func (t *trial) setBefore(looks []look) {
 		t.served.add(l.rows, l.from, l.from.Add(t.look))
 	}
 	for endpoint, row := range t.served.rows {
-		if isEndpoint(endpoint) && row.Latency != nil && row.Requests() >= minTimed {
+		if isEndpoint(endpoint) && row.Latency != nil && row.Requests() >= minTimed && !t.wasBroken(row) {
 			t.thresholds[endpoint] = measure.SlowAfter(quantile(0.5, row.Latency), quantile(0.99, row.Latency), true)
 		}
 	}
@@ -252,6 +252,13 @@ func (t *trial) setBefore(looks []look) {
 	for i, l := range looks {
 		t.before[i] = t.count(l.rows, true)
 	}
+}
+
+// wasBroken reports whether a failed deploy has left most requests of an endpoint unserved. Errors can be much faster
+// than responses, so its repair would look slow beside them.
+func (t *trial) wasBroken(before *tally.Row) bool {
+	c := countsOf(before)
+	return t.baseline.hasFailed && c.bad[failed]+c.bad[rejected] > c.requests/2
 }
 
 // readLook reads the next look.
