@@ -64,6 +64,8 @@ const (
 	ServiceUnknown ServiceState = "unknown"
 	// ServiceFailures means that at least 1 % of its requests have failed, without an incident.
 	ServiceFailures ServiceState = "failures"
+	// ServiceRecovering is ServiceFailures while the last minute still has a part of an incident that has ended.
+	ServiceRecovering ServiceState = "recovering"
 	// ServiceRefusals means that at least 10 % of its requests got client errors or were rejected.
 	ServiceRefusals ServiceState = "refusals"
 	// ServiceHealthy means that it has requests, and none of the above.

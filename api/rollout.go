@@ -113,6 +113,9 @@ type Rollout struct {
 	Report *RolloutReport `json:"report,omitempty"`
 }
 
+// GateFailed begins the Reason of a rollout that its gate has stopped.
+const GateFailed = "the gate failed: "
+
 // StepState says where a step stands.
 type StepState string
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -34,6 +35,13 @@ const storyNotice = "This demo plays a story. Its chat is a stand-in that prints
 // mistypedSearch is a path that the search backend does not have.
 const mistypedSearch = "/serach" //nolint:misspell // It is the story's typo.
 
+// These match the messages that the story waits for. The alert of the rollout has an all-clear too.
+var (
+	namesOrigin  = regexp.MustCompile(`Redis`)
+	namesRollout = regexp.MustCompile(`A rollout of`)
+	allClear     = regexp.MustCompile(`(RESOLVED|RECOVERED).*GET /(account|orders)`)
+)
+
 // errInterrupted ends the story when the visitor has taken over.
 var errInterrupted = errors.New("you have started an incident of your own")
 
@@ -58,7 +66,7 @@ func (s *story) run(ctx context.Context) {
 		err = s.playHarmfulChange(ctx)
 	}
 	if err == nil {
-		err = s.awaitMessage(ctx, "the all-clear of part 1", "RESOLVED", "RECOVERED")
+		err = s.awaitMessage(ctx, "the all-clear of part 1", allClear)
 	}
 	switch {
 	case ctx.Err() != nil:
@@ -83,7 +91,7 @@ func (s *story) playFault(ctx context.Context) error {
 	if err := s.play(redis); err != nil {
 		return err
 	}
-	if err := s.awaitMessage(ctx, "the origin of the fault", "Redis"); err != nil {
+	if err := s.awaitMessage(ctx, "the origin of the fault", namesOrigin); err != nil {
 		return err
 	}
 	if err := s.tellConsumers(ctx); err != nil {
@@ -159,16 +167,13 @@ func (s *story) await(ctx context.Context, what string, hasHappened func(context
 	}
 }
 
-// awaitMessage waits until the chat has got a message with one of some words. It may have come during an earlier step.
-func (s *story) awaitMessage(ctx context.Context, about string, wanted ...string) error {
-	isWanted := func(text string) bool {
-		return slices.ContainsFunc(wanted, func(word string) bool { return strings.Contains(text, word) })
-	}
+// awaitMessage waits until the chat has got a message that matches. It may have come during an earlier step.
+func (s *story) awaitMessage(ctx context.Context, about string, wanted *regexp.Regexp) error {
 	return s.await(ctx, "the chat to get "+about, func(context.Context) (bool, error) {
 		for len(s.chat.posted) > 0 {
 			s.messages = append(s.messages, <-s.chat.posted)
 		}
-		return slices.ContainsFunc(s.messages, isWanted), nil
+		return slices.ContainsFunc(s.messages, wanted.MatchString), nil
 	})
 }
 
@@ -192,7 +197,7 @@ func (s *story) playHarmfulChange(ctx context.Context) error {
 	if err := s.awaitRollback(ctx, rollout.ID); err != nil {
 		return err
 	}
-	if err := s.awaitMessage(ctx, "the news for the change's author", "A rollout of"); err != nil {
+	if err := s.awaitMessage(ctx, "the news for the change's author", namesRollout); err != nil {
 		return err
 	}
 	if err := sleep.For(ctx, readingTime); err != nil {
@@ -211,7 +216,7 @@ func (s *story) awaitRollback(ctx context.Context, id string) error {
 			return false, err
 		case r.State == api.RolloutFailed:
 			s.tell("Caught: the manager has stopped the change at one gateway, and rolled it back. Nobody had to act. It found:\n    %s",
-				strings.TrimPrefix(r.Reason, "the gate failed: "))
+				strings.TrimPrefix(r.Reason, api.GateFailed))
 			return true, nil
 		case r.State.Ended():
 			return false, fmt.Errorf("the gate did not stop the rollout, which is %s", r.State)

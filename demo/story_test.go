@@ -36,10 +36,10 @@ func TestStorySaysWhatItWaitsFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out strings.Builder
 		s := story{chat: &chat{posted: make(chan string, 2)}, say: func(format string, args ...any) { fmt.Fprintf(&out, format+"\n", args...) }}
-		s.chat.posted <- "RESOLVED"
-		time.AfterFunc(20*time.Second, func() { s.chat.posted <- "A rollout" })
+		s.chat.posted <- "RESOLVED All requests to GET /account failed."
+		time.AfterFunc(20*time.Second, func() { s.chat.posted <- "A rollout of default failed" })
 		// The second message that it asks for has come first.
-		if err := errors.Join(s.awaitMessage(t.Context(), "news", "rollout"), s.awaitMessage(t.Context(), "the end", "RESOLVED")); err != nil {
+		if err := errors.Join(s.awaitMessage(t.Context(), "news", namesRollout), s.awaitMessage(t.Context(), "the end", allClear)); err != nil {
 			t.Fatal(err)
 		}
 		want := "waiting     for the chat to get news\nwaiting     for the chat to get news (15s so far)\n"

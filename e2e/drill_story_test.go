@@ -20,17 +20,21 @@ func TestDrillStory(t *testing.T) {
 	dir := t.TempDir()
 	offset := 21000 + os.Getpid()%36*50 // as in TestDemo
 	demo := start(t, "demo", "binnacle", "demo", "--story", "--dir", dir, "--port-offset", strconv.Itoa(offset))
-	testkit.WaitFor(testkit.Within(t, 6*time.Minute), "the story ends", func() bool {
+	testkit.WaitFor(testkit.Within(t, 3*time.Minute), "the story ends", func() bool {
 		out := demo.out.String()
 		return strings.Contains(out, "That was the story") || strings.Contains(out, "The story stops here")
 	})
 	t.Log(demo.out.String())
 
 	rest := demo.out.String()
+	// The all-clear can come before or after the message about the rollout.
+	if !regexp.MustCompile(`(?s)(RESOLVED|RECOVERED)[^\n]*GET /account.*That was the story`).MatchString(rest) {
+		t.Error("the story has ended without the all-clear of its fault")
+	}
 	for _, want := range []string{
 		`CRITICAL All requests to GET /account`, `http://\S+/incidents/1`, `begin in payments, at its call to Redis`,
-		`customers that it has hit: acme`, `RESOLVED|RECOVERED`, `gate failed: .*GET /search`,
-		`A rollout of default failed`, `That was the story`,
+		`customers that it has hit: acme`, `waiting +for the overview`, `Caught: .*\n.*GET /search`,
+		`A rollout of default failed: its gate caught`, `That was the story`,
 	} {
 		at := regexp.MustCompile(want).FindStringIndex(rest)
 		if at == nil {

@@ -164,7 +164,7 @@ func (v stepsView) baking(s api.RolloutStep) move {
 	}
 	switch {
 	case verdict.Result == api.VerdictFail:
-		return move{Kind: moveRollBack, Reason: "the gate failed: " + verdict.Reason}
+		return move{Kind: moveRollBack, Reason: api.GateFailed + verdict.Reason}
 	case v.Paused:
 		return move{}
 	case s.PromotedBy != "":

@@ -45,12 +45,13 @@ func Services(s *Seen, troubles []api.Trouble, lastMinute *api.TrafficList, depl
 
 // stateWeights orders the services of one severity. The calm states are equal, so that their rows keep their places.
 var stateWeights = map[api.ServiceState]int{
-	api.ServiceIncident:  6,
-	api.ServiceTroubled:  5,
-	api.ServiceBadDeploy: 4,
-	api.ServiceSilent:    3,
-	api.ServiceUnknown:   2,
-	api.ServiceFailures:  1,
+	api.ServiceIncident:   6,
+	api.ServiceTroubled:   5,
+	api.ServiceBadDeploy:  4,
+	api.ServiceSilent:     3,
+	api.ServiceUnknown:    2,
+	api.ServiceFailures:   1,
+	api.ServiceRecovering: 1,
 }
 
 // weights orders the severities that need attention.

@@ -3,6 +3,7 @@ package health
 import (
 	"net/url"
 	"slices"
+	"time"
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
@@ -25,15 +26,26 @@ func (s *service) state(minute *api.LastMinute) api.ServiceState {
 	}
 	row := &minute.Traffic
 	failed := results.Count(row.Reasons, reason.Failed)
+	hasFailures := float64(failed) >= healthyShare*float64(row.Requests)
 	switch {
 	case row.Requests == 0:
 		return api.ServiceIdle
-	case float64(failed) >= healthyShare*float64(row.Requests):
+	case hasFailures && s.hadIncidentAfter(minute.Until.Add(-time.Minute)):
+		return api.ServiceRecovering
+	case hasFailures:
 		return api.ServiceFailures
 	case refusedShare(row) >= notableShare:
 		return api.ServiceRefusals
 	}
 	return api.ServiceHealthy
+}
+
+// hadIncidentAfter reports whether an incident of the service has ended with a recovery after some time.
+func (s *service) hadIncidentAfter(t time.Time) bool {
+	return slices.ContainsFunc(s.seen.Incidents, func(in api.Incident) bool {
+		hasRecovered := in.Until.After(t) && in.Ending == "" && in.UsualSince.IsZero()
+		return hasRecovered && in.Kind == api.IncidentFailing && slices.Contains(in.Groups, s.group)
+	})
 }
 
 func (s *service) stateLink() string {

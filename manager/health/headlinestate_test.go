@@ -78,6 +78,22 @@ func TestFailuresWithoutAnIncidentAreNotCalm(t *testing.T) {
 	}
 }
 
+func TestFailuresOfAnEndedIncidentAreARecovery(t *testing.T) {
+	for ago, want := range map[time.Duration]string{20 * time.Second: "recovering", 2 * time.Minute: "failures"} {
+		seen, minute := twoServices()
+		minute.Until = now
+		minute.Rows[0].Reasons = minuteOf(840, 144, 0).Rows[0].Reasons
+		minute.Rows[1].Reasons = minute.Rows[0].Reasons
+		ended := outageOf("")
+		ended.Kind = api.IncidentFailing
+		ended.Until = now.Add(-ago)
+		seen.Incidents = []api.Incident{ended}
+		if got := statesOf(servicesOf(seen, minute)); got != "shop="+want+" shop-staging=failures" {
+			t.Errorf("%v after the end: got %q; want %s only for shop", ago, got, want)
+		}
+	}
+}
+
 func TestGapConcernsOnlyItsService(t *testing.T) {
 	for name, tt := range map[string]struct {
 		gap           api.UsageGap

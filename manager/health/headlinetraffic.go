@@ -41,6 +41,8 @@ func (s *service) trafficSentence(lastMinute *api.TrafficList) []api.Phrase {
 		phrases = append(phrases, s.trouble())
 	case s.state(minute) == api.ServiceFailures:
 		phrases = append(phrases, api.Phrase{Text: "has failures"})
+	case s.state(minute) == api.ServiceRecovering:
+		phrases = append(phrases, api.Phrase{Text: "is recovering"})
 	case s.state(minute) == api.ServiceRefusals:
 		phrases = append(phrases, api.Phrase{Text: "is serving"})
 	default:

@@ -260,13 +260,10 @@ func asks(r *api.Rollout) bool {
 	return r.State == api.RolloutRunning && r.Step < len(r.Steps) && r.Steps[r.Step].State == api.StepAsking
 }
 
-// gateFailed begins the reason of a rollout that its gate has stopped.
-const gateFailed = "the gate failed: "
-
 // isAverted reports whether a gate has stopped a rollout, and all nodes that had its revision have left it.
 func isAverted(r *api.Rollout) bool {
 	stays := func(id binnacle.NodeID) bool { return !slices.Contains(r.Returned, id) }
-	isStopped := r.State == api.RolloutFailed && strings.HasPrefix(r.Reason, gateFailed)
+	isStopped := r.State == api.RolloutFailed && strings.HasPrefix(r.Reason, api.GateFailed)
 	return isStopped && len(r.Returned) > 0 && !slices.ContainsFunc(r.Confirmed, stays)
 }
 
@@ -297,7 +294,7 @@ func rolloutTrouble(r *api.Rollout, incidents []api.Incident) api.Trouble {
 	if r.State.Ended() {
 		t.Severity, t.Text, t.Since = api.Critical, "failed"+reason, r.Ended
 		if t.Averted = isAverted(r); t.Averted {
-			t.Text = "was stopped and rolled back, because its gate found harm: " + strings.TrimPrefix(reason, ": "+gateFailed)
+			t.Text = "was stopped and rolled back, because its gate found harm: " + strings.TrimPrefix(reason, ": "+api.GateFailed)
 		}
 		return t
 	}

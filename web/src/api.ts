@@ -2625,7 +2625,7 @@ export interface ServicePart {
 }
 
 /** ServiceState says in a word how a service is doing. */
-export type ServiceState = "incident" | "troubled" | "bad_deploy" | "silent" | "unknown" | "failures" | "refusals" | "healthy" | "idle";
+export type ServiceState = "incident" | "troubled" | "bad_deploy" | "silent" | "unknown" | "failures" | "recovering" | "refusals" | "healthy" | "idle";
 
 /** Session is a browser that is logged in. */
 export interface Session {

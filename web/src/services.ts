@@ -16,6 +16,7 @@ const STATE_WORDS: Record<ServiceState, string> = {
   silent: "not reporting",
   unknown: "counts are late",
   failures: "has failures",
+  recovering: "recovering",
   refusals: "many 4xx",
   healthy: "healthy",
   idle: "no requests",
@@ -45,6 +46,8 @@ const agree = (some: readonly unknown[], one: string, many: string): string => (
 function healthOf(services: readonly ServiceHeadline[]): string {
   const failing = services.filter((s) => s.state === "failures");
   if (failing.length > 0) return `${subjectOf(failing, services)} ${agree(failing, "has", "have")} failures`;
+  const recovering = services.filter((s) => s.state === "recovering");
+  if (recovering.length > 0) return `${subjectOf(recovering, services)} ${agree(recovering, "is", "are")} recovering`;
   const [first] = services;
   if (!first) return "";
   if (services.every((s) => s.state === "idle")) return "No requests arrive";
@@ -71,7 +74,8 @@ export function verdictOf(services: readonly ServiceHeadline[], others: number, 
   }
   if (!health) return "";
   if (services.some((s) => s.state === "failures")) return `${health}, but no incident is open.`;
-  return isSure ? `${health}. Nothing needs attention.` : `${health}.`;
+  const isCalm = isSure && !services.some((s) => s.state === "recovering");
+  return isCalm ? `${health}. Nothing needs attention.` : `${health}.`;
 }
 
 /** Where alerts go. The receivers that hear of all services stand once. */

@@ -115,8 +115,7 @@ function Line({ trouble: t, now }: { trouble: Trouble; now: number }) {
         <Shape tone={t.averted ? "good" : tone} />
         <span>
           <span class="sr">{toneWord(tone)}: </span>
-          {t.averted ? <strong>A harmful change was caught. </strong> : <strong>{t.subject}</strong>}
-          {t.averted && t.subject} {t.text}
+          <strong>{t.averted ? "A harmful change was caught." : t.subject}</strong> {t.averted && t.subject} {t.text}
         </span>
         {since !== undefined && (
           <span class="since">

@@ -53,14 +53,14 @@ export const endingOf = (i: Incident): string => (!i.until ? "" : i.ending || i.
 
 function stateOf(i: Incident, now: number): string {
   if (i.until && (i.ending || i.usual_since)) return "closed, no recovery seen";
-  if (i.until) return `ended ${when(Date.parse(i.until), now)}${mayReturn(i, now) ? ", may return" : ""}`;
+  if (i.until) return `ended ${when(Date.parse(i.until), now)}`;
   if (i.acknowledged) return "acknowledged";
   return i.silenced_by ? "silenced" : "ongoing";
 }
 
 /** An incident that is over has no color, and its severity comes second. */
 function Status({ incident: i, now }: { incident: Incident; now: number }) {
-  if (i.until) return <span>{stateOf(i, now)}<small>was {i.severity}</small></span>;
+  if (i.until) return <span>{stateOf(i, now)}<small>was {i.severity}{!i.ending && !i.usual_since && mayReturn(i, now) && ", may return"}</small></span>;
   return <span><Shape tone={TONES[i.severity]} /> {i.severity}<small>{stateOf(i, now)}</small></span>;
 }
 

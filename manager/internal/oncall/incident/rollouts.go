@@ -45,10 +45,14 @@ func (w *Watcher) coversRollout(a api.Alert) bool {
 
 // CauseOf returns why the rollout of an alert has failed, or "" for any other alert.
 func (w *Watcher) CauseOf(a api.Alert) string {
-	if r := w.failedRollout(a); r != nil {
-		return history.Clip(r.Reason)
+	r := w.failedRollout(a)
+	if r == nil {
+		return ""
 	}
-	return ""
+	if found, isOfGate := strings.CutPrefix(r.Reason, api.GateFailed); isOfGate {
+		return history.Clip("its gate caught the harm and stopped it: " + found)
+	}
+	return history.Clip(r.Reason)
 }
 
 // failedRollout returns the one that an alert is about, or nil.
