@@ -168,8 +168,10 @@ func (m *model) query() (q tally.UsageQuery) {
 // answer returns the counts of q in the range that the store has read.
 func (m *model) answer(q tally.UsageQuery, read tally.Usage) map[modelKey]uint64 {
 	want := map[modelKey]uint64{}
+	// A range that ends now is open. The clock stands still here, so the last requests are of this very instant.
+	hasEnd := read.Until.Before(time.Now())
 	for _, r := range m.requests {
-		if r.Time.Before(read.Since) || !q.Until.IsZero() && !r.Time.Before(read.Until) || !selectsGroup(&q, r.Group) ||
+		if r.Time.Before(read.Since) || hasEnd && !r.Time.Before(read.Until) || !selectsGroup(&q, r.Group) ||
 			!q.Consumer.Has(r.Consumer) || !q.HasEndpoint(r.Method, r.Route) {
 			continue
 		}
@@ -211,7 +213,9 @@ func TestCountsAreExact(t *testing.T) {
 					must(t, s.Sync())
 				}
 			}
-			disk = disk.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: round % 2 * 50, RNG: m.rng})
+			// How many numbers the crash draws depends on Pebble's goroutines, so the model must not share them.
+			crashes := rand.New(rand.NewPCG(3, uint64(round)))
+			disk = disk.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: round % 2 * 50, RNG: crashes})
 			must(t, s.Close())
 			s = openStore(t, Options{Dir: s.o.Dir, fs: disk})
 			for _, d := range m.unsent[11:] {
@@ -220,8 +224,11 @@ func TestCountsAreExact(t *testing.T) {
 			must(t, errors.Join(s.expire(time.Now()), s.Sync()))
 			m.unsent = nil
 
-			for range 15 {
+			for i := range 15 {
 				q := m.query()
+				if i == 0 { // The store rounds this end up to now.
+					q.Until = time.Now().Add(-1)
+				}
 				u, err := s.Usage(t.Context(), q)
 				must(t, err)
 				got := map[modelKey]uint64{}
