@@ -56,6 +56,11 @@ type AlertReceiver struct {
 	// Severity is the lowest that it gets, and Groups are those that it hears of, with commas. Empty means all.
 	Severity Severity `json:"severity,omitempty"`
 	Groups   string   `json:"groups,omitempty"`
+	// Services and Environments limit it likewise. An exclamation mark before a name excludes it.
+	Services     string `json:"services,omitempty"`
+	Environments string `json:"environments,omitempty"`
+	// Hint says what is probably wrong with its URL or its filters.
+	Hint string `json:"hint,omitempty"`
 	// Waiting counts the alerts that are due and not yet delivered.
 	Waiting      int       `json:"waiting"`
 	LastDelivery time.Time `json:"last_delivery,omitzero"`

@@ -2,7 +2,7 @@ package api
 
 // QueryNotice says that a query may not select what its author meant.
 type QueryNotice struct {
-	// Kind is interpreted, unknown_value, unknown_parameter or traced_only.
+	// Kind is interpreted, unknown_value, unknown_parameter, traced_only or shared_group.
 	Kind string `json:"kind"`
 	// Parameter is the name of the parameter, such as not_route.
 	Parameter string `json:"parameter"`
@@ -25,4 +25,6 @@ const (
 	NoticeUnknownParameter = "unknown_parameter"
 	// NoticeTracedOnly means that the counts of a stock KrakenD lack a value, which GET /v1/requests finds in its spans.
 	NoticeTracedOnly = "traced_only"
+	// NoticeSharedGroup means that a service or an environment cannot be counted apart from another one in its group.
+	NoticeSharedGroup = "shared_group"
 )

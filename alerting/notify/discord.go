@@ -31,6 +31,25 @@ func confirmedByDiscord(u *url.URL) *url.URL {
 	return u
 }
 
+// discordWebhook matches the path of a webhook. Its parts are what precedes the version, the version, and the rest.
+var discordWebhook = regexp.MustCompile(`^(.*/api)(/v\d+)?(/webhooks/\d+/.+)$`)
+
+// discordVersion is the version of the API that is called. A URL without one gets version 6, whose pauses are
+// in milliseconds.
+const discordVersion = 10
+
+// withDiscordVersion sets the version in the URL of a webhook, unless that names a later one.
+func withDiscordVersion(u *url.URL) *url.URL {
+	parts := discordWebhook.FindStringSubmatch(u.Path)
+	if parts == nil {
+		return u
+	}
+	version, _ := strconv.Atoi(strings.TrimPrefix(parts[2], "/v")) // It is 0 if there is none.
+	u.Path = parts[1] + "/v" + strconv.Itoa(max(version, discordVersion)) + parts[3]
+	u.RawPath = ""
+	return u
+}
+
 // discordPause returns the time until a used-up rate limit allows the next request.
 func discordPause(h http.Header) time.Duration {
 	if h.Get("X-RateLimit-Remaining") != "0" {

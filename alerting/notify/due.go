@@ -138,16 +138,18 @@ func (r *receiver) lookUp(e *entry) {
 	e.keepsState = !isChat(r.target.format)
 	e.hasPages = r.target.format == formatPagerDuty
 	a := r.asRaised(e.Alert) // Its labels are its key.
+	var whole api.Incident
 	if r.opts.Incident != nil {
 		var id string
 		if e.resolved() || !e.heldUntil.IsZero() {
 			id = e.Incident.ID
 		}
-		switch in, ok := r.opts.Incident(a, id); {
-		case ok && len(in.Groups) > 1 && alerting.IncidentOf(a) != "":
-			r.takeShared(e, in)
+		var ok bool
+		switch whole, ok = r.opts.Incident(a, id); {
+		case ok && len(whole.Groups) > 1 && alerting.IncidentOf(a) != "":
+			r.takeShared(e, whole)
 		case ok:
-			e.take(in)
+			e.take(whole)
 		}
 	}
 	if isChat(r.target.format) && e.Sent.IsZero() && r.opts.Companions != nil && time.Since(e.queued) < companionsWithin {
@@ -158,14 +160,20 @@ func (r *receiver) lookUp(e *entry) {
 		e.takeAccount(account)
 		e.isInDoubt = e.open() && e.over() && alerting.IncidentOf(a) != "" && r.continues(a)
 	}
-	e.muted = !e.open() && !r.filter.admits(e)
+	// An entry is stored, and so lacks the long parts of its incident.
+	in := e.Incident
+	in.Key = whole.Key
+	in.Endpoints = whole.Endpoints
+	in.EndpointCount = whole.EndpointCount
+	in.Episodes = whole.Episodes
+	e.muted = !e.open() && !r.filter.admits(e.Alert, in)
 	if forPeople(r.target.format) && !e.open() && r.isCovered(a) {
 		e.muted = true
 	}
 	if silenced := r.opts.Silenced; silenced != nil {
 		// What ended during a silence is not announced after it.
 		now := time.Now()
-		e.muted = e.muted || silenced(a, e.Incident, now) || silenced(a, e.Incident, cmp.Or(e.Incident.Until, e.Ended, now))
+		e.muted = e.muted || silenced(a, in, now) || silenced(a, in, cmp.Or(e.Incident.Until, e.Ended, now))
 	}
 }
 

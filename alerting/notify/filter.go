@@ -11,23 +11,68 @@ import (
 	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
+	namefilter "github.com/binnacle-project/binnacle/internal/counts/filter"
 )
+
+// Names limit a receiver to some services and environments. An alert must fit both.
+type Names struct {
+	Services, Environments namefilter.Set[string]
+}
+
+func (n Names) narrows() bool { return n.Services.Narrows() || n.Environments.Narrows() }
+
+// exclusion marks a name that a receiver is spared.
+const exclusion = "!"
 
 // A filter says which conversations a receiver begins. The zero value admits all.
 type filter struct {
 	severity api.Severity
 	groups   []string
+	names    Names
+	// admitsAlert and admitsGroup are Options.Admits and Options.HasGroup. They are set only if names narrows.
+	admitsAlert func(Names, api.Alert, api.Incident) bool
+	admitsGroup func(Names, binnacle.Group) bool
 }
 
-func (f filter) admits(e *entry) bool {
+// admits reports whether a receiver gets an alert. in is its incident, or zero.
+func (f filter) admits(a api.Alert, in api.Incident) bool {
 	concerned := func(g string) bool {
-		return g == e.Labels[binnacle.LabelGroup] || slices.Contains(e.Incident.Groups, binnacle.Group(g))
+		return g == a.Labels[binnacle.LabelGroup] || slices.Contains(in.Groups, binnacle.Group(g))
 	}
-	return !alerting.Worse(f.severity, e.Severity()) && (f.groups == nil || slices.ContainsFunc(f.groups, concerned))
+	if alerting.Worse(f.severity, a.Severity()) || (f.groups != nil && !slices.ContainsFunc(f.groups, concerned)) {
+		return false
+	}
+	return f.admitsAlert == nil || f.admitsAlert(f.names, a, in)
 }
 
 func (f filter) hasGroup(g binnacle.Group) bool {
-	return f.groups == nil || slices.Contains(f.groups, string(g))
+	isListed := f.groups == nil || slices.Contains(f.groups, string(g))
+	return isListed && (f.admitsGroup == nil || f.admitsGroup(f.names, g))
+}
+
+// addNames adds a list with commas to a set.
+func addNames(set *namefilter.Set[string], list string) error {
+	for text := range strings.SplitSeq(list, ",") {
+		name, isExcluded := strings.CutPrefix(strings.TrimSpace(text), exclusion)
+		switch {
+		case name == "":
+			return errors.New("want names with commas between them, such as production or " + exclusion + "staging")
+		case isExcluded:
+			set.Not = append(set.Not, name)
+		default:
+			set.Only = append(set.Only, name)
+		}
+	}
+	return nil
+}
+
+// namesText is the reverse of addNames.
+func namesText(set namefilter.Set[string]) string {
+	names := slices.Clone(set.Only)
+	for _, name := range set.Not {
+		names = append(names, exclusion+name)
+	}
+	return strings.Join(names, ",")
 }
 
 // names returns the name of each target, such as slack-1.
@@ -73,5 +118,7 @@ func (s Settings) filters(targets []target) ([]filter, error) {
 		}
 		return nil
 	})
+	apply("--alert-services", s.Services, func(f *filter, value string) error { return addNames(&f.names.Services, value) })
+	apply("--alert-environments", s.Environments, func(f *filter, value string) error { return addNames(&f.names.Environments, value) })
 	return filters, errors.Join(errs...)
 }

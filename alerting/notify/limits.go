@@ -22,6 +22,7 @@ type chatLimit struct {
 var chatLimits = map[string]chatLimit{
 	formatDiscord:  {pause: discordInterval, fits: message.fitsDiscord},
 	formatTelegram: {pause: telegramInterval, fits: message.fitsTelegram},
+	formatNtfy:     {pause: ntfyInterval, fits: message.fitsNtfy},
 }
 
 // fitting returns the first notices of a batch that fit into one message. It returns at least one.

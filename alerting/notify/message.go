@@ -26,7 +26,7 @@ func forPeople(format string) bool { return format != formatAlertmanager && form
 
 // isChat reports whether a format shows each message beside the earlier ones, as a mailbox does too.
 func isChat(format string) bool {
-	return format == formatSlack || format == formatTeams || format == formatEmail || format == formatDiscord || format == formatTelegram
+	return forPeople(format) && format != formatPagerDuty
 }
 
 // formats make the JSON body of a request.

@@ -1,5 +1,5 @@
 // Package notify delivers alerts to Alertmanagers, to PagerDuty, to mailboxes, and to webhooks for Slack,
-// Teams, Discord, Telegram and plain JSON. It is told which alerts fire, and holds a conversation about each
+// Teams, Discord, Telegram, ntfy and plain JSON. It is told which alerts fire, and holds a conversation about each
 // with each receiver: a start, perhaps an escalation, episodes and repeats, and an end. Schedules and
 // chains of escalation are left to the receivers.
 //
@@ -76,6 +76,13 @@ type Options struct {
 	// for their incidents, so that it gets all in one message. It may be nil.
 	Companions func(api.Alert) []binnacle.Group
 
+	// Admits reports whether a receiver that is limited to some services or environments gets an alert, and HasGroup
+	// whether it hears of a group. Without them, such a receiver gets all alerts.
+	Admits   func(Names, api.Alert, api.Incident) bool
+	HasGroup func(Names, binnacle.Group) bool
+	// CheckNames returns sentences about the names and groups of a filter that select nothing, or too much. It may be nil.
+	CheckNames func(names Names, groups []string) []string
+
 	// Transport makes the requests; nil means http.DefaultTransport.
 	Transport http.RoundTripper
 	Damaged   damage.Reporter
@@ -115,6 +122,13 @@ func Open(o Options) (*Notifier, error) {
 	for i, name := range names(targets) {
 		r := newReceiver(name, targets[i], o)
 		r.filter, r.told = filters[i], n.told
+		if r.filter.names.narrows() {
+			r.filter.admitsAlert = o.Admits
+			r.filter.admitsGroup = o.HasGroup
+		}
+		for _, hint := range r.target.hints() {
+			r.log.Warn("check the settings of this receiver", "hint", hint)
+		}
 		if err := r.load(); err != nil {
 			return nil, fmt.Errorf("read the alerts for %s: %w", r.name, err)
 		}

@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptrace"
+	"net/url"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -30,6 +31,15 @@ func (r *receiver) post(ctx context.Context, key string, batch []notice) error {
 	if r.target.format == formatEmail {
 		return r.target.mailbox.send(ctx, m, r.opts.timeout())
 	}
+	err := r.postOnce(ctx, m)
+	if refused, ok := errors.AsType[*refusal](err); ok && refused.newChat != "" && r.target.format == formatTelegram {
+		r.followChat(refused.newChat)
+		return r.postOnce(ctx, m)
+	}
+	return err
+}
+
+func (r *receiver) postOnce(ctx context.Context, m message) error {
 	if err := r.pace.wait(ctx, chatLimits[r.target.format].pause); err != nil {
 		return err
 	}
@@ -59,7 +69,8 @@ func (r *receiver) post(ctx context.Context, key string, batch []notice) error {
 	refused := &refusal{
 		status:      resp.StatusCode,
 		retryAfter:  max(retry.After(resp.Header, maxRetryAfter), retryAfterIn(body)),
-		explanation: secreturl.Explanation(string(body), req, key),
+		explanation: secreturl.Explanation(string(body), req, m.routingKey),
+		newChat:     newChatIn(body),
 	}
 	if resp.StatusCode == http.StatusGatewayTimeout { // A proxy has stopped waiting for the receiver.
 		return fmt.Errorf("%w: %w", errUnconfirmed, refused)
@@ -81,11 +92,7 @@ func (r *receiver) request(ctx context.Context, m message) (*http.Request, error
 	if err != nil {
 		return nil, err
 	}
-	content := formats[r.target.format](m)
-	if r.target.format == formatTelegram {
-		moveTelegramChat(u, content.(object))
-	}
-	body, err := json.Marshal(content)
+	body, header, err := r.content(u, m)
 	if err != nil {
 		return nil, err
 	}
@@ -93,7 +100,7 @@ func (r *receiver) request(ctx context.Context, m message) (*http.Request, error
 	if err != nil {
 		return nil, err
 	}
-	req.Header.Set("Content-Type", "application/json")
+	req.Header = header
 	req.Header.Set("User-Agent", "binnacle/"+binnacle.Version)
 	if r.target.tokenFile != "" {
 		token, err := secretfile.Word(r.target.tokenFile)
@@ -105,11 +112,27 @@ func (r *receiver) request(ctx context.Context, m message) (*http.Request, error
 	return req, nil
 }
 
+// content returns the body of a request and its headers. It may change the URL.
+func (r *receiver) content(u *url.URL, m message) ([]byte, http.Header, error) {
+	if r.target.format == formatNtfy {
+		body, header := m.ntfy()
+		return body, header, nil
+	}
+	content := formats[r.target.format](m)
+	if r.target.format == formatTelegram {
+		r.moveTelegramChat(u, content.(object))
+	}
+	body, err := json.Marshal(content)
+	return body, http.Header{"Content-Type": {"application/json"}}, err
+}
+
 // refusal is an answer other than 2xx.
 type refusal struct {
 	status      int
 	retryAfter  time.Duration
 	explanation string
+	// newChat is the id that has replaced that of a Telegram group.
+	newChat string
 }
 
 func (r *refusal) Error() string {

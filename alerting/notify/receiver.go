@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
@@ -45,6 +46,7 @@ type receiver struct {
 	client *http.Client
 	wake   chan struct{}
 	pace   pacer
+	move   atomic.Pointer[chatMove] // of Telegram
 
 	sent, failures, dropped *metrics.Counter
 
@@ -89,6 +91,9 @@ func (r *receiver) update(firing []api.Alert) {
 
 func (r *receiver) status() api.AlertReceiver {
 	s := api.AlertReceiver{Name: r.name, Severity: r.filter.severity, Groups: strings.Join(r.filter.groups, ","), Waiting: r.waiting()}
+	s.Services = namesText(r.filter.names.Services)
+	s.Environments = namesText(r.filter.names.Environments)
+	s.Hint = strings.Join(r.hints(), " ")
 	if u, err := r.target.address(); err == nil {
 		s.Host = u.Host
 	}
@@ -143,7 +148,7 @@ func (r *receiver) flush(ctx context.Context) (soon bool, err error) {
 		size, pause = 1, pagerDutyPause
 	case formatEmail:
 		size, pause = 1, mailPause
-	case formatDiscord, formatTelegram:
+	case formatDiscord, formatTelegram, formatNtfy:
 		size, pause = maxChatAlerts, chatLimits[r.target.format].pause
 	}
 	// A mail whose content is rejected lets the others pass, and is tried again in the next round.
@@ -162,7 +167,11 @@ func (r *receiver) flush(ctx context.Context) (soon bool, err error) {
 		}
 		batch := r.fitting(due[:min(len(due), size)])
 		err := r.deliver(ctx, batch)
-		if refused, ok := errors.AsType[*refusal](err); ok && refused.status == http.StatusBadRequest && r.target.format == formatPagerDuty {
+		refused, isRefused := errors.AsType[*refusal](err)
+		if isRefused && refused.status == http.StatusRequestEntityTooLarge && len(batch) > 1 {
+			size = len(batch) / 2
+			batch = nil
+		} else if isRefused && refused.status == http.StatusBadRequest && r.target.format == formatPagerDuty {
 			r.putAside(batch[0], key)
 			batch = nil
 		} else if errors.Is(err, errMailRejected) {

@@ -30,7 +30,7 @@ type Settings struct {
 	Alertmanagers         []string
 	AlertmanagerTokenFile string
 	// Webhooks have the form [FORMAT=]URL, and WebhookFiles [FORMAT=]FILE, where the
-	// file holds the URL. FORMAT is slack, teams, discord, telegram or json, the default.
+	// file holds the URL. FORMAT is slack, teams, discord, telegram, ntfy or json, the default.
 	Webhooks, WebhookFiles []string
 	// PagerDutyKeyFiles each hold the integration key of a service. They need PagerDutyURL.
 	PagerDutyKeyFiles []string
@@ -40,6 +40,8 @@ type Settings struct {
 	// Severities have the form RECEIVER=SEVERITY, and Groups RECEIVER=GROUP[,GROUP]. They limit
 	// a receiver, such as slack-1, or all of a format, such as slack.
 	Severities, Groups []string
+	// Services and Environments have the form RECEIVER=NAME[,NAME]. An exclamation mark before a name excludes it.
+	Services, Environments []string
 	// Repeat is the time after which a webhook is told again of an alert that still
 	// fires; 0 means never.
 	Repeat time.Duration
@@ -103,11 +105,11 @@ func (s Settings) targets() ([]target, error) {
 	}
 	for i, w := range s.Webhooks {
 		format, u := splitFormat(w)
-		add("--alert-webhook [discord=|telegram=|slack=|teams=|json=]URL", i, target{format: format, url: u})
+		add("--alert-webhook [discord=|telegram=|ntfy=|slack=|teams=|json=]URL", i, target{format: format, url: u})
 	}
 	for i, w := range s.WebhookFiles {
 		format, file := splitFormat(w)
-		add("--alert-webhook-file [discord=|telegram=|slack=|teams=|json=]FILE", i, target{format: format, urlFile: file})
+		add("--alert-webhook-file [discord=|telegram=|ntfy=|slack=|teams=|json=]FILE", i, target{format: format, urlFile: file})
 	}
 	for i, file := range s.PagerDutyKeyFiles {
 		t := target{format: formatPagerDuty, url: s.PagerDutyURL, keyFile: file}
@@ -141,7 +143,7 @@ func (s Settings) targets() ([]target, error) {
 func splitFormat(s string) (format, rest string) {
 	format, rest, _ = strings.Cut(s, "=")
 	switch format = strings.ToLower(format); format {
-	case formatSlack, formatTeams, formatDiscord, formatTelegram, formatJSON:
+	case formatSlack, formatTeams, formatDiscord, formatTelegram, formatNtfy, formatJSON:
 		return format, rest
 	}
 	return formatJSON, s
@@ -149,8 +151,8 @@ func splitFormat(s string) (format, rest string) {
 
 const alertmanagerPath = "/api/v2/alerts"
 
-// address returns the URL to post to, or that of the mail server.
-func (t target) address() (u *url.URL, err error) {
+// typedAddress returns the URL as the operator has given it, or that of the mail server.
+func (t target) typedAddress() (u *url.URL, err error) {
 	if t.format == formatEmail {
 		return &t.mailbox.server, nil
 	}
@@ -160,7 +162,13 @@ func (t target) address() (u *url.URL, err error) {
 			return nil, err
 		}
 	}
-	if u, err = secreturl.Parse(text); err != nil {
+	return secreturl.Parse(text)
+}
+
+// address returns the URL to post to, or that of the mail server.
+func (t target) address() (*url.URL, error) {
+	u, err := t.typedAddress()
+	if err != nil {
 		return nil, err
 	}
 	if t.format == formatAlertmanager && !strings.HasSuffix(u.Path, alertmanagerPath) {
@@ -168,9 +176,15 @@ func (t target) address() (u *url.URL, err error) {
 	}
 	switch t.format {
 	case formatDiscord:
-		return confirmedByDiscord(u), nil
+		return confirmedByDiscord(withDiscordVersion(u)), nil
+	case formatSlack:
+		if strings.HasSuffix(u.Path, "/slack") { // Discord reads Slack's format at such a URL.
+			return withDiscordVersion(u), nil
+		}
 	case formatTelegram:
 		return u, checkTelegramURL(u)
+	case formatNtfy:
+		return u, checkNtfyURL(u)
 	}
 	return u, nil
 }

@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"encoding/json"
 	"errors"
 	"net/url"
 	"strconv"
@@ -25,15 +26,70 @@ const (
 
 // checkTelegramURL refuses a URL that names no chat. Its error does not quote the URL, which has the bot's token.
 func checkTelegramURL(u *url.URL) error {
-	if !strings.HasSuffix(u.Path, "/sendMessage") || u.Query().Get("chat_id") == "" {
-		return errors.New("want a URL of the form https://api.telegram.org/botTOKEN/sendMessage?chat_id=CHAT")
+	const form = "want a URL of the form https://api.telegram.org/botTOKEN/sendMessage?chat_id=CHAT"
+
+	switch {
+	case strings.HasSuffix(u.Path, "/sendMessage") && u.Query().Get("chat_id") != "":
+		return nil
+	case hasEscapedAmpersand(u.RawQuery):
+		return errors.New(form + ", with & in place of &amp;")
 	}
-	return nil
+	return errors.New(form)
+}
+
+// A chatMove says that a group has become a supergroup, which has another id.
+type chatMove struct{ from, to string }
+
+// newChatIn returns the id that Telegram names in the body of a refusal, or "".
+func newChatIn(body []byte) string {
+	var response struct {
+		Parameters struct {
+			To int64 `json:"migrate_to_chat_id"`
+		} `json:"parameters"`
+	}
+	if json.Unmarshal(body, &response) != nil || response.Parameters.To == 0 {
+		return ""
+	}
+	return strconv.FormatInt(response.Parameters.To, 10)
+}
+
+// followChat notes the new id of the chat in the URL. The move is not stored, because Telegram goes on naming it.
+func (r *receiver) followChat(to string) {
+	u, err := r.target.address()
+	if err != nil {
+		return // The next request reports that.
+	}
+	r.move.Store(&chatMove{from: u.Query().Get("chat_id"), to: to})
+	r.log.Warn("the Telegram group has become a supergroup, and messages follow it; set chat_id in the receiver's URL to the new id", "chat_id", to)
+}
+
+// presentChat returns the id that has replaced the one in a URL, or "".
+func (r *receiver) presentChat(u *url.URL) string {
+	if move := r.move.Load(); move != nil && move.from == u.Query().Get("chat_id") {
+		return move.to
+	}
+	return ""
+}
+
+// movedChat returns a sentence while the URL names a chat that has moved, and otherwise "".
+func (r *receiver) movedChat() string {
+	u, err := r.target.address()
+	if err != nil || r.presentChat(u) == "" {
+		return ""
+	}
+	where := "Its URL"
+	if r.target.urlFile != "" {
+		where = "The file with its URL"
+	}
+	return where + " is out of date, because the group has become a supergroup. Messages follow it: set chat_id to " + r.presentChat(u) + "."
 }
 
 // moveTelegramChat moves the chat and its topic from the query of a URL into a message's body.
-func moveTelegramChat(u *url.URL, body object) {
+func (r *receiver) moveTelegramChat(u *url.URL, body object) {
 	query := u.Query()
+	if id := r.presentChat(u); id != "" {
+		query.Set("chat_id", id)
+	}
 	for _, name := range []string{"chat_id", "message_thread_id"} {
 		value := query.Get(name)
 		if number, err := strconv.ParseInt(value, 10, 64); err == nil {

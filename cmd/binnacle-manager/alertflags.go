@@ -9,7 +9,7 @@ import (
 func addAlertFlags(f *pflag.FlagSet, o *manager.AlertOptions) {
 	f.StringArrayVar(&o.Alertmanagers, "alertmanager-url", o.Alertmanagers, "base `URL` of an Alertmanager to send alerts to; repeat it for each member of its cluster")
 	f.StringVar(&o.AlertmanagerTokenFile, "alertmanager-token-file", o.AlertmanagerTokenFile, "`FILE` with a bearer token for the Alertmanagers")
-	f.StringArrayVar(&o.Webhooks, "alert-webhook", o.Webhooks, "webhook to send alerts to, as `[FORMAT=]URL`; FORMAT is slack, teams, discord, telegram or json (the default); repeatable")
+	f.StringArrayVar(&o.Webhooks, "alert-webhook", o.Webhooks, "webhook to send alerts to, as `[FORMAT=]URL`; FORMAT is slack, teams, discord, telegram, ntfy or json (the default); repeatable")
 	f.StringArrayVar(&o.WebhookFiles, "alert-webhook-file", o.WebhookFiles, "webhook whose secret URL is in a file, as `[FORMAT=]FILE`; repeatable")
 	f.StringArrayVar(&o.PagerDutyKeyFiles, "alert-pagerduty-key-file", o.PagerDutyKeyFiles, "`FILE` with the integration key of a PagerDuty service to send alerts to; repeatable")
 	f.StringVar(&o.PagerDutyURL, "alert-pagerduty-url", o.PagerDutyURL, "`URL` of PagerDuty's Events API v2")
@@ -22,6 +22,8 @@ func addAlertFlags(f *pflag.FlagSet, o *manager.AlertOptions) {
 	f.DurationVar(&o.Timeout, "alert-timeout", o.Timeout, "`DURATION` to wait for a receiver or the mail server to take a message")
 	f.StringArrayVar(&o.Severities, "alert-severity", o.Severities, "lowest severity that a receiver gets, as `RECEIVER=SEVERITY`, such as pagerduty=critical; repeatable")
 	f.StringArrayVar(&o.Groups, "alert-groups", o.Groups, "the only groups that a receiver hears of, as `RECEIVER=GROUPS`, such as slack-2=shop,partners; repeatable")
+	f.StringArrayVar(&o.Services, "alert-services", o.Services, "the only services that a receiver hears of, as `RECEIVER=NAMES`, such as slack-2=shop,billing; !NAME excludes one; repeatable")
+	f.StringArrayVar(&o.Environments, "alert-environments", o.Environments, "the only environments that a receiver hears of, as `RECEIVER=NAMES`, such as pagerduty=production; !NAME excludes one; repeatable")
 	f.DurationVar(&o.Repeat, "alert-repeat", o.Repeat, "`DURATION` after which an alert that is still firing is sent to webhooks and mailboxes again; 0 means never")
 	f.StringVar(&o.PageURL, "alert-page-url", o.PageURL, "external `URL` of the web UI, for links in alerts")
 	f.StringVar(&o.Cluster, "alert-cluster", o.Cluster, "`NAME` of this cluster in alerts (default its id)")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -42,13 +43,33 @@ func printAlerts(w io.Writer, alerts api.Alerts) {
 		fmt.Fprintln(w, "\nNo receivers are configured: start the manager with --alert-email, --alertmanager-url, --alert-webhook-file or --alert-pagerduty-key-file.")
 		return
 	}
-	fmt.Fprintln(w, "\nRECEIVER\tHOST\tWAITING\tLAST DELIVERY\tPROBLEM")
+	fmt.Fprintln(w, "\nRECEIVER\tHOST\tWAITING\tLAST DELIVERY\tPROBLEM\tGETS")
 	for _, r := range alerts.Receivers {
 		last := dash
 		if !r.LastDelivery.IsZero() {
 			last = clock(r.LastDelivery)
 		}
-		printf(w, "%s\t%s\t%d\t%s\t%s\n", r.Name, r.Host, r.Waiting, last, firstOf(r.Error, dash))
+		printf(w, "%s\t%s\t%d\t%s\t%s\t%s\n", r.Name, r.Host, r.Waiting, last, firstOf(r.Error, dash), filtersOfReceiver(r))
+	}
+	printReceiverHints(w, alerts.Receivers)
+}
+
+// filtersOfReceiver says which alerts a receiver gets.
+func filtersOfReceiver(r api.AlertReceiver) string {
+	var parts []string
+	for _, f := range [][2]string{{"services", r.Services}, {"environments", r.Environments}, {"groups", r.Groups}, {"severity from", string(r.Severity)}} {
+		if f[1] != "" {
+			parts = append(parts, f[0]+" "+f[1])
+		}
+	}
+	return firstOf(strings.Join(parts, "; "), "all")
+}
+
+func printReceiverHints(w io.Writer, receivers []api.AlertReceiver) {
+	for _, r := range receivers {
+		if r.Hint != "" {
+			printf(w, "\nCheck %s. %s\n", r.Name, r.Hint)
+		}
 	}
 }
 
@@ -72,6 +93,7 @@ limits and the silences. It fails if one of them does not accept it.`,
 				for _, r := range outcomes {
 					printf(w, "%s\t%s\t%s\n", r.Name, r.Host, firstOf(r.Error, "delivered"))
 				}
+				printReceiverHints(w, outcomes)
 				if len(outcomes) > 0 && outcomes[0].Notice != "" {
 					printf(w, "\n%s\n", outcomes[0].Notice)
 				}

@@ -12,12 +12,14 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	namefilter "github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
 func newClients(conn *connection) *cobra.Command {
 	var group, node string
 	var limit int
+	var names nameFlags
 	cmd := &cobra.Command{
 		Use:   "clients",
 		Short: "List the busiest and the most rejected clients of the last five minutes",
@@ -35,7 +37,13 @@ Only nodes count their clients. Those of other gateways come from traced request
 					return err
 				}
 			}
-			clients, err := readClients(ctx, c, filter)
+			isOfGroup := group != "" || names.filters() != ""
+			if group == "" && isOfGroup {
+				if filter.Group, err = names.oneGroup(ctx, c, cmd); err != nil {
+					return err
+				}
+			}
+			clients, err := readClients(ctx, c, filter, isOfGroup)
 			if err != nil {
 				return err
 			}
@@ -49,6 +57,7 @@ Only nodes count their clients. Those of other gateways come from traced request
 	f.StringVar(&group, "group", "", "only the clients of this `GROUP`")
 	f.StringVar(&node, "node", "", "only the clients of this `NODE`, by name or id")
 	f.IntVar(&limit, "limit", 10, "list at most this `NUMBER` of clients in each table")
+	names.register(f)
 	return conn.watchable(cmd)
 }
 
@@ -60,24 +69,29 @@ type topClients struct {
 	warnings []string
 }
 
-func readClients(ctx context.Context, c *api.Client, filter api.ClientFilter) (top topClients, err error) {
+// readClients takes an empty group for all, unless isOfGroup is set.
+func readClients(ctx context.Context, c *api.Client, filter api.ClientFilter, isOfGroup bool) (top topClients, err error) {
 	const period = 5 * time.Minute
 
 	nodes, _ := c.Nodes(ctx) // A caller who may not list them gets only the clients of nodes.
 	hasUnmanaged := slices.ContainsFunc(nodes, func(n api.Node) bool {
-		return !n.Managed && (filter.Group == "" || n.Group == filter.Group) && (filter.Node == "" || n.ID == filter.Node)
+		return !n.Managed && (!isOfGroup || n.Group == filter.Group) && (filter.Node == "" || n.ID == filter.Node)
 	})
-	if !hasUnmanaged || filter.Node == "" {
+	var unnamed api.Filters
+	if isOfGroup && filter.Group == "" { // No node is in that group.
+		unnamed = unnamed.With(namefilter.Group, namefilter.UnnamedGroup)
+		hasUnmanaged = true
+	} else if !hasUnmanaged || filter.Node == "" {
 		top.Clients, err = c.Clients(ctx, filter)
 	}
 	if err != nil || !hasUnmanaged {
 		return top, err
 	}
 	if top.Busiest.Total > 0 {
-		top.warnings = []string{"These are only the clients of nodes. For those of an unmanaged gateway, name its --group or --node."}
+		top.warnings = []string{"These are only the clients of nodes. For those of an unmanaged gateway, name its --service, --group or --node."}
 		return top, nil
 	}
-	traced, err := c.RequestSummary(ctx, api.RequestQuery{Since: time.Now().Add(-period), Group: filter.Group, Node: filter.Node, Limit: filter.Limit})
+	traced, err := c.RequestSummary(ctx, api.RequestQuery{Since: time.Now().Add(-period), Group: filter.Group, Node: filter.Node, Filters: unnamed, Limit: filter.Limit})
 	if lacksRoute(err) {
 		top.warnings = []string{"These are only the clients of nodes. For those of unmanaged gateways, upgrade the manager."}
 		if filter.Node != "" {

@@ -14,17 +14,26 @@ import (
 
 func newDeploys(conn *connection) *cobra.Command {
 	var within rangeFlags
+	var names nameFlags
 	cmd := &cobra.Command{
 		Use: "deploys", Short: "List the deploys of unmanaged gateways; check a file before one, or wait for its verdict", Args: noArgs,
-		RunE: printing(conn, func(ctx context.Context, c *api.Client, _ []string) ([]api.Deploy, error) {
+		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, _ []string) error {
 			since, until, err := within.times()
 			if err != nil {
-				return nil, err
+				return err
 			}
-			return c.Deploys(ctx, since, until)
-		}, printDeploys),
+			list, err := c.Deploys(ctx, since, until)
+			if err == nil {
+				list, err = keepNamed(ctx, c, cmd, &names, list, groupsOfDeploy)
+			}
+			if err != nil {
+				return err
+			}
+			return conn.print(cmd.OutOrStdout(), list, func(w io.Writer) { printDeploys(w, list) })
+		}),
 	}
 	within.register(cmd.Flags(), "")
+	names.register(cmd.Flags())
 	cmd.AddCommand(newDeploysCheck(conn), newDeploysWait(conn))
 	return conn.watchable(cmd)
 }

@@ -34,6 +34,8 @@ A path such as /users/7 or a whole URL finds its endpoint, and /users/* is a pre
 func newFilterFlags(f *pflag.FlagSet, status, backendUsage string) filterFlags {
 	flags := filterFlags{}
 	for name, usage := range map[string]string{
+		filter.Service:     "only this `SERVICE` (binnacle services lists them)",
+		filter.Environment: "only this `ENVIRONMENT`, such as production",
 		filter.Group:       "only this `GROUP`",
 		filter.Node:        "only this `NODE`, by name or id",
 		filter.Revision:    "only while nodes ran the revision with this `NUMBER`; 0 is their own file",

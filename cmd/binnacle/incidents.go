@@ -18,6 +18,7 @@ import (
 
 func newIncidents(conn *connection) *cobra.Command {
 	var when rangeFlags
+	var names nameFlags
 	cmd := &cobra.Command{
 		Use: "incidents", Short: "List incidents with their start, end, cause and affected requests", Args: noArgs,
 		Long: `Incidents lists the problems from the status summary and the alerts in a time range, oldest first. An
@@ -39,6 +40,9 @@ if you may see them.`,
 			}
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
 				list, err := c.Incidents(ctx, since, until)
+				if err == nil {
+					list, err = keepNamed(ctx, c, cmd, &names, list, groupsOfIncident)
+				}
 				if err != nil {
 					return err
 				}
@@ -47,6 +51,7 @@ if you may see them.`,
 		},
 	}
 	when.register(cmd.Flags(), "24h before --until")
+	names.register(cmd.Flags())
 	cmd.AddCommand(newIncidentShow(conn), newIncidentReport(conn), newIncidentNote(conn), newIncidentUsual(conn), newAcknowledge(conn), newUnacknowledge(conn))
 	return conn.watchable(cmd)
 }

@@ -21,6 +21,7 @@ import (
 
 func newNodes(conn *connection) *cobra.Command {
 	var filter nodeFilter
+	var names nameFlags
 	cmd := &cobra.Command{
 		Use:     "nodes",
 		Short:   "List the nodes; show, forget or revoke one",
@@ -32,6 +33,9 @@ func newNodes(conn *connection) *cobra.Command {
 			}
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
 				nodes, err := c.Nodes(ctx)
+				if err == nil {
+					nodes, err = keepNamed(ctx, c, cmd, &names, nodes, groupsOfNode)
+				}
 				if err != nil {
 					return err
 				}
@@ -44,6 +48,7 @@ func newNodes(conn *connection) *cobra.Command {
 		},
 	}
 	filter.register(cmd.Flags())
+	names.register(cmd.Flags())
 	cmd.AddCommand(newNodesShow(conn), newNodesForget(conn), newNodesRevoke(conn))
 	return conn.watchable(cmd)
 }

@@ -44,7 +44,7 @@ func (a *API) addCore() {
 	firing := alerts.API{Firing: a.Firing, Notifier: a.Notifier, Silences: a.Silences}
 	incidents := incident.API{Incidents: a.Incidents, History: a.History, Marked: a.Silences.Marked}
 	a.catalog = &filters.Catalog{
-		Metrics: a.Telemetry, Configs: a.Rollout, Consumers: a.Consumers, Keys: a.Credentials,
+		Metrics: a.Telemetry, Configs: a.Rollout, Consumers: a.Consumers, Keys: a.Credentials, Services: a.Senders.Directory,
 		Nodes: func() []api.Node { return view.All(time.Now(), feature.ShortWindow) },
 	}
 	counts := traffic.API{
@@ -74,6 +74,7 @@ func (a *API) addCore() {
 		rollouts.API{Rollout: a.Rollout}.Feature(),
 		eventlog.API{Events: a.Events, Stopping: a.stopping}.Feature(),
 		auditlog.API{Audit: a.Audit, AuditLogs: a.AuditLogs, Managers: group.Status}.Feature(),
+		a.catalog.Feature(),
 		firing.Feature(),
 		incidents.Feature(),
 		group.Feature(),
@@ -87,6 +88,9 @@ func (a *API) addCore() {
 func (a *API) ResolveFilters(ctx context.Context, typed api.Filters, since, until time.Time) (api.Filters, []api.QueryNotice) {
 	return a.catalog.ResolveEncoded(ctx, typed, since, until)
 }
+
+// Catalog returns the names that filters can have.
+func (a *API) Catalog() *filters.Catalog { return a.catalog }
 
 // nodeName returns the name of an enrolled node, or "".
 func (a *API) nodeName(id binnacle.NodeID) string {

@@ -26,13 +26,30 @@ const (
 	Reason      = "reason"
 	Consumer    = "consumer"
 
+	// Service and Environment stand for groups. The manager replaces them before a query is parsed.
+	Service     = "service"
+	Environment = "environment"
+
 	Not = "not_"
 )
+
+// UnnamedGroup is how a parameter names the empty group. No group can have that name.
+const UnnamedGroup = "-"
+
+// GroupText returns a group as the value of a parameter.
+func GroupText(g binnacle.Group) string { return cmp.Or(string(g), UnnamedGroup) }
+
+func parseGroup(s string) (binnacle.Group, error) {
+	if s == UnnamedGroup {
+		return "", nil
+	}
+	return binnacle.Group(s), nil
+}
 
 // Parse reads the filters among the parameters of a query. It skips empty values.
 func Parse(params url.Values) (f Filter, err error) {
 	err = cmp.Or(
-		read(&f.Group, params, Group, asText),
+		read(&f.Group, params, Group, parseGroup),
 		read(&f.Node, params, Node, asText),
 		read(&f.Revision, params, Revision, parseRevision),
 		read(&f.Method, params, Method, func(s string) (string, error) { return strings.ToUpper(s), nil }),

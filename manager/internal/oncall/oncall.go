@@ -22,6 +22,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/deploys"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/filters"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/pipeline"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/fixedrules"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident"
@@ -54,14 +55,15 @@ type Service struct {
 	Notifier *notify.Notifier
 	Silences *silences.Store
 
-	o       Options
-	deploys *deploys.Watcher
-	fixed   *fixedrules.Reviewer
+	o         Options
+	deploys   *deploys.Watcher
+	fixed     *fixedrules.Reviewer
+	directory *recentDirectory
 }
 
 // Open opens the parts. They call each other in a circle, so none may run before all are open.
 func Open(ctx context.Context, o Options) (*Service, error) {
-	s := &Service{o: o}
+	s := &Service{o: o, directory: &recentDirectory{read: o.Pipeline.Senders.Directory}}
 	if err := s.openNotifier(); err != nil {
 		return nil, fmt.Errorf("set up the alert receivers: %w", err)
 	}
@@ -108,6 +110,9 @@ func (s *Service) openNotifier() (err error) {
 	o.Silenced = func(a api.Alert, in api.Incident, at time.Time) bool {
 		return s.Silences.Matching(a, in, at) != nil
 	}
+	o.Admits = s.admits
+	o.HasGroup = s.hasGroup
+	o.CheckNames = s.checkNames
 	o.Covered = func(a api.Alert) bool { return s.Incidents.Covers(a) || s.fixed.Covers(a) }
 	o.Review = s.review
 	o.Continues = s.continues
@@ -152,11 +157,15 @@ func (s *Service) openIncidents(ctx context.Context) (err error) {
 
 func (s *Service) openSilences(ctx context.Context) (err error) {
 	s.Silences, err = silences.Open(ctx, silences.Options{
-		State:   s.o.Status.Store,
-		History: s.Incidents,
-		Firing:  s.Rules.Firing,
-		Cluster: s.o.Cluster,
-		Log:     s.o.Receivers.Log.With("component", "alerts"),
+		State:    s.o.Status.Store,
+		History:  s.Incidents,
+		Firing:   s.Rules.Firing,
+		Rules:    s.Rules.Groups,
+		Account:  func(a api.Alert) (api.Incident, bool) { return s.fixed.Places(a) },
+		Services: s.directory.get,
+		Known:    func(ctx context.Context) filters.Known { return s.API.Catalog().Known(ctx) },
+		Cluster:  s.o.Cluster,
+		Log:      s.o.Receivers.Log.With("component", "alerts"),
 		NodeName: func(id binnacle.NodeID) string {
 			record, _ := s.o.Status.Registry.Record(id)
 			return cmp.Or(record.Name, string(id))

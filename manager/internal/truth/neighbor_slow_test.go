@@ -4,6 +4,7 @@ package truth
 
 import (
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
@@ -133,7 +134,7 @@ func (w *team) addReceivers(n neighborhood, isAlone bool) {
 	r.Webhooks = append(r.Webhooks, "json=http://"+jsonHost)
 	if group := n.groupOf(production); group != "" && !isAlone {
 		r.Webhooks = append(r.Webhooks, "slack=http://"+limitedHost)
-		r.Groups = []string{"slack-2=" + string(group)}
+		r.Groups = []string{fmt.Sprintf("slack-%d=%s", len(r.Webhooks)-1, group)}
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/binnacle-project/binnacle/krakendfile/endpoints"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/credentiallists"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/services"
 )
 
 // A Catalog knows the values that filters can name: those of the stored traffic, and those that are
@@ -23,6 +24,7 @@ type Catalog struct {
 	Metrics tally.Metrics
 	// Nodes returns the enrolled nodes and the other senders.
 	Nodes     func() []api.Node
+	Services  func() services.Directory
 	Configs   Configs
 	Consumers *consumers.Store
 	Keys      *credentiallists.Lists

@@ -13,11 +13,13 @@ import (
 	"net/url"
 	"slices"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/internal/schema/openapi/spec"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/services"
 )
 
 const (
@@ -29,7 +31,7 @@ const (
 
 // Params describes all filters.
 var Params = slices.Concat(
-	describe(filter.Group, "groups"),
+	describe(filter.Group, "groups. A hyphen stands for the group without a name"),
 	describe(filter.Node, "nodes by id or name. A name that several nodes have gets 400, and a forgotten node has only its id"),
 	describe(filter.Revision, "the traffic of nodes while they ran some revisions, or their own files for 0"),
 	describe(filter.Method, "HTTP methods"),
@@ -39,6 +41,13 @@ var Params = slices.Concat(
 	describe(filter.StatusCode, "status codes such as 401, or classes such as 5xx"),
 	describe(filter.Reason, "failures by the reasons that /v1/reasons lists"),
 	describe(filter.Consumer, "verified consumers by name. It needs the rights of GET /v1/consumers"),
+	ServiceParams,
+)
+
+// ServiceParams describes the filters that stand for groups.
+var ServiceParams = slices.Concat(
+	describe(filter.Service, "services, as GET /v1/services lists them"),
+	describe(filter.Environment, "environments, such as production"),
 )
 
 func describe(name, what string) []spec.Param {
@@ -52,7 +61,7 @@ func describe(name, what string) []spec.Param {
 // otherNames has the words that people use for some parameters.
 var otherNames = map[string]string{
 	"endpoint": filter.Route, "not_endpoint": filter.Not + filter.Route, "path": filter.Route, "prefix": filter.RoutePrefix,
-	"code": filter.StatusCode, "from": "since", "start": "since", "to": "until", "end": "until",
+	"env": filter.Environment, "code": filter.StatusCode, "from": "since", "start": "since", "to": "until", "end": "until",
 }
 
 // Typed has the filters of a request, taken literally.
@@ -62,6 +71,12 @@ type Typed struct {
 	Encoded api.Filters
 	// Notices name the unknown parameters. It is not nil.
 	Notices []api.QueryNotice
+
+	// choice has the services and environments, until Catalog.WithGroups has replaced them.
+	choice services.Choice
+	// namedGroups has the groups as they were typed, and choiceNotices what that replacement has found.
+	namedGroups   filter.Set[binnacle.Group]
+	choiceNotices []api.QueryNotice
 }
 
 // Read parses the filters of a request. declared has all parameters of its route.
@@ -82,6 +97,8 @@ func parse(query string, declared []spec.Param) (t Typed, err error) {
 	if t.Filter, err = filter.Parse(params); err != nil {
 		return t, httpkit.Fail(http.StatusBadRequest, "%v", err)
 	}
+	t.choice = choiceOf(params)
+	t.namedGroups = t.Group
 	t.Notices = unknownParams(params, declared)
 	if malformed != nil {
 		t.Notices = append(t.Notices, api.QueryNotice{Kind: api.NoticeUnknownParameter, Text: fmt.Sprintf("A malformed parameter was ignored: %v.", malformed)})

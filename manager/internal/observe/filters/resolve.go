@@ -41,11 +41,11 @@ type resolver struct {
 //
 // An interpreted value also stays, because a store may have it although the catalog does not.
 func (c *Catalog) Resolve(ctx context.Context, typed Typed, since, until time.Time) (api.Filters, []api.QueryNotice) {
-	r := &resolver{Catalog: c, Typed: typed, ctx: ctx, caller: feature.Caller(ctx), reader: tally.Reader{Metrics: c.Metrics}}
-	r.until = cmp.Or(until, time.Now())
-	r.since = cmp.Or(since, r.until.Add(-time.Hour))
+	r := c.newResolver(ctx, since, until)
+	r.Typed = c.WithGroups(typed)
+	r.Notices = append(r.Notices, r.choiceNotices...)
 
-	checkStored(r, r.Group, r.groups())
+	r.checkGroups()
 	checkStored(r, r.Node, r.nodes())
 	checkStored(r, r.Method, r.methods())
 	checkStored(r, r.Backend, r.backends())
@@ -58,6 +58,13 @@ func (c *Catalog) Resolve(ctx context.Context, typed Typed, since, until time.Ti
 		check(r, filter.Consumer, r.Consumer, r.hasCalled, r.consumerNames)
 	}
 	return r.Encoded, r.Notices
+}
+
+func (c *Catalog) newResolver(ctx context.Context, since, until time.Time) *resolver {
+	r := &resolver{Catalog: c, ctx: ctx, caller: feature.Caller(ctx), reader: tally.Reader{Metrics: c.Metrics}}
+	r.until = cmp.Or(until, time.Now())
+	r.since = cmp.Or(since, r.until.Add(-time.Hour))
+	return r
 }
 
 // ResolveEncoded is Resolve for a route that reads its own parameters. It returns invalid filters as they are.
@@ -105,14 +112,7 @@ func bareName(text string) string {
 
 func checkStored[T ~string](r *resolver, set filter.Set[T], d dimension) {
 	isStored := func(v T) bool { return hasKey(d.stored, func(k tally.Key) bool { return d.of(k) == string(v) }) }
-	check(r, d.name, set, isStored, func() []string {
-		names := d.others()
-		for k := range d.stored {
-			names = append(names, d.of(k))
-		}
-		slices.Sort(names)
-		return slices.Compact(names)
-	})
+	check(r, d.name, set, isStored, d.all)
 }
 
 func hasKey(keys iter.Seq[tally.Key], matches func(tally.Key) bool) bool {

@@ -109,6 +109,7 @@ func (s *Service) arrived(o binnacle.Origin, attrs wire.Attrs, a arrival) {
 	one.dialect = a.dialect.Or(one.dialect)
 	if o.Managed {
 		s.groups.ofNodes[o.Group] = true
+		one.noteNodeEnvironment(attrs, a.signal)
 	} else {
 		former := one.environment
 		isFirst := one.signals[metrics].IsZero()

@@ -36,7 +36,7 @@ func (s *Service) restoreSources() {
 			at := senderID{id, stored.Service}.addressKey(stored.isManaged())
 			from, _ := netip.ParseAddr(g.Address) // It is zero if the gateway had none.
 			s.o.Addresses.Restore(at, from)
-			stored.Gateways[id] = gateway{SilentAfter: g.SilentAfter, heard: now, addressKey: at}
+			stored.Gateways[id] = gateway{SilentAfter: g.SilentAfter, Environment: g.Environment, heard: now, addressKey: at}
 		}
 		s.sources[key] = &stored
 	}
@@ -96,7 +96,7 @@ func (s *Service) changedSources() map[string]*source {
 func (g gateway) resembles(stored gateway) bool {
 	const tolerance = 5 // parts of the stored time
 
-	return (g.SilentAfter - stored.SilentAfter).Abs() <= stored.SilentAfter/tolerance
+	return g.Environment == stored.Environment && (g.SilentAfter-stored.SilentAfter).Abs() <= stored.SilentAfter/tolerance
 }
 
 // dropRetiredLocked drops the sources that have not reported since their retirement.

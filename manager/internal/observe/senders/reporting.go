@@ -49,6 +49,8 @@ type gateway struct {
 	// Address is set only in the control state.
 	Address     string        `json:"address,omitempty"`
 	SilentAfter time.Duration `json:"silent_after"`
+	// Environment is that of a node. Other gateways have that of their source.
+	Environment string `json:"environment,omitempty"`
 
 	// heard is the arrival of its last export. Until the first after a restart, it is the time of that restart.
 	heard      time.Time
@@ -116,6 +118,7 @@ func (s *Service) reportedLocked(id senderID, one *sender) {
 	}
 	g.addressKey = one.addressKey
 	g.heard = one.last
+	g.Environment = one.nodeEnvironment
 	src.Gateways[id.instance] = g
 }
 

@@ -90,6 +90,8 @@ type sender struct {
 	first, last time.Time
 	// environment is that of its metrics, and version that of its spans.
 	environment, version string
+	// nodeEnvironment takes the place of environment for a node. It does not decide the group.
+	nodeEnvironment string
 	// traced has the environments that its spans have named. Processes at one address can share a sender's spans.
 	traced map[string]tracedTimes
 	// hasOverflow and lacksBackends describe its last histograms of requests and of calls; see stock.go.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
@@ -113,12 +114,13 @@ func search[T any](a API, r *http.Request, params []spec.Param, read func(Reader
 	if err != nil {
 		return result, nil, err
 	}
+	typed = a.Catalog.WithGroups(typed)
 	reader := a.callersReader()
 	if p := feature.Caller(r.Context()); !feature.SeesConsumers(p) {
 		var foreign binnacle.Group
 		for _, g := range typed.Group.Only {
 			if !p.Operates(g) {
-				foreign = g
+				foreign = binnacle.Group(filter.GroupText(g))
 			}
 		}
 		reader.ConsumerGroups = p.Groups()

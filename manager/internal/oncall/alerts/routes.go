@@ -5,6 +5,7 @@ package alerts
 import (
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/binnacle-project/binnacle/alerting/notify"
@@ -24,7 +25,7 @@ type API struct {
 
 // Feature declares the routes.
 func (a API) Feature() feature.Feature {
-	return feature.Feature{Name: "alerts", Routes: []feature.Route{{
+	return feature.Feature{Name: "alerts", Attention: a.hints, Routes: []feature.Route{{
 		Pattern: "GET /v1/alerts", Role: access.Viewer,
 		ID: "getAlerts", Tag: "events", Summary: "Get the firing alerts and the state of their receivers", Command: "alert",
 		Handler: feature.OK(a.getAlerts),
@@ -33,6 +34,19 @@ func (a API) Feature() feature.Feature {
 		ID: "testAlert", Tag: "events", Summary: "Send a test alert to each receiver", Command: "alert test",
 		Handler: feature.List(a.testAlert),
 	}}}
+}
+
+// hints returns a line for each receiver whose settings are hardly what was meant. Such lines fire no alert.
+func (a API) hints([]api.Node) (lines []api.Trouble) {
+	for _, r := range a.Notifier.Receivers() {
+		if r.Hint != "" {
+			lines = append(lines, api.Trouble{
+				Key: "receiver-hint/" + r.Name, Severity: api.Info, Link: "/alerts",
+				Subject: "Receiver " + r.Name, Text: "needs a look. " + strings.TrimSuffix(r.Hint, "."),
+			})
+		}
+	}
+	return lines
 }
 
 // Current returns the alerts that fire and the state of their receivers.

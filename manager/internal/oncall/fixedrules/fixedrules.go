@@ -116,6 +116,24 @@ func (r *Reviewer) Review(a api.Alert, isOpen bool) (api.Incident, bool) {
 	return c.account, !c.isUnread || len(c.account.Summary) > 0
 }
 
+// Places returns the account of an alert with its endpoints and backends. It reports false if there is none.
+func (r *Reviewer) Places(a api.Alert) (api.Incident, bool) {
+	s, isFixed := subjectOf(a)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	c := r.cases[s]
+	if !isFixed || c == nil || len(c.account.Summary) == 0 {
+		return api.Incident{}, false
+	}
+	in := c.account
+	in.Endpoints = c.query.Endpoints
+	in.Backends = nil
+	for _, reason := range c.failures.Reasons {
+		in.Backends = append(in.Backends, reason.Backend)
+	}
+	return in, true
+}
+
 // caseLocked finds or adds the case of an alert. It returns nil if there are too many.
 func (r *Reviewer) caseLocked(s subject, a api.Alert) *alertCase {
 	if r.cases[s] == nil && len(r.cases) < maxCases {

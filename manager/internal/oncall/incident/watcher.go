@@ -108,6 +108,8 @@ type Watcher struct {
 	// countables has the incidents that last, by key.
 	countables atomic.Pointer[map[string]countable]
 
+	harmed atomic.Pointer[harmedByKey]
+
 	// detect asks, and trace answers. The episodes serve only as names.
 	inquiries atomic.Pointer[map[*episode]evidence.Inquiry]
 	sightings atomic.Pointer[map[*episode]sighting]
@@ -306,6 +308,7 @@ func (w *Watcher) publish() {
 	}
 	w.users.ask(w.incidents)
 	w.inquiries.Store(&inquiries)
+	w.publishHarmed()
 	w.current.Store(&records)
 	w.asking.Store(&questions)
 	w.countables.Store(&countables)

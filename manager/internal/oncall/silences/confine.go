@@ -7,6 +7,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/services"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 )
 
@@ -52,4 +53,21 @@ func matcherOf(groups []binnacle.Group) api.Matcher {
 		names = append(names, regexp.QuoteMeta(string(g)))
 	}
 	return api.Matcher{Name: binnacle.LabelGroup, Op: "=~", Value: strings.Join(names, "|")}
+}
+
+// withGroupOfService adds a matcher for the group of a service, if the matchers name one that has a single group.
+// The rights of an operator name groups.
+func (s *Store) withGroupOfService(matchers []api.Matcher) []api.Matcher {
+	named := map[string]string{}
+	for _, m := range matchers {
+		if m.Op == "" || m.Op == "=" {
+			named[aspects[m.Name]] = m.Value
+		}
+	}
+	choice := services.Named(named[labelService], named[labelEnvironment])
+	groups := s.o.Services().Select(choice).Groups
+	if !choice.Narrows() || len(groups) != 1 || groups[0] == "" {
+		return matchers
+	}
+	return append(slices.Clip(matchers), api.Matcher{Name: binnacle.LabelGroup, Op: "=", Value: string(groups[0])})
 }

@@ -25,6 +25,7 @@ type History interface {
 	Current() []api.Incident
 	Get(id string) (api.Incident, bool)
 	Latest(key string) (api.Incident, bool)
+	Harmed(key string) ([]api.IncidentEndpoint, []binnacle.BackendID)
 	List(ctx context.Context, since, until time.Time) ([]api.Incident, error)
 	Append(ctx context.Context, id string, e api.TimelineEntry) error
 }
@@ -110,15 +111,16 @@ func (s *Store) reviewLocked(ctx context.Context) {
 	}
 	for _, in := range open {
 		for _, id := range s.Matching(p.alerts[in.ID], in, now) {
-			one := s.silences.All()[id]
-			if slices.Contains(one.Noted, in.ID) {
+			one, isStored := s.stored(id)
+			if !isStored || slices.Contains(one.Noted, in.ID) {
 				continue
 			}
 			one.Noted = append([]string{in.ID}, one.Noted[:min(len(one.Noted), maxNoted)]...)
-			if s.silences.Write(ctx, map[string]*silence{id: &one}) != nil {
+			if s.write(ctx, &one) != nil {
 				return // the control state reports its own faults, and the next review goes on from here
 			}
-			s.note(ctx, in.ID, "silenced", one.Author, fmt.Sprintf("Silence %s holds until %s: %s", id, one.EndsAt.Format("Jan 2 15:04 MST"), one.Reason))
+			window, _ := one.window(now)
+			s.note(ctx, in.ID, "silenced", one.Author, fmt.Sprintf("Silence %s holds until %s: %s", id, window.Until.Format("Jan 2 15:04 MST"), one.Reason))
 		}
 	}
 }

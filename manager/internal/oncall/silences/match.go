@@ -2,7 +2,6 @@ package silences
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -24,26 +23,11 @@ const maxMatchers = 10
 
 var matchTypes = map[string]labels.MatchType{"=": labels.MatchEqual, "!=": labels.MatchNotEqual, "=~": labels.MatchRegexp, "!~": labels.MatchNotRegexp}
 
-// A silence has its matchers compiled.
-type silence struct {
-	api.Silence
-	// Noted has the ids of the incidents whose timelines list it, the latest first.
-	Noted    []string `json:"noted,omitempty"`
-	matchers labels.Selector
-}
-
-func (s *silence) UnmarshalJSON(b []byte) error {
-	type fields silence
-	if err := json.Unmarshal(b, (*fields)(s)); err != nil {
-		return err
-	}
-	return s.compile()
-}
-
-func (s *silence) compile() error {
+func (s *silence) compileMatchers() error {
 	if len(s.Matchers) == 0 || len(s.Matchers) > maxMatchers {
-		return fmt.Errorf("matchers: want 1 to %d, such as group=shop", maxMatchers)
+		return fmt.Errorf("matchers: want 1 to %d, such as service=shop", maxMatchers)
 	}
+	s.matchers = nil
 	for i := range s.Matchers {
 		m := &s.Matchers[i]
 		m.Op = cmp.Or(m.Op, "=")
@@ -52,42 +36,43 @@ func (s *silence) compile() error {
 			return fmt.Errorf("matcher %d: want the name of a label, one of =, !=, =~ and !~, and a value, in at most %d bytes", i+1, maxText)
 		}
 		compiled, err := labels.NewMatcher(matchType, m.Name, m.Value)
+		positive := compiled
+		if err == nil && m.Op[0] == '!' {
+			positive, err = compiled.Inverse()
+		}
 		if err != nil {
 			return fmt.Errorf("matcher %d: %w", i+1, err)
 		}
-		s.matchers = append(s.matchers, compiled)
+		s.matchers = append(s.matchers, &matcher{compiled, positive, aspects[m.Name], s.Routes[m.Value]})
 	}
-	if s.matchers.Matches(labels.EmptyLabels()) {
-		return errors.New("the matchers also match every alert that lacks their labels: if you mean that, add alertname=~.+")
+	if s.fitsAnyLabels() && !slices.ContainsFunc(s.matchers, (*matcher).isOfService) {
+		return errors.New("the matchers also match every alert that lacks their labels: name a service or an environment, " +
+			"or add alertname=~.+ to include the manager's own alerts")
 	}
 	return nil
 }
 
-// at returns the silence with its state at some time.
-func (s silence) at(t time.Time) api.Silence {
-	switch {
-	case !t.Before(s.EndsAt):
-		s.State = api.SilenceExpired
-	case t.Before(s.StartsAt):
-		s.State = api.SilencePending
-	default:
-		s.State = api.SilenceActive
-	}
-	return s.Silence
+// fitsAnyLabels reports whether the matchers, read as labels, fit an alert that has none.
+func (s *silence) fitsAnyLabels() bool {
+	return !slices.ContainsFunc(s.matchers, func(m *matcher) bool { return !m.Matches("") })
 }
 
-// Matching returns the ids of the silences that match an alert at some time. in is the
-// alert's incident, or zero. A matcher must fit all groups, backends or nodes of an incident, so
-// that maintenance in one place hides no harm in another.
+// Matching returns the ids of the silences that match an alert at some time. in is the alert's incident, or zero.
+// A matcher must fit all groups, endpoints, backends, nodes or kinds of an incident, so that maintenance in one
+// place hides no harm in another.
 func (s *Store) Matching(a api.Alert, in api.Incident, at time.Time) (ids []string) {
-	misses := func(m *labels.Matcher) bool {
-		if m.Name == LabelIncidentID && m.Type == labels.MatchEqual && m.Value != "" && m.Value == s.pairs.Load().lines[alerting.Key(a)].ID {
-			return false
+	var sub *subject
+	for one := range s.all {
+		// A fixed rule fires for less than this time after a recovery.
+		if at.Before(one.StartsAt) || at.Sub(one.EndsAt) > alerting.ReopenWithin {
+			continue
 		}
-		return slices.ContainsFunc(s.values(m.Name, a, &in), func(v string) bool { return !m.Matches(v) })
-	}
-	for _, one := range s.silences.All() {
-		if one.at(at).State == api.SilenceActive && !slices.ContainsFunc(one.matchers, misses) {
+		if sub == nil {
+			sub = s.subjectOf(a, &in)
+		}
+		holdsNow := one.holds(at)
+		heldAtRecovery := at.Sub(sub.recovered) <= alerting.ReopenWithin && one.KnowsNames && one.holds(sub.recovered)
+		if (holdsNow || heldAtRecovery) && s.fits(&one, sub) {
 			ids = append(ids, one.ID)
 		}
 	}
@@ -95,31 +80,65 @@ func (s *Store) Matching(a api.Alert, in api.Incident, at time.Time) (ids []stri
 	return ids
 }
 
-// values returns at least one value of a label. That of a missing label is empty.
-func (s *Store) values(name string, a api.Alert, in *api.Incident) (list []string) {
-	switch name {
-	case "cluster":
-		return []string{cmp.Or(a.Labels[name], s.o.Cluster)}
-	case LabelIncidentID:
-		return []string{in.ID}
+// fits reports whether all matchers of a silence fit a subject, at whatever time.
+func (s *Store) fits(one *silence, sub *subject) bool {
+	for _, m := range one.matchers {
+		isOfLine := m.Name == LabelIncidentID && m.Type == labels.MatchEqual && m.Value != "" &&
+			m.Value == s.pairs.Load().lines[alerting.Key(sub.alert)].ID
+		if isOfLine {
+			continue
+		}
+		if !s.matcherFits(one, m, sub) || (!one.KnowsNames && !s.fittedBefore(m, sub)) {
+			return false
+		}
+	}
+	return true
+}
+
+func (s *Store) matcherFits(one *silence, m *matcher, sub *subject) bool {
+	label, hasLabel := sub.alert.Labels[m.Name]
+	switch {
+	case m.aspect == "" && m.Name == labelBackend:
+		return fitsAll(m, s.label(sub, m.Name), m.namesBackend)
+	case m.aspect == "":
+		return fitsAll(m, s.label(sub, m.Name), m.positive.Matches)
+	case hasLabel: // It comes from a team's own rule.
+		return m.Matches(label)
+	case m.isOfService() && len(sub.groups) > 0:
+		d := s.o.Services()
+		selected := d.Select(m.choiceOf(d))
+		return !slices.ContainsFunc(sub.groups, func(g binnacle.Group) bool { return !selected.Owns(g) })
+	case m.isOfService():
+		// The manager's own problems are of no service. A team's rule can be, so another matcher must name it.
+		return sub.isOwnRule && !one.fitsAnyLabels() && m.Matches("")
+	case m.aspect == labelKind && sub.isHarm:
+		return fitsAll(m, sub.kinds, m.namesKind)
+	case m.aspect == labelKind:
+		return fitsAll(m, []api.IncidentKind{cmp.Or(sub.incident.Kind, api.IncidentAlert)}, m.namesKind)
+	case sub.isHarm:
+		return fitsAll(m, sub.endpoints, m.namesEndpoint)
+	}
+	// A problem of a group's gateways concerns all their endpoints.
+	return (sub.isOwnRule || len(sub.groups) == 0) && m.Matches("")
+}
+
+// fittedBefore reports whether a matcher fits by the rules of the versions that knew only labels, groups, backends
+// and nodes. A silence that one of those has stored must hold back no more than it did.
+func (s *Store) fittedBefore(m *matcher, sub *subject) bool {
+	var values []string
+	switch m.Name {
 	case binnacle.LabelGroup:
-		for _, g := range in.Groups {
-			list = append(list, string(g))
+		values = texts(sub.incident.Groups)
+	case labelBackend:
+		values = texts(sub.incident.Backends)
+		if host := sub.alert.Labels["server_address"]; host != "" {
+			values = append(values, net.JoinHostPort(host, sub.alert.Labels["server_port"]))
 		}
-	case "node":
-		for _, id := range in.Nodes {
-			list = append(list, s.o.NodeName(id))
-		}
-	case "backend":
-		for _, b := range in.Backends {
-			list = append(list, string(b))
-		}
-		if host := a.Labels["server_address"]; host != "" {
-			list = append(list, net.JoinHostPort(host, a.Labels["server_port"]))
-		}
+	case "cluster", LabelIncidentID, labelNode:
+		values = s.label(sub, m.Name)
 	}
-	if list == nil {
-		return []string{a.Labels[name]}
+	if values == nil {
+		values = []string{sub.alert.Labels[m.Name]}
 	}
-	return list
+	return fitsAll(m, values, m.positive.Matches)
 }

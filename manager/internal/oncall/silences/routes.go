@@ -7,6 +7,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/schema/openapi/spec"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
@@ -21,7 +22,7 @@ type API struct {
 // Feature declares the routes and the loop.
 func (a API) Feature() feature.Feature {
 	target := feature.Target{Kind: "silence", Wildcard: "id", Description: "The id of a silence."}
-	return feature.Feature{Name: "silences", Run: a.Silences.Run, Routes: []feature.Route{{
+	return feature.Feature{Name: "silences", Run: a.Silences.Run, Attention: a.Silences.attention, Routes: []feature.Route{{
 		Pattern: "GET /v1/silences", Role: access.Viewer,
 		ID: "listSilences", Tag: "events", Summary: "List silences", Command: "silence",
 		Handler: feature.List(a.listSilences),
@@ -29,6 +30,11 @@ func (a API) Feature() feature.Feature {
 		Pattern: "POST /v1/silences", Role: access.Operator, Scope: feature.AnyGroup,
 		ID: "createSilence", Tag: "events", Summary: "Silence alerts and incidents for a time", Command: "silence add MATCHER",
 		Handler: feature.CreatedWith(a.createSilence),
+	}, {
+		Pattern: "GET /v1/silences/preview", Role: access.Viewer,
+		ID: "previewSilence", Tag: "events", Summary: "Try a silence on the incidents of the last 30 days", Command: "silence add MATCHER",
+		Params:  previewParams,
+		Handler: feature.OK(a.previewSilence),
 	}, {
 		Pattern: "DELETE /v1/silences/{id}", Role: access.Operator, Scope: a.ofSilence, Target: target,
 		ID: "endSilence", Tag: "events", Summary: "End a silence now", Command: "silence end ID",
@@ -42,6 +48,31 @@ func (a API) Feature() feature.Feature {
 		ID: "unacknowledgeIncident", Tag: "events", Summary: "Withdraw an acknowledgement", Command: "incidents unack ID",
 		Handler: feature.Done(a.unacknowledgeIncident),
 	}}}
+}
+
+var previewParams = []spec.Param{
+	spec.Query("match", &spec.Schema{Type: "array", Items: spec.Text}, "A matcher such as service=shop, with =, !=, =~ or !~."),
+	spec.Query("weekday", &spec.Schema{Type: "array", Items: spec.Text}, "A weekday on which the silence repeats, such as sun."),
+	spec.Query("from", spec.Text, "The time of day at which each window begins, such as 02:00."),
+	spec.Query("until", spec.Text, "The time of day at which each window ends."),
+	spec.Query("time_zone", spec.Text, "The zone of those times, such as Europe/Berlin."),
+}
+
+func (a API) previewSilence(r *http.Request) (api.SilencePreview, error) {
+	q := r.URL.Query()
+	var matchers []api.Matcher
+	for _, text := range q["match"] {
+		m, err := api.ParseMatcher(text)
+		if err != nil {
+			return api.SilencePreview{}, httpkit.Fail(http.StatusBadRequest, "%v", err)
+		}
+		matchers = append(matchers, m)
+	}
+	var repeat *api.SilenceRepeat
+	if q.Has("weekday") {
+		repeat = &api.SilenceRepeat{Weekdays: q["weekday"], From: q.Get("from"), Until: q.Get("until"), TimeZone: q.Get("time_zone")}
+	}
+	return a.Silences.Preview(r.Context(), matchers, repeat)
 }
 
 // Marked returns a copy of list with what is acknowledged and silenced. s may be nil.
@@ -94,6 +125,9 @@ func (a API) createSilence(r *http.Request, body feature.Body[api.SilenceRequest
 		return api.Silence{}, err
 	}
 	p := feature.Caller(r.Context())
+	if groups, _ := a.confinedTo(p, req.Matchers); p.Role < access.Operator && groups == nil {
+		req.Matchers = a.Silences.withGroupOfService(req.Matchers)
+	}
 	switch groups, by := a.confinedTo(p, req.Matchers); {
 	case p.Role >= access.Operator, len(req.Matchers) == 0: // Create refuses the latter
 	case groups == nil:
@@ -111,7 +145,11 @@ func (a API) createSilence(r *http.Request, body feature.Body[api.SilenceRequest
 }
 
 func silenceText(s api.Silence) string {
-	return s.Selector() + " from " + s.StartsAt.Format(time.RFC3339) + " to " + s.EndsAt.Format(time.RFC3339)
+	text := s.Selector() + " from " + s.StartsAt.Format(time.RFC3339) + " to " + s.EndsAt.Format(time.RFC3339)
+	if s.Repeat != nil {
+		text += ", " + s.Repeat.String()
+	}
+	return text
 }
 
 func (a API) endSilence(r *http.Request) error {

@@ -16,12 +16,18 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/prometheus/rules"
+
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/storage/mirror"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
+	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
+	"github.com/binnacle-project/binnacle/manager/internal/feature"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/filters"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/services"
 	"github.com/binnacle-project/binnacle/state"
 )
 
@@ -39,6 +45,12 @@ type Options struct {
 	State   *state.Store
 	History History
 	Firing  func() []api.Alert
+	Rules   func() []*rules.Group
+	// Account returns what has been found out about the alert of a fixed rule, with its endpoints and backends.
+	Account func(api.Alert) (api.Incident, bool)
+	// Services returns the services and environments, and Known the other names that the caller of ctx may see.
+	Services func() services.Directory
+	Known    func(ctx context.Context) filters.Known
 	// Cluster is the label "cluster" that alerts get when they are sent.
 	Cluster  string
 	NodeName func(binnacle.NodeID) string
@@ -48,18 +60,25 @@ type Options struct {
 // A Store holds the silences and acknowledgements. It is safe for concurrent use. Only the leader
 // can change them. Errors about a request are of type *api.Problem.
 type Store struct {
-	o        Options
-	mu       sync.Mutex // orders changes
-	silences *mirror.Map[silence]
-	acks     *mirror.Map[api.Acknowledgement] // by the id of the incident
-	pairs    atomic.Pointer[pairs]
+	o  Options
+	mu sync.Mutex // orders changes
+	// plain and extended have the silences by their ids; see stored.go.
+	plain, extended *mirror.Map[silence]
+	acks            *mirror.Map[api.Acknowledgement] // by the id of the incident
+	pairs           atomic.Pointer[pairs]
+	// checked has the warnings of the silences by their ids, as of the last check.
+	checked atomic.Pointer[map[string][]string]
 }
 
 // Open reads the control state. Run follows it.
 func Open(ctx context.Context, o Options) (s *Store, err error) {
 	s = &Store{o: o}
 	s.pairs.Store(&pairs{})
-	if s.silences, err = mirror.Open[silence](ctx, o.State, "silences/", o.Log); err != nil {
+	s.checked.Store(&map[string][]string{})
+	if s.plain, err = mirror.Open[silence](ctx, o.State, plainPrefix, o.Log); err != nil {
+		return nil, fmt.Errorf("read the silences: %w", err)
+	}
+	if s.extended, err = mirror.Open[silence](ctx, o.State, extendedPrefix, o.Log); err != nil {
 		return nil, fmt.Errorf("read the silences: %w", err)
 	}
 	if s.acks, err = mirror.Open[api.Acknowledgement](ctx, o.State, "acknowledgements/", o.Log); err != nil {
@@ -72,7 +91,13 @@ func Open(ctx context.Context, o Options) (s *Store, err error) {
 func (s *Store) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	wg.Go(func() { s.acks.Run(ctx) })
-	wg.Go(func() { s.silences.Run(ctx) })
+	wg.Go(func() { s.plain.Run(ctx) })
+	wg.Go(func() { s.extended.Run(ctx) })
+	wg.Go(func() {
+		for pause := reviewEvery; sleep.For(ctx, pause) == nil; pause = checkEvery {
+			s.checkStored(ctx)
+		}
+	})
 	for sleep.For(ctx, reviewEvery) == nil {
 		s.mu.Lock()
 		s.reviewLocked(ctx)
@@ -85,8 +110,12 @@ func (s *Store) Run(ctx context.Context) error {
 // List returns all silences, the latest end first.
 func (s *Store) List() (list []api.Silence) {
 	now := time.Now()
-	for _, one := range s.silences.All() {
-		list = append(list, one.at(now))
+	for one := range s.all {
+		shown := one.at(now)
+		if shown.State != api.SilenceExpired {
+			shown.Warnings = (*s.checked.Load())[one.ID]
+		}
+		list = append(list, shown)
 	}
 	slices.SortFunc(list, func(a, b api.Silence) int { return cmp.Or(b.EndsAt.Compare(a.EndsAt), cmp.Compare(a.ID, b.ID)) })
 	return list
@@ -94,14 +123,15 @@ func (s *Store) List() (list []api.Silence) {
 
 // Get returns one silence.
 func (s *Store) Get(id string) (api.Silence, error) {
-	one, ok := s.silences.All()[id]
+	one, ok := s.stored(id)
 	if !ok {
 		return api.Silence{}, httpkit.Fail(http.StatusNotFound, "there is no silence %.40q: run `binnacle silence` to list them", id)
 	}
 	return one.at(time.Now()), nil
 }
 
-// Create adds a silence, and forgets the oldest of those that have expired.
+// Create adds a silence, and forgets the oldest of those that have expired. The result has its warnings and its
+// preview, unless the caller of ctx may not see incidents.
 func (s *Store) Create(ctx context.Context, r api.SilenceRequest, author string) (api.Silence, error) {
 	now := time.Now().UTC()
 	r.Matchers = s.confined(r.Matchers)
@@ -115,29 +145,53 @@ func (s *Store) Create(ctx context.Context, r api.SilenceRequest, author string)
 		}
 	}
 	created.ID, created.Author = strings.ToLower(rand.Text()[:10]), author
-
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	changes, all, expired := map[string]*silence{created.ID: &created}, s.List(), 0
-	for _, old := range all {
-		if old.State == api.SilenceExpired {
-			if expired++; expired > maxExpired {
-				changes[old.ID] = nil
-			}
-		}
+	preview, err := s.preview(ctx, &created)
+	if err == nil {
+		err = s.add(ctx, &created)
 	}
-	if len(all)-expired >= maxSilences {
-		return api.Silence{}, httpkit.Fail(http.StatusConflict, "%d silences are active or pending, which is the limit: end some first", maxSilences)
-	}
-	if err := s.silences.Write(ctx, changes); err != nil {
+	if err != nil {
 		return api.Silence{}, err
 	}
+	s.checkStored(ctx)
+	shown := created.at(now)
+	if feature.Caller(ctx).Role >= access.Viewer {
+		shown.Warnings = preview.Warnings
+		shown.Preview = &preview
+	}
+	return shown, nil
+}
+
+func (s *Store) add(ctx context.Context, created *silence) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	all := s.List()
+	var expired []string
+	for _, old := range all {
+		if old.State == api.SilenceExpired {
+			expired = append(expired, old.ID)
+		}
+	}
+	if len(all)-len(expired) >= maxSilences {
+		return httpkit.Fail(http.StatusConflict, "%d silences are active or pending, which is the limit: end some first", maxSilences)
+	}
+	if err := s.forget(ctx, expired[min(len(expired), maxExpired):]); err != nil {
+		return err
+	}
+	if err := s.write(ctx, created); err != nil {
+		return err
+	}
 	s.reviewLocked(ctx)
-	return created.at(now), nil
+	return nil
 }
 
 func newSilence(r api.SilenceRequest, now time.Time) (s silence, err error) {
 	s.Silence = api.Silence{Matchers: slices.Clone(r.Matchers), StartsAt: now, EndsAt: r.EndsAt.UTC(), Reason: strings.TrimSpace(r.Reason)}
+	s.Repeat = r.Repeat
+	s.KnowsNames = true
+	if r.Repeat != nil && r.EndsAt.IsZero() && r.Duration == "" {
+		r.EndsAt = now.AddDate(1, 0, 0)
+		s.EndsAt = r.EndsAt
+	}
 	if r.StartsAt.After(now) {
 		s.StartsAt = r.StartsAt.UTC()
 	}
@@ -158,8 +212,13 @@ func newSilence(r api.SilenceRequest, now time.Time) (s silence, err error) {
 	case s.Reason == "" || len(s.Reason) > maxText:
 		return s, fmt.Errorf("reason: want a text of 1 to %d bytes", maxText)
 	}
-	err = s.compile()
-	return s, err
+	if err := s.compile(); err != nil {
+		return s, err
+	}
+	if _, isLeft := s.window(now); !isLeft {
+		return s, fmt.Errorf("no window begins before the end %s: choose a later one", s.EndsAt.Format(time.RFC3339))
+	}
+	return s, nil
 }
 
 // End makes a silence expire now, unless it already has.
@@ -170,12 +229,14 @@ func (s *Store) End(ctx context.Context, id, actor string) error {
 	if err != nil || old.State == api.SilenceExpired {
 		return err
 	}
-	old.EndsAt = time.Now().UTC()
-	if old.State == api.SilencePending {
-		old.StartsAt = old.EndsAt
+	ended, _ := s.stored(id)
+	ended.EndsAt = time.Now().UTC()
+	if ended.StartsAt.After(ended.EndsAt) {
+		ended.StartsAt = ended.EndsAt
 	}
-	noted := s.silences.All()[id].Noted
-	if err := s.silences.Write(ctx, map[string]*silence{id: {Silence: old}}); err != nil {
+	noted := ended.Noted
+	ended.Noted = nil
+	if err := s.write(ctx, &ended); err != nil {
 		return err
 	}
 	for _, incident := range noted {

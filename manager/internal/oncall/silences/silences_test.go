@@ -11,10 +11,13 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/prometheus/prometheus/rules"
+
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/services"
 	"github.com/binnacle-project/binnacle/state"
 )
 
@@ -34,6 +37,7 @@ func (*nodeDown) Get(id string) (api.Incident, bool) { return downLine, id == do
 func (*nodeDown) Latest(key string) (api.Incident, bool) {
 	return api.Incident{ID: "2", Key: key}, true
 }
+func (*nodeDown) Harmed(string) ([]api.IncidentEndpoint, []binnacle.BackendID) { return nil, nil }
 func (*nodeDown) List(context.Context, time.Time, time.Time) ([]api.Incident, error) {
 	return []api.Incident{downLine}, nil
 }
@@ -52,6 +56,8 @@ func withStore(t *testing.T, test func(t *testing.T, open func() *Store)) {
 		history := &nodeDown{}
 		test(t, func() *Store {
 			s := must(Open(t.Context(), Options{
+				Rules: func() []*rules.Group { return nil }, Account: func(api.Alert) (api.Incident, bool) { return api.Incident{}, false },
+				Services: func() services.Directory { return directory }, Known: catalog().Known,
 				State: control, History: history, Firing: func() []api.Alert { return []api.Alert{downAlert} },
 				Cluster: "prod", Log: testkit.Log(t), NodeName: func(id binnacle.NodeID) string { return "gw-" + string(id) },
 			}))
@@ -149,6 +155,7 @@ func TestWhatIsDoneToALineAppliesToItsAlert(t *testing.T) {
 // FuzzRequest checks that whatever is accepted can be read back.
 func FuzzRequest(f *testing.F) {
 	f.Add(must(json.Marshal(request("a =~ b.*"))))
+	f.Add([]byte(`{"matchers":[{"name":"env","op":"!=","value":"a"}],"reason":"a","repeat":{"weekdays":["fri-mon"],"from":"23:00","until":"0:00","time_zone":"UTC"}}`))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var r api.SilenceRequest
 		_ = json.Unmarshal(b, &r) // a part of a request is one too

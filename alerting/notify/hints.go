@@ -1,0 +1,64 @@
+package notify
+
+import (
+	"net/url"
+	"strings"
+)
+
+// This file finds the settings of a receiver that are valid, but are hardly what was meant.
+
+const escapedAmpersandHint = "Its URL has &amp;, as it does on a web page: write & in its place."
+
+func hasEscapedAmpersand(text string) bool { return strings.Contains(text, "&amp;") }
+
+// formatOfURL returns the format that the service behind a URL reads, or "" if the URL does not tell.
+func formatOfURL(u *url.URL) string {
+	host := strings.ToLower(u.Hostname())
+	hasHost := func(domain string) bool { return host == domain || strings.HasSuffix(host, "."+domain) }
+	isDiscord := discordWebhook.MatchString(u.Path)
+	switch {
+	case isDiscord && strings.HasSuffix(u.Path, "/slack"), host == "hooks.slack.com":
+		return formatSlack
+	case isDiscord:
+		return formatDiscord
+	case strings.Contains(u.Path, "/bot") && strings.HasSuffix(u.Path, "/sendMessage"):
+		return formatTelegram
+	case hasHost("webhook.office.com"), hasHost("api.powerplatform.com"):
+		return formatTeams
+	case host == "ntfy.sh", strings.HasPrefix(host, "ntfy."), hasNtfyTemplate(u):
+		return formatNtfy
+	}
+	return ""
+}
+
+// hints returns sentences about the URL of a webhook. They do not quote it.
+func (t target) hints() (sentences []string) {
+	isWebhook := t.format == formatJSON || (isChat(t.format) && t.format != formatEmail)
+	u, err := t.typedAddress()
+	if !isWebhook || err != nil {
+		return nil
+	}
+	if hasEscapedAmpersand(u.RawQuery) {
+		sentences = append(sentences, escapedAmpersandHint)
+	}
+	switch format := formatOfURL(u); {
+	case format == "", format == t.format:
+	case format == formatNtfy && hasNtfyTemplate(u):
+		sentences = append(sentences, "It sends ntfy the alerts that are meant for programs: write ntfy= before its URL or file, and remove tpl, t and m from the URL.")
+	default:
+		sentences = append(sentences, "Its URL seems to need the format "+format+": write "+format+"= before the URL or its file.")
+	}
+	return sentences
+}
+
+// hints returns what an operator should change in the settings of a receiver.
+func (r *receiver) hints() []string {
+	sentences := r.target.hints()
+	if moved := r.movedChat(); moved != "" {
+		sentences = append(sentences, moved)
+	}
+	if r.opts.CheckNames != nil && (r.filter.names.narrows() || r.filter.groups != nil) {
+		sentences = append(sentences, r.opts.CheckNames(r.filter.names, r.filter.groups)...)
+	}
+	return sentences
+}

@@ -1,0 +1,54 @@
+package alerting
+
+import (
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+)
+
+// This file says whose an alert is. The first service has the empty group, so a missing label cannot tell that.
+
+// gatewayTroubles has the first parts of the label "trouble" of the lines that can be about the first service.
+var gatewayTroubles = []string{"deploys", "counts"}
+
+// IsOfGateways reports whether a line without a group is about the gateways of the first service. It takes the
+// line's key, or its label "trouble".
+func IsOfGateways(key string) bool {
+	subject, _, _ := strings.Cut(key, "/")
+	return slices.Contains(gatewayTroubles, subject)
+}
+
+// builtInRules has each rule of the table by its name.
+var builtInRules = sync.OnceValue(func() map[string]Rule {
+	byName := map[string]Rule{}
+	for _, r := range Rules() {
+		byName[r.Name] = r
+	}
+	return byName
+})
+
+// IsBuiltIn reports whether a rule is in the table, and so is none of a team's own.
+func IsBuiltIn(name string) bool {
+	_, isKnown := builtInRules()[name]
+	return isKnown
+}
+
+// IsOfTraffic reports whether a rule of the table tells of harm to requests.
+func IsOfTraffic(name string) bool { return IsIncidentRule(name) || builtInRules()[name].Traffic }
+
+// GroupOf returns the group that an alert is about. It reports false for the manager's own problems, for
+// BackendErrorsRule, which adds up all groups, and for a team's own rules without the label.
+func GroupOf(a api.Alert) (binnacle.Group, bool) {
+	group := binnacle.Group(a.Labels[binnacle.LabelGroup])
+	switch name := a.Name(); {
+	case group != "":
+		return group, true
+	case IsTroubleRule(name):
+		return "", IsOfGateways(a.Labels["trouble"])
+	default:
+		return "", IsOfTraffic(name) && name != BackendErrorsRule
+	}
+}

@@ -1,0 +1,32 @@
+package api
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/binnacle-project/binnacle"
+)
+
+// ServiceList answers GET /v1/services.
+type ServiceList struct {
+	Items []ServiceMember `json:"items"`
+	// Notices name the services and environments of the query that are unknown, or that share a group with others.
+	Notices []QueryNotice `json:"notices"`
+}
+
+// ServiceMember is one service in one environment.
+type ServiceMember struct {
+	// Service is the service.name of unmanaged gateways, or the group of nodes.
+	Service string `json:"service"`
+	// Environment is empty if its gateways name none.
+	Environment string `json:"environment"`
+	// Group is the label of its series and alerts. That of a cluster's first service is empty.
+	Group binnacle.Group `json:"group"`
+	// Gone is true if it has not reported for a day.
+	Gone bool `json:"gone,omitempty"`
+}
+
+// Services calls GET /v1/services. The filters service and environment, and their exclusions, select among them.
+func (c *Client) Services(ctx context.Context, f Filters) (ServiceList, error) {
+	return call[ServiceList](ctx, c, http.MethodGet, "/v1/services?"+string(f), nil)
+}

@@ -1,0 +1,144 @@
+package senders
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/dialect"
+	"github.com/binnacle-project/binnacle/internal/counts/meaning"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/services"
+	"github.com/binnacle-project/binnacle/otlp/wire"
+)
+
+// This file lists which services and environments count in which group.
+
+type memberKey struct {
+	deployment
+	group binnacle.Group
+}
+
+// members has the time at which each member last reported.
+type members map[memberKey]time.Time
+
+func (m members) note(d deployment, group binnacle.Group, last time.Time) {
+	key := memberKey{d, group}
+	if known, isKnown := m[key]; !isKnown || last.After(known) {
+		m[key] = last
+	}
+}
+
+// Directory returns the services and environments of all gateways, in order. s may be nil.
+func (s *Service) Directory() services.Directory {
+	if s == nil {
+		return nil
+	}
+	nodes := s.o.Nodes()
+	aliases := s.nodeAliases()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	all := members{}
+	s.noteUnmanagedLocked(all)
+	s.noteNodesLocked(all, nodes)
+
+	groups := map[binnacle.Group]bool{}
+	for key := range all {
+		groups[key.group] = true
+	}
+	var d services.Directory
+	for key, last := range all {
+		m := services.Member{Service: key.Service, Environment: key.Environment, Group: key.group, Alias: aliases[key.group]}
+		m.IsGone = time.Since(last) > makesRoomAfter
+		if interim := binnacle.Group(key.groupName()); key.group == "" && !groups[interim] {
+			m.Interim = interim
+		}
+		d = append(d, m)
+	}
+	slices.SortFunc(d, func(a, b services.Member) int {
+		return cmp.Or(cmp.Compare(a.Service, b.Service), cmp.Compare(a.Environment, b.Environment), cmp.Compare(a.Group, b.Group))
+	})
+	return d
+}
+
+func (s *Service) noteUnmanagedLocked(all members) {
+	for d, known := range s.groups.seen {
+		if s.groupLocked(d.Service) == "" {
+			all.note(d, s.derivedGroupLocked(d), known.last)
+		}
+	}
+	hasReported := map[string]bool{}
+	for _, src := range s.sources {
+		if group, isGateway := s.groupOfLocked(src); isGateway && !src.isManaged() && !src.predatesGroups {
+			all.note(src.deployment, group, src.heard)
+			hasReported[src.Service] = true
+		}
+	}
+	for id, one := range s.others {
+		group := s.groupLocked(id.service)
+		if group != "" && !one.isResumed && !one.signals[metrics].IsZero() { // An ephemeral environment has no source.
+			all.note(deployment{id.service, one.environment}, group, one.last)
+			hasReported[id.service] = true
+		}
+		for _, environment := range one.otherEnvironments() {
+			_, group := s.roleLocked(id, one)
+			all.note(deployment{id.service, environment}, group, one.last)
+		}
+	}
+	for service := range s.declarations.All() {
+		if !hasReported[service] {
+			all.note(deployment{Service: service}, s.groupLocked(service), time.Time{})
+		}
+	}
+}
+
+// noteNodesLocked adds the groups of nodes, which are their services too.
+func (s *Service) noteNodesLocked(all members, nodes []api.Node) {
+	hasReported := map[binnacle.Group]bool{}
+	note := func(group binnacle.Group, environment string, last time.Time) {
+		all.note(deployment{string(group), environment}, group, last)
+		hasReported[group] = true
+	}
+	for _, src := range s.sources {
+		for _, g := range src.Gateways {
+			if src.isManaged() {
+				note(src.Group, g.Environment, g.heard)
+			}
+		}
+	}
+	for _, n := range nodes { // A source follows only some nodes of a large group.
+		if one := s.nodes[senderID{instance: n.ID}]; one != nil && one.nodeEnvironment != "" {
+			note(n.Group, one.nodeEnvironment, one.last)
+		}
+	}
+	for _, n := range nodes {
+		if !hasReported[n.Group] {
+			note(n.Group, "", time.Now())
+		}
+	}
+}
+
+// noteNodeEnvironment takes the environment from the metrics of a node's worker.
+func (one *sender) noteNodeEnvironment(attrs wire.Attrs, signal string) {
+	if service, _ := attrs.Get("service.name"); signal == metrics && service.View() != binnacle.ServiceAgent {
+		one.nodeEnvironment = meaning.Text(attrs, dialect.EnvironmentAttributes...)
+	}
+}
+
+// nodeAliases returns the service.name of each group whose nodes agree on one of their own.
+func (s *Service) nodeAliases() map[binnacle.Group]string {
+	aliases := map[binnacle.Group]string{}
+	for _, g := range s.allServices() {
+		if g.Group == "" || time.Since(g.Seen) > makesRoomAfter {
+			continue
+		}
+		if _, hasOther := aliases[g.Group]; hasOther {
+			g.Name = ""
+		}
+		aliases[g.Group] = g.Name
+	}
+	maps.DeleteFunc(aliases, func(_ binnacle.Group, name string) bool { return name == binnacle.ServiceGateway })
+	return aliases
+}

@@ -1,0 +1,295 @@
+package silences
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/prometheus/prometheus/rules"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/alerting"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
+	"github.com/binnacle-project/binnacle/internal/report/words"
+	"github.com/binnacle-project/binnacle/manager/access"
+	"github.com/binnacle-project/binnacle/manager/internal/feature"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/filters"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/services"
+)
+
+// This file finds the matchers that can match nothing. That is no error, because a script may name what comes later.
+
+// checkEvery is how often the stored silences are compared with the known names.
+const checkEvery = time.Minute
+
+// offeredLabels are those that a warning suggests.
+var offeredLabels = []string{
+	labelService, labelEnvironment, labelEndpoint, labelBackend, labelKind, labelNode, binnacle.LabelGroup, LabelIncidentID, "alertname", "severity",
+}
+
+// otherLabels are those of the built-in alerts whose values are not checked.
+var otherLabels = []string{
+	LabelIncidentID, labelIncident, binnacle.LabelJob, binnacle.LabelInstance,
+	"trouble", "server_address", "server_port", "receiver", "reason", "signal", "result", "file",
+}
+
+// interpretPaths finds the endpoints of the concrete paths among the matchers, and says so.
+func (s *silence) interpretPaths(known filters.Known) (notes []string) {
+	for _, m := range s.matchers {
+		if m.aspect != labelEndpoint || !m.isLiteral() || slices.ContainsFunc(known.Endpoints(), m.namesEndpoint) {
+			continue
+		}
+		if m.routes = known.Interpret(m.Value); m.routes == nil {
+			continue
+		}
+		if s.Routes == nil {
+			s.Routes = map[string][]string{}
+		}
+		s.Routes[m.Value] = m.routes
+		notes = append(notes, fmt.Sprintf("%.200q was read as %s.", m.Value, words.And(m.routes)))
+	}
+	return notes
+}
+
+// A check compares the matchers of one silence with the known names.
+type check struct {
+	*Store
+	known     filters.Known
+	directory services.Directory
+	// groups has those that the matchers so far have left. It is nil for all.
+	groups []binnacle.Group
+}
+
+// warnings says why a silence holds back nothing, or spares nothing.
+func (s *Store) warnings(one *silence, known filters.Known) (sentences []string) {
+	c := check{Store: s, known: known, directory: s.o.Services()}
+	matchers := slices.Clone(one.matchers)
+	// The endpoints must be those of the services.
+	slices.SortStableFunc(matchers, func(a, b *matcher) int { return rankOf(a) - rankOf(b) })
+	for _, m := range matchers {
+		var problem string
+		switch {
+		case s.isOfOwnRule(m):
+		case m.aspect != "" && !one.KnowsNames && !m.Matches(""):
+			problem = "It was stored by a version that did not know that name: end the silence, and add it again."
+		default:
+			problem = c.problemOf(m)
+		}
+		if problem == "" {
+			continue
+		}
+		effect := " matches nothing. "
+		if m.isNegative() && !c.isShared(m) {
+			effect = " spares nothing. "
+		}
+		sentences = append(sentences, "The matcher "+m.Name+m.Type.String()+strconv.Quote(words.Clip(m.Value, 200))+effect+problem)
+	}
+	return sentences
+}
+
+func rankOf(m *matcher) int {
+	if m.aspect == labelEndpoint {
+		return 1
+	}
+	return 0
+}
+
+// problemOf returns "" if a matcher names something that is known.
+func (c *check) problemOf(m *matcher) string {
+	switch {
+	case m.isOfService():
+		return c.problemOfService(m)
+	case m.aspect == labelEndpoint:
+		return c.problemOfEndpoint(m)
+	case m.aspect == labelKind:
+		kinds := []api.IncidentKind{api.IncidentFailing, api.IncidentSlow, api.IncidentNoTraffic, api.IncidentBurn, api.IncidentAlert, api.IncidentOther}
+		return unlessNamed(kinds, m.namesKind, "kind", texts(kinds))
+	}
+	switch m.Name {
+	case binnacle.LabelGroup:
+		return c.problemOfGroup(m)
+	case labelBackend:
+		return unlessNamed(c.known.Backends(), m.namesBackend, "backend", c.known.Backends())
+	case labelNode:
+		return unlessNamed(c.known.Nodes(), m.positive.Matches, "node", c.known.Nodes())
+	case "cluster":
+		return unlessNamed([]string{c.o.Cluster}, m.positive.Matches, "cluster", []string{c.o.Cluster})
+	case "severity":
+		severities := texts([]api.Severity{api.Critical, api.Warning, api.Info})
+		if slices.ContainsFunc(severities, m.positive.Matches) {
+			return ""
+		}
+		return "Want critical or warning."
+	case "alertname":
+		return unlessNamed(c.ruleNames(), m.positive.Matches, "rule", nearestFirst(m.Value, c.ruleNames()))
+	}
+	if slices.Contains(otherLabels, m.Name) {
+		return ""
+	}
+	return "No known alert has that label." + services.Offer("name", offeredLabels)
+}
+
+// unlessNamed offers the known names, unless a matcher names one of the values.
+func unlessNamed[T any](values []T, names func(T) bool, noun string, offered []string) string {
+	if slices.ContainsFunc(values, names) {
+		return ""
+	}
+	return strings.TrimSpace(services.Offer(noun, offered))
+}
+
+// nearestFirst moves the name that is most like a text to the front, because a long list is cut.
+func nearestFirst(text string, names []string) []string {
+	i := slices.Index(names, words.Nearest(text, slices.Values(names)))
+	if i < 0 {
+		return names
+	}
+	return slices.Concat(names[i:i+1], names[:i], names[i+1:])
+}
+
+// isShared reports whether a matcher chooses a service or an environment that shares its group with another.
+func (c *check) isShared(m *matcher) bool {
+	return m.isOfService() && c.directory.Select(m.choiceOf(c.directory)).Others != nil
+}
+
+func (c *check) problemOfService(m *matcher) string {
+	choice := m.choiceOf(c.directory)
+	if unknown := c.directory.Unknown(choice); unknown != nil {
+		return strings.Join(unknown, " ")
+	}
+	selected := c.directory.Select(choice)
+	if selected.Others != nil {
+		return selected.Shared() + ", and their alerts cannot be told apart, so none of that group is held back."
+	}
+	return c.narrow(selected.Groups)
+}
+
+// narrow keeps some of the groups. It returns a sentence if none is left.
+func (c *check) narrow(groups []binnacle.Group) string {
+	if c.groups != nil {
+		groups = slices.DeleteFunc(slices.Clone(groups), func(g binnacle.Group) bool { return !slices.Contains(c.groups, g) })
+	}
+	if len(groups) == 0 {
+		return c.directory.NoneFits()
+	}
+	c.groups = groups
+	return ""
+}
+
+func (c *check) problemOfGroup(m *matcher) string {
+	groups := c.known.Groups()
+	for _, member := range c.directory {
+		groups = append(groups, string(member.Group))
+	}
+	slices.Sort(groups)
+	groups = slices.Compact(groups)
+	// Every manager has the default group, also if no node is in it.
+	if !slices.ContainsFunc(c.directory, func(m services.Member) bool { return m.Group == binnacle.DefaultGroup }) {
+		groups = slices.DeleteFunc(groups, func(g string) bool { return g == string(binnacle.DefaultGroup) })
+	}
+	switch {
+	case m.isNegative() && slices.ContainsFunc(groups, m.positive.Matches):
+		return ""
+	case slices.ContainsFunc(groups, m.positive.Matches):
+		var matching []binnacle.Group
+		for _, g := range slices.DeleteFunc(groups, func(g string) bool { return !m.Matches(g) }) {
+			matching = append(matching, binnacle.Group(g))
+		}
+		return c.narrow(matching)
+	case c.directory.HasService(m.Value):
+		return "That is the name of a service: use service" + m.Type.String() + words.Argument(m.Value) + "."
+	case c.directory.HasEnvironment(m.Value):
+		return "That is the name of an environment: use environment" + m.Type.String() + words.Argument(m.Value) + "."
+	}
+	return "No gateway is in such a group: name a service or an environment." + services.Offer("service", c.directory.Strings())
+}
+
+func (c *check) problemOfEndpoint(m *matcher) string {
+	endpoints := slices.DeleteFunc(c.known.Endpoints(), func(e api.IncidentEndpoint) bool {
+		return c.groups != nil && !slices.Contains(c.groups, e.Group)
+	})
+	var names, routes []string
+	for _, e := range endpoints {
+		names = append(names, e.Method+" "+e.Route)
+		routes = append(routes, e.Route)
+	}
+	nearest := words.Nearest(filter.ParseEndpoint(m.Value, false).Route, slices.Values(routes))
+	if i := slices.Index(routes, nearest); i >= 0 {
+		nearest = names[i]
+	}
+	slices.Sort(names)
+	return unlessNamed(endpoints, m.namesEndpoint, "endpoint", nearestFirst(nearest, slices.Compact(names)))
+}
+
+func (s *Store) ruleNames() []string {
+	names := map[string]bool{}
+	for _, r := range alerting.Rules() {
+		names[r.Name] = true
+	}
+	for r := range s.ownRules {
+		names[r.Name()] = true
+	}
+	return slices.Sorted(maps.Keys(names))
+}
+
+// ownRules yields the rules that the team has added.
+func (s *Store) ownRules(yield func(rules.Rule) bool) {
+	for _, g := range s.o.Rules() {
+		for _, r := range g.Rules() {
+			if !alerting.IsBuiltIn(r.Name()) && !yield(r) {
+				return
+			}
+		}
+	}
+}
+
+// isOfOwnRule reports whether a rule of the team gives its alerts a label that a matcher names, or may do so.
+func (s *Store) isOfOwnRule(m *matcher) bool {
+	for _, a := range s.o.Firing() {
+		if value, hasLabel := a.Labels[m.Name]; hasLabel && m.positive.Matches(value) {
+			return true
+		}
+	}
+	// The values of these are known, whatever query has them.
+	hasKnownValues := m.Name == binnacle.LabelGroup || m.Name == "severity"
+	mention := regexp.MustCompile(`\b` + m.Name + `\b`) // The name of a label has no special characters.
+	for r := range s.ownRules {
+		value := r.Labels().Get(m.Name)
+		isTemplate := strings.Contains(value, "{{")
+		isQueried := value == "" && !hasKnownValues && mention.MatchString(r.Query().String())
+		if isTemplate || isQueried || (value != "" && m.positive.Matches(value)) {
+			return true
+		}
+	}
+	return false
+}
+
+// checkStored compares the silences that are left with the names that a viewer may see.
+func (s *Store) checkStored(ctx context.Context) {
+	known := s.o.Known(feature.WithCall(ctx, &feature.Call{Caller: access.Principal{Role: access.Viewer}}))
+	found := map[string][]string{}
+	for one := range s.all {
+		if _, isLeft := one.window(time.Now()); isLeft {
+			found[one.ID] = s.warnings(&one, known)
+		}
+	}
+	s.checked.Store(&found)
+}
+
+// attention returns a line for each silence with a warning. Such lines fire no alert.
+func (s *Store) attention([]api.Node) (lines []api.Trouble) {
+	for _, one := range s.List() {
+		if len(one.Warnings) > 0 {
+			lines = append(lines, api.Trouble{
+				Key: "silence/" + one.ID, Severity: api.Info, Link: "/alerts", Subject: "Silence " + one.ID,
+				Text: "does not work as written. " + strings.TrimSuffix(one.Warnings[0], "."),
+			})
+		}
+	}
+	return lines
+}
