@@ -110,6 +110,10 @@ test-messages: ## Compare every chat message with the clients' log on fresh seed
 test-neighbors: ## Check on fresh seeds that staging hides no harm of production, as test-truth does: some twenty minutes.
 	$(GO) test -tags nomsgpack,slow -count=1 -timeout 0 -run TestNeighborsHideNothing ./manager/internal/truth -truth.first $${SEED:-$$(date +%s)} -truth.seeds $(or $(SEEDS),200)
 
+.PHONY: test-silences
+test-silences: ## Check on fresh seeds that silences hold back only what they name, as test-truth does: some ten minutes.
+	$(GO) test -tags nomsgpack,slow -count=1 -timeout 0 -run TestSilencesHoldBack ./manager/internal/truth -truth.first $${SEED:-$$(date +%s)} -truth.seeds $(or $(SEEDS),200)
+
 .PHONY: test-net
 test-net: binaries ## Membership with real processes in network namespaces; needs root, ip and iptables.
 	BINNACLE_NET=1 $(GO) test -tags nomsgpack,slow,e2e,drill -count=1 -timeout 30m -run '^TestNet' -v ./e2e

@@ -180,6 +180,7 @@ func TestOlderManagersSeeOnlyWhatTheyReadRightly(t *testing.T) {
 func TestWarnings(t *testing.T) {
 	for matchers, want := range map[string]string{
 		"service = shop, endpoint = /orders/7, kind = slow, severity = warning": "",
+		"environment = production, service = shop":                              "",
 		"service = shp":                         `service="shp" matches nothing. No service is called "shp". The known services are billing and shop.`,
 		"environment != prod":                   "spares nothing. No environment is called",
 		"environment = test":                    "The service billing (test) shares its group with billing (production)",

@@ -28,6 +28,9 @@ import (
 // checkEvery is how often the stored silences are compared with the known names.
 const checkEvery = time.Minute
 
+// maxQuoted bounds the value of a matcher in a warning.
+const maxQuoted = 200
+
 // offeredLabels are those that a warning suggests.
 var offeredLabels = []string{
 	labelService, labelEnvironment, labelEndpoint, labelBackend, labelKind, labelNode, binnacle.LabelGroup, LabelIncidentID, "alertname", "severity",
@@ -85,12 +88,29 @@ func (s *Store) warnings(one *silence, known filters.Known) (sentences []string)
 			continue
 		}
 		effect := " matches nothing. "
-		if m.isNegative() && !c.isShared(m) {
+		if m.isNegative() && problem != c.directory.NoneFits() {
 			effect = " spares nothing. "
 		}
-		sentences = append(sentences, "The matcher "+m.Name+m.Type.String()+strconv.Quote(words.Clip(m.Value, 200))+effect+problem)
+		sentences = append(sentences, "The matcher "+m.Name+m.Type.String()+strconv.Quote(words.Clip(m.Value, maxQuoted))+effect+problem)
+	}
+	if sentences == nil && one.KnowsNames {
+		return c.sharedGroups(matchers)
 	}
 	return sentences
+}
+
+// sharedGroups returns a sentence if the matchers choose a service or an environment that shares its group with another.
+func (c *check) sharedGroups(matchers []*matcher) []string {
+	members := slices.DeleteFunc(slices.Clone(c.directory), func(m services.Member) bool { return !slices.Contains(c.groups, m.Group) })
+	for _, m := range matchers {
+		if !m.isOfService() {
+			continue
+		}
+		if shared := members.Select(m.choiceOf(c.directory)).Shared(); shared != "" {
+			return []string{shared + ". Their alerts cannot be told apart, so the silence holds back none of them."}
+		}
+	}
+	return nil
 }
 
 func rankOf(m *matcher) int {
@@ -152,21 +172,12 @@ func nearestFirst(text string, names []string) []string {
 	return slices.Concat(names[i:i+1], names[:i], names[i+1:])
 }
 
-// isShared reports whether a matcher chooses a service or an environment that shares its group with another.
-func (c *check) isShared(m *matcher) bool {
-	return m.isOfService() && c.directory.Select(m.choiceOf(c.directory)).Others != nil
-}
-
 func (c *check) problemOfService(m *matcher) string {
 	choice := m.choiceOf(c.directory)
 	if unknown := c.directory.Unknown(choice); unknown != nil {
 		return strings.Join(unknown, " ")
 	}
-	selected := c.directory.Select(choice)
-	if selected.Others != nil {
-		return selected.Shared() + ", and their alerts cannot be told apart, so none of that group is held back."
-	}
-	return c.narrow(selected.Groups)
+	return c.narrow(c.directory.Select(choice).Groups)
 }
 
 // narrow keeps some of the groups. It returns a sentence if none is left.
