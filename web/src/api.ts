@@ -104,6 +104,12 @@ export interface AlertReceiver {
   severity?: Severity;
   /** `severity` is the lowest that it gets, and `groups` are those that it hears of, with commas. Empty means all. */
   groups?: string;
+  /** `services` and `environments` limit it likewise. An exclamation mark before a name excludes it. */
+  services?: string;
+  /** `services` and `environments` limit it likewise. An exclamation mark before a name excludes it. */
+  environments?: string;
+  /** `hint` says what is probably wrong with its URL or its filters. */
+  hint?: string;
   /** `waiting` counts the alerts that are due and not yet delivered. */
   waiting: number;
   last_delivery?: string;
@@ -1650,7 +1656,7 @@ export interface ManagerHistory {
 /** ManagerRole is a manager's role in its group. */
 export type ManagerRole = "leader" | "follower" | "copy";
 
-/** Matcher compares a label of an alert, or the incident_id, group, backend or node of its incident. */
+/** Matcher compares a label of an alert, or the service, environment, endpoint, kind, backend, node, group or incident_id of what it is about. */
 export interface Matcher {
   name: string;
   /** `op` is =, !=, =~ or !~, as in PromQL. The default is =. */
@@ -2096,7 +2102,7 @@ export interface Problem {
 
 /** QueryNotice says that a query may not select what its author meant. */
 export interface QueryNotice {
-  /** `kind` is interpreted, unknown_value, unknown_parameter or traced_only. */
+  /** `kind` is interpreted, unknown_value, unknown_parameter, traced_only or shared_group. */
   kind: string;
   /** `parameter` is the name of the parameter, such as not_route. */
   parameter: string;
@@ -2573,6 +2579,25 @@ export interface ServiceHeadline {
   gateways: Phrase[] | null;
 }
 
+/** ServiceList answers GET /v1/services. */
+export interface ServiceList {
+  items: ServiceMember[] | null;
+  /** `notices` name the services and environments of the query that are unknown, or that share a group with others. */
+  notices: QueryNotice[] | null;
+}
+
+/** ServiceMember is one service in one environment. */
+export interface ServiceMember {
+  /** `service` is the service.name of unmanaged gateways, or the group of nodes. */
+  service: string;
+  /** `environment` is empty if its gateways name none. */
+  environment: string;
+  /** `group` is the label of its series and alerts. That of a cluster's first service is empty. */
+  group: string;
+  /** `gone` is true if it has not reported for a day. */
+  gone?: boolean;
+}
+
 /** ServiceName names the unmanaged gateways of one service in one group. */
 export interface ServiceName {
   group?: string;
@@ -2651,12 +2676,51 @@ export interface Silence {
   ends_at: string;
   author: string;
   reason: string;
+  /** `state` is pending also between the windows of a silence that repeats. */
   state: SilenceState;
+  /** `repeat` limits it to some windows between its start and its end. `window` is the present one, or else the next. */
+  repeat?: SilenceRepeat;
+  /** `repeat` limits it to some windows between its start and its end. `window` is the present one, or else the next. */
+  window?: SilenceWindow;
+  /** `warnings` name the matchers that can match nothing at present. */
+  warnings?: string[];
+  /** `preview` is set only in the answer to its creation. */
+  preview?: SilencePreview;
 }
 
 /** A list of Silence objects. */
 export interface SilenceList {
   items: Silence[];
+}
+
+/** SilencePreview says what a silence would have held back, had it been in force. */
+export interface SilencePreview {
+  /** `total` counts the incidents after `since`, and `held` those that it would have held back. */
+  since: string;
+  /** `total` counts the incidents after `since`, and `held` those that it would have held back. */
+  total: number;
+  /** `total` counts the incidents after `since`, and `held` those that it would have held back. */
+  held: number;
+  /** `outside_windows` counts those that fit its matchers, but did not lie wholly within its windows. */
+  outside_windows?: number;
+  /** `incidents` lists up to 20 of `held`, the latest first. */
+  incidents: SilencedIncident[] | null;
+  /** `warnings` are as in a Silence. `notes` say which endpoints a concrete path was read as. */
+  warnings?: string[];
+  /** `warnings` are as in a Silence. `notes` say which endpoints a concrete path was read as. */
+  notes?: string[];
+}
+
+/** SilenceRepeat has the weekly windows of a silence. */
+export interface SilenceRepeat {
+  /** `weekdays` are the days on which a window begins: mon to sun. A request may also have mon-fri or day. */
+  weekdays: string[] | null;
+  /** `from` and `until` are times of day, such as 02:00. An `until` before `from` is on the next day. */
+  from: string;
+  /** `from` and `until` are times of day, such as 02:00. An `until` before `from` is on the next day. */
+  until: string;
+  /** `time_zone` is a name such as Europe/Berlin. */
+  time_zone: string;
 }
 
 /** SilenceRequest is the body of POST /v1/silences. */
@@ -2669,10 +2733,27 @@ export interface SilenceRequest {
   /** `ends_at` or `duration` is required. `duration` counts from the start, and has a form such as 2h or 1d. */
   duration?: string;
   reason: string;
+  /** `repeat` limits it to weekly windows. It then needs no end, and lasts for a year. */
+  repeat?: SilenceRepeat;
 }
 
 /** SilenceState says whether a silence is in effect. */
 export type SilenceState = "pending" | "active" | "expired";
+
+/** SilenceWindow is a time in which a silence holds. */
+export interface SilenceWindow {
+  from: string;
+  until: string;
+}
+
+/** SilencedIncident is an incident in a SilencePreview. Its fields mean what those of Incident do. */
+export interface SilencedIncident {
+  id?: string;
+  title: string;
+  severity: Severity;
+  since: string;
+  until?: string;
+}
 
 /** SimulatedNode is one node of a Simulation. */
 export interface SimulatedNode {

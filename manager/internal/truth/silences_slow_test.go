@@ -139,6 +139,16 @@ func TestSilencesHoldBackOnlyWhatTheyName(t *testing.T) {
 	}
 }
 
+// TestSilenceRegressions plays scenes in which a silence once failed.
+func TestSilenceRegressions(t *testing.T) {
+	setup := teamSetup{replicas: 1, period: 10 * sec, rate: 1.5, warmUp: 3 * minute}
+	ofCart := maintenance{terms: []term{environmentTerms[0], harmTerms[1]}, window: 5 * minute}
+	t.Run("an alert outlasts its incident, whose endpoints were silenced", func(t *testing.T) {
+		down := outage{"cart", 150 * sec, 1, []response{refused}}
+		playMaintenance(t, 1, setup, down, neighborhood{setup: setup, scene: down, offset: 7 * sec}, []maintenance{ofCart})
+	})
+}
+
 func playMaintenance(t *testing.T, seed uint64, setup teamSetup, s scene, n neighborhood, silences []maintenance) {
 	t.Parallel()
 	var w *team

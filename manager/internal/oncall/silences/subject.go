@@ -41,7 +41,7 @@ func (s *Store) subjectOf(a api.Alert, in *api.Incident) *subject {
 	}
 	switch {
 	case alerting.IsIncidentRule(a.Name()):
-		s.addHarm(sub, []api.Incident{*in})
+		s.addHarm(sub, []api.Incident{s.whole(in)})
 	case sub.isHarm:
 		s.addHarmOfFixedRule(sub)
 	default:
@@ -52,6 +52,18 @@ func (s *Store) subjectOf(a api.Alert, in *api.Incident) *subject {
 		sub.backends = []binnacle.BackendID{binnacle.MakeBackendID(host, port)}
 	}
 	return sub
+}
+
+// whole returns an incident with its key and its places. A receiver remembers it without those, and its alert fires
+// for some seconds after it has left the present ones.
+func (s *Store) whole(in *api.Incident) api.Incident {
+	if in.Key != "" {
+		return *in
+	}
+	if stored, isStored := s.o.History.Get(in.ID); isStored && stored.Kind == in.Kind {
+		return stored
+	}
+	return *in
 }
 
 // addHarmOfFixedRule gives the alert of a fixed rule the places of the incidents and of the account that explain it.
