@@ -81,6 +81,14 @@ func Measure(ctx context.Context, r tally.Reader, q Query) (Result, error) {
 	return m, nil
 }
 
+// Rest returns how long to wait before the same failures are measured again. A measurement takes milliseconds for a
+// few gateways, but reads many rows for a large fleet, which must not keep the manager busy during an outage.
+func Rest(took time.Duration) time.Duration {
+	const factor, most = 100, time.Minute
+
+	return min(factor*took, most)
+}
+
 func hasConverted(counts []Counts) bool {
 	return slices.ContainsFunc(counts, func(c Counts) bool { return c.Converted > 0 })
 }

@@ -106,17 +106,14 @@ func (v *review) next(ctx context.Context) (findings, error) {
 	return v.advise(ctx, recent[0], isAdvice || isResumed)
 }
 
-// followIfDue follows a critical account. That takes milliseconds for a few gateways, but reads many rows for a
-// large fleet, so it then rests for a multiple of the time that it took.
+// followIfDue follows a critical account, unless its last measurement still rests.
 func (v *review) followIfDue(ctx context.Context) (findings, error) {
-	const restFactor, maxRest = 50, time.Minute
-
 	if v.now.Before(v.due) {
 		return v.findings, nil
 	}
 	began := time.Now()
 	found, err := v.follow(ctx, v.findings)
-	found.due = v.now.Add(min(restFactor*time.Since(began), maxRest))
+	found.due = v.now.Add(failures.Rest(time.Since(began)))
 	return found, err
 }
 

@@ -66,10 +66,14 @@ func (w *Watcher) recount(ctx context.Context, now time.Time) (err error) {
 		mayChange := q.until.IsZero() || now.Sub(q.until) < reopenWithin
 		if !got.answers(&q) || (mayChange && !now.Before(got.next)) {
 			var readErr error
+			began := time.Now()
 			got, readErr = w.answer(ctx, q, now)
 			err = errors.Join(err, readErr)
 			rest := now.Sub(cmp.Or(q.until, now))
 			pause := min(max(now.Sub(q.since)/countsPerLength, rest/countsPerRest), maxCountPause)
+			if readErr == nil {
+				pause = max(pause, failures.Rest(time.Since(began)))
+			}
 			got.next = now.Add(pause).Truncate(tally.Step).Add(tally.Step)
 		}
 		all[q.of] = got
