@@ -37,6 +37,9 @@ func followIncident(p *tab, c *cluster, b *backends, began time.Time) {
 	p.typeInto("search", "ticket-4711")
 	p.click("find")
 	p.wait("the request is found by its id", `(rows => rows.length === 1 && rows[0].textContent.includes('/gone/quoted'))(document.querySelectorAll('tbody tr'))`)
+	p.typeInto("search", "user-17")
+	p.click("find")
+	p.wait("another text is a user, whose range is shown", shows("filter-consumer", "user-17")+" && "+shows("searched", "last 1"))
 
 	window := fmt.Sprintf("?from=%d&to=%d", began.Add(-time.Minute).Unix(), time.Now().Unix())
 	p.open(c.base + "/" + window)
