@@ -59,6 +59,8 @@ type AlertReceiver struct {
 	// Services and Environments limit it likewise. An exclamation mark before a name excludes it.
 	Services     string `json:"services,omitempty"`
 	Environments string `json:"environments,omitempty"`
+	// GroupsLeftOut lists the groups that those names do not select, with commas. A hyphen stands for the unnamed one.
+	GroupsLeftOut string `json:"groups_left_out,omitempty"`
 	// Hint says what is probably wrong with its URL or its filters.
 	Hint string `json:"hint,omitempty"`
 	// Waiting counts the alerts that are due and not yet delivered.

@@ -29,9 +29,9 @@ type filter struct {
 	severity api.Severity
 	groups   []string
 	names    Names
-	// admitsAlert and admitsGroup are Options.Admits and Options.HasGroup. They are set only if names narrows.
+	// admitsAlert and leftOut are Options.Admits and Options.LeftOut. They are set only if names narrows.
 	admitsAlert func(Names, api.Alert, api.Incident) bool
-	admitsGroup func(Names, binnacle.Group) bool
+	leftOut     func(Names) []binnacle.Group
 }
 
 // admits reports whether a receiver gets an alert. in is its incident, or zero.
@@ -47,7 +47,24 @@ func (f filter) admits(a api.Alert, in api.Incident) bool {
 
 func (f filter) hasGroup(g binnacle.Group) bool {
 	isListed := f.groups == nil || slices.Contains(f.groups, string(g))
-	return isListed && (f.admitsGroup == nil || f.admitsGroup(f.names, g))
+	return isListed && !slices.Contains(f.groupsLeftOut(), g)
+}
+
+// groupsLeftOut returns the known groups that the names of a filter do not select.
+func (f filter) groupsLeftOut() []binnacle.Group {
+	if f.leftOut == nil {
+		return nil
+	}
+	return f.leftOut(f.names)
+}
+
+// groupsText returns groups with commas between them, and a hyphen for the one without a name.
+func groupsText(groups []binnacle.Group) string {
+	var texts []string
+	for _, g := range groups {
+		texts = append(texts, namefilter.GroupText(g))
+	}
+	return strings.Join(texts, ",")
 }
 
 // addNames adds a list with commas to a set.

@@ -76,10 +76,10 @@ type Options struct {
 	// for their incidents, so that it gets all in one message. It may be nil.
 	Companions func(api.Alert) []binnacle.Group
 
-	// Admits reports whether a receiver that is limited to some services or environments gets an alert, and HasGroup
-	// whether it hears of a group. Without them, such a receiver gets all alerts.
-	Admits   func(Names, api.Alert, api.Incident) bool
-	HasGroup func(Names, binnacle.Group) bool
+	// Admits reports whether a receiver that is limited to some services or environments gets an alert. LeftOut
+	// returns the groups of which it hears nothing. Without them, such a receiver gets all alerts.
+	Admits  func(Names, api.Alert, api.Incident) bool
+	LeftOut func(Names) []binnacle.Group
 	// CheckNames returns sentences about the names and groups of a filter that select nothing, or too much. It may be nil.
 	CheckNames func(names Names, groups []string) []string
 
@@ -124,7 +124,7 @@ func Open(o Options) (*Notifier, error) {
 		r.filter, r.told = filters[i], n.told
 		if r.filter.names.narrows() {
 			r.filter.admitsAlert = o.Admits
-			r.filter.admitsGroup = o.HasGroup
+			r.filter.leftOut = o.LeftOut
 		}
 		for _, hint := range r.target.hints() {
 			r.log.Warn("check the settings of this receiver", "hint", hint)

@@ -93,6 +93,7 @@ func (r *receiver) status() api.AlertReceiver {
 	s := api.AlertReceiver{Name: r.name, Severity: r.filter.severity, Groups: strings.Join(r.filter.groups, ","), Waiting: r.waiting()}
 	s.Services = namesText(r.filter.names.Services)
 	s.Environments = namesText(r.filter.names.Environments)
+	s.GroupsLeftOut = groupsText(r.filter.groupsLeftOut())
 	s.Hint = strings.Join(r.hints(), " ")
 	if u, err := r.target.address(); err == nil {
 		s.Host = u.Host

@@ -9,6 +9,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
@@ -117,7 +118,8 @@ func receiverName(r *api.AlertReceiver) string {
 }
 
 func (s *service) isHeardBy(r *api.AlertReceiver) bool {
-	return r.Groups == "" || slices.Contains(strings.Split(r.Groups, ","), string(s.group))
+	isListed := r.Groups == "" || slices.Contains(strings.Split(r.Groups, ","), string(s.group))
+	return isListed && !slices.Contains(strings.Split(r.GroupsLeftOut, ","), filter.GroupText(s.group))
 }
 
 // receivers names those that hear of the service, and accept its messages.

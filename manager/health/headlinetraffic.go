@@ -4,6 +4,7 @@ import (
 	"net/url"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/report/results"
 	"github.com/binnacle-project/binnacle/internal/report/words"
@@ -65,10 +66,10 @@ func refusedShare(row *api.TrafficRow) float64 {
 }
 
 func (s *service) trafficLink() string {
-	if s.group == "" {
+	if s.group == "" && s.isOnly {
 		return "/traffic"
 	}
-	return "/traffic?group=" + url.QueryEscape(string(s.group))
+	return "/traffic?group=" + url.QueryEscape(filter.GroupText(s.group))
 }
 
 // trouble is the predicate of a service that needs attention.

@@ -257,6 +257,7 @@ export function makeFake({ scene: sceneName = process.env.SCENE ?? "demo" }) {
       case "/v1/consumers":
       case "/v1/groups":
       case "/v1/reasons":
+      case "/v1/services":
       case "/prometheus/api/v1/query":
         return json(res, { items: [] });
       case "/v1/incidents":

@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from "vitest";
 import type { Incident, KeptRequest, Me } from "./api";
-import { parseMatchers } from "./components/silences";
+import { parseMatchers } from "./matchers";
 import { activity, backend, iso, node, NOW, overview, reason, service, traffic, trafficRow } from "./fixtures";
 import { answered, page, tag } from "./fixtures.render";
 import { oncePerIncident } from "./recap";
@@ -144,7 +144,9 @@ describe("between two outages", () => {
   test.each([[1, true], [11, false]])("%d minutes after its end, an incident is on the overview and has its buttons: %s", (minutes, want) => {
     const ended = { ...incident, until: iso(Date.now() - minutes * 60_000) };
     const data = { "/v1/incidents/7": ended, "/v1/incidents?since=900s": { items: [ended] }, "/v1/alerts": {} };
-    for (const id of ["acknowledge", "silence"]) expect(tag(page("/incidents/7", calm, NOW, admin, data), id) !== "").toBe(want);
+    const html = page("/incidents/7", calm, NOW, admin, data);
+    expect(tag(html, "acknowledge") !== "").toBe(want);
+    expect(tag(html, "silence")).not.toBe(""); // What it was about can still be silenced.
     expect(/may return.*class="course"/.test(page("/", calm, NOW, admin, data))).toBe(want);
   });
 });

@@ -10,6 +10,7 @@ import { Store } from "./store";
 import "./styles/tokens.css";
 import "./styles/page.css";
 import "./styles/overview.css";
+import "./styles/silences.css";
 
 const root = document.getElementById("app");
 if (!root) throw new Error("index.html has no element #app");

@@ -1,7 +1,8 @@
 // What a view asks about the traffic, and how the answer is read. Tiles, charts and tables are
 // read for one range and replaced together, so that they add up.
 
-import type { Incident, IncidentDetail, IncidentList, Node, TrafficDifferences, TrafficList } from "./api";
+import type { Incident, IncidentDetail, IncidentList, ServiceMember, Node, TrafficDifferences, TrafficList } from "./api";
+import { groupValue, hasNames, membersPath, withGroups } from "./members";
 import { during, type Get, type Need, type Path, refreshEvery } from "./need";
 import { around, type Fixed, fixed, lengthOf, type Params, pinned, type Route, valuesOf, type Window, windowOf } from "./routes";
 import { filtersOf, type Search, straysOf } from "./search";
@@ -40,6 +41,8 @@ export interface Answer {
   ranked?: TrafficList | undefined;
   /** The incidents of a live range, counted up to its end. */
   incidents?: Incident[] | undefined;
+  /** What its services and environments select, if it names any. */
+  members?: ServiceMember[] | undefined;
   before?: Answer;
 }
 
@@ -74,13 +77,13 @@ export function questionOf(route: Route): Question {
   if (page === "node") return { window, filters: { node: id }, tables: [["endpoint"], ["backend"]] };
   const filters = filtersOf(query);
   const by = groupingOf(query, filters);
-  const idle = ["endpoint", "consumer"].includes(by.join()) && Object.keys(filters).every((key) => /group|method|route/.test(key));
+  const idle = ["endpoint", "consumer"].includes(by.join()) && Object.keys(filters).every((key) => /service|environment|group|method|route/.test(key));
   const rank = (Object.keys(RANKS) as Rank[]).find((r) => r === query.get("chart"));
   return { window, filters, tables: [by], idle, rank, strays: straysOf(query), compare: (["previous", "1d", "7d"] as const).find((c) => c === query.get("compare")) };
 }
 
 /** A question with its filters as the manager has read them. */
-export const asUnderstood = (q: Question, answer: Answer | undefined): Question => ({ ...q, filters: understood(q.filters, answer?.course.notices) });
+export const asUnderstood = (q: Question, answer: Answer | undefined): Question => ({ ...q, filters: withGroups(understood(q.filters, answer?.course.notices), answer?.members) });
 
 /** An incident with more groups or nodes than this is not selected by their names. */
 const MOST_NAMED = 20;
@@ -95,7 +98,7 @@ export function questionAbout(i: IncidentDetail, nodes: readonly Node[]): Questi
   const terms = (key: Term["key"], values: string[] = []): Term[] => (values.length > MOST_NAMED || values.includes("") ? [] : values.toSorted().map((value) => ({ key, value })));
   const { endpoints = [], endpoint_count: count = 0 } = i;
   const listsAll = i.reason !== "no_route" && endpoints.length >= count && endpoints.every((e) => e.route);
-  const filters = searchFrom([...terms("group", i.groups), ...terms("not_group", groupsBeside(i, nodes)), ...terms("node", i.nodes), ...terms("route", listsAll ? endpoints.map(joinEndpoint) : [])]);
+  const filters = searchFrom([...terms("group", i.groups?.map(groupValue)), ...terms("not_group", groupsBeside(i, nodes)), ...terms("node", i.nodes), ...terms("route", listsAll ? endpoints.map(joinEndpoint) : [])]);
   const now = Date.parse(i.chart?.points?.at(-1)?.time ?? i.since) / 1000;
   return { filters, tables: [], window: around(Date.parse(i.since) / 1000, i.until ? Date.parse(i.until) / 1000 : undefined, now) };
 }
@@ -123,7 +126,8 @@ async function readParts(get: Get, question: Question, w: Window, preview?: (par
     const recount = during("/v1/incidents", rangeOf(course), { recount: "true" });
     // If this call fails, the traffic is still shown, and incidents keep the counts of the event stream.
     const incidents = question.window.kind === "live" ? await get<IncidentList>(recount).then((list) => list.items ?? [], () => undefined) : undefined;
-    const part = { question, course, incidents, tables: [] };
+    const members = hasNames(question.filters) ? ((await get(membersPath(question.filters))).items ?? []) : undefined;
+    const part = { question, course, incidents, members, tables: [] };
     if (!rank) preview?.(part);
     return part;
   };

@@ -13,10 +13,11 @@ import { parseTime } from "./format";
 import { guessPath } from "./guess";
 import { mayReturn } from "./health";
 import type { JaegerList, JaegerTrace } from "./jaeger";
+import { hasNames, membersPath } from "./members";
 import { during, type Need, type Path, refreshEvery } from "./need";
 import { answerNeed, asUnderstood, countsCalls, differencesPath, hasConsumers, type Question, questionAbout, questionOf, trafficPath } from "./question";
 import { fixed, lengthOf, parseRoute, type Route, selectionOf, type Window, windowOf, withKeys, withParams } from "./routes";
-import { byID, type Search, searchOf, secondSearch, straysOf } from "./search";
+import { byID, filtersOf, type Search, searchOf, secondSearch, straysOf } from "./search";
 import { serviceTrendsNeed } from "./services";
 import { spanTags } from "./spantags";
 import type { Name } from "./suggest";
@@ -283,27 +284,29 @@ export function needs(s: NeedsOf): Need[] {
     answer, history, once(eventsPath(w)), ...examples, ...(selected ? [once(differencesPath(question, selected))] : []),
     ...(mayReadRequests(me) && s.nodes().length > 0 ? later(exemplarsNeed(meant, s.nodes)) : []),
   ];
-  const names = me ? [namesNeed(me)] : [];
+  const members = may(me, "viewer") ? [each(membersPath(), 30_000)] : [];
+  const chosen = hasNames(filtersOf(query)) ? [each(membersPath(filtersOf(query)), 30_000)] : [];
+  const names = me ? [namesNeed(me), ...members] : [];
   switch (page) {
     case "overview": {
       const headline = headlineNeed(s.troubles);
       const [charted, minute] = [loaded(data, answer.path).body?.course, loaded(data, headline.path).body?.last_minute];
       const { charts: outdatedBy, minute: laterRange } = w.kind === "live" ? outdatedOf(charted, minute) : {};
       const live = w.kind === "live" ? [{ ...headline, outdatedBy: laterRange }, { ...serviceTrendsNeed(w), outdatedBy }] : [];
-      return [...live, ...course.map((n) => (n === answer ? { ...n, outdatedBy } : n)), ...trends, each(alertsPath, 5000), each(setupPath), ...(s.nodes().length === 0 ? [each(sendersPath, FAST)] : [])];
+      return [...live, ...course.map((n) => (n === answer ? { ...n, outdatedBy } : n)), ...trends, ...members, each(alertsPath, 5000), each(setupPath), ...(s.nodes().length === 0 ? [each(sendersPath, FAST)] : [])];
     }
     case "senders":
       return [each(sendersPath, FAST)];
     case "incidents":
-      return [history, each(alertsPath, 5000), each(silencesPath)];
+      return [history, each(alertsPath, 5000), each(silencesPath), ...members, ...chosen];
     case "incident": {
       const incident = loaded(data, incidentPath(id)).body;
       const rollout = incidentRolloutPath(incident, me);
       const deploy = deployIDOf(incident);
-      return [costly(incidentPath(id), 5000), ...(deploy ? [each(deployPath(deploy))] : []), ...(incident?.chart ? [answerNeed(questionAbout(incident, s.nodes()))] : []), ...(rollout ? [each(rollout, 5000), each(groupsPath, 5000)] : [])];
+      return [costly(incidentPath(id), 5000), ...members, ...(deploy ? [each(deployPath(deploy))] : []), ...(incident?.chart ? [answerNeed(questionAbout(incident, s.nodes()))] : []), ...(rollout ? [each(rollout, 5000), each(groupsPath, 5000)] : [])];
     }
     case "deploys":
-      return [each(deploysPath(w), 5000), ...(may(me, "operator") ? [each(rolloutsPath, 5000)] : [])];
+      return [each(deploysPath(w), 5000), ...members, ...chosen, ...(may(me, "operator") ? [each(rolloutsPath, 5000)] : [])];
     case "deploy": {
       const d = loaded(data, deployPath(id)).body;
       const every = d?.result ? 0 : 5000;

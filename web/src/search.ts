@@ -3,16 +3,16 @@
 
 import { type Params, type Values, valuesOf, withParams } from "./routes";
 
-/** The parameters that select requests, with their names for people. The last three are only for traces. */
+/** The parameters that select requests, with their names for people. The last two are only for traces, whose service can be any sender. */
 const LABELS = {
   trace_id: "trace", request_id: "X-Request-Id", client: "client", consumer: "consumer", method: "method", path: "path", route: "endpoint", route_prefix: "endpoints below",
   status: "status", reason: "reason", result: "result", call_result: "result of a call",
   kind: "outcome", failed: "not served", slow: "unusually slow", group: "group", node: "node", revision: "revision", backend: "backend",
-  min: "longer than", max: "shorter than", service: "service", operation: "operation", tags: "attributes",
+  min: "longer than", max: "shorter than", environment: "environment", service: "service", operation: "operation", tags: "attributes",
 } as const;
 
 /** The conditions by which traffic is counted. Each takes several values, and has an exclusion. */
-const FILTERS = ["group", "node", "revision", "method", "route", "route_prefix", "backend", "consumer", "status", "reason"] as const;
+const FILTERS = ["service", "environment", "group", "node", "revision", "method", "route", "route_prefix", "backend", "consumer", "status", "reason"] as const;
 const EXCLUSIONS = FILTERS.map((key) => `not_${key}` as const);
 const COUNTED = new Set<string>([...FILTERS, ...EXCLUSIONS]);
 
@@ -45,8 +45,10 @@ const OTHER_KEYS = ["w", "from", "to", "select", "by", "chart", "compare", "show
 export const straysOf = (query: URLSearchParams): Params => Object.fromEntries([...query].filter(([key]) => ![...KEYS, ...OTHER_KEYS].includes(key)));
 
 /** The path of Traffic, Requests or Traces, with the conditions of a query that it knows. */
-export const carried = (path: string, query: URLSearchParams): string =>
-  withParams(path, path === "/traffic" ? filtersOf(query) : { ...searchOf(query), service: "", operation: "", tags: "" });
+export function carried(path: string, query: URLSearchParams, isOfTraces = false): string {
+  const conditions = path === "/traffic" ? filtersOf(query) : { ...searchOf(query), operation: "", tags: "" };
+  return withParams(path, isOfTraces ? { ...conditions, service: "" } : conditions);
+}
 
 /** Whether a search names one request. It then covers all stored requests, whatever the window. */
 export const byID = (s: Search): boolean => Boolean(s.trace_id || s.request_id);

@@ -204,11 +204,12 @@ export function useWindow(store: Store): Window {
 
 /** Names nodes, or gives their ids. It stays the same while only their traffic changes. */
 export function useNaming(store: Store): Naming {
-  const fleet = useStore(store, (s) => s.overview?.nodes?.map((n) => n.id + n.name + n.group).join());
+  const fleet = useStore(store, (s) => s.overview?.nodes?.map((n) => n.id + n.name + n.group + n.service).join());
   return useMemo(() => {
     const nodes = store.state.overview?.nodes ?? [];
     const names = new Map(nodes.map((n) => [n.id, n.name]));
-    return { node: (id) => names.get(id) || id, groups: new Set(nodes.map((n) => n.group)).size > 1 };
+    const unnamed = nodes.find((n) => !n.group)?.service || "the first service";
+    return { node: (id) => names.get(id) || id, unnamed, groups: new Set(nodes.map((n) => n.group)).size > 1 };
   }, [fleet]);
 }
 

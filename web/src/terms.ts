@@ -1,6 +1,7 @@
 // A search as a list of terms. Each has one value and is one chip. Pure functions.
 
 import type { QueryNotice } from "./api";
+import { groupValue } from "./members";
 import { type Params, valuesOf, withKeys } from "./routes";
 import { byID, type Condition, isCounted, isExclusion, KEYS, type Search, searchOf } from "./search";
 
@@ -76,7 +77,8 @@ export function plurals(s: Search): Condition[] {
 
 /** Whether a filter and its exclusion let a value pass. */
 export function admits(s: Search, key: "group" | "node" | "revision" | "method" | "backend" | "consumer" | "reason", value: string): boolean {
-  return (!s[key] || valuesOf(s[key]).includes(value)) && !valuesOf(s[`not_${key}`]).includes(value);
+  const named = key === "group" ? groupValue(value) : value;
+  return (!s[key] || valuesOf(s[key]).includes(named)) && !valuesOf(s[`not_${key}`]).includes(named);
 }
 
 export function admitsEndpoint(s: Search, { method = "", route = "" }: { method?: string; route?: string }): boolean {

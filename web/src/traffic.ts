@@ -2,6 +2,7 @@
 // times are Unix seconds.
 
 import type { KeptRequest, LastMinute, Latency, ReasonCount, TrafficList, TrafficRow } from "./api";
+import { groupValue, UNNAMED_GROUP } from "./members";
 import { type Fixed, fixed } from "./routes";
 import type { Search } from "./search";
 
@@ -103,16 +104,21 @@ export interface Value {
 export interface Naming {
   node: (id: string) => string;
   groups: boolean;
+  /** What the group without a name is called. */
+  unnamed: string;
 }
 
 export function valueOf(row: Partial<TrafficRow>, by: Dimension, naming: Naming): Value {
   const { group = "", method = "", route = "", revision = 0 } = row;
   const ofGroup = (name: string, filter: Search): Value =>
-    naming.groups && group ? { id: `${name}\t${group}`, name: `${name} (${group})`, filter: { ...filter, group } } : { id: name, name, filter };
+    naming.groups && group
+      ? { id: `${name}\t${group}`, name: `${name} (${group})`, filter: { ...filter, group } }
+      : { id: name, name, filter: naming.groups ? { ...filter, group: UNNAMED_GROUP } : filter };
+  if (by === "group") return { id: group, name: group || naming.unnamed, filter: { group: groupValue(group) } };
   if (by === "endpoint") return route ? ofGroup(`${method} ${route}`.trim(), { method, route }) : ofGroup(`${method} (no route)`, { method, reason: "no_route" });
   if (by === "revision") return ofGroup(revision ? `revision ${revision}` : "own file", { revision: String(revision) });
   const id = String(row[by] ?? "");
-  if (id === "") return { id, name: { consumer: "other consumers", reason: "served", status: "no response", group: "no group", node: "unknown", backend: "no backend" }[by] };
+  if (id === "") return { id, name: { consumer: "other consumers", reason: "served", status: "no response", node: "unknown", backend: "no backend" }[by] };
   return { id, name: by === "node" ? naming.node(id) : by === "reason" ? (row.reasons?.[0]?.text ?? id.replaceAll("_", " ")) : id, filter: { [by]: id } };
 }
 

@@ -36,17 +36,24 @@ func (d *recentDirectory) get() services.Directory {
 	return d.members
 }
 
-// hasGroup is notify.Options.HasGroup. In doubt a receiver gets an alert: also that of a group which holds other
+// leftOut is notify.Options.LeftOut. In doubt a receiver gets an alert: also that of a group which holds other
 // services too, or whose service is not known.
-func (s *Service) hasGroup(names notify.Names, g binnacle.Group) bool {
+func (s *Service) leftOut(names notify.Names) (groups []binnacle.Group) {
 	d := s.directory.get()
-	return len(d.Of(g)) == 0 || slices.Contains(d.Select(services.Choice(names)).Groups, g)
+	selected := d.Select(services.Choice(names)).Groups
+	for _, m := range d {
+		if !slices.Contains(selected, m.Group) && !slices.Contains(groups, m.Group) {
+			groups = append(groups, m.Group)
+		}
+	}
+	return groups
 }
 
 // admits is notify.Options.Admits.
 func (s *Service) admits(names notify.Names, a api.Alert, in api.Incident) bool {
 	if groups := s.Silences.Concerned(a, in); len(groups) > 0 {
-		return slices.ContainsFunc(groups, func(g binnacle.Group) bool { return s.hasGroup(names, g) })
+		leftOut := s.leftOut(names)
+		return slices.ContainsFunc(groups, func(g binnacle.Group) bool { return !slices.Contains(leftOut, g) })
 	}
 	isOwnRule := !alerting.IsBuiltIn(a.Name())
 	service, hasService := a.Labels[filter.Service]

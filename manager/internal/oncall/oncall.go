@@ -111,7 +111,7 @@ func (s *Service) openNotifier() (err error) {
 		return s.Silences.Matching(a, in, at) != nil
 	}
 	o.Admits = s.admits
-	o.HasGroup = s.hasGroup
+	o.LeftOut = s.leftOut
 	o.CheckNames = s.checkNames
 	o.Covered = func(a api.Alert) bool { return s.Incidents.Covers(a) || s.fixed.Covers(a) }
 	o.Review = s.review

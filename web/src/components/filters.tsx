@@ -4,25 +4,33 @@ import type { ComponentChildren } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { mayReadConsumers } from "../access";
 import { guessHref, isGuess } from "../guess";
+import { distinctNames, UNNAMED_GROUP } from "../members";
 import { navigate } from "../navigate";
 import { currentPath } from "../prefix";
 import { namesNeed } from "../resources";
-import { withSameWindow } from "../routes";
+import { valuesOf, withSameWindow } from "../routes";
 import { byID, isExclusion, isFilter, labelOf, type Search, searchOf } from "../search";
-import { type Store, useData, useManaged, useNodeNames, useStore } from "../store";
+import { type Store, useData, useManaged, useNaming, useStore } from "../store";
 import { excluding, type Name, suggest } from "../suggest";
 import { addToSearch, type Term, termsOf, withTerms } from "../terms";
+import { useMembers } from "./names";
 
 /** The names that the box knows. */
 function useNames(store: Store): Name[] {
   const overview = useStore(store, (s) => s.overview);
   const stored = useData(store, namesNeed(store.state.me).path).body;
+  const members = useMembers(store);
+  const isOfTraces = useStore(store, (s) => s.route.page === "traces");
+  const named = (kind: "service" | "environment"): Name[] =>
+    isOfTraces ? [] : distinctNames(members, kind).map((name) => ({ kind, name, search: { [kind]: name } }));
   return useMemo(() => [
+    ...named("service"),
+    ...named("environment"),
     ...(stored ?? []),
     ...(overview?.backends ?? []).map((b) => ({ kind: "backend", name: b.id, search: { backend: b.id } })),
     ...(overview?.nodes ?? []).map((n) => ({ kind: "node", name: n.name || n.id, search: { node: n.id } })),
     ...[...new Set(overview?.nodes?.map((n) => n.group))].filter(Boolean).map((group) => ({ kind: "group", name: group, search: { group } })),
-  ], [overview, stored]);
+  ], [overview, stored, members, isOfTraces]);
 }
 
 /** Whether a term widens the one before it. */
@@ -31,7 +39,8 @@ const isAlternative = ({ key }: Term, before: Term | undefined): boolean => !isE
 export function Filters({ store, search, hint, children }: { store: Store; search: Search; hint: string; children?: ComponentChildren }) {
   const { page, query } = useStore(store, (s) => s.route);
   const [text, setText] = useState("");
-  const [names, nodeName] = [useNames(store), useNodeNames(store)];
+  const names = useNames(store);
+  const { node: nodeName, unnamed } = useNaming(store);
   const found = text ? suggest(text, names, page === "traffic") : [];
   const mayBeUser = (s: Search): boolean => isGuess(s, text) && mayReadConsumers(store.state.me);
   const findUser = (): void => {
@@ -44,7 +53,9 @@ export function Filters({ store, search, hint, children }: { store: Store; searc
   const add = (more: Search): void => {
     if (mayBeUser(more)) return findUser();
     // Each view hands on what only another can search for.
-    const path = more.service || more.operation || more.tags ? "/traces" : byID(more) || (page === "traffic" && !isFilter(more)) ? "/requests" : currentPath();
+    const isOfGateways = names.some((n) => n.kind === "service" && valuesOf(more.service).includes(n.name));
+    const isOfAnySender = Boolean(more.service) && !isOfGateways && page !== "traffic";
+    const path = isOfAnySender || more.operation || more.tags ? "/traces" : byID(more) || (page === "traffic" && !isFilter(more)) ? "/requests" : currentPath();
     navigate(store, withSameWindow(path + withTerms(query, addToSearch(more, searchOf(query))), store.state.route));
     setText("");
   };
@@ -61,6 +72,7 @@ export function Filters({ store, search, hint, children }: { store: Store; searc
     stops[stops.indexOf(e.target as HTMLElement) + (e.key === "ArrowDown" ? 1 : -1)]?.focus();
   };
   const nameOf = ({ key, value }: Term): string => {
+    if (key.endsWith("group") && value === UNNAMED_GROUP) return `of ${unnamed}`;
     if (key.endsWith("node")) return nodeName(value);
     if (key.endsWith("reason")) return names.find((n) => n.search.reason === value)?.name ?? value;
     return key === "failed" || key === "slow" ? "" : value;

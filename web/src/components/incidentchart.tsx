@@ -4,11 +4,12 @@ import { useMemo } from "preact/hooks";
 import type { IncidentChart, IncidentDetail } from "../api";
 import { and, plural } from "../format";
 import { periodOf } from "../health";
+import { UNNAMED_GROUP } from "../members";
 import { navigate } from "../navigate";
 import { type Answer, questionAbout } from "../question";
 import type { Loaded } from "../resources";
 import { trafficHref, valuesOf } from "../routes";
-import { type Store, useNodeNames } from "../store";
+import { type Store, useNaming } from "../store";
 import { termsOf } from "../terms";
 import { countsOf, type Kind, type Step, stepsOf } from "../traffic";
 import { Charts } from "./charts";
@@ -35,7 +36,7 @@ const MOST_NAMED = 3;
 const named = (names: string[], noun: string): string => (names.length > MOST_NAMED ? plural(names.length, noun) : and(names));
 
 export function IncidentCharts({ store, incident: i, got: { body, state } }: { store: Store; incident: IncidentDetail; got: Loaded<Answer> }) {
-  const nodeName = useNodeNames(store);
+  const { node: nodeName, unnamed } = useNaming(store);
   const { filters: f, window } = questionAbout(i, store.state.overview?.nodes ?? []);
   const course = body?.course;
   const requests = course?.total?.requests ?? 0;
@@ -48,7 +49,7 @@ export function IncidentCharts({ store, incident: i, got: { body, state } }: { s
   );
   if (!drawn || (!body && state === "loading")) return null;
   const endpoints = named(termsOf(f).filter((t) => t.key === "route").map((t) => t.value), "endpoint");
-  const groups = named(valuesOf(f.group).map((group) => `group ${group}`), "group");
+  const groups = named(valuesOf(f.group).map((group) => (group === UNNAMED_GROUP ? unnamed : `group ${group}`)), "group");
   const nodes = named(valuesOf(f.node).map(nodeName), "gateway");
   const scope = stored?.scope ?? (endpoints || groups || "all gateways") + (nodes && ` on ${nodes}`);
   return (

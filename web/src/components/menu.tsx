@@ -59,7 +59,7 @@ function Links({ store, name, tabs }: { store: Store; name: string; tabs: readon
   const route = useStore(store, (s) => s.route);
   const offered = useOffered(store, tabs);
   const href = (t: Tab): string =>
-    withSameWindow(t.pages[0] !== route.page && FILTERED.includes(route.page) && FILTERED.includes(t.pages[0]) ? carried(t.href, route.query) : t.href, route);
+    withSameWindow(t.pages[0] !== route.page && FILTERED.includes(route.page) && FILTERED.includes(t.pages[0]) ? carried(t.href, route.query, route.page === "traces") : t.href, route);
   return (
     <nav aria-label={name}>
       {offered.map((t) => <a key={t.href} href={href(t)} aria-current={t.pages.some((p) => p === route.page) ? "page" : undefined}>{t.label}</a>)}

@@ -16,7 +16,7 @@ export function Notices({ store, notices = [] }: { store: Store; notices: readon
           <span>{n.text}</span>
           {n.nearest && <a class="button" href={href(n, n.nearest)} data-testid="correct"><span>Use <bdi>{nodeName(n.nearest)}</bdi></span></a>}
           {n.kind === "traced_only" && <a class="button" href={carried("/requests", query)} data-testid="traced">List these requests</a>}
-          {n.kind !== "interpreted" && <a class="button" href={href(n, "")}>Remove it</a>}
+          {n.kind !== "interpreted" && n.value !== "" && <a class="button" href={href(n, "")}>Remove it</a>}
         </p>
       ))}
     </>

@@ -6,11 +6,16 @@ import { exact, NONE, parseTime, plural, rate, ratio } from "../format";
 import { stoppedGroups } from "../gaps";
 import { TONES } from "../health";
 import { quantile } from "../latency";
+import { linesOfGroup } from "../matchers";
+import { filtersOfGroup, groupValue } from "../members";
+import { trafficHref } from "../routes";
 import { receiversOf, serviceTrendsNeed, stateWords, toneOfService } from "../services";
 import { type Store, useData, useWindow } from "../store";
 import { countsOf, shareOf, type Step } from "../traffic";
 import { trendsOf } from "../trends";
 import { Shape, Time } from "./marks";
+import { useMembers } from "./names";
+import { SilenceButton } from "./silenceform";
 import { LATENCY, REQUESTS, Sparkline } from "./sparkline";
 
 /** More rows than this are folded. */
@@ -48,7 +53,14 @@ export function Services({ store, services, course, now }: Props) {
           <Head />
           <tbody>
             {shown.map((s) => (
-              <Row key={s.group} service={s} steps={stepsOf(s)} hasStopped={stopped.includes(s.group)} now={now} />
+              <Row
+                key={s.group}
+                store={store}
+                service={s}
+                steps={stepsOf(s)}
+                hasStopped={stopped.includes(s.group)}
+                now={now}
+              />
             ))}
           </tbody>
         </table>
@@ -84,26 +96,33 @@ function Head() {
         <th scope="col">Latency, p95</th>
         <th scope="col">Runs</th>
         <th scope="col">Last deploy</th>
+        <th scope="col">
+          <span class="sr">Action</span>
+        </th>
       </tr>
     </thead>
   );
 }
 
 interface RowProps {
+  store: Store;
   service: ServiceHeadline;
   steps: readonly Step[];
   hasStopped: boolean;
   now: number;
 }
 
-function Row({ service: s, steps, hasStopped, now }: RowProps) {
+function Row({ store, service: s, steps, hasStopped, now }: RowProps) {
   const tone = toneOfService(s);
   const counts = countsOf(s.last_minute?.traffic);
+  const members = useMembers(store);
+  const link = members.length > 1 ? trafficHref(filtersOfGroup(members, s.group)) : s.link;
+  const presets = [{ label: s.name, lines: linesOfGroup(members, s.group) }];
   const isCalm = !tone && s.state !== "failures";
   return (
     <tr class={isCalm ? "service-calm" : `service-${tone ?? "info"}`} data-testid="service" data-state={s.state}>
       <th scope="row" data-col="name">
-        <a href={s.link} title={s.name}>
+        <a href={link} title={s.name}>
           <bdi>{s.name}</bdi>
         </a>
         {hasStopped && (
@@ -131,6 +150,9 @@ function Row({ service: s, steps, hasStopped, now }: RowProps) {
       </td>
       <td data-col="change">
         {s.last_change ? <Change change={s.last_change} now={now} /> : <span class="zero">{NONE}</span>}
+      </td>
+      <td data-col="action" class="action">
+        <SilenceButton store={store} subject={s.name} presets={presets} group={groupValue(s.group)} />
       </td>
     </tr>
   );

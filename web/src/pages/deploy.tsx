@@ -20,6 +20,7 @@ import {
   judgedWindow,
 } from "../deploys";
 import { between, exact, NONE, parseTime, plural, rate, ratio } from "../format";
+import { groupValue } from "../members";
 import { quantile } from "../latency";
 import { requestsHref, trafficHref } from "../routes";
 import { managerNow, type Store, useData, useStore } from "../store";
@@ -51,7 +52,7 @@ function Report({ store, d, now }: Props) {
             </span>
             <bdi>{d.service}</bdi>: <bdi>{changeOf(d)}</bdi>
           </h1>
-          <a href={trafficHref({ group: d.group ?? "" }, aroundDeploy(d))}>Traffic around it</a>
+          <a href={trafficHref({ group: groupValue(d.group) }, aroundDeploy(d))}>Traffic around it</a>
         </header>
         <p class="cause" data-testid="verdict">
           <DeployVerdict d={d} /> {d.reason}
@@ -204,7 +205,7 @@ function Endpoints({ store, d, seen, now }: Props & { seen: DeploySeen }) {
         rows={seen.endpoints ?? []}
         id={(e) => e.endpoint}
         testid={(e) => `endpoint-row-${e.endpoint}`}
-        href={(e) => trafficHref({ group: d.group ?? "", ...endpointParams(e.endpoint) }, aroundDeploy(d))}
+        href={(e) => trafficHref({ group: groupValue(d.group), ...endpointParams(e.endpoint) }, aroundDeploy(d))}
         empty="No endpoint had a request."
       />
       {seen.more_endpoints && (

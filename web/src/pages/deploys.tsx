@@ -8,6 +8,7 @@ import { useChoices } from "../components/choices";
 import { DeployVerdict } from "../components/deploys";
 import { Time } from "../components/marks";
 import { RolloutMark } from "../components/steps";
+import { NamePicker, useChosenGroups } from "../components/names";
 import { type Column, Table } from "../components/table";
 import { WindowPicker } from "../components/window";
 import { changeOf, deployHref, deploysPath } from "../deploys";
@@ -66,9 +67,11 @@ export function DeploysPage({ store }: { store: Store }) {
   const now = managerNow(store.state, Date.now());
   const { from, to } = pinned(w, now / 1000);
   const isWithin = (r: Row): boolean => r.started >= from * 1000 && (w.kind === "live" || r.started <= to * 1000);
+  const hasGroup = useChosenGroups(store);
+  const isChosen = ({ group = "" }: { group?: string }): boolean => hasGroup([group]);
   const rows = [
-    ...(deploys.body?.items ?? []).map(rowOfDeploy),
-    ...(rollouts.body?.items ?? []).map(rowOfRollout).filter(isWithin),
+    ...(deploys.body?.items ?? []).filter(isChosen).map(rowOfDeploy),
+    ...(rollouts.body?.items ?? []).filter(isChosen).map(rowOfRollout).filter(isWithin),
   ];
   const columns: Column<Row>[] = [
     { key: "change", label: "Change", sort: (r) => r.change, cell: (r) => <bdi>{r.change}</bdi> },
@@ -83,6 +86,7 @@ export function DeploysPage({ store }: { store: Store }) {
         <h1>Deploys</h1>
         <WindowPicker store={store} />
       </header>
+      <NamePicker store={store} />
       <Pending what="The deploys" state={deploys.state} problem={deploys.problem} has={deploys.body !== undefined}>
         <Table
           {...choices}

@@ -14,7 +14,10 @@ import { IncidentCharts } from "../components/incidentchart";
 import { endingOf, lasted, Phrases, sentenceOf } from "../components/incidents";
 import { Shape, Time } from "../components/marks";
 import { Origins } from "../components/origins";
-import { SilenceButton } from "../components/silences";
+import { useMembers } from "../components/names";
+import { SilenceButton } from "../components/silenceform";
+import { presetsOfIncident } from "../matchers";
+import { groupValue } from "../members";
 import { UserLinks, useUserHrefs } from "../components/userlinks";
 import { exact, parseTime, plural } from "../format";
 import { mayReturn, TONES } from "../health";
@@ -84,7 +87,7 @@ function Report({ store, incident, now }: { store: Store; incident: IncidentDeta
         )}
         {i.endpoints && (
           <Part title="Endpoints">
-            {i.endpoints.map((e) => <li key={endpointHref(e)}><a href={then(endpointHref(e))}>{e.method} {e.route}</a><span class="aside">{e.group}</span></li>)}
+            {i.endpoints.map((e) => <li key={endpointHref(e)}><a href={then(endpointHref({ ...e, group: groupValue(e.group) }))}>{e.method} {e.route}</a><span class="aside">{e.group}</span></li>)}
             <More count={(i.endpoint_count ?? 0) - i.endpoints.length} />
           </Part>
         )}
@@ -153,12 +156,15 @@ function Respond({ store, i, now }: { store: Store; i: Incident; now: number }) 
   const me = useStore(store, (s) => s.me);
   const rollout = useData(store, incidentRolloutPath(i, me)).body;
   const id = i.id ?? "";
-  const acts = (!i.until || mayReturn(i, now)) && groupsOf(i).every((g) => may(me, "operator", "", g));
+  const mayOperate = groupsOf(i).every((g) => may(me, "operator", "", g));
+  const acts = (!i.until || mayReturn(i, now)) && mayOperate;
+  // What an incident was about can be silenced also when it is over.
+  const presets = presetsOfIncident(useMembers(store), i).slice(acts && !i.silenced_by ? 0 : 1);
   return (
     <div class="respond">
       <div class="row">
         {acts && <Act store={store} action={(i.acknowledged ? unacknowledge : acknowledge)(id)} label={i.acknowledged ? "Unacknowledge" : "Acknowledge"} primary={!i.acknowledged} testid="acknowledge" />}
-        {acts && !i.silenced_by && <SilenceButton store={store} incident={id} />}
+        {mayOperate && presets.length > 0 && <SilenceButton store={store} subject={`incident ${id}`} presets={presets} />}
         {acts && !i.until && i.episodes && (
           <Act store={store} action={declareUsual(id)} label="Declare usual" title="Declare this level usual?" testid="usual"
             effect="The incident ends. From now on, only traffic that is worse than this opens another." />

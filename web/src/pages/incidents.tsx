@@ -6,11 +6,13 @@ import type { Alert, AlertReceiver, AlertReceiverList } from "../api";
 import { Act, Pending, Progress } from "../components/act";
 import { IncidentHistory } from "../components/incidents";
 import { Mark, Time } from "../components/marks";
+import { NamePicker, useChosenGroups } from "../components/names";
 import { Silences } from "../components/silences";
 import { type Column, Table } from "../components/table";
 import { WindowPicker } from "../components/window";
 import { exact, parseTime, plural } from "../format";
 import { isHeld, severityOf, TONES } from "../health";
+import { groupsOfIncident } from "../members";
 import { alertsPath } from "../resources";
 import { type Doing, managerNow, type Store, useData, useStore } from "../store";
 
@@ -18,11 +20,13 @@ export function IncidentsPage({ store }: { store: Store }) {
   const got = useData(store, alertsPath);
   const health = useStore(store, (s) => s.overview?.cluster.health);
   const { firing = [], receivers = [] } = got.body ?? {};
+  const isChosen = useChosenGroups(store);
   const now = managerNow(store.state, Date.now());
   return (
     <>
       <header class="bar"><h1>Incidents</h1><WindowPicker store={store} /></header>
-      <IncidentHistory store={store} />
+      <NamePicker store={store} />
+      <IncidentHistory store={store} keep={(i) => isChosen(groupsOfIncident(i))} />
       <section aria-labelledby="alerts-title">
         <header class="bar"><h2 id="alerts-title">Alerts</h2><span class="aside">firing now; that of an incident is held for ten minutes after its end</span></header>
         <Pending what="The alerts" state={got.state} problem={got.problem} has={got.body !== undefined}>
@@ -50,14 +54,22 @@ function Firing({ alert, held, now }: { alert: Alert; held: boolean; now: number
   );
 }
 
+/** Says which alerts a receiver gets. */
+function filtersOf(r: AlertReceiver): string {
+  const limits = { services: r.services, environments: r.environments, groups: r.groups, "severity from": r.severity };
+  const parts = Object.entries(limits).flatMap(([name, values]) => (values ? `${name} ${values}` : []));
+  return parts.join("; ") || "all";
+}
+
 function Receivers({ store, receivers, now }: { store: Store; receivers: AlertReceiver[]; now: number }) {
   const [sort, setSort] = useState("");
   const columns: Column<AlertReceiver>[] = [
     { key: "name", label: "Receiver", sort: (r) => r.name, cell: (r) => r.name },
     { key: "host", label: "Host", sort: (r) => r.host, cell: (r) => r.host },
+    { key: "gets", label: "Gets", wrap: true, sort: filtersOf, cell: filtersOf },
     { key: "waiting", label: "Waiting", num: true, sort: (r) => r.waiting, cell: (r) => exact(r.waiting) },
     { key: "last", label: "Last delivery", sort: (r) => r.last_delivery, cell: (r) => <Time at={parseTime(r.last_delivery)} now={now} /> },
-    { key: "error", label: "Problem", sort: (r) => r.error, cell: (r) => <span class="tone-warn">{r.error}</span> },
+    { key: "error", label: "Problem", wrap: true, sort: (r) => r.error, cell: (r) => <span class="tone-warn">{[r.error, r.hint].filter(Boolean).join(". ")}</span> },
   ];
   return (
     <section aria-labelledby="receivers-title">

@@ -44,8 +44,11 @@ function resultOptions(chosen: string): Record<string, string> {
 
 export function RequestsPage({ store }: { store: Store }) {
   const { page, query } = useStore(store, (s) => s.route);
-  const { result = "", service = "", operation = "", ...chips } = searchOf(query);
+  const { result = "", operation = "", ...conditions } = searchOf(query);
   const traces = page === "traces";
+  // The service of a trace can be any sender, and has a list of its own.
+  const service = traces ? (query.get("service") ?? "") : "";
+  const chips = traces ? { ...conditions, service: "" } : conditions;
   const [services, operations] = [
     useData(store, servicesPath).body?.data,
     useData(store, operationsPath(service)).body?.data,

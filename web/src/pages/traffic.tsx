@@ -11,16 +11,19 @@ import { EndpointCard } from "../components/endpoint";
 import { Filters } from "../components/filters";
 import { NodeCard } from "../components/fleet";
 import { Concerns } from "../components/incidents";
+import { useMembers } from "../components/names";
 import { NoAccess } from "../components/noaccess";
 import { Notices } from "../components/notices";
+import { SilenceButton } from "../components/silenceform";
 import { WindowPicker } from "../components/window";
 import { between, exact } from "../format";
 import { concerns } from "../health";
+import { linesOfFilters } from "../matchers";
 import { type Answer, asUnderstood, blames, COMPARISONS, countsCalls, hasConsumers, type Question, questionOf, sameRange } from "../question";
 import { configuredNeed, type Loaded } from "../resources";
 import { trafficHref } from "../routes";
 import { type Store, useData, useManaged, useStore } from "../store";
-import { selectsUnknown, singles } from "../terms";
+import { selectsUnknown, singles, understood } from "../terms";
 import { type Dimension, DIMENSIONS, type Line, rangeOf } from "../traffic";
 
 export function TrafficPage({ store }: { store: Store }) {
@@ -31,6 +34,7 @@ export function TrafficPage({ store }: { store: Store }) {
   const meant = asUnderstood(question, got.body);
   const f = singles(meant.filters);
   const course = got.body?.course;
+  const lines = linesOfFilters(useMembers(store), understood(filters, course?.notices));
   // Zeros would claim that something has had no requests.
   const isUnknown = selectsUnknown(course?.notices) && !course?.total?.requests;
   const isRefused = me && hasConsumers(question) && !mayReadConsumers(me, filters.group);
@@ -41,6 +45,7 @@ export function TrafficPage({ store }: { store: Store }) {
         <header class="bar"><h1 id="title">Traffic</h1><WindowPicker store={store} shown={got.body && rangeOf(got.body.course)} /></header>
         <Filters store={store} search={filters} hint="A name, a path, /orders/*, 5xx, or -name to exclude it">
           <Select store={store} label="Compare with" name="compare" chosen={compare} options={{ "": "nothing", ...COMPARISONS }} />
+          {lines.length > 0 && <SilenceButton key={lines.join()} store={store} subject="this traffic" presets={[{ label: "", lines }]} />}
         </Filters>
         <Notices store={store} notices={course?.notices} />
         {course?.unsplit?.map((u) => u.what === "consumer" && <p key={u.text} class="notice note">{u.text}</p>)}

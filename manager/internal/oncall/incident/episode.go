@@ -425,7 +425,7 @@ func (w *Watcher) word(ctx context.Context, now time.Time, in *incident, e *epis
 		return
 	}
 	got.Causes = e.findings.Causes()
-	harmed := wording.SetLinks(&got.Incident, findings.Lead())
+	harmed := wording.SetLinks(&got.Incident, findings.Lead(), w.groups > 1)
 	if harmed.Slow && slices.ContainsFunc(got.Groups, w.isUnmanaged) { // Not all other gateways have their slow requests marked.
 		harmed.Slow = false
 		harmed.MinDuration = e.findings.Lead().SlowFrom()

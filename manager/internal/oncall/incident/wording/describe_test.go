@@ -49,7 +49,7 @@ func TestDescribe(t *testing.T) {
 	} {
 		in, w, _ := Describe(tt.findings, Names{Node: func(id binnacle.NodeID) string { return string(id) }, SeveralGroups: true}, "")
 		in.Since = time.Date(2030, 1, 1, 10, 20, 0, 0, time.UTC)
-		SetLinks(&in, &tt.findings[0])
+		SetLinks(&in, &tt.findings[0], false)
 		in.Summary = w.Phrases(&in, time.Time{})
 		if got := in.Sentence(minuteOf); got != tt.want || in.Link != tt.link || in.Examples != tt.examples || in.Severity != tt.severity {
 			t.Errorf("got:\n%s %s %s %s\nwant:\n%s %s %s %s", in.Severity, got, in.Link, in.Examples, tt.severity, tt.want, tt.link, tt.examples)

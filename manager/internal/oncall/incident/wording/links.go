@@ -7,16 +7,17 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
 // SetLinks sets the paths on the page that show an incident and its requests. It returns what selects those
-// requests at an endpoint.
-func SetLinks(in *api.Incident, lead *harm.Finding) (harmed api.RequestQuery) {
+// requests at an endpoint. Among several groups, all paths name that of the incident.
+func SetLinks(in *api.Incident, lead *harm.Finding, hasSeveralGroups bool) (harmed api.RequestQuery) {
 	scope := url.Values{}
-	if len(in.Groups) == 1 && in.Groups[0] != "" {
-		scope.Set("group", string(in.Groups[0]))
+	if len(in.Groups) == 1 && (in.Groups[0] != "" || hasSeveralGroups) {
+		scope.Set(filter.Group, filter.GroupText(in.Groups[0]))
 	}
 	if in.EndpointCount == 1 {
 		scope.Set("method", in.Endpoints[0].Method)
@@ -25,6 +26,8 @@ func SetLinks(in *api.Incident, lead *harm.Finding) (harmed api.RequestQuery) {
 	switch {
 	case in.EndpointCount == 1:
 		in.Link = withQuery("/endpoint", scope)
+	case len(in.Backends) == 1 && hasSeveralGroups:
+		in.Link = withQuery("/backends/"+url.PathEscape(string(in.Backends[0])), scope)
 	case len(in.Backends) == 1:
 		in.Link = "/backends/" + url.PathEscape(string(in.Backends[0]))
 	case len(in.Nodes) == 1:

@@ -1,0 +1,65 @@
+// The names of services and environments. The manager says which groups they select. Pure functions.
+
+import type { ServiceList, ServiceMember } from "./api";
+import type { Path } from "./need";
+import { valuesOf, withParams } from "./routes";
+import type { Search } from "./search";
+
+/** How a filter names the group without a name, which the first service has. */
+export const UNNAMED_GROUP = "-";
+
+export const groupValue = (group: string | undefined): string => group || UNNAMED_GROUP;
+
+const NAME_KEYS = ["service", "not_service", "environment", "not_environment"] as const;
+
+/** The services and environments among some filters. */
+export function namesOf(filters: Search): Search {
+  return Object.fromEntries(NAME_KEYS.filter((key) => filters[key]).map((key) => [key, filters[key]]));
+}
+
+export const hasNames = (filters: Search): boolean => NAME_KEYS.some((key) => filters[key]);
+
+/** Lists the members that some filters select, or else all. */
+export const membersPath = (filters: Search = {}): Path<ServiceList> => withParams("/v1/services", namesOf(filters));
+
+/** Filters with the groups of some members in place of the names that have selected them. */
+export function withGroups(filters: Search, selected: readonly ServiceMember[] | undefined): Search {
+  if (!selected?.length) return filters;
+  const typed = valuesOf(filters.group);
+  const all = valuesOf(selected.map((m) => groupValue(m.group)));
+  const groups = all.filter((group) => typed.length === 0 || typed.includes(group));
+  if (groups.length === 0) return filters;
+  const others = Object.entries(filters).filter(([key]) => !NAME_KEYS.some((name) => name === key));
+  return { ...Object.fromEntries(others), group: groups.length > 1 ? groups : (groups[0] ?? "") };
+}
+
+/** Whether the problem with a key is about the gateways of the first service, although it names no group. */
+const isOfGateways = (key: string): boolean => /^(deploys|counts)\//.test(key);
+
+export function groupsOfIncident(i: { key: string; groups?: string[] }): string[] {
+  return i.groups ?? (isOfGateways(i.key) ? [""] : []);
+}
+
+/** The only member that still reports in a group, if there is one. */
+export function memberOf(members: readonly ServiceMember[], group: string): ServiceMember | undefined {
+  const all = members.filter((m) => m.group === group);
+  const present = all.length > 1 ? all.filter((m) => !m.gone) : all;
+  return present.length === 1 ? present[0] : undefined;
+}
+
+/** Whether the service of a member runs in other groups too. */
+export function hasSiblings(members: readonly ServiceMember[], member: ServiceMember): boolean {
+  return members.some((m) => m.service === member.service && m.group !== member.group && !m.gone);
+}
+
+/** The filters that select one group, by its names where they can. */
+export function filtersOfGroup(members: readonly ServiceMember[], group: string): Search {
+  const member = memberOf(members, group);
+  if (member?.environment) return { service: member.service, environment: member.environment };
+  return member && !hasSiblings(members, member) ? { service: member.service } : { group: groupValue(group) };
+}
+
+/** The different services or environments, in order. */
+export function distinctNames(members: readonly ServiceMember[], key: "service" | "environment"): string[] {
+  return valuesOf(members.map((m) => m[key])).toSorted();
+}
