@@ -108,6 +108,8 @@ export interface AlertReceiver {
   services?: string;
   /** `services` and `environments` limit it likewise. An exclamation mark before a name excludes it. */
   environments?: string;
+  /** `groups_left_out` lists the groups that those names do not select, with commas. A hyphen stands for the unnamed one. */
+  groups_left_out?: string;
   /** `hint` says what is probably wrong with its URL or its filters. */
   hint?: string;
   /** `waiting` counts the alerts that are due and not yet delivered. */

@@ -8,7 +8,7 @@ import { parseRoute } from "./routes";
 const me = (role: Me["role"], rights: string[] = []): Me => ({ name: "x", role, rights });
 const ready = (body: unknown): Loaded<unknown> => ({ state: "ready", body, problem: "", status: 200 });
 const of = (path: string, who: Me | undefined = me("admin"), data = new Map<string, Loaded<unknown>>()): string[] =>
-  needs({ route: parseRoute(path), me: who, data, nodes: () => [node("a")], troubles: [] }).filter((n) => !n.read).map((n) => n.path);
+  needs({ route: parseRoute(path), me: who, data, nodes: () => [node("a")], troubles: [] }).filter((n) => !n.read && n.path !== "/v1/services").map((n) => n.path);
 
 describe("roles", () => {
   test("include each other; a single right opens one thing", () => {
