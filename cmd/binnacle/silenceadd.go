@@ -155,9 +155,12 @@ func addSilence(ctx context.Context, c *api.Client, conn *connection, cmd *cobra
 		when += ". Its first window begins at " + clock(s.Window.From)
 	}
 	err = conn.done(cmd, s, "Silence %s is %s: %s %s.\n", s.ID, s.State, s.Selector(), when)
-	if s.Preview != nil {
-		// Scripts read the one line on the standard output.
-		printSilenceWarnings(cmd.ErrOrStderr(), s.Preview)
+	if s.Preview == nil {
+		return err
+	}
+	// Scripts read the one line on the standard output.
+	printSilenceWarnings(cmd.ErrOrStderr(), s.Preview)
+	if s.Preview.Total > 0 {
 		w := tabwriter.NewWriter(cmd.ErrOrStderr(), 0, 0, 2, ' ', 0)
 		printSilencePreview(w, s.Preview)
 		_ = w.Flush() // Nothing can be done if the standard error fails.
