@@ -78,6 +78,10 @@ type Selection struct {
 	Place   func(Key) (Key, bool)
 	// Nodes and Endpoints say that these functions need them.
 	Nodes, Endpoints, Latency bool
+	// Bounds, in seconds, keeps apart the sums of the histograms that have exactly these. Buckets asks for the
+	// counts of their buckets. Neither goes with Latency.
+	Bounds  []float64
+	Buckets bool
 }
 
 // A Sum is traffic of one key in one range of a Selection. Several of them add up.
@@ -85,6 +89,10 @@ type Sum struct {
 	Count
 	Step    int
 	Latency *histogram.FloatHistogram
+	// HasBounds says that it was measured with Selection.Bounds. Buckets then has the count up to each
+	// bound as it was sent, and last the count beyond them.
+	HasBounds bool
+	Buckets   []float64
 }
 
 // Store returns the store of traffic, or nil.

@@ -19,6 +19,8 @@ type Counter[K comparable] struct {
 	senderKey  func(*Sender, binnacle.Revision) (K, bool)
 	// raw keeps the buckets of the attribute sets, and leaves out hidden rows. Otherwise buckets are seconds.
 	raw bool
+	// unspread keeps explicit buckets, also those of hidden rows. Its caller keeps different bounds apart.
+	unspread bool
 
 	keys      []K // numbered from 1; 0 stands for what is not selected
 	numbers   map[K]int32
@@ -46,13 +48,13 @@ type Grouping[K comparable] struct {
 	SenderKey  func(*Sender, binnacle.Revision) (K, bool)
 	AttrSetKey func(*AttrSet) (K, bool)
 	// Nodes and Endpoints say that those functions need these dimensions.
-	Nodes, Endpoints, Buckets, Raw bool
+	Nodes, Endpoints, Buckets, Raw, Unspread bool
 }
 
 // NewCounter returns a Counter for ranges within (from, to].
 func NewCounter[K comparable](r *Reader, from, to int64, g Grouping[K]) *Counter[K] {
 	c := &Counter[K]{
-		reader: r, senders: r.Senders(from, to), senderKey: g.SenderKey, raw: g.Raw, keys: make([]K, 1), numbers: map[K]int32{},
+		reader: r, senders: r.Senders(from, to), senderKey: g.SenderKey, raw: g.Raw, unspread: g.Unspread, keys: make([]K, 1), numbers: map[K]int32{},
 		ofAttrSet: make([]int32, len(r.attrSets)), ofSender: map[Slot]int32{}, groups: map[[2]int32]*CounterGroup{}, Exporting: map[int32]bool{},
 	}
 	maps.DeleteFunc(c.senders, func(_ uint32, s *Sender) bool { return !g.Sender(s) })
@@ -194,6 +196,10 @@ func (c *Counter[K]) Count(from, to int64) (err error) {
 			g.Coarsen(traffic.CountScale)
 		}
 		switch {
+		case c.unspread && s.Kind == KindExplicit:
+			g.Add(&r.Packed, 1)
+		case c.unspread:
+			g.Count += float64(r.Count)
 		case !c.raw:
 			AddDurations(&g.Accumulator, &r.Packed, s)
 		case SameLayout(g.Layout, s, c.selections[0].buckets):

@@ -42,22 +42,30 @@ func (db *DB) Sum(ctx context.Context, s tally.Selection) ([]tally.Sum, error) {
 	return slices.Concat(parts...), nil
 }
 
+// A boundedKey tells the sums of a tally.Selection apart.
+type boundedKey struct {
+	tally.Key
+	hasBounds bool
+}
+
 // sumShards is Sum for the shards from first up to end. It takes its sums from the budget left.
 func (db *DB) sumShards(ctx context.Context, s tally.Selection, first, end int, left *atomic.Int64) (all []tally.Sum, _ error) {
 	err := db.Read(ctx, func(r *Reader) error {
 		left.Add(int64(len(all))) // A read begins again after a repair.
 		all = nil
-		c := NewCounter(r, s.Edges[0].UnixMilli(), s.Edges[len(s.Edges)-1].UnixMilli(), Grouping[tally.Key]{
-			Names: slices.Collect(maps.Keys(r.names)), Nodes: s.Nodes, Endpoints: s.Endpoints, Buckets: s.Latency,
+		c := NewCounter(r, s.Edges[0].UnixMilli(), s.Edges[len(s.Edges)-1].UnixMilli(), Grouping[boundedKey]{
+			Names: slices.Collect(maps.Keys(r.names)), Nodes: s.Nodes, Endpoints: s.Endpoints, Buckets: s.Latency || s.Buckets, Unspread: s.Bounds != nil,
 			Sender: func(from *Sender) bool { return s.Selects(from.Group, from.Node) },
-			SenderKey: func(from *Sender, revision binnacle.Revision) (tally.Key, bool) {
-				return s.Sender(tally.Key{Group: from.Group, Node: from.Node, Revision: revision}, from.Managed)
+			SenderKey: func(from *Sender, revision binnacle.Revision) (boundedKey, bool) {
+				k, ok := s.Sender(tally.Key{Group: from.Group, Node: from.Node, Revision: revision}, from.Managed)
+				return boundedKey{Key: k}, ok
 			},
-			AttrSetKey: func(attrSet *AttrSet) (tally.Key, bool) {
+			AttrSetKey: func(attrSet *AttrSet) (boundedKey, bool) {
 				if attrSet.Signal != s.Signal || int(attrSet.shard) < first || int(attrSet.shard) >= end {
-					return tally.Key{}, false
+					return boundedKey{}, false
 				}
-				return s.Place(attrSet.Key)
+				k, ok := s.Place(attrSet.Key)
+				return boundedKey{k, s.Bounds != nil && !attrSet.Milliseconds && slices.Equal(attrSet.Bounds, s.Bounds)}, ok
 			},
 		})
 		for i, until := range s.Edges[1:] {
@@ -65,7 +73,7 @@ func (db *DB) sumShards(ctx context.Context, s tally.Selection, first, end int, 
 				return err
 			}
 			for _, g := range c.Filled {
-				sum := tally.Sum{Count: tally.Count{Key: c.keys[g.AttrSet], N: g.Count}, Step: i}
+				sum := tally.Sum{Count: tally.Count{Key: c.keys[g.AttrSet].Key, N: g.Count}, Step: i, HasBounds: c.keys[g.AttrSet].hasBounds}
 				sender := &c.keys[g.Sender]
 				sum.Group = sender.Group
 				sum.Node = sender.Node
@@ -73,6 +81,12 @@ func (db *DB) sumShards(ctx context.Context, s tally.Selection, first, end int, 
 				if s.Latency {
 					sum.Latency = new(histogram.FloatHistogram)
 					ToHistogram(sum.Latency, &g.Accumulator, DurationLayout)
+				}
+				if s.Buckets && sum.HasBounds {
+					sum.Buckets = make([]float64, len(s.Bounds)+1)
+					for j, n := range g.Buckets {
+						sum.Buckets[min(max(int(g.Offset)+j, 0), len(s.Bounds))] += n
+					}
 				}
 				all = append(all, sum)
 			}

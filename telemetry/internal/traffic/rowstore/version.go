@@ -2,6 +2,7 @@ package rowstore
 
 import (
 	"math"
+	"time"
 
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic"
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/changes"
@@ -45,6 +46,23 @@ func (db *DB) ChangedSince(v Version) int64 {
 		return changes.All
 	}
 	return db.changes.Since(v.writes)
+}
+
+// WatchChanges implements tally.History.
+func (db *DB) WatchChanges() func() (time.Time, bool) {
+	var seen *Version
+	return func() (time.Time, bool) {
+		present := db.Version() // It is read first, so that no change falls between two calls.
+		since := changes.All
+		if seen != nil {
+			since = db.ChangedSince(*seen)
+		}
+		seen = &present
+		if since == changes.None {
+			return time.Time{}, false
+		}
+		return time.UnixMilli(max(since, 0)), true
+	}
 }
 
 // NoteHistoryChanged says that rows of any age may now read differently, so that no earlier answer is
