@@ -59,6 +59,8 @@ type AlertReceiver struct {
 	// Services and Environments limit it likewise. An exclamation mark before a name excludes it.
 	Services     string `json:"services,omitempty"`
 	Environments string `json:"environments,omitempty"`
+	// Weekly is when it gets the weekly message, such as "mon 09:00 Europe/Berlin".
+	Weekly string `json:"weekly,omitempty"`
 	// Hint says what is probably wrong with its URL or its filters.
 	Hint string `json:"hint,omitempty"`
 	// Waiting counts the alerts that are due and not yet delivered.

@@ -63,7 +63,7 @@ type Burn struct {
 	Rate *float64 `json:"rate"`
 }
 
-// Objective is an objective of a configuration, with its budget.
+// Objective is an objective of a configuration or of the manager, with its budget.
 type Objective struct {
 	ObjectiveID
 	// Target is the percentage of requests that should be good.
@@ -88,6 +88,13 @@ type Objective struct {
 	// UncountedNodes is the number of the group's nodes that send telemetry, but count no objectives.
 	// They run an older version, another program or another file.
 	UncountedNodes int `json:"uncounted_nodes,omitempty"`
+	// Service names the services of the group with their environments, such as "shop (production)".
+	Service string `json:"service,omitempty"`
+	// InManager says that it is set in the manager, and judged from the stored traffic. Only such an objective has Caveats.
+	InManager bool    `json:"in_manager,omitempty"`
+	Caveats   Caveats `json:"caveats,omitzero"`
+	// Overrides says that nodes report it, and so an objective of the same name in the manager has no effect.
+	Overrides bool `json:"overrides,omitempty"`
 }
 
 // BudgetReport says what has spent the budget of an objective.
@@ -144,6 +151,10 @@ type PeriodBudget struct {
 	Budget
 	// Unreported is the time in the range for which no node has reported the objective.
 	Unreported float64 `json:"unreported_seconds"`
+	// Service, InManager and Caveats are as in Objective.
+	Service   string  `json:"service,omitempty"`
+	InManager bool    `json:"in_manager,omitempty"`
+	Caveats   Caveats `json:"caveats,omitzero"`
 }
 
 // PeriodBudgets calls GET /v1/objectives/period.

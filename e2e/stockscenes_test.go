@@ -103,6 +103,8 @@ type sceneRun struct {
 	mu sync.Mutex // guards what follows
 	// statuses is the clients' log by route and status, and incomplete counts its responses that lack a part, by route.
 	statuses, incomplete map[string]uint64
+	// unexplained counts the requests that compareCounts has allowed to have another result than in the log.
+	unexplained uint64
 }
 
 func TestANodeAndAStockKrakenDTellTheSame(t *testing.T) {
@@ -128,6 +130,7 @@ func TestANodeAndAStockKrakenDTellTheSame(t *testing.T) {
 			stop()
 			clients.Wait()
 			testkit.WaitFor(t, "the counts equal the clients' log", r.compareCounts)
+			testkit.WaitFor(t, "the budget equals the clients' log", r.compareBudget)
 			testkit.WaitFor(t, "the breaker's incident has all its failures", r.compareHarm)
 			testkit.WaitFor(t, "the requests are found", r.compareRequests)
 		})
@@ -183,6 +186,7 @@ func (r *sceneRun) startGateway() {
 	extra := map[string]any{"security/cors": map[string]any{"allow_origins": []string{sceneOrigin}}}
 	conf := map[string]any{"version": 3, "timeout": "20s", "endpoints": endpoints, "extra_config": extra}
 	if !r.isStock {
+		extra["@objective"] = object{"target": sceneTarget, "latency": sceneLatency.String()}
 		r.gateway = r.addNode("gw", conf).addr
 		r.waitStates(time.Minute, map[string]api.NodeState{"gw": api.Alive})
 		return
@@ -280,6 +284,39 @@ func (r *sceneRun) compareIncidents() (err error) {
 	return err
 }
 
+// The node has this objective in its file, and that of a stock gateway is tried in the manager. The target is so
+// low that no budget burns. Only timeouts and the clients that leave take longer than the latency.
+const sceneTarget, sceneLatency = 50, 1500 * time.Millisecond
+
+// compareBudget wants the same verdicts of a node and of a stock KrakenD, and the same availability.
+func (r *sceneRun) compareBudget() error {
+	var want api.ObjectiveCounts
+	var estimated uint64
+	for _, s := range stockScenes {
+		count := func(status int) uint64 { return r.statuses[fmt.Sprint(s.route(), " ", status)] }
+		want.Requests += count(http.StatusOK) + count(http.StatusInternalServerError) + count(krakend.StatusClientLeft)
+		want.Failed += count(http.StatusInternalServerError) + r.incomplete[s.route()]
+		want.Slow += count(krakend.StatusClientLeft)
+	}
+	var got api.Budget
+	if r.isStock {
+		got = must(r.client.TryObjective(r.t.Context(), api.ObjectiveSetting{Target: sceneTarget, Latency: sceneLatency.Seconds()}, "")).Budget
+		estimated = r.unexplained
+	} else {
+		got = must(r.client.BudgetReport(r.t.Context(), api.ObjectiveID{}, "")).Budget
+	}
+	isRight := func(got, want uint64) bool { return max(got, want)-min(got, want) <= estimated }
+	if !isRight(got.Requests, want.Requests) || !isRight(got.Failed, want.Failed) || !isRight(got.Slow, want.Slow) {
+		return fmt.Errorf("got %+v; want %+v, within %d", got.ObjectiveCounts, want, estimated)
+	}
+	list := must(r.client.Availability(r.t.Context(), api.ObjectiveScope{}, time.Now().Add(-time.Hour), time.Time{}))
+	if len(list) != 1 || list[0].Failed != got.Failed || list[0].Requests != got.Requests-got.Slow || list[0].Unreported != 0 {
+		return fmt.Errorf("got the availability %+v; want that of %+v without the clients that left", list, got.ObjectiveCounts)
+	}
+	r.t.Logf("the budget has %+v, and the log %+v", got.ObjectiveCounts, want)
+	return nil
+}
+
 // compareHarm checks the incident whose requests have failed for two reasons.
 func (r *sceneRun) compareHarm() error {
 	const route = "/breaker/{id}"
@@ -304,6 +341,7 @@ func (r *sceneRun) isClose(got, want uint64) bool {
 func (r *sceneRun) compareCounts() (err error) {
 	statuses, reasons := map[string]uint64{}, map[string]uint64{}
 	var counted, sent uint64
+	r.unexplained = 0
 	for _, row := range must(r.client.Traffic(r.t.Context(), api.TrafficQuery{By: "endpoint,status", Last: time.Hour})).Rows {
 		if row.Method == http.MethodOptions {
 			row.Route = row.Method
@@ -316,6 +354,7 @@ func (r *sceneRun) compareCounts() (err error) {
 	}
 	for key, n := range r.statuses {
 		sent += n
+		r.unexplained += max(statuses[key], n) - min(statuses[key], n)
 		if !r.isClose(statuses[key], n) {
 			err = errors.Join(err, fmt.Errorf("%s: got %d requests; want %d", key, statuses[key], n))
 		}
@@ -325,6 +364,7 @@ func (r *sceneRun) compareCounts() (err error) {
 	}
 	for _, s := range stockScenes {
 		got, want := reasons[s.route()+" incomplete"], r.incomplete[s.route()]
+		r.unexplained += max(got, want) - min(got, want)
 		// Beside a condition, the export in which the breaker opens counts only the failures whose spans have arrived. It has 50 requests.
 		isEstimate := r.isStock && s.hasCondition && want > 0 && got <= want+1 && got+50 >= want
 		if !r.isClose(got, want) && !isEstimate {

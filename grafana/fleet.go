@@ -80,10 +80,10 @@ func fleetOfNodes(g *grid) {
 }
 
 func fleetObjectives(g *grid) {
-	g.fold("Objectives, on managed nodes")
+	g.fold("Objectives")
 	objective := func(title, description, unit, worst, metric string) Panel {
 		p := series(title, description, unit, false, query(worst+" by (group, objective) ("+metric+inGroup+")", "{{group}} {{objective}}")).
-			optional("Needs an @objective in the configuration.").link("Show the objectives", pageURL+"/objectives")
+			optional("Needs an objective, in the manager or in the configuration of nodes.").link("Show the objectives", pageURL+"/objectives")
 		p.FieldConfig.Defaults.Min, p.FieldConfig.Defaults.Custom["axisSoftMin"] = nil, 0 // A budget can be negative.
 		return p
 	}
@@ -91,6 +91,6 @@ func fleetObjectives(g *grid) {
 		"min", "binnacle_objective_budget_left_ratio").lowestFirst(), 8, 9)
 	g.add(objective("Burn rate", "How fast the last hour has spent each budget. At 1 it lasts exactly for its window, and 14.4 is a fast burn.", "none",
 		"max", "binnacle_objective_burn_rate"), 8, 9)
-	g.add(objective("Time without reports", "Time in each window for which no node has reported. It does not count as served.", "s",
+	g.add(objective("Time without reports", "Time in each window for which no gateway has reported. It does not count as served.", "s",
 		"min", "binnacle_objective_unreported_seconds"), 8, 9)
 }

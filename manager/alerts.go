@@ -61,9 +61,10 @@ func (m *Manager) openOnCall(ctx context.Context, status operatorapi.Options) er
 			Leads: m.store.Leads, CutOffSince: m.group.CutOffSince,
 			Damaged: m.damaged, Log: m.opts.Log,
 		},
-		Pipeline: m.pipeline,
-		Cluster:  cmp.Or(o.Cluster, string(m.authority.Cluster())),
-		Metrics:  m.set,
+		Pipeline:   m.pipeline,
+		Objectives: m.objectives,
+		Cluster:    cmp.Or(o.Cluster, string(m.authority.Cluster())),
+		Metrics:    m.set,
 	})
 	if err != nil {
 		return err

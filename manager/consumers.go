@@ -14,6 +14,8 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
 	"github.com/binnacle-project/binnacle/internal/storage/backupfile"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/services"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/traffic"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/objectives"
 	"github.com/binnacle-project/binnacle/manager/revocations"
 )
@@ -40,14 +42,21 @@ func (m *Manager) openConsumers(ctx context.Context) (err error) {
 		return fmt.Errorf("open the usage of consumers: %w", err)
 	}
 	m.onStop("consumers", func(context.Context) error { return m.consumers.Close() })
-	m.objectives = objectives.New(objectives.Options{
-		Store: m.consumers, Log: o.Log, Metrics: m.set,
-		// These two open later.
+	m.objectives, err = objectives.Open(ctx, objectives.Options{
+		Store: m.consumers, State: m.store, Log: o.Log, Metrics: m.set,
+		// The parts behind these open later.
+		Traffic: func() traffic.Reader {
+			return traffic.Reader{Metrics: m.evidence(), Unreplicated: m.replication.MissingCounts, NodeName: m.nodeName}
+		},
+		Services: func() services.Directory { return m.senders.Directory() },
 		Incidents: func(ctx context.Context, since, until time.Time) ([]api.Incident, error) {
 			return m.incidents.List(ctx, since, until)
 		},
 		Rollouts: func(ctx context.Context) ([]api.Rollout, error) { return m.rollout.Rollouts(ctx) },
 	})
+	if err != nil {
+		return err
+	}
 	return m.consumers.LoadErasures(ctx, m.store)
 }
 

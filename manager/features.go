@@ -24,7 +24,7 @@ func (m *Manager) features() []feature.Feature {
 		emptygroup.API{IsLeft: m.senders.HasLeftEmptyGroup, Rules: m.ruleGroups, Silences: m.silences.List}.Feature(),
 		feature.Feature{Name: "harmful rollouts", Run: m.stopHarmfulRollouts},
 		m.heartbeatFeature(),
-		objectives.API{Objectives: m.objectives}.Feature(),
+		objectives.API{Objectives: m.objectives, Resolve: m.operatorAPI.ResolveFilters}.Feature(),
 		quotas.API{Quotas: m.quotas}.Feature(),
 		m.setup.Feature(),
 		shares.API{Shares: m.shares}.Feature(),

@@ -96,6 +96,7 @@ var oneGroup = map[string]bool{
 
 	"PUT /v1/senders/declarations/{service}": false, "DELETE /v1/senders/declarations/{service}": false,
 	"PUT /v1/setup/{id}/dismissal": false, "DELETE /v1/setup/{id}/dismissal": false,
+	"PUT /v1/objectives": true, "DELETE /v1/objectives": true, // those of its group
 	// TestAcknowledgeAndSilence checks that these stay within its group.
 	"POST /v1/silences": true, "DELETE /v1/silences/{id}": true,
 	"POST /v1/incidents/{id}/acknowledgement": true, "DELETE /v1/incidents/{id}/acknowledgement": true,

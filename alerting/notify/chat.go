@@ -37,6 +37,9 @@ const (
 // lines lists the alerts. Alerts with the same description have it once, at their end.
 func (m message) lines() []chatLine {
 	const moment = "Jan 2 15:04 MST"
+	if m.weekly != nil {
+		return m.weekly.chatLines()
+	}
 	var lines []chatLine
 	shown := m.alerts[:min(len(m.alerts), maxChatAlerts)]
 	for i, e := range shown {
@@ -99,11 +102,17 @@ func (m message) lines() []chatLine {
 
 // title says which cluster speaks.
 func (m message) title() string {
+	if m.weekly != nil {
+		return strings.TrimSpace("Binnacle " + short(m.weekly.cluster))
+	}
 	return strings.TrimSpace("Binnacle " + short(m.alerts[0].Labels["cluster"]))
 }
 
 // footer returns the address at the end of a message: that of the incident, if there is only one.
 func (m message) footer() string {
+	if m.weekly != nil {
+		return m.weeklyLink()
+	}
 	if len(m.alerts) > 1 {
 		return m.link("")
 	}
@@ -120,6 +129,9 @@ func linkLabel(id string) string {
 
 // footerLabel says what the footer opens.
 func (m message) footerLabel() string {
+	if m.weekly != nil {
+		return "Open the availability"
+	}
 	if len(m.alerts) > 1 {
 		return linkLabel("")
 	}
@@ -151,7 +163,7 @@ var slackStyle = regexp.MustCompile("\\*.+\\*|\\b_.+_\\b|~.+~|`.+`")
 // markup at all if a summary looks like one.
 func (m message) slack() any {
 	lines := m.lines()
-	markup := !slices.ContainsFunc(lines, func(l chatLine) bool { return l.state != "" && slackStyle.MatchString(l.text) })
+	markup := m.weekly == nil && !slices.ContainsFunc(lines, func(l chatLine) bool { return l.state != "" && slackStyle.MatchString(l.text) })
 	stateForm, linkForm := "%s ", "%[2]s: %[1]s"
 	if markup {
 		stateForm, linkForm = "*%s* ", "<%s|%s>"

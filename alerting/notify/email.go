@@ -52,14 +52,14 @@ func (n notice) thread() thread {
 
 // email returns the mail for a message with one notice. It is plain text, so a name cannot become markup.
 func (m message) email(from, to netmail.Address) *mail.Msg {
+	if m.weekly != nil {
+		return m.weeklyEmail(from, to)
+	}
 	n := m.alerts[0]
 	t := n.thread()
-	domain := from.Address[strings.LastIndexByte(from.Address, '@'):]
+	domain := domainOf(from)
 
-	msg := mail.NewMsg()
-	msg.FromMailAddress(&from)
-	msg.ToMailAddress(&to)
-	msg.SetDateWithValue(m.now)
+	msg := m.newMail(from, to)
 	msg.SetMessageIDWithValue(n.mailID() + domain)
 	subject := t.Subject
 	// Some servers replace the Message-ID. All mails refer to one root, which keeps them together even then.
@@ -72,6 +72,17 @@ func (m message) email(from, to netmail.Address) *mail.Msg {
 	}
 	msg.SetGenHeader(mail.HeaderReferences, references)
 	msg.Subject(literalHeader(subject))
+	return msg
+}
+
+func domainOf(a netmail.Address) string { return a.Address[strings.LastIndexByte(a.Address, '@'):] }
+
+// newMail returns a mail with the lines of a message, which still lacks its subject and its id.
+func (m message) newMail(from, to netmail.Address) *mail.Msg {
+	msg := mail.NewMsg()
+	msg.FromMailAddress(&from)
+	msg.ToMailAddress(&to)
+	msg.SetDateWithValue(m.now)
 	msg.SetUserAgent("binnacle/" + binnacle.Version)
 	msg.SetGenHeader("Auto-Submitted", "auto-generated") // This prevents out-of-office replies.
 

@@ -43,9 +43,10 @@ var formats = map[string]func(message) any{
 // message is what one request tells.
 type message struct {
 	receiver   string
-	routingKey string   // of PagerDuty
-	page       string   // the manager's page; may be empty
-	alerts     []notice // at least one; firing ones first
+	routingKey string      // of PagerDuty
+	page       string      // the manager's page; may be empty
+	alerts     []notice    // at least one; firing ones first
+	weekly     *weeklyText // takes the place of the alerts
 	now        time.Time
 }
 

@@ -83,6 +83,9 @@ type Options struct {
 	// CheckNames returns sentences about the names and groups of a filter that select nothing, or too much. It may be nil.
 	CheckNames func(names Names, groups []string) []string
 
+	// WriteWeekly returns the lines of the weekly message about the week that ends at a time. Settings.Weekly needs it.
+	WriteWeekly func(ctx context.Context, to Audience, until time.Time) ([]string, error)
+
 	// Transport makes the requests; nil means http.DefaultTransport.
 	Transport http.RoundTripper
 	Damaged   damage.Reporter
@@ -94,7 +97,8 @@ type Options struct {
 // nothing.
 type Notifier struct {
 	opts      Options
-	told      *mirror.Map[entry] // nil without a Store
+	told      *mirror.Map[entry]        // nil without a Store
+	weekly    *mirror.Map[weeklyRecord] // nil if no receiver gets that message
 	receivers []*receiver
 }
 
@@ -134,6 +138,9 @@ func Open(o Options) (*Notifier, error) {
 		}
 		n.receivers = append(n.receivers, r)
 	}
+	if err := n.openWeekly(targets); err != nil {
+		return nil, err
+	}
 	return n, nil
 }
 
@@ -144,8 +151,14 @@ func (n *Notifier) Run(ctx context.Context) error {
 		wg.Go(func() { n.told.Run(ctx) })
 		wg.Go(func() { n.forgetRemoved(ctx) })
 	}
+	if n.weekly != nil {
+		wg.Go(func() { n.weekly.Run(ctx) })
+	}
 	for _, r := range n.receivers {
 		wg.Go(func() { r.run(ctx) })
+		if r.weekly != nil {
+			wg.Go(func() { r.runWeekly(ctx, n.weekly) })
+		}
 	}
 	wg.Wait()
 	return nil

@@ -28,6 +28,10 @@ const maxResponseBytes = 4 << 10
 func (r *receiver) post(ctx context.Context, key string, batch []notice) error {
 	m := r.message(batch)
 	m.routingKey = key
+	return r.send(ctx, m)
+}
+
+func (r *receiver) send(ctx context.Context, m message) error {
 	if r.target.format == formatEmail {
 		return r.target.mailbox.send(ctx, m, r.opts.timeout())
 	}

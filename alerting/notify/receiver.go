@@ -40,6 +40,7 @@ type receiver struct {
 	name   string
 	target target
 	filter filter
+	weekly *weeklyTime        // nil if it gets no weekly message
 	told   *mirror.Map[entry] // of all receivers; nil without a control state
 	opts   Options
 	log    *slog.Logger
@@ -93,6 +94,9 @@ func (r *receiver) status() api.AlertReceiver {
 	s := api.AlertReceiver{Name: r.name, Severity: r.filter.severity, Groups: strings.Join(r.filter.groups, ","), Waiting: r.waiting()}
 	s.Services = namesText(r.filter.names.Services)
 	s.Environments = namesText(r.filter.names.Environments)
+	if r.weekly != nil {
+		s.Weekly = r.weekly.String()
+	}
 	s.Hint = strings.Join(r.hints(), " ")
 	if u, err := r.target.address(); err == nil {
 		s.Host = u.Host

@@ -42,6 +42,8 @@ type Settings struct {
 	Severities, Groups []string
 	// Services and Environments have the form RECEIVER=NAME[,NAME]. An exclamation mark before a name excludes it.
 	Services, Environments []string
+	// Weekly have the form RECEIVER=WEEKDAY TIME ZONE. They ask for the weekly message.
+	Weekly []string
 	// Repeat is the time after which a webhook is told again of an alert that still
 	// fires; 0 means never.
 	Repeat time.Duration
@@ -56,6 +58,8 @@ func (s Settings) Validate() error {
 	targets, err := s.targets()
 	if err == nil {
 		_, err = s.filters(targets)
+		_, weeklyErr := s.weeklyTimes(targets)
+		err = errors.Join(err, weeklyErr)
 	}
 	return err
 }

@@ -24,6 +24,7 @@ func addAlertFlags(f *pflag.FlagSet, o *manager.AlertOptions) {
 	f.StringArrayVar(&o.Groups, "alert-groups", o.Groups, "the only groups that a receiver hears of, as `RECEIVER=GROUPS`, such as slack-2=shop,partners; repeatable")
 	f.StringArrayVar(&o.Services, "alert-services", o.Services, "the only services that a receiver hears of, as `RECEIVER=NAMES`, such as slack-2=shop,billing; !NAME excludes one; repeatable")
 	f.StringArrayVar(&o.Environments, "alert-environments", o.Environments, "the only environments that a receiver hears of, as `RECEIVER=NAMES`, such as pagerduty=production; !NAME excludes one; repeatable")
+	f.StringArrayVar(&o.Weekly, "alert-weekly", o.Weekly, "when a chat or a mailbox gets the weekly message, as `RECEIVER=TIME`, such as 'slack-1=mon 09:00 Europe/Berlin'; repeatable")
 	f.DurationVar(&o.Repeat, "alert-repeat", o.Repeat, "`DURATION` after which an alert that is still firing is sent to webhooks and mailboxes again; 0 means never")
 	f.StringVar(&o.PageURL, "alert-page-url", o.PageURL, "external `URL` of the web UI, for links in alerts")
 	f.StringVar(&o.Cluster, "alert-cluster", o.Cluster, "`NAME` of this cluster in alerts (default its id)")

@@ -20,7 +20,7 @@ var receiverFlags = []string{
 	"alertmanager-url", "alertmanager-token-file",
 	"alert-pagerduty-key-file", "alert-pagerduty-url",
 	"alert-email", "alert-email-from", "alert-smtp-url", "alert-smtp-user", "alert-smtp-password-file", "alert-smtp-helo",
-	"alert-severity", "alert-groups", "alert-services", "alert-environments",
+	"alert-severity", "alert-groups", "alert-services", "alert-environments", "alert-weekly",
 }
 
 // listSplitters has the flags whose variables take several values.

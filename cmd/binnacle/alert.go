@@ -62,7 +62,7 @@ func filtersOfReceiver(r api.AlertReceiver) string {
 			parts = append(parts, f[0]+" "+f[1])
 		}
 	}
-	return firstOf(strings.Join(parts, "; "), "all")
+	return firstOf(strings.Join(parts, "; "), "all") + onlyIf(r.Weekly != "", "; a weekly message on "+r.Weekly)
 }
 
 func printReceiverHints(w io.Writer, receivers []api.AlertReceiver) {

@@ -17,6 +17,7 @@ func newBackends(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "backends",
 		Short: "List the backends that nodes call; show one",
+		Long:  "Backends lists the backends with their calls. `binnacle incidents --backend NAME` says how often one was down.",
 		Args:  noArgs,
 		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, _ []string) error {
 			if within.given() {

@@ -18,14 +18,16 @@ import (
 
 func newIncidents(conn *connection) *cobra.Command {
 	var when rangeFlags
+	var backend string
 	var names nameFlags
 	cmd := &cobra.Command{
 		Use: "incidents", Short: "List incidents with their start, end, cause and affected requests", Args: noArgs,
 		Long: `Incidents lists the problems from the status summary and the alerts in a time range, oldest first. An
 incident that has ended is described as it was at its worst. The consumers that were hit worst are named
-if you may see them.`,
+if you may see them. With --backend, it says how often and for how long that backend was down.`,
 		Example: `  binnacle incidents
-  binnacle incidents --since 22:00 --until 06:00`,
+  binnacle incidents --since 22:00 --until 06:00
+  binnacle incidents --backend payments --since 90d`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			since, until, err := when.times()
 			if err != nil {
@@ -36,7 +38,7 @@ if you may see them.`,
 				if !until.IsZero() {
 					since = until
 				}
-				since = since.Add(-24 * time.Hour)
+				since = since.Add(-defaultIncidentRange(backend))
 			}
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
 				list, err := c.Incidents(ctx, since, until)
@@ -46,11 +48,15 @@ if you may see them.`,
 				if err != nil {
 					return err
 				}
+				if backend != "" {
+					return conn.showOutages(ctx, cmd, c, backend, names.filters(), list, since, until)
+				}
 				return conn.print(cmd.OutOrStdout(), list, func(w io.Writer) { printIncidents(w, list, since, until) })
 			})
 		},
 	}
 	when.register(cmd.Flags(), "24h before --until")
+	cmd.Flags().StringVar(&backend, "backend", "", "only the incidents of this `BACKEND`, and how often it was down; the range is then 30d unless --since is given")
 	names.register(cmd.Flags())
 	cmd.AddCommand(newIncidentShow(conn), newIncidentReport(conn), newIncidentNote(conn), newIncidentUsual(conn), newAcknowledge(conn), newUnacknowledge(conn))
 	return conn.watchable(cmd)

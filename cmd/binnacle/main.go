@@ -145,11 +145,11 @@ complete, or a deploy does harm; 5 no manager responded; 6 a preview found break
 		}
 	}
 	group("everyday", "Everyday commands:",
-		newStatus(&conn), newIncidents(&conn), newTraffic(&conn), newRequests(&conn), newNodes(&conn),
+		newStatus(&conn), newIncidents(&conn), newAvailability(&conn), newTraffic(&conn), newRequests(&conn), newNodes(&conn),
 		newConfig(&conn), newRollout(&conn), newRollback(&conn), newDemo(&conn))
 	group("see", "Look closer:",
 		newTop(&conn), newServices(&conn), newSenders(&conn), newDeploys(&conn), newBackends(&conn), newActivity(&conn),
-		newConsumers(&conn), newObjectives(&conn), newClients(&conn), newShares(&conn), newEvents(&conn), newLogs(&conn), newTraces(&conn), newQuery(&conn))
+		newConsumers(&conn), newObjectives(&conn), newWeekly(&conn), newClients(&conn), newShares(&conn), newEvents(&conn), newLogs(&conn), newTraces(&conn), newQuery(&conn))
 	group("steer", "Change the cluster:",
 		newEndpoint(&conn), newTry(&conn), newRestart(&conn),
 		newDrain(&conn, "drain", "Move traffic away from a node without stopping it"),

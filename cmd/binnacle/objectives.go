@@ -12,32 +12,32 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
 func newObjectives(conn *connection) *cobra.Command {
-	var id api.ObjectiveID
+	var scope api.ObjectiveScope
 	var consumer string
 	var period periodFlags
 	cmd := &cobra.Command{
 		Use:   "objectives [service | [METHOD] ROUTE]",
 		Short: "Show the error budgets that are left, and what has spent them",
-		Long: `Objectives lists the objectives that configurations set with @objective. For one of them, it shows the
-incidents and rollouts that spent its budget, and the budget of each consumer.
+		Long: `Objectives lists the objectives that are set in the manager, and those that nodes have as @objective. For one of
+them, it shows the incidents and rollouts that spent its budget, and the budget of each consumer.
 At a burn rate of 1, a budget lasts exactly for its window. With --month, it shows the budgets of that month.`,
 		Example: `  binnacle objectives
+  binnacle objectives set --service shop --target 99.9 --latency 500ms
   binnacle objectives service --group edge
   binnacle objectives --month 2026-11 --time-zone Asia/Kolkata
   binnacle objectives GET '/orders/{id}' --consumer acme`,
 		Args: maxArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if id.Name = strings.Join(args, " "); strings.HasPrefix(id.Name, "/") {
-				id.Name = "GET " + id.Name
-			} else if method, route, ok := strings.Cut(id.Name, " "); ok {
-				id.Name = strings.ToUpper(method) + " " + route
-			} else if id.Name == "" && consumer != "" {
+			name := objectiveName(args)
+			if name == "" && consumer != "" {
 				return usageError{errors.New("--consumer needs an objective, such as service or GET /orders")}
 			}
 			switch {
@@ -48,43 +48,70 @@ At a burn rate of 1, a budget lasts exactly for its window. With --month, it sho
 			}
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
 				if period.month != "" {
-					return showMonthBudgets(ctx, cmd, conn, c, id, period)
+					return showMonthBudgets(ctx, cmd, conn, c, scope, name, period)
 				}
-				if id.Name != "" {
-					r, err := c.BudgetReport(ctx, id, consumer)
+				if name != "" {
+					r, err := c.BudgetReportOf(ctx, scope, name, consumer)
 					if err != nil {
 						return err
 					}
 					defer warnOfGaps(cmd.ErrOrStderr(), r.Objective)
 					return conn.print(cmd.OutOrStdout(), r, func(w io.Writer) { printBudget(w, &r, consumer) })
 				}
-				list, err := c.Objectives(ctx)
+				list, err := c.ObjectivesOf(ctx, scope)
 				if err != nil {
 					return err
 				}
-				list = slices.DeleteFunc(list, func(o api.Objective) bool { return id.Group != "" && o.Group != id.Group })
+				list = slices.DeleteFunc(list, func(o api.Objective) bool { return scope.Group != "" && o.Group != scope.Group })
 				defer warnOfGaps(cmd.ErrOrStderr(), list...)
 				return conn.print(cmd.OutOrStdout(), list, func(w io.Writer) { printObjectives(w, list...) })
 			})
 		},
 	}
-	cmd.Flags().StringVar((*string)(&id.Group), "group", "", "only this `GROUP`; for one objective, the default is the group default")
+	registerScope(cmd.Flags(), &scope)
 	cmd.Flags().StringVar(&consumer, "consumer", "", "list only the consumer with this `NAME`")
 	period.register(cmd.Flags())
+	cmd.AddCommand(newObjectiveTry(conn), newObjectiveSet(conn), newObjectiveDelete(conn))
 	return conn.watchable(cmd)
 }
 
-func showMonthBudgets(ctx context.Context, cmd *cobra.Command, conn *connection, c *api.Client, id api.ObjectiveID, period periodFlags) error {
+func registerScope(f *pflag.FlagSet, scope *api.ObjectiveScope) {
+	f.StringVar(&scope.Service, "service", "", "only the service with this `NAME`")
+	f.StringVar(&scope.Environment, "environment", "", "only the environment with this `NAME`")
+	f.StringVar((*string)(&scope.Group), "group", "", "only this `GROUP`")
+}
+
+// objectiveName returns the name that some arguments give, or "". A route without a method is that of GET.
+func objectiveName(args []string) string {
+	name := strings.Join(args, " ")
+	if strings.HasPrefix(name, "/") {
+		return "GET " + name
+	}
+	if method, route, ok := strings.Cut(name, " "); ok {
+		return strings.ToUpper(method) + " " + route
+	}
+	return name
+}
+
+// ownerOf names the gateways of an objective in a warning.
+func ownerOf(g binnacle.Group, service string) string {
+	if g == "" {
+		return "service " + service
+	}
+	return "group " + string(g)
+}
+
+func showMonthBudgets(ctx context.Context, cmd *cobra.Command, conn *connection, c *api.Client, scope api.ObjectiveScope, name string, period periodFlags) error {
 	since, until, err := period.times()
 	if err != nil {
 		return err
 	}
-	list, err := c.PeriodBudgets(ctx, since, until)
+	list, err := c.PeriodBudgetsOf(ctx, scope, since, until)
 	if err != nil {
 		return err
 	}
 	list = slices.DeleteFunc(list, func(b api.PeriodBudget) bool {
-		return id.Group != "" && b.Group != id.Group || id.Name != "" && b.Name != id.Name
+		return scope.Group != "" && b.Group != scope.Group || name != "" && b.Name != name
 	})
 	var warnings []string
 	if len(list) == 0 {
@@ -92,14 +119,17 @@ func showMonthBudgets(ctx context.Context, cmd *cobra.Command, conn *connection,
 	}
 	for _, b := range list {
 		for _, text := range period.warnings(b.Period, since, until) {
-			warnings = append(warnings, "group "+string(b.Group)+": "+text)
+			warnings = append(warnings, ownerOf(b.Group, b.Service)+": "+text)
 		}
+		defer printNotes(cmd.ErrOrStderr(), ownerOf(b.Group, b.Service)+", "+b.Name, caveatNotes(b.Caveats, b.Budget.ObjectiveCounts, timesIn(since.Location())))
 	}
 	if err := conn.print(cmd.OutOrStdout(), list, func(w io.Writer) {
-		fmt.Fprintln(w, "GROUP\tOBJECTIVE\tTARGET\tSTATE\tFINAL\tUNREPORTED\t"+budgetColumns)
+		hasOwn := slices.ContainsFunc(list, func(b api.PeriodBudget) bool { return b.InManager })
+		fmt.Fprintln(w, "GROUP\tOBJECTIVE\tTARGET\tSTATE\tFINAL\tUNREPORTED\t"+budgetColumns+onlyIf(hasOwn, sourceColumns))
 		for _, b := range list {
-			printf(w, "%s\t%s\t%s\t%s\t%t\t%v\t", b.Group, b.Name, targetText(b.Target, b.Latency), b.State, b.Final, time.Duration(b.Unreported)*time.Second)
+			printf(w, "%s\t%s\t%s\t%s\t%t\t%v\t", cmp.Or(string(b.Group), dash), b.Name, targetText(b.Target, b.Latency), b.State, b.Final, time.Duration(b.Unreported)*time.Second)
 			printBudgetColumns(w, b.Budget)
+			printSource(w, hasOwn, b.Service, b.InManager)
 		}
 	}); err != nil {
 		return err
@@ -116,11 +146,14 @@ func targetText(target, latency float64) string {
 
 func printObjectives(w io.Writer, list ...api.Objective) {
 	if len(list) == 0 {
-		fmt.Fprintln(w, `No node reports an objective. Add one to the extra_config of the service or an endpoint:
+		fmt.Fprintln(w, `There is no objective. Try one on the last 30 days, and set it:
+  binnacle objectives set --service NAME --target 99.9
+For nodes, you can also add one to the extra_config of the service or an endpoint:
   "@objective": {"target": 99.9, "latency": "800ms", "window": "30d"}`)
 		return
 	}
-	fmt.Fprintln(w, "GROUP\tOBJECTIVE\tTARGET\tWINDOW\tSTATE\tBURN RATE\t"+budgetColumns)
+	hasOwn := slices.ContainsFunc(list, func(o api.Objective) bool { return o.InManager })
+	fmt.Fprintln(w, "GROUP\tOBJECTIVE\tTARGET\tWINDOW\tSTATE\tBURN RATE\t"+budgetColumns+onlyIf(hasOwn, sourceColumns))
 	for _, o := range list {
 		target, window, burn := targetText(o.Target, o.Latency), fmt.Sprintf("%vh", o.Window/3600), dash
 		if math.Mod(o.Window, 86400) == 0 {
@@ -129,34 +162,49 @@ func printObjectives(w io.Writer, list ...api.Objective) {
 		if o.LastHour.Rate != nil {
 			burn = words.Number(*o.LastHour.Rate, 3)
 		}
-		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t", o.Group, o.Name, target, window, o.State, burn)
+		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t", cmp.Or(string(o.Group), dash), o.Name, target, window, o.State, burn)
 		printBudgetColumns(w, o.Budget)
+		printSource(w, hasOwn, o.Service, o.InManager)
 	}
 }
 
 const budgetColumns = "REQUESTS\tFAILED\tSLOW\tBUDGET LEFT"
+
+// sourceColumns follow the others if an objective is set in the manager.
+const sourceColumns = "\tSERVICE\tSET IN"
+
+func onlyIf(applies bool, text string) string {
+	if !applies {
+		return ""
+	}
+	return text
+}
+
+// printSource ends a row, with sourceColumns if the table has them.
+func printSource(w io.Writer, hasColumns bool, service string, inManager bool) {
+	switch {
+	case !hasColumns:
+		fmt.Fprintln(w)
+	case inManager:
+		printf(w, "\t%s\tmanager\n", service)
+	default:
+		printf(w, "\t%s\tconfiguration\n", service)
+	}
+}
 
 func printBudgetColumns(w io.Writer, b api.Budget) {
 	left := dash
 	if b.Left != nil {
 		left = fmt.Sprintf("%.1f%%", 100**b.Left)
 	}
-	printf(w, "%d\t%d\t%d\t%s\n", b.Requests, b.Failed, b.Slow, left)
+	printf(w, "%d\t%d\t%d\t%s", b.Requests, b.Failed, b.Slow, left)
 }
 
 func printBudget(w io.Writer, r *api.BudgetReport, consumer string) {
 	printObjectives(w, r.Objective)
 	printf(w, "\nSince %s: %s, %d outside incidents and rollouts. The budget allows %d.\n", clock(r.Since), words.Count(r.Bad(), "bad request"), r.Unexplained, uint64(r.Allowed))
-	expenses := func(heading string, list []api.BudgetExpense) {
-		if len(list) > 0 {
-			fmt.Fprintln(w, "\n"+heading+"\tSTART\tBAD\tOF BUDGET\tWHAT")
-		}
-		for _, e := range list {
-			printf(w, "%s\t%s\t%s\t%.1f%%\t%s\n", e.ID, clock(e.Since), countText(e.Bad, e.Estimated), 100*e.Spent, e.Title)
-		}
-	}
-	expenses("INCIDENT", r.Incidents)
-	expenses("ROLLOUT", r.Rollouts)
+	printExpenses(w, "INCIDENT", r.Incidents)
+	printExpenses(w, "ROLLOUT", r.Rollouts)
 	if len(r.Consumers) > 0 {
 		fmt.Fprintln(w, "\nCONSUMER\t"+budgetColumns)
 	} else if consumer != "" {
@@ -165,6 +213,16 @@ func printBudget(w io.Writer, r *api.BudgetReport, consumer string) {
 	for _, c := range r.Consumers {
 		printf(w, "%s\t", cmp.Or(c.Consumer, "(others)"))
 		printBudgetColumns(w, c.Budget)
+		fmt.Fprintln(w)
+	}
+}
+
+func printExpenses(w io.Writer, heading string, list []api.BudgetExpense) {
+	if len(list) > 0 {
+		fmt.Fprintln(w, "\n"+heading+"\tSTART\tBAD\tOF BUDGET\tWHAT")
+	}
+	for _, e := range list {
+		printf(w, "%s\t%s\t%s\t%.1f%%\t%s\n", e.ID, clock(e.Since), countText(e.Bad, e.Estimated), 100*e.Spent, e.Title)
 	}
 }
 
@@ -173,12 +231,18 @@ func warnOfGaps(w io.Writer, list ...api.Objective) {
 	said := map[string]bool{}
 	for _, o := range list {
 		warn := func(applies bool, text string) {
-			if text = "group " + string(o.Group) + ": " + text; applies && !said[text] {
+			if text = ownerOf(o.Group, o.Service) + ": " + text; applies && !said[text] {
 				said[text] = true
 				printf(w, "warning: %s\n", text)
 			}
 		}
-		warn(o.Unreported > 0, fmt.Sprintf("no node reported for %v, which does not count as served", time.Duration(o.Unreported)*time.Second))
+		reporter := "node"
+		if o.InManager {
+			reporter = "gateway"
+		}
+		warn(o.Unreported > 0, fmt.Sprintf("no %s reported for %s, which does not count as served", reporter, unreportedText(o.Unreported, o.Caveats)))
+		warn(o.Overrides, "nodes have the objective "+o.Name+" in their configuration, so the one in the manager has no effect")
+		printNotes(w, ownerOf(o.Group, o.Service)+", "+o.Name, caveatNotes(o.Caveats, o.ObjectiveCounts, clock))
 		warn(!o.IncompleteSince.IsZero(), "the counts from "+clock(o.IncompleteSince)+" on are incomplete, because reports are late or lost")
 		warn(o.UncountedNodes > 0, "the requests of "+words.Count(o.UncountedNodes, "node")+" with an older version or manager, another program or another file are not counted")
 	}

@@ -30,6 +30,7 @@ const trafficDefault = "5m before --until"
 
 // trafficFlags are the flags of binnacle traffic.
 type trafficFlags struct {
+	peak           bool
 	selected       filterFlags
 	period         periodFlags
 	within         rangeFlags
@@ -49,7 +50,7 @@ func newTraffic(conn *connection) *cobra.Command {
 	var flags trafficFlags
 	cmd := &cobra.Command{
 		Use:   "traffic [KEYS | endpoint METHOD ROUTE]",
-		Short: "Count served, rejected and failed requests; filter, group and compare them",
+		Short: "Count served, rejected and failed requests; filter, group and compare them; find the peak rate",
 		Long: `Traffic counts the requests that meet all filters, grouped as --by says. A request is served, a
 client error if its client got a backend's 4xx, rejected on purpose, or failed because the gateway or a
 backend could not do its work. With --compare, each figure is followed by its change, and the largest
@@ -65,6 +66,7 @@ shows status codes, where the time went, the revisions that changed it, and rece
   binnacle traffic --by backend --since 1h --compare yesterday
   binnacle traffic --route-prefix /orders/ --status 5xx --not-node gw-3 --since today
   binnacle traffic --by cluster --month 2026-11 --step 1d --time-zone Europe/Berlin --export csv
+  binnacle traffic --peak --since 30d
   binnacle traffic endpoint GET '/users/{id}' --since 2d`,
 		ValidArgs: append(slices.Clone(trafficDimensions), string(api.ByNodeBackend)),
 		Args:      maxArgs(3),
@@ -87,6 +89,8 @@ shows status codes, where the time went, the revisions that changed it, and rece
 					return err
 				}
 				switch {
+				case flags.peak:
+					return conn.showPeaks(ctx, cmd, c, q, within)
 				case q.Step != 0 || flags.export != "":
 					return conn.showReport(ctx, cmd, c, q, within, options.order, flags.export)
 				case slices.ContainsFunc(breakdownFlags, cmd.Flags().Changed) || !slices.Contains(sharesBy, q.By):
@@ -110,6 +114,7 @@ func (t *trafficFlags) register(f *pflag.FlagSet) {
 	f.StringVar(&t.compare, "compare", "", "compare with an earlier `PERIOD`: before, yesterday, last-week, or a duration to go back")
 	f.StringVar(&t.order, "sort", "requests", "sort the table by this `COLUMN`, or by its change: requests, served, client_errors, rejected, failed, p50 or p99")
 	f.StringVar(&t.step, "step", "", "also tell rows apart by steps of this `DURATION`, such as 1h or 1d, by the clocks of --time-zone")
+	f.BoolVar(&t.peak, "peak", false, "show the peak rate and its minute, by group unless --by is given (default range 7d)")
 	f.StringVar(&t.export, "export", "", exportUsage)
 	t.selected = newFilterFlags(f, "CODE", "count the calls to this `BACKEND` instead of requests")
 }
@@ -125,6 +130,8 @@ func (t *trafficFlags) check(f *pflag.FlagSet, args []string) error {
 		return fmt.Errorf("name all keys in one list: --by %s,%s", args[0], strings.Join(t.by, ","))
 	case len(args) > 1 && singularKeys(args[0]) != "endpoint":
 		return errors.New("want one key, or an endpoint such as: binnacle traffic endpoint GET '/users/{id}'")
+	case t.peak && slices.ContainsFunc([]string{"compare", "sort", "step", "export"}, f.Changed):
+		return errors.New("--peak takes no --compare, --sort, --step or --export")
 	case t.compare != "" && (t.step != "" || t.export != ""):
 		return errors.New("--compare takes no --step or --export")
 	}
@@ -156,6 +163,8 @@ func (t *trafficFlags) query(f *pflag.FlagSet, args []string) (q api.TrafficQuer
 		q.By, err = parseBy(args[0])
 	case selected.Backend.Narrows():
 		q.By = api.ByBackend
+	case t.peak:
+		q.By = api.ByGroup
 	default:
 		q.By = api.ByEndpoint
 	}

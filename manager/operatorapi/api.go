@@ -27,6 +27,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/observe/diagnostics"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/filters"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/traffic"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/objectives"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/silences"
 	"github.com/binnacle-project/binnacle/manager/internal/operators/login"
@@ -176,6 +177,7 @@ type API struct {
 	cross    *http.CrossOriginProtection
 	failures *login.Failures
 	catalog  *filters.Catalog
+	counts   traffic.API
 	stopping chan struct{} // closed when open streams are to end
 	searches chan struct{} // see feature.Call
 }

@@ -51,6 +51,7 @@ func (a *API) addCore() {
 		Reader:  traffic.Reader{Metrics: a.Telemetry, Recent: new(tally.Recent), Settled: new(tally.Settled), Unreplicated: a.Replication.MissingCounts, NodeName: a.nodeName},
 		Catalog: a.catalog, Services: view.Services, ServiceAt: a.Senders.ServiceAt, Fleet: a.Senders.Fleet,
 	}
+	a.counts = counts
 	a.overview = overview.API{
 		View: view, Events: a.Events, Group: a.Group, Cluster: a.Cluster, Name: a.Name, Started: a.Started, Stopping: a.stopping,
 		Addresses: a.Addresses, Managers: group.Status, CutOffSince: a.cutOffSince, Alerts: firing.Current, Incidents: incidents.Current,
@@ -87,6 +88,11 @@ func (a *API) addCore() {
 // interpreted or is unknown. A zero until means now.
 func (a *API) ResolveFilters(ctx context.Context, typed api.Filters, since, until time.Time) (api.Filters, []api.QueryNotice) {
 	return a.catalog.ResolveEncoded(ctx, typed, since, until)
+}
+
+// ReadTraffic returns what GET /v1/traffic would answer to a query without consumers.
+func (a *API) ReadTraffic(ctx context.Context, q api.TrafficQuery) (api.TrafficList, error) {
+	return a.counts.Read(ctx, q)
 }
 
 // Catalog returns the names that filters can have.

@@ -104,6 +104,14 @@ export interface AlertReceiver {
   severity?: Severity;
   /** `severity` is the lowest that it gets, and `groups` are those that it hears of, with commas. Empty means all. */
   groups?: string;
+  /** `services` and `environments` limit it likewise. An exclamation mark before a name excludes it. */
+  services?: string;
+  /** `services` and `environments` limit it likewise. An exclamation mark before a name excludes it. */
+  environments?: string;
+  /** `weekly` is when it gets the weekly message, such as "mon 09:00 Europe/Berlin". */
+  weekly?: string;
+  /** `hint` says what is probably wrong with its URL or its filters. */
+  hint?: string;
   /** `waiting` counts the alerts that are due and not yet delivered. */
   waiting: number;
   last_delivery?: string;
@@ -183,6 +191,38 @@ export interface AuditVerdict {
   other_logs?: string;
 }
 
+/** Availability is the share of a service's requests that were good in a range, whatever their latency. */
+export interface Availability {
+  group: string;
+  /** `service` names the services of the group with their environments, such as "shop (production)". */
+  service: string;
+  since: string;
+  until: string;
+  /** `incomplete_since` is the start of the first gap. */
+  incomplete_since?: string;
+  /** `final` says that the range is over and still kept, and that no report of it is missing. */
+  final: boolean;
+  /** `gaps` lists the first 20 times that lack reports. `more_gaps` counts the others. */
+  gaps?: UsageGap[];
+  /** `gaps` lists the first 20 times that lack reports. `more_gaps` counts the others. */
+  more_gaps?: number;
+  /** `requests` leaves out those that the gateway rejected, and those whose clients gave up. */
+  requests: number;
+  failed: number;
+  /** `good` is the share of `requests` that did not fail, from 0 to 1. It is null without requests. */
+  good: number | null;
+  /** `unreported_seconds` is the time in which no gateway has reported. `requests` that reached no gateway are in no count. */
+  unreported_seconds: number;
+  caveats: Caveats;
+  /** `incidents` lists the five with the most failed requests in the range. Spent is their share of `failed`. */
+  incidents: BudgetExpense[] | null;
+}
+
+/** A list of Availability objects. */
+export interface AvailabilityList {
+  items: Availability[];
+}
+
 /** Backend is a service that nodes call. */
 export interface Backend {
   id: string;
@@ -208,6 +248,18 @@ export interface BackendList {
 export interface BeginLogin {
   /** `challenge` is the SHA-256, in base64url, of a secret that only this caller has. */
   challenge: string;
+}
+
+/** BudgetDay is what one day has spent. */
+export interface BudgetDay {
+  /** `date` is such as 2026-11-30, in the time zone of the query. */
+  date: string;
+  /** `requests` leaves out those that the gateway rejected. */
+  requests: number;
+  failed: number;
+  slow: number;
+  /** `spent` is the share of the whole range's budget that its bad requests are. */
+  spent: number;
 }
 
 /** BudgetExpense is what an incident or a rollout has spent. */
@@ -257,6 +309,14 @@ export interface BudgetReport {
   incomplete_since?: string;
   /** `uncounted_nodes` is the number of the group's nodes that send telemetry, but count no objectives. They run an older version, another program or another file. */
   uncounted_nodes?: number;
+  /** `service` names the services of the group with their environments, such as "shop (production)". */
+  service?: string;
+  /** `in_manager` says that it is set in the manager, and judged from the stored traffic. Only such an objective has `caveats`. */
+  in_manager?: boolean;
+  /** `in_manager` says that it is set in the manager, and judged from the stored traffic. Only such an objective has `caveats`. */
+  caveats?: Caveats;
+  /** `overrides` says that nodes report it, and so an objective of the same name in the manager has no effect. */
+  overrides?: boolean;
   /** `course` has the steps of the window that had requests, the oldest first. */
   course: BudgetStep[] | null;
   step_seconds: number;
@@ -287,6 +347,26 @@ export interface Burn {
   slow: number;
   /** `rate` is 1 if the budget would last exactly for its window. It is null without requests. */
   rate: number | null;
+}
+
+/** Caveats say what to know about verdicts that the manager has made from the stored traffic. */
+export interface Caveats {
+  /** `data_since` is set if the range begins before the first export that is kept, and is the time of that. */
+  data_since?: string;
+  /** `utc_days` says that only whole UTC days are kept of the start of the range, so its ends may have moved. */
+  utc_days?: boolean;
+  /** `unreported_estimated` says that the time without reports follows from the number of exports in an hour or a day. */
+  unreported_estimated?: boolean;
+  /** `backend_4xx` counts the failed requests for which a backend's 4xx became a 5xx. GET /v1/objectives leaves it out. */
+  backend_4xx?: number;
+  /** `backend_4xx_estimated` says that the calls cannot be matched exactly with the requests, as for an endpoint with several backends. */
+  backend_4xx_estimated?: boolean;
+  /** `untimed` counts the requests that are taken for quick, because no stock KrakenD has measured them. There are none from `timed_since` on. */
+  untimed?: number;
+  /** `untimed` counts the requests that are taken for quick, because no stock KrakenD has measured them. There are none from `timed_since` on. */
+  timed_since?: string;
+  /** `maybe_slow` counts further requests that can have been slow. KrakenD does not time incomplete responses apart from others, and they are taken to be the slowest. */
+  maybe_slow?: number;
 }
 
 /** Certificate describes a TLS certificate that a node has in use. */
@@ -1650,7 +1730,7 @@ export interface ManagerHistory {
 /** ManagerRole is a manager's role in its group. */
 export type ManagerRole = "leader" | "follower" | "copy";
 
-/** Matcher compares a label of an alert, or the incident_id, group, backend or node of its incident. */
+/** Matcher compares a label of an alert, or the service, environment, endpoint, kind, backend, node, group or incident_id of what it is about. */
 export interface Matcher {
   name: string;
   /** `op` is =, !=, =~ or !~, as in PromQL. The default is =. */
@@ -1857,7 +1937,7 @@ export interface OTLPReceiver {
   token_file?: string;
 }
 
-/** Objective is an objective of a configuration, with its budget. */
+/** Objective is an objective of a configuration or of the manager, with its budget. */
 export interface Objective {
   group: string;
   /** `name` is "service", or the method and route of an endpoint, such as "GET /orders/{id}". */
@@ -1890,6 +1970,14 @@ export interface Objective {
   incomplete_since?: string;
   /** `uncounted_nodes` is the number of the group's nodes that send telemetry, but count no objectives. They run an older version, another program or another file. */
   uncounted_nodes?: number;
+  /** `service` names the services of the group with their environments, such as "shop (production)". */
+  service?: string;
+  /** `in_manager` says that it is set in the manager, and judged from the stored traffic. Only such an objective has `caveats`. */
+  in_manager?: boolean;
+  /** `in_manager` says that it is set in the manager, and judged from the stored traffic. Only such an objective has `caveats`. */
+  caveats?: Caveats;
+  /** `overrides` says that nodes report it, and so an objective of the same name in the manager has no effect. */
+  overrides?: boolean;
 }
 
 /** ObjectiveID names an objective. */
@@ -1904,8 +1992,72 @@ export interface ObjectiveList {
   items: Objective[];
 }
 
+/** ObjectiveSetting is an objective that is set in the manager. Its scope must choose one group. */
+export interface ObjectiveSetting {
+  service?: string;
+  environment?: string;
+  group?: string;
+  /** `unnamed` chooses the group of a cluster's first service, whose name is empty. */
+  unnamed?: boolean;
+  /** `name` is an endpoint such as "GET /orders/{id}", or "service", which is the default. */
+  name?: string;
+  /** `target` is the percentage of requests that should be good, from 50 to below 100. */
+  target: number;
+  /** `latency_seconds` is the longest that a good request takes. It must be a bound of a stock KrakenD's buckets. */
+  latency_seconds?: number;
+  /** `window_seconds` is whole hours, up to 90 days. The default is 30 days. */
+  window_seconds?: number;
+}
+
 /** ObjectiveState says how an objective stands. */
 export type ObjectiveState = "unreported" | "burning" | "idle" | "missed" | "met";
+
+/** ObjectiveTrial says how an objective would have stood in the last 30 days. */
+export interface ObjectiveTrial {
+  group: string;
+  /** `name` is "service", or the method and route of an endpoint, such as "GET /orders/{id}". */
+  name: string;
+  /** `target` and `latency_seconds` are the newest terms of the objective. */
+  target: number;
+  /** `target` and `latency_seconds` are the newest terms of the objective. */
+  latency_seconds?: number;
+  /** `state` is idle, missed or met. */
+  state: ObjectiveState;
+  since: string;
+  until: string;
+  /** `incomplete_since` is the start of the first gap. */
+  incomplete_since?: string;
+  /** `final` says that the range is over and still kept, and that no report of it is missing. */
+  final: boolean;
+  /** `gaps` lists the first 20 times that lack reports. `more_gaps` counts the others. */
+  gaps?: UsageGap[];
+  /** `gaps` lists the first 20 times that lack reports. `more_gaps` counts the others. */
+  more_gaps?: number;
+  /** `requests` leaves out those that the gateway rejected. */
+  requests: number;
+  failed: number;
+  slow: number;
+  /** `allowed` is how many of the requests may be bad. */
+  allowed: number;
+  /** `left` is the share of `allowed` that is not spent. It is negative if the objective is missed, and null without requests. */
+  left: number | null;
+  /** `unreported_seconds` is the time in the range for which no node has reported the objective. */
+  unreported_seconds: number;
+  /** `service`, `in_manager` and `caveats` are as in Objective. */
+  service?: string;
+  /** `service`, `in_manager` and `caveats` are as in Objective. */
+  in_manager?: boolean;
+  /** `service`, `in_manager` and `caveats` are as in Objective. */
+  caveats?: Caveats;
+  /** `days` has each day with requests, the oldest first. */
+  days: BudgetDay[] | null;
+  /** `incidents` lists up to 100, the costliest first. */
+  incidents: BudgetExpense[] | null;
+  /** `burning` says that its budget burns fast at present, so saving it opens a critical incident. */
+  burning?: boolean;
+  /** `notices` say how the endpoint was read, or that it is unknown. */
+  notices?: QueryNotice[];
+}
 
 /** Overview is one event of GET /v1/activity/stream: all that the overview page shows live, aggregated once for all viewers. */
 export interface Overview {
@@ -1953,6 +2105,12 @@ export interface PeriodBudget {
   left: number | null;
   /** `unreported_seconds` is the time in the range for which no node has reported the objective. */
   unreported_seconds: number;
+  /** `service`, `in_manager` and `caveats` are as in Objective. */
+  service?: string;
+  /** `service`, `in_manager` and `caveats` are as in Objective. */
+  in_manager?: boolean;
+  /** `service`, `in_manager` and `caveats` are as in Objective. */
+  caveats?: Caveats;
 }
 
 /** A list of PeriodBudget objects. */
@@ -2096,7 +2254,7 @@ export interface Problem {
 
 /** QueryNotice says that a query may not select what its author meant. */
 export interface QueryNotice {
-  /** `kind` is interpreted, unknown_value, unknown_parameter or traced_only. */
+  /** `kind` is interpreted, unknown_value, unknown_parameter, traced_only or shared_group. */
   kind: string;
   /** `parameter` is the name of the parameter, such as not_route. */
   parameter: string;
@@ -2573,6 +2731,25 @@ export interface ServiceHeadline {
   gateways: Phrase[] | null;
 }
 
+/** ServiceList answers GET /v1/services. */
+export interface ServiceList {
+  items: ServiceMember[] | null;
+  /** `notices` name the services and environments of the query that are unknown, or that share a group with others. */
+  notices: QueryNotice[] | null;
+}
+
+/** ServiceMember is one service in one environment. */
+export interface ServiceMember {
+  /** `service` is the service.name of unmanaged gateways, or the group of nodes. */
+  service: string;
+  /** `environment` is empty if its gateways name none. */
+  environment: string;
+  /** `group` is the label of its series and alerts. That of a cluster's first service is empty. */
+  group: string;
+  /** `gone` is true if it has not reported for a day. */
+  gone?: boolean;
+}
+
 /** ServiceName names the unmanaged gateways of one service in one group. */
 export interface ServiceName {
   group?: string;
@@ -2651,12 +2828,51 @@ export interface Silence {
   ends_at: string;
   author: string;
   reason: string;
+  /** `state` is pending also between the windows of a silence that repeats. */
   state: SilenceState;
+  /** `repeat` limits it to some windows between its start and its end. `window` is the present one, or else the next. */
+  repeat?: SilenceRepeat;
+  /** `repeat` limits it to some windows between its start and its end. `window` is the present one, or else the next. */
+  window?: SilenceWindow;
+  /** `warnings` name the matchers that can match nothing at present. */
+  warnings?: string[];
+  /** `preview` is set only in the answer to its creation. */
+  preview?: SilencePreview;
 }
 
 /** A list of Silence objects. */
 export interface SilenceList {
   items: Silence[];
+}
+
+/** SilencePreview says what a silence would have held back, had it been in force. */
+export interface SilencePreview {
+  /** `total` counts the incidents after `since`, and `held` those that it would have held back. */
+  since: string;
+  /** `total` counts the incidents after `since`, and `held` those that it would have held back. */
+  total: number;
+  /** `total` counts the incidents after `since`, and `held` those that it would have held back. */
+  held: number;
+  /** `outside_windows` counts those that fit its matchers, but did not lie wholly within its windows. */
+  outside_windows?: number;
+  /** `incidents` lists up to 20 of `held`, the latest first. */
+  incidents: SilencedIncident[] | null;
+  /** `warnings` are as in a Silence. `notes` say which endpoints a concrete path was read as. */
+  warnings?: string[];
+  /** `warnings` are as in a Silence. `notes` say which endpoints a concrete path was read as. */
+  notes?: string[];
+}
+
+/** SilenceRepeat has the weekly windows of a silence. */
+export interface SilenceRepeat {
+  /** `weekdays` are the days on which a window begins: mon to sun. A request may also have mon-fri or day. */
+  weekdays: string[] | null;
+  /** `from` and `until` are times of day, such as 02:00. An `until` before `from` is on the next day. */
+  from: string;
+  /** `from` and `until` are times of day, such as 02:00. An `until` before `from` is on the next day. */
+  until: string;
+  /** `time_zone` is a name such as Europe/Berlin. */
+  time_zone: string;
 }
 
 /** SilenceRequest is the body of POST /v1/silences. */
@@ -2669,10 +2885,27 @@ export interface SilenceRequest {
   /** `ends_at` or `duration` is required. `duration` counts from the start, and has a form such as 2h or 1d. */
   duration?: string;
   reason: string;
+  /** `repeat` limits it to weekly windows. It then needs no end, and lasts for a year. */
+  repeat?: SilenceRepeat;
 }
 
 /** SilenceState says whether a silence is in effect. */
 export type SilenceState = "pending" | "active" | "expired";
+
+/** SilenceWindow is a time in which a silence holds. */
+export interface SilenceWindow {
+  from: string;
+  until: string;
+}
+
+/** SilencedIncident is an incident in a SilencePreview. Its fields mean what those of Incident do. */
+export interface SilencedIncident {
+  id?: string;
+  title: string;
+  severity: Severity;
+  since: string;
+  until?: string;
+}
 
 /** SimulatedNode is one node of a Simulation. */
 export interface SimulatedNode {
@@ -2855,6 +3088,42 @@ export interface TrafficList {
   rest_keys?: number;
   /** `notices` name the values that were interpreted or are unknown. It is absent only from the answers of older managers. */
   notices?: QueryNotice[];
+}
+
+/** TrafficPeak is the busiest step of one key. Only the keys that the query is grouped by are set. */
+export interface TrafficPeak {
+  group?: string;
+  /** `service` names the services of `group` with their environments. */
+  service?: string;
+  node?: string;
+  backend?: string;
+  method?: string;
+  route?: string;
+  /** `time` is the start of the step, and `step` its length in seconds. That is a minute where minutes are kept. */
+  time: string;
+  /** `time` is the start of the step, and `step` its length in seconds. That is a minute where minutes are kept. */
+  step: number;
+  requests: number;
+  requests_per_second: number;
+  /** `mean_per_second` is the rate of the whole range, from `TrafficPeaks.data_since` on. */
+  mean_per_second: number;
+}
+
+/** TrafficPeaks answers GET /v1/traffic/peaks. */
+export interface TrafficPeaks {
+  by: ActivityBy;
+  /** These fields mean the same as in TrafficList. */
+  since: string;
+  until: string;
+  data_since?: string;
+  incomplete_since?: string;
+  gaps?: UsageGap[];
+  more_gaps?: number;
+  notices?: QueryNotice[];
+  /** `minutes_since` is set if only hours or days are kept before that time. A short peak can hide in those. */
+  minutes_since?: string;
+  /** `peaks` has one for each key with requests, the highest first. */
+  peaks: TrafficPeak[] | null;
 }
 
 /** TrafficRow is the traffic of one key in a range. Only the keys that the list is grouped by are set. An endpoint without a `route` stands for the requests that matched none. In a row of a backend, requests are the calls to it. */
@@ -3112,3 +3381,9 @@ export interface Verdict {
 
 /** VerdictResult is the outcome of a gate. */
 export type VerdictResult = "pass" | "fail" | "inconclusive";
+
+/** WeeklyMessage answers GET /v1/weekly-message. */
+export interface WeeklyMessage {
+  /** `lines` are what a chat would get now, as plain text. */
+  lines: string[] | null;
+}

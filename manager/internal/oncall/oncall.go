@@ -26,7 +26,9 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/observe/pipeline"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/fixedrules"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/objectives"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/silences"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/weekly"
 	"github.com/binnacle-project/binnacle/manager/operatorapi"
 	"github.com/binnacle-project/binnacle/telemetry/metrics"
 )
@@ -40,7 +42,8 @@ type Options struct {
 	Rules     evaluator.Options
 	Receivers notify.Options
 
-	Pipeline *pipeline.Pipeline
+	Pipeline   *pipeline.Pipeline
+	Objectives *objectives.Service
 	// Cluster is the label "cluster" of the alerts that are sent.
 	Cluster string
 	Metrics *vm.Set
@@ -114,6 +117,9 @@ func (s *Service) openNotifier() (err error) {
 	o.HasGroup = s.hasGroup
 	o.CheckNames = s.checkNames
 	o.Covered = func(a api.Alert) bool { return s.Incidents.Covers(a) || s.fixed.Covers(a) }
+	o.WriteWeekly = func(ctx context.Context, to notify.Audience, until time.Time) ([]string, error) {
+		return s.weeklyWriter().Write(ctx, to, until)
+	}
 	o.Review = s.review
 	o.Continues = s.continues
 	o.PartOf = func(in api.Incident, groups []binnacle.Group) api.Incident { return s.Incidents.PartOf(in, groups) }
@@ -192,10 +198,24 @@ func (s *Service) openStatus() {
 		s.deploys.Feature(),
 		s.fixed.Feature(),
 		s.Incidents.Feature(),
+		weekly.API{Writer: s.weeklyWriter(), Audience: s.Notifier.Audience}.Feature(),
 		silences.API{Silences: s.Silences, History: s.Incidents}.Feature(),
 		feature.Feature{Name: "incidents", Run: s.Incidents.Run},
 		feature.Feature{Name: "alert rules", Run: s.Rules.Run},
 		feature.Feature{Name: "alert receivers", Run: s.Notifier.Run},
 	)
 	s.o.Metrics.RegisterMetricsWriter(s.API.WriteGauges)
+}
+
+func (s *Service) weeklyWriter() weekly.Writer {
+	return weekly.Writer{
+		Ready:        s.o.Incidents.Ready,
+		Availability: s.o.Objectives.Availability,
+		Objectives:   s.o.Objectives.List,
+		Traffic:      s.API.ReadTraffic,
+		Incidents:    s.Incidents.List,
+		Deploys:      s.deploys.List,
+		Rollouts:     s.o.Incidents.Rollouts,
+		Silences:     s.Silences.InForce,
+	}
 }

@@ -17,8 +17,9 @@ const chatHost = "chat.test"
 
 // inboxes are Slack and JSON webhooks without sockets.
 type inboxes struct {
-	mu    sync.Mutex        // guards lines
-	lines map[string][]line // by host
+	mu    sync.Mutex          // guards what follows
+	lines map[string][]line   // by host
+	texts map[string][]string // of whole messages
 }
 
 // A line is what a message says of one alert.
@@ -65,7 +66,9 @@ func (in *inboxes) RoundTrip(req *http.Request) (*http.Response, error) {
 	}
 	if in.lines == nil {
 		in.lines = map[string][]line{}
+		in.texts = map[string][]string{}
 	}
+	in.texts[req.URL.Host] = append(in.texts[req.URL.Host], body.Text)
 	in.lines[req.URL.Host] = lines
 	return httptest.NewRecorder().Result(), nil
 }

@@ -31,6 +31,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/licensing"
 	"github.com/binnacle-project/binnacle/manager/access"
+	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/manager/internal/fleet/nodes"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/filters"
@@ -39,6 +40,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/observe/traffic"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/objectives"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/silences"
 	"github.com/binnacle-project/binnacle/manager/internal/self/limits"
 	"github.com/binnacle-project/binnacle/manager/nodeapi"
@@ -92,6 +94,8 @@ type manager struct {
 	api       *operatorapi.API
 	routes    *http.ServeMux
 	silences  *silences.Store
+	// objectives has those that are set in the manager.
+	objectives objectives.API
 	// receivers has the settings for the inboxes, which get the messages.
 	receivers notify.Settings
 	inboxes   inboxes
@@ -176,7 +180,9 @@ func (m *manager) start() {
 		traffic.Embedded
 		tally.Progress
 	}{traffic.Embedded{Store: p.Metrics}, p.Activity}
+	verdicts := m.openObjectives(ctx)
 	m.openOnCall(ctx, replicator)
+	m.api.Add(m.objectives.Feature())
 	m.addRoutes()
 	nodePort := http.NewServeMux()
 	nodeapi.New(nodeapi.Options{
@@ -195,9 +201,30 @@ func (m *manager) start() {
 		}
 		cancel()
 		loops.Wait()
+		check(m.t, verdicts.Close())
 		check(m.t, p.Close())
 		check(m.t, replicator.Close(m.t.Context()))
 	}
+}
+
+// openObjectives returns the store for the verdicts of nodes, which stays empty.
+func (m *manager) openObjectives(ctx context.Context) *consumers.Store {
+	verdicts, err := consumers.Open(consumers.Options{Dir: filepath.Join(m.dir, consumers.Folder), Log: m.log})
+	check(m.t, err)
+	m.objectives.Objectives, err = objectives.Open(ctx, objectives.Options{
+		Store: verdicts, State: m.state, Services: m.pipeline.Senders.Directory, Rollouts: m.view.Rollout.Rollouts, Log: m.log, Metrics: m.ownMetrics,
+		Traffic: func() traffic.Reader { return traffic.Reader{Metrics: m.telemetry} },
+		Incidents: func(ctx context.Context, since, until time.Time) ([]api.Incident, error) {
+			return m.incidents.List(ctx, since, until)
+		},
+	})
+	check(m.t, err)
+	m.objectives.Resolve = m.catalog().ResolveEncoded
+	return verdicts
+}
+
+func (m *manager) catalog() *filters.Catalog {
+	return &filters.Catalog{Metrics: m.telemetry, Services: m.pipeline.Senders.Directory}
 }
 
 // openOnCall opens the incidents, the status, the rules and the receivers with their default settings.
@@ -217,7 +244,7 @@ func (m *manager) openOnCall(ctx context.Context, replicator *replication.Replic
 	s, err := oncall.Open(ctx, oncall.Options{
 		Incidents: incident.Options{
 			Traffic: m.telemetry, Rollouts: m.view.Rollout.Rollouts, Ready: replicator.Ready, Leads: m.state.Leads,
-			CutOff: func() bool { return false },
+			CutOff: func() bool { return false }, Budgets: m.objectives.Objectives,
 		},
 		Status: operatorapi.Options{
 			Store: m.state, Events: m.events, Registry: m.view.Registry, Keeper: m.view.Keeper, Rollout: m.view.Rollout,
@@ -232,9 +259,10 @@ func (m *manager) openOnCall(ctx context.Context, replicator *replication.Replic
 			Settings:  m.receivers,
 			Transport: &m.inboxes, Dir: filepath.Join(m.dir, "alerts"), Log: m.log,
 		},
-		Pipeline: p,
-		Cluster:  "truth",
-		Metrics:  m.ownMetrics,
+		Pipeline:   p,
+		Objectives: m.objectives.Objectives,
+		Cluster:    "truth",
+		Metrics:    m.ownMetrics,
 	})
 	check(m.t, err)
 	m.incidents = s.Incidents
@@ -291,9 +319,10 @@ func (m *manager) addRoutes() {
 	overview := slices.IndexFunc(m.api.Features(), func(f feature.Feature) bool { return f.Name == "overview" })
 	for _, f := range []feature.Feature{
 		m.api.Features()[overview],
-		traffic.API{Reader: traffic.Reader{Metrics: m.telemetry, Recent: new(tally.Recent)}, Catalog: &filters.Catalog{Metrics: m.telemetry}, Services: m.view.Services, ServiceAt: serviceAt}.Feature(),
+		traffic.API{Reader: traffic.Reader{Metrics: m.telemetry, Recent: new(tally.Recent)}, Catalog: m.catalog(), Services: m.view.Services, ServiceAt: serviceAt}.Feature(),
 		live.API{Activity: m.view.Activity, ServiceAt: serviceAt}.Feature(),
 		nodes.API{View: m.view}.Feature(),
+		m.objectives.Feature(),
 		incident.API{Incidents: m.incidents, Marked: func(all ...api.Incident) []api.Incident { return all }}.Feature(),
 	} {
 		for _, route := range f.Routes {

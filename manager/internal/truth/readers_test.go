@@ -30,6 +30,10 @@ var readers = []struct {
 	{"gates", (*comparison).gates},
 	{"incidents", (*comparison).incidents},
 	{"priorities", (*comparison).priorities},
+	{"availability", (*comparison).availability},
+	{"budgets", (*comparison).budgets},
+	{"peaks", (*comparison).peaks},
+	{"thinned steps", (*comparison).thinned}, // It lets weeks pass, so it is the last.
 }
 
 // A comparison collects the differences between one reader and the log.

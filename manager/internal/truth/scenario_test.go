@@ -53,6 +53,8 @@ type scenario struct {
 	spared []int
 	// told is a part of the sentence of an incident.
 	told string
+	// thins lets the steps of the run expire after all other comparisons.
+	thins bool
 	// misplaced is how many requests of a series may count in another step than their own.
 	misplaced float64
 

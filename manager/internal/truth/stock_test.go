@@ -1,6 +1,7 @@
 package truth
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
 	"testing"
@@ -26,6 +27,8 @@ type stockGateway struct {
 	t        *testing.T
 	interval time.Duration
 	started  time.Time
+	// service takes the place of stockService, unless it is empty.
+	service string
 	// host is the name that a Collector has found for it, or "".
 	host string
 	// version is that of its next process, or "". So is environment.
@@ -47,7 +50,7 @@ func (g *stockGateway) start() {
 		otlpmetrichttp.WithEndpointURL("http://manager.test/v1/metrics"),
 		otlpmetrichttp.WithHTTPClient(&http.Client{Transport: g.link}))
 	check(g.t, err)
-	attrs := []attribute.KeyValue{attribute.String("service.name", stockService)}
+	attrs := []attribute.KeyValue{attribute.String("service.name", cmp.Or(g.service, stockService))}
 	if g.host != "" {
 		attrs = append(attrs, attribute.String("host.name", g.host))
 	}

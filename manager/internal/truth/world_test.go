@@ -65,6 +65,7 @@ func (w *world) run() {
 	ofStock := func(r *fleet.Request) bool { return r.Node == nodeCount }
 	f.Nodes = f.Nodes[:nodeCount]
 	f.Script = slices.Values(slices.DeleteFunc(slices.Clone(requests), ofStock))
+	w.storeObjectives(requests, f.Endpoints[0])
 	w.startGateways(f)
 
 	w.begin = time.Now().Truncate(step).Add(step)

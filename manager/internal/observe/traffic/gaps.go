@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 )
@@ -55,6 +56,23 @@ func (r Reader) addGaps(list *api.TrafficList, reader tally.Reader, asked *tally
 	})
 	list.Gaps = all[:min(len(all), maxGaps)]
 	list.MoreGaps = len(all) - len(list.Gaps)
+}
+
+// GapsOf says what the counts of one group lack in a range, as GET /v1/traffic does. The empty group stands
+// for itself. lateSince is the time from which its exports are due, or zero.
+func (r Reader) GapsOf(g binnacle.Group, since, until, lateSince time.Time) api.Period {
+	list := api.TrafficList{Since: since, Until: until}
+	if lateSince.Before(until) {
+		list.IncompleteSince = lateSince
+	}
+	var asked tally.Query
+	asked.Group.Only = []binnacle.Group{g}
+	r.forCaller = true
+	r.addGaps(&list, tally.Reader{Metrics: r.Metrics}, &asked)
+	return api.Period{
+		Since: since.UTC(), Until: until.UTC(), IncompleteSince: list.IncompleteSince.UTC(),
+		Finality: api.Finality{Gaps: list.Gaps, MoreGaps: list.MoreGaps},
+	}
 }
 
 // joinStops makes one gap of the stops of gateways, so that a month of deploys is one notice.

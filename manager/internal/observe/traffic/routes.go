@@ -72,7 +72,7 @@ func (a API) Feature() feature.Feature {
 		Pattern: "GET /v1/reasons", Role: access.Viewer,
 		ID: "listReasons", Tag: "traffic", Summary: "List the reasons for which a request can fail", Command: "traffic reasons",
 		Handler: feature.List(listReasons),
-	}}}
+	}, a.peaksRoute()}}
 }
 
 const defaultRange = 5 * time.Minute
@@ -150,6 +150,11 @@ func (a API) callersReader() Reader {
 		reader.fleet = a.Fleet()
 	}
 	return reader
+}
+
+// Read returns what GET /v1/traffic answers to a query whose filters are resolved.
+func (a API) Read(ctx context.Context, q api.TrafficQuery) (api.TrafficList, error) {
+	return a.callersReader().Read(ctx, q)
 }
 
 // LastMinute returns what GET /v1/traffic?since=1m answers for one grouping.

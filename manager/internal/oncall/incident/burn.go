@@ -132,7 +132,7 @@ func (w *Watcher) startBurn(ctx context.Context, now time.Time, o *api.Objective
 		in.Since = harm.Latest(in.Since, change.At.UTC())
 		w.incidents = append(w.incidents, in)
 	}
-	subject := "group " + string(o.Group)
+	subject := w.groupNames().GroupNames([]binnacle.Group{o.Group})
 	bad := "failed"
 	if method, route, ok := strings.Cut(o.Name, " "); ok {
 		in.Endpoints = []api.IncidentEndpoint{{Group: o.Group, Method: method, Route: route}}

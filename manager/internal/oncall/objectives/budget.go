@@ -8,6 +8,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/usage"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
 )
 
@@ -53,9 +54,45 @@ func isFast(target float64, b api.Burn, minBad uint64) bool {
 	return b.Bad() >= minBad && (*b.Rate >= fastRate || float64(b.Bad())/float64(b.Requests) >= 1-target/200)
 }
 
-func stateOf(o *api.Objective, now time.Time) api.ObjectiveState {
+// A standing adds up the verdicts of one objective, whatever their source.
+type standing struct {
+	terms                 usage.Objective
+	now                   time.Time
+	window, hour, minutes api.ObjectiveCounts
+	// first and last are of the latest minutes that burned fast.
+	first, last time.Time
+}
+
+// addMinute takes the minutes of the last hour, the oldest first.
+func (t *standing) addMinute(m api.BudgetStep) {
+	add(&t.hour, m.ObjectiveCounts)
+	if t.now.Sub(m.Time) < ShortWindow+time.Minute {
+		add(&t.minutes, m.ObjectiveCounts)
+	}
+	if m.Bad() > 0 && isFast(t.terms.Target, burnOf(t.terms.Target, m.ObjectiveCounts), 1) {
+		if m.Time.Sub(t.last) > ShortWindow {
+			t.first = m.Time
+		}
+		t.last = m.Time
+	}
+}
+
+// objective returns the budget and the state. patience is the age from which a report says nothing about the present.
+func (t *standing) objective(id api.ObjectiveID, since, lastReport time.Time, patience time.Duration) api.Objective {
+	target := t.terms.Target
+	o := api.Objective{
+		ObjectiveID: id, Target: target, Latency: t.terms.Latency.Seconds(), Window: t.terms.Window.Seconds(), Since: since,
+		Budget: budgetOf(target, t.window), LastHour: burnOf(target, t.hour), LastMinutes: burnOf(target, t.minutes), LastReport: lastReport,
+	}
+	if o.State = stateOf(&o, t.now, patience); o.State == api.ObjectiveBurning {
+		o.BurningSince = later(t.first, since)
+	}
+	return o
+}
+
+func stateOf(o *api.Objective, now time.Time, patience time.Duration) api.ObjectiveState {
 	switch {
-	case now.Sub(o.LastReport) > overdue:
+	case now.Sub(o.LastReport) > patience:
 		return api.ObjectiveUnreported
 	case isFast(o.Target, o.LastHour, minBadInHour) && isFast(o.Target, o.LastMinutes, minBadInMinutes):
 		return api.ObjectiveBurning
@@ -73,14 +110,14 @@ func stateOfBudget(b api.Budget) api.ObjectiveState {
 	return api.ObjectiveMet
 }
 
-// unreported returns the time between since and now that no span covers.
-func unreported(reported []consumers.Span, since, now time.Time) (d time.Duration) {
+// unreported returns the time between since and now that no span covers. The next report may take as long as patience.
+func unreported(reported []consumers.Span, since, now time.Time, patience time.Duration) (d time.Duration) {
 	for _, s := range reported {
 		if s.To.After(since) && !s.From.After(now) {
 			d, since = d+max(0, s.From.Sub(since)), s.To
 		}
 	}
-	if rest := now.Sub(since); rest > overdue {
+	if rest := now.Sub(since); rest > patience {
 		d += rest
 	}
 	return d
@@ -96,5 +133,8 @@ func Concerns(in *api.Incident, o *api.Objective) bool {
 
 // Link returns the path of an objective's view on the page.
 func Link(id api.ObjectiveID) string {
+	if id.Group == "" {
+		return "/objective?" + url.Values{"unnamed": {"true"}, "name": {id.Name}}.Encode()
+	}
 	return "/objective?" + url.Values{"group": {string(id.Group)}, "name": {id.Name}}.Encode()
 }

@@ -164,3 +164,30 @@ func (s *Service) explain(ctx context.Context, r *api.BudgetReport) error {
 	}
 	return err
 }
+
+// charge returns what the largest incidents of a range have spent of an objective in the manager, the costliest
+// first. It counts up to most of them. whole is the number of bad requests that Spent is a share of.
+func (s *Service) charge(ctx context.Context, r storedRange, set setting, whole float64, most int) ([]api.BudgetExpense, error) {
+	incidents, err := s.o.Incidents(ctx, r.since, r.until)
+	if err != nil {
+		return nil, err
+	}
+	report := api.BudgetReport{Objective: api.Objective{ObjectiveID: set.id(), Latency: set.Latency}}
+	all := suspects(&report, incidents, nil, time.Now())
+	slices.SortStableFunc(all, func(a, b *suspect) int { return cmp.Compare(b.size, a.size) })
+	list := []api.BudgetExpense{}
+	for _, x := range all[:min(len(all), most)] {
+		// The span includes the step that begins at its end.
+		x.Bad, err = s.badBetween(ctx, set.subject(), later(x.From, r.since), earlier(x.To.Add(usage.Step), r.until))
+		if err != nil {
+			return nil, err
+		}
+		x.settle()
+		if x.Bad > 0 && whole > 0 {
+			x.Spent = float64(x.Bad) / whole
+			list = append(list, x.BudgetExpense)
+		}
+	}
+	slices.SortStableFunc(list, func(a, b api.BudgetExpense) int { return cmp.Compare(b.Bad, a.Bad) })
+	return list, nil
+}

@@ -1,5 +1,9 @@
-// Package objectives turns the verdicts that package consumers stores into error budgets, for the
-// API and as metrics (ADR 26). It says which budgets burn fast, and package incident acts on that.
+// Package objectives turns verdicts on requests into error budgets and availability, for the API and as
+// metrics. It says which budgets burn fast, and package incident acts on that.
+//
+// An objective has one of two sources. Nodes judge the requests of those in their configuration, and package
+// consumers stores the verdicts (ADR 26). Those that are set in the manager (settings.go) get theirs from the
+// store of traffic (stored.go), and ledger.go keeps what the loop needs of that.
 package objectives
 
 import (
@@ -20,8 +24,12 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/internal/storage/mirror"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/services"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/traffic"
+	"github.com/binnacle-project/binnacle/state"
 )
 
 // overdue is the age from which a report says nothing about the present.
@@ -32,13 +40,21 @@ type Options struct {
 	Store     *consumers.Store
 	Incidents func(ctx context.Context, since, until time.Time) ([]api.Incident, error)
 	Rollouts  func(context.Context) ([]api.Rollout, error)
-	Log       *slog.Logger
-	Metrics   *metrics.Set
+	// State keeps the objectives that are set in the manager, and Traffic has their requests.
+	State    *state.Store
+	Traffic  func() traffic.Reader
+	Services func() services.Directory
+	Log      *slog.Logger
+	Metrics  *metrics.Set
 }
 
 // A Service calculates budgets. It is safe for concurrent use.
 type Service struct {
-	o Options
+	o        Options
+	settings *mirror.Map[setting]
+	ledger   *ledger
+	// writing is held while a setting is checked and stored.
+	writing sync.Mutex
 
 	mu      sync.Mutex // guards what follows
 	current []api.Objective
@@ -52,12 +68,16 @@ type node struct {
 	exported, counted time.Time
 }
 
-// New returns a Service.
-func New(o Options) *Service {
+// Open reads the objectives that are set in the manager.
+func Open(ctx context.Context, o Options) (*Service, error) {
 	o.Log = o.Log.With("component", "objectives")
-	s := &Service{o: o, nodes: map[binnacle.NodeID]node{}}
+	settings, err := mirror.Open[setting](ctx, o.State, settingsPrefix, o.Log)
+	if err != nil {
+		return nil, fmt.Errorf("read the objectives that are set in the manager: %w", err)
+	}
+	s := &Service{o: o, settings: settings, ledger: newLedger(), nodes: map[binnacle.NodeID]node{}}
 	o.Metrics.RegisterMetricsWriter(s.writeMetrics)
-	return s
+	return s, nil
 }
 
 // Observe notes that a node has made a report of objectives, or else an export of metrics.
@@ -98,8 +118,18 @@ func later(a, b time.Time) time.Time {
 	return a
 }
 
+func earlier(a, b time.Time) time.Time {
+	if b.Before(a) {
+		return b
+	}
+	return a
+}
+
 // Run keeps Current and the metrics up to date until ctx ends.
 func (s *Service) Run(ctx context.Context) error {
+	var following sync.WaitGroup
+	defer following.Wait()
+	following.Go(func() { s.settings.Run(ctx) })
 	for failing := false; ; {
 		err := s.refresh(ctx)
 		if err != nil && !failing && ctx.Err() == nil {
@@ -115,8 +145,11 @@ func (s *Service) Run(ctx context.Context) error {
 // refresh also retires each objective whose group exports without it. A worker sends its report
 // before its metrics, so that cannot be a delay.
 func (s *Service) refresh(ctx context.Context) error {
-	list, err := s.List(ctx)
+	list, err := s.list(ctx)
 	list = slices.DeleteFunc(list, func(o api.Objective) bool {
+		if o.InManager {
+			return false
+		}
 		exported, _ := s.fleet(o.Group)
 		gone := exported.Sub(o.LastReport) > consumers.Silence && time.Since(o.LastReport) > consumers.Silence
 		if gone {
@@ -131,7 +164,7 @@ func (s *Service) refresh(ctx context.Context) error {
 	return err
 }
 
-// Current returns the List of some seconds ago, which must not be changed.
+// Current returns the List of some seconds ago, without the names of services. It must not be changed.
 func (s *Service) Current() []api.Objective {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -140,22 +173,46 @@ func (s *Service) Current() []api.Objective {
 
 // List returns all objectives by group and name, so that of the service follows its endpoints.
 func (s *Service) List(ctx context.Context) ([]api.Objective, error) {
-	declared, err := s.o.Store.Objectives()
-	list := make([]api.Objective, len(declared))
-	for i := 0; i < len(list) && err == nil; i++ {
-		list[i], err = s.evaluate(ctx, declared[i], func(consumers.Verdicts) {})
-	}
+	list, err := s.list(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("read the objectives: %w", err)
+		return nil, err
 	}
-	slices.SortFunc(list, func(a, b api.Objective) int {
-		return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Name, b.Name))
-	})
+	directory := s.o.Services()
+	for i := range list {
+		list[i].Service = directory.NameOf(list[i].Group)
+	}
 	return list, nil
+}
+
+// list also returns the objectives of one source if the other cannot be read, so that their burns still page.
+func (s *Service) list(ctx context.Context) ([]api.Objective, error) {
+	declared, nodesErr := s.o.Store.Objectives()
+	list := make([]api.Objective, len(declared))
+	for i := 0; i < len(list) && nodesErr == nil; i++ {
+		list[i], nodesErr = s.evaluate(ctx, declared[i], func(consumers.Verdicts) {})
+	}
+	if nodesErr != nil {
+		list = []api.Objective{}
+	}
+	own, err := s.evaluateSettings(ctx, s.settingsBeside(declared))
+	if err = errors.Join(nodesErr, err); err != nil {
+		err = fmt.Errorf("read the objectives: %w", err)
+	}
+	list = append(list, own...)
+	slices.SortFunc(list, func(a, b api.Objective) int { return compareIDs(a.ObjectiveID, b.ObjectiveID) })
+	return list, err
+}
+
+func compareIDs(a, b api.ObjectiveID) int {
+	return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Name, b.Name))
 }
 
 // BadSince counts the bad requests of an objective from some time on.
 func (s *Service) BadSince(ctx context.Context, id api.ObjectiveID, since time.Time) (n uint64, err error) {
+	isOfManager := func(o api.Objective) bool { return o.ObjectiveID == id && o.InManager }
+	if set, isSet := s.settingOf(id); isSet && slices.ContainsFunc(s.Current(), isOfManager) {
+		return s.badBetween(ctx, set.subject(), since, time.Now())
+	}
 	err = s.o.Store.ScanVerdicts(ctx, id, consumers.BadSteps, since, func(v consumers.Verdicts) { n += v.Bad() })
 	return n, err
 }
@@ -169,37 +226,27 @@ func byConsumer(window time.Duration) consumers.Series {
 	return consumers.ConsumerDays
 }
 
-// evaluate returns how an objective stands, and yields the hours of its window.
+// windowStart returns the start of a window that ends now.
+func windowStart(window time.Duration, now time.Time) time.Time {
+	return now.Add(-window).Truncate(byConsumer(window).Step)
+}
+
+// evaluate returns how an objective of nodes stands, and yields the hours of its window.
 func (s *Service) evaluate(ctx context.Context, d consumers.Objective, yield func(consumers.Verdicts)) (api.Objective, error) {
 	now := time.Now()
-	since := later(now.Add(-d.Window).Truncate(byConsumer(d.Window).Step), d.Reported[0].From).UTC()
-	var all, hour, minutes api.ObjectiveCounts
-	var first, last time.Time // of the latest minutes that burned fast
+	since := later(windowStart(d.Window, now), d.Reported[0].From).UTC()
+	t := standing{terms: d.Objective, now: now}
 	err := errors.Join(s.o.Store.ScanVerdicts(ctx, d.ID, consumers.Hours, since, func(v consumers.Verdicts) {
-		add(&all, v.ObjectiveCounts)
+		add(&t.window, v.ObjectiveCounts)
 		yield(v)
 	}), s.o.Store.ScanVerdicts(ctx, d.ID, consumers.Minutes, now.Add(-time.Hour), func(v consumers.Verdicts) {
-		add(&hour, v.ObjectiveCounts)
-		if now.Sub(v.Time) < ShortWindow+time.Minute {
-			add(&minutes, v.ObjectiveCounts)
-		}
-		if isFast(d.Target, burnOf(d.Target, v.ObjectiveCounts), 1) {
-			if v.Time.Sub(last) > ShortWindow {
-				first = v.Time
-			}
-			last = v.Time
-		}
+		t.addMinute(v.BudgetStep)
 	}))
-	o := api.Objective{
-		ObjectiveID: d.ID, Target: d.Target, Latency: d.Latency.Seconds(), Window: d.Window.Seconds(), Since: since,
-		Budget: budgetOf(d.Target, all), LastHour: burnOf(d.Target, hour), LastMinutes: burnOf(d.Target, minutes),
-		LastReport: d.LastReport(), Unreported: unreported(d.Reported, since, now).Round(time.Second).Seconds(),
-		IncompleteSince: s.o.Store.VerdictsIncompleteSince(d.ID.Group, since),
-	}
+	o := t.objective(d.ID, since, d.LastReport(), overdue)
+	o.Unreported = unreported(d.Reported, since, now, overdue).Round(time.Second).Seconds()
+	o.IncompleteSince = s.o.Store.VerdictsIncompleteSince(d.ID.Group, since)
 	_, o.UncountedNodes = s.fleet(o.Group)
-	if o.State = stateOf(&o, now); o.State == api.ObjectiveBurning {
-		o.BurningSince = later(first, since)
-	}
+	_, o.Overrides = s.settingOf(d.ID)
 	return o, err
 }
 

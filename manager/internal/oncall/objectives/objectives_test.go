@@ -14,10 +14,9 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/services"
 	"github.com/binnacle-project/binnacle/state"
 )
-
-const day = 24 * time.Hour
 
 // A lab is one worker and its manager, from midnight on.
 type lab struct {
@@ -64,10 +63,12 @@ func (l *lab) restartAfter(d time.Duration) {
 	l.want(err, nil)
 	defer control.Close()
 	l.want(s.Run(ctx, control), nil)
-	l.Service = New(Options{
+	l.Service, err = Open(l.t.Context(), Options{
+		State: control, Services: func() services.Directory { return nil },
 		Store: s, Log: l.store.Log, Metrics: metrics.NewSet(), Rollouts: func(context.Context) ([]api.Rollout, error) { return l.rollouts, nil },
 		Incidents: func(context.Context, time.Time, time.Time) ([]api.Incident, error) { return l.incidents, nil },
 	})
+	l.want(err, nil)
 }
 
 // serve plays some steps, and sends each report twice.

@@ -8,29 +8,63 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
 )
 
 // Period returns the budgets of the objectives that were in force in a range, in the order of List.
 func (s *Service) Period(ctx context.Context, since, until time.Time) ([]api.PeriodBudget, error) {
 	declared, err := s.o.Store.AllObjectives()
+	if err != nil {
+		return nil, fmt.Errorf("read the objectives: %w", err)
+	}
 	list := []api.PeriodBudget{}
+	var ofNodes []consumers.Objective
 	for _, d := range declared {
 		if !d.Reported[0].From.Before(until) || d.Retired && d.LastReport().Before(since) {
 			continue
 		}
+		// One that the manager has taken over has counts of the whole range.
+		if _, isSet := s.settingOf(d.ID); isSet && d.Retired {
+			continue
+		}
+		ofNodes = append(ofNodes, d)
 		counts, p, err := s.o.Store.VerdictsIn(d, since, until)
 		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return nil, fmt.Errorf("read the objectives: %w", err)
 		}
 		b := api.PeriodBudget{
 			ObjectiveID: d.ID, Target: d.Target, Latency: d.Latency.Seconds(), Period: p, Budget: budgetOf(d.Target, counts),
-			Unreported: unreported(d.Reported, later(p.Since, d.Reported[0].From), p.Until).Round(time.Second).Seconds(),
+			Unreported: unreported(d.Reported, later(p.Since, d.Reported[0].From), p.Until, overdue).Round(time.Second).Seconds(),
 		}
 		b.State = stateOfBudget(b.Budget)
 		list = append(list, b)
 	}
-	slices.SortFunc(list, func(a, b api.PeriodBudget) int {
-		return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Name, b.Name))
-	})
+	own, err := s.periodOfSettings(ctx, s.settingsBeside(ofNodes), since, until)
+	if err != nil {
+		return nil, fmt.Errorf("read the objectives: %w", err)
+	}
+	list = append(list, own...)
+	directory := s.o.Services()
+	for i := range list {
+		list[i].Service = directory.NameOf(list[i].Group)
+	}
+	slices.SortFunc(list, func(a, b api.PeriodBudget) int { return compareIDs(a.ObjectiveID, b.ObjectiveID) })
+	return list, nil
+}
+
+// periodOfSettings leaves out the objectives whose groups began to export after the range.
+func (s *Service) periodOfSettings(ctx context.Context, all []setting, since, until time.Time) (list []api.PeriodBudget, _ error) {
+	if len(all) == 0 {
+		return nil, nil
+	}
+	r, err := s.storedRange(since, until)
+	if err != nil {
+		return nil, err
+	}
+	all = slices.DeleteFunc(all, func(set setting) bool { return !r.hasBegun(set.Group) })
+	judged, err := r.judge(ctx, subjectsOf(all), r.hours())
+	for i := range judged {
+		list = append(list, judged[i].budget(all[i]))
+	}
 	return list, err
 }

@@ -8,13 +8,15 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/usage"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/verdicts"
 )
 
 // maxListed bounds each list of a report.
 const maxListed = 100
 
-// ErrUnknown is the error for an objective that no node has.
+// ErrUnknown is the error for an objective that neither a node nor the manager has.
 var ErrUnknown = errors.New("no such objective")
 
 // Query selects a report.
@@ -29,6 +31,9 @@ type Query struct {
 func (s *Service) Report(ctx context.Context, q Query) (r api.BudgetReport, err error) {
 	declared, err := s.o.Store.Objectives()
 	i := slices.IndexFunc(declared, func(d consumers.Objective) bool { return d.ID == q.ObjectiveID })
+	if set, isSet := s.settingOf(q.ObjectiveID); isSet && i < 0 && err == nil {
+		return s.reportOfSetting(ctx, set)
+	}
 	if i < 0 {
 		return r, cmp.Or(err, ErrUnknown)
 	}
@@ -50,10 +55,40 @@ func (s *Service) Report(ctx context.Context, q Query) (r api.BudgetReport, err 
 		err = s.o.Store.ScanVerdicts(ctx, d.ID, consumers.Minutes, r.Since, note)
 	}
 	r.Consumers = consumerBudgets(&r.Objective, named, q.Consumer)
+	r.Service = s.o.Services().NameOf(r.Group)
 	if err == nil {
 		err = s.explain(ctx, &r)
 	}
 	return r, err
+}
+
+// reportOfSetting has no consumers and no rollouts, because the objective does not count them apart.
+func (s *Service) reportOfSetting(ctx context.Context, set setting) (api.BudgetReport, error) {
+	report := api.BudgetReport{Course: []api.BudgetStep{}, Rollouts: []api.BudgetExpense{}, Consumers: []api.ConsumerBudget{}}
+	err := s.withLedger(ctx, []setting{set}, func(l *ledger) {
+		report.Objective = l.objective(set)
+		report.Course, report.Step = l.course(set, report.Since)
+	})
+	if err != nil {
+		return report, err
+	}
+	report.Service = s.o.Services().NameOf(set.Group)
+	r, err := s.storedRange(report.Since, time.Now().Add(usage.Step))
+	if err != nil {
+		return report, err
+	}
+	turned, err := verdicts.Backend4xxs(ctx, r.store, []verdicts.Subject{set.subject()}, r.since, r.until)
+	if err != nil {
+		return report, err
+	}
+	report.Caveats.Backend4xx = min(turned[0].N, report.Failed)
+	report.Caveats.Backend4xxEstimated = turned[0].IsEstimate
+	report.Incidents, err = s.charge(ctx, r, set, report.Allowed, maxListed)
+	report.Unexplained = report.Bad()
+	for _, e := range report.Incidents {
+		report.Unexplained -= min(report.Unexplained, e.Bad)
+	}
+	return report, err
 }
 
 // consumerBudgets lists the consumers with the most bad requests and then the rest, or only one consumer.

@@ -1,13 +1,12 @@
 package objectives
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"time"
 
-	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/schema/openapi/spec"
 	"github.com/binnacle-project/binnacle/manager/access"
@@ -15,61 +14,119 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 )
 
-// API serves the error budgets.
+// API serves the error budgets and the availability.
 type API struct {
 	Objectives *Service
+	// Resolve says which endpoints a route stands for; see filters.Catalog.ResolveEncoded.
+	Resolve func(ctx context.Context, typed api.Filters, since, until time.Time) (api.Filters, []api.QueryNotice)
 }
+
+var nameParam = spec.Query("name", spec.Text, "An endpoint such as GET /orders, or service, which is the default.")
 
 // Feature declares the routes and the loop.
 func (a API) Feature() feature.Feature {
 	return feature.Feature{Name: "objectives", Run: a.Objectives.Run, Routes: []feature.Route{{
 		Pattern: "GET /v1/objectives", Role: access.Viewer,
 		ID: "listObjectives", Tag: "traffic", Summary: "List the objectives with their error budgets", Command: "objectives",
+		Params:  scopeParams,
 		Handler: feature.List(a.listObjectives),
+	}, {
+		Pattern: "PUT /v1/objectives", Role: access.Operator, Scope: feature.AnyGroup,
+		ID: "setObjective", Tag: "traffic", Summary: "Set an objective in the manager, or change it", Command: "objectives set",
+		Details: "The caller must operate the objective's group. An objective that nodes have in their configuration gets 409.",
+		Handler: feature.OKWith(a.setObjective), Errors: []int{409},
+	}, {
+		Pattern: "DELETE /v1/objectives", Role: access.Operator, Scope: feature.AnyGroup,
+		ID: "deleteObjective", Tag: "traffic", Summary: "Delete an objective that is set in the manager", Command: "objectives delete service",
+		Params:  append([]spec.Param{nameParam}, scopeParams...),
+		Handler: feature.Done(a.deleteObjective), Errors: []int{404},
+	}, {
+		Pattern: "GET /v1/objectives/trial", Role: access.Viewer,
+		ID: "tryObjective", Tag: "traffic", Summary: "Try an objective on the last 30 days", Command: "objectives try",
+		Details: "It refuses what PUT /v1/objectives would refuse, and saves nothing.",
+		Params:  trialParams,
+		Handler: feature.OK(a.tryObjective), Errors: []int{409},
+	}, {
+		Pattern: "GET /v1/availability", Role: access.Viewer,
+		ID: "listAvailability", Tag: "traffic", Summary: "List each service's share of good requests in a time range", Command: "availability",
+		Details: "The default range is the last 30 days.",
+		Params:  append([]spec.Param{feature.SinceParam, feature.UntilParam}, scopeParams...),
+		Handler: feature.List(a.listAvailability),
 	}, {
 		Pattern: "GET /v1/objectives/period", Role: access.Viewer,
 		ID: "listPeriodBudgets", Tag: "traffic", Summary: "List the error budgets of a time range, such as a month", Command: "objectives --month 2026-11",
 		Details: "The default range is the last 30 days.",
-		Params:  []spec.Param{feature.SinceParam, feature.UntilParam},
+		Params:  append([]spec.Param{feature.SinceParam, feature.UntilParam}, scopeParams...),
 		Handler: feature.List(a.listPeriodBudgets),
 	}, {
 		Pattern: "GET /v1/objectives/budget", Role: access.Viewer,
 		ID: "getBudget", Tag: "traffic", Summary: "Get what has spent the budget of an objective", Command: "objectives service",
-		Params: []spec.Param{
-			spec.Query("group", spec.Text, "The objective's group. Without it, the group is default."),
-			spec.Query("name", spec.Text, "An endpoint such as GET /orders, or service, which is the default."),
+		Details: "Without a group, a service or an environment, the group is default if that has the objective, and else the only one that has it.",
+		Params: append([]spec.Param{
+			nameParam,
 			spec.Query("consumer", spec.Text, "Lists only this consumer. It needs the role operator or the right consumers:read."),
-		},
+		}, scopeParams...),
 		Handler: feature.OK(a.getBudget), Errors: []int{404},
 	}}}
 }
 
 func (a API) listObjectives(r *http.Request) ([]api.Objective, error) {
-	return feature.Search(r, a.Objectives.List)
+	chosen, err := a.groupsOf(r)
+	if err != nil {
+		return nil, err
+	}
+	list, err := feature.Search(r, a.Objectives.List)
+	return slices.DeleteFunc(list, func(o api.Objective) bool { return !chosen.Has(o.Group) }), err
 }
 
 func (a API) listPeriodBudgets(r *http.Request) ([]api.PeriodBudget, error) {
 	now := time.Now()
-	since, until, err := feature.Range(r, 30*24*time.Hour)
+	since, until, err := feature.Range(r, defaultWindow)
+	if err != nil {
+		return nil, err
+	}
+	chosen, err := a.groupsOf(r)
 	if err != nil {
 		return nil, err
 	}
 	if !until.Before(now) {
 		until = now.Add(time.Hour) // includes the step that has begun
 	}
-	return feature.Search(r, func(ctx context.Context) ([]api.PeriodBudget, error) { return a.Objectives.Period(ctx, since, until) })
+	list, err := feature.Search(r, func(ctx context.Context) ([]api.PeriodBudget, error) { return a.Objectives.Period(ctx, since, until) })
+	return slices.DeleteFunc(list, func(b api.PeriodBudget) bool { return !chosen.Has(b.Group) }), err
+}
+
+func (a API) listAvailability(r *http.Request) ([]api.Availability, error) {
+	since, until, err := feature.Range(r, defaultWindow)
+	if err != nil {
+		return nil, err
+	}
+	chosen, err := a.groupsOf(r)
+	if err != nil {
+		return nil, err
+	}
+	return feature.Search(r, func(ctx context.Context) ([]api.Availability, error) {
+		return a.Objectives.Availability(ctx, chosen, since, until)
+	})
 }
 
 func (a API) getBudget(r *http.Request) (api.BudgetReport, error) {
-	get, p := r.URL.Query().Get, feature.Caller(r.Context())
-	id := api.ObjectiveID{Group: cmp.Or(binnacle.Group(get("group")), binnacle.DefaultGroup), Name: cmp.Or(get("name"), api.ServiceObjective)}
-	q := Query{ObjectiveID: id, ByConsumer: feature.SeesConsumers(p) || p.Operates(id.Group), Consumer: get("consumer")}
+	known, err := a.Objectives.ids()
+	if err != nil {
+		return api.BudgetReport{}, err
+	}
+	id, err := a.find(r, known)
+	if err != nil {
+		return api.BudgetReport{}, err
+	}
+	p := feature.Caller(r.Context())
+	q := Query{ObjectiveID: id, ByConsumer: feature.SeesConsumers(p) || p.Operates(id.Group), Consumer: r.URL.Query().Get("consumer")}
 	if q.Consumer != "" && !q.ByConsumer {
 		return api.BudgetReport{}, feature.ConsumersForbidden(p, id.Group)
 	}
 	report, err := feature.Search(r, func(ctx context.Context) (api.BudgetReport, error) { return a.Objectives.Report(ctx, q) })
 	if errors.Is(err, ErrUnknown) {
-		return api.BudgetReport{}, httpkit.Fail(http.StatusNotFound, "group %q has no objective %q; `binnacle objectives` lists all", id.Group, id.Name)
+		return api.BudgetReport{}, httpkit.Fail(http.StatusNotFound, "%s has no objective %q; `binnacle objectives` lists all", a.Objectives.describe(id.Group), id.Name)
 	} else if err != nil {
 		return api.BudgetReport{}, err
 	}

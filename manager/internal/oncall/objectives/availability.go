@@ -1,0 +1,114 @@
+package objectives
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+)
+
+const (
+	// costliestListed bounds the incidents of an Availability, and costliestCounted those among which they are sought.
+	costliestListed, costliestCounted = 5, 10
+	// missedFor is how long after its last export a group is still listed, although it has none in a range.
+	missedFor = 7 * day
+)
+
+// Availability returns that of each chosen group which has exported in a range or shortly before, by name.
+func (s *Service) Availability(ctx context.Context, chosen filter.Set[binnacle.Group], since, until time.Time) ([]api.Availability, error) {
+	list, err := s.availability(ctx, chosen, since, earlier(until, time.Now()))
+	if err != nil {
+		return nil, fmt.Errorf("read the availability: %w", err)
+	}
+	slices.SortFunc(list, func(a, b api.Availability) int {
+		return cmp.Or(cmp.Compare(a.Service, b.Service), cmp.Compare(a.Group, b.Group))
+	})
+	return list, nil
+}
+
+func (s *Service) availability(ctx context.Context, chosen filter.Set[binnacle.Group], since, until time.Time) ([]api.Availability, error) {
+	r, err := s.storedRange(since, until)
+	if err != nil {
+		return nil, err
+	}
+	// A renamed service has counted in another group until the manager recognized it.
+	directory := s.o.Services()
+	ownerOf := map[binnacle.Group]binnacle.Group{}
+	for _, m := range directory {
+		if m.Interim != "" && chosen.Has(m.Group) {
+			ownerOf[m.Interim] = m.Group
+		}
+	}
+	var services []setting
+	for _, g := range groupsIn(r.store) {
+		_, isInterim := ownerOf[g]
+		if (chosen.Has(g) || isInterim) && r.hasBegun(g) {
+			services = append(services, setting{Group: g, Name: api.ServiceObjective})
+		}
+	}
+	// Without a latency the steps add up, so the store can read its coarsest ones.
+	all, err := r.judge(ctx, subjectsOf(services), []time.Time{r.since, r.until})
+	if err != nil {
+		return nil, err
+	}
+	list := []api.Availability{}
+	for i, j := range all {
+		g, counts := services[i].Group, j.steps[0]
+		if _, isInterim := ownerOf[g]; isInterim {
+			continue
+		}
+		for other, ofOther := range all {
+			if owner, isInterim := ownerOf[services[other].Group]; isInterim && owner == g {
+				counts.Add(ofOther.steps[0])
+				j.caveats.Backend4xx += ofOther.caveats.Backend4xx
+			}
+		}
+		if len(j.reports.spans) == 0 && counts.Requests == 0 && chosen.Only == nil {
+			before, err := s.reportsBefore(ctx, r, g)
+			if err != nil {
+				return nil, err
+			}
+			if len(before.spans) == 0 {
+				continue
+			}
+		}
+		a := api.Availability{
+			Group: g, Service: directory.NameOf(g), Period: j.period, Requests: counts.Requests, Failed: counts.Failed,
+			Unreported: j.unreported.Seconds(), Caveats: j.caveats, Incidents: []api.BudgetExpense{},
+		}
+		if a.Requests > 0 {
+			a.Good = new(float64(a.Requests-a.Failed) / float64(a.Requests))
+		}
+		if a.Failed > 0 {
+			if a.Incidents, err = s.charge(ctx, r, services[i], float64(a.Failed), costliestCounted); err != nil {
+				return nil, err
+			}
+			a.Incidents = a.Incidents[:min(len(a.Incidents), costliestListed)]
+		}
+		list = append(list, a)
+	}
+	return list, nil
+}
+
+func (s *Service) reportsBefore(ctx context.Context, r storedRange, g binnacle.Group) (reports, error) {
+	r.since, r.until = r.align(r.since.Add(-missedFor)), r.since
+	return r.reports(ctx, g)
+}
+
+// groupsIn returns the groups of all stored traffic.
+func groupsIn(store tally.Store) (groups []binnacle.Group) {
+	isListed := map[binnacle.Group]bool{}
+	for k := range store.SeenSenders() {
+		if !isListed[k.Group] {
+			isListed[k.Group] = true
+			groups = append(groups, k.Group)
+		}
+	}
+	return groups
+}

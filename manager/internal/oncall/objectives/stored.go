@@ -1,0 +1,232 @@
+package objectives
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/traffic"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/verdicts"
+)
+
+// This file reads verdicts from the store of traffic, with all that they lack.
+
+var errNoStore = errors.New("this manager has no store of traffic")
+
+// A storedRange is a range whose ends are those of stored steps.
+type storedRange struct {
+	reader       traffic.Reader
+	store        tally.History
+	since, until time.Time
+}
+
+// storedRange moves both ends back, as GET /v1/traffic does, so that adjacent ranges share no request.
+func (s *Service) storedRange(since, until time.Time) (storedRange, error) {
+	r := storedRange{reader: s.o.Traffic()}
+	store, isHistory := tally.Reader{Metrics: r.reader.Metrics}.Store().(tally.History)
+	if !isHistory {
+		return r, errNoStore
+	}
+	r.store = store
+	r.since = r.align(since)
+	r.until = r.align(earlier(until, time.Now().Add(tally.Step)))
+	r.until = later(r.until, r.since.Add(store.Resolution(r.since))) // A range within one step stands for it.
+	return r, nil
+}
+
+func (r storedRange) align(t time.Time) time.Time { return t.Truncate(r.store.Resolution(t)) }
+
+// hours returns the edges of the range's hours, or of its days where only those are kept.
+func (r storedRange) hours() []time.Time {
+	edges := []time.Time{r.since}
+	edge := later(r.since, r.store.Since().Truncate(day).Add(-day)) // A range may begin in 1970.
+	for {
+		length := max(r.store.Resolution(edge), time.Hour)
+		edge = edge.Truncate(length).Add(length)
+		if !edge.Before(r.until) {
+			return append(edges, r.until)
+		}
+		edges = append(edges, edge)
+	}
+}
+
+func (r storedRange) firstExport(g binnacle.Group) time.Time {
+	return r.store.FirstExport(func(own binnacle.Group, _ binnacle.NodeID) bool { return own == g })
+}
+
+// hasBegun reports whether a group has exported before the end of the range.
+func (r storedRange) hasBegun(g binnacle.Group) bool {
+	first := r.firstExport(g)
+	return !first.IsZero() && first.Before(r.until)
+}
+
+// gaps says what the counts of a group lack.
+func (r storedRange) gaps(g binnacle.Group) api.Period {
+	late := r.store.IncompleteSinceFunc(func(own binnacle.Group) bool { return own == g })
+	p := r.reader.GapsOf(g, r.since, earlier(r.until, time.Now()), late)
+	// An older version has counted these times elsewhere.
+	for _, part := range r.store.Elsewhere(later(r.since, r.firstExport(g)), r.until) {
+		p.Gaps = append(p.Gaps, api.UsageGap{Since: part[0].UTC(), Until: part[1].UTC(), Cause: api.GapMissing, Group: g})
+		if p.IncompleteSince.IsZero() || part[0].Before(p.IncompleteSince) {
+			p.IncompleteSince = part[0].UTC()
+		}
+	}
+	return p
+}
+
+// reports says when the gateways of a group have exported.
+type reports struct {
+	spans      []consumers.Span
+	isEstimate bool
+	// first is the time of the oldest export that is kept.
+	first time.Time
+}
+
+func (r storedRange) reports(ctx context.Context, g binnacle.Group) (reports, error) {
+	coverage, err := r.store.Coverage(ctx, g, later(r.since, r.align(r.store.Since().Add(-day))), r.until)
+	all := reports{isEstimate: coverage.IsEstimate, first: r.firstExport(g)}
+	for _, span := range coverage.Spans {
+		all.spans = append(all.spans, consumers.Span{From: span[0], To: span[1]})
+	}
+	// The first export also has the time since its gateway started.
+	if len(all.spans) > 0 && all.spans[0].From.Sub(all.first) <= tally.FirstExportSlack {
+		all.spans[0].From = earlier(all.spans[0].From, all.first)
+	}
+	return all, err
+}
+
+// A delivery has the newest export of a group, and the age from which that says nothing about the present.
+type delivery struct {
+	newest   time.Time
+	patience time.Duration
+}
+
+// deliveries has the groups that have exported in the last day.
+type deliveries map[binnacle.Group]delivery
+
+func deliveriesOf(store tally.Store) deliveries {
+	all := deliveries{}
+	for _, d := range store.Deliveries() {
+		if d.Newest.After(all[d.Group].newest) {
+			all[d.Group] = delivery{d.Newest, d.LateAfter}
+		}
+	}
+	return all
+}
+
+func (all deliveries) of(g binnacle.Group) delivery {
+	return delivery{all[g].newest, max(all[g].patience, overdue)}
+}
+
+// caveats returns those that follow from the range, and from the verdicts of the steps that end at some edges.
+func (r storedRange) caveats(of reports, steps []verdicts.Counts, ends []time.Time) api.Caveats {
+	c := api.Caveats{UnreportedEstimated: of.isEstimate}
+	c.UTCDays = r.store.Resolution(later(r.since, of.first)) >= day
+	if of.first.Sub(r.since) > tally.FirstExportSlack {
+		c.DataSince = of.first.UTC()
+	}
+	for i, step := range steps {
+		c.Untimed += step.Untimed
+		c.MaybeSlow += step.MaybeSlow
+		if step.Untimed > 0 {
+			c.TimedSince = ends[i].UTC()
+		}
+	}
+	return c
+}
+
+// judged is what a range says of one subject.
+type judged struct {
+	steps      []verdicts.Counts
+	period     api.Period
+	reports    reports
+	unreported time.Duration
+	caveats    api.Caveats
+}
+
+// judge reads the steps between edges, which must begin and end with those of the range.
+func (r storedRange) judge(ctx context.Context, subjects []verdicts.Subject, edges []time.Time) ([]judged, error) {
+	// What is missing is asked first, so that the counts lack no more than it says.
+	ofGroup := map[binnacle.Group]judged{}
+	latest := deliveriesOf(r.store)
+	for _, s := range subjects {
+		if _, isKnown := ofGroup[s.Group]; isKnown {
+			continue
+		}
+		j, err := r.judgeGroup(ctx, s.Group, latest.of(s.Group))
+		if err != nil {
+			return nil, err
+		}
+		ofGroup[s.Group] = j
+	}
+	steps, err := verdicts.Read(ctx, r.store, subjects, edges)
+	if err != nil {
+		return nil, err
+	}
+	turned, err := verdicts.Backend4xxs(ctx, r.store, subjects, r.since, r.until)
+	if err != nil {
+		return nil, err
+	}
+	all := make([]judged, len(subjects))
+	for i, s := range subjects {
+		j := ofGroup[s.Group]
+		j.steps = steps[i]
+		j.period.Gaps = slices.Clone(j.period.Gaps)
+		j.caveats = r.caveats(j.reports, j.steps, edges[1:])
+		j.caveats.Backend4xx = min(turned[i].N, verdicts.Total(j.steps).Failed)
+		j.caveats.Backend4xxEstimated = turned[i].IsEstimate
+		all[i] = j
+	}
+	return all, nil
+}
+
+func (r storedRange) judgeGroup(ctx context.Context, g binnacle.Group, latest delivery) (j judged, err error) {
+	j.period = r.gaps(g)
+	if j.reports, err = r.reports(ctx, g); err != nil {
+		return j, err
+	}
+	// Only a range that has just ended can still get an export.
+	patience := consumers.Silence
+	isRecent := time.Since(r.until) <= latest.patience
+	if isRecent {
+		patience = latest.patience
+	}
+	j.unreported = unreported(j.reports.spans, later(r.since, j.reports.first), j.period.Until, patience).Round(time.Second)
+	kept := r.store.Since()
+	hasExpired := kept.After(r.store.Created()) && r.since.Before(kept) && !j.reports.first.After(kept)
+	j.period.Final = !isRecent && !hasExpired && j.period.IncompleteSince.IsZero()
+	return j, nil
+}
+
+func (j judged) budget(set setting) api.PeriodBudget {
+	b := api.PeriodBudget{
+		ObjectiveID: set.id(), Target: set.Target, Latency: set.Latency, Period: j.period, InManager: true, Caveats: j.caveats,
+		Budget: budgetOf(set.Target, verdicts.Total(j.steps).ObjectiveCounts), Unreported: j.unreported.Seconds(),
+	}
+	b.State = stateOfBudget(b.Budget)
+	return b
+}
+
+// badBetween counts the bad requests of the stored steps that overlap a range.
+func (s *Service) badBetween(ctx context.Context, subject verdicts.Subject, since, until time.Time) (uint64, error) {
+	if !since.Before(until) {
+		return 0, nil
+	}
+	r, err := s.storedRange(since, until)
+	if err != nil {
+		return 0, err
+	}
+	if r.until.Before(until) {
+		r.until = r.until.Add(r.store.Resolution(r.until))
+	}
+	steps, err := verdicts.Read(ctx, r.store, []verdicts.Subject{subject}, []time.Time{r.since, r.until})
+	if err != nil {
+		return 0, err
+	}
+	return steps[0][0].Bad(), nil
+}

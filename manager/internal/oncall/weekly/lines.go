@@ -1,0 +1,210 @@
+package weekly
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/words"
+)
+
+// This file words the message.
+
+const (
+	// mostNamed bounds the objectives of a service, the endpoints and the silences that are named.
+	mostNamed = 3
+	// maxNameBytes bounds a name that comes from outside.
+	maxNameBytes = 80
+	moment       = "Jan 2 15:04"
+)
+
+func (f *facts) lines() []string {
+	lines := []string{fmt.Sprintf("The week from %s to %s, with the week before in parentheses.", f.now.since.Format(moment), f.now.until.Format(moment+" MST"))}
+	for _, a := range f.now.services {
+		lines = append(lines, f.figures(a))
+		lines = append(lines, strings.Join(slices.Concat(f.objectivesOf(a.Group), f.incidentsOf(a), f.deploysOf(a.Group)), " "))
+	}
+	if len(f.now.services) == 0 {
+		lines = append(lines, "No gateway has reported.")
+	} else {
+		lines = append(lines, f.worseEndpoints())
+	}
+	return append(lines, f.silencesInForce())
+}
+
+func name(text string) string { return words.Clip(binnacle.Line(text), maxNameBytes) }
+
+// some joins the first texts, and counts the others.
+func some(texts []string) string {
+	if rest := len(texts) - mostNamed; rest > 0 {
+		texts = append(slices.Clone(texts[:mostNamed]), fmt.Sprint("and ", rest, " more"))
+	}
+	return strings.Join(texts, "; ")
+}
+
+func (w week) service(g binnacle.Group) (a api.Availability) {
+	if i := slices.IndexFunc(w.services, func(a api.Availability) bool { return a.Group == g }); i >= 0 {
+		return w.services[i]
+	}
+	return a
+}
+
+func (w week) p95(g binnacle.Group) string {
+	for _, row := range w.groups {
+		if row.Group == g && row.Latency != nil {
+			return p95Text(row.Latency)
+		}
+	}
+	return "unknown"
+}
+
+func p95Text(l *api.Latency) string { return words.Quantile(l.P95, l.P95Range.Min, l.P95Range.Max) }
+
+func good(a api.Availability) string { return words.GoodPercent(a.Requests, a.Failed) + " %" }
+
+// figures says how a service has done, and what its counts lack.
+func (f *facts) figures(a api.Availability) string {
+	before := f.before.service(a.Group)
+	var text string
+	switch {
+	case a.Requests == 0:
+		text = fmt.Sprintf("%s: no requests (%s).", a.Service, words.Exact(int(before.Requests)))
+	case before.Requests == 0:
+		text = fmt.Sprintf("%s: %s (none), %s good, p95 %s.", a.Service, words.Count(a.Requests, "request"), good(a), f.now.p95(a.Group))
+	default:
+		text = fmt.Sprintf("%s: %s (%s), %s good (%s), p95 %s (%s).", a.Service,
+			words.Count(a.Requests, "request"), words.Exact(int(before.Requests)), good(a), good(before), f.now.p95(a.Group), f.before.p95(a.Group))
+	}
+	if a.Unreported > 0 {
+		text += fmt.Sprintf(" No gateway reported for %s%v.", about(a.Caveats.UnreportedEstimated), time.Duration(a.Unreported)*time.Second)
+	}
+	if n := a.Caveats.Backend4xx; n > 0 {
+		text += fmt.Sprintf(" Of %s, %s%s had a backend's 4xx that became 500.", words.Count(a.Failed, "failure"), about(a.Caveats.Backend4xxEstimated), words.Exact(int(n)))
+	}
+	if since := cmp.Or(a.Caveats.DataSince, before.Caveats.DataSince); !since.IsZero() {
+		text += " The counts begin on " + since.In(f.audience.Zone).Format(moment) + "."
+	}
+	if !a.IncompleteSince.IsZero() {
+		text += " The counts have gaps."
+	} else if !before.IncompleteSince.IsZero() || before.Unreported > 0 {
+		text += " The week before has gaps."
+	}
+	return text
+}
+
+func about(isEstimate bool) string {
+	if isEstimate {
+		return "about "
+	}
+	return ""
+}
+
+// objectivesOf names those with the least budget first.
+func (f *facts) objectivesOf(g binnacle.Group) []string {
+	leftOf := func(o api.Objective) float64 { return *cmp.Or(o.Left, new(math.Inf(1))) }
+	own := slices.DeleteFunc(slices.Clone(f.objectives), func(o api.Objective) bool { return o.Group != g })
+	slices.SortStableFunc(own, func(a, b api.Objective) int { return cmp.Compare(leftOf(a), leftOf(b)) })
+	var texts []string
+	for _, o := range own {
+		text := fmt.Sprintf("%v %%", o.Target)
+		if o.Latency > 0 {
+			text += " within " + words.Seconds(o.Latency)
+		}
+		if o.Name != api.ServiceObjective {
+			text += " for " + name(o.Name)
+		}
+		switch left := leftOf(o); {
+		case o.Left == nil:
+			text += " has no requests"
+		case left < 0:
+			text += fmt.Sprintf(" is missed, with %.0f %% of its budget spent", math.Ceil(100*(1-left)))
+		default:
+			text += fmt.Sprintf(" is met, with %.0f %% of its budget left", math.Floor(100*left))
+		}
+		texts = append(texts, text)
+	}
+	if texts == nil {
+		return nil
+	}
+	return []string{words.Agree(len(texts), "Objective: ", "Objectives: ") + some(texts) + "."}
+}
+
+func (f *facts) incidentsOf(a api.Availability) []string {
+	own := slices.DeleteFunc(slices.Clone(f.incidents), func(in api.Incident) bool { return !slices.Contains(in.Groups, a.Group) })
+	noun := "incident"
+	if f.audience.Severity == api.Critical {
+		noun = "critical incident"
+	}
+	if len(own) == 0 {
+		return []string{"No " + noun + "s."}
+	}
+	text := words.Count(len(own), noun)
+	critical := slices.DeleteFunc(slices.Clone(own), func(in api.Incident) bool { return in.Severity != api.Critical })
+	if len(critical) > 0 && f.audience.Severity != api.Critical {
+		text += fmt.Sprintf(" (%d critical)", len(critical))
+		own = critical
+	}
+	worst := slices.MaxFunc(own, func(a, b api.Incident) int { return cmp.Compare(a.Requests, b.Requests) })
+	title := worst.Title
+	if len(worst.Groups) > 1 && f.audience.HasGroup != nil { // Its title may name groups that the audience lacks.
+		title = "one that other services had too"
+	}
+	return []string{fmt.Sprintf("%s, the worst on %s: %s.", text, worst.Since.In(f.audience.Zone).Format(moment), binnacle.Line(title))}
+}
+
+// deploysOf takes the rollouts of nodes for deploys.
+func (f *facts) deploysOf(g binnacle.Group) []string {
+	var all, failed int
+	count := func(own binnacle.Group, hasFailed bool) {
+		if own == g {
+			all++
+		}
+		if own == g && hasFailed {
+			failed++
+		}
+	}
+	for _, d := range f.deploys {
+		count(d.Group, d.Result == api.VerdictFail || d.FollowUp != nil && d.FollowUp.Result == api.VerdictFail)
+	}
+	for _, r := range f.rollouts {
+		count(r.Group, r.State == api.RolloutFailed || r.State == api.RolloutRollingBack)
+	}
+	switch {
+	case all == 0:
+		return []string{"No deploys."}
+	case failed == 0:
+		return []string{words.Count(all, "deploy") + "."}
+	}
+	return []string{fmt.Sprintf("%s, of which %d failed.", words.Count(all, "deploy"), failed)}
+}
+
+// impersonal has the matchers whose values cannot name a person.
+var impersonal = []string{"service", "environment", "endpoint", "kind", "backend", "node", "group", "incident_id", "alertname", "severity", "cluster"}
+
+// silencesInForce leaves out authors and reasons.
+func (f *facts) silencesInForce() string {
+	var texts []string
+	for _, s := range f.silences {
+		var matchers []string
+		for _, m := range s.Matchers {
+			if !slices.Contains(impersonal, m.Name) {
+				m.Value = "…"
+			}
+			matchers = append(matchers, name(m.Name+m.Op+m.Value))
+		}
+		text := strings.Join(matchers, " ")
+		if s.Repeat != nil {
+			text += " " + s.Repeat.String()
+		}
+		texts = append(texts, text+" until "+s.EndsAt.In(f.audience.Zone).Format("Jan 2, 2006 15:04"))
+	}
+	if texts == nil {
+		return "No silence is in force."
+	}
+	return words.Count(len(texts), "silence") + " in force: " + some(texts) + "."
+}

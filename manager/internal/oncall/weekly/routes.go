@@ -1,0 +1,54 @@
+package weekly
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"github.com/binnacle-project/binnacle/alerting/notify"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/schema/openapi/spec"
+	"github.com/binnacle-project/binnacle/manager/access"
+	"github.com/binnacle-project/binnacle/manager/httpkit"
+	"github.com/binnacle-project/binnacle/manager/internal/feature"
+)
+
+// API serves the message.
+type API struct {
+	Writer Writer
+	// Audience returns that of a chat or a mailbox.
+	Audience func(receiver string) (notify.Audience, bool)
+}
+
+// Feature declares the route.
+func (a API) Feature() feature.Feature {
+	return feature.Feature{Name: "weekly message", Routes: []feature.Route{{
+		Pattern: "GET /v1/weekly-message", Role: access.Viewer, AtLeader: feature.Always,
+		ID: "getWeeklyMessage", Tag: "events", Summary: "Get the weekly message for the last seven days, without sending it", Command: "weekly",
+		Params: []spec.Param{
+			spec.Query("receiver", spec.Text, "A chat or a mailbox, such as slack-1. The message then covers only what its filter admits, and has its time zone."),
+			feature.ZoneParam,
+		},
+		Handler: feature.OK(a.getMessage),
+	}}}
+}
+
+func (a API) getMessage(r *http.Request) (m api.WeeklyMessage, err error) {
+	var to notify.Audience
+	if receiver := r.URL.Query().Get("receiver"); receiver != "" {
+		var isKnown bool
+		if to, isKnown = a.Audience(receiver); !isKnown {
+			return m, httpkit.Fail(http.StatusBadRequest, "no chat or mailbox is called %.60q; `binnacle alert` lists the receivers", receiver)
+		}
+	}
+	if to.Zone == nil || r.URL.Query().Get(feature.ZoneParam.Name) != "" {
+		if to.Zone, err = feature.Zone(r); err != nil {
+			return m, err
+		}
+	}
+	m.Lines, err = feature.Search(r, func(ctx context.Context) ([]string, error) { return a.Writer.Write(ctx, to, time.Now()) })
+	if err != nil {
+		return m, feature.SearchProblem(err, nil)
+	}
+	return m, nil
+}
