@@ -7,6 +7,7 @@ import type {
   Alerts, APIKeys, AuditList, AuditVerdict, BudgetReport, Clients, ConsumerList, Diff, EndpointChanges, EndpointList, EventList, Group, GroupList, GroupShares, Headline, Incident, IncidentDetail, IncidentList,
   License, ManagerGroup, Me, Node, NodeLogs, ObjectiveList, Quotas, ReasonList, RequestList, RequestSummary, RevisionList, Revocations, Rollout, RolloutList, SenderList, SessionList, SetupStepList, SilenceList, TokenList, TrafficList, Trouble, Verdict,
 } from "./api";
+import { availabilityPath, peaksPath, scopeOf, serviceListPath, trialPath } from "./availability";
 import { deployIDOf, deployPath, deploysPath, examplesPath } from "./deploys";
 import { exemplarsNeed } from "./exemplars";
 import { parseTime } from "./format";
@@ -161,8 +162,8 @@ export function examplePath({ examples }: Incident): Path<RequestList> | undefin
 }
 
 export const changesPath = (group: string, { method = "", route = "" }: Search): Path<EndpointChanges> => withParams(`${groupPath(group)}/changes`, { method, route });
-export const objectivesPath: Path<ObjectiveList> = "/v1/objectives";
-export const budgetPath = (q: URLSearchParams): Path<BudgetReport> => withParams("/v1/objectives/budget", { group: q.get("group") ?? "", name: q.get("name") ?? "" });
+export const objectivesPath = (q: URLSearchParams): Path<ObjectiveList> => withParams("/v1/objectives", scopeOf(q));
+export const budgetPath = (q: URLSearchParams): Path<BudgetReport> => withParams("/v1/objectives/budget", { ...scopeOf(q), unnamed: q.get("unnamed") ?? "", name: q.get("name") ?? "" });
 export const quotasPath = (group: string, consumer: string): Path<Quotas> => withParams(`${groupPath(group)}/quotas`, { consumer });
 /** All that is stored of a consumer, by group. */
 export const everPath = (consumer: string): Path<ConsumerList> => withParams("/v1/consumers", { consumer, by: "consumer,group", since: new Date(0).toISOString() });
@@ -313,8 +314,11 @@ export function needs(s: NeedsOf): Need[] {
       const traced = tracedClientsPath(node, loaded(data, clientsPath(node)).body);
       return [each(clientsPath(node), 5000), ...(traced ? [each(traced)] : [])];
     }
-    case "objectives":
-      return [costly(objectivesPath, SLOW)];
+    case "objectives": {
+      const [trial, now] = [trialPath(query), Date.now()];
+      const peaks = { ...costly(peaksPath(query, now), 300_000), minor: true as const };
+      return [costly(availabilityPath(query, now), 30_000), costly(objectivesPath(query), SLOW), each(serviceListPath, 60_000), ...(trial ? [once(trial)] : []), peaks];
+    }
     case "objective":
       return [costly(budgetPath(query), SLOW)];
     case "nodes":

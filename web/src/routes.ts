@@ -291,4 +291,4 @@ export function withKeys(query: URLSearchParams, values: Params): string {
   return s === "" ? "" : `?${s}`;
 }
 
-export const objectiveHref = ({ group, name }: { group: string; name: string }): string => `/objective?${new URLSearchParams({ group, name })}`;
+export const objectiveHref = ({ group, name }: { group: string; name: string }): string => `/objective?${new URLSearchParams(group ? { group, name } : { unnamed: "true", name })}`;

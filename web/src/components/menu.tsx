@@ -16,7 +16,7 @@ const ENTRIES: Record<string, readonly [Tab, ...Tab[]]> = {
   Overview: [{ href: "/", label: "Overview", pages: ["overview"] }],
   Incidents: [
     { href: "/incidents", label: "Incidents and alerts", pages: ["incidents", "incident"] },
-    { href: "/objectives", label: "Objectives", pages: ["objectives", "objective"] },
+    { href: "/objectives", label: "Availability and objectives", pages: ["objectives", "objective"] },
   ],
   Deploys: [{ href: "/deploys", label: "Deploys", pages: ["deploys", "deploy"] }],
   Traffic: [{ href: "/traffic", label: "Traffic", pages: ["traffic"] }],
@@ -41,7 +41,7 @@ const ENTRIES: Record<string, readonly [Tab, ...Tab[]]> = {
 export const tabOf = (page: Page | undefined): Tab | undefined => Object.values(ENTRIES).flat().find((t) => page && t.pages.includes(page));
 
 /** These views have nothing for a team without managed gateways. Their addresses still work. */
-const NEED_NODES: readonly Page[] = ["config", "objectives", "license"];
+const NEED_NODES: readonly Page[] = ["config", "license"];
 
 /** The tabs that the visitor can use, and the current one. */
 function useOffered(store: Store, tabs: readonly Tab[]): Tab[] {

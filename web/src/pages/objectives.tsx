@@ -1,20 +1,25 @@
-// Objectives: the error budgets that are left, and what has spent one of them.
+// Availability and objectives: the error budgets that are left, and what has spent one of them.
 
 import { useMemo, useState } from "preact/hooks";
 import { may, mayReadConsumers } from "../access";
-import type { BudgetExpense, BudgetReport, ConsumerBudget, Objective } from "../api";
-import { Pending } from "../components/act";
+import { deleteObjective } from "../actions";
+import type { BudgetReport, ConsumerBudget, Objective } from "../api";
+import { caveatNotes, goodShare, unreportedTime } from "../availability";
+import { Act, Pending, Progress } from "../components/act";
+import { AvailabilitySection } from "../components/availability";
+import { Expenses, Notes, percent } from "../components/budget";
 import { Chart } from "../components/charts";
 import { Fact, Facts, Gone } from "../components/facts";
-import { Shape, Time } from "../components/marks";
+import { Shape } from "../components/marks";
 import { type Line, Plot } from "../components/plot";
-import { NeedsNode } from "../components/needsnode";
+import { ObjectiveForm } from "../components/objectiveform";
 import { type Column, Table } from "../components/table";
 import { NoAccess } from "../components/noaccess";
 import { exact, NONE, parseTime, plural, seconds, short, sig3, span, when } from "../format";
+import { navigate } from "../navigate";
 import { budgetPath, objectivesPath } from "../resources";
-import { consumerHref, objectiveHref } from "../routes";
-import { managerNow, type Store, useData, useManaged, useStore } from "../store";
+import { consumerHref, objectiveHref, withParams } from "../routes";
+import { managerNow, type Store, useData, useStore } from "../store";
 
 type Budget = Omit<ConsumerBudget, "consumer">;
 
@@ -22,14 +27,13 @@ const STATES = {
   burning: ["bad", "burning"], unreported: ["warn", "no reports"], missed: ["warn", "missed"], met: ["good", "met"], idle: ["gone", "no requests"],
 } as const;
 
-const percent = (share: number): string => `${(100 * share).toLocaleString("en", { maximumFractionDigits: Math.abs(share) < 1 ? 1 : 0 })} %`;
 const bad = (b: { failed: number; slow: number }): number => b.failed + b.slow;
 const nameOf = (o: Objective): string => (o.name === "service" ? "The service" : o.name);
 const termsOf = (o: Objective): string => `${o.target} %${o.latency_seconds ? ` within ${seconds(o.latency_seconds)}` : ""} over ${span(o.window_seconds * 1000)}`;
 const burnOf = (o: Objective): string => (o.last_hour.rate === null ? NONE : `${sig3(o.last_hour.rate)} ×`);
 const rank = (o: Objective): number => Object.keys(STATES).indexOf(o.state);
-/** Rounded down, so that a missed target never looks met. */
-const goodOf = (b: Budget): string => (b.requests > 0 ? `${Math.floor((1e5 * (b.requests - bad(b))) / b.requests) / 1000} %` : NONE);
+const goodOf = (b: Budget): string => goodShare(b.requests, bad(b));
+const ownerOf = (o: Objective): string => (o.in_manager ? `service ${o.service}` : `group ${o.group}`);
 
 function State({ o }: { o: Objective }) {
   const [tone, word] = STATES[o.state];
@@ -50,44 +54,69 @@ const BUDGET: Column<Budget>[] = [
 /** Says what the counts lack. The objectives of a group mostly lack the same. */
 function Gaps({ list, now }: { list: readonly Objective[]; now: number }) {
   const gaps = list.flatMap((o) => [
-    o.unreported_seconds > 0 && `No gateway of group ${o.group} reported for ${span(o.unreported_seconds * 1000)}. That time does not count as served.`,
-    o.incomplete_since && `The counts of group ${o.group} since ${when(parseTime(o.incomplete_since) ?? 0, now)} are incomplete, because reports are late or lost.`,
+    o.unreported_seconds > 0 && `No gateway of ${ownerOf(o)} reported for ${unreportedTime(o.unreported_seconds, o.caveats)}. That time does not count as served.`,
+    o.incomplete_since && `The counts of ${ownerOf(o)} since ${when(parseTime(o.incomplete_since) ?? 0, now)} are incomplete, because reports are late or lost.`,
     o.uncounted_nodes && `Group ${o.group} has ${plural(o.uncounted_nodes, "gateway")} with an older version or manager, another program or another file, whose requests are not counted.`,
+    o.overrides && `The configuration of group ${o.group} has the objective “${o.name}”, so the one in the manager has no effect.`,
+    ...caveatNotes(o.caveats, o.requests, bad(o), now).map((note) => (list.length > 1 ? `${nameOf(o)} in ${o.service}: ${note}` : note)),
   ]);
-  return <>{[...new Set(gaps)].filter(Boolean).map((text) => <p key={text} class="below" data-testid="gap"><Shape tone="warn" /> {text}</p>)}</>;
+  return <Notes texts={gaps.filter((text): text is string => Boolean(text))} />;
 }
 
 export function ObjectivesPage({ store }: { store: Store }) {
   const [sort, setSort] = useState("");
-  const got = useData(store, objectivesPath);
+  const query = useStore(store, (s) => s.route.query);
+  const got = useData(store, objectivesPath(query));
   const list = got.body?.items ?? [];
-  const isManaged = useManaged(store);
+  const now = managerNow(store.state, Date.now());
   const several = new Set(list.map((o) => o.group)).size > 1;
+  const place = (o: Objective): string => (o.in_manager ? (o.service ?? "") : o.group);
   const columns: Column<Objective>[] = [
-    { key: "name", label: "Objective", sort: (o) => `${o.group} ${o.name}`, cell: (o) => nameOf(o) + (several ? ` in ${o.group}` : "") },
+    { key: "name", label: "Objective", wrap: true, sort: (o) => `${place(o)} ${o.name}`, cell: (o) => nameOf(o) + (several || o.in_manager ? `${o.name === "service" && o.in_manager ? "" : " in"} ${place(o)}` : "") },
     { key: "terms", label: "Target", wrap: true, sort: (o) => o.target, cell: termsOf },
     { key: "standing", label: "State", sort: rank, cell: (o) => <State o={o} /> },
     ...BUDGET,
     { key: "burn", label: "Burn rate", title: "in the last hour", num: true, sort: (o) => o.last_hour.rate, cell: burnOf },
   ];
-  if (got.body && list.length === 0 && !isManaged) {
-    return <NeedsNode title="Objectives">Managed gateways count their requests against the objectives in their configuration. A stock KrakenD ignores those.</NeedsNode>;
-  }
   return (
-    <section aria-labelledby="title">
-      <header class="bar"><h1 id="title">Objectives</h1></header>
-      <Pending what="The objectives" state={got.state} problem={got.problem} has={got.body !== undefined}>
-        <Table
-          caption="Objectives" columns={columns} rows={list} sort={sort} onSort={setSort} order={(a, b) => rank(a) - rank(b)}
-          id={objectiveHref} href={objectiveHref} testid={(o) => `objective-${o.name}`} empty="No managed gateway reports an objective."
-        />
-      </Pending>
-      <Gaps list={list} now={managerNow(store.state, Date.now())} />
-      <p class="aside below">
-        The budget is the requests that may fail or be slow. At a burn rate of 1 it lasts exactly for its window. To set an objective,
-        add <code>{'"@objective": {"target": 99.9, "latency": "800ms", "window": "30d"}'}</code> to the <code>extra_config</code> of the service or an endpoint.
-      </p>
-    </section>
+    <>
+      <AvailabilitySection store={store} now={now} />
+      <section aria-labelledby="objectives-title">
+        <header class="bar"><h2 id="objectives-title">Objectives</h2></header>
+        <Pending what="The objectives" state={got.state} problem={got.problem} has={got.body !== undefined}>
+          <Table
+            caption="Objectives" columns={columns} rows={list} brief sort={sort} onSort={setSort} order={(a, b) => rank(a) - rank(b)}
+            id={objectiveHref} href={objectiveHref} testid={(o) => `objective-${o.name}`} empty="No objective is set."
+          />
+        </Pending>
+        <Gaps list={list} now={now} />
+        <p class="aside below">
+          The budget is the requests that may fail or be slow. At a burn rate of 1 it lasts exactly for its window. Managed gateways can also
+          have <code>{'"@objective": {"target": 99.9, "latency": "800ms", "window": "30d"}'}</code> in the <code>extra_config</code> of the service or an endpoint.
+        </p>
+      </section>
+      <ObjectiveForm store={store} now={now} />
+    </>
+  );
+}
+
+/** Changes or deletes an objective that is set in the manager. */
+function Changes({ store, o }: { store: Store; o: Objective }) {
+  const me = useStore(store, (s) => s.me);
+  const action = deleteObjective(o);
+  const draft = {
+    of: o.group, name: o.name === "service" ? "" : o.name, target: String(o.target),
+    ms: o.latency_seconds ? String(Math.round(o.latency_seconds * 1000)) : "", days: String(o.window_seconds / 86_400),
+  };
+  return !may(me, action.role, "", action.group) ? null : (
+    <div class="actions">
+      <a class="button button-plain" href={withParams("/objectives", draft)} data-testid="change-objective">Change</a>{" "}
+      <Act
+        store={store} action={action} label="Delete" title="Delete the objective?" danger testid="delete-objective"
+        effect="Its burns open no more incidents. The counts stay, so it can be set again." after={(d) => d.state === "done" && navigate(store, "/objectives")}
+      />
+      <Progress store={store} of={action.key} done={() => ""} />
+    </div>
   );
 }
 
@@ -106,7 +135,7 @@ export function ObjectivePage({ store }: { store: Store }) {
         <header class="bar">
           <h1 id="title">{nameOf(r)}</h1>
           <State o={r} />
-          <span class="aside">{termsOf(r)}, in group {r.group}</span>
+          <span class="aside">{termsOf(r)}, in {ownerOf(r)}</span>
         </header>
         <Facts>
           <Fact name="Budget left" testid="budget-left"><Left left={r.left} /></Fact>
@@ -117,6 +146,7 @@ export function ObjectivePage({ store }: { store: Store }) {
           <Fact name="Slow">{exact(r.slow)}</Fact>
         </Facts>
         <Gaps list={[r]} now={now} />
+        {r.in_manager && <Changes store={store} o={r} />}
       </section>
       {r.requests > 0 && <Course r={r} now={now} />}
       {bad(r) > 0 && (
@@ -124,37 +154,21 @@ export function ObjectivePage({ store }: { store: Store }) {
           <header class="bar"><h2 id="spent-title">What spent it</h2></header>
           <Expenses kind="Incident" list={r.incidents ?? []} path="/incidents/" now={now} />
           <Expenses kind="Rollout" list={r.rollouts ?? []} path={may(me, "operator", "", r.group) ? "/rollouts/" : ""} now={now} />
-          <p class="aside below">{plural(r.unexplained, "failed or slow request was", "failed or slow requests were")} outside all incidents and rollouts. Each of those has all such requests of its time, so they can overlap.</p>
+          <p class="aside below">{plural(r.unexplained, "failed or slow request was", "failed or slow requests were")} outside all incidents{r.in_manager ? "" : " and rollouts"}. Each of those has all such requests of its time, so they can overlap.</p>
         </section>
       )}
-      <section aria-labelledby="consumers-title">
-        <header class="bar"><h2 id="consumers-title">By consumer</h2><span class="aside">each against the budget of its own requests</span></header>
-        {me && !mayReadConsumers(me, r.group) ? <NoAccess to="consumers" me={me} /> : (
-          <Table
-            caption="Budgets by consumer" columns={[consumer, ...BUDGET]} rows={r.consumers ?? []} brief sort={sort} onSort={setSort} empty="None of these requests has a consumer."
-            id={(c) => c.consumer} testid={(c) => `budget-of-${c.consumer}`} href={(c) => c.consumer && consumerHref(c.consumer)}
-          />
-        )}
-      </section>
+      {!r.in_manager && (
+        <section aria-labelledby="consumers-title">
+          <header class="bar"><h2 id="consumers-title">By consumer</h2><span class="aside">each against the budget of its own requests</span></header>
+          {me && !mayReadConsumers(me, r.group) ? <NoAccess to="consumers" me={me} /> : (
+            <Table
+              caption="Budgets by consumer" columns={[consumer, ...BUDGET]} rows={r.consumers ?? []} brief sort={sort} onSort={setSort} empty="None of these requests has a consumer."
+              id={(c) => c.consumer} testid={(c) => `budget-of-${c.consumer}`} href={(c) => c.consumer && consumerHref(c.consumer)}
+            />
+          )}
+        </section>
+      )}
     </>
-  );
-}
-
-function Expenses({ kind, list, path, now }: { kind: string; list: readonly BudgetExpense[]; path: string; now: number }) {
-  const [sort, setSort] = useState("");
-  const columns: Column<BudgetExpense>[] = [
-    { key: "title", label: kind, wrap: true, sort: (e) => e.title, cell: (e) => e.title },
-    { key: "since", label: "Start", num: true, sort: (e) => e.since, cell: (e) => <Time at={parseTime(e.since)} now={now} /> },
-    { key: "bad", label: "Failed or slow", num: true, sort: (e) => e.bad, cell: (e) => (e.estimated ? "about " : "") + exact(e.bad) },
-    { key: "spent", label: "Of budget", num: true, sort: (e) => e.spent, cell: (e) => percent(e.spent) },
-  ];
-  return list.length === 0 ? null : (
-    <div class="expenses">
-      <Table
-        caption={`${kind}s`} columns={columns} rows={list} brief sort={sort} onSort={setSort} empty=""
-        id={(e) => e.id + e.since} testid={(e) => `expense-${e.id}`} href={(e) => path && e.id && path + encodeURIComponent(e.id)}
-      />
-    </div>
   );
 }
 
