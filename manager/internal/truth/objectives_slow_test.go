@@ -128,6 +128,7 @@ func (c *company) criticalLines() []line {
 func TestAvailabilityAndObjectivesOfACompany(t *testing.T) {
 	inCompany(t, func(*manager) {}, func(c *company) {
 		const slow = 600 * ms
+		t := c.t
 		c.pass(10*time.Minute, nil)
 		shop := api.ObjectiveScope{Service: "shop", Environment: "production"}
 		if got := c.put(api.ObjectiveSetting{ObjectiveScope: shop, Target: 99, Latency: 0.8}); !strings.Contains(got, "500ms, 750ms, 1s") {
@@ -205,7 +206,7 @@ func TestWeeklyMessagesOfACompany(t *testing.T) {
 		m.receivers.Weekly = []string{"slack-1=mon 01:00 Europe/Berlin", "slack-2=mon 00:00 UTC"}
 	}
 	inCompany(t, prepare, func(c *company) {
-		all := []*stockGateway{c.production, c.staging, c.billing}
+		t, all := c.t, []*stockGateway{c.production, c.staging, c.billing}
 		c.pass(3*time.Minute, nil)
 		time.Sleep(step)
 		earlier := c.production.count(func(e entry) bool { return e.Status != http.StatusUnauthorized })
@@ -270,4 +271,14 @@ func (in *inboxes) readTexts(host string) []string {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	return slices.Clone(in.texts[host])
+}
+
+func TestBudgetsOutlastTheirSteps(t *testing.T) {
+	s := newScenario(7,
+		restarts{130500 * ms, 200500 * ms, 250500 * ms, 372400 * ms},
+		managerRestart{at: 149 * sec, lasting: 60 * sec},
+		spool{node: 1, at: 350500 * ms, lasting: 90 * sec},
+	)
+	s.thins = true
+	s.test(t)
 }

@@ -70,7 +70,6 @@ func playSeeds(t *testing.T, first, count uint64) {
 		if len(s.troubles)-1 >= manyTroubles { // The last one is only the timing.
 			s.misplaced = 1
 		}
-		s.thins = seed%3 == 2 // That takes two restarts, so the quick suite does it once.
 		t.Run(fmt.Sprint("seed ", seed), s.test)
 	}
 }

@@ -62,21 +62,32 @@ func (s *shop) playMonth(rng *rand.Rand, endpoints int) {
 
 	busy, idle := newStockGateway("busy"), newStockGateway("idle")
 	idle.serve("/0", http.StatusOK, http.StatusOK, time.Millisecond, 1)
-	for hour := range 30 * 24 {
-		s.export(busy)
-		serveAll(busy, rng, endpoints, 20)
-		s.pass(tally.Step)
-		s.export(busy)
-		for range time.Hour / beat {
-			s.pass(time.Until(time.Now().Truncate(beat).Add(beat)))
-			s.export(idle)
+	s.export(idle)
+	serveAll(busy, rng, endpoints, 1)
+	s.export(busy)
+	at := time.Now()
+	for i := range 30 {
+		// An open store wakes ten times a second, so each day passes first, and its exports arrive late.
+		s.closeStores()
+		time.Sleep(time.Until(at.Add(day)))
+		s.openStores()
+		for range 24 {
+			s.exportAt(busy, at.Add(beat))
+			serveAll(busy, rng, endpoints, 20)
+			s.exportAt(busy, at.Add(beat+tally.Step))
+			for range time.Hour / beat {
+				at = at.Add(beat)
+				s.exportAt(idle, at)
+			}
 		}
-		if hour%72 == 71 {
-			since := time.Now().Add(-97 * time.Minute)
+		s.pass(3 * time.Minute)
+		if i%3 == 0 {
+			since := at.Add(-97 * time.Minute)
 			s.incidents = append(s.incidents, api.Incident{Kind: api.IncidentFailing, Groups: []binnacle.Group{""}, Since: since, Until: since.Add(time.Hour), Requests: 100})
 		}
 	}
-	s.pass(beat)
+	s.o.Store = s.ofNodes
+	s.pass(3 * time.Minute)
 }
 
 // BenchmarkMonth asks for 30 days of 500 endpoints.
@@ -108,11 +119,11 @@ func BenchmarkMonth(b *testing.B) {
 	})
 }
 
-// BenchmarkObjectives follows 100 objectives with a latency for two hours, on three gateways with 60 endpoints
+// BenchmarkObjectives follows 100 objectives with a latency for an hour, on three gateways with 60 endpoints
 // that export every ten seconds. That includes the reads of the whole window, at the start and after expiry.
 func BenchmarkObjectives(b *testing.B) {
 	inBubble(b, func(s *shop) {
-		const endpoints, length = 60, 2 * time.Hour
+		const endpoints, length = 60, time.Hour
 		ctx, rng := s.t.Context(), rand.New(rand.NewPCG(1, 1))
 		s.playMonth(rng, endpoints)
 		for i := range 100 {

@@ -2,10 +2,12 @@ package objectives
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
 	"net/netip"
+	"path/filepath"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -39,21 +41,19 @@ type shop struct {
 	*Service
 	t         *testing.T
 	metrics   *metrics.Store
+	ofNodes   *consumers.Store
+	dir       string
 	incidents []api.Incident
 }
 
 func openShop(t *testing.T) *shop {
-	s := &shop{t: t}
+	s := &shop{t: t, dir: t.TempDir()}
 	log := slog.New(slog.DiscardHandler)
+	s.openStores()
+	t.Cleanup(s.closeStores)
 	var err error
-	s.metrics, err = metrics.Open(metrics.Options{Dir: t.TempDir(), History: 400 * day, Log: log})
-	s.check(err)
-	t.Cleanup(func() { s.check(s.metrics.Close()) })
-	ofNodes, err := consumers.Open(consumers.Options{Dir: t.TempDir(), Log: log})
-	s.check(err)
-	t.Cleanup(func() { s.check(ofNodes.Close()) })
 	s.Service, err = Open(t.Context(), Options{
-		Store: ofNodes, State: statetest.Memory(t), Log: log, Metrics: vm.NewSet(),
+		Store: s.ofNodes, State: statetest.Memory(t), Log: log, Metrics: vm.NewSet(),
 		Traffic:   func() traffic.Reader { return traffic.Reader{Metrics: traffic.Embedded{Store: s.metrics}} },
 		Services:  func() services.Directory { return services.Directory{{Service: "shop"}} },
 		Incidents: func(context.Context, time.Time, time.Time) ([]api.Incident, error) { return s.incidents, nil },
@@ -64,6 +64,17 @@ func openShop(t *testing.T) *shop {
 	go s.settings.Run(following)
 	return s
 }
+
+func (s *shop) openStores() {
+	log := slog.New(slog.DiscardHandler)
+	var err error
+	s.metrics, err = metrics.Open(metrics.Options{Dir: filepath.Join(s.dir, "metrics"), History: 400 * day, Log: log})
+	s.check(err)
+	s.ofNodes, err = consumers.Open(consumers.Options{Dir: filepath.Join(s.dir, consumers.Folder), Log: log})
+	s.check(err)
+}
+
+func (s *shop) closeStores() { s.check(errors.Join(s.metrics.Close(), s.ofNodes.Close())) }
 
 func (s *shop) check(err error) {
 	s.t.Helper()
@@ -113,7 +124,9 @@ func (g *stockGateway) serve(route string, status, callStatus int, took time.Dur
 	g.record(series{metric: krakend.MetricProxy, route: route, isComplete: isComplete}, took, n)
 }
 
-func (s *shop) export(g *stockGateway) {
+func (s *shop) export(g *stockGateway) { s.exportAt(g, time.Now()) }
+
+func (s *shop) exportAt(g *stockGateway, at time.Time) {
 	md := pmetric.NewMetrics()
 	resource := md.ResourceMetrics().AppendEmpty()
 	resource.Resource().Attributes().PutStr("service.name", "shop")
@@ -131,7 +144,7 @@ func (s *shop) export(g *stockGateway) {
 		p := histograms[of.metric].DataPoints().AppendEmpty()
 		of.setAttributes(p.Attributes())
 		p.SetStartTimestamp(pcommon.NewTimestampFromTime(g.started))
-		p.SetTimestamp(pcommon.NewTimestampFromTime(time.Now()))
+		p.SetTimestamp(pcommon.NewTimestampFromTime(at))
 		p.ExplicitBounds().FromRaw(g.bounds)
 		p.BucketCounts().FromRaw(buckets)
 		for _, n := range buckets {
