@@ -108,6 +108,8 @@ export interface AlertReceiver {
   services?: string;
   /** `services` and `environments` limit it likewise. An exclamation mark before a name excludes it. */
   environments?: string;
+  /** `weekly` is when it gets the weekly message, such as "mon 09:00 Europe/Berlin". */
+  weekly?: string;
   /** `hint` says what is probably wrong with its URL or its filters. */
   hint?: string;
   /** `waiting` counts the alerts that are due and not yet delivered. */
@@ -189,6 +191,38 @@ export interface AuditVerdict {
   other_logs?: string;
 }
 
+/** Availability is the share of a service's requests that were good in a range, whatever their latency. */
+export interface Availability {
+  group: string;
+  /** `service` names the services of the group with their environments, such as "shop (production)". */
+  service: string;
+  since: string;
+  until: string;
+  /** `incomplete_since` is the start of the first gap. */
+  incomplete_since?: string;
+  /** `final` says that the range is over and still kept, and that no report of it is missing. */
+  final: boolean;
+  /** `gaps` lists the first 20 times that lack reports. `more_gaps` counts the others. */
+  gaps?: UsageGap[];
+  /** `gaps` lists the first 20 times that lack reports. `more_gaps` counts the others. */
+  more_gaps?: number;
+  /** `requests` leaves out those that the gateway rejected, and those whose clients gave up. */
+  requests: number;
+  failed: number;
+  /** `good` is the share of `requests` that did not fail, from 0 to 1. It is null without requests. */
+  good: number | null;
+  /** `unreported_seconds` is the time in which no gateway has reported. `requests` that reached no gateway are in no count. */
+  unreported_seconds: number;
+  caveats: Caveats;
+  /** `incidents` lists the five with the most failed requests in the range. Spent is their share of `failed`. */
+  incidents: BudgetExpense[] | null;
+}
+
+/** A list of Availability objects. */
+export interface AvailabilityList {
+  items: Availability[];
+}
+
 /** Backend is a service that nodes call. */
 export interface Backend {
   id: string;
@@ -214,6 +248,18 @@ export interface BackendList {
 export interface BeginLogin {
   /** `challenge` is the SHA-256, in base64url, of a secret that only this caller has. */
   challenge: string;
+}
+
+/** BudgetDay is what one day has spent. */
+export interface BudgetDay {
+  /** `date` is such as 2026-11-30, in the time zone of the query. */
+  date: string;
+  /** `requests` leaves out those that the gateway rejected. */
+  requests: number;
+  failed: number;
+  slow: number;
+  /** `spent` is the share of the whole range's budget that its bad requests are. */
+  spent: number;
 }
 
 /** BudgetExpense is what an incident or a rollout has spent. */
@@ -263,6 +309,14 @@ export interface BudgetReport {
   incomplete_since?: string;
   /** `uncounted_nodes` is the number of the group's nodes that send telemetry, but count no objectives. They run an older version, another program or another file. */
   uncounted_nodes?: number;
+  /** `service` names the services of the group with their environments, such as "shop (production)". */
+  service?: string;
+  /** `in_manager` says that it is set in the manager, and judged from the stored traffic. Only such an objective has `caveats`. */
+  in_manager?: boolean;
+  /** `in_manager` says that it is set in the manager, and judged from the stored traffic. Only such an objective has `caveats`. */
+  caveats?: Caveats;
+  /** `overrides` says that nodes report it, and so an objective of the same name in the manager has no effect. */
+  overrides?: boolean;
   /** `course` has the steps of the window that had requests, the oldest first. */
   course: BudgetStep[] | null;
   step_seconds: number;
@@ -293,6 +347,26 @@ export interface Burn {
   slow: number;
   /** `rate` is 1 if the budget would last exactly for its window. It is null without requests. */
   rate: number | null;
+}
+
+/** Caveats say what to know about verdicts that the manager has made from the stored traffic. */
+export interface Caveats {
+  /** `data_since` is set if the range begins before the first export that is kept, and is the time of that. */
+  data_since?: string;
+  /** `utc_days` says that only whole UTC days are kept of the start of the range, so its ends may have moved. */
+  utc_days?: boolean;
+  /** `unreported_estimated` says that the time without reports follows from the number of exports in an hour or a day. */
+  unreported_estimated?: boolean;
+  /** `backend_4xx` counts the failed requests for which a backend's 4xx became a 5xx. GET /v1/objectives leaves it out. */
+  backend_4xx?: number;
+  /** `backend_4xx_estimated` says that the calls cannot be matched exactly with the requests, as for an endpoint with several backends. */
+  backend_4xx_estimated?: boolean;
+  /** `untimed` counts the requests that are taken for quick, because no stock KrakenD has measured them. There are none from `timed_since` on. */
+  untimed?: number;
+  /** `untimed` counts the requests that are taken for quick, because no stock KrakenD has measured them. There are none from `timed_since` on. */
+  timed_since?: string;
+  /** `maybe_slow` counts further requests that can have been slow. KrakenD does not time incomplete responses apart from others, and they are taken to be the slowest. */
+  maybe_slow?: number;
 }
 
 /** Certificate describes a TLS certificate that a node has in use. */
@@ -1867,7 +1941,7 @@ export interface OTLPReceiver {
   token_file?: string;
 }
 
-/** Objective is an objective of a configuration, with its budget. */
+/** Objective is an objective of a configuration or of the manager, with its budget. */
 export interface Objective {
   group: string;
   /** `name` is "service", or the method and route of an endpoint, such as "GET /orders/{id}". */
@@ -1900,6 +1974,14 @@ export interface Objective {
   incomplete_since?: string;
   /** `uncounted_nodes` is the number of the group's nodes that send telemetry, but count no objectives. They run an older version, another program or another file. */
   uncounted_nodes?: number;
+  /** `service` names the services of the group with their environments, such as "shop (production)". */
+  service?: string;
+  /** `in_manager` says that it is set in the manager, and judged from the stored traffic. Only such an objective has `caveats`. */
+  in_manager?: boolean;
+  /** `in_manager` says that it is set in the manager, and judged from the stored traffic. Only such an objective has `caveats`. */
+  caveats?: Caveats;
+  /** `overrides` says that nodes report it, and so an objective of the same name in the manager has no effect. */
+  overrides?: boolean;
 }
 
 /** ObjectiveID names an objective. */
@@ -1914,8 +1996,72 @@ export interface ObjectiveList {
   items: Objective[];
 }
 
+/** ObjectiveSetting is an objective that is set in the manager. Its scope must choose one group. */
+export interface ObjectiveSetting {
+  service?: string;
+  environment?: string;
+  group?: string;
+  /** `unnamed` chooses the group of a cluster's first service, whose name is empty. */
+  unnamed?: boolean;
+  /** `name` is an endpoint such as "GET /orders/{id}", or "service", which is the default. */
+  name?: string;
+  /** `target` is the percentage of requests that should be good, from 50 to below 100. */
+  target: number;
+  /** `latency_seconds` is the longest that a good request takes. It must be a bound of a stock KrakenD's buckets. */
+  latency_seconds?: number;
+  /** `window_seconds` is whole hours, up to 90 days. The default is 30 days. */
+  window_seconds?: number;
+}
+
 /** ObjectiveState says how an objective stands. */
 export type ObjectiveState = "unreported" | "burning" | "idle" | "missed" | "met";
+
+/** ObjectiveTrial says how an objective would have stood in the last 30 days. */
+export interface ObjectiveTrial {
+  group: string;
+  /** `name` is "service", or the method and route of an endpoint, such as "GET /orders/{id}". */
+  name: string;
+  /** `target` and `latency_seconds` are the newest terms of the objective. */
+  target: number;
+  /** `target` and `latency_seconds` are the newest terms of the objective. */
+  latency_seconds?: number;
+  /** `state` is idle, missed or met. */
+  state: ObjectiveState;
+  since: string;
+  until: string;
+  /** `incomplete_since` is the start of the first gap. */
+  incomplete_since?: string;
+  /** `final` says that the range is over and still kept, and that no report of it is missing. */
+  final: boolean;
+  /** `gaps` lists the first 20 times that lack reports. `more_gaps` counts the others. */
+  gaps?: UsageGap[];
+  /** `gaps` lists the first 20 times that lack reports. `more_gaps` counts the others. */
+  more_gaps?: number;
+  /** `requests` leaves out those that the gateway rejected. */
+  requests: number;
+  failed: number;
+  slow: number;
+  /** `allowed` is how many of the requests may be bad. */
+  allowed: number;
+  /** `left` is the share of `allowed` that is not spent. It is negative if the objective is missed, and null without requests. */
+  left: number | null;
+  /** `unreported_seconds` is the time in the range for which no node has reported the objective. */
+  unreported_seconds: number;
+  /** `service`, `in_manager` and `caveats` are as in Objective. */
+  service?: string;
+  /** `service`, `in_manager` and `caveats` are as in Objective. */
+  in_manager?: boolean;
+  /** `service`, `in_manager` and `caveats` are as in Objective. */
+  caveats?: Caveats;
+  /** `days` has each day with requests, the oldest first. */
+  days: BudgetDay[] | null;
+  /** `incidents` lists up to 100, the costliest first. */
+  incidents: BudgetExpense[] | null;
+  /** `burning` says that its budget burns fast at present, so saving it opens a critical incident. */
+  burning?: boolean;
+  /** `notices` say how the endpoint was read, or that it is unknown. */
+  notices?: QueryNotice[];
+}
 
 /** Overview is one event of GET /v1/activity/stream: all that the overview page shows live, aggregated once for all viewers. */
 export interface Overview {
@@ -1965,6 +2111,12 @@ export interface PeriodBudget {
   left: number | null;
   /** `unreported_seconds` is the time in the range for which no node has reported the objective. */
   unreported_seconds: number;
+  /** `service`, `in_manager` and `caveats` are as in Objective. */
+  service?: string;
+  /** `service`, `in_manager` and `caveats` are as in Objective. */
+  in_manager?: boolean;
+  /** `service`, `in_manager` and `caveats` are as in Objective. */
+  caveats?: Caveats;
 }
 
 /** A list of PeriodBudget objects. */
@@ -2979,6 +3131,42 @@ export interface TrafficList {
   notices?: QueryNotice[];
 }
 
+/** TrafficPeak is the busiest step of one key. Only the keys that the query is grouped by are set. */
+export interface TrafficPeak {
+  group?: string;
+  /** `service` names the services of `group` with their environments. */
+  service?: string;
+  node?: string;
+  backend?: string;
+  method?: string;
+  route?: string;
+  /** `time` is the start of the step, and `step` its length in seconds. That is a minute where minutes are kept. */
+  time: string;
+  /** `time` is the start of the step, and `step` its length in seconds. That is a minute where minutes are kept. */
+  step: number;
+  requests: number;
+  requests_per_second: number;
+  /** `mean_per_second` is the rate of the whole range, from `TrafficPeaks.data_since` on. */
+  mean_per_second: number;
+}
+
+/** TrafficPeaks answers GET /v1/traffic/peaks. */
+export interface TrafficPeaks {
+  by: ActivityBy;
+  /** These fields mean the same as in TrafficList. */
+  since: string;
+  until: string;
+  data_since?: string;
+  incomplete_since?: string;
+  gaps?: UsageGap[];
+  more_gaps?: number;
+  notices?: QueryNotice[];
+  /** `minutes_since` is set if only hours or days are kept before that time. A short peak can hide in those. */
+  minutes_since?: string;
+  /** `peaks` has one for each key with requests, the highest first. */
+  peaks: TrafficPeak[] | null;
+}
+
 /** TrafficRow is the traffic of one key in a range. Only the keys that the list is grouped by are set. An endpoint without a `route` stands for the requests that matched none. In a row of a backend, requests are the calls to it. */
 export interface TrafficRow {
   group?: string;
@@ -3238,3 +3426,9 @@ export interface Verdict {
 
 /** VerdictResult is the outcome of a gate. */
 export type VerdictResult = "pass" | "fail" | "inconclusive";
+
+/** WeeklyMessage answers GET /v1/weekly-message. */
+export interface WeeklyMessage {
+  /** `lines` are what a chat would get now, as plain text. */
+  lines: string[] | null;
+}
