@@ -61,6 +61,8 @@ type AlertReceiver struct {
 	Environments string `json:"environments,omitempty"`
 	// Weekly is when it gets the weekly message, such as "mon 09:00 Europe/Berlin".
 	Weekly string `json:"weekly,omitempty"`
+	// GroupsLeftOut lists the groups that those names do not select, with commas. A hyphen stands for the unnamed one.
+	GroupsLeftOut string `json:"groups_left_out,omitempty"`
 	// Hint says what is probably wrong with its URL or its filters.
 	Hint string `json:"hint,omitempty"`
 	// Waiting counts the alerts that are due and not yet delivered.

@@ -97,6 +97,7 @@ func (r *receiver) status() api.AlertReceiver {
 	if r.weekly != nil {
 		s.Weekly = r.weekly.String()
 	}
+	s.GroupsLeftOut = groupsText(r.filter.groupsLeftOut())
 	s.Hint = strings.Join(r.hints(), " ")
 	if u, err := r.target.address(); err == nil {
 		s.Host = u.Host

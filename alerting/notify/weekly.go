@@ -75,7 +75,7 @@ func (n *Notifier) Audience(receiver string) (Audience, bool) {
 
 func (r *receiver) audience() Audience {
 	a := Audience{Severity: r.filter.severity, Zone: time.UTC}
-	if r.filter.groups != nil || r.filter.admitsGroup != nil {
+	if r.filter.groups != nil || r.filter.leftOut != nil {
 		a.HasGroup = r.filter.hasGroup
 	}
 	if r.weekly != nil {

@@ -4,6 +4,7 @@ import (
 	"net/url"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/report/results"
 	"github.com/binnacle-project/binnacle/internal/report/words"
@@ -41,6 +42,8 @@ func (s *service) trafficSentence(lastMinute *api.TrafficList) []api.Phrase {
 		phrases = append(phrases, s.trouble())
 	case s.state(minute) == api.ServiceFailures:
 		phrases = append(phrases, api.Phrase{Text: "has failures"})
+	case s.state(minute) == api.ServiceRecovering:
+		phrases = append(phrases, api.Phrase{Text: "is recovering"})
 	case s.state(minute) == api.ServiceRefusals:
 		phrases = append(phrases, api.Phrase{Text: "is serving"})
 	default:
@@ -65,10 +68,10 @@ func refusedShare(row *api.TrafficRow) float64 {
 }
 
 func (s *service) trafficLink() string {
-	if s.group == "" {
+	if s.group == "" && s.isOnly {
 		return "/traffic"
 	}
-	return "/traffic?group=" + url.QueryEscape(string(s.group))
+	return "/traffic?group=" + url.QueryEscape(filter.GroupText(s.group))
 }
 
 // trouble is the predicate of a service that needs attention.

@@ -110,6 +110,8 @@ export interface AlertReceiver {
   environments?: string;
   /** `weekly` is when it gets the weekly message, such as "mon 09:00 Europe/Berlin". */
   weekly?: string;
+  /** `groups_left_out` lists the groups that those names do not select, with commas. A hyphen stands for the unnamed one. */
+  groups_left_out?: string;
   /** `hint` says what is probably wrong with its URL or its filters. */
   hint?: string;
   /** `waiting` counts the alerts that are due and not yet delivered. */
@@ -2802,7 +2804,7 @@ export interface ServicePart {
 }
 
 /** ServiceState says in a word how a service is doing. */
-export type ServiceState = "incident" | "troubled" | "bad_deploy" | "silent" | "unknown" | "failures" | "refusals" | "healthy" | "idle";
+export type ServiceState = "incident" | "troubled" | "bad_deploy" | "silent" | "unknown" | "failures" | "recovering" | "refusals" | "healthy" | "idle";
 
 /** Session is a browser that is logged in. */
 export interface Session {
