@@ -4,8 +4,9 @@ import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 
-// The page and the editor, which is loaded only where it is used, have this much each.
-const BUDGET = 150 * 1024;
+// The budgets in KiB. All parts but the page are loaded only where they are used.
+const BUDGETS = { page: 150, editor: 150, objectives: 10 };
+const partOf = (path) => Object.keys(BUDGETS).find((name) => path.includes(`/assets/${name}-`)) ?? "page";
 const dist = new URL("../dist", import.meta.url).pathname;
 
 function files(dir) {
@@ -15,16 +16,16 @@ function files(dir) {
   });
 }
 
-for (const name of ["page", "editor"]) {
+for (const [name, budget] of Object.entries(BUDGETS)) {
   let total = 0;
   const parts = [];
-  for (const path of files(dist).filter((p) => p.includes("/assets/editor-") === (name === "editor"))) {
+  for (const path of files(dist).filter((p) => partOf(p) === name)) {
     const size = gzipSync(readFileSync(path), { level: 9 }).length;
     total += size;
     parts.push(`${path.slice(dist.length + 1)} ${(size / 1024).toFixed(1)}`);
   }
-  console.log(`${name}: ${(total / 1024).toFixed(1)} KiB compressed of ${BUDGET / 1024} (${parts.join(", ")})`);
-  if (total > BUDGET) {
+  console.log(`${name}: ${(total / 1024).toFixed(1)} KiB compressed of ${budget} (${parts.join(", ")})`);
+  if (total > budget * 1024) {
     console.error(`${name}: over its budget; leave something out or load it later`);
     process.exitCode = 1;
   }

@@ -23,9 +23,9 @@ import { IncidentPage } from "./pages/incident";
 import { IncidentsPage } from "./pages/incidents";
 import { LicensePage } from "./pages/license";
 import { ManagersPage } from "./pages/managers";
+import { LaterPage } from "./pages/later";
 import { NodePage } from "./pages/node";
 import { NodesPage } from "./pages/nodes";
-import { ObjectivePage, ObjectivesPage } from "./pages/objectives";
 import { OverviewPage } from "./pages/overview";
 import { RequestsPage } from "./pages/requests";
 import { RolloutPage } from "./pages/rollout";
@@ -114,9 +114,9 @@ function view(store: Store, route: Route) {
     case "clients":
       return <ClientsPage store={store} />;
     case "objectives":
-      return <ObjectivesPage store={store} />;
+      return <LaterPage store={store} view="ObjectivesPage" />;
     case "objective":
-      return <ObjectivePage store={store} />;
+      return <LaterPage store={store} view="ObjectivePage" />;
     case "nodes":
       return <NodesPage store={store} />;
     case "node":

@@ -1,13 +1,22 @@
+import { renderToString } from "preact-render-to-string";
 import { expect, test } from "vitest";
 import type { Availability, Me } from "./api";
 import { availabilityPath, rangeOf, serviceListPath, trialPath } from "./availability";
-import { NOW, overview } from "./fixtures";
-import { page } from "./fixtures.render";
+import { NOW } from "./fixtures";
+import { ObjectivesPage } from "./pages/objectives";
 import { objectiveHref } from "./routes";
+import { Store } from "./store";
 
-const as = (role: Me["role"]): Me => ({ name: "ann", role, rights: [] });
 const iso = (year: number, month: number, day: number): string => new Date(year, month - 1, day).toISOString();
 const textOf = (html: string): string => html.replaceAll(/<[^>]*>/g, " ").replaceAll(/\s+/g, " ");
+
+function page(path: string, role: Me["role"], data: Record<string, unknown>): string {
+  const store = new Store(path, NOW);
+  store.set({ me: { name: "ann", role, rights: [] } });
+  for (const [p, body] of Object.entries(data)) store.takeData(p, { state: "ready", body, problem: "", status: 200 });
+  Object.assign(globalThis, { matchMedia: () => ({ matches: false }) });
+  return renderToString(<ObjectivesPage store={store} />);
+}
 
 test("a range is a local month, or whole local days", () => {
   const range = (query: string) => Object.values(rangeOf(new URLSearchParams(query), new Date(2026, 11, 15).getTime()));
@@ -32,7 +41,7 @@ test("the availability has its unreported time and the backends' 4xx beside it",
     incidents: [{ id: "7", title: "Failed requests", since: iso(2026, 11, 3), bad: 900, spent: 0.9 }],
   };
   const path = availabilityPath(new URLSearchParams(), Date.now());
-  const text = textOf(page("/objectives", overview([]), NOW, as("viewer"), { [path]: { items: [shop] } }));
+  const text = textOf(page("/objectives", "viewer", { [path]: { items: [shop] } }));
   expect(text).toContain("&lt;b>shop 99.899 % about 2 h");
   expect(text).toContain("1 had a backend's 4xx that the gateway turned into 500. If those counted as good, 99.9 %");
   expect(text).toMatch(/Failed requests .* 900 90 %/);
@@ -45,7 +54,7 @@ test("only an operator can save, and only what was tried", () => {
     [serviceListPath]: { items: [{ service: "shop", environment: "", group: "" }] },
     [trialPath(new URLSearchParams(query)) ?? ""]: trial,
   };
-  const view = (search: string, role: Me["role"]) => page(`/objectives?${search}`, overview([]), NOW, as(role), data);
+  const view = (search: string, role: Me["role"]) => page(`/objectives?${search}`, role, data);
   expect(textOf(view(query, "viewer"))).toContain("would have spent 200 % of its budget");
   expect(view(query, "operator")).toContain("save-objective");
   expect(view(query, "viewer") + view("", "operator")).not.toContain("save-objective");

@@ -91,9 +91,7 @@ export function AvailabilitySection({ store, now }: { store: Store; now: number 
       cell: peakCell,
     },
   ];
-  const costliest = list
-    .flatMap((a) => (a.incidents ?? []).map((e) => (list.length > 1 ? { ...e, title: `${a.service}: ${e.title}` } : e)))
-    .toSorted((a, b) => b.bad - a.bad);
+  const costliest = list.flatMap((a) => a.incidents ?? []).toSorted((a, b) => b.bad - a.bad);
   const [first] = list;
   return (
     <section aria-labelledby="title" data-testid="availability">
