@@ -155,6 +155,8 @@ func TestTextStaysText(t *testing.T) {
 		"binnacle login sso":      {"--device"},
 		"binnacle support-bundle": {filepath.Join(dir, "bundle.tar.gz")},
 		"binnacle revocation add": {"--expires-in", "1h", "jti"}, "binnacle apikey revoke": {wicked},
+
+		"binnacle objectives try": {"--target", "99"}, "binnacle objectives set": {"--target", "99", "--yes"}, "binnacle objectives delete": {"service"},
 	}
 	// These call no manager, or write what it answers into files.
 	elsewhere := []string{"binnacle demo", "binnacle context", "binnacle completion", "binnacle help", "binnacle license issue", "binnacle license keygen",
