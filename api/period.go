@@ -26,8 +26,8 @@ type UsageGap struct {
 	NodeName string          `json:"node_name,omitempty"`
 	// Stops is set if the gap stands for that many of the cause "stopped". The time between them is whole.
 	Stops int `json:"stops,omitempty"`
-	// Groups lists the groups of those stops.
-	Groups []binnacle.Group `json:"groups,omitempty"`
+	// Groups lists the groups of those stops. It is a pointer so that gaps stay comparable.
+	Groups *[]binnacle.Group `json:"groups,omitempty"`
 }
 
 // GapCause says why reports are missing.

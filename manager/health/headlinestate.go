@@ -78,8 +78,8 @@ func (s *service) lacksCounts(list *api.TrafficList) bool {
 }
 
 func (s *service) hasGap(g api.UsageGap) bool {
-	if len(g.Groups) > 0 {
-		return slices.Contains(g.Groups, s.group)
+	if g.Groups != nil {
+		return slices.Contains(*g.Groups, s.group)
 	}
 	isOfAnyGateway := g.Group == "" && g.Node == ""
 	return isOfAnyGateway || g.Group == s.group

@@ -101,7 +101,7 @@ func TestGapConcernsOnlyItsService(t *testing.T) {
 	}{
 		"a stop of shop":    {api.UsageGap{Node: "a"}, true, false},
 		"a stop of staging": {api.UsageGap{Node: "b", Group: "shop-staging"}, false, true},
-		"stops of shop":     {api.UsageGap{Stops: 2, Groups: []binnacle.Group{""}}, true, false},
+		"stops of shop":     {api.UsageGap{Stops: 2, Groups: &[]binnacle.Group{""}}, true, false},
 		"a gap of all":      {api.UsageGap{Cause: api.GapLate}, true, true},
 	} {
 		seen, minute := twoServices()

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 )
@@ -71,13 +72,14 @@ func joinStops(all []api.UsageGap) (joined []api.UsageGap) {
 		return all
 	}
 	one := api.UsageGap{Since: stops[0].Since, Cause: api.GapStopped, Stops: len(stops)}
+	var groups []binnacle.Group
 	for _, g := range stops {
 		one.Since = earliest(one.Since, g.Since)
 		one.Until = latest(one.Until, g.Until)
-		one.Groups = append(one.Groups, g.Group)
+		groups = append(groups, g.Group)
 	}
-	slices.Sort(one.Groups)
-	one.Groups = slices.Compact(one.Groups)
+	slices.Sort(groups)
+	one.Groups = new(slices.Compact(groups))
 	return append(joined, one)
 }
 
