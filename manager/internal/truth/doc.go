@@ -13,6 +13,9 @@
 // TestNeighborsHideNothing plays such a scene twice, the second time beside another environment that has faults of its
 // own. The team must hear the same.
 //
+// TestSilencesHoldBackOnlyWhatTheyName plays faults to two environments under drawn silences. The log says which harm
+// lies within one.
+//
 // To play other seeds than the first few:
 //
 //	go test ./manager/internal/truth -truth.first 1000 -truth.seeds 200

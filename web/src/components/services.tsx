@@ -41,7 +41,10 @@ export function Services({ store, services, course, now }: Props) {
   const begun = (parseTime(list?.data_since) ?? 0) / 1000;
   const stepsOf = (s: ServiceHeadline): Step[] => {
     const all = trends?.of({ group: s.group }) ?? [];
-    return all.filter((step) => step.from >= begun);
+    // While its traffic is not known, the time since its last requests is no fall to zero.
+    const lastKnown = s.last_minute ? all.length : all.findLastIndex((step) => step.requests > 0);
+    const marked = all.map((step, i) => (i > lastKnown ? { ...step, lacking: true } : step));
+    return marked.filter((step) => step.from >= begun);
   };
   const shown = showsAll ? services : services.slice(0, MOST_ROWS);
   const stopped = stoppedGroups(course?.gaps);
