@@ -3374,7 +3374,7 @@ export interface UsageGap {
   node_name?: string;
   /** `stops` is set if the gap stands for that many of the cause "stopped". The time between them is whole. */
   stops?: number;
-  /** `groups` lists the groups of those stops. */
+  /** `groups` lists the groups of those stops. It is a pointer so that gaps stay comparable. */
   groups?: string[];
 }
 
