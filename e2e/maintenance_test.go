@@ -44,7 +44,10 @@ func TestMaintenanceWakesNobody(t *testing.T) {
 	l.startGateway("production")
 	l.startGateway("staging")
 	l.runManualsSilences()
-	l.silenceExportOnAPhone()
+	phone := newTab(t, browser(t, 390, 800), l.cluster)
+	phone.do(chromedp.EmulateViewport(390, 800))
+	l.silenceExport(phone)
+	l.setAndDeleteObjective(phone)
 
 	l.broken.Store("/production/export", true)
 	l.broken.Store("/staging/checkout", true)
@@ -155,10 +158,8 @@ func (l *maintenanceLab) runManualsSilences() {
 	}
 }
 
-// silenceExportOnAPhone clicks a silence for one endpoint of production, and one for its Sundays that matches no harm.
-func (l *maintenanceLab) silenceExportOnAPhone() {
-	p := newTab(l.t, browser(l.t, 390, 800), l.cluster)
-	p.do(chromedp.EmulateViewport(390, 800))
+// silenceExport clicks a silence for one endpoint of production, and one for its Sundays that matches no harm.
+func (l *maintenanceLab) silenceExport(p *tab) {
 	p.wait("the rows have their names", `document.querySelector('[data-testid="service"] a[href*="environment=production"]')`)
 	p.clickOn(`[data-testid="service"]:has(a[href*="environment=production"]) ` + testid("silence"))
 	p.typeInto("silence-kind", "slow")
@@ -181,4 +182,17 @@ func (l *maintenanceLab) silenceExportOnAPhone() {
 	p.open(l.base + "/incidents")
 	p.wait("both are listed", shows("silences", "every sun from 02:00 to 04:00")+" && "+shows("silences", "endpoint=GET /export"))
 	p.calm("the silences")
+}
+
+func (l *maintenanceLab) setAndDeleteObjective(p *tab) {
+	count := func() int { return len(must(l.client.Objectives(l.t.Context()))) }
+	p.open(l.base + "/objectives")
+	p.wait("both environments have their availability", shows("availability", "shop (production)")+" && "+shows("availability", "shop (staging)"))
+	p.typeInto("objective-target-field", "99.5")
+	p.click("try-objective")
+	p.click("save-objective")
+	testkit.WaitFor(l.t, "the objective is saved", func() bool { return count() == 1 })
+	p.click("delete-objective")
+	p.confirm("Delete the objective?")
+	testkit.WaitFor(l.t, "the objective is deleted", func() bool { return count() == 0 })
 }
