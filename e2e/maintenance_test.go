@@ -71,8 +71,8 @@ func TestMaintenanceWakesNobody(t *testing.T) {
 
 	l.broken.Store("/production/checkout", true)
 	testkit.WaitFor(t, "PagerDuty hears of production", func() bool { return strings.Contains(l.got("/pagerduty"), "shop (production)") })
-	if pages := l.got("/pagerduty"); strings.Contains(pages, "staging") {
-		t.Errorf("PagerDuty got %s; want nothing about staging", pages)
+	if pages := l.got("/pagerduty"); strings.Contains(pages, "staging") || !strings.Contains(pages, "/checkout") {
+		t.Errorf("PagerDuty got %s; want /checkout, and nothing about staging", pages)
 	}
 }
 

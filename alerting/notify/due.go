@@ -166,6 +166,10 @@ func (r *receiver) lookUp(e *entry) {
 	in.Endpoints = whole.Endpoints
 	in.EndpointCount = whole.EndpointCount
 	in.Episodes = whole.Episodes
+	// The alert's sentence is that of the last evaluation, and may lack the harm that has just outgrown a silence.
+	if e.muted && !e.open() && alerting.IncidentOf(a) != "" && len(whole.Summary) > 0 {
+		e.annotate("summary", e.sentence)
+	}
 	e.muted = !e.open() && !r.filter.admits(e.Alert, in)
 	if forPeople(r.target.format) && !e.open() && r.isCovered(a) {
 		e.muted = true

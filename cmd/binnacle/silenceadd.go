@@ -152,7 +152,7 @@ func addSilence(ctx context.Context, c *api.Client, conn *connection, cmd *cobra
 		when = s.Repeat.String() + " until " + clock(s.EndsAt)
 	}
 	if s.Window != nil && s.State == api.SilencePending {
-		when += ". Its first window begins at " + clock(s.Window.From)
+		when += ". Its first window begins on " + dayOf(s.Window.From, s.Repeat.TimeZone)
 	}
 	err = conn.done(cmd, s, "Silence %s is %s: %s %s.\n", s.ID, s.State, s.Selector(), when)
 	if s.Preview == nil {
@@ -202,4 +202,10 @@ func printSilencePreview(w io.Writer, p *api.SilencePreview) {
 	for _, in := range p.Incidents {
 		printf(w, "%s\t%s\t%s\t%s\n", firstOf(in.ID, dash), clock(in.Since), in.Severity, in.Title)
 	}
+}
+
+// dayOf returns the day of a time in a zone. It is that of UTC if this program does not know the zone.
+func dayOf(t time.Time, zoneName string) string {
+	zone, _ := time.LoadLocation(zoneName)
+	return t.In(cmp.Or(zone, time.UTC)).Format("Monday, January 2")
 }

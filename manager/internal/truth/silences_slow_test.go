@@ -147,6 +147,11 @@ func TestSilenceRegressions(t *testing.T) {
 		down := outage{"cart", 150 * sec, 1, []response{refused}}
 		playMaintenance(t, 1, setup, down, neighborhood{setup: setup, scene: down, offset: 7 * sec}, []maintenance{ofCart})
 	})
+	t.Run("an outage spreads from a silenced endpoint to another", func(t *testing.T) {
+		ofProducts := maintenance{terms: []term{environmentTerms[0], harmTerms[3]}}
+		spreads := spreadingOutage{"catalog", "cart"}
+		playMaintenance(t, 1, setup, spreads, neighborhood{setup: setup, scene: spreads, offset: 33 * sec}, []maintenance{ofProducts})
+	})
 }
 
 func playMaintenance(t *testing.T, seed uint64, setup teamSetup, s scene, n neighborhood, silences []maintenance) {
@@ -257,11 +262,17 @@ func (w *team) judgeUnder(silences []maintenance, begin time.Time, both []harm, 
 		isTold := slices.ContainsFunc(lines, func(l line) bool {
 			// An incident that is told already needs no second message within seconds, but one that was held back does.
 			isHeldAlone := slices.ContainsFunc(harms, func(other harm) bool { return heldUntil(w.placesOf(other)).After(due) })
-			return l.state == "CRITICAL" && l.at.Before(due.Add(noticedWithin)) && (l.at.After(h.since) || !isHeldAlone)
+			isNews := l.at.After(h.since) && (h.topic == ofSilence || namesEndpointOf(l, h))
+			return l.state == "CRITICAL" && l.at.Before(due.Add(noticedWithin)) && (isNews || !isHeldAlone)
 		})
 		if !isTold {
 			faults = append(faults, fmt.Sprintf("got no critical line about %s in %v; want one by %v", h.topic, h.period, due))
 		}
 	}
 	return faults
+}
+
+// namesEndpointOf reports whether a line names a harmed endpoint.
+func namesEndpointOf(l line, h harm) bool {
+	return slices.ContainsFunc(h.visits, func(v visit) bool { return l.has(v.to.String()) })
 }

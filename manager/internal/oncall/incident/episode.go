@@ -411,7 +411,7 @@ func (w *Watcher) word(ctx context.Context, now time.Time, in *incident, e *epis
 	got.Incident, got.Wording, got.Size = wording.Describe(findings, w.names(), w.agents.of(in.Key))
 	w.takeTracedCause(ctx, now, e, &got)
 	got.Since = e.Since
-	if got.Wording.Past == wording.Failed && !e.isMeasured {
+	if got.Wording.Past == wording.Failed && (!e.isMeasured || e.figures.lacksSome(e.endpoints)) {
 		got.Wording.Subject = wording.Estimated(got.Wording.Subject, got.Size.Share)
 	}
 	w.takeShare(e, &got)

@@ -41,7 +41,20 @@ type figures struct {
 func (got *figures) answers(q *question) bool {
 	old := &got.asked
 	hasSameTimes := old.until.Equal(q.until) && old.since.Equal(q.since)
-	return hasSameTimes && old.isOfFailures == q.isOfFailures && old.only.equal(q.only)
+	return hasSameTimes && old.isOfFailures == q.isOfFailures && old.only.equal(q.only) && !got.lacksSome(q.endpoints)
+}
+
+// lacksSome reports whether failures have spread to some of the endpoints since they were measured.
+func (got *figures) lacksSome(endpoints map[harm.Subject]float64) bool {
+	if !got.asked.isOfFailures {
+		return false
+	}
+	for e := range endpoints {
+		if _, isAsked := got.asked.endpoints[e]; !isAsked {
+			return true
+		}
+	}
+	return false
 }
 
 // recount answers the questions that are due. Long episodes are counted less often, and those that have

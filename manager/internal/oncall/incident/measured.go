@@ -116,6 +116,7 @@ func (w *Watcher) takeShare(e *episode, r *history.Record) {
 	subject := r.Wording.Subject
 	switch {
 	case r.Kind != api.IncidentFailing:
+	case isOfFailures && got.lacksSome(e.endpoints): // The sentence would leave out the endpoint that is the news.
 	case isOfFailures && isOfSamePlace && e.hasMeasuredFailures():
 		subject = w.names().Measured(&got.Result, r.Groups)
 		r.Size.Share = got.Share

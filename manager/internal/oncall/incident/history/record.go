@@ -137,7 +137,7 @@ func (r *Record) MakeTitle() string {
 		if r.Wording.Past == wording.HadClientErrors {
 			what = "Client errors of requests"
 		}
-		return words.Clip(what+" "+place, maxTitle)
+		return words.Clip(what+" "+place, maxTitle) + r.otherEndpoints()
 	}
 	subject, rest, _ := strings.Cut(r.Sentence(wording.UTCClock), ": ")
 	if r.Kind == api.IncidentAlert {
@@ -146,6 +146,16 @@ func (r *Record) MakeTitle() string {
 		subject = r.Wording.Subject + " " + r.Wording.Past
 	}
 	return words.Clip(strings.TrimSuffix(subject, "."), maxTitle)
+}
+
+// otherEndpoints counts the endpoints of the episodes that the sentence is not about, because the incident's requests
+// include theirs. It returns "" if there are none.
+func (r *Record) otherEndpoints() string {
+	others := r.EndpointCount - r.Size.Endpoints
+	if len(r.Parts) < 2 || r.Size.Endpoints == 0 || others <= 0 {
+		return ""
+	}
+	return ", and harm at " + words.Plural(others, "other endpoint")
 }
 
 // Replaces reports whether the history should keep r instead of old: it is worse, or knows better
