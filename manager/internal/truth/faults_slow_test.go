@@ -39,8 +39,10 @@ func TestFaultsAreFound(t *testing.T) {
 			s.at(outageFrom+15*time.Second, func(w *world) { w.gateways[0].link.spoilNext(c.spoil) })
 			differences := s.play(t)
 			for _, r := range readers {
-				readsOnlyTotals := r.name == "incidents" || r.name == "filters"
-				canDiffer := r.name != "priorities" && (!readsOnlyTotals || !c.keepsTotal)
+				readsOnlyTotals := r.name == "incidents" || r.name == "filters" || r.name == "budgets"
+				// The busiest minute is another one, and this scenario lets no steps expire.
+				missesExport := r.name == "priorities" || r.name == "peaks" || r.name == "thinned steps"
+				canDiffer := !missesExport && (!readsOnlyTotals || !c.keepsTotal)
 				if canDiffer && len(differences[r.name]) == 0 {
 					t.Errorf("%s: got no difference from the log", r.name)
 				}
