@@ -80,7 +80,7 @@ func TestExportersAlone(t *testing.T) {
 	legacy := testkit.StoppableServer(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	front, proxy := startTraefik(t, c, traefik, fmt.Sprintf("http://127.0.0.1:%d", port), legacy.URL)
 	p.wait("the gateway appears before its first request", shows("service", "1 gateway"))
-	p.wait("Traefik is named", shows("sentence", "traefik"))
+	p.wait("Traefik is named", shows("remarks", "traefik"))
 	p.open(c.base + "/senders")
 	p.click("declare-traefik")
 	p.confirm("a group of its own")
