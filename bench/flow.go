@@ -55,8 +55,9 @@ type dueExport struct {
 }
 
 func (c *schedule) playNode(ctx context.Context, all *errgroup.Group, f flow, node int) error {
-	// Each server has its own queue, so that a slow one does not delay the others.
-	const queueLength = 16
+	// Each server has its own queue, so that a slow one does not delay the others. The queue stands for a
+	// node's spool, so it outlasts the pauses that an overloaded manager asks for.
+	const queueLength = 64
 
 	queues := make([]chan dueExport, len(f.to))
 	for i, s := range f.to {

@@ -28,6 +28,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/bench/internal/child"
 	"github.com/binnacle-project/binnacle/bench/internal/usage"
+	"github.com/binnacle-project/binnacle/internal/wait/retry"
 )
 
 // server is one store in a process of its own.
@@ -216,18 +217,29 @@ func (s *server) sendSpans(node int, body []byte) error {
 	return err
 }
 
-// errBusy stands for status 503 or 429.
-var errBusy = errors.New("the server is busy")
+// A busyError stands for status 503 or 429.
+type busyError struct {
+	// pause is the time that the server has asked for with Retry-After, or 0.
+	pause  time.Duration
+	reason string
+}
 
-// post sends an export. Like an agent, it waits and tries again while the server is busy.
+func (e *busyError) Error() string { return "the server is busy: " + e.reason }
+
+// post sends an export. Like an agent, it tries again while the server is busy, after the pause that the
+// server asks for. Earlier tries would add to an overload, which would then not end.
 func (s *server) post(url string, node int, body []byte) ([]byte, error) {
-	for tries := 1; ; tries++ {
+	const patience = 2 * time.Minute
+
+	began := time.Now()
+	for {
 		answer, err := s.postOnce(url, node, body)
-		if !errors.Is(err, errBusy) || tries == 30 {
+		var busy *busyError
+		if !errors.As(err, &busy) || time.Since(began) > patience {
 			return answer, err
 		}
 		s.refused.Add(1)
-		time.Sleep(time.Second + rand.N(time.Second))
+		time.Sleep(max(busy.pause, time.Second) + rand.N(time.Second))
 	}
 }
 
@@ -252,7 +264,7 @@ func (s *server) postOnce(url string, node int, body []byte) ([]byte, error) {
 	resp, err := client.Do(req)
 	// A busy server closes the connection without reading the body, which can hide its response.
 	if errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET) {
-		return nil, fmt.Errorf("%w: %w", errBusy, err)
+		return nil, &busyError{reason: err.Error()}
 	}
 	if err != nil {
 		return nil, err
@@ -260,7 +272,8 @@ func (s *server) postOnce(url string, node int, body []byte) ([]byte, error) {
 	defer resp.Body.Close()
 	answer, err := io.ReadAll(resp.Body)
 	if resp.StatusCode == http.StatusServiceUnavailable || resp.StatusCode == http.StatusTooManyRequests {
-		return nil, fmt.Errorf("%w: %.300s", errBusy, answer)
+		pause := retry.After(resp.Header, time.Minute)
+		return nil, &busyError{pause: pause, reason: fmt.Sprintf("%.300q", answer)}
 	}
 	if err == nil && resp.StatusCode/100 != 2 {
 		return nil, fmt.Errorf("%s: %.300s", resp.Status, answer)
