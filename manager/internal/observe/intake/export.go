@@ -65,6 +65,16 @@ func (r *resource) isNested(other *resource) bool {
 	})
 }
 
+// shared counts the attributes that two resources have in common.
+func (r *resource) shared(other *resource) (n int) {
+	for _, a := range r.Attributes {
+		if _, found := slices.BinarySearch(other.Attributes, a); found {
+			n++
+		}
+	}
+	return n
+}
+
 // An export is the part of a request that one process has sent. Its times are in Unix ns, by the sender's clock.
 type export struct {
 	*wire.Resource

@@ -224,11 +224,8 @@ func (x *export) hasMovedStartOf(p *process) bool {
 
 // newName returns the name for a new process.
 func (n *names) newName(x *export, given string, peer netip.Addr, arrived time.Time) string {
-	for _, p := range slices.Backward(n.all) {
-		isSamePlace := p.Resource.Service == x.resource.Service && p.Resource.Host == x.resource.Host && n.isAt(p, peer)
-		if isSamePlace && n.holders[p.Name] == p && x.canFollow(p, arrived) {
-			return p.Name
-		}
+	if p := n.predecessorOf(x, peer, arrived); p != nil {
+		return p.Name
 	}
 	isFree := func(name string) bool { return n.holders[name] == nil || x.canFollow(n.holders[name], arrived) }
 	if isFree(given) {
@@ -242,6 +239,21 @@ func (n *names) newName(x *export, given string, peer netip.Addr, arrived time.T
 			return name
 		}
 	}
+}
+
+// predecessorOf returns the stopped process that a new one replaces, or nil. It prefers the one that is most like it,
+// so that a production and a staging at one address do not trade their names when both restart.
+func (n *names) predecessorOf(x *export, peer netip.Addr, arrived time.Time) (found *process) {
+	for _, p := range slices.Backward(n.all) {
+		isSamePlace := p.Resource.Service == x.resource.Service && p.Resource.Host == x.resource.Host && n.isAt(p, peer)
+		if !isSamePlace || n.holders[p.Name] != p || !x.canFollow(p, arrived) {
+			continue
+		}
+		if found == nil || p.Resource.shared(&x.resource) > found.Resource.shared(&x.resource) {
+			found = p
+		}
+	}
+	return found
 }
 
 // canFollow reports whether p has been silent since the process of x began.
