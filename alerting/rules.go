@@ -234,8 +234,8 @@ func Rules() []Rule {
 				` and on (server_address, server_port) count by (server_address, server_port)` +
 				` (count by (group, server_address, server_port) (backend:http_client_request_duration_seconds_count)) > 1`,
 			Summary: "Backend {{ $labels.server_address }}{{ with $labels.server_port }}:{{ . }}{{ end }} has an error rate above 10 %" +
-				" {{ with $labels.group }}in group {{ . }}{{ else }}on unmanaged gateways{{ end }}",
-			Description: "Other groups call a backend of the same name. Run `binnacle backends show` to see which nodes are affected.",
+				inService,
+			Description: "Other services call a backend of the same name. Run `binnacle backends show` to see which nodes are affected.",
 		},
 		{
 			Name: "BinnacleBackendHostEjected", For: 30 * time.Second, Severity: Warning, Traffic: true, Redundant: true,
@@ -248,7 +248,7 @@ func Rules() []Rule {
 			Name: FleetErrorsRule, For: 5 * time.Minute, Severity: Critical, Traffic: true, Redundant: true,
 			Expr: `sum by (group) (rate(group:http_server_request_duration_seconds_count{outcome="error"}[5m]))` +
 				` / sum by (group) (rate(group:http_server_request_duration_seconds_count[5m])) > 0.05`,
-			Summary:     "Error rate above 5 % {{ with $labels.group }}in group {{ . }}{{ else }}on unmanaged gateways{{ end }}",
+			Summary:     "Error rate above 5 %" + inService,
 			Description: "Open the manager's overview page to see the affected nodes and backends, and when the errors began.",
 		},
 		{
@@ -275,3 +275,7 @@ func Rules() []Rule {
 func risen(counter, window string) string {
 	return fmt.Sprintf("(increase(%[1]s[%[2]s]) > 0 or (%[1]s unless last_over_time(%[1]s[%[2]s] offset %[2]s)) > 0)", counter, window)
 }
+
+// inService ends a summary with the name of the alert's service. Without the manager's own series, it names the group.
+const inService = ` {{ with printf "binnacle_service_name_info{group=%q}" $labels.group | query }}in {{ . | first | label "name" }}` +
+	`{{ else }}{{ with $labels.group }}in group {{ . }}{{ else }}on unmanaged gateways{{ end }}{{ end }}`

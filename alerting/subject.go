@@ -1,25 +1,18 @@
 package alerting
 
 import (
-	"slices"
-	"strings"
 	"sync"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 )
 
 // This file says whose an alert is. The first service has the empty group, so a missing label cannot tell that.
 
-// gatewayTroubles has the first parts of the label "trouble" of the lines that can be about the first service.
-var gatewayTroubles = []string{"deploys", "counts"}
-
 // IsOfGateways reports whether a line without a group is about the gateways of the first service. It takes the
 // line's key, or its label "trouble".
-func IsOfGateways(key string) bool {
-	subject, _, _ := strings.Cut(key, "/")
-	return slices.Contains(gatewayTroubles, subject)
-}
+func IsOfGateways(key string) bool { return services.OfProblem(key, "") != nil }
 
 // builtInRules has each rule of the table by its name.
 var builtInRules = sync.OnceValue(func() map[string]Rule {

@@ -67,6 +67,8 @@ type ActivityRow struct {
 	Route    string             `json:"route,omitempty"`
 	Revision *binnacle.Revision `json:"revision,omitempty"`
 	Activity *Activity          `json:"activity"`
+	// DisplayName is what people call the service of its group, if the rows are by group, such as "shop (staging)".
+	DisplayName string `json:"display_name,omitempty"`
 }
 
 // ActivityList answers GET /v1/activity.
@@ -77,6 +79,8 @@ type ActivityList struct {
 	// ten seconds for a five-minute window, and every minute for a one-hour window.
 	Time time.Time     `json:"time"`
 	Rows []ActivityRow `json:"rows"`
+	// Notices name the services, environments and groups of the query that are unknown, or that cannot be told from others.
+	Notices []QueryNotice `json:"notices,omitempty"`
 }
 
 // Overview is one event of GET /v1/activity/stream: all that the overview page

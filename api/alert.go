@@ -13,6 +13,8 @@ type Alerts struct {
 	// Firing lists the alerts that fire now, the most severe first.
 	Firing    []Alert         `json:"firing"`
 	Receivers []AlertReceiver `json:"receivers"`
+	// Notices name the services, environments and groups of the query that are unknown, or that cannot be told from others.
+	Notices []QueryNotice `json:"notices,omitempty"`
 }
 
 // Alert is one result of an alert rule. Its labels identify it.

@@ -27,6 +27,9 @@ type Caveats struct {
 	// MaybeSlow counts further requests that can have been slow. KrakenD does not time incomplete responses
 	// apart from others, and they are taken to be the slowest.
 	MaybeSlow uint64 `json:"maybe_slow,omitempty"`
+	// Lacks names the environments of its service that an objective does not cover, if its own gateways have
+	// stopped reporting or some have gone there, such as "shop (production)".
+	Lacks string `json:"lacks,omitempty"`
 }
 
 // Availability is the share of a service's requests that were good in a range, whatever their latency.

@@ -24,6 +24,8 @@ type Client struct {
 	base  string
 	token string
 	http  *http.Client
+	// selection is nil unless the client is from Selecting.
+	selection *selection
 }
 
 // NewClient returns a client of the manager at base, e.g.
@@ -304,6 +306,7 @@ func (c *Client) exchange(ctx context.Context, method, path string, body any, he
 	if resp.StatusCode >= 400 {
 		return nil, nil, problemOf(resp, b)
 	}
+	c.selection.reportNotices(b)
 	return b, resp.Header, nil
 }
 
@@ -324,6 +327,7 @@ func (c *Client) request(ctx context.Context, method, path string, body any) (*h
 	if err != nil {
 		return nil, err
 	}
+	c.selection.addTo(req)
 	req.Header.Set("Accept", "application/json")
 	if body != nil {
 		req.Header.Set("Content-Type", "application/json")

@@ -199,6 +199,10 @@ func (u *unreachable) Unwrap() []error { return []error{u.err, ErrUnreachable} }
 // send is http.Client.Do with the address in our own words.
 func (c *Client) send(req *http.Request) (*http.Response, error) {
 	resp, err := c.http.Do(req)
+	if err == nil && c.selection.isIgnoredIn(resp) {
+		resp.Body.Close()
+		return nil, fmt.Errorf("%w: it cannot select services at %s", ErrOlderManager, req.URL.Path)
+	}
 	if err == nil {
 		return resp, nil
 	}

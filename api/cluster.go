@@ -77,6 +77,8 @@ type Group struct {
 // List is the envelope of every listing.
 type List[T any] struct {
 	Items []T `json:"items"`
+	// Notices name the services, environments and groups of the query that are unknown, or that cannot be told from others.
+	Notices []QueryNotice `json:"notices,omitempty"`
 }
 
 // Token is a join or API token without its secret.

@@ -49,6 +49,8 @@ type Deploy struct {
 	Notices []DeployFinding `json:"notices,omitempty"`
 	// Seen is set with the verdict. Those of earlier versions lack it.
 	Seen *DeploySeen `json:"seen,omitempty"`
+	// DisplayName is what people call the service of its group, such as "shop (staging)".
+	DisplayName string `json:"display_name,omitempty"`
 }
 
 // DeployFollowUp is the judgment that goes on after endpoints have vanished or begun to reject requests. A job

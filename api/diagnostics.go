@@ -68,6 +68,8 @@ type Clients struct {
 	Rejected ClientRanking `json:"rejected"`
 	// Unreachable names the managers that did not respond. Their nodes are not counted.
 	Unreachable []string `json:"unreachable,omitempty"`
+	// Notices name the services, environments and groups of the query that are unknown, or that cannot be told from others.
+	Notices []QueryNotice `json:"notices,omitempty"`
 }
 
 // Diagnostics is the body of POST /v1/nodes/{id}/diagnostics on the node API.

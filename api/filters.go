@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
 )
 
@@ -55,6 +56,12 @@ func (q TrafficQuery) FilterParams() (url.Values, error) {
 		single[filter.StatusCode] = strconv.Itoa(q.Status)
 	}
 	return q.Filters.withSingle(single)
+}
+
+// InGroup returns q for the requests of one group. That can be the empty one, whereas an empty q.Group selects all.
+func (q RequestQuery) InGroup(g binnacle.Group) RequestQuery {
+	q.Group = binnacle.Group(filter.GroupText(g))
+	return q
 }
 
 // FilterParams returns the filters that q shares with a TrafficQuery as parameters. It fails if q.Filters is malformed.

@@ -16,6 +16,8 @@ type Headline struct {
 	News []Phrase `json:"news"`
 	// LastMinute is the traffic of all services. It is missing if it could not be read.
 	LastMinute *LastMinute `json:"last_minute,omitempty"`
+	// Notices name the services, environments and groups of the query that are unknown, or that cannot be told from others.
+	Notices []QueryNotice `json:"notices,omitempty"`
 }
 
 // ServiceHeadline describes one service, in two sentences and as the fields of a row.
@@ -45,6 +47,10 @@ type ServiceHeadline struct {
 	LastChange *ServiceChange `json:"last_change,omitempty"`
 	// Receivers names where its alerts go, such as "Slack". It leaves out those whose last delivery failed.
 	Receivers []string `json:"receivers,omitempty"`
+	// Unheard says that other services have a receiver, and this one has none.
+	Unheard bool `json:"unheard,omitempty"`
+	// SilencedUntil is set while silences hold back any outage of the service. It is the end of that time.
+	SilencedUntil time.Time `json:"silenced_until,omitzero"`
 }
 
 // ServiceState says in a word how a service is doing.

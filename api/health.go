@@ -48,8 +48,10 @@ type Trouble struct {
 	Subject string `json:"subject"`
 	Text    string `json:"text"`
 	Link    string `json:"link"`
-	// Group is set if it concerns the nodes or a rollout of one group.
+	// Group is set if it concerns the gateways or a rollout of one group.
 	Group binnacle.Group `json:"group,omitempty"`
+	// OfService says that it concerns the service of Group. That can be the empty group of a cluster's first service.
+	OfService bool `json:"of_service,omitempty"`
 	// Since is when it began, if that is known.
 	Since time.Time `json:"since,omitzero"`
 	// Longer is set only by older managers, if it may have begun before Since.

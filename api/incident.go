@@ -111,6 +111,8 @@ type Incident struct {
 	// path of the search for affected requests, if there can be any.
 	Link     string `json:"link,omitempty"`
 	Examples string `json:"examples,omitempty"`
+	// DisplayNames has what people call each of Groups, such as "shop (staging)". It is set in responses, and is not stored.
+	DisplayNames []string `json:"display_names,omitempty"`
 }
 
 // IncidentEpisode is a part of an incident with one cause and one extent. Episodes can overlap.
@@ -139,6 +141,8 @@ type IncidentEpisode struct {
 	// Announced is when it was found to be another cause or much wider harm. That ends an
 	// acknowledgement, and receivers are told. It is zero for the first episode, and for one that repeats another.
 	Announced time.Time `json:"announced,omitzero"`
+	// Title is set for the one episode that an incident with several has its sentence from.
+	Title string `json:"title,omitempty"`
 }
 
 // Sentence writes Summary and Change as one text; moment writes times.

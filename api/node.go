@@ -85,7 +85,7 @@ type Node struct {
 	Certificates []Certificate `json:"certificates,omitempty"`
 	// ShortLived is set if the node enrolled with a token that has Token.ShortLived.
 	ShortLived bool `json:"short_lived,omitempty"`
-	// Service names the service and environment of an unmanaged gateway in the empty group.
+	// Service names the service and environment of an unmanaged gateway, such as "shop (staging)".
 	Service string `json:"service,omitempty"`
 }
 

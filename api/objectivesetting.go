@@ -12,7 +12,8 @@ import (
 
 // ObjectiveScope chooses groups. Empty fields choose all.
 type ObjectiveScope struct {
-	Service     string         `json:"service,omitempty"`
+	Service string `json:"service,omitempty"`
+	// Environment is a hyphen for gateways that report none.
 	Environment string         `json:"environment,omitempty"`
 	Group       binnacle.Group `json:"group,omitempty"`
 	// Unnamed chooses the group of a cluster's first service, whose name is empty.

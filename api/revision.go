@@ -122,4 +122,8 @@ type Event struct {
 	Actor   string          `json:"actor"`
 	Message string          `json:"message"`
 	Data    json.RawMessage `json:"data,omitempty"`
+	// Groups has those of the services that it is about, also the empty one of a cluster's first service. DisplayName
+	// is what people call them. Both are set in responses, and are not stored.
+	Groups      []binnacle.Group `json:"groups,omitempty"`
+	DisplayName string           `json:"display_name,omitempty"`
 }

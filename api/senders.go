@@ -20,6 +20,8 @@ type SenderList struct {
 	Truncated    bool          `json:"truncated,omitempty"`
 	Declarations []Declaration `json:"declarations"`
 	Receiver     OTLPReceiver  `json:"receiver"`
+	// Notices name the services, environments and groups of the query that are unknown, or that cannot be told from others.
+	Notices []QueryNotice `json:"notices,omitempty"`
 }
 
 // SenderCounts counts the senders that are not nodes.

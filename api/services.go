@@ -24,6 +24,10 @@ type ServiceMember struct {
 	Group binnacle.Group `json:"group"`
 	// Gone is true if it has not reported for a day.
 	Gone bool `json:"gone,omitempty"`
+	// DisplayName is what people call the service of its group, such as "shop (staging)".
+	DisplayName string `json:"display_name,omitempty"`
+	// RenamedTo is the group in which it goes on, if it has got another name or an environment.
+	RenamedTo *binnacle.Group `json:"renamed_to,omitempty"`
 }
 
 // Services calls GET /v1/services. The filters service and environment, and their exclusions, select among them.

@@ -12,7 +12,7 @@ import (
 
 // TrafficQuery holds the parameters of GET /v1/traffic. Empty fields select everything.
 type TrafficQuery struct {
-	// By is cluster (the default), or a list of group, node, revision, endpoint, backend, status,
+	// By is cluster (the default), or a list of service, group, node, revision, endpoint, backend, status,
 	// reason and consumer, separated by commas.
 	By ActivityBy
 	// Since and Until bound the range. Until defaults to now, and Since to five minutes
@@ -138,6 +138,8 @@ type TrafficRow struct {
 	LastRequest time.Time `json:"last_request,omitzero"`
 	// New says that a consumer's first request ever is in the range.
 	New bool `json:"new,omitempty"`
+	// DisplayName is what people call the service of its group, if the rows are by group, such as "shop (staging)".
+	DisplayName string `json:"display_name,omitempty"`
 }
 
 // LatencySplit divides the mean duration of an endpoint's requests, in seconds. Requests whose
@@ -254,3 +256,6 @@ func rangeQuery(since, until time.Time, params map[string]string) string {
 	}
 	return q.Encode()
 }
+
+// ByService is ByGroup for traffic, but adds the requests of a renamed service to its present group.
+const ByService ActivityBy = "service"

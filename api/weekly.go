@@ -10,6 +10,8 @@ import (
 type WeeklyMessage struct {
 	// Lines are what a chat would get now, as plain text.
 	Lines []string `json:"lines"`
+	// Notices name the services, environments and groups of the query that are unknown, or that cannot be told from others.
+	Notices []QueryNotice `json:"notices,omitempty"`
 }
 
 // WeeklyMessage calls GET /v1/weekly-message. receiver and zone may be empty.

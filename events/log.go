@@ -22,6 +22,8 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/state"
 )
 
@@ -267,13 +269,16 @@ type Filter struct {
 	Node  binnacle.NodeID
 	// Since and Until bound the time of events, both included.
 	Since, Until time.Time
+	// Services selects the events of some services, unless it is nil. Unlike Group, it can name the empty group.
+	Services *filter.Groups
 }
 
 func (f Filter) match(e *api.Event) bool {
 	return strings.HasPrefix(e.Kind, f.Kind) &&
 		!e.Time.Before(f.Since) && (f.Until.IsZero() || !e.Time.After(f.Until)) &&
 		(f.Group == "" || f.Group == e.Group) &&
-		(f.Node == "" || f.Node == e.Node)
+		(f.Node == "" || f.Node == e.Node) &&
+		(f.Services == nil || !f.Services.Narrows() || f.Services.HasAny(services.OfEvent(*e)))
 }
 
 // List returns the events that match, newest last. The caller owns the slice;

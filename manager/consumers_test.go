@@ -22,6 +22,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
 	"github.com/binnacle-project/binnacle/manager/internal/keys/restore"
 	"github.com/binnacle-project/binnacle/otlp/wire"
@@ -156,7 +157,7 @@ func TestUsageIsRestoredWithoutTheErased(t *testing.T) {
 		t.Fatal(err)
 	}
 	restored := startTest(t, func(o *Options) { o.DataDir = dataDir })
-	list, err := restored.consumers.List(t.Context(), api.ConsumerQuery{}, nil)
+	list, err := restored.consumers.List(t.Context(), api.ConsumerQuery{}, filter.Groups{})
 	if err != nil || list.Total.Requests != 2 || len(list.Rows) != 2 || !list.Rows[0].Others || list.Rows[1].Consumer != "acme" {
 		t.Errorf("got %+v, %v; want one request of the others, and one of acme", list, err)
 	}
@@ -197,7 +198,7 @@ func TestADownloadedBackupHasTheUsage(t *testing.T) {
 		if same := restored.metrics.Traffic().Created().Equal(m.metrics.Traffic().Created()); same != (requests > 0) {
 			t.Errorf("the store of traffic is restored: %v; want %v", same, !same)
 		}
-		list, err := restored.consumers.List(t.Context(), api.ConsumerQuery{}, nil)
+		list, err := restored.consumers.List(t.Context(), api.ConsumerQuery{}, filter.Groups{})
 		if err != nil || list.Total.Requests != requests || slices.Contains(restored.consumers.Names(), "globex") ||
 			len(list.Gaps) != 1 || list.Gaps[0].Cause != api.GapRestored || list.IncompleteSince.Equal(list.Since) != (requests == 0) {
 			t.Errorf("got %+v, %v; want %d requests, no erased name, and a gap for what the backup lacks", list, err, requests)

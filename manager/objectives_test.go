@@ -40,7 +40,7 @@ func TestAnObjectiveNeedsItsOperatorAndIsAuditedAndBackedUp(t *testing.T) {
 	f("payments", http.MethodDelete, "?name=/refund", "", "")
 	f("payments", http.MethodDelete, "?name=/refund", "", `"status":404`)
 
-	const subject = `objective service of group "payments"`
+	const subject = "objective service of group payments"
 	if !slices.ContainsFunc(auditRecords(t, m), func(r api.AuditRecord) bool {
 		return r.Actor == "ann of payments" && r.Before[subject] == "99 % over 30d" && r.After[subject] == "99.9 % over 7d"
 	}) {

@@ -3,6 +3,8 @@ package manager
 import (
 	"context"
 
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/manager/health"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/heartbeat"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/setup"
@@ -36,12 +38,20 @@ func (m *Manager) openSetup(ctx context.Context) (err error) {
 }
 
 func (m *Manager) setupFacts() setup.Facts {
+	receivers := m.notifier.Receivers()
 	f := setup.Facts{
-		HasReceiver:     len(m.notifier.Receivers()) > 0,
+		HasReceiver:     len(receivers) > 0,
+		Unheard:         map[binnacle.Group]string{},
 		HasPageURL:      m.opts.Alerts.PageURL != "",
 		HasHeartbeat:    m.opts.Heartbeat.settings().IsSet(),
 		HasManagedNodes: m.seatsHeld() > 0,
 		Prefix:          string(m.prefix),
+	}
+	directory := m.senders.Directory()
+	for _, expected := range m.senders.Reporting() {
+		if health.IsUnheard(receivers, expected.Group) {
+			f.Unheard[expected.Group] = directory.NameOf(expected.Group)
+		}
 	}
 	for _, sender := range m.senders.WithoutReplaced(m.activity.Unmanaged()) {
 		if sender.Gateway {

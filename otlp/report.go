@@ -35,8 +35,8 @@ func (r *Receiver) report(from Sender, sig signal, ref *refusal) {
 }
 
 // krakendAdvice has the block of the manual. Only gRPC means the same to all versions of KrakenD.
-const krakendAdvice = `From 2.6 on, KrakenD works with "telemetry/opentelemetry": { "service_name": "my-gateway", "metric_reporting_period": 10, ` +
-	`"exporters": { "otlp": [{ "name": "binnacle", "host": "MANAGER", "port": 4317 }] } }`
+const krakendAdvice = `From 2.6 on, KrakenD works with "telemetry/opentelemetry": { "service_name": "my-gateway", "deploy_env": "production", ` +
+	`"metric_reporting_period": 10, "exporters": { "otlp": [{ "name": "binnacle", "host": "MANAGER", "port": 4317 }] } }`
 
 // wrongProtocol says what to change if the first bytes of a connection are not meant for the
 // listener "http" or "grpc". No handler would ever see such a sender.

@@ -232,8 +232,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          description: Other groups call a backend of the same name. Run `binnacle backends show` to see which nodes are affected.
-          summary: Backend {{ $labels.server_address }}{{ with $labels.server_port }}:{{ . }}{{ end }} has an error rate above 10 % {{ with $labels.group }}in group {{ . }}{{ else }}on unmanaged gateways{{ end }}
+          description: Other services call a backend of the same name. Run `binnacle backends show` to see which nodes are affected.
+          summary: Backend {{ $labels.server_address }}{{ with $labels.server_port }}:{{ . }}{{ end }} has an error rate above 10 % {{ with printf "binnacle_service_name_info{group=%q}" $labels.group | query }}in {{ . | first | label "name" }}{{ else }}{{ with $labels.group }}in group {{ . }}{{ else }}on unmanaged gateways{{ end }}{{ end }}
       - alert: BinnacleBackendHostEjected
         expr: count by (group, server_address, server_port) (max by (group, instance, server_address, server_port) (last_over_time(binnacle_gateway_backend_ejected[25s])) == 1)
         for: 30s
@@ -249,4 +249,4 @@ groups:
           severity: critical
         annotations:
           description: Open the manager's overview page to see the affected nodes and backends, and when the errors began.
-          summary: Error rate above 5 % {{ with $labels.group }}in group {{ . }}{{ else }}on unmanaged gateways{{ end }}
+          summary: Error rate above 5 % {{ with printf "binnacle_service_name_info{group=%q}" $labels.group | query }}in {{ . | first | label "name" }}{{ else }}{{ with $labels.group }}in group {{ . }}{{ else }}on unmanaged gateways{{ end }}{{ end }}

@@ -11,7 +11,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 )
 
 // activityBy are the keys of the listing, with the headings of their columns.
@@ -23,6 +26,7 @@ var activityBy = map[api.ActivityBy]string{
 func newActivity(conn *connection) *cobra.Command {
 	var window time.Duration
 	var within rangeFlags
+	var selected selection
 	cmd := &cobra.Command{
 		Use:   "activity [cluster | group | node | backend | node,backend | endpoint | revision]",
 		Short: "Show live request rates, 5xx responses and latency, busiest first",
@@ -45,26 +49,37 @@ distinguishes a broken backend (all nodes fail) from a network problem (one node
 				return usageError{errors.New("--since and --until cannot be combined with --window or with revision")}
 			}
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				if within.given() {
-					return conn.listTraffic(ctx, cmd, c, api.TrafficQuery{By: by}, within)
-				}
-				list, err := c.Activity(ctx, by, window)
-				if err != nil {
-					return err
-				}
-				return conn.print(cmd.OutOrStdout(), list, func(w io.Writer) {
-					var names nodeNames
-					if by == api.ByNode || by == api.ByNodeBackend {
-						names = namesOfNodes(ctx, c)
+				return conn.showLive(ctx, cmd, c, &selected, by, within, func(selecting *api.Client) error {
+					list, err := selecting.Activity(ctx, by, window)
+					if err != nil {
+						return err
 					}
-					printActivity(w, list, heading, names)
+					return conn.print(cmd.OutOrStdout(), list, func(w io.Writer) {
+						var names nodeNames
+						if by == api.ByNode || by == api.ByNodeBackend {
+							names = namesOfNodes(ctx, c)
+						}
+						printActivity(w, list, heading, names)
+					})
 				})
 			})
 		},
 	}
 	cmd.Flags().DurationVar(&window, "window", time.Minute, "sliding window: 30s, 1m, 5m or 1h (`DURATION`)")
 	within.register(cmd.Flags(), "")
+	selected.register(cmd.Flags())
 	return conn.watchable(cmd)
+}
+
+// showLive runs show, which prints a sliding window. It prints the traffic instead for a range, and with a manager
+// that is too old to select services in its windows.
+func (conn *connection) showLive(ctx context.Context, cmd *cobra.Command, c *api.Client, selected *selection, by api.ActivityBy, within rangeFlags, show func(*api.Client) error) error {
+	if within.given() {
+		return conn.listTraffic(ctx, cmd, c, api.TrafficQuery{By: by, Filters: selected.filters()}, within)
+	}
+	return selected.call(ctx, c, cmd, show, func(groups filter.Groups) error {
+		return conn.listTraffic(ctx, cmd, c, api.TrafficQuery{By: by, Filters: services.Encode(groups)}, within)
+	})
 }
 
 func printActivity(w io.Writer, list api.ActivityList, heading string, names nodeNames) {
@@ -81,7 +96,8 @@ func printActivity(w io.Writer, list api.ActivityList, heading string, names nod
 	if heading != "" {
 		heading += "\t"
 	}
-	fmt.Fprintln(w, heading+"REQUESTS\tERRORS\tCLIENT ERRORS\tLIMITED\tP50\tP95\tP99\tTOTAL")
+	column := serviceColumnOf(rows, func(r api.ActivityRow) (binnacle.Group, string) { return r.Group, r.DisplayName })
+	fmt.Fprintln(w, heading+"REQUESTS\tERRORS\tCLIENT ERRORS\tLIMITED\tP50\tP95\tP99\tTOTAL"+column.heading())
 	for _, r := range rows {
 		switch list.By {
 		case api.ByGroup:
@@ -105,8 +121,9 @@ func printActivity(w io.Writer, list api.ActivityList, heading string, names nod
 		if a == nil {
 			a = &api.Activity{}
 		}
-		printf(w, "%s\t%s\t%d\t%d\t%s\t%s\t%s\t%s\n", rate(r.Activity), ratio(r.Activity), a.ClientErrors, a.Limited,
+		printf(w, "%s\t%s\t%d\t%d\t%s\t%s\t%s\t%s", rate(r.Activity), ratio(r.Activity), a.ClientErrors, a.Limited,
 			quantile(r.Activity, 50), quantile(r.Activity, 95), p99(r.Activity), total(r.Activity))
+		column.endRow(w, r.DisplayName)
 	}
 	if list.By == api.ByNodeBackend && list.Window > 60 {
 		printf(w, "\nThis window advances in steps, and ends at %s.\n", list.Time.Local().Format(time.TimeOnly))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -12,16 +13,29 @@ import (
 
 	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
 func newAlert(conn *connection) *cobra.Command {
+	var selected selection
 	cmd := &cobra.Command{
 		Use: "alert", Short: "List firing alerts and their receivers; send a test alert; print the rules", Args: noArgs,
-		RunE: printing(conn, func(ctx context.Context, c *api.Client, _ []string) (api.Alerts, error) {
-			return c.Alerts(ctx)
-		}, printAlerts),
+		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, _ []string) error {
+			read := func(c *api.Client) (api.Alerts, error) { return c.Alerts(ctx) }
+			alerts, err := readSelected(ctx, c, cmd, &selected, read, func(alerts *api.Alerts, groups filter.Groups) {
+				alerts.Firing = slices.DeleteFunc(alerts.Firing, func(a api.Alert) bool {
+					g, isOfGroup := alerting.GroupOf(a)
+					return !isOfGroup || !groups.Has(g)
+				})
+			})
+			if err != nil {
+				return err
+			}
+			return conn.print(cmd.OutOrStdout(), alerts, func(w io.Writer) { printAlerts(w, alerts) })
+		}),
 	}
+	selected.register(cmd.Flags())
 	cmd.AddCommand(newAlertTest(conn), newAlertRules(conn))
 	return conn.watchable(cmd)
 }

@@ -9,13 +9,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
 func newAvailability(conn *connection) *cobra.Command {
-	var scope api.ObjectiveScope
+	var selected selection
 	var period periodFlags
 	var within rangeFlags
 	cmd := &cobra.Command{
@@ -41,7 +42,10 @@ the time in which none reported stands beside the share. The default range is th
 					since = startOfMonth(until, within.location())
 					exactSince = since
 				}
-				list, err := c.Availability(ctx, scope, since, until)
+				read := func(c *api.Client) ([]api.Availability, error) {
+					return c.Availability(ctx, api.ObjectiveScope{}, since, until)
+				}
+				list, err := listSelected(ctx, c, cmd, &selected, read, func(a api.Availability) []binnacle.Group { return only(a.Group) })
 				if err != nil {
 					return err
 				}
@@ -54,7 +58,7 @@ the time in which none reported stands beside the share. The default range is th
 			})
 		},
 	}
-	registerScope(cmd.Flags(), &scope)
+	selected.register(cmd.Flags())
 	period.registerCalendar(cmd.Flags())
 	within.register(cmd.Flags(), "the start of the month")
 	return conn.watchable(cmd)
@@ -129,6 +133,9 @@ func warnOfAvailability(w io.Writer, list []api.Availability, since, until time.
 
 // caveatNotes returns sentences about some counts.
 func caveatNotes(c api.Caveats, counts api.ObjectiveCounts, at func(time.Time) string) (notes []string) {
+	if c.Lacks != "" {
+		notes = append(notes, "It does not cover "+c.Lacks+". Set an objective there with `binnacle objectives set`.")
+	}
 	if !c.DataSince.IsZero() {
 		notes = append(notes, "The counts begin at "+at(c.DataSince)+".")
 	}

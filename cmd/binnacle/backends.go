@@ -14,43 +14,47 @@ import (
 
 func newBackends(conn *connection) *cobra.Command {
 	var within rangeFlags
+	var selected selection
 	cmd := &cobra.Command{
 		Use:   "backends",
 		Short: "List the backends that nodes call; show one",
 		Long:  "Backends lists the backends with their calls. `binnacle incidents --backend NAME` says how often one was down.",
 		Args:  noArgs,
 		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, _ []string) error {
-			if within.given() {
-				return conn.listTraffic(ctx, cmd, c, api.TrafficQuery{By: api.ByBackend}, within)
-			}
-			bs, err := c.Backends(ctx)
-			if err != nil {
-				return err
-			}
-			return conn.print(cmd.OutOrStdout(), bs, func(w io.Writer) {
-				head := "BACKEND\tREQUESTS\tERRORS\tP50\tP99\tTOTAL\tCALLERS"
-				named := slices.ContainsFunc(bs, func(b api.Backend) bool { return b.Service != "" })
-				if named {
-					head += "\tSERVICE"
+			return conn.showLive(ctx, cmd, c, &selected, api.ByBackend, within, func(selecting *api.Client) error {
+				bs, err := selecting.Backends(ctx)
+				if err != nil {
+					return err
 				}
-				fmt.Fprintln(w, head)
-				for _, b := range bs {
-					printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%d", b.ID, rate(b.Activity), ratio(b.Activity), quantile(b.Activity, 50), p99(b.Activity), total(b.Activity), b.Callers)
-					if named {
-						printf(w, "\t%s", firstOf(b.Service, dash))
-					}
-					fmt.Fprintln(w)
-				}
+				return conn.print(cmd.OutOrStdout(), bs, func(w io.Writer) { printBackends(w, bs) })
 			})
 		}),
 	}
 	within.register(cmd.Flags(), "")
+	selected.register(cmd.Flags())
 	cmd.AddCommand(newBackendsShow(conn))
 	return conn.watchable(cmd)
 }
 
+func printBackends(w io.Writer, bs []api.Backend) {
+	head := "BACKEND\tREQUESTS\tERRORS\tP50\tP99\tTOTAL\tCALLERS"
+	named := slices.ContainsFunc(bs, func(b api.Backend) bool { return b.Service != "" })
+	if named {
+		head += "\tSERVICE"
+	}
+	fmt.Fprintln(w, head)
+	for _, b := range bs {
+		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%d", b.ID, rate(b.Activity), ratio(b.Activity), quantile(b.Activity, 50), p99(b.Activity), total(b.Activity), b.Callers)
+		if named {
+			printf(w, "\t%s", firstOf(b.Service, dash))
+		}
+		fmt.Fprintln(w)
+	}
+}
+
 func newBackendsShow(conn *connection) *cobra.Command {
 	var within rangeFlags
+	var selected selection
 	cmd := &cobra.Command{
 		Use: "show BACKEND", Short: "Show a backend's traffic by node and endpoint, and why calls fail", Args: exactArgs(1),
 		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, args []string) error {
@@ -58,11 +62,11 @@ func newBackendsShow(conn *connection) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			b, err := c.Backend(ctx, id)
+			b, err := c.Selecting(selected.filters(), reportOnce(io.Discard)).Backend(ctx, id) // The traffic has the notices too.
 			if err != nil {
 				return err
 			}
-			traffic, err := readReasons(ctx, cmd, c, api.TrafficQuery{By: api.ByBackend, Backend: id}, within)
+			traffic, err := readReasons(ctx, cmd, c, api.TrafficQuery{By: api.ByBackend, Backend: id, Filters: selected.filters()}, within)
 			if err != nil {
 				return err
 			}
@@ -74,7 +78,7 @@ func newBackendsShow(conn *connection) *cobra.Command {
 			}
 			var byNode *api.TrafficList
 			if within.given() {
-				if byNode, err = readReasons(ctx, cmd, c, api.TrafficQuery{By: api.ByNodeBackend, Backend: id}, within); err != nil {
+				if byNode, err = readReasons(ctx, cmd, c, api.TrafficQuery{By: api.ByNodeBackend, Backend: id, Filters: selected.filters()}, within); err != nil {
 					return err
 				}
 			}
@@ -86,6 +90,7 @@ func newBackendsShow(conn *connection) *cobra.Command {
 		}),
 	}
 	within.register(cmd.Flags(), trafficDefault)
+	selected.register(cmd.Flags())
 	return conn.watchable(cmd)
 }
 

@@ -10,16 +10,15 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	namefilter "github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
 func newClients(conn *connection) *cobra.Command {
-	var group, node string
+	var node string
 	var limit int
-	var names nameFlags
+	var selected selection
 	cmd := &cobra.Command{
 		Use:   "clients",
 		Short: "List the busiest and the most rejected clients of the last five minutes",
@@ -31,19 +30,23 @@ Only nodes count their clients. Those of other gateways come from traced request
   binnacle clients --node gw-1 --limit 50`,
 		Args: noArgs,
 		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, _ []string) (err error) {
-			filter := api.ClientFilter{Group: binnacle.Group(group), Limit: limit}
+			filter := api.ClientFilter{Limit: limit}
 			if node != "" {
 				if filter.Node, err = nodeID(ctx, c, node); err != nil {
 					return err
 				}
 			}
-			isOfGroup := group != "" || names.filters() != ""
-			if group == "" && isOfGroup {
-				if filter.Group, err = names.oneGroup(ctx, c, cmd); err != nil {
-					return err
+			var clients topClients
+			err = selected.call(ctx, c, cmd, func(selecting *api.Client) (err error) {
+				clients, err = readClients(ctx, selecting, filter)
+				return err
+			}, func(groups namefilter.Groups) (err error) {
+				ofGroup := filter
+				if ofGroup.Group, err = oneGroup(groups); err == nil {
+					clients, err = readClients(ctx, c, ofGroup)
 				}
-			}
-			clients, err := readClients(ctx, c, filter, isOfGroup)
+				return err
+			})
 			if err != nil {
 				return err
 			}
@@ -54,10 +57,9 @@ Only nodes count their clients. Those of other gateways come from traced request
 		}),
 	}
 	f := cmd.Flags()
-	f.StringVar(&group, "group", "", "only the clients of this `GROUP`")
 	f.StringVar(&node, "node", "", "only the clients of this `NODE`, by name or id")
 	f.IntVar(&limit, "limit", 10, "list at most this `NUMBER` of clients in each table")
-	names.register(f)
+	selected.register(f)
 	return conn.watchable(cmd)
 }
 
@@ -69,19 +71,17 @@ type topClients struct {
 	warnings []string
 }
 
-// readClients takes an empty group for all, unless isOfGroup is set.
-func readClients(ctx context.Context, c *api.Client, filter api.ClientFilter, isOfGroup bool) (top topClients, err error) {
+func readClients(ctx context.Context, c *api.Client, filter api.ClientFilter) (top topClients, err error) {
 	const period = 5 * time.Minute
 
 	nodes, _ := c.Nodes(ctx) // A caller who may not list them gets only the clients of nodes.
+	isOfGroup := func(n api.Node) bool {
+		return filter.Group == "" || n.Group == namefilter.ParseGroup(string(filter.Group))
+	}
 	hasUnmanaged := slices.ContainsFunc(nodes, func(n api.Node) bool {
-		return !n.Managed && (!isOfGroup || n.Group == filter.Group) && (filter.Node == "" || n.ID == filter.Node)
+		return !n.Managed && isOfGroup(n) && (filter.Node == "" || n.ID == filter.Node)
 	})
-	var unnamed api.Filters
-	if isOfGroup && filter.Group == "" { // No node is in that group.
-		unnamed = unnamed.With(namefilter.Group, namefilter.UnnamedGroup)
-		hasUnmanaged = true
-	} else if !hasUnmanaged || filter.Node == "" {
+	if !hasUnmanaged || filter.Node == "" {
 		top.Clients, err = c.Clients(ctx, filter)
 	}
 	if err != nil || !hasUnmanaged {
@@ -91,7 +91,7 @@ func readClients(ctx context.Context, c *api.Client, filter api.ClientFilter, is
 		top.warnings = []string{"These are only the clients of nodes. For those of an unmanaged gateway, name its --service, --group or --node."}
 		return top, nil
 	}
-	traced, err := c.RequestSummary(ctx, api.RequestQuery{Since: time.Now().Add(-period), Group: filter.Group, Node: filter.Node, Filters: unnamed, Limit: filter.Limit})
+	traced, err := c.RequestSummary(ctx, api.RequestQuery{Since: time.Now().Add(-period), Group: filter.Group, Node: filter.Node, Limit: filter.Limit})
 	if lacksRoute(err) {
 		top.warnings = []string{"These are only the clients of nodes. For those of unmanaged gateways, upgrade the manager."}
 		if filter.Node != "" {

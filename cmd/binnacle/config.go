@@ -571,10 +571,13 @@ func revisionOrDesired(ctx context.Context, c *api.Client, g binnacle.Group, arg
 }
 
 func newConfigGroups(conn *connection) *cobra.Command {
-	return conn.watchable(&cobra.Command{
+	var selected selection
+	var cmd *cobra.Command
+	cmd = conn.watchable(&cobra.Command{
 		Use: "groups", Short: "List the groups: sets of nodes that share a configuration", Args: noArgs,
 		RunE: printing(conn, func(ctx context.Context, c *api.Client, _ []string) ([]api.Group, error) {
-			return c.Groups(ctx)
+			read := func(c *api.Client) ([]api.Group, error) { return c.Groups(ctx) }
+			return listSelected(ctx, c, cmd, &selected, read, func(g api.Group) []binnacle.Group { return only(g.Name) })
 		}, func(w io.Writer, gs []api.Group) {
 			fmt.Fprintln(w, "GROUP\tFORMAT\tDESIRED\tREVISIONS\tNODES\tREQUESTS\tERRORS\tP99\tCURRENT\tPREVIEW")
 			for _, g := range gs {
@@ -594,6 +597,8 @@ func newConfigGroups(conn *connection) *cobra.Command {
 			}
 		}),
 	})
+	selected.register(cmd.Flags())
+	return cmd
 }
 
 func newConfigSchema() *cobra.Command {

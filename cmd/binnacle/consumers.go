@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/report/results"
 	"github.com/binnacle-project/binnacle/internal/report/words"
@@ -20,6 +21,7 @@ import (
 // consumersFlags are those of binnacle consumers.
 type consumersFlags struct {
 	query        api.ConsumerQuery
+	selected     selection
 	within       rangeFlags
 	period       periodFlags
 	step, export string
@@ -61,7 +63,7 @@ adjacent ranges share no request. The days of --step are those of UTC.`,
 	f.StringVar(&q.Search, "search", "", "only consumers whose name contains this `TEXT`")
 	f.StringVar(&q.By, "by", "", "tell rows apart by these `KEYS`: total, or some of consumer,group,endpoint,node,revision")
 	f.StringVar(&o.step, "step", "", "also tell rows apart by steps of this `DURATION`, such as 1h or 1d")
-	f.StringVar((*string)(&q.Group), "group", "", "only this `GROUP`")
+	o.selected.register(f)
 	f.StringVar((*string)(&q.Node), "node", "", "only this `NODE`, by name or id, within the last three hours")
 	f.StringVar(&q.Method, "method", "", "only requests with this `METHOD`")
 	f.StringVar(&q.Route, "route", "", "only this `ROUTE`, such as /users/{id}")
@@ -82,7 +84,7 @@ func (o *consumersFlags) check(cmd *cobra.Command, args []string) error {
 		return errors.New("want the name of a consumer")
 	case o.period.zone != "" && o.period.month == "" && !o.within.given():
 		return errors.New("--time-zone needs --month, --since or --until")
-	case o.erase && (o.within.given() || o.period != (periodFlags{}) || o.query.Group != "" || o.query.Node != "" || o.query.Route != "" || o.query.Method != "" || o.export != ""):
+	case o.erase && (o.within.given() || o.period != (periodFlags{}) || o.selected.filters() != "" || o.query.Node != "" || o.query.Route != "" || o.query.Method != "" || o.export != ""):
 		return errors.New("--erase erases all requests of a consumer, so it takes no range, filter or --export")
 	case o.export != "" && (o.query.Show != "" || o.query.Search != "" || cmd.Flags().Changed("limit")):
 		return errors.New("--export writes all rows, so it takes no --show, --search or --limit")
@@ -137,11 +139,22 @@ func showConsumers(ctx context.Context, cmd *cobra.Command, conn *connection, c 
 		}
 	}
 	var p api.Period
-	if o.export != "" { // It may take longer than ctx allows.
-		p, err = c.ExportPeriod(cmd.Context(), q, o.export, cmd.OutOrStdout())
-	} else if list, err = c.Consumers(ctx, q); err == nil {
+	read := func(from *api.Client) (err error) {
+		if o.export != "" { // It may take longer than ctx allows.
+			p, err = from.ExportPeriod(cmd.Context(), q, o.export, cmd.OutOrStdout())
+		} else if list, err = from.Consumers(ctx, q); err == nil && from == c { // Another client has printed the notices.
+			printNotices(cmd.ErrOrStderr(), list.Notices, false)
+		}
+		return err
+	}
+	err = o.selected.call(ctx, c, cmd, read, func(groups filter.Groups) (err error) {
+		if q.Group, err = oneGroup(groups); err != nil {
+			return err
+		}
+		return read(c)
+	})
+	if err == nil && o.export == "" {
 		p = api.Period{Since: list.Since, Until: list.Until, IncompleteSince: list.IncompleteSince, Finality: list.Finality}
-		printNotices(cmd.ErrOrStderr(), list.Notices, false)
 		err = conn.print(cmd.OutOrStdout(), list, func(w io.Writer) { printConsumers(w, q, list, namesOfNodes(ctx, c)) })
 	}
 	if err != nil {

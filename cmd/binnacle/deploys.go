@@ -8,13 +8,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
 func newDeploys(conn *connection) *cobra.Command {
 	var within rangeFlags
-	var names nameFlags
+	var selected selection
 	cmd := &cobra.Command{
 		Use: "deploys", Short: "List the deploys of unmanaged gateways; check a file before one, or wait for its verdict", Args: noArgs,
 		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, _ []string) error {
@@ -22,10 +23,8 @@ func newDeploys(conn *connection) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			list, err := c.Deploys(ctx, since, until)
-			if err == nil {
-				list, err = keepNamed(ctx, c, cmd, &names, list, groupsOfDeploy)
-			}
+			read := func(c *api.Client) ([]api.Deploy, error) { return c.Deploys(ctx, since, until) }
+			list, err := listSelected(ctx, c, cmd, &selected, read, func(d api.Deploy) []binnacle.Group { return only(d.Group) })
 			if err != nil {
 				return err
 			}
@@ -33,7 +32,7 @@ func newDeploys(conn *connection) *cobra.Command {
 		}),
 	}
 	within.register(cmd.Flags(), "")
-	names.register(cmd.Flags())
+	selected.register(cmd.Flags())
 	cmd.AddCommand(newDeploysCheck(conn), newDeploysWait(conn))
 	return conn.watchable(cmd)
 }
@@ -43,10 +42,10 @@ func printDeploys(w io.Writer, list []api.Deploy) {
 		fmt.Fprintln(w, "No deploy of an unmanaged gateway has been seen.")
 		return
 	}
-	fmt.Fprintln(w, "STARTED\tSERVICE\tGROUP\tCHANGE\tVERDICT\tREASON")
+	fmt.Fprintln(w, "STARTED\tSERVICE\tGROUP\tCHANGE\tVERDICT\tREASON\tNAME")
 	for _, d := range list {
-		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", clock(d.Started), d.Service, firstOf(string(d.Group), dash), changeOfDeploy(d),
-			firstOf(string(d.Result), "pending"), firstOf(reasonOfDeploy(d), dash))
+		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", clock(d.Started), d.Service, firstOf(string(d.Group), dash), changeOfDeploy(d),
+			firstOf(string(d.Result), "pending"), firstOf(reasonOfDeploy(d), dash), firstOf(d.DisplayName, d.Service))
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/cmd/internal/deploycheck"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/internal/schema/effective"
 )
@@ -140,6 +141,7 @@ func (o deployCheck) addTraffic(ctx context.Context, c *api.Client, cmd *cobra.C
 		return err
 	}
 	// The senders are those of the last day, but a group can have traffic from before.
+	o.group = filter.ParseGroup(string(o.typed.Group))
 	if !cmd.Flags().Changed("group") {
 		err = o.chooseService(senders.Items, cmd.Flags())
 	}

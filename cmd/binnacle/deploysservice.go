@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -11,41 +10,57 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 )
 
 // serviceFlags choose the unmanaged gateways that are deployed.
 type serviceFlags struct {
-	service, environment string
-	group                binnacle.Group
+	typed api.ObjectiveScope
+	// service and group are those that were chosen.
+	service string
+	group   binnacle.Group
 }
 
-func (o *serviceFlags) register(f *pflag.FlagSet) {
-	f.StringVar(&o.service, "service", "", "`NAME` of the gateways' service, if there are several")
-	f.StringVar(&o.environment, "environment", "", "`NAME` of their environment, if there are several")
-	f.StringVar((*string)(&o.group), "group", "", "`NAME` of their group, in place of service and environment")
+func (o *serviceFlags) register(f *pflag.FlagSet) { registerOneService(f, &o.typed) }
+
+// choice returns what the flags name. Here an empty value is a name too, so that a script with an unset
+// variable cannot choose all.
+func (o *serviceFlags) choice(flags *pflag.FlagSet) (c services.Choice) {
+	if flags.Changed(filter.Service) {
+		c.Services.Only = []string{o.typed.Service}
+	}
+	if flags.Changed(filter.Environment) {
+		c.Environments.Only = []string{services.ParseEnvironment(o.typed.Environment)}
+	}
+	if flags.Changed(filter.Group) {
+		c.Groups = filter.OfGroup(filter.ParseGroup(string(o.typed.Group)))
+	}
+	return c
+}
+
+// directoryOf returns the services of the unmanaged gateways among some senders.
+func directoryOf(senders []api.Sender) (d services.Directory) {
+	for _, s := range senders {
+		if s.Role == string(dialect.Gateway) {
+			d = append(d, services.Member{Service: s.Service, Environment: s.Environment, Group: s.Group})
+		}
+	}
+	return d
 }
 
 // chooseService sets the service and the group. The flags must leave only one, or staging could answer for production.
 func (o *serviceFlags) chooseService(senders []api.Sender, flags *pflag.FlagSet) error {
-	fits := func(flag, wanted, value string) bool { return !flags.Changed(flag) || wanted == value }
-	choices := map[string]bool{}
-	var found []api.Sender
-	for _, s := range senders {
-		if s.Role != string(dialect.Gateway) {
-			continue
-		}
-		choices[fmt.Sprintf("--service %q --environment %q", s.Service, s.Environment)] = true
-		if fits("service", o.service, s.Service) && fits("environment", o.environment, s.Environment) && fits("group", string(o.group), string(s.Group)) {
-			found = append(found, s)
-		}
-	}
-	list := strings.Join(slices.Sorted(maps.Keys(choices)), "\n  ")
+	d := directoryOf(senders)
+	found := d.Select(o.choice(flags)).Members
+	isOther := func(m services.Member) bool { return m.Service != found[0].Service || m.Group != found[0].Group }
+	list := strings.Join(d.Flags(), "\n  ")
 	switch {
-	case len(choices) == 0:
+	case len(d) == 0:
 		return fmt.Errorf("%w, because no unmanaged gateway has reported; `binnacle senders` lists who has", errNoDeploy)
 	case len(found) == 0:
 		return usageError{fmt.Errorf("no unmanaged gateway matches the flags; choose one of:\n  %s", list)}
-	case slices.ContainsFunc(found, func(s api.Sender) bool { return s.Service != found[0].Service || s.Group != found[0].Group }):
+	case slices.ContainsFunc(found, isOther):
 		return usageError{fmt.Errorf("there are several services or environments; choose one of:\n  %s", list)}
 	}
 	o.service = found[0].Service

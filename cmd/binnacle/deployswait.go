@@ -117,12 +117,12 @@ func (o *deployWait) chooseDeployed(senders []api.Sender, flags *pflag.FlagSet) 
 		return err
 	}
 	// The old name may have left the list already.
-	successors := slices.DeleteFunc(slices.Clone(senders), func(s api.Sender) bool { return s.FormerService != o.service })
-	isListed := slices.ContainsFunc(senders, func(s api.Sender) bool { return s.Service == o.service })
+	successors := slices.DeleteFunc(slices.Clone(senders), func(s api.Sender) bool { return s.FormerService != o.typed.Service })
+	isListed := slices.ContainsFunc(senders, func(s api.Sender) bool { return s.Service == o.typed.Service })
 	if isListed || len(successors) == 0 {
 		return err
 	}
-	o.service = successors[0].Service
+	o.typed.Service = successors[0].Service
 	return o.chooseService(successors, flags)
 }
 

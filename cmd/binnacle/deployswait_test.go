@@ -124,7 +124,7 @@ func TestWaitNeedsOneService(t *testing.T) {
 		{Role: "gateway", Service: "shop", Environment: "staging", Group: "shop-staging"},
 	}
 	flags := newDeploysWait(new(connection)).Flags()
-	o := serviceFlags{environment: "staging"}
+	o := serviceFlags{typed: api.ObjectiveScope{Environment: "staging"}}
 	if _, ok := errors.AsType[usageError](o.chooseService(senders, flags)); !ok {
 		t.Error("without flags: want an error of usage")
 	}

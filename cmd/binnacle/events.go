@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -13,12 +14,15 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	namefilter "github.com/binnacle-project/binnacle/internal/counts/filter"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 )
 
 func newEvents(conn *connection) *cobra.Command {
 	var filter api.EventFilter
-	var group, node string
+	var selected selection
+	var node string
 	var followOn bool
 	var within rangeFlags
 	cmd := &cobra.Command{
@@ -30,7 +34,6 @@ func newEvents(conn *connection) *cobra.Command {
   binnacle events --since 22:00 --until 06:00`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			filter.Group = binnacle.Group(group)
 			if followOn && within.until != "" {
 				return usageError{errors.New("--until cannot be combined with --follow")}
 			}
@@ -48,7 +51,7 @@ func newEvents(conn *connection) *cobra.Command {
 					filter.Node = id
 				}
 				var err error
-				if list, err = c.FindEvents(ctx, filter); err != nil || followOn {
+				if list, err = findEvents(ctx, c, cmd, &selected, filter); err != nil || followOn {
 					return err
 				}
 				if within.since != "" && len(list) == filter.Limit {
@@ -59,21 +62,41 @@ func newEvents(conn *connection) *cobra.Command {
 			if err != nil || !followOn {
 				return err
 			}
-			return conn.followEvents(cmd, list, filter)
+			return conn.followEvents(cmd, list, &selected, filter)
 		},
 	}
 	f := cmd.Flags()
 	within.register(f, "")
 	f.IntVar(&filter.Limit, "limit", 50, "show at most this `NUMBER` of past events")
 	f.StringVar(&filter.Kind, "kind", "", "only events whose `KIND` is or begins with this, such as node.")
-	f.StringVar(&group, "group", "", "only events of this `GROUP`")
+	selected.register(f)
 	f.StringVar(&node, "node", "", "only events of this `NODE`, by name or id")
 	f.BoolVarP(&followOn, "follow", "f", false, "stream new events until Ctrl-C")
 	return cmd
 }
 
+// findEvents returns the events of the selected services.
+func findEvents(ctx context.Context, c *api.Client, cmd *cobra.Command, selected *selection, f api.EventFilter) (list []api.Event, _ error) {
+	// mostEvents is the greatest limit that a manager takes.
+	const mostEvents = 1000
+
+	err := selected.call(ctx, c, cmd, func(c *api.Client) (err error) {
+		list, err = c.FindEvents(ctx, f)
+		return err
+	}, func(groups namefilter.Groups) (err error) {
+		wide := f
+		wide.Group = groups.Single()
+		wide.Limit = mostEvents
+		list, err = c.FindEvents(ctx, wide)
+		list = keep(list, groups, services.OfEvent)
+		list = list[max(0, len(list)-cmp.Or(f.Limit, mostEvents)):]
+		return err
+	})
+	return list, err
+}
+
 // followEvents prints past events, then those to come, each once.
-func (c *connection) followEvents(cmd *cobra.Command, past []api.Event, filter api.EventFilter) error {
+func (c *connection) followEvents(cmd *cobra.Command, past []api.Event, selected *selection, filter api.EventFilter) error {
 	client, err := c.client()
 	if err != nil {
 		return err
@@ -98,17 +121,22 @@ func (c *connection) followEvents(cmd *cobra.Command, past []api.Event, filter a
 			return err
 		}
 	}
-	for {
-		err := client.Stream(cmd.Context(), "/v1/events/stream", func(data []byte) error {
+	stream := func(client *api.Client, groups namefilter.Groups) error {
+		return client.Stream(cmd.Context(), "/v1/events/stream", func(data []byte) error {
 			var e api.Event
 			if err := json.Unmarshal(data, &e); err != nil {
 				return fmt.Errorf("decode an event: %w", err)
 			}
-			if !strings.HasPrefix(e.Kind, filter.Kind) || filter.Group != "" && e.Group != filter.Group || filter.Node != "" && e.Node != filter.Node {
+			if !strings.HasPrefix(e.Kind, filter.Kind) || !groups.HasAny(services.OfEvent(e)) || filter.Node != "" && e.Node != filter.Node {
 				return nil
 			}
 			return show(e)
 		})
+	}
+	for {
+		err := selected.call(cmd.Context(), client, cmd,
+			func(selecting *api.Client) error { return stream(selecting, namefilter.Groups{}) },
+			func(groups namefilter.Groups) error { return stream(client, groups) })
 		var p *api.Problem
 		if cmd.Context().Err() != nil {
 			return nil
@@ -123,7 +151,7 @@ func (c *connection) followEvents(cmd *cobra.Command, past []api.Event, filter a
 		missed := filter
 		missed.After, missed.Limit = last, 1000
 		ctx, cancel := context.WithTimeout(cmd.Context(), callTimeout)
-		list, err := client.FindEvents(ctx, missed)
+		list, err := findEvents(ctx, client, cmd, selected, missed)
 		cancel()
 		if err != nil {
 			continue
@@ -160,8 +188,10 @@ func actorOf(e api.Event) string {
 }
 
 func printEvents(w io.Writer, evs []api.Event) {
-	fmt.Fprintln(w, "TIME\tKIND\tGROUP\tNODE\tBY\tMESSAGE")
+	column := serviceColumnOf(evs, func(e api.Event) (binnacle.Group, string) { return e.Group, e.DisplayName })
+	fmt.Fprintln(w, "TIME\tKIND\tGROUP\tNODE\tBY\tMESSAGE"+column.heading())
 	for _, e := range evs {
-		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", e.Time.Local().Format(time.DateTime), e.Kind, e.Group, nodeOf(e), actorOf(e), e.Message)
+		printf(w, "%s\t%s\t%s\t%s\t%s\t%s", e.Time.Local().Format(time.DateTime), e.Kind, e.Group, nodeOf(e), actorOf(e), e.Message)
+		column.endRow(w, e.DisplayName)
 	}
 }

@@ -33,10 +33,7 @@ A path such as /users/7 or a whole URL finds its endpoint, and /users/* is a pre
 // what a backend means.
 func newFilterFlags(f *pflag.FlagSet, status, backendUsage string) filterFlags {
 	flags := filterFlags{}
-	for name, usage := range map[string]string{
-		filter.Service:     "only this `SERVICE` (binnacle services lists them)",
-		filter.Environment: "only this `ENVIRONMENT`, such as production",
-		filter.Group:       "only this `GROUP`",
+	usages := map[string]string{
 		filter.Node:        "only this `NODE`, by name or id",
 		filter.Revision:    "only while nodes ran the revision with this `NUMBER`; 0 is their own file",
 		filter.Backend:     backendUsage,
@@ -47,7 +44,9 @@ func newFilterFlags(f *pflag.FlagSet, status, backendUsage string) filterFlags {
 		filter.Consumer:    "only the consumer with this `NAME`",
 		filter.StatusCode:  "only responses with this `" + status + "`, such as 401 or 5xx",
 		filter.Reason:      "only requests with this `REASON` (binnacle traffic reasons lists them)",
-	} {
+	}
+	maps.Copy(usages, selectionUsage)
+	for name, usage := range usages {
 		flag := strings.ReplaceAll(name, "_", "-")
 		flags[name] = f.StringArray(flag, nil, usage)
 		placeholder, _ := pflag.UnquoteUsage(f.Lookup(flag))

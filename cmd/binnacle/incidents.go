@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/report/postmortem"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
@@ -19,7 +20,7 @@ import (
 func newIncidents(conn *connection) *cobra.Command {
 	var when rangeFlags
 	var backend string
-	var names nameFlags
+	var selected selection
 	cmd := &cobra.Command{
 		Use: "incidents", Short: "List incidents with their start, end, cause and affected requests", Args: noArgs,
 		Long: `Incidents lists the problems from the status summary and the alerts in a time range, oldest first. An
@@ -41,15 +42,13 @@ if you may see them. With --backend, it says how often and for how long that bac
 				since = since.Add(-defaultIncidentRange(backend))
 			}
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				list, err := c.Incidents(ctx, since, until)
-				if err == nil {
-					list, err = keepNamed(ctx, c, cmd, &names, list, groupsOfIncident)
-				}
+				read := func(c *api.Client) ([]api.Incident, error) { return c.Incidents(ctx, since, until) }
+				list, err := listSelected(ctx, c, cmd, &selected, read, services.OfIncident)
 				if err != nil {
 					return err
 				}
 				if backend != "" {
-					return conn.showOutages(ctx, cmd, c, backend, names.filters(), list, since, until)
+					return conn.showOutages(ctx, cmd, c, backend, selected.filters(), list, since, until)
 				}
 				return conn.print(cmd.OutOrStdout(), list, func(w io.Writer) { printIncidents(w, list, since, until) })
 			})
@@ -57,7 +56,7 @@ if you may see them. With --backend, it says how often and for how long that bac
 	}
 	when.register(cmd.Flags(), "24h before --until")
 	cmd.Flags().StringVar(&backend, "backend", "", "only the incidents of this `BACKEND`, and how often it was down; the range is then 30d unless --since is given")
-	names.register(cmd.Flags())
+	selected.register(cmd.Flags())
 	cmd.AddCommand(newIncidentShow(conn), newIncidentReport(conn), newIncidentNote(conn), newIncidentUsual(conn), newAcknowledge(conn), newUnacknowledge(conn))
 	return conn.watchable(cmd)
 }

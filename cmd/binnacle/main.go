@@ -162,6 +162,7 @@ complete, or a deploy does harm; 5 no manager responded; 6 a preview found break
 		newContext(&conn), newWhoami(&conn), newLogin(&conn), newAPI(&conn))
 	version.Add(root, "binnacle version", noArgs).GroupID = "this"
 	completions(root, &conn)
+	refuseSeveral(root)
 	unifyNouns(root)
 	putExamplesFirst(root)
 	return root

@@ -13,15 +13,14 @@ import (
 
 // nodeFilter holds the flags that select nodes. A node must match all that are given.
 type nodeFilter struct {
-	flags                  *pflag.FlagSet
-	groups, states, labels []string
-	name                   string
-	shortLived             bool
+	flags          *pflag.FlagSet
+	states, labels []string
+	name           string
+	shortLived     bool
 }
 
 func (f *nodeFilter) register(flags *pflag.FlagSet) {
 	f.flags = flags
-	flags.StringSliceVar(&f.groups, "group", nil, "only nodes of this `GROUP`; separate several with commas")
 	flags.StringSliceVar(&f.states, "state", nil, "only nodes in this `STATE`: alive, suspect, unreachable, down or left; separate several with commas")
 	flags.StringArrayVar(&f.labels, "label", nil, "only nodes with the label `KEY=VALUE`; may be repeated")
 	flags.StringVar(&f.name, "name", "", "only nodes whose name matches this `PATTERN`, such as gw-*")
@@ -54,7 +53,6 @@ func (f *nodeFilter) matches(n api.Node) bool {
 	}
 	named, _ := path.Match(f.name, n.Name) // check has seen the pattern
 	return (f.name == "" || named) &&
-		(len(f.groups) == 0 || slices.Contains(f.groups, string(n.Group))) &&
 		(len(f.states) == 0 || slices.Contains(f.states, string(n.State))) &&
 		(!f.flags.Changed("short-lived") || f.shortLived == n.ShortLived)
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -21,7 +22,7 @@ import (
 
 func newNodes(conn *connection) *cobra.Command {
 	var filter nodeFilter
-	var names nameFlags
+	var selected selection
 	cmd := &cobra.Command{
 		Use:     "nodes",
 		Short:   "List the nodes; show, forget or revoke one",
@@ -32,14 +33,11 @@ func newNodes(conn *connection) *cobra.Command {
 				return usageError{err}
 			}
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				nodes, err := c.Nodes(ctx)
-				if err == nil {
-					nodes, err = keepNamed(ctx, c, cmd, &names, nodes, groupsOfNode)
-				}
+				nodes, err := listSelected(ctx, c, cmd, &selected, func(c *api.Client) ([]api.Node, error) { return c.Nodes(ctx) }, groupsOfNode)
 				if err != nil {
 					return err
 				}
-				if len(nodes) == 0 {
+				if len(nodes) == 0 && selected.filters() == "" {
 					printf(cmd.ErrOrStderr(), "No gateway is reporting to this manager. `binnacle senders` lists who sends telemetry, and who is refused.\n")
 				}
 				nodes = slices.DeleteFunc(nodes, func(n api.Node) bool { return !filter.matches(n) })
@@ -48,7 +46,7 @@ func newNodes(conn *connection) *cobra.Command {
 		},
 	}
 	filter.register(cmd.Flags())
-	names.register(cmd.Flags())
+	selected.register(cmd.Flags())
 	cmd.AddCommand(newNodesShow(conn), newNodesForget(conn), newNodesRevoke(conn))
 	return conn.watchable(cmd)
 }
@@ -195,17 +193,23 @@ func printCalls(w io.Writer, id binnacle.NodeID, calls api.ActivityList) {
 	}
 }
 
+func groupsOfNode(n api.Node) []binnacle.Group { return only(n.Group) }
+
+func serviceOfNode(n api.Node) (binnacle.Group, string) { return n.Group, n.Service }
+
 func printNodes(w io.Writer, nodes []api.Node) {
-	fmt.Fprintln(w, "NAME\tID\tGROUP\tSTATE\tLEASE\tADDRESS\tDESIRED\tAPPLIED\tLAST GOOD\tREQUESTS\tERRORS\tP99\tTOTAL\tVERSION\tCERTIFICATE\tCONDITIONS")
+	column := serviceColumnOf(nodes, serviceOfNode)
+	fmt.Fprintln(w, "NAME\tID\tGROUP\tSTATE\tLEASE\tADDRESS\tDESIRED\tAPPLIED\tLAST GOOD\tREQUESTS\tERRORS\tP99\tTOTAL\tVERSION\tCERTIFICATE\tCONDITIONS"+column.heading())
 	for _, n := range nodes {
 		var desired, applied, good *api.LedgerEntry
 		if n.Ledger != nil {
 			desired, applied, good = n.Ledger.Desired, n.Ledger.Applied, n.Ledger.LastGood
 		}
 		state := stateText(n)
-		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", n.Name, n.ID, n.Group, state, leaseText(n.Lease), n.Address,
+		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s", n.Name, n.ID, n.Group, state, leaseText(n.Lease), n.Address,
 			entry(desired), entry(applied), entry(good), rate(n.Activity), ratio(n.Activity), p99(n.Activity), total(n.Activity),
 			firstOf(n.Version, dash), certificatesText(n.Certificates), conditions(n.Conditions))
+		column.endRow(w, cmp.Or(n.Service, string(n.Group)))
 	}
 }
 

@@ -19,16 +19,16 @@ var someNodes = []api.Node{
 
 func TestNodeFilter(t *testing.T) {
 	for args, want := range map[string]string{
-		"":                               "gw-1 gw-2 pod-3 unmanaged",
-		"--group edge --state down,left": "gw-2",
-		"--name gw-*":                    "gw-1 gw-2",
-		"--label zone=a":                 "gw-1",
-		"--label zone=":                  "",
-		"--short-lived":                  "pod-3",
-		"--short-lived=false":            "gw-1 gw-2 unmanaged",
-		"--state dead":                   "error",
-		"--label zone":                   "error",
-		"--name [":                       "error",
+		"":                    "gw-1 gw-2 pod-3 unmanaged",
+		"--state down,left":   "gw-2 pod-3 unmanaged",
+		"--name gw-*":         "gw-1 gw-2",
+		"--label zone=a":      "gw-1",
+		"--label zone=":       "",
+		"--short-lived":       "pod-3",
+		"--short-lived=false": "gw-1 gw-2 unmanaged",
+		"--state dead":        "error",
+		"--label zone":        "error",
+		"--name [":            "error",
 	} {
 		var f nodeFilter
 		flags := pflag.NewFlagSet("", pflag.ContinueOnError)

@@ -12,15 +12,15 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
 func newObjectives(conn *connection) *cobra.Command {
-	var scope api.ObjectiveScope
+	var selected selection
 	var consumer string
 	var period periodFlags
 	cmd := &cobra.Command{
@@ -48,37 +48,31 @@ At a burn rate of 1, a budget lasts exactly for its window. With --month, it sho
 			}
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
 				if period.month != "" {
-					return showMonthBudgets(ctx, cmd, conn, c, scope, name, period)
+					return showMonthBudgets(ctx, cmd, conn, c, &selected, name, period)
 				}
 				if name != "" {
-					r, err := c.BudgetReportOf(ctx, scope, name, consumer)
+					r, err := readBudget(ctx, c, &selected, name, consumer)
 					if err != nil {
 						return err
 					}
 					defer warnOfGaps(cmd.ErrOrStderr(), r.Objective)
 					return conn.print(cmd.OutOrStdout(), r, func(w io.Writer) { printBudget(w, &r, consumer) })
 				}
-				list, err := c.ObjectivesOf(ctx, scope)
+				read := func(c *api.Client) ([]api.Objective, error) { return c.Objectives(ctx) }
+				list, err := listSelected(ctx, c, cmd, &selected, read, func(o api.Objective) []binnacle.Group { return only(o.Group) })
 				if err != nil {
 					return err
 				}
-				list = slices.DeleteFunc(list, func(o api.Objective) bool { return scope.Group != "" && o.Group != scope.Group })
 				defer warnOfGaps(cmd.ErrOrStderr(), list...)
 				return conn.print(cmd.OutOrStdout(), list, func(w io.Writer) { printObjectives(w, list...) })
 			})
 		},
 	}
-	registerScope(cmd.Flags(), &scope)
+	selected.register(cmd.Flags())
 	cmd.Flags().StringVar(&consumer, "consumer", "", "list only the consumer with this `NAME`")
 	period.register(cmd.Flags())
 	cmd.AddCommand(newObjectiveTry(conn), newObjectiveSet(conn), newObjectiveDelete(conn))
 	return conn.watchable(cmd)
-}
-
-func registerScope(f *pflag.FlagSet, scope *api.ObjectiveScope) {
-	f.StringVar(&scope.Service, "service", "", "only the service with this `NAME`")
-	f.StringVar(&scope.Environment, "environment", "", "only the environment with this `NAME`")
-	f.StringVar((*string)(&scope.Group), "group", "", "only this `GROUP`")
 }
 
 // objectiveName returns the name that some arguments give, or "". A route without a method is that of GET.
@@ -93,35 +87,38 @@ func objectiveName(args []string) string {
 	return name
 }
 
-// ownerOf names the gateways of an objective in a warning.
-func ownerOf(g binnacle.Group, service string) string {
-	if g == "" {
-		return "service " + service
+// readBudget returns the report of the one objective that the flags select.
+func readBudget(ctx context.Context, c *api.Client, selected *selection, name, consumer string) (r api.BudgetReport, _ error) {
+	for flag, values := range selected.params {
+		if len(values) > 1 {
+			return r, usageError{fmt.Errorf("an objective belongs to one service, so --%s takes one value here", flag)}
+		}
 	}
-	return "group " + string(g)
+	get := selected.params.Get
+	scope := api.ObjectiveScope{Service: get(filter.Service), Environment: get(filter.Environment), Group: binnacle.Group(get(filter.Group))}
+	return c.BudgetReportOf(ctx, scope, name, consumer)
 }
 
-func showMonthBudgets(ctx context.Context, cmd *cobra.Command, conn *connection, c *api.Client, scope api.ObjectiveScope, name string, period periodFlags) error {
+func showMonthBudgets(ctx context.Context, cmd *cobra.Command, conn *connection, c *api.Client, selected *selection, name string, period periodFlags) error {
 	since, until, err := period.times()
 	if err != nil {
 		return err
 	}
-	list, err := c.PeriodBudgetsOf(ctx, scope, since, until)
+	read := func(c *api.Client) ([]api.PeriodBudget, error) { return c.PeriodBudgets(ctx, since, until) }
+	list, err := listSelected(ctx, c, cmd, selected, read, func(b api.PeriodBudget) []binnacle.Group { return only(b.Group) })
 	if err != nil {
 		return err
 	}
-	list = slices.DeleteFunc(list, func(b api.PeriodBudget) bool {
-		return scope.Group != "" && b.Group != scope.Group || name != "" && b.Name != name
-	})
+	list = slices.DeleteFunc(list, func(b api.PeriodBudget) bool { return name != "" && b.Name != name })
 	var warnings []string
 	if len(list) == 0 {
 		warnings = append(warnings, "no matching objective has counts of "+period.month)
 	}
 	for _, b := range list {
 		for _, text := range period.warnings(b.Period, since, until) {
-			warnings = append(warnings, ownerOf(b.Group, b.Service)+": "+text)
+			warnings = append(warnings, cmp.Or(b.Service, string(b.Group))+": "+text)
 		}
-		defer printNotes(cmd.ErrOrStderr(), ownerOf(b.Group, b.Service)+", "+b.Name, caveatNotes(b.Caveats, b.Budget.ObjectiveCounts, timesIn(since.Location())))
+		defer printNotes(cmd.ErrOrStderr(), cmp.Or(b.Service, string(b.Group))+", "+b.Name, caveatNotes(b.Caveats, b.Budget.ObjectiveCounts, timesIn(since.Location())))
 	}
 	if err := conn.print(cmd.OutOrStdout(), list, func(w io.Writer) {
 		hasOwn := slices.ContainsFunc(list, func(b api.PeriodBudget) bool { return b.InManager })
@@ -231,7 +228,7 @@ func warnOfGaps(w io.Writer, list ...api.Objective) {
 	said := map[string]bool{}
 	for _, o := range list {
 		warn := func(applies bool, text string) {
-			if text = ownerOf(o.Group, o.Service) + ": " + text; applies && !said[text] {
+			if text = cmp.Or(o.Service, string(o.Group)) + ": " + text; applies && !said[text] {
 				said[text] = true
 				printf(w, "warning: %s\n", text)
 			}
@@ -240,9 +237,11 @@ func warnOfGaps(w io.Writer, list ...api.Objective) {
 		if o.InManager {
 			reporter = "gateway"
 		}
+		hasStopped := o.State == api.ObjectiveUnreported && !o.LastReport.IsZero()
+		warn(hasStopped, "its objectives have covered no traffic since "+clock(o.LastReport))
 		warn(o.Unreported > 0, fmt.Sprintf("no %s reported for %s, which does not count as served", reporter, unreportedText(o.Unreported, o.Caveats)))
 		warn(o.Overrides, "nodes have the objective "+o.Name+" in their configuration, so the one in the manager has no effect")
-		printNotes(w, ownerOf(o.Group, o.Service)+", "+o.Name, caveatNotes(o.Caveats, o.ObjectiveCounts, clock))
+		printNotes(w, cmp.Or(o.Service, string(o.Group))+", "+o.Name, caveatNotes(o.Caveats, o.ObjectiveCounts, clock))
 		warn(!o.IncompleteSince.IsZero(), "the counts from "+clock(o.IncompleteSince)+" on are incomplete, because reports are late or lost")
 		warn(o.UncountedNodes > 0, "the requests of "+words.Count(o.UncountedNodes, "node")+" with an older version or manager, another program or another file are not counted")
 	}

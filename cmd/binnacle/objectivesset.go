@@ -26,7 +26,7 @@ type settingFlags struct {
 }
 
 func (o *settingFlags) register(f *pflag.FlagSet) {
-	registerScope(f, &o.scope)
+	registerOneService(f, &o.scope)
 	f.StringVar(&o.target, "target", "", "the `PERCENTAGE` of requests that should be good, such as 99.9 (required)")
 	f.StringVar(&o.latency, "latency", "", "the longest `DURATION` of a good request; it must be a bound of KrakenD's buckets, such as 500ms")
 	f.StringVar(&o.window, "window", "30d", "the `DURATION` that the budget is for, from 1h to 90d")
@@ -153,7 +153,7 @@ func newObjectiveDelete(conn *connection) *cobra.Command {
 			})
 		},
 	}
-	registerScope(cmd.Flags(), &scope)
+	registerOneService(cmd.Flags(), &scope)
 	return cmd
 }
 

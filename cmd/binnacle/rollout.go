@@ -61,6 +61,7 @@ func newRollout(conn *connection) *cobra.Command {
 	start.Flags().BoolVar(&preview, "preview", false, previewUsage)
 	flags.register(start.Flags())
 	var evidence bool
+	var selected selection
 	status := &cobra.Command{
 		Use: "status [ROLLOUT]", Aliases: []string{"list"}, Short: "List the rollouts, newest last, or show the steps of one", Args: maxArgs(1),
 		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, args []string) error {
@@ -84,7 +85,8 @@ func newRollout(conn *connection) *cobra.Command {
 				}
 				return nil
 			}
-			ros, err := c.Rollouts(ctx)
+			read := func(c *api.Client) ([]api.Rollout, error) { return c.Rollouts(ctx) }
+			ros, err := listSelected(ctx, c, cmd, &selected, read, func(r api.Rollout) []binnacle.Group { return only(r.Group) })
 			if err != nil {
 				return err
 			}
@@ -100,6 +102,7 @@ func newRollout(conn *connection) *cobra.Command {
 			})
 		}),
 	}
+	selected.register(status.Flags())
 	status.Flags().BoolVar(&evidence, "evidence", false, "with ROLLOUT, also what its gates measured, and the traffic before and after")
 	watch := &cobra.Command{
 		Use: "watch ROLLOUT", Short: "Follow a rollout until it finishes", Args: exactArgs(1),

@@ -12,22 +12,35 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
 func newSenders(conn *connection) *cobra.Command {
+	var selected selection
 	cmd := &cobra.Command{
 		Use: "senders", Short: "List who sends telemetry and who is refused; declare a service a gateway", Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				list, err := c.Senders(ctx)
+				read := func(c *api.Client) (api.SenderList, error) { return c.Senders(ctx) }
+				list, err := readSelected(ctx, c, cmd, &selected, read, func(list *api.SenderList, groups filter.Groups) {
+					list.Items = keep(list.Items, groups, services.OfSender)
+				})
 				if err != nil {
 					return err
 				}
-				return conn.print(cmd.OutOrStdout(), list, func(w io.Writer) { printSenders(w, list) })
+				return conn.print(cmd.OutOrStdout(), list, func(w io.Writer) {
+					if len(list.Items) == 0 && selected.filters() != "" {
+						fmt.Fprintln(w, "No sender is of such a service.")
+						return
+					}
+					printSenders(w, list)
+				})
 			})
 		},
 	}
+	selected.register(cmd.Flags())
 	cmd.AddCommand(newSendersDeclare(conn), newSendersUndeclare(conn))
 	return conn.watchable(cmd)
 }
@@ -55,7 +68,7 @@ func printSenders(w io.Writer, list api.SenderList) {
 		printf(w, "No telemetry has arrived. The manager receives OTLP over HTTP at %s, and over gRPC at %s.\n",
 			firstOf(list.Receiver.HTTP, "no address"), firstOf(list.Receiver.GRPC, "no address"))
 	} else {
-		fmt.Fprintln(w, "NAME\tSERVICE\tROLE\tGROUP\tCOUNTED\tSIGNALS\tLAST SEEN\tADDRESS")
+		fmt.Fprintln(w, "NAME\tSERVICE\tROLE\tGROUP\tCOUNTED\tSIGNALS\tLAST SEEN\tADDRESS\tENVIRONMENT")
 	}
 	for _, s := range list.Items {
 		counted := "no"
@@ -64,8 +77,8 @@ func printSenders(w io.Writer, list api.SenderList) {
 		} else if s.Counted {
 			counted = "in its group"
 		}
-		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s ago\t%s\n", s.Name, firstOf(s.Service, dash), s.Role, firstOf(string(s.Group), dash), counted,
-			strings.Join(slices.Sorted(maps.Keys(s.Signals)), ", "), since(s.LastSeen), firstOf(s.Address, dash))
+		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s ago\t%s\t%s\n", s.Name, firstOf(s.Service, dash), s.Role, firstOf(string(s.Group), dash), counted,
+			strings.Join(slices.Sorted(maps.Keys(s.Signals)), ", "), since(s.LastSeen), firstOf(s.Address, dash), firstOf(s.Environment, dash))
 	}
 	advised := map[string]bool{}
 	for _, s := range list.Items {

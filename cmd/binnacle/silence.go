@@ -13,10 +13,11 @@ import (
 
 func newSilence(conn *connection) *cobra.Command {
 	var all bool
+	var selected selection
 	cmd := &cobra.Command{
 		Use: "silence", Short: "List, add and end silences of alerts and incidents", Args: noArgs,
 		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, _ []string) error {
-			list, err := c.Silences(ctx)
+			list, err := c.Selecting(selected.filters(), reportOnce(cmd.ErrOrStderr())).Silences(ctx)
 			if err != nil {
 				return err
 			}
@@ -31,6 +32,7 @@ func newSilence(conn *connection) *cobra.Command {
 		}),
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "also list the silences that have expired")
+	selected.register(cmd.Flags())
 	cmd.AddCommand(newSilenceAdd(conn), newSilenceEnd(conn))
 	return conn.watchable(cmd)
 }

@@ -9,13 +9,17 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
 func newStatus(conn *connection) *cobra.Command {
-	return conn.watchable(&cobra.Command{
+	var selected selection
+	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show a summary of the cluster's health",
 		Args:  noArgs,
@@ -25,9 +29,15 @@ func newStatus(conn *connection) *cobra.Command {
 				if err != nil {
 					return err
 				}
+				var headline api.Headline
+				if conn.output == "table" || selected.filters() != "" {
+					if headline, err = readHeadline(ctx, c, cmd, &selected, cl.Health); err != nil {
+						return err
+					}
+				}
 				return conn.print(cmd.OutOrStdout(), cl, func(w io.Writer) {
-					health := printHeadline(ctx, w, c, &cl)
-					printSummary(w, health, unlistedAlerts(ctx, c, cl.Health))
+					health := printHeadline(w, headline, &cl)
+					printSummary(w, health, unlistedAlerts(ctx, c.Selecting(selected.filters(), reportOnce(io.Discard)), cl.Health))
 					printAttention(w, cl.Health)
 					printf(w, "cluster\t%s\tmanager %s, up %s, commit %s\n", cl.ID, cl.Version, since(cl.Started), firstOf(cl.Commit, "unknown"))
 					printGateways(w, &cl)
@@ -47,18 +57,41 @@ func newStatus(conn *connection) *cobra.Command {
 				})
 			})
 		},
+	}
+	selected.register(cmd.Flags())
+	return conn.watchable(cmd)
+}
+
+// readHeadline returns the headline of the selected services, and removes the problems of others from h. Without a
+// selection it ignores errors, because health checks run this command, also against a manager without headlines.
+func readHeadline(ctx context.Context, c *api.Client, cmd *cobra.Command, selected *selection, h *api.Health) (api.Headline, error) {
+	read := func(c *api.Client) (api.Headline, error) { return c.Headline(ctx) }
+	headline, err := readSelected(ctx, c, cmd, selected, read, func(headline *api.Headline, groups filter.Groups) {
+		headline.Services = keep(headline.Services, groups, func(s api.ServiceHeadline) []binnacle.Group { return only(s.Group) })
 	})
+	if selected.filters() == "" {
+		return headline, nil
+	}
+	shown := filter.Groups{Only: []binnacle.Group{}}
+	for _, s := range headline.Services {
+		shown.Only = append(shown.Only, s.Group)
+	}
+	if h != nil {
+		h.Incidents = keep(h.Incidents, shown, services.OfIncident)
+		h.Attention = services.WithoutOthers(h.Attention, shown)
+		h.Summary = headline.News
+	}
+	return headline, err
 }
 
 // printHeadline prints the sentences about each service, and the incidents that last. It returns the health with
 // the summary that is left to print. That stays whole if there are nodes, because scripts look for their count,
 // and if the manager is too old to have a headline.
-func printHeadline(ctx context.Context, w io.Writer, c *api.Client, cl *api.Cluster) *api.Health {
+func printHeadline(w io.Writer, headline api.Headline, cl *api.Cluster) *api.Health {
 	const most = 10
 
 	h := cl.Health
-	headline, err := c.Headline(ctx)
-	if err != nil || len(headline.Services) == 0 || h == nil {
+	if len(headline.Services) == 0 || h == nil {
 		printHarm(w, h)
 		return h
 	}
@@ -66,7 +99,7 @@ func printHeadline(ctx context.Context, w io.Writer, c *api.Client, cl *api.Clus
 		printf(w, "%s\n%s\n", sentenceOf(s.Traffic), sentenceOf(s.Gateways))
 	}
 	if more := len(headline.Services) - most; more > 0 {
-		printf(w, "`binnacle traffic --by group` lists %s.\n", words.Count(more, "more service"))
+		printf(w, "`binnacle traffic --by service` lists %s.\n", words.Count(more, "more service"))
 	}
 	printf(w, "\n")
 	printHarm(w, h)
@@ -188,7 +221,13 @@ func printHarm(w io.Writer, h *api.Health) {
 		return
 	}
 	for _, in := range h.Incidents {
-		printf(w, "%s for %s: %s\n", strings.ToUpper(string(in.Severity)), since(in.Since), firstOf(in.Title, in.Cause))
+		title, start := firstOf(in.Title, in.Cause), in.Since
+		for _, e := range in.Episodes {
+			if e.Title != "" { // An earlier episode can have had another cause.
+				title, start = e.Title, e.Since
+			}
+		}
+		printf(w, "%s for %s: %s\n", strings.ToUpper(string(in.Severity)), since(start), title)
 		if text := harm(&in); text != "" {
 			printf(w, "  %s\n", text)
 		}

@@ -22,6 +22,7 @@ import (
 
 func newTop(conn *connection) *cobra.Command {
 	var frames int
+	var selected selection
 	cmd := &cobra.Command{
 		Use:   "top",
 		Short: "Watch the cluster live: traffic, nodes, backends, rollouts",
@@ -39,6 +40,10 @@ one line of JSON.`,
 			s := &screen{conn: conn, out: cmd.OutOrStdout(), left: frames}
 			ctx, cancel := context.WithCancelCause(cmd.Context())
 			defer cancel(nil)
+			if selected.filters() != "" {
+				selecting := client.Selecting(selected.filters(), reportOnce(cmd.ErrOrStderr()))
+				s.narrow = func(o *api.Overview) error { return narrowOverview(ctx, selecting, o) }
+			}
 			if conn.output == "table" && isTerminal(s.out) {
 				defer s.open(cancel)()
 			}
@@ -62,7 +67,31 @@ one line of JSON.`,
 		},
 	}
 	cmd.Flags().IntVarP(&frames, "frames", "n", 0, "exit after this `NUMBER` of frames; 0 means never")
+	selected.register(cmd.Flags())
 	return cmd
+}
+
+// narrowOverview replaces the gateways, the backends and the traffic of an overview by those of a client's selection.
+// The stream has all services, because the manager computes it once for all viewers.
+func narrowOverview(ctx context.Context, selecting *api.Client, o *api.Overview) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	if o.Nodes, err = selecting.Nodes(ctx); err != nil {
+		return err
+	}
+	if o.Backends, err = selecting.Backends(ctx); err != nil {
+		return err
+	}
+	for i, b := range o.Backends {
+		o.Backends[i].Nodes = slices.DeleteFunc(b.Nodes, func(r api.ActivityRow) bool { return failing(r.Activity) == 0 })
+	}
+	total, err := selecting.Activity(ctx, api.ByCluster, time.Minute)
+	o.Recent = nil
+	o.Cluster.Activity = nil
+	if len(total.Rows) > 0 {
+		o.Cluster.Activity = total.Rows[0].Activity
+	}
+	return err
 }
 
 // errEnough ends a stream that has shown all that was asked for.
@@ -78,6 +107,8 @@ type screen struct {
 	last    api.Overview
 	history []float64 // requests per second of the past frames, oldest first
 	note    string
+	// narrow is nil unless some services are selected.
+	narrow func(*api.Overview) error
 }
 
 // historyMax is four minutes of frames.
@@ -114,6 +145,11 @@ func (s *screen) open(cancel context.CancelCauseFunc) func() {
 func (s *screen) show(data []byte) error {
 	if err := json.Unmarshal(data, &s.last); err != nil {
 		return fmt.Errorf("decode an overview: %w", err)
+	}
+	if s.narrow != nil {
+		if err := s.narrow(&s.last); err != nil {
+			return err
+		}
 	}
 	s.note = ""
 	if a := s.last.Cluster.Activity; a != nil {
@@ -192,14 +228,16 @@ func frame(o api.Overview, history []float64, note string, width, height int) st
 		nodeLines = min(nodeLines, room-backendLines)
 	}
 	tw := tabwriter.NewWriter(&b, 0, 4, 2, ' ', 0)
-	fmt.Fprintln(tw, "NODE\tGROUP\tSTATE\tREVISION\tREQUESTS\tERRORS\tP50\tP99\tCONDITIONS")
+	column := serviceColumnOf(nodes, serviceOfNode)
+	fmt.Fprintln(tw, "NODE\tGROUP\tSTATE\tREVISION\tREQUESTS\tERRORS\tP50\tP99\tCONDITIONS"+column.heading())
 	for _, n := range nodes[:nodeLines] {
 		var applied *api.LedgerEntry
 		if n.Ledger != nil {
 			applied = n.Ledger.Applied
 		}
-		printf(tw, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", n.Name, n.Group, n.State, entry(applied),
+		printf(tw, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s", n.Name, n.Group, n.State, entry(applied),
 			rate(n.Activity), ratio(n.Activity), quantile(n.Activity, 50), p99(n.Activity), conditions(n.Conditions))
+		column.endRow(tw, cmp.Or(n.Service, string(n.Group)))
 	}
 	_ = tw.Flush()
 	more(&b, len(nodes)-nodeLines, "nodes")

@@ -114,7 +114,7 @@ func (t *trafficFlags) register(f *pflag.FlagSet) {
 	f.StringVar(&t.compare, "compare", "", "compare with an earlier `PERIOD`: before, yesterday, last-week, or a duration to go back")
 	f.StringVar(&t.order, "sort", "requests", "sort the table by this `COLUMN`, or by its change: requests, served, client_errors, rejected, failed, p50 or p99")
 	f.StringVar(&t.step, "step", "", "also tell rows apart by steps of this `DURATION`, such as 1h or 1d, by the clocks of --time-zone")
-	f.BoolVar(&t.peak, "peak", false, "show the peak rate and its minute, by group unless --by is given (default range 7d)")
+	f.BoolVar(&t.peak, "peak", false, "show the peak rate and its minute, by service unless --by is given (default range 7d)")
 	f.StringVar(&t.export, "export", "", exportUsage)
 	t.selected = newFilterFlags(f, "CODE", "count the calls to this `BACKEND` instead of requests")
 }
@@ -306,14 +306,16 @@ func printTraffic(w io.Writer, list api.TrafficList, names nodeNames) {
 	for _, column := range columns {
 		printf(w, "%s\t", column)
 	}
-	fmt.Fprintln(w, "REQUESTS\tRATE\tFAILURES\tERRORS\tP50\tP99\tREASONS")
+	last := trafficServiceColumn(columns, list.Rows)
+	fmt.Fprintln(w, "REQUESTS\tRATE\tFAILURES\tERRORS\tP50\tP99\tREASONS"+last.heading())
 	for _, r := range list.Rows {
 		for _, column := range columns {
 			printf(w, "%s\t", keyOfRow(r).cell(column, names))
 		}
 		latency := &api.Activity{Latency: r.Latency}
-		printf(w, "%d\t%s\t%s\t%s\t%s\t%s\t%s\n", r.Requests, perSecondText(r.RequestsPerSecond), shareOf(r.Failures, r.Requests), shareOf(r.Errors, r.Requests),
+		printf(w, "%d\t%s\t%s\t%s\t%s\t%s\t%s", r.Requests, perSecondText(r.RequestsPerSecond), shareOf(r.Failures, r.Requests), shareOf(r.Errors, r.Requests),
 			quantile(latency, 50), p99(latency), topReasons(r.Reasons))
+		last.endRow(w, r.DisplayName)
 	}
 }
 

@@ -283,7 +283,8 @@ func (b breakdown) print(w io.Writer, order measure, names nodeNames) {
 	for _, m := range measures {
 		printf(w, "%s\t", strings.ToUpper(m.name))
 	}
-	fmt.Fprintln(w, "REASONS")
+	last := trafficServiceColumn(columns, b.Rows)
+	fmt.Fprintln(w, "REASONS"+last.heading())
 	for _, p := range pairs {
 		for _, column := range columns {
 			printf(w, "%s\t", p.key.cell(column, names))
@@ -291,6 +292,7 @@ func (b breakdown) print(w io.Writer, order measure, names nodeNames) {
 		for _, m := range measures {
 			printf(w, "%s\t", b.figure(m, p))
 		}
-		printf(w, "%s\n", topReasons(p.now.Reasons))
+		printf(w, "%s", topReasons(p.now.Reasons))
+		last.endRow(w, p.key.service)
 	}
 }

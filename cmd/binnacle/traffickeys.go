@@ -11,7 +11,7 @@ import (
 )
 
 // trafficDimensions are what traffic can be grouped by.
-var trafficDimensions = []string{"endpoint", "cluster", "group", "node", "revision", "backend", "consumer", "status", "reason"}
+var trafficDimensions = []string{"endpoint", "cluster", "service", "group", "node", "revision", "backend", "consumer", "status", "reason"}
 
 // singularKeys returns a list such as "nodes,statuses" in the singular. Unknown words stay.
 func singularKeys(list string) string {
@@ -54,6 +54,14 @@ func keyColumns(by api.ActivityBy) []string {
 	return columns
 }
 
+// trafficServiceColumn says whether a table with some key columns ends with the names of its services.
+func trafficServiceColumn(columns []string, rows []api.TrafficRow) serviceColumn {
+	if slices.Contains(columns, "SERVICE") {
+		return false
+	}
+	return serviceColumnOf(rows, func(r api.TrafficRow) (binnacle.Group, string) { return r.Group, r.DisplayName })
+}
+
 // trafficKey identifies a row of traffic.
 type trafficKey struct {
 	group                           binnacle.Group
@@ -62,11 +70,12 @@ type trafficKey struct {
 	revision                        binnacle.Revision
 	status                          int
 	method, route, reason, consumer string
+	service                         string
 	step                            time.Time
 }
 
 func keyOfRow(r api.TrafficRow) trafficKey {
-	return trafficKey{r.Group, r.Node, r.Backend, r.Revision, r.Status, r.Method, r.Route, r.Reason, r.Consumer, r.Time}
+	return trafficKey{r.Group, r.Node, r.Backend, r.Revision, r.Status, r.Method, r.Route, r.Reason, r.Consumer, r.DisplayName, r.Time}
 }
 
 // cell returns what k has in one of keyColumns.
@@ -76,6 +85,8 @@ func (k trafficKey) cell(column string, names nodeNames) string {
 		return k.step.Format(time.DateTime + " MST")
 	case "GROUP":
 		return firstOf(string(k.group), dash)
+	case "SERVICE":
+		return firstOf(k.service, dash)
 	case "NODE":
 		return names.of(k.node)
 	case "BACKEND":

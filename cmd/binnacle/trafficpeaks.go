@@ -49,19 +49,16 @@ func printPeaks(w io.Writer, all api.TrafficPeaks, names nodeNames, at func(time
 	columns := keyColumns(all.By)
 	if i := slices.Index(columns, "GROUP"); i >= 0 {
 		columns[i] = "SERVICE"
+		columns = slices.Compact(columns)
 	}
 	for _, column := range columns {
 		printf(w, "%s\t", column)
 	}
 	fmt.Fprintln(w, "PEAK\tAT\tREQUESTS\tMEAN")
 	for _, p := range all.Peaks {
-		key := trafficKey{node: p.Node, backend: p.Backend, method: p.Method, route: p.Route}
+		key := trafficKey{service: p.Service, node: p.Node, backend: p.Backend, method: p.Method, route: p.Route}
 		for _, column := range columns {
-			if column == "SERVICE" {
-				printf(w, "%s\t", p.Service)
-			} else {
-				printf(w, "%s\t", key.cell(column, names))
-			}
+			printf(w, "%s\t", key.cell(column, names))
 		}
 		printf(w, "%s/s\t%s\t%d in %v\t%s/s\n", words.Number(p.RequestsPerSecond, rateDigits), at(p.Time),
 			p.Requests, time.Duration(p.Step)*time.Second, words.Number(p.MeanPerSecond, rateDigits))

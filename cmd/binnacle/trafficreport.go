@@ -224,7 +224,7 @@ func (r *report) writeCSV(to io.Writer, names nodeNames) error {
 		return text
 	}
 	w := bufio.NewWriter(to)
-	fmt.Fprint(w, sheet.Line("since,until,consumer,group,method,route,node,node_name,revision,backend,status,reason", sheet.FigureColumns, "incomplete_since"))
+	fmt.Fprint(w, sheet.Line("since,until,consumer,group,method,route,node,node_name,revision,backend,status,reason", sheet.FigureColumns, "incomplete_since,service"))
 	for _, row := range r.Rows {
 		kinds := map[reason.Kind]uint64{}
 		for _, c := range row.Reasons {
@@ -238,7 +238,7 @@ func (r *report) writeCSV(to io.Writer, names nodeNames) error {
 			[]string{sheet.Text(string(row.Node)), sheet.Text(ifGrouped("NODE", names.of(row.Node))), ifGrouped("REVISION", row.Revision.String())},
 			[]string{sheet.Text(string(row.Backend)), ifGrouped("STATUS", strconv.Itoa(row.Status)), sheet.Text(row.Reason)},
 			sheet.Figures(r.withUnfinishedCalls(row).Requests, kinds, row.Latency),
-			[]string{sheet.Time(r.IncompleteSince.In(r.zone))},
+			[]string{sheet.Time(r.IncompleteSince.In(r.zone)), sheet.Text(row.DisplayName)},
 		)...))
 	}
 	return w.Flush()

@@ -20,10 +20,12 @@ func alertTroubles(s *Seen, known []api.Trouble) (out []api.Trouble) {
 		case a.Redundant, alerting.HasLine(a, known): // A fixed rule has a line of its own while its harm lasts.
 			continue
 		}
-		out = append(out, api.Trouble{
+		t := api.Trouble{
 			Key: alerting.Key(a), Severity: severity,
 			Subject: "Alert:", Text: strings.TrimSuffix(a.Summary(), "."), Link: alertsLink, Since: a.Since,
-		})
+		}
+		t.Group, t.OfService = alerting.GroupOf(a)
+		out = append(out, t)
 	}
 	for _, r := range s.Alerts.Receivers {
 		if r.Error != "" && r.Waiting > 0 {

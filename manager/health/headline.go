@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 )
 
 // Services says how each service is doing, the worst first. A service is a group that has gateways.
@@ -88,6 +88,9 @@ func (s *service) headline(lastMinute *api.TrafficList) api.ServiceHeadline {
 		Versions:   s.versions(),
 		LastChange: s.lastChange,
 		Receivers:  s.receivers(),
+
+		Unheard:       s.isUnheard(),
+		SilencedUntil: s.silencedUntil(),
 	}
 }
 
@@ -107,29 +110,13 @@ func (s *service) addTroubles(troubles []api.Trouble) {
 	}
 	for _, t := range troubles {
 		switch {
-		case t.Incident != nil, !s.isConcernedBy(&t):
+		case t.Incident != nil, !t.OfService, t.Group != s.group:
 		case isLateCounts(&t):
 			s.isLate = true
 		case !s.hasRecoveredFrom(t.Key):
 			add(t)
 		}
 	}
-}
-
-// isConcernedBy reports whether a trouble is about the service. The empty group is that of the first
-// unmanaged service, but troubles of the manager have it too.
-func (s *service) isConcernedBy(t *api.Trouble) bool {
-	for _, a := range s.seen.Alerts.Firing {
-		if alerting.Key(a) != t.Key {
-			continue
-		}
-		if group := a.Labels[binnacle.LabelGroup]; group != "" {
-			return group == string(s.group)
-		}
-		return a.Redundant && (s.group == "" || s.isOnly) // The fixed rules are about traffic.
-	}
-	isAboutGateways := strings.HasPrefix(t.Key, "deploys/") || isLateCounts(t)
-	return t.Group == s.group && (s.group != "" || isAboutGateways)
 }
 
 // hasRecoveredFrom reports whether the rollout with this key has been rolled back. Its line stays for a day,
@@ -147,19 +134,11 @@ func (s *service) isRetired() bool {
 }
 
 func (s *service) name() string {
-	for _, n := range s.gateways {
-		if n.Service != "" {
-			return n.Service
-		}
-	}
-	hasNoName := s.group == "" || s.group == binnacle.DefaultGroup
 	switch {
-	case hasNoName && s.isOnly:
+	case s.group == binnacle.DefaultGroup && s.isOnly: // Nobody has given these nodes a name.
 		return "The API"
-	case s.group == "":
-		return "The unnamed service"
-	case hasNoName:
-		return "The default group"
+	case s.seen.NameOf == nil:
+		return services.Directory{}.NameOf(s.group)
 	}
-	return string(s.group)
+	return s.seen.NameOf(s.group)
 }

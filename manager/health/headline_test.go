@@ -11,6 +11,7 @@ import (
 	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 )
 
 func sentence(phrases []api.Phrase) string {
@@ -40,6 +41,7 @@ func minuteOf(requests, errors, passedOn uint64) *api.TrafficList {
 func servicesOf(s Seen, minute *api.TrafficList, deploys ...api.Event) []api.ServiceHeadline {
 	s.Now = now
 	s.License.State = "valid"
+	s.NameOf = services.Directory{{Service: "shop"}}.NameOf
 	return Services(&s, Troubles(&s), minute, deploys)
 }
 
@@ -93,7 +95,7 @@ func TestHeadlineOfTheTraffic(t *testing.T) {
 			Seen{
 				Nodes:    shop,
 				Alerts:   api.Alerts{Firing: []api.Alert{fixedRule}},
-				Managers: []api.Trouble{{Key: alerting.Key(fixedRule), Severity: api.Warning}},
+				Managers: []api.Trouble{{Key: alerting.Key(fixedRule), Severity: api.Warning, OfService: true}},
 			},
 			minuteOf(840, 0, 0),
 			"shop needs attention: " + rate + ", none failed, p95 51 ms.",
@@ -134,7 +136,7 @@ func TestHeadlineOfTheGateways(t *testing.T) {
 		"a receiver of other groups": {
 			Seen{Nodes: shop, Alerts: receivers(api.AlertReceiver{Name: "slack-1", Groups: "eu"})},
 			[]api.Event{deploy(events.DeployStarted, "")},
-			"2 gateways serve version 1.4.0; the last deploy (01:50) is being checked; nobody is alerted.",
+			"2 gateways serve version 1.4.0; the last deploy (01:50) is being checked; nobody is alerted, because each receiver is limited to other services.",
 		},
 		"a receiver that fails": {
 			Seen{Nodes: shop[:1], Alerts: receivers(api.AlertReceiver{Name: "email-1", Error: "refused"})}, nil,

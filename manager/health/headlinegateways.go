@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
@@ -16,7 +17,7 @@ import (
 // gatewaysSentence gives the gateways, their version, the last deploy and where alerts go.
 func (s *service) gatewaysSentence() []api.Phrase {
 	phrases := s.servingClause()
-	for _, clause := range [][]api.Phrase{s.lastChangeClause(), s.alertsClause()} {
+	for _, clause := range [][]api.Phrase{s.lastChangeClause(), s.alertsClause(), s.silenceClause()} {
 		if len(clause) > 0 {
 			phrases = append(phrases, api.Phrase{Text: "; "})
 			phrases = append(phrases, clause...)
@@ -117,16 +118,31 @@ func receiverName(r *api.AlertReceiver) string {
 	return cmp.Or(receiverNames[format], r.Name)
 }
 
-func (s *service) isHeardBy(r *api.AlertReceiver) bool {
-	isListed := r.Groups == "" || slices.Contains(strings.Split(r.Groups, ","), string(s.group))
-	return isListed && !slices.Contains(strings.Split(r.GroupsLeftOut, ","), filter.GroupText(s.group))
+// hears reports whether a receiver gets the alerts of a group.
+func hears(r *api.AlertReceiver, g binnacle.Group) bool {
+	isListed := r.Groups == "" || slices.Contains(strings.Split(r.Groups, ","), string(g))
+	return isListed && !slices.Contains(strings.Split(r.GroupsLeftOut, ","), filter.GroupText(g))
+}
+
+// IsUnheard reports whether there are receivers, and none of them gets the alerts of a group.
+func IsUnheard(receivers []api.AlertReceiver, g binnacle.Group) bool {
+	return len(receivers) > 0 && !slices.ContainsFunc(receivers, func(r api.AlertReceiver) bool { return hears(&r, g) })
+}
+
+func (s *service) isUnheard() bool { return IsUnheard(s.seen.Alerts.Receivers, s.group) }
+
+func (s *service) silencedUntil() time.Time {
+	if s.seen.SilencedUntil == nil {
+		return time.Time{}
+	}
+	return s.seen.SilencedUntil(s.group)
 }
 
 // receivers names those that hear of the service, and accept its messages.
 func (s *service) receivers() (names []string) {
 	for _, r := range s.seen.Alerts.Receivers {
 		name := receiverName(&r)
-		if s.isHeardBy(&r) && r.Error == "" && !slices.Contains(names, name) {
+		if hears(&r, s.group) && r.Error == "" && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}
@@ -141,12 +157,27 @@ func (s *service) alertsClause() []api.Phrase {
 		if r.Error != "" {
 			name += " (whose last delivery failed)"
 		}
-		if s.isHeardBy(&r) && !slices.Contains(names, name) {
+		if hears(&r, s.group) && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}
-	if len(names) == 0 {
+	switch {
+	case s.isUnheard():
+		return []api.Phrase{
+			{Text: "nobody is alerted", Severity: api.Warning, Link: alertsLink},
+			{Text: ", because each receiver is limited to other services"},
+		}
+	case len(names) == 0:
 		return []api.Phrase{{Text: "nobody is alerted", Link: alertsLink}}
 	}
 	return []api.Phrase{{Text: "alerts go to "}, {Text: words.And(names), Link: alertsLink}}
+}
+
+// silenceClause is empty unless the whole service is silenced.
+func (s *service) silenceClause() []api.Phrase {
+	until := s.silencedUntil()
+	if until.IsZero() {
+		return nil
+	}
+	return []api.Phrase{{Text: "it is "}, {Text: "silenced", Severity: api.Warning, Link: alertsLink}, {Text: " until "}, {Time: until}}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
@@ -43,6 +44,11 @@ type Seen struct {
 	// Senders are those that are not nodes. Refused has the newest first.
 	Senders []api.Sender
 	Refused []api.RefusedSender
+
+	// NameOf returns what people call the service of a group. SilencedUntil returns the end of the silences that
+	// hold back any outage of a group, or zero. Only Services uses them, and each may be nil.
+	NameOf        func(binnacle.Group) string
+	SilencedUntil func(binnacle.Group) time.Time
 
 	// Deprecated: Backends is ignored. Incidents say what is wrong with the traffic.
 	Backends []api.Backend
@@ -82,6 +88,9 @@ func list(s *Seen) (lines []line) {
 	add(s.Managers)
 	add(remoteTroubles(s))
 	add(alertTroubles(s, troublesOf(lines)))
+	for i, l := range lines {
+		lines[i].OfService = l.OfService || services.OfProblem(l.Key, l.Group) != nil
+	}
 	slices.SortFunc(lines, func(a, b line) int { return compare(a.Trouble, b.Trouble) })
 	return lines
 }

@@ -56,6 +56,7 @@ func (a *API) addCore() {
 		View: view, Events: a.Events, Group: a.Group, Cluster: a.Cluster, Name: a.Name, Started: a.Started, Stopping: a.stopping,
 		Addresses: a.Addresses, Managers: group.Status, CutOffSince: a.cutOffSince, Alerts: firing.Current, Incidents: incidents.Current,
 		Troubles: a.troubles, Remotes: a.Remotes, Limits: a.Limits, Grafana: a.Grafana, Notice: a.Notice, LastMinute: counts.LastMinute,
+		SilencedUntil: a.Silences.SilencedUntil,
 	}
 	a.Add(
 		status.API{Name: a.Name, Flags: a.Flags, Ready: a.Ready, Abandoned: a.Abandoned, WriteMetrics: a.WriteMetrics}.Feature(),
@@ -73,7 +74,7 @@ func (a *API) addCore() {
 		previews.API{Rollout: a.Rollout}.Feature(),
 		edits.API{Rollout: a.Rollout, Activity: a.Activity}.Feature(),
 		rollouts.API{Rollout: a.Rollout}.Feature(),
-		eventlog.API{Events: a.Events, Stopping: a.stopping}.Feature(),
+		eventlog.API{Events: a.Events, Services: a.Senders.Directory, Stopping: a.stopping}.Feature(),
 		auditlog.API{Audit: a.Audit, AuditLogs: a.AuditLogs, Managers: group.Status}.Feature(),
 		a.catalog.Feature(),
 		firing.Feature(),

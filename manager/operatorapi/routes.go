@@ -49,6 +49,7 @@ func (a *API) Handler() http.Handler {
 		if err := rt.Check(); err != nil {
 			panic("BUG: " + err.Error())
 		}
+		rt.Handler.Serve = a.catalog.Selecting(rt)
 		if takesNodeNames(rt) {
 			rt.Handler.Serve = a.byNodeName(rt.Handler.Serve)
 		}

@@ -160,18 +160,27 @@ var quantilesShown = []float64{0.50, 0.95, 0.99}
 func (s slots) sumOf(w window, latency *dense) sum {
 	total := sum{window: w}
 	latency.reset()
+	s.addTo(&total, w, latency)
+	total.setLatency(latency)
+	return total
+}
+
+// addTo adds the counts of a window to total, and its durations to latency.
+func (s slots) addTo(total *sum, w window, latency *dense) {
 	for one := range s.all {
 		if start := one.start(); start >= w.since && start < w.until {
 			total.n[one.column()] += one.read(latency)
 		}
 	}
-	total.timed = latency.lo <= latency.hi || latency.zero > 0
-	if total.timed {
+}
+
+func (s *sum) setLatency(latency *dense) {
+	s.timed = latency.lo <= latency.hi || latency.zero > 0
+	if s.timed {
 		var q [3]float64
 		latency.quantiles(quantilesShown, q[:])
-		total.latency = api.Latency{P50: q[0], P95: q[1], P99: q[2]}
+		s.latency = api.Latency{P50: q[0], P95: q[1], P99: q[2]}
 	}
-	return total
 }
 
 // cachedSum is sumOf for Windows[i]. It computes the sum once a step, and again after an export.

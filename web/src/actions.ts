@@ -2,6 +2,7 @@
 // Components describe an Action and read its Doing from the store.
 
 import type { NewAPIKey, NewRevocations, NewRollout, ObjectiveSetting, Rollout, SilenceRequest } from "./api";
+import { groupValue, UNNAMED_GROUP } from "./members";
 import type { Role } from "./access";
 import { type Call, CallError, send } from "./client";
 import { endpointPath, incidentPath } from "./resources";
@@ -55,9 +56,9 @@ export const unacknowledge = (id: string): Action => ({ ...post(`acknowledge/${i
 export const declareUsual = (id: string): Action => post(`usual/${id}`, `${incidentPath(id)}/usual`);
 export const addSilence = (s: SilenceRequest): Action => post("silence", "/v1/silences", s);
 export const endSilence = (id: string): Action => ({ ...post("silence", `/v1/silences/${esc(id)}`), method: "DELETE" });
-export const setObjective = (o: ObjectiveSetting): Action => ({ ...change(o.group ?? WHOLE_CLUSTER, "objective", "/v1/objectives", o), method: "PUT" });
+export const setObjective = (o: ObjectiveSetting): Action => ({ ...change(o.group && o.group !== UNNAMED_GROUP ? o.group : WHOLE_CLUSTER, "objective", "/v1/objectives", o), method: "PUT" });
 export const deleteObjective = ({ group, name }: { group: string; name: string }): Action =>
-  ({ ...change(group || WHOLE_CLUSTER, "objective", `/v1/objectives?${group ? `group=${esc(group)}` : "unnamed=true"}&name=${esc(name)}`), method: "DELETE" });
+  ({ ...change(group || WHOLE_CLUSTER, "objective", `/v1/objectives?group=${esc(groupValue(group))}&name=${esc(name)}`), method: "DELETE" });
 export const declareGateway = (service: string, position: string): Action => ({ ...post("declare", `/v1/senders/declarations/${esc(service)}`, { position }), method: "PUT" });
 export const undeclareGateway = (service: string): Action => ({ ...post("declare", `/v1/senders/declarations/${esc(service)}`), method: "DELETE" });
 export const sendTestAlert: Action = { ...post("test-alert", "/v1/alerts/test"), role: "admin" };

@@ -60,7 +60,7 @@ export interface Activity {
 }
 
 /** ActivityBy names what an activity listing is keyed by. */
-export type ActivityBy = "cluster" | "group" | "node" | "backend" | "node,backend" | "endpoint" | "revision";
+export type ActivityBy = "cluster" | "group" | "node" | "backend" | "node,backend" | "endpoint" | "revision" | "service";
 
 /** ActivityList answers GET /v1/activity. */
 export interface ActivityList {
@@ -69,6 +69,8 @@ export interface ActivityList {
   /** `time` is where the window ends. It advances every two seconds. `by` node and backend, it advances every ten seconds for a five-minute window, and every minute for a one-hour window. */
   time: string;
   rows: ActivityRow[] | null;
+  /** `notices` name the services, environments and groups of the query that are unknown, or that cannot be told from others. */
+  notices?: QueryNotice[];
 }
 
 /** ActivityRow is one row of GET /v1/activity. Only the keys that the list is grouped by are set. */
@@ -80,6 +82,8 @@ export interface ActivityRow {
   route?: string;
   revision?: number;
   activity: Activity | null;
+  /** `display_name` is what people call the service of its group, if the rows are by group, such as "shop (staging)". */
+  display_name?: string;
 }
 
 /** Alert is one result of an alert rule. Its labels identify it. */
@@ -126,6 +130,8 @@ export interface AlertReceiver {
 /** A list of AlertReceiver objects. */
 export interface AlertReceiverList {
   items: AlertReceiver[];
+  /** `notices` name the services, environments and groups of the query that are unknown, or that cannot be told from others. */
+  notices?: QueryNotice[];
 }
 
 /** Alerts is the answer of GET /v1/alerts. */
@@ -133,6 +139,8 @@ export interface Alerts {
   /** `firing` lists the alerts that fire now, the most severe first. */
   firing: Alert[];
   receivers: AlertReceiver[];
+  /** `notices` name the services, environments and groups of the query that are unknown, or that cannot be told from others. */
+  notices?: QueryNotice[];
 }
 
 /** AuditList is the response to GET /v1/audit. */
@@ -223,6 +231,8 @@ export interface Availability {
 /** A list of Availability objects. */
 export interface AvailabilityList {
   items: Availability[];
+  /** `notices` name the services, environments and groups of the query that are unknown, or that cannot be told from others. */
+  notices?: QueryNotice[];
 }
 
 /** Backend is a service that nodes call. */
@@ -244,6 +254,8 @@ export interface Backend {
 /** A list of Backend objects. */
 export interface BackendList {
   items: Backend[];
+  /** `notices` name the services, environments and groups of the query that are unknown, or that cannot be told from others. */
+  notices?: QueryNotice[];
 }
 
 /** BeginLogin is the body of POST /v1/login/device. */
@@ -369,6 +381,8 @@ export interface Caveats {
   timed_since?: string;
   /** `maybe_slow` counts further requests that can have been slow. KrakenD does not time incomplete responses apart from others, and they are taken to be the slowest. */
   maybe_slow?: number;
+  /** `lacks` names the environments of its service that an objective does not cover, if its own gateways have stopped reporting or some have gone there, such as "shop (production)". */
+  lacks?: string;
 }
 
 /** Certificate describes a TLS certificate that a node has in use. */
@@ -415,6 +429,8 @@ export interface Clients {
   rejected: ClientRanking;
   /** `unreachable` names the managers that did not respond. Their nodes are not counted. */
   unreachable?: string[];
+  /** `notices` name the services, environments and groups of the query that are unknown, or that cannot be told from others. */
+  notices?: QueryNotice[];
 }
 
 /** Cluster answers GET /v1/cluster. */
@@ -768,6 +784,8 @@ export interface Deploy {
   notices?: DeployFinding[];
   /** `seen` is set with the verdict. Those of earlier versions lack it. */
   seen?: DeploySeen;
+  /** `display_name` is what people call the service of its group, such as "shop (staging)". */
+  display_name?: string;
 }
 
 /** DeployEndpoint is the traffic of one endpoint before and after a deploy. */
@@ -808,6 +826,8 @@ export interface DeployFollowUp {
 /** A list of Deploy objects. */
 export interface DeployList {
   items: Deploy[];
+  /** `notices` name the services, environments and groups of the query that are unknown, or that cannot be told from others. */
+  notices?: QueryNotice[];
 }
 
 /** DeploySeen is the traffic on which a verdict rests. It has only requests that matched an endpoint. */
@@ -1042,11 +1062,17 @@ export interface Event {
   actor: string;
   message: string;
   data?: unknown;
+  /** `groups` has those of the services that it is about, also the empty one of a cluster's first service. `display_name` is what people call them. Both are set in responses, and are not stored. */
+  groups?: string[];
+  /** `groups` has those of the services that it is about, also the empty one of a cluster's first service. `display_name` is what people call them. Both are set in responses, and are not stored. */
+  display_name?: string;
 }
 
 /** A list of Event objects. */
 export interface EventList {
   items: Event[];
+  /** `notices` name the services, environments and groups of the query that are unknown, or that cannot be told from others. */
+  notices?: QueryNotice[];
 }
 
 /** ExactTest is the test of errors that is made once at a milestone of requests. */
@@ -1144,6 +1170,8 @@ export interface Group {
 /** A list of Group objects. */
 export interface GroupList {
   items: Group[];
+  /** `notices` name the services, environments and groups of the query that are unknown, or that cannot be told from others. */
+  notices?: QueryNotice[];
 }
 
 /** GroupShares is the response of GET /v1/groups/{group}/shares. */
@@ -1162,6 +1190,8 @@ export interface Headline {
   news: Phrase[] | null;
   /** `last_minute` is the traffic of all services. It is missing if it could not be read. */
   last_minute?: LastMinute;
+  /** `notices` name the services, environments and groups of the query that are unknown, or that cannot be told from others. */
+  notices?: QueryNotice[];
 }
 
 /** Health says in words how the cluster is. The web UI and `binnacle status` both show it. */
@@ -1286,6 +1316,8 @@ export interface Incident {
   link?: string;
   /** `link` is the path of the view on the page that shows most about it. `examples` is the path of the search for affected requests, if there can be any. */
   examples?: string;
+  /** `display_names` has what people call each of `groups`, such as "shop (staging)". It is set in responses, and is not stored. */
+  display_names?: string[];
 }
 
 /** IncidentChart is the traffic that an incident concerns, from before its start to after its end. */
@@ -1381,6 +1413,8 @@ export interface IncidentDetail {
   link?: string;
   /** `link` is the path of the view on the page that shows most about it. `examples` is the path of the search for affected requests, if there can be any. */
   examples?: string;
+  /** `display_names` has what people call each of `groups`, such as "shop (staging)". It is set in responses, and is not stored. */
+  display_names?: string[];
   chart?: IncidentChart;
   /** `example_requests` has up to five affected requests, for readers who may see requests. Those whose traces have expired lack ids, client and consumer, and their path is the route. */
   example_requests?: KeptRequest[];
@@ -1422,6 +1456,8 @@ export interface IncidentEpisode {
   missing?: number;
   /** `announced` is when it was found to be another cause or much wider harm. That ends an acknowledgement, and receivers are told. It is zero for the first episode, and for one that repeats another. */
   announced?: string;
+  /** `title` is set for the one episode that an incident with several has its sentence from. */
+  title?: string;
 }
 
 /** IncidentKind says what an incident is about. */
@@ -1430,6 +1466,8 @@ export type IncidentKind = "failing" | "slow" | "no_traffic" | "burn" | "alert" 
 /** A list of Incident objects. */
 export interface IncidentList {
   items: Incident[];
+  /** `notices` name the services, environments and groups of the query that are unknown, or that cannot be told from others. */
+  notices?: QueryNotice[];
 }
 
 /** IncidentNote is the body of POST /v1/incidents/{id}/notes. */
@@ -1875,13 +1913,15 @@ export interface Node {
   certificates?: Certificate[];
   /** `short_lived` is set if the node enrolled with a token that has `Token.short_lived`. */
   short_lived?: boolean;
-  /** `service` names the service and environment of an unmanaged gateway in the empty group. */
+  /** `service` names the service and environment of an unmanaged gateway, such as "shop (staging)". */
   service?: string;
 }
 
 /** A list of Node objects. */
 export interface NodeList {
   items: Node[];
+  /** `notices` name the services, environments and groups of the query that are unknown, or that cannot be told from others. */
+  notices?: QueryNotice[];
 }
 
 /** NodeLogs is the response of GET /v1/nodes/{id}/logs. */
@@ -1996,11 +2036,14 @@ export interface ObjectiveID {
 /** A list of Objective objects. */
 export interface ObjectiveList {
   items: Objective[];
+  /** `notices` name the services, environments and groups of the query that are unknown, or that cannot be told from others. */
+  notices?: QueryNotice[];
 }
 
 /** ObjectiveSetting is an objective that is set in the manager. Its scope must choose one group. */
 export interface ObjectiveSetting {
   service?: string;
+  /** `environment` is a hyphen for gateways that report none. */
   environment?: string;
   group?: string;
   /** `unnamed` chooses the group of a cluster's first service, whose name is empty. */
@@ -2124,6 +2167,8 @@ export interface PeriodBudget {
 /** A list of PeriodBudget objects. */
 export interface PeriodBudgetList {
   items: PeriodBudget[];
+  /** `notices` name the services, environments and groups of the query that are unknown, or that cannot be told from others. */
+  notices?: QueryNotice[];
 }
 
 /** Phrase is a piece of a text: words, or a time that clients format in their own time zone. */
@@ -2348,6 +2393,8 @@ export interface ReasonCount {
 /** A list of Reason objects. */
 export interface ReasonList {
   items: Reason[];
+  /** `notices` name the services, environments and groups of the query that are unknown, or that cannot be told from others. */
+  notices?: QueryNotice[];
 }
 
 /** RefusedSender counts the exports from one address that were refused for one reason, in whole or in part. */
@@ -2504,6 +2551,8 @@ export interface Revision {
 /** A list of Revision objects. */
 export interface RevisionList {
   items: Revision[];
+  /** `notices` name the services, environments and groups of the query that are unknown, or that cannot be told from others. */
+  notices?: QueryNotice[];
 }
 
 /** RevisionState says what has become of a revision. */
@@ -2607,6 +2656,8 @@ export interface Rollout {
 /** A list of Rollout objects. */
 export interface RolloutList {
   items: Rollout[];
+  /** `notices` name the services, environments and groups of the query that are unknown, or that cannot be told from others. */
+  notices?: QueryNotice[];
 }
 
 /** RolloutReport compares the group before a rollout with after it. */
@@ -2726,6 +2777,8 @@ export interface SenderList {
   truncated?: boolean;
   declarations: Declaration[] | null;
   receiver: OTLPReceiver;
+  /** `notices` name the services, environments and groups of the query that are unknown, or that cannot be told from others. */
+  notices?: QueryNotice[];
 }
 
 /** ServiceChange is the newest change to what the gateways of a service run. */
@@ -2769,6 +2822,10 @@ export interface ServiceHeadline {
   last_change?: ServiceChange;
   /** `receivers` names where its alerts go, such as "Slack". It leaves out those whose last delivery failed. */
   receivers?: string[];
+  /** `unheard` says that other services have a receiver, and this one has none. */
+  unheard?: boolean;
+  /** `silenced_until` is set while silences hold back any outage of the service. It is the end of that time. */
+  silenced_until?: string;
 }
 
 /** ServiceList answers GET /v1/services. */
@@ -2788,6 +2845,10 @@ export interface ServiceMember {
   group: string;
   /** `gone` is true if it has not reported for a day. */
   gone?: boolean;
+  /** `display_name` is what people call the service of its group, such as "shop (staging)". */
+  display_name?: string;
+  /** `renamed_to` is the group in which it goes on, if it has got another name or an environment. */
+  renamed_to?: string;
 }
 
 /** ServiceName names the unmanaged gateways of one service in one group. */
@@ -2825,6 +2886,8 @@ export interface Session {
 /** A list of Session objects. */
 export interface SessionList {
   items: Session[];
+  /** `notices` name the services, environments and groups of the query that are unknown, or that cannot be told from others. */
+  notices?: QueryNotice[];
 }
 
 /** Settings is the response of GET /v1/settings. It describes the manager that responds. */
@@ -2857,6 +2920,8 @@ export interface SetupStep {
 /** A list of SetupStep objects. */
 export interface SetupStepList {
   items: SetupStep[];
+  /** `notices` name the services, environments and groups of the query that are unknown, or that cannot be told from others. */
+  notices?: QueryNotice[];
 }
 
 /** Severity says how soon a person should look. */
@@ -2886,6 +2951,8 @@ export interface Silence {
 /** A list of Silence objects. */
 export interface SilenceList {
   items: Silence[];
+  /** `notices` name the services, environments and groups of the query that are unknown, or that cannot be told from others. */
+  notices?: QueryNotice[];
 }
 
 /** SilencePreview says what a silence would have held back, had it been in force. */
@@ -3053,6 +3120,8 @@ export interface Token {
 /** A list of Token objects. */
 export interface TokenList {
   items: Token[];
+  /** `notices` name the services, environments and groups of the query that are unknown, or that cannot be told from others. */
+  notices?: QueryNotice[];
 }
 
 /** TracedCaller is a client or a consumer with its traced requests. */
@@ -3209,6 +3278,8 @@ export interface TrafficRow {
   last_request?: string;
   /** `new` says that a consumer's first request ever is in the range. */
   new?: boolean;
+  /** `display_name` is what people call the service of its group, if the rows are by group, such as "shop (staging)". */
+  display_name?: string;
 }
 
 /** Trouble is one thing that needs attention. */
@@ -3221,8 +3292,10 @@ export interface Trouble {
   /** `subject` and `text` read as one sentence: whom it is about, and what is wrong. */
   text: string;
   link: string;
-  /** `group` is set if it concerns the nodes or a rollout of one group. */
+  /** `group` is set if it concerns the gateways or a rollout of one group. */
   group?: string;
+  /** `of_service` says that it concerns the service of `group`. That can be the empty group of a cluster's first service. */
+  of_service?: boolean;
   /** `since` is when it began, if that is known. */
   since?: string;
   /** `longer` is set only by older managers, if it may have begun before `since`. */
@@ -3433,4 +3506,6 @@ export type VerdictResult = "pass" | "fail" | "inconclusive";
 export interface WeeklyMessage {
   /** `lines` are what a chat would get now, as plain text. */
   lines: string[] | null;
+  /** `notices` name the services, environments and groups of the query that are unknown, or that cannot be told from others. */
+  notices?: QueryNotice[];
 }

@@ -1,8 +1,9 @@
 import { renderToString } from "preact-render-to-string";
 import { expect, test } from "vitest";
 import type { Availability, Me } from "./api";
-import { availabilityPath, rangeOf, serviceListPath, trialPath } from "./availability";
+import { availabilityPath, rangeOf, trialPath } from "./availability";
 import { NOW } from "./fixtures";
+import { membersPath } from "./members";
 import { ObjectivesPage } from "./pages/objectives";
 import { objectiveHref } from "./routes";
 import { Store } from "./store";
@@ -51,7 +52,7 @@ test("only an operator can save, and only what was tried", () => {
   const query = "target=99.9&days=30";
   const trial = { group: "", name: "service", requests: 1000, failed: 2, slow: 0, left: -1, unreported_seconds: 0 };
   const data = {
-    [serviceListPath]: { items: [{ service: "shop", environment: "", group: "" }] },
+    [membersPath()]: { items: [{ service: "shop", environment: "", group: "" }] },
     [trialPath(new URLSearchParams(query)) ?? ""]: trial,
   };
   const view = (search: string, role: Me["role"]) => page(`/objectives?${search}`, role, data);

@@ -1,9 +1,10 @@
 // What the view of availability and objectives reads, and what it says about the counts.
 
-import type { AvailabilityList, Caveats, ObjectiveSetting, ObjectiveTrial, ServiceList, TrafficPeaks } from "./api";
+import type { AvailabilityList, Caveats, ObjectiveSetting, ObjectiveTrial, TrafficPeaks } from "./api";
 import { exact, NONE, parseTime, plural, span, when } from "./format";
+import { groupValue, scopeOf } from "./members";
 import type { Path } from "./need";
-import { type Params, withParams } from "./routes";
+import { withParams } from "./routes";
 
 const DAY_SECONDS = 86_400;
 /** The store keeps 400 days. */
@@ -36,17 +37,11 @@ export function rangeOf(query: URLSearchParams, now: number): { since: string; u
   return { since: midnight(month), until: midnight(month, 0, 1) };
 }
 
-/** The service, environment and group that a link has chosen. */
-export const scopeOf = (query: URLSearchParams): Params =>
-  Object.fromEntries(["service", "environment", "group"].map((key) => [key, query.get(key) ?? ""]));
-
 export const availabilityPath = (query: URLSearchParams, now: number): Path<AvailabilityList> =>
   withParams("/v1/availability", { ...rangeOf(query, now), ...scopeOf(query) });
 
 export const peaksPath = (query: URLSearchParams, now: number): Path<TrafficPeaks> =>
   withParams("/v1/traffic/peaks", rangeOf(query, now));
-
-export const serviceListPath: Path<ServiceList> = "/v1/services";
 
 /** The fields of the form that sets an objective. They are also keys of the view's query. */
 export type Draft = Record<"of" | "name" | "target" | "ms" | "days", string>;
@@ -58,7 +53,7 @@ export function draftOf(query: URLSearchParams): Draft {
 
 export function settingOf(draft: Draft): ObjectiveSetting {
   return {
-    ...(draft.of ? { group: draft.of } : { unnamed: true }),
+    group: groupValue(draft.of),
     name: draft.name,
     target: Number(draft.target),
     latency_seconds: Number(draft.ms) / 1000,
@@ -87,6 +82,7 @@ export const unreportedTime = (seconds: number, caveats: Caveats = {}): string =
 export function caveatNotes(c: Caveats = {}, requests: number, bad: number, now: number): string[] {
   const at = (time: string | undefined): string => when(parseTime(time) ?? 0, now);
   const notes: string[] = [];
+  if (c.lacks) notes.push(`It does not cover ${c.lacks}. Set an objective there.`);
   if (c.data_since) notes.push(`The counts begin at ${at(c.data_since)}.`);
   if (c.utc_days) notes.push("Only whole UTC days are kept of the start of this range.");
   if (c.backend_4xx) {

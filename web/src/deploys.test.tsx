@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import type { Deploy, Incident, Me } from "./api";
-import { beganWith, deployPath, deploysPath, exampleParams, markOf } from "./deploys";
-import { NOW, overview } from "./fixtures";
+import type { Deploy, Event, Incident, Me } from "./api";
+import { beganWith, deployPath, deploysPath, exampleParams, markOf, marksScope } from "./deploys";
+import { node, NOW, overview } from "./fixtures";
 import { page, tag } from "./fixtures.render";
 import { incidentPath, needs, rolloutsPath } from "./resources";
 import { parseRoute, windowOf } from "./routes";
@@ -62,7 +62,7 @@ test("a deploy compares the rates and shares of each endpoint, and exports its c
   const html = page("/deploys/7", overview([]), NOW, as("viewer"), { [deployPath("7")]: failed });
   expect(html.replaceAll(/<[^>]*>/g, "")).toMatch(/POST \/checkout0\.363\s\/s → 0\.7\s\/s0 → 100\s%/);
   expect(html).toContain('data-value="218 → 42"');
-  expect(exampleParams(failed)).toEqual({ group: "", method: "POST", route: "/checkout", failed: "true" });
+  expect(exampleParams(failed)).toEqual({ group: "-", method: "POST", route: "/checkout", failed: "true" });
 });
 
 test("harm after the verdict and excused failures are shown", () => {
@@ -122,4 +122,17 @@ test("an episode that follows a rollback and its pass did not begin with it", ()
   const incidentWith = (since: string) => ({ since: ago(12), episodes: [{ since, change }] }) as Incident;
   expect(beganWith(incidentWith(ago(8.5)), rollback)).toBe(false);
   expect(beganWith(incidentWith(ago(9.5)), rollback)).toBe(true);
+});
+
+test("a chart has only the marks of its services", () => {
+  const nodes = [node("first", { group: "" }), node("staging", { group: "shop-staging" })];
+  const deployOf = (group: string) => ({ groups: [group] }) as Event;
+  const marked = (filters: Record<string, string>) => {
+    const { isOwn, hasSeveral } = marksScope(nodes, filters);
+    return [isOwn(deployOf("")), isOwn(deployOf("shop-staging")), hasSeveral];
+  };
+  expect(marked({})).toEqual([true, true, true]);
+  expect(marked({ group: "-" })).toEqual([true, false, false]);
+  expect(marked({ group: "shop-staging" })).toEqual([false, true, false]);
+  expect(marked({ node: "first" })).toEqual([true, false, false]);
 });

@@ -1,11 +1,14 @@
 // What the page says of deploys, and where it leads from them. Pure functions.
 
-import type { Deploy, DeployFinding, DeployList, Event, Incident, RequestList } from "./api";
+import type { Deploy, DeployFinding, DeployList, Event, Incident, Node, RequestList } from "./api";
+import { groupValue } from "./members";
 import { exact, parseTime, seconds } from "./format";
 import { during, type Path } from "./need";
 import { type Fixed, fixed, type Params, parseRoute, type Window } from "./routes";
+import type { Search } from "./search";
+import { admits } from "./terms";
 
-export const deploysPath = (w: Window): Path<DeployList> => during("/v1/deploys", w);
+export const deploysPath = (w: Window, scope: Params = {}): Path<DeployList> => during("/v1/deploys", w, scope);
 export const deployPath = (id: string): Path<Deploy> => `/v1/deploys/${encodeURIComponent(id)}`;
 export const deployHref = (id: number | undefined): string => `/deploys/${id}`;
 
@@ -22,13 +25,23 @@ export function changeOf(d: Deploy): string {
   return isRestart(d) ? "Restart" : `${versionName(d.previous_version)} → ${versionName(d.version)}`;
 }
 
+/** Says which events belong on a chart with some filters, and whether it shows several services. */
+export function marksScope(nodes: readonly Node[], filters: Search) {
+  const isSelected = (group: string): boolean => admits(filters, "group", group);
+  const selectedNodes = nodes.filter((n) => admits(filters, "node", n.id) && isSelected(n.group));
+  const shown = new Set(selectedNodes.map((n) => n.group));
+  const isShown = (group: string): boolean => (filters.node ? shown.has(group) : isSelected(group));
+  return { isOwn: (e: Event): boolean => e.groups?.some(isShown) ?? true, hasSeveral: shown.size > 1 };
+}
+
 /** The label and the target of the mark of an event, if it is one of a deploy. */
-export function markOf(e: Event): { label?: string; href?: string } {
+export function markOf(e: Event, namesService = false): { label?: string; href?: string } {
   if (!e.kind.startsWith("deploy.")) return {};
   const d = (e.data ?? {}) as Deploy;
   const href = deployHref(d.id ?? e.id);
   if (e.kind === "deploy.failed") return { href };
-  return { href, label: isRestart(d) ? "restart" : versionName(d.version) };
+  const change = isRestart(d) ? "restart" : versionName(d.version);
+  return { href, label: namesService ? `${e.display_name ?? d.service}: ${change}` : change };
 }
 
 /** The id of the deploy that an incident names as the change before it. */
@@ -77,7 +90,7 @@ export function endpointParams(endpoint = ""): Params {
 
 /** Selects the requests that show the largest harm, or else all of the group. Later harm is less likely to be meant. */
 export function exampleParams(d: Deploy): Params {
-  const group = d.group ?? "";
+  const group = groupValue(d.group);
   const f = d.follow_up?.harm?.[0] ?? d.harm?.[0];
   if (!f) return { group };
   if (f.what === "vanished") return { group, reason: "no_route" };

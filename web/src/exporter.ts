@@ -30,6 +30,7 @@ export function exporterBlock(r: OTLPReceiver, place: Place): string {
   const useHTTP = overHTTP ? ', "use_http": true' : "";
   return `"telemetry/opentelemetry": {
   "service_name": "my-gateway",
+  "deploy_env": "production",
   "metric_reporting_period": 10,
   "exporters": { "otlp": [{
     "name": "binnacle", "host": ${host}, "port": ${portOf(address)}${useHTTP}

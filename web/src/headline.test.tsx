@@ -188,3 +188,15 @@ test("only a managed gateway has a badge", () => {
 test("exports keep the names of their columns", () => {
   expect(["Gateway", "Gateways", "Failed"].map(exportedName)).toEqual(["Node", "Nodes", "Failed"]);
 });
+
+test("a row says if nobody would hear of its outage", () => {
+  const silenced = service("shop", { silenced_until: iso(NOW + 3_600_000) });
+  const html = drawn({ services: [silenced, service("admin", { unheard: true, receivers: [] }), service("pay")] });
+  expect(count(html, 'data-testid="unwatched"')).toBe(2);
+  expect(html).toMatch(/silenced until.*alerts reach nobody/s);
+});
+
+test("a failed request does not take the headline from a warning", () => {
+  const html = drawn({ services: [service("shop", { state: "failures" })], attention: [warning("disk", "is full")] });
+  expect(html).toContain("1 thing needs attention. shop has failures");
+});

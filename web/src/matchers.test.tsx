@@ -13,7 +13,7 @@ const members = [
 
 describe("a group is named", () => {
   test.each([
-    ["", ["service=shop", 'environment=""'], { group: "-" }],
+    ["", ["service=shop", "environment=-"], { service: "shop", environment: "-" }],
     ["shop-staging", ["service=shop", "environment=staging"], { service: "shop", environment: "staging" }],
     ["edge", ["service=edge"], { service: "edge" }],
     ["pay", ["group=pay"], { group: "pay" }],

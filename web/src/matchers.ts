@@ -1,7 +1,7 @@
 // The matchers of a silence, as the lines of its form. Pure functions.
 
 import type { Incident, Matcher, ServiceMember, SilencePreview, SilenceRepeat } from "./api";
-import { groupsOfIncident, hasSiblings, memberOf, UNNAMED_GROUP } from "./members";
+import { filtersOfGroup, UNNAMED_GROUP } from "./members";
 import type { Path } from "./need";
 import { valuesOf, withParams } from "./routes";
 import type { Search } from "./search";
@@ -56,14 +56,12 @@ export function withValue(text: string, name: string, value: string): string {
 
 /** The lines for one group. They name its service and its environment, unless it holds several. */
 export function linesOfGroup(members: readonly ServiceMember[], group: string): string[] {
-  const member = memberOf(members, group);
-  if (!member) {
+  const names = filtersOfGroup(members, group);
+  if (names.group) {
     // The manager takes an empty label only beside a matcher that needs a value.
     return group ? [lineOf("group", "=", group)] : ["service=~.+", lineOf("group", "=", "")];
   }
-  const service = lineOf("service", "=", member.service);
-  const needsEnvironment = member.environment !== "" || hasSiblings(members, member);
-  return needsEnvironment ? [service, lineOf("environment", "=", member.environment)] : [service];
+  return Object.entries(names).map(([name, value]) => lineOf(name, "=", String(value)));
 }
 
 /** The names of matchers, by the filters of traffic that they stand for. */
@@ -105,7 +103,7 @@ export interface Preset {
 /** The incident itself, and then what it is about. */
 export function presetsOfIncident(members: readonly ServiceMember[], i: Incident): Preset[] {
   const presets = [{ label: "this incident", lines: [`incident_id=${i.id}`] }];
-  const [group, another] = groupsOfIncident(i);
+  const [group, another] = i.groups ?? [];
   if (group === undefined || another !== undefined) return presets;
   const service = linesOfGroup(members, group);
   const endpoints = (i.endpoints ?? []).filter((e) => e.route).map(joinEndpoint);

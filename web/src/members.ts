@@ -8,9 +8,19 @@ import type { Search } from "./search";
 /** How a filter names the group without a name, which the first service has. */
 export const UNNAMED_GROUP = "-";
 
+/** How a filter names the environment of gateways that report none. */
+export const NO_ENVIRONMENT = "-";
+
 export const groupValue = (group: string | undefined): string => group || UNNAMED_GROUP;
 
 const NAME_KEYS = ["service", "not_service", "environment", "not_environment"] as const;
+
+/** The keys that select services. */
+const SCOPE_KEYS = [...NAME_KEYS, "group", "not_group"] as const;
+
+/** The services, environments and groups that the address of a view selects. The manager reads them. */
+export const scopeOf = (query: URLSearchParams): Search =>
+  Object.fromEntries(SCOPE_KEYS.filter((key) => query.get(key)).map((key) => [key, query.getAll(key)]));
 
 /** The services and environments among some filters. */
 export function namesOf(filters: Search): Search {
@@ -19,8 +29,8 @@ export function namesOf(filters: Search): Search {
 
 export const hasNames = (filters: Search): boolean => NAME_KEYS.some((key) => filters[key]);
 
-/** Lists the members that some filters select, or else all. */
-export const membersPath = (filters: Search = {}): Path<ServiceList> => withParams("/v1/services", namesOf(filters));
+/** Lists the members of a scope, or else all. */
+export const membersPath = (scope: Search = {}): Path<ServiceList> => withParams("/v1/services", scope);
 
 /** Filters with the groups of some members in place of the names that have selected them. */
 export function withGroups(filters: Search, selected: readonly ServiceMember[] | undefined): Search {
@@ -31,13 +41,6 @@ export function withGroups(filters: Search, selected: readonly ServiceMember[] |
   if (groups.length === 0) return filters;
   const others = Object.entries(filters).filter(([key]) => !NAME_KEYS.some((name) => name === key));
   return { ...Object.fromEntries(others), group: groups.length > 1 ? groups : (groups[0] ?? "") };
-}
-
-/** Whether the problem with a key is about the gateways of the first service, although it names no group. */
-const isOfGateways = (key: string): boolean => /^(deploys|counts)\//.test(key);
-
-export function groupsOfIncident(i: { key: string; groups?: string[] }): string[] {
-  return i.groups ?? (isOfGateways(i.key) ? [""] : []);
 }
 
 /** The only member that still reports in a group, if there is one. */
@@ -55,11 +58,19 @@ export function hasSiblings(members: readonly ServiceMember[], member: ServiceMe
 /** The filters that select one group, by its names where they can. */
 export function filtersOfGroup(members: readonly ServiceMember[], group: string): Search {
   const member = memberOf(members, group);
-  if (member?.environment) return { service: member.service, environment: member.environment };
-  return member && !hasSiblings(members, member) ? { service: member.service } : { group: groupValue(group) };
+  if (!member) return { group: groupValue(group) };
+  const needsEnvironment = member.environment !== "" || hasSiblings(members, member);
+  return { service: member.service, ...(needsEnvironment && { environment: member.environment || NO_ENVIRONMENT }) };
 }
 
 /** The different services or environments, in order. */
 export function distinctNames(members: readonly ServiceMember[], key: "service" | "environment"): string[] {
   return valuesOf(members.map((m) => m[key])).toSorted();
+}
+
+/** The values that choose a service or an environment, with their labels. */
+export function optionsOf(members: readonly ServiceMember[], key: "service" | "environment"): Record<string, string> {
+  const options = distinctNames(members, key).map((name) => [name, name]);
+  const lacksOne = members.some((m) => m[key] === "");
+  return Object.fromEntries(lacksOne ? [...options, [NO_ENVIRONMENT, "none"]] : options);
 }

@@ -1,8 +1,8 @@
 // What a view asks about the traffic, and how the answer is read. Tiles, charts and tables are
 // read for one range and replaced together, so that they add up.
 
-import type { Incident, IncidentDetail, IncidentList, ServiceMember, Node, TrafficDifferences, TrafficList } from "./api";
-import { groupValue, hasNames, membersPath, withGroups } from "./members";
+import type { Incident, IncidentDetail, IncidentList, ServiceMember, TrafficDifferences, TrafficList } from "./api";
+import { groupValue, hasNames, membersPath, namesOf, withGroups } from "./members";
 import { during, type Get, type Need, type Path, refreshEvery } from "./need";
 import { around, type Fixed, fixed, lengthOf, type Params, pinned, type Route, valuesOf, type Window, windowOf } from "./routes";
 import { filtersOf, type Search, straysOf } from "./search";
@@ -62,7 +62,7 @@ export const hasConsumers = (q: Question): boolean => Boolean(q.filters.consumer
 
 /** Without a choice, a table tells apart the first thing that the filters leave open. */
 function groupingOf(query: URLSearchParams, filters: Search): Dimension[] {
-  const chosen = [...new Set(query.get("by")?.split(","))].filter((d): d is Dimension => Object.hasOwn(DIMENSIONS, d)).slice(0, 2);
+  const chosen = [...new Set(query.get("by")?.replace("service", "group")?.split(","))].filter((d): d is Dimension => Object.hasOwn(DIMENSIONS, d)).slice(0, 2);
   if (chosen.length > 0) return chosen;
   const f = singles(filters);
   const hasOneRoute = f.route && !f.route.endsWith("*");
@@ -88,17 +88,12 @@ export const asUnderstood = (q: Question, answer: Answer | undefined): Question 
 /** An incident with more groups or nodes than this is not selected by their names. */
 const MOST_NAMED = 20;
 
-/** No value of the filter group selects the empty group. An incident of that group is selected by excluding these others. */
-export function groupsBeside({ groups = [] }: Incident, nodes: readonly Node[]): string[] {
-  return groups.includes("") ? [...new Set(nodes.map((n) => n.group))].filter((g) => !groups.includes(g)).toSorted() : [];
-}
-
 /** The traffic around an incident, as narrowly as filters can select it. */
-export function questionAbout(i: IncidentDetail, nodes: readonly Node[]): Question {
+export function questionAbout(i: IncidentDetail): Question {
   const terms = (key: Term["key"], values: string[] = []): Term[] => (values.length > MOST_NAMED || values.includes("") ? [] : values.toSorted().map((value) => ({ key, value })));
   const { endpoints = [], endpoint_count: count = 0 } = i;
   const listsAll = i.reason !== "no_route" && endpoints.length >= count && endpoints.every((e) => e.route);
-  const filters = searchFrom([...terms("group", i.groups?.map(groupValue)), ...terms("not_group", groupsBeside(i, nodes)), ...terms("node", i.nodes), ...terms("route", listsAll ? endpoints.map(joinEndpoint) : [])]);
+  const filters = searchFrom([...terms("group", i.groups?.map(groupValue)), ...terms("node", i.nodes), ...terms("route", listsAll ? endpoints.map(joinEndpoint) : [])]);
   const now = Date.parse(i.chart?.points?.at(-1)?.time ?? i.since) / 1000;
   return { filters, tables: [], window: around(Date.parse(i.since) / 1000, i.until ? Date.parse(i.until) / 1000 : undefined, now) };
 }
@@ -126,7 +121,7 @@ async function readParts(get: Get, question: Question, w: Window, preview?: (par
     const recount = during("/v1/incidents", rangeOf(course), { recount: "true" });
     // If this call fails, the traffic is still shown, and incidents keep the counts of the event stream.
     const incidents = question.window.kind === "live" ? await get<IncidentList>(recount).then((list) => list.items ?? [], () => undefined) : undefined;
-    const members = hasNames(question.filters) ? ((await get(membersPath(question.filters))).items ?? []) : undefined;
+    const members = hasNames(question.filters) ? ((await get(membersPath(namesOf(question.filters)))).items ?? []) : undefined;
     const part = { question, course, incidents, members, tables: [] };
     if (!rank) preview?.(part);
     return part;

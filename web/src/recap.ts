@@ -28,3 +28,22 @@ export function oncePerIncident(events: readonly Event[]): Event[] {
     return isFirst;
   });
 }
+
+/**
+ * An incident as its card shows it. One that lasts takes title, start and counts from the episode that its sentence
+ * is about, because an earlier one can have had another cause. others counts the episodes that this leaves out.
+ */
+export function asCard(i: Incident): Incident & { others: number } {
+  const { episodes = [] } = i;
+  const lead = episodes.find((e) => e.title);
+  if (!lead?.title || i.until) return { ...i, others: 0 };
+  // Callers are counted only for the whole incident.
+  const { consumers: _consumers, consumer_count: _count, reported_users: _users, ...common } = i;
+  return {
+    ...common,
+    title: lead.title,
+    since: lead.since,
+    requests: lead.failed + lead.slow + (lead.missing ?? 0),
+    others: episodes.length - 1,
+  };
+}

@@ -7,18 +7,18 @@ import type {
   Alerts, APIKeys, AuditList, AuditVerdict, BudgetReport, Clients, ConsumerList, Diff, EndpointChanges, EndpointList, EventList, Group, GroupList, GroupShares, Headline, Incident, IncidentDetail, IncidentList,
   LastMinute, License, ManagerGroup, Me, Node, NodeLogs, ObjectiveList, Quotas, ReasonList, RequestList, RequestSummary, RevisionList, Revocations, Rollout, RolloutList, SenderList, SessionList, SetupStepList, SilenceList, TokenList, TrafficList, Trouble, Verdict,
 } from "./api";
-import { availabilityPath, peaksPath, scopeOf, serviceListPath, trialPath } from "./availability";
+import { availabilityPath, peaksPath, trialPath } from "./availability";
 import { deployIDOf, deployPath, deploysPath, examplesPath } from "./deploys";
 import { exemplarsNeed } from "./exemplars";
 import { parseTime } from "./format";
 import { guessPath } from "./guess";
 import { mayReturn } from "./health";
 import type { JaegerList, JaegerTrace } from "./jaeger";
-import { hasNames, membersPath } from "./members";
+import { membersPath, scopeOf } from "./members";
 import { during, type Need, type Path, refreshEvery } from "./need";
 import { answerNeed, asUnderstood, countsCalls, differencesPath, hasConsumers, type Question, questionAbout, questionOf, trafficPath } from "./question";
 import { fixed, lengthOf, parseRoute, type Route, selectionOf, type Window, windowOf, withKeys, withParams } from "./routes";
-import { byID, filtersOf, type Search, searchOf, secondSearch, straysOf } from "./search";
+import { byID, type Search, searchOf, secondSearch, straysOf } from "./search";
 import { serviceTrendsNeed } from "./services";
 import { spanTags } from "./spantags";
 import type { Name } from "./suggest";
@@ -99,15 +99,17 @@ export const repeatedPath = (w: Window, kind: "failovers" | "retries"): Path<Pro
   return atEndPath(w, (length) => `sum by (server_address, server_port) (${counter} - ${counter} offset ${length} >= 0 or ${counter} + 0) > 0`);
 };
 
-export const incidentsPath = (w: Window): Path<IncidentList> => during("/v1/incidents", w);
+export const incidentsPath = (w: Window, scope: Search = {}): Path<IncidentList> => during("/v1/incidents", w, scope);
 export const incidentPath = (id: string): Path<IncidentDetail> => `/v1/incidents/${esc(id)}`;
 /** The rollout before an incident that lasts or may return, if the visitor could take it back. */
 export const incidentRolloutPath = (i: Incident | undefined, me: Me | undefined): Path<Rollout> | undefined =>
   i?.rollout && (!i.until || mayReturn(i, Date.now())) && i.groups?.some((g) => may(me, "operator", "", g)) ? rolloutPath(i.rollout) : undefined;
+/** A list with only what belongs to some services. */
+export const scoped = <T>(path: Path<T>, scope: Search): Path<T> => withParams(path, scope);
 export const silencesPath: Path<SilenceList> = "/v1/silences";
-export const eventsPath = (w: Window): Path<EventList> => during("/v1/events", w, { limit: "1000" });
+export const eventsPath = (w: Window, scope: Search = {}): Path<EventList> => during("/v1/events", w, { ...scope, limit: "1000" });
 export const nodeLogsPath = (id: string, w: Window): Path<NodeLogs> => during(`/v1/nodes/${esc(id)}/logs`, w);
-export const clientsPath = (node: string): Path<Clients> => withParams("/v1/clients", { node });
+export const clientsPath = (node: string, scope: Search): Path<Clients> => withParams("/v1/clients", { ...scope, node });
 
 /** A table draws up to so many rows of different heights. */
 export const MOST_REQUESTS = 200;
@@ -132,8 +134,8 @@ export const callersPath = (route: Route): Path<RequestSummary> | undefined =>
   route.query.get("show") === "callers" ? during("/v1/requests/summary", windowOf(route), { ...searchOf(route.query), limit: String(MOST_CALLERS) }) : undefined;
 
 /** The clients of the last five minutes by traces. They stand in if nodes have counted none. */
-export const tracedClientsPath = (node: string, counted: Clients | undefined): Path<RequestSummary> | undefined =>
-  counted?.busiest.total === 0 && !node ? withParams("/v1/requests/summary", { since: "5m", limit: "20" }) : undefined;
+export const tracedClientsPath = (node: string, scope: Search, counted: Clients | undefined): Path<RequestSummary> | undefined =>
+  counted?.busiest.total === 0 && !node ? withParams("/v1/requests/summary", { ...scope, since: "5m", limit: "20" }) : undefined;
 
 /** The search behind a view of /traces. The page's own calls would fill one that names no service, operation or attribute. */
 export function tracesPath(route: Route): Path<JaegerList<JaegerTrace>> {
@@ -286,7 +288,8 @@ export function needs(s: NeedsOf): Need[] {
     ...(mayReadRequests(me) && s.nodes().length > 0 ? later(exemplarsNeed(meant, s.nodes)) : []),
   ];
   const members = may(me, "viewer") ? [each(membersPath(), 30_000)] : [];
-  const chosen = hasNames(filtersOf(query)) ? [each(membersPath(filtersOf(query)), 30_000)] : [];
+  const scope = scopeOf(query);
+  const picker = Object.keys(scope).length > 0 ? [...members, each(membersPath(scope), 30_000)] : members;
   const names = me ? [namesNeed(me), ...members] : [];
   switch (page) {
     case "overview": {
@@ -297,17 +300,17 @@ export function needs(s: NeedsOf): Need[] {
       return [...live, ...course.map((n) => (n === answer ? { ...n, outdatedBy } : n)), ...trends, ...members, each(alertsPath, 5000), each(setupPath), ...(s.nodes().length === 0 ? [each(sendersPath, FAST)] : [])];
     }
     case "senders":
-      return [each(sendersPath, FAST)];
+      return [each(scoped(sendersPath, scope), FAST), ...(Object.keys(scope).length > 0 ? [once(sendersPath)] : []), ...picker];
     case "incidents":
-      return [history, each(alertsPath, 5000), each(silencesPath), ...members, ...chosen];
+      return [{ ...history, path: incidentsPath(w, scope) }, each(scoped(alertsPath, scope), 5000), each(scoped(silencesPath, scope)), ...picker];
     case "incident": {
       const incident = loaded(data, incidentPath(id)).body;
       const rollout = incidentRolloutPath(incident, me);
       const deploy = deployIDOf(incident);
-      return [costly(incidentPath(id), 5000), ...members, ...(deploy ? [each(deployPath(deploy))] : []), ...(incident?.chart ? [answerNeed(questionAbout(incident, s.nodes()))] : []), ...(rollout ? [each(rollout, 5000), each(groupsPath, 5000)] : [])];
+      return [costly(incidentPath(id), 5000), ...members, ...(deploy ? [each(deployPath(deploy))] : []), ...(incident?.chart ? [answerNeed(questionAbout(incident))] : []), ...(rollout ? [each(rollout, 5000), each(groupsPath, 5000)] : [])];
     }
     case "deploys":
-      return [each(deploysPath(w), 5000), ...members, ...chosen, ...(may(me, "operator") ? [each(rolloutsPath, 5000)] : [])];
+      return [each(deploysPath(w, scope), 5000), ...picker, ...(may(me, "operator") ? [each(scoped(rolloutsPath, scope), 5000)] : [])];
     case "deploy": {
       const d = loaded(data, deployPath(id)).body;
       const every = d?.result ? 0 : 5000;
@@ -331,25 +334,25 @@ export function needs(s: NeedsOf): Need[] {
     }
     case "clients": {
       const node = query.get("node") ?? "";
-      const traced = tracedClientsPath(node, loaded(data, clientsPath(node)).body);
-      return [each(clientsPath(node), 5000), ...(traced ? [each(traced)] : [])];
+      const traced = tracedClientsPath(node, scope, loaded(data, clientsPath(node, scope)).body);
+      return [each(clientsPath(node, scope), 5000), ...picker, ...(traced ? [each(traced)] : [])];
     }
     case "objectives": {
       const [trial, now] = [trialPath(query), Date.now()];
       const peaks = { ...costly(peaksPath(query, now), 300_000), minor: true as const };
-      return [costly(availabilityPath(query, now), 30_000), costly(objectivesPath(query), SLOW), each(serviceListPath, 60_000), ...(trial ? [once(trial)] : []), peaks];
+      return [costly(availabilityPath(query, now), 30_000), costly(objectivesPath(query), SLOW), ...picker, ...(trial ? [once(trial)] : []), peaks];
     }
     case "objective":
       return [costly(budgetPath(query), SLOW)];
     case "nodes":
-      return [costly(trafficPath(w, { by: "node" })), history, ...(s.nodes().length > 0 && s.nodes().length <= MOST_SPARKLINES ? [costly(sparklinesPath(w))] : [])];
+      return [costly(trafficPath(w, { by: "node" })), history, ...picker, ...(s.nodes().length > 0 && s.nodes().length <= MOST_SPARKLINES ? [costly(sparklinesPath(w))] : [])];
     case "node": {
       const n = s.nodes().find((x) => x.id === id);
       if (!n) return [];
       return [...course, ...trends, each(nodeEventsPath(id), 60_000), ...(n.managed && may(me, "operator", "", n.group) ? [each(nodeLogsPath(id, w))] : [])];
     }
     case "events":
-      return [once(eventsPath(w))];
+      return [once(eventsPath(w, scope)), ...picker];
     case "config":
       return [each(groupsPath, 5000), each(rolloutsPath, 5000), costly(lastMinutePath(), SLOW)];
     case "group":

@@ -70,6 +70,8 @@ export function verdictOf(services: readonly ServiceHeadline[], others: number, 
   const health = healthOf(services);
   if (others > 0) {
     const things = `${plural(others, "thing needs", "things need")} attention.`;
+    // Failures without an incident can be a single request, so they follow what needs attention.
+    if (services.some((s) => s.state === "failures")) return `${things} ${health}.`;
     return health ? `${health}. ${things}` : things;
   }
   if (!health) return "";
@@ -87,6 +89,8 @@ export function receiversOf(services: readonly ServiceHeadline[]): string[] {
   for (const name of all.filter((n) => !common.includes(n))) {
     sentences.push(`Alerts of ${subjectOf(heardBy(name), services)} ${common.length > 0 ? "also " : ""}go to ${name}.`);
   }
+  const silenced = services.filter((s) => s.silenced_until);
+  if (silenced.length > 0) sentences.push(`Alerts of ${subjectOf(silenced, services)} are silenced.`);
   const unheard = services.filter((s) => !s.receivers?.length);
   if (unheard.length === services.length) return ["Alerts reach nobody."];
   if (unheard.length > 0) sentences.push(`Alerts of ${subjectOf(unheard, services)} reach nobody.`);

@@ -6,6 +6,7 @@ import type { Event, Fault, Me, Overview } from "./api";
 import type { Path } from "./need";
 import { eventsPath, type Loaded, loaded } from "./resources";
 import { parseRoute, type Route, routeByName, type Window, windowOf } from "./routes";
+import type { Search } from "./search";
 import type { Naming } from "./traffic";
 import type { InView } from "./trends";
 
@@ -202,24 +203,24 @@ export function useWindow(store: Store): Window {
   return useMemo(() => windowOf(route), [route]);
 }
 
-/** Names nodes, or gives their ids. It stays the same while only their traffic changes. */
+/** Names nodes and services, or gives their ids and groups. It stays the same while only their traffic changes. */
 export function useNaming(store: Store): Naming {
   const fleet = useStore(store, (s) => s.overview?.nodes?.map((n) => n.id + n.name + n.group + n.service).join());
   return useMemo(() => {
     const nodes = store.state.overview?.nodes ?? [];
     const names = new Map(nodes.map((n) => [n.id, n.name]));
-    const unnamed = nodes.find((n) => !n.group)?.service || "the first service";
-    return { node: (id) => names.get(id) || id, unnamed, groups: new Set(nodes.map((n) => n.group)).size > 1 };
+    const service = (group: string): string => nodes.find((n) => n.group === group)?.service || group || "unmanaged gateways";
+    return { node: (id) => names.get(id) || id, service, groups: new Set(nodes.map((n) => n.group)).size > 1 };
   }, [fleet]);
 }
 
 export const useNodeNames = (store: Store): Naming["node"] => useNaming(store).node;
 
 /** The events of a range in Unix seconds, or else of the window, newest first. */
-export function useEvents(store: Store, range?: { from: number; to: number }): readonly Event[] {
+export function useEvents(store: Store, range?: { from: number; to: number }, scope?: Search): readonly Event[] {
   const w = useWindow(store);
   const live = useStore(store, (s) => s.events);
-  const past = useData(store, eventsPath(w)).body?.items;
+  const past = useData(store, eventsPath(w, scope)).body?.items;
   return useMemo(() => {
     const { from, to } = range ?? (w.kind === "fixed" ? w : { from: managerNow(store.state, Date.now()) / 1000 - w.seconds, to: Infinity });
     const all = new Map([...(past ?? []), ...live].map((e) => [e.id, e]));

@@ -27,7 +27,7 @@ test("a chart has every step, and marks those that are cut or still to be report
 
 test("a comparison keeps what has vanished, and what was never called", () => {
   const row = (route: string, requests: number) => trafficRow({ method: "GET", route, requests });
-  const lines = linesOf(["endpoint"], { node: String, groups: false, unnamed: "" }, false, [row("/a", 5)], [row("/a", 2), row("/b", 3)], [row("/a", 0), row("/c", 0)]);
+  const lines = linesOf(["endpoint"], { node: String, groups: false, service: String }, false, [row("/a", 5)], [row("/a", 2), row("/b", 3)], [row("/a", 0), row("/c", 0)]);
   expect(lines.map((l) => [l.values[0]?.name, l.requests, l.before.requests])).toEqual([["GET /a", 5, 2], ["GET /b", 0, 3], ["GET /c", 0, 0]]);
 });
 
@@ -75,7 +75,7 @@ const byNode: TrafficList = {
 
 test("a node that lost its share falls to zero, and the rest comes last", () => {
   const table = traffic(trafficRow({ node: "gw-2", latency: { p50: 1, p95: 2, p99: 3 } }));
-  const all = seriesOf(byNode, table, ["node"], { node: String, groups: false, unnamed: "" }, false);
+  const all = seriesOf(byNode, table, ["node"], { node: String, groups: false, service: String }, false);
   expect(all.map((s) => [s.name.replace(/\s/, " "), s.steps.map((step) => step.requests), s.total.requests, s.total.latency?.p95])).toEqual([
     ["gw-2", [5, 0], 5, 2], ["gw-10", [8, 9], 17, undefined], ["12 others", [90, 0], 90, undefined],
   ]);

@@ -2,7 +2,7 @@
 // times are Unix seconds.
 
 import type { KeptRequest, LastMinute, Latency, ReasonCount, TrafficList, TrafficRow } from "./api";
-import { groupValue, UNNAMED_GROUP } from "./members";
+import { groupValue } from "./members";
 import { type Fixed, fixed } from "./routes";
 import type { Search } from "./search";
 
@@ -87,7 +87,7 @@ export function stepsOf(list: TrafficList, rows = list.rows ?? [], calls = false
 }
 
 export const DIMENSIONS = {
-  endpoint: "Endpoint", consumer: "Consumer", backend: "Backend", node: "Gateway", reason: "Reason", status: "Status", revision: "Revision", group: "Group",
+  endpoint: "Endpoint", consumer: "Consumer", backend: "Backend", node: "Gateway", reason: "Reason", status: "Status", revision: "Revision", group: "Service",
 } as const;
 export type Dimension = keyof typeof DIMENSIONS;
 
@@ -104,17 +104,15 @@ export interface Value {
 export interface Naming {
   node: (id: string) => string;
   groups: boolean;
-  /** What the group without a name is called. */
-  unnamed: string;
+  service: (group: string) => string;
 }
 
 export function valueOf(row: Partial<TrafficRow>, by: Dimension, naming: Naming): Value {
   const { group = "", method = "", route = "", revision = 0 } = row;
+  const service = row.display_name ?? naming.service(group);
   const ofGroup = (name: string, filter: Search): Value =>
-    naming.groups && group
-      ? { id: `${name}\t${group}`, name: `${name} (${group})`, filter: { ...filter, group } }
-      : { id: name, name, filter: naming.groups ? { ...filter, group: UNNAMED_GROUP } : filter };
-  if (by === "group") return { id: group, name: group || naming.unnamed, filter: { group: groupValue(group) } };
+    naming.groups ? { id: `${name}\t${group}`, name: `${name} in ${service}`, filter: { ...filter, group: groupValue(group) } } : { id: name, name, filter };
+  if (by === "group") return { id: group, name: service, filter: { group: groupValue(group) } };
   if (by === "endpoint") return route ? ofGroup(`${method} ${route}`.trim(), { method, route }) : ofGroup(`${method} (no route)`, { method, reason: "no_route" });
   if (by === "revision") return ofGroup(revision ? `revision ${revision}` : "own file", { revision: String(revision) });
   const id = String(row[by] ?? "");

@@ -51,15 +51,14 @@ const incident: Incident = {
 
 test("the number of users leads to those of the incident's time and group, for those who may read them", () => {
   const link = (me: Me) => tag(page("/incidents/7", FLEET, NOW, me, { "/v1/incidents/7": incident }), "all-users");
-  const query =
-    "route=GET+%2Fa&status=500&status=503&not_group=shop-staging&show=callers&from=1795301000&to=1795301300";
+  const query = "route=GET+%2Fa&status=500&status=503&group=-&show=callers&from=1795301000&to=1795301300";
   expect(link(ADMIN).replaceAll("&amp;", "&")).toContain(`href="/requests?${query}"`);
   expect(link({ name: "vic", role: "viewer", rights: ["traces:read"] })).toBe("");
 });
 
 test("the chart of an incident of the first service has no other environment", () => {
   const detail = { ...incident, endpoints: [{ group: "", method: "GET", route: "/a" }], endpoint_count: 1 };
-  expect(questionAbout(detail, FLEET.nodes ?? []).filters).toMatchObject({ not_group: "shop-staging" });
+  expect(questionAbout(detail).filters).toMatchObject({ group: "-" });
 });
 
 test("an ended incident says so first, also if it was acknowledged", () => {

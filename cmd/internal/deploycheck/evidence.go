@@ -30,7 +30,7 @@ func (s Source) String() string {
 	case s.Group != "":
 		return "the group " + string(s.Group)
 	}
-	return "gateways without a group"
+	return "unmanaged gateways"
 }
 
 func (c *check) doubt(format string, args ...any) {

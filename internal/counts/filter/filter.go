@@ -15,7 +15,7 @@ import (
 
 // A Filter selects the requests that meet all its fields. The zero value selects everything.
 type Filter struct {
-	Group    Set[binnacle.Group]
+	Group    Groups
 	Node     Set[binnacle.NodeID]
 	Revision Set[binnacle.Revision]
 	Method   Set[string]
@@ -34,14 +34,21 @@ func (f *Filter) HasEndpoint(method, route string) bool {
 // A Set has the values of Only, or all values if Only is nil, except for those of Not.
 type Set[T comparable] struct{ Only, Not []T }
 
-// Is returns the set of one value. The zero value stands for all.
-func Is[T comparable](v T) Set[T] {
+// Is returns the set of one value. The zero value stands for all, so it takes no group; see OfGroup.
+func Is[T string | binnacle.NodeID | binnacle.BackendID | binnacle.Revision | Endpoint](v T) Set[T] {
 	var zero T
 	if v == zero {
 		return Set[T]{}
 	}
 	return Set[T]{Only: []T{v}}
 }
+
+// Groups selects services by their groups. Only its zero value selects all. The empty group is one like
+// any other: it has the first service that has reported to a cluster.
+type Groups = Set[binnacle.Group]
+
+// OfGroup returns the set of exactly one group.
+func OfGroup(g binnacle.Group) Groups { return Groups{Only: []binnacle.Group{g}} }
 
 // Has reports whether v is in the set.
 func (s Set[T]) Has(v T) bool {
@@ -53,6 +60,9 @@ func (s Set[T]) Has(v T) bool {
 func (s Set[T]) HasFunc(matches func(T) bool) bool {
 	return (s.Only == nil || slices.ContainsFunc(s.Only, matches)) && !slices.ContainsFunc(s.Not, matches)
 }
+
+// HasAny reports whether one of some values is in the set. A set that does not narrow needs none.
+func (s Set[T]) HasAny(values []T) bool { return !s.Narrows() || slices.ContainsFunc(values, s.Has) }
 
 // Narrows reports whether the set lacks any value.
 func (s Set[T]) Narrows() bool { return s.Only != nil || len(s.Not) > 0 }

@@ -26,7 +26,7 @@ const (
 	Reason      = "reason"
 	Consumer    = "consumer"
 
-	// Service and Environment stand for groups. The manager replaces them before a query is parsed.
+	// Service and Environment stand for groups. Package services reads them.
 	Service     = "service"
 	Environment = "environment"
 
@@ -39,17 +39,18 @@ const UnnamedGroup = "-"
 // GroupText returns a group as the value of a parameter.
 func GroupText(g binnacle.Group) string { return cmp.Or(string(g), UnnamedGroup) }
 
-func parseGroup(s string) (binnacle.Group, error) {
+// ParseGroup is the reverse of GroupText.
+func ParseGroup(s string) binnacle.Group {
 	if s == UnnamedGroup {
-		return "", nil
+		return ""
 	}
-	return binnacle.Group(s), nil
+	return binnacle.Group(s)
 }
 
 // Parse reads the filters among the parameters of a query. It skips empty values.
 func Parse(params url.Values) (f Filter, err error) {
 	err = cmp.Or(
-		read(&f.Group, params, Group, parseGroup),
+		read(&f.Group, params, Group, func(s string) (binnacle.Group, error) { return ParseGroup(s), nil }),
 		read(&f.Node, params, Node, asText),
 		read(&f.Revision, params, Revision, parseRevision),
 		read(&f.Method, params, Method, func(s string) (string, error) { return strings.ToUpper(s), nil }),

@@ -68,14 +68,21 @@ type Scope struct {
 	Calls bool
 }
 
-// OfGroup returns the scope of a group, or of some of its nodes. The empty group stands for all.
+// OfGroup returns the scope of one group, or of some of its nodes.
 func OfGroup(g binnacle.Group, nodes ...binnacle.NodeID) Scope {
-	return Scope{Filter: filter.Filter{Group: filter.Is(g), Node: filter.Set[binnacle.NodeID]{Only: nodes}}}
+	scope := OfNodes(nodes...)
+	scope.Group = filter.OfGroup(g)
+	return scope
 }
 
-// OfEndpoint returns the scope of an endpoint. An empty argument stands for all.
-func OfEndpoint(g binnacle.Group, method, route string) Scope {
-	return Scope{Filter: filter.Filter{Group: filter.Is(g), Method: filter.Is(method), Route: filter.IsRoute(route)}}
+// OfNodes returns the scope of some nodes in any group. Without nodes, it has all.
+func OfNodes(nodes ...binnacle.NodeID) Scope {
+	return Scope{Filter: filter.Filter{Node: filter.Set[binnacle.NodeID]{Only: nodes}}}
+}
+
+// OfEndpoint returns the scope of an endpoint in some groups. An empty method or route stands for all.
+func OfEndpoint(groups filter.Groups, method, route string) Scope {
+	return Scope{Filter: filter.Filter{Group: groups, Method: filter.Is(method), Route: filter.IsRoute(route)}}
 }
 
 // Query says what to read. The range is (Since, Until].

@@ -8,13 +8,14 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
 )
 
 // FuzzSelector checks that the text of a query stays text in PromQL.
 func FuzzSelector(f *testing.F) {
 	f.Add(`"} or vector(1) #`, "/users/{id}/(\\")
 	f.Fuzz(func(t *testing.T, group, route string) {
-		r := reading{Query: Query{Scope: OfEndpoint(binnacle.Group("g"+group), "", "/"+route)}}
+		r := reading{Query: Query{Scope: OfEndpoint(filter.OfGroup(binnacle.Group("g"+group)), "", "/"+route)}}
 		if strings.ContainsRune(group+" "+route, utf8.RuneError) {
 			return
 		}

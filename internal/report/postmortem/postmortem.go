@@ -65,11 +65,11 @@ func (doc *document) incident(d *api.IncidentDetail, now time.Time) {
 	doc.table(some("Consumers", len(d.Consumers), d.ConsumerCount), []string{"Consumer", "Requests"}, rows(d.Consumers, func(c api.IncidentConsumer) []string {
 		return []string{c.Name, words.Exact(int(c.Requests))}
 	}))
-	doc.table(some("Endpoints", len(d.Endpoints), d.EndpointCount), []string{"Endpoint", "Group"}, rows(d.Endpoints, func(e api.IncidentEndpoint) []string {
-		return []string{e.Method + " " + e.Route, string(e.Group)}
+	doc.table(some("Endpoints", len(d.Endpoints), d.EndpointCount), []string{"Endpoint", "Group", "Service"}, rows(d.Endpoints, func(e api.IncidentEndpoint) []string {
+		return []string{e.Method + " " + e.Route, string(e.Group), serviceOf(&d.Incident, e.Group)}
 	}))
-	doc.table("Error budgets that it burned", []string{"Objective", "Group"}, rows(d.Objectives, func(o api.ObjectiveID) []string {
-		return []string{o.Name, string(o.Group)}
+	doc.table("Error budgets that it burned", []string{"Objective", "Group", "Service"}, rows(d.Objectives, func(o api.ObjectiveID) []string {
+		return []string{o.Name, string(o.Group), serviceOf(&d.Incident, o.Group)}
 	}))
 	doc.table("Example requests", []string{"Time", "Request", "Status", "Duration", "Trace", "Error"}, rows(d.ExampleRequests, func(r api.KeptRequest) []string {
 		return []string{doc.time(r.Time), r.Method + " " + r.Path, strconv.Itoa(r.Status), fmt.Sprintf("%.1f ms", 1000*r.Duration), cmp.Or(r.TraceID, "expired"), cmp.Or(r.Error, r.ReasonText)}
@@ -190,4 +190,12 @@ func (doc *document) table(title string, head []string, body [][]string) {
 		doc.WriteString(left + strings.Join(cells, between) + right)
 	}
 	doc.WriteString("\n")
+}
+
+// serviceOf returns the name of one of an incident's groups, or "" if the manager has sent none.
+func serviceOf(in *api.Incident, g binnacle.Group) string {
+	if i := slices.Index(in.Groups, g); i >= 0 && i < len(in.DisplayNames) {
+		return in.DisplayNames[i]
+	}
+	return ""
 }

@@ -31,7 +31,7 @@ var layers = [][]string{
 	{"manager", "gateway", "demo"},
 	{"otlp", "telemetry/metrics", "telemetry/traces", "telemetry/activity", "telemetry/remote", "membership", "licensing", "rollout", "audit", "alerting", "grafana", "web"},
 	{"events", "internal/schema/effective", "internal/wait/deploywait", "telemetry/internal/traffic", "internal/storage/backupfile", "internal/logs/eventsink"},
-	{"krakendfile", "internal/logs/nodelog", "internal/counts/topclients", "internal/report/findings", "internal/auth/credentials", "internal/schema/openapi", "internal/counts/sparse", "internal/report/postmortem", "internal/report/results", "internal/report/sheet", "internal/storage/mirror", "internal/storage/pebbledir", "internal/counts/meaning", "internal/counts/krakend", "internal/storage/tardir"},
+	{"krakendfile", "internal/logs/nodelog", "internal/counts/topclients", "internal/report/findings", "internal/auth/credentials", "internal/schema/openapi", "internal/counts/sparse", "internal/counts/services", "internal/report/postmortem", "internal/report/results", "internal/report/sheet", "internal/storage/mirror", "internal/storage/pebbledir", "internal/counts/meaning", "internal/counts/krakend", "internal/storage/tardir"},
 	{"api", "state", "otlp/wire"},
 	{"internal"}, // shared helpers; one that needs more than the root is listed in a higher layer
 	{""},         // the root package

@@ -152,7 +152,7 @@ func (w Wait) withoutReturn(d api.Deploy, p api.Presence) api.Deploy {
 		names := p.NewNames()
 		current := names[len(names)-1]
 		d.Result = api.VerdictInconclusive
-		d.Reason = fmt.Sprintf("%s goes on as the service %q in the group %q, where no deploy was seen", w.Service, current.Service, current.Group)
+		d.Reason = fmt.Sprintf("%s goes on as the service %q, where no deploy was seen", w.Service, current.Service)
 		return d
 	}
 	if p.State == api.PresenceUnknown {

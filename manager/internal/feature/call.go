@@ -3,6 +3,7 @@ package feature
 import (
 	"context"
 
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/manager/access"
 )
 
@@ -13,6 +14,10 @@ type Call struct {
 	Refused       string // why, if the status does not say so
 	Unchanged     bool   // keeps a dry run or a repetition out of the audit log
 	Before, After map[string]string
+
+	// Selection and Services are read by Selected and Services.
+	Selection Selection
+	Services  func() services.Directory
 
 	// Searches is shared by all calls, and holds a token for each running Search.
 	Searches chan struct{}

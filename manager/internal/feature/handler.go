@@ -65,7 +65,7 @@ func List[T any](f func(*http.Request) ([]T, error)) Handler {
 		if items == nil {
 			items = []T{}
 		}
-		return api.List[T]{Items: items}, err
+		return api.List[T]{Items: items, Notices: Selected(r).Notices}, err
 	})
 }
 

@@ -16,7 +16,6 @@ var (
 	SinceParam   = spec.Query("since", spec.Text, "The start of the time range: "+timerange.Forms+". Durations count back from now, and the default time zone is UTC.")
 	UntilParam   = spec.Query("until", spec.Text, "The end of the time range, in the same forms as since.")
 	WindowParam  = spec.Query("window", &spec.Schema{Type: "integer", Enum: []any{30, 60, 300, 3600}, Default: 60}, "The period that the activity covers, in seconds.")
-	GroupParam   = spec.Query("group", spec.Text, "Selects one group.")
 	BackendParam = spec.Query("backend", spec.Text, "Selects one backend by its host and port.")
 	MethodParam  = spec.Query("method", spec.Text, "Selects an HTTP method.")
 	RouteParam   = spec.Query("route", spec.Text, "Selects an endpoint by its path, such as /users/{id}.")

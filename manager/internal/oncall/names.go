@@ -1,16 +1,24 @@
 package oncall
 
 import (
+	"fmt"
+	"io"
+	"net/url"
 	"slices"
+	"strconv"
+	"strings"
 	"sync"
 	"time"
+
+	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/promql"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/alerting/notify"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
-	"github.com/binnacle-project/binnacle/manager/internal/observe/services"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 )
 
 // This file says what a receiver that is limited to some services or environments gets.
@@ -36,11 +44,45 @@ func (d *recentDirectory) get() services.Directory {
 	return d.members
 }
 
+// nameSeries has the name of each group's service, for the summaries of alert rules.
+const nameSeries = "binnacle_service_name_info"
+
+// writeNames serves the rules that run outside the manager.
+func (s *Service) writeNames(w io.Writer) {
+	d := s.directory.get()
+	for _, g := range d.Select(services.Choice{}).Groups {
+		fmt.Fprintf(w, "binnacle_service_name_info{group=%q,name=\"%s\"} 1\n", g, labelValue.Replace(d.Describe(g)))
+	}
+}
+
+// queryName answers the query for one name, and returns nil for any other. The store would lack the name of a new
+// service, and have two after a rename.
+func (s *Service) queryName(expr string, at time.Time) promql.Vector {
+	quoted, isNameQuery := strings.CutPrefix(expr, nameSeries+"{group=")
+	group, err := strconv.Unquote(strings.TrimSuffix(quoted, "}"))
+	if !isNameQuery || err != nil {
+		return nil
+	}
+	name := s.directory.get().Describe(binnacle.Group(group))
+	return promql.Vector{{T: at.UnixMilli(), F: 1, Metric: labels.FromStrings(binnacle.LabelGroup, group, "name", name)}}
+}
+
+// labelValue escapes a text of one line.
+var labelValue = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
+
+// choiceOf reads the names of a receiver as those of a query are read.
+func choiceOf(names notify.Names) services.Choice {
+	return services.ChoiceOf(url.Values{
+		filter.Service: names.Services.Only, filter.Not + filter.Service: names.Services.Not,
+		filter.Environment: names.Environments.Only, filter.Not + filter.Environment: names.Environments.Not,
+	})
+}
+
 // leftOut is notify.Options.LeftOut. In doubt a receiver gets an alert: also that of a group which holds other
 // services too, or whose service is not known.
 func (s *Service) leftOut(names notify.Names) (groups []binnacle.Group) {
 	d := s.directory.get()
-	selected := d.Select(services.Choice(names)).Groups
+	selected := d.Select(choiceOf(names)).Groups
 	for _, m := range d {
 		if !slices.Contains(selected, m.Group) && !slices.Contains(groups, m.Group) {
 			groups = append(groups, m.Group)
@@ -69,10 +111,10 @@ func (s *Service) admits(names notify.Names, a api.Alert, in api.Incident) bool 
 // checkNames is notify.Options.CheckNames.
 func (s *Service) checkNames(names notify.Names, groups []string) []string {
 	d := s.directory.get()
-	choice := services.Choice(names)
+	choice := choiceOf(names)
 	sentences := d.Unknown(choice)
-	if shared := d.Select(choice).Shared(); shared != "" {
-		sentences = append(sentences, shared+", whose alerts it gets too.")
+	if selected := d.Select(choice); selected.Others != nil {
+		sentences = append(sentences, selected.Shared()+", whose alerts it gets too. "+selected.Remedy())
 	}
 	for _, g := range groups {
 		if len(d.Of(binnacle.Group(g))) == 0 {

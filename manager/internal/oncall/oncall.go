@@ -88,7 +88,7 @@ func Open(ctx context.Context, o Options) (*Service, error) {
 		Leads:   func() bool { return o.Incidents.Leads() && o.Incidents.Ready() },
 		Log:     o.Status.Log,
 
-		UnnamedService: o.Pipeline.Senders.UnnamedService,
+		Services: s.directory.get,
 	})
 	s.fixed = fixedrules.New(fixedrules.Options{
 		Traffic:   o.Incidents.Traffic,
@@ -145,6 +145,9 @@ func (s *Service) openRules() (err error) {
 
 // query fails while the store takes nothing. The missing data would resolve every alert about traffic otherwise.
 func (s *Service) query(ctx context.Context, expr string, at time.Time) (promql.Vector, error) {
+	if name := s.queryName(expr, at); name != nil {
+		return name, nil
+	}
 	store := s.o.Pipeline.Metrics
 	if store.ReadOnly() {
 		return nil, metrics.ErrReadOnly
@@ -157,6 +160,7 @@ func (s *Service) openIncidents(ctx context.Context) (err error) {
 	o.Lines = func(ctx context.Context) []api.Trouble { return s.API.Attention(ctx) }
 	o.Firing = s.Rules.Firing
 	o.Alert = s.Rules.Wake
+	o.Services = s.directory.get
 	s.Incidents, err = s.o.Pipeline.OpenIncidents(ctx, s.o.Status.TraceStore, o)
 	return err
 }
@@ -205,6 +209,7 @@ func (s *Service) openStatus() {
 		feature.Feature{Name: "alert receivers", Run: s.Notifier.Run},
 	)
 	s.o.Metrics.RegisterMetricsWriter(s.API.WriteGauges)
+	s.o.Metrics.RegisterMetricsWriter(s.writeNames)
 }
 
 func (s *Service) weeklyWriter() weekly.Writer {
@@ -217,5 +222,6 @@ func (s *Service) weeklyWriter() weekly.Writer {
 		Deploys:      s.deploys.List,
 		Rollouts:     s.o.Incidents.Rollouts,
 		Silences:     s.Silences.InForce,
+		Services:     s.directory.get,
 	}
 }

@@ -316,9 +316,11 @@ func (m *manager) addRoutes() {
 	m.routes = http.NewServeMux()
 	m.routes.Handle("/prometheus/", m.view.Metrics.Handler("/prometheus/api/v1"))
 	serviceAt := m.view.Senders.ServiceAt
-	overview := slices.IndexFunc(m.api.Features(), func(f feature.Feature) bool { return f.Name == "overview" })
+	named := func(name string) feature.Feature {
+		return m.api.Features()[slices.IndexFunc(m.api.Features(), func(f feature.Feature) bool { return f.Name == name })]
+	}
 	for _, f := range []feature.Feature{
-		m.api.Features()[overview],
+		named("overview"), named("deploys"), named("weekly message"),
 		traffic.API{Reader: traffic.Reader{Metrics: m.telemetry, Recent: new(tally.Recent)}, Catalog: m.catalog(), Services: m.view.Services, ServiceAt: serviceAt}.Feature(),
 		live.API{Activity: m.view.Activity, ServiceAt: serviceAt}.Feature(),
 		nodes.API{View: m.view}.Feature(),
@@ -327,7 +329,7 @@ func (m *manager) addRoutes() {
 	} {
 		for _, route := range f.Routes {
 			m.routes.HandleFunc(route.Pattern, func(w http.ResponseWriter, r *http.Request) {
-				if err := route.Handler.Serve(w, r); err != nil {
+				if err := m.catalog().Selecting(route)(w, r); err != nil {
 					http.Error(w, err.Error(), http.StatusInternalServerError)
 				}
 			})

@@ -89,23 +89,30 @@ func (n neighborhood) groupOf(environment string) binnacle.Group {
 
 // runBeside plays a team's scene, with its neighbor or alone. The team has the same log either way.
 func (w *team) runBeside(n neighborhood, seed uint64, isAlone bool) {
-	// In this time, the first environment has exported a request.
-	const headStart = 3 * minute
+	w.addReceivers(n, isAlone)
+	w.manager.start()
+	otherStartsAfter := headStart
+	if n.isFirst {
+		otherStartsAfter = -headStart
+	}
+	w.playBeside(n, seed, isAlone, otherStartsAfter)
+	w.manager.stop()
+}
 
+// headStart is a time in which the first environment has exported a request.
+const headStart = 3 * minute
+
+// playBeside is runBeside for a manager that runs. The neighbor starts some time after the team.
+func (w *team) playBeside(n neighborhood, seed uint64, isAlone bool, otherStartsAfter time.Duration) {
 	other := &team{teamSetup: n.setup, t: w.t, rng: rand.New(rand.NewPCG(seed, 4)), manager: w.manager}
 	other.environment = staging
 	other.subnet = 1
 	n.scene.addTo(other)
 	w.environment = production
 	w.lasting = max(w.lasting, n.offset+other.lasting)
-	w.addReceivers(n, isAlone)
-	w.manager.start()
 
 	starts := time.Now().Add(headStart)
-	otherStarts := starts.Add(headStart)
-	if n.isFirst {
-		otherStarts = time.Now()
-	}
+	otherStarts := starts.Add(otherStartsAfter)
 	// Replicas start within an export each, so the scene has a fixed time.
 	w.warmUp += 2 * headStart
 	w.schedule()
@@ -120,7 +127,6 @@ func (w *team) runBeside(n neighborhood, seed uint64, isAlone bool) {
 	}
 	w.startAndPlay(starts)
 	playing.Wait()
-	w.manager.stop()
 }
 
 func (w *team) startAndPlay(at time.Time) {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -38,16 +37,9 @@ func inCompany(t *testing.T, prepare func(*manager), play func(*company)) {
 		prepare(c.manager)
 		c.manager.start()
 		defer func() { c.manager.stop() }()
-		start := func(address byte, service, environment string) *stockGateway {
-			l := &link{t: t, origin: binnacle.Origin{Peer: netip.AddrFrom4([4]byte{192, 0, 2, address})}, manager: c.manager, turn: make(chan struct{}, 1)}
-			g := &stockGateway{gateway: &gateway{link: l}, t: t, interval: step, service: service, environment: environment, turn: make(chan struct{}, 1)}
-			g.start()
-			time.Sleep(sec)
-			return g
-		}
-		c.production = start(1, "shop", "production")
-		c.staging = start(2, "shop", "staging")
-		c.billing = start(3, "billing", "production")
+		c.production = c.startGateway(1, "shop", "production")
+		c.staging = c.startGateway(2, "shop", "staging")
+		c.billing = c.startGateway(3, "billing", "production")
 		defer func() {
 			for _, g := range []*stockGateway{c.production, c.staging, c.billing} {
 				g.stop()

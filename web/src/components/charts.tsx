@@ -4,10 +4,11 @@
 import type { ComponentChildren } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { extent, needsLog } from "../axis";
-import { markOf } from "../deploys";
+import { markOf, marksScope } from "../deploys";
 import type { Exemplar } from "../exemplars";
 import { between, clock, exact, ratio, seconds, short, span, when } from "../format";
 import { traceHref } from "../routes";
+import type { Search } from "../search";
 import { managerNow, type Store, useEvents, useStore } from "../store";
 import { type Counts, KINDS, nameOfResult, shareOf, type Step } from "../traffic";
 import { plain } from "../words";
@@ -27,6 +28,8 @@ const LATENCY_LINES: readonly Line[] = QUANTILES.map((q) => ({ label: q, stroke:
 /** What the charts of a total and those of a grouping share. */
 export interface FrameProps extends Pick<PlotProps, "periods" | "selected" | "onSelect" | "onReset"> {
   store: Store;
+  /** The filters of its traffic, with groups in place of services. */
+  filters: Search;
   title: ComponentChildren;
   noun: string;
   choice?: ComponentChildren;
@@ -59,7 +62,7 @@ export function ChartsHeader({ title, choice, steps, step }: Pick<ChartsProps, "
   );
 }
 
-export function Charts({ store, title, noun, choice, steps, total, before, exemplars, ...selection }: ChartsProps) {
+export function Charts({ store, filters, title, noun, choice, steps, total, before, exemplars, ...selection }: ChartsProps) {
   const [hover, setHover] = useState<number>();
   const axis = axisOf(steps);
   const columns = useMemo(() => {
@@ -76,7 +79,7 @@ export function Charts({ store, title, noun, choice, steps, total, before, exemp
     };
   }, [steps, before]);
   const dots = useMemo(() => (exemplars ?? []).map(dotOf), [exemplars]);
-  const marks = useMarks(store, axis);
+  const marks = useMarks(store, axis, filters);
   const scale = useMedia(WALL) ? 1.75 : 1;
   const step = steps[hover ?? -1];
   const [at, earlier] = step ? [step, columns.earlier[hover ?? -1]] : [total, before?.total];
@@ -140,14 +143,16 @@ export function Chart({ title, legend, above, children }: { title: string; legen
 const MARKED = /^(rollout|node|license|revision|group)\.|^deploy\.(started|restarted|failed)$/;
 const MOST_MARKS = 60;
 
-export function useMarks(store: Store, { from, to }: { from: number; to: number }): Mark[] {
+/** A chart of one service has only its own marks. In any other, a label names its service if there are several. */
+export function useMarks(store: Store, { from, to }: { from: number; to: number }, filters: Search): Mark[] {
   const events = useEvents(store, { from, to });
   const nodes = useStore(store, (s) => s.overview?.nodes);
   return useMemo(() => {
     const [names, now] = [new Map((nodes ?? []).map((n) => [n.id, n.name || n.id])), managerNow(store.state, Date.now())];
-    const marked = events.filter((e) => MARKED.test(e.kind)).slice(0, MOST_MARKS);
-    return marked.map((e) => ({ id: e.id, time: Date.parse(e.time) / 1000, words: `${when(Date.parse(e.time), now)} ${plain(e.message, names)}`, ...markOf(e) }));
-  }, [events, nodes?.length]);
+    const { isOwn, hasSeveral } = marksScope(nodes ?? [], filters);
+    const marked = events.filter((e) => MARKED.test(e.kind) && isOwn(e)).slice(0, MOST_MARKS);
+    return marked.map((e) => ({ id: e.id, time: Date.parse(e.time) / 1000, words: `${when(Date.parse(e.time), now)} ${plain(e.message, names)}`, ...markOf(e, hasSeveral) }));
+  }, [events, nodes?.length, JSON.stringify(filters)]);
 }
 
 /** Of two labels within this part of a chart, only the later one is drawn. */

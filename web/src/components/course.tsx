@@ -62,7 +62,7 @@ function Drawn({ store, answer, lastMinute }: { store: Store; answer: Answer; la
   const stopped = calls ? (course.total?.reasons ?? []).filter((r) => NO_CALLS.includes(r.reason)) : [];
   const then = answer.before && rangeOf(answer.before.course);
   const frame = {
-    store, periods, selected, title: calls ? "Calls to backends" : "Requests over time", noun: calls ? "Calls" : "Requests",
+    store, filters: meant.filters, periods, selected, title: calls ? "Calls to backends" : "Requests over time", noun: calls ? "Calls" : "Requests",
     choice: store.state.route.page === "traffic" && <ChartChoice store={store} hasRest={Boolean(answer.ranked?.rest_keys)} />,
     onSelect: (from: number, to: number) => navigate(store, withKey(query, "select", `${from}-${to}`), selected !== undefined),
     onReset: () => navigate(store, withoutZoom(query), true),

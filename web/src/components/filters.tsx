@@ -29,7 +29,7 @@ function useNames(store: Store): Name[] {
     ...(stored ?? []),
     ...(overview?.backends ?? []).map((b) => ({ kind: "backend", name: b.id, search: { backend: b.id } })),
     ...(overview?.nodes ?? []).map((n) => ({ kind: "node", name: n.name || n.id, search: { node: n.id } })),
-    ...[...new Set(overview?.nodes?.map((n) => n.group))].filter(Boolean).map((group) => ({ kind: "group", name: group, search: { group } })),
+    ...[...new Set(overview?.nodes?.filter((n) => n.managed).map((n) => n.group))].map((group) => ({ kind: "group", name: group, search: { group } })),
   ], [overview, stored, members, isOfTraces]);
 }
 
@@ -40,7 +40,7 @@ export function Filters({ store, search, hint, children }: { store: Store; searc
   const { page, query } = useStore(store, (s) => s.route);
   const [text, setText] = useState("");
   const names = useNames(store);
-  const { node: nodeName, unnamed } = useNaming(store);
+  const { node: nodeName, service } = useNaming(store);
   const found = text ? suggest(text, names, page === "traffic") : [];
   const mayBeUser = (s: Search): boolean => isGuess(s, text) && mayReadConsumers(store.state.me);
   const findUser = (): void => {
@@ -48,8 +48,9 @@ export function Filters({ store, search, hint, children }: { store: Store; searc
     setText("");
   };
   // Stock gateways have no verified consumers, only the users that their requests name.
-  const hasOnlyUsers = !useManaged(store) && page !== "traffic";
-  const label = (key: Term["key"]): string => (hasOnlyUsers ? labelOf(key).replace("consumer", "user") : labelOf(key));
+  const isManaged = useManaged(store);
+  const hasOnlyUsers = !isManaged && page !== "traffic";
+  const label = (key: Term["key"]): string => (hasOnlyUsers ? labelOf(key).replace("consumer", "user") : labelOf(key)).replace("group", isManaged ? "group" : "service");
   const add = (more: Search): void => {
     if (mayBeUser(more)) return findUser();
     // Each view hands on what only another can search for.
@@ -72,7 +73,7 @@ export function Filters({ store, search, hint, children }: { store: Store; searc
     stops[stops.indexOf(e.target as HTMLElement) + (e.key === "ArrowDown" ? 1 : -1)]?.focus();
   };
   const nameOf = ({ key, value }: Term): string => {
-    if (key.endsWith("group") && value === UNNAMED_GROUP) return `of ${unnamed}`;
+    if (key.endsWith("group")) return service(value === UNNAMED_GROUP ? "" : value);
     if (key.endsWith("node")) return nodeName(value);
     if (key.endsWith("reason")) return names.find((n) => n.search.reason === value)?.name ?? value;
     return key === "failed" || key === "slow" ? "" : value;

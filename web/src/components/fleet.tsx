@@ -13,6 +13,7 @@ import { Expiry } from "./certificates";
 import { useChoices } from "./choices";
 import { useIncidents } from "./incidents";
 import { Mark, StateMark } from "./marks";
+import { useChosenGroups } from "./names";
 import { latencyTrend, requestsTrend, useTrends } from "./sparkline";
 import { type Column, FEW, Table } from "./table";
 
@@ -53,7 +54,7 @@ function nodeColumns(now: number, incidents: readonly Incident[], traffic: Colum
         </>
       ),
     },
-    { key: "group", label: "Group", sort: (n) => n.group, cell: (n) => n.group || n.service || NONE },
+    { key: "group", label: "Service", sort: (n) => n.service || n.group, cell: (n) => n.service || n.group || NONE },
     { key: "revision", label: "Revision", sort: (n) => n.ledger?.applied?.number, raw: (n) => n.ledger?.applied?.number, cell: (n) => <span class={revisionOf(n).off ? "tone-warn" : undefined}>{revisionOf(n).text}</span> },
     { key: "address", label: "Address", minor: true, sort: (n) => n.address, cell: (n) => n.address || NONE },
     ...traffic,
@@ -81,6 +82,7 @@ function withInventory(columns: Column<Node>[], nodes: readonly Node[], now: num
 export function NodesTable({ store, whole, traffic, steps }: { store: Store; whole: boolean; traffic: TrafficList | undefined; steps?: TrafficList | undefined }) {
   const live = useStore(store, (s) => s.overview?.nodes);
   const [choices, incidents, now] = [useChoices(store, whole), useIncidents(store), managerNow(store.state, Date.now())];
+  const isChosen = useChosenGroups(store);
   const inView = useTrends(store, whole ? undefined : "node");
   const counts = useMemo(() => {
     const rows = new Map((traffic?.rows ?? []).map((r) => [r.node, r]));
@@ -95,7 +97,7 @@ export function NodesTable({ store, whole, traffic, steps }: { store: Store; who
   const removed = (traffic?.rows ?? []).filter((r) => !whole && !known.has(r.node ?? "")).map((r): Node => ({
     id: r.node ?? "", name: "", group: "", address: "", version: "", managed: false, state: "left", state_cause: "removed from the cluster", conditions: null, lease: null, ledger: null, activity: null,
   }));
-  const nodes = [...(live ?? []), ...removed];
+  const nodes = [...(live ?? []), ...removed].filter((n) => !whole || isChosen([n.group]));
   const tone = (n: Node) => toneOfNode(incidents, n);
   const hasRevisions = !live?.length || live.some((n) => n.managed);
   const basic = nodeColumns(now, incidents, counts).filter((c) => hasRevisions || c.key !== "revision");
@@ -134,7 +136,7 @@ export function NodeCard({ store, id }: { store: Store; id: string }) {
     <div class="panel card">
       <strong>{n.name || n.id}<ManagedBadge node={n} /></strong>
       <StateMark state={n.state} />
-      <span class="aside">{[n.group && `group ${n.group}`, n.managed && `revision: ${revisionOf(n).text}`, n.address].filter(Boolean).join(" · ")}</span>
+      <span class="aside">{[n.managed ? `group ${n.group}` : n.service, n.managed && `revision: ${revisionOf(n).text}`, n.address].filter(Boolean).join(" · ")}</span>
       <span class="apart"><a class="button" href={nodeHref(id)}>Log, history and actions</a></span>
     </div>
   );

@@ -3,7 +3,7 @@
 import type { GapCause, TrafficList, UsageGap } from "../api";
 import { and, between, parseTime, plural, when } from "../format";
 import { hidesFailures, isStop, stoppedGroups } from "../gaps";
-import { type Store, useStore, useWindow } from "../store";
+import { type Store, useNaming, useStore, useWindow } from "../store";
 
 const GAP_TEXTS: Record<GapCause, string> = {
   late: "this manager has not received all of that telemetry",
@@ -29,7 +29,7 @@ function sentenceOf(g: UsageGap, now: number): string {
 
 export function Incomplete({ store, list }: { store: Store; list: TrafficList | undefined }) {
   const isLive = useWindow(store).kind === "live";
-  const { cluster, nodes } = useStore(store, (s) => s.overview) ?? {};
+  const { cluster } = useStore(store, (s) => s.overview) ?? {};
   const now = Date.now();
   const first = parseTime(list?.data_since);
   const all = list?.gaps ?? [];
@@ -40,8 +40,7 @@ export function Incomplete({ store, list }: { store: Store; list: TrafficList | 
   // The overview says both in the rows and in what needs attention.
   const hasRows = isLive && store.state.route.page === "overview";
   const warnsOfStops = isMissed && !hasRows;
-  const nameOf = (group: string): string => group || (nodes?.find((n) => n.group === "")?.service ?? "");
-  const names = groups.map(nameOf).filter(Boolean);
+  const names = groups.map(useNaming(store).service);
   return (
     <>
       {first !== undefined && (
@@ -52,7 +51,7 @@ export function Incomplete({ store, list }: { store: Store; list: TrafficList | 
       {list && <Warning list={list} gaps={warnsOfStops ? all : all.filter((g) => !isStop(g))} now={now} />}
       {groups.length > 0 && !warnsOfStops && !hasRows && (
         <p class="aside" data-testid="stops">
-          A few requests{names.length > 0 && ` of ${and(names)}`} may be missing.
+          A few requests of {and(names)} may be missing.
           {all.filter(isStop).map((g) => sentenceOf(g, now))}
         </p>
       )}

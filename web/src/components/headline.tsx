@@ -91,12 +91,9 @@ function Verdict({ store, overview, services, troubles, isSure }: VerdictProps) 
   );
 }
 
-/** The troubles of the manager have the empty group too, like those of the first unmanaged service. */
 function concernsService(t: Trouble, s: ServiceHeadline): boolean {
   if (t.incident) return t.incident.groups?.includes(s.group) ?? true;
-  const isAboutGateways = /^(deploys|counts)\//.test(t.key);
-  const isItsAlert = t.key.startsWith("alert/") && t.link === s.state_link;
-  return isItsAlert || ((t.group ?? "") === s.group && (s.group !== "" || isAboutGateways));
+  return Boolean(t.of_service) && (t.group ?? "") === s.group;
 }
 
 function heldWords(count: number): string {

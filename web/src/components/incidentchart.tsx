@@ -4,7 +4,6 @@ import { useMemo } from "preact/hooks";
 import type { IncidentChart, IncidentDetail } from "../api";
 import { and, plural } from "../format";
 import { periodOf } from "../health";
-import { UNNAMED_GROUP } from "../members";
 import { navigate } from "../navigate";
 import { type Answer, questionAbout } from "../question";
 import type { Loaded } from "../resources";
@@ -36,8 +35,8 @@ const MOST_NAMED = 3;
 const named = (names: string[], noun: string): string => (names.length > MOST_NAMED ? plural(names.length, noun) : and(names));
 
 export function IncidentCharts({ store, incident: i, got: { body, state } }: { store: Store; incident: IncidentDetail; got: Loaded<Answer> }) {
-  const { node: nodeName, unnamed } = useNaming(store);
-  const { filters: f, window } = questionAbout(i, store.state.overview?.nodes ?? []);
+  const { node: nodeName } = useNaming(store);
+  const { filters: f, window } = questionAbout(i);
   const course = body?.course;
   const requests = course?.total?.requests ?? 0;
   // An incident may not list all its endpoints, and a small one would vanish in the traffic of its group.
@@ -49,12 +48,12 @@ export function IncidentCharts({ store, incident: i, got: { body, state } }: { s
   );
   if (!drawn || (!body && state === "loading")) return null;
   const endpoints = named(termsOf(f).filter((t) => t.key === "route").map((t) => t.value), "endpoint");
-  const groups = named(valuesOf(f.group).map((group) => (group === UNNAMED_GROUP ? unnamed : `group ${group}`)), "group");
+  const groups = named(i.display_names ?? [], "service");
   const nodes = named(valuesOf(f.node).map(nodeName), "gateway");
   const scope = stored?.scope ?? (endpoints || groups || "all gateways") + (nodes && ` on ${nodes}`);
   return (
     <Charts
-      store={store} title={<a class="linkish" href={trafficHref(f, window)}>Traffic of {scope}</a>} noun="Requests" {...drawn} periods={[periodOf(i)]}
+      store={store} filters={f} title={<a class="linkish" href={trafficHref(f, window)}>Traffic of {scope}</a>} noun="Requests" {...drawn} periods={[periodOf(i)]}
       onSelect={(from, to) => navigate(store, `${trafficHref(f, window)}&select=${from}-${to}`)}
     />
   );

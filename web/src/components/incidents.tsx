@@ -5,9 +5,10 @@ import type { Incident, Phrase } from "../api";
 import { and, exact, parseTime, plural, span, when } from "../format";
 import { mayReturn, TONES, worstOf } from "../health";
 import { type Answer, atMomentOf } from "../question";
-import { causeOf, findingsOf } from "../recap";
+import { asCard, causeOf, findingsOf } from "../recap";
 import { examplePath, incidentsPath } from "../resources";
 import { consumerHref, incidentHref, requestHref, windowLabel } from "../routes";
+import type { Search } from "../search";
 import { managerNow, type Store, useData, useNow, useStore, useWindow } from "../store";
 import { Pending } from "./act";
 import { Shape, Time } from "./marks";
@@ -76,13 +77,13 @@ export function IncidentList({ store, incidents, cards }: { store: Store; incide
   const now = managerNow(store.state, useNow());
   return (
     <ul class="incidents">
-      {incidents.map((i) => (
+      {incidents.map(asCard).map((i) => (
         <li key={i.key + i.since}>
           <a href={incidentHref(i)} class={i.until ? undefined : `lasts lasts-${TONES[i.severity]}`} data-testid="incident">
             <span>{i.until && <span class="ended">{endingOf(i)}: </span>}<strong>{i.title}</strong><small>{causeOf(i)}</small></span>
             <Status incident={i} now={now} />
             <span>{lasted(i, now)}<small>{i.until ? "from" : "since"} <Time at={parseTime(i.since)} now={now} /></small></span>
-            <span>{whom(i)}<small data-testid="affected">{requestsOf(i)}</small></span>
+            <span>{whom(i)}<small data-testid="affected">{requestsOf(i)}{i.others > 0 && `, in one of ${i.others + 1} episodes`}</small></span>
             {cards && <Findings incident={i} now={now} />}
           </a>
         </li>
@@ -159,9 +160,9 @@ export function PastSentence({ store }: { store: Store }) {
 const ROWS = { few: 10, page: 100 };
 
 /** The incidents, alerts and summary lines of the window. Those that last come first. */
-export function IncidentHistory({ store, keep = Boolean }: { store: Store; keep?: (i: Incident) => boolean }) {
+export function IncidentHistory({ store, scope, keep = Boolean }: { store: Store; scope?: Search; keep?: (i: Incident) => boolean }) {
   const w = useWindow(store);
-  const got = useData(store, incidentsPath(w));
+  const got = useData(store, incidentsPath(w, scope));
   const [most, setMost] = useState(ROWS.few);
   const all = (got.body?.items ?? []).filter(keep).sort((a, b) => Number(!b.until) - Number(!a.until));
   return (

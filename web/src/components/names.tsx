@@ -1,8 +1,9 @@
 // The choice of a service and an environment, for views that list things of several.
 
+import { useMemo } from "preact/hooks";
 import type { ServiceMember } from "../api";
-import { distinctNames, hasNames, membersPath } from "../members";
-import { filtersOf } from "../search";
+import { membersPath, optionsOf, scopeOf } from "../members";
+import type { Search } from "../search";
 import { type Store, useData, useStore } from "../store";
 import { Select } from "./choices";
 import { Notices } from "./notices";
@@ -13,11 +14,17 @@ const NO_MEMBERS: readonly ServiceMember[] = [];
 export const useMembers = (store: Store): readonly ServiceMember[] =>
   useData(store, membersPath()).body?.items ?? NO_MEMBERS;
 
-/** Returns a function that says whether the view's choice has one of some groups. */
-export function useChosenGroups(store: Store): (groups: readonly string[]) => boolean {
-  const filters = filtersOf(useStore(store, (s) => s.route.query));
-  const chosen = useData(store, membersPath(filters)).body?.items;
-  return (groups) => !hasNames(filters) || !chosen || chosen.some((m) => groups.includes(m.group));
+/** The services that the view's address selects, as parameters for the manager. */
+export function useScope(store: Store): Search {
+  const query = useStore(store, (s) => s.route.query);
+  return useMemo(() => scopeOf(query), [query]);
+}
+
+/** Returns a function that says whether the view selects one of some groups. It is for what the event stream brings. */
+export function useChosenGroups(store: Store): (groups: readonly string[] | undefined) => boolean {
+  const scope = useScope(store);
+  const chosen = useData(store, membersPath(scope)).body?.items ?? [];
+  return (groups) => Object.keys(scope).length === 0 || chosen.some((m) => groups?.includes(m.group));
 }
 
 const LABELS = { service: "Service", environment: "Environment" } as const;
@@ -25,20 +32,19 @@ const LABELS = { service: "Service", environment: "Environment" } as const;
 export function NamePicker({ store }: { store: Store }) {
   const query = useStore(store, (s) => s.route.query);
   const members = useMembers(store);
-  const notices = useData(store, membersPath(filtersOf(query))).body?.notices;
+  const notices = useData(store, membersPath(useScope(store))).body?.notices ?? [];
   const pickers = (["service", "environment"] as const).flatMap((name) => {
     const chosen = query.get(name) ?? "";
-    const known = distinctNames(members, name);
-    const hasChoice = new Set(members.map((m) => m[name])).size > 1;
-    if (!hasChoice && !chosen) return [];
-    const options = Object.fromEntries(["", ...known, chosen].map((value) => [value, value || "all"]));
+    const known = optionsOf(members, name);
+    if (Object.keys(known).length < 2 && !chosen) return [];
+    const options = { "": "all", ...(chosen && { [chosen]: chosen }), ...known };
     return <Select key={name} store={store} label={LABELS[name]} name={name} chosen={chosen} options={options} />;
   });
-  if (pickers.length === 0) return null;
+  if (pickers.length + notices.length === 0) return null;
   return (
     <div>
       <div class="row">{pickers}</div>
-      <Notices store={store} notices={notices ?? []} />
+      <Notices store={store} notices={notices} />
     </div>
   );
 }

@@ -4,22 +4,14 @@ import { useState } from "preact/hooks";
 import { may } from "../access";
 import { setObjective } from "../actions";
 import type { BudgetDay, ObjectiveTrial } from "../api";
-import {
-  caveatNotes,
-  type Draft,
-  draftOf,
-  goodShare,
-  serviceListPath,
-  settingOf,
-  trialPath,
-  unreportedTime,
-} from "../availability";
-import { and, exact, parseTime, plural, when } from "../format";
+import { caveatNotes, type Draft, draftOf, goodShare, settingOf, trialPath, unreportedTime } from "../availability";
+import { exact, parseTime, plural, when } from "../format";
 import { navigate } from "../navigate";
 import { objectiveHref, withKeys } from "../routes";
 import { type Store, useData, useStore } from "../store";
 import { Act, Progress } from "./act";
 import { Expenses, Notes, percent } from "./budget";
+import { useMembers } from "./names";
 import { type Column, Table } from "./table";
 
 const DAYS: Column<BudgetDay>[] = [
@@ -78,13 +70,10 @@ function Trial({ trial, now }: { trial: ObjectiveTrial; now: number }) {
   );
 }
 
-/** Returns the names of the services by their groups. */
-function useGroups(store: Store): Map<string, string[]> {
-  const groups = new Map<string, string[]>();
-  for (const m of useData(store, serviceListPath).body?.items ?? []) {
-    groups.set(m.group, [...(groups.get(m.group) ?? []), m.service + (m.environment && ` (${m.environment})`)]);
-  }
-  return groups;
+/** Returns the names of the services by their groups, without their former names. */
+function useGroups(store: Store): Map<string, string | undefined> {
+  const present = useMembers(store).filter((m) => m.renamed_to === undefined);
+  return new Map(present.map((m) => [m.group, m.display_name]));
 }
 
 export function ObjectiveForm({ store, now }: { store: Store; now: number }) {
@@ -116,9 +105,9 @@ export function ObjectiveForm({ store, now }: { store: Store; now: number }) {
         <label class="field">
           Service
           <select {...field("of")}>
-            {[...groups].map(([group, names]) => (
+            {[...groups].map(([group, name]) => (
               <option key={group} value={group}>
-                {and(names)}
+                {name}
               </option>
             ))}
           </select>

@@ -136,6 +136,7 @@ function Row({ store, service: s, steps, hasStopped, now }: RowProps) {
       </th>
       <td data-col="state">
         <State service={s} />
+        <Watch service={s} now={now} />
       </td>
       <td data-col="rate">
         <span class="figure">{rateOf(s.last_minute)}</span>
@@ -181,6 +182,22 @@ function State({ service: s }: { service: ServiceHeadline }) {
   return (
     <a class={`state state-${shape}`} href={s.state_link}>
       {words}
+    </a>
+  );
+}
+
+/** Says so if nobody would hear of an outage. That a manager has no receiver at all stands below the table. */
+function Watch({ service: s, now }: { service: ServiceHeadline; now: number }) {
+  if (!s.unheard && !s.silenced_until) return null;
+  return (
+    <a class="unwatched tone-warn" href="/incidents" data-testid="unwatched">
+      {s.unheard && "alerts reach nobody"}
+      {s.unheard && s.silenced_until && ", "}
+      {s.silenced_until && (
+        <>
+          silenced until <Time at={parseTime(s.silenced_until)} now={now} />
+        </>
+      )}
     </a>
   );
 }

@@ -6,7 +6,7 @@ import type { Silence, SilencePreview, SilenceRepeat, SilenceRequest } from "../
 import { send } from "../client";
 import { exact, parseTime, plural, when } from "../format";
 import { parseMatchers, type Preset, previewPath, valueIn, withValue } from "../matchers";
-import { distinctNames } from "../members";
+import { optionsOf } from "../members";
 import type { Doing, Store } from "../store";
 import { Act, Progress } from "./act";
 import { useMembers } from "./names";
@@ -138,8 +138,7 @@ function Matchers({ store, text, presets, onChange }: MatchersProps) {
       </label>
     );
   };
-  const known = (key: "service" | "environment") =>
-    Object.fromEntries(distinctNames(members, key).map((name) => [name, name]));
+  const known = (key: "service" | "environment") => optionsOf(members, key);
   return (
     <>
       {presets.length > 1 && (

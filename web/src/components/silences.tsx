@@ -4,10 +4,11 @@ import { useState } from "preact/hooks";
 import { endSilence } from "../actions";
 import type { Silence, SilenceRepeat } from "../api";
 import { parseTime } from "../format";
-import { silencesPath } from "../resources";
+import { scoped, silencesPath } from "../resources";
 import { type Store, useData } from "../store";
 import { Act, Pending, Progress } from "./act";
 import { Time } from "./marks";
+import { useScope } from "./names";
 import { SilenceButton } from "./silenceform";
 import { type Column, Table } from "./table";
 
@@ -43,7 +44,7 @@ const startOf = (s: Silence): string => s.window?.from ?? s.starts_at;
 const endOf = (s: Silence): string => s.window?.until ?? s.ends_at;
 
 export function Silences({ store, now }: { store: Store; now: number }) {
-  const got = useData(store, silencesPath);
+  const got = useData(store, scoped(silencesPath, useScope(store)));
   const [sort, setSort] = useState("");
   const end = (s: Silence) =>
     s.state !== "expired" && <Act store={store} action={endSilence(s.id)} label="End now" testid="end-silence" />;

@@ -3,7 +3,7 @@
 import { mayReadConsumers, mayReadRequests } from "../access";
 import type { Incident } from "../api";
 import { parseTime } from "../format";
-import { groupsBeside } from "../question";
+import { groupValue } from "../members";
 import { fixed, MIN_ZOOM, parseRoute, requestsHref } from "../routes";
 import { searchOf } from "../search";
 import { managerNow, type Store, useStore } from "../store";
@@ -20,11 +20,13 @@ export function useUserHrefs(store: Store, i: Incident): string[] {
   const soon = ROUNDING * (Math.floor(managerNow(store.state, Date.now()) / 1000 / ROUNDING) + 2);
   const until = parseTime(i.until);
   const range = fixed(from, until === undefined ? soon : Math.max(from + MIN_ZOOM, Math.ceil(until / 1000)));
-  const others = groupsBeside(i, store.state.overview?.nodes ?? []);
   // An incident of an older version has only the search for its examples.
   const links = i.user_links ?? (i.examples ? [i.examples] : []);
   return links.map((link) =>
-    requestsHref({ ...searchOf(parseRoute(link).query), not_group: others, show: "callers" }, range),
+    requestsHref(
+      { ...searchOf(parseRoute(link).query), group: i.groups?.map(groupValue) ?? [], show: "callers" },
+      range,
+    ),
   );
 }
 

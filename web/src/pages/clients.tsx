@@ -11,12 +11,14 @@ import { clientsPath, tracedClientsPath } from "../resources";
 import { nodeHref, requestsHref } from "../routes";
 import type { Search } from "../search";
 import { managerNow, type Store, useData, useNodeNames, useStore } from "../store";
+import { NamePicker, useScope } from "../components/names";
 import { Callers } from "../components/callers";
 
 export function ClientsPage({ store }: { store: Store }) {
   const node = useStore(store, (s) => s.route.query.get("node") ?? "");
-  const got = useData(store, clientsPath(node));
-  const traced = tracedClientsPath(node, got.body);
+  const scope = useScope(store);
+  const got = useData(store, clientsPath(node, scope));
+  const traced = tracedClientsPath(node, scope, got.body);
   const nameOf = useNodeNames(store);
   const now = managerNow(store.state, Date.now());
   return (
@@ -26,14 +28,15 @@ export function ClientsPage({ store }: { store: Store }) {
           <h1 id="title">Top clients{node && <> of <a href={nodeHref(node)}>{nameOf(node)}</a></>}</h1>
           {got.body && <span class="aside">since <Time at={parseTime(got.body.since)} now={now} />; earlier counts are not kept</span>}
         </header>
+        <NamePicker store={store} />
         <Unreachable managers={got.body?.unreachable} />
       </section>
       <Pending what="The clients" state={got.state} problem={got.problem} has={got.body !== undefined}>
-        {traced && <Callers store={store} path={traced} hrefOf={(caller) => requestsHref({ ...caller, since: "5m" })} />}
+        {traced && <Callers store={store} path={traced} hrefOf={(caller) => requestsHref({ ...scope, ...caller, since: "5m" })} />}
         {got.body && !traced && (
           <div class="halves">
-            <Ranking name="Busiest" ranking={got.body.busiest} search={{ node }} />
-            <Ranking name="Most rejected" ranking={got.body.rejected} search={{ node, kind: "rejected" }} />
+            <Ranking name="Busiest" ranking={got.body.busiest} search={{ ...scope, node }} />
+            <Ranking name="Most rejected" ranking={got.body.rejected} search={{ ...scope, node, kind: "rejected" }} />
           </div>
         )}
       </Pending>

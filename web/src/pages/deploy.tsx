@@ -50,7 +50,7 @@ function Report({ store, d, now }: Props) {
             <span class="crumb">
               <a href="/deploys">Deploys</a> /{" "}
             </span>
-            <bdi>{d.service}</bdi>: <bdi>{changeOf(d)}</bdi>
+            <bdi>{d.display_name ?? d.service}</bdi>: <bdi>{changeOf(d)}</bdi>
           </h1>
           <a href={trafficHref({ group: groupValue(d.group) }, aroundDeploy(d))}>Traffic around it</a>
         </header>
@@ -75,7 +75,6 @@ function Report({ store, d, now }: Props) {
           <Fact name="Judged">
             <Time at={parseTime(d.decided)} now={now} exact />
           </Fact>
-          {d.group && <Fact name="Group">{d.group}</Fact>}
         </Facts>
       </section>
       <Findings title="Harm" list={d.harm} />

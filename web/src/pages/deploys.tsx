@@ -8,12 +8,12 @@ import { useChoices } from "../components/choices";
 import { DeployVerdict } from "../components/deploys";
 import { Time } from "../components/marks";
 import { RolloutMark } from "../components/steps";
-import { NamePicker, useChosenGroups } from "../components/names";
+import { NamePicker, useScope } from "../components/names";
 import { type Column, Table } from "../components/table";
 import { WindowPicker } from "../components/window";
 import { changeOf, deployHref, deploysPath } from "../deploys";
 import { NONE, plural } from "../format";
-import { rolloutsPath } from "../resources";
+import { rolloutsPath, scoped } from "../resources";
 import { revisionName } from "../rollouts";
 import { pinned, rolloutHref } from "../routes";
 import { managerNow, type Store, useData, useStore, useWindow } from "../store";
@@ -36,7 +36,7 @@ function rowOfDeploy(d: Deploy): Row {
     href: deployHref(d.id),
     testid: `deploy-row-${d.id}`,
     started: Date.parse(d.started),
-    of: d.group && d.group !== d.service ? `${d.service} (${d.group})` : d.service,
+    of: d.display_name ?? d.service,
     change: changeOf(d),
     state: d.result ?? "pending",
     verdict: <DeployVerdict d={d} />,
@@ -49,7 +49,7 @@ function rowOfRollout(r: Rollout): Row {
     href: rolloutHref(r.id),
     testid: `rollout-row-${r.id}`,
     started: Date.parse(r.started),
-    of: `group ${r.group}`,
+    of: r.group,
     change: r.strategy === "restart" ? "Restart" : `${revisionName(r.from)} → ${revisionName(r.to)}`,
     state: r.state,
     verdict: <RolloutMark r={r} />,
@@ -59,19 +59,18 @@ function rowOfRollout(r: Rollout): Row {
 
 export function DeploysPage({ store }: { store: Store }) {
   const w = useWindow(store);
-  const deploys = useData(store, deploysPath(w));
-  const rollouts = useData(store, rolloutsPath);
+  const scope = useScope(store);
+  const deploys = useData(store, deploysPath(w, scope));
+  const rollouts = useData(store, scoped(rolloutsPath, scope));
   const me = useStore(store, (s) => s.me);
   const hasNodes = useStore(store, (s) => s.overview?.nodes?.some((n) => n.managed));
   const choices = useChoices(store, true);
   const now = managerNow(store.state, Date.now());
   const { from, to } = pinned(w, now / 1000);
   const isWithin = (r: Row): boolean => r.started >= from * 1000 && (w.kind === "live" || r.started <= to * 1000);
-  const hasGroup = useChosenGroups(store);
-  const isChosen = ({ group = "" }: { group?: string }): boolean => hasGroup([group]);
   const rows = [
-    ...(deploys.body?.items ?? []).filter(isChosen).map(rowOfDeploy),
-    ...(rollouts.body?.items ?? []).filter(isChosen).map(rowOfRollout).filter(isWithin),
+    ...(deploys.body?.items ?? []).map(rowOfDeploy),
+    ...(rollouts.body?.items ?? []).map(rowOfRollout).filter(isWithin),
   ];
   const columns: Column<Row>[] = [
     { key: "change", label: "Change", sort: (r) => r.change, cell: (r) => <bdi>{r.change}</bdi> },

@@ -40,7 +40,7 @@ export function IncidentPage({ store, id }: { store: Store; id: string }) {
 }
 
 function Report({ store, incident, now }: { store: Store; incident: IncidentDetail; now: number }) {
-  const question = questionAbout(incident, useStore(store, (s) => s.overview?.nodes) ?? []);
+  const question = questionAbout(incident);
   const traffic = useAnswer(store, question);
   const i = atMomentOf(traffic.body, incident);
   const [since = now, until] = [parseTime(i.since), parseTime(i.until)];
@@ -87,7 +87,7 @@ function Report({ store, incident, now }: { store: Store; incident: IncidentDeta
         )}
         {i.endpoints && (
           <Part title="Endpoints">
-            {i.endpoints.map((e) => <li key={endpointHref(e)}><a href={then(endpointHref({ ...e, group: groupValue(e.group) }))}>{e.method} {e.route}</a><span class="aside">{e.group}</span></li>)}
+            {i.endpoints.map((e) => <li key={endpointHref(e)}><a href={then(endpointHref({ ...e, group: groupValue(e.group) }))}>{e.method} {e.route}</a><span class="aside">{i.display_names?.[i.groups?.indexOf(e.group) ?? 0]}</span></li>)}
             <More count={(i.endpoint_count ?? 0) - i.endpoints.length} />
           </Part>
         )}

@@ -6,27 +6,26 @@ import type { Alert, AlertReceiver, AlertReceiverList } from "../api";
 import { Act, Pending, Progress } from "../components/act";
 import { IncidentHistory } from "../components/incidents";
 import { Mark, Time } from "../components/marks";
-import { NamePicker, useChosenGroups } from "../components/names";
+import { NamePicker, useScope } from "../components/names";
 import { Silences } from "../components/silences";
 import { type Column, Table } from "../components/table";
 import { WindowPicker } from "../components/window";
 import { exact, parseTime, plural } from "../format";
 import { isHeld, severityOf, TONES } from "../health";
-import { groupsOfIncident } from "../members";
-import { alertsPath } from "../resources";
+import { alertsPath, scoped } from "../resources";
 import { type Doing, managerNow, type Store, useData, useStore } from "../store";
 
 export function IncidentsPage({ store }: { store: Store }) {
-  const got = useData(store, alertsPath);
+  const scope = useScope(store);
+  const got = useData(store, scoped(alertsPath, scope));
   const health = useStore(store, (s) => s.overview?.cluster.health);
   const { firing = [], receivers = [] } = got.body ?? {};
-  const isChosen = useChosenGroups(store);
   const now = managerNow(store.state, Date.now());
   return (
     <>
       <header class="bar"><h1>Incidents</h1><WindowPicker store={store} /></header>
       <NamePicker store={store} />
-      <IncidentHistory store={store} keep={(i) => isChosen(groupsOfIncident(i))} />
+      <IncidentHistory store={store} scope={scope} />
       <section aria-labelledby="alerts-title">
         <header class="bar"><h2 id="alerts-title">Alerts</h2><span class="aside">firing now; that of an incident is held for ten minutes after its end</span></header>
         <Pending what="The alerts" state={got.state} problem={got.problem} has={got.body !== undefined}>

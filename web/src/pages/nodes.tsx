@@ -2,6 +2,7 @@
 
 import { Incomplete } from "../components/gaps";
 import { NodesTable } from "../components/fleet";
+import { NamePicker } from "../components/names";
 import { WindowPicker } from "../components/window";
 import { exact } from "../format";
 import { trafficPath } from "../question";
@@ -21,6 +22,7 @@ export function NodesPage({ store }: { store: Store }) {
         <span class="aside">{states.join(", ")}</span>
         <WindowPicker store={store} />
       </header>
+      <NamePicker store={store} />
       {traffic.problem && <p class="problem" role="status">The traffic could not be loaded: {traffic.problem}.</p>}
       <Incomplete store={store} list={traffic.body} />
       <NodesTable store={store} whole traffic={traffic.body} steps={steps.body} />

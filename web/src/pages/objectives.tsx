@@ -11,6 +11,7 @@ import { Expenses, Notes, percent } from "../components/budget";
 import { Chart } from "../components/charts";
 import { Fact, Facts, Gone } from "../components/facts";
 import { Shape } from "../components/marks";
+import { NamePicker } from "../components/names";
 import { type Line, Plot } from "../components/plot";
 import { ObjectiveForm } from "../components/objectiveform";
 import { type Column, Table } from "../components/table";
@@ -33,7 +34,7 @@ const termsOf = (o: Objective): string => `${o.target} %${o.latency_seconds ? ` 
 const burnOf = (o: Objective): string => (o.last_hour.rate === null ? NONE : `${sig3(o.last_hour.rate)} ×`);
 const rank = (o: Objective): number => Object.keys(STATES).indexOf(o.state);
 const goodOf = (b: Budget): string => goodShare(b.requests, bad(b));
-const ownerOf = (o: Objective): string => (o.in_manager ? `service ${o.service}` : `group ${o.group}`);
+const ownerOf = (o: Objective): string => o.service ?? o.group;
 
 function State({ o }: { o: Objective }) {
   const [tone, word] = STATES[o.state];
@@ -54,6 +55,7 @@ const BUDGET: Column<Budget>[] = [
 /** Says what the counts lack. The objectives of a group mostly lack the same. */
 function Gaps({ list, now }: { list: readonly Objective[]; now: number }) {
   const gaps = list.flatMap((o) => [
+    o.state === "unreported" && parseTime(o.last_report) !== undefined && `The objectives of ${ownerOf(o)} have covered no traffic since ${when(parseTime(o.last_report) ?? 0, now)}.`,
     o.unreported_seconds > 0 && `No gateway of ${ownerOf(o)} reported for ${unreportedTime(o.unreported_seconds, o.caveats)}. That time does not count as served.`,
     o.incomplete_since && `The counts of ${ownerOf(o)} since ${when(parseTime(o.incomplete_since) ?? 0, now)} are incomplete, because reports are late or lost.`,
     o.uncounted_nodes && `Group ${o.group} has ${plural(o.uncounted_nodes, "gateway")} with an older version or manager, another program or another file, whose requests are not counted.`,
@@ -70,7 +72,7 @@ export function ObjectivesPage({ store }: { store: Store }) {
   const list = got.body?.items ?? [];
   const now = managerNow(store.state, Date.now());
   const several = new Set(list.map((o) => o.group)).size > 1;
-  const place = (o: Objective): string => (o.in_manager ? (o.service ?? "") : o.group);
+  const place = (o: Objective): string => ownerOf(o);
   const columns: Column<Objective>[] = [
     { key: "name", label: "Objective", wrap: true, sort: (o) => `${place(o)} ${o.name}`, cell: (o) => nameOf(o) + (several || o.in_manager ? `${o.name === "service" && o.in_manager ? "" : " in"} ${place(o)}` : "") },
     { key: "terms", label: "Target", wrap: true, sort: (o) => o.target, cell: termsOf },
@@ -80,6 +82,7 @@ export function ObjectivesPage({ store }: { store: Store }) {
   ];
   return (
     <>
+      <NamePicker store={store} />
       <AvailabilitySection store={store} now={now} />
       <section aria-labelledby="objectives-title">
         <header class="bar"><h2 id="objectives-title">Objectives</h2></header>

@@ -190,7 +190,7 @@ function Evidence({ store, r, v, open, name, now, nameOf }: { store: Store; r: R
         <Fact name="Control">{v.control === "before" ? "the same gateways, before the step" : list(v.controls)}</Fact>
         {from !== undefined && at !== undefined && <Fact name="Window">{span(at - from)}</Fact>}
       </Facts>
-      {path && <EvidenceCharts store={store} path={path} revisions={v.control === "before" ? [r.to] : [r.to, r.from]} />}
+      {path && <EvidenceCharts store={store} path={path} group={r.group} revisions={v.control === "before" ? [r.to] : [r.to, r.from]} />}
       <details class="statistics" data-testid="statistics">
         <summary>Statistical details</summary>
         {(v.comparisons?.length ?? 0) > 0 && <Comparisons list={v.comparisons ?? []} at={v.at} open={open} />}
@@ -209,12 +209,12 @@ const EVIDENCE = [
 ];
 
 /** The traffic of the canary's revision, and of the control's if there is one. */
-function EvidenceCharts({ store, path, revisions }: { store: Store; path: Path<TrafficList>; revisions: number[] }) {
+function EvidenceCharts({ store, path, group, revisions }: { store: Store; path: Path<TrafficList>; group: string; revisions: number[] }) {
   const { body: list, state, problem } = useData(store, path);
   const [hover, setHover] = useState<number>();
   const sides = [0, 1].map((side) => (list ? stepsOf(list, (list.rows ?? []).filter((row) => (row.revision ?? 0) === revisions[side])) : []));
   const axis = axisOf(sides[0] ?? []);
-  const marks = useMarks(store, axis);
+  const marks = useMarks(store, axis, { group });
   return (
     <Pending what="The traffic" state={state} problem={problem} has={list !== undefined}>
       <div class="twocharts">

@@ -5,19 +5,21 @@ import { may } from "../access";
 import { declareGateway, undeclareGateway } from "../actions";
 import type { Declaration, RefusedSender, Sender } from "../api";
 import { Act, Pending, Progress } from "../components/act";
+import { NamePicker, useScope } from "../components/names";
 import { Setup } from "../components/setup";
 import { type Column, Table } from "../components/table";
 import { ago, exact, NONE, parseTime } from "../format";
-import { sendersPath } from "../resources";
+import { scoped, sendersPath } from "../resources";
 import { loginHref, nodeHref } from "../routes";
 import { managerNow, type Store, useData, useNow, useStore } from "../store";
 
 export function SendersPage({ store }: { store: Store }) {
-  const got = useData(store, sendersPath);
+  const got = useData(store, scoped(sendersPath, useScope(store)));
   return (
     <>
       <section aria-labelledby="title">
         <header class="bar"><h1 id="title">Senders</h1></header>
+        <NamePicker store={store} />
         <Pending what="The senders" state={got.state} problem={got.problem} has={got.body !== undefined}>
           {!got.body?.items?.length && <p class="none">No telemetry has arrived.</p>}
         </Pending>
@@ -30,13 +32,14 @@ export function SendersPage({ store }: { store: Store }) {
 
 /** The lists that have any rows. */
 export function Senders({ store }: { store: Store }) {
-  const list = useData(store, sendersPath).body;
+  const list = useData(store, scoped(sendersPath, useScope(store))).body;
   const now = managerNow(store.state, useNow());
   const age = (time: string): string => ago(Math.min(parseTime(time) ?? now, now), now);
   const signals = (s: Sender): string => Object.entries(s.signals ?? {}).map(([signal, time]) => `${signal} ${age(time)}`).join(", ");
   const senders: Column<Sender>[] = [
     { key: "sender", label: "Sender", wrap: true, sort: (s) => s.name, cell: (s) => (s.counted ? <a href={nodeHref(s.id)}>{s.name}</a> : s.name) },
     { key: "service", label: "Service", sort: (s) => s.service, cell: (s) => s.service || NONE },
+    ...(list?.items?.some((s) => s.environment) ? [{ key: "environment", label: "Environment", sort: (s: Sender) => s.environment, cell: (s: Sender) => s.environment || NONE }] : []),
     { key: "role", label: "Role", sort: (s) => s.role, cell: (s) => s.role },
     { key: "signals", label: "Last sent", wrap: true, sort: (s) => s.last_seen, cell: signals },
     { key: "counted", label: "Counted", wrap: true, sort: counted, cell: (s) => <span class={s.advice ? "tone-warn" : undefined}>{counted(s)}</span> },
@@ -72,7 +75,7 @@ export function Senders({ store }: { store: Store }) {
 
 function counted(s: Sender): string {
   if (!s.counted) return s.advice ? `No. ${s.advice}` : "No, only stored";
-  return s.in_total ? "Yes" : `In ${s.group}, but not in the total`;
+  return s.in_total ? "Yes" : "Yes, but not in the total";
 }
 
 function List<T>({ name, title, columns, rows, id }: { name: string; title: string; columns: Column<T>[]; rows: T[] | null | undefined; id: (row: T) => string }) {
@@ -98,7 +101,7 @@ function Declare({ store, service, known }: { store: Store; service: string; kno
   if (!may(me, "operator")) return known ? <a href={loginHref("/senders")}>Log in to declare it</a> : null;
   const effect = (
     <div class="form">
-      <p>Its requests count from its next export on, in a group of its own. The cluster's total leaves out a proxy in front of other gateways, so that no request counts twice.</p>
+      <p>Its requests count from its next export on, as a service of its own. The cluster's total leaves out a proxy in front of other gateways, so that no request counts twice.</p>
       <label class="field">
         Position
         <select value={position} onChange={(e) => setPosition(e.currentTarget.value)}>

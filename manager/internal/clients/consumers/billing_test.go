@@ -13,6 +13,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
 )
 
@@ -199,7 +200,7 @@ func (y *season) restore() {
 
 // check compares the usage and the verdicts of a range with the clients' log.
 func (y *season) check(s *Store, since, until time.Time, final bool) {
-	list, err := s.List(y.t.Context(), api.ConsumerQuery{Since: since, Until: until}, nil)
+	list, err := s.List(y.t.Context(), api.ConsumerQuery{Since: since, Until: until}, filter.Groups{})
 	must(y.t, err)
 	objectives, err := s.AllObjectives()
 	must(y.t, err)
@@ -288,7 +289,7 @@ func TestAdjacentRangesShareNoRequest(t *testing.T) {
 			total, covered := uint64(0), ends[0]
 			for i := 1; i < len(ends); i++ {
 				step := []time.Duration{0, 7 * time.Minute, time.Hour, day, 31 * day}[rng.IntN(5)]
-				list, err := s.List(t.Context(), api.ConsumerQuery{Since: ends[i-1], Until: ends[i], Step: step}, nil)
+				list, err := s.List(t.Context(), api.ConsumerQuery{Since: ends[i-1], Until: ends[i], Step: step}, filter.Groups{})
 				if err != nil || !list.Since.Equal(covered) {
 					t.Fatalf("the range from %v begins at %v, %v; want %v", ends[i-1], list.Since, err, covered)
 				}
@@ -311,7 +312,7 @@ func TestWhatNoPeerKeepsStaysMarked(t *testing.T) {
 		}
 		_, err := s.Compare(t.Context(), peer, time.Time{})
 		must(t, errors.Join(err, s.Close()))
-		list, err := openStore(t, s.o).List(t.Context(), api.ConsumerQuery{}, nil)
+		list, err := openStore(t, s.o).List(t.Context(), api.ConsumerQuery{}, filter.Groups{})
 		if gaps := len(list.Gaps) + list.MoreGaps; err != nil || int(list.Total.Requests)+gaps != processes || (gaps == 0) != keeps {
 			t.Errorf("with a journal: %v: got %d requests and %d gaps, %v", keeps, list.Total.Requests, gaps, err)
 		}
@@ -327,7 +328,7 @@ func TestAKilledWorkerLeavesAGap(t *testing.T) {
 			t.Helper()
 			must(t, s.endSilent(time.Now()))
 			time.Sleep(time.Minute)
-			list, err := s.List(t.Context(), api.ConsumerQuery{}, nil)
+			list, err := s.List(t.Context(), api.ConsumerQuery{}, filter.Groups{})
 			if err != nil || len(list.Gaps) != 1 || list.Gaps[0].Cause != cause || list.Gaps[0].Until.Sub(began) != length {
 				t.Fatalf("got %+v, %v; want a gap of %v that is %s", list.Gaps, err, length, cause)
 			}

@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
@@ -26,7 +25,7 @@ type Export struct {
 }
 
 // Export checks a query like List.
-func (s *Store) Export(q api.ConsumerQuery, groups []binnacle.Group, endpoints ...filter.Endpoint) (*Export, error) {
+func (s *Store) Export(q api.ConsumerQuery, groups filter.Groups, endpoints ...filter.Endpoint) (*Export, error) {
 	uq, p, err := s.planList(q, groups, endpoints)
 	return &Export{p, s, uq}, err
 }

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
@@ -27,10 +26,10 @@ var dimensions = map[string]tally.By{
 	"revision": tally.ByGroup | tally.ByRevision, "total": 0,
 }
 
-// queryOf returns the query of the count for a caller who may see groups. Nil stands for all.
-func queryOf(q api.ConsumerQuery, groups []binnacle.Group) (tally.UsageQuery, error) {
+// queryOf returns the query of the count in some groups, which take the place of q.Group.
+func queryOf(q api.ConsumerQuery, groups filter.Groups) (tally.UsageQuery, error) {
 	u := tally.UsageQuery{
-		Scope: tally.OfEndpoint(q.Group, q.Method, q.Route), Groups: groups,
+		Scope: tally.OfEndpoint(groups, q.Method, q.Route),
 		Every: q.Step, Since: q.Since, Until: q.Until,
 	}
 	u.Node, u.Consumer = filter.Is(q.Node), filter.Is(q.Consumer)
@@ -52,9 +51,9 @@ type listing struct {
 	matches int
 }
 
-// List answers GET /v1/consumers for a caller who may see groups. Nil stands for all.
+// List answers GET /v1/consumers for some groups, which take the place of q.Group.
 // The endpoints are selected in addition to q.Route.
-func (s *Store) List(ctx context.Context, q api.ConsumerQuery, groups []binnacle.Group, endpoints ...filter.Endpoint) (api.ConsumerList, error) {
+func (s *Store) List(ctx context.Context, q api.ConsumerQuery, groups filter.Groups, endpoints ...filter.Endpoint) (api.ConsumerList, error) {
 	uq, p, err := s.planList(q, groups, endpoints)
 	if err != nil {
 		return api.ConsumerList{}, err
@@ -104,7 +103,7 @@ func (s *Store) List(ctx context.Context, q api.ConsumerQuery, groups []binnacle
 	return list, err
 }
 
-func (s *Store) planList(q api.ConsumerQuery, groups []binnacle.Group, endpoints []filter.Endpoint) (uq tally.UsageQuery, p plan, err error) {
+func (s *Store) planList(q api.ConsumerQuery, groups filter.Groups, endpoints []filter.Endpoint) (uq tally.UsageQuery, p plan, err error) {
 	if uq, err = queryOf(q, groups); err != nil {
 		return uq, p, err
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/schema/openapi/spec"
@@ -34,11 +35,11 @@ type API struct {
 	exports chan struct{} // holds a token for each running export
 }
 
-var usageParams = []spec.Param{
+var usageParams = feature.Selecting(
 	spec.Query("by", spec.Text, "What tells rows apart: total, or a list of consumer (the default), group, endpoint, node and revision, separated by commas."),
 	spec.Query("step", spec.Text, "A duration such as 5m or 1d, which also tells rows apart by time."),
-	spec.Query("consumer", spec.Text, "The name of a consumer."), feature.SinceParam, feature.UntilParam, feature.GroupParam, feature.NodeParam, feature.MethodParam, feature.RouteParam,
-}
+	spec.Query("consumer", spec.Text, "The name of a consumer."), feature.SinceParam, feature.UntilParam, feature.NodeParam, feature.MethodParam, feature.RouteParam,
+)
 
 // Feature declares the routes and the loop.
 func (a API) Feature() feature.Feature {
@@ -72,23 +73,26 @@ const (
 	exportTimeout = 15 * time.Minute
 )
 
-// consumerQueryOf returns a query, and the groups that the caller may see. Nil stands for all.
-func consumerQueryOf(r *http.Request) (q api.ConsumerQuery, groups []binnacle.Group, err error) {
+// consumerQueryOf returns a query, and the selected groups that the caller may see.
+func consumerQueryOf(r *http.Request) (q api.ConsumerQuery, groups filter.Groups, err error) {
 	get, p := r.URL.Query().Get, feature.Caller(r.Context())
 	q = api.ConsumerQuery{
-		By: get("by"), Consumer: get("consumer"), Group: binnacle.Group(get("group")), Node: binnacle.NodeID(get("node")),
+		By: get("by"), Consumer: get("consumer"), Node: binnacle.NodeID(get("node")),
 		Method: strings.ToUpper(get("method")), Route: get("route"),
 	}
+	groups = feature.Selected(r).Groups
 	if !feature.SeesConsumers(p) {
-		groups = p.Groups()
-		if q.Group != "" && !p.Operates(q.Group) { // not empty, or the route would have refused the call
-			return q, nil, feature.ConsumersForbidden(p, q.Group)
+		if i := slices.IndexFunc(groups.Only, func(g binnacle.Group) bool { return !p.Operates(g) }); i >= 0 {
+			return q, groups, feature.ConsumersForbidden(p, binnacle.Group(filter.GroupText(groups.Only[i])))
+		}
+		if groups.Only == nil {
+			groups.Only = p.Groups() // not empty, or the route would have refused the call
 		}
 	}
 	if step := get("step"); step != "" {
 		var ok bool
 		if q.Step, ok = timerange.Duration(step); !ok || q.Step <= 0 {
-			return q, nil, httpkit.Fail(http.StatusBadRequest, "step=%q: want a duration such as 5m, 1h or 1d", step)
+			return q, groups, httpkit.Fail(http.StatusBadRequest, "step=%q: want a duration such as 5m, 1h or 1d", step)
 		}
 	}
 	now := time.Now()
@@ -103,7 +107,7 @@ func (a API) resolve(ctx context.Context, q api.ConsumerQuery) ([]filter.Endpoin
 	if feature.Caller(ctx).Role < access.Viewer { // The right to read usage does not include the names in the traffic.
 		return nil, nil
 	}
-	typed := api.Filters("").With(filter.Group, string(q.Group)).With(filter.Node, string(q.Node)).With(filter.Method, q.Method).With(filter.Route, q.Route)
+	typed := services.Encode(feature.CallOf(ctx).Selection.Groups).With(filter.Node, string(q.Node)).With(filter.Method, q.Method).With(filter.Route, q.Route)
 	resolved, notices := a.Resolve(ctx, typed, q.Since, q.Until)
 	params, _ := url.ParseQuery(string(resolved)) // With has encoded it.
 	f, err := filter.Parse(params)
@@ -125,7 +129,7 @@ func (a API) listConsumers(r *http.Request) (api.ConsumerList, error) {
 	list, err := feature.Search(r, func(ctx context.Context) (api.ConsumerList, error) {
 		endpoints, notices := a.resolve(ctx, q)
 		list, err := a.Consumers.List(ctx, q, groups, endpoints...)
-		list.Notices = notices
+		list.Notices = append(notices, feature.Selected(r).Notices...)
 		return list, err
 	})
 	if err != nil {
@@ -139,6 +143,10 @@ func (a API) exportConsumers(w http.ResponseWriter, r *http.Request) error {
 	q, groups, err := consumerQueryOf(r)
 	if err != nil {
 		return err
+	}
+	// A file has no place for notices, and an empty one would look like a month without usage.
+	if unknown := feature.Services(r).Unknown(feature.Selected(r).Choice); unknown != nil && feature.Selected(r).Notices != nil {
+		return httpkit.Fail(http.StatusBadRequest, "%s", strings.Join(unknown, " "))
 	}
 	endpoints, _ := a.resolve(r.Context(), q)
 	export, err := a.Consumers.Export(q, groups, endpoints...)

@@ -447,7 +447,7 @@ func TestList(t *testing.T) {
 			{Show: api.ShowFailing}: "[steady]", {Show: api.ShowNew}: "[fresh]", {Show: api.ShowQuiet}: "[gone]",
 		} {
 			q.Since = time.Now().Add(-day)
-			list, err := s.List(t.Context(), q, nil)
+			list, err := s.List(t.Context(), q, filter.Groups{})
 			var names []string
 			for _, row := range list.Rows {
 				names = append(names, row.Consumer)
@@ -460,7 +460,7 @@ func TestList(t *testing.T) {
 			}
 		}
 		for _, q := range []api.ConsumerQuery{{By: "backend"}, {Show: "old"}, {By: "node"}, {Show: api.ShowNew, By: "total"}} {
-			if _, err := s.List(t.Context(), q, nil); !errors.Is(err, tally.ErrUsageQuery) {
+			if _, err := s.List(t.Context(), q, filter.Groups{}); !errors.Is(err, tally.ErrUsageQuery) {
 				t.Errorf("%+v: got %v; want an invalid query", q, err)
 			}
 		}
@@ -474,7 +474,7 @@ func TestExport(t *testing.T) {
 		"true": "'true", "Dec 1": "'Dec 1", "a;=1+1": "a;=1+1",
 	}
 	call(t, s, slices.Collect(maps.Keys(want))...)
-	export, err := s.Export(api.ConsumerQuery{Since: time.Now().Add(-2 * day), Step: day}, nil)
+	export, err := s.Export(api.ConsumerQuery{Since: time.Now().Add(-2 * day), Step: day}, filter.Groups{})
 	must(t, err)
 	var asCSV, asJSON bytes.Buffer
 	var decoded api.ConsumerExport

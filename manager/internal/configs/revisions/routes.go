@@ -39,6 +39,7 @@ func (a API) Feature() feature.Feature {
 	}, {
 		Pattern: "GET /v1/groups", Role: access.Operator, Scope: feature.AnyGroup,
 		ID: "listGroups", Tag: "revisions", Summary: "List the groups", Command: "config groups",
+		Params:  feature.SelectionParams,
 		Handler: feature.List(a.listGroups),
 	}, {
 		Pattern: "GET /v1/groups/{group}/revisions", Role: access.Operator, Scope: feature.OfGroup, Target: feature.Group,
@@ -105,6 +106,7 @@ func (a API) listGroups(r *http.Request) ([]api.Group, error) {
 	}
 	p := feature.Caller(r.Context())
 	groups = slices.DeleteFunc(groups, func(g api.Group) bool { return !p.Operates(g.Name) })
+	groups = feature.KeepSelected(r, groups, func(g api.Group) binnacle.Group { return g.Name })
 	act := a.Activity.Groups(feature.ShortWindow)
 	for i := range groups {
 		g := &groups[i]

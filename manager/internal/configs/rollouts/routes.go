@@ -59,6 +59,7 @@ func (a API) Feature() feature.Feature {
 	}, {
 		Pattern: "GET /v1/rollouts", Role: access.Operator, Scope: feature.AnyGroup,
 		ID: "listRollouts", Tag: "rollouts", Summary: "List the rollouts", Command: "rollout status",
+		Params:  feature.SelectionParams,
 		Handler: feature.List(a.listRollouts),
 	}, {
 		Pattern: "GET /v1/rollouts/{id}", Role: access.Operator, Scope: a.ofRollout, Target: target,
@@ -182,6 +183,7 @@ func (a API) listRollouts(r *http.Request) ([]api.Rollout, error) {
 		return nil, err
 	}
 	p := feature.Caller(r.Context())
+	ros = feature.KeepSelected(r, ros, func(ro api.Rollout) binnacle.Group { return ro.Group })
 	return slices.DeleteFunc(ros, func(ro api.Rollout) bool { return !p.Operates(ro.Group) }), nil
 }
 

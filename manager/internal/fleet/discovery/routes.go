@@ -25,18 +25,20 @@ type API struct {
 	Rollout  *rollout.Service
 }
 
+var groupParam = spec.Query("group", spec.Text, "Selects one group.")
+
 // Feature declares the routes.
 func (a API) Feature() feature.Feature {
 	return feature.Feature{Name: "discovery", Routes: []feature.Route{{
 		Pattern: "GET /v1/discovery/http_sd", Role: access.Viewer,
 		ID: "getPrometheusTargets", Tag: "integrations", Summary: "List ready nodes for Prometheus HTTP service discovery", Command: "discovery",
-		Params:  []spec.Param{feature.GroupParam},
+		Params:  []spec.Param{groupParam},
 		Handler: feature.OK(a.getPrometheusTargets),
 	}, {
 		Pattern: "GET /v1/discovery/traefik", Role: access.Viewer,
 		ID: "getTraefikConfig", Tag: "integrations", Summary: "List ready nodes for Traefik's HTTP provider", Command: "discovery --format traefik",
 		Params: []spec.Param{
-			feature.GroupParam, spec.Query("scheme", spec.OneOf("http", "https"), "The scheme that the gateways serve."),
+			groupParam, spec.Query("scheme", spec.OneOf("http", "https"), "The scheme that the gateways serve."),
 			spec.Query("health", &spec.Schema{Type: "string", Default: "/__health"}, "The path of Traefik's health checks, or off."),
 		},
 		Handler: feature.Handler{Serve: a.getTraefikConfig, Responses: spec.OK(spec.Document)},

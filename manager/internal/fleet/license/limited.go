@@ -57,7 +57,7 @@ func (l *limited) count(ctx context.Context) (*api.Trouble, error) {
 	if len(ids) == 0 || l.Traffic == nil {
 		return nil, nil
 	}
-	traffic, err := tally.Reader{Metrics: l.Traffic}.Read(ctx, tally.Query{Scope: tally.OfGroup("", ids...), Since: since, Until: now, Reasons: true})
+	traffic, err := tally.Reader{Metrics: l.Traffic}.Read(ctx, tally.Query{Scope: tally.OfNodes(ids...), Since: since, Until: now, Reasons: true})
 	all := tally.Total([]tally.Tally{traffic})
 	refused := all.Outcomes[binnacle.Limited]
 	for _, f := range all.Failures {

@@ -38,7 +38,7 @@ func (a API) Feature() feature.Feature {
 	return feature.Feature{Name: "nodes", Routes: []feature.Route{{
 		Pattern: "GET /v1/nodes", Role: access.Viewer,
 		ID: "listNodes", Tag: "nodes", Summary: "List the nodes", Command: "nodes",
-		Params:  []spec.Param{feature.WindowParam},
+		Params:  feature.Selecting(feature.WindowParam),
 		Handler: feature.List(a.listNodes),
 	}, {
 		Pattern: "GET /v1/nodes/{id}", Role: access.Viewer, Target: node,
@@ -74,7 +74,7 @@ func (a API) listNodes(r *http.Request) ([]api.Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	return a.All(time.Now(), window), nil
+	return feature.KeepSelected(r, a.All(time.Now(), window), func(n api.Node) binnacle.Group { return n.Group }), nil
 }
 
 func (a API) getNode(r *http.Request) (api.Node, error) {

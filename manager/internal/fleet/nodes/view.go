@@ -3,6 +3,7 @@ package nodes
 import (
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -112,6 +113,7 @@ func (v View) withSeries(n api.Node) api.Node {
 func (v View) unmanaged(now time.Time, act map[binnacle.NodeID]*api.Activity) []api.Node {
 	all := v.Senders.WithoutReplaced(v.Senders.Complete(v.Activity.Unmanaged()))
 	nodes := slices.Grow([]api.Node(nil), len(all))
+	directory := sync.OnceValue(v.Senders.Directory)
 	for _, s := range all {
 		if !s.Gateway {
 			continue // sends telemetry, but is no gateway
@@ -120,9 +122,7 @@ func (v View) unmanaged(now time.Time, act map[binnacle.NodeID]*api.Activity) []
 			ID: s.ID, Name: string(s.ID), Group: s.Group, Version: s.Version, State: api.Alive,
 			Conditions: []api.Condition{}, Activity: act[s.ID], Address: s.Peer, LastPoll: s.LastSeen,
 		}
-		if s.Group == "" && v.Senders != nil {
-			n.Service = v.Senders.UnnamedService()
-		}
+		n.Service = directory().NameIn(s.Group, s.Service)
 		if now.Sub(s.LastSeen) > v.Senders.SilentAfter(s.ID) {
 			n.State, n.StateSince, n.StateCause = api.Down, s.LastSeen, "no telemetry since then"
 		}

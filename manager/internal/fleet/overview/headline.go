@@ -5,8 +5,10 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/manager/health"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 )
@@ -19,7 +21,8 @@ const trafficTimeout = 3 * time.Second
 const deployEventPrefix = "deploy."
 
 func (a API) getHeadline(r *http.Request) (api.Headline, error) {
-	byGroup, total := a.lastMinute(r.Context())
+	selected := feature.Selected(r)
+	byGroup, total := a.lastMinute(r.Context(), services.Encode(selected.Groups))
 	deploys, err := a.Events.List(r.Context(), events.Filter{Kind: deployEventPrefix})
 	if err != nil {
 		return api.Headline{}, err
@@ -30,24 +33,28 @@ func (a API) getHeadline(r *http.Request) (api.Headline, error) {
 		return api.Headline{}, context.Canceled
 	}
 	troubles := health.Troubles(seen)
-	services := health.Services(seen, troubles, byGroup, deploys)
+	seen.NameOf = feature.Namer(r)
+	seen.SilencedUntil = a.SilencedUntil
+	all := health.Services(seen, troubles, byGroup, deploys)
+	rows := feature.KeepSelected(r, all, func(s api.ServiceHeadline) binnacle.Group { return s.Group })
 	return api.Headline{
-		Services:   services,
-		News:       health.NewsAfter(services, health.News(seen, troubles)),
+		Services:   rows,
+		News:       health.NewsAfter(rows, health.News(seen, services.WithoutOthers(troubles, selected.Groups))),
 		LastMinute: total,
+		Notices:    selected.Notices,
 	}, nil
 }
 
-// lastMinute reads the traffic of each group and of the cluster. It returns nil for what it cannot read,
+// lastMinute reads the traffic of each group, and the sum of those that are selected. It returns nil for what it cannot read,
 // and the sentences then say so.
-func (a API) lastMinute(ctx context.Context) (*api.TrafficList, *api.LastMinute) {
+func (a API) lastMinute(ctx context.Context, selected api.Filters) (*api.TrafficList, *api.LastMinute) {
 	ctx, cancel := context.WithTimeout(ctx, trafficTimeout)
 	defer cancel()
-	byGroup, err := a.LastMinute(ctx, api.ByGroup)
+	byGroup, err := a.LastMinute(ctx, api.TrafficQuery{By: api.ByGroup})
 	if err != nil {
 		return nil, nil
 	}
-	cluster, err := a.LastMinute(ctx, api.ByCluster)
+	cluster, err := a.LastMinute(ctx, api.TrafficQuery{By: api.ByCluster, Filters: selected})
 	if err != nil {
 		return &byGroup, nil
 	}

@@ -40,7 +40,9 @@ type API struct {
 	Troubles    func([]api.Node) []api.Trouble // of all features
 	Remotes     func() []api.Remote            // may be nil
 	Limits      func() []api.Trouble           // may be nil
-	LastMinute  func(context.Context, api.ActivityBy) (api.TrafficList, error)
+	LastMinute  func(context.Context, api.TrafficQuery) (api.TrafficList, error)
+	// SilencedUntil returns the end of the silences that hold back any outage of a group, or zero.
+	SilencedUntil func(binnacle.Group) time.Time
 
 	hub *hub
 }
@@ -55,6 +57,7 @@ func (a API) Feature() feature.Feature {
 	}, {
 		Pattern: "GET /v1/headline", Role: access.Viewer,
 		ID: "getHeadline", Tag: "cluster", Summary: "Get the state of each service, and the traffic of the last minute", Command: "status",
+		Params:  feature.SelectionParams,
 		Handler: feature.OK(a.getHeadline),
 	}, {
 		Pattern: "GET /v1/overview", Role: access.Viewer,
@@ -104,7 +107,7 @@ func (a API) streamActivity(w http.ResponseWriter, r *http.Request) error {
 			if !ok {
 				return nil
 			}
-			b, err := json.Marshal(e)
+			b, err := json.Marshal(a.Senders.Directory().WithNames(e))
 			if err != nil {
 				return err
 			}

@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 )
 
@@ -60,18 +60,16 @@ func (w *Watcher) attention([]api.Node) (lines []api.Trouble) {
 	return lines
 }
 
-// titleOf names a service so that its environments can be told apart.
-func (w *Watcher) titleOf(s service) string {
-	name := binnacle.Line(s.name)
-	if s.group != "" && string(s.group) != name {
-		return "Service " + name + " in group " + string(s.group)
+// titleOf begins a sentence about a service.
+func (w *Watcher) titleOf(s service) string { return "Service " + w.nameOf(s.group, s.name) }
+
+// nameOf names one service of a group, with its environment.
+func (w *Watcher) nameOf(g binnacle.Group, name string) string {
+	var d services.Directory
+	if w.o.Services != nil {
+		d = w.o.Services()
 	}
-	if s.group == "" && w.o.UnnamedService != nil {
-		if withEnvironment := w.o.UnnamedService(); strings.HasPrefix(withEnvironment, name+" (") {
-			name = withEnvironment
-		}
-	}
-	return "Service " + name
+	return d.NameIn(g, name)
 }
 
 // summary calls a loop a crash loop only if deploys cannot explain it.

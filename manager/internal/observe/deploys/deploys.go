@@ -23,6 +23,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
@@ -54,8 +55,8 @@ type Options struct {
 	// Leads reports whether this manager leads, and has the telemetry of its group.
 	Leads func() bool
 	Log   *slog.Logger
-	// UnnamedService returns what the gateways of the empty group are called, or "". It may be nil.
-	UnnamedService func() string
+	// Services returns the names of the groups. It may be nil.
+	Services func() services.Directory
 }
 
 // A Watcher records deploys and their verdicts. It is safe for concurrent use.

@@ -18,10 +18,11 @@ const eventPrefix = "deploy."
 
 // recordStart appends the event that marks a deploy. It has the time of the start, which is where charts show it.
 func (w *Watcher) recordStart(ctx context.Context, d api.Deploy) error {
+	name := w.nameOf(d.Group, d.Service)
 	if d.Version == d.PreviousVersion {
-		return w.record(ctx, d, events.DeployRestarted, d.Started, d.Service+" was restarted")
+		return w.record(ctx, d, events.DeployRestarted, d.Started, name+" was restarted")
 	}
-	message := fmt.Sprintf("%s was deployed: version %s replaces %s", d.Service, versionName(d.Version), versionName(d.PreviousVersion))
+	message := fmt.Sprintf("%s was deployed: version %s replaces %s", name, versionName(d.Version), versionName(d.PreviousVersion))
 	return w.record(ctx, d, events.DeployStarted, d.Started, message)
 }
 
@@ -35,7 +36,7 @@ func (w *Watcher) recordVerdict(ctx context.Context, d api.Deploy) error {
 	case api.VerdictFail:
 		kind, verb = events.DeployFailed, "failed"
 	}
-	message := fmt.Sprintf("%s %s: %s", subjectOf(d), verb, d.Reason)
+	message := fmt.Sprintf("%s %s: %s", w.subjectOf(d), verb, d.Reason)
 	if len(d.Shared) > 0 && d.Result == api.VerdictFail { // Any other reason names them.
 		message += "; as on the old processes, " + describeAll(d.Shared)
 	}
@@ -49,15 +50,15 @@ func (w *Watcher) recordVerdict(ctx context.Context, d api.Deploy) error {
 
 func (w *Watcher) recordFollowUp(ctx context.Context, d api.Deploy) error {
 	d.FollowUp.Decided = time.Now().UTC()
-	message := fmt.Sprintf("the other endpoints of %s have been judged: %s. %s", subjectOf(d), d.FollowUp.Reason, d.Seen.Text)
+	message := fmt.Sprintf("the other endpoints of %s have been judged: %s. %s", w.subjectOf(d), d.FollowUp.Reason, d.Seen.Text)
 	return w.record(ctx, d, events.DeployUpdated, d.FollowUp.Decided, message)
 }
 
-func subjectOf(d api.Deploy) string {
+func (w *Watcher) subjectOf(d api.Deploy) string {
 	if d.Version == d.PreviousVersion {
-		return "the restart of " + d.Service
+		return "the restart of " + w.nameOf(d.Group, d.Service)
 	}
-	return "the deploy of " + d.Service
+	return "the deploy of " + w.nameOf(d.Group, d.Service)
 }
 
 func (w *Watcher) record(ctx context.Context, d api.Deploy, kind string, at time.Time, message string) error {

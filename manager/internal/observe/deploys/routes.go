@@ -7,6 +7,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/schema/openapi/spec"
 	"github.com/binnacle-project/binnacle/manager/access"
@@ -20,7 +21,7 @@ func (w *Watcher) Feature() feature.Feature {
 		Pattern: "GET /v1/deploys", Role: access.Viewer, AtLeader: feature.Always,
 		ID: "listDeploys", Tag: "events", Summary: "List the deploys of unmanaged gateways with their verdicts", Command: "deploys",
 		Details: "The newest is first. The range selects those that have started or were renewed within it.",
-		Params:  []spec.Param{feature.SinceParam, feature.UntilParam},
+		Params:  feature.Selecting(feature.SinceParam, feature.UntilParam),
 		Handler: feature.List(w.listDeploys),
 	}, {
 		Pattern: "GET /v1/deploys/{id}", Role: access.Viewer, AtLeader: feature.Always,
@@ -41,7 +42,7 @@ func (w *Watcher) Feature() feature.Feature {
 		ID: "getUseHistory", Tag: "events", Summary: "Get the use of a group's endpoints in the last 30 days, to check a file against it", Command: "deploys check FILE",
 		Params: []spec.Param{groupParam},
 		Handler: feature.OK(func(r *http.Request) (api.UseHistory, error) {
-			return w.History(r.Context(), binnacle.Group(r.URL.Query().Get("group")))
+			return w.History(r.Context(), groupOf(r))
 		}),
 	}}}
 }
@@ -53,13 +54,16 @@ func (w *Watcher) getDeploy(r *http.Request) (api.Deploy, error) {
 	}
 	for _, d := range all {
 		if strconv.FormatUint(d.ID, 10) == r.PathValue("id") {
+			d.DisplayName = feature.Services(r).NameIn(d.Group, d.Service)
 			return d, nil
 		}
 	}
 	return api.Deploy{}, httpkit.Fail(http.StatusNotFound, "there is no deploy %q; GET /v1/deploys lists those that the event log still has", r.PathValue("id"))
 }
 
-var groupParam = spec.Query("group", spec.Text, "The group of the gateways, as GET /v1/senders has it. The default is the group without a name.")
+var groupParam = spec.Query("group", spec.Text, "The group of the gateways, as GET /v1/senders has it. The default, and a hyphen, is the group without a name.")
+
+func groupOf(r *http.Request) binnacle.Group { return filter.ParseGroup(r.URL.Query().Get("group")) }
 
 func (w *Watcher) getPresence(r *http.Request) (api.Presence, error) {
 	q := r.URL.Query()
@@ -70,7 +74,7 @@ func (w *Watcher) getPresence(r *http.Request) (api.Presence, error) {
 	if err != nil {
 		return api.Presence{}, httpkit.Fail(http.StatusBadRequest, "since %v", err)
 	}
-	return w.Presence(binnacle.Group(q.Get("group")), q.Get("service"), since), nil
+	return w.Presence(groupOf(r), q.Get("service"), since), nil
 }
 
 func (w *Watcher) listDeploys(r *http.Request) ([]api.Deploy, error) {
@@ -78,5 +82,10 @@ func (w *Watcher) listDeploys(r *http.Request) ([]api.Deploy, error) {
 	if err != nil {
 		return nil, err
 	}
-	return w.List(r.Context(), since, until)
+	list, err := w.List(r.Context(), since, until)
+	list = feature.KeepSelected(r, list, func(d api.Deploy) binnacle.Group { return d.Group })
+	for i, d := range list {
+		list[i].DisplayName = feature.Services(r).NameIn(d.Group, d.Service)
+	}
+	return list, err
 }

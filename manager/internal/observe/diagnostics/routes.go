@@ -2,10 +2,13 @@ package diagnostics
 
 import (
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/schema/openapi/spec"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
@@ -28,7 +31,7 @@ func (a API) Feature() feature.Feature {
 	}, {
 		Pattern: "GET /v1/clients", Role: access.Operator, Right: access.RightTracesRead, Scope: feature.AnyGroup,
 		ID: "getClients", Tag: "traffic", Summary: "Get the busiest and the most rejected clients of the last five minutes", Command: "clients",
-		Params:  []spec.Param{feature.GroupParam, feature.NodeParam, spec.Limit(20, 256)},
+		Params:  feature.Selecting(feature.NodeParam, spec.Limit(20, 256)),
 		Handler: feature.OK(a.getClients), Errors: []int{404},
 	}}}
 }
@@ -52,26 +55,37 @@ func (a API) getClients(r *http.Request) (api.Clients, error) {
 	if err != nil {
 		return api.Clients{}, err
 	}
-	p, q := feature.Caller(r.Context()), r.URL.Query()
+	p := feature.Caller(r.Context())
+	selected := feature.Selected(r)
 	readsAll := p.May(access.Operator, access.RightTracesRead)
-	f := Filter{Node: binnacle.NodeID(q.Get("node"))}
-	group := binnacle.Group(q.Get("group"))
+	f := Filter{Node: binnacle.NodeID(r.URL.Query().Get("node"))}
+	asked := selected.Groups.Only
 	if f.Node != "" {
 		n, ok := a.Registry.Get(f.Node, time.Now())
 		if !ok {
 			return api.Clients{}, httpkit.Fail(http.StatusNotFound, "no managed node has the id %s", f.Node)
 		}
-		if group == "" {
-			group = n.Group
+		if asked == nil {
+			asked = []binnacle.Group{n.Group}
 		}
 	}
-	switch {
-	case group != "" && !readsAll && !p.Operates(group):
-		return api.Clients{}, httpkit.Fail(http.StatusForbidden, "%s may not see the clients of group %s: that needs the right %s or %s", p.Name, group, access.RightToOperate(group), access.RightTracesRead)
-	case group != "":
-		f.Groups = []binnacle.Group{group}
-	case !readsAll:
-		f.Groups = p.Groups() // not empty, or the route would have refused the call
+	for _, g := range asked {
+		if !readsAll && !p.Operates(g) {
+			return api.Clients{}, httpkit.Fail(http.StatusForbidden, "%s may not see the clients of group %s: that needs the right %s or %s",
+				p.Name, filter.GroupText(g), access.RightToOperate(g), access.RightTracesRead)
+		}
 	}
-	return a.Diagnostics.Clients(r.Context(), f, limit), nil
+	if !readsAll || selected.Groups.Narrows() {
+		// A filter without groups would select all, and no node is in the empty one.
+		f.Groups = []binnacle.Group{""}
+		for _, g := range slices.Concat(asked, p.Groups(), feature.Services(r).Select(services.Choice{}).Groups) {
+			mayRead := readsAll || p.Operates(g)
+			if mayRead && selected.Groups.Has(g) && !slices.Contains(f.Groups, g) {
+				f.Groups = append(f.Groups, g)
+			}
+		}
+	}
+	clients := a.Diagnostics.Clients(r.Context(), f, limit)
+	clients.Notices = selected.Notices
+	return clients, nil
 }

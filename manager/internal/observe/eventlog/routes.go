@@ -13,6 +13,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/schema/openapi/spec"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
@@ -21,7 +22,9 @@ import (
 
 // API serves the event log.
 type API struct {
-	Events   *events.Log
+	Events *events.Log
+	// Services is for streams, which outlast the names that feature.Services has read.
+	Services func() services.Directory
 	Stopping <-chan struct{} // closed when open streams are to end
 }
 
@@ -30,17 +33,17 @@ func (a API) Feature() feature.Feature {
 	return feature.Feature{Name: "eventlog", Routes: []feature.Route{{
 		Pattern: "GET /v1/events", Role: access.Viewer,
 		ID: "listEvents", Tag: "events", Summary: "List events", Command: "events",
-		Params: []spec.Param{
+		Params: feature.Selecting(
 			spec.Query("kind", spec.Text, "Selects the kinds that begin with this text."),
 			spec.Query("after", spec.Number, "Selects the events after the one with this id."),
-			feature.GroupParam, feature.NodeParam, feature.SinceParam, feature.UntilParam, spec.Limit(100, 1000),
-		},
+			feature.NodeParam, feature.SinceParam, feature.UntilParam, spec.Limit(100, 1000),
+		),
 		Handler: feature.List(a.listEvents),
 	}, {
 		Pattern: "GET /v1/events/stream", Role: access.Viewer,
 		ID: "streamEvents", Tag: "events", Summary: "Stream events as they happen", Command: "events --follow",
 		Details: "These are server-sent events, whose data is an Event.",
-		Params:  []spec.Param{spec.Header("Last-Event-ID", "First sends the events after the one with this id.")},
+		Params:  feature.Selecting(spec.Header("Last-Event-ID", "First sends the events after the one with this id.")),
 		Handler: feature.Handler{Serve: a.streamEvents, Responses: spec.OKAs("text/event-stream", api.Event{})},
 	}}}
 }
@@ -59,10 +62,14 @@ func (a API) listEvents(r *http.Request) ([]api.Event, error) {
 		return nil, err
 	}
 	q := r.URL.Query()
-	return a.Events.List(r.Context(), events.Filter{
+	list, err := a.Events.List(r.Context(), events.Filter{
 		After: uint64(after), Limit: limit, Kind: q.Get("kind"), Since: since, Until: until,
-		Group: binnacle.Group(q.Get("group")), Node: binnacle.NodeID(q.Get("node")),
+		Services: new(feature.Selected(r).Groups), Node: binnacle.NodeID(q.Get("node")),
 	})
+	for i, e := range list {
+		list[i] = feature.Services(r).WithNames(e)
+	}
+	return list, err
 }
 
 // streamEvents sends events as they happen. A client that comes back with
@@ -76,10 +83,15 @@ func (a API) streamEvents(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	send := feature.Stream(w)
-	var last uint64 // the id of the last event sent
+	var last uint64 // the id of the last event that was sent or left out
 	sendNew := func(list []api.Event) error {
 		for _, e := range list {
 			if e.ID <= last {
+				continue
+			}
+			last = e.ID
+			e = a.Services().WithNames(e)
+			if !feature.Selected(r).Groups.HasAny(e.Groups) {
 				continue
 			}
 			b, err := json.Marshal(e)
@@ -89,7 +101,6 @@ func (a API) streamEvents(w http.ResponseWriter, r *http.Request) error {
 			if err := send("event", fmt.Sprint(e.ID), b); err != nil {
 				return err
 			}
-			last = e.ID
 		}
 		return nil
 	}

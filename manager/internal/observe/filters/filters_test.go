@@ -3,6 +3,7 @@ package filters
 import (
 	"context"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"strings"
 	"testing"
@@ -50,14 +51,19 @@ func newCatalog() *Catalog {
 	return &Catalog{Metrics: store, Configs: shop{}}
 }
 
-func resolve(t *testing.T, role access.Role, query string) (api.Filters, []api.QueryNotice, error) {
-	typed, err := Read(&http.Request{URL: &url.URL{RawQuery: query}}, Params)
-	if err != nil {
-		return "", nil, err
-	}
-	ctx := feature.WithCall(t.Context(), &feature.Call{Caller: access.Principal{Role: role}})
-	resolved, notices := newCatalog().Resolve(ctx, typed, time.Time{}, time.Time{})
-	return resolved, notices, nil
+func resolve(t *testing.T, role access.Role, query string) (resolved api.Filters, notices []api.QueryNotice, _ error) {
+	c := newCatalog()
+	route := feature.Route{Params: Params, Handler: feature.Done(func(r *http.Request) error {
+		typed, err := Read(r, Params)
+		if err == nil {
+			resolved, notices = c.Resolve(r.Context(), typed, time.Time{}, time.Time{})
+		}
+		return err
+	})}
+	ctx := feature.WithCall(t.Context(), &feature.Call{Caller: access.Principal{Role: role}, Searches: make(chan struct{}, 1)})
+	request := (&http.Request{URL: &url.URL{RawQuery: query}}).WithContext(ctx)
+	err := c.Selecting(route)(httptest.NewRecorder(), request)
+	return resolved, notices, err
 }
 
 func TestNotices(t *testing.T) {

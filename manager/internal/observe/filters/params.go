@@ -12,14 +12,15 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 
-	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/internal/schema/openapi/spec"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
-	"github.com/binnacle-project/binnacle/manager/internal/observe/services"
+	"github.com/binnacle-project/binnacle/manager/internal/feature"
 )
 
 const (
@@ -31,32 +32,17 @@ const (
 
 // Params describes all filters.
 var Params = slices.Concat(
-	describe(filter.Group, "groups. A hyphen stands for the group without a name"),
-	describe(filter.Node, "nodes by id or name. A name that several nodes have gets 400, and a forgotten node has only its id"),
-	describe(filter.Revision, "the traffic of nodes while they ran some revisions, or their own files for 0"),
-	describe(filter.Method, "HTTP methods"),
-	describe(filter.Route, "endpoints, such as /users/{id} or GET /users/{id}. A concrete path or a URL finds its endpoint"),
-	describe(filter.RoutePrefix, "the endpoints whose route begins with a text, in addition to those of route. It may begin with a method"),
-	describe(filter.Backend, "backends by host and port"),
-	describe(filter.StatusCode, "status codes such as 401, or classes such as 5xx"),
-	describe(filter.Reason, "failures by the reasons that /v1/reasons lists"),
-	describe(filter.Consumer, "verified consumers by name. It needs the rights of GET /v1/consumers"),
-	ServiceParams,
+	feature.SelectionParams,
+	feature.Filter(filter.Node, "nodes by id or name. A name that several nodes have gets 400, and a forgotten node has only its id"),
+	feature.Filter(filter.Revision, "the traffic of nodes while they ran some revisions, or their own files for 0"),
+	feature.Filter(filter.Method, "HTTP methods"),
+	feature.Filter(filter.Route, "endpoints, such as /users/{id} or GET /users/{id}. A concrete path or a URL finds its endpoint"),
+	feature.Filter(filter.RoutePrefix, "the endpoints whose route begins with a text, in addition to those of route. It may begin with a method"),
+	feature.Filter(filter.Backend, "backends by host and port"),
+	feature.Filter(filter.StatusCode, "status codes such as 401, or classes such as 5xx"),
+	feature.Filter(filter.Reason, "failures by the reasons that /v1/reasons lists"),
+	feature.Filter(filter.Consumer, "verified consumers by name. It needs the rights of GET /v1/consumers"),
 )
-
-// ServiceParams describes the filters that stand for groups.
-var ServiceParams = slices.Concat(
-	describe(filter.Service, "services, as GET /v1/services lists them"),
-	describe(filter.Environment, "environments, such as production"),
-)
-
-func describe(name, what string) []spec.Param {
-	repeated := &spec.Schema{Type: "array", Items: spec.Text}
-	return []spec.Param{
-		spec.Query(name, repeated, "Selects "+what+"."),
-		spec.Query(filter.Not+name, repeated, "Excludes what "+name+" would select."),
-	}
-}
 
 // otherNames has the words that people use for some parameters.
 var otherNames = map[string]string{
@@ -64,41 +50,50 @@ var otherNames = map[string]string{
 	"env": filter.Environment, "code": filter.StatusCode, "from": "since", "start": "since", "to": "until", "end": "until",
 }
 
-// Typed has the filters of a request, taken literally.
+// Typed has the filters of a request, taken literally. Groups stand in place of its services and environments.
 type Typed struct {
 	filter.Filter
 	// Encoded has the same values.
 	Encoded api.Filters
-	// Notices name the unknown parameters. It is not nil.
+	// Notices name the unknown parameters and services. It is not nil.
 	Notices []api.QueryNotice
-
-	// choice has the services and environments, until Catalog.WithGroups has replaced them.
-	choice services.Choice
-	// namedGroups has the groups as they were typed, and choiceNotices what that replacement has found.
-	namedGroups   filter.Set[binnacle.Group]
-	choiceNotices []api.QueryNotice
 }
 
 // Read parses the filters of a request. declared has all parameters of its route.
 func Read(r *http.Request, declared []spec.Param) (Typed, error) {
-	return parse(r.URL.RawQuery, declared)
+	t, err := parse(r.URL.RawQuery, declared)
+	selected := feature.Selected(r)
+	t.Notices = append(t.Notices, selected.Notices...)
+	t.Group = selected.Groups
+	t.Encoded = api.Filters(strings.Trim(string(t.Encoded+"&"+services.Encode(t.Group)), "&"))
+	return t, err
 }
 
+func checkCount(params url.Values, filters []spec.Param) error {
+	count := 0
+	for _, p := range filters {
+		count += len(params[p.Name])
+	}
+	if count > maxValues {
+		return httpkit.Fail(http.StatusBadRequest, "the filters have more than %d values: use a prefix or an exclusion", maxValues)
+	}
+	return nil
+}
+
+// parse leaves the selection of services out of Encoded.
 func parse(query string, declared []spec.Param) (t Typed, err error) {
 	params, malformed := url.ParseQuery(query)
-	count := 0
+	if err := checkCount(params, Params); err != nil {
+		return t, err
+	}
 	for _, p := range Params {
-		count += len(params[p.Name])
-		if count > maxValues {
-			return t, httpkit.Fail(http.StatusBadRequest, "the filters have more than %d values: use a prefix or an exclusion", maxValues)
+		if !slices.Contains(feature.SelectionParams, p) {
+			t.Encoded = t.Encoded.With(p.Name, params[p.Name]...)
 		}
-		t.Encoded = t.Encoded.With(p.Name, params[p.Name]...)
 	}
 	if t.Filter, err = filter.Parse(params); err != nil {
 		return t, httpkit.Fail(http.StatusBadRequest, "%v", err)
 	}
-	t.choice = choiceOf(params)
-	t.namedGroups = t.Group
 	t.Notices = unknownParams(params, declared)
 	if malformed != nil {
 		t.Notices = append(t.Notices, api.QueryNotice{Kind: api.NoticeUnknownParameter, Text: fmt.Sprintf("A malformed parameter was ignored: %v.", malformed)})

@@ -42,10 +42,7 @@ type resolver struct {
 // An interpreted value also stays, because a store may have it although the catalog does not.
 func (c *Catalog) Resolve(ctx context.Context, typed Typed, since, until time.Time) (api.Filters, []api.QueryNotice) {
 	r := c.newResolver(ctx, since, until)
-	r.Typed = c.WithGroups(typed)
-	r.Notices = append(r.Notices, r.choiceNotices...)
-
-	r.checkGroups()
+	r.Typed = typed
 	checkStored(r, r.Node, r.nodes())
 	checkStored(r, r.Method, r.methods())
 	checkStored(r, r.Backend, r.backends())
@@ -67,7 +64,8 @@ func (c *Catalog) newResolver(ctx context.Context, since, until time.Time) *reso
 	return r
 }
 
-// ResolveEncoded is Resolve for a route that reads its own parameters. It returns invalid filters as they are.
+// ResolveEncoded is Resolve for a route that reads its own parameters. It returns invalid filters as they are,
+// and valid ones without their groups.
 func (c *Catalog) ResolveEncoded(ctx context.Context, encoded api.Filters, since, until time.Time) (api.Filters, []api.QueryNotice) {
 	typed, err := parse(string(encoded), Params)
 	if err != nil {

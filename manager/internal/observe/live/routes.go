@@ -29,20 +29,20 @@ func (a API) Feature() feature.Feature {
 	return feature.Feature{Name: "live", Routes: []feature.Route{{
 		Pattern: "GET /v1/activity", Role: access.Viewer,
 		ID: "getActivity", Tag: "traffic", Summary: "Get current requests, errors and latency", Command: "activity",
-		Params: []spec.Param{
+		Params: feature.Selecting(
 			spec.Query("by", spec.OneOf("cluster", "group", "node", "backend", "node,backend", "endpoint", "revision"), "The dimension to group by."),
 			feature.WindowParam, feature.NodeParam, feature.BackendParam,
-		},
+		),
 		Handler: feature.OK(a.getActivity),
 	}, {
 		Pattern: "GET /v1/backends", Role: access.Viewer,
 		ID: "listBackends", Tag: "traffic", Summary: "List the backends with their activity by node", Command: "backends",
-		Params:  []spec.Param{feature.WindowParam},
-		Handler: feature.List(a.listBackends),
+		Params:  feature.Selecting(feature.WindowParam),
+		Handler: feature.List(a.backends),
 	}, {
 		Pattern: "GET /v1/backends/{id}", Role: access.Viewer,
 		ID: "getBackend", Tag: "traffic", Summary: "Get a backend", Command: "backends show BACKEND",
-		Params:  []spec.Param{spec.Path("id", spec.Text, "The host and port of a backend."), feature.WindowParam},
+		Params:  feature.Selecting(spec.Path("id", spec.Text, "The host and port of a backend."), feature.WindowParam),
 		Handler: feature.OK(a.getBackend),
 	}}}
 }
@@ -56,18 +56,73 @@ func (a API) getActivity(r *http.Request) (api.ActivityList, error) {
 	if by == "" {
 		by = string(api.ByCluster)
 	}
-	list, err := a.Activity.List(api.ActivityBy(by), window)
+	list, err := a.list(r, api.ActivityBy(by), window)
 	if err != nil {
 		return api.ActivityList{}, err
 	}
 	q := r.URL.Query()
 	if node, backend := binnacle.NodeID(q.Get("node")), binnacle.BackendID(q.Get("backend")); node != "" || backend != "" {
-		// A copy: the list is shared by all readers.
-		list.Rows = slices.DeleteFunc(slices.Clone(list.Rows), func(r api.ActivityRow) bool {
+		list.Rows = slices.DeleteFunc(list.Rows, func(r api.ActivityRow) bool {
 			return node != "" && r.Node != node || backend != "" && r.Backend != backend
 		})
 	}
+	if slices.Contains([]api.ActivityBy{api.ByGroup, api.ByEndpoint, api.ByRevision}, list.By) {
+		nameOf := feature.Namer(r)
+		for i, row := range list.Rows {
+			list.Rows[i].DisplayName = nameOf(row.Group)
+		}
+	}
+	list.Notices = feature.Selected(r).Notices
 	return list, nil
+}
+
+// list returns the activity of the selected services. The caller owns its rows.
+func (a API) list(r *http.Request, by api.ActivityBy, window time.Duration) (api.ActivityList, error) {
+	if selected := feature.Selected(r).Groups; selected.Narrows() {
+		return a.Activity.ListOf(selected.Has, by, window)
+	}
+	list, err := a.Activity.List(by, window)
+	list.Rows = slices.Clone(list.Rows)
+	return list, err
+}
+
+// backends lists those that the selected services call, with only their calls.
+func (a API) backends(r *http.Request) ([]api.Backend, error) {
+	window, err := feature.Window(r)
+	if err != nil {
+		return nil, err
+	}
+	all := Backends(a.Activity, window)
+	for i := range all {
+		all[i].Service = a.ServiceAt(all[i].ID)
+	}
+	if !feature.Selected(r).Groups.Narrows() {
+		return all, nil
+	}
+	rows := map[api.ActivityBy][]api.ActivityRow{}
+	for _, by := range []api.ActivityBy{api.ByBackend, api.ByNodeBackend, api.ByEndpoint} {
+		list, err := a.list(r, by, window)
+		if err != nil {
+			return nil, err
+		}
+		rows[by] = list.Rows
+	}
+	var called []api.Backend
+	for _, b := range all {
+		isOwn := func(row api.ActivityRow) bool { return row.Backend == b.ID }
+		i := slices.IndexFunc(rows[api.ByBackend], isOwn)
+		if i < 0 {
+			continue
+		}
+		b.Activity = rows[api.ByBackend][i].Activity
+		b.Nodes = slices.DeleteFunc(slices.Clone(rows[api.ByNodeBackend]), func(row api.ActivityRow) bool { return !isOwn(row) })
+		b.Callers = Callers(b.Nodes)
+		b.Endpoints = slices.DeleteFunc(slices.Clone(b.Endpoints), func(route string) bool {
+			return !slices.ContainsFunc(rows[api.ByEndpoint], func(row api.ActivityRow) bool { return row.Route == route })
+		})
+		called = append(called, b)
+	}
+	return called, nil
 }
 
 // Backends lists the backends with their row of the matrix.
@@ -96,29 +151,20 @@ func Callers(row []api.ActivityRow) (n int) {
 	return n
 }
 
-func (a API) listBackends(r *http.Request) ([]api.Backend, error) {
-	window, err := feature.Window(r)
-	if err != nil {
-		return nil, err
-	}
-	list := Backends(a.Activity, window)
-	for i := range list {
-		list[i].Service = a.ServiceAt(list[i].ID)
-	}
-	return list, nil
-}
-
 func (a API) getBackend(r *http.Request) (api.Backend, error) {
-	window, err := feature.Window(r)
+	all, err := a.backends(r)
 	if err != nil {
 		return api.Backend{}, err
 	}
 	id := binnacle.BackendID(r.PathValue("id"))
-	for _, b := range Backends(a.Activity, window) {
+	for _, b := range all {
 		if b.ID == id {
-			b.Service = a.ServiceAt(id)
 			return b, nil
 		}
+	}
+	if selected := feature.Selected(r); selected.Groups.Narrows() {
+		unknown := feature.Services(r).Unknown(selected.Choice)
+		return api.Backend{}, httpkit.Fail(http.StatusNotFound, "%s", strings.Join(append(unknown, "No selected service has called a backend "+string(id)+"."), " "))
 	}
 	return api.Backend{}, httpkit.Fail(http.StatusNotFound, "no node has called a backend %s", id)
 }

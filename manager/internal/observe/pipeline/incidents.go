@@ -24,7 +24,6 @@ func (p *Pipeline) OpenIncidents(ctx context.Context, spans jaegerapi.Store, o i
 	o.Metrics = p.o.Metrics
 	o.Incomplete = p.Activity.GroupIncompleteSince
 	o.Gateways = p.Senders
-	o.UnnamedService = p.Senders.UnnamedService
 	o.ServiceAt = p.Senders.ServiceAt
 	o.Traces = requests.Scanner{Store: spans, Declarations: p.Senders.Groups}
 	o.Requests = func(ctx context.Context, q api.RequestQuery) (api.RequestList, error) {

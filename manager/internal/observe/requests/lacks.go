@@ -8,6 +8,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 )
 
@@ -62,7 +63,7 @@ func (a API) explainLack(ctx context.Context, q question, needs need) ([]string,
 	if needs == (need{}) || !q.hasStock {
 		return nil, nil
 	}
-	sample, err := q.find(ctx, api.RequestQuery{Since: q.Since, Until: q.Until, Group: q.typed.Group.Single(), Kind: string(served), Limit: sampled})
+	sample, err := q.find(ctx, api.RequestQuery{Since: q.Since, Until: q.Until, Filters: services.Encode(q.typed.Group), Kind: string(served), Limit: sampled})
 	if err != nil {
 		return nil, err
 	}

@@ -91,7 +91,6 @@ func answer[T any](a API, r *http.Request, respond func(context.Context, questio
 	if err != nil {
 		return none, err
 	}
-	typed = a.Catalog.WithGroups(typed)
 	q := question{RequestQuery: query, typed: typed, notices: typed.Notices}
 	q.Filters = typed.Encoded
 	result, err := feature.Search(r, func(ctx context.Context) (T, error) {

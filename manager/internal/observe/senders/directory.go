@@ -10,7 +10,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 	"github.com/binnacle-project/binnacle/internal/counts/meaning"
-	"github.com/binnacle-project/binnacle/manager/internal/observe/services"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
@@ -44,16 +44,22 @@ func (s *Service) Directory() services.Directory {
 	s.noteUnmanagedLocked(all)
 	s.noteNodesLocked(all, nodes)
 
-	groups := map[binnacle.Group]bool{}
-	for key := range all {
-		groups[key.group] = true
+	former := s.formerGroupsLocked(all)
+	ofNodes := map[binnacle.Group]bool{}
+	for _, n := range nodes {
+		ofNodes[n.Group] = true
 	}
 	var d services.Directory
 	for key, last := range all {
 		m := services.Member{Service: key.Service, Environment: key.Environment, Group: key.group, Alias: aliases[key.group]}
 		m.IsGone = time.Since(last) > makesRoomAfter
-		if interim := binnacle.Group(key.groupName()); key.group == "" && !groups[interim] {
-			m.Interim = interim
+		m.HasNodes = ofNodes[key.group]
+		m.IsDeclared = !m.HasNodes && s.groupLocked(key.Service) != ""
+		if !m.HasNodes && !m.IsDeclared {
+			succession := s.groups.successionOf(key.deployment)
+			m.IsRenamed = succession.RenamedTo != nil
+			m.PartedInto = succession.PartedInto
+			m.Former = former[key.deployment]
 		}
 		d = append(d, m)
 	}
@@ -61,6 +67,28 @@ func (s *Service) Directory() services.Directory {
 		return cmp.Or(cmp.Compare(a.Service, b.Service), cmp.Compare(a.Environment, b.Environment), cmp.Compare(a.Group, b.Group))
 	})
 	return d
+}
+
+// formerGroupsLocked returns the groups in which each deployment has counted before or during its renames. It leaves
+// out those in which others count.
+func (s *Service) formerGroupsLocked(all members) map[deployment][]binnacle.Group {
+	isInUse := map[binnacle.Group]bool{}
+	for key := range all {
+		isInUse[key.group] = isInUse[key.group] || s.groups.heirOf(key.deployment) == key.deployment
+	}
+	former := map[deployment][]binnacle.Group{}
+	for key := range all {
+		heir := s.groups.heirOf(key.deployment)
+		group := key.group
+		if heir == key.deployment && group == "" { // It has had a group of its own until it inherited this one.
+			group = binnacle.Group(key.groupName())
+		}
+		if !isInUse[group] && !slices.Contains(former[heir], group) {
+			former[heir] = append(former[heir], group)
+			slices.Sort(former[heir])
+		}
+	}
+	return former
 }
 
 func (s *Service) noteUnmanagedLocked(all members) {

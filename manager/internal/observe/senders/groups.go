@@ -16,7 +16,6 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 	"github.com/binnacle-project/binnacle/internal/counts/meaning"
-	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/internal/storage/mirror"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
@@ -89,6 +88,8 @@ func (d deployment) groupName() string {
 type storedDeployment struct {
 	deployment
 	Seen time.Time `json:"seen,omitzero"`
+	// Succession says what has become of its gateways; see succession.go.
+	Succession succession `json:"succession,omitzero"`
 	// Only the record of the empty group has the following fields; see sharedgroup.go.
 
 	// Upgraded is when a manager first found the gateways of an older version in that group.
@@ -98,8 +99,17 @@ type storedDeployment struct {
 }
 
 type seenDeployment struct {
-	name string
-	last time.Time
+	name       string
+	last       time.Time
+	succession succession
+}
+
+// makesRoom reports whether a new deployment may take the place of d.
+func (d *seenDeployment) makesRoom() bool {
+	if d.succession.RenamedTo != nil {
+		return time.Since(d.last) > keepSuccessions
+	}
+	return time.Since(d.last) > makesRoomAfter
 }
 
 // derivedGroups is guarded by Service.mu.
@@ -138,7 +148,7 @@ func (s *Service) restoreGroups() {
 	g.ofNodes = map[binnacle.Group]bool{binnacle.DefaultGroup: true}
 	for key, d := range g.stored.All() {
 		if key != unnamedKey {
-			g.seen[d.deployment] = &seenDeployment{d.groupName(), d.Seen}
+			g.seen[d.deployment] = &seenDeployment{d.groupName(), d.Seen, d.Succession}
 		}
 	}
 }
@@ -156,13 +166,16 @@ func (s *Service) noteDeploymentLocked(d deployment, id binnacle.NodeID) {
 	delete(g.ungrouped, id)
 
 	if g.seen[d] == nil && len(g.seen) >= maxDerivedGroups {
-		maps.DeleteFunc(g.seen, func(_ deployment, v *seenDeployment) bool { return time.Since(v.last) > makesRoomAfter })
+		maps.DeleteFunc(g.seen, func(_ deployment, v *seenDeployment) bool { return v.makesRoom() })
 	}
 	if g.seen[d] == nil && len(g.seen) < maxDerivedGroups {
 		g.seen[d] = &seenDeployment{name: d.groupName()}
 	}
 	if known := g.seen[d]; known != nil {
 		known.last = time.Now().UTC()
+		if known.succession.RenamedTo != nil { // It is back.
+			known.succession = succession{Changed: known.last}
+		}
 	}
 }
 
@@ -211,8 +224,9 @@ func (s *Service) changedGroups() map[string]*storedDeployment {
 		}
 	}
 	for d, known := range g.seen {
-		if known.last.Sub(stored[d.key()].Seen) > seenPrecision {
-			changes[d.key()] = &storedDeployment{deployment: d, Seen: known.last}
+		old := stored[d.key()]
+		if known.last.Sub(old.Seen) > seenPrecision || known.succession.Changed.After(old.Succession.Changed) {
+			changes[d.key()] = &storedDeployment{deployment: d, Seen: known.last, Succession: g.successionOf(d)}
 		}
 	}
 	for key, d := range stored {
@@ -237,21 +251,4 @@ func (s *Service) Groups() []api.Declaration {
 		}
 	}
 	return append(list, s.tracedGroupsLocked()...)
-}
-
-// UnnamedService returns what the gateways of the empty group are called, or "" if they are not of one service.
-func (s *Service) UnnamedService() string {
-	const maxBytes = 60 // A sender chooses its own name.
-
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	d := s.groups.unnamed()
-	if d == nil || d.deployment == nobody || s.o.Grouping.Single {
-		return ""
-	}
-	name := words.Clip(binnacle.Line(d.Service), maxBytes)
-	if d.Environment != "" {
-		name += " (" + words.Clip(binnacle.Line(d.Environment), maxBytes) + ")"
-	}
-	return name
 }

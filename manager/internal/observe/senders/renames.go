@@ -1,6 +1,7 @@
 package senders
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -36,6 +37,8 @@ type Rename struct {
 	Began, Recognized time.Time
 
 	from, to deployment
+	// gateways is the number of the old ones.
+	gateways int
 }
 
 // Renames returns the recent renames, the oldest first.
@@ -117,7 +120,7 @@ func (src *source) isRenameOf(old *source, earlier []Rename, book *addresses.Boo
 	return 2*shared > min(len(src.routes), len(old.routes))
 }
 
-// followRenamesLocked drops the sources that go on under another name. The empty group passes on with them.
+// followRenamesLocked drops the sources that go on under another name.
 func (s *Service) followRenamesLocked() {
 	s.renames = slices.DeleteFunc(s.renames, func(r Rename) bool { return time.Since(r.Recognized) > keepRenames })
 	for key, old := range s.sources {
@@ -129,23 +132,33 @@ func (s *Service) followRenamesLocked() {
 		if silent := time.Since(old.heard); !old.Native || silent < patience/2 || silent > patience {
 			continue
 		}
-		for _, next := range s.sources {
-			// The source of an ephemeral environment is dropped again and again, so it always seems to have just begun.
-			mayHaveRun := s.o.Grouping.isEphemeral(next.Environment)
-			if next == old || mayHaveRun || !next.heard.After(old.heard) || !next.isRenameOf(old, s.renames, s.o.Addresses) {
-				continue
-			}
-			s.o.Log.Info("a service of gateways has another name", "from", old.deployment.key(), "to", next.deployment.key())
-			rename := Rename{From: s.nameLocked(old), Interim: s.nameLocked(next), Began: next.began, Recognized: time.Now()}
-			rename.from = old.deployment
-			rename.to = next.deployment
-			if unnamed := s.groups.unnamed(); unnamed != nil && unnamed.deployment == old.deployment {
-				s.groups.propose(storedDeployment{deployment: next.deployment})
-			}
-			rename.To = s.nameLocked(next)
-			s.renames = append(s.renames[max(0, len(s.renames)+1-maxRenames):], rename)
-			delete(s.sources, key)
-			break
+		successors := s.successorsLocked(old)
+		if successors == nil {
+			continue
+		}
+		next := successors[0]
+		s.o.Log.Info("a service of gateways has another name", "from", old.deployment.key(), "to", next.deployment.key())
+		rename := Rename{From: s.nameLocked(old), Interim: s.nameLocked(next), Began: next.began, Recognized: time.Now()}
+		rename.from = old.deployment
+		rename.to = next.deployment
+		rename.gateways = len(old.Gateways)
+		s.groups.succeed(old.deployment, successors)
+		rename.To = s.nameLocked(next)
+		s.renames = append(s.renames[max(0, len(s.renames)+1-maxRenames):], rename)
+		delete(s.sources, key)
+	}
+	s.reviewSuccessionsLocked()
+}
+
+// successorsLocked returns the sources that can be a silent one under another name, in order.
+func (s *Service) successorsLocked(old *source) (successors []*source) {
+	for _, key := range slices.Sorted(maps.Keys(s.sources)) {
+		next := s.sources[key]
+		// The source of an ephemeral environment is dropped again and again, so it always seems to have just begun.
+		mayHaveRun := s.o.Grouping.isEphemeral(next.Environment)
+		if next != old && !mayHaveRun && next.heard.After(old.heard) && next.isRenameOf(old, s.renames, s.o.Addresses) {
+			successors = append(successors, next)
 		}
 	}
+	return successors
 }

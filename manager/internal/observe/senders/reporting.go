@@ -191,7 +191,12 @@ func (s *Service) reportingLocked(group binnacle.Group, sources []*source) Repor
 				src.Gateways[id] = g
 			}
 		}
-		maps.DeleteFunc(src.Gateways, func(_ binnacle.NodeID, g gateway) bool { return r.Heard.Sub(g.heard) > g.SilentAfter })
+		for id, g := range src.Gateways {
+			if r.Heard.Sub(g.heard) > g.SilentAfter {
+				s.noteLeaverLocked(src, g)
+				delete(src.Gateways, id)
+			}
+		}
 		if len(src.Gateways) == 0 && src != newest {
 			delete(s.sources, src.key())
 		}

@@ -2,8 +2,11 @@ package senders
 
 import (
 	"net/http"
+	"slices"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 )
@@ -19,6 +22,8 @@ func (a API) Feature() feature.Feature {
 	return feature.Feature{Name: "senders", Run: a.Senders.Run, Attention: a.attention, Routes: []feature.Route{{
 		Pattern: "GET /v1/senders", Role: access.Viewer,
 		ID: "listSenders", Tag: "nodes", Summary: "List who sends telemetry, and who was refused", Command: "senders",
+		Details: "A selection of services keeps their gateways, and all refusals.",
+		Params:  feature.SelectionParams,
 		Handler: feature.OK(a.listSenders),
 	}, {
 		Pattern: "PUT /v1/senders/declarations/{service}", Role: access.Operator, Scope: feature.WholeCluster, Target: target,
@@ -35,7 +40,14 @@ func (a API) attention(nodes []api.Node) []api.Trouble {
 	return append(a.Senders.sharedGroupTroubles(nodes), a.Senders.stockTroubles()...)
 }
 
-func (a API) listSenders(*http.Request) (api.SenderList, error) { return a.Senders.List(), nil }
+func (a API) listSenders(r *http.Request) (api.SenderList, error) {
+	selected := feature.Selected(r)
+	list := a.Senders.List()
+	list.Items = slices.DeleteFunc(list.Items, func(s api.Sender) bool { return !selected.Groups.HasAny(services.OfSender(s)) })
+	list.Declarations = feature.KeepSelected(r, list.Declarations, func(d api.Declaration) binnacle.Group { return d.Group })
+	list.Notices = selected.Notices
+	return list, nil
+}
 
 func (a API) declareGateway(r *http.Request, body feature.Body[api.DeclarationRequest]) (api.Declaration, error) {
 	req, err := body.ReadOptional()

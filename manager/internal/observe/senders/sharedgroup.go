@@ -127,6 +127,6 @@ func (s *Service) sharedGroupTroubles([]api.Node) []api.Trouble {
 	}
 	return []api.Trouble{{
 		Key: "senders/shared-group", Severity: api.Info, Link: "/senders", Subject: "The services " + words.And(names),
-		Text: `share one group, as before the upgrade, so an outage of one can go unseen; to part them, adapt the rules and silences that select group="", and start the managers with --split-unmanaged-group`,
+		Text: `are counted together, as before the upgrade, so an outage of one can go unseen; to part them, adapt the rules and silences that select group="", and start the managers with --split-unmanaged-group`,
 	}}
 }

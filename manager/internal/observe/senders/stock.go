@@ -163,7 +163,7 @@ func (s *Service) stockTroubles() (lines []api.Trouble) {
 		names := slices.Compact(slices.Sorted(slices.Values(environments[service])))
 		lines = append(lines, api.Trouble{
 			Key: "senders/environment/" + service, Severity: api.Warning, Link: "/senders", Subject: "The service " + binnacle.Line(service),
-			Text: "names its environment (" + binnacle.Line(words.And(names[:min(len(names), mostNames)])) + ") only in its spans, so all its environments count as one group, " +
+			Text: "names its environment (" + binnacle.Line(words.And(names[:min(len(names), mostNames)])) + ") only in its spans, so all its environments are counted together, " +
 				"and an outage of one can go unseen: " + environmentSetting(versions[service]),
 		})
 	}

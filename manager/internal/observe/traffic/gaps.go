@@ -7,6 +7,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 )
 
@@ -58,15 +59,15 @@ func (r Reader) addGaps(list *api.TrafficList, reader tally.Reader, asked *tally
 	list.MoreGaps = len(all) - len(list.Gaps)
 }
 
-// GapsOf says what the counts of one group lack in a range, as GET /v1/traffic does. The empty group stands
-// for itself. lateSince is the time from which its exports are due, or zero.
+// GapsOf says what the counts of one group lack in a range, as GET /v1/traffic does.
+// lateSince is the time from which its exports are due, or zero.
 func (r Reader) GapsOf(g binnacle.Group, since, until, lateSince time.Time) api.Period {
 	list := api.TrafficList{Since: since, Until: until}
 	if lateSince.Before(until) {
 		list.IncompleteSince = lateSince
 	}
 	var asked tally.Query
-	asked.Group.Only = []binnacle.Group{g}
+	asked.Group = filter.OfGroup(g)
 	r.forCaller = true
 	r.addGaps(&list, tally.Reader{Metrics: r.Metrics}, &asked)
 	return api.Period{

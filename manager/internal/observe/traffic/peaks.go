@@ -25,7 +25,7 @@ const (
 )
 
 var peaksParams = append([]spec.Param{
-	spec.Query("by", spec.Text, "What has a peak of its own: group (the default), cluster, or a list of group, node, endpoint and backend, separated by commas."),
+	spec.Query("by", spec.Text, "What has a peak of its own: group (the default), cluster, or a list of service, group, node, endpoint and backend, separated by commas."),
 }, selectingParams...)
 
 func (a API) peaksRoute() feature.Route {
@@ -48,9 +48,9 @@ func (a API) getPeaks(r *http.Request) (api.TrafficPeaks, error) {
 	})
 	peaks.Notices = notices
 	if err == nil && namesGroups(peaks.By) {
-		directory := a.Catalog.Services()
+		nameOf := feature.Namer(r)
 		for i := range peaks.Peaks {
-			peaks.Peaks[i].Service = directory.NameOf(peaks.Peaks[i].Group)
+			peaks.Peaks[i].Service = nameOf(peaks.Peaks[i].Group)
 		}
 	}
 	return peaks, err

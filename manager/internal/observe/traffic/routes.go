@@ -42,7 +42,7 @@ var selectingParams = append([]spec.Param{
 }, filters.Params...)
 
 var trafficParams = append([]spec.Param{
-	spec.Query("by", spec.Text, "What tells rows apart: cluster (the default), or a list of group, node, revision, endpoint, backend, status, reason and consumer, separated by commas."),
+	spec.Query("by", spec.Text, "What tells rows apart: cluster (the default), or a list of service, group, node, revision, endpoint, backend, status, reason and consumer, separated by commas. A renamed service has one row by service, and several by group."),
 	spec.Query("step", spec.Text, "A duration such as 10s or 1d, which also tells rows apart by time."),
 	spec.Query("brief", spec.Boolean, "Lets reasons leave out their nodes, which is much faster over a long range."),
 	spec.Query("idle", spec.Boolean, "Adds the endpoints or consumers that had requests only before the range, with the time of the last one."),
@@ -114,7 +114,6 @@ func search[T any](a API, r *http.Request, params []spec.Param, read func(Reader
 	if err != nil {
 		return result, nil, err
 	}
-	typed = a.Catalog.WithGroups(typed)
 	reader := a.callersReader()
 	if p := feature.Caller(r.Context()); !feature.SeesConsumers(p) {
 		var foreign binnacle.Group
@@ -146,6 +145,7 @@ func (a API) callersReader() Reader {
 	reader := a.Reader
 	reader.services = a.Services()
 	reader.forCaller = true
+	reader.directory = a.Catalog.Services
 	if a.Fleet != nil {
 		reader.fleet = a.Fleet()
 	}
@@ -157,9 +157,11 @@ func (a API) Read(ctx context.Context, q api.TrafficQuery) (api.TrafficList, err
 	return a.callersReader().Read(ctx, q)
 }
 
-// LastMinute returns what GET /v1/traffic?since=1m answers for one grouping.
-func (a API) LastMinute(ctx context.Context, by api.ActivityBy) (api.TrafficList, error) {
-	q := api.TrafficQuery{By: by, Since: time.Now().Add(-time.Minute), Last: time.Minute, Brief: true}
+// LastMinute returns what GET /v1/traffic?since=1m answers to a query without a range.
+func (a API) LastMinute(ctx context.Context, q api.TrafficQuery) (api.TrafficList, error) {
+	q.Since = time.Now().Add(-time.Minute)
+	q.Last = time.Minute
+	q.Brief = true
 	list, err := a.callersReader().Read(ctx, q)
 	// Other ranges tolerate a start shortly before the first export, but that would be much of this one.
 	all := func(binnacle.Group, binnacle.NodeID) bool { return true }
@@ -172,8 +174,14 @@ func (a API) LastMinute(ctx context.Context, by api.ActivityBy) (api.TrafficList
 func (a API) getTraffic(r *http.Request) (api.TrafficList, error) {
 	list, notices, err := search(a, r, trafficParams, Reader.Read)
 	list.Notices = notices
+	nameOf := feature.Namer(r)
+	hasGroups := namesGroups(list.By)
 	for i := range list.Rows {
-		list.Rows[i].Service = a.ServiceAt(list.Rows[i].Backend)
+		row := &list.Rows[i]
+		row.Service = a.ServiceAt(row.Backend)
+		if hasGroups && !row.Rest {
+			row.DisplayName = nameOf(row.Group)
+		}
 	}
 	return list, err
 }

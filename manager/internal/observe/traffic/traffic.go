@@ -19,6 +19,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
 	"github.com/binnacle-project/binnacle/telemetry/metrics"
@@ -58,6 +59,8 @@ type Reader struct {
 	services       map[binnacle.NodeID]bool // see API.Services
 	fleet          senders.Fleet
 	hidesConsumers bool
+	// directory serves the queries by service. It may be nil.
+	directory func() services.Directory
 	// forCaller is set for the API. The manager's own readers get no lasting gaps, for which they would wait in
 	// vain, and their ranges are widened, so that they cover all of an incident.
 	forCaller bool
@@ -153,6 +156,9 @@ func (r Reader) readRequests(ctx context.Context, q api.TrafficQuery, asked tall
 		}
 		return reader.ReadSteps(ctx, asked, edges)
 	}
+	if r.directory != nil && slices.Contains(strings.Split(string(q.By), ","), string(api.ByService)) {
+		read = withHeirs(r.directory().Heirs(), read)
+	}
 	var steps []tally.Tally
 	if q.Top == 0 {
 		steps, err = read(asked, edges)
@@ -230,7 +236,8 @@ func note(list *table, u api.Unsplit) {
 }
 
 var dimensions = map[string]tally.By{
-	"cluster": 0, "group": tally.ByGroup, "node": tally.ByNode, "revision": tally.ByGroup | tally.ByRevision, "endpoint": tally.ByGroup | tally.ByEndpoint,
+	"cluster": 0, "service": tally.ByGroup, "group": tally.ByGroup,
+	"node": tally.ByNode, "revision": tally.ByGroup | tally.ByRevision, "endpoint": tally.ByGroup | tally.ByEndpoint,
 	"backend": tally.ByBackend, "status": tally.ByStatus, "reason": tally.ByReason, "consumer": tally.ByConsumer,
 }
 
@@ -256,7 +263,7 @@ func queryOf(q api.TrafficQuery) (tally.Query, error) {
 		by, known := dimensions[name]
 		asked.By |= by
 		if !known {
-			return asked, fmt.Errorf("%w: by=%q: want cluster, or a list of group, node, revision, endpoint, backend, status, reason and consumer", ErrQuery, q.By)
+			return asked, fmt.Errorf("%w: by=%q: want cluster, or a list of service, group, node, revision, endpoint, backend, status, reason and consumer", ErrQuery, q.By)
 		}
 	}
 	if strings.ContainsRune(fmt.Sprintln(asked.Group, asked.Node, asked.Backend, asked.Route), utf8.RuneError) {

@@ -28,6 +28,8 @@ func (a API) Feature() feature.Feature {
 	return feature.Feature{Name: "alerts", Attention: a.hints, Routes: []feature.Route{{
 		Pattern: "GET /v1/alerts", Role: access.Viewer,
 		ID: "getAlerts", Tag: "events", Summary: "Get the firing alerts and the state of their receivers", Command: "alert",
+		Details: "A selection of services leaves out the alerts of other services, and those of the manager. It keeps all receivers.",
+		Params:  feature.SelectionParams,
 		Handler: feature.OK(a.getAlerts),
 	}, {
 		Pattern: "POST /v1/alerts/test", Role: access.Admin,
@@ -54,13 +56,20 @@ func (a API) Current() api.Alerts {
 	return api.Alerts{Firing: a.Firing(), Receivers: a.Notifier.Receivers()}
 }
 
-func (a API) getAlerts(*http.Request) (api.Alerts, error) {
+func (a API) getAlerts(r *http.Request) (api.Alerts, error) {
+	selected := feature.Selected(r)
 	out := a.Current()
-	if a.Silences != nil {
-		out.Firing = slices.Clone(out.Firing)
-		for i, alert := range out.Firing {
-			in, _ := a.Silences.Incident(alert, "")
-			out.Firing[i].SilencedBy = a.Silences.Matching(alert, in, time.Now())
+	out.Notices = selected.Notices
+	if a.Silences == nil {
+		return out, nil
+	}
+	firing := out.Firing
+	out.Firing = slices.Clone(firing[:0])
+	for _, alert := range firing {
+		in, _ := a.Silences.Incident(alert, "")
+		if selected.Groups.HasAny(a.Silences.Concerned(alert, in)) {
+			alert.SilencedBy = a.Silences.Matching(alert, in, time.Now())
+			out.Firing = append(out.Firing, alert)
 		}
 	}
 	return out, nil

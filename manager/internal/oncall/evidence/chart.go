@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/prometheus/promql/parser/posrange"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 )
@@ -28,17 +29,17 @@ const (
 func scopesOf(in *api.Incident) (name string, scopes []tally.Scope) {
 	switch {
 	case len(in.Nodes) > 0:
-		return "the affected nodes", []tally.Scope{tally.OfGroup("", in.Nodes...)}
+		return "the affected nodes", []tally.Scope{tally.OfNodes(in.Nodes...)}
 	case len(in.Endpoints) > 0 && len(in.Endpoints) == in.EndpointCount && in.Reason != string(reason.NoRoute):
 		for _, e := range in.Endpoints {
-			scopes = append(scopes, tally.OfEndpoint(e.Group, e.Method, e.Route))
+			scopes = append(scopes, tally.OfEndpoint(filter.OfGroup(e.Group), e.Method, e.Route))
 		}
 		return "the affected endpoints", scopes
 	case len(in.Groups) > 0:
 		for _, g := range in.Groups {
 			scopes = append(scopes, tally.OfGroup(g))
 		}
-		return "the affected groups", scopes
+		return "the affected services", scopes
 	}
 	return "all nodes", []tally.Scope{{}}
 }
@@ -100,10 +101,8 @@ func (s Sources) chart(ctx context.Context, in *api.Incident, end time.Time) (*a
 			return nil, err
 		}
 		for i, t := range steps {
-			for k, row := range t.Rows {
-				if k.Group == scope.Group.Single() || scope.Node.Only != nil || in.Groups == nil { // The empty group selects all.
-					sums[i].add(row, in)
-				}
+			for _, row := range t.Rows {
+				sums[i].add(row, in)
 			}
 		}
 	}

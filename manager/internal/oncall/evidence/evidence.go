@@ -14,6 +14,8 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
@@ -66,9 +68,12 @@ func (s Sources) Gather(ctx context.Context, in *api.Incident, now time.Time) (e
 // around returns the events that concern an incident, before and after its start.
 func around(in *api.Incident, list []api.Event) (before, after []api.TimelineEntry) {
 	isOfRequests := slices.Contains([]api.IncidentKind{api.IncidentFailing, api.IncidentSlow, api.IncidentBurn}, in.Kind)
+	concerned := filter.Groups{Only: in.Groups}
 	for _, e := range list {
-		hasGroup := e.Group != "" || strings.HasPrefix(e.Kind, "deploy.") // Unmanaged gateways can have the empty one.
-		if !slices.Contains(told, e.Kind) || hasGroup && len(in.Groups) > 0 && !slices.Contains(in.Groups, e.Group) {
+		if !slices.Contains(told, e.Kind) {
+			continue
+		}
+		if groups := services.OfEvent(e); groups != nil && !concerned.HasAny(groups) {
 			continue
 		}
 		entry := api.TimelineEntry{Time: e.Time, Kind: e.Kind, Text: clip(e.Message)}
@@ -101,16 +106,11 @@ func (s Sources) Examples(ctx context.Context, in *api.Incident) ([]api.KeptRequ
 	q := link.Query()
 	query := api.RequestQuery{
 		Since: in.Since, Until: in.Until, Limit: maxExamples, Failed: q.Has("failed"), Slow: q.Has("slow"),
-		Group: binnacle.Group(q.Get("group")), Backend: binnacle.BackendID(q.Get("backend")),
+		Filters: services.Encode(filter.Groups{Only: in.Groups}), Backend: binnacle.BackendID(q.Get("backend")),
 		Method: q.Get("method"), Route: q.Get("route"), Status: q.Get("status"), Reason: q.Get("reason"),
 	}
 	query.MinDuration, _ = time.ParseDuration(q.Get("min")) // Most links have none.
-	if query.Group == "" && len(in.Groups) > 0 {
-		query.Limit = scanned
-	}
 	latest, err := s.Requests(ctx, query)
-	latest.Items = slices.DeleteFunc(latest.Items, func(k api.KeptRequest) bool { return !concerns(in, k) })
-	latest.Items = latest.Items[:min(len(latest.Items), maxExamples)]
 	if err != nil || s.Traces == nil || len(latest.Items) < maxExamples {
 		return latest.Items, err
 	}
@@ -123,12 +123,6 @@ func (s Sources) Examples(ctx context.Context, in *api.Incident) ([]api.KeptRequ
 	list = list[:min(len(list), maxExamples)]
 	slices.SortFunc(list, func(a, b api.KeptRequest) int { return b.Time.Compare(a.Time) })
 	return list, err
-}
-
-// concerns reports whether a request that the search of an incident has found is of its group. A query cannot select
-// the empty group.
-func concerns(in *api.Incident, k api.KeptRequest) bool {
-	return !slices.Equal(in.Groups, []binnacle.Group{""}) || k.Group == ""
 }
 
 // calledURL matches a URL in the text of an error. What follows its host can come from the caller.

@@ -99,8 +99,7 @@ func (s *sampler) read(ctx context.Context, h Harm, since, until time.Time) []*o
 	s.err = s.traces.Scan(ctx, h.RequestQuery, func(k api.KeptRequest, td ptrace.Traces) bool {
 		isUnderWay := s.until.Sub(k.Time).Seconds() < k.Duration
 		isOfOtherBackend := h.Blamed != "" && k.Backend != "" && k.Backend != h.Blamed
-		isOfOtherGroup := h.Group == "" && k.Group != "" // A query cannot select the empty group.
-		if isUnderWay || isOfOtherBackend || isOfOtherGroup {
+		if isUnderWay || isOfOtherBackend {
 			return true
 		}
 		switch r := origin.Read(td, k); {
@@ -121,7 +120,7 @@ func (s Sources) wholeExamples(ctx context.Context, q api.RequestQuery, in *api.
 	unseen := slices.Clone(in.Origins)
 	err = s.Traces.Scan(ctx, q, func(k api.KeptRequest, td ptrace.Traces) bool {
 		r, before := origin.Read(td, k), len(unseen)
-		if r == nil || !r.Whole() || !concerns(in, k) {
+		if r == nil || !r.Whole() {
 			return true
 		}
 		unseen = slices.DeleteFunc(unseen, func(o api.IncidentOrigin) bool {

@@ -109,7 +109,7 @@ func Survey(ctx context.Context, r tally.Reader, s Scope, edges ...time.Time) ([
 // query returns the narrowest query that has the requests of a scope.
 func (s *Scope) query() tally.Query {
 	q := tally.Query{By: tally.ByEndpoint, Blame: true, Brief: true}
-	q.Group.Only = []binnacle.Group{s.Group} // With filter.Is, the empty group would stand for all.
+	q.Group = filter.OfGroup(s.Group)
 	q.Node.Only = s.Nodes
 	q.Revision = filter.Is(s.Revision)
 	hasUnmatched := slices.ContainsFunc(s.Endpoints, func(e api.IncidentEndpoint) bool { return e.Route == "" })

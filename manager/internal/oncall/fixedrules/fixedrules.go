@@ -199,7 +199,9 @@ func (r *Reviewer) attention([]api.Node) (lines []api.Trouble) {
 		c := r.cases[s]
 		lacksAccount := (c == nil && len(r.cases) >= maxCases) || (c != nil && c.isUnread && len(c.account.Summary) == 0)
 		if isFixed && lacksAccount && !alerting.IsCovered(a, incidents) {
-			lines = append(lines, api.Trouble{Key: alerting.Key(a), Severity: a.Severity(), Subject: "Alert:", Text: a.Summary(), Link: "/alerts", Since: a.Since})
+			line := api.Trouble{Key: alerting.Key(a), Severity: a.Severity(), Subject: "Alert:", Text: a.Summary(), Link: "/alerts", Since: a.Since}
+			line.Group, line.OfService = alerting.GroupOf(a)
+			lines = append(lines, line)
 		}
 	}
 	return lines
@@ -217,6 +219,10 @@ func lineOf(a api.Alert, account api.Incident) api.Trouble {
 		Subject:  account.Summary[0].Text,
 		Text:     strings.Trim(text.String(), " ."),
 		Link:     account.Link,
+
+		// An account is of one group, also that of a rule which adds up all.
+		Group:     account.Groups[0],
+		OfService: true,
 	}
 }
 

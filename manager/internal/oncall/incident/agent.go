@@ -81,8 +81,7 @@ func (a *agents) search(ctx context.Context, r *history.Record, last string) (st
 	defer cancel()
 	var harmed, served []api.KeptRequest
 	for _, e := range r.Endpoints[:min(len(r.Endpoints), agentEndpoints)] {
-		q := r.Selector
-		q.Group = e.Group
+		q := r.Selector.InGroup(e.Group)
 		q.Method = e.Method
 		q.Route = e.Route
 		q.Since = r.Since.Add(harm.ReportDelay)
@@ -95,9 +94,7 @@ func (a *agents) search(ctx context.Context, r *history.Record, last string) (st
 		if err != nil {
 			return last, err
 		}
-		isOfOtherGroup := func(k api.KeptRequest) bool { return e.Group == "" && k.Group != "" } // A query cannot select the empty group.
-		all.Items = slices.DeleteFunc(all.Items, isOfOtherGroup)
-		harmed = append(harmed, slices.DeleteFunc(found.Items, isOfOtherGroup)...)
+		harmed = append(harmed, found.Items...)
 		served = append(served, slices.DeleteFunc(all.Items, func(k api.KeptRequest) bool { return k.Reason != "" || k.Slow })...)
 	}
 	return sharedAgent(harmed, served, last), nil

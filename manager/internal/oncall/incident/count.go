@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/failures"
@@ -91,16 +92,13 @@ func (w *Watcher) readHarm(ctx context.Context, q question, since, until, now ti
 // query returns the narrowest query that has all scopes.
 func (q *question) query() tally.Query {
 	query := tally.Query{By: tally.ByGroup | tally.ByEndpoint | tally.ByStatus, Reasons: true}
-	var group binnacle.Group
+	var groups filter.Groups
 	var route string
 	for i, s := range q.scopes {
 		if i == 0 {
-			group = s.Place.Group
 			route = s.Place.Route
 		}
-		if s.Place.Group != group {
-			group = ""
-		}
+		groups.Only = harm.Union(groups.Only, []binnacle.Group{s.Place.Group})
 		if s.Place.Route != route {
 			route = ""
 		}
@@ -109,7 +107,7 @@ func (q *question) query() tally.Query {
 		}
 		query.Latency = query.Latency || s.Symptom.Class == harm.Slow
 	}
-	query.Scope = tally.OfEndpoint(group, "", route)
+	query.Scope = tally.OfEndpoint(groups, "", route)
 	return query
 }
 

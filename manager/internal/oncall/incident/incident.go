@@ -9,6 +9,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
@@ -200,16 +201,19 @@ func (w *Watcher) names() wording.Names {
 }
 
 func (w *Watcher) groupNames() wording.Names {
-	var unnamed string
-	if w.o.UnnamedService != nil {
-		unnamed = w.o.UnnamedService()
-	}
 	return wording.Names{
-		Unnamed: unnamed,
+		Services: w.services(),
 		Node: func(id binnacle.NodeID) string {
 			n, _ := w.o.Node(id)
 			return cmp.Or(n.Name, string(id))
 		},
 		Service: w.o.ServiceAt,
 	}
+}
+
+func (w *Watcher) services() services.Directory {
+	if w.o.Services == nil {
+		return nil
+	}
+	return w.o.Services()
 }

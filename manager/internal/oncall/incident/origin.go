@@ -73,7 +73,7 @@ func harmAt(f *harm.Finding, rank int) (h evidence.Harm, ok bool) {
 		return h, false
 	}
 	at, s := f.Endpoints[rank].Subject, f.Symptom
-	h.RequestQuery = api.RequestQuery{Group: at.Group, Method: at.Method, Route: at.Route, Node: f.Place.Node}
+	h.RequestQuery = api.RequestQuery{Method: at.Method, Route: at.Route, Node: f.Place.Node}.InGroup(at.Group)
 	switch {
 	case s.Class == harm.Slow:
 		h.MinDuration = time.Duration(f.Limits[at] * float64(time.Second))

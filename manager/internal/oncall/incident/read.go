@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
@@ -80,6 +81,7 @@ func (w *Watcher) live() []history.Record {
 
 // show returns the incident of a record, with the names of those consumers that are known.
 func (w *Watcher) show(r history.Record) api.Incident {
+	r.Groups = services.OfIncident(r.Incident)
 	r.Title = r.MakeTitle()
 	r.SetEpisodes()
 	if why := r.Wording.Traced; why != "" {
@@ -139,5 +141,5 @@ func (w *Watcher) Append(ctx context.Context, id string, e api.TimelineEntry) er
 
 // Describe gives some failures the sentence of an incident. in has their times, groups, endpoints and backends.
 func (w *Watcher) Describe(in api.Incident, f wording.Failures) api.Incident {
-	return wording.Names{Service: w.o.ServiceAt, Unnamed: w.o.UnnamedService()}.DescribeFailures(in, f)
+	return w.groupNames().DescribeFailures(in, f)
 }

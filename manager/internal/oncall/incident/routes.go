@@ -13,6 +13,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/report/postmortem"
 	"github.com/binnacle-project/binnacle/internal/schema/openapi/spec"
 	"github.com/binnacle-project/binnacle/manager/access"
@@ -43,10 +44,10 @@ func (a API) Feature() feature.Feature {
 	return feature.Feature{Name: "incident", Routes: []feature.Route{{
 		Pattern: "GET /v1/incidents", Role: access.Viewer,
 		ID: "listIncidents", Tag: "events", Summary: "List current and past incidents", Command: "incidents",
-		Params: []spec.Param{
+		Params: feature.Selecting(
 			feature.SinceParam, feature.UntilParam,
 			spec.Query("recount", spec.Boolean, "Counts the requests of incidents that last up to the end of the range, as GET /v1/traffic does. It applies to ten incidents that began within the range."),
-		},
+		),
 		Handler: feature.List(a.listIncidents),
 	}, {
 		Pattern: "GET /v1/incidents/{id}", Role: access.Viewer, Target: feature.Incident,
@@ -115,7 +116,14 @@ func (a API) listIncidents(r *http.Request) ([]api.Incident, error) {
 			return nil, err
 		}
 	}
-	if w, counts := a.Incidents.(*Watcher); counts && recount && len(list) > 0 {
+	w, isWatcher := a.Incidents.(*Watcher)
+	list = slices.DeleteFunc(list, func(in api.Incident) bool {
+		if isWatcher {
+			in.Groups = w.groupsOf(in)
+		}
+		return !feature.Selected(r).Groups.HasAny(in.Groups)
+	})
+	if isWatcher && recount && len(list) > 0 {
 		list, err = feature.Search(r, func(ctx context.Context) ([]api.Incident, error) {
 			now := time.Now()
 			return list, w.Recount(ctx, list, since, harm.Earliest(cmp.Or(until, now), now))
@@ -124,7 +132,27 @@ func (a API) listIncidents(r *http.Request) ([]api.Incident, error) {
 			return nil, feature.SearchProblem(err, nil)
 		}
 	}
-	return incidentsFor(feature.Caller(r.Context()), a.Marked(list...)...), nil
+	return a.show(r, list...), nil
+}
+
+// show returns incidents as the caller may see them, with the names of their services.
+func (a API) show(r *http.Request, list ...api.Incident) []api.Incident {
+	list = incidentsFor(feature.Caller(r.Context()), a.Marked(list...)...)
+	nameOf := feature.Namer(r)
+	for i, in := range list {
+		for _, g := range in.Groups {
+			list[i].DisplayNames = append(list[i].DisplayNames, nameOf(g))
+		}
+	}
+	return list
+}
+
+// groupsOf returns the groups of an incident. That of an alert is only in its record.
+func (w *Watcher) groupsOf(in api.Incident) []binnacle.Group {
+	if s := w.history.Get(in.ID); s != nil && len(in.Groups) == 0 {
+		return services.OfProblem(s.Key, s.Group)
+	}
+	return in.Groups
 }
 
 // maxNoteBytes bounds a note in a timeline.
@@ -138,7 +166,7 @@ func (a API) incidentDetail(r *http.Request) (d api.IncidentDetail, err error) {
 	}
 	d, err = feature.Search(r, func(ctx context.Context) (api.IncidentDetail, error) { return a.History.Detail(ctx, in.ID) })
 	p := feature.Caller(r.Context())
-	d.Incident = incidentsFor(p, a.Marked(d.Incident)...)[0]
+	d.Incident = a.show(r, d.Incident)[0]
 	d.ExampleRequests = slices.DeleteFunc(d.ExampleRequests, func(e api.KeptRequest) bool {
 		return !p.May(access.Operator, access.RightTracesRead) && !p.Operates(e.Group)
 	})

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -123,7 +122,7 @@ func (w *Watcher) searchCause(ctx context.Context, e *episode, endpoints []api.I
 	}
 	var failed []api.KeptRequest
 	for _, at := range endpoints {
-		q.Group = at.Group
+		q = q.InGroup(at.Group)
 		q.Method = at.Method
 		q.Route = at.Route
 		list, err := w.o.Requests(ctx, q)
@@ -131,8 +130,7 @@ func (w *Watcher) searchCause(ctx context.Context, e *episode, endpoints []api.I
 			w.o.Log.Debug("could not read the cause of an incident from spans", "err", err)
 			return found
 		}
-		// A query cannot select the empty group.
-		failed = append(failed, slices.DeleteFunc(list.Items, func(r api.KeptRequest) bool { return r.Group != at.Group })...)
+		failed = append(failed, list.Items...)
 	}
 	counts := map[tracedCause]int{}
 	for _, r := range failed {

@@ -257,11 +257,7 @@ func (w *Watcher) wordUnreported(one *history.Record, silent senders.Reporting) 
 }
 
 func (w *Watcher) silentSubject(groups []binnacle.Group) string {
-	names := w.groupNames()
-	if len(groups) == 1 && groups[0] == "" && names.Unnamed == "" {
-		return "No unmanaged gateway without a group"
-	}
-	return "No gateway of " + names.GroupNames(groups)
+	return "No gateway of " + w.groupNames().GroupNames(groups)
 }
 
 // outageOf returns the cause of the silence of some gateways.

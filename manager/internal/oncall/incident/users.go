@@ -54,8 +54,7 @@ func (in *incident) harmedRequests() (searches []api.RequestQuery) {
 	for _, e := range in.episodes {
 		for _, harmed := range e.searches {
 			for _, at := range e.Endpoints {
-				q := harmed
-				q.Group = at.Group
+				q := harmed.InGroup(at.Group)
 				q.Method = at.Method
 				q.Route = at.Route
 				q.Since = e.Since
@@ -162,8 +161,7 @@ func (u *reportedUsers) search(ctx context.Context, set *userSet, q api.RequestQ
 			return err
 		}
 		for _, r := range list.Items {
-			isOfGroup := r.Group == q.Group // A query cannot select the empty group.
-			if r.ConsumerIsReported && isOfGroup && len(set.names) < maxUsers {
+			if r.ConsumerIsReported && len(set.names) < maxUsers {
 				set.names[maphash.String(userSeed, r.Consumer)] = true
 			}
 			q.Until = r.Time.Add(-time.Nanosecond)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
@@ -60,8 +61,8 @@ type Options struct {
 	Budgets Budgets
 	// Gateways tells which groups are expected to report.
 	Gateways Gateways
-	// UnnamedService returns what the gateways of the empty group are called, or "".
-	UnnamedService func() string
+	// Services returns the names of the groups.
+	Services func() services.Directory
 	// IsDeclared reports whether a group is that of unmanaged gateways, whose changes are not known.
 	IsDeclared func(binnacle.Group) bool
 

@@ -21,7 +21,7 @@ const (
 )
 
 // Availability returns that of each chosen group which has exported in a range or shortly before, by name.
-func (s *Service) Availability(ctx context.Context, chosen filter.Set[binnacle.Group], since, until time.Time) ([]api.Availability, error) {
+func (s *Service) Availability(ctx context.Context, chosen filter.Groups, since, until time.Time) ([]api.Availability, error) {
 	list, err := s.availability(ctx, chosen, since, earlier(until, time.Now()))
 	if err != nil {
 		return nil, fmt.Errorf("read the availability: %w", err)
@@ -32,23 +32,15 @@ func (s *Service) Availability(ctx context.Context, chosen filter.Set[binnacle.G
 	return list, nil
 }
 
-func (s *Service) availability(ctx context.Context, chosen filter.Set[binnacle.Group], since, until time.Time) ([]api.Availability, error) {
+func (s *Service) availability(ctx context.Context, chosen filter.Groups, since, until time.Time) ([]api.Availability, error) {
 	r, err := s.storedRange(since, until)
 	if err != nil {
 		return nil, err
 	}
-	// A renamed service has counted in another group until the manager recognized it.
 	directory := s.o.Services()
-	ownerOf := map[binnacle.Group]binnacle.Group{}
-	for _, m := range directory {
-		if m.Interim != "" && chosen.Has(m.Group) {
-			ownerOf[m.Interim] = m.Group
-		}
-	}
 	var services []setting
 	for _, g := range groupsIn(r.store) {
-		_, isInterim := ownerOf[g]
-		if (chosen.Has(g) || isInterim) && r.hasBegun(g) {
+		if chosen.Has(g) && r.hasBegun(g) {
 			services = append(services, setting{Group: g, Name: api.ServiceObjective})
 		}
 	}
@@ -60,15 +52,6 @@ func (s *Service) availability(ctx context.Context, chosen filter.Set[binnacle.G
 	list := []api.Availability{}
 	for i, j := range all {
 		g, counts := services[i].Group, j.steps[0]
-		if _, isInterim := ownerOf[g]; isInterim {
-			continue
-		}
-		for other, ofOther := range all {
-			if owner, isInterim := ownerOf[services[other].Group]; isInterim && owner == g {
-				counts.Add(ofOther.steps[0])
-				j.caveats.Backend4xx += ofOther.caveats.Backend4xx
-			}
-		}
 		if len(j.reports.spans) == 0 && counts.Requests == 0 && chosen.Only == nil {
 			before, err := s.reportsBefore(ctx, r, g)
 			if err != nil {

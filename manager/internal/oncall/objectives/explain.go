@@ -172,6 +172,9 @@ func (s *Service) charge(ctx context.Context, r storedRange, set setting, whole 
 	if err != nil {
 		return nil, err
 	}
+	for i, in := range incidents {
+		incidents[i] = r.store.heirs.Incident(in)
+	}
 	report := api.BudgetReport{Objective: api.Objective{ObjectiveID: set.id(), Latency: set.Latency}}
 	all := suspects(&report, incidents, nil, time.Now())
 	slices.SortStableFunc(all, func(a, b *suspect) int { return cmp.Compare(b.size, a.size) })

@@ -134,6 +134,12 @@ func (s *Service) evaluateSettings(ctx context.Context, all []setting) (list []a
 }
 
 func (l *ledger) update(ctx context.Context, r storedRange, now time.Time) error {
+	if !maps.Equal(r.store.heirs, l.present.store.heirs) { // A service has gained or lost its past.
+		for k := range l.accounts {
+			l.accounts[k] = new(account)
+		}
+		clear(l.groups)
+	}
 	if l.changes == nil {
 		l.changes = r.store.WatchChanges()
 	}

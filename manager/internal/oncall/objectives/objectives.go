@@ -23,11 +23,11 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
 	"github.com/binnacle-project/binnacle/internal/storage/mirror"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
-	"github.com/binnacle-project/binnacle/manager/internal/observe/services"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/traffic"
 	"github.com/binnacle-project/binnacle/state"
 )
@@ -177,9 +177,10 @@ func (s *Service) List(ctx context.Context) ([]api.Objective, error) {
 	if err != nil {
 		return nil, err
 	}
-	directory := s.o.Services()
+	names := s.namer()
 	for i := range list {
-		list[i].Service = directory.NameOf(list[i].Group)
+		o := &list[i]
+		o.Service, o.Caveats.Lacks = names(o.ObjectiveID, o.State)
 	}
 	return list, nil
 }
@@ -246,7 +247,7 @@ func (s *Service) evaluate(ctx context.Context, d consumers.Objective, yield fun
 	o.Unreported = unreported(d.Reported, since, now, overdue).Round(time.Second).Seconds()
 	o.IncompleteSince = s.o.Store.VerdictsIncompleteSince(d.ID.Group, since)
 	_, o.UncountedNodes = s.fleet(o.Group)
-	_, o.Overrides = s.settingOf(d.ID)
+	o.Overrides = s.isSetForNodes(d.ID)
 	return o, err
 }
 

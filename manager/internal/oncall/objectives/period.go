@@ -24,7 +24,7 @@ func (s *Service) Period(ctx context.Context, since, until time.Time) ([]api.Per
 			continue
 		}
 		// One that the manager has taken over has counts of the whole range.
-		if _, isSet := s.settingOf(d.ID); isSet && d.Retired {
+		if s.isSetForNodes(d.ID) && d.Retired {
 			continue
 		}
 		ofNodes = append(ofNodes, d)
@@ -44,9 +44,10 @@ func (s *Service) Period(ctx context.Context, since, until time.Time) ([]api.Per
 		return nil, fmt.Errorf("read the objectives: %w", err)
 	}
 	list = append(list, own...)
-	directory := s.o.Services()
+	names := s.namer()
 	for i := range list {
-		list[i].Service = directory.NameOf(list[i].Group)
+		b := &list[i]
+		b.Service, b.Caveats.Lacks = names(b.ObjectiveID, b.State)
 	}
 	slices.SortFunc(list, func(a, b api.PeriodBudget) int { return compareIDs(a.ObjectiveID, b.ObjectiveID) })
 	return list, nil

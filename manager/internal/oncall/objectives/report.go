@@ -72,7 +72,7 @@ func (s *Service) reportOfSetting(ctx context.Context, set setting) (api.BudgetR
 	if err != nil {
 		return report, err
 	}
-	report.Service = s.o.Services().NameOf(set.Group)
+	report.Service, report.Caveats.Lacks = s.namer()(set.id(), report.State)
 	r, err := s.storedRange(report.Since, time.Now().Add(usage.Step))
 	if err != nil {
 		return report, err

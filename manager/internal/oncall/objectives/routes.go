@@ -71,7 +71,7 @@ func (a API) Feature() feature.Feature {
 }
 
 func (a API) listObjectives(r *http.Request) ([]api.Objective, error) {
-	chosen, err := a.groupsOf(r)
+	chosen, err := groupsOf(r)
 	if err != nil {
 		return nil, err
 	}
@@ -85,7 +85,7 @@ func (a API) listPeriodBudgets(r *http.Request) ([]api.PeriodBudget, error) {
 	if err != nil {
 		return nil, err
 	}
-	chosen, err := a.groupsOf(r)
+	chosen, err := groupsOf(r)
 	if err != nil {
 		return nil, err
 	}
@@ -101,7 +101,7 @@ func (a API) listAvailability(r *http.Request) ([]api.Availability, error) {
 	if err != nil {
 		return nil, err
 	}
-	chosen, err := a.groupsOf(r)
+	chosen, err := groupsOf(r)
 	if err != nil {
 		return nil, err
 	}
@@ -115,7 +115,7 @@ func (a API) getBudget(r *http.Request) (api.BudgetReport, error) {
 	if err != nil {
 		return api.BudgetReport{}, err
 	}
-	id, err := a.find(r, known)
+	id, err := find(r, known)
 	if err != nil {
 		return api.BudgetReport{}, err
 	}

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/internal/schema/openapi/spec"
@@ -32,13 +34,13 @@ var trialParams = append([]spec.Param{
 }, scopeParams...)
 
 // settingFor checks a request, and returns what it means.
-func (a API) settingFor(ctx context.Context, req api.ObjectiveSetting) (set setting, notices []api.QueryNotice, err error) {
+func (a API) settingFor(ctx context.Context, req api.ObjectiveSetting, choice services.Choice) (set setting, notices []api.QueryNotice, err error) {
 	s := a.Objectives
 	set = setting{Name: nameOf(req.Name), Target: req.Target, Latency: req.Latency, Window: cmp.Or(req.Window, defaultWindow.Seconds())}
 	if err := set.check(); err != nil {
 		return set, nil, httpkit.Fail(http.StatusBadRequest, "%v", err)
 	}
-	if set.Group, err = chooseOne(s.o.Services(), req.ObjectiveScope); err != nil {
+	if set.Group, err = chooseOne(s.o.Services(), choice); err != nil {
 		return set, nil, err
 	}
 	if set.Name, notices, err = a.endpointOf(ctx, set); err != nil {
@@ -72,7 +74,7 @@ func (a API) endpointOf(ctx context.Context, set setting) (string, []api.QueryNo
 	if strings.HasSuffix(subject.Route, "/*") && !a.Objectives.hasRoute(subject.Route) {
 		return "", nil, httpkit.Fail(http.StatusBadRequest, "%.100q stands for several endpoints: name one, or set the objective for the service", set.Name)
 	}
-	typed := api.Filters("").With("group", string(set.Group)).With("route", set.Name)
+	typed := api.Filters("").With("group", filter.GroupText(set.Group)).With("route", set.Name)
 	_, notices := a.Resolve(ctx, typed, time.Now().Add(-defaultWindow), time.Time{})
 	notices = slices.DeleteFunc(notices, func(n api.QueryNotice) bool { return n.Parameter != "route" })
 	for _, n := range notices {
@@ -104,7 +106,8 @@ func (s *Service) hasRoute(route string) bool {
 func (a API) tryObjective(r *http.Request) (trial api.ObjectiveTrial, err error) {
 	get := r.URL.Query().Get
 	req := api.ObjectiveSetting{Name: get("name")}
-	if req.ObjectiveScope, err = scopeOf(r); err != nil {
+	choice, err := choiceOf(r)
+	if err != nil {
 		return trial, err
 	}
 	for name, to := range map[string]*float64{"target": &req.Target, "latency_seconds": &req.Latency, "window_seconds": &req.Window} {
@@ -117,7 +120,7 @@ func (a API) tryObjective(r *http.Request) (trial api.ObjectiveTrial, err error)
 		return trial, err
 	}
 	return feature.Search(r, func(ctx context.Context) (api.ObjectiveTrial, error) {
-		set, notices, err := a.settingFor(ctx, req)
+		set, notices, err := a.settingFor(ctx, req, choice)
 		if err != nil {
 			return trial, err
 		}
@@ -127,11 +130,15 @@ func (a API) tryObjective(r *http.Request) (trial api.ObjectiveTrial, err error)
 	})
 }
 
+// mayChange also wants the right for the former groups from which the objective is inherited.
 func (a API) mayChange(p access.Principal, id api.ObjectiveID) error {
-	if p.Operates(id.Group) {
-		return nil
+	for _, stored := range append(a.Objectives.storedAs(id), id) {
+		if !p.Operates(stored.Group) {
+			return httpkit.Fail(http.StatusForbidden, "%s may not change the objectives of %s: that needs the role operator for it",
+				p.Name, a.Objectives.describe(stored.Group))
+		}
 	}
-	return httpkit.Fail(http.StatusForbidden, "%s may not change the objectives of %s: that needs the role operator for it", p.Name, a.Objectives.describe(id.Group))
+	return nil
 }
 
 func (a API) setObjective(r *http.Request, body feature.Body[api.ObjectiveSetting]) (api.Objective, error) {
@@ -140,8 +147,12 @@ func (a API) setObjective(r *http.Request, body feature.Body[api.ObjectiveSettin
 	if err != nil {
 		return api.Objective{}, err
 	}
+	choice, err := choiceOfBody(r, req.ObjectiveScope)
+	if err != nil {
+		return api.Objective{}, err
+	}
 	return feature.Search(r, func(ctx context.Context) (api.Objective, error) {
-		set, _, err := a.settingFor(ctx, req)
+		set, _, err := a.settingFor(ctx, req, choice)
 		if err == nil {
 			err = a.mayChange(feature.Caller(ctx), set.id())
 		}
@@ -169,21 +180,22 @@ func (a API) setObjective(r *http.Request, body feature.Body[api.ObjectiveSettin
 func (a API) deleteObjective(r *http.Request) error {
 	s := a.Objectives
 	var known []api.ObjectiveID
-	for _, set := range s.settings.All() {
-		known = append(known, set.id())
+	all := s.presentSettings()
+	for id := range all {
+		known = append(known, id)
 	}
-	id, err := a.find(r, known)
+	id, err := find(r, known)
 	if err != nil {
 		return err
 	}
-	set, isSet := s.settings.All()[keyOf(id)]
+	set, isSet := all[id]
 	if !isSet {
 		return httpkit.Fail(http.StatusNotFound, "no such objective %.100q is set in the manager; `binnacle objectives` lists all, and those of nodes are in their configuration", id.Name)
 	}
 	if err := a.mayChange(feature.Caller(r.Context()), id); err != nil {
 		return err
 	}
-	if err := s.settings.Write(r.Context(), map[string]*setting{keyOf(id): nil}); err != nil {
+	if err := s.settings.Write(r.Context(), s.removalOf(id)); err != nil {
 		return err
 	}
 	feature.Changed(r.Context(), "objective "+id.Name+" of "+s.describe(id.Group), set.String(), "")

@@ -128,8 +128,14 @@ func checkLatency(seconds float64) error {
 
 // settingOf returns the setting of an objective. One that a newer version has stored with other terms counts as absent.
 func (s *Service) settingOf(id api.ObjectiveID) (setting, bool) {
-	set, isSet := s.settings.All()[keyOf(id)]
+	set, isSet := s.presentSettings()[id]
 	return set, isSet && set.check() == nil
+}
+
+// isSetForNodes reports whether the manager has a setting for an objective of nodes. Their groups inherit none.
+func (s *Service) isSetForNodes(id api.ObjectiveID) bool {
+	set, isSet := s.settings.All()[keyOf(id)]
+	return isSet && set.check() == nil
 }
 
 // settingsBeside returns the settings that no objective of nodes overrides, in no order.
@@ -138,7 +144,7 @@ func (s *Service) settingsBeside(declared []consumers.Objective) (all []setting)
 	for _, d := range declared {
 		isDeclared[d.ID] = true
 	}
-	for _, set := range s.settings.All() {
+	for _, set := range s.presentSettings() {
 		if !isDeclared[set.id()] && set.check() == nil {
 			all = append(all, set)
 		}
@@ -168,11 +174,13 @@ func (s *Service) isDeclared(id api.ObjectiveID) (bool, error) {
 func (s *Service) store(ctx context.Context, set setting) (before string, _ error) {
 	s.writing.Lock()
 	defer s.writing.Unlock()
-	old, isSet := s.settings.All()[keyOf(set.id())]
+	old, isSet := s.presentSettings()[set.id()]
 	if isSet {
 		before = old.String()
 	} else if len(s.settings.All()) >= maxSettings {
 		return "", errTooMany
 	}
-	return before, s.settings.Write(ctx, map[string]*setting{keyOf(set.id()): &set})
+	changes := s.removalOf(set.id())
+	changes[keyOf(set.id())] = &set
+	return before, s.settings.Write(ctx, changes)
 }

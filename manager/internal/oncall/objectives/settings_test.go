@@ -4,12 +4,14 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/manager/internal/observe/services"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/verdicts"
 )
 
@@ -37,34 +39,42 @@ func TestChooseOne(t *testing.T) {
 		{Service: "billing", Environment: "production", Group: "billing"},
 		{Service: "billing", Environment: "staging", Group: "billing"},
 	}
-	f := func(d services.Directory, scope api.ObjectiveScope, want string) {
+	f := func(d services.Directory, query, want string) {
 		t.Helper()
-		g, err := chooseOne(d, scope)
+		params, err := url.ParseQuery(query)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var g binnacle.Group
+		choice, err := checked(d, services.ChoiceOf(params), params.Has("unnamed"))
+		if err == nil {
+			g, err = chooseOne(d, choice)
+		}
 		got := "group=" + string(g) + "."
 		if err != nil {
 			got = err.Error()
 		}
 		if !strings.Contains(got, want) {
-			t.Errorf("%+v: got %s; want %s", scope, got, want)
+			t.Errorf("%s: got %s; want %s", query, got, want)
 		}
 	}
-	f(d, api.ObjectiveScope{Service: "shop", Environment: "production"}, "group=.")
-	f(d, api.ObjectiveScope{Unnamed: true}, "group=.")
-	f(d, api.ObjectiveScope{Service: "shop", Environment: "staging"}, "group=shop-staging.")
-	f(d, api.ObjectiveScope{Service: "billing"}, "group=billing.")
-	f(d[:1], api.ObjectiveScope{}, "group=.")
-	f(d, api.ObjectiveScope{}, "name both")
-	f(d, api.ObjectiveScope{Service: "shop"}, "shop (production) and shop (staging)")
-	f(d, api.ObjectiveScope{Service: "billing", Environment: "staging"}, "shares its group")
-	f(d, api.ObjectiveScope{Service: "shp"}, "billing and shop")
-	f(d, api.ObjectiveScope{Group: "default"}, "No gateway has reported")
+	f(d, "service=shop&environment=production", "group=.")
+	f(d, "unnamed=true", "group=.")
+	f(d, "service=shop&environment=staging", "group=shop-staging.")
+	f(d, "service=billing", "group=billing.")
+	f(d[:1], "", "group=.")
+	f(d, "", "choose one of")
+	f(d, "service=shop", "--service shop --environment production; --service shop --environment staging")
+	f(d, "service=billing&environment=staging", "counted together")
+	f(d, "service=shp", "billing and shop")
+	f(d, "group=default", "No gateway of such a service")
 }
 
 func TestAnObjectiveOfNodesStaysAsItIs(t *testing.T) {
 	inLab(t, day, func(l *lab) {
 		l.o.Services = func() services.Directory { return services.Directory{{Service: "edge", Group: "edge"}} }
 		l.serve(1, "", 10, 1)
-		_, _, err := API{Objectives: l.Service}.settingFor(l.t.Context(), api.ObjectiveSetting{Target: 90})
+		_, _, err := API{Objectives: l.Service}.settingFor(l.t.Context(), api.ObjectiveSetting{Target: 90}, services.Choice{})
 		if p, isProblem := errors.AsType[*api.Problem](err); !isProblem || p.Status != http.StatusConflict {
 			l.t.Errorf("got %v; want status 409", err)
 		}

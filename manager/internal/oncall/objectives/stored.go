@@ -1,6 +1,7 @@
 package objectives
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -21,7 +22,7 @@ var errNoStore = errors.New("this manager has no store of traffic")
 // A storedRange is a range whose ends are those of stored steps.
 type storedRange struct {
 	reader       traffic.Reader
-	store        tally.History
+	store        inheritedHistory
 	since, until time.Time
 }
 
@@ -32,7 +33,7 @@ func (s *Service) storedRange(since, until time.Time) (storedRange, error) {
 	if !isHistory {
 		return r, errNoStore
 	}
-	r.store = store
+	r.store = inheritedHistory{store, s.o.Services().Heirs()}
 	r.since = r.align(since)
 	r.until = r.align(earlier(until, time.Now().Add(tally.Step)))
 	r.until = later(r.until, r.since.Add(store.Resolution(r.since))) // A range within one step stands for it.
@@ -69,6 +70,15 @@ func (r storedRange) hasBegun(g binnacle.Group) bool {
 func (r storedRange) gaps(g binnacle.Group) api.Period {
 	late := r.store.IncompleteSinceFunc(func(own binnacle.Group) bool { return own == g })
 	p := r.reader.GapsOf(g, r.since, earlier(r.until, time.Now()), late)
+	for _, former := range r.store.formerOf(g) {
+		before := r.reader.GapsOf(former, r.since, p.Until, time.Time{})
+		// The gaps of the whole cluster are there already.
+		p.Gaps = append(p.Gaps, slices.DeleteFunc(before.Gaps, func(gap api.UsageGap) bool { return gap.Group == "" && gap.Node == "" && gap.Groups == nil })...)
+		p.MoreGaps += before.MoreGaps
+		if since := before.IncompleteSince; !since.IsZero() {
+			p.IncompleteSince = earlier(cmp.Or(p.IncompleteSince, since), since)
+		}
+	}
 	// An older version has counted these times elsewhere.
 	for _, part := range r.store.Elsewhere(later(r.since, r.firstExport(g)), r.until) {
 		p.Gaps = append(p.Gaps, api.UsageGap{Since: part[0].UTC(), Until: part[1].UTC(), Cause: api.GapMissing, Group: g})
@@ -146,6 +156,8 @@ type judged struct {
 	period     api.Period
 	reports    reports
 	unreported time.Duration
+	// hasStopped says that its gateways fell silent before the end of the range, and still are.
+	hasStopped bool
 	caveats    api.Caveats
 }
 
@@ -197,6 +209,10 @@ func (r storedRange) judgeGroup(ctx context.Context, g binnacle.Group, latest de
 		patience = latest.patience
 	}
 	j.unreported = unreported(j.reports.spans, later(r.since, j.reports.first), j.period.Until, patience).Round(time.Second)
+	if spans := j.reports.spans; len(spans) > 0 {
+		last := later(spans[len(spans)-1].To, latest.newest)
+		j.hasStopped = j.period.Until.Sub(last) > latest.patience
+	}
 	kept := r.store.Since()
 	hasExpired := kept.After(r.store.Created()) && r.since.Before(kept) && !j.reports.first.After(kept)
 	j.period.Final = !isRecent && !hasExpired && j.period.IncompleteSince.IsZero()
@@ -209,6 +225,9 @@ func (j judged) budget(set setting) api.PeriodBudget {
 		Budget: budgetOf(set.Target, verdicts.Total(j.steps).ObjectiveCounts), Unreported: j.unreported.Seconds(),
 	}
 	b.State = stateOfBudget(b.Budget)
+	if j.hasStopped && b.State == api.ObjectiveMet { // Its requests may go to other gateways now.
+		b.State = api.ObjectiveUnreported
+	}
 	return b
 }
 

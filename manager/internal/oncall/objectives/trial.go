@@ -25,7 +25,7 @@ func (s *Service) try(ctx context.Context, set setting, zone *time.Location) (tr
 		return trial, fmt.Errorf("read the last 30 days: %w", err)
 	}
 	trial.PeriodBudget = all[0].budget(set)
-	trial.Service = s.o.Services().NameOf(set.Group)
+	trial.Service, trial.Caveats.Lacks = s.namer()(set.id(), trial.State)
 	trial.Days = daysOf(all[0].steps, edges, zone, trial.Allowed)
 	if trial.Incidents, err = s.charge(ctx, r, set, trial.Allowed, maxListed); err != nil {
 		return trial, err

@@ -6,11 +6,13 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/storage/mirror"
 	"github.com/binnacle-project/binnacle/manager/access"
@@ -26,6 +28,8 @@ const dismissedPrefix = "dismissed-setup/"
 type dismissal struct {
 	By   string    `json:"by"`
 	Time time.Time `json:"time"`
+	// Unheard has the groups that the step about receivers has named. Another one opens that step again.
+	Unheard []binnacle.Group `json:"unheard,omitempty"`
 }
 
 // API serves the steps.
@@ -67,16 +71,29 @@ func (a *API) run(ctx context.Context) error {
 }
 
 func (a *API) list(*http.Request) ([]api.SetupStep, error) {
-	steps := stepsOf(a.facts())
+	facts := a.facts()
 	dismissed := a.dismissed.All()
-	for i := range steps {
-		_, steps[i].Dismissed = dismissed[steps[i].ID]
+	news := maps.Clone(facts.Unheard)
+	for _, g := range dismissed[coverageID].Unheard {
+		delete(news, g)
+	}
+	if len(news) > 0 {
+		facts.Unheard = news
+	}
+	steps := stepsOf(facts)
+	for i, step := range steps {
+		_, isDismissed := dismissed[step.ID]
+		steps[i].Dismissed = isDismissed && (step.ID != coverageID || len(news) == 0)
 	}
 	return steps, nil
 }
 
 func (a *API) dismiss(r *http.Request) error {
-	return a.write(r, &dismissal{By: feature.Caller(r.Context()).Name, Time: time.Now().UTC()})
+	d := &dismissal{By: feature.Caller(r.Context()).Name, Time: time.Now().UTC()}
+	if r.PathValue("id") == coverageID {
+		d.Unheard = slices.Sorted(maps.Keys(a.facts().Unheard))
+	}
+	return a.write(r, d)
 }
 
 func (a *API) restore(r *http.Request) error { return a.write(r, nil) }

@@ -1,11 +1,15 @@
 package setup
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"regexp"
+	"slices"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 )
 
 // Facts are what the steps are judged by.
@@ -13,6 +17,8 @@ type Facts struct {
 	HasReceiver, HasPageURL, HasHeartbeat bool
 	// HasManagedNodes is set if a node has joined. Revisions name the changes of such nodes.
 	HasManagedNodes bool
+	// Unheard has the names of the services whose alerts no receiver gets, by their groups.
+	Unheard map[binnacle.Group]string
 	// Versions has the service.version of each unmanaged gateway.
 	Versions []string
 	// Prefix is the manager's --http-prefix.
@@ -30,7 +36,7 @@ func stepsOf(f Facts) []api.SetupStep {
 			"For e-mail, set `--alert-email` and `--alert-smtp-url`; for PagerDuty, `--alert-pagerduty-key-file`. " +
 			"Then run `binnacle alert test`.",
 		Setting: "--alert-webhook-file slack=/etc/binnacle/slack.url",
-	}, {
+	}, coverageStep(f), {
 		ID:      "links",
 		Done:    f.HasPageURL,
 		Title:   "Messages have no link",
@@ -44,6 +50,21 @@ func stepsOf(f Facts) []api.SetupStep {
 			"Put its URL into a file, and restart the manager with this flag.",
 		Setting: "--alert-heartbeat-url-file /etc/binnacle/heartbeat.url",
 	}, versionsStep(f)}
+}
+
+// coverageID is that of the step about services without a receiver.
+const coverageID = "coverage"
+
+func coverageStep(f Facts) api.SetupStep {
+	names := slices.Sorted(maps.Values(f.Unheard))
+	return api.SetupStep{
+		ID:    coverageID,
+		Done:  len(names) == 0,
+		Title: "Nobody is alerted for " + cmp.Or(services.List(names), "some services"),
+		Text: "Each receiver is limited to other services. Add a receiver, or widen the filter of one, and restart the manager. " +
+			"The environment `-` stands for gateways that report none, and `!staging` for all but staging.",
+		Setting: "--alert-environments 'slack-1=!staging'",
+	}
 }
 
 // krakendRelease matches the versions that a KrakenD reports if its file names none: its own.

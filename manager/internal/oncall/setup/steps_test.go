@@ -1,9 +1,16 @@
 package setup
 
 import (
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"slices"
 	"testing"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/manager/internal/feature"
+	"github.com/binnacle-project/binnacle/state"
 )
 
 func TestVersionsStep(t *testing.T) {
@@ -19,4 +26,38 @@ func TestVersionsStep(t *testing.T) {
 	for _, unnamed := range []string{"", "undefined", "2.9.4", "2.13.8-ee", "3.0.3", binnacle.Version} {
 		f(false, Facts{HasManagedNodes: true, Versions: []string{"1.4.0", unnamed}})
 	}
+}
+
+func TestCoverageStepReturnsForAnotherService(t *testing.T) {
+	facts := Facts{Unheard: map[binnacle.Group]string{"": "shop (production)"}}
+	store, err := state.OpenMemory(t.Context(), state.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer store.Close()
+	a, err := Open(t.Context(), store, func() Facts { return facts }, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	go a.dismissed.Run(t.Context())
+	f := func(wantTitle string, wantDismissed bool) {
+		t.Helper()
+		steps, err := a.list(nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := steps[slices.IndexFunc(steps, func(s api.SetupStep) bool { return s.ID == coverageID })]
+		if got.Done || got.Title != wantTitle || got.Dismissed != wantDismissed {
+			t.Errorf("got %+v; want the title %q, and dismissed %v", got, wantTitle, wantDismissed)
+		}
+	}
+	f("Nobody is alerted for shop (production)", false)
+	request := httptest.NewRequestWithContext(feature.WithCall(t.Context(), new(feature.Call)), http.MethodPut, "/", nil)
+	request.SetPathValue("id", coverageID)
+	if err := a.dismiss(request); err != nil {
+		t.Fatal(err)
+	}
+	f("Nobody is alerted for shop (production)", true)
+	facts.Unheard["billing"] = "billing"
+	f("Nobody is alerted for billing", false)
 }

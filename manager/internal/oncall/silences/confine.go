@@ -7,7 +7,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/manager/internal/observe/services"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 )
 
@@ -15,7 +15,13 @@ import (
 const labelIncident = "incident"
 
 // confined adds to the matchers of one incident those of its present groups, if they could match other groups later.
+// It also spells the environment of gateways without one as it is stored.
 func (s *Store) confined(matchers []api.Matcher) []api.Matcher {
+	for i, m := range matchers {
+		if aspects[m.Name] == labelEnvironment {
+			matchers[i].Value = services.ParseEnvironment(m.Value)
+		}
+	}
 	namesGroup := slices.ContainsFunc(matchers, func(m api.Matcher) bool { return m.Name == binnacle.LabelGroup })
 	if namesGroup || len(matchers) >= maxMatchers {
 		return matchers
@@ -66,7 +72,7 @@ func (s *Store) withGroupOfService(matchers []api.Matcher) []api.Matcher {
 	}
 	choice := services.Named(named[labelService], named[labelEnvironment])
 	groups := s.o.Services().Select(choice).Groups
-	if !choice.Narrows() || len(groups) != 1 || groups[0] == "" {
+	if !choice.HasNames() || len(groups) != 1 || groups[0] == "" {
 		return matchers
 	}
 	return append(slices.Clip(matchers), api.Matcher{Name: binnacle.LabelGroup, Op: "=", Value: string(groups[0])})

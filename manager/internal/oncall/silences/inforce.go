@@ -44,3 +44,34 @@ func (s *Store) reach(one *silence) (groups []binnacle.Group) {
 	}
 	return groups
 }
+
+// SilencedUntil returns the end of the time in which silences hold back any outage of a group, or zero if none
+// does now. s may be nil.
+func (s *Store) SilencedUntil(g binnacle.Group) (until time.Time) {
+	// A chain of silences and windows can go on for a year. Its first ones are enough for a reader.
+	const mostLinks = 100
+
+	if s == nil {
+		return until
+	}
+	// An outage can be anywhere in the service, and can be a failure or a silence of its gateways.
+	in := &api.Incident{Kind: api.IncidentFailing, Severity: api.Critical, Groups: []binnacle.Group{g}}
+	outage := &subject{alert: alertOf(in), incident: in, isHarm: true, groups: in.Groups}
+	outage.kinds = []api.IncidentKind{api.IncidentFailing, api.IncidentNoTraffic}
+	var fitting []silence
+	for one := range s.all {
+		if time.Now().Before(one.EndsAt) && s.fits(&one, outage) {
+			fitting = append(fitting, one)
+		}
+	}
+	for range mostLinks {
+		at := cmp.Or(until, time.Now())
+		i := slices.IndexFunc(fitting, func(one silence) bool { return one.holds(at) })
+		if i < 0 {
+			break
+		}
+		window, _ := fitting[i].window(at)
+		until = window.Until.UTC()
+	}
+	return until
+}

@@ -10,13 +10,13 @@ import (
 	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/testing/tallytest"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/filters"
-	"github.com/binnacle-project/binnacle/manager/internal/observe/services"
 	"github.com/binnacle-project/binnacle/state"
 )
 
@@ -183,7 +183,7 @@ func TestWarnings(t *testing.T) {
 		"environment = production, service = shop":                              "",
 		"service = shp":                         `service="shp" matches nothing. No service is called "shp". The known services are billing and shop.`,
 		"environment != prod":                   "spares nothing. No environment is called",
-		"environment = test":                    "The service billing (test) shares its group with billing (production)",
+		"environment = test":                    "The service billing (test) is counted together with billing (production)",
 		"service = billing, env = staging":      "No service fits all these names",
 		"service = billing, route = /checkout":  "The known endpoint is GET /invoices.",
 		"endpoint = /chekout":                   "The known endpoints are POST /checkout, ",

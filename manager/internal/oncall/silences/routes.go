@@ -25,6 +25,8 @@ func (a API) Feature() feature.Feature {
 	return feature.Feature{Name: "silences", Run: a.Silences.Run, Attention: a.Silences.attention, Routes: []feature.Route{{
 		Pattern: "GET /v1/silences", Role: access.Viewer,
 		ID: "listSilences", Tag: "events", Summary: "List silences", Command: "silence",
+		Details: "A selection of services keeps the silences that can hold back an alert of one of them.",
+		Params:  feature.SelectionParams,
 		Handler: feature.List(a.listSilences),
 	}, {
 		Pattern: "POST /v1/silences", Role: access.Operator, Scope: feature.AnyGroup,
@@ -115,8 +117,13 @@ func (a API) ofSilence(r *http.Request, p access.Principal) (bool, error) {
 	return groups != nil, err
 }
 
-func (a API) listSilences(*http.Request) ([]api.Silence, error) {
-	return a.Silences.List(), nil
+func (a API) listSilences(r *http.Request) ([]api.Silence, error) {
+	selected := feature.Selected(r).Groups
+	isOfOthers := func(s api.Silence) bool {
+		one, isStored := a.Silences.stored(s.ID)
+		return isStored && selected.Narrows() && !selected.HasAny(a.Silences.reach(&one))
+	}
+	return slices.DeleteFunc(a.Silences.List(), isOfOthers), nil
 }
 
 func (a API) createSilence(r *http.Request, body feature.Body[api.SilenceRequest]) (api.Silence, error) {

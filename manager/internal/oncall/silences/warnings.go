@@ -16,11 +16,11 @@ import (
 	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/filters"
-	"github.com/binnacle-project/binnacle/manager/internal/observe/services"
 )
 
 // This file finds the matchers that can match nothing. That is no error, because a script may name what comes later.
@@ -106,8 +106,8 @@ func (c *check) sharedGroups(matchers []*matcher) []string {
 		if !m.isOfService() {
 			continue
 		}
-		if shared := members.Select(m.choiceOf(c.directory)).Shared(); shared != "" {
-			return []string{shared + ". Their alerts cannot be told apart, so the silence holds back none of them."}
+		if selected := members.Select(m.choiceOf(c.directory)); selected.Others != nil {
+			return []string{selected.Shared() + ", so the silence holds back none of their alerts. " + selected.Remedy()}
 		}
 	}
 	return nil

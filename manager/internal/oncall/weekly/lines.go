@@ -123,8 +123,17 @@ func (f *facts) objectivesOf(g binnacle.Group) []string {
 			text += " has no requests"
 		case left < 0:
 			text += fmt.Sprintf(" is missed, with %.0f %% of its budget spent", math.Ceil(100*(1-left)))
-		default:
+		case o.State != api.ObjectiveUnreported:
 			text += fmt.Sprintf(" is met, with %.0f %% of its budget left", math.Floor(100*left))
+		}
+		if o.State == api.ObjectiveUnreported && o.Left != nil {
+			if *o.Left < 0 {
+				text += ", and"
+			}
+			text += " has covered no traffic since " + o.LastReport.In(f.audience.Zone).Format(moment)
+		}
+		if o.Caveats.Lacks != "" {
+			text += ", and does not cover " + o.Caveats.Lacks
 		}
 		texts = append(texts, text)
 	}
@@ -186,6 +195,22 @@ func (f *facts) deploysOf(g binnacle.Group) []string {
 // impersonal has the matchers whose values cannot name a person.
 var impersonal = []string{"service", "environment", "endpoint", "kind", "backend", "node", "group", "incident_id", "alertname", "severity", "cluster"}
 
+// describe writes a matcher. One for groups names their services, because an acknowledgment adds it by itself.
+func (f *facts) describe(m api.Matcher) string {
+	if m.Name != binnacle.LabelGroup || strings.HasPrefix(m.Op, "!") {
+		return m.Name + m.Op + m.Value
+	}
+	var names []string
+	for g := range strings.SplitSeq(m.Value, "|") {
+		if f.directory.Of(binnacle.Group(g)) == nil {
+			return m.Name + m.Op + m.Value
+		}
+		names = append(names, f.directory.Describe(binnacle.Group(g)))
+	}
+	slices.Sort(names)
+	return "in " + words.And(names)
+}
+
 // silencesInForce leaves out authors and reasons.
 func (f *facts) silencesInForce() string {
 	var texts []string
@@ -195,7 +220,7 @@ func (f *facts) silencesInForce() string {
 			if !slices.Contains(impersonal, m.Name) {
 				m.Value = "…"
 			}
-			matchers = append(matchers, name(m.Name+m.Op+m.Value))
+			matchers = append(matchers, name(f.describe(m)))
 		}
 		text := strings.Join(matchers, " ")
 		if s.Repeat != nil {

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/alerting/notify"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/schema/openapi/spec"
@@ -25,10 +26,10 @@ func (a API) Feature() feature.Feature {
 	return feature.Feature{Name: "weekly message", Routes: []feature.Route{{
 		Pattern: "GET /v1/weekly-message", Role: access.Viewer, AtLeader: feature.Always,
 		ID: "getWeeklyMessage", Tag: "events", Summary: "Get the weekly message for the last seven days, without sending it", Command: "weekly",
-		Params: []spec.Param{
+		Params: feature.Selecting(
 			spec.Query("receiver", spec.Text, "A chat or a mailbox, such as slack-1. The message then covers only what its filter admits, and has its time zone."),
 			feature.ZoneParam,
-		},
+		),
 		Handler: feature.OK(a.getMessage),
 	}}}
 }
@@ -46,6 +47,12 @@ func (a API) getMessage(r *http.Request) (m api.WeeklyMessage, err error) {
 			return m, err
 		}
 	}
+	selected := feature.Selected(r)
+	if selected.Groups.Narrows() {
+		hasGroup := to.HasGroup
+		to.HasGroup = func(g binnacle.Group) bool { return selected.Groups.Has(g) && (hasGroup == nil || hasGroup(g)) }
+	}
+	m.Notices = selected.Notices
 	m.Lines, err = feature.Search(r, func(ctx context.Context) ([]string, error) { return a.Writer.Write(ctx, to, time.Now()) })
 	if err != nil {
 		return m, feature.SearchProblem(err, nil)

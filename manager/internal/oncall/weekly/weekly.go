@@ -17,6 +17,7 @@ import (
 	"github.com/binnacle-project/binnacle/alerting/notify"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 )
 
 const daysInWeek = 7
@@ -25,13 +26,14 @@ const daysInWeek = 7
 type Writer struct {
 	// Ready reports whether the manager has caught up with its group.
 	Ready        func() bool
-	Availability func(ctx context.Context, groups filter.Set[binnacle.Group], since, until time.Time) ([]api.Availability, error)
+	Availability func(ctx context.Context, groups filter.Groups, since, until time.Time) ([]api.Availability, error)
 	Objectives   func(context.Context) ([]api.Objective, error)
 	Traffic      func(context.Context, api.TrafficQuery) (api.TrafficList, error)
 	Incidents    func(ctx context.Context, since, until time.Time) ([]api.Incident, error)
 	Deploys      func(ctx context.Context, since, until time.Time) ([]api.Deploy, error)
 	Rollouts     func(context.Context) ([]api.Rollout, error)
 	Silences     func(hasGroup func(binnacle.Group) bool) []api.Silence
+	Services     func() services.Directory
 }
 
 // A week has the traffic of seven days.
@@ -44,6 +46,7 @@ type week struct {
 
 // facts are all that a message says. They have only what its audience admits.
 type facts struct {
+	directory   services.Directory
 	now, before week
 	objectives  []api.Objective
 	incidents   []api.Incident
@@ -84,18 +87,26 @@ func (w Writer) gather(ctx context.Context, to notify.Audience, until time.Time)
 		isOfTraffic := in.Kind != api.IncidentAlert && in.Kind != api.IncidentOther
 		return !isOfTraffic || alerting.Worse(to.Severity, in.Severity)
 	})
+	f.directory = w.Services()
+	heirs := f.directory.Heirs()
+	for i, in := range f.incidents {
+		f.incidents[i] = heirs.Incident(in)
+	}
+	for i, d := range f.deploys {
+		f.deploys[i].Group = heirs.Of(d.Group)
+	}
 	f.rollouts = slices.DeleteFunc(f.rollouts, func(r api.Rollout) bool { return r.Started.Before(since) || r.Started.After(until) })
 	return f, cmp.Or(errs[:]...)
 }
 
 func (w Writer) readWeek(ctx context.Context, admits func(binnacle.Group) bool, since, until time.Time) (week, error) {
 	wk := week{since: since, until: until}
-	services, err := w.Availability(ctx, filter.Set[binnacle.Group]{}, since, until)
+	services, err := w.Availability(ctx, filter.Groups{}, since, until)
 	if err != nil {
 		return wk, err
 	}
 	wk.services = slices.DeleteFunc(services, func(a api.Availability) bool { return !admits(a.Group) })
-	for by, rows := range map[api.ActivityBy]*[]api.TrafficRow{api.ByGroup: &wk.groups, api.ByEndpoint: &wk.endpoints} {
+	for by, rows := range map[api.ActivityBy]*[]api.TrafficRow{api.ByService: &wk.groups, api.ByService + "," + api.ByEndpoint: &wk.endpoints} {
 		list, err := w.Traffic(ctx, api.TrafficQuery{By: by, Since: since, Until: until, Brief: true})
 		if err != nil {
 			return wk, err

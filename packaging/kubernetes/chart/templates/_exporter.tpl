@@ -36,6 +36,7 @@ Add this key to the top-level extra_config of its krakend.json:
 
   "telemetry/opentelemetry": {
     "service_name": "my-gateway",
+    "deploy_env": "production",
     "metric_reporting_period": 10,
     "exporters": { "otlp": [{ "name": "binnacle", "host": "{{ $name }}-manager.{{ .Release.Namespace }}", "port": 4317 }] }
   }

@@ -188,7 +188,7 @@ func (d *Detector) peaksDaily(ctx context.Context, f *harm.Finding, place harm.H
 // queryAt selects the stored requests of a finding at one place.
 func queryAt(f *harm.Finding, place harm.Hit) tally.Query {
 	class := f.Symptom.Class
-	q := tally.Query{Scope: tally.OfEndpoint(place.Group, place.Method, place.Route), By: tally.ByGroup, Latency: class == harm.Slow, Reasons: class == harm.Redirected || class == harm.Empty}
+	q := tally.Query{Scope: tally.OfEndpoint(filter.OfGroup(place.Group), place.Method, place.Route), By: tally.ByGroup, Latency: class == harm.Slow, Reasons: class == harm.Redirected || class == harm.Empty}
 	q.Node = filter.Is(f.Place.Node)
 	return q
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 )
 
 // lineRecords returns the records of the summary's other lines and of the alerts that fire. seen
@@ -39,10 +40,7 @@ func lineRecords(lines []api.Trouble, alerts []api.Alert, seen map[string]time.T
 			t.Subject = strings.ToUpper(kind[:1]) + kind[1:] + " " + t.Subject
 		}
 		_, cause, _ := strings.Cut(t.Text, ": ")
-		var groups []binnacle.Group
-		if t.Group != "" {
-			groups = []binnacle.Group{t.Group}
-		}
+		groups := services.OfProblem(t.Key, t.Group)
 		records = append(records, Record{Incident: api.Incident{
 			Key: t.Key, Kind: api.IncidentOther, Groups: groups, Severity: t.Severity, Since: cmp.Or(t.Since, seen[t.Key]).UTC(), Link: t.Link, Cause: Clip(cause),
 			Summary: []api.Phrase{{Text: t.Subject, Severity: t.Severity, Link: t.Link}, {Text: " " + sentence(t.Text)}},

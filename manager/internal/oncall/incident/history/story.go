@@ -26,19 +26,7 @@ func (r *Record) AllParts() []Record {
 // Combine returns the record of some episodes, without counts. It speaks of those that last, or else of
 // all. The worst of them gives it its sentence, and the others add their causes.
 func Combine(parts []Record) Record {
-	told := slices.DeleteFunc(slices.Clone(parts), func(p Record) bool { return !p.Until.IsZero() })
-	if len(told) == 0 {
-		told = slices.Clone(parts)
-	}
-	slices.SortStableFunc(told, func(a, b Record) int {
-		if a.Severity != b.Severity {
-			return cmp.Compare(a.Severity, b.Severity) // critical sorts before warning
-		}
-		if a.Until.IsZero() {
-			return cmp.Or(cmp.Compare(harm.RankOf(a.Kind), harm.RankOf(b.Kind)), b.Announced.Compare(a.Announced))
-		}
-		return cmp.Or(cmp.Compare(harm.RankOf(a.Kind), harm.RankOf(b.Kind)), cmp.Compare(b.Requests, a.Requests))
-	})
+	told := toldOf(parts)
 	r := told[0]
 	var others []string
 	for _, p := range told[1:] {
@@ -77,6 +65,24 @@ func Combine(parts []Record) Record {
 	}
 	r.Announced, r.Scopes = time.Time{}, nil
 	return r
+}
+
+// toldOf returns the episodes that last, or else all. The worst comes first.
+func toldOf(parts []Record) []Record {
+	told := slices.DeleteFunc(slices.Clone(parts), func(p Record) bool { return !p.Until.IsZero() })
+	if len(told) == 0 {
+		told = slices.Clone(parts)
+	}
+	slices.SortStableFunc(told, func(a, b Record) int {
+		if a.Severity != b.Severity {
+			return cmp.Compare(a.Severity, b.Severity) // critical sorts before warning
+		}
+		if a.Until.IsZero() {
+			return cmp.Or(cmp.Compare(harm.RankOf(a.Kind), harm.RankOf(b.Kind)), b.Announced.Compare(a.Announced))
+		}
+		return cmp.Or(cmp.Compare(harm.RankOf(a.Kind), harm.RankOf(b.Kind)), cmp.Compare(b.Requests, a.Requests))
+	})
+	return told
 }
 
 // elsewhere names the first endpoint of an episode, if another episode has none of its endpoints.
@@ -119,6 +125,7 @@ func (r *Record) SetEpisodes() {
 	}
 	var present api.Severity
 	r.Episodes = nil
+	lead := toldOf(r.AllParts())[0]
 	for _, p := range r.AllParts() {
 		e := api.IncidentEpisode{
 			Kind: p.Kind, Severity: p.Severity, Summary: p.Summary, Change: p.Change, Since: p.Since, Until: p.Until,
@@ -131,6 +138,10 @@ func (r *Record) SetEpisodes() {
 			e.Slow = p.Requests
 		default:
 			e.Failed = rest
+		}
+		isLead := p.Since.Equal(lead.Since) && p.Kind == lead.Kind && p.Cause == lead.Cause
+		if isLead && len(r.Parts) > 1 {
+			e.Title = p.MakeTitle()
 		}
 		r.Episodes = append(r.Episodes, e)
 		if p.Until.IsZero() && alerting.Worse(p.Severity, present) {

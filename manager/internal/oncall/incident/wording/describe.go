@@ -9,6 +9,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
@@ -28,8 +29,8 @@ type Names struct {
 	Service func(binnacle.BackendID) string // may be nil
 	// SeveralGroups says that an endpoint's name alone does not tell its group.
 	SeveralGroups bool
-	// Unnamed is the service of the empty group, if it has only one.
-	Unnamed string
+	// Services has the names of the groups.
+	Services services.Directory
 }
 
 // WithServices puts the names of services before those addresses that do not tell them.
@@ -135,17 +136,9 @@ func describeOthers(others harm.Cluster, named []harm.Subject) Clause {
 	return Clause{}
 }
 
-// GroupNames names some groups, or counts them.
+// GroupNames names the services of some groups, or counts them.
 func (n Names) GroupNames(groups []binnacle.Group) string {
-	return Named(groups, "group", func(g binnacle.Group) string {
-		if g == "" && n.Unnamed != "" {
-			return "service " + n.Unnamed
-		}
-		if g == "" {
-			return "unmanaged gateways"
-		}
-		return "group " + string(g)
-	})
+	return Named(groups, "service", n.Services.Describe)
 }
 
 // endpointNames names an endpoint once, although several groups may have it.

@@ -1,7 +1,9 @@
-// Package services decides what the name of a service or of an environment selects. Traffic, incidents and
-// alerts are kept by group, so such a name stands for groups. Package senders knows who is in which group.
+// Package services translates between the names of services and their groups. Traffic, incidents and alerts
+// are kept by group, and people know a service by its name and its environment. The manager's package senders
+// knows who is in which group.
 //
-// The filters of traffic, silences and the filters of receivers all use Directory.Select.
+// Directory.Select decides what names mean, for silences, receivers and Directory.Resolve, which serves all
+// lists. Directory.NameOf writes the name of a group for people.
 package services
 
 import (
@@ -9,12 +11,8 @@ import (
 	"strings"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/internal/counts/filter"
-	"github.com/binnacle-project/binnacle/internal/report/words"
+	"github.com/binnacle-project/binnacle/api"
 )
-
-// maxNameBytes bounds a name in a sentence. A sender chooses its own.
-const maxNameBytes = 60
 
 // A Member is one service in one environment.
 type Member struct {
@@ -26,36 +24,18 @@ type Member struct {
 	Group binnacle.Group
 	// Alias is the service.name that all nodes of a group share, if they have set one.
 	Alias string
-	// Interim is the group in which it counted until it was recognized as a renamed service, if it ever did.
-	Interim binnacle.Group
-	// IsGone says that it has not reported for a day.
-	IsGone bool
-}
-
-// String returns a name such as "shop (staging)".
-func (m Member) String() string {
-	name := words.Clip(binnacle.Line(m.Service), maxNameBytes)
-	if m.Environment == "" {
-		return name
-	}
-	return name + " (" + words.Clip(binnacle.Line(m.Environment), maxNameBytes) + ")"
+	// Former has the other groups in which it has counted, before and during its renames.
+	Former []binnacle.Group
+	// PartedInto has the environments that some of its gateways have gained while others kept none, or gained another.
+	PartedInto []string
+	// IsRenamed says that it goes on as another member, and IsGone that it has not reported for a day.
+	IsRenamed, IsGone bool
+	// HasNodes says that its gateways are nodes, and IsDeclared that an operator has declared them gateways.
+	HasNodes, IsDeclared bool
 }
 
 // A Directory has all members that the manager knows.
 type Directory []Member
-
-// A Choice names services and environments. A member must fit both. The zero value chooses all.
-type Choice struct {
-	Services, Environments filter.Set[string]
-}
-
-// Named returns the choice of one service in one environment. An empty name stands for all.
-func Named(service, environment string) Choice {
-	return Choice{filter.Is(service), filter.Is(environment)}
-}
-
-// Narrows reports whether c names anything.
-func (c Choice) Narrows() bool { return c.Services.Narrows() || c.Environments.Narrows() }
 
 // A Selection is what a Choice stands for.
 type Selection struct {
@@ -82,7 +62,8 @@ func (d Directory) Select(c Choice) Selection {
 		hasService := c.Services.HasFunc(func(name string) bool {
 			return isService(name, m.Service) || m.Alias != "" && isService(name, m.Alias)
 		})
-		return hasService && c.Environments.HasFunc(func(name string) bool { return isEnvironment(name, m.Environment) })
+		hasEnvironment := c.Environments.HasFunc(func(name string) bool { return isEnvironment(name, m.Environment) })
+		return hasService && hasEnvironment && c.Groups.Has(m.Group)
 	}
 
 	s := Selection{Groups: []binnacle.Group{}}
@@ -115,8 +96,35 @@ func (d Directory) isOutlived(m Member) bool {
 }
 
 // Of returns the members of a group, without those that the others have outlived.
-func (d Directory) Of(g binnacle.Group) Directory {
-	return slices.DeleteFunc(slices.Clone(d), func(m Member) bool { return m.Group != g || d.isOutlived(m) })
+func (d Directory) Of(g binnacle.Group) (members Directory) {
+	for _, m := range d {
+		if m.Group == g && !d.isOutlived(m) {
+			members = append(members, m)
+		}
+	}
+	return members
+}
+
+// Heirs maps the former groups of renamed services to their present ones.
+type Heirs map[binnacle.Group]binnacle.Group
+
+// Heirs returns the heir of each former group.
+func (d Directory) Heirs() Heirs {
+	heirs := Heirs{}
+	for _, m := range d {
+		for _, former := range m.Former {
+			heirs[former] = m.Group
+		}
+	}
+	return heirs
+}
+
+// Of returns the group in which the service of g counts now. That is g, unless the service was renamed.
+func (h Heirs) Of(g binnacle.Group) binnacle.Group {
+	if heir, isFormer := h[g]; isFormer {
+		return heir
+	}
+	return g
 }
 
 // Services returns the names of the services, in order.
@@ -142,4 +150,17 @@ func (d Directory) names(of func(Member) string) (names []string) {
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
+}
+
+// Incident returns a copy of an incident under the present groups of its services.
+func (h Heirs) Incident(in api.Incident) api.Incident {
+	in.Groups = slices.Clone(in.Groups)
+	for i, g := range in.Groups {
+		in.Groups[i] = h.Of(g)
+	}
+	in.Endpoints = slices.Clone(in.Endpoints)
+	for i, e := range in.Endpoints {
+		in.Endpoints[i].Group = h.Of(e.Group)
+	}
+	return in
 }

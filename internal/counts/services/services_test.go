@@ -29,7 +29,7 @@ func TestSelect(t *testing.T) {
 	f(Named("shop", ""), `["" "shop-staging"]`)
 	f(Named("SHOP", "Production"), `[""]`)
 	f(Named("billing", ""), `["billing"]`)
-	f(Named("", "staging"), `["billing" "shop-staging"] The service billing (staging) shares its group with billing (production)`)
+	f(Named("", "staging"), `["billing" "shop-staging"] The service billing (staging) is counted together with billing (production)`)
 	f(Named("front", ""), `["edge"]`)
 	f(Named("Edge", ""), `["edge-unmanaged"]`)
 	f(Named("shop", "test"), `[]`)
@@ -49,6 +49,6 @@ func TestUnknown(t *testing.T) {
 	f(directory, Named("staging", ""), `No service is called "staging". That is the name of an environment.`)
 	f(directory[:2], Named("", "prod"), `No environment is called "prod". The known environments are production and staging.`)
 	f(directory[1:3], Named("shop", "production"), "No service fits all these names. The known services are billing (production) and shop (staging).")
-	f(directory[5:], Named("", "prod"), `No environment is called "prod". The gateways of Edge and edge name none: set deploy_env in their telemetry/opentelemetry.`)
+	f(directory[5:], Named("", "prod"), `No environment is called "prod". The gateways of Edge and edge name none: select them with the environment -, or set deploy_env in their telemetry/opentelemetry.`)
 	f(nil, Named("shop", ""), `No service is called "shop". No service is known yet.`)
 }

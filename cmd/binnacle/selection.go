@@ -1,0 +1,192 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/filter"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
+)
+
+// This file has the flags that choose services, for all commands.
+
+// selectionUsage has the help of those flags.
+var selectionUsage = map[string]string{
+	filter.Service:     "only this `SERVICE` (binnacle services lists them)",
+	filter.Environment: "only this `ENVIRONMENT`, such as production; - stands for none",
+	filter.Group:       "only this `GROUP`; - stands for the one without a name",
+}
+
+// A selection limits a list to some services. The manager says what the names mean.
+type selection struct {
+	params url.Values
+}
+
+func (s *selection) register(f *pflag.FlagSet) {
+	s.params = url.Values{}
+	for name, usage := range selectionUsage {
+		f.Var(repeatedFlag{s.params, name}, name, usage+"; may be repeated")
+	}
+}
+
+// A repeatedFlag adds its values to a parameter. It skips empty ones.
+type repeatedFlag struct {
+	params url.Values
+	name   string
+}
+
+func (r repeatedFlag) String() string { return strings.Join(r.params[r.name], ",") }
+func (r repeatedFlag) Type() string   { return "stringArray" }
+
+func (r repeatedFlag) Set(value string) error {
+	values := []string{value}
+	if r.name == filter.Group { // No group has a comma in its name.
+		values = strings.Split(value, ",")
+	}
+	for _, v := range values {
+		if v != "" {
+			r.params.Add(r.name, v)
+		}
+	}
+	return nil
+}
+
+func (s *selection) filters() api.Filters { return api.Filters(s.params.Encode()) }
+
+// call runs read with a client whose answers have only the selected services. A manager that is too old for that
+// gets older instead, with the groups that the flags stand for.
+func (s *selection) call(ctx context.Context, c *api.Client, cmd *cobra.Command, read func(*api.Client) error, older func(filter.Groups) error) error {
+	report := reportOnce(cmd.ErrOrStderr())
+	err := read(c.Selecting(s.filters(), report))
+	if s.filters() == "" || !errors.Is(err, api.ErrOlderManager) {
+		return err
+	}
+	choice := services.ChoiceOf(s.params)
+	var d services.Directory
+	if choice.HasNames() {
+		members, err := listServices(ctx, c)
+		if err != nil {
+			return err
+		}
+		for _, m := range members {
+			d = append(d, services.Member{Service: m.Service, Environment: m.Environment, Group: m.Group, IsGone: m.Gone})
+		}
+	}
+	report(d.Notices(choice))
+	return older(d.Resolve(choice))
+}
+
+// reportOnce returns a function that prints the notices which it has not printed yet.
+func reportOnce(stderr io.Writer) func([]api.QueryNotice) {
+	printed := map[string]bool{}
+	return func(notices []api.QueryNotice) {
+		for _, n := range notices {
+			if !printed[n.Text] {
+				printNotices(stderr, []api.QueryNotice{n}, false)
+			}
+			printed[n.Text] = true
+		}
+	}
+}
+
+// readSelected returns what read gets for the selected services. With an older manager, it reads all and lets
+// narrow remove the others.
+func readSelected[T any](ctx context.Context, c *api.Client, cmd *cobra.Command, s *selection, read func(*api.Client) (T, error), narrow func(*T, filter.Groups)) (result T, _ error) {
+	err := s.call(ctx, c, cmd, func(c *api.Client) (err error) {
+		result, err = read(c)
+		return err
+	}, func(groups filter.Groups) (err error) {
+		result, err = read(c)
+		narrow(&result, groups)
+		return err
+	})
+	return result, err
+}
+
+// listSelected is readSelected for a list whose items know their groups.
+func listSelected[T any](ctx context.Context, c *api.Client, cmd *cobra.Command, s *selection, read func(*api.Client) ([]T, error), groupsOf func(T) []binnacle.Group) ([]T, error) {
+	return readSelected(ctx, c, cmd, s, read, func(list *[]T, groups filter.Groups) { *list = keep(*list, groups, groupsOf) })
+}
+
+func keep[T any](list []T, groups filter.Groups, groupsOf func(T) []binnacle.Group) []T {
+	return slices.DeleteFunc(list, func(item T) bool { return !groups.HasAny(groupsOf(item)) })
+}
+
+// only is the result of a groupsOf for an item of one group.
+func only(g binnacle.Group) []binnacle.Group { return []binnacle.Group{g} }
+
+// oneGroup returns the group for a route at which an older manager takes one, and sums up the rest.
+func oneGroup(groups filter.Groups) (binnacle.Group, error) {
+	if len(groups.Only) != 1 {
+		return "", usageError{errors.New("this manager takes exactly one service here: name one that `binnacle services` lists, or upgrade the manager")}
+	}
+	return binnacle.Group(filter.GroupText(groups.Only[0])), nil
+}
+
+// registerOneService declares the flags of a command that acts on one service.
+func registerOneService(f *pflag.FlagSet, scope *api.ObjectiveScope) {
+	f.StringVar(&scope.Service, filter.Service, "", "`NAME` of the service, if there are several")
+	f.StringVar(&scope.Environment, filter.Environment, "", "`NAME` of its environment, if there are several; - stands for none")
+	f.StringVar((*string)(&scope.Group), filter.Group, "", "`NAME` of its group, in place of service and environment")
+}
+
+// refuseSeveral makes the commands below parent that act on one service refuse a second name. They would
+// act on the last one otherwise.
+func refuseSeveral(parent *cobra.Command) {
+	for _, cmd := range parent.Commands() {
+		refuseSeveral(cmd)
+		for name := range selectionUsage {
+			f := cmp.Or(cmd.Flags().Lookup(name), cmd.PersistentFlags().Lookup(name))
+			if f != nil && f.Value.Type() == "string" {
+				f.Value = &singleFlag{Value: f.Value, name: name}
+			}
+		}
+	}
+}
+
+// A singleFlag takes one value, however often it is given.
+type singleFlag struct {
+	pflag.Value
+	name  string
+	isSet bool
+}
+
+func (f *singleFlag) Set(value string) error {
+	if f.isSet && value != f.String() {
+		return fmt.Errorf("this command acts on one %s, and already has %q: run it once for each", f.name, f.String())
+	}
+	f.isSet = true
+	return f.Value.Set(value)
+}
+
+// A serviceColumn ends a table with the names of its services. It is false if those only repeat their groups,
+// as for most nodes, or if the manager is too old to send them.
+type serviceColumn bool
+
+func serviceColumnOf[T any](rows []T, namesOf func(T) (binnacle.Group, string)) serviceColumn {
+	return serviceColumn(slices.ContainsFunc(rows, func(row T) bool {
+		g, name := namesOf(row)
+		return name != "" && name != string(g)
+	}))
+}
+
+func (has serviceColumn) heading() string { return onlyIf(bool(has), "\tSERVICE") }
+
+// endRow writes the last cell of a row, if the table has that column, and ends the line.
+func (has serviceColumn) endRow(w io.Writer, name string) {
+	if has {
+		printf(w, "\t%s", firstOf(name, dash))
+	}
+	fmt.Fprintln(w)
+}

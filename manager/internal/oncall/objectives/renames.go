@@ -1,0 +1,142 @@
+package objectives
+
+import (
+	"context"
+	"iter"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+)
+
+// A renamed service counts in a new group. This file gives that group the settings and the traffic of its former
+// ones. Nothing is rewritten, so all returns to the old group if the service does.
+
+// presentSettings returns the stored settings under the groups that their services have now. A group's own
+// setting outweighs an inherited one.
+func (s *Service) presentSettings() map[api.ObjectiveID]setting {
+	stored := s.settings.All()
+	if len(stored) == 0 {
+		return nil
+	}
+	heirs := s.o.Services().Heirs()
+	present := make(map[api.ObjectiveID]setting, len(stored))
+	for _, key := range slices.Sorted(maps.Keys(stored)) {
+		set := stored[key]
+		set.Group = heirs.Of(set.Group)
+		if _, isTaken := present[set.id()]; !isTaken || keyOf(set.id()) == key {
+			present[set.id()] = set
+		}
+	}
+	return present
+}
+
+// storedAs returns the ids under which an objective is stored, also for the former groups of its service.
+func (s *Service) storedAs(id api.ObjectiveID) (ids []api.ObjectiveID) {
+	heirs := s.o.Services().Heirs()
+	for _, set := range s.settings.All() {
+		if heirs.Of(set.Group) == id.Group && set.Name == id.Name {
+			ids = append(ids, set.id())
+		}
+	}
+	return ids
+}
+
+// removalOf returns the changes that delete all settings of an objective.
+func (s *Service) removalOf(id api.ObjectiveID) map[string]*setting {
+	changes := map[string]*setting{}
+	for _, stored := range s.storedAs(id) {
+		changes[keyOf(stored)] = nil
+	}
+	return changes
+}
+
+// namer returns a function that names the service of an objective, and the environments that the objective lacks.
+// Those are the ones without such an objective to which its gateways have gone, or may have gone since they fell silent.
+func (s *Service) namer() func(api.ObjectiveID, api.ObjectiveState) (service, lacks string) {
+	d := s.o.Services()
+	settings := s.presentSettings()
+	return func(id api.ObjectiveID, state api.ObjectiveState) (service, lacks string) {
+		var lacking services.Directory
+		for _, own := range d.Of(id.Group) {
+			for _, other := range d {
+				_, isCovered := settings[api.ObjectiveID{Group: other.Group, Name: id.Name}]
+				isSibling := own.Environment == "" && other.Service == own.Service && other.Group != own.Group
+				mayBeHeir := state == api.ObjectiveUnreported || slices.Contains(own.PartedInto, other.Environment)
+				if isSibling && mayBeHeir && !isCovered && !other.IsGone && !other.IsRenamed {
+					lacking = append(lacking, other)
+				}
+			}
+		}
+		return d.NameOf(id.Group), services.List(lacking.Strings())
+	}
+}
+
+// An inheritedHistory shows the traffic of former groups as that of their heirs.
+type inheritedHistory struct {
+	tally.History
+	heirs services.Heirs
+}
+
+func (h inheritedHistory) selecting(selects func(binnacle.Group, binnacle.NodeID) bool) func(binnacle.Group, binnacle.NodeID) bool {
+	return func(g binnacle.Group, node binnacle.NodeID) bool { return selects(h.heirs.Of(g), node) }
+}
+
+// formerOf returns the former groups of a group, in order.
+func (h inheritedHistory) formerOf(g binnacle.Group) []binnacle.Group {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(h.heirs)), func(former binnacle.Group) bool { return h.heirs[former] != g })
+}
+
+// Sum needs Selects and Sender.
+func (h inheritedHistory) Sum(ctx context.Context, s tally.Selection) ([]tally.Sum, error) {
+	sender := s.Sender
+	s.Selects = h.selecting(s.Selects)
+	s.Sender = func(k tally.Key, isNode bool) (tally.Key, bool) {
+		k.Group = h.heirs.Of(k.Group)
+		return sender(k, isNode)
+	}
+	return h.History.Sum(ctx, s)
+}
+
+func (h inheritedHistory) FirstExport(selects func(binnacle.Group, binnacle.NodeID) bool) time.Time {
+	return h.History.FirstExport(h.selecting(selects))
+}
+
+func (h inheritedHistory) SeenSenders() iter.Seq[tally.Key] {
+	return func(yield func(tally.Key) bool) {
+		for k := range h.History.SeenSenders() {
+			k.Group = h.heirs.Of(k.Group)
+			if !yield(k) {
+				return
+			}
+		}
+	}
+}
+
+func (h inheritedHistory) Coverage(ctx context.Context, g binnacle.Group, since, until time.Time) (all tally.Coverage, _ error) {
+	var spans [][2]time.Time
+	for _, one := range append(h.formerOf(g), g) {
+		if h.History.FirstExport(func(own binnacle.Group, _ binnacle.NodeID) bool { return own == one }).IsZero() {
+			continue
+		}
+		coverage, err := h.History.Coverage(ctx, one, since, until)
+		if err != nil {
+			return all, err
+		}
+		spans = append(spans, coverage.Spans...)
+		all.IsEstimate = all.IsEstimate || coverage.IsEstimate
+	}
+	slices.SortFunc(spans, func(a, b [2]time.Time) int { return a[0].Compare(b[0]) })
+	for _, span := range spans {
+		if last := len(all.Spans) - 1; last >= 0 && !span[0].After(all.Spans[last][1]) {
+			all.Spans[last][1] = later(all.Spans[last][1], span[1])
+		} else {
+			all.Spans = append(all.Spans, span)
+		}
+	}
+	return all, nil
+}
