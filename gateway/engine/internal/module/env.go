@@ -3,8 +3,10 @@ package module
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 	"net/http"
 	"reflect"
@@ -342,7 +344,10 @@ func (env *Env) MayName(path, file string) bool {
 		env.Warn(path, "each node must have this file and list it in allow.files of its cluster block: found %q", file)
 	}
 	err := env.grants.Node.Check(file)
-	if err != nil {
+	switch {
+	case errors.Is(err, fs.ErrNotExist): // The node's owner has allowed this path, so it is no secret.
+		env.Fault(path, "the node lacks this file: open %s: no such file or directory", krakendfile.Known(file))
+	case err != nil:
 		env.Fault(path, "add this file to allow.files in the node's cluster block: %s: %v", file, err)
 	}
 	return err == nil
