@@ -30,3 +30,6 @@ const DiedApplying = "the worker died while it took this revision"
 func (e *LedgerEntry) GivenUp() bool {
 	return e != nil && (strings.HasPrefix(e.Error, WorkerDied) || strings.HasPrefix(e.Error, NodeEnded+" "))
 }
+
+// MaxRefused bounds Status.Refused. It has room for a node's stored revisions, and for some rollouts that it has refused since.
+const MaxRefused = 8

@@ -22,7 +22,7 @@ const (
 type Condition struct {
 	// Kind is draining, flapping, gossip_conflict, identity_conflict, udp_blocked,
 	// lease_ended, over_seats, drifted, series_limit, not_ready, exempt, stranded,
-	// not_polling, revision_kept, state_unsaved or revocations_unsaved.
+	// not_polling, revision_kept, state_unsaved, revocations_unsaved or unavailable.
 	Kind  string    `json:"kind"`
 	Cause string    `json:"cause"`
 	Since time.Time `json:"since"`
@@ -50,6 +50,8 @@ const (
 	CondRevisionKept = "revision_kept"
 	// CondStateUnsaved: see Status.Unsaved.
 	CondStateUnsaved = "state_unsaved"
+	// CondUnavailable: see Status.Unavailable. The node is also not ready.
+	CondUnavailable = "unavailable"
 	// CondNotPolling: the node takes no orders, but its gossip says that it serves.
 	CondNotPolling = "not_polling"
 )
@@ -109,6 +111,8 @@ type LedgerEntry struct {
 	RevisionRef
 	Time  time.Time `json:"time"`
 	Error string    `json:"error,omitempty"`
+	// Missing names the variables and files that the node lacks, if that is the cause of Error.
+	Missing string `json:"missing,omitempty"`
 }
 
 // Ledger says how far a node has come with its configuration. A version
@@ -163,9 +167,13 @@ type Status struct {
 	// Commit identifies the source of the agent's build. Version 0.1.0 reports none.
 	Commit string `json:"commit,omitempty"`
 	// NotReady is set by a new node that has no routes yet, or has refused its group's revision, and by a
-	// restarted node that can run none of its stored revisions. It then fails its health check,
+	// node that is unavailable. It then fails its health check,
 	// and also reports Draining.
 	NotReady bool `json:"not_ready,omitempty"`
+	// Unavailable says why the node serves nothing, if it can run neither its revision nor a safe fallback.
+	Unavailable string `json:"unavailable,omitempty"`
+	// Refused has the last failures of the configurations that have not run since, newest first.
+	Refused []LedgerEntry `json:"refused,omitempty"`
 	// Exemption says why the node's allow block would refuse the running revision, if
 	// that runs only because it is older than the rule.
 	Exemption string `json:"exemption,omitempty"`

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
+	"time"
 
 	"github.com/binnacle-project/binnacle"
 )
@@ -45,6 +46,10 @@ type Draft struct {
 // ProblemHarmfulDraft is the Type of the Problem that refuses an edit for the harm of a draft.
 const ProblemHarmfulDraft = "urn:binnacle:problem:harmful-draft"
 
+// ProblemWayBack is the Type of the Problem that refuses a way back which loses a protection or a check. Its
+// rollout needs consent, but no preview.
+const ProblemWayBack = "urn:binnacle:problem:way-back"
+
 // RollbackPlan says what a rollback would do now.
 type RollbackPlan struct {
 	Group binnacle.Group `json:"group"`
@@ -55,6 +60,19 @@ type RollbackPlan struct {
 	Aborts string `json:"aborts,omitempty"`
 	// Follows is the id of a rollback that is under way already. Nothing would change.
 	Follows string `json:"follows,omitempty"`
+	// Refusals are those of the live nodes that could not run To, and have not run it since.
+	Refusals []NodeRefusal `json:"refusals,omitempty"`
+}
+
+// NodeRefusal says why a node could not run a revision.
+type NodeRefusal struct {
+	Node binnacle.NodeID `json:"node"`
+	Name string          `json:"name,omitempty"`
+	// Time is by the node's clock.
+	Time  time.Time `json:"time"`
+	Error string    `json:"error"`
+	// Missing is as in LedgerEntry.
+	Missing string `json:"missing,omitempty"`
 }
 
 // RollbackPlan calls GET /v1/groups/{g}/rollback. It fails as RollbackFrom would. Managers of version

@@ -496,7 +496,7 @@ export interface Comparison {
 
 /** Condition is a notable fact about a node, in addition to its state. */
 export interface Condition {
-  /** `kind` is draining, flapping, gossip_conflict, identity_conflict, udp_blocked, lease_ended, over_seats, drifted, series_limit, not_ready, exempt, stranded, not_polling, revision_kept, state_unsaved or revocations_unsaved. */
+  /** `kind` is draining, flapping, gossip_conflict, identity_conflict, udp_blocked, lease_ended, over_seats, drifted, series_limit, not_ready, exempt, stranded, not_polling, revision_kept, state_unsaved, revocations_unsaved or unavailable. */
   kind: string;
   cause: string;
   since: string;
@@ -1610,6 +1610,8 @@ export interface LedgerEntry {
   sha256: string;
   time: string;
   error?: string;
+  /** `missing` names the variables and files that the node lacks, if that is the cause of `error`. */
+  missing?: string;
 }
 
 /** License answers GET /v1/license. */
@@ -1890,6 +1892,17 @@ export interface NodeLogs {
   items: LogLine[] | null;
   /** `unreachable` names the managers that did not respond. Lines may be missing then. */
   unreachable?: string[];
+}
+
+/** NodeRefusal says why a node could not run a revision. */
+export interface NodeRefusal {
+  node: string;
+  name?: string;
+  /** `time` is by the node's clock. */
+  time: string;
+  error: string;
+  /** `missing` is as in LedgerEntry. */
+  missing?: string;
 }
 
 /** NodeShare is the share that a node was last given of one limit. */
@@ -2562,6 +2575,8 @@ export interface RollbackPlan {
   aborts?: string;
   /** `follows` is the id of a rollback that is under way already. Nothing would change. */
   follows?: string;
+  /** `refusals` are those of the live nodes that could not run `to`, and have not run it since. */
+  refusals?: NodeRefusal[];
 }
 
 /** Rollout brings a group from one revision to another, or restarts its nodes one after the other (strategy "restart"). */
