@@ -71,7 +71,9 @@ func printStatus(out io.Writer, s agent.NodeStatus, now time.Time) error {
 	if s.Worker.Serving {
 		serving = "serving on " + s.Status.Address
 	}
-	if s.Status.NotReady {
+	if s.Status.Unavailable != "" {
+		serving = "serves nothing, because " + s.Status.Unavailable
+	} else if s.Status.NotReady {
 		serving += ", not ready until it runs what its group wants"
 	} else if s.Status.Draining {
 		serving += ", draining"

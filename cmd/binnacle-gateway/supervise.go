@@ -29,8 +29,9 @@ func newSupervise() *cobra.Command {
 		Long: `Supervise turns any gateway that reads a configuration file into a node. The agent enrolls and polls for
 the revisions of its group. It validates each revision, replaces the file atomically, and reloads or
 restarts the program. If the health check then fails, it restores the previous file. The program is
-restarted when it exits. If it crashes repeatedly, it gets the last good revision. The contents of the
-file at the first start become the node's local configuration.
+restarted when it exits. If a new revision crashes it repeatedly, it gets the last good one. That gives way
+only to a revision that lets in the same callers. The contents of the file at the first start become the
+node's local configuration.
 
 The program gets OTEL_EXPORTER_OTLP_ENDPOINT (OTLP over HTTP, relayed to the manager) and resource
 attributes in its environment. The node's group must be of format opaque: push its first revision

@@ -37,6 +37,9 @@ func (s *supervisor) reconcileRevision(ctx context.Context, p api.Plan, id *iden
 	defer s.recordMandate(p, id)
 	want := s.desired(p)
 	if want == s.run.ref {
+		if s.runsStandIn {
+			s.noteOrdered()
+		}
 		s.markEstablished()
 		s.retryAt, s.retries = time.Time{}, 0
 		return
@@ -98,17 +101,25 @@ func (s *supervisor) attempt(ctx context.Context, c config, p api.Plan) {
 		s.refuse(c.ref, p, err)
 		return
 	}
+	s.noteOrdered()
 	s.markEstablished()
 	s.log.Info("applied", "revision", c.ref.Number, "sha256", c.ref.SHA256)
 	s.a.metric(`binnacle_agent_applies_total{result="ok"}`).Inc()
 	s.a.state.pruneConfigs(s.configsInUse())
 }
 
+// noteOrdered records that the node runs its configuration by an order.
+func (s *supervisor) noteOrdered() {
+	s.runsStandIn, s.withheld, s.lastOrdered = false, "", s.run.config
+	s.ledger.recordOrdered(s.run.ref)
+	s.saveLedger()
+}
+
 // refuse records that a desired revision cannot run. The current one keeps serving.
 func (s *supervisor) refuse(ref api.RevisionRef, p api.Plan, err error) {
 	s.log.Error("could not apply the desired revision; keeping the previous configuration", "revision", ref.Number, "err", err)
 	s.a.metric(`binnacle_agent_applies_total{result="refused"}`).Inc()
-	s.ledger.recordRefusal(ref, time.Now().UTC(), err.Error())
+	s.ledger.recordRefusal(failureOf(ref, err))
 	s.refused = refusal{ref, p.Epoch, p.Serial}
 	s.markRefusedFirst()
 	s.saveLedger()
@@ -116,7 +127,7 @@ func (s *supervisor) refuse(ref api.RevisionRef, p api.Plan, err error) {
 
 // configsInUse lists the configurations to keep on disk.
 func (s *supervisor) configsInUse() map[string]bool {
-	keep := map[string]bool{}
+	keep := map[string]bool{s.ledger.Pending.SHA256: true}
 	for _, e := range s.ledger.LastGood {
 		keep[e.SHA256] = true
 	}
@@ -131,17 +142,11 @@ func (s *supervisor) load(ref api.RevisionRef) (config, error) {
 	if ref.Number == 0 {
 		return s.own, nil
 	}
+	if ref == s.lastOrdered.ref {
+		return s.lastOrdered, nil
+	}
 	raw, err := s.a.state.loadConfig(ref.SHA256)
 	return config{ref: ref, raw: raw}, err
-}
-
-// applyStored applies a configuration that is on this node.
-func (s *supervisor) applyStored(ctx context.Context, ref api.RevisionRef) error {
-	c, err := s.load(ref)
-	if err != nil {
-		return err
-	}
-	return s.apply(ctx, c, false)
 }
 
 // fetch returns the bytes of a revision from disk or from the manager, verified by
@@ -241,12 +246,14 @@ func (s *supervisor) diedApplying(err error) error {
 func (s *supervisor) recordApplied(next *prepared) {
 	now := time.Now()
 	next.applied = now
+	// The manager must still learn of a revision that was given up while no fallback could start.
+	keepsFailure := s.ledger.failureIsFinal() || s.awaitsRevision() && s.ledger.Attempted.GivenUp()
 	s.run = next
 	s.a.shares.follow(s.worker)
 	s.healthy, s.unhealthy = true, 0
 	if !next.unavailable {
 		s.ledger.recordApplied(next.ref, now.UTC())
-		if last := s.ledger.Attempted; last == nil || last.RevisionRef != next.ref && !s.ledger.failureIsFinal() {
+		if last := s.ledger.Attempted; last == nil || last.RevisionRef != next.ref && !keepsFailure {
 			s.ledger.recordAttempt(next.ref, now.UTC())
 		}
 	}

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,9 +10,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 )
 
-// boot starts the first worker without a manager. It tries the last good
-// configuration, the one before it, and then the node's own file, unless the node
-// must be unavailable instead.
+// boot starts the first worker without a manager.
 func (s *supervisor) boot(ctx context.Context) error {
 	inherited, replaced, err := s.runner.takeOver(ctx, s.own.raw)
 	if err != nil {
@@ -24,40 +23,72 @@ func (s *supervisor) boot(ctx context.Context) error {
 			s.a.credentials.attach(c.client)
 		}
 	}
-	var errs []error
-	order := s.ledger.bootOrder()
-	if !s.mayStartWithOwnFile() {
-		order = append(s.ledger.startRevisions(), api.RevisionRef{})
-	}
-	for _, ref := range order {
-		if ref.Number == 0 && !s.mayStartWithOwnFile() {
-			errs = append(errs, s.becomeUnavailable(ctx, order[0], errs[0]))
-			break
-		}
-		c, err := s.load(ref)
-		if err == nil {
-			err = s.apply(ctx, c, false)
-		}
-		if err == nil {
-			s.log.Info("serving", "revision", ref.Number, "sha256", c.ref.SHA256, "address", s.a.advertised())
-			break
-		}
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
-		s.log.Error("could not start with this configuration", "revision", ref.Number, "err", err)
-		if ref.Number != 0 && s.excuseOutOfMemory(c, err) {
-			s.run = &prepared{config: c, applied: time.Now()} // the loop starts it again
-			break
-		}
-		errs = append(errs, err)
-	}
-	if s.run == nil {
-		return fmt.Errorf("could not start with any configuration: %w", errors.Join(errs...))
+	s.countPendingStart()
+	if err := s.startStored(ctx); err != nil {
+		return err
 	}
 	for _, p := range replaced {
 		s.log.Info("replacing a previous agent's worker; it will finish its requests in flight", "worker_pid", p.PID)
 		s.retire(p)
+	}
+	return nil
+}
+
+// countPendingStart counts the start with a revision that is not last good yet, because it may have ended the node.
+// The node goes back to its last good one if that has happened too often, or if it could not store the revision.
+func (s *supervisor) countPendingStart() {
+	ref := s.ledger.Pending
+	if ref.Number == 0 {
+		return
+	}
+	p := *cmp.Or(s.a.plan.Load(), &api.Plan{})
+	if _, err := s.load(ref); err != nil || s.ledger.killsNode(ref, p) {
+		s.ledger.Pending = api.RevisionRef{}
+		return
+	}
+	s.ledger.recordStart(ref, p)
+	s.saveLedger()
+}
+
+// startStored starts the first configuration that the node may and can run. If there is none, a node that has a
+// revision becomes unavailable.
+func (s *supervisor) startStored(ctx context.Context) error {
+	var errs []error
+	for c := range s.permitted(s.currentChoice()) {
+		err := s.apply(ctx, c, false)
+		if err == nil {
+			s.log.Info("serving", "revision", c.ref.Number, "sha256", c.ref.SHA256, "address", s.a.advertised())
+			s.noteChosen(c)
+			return nil
+		}
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		s.log.Error("could not start with this configuration", "revision", c.ref.Number, "err", err)
+		if c.ref.Number != 0 && s.excuseOutOfMemory(c, err) {
+			s.run = &prepared{config: c, applied: time.Now()} // the loop starts it again
+			s.noteChosen(c)
+			return nil
+		}
+		if c.ref == s.ledger.Pending {
+			s.ledger.Unproven = nil // It has not ended the node.
+			if isCrash(err) && !s.ledger.proven(c.ref) {
+				s.ledger.Pending = api.RevisionRef{}
+				return s.startStored(ctx)
+			}
+		}
+		s.noteFailure(c.ref, err)
+		errs = append(errs, err)
+	}
+	if s.ledger.held().Number == 0 {
+		return fmt.Errorf("could not start with any configuration: %w", errors.Join(errs...))
+	}
+	s.becomeUnavailable()
+	if !s.needsWorker() {
+		return nil
+	}
+	if err := s.apply(ctx, unavailableConfig, false); err != nil {
+		return fmt.Errorf("could not start a worker that answers 503: %w", err)
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
@@ -38,9 +39,13 @@ func (s *supervisor) restartAfterCrash(ctx context.Context) {
 	if s.excuseOutOfMemory(run.config, err) {
 		return
 	}
+	if !isCrash(err) && !run.unavailable {
+		s.standAside(err)
+		return
+	}
 	run.crashes = append(run.crashes, time.Now())
 	if crashLooping(run.crashes, run.applied, time.Now()) {
-		s.fallBack(err)
+		s.giveUp(err)
 		return
 	}
 	s.startAt = time.Now().Add(max(restartDelay(run.crashes, time.Now()), retryBase))
@@ -72,45 +77,81 @@ func (s *supervisor) handleCrash() {
 	}
 	s.run.crashes = append(s.run.crashes, now)
 	if crashLooping(s.run.crashes, s.run.applied, now) {
-		s.fallBack(cause)
+		s.giveUp(cause)
 		return
 	}
 	s.startAt = now.Add(restartDelay(s.run.crashes, now))
 }
 
-// fallBack replaces a configuration that crashes workers with the last good one, or with
-// the node's own file. The next reconcile starts the worker.
-func (s *supervisor) fallBack(cause error) {
+// standAside replaces a configuration that cannot start on this node now with the next one that is permitted. That
+// is no fault of the configuration, so the ledger keeps it. The next reconcile starts the worker.
+func (s *supervisor) standAside(cause error) {
+	failed := s.run.ref
+	s.ledger.Unproven = nil
+	s.noteFailure(failed, cause)
+	from := s.currentChoice()
+	isFailed := func(ref api.RevisionRef) bool { return ref == failed || ref.Number == 0 && failed.Number == 0 }
+	from.candidates = from.candidates[slices.IndexFunc(from.candidates, isFailed)+1:]
+	s.startAt = time.Now()
+	for c := range s.permitted(from) {
+		s.fallBackTo(c)
+		return
+	}
+	s.becomeUnavailable()
+}
+
+// giveUp replaces a configuration that crashes workers with the first other one that is permitted. The next
+// reconcile starts the worker.
+func (s *supervisor) giveUp(cause error) {
 	bad := s.run
-	if bad.unavailable { // The node's own file must not take its place.
+	if bad.unavailable { // Nothing else is permitted.
 		s.startAt = time.Now().Add(restartDelay(bad.crashes, time.Now()))
 		return
 	}
-	s.ledger.Unproven = nil
-	s.ledger.dropLastGood(bad.ref)
-	s.ledger.recordRefusal(bad.ref, time.Now().UTC(), api.WorkerDied+", which was rolled back: "+cause.Error())
 	if p := s.a.plan.Load(); p != nil {
 		s.refused = refusal{ref: bad.ref, epoch: p.Epoch, serial: p.Serial}
 	}
-	for _, ref := range s.ledger.bootOrder() {
-		c, err := s.load(ref)
-		if err != nil {
-			s.log.Warn("could not read a fallback configuration", "revision", ref.Number, "err", err)
-			continue
+	s.ledger.Unproven = nil
+	if s.ledger.Pending == bad.ref { // It is not last good yet, so its protections go with it.
+		s.ledger.Pending = api.RevisionRef{}
+	}
+	held := s.ledger.held()
+	rest := s.ledger
+	rest.dropLastGood(bad.ref)
+	if held.Number == 0 {
+		held = rest.held()
+	}
+	s.startAt = time.Now()
+	for c := range s.permitted(s.choiceOf(&rest, held)) {
+		if c.ref != bad.ref {
+			s.ledger.dropLastGood(bad.ref)
+			s.ledger.recordRefusal(failureOf(bad.ref, fmt.Errorf("%s, which was rolled back: %w", api.WorkerDied, cause)))
+			s.fallBackTo(c)
+			return
 		}
-		if c.ref == bad.ref {
-			continue
-		}
-		s.log.Warn("falling back to a previous working configuration", "from", bad.ref.Number, "to", ref.Number)
-		s.a.metric("binnacle_agent_fallbacks_total").Inc()
-		s.run = &prepared{config: c, applied: time.Now()}
-		s.startAt = time.Now()
+	}
+	s.ledger.recordRefusal(failureOf(bad.ref, fmt.Errorf("%s: %w", api.WorkerDied, cause)))
+	if held.Number == 0 { // Nothing else to run: serving some of the time is better than never.
+		s.log.Error("no fallback configuration is available; restarting the worker with the current one", "revision", bad.ref.Number)
+		bad.crashes = nil
+		s.startAt = time.Now().Add(storedBackoff.Max)
 		s.saveLedger()
 		return
 	}
-	// Nothing else to run: serving some of the time is better than never.
-	s.log.Error("no fallback configuration is available; restarting the worker with the current one", "revision", bad.ref.Number)
-	bad.crashes = nil
-	s.startAt = time.Now().Add(10 * time.Second)
+	if bad.ref != held {
+		s.ledger.dropLastGood(bad.ref)
+	}
+	s.becomeUnavailable()
+	if bad.ref == held { // The pause lets a manager see the failure, and roll back.
+		s.stored.at = time.Now().Add(storedBackoff.Max)
+	}
+}
+
+// fallBackTo makes c the configuration of the next worker.
+func (s *supervisor) fallBackTo(c config) {
+	s.log.Warn("falling back to a previous working configuration", "from", s.run.ref.Number, "to", c.ref.Number)
+	s.a.metric("binnacle_agent_fallbacks_total").Inc()
+	s.run = &prepared{config: c, applied: time.Now()}
+	s.noteChosen(c)
 	s.saveLedger()
 }

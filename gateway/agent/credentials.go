@@ -254,7 +254,7 @@ func (c *credentialList) status() *api.CredentialStatus {
 // worker will check tokens or keys. join starts the contact with the managers. A node whose
 // managers are away starts with the list that it has.
 func (a *Agent) awaitCredentials(ctx context.Context, join func()) {
-	first, err := a.supervisor.load(a.supervisor.ledger.bootOrder()[0])
+	first, err := a.supervisor.load(a.supervisor.ledger.held())
 	if err != nil || a.opts.Program != nil || !checksCredentials(first.raw) {
 		return
 	}

@@ -179,6 +179,22 @@ func TestLedger(t *testing.T) {
 	f("back to the own file", 0)
 }
 
+func TestRefusalsEndWithTheirCause(t *testing.T) {
+	ref := func(n binnacle.Revision) api.RevisionRef { return api.RevisionRef{Number: n} }
+	l := new(ledger)
+	for n, missing := range []string{"${env:A}", "${env:C}", "", "${env:A} and ${env:B}"} {
+		l.noteRefused(api.LedgerEntry{RevisionRef: ref(binnacle.Revision(n + 1)), Error: "failed", Missing: missing})
+	}
+	l.recordApplied(ref(5), time.Now())
+	if len(l.Refused) != 4 {
+		t.Errorf("after another revision has run: got %+v; want all refusals", l.Refused)
+	}
+	l.recordApplied(ref(4), time.Now())
+	if len(l.Refused) != 2 || l.refusalOf(ref(2)) == nil || l.refusalOf(ref(3)) == nil {
+		t.Errorf("after revision 4 has run: got %+v; want the refusals of 2 and 3", l.Refused)
+	}
+}
+
 func TestKillsNode(t *testing.T) {
 	ref := api.RevisionRef{Number: 2, SHA256: hashOf([]byte("two"))}
 	p := api.Plan{Epoch: 1, Serial: 5}

@@ -12,6 +12,7 @@
 //   - choosing a manager: managers, link, scout
 //   - starting from a peer: bootstrap (the new node), peer (the one that serves it)
 //   - supervising: supervisor, config, boot, apply, replace, crash, probe, orders, upgrade
+//   - running without an order: fallback, unavailable, missing
 //   - starting processes: runner, workerrunner, programrunner, launcher, leftbehind
 //   - protecting the machine: permissions, redactor
 //   - on disk: state, ledger

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"compress/gzip"
 	"context"
 	"crypto/ed25519"
@@ -19,6 +20,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -352,6 +354,15 @@ func (m *fakeManager) applied(ref api.RevisionRef) {
 	})
 }
 
+// proven waits until ref is the node's last good revision.
+func (m *fakeManager) proven(ref api.RevisionRef) {
+	m.t.Helper()
+	testkit.WaitFor(m.t, fmt.Sprintf("revision %d to be last good", ref.Number), func() bool {
+		s := m.last()
+		return s.LastGood != nil && s.LastGood.RevisionRef == ref
+	})
+}
+
 // node is one node under test: its files and, while it runs, its agent.
 type node struct {
 	t       testing.TB
@@ -364,9 +375,11 @@ type node struct {
 	gossip  string
 	exe     string        // what workers are started from; this program if empty
 	delay   time.Duration // before a stop closes the listeners
-	program *program.Options
-	allow   krakendfile.AllowList
-	luaLibs bool
+	// servedAfter is how long a configuration must serve to become last good, if that is not the least possible.
+	servedAfter time.Duration
+	program     *program.Options
+	allow       krakendfile.AllowList
+	luaLibs     bool
 	// workerArgs are what workers are told beside their program.
 	workerArgs []string
 
@@ -441,7 +454,7 @@ func (n *node) start() chan error {
 	o.Program, o.Allow, o.LuaLibs = n.program, n.allow, n.luaLibs
 	o.WorkerCommand, o.DieWithParent = append([]string{exe}, n.workerArgs...), true
 	o.LogLevel = "INFO"
-	o.ServedAfter = 50 * time.Millisecond
+	o.ServedAfter = cmp.Or(n.servedAfter, 50*time.Millisecond)
 	o.DrainDelay = n.delay
 	o.VerifyLease = func(token string, _ ed25519.PublicKey, _ binnacle.ClusterID, _ binnacle.NodeID, _ string) (licensing.Lease, error) {
 		if !strings.HasPrefix(token, "lease") {
@@ -475,6 +488,22 @@ func (n *node) start() chan error {
 		}
 	})
 	return done
+}
+
+// endWorker sends a signal to the worker, and waits for the next one.
+func (n *node) endWorker(sig syscall.Signal) {
+	n.t.Helper()
+	pid := n.agent.Status().Worker.PID
+	if pid == 0 {
+		n.t.Fatal("the node has no worker")
+	}
+	if err := syscall.Kill(pid, sig); err != nil {
+		n.t.Fatal(err)
+	}
+	testkit.WaitFor(n.t, "the next worker", func() bool {
+		w := n.agent.Status().Worker
+		return w.Serving && w.PID != pid
+	})
 }
 
 // status asks the node for a path, and returns the status of the answer and

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -56,14 +57,13 @@ func (s *supervisor) recordMandate(p api.Plan, id *identity) {
 // returns its own to the manager.
 func (s *supervisor) keepsRevision(ctx context.Context, p api.Plan, id *identity) bool {
 	held := s.ledger.Mandate
-	hasRevision := held.Revision.Number != 0 && s.run.ref.Number != 0
+	hasRevision := held.Revision.Number != 0 && (s.run.ref.Number != 0 || s.awaitsRevision())
 	if hasRevision && held.Cluster != id.Cluster && planRevision(p) == 0 {
-		s.kept = fmt.Sprintf("it serves revision %d of its former cluster %s until group %s gets a rollout", s.run.ref.Number, held.Cluster, id.Group)
+		s.kept = fmt.Sprintf("it serves revision %d of its former cluster %s until group %s gets a rollout", cmp.Or(s.run.ref.Number, held.Revision.Number), held.Cluster, id.Group)
 		s.retryAt = time.Time{}
 		return true
 	}
-	hadRevision := hasRevision || held.Revision.Number != 0 && s.isUnavailable()
-	isRestored := hadRevision && held.Cluster == id.Cluster && held.Group == id.Group && held.Epoch != p.Epoch
+	isRestored := hasRevision && held.Cluster == id.Cluster && held.Group == id.Group && held.Epoch != p.Epoch
 	if isRestored && s.receipt.epoch != p.Epoch && !s.tryReturn(ctx, p.Epoch, id) {
 		return true
 	}

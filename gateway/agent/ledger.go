@@ -1,7 +1,9 @@
 package agent
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
@@ -14,6 +16,10 @@ type ledger struct {
 	// LastGood are the last two configurations that served, newest first. A
 	// number of 0 is the node's own file as it then was.
 	LastGood []api.LedgerEntry `json:"last_good,omitempty"`
+	// Pending is the revision that the node has last run by an order, until that is last good or given up.
+	Pending api.RevisionRef `json:"pending,omitzero"`
+	// Refused has the last failures of the configurations that have not run since, newest first.
+	Refused []api.LedgerEntry `json:"refused,omitempty"`
 	// RestartDone is the id of the last restart order carried out.
 	RestartDone string `json:"restart_done,omitempty"`
 	// Unproven is the running revision until it becomes last good. It is stored because
@@ -73,9 +79,37 @@ func (l *ledger) recordAttempt(ref api.RevisionRef, at time.Time) {
 	l.Attempted = &api.LedgerEntry{RevisionRef: ref, Time: at}
 }
 
-// recordRefusal records why ref failed to start or stopped serving.
-func (l *ledger) recordRefusal(ref api.RevisionRef, at time.Time, why string) {
-	l.Attempted = &api.LedgerEntry{RevisionRef: ref, Time: at, Error: why}
+// failureOf returns the entry of a configuration that has failed to start, or stopped serving, just now.
+func failureOf(ref api.RevisionRef, err error) api.LedgerEntry {
+	e := api.LedgerEntry{RevisionRef: ref, Time: time.Now().UTC(), Error: err.Error()}
+	if !e.GivenUp() {
+		e.Missing = missingOf(err)
+	}
+	return e
+}
+
+// recordRefusal records the failure of the last attempt.
+func (l *ledger) recordRefusal(failure api.LedgerEntry) {
+	l.Attempted = &failure
+	l.noteRefused(failure)
+}
+
+// noteRefused adds a failure to Refused. One that only repeats changes nothing, so that retries cause no reports.
+func (l *ledger) noteRefused(failure api.LedgerEntry) {
+	failure.Error = failure.Summary()
+	if known := l.refusalOf(failure.RevisionRef); known != nil && known.Error == failure.Error && known.Missing == failure.Missing {
+		return
+	}
+	others := slices.DeleteFunc(slices.Clone(l.Refused), func(e api.LedgerEntry) bool { return e.RevisionRef == failure.RevisionRef })
+	l.Refused = append([]api.LedgerEntry{failure}, others[:min(len(others), api.MaxRefused-1)]...)
+}
+
+// refusalOf returns the entry of ref in Refused, or nil.
+func (l *ledger) refusalOf(ref api.RevisionRef) *api.LedgerEntry {
+	if i := slices.IndexFunc(l.Refused, func(e api.LedgerEntry) bool { return e.RevisionRef == ref }); i >= 0 {
+		return &l.Refused[i]
+	}
+	return nil
 }
 
 // failureIsFinal reports whether the last attempt failed and is not repeated without a new
@@ -87,12 +121,29 @@ func (l *ledger) failureIsFinal() bool {
 // recordApplied records that ref serves.
 func (l *ledger) recordApplied(ref api.RevisionRef, at time.Time) {
 	l.Applied = &api.LedgerEntry{RevisionRef: ref, Time: at}
+	failure := l.refusalOf(ref)
+	if failure == nil {
+		return
+	}
+	// What it lacked is back, so the others that lacked nothing else can run too.
+	isOver := func(e api.LedgerEntry) bool {
+		return e.RevisionRef == ref || e.Missing != "" && strings.Contains(failure.Missing, e.Missing)
+	}
+	l.Refused = slices.DeleteFunc(slices.Clone(l.Refused), isOver)
+}
+
+// recordOrdered records that ref serves by an order.
+func (l *ledger) recordOrdered(ref api.RevisionRef) {
+	l.Pending = ref
+	if good := l.lastGood(); ref.Number == 0 || good != nil && good.RevisionRef == ref {
+		l.Pending = api.RevisionRef{}
+	}
 }
 
 // recordGood records ref as the last good configuration, and reports whether that is a
 // change.
 func (l *ledger) recordGood(ref api.RevisionRef, at time.Time) bool {
-	l.Unproven = nil
+	l.Unproven, l.Pending = nil, api.RevisionRef{}
 	if len(l.LastGood) > 0 && l.LastGood[0].RevisionRef == ref {
 		return false
 	}
@@ -131,17 +182,33 @@ func (l *ledger) lastGood() *api.LedgerEntry {
 	return &e
 }
 
-// bootOrder lists the configurations to try at a start or a fallback: the stored
-// revisions, and then the node's own file as a zero ref.
+// bootOrder lists the stored revisions, and then the node's own file as a zero ref.
 func (l *ledger) bootOrder() []api.RevisionRef {
 	return append(l.storedRevisions(), api.RevisionRef{})
 }
 
-// startRevisions lists the stored revisions with which a member of a cluster may start. One that is later than
-// the last good revision was left by a rollback or a revert, which may have closed a leak.
-func (l *ledger) startRevisions() []api.RevisionRef {
+// held returns the revision that the node runs while it has no other order. It is zero for the node's own file.
+func (l *ledger) held() api.RevisionRef {
+	return cmp.Or(l.Pending, l.bootOrder()[0])
+}
+
+// fallbackOrder lists what may serve for the revision held, best first. A revision that is later than that one was left
+// by a rollback or a revert, which may have closed a leak. The node's own file has only the routes of its first day, so it
+// is listed only if no revision is stored.
+func (l *ledger) fallbackOrder(held api.RevisionRef) (order []api.RevisionRef) {
+	if l.Pending.Number != 0 {
+		order = append(order, l.Pending)
+	}
 	stored := l.storedRevisions()
-	return slices.DeleteFunc(slices.Clone(stored), func(ref api.RevisionRef) bool { return ref.Number > stored[0].Number })
+	for _, ref := range stored {
+		if ref != l.Pending && ref.Number <= held.Number {
+			order = append(order, ref)
+		}
+	}
+	if len(stored) == 0 {
+		order = append(order, api.RevisionRef{})
+	}
+	return order
 }
 
 // storedRevisions lists the last good revisions since the node's own file, newest first.

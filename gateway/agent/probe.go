@@ -51,12 +51,12 @@ func (s *supervisor) recordProbe(r probeResult) {
 		s.certificates = r.certificates
 	}
 	s.killIfUnhealthy(r)
-	if s.run.unavailable || !s.run.streak.record(r.ok, time.Now(), s.a.opts.ServedAfter) {
+	if s.awaitsRevision() || !s.run.streak.record(r.ok, time.Now(), s.a.opts.ServedAfter) {
 		return
 	}
 	if good := s.ledger.lastGood(); good != nil && good.RevisionRef == s.run.ref {
-		if s.ledger.Unproven != nil {
-			s.ledger.Unproven = nil
+		if s.ledger.Unproven != nil || s.ledger.Pending.Number != 0 {
+			s.ledger.recordGood(s.run.ref, time.Now().UTC())
 			s.saveLedger()
 		}
 		return

@@ -260,6 +260,12 @@ func TestSuperviseAnything(t *testing.T) {
 		return s.Attempted.Number == 2 && strings.Contains(s.Attempted.Error, "allow-list")
 	})
 
+	// It must not become last good before it crashes.
+	if err := n.stop(); err != nil {
+		t.Fatal(err)
+	}
+	n.servedAfter = testkit.Timeout
+	n.run()
 	bad := m.push(3, []byte("crash"))
 	testkit.WaitFor(t, "the way back", func() bool {
 		s := m.last()

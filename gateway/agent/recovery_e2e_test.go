@@ -17,15 +17,6 @@ import (
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
-// proven waits until ref is the node's last good revision.
-func (m *fakeManager) proven(ref api.RevisionRef) {
-	m.t.Helper()
-	testkit.WaitFor(m.t, fmt.Sprintf("revision %d to be last good", ref.Number), func() bool {
-		s := m.last()
-		return s.LastGood != nil && s.LastGood.RevisionRef == ref
-	})
-}
-
 func TestKilledWorkerKeepsAProvenRevision(t *testing.T) {
 	testkit.Parallel(t)
 	m := newManager(t)

@@ -30,13 +30,20 @@ const keptValues = 3
 // if that fails. It returns the result and its substitutions.
 func (v *redactor) resolve(written []byte, allow krakendfile.AllowList, fill func([]byte, func(kind, name string) (string, error)) ([]byte, error)) ([]byte, map[string]string, error) {
 	values := map[string]string{}
+	var missing []string
 	effective, err := fill(written, func(kind, name string) (string, error) {
 		value, err := allow.Lookup(kind, name)
+		reference := "${" + kind + ":" + name + "}"
 		if err == nil {
-			values["${"+kind+":"+name+"}"] = value
+			values[reference] = value
+		} else {
+			missing = append(missing, reference)
 		}
 		return value, err
 	})
+	if err != nil && len(missing) > 0 {
+		err = &missingError{err, missing}
+	}
 	substitutions := redact.Substitutions(written, values)
 	v.remember(substitutions)
 	for _, ref := range slices.Sorted(maps.Keys(values)) {

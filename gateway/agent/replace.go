@@ -143,7 +143,7 @@ func (s *supervisor) restart(ctx context.Context, id string) {
 			return
 		}
 		s.log.Error("the requested restart failed; keeping the old worker", "order", id, "err", err)
-		s.ledger.recordRefusal(s.run.ref, time.Now().UTC(), "restart order "+id+": "+err.Error())
+		s.ledger.recordRefusal(failureOf(s.run.ref, fmt.Errorf("restart order %s: %w", id, err)))
 	}
 	// An order is tried only once, even if it fails. The ledger has the error.
 	s.ledger.RestartDone = id

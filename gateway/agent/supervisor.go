@@ -32,7 +32,7 @@ type supervisor struct {
 	restarting bool           // a program is restarting, so the node reports that it drains
 	ordered    orders         // as last accepted by the worker
 	refused    refusal        // the last desired revision that cannot be run
-	stored     storedRetry    // while the node is unavailable
+	stored     storedRetry    // while the node is unavailable or runs a stand-in
 	retryAt    time.Time      // of a failed fetch; zero if there is none
 	retries    int            // of the fetch
 	startAt    time.Time      // when to start a worker again
@@ -41,6 +41,11 @@ type supervisor struct {
 	probed     chan probeResult
 	healthy    bool // the last probe was answered, or there was none yet
 	unhealthy  int  // consecutive failed probes
+
+	// runsStandIn is set while run only takes the place of the revision that the ledger holds. It then does not become last good.
+	runsStandIn bool
+	withheld    string // why the last fallback was not permitted
+	lastOrdered config // in case that the disk could not take it
 
 	replaced    []*process.Process        // workers that may drain for long, oldest first
 	lastCut     atomic.Pointer[time.Time] // when one of them last aborted requests
@@ -119,7 +124,7 @@ func (s *supervisor) nextTry() time.Duration {
 	}
 	if s.needsWorker() {
 		d = min(d, time.Until(s.startAt))
-	} else if s.isUnavailable() {
+	} else if s.awaitsRevision() {
 		d = min(d, time.Until(s.stored.at))
 	}
 	return max(d, 0)
@@ -189,6 +194,7 @@ func (s *supervisor) report() {
 		Crashes: s.a.metric("binnacle_agent_worker_crashes_total").Get(), Previews: s.previewSupport(), Certificates: s.certificates,
 	}
 	st.Kept = s.kept
+	st.Unavailable, st.Refused = s.whyUnavailable(), s.ledger.Refused
 	st.Unsaved, st.UnsavedSince = s.a.state.writes.problem()
 	st.Tries = st.Previews == api.PreviewsSupported
 	if s.run != nil {
