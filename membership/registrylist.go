@@ -101,6 +101,9 @@ func (n *node) view(v Verdict) api.Node {
 
 // reportedConditions returns the conditions that only the node itself can detect.
 func reportedConditions(st api.Status) (conds []api.Condition) {
+	if st.Unavailable != "" {
+		conds = append(conds, unavailableCondition(st))
+	}
 	if st.NotReady && st.Attempted != nil {
 		conds = append(conds, api.Condition{Kind: api.CondNotReady, Since: st.Attempted.Time,
 			Cause: "it fails its health check until it runs a revision of its group"})
@@ -119,6 +122,14 @@ func reportedConditions(st api.Status) (conds []api.Condition) {
 		conds = append(conds, api.Condition{Kind: api.CondRevocationsUnsaved, Since: c.UnsavedSince, Cause: c.Unsaved})
 	}
 	return conds
+}
+
+func unavailableCondition(st api.Status) api.Condition {
+	c := api.Condition{Kind: api.CondUnavailable, Cause: st.Unavailable}
+	if st.Attempted != nil {
+		c.Since = st.Attempted.Time
+	}
+	return c
 }
 
 func sortNodes(nodes []api.Node) {

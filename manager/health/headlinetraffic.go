@@ -30,6 +30,8 @@ func (s *service) trafficSentence(lastMinute *api.TrafficList) []api.Phrase {
 		return append(phrases, s.trouble(), api.Phrase{Text: ": " + afterTrouble + "."})
 	}
 	switch {
+	case s.isSilent() && s.whyUnavailable() != "":
+		return append(phrases, api.Phrase{Text: servesNothing, Severity: api.Critical, Link: "/nodes"}, api.Phrase{Text: ": " + s.whyUnavailable() + "."})
 	case s.isSilent():
 		return unknown("is not reporting, so its traffic is unknown", "no gateway reports its traffic")
 	case lastMinute == nil:

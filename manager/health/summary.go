@@ -80,7 +80,7 @@ func nodesAndNews(s *Seen, troubles []api.Trouble, about *subject) (nodes, phras
 	unseen := append(uncounted(s), lateCounts(troubles)...)
 	nodes = about.lead
 	var rest, gone []api.Trouble
-	for _, t := range troubles {
+	for _, t := range withoutRepeats(troubles) {
 		switch {
 		case t.Severity == api.Info:
 		case t.Severity == api.Critical && strings.HasPrefix(t.Key, nodeKey) && strings.HasSuffix(t.Key, "/state"):
@@ -181,7 +181,7 @@ func nameTrouble(t *api.Trouble, noun string) []api.Phrase {
 	phrases := []api.Phrase{{Text: kind}, {Text: t.Subject, Severity: t.Severity, Link: t.Link}, {Text: " " + text}}
 	switch {
 	case t.Since.IsZero():
-	case strings.HasPrefix(t.Key, rolloutKey): // it has ended, and its reason may be long
+	case strings.HasPrefix(t.Key, rolloutKey), isUnavailable(t): // a time would seem to belong to the end of its reason
 		return append(phrases, api.Phrase{Text: "."})
 	default:
 		phrases = append(phrases, api.Phrase{Text: " since "}, api.Phrase{Time: t.Since})

@@ -50,7 +50,7 @@ type Seen struct {
 	Activity *api.Activity
 }
 
-// Troubles lists what needs attention, the worst first: rollouts that failed, because
+// Troubles lists what needs attention, the worst first: nodes that serve nothing and rollouts that failed, because
 // much of the rest follows from them, then outages, then what is oldest.
 func Troubles(s *Seen) []api.Trouble { return troublesOf(list(s)) }
 
@@ -107,6 +107,8 @@ const rankOutage = 1
 
 func rank(t api.Trouble) int {
 	switch {
+	case isUnavailable(&t):
+		return -1
 	case t.Severity == api.Critical && strings.HasPrefix(t.Key, rolloutKey):
 		return 0
 	case t.Severity == api.Critical && t.Incident != nil:
@@ -193,7 +195,14 @@ func nodeLines(n *api.Node, s *Seen, rollouts []api.Rollout) (out []line) {
 	case n.State == api.Suspect:
 		add("state", api.Warning, n.StateSince, "is suspected to be down", n.StateCause)
 	}
+	unavailable := condition(n, api.CondUnavailable)
+	if unavailable != nil {
+		add(api.CondUnavailable, api.Critical, unavailable.Since, unavailableText(n, s), unavailable.Cause)
+	}
 	for _, c := range n.Conditions {
+		if unavailable != nil && (c.Kind == api.CondUnavailable || c.Kind == api.CondNotReady) {
+			continue // said above
+		}
 		if c.Kind == api.CondDrifted {
 			continue // said below, with what the node answered
 		}
@@ -213,7 +222,7 @@ func nodeLines(n *api.Node, s *Seen, rollouts []api.Rollout) (out []line) {
 		}
 		add(c.Kind, w.severity, c.Since, w.words, cause)
 	}
-	if l := n.Ledger; l != nil && n.State == api.Alive && l.Desired != nil && (l.Applied == nil || l.Applied.SHA256 != l.Desired.SHA256 || l.Applied.Number == 0 && l.Desired.Number != 0) {
+	if l := n.Ledger; l != nil && unavailable == nil && n.State == api.Alive && l.Desired != nil && (l.Applied == nil || l.Applied.SHA256 != l.Desired.SHA256 || l.Applied.Number == 0 && l.Desired.Number != 0) {
 		switch {
 		case l.Attempted != nil && l.Attempted.Error != "" && l.Attempted.SHA256 == l.Desired.SHA256:
 			add("revision", api.Critical, l.Attempted.Time, fmt.Sprintf("refused revision %d", l.Desired.Number), l.Attempted.Error)
