@@ -137,49 +137,30 @@ func (r *draftReview) blameDiff(ctx context.Context) {
 	}
 }
 
-// blamePreview finds the breaking differences at endpoints that the drafts change more directly than the edit.
+// blamePreview finds the breaking differences that may come from the drafts. A preview cannot tell two changes at one
+// endpoint apart, so a draft's harm is then presumed, unless its keys cannot cause any.
 func (r *draftReview) blamePreview(ctx context.Context, endpoints []api.PreviewEndpoint) {
 	endpoints = slices.DeleteFunc(slices.Clone(endpoints), func(e api.PreviewEndpoint) bool { return e.Outcome != api.OutcomeBreaking })
 	if len(endpoints) == 0 {
 		return
 	}
-	ofEdit, ofDrafts := reachOf(r.base, r.result), reachOf(r.accepted, r.base)
-	known := map[binnacle.Revision]func(string) reach{}
+	ofEdit, ofDrafts := editsBetween(r.base, r.result), editsBetween(r.accepted, r.base)
+	known := map[binnacle.Revision]keyEdits{}
 	for _, e := range endpoints {
-		if ofDrafts(e.Endpoint) <= ofEdit(e.Endpoint) {
+		suspects := ofDrafts.suspectsBeside(ofEdit, e.Endpoint)
+		if len(suspects) == 0 {
 			continue
 		}
-		r.blame("has breaking differences at "+e.Endpoint+" in its preview", func(n binnacle.Revision) bool {
-			if known[n] == nil {
-				known[n] = reachOf(r.accepted, r.read(ctx, n))
-			}
-			return known[n](e.Endpoint) == ofDrafts(e.Endpoint)
-		})
-	}
-}
-
-// reach says how directly a change touches an endpoint.
-type reach uint8
-
-const (
-	reachesNothing reach = iota
-	reachesService
-	reachesEndpoint
-)
-
-// reachOf returns a function that gives the reach of a change for each endpoint.
-func reachOf(before, after []byte) func(endpoint string) reach {
-	endpoints, service, _ := configdiff.JSON(before, after) // Only JSON can be previewed.
-	changesService := slices.ContainsFunc(service, func(f api.FieldDiff) bool { return !onlyNames.MatchString(f.Path) })
-	return func(endpoint string) reach {
-		isIt := func(e api.EndpointDiff) bool { return route.Identity(e.Endpoint) == route.Identity(endpoint) }
-		switch {
-		case slices.ContainsFunc(endpoints, isIt):
-			return reachesEndpoint
-		case changesService:
-			return reachesService
+		text := "has breaking differences at " + e.Endpoint + " in its preview"
+		if len(ofEdit.at(e.Endpoint).potent()) > 0 {
+			text = "changes " + e.Endpoint + " too, where the preview has breaking differences"
 		}
-		return reachesNothing
+		r.blame(text, func(n binnacle.Revision) bool {
+			if _, isKnown := known[n]; !isKnown {
+				known[n] = editsBetween(r.accepted, r.read(ctx, n))
+			}
+			return slices.ContainsFunc(suspects, known[n].at(e.Endpoint).touch)
+		})
 	}
 }
 

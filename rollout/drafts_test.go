@@ -122,6 +122,51 @@ func TestABreakingPreviewIsBlamedOnItsChange(t *testing.T) {
 	}
 }
 
+func TestConsentToOneKeyCoversNoOther(t *testing.T) {
+	type replacement struct{ old, now string }
+	atEndpoint := func(key string) replacement { return replacement{`"/e0", `, `"/e0", ` + key + ", "} }
+	var (
+		drops   = replacement{`"url_pattern": "/"`, `"url_pattern": "/", "deny": ["id"]`}
+		encodes = replacement{`"version": 3`, `"version": 3, "output_encoding": "xml"`}
+		timeout = atEndpoint(`"timeout": "9s"`)
+		xml     = atEndpoint(`"output_encoding": "xml"`)
+	)
+	for name, c := range map[string]struct {
+		drafts []replacement
+		edit   replacement
+		// blamed is the start of the harm, or empty if the edit passes.
+		blamed string
+	}{
+		"a timeout after a lost field":         {[]replacement{drops}, timeout, "revision 2 has breaking differences at GET /e0"},
+		"a timeout after a service's encoding": {[]replacement{encodes}, timeout, "revision 2 has breaking differences at GET /e0"},
+		"two keys that can break":              {[]replacement{timeout, drops}, xml, "revision 3 changes GET /e0 too"},
+		"a lost field after a timeout":         {[]replacement{timeout}, drops, ""},
+		"the draft's own key":                  {[]replacement{xml}, replacement{`"xml"`, `"yaml"`}, ""},
+		"a further item of the draft's list":   {[]replacement{drops}, replacement{`["id"]`, `["id", "name"]`}, "revision 2 changes GET /e0 too"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(t, 1)
+				for _, draft := range c.drafts {
+					_, err := w.editText(draft.old, draft.now, nil)
+					w.must(err)
+				}
+				current, err := w.Document(t.Context(), def, 0)
+				w.must(err)
+				lost := api.PreviewDifference{Kind: api.DiffFieldLost, Name: "id", Count: 9, Breaking: true}
+				found := api.PreviewEndpoint{Endpoint: "GET /e0", Compared: 9, Different: 9, Differences: []api.PreviewDifference{lost}}
+				w.preview(bytes.Replace(current.Config, []byte(c.edit.old), []byte(c.edit.now), 1), api.PreviewFindings{Endpoints: []api.PreviewEndpoint{found}})
+				_, err = w.editText(c.edit.old, c.edit.now, &api.NewRollout{Consent: true})
+				if c.blamed == "" {
+					w.must(err)
+				} else {
+					wantBlocked(t, err, c.blamed)
+				}
+			})
+		})
+	}
+}
+
 func TestRevisionStates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1)
