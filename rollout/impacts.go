@@ -43,13 +43,17 @@ func (df *differ) impactsOnDesired(ctx context.Context, g binnacle.Group, config
 	return df.impacts(ctx, g, old, config)
 }
 
+// effects returns what follows from a change on the gateways of group g, whatever their traffic.
+func (df *differ) effects(g binnacle.Group, before, after []byte) []api.Impact {
+	if df.fleet.supervises(g) {
+		return configdiff.EffectsOnKrakenD(before, after)
+	}
+	return configdiff.Effects(before, after)
+}
+
 // allImpacts returns whom a change touches, those with the most requests first.
 func (df *differ) allImpacts(ctx context.Context, g binnacle.Group, before, after []byte) []api.Impact {
-	effects := configdiff.Effects
-	if df.fleet.supervises(g) {
-		effects = configdiff.EffectsOnKrakenD
-	}
-	all := append(effects(before, after), df.withUse(ctx, g, configdiff.Impacts(before, after))...)
+	all := append(df.effects(g, before, after), df.withUse(ctx, g, configdiff.Impacts(before, after))...)
 	all = append(all, df.exceededTimeouts(ctx, g, before, after)...)
 	if named := groupIn(after); named != "" && named != g && named != groupIn(before) {
 		text := fmt.Sprintf("gives group %s a file whose %s block names the group %s", g, binnacle.ConfigBlock, named)

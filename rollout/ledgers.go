@@ -75,6 +75,8 @@ func (k *ledgerKeeper) update(ctx context.Context, id binnacle.NodeID, g binnacl
 		Tries:       st.Tries,
 		OutOfMemory: outOfMemory,
 		RequestsCut: cut,
+		Unavailable: st.Unavailable != "",
+		Refused:     copyRefused(st.Refused),
 	}
 	n.reported, n.unstored = true, true
 	if !k.db.kv.Leads() { // the leader gets the same report
@@ -108,7 +110,19 @@ func copyEntry(e *api.LedgerEntry) *api.LedgerEntry {
 	if len(c.Error) > maxErrorBytes {
 		c.Error = strings.ToValidUTF8(c.Error[:maxErrorBytes], "") + " …"
 	}
+	c.Missing = words.Clip(c.Missing, maxErrorBytes)
 	return &c
+}
+
+// copyRefused keeps only the first line of each error, because a ledger is stored with each report.
+func copyRefused(reported []api.LedgerEntry) (kept []*api.LedgerEntry) {
+	for _, e := range reported[:min(len(reported), api.MaxRefused)] {
+		if len(e.SHA256) <= 64 {
+			e.Error = e.Summary()
+			kept = append(kept, copyEntry(&e))
+		}
+	}
+	return kept
 }
 
 // observeLocked applies a node's new ledger to the running rollout of its group. It

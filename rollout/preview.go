@@ -199,6 +199,9 @@ func (pv *previewer) chooseNodes(g binnacle.Group) []api.PreviewNode {
 		if l.Applied != nil {
 			node.Revision = l.Applied.Number
 		}
+		if node.Detail == "" && l.Unavailable {
+			node.Detail = servesNothing
+		}
 		switch {
 		case node.Detail != "":
 			node.State = api.PreviewNodeUnable

@@ -165,6 +165,8 @@ type rolloutRecord struct {
 	// Stale has the time of failed attempts with the same revision from before
 	// the rollout.
 	Stale map[binnacle.NodeID]time.Time `json:"stale,omitempty"`
+	// Revived lists the nodes that were unavailable when a step gave them the revision. It is replaced, never modified.
+	Revived []binnacle.NodeID `json:"revived,omitempty"`
 	// Crashes holds each node's crash count from when it got the revision. Lost holds the
 	// reason for each node that got the revision and no longer runs it.
 	Crashes map[binnacle.NodeID]uint64 `json:"crashes,omitempty"`
@@ -273,6 +275,9 @@ type ledgerRecord struct {
 	Tries       bool             `json:"tries,omitempty"`
 	OutOfMemory occurrence       `json:"out_of_memory,omitzero"`
 	RequestsCut occurrence       `json:"requests_cut,omitzero"`
+	// Unavailable and Refused come from those of api.Status.
+	Unavailable bool               `json:"unavailable,omitempty"`
+	Refused     []*api.LedgerEntry `json:"refused,omitempty"`
 }
 
 // occurrence is the last time that something happened on a node.

@@ -29,6 +29,8 @@ type demand struct {
 	preview, consent bool
 	// waived says why a group that requires previews demands none.
 	waived string
+	// leaves has the revisions that a way back takes from nodes. It needs consent only to lose their protections.
+	leaves []binnacle.Revision
 }
 
 // demandOf returns what a rollout of the configuration with this hash needs.
@@ -37,17 +39,24 @@ func (pv *previewer) demandOf(g binnacle.Group, sha string) demand {
 	grp := pv.db.groupLocked(g)
 	isRequired, desired := grp.rec.RequirePreview, grp.desired
 	back := pv.db.revisionLocked(g, pv.db.rollbackToLocked(g))
+	leaves := pv.db.leftByLocked(g, sha)
 	couldPreview := pv.db.couldPreviewLocked(g)
 	pv.db.mu.Unlock()
 	switch {
-	case !isRequired, desired.SHA256 == sha:
+	case !isRequired:
 		return demand{}
+	case desired.SHA256 == sha: // It undoes the rollouts that have yet to complete.
+		return demand{consent: len(leaves) > 0, leaves: leaves}
 	case desired.Number == 0:
 		return demand{waived: "it is the group's first revision"}
 	case back != nil && back.SHA256 == sha:
-		return demand{waived: "a rollback leads to this revision"}
-	case slices.ContainsFunc(pv.chooseNodes(g), isAble):
+		return demand{consent: len(leaves) > 0, leaves: leaves, waived: "a rollback leads to this revision"}
+	}
+	switch nodes := pv.chooseNodes(g); {
+	case slices.ContainsFunc(nodes, isAble):
 		return demand{preview: true, consent: true}
+	case slices.ContainsFunc(nodes, func(n api.PreviewNode) bool { return n.Detail == servesNothing }):
+		return demand{consent: true, waived: "the nodes that can preview serve nothing"}
 	case couldPreview:
 		return demand{consent: true, waived: "the nodes that can preview are away"}
 	}
@@ -83,6 +92,9 @@ func (pv *previewer) checkRequired(ctx context.Context, df *differ, rev api.Revi
 	need := pv.demandOf(g, rev.SHA256)
 	if !need.consent {
 		return need.waived, nil
+	}
+	if len(need.leaves) > 0 { // It has no preview to skip, so only consent lets it pass.
+		return need.waived, df.checkWayBack(ctx, g, need.leaves, config, asked.Consent)
 	}
 	if strings.TrimSpace(asked.SkipPreview) != "" {
 		return "the caller has skipped it", nil

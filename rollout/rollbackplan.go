@@ -10,10 +10,13 @@ func (s *Service) PlanRollback(g binnacle.Group, from binnacle.Revision) (api.Ro
 	if err := s.fleet.checkGroup(g); err != nil {
 		return api.RollbackPlan{}, err
 	}
-	hasNodes := len(s.fleet.alive(g))+len(s.fleet.absent(g)) > 0
+	alive := s.fleet.alive(g)
+	hasNodes := len(alive)+len(s.fleet.absent(g)) > 0
 	s.db.mu.Lock()
 	defer s.db.mu.Unlock()
-	return s.db.planRollbackLocked(g, from, hasNodes)
+	plan, err := s.db.planRollbackLocked(g, from, hasNodes)
+	plan.Refusals = s.db.refusalsLocked(g, plan.To, alive)
+	return plan, err
 }
 
 // planRollbackLocked decides what a rollback does. from is the revision to leave, or 0 for any.

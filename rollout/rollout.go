@@ -193,7 +193,8 @@ func (r *rollout) markLost(id binnacle.NodeID, n *node, is answer, isConfirmed b
 	a := n.ledger.Attempted
 	left := is == answerRefused || isConfirmed && a != nil && a.Error != "" && a.SHA256 == r.rec.SHA256 &&
 		n.ledger.Applied != nil && a.Time.After(n.ledger.Applied.Time)
-	if left && (a.GivenUp() || isConfirmed && r.rec.Strategy == StrategySteps) {
+	// A node that ran the revision, and now lacks a variable or a file, says nothing about the revision.
+	if left && (a.GivenUp() || isConfirmed && r.rec.Strategy == StrategySteps && a.Missing == "") {
 		why = r.refusalReason(a)
 	}
 	if why == "" || r.rec.Lost[id] != "" {

@@ -55,7 +55,14 @@ func (w *world) revert() {
 	w.tell("revert from %+v to %+v", from, target.file)
 	anonymous := guardedWith(response{http.StatusUnauthorized, reason.TokenMissing})
 	w.serve(from.open, anonymous)
-	if _, isStarted := w.rollOut(w.pushFile(target.file, true), false); !isStarted {
+	n := w.pushFile(target.file, true)
+	opens := target.file.open&^from.open != 0
+	if opens {
+		if _, isStarted := w.rollOut(n, false); isStarted {
+			w.fail("rule 1: a revert has removed a validator without consent")
+		}
+	}
+	if _, isStarted := w.rollOut(n, opens); !isStarted {
 		w.fail("a revert was refused")
 	}
 	w.poll(false)

@@ -63,6 +63,9 @@ type stepsView struct {
 	Left map[binnacle.NodeID]bool
 	// Unproven counts nodes that have not served with the revision for long enough.
 	Unproven int
+	// Unavailable are live nodes that serve nothing, and Revived those that did when they were assigned.
+	Unavailable map[binnacle.NodeID]bool
+	Revived     []binnacle.NodeID
 }
 
 // moveKind says what to do next.
@@ -123,6 +126,9 @@ func (v stepsView) rolling(s api.RolloutStep) move {
 	if len(v.Left) > 0 {
 		return move{Kind: moveRelease, Nodes: sortedKeys(v.Left)}
 	}
+	if nodes := v.toRevive(); len(nodes) > 0 {
+		return move{Kind: moveAssign, Nodes: nodes}
+	}
 	// Other assigned nodes that are gone still count. The revision may have killed them, so they
 	// are not replaced.
 	missing := stepSize(s.NewStep, last, len(v.Alive)) - len(v.Assigned)
@@ -151,6 +157,8 @@ func (v stepsView) rolling(s api.RolloutStep) move {
 	case len(s.Added) == 0:
 		// The step added no nodes, so there is nothing new to measure.
 		return v.passed()
+	case !v.canCompare(s):
+		return v.passed()
 	}
 	return move{Kind: moveBake}
 }
@@ -171,6 +179,8 @@ func (v stepsView) baking(s api.RolloutStep) move {
 		return v.passed()
 	case v.needsCanary(s):
 		return move{Kind: moveRelease, Nodes: sortedKeys(v.Left)}
+	case !v.hasControl() && len(v.toRevive()) > 0: // The gate has lost the nodes that it compares with.
+		return move{Kind: moveAssign, Nodes: v.toRevive()}
 	case v.Now.Sub(s.BakeStarted) < bake:
 		return move{}
 	case verdict.Result == api.VerdictPass:
@@ -213,6 +223,7 @@ func (s *stepsStrategy) viewLocked(r *rollout, alive []candidate, left map[binna
 		Now: at, Paused: rec.State == api.RolloutPaused, Steps: rec.Steps, Step: rec.Step, MaxUnavailable: rec.MaxUnavailable,
 		Alive: alive, Assigned: setOf(s.db.groupLocked(rec.Group).steps.Nodes), Confirmed: setOf(rec.Confirmed), Pending: setOf(rec.Pending),
 		Failed: make(map[binnacle.NodeID]string), Away: r.away(at), Left: left, Unproven: len(s.db.unprovenLocked(r, at)),
+		Unavailable: s.db.unavailableLocked(alive), Revived: rec.Revived,
 	}
 	if !rec.Rollback { // a rollback continues despite failures
 		maps.Copy(v.Failed, rec.Refused)
@@ -291,17 +302,25 @@ func (s *stepsStrategy) assign(c *change, r *rollout, ids []binnacle.NodeID, at 
 	ahead := c.groupLocked(r.rec.Group).steps
 	ahead.Nodes = slices.Concat(ahead.Nodes, ids)
 	crashes := make(map[binnacle.NodeID]uint64)
+	var revived []binnacle.NodeID
 	for _, id := range ids {
-		if n := c.nodeLocked(id); n.reported {
+		n := c.nodeLocked(id)
+		if n.reported {
 			crashes[id] = n.ledger.Crashes
+		}
+		if n.ledger.Unavailable {
+			revived = append(revived, id)
 		}
 	}
 	begins := r.rec.Steps[r.rec.Step].State != api.StepRolling
 	out := c.editRollout(r, func(rec *rolloutRecord) {
 		step := &rec.Steps[rec.Step]
-		if step.State != api.StepRolling {
+		if step.State == api.StepWaiting {
 			step.State, step.Started = api.StepRolling, at
+		} else if step.State != api.StepRolling {
+			rec.interruptBake()
 		}
+		rec.Revived = slices.Concat(rec.Revived, revived)
 		step.Added = slices.Concat(step.Added, ids)
 		for _, id := range ids {
 			rec.Pending = insertSorted(rec.Pending, id)
@@ -332,18 +351,23 @@ func (s *stepsStrategy) release(c *change, r *rollout, ids []binnacle.NodeID) {
 	ahead := c.groupLocked(r.rec.Group).steps
 	ahead.Nodes = slices.DeleteFunc(slices.Clone(ahead.Nodes), isReleased)
 	out := c.editRollout(r, func(rec *rolloutRecord) {
-		step := &rec.Steps[rec.Step]
-		step.Verdict = nil
-		if step.State != api.StepWaiting {
-			step.State, step.BakeStarted = api.StepRolling, time.Time{}
-		}
-		rec.carryEvidence()
-		rec.Gate, rec.Baseline, rec.Reason = nil, nil, ""
+		rec.interruptBake()
 		rec.Pending, rec.Confirmed = slices.DeleteFunc(rec.Pending, isReleased), slices.DeleteFunc(rec.Confirmed, isReleased)
 	})
 	c.setAhead(r.rec.Group, ahead)
 	c.done = append(c.done, func(int64) { c.wakeGroupLocked(r.rec.Group) })
 	c.record(events.RolloutStep, out, "manager", fmt.Sprintf("step %d of %d continues without %s, which left", out.Step+1, len(out.Steps), listOf(ids)))
+}
+
+// interruptBake makes the current step bake from the start once its nodes have changed.
+func (rec *rolloutRecord) interruptBake() {
+	step := &rec.Steps[rec.Step]
+	step.Verdict = nil
+	if step.State != api.StepWaiting {
+		step.State, step.BakeStarted = api.StepRolling, time.Time{}
+	}
+	rec.carryEvidence()
+	rec.Gate, rec.Baseline, rec.Reason = nil, nil, ""
 }
 
 // carryEvidence keeps what the current gate has seen for the next one.
@@ -516,14 +540,15 @@ func (s *stepsStrategy) experimentLocked(rec rolloutRecord, alive []binnacle.Nod
 	}
 	if q.Before {
 		// No other nodes are left, so compare the step's nodes with their own past.
-		q.Canary.Nodes = slices.Sorted(slices.Values(step.Added))
+		q.Canary.Nodes = withPast(step.Added, rec.Revived)
 		q.Baseline.Nodes = q.Canary.Nodes
 		q.BaselineTo = step.Started
 	} else {
 		ahead := s.db.groupLocked(rec.Group).ahead
 		q.Canary.Nodes = sortedKeys(ahead)
 		for _, id := range alive {
-			if !ahead[id] {
+			isUnavailable := s.db.nodes[id] != nil && s.db.nodes[id].ledger.Unavailable
+			if !ahead[id] && !isUnavailable {
 				q.Control.Nodes = append(q.Control.Nodes, id)
 			}
 		}

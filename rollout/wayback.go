@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/binnacle-project/binnacle"
@@ -12,6 +13,7 @@ import (
 
 // A way back is a rollout of the content that a rollback would choose, as after a revert in git. It
 // often closes a leak, so the clients that it refuses do not count against it. All other checks stay.
+// It can also be an old job that runs again, so it needs consent to lose a protection.
 
 // isWayBackLocked reports whether a rollout of revision n that begins now is a way back.
 func (m *memory) isWayBackLocked(g binnacle.Group, n binnacle.Revision, hasNodes bool) bool {
@@ -45,6 +47,55 @@ func (s *Service) safeOriginOf(ctx context.Context, g binnacle.Group, n binnacle
 
 func losesProtection(i api.Impact) bool {
 	return i.Kind == api.ImpactProtectionLost || i.Kind == api.ImpactCheckLost
+}
+
+// leftByLocked returns the revisions that a rollout of the content with this hash takes from a group: the one that it
+// runs, and those on their way. It returns none if the group is heading for that content already.
+func (m *memory) leftByLocked(g binnacle.Group, sha string) []binnacle.Revision {
+	hasContent := func(n binnacle.Revision) bool {
+		rev := m.revisionLocked(g, n)
+		return rev != nil && rev.SHA256 == sha
+	}
+	if hasContent(m.acceptedLocked(g)) {
+		return nil
+	}
+	left := []binnacle.Revision{m.groupLocked(g).desired.Number}
+	for _, r := range m.rollouts {
+		if r.bringsRevisionTo(g) && !slices.Contains(left, r.rec.To) {
+			left = append(left, r.rec.To)
+		}
+	}
+	return slices.DeleteFunc(left, hasContent)
+}
+
+// checkWayBack refuses a way back to config that lacks consent, and loses a protection or a check of a revision that it leaves.
+func (df *differ) checkWayBack(ctx context.Context, g binnacle.Group, leaves []binnacle.Revision, config []byte, hasConsent bool) error {
+	if hasConsent {
+		return nil
+	}
+	for _, n := range leaves {
+		_, left, err := df.revisions.read(ctx, g, n)
+		if err != nil {
+			return err
+		}
+		var losses []string
+		for _, i := range df.effects(g, left, config) {
+			if losesProtection(i) {
+				losses = append(losses, i.Text)
+			}
+		}
+		if len(losses) == 0 {
+			continue
+		}
+		text := losses[0]
+		if more := len(losses) - 1; more > 0 {
+			text += fmt.Sprintf(" (and %d more)", more)
+		}
+		p := conflict("group %s requires your consent, because the way back from revision %d %s: add --yes (consent)", g, n, text)
+		p.Type = api.ProblemWayBack
+		return p
+	}
+	return nil
 }
 
 // safeOriginLocked returns the revision that a way back has left for the group's present one, if that is

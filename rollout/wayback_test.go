@@ -1,6 +1,9 @@
 package rollout_test
 
 import (
+	"bytes"
+	"errors"
+	"fmt"
 	"net/http"
 	"testing"
 	"testing/synctest"
@@ -136,4 +139,75 @@ func TestIncidentsDuringAWayBack(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAWayBackNeedsConsentToLoseAProtection(t *testing.T) {
+	const validator = `"jwk_url": "https://keys.test"`
+	for name, c := range map[string]struct {
+		old, now     []byte
+		needsConsent bool
+	}{
+		"a validator": {guardedFile{change: 1, open: 2}.bytes(), guardedFile{change: 2}.bytes(), true},
+		"a role":      {guardedFile{change: 1}.bytes(), bytes.Replace(guardedFile{change: 2}.bytes(), []byte(validator), []byte(validator+`, "roles": ["admin"]`), 1), true},
+		"nothing":     {guardedFile{change: 1}.bytes(), guardedFile{change: 2, open: 2}.bytes(), false},
+	} {
+		for _, isUnderWay := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, "/", isUnderWay), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					w := newWorld(t, 1)
+					push := func(config []byte, asked api.NewRollout) (api.Rollout, error) {
+						w.approved[parseGuardedFile(t, config)] = true
+						created, err := w.CreateRevision(t.Context(), def, api.NewRevision{Config: config, ForRollout: true})
+						w.must(err)
+						asked.Revision = created.Number
+						return w.StartRollout(t.Context(), def, asked, "ann")
+					}
+					_, err := push(c.old, *skipsPreview)
+					w.must(err)
+					w.pass()
+					forward := *skipsPreview
+					if isUnderWay {
+						forward.Strategy = "steps"
+					}
+					_, err = push(c.now, forward)
+					w.must(err)
+					if !isUnderWay {
+						w.pass()
+					}
+
+					if c.needsConsent {
+						for _, asked := range []api.NewRollout{{}, *skipsPreview} {
+							_, err := push(c.old, asked)
+							if p, _ := errors.AsType[*api.Problem](err); p == nil || p.Type != api.ProblemWayBack {
+								t.Fatalf("with %+v: got %v; want a demand for consent", asked, err)
+							}
+						}
+						if got := w.inState(api.RevisionRolledBack); len(got) > 0 {
+							t.Errorf("the refusal has marked %v as rolled back", got)
+						}
+						w.wantRollbackTo("after the refusal", 2)
+					}
+					if ro, err := push(c.old, api.NewRollout{Consent: c.needsConsent}); err != nil || !ro.WayBack {
+						t.Errorf("got %+v, %v; want a way back without a preview", ro, err)
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestARollbackNeedsNoConsent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1)
+		w.leak()
+		w.rollOut(w.pushFile(guardedFile{change: 9}, true), false)
+		w.approved[guardedFile{change: 9}] = true
+		w.pass()
+		if _, isStarted := w.rollOut(3, false); isStarted {
+			t.Fatal("the leak has returned without consent")
+		}
+		if ro, err := w.Rollback(t.Context(), def, "ann"); err != nil || ro.To != 3 {
+			t.Errorf("got %+v, %v; want a rollback to revision 3", ro, err)
+		}
+	})
 }

@@ -87,6 +87,13 @@ func (e *editFlags) submit(cmd *cobra.Command, c *api.Client, send sendEdit) (ap
 	reviewed := *e
 	reviewed.yes = e.yes || r.consented
 	edited, err := reviewed.sendChecked(cmd, c, send)
+	if isWayBack(err) {
+		if err := r.ofWayBack(err); err != nil {
+			return api.Edited{}, err
+		}
+		reviewed.Consent = true
+		return reviewed.sendChecked(cmd, c, send)
+	}
 	if !rollsOut || !r.isDemanded(cmd.Context(), err) {
 		return edited, err
 	}

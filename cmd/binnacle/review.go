@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -38,6 +39,8 @@ type review struct {
 	liveCalls bool
 	// demanded is set once the manager has refused the rollout. consented is set once harm was accepted.
 	demanded, consented bool
+	// losesCheck is set if the change loses a check. The question does not name that, but a way back needs consent to it.
+	losesCheck bool
 }
 
 // isAttended reports whether a person can see and answer a question.
@@ -126,6 +129,7 @@ func (r *review) run(d api.Diff, start func() (api.Preview, error)) (err error) 
 		}
 		r.skip = true
 	}
+	r.losesCheck = slices.ContainsFunc(d.Impacts, func(i api.Impact) bool { return i.Kind == api.ImpactCheckLost && !i.NeedsConsent })
 	harms := findings.Harms(d, p.Verdict)
 	if len(harms) == 0 || r.yes || r.consented {
 		r.consented = r.consented || len(harms) > 0
@@ -140,12 +144,35 @@ func (r *review) run(d api.Diff, start func() (api.Preview, error)) (err error) 
 	if !r.isAttended() {
 		return r.refusal(p)
 	}
+	return r.ask()
+}
+
+// ask returns nil once the operator has consented.
+func (r *review) ask() error {
 	ask := func() error { return confirm(r.cmd, "Roll it out to group "+string(r.group)+"?") }
 	if err := awaitConsent(r.cmd.Context(), r.timeout, ask); err != nil {
 		return err
 	}
 	r.consented = true
 	return nil
+}
+
+// isWayBack reports whether err is the refusal of a way back, which needs consent but no preview.
+func isWayBack(err error) bool {
+	p, refused := errors.AsType[*api.Problem](err)
+	return refused && p.Type == api.ProblemWayBack
+}
+
+// ofWayBack returns nil if the way back that the manager has refused has the operator's consent.
+func (r *review) ofWayBack(refusal error) error {
+	if r.yes || r.consented && !r.losesCheck {
+		return nil
+	}
+	if !r.isAttended() {
+		return fmt.Errorf("%w: %s", errNoConsent, refusal.Error())
+	}
+	printf(r.cmd.ErrOrStderr(), "! %v\n", refusal)
+	return r.ask()
 }
 
 // refusal returns the error for harm that nobody can be asked about.
@@ -206,8 +233,9 @@ func newConfigRequirePreview(conn *connection) *cobra.Command {
 		Long: `Require-preview makes the manager refuse a rollout that had no preview, or that breaks something or removes
 a protection without consent. Pushes and edits then run the preview by themselves, also in scripts, where
 --yes gives the consent. That of an edit does not cover the drafts that the edit carries. While the nodes
-are away, the preview is waived, but consent is not. Rollbacks, first revisions and groups whose nodes
-never could preview are exempt.
+are away or serve nothing, the preview is waived, but consent is not. A push of what a rollback would choose
+needs no preview, and consent only if it loses a protection or a check. Rollbacks, first revisions and groups
+whose nodes never could preview are otherwise exempt.
 
 With --live-calls, that preview sends the reads that differ to the backends, so that a moved path or a renamed
 host needs no consent.`,

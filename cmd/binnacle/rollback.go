@@ -1,17 +1,21 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
 // effectsPatience is how long the output waits for the effects of a rollback. The nodes are going back meanwhile.
@@ -25,7 +29,8 @@ func newRollback(conn *connection) *cobra.Command {
 		Use: "rollback", Short: "Roll back a group to the last revision that completed a rollout", Args: noArgs,
 		Long: `Rollback returns a group to the newest revision that completed a rollout, and neither failed nor was
 rolled back. During a rollout in steps, it aborts that rollout. It starts at once and asks nothing, and
-prints what changes while the nodes go back. --dry-run only prints that.`,
+prints what changes while the nodes go back. --dry-run only prints that, and names the nodes that have
+refused the revision.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			client, err := conn.client()
 			if err != nil {
@@ -94,9 +99,35 @@ func tryRollback(cmd *cobra.Command, conn *connection, c *api.Client, g binnacle
 	default:
 		printf(out, "a rollback would take group %s from %s to %s\n", g, revisionName(plan.From), revisionName(plan.To))
 	}
+	printRefusals(out, plan)
 	effects := effectsOf(ctx, c, plan)
 	effects.print(out)
 	return conn.done(cmd, effects, "nothing was changed\n")
+}
+
+// printRefusals warns of the nodes that could not run the target of a rollback, with one line for each cause.
+func printRefusals(w io.Writer, plan api.RollbackPlan) {
+	const maxNamed = 3
+
+	names := map[string][]string{}
+	for _, r := range plan.Refusals {
+		cause := ": " + r.Error
+		if r.Missing != "" {
+			cause = " for lack of " + r.Missing
+		}
+		names[cause] = append(names[cause], cmp.Or(r.Name, string(r.Node)))
+	}
+	for _, cause := range slices.Sorted(maps.Keys(names)) {
+		nodes := slices.Sorted(slices.Values(names[cause]))
+		verb := words.Agree(len(nodes), "has", "have")
+		if more := len(nodes) - maxNamed; more > 0 {
+			nodes = append(nodes[:maxNamed], words.Plural(more, "more node"))
+		}
+		printf(w, "warning: %s %s refused %s%s\n", words.And(nodes), verb, revisionName(plan.To), cause)
+	}
+	if len(names) > 0 {
+		printf(w, "a rollback does not help such a node until that is repaired; a push of a file that it can run does\n")
+	}
 }
 
 // lacksMethod reports whether an error is that of an older manager, which has a path only for another method.

@@ -85,3 +85,40 @@ func TestClientsAtAManagerWithoutSummaries(t *testing.T) {
 		}
 	}
 }
+
+func TestRollbackDryRunNamesRefusals(t *testing.T) {
+	plan := api.RollbackPlan{Group: "default", From: 3, To: 2, Refusals: []api.NodeRefusal{
+		{Node: "n1", Name: "gw-1", Missing: "${env:KEY}"}, {Node: "n2", Error: "a script is not allowed"}, {Node: "n3", Name: "gw-3", Missing: "${env:KEY}"},
+	}}
+	out, code := runAt(t, responses{"GET /v1/groups/default/rollback": plan, "GET /v1/groups/default/diff": reopens}, "rollback", "--dry-run")
+	for _, want := range []string{"gw-1 and gw-3 have refused revision 2 for lack of ${env:KEY}", "n2 has refused revision 2: a script is not allowed"} {
+		if code != 0 || !strings.Contains(out, want) {
+			t.Errorf("got the exit code %d and %q; want %q", code, out, want)
+		}
+	}
+}
+
+func TestAWayBackAsksForConsentWithoutAPreview(t *testing.T) {
+	start := func(w http.ResponseWriter, r *http.Request) {
+		var asked api.NewRollout
+		if err := json.NewDecoder(r.Body).Decode(&asked); err != nil {
+			t.Error(err)
+		}
+		var response any = api.Rollout{ID: "r4", From: 3, To: 2, State: api.RolloutCompleted}
+		if !asked.Consent {
+			w.Header().Set("Content-Type", api.ProblemType)
+			w.WriteHeader(http.StatusConflict)
+			response = api.Problem{Type: api.ProblemWayBack, Title: "Conflict", Status: http.StatusConflict, Detail: "the way back removes the roles"}
+		}
+		if err := json.NewEncoder(w).Encode(response); err != nil {
+			t.Error(err)
+		}
+	}
+	manager := responses{"POST /v1/groups/default/rollouts": start, "GET /v1/groups/default/diff": api.Diff{From: 3, To: 2}}
+	if out, code := runAt(t, manager, "rollout", "start", "2"); code != exitRefused || !strings.Contains(out, "removes the roles") {
+		t.Errorf("got the exit code %d and %q; want a refusal with its cause", code, out)
+	}
+	if out, code := runAt(t, manager, "rollout", "start", "2", "--yes"); code != 0 {
+		t.Errorf("with --yes: got the exit code %d and %q; want a rollout", code, out)
+	}
+}

@@ -114,6 +114,13 @@ func (r *rolloutFlags) startReviewed(ctx context.Context, w io.Writer, c *api.Cl
 	}
 	// Consent is sent only on demand, because older managers refuse unknown fields.
 	ro, err := c.StartRollout(ctx, g, req)
+	if isWayBack(err) {
+		if err := r.review.ofWayBack(err); err != nil {
+			return ro, err
+		}
+		req.Consent = true
+		return c.StartRollout(ctx, g, req)
+	}
 	if !r.review.isDemanded(ctx, err) {
 		return ro, err
 	}
