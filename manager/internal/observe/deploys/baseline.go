@@ -20,8 +20,9 @@ type baseline struct {
 	successor api.Deploy
 	// skipped has the deploys between them and the judged one, the oldest first.
 	skipped []api.Deploy
-	// began is when the processes of their own deploy started, or zero.
-	began time.Time
+	// deploy is the ID of their own deploy, and began is when its processes started. Both can be zero.
+	deploy uint64
+	began  time.Time
 	// soundSince is the start of the first deploy after the last one before them that has failed or was cut short.
 	// The failures of older processes can be the harm of that deploy.
 	soundSince time.Time
@@ -36,6 +37,7 @@ func (r recorded) baseline() baseline {
 		b.successor = b.skipped[0]
 	}
 	for i, d := range r.earlier[:first] {
+		b.deploy = d.ID
 		b.began = later(d.Started, d.Renewed)
 		b.hasFailed = d.Result == api.VerdictFail
 		if i > 0 && isSuspect(r.earlier[i-1]) {
@@ -76,7 +78,7 @@ func undoes(d, earlier api.Deploy) bool {
 // withoutSkipping returns the baseline of the processes that d has replaced.
 func (b baseline) withoutSkipping(d api.Deploy) baseline {
 	previous := b.skipped[len(b.skipped)-1]
-	return baseline{successor: d, began: later(previous.Started, previous.Renewed), soundSince: previous.Started}
+	return baseline{successor: d, deploy: previous.ID, began: later(previous.Started, previous.Renewed), soundSince: previous.Started}
 }
 
 // isEarlier reports whether a process is from before the successor, or has gone on with an old version beside it.
@@ -134,13 +136,18 @@ func (t *trial) baselineName() string {
 	if t.servedVersion != successor.Version {
 		return "version " + versionName(t.servedVersion)
 	}
-	return "the processes from before " + successor.Started.UTC().Format("15:04:05 UTC")
+	return "the processes from before " + clockOf(successor.Started)
+}
+
+// restoresBaseline reports whether the deploy brings back the version with which it is compared.
+func (t *trial) restoresBaseline() bool {
+	return t.servedVersion == t.deploy.Version && t.deploy.Version != t.deploy.PreviousVersion
 }
 
 // describeWayBack says where a rollback has to go if the replaced processes were never cleared. It returns a clause
 // to append to the harm, or "".
 func (t *trial) describeWayBack(harm []api.DeployFinding) string {
-	if len(t.baseline.skipped) == 0 || t.servedVersion == t.deploy.Version && t.deploy.Version != t.deploy.PreviousVersion {
+	if len(t.baseline.skipped) == 0 || t.restoresBaseline() {
 		return ""
 	}
 	replaced := t.past.stageOf(t.baseline.skipped[len(t.baseline.skipped)-1])

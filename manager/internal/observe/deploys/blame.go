@@ -39,6 +39,10 @@ type evidence struct {
 	why map[complaint]string
 	// hasOutage says that only an earlier outage excuses some failures.
 	hasOutage bool
+	// standing has the known harm that excuses nothing, by endpoint.
+	standing map[string]knownHarm
+	// undecided has the requests to the endpoints that may be broken, and need more of them.
+	undecided map[string]counts
 }
 
 func (t *trial) weigh() *evidence {
@@ -46,6 +50,8 @@ func (t *trial) weigh() *evidence {
 	const minControl = 0.1
 
 	e := &evidence{trial: t, usual: sum(t.before), vanished: map[string]bool{}, why: map[complaint]string{}}
+	e.standing = t.standingHarm()
+	e.undecided = map[string]counts{}
 	for i := range t.new {
 		e.canary = append(e.canary, maps.Clone(t.new[i]))
 		e.control = append(e.control, maps.Clone(t.old[i]))
@@ -53,7 +59,6 @@ func (t *trial) weigh() *evidence {
 	e.isBeside = sum(last(t.old, 1)).routed().requests > minControl*sum(last(t.new, 1)).routed().requests
 	all := sum(t.new)
 	removed := e.excuseReported(all)
-	recent := sum(last(t.new, lastLooks))
 	oldLooks := t.lastOldLooks()
 	for endpoint, c := range all {
 		for s := range symptoms {
@@ -61,16 +66,17 @@ func (t *trial) weigh() *evidence {
 				continue
 			}
 			old, isShared := e.sharedBy(oldLooks, endpoint, s, c)
+			isKnown := s == failed && e.standsAt(endpoint)
 			switch {
-			case isShared && !t.wasRepaired(endpoint, s, c):
+			case isShared && !isKnown && !t.wasRepaired(endpoint, s, c):
 				e.share(endpoint, s, c, old)
-			case e.hasPassed(endpoint, s, c, recent[endpoint]):
+			case e.hasPassed(endpoint, s, c):
 				e.excuse(endpoint, s, whyEnded)
 			case s == rejected && e.areStrangers(endpoint):
 				e.excuse(endpoint, s, whyStrangers)
 			case s == rejected && e.deniesAsFormerly(endpoint, c):
 				e.excuse(endpoint, s, whyDeniesAgain)
-			case s == failed:
+			case s == failed && !isKnown:
 				e.excuseOutage(endpoint)
 			}
 		}
@@ -126,11 +132,19 @@ func (e *evidence) sharedBy(oldLooks []traffic, endpoint string, s symptom, fres
 	return old, false
 }
 
-// hasPassed reports whether bad requests were a burst, such as that of a cold start.
-func (e *evidence) hasPassed(endpoint string, s symptom, all, recent counts) bool {
+// hasPassed reports whether bad requests were a burst, such as that of a cold start. A longer trial dilutes the
+// burst, so this takes as many of the last looks as it needs to tell.
+func (e *evidence) hasPassed(endpoint string, s symptom, all counts) bool {
 	usual := e.usual[endpoint].share(s)
-	ifLasting := (all.share(s) - usual) * recent.requests
-	return ifLasting >= 2*minBad && recent.bad[s]-usual*recent.requests <= ifLasting/10
+	var recent counts
+	for i, look := range slices.Backward(e.new) {
+		recent = recent.plus(look[endpoint])
+		ifLasting := (all.share(s) - usual) * recent.requests
+		if ifLasting >= 2*minBad && len(e.new)-i >= lastLooks {
+			return recent.bad[s]-usual*recent.requests <= ifLasting/10
+		}
+	}
+	return false
 }
 
 // areStrangers reports whether the rejections of an endpoint came on top of its usual requests.

@@ -5,6 +5,8 @@
 // blame.go takes out what a deploy cannot have caused, and verdict.go lets package gate judge the rest.
 // baseline.go chooses the version to compare with, past.go reads what happened before the deploy, and outage.go finds
 // the outages in it. followup.go judges on after harm that may have been meant, and excuses.go says what did not count.
+// knownharm.go remembers the failures of failed deploys, and lostbackends.go tells their return from an outage.
+// quiet.go judges the endpoints that have too few earlier requests for the gate.
 // preflights.go and denials.go look at what browsers and strangers get, and seen.go sums up the evidence.
 // presence.go says whether a service has come back, and renames.go follows it to another name.
 // history.go reads the traffic for the check of a file.

@@ -55,7 +55,8 @@ func (e *evidence) excused(harm []api.DeployFinding) (listed []api.DeployFinding
 			if i := slices.IndexFunc(e.shared, isSame); i >= 0 {
 				f = e.shared[i] // It has the counts from the end of the old processes.
 			}
-			if why == "" && fresh.share(s) <= old.share(s) {
+			isKnown := s == failed && e.standsAt(endpoint)
+			if why == "" && !isKnown && fresh.share(s) <= old.share(s) {
 				why = whyUsual
 			}
 			f.Why = cmp.Or(why, whyUnproven)

@@ -88,5 +88,8 @@ func describe(f api.DeployFinding) string {
 	case whatVanished:
 		return fmt.Sprintf("%s has vanished (about %.0f requests found no route)", subject, f.New.Bad)
 	}
+	if f.Old.Requests == 0 {
+		return fmt.Sprintf("%s is %s (%.0f of %.0f requests, with no earlier ones to compare)", subject, f.What, f.New.Bad, f.New.Requests)
+	}
 	return fmt.Sprintf("%s is %s (%.0f of %.0f requests, against %.0f of %.0f)", subject, f.What, f.New.Bad, f.New.Requests, f.Old.Bad, f.Old.Requests)
 }

@@ -121,6 +121,7 @@ func (e *evidence) excuseReported(all traffic) (removed map[string]bool) {
 		switch {
 		case f.What == whatVanished:
 			removed[c.endpoint] = true
+		case f.What == whatFailing && e.standsAt(c.endpoint):
 		case f.What == whatSlow:
 			e.excuse(c.endpoint, slow, whyShared)
 			e.excuse(c.endpoint, verySlow, whyShared)

@@ -37,8 +37,8 @@ func (t *trial) earlierOutage(endpoint string, fresh []tally.Count) string {
 		goesOn := func(subject rowOf, isAlike func(old, fresh tally.Key) bool) bool {
 			end := t.streakOf(s, subject)
 			hasEnded := slices.ContainsFunc(stages[i+1:], func(next stage) bool { return t.ends(end, t.streakOf(next, subject)) })
-			// Failures that came with the processes of an unjudged deploy can be its harm.
-			mayBeHarm := i > 0 && (end.lastSuccess.IsZero() || !isTotal)
+			// Failures that came with the processes of an unjudged deploy can be its harm, which its rollback cannot have.
+			mayBeHarm := i > 0 && !t.restoresBaseline() && (end.lastSuccess.IsZero() || !isTotal)
 			return end.isOutage(isTotal) && !hasEnded && !mayBeHarm && areMostlyAlike(end.failures, fresh, isAlike)
 		}
 		if goesOn(requestsTo(endpoint), failsAlike) {

@@ -27,9 +27,10 @@ type past struct {
 
 // A stage is the traffic of processes that ran the same configuration, as far as the manager can tell.
 type stage struct {
-	// deploy is the ID of the deploy that started them. It is 0 for the baseline.
-	deploy uint64
-	steps  []step
+	// deploy is the ID of the deploy that started them. It is 0 for a baseline without one.
+	deploy  uint64
+	version string
+	steps   []step
 }
 
 // A step is the traffic of a stage in one range of time.
@@ -60,7 +61,7 @@ func (p past) stageOf(d api.Deploy) (found stage) {
 
 // readPast reads the past if the verdict depends on it, and again while earlier processes go on exporting.
 func (t *trial) readPast(ctx context.Context, r tally.Reader, f *fleet) error {
-	isNeeded := len(t.baseline.skipped) > 0 || sum(t.new).routed().bad[failed] >= minBad
+	isNeeded := len(t.baseline.skipped) > 0 || len(t.recentHarm()) > 0 || sum(t.new).routed().bad[failed] >= minSuspicious
 	isOutdated := f.has(func(p *process) bool { return !t.isNew(p) && p.Newest.After(t.past.until) })
 	if !isNeeded || !isOutdated {
 		return nil
@@ -72,7 +73,7 @@ func (t *trial) readPast(ctx context.Context, r tally.Reader, f *fleet) error {
 		isPredecessor := p.overdueAt().Before(base.successor.Started) && !isOld(p, base.soundSince)
 		return isPredecessor || slices.Contains(replaced, p)
 	})
-	read := past{until: t.read}
+	read := past{old: stage{deploy: base.deploy, version: t.servedVersion}, until: t.read}
 	var err error
 	read.old.steps, err = t.readSteps(ctx, r, f, old, edges)
 	if err != nil {
@@ -87,7 +88,7 @@ func (t *trial) readPast(ctx context.Context, r tally.Reader, f *fleet) error {
 		if err != nil {
 			return err
 		}
-		read.between = append(read.between, stage{start.deploy, steps})
+		read.between = append(read.between, stage{start.deploy, start.version, steps})
 	}
 	t.past = read
 	return nil

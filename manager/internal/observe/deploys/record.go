@@ -107,6 +107,8 @@ type recorded struct {
 	earlier []api.Deploy
 	// unguarded has what the deploys before it have noticed, by the identities of the endpoints.
 	unguarded map[string]formerDenials
+	// known has the failures for which the deploys before it have failed.
+	known []knownHarm
 }
 
 // readLatest brings the latest deploy of each service up to date.
@@ -121,12 +123,13 @@ func (w *Watcher) readLatest(ctx context.Context) error {
 		of := w.keyOf(d)
 		before := w.latest[of]
 		followsHarm := len(before.Harm) > 0 && d.Started.Sub(lastFailure(before.Deploy)) <= longestPause
-		earlier, unguarded := before.earlier, before.unguarded
+		earlier, unguarded, known := before.earlier, before.unguarded, before.known
 		if before.ID != 0 && before.ID != d.ID {
 			earlier = before.withEarlier()
 			unguarded = before.unguardedAt(d.Started)
+			known = before.knownAt(d.Started)
 		}
-		w.latest[of] = recorded{d, followsHarm && d.Result == "", earlier, unguarded}
+		w.latest[of] = recorded{d, followsHarm && d.Result == "", earlier, unguarded, known}
 	}
 	return err
 }

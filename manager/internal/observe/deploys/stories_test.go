@@ -1,6 +1,7 @@
 package deploys
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"maps"
@@ -9,17 +10,20 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 var stories = flag.Uint64("deploys.stories", 0, "the number of seeded stories, from -deploys.seed on")
 
-// TestStories checks the exit codes of seeded stories against two rules:
+// TestStories checks the exit codes of seeded stories against these rules:
 //
 //   - Harm that nobody accepted, that still lasts under the last deploy, and that would fail a deploy alone,
 //     gives 4 to some job.
 //   - A harmless deploy gets no 4, unless it follows a harmful one that was cut short, or the old processes
-//     exported fewer than three failures of the outage.
+//     exported fewer than three failures of the outage. One that keeps the failing requests of an earlier one may get 4 for those.
+//   - A deploy that keeps the failures for which an earlier job got 4 gets 4 as well, if it fails ten such requests.
+//   - So does one that adds an endpoint and fails ten of its requests, which are all.
 func TestStories(t *testing.T) {
 	n := *stories
 	if n == 0 {
@@ -44,8 +48,39 @@ func (s story) check(t *testing.T) {
 		if accounts[i+1].code == exitHarm && s.isBlameless(t, i, accounts) {
 			t.Errorf("false blame: the job of release %d exits with 4", i+1)
 		}
+		if accounts[i+1].code == exitHarm || !s.runsLongEnough(i) {
+			continue
+		}
+		const enough = 10
+		for endpoint, n := range accounts[i+1].earlyFailures {
+			isNew := endpoint == holds && !slices.ContainsFunc(s.releases[:i], func(r release) bool { return r.hasHolds })
+			switch {
+			case n >= enough && s.hasFailedFor(endpoint, i, accounts):
+				t.Errorf("returned harm: the job of release %d does not exit with 4 for %s", i+1, endpoint)
+			case n >= enough && isNew:
+				t.Errorf("unjudged endpoint: the job of release %d does not exit with 4 for %s", i+1, endpoint)
+			}
+		}
 	}
 	t.Log(s.describe(accounts))
+}
+
+// runsLongEnough reports whether the i-th release has a trial of its own, and the time for it.
+func (s story) runsLongEnough(i int) bool {
+	isLast := i == len(s.releases)-1
+	return !s.looksLikeCrash(i) && (isLast || time.Duration(s.releases[i+1].at-s.releases[i].at)*time.Second > judgedFor)
+}
+
+// hasFailedFor reports whether a job before the i-th got 4 for the failures of an endpoint.
+func (s story) hasFailedFor(endpoint string, i int, accounts []account) bool {
+	return slices.ContainsFunc(accounts[1:i+1], func(a account) bool { return a.hasFailedFor(endpoint) })
+}
+
+func (a account) hasFailedFor(endpoint string) bool {
+	followUp := cmp.Or(a.deploy.FollowUp, new(api.DeployFollowUp))
+	return a.code == exitHarm && slices.ContainsFunc(slices.Concat(a.deploy.Harm, followUp.Harm), func(f api.DeployFinding) bool {
+		return f.What == whatFailing && f.Endpoint == endpoint
+	})
 }
 
 // hiddenHarm returns an endpoint that breaks the first rule, or "".
@@ -68,6 +103,7 @@ func (s story) hiddenHarm(t *testing.T, accounts []account) string {
 		single.at = last.at
 		single.version = last.version
 		single.rollSeconds = last.rollSeconds
+		single.hasHolds = last.hasHolds
 		single.harm = map[string]string{endpoint: last.harm[endpoint]}
 		alone := s
 		alone.outage = nil
@@ -85,6 +121,11 @@ func (s story) hiddenHarm(t *testing.T, accounts []account) string {
 func (s story) isBlameless(t *testing.T, i int, accounts []account) bool {
 	if len(added(s.releases[i].harm, s.before(i).harm)) > 0 {
 		return false
+	}
+	for endpoint, what := range s.releases[i].harm {
+		if what == whatFailing && accounts[i+1].hasFailedFor(endpoint) {
+			return false
+		}
 	}
 	if s.looksLikeCrash(i) || s.looksLikeCrash(i+1) {
 		t.Logf("exempt: release %d shares its verdict with another", i+1)
@@ -125,7 +166,19 @@ func (s story) wasCutShort(i int, accounts []account) bool {
 
 // hasUnseenOutage reports whether the i-th release was failed for an outage of which the old processes have
 // exported fewer than three failures. A release that began in the outage and was cut short is no witness of it.
+// Neither is one that was failed for it, until the version before it is seen to fail too.
 func (s story) hasUnseenOutage(i int, accounts []account) bool {
+	for k := range i {
+		wasBlamed := slices.ContainsFunc(s.outage, func(endpoint string) bool { return s.hasFailedFor(endpoint, k+1, accounts) })
+		if !wasBlamed {
+			continue
+		}
+		goesBack := func(r release) bool { return r.version == s.before(k).version }
+		if !slices.ContainsFunc(s.releases[k+1:i+1], goesBack) {
+			return true
+		}
+		break
+	}
 	for i > 0 && s.wasCutShort(i-1, accounts) && s.before(i).at >= s.outageAt {
 		i--
 	}

@@ -15,12 +15,16 @@ import (
 
 // A story is a few deploys of one service, each with a job that waits for its verdict.
 type story struct {
-	seed          uint64
-	perSecond     float64
-	replicas      int
-	hasVersions   bool
-	sharesAddress bool
-	releases      []release
+	seed      uint64
+	perSecond float64
+	// holdsPerSecond is the rate of that endpoint, which can be a tiny part of all requests.
+	holdsPerSecond float64
+	replicas       int
+	hasVersions    bool
+	sharesAddress  bool
+	// isFlaky makes one in 20 requests for products fail under every release. Other failures then stand out less.
+	isFlaky  bool
+	releases []release
 	// outage has the endpoints that fail from the second outageAt on, whatever runs.
 	outage   []string
 	outageAt int
@@ -43,7 +47,15 @@ type release struct {
 	// rollSeconds is how long each old replica runs beside its successor. With 0, all are replaced at once.
 	rollSeconds int
 	isRollback  bool
+	// hasHolds says that it has the endpoint holds, which the original lacks.
+	hasHolds bool
+	// If the job before it has failed by then, that job's rollback serves for unseenSeconds before it begins.
+	// That is less than an export interval, so the manager never sees those processes.
+	unseenSeconds int
 }
+
+// holds is the endpoint that a release can add. Clients call it while the latest release has it.
+const holds = "GET /holds"
 
 // market has the endpoints of all stories, with their backends and their parts of the requests.
 var market = []struct {
@@ -57,6 +69,7 @@ var market = []struct {
 	{checkout, "carts", 0.07},
 	{"GET /account", "users", 0.07},
 	{"POST /login", "users", 0.03},
+	{holds, "carts", 0}, // See holdsPerSecond.,
 }
 
 // firstDeployAt leaves the first version a few minutes of traffic.
@@ -72,17 +85,19 @@ func spreadOver(dice *rand.Rand, low, high float64) float64 {
 func drawStory(seed uint64) story {
 	dice := rand.New(rand.NewPCG(seed, 2))
 	s := story{
-		seed:          seed,
-		perSecond:     spreadOver(dice, 0.5, 20),
-		replicas:      1 + dice.IntN(3),
-		hasVersions:   dice.IntN(3) > 0,
-		sharesAddress: dice.IntN(2) == 0,
+		seed:           seed,
+		perSecond:      spreadOver(dice, 0.5, 20),
+		holdsPerSecond: spreadOver(dice, 0.05, 0.3),
+		replicas:       1 + dice.IntN(3),
+		hasVersions:    dice.IntN(3) > 0,
+		sharesAddress:  dice.IntN(2) == 0,
+		isFlaky:        dice.IntN(2) == 0,
 	}
 	// An outage may hide harm at its backend, so the two never meet.
-	harmable := []string{"GET /cart", checkout, "GET /account", "POST /login"}
+	harmable := []string{"GET /cart", checkout, holds, "GET /account", "POST /login"}
 	if dice.IntN(3) == 0 {
-		carts, users := harmable[:2], harmable[2:]
-		s.outage = pick(dice, carts, users, carts[1:], users[:1])
+		carts, users := harmable[:3], harmable[3:]
+		s.outage = pick(dice, carts, users, carts[1:2], users[:1])
 		harmable = carts
 		if slices.Contains(carts, s.outage[0]) {
 			harmable = users
@@ -117,6 +132,7 @@ func drawRelease(dice *rand.Rand, earlier []release, harmable []string) release 
 	if len(earlier) > 1 && dice.IntN(4) == 0 {
 		r := pick(dice, earlier[:len(earlier)-1]...)
 		r.isRollback = true
+		r.unseenSeconds = 0
 		return r
 	}
 	r := release{
@@ -126,12 +142,21 @@ func drawRelease(dice *rand.Rand, earlier []release, harmable []string) release 
 		service:     previous.service,
 		environment: previous.environment,
 		rollSeconds: pick(dice, 0, 0, 5, 12),
+		hasHolds:    previous.hasHolds || dice.IntN(3) == 0,
+	}
+	if dice.IntN(2) == 0 {
+		r.unseenSeconds = 3 + dice.IntN(6)
 	}
 	if dice.IntN(6) == 0 {
 		clear(r.harm)
 	}
 	if dice.IntN(5) < 2 {
-		r.harm[pick(dice, harmable...)] = pick(dice, whatFailing, whatFailing, whatFailing, whatRejecting, whatVanished)
+		usual := slices.DeleteFunc(slices.Clone(harmable), func(endpoint string) bool { return endpoint == holds })
+		r.harm[pick(dice, usual...)] = pick(dice, whatFailing, whatFailing, whatFailing, whatRejecting, whatVanished)
+	}
+	addsHolds := r.hasHolds && !previous.hasHolds
+	if addsHolds && slices.Contains(harmable, holds) && dice.IntN(2) == 0 {
+		r.harm[holds] = whatFailing
 	}
 	for _, endpoint := range []string{"GET /promo", "GET /legacy"} {
 		if r.meant[endpoint] == "" && dice.IntN(5) == 0 {
@@ -149,9 +174,12 @@ func drawRelease(dice *rand.Rand, earlier []release, harmable []string) release 
 
 func (r release) build() build {
 	return build{r.version, func(req *request) {
+		if req.endpoint == holds && !r.hasHolds {
+			req.endpoint = ""
+		}
 		switch r.harm[req.endpoint] + r.meant[req.endpoint] {
 		case whatFailing:
-			req.status = http.StatusInternalServerError
+			req.status = statusOfWrongPath
 		case whatRejecting:
 			req.status = http.StatusUnauthorized
 		case whatVanished:
@@ -180,7 +208,12 @@ type account struct {
 	*job
 	// outageFailures counts the failures of the outage that its processes have exported, by endpoint.
 	outageFailures map[string]int
+	// earlyFailures counts the requests that its processes have failed in their first judgedEarly, by endpoint.
+	earlyFailures map[string]int
 }
+
+// judgedEarly leaves a trial the time to see that failures last.
+const judgedEarly = 3 * time.Minute
 
 // play returns an account of the original, which has no job, and one of each release.
 func (s story) play(w *world) []account {
@@ -190,12 +223,14 @@ func (s story) play(w *world) []account {
 		w.backends[e.endpoint] = e.backend
 	}
 	var second int
+	latest := original
 	w.clients = func() []request {
 		second++
+		at := second
 		if second <= s.releases[0].at {
-			return s.requestsAt(second - s.delay)
+			at -= s.delay
 		}
-		return s.requestsAt(second)
+		return slices.DeleteFunc(s.requestsAt(at), func(r request) bool { return r.endpoint == holds && !latest.hasHolds })
 	}
 	w.outside = func(req *request) {
 		if second > s.outageAt && slices.Contains(s.outage, req.endpoint) {
@@ -203,14 +238,18 @@ func (s story) play(w *world) []account {
 		}
 	}
 
-	accounts := []account{{outageFailures: map[string]int{}}}
+	accounts := []account{{nil, map[string]int{}, map[string]int{}}}
 	unexported := map[*replica][]string{}
+	var starts []time.Time
 	w.served = func(r *replica, req request) {
+		i, _ := slices.BinarySearchFunc(starts, r.started, time.Time.Compare)
+		if req.status == statusOfWrongPath && i > 0 && time.Since(starts[i-1]) < judgedEarly {
+			accounts[i].earlyFailures[req.endpoint]++
+		}
 		if req.status != http.StatusOK && slices.Contains(s.outage, req.endpoint) {
 			unexported[r] = append(unexported[r], req.endpoint)
 		}
 	}
-	var starts []time.Time
 	w.exported = func(r *replica) {
 		i, _ := slices.BinarySearchFunc(starts, r.started, time.Time.Compare)
 		for _, endpoint := range unexported[r] {
@@ -225,10 +264,16 @@ func (s story) play(w *world) []account {
 	w.add(s.replicas, original.build())
 	var jobs []*job
 	for i, r := range s.releases {
+		w.play(r.at - r.unseenSeconds - second)
+		if r.unseenSeconds > 0 && i > 0 && jobs[i-1].hasEnded() && jobs[i-1].code == exitHarm {
+			w.recreate(s.before(i - 1).build())
+			r.rollSeconds = 0
+		}
 		w.play(r.at - second)
+		latest = r
 		starts = append(starts, time.Now())
 		jobs = append(jobs, s.startJob(w, i))
-		accounts = append(accounts, account{jobs[i], map[string]int{}})
+		accounts = append(accounts, account{jobs[i], map[string]int{}, map[string]int{}})
 		w.service = r.service
 		w.environment = r.environment
 		if r.rollSeconds == 0 {
@@ -262,8 +307,15 @@ func (s story) requestsAt(second int) (all []request) {
 	dice := rand.New(rand.NewPCG(s.seed, uint64(1000+second)))
 	for _, e := range market {
 		isQuiet := s.outageAt < second && second <= s.quietUntil && slices.Contains(s.outage, e.endpoint)
-		for at := dice.ExpFloat64(); at < e.part*s.perSecond; at += dice.ExpFloat64() {
+		rate := e.part * s.perSecond
+		if e.endpoint == holds {
+			rate = s.holdsPerSecond
+		}
+		for at := dice.ExpFloat64(); at < rate; at += dice.ExpFloat64() {
 			r := request{e.endpoint, http.StatusOK, 0.03 * math.Exp(dice.NormFloat64()/2)}
+			if s.isFlaky && e.endpoint == products && dice.IntN(20) == 0 {
+				r.status = http.StatusBadGateway
+			}
 			if !isQuiet || at < quietRate {
 				all = append(all, r)
 			}

@@ -110,6 +110,12 @@ type trial struct {
 	laterHarm []api.DeployFinding
 	// unguarded has the endpoints whose denials have stopped with an earlier deploy.
 	unguarded map[string]formerDenials
+	// known has the failures for which earlier deploys have failed. lacksBackend marks the endpoints among them that
+	// now fail because their backend has gone.
+	known        []knownHarm
+	lacksBackend map[string]bool
+	// month has the traffic of the 30 days before the deploy in a few steps. It is nil until the verdict needs it.
+	month []traffic
 	// presence says whether the service still reports.
 	presence func() api.Presence
 
@@ -132,6 +138,7 @@ func newTrial(r recorded, c course, interval time.Duration) *trial {
 	t := &trial{
 		deploy: r.Deploy, since: c.since, look: max(interval.Round(tally.Step), tally.Step), read: c.since.Truncate(tally.Step),
 		baseline: r.baseline(), servedVersion: r.PreviousVersion, unguarded: r.unguarded,
+		known: r.known, lacksBackend: map[string]bool{},
 		names: map[string]string{}, thresholds: map[string][2]float64{},
 	}
 	if r.Result != "" {

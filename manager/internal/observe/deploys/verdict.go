@@ -3,6 +3,7 @@ package deploys
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -38,6 +39,12 @@ func (t *trial) advance(ctx context.Context, r tally.Reader, f *fleet, c course)
 			return err
 		}
 		if err := t.readPast(ctx, r, f); err != nil {
+			return err
+		}
+		if err := t.readMonth(ctx, r); err != nil {
+			return err
+		}
+		if err := t.readLostBackends(ctx, r, f); err != nil {
 			return err
 		}
 		if t.hasCaughtUp() {
@@ -131,7 +138,7 @@ func (t *trial) judge(f *fleet, c course) {
 	d.Control = v.Control
 	d.Shared = largest(e.shared)
 	lost, mayBeLost := t.lostPreflights()
-	d.Harm = largest(append(e.harm(v), lost...))
+	d.Harm = largest(slices.Concat(e.allHarm(v), lost))
 	if t.noteLaterHarm() {
 		t.judge(f, c)
 		return
@@ -139,7 +146,7 @@ func (t *trial) judge(f *fleet, c course) {
 	d.Excused, d.MoreExcused = e.excused(d.Harm)
 	t.hasOutage = e.hasOutage
 	t.opinion = v.Result
-	if e.mayHaveVanished || mayBeLost {
+	if e.mayHaveVanished || mayBeLost || e.hasDoubtfulFailures() {
 		t.opinion = api.VerdictInconclusive
 	}
 	requests := sum(t.new).routed().requests
@@ -149,9 +156,11 @@ func (t *trial) judge(f *fleet, c course) {
 	switch {
 	case len(d.Harm) > 0:
 		d.Result = api.VerdictFail
-		d.Reason = describeAll(d.Harm) + t.describeWayBack(d.Harm)
+		d.Reason = describeAll(d.Harm) + e.describeReturn(f, d.Harm)
 	case requests < gate.EnoughRequests:
 		d.Reason = fmt.Sprintf("too little traffic: the new processes have served %.0f of the %d requests that are needed", requests, gate.EnoughRequests)
+	case len(e.undecided) > 0:
+		d.Reason = e.describeUndecided()
 	case t.opinion != api.VerdictPass:
 		d.Reason = fmt.Sprintf("%.0f requests neither show nor rule out harm", requests)
 	case isRolling:
@@ -230,6 +239,18 @@ func (e *evidence) reference() traffic {
 		return sum(e.control)
 	}
 	return e.usual
+}
+
+// allHarm returns the findings of the gate, and those of the endpoints that it cannot compare.
+func (e *evidence) allHarm(v api.Verdict) []api.DeployFinding {
+	direct := slices.Concat(e.returnedHarm(), e.brokenEndpoints())
+	// These have the better old sample, and name the endpoint behind failures of all traffic.
+	gated := slices.DeleteFunc(e.harm(v), func(f api.DeployFinding) bool {
+		return f.What == whatFailing && slices.ContainsFunc(direct, func(other api.DeployFinding) bool {
+			return f.Endpoint == other.Endpoint || f.Endpoint == allTraffic
+		})
+	})
+	return slices.Concat(direct, gated)
 }
 
 // harm returns the findings of a verdict, unless none of its failed comparisons lasts.

@@ -316,6 +316,9 @@ func (w *world) serve(r *replica, req request) {
 	}
 }
 
+// statusOfWrongPath is that of a request whose backend responds, but does not know the path.
+const statusOfWrongPath = http.StatusNotImplemented
+
 // call records the backend call of a request. The status 500 stands for a backend that does not respond.
 func (w *world) call(r *replica, req request) {
 	host := w.backends[req.endpoint]
