@@ -108,17 +108,18 @@ type Exposure struct {
 
 // Exposures returns those since before, at most one for each call.
 func (p *Plan) Exposures(before *Plan) (found []Exposure) {
-	old := before.byIdentity()
 	var all []*Door
+	byEndpoint := map[string][]*Door{}
 	for _, d := range before.routes {
 		all = append(all, before.calls[d.Endpoint]...)
+		byEndpoint[identity(d.Endpoint)] = append(byEndpoint[identity(d.Endpoint)], before.calls[d.Endpoint]...)
 	}
 	for _, d := range p.routes {
-		own := before.calls[old[identity(d.Endpoint)]]
+		own := p.predecessors(p.calls[d.Endpoint], byEndpoint[identity(d.Endpoint)])
 		for _, call := range p.calls[d.Endpoint] {
 			earlier := all
-			if i := slices.IndexFunc(own, func(was *Door) bool { return was.sameCall(call) && was.Backend.Group == call.Backend.Group }); i >= 0 {
-				earlier = own[i : i+1]
+			if was := own[call]; was != nil {
+				earlier = []*Door{was}
 			}
 			for _, was := range earlier {
 				if lacks := p.lacks(call, was); lacks != nil {
@@ -129,6 +130,30 @@ func (p *Plan) Exposures(before *Plan) (found []Exposure) {
 		}
 	}
 	return found
+}
+
+// predecessors pairs the calls of an endpoint with those that it made before. It can make one call twice, with other
+// filters. So those that are protected alike are paired first, and an old call is taken again only if none is left.
+func (p *Plan) predecessors(calls, old []*Door) map[*Door]*Door {
+	pairs := map[*Door]*Door{}
+	isTaken := map[*Door]bool{}
+	isSame := func(call, was *Door) bool { return was.sameCall(call) && was.Backend.Group == call.Backend.Group }
+	for _, matches := range []func(call, was *Door) bool{
+		func(call, was *Door) bool {
+			return !isTaken[was] && p.lacks(call, was) == nil && p.lacks(was, call) == nil
+		},
+		func(_, was *Door) bool { return !isTaken[was] },
+		func(_, _ *Door) bool { return true },
+	} {
+		for _, call := range calls {
+			i := slices.IndexFunc(old, func(was *Door) bool { return isSame(call, was) && matches(call, was) })
+			if pairs[call] == nil && i >= 0 {
+				pairs[call] = old[i]
+				isTaken[old[i]] = true
+			}
+		}
+	}
+	return pairs
 }
 
 // lacks names the protections of the call was that a client avoids by a call of p.

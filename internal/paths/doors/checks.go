@@ -65,6 +65,8 @@ func Hides(e *config.EndpointConfig, b *config.Backend, field string) bool {
 	switch deleted, flattens := deletions(b.ExtraConfig); {
 	case b.Encoding == encoding.NOOP:
 		return false
+	case b.Encoding == encoding.STRING && field != "content": // That one field holds the whole text.
+		return false
 	case len(e.Backend) > 1 && covers(merged, strings.TrimPrefix(b.Group+"."+field, ".")):
 		return true
 	case flattens:
