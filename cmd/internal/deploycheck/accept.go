@@ -17,8 +17,9 @@ type Acceptance struct {
 	kind, subject string
 }
 
-// acceptable adds a kind that fails no check, but that can fail the deploy.
-var acceptable = append([]string{api.ImpactEndpointRestricted}, harmful...)
+// acceptable adds a kind that fails no check, but that can fail the deploy. It also adds faults, of which the check
+// can be wrong if a plugin or a backend does what the file does not show.
+var acceptable = slices.Concat([]string{api.ImpactEndpointRestricted}, harmful, []string{kindBroken})
 
 var endpointName = regexp.MustCompile(`^([A-Za-z]+)\s+(/.*)$`)
 
@@ -65,6 +66,7 @@ func accept(findings []Finding, all []Acceptance) (unmatched []string) {
 		case f.Level == Note && !canFailDeploy:
 		case isCovered:
 			f.Level = Accepted
+		case f.Kind == kindBroken:
 		case f.Kind == api.ImpactEndpointRemoved:
 			f.Accept = f.Subject
 		default:

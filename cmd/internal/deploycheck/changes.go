@@ -9,8 +9,8 @@ import (
 	"github.com/binnacle-project/binnacle/rollout/configdiff"
 )
 
-// harmful lists the kinds that can fail a check.
-var harmful = append([]string{api.ImpactEndpointRemoved, api.ImpactTimeoutExceeded}, changes.Losses...)
+// harmful lists the kinds of changes that can fail a check.
+var harmful = slices.Concat([]string{api.ImpactEndpointRemoved, api.ImpactTimeoutExceeded}, changes.Losses, changes.ResponseLosses)
 
 // changes returns what follows from the files alone.
 func (c *check) changes() (found []Finding) {

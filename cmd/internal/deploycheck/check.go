@@ -1,5 +1,6 @@
 // Package deploycheck judges a gateway's file against the traffic that a manager has stored, on the user's machine.
-// What follows from two files is left to package changes, and the output to the command binnacle.
+// It also finds the faults with which the file cannot work. What follows from two files is left to package changes,
+// and the output to the command binnacle.
 package deploycheck
 
 import (
@@ -77,6 +78,8 @@ type Input struct {
 	Source  Source
 	// Variables has the names of the environment's variables.
 	Variables []string
+	// Unset has those of the variables that a template has asked for, and that have no value.
+	Unset []string
 }
 
 // A check is an Input with what is in effect of its files.
@@ -91,16 +94,27 @@ type check struct {
 
 func newCheck(in Input) *check {
 	c := &check{Input: in, uses: newUses(in.History)}
-	// Only a file that runs shows the edition. A new block of Enterprise can be the very mistake.
-	if c.Gateway == "" && effective.HasEnterpriseBlocks(cmp.Or(in.Old, in.New).File) {
-		c.Gateway = effective.Enterprise
+	if c.Gateway == "" {
+		c.Gateway = c.edition()
 	}
-	c.Gateway = cmp.Or(c.Gateway, effective.Community)
 	c.now = effective.Read(in.New.File, c.Gateway)
 	if in.Old != nil {
 		c.old = effective.Read(in.Old.File, c.Gateway)
 	}
 	return c
+}
+
+// edition tells that of KrakenD from what runs. A new block or wildcard of Enterprise can be the very mistake.
+func (c *check) edition() effective.Gateway {
+	running := cmp.Or(c.Old, c.New).File
+	provesEnterprise := func(e *effective.Endpoint) bool {
+		hasRun := c.Old != nil || c.uses.of(e.Name).Requests > 0
+		return hasRun && isServed(e) && enterpriseRouting(e) != ""
+	}
+	if effective.HasEnterpriseBlocks(running) || slices.ContainsFunc(effective.Read(running, effective.Enterprise).Endpoints, provesEnterprise) {
+		return effective.Enterprise
+	}
+	return effective.Community
 }
 
 func (in *Input) hasEnoughHistory() bool {
@@ -119,7 +133,7 @@ func (in *Input) unproven() Level {
 func Check(in Input) Report {
 	c := newCheck(in)
 	r := Report{Findings: []Finding{}}
-	r.Findings = append(r.Findings, slices.Concat(c.removals(), c.timeouts(), c.changes(), c.unused())...)
+	r.Findings = append(r.Findings, withoutEchoes(slices.Concat(c.faults(), c.removals(), c.timeouts(), c.changes(), c.unused()))...)
 	r.Evidence = c.evidence()
 	r.Unmatched = accept(r.Findings, in.Accept)
 	slices.SortStableFunc(r.Findings, func(a, b Finding) int {

@@ -28,7 +28,7 @@ func file(t *testing.T, endpoints ...string) *File {
 
 func TestCheck(t *testing.T) {
 	const (
-		token  = `"extra_config": {"auth/validator": {"alg": "RS256"}},`
+		token  = `"extra_config": {"auth/validator": {"alg": "RS256", "jwk_url": "https://id.test"}},`
 		plugin = `"extra_config": {"plugin/req-resp-modifier": {"name": ["acl"]}},`
 	)
 	users, report, idle := endpoint("/users/{id}", ""), endpoint("/report", ""), endpoint("/idle", "")

@@ -68,6 +68,9 @@ func (c *check) evidence() string {
 	if c.Gateway != effective.Enterprise && templateAction.Match(c.New.Source.JSON) {
 		c.doubt("the file looks like a template, whose values were not compared; render it first")
 	}
+	if len(c.Unset) > 0 {
+		c.doubt("the templates were rendered without a value for %s; give the job the variables that the gateway has", words.And(c.Unset))
+	}
 	c.doubtNames()
 	c.doubtSkippedPaths()
 	c.doubtVariables()

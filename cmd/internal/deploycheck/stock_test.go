@@ -27,7 +27,7 @@ var (
 )
 
 // TestCheckAgreesWithTheStockGateway edits a file, serves both versions with the stock gateway, and sends the
-// same requests to both. Only the responses and the backend's calls decide whether the edit does harm.
+// same requests to both. Only the start, the responses and the backend's calls decide whether the edit does harm.
 func TestCheckAgreesWithTheStockGateway(t *testing.T) {
 	const (
 		minCaught      = 0.98
@@ -88,15 +88,22 @@ func drawTrial(seed uint64) trial {
 		tr := trial{old: ed.file()}
 		if ed.oneIn(3) { // Files that run have mistakes too.
 			ed.edit(tr.old)
+		} else if ed.oneIn(6) {
+			ed.slip(tr.old, true)
 		}
 		tr.old = clone(tr.old)
 		tr.new = clone(tr.old)
-		for range 1 + ed.IntN(2) {
+		edits := 1 + ed.IntN(2)
+		if ed.oneIn(3) {
+			tr.edits = append(tr.edits, ed.slip(tr.new, false))
+			edits--
+		}
+		for range edits {
 			tr.edits = append(tr.edits, ed.edit(tr.new))
 		}
 		text := fmt.Sprint(tr.edits)
 		tr.isSlow = strings.Contains(text, "timeout") || strings.Contains(text, "concurrent_calls") || strings.Contains(text, "add a backend")
-		if isServable(tr.old) && isServable(tr.new) {
+		if isServable(tr.old) {
 			return tr
 		}
 	}
@@ -116,6 +123,9 @@ func playEdit(t *testing.T, program string, seed uint64) (grades []string) {
 	tr := drawTrial(seed)
 	for run := 1; ; run++ {
 		was := observe(t, program, tr.old, tr.isSlow)
+		if was == nil {
+			t.Fatalf("the gateway does not start with the old file: %s", encode(tr.old))
+		}
 		is := observe(t, program, tr.new, tr.isSlow)
 		harms := tr.harms(was, is)
 		report := tr.check(t, was)
@@ -163,11 +173,14 @@ func (tr trial) check(t *testing.T, was map[string]*behavior) deploycheck.Report
 		}
 		in.History.Endpoints = append(in.History.Endpoints, use)
 	}
-	var errOld, errNew error
-	in.Old, errOld = deploycheck.Read("old.json", encode(tr.old))
-	in.New, errNew = deploycheck.Read("new.json", encode(tr.new))
-	if err := cmp.Or(errOld, errNew); err != nil {
+	var err error
+	in.Old, err = deploycheck.Read("old.json", encode(tr.old))
+	if err != nil {
 		t.Fatalf("the check refuses a file that the gateway serves: %v", err)
+	}
+	in.New, err = deploycheck.Read("new.json", encode(tr.new))
+	if err != nil { // That stops a pipeline too.
+		return deploycheck.Report{Result: api.VerdictFail, Findings: []deploycheck.Finding{{Text: err.Error()}}}
 	}
 	return deploycheck.Check(in)
 }
@@ -185,7 +198,7 @@ func missing(a, b set) (names []string) {
 func differs(was, is map[string]*behavior) bool {
 	for _, all := range []map[string]*behavior{was, is} {
 		for _, b := range all {
-			for _, s := range []set{b.admitted, b.fromClient, b.forged, b.shown, b.browser, b.limits} {
+			for _, s := range []set{b.admitted, b.fromClient, b.forged, b.shown, b.heard, b.browser, b.limits} {
 				maps.DeleteFunc(s, func(_ string, isMember bool) bool { return !isMember })
 			}
 		}
@@ -205,6 +218,14 @@ func mentions(part any, text string) bool {
 
 // harms says how the new gateway is worse for clients or backends.
 func (tr trial) harms(was, is map[string]*behavior) (found []string) {
+	if is == nil {
+		return []string{"the gateway does not start"}
+	}
+	for name, b := range is {
+		if was[name] == nil && !b.servesAValidClient() {
+			found = append(found, "the new "+name+" serves nobody")
+		}
+	}
 	identities := set{"X-Forwarded-For": true}
 	for _, b := range slices.Concat(slices.Collect(maps.Values(was)), slices.Collect(maps.Values(is))) {
 		maps.Copy(identities, b.fromToken)
@@ -216,14 +237,21 @@ func (tr trial) harms(was, is map[string]*behavior) (found []string) {
 		}
 		c := comparison{was[name], is[name], endpointNamed(tr.old, name), endpointNamed(tr.new, name)}
 		harms := c.intruders()
+		if c.was.serves && !c.is.serves {
+			harms = append(harms, "serves no valid client")
+		}
 		if c.was.serves && c.is.serves {
-			harms = slices.Concat(harms, c.callHarms(identities), c.browserHarms(tr.old), c.limitHarms())
+			harms = slices.Concat(harms, c.responseHarms(), c.callHarms(identities), c.browserHarms(tr.old), c.limitHarms())
 		}
 		for _, harm := range harms {
 			found = append(found, name+": "+harm)
 		}
 	}
 	return found
+}
+
+func (b *behavior) servesAValidClient() bool {
+	return slices.Contains(slices.Collect(maps.Values(b.heard)), true)
 }
 
 // A comparison has the behaviors of one endpoint, and its settings. These only tell what its clients send.
@@ -268,6 +296,18 @@ func (c comparison) callHarms(identities set) (found []string) {
 	add("shows the hidden field of", missing(c.is.shown, c.was.shown), always)
 	if c.was.servesSlow && !c.is.servesSlow {
 		found = append(found, "cuts off slow requests")
+	}
+	return found
+}
+
+func (c comparison) responseHarms() (found []string) {
+	for _, backend := range missing(c.was.heard, c.is.heard) {
+		if c.is.called[backend] {
+			found = append(found, "drops the response of "+backend)
+		}
+	}
+	if c.was.failure >= http.StatusBadRequest && c.is.failure == http.StatusOK {
+		found = append(found, "turns an error into a success")
 	}
 	return found
 }

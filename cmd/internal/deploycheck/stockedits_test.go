@@ -242,7 +242,7 @@ func (ed editor) editKey(s section, settings object) string {
 	value := pick(ed, choices[key])
 	list, _ := settings[key].([]any)
 	more, _ := value.([]any)
-	// KrakenD does not start with a validator that lacks these.
+	// To leave these out is a slip.
 	isRequired := key == "alg" || key == "jwk_url"
 	switch {
 	case settings[key] != nil && !isRequired && ed.oneIn(3):

@@ -118,6 +118,7 @@ type lab struct {
 	ids   int
 }
 
+// startLab returns no lab if the gateway does not start with the file.
 func startLab(t *testing.T, program string, file object) (_ *lab, stop func()) {
 	l := &lab{calls: map[string]map[string]*http.Request{}}
 	backend := httptest.NewServer(l)
@@ -134,20 +135,35 @@ func startLab(t *testing.T, program string, file object) (_ *lab, stop func()) {
 	if err := gateway.Start(); err != nil {
 		t.Fatal(err)
 	}
+	exited := make(chan struct{})
+	go func() {
+		_ = gateway.Wait()
+		close(exited)
+	}()
 	stop = sync.OnceFunc(func() {
 		_ = gateway.Process.Kill()
-		_ = gateway.Wait()
+		<-exited
 		backend.Close()
 	})
 	t.Cleanup(stop)
 	address := fmt.Sprint("127.0.0.1:", port)
-	testkit.WaitFor(t, "the stock gateway to listen", func() error {
+	var hasExited bool
+	testkit.WaitFor(t, "the stock gateway to listen or to exit", func() error {
+		select {
+		case <-exited:
+			hasExited = true
+			return nil
+		default:
+		}
 		conn, err := net.Dial("tcp", address)
 		if err != nil {
 			return err
 		}
 		return conn.Close()
 	})
+	if hasExited {
+		return nil, stop
+	}
 	l.url = "http://" + address
 	return l, stop
 }
@@ -176,7 +192,7 @@ func (l *lab) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		case <-r.Context().Done():
 		}
 	}
-	_, _ = w.Write(encode(object{name: 1, "title": "t", "cost": "cost of " + name}))
+	_, _ = w.Write(encode(object{name: 1, "title": "t", "origin": "body of " + name, "cost": "cost of " + name}))
 }
 
 func (l *lab) newID(kind string) string {

@@ -34,6 +34,10 @@ type behavior struct {
 	forged set
 	// unchecked has "BACKEND ID" for the IDs that a condition can refuse, and shown has the confidential fields in a response.
 	unchecked, shown set
+	// heard has the backends of whose response the client gets something.
+	heard set
+	// failure is the status of a request whose calls have all failed, or 0 if it made none.
+	failure int
 	// browser has what a page may do, and limits the bursts that are cut short.
 	browser, limits set
 	servesSlow      bool
@@ -62,7 +66,7 @@ var callers = func() []caller {
 		all = append(all, caller{name: fmt.Sprint(what, held), claims: claims, holds: held})
 	}
 	for _, held := range [][]string{{}, {"admin"}, {"staff"}, {"guest"}} {
-		add("roles", held, object{"roles": held, "groups": held, "realm": object{"roles": held}})
+		add("roles", held, object{"roles": held, "groups": held, "realm": object{"roles": held}, "realm.roles": held})
 	}
 	for _, held := range [][]string{{}, {"shop"}, {"billing"}} {
 		add("audience", held, object{"aud": held})
@@ -82,7 +86,8 @@ func (i issuer) token(c caller) string {
 	roles := []string{"admin", "staff", "guest"}
 	claims := object{
 		"iss": i.name, "exp": 4e9, "aud": []string{"shop", "billing"}, "sub": "claimed-user", "email": "claimed-email", "org": "claimed-org",
-		"roles": roles, "groups": roles, "realm": object{"roles": roles}, "scope": "read write erase", "scp": "read write erase",
+		"roles": roles, "groups": roles, "realm": object{"roles": roles}, "realm.roles": roles,
+		"scope": "read write erase", "scp": "read write erase",
 	}
 	maps.Copy(claims, c.claims)
 	switch c.name {
@@ -161,10 +166,13 @@ func nameOf(endpoint object) string {
 	return methodOf(endpoint) + " " + parameter.ReplaceAllString(endpoint["endpoint"].(string), "{id}")
 }
 
-// observe serves a file, and returns the behavior of each endpoint by its name.
+// observe serves a file, and returns the behavior of each endpoint by its name. It returns nil if the gateway does not start.
 func observe(t *testing.T, program string, file object, withSlowCalls bool) map[string]*behavior {
 	l, stop := startLab(t, program, file)
 	defer stop()
+	if l == nil {
+		return nil
+	}
 	client := clientAt(1)
 	defer client.CloseIdleConnections()
 
@@ -173,7 +181,7 @@ func observe(t *testing.T, program string, file object, withSlowCalls bool) map[
 	for _, e := range children(file, "endpoints") {
 		b := &behavior{
 			admitted: set{}, called: set{}, arrives: set{}, fromToken: set{}, fromClient: set{}, forged: set{},
-			unchecked: set{}, shown: set{}, browser: set{}, limits: set{}, other: map[string]string{},
+			unchecked: set{}, shown: set{}, heard: set{}, browser: set{}, limits: set{}, other: map[string]string{},
 		}
 		all[nameOf(e)] = b
 		p := &prober{lab: l, endpoint: e, client: client}
@@ -222,6 +230,7 @@ func (p *prober) tryCalls(b *behavior) {
 	for backend, call := range x.calls {
 		b.called[backend] = true
 		b.shown[backend] = strings.Contains(x.body, "cost of "+backend)
+		b.heard[backend] = strings.Contains(x.body, "body of "+backend)
 		b.other["method of "+backend] = call.Method
 		for name := range call.URL.Query() {
 			b.arrives[backend+" parameter "+name] = true
@@ -255,7 +264,10 @@ func (p *prober) tryCalls(b *behavior) {
 		}
 	}
 	id := p.newID("failing")
-	b.other["failure"] = fmt.Sprint(p.send(p.client, p.request("/failing", id), id).status)
+	x = p.send(p.client, p.request("/failing", id), id)
+	if len(x.calls) > 0 {
+		b.failure = x.status
+	}
 }
 
 var (

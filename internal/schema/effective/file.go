@@ -187,6 +187,9 @@ func (f *File) Plan() *doors.Plan {
 // HasEnterpriseBlocks reports whether a file has a block that only KrakenD Enterprise runs, in a place where it does.
 func HasEnterpriseBlocks(source *krakendfile.File) bool {
 	needs := func(extra config.ExtraConfig, at level) bool {
+		if (Settings{Blocks: extra}).LoadsIPFilter() {
+			return true
+		}
 		for key := range extra {
 			if IsEnterpriseBlock(key) && Enterprise.use(key, at) == Runs {
 				return true

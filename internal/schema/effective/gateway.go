@@ -33,6 +33,7 @@ func (g Gateway) Title() string {
 // The blocks whose settings this package interprets.
 const (
 	ValidatorBlock     = "auth/validator"
+	SignerBlock        = "auth/signer"
 	CORSBlock          = "security/cors"
 	RouterBlock        = "router"
 	EndpointLimitBlock = "qos/ratelimit/router"
@@ -57,7 +58,7 @@ const (
 // Source: the assembly of krakend-ce 2.13, and the scopes in KrakenD's schema.
 var levels = map[string]struct{ community, enterprise level }{
 	ValidatorBlock:            {community: atEndpoint},
-	"auth/signer":             {community: atEndpoint},
+	SignerBlock:               {community: atEndpoint},
 	"auth/revoker":            {community: atService},
 	"auth/client-credentials": {community: atBackend},
 	CORSBlock:                 {community: atService, enterprise: atEndpoint},
@@ -65,7 +66,7 @@ var levels = map[string]struct{ community, enterprise level }{
 	"security/bot-detector":   {community: atService | atEndpoint},
 	RouterBlock:               {community: atService},
 	"proxy":                   {community: atEndpoint | atBackend},
-	"backend/http":            {community: atBackend},
+	ErrorsBlock:               {community: atBackend},
 	EndpointLimitBlock:        {community: atEndpoint},
 	BackendLimitBlock:         {community: atBackend},
 	"qos/circuit-breaker":     {community: atBackend},
@@ -96,7 +97,7 @@ var levels = map[string]struct{ community, enterprise level }{
 	"qos/ratelimit/service":            {enterprise: atService},
 	"qos/ratelimit/service/redis":      {enterprise: atService},
 	"qos/ratelimit/tiered":             {enterprise: atService | atEndpoint},
-	"security/policies":                {enterprise: atEndpoint | atBackend},
+	PoliciesBlock:                      {enterprise: atEndpoint | atBackend},
 	"server/static-filesystem":         {enterprise: atService},
 	"server/virtualhost":               {enterprise: atService},
 	"validation/response-json-schema":  {enterprise: atEndpoint | atBackend},

@@ -1,6 +1,7 @@
 package effective
 
 import (
+	"cmp"
 	"maps"
 	"net/http"
 	"slices"
@@ -100,12 +101,26 @@ func (e *Endpoint) isWrite() bool {
 	return slices.Contains([]string{http.MethodPost, http.MethodPut, http.MethodPatch}, e.Method())
 }
 
-// router has the settings of the block router that decide whom the gateway trusts, and who answers preflights.
+// router has the settings of the block router that decide whom the gateway trusts, who answers preflights, and which
+// routes the gateway has of its own.
 type router struct {
 	ReadsHeaders   *bool    `json:"forwarded_by_client_ip"`
 	TrustedProxies []string `json:"trusted_proxies"`
 	AutoOptions    bool     `json:"auto_options"`
+	HidesHealth    bool     `json:"disable_health"`
+	HealthPath     string   `json:"health_path"`
 }
+
+// HealthPath returns the path of the health endpoint, or "" if that is disabled.
+func (f *File) HealthPath() string {
+	if f.router.HidesHealth {
+		return ""
+	}
+	return cmp.Or(f.router.HealthPath, "/__health")
+}
+
+// AnswersOptions reports whether the gateway has a route with the method OPTIONS for each path.
+func (f *File) AnswersOptions() bool { return f.router.AutoOptions }
 
 // TrustsEveryPeer reports whether any client can name its own address in a header, as it can by default.
 func (f *File) TrustsEveryPeer() bool {

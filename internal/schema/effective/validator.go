@@ -9,8 +9,9 @@ import (
 
 // A Validator is what an endpoint asks of a token.
 type Validator struct {
-	// Fault says why the validator refuses every request, if it does.
-	Fault string
+	// Fault says why no token can pass, if none can. StopsStart is set if the gateway does not even start with it.
+	Fault      string
+	StopsStart bool
 	// Demands has the roles, the scopes, the audience and the issuer, in that order.
 	Demands []Demand
 	// Header and Cookie carry the token.
@@ -70,6 +71,17 @@ type validatorSettings struct {
 	ScopesKey     string     `json:"scopes_key"`
 	ScopesMatcher string     `json:"scopes_matcher"`
 	Propagated    [][]string `json:"propagate_claims"`
+	Fingerprints  []string   `json:"jwk_fingerprints"`
+
+	// Only the types of these matter.
+	KeepsArrays  bool     `json:"propagate_claims_preserve_array"`
+	CipherSuites []uint16 `json:"cipher_suites"`
+	LocalCA      string   `json:"jwk_local_ca"`
+	SecretURL    string   `json:"secret_url"`
+	CipherKey    []byte   `json:"cypher_key"`
+	KeyStrategy  string   `json:"key_identify_strategy"`
+	Debug        bool     `json:"operation_debug"`
+	Cooldown     string   `json:"failed_jwk_key_cooldown"`
 }
 
 func readValidator(block any, g Gateway) *Validator {
@@ -77,7 +89,7 @@ func readValidator(block any, g Gateway) *Validator {
 		return nil
 	}
 	var s validatorSettings
-	isWellTyped := decodeBlock(block, &s)
+	decodeBlock(block, &s)
 	v := &Validator{
 		Header:    http.CanonicalHeaderKey(cmp.Or(s.Header, "Authorization")),
 		Cookie:    cmp.Or(s.Cookie, "access_token"),
@@ -85,13 +97,7 @@ func readValidator(block any, g Gateway) *Validator {
 		KeySource: cmp.Or(s.LocalPath, s.URL),
 		Demands:   s.demands(),
 	}
-	switch {
-	case g == Binnacle, HasReference(block): // binnacle-gateway does not start with such faults.
-	case !isWellTyped:
-		v.Fault = "one of its values has the wrong type"
-	case !strings.HasPrefix(s.URL, "https://") && !s.AllowsHTTP:
-		v.Fault = "it has neither an https:// jwk_url nor disable_jwk_security"
-	}
+	v.Fault, v.StopsStart = s.fault(block, g)
 	return v
 }
 
@@ -129,7 +135,10 @@ func (e *Endpoint) ClaimHeaders() map[string]string {
 }
 
 // RefusesAll reports whether the endpoint's validator lets no request in.
-func (e *Endpoint) RefusesAll() bool { return e.Validator != nil && e.Validator.Fault != "" }
+// binnacle-gateway has no such state, because it refuses nearly all of these files.
+func (e *Endpoint) RefusesAll() bool {
+	return e.file.Gateway != Binnacle && e.Validator != nil && e.Validator.Fault != "" && !e.Validator.StopsStart
+}
 
 // Conditions returns the expressions that a call has to pass, at its endpoint or at its backend.
 func (e *Endpoint) Conditions(c *Call) Names {

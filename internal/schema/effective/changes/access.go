@@ -25,6 +25,7 @@ func (c *comparison) access() {
 		if !slices.Contains(slices.Concat(exposed[p.Is], lost), effective.ConditionsBlock) {
 			c.lostConditions(p)
 		}
+		c.lostEnterpriseChecks(p)
 		c.validators(p)
 		c.stricterBlocks(p)
 	}
@@ -90,6 +91,25 @@ func (c *comparison) lostConditions(p Pair) {
 		if len(was.Without(is)) > 0 && len(is.Without(was)) == 0 {
 			text := phrase("removes a condition of %s from @, so requests that were refused get in", effective.ConditionsBlock)
 			c.add(p.Is, api.ImpactCheckLost, effective.ConditionsBlock, text)
+		}
+	}
+}
+
+// lostEnterpriseChecks finds the calls that pass fewer policies, or no IP filter any more. As with conditions, a new
+// policy may replace a lost one.
+func (c *comparison) lostEnterpriseChecks(p Pair) {
+	if c.now.Gateway != effective.Enterprise {
+		return
+	}
+	for _, call := range p.calls() {
+		was, is := p.Was.Policies(call.was), p.Is.Policies(call.is)
+		if len(was.Without(is)) > 0 && len(is.Without(was)) == 0 {
+			text := phrase("removes a policy of %s from @, so requests that were refused get in", effective.PoliciesBlock)
+			c.add(p.Is, api.ImpactCheckLost, effective.PoliciesBlock, text)
+		}
+		if p.Was.FiltersAddresses(call.was) && !p.Is.FiltersAddresses(call.is) {
+			text := phrase("removes the plugin %s from @, so addresses that were refused get in", effective.IPFilter)
+			c.add(p.Is, api.ImpactCheckLost, effective.IPFilter, text)
 		}
 	}
 }

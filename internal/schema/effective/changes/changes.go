@@ -1,7 +1,8 @@
 // Package changes compares what is in effect in two configurations of a gateway. It says what clients and backends
 // lose, what else differs, and which changed keys it cannot judge. Checks of files, diffs and pushes share it.
 //
-// What depends on traffic is left to its callers: the removal of an endpoint, and a shorter timeout.
+// What depends on traffic is left to its callers: the removal of an endpoint, and a shorter timeout. So are
+// the faults with which a file cannot work, such as a validator that refuses every request.
 package changes
 
 import (
@@ -22,8 +23,16 @@ var Losses = []string{
 	api.ImpactOriginLost, api.ImpactCORSMethodLost, api.ImpactCORSHeaderLost, api.ImpactCORSAccessLost,
 }
 
+// ResponseLosses lists the kinds of changes by which clients lose a status or a part of a body.
+var ResponseLosses = []string{ErrorHidden, BodyLost}
+
 // These kinds of changes are no api.Impact.
 const (
+	// ErrorHidden means that the errors of backends reach clients with the status 200.
+	ErrorHidden = "error_hidden"
+	// BodyLost means that clients no longer get the responses of one backend.
+	BodyLost = "body_lost"
+
 	EndpointAdded    = "endpoint_added"
 	EndpointReplaced = "endpoint_replaced"
 	// Widened means that more is allowed or forwarded, as the file intends.
@@ -88,11 +97,12 @@ func shown(value string) string {
 type area string
 
 const (
-	access   area = "access"
-	inputs   area = "inputs"
-	browsers area = "browsers"
-	limits   area = "limits"
-	timeouts area = "timeouts"
+	access    area = "access"
+	inputs    area = "inputs"
+	browsers  area = "browsers"
+	limits    area = "limits"
+	timeouts  area = "timeouts"
+	responses area = "responses"
 )
 
 // A comparison collects the changes between two files.
@@ -126,10 +136,15 @@ func (c *comparison) add(e *effective.Endpoint, kind, topic string, p Phrase) {
 	c.addAbout(subject, e, kind, topic, p)
 }
 
-// addAbout records a change whose subject need not be the endpoint.
-func (c *comparison) addAbout(subject string, e *effective.Endpoint, kind, topic string, p Phrase) {
+// explain notes that the changes to an endpoint in the present area need no further word.
+func (c *comparison) explain(e *effective.Endpoint) {
 	c.explained[explanation{c.area, e}] = true
 	c.explained[explanation{c.area, nil}] = true
+}
+
+// addAbout records a change whose subject need not be the endpoint.
+func (c *comparison) addAbout(subject string, e *effective.Endpoint, kind, topic string, p Phrase) {
+	c.explain(e)
 	key := changeKey{kind, subject, p}
 	i, isKnown := c.index[key]
 	if !isKnown {
@@ -161,6 +176,7 @@ func Between(old, now *effective.File) []Change {
 		{limits, c.limits},
 		{browsers, c.browsers},
 		{timeouts, c.longerTimeouts},
+		{responses, c.responses},
 		{"", c.routes},
 		{"", c.idleBlocks},
 		{"", c.otherKeys}, // This is last, because it lists what the others have not explained.

@@ -85,7 +85,7 @@ func TestBetween(t *testing.T) {
 	f(stock, "check_lost POST /a; widened POST /a", `"roles": ["admin"]`, `"roles": []`, `"client_max_rate": 5`, `"client_max_rate": 6`)
 	f(stock, "widened POST /a", `["admin"]`, `["admin", "staff"]`)
 	f(stock, "endpoint_restricted POST /a", `["admin"]`, `["staff"]`)
-	f(stock, "endpoint_restricted POST /a", `https://id.test`, `http://id.test`)
+	f(stock, "endpoint_restricted POST /a", `https://id.test`, `https://login.test`)
 	f(stock, "endpoint_restricted POST /a", `"alg"`, `"cookie_key": "session", "alg"`)
 
 	// What backends get.
@@ -111,6 +111,23 @@ func TestBetween(t *testing.T) {
 	f(stock, "limit_lost POST /a", `"max_rate": 2`, `"max_rate": 0`)
 	f(stock, "endpoint_restricted POST /a", `"strategy": "ip"`, `"strategy": "ip", "every": "1m"`)
 
+	// Statuses and bodies.
+	const open = `{"url_pattern": "/open"`
+	f(stock, "error_hidden GET /open", open, open+`, "extra_config": {"backend/http": {"return_error_details": "open"}}`)
+	f(stock, "changed GET /open", open, open+`, "extra_config": {"backend/http": {"return_error_code": true}}`)
+	f(stock, "error_hidden GET /open; not_judged GET /open", `"/open",`, `"/open", "extra_config": {"proxy": {"static": {"strategy": "errored", "data": {}}}},`)
+	f(stock, "not_judged GET /open", `"/open",`, `"/open", "extra_config": {"proxy": {"static": {"strategy": "success", "data": {}}}},`)
+	f(stock, "error_hidden POST /a; body_lost POST /a", `"/2"`, `"/2", "encoding": "no-op"`)
+	f(stock, "changed GET /open; changed GET /open", `"/open",`, `"/open", "output_encoding": "no-op",`)
+	f(stock, "not_judged GET /open", open, open+`, "encoding": "xml"`)
+
+	// What reaches nobody.
+	f(stock, "", `"version": 3`, `"version": 3, "name": "store"`, `"trusted_proxies"`, `"disable_access_log": true, "trusted_proxies"`)
+	f(stock, "", `"router"`, `"telemetry/logging": {"level": "DEBUG"}, "telemetry/opentelemetry": {"service_version": "2"}, "router"`)
+	f(stock, "", open, open+`, "method": "GET", "sd": "static", "host": ["http://shop"], "disable_host_sanitize": false`)
+	f(stock, "changed service", `"router"`, `"telemetry/opentelemetry": {"exporters": {}}, "router"`)
+	f(stock, "changed GET /open", `"/open",`, `"/open", "headers_to_pass": ["Accept"],`)
+
 	// The gateway decides which blocks run.
 	toService := []string{`"qos/ratelimit/router"`, `"@was"`, `"router"`, `"qos/ratelimit/service": {"client_max_rate": 5, "strategy": "ip"}, "router"`}
 	f(stock, "limit_lost POST /a; block_ignored qos/ratelimit/service", toService...)
@@ -123,6 +140,56 @@ func TestBetween(t *testing.T) {
 	f(effective.Binnacle, "widened https://b.test; origin_lost https://a.test; cors_access_lost credentials; cors_access_lost X-Total", ownPolicy...)
 	f(stock, "block_ignored github_com/devopsfaith/krakend-cors; not_judged service",
 		`"version": 3`, `"version": 4`, `"security/cors"`, `"github_com/devopsfaith/krakend-cors"`)
+}
+
+func TestProtectionsOfEnterprise(t *testing.T) {
+	const (
+		policy   = `"security/policies": {"req": {"policies": ["hasHeader('A')"]}}`
+		policies = `"security/policies": {"req": {"policies": ["hasHeader('A')", "hasHeader('B')"]}}`
+		filter   = `"plugin/req-resp-modifier": {"name": ["ip-filter"], "ip-filter": {"allow": true}}`
+		listed   = `"plugin/http-server": {"plugins": [{"name": "geoip"}, {"name": "ip-filter"}]}`
+	)
+	// A place has the blocks of the service, the endpoint and its backend.
+	type places [3]string
+	f := func(g effective.Gateway, was, is places, want string) {
+		t.Helper()
+		file := func(p places) *effective.File {
+			return read(t, fmt.Sprintf(`{"version": 3, "host": ["a"], "extra_config": {%s},
+				"endpoints": [{"endpoint": "/a", "extra_config": {%s}, "backend": [{"url_pattern": "/a", "extra_config": {%s}}]}]}`, p[0], p[1], p[2]), g)
+		}
+		isOther := func(c Change) bool { return !slices.Contains(Losses, c.Kind) }
+		if got := summary(slices.DeleteFunc(Between(file(was), file(is)), isOther)); got != want {
+			t.Errorf("%s, from %q to %q: got the losses %q; want %q", g, was, is, got, want)
+		}
+	}
+	const lost = "check_lost GET /a"
+	f(effective.Enterprise, places{1: policy}, places{}, lost)
+	f(effective.Enterprise, places{2: policies}, places{2: policy}, lost)
+	f(effective.Enterprise, places{1: policy}, places{2: policy}, "")
+	f(effective.Enterprise, places{1: filter}, places{}, lost)
+	f(effective.Enterprise, places{listed}, places{`"plugin/http-server": {"plugins": [{"name": "geoip"}]}`}, lost)
+	f(effective.Enterprise, places{1: filter}, places{listed}, "")
+	f(effective.Community, places{1: policy}, places{}, "")
+}
+
+func TestACallThatIsMadeTwice(t *testing.T) {
+	const filtered, plain = `{"url_pattern": "/a", "allow": ["id"]}`, `{"url_pattern": "/a"}`
+	f := func(was, is, want string) {
+		t.Helper()
+		file := func(backends string) *effective.File {
+			return read(t, `{"version": 3, "host": ["a"], "endpoints": [{"endpoint": "/a", "backend": [`+backends+`]}]}`, effective.Community)
+		}
+		isOther := func(c Change) bool { return !slices.Contains(Losses, c.Kind) }
+		if got := summary(slices.DeleteFunc(Between(file(was), file(is)), isOther)); got != want {
+			t.Errorf("from %s to %s: got the losses %q; want %q", was, is, got, want)
+		}
+	}
+	f(filtered+","+plain, filtered+","+plain, "")
+	f(filtered+","+plain, plain+","+filtered, "")
+	f(filtered+","+plain, plain, "")
+	f(filtered+","+plain, plain+","+plain, "protection_lost GET /a")
+	f(filtered, filtered+","+plain, "protection_lost GET /a")
+	f(filtered, `{"url_pattern": "/a", "allow": ["content"], "encoding": "string"}`, "protection_lost GET /a")
 }
 
 func TestChangesShowNoSecrets(t *testing.T) {
@@ -141,7 +208,7 @@ func TestChangesShowNoSecrets(t *testing.T) {
 
 func TestKeysOfBlocksAreNeverStructural(t *testing.T) {
 	with := func(value string) *effective.File {
-		return read(t, edited(t, `"router"`, `"telemetry/logging": {"backend": `+value+`}, "router"`), effective.Community)
+		return read(t, edited(t, `"router"`, `"modifier/lua-endpoint": {"backend": `+value+`}, "router"`), effective.Community)
 	}
 	if got, want := summary(Between(with("1"), with("2"))), "not_judged service"; got != want {
 		t.Errorf("got %q; want %q", got, want)

@@ -18,6 +18,8 @@ type owner struct {
 	isBackend bool
 	isNew     bool
 	was, is   effective.Settings
+	// call has the backend in both files, if the owner is one that both have.
+	call callPair
 }
 
 // place is the text between the name of a setting and its endpoints.
@@ -37,7 +39,7 @@ func (c *comparison) owners() []owner {
 		all = append(all, owner{endpoint: p.Is, was: p.Was.Settings, is: p.Is.Settings})
 		for _, call := range p.calls() {
 			isPaired[call.is] = true
-			all = append(all, owner{endpoint: p.Is, isBackend: true, was: call.was.Settings, is: call.is.Settings})
+			all = append(all, owner{endpoint: p.Is, isBackend: true, was: call.was.Settings, is: call.is.Settings, call: call})
 		}
 	}
 	for _, e := range c.now.Endpoints {

@@ -11,14 +11,17 @@ import (
 	"github.com/binnacle-project/binnacle/internal/schema/effective"
 )
 
-// This file lists each changed key that no other change explains, so that none passes in silence. It shows no values.
+// This file lists each changed key that no other change explains, so that none which can reach a client or a backend
+// passes in silence. It shows no values.
 
 // judged has the keys whose effects are compared, by their blocks. The keys outside extra_config have no block.
 var judged = map[string]map[area][]string{
 	"": {
-		inputs:   {"input_headers", "input_query_strings"},
-		timeouts: {"timeout", "write_timeout", "response_header_timeout"},
+		inputs:    {"input_headers", "input_query_strings"},
+		timeouts:  {"timeout", "write_timeout", "response_header_timeout"},
+		responses: {"output_encoding", "encoding"},
 	},
+	effective.ErrorsBlock: {responses: {"return_error_details", "return_error_code"}},
 	effective.ValidatorBlock: {
 		access: strings.Fields(`alg jwk_url jwk_local_path disable_jwk_security auth_header_name cookie_key issuer audience
 			roles roles_key roles_key_is_nested scopes scopes_key scopes_matcher`),
@@ -38,6 +41,7 @@ var judgedBlocks = map[string]area{
 	effective.CORSBlock:          browsers,
 	effective.EndpointLimitBlock: limits,
 	effective.BackendLimitBlock:  limits,
+	effective.ErrorsBlock:        responses,
 }
 
 // structural has the keys by which the files are paired, and those that hold other owners.
@@ -79,7 +83,7 @@ func (c *comparison) changedKeys(was, is map[string]any) []string {
 }
 
 func (c *comparison) keysOf(o owner) {
-	var harmless, unjudged []string
+	var harmless, unjudged, unread, reported []string
 	sort := func(name string, a area, was, is any) {
 		switch {
 		case a == "", effective.HasReference(was), effective.HasReference(is):
@@ -90,7 +94,11 @@ func (c *comparison) keysOf(o owner) {
 	}
 	for _, key := range c.changedKeys(o.was.Keys, o.is.Keys) {
 		isMethodOfPair := key == "method" && !o.isBackend
-		if !isMethodOfPair && !slices.Contains(structural, key) {
+		switch {
+		case isMethodOfPair, slices.Contains(structural, key), isInert("", key), o.keepsEffect(key):
+		case c.now.Gateway == effective.Community && !o.reads(key):
+			unread = append(unread, shown(key))
+		default:
 			sort(key, areaOf("", key), o.was.Keys[key], o.is.Keys[key])
 		}
 	}
@@ -100,10 +108,21 @@ func (c *comparison) keysOf(o owner) {
 		// The keys of an unknown block could be secrets themselves.
 		isKnown := blocks.Find(name).Name != ""
 		switch {
+		case name == effective.TelemetryBlock:
+			isChanged := func(key string) bool { return !reflect.DeepEqual(was[key], is[key]) }
+			for _, key := range reporting {
+				if isChanged(key) {
+					reported = append(reported, key)
+				}
+			}
+		case isInertBlock(name):
 		case wasObject && isObject && isKnown:
 			for _, key := range c.changedKeys(was, is) {
-				sort(key+" of "+name, areaOf(name, key), was[key], is[key])
+				if !isInert(name, key) {
+					sort(key+" of "+name, areaOf(name, key), was[key], is[key])
+				}
 			}
+		case o.is.Blocks[name] == nil && c.isJudgedRemoval(name, o):
 		case o.is.Blocks[name] == nil && !isKnown && mayProtect(name):
 			c.addAbout(name, o.endpoint, BlockRemoved, "", phrase("removes %s %s@; Binnacle does not know what that block did", shown(name), o.place()))
 		default:
@@ -113,9 +132,23 @@ func (c *comparison) keysOf(o owner) {
 	if len(harmless) > 0 {
 		c.add(o.endpoint, Changed, "", phrase("changes %s %s@, which takes nothing away", words.And(harmless), o.place()))
 	}
+	if len(unread) > 0 {
+		c.add(o.endpoint, Changed, "", phrase("changes %s %s@, where %s reads no such key", words.And(unread), o.place(), c.now.Gateway.Title()))
+	}
+	if len(reported) > 0 {
+		text := phrase("changes %s of %s %s@, which can change what the manager sees", words.And(reported), effective.TelemetryBlock, o.place())
+		c.add(o.endpoint, Changed, "", text)
+	}
 	if len(unjudged) > 0 {
 		c.add(o.endpoint, NotJudged, "", phrase("changes %s %s@, which was not judged", words.And(unjudged), o.place()))
 	}
+}
+
+// isJudgedRemoval reports whether the loss of a block is one of Enterprise's protections, which access compares.
+func (c *comparison) isJudgedRemoval(name string, o owner) bool {
+	wasFilter := effective.Settings{Blocks: map[string]any{name: o.was.Blocks[name]}}.LoadsIPFilter()
+	isProtection := name == effective.PoliciesBlock || wasFilter
+	return c.now.Gateway == effective.Enterprise && isProtection && c.explained[explanation{access, o.endpoint}]
 }
 
 // mayProtect reports whether a block belongs to a family that can refuse requests.

@@ -22,8 +22,16 @@ func Pairs(old, now *effective.File) (pairs []Pair) {
 	kept := byName(now)
 	existed := byName(old)
 	added := slices.DeleteFunc(slices.Clone(now.Endpoints), func(e *effective.Endpoint) bool { return existed[e.Identity] != nil })
+	namesakes := map[string][]*effective.Endpoint{}
+	for _, e := range now.Endpoints {
+		namesakes[e.Name] = append(namesakes[e.Name], e)
+	}
 	for _, was := range old.Endpoints {
 		is := kept[was.Name]
+		if left := namesakes[was.Name]; len(left) > 0 { // Those with the same name are paired in their order.
+			is = left[0]
+			namesakes[was.Name] = left[1:]
+		}
 		if is == nil {
 			is = kept[was.Identity]
 		}

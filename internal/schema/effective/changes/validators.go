@@ -18,7 +18,7 @@ func (c *comparison) validators(p Pair) {
 	case is == nil:
 		return
 	case p.Is.RefusesAll() && !p.Was.RefusesAll():
-		restricts("makes auth/validator refuse every request to @, because %s", is.Fault)
+		c.explain(p.Is) // Nobody means that, so it is a fault of the file and no restriction.
 		return
 	case was == nil:
 		restricts("adds auth/validator to @, so requests without a valid token get 401")

@@ -1,0 +1,138 @@
+package deploycheck
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/gin-gonic/gin"
+
+	"github.com/binnacle-project/binnacle/internal/paths/routing"
+	"github.com/binnacle-project/binnacle/internal/schema/effective"
+	"github.com/binnacle-project/binnacle/internal/schema/effective/changes"
+)
+
+// This file gives the routes of a file to gin, the router of all three gateways. It panics at those that it cannot tell apart.
+
+// A ginRoute is what a gateway registers for an endpoint, or for itself.
+type ginRoute struct {
+	method, path string
+	// endpoint is nil for the health endpoint.
+	endpoint *effective.Endpoint
+}
+
+// isServed reports whether a gateway registers an endpoint. It skips those with other methods.
+func isServed(e *effective.Endpoint) bool {
+	return slices.Contains([]string{http.MethodGet, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete}, e.Method())
+}
+
+// routesOf returns the routes in the order in which a gateway registers them.
+func routesOf(f *effective.File) (all []ginRoute) {
+	if path := f.HealthPath(); path != "" && !effective.HasReference(path) {
+		all = append(all, ginRoute{method: http.MethodGet, path: path})
+	}
+	var options []ginRoute
+	for _, e := range f.Endpoints {
+		path := e.Config.Endpoint
+		// How Enterprise routes these is not public.
+		isOwn := f.Gateway == effective.Enterprise && routing.IsWildcard(path)
+		isCatchAll := f.Gateway != effective.Community && routing.IsCatchAll(e.Config)
+		if !isServed(e) || isOwn || isCatchAll || effective.HasReference(e.Keys["endpoint"]) {
+			continue
+		}
+		path = routing.GinPath(path)
+		all = append(all, ginRoute{e.Method(), path, e})
+		if f.AnswersOptions() && !slices.ContainsFunc(options, func(r ginRoute) bool { return r.path == path }) {
+			options = append(options, ginRoute{http.MethodOptions, path, e})
+		}
+	}
+	return append(all, options...)
+}
+
+// A router registers routes, and serves nothing.
+type router struct{ engine *gin.Engine }
+
+// routerWith returns nil if some routes do not fit together.
+func routerWith(routes ...ginRoute) *router {
+	gin.SetMode(gin.ReleaseMode) // The other modes print each route.
+	r := &router{gin.New()}
+	for _, one := range routes {
+		if !r.takes(one) {
+			return nil
+		}
+	}
+	return r
+}
+
+// takes adds a route. After a refusal, the router may be damaged.
+func (r *router) takes(one ginRoute) (ok bool) {
+	defer func() { ok = recover() == nil }()
+	r.engine.Handle(one.method, one.path, func(*gin.Context) {})
+	return true
+}
+
+// routeFaults returns the endpoints at which the gateway stops its start.
+func routeFaults(f *effective.File) (found []fault) {
+	// Each refusal costs a new router, and one fails the file.
+	const maxRefused = 100
+
+	isRefused := map[*effective.Endpoint]bool{}
+	for _, e := range f.Endpoints {
+		if feature := enterpriseRouting(e); feature != "" && f.Gateway == effective.Community && isServed(e) {
+			isRefused[e] = true
+			p := changes.Phrase{Before: "has " + feature + " at ", After: ", with which the Community Edition does not start; if Enterprise runs the file, give --gateway enterprise"}
+			found = append(found, fault{e, feature, p})
+		}
+	}
+	var taken []ginRoute
+	r := routerWith()
+	for _, one := range routesOf(f) {
+		switch {
+		case isRefused[one.endpoint], len(found) >= maxRefused:
+		case r.takes(one):
+			taken = append(taken, one)
+		default:
+			if one.endpoint != nil {
+				isRefused[one.endpoint] = true
+				found = append(found, fault{one.endpoint, "route", describeRefusal(one, taken)})
+			}
+			r = routerWith(taken...)
+		}
+	}
+	return found
+}
+
+func describeRefusal(refused ginRoute, taken []ginRoute) changes.Phrase {
+	i := slices.IndexFunc(taken, func(other ginRoute) bool { return other.method == refused.method && routerWith(other, refused) == nil })
+	if i < 0 || routerWith(refused) == nil {
+		return changes.Phrase{Before: "has a path at ", After: " that the router cannot read" + doesNotStart + "; a segment can have one parameter"}
+	}
+	switch other := taken[i]; {
+	case other.endpoint == nil:
+		return changes.Phrase{Before: "has ", After: " in the place of the health endpoint" + doesNotStart}
+	case other.path == refused.path:
+		return changes.Phrase{Before: "has ", After: " twice" + doesNotStart}
+	case refused.method == http.MethodOptions:
+		return changes.Phrase{Before: "has ", After: " beside " + other.endpoint.Name + " and auto_options" + doesNotStart + sameNames}
+	case routing.IsWildcard(other.endpoint.Config.Endpoint), routing.IsWildcard(refused.endpoint.Config.Endpoint):
+		return changes.Phrase{Before: "has ", After: " beside " + other.endpoint.Name + doesNotStart + "; a wildcard takes all paths below it"}
+	default:
+		return changes.Phrase{Before: "has ", After: " beside " + other.endpoint.Name + doesNotStart + sameNames}
+	}
+}
+
+const sameNames = "; parameters in the same place need the same name"
+
+// enterpriseRouting names the way of routing by which an endpoint needs KrakenD Enterprise, or returns "".
+func enterpriseRouting(e *effective.Endpoint) string {
+	isDynamic := func(c *effective.Call) bool {
+		return strings.Contains(c.Config.URLPattern, "-input_headers.") || strings.Contains(c.Config.URLPattern, "-input_query_strings.")
+	}
+	switch {
+	case routing.IsWildcard(e.Config.Endpoint):
+		return "a wildcard"
+	case slices.ContainsFunc(e.Calls, isDynamic): // Read has replaced the braces.
+		return "routing by a header or a query string"
+	}
+	return ""
+}

@@ -1,0 +1,75 @@
+package changes
+
+import (
+	"github.com/luraproject/lura/v2/encoding"
+
+	"github.com/binnacle-project/binnacle/internal/schema/effective"
+)
+
+// This file compares the status and the body of responses.
+
+func (c *comparison) responses() {
+	for _, p := range c.pairs {
+		isEmpty, wasEmpty := p.Is.EmptyBecause() != "", p.Was.EmptyBecause() != ""
+		switch {
+		case !p.isServed():
+		case isEmpty && !wasEmpty:
+			c.explain(p.Is) // That is a fault of the file.
+		default:
+			if wasEmpty && !isEmpty {
+				c.add(p.Is, Changed, "", phrase("repairs the responses of @, which were empty"))
+			}
+			c.failures(p)
+			c.bodies(p)
+		}
+	}
+}
+
+// failures compares what clients get when backends respond with errors.
+func (c *comparison) failures(p Pair) {
+	was, is := p.Was.Failure(), p.Is.Failure()
+	switch {
+	case was.HiddenBy == "" && is.HiddenBy != "":
+		c.add(p.Is, ErrorHidden, is.HiddenBy, phrase("makes @ respond with 200 when its backends fail, because of %s", is.HiddenBy))
+	case was != is:
+		c.add(p.Is, Changed, "", phrase("makes @ respond with %s in place of %s when its backends fail", describeFailure(is), describeFailure(was)))
+	default:
+		for _, call := range p.calls() {
+			if call.was.ErrorDetails() != call.is.ErrorDetails() && is.HiddenBy != "" {
+				c.add(p.Is, Changed, "", phrase("changes the fields in which @ tells of the errors of backends"))
+			}
+		}
+	}
+}
+
+func describeFailure(f effective.Failure) string {
+	switch {
+	case f.HiddenBy != "":
+		return "200 (because of " + f.HiddenBy + ")"
+	case f.PassesStatus:
+		return "their status"
+	}
+	return "500"
+}
+
+// bodies compares the encodings. Whether a backend sends what is expected of it cannot be judged.
+func (c *comparison) bodies(p Pair) {
+	was, is := p.Was.Output(), p.Is.Output()
+	switch {
+	case was == encoding.NOOP && is != was:
+		c.add(p.Is, Changed, "", phrase("decodes the responses of @, so they lose their headers, and a status other than 200 or 201 is an error"))
+	case is != was:
+		c.add(p.Is, Changed, "", phrase("changes the output_encoding from %s to %s at @", was, is))
+	}
+	for _, call := range p.calls() {
+		before, after := call.was.Encoding(), call.is.Encoding()
+		isPassedOn := was == encoding.NOOP || is == encoding.NOOP
+		switch why := p.Is.Drops(call.is); {
+		case why != "" && p.Was.Drops(call.was) == "":
+			c.add(p.Is, BodyLost, "encoding", phrase("drops the responses of a backend of @, because %s", why))
+		case before == after, isPassedOn, before == encoding.JSON && after == encoding.SAFE_JSON:
+		default:
+			c.add(p.Is, NotJudged, "", phrase("reads a backend of @ as %s in place of %s, which was not judged", after, before))
+		}
+	}
+}
