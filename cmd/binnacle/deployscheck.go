@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"os"
 	"slices"
@@ -15,6 +16,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/cmd/internal/deploycheck"
+	"github.com/binnacle-project/binnacle/gateway/engine/configfile"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/internal/schema/effective"
@@ -38,9 +40,11 @@ func newDeploysCheck(conn *connection) *cobra.Command {
 	var o deployCheck
 	cmd := &cobra.Command{
 		Use: "check FILE", Short: "Check a gateway's file against the traffic of the last 30 days, before you deploy it", Args: exactArgs(1),
-		Long: `Check names the endpoints that had requests and that FILE lacks, the timeouts that served requests exceeded, and
-the endpoints that nobody calls. With --old it compares what is in effect in both files: who gets in, what backends
-receive, what browsers may do, and limits. It lists each other change as not judged.
+		Long: `Check names what cannot work in FILE, the endpoints that had requests and that it lacks, the timeouts that served
+requests exceeded, and the endpoints that nobody calls. With --old it compares what is in effect in both files: who
+gets in, what backends receive, statuses and bodies, what browsers may do, and limits. It lists each other change
+that can reach a client or a backend as not judged.
+With FC_ENABLE, it renders templates. The folders of --old must then lie beside it as those of FILE lie beside FILE.
 The files never leave this machine. It needs only a reader's token, and the gateways need not have joined.
 
 Exit codes: 0 no harm was found; 2 a file cannot be read; 4 the file can harm clients; 7 the stored traffic is
@@ -110,18 +114,58 @@ func (o deployCheck) input(cmd *cobra.Command, name string) (in deploycheck.Inpu
 	if err != nil {
 		return in, err
 	}
-	in.New, err = readToCheck(cmd.InOrStdin(), name)
-	if err == nil && o.old != "" {
-		in.Old, err = readToCheck(cmd.InOrStdin(), o.old)
+	text, sources, err := readConfig(cmd.InOrStdin(), name)
+	if err != nil {
+		return in, err
 	}
+	in.Unset = unsetVariables(sources)
+	in.New, err = parseToCheck(name, text)
+	if err != nil || o.old == "" {
+		return in, err
+	}
+	text, err = o.readOld(cmd.InOrStdin(), name)
+	if err != nil {
+		return in, err
+	}
+	in.Old, err = parseToCheck(o.old, text)
 	return in, err
 }
 
-func readToCheck(stdin io.Reader, name string) (*deploycheck.File, error) {
-	text, _, err := readConfig(stdin, name)
-	if err != nil {
-		return nil, err
+// unsetVariables returns those without a value that a template has asked for. sources is nil for any other file.
+func unsetVariables(sources *api.Sources) []string {
+	if sources == nil {
+		return nil
 	}
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(sources.Env)), func(name string) bool { return sources.Env[name] != "" })
+}
+
+// readOld returns the text of the running file. With FC_ENABLE, a template is rendered from its own tree, and never
+// from the folders of the new file, which has the name.
+func (o deployCheck) readOld(stdin io.Reader, name string) ([]byte, error) {
+	text, err := readFile(stdin, o.old)
+	if err != nil || os.Getenv("FC_ENABLE") == "" || !deploycheck.IsTemplate(text) {
+		return text, err
+	}
+	environ, err := deploycheck.OwnTree(name, o.old, os.Environ())
+	if o.old == "-" {
+		err = errors.New("standard input has no folders of its own")
+	}
+	if err != nil && deploycheck.IsRendered(o.old, text) {
+		return text, nil
+	}
+	if err != nil {
+		return nil, usageError{fmt.Errorf("--old is a template, and %w; %s", err, howToGiveOld)}
+	}
+	text, _, err = configfile.Text(o.old, environ)
+	if err != nil {
+		return nil, usageError{fmt.Errorf("--old cannot be rendered from its own tree: %w; %s", err, howToGiveOld)}
+	}
+	return text, nil
+}
+
+const howToGiveOld = "name it in a whole checkout of the running version, such as one from `git worktree add ../running COMMIT`, or give the rendered file that runs"
+
+func parseToCheck(name string, text []byte) (*deploycheck.File, error) {
 	f, err := deploycheck.Read(name, text)
 	if name == "-" {
 		name = "standard input"

@@ -3,6 +3,8 @@ package main
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -13,6 +15,75 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 )
+
+// guardedTemplate has one endpoint, whose blocks are in a partial.
+const (
+	guardedTemplate = `{"version": 3, "host": ["http://shop"], "endpoints": [{"endpoint": "/a",
+		"extra_config": { {{ include "guard.json" }} }, "backend": [{"url_pattern": "/a"}]}]}`
+	guard   = `"auth/validator": {"alg": "RS256", "jwk_url": "https://id.test"}`
+	noGuard = `"@comment": "later"`
+)
+
+func rendered(partial string) string {
+	return strings.Replace(guardedTemplate, `{{ include "guard.json" }}`, partial, 1)
+}
+
+// folderWith returns a new folder with some files, which can be run.
+func folderWith(t *testing.T, files map[string]string) string {
+	dir := t.TempDir()
+	for name, text := range files {
+		path := filepath.Join(dir, name)
+		err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(text), 0o700))
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	return dir
+}
+
+func TestCheckRendersEachFileFromItsOwnTree(t *testing.T) {
+	dir := folderWith(t, map[string]string{
+		"new/gateway/krakend.json":    guardedTemplate,
+		"new/gateway/copy.json":       guardedTemplate,
+		"new/partials/guard.json":     noGuard,
+		"new/settings/unused.json":    "{}",
+		"old/gateway/krakend.json":    guardedTemplate,
+		"old/partials/guard.json":     guard,
+		"bare/gateway/krakend.json":   guardedTemplate,
+		"linked/gateway/krakend.json": guardedTemplate,
+		"rendered.json":               rendered(guard),
+	})
+	if err := os.Symlink("../new/partials", filepath.Join(dir, "linked/partials")); err != nil {
+		t.Fatal(err)
+	}
+	manager := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "{}") }))
+	defer manager.Close()
+	t.Chdir(filepath.Join(dir, "new"))
+	t.Setenv("BINNACLE_CONTEXTS", filepath.Join(dir, "contexts.yaml"))
+	t.Setenv("FC_ENABLE", "1")
+	t.Setenv("FC_SETTINGS", "settings") // The old version lacks this folder.
+	t.Setenv("FC_OUT", "out.json")
+
+	f := func(old string, wantCode int, wantText string) {
+		t.Helper()
+		var out bytes.Buffer
+		code := run(t.Context(), []string{"deploys", "check", "gateway/krakend.json", "--old", old, "--manager", manager.URL}, &out, &out)
+		if code != wantCode || !strings.Contains(out.String(), wantText) {
+			t.Errorf("--old %s: got %d and\n%s\nwant %d and %q", old, code, &out, wantCode, wantText)
+		}
+		if text, _ := os.ReadFile("out.json"); string(text) != rendered(noGuard) {
+			t.Errorf("--old %s: FC_OUT has %s; want the new file", old, text)
+		}
+	}
+	for _, partials := range []string{"partials", filepath.Join(dir, "new/partials")} {
+		t.Setenv("FC_PARTIALS", partials)
+		f("../old/gateway/krakend.json", exitRollout, "auth/validator protected")
+		f("../rendered.json", exitRollout, "auth/validator protected")
+		f("gateway/copy.json", exitUsage, "git worktree")
+		f("../linked/gateway/krakend.json", exitUsage, "the same FC_PARTIALS")
+		f("../bare/gateway/krakend.json", exitUsage, "there is no folder")
+	}
+}
 
 func TestCheckKeepsTheFileOnItsMachine(t *testing.T) {
 	const secret = "s3cret"

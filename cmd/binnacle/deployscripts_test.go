@@ -29,18 +29,20 @@ func TestActAsCommand(t *testing.T) {
 // otherTools stands in for the programs that deploy. It logs each call, and answers the scripts' questions.
 const otherTools = `#!/bin/sh
 tool=$(basename "$0")
-echo "$tool $*" >>calls
+echo "$tool $*" >>"$REPOSITORY/calls"
 case "$tool $1" in
   "kubectl -n") exec sleep 60 2>&- ;;
   "helm history") echo '[{"revision": 3, "status": "deployed"}]' ;;
-  "helm get") echo '{"config": "{\"version\": 3}"}' ;;
-  "git rev-parse") echo 0123abc ;;
-  "git show") cat krakend.json ;;
-  "krakend check") exit "$KRAKEND_CODE" ;;
+  "helm get") jq -n --rawfile config running.json '{$config}' ;;
+  "helm upgrade") cat "${6#config=}" >deployed ;;
+  "git rev-parse") if [ "$2" = HEAD ]; then echo running; else echo .; fi ;;
+  "git archive") tar -cf "$5" -C "$6" --transform "s,^,$3," krakend.json partials ;;
+  "krakend check") [ "$2 $3" = "-t -c" ] && [ -f "$4" ] && exit "$KRAKEND_CODE" ;;
 esac
 `
 
-// TestDeployScripts runs the scripts of the manual with the real command. Each deploy removes GET /old.
+// TestDeployScripts runs the scripts of the manual with the real command. Each deploy removes GET /old, as the
+// one before it did.
 func TestDeployScripts(t *testing.T) {
 	if _, err := exec.LookPath("jq"); err != nil {
 		t.Skip("jq is not installed")
@@ -48,6 +50,7 @@ func TestDeployScripts(t *testing.T) {
 	manager := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		removal := api.Deploy{
 			ID: 1, Service: "shop", Started: time.Now(), Result: api.VerdictFail,
+			Reason:   "GET /old has vanished; the deploy before this one has that harm too, so going back one step will not help: go back to version 1.0",
 			Harm:     []api.DeployFinding{{Endpoint: "GET /old", What: "vanished"}},
 			FollowUp: &api.DeployFollowUp{Result: api.VerdictPass},
 		}
@@ -63,9 +66,11 @@ func TestDeployScripts(t *testing.T) {
 		{"With Helm", "", `helm (upgrade .*--reset-then-reuse-values|rollback krakend 3)`},
 		{"With Docker Compose", "origin/main", "docker compose up"},
 	} {
+		// newPartial is the new version's guard.json. If it is not empty, both versions are templates.
+		var newPartial string
 		f := func(args string, krakendCode, wantCode, wantDeploys int) {
 			t.Helper()
-			dir := pipelineFolder(t, script.heading)
+			dir := pipelineFolder(t, script.heading, newPartial)
 			job := exec.CommandContext(t.Context(), "sh", "-c", "sh deploy.sh "+script.firstArgs+" "+args)
 			job.Dir = dir
 			job.Env = append(os.Environ(),
@@ -74,12 +79,23 @@ func TestDeployScripts(t *testing.T) {
 				"BINNACLE_MANAGER="+manager.URL,
 				"BINNACLE_CONTEXTS="+filepath.Join(dir, "contexts.yaml"),
 				fmt.Sprint("KRAKEND_CODE=", krakendCode),
+				"REPOSITORY="+dir,
 			)
+			if newPartial != "" {
+				job.Env = append(job.Env, "FC_ENABLE=1", "FC_PARTIALS=partials")
+			}
 			out, _ := job.CombinedOutput()
 			calls, _ := os.ReadFile(filepath.Join(dir, "calls"))
 			deploys := len(regexp.MustCompile(script.deploys).FindAll(calls, -1))
 			if code := job.ProcessState.ExitCode(); code != wantCode || deploys != wantDeploys {
 				t.Errorf("%s, %q: got the exit code %d after %d deploys; want %d after %d\n%s%s", script.heading, args, code, deploys, wantCode, wantDeploys, out, calls)
+			}
+			warns := strings.HasSuffix(string(out), "The rollback has the harm too: go back to version 1.0.\n")
+			if warns != (wantDeploys == 2) {
+				t.Errorf("%s, %q: want a warning at the end only after a rollback, but got:\n%s", script.heading, args, out)
+			}
+			if deployed, _ := os.ReadFile(filepath.Join(dir, "deployed")); strings.Contains(string(deployed), "{{") {
+				t.Errorf("%s, %q: the chart got a template", script.heading, args)
 			}
 		}
 		f("--accept 'GET /old'", 0, 0, 1)
@@ -88,11 +104,15 @@ func TestDeployScripts(t *testing.T) {
 		f("--markdown comment.md", 0, exitUsage, 0)
 		f("--min-days 3", 0, exitUsage, 0)
 		f("--version 1.1", 0, 1, 0) // The scripts end with 1 if the check fails.
+		newPartial = guard
+		f("--accept 'GET /old'", 0, 0, 1)
+		newPartial = noGuard
+		f("--accept 'GET /old'", 0, 1, 0)
 	}
 }
 
 // pipelineFolder returns a folder with the script below a heading of the manual, its files and its programs.
-func pipelineFolder(t *testing.T, heading string) string {
+func pipelineFolder(t *testing.T, heading, newPartial string) string {
 	manual, err := os.ReadFile("../../docs/tasks/check-deploy.md")
 	if err != nil {
 		t.Fatal(err)
@@ -103,19 +123,21 @@ func pipelineFolder(t *testing.T, heading string) string {
 	}
 	_, section, _ := strings.Cut(string(manual), "## "+heading)
 	files := map[string]string{
-		"deploy.sh":    regexp.MustCompile("(?s)```sh\n(.*?)```").FindStringSubmatch(section)[1],
-		"krakend.json": `{"version": 3}`,
-		"ci.token":     "token",
-		"binnacle":     fmt.Sprintf("#!/bin/sh\nexec '%s' -test.run=TestActAsCommand -- \"$@\"\n", self),
+		"deploy.sh":                   regexp.MustCompile("(?s)```sh\n(.*?)```").FindStringSubmatch(section)[1],
+		"krakend.json":                rendered(guard),
+		"running.json":                rendered(guard),
+		"running/krakend.json":        rendered(guard),
+		"partials/guard.json":         newPartial,
+		"running/partials/guard.json": guard,
+		"ci.token":                    "token",
+		"binnacle":                    fmt.Sprintf("#!/bin/sh\nexec '%s' -test.run=TestActAsCommand -- \"$@\"\n", self),
+	}
+	if newPartial != "" {
+		files["krakend.json"] = guardedTemplate
+		files["running/krakend.json"] = guardedTemplate
 	}
 	for _, tool := range []string{"helm", "kubectl", "docker", "git", "krakend"} {
 		files[tool] = otherTools
 	}
-	dir := t.TempDir()
-	for name, text := range files {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o700); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return dir
+	return folderWith(t, files)
 }

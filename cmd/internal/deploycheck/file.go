@@ -22,7 +22,7 @@ type File struct{ *krakendfile.File }
 var dynamicRouting = regexp.MustCompile(`\{(input_(?:headers|query_strings)\.[^{}"]*)\}`)
 
 // errTemplate replaces the many faults of a file that has not been rendered.
-var errTemplate = errors.New("it is a template: render it with FC_ENABLE=1 FC_OUT=rendered.json krakend check -c FILE, and check the result")
+var errTemplate = errors.New("it is a template: set FC_ENABLE=1 and its other variables, or check what FC_OUT=rendered.json krakend check -c FILE writes")
 
 // Read parses a configuration, and does not judge its blocks. The extension of name selects the format, or
 // else the text does. The text of an error has no value of the file.
