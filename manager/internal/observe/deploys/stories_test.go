@@ -131,6 +131,10 @@ func (s story) isBlameless(t *testing.T, i int, accounts []account) bool {
 		t.Logf("exempt: release %d shares its verdict with another", i+1)
 		return false
 	}
+	if s.skipsARename(i) {
+		t.Logf("exempt: release %d undoes two renames at once", i+1)
+		return false
+	}
 	return !s.followsUnjudgedHarm(i, accounts) && !s.hasUnseenOutage(i, accounts)
 }
 
@@ -143,6 +147,14 @@ func (s story) looksLikeCrash(i int) bool {
 	// The life of a process is known only up to its last export.
 	const unseen = 10 * time.Second
 	return time.Duration(s.releases[i].at-s.before(i).at)*time.Second <= shortLife+unseen
+}
+
+// skipsARename reports whether the i-th release drops the environment, and takes another name than the service had
+// when it got that. The manual says that the manager does not recognize this.
+func (s story) skipsARename(i int) bool {
+	r := s.releases[i]
+	gained := slices.IndexFunc(s.releases, func(r release) bool { return r.environment != "" })
+	return r.environment == "" && s.before(i).environment != "" && (r.service != s.before(gained).service || r.service != s.before(i).service)
 }
 
 // followsUnjudgedHarm reports whether the i-th release has a change of an earlier one that was replaced before
