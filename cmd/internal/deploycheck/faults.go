@@ -1,7 +1,9 @@
 package deploycheck
 
 import (
+	"math"
 	"slices"
+	"time"
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/schema/effective"
@@ -13,22 +15,52 @@ import (
 // kindBroken is the kind of a fault. Nobody means one, so the output advises no flag for it.
 const kindBroken = "broken"
 
-// A fault is something at an endpoint that cannot work.
+// A fault is something that cannot work.
 type fault struct {
+	// endpoint is nil for a fault of the service.
 	endpoint *effective.Endpoint
 	// what is equal for the same fault in another file. It can hold values of the file, and is never shown.
 	what   string
 	phrase changes.Phrase
 }
 
+func (f fault) identity() string {
+	if f.endpoint == nil {
+		return f.what
+	}
+	return f.endpoint.Identity + " " + f.what
+}
+
 const doesNotStart = ", so the gateway does not start"
 
-func faultsOf(f *effective.File) []fault {
-	found := routeFaults(f)
+// faultsOf returns those of a file, of which f is in effect.
+func faultsOf(written *File, f *effective.File) []fault {
+	found := slices.Concat(serviceFaults(written, f), routeFaults(f))
 	for _, e := range f.Endpoints {
 		if isServed(e) {
 			found = slices.Concat(found, tokenFaults(e), conditionFaults(e, f.Gateway), responseFaults(e))
 		}
+	}
+	return found
+}
+
+func serviceFaults(written *File, f *effective.File) (found []fault) {
+	add := func(what, remedy string) {
+		found = append(found, fault{nil, what, changes.Phrase{Before: "gives ", After: " " + what + doesNotStart + "; " + remedy}})
+	}
+	if port := written.Config.Port; port < 0 || port > math.MaxUint16 {
+		add("a port that does not exist", "use one up to 65535")
+	}
+	if f.Gateway == effective.Binnacle {
+		return found
+	}
+	policy, _ := f.Blocks[effective.CORSBlock].(map[string]any)
+	age, hasAge := policy["max_age"]
+	if _, isText := age.(string); hasAge && !isText {
+		add("a max_age of "+effective.CORSBlock+" that is no text", `write a duration such as "12h"`)
+	}
+	if written.isMarked {
+		add("its settings with a byte order mark or in UTF-16", "save the file as plain UTF-8")
 	}
 	return found
 }
@@ -51,9 +83,18 @@ func tokenFaults(e *effective.Endpoint) (found []fault) {
 	return found
 }
 
+// lacksTime reports whether no backend can respond within an endpoint's timeout. A bare number counts nanoseconds.
+func lacksTime(e *effective.Endpoint) bool {
+	return e.Config.Timeout < time.Millisecond && !e.MayRespondItself()
+}
+
 func responseFaults(e *effective.Endpoint) (found []fault) {
 	if why := e.EmptyBecause(); why != "" {
 		found = append(found, fault{e, "body", changes.Phrase{Before: "empties each response of ", After: ", because " + why}})
+	}
+	if lacksTime(e) {
+		p := changes.Phrase{Before: "gives ", After: ` less than a millisecond, so each request fails; a timeout needs a unit, as in "3s"`}
+		found = append(found, fault{e, "timeout", p})
 	}
 	lacksHost := func(c *effective.Call) bool { return len(c.Config.Host) == 0 }
 	if slices.ContainsFunc(e.Calls, lacksHost) && !e.MayRespondItself() {
@@ -64,18 +105,21 @@ func responseFaults(e *effective.Endpoint) (found []fault) {
 
 // faults returns those of the new file. One that the running file has too is a note, because the deploy does not bring it.
 func (c *check) faults() (found []Finding) {
-	type key struct{ endpoint, what string }
-	existed := map[key]bool{}
+	existed := map[string]bool{}
 	if c.old != nil {
-		for _, f := range faultsOf(c.old) {
-			existed[key{f.endpoint.Identity, f.what}] = true
+		for _, f := range faultsOf(c.Old, c.old) {
+			existed[f.identity()] = true
 		}
 	}
-	for _, f := range faultsOf(c.now) {
-		finding := about(f.endpoint.Name, Harm, kindBroken, f.phrase)
-		if existed[key{f.endpoint.Identity, f.what}] {
-			f.phrase.After += "; so does the running file"
-			finding = about(f.endpoint.Name, Note, kindBroken, f.phrase)
+	for _, f := range faultsOf(c.New, c.now) {
+		level := Harm
+		if existed[f.identity()] {
+			level = Note
+			f.phrase.After += "; the running file has that fault too"
+		}
+		finding := Finding{Level: level, Kind: kindBroken, Subject: changes.Service, Text: f.phrase.For(nil)}
+		if f.endpoint != nil {
+			finding = about(f.endpoint.Name, level, kindBroken, f.phrase)
 		}
 		if !slices.ContainsFunc(found, func(other Finding) bool { return other.Text == finding.Text }) {
 			found = append(found, finding)
@@ -89,7 +133,7 @@ func (c *check) faults() (found []Finding) {
 func withoutEchoes(all []Finding) []Finding {
 	isBroken := map[string]bool{}
 	for _, f := range all {
-		if f.Kind == kindBroken && f.Level == Harm {
+		if f.Kind == kindBroken && f.Level == Harm && len(f.Endpoints) > 0 {
 			isBroken[f.Subject] = true
 		}
 	}

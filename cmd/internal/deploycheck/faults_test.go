@@ -70,6 +70,14 @@ func TestFaults(t *testing.T) {
 		}
 	}
 
+	// The service.
+	plain := withBackend("", "")
+	f(stock, withService(`"port": 80800`, plain), "port")
+	f(stock, withService(`"extra_config": {"security/cors": {"max_age": 600}}`, plain), "max_age")
+	f(stock, withService(`"extra_config": {"security/cors": {"max_age": "600"}}`, plain), "")
+	f(stock, "\ufeff"+plain, "byte order mark")
+	f(effective.Binnacle, "\ufeff"+plain, "")
+
 	// Routes.
 	byID, guarded := endpoint("/b/{id}", ""), endpoint("/b/{id}", `"extra_config": {"auth/validator": {`+validKeys+`}},`)
 	history, posted := endpoint("/b/{key}/history", ""), endpoint("/b/{key}", `"method": "POST",`)
@@ -110,7 +118,9 @@ func TestFaults(t *testing.T) {
 	f(stock, withConditions(`{"check_expr": "req_method == 'GET'"}`), "no list")
 	f(stock, withBackend("", `"extra_config": {"validation/cel": [{"check_expr": "req_method = 'GET'"}]},`), "at a backend of")
 
-	// Bodies.
+	// Responses.
+	f(stock, withBackend(`"timeout": 3000,`, ""), "needs a unit")
+	f(effective.Binnacle, withBackend(`"timeout": "${env:TIMEOUT}",`, ""), "")
 	f(stock, withBackend("", `"encoding": "no-op",`), "empties")
 	f(stock, withBackend(`"output_encoding": "no-op",`, `"encoding": "json", "target": "a",`), "")
 	f(stock, withBackend(`"output_encoding": "noop",`, `"encoding": "no-op",`), "")

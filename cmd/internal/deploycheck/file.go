@@ -1,6 +1,7 @@
 package deploycheck
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,7 +17,11 @@ import (
 )
 
 // A File is a gateway's configuration that could be read.
-type File struct{ *krakendfile.File }
+type File struct {
+	*krakendfile.File
+	// isMarked is set for JSON with a byte order mark or in UTF-16, which KrakenD does not read.
+	isMarked bool
+}
 
 // dynamicRouting matches the parameters that only KrakenD Enterprise fills in. Lura refuses them.
 var dynamicRouting = regexp.MustCompile(`\{(input_(?:headers|query_strings)\.[^{}"]*)\}`)
@@ -39,9 +44,11 @@ func Read(name string, text []byte) (*File, error) {
 		source = source.With(dynamicRouting.ReplaceAll(source.JSON, []byte("-$1-")))
 	}
 	f := krakendfile.Read(source, krakendfile.ToCheck)
+	decoded, language := krakendfile.Written(text)
 	switch {
 	case len(f.Faults) == 0:
-		return &File{f}, nil
+		// A shell can add the mark to what it pipes.
+		return &File{f, name != "-" && language == "json" && !bytes.Equal(decoded, text)}, nil
 	case !isJSON && templateAction.Match(text), hasActionAt(source.JSON, f.Faults):
 		return nil, errTemplate
 	case len(f.Faults) > maxFaults:

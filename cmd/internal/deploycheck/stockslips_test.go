@@ -16,7 +16,7 @@ import (
 func (ed editor) slip(file object, mustStart bool) string {
 	slips := []func(object) string{ed.mistype, ed.changeEncoding, ed.breakCondition}
 	if !mustStart {
-		slips = append(slips, ed.repeatRoute, ed.forgetKey)
+		slips = append(slips, ed.repeatRoute, ed.forgetKey, ed.forgetUnit)
 	}
 	before := encode(file)
 	for {
@@ -85,6 +85,15 @@ func (ed editor) repeatRoute(file object) string {
 	added := object{"endpoint": path, "method": method, "backend": []any{object{"url_pattern": "/history/" + name}}}
 	file["endpoints"] = append(file["endpoints"].([]any), added)
 	return "add " + method + " " + path
+}
+
+func (ed editor) forgetUnit(file object) string {
+	if policy := ed.blockOf(file, atService, "security/cors"); policy != nil && ed.oneIn(2) {
+		policy["max_age"] = 600
+		return "forget the unit of max_age"
+	}
+	pick(ed, children(file, "endpoints"))["timeout"] = 3000
+	return "forget the unit of a time limit"
 }
 
 func (ed editor) forgetKey(file object) string {

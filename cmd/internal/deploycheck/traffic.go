@@ -137,12 +137,14 @@ func (c *check) timeouts() (found []Finding) {
 	isShorter := map[*effective.Endpoint]bool{}
 	for _, p := range shorter {
 		isShorter[p.Is] = true
-		found = append(found, c.shorterTimeout(p, slices.Contains(skipped, p.Was.Name))...)
+		if !lacksTime(p.Is) { // That is a fault, whatever the traffic is.
+			found = append(found, c.shorterTimeout(p, slices.Contains(skipped, p.Was.Name))...)
+		}
 	}
 	for _, e := range c.now.Endpoints {
 		use := c.uses.of(e.Name)
 		certain, _ := slowerThan(e.Timeout().Limit, use)
-		if isShorter[e] || certain == 0 {
+		if isShorter[e] || certain == 0 || lacksTime(e) {
 			continue
 		}
 		f := exceeded(e, use)
