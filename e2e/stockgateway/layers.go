@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"net/http"
 
@@ -45,6 +46,24 @@ func newRouter(service config.ServiceConfig, log logging.Logger) router.Factory 
 		ProxyFactory:   otellura.ProxyFactory(proxy.NewDefaultFactory(backendLayer(log), log)),
 		Logger:         log,
 	})
+}
+
+// testRoutes registers the routes without their blocks, and opens no port.
+func testRoutes(service config.ServiceConfig) (err error) {
+	defer func() {
+		if r := recover(); r != nil {
+			err = fmt.Errorf("testing the routes: %v", r)
+		}
+	}()
+	gin.SetMode(gin.ReleaseMode)
+	luragin.NewFactory(luragin.Config{
+		Engine:         gin.New(),
+		RunServer:      func(context.Context, config.ServiceConfig, http.Handler) error { return nil },
+		HandlerFactory: luragin.EndpointHandler,
+		ProxyFactory:   proxy.DefaultFactory(logging.NoOp),
+		Logger:         logging.NoOp,
+	}).New().Run(service)
+	return nil
 }
 
 // serverLayer responds to preflights before the router sees them.

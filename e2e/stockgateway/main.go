@@ -2,11 +2,12 @@
 // has no code of Binnacle, so its telemetry is what the gateways of users send.
 //
 //	stockgateway run -c krakend.json
-//	stockgateway check -c krakend.json
+//	stockgateway check [-t] -c krakend.json
 //	stockgateway version
 //	stockgateway run -c krakend.json --as 2.9
 //
-// With --as, it exports as that version of KrakenD does: 2.6.1, 2.9, 2.11 or 2.13. It logs each block that it ignores.
+// With -t, a check also registers the routes. With --as, it exports as that version of KrakenD does: 2.6.1, 2.9, 2.11 or 2.13.
+// It logs each block that it ignores.
 //
 // It is a module of its own, so that the dependencies of those libraries are not Binnacle's.
 package main
@@ -47,8 +48,12 @@ func run(args []string) error {
 		fmt.Fprintln(os.Stderr, "KrakenD Version:", version)
 		return nil
 	}
+	testsRoutes := len(args) > 1 && args[0] == "check" && args[1] == "-t"
+	if testsRoutes {
+		args = slices.Delete(args, 1, 2)
+	}
 	if len(args) != 3 || (args[0] != "run" && args[0] != "check") {
-		return fmt.Errorf("got the arguments %q; want run -c FILE [--as VERSION], check -c FILE, or version", args)
+		return fmt.Errorf("got the arguments %q; want run -c FILE [--as VERSION], check [-t] -c FILE, or version", args)
 	}
 	config.ExtraConfigAlias = namespaces
 	service, err := config.NewParser().Parse(args[2])
@@ -58,6 +63,11 @@ func run(args []string) error {
 	service.Normalize()
 	for _, sentence := range ignoredBlocks(service) {
 		fmt.Fprintln(os.Stderr, "WARNING", sentence)
+	}
+	if testsRoutes {
+		if err := testRoutes(service); err != nil {
+			return err
+		}
 	}
 	if args[0] == "check" {
 		fmt.Fprintln(os.Stderr, "Syntax OK!")
