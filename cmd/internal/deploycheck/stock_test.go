@@ -293,7 +293,9 @@ func (c comparison) callHarms(identities set) (found []string) {
 	add("loses", missing(c.was.arrives, c.is.arrives), c.sends)
 	add("accepts a forged", missing(c.is.forged, c.was.forged), func(header string) bool { return identities[header] })
 	add("no longer refuses", missing(c.is.unchecked, c.was.unchecked), always)
-	add("shows the hidden field of", missing(c.is.shown, c.was.shown), always)
+	add("shows the hidden field of", missing(c.is.shown, c.was.shown), func(backend string) bool {
+		return c.was.heard[backend] // An empty response hides no field on purpose.
+	})
 	if c.was.servesSlow && !c.is.servesSlow {
 		found = append(found, "cuts off slow requests")
 	}

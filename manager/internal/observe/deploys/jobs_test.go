@@ -413,6 +413,26 @@ func TestAnEndpointWithoutAPastIsJudged(t *testing.T) {
 	quiet("two earlier requests have failed", failsAt(login), 60, 25, func(w *world) {
 		w.expect(w.deploy(v2), exitInconclusive, "against 2 of 2), which does not count")
 	})
+	// After an hour, the processes that got those requests are forgotten, and only the stored month has them.
+	afterAnHour := func(w *world) {
+		w.recreate(v2)
+		clients := w.clients
+		w.clients = func() []request { return nil }
+		w.play(61 * 60)
+		w.clients = func() []request {
+			return slices.DeleteFunc(clients(), func(r request) bool { return r.endpoint == login })
+		}
+		w.play(120)
+		w.clients = clients
+	}
+	quiet("they were served long ago", nil, 20, 25, func(w *world) {
+		afterAnHour(w)
+		w.expect(w.deploy(withFaults("v3", failsAt(login))), exitHarm, "POST /login is failing", "against 0 of 2")
+	})
+	quiet("they have failed long ago", failsAt(login), 20, 25, func(w *world) {
+		afterAnHour(w)
+		w.expect(w.deploy(build{version: "v3"}), exitInconclusive, "POST /login is failing")
+	})
 	quiet("fewer than ten", nil, 60, 40, func(w *world) {
 		w.expect(w.deploy(withFaults("v2", failsAt(login))), exitInconclusive, "whether POST /login works")
 	})
