@@ -135,3 +135,11 @@ func IsCovered(a api.Alert, incidents []api.Incident) bool {
 		return in.Kind == api.IncidentFailing
 	})
 }
+
+// SlowBurnTrouble is the kind of the lines about error budgets that burn slowly.
+const SlowBurnTrouble = "objectives/slow-burn"
+
+// SlowBurnKey returns the key of such a line. name must have no slash.
+func SlowBurnKey(g binnacle.Group, name string) string {
+	return "objectives/" + string(g) + "/" + name + "/slow-burn"
+}

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -12,7 +13,7 @@ import (
 type Caveats struct {
 	// DataSince is set if the range begins before the first export that is kept, and is the time of that.
 	DataSince time.Time `json:"data_since,omitzero"`
-	// UTCDays says that only whole UTC days are kept of the start of the range, so its ends may have moved.
+	// UTCDays says that only whole UTC days are kept of the start of the range, so its ends have moved to the nearest ones.
 	UTCDays bool `json:"utc_days,omitempty"`
 	// UnreportedEstimated says that the time without reports follows from the number of exports in an hour or a day.
 	UnreportedEstimated bool `json:"unreported_estimated,omitempty"`
@@ -30,6 +31,77 @@ type Caveats struct {
 	// Lacks names the environments of its service that an objective does not cover, if its own gateways have
 	// stopped reporting or some have gone there, such as "shop (production)".
 	Lacks string `json:"lacks,omitempty"`
+	// Planned counts the bad requests that an objective leaves out because they were planned.
+	Planned uint64 `json:"planned,omitempty"`
+}
+
+// Outage is the time of a service's critical episodes of failed, abandoned, refused or missing requests, and of its
+// silent gateways. It leaves out pauses, and has overlaps once.
+type Outage struct {
+	Seconds float64 `json:"seconds"`
+	// Planned is the part within a silence or window of at most a day that was saved before the harm began.
+	Planned float64 `json:"planned_seconds"`
+	// Silent is the part in which no gateway reported, and perhaps only the telemetry was out.
+	Silent float64 `json:"silent_seconds"`
+}
+
+// Unplanned returns the seconds that were not planned.
+func (o Outage) Unplanned() float64 { return o.Seconds - o.Planned }
+
+// String returns a text such as "12m0s (5m0s planned)".
+func (o Outage) String() string {
+	text := func(seconds float64) string { return (time.Duration(seconds) * time.Second).String() }
+	var parts []string
+	for _, part := range []struct {
+		seconds float64
+		words   string
+	}{{o.Planned, "planned"}, {o.Silent, "perhaps only telemetry"}} {
+		switch part.seconds {
+		case 0:
+		case o.Seconds:
+			parts = append(parts, part.words)
+		default:
+			parts = append(parts, text(part.seconds)+" "+part.words)
+		}
+	}
+	if parts == nil {
+		return text(o.Seconds)
+	}
+	return text(o.Seconds) + " (" + strings.Join(parts, ", ") + ")"
+}
+
+// HarmfulIncident is what an incident has done to one service within a range.
+type HarmfulIncident struct {
+	ID    string    `json:"id"`
+	Title string    `json:"title"`
+	Since time.Time `json:"since"`
+	// Outage is zero unless the incident was one.
+	Outage Outage `json:"outage"`
+	// Failed is its part of the service's failed requests, and PlannedFailed the planned part of that.
+	Failed        uint64 `json:"failed"`
+	PlannedFailed uint64 `json:"planned_failed"`
+	// Uncounted counts the requests that it has harmed, and that the share does not take for failed: abandoned,
+	// refused and missing ones.
+	Uncounted uint64 `json:"uncounted"`
+	// Estimated says that the counts are estimates.
+	Estimated bool `json:"estimated,omitempty"`
+}
+
+// IsPlanned reports whether all its harm was planned.
+func (h HarmfulIncident) IsPlanned() bool {
+	hasPlannedHarm := h.Outage.Planned > 0 || h.PlannedFailed > 0
+	return hasPlannedHarm && h.Outage.Unplanned() == 0 && h.PlannedFailed == h.Failed
+}
+
+// AvailabilityDay is one day of a service.
+type AvailabilityDay struct {
+	// Date is such as 2026-11-30, in the time zone of the query. Since and Until are the ends of its counts.
+	Date     string    `json:"date"`
+	Since    time.Time `json:"since"`
+	Until    time.Time `json:"until"`
+	Requests uint64    `json:"requests"`
+	Failed   uint64    `json:"failed"`
+	Outage   Outage    `json:"outage,omitzero"`
 }
 
 // Availability is the share of a service's requests that were good in a range, whatever their latency.
@@ -48,6 +120,19 @@ type Availability struct {
 	Caveats    Caveats `json:"caveats"`
 	// Incidents lists the five with the most failed requests in the range. Spent is their share of Failed.
 	Incidents []BudgetExpense `json:"incidents"`
+	// Outage is missing in the answers of managers up to version 0.8.
+	Outage *Outage `json:"outage,omitempty"`
+	// Uncounted adds up that of all outages.
+	Uncounted uint64 `json:"uncounted"`
+	// PlannedFailed is the planned part of Failed. GoodUnplanned is Good without those requests.
+	PlannedFailed uint64   `json:"planned_failed"`
+	GoodUnplanned *float64 `json:"good_unplanned"`
+	// Worst lists up to 100 outages and planned incidents, and those of Incidents. The longest unplanned outage
+	// comes first, and then what has failed most requests. MoreIncidents counts those that it lacks.
+	Worst         []HarmfulIncident `json:"worst"`
+	MoreIncidents int               `json:"more_incidents,omitempty"`
+	// Days is set if the query asks for it. It begins with the service's first export.
+	Days []AvailabilityDay `json:"days,omitempty"`
 }
 
 // Availability calls GET /v1/availability.

@@ -51,6 +51,8 @@ type ServiceHeadline struct {
 	Unheard bool `json:"unheard,omitempty"`
 	// SilencedUntil is set while silences hold back any outage of the service. It is the end of that time.
 	SilencedUntil time.Time `json:"silenced_until,omitzero"`
+	// SpentBudgets has the names of its objectives that are missed. They fire no alert.
+	SpentBudgets []string `json:"spent_budgets,omitempty"`
 }
 
 // ServiceState says in a word how a service is doing.

@@ -12,11 +12,19 @@ import (
 // ServiceObjective is the name of the objective that covers all endpoints of a group.
 const ServiceObjective = "service"
 
+// LatencyObjective is the name of a second objective for all endpoints, which is set in the manager and has a latency.
+const LatencyObjective = "latency"
+
 // ObjectiveID names an objective.
 type ObjectiveID struct {
 	Group binnacle.Group `json:"group"`
-	// Name is "service", or the method and route of an endpoint, such as "GET /orders/{id}".
+	// Name is "service", "latency", or the method and route of an endpoint, such as "GET /orders/{id}".
 	Name string `json:"name"`
+}
+
+// CoversService reports whether the objective is for all endpoints.
+func (id ObjectiveID) CoversService() bool {
+	return id.Name == ServiceObjective || id.Name == LatencyObjective
 }
 
 // ObjectiveState says how an objective stands.
@@ -77,6 +85,8 @@ type Objective struct {
 	Budget
 	LastHour    Burn `json:"last_hour"`
 	LastMinutes Burn `json:"last_five_minutes"`
+	// LastSixHours begins on the hour.
+	LastSixHours Burn `json:"last_six_hours"`
 	// BurningSince is the minute in which a fast burn began, at most an hour ago.
 	BurningSince time.Time `json:"burning_since,omitzero"`
 	// LastReport is when a node last reported the objective.
@@ -95,6 +105,10 @@ type Objective struct {
 	Caveats   Caveats `json:"caveats,omitzero"`
 	// Overrides says that nodes report it, and so an objective of the same name in the manager has no effect.
 	Overrides bool `json:"overrides,omitempty"`
+	// Outage is that of its endpoints in the window. The budget can lack its harm.
+	Outage Outage `json:"outage,omitzero"`
+	// WithoutPlanned says that the budget leaves out planned harm. The burn rates do not.
+	WithoutPlanned bool `json:"without_planned,omitempty"`
 }
 
 // BudgetReport says what has spent the budget of an objective.
@@ -145,7 +159,7 @@ type PeriodBudget struct {
 	// Target and Latency are the newest terms of the objective.
 	Target  float64 `json:"target"`
 	Latency float64 `json:"latency_seconds,omitempty"`
-	// State is idle, missed or met.
+	// State is idle, missed, met or unreported.
 	State ObjectiveState `json:"state"`
 	Period
 	Budget
@@ -155,6 +169,9 @@ type PeriodBudget struct {
 	Service   string  `json:"service,omitempty"`
 	InManager bool    `json:"in_manager,omitempty"`
 	Caveats   Caveats `json:"caveats,omitzero"`
+	// Outage and WithoutPlanned are as in Objective.
+	Outage         Outage `json:"outage,omitzero"`
+	WithoutPlanned bool   `json:"without_planned,omitempty"`
 }
 
 // PeriodBudgets calls GET /v1/objectives/period.

@@ -31,7 +31,8 @@ func (s ObjectiveScope) params() map[string]string {
 // ObjectiveSetting is an objective that is set in the manager. Its scope must choose one group.
 type ObjectiveSetting struct {
 	ObjectiveScope
-	// Name is an endpoint such as "GET /orders/{id}", or "service", which is the default.
+	// Name is an endpoint such as "GET /orders/{id}", "service", which is the default, or "latency" for a second
+	// objective of the service.
 	Name string `json:"name,omitempty"`
 	// Target is the percentage of requests that should be good, from 50 to below 100.
 	Target float64 `json:"target"`
@@ -39,6 +40,8 @@ type ObjectiveSetting struct {
 	Latency float64 `json:"latency_seconds,omitempty"`
 	// Window is whole hours, up to 90 days. The default is 30 days.
 	Window float64 `json:"window_seconds,omitempty"`
+	// WithoutPlanned leaves planned harm out of the budget.
+	WithoutPlanned bool `json:"without_planned,omitempty"`
 }
 
 // ObjectiveTrial says how an objective would have stood in the last 30 days.
@@ -50,6 +53,8 @@ type ObjectiveTrial struct {
 	Incidents []BudgetExpense `json:"incidents"`
 	// Burning says that its budget burns fast at present, so saving it opens a critical incident.
 	Burning bool `json:"burning,omitempty"`
+	// Replaces has the terms that saving it would replace, such as "99.9 % over 30d".
+	Replaces string `json:"replaces,omitempty"`
 	// Notices say how the endpoint was read, or that it is unknown.
 	Notices []QueryNotice `json:"notices,omitempty"`
 }
@@ -68,6 +73,9 @@ func (c *Client) TryObjective(ctx context.Context, s ObjectiveSetting, zone stri
 	params := s.params()
 	params["name"] = s.Name
 	params["time_zone"] = zone
+	if s.WithoutPlanned {
+		params["without_planned"] = "true"
+	}
 	for name, v := range map[string]float64{"target": s.Target, "latency_seconds": s.Latency, "window_seconds": s.Window} {
 		params[name] = strconv.FormatFloat(v, 'g', -1, 64)
 	}

@@ -35,7 +35,12 @@ func (s *selection) addTo(req *http.Request) {
 }
 
 func (s *selection) isIgnoredIn(resp *http.Response) bool {
-	return s != nil && resp.StatusCode < http.StatusBadRequest && resp.Header.Get(HeaderSelected) == ""
+	if s == nil || resp.Header.Get(HeaderSelected) != "" {
+		return false
+	}
+	// An older manager can also refuse the hyphen that stands for no environment.
+	hasHyphen := strings.Contains("&"+string(s.filters)+"&", "&environment=-&")
+	return resp.StatusCode < http.StatusBadRequest || (resp.StatusCode == http.StatusBadRequest && hasHyphen)
 }
 
 func (s *selection) reportNotices(body []byte) {

@@ -98,7 +98,7 @@ var listings = []listing{
 // unlisted has the other routes that read, by the reason for which they are not among the listings.
 var unlisted = map[string][]string{
 	"it takes the names, and has a step of its own in this test": {
-		"/v1/backends/{id}", "/v1/consumers/export", "/v1/events/stream", "/v1/objectives/budget", "/v1/objectives/trial",
+		"/v1/backends/{id}", "/v1/consumers/export", "/v1/deploys/history", "/v1/events/stream", "/v1/objectives/budget", "/v1/objectives/trial",
 	},
 	"it is about the cluster or its managers": {
 		"/v1/audit", "/v1/audit/export", "/v1/audit/verify", "/v1/backup", "/v1/cluster", "/v1/cluster-key", "/v1/license",
@@ -108,7 +108,7 @@ var unlisted = map[string][]string{
 	"it is computed once for all viewers":        {"/v1/activity/stream", "/v1/overview"},
 	"its matchers name the services":             {"/v1/silences/preview"},
 	"it names the one pool of a load balancer":   {"/v1/discovery/http_sd", "/v1/discovery/traefik"},
-	"it is about the one group that is deployed": {"/v1/deploys/history", "/v1/deploys/presence"},
+	"it is about the one group that is deployed": {"/v1/deploys/presence"},
 }
 
 // TestServicesAreSelectedAlike gives every list the same names of two services in two environments.
@@ -325,6 +325,8 @@ func (l *serviceLab) checkOtherRoutes() {
 	l.checkRoute(listing{route: backend}, "group=-", first.mark, "", false)
 	l.checkRoute(listing{route: backend}, "service=billing", "", "", true)
 	l.checkRoute(listing{route: "/v1/consumers/export"}, "service=shpo", "", "shpo", true)
+	l.checkRoute(listing{route: "/v1/deploys/history"}, "service=billing&environment=staging", "delta", "", false)
+	l.checkRoute(listing{route: "/v1/deploys/history"}, "service=billing", "", "", true)
 	for _, route := range []string{"/v1/objectives/budget", "/v1/objectives/trial?target=99"} {
 		for _, query := range []string{"group=-", "unnamed=true", "service=SHOP&environment=production"} {
 			l.checkRoute(listing{route: route}, query, first.mark, "", false)

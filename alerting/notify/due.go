@@ -171,6 +171,9 @@ func (r *receiver) lookUp(e *entry) {
 		e.annotate("summary", e.sentence)
 	}
 	e.muted = !e.open() && !r.filter.admits(e.Alert, in)
+	if r.target.format == formatPagerDuty && e.isSlowBurn() {
+		e.muted = true
+	}
 	if forPeople(r.target.format) && !e.open() && r.isCovered(a) {
 		e.muted = true
 	}

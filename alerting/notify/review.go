@@ -98,9 +98,14 @@ func (e *entry) takeAccount(account api.Incident) {
 	e.annotate("description", "")
 }
 
-// isAdvice reports whether an alert only says what a team could set up better. That is told once.
+// isAdvice reports whether an alert only says what a team could do better. That is told once.
 func (e entry) isAdvice() bool {
-	return e.Name() == alerting.FleetErrorsRule && e.Redundant && e.Severity() == api.Warning
+	return e.isSlowBurn() || (e.Name() == alerting.FleetErrorsRule && e.Redundant && e.Severity() == api.Warning)
+}
+
+// isSlowBurn reports whether an alert is about a budget that burns slowly. That can wait for office hours.
+func (e entry) isSlowBurn() bool {
+	return alerting.IsTroubleRule(e.Name()) && e.Labels["trouble"] == alerting.SlowBurnTrouble
 }
 
 // hasEased reports whether a trouble that people know as critical has only a milder alert left. Its conversation

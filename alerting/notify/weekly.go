@@ -48,6 +48,8 @@ type Audience struct {
 	Severity api.Severity
 	// Zone is that of its times.
 	Zone *time.Location
+	// Environments and Groups have those that its filter names.
+	Environments, Groups []string
 }
 
 // A weeklyRecord is the stored time up to which a receiver is owed no message.
@@ -74,7 +76,7 @@ func (n *Notifier) Audience(receiver string) (Audience, bool) {
 }
 
 func (r *receiver) audience() Audience {
-	a := Audience{Severity: r.filter.severity, Zone: time.UTC}
+	a := Audience{Severity: r.filter.severity, Zone: time.UTC, Environments: r.filter.names.Environments.Only, Groups: r.filter.groups}
 	if r.filter.groups != nil || r.filter.leftOut != nil {
 		a.HasGroup = r.filter.hasGroup
 	}
@@ -228,8 +230,17 @@ func (s *weeklySender) finish(ctx context.Context, until time.Time) {
 	}
 }
 
-// weeklyParts divides some lines among as few messages as the receiver takes.
-func (r *receiver) weeklyParts(lines []string, due time.Time) (parts []message) {
+// weeklyParts divides some paragraphs among as few messages as the receiver takes. A paragraph has the lines of one
+// service, and is divided only if it fits no message.
+func (r *receiver) weeklyParts(paragraphs []string, due time.Time) (parts []message) {
+	var lines []string
+	var endsParagraph []bool
+	for _, paragraph := range paragraphs {
+		own := strings.Split(paragraph, "\n")
+		lines = append(lines, own...)
+		endsParagraph = append(endsParagraph, make([]bool, len(own))...)
+		endsParagraph[len(lines)-1] = true
+	}
 	partOf := func(lines []string) message {
 		return message{receiver: r.name, page: r.opts.PageURL, weekly: &weeklyText{lines, r.opts.Labels["cluster"], due}}
 	}
@@ -242,8 +253,14 @@ func (r *receiver) weeklyParts(lines []string, due time.Time) (parts []message) 
 		for isLimited && n > 1 && !limit.fits(partOf(lines[:n])) {
 			n--
 		}
+		for whole := n; whole > 0; whole-- {
+			if endsParagraph[whole-1] {
+				n = whole
+				break
+			}
+		}
 		parts = append(parts, partOf(lines[:n]))
-		lines = lines[n:]
+		lines, endsParagraph = lines[n:], endsParagraph[n:]
 	}
 	return parts
 }

@@ -78,6 +78,9 @@ func (conn *connection) showLive(ctx context.Context, cmd *cobra.Command, c *api
 		return conn.listTraffic(ctx, cmd, c, api.TrafficQuery{By: by, Filters: selected.filters()}, within)
 	}
 	return selected.call(ctx, c, cmd, show, func(groups filter.Groups) error {
+		if groups.Only != nil && len(groups.Only) == 0 { // A notice has said why.
+			return conn.print(cmd.OutOrStdout(), api.TrafficList{Rows: []api.TrafficRow{}}, func(io.Writer) {})
+		}
 		return conn.listTraffic(ctx, cmd, c, api.TrafficQuery{By: by, Filters: services.Encode(groups)}, within)
 	})
 }

@@ -20,10 +20,11 @@ func newAvailability(conn *connection) *cobra.Command {
 	var period periodFlags
 	var within rangeFlags
 	cmd := &cobra.Command{
-		Use: "availability", Short: "Show each service's share of good requests in a month or any range", Args: noArgs,
-		Long: `Availability shows the share of requests that did not fail, and the incidents with the most failures. Requests
-that the gateway rejected, and those whose clients gave up, do not count. A dead gateway counts nothing, so
-the time in which none reported stands beside the share. The default range is this calendar month.`,
+		Use: "availability", Short: "Show each service's share of good requests and its time in outage, in a month or any range", Args: noArgs,
+		Long: `Availability shows the share of requests that did not fail, the time in outage, and the worst incidents. The share
+leaves out the requests that the gateway rejected, those whose clients gave up, and those that never arrived, so
+read it together with that time. Harm within a silence of at most a day that was saved before it is planned.
+The default range is this calendar month. It ends before --until, so a date there is not in it.`,
 		Example: `  binnacle availability
   binnacle availability --month 2026-11 --time-zone Europe/Berlin
   binnacle availability --service shop --environment production --since 7d`,
@@ -50,7 +51,7 @@ the time in which none reported stands beside the share. The default range is th
 					return err
 				}
 				at := timesIn(within.location())
-				if err := conn.print(cmd.OutOrStdout(), list, func(w io.Writer) { printAvailability(w, list, at) }); err != nil {
+				if err := conn.print(cmd.OutOrStdout(), list, func(w io.Writer) { printAvailability(w, list, within.location()) }); err != nil {
 					return err
 				}
 				warnOfAvailability(cmd.ErrOrStderr(), list, exactSince, exactUntil, at)
@@ -81,36 +82,88 @@ func goodText(requests, bad uint64) string {
 }
 
 func unreportedText(seconds float64, c api.Caveats) string {
-	return onlyIf(c.UnreportedEstimated && seconds > 0, "about ") + (time.Duration(seconds) * time.Second).String()
+	return onlyIf(c.UnreportedEstimated && seconds > 0, "about ") + secondsText(seconds)
 }
 
-func printAvailability(w io.Writer, list []api.Availability, at func(time.Time) string) {
+// periodText states a range. If that ends at midnight, it also names the last day.
+func periodText(p api.Period, zone *time.Location) string {
+	at := timesIn(zone)
+	text := "from " + at(p.Since) + " to " + at(p.Until)
+	end := p.Until.In(zone)
+	if year, month, day := end.Date(); end.Equal(timerange.StartOfDay(year, month, day, zone)) {
+		text += "; the last day is " + end.Add(-time.Second).Format(time.DateOnly)
+	}
+	return text
+}
+
+func secondsText(seconds float64) string { return (time.Duration(seconds) * time.Second).String() }
+
+func printAvailability(w io.Writer, list []api.Availability, zone *time.Location) {
 	if len(list) == 0 {
 		fmt.Fprintln(w, "No gateway has reported in this range.")
 		return
 	}
-	printf(w, "Availability from %s to %s\n\n", at(list[0].Since), at(list[0].Until))
-	fmt.Fprintln(w, "SERVICE\tGOOD\tREQUESTS\tFAILED\tUNREPORTED")
+	at := timesIn(zone)
+	knowsOutages := list[0].Outage != nil
+	hasPlanned := knowsOutages && slices.ContainsFunc(list, func(a api.Availability) bool { return a.PlannedFailed > 0 || a.Outage.Planned > 0 })
+	printf(w, "Availability %s\n\n", periodText(list[0].Period, zone))
+	fmt.Fprintln(w, "SERVICE\tGOOD\tREQUESTS\tFAILED\tUNREPORTED"+onlyIf(knowsOutages, "\tOUTAGE")+onlyIf(hasPlanned, "\tUNPLANNED OUTAGE\tGOOD WITHOUT PLANNED"))
 	for _, a := range list {
-		printf(w, "%s\t%s\t%d\t%d\t%s\n", a.Service, goodText(a.Requests, a.Failed), a.Requests, a.Failed, unreportedText(a.Unreported, a.Caveats))
+		printf(w, "%s\t%s\t%d\t%d\t%s", a.Service, goodText(a.Requests, a.Failed), a.Requests, a.Failed, unreportedText(a.Unreported, a.Caveats))
+		if knowsOutages {
+			printf(w, "\t%s", secondsText(a.Outage.Seconds))
+		}
+		if hasPlanned {
+			printf(w, "\t%s\t%s", secondsText(a.Outage.Unplanned()), goodText(a.Requests-a.PlannedFailed, a.Failed-a.PlannedFailed))
+		}
+		fmt.Fprintln(w)
 	}
 	separator := "\n"
 	for _, a := range list {
-		notes := caveatNotes(a.Caveats, api.ObjectiveCounts{Requests: a.Requests, Failed: a.Failed}, at)
-		if a.Unreported > 0 {
-			notes = append(notes, "Requests that reached no gateway in the unreported time are in no count.")
-		}
-		for _, note := range notes {
+		for _, note := range availabilityNotes(a, at) {
 			printf(w, separator+"%s: %s\n", a.Service, note)
 			separator = ""
 		}
 	}
-	if slices.ContainsFunc(list, func(a api.Availability) bool { return len(a.Incidents) > 0 }) {
-		fmt.Fprintln(w, "\nINCIDENT\tSERVICE\tSTART\tFAILED\tWHAT")
+	printWorstIncidents(w, list, at)
+}
+
+func availabilityNotes(a api.Availability, at func(time.Time) string) (notes []string) {
+	switch {
+	case a.Outage == nil:
+		notes = append(notes, "This manager is too old to report outages, which the share can lack. `binnacle incidents` lists them.")
+	case a.Outage.Silent > 0:
+		notes = append(notes, "For "+secondsText(a.Outage.Silent)+" of the outage no gateway reported, so perhaps only the telemetry was out.")
 	}
+	if a.Uncounted > 0 {
+		notes = append(notes, "Outages harmed "+words.Count(a.Uncounted, "request")+" that the share does not count as failed, such as abandoned, refused or missing ones.")
+	}
+	notes = append(notes, caveatNotes(a.Caveats, api.ObjectiveCounts{Requests: a.Requests, Failed: a.Failed}, at)...)
+	if a.Unreported > 0 {
+		notes = append(notes, "Requests that reached no gateway in the unreported time are in no count.")
+	}
+	if a.MoreIncidents > 0 {
+		notes = append(notes, "The list lacks "+words.Count(a.MoreIncidents, "lesser incident")+", which the figures include.")
+	}
+	return notes
+}
+
+func printWorstIncidents(w io.Writer, list []api.Availability, at func(time.Time) string) {
+	heading := "\nINCIDENT\tSERVICE\tSTART\tFAILED\tWHAT\tNOT COUNTED\tOUTAGE\n"
 	for _, a := range list {
-		for _, e := range a.Incidents {
-			printf(w, "%s\t%s\t%s\t%s\t%s\n", firstOf(e.ID, dash), a.Service, at(e.Since), countText(e.Bad, e.Estimated), e.Title)
+		if a.Outage == nil { // An older manager lists only the costliest.
+			for _, e := range a.Incidents {
+				a.Worst = append(a.Worst, api.HarmfulIncident{ID: e.ID, Title: e.Title, Since: e.Since, Failed: e.Bad, Estimated: e.Estimated})
+			}
+		}
+		for _, in := range a.Worst {
+			outage := dash + onlyIf(in.IsPlanned(), " (planned)")
+			if in.Outage.Seconds > 0 {
+				outage = in.Outage.String()
+			}
+			count := func(n uint64) string { return countText(n, in.Estimated && n > 0) }
+			printf(w, heading+"%s\t%s\t%s\t%s\t%s\t%s\t%s\n", firstOf(in.ID, dash), a.Service, at(in.Since), count(in.Failed), in.Title, count(in.Uncounted), outage)
+			heading = ""
 		}
 	}
 }
@@ -140,7 +193,10 @@ func caveatNotes(c api.Caveats, counts api.ObjectiveCounts, at func(time.Time) s
 		notes = append(notes, "The counts begin at "+at(c.DataSince)+".")
 	}
 	if c.UTCDays {
-		notes = append(notes, "Only whole UTC days are kept of the start of this range.")
+		notes = append(notes, "Only whole UTC days are kept of the start of this range, so its ends have moved to the nearest ones.")
+	}
+	if c.Planned > 0 {
+		notes = append(notes, "It leaves out "+words.Count(c.Planned, "bad request")+" of planned harm.")
 	}
 	if c.Backend4xx > 0 {
 		notes = append(notes, fmt.Sprintf("Of the failed requests, %s had a backend's 4xx that the gateway turned into 500. If those counted as good, %s would be.",

@@ -19,6 +19,7 @@ type serviceFlags struct {
 	typed api.ObjectiveScope
 	// service and group are those that were chosen.
 	service string
+	name    string // for people
 	group   binnacle.Group
 }
 
@@ -61,9 +62,11 @@ func (o *serviceFlags) chooseService(senders []api.Sender, flags *pflag.FlagSet)
 	case len(found) == 0:
 		return usageError{fmt.Errorf("no unmanaged gateway matches the flags; choose one of:\n  %s", list)}
 	case slices.ContainsFunc(found, isOther):
+		list = strings.Join(services.Directory(found).Flags(), "\n  ")
 		return usageError{fmt.Errorf("there are several services or environments; choose one of:\n  %s", list)}
 	}
 	o.service = found[0].Service
 	o.group = found[0].Group
+	o.name = d.NameIn(o.group, o.service)
 	return nil
 }

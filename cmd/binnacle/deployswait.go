@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -128,7 +129,7 @@ func (o *deployWait) chooseDeployed(senders []api.Sender, flags *pflag.FlagSet) 
 
 // await returns the deploy with its result. It outlasts a restart of the manager.
 func (o deployWait) await(ctx context.Context, progress io.Writer, manager deploywait.Manager) (api.Deploy, error) {
-	printf(progress, "waiting for a deploy of %s since %s\n", o.service, clock(o.since))
+	printf(progress, "waiting for a deploy of %s since %s\n", cmp.Or(o.name, o.service), clock(o.since))
 	wait := deploywait.Wait{
 		Group:        o.group,
 		Service:      o.service,

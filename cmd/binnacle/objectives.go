@@ -24,7 +24,7 @@ func newObjectives(conn *connection) *cobra.Command {
 	var consumer string
 	var period periodFlags
 	cmd := &cobra.Command{
-		Use:   "objectives [service | [METHOD] ROUTE]",
+		Use:   "objectives [service | latency | [METHOD] ROUTE]",
 		Short: "Show the error budgets that are left, and what has spent them",
 		Long: `Objectives lists the objectives that are set in the manager, and those that nodes have as @objective. For one of
 them, it shows the incidents and rollouts that spent its budget, and the budget of each consumer.
@@ -114,6 +114,9 @@ func showMonthBudgets(ctx context.Context, cmd *cobra.Command, conn *connection,
 	if len(list) == 0 {
 		warnings = append(warnings, "no matching objective has counts of "+period.month)
 	}
+	if len(list) > 0 {
+		printf(cmd.ErrOrStderr(), "note: the counts are those %s\n", periodText(list[0].Period, since.Location()))
+	}
 	for _, b := range list {
 		for _, text := range period.warnings(b.Period, since, until) {
 			warnings = append(warnings, cmp.Or(b.Service, string(b.Group))+": "+text)
@@ -122,11 +125,12 @@ func showMonthBudgets(ctx context.Context, cmd *cobra.Command, conn *connection,
 	}
 	if err := conn.print(cmd.OutOrStdout(), list, func(w io.Writer) {
 		hasOwn := slices.ContainsFunc(list, func(b api.PeriodBudget) bool { return b.InManager })
-		fmt.Fprintln(w, "GROUP\tOBJECTIVE\tTARGET\tSTATE\tFINAL\tUNREPORTED\t"+budgetColumns+onlyIf(hasOwn, sourceColumns))
+		last := lastColumns{hasOwn, slices.ContainsFunc(list, func(b api.PeriodBudget) bool { return b.Outage.Seconds > 0 })}
+		fmt.Fprintln(w, "GROUP\tOBJECTIVE\tTARGET\tSTATE\tFINAL\tUNREPORTED\t"+budgetColumns+last.heading())
 		for _, b := range list {
 			printf(w, "%s\t%s\t%s\t%s\t%t\t%v\t", cmp.Or(string(b.Group), dash), b.Name, targetText(b.Target, b.Latency), b.State, b.Final, time.Duration(b.Unreported)*time.Second)
 			printBudgetColumns(w, b.Budget)
-			printSource(w, hasOwn, b.Service, b.InManager)
+			last.endRow(w, b.Service, b.InManager, b.Outage)
 		}
 	}); err != nil {
 		return err
@@ -150,7 +154,8 @@ For nodes, you can also add one to the extra_config of the service or an endpoin
 		return
 	}
 	hasOwn := slices.ContainsFunc(list, func(o api.Objective) bool { return o.InManager })
-	fmt.Fprintln(w, "GROUP\tOBJECTIVE\tTARGET\tWINDOW\tSTATE\tBURN RATE\t"+budgetColumns+onlyIf(hasOwn, sourceColumns))
+	last := lastColumns{hasOwn, slices.ContainsFunc(list, func(o api.Objective) bool { return o.Outage.Seconds > 0 })}
+	fmt.Fprintln(w, "GROUP\tOBJECTIVE\tTARGET\tWINDOW\tSTATE\tBURN RATE\t"+budgetColumns+last.heading())
 	for _, o := range list {
 		target, window, burn := targetText(o.Target, o.Latency), fmt.Sprintf("%vh", o.Window/3600), dash
 		if math.Mod(o.Window, 86400) == 0 {
@@ -161,14 +166,11 @@ For nodes, you can also add one to the extra_config of the service or an endpoin
 		}
 		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t", cmp.Or(string(o.Group), dash), o.Name, target, window, o.State, burn)
 		printBudgetColumns(w, o.Budget)
-		printSource(w, hasOwn, o.Service, o.InManager)
+		last.endRow(w, o.Service, o.InManager, o.Outage)
 	}
 }
 
 const budgetColumns = "REQUESTS\tFAILED\tSLOW\tBUDGET LEFT"
-
-// sourceColumns follow the others if an objective is set in the manager.
-const sourceColumns = "\tSERVICE\tSET IN"
 
 func onlyIf(applies bool, text string) string {
 	if !applies {
@@ -177,16 +179,22 @@ func onlyIf(applies bool, text string) string {
 	return text
 }
 
-// printSource ends a row, with sourceColumns if the table has them.
-func printSource(w io.Writer, hasColumns bool, service string, inManager bool) {
+// lastColumns follow the others if an objective is set in the manager, or has had an outage.
+type lastColumns struct{ hasSource, hasOutage bool }
+
+func (c lastColumns) heading() string {
+	return onlyIf(c.hasSource, "\tSERVICE\tSET IN") + onlyIf(c.hasOutage, "\tOUTAGE")
+}
+
+func (c lastColumns) endRow(w io.Writer, service string, inManager bool, outage api.Outage) {
 	switch {
-	case !hasColumns:
-		fmt.Fprintln(w)
+	case !c.hasSource:
 	case inManager:
-		printf(w, "\t%s\tmanager\n", service)
+		printf(w, "\t%s\tmanager", service)
 	default:
-		printf(w, "\t%s\tconfiguration\n", service)
+		printf(w, "\t%s\tconfiguration", service)
 	}
+	fmt.Fprintln(w, onlyIf(c.hasOutage, "\t"+outage.String()))
 }
 
 func printBudgetColumns(w io.Writer, b api.Budget) {

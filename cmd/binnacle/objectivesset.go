@@ -22,6 +22,7 @@ import (
 type settingFlags struct {
 	scope                   api.ObjectiveScope
 	target, latency, window string
+	withoutPlanned          bool
 	period                  periodFlags
 }
 
@@ -30,11 +31,12 @@ func (o *settingFlags) register(f *pflag.FlagSet) {
 	f.StringVar(&o.target, "target", "", "the `PERCENTAGE` of requests that should be good, such as 99.9 (required)")
 	f.StringVar(&o.latency, "latency", "", "the longest `DURATION` of a good request; it must be a bound of KrakenD's buckets, such as 500ms")
 	f.StringVar(&o.window, "window", "30d", "the `DURATION` that the budget is for, from 1h to 90d")
+	f.BoolVar(&o.withoutPlanned, "without-planned", false, "leave out harm within a silence of at most a day that was saved before it")
 	f.StringVar(&o.period.zone, "time-zone", "", "the `ZONE` of the days, such as Europe/Berlin or UTC (default the local offset)")
 }
 
 func (o *settingFlags) setting(args []string) (s api.ObjectiveSetting, err error) {
-	s = api.ObjectiveSetting{ObjectiveScope: o.scope, Name: objectiveName(args)}
+	s = api.ObjectiveSetting{ObjectiveScope: o.scope, Name: objectiveName(args), WithoutPlanned: o.withoutPlanned}
 	if o.target == "" {
 		return s, usageError{errors.New("--target is required: the percentage of requests that should be good, such as 99.9")}
 	}
@@ -58,9 +60,17 @@ func (o *settingFlags) setting(args []string) (s api.ObjectiveSetting, err error
 	return s, err
 }
 
+const howToKeepBoth = " A service can keep one for failures, and have another for latency: `binnacle objectives set latency`."
+
 // try makes the trial. The local zone has no name that the manager would know, so its offset stands for it.
 func (o *settingFlags) try(ctx context.Context, cmd *cobra.Command, c *api.Client, s api.ObjectiveSetting) (api.ObjectiveTrial, error) {
 	trial, err := c.TryObjective(ctx, s, cmp.Or(o.period.zone, time.Now().Format("Z07:00")))
+	if err == nil && s.WithoutPlanned && !trial.WithoutPlanned {
+		return trial, fmt.Errorf("--without-planned: %w", api.ErrOlderManager)
+	}
+	if trial.Replaces != "" {
+		printf(cmd.ErrOrStderr(), "note: this replaces the objective of %s.%s\n", trial.Replaces, onlyIf(trial.Name == api.ServiceObjective, howToKeepBoth))
+	}
 	for _, n := range trial.Notices {
 		printf(cmd.ErrOrStderr(), "note: %s\n", n.Text)
 	}
@@ -73,7 +83,7 @@ func (o *settingFlags) try(ctx context.Context, cmd *cobra.Command, c *api.Clien
 func newObjectiveTry(conn *connection) *cobra.Command {
 	var flags settingFlags
 	cmd := &cobra.Command{
-		Use: "try [[METHOD] ROUTE]", Short: "Show what an objective would have spent in the last 30 days, and save nothing", Args: maxArgs(2),
+		Use: "try [latency | [METHOD] ROUTE]", Short: "Show what an objective would have spent in the last 30 days, and save nothing", Args: maxArgs(2),
 		Example: "  binnacle objectives try --service shop --target 99.9 --latency 500ms",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			s, err := flags.setting(args)
@@ -97,11 +107,13 @@ func newObjectiveSet(conn *connection) *cobra.Command {
 	var flags settingFlags
 	var yes bool
 	cmd := &cobra.Command{
-		Use: "set [[METHOD] ROUTE]", Short: "Try an objective on the last 30 days, and save it in the manager", Args: maxArgs(2),
+		Use: "set [latency | [METHOD] ROUTE]", Short: "Try an objective on the last 30 days, and save it in the manager", Args: maxArgs(2),
 		Long: `Set shows what an objective for a service or one of its endpoints would have spent in the last 30 days, asks,
-and saves it. It replaces an objective of the same name. From then on, a fast burn of its budget is a critical
-incident. Only stock KrakenDs can have a latency. With one service in one environment, you need not name it.`,
+and saves it. It replaces an objective of the same name, and says so. The name latency gives a service a second
+objective beside the one for failures. From then on, a fast burn of its budget is a critical incident.
+Only stock KrakenDs can have a latency. With one service in one environment, you need not name it.`,
 		Example: `  binnacle objectives set --service shop --environment production --target 99.9
+  binnacle objectives set latency --service shop --environment production --target 99 --latency 500ms
   binnacle objectives set POST /checkout --service shop --target 99.5 --latency 750ms --yes`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			s, err := flags.setting(args)
@@ -138,7 +150,7 @@ incident. Only stock KrakenDs can have a latency. With one service in one enviro
 func newObjectiveDelete(conn *connection) *cobra.Command {
 	var scope api.ObjectiveScope
 	cmd := &cobra.Command{
-		Use: "delete service | [METHOD] ROUTE", Short: "Delete an objective that is set in the manager", Args: maxArgs(2),
+		Use: "delete service | latency | [METHOD] ROUTE", Short: "Delete an objective that is set in the manager", Args: maxArgs(2),
 		Example: "  binnacle objectives delete POST /checkout --service shop",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := objectiveName(args)
@@ -158,6 +170,9 @@ func newObjectiveDelete(conn *connection) *cobra.Command {
 }
 
 func objectiveText(name, service string) string {
+	if name == api.LatencyObjective {
+		name = "the latency"
+	}
 	return onlyIf(name != api.ServiceObjective, name+" of ") + "service " + service
 }
 
@@ -169,6 +184,9 @@ func printTrial(w io.Writer, t *api.ObjectiveTrial) {
 		printf(w, "The last 30 days would have spent %.1f%% of its budget, so it would be %s.\n", 100*(1-*t.Left), t.State)
 		printf(w, "Of %s, %s were good; %d failed and %d were slow. The budget allows %d.\n",
 			words.Count(t.Requests, "request"), goodText(t.Requests, t.Bad()), t.Failed, t.Slow, uint64(t.Allowed))
+	}
+	if t.Outage.Seconds > 0 {
+		printf(w, "It was in outage for %s. The budget lacks the requests that were abandoned, refused or missing then.\n", t.Outage.String())
 	}
 	for _, note := range caveatNotes(t.Caveats, t.ObjectiveCounts, clock) {
 		printf(w, "%s\n", note)

@@ -233,7 +233,7 @@ func duration(s float64) string { return words.Seconds(s) }
 func clock(t time.Time) string {
 	switch t, now := t.Local(), time.Now(); {
 	case t.Year() != now.Year():
-		return t.Format("2006 Jan 2")
+		return t.Format("2006 Jan 2 15:04")
 	case t.YearDay() != now.YearDay():
 		return t.Format("Jan 2 15:04")
 	default:

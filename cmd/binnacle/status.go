@@ -68,6 +68,7 @@ func readHeadline(ctx context.Context, c *api.Client, cmd *cobra.Command, select
 	read := func(c *api.Client) (api.Headline, error) { return c.Headline(ctx) }
 	headline, err := readSelected(ctx, c, cmd, selected, read, func(headline *api.Headline, groups filter.Groups) {
 		headline.Services = keep(headline.Services, groups, func(s api.ServiceHeadline) []binnacle.Group { return only(s.Group) })
+		headline.News = nil // An older manager's are about all services.
 	})
 	if selected.filters() == "" {
 		return headline, nil

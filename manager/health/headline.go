@@ -91,6 +91,7 @@ func (s *service) headline(lastMinute *api.TrafficList) api.ServiceHeadline {
 
 		Unheard:       s.isUnheard(),
 		SilencedUntil: s.silencedUntil(),
+		SpentBudgets:  s.spentBudgets(),
 	}
 }
 

@@ -17,7 +17,7 @@ import (
 // gatewaysSentence gives the gateways, their version, the last deploy and where alerts go.
 func (s *service) gatewaysSentence() []api.Phrase {
 	phrases := s.servingClause()
-	for _, clause := range [][]api.Phrase{s.lastChangeClause(), s.alertsClause(), s.silenceClause()} {
+	for _, clause := range [][]api.Phrase{s.lastChangeClause(), s.budgetClause(), s.alertsClause(), s.silenceClause()} {
 		if len(clause) > 0 {
 			phrases = append(phrases, api.Phrase{Text: "; "})
 			phrases = append(phrases, clause...)
@@ -180,4 +180,28 @@ func (s *service) silenceClause() []api.Phrase {
 		return nil
 	}
 	return []api.Phrase{{Text: "it is "}, {Text: "silenced", Severity: api.Warning, Link: alertsLink}, {Text: " until "}, {Time: until}}
+}
+
+func (s *service) spentBudgets() []string {
+	if s.seen.SpentBudgets == nil {
+		return nil
+	}
+	return s.seen.SpentBudgets(s.group)
+}
+
+// budgetClause says which error budgets are spent, if any is.
+func (s *service) budgetClause() []api.Phrase {
+	names := s.spentBudgets()
+	var text string
+	switch {
+	case len(names) == 0:
+		return nil
+	case len(names) > 1:
+		text = words.Plural(len(names), "error budget") + " are spent"
+	case names[0] == api.ServiceObjective:
+		text = "its error budget is spent"
+	default:
+		text = "the error budget of " + names[0] + " is spent"
+	}
+	return []api.Phrase{{Text: text, Link: "/objectives"}}
 }

@@ -49,6 +49,8 @@ type Seen struct {
 	// hold back any outage of a group, or zero. Only Services uses them, and each may be nil.
 	NameOf        func(binnacle.Group) string
 	SilencedUntil func(binnacle.Group) time.Time
+	// SpentBudgets returns the names of the objectives of a group that are missed. It may be nil.
+	SpentBudgets func(binnacle.Group) []string
 
 	// Deprecated: Backends is ignored. Incidents say what is wrong with the traffic.
 	Backends []api.Backend

@@ -65,7 +65,7 @@ type Options struct {
 	Diagnostics *diagnostics.Service
 	// Consumers has the names of consumers that filters know. It may be nil.
 	Consumers *consumers.Store
-	// Deprecated: It is not used. The manager adds this feature with API.Add.
+	// Objectives has the spent budgets for the rows of services. It may be nil.
 	Objectives *objectives.Service
 	// Deprecated: It is not used. The manager adds this feature with API.Add.
 	Shares *shares.Service

@@ -56,7 +56,7 @@ func (a *API) addCore() {
 		View: view, Events: a.Events, Group: a.Group, Cluster: a.Cluster, Name: a.Name, Started: a.Started, Stopping: a.stopping,
 		Addresses: a.Addresses, Managers: group.Status, CutOffSince: a.cutOffSince, Alerts: firing.Current, Incidents: incidents.Current,
 		Troubles: a.troubles, Remotes: a.Remotes, Limits: a.Limits, Grafana: a.Grafana, Notice: a.Notice, LastMinute: counts.LastMinute,
-		SilencedUntil: a.Silences.SilencedUntil,
+		SilencedUntil: a.Silences.SilencedUntil, SpentBudgets: a.Objectives.SpentBudgets,
 	}
 	a.Add(
 		status.API{Name: a.Name, Flags: a.Flags, Ready: a.Ready, Abandoned: a.Abandoned, WriteMetrics: a.WriteMetrics}.Feature(),

@@ -226,6 +226,33 @@ export interface Availability {
   caveats: Caveats;
   /** `incidents` lists the five with the most failed requests in the range. Spent is their share of `failed`. */
   incidents: BudgetExpense[] | null;
+  /** `outage` is missing in the answers of managers up to version 0.8. */
+  outage?: Outage;
+  /** `uncounted` adds up that of all outages. */
+  uncounted: number;
+  /** `planned_failed` is the planned part of `failed`. `good_unplanned` is `good` without those requests. */
+  planned_failed: number;
+  /** `planned_failed` is the planned part of `failed`. `good_unplanned` is `good` without those requests. */
+  good_unplanned: number | null;
+  /** `worst` lists up to 100 outages and planned incidents, and those of `incidents`. The longest unplanned outage comes first, and then what has failed most requests. `more_incidents` counts those that it lacks. */
+  worst: HarmfulIncident[] | null;
+  /** `worst` lists up to 100 outages and planned incidents, and those of `incidents`. The longest unplanned outage comes first, and then what has failed most requests. `more_incidents` counts those that it lacks. */
+  more_incidents?: number;
+  /** `days` is set if the query asks for it. It begins with the service's first export. */
+  days?: AvailabilityDay[];
+}
+
+/** AvailabilityDay is one day of a service. */
+export interface AvailabilityDay {
+  /** `date` is such as 2026-11-30, in the time zone of the query. `since` and `until` are the ends of its counts. */
+  date: string;
+  /** `date` is such as 2026-11-30, in the time zone of the query. `since` and `until` are the ends of its counts. */
+  since: string;
+  /** `date` is such as 2026-11-30, in the time zone of the query. `since` and `until` are the ends of its counts. */
+  until: string;
+  requests: number;
+  failed: number;
+  outage?: Outage;
 }
 
 /** A list of Availability objects. */
@@ -293,7 +320,7 @@ export interface BudgetExpense {
 /** BudgetReport says what has spent the budget of an objective. */
 export interface BudgetReport {
   group: string;
-  /** `name` is "service", or the method and route of an endpoint, such as "GET /orders/{id}". */
+  /** `name` is "service", "latency", or the method and route of an endpoint, such as "GET /orders/{id}". */
   name: string;
   /** `target` is the percentage of requests that should be good. */
   target: number;
@@ -313,6 +340,8 @@ export interface BudgetReport {
   left: number | null;
   last_hour: Burn;
   last_five_minutes: Burn;
+  /** `last_six_hours` begins on the hour. */
+  last_six_hours: Burn;
   /** `burning_since` is the minute in which a fast burn began, at most an hour ago. */
   burning_since?: string;
   /** `last_report` is when a node last reported the objective. */
@@ -331,6 +360,10 @@ export interface BudgetReport {
   caveats?: Caveats;
   /** `overrides` says that nodes report it, and so an objective of the same name in the manager has no effect. */
   overrides?: boolean;
+  /** `outage` is that of its endpoints in the window. The budget can lack its harm. */
+  outage?: Outage;
+  /** `without_planned` says that the budget leaves out planned harm. The burn rates do not. */
+  without_planned?: boolean;
   /** `course` has the steps of the window that had requests, the oldest first. */
   course: BudgetStep[] | null;
   step_seconds: number;
@@ -367,7 +400,7 @@ export interface Burn {
 export interface Caveats {
   /** `data_since` is set if the range begins before the first export that is kept, and is the time of that. */
   data_since?: string;
-  /** `utc_days` says that only whole UTC days are kept of the start of the range, so its ends may have moved. */
+  /** `utc_days` says that only whole UTC days are kept of the start of the range, so its ends have moved to the nearest ones. */
   utc_days?: boolean;
   /** `unreported_estimated` says that the time without reports follows from the number of exports in an hour or a day. */
   unreported_estimated?: boolean;
@@ -383,6 +416,8 @@ export interface Caveats {
   maybe_slow?: number;
   /** `lacks` names the environments of its service that an objective does not cover, if its own gateways have stopped reporting or some have gone there, such as "shop (production)". */
   lacks?: string;
+  /** `planned` counts the bad requests that an objective leaves out because they were planned. */
+  planned?: number;
 }
 
 /** Certificate describes a TLS certificate that a node has in use. */
@@ -1180,6 +1215,23 @@ export interface GroupShares {
   items: NodeShare[] | null;
   /** `unreachable` names the managers that did not respond. Their nodes are missing. */
   unreachable?: string[];
+}
+
+/** HarmfulIncident is what an incident has done to one service within a range. */
+export interface HarmfulIncident {
+  id: string;
+  title: string;
+  since: string;
+  /** `outage` is zero unless the incident was one. */
+  outage: Outage;
+  /** `failed` is its part of the service's failed requests, and `planned_failed` the planned part of that. */
+  failed: number;
+  /** `failed` is its part of the service's failed requests, and `planned_failed` the planned part of that. */
+  planned_failed: number;
+  /** `uncounted` counts the requests that it has harmed, and that the share does not take for failed: abandoned, refused and missing ones. */
+  uncounted: number;
+  /** `estimated` says that the counts are estimates. */
+  estimated?: boolean;
 }
 
 /** Headline says how the API is doing now. The overview and `binnacle status` begin with it. */
@@ -1999,7 +2051,7 @@ export interface OTLPReceiver {
 /** Objective is an objective of a configuration or of the manager, with its budget. */
 export interface Objective {
   group: string;
-  /** `name` is "service", or the method and route of an endpoint, such as "GET /orders/{id}". */
+  /** `name` is "service", "latency", or the method and route of an endpoint, such as "GET /orders/{id}". */
   name: string;
   /** `target` is the percentage of requests that should be good. */
   target: number;
@@ -2019,6 +2071,8 @@ export interface Objective {
   left: number | null;
   last_hour: Burn;
   last_five_minutes: Burn;
+  /** `last_six_hours` begins on the hour. */
+  last_six_hours: Burn;
   /** `burning_since` is the minute in which a fast burn began, at most an hour ago. */
   burning_since?: string;
   /** `last_report` is when a node last reported the objective. */
@@ -2037,12 +2091,16 @@ export interface Objective {
   caveats?: Caveats;
   /** `overrides` says that nodes report it, and so an objective of the same name in the manager has no effect. */
   overrides?: boolean;
+  /** `outage` is that of its endpoints in the window. The budget can lack its harm. */
+  outage?: Outage;
+  /** `without_planned` says that the budget leaves out planned harm. The burn rates do not. */
+  without_planned?: boolean;
 }
 
 /** ObjectiveID names an objective. */
 export interface ObjectiveID {
   group: string;
-  /** `name` is "service", or the method and route of an endpoint, such as "GET /orders/{id}". */
+  /** `name` is "service", "latency", or the method and route of an endpoint, such as "GET /orders/{id}". */
   name: string;
 }
 
@@ -2061,7 +2119,7 @@ export interface ObjectiveSetting {
   group?: string;
   /** `unnamed` chooses the group of a cluster's first service, whose name is empty. */
   unnamed?: boolean;
-  /** `name` is an endpoint such as "GET /orders/{id}", or "service", which is the default. */
+  /** `name` is an endpoint such as "GET /orders/{id}", "service", which is the default, or "latency" for a second objective of the service. */
   name?: string;
   /** `target` is the percentage of requests that should be good, from 50 to below 100. */
   target: number;
@@ -2069,6 +2127,8 @@ export interface ObjectiveSetting {
   latency_seconds?: number;
   /** `window_seconds` is whole hours, up to 90 days. The default is 30 days. */
   window_seconds?: number;
+  /** `without_planned` leaves planned harm out of the budget. */
+  without_planned?: boolean;
 }
 
 /** ObjectiveState says how an objective stands. */
@@ -2077,13 +2137,13 @@ export type ObjectiveState = "unreported" | "burning" | "idle" | "missed" | "met
 /** ObjectiveTrial says how an objective would have stood in the last 30 days. */
 export interface ObjectiveTrial {
   group: string;
-  /** `name` is "service", or the method and route of an endpoint, such as "GET /orders/{id}". */
+  /** `name` is "service", "latency", or the method and route of an endpoint, such as "GET /orders/{id}". */
   name: string;
   /** `target` and `latency_seconds` are the newest terms of the objective. */
   target: number;
   /** `target` and `latency_seconds` are the newest terms of the objective. */
   latency_seconds?: number;
-  /** `state` is idle, missed or met. */
+  /** `state` is idle, missed, met or unreported. */
   state: ObjectiveState;
   since: string;
   until: string;
@@ -2111,14 +2171,29 @@ export interface ObjectiveTrial {
   in_manager?: boolean;
   /** `service`, `in_manager` and `caveats` are as in Objective. */
   caveats?: Caveats;
+  /** `outage` and `without_planned` are as in Objective. */
+  outage?: Outage;
+  /** `outage` and `without_planned` are as in Objective. */
+  without_planned?: boolean;
   /** `days` has each day with requests, the oldest first. */
   days: BudgetDay[] | null;
   /** `incidents` lists up to 100, the costliest first. */
   incidents: BudgetExpense[] | null;
   /** `burning` says that its budget burns fast at present, so saving it opens a critical incident. */
   burning?: boolean;
+  /** `replaces` has the terms that saving it would replace, such as "99.9 % over 30d". */
+  replaces?: string;
   /** `notices` say how the endpoint was read, or that it is unknown. */
   notices?: QueryNotice[];
+}
+
+/** Outage is the time of a service's critical episodes of failed, abandoned, refused or missing requests, and of its silent gateways. It leaves out pauses, and has overlaps once. */
+export interface Outage {
+  seconds: number;
+  /** `planned_seconds` is the part within a silence or window of at most a day that was saved before the harm began. */
+  planned_seconds: number;
+  /** `silent_seconds` is the part in which no gateway reported, and perhaps only the telemetry was out. */
+  silent_seconds: number;
 }
 
 /** Overview is one event of GET /v1/activity/stream: all that the overview page shows live, aggregated once for all viewers. */
@@ -2141,13 +2216,13 @@ export interface Overview {
 /** PeriodBudget is the budget of an objective for a range, such as a month. */
 export interface PeriodBudget {
   group: string;
-  /** `name` is "service", or the method and route of an endpoint, such as "GET /orders/{id}". */
+  /** `name` is "service", "latency", or the method and route of an endpoint, such as "GET /orders/{id}". */
   name: string;
   /** `target` and `latency_seconds` are the newest terms of the objective. */
   target: number;
   /** `target` and `latency_seconds` are the newest terms of the objective. */
   latency_seconds?: number;
-  /** `state` is idle, missed or met. */
+  /** `state` is idle, missed, met or unreported. */
   state: ObjectiveState;
   since: string;
   until: string;
@@ -2175,6 +2250,10 @@ export interface PeriodBudget {
   in_manager?: boolean;
   /** `service`, `in_manager` and `caveats` are as in Objective. */
   caveats?: Caveats;
+  /** `outage` and `without_planned` are as in Objective. */
+  outage?: Outage;
+  /** `outage` and `without_planned` are as in Objective. */
+  without_planned?: boolean;
 }
 
 /** A list of PeriodBudget objects. */
@@ -2841,6 +2920,8 @@ export interface ServiceHeadline {
   unheard?: boolean;
   /** `silenced_until` is set while silences hold back any outage of the service. It is the end of that time. */
   silenced_until?: string;
+  /** `spent_budgets` has the names of its objectives that are missed. They fire no alert. */
+  spent_budgets?: string[];
 }
 
 /** ServiceList answers GET /v1/services. */

@@ -1,7 +1,7 @@
 import { renderToString } from "preact-render-to-string";
 import { expect, test } from "vitest";
 import type { Availability, Me } from "./api";
-import { availabilityPath, rangeOf, trialPath } from "./availability";
+import { availabilityPath, periodPath, rangeOf, trialPath } from "./availability";
 import { NOW } from "./fixtures";
 import { membersPath } from "./members";
 import { ObjectivesPage } from "./pages/objectives";
@@ -27,7 +27,7 @@ test("a range is a local month, or whole local days", () => {
   expect(range("month=2026-02&since=2026-03-05&until=2026-03-31")).toEqual([iso(2026, 3, 5), iso(2026, 4, 1)]);
 });
 
-test("the availability has its unreported time and the backends' 4xx beside it", () => {
+test("the availability has its outage, its unreported time and the backends' 4xx beside it", () => {
   const shop: Availability = {
     group: "",
     service: "<b>shop",
@@ -40,12 +40,32 @@ test("the availability has its unreported time and the backends' 4xx beside it",
     unreported_seconds: 7200,
     caveats: { backend_4xx: 1, unreported_estimated: true },
     incidents: [{ id: "7", title: "Failed requests", since: iso(2026, 11, 3), bad: 900, spent: 0.9 }],
+    outage: { seconds: 3725, planned_seconds: 60, silent_seconds: 0 },
+    uncounted: 362,
+    planned_failed: 1,
+    good_unplanned: 0.999,
+    worst: [
+      {
+        id: "7",
+        title: "Failed requests",
+        since: iso(2026, 11, 3),
+        outage: { seconds: 3725, planned_seconds: 60, silent_seconds: 0 },
+        failed: 900,
+        planned_failed: 1,
+        uncounted: 362,
+      },
+    ],
+    days: [{ date: "2026-11-03", since: iso(2026, 11, 3), until: iso(2026, 11, 4), requests: 1000, failed: 900 }],
   };
   const path = availabilityPath(new URLSearchParams(), Date.now());
-  const text = textOf(page("/objectives", "viewer", { [path]: { items: [shop] } }));
-  expect(text).toContain("&lt;b>shop 99.899 % about 2 h");
+  const html = page("/objectives", "viewer", { [path]: { items: [shop] } });
+  const text = textOf(html);
+  expect(text).toContain("Nov 1, 2026 up to and including Nov 30, 2026");
+  expect(text).toContain("&lt;b>shop 99.899 % 1 h 2 min 5 s 99.899 % 1 h 1 min 5 s about 2 h");
+  expect(html).toContain('data-value="1000000"');
+  expect(html).toContain(`/incidents?from=${Date.parse(iso(2026, 11, 3)) / 1000}`);
   expect(text).toContain("1 had a backend's 4xx that the gateway turned into 500. If those counted as good, 99.9 %");
-  expect(text).toMatch(/Failed requests .* 900 90 %/);
+  expect(text).toMatch(/Failed requests .* 5 s \(1 min planned\) 900 362/);
 });
 
 test("only an operator can save, and only what was tried", () => {
@@ -60,4 +80,17 @@ test("only an operator can save, and only what was tried", () => {
   expect(view(query, "operator")).toContain("save-objective");
   expect(view(query, "viewer") + view("", "operator")).not.toContain("save-objective");
   expect(objectiveHref(trial)).toBe("/objective?unnamed=true&name=service");
+});
+
+test("the objectives follow the month", () => {
+  const query = new URLSearchParams("month=2020-02");
+  const counts = { group: "", name: "service", service: "shop", in_manager: true, target: 99, failed: 0, slow: 0 };
+  const outage = { seconds: 90, planned_seconds: 0, silent_seconds: 0 };
+  const data = {
+    [periodPath(query, Date.now())]: { items: [{ ...counts, state: "met", requests: 500, left: 1, outage }] },
+    "/v1/objectives": { items: [{ ...counts, state: "missed", requests: 437, left: -1 }] },
+  };
+  const text = textOf(page(`/objectives?${query}`, "viewer", data));
+  expect(text).toContain("shop 99 % met 1 min 30 s");
+  expect(text).not.toMatch(/missed|437/);
 });

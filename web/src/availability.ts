@@ -1,7 +1,6 @@
-// What the view of availability and objectives reads, and what it says about the counts.
+// What the view of availability and objectives reads.
 
-import type { AvailabilityList, Caveats, ObjectiveSetting, ObjectiveTrial, TrafficPeaks } from "./api";
-import { exact, NONE, parseTime, plural, span, when } from "./format";
+import type { AvailabilityList, ObjectiveSetting, ObjectiveTrial, PeriodBudgetList, TrafficPeaks } from "./api";
 import { groupValue, scopeOf } from "./members";
 import type { Path } from "./need";
 import { withParams } from "./routes";
@@ -37,18 +36,30 @@ export function rangeOf(query: URLSearchParams, now: number): { since: string; u
   return { since: midnight(month), until: midnight(month, 0, 1) };
 }
 
+export const localZone = (): string => Intl.DateTimeFormat().resolvedOptions().timeZone;
+
 export const availabilityPath = (query: URLSearchParams, now: number): Path<AvailabilityList> =>
-  withParams("/v1/availability", { ...rangeOf(query, now), ...scopeOf(query) });
+  withParams("/v1/availability", { ...rangeOf(query, now), ...scopeOf(query), days: "true", time_zone: localZone() });
+
+export const periodPath = (query: URLSearchParams, now: number): Path<PeriodBudgetList> =>
+  withParams("/v1/objectives/period", { ...rangeOf(query, now), ...scopeOf(query) });
 
 export const peaksPath = (query: URLSearchParams, now: number): Path<TrafficPeaks> =>
   withParams("/v1/traffic/peaks", rangeOf(query, now));
 
 /** The fields of the form that sets an objective. They are also keys of the view's query. */
-export type Draft = Record<"of" | "name" | "target" | "ms" | "days", string>;
+export type Draft = Record<"of" | "name" | "target" | "ms" | "days" | "planned", string>;
 
 export function draftOf(query: URLSearchParams): Draft {
   const get = (key: keyof Draft): string => query.get(key) ?? "";
-  return { of: get("of"), name: get("name"), target: get("target"), ms: get("ms"), days: get("days") || "30" };
+  return {
+    of: get("of"),
+    name: get("name"),
+    target: get("target"),
+    ms: get("ms"),
+    days: get("days") || "30",
+    planned: get("planned"),
+  };
 }
 
 export function settingOf(draft: Draft): ObjectiveSetting {
@@ -58,6 +69,7 @@ export function settingOf(draft: Draft): ObjectiveSetting {
     target: Number(draft.target),
     latency_seconds: Number(draft.ms) / 1000,
     window_seconds: Math.round(Number(draft.days) * DAY_SECONDS),
+    ...(draft.planned ? { without_planned: true } : {}),
   };
 }
 
@@ -65,43 +77,5 @@ export function settingOf(draft: Draft): ObjectiveSetting {
 export function trialPath(query: URLSearchParams): Path<ObjectiveTrial> | undefined {
   if (!query.get("target")) return undefined;
   const params = Object.entries(settingOf(draftOf(query))).map(([key, value]) => [key, String(value)]);
-  const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
-  return withParams("/v1/objectives/trial", { ...Object.fromEntries(params), time_zone: zone });
-}
-
-/** Rounded down, so that a missed target never looks met. */
-export const goodShare = (requests: number, bad: number): string =>
-  requests > 0 ? `${Math.floor((1e5 * (requests - bad)) / requests) / 1000} %` : NONE;
-
-const about = (isEstimate: boolean | undefined): string => (isEstimate ? "about " : "");
-
-export const unreportedTime = (seconds: number, caveats: Caveats = {}): string =>
-  seconds > 0 ? about(caveats.unreported_estimated) + span(seconds * 1000) : "0";
-
-/** Returns sentences about some counts. bad is the number of failed and slow requests. */
-export function caveatNotes(c: Caveats = {}, requests: number, bad: number, now: number): string[] {
-  const at = (time: string | undefined): string => when(parseTime(time) ?? 0, now);
-  const notes: string[] = [];
-  if (c.lacks) notes.push(`It does not cover ${c.lacks}. Set an objective there.`);
-  if (c.data_since) notes.push(`The counts begin at ${at(c.data_since)}.`);
-  if (c.utc_days) notes.push("Only whole UTC days are kept of the start of this range.");
-  if (c.backend_4xx) {
-    const count = about(c.backend_4xx_estimated) + exact(c.backend_4xx);
-    const without = goodShare(requests, bad - c.backend_4xx);
-    notes.push(
-      `Of the failed requests, ${count} had a backend's 4xx that the gateway turned into 500. If those counted as good, ${without} would be.`,
-    );
-  }
-  if (c.untimed) {
-    const served = plural(c.untimed, "request");
-    notes.push(
-      `The latency can be judged only from ${at(c.timed_since)} on. Before that, other gateways than a stock KrakenD served ${served}, which count as quick.`,
-    );
-  }
-  if (c.maybe_slow) {
-    notes.push(
-      `Up to ${exact(c.maybe_slow)} more can have been slow, because KrakenD does not time incomplete responses apart from others.`,
-    );
-  }
-  return notes;
+  return withParams("/v1/objectives/trial", { ...Object.fromEntries(params), time_zone: localZone() });
 }

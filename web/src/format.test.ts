@@ -56,7 +56,7 @@ describe("times", () => {
   test("when leaves out what today says", () => {
     expect(f.when(now - 3_600_000, now)).toBe("13:05");
     expect(f.when(new Date(2026, 10, 22, 2, 41).getTime(), now)).toBe("Nov 22 02:41");
-    expect(f.when(new Date(2025, 10, 22, 2, 41).getTime(), now)).toBe("2025 Nov 22");
+    expect(f.when(new Date(2025, 10, 22, 2, 41).getTime(), now)).toBe("2025 Nov 22 02:41");
   });
   test("hoverTime", () => {
     const at = Date.UTC(2026, 10, 23, 1, 41, 7);

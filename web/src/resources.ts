@@ -7,7 +7,7 @@ import type {
   Alerts, APIKeys, AuditList, AuditVerdict, BudgetReport, Clients, ConsumerList, Diff, EndpointChanges, EndpointList, EventList, Group, GroupList, GroupShares, Headline, Incident, IncidentDetail, IncidentList,
   LastMinute, License, ManagerGroup, Me, Node, NodeLogs, ObjectiveList, Quotas, ReasonList, RequestList, RequestSummary, RevisionList, Revocations, Rollout, RolloutList, SenderList, SessionList, SetupStepList, SilenceList, TokenList, TrafficList, Trouble, Verdict,
 } from "./api";
-import { availabilityPath, peaksPath, trialPath } from "./availability";
+import { availabilityPath, peaksPath, periodPath, trialPath } from "./availability";
 import { deployIDOf, deployPath, deploysPath, examplesPath } from "./deploys";
 import { exemplarsNeed } from "./exemplars";
 import { parseTime } from "./format";
@@ -340,7 +340,7 @@ export function needs(s: NeedsOf): Need[] {
     case "objectives": {
       const [trial, now] = [trialPath(query), Date.now()];
       const peaks = { ...costly(peaksPath(query, now), 300_000), minor: true as const };
-      return [costly(availabilityPath(query, now), 30_000), costly(objectivesPath(query), SLOW), ...picker, ...(trial ? [once(trial)] : []), peaks];
+      return [costly(availabilityPath(query, now), 30_000), costly(periodPath(query, now), 30_000), costly(objectivesPath(query), SLOW), ...picker, ...(trial ? [once(trial)] : []), peaks];
     }
     case "objective":
       return [costly(budgetPath(query), SLOW)];

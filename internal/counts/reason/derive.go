@@ -6,11 +6,13 @@ import (
 	"github.com/binnacle-project/binnacle"
 )
 
+// StatusClientGone is what Traefik and nginx report if a client leaves before the response.
+const StatusClientGone = 499
+
 // OfResponse infers why a request failed, for a gateway that reports no reasons. errorType is
 // the attribute error.type, and routed says that the request matched an endpoint. It returns ""
 // for a request that did not fail, and Unknown if the response does not show the cause.
 func OfResponse(status int, errorType string, routed bool) Reason {
-	const clientGone = 499
 	switch {
 	case binnacle.OutcomeOf(status, errorType) == binnacle.OK:
 		return ""
@@ -32,7 +34,7 @@ func OfResponse(status int, errorType string, routed bool) Reason {
 		return BadRequest
 	case http.StatusRequestEntityTooLarge:
 		return RequestTooLarge
-	case clientGone:
+	case StatusClientGone:
 		return ClientGaveUp
 	}
 	return Unknown
@@ -55,6 +57,8 @@ func OfCall(status int, errorType string) Reason {
 	switch {
 	case status == 0:
 		return NoResponse
+	case status == StatusClientGone: // The gateway has canceled the call.
+		return ""
 	case status >= 400:
 		return BackendStatus
 	case errorType != "":

@@ -15,7 +15,7 @@ import (
 // tell the first service from none, because its group is empty. Their kinds can.
 
 // gatewayProblems has the first parts of the keys of the problems that can be about the first service.
-var gatewayProblems = []string{"deploys", "counts"}
+var gatewayProblems = []string{"deploys", "counts", "objectives"}
 
 // OfProblem returns the group of a line of the status, or nil if it is about no service. It takes the line's key,
 // or the label "trouble" of its alert.

@@ -32,6 +32,8 @@ type Member struct {
 	IsRenamed, IsGone bool
 	// HasNodes says that its gateways are nodes, and IsDeclared that an operator has declared them gateways.
 	HasNodes, IsDeclared bool
+	// IsEphemeral says that its environment comes and goes, as a preview does.
+	IsEphemeral bool
 }
 
 // A Directory has all members that the manager knows.

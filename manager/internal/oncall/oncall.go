@@ -79,6 +79,7 @@ func Open(ctx context.Context, o Options) (*Service, error) {
 	if err := s.openSilences(ctx); err != nil {
 		return nil, err
 	}
+	o.Objectives.SetHistory(objectives.History{Episodes: s.Incidents.Episodes, Planned: s.Silences.Planned, Held: s.Silences.Held})
 	s.deploys = deploys.New(deploys.Options{
 		Runs:    o.Pipeline.Runs,
 		Refusal: o.Pipeline.Senders.RefusalSince,
@@ -174,6 +175,7 @@ func (s *Service) openSilences(ctx context.Context) (err error) {
 		Account:  func(a api.Alert) (api.Incident, bool) { return s.fixed.Places(a) },
 		Services: s.directory.get,
 		Known:    func(ctx context.Context) filters.Known { return s.API.Catalog().Known(ctx) },
+		Interval: s.intervalOf,
 		Cluster:  s.o.Cluster,
 		Log:      s.o.Receivers.Log.With("component", "alerts"),
 		NodeName: func(id binnacle.NodeID) string {
@@ -182,6 +184,15 @@ func (s *Service) openSilences(ctx context.Context) (err error) {
 		},
 	})
 	return err
+}
+
+func (s *Service) intervalOf(g binnacle.Group) time.Duration {
+	for _, r := range s.o.Pipeline.Senders.Reporting() {
+		if r.Group == g {
+			return r.Interval
+		}
+	}
+	return 0
 }
 
 // openStatus builds the list of what is wrong, and gives it to the alert rules as gauges.
@@ -193,6 +204,7 @@ func (s *Service) openStatus() {
 	o.Senders = p.Senders
 	o.Notifier = s.Notifier
 	o.Silences = s.Silences
+	o.Objectives = s.o.Objectives
 	o.Firing = s.Rules.Firing
 	o.Incidents = s.Incidents
 	o.History = s.Incidents

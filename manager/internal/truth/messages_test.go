@@ -29,7 +29,10 @@ func playTeams(t *testing.T, first, count uint64) {
 }
 
 func playTeam(t *testing.T, seed uint64, setup teamSetup, s scene) {
-	readChat(t, seed, setup, s, (*reading).checkAll)
+	readChat(t, seed, setup, s, func(r *reading) {
+		r.checkAll()
+		r.checkReport()
+	})
 }
 
 // readChat plays a scene, and checks what the chat has got.

@@ -3,10 +3,8 @@
 package truth
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -17,8 +15,6 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/report/words"
-	"github.com/binnacle-project/binnacle/manager/access"
-	"github.com/binnacle-project/binnacle/manager/internal/feature"
 )
 
 // A company has a shop in two environments, and billing in one. Each has one stock gateway.
@@ -88,20 +84,10 @@ func (c *company) pass(d time.Duration, more func(second int)) {
 	}
 }
 
-// put sets an objective as an operator, and returns the response.
-func (c *company) put(s api.ObjectiveSetting) string {
-	body, err := json.Marshal(s)
-	check(c.t, err)
-	call := &feature.Call{Caller: access.Principal{Name: "ann", Role: access.Operator}, Searches: make(chan struct{}, 1)}
-	response := httptest.NewRecorder()
-	c.manager.routes.ServeHTTP(response, httptest.NewRequestWithContext(feature.WithCall(c.t.Context(), call), http.MethodPut, "/v1/objectives", strings.NewReader(string(body))))
-	return response.Body.String()
-}
-
 func (c *company) mustPut(service, environment, name string, target float64, latency time.Duration) {
 	c.t.Helper()
 	scope := api.ObjectiveScope{Service: service, Environment: environment}
-	if got := c.put(api.ObjectiveSetting{ObjectiveScope: scope, Name: name, Target: target, Latency: latency.Seconds()}); !strings.Contains(got, `"in_manager":true`) {
+	if got := c.manager.put(api.ObjectiveSetting{ObjectiveScope: scope, Name: name, Target: target, Latency: latency.Seconds()}); !strings.Contains(got, `"in_manager":true`) {
 		c.t.Fatalf("set %s of %v: got %s", name, scope, got)
 	}
 }
@@ -123,7 +109,7 @@ func TestAvailabilityAndObjectivesOfACompany(t *testing.T) {
 		t := c.t
 		c.pass(10*time.Minute, nil)
 		shop := api.ObjectiveScope{Service: "shop", Environment: "production"}
-		if got := c.put(api.ObjectiveSetting{ObjectiveScope: shop, Target: 99, Latency: 0.8}); !strings.Contains(got, "500ms, 750ms, 1s") {
+		if got := c.manager.put(api.ObjectiveSetting{ObjectiveScope: shop, Target: 99, Latency: 0.8}); !strings.Contains(got, "500ms, 750ms, 1s") {
 			t.Errorf("a latency that is no bound: got %s; want the bounds", got)
 		}
 		c.mustPut("shop", "production", "GET /orders", 99.9, 500*ms)

@@ -13,6 +13,7 @@ import (
 
 	gocmp "github.com/google/go-cmp/cmp"
 
+	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/storage/mirror"
 )
@@ -73,7 +74,13 @@ func (m *manager) allThatIsTold() map[string][]string {
 	clock := func(t time.Time) string { return t.UTC().Format(time.TimeOnly) }
 	for _, host := range []string{chatHost, limitedHost, jsonHost} {
 		for _, l := range m.inboxes.read(host) {
-			add(host, "%s %s", l.rule, l)
+			// Roll-ups round requests between two samples by their labels, so a rule near its threshold can fire at another time.
+			if isOverRollups := alerting.IsOfTraffic(l.rule) && !alerting.IsIncidentRule(l.rule); isOverRollups {
+				add("fixed rules", "%s %s", l.rule, l.text)
+				told["fixed rules"] = slices.Compact(told["fixed rules"])
+			} else {
+				add(host, "%s %s", l.rule, l)
+			}
 		}
 	}
 	for _, environment := range []string{production, staging} {
@@ -94,7 +101,7 @@ func (m *manager) allThatIsTold() map[string][]string {
 		add("deploys", "%s at %s: %s, %s", d.DisplayName, clock(d.Started), d.Result, d.Reason)
 	}
 	for _, a := range get[api.List[api.Availability]](m, "/v1/availability").Items {
-		add("availability", "%s: %d of %d failed, %.0f s unreported, %d gaps", a.Service, a.Failed, a.Requests, a.Unreported, len(a.Gaps))
+		add("availability", "%s: %d of %d failed, %v in outage, %.0f s unreported, %d gaps", a.Service, a.Failed, a.Requests, a.Outage, a.Unreported, len(a.Gaps))
 	}
 	for _, s := range get[api.Headline](m, "/v1/headline").Services {
 		add("headline", "%s %s", s.State, (&api.Health{Summary: slices.Concat(s.Traffic, s.Gateways)}).Sentence(clock))

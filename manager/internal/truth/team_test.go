@@ -95,6 +95,8 @@ type life struct {
 
 // A team is a small fleet that is being played.
 type team struct {
+	// report is read at the end of run.
+	report report
 	teamSetup
 	t       *testing.T
 	rng     *rand.Rand
@@ -141,6 +143,7 @@ func (w *team) run() {
 	w.startGateways()
 	w.schedule()
 	w.play()
+	w.report = w.manager.readReport()
 	w.manager.stop()
 }
 

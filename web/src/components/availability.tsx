@@ -1,14 +1,18 @@
-// Each service's share of good requests in a month or between two days.
+// Each service's share of good requests and its time in outage, in a month or between two days.
 
 import { useState } from "preact/hooks";
-import type { Availability } from "../api";
-import { availabilityPath, caveatNotes, goodShare, months, peaksPath, unreportedTime } from "../availability";
-import { between, exact, NONE, parseTime, rate, when } from "../format";
+import type { Availability, HarmfulIncident, TrafficPeak } from "../api";
+import { availabilityPath, localZone, months, peaksPath } from "../availability";
+import { exact, NONE, parseTime, plural, rate, when } from "../format";
 import { navigate } from "../navigate";
+import { caveatNotes, outageText, outageTime, rangeText, unplanned, unreportedTime } from "../report";
 import { type Params, withKeys } from "../routes";
 import { type Store, useData, useStore } from "../store";
+import "../styles/report.css";
 import { Pending } from "./act";
-import { Expenses, Notes } from "./budget";
+import { countColumn, Notes, rangeColumns, shareColumn, timeColumn } from "./budget";
+import { Days, DaysLegend } from "./days";
+import { Time } from "./marks";
 import { type Column, Table } from "./table";
 
 function RangeFields({ store, query, now }: { store: Store; query: URLSearchParams; now: number }) {
@@ -26,7 +30,7 @@ function RangeFields({ store, query, now }: { store: Store; query: URLSearchPara
     </label>
   );
   return (
-    <div class="fieldrow">
+    <div class="fieldrow screen-only">
       <label class="field">
         Month
         <select
@@ -41,86 +45,201 @@ function RangeFields({ store, query, now }: { store: Store; query: URLSearchPara
         </select>
       </label>
       {day("since", "Or from")}
-      {day("until", "To")}
+      {day("until", "Up to and including")}
+    </div>
+  );
+}
+
+/** Copies a link that keeps its month when the next one begins, or prints the view. */
+function ReportActions({ store, query, now }: { store: Store; query: URLSearchParams; now: number }) {
+  const [copied, setCopied] = useState("");
+  const copy = async (): Promise<void> => {
+    if (!query.get("since"))
+      navigate(store, withKeys(query, { month: query.get("month") ?? months(now)[0] ?? "" }), true);
+    // Without HTTPS there is no clipboard.
+    const written = navigator.clipboard?.writeText(location.href);
+    setCopied((await written?.then(() => "Copied").catch(() => "")) || "Copy the address bar");
+  };
+  return (
+    <div class="report-actions screen-only">
+      <button type="button" class="button" onClick={() => void copy()} aria-live="polite" data-testid="copy-link">
+        {copied || "Copy link"}
+      </button>
+      <button type="button" class="button" onClick={() => print()}>
+        Print
+      </button>
     </div>
   );
 }
 
 function notesOf(a: Availability, now: number): string[] {
   const notes = caveatNotes(a.caveats, a.requests, a.failed, now);
+  const silent = a.outage?.silent_seconds;
+  if (silent)
+    notes.push(`For ${outageTime(silent)} of the outage no gateway reported, so perhaps only the telemetry was out.`);
   if (a.unreported_seconds > 0) notes.push("Requests that reached no gateway in the unreported time are in no count.");
   if (a.incomplete_since) notes.push(`The counts from ${when(parseTime(a.incomplete_since) ?? 0, now)} on have gaps.`);
   if (a.gaps?.some((gap) => gap.cause === "stopped")) {
     notes.push("A KrakenD that has stopped did not report the requests since its last export.");
   }
-  return notes.map((note) => `${a.service}: ${note}`);
+  if (a.more_incidents)
+    notes.push(`The list lacks ${plural(a.more_incidents, "lesser incident")}, which the figures include.`);
+  return notes;
 }
 
-export function AvailabilitySection({ store, now }: { store: Store; now: number }) {
-  const [sort, setSort] = useState("");
-  const query = useStore(store, (s) => s.route.query);
-  const got = useData(store, availabilityPath(query, Date.now()));
-  const peaks = useData(store, peaksPath(query, Date.now())).body?.peaks;
-  const list = got.body?.items ?? [];
-  const peakOf = (a: Availability) => peaks?.find((p) => (p.group ?? "") === a.group);
+/** Says each note once, with the services that it is about. */
+function notesOfAll(list: readonly Availability[], now: number): string[] {
+  const services = new Map<string, string[]>();
+  for (const a of list) {
+    for (const note of notesOf(a, now)) services.set(note, [...(services.get(note) ?? []), a.service]);
+  }
+  const isOfAll = (names: string[]): boolean => names.length > 1 && names.length === list.length;
+  return [...services].map(([note, names]) => `${isOfAll(names) ? "All services" : names.join(", ")}: ${note}`);
+}
+
+function columnsOf(list: readonly Availability[], peaks: readonly TrafficPeak[], now: number): Column<Availability>[] {
+  const peakOf = (a: Availability) => peaks.find((p) => (p.group ?? "") === a.group);
   const peakCell = (a: Availability): string => {
     const peak = peakOf(a);
     if (!peak) return NONE;
     const mean = peak.step > 60 ? ` in ${peak.step > 3600 ? "a day" : "an hour"}` : "";
     return `${rate(peak.requests_per_second)}${mean}, ${when(parseTime(peak.time) ?? 0, now)}`;
   };
-  const columns: Column<Availability>[] = [
+  const peakRate = (a: Availability) => peakOf(a)?.requests_per_second;
+  // An export always has the same columns.
+  const hidden = !list.some((a) => a.planned_failed > 0 || a.outage?.planned_seconds);
+  return [
     { key: "service", label: "Service", sort: (a) => a.service, cell: (a) => <bdi>{a.service}</bdi> },
-    { key: "good", label: "Good", num: true, sort: (a) => a.good, cell: (a) => goodShare(a.requests, a.failed) },
+    { key: "days", label: "", title: "Days", sort: () => 0, cell: (a) => <Days of={a} /> },
+    shareColumn("good", "Good", (a) => [a.requests, a.failed]),
+    timeColumn("outage", "Outage", (a) => a.outage?.seconds ?? 0),
     {
-      key: "unreported",
-      label: "Unreported",
+      ...shareColumn("rest", "Good without planned", (a) => [
+        a.requests - a.planned_failed,
+        a.failed - a.planned_failed,
+      ]),
+      hidden,
+    },
+    { ...timeColumn("unplanned", "Unplanned outage", (a) => unplanned(a.outage)), hidden },
+    { ...timeColumn("silent", "Outage perhaps only of telemetry", (a) => a.outage?.silent_seconds ?? 0), hidden: true },
+    {
+      ...timeColumn("unreported", "Unreported", (a) => a.unreported_seconds),
       title: "the time in which no gateway reported",
-      num: true,
-      sort: (a) => a.unreported_seconds,
       cell: (a) => unreportedTime(a.unreported_seconds, a.caveats),
     },
-    { key: "requests", label: "Requests", num: true, sort: (a) => a.requests, cell: (a) => exact(a.requests) },
-    { key: "failed", label: "Failed", num: true, sort: (a) => a.failed, cell: (a) => exact(a.failed) },
+    countColumn("requests", "Requests", (a) => a.requests),
+    countColumn("failed", "Failed", (a) => a.failed),
+    {
+      ...countColumn("uncounted", "Not counted", (a) => a.uncounted),
+      title: "abandoned, refused or missing in an outage",
+    },
     {
       key: "peak",
       label: "Peak rate",
+      unit: "1/s",
       title: "in the busiest minute, with rejected requests",
       num: true,
-      sort: (a) => peakOf(a)?.requests_per_second,
+      minor: true,
+      sort: peakRate,
+      raw: peakRate,
       cell: peakCell,
     },
+    ...rangeColumns<Availability>(),
   ];
-  const costliest = list.flatMap((a) => a.incidents ?? []).toSorted((a, b) => b.bad - a.bad);
+}
+
+type Row = HarmfulIncident & { service: string };
+
+/** Lists the incidents of each service in the manager's ranking. */
+function WorstIncidents({ list, now }: { list: readonly Availability[]; now: number }) {
+  const [sort, setSort] = useState("");
+  const rows = list.flatMap((a) => (a.worst ?? []).map((incident): Row => ({ ...incident, service: a.service })));
+  const estimated = (key: "failed" | "uncounted", label: string): Column<Row> => ({
+    ...countColumn(key, label, (r) => r[key]),
+    cell: (r) => (r.estimated && r[key] > 0 ? "about " : "") + exact(r[key]),
+  });
+  const outageOf = (r: Row): string =>
+    r.outage.seconds > 0 ? outageText(r.outage) : r.planned_failed > 0 ? "0 (planned)" : "0";
+  const columns: Column<Row>[] = [
+    {
+      key: "title",
+      label: "Incident, the worst of each service first",
+      wrap: true,
+      sort: (r) => r.title,
+      cell: (r) => r.title,
+    },
+    { key: "service", label: "Service", sort: (r) => r.service, cell: (r) => <bdi>{r.service}</bdi> },
+    {
+      key: "since",
+      label: "Start",
+      num: true,
+      sort: (r) => r.since,
+      cell: (r) => <Time at={parseTime(r.since)} now={now} />,
+    },
+    { ...timeColumn("outage", "Outage", (r) => r.outage.seconds), cell: outageOf },
+    { ...timeColumn("planned", "Planned outage", (r) => r.outage.planned_seconds), hidden: true },
+    estimated("failed", "Failed"),
+    estimated("uncounted", "Not counted"),
+  ];
+  if (rows.length === 0) return null;
+  return (
+    <div class="expenses">
+      <Table
+        caption="Worst incidents"
+        columns={columns}
+        rows={rows}
+        brief
+        whole
+        sort={sort}
+        onSort={setSort}
+        empty=""
+        id={(r) => r.id + r.service + r.title}
+        testid={(r) => `expense-${r.id}`}
+        href={(r) => r.id && `/incidents/${encodeURIComponent(r.id)}`}
+      />
+    </div>
+  );
+}
+
+export function AvailabilitySection({ store, now }: { store: Store; now: number }) {
+  const [sort, setSort] = useState("");
+  const query = useStore(store, (s) => s.route.query);
+  const got = useData(store, availabilityPath(query, Date.now()));
+  const peaks = useData(store, peaksPath(query, Date.now())).body?.peaks ?? [];
+  const list = got.body?.items ?? [];
   const [first] = list;
   return (
-    <section aria-labelledby="title" data-testid="availability">
+    <section class="report" aria-labelledby="title" data-testid="availability">
       <header class="bar">
         <h1 id="title">Availability</h1>
-        {first && <span class="aside">{between(parseTime(first.since) ?? 0, parseTime(first.until) ?? 0, now)}</span>}
+        {first && (
+          <span class="aside" data-testid="report-range">
+            {rangeText(first.since, first.until)} ({localZone()})
+          </span>
+        )}
+        <ReportActions store={store} query={query} now={now} />
       </header>
       <RangeFields store={store} query={query} now={now} />
       <Pending what="The availability" state={got.state} problem={got.problem} has={got.body !== undefined}>
         <Table
           caption="Availability"
-          columns={columns}
+          columns={columnsOf(list, peaks, now)}
           rows={list}
           brief
+          whole
           sort={sort}
           onSort={setSort}
           id={(a) => a.group}
           testid={(a) => `availability-of-${a.service}`}
           empty="No gateway has reported in this range."
         />
-        <p class="aside below">Requests that the gateway rejected, and those whose clients gave up, do not count.</p>
-        <Notes texts={list.flatMap((a) => notesOf(a, now))} />
-        <Expenses
-          kind="Costliest incident"
-          list={costliest}
-          path="/incidents/"
-          now={now}
-          labels={["Failed", "Of all failed"]}
-        />
+        {first && <DaysLegend />}
+        <p class="aside below">
+          The share leaves out requests that were refused, were abandoned or never arrived. Outage is the time in which
+          such harm, or failures, were critical.
+        </p>
+        <Notes texts={notesOfAll(list, now)} isPlain />
+        <WorstIncidents list={list} now={now} />
       </Pending>
     </section>
   );

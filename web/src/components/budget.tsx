@@ -3,19 +3,51 @@
 import { useState } from "preact/hooks";
 import type { BudgetExpense } from "../api";
 import { exact, parseTime } from "../format";
+import { goodShare, outageTime } from "../report";
 import { Shape, Time } from "./marks";
 import { type Column, Table } from "./table";
 
 export const percent = (share: number): string =>
   `${(100 * share).toLocaleString("en", { maximumFractionDigits: Math.abs(share) < 1 ? 1 : 0 })} %`;
 
-/** Shows each sentence once. */
-export function Notes({ texts }: { texts: readonly string[] }) {
+export function countColumn<T>(key: string, label: string, of: (row: T) => number): Column<T> {
+  return { key, label, num: true, sort: of, raw: of, cell: (row) => exact(of(row)) };
+}
+
+export function timeColumn<T>(key: string, label: string, seconds: (row: T) => number): Column<T> {
+  return { ...countColumn(key, label, seconds), unit: "s", cell: (row) => outageTime(seconds(row)) };
+}
+
+/** The share of good requests. of returns all requests and the bad ones. */
+export function shareColumn<T>(key: string, label: string, of: (row: T) => [number, number]): Column<T> {
+  const share = (row: T): number | null => {
+    const [requests, bad] = of(row);
+    return requests > 0 ? Math.floor((1e8 * (requests - bad)) / requests) / 1e6 : null;
+  };
+  return { key, label, unit: "%", num: true, sort: share, raw: share, cell: (row) => goodShare(...of(row)) };
+}
+
+/** Gives an export the range of its rows. */
+export function rangeColumns<T extends { since: string; until: string }>(): Column<T>[] {
+  return [
+    { key: "from", label: "From", hidden: true, sort: (row) => row.since, cell: (row) => row.since },
+    {
+      key: "until",
+      label: "Up to, but not including",
+      hidden: true,
+      sort: (row) => row.until,
+      cell: (row) => row.until,
+    },
+  ];
+}
+
+/** Shows each sentence once. Plain ones are footnotes, on which nobody must act. */
+export function Notes({ texts, isPlain }: { texts: readonly string[]; isPlain?: boolean }) {
   return (
     <>
       {[...new Set(texts)].map((text) => (
-        <p key={text} class="below" data-testid="gap">
-          <Shape tone="warn" /> {text}
+        <p key={text} class={isPlain ? "aside below" : "below"} data-testid="gap">
+          {!isPlain && <Shape tone="warn" />} {text}
         </p>
       ))}
     </>
@@ -28,11 +60,9 @@ interface ExpensesProps {
   /** Begins the link of each row; empty for no links. */
   path: string;
   now: number;
-  /** The labels of the count and of its share. */
-  labels?: readonly [string, string];
 }
 
-export function Expenses({ kind, list, path, now, labels = ["Failed or slow", "Of budget"] }: ExpensesProps) {
+export function Expenses({ kind, list, path, now }: ExpensesProps) {
   const [sort, setSort] = useState("");
   const columns: Column<BudgetExpense>[] = [
     { key: "title", label: kind, wrap: true, sort: (e) => e.title, cell: (e) => e.title },
@@ -45,12 +75,12 @@ export function Expenses({ kind, list, path, now, labels = ["Failed or slow", "O
     },
     {
       key: "bad",
-      label: labels[0],
+      label: "Failed or slow",
       num: true,
       sort: (e) => e.bad,
       cell: (e) => (e.estimated ? "about " : "") + exact(e.bad),
     },
-    { key: "spent", label: labels[1], num: true, sort: (e) => e.spent, cell: (e) => percent(e.spent) },
+    { key: "spent", label: "Of budget", num: true, sort: (e) => e.spent, cell: (e) => percent(e.spent) },
   ];
   if (list.length === 0) return null;
   return (

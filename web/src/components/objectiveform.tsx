@@ -4,9 +4,10 @@ import { useState } from "preact/hooks";
 import { may } from "../access";
 import { setObjective } from "../actions";
 import type { BudgetDay, ObjectiveTrial } from "../api";
-import { caveatNotes, type Draft, draftOf, goodShare, settingOf, trialPath, unreportedTime } from "../availability";
-import { exact, parseTime, plural, when } from "../format";
+import { type Draft, draftOf, settingOf, trialPath } from "../availability";
+import { exact, parseTime, plural, seconds, when } from "../format";
 import { navigate } from "../navigate";
+import { caveatNotes, goodShare, LATENCIES, outageText, unreportedTime } from "../report";
 import { objectiveHref, withKeys } from "../routes";
 import { type Store, useData, useStore } from "../store";
 import { Act, Progress } from "./act";
@@ -25,6 +26,11 @@ const DAYS: Column<BudgetDay>[] = [
 function notesOf(trial: ObjectiveTrial, now: number): string[] {
   const notes = caveatNotes(trial.caveats, trial.requests, trial.failed + trial.slow, now);
   notes.push(...(trial.notices ?? []).map((n) => n.text));
+  if (trial.replaces) notes.unshift(`Saving it replaces the objective of ${trial.replaces}.`);
+  if (trial.outage?.seconds)
+    notes.push(
+      `It was in outage for ${outageText(trial.outage)}. The budget lacks the requests that were abandoned, refused or missing then.`,
+    );
   if (trial.unreported_seconds > 0) {
     notes.push(`No gateway reported for ${unreportedTime(trial.unreported_seconds, trial.caveats)}.`);
   }
@@ -96,8 +102,13 @@ export function ObjectiveForm({ store, now }: { store: Store; now: number }) {
     e.preventDefault();
     navigate(store, withKeys(query, draft));
   };
+  const keepBoth = (): void => {
+    const second = { ...draft, name: "latency" };
+    setTyped(second);
+    navigate(store, withKeys(query, second));
+  };
   return (
-    <section aria-labelledby="set-title">
+    <section class="screen-only" aria-labelledby="set-title">
       <header class="bar">
         <h2 id="set-title">Set an objective</h2>
       </header>
@@ -121,17 +132,38 @@ export function ObjectiveForm({ store, now }: { store: Store; now: number }) {
           <input type="number" step="any" required {...field("target")} />
         </label>
         <label class="field">
-          Latency in ms, if any
-          <input type="number" step="any" {...field("ms")} />
+          Latency
+          <select {...field("ms")}>
+            <option value="">any</option>
+            {LATENCIES.map((ms) => (
+              <option key={ms} value={ms}>
+                {seconds(ms / 1000)}
+              </option>
+            ))}
+          </select>
         </label>
         <label class="field">
           Window in days
           <input type="number" step="any" required {...field("days")} />
         </label>
+        <label class="field">
+          Planned harm
+          <select {...field("planned")}>
+            <option value="">counts</option>
+            <option value="out">is left out</option>
+          </select>
+        </label>
         <button type="submit" class="button button-plain" data-testid="try-objective">
           Try on the last 30 days
         </button>
       </form>
+      {trial?.replaces && trial.name === "service" && draft.ms && (
+        <p class="below">
+          <button type="button" class="button button-plain" onClick={keepBoth} data-testid="keep-both">
+            Keep that one, and try this as a second objective for the latency
+          </button>
+        </p>
+      )}
       {isTried && got.state === "loading" && <p class="waiting">Reading the last 30 days…</p>}
       {isTried && got.state === "failed" && (
         <p class="problem" role="alert" data-testid="trial-problem">

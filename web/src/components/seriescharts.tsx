@@ -21,7 +21,7 @@ export function ChartChoice({ store, hasRest }: { store: Store; hasRest: boolean
   const { rank, tables: [by = []] } = questionOf(useStore(store, (s) => s.route));
   return (
     <>
-      <Choice store={store} label="The charts show" name="chart" testid="lines" chosen={rank ?? ""} options={{ "": "Total", [rank ?? "requests"]: `By ${and(by)}` }} />
+      <Choice store={store} label="The charts show" name="chart" testid="lines" chosen={rank ?? ""} options={{ "": "Total", [rank ?? "requests"]: `By ${and(by).replace("group", "service")}` }} />
       {rank && (hasRest || rank !== "requests") && <Select store={store} label="Lines for the" name="chart" chosen={rank} options={RANKS} />}
     </>
   );

@@ -137,6 +137,11 @@ function Row({ store, service: s, steps, hasStopped, now }: RowProps) {
       <td data-col="state">
         <State service={s} />
         <Watch service={s} now={now} />
+        {s.spent_budgets && (
+          <a class="unwatched aside" href="/objectives" data-testid="spent-budget">
+            error budget spent
+          </a>
+        )}
       </td>
       <td data-col="rate">
         <span class="figure">{rateOf(s.last_minute)}</span>

@@ -23,6 +23,8 @@ export interface Column<T> {
   minor?: boolean;
   /** Left out a little before that. */
   least?: boolean | undefined;
+  /** Only an export has it. */
+  hidden?: boolean;
   /** What to sort by; null and undefined sort last either way. */
   sort: (row: T) => number | string | null | undefined;
   cell: (row: T) => ComponentChildren;
@@ -53,6 +55,8 @@ export interface TableProps<T> {
   href?: (row: T) => string;
   /** The table stands among other things on its page. */
   brief?: boolean;
+  /** Draws all rows, however many, as a print needs. */
+  whole?: boolean;
   /** Gets the rows that are drawn, once scrolling and typing have paused. */
   onView?: ((rows: readonly T[]) => void) | undefined;
   empty: ComponentChildren;
@@ -101,7 +105,7 @@ export function arrange<T>(p: Pick<TableProps<T>, "rows" | "columns" | "fields" 
 
 export function Table<T>(p: TableProps<T>) {
   const rows = useMemo(() => arrange(p), [p.rows, p.columns, p.filter, p.sort]);
-  const many = rows.length > (p.brief ? MANY_BRIEF : MANY);
+  const many = !p.whole && rows.length > (p.brief ? MANY_BRIEF : MANY);
   const view = useRef<HTMLDivElement>(null);
   const [row, setRow] = useState(ROW);
   const [range, setRange] = useState({ from: 0, to: FIRST_ROWS });
@@ -125,7 +129,7 @@ export function Table<T>(p: TableProps<T>) {
   const sorted = parseSort(p.sort);
   // Only the rows in view are on the page, so all are drawn once more beside it.
   const save = (): void => {
-    const [table, columns] = [document.createElement("table"), p.columns.filter((c) => c.label !== "")];
+    const [table, columns] = [document.createElement("table"), p.columns.filter((c) => c.label !== "").map((c) => ({ ...c, hidden: false }))];
     render(<tbody><tr>{columns.map((c) => <th key={c.key}>{exportedName(c.label)}{c.unit && ` (${c.unit})`}</th>)}</tr>{rows.map((r) => <Row key={p.id(r)} row={r} p={{ ...p, columns }} />)}</tbody>, table);
     saveCSV(exportedName(p.caption), table);
     render(null, table);
@@ -140,6 +144,7 @@ export function Table<T>(p: TableProps<T>) {
           <thead>
             <tr>
               {p.columns.map((c) => {
+                if (c.hidden) return null;
                 if (c.label === "") return <th key={c.key} scope="col" class={classes(c)}><span class="sr">{c.title ?? "Actions"}</span></th>;
                 const on = c.key === sorted.key;
                 // Numbers are asked for largest first, words from A.
@@ -207,6 +212,7 @@ function Row<T>({ row, p }: { row: T; p: TableProps<T> }) {
   return (
     <tr data-testid={p.testid(row)} class={href ? "opens" : undefined} onClick={href ? openRow : undefined}>
       {p.columns.map((c, i) => {
+        if (c.hidden) return null;
         const raw = c.raw?.(row);
         const cell = c.cell(row);
         return (

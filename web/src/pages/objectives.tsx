@@ -3,11 +3,11 @@
 import { useMemo, useState } from "preact/hooks";
 import { may, mayReadConsumers } from "../access";
 import { deleteObjective } from "../actions";
-import type { BudgetReport, ConsumerBudget, Objective } from "../api";
-import { caveatNotes, goodShare, unreportedTime } from "../availability";
+import type { BudgetReport, ConsumerBudget, Objective, PeriodBudget } from "../api";
+import { periodPath, rangeOf } from "../availability";
 import { Act, Pending, Progress } from "../components/act";
 import { AvailabilitySection } from "../components/availability";
-import { Expenses, Notes, percent } from "../components/budget";
+import { countColumn, Expenses, Notes, percent, rangeColumns, shareColumn, timeColumn } from "../components/budget";
 import { Chart } from "../components/charts";
 import { Fact, Facts, Gone } from "../components/facts";
 import { Shape } from "../components/marks";
@@ -18,25 +18,28 @@ import { type Column, Table } from "../components/table";
 import { NoAccess } from "../components/noaccess";
 import { exact, NONE, parseTime, plural, seconds, short, sig3, span, when } from "../format";
 import { navigate } from "../navigate";
+import { caveatNotes, goodShare, outageText, unreportedTime } from "../report";
 import { budgetPath, objectivesPath } from "../resources";
 import { consumerHref, objectiveHref, withParams } from "../routes";
 import { managerNow, type Store, useData, useStore } from "../store";
 
 type Budget = Omit<ConsumerBudget, "consumer">;
+type Judged = Objective | PeriodBudget;
 
 const STATES = {
-  burning: ["bad", "burning"], unreported: ["warn", "no reports"], missed: ["warn", "missed"], met: ["good", "met"], idle: ["gone", "no requests"],
+  burning: ["bad", "burning"], unreported: ["warn", "unreported"], missed: ["warn", "missed"], met: ["good", "met"], idle: ["gone", "no requests"],
 } as const;
 
 const bad = (b: { failed: number; slow: number }): number => b.failed + b.slow;
-const nameOf = (o: Objective): string => (o.name === "service" ? "The service" : o.name);
-const termsOf = (o: Objective): string => `${o.target} %${o.latency_seconds ? ` within ${seconds(o.latency_seconds)}` : ""} over ${span(o.window_seconds * 1000)}`;
-const burnOf = (o: Objective): string => (o.last_hour.rate === null ? NONE : `${sig3(o.last_hour.rate)} ×`);
-const rank = (o: Objective): number => Object.keys(STATES).indexOf(o.state);
+const nameOf = (o: Judged): string => ({ service: "The service", latency: "The latency" })[o.name] ?? o.name;
+const targetOf = (o: Judged): string => `${o.target} %${o.latency_seconds ? ` within ${seconds(o.latency_seconds)}` : ""}${o.without_planned ? " without planned harm" : ""}`;
+const termsOf = (o: Objective): string => `${targetOf(o)} over ${span(o.window_seconds * 1000)}`;
+const burnOf = (o: Objective | undefined): string => (typeof o?.last_hour.rate === "number" ? `${sig3(o.last_hour.rate)} ×` : NONE);
+const rank = (o: Judged): number => Object.keys(STATES).indexOf(o.state);
 const goodOf = (b: Budget): string => goodShare(b.requests, bad(b));
-const ownerOf = (o: Objective): string => o.service ?? o.group;
+const ownerOf = (o: Judged): string => o.service ?? o.group;
 
-function State({ o }: { o: Objective }) {
+function State({ o }: { o: Judged }) {
   const [tone, word] = STATES[o.state];
   return <span class={`state state-${tone}`}><Shape tone={tone} />{word}</span>;
 }
@@ -46,58 +49,93 @@ function Left({ left }: Pick<Budget, "left">) {
 }
 
 const BUDGET: Column<Budget>[] = [
-  { key: "left", label: "Budget left", num: true, sort: (b) => b.left, cell: (b) => <Left left={b.left} /> },
-  { key: "good", label: "Good", num: true, sort: (b) => -bad(b) / (b.requests || 1), cell: goodOf },
-  { key: "requests", label: "Requests", num: true, sort: (b) => b.requests, cell: (b) => exact(b.requests) },
-  { key: "bad", label: "Failed or slow", num: true, sort: bad, cell: (b) => exact(bad(b)) },
+  { key: "left", label: "Budget left", num: true, unit: "%", sort: (b) => b.left, raw: (b) => b.left && Math.floor(1e4 * b.left) / 100, cell: (b) => <Left left={b.left} /> },
+  shareColumn("good", "Good", (b) => [b.requests, bad(b)]),
+  countColumn("requests", "Requests", (b) => b.requests),
+  countColumn("bad", "Failed or slow", bad),
 ];
 
-/** Says what the counts lack. The objectives of a group mostly lack the same. */
-function Gaps({ list, now }: { list: readonly Objective[]; now: number }) {
-  const gaps = list.flatMap((o) => [
-    o.state === "unreported" && parseTime(o.last_report) !== undefined && `The objectives of ${ownerOf(o)} have covered no traffic since ${when(parseTime(o.last_report) ?? 0, now)}.`,
-    o.unreported_seconds > 0 && `No gateway of ${ownerOf(o)} reported for ${unreportedTime(o.unreported_seconds, o.caveats)}. That time does not count as served.`,
-    o.incomplete_since && `The counts of ${ownerOf(o)} since ${when(parseTime(o.incomplete_since) ?? 0, now)} are incomplete, because reports are late or lost.`,
+/** Returns what keeps an objective from counting at present. */
+function faultsOf(o: Objective, now: number): string[] {
+  const lastReport = parseTime(o.last_report);
+  return [
+    o.state === "unreported" && lastReport !== undefined && `The objectives of ${ownerOf(o)} have covered no traffic since ${when(lastReport, now)}.`,
     o.uncounted_nodes && `Group ${o.group} has ${plural(o.uncounted_nodes, "gateway")} with an older version or manager, another program or another file, whose requests are not counted.`,
     o.overrides && `The configuration of group ${o.group} has the objective “${o.name}”, so the one in the manager has no effect.`,
-    ...caveatNotes(o.caveats, o.requests, bad(o), now).map((note) => (list.length > 1 ? `${nameOf(o)} in ${o.service}: ${note}` : note)),
-  ]);
-  return <Notes texts={gaps.filter((text): text is string => Boolean(text))} />;
+  ].filter((text): text is string => Boolean(text));
+}
+
+/** Says what the counts of an objective's window lack. */
+function Gaps({ o, now }: { o: Objective; now: number }) {
+  const gaps = [
+    o.unreported_seconds > 0 && `No gateway of ${ownerOf(o)} reported for ${unreportedTime(o.unreported_seconds, o.caveats)}. That time does not count as served.`,
+    o.incomplete_since && `The counts of ${ownerOf(o)} since ${when(parseTime(o.incomplete_since) ?? 0, now)} are incomplete, because reports are late or lost.`,
+  ].filter((text): text is string => Boolean(text));
+  return <Notes texts={[...faultsOf(o, now), ...gaps, ...caveatNotes(o.caveats, o.requests, bad(o), now)]} />;
+}
+
+/** Lists the objectives with their counts in the chosen range. While that lasts, it adds how they stand now. */
+function PeriodSection({ store, now }: { store: Store; now: number }) {
+  const [sort, setSort] = useState("");
+  const query = useStore(store, (s) => s.route.query);
+  const got = useData(store, periodPath(query, Date.now()));
+  const all = useData(store, objectivesPath(query)).body?.items ?? [];
+  const { until } = rangeOf(query, Date.now());
+  const present = !until || Date.parse(until) > now ? all : [];
+  const presentOf = (b: PeriodBudget) => present.find((o) => o.group === b.group && o.name === b.name);
+  const list = got.body?.items ?? [];
+  const isOfSeveral = new Set(list.map((b) => b.group)).size > 1;
+  const titleOf = (b: PeriodBudget): string => {
+    if (b.name === "service" && b.in_manager) return ownerOf(b);
+    return isOfSeveral || b.in_manager ? `${nameOf(b)} in ${ownerOf(b)}` : nameOf(b);
+  };
+  const standing = (b: PeriodBudget) => {
+    const o = presentOf(b);
+    return o ? <><State o={o} /> <span class="aside">over {span(o.window_seconds * 1000)}</span></> : NONE;
+  };
+  const columns: Column<PeriodBudget>[] = [
+    { key: "name", label: "Objective", wrap: true, sort: (b) => `${ownerOf(b)} ${b.name}`, cell: titleOf },
+    { key: "terms", label: "Target", wrap: true, sort: (b) => b.target, cell: targetOf },
+    { key: "standing", label: "State", sort: rank, cell: (b) => <State o={b} /> },
+    timeColumn("outage", "Outage", (b) => b.outage?.seconds ?? 0),
+    ...BUDGET,
+    ...rangeColumns<PeriodBudget>(),
+  ];
+  if (present.length > 0) {
+    const burnRate = (b: PeriodBudget) => presentOf(b)?.last_hour.rate;
+    columns.push(
+      { key: "now", label: "Now", title: "in its own window", sort: (b) => rank(presentOf(b) ?? b), cell: standing },
+      { key: "burn", label: "Burn rate", title: "in the last hour", num: true, sort: burnRate, raw: burnRate, cell: (b) => burnOf(presentOf(b)) },
+    );
+  }
+  const notes = list.flatMap((b) => caveatNotes({ ...b.caveats, data_since: "", utc_days: false }, b.requests, bad(b), now).map((note) => `${titleOf(b)}: ${note}`));
+  const gaps = list.flatMap((b) => (b.incomplete_since ? `The counts of ${ownerOf(b)} from ${when(parseTime(b.incomplete_since) ?? 0, now)} on have gaps.` : []));
+  return (
+    <section class={list.length > 0 ? "report" : "report screen-only"} aria-labelledby="objectives-title">
+      <header class="bar"><h2 id="objectives-title">Objectives</h2></header>
+      <Pending what="The objectives" state={got.state} problem={got.problem} has={got.body !== undefined}>
+        <Table
+          caption="Objectives" columns={columns} rows={list} brief whole sort={sort} onSort={setSort} order={(a, b) => rank(presentOf(a) ?? a) - rank(presentOf(b) ?? b)}
+          id={objectiveHref} href={objectiveHref} testid={(b) => `objective-${b.name}`} empty={all.length > 0 ? "No objective has counts of this range." : "No objective is set."}
+        />
+      </Pending>
+      <Notes texts={present.flatMap((o) => faultsOf(o, now))} />
+      <Notes texts={[...notes, ...gaps]} isPlain />
+      <p class="aside below screen-only">
+        The budget is the requests that may fail or be slow. At a burn rate of 1 it lasts exactly for its window. Managed gateways can also
+        have <code>{'"@objective": {"target": 99.9, "latency": "800ms", "window": "30d"}'}</code> in the <code>extra_config</code> of the service or an endpoint.
+      </p>
+    </section>
+  );
 }
 
 export function ObjectivesPage({ store }: { store: Store }) {
-  const [sort, setSort] = useState("");
-  const query = useStore(store, (s) => s.route.query);
-  const got = useData(store, objectivesPath(query));
-  const list = got.body?.items ?? [];
   const now = managerNow(store.state, Date.now());
-  const several = new Set(list.map((o) => o.group)).size > 1;
-  const place = (o: Objective): string => ownerOf(o);
-  const columns: Column<Objective>[] = [
-    { key: "name", label: "Objective", wrap: true, sort: (o) => `${place(o)} ${o.name}`, cell: (o) => nameOf(o) + (several || o.in_manager ? `${o.name === "service" && o.in_manager ? "" : " in"} ${place(o)}` : "") },
-    { key: "terms", label: "Target", wrap: true, sort: (o) => o.target, cell: termsOf },
-    { key: "standing", label: "State", sort: rank, cell: (o) => <State o={o} /> },
-    ...BUDGET,
-    { key: "burn", label: "Burn rate", title: "in the last hour", num: true, sort: (o) => o.last_hour.rate, cell: burnOf },
-  ];
   return (
     <>
-      <NamePicker store={store} />
+      <div class="screen-only"><NamePicker store={store} /></div>
       <AvailabilitySection store={store} now={now} />
-      <section aria-labelledby="objectives-title">
-        <header class="bar"><h2 id="objectives-title">Objectives</h2></header>
-        <Pending what="The objectives" state={got.state} problem={got.problem} has={got.body !== undefined}>
-          <Table
-            caption="Objectives" columns={columns} rows={list} brief sort={sort} onSort={setSort} order={(a, b) => rank(a) - rank(b)}
-            id={objectiveHref} href={objectiveHref} testid={(o) => `objective-${o.name}`} empty="No objective is set."
-          />
-        </Pending>
-        <Gaps list={list} now={now} />
-        <p class="aside below">
-          The budget is the requests that may fail or be slow. At a burn rate of 1 it lasts exactly for its window. Managed gateways can also
-          have <code>{'"@objective": {"target": 99.9, "latency": "800ms", "window": "30d"}'}</code> in the <code>extra_config</code> of the service or an endpoint.
-        </p>
-      </section>
+      <PeriodSection store={store} now={now} />
       <ObjectiveForm store={store} now={now} />
     </>
   );
@@ -110,6 +148,7 @@ function Changes({ store, o }: { store: Store; o: Objective }) {
   const draft = {
     of: o.group, name: o.name === "service" ? "" : o.name, target: String(o.target),
     ms: o.latency_seconds ? String(Math.round(o.latency_seconds * 1000)) : "", days: String(o.window_seconds / 86_400),
+    planned: o.without_planned ? "out" : "",
   };
   return !may(me, action.role, "", action.group) ? null : (
     <div class="actions">
@@ -143,12 +182,13 @@ export function ObjectivePage({ store }: { store: Store }) {
         <Facts>
           <Fact name="Budget left" testid="budget-left"><Left left={r.left} /></Fact>
           <Fact name="Good">{goodOf(r)}</Fact>
+          {r.outage?.seconds ? <Fact name="Outage">{outageText(r.outage)}</Fact> : null}
           <Fact name="Burn rate, last hour">{burnOf(r)}</Fact>
           <Fact name={`Requests since ${when(parseTime(r.since) ?? 0, now)}`}>{exact(r.requests)}</Fact>
           <Fact name="Failed">{exact(r.failed)}</Fact>
           <Fact name="Slow">{exact(r.slow)}</Fact>
         </Facts>
-        <Gaps list={[r]} now={now} />
+        <Gaps o={r} now={now} />
         {r.in_manager && <Changes store={store} o={r} />}
       </section>
       {r.requests > 0 && <Course r={r} now={now} />}

@@ -35,6 +35,7 @@ func (a API) getHeadline(r *http.Request) (api.Headline, error) {
 	troubles := health.Troubles(seen)
 	seen.NameOf = feature.Namer(r)
 	seen.SilencedUntil = a.SilencedUntil
+	seen.SpentBudgets = a.SpentBudgets
 	all := health.Services(seen, troubles, byGroup, deploys)
 	rows := feature.KeepSelected(r, all, func(s api.ServiceHeadline) binnacle.Group { return s.Group })
 	return api.Headline{

@@ -43,6 +43,8 @@ type API struct {
 	LastMinute  func(context.Context, api.TrafficQuery) (api.TrafficList, error)
 	// SilencedUntil returns the end of the silences that hold back any outage of a group, or zero.
 	SilencedUntil func(binnacle.Group) time.Time
+	// SpentBudgets returns the names of the objectives of a group that are missed.
+	SpentBudgets func(binnacle.Group) []string
 
 	hub *hub
 }

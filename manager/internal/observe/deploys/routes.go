@@ -8,6 +8,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/schema/openapi/spec"
 	"github.com/binnacle-project/binnacle/manager/access"
@@ -40,10 +41,9 @@ func (w *Watcher) Feature() feature.Feature {
 	}, {
 		Pattern: "GET /v1/deploys/history", Role: access.Viewer,
 		ID: "getUseHistory", Tag: "events", Summary: "Get the use of a group's endpoints in the last 30 days, to check a file against it", Command: "deploys check FILE",
-		Params: []spec.Param{groupParam},
-		Handler: feature.OK(func(r *http.Request) (api.UseHistory, error) {
-			return w.History(r.Context(), groupOf(r))
-		}),
+		Details: "The names must choose one service. Without any, that is the first one.",
+		Params:  feature.SelectionParams,
+		Handler: feature.OK(w.getHistory),
 	}}}
 }
 
@@ -65,10 +65,27 @@ var groupParam = spec.Query("group", spec.Text, "The group of the gateways, as G
 
 func groupOf(r *http.Request) binnacle.Group { return filter.ParseGroup(r.URL.Query().Get("group")) }
 
+func (w *Watcher) getHistory(r *http.Request) (api.UseHistory, error) {
+	d, choice := feature.Services(r), feature.Selected(r).Choice
+	groups := choice.Groups.Only
+	if choice.HasNames() {
+		groups = d.Select(choice).Groups
+	} else if !choice.Groups.Narrows() {
+		groups = []binnacle.Group{""}
+	}
+	if len(groups) != 1 {
+		return api.UseHistory{}, httpkit.Fail(http.StatusBadRequest, "the names must choose one service in one environment.%s", services.Offer("service", d.Strings()))
+	}
+	return w.History(r.Context(), groups[0])
+}
+
 func (w *Watcher) getPresence(r *http.Request) (api.Presence, error) {
 	q := r.URL.Query()
 	if q.Get("service") == "" || q.Get("since") == "" {
 		return api.Presence{}, httpkit.Fail(http.StatusBadRequest, "service and since are required; GET /v1/senders lists the services")
+	}
+	if len(q["service"]) > 1 || len(q["group"]) > 1 {
+		return api.Presence{}, httpkit.Fail(http.StatusBadRequest, "this is about one service, so service and group take one value each")
 	}
 	since, err := timerange.Time(q.Get("since"), time.Now())
 	if err != nil {

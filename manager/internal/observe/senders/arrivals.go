@@ -114,6 +114,9 @@ func (s *Service) arrived(o binnacle.Origin, attrs wire.Attrs, a arrival) {
 		former := one.environment
 		isFirst := one.signals[metrics].IsZero()
 		one.noteEnvironment(attrs, a.signal)
+		if a.signal == traces {
+			s.dropStraySpansLocked(id, one)
+		}
 		if a.signal == metrics {
 			s.noteReleaseLocked(id, one, attr(attrs, "service.version"))
 		}

@@ -53,6 +53,7 @@ func (s *Service) Directory() services.Directory {
 	for key, last := range all {
 		m := services.Member{Service: key.Service, Environment: key.Environment, Group: key.group, Alias: aliases[key.group]}
 		m.IsGone = time.Since(last) > makesRoomAfter
+		m.IsEphemeral = s.o.Grouping.isEphemeral(key.Environment)
 		m.HasNodes = ofNodes[key.group]
 		m.IsDeclared = !m.HasNodes && s.groupLocked(key.Service) != ""
 		if !m.HasNodes && !m.IsDeclared {

@@ -77,8 +77,8 @@ type Reporting struct {
 	Gateways []binnacle.NodeID
 	// Heard is the arrival of the last export. If none has arrived since the manager started, it is the time of that start.
 	Heard time.Time
-	// SilentAfter is how long after Heard the group is silent.
-	SilentAfter time.Duration
+	// SilentAfter is how long after Heard the group is silent. Interval is the longest between two exports, or 0.
+	SilentAfter, Interval time.Duration
 	// Refusal is the latest export of metrics that the manager has refused since Heard, or nil. One from the
 	// address of a gateway is preferred, and sets IsRefused.
 	Refusal   *api.RefusedSender
@@ -189,6 +189,7 @@ func (s *Service) reportingLocked(group binnacle.Group, sources []*source) Repor
 			if interval := s.o.Interval(id); interval != 0 { // Otherwise the stored time holds.
 				g.SilentAfter = silentAfter(interval, src.isManaged())
 				src.Gateways[id] = g
+				r.Interval = max(r.Interval, interval)
 			}
 		}
 		for id, g := range src.Gateways {

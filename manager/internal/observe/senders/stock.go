@@ -60,6 +60,17 @@ func (s *Service) forgetTracedLocked(d deployment) {
 	}
 }
 
+// dropStraySpansLocked takes from a sender's spans the environments that the metrics of its service name too. After
+// each restart of such a gateway, its first spans have only the name of its address.
+func (s *Service) dropStraySpansLocked(id senderID, one *sender) {
+	for environment := range one.traced {
+		known := s.groups.seen[deployment{id.service, environment}]
+		if environment != one.environment && known != nil && time.Since(known.last) < makesRoomAfter {
+			delete(one.traced, environment)
+		}
+	}
+}
+
 // noteEnvironment takes the environment from the metrics, by which requests are counted. Spans stand in until those
 // arrive. It must precede the update of the sender's signals.
 func (one *sender) noteEnvironment(attrs wire.Attrs, signal string) {

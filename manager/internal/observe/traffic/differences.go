@@ -10,6 +10,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/report/results"
 )
 
@@ -220,7 +221,9 @@ func convertedShare(total pair, values []pair) float64 {
 			ofBackends += v.clientErrorRise()
 		}
 	}
-	return max(0, ofBackends-total.clientErrorRise()) / max(ofBackends, 1)
+	expected, got := count{what: "failed", isResult: true}.of(total)
+	added := tally.Conversion{ServerErrors: got - expected, Candidates: got - expected, PassedOn: total.clientErrorRise(), ClientCalls: ofBackends}
+	return added.Converted() / max(ofBackends, 1)
 }
 
 // selectable reports whether a filter can name the value.

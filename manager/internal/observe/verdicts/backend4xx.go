@@ -23,10 +23,11 @@ type Backend4xx struct {
 
 // routeCounts has the requests and calls of one route.
 type routeCounts struct {
-	requests, calls, calls4xx float64
-	// passedOn got the backend's 4xx, incomplete a 200 without a part, and failed a 5xx.
-	passedOn, incomplete float64
-	failed               map[string]float64 // by method
+	tally.Conversion
+	requests, calls float64
+	// incomplete got a 200 without a part, and failed a 5xx.
+	incomplete float64
+	failed     map[string]float64 // by method
 }
 
 // Backend4xxs returns the Backend4xx of each subject in a range.
@@ -41,7 +42,7 @@ func Backend4xxs(ctx context.Context, store tally.Store, subjects []Subject, sin
 			Selects: func(g binnacle.Group, _ binnacle.NodeID) bool { return groups[g] != nil },
 			Sender:  func(k tally.Key, _ bool) (tally.Key, bool) { return tally.Key{Group: k.Group}, true },
 			Place: func(k tally.Key) (tally.Key, bool) {
-				return tally.Key{Method: k.Method, Route: k.Route, Status: k.Status, Reason: k.Reason}, true
+				return tally.Key{Method: k.Method, Route: k.Route, Status: k.Status, Reason: k.Reason, Derived: k.Derived}, true
 			},
 		})
 		if err != nil {
@@ -63,20 +64,21 @@ func Backend4xxs(ctx context.Context, store tally.Store, subjects []Subject, sin
 }
 
 func (c *routeCounts) add(signal tally.Signal, count tally.Count) {
-	is4xx := count.Status >= http.StatusBadRequest && count.Status < http.StatusInternalServerError
 	switch {
 	case signal == tally.Responses:
 		c.requests += count.N
-	case signal == tally.Calls && is4xx:
-		c.calls += count.N
-		c.calls4xx += count.N
 	case signal == tally.Calls:
 		c.calls += count.N
+		// A call without a response can also be one whose client has left, which fails no request.
+		if count.Status != 0 && reason.OfCall(count.Status, "") != "" {
+			c.AddFailedCalls(count)
+		}
 	case count.Reason == reason.Incomplete:
 		c.incomplete += count.N
-	case is4xx && count.Reason == reason.BackendStatus:
-		c.passedOn += count.N
-	case count.Status >= http.StatusInternalServerError && count.Reason.Describe().Kind == reason.Failed:
+	case count.Status < http.StatusInternalServerError:
+		c.AddResponses(count)
+	case count.Reason.Describe().Kind == reason.Failed:
+		c.AddResponses(count)
 		c.failed[count.Method] += count.N
 	}
 }
@@ -91,20 +93,20 @@ func backend4xxOf(s Subject, routes map[string]*routeCounts) (b Backend4xx) {
 				selected += count
 			}
 		}
-		unmatchedPassedOn += max(c.passedOn-c.calls4xx, 0)
+		unmatchedPassedOn += max(c.PassedOn-c.ClientCalls, 0)
 		if route == "" || selected == 0 {
 			continue
 		}
-		turned := max(c.calls4xx-c.passedOn, 0)
-		hasOneCallEach := c.calls <= c.requests && c.incomplete == 0 && turned <= failed
-		b.IsEstimate = b.IsEstimate || turned > 0 && !(hasOneCallEach && selected == failed)
-		turned = min(turned, failed) * selected / failed
+		unexplained := c.ClientCalls - c.PassedOn
+		hasOneCallEach := c.calls <= c.requests && c.incomplete == 0 && unexplained <= c.Converted()
+		b.IsEstimate = b.IsEstimate || unexplained > 0 && !(hasOneCallEach && selected == failed)
+		turned := min(c.Converted(), failed) * selected / failed
 		n += turned
 		otherFailures += selected - turned
 	}
 	// Some gateways do not report the route of a call.
-	if unrouted := routes[""]; unrouted != nil && unrouted.calls4xx > unmatchedPassedOn && otherFailures > 0 {
-		n += min(unrouted.calls4xx-unmatchedPassedOn, otherFailures)
+	if unrouted := routes[""]; unrouted != nil && unrouted.ClientCalls > unmatchedPassedOn && otherFailures > 0 {
+		n += min(unrouted.ClientCalls-unmatchedPassedOn, otherFailures)
 		b.IsEstimate = true
 	}
 	b.N = uint64(math.Round(n))

@@ -51,6 +51,8 @@ type Counts struct {
 	// Untimed counts the good requests whose durations were not measured in KrakenD's buckets. MaybeSlow
 	// counts those that can have been slow, although the slow ones were taken to be others.
 	Untimed, MaybeSlow uint64
+	// Unjudged counts the requests that were rejected, abandoned or without a route.
+	Unjudged uint64
 }
 
 // Add adds other to c.
@@ -60,6 +62,7 @@ func (c *Counts) Add(other Counts) {
 	c.Slow += other.Slow
 	c.Untimed += other.Untimed
 	c.MaybeSlow += other.MaybeSlow
+	c.Unjudged += other.Unjudged
 }
 
 // Total returns the sum of some steps.
@@ -213,6 +216,9 @@ func (c *cell) addResponses(sum *tally.Sum) {
 }
 
 func (c *cell) addReason(count tally.Count) {
+	if count.Status == reason.StatusClientGone { // Versions up to 0.8 have stored Traefik's as a backend's status.
+		count.Reason = reason.ClientGaveUp
+	}
 	switch verdict := verdictOf(count.Key); {
 	case verdict == usage.Failed:
 		c.failed += count.N
@@ -235,13 +241,13 @@ func verdictOf(k tally.Key) int {
 
 // sums are Counts that can be below zero for a while, because an export's requests and reasons are
 // divided among its steps separately.
-type sums struct{ requests, failed, slow, untimed, maybeSlow float64 }
+type sums struct{ requests, failed, slow, untimed, maybeSlow, unjudged float64 }
 
 func (s sums) counts() Counts {
 	whole := func(n float64) uint64 { return uint64(math.Round(max(n, 0))) }
 	return Counts{
 		ObjectiveCounts: api.ObjectiveCounts{Requests: whole(max(s.requests, s.failed+s.slow)), Failed: whole(s.failed), Slow: whole(s.slow)},
-		Untimed:         whole(s.untimed), MaybeSlow: whole(s.maybeSlow),
+		Untimed:         whole(s.untimed), MaybeSlow: whole(s.maybeSlow), Unjudged: whole(s.unjudged),
 	}
 }
 
@@ -259,6 +265,7 @@ func (r *reading) judge(cells map[place]*cell, steps int) [][]sums {
 				if matchedNone {
 					all[i][at.step].requests += c.failed
 					all[i][at.step].failed += c.failed
+					all[i][at.step].unjudged += c.all - c.failed
 				} else {
 					c.judge(&all[i][at.step], at.status, r.firstSlow[i])
 				}
@@ -277,6 +284,7 @@ func (c *cell) judge(to *sums, status, firstSlow int) {
 	served := c.all - c.failed - c.rejected - c.abandoned
 	to.requests += served + c.failed
 	to.failed += c.failed
+	to.unjudged += c.rejected + c.abandoned
 	if firstSlow == 0 || status == http.StatusSwitchingProtocols {
 		return
 	}

@@ -52,7 +52,7 @@ func (c *Counts) reasons(ignoresConverted bool) (list []Reason) {
 		hasCalls := slices.ContainsFunc(c.calls, func(call tally.Count) bool { return call.Backend == r.Backend })
 		_, isKnown := leading[r.Backend]
 		switch {
-		case !hasCalls || !isExplainedByCalls(r):
+		case !hasCalls || !tally.IsExplainedByCalls(r):
 			add(r.Key, tally.Key{Reason: r.Reason}, r.N)
 		case !isKnown:
 			leading[r.Backend] = r.Key

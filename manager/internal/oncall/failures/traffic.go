@@ -147,7 +147,7 @@ func (s *Scope) read(ctx context.Context, r tally.Reader, edges []time.Time) ([]
 		for k, row := range t.Rows {
 			c := s.countRequests(edges[i], k, row)
 			samples[i].Traffic[api.IncidentEndpoint{Group: s.Group, Method: k.Method, Route: k.Route}] = c
-			needsCalls = needsCalls || slices.ContainsFunc(c.responses, isExplainedByCalls)
+			needsCalls = needsCalls || slices.ContainsFunc(c.responses, tally.IsExplainedByCalls)
 		}
 	}
 	if !needsCalls {
@@ -218,35 +218,16 @@ func failedCallsOf(calls tally.Tally) map[string][]tally.Count {
 	return byRoute
 }
 
-// isExplainedByCalls reports whether the calls know more than the reason of some responses. That lacks the backend's
-// status, and all 500s in one export of a stock gateway have the same.
-func isExplainedByCalls(response tally.Count) bool {
-	return response.Derived || response.Reason == reason.BackendStatus
-}
-
-// converted returns how many responses of an endpoint are a 500 for a backend's 4xx. Counts do not say which call
-// belongs to which response, so the calls that have failed in other ways take their responses first.
+// converted returns how many responses of an endpoint are a 500 for a backend's 4xx.
 func converted(responses, calls []tally.Count) float64 {
-	var serverErrors, candidates, clientCalls float64
+	var c tally.Conversion
 	for _, r := range responses {
-		if r.Status >= http.StatusInternalServerError {
-			serverErrors += r.N
-		}
-		switch {
-		case r.Status == http.StatusInternalServerError && isExplainedByCalls(r):
-			candidates += r.N
-		case r.Reason == reason.BackendStatus && isClientStatus(r.Status): // It was passed on.
-			clientCalls -= r.N
-		}
+		c.AddResponses(r)
 	}
-	for _, c := range calls {
-		if isClientStatus(c.Status) {
-			clientCalls += c.N
-		} else {
-			serverErrors -= c.N
-		}
+	for _, call := range calls {
+		c.AddFailedCalls(call)
 	}
-	return max(0, min(serverErrors, candidates, clientCalls))
+	return c.Converted()
 }
 
 // isOnlyConverted reports whether a backend's 4xx explain all failures of a range. The store spreads the calls and the
@@ -280,7 +261,7 @@ func (c *Counts) unconverted() (n float64) {
 		}
 	}
 	for _, r := range c.responses {
-		isOfGateway := r.Backend == "" && !isExplainedByCalls(r)
+		isOfGateway := r.Backend == "" && !tally.IsExplainedByCalls(r)
 		hasNoCall := isOfGateway || r.Reason == reason.Unknown || r.Reason == reason.BreakerOpen
 		if hasNoCall {
 			n += r.N

@@ -190,8 +190,8 @@ func (w *Watcher) harmOfBurns(ctx context.Context, in *incident) uint64 {
 	var service, endpoints uint64
 	for _, id := range in.Objectives {
 		n, _ := w.o.Budgets.BadSince(ctx, id, in.Since) // Budgets logs a store that cannot be read.
-		if id.Name == api.ServiceObjective {
-			service = n
+		if id.CoversService() {
+			service = max(service, n)
 		} else {
 			endpoints += n
 		}

@@ -38,10 +38,11 @@ func (w *Watcher) deployBefore(ctx context.Context, in *api.Incident, b harm.Beg
 		if clientsLeft || isOfBackend {
 			continue
 		}
-		what, verb := "Service "+d.Service, " was restarted at "
+		name := w.services().NameIn(e.Group, d.Service)
+		what, verb := "Service "+name, " was restarted at "
 		end := "."
 		if e.Kind == events.DeployStarted && d.Version != "" {
-			what, verb = "Version "+d.Version+" of "+d.Service, " was deployed at "
+			what, verb = "Version "+d.Version+" of "+name, " was deployed at "
 		}
 		if e.Kind == events.DeployStarted && d.PreviousVersion != "" && d.PreviousVersion != "undefined" { // KrakenD sends that for none.
 			end = ", in place of version " + d.PreviousVersion + "."

@@ -188,7 +188,7 @@ func (e *episode) add(f harm.Finding) {
 		if f.Until.After(e.Until) && !e.hasLatePart(&f) { // Otherwise it is a late report of the same time.
 			e.Returns++
 			e.Returned = harm.Latest(f.Beginning.Since, e.Until).UTC()
-			e.notePause(history.Pause{Since: e.Until, Until: e.Returned})
+			e.NotePause(history.Pause{Since: e.Until, Until: e.Returned})
 		}
 		e.reached = e.Until
 		e.Until = time.Time{}
@@ -211,15 +211,6 @@ func (e *episode) add(f harm.Finding) {
 	e.findings = append(slices.DeleteFunc(e.findings, func(old harm.Finding) bool { return old.ID == f.ID }), f)
 	if e.Scopes == nil {
 		e.cover()
-	}
-}
-
-func (e *episode) notePause(p history.Pause) {
-	// A cause can flap all day. Further pauses count for its share.
-	const maxPauses = 100
-
-	if len(e.Pauses) < maxPauses {
-		e.Pauses = append(slices.Clip(e.Pauses), p)
 	}
 }
 

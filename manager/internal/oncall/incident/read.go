@@ -2,6 +2,7 @@ package incident
 
 import (
 	"context"
+	"iter"
 	"slices"
 	"sync"
 	"time"
@@ -25,26 +26,36 @@ func (w *Watcher) Current() (list []api.Incident) {
 // List returns the incidents that overlap a range of time, the latest first. A zero time leaves
 // that end of the range open.
 func (w *Watcher) List(_ context.Context, since, until time.Time) (list []api.Incident, err error) {
-	listed := map[string]bool{}
-	add := func(r *history.Record) {
-		if (r.Until.IsZero() || !r.Until.Before(since)) && (until.IsZero() || !r.Since.After(until)) {
-			list = append(list, w.show(*r))
-			listed[r.ID] = true
-		}
-	}
-	all := w.history.All() // first, so that none is stored between the two reads and listed twice
-	for _, r := range w.live() {
-		if r.Until.IsZero() {
-			add(&r)
-		}
-	}
-	for _, s := range all {
-		if !listed[s.ID] {
-			add(&s.Record)
-		}
+	for r := range w.records(since, until) {
+		list = append(list, w.show(*r))
 	}
 	slices.SortStableFunc(list, func(a, b api.Incident) int { return b.Since.Compare(a.Since) })
 	return list, nil
+}
+
+// records yields those of List in no order. They must not be changed.
+func (w *Watcher) records(since, until time.Time) iter.Seq[*history.Record] {
+	overlaps := func(r *history.Record) bool {
+		return (r.Until.IsZero() || !r.Until.Before(since)) && (until.IsZero() || !r.Since.After(until))
+	}
+	return func(yield func(*history.Record) bool) {
+		listed := map[string]bool{}
+		all := w.history.All() // first, so that none is stored between the two reads and listed twice
+		for _, r := range w.live() {
+			if !r.Until.IsZero() || !overlaps(&r) {
+				continue
+			}
+			listed[r.ID] = true
+			if !yield(&r) {
+				return
+			}
+		}
+		for _, s := range all {
+			if !listed[s.ID] && overlaps(&s.Record) && !yield(&s.Record) {
+				return
+			}
+		}
+	}
 }
 
 // Get returns the incident with an id.

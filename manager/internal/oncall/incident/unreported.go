@@ -182,6 +182,7 @@ func (w *Watcher) addUnreported(r senders.Reporting, hadTraffic bool, now time.T
 		})
 		one = &in.SilentGroups[len(in.SilentGroups)-1]
 	case !one.Until.IsZero():
+		one.NotePause(history.Pause{Since: one.Until, Until: r.Heard.UTC()})
 		one.Until = time.Time{}
 		one.Ending = ""
 		one.Returns++

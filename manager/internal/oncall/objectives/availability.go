@@ -11,6 +11,8 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/verdicts"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/outages"
 )
 
 const (
@@ -22,7 +24,12 @@ const (
 
 // Availability returns that of each chosen group which has exported in a range or shortly before, by name.
 func (s *Service) Availability(ctx context.Context, chosen filter.Groups, since, until time.Time) ([]api.Availability, error) {
-	list, err := s.availability(ctx, chosen, since, earlier(until, time.Now()))
+	return s.availabilityByDay(ctx, chosen, since, until, nil)
+}
+
+// availabilityByDay is Availability with the days of a zone, unless that is nil.
+func (s *Service) availabilityByDay(ctx context.Context, chosen filter.Groups, since, until time.Time, zone *time.Location) ([]api.Availability, error) {
+	list, err := s.availability(ctx, chosen, since, earlier(until, time.Now()), zone)
 	if err != nil {
 		return nil, fmt.Errorf("read the availability: %w", err)
 	}
@@ -32,8 +39,8 @@ func (s *Service) Availability(ctx context.Context, chosen filter.Groups, since,
 	return list, nil
 }
 
-func (s *Service) availability(ctx context.Context, chosen filter.Groups, since, until time.Time) ([]api.Availability, error) {
-	r, err := s.storedRange(since, until)
+func (s *Service) availability(ctx context.Context, chosen filter.Groups, since, until time.Time, zone *time.Location) ([]api.Availability, error) {
+	r, err := s.reportedRange(since, until)
 	if err != nil {
 		return nil, err
 	}
@@ -45,13 +52,18 @@ func (s *Service) availability(ctx context.Context, chosen filter.Groups, since,
 		}
 	}
 	// Without a latency the steps add up, so the store can read its coarsest ones.
-	all, err := r.judge(ctx, subjectsOf(services), []time.Time{r.since, r.until})
+	edges := []time.Time{r.since, r.until}
+	if zone != nil {
+		edges = r.withMidnights(edges, zone)
+	}
+	all, err := r.judge(ctx, subjectsOf(services), edges)
 	if err != nil {
 		return nil, err
 	}
+	episodes := s.episodesIn(r.span())
 	list := []api.Availability{}
 	for i, j := range all {
-		g, counts := services[i].Group, j.steps[0]
+		g, counts := services[i].Group, verdicts.Total(j.steps)
 		if len(j.reports.spans) == 0 && counts.Requests == 0 && chosen.Only == nil {
 			before, err := s.reportsBefore(ctx, r, g)
 			if err != nil {
@@ -74,9 +86,30 @@ func (s *Service) availability(ctx context.Context, chosen filter.Groups, since,
 			}
 			a.Incidents = a.Incidents[:min(len(a.Incidents), costliestListed)]
 		}
+		if err := s.addOutages(ctx, &a, episodes[g]); err != nil {
+			return nil, err
+		}
+		if zone != nil {
+			a.Days = availabilityDays(j, episodes[g], edges, zone)
+		}
 		list = append(list, a)
 	}
 	return list, nil
+}
+
+// availabilityDays returns the days from a service's first export on. The edges must be midnights.
+func availabilityDays(j judged, own []outages.Episode, edges []time.Time, zone *time.Location) (days []api.AvailabilityDay) {
+	for i, c := range j.steps {
+		span := outages.Span{Since: edges[i].UTC(), Until: earlier(edges[i+1], j.period.Until).UTC()}
+		if c.Requests == 0 && !span.Until.After(j.reports.first) {
+			continue
+		}
+		days = append(days, api.AvailabilityDay{
+			Date: dateOf(edges[i], edges[i+1], zone), Since: span.Since, Until: span.Until,
+			Requests: c.Requests, Failed: c.Failed, Outage: outages.Sum(own, span),
+		})
+	}
+	return days
 }
 
 func (s *Service) reportsBefore(ctx context.Context, r storedRange, g binnacle.Group) (reports, error) {

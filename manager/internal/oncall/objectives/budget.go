@@ -56,11 +56,18 @@ func isFast(target float64, b api.Burn, minBad uint64) bool {
 
 // A standing adds up the verdicts of one objective, whatever their source.
 type standing struct {
-	terms                 usage.Objective
-	now                   time.Time
-	window, hour, minutes api.ObjectiveCounts
+	terms                           usage.Objective
+	now                             time.Time
+	window, sixHours, hour, minutes api.ObjectiveCounts
 	// first and last are of the latest minutes that burned fast.
 	first, last time.Time
+}
+
+// addHour takes the counts of any step of the window, by its start.
+func (t *standing) addHour(start time.Time, c api.ObjectiveCounts) {
+	if !start.Before(slowWindowStart(t.now)) {
+		add(&t.sixHours, c)
+	}
 }
 
 // addMinute takes the minutes of the last hour, the oldest first.
@@ -83,6 +90,7 @@ func (t *standing) objective(id api.ObjectiveID, since, lastReport time.Time, pa
 	o := api.Objective{
 		ObjectiveID: id, Target: target, Latency: t.terms.Latency.Seconds(), Window: t.terms.Window.Seconds(), Since: since,
 		Budget: budgetOf(target, t.window), LastHour: burnOf(target, t.hour), LastMinutes: burnOf(target, t.minutes), LastReport: lastReport,
+		LastSixHours: burnOf(target, t.sixHours),
 	}
 	if o.State = stateOf(&o, t.now, patience); o.State == api.ObjectiveBurning {
 		o.BurningSince = later(t.first, since)
@@ -126,9 +134,14 @@ func unreported(reported []consumers.Span, since, now time.Time, patience time.D
 // Concerns reports whether an incident's harm is of a kind and at a place that can spend the budget of o.
 func Concerns(in *api.Incident, o *api.Objective) bool {
 	spends := in.Kind == api.IncidentSlow && o.Latency > 0 || in.Kind == api.IncidentFailing && reason.Reason(in.Reason).Describe().Kind != reason.Rejected
-	anywhere := o.Name == api.ServiceObjective || len(in.Endpoints) == 0 || in.EndpointCount > len(in.Endpoints)
-	here := func(e api.IncidentEndpoint) bool { return e.Group == o.Group && e.Method+" "+e.Route == o.Name }
-	return slices.Contains(in.Objectives, o.ObjectiveID) || spends && slices.Contains(in.Groups, o.Group) && (anywhere || slices.ContainsFunc(in.Endpoints, here))
+	return slices.Contains(in.Objectives, o.ObjectiveID) || spends && isAt(in, o.ObjectiveID)
+}
+
+// isAt reports whether an incident can have harmed the endpoints of an objective.
+func isAt(in *api.Incident, id api.ObjectiveID) bool {
+	anywhere := id.CoversService() || len(in.Endpoints) == 0 || in.EndpointCount > len(in.Endpoints)
+	here := func(e api.IncidentEndpoint) bool { return e.Group == id.Group && e.Method+" "+e.Route == id.Name }
+	return slices.Contains(in.Groups, id.Group) && (anywhere || slices.ContainsFunc(in.Endpoints, here))
 }
 
 // Link returns the path of an objective's view on the page.

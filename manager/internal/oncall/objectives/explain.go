@@ -178,6 +178,10 @@ func (s *Service) charge(ctx context.Context, r storedRange, set setting, whole 
 	report := api.BudgetReport{Objective: api.Objective{ObjectiveID: set.id(), Latency: set.Latency}}
 	all := suspects(&report, incidents, nil, time.Now())
 	slices.SortStableFunc(all, func(a, b *suspect) int { return cmp.Compare(b.size, a.size) })
+	planned, err := s.plannedOf(ctx, set, r)
+	if err != nil {
+		return nil, err
+	}
 	list := []api.BudgetExpense{}
 	for _, x := range all[:min(len(all), most)] {
 		// The span includes the step that begins at its end.
@@ -186,6 +190,7 @@ func (s *Service) charge(ctx context.Context, r storedRange, set setting, whole 
 			return nil, err
 		}
 		x.settle()
+		x.Bad -= min(x.Bad, planned.of(x.ID))
 		if x.Bad > 0 && whole > 0 {
 			x.Spent = float64(x.Bad) / whole
 			list = append(list, x.BudgetExpense)

@@ -275,6 +275,9 @@ func (l *ledger) objective(set setting) api.Objective {
 			t.addMinute(api.BudgetStep{Time: time.Unix(s.start, 0).UTC(), ObjectiveCounts: s.ObjectiveCounts})
 		}
 	}
+	for _, s := range a.steps[a.from(slowWindowStart(l.now)):] {
+		t.addHour(time.Unix(s.start, 0), s.ObjectiveCounts)
+	}
 	t.window = total.ObjectiveCounts
 
 	if n := len(of.spans); n > 0 && latest.newest.IsZero() {
@@ -283,6 +286,7 @@ func (l *ledger) objective(set setting) api.Objective {
 	since := later(r.since, of.first).UTC()
 	o := t.objective(set.id(), since, latest.newest.UTC(), latest.patience)
 	o.InManager = true
+	o.WithoutPlanned = set.WithoutPlanned
 	o.Unreported = unreported(of.spans, since, l.now, latest.patience).Round(time.Second).Seconds()
 	o.IncompleteSince = l.incompleteSince(r, set.Group)
 	o.Caveats = api.Caveats{UnreportedEstimated: of.isEstimate && o.Unreported > 0, Untimed: total.Untimed, MaybeSlow: total.MaybeSlow}

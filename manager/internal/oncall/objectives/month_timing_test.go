@@ -86,6 +86,16 @@ func (s *shop) playMonth(rng *rand.Rand, endpoints int) {
 			s.incidents = append(s.incidents, api.Incident{Kind: api.IncidentFailing, Groups: []binnacle.Group{""}, Since: since, Until: since.Add(time.Hour), Requests: 100})
 		}
 	}
+	s.SetHistory(History{
+		Episodes: func(outages.Span) (all []outages.Episode) {
+			for i, in := range s.incidents {
+				in.ID, in.Severity = fmt.Sprint(i), api.Critical
+				all = append(all, outages.Episode{Incident: in, Spans: outages.Spans{{Since: in.Since, Until: in.Until}}})
+			}
+			return all
+		},
+		Planned: func(*outages.Episode) outages.Spans { return nil },
+	})
 	s.o.Store = s.ofNodes
 	s.pass(3 * time.Minute)
 }
@@ -108,7 +118,7 @@ func BenchmarkMonth(b *testing.B) {
 			b.ReportMetric(took.Seconds()/rounds, "cpu-s/"+name)
 		}
 		measure("availability", func() (uint64, error) {
-			list, err := s.Availability(ctx, filter.Set[binnacle.Group]{}, since, time.Now())
+			list, err := s.availabilityByDay(ctx, filter.Groups{}, since, time.Now(), time.UTC)
 			s.check(err)
 			return list[0].Requests, nil
 		})

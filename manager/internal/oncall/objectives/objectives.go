@@ -3,7 +3,8 @@
 //
 // An objective has one of two sources. Nodes judge the requests of those in their configuration, and package
 // consumers stores the verdicts (ADR 26). Those that are set in the manager (settings.go) get theirs from the
-// store of traffic (stored.go), and ledger.go keeps what the loop needs of that.
+// store of traffic (stored.go), and ledger.go keeps what the loop needs of that. outages.go and planned.go add what
+// incidents and silences know.
 package objectives
 
 import (
@@ -53,11 +54,16 @@ type Service struct {
 	o        Options
 	settings *mirror.Map[setting]
 	ledger   *ledger
+	history  History
+	planned  plannedCache
+	// slowReviewed is used only by Run.
+	slowReviewed time.Time
 	// writing is held while a setting is checked and stored.
 	writing sync.Mutex
 
 	mu      sync.Mutex // guards what follows
 	current []api.Objective
+	slow    []api.Trouble
 	nodes   map[binnacle.NodeID]node
 }
 
@@ -157,8 +163,14 @@ func (s *Service) refresh(ctx context.Context) error {
 		}
 		return gone
 	})
+	slow := s.attention(nil)
+	if err == nil && time.Since(s.slowReviewed).Abs() >= reviewSlowEvery {
+		s.slowReviewed = time.Now()
+		slow, err = s.slowBurns(ctx, list, slow)
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.slow = slow
 	maps.DeleteFunc(s.nodes, func(_ binnacle.NodeID, n node) bool { return time.Since(n.exported).Abs() > overdue })
 	s.current = list
 	return err
@@ -169,6 +181,19 @@ func (s *Service) Current() []api.Objective {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.current
+}
+
+// SpentBudgets returns the names of a group's objectives that have no budget left. s may be nil.
+func (s *Service) SpentBudgets(g binnacle.Group) (names []string) {
+	if s == nil {
+		return nil
+	}
+	for _, o := range s.Current() {
+		if o.Group == g && o.Left != nil && *o.Left < 0 {
+			names = append(names, o.Name)
+		}
+	}
+	return names
 }
 
 // List returns all objectives by group and name, so that of the service follows its endpoints.
@@ -196,10 +221,10 @@ func (s *Service) list(ctx context.Context) ([]api.Objective, error) {
 		list = []api.Objective{}
 	}
 	own, err := s.evaluateSettings(ctx, s.settingsBeside(declared))
-	if err = errors.Join(nodesErr, err); err != nil {
+	list = append(list, own...)
+	if err = errors.Join(nodesErr, err, s.addOutagesTo(ctx, list)); err != nil {
 		err = fmt.Errorf("read the objectives: %w", err)
 	}
-	list = append(list, own...)
 	slices.SortFunc(list, func(a, b api.Objective) int { return compareIDs(a.ObjectiveID, b.ObjectiveID) })
 	return list, err
 }
@@ -239,6 +264,7 @@ func (s *Service) evaluate(ctx context.Context, d consumers.Objective, yield fun
 	t := standing{terms: d.Objective, now: now}
 	err := errors.Join(s.o.Store.ScanVerdicts(ctx, d.ID, consumers.Hours, since, func(v consumers.Verdicts) {
 		add(&t.window, v.ObjectiveCounts)
+		t.addHour(v.Time, v.ObjectiveCounts)
 		yield(v)
 	}), s.o.Store.ScanVerdicts(ctx, d.ID, consumers.Minutes, now.Add(-time.Hour), func(v consumers.Verdicts) {
 		t.addMinute(v.BudgetStep)
@@ -263,6 +289,7 @@ func (s *Service) writeMetrics(w io.Writer) {
 		{"binnacle_objective_budget_left_ratio", func(o api.Objective) *float64 { return o.Left }},
 		{"binnacle_objective_burn_rate", func(o api.Objective) *float64 { return o.LastHour.Rate }},
 		{"binnacle_objective_unreported_seconds", func(o api.Objective) *float64 { return &o.Unreported }},
+		{"binnacle_objective_outage_seconds", func(o api.Objective) *float64 { return &o.Outage.Seconds }},
 	} {
 		for _, o := range list {
 			if v := gauge.value(o); v != nil {

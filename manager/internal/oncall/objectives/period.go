@@ -9,6 +9,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/outages"
 )
 
 // Period returns the budgets of the objectives that were in force in a range, in the order of List.
@@ -18,6 +19,8 @@ func (s *Service) Period(ctx context.Context, since, until time.Time) ([]api.Per
 		return nil, fmt.Errorf("read the objectives: %w", err)
 	}
 	list := []api.PeriodBudget{}
+	// The ends of the range can move by half a day.
+	episodes := s.episodesIn(outages.Span{Since: since, Until: until}.Widened(day))
 	var ofNodes []consumers.Objective
 	for _, d := range declared {
 		if !d.Reported[0].From.Before(until) || d.Retired && d.LastReport().Before(since) {
@@ -37,9 +40,10 @@ func (s *Service) Period(ctx context.Context, since, until time.Time) ([]api.Per
 			Unreported: unreported(d.Reported, later(p.Since, d.Reported[0].From), p.Until, overdue).Round(time.Second).Seconds(),
 		}
 		b.State = stateOfBudget(b.Budget)
+		b.Outage = outages.Sum(episodes.at(d.ID), outages.Span{Since: p.Since, Until: p.Until})
 		list = append(list, b)
 	}
-	own, err := s.periodOfSettings(ctx, s.settingsBeside(ofNodes), since, until)
+	own, err := s.periodOfSettings(ctx, s.settingsBeside(ofNodes), episodes, since, until)
 	if err != nil {
 		return nil, fmt.Errorf("read the objectives: %w", err)
 	}
@@ -54,17 +58,21 @@ func (s *Service) Period(ctx context.Context, since, until time.Time) ([]api.Per
 }
 
 // periodOfSettings leaves out the objectives whose groups began to export after the range.
-func (s *Service) periodOfSettings(ctx context.Context, all []setting, since, until time.Time) (list []api.PeriodBudget, _ error) {
+func (s *Service) periodOfSettings(ctx context.Context, all []setting, episodes episodes, since, until time.Time) (list []api.PeriodBudget, _ error) {
 	if len(all) == 0 {
 		return nil, nil
 	}
-	r, err := s.storedRange(since, until)
+	r, err := s.reportedRange(since, until)
 	if err != nil {
 		return nil, err
 	}
 	all = slices.DeleteFunc(all, func(set setting) bool { return !r.hasBegun(set.Group) })
-	judged, err := r.judge(ctx, subjectsOf(all), r.hours())
+	edges := r.hours()
+	judged, err := r.judge(ctx, subjectsOf(all), edges)
 	for i := range judged {
+		if err := s.withOutages(ctx, &judged[i], all[i], episodes.at(all[i].id()), edges); err != nil {
+			return nil, err
+		}
 		list = append(list, judged[i].budget(all[i]))
 	}
 	return list, err

@@ -11,6 +11,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/verdicts"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/outages"
 )
 
 // maxListed bounds each list of a report.
@@ -57,9 +58,16 @@ func (s *Service) Report(ctx context.Context, q Query) (r api.BudgetReport, err 
 	r.Consumers = consumerBudgets(&r.Objective, named, q.Consumer)
 	r.Service = s.o.Services().NameOf(r.Group)
 	if err == nil {
-		err = s.explain(ctx, &r)
+		err = errors.Join(s.addOutageTo(ctx, &r.Objective), s.explain(ctx, &r))
 	}
 	return r, err
+}
+
+func (s *Service) addOutageTo(ctx context.Context, o *api.Objective) error {
+	one := []api.Objective{*o}
+	err := s.addOutagesTo(ctx, one)
+	*o = one[0]
+	return err
 }
 
 // reportOfSetting has no consumers and no rollouts, because the objective does not count them apart.
@@ -69,6 +77,9 @@ func (s *Service) reportOfSetting(ctx context.Context, set setting) (api.BudgetR
 		report.Objective = l.objective(set)
 		report.Course, report.Step = l.course(set, report.Since)
 	})
+	if err == nil {
+		err = s.addOutageTo(ctx, &report.Objective)
+	}
 	if err != nil {
 		return report, err
 	}
@@ -76,6 +87,14 @@ func (s *Service) reportOfSetting(ctx context.Context, set setting) (api.BudgetR
 	r, err := s.storedRange(report.Since, time.Now().Add(usage.Step))
 	if err != nil {
 		return report, err
+	}
+	planned, err := s.plannedOf(ctx, set, r)
+	if err != nil {
+		return report, err
+	}
+	for i := range report.Course {
+		step := &report.Course[i]
+		planned.takeFrom(&step.ObjectiveCounts, outages.Span{Since: step.Time, Until: step.Time.Add(durationOf(report.Step))})
 	}
 	turned, err := verdicts.Backend4xxs(ctx, r.store, []verdicts.Subject{set.subject()}, r.since, r.until)
 	if err != nil {

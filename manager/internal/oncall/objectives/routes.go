@@ -21,11 +21,11 @@ type API struct {
 	Resolve func(ctx context.Context, typed api.Filters, since, until time.Time) (api.Filters, []api.QueryNotice)
 }
 
-var nameParam = spec.Query("name", spec.Text, "An endpoint such as GET /orders, or service, which is the default.")
+var nameParam = spec.Query("name", spec.Text, "An endpoint such as GET /orders, service, which is the default, or latency.")
 
 // Feature declares the routes and the loop.
 func (a API) Feature() feature.Feature {
-	return feature.Feature{Name: "objectives", Run: a.Objectives.Run, Routes: []feature.Route{{
+	return feature.Feature{Name: "objectives", Run: a.Objectives.Run, Attention: a.Objectives.attention, Routes: []feature.Route{{
 		Pattern: "GET /v1/objectives", Role: access.Viewer,
 		ID: "listObjectives", Tag: "traffic", Summary: "List the objectives with their error budgets", Command: "objectives",
 		Params:  scopeParams,
@@ -48,9 +48,11 @@ func (a API) Feature() feature.Feature {
 		Handler: feature.OK(a.tryObjective), Errors: []int{409},
 	}, {
 		Pattern: "GET /v1/availability", Role: access.Viewer,
-		ID: "listAvailability", Tag: "traffic", Summary: "List each service's share of good requests in a time range", Command: "availability",
+		ID: "listAvailability", Tag: "traffic", Summary: "List each service's share of good requests and its time in outage", Command: "availability",
 		Details: "The default range is the last 30 days.",
-		Params:  append([]spec.Param{feature.SinceParam, feature.UntilParam}, scopeParams...),
+		Params: append([]spec.Param{
+			feature.SinceParam, feature.UntilParam, spec.Query("days", spec.Boolean, "Adds the days of each service."), feature.ZoneParam,
+		}, scopeParams...),
 		Handler: feature.List(a.listAvailability),
 	}, {
 		Pattern: "GET /v1/objectives/period", Role: access.Viewer,
@@ -105,8 +107,19 @@ func (a API) listAvailability(r *http.Request) ([]api.Availability, error) {
 	if err != nil {
 		return nil, err
 	}
+	zone, err := feature.Zone(r)
+	if err != nil {
+		return nil, err
+	}
+	hasDays, err := flagOf(r, "days")
+	if err != nil {
+		return nil, err
+	}
+	if !hasDays {
+		zone = nil
+	}
 	return feature.Search(r, func(ctx context.Context) ([]api.Availability, error) {
-		return a.Objectives.Availability(ctx, chosen, since, until)
+		return a.Objectives.availabilityByDay(ctx, chosen, since, until, zone)
 	})
 }
 

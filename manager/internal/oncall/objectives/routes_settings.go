@@ -30,6 +30,7 @@ var trialParams = append([]spec.Param{
 	spec.Query("target", number, "The percentage of requests that should be good. It is required."),
 	spec.Query("latency_seconds", number, "The longest that a good request takes. It must be a bound of a stock KrakenD's buckets."),
 	spec.Query("window_seconds", number, "The window. It is only checked, because a trial always covers 30 days."),
+	spec.Query("without_planned", spec.Boolean, "Leaves planned harm out of the budget."),
 	feature.ZoneParam,
 }, scopeParams...)
 
@@ -37,6 +38,7 @@ var trialParams = append([]spec.Param{
 func (a API) settingFor(ctx context.Context, req api.ObjectiveSetting, choice services.Choice) (set setting, notices []api.QueryNotice, err error) {
 	s := a.Objectives
 	set = setting{Name: nameOf(req.Name), Target: req.Target, Latency: req.Latency, Window: cmp.Or(req.Window, defaultWindow.Seconds())}
+	set.WithoutPlanned = req.WithoutPlanned
 	if err := set.check(); err != nil {
 		return set, nil, httpkit.Fail(http.StatusBadRequest, "%v", err)
 	}
@@ -67,7 +69,7 @@ func (a API) settingFor(ctx context.Context, req api.ObjectiveSetting, choice se
 // endpointOf returns the name under which the endpoint of a setting is counted. An unknown one only gets a notice,
 // because a script may name what is deployed later.
 func (a API) endpointOf(ctx context.Context, set setting) (string, []api.QueryNotice, error) {
-	if set.Name == api.ServiceObjective {
+	if set.id().CoversService() {
 		return set.Name, nil, nil
 	}
 	subject := set.subject()
@@ -106,6 +108,9 @@ func (s *Service) hasRoute(route string) bool {
 func (a API) tryObjective(r *http.Request) (trial api.ObjectiveTrial, err error) {
 	get := r.URL.Query().Get
 	req := api.ObjectiveSetting{Name: get("name")}
+	if req.WithoutPlanned, err = flagOf(r, "without_planned"); err != nil {
+		return trial, err
+	}
 	choice, err := choiceOf(r)
 	if err != nil {
 		return trial, err
@@ -126,6 +131,9 @@ func (a API) tryObjective(r *http.Request) (trial api.ObjectiveTrial, err error)
 		}
 		trial, err := a.Objectives.try(ctx, set, zone)
 		trial.Notices = notices
+		if old, isSet := a.Objectives.settingOf(set.id()); isSet && old != set {
+			trial.Replaces = old.String()
+		}
 		return trial, err
 	})
 }
@@ -161,6 +169,9 @@ func (a API) setObjective(r *http.Request, body feature.Body[api.ObjectiveSettin
 		}
 		// It is evaluated first, so that an error never follows a change.
 		list, err := s.evaluateSettings(ctx, []setting{set})
+		if err == nil {
+			err = s.addOutagesTo(ctx, list)
+		}
 		if err != nil {
 			return api.Objective{}, err
 		}

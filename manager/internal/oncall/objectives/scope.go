@@ -27,12 +27,21 @@ func (s *Service) describe(g binnacle.Group) string { return s.o.Services().Desc
 // choiceOf returns what a request selects. An unknown service or environment is an error, because an empty answer
 // would look like good news.
 func choiceOf(r *http.Request) (services.Choice, error) {
-	text := r.URL.Query().Get("unnamed")
-	unnamed, err := strconv.ParseBool(cmp.Or(text, "false"))
+	unnamed, err := flagOf(r, "unnamed")
 	if err != nil {
-		return services.Choice{}, httpkit.Fail(http.StatusBadRequest, "unnamed=%.40q: want true or false", text)
+		return services.Choice{}, err
 	}
 	return checked(feature.Services(r), feature.Selected(r).Choice, unnamed)
+}
+
+// flagOf reads a parameter that is true or false.
+func flagOf(r *http.Request, name string) (bool, error) {
+	text := r.URL.Query().Get(name)
+	isSet, err := strconv.ParseBool(cmp.Or(text, "false"))
+	if err != nil {
+		return false, httpkit.Fail(http.StatusBadRequest, "%s=%.40q: want true or false", name, text)
+	}
+	return isSet, nil
 }
 
 // choiceOfBody is choiceOf for a scope in the body of a request.

@@ -41,6 +41,8 @@ type setting struct {
 	Target  float64        `json:"target"`
 	Latency float64        `json:"latency_seconds,omitempty"`
 	Window  float64        `json:"window_seconds"`
+	// WithoutPlanned is ignored by managers up to version 0.8.
+	WithoutPlanned bool `json:"without_planned,omitempty"`
 }
 
 func (set setting) id() api.ObjectiveID { return api.ObjectiveID{Group: set.Group, Name: set.Name} }
@@ -59,7 +61,7 @@ func (set setting) terms() usage.Objective {
 
 func (set setting) subject() verdicts.Subject {
 	subject := verdicts.Subject{Group: set.Group, Latency: durationOf(set.Latency)}
-	if set.Name != api.ServiceObjective {
+	if !set.id().CoversService() {
 		subject.Method, subject.Route, _ = strings.Cut(set.Name, " ")
 	}
 	return subject
@@ -73,7 +75,7 @@ func subjectsOf(all []setting) []verdicts.Subject {
 	return subjects
 }
 
-// String returns the terms for the audit log.
+// String returns the terms for people.
 func (set setting) String() string {
 	terms := set.terms()
 	text := fmt.Sprintf("%v %%", set.Target)
@@ -81,9 +83,14 @@ func (set setting) String() string {
 		text += fmt.Sprintf(" within %v", terms.Latency)
 	}
 	if terms.Window%day == 0 {
-		return fmt.Sprintf("%s over %dd", text, terms.Window/day)
+		text += fmt.Sprintf(" over %dd", terms.Window/day)
+	} else {
+		text += fmt.Sprintf(" over %dh", terms.Window/time.Hour)
 	}
-	return fmt.Sprintf("%s over %dh", text, terms.Window/time.Hour)
+	if set.WithoutPlanned {
+		text += ", without planned harm"
+	}
+	return text
 }
 
 // nameOf returns the name of an objective as it is stored. A route without a method is that of GET.
@@ -105,8 +112,10 @@ func (set setting) check() error {
 	isTarget := set.Target >= usage.MinTarget && set.Target < 100
 	isWindow := set.Window >= usage.MinWindow.Seconds() && set.Window <= usage.MaxWindow.Seconds() && math.Mod(set.Window, time.Hour.Seconds()) == 0
 	switch {
-	case set.Name != api.ServiceObjective && !isEndpoint:
-		return fmt.Errorf("the name is %.100q: want service, or a method and a route of up to %d bytes, such as GET /orders/{id}", set.Name, maxNameBytes)
+	case !set.id().CoversService() && !isEndpoint:
+		return fmt.Errorf("the name is %.100q: want service, latency, or a method and a route of up to %d bytes, such as GET /orders/{id}", set.Name, maxNameBytes)
+	case set.Name == api.LatencyObjective && set.Latency == 0:
+		return errors.New("the objective latency needs a latency, such as 500ms; the one for failures is called service")
 	case !isTarget:
 		return fmt.Errorf("the target is %v: want a percentage from 50 to below 100, such as 99.9", set.Target)
 	case !isWindow:

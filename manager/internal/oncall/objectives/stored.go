@@ -13,6 +13,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/traffic"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/verdicts"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/outages"
 )
 
 // This file reads verdicts from the store of traffic, with all that they lack.
@@ -24,6 +25,8 @@ type storedRange struct {
 	reader       traffic.Reader
 	store        inheritedHistory
 	since, until time.Time
+	// hasUTCDays says that the start has moved to a UTC day.
+	hasUTCDays bool
 }
 
 // storedRange moves both ends back, as GET /v1/traffic does, so that adjacent ranges share no request.
@@ -39,6 +42,30 @@ func (s *Service) storedRange(since, until time.Time) (storedRange, error) {
 	r.until = later(r.until, r.since.Add(store.Resolution(r.since))) // A range within one step stands for it.
 	return r, nil
 }
+
+// reportedRange is storedRange, but moves an end to the nearest UTC day where only days are kept. A month east of UTC
+// would gain almost a day of the month before otherwise.
+func (s *Service) reportedRange(since, until time.Time) (storedRange, error) {
+	r, err := s.storedRange(since, until)
+	if err != nil {
+		return r, err
+	}
+	from, to := r.nearest(since), r.nearest(earlier(until, time.Now().Add(tally.Step)))
+	if from.Before(to) {
+		r.since, r.until = from, to
+		r.hasUTCDays = r.store.Resolution(since) >= day && from.After(since)
+	}
+	return r, nil
+}
+
+func (r storedRange) nearest(t time.Time) time.Time {
+	if r.store.Resolution(t) >= day {
+		return t.Round(day)
+	}
+	return r.align(t)
+}
+
+func (r storedRange) span() outages.Span { return outages.Span{Since: r.since, Until: r.until} }
 
 func (r storedRange) align(t time.Time) time.Time { return t.Truncate(r.store.Resolution(t)) }
 
@@ -136,7 +163,7 @@ func (all deliveries) of(g binnacle.Group) delivery {
 // caveats returns those that follow from the range, and from the verdicts of the steps that end at some edges.
 func (r storedRange) caveats(of reports, steps []verdicts.Counts, ends []time.Time) api.Caveats {
 	c := api.Caveats{UnreportedEstimated: of.isEstimate}
-	c.UTCDays = r.store.Resolution(later(r.since, of.first)) >= day
+	c.UTCDays = r.hasUTCDays || r.store.Resolution(later(r.since, of.first)) >= day
 	if of.first.Sub(r.since) > tally.FirstExportSlack {
 		c.DataSince = of.first.UTC()
 	}
@@ -159,6 +186,7 @@ type judged struct {
 	// hasStopped says that its gateways fell silent before the end of the range, and still are.
 	hasStopped bool
 	caveats    api.Caveats
+	outage     api.Outage
 }
 
 // judge reads the steps between edges, which must begin and end with those of the range.
@@ -223,6 +251,7 @@ func (j judged) budget(set setting) api.PeriodBudget {
 	b := api.PeriodBudget{
 		ObjectiveID: set.id(), Target: set.Target, Latency: set.Latency, Period: j.period, InManager: true, Caveats: j.caveats,
 		Budget: budgetOf(set.Target, verdicts.Total(j.steps).ObjectiveCounts), Unreported: j.unreported.Seconds(),
+		Outage: j.outage, WithoutPlanned: set.WithoutPlanned,
 	}
 	b.State = stateOfBudget(b.Budget)
 	if j.hasStopped && b.State == api.ObjectiveMet { // Its requests may go to other gateways now.
@@ -233,19 +262,25 @@ func (j judged) budget(set setting) api.PeriodBudget {
 
 // badBetween counts the bad requests of the stored steps that overlap a range.
 func (s *Service) badBetween(ctx context.Context, subject verdicts.Subject, since, until time.Time) (uint64, error) {
+	counts, _, err := s.countsBetween(ctx, subject, since, until)
+	return counts.Bad(), err
+}
+
+// countsBetween returns the verdicts of the stored steps that overlap a range, and the length of the first of those.
+func (s *Service) countsBetween(ctx context.Context, subject verdicts.Subject, since, until time.Time) (c verdicts.Counts, resolution time.Duration, _ error) {
 	if !since.Before(until) {
-		return 0, nil
+		return c, tally.Step, nil
 	}
 	r, err := s.storedRange(since, until)
 	if err != nil {
-		return 0, err
+		return c, 0, err
 	}
 	if r.until.Before(until) {
 		r.until = r.until.Add(r.store.Resolution(r.until))
 	}
 	steps, err := verdicts.Read(ctx, r.store, []verdicts.Subject{subject}, []time.Time{r.since, r.until})
 	if err != nil {
-		return 0, err
+		return c, 0, err
 	}
-	return steps[0][0].Bad(), nil
+	return steps[0][0], r.store.Resolution(r.since), nil
 }

@@ -24,6 +24,9 @@ func (s *Service) try(ctx context.Context, set setting, zone *time.Location) (tr
 	if err != nil {
 		return trial, fmt.Errorf("read the last 30 days: %w", err)
 	}
+	if err := s.withOutages(ctx, &all[0], set, s.episodesIn(r.span()).at(set.id()), edges); err != nil {
+		return trial, err
+	}
 	trial.PeriodBudget = all[0].budget(set)
 	trial.Service, trial.Caveats.Lacks = s.namer()(set.id(), trial.State)
 	trial.Days = daysOf(all[0].steps, edges, zone, trial.Allowed)
@@ -36,23 +39,29 @@ func (s *Service) try(ctx context.Context, set setting, zone *time.Location) (tr
 	return trial, err
 }
 
-// withMidnights adds to some edges the stored ones that are nearest before each midnight of a zone.
+// withMidnights adds to some edges the stored ones that are nearest to each midnight of a zone.
 func (r storedRange) withMidnights(edges []time.Time, zone *time.Location) []time.Time {
-	for midnight := timerange.EndOfStep(r.since.In(zone), day); midnight.Before(r.until); midnight = timerange.EndOfStep(midnight, day) {
-		edges = append(edges, later(r.align(midnight), r.since))
+	first := later(r.since, r.store.Since().Add(-2*day)) // A range may begin in 1970.
+	for midnight := timerange.EndOfStep(first.In(zone), day); midnight.Before(r.until); midnight = timerange.EndOfStep(midnight, day) {
+		edges = append(edges, earlier(later(r.nearest(midnight), r.since), r.until))
 	}
 	slices.SortFunc(edges, time.Time.Compare)
 	return slices.CompactFunc(edges, time.Time.Equal)
 }
 
-// daysOf gives each step to the day that has its middle.
+// dateOf returns that of the day which has the middle of a step.
+func dateOf(since, until time.Time, zone *time.Location) string {
+	return since.Add(until.Sub(since) / 2).In(zone).Format(time.DateOnly)
+}
+
+// daysOf adds up the steps of each day.
 func daysOf(steps []verdicts.Counts, edges []time.Time, zone *time.Location, allowed float64) []api.BudgetDay {
 	days := []api.BudgetDay{}
 	for i, c := range steps {
 		if c.Requests == 0 {
 			continue
 		}
-		date := edges[i].Add(edges[i+1].Sub(edges[i]) / 2).In(zone).Format(time.DateOnly)
+		date := dateOf(edges[i], edges[i+1], zone)
 		if len(days) == 0 || days[len(days)-1].Date != date {
 			days = append(days, api.BudgetDay{Date: date})
 		}

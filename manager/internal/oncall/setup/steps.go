@@ -61,9 +61,9 @@ func coverageStep(f Facts) api.SetupStep {
 		ID:    coverageID,
 		Done:  len(names) == 0,
 		Title: "Nobody is alerted for " + cmp.Or(services.List(names), "some services"),
-		Text: "Each receiver is limited to other services. Add a receiver, or widen the filter of one, and restart the manager. " +
-			"The environment `-` stands for gateways that report none, and `!staging` for all but staging.",
-		Setting: "--alert-environments 'slack-1=!staging'",
+		Text: "Each receiver is limited to other services. Add these names to the `--alert-services` or `--alert-environments` of one, " +
+			"or add a receiver without a filter, and restart the manager. The environment `-` stands for gateways that report none.",
+		Setting: "--alert-webhook slack=URL",
 	}
 }
 

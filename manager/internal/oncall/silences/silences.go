@@ -51,6 +51,8 @@ type Options struct {
 	// Services returns the services and environments, and Known the other names that the caller of ctx may see.
 	Services func() services.Directory
 	Known    func(ctx context.Context) filters.Known
+	// Interval returns the time between two exports of a group, or 0 if that is not known.
+	Interval func(binnacle.Group) time.Duration
 	// Cluster is the label "cluster" that alerts get when they are sent.
 	Cluster  string
 	NodeName func(binnacle.NodeID) string
@@ -64,6 +66,7 @@ type Store struct {
 	mu sync.Mutex // orders changes
 	// plain and extended have the silences by their ids; see stored.go.
 	plain, extended *mirror.Map[silence]
+	pastPlans       *mirror.Map[silence]
 	acks            *mirror.Map[api.Acknowledgement] // by the id of the incident
 	pairs           atomic.Pointer[pairs]
 	// checked has the warnings of the silences by their ids, as of the last check.
@@ -81,6 +84,9 @@ func Open(ctx context.Context, o Options) (s *Store, err error) {
 	if s.extended, err = mirror.Open[silence](ctx, o.State, extendedPrefix, o.Log); err != nil {
 		return nil, fmt.Errorf("read the silences: %w", err)
 	}
+	if s.pastPlans, err = mirror.Open[silence](ctx, o.State, pastPlansPrefix, o.Log); err != nil {
+		return nil, fmt.Errorf("read the past silences: %w", err)
+	}
 	if s.acks, err = mirror.Open[api.Acknowledgement](ctx, o.State, "acknowledgements/", o.Log); err != nil {
 		return nil, fmt.Errorf("read the acknowledgements: %w", err)
 	}
@@ -93,6 +99,7 @@ func (s *Store) Run(ctx context.Context) error {
 	wg.Go(func() { s.acks.Run(ctx) })
 	wg.Go(func() { s.plain.Run(ctx) })
 	wg.Go(func() { s.extended.Run(ctx) })
+	wg.Go(func() { s.pastPlans.Run(ctx) })
 	wg.Go(func() {
 		for pause := reviewEvery; sleep.For(ctx, pause) == nil; pause = checkEvery {
 			s.checkStored(ctx)
@@ -147,6 +154,7 @@ func (s *Store) Create(ctx context.Context, r api.SilenceRequest, author string)
 	created.ID, created.Author = strings.ToLower(rand.Text()[:10]), author
 	preview, err := s.preview(ctx, &created)
 	if err == nil {
+		s.noteSaved(&created, now)
 		err = s.add(ctx, &created)
 	}
 	if err != nil {
@@ -230,6 +238,7 @@ func (s *Store) End(ctx context.Context, id, actor string) error {
 		return err
 	}
 	ended, _ := s.stored(id)
+	ended.Saved = new(ended.asSaved())
 	ended.EndsAt = time.Now().UTC()
 	if ended.StartsAt.After(ended.EndsAt) {
 		ended.StartsAt = ended.EndsAt

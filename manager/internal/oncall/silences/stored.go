@@ -26,6 +26,8 @@ type silence struct {
 	KnowsNames bool `json:"knows_names,omitempty"`
 	// Routes has the endpoints that a concrete path was read as, by the value of its matcher.
 	Routes map[string][]string `json:"routes,omitempty"`
+	// Saved is nil if a version up to 0.8 has stored it.
+	Saved *saved `json:"saved,omitempty"`
 
 	matchers []*matcher
 	// schedule is nil unless it repeats.
@@ -122,6 +124,9 @@ func (s *Store) write(ctx context.Context, one *silence) error {
 
 // forget deletes some silences.
 func (s *Store) forget(ctx context.Context, ids []string) error {
+	if err := s.keepPlans(ctx, ids); err != nil {
+		return err
+	}
 	isListed := func(id string, _ silence) bool { return slices.Contains(ids, id) }
 	if err := s.plain.DeleteFunc(ctx, isListed); err != nil {
 		return err

@@ -26,8 +26,8 @@ const (
 func (f *facts) lines() []string {
 	lines := []string{fmt.Sprintf("The week from %s to %s, with the week before in parentheses.", f.now.since.Format(moment), f.now.until.Format(moment+" MST"))}
 	for _, a := range f.now.services {
-		lines = append(lines, f.figures(a))
-		lines = append(lines, strings.Join(slices.Concat(f.objectivesOf(a.Group), f.incidentsOf(a), f.deploysOf(a.Group)), " "))
+		events := slices.Concat(f.objectivesOf(a.Group), f.incidentsOf(a), f.deploysOf(a.Group))
+		lines = append(lines, f.figures(a)+"\n"+strings.Join(events, " "))
 	}
 	if len(f.now.services) == 0 {
 		lines = append(lines, "No gateway has reported.")
@@ -80,6 +80,7 @@ func (f *facts) figures(a api.Availability) string {
 		text = fmt.Sprintf("%s: %s (%s), %s good (%s), p95 %s (%s).", a.Service,
 			words.Count(a.Requests, "request"), words.Exact(int(before.Requests)), good(a), good(before), f.now.p95(a.Group), f.before.p95(a.Group))
 	}
+	text += outageOf(a, before)
 	if a.Unreported > 0 {
 		text += fmt.Sprintf(" No gateway reported for %s%v.", about(a.Caveats.UnreportedEstimated), time.Duration(a.Unreported)*time.Second)
 	}
@@ -93,6 +94,26 @@ func (f *facts) figures(a api.Availability) string {
 		text += " The counts have gaps."
 	} else if !before.IncompleteSince.IsZero() || before.Unreported > 0 {
 		text += " The week before has gaps."
+	}
+	return text
+}
+
+// outageOf says what the shares of two weeks leave out.
+func outageOf(a, before api.Availability) (text string) {
+	now, earlier := *cmp.Or(a.Outage, new(api.Outage)), *cmp.Or(before.Outage, new(api.Outage))
+	switch {
+	case now.Seconds > 0 && earlier.Seconds > 0:
+		text = fmt.Sprintf(" In outage for %v, and the week before for %v.", now, earlier)
+	case now.Seconds > 0:
+		text = fmt.Sprintf(" In outage for %v.", now)
+	case earlier.Seconds > 0:
+		text = fmt.Sprintf(" No outage, after %v the week before.", earlier)
+	}
+	if a.Uncounted > 0 {
+		text += " Outages harmed " + words.Count(a.Uncounted, "request") + " that the share does not count as failed."
+	}
+	if unplanned := a.Requests - a.PlannedFailed; a.PlannedFailed > 0 && unplanned > 0 {
+		text += fmt.Sprintf(" Without %s, %s %% were good.", words.Count(a.PlannedFailed, "planned failure"), words.GoodPercent(unplanned, a.Failed-a.PlannedFailed))
 	}
 	return text
 }
@@ -115,8 +136,11 @@ func (f *facts) objectivesOf(g binnacle.Group) []string {
 		if o.Latency > 0 {
 			text += " within " + words.Seconds(o.Latency)
 		}
-		if o.Name != api.ServiceObjective {
+		if !o.CoversService() {
 			text += " for " + name(o.Name)
+		}
+		if o.WithoutPlanned {
+			text += " without planned harm"
 		}
 		switch left := leftOf(o); {
 		case o.Left == nil:
@@ -131,6 +155,9 @@ func (f *facts) objectivesOf(g binnacle.Group) []string {
 				text += ", and"
 			}
 			text += " has covered no traffic since " + o.LastReport.In(f.audience.Zone).Format(moment)
+		}
+		if o.Outage.Seconds > 0 {
+			text += fmt.Sprintf(", beside %v in outage in its window", o.Outage)
 		}
 		if o.Caveats.Lacks != "" {
 			text += ", and does not cover " + o.Caveats.Lacks
@@ -156,40 +183,85 @@ func (f *facts) incidentsOf(a api.Availability) []string {
 	critical := slices.DeleteFunc(slices.Clone(own), func(in api.Incident) bool { return in.Severity != api.Critical })
 	if len(critical) > 0 && f.audience.Severity != api.Critical {
 		text += fmt.Sprintf(" (%d critical)", len(critical))
-		own = critical
 	}
-	worst := slices.MaxFunc(own, func(a, b api.Incident) int { return cmp.Compare(a.Requests, b.Requests) })
-	title := worst.Title
-	if len(worst.Groups) > 1 && f.audience.HasGroup != nil { // Its title may name groups that the audience lacks.
-		title = "one that other services had too"
+	worst, isUnplanned := f.worstOf(a, own)
+	if !isUnplanned {
+		return []string{text + words.Agree(len(own), ", which was planned.", ", which were planned.")}
 	}
-	return []string{fmt.Sprintf("%s, the worst on %s: %s.", text, worst.Since.In(f.audience.Zone).Format(moment), binnacle.Line(title))}
+	return []string{fmt.Sprintf("%s, the worst on %s: %s.", text, worst.Since.In(f.audience.Zone).Format(moment), binnacle.Line(worst.Title))}
 }
 
-// deploysOf takes the rollouts of nodes for deploys.
-func (f *facts) deploysOf(g binnacle.Group) []string {
-	var all, failed int
-	count := func(own binnacle.Group, hasFailed bool) {
-		if own == g {
-			all++
-		}
-		if own == g && hasFailed {
-			failed++
+// worstOf returns the first unplanned one of some incidents in the ranking of the availability. Those that it does
+// not rank have failed no requests, and follow by their size.
+func (f *facts) worstOf(a api.Availability, own []api.Incident) (_ api.HarmfulIncident, isUnplanned bool) {
+	for _, ranked := range a.Worst {
+		i := slices.IndexFunc(own, func(in api.Incident) bool { return in.ID == ranked.ID })
+		switch {
+		case i < 0:
+		case !ranked.IsPlanned():
+			return ranked, true
+		default:
+			own = slices.Delete(own, i, i+1)
 		}
 	}
+	if len(own) == 0 {
+		return api.HarmfulIncident{}, false
+	}
+	worst := slices.MaxFunc(own, func(a, b api.Incident) int {
+		return cmp.Or(cmp.Compare(b.Severity, a.Severity), cmp.Compare(a.Requests, b.Requests)) // critical sorts before warning
+	})
+	if len(worst.Groups) > 1 && f.audience.HasGroup != nil { // Its title may name groups that the audience lacks.
+		worst.Title = "one that other services had too"
+	}
+	return api.HarmfulIncident{Title: worst.Title, Since: worst.Since}, true
+}
+
+// changes counts those of one kind.
+type changes struct{ all, failed int }
+
+func (c *changes) add(hasFailed bool) {
+	c.all++
+	if hasFailed {
+		c.failed++
+	}
+}
+
+func (c changes) sentence(noun string) []string {
+	switch {
+	case c.all == 0:
+		return nil
+	case c.failed == 0:
+		return []string{words.Count(c.all, noun) + "."}
+	}
+	return []string{fmt.Sprintf("%s, of which %d failed.", words.Count(c.all, noun), c.failed)}
+}
+
+// deploysOf takes the rollouts of nodes for deploys. New processes without a new version can have crashed, so they
+// are called restarts.
+func (f *facts) deploysOf(g binnacle.Group) []string {
+	var deploys, restarts, loops changes
 	for _, d := range f.deploys {
-		count(d.Group, d.Result == api.VerdictFail || d.FollowUp != nil && d.FollowUp.Result == api.VerdictFail)
+		hasFailed := d.Result == api.VerdictFail || d.FollowUp != nil && d.FollowUp.Result == api.VerdictFail
+		switch {
+		case d.Group != g:
+		case d.Version != d.PreviousVersion:
+			deploys.add(hasFailed)
+		case d.CrashLoop:
+			loops.add(false)
+		default:
+			restarts.add(hasFailed)
+		}
 	}
 	for _, r := range f.rollouts {
-		count(r.Group, r.State == api.RolloutFailed || r.State == api.RolloutRollingBack)
+		if r.Group == g {
+			deploys.add(r.State == api.RolloutFailed || r.State == api.RolloutRollingBack)
+		}
 	}
-	switch {
-	case all == 0:
+	texts := slices.Concat(deploys.sentence("deploy"), restarts.sentence("restart"), loops.sentence("crash loop"))
+	if texts == nil {
 		return []string{"No deploys."}
-	case failed == 0:
-		return []string{words.Count(all, "deploy") + "."}
 	}
-	return []string{fmt.Sprintf("%s, of which %d failed.", words.Count(all, "deploy"), failed)}
+	return texts
 }
 
 // impersonal has the matchers whose values cannot name a person.

@@ -3,6 +3,8 @@ package weekly
 import (
 	"context"
 	"net/http"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -52,10 +54,15 @@ func (a API) getMessage(r *http.Request) (m api.WeeklyMessage, err error) {
 		hasGroup := to.HasGroup
 		to.HasGroup = func(g binnacle.Group) bool { return selected.Groups.Has(g) && (hasGroup == nil || hasGroup(g)) }
 	}
+	to.Environments = slices.Concat(to.Environments, selected.Choice.Environments.Only)
+	for _, g := range selected.Choice.Groups.Only {
+		to.Groups = append(slices.Clip(to.Groups), string(g))
+	}
 	m.Notices = selected.Notices
-	m.Lines, err = feature.Search(r, func(ctx context.Context) ([]string, error) { return a.Writer.Write(ctx, to, time.Now()) })
+	paragraphs, err := feature.Search(r, func(ctx context.Context) ([]string, error) { return a.Writer.Write(ctx, to, time.Now()) })
 	if err != nil {
 		return m, feature.SearchProblem(err, nil)
 	}
+	m.Lines = strings.Split(strings.Join(paragraphs, "\n"), "\n")
 	return m, nil
 }

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -56,7 +57,7 @@ type facts struct {
 	audience    notify.Audience
 }
 
-// Write returns the lines about the week that ends at a time.
+// Write returns the paragraphs about the week that ends at a time. That of a service has two lines.
 func (w Writer) Write(ctx context.Context, to notify.Audience, until time.Time) ([]string, error) {
 	if !w.Ready() {
 		return nil, errors.New("this manager still lacks counts that the others have")
@@ -69,8 +70,8 @@ func (w Writer) Write(ctx context.Context, to notify.Audience, until time.Time) 
 }
 
 func (w Writer) gather(ctx context.Context, to notify.Audience, until time.Time) (f facts, err error) {
-	admits := func(g binnacle.Group) bool { return to.HasGroup == nil || to.HasGroup(g) }
-	f = facts{audience: to, silences: w.Silences(to.HasGroup)}
+	f = facts{audience: to, directory: w.Services(), silences: w.Silences(to.HasGroup)}
+	admits := f.admits
 	since := until.AddDate(0, 0, -daysInWeek)
 	if f.now, err = w.readWeek(ctx, admits, since, until); err != nil {
 		return f, err
@@ -87,7 +88,6 @@ func (w Writer) gather(ctx context.Context, to notify.Audience, until time.Time)
 		isOfTraffic := in.Kind != api.IncidentAlert && in.Kind != api.IncidentOther
 		return !isOfTraffic || alerting.Worse(to.Severity, in.Severity)
 	})
-	f.directory = w.Services()
 	heirs := f.directory.Heirs()
 	for i, in := range f.incidents {
 		f.incidents[i] = heirs.Incident(in)
@@ -97,6 +97,17 @@ func (w Writer) gather(ctx context.Context, to notify.Audience, until time.Time)
 	}
 	f.rollouts = slices.DeleteFunc(f.rollouts, func(r api.Rollout) bool { return r.Started.Before(since) || r.Started.After(until) })
 	return f, cmp.Or(errs[:]...)
+}
+
+// admits reports whether the audience gets a group. It gets an ephemeral environment only if it names that.
+func (f *facts) admits(g binnacle.Group) bool {
+	to := f.audience
+	isWanted := func(m services.Member) bool {
+		isNamed := func(environment string) bool { return strings.EqualFold(environment, m.Environment) }
+		return !m.IsEphemeral || slices.ContainsFunc(to.Environments, isNamed) || slices.Contains(to.Groups, string(g))
+	}
+	members := f.directory.Of(g)
+	return (to.HasGroup == nil || to.HasGroup(g)) && (members == nil || slices.ContainsFunc(members, isWanted))
 }
 
 func (w Writer) readWeek(ctx context.Context, admits func(binnacle.Group) bool, since, until time.Time) (week, error) {

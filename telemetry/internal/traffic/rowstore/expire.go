@@ -24,8 +24,8 @@ const (
 const (
 	// MinDetail covers the spools of nodes.
 	MinDetail = 7 * traffic.Hour
-	// minHours covers a month in any time zone.
-	minHours = 35 * traffic.Day
+	// minHours covers a month in any time zone, until the next one has ended.
+	minHours = 63 * traffic.Day
 	// Shrink deletes one of shrinkParts at a time, so that it frees little more than is needed. It
 	// spares the last minShrunk, which gates and incidents read.
 	shrinkParts, minShrunk = 10, 2 * traffic.Hour

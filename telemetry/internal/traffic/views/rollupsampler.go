@@ -26,8 +26,7 @@ type sampler struct {
 	runs      []run
 	dither    float64
 
-	active  []span
-	scratch []byte
+	active []span
 }
 
 // A run is a sequence of samples. Their times lack the stamp of the roll-up.
@@ -42,10 +41,7 @@ func (c *sampler) open(v *view, l *viewSeries) {
 	c.view = v
 	c.increases = l.increases(c.increases[:0])
 	c.runs = c.runs[:0]
-	// The name of a group depends on which service has reported first, and must not move a rule's threshold.
-	var sender uint64
-	sender, c.scratch = l.sender.labels.HashWithoutLabels(c.scratch, binnacle.LabelGroup)
-	c.dither = float64(uint32(sender^l.attrSet.Hash())) / (1 << 32)
+	c.dither = float64(uint32(l.sender.labels.Hash()^l.attrSet.Hash())) / (1 << 32)
 	reported := min(l.sender.reported, v.end())
 	born := v.from
 	for zero := 0; zero < len(c.increases); {

@@ -56,6 +56,16 @@ type Pause struct {
 	Until time.Time `json:"until"`
 }
 
+// NotePause adds the time before a return.
+func (r *Record) NotePause(p Pause) {
+	// A cause can flap all day. Further pauses count for its share and its time.
+	const maxPauses = 100
+
+	if len(r.Pauses) < maxPauses {
+		r.Pauses = append(slices.Clip(r.Pauses), p)
+	}
+}
+
 // OfTraffic reports whether r is neither an alert nor another line of the summary.
 func (r *Record) OfTraffic() bool { return strings.HasPrefix(r.Key, KeyPrefix) }
 

@@ -1,0 +1,58 @@
+package incident
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/outages"
+)
+
+// Episodes returns those of the incidents of the traffic that overlap a range. It leaves out gateways that are only
+// silent because the manager refuses their exports.
+func (w *Watcher) Episodes(within outages.Span) (list []outages.Episode) {
+	for r := range w.records(within.Since, within.Until) {
+		if !r.OfTraffic() {
+			continue
+		}
+		parts := r.AllParts()
+		if r.IsUnreported() {
+			parts = withSilentGroups(*r).SilentGroups
+		}
+		for i := range parts {
+			part := &parts[i]
+			if isRefused := r.IsUnreported() && part.Wording.Where != ""; isRefused {
+				continue
+			}
+			for _, g := range part.Groups {
+				list = append(list, outageEpisode(r, part, g))
+			}
+		}
+	}
+	return list
+}
+
+func outageEpisode(r, part *history.Record, g binnacle.Group) outages.Episode {
+	until := cmp.Or(part.Until, r.Until)
+	e := outages.Episode{Incident: part.Incident, Group: g, Slow: min(part.Slow, part.Requests)}
+	e.ID, e.Key, e.Since, e.Until = r.ID, r.Key, r.Since, r.Until
+	e.Groups = []binnacle.Group{g}
+	e.Objectives = r.Objectives
+	e.IsSilent = r.IsUnreported()
+	e.IsLasting = until.IsZero()
+	e.Title = r.MakeTitle()
+	if e.IsSilent { // The incident's title can name other services.
+		e.Title = part.MakeTitle()
+	}
+
+	var pauses []outages.Span
+	for _, p := range part.Pauses {
+		pauses = append(pauses, outages.Span(p))
+	}
+	e.Spans = outages.Union(outages.Span{Since: part.Since, Until: cmp.Or(until, time.Now())}).Without(pauses...)
+	if len(e.Spans) == 0 { // A burst can begin and end at one time.
+		e.Spans = outages.Spans{{Since: part.Since, Until: part.Since.Add(time.Second)}}
+	}
+	return e
+}

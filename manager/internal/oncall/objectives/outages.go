@@ -1,0 +1,263 @@
+package objectives
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/manager/internal/observe/verdicts"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/outages"
+)
+
+// Counts lack the requests that were abandoned, refused or never made. This file puts what the incidents know beside them.
+
+// maxCounted bounds the episodes of a service whose requests a report looks up in the store.
+const maxCounted = 100
+
+// A History has what incidents and silences know; see incident.Watcher and silences.Store.
+type History struct {
+	Episodes func(within outages.Span) []outages.Episode
+	Planned  func(*outages.Episode) outages.Spans
+	Held     func(harm *api.Incident, within outages.Span) outages.Spans
+}
+
+// SetHistory must be called before Run. Incidents need a Service first, so Open cannot take it.
+func (s *Service) SetHistory(h History) { s.history = h }
+
+// episodes has some episodes by the present groups of their services.
+type episodes map[binnacle.Group][]outages.Episode
+
+func (s *Service) episodesIn(within outages.Span) episodes {
+	if s.history.Episodes == nil {
+		return nil
+	}
+	heirs := s.o.Services().Heirs()
+	all := episodes{}
+	for _, e := range s.history.Episodes(within) {
+		e.Planned = s.history.Planned(&e)
+		e.Incident = heirs.Incident(e.Incident)
+		e.Group = heirs.Of(e.Group)
+		all[e.Group] = append(all[e.Group], e)
+	}
+	return all
+}
+
+// at returns the episodes at the endpoints of an objective.
+func (all episodes) at(id api.ObjectiveID) (own []outages.Episode) {
+	for _, e := range all[id.Group] {
+		if isAt(&e.Incident, id) {
+			own = append(own, e)
+		}
+	}
+	return own
+}
+
+// harm has the requests of an episode.
+type harm struct {
+	api.ObjectiveCounts
+	uncounted  uint64
+	isEstimate bool
+}
+
+// isUnjudged reports whether the requests of an episode count as neither good nor bad.
+func isUnjudged(e *outages.Episode) bool {
+	kind := reason.Reason(e.Reason).Describe().Kind
+	return kind == reason.Rejected || kind == reason.Abandoned
+}
+
+// estimateHarm divides the requests of an episode by time, and judges them by its reason.
+func estimateHarm(e *outages.Episode, within outages.Spans) harm {
+	part := float64(e.Spans.Within(within...).Length()) / float64(e.Spans.Length())
+	share := func(n uint64) uint64 { return uint64(math.Round(part * float64(n))) }
+	h := harm{isEstimate: e.Estimated || part < 1 || e.Kind == api.IncidentNoTraffic}
+	switch {
+	case e.Kind == api.IncidentSlow:
+		h.Slow = share(e.Requests)
+	case e.Kind == api.IncidentNoTraffic, isUnjudged(e):
+		h.Slow, h.uncounted = share(e.Slow), share(e.Requests-e.Slow)
+	default:
+		h.Slow, h.Failed = share(e.Slow), share(e.Requests-e.Slow)
+	}
+	return h
+}
+
+// countHarm returns what an episode has done to a subject within some spans. The store says how its requests were
+// judged, and the episode how many were its own.
+func (s *Service) countHarm(ctx context.Context, subject verdicts.Subject, e *outages.Episode, within outages.Spans) (harm, error) {
+	h := estimateHarm(e, within)
+	if e.Kind == api.IncidentNoTraffic {
+		return h, nil
+	}
+	var stored verdicts.Counts
+	hasDetail := true
+	for _, span := range within.Within(e.Spans.Hull().Widened(2 * tally.Step)) {
+		counts, resolution, err := s.countsBetween(ctx, subject, span.Since, span.Until)
+		if err != nil {
+			return h, err
+		}
+		stored.Add(counts)
+		hasDetail = hasDetail && resolution == tally.Step
+	}
+	size := h.Failed + h.uncounted + h.Slow
+	if hasDetail { // The counts divide it better than the time does.
+		h.isEstimate = e.Estimated
+		size = e.Requests
+	}
+	if hasDetail && e.IsLasting { // Its own count lags behind.
+		size = max(size, stored.Bad())
+	}
+	take := func(n uint64) uint64 {
+		n = min(n, size)
+		size -= n
+		return n
+	}
+	isClientError := !isUnjudged(e) && stored.Failed == 0 && stored.Unjudged < h.Failed/2
+	switch {
+	case e.Kind == api.IncidentSlow:
+		h.Slow = take(stored.Slow)
+	case isUnjudged(e):
+		h.uncounted = take(stored.Unjudged)
+		h.Failed = take(stored.Failed)
+		h.Slow = min(stored.Slow, h.uncounted) // An abandoned request can be slow.
+	case isClientError && e.Kind == api.IncidentFailing: // They count as good, as do empty responses.
+		h.uncounted, h.Failed, h.Slow = h.Failed, 0, 0
+	default:
+		h.Failed = take(stored.Failed)
+		h.Slow = take(stored.Slow)
+		size -= min(size, e.Slow-min(e.Slow, h.Slow))
+		h.uncounted = take(stored.Unjudged)
+	}
+	return h, nil
+}
+
+// addOutages gives the availability of a service its outages, its planned harm and its worst incidents.
+func (s *Service) addOutages(ctx context.Context, a *api.Availability, own []outages.Episode) error {
+	within := outages.Span{Since: a.Since, Until: a.Until}
+	a.Outage = new(outages.Sum(own, within))
+	byIncident := map[string][]outages.Episode{}
+	for _, e := range own {
+		if key := e.ID + " " + e.Key; len(e.Spans.Within(within)) > 0 {
+			byIncident[key] = append(byIncident[key], e)
+		}
+	}
+	var listed [][]outages.Episode
+	for _, parts := range byIncident {
+		isOutageOrPlanned := func(e outages.Episode) bool { return e.IsOutage() || len(e.Planned) > 0 }
+		if slices.ContainsFunc(parts, isOutageOrPlanned) {
+			listed = append(listed, parts)
+		}
+	}
+	slices.SortFunc(listed, func(a, b []outages.Episode) int {
+		return cmp.Or(cmp.Compare(b[0].Requests, a[0].Requests), a[0].Since.Compare(b[0].Since))
+	})
+	a.Worst = []api.HarmfulIncident{}
+	for i, parts := range listed {
+		in, err := s.harmOf(ctx, parts, within, i < maxCounted)
+		if err != nil {
+			return err
+		}
+		a.Uncounted += in.Uncounted
+		a.PlannedFailed = min(a.PlannedFailed+in.PlannedFailed, a.Failed)
+		if in.Outage.Seconds > 0 || in.Failed > 0 {
+			a.Worst = append(a.Worst, in)
+		}
+	}
+	if unplanned := a.Requests - a.PlannedFailed; unplanned > 0 {
+		a.GoodUnplanned = new(float64(a.Requests-a.Failed) / float64(unplanned))
+	}
+	rankIncidents(a)
+	return nil
+}
+
+// harmOf adds up the episodes of one incident. It only estimates their requests unless readsStore is set.
+func (s *Service) harmOf(ctx context.Context, parts []outages.Episode, within outages.Span, readsStore bool) (api.HarmfulIncident, error) {
+	first := &parts[0]
+	in := api.HarmfulIncident{ID: first.ID, Title: first.Title, Since: first.Spans[0].Since, Outage: outages.Sum(parts, within)}
+	count := func(e *outages.Episode, spans outages.Spans) (harm, error) {
+		if readsStore && len(spans) > 0 {
+			return s.countHarm(ctx, verdicts.Subject{Group: e.Group}, e, spans)
+		}
+		h := estimateHarm(e, spans)
+		h.isEstimate = len(spans) > 0
+		return h, nil
+	}
+	for i := range parts {
+		e := &parts[i]
+		all, err := count(e, outages.Spans{within})
+		if err != nil {
+			return in, err
+		}
+		planned := all
+		if len(e.Spans.Within(within).Without(e.Planned...)) > 0 {
+			if planned, err = count(e, e.Planned.Within(within)); err != nil {
+				return in, err
+			}
+		}
+		in.Since = earlier(in.Since, e.Spans[0].Since)
+		in.Failed += all.Failed
+		in.PlannedFailed += min(planned.Failed, all.Failed)
+		in.Estimated = in.Estimated || all.isEstimate || planned.isEstimate
+		if e.IsOutage() {
+			in.Uncounted += all.uncounted
+		}
+	}
+	return in, nil
+}
+
+// rankIncidents adds the costliest incidents to the worst ones, and gives both lists the same counts.
+func rankIncidents(a *api.Availability) {
+	for i := range a.Incidents {
+		e := &a.Incidents[i]
+		at := slices.IndexFunc(a.Worst, func(in api.HarmfulIncident) bool { return in.ID == e.ID })
+		if at < 0 {
+			a.Worst = append(a.Worst, api.HarmfulIncident{ID: e.ID, Title: e.Title, Since: e.Since, Failed: e.Bad, Estimated: e.Estimated})
+			continue
+		}
+		e.Bad = min(a.Worst[at].Failed, a.Failed)
+		e.Spent = float64(e.Bad) / float64(a.Failed)
+	}
+	a.Incidents = slices.DeleteFunc(a.Incidents, func(e api.BudgetExpense) bool { return e.Bad == 0 })
+	slices.SortStableFunc(a.Incidents, func(a, b api.BudgetExpense) int { return cmp.Compare(b.Bad, a.Bad) })
+	slices.SortFunc(a.Worst, outages.Compare)
+	a.MoreIncidents = max(len(a.Worst)-maxListed, 0)
+	a.Worst = a.Worst[:len(a.Worst)-a.MoreIncidents]
+}
+
+// addOutagesTo gives some objectives the outages of their windows, and takes planned harm from those that ask for it.
+func (s *Service) addOutagesTo(ctx context.Context, list []api.Objective) error {
+	now := time.Now()
+	oldest := now
+	for _, o := range list {
+		oldest = earlier(oldest, o.Since)
+	}
+	if len(list) == 0 {
+		return nil
+	}
+	all := s.episodesIn(outages.Span{Since: oldest, Until: now})
+	for i := range list {
+		o := &list[i]
+		own, window := all.at(o.ObjectiveID), outages.Span{Since: o.Since, Until: now}
+		o.Outage = outages.Sum(own, window)
+		if !o.WithoutPlanned {
+			continue
+		}
+		set := setting{Group: o.Group, Name: o.Name, Latency: o.Latency}
+		planned, err := s.plannedHarm(ctx, set.subject(), own, window)
+		if err != nil {
+			return err
+		}
+		counts := o.ObjectiveCounts
+		o.Caveats.Planned = planned.takeFrom(&counts, window)
+		o.Budget = budgetOf(o.Target, counts)
+		if o.State == api.ObjectiveMissed || o.State == api.ObjectiveMet {
+			o.State = stateOfBudget(o.Budget)
+		}
+	}
+	return nil
+}

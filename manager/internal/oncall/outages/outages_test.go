@@ -1,0 +1,55 @@
+package outages
+
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/binnacle-project/binnacle/api"
+)
+
+// TestSumAgreesWithCountingSeconds draws episodes that overlap, pause and outlast their plans.
+func TestSumAgreesWithCountingSeconds(t *testing.T) {
+	const seconds = 200
+
+	rng := rand.New(rand.NewPCG(1, 2))
+	at := func(second int) time.Time { return time.Unix(int64(1e9+second), 0) }
+	draw := func(most int) (spans []Span) {
+		for range rng.IntN(most + 1) {
+			start := rng.IntN(seconds)
+			spans = append(spans, Span{at(start), at(start + rng.IntN(60))})
+		}
+		return spans
+	}
+	has := func(spans []Span, second int) bool {
+		return slices.ContainsFunc(spans, func(s Span) bool { return !at(second).Before(s.Since) && at(second).Before(s.Until) })
+	}
+	for range 500 {
+		episodes := make([]Episode, rng.IntN(5))
+		for i := range episodes {
+			e := &episodes[i]
+			e.Kind = []api.IncidentKind{api.IncidentFailing, api.IncidentNoTraffic, api.IncidentSlow}[rng.IntN(3)]
+			e.Severity = []api.Severity{api.Critical, api.Critical, api.Warning}[rng.IntN(3)]
+			e.IsSilent = e.Kind == api.IncidentNoTraffic && rng.IntN(2) == 0
+			e.Spans, e.Planned = Union(draw(3)...), Union(draw(2)...)
+		}
+		var want api.Outage
+		for second := 20; second < seconds; second++ {
+			isOut, isPlanned, isSilent := false, true, true
+			for _, e := range episodes {
+				if e.Severity == api.Critical && e.Kind != api.IncidentSlow && has(e.Spans, second) {
+					isOut, isPlanned, isSilent = true, isPlanned && has(e.Planned, second), isSilent && e.IsSilent
+				}
+			}
+			for sum, applies := range map[*float64]bool{&want.Seconds: true, &want.Planned: isPlanned, &want.Silent: isSilent} {
+				if isOut && applies {
+					*sum++
+				}
+			}
+		}
+		if got := Sum(episodes, Span{at(20), at(seconds)}); got != want {
+			t.Fatalf("got %v; want %v for %+v", got, want, episodes)
+		}
+	}
+}

@@ -1,0 +1,159 @@
+package silences
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/outages"
+)
+
+// A short silence or window that is older than some harm has announced that harm. This file finds such plans, and
+// keeps them for reports after their silences have left the list.
+
+const (
+	// pastPlansPrefix begins the keys of those that have left it. Older managers do not read it.
+	pastPlansPrefix = "planned-silences/"
+	// They are kept as long as incidents, within a bound.
+	keepPlansMonths, maxPastPlans = 13, 3000
+	// longestPlan keeps a forgotten silence from excusing every outage.
+	longestPlan = day
+)
+
+// saved has what the manager knew when a silence was saved.
+type saved struct {
+	Time time.Time `json:"time"`
+	// IsLong says that it was no plan, which ending it early does not change.
+	IsLong bool `json:"long,omitempty"`
+	// Running has the keys of the incidents that lasted.
+	Running []string `json:"running,omitempty"`
+	// Interval is the longest time between two exports of its services. The times of their harm are known no better.
+	Interval time.Duration `json:"interval,omitempty"`
+}
+
+func (s *Store) noteSaved(one *silence, now time.Time) {
+	one.Saved = &saved{Time: now, IsLong: one.isLong()}
+	for _, in := range s.o.History.Current() {
+		if in.Until.IsZero() {
+			one.Saved.Running = append(one.Saved.Running, in.Key)
+		}
+	}
+	for _, g := range s.reach(one) {
+		one.Saved.Interval = max(one.Saved.Interval, s.o.Interval(g))
+	}
+}
+
+func (s *silence) isLong() bool { return s.Repeat == nil && s.EndsAt.Sub(s.StartsAt) > longestPlan }
+
+// asSaved also serves the silences of older versions, which were saved at their start or before.
+func (s *silence) asSaved() saved {
+	if s.Saved == nil {
+		return saved{Time: s.StartsAt, IsLong: s.isLong()}
+	}
+	return *s.Saved
+}
+
+// precedes reports whether a plan is older than an incident. Harm that follows at once can seem to begin
+// an export earlier.
+func (p saved) precedes(in *api.Incident) bool {
+	wasKnown := slices.Contains(p.Running, in.Key) && in.Since.Before(p.Time)
+	return !wasKnown && !in.Since.Add(p.blur()).Before(p.Time)
+}
+
+func (p saved) blur() time.Duration { return max(p.Interval, tally.Step) }
+
+// windows returns those that overlap a range.
+func (s *silence) windows(within outages.Span) (all []outages.Span) {
+	for at := within.Since; ; {
+		w, isLeft := s.window(at)
+		if !isLeft || !w.From.Before(within.Until) {
+			return all
+		}
+		all = append(all, outages.Span{Since: w.From, Until: w.Until})
+		at = w.Until
+	}
+}
+
+// Planned returns the windows in which an episode was planned.
+func (s *Store) Planned(e *outages.Episode) outages.Spans {
+	harm := e.Spans.Hull()
+	var planned []outages.Span
+	add := func(one silence) {
+		p := one.asSaved()
+		if p.IsLong || !harm.Since.Before(one.EndsAt) || !p.precedes(&e.Incident) {
+			return
+		}
+		windows := one.windows(harm)
+		if len(windows) == 0 || !s.fits(&one, subjectOfHarm(&e.Incident)) {
+			return
+		}
+		for _, w := range windows {
+			// An end of the harm that is known no better belongs to the window.
+			blurred := w.Widened(p.blur())
+			if !harm.Since.Before(blurred.Since) {
+				w.Since = blurred.Since
+			}
+			if !harm.Until.After(blurred.Until) {
+				w.Until = blurred.Until
+			}
+			planned = append(planned, w)
+		}
+	}
+	for one := range s.all {
+		add(one)
+	}
+	for _, one := range s.pastPlans.All() {
+		add(one)
+	}
+	return outages.Union(planned...)
+}
+
+// Held returns the times of a range in which any silence fits some harm.
+func (s *Store) Held(harm *api.Incident, within outages.Span) outages.Spans {
+	var held []outages.Span
+	for one := range s.all {
+		if windows := one.windows(within); windows != nil && s.fits(&one, subjectOfHarm(harm)) {
+			held = append(held, windows...)
+		}
+	}
+	return outages.Union(held...)
+}
+
+// subjectOfHarm returns a subject that has only what in says, and so stays the same after the incident has ended.
+func subjectOfHarm(in *api.Incident) *subject {
+	sub := &subject{alert: alertOf(in), incident: in, isHarm: true, groups: in.Groups, backends: in.Backends}
+	sub.kinds = []api.IncidentKind{in.Kind}
+	if len(in.Endpoints) >= in.EndpointCount {
+		sub.endpoints = in.Endpoints
+	}
+	if len(in.Backends) == 0 {
+		sub.backends = []binnacle.BackendID{""}
+	}
+	return sub
+}
+
+// keepPlans copies the plans among some expired silences, and deletes the oldest copies.
+func (s *Store) keepPlans(ctx context.Context, ids []string) error {
+	changes := map[string]*silence{}
+	for _, id := range ids {
+		if one, isStored := s.stored(id); isStored && !one.asSaved().IsLong {
+			one.Author, one.Reason, one.Noted = "", "", nil
+			changes[id] = &one
+		}
+	}
+	if len(changes) == 0 {
+		return nil
+	}
+	room := maxPastPlans - len(changes)
+	latestFirst := func(a, b silence) int { return b.EndsAt.Compare(a.EndsAt) }
+	for i, old := range slices.SortedFunc(maps.Values(s.pastPlans.All()), latestFirst) {
+		if i >= room || old.EndsAt.AddDate(0, keepPlansMonths, 0).Before(time.Now()) {
+			changes[old.ID] = nil
+		}
+	}
+	return s.pastPlans.Write(ctx, changes)
+}
