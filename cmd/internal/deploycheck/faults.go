@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/luraproject/lura/v2/config"
+
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/schema/effective"
 	"github.com/binnacle-project/binnacle/internal/schema/effective/changes"
@@ -51,6 +53,9 @@ func serviceFaults(written *File, f *effective.File) (found []fault) {
 	if port := written.Config.Port; port < 0 || port > math.MaxUint16 {
 		add("a port that does not exist", "use one up to 65535")
 	}
+	if lacksKeys(written.Config.TLS) {
+		add("a tls without a complete pair of keys", "give a public_key and a private_key, or set disabled")
+	}
 	if f.Gateway == effective.Binnacle {
 		return found
 	}
@@ -63,6 +68,21 @@ func serviceFaults(written *File, f *effective.File) (found []fault) {
 		add("its settings with a byte order mark or in UTF-16", "save the file as plain UTF-8")
 	}
 	return found
+}
+
+// lacksKeys reports whether TLS is on, and has no pair of keys or half of one.
+//
+// Source: RunServerWithLoggerFactory in Lura's transport/http/server.
+func lacksKeys(tls *config.TLS) bool {
+	if tls == nil || tls.IsDisabled {
+		return false
+	}
+	pairs := slices.Clone(tls.Keys)
+	if tls.PublicKey != "" || tls.PrivateKey != "" {
+		pairs = append(pairs, config.TLSKeyPair{PublicKey: tls.PublicKey, PrivateKey: tls.PrivateKey})
+	}
+	isHalf := func(pair config.TLSKeyPair) bool { return pair.PublicKey == "" || pair.PrivateKey == "" }
+	return len(pairs) == 0 || slices.ContainsFunc(pairs, isHalf)
 }
 
 func tokenFaults(e *effective.Endpoint) (found []fault) {

@@ -77,6 +77,14 @@ func TestFaults(t *testing.T) {
 	f(stock, withService(`"extra_config": {"security/cors": {"max_age": "600"}}`, plain), "")
 	f(stock, "\ufeff"+plain, "byte order mark")
 	f(effective.Binnacle, "\ufeff"+plain, "")
+	f(stock, withService(`"tls": {}`, plain), "pair of keys")
+	f(stock, withService(`"tls": {"public_key": "a.pem"}`, plain), "pair of keys")
+	f(effective.Binnacle, withService(`"tls": {"keys": [{"private_key": "a.key"}]}`, plain), "pair of keys")
+	f(stock, withService(`"tls": null`, plain), "")
+	f(stock, withService(`"tls": {"disabled": true}`, plain), "")
+	f(stock, withService(`"tls": {"public_key": "a.pem", "private_key": "a.key"}`, plain), "")
+	f(stock, withService(`"tls": {"keys": [{"public_key": "a.pem", "private_key": "a.key"}]}`, plain), "")
+	f(effective.Binnacle, withService(`"tls": {"disabled": "${env:PLAIN}"}`, plain), "")
 
 	// Routes.
 	byID, guarded := endpoint("/b/{id}", ""), endpoint("/b/{id}", `"extra_config": {"auth/validator": {`+validKeys+`}},`)
