@@ -120,6 +120,13 @@ func responseFaults(e *effective.Endpoint) (found []fault) {
 	if slices.ContainsFunc(e.Calls, lacksHost) && !e.MayRespondItself() {
 		found = append(found, fault{e, "host", changes.Phrase{Before: "names no host for a backend of ", After: ", so each call to it fails"}})
 	}
+	if slices.ContainsFunc(e.Calls, (*effective.Call).LacksScheme) && !e.MayRespondItself() {
+		p := changes.Phrase{
+			Before: "has a host without a scheme beside disable_host_sanitize at a backend of ",
+			After:  ", so each call to that host fails; begin it with http:// or https://",
+		}
+		found = append(found, fault{e, "scheme", p})
+	}
 	return found
 }
 

@@ -146,6 +146,24 @@ func TestFaults(t *testing.T) {
 	f(stock, withBackend(`"extra_config": {"modifier/lua-proxy": {"post": "fill()"}},`, `"encoding": "no-op",`), "")
 	f(effective.Binnacle, withBackend(`"output_encoding": "sse",`, `"encoding": "no-op",`), "")
 	f(stock, strings.Replace(withBackend("", ""), `"host"`, `"hosts"`, 1), "no host")
+
+	// Hosts.
+	const bare = `"host": ["shop:80"], "disable_host_sanitize": true,`
+	f(stock, withBackend("", bare), "without a scheme")
+	f(stock, withBackend("", bare+`"sd": "static",`), "without a scheme")
+	f(stock, withBackend("", `"host": ["shop:80"],`), "")
+	f(stock, withBackend("", `"disable_host_sanitize": true,`), "")
+	f(stock, withBackend("", `"host": ["https://shop"], "disable_host_sanitize": true,`), "")
+	f(stock, withBackend("", bare+`"sd": "dns",`), "")
+	f(effective.Binnacle, withBackend("", `"host": ["${env:SHOP}"], "disable_host_sanitize": true,`), "")
+	f(effective.Enterprise, withBackend("", bare+`"extra_config": {"backend/grpc": {}},`), "")
+	for _, block := range []string{
+		"backend/amqp/producer", "backend/lambda", "backend/pubsub/publisher", "plugin/http-client",
+		"modifier/martian", "modifier/lua-backend", "github.com/devopsfaith/krakend-lambda",
+		"github.com/devopsfaith/krakend-amqp/consume", "github.com/devopsfaith/krakend/transport/http/client/executor",
+	} {
+		f(stock, withBackend("", bare+`"extra_config": {"`+block+`": {"name": "a"}},`), "")
+	}
 }
 
 func TestAnOldFaultExcusesOnlyItself(t *testing.T) {

@@ -79,6 +79,23 @@ func (s Settings) makesResponses() bool {
 	return false
 }
 
+// LacksScheme reports whether a call goes to a host that has no scheme, and that nothing gives one. Lura adds
+// http:// unless disable_host_sanitize is set.
+func (c *Call) LacksScheme() bool {
+	isStatic := c.Config.SD == "" || c.Config.SD == "static"
+	if !isStatic || routing.IsShadow(c.Config) || HasReference(c.Hosts) {
+		return false
+	}
+	for name := range c.Blocks {
+		mayRewriteURL := name == "modifier/martian" || strings.HasPrefix(name, "modifier/lua")
+		if mayRewriteURL {
+			return false
+		}
+	}
+	isBare := func(host string) bool { return !strings.Contains(host, "://") }
+	return !c.makesResponses() && slices.ContainsFunc(c.Config.Host, isBare)
+}
+
 // staticStrategy says when the endpoint adds static data, or returns "" if it has none.
 func (e *Endpoint) staticStrategy() string {
 	static, _ := routing.ProxySetting(e.Blocks, "static").(map[string]any)
