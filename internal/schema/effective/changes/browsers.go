@@ -1,6 +1,8 @@
 package changes
 
 import (
+	"slices"
+
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/schema/blocks"
 	"github.com/binnacle-project/binnacle/internal/schema/effective"
@@ -27,6 +29,12 @@ func (c *comparison) browsers() {
 
 func isOpenToPages(e *effective.Endpoint) bool {
 	return e.CORS != nil && e.CORS.AllowsMethod && (e.CORS.AnswersPreflights || !e.NeedsPreflight())
+}
+
+// hasPolicy reports whether the service or some endpoint has one.
+func hasPolicy(f *effective.File) bool {
+	isCovered := func(e *effective.Endpoint) bool { return e.CORS != nil }
+	return f.Blocks[effective.CORSBlock] != nil || slices.ContainsFunc(f.Endpoints, isCovered)
 }
 
 // missingOrigins returns the origins of one policy that another, which may be nil, does not allow.

@@ -241,3 +241,23 @@ func TestTimeoutsInEffect(t *testing.T) {
 	f(`"response_header_timeout": "300ms",`, `"extra_config": {"proxy": {"sequential": true}},`, 2, "600ms")
 	f(`"write_timeout": "200ms",`, "", 1, "200ms")
 }
+
+// wantText checks that some change between two files has a text.
+func wantText(t *testing.T, old, now, want string) {
+	t.Helper()
+	var texts []string
+	for _, c := range Between(read(t, old, effective.Community), read(t, now, effective.Community)) {
+		texts = append(texts, c.Text())
+	}
+	if got := strings.Join(texts, "\n"); !strings.Contains(got, want) {
+		t.Errorf("got:\n%s\nwant %q", got, want)
+	}
+}
+
+func TestAPolicyWithoutCommonEndpoints(t *testing.T) {
+	renamed := func(pairs ...string) string {
+		return edited(t, append(pairs, `"/open"`, `"/v2/open"`, `"/a"`, `"/v2/a"`)...)
+	}
+	wantText(t, shop, renamed(`"security/cors"`, `"@was"`), "removes security/cors at the service, so")
+	wantText(t, shop, renamed("a.test", "b.test"), "allow_origins of security/cors at the service, which was not judged")
+}

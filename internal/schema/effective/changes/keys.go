@@ -84,9 +84,11 @@ func (c *comparison) changedKeys(was, is map[string]any) []string {
 
 func (c *comparison) keysOf(o owner) {
 	var harmless, unjudged, unread, reported []string
+	// The keys of the service are judged by their effects on the endpoints that both files serve.
+	lacksWitness := o.endpoint == nil && !slices.ContainsFunc(c.pairs, Pair.isServed)
 	sort := func(name string, a area, was, is any) {
 		switch {
-		case a == "", effective.HasReference(was), effective.HasReference(is):
+		case a == "", effective.HasReference(was), effective.HasReference(is), lacksWitness && a != timeouts:
 			unjudged = append(unjudged, shown(name))
 		case a != timeouts && !c.explained[explanation{a, o.endpoint}]:
 			harmless = append(harmless, name)
@@ -122,6 +124,8 @@ func (c *comparison) keysOf(o owner) {
 					sort(key+" of "+name, areaOf(name, key), was[key], is[key])
 				}
 			}
+		case name == effective.CORSBlock && lacksWitness && wasObject && !hasPolicy(c.now):
+			c.add(nil, Changed, "", phrase("removes %s at @, so the gateway allows pages of other origins to call no endpoint", name))
 		case o.is.Blocks[name] == nil && c.isJudgedRemoval(name, o):
 		case o.is.Blocks[name] == nil && !isKnown && mayProtect(name):
 			c.addAbout(name, o.endpoint, BlockRemoved, "", phrase("removes %s %s@; Binnacle does not know what that block did", shown(name), o.place()))
