@@ -109,7 +109,7 @@ func (c *check) edition() effective.Gateway {
 	running := cmp.Or(c.Old, c.New).File
 	provesEnterprise := func(e *effective.Endpoint) bool {
 		hasRun := c.Old != nil || c.uses.of(e.Name).Requests > 0
-		return hasRun && isServed(e) && enterpriseRouting(e) != ""
+		return hasRun && e.IsRegistered() && enterpriseRouting(e) != ""
 	}
 	if effective.HasEnterpriseBlocks(running) || slices.ContainsFunc(effective.Read(running, effective.Enterprise).Endpoints, provesEnterprise) {
 		return effective.Enterprise

@@ -39,9 +39,11 @@ const doesNotStart = ", so the gateway does not start"
 func faultsOf(written *File, f *effective.File) []fault {
 	found := slices.Concat(serviceFaults(written, f), routeFaults(f))
 	for _, e := range f.Endpoints {
-		if isServed(e) {
-			found = slices.Concat(found, tokenFaults(e), conditionFaults(e, f.Gateway), responseFaults(e))
+		if !e.IsRegistered() {
+			found = append(found, methodFaults(e, f.Gateway)...)
+			continue
 		}
+		found = slices.Concat(found, tokenFaults(e), conditionFaults(e, f.Gateway), responseFaults(e))
 	}
 	return found
 }

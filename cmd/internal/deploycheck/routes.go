@@ -21,9 +21,21 @@ type ginRoute struct {
 	endpoint *effective.Endpoint
 }
 
-// isServed reports whether a gateway registers an endpoint. It skips those with other methods.
-func isServed(e *effective.Endpoint) bool {
-	return slices.Contains([]string{http.MethodGet, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete}, e.Method())
+// methodFaults returns the fault of an endpoint that the router does not get.
+func methodFaults(e *effective.Endpoint, g effective.Gateway) []fault {
+	// Many files that work have such endpoints beside security/cors or auto_options, and all gateways start with them.
+	isTolerated := e.Method() == http.MethodOptions || e.Method() == http.MethodHead
+	// How Enterprise routes is not public.
+	isUncertain := g == effective.Enterprise || effective.HasReference(e.Keys["method"])
+	if isTolerated || isUncertain {
+		return nil
+	}
+	consequence := ", so no request reaches it"
+	if g == effective.Binnacle {
+		consequence = doesNotStart
+	}
+	const remedy = "; write one endpoint for each of GET, POST, PUT, PATCH and DELETE that clients use"
+	return []fault{{e, "method", changes.Phrase{Before: "has an unknown method at ", After: consequence + remedy}}}
 }
 
 // routesOf returns the routes in the order in which a gateway registers them.
@@ -37,7 +49,7 @@ func routesOf(f *effective.File) (all []ginRoute) {
 		// How Enterprise routes these is not public.
 		isOwn := f.Gateway == effective.Enterprise && routing.IsWildcard(path)
 		isCatchAll := f.Gateway != effective.Community && routing.IsCatchAll(e.Config)
-		if !isServed(e) || isOwn || isCatchAll || effective.HasReference(e.Keys["endpoint"]) {
+		if !e.IsRegistered() || isOwn || isCatchAll || effective.HasReference(e.Keys["endpoint"]) {
 			continue
 		}
 		path = routing.GinPath(path)
@@ -78,7 +90,7 @@ func routeFaults(f *effective.File) (found []fault) {
 
 	isRefused := map[*effective.Endpoint]bool{}
 	for _, e := range f.Endpoints {
-		if feature := enterpriseRouting(e); feature != "" && f.Gateway == effective.Community && isServed(e) {
+		if feature := enterpriseRouting(e); feature != "" && f.Gateway == effective.Community && e.IsRegistered() {
 			isRefused[e] = true
 			p := changes.Phrase{Before: "has " + feature + " at ", After: ", with which the Community Edition does not start; if Enterprise runs the file, give --gateway enterprise"}
 			found = append(found, fault{e, feature, p})

@@ -91,6 +91,11 @@ func (e *Endpoint) isCatchAll() bool {
 // Method returns the method in upper case.
 func (e *Endpoint) Method() string { return strings.ToUpper(e.Config.Method) }
 
+// IsRegistered reports whether the router gets the endpoint. Lura skips those with other methods.
+func (e *Endpoint) IsRegistered() bool {
+	return e.isWrite() || e.Method() == http.MethodGet || e.Method() == http.MethodDelete
+}
+
 // ExpectsBody reports whether requests usually have a body, or the file names its type.
 func (e *Endpoint) ExpectsBody() bool {
 	listsType := func(c *Call) bool { return slices.Contains(c.Config.HeadersToPass, ContentType) }

@@ -261,3 +261,7 @@ func TestAPolicyWithoutCommonEndpoints(t *testing.T) {
 	wantText(t, shop, renamed(`"security/cors"`, `"@was"`), "removes security/cors at the service, so")
 	wantText(t, shop, renamed("a.test", "b.test"), "allow_origins of security/cors at the service, which was not judged")
 }
+
+func TestAnAddedEndpointThatIsNotServed(t *testing.T) {
+	wantText(t, shop, edited(t, `"POST"`, `"HEAD"`), "adds HEAD /a, but KrakenD serves only")
+}

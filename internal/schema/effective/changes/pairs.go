@@ -134,6 +134,8 @@ func (c *comparison) routes() {
 		authenticates := func(b blocks.Block) bool { return b.Credential != "" && e.Blocks[b.Name] != nil }
 		switch {
 		case isPaired[e]:
+		case !e.IsRegistered() && !effective.HasReference(e.Keys["method"]):
+			c.add(e, EndpointAdded, "", phrase("adds @, but KrakenD serves only endpoints with GET, POST, PUT, PATCH or DELETE"))
 		case slices.ContainsFunc(blocks.All(), authenticates):
 			c.add(e, EndpointAdded, "", phrase("adds @, with authentication"))
 		default:
