@@ -265,3 +265,11 @@ func TestAPolicyWithoutCommonEndpoints(t *testing.T) {
 func TestAnAddedEndpointThatIsNotServed(t *testing.T) {
 	wantText(t, shop, edited(t, `"POST"`, `"HEAD"`), "adds HEAD /a, but KrakenD serves only")
 }
+
+func TestTheEndOfNoOpIsNotJudged(t *testing.T) {
+	passing := read(t, edited(t, `"/open",`, `"/open", "output_encoding": "no-op",`), effective.Community)
+	got := summary(Between(passing, read(t, shop, effective.Community)))
+	if want := "changed GET /open; not_judged GET /open"; got != want {
+		t.Errorf("got %q; want %q", got, want)
+	}
+}

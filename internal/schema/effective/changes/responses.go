@@ -57,7 +57,10 @@ func (c *comparison) bodies(p Pair) {
 	was, is := p.Was.Output(), p.Is.Output()
 	switch {
 	case was == encoding.NOOP && is != was:
-		c.add(p.Is, Changed, "", phrase("decodes the responses of @, so they lose their headers, and a status other than 200 or 201 is an error"))
+		// This is no loss by itself: most clients of a JSON backend need neither, and no file shows which do.
+		const text = "decodes the responses of @, so they lose the backend's headers, such as Set-Cookie, " +
+			"and a status other than 200 or 201 is an error; whether clients need those was not judged"
+		c.add(p.Is, NotJudged, "", phrase(text))
 	case is != was:
 		c.add(p.Is, Changed, "", phrase("changes the output_encoding from %s to %s at @", was, is))
 	}
