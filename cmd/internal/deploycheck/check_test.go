@@ -73,6 +73,7 @@ func TestCheck(t *testing.T) {
 		{"timeout of concurrent calls", []string{within("4s")}, []string{endpoint("/report", `"timeout": "2.5s", "concurrent_calls": 2,`)}, month, "", "fail; harm timeout_exceeded GET /report; note not_judged GET /report"},
 		{"timeout unchanged", []string{within("2s")}, []string{within("2s")}, month, "", "pass; note timeout_exceeded GET /report"},
 		{"timeout within a bucket", []string{report}, []string{within("3s")}, month, "", "inconclusive; unknown timeout_exceeded GET /report"},
+		{"timeout without requests", []string{idle}, []string{endpoint("/idle", `"timeout": "2s",`)}, month, "", "pass; note timeout_exceeded GET /idle; note endpoint_unused GET /idle"},
 		{"timeout of an outlier", []string{report}, []string{within("5s")}, month, "", "pass; note timeout_exceeded GET /report"},
 
 		{"token lost", []string{endpoint("/report", token)}, []string{report}, young, "GET /report", "fail; harm protection_lost GET /report"},

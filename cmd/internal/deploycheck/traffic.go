@@ -189,7 +189,7 @@ func (c *check) shorterTimeout(p changes.Pair, isSkipped bool) []Finding {
 		f = exceeded(p.Is, use)
 	case perhaps > 0:
 		f = finding(fmt.Sprintf(", which up to %d of its %s may have exceeded; the gateway's buckets are too wide to tell", perhaps, plural(use.Requests, "request")))
-	case use.Requests == 0 && (isSkipped || !c.hasEnoughHistory()):
+	case use.Requests == 0:
 		f = finding(", and the manager has no requests to compare that with")
 	case !c.hasEnoughHistory():
 		f = finding(", which no stored request exceeded")
