@@ -120,16 +120,15 @@ func (o deployCheck) input(cmd *cobra.Command, name string) (in deploycheck.Inpu
 		return in, err
 	}
 	in.Unset = unsetVariables(sources)
-	in.New, err = parseToCheck(name, text)
+	in.New, err = parseToCheck(name, text, sources != nil)
 	if err != nil || o.old == "" {
 		return in, err
 	}
-	text, err = o.readOld(cmd.InOrStdin(), name)
+	in.Old, err = o.readOld(cmd.InOrStdin(), name)
 	if err != nil {
-		return in, err
+		return in, fmt.Errorf("%w; to check the new file alone, leave --old out", err)
 	}
-	in.Old, err = parseToCheck(o.old, text)
-	return in, err
+	return in, nil
 }
 
 // unsetVariables returns those without a value that a template has asked for. sources is nil for any other file.
@@ -140,19 +139,22 @@ func unsetVariables(sources *api.Sources) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(sources.Env)), func(name string) bool { return sources.Env[name] != "" })
 }
 
-// readOld returns the text of the running file. With FC_ENABLE, a template is rendered from its own tree, and never
+// readOld returns the running file. With FC_ENABLE, a template is rendered from its own tree, and never
 // from the folders of the new file, which has the name.
-func (o deployCheck) readOld(stdin io.Reader, name string) ([]byte, error) {
+func (o deployCheck) readOld(stdin io.Reader, name string) (*deploycheck.File, error) {
 	text, err := readFile(stdin, o.old)
-	if err != nil || os.Getenv("FC_ENABLE") == "" || !deploycheck.IsTemplate(text) {
-		return text, err
+	if err != nil {
+		return nil, err
+	}
+	if os.Getenv("FC_ENABLE") == "" || !deploycheck.IsTemplate(text) {
+		return parseToCheck(o.old, text, false)
 	}
 	environ, err := deploycheck.OwnTree(name, o.old, os.Environ())
 	if o.old == "-" {
 		err = errors.New("standard input has no folders of its own")
 	}
 	if err != nil && deploycheck.IsRendered(o.old, text) {
-		return text, nil
+		return parseToCheck(o.old, text, false)
 	}
 	if err != nil {
 		return nil, usageError{fmt.Errorf("--old is a template, and %w; %s", err, howToGiveOld)}
@@ -161,15 +163,20 @@ func (o deployCheck) readOld(stdin io.Reader, name string) ([]byte, error) {
 	if err != nil {
 		return nil, usageError{fmt.Errorf("--old cannot be rendered from its own tree: %w; %s", err, howToGiveOld)}
 	}
-	return text, nil
+	return parseToCheck(o.old, text, true)
 }
 
 const howToGiveOld = "name it in a whole checkout of the running version, such as one from `git worktree add ../running COMMIT`, or give the rendered file that runs"
 
-func parseToCheck(name string, text []byte) (*deploycheck.File, error) {
+// parseToCheck reads the text of a file, or with isRendered, what that file has rendered to.
+func parseToCheck(name string, text []byte, isRendered bool) (*deploycheck.File, error) {
 	f, err := deploycheck.Read(name, text)
 	if name == "-" {
 		name = "standard input"
+	}
+	if err != nil && isRendered {
+		const whereToLook = "positions are those in the rendered text, which `FC_OUT=rendered.json krakend check -c FILE` writes"
+		return nil, usageError{fmt.Errorf("what %s renders to cannot be read, so nothing was checked: %w; %s", name, err, whereToLook)}
 	}
 	if err != nil {
 		return nil, usageError{fmt.Errorf("%s cannot be read, so nothing was checked: %w", name, err)}

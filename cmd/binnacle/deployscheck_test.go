@@ -51,6 +51,8 @@ func TestCheckRendersEachFileFromItsOwnTree(t *testing.T) {
 		"old/partials/guard.json":     guard,
 		"bare/gateway/krakend.json":   guardedTemplate,
 		"linked/gateway/krakend.json": guardedTemplate,
+		"typo/gateway/krakend.json":   guardedTemplate,
+		"typo/partials/guard.json":    guard + guard,
 		"rendered.json":               rendered(guard),
 	})
 	if err := os.Symlink("../new/partials", filepath.Join(dir, "linked/partials")); err != nil {
@@ -82,6 +84,8 @@ func TestCheckRendersEachFileFromItsOwnTree(t *testing.T) {
 		f("gateway/copy.json", exitUsage, "git worktree")
 		f("../linked/gateway/krakend.json", exitUsage, "the same FC_PARTIALS")
 		f("../bare/gateway/krakend.json", exitUsage, "there is no folder")
+		f("../typo/gateway/krakend.json", exitUsage, "positions are those in the rendered text")
+		f("../typo/gateway/krakend.json", exitUsage, "leave --old out")
 	}
 }
 
@@ -127,6 +131,7 @@ func TestCheckKeepsTheFileOnItsMachine(t *testing.T) {
 	f(good, exitRollout, "read as binnacle-gateway", "--gateway", "binnacle")
 	f(good, exitUsage, "--gateway must be", "--gateway", "nginx")
 	f(good, exitUsage, "missing.json", "--old", "missing.json")
+	f(good, exitUsage, "leave --old out", "--old", "missing.json")
 	f(`{"version": 3, "timeout": "`+secret+`"}`, exitUsage, "line 1")
 
 	comment := filepath.Join(dir, "comment.md")
