@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/internal/schema/blocks"
 	"github.com/binnacle-project/binnacle/internal/schema/effective"
 )
@@ -54,13 +55,33 @@ func describeOrigin(origin string) string {
 	return "the origin " + origin
 }
 
+// describeLostOrigin says which pages are locked out. left is the new policy, or nil.
+func describeLostOrigin(origin string, left *effective.Policy) Phrase {
+	const maxNamed = 3
+
+	if origin != "*" {
+		return phrase("no longer allows the origin %s in security/cors for @, so browsers refuse the responses to its pages", origin)
+	}
+	if left == nil {
+		return phrase("no longer has security/cors for @, so browsers refuse the responses to all pages of other origins")
+	}
+	var named []string
+	for _, kept := range left.Origins[:min(len(left.Origins), maxNamed)] {
+		named = append(named, shown(kept))
+	}
+	if more := len(left.Origins) - maxNamed; more > 0 {
+		named = append(named, words.Plural(more, "more origin"))
+	}
+	return phrase("allows only %s in place of every origin in security/cors for @, so browsers refuse the responses to pages of other origins", words.And(named))
+}
+
 func (c *comparison) browserLosses(p Pair) {
 	lose := func(kind, subject, format string, args ...any) {
 		c.addAbout(subject, p.Is, kind, "", phrase(format, args...))
 	}
 	was, is := p.Was.CORS, p.Is.CORS
 	for _, origin := range missingOrigins(was, is) {
-		lose(api.ImpactOriginLost, origin, "no longer allows %s in security/cors for @, so browsers there refuse the responses", describeOrigin(origin))
+		c.addAbout(origin, p.Is, api.ImpactOriginLost, "", describeLostOrigin(origin, is))
 	}
 	if is == nil {
 		return

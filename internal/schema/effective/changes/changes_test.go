@@ -273,3 +273,11 @@ func TestTheEndOfNoOpIsNotJudged(t *testing.T) {
 		t.Errorf("got %q; want %q", got, want)
 	}
 }
+
+func TestLostOriginsSayWhichPagesAreLockedOut(t *testing.T) {
+	open := edited(t, `"https://a.test"`, `"*"`)
+	wantText(t, open, shop, "allows only https://a.test in place of every origin")
+	wantText(t, open, edited(t, `"https://a.test"`, `"a", "b", "c", "d", "e"`), "only a, b, c and 2 more origins in place")
+	wantText(t, open, edited(t, `"security/cors"`, `"@was"`), "to all pages of other origins")
+	wantText(t, shop, edited(t, "a.test", "b.test"), "the origin https://a.test in security/cors for GET /open and POST /a, so browsers refuse the responses to its pages")
+}
