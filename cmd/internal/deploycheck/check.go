@@ -34,6 +34,9 @@ var levels = []Level{Harm, Unknown, Accepted, Note}
 // kindUnused is the kind of an endpoint without requests.
 const kindUnused = "endpoint_unused"
 
+// kindAssumed is the kind of a route that works only if the guessed edition is right.
+const kindAssumed = "edition_assumed"
+
 // A Finding is one thing that the file changes or shows.
 type Finding struct {
 	Level   Level  `json:"level"`
@@ -88,6 +91,8 @@ type check struct {
 	// old is nil without the running file.
 	old, now *effective.File
 	uses     uses
+	// isGuessed is set if the files and the traffic have told the gateway.
+	isGuessed bool
 	// doubts has a sentence for each thing that can have blinded the check.
 	doubts []string
 }
@@ -96,6 +101,7 @@ func newCheck(in Input) *check {
 	c := &check{Input: in, uses: newUses(in.History)}
 	if c.Gateway == "" {
 		c.Gateway = c.edition()
+		c.isGuessed = true
 	}
 	c.now = effective.Read(in.New.File, c.Gateway)
 	if in.Old != nil {
@@ -117,6 +123,27 @@ func (c *check) edition() effective.Gateway {
 	return effective.Community
 }
 
+// assumptions notes the routes that pass only because the edition was taken for Enterprise. The running file can
+// be one with which no gateway has ever started.
+func (c *check) assumptions() (found []Finding) {
+	if !c.isGuessed || c.Gateway != effective.Enterprise {
+		return nil
+	}
+	for _, e := range c.now.Endpoints {
+		feature := enterpriseRouting(e)
+		if feature == "" || !e.IsRegistered() {
+			continue
+		}
+		p := changes.Phrase{
+			Before: "has " + feature + " at ",
+			After: ", with which the Community Edition does not start; the check assumes Enterprise from what runs now, " +
+				"so give --gateway krakend if that is wrong, or --gateway enterprise to drop this note",
+		}
+		found = append(found, about(e.Name, Note, kindAssumed, p))
+	}
+	return found
+}
+
 func (in *Input) hasEnoughHistory() bool {
 	return in.History.Days >= in.MinDays && in.History.Unnamed == 0
 }
@@ -133,7 +160,7 @@ func (in *Input) unproven() Level {
 func Check(in Input) Report {
 	c := newCheck(in)
 	r := Report{Findings: []Finding{}}
-	r.Findings = append(r.Findings, withoutEchoes(slices.Concat(c.faults(), c.removals(), c.timeouts(), c.changes(), c.unused()))...)
+	r.Findings = append(r.Findings, withoutEchoes(slices.Concat(c.faults(), c.assumptions(), c.removals(), c.timeouts(), c.changes(), c.unused()))...)
 	r.Evidence = c.evidence()
 	r.Unmatched = accept(r.Findings, in.Accept)
 	slices.SortStableFunc(r.Findings, func(a, b Finding) int {

@@ -52,7 +52,7 @@ func TestCheck(t *testing.T) {
 		{"unchanged", nil, []string{users, report}, month, "", "pass"},
 		{"lacking", nil, []string{report}, month, "", "fail; harm endpoint_removed GET /users/{name}"},
 		{"other method", nil, []string{users, endpoint("/report", `"method": "POST",`)}, month, "", "fail; harm endpoint_removed GET /report; note endpoint_unused POST /report"},
-		{"wildcard", nil, []string{endpoint("/users/*", ""), report}, month, "", "pass"},
+		{"wildcard", nil, []string{endpoint("/users/*", ""), report}, month, "", "pass; note edition_assumed GET /users/*"},
 		{"gone already", []string{report}, []string{report}, month, "", "pass"},
 		{"added", []string{report}, []string{report, idle}, month, "", "pass; note endpoint_added GET /idle"},
 		{"accepted", nil, []string{report}, month, "get /users/:id", "pass; accepted endpoint_removed GET /users/{name}"},
@@ -80,7 +80,7 @@ func TestCheck(t *testing.T) {
 		{"loss accepted", []string{endpoint("/report", token)}, []string{report}, month, "protection_lost:GET /report", "pass; accepted protection_lost GET /report"},
 		{"token added", []string{report}, []string{endpoint("/report", token)}, month, "", "pass; note endpoint_restricted GET /report"},
 		{"plugin lost", []string{endpoint("/report", plugin)}, []string{report}, month, "", "pass; note block_removed plugin/req-resp-modifier"},
-		{"dynamic routing", nil, []string{users, `{"endpoint": "/report", "backend": [{"url_pattern": "/{input_headers.tenant}"}]}`}, month, "", "pass"},
+		{"dynamic routing", nil, []string{users, `{"endpoint": "/report", "backend": [{"url_pattern": "/{input_headers.tenant}"}]}`}, month, "", "pass; note edition_assumed GET /report"},
 	} {
 		in := Input{New: file(t, tt.new...), History: tt.history, MinDays: 7}
 		if tt.old != nil {

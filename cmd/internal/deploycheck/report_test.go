@@ -99,6 +99,18 @@ func TestEditionFollowsTheRunningFile(t *testing.T) {
 	f(Input{Old: file(t, limited), New: withBlock(shared, open), Gateway: effective.Enterprise}, api.VerdictPass, changes.BlockIgnored)
 	f(Input{Old: withBlock(shared, open), New: file(t, open)}, api.VerdictFail, api.ImpactLimitLost)
 	f(Input{Old: withBlock(keys, limited), New: withBlock(shared, open)}, api.VerdictPass, api.ImpactKeyRemoved)
+
+	flow := mustRead(t, withBackend("", `"extra_config": {"workflow": {"endpoint": "/w"}},`))
+	f(Input{Old: file(t, open), New: flow}, api.VerdictPass, changes.BlockIgnored)
+	if r := Check(Input{Old: flow, New: flow}); !strings.Contains(r.Evidence, "KrakenD Enterprise") {
+		t.Errorf("with a workflow: got %q; want Enterprise", r.Evidence)
+	}
+
+	wild := file(t, endpoint("/a/*", ""))
+	f(Input{Old: wild, New: wild}, api.VerdictPass, kindAssumed)
+	if r := Check(Input{Old: wild, New: wild, Gateway: effective.Enterprise}); len(r.Findings) > 0 {
+		t.Errorf("with a named gateway: got %+v; want no note", r.Findings)
+	}
 }
 
 func TestEvidenceWarnsOfBlindSpots(t *testing.T) {

@@ -102,6 +102,7 @@ var levels = map[string]struct{ community, enterprise level }{
 	"server/virtualhost":               {enterprise: atService},
 	"validation/response-json-schema":  {enterprise: atEndpoint | atBackend},
 	"websocket":                        {enterprise: atEndpoint},
+	"workflow":                         {enterprise: atEndpoint | atBackend},
 }
 
 // droppedNames are old names of blocks that binnacle-gateway still reads, and KrakenD's libraries do not.
