@@ -65,7 +65,9 @@ func largest(all []api.DeployFinding) (kept []api.DeployFinding) {
 	return kept
 }
 
-func describeAll(all []api.DeployFinding) string {
+func describeAll(all []api.DeployFinding) string { return describeEach(all, describe) }
+
+func describeEach(all []api.DeployFinding, describe func(api.DeployFinding) string) string {
 	var parts []string
 	for _, f := range all[:min(len(all), maxNamed)] {
 		parts = append(parts, describe(f))

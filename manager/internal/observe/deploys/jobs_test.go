@@ -276,7 +276,7 @@ func TestAFailedDeployExcusesNoSuccessor(t *testing.T) {
 	afterFailure("it returns twice", func(w *world) {
 		for _, version := range []string{"v3", "v4"} {
 			rollBackUnseen(w)
-			w.expect(w.deploy(withFaults(version, failsAt(cart, profile))), exitHarm, cart, profile, "against 0 of", maybeWayBack)
+			w.expect(w.deploy(withFaults(version, failsAt(cart, profile))), exitHarm, cart, profile, "against 0 of", "from before an earlier deploy that failed)", maybeWayBack)
 		}
 		w.expect(w.deploy(v1), exitPass)
 	})

@@ -166,6 +166,17 @@ func (e *evidence) returnedHarm() (found []api.DeployFinding) {
 	return found
 }
 
+// describeHarm says so if a finding's old sample is that of known harm. The rest of the verdict tells of the
+// replaced processes, which can have had the harm too.
+func (e *evidence) describeHarm(f api.DeployFinding) string {
+	k, stands := e.standing[e.complaintOf(f).endpoint]
+	isInherited := stands && f.What == whatFailing && f.Old == k.Old
+	if !isInherited || f.Old.Requests == 0 {
+		return describe(f)
+	}
+	return strings.TrimSuffix(describe(f), ")") + " from before an earlier deploy that failed)"
+}
+
 // describeReturn names the earlier deploy that has failed for some of the harm, and says where a rollback has to go.
 // It returns clauses to append to the harm, or "".
 func (e *evidence) describeReturn(f *fleet, harm []api.DeployFinding) string {

@@ -156,7 +156,7 @@ func (t *trial) judge(f *fleet, c course) {
 	switch {
 	case len(d.Harm) > 0:
 		d.Result = api.VerdictFail
-		d.Reason = describeAll(d.Harm) + e.describeReturn(f, d.Harm)
+		d.Reason = describeEach(d.Harm, e.describeHarm) + e.describeReturn(f, d.Harm)
 	case requests < gate.EnoughRequests:
 		d.Reason = fmt.Sprintf("too little traffic: the new processes have served %.0f of the %d requests that are needed", requests, gate.EnoughRequests)
 	case len(e.undecided) > 0:
