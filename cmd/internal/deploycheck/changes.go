@@ -14,13 +14,19 @@ var harmful = slices.Concat([]string{api.ImpactEndpointRemoved, api.ImpactTimeou
 
 // changes returns what follows from the files alone.
 func (c *check) changes() (found []Finding) {
-	for _, change := range changes.Between(c.old, c.now) {
+	all := changes.Between(c.old, c.now)
+	takeover := changes.TakenBy(takersIn(all))
+	for _, change := range all {
 		f := Finding{
 			Level: Note, Kind: change.Kind, Subject: change.Subject, Text: change.Text(),
 			Endpoints: change.Endpoints, phrase: change.Phrase, topic: change.Topic,
 		}
 		if slices.Contains(harmful, f.Kind) {
 			f.Level = Harm
+		}
+		// Each finding names its own takers, and their one line names them all.
+		if f.Kind == api.ImpactPathTaken {
+			f.phrase = takeover
 		}
 		// Nothing shows which clients have the credentials, so a stricter check is a note.
 		if f.Kind == api.ImpactEndpointRestricted {
@@ -31,6 +37,15 @@ func (c *check) changes() (found []Finding) {
 		found = append(found, f)
 	}
 	return append(found, c.keyChanges()...)
+}
+
+// takersIn returns the new endpoints that get requests of old ones, each once.
+func takersIn(all []changes.Change) (takers []string) {
+	for _, change := range all {
+		takers = append(takers, change.Takers...)
+	}
+	slices.Sort(takers)
+	return slices.Compact(takers)
 }
 
 // keyChanges returns the API keys that lose access.

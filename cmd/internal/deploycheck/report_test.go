@@ -63,6 +63,18 @@ func TestOneLineForOneChange(t *testing.T) {
 	}
 }
 
+func TestOneLineForAllTakeovers(t *testing.T) {
+	const put = `"method": "PUT",`
+	wide := []string{endpoint("/{kind}", ""), endpoint("/{kind}", put)}
+	narrow := []string{endpoint("/a", ""), endpoint("/b", ""), endpoint("/a", put), endpoint("/b", put)}
+	r := Check(Input{Old: file(t, wide...), New: file(t, slices.Concat(wide, narrow)...)})
+	lines := slices.DeleteFunc(r.Lines(), func(l Line) bool { return l.Kind != api.ImpactPathTaken })
+	const want = "lets the new GET /a, GET /b, PUT /a and 1 more endpoint take over requests from GET /{kind} and PUT /{kind}"
+	if len(lines) != 1 || lines[0].Text != want {
+		t.Errorf("got %+v; want the one line %q", lines, want)
+	}
+}
+
 func TestStricterChecksNameTheFlagsOfWait(t *testing.T) {
 	const token = `"extra_config": {"auth/validator": {"alg": "RS256", "jwk_url": "https://id.test"}},`
 	r := Check(Input{Old: file(t, many(8, "")...), New: file(t, many(8, token)...)})

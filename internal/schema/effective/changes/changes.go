@@ -57,6 +57,8 @@ type Change struct {
 	Phrase Phrase
 	// Endpoints is empty for a change to the service.
 	Endpoints []string
+	// Takers has the new endpoints that get requests of the subject, in a change of the kind [api.ImpactPathTaken].
+	Takers []string
 }
 
 // Text describes the change, beginning with a verb whose subject is the file.

@@ -148,9 +148,25 @@ func (c *comparison) routes() {
 	for _, closure := range is.NewClosures(was) {
 		c.add(endpoints[closure.Endpoint], api.ImpactPathClosed, "", phrase("makes @ respond with 400 to %s", closure))
 	}
+	var losers []*effective.Endpoint
+	takers := map[*effective.Endpoint][]string{}
 	for _, t := range is.Takeovers(was) {
-		c.add(endpoints[t.Old], api.ImpactPathTaken, "", phrase("lets the new %s take over requests from @", endpoints[t.New].Name))
+		loser := endpoints[t.Old]
+		if takers[loser] == nil {
+			losers = append(losers, loser)
+		}
+		takers[loser] = append(takers[loser], endpoints[t.New].Name)
 	}
+	for _, loser := range losers {
+		p := TakenBy(takers[loser])
+		c.add(loser, api.ImpactPathTaken, "", p)
+		c.found[c.index[changeKey{api.ImpactPathTaken, loser.Name, p}]].Takers = takers[loser]
+	}
+}
+
+// TakenBy returns the phrase for the endpoints that lose requests to some new ones.
+func TakenBy(takers []string) Phrase {
+	return phrase("lets the new %s take over requests from @", Phrase{}.For(takers))
 }
 
 // longerTimeouts finds the endpoints that get more time.
