@@ -153,6 +153,7 @@ func TestFaults(t *testing.T) {
 	f(stock, strings.Replace(withBackend("", ""), `"host"`, `"hosts"`, 1), "no host")
 
 	// Hosts.
+	f(stock, strings.Replace(withBackend("", `"extra_config": {"workflow": {}},`), `"host"`, `"hosts"`, 1), "")
 	const bare = `"host": ["shop:80"], "disable_host_sanitize": true,`
 	f(stock, withBackend("", bare), "without a scheme")
 	f(stock, withBackend("", bare+`"sd": "static",`), "without a scheme")
@@ -164,7 +165,7 @@ func TestFaults(t *testing.T) {
 	f(effective.Enterprise, withBackend("", bare+`"extra_config": {"backend/grpc": {}},`), "")
 	for _, block := range []string{
 		"backend/amqp/producer", "backend/lambda", "backend/pubsub/publisher", "plugin/http-client",
-		"modifier/martian", "modifier/lua-backend", "github.com/devopsfaith/krakend-lambda",
+		"backend/grpc", "workflow", "ai/llm", "modifier/martian", "modifier/lua-backend", "github.com/devopsfaith/krakend-lambda",
 		"github.com/devopsfaith/krakend-amqp/consume", "github.com/devopsfaith/krakend/transport/http/client/executor",
 	} {
 		f(stock, withBackend("", bare+`"extra_config": {"`+block+`": {"name": "a"}},`), "")

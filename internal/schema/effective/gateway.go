@@ -41,6 +41,7 @@ const (
 	ConditionsBlock    = "validation/cel"
 	TelemetryBlock     = "telemetry/opentelemetry"
 	introspectionBlock = "auth/introspection"
+	workflowBlock      = "workflow"
 )
 
 // A level is a set of the places that have an extra_config.
@@ -75,6 +76,8 @@ var levels = map[string]struct{ community, enterprise level }{
 	"validation/json-schema":  {community: atEndpoint},
 	"modifier/martian":        {community: atBackend},
 
+	"ai/llm":                           {enterprise: atBackend},
+	"ai/mcp":                           {enterprise: atService | atEndpoint},
 	"auth/api-keys":                    {enterprise: atService | atEndpoint},
 	"auth/basic":                       {enterprise: atService | atEndpoint},
 	"auth/aws-sigv4":                   {enterprise: atBackend},
@@ -102,7 +105,7 @@ var levels = map[string]struct{ community, enterprise level }{
 	"server/virtualhost":               {enterprise: atService},
 	"validation/response-json-schema":  {enterprise: atEndpoint | atBackend},
 	"websocket":                        {enterprise: atEndpoint},
-	"workflow":                         {enterprise: atEndpoint | atBackend},
+	workflowBlock:                      {enterprise: atEndpoint | atBackend},
 }
 
 // droppedNames are old names of blocks that binnacle-gateway still reads, and KrakenD's libraries do not.

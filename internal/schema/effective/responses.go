@@ -72,11 +72,20 @@ func (s Settings) makesResponses() bool {
 		case name == ErrorsBlock, name == "backend/http/client", name == "backend/graphql":
 		case strings.HasPrefix(name, "plugin/"), strings.HasPrefix(name, "backend/"), strings.HasPrefix(name, "modifier/response-body"):
 			return true
-		case name == "modifier/jmespath", name == "websocket", name == "workflow":
+		case name == "modifier/jmespath", name == "websocket", name == workflowBlock, strings.HasPrefix(name, "ai/"):
+			return true
+		case slices.Contains(oldPluginNames, name):
 			return true
 		}
 	}
-	return false
+	// A file's first workflow can be the only sign of Enterprise, and then its backend is never called.
+	return s.Ignored[workflowBlock].Why == NeedsEnterprise
+}
+
+// oldPluginNames are those of plugin/http-client and plugin/req-resp-modifier in KrakenD 1, which Lura still reads.
+var oldPluginNames = []string{
+	"github.com/devopsfaith/krakend/transport/http/client/executor",
+	"github.com/devopsfaith/krakend/proxy/plugin",
 }
 
 // LacksScheme reports whether a call goes to a host that has no scheme, and that nothing gives one. Lura adds
@@ -89,6 +98,11 @@ func (c *Call) LacksScheme() bool {
 	for name := range c.Blocks {
 		mayRewriteURL := name == "modifier/martian" || strings.HasPrefix(name, "modifier/lua")
 		if mayRewriteURL {
+			return false
+		}
+	}
+	for _, block := range c.Ignored {
+		if block.Why == NeedsEnterprise { // The edition can be a wrong guess, and the protocol another than HTTP.
 			return false
 		}
 	}
