@@ -52,7 +52,7 @@ func TestCheck(t *testing.T) {
 		{"unchanged", nil, []string{users, report}, month, "", "pass"},
 		{"lacking", nil, []string{report}, month, "", "fail; harm endpoint_removed GET /users/{name}"},
 		{"other method", nil, []string{users, endpoint("/report", `"method": "POST",`)}, month, "", "fail; harm endpoint_removed GET /report; note endpoint_unused POST /report"},
-		{"wildcard", nil, []string{endpoint("/users/*", ""), report}, month, "", "pass"},
+		{"wildcard", nil, []string{endpoint("/users/*", ""), report}, month, "", "pass; note edition_assumed GET /users/*"},
 		{"gone already", []string{report}, []string{report}, month, "", "pass"},
 		{"added", []string{report}, []string{report, idle}, month, "", "pass; note endpoint_added GET /idle"},
 		{"accepted", nil, []string{report}, month, "get /users/:id", "pass; accepted endpoint_removed GET /users/{name}"},
@@ -73,13 +73,14 @@ func TestCheck(t *testing.T) {
 		{"timeout of concurrent calls", []string{within("4s")}, []string{endpoint("/report", `"timeout": "2.5s", "concurrent_calls": 2,`)}, month, "", "fail; harm timeout_exceeded GET /report; note not_judged GET /report"},
 		{"timeout unchanged", []string{within("2s")}, []string{within("2s")}, month, "", "pass; note timeout_exceeded GET /report"},
 		{"timeout within a bucket", []string{report}, []string{within("3s")}, month, "", "inconclusive; unknown timeout_exceeded GET /report"},
+		{"timeout without requests", []string{idle}, []string{endpoint("/idle", `"timeout": "2s",`)}, month, "", "pass; note timeout_exceeded GET /idle; note endpoint_unused GET /idle"},
 		{"timeout of an outlier", []string{report}, []string{within("5s")}, month, "", "pass; note timeout_exceeded GET /report"},
 
 		{"token lost", []string{endpoint("/report", token)}, []string{report}, young, "GET /report", "fail; harm protection_lost GET /report"},
 		{"loss accepted", []string{endpoint("/report", token)}, []string{report}, month, "protection_lost:GET /report", "pass; accepted protection_lost GET /report"},
 		{"token added", []string{report}, []string{endpoint("/report", token)}, month, "", "pass; note endpoint_restricted GET /report"},
 		{"plugin lost", []string{endpoint("/report", plugin)}, []string{report}, month, "", "pass; note block_removed plugin/req-resp-modifier"},
-		{"dynamic routing", nil, []string{users, `{"endpoint": "/report", "backend": [{"url_pattern": "/{input_headers.tenant}"}]}`}, month, "", "pass"},
+		{"dynamic routing", nil, []string{users, `{"endpoint": "/report", "backend": [{"url_pattern": "/{input_headers.tenant}"}]}`}, month, "", "pass; note edition_assumed GET /report"},
 	} {
 		in := Input{New: file(t, tt.new...), History: tt.history, MinDays: 7}
 		if tt.old != nil {

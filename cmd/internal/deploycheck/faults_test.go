@@ -77,6 +77,14 @@ func TestFaults(t *testing.T) {
 	f(stock, withService(`"extra_config": {"security/cors": {"max_age": "600"}}`, plain), "")
 	f(stock, "\ufeff"+plain, "byte order mark")
 	f(effective.Binnacle, "\ufeff"+plain, "")
+	f(stock, withService(`"tls": {}`, plain), "pair of keys")
+	f(stock, withService(`"tls": {"public_key": "a.pem"}`, plain), "pair of keys")
+	f(effective.Binnacle, withService(`"tls": {"keys": [{"private_key": "a.key"}]}`, plain), "pair of keys")
+	f(stock, withService(`"tls": null`, plain), "")
+	f(stock, withService(`"tls": {"disabled": true}`, plain), "")
+	f(stock, withService(`"tls": {"public_key": "a.pem", "private_key": "a.key"}`, plain), "")
+	f(stock, withService(`"tls": {"keys": [{"public_key": "a.pem", "private_key": "a.key"}]}`, plain), "")
+	f(effective.Binnacle, withService(`"tls": {"disabled": "${env:PLAIN}"}`, plain), "")
 
 	// Routes.
 	byID, guarded := endpoint("/b/{id}", ""), endpoint("/b/{id}", `"extra_config": {"auth/validator": {`+validKeys+`}},`)
@@ -88,6 +96,11 @@ func TestFaults(t *testing.T) {
 	f(stock, withService(`"extra_config": {"router": {"health_path": "/b"}}`, text(endpoint("/b", ""))), "health endpoint")
 	f(stock, withService(`"disable_rest": true`, text(endpoint("/b/{x}-{y}", ""))), "cannot read")
 	f(stock, text(endpoint("/b", `"method": "OPTIONS",`), endpoint("/b", `"method": "OPTIONS",`)), "")
+	f(stock, text(endpoint("/b", `"method": "ANY",`)), "no request reaches it")
+	f(stock, text(endpoint("/b", `"method": "patch",`), endpoint("/b", `"method": "HEAD",`)), "")
+	f(effective.Binnacle, text(endpoint("/b", `"method": "ANY",`)), "does not start")
+	f(effective.Binnacle, text(endpoint("/b", `"method": "${env:METHOD}",`)), "")
+	f(effective.Enterprise, text(endpoint("/b", `"method": "ANY",`)), "")
 	f(stock, text(endpoint("/b/*", "")), "--gateway enterprise")
 	f(stock, text(`{"endpoint": "/b", "backend": [{"url_pattern": "/{input_headers.tenant}"}]}`), "--gateway enterprise")
 	f(effective.Enterprise, text(endpoint("/b/*", ""), byID), "")
@@ -138,6 +151,25 @@ func TestFaults(t *testing.T) {
 	f(stock, withBackend(`"extra_config": {"modifier/lua-proxy": {"post": "fill()"}},`, `"encoding": "no-op",`), "")
 	f(effective.Binnacle, withBackend(`"output_encoding": "sse",`, `"encoding": "no-op",`), "")
 	f(stock, strings.Replace(withBackend("", ""), `"host"`, `"hosts"`, 1), "no host")
+
+	// Hosts.
+	f(stock, strings.Replace(withBackend("", `"extra_config": {"workflow": {}},`), `"host"`, `"hosts"`, 1), "")
+	const bare = `"host": ["shop:80"], "disable_host_sanitize": true,`
+	f(stock, withBackend("", bare), "without a scheme")
+	f(stock, withBackend("", bare+`"sd": "static",`), "without a scheme")
+	f(stock, withBackend("", `"host": ["shop:80"],`), "")
+	f(stock, withBackend("", `"disable_host_sanitize": true,`), "")
+	f(stock, withBackend("", `"host": ["https://shop"], "disable_host_sanitize": true,`), "")
+	f(stock, withBackend("", bare+`"sd": "dns",`), "")
+	f(effective.Binnacle, withBackend("", `"host": ["${env:SHOP}"], "disable_host_sanitize": true,`), "")
+	f(effective.Enterprise, withBackend("", bare+`"extra_config": {"backend/grpc": {}},`), "")
+	for _, block := range []string{
+		"backend/amqp/producer", "backend/lambda", "backend/pubsub/publisher", "plugin/http-client",
+		"backend/grpc", "workflow", "ai/llm", "modifier/martian", "modifier/lua-backend", "github.com/devopsfaith/krakend-lambda",
+		"github.com/devopsfaith/krakend-amqp/consume", "github.com/devopsfaith/krakend/transport/http/client/executor",
+	} {
+		f(stock, withBackend("", bare+`"extra_config": {"`+block+`": {"name": "a"}},`), "")
+	}
 }
 
 func TestAnOldFaultExcusesOnlyItself(t *testing.T) {

@@ -63,6 +63,18 @@ func TestOneLineForOneChange(t *testing.T) {
 	}
 }
 
+func TestOneLineForAllTakeovers(t *testing.T) {
+	const put = `"method": "PUT",`
+	wide := []string{endpoint("/{kind}", ""), endpoint("/{kind}", put)}
+	narrow := []string{endpoint("/a", ""), endpoint("/b", ""), endpoint("/a", put), endpoint("/b", put)}
+	r := Check(Input{Old: file(t, wide...), New: file(t, slices.Concat(wide, narrow)...)})
+	lines := slices.DeleteFunc(r.Lines(), func(l Line) bool { return l.Kind != api.ImpactPathTaken })
+	const want = "lets the new GET /a, GET /b, PUT /a and 1 more endpoint take over requests from GET /{kind} and PUT /{kind}"
+	if len(lines) != 1 || lines[0].Text != want {
+		t.Errorf("got %+v; want the one line %q", lines, want)
+	}
+}
+
 func TestStricterChecksNameTheFlagsOfWait(t *testing.T) {
 	const token = `"extra_config": {"auth/validator": {"alg": "RS256", "jwk_url": "https://id.test"}},`
 	r := Check(Input{Old: file(t, many(8, "")...), New: file(t, many(8, token)...)})
@@ -99,6 +111,18 @@ func TestEditionFollowsTheRunningFile(t *testing.T) {
 	f(Input{Old: file(t, limited), New: withBlock(shared, open), Gateway: effective.Enterprise}, api.VerdictPass, changes.BlockIgnored)
 	f(Input{Old: withBlock(shared, open), New: file(t, open)}, api.VerdictFail, api.ImpactLimitLost)
 	f(Input{Old: withBlock(keys, limited), New: withBlock(shared, open)}, api.VerdictPass, api.ImpactKeyRemoved)
+
+	flow := mustRead(t, withBackend("", `"extra_config": {"workflow": {"endpoint": "/w"}},`))
+	f(Input{Old: file(t, open), New: flow}, api.VerdictPass, changes.BlockIgnored)
+	if r := Check(Input{Old: flow, New: flow}); !strings.Contains(r.Evidence, "KrakenD Enterprise") {
+		t.Errorf("with a workflow: got %q; want Enterprise", r.Evidence)
+	}
+
+	wild := file(t, endpoint("/a/*", ""))
+	f(Input{Old: wild, New: wild}, api.VerdictPass, kindAssumed)
+	if r := Check(Input{Old: wild, New: wild, Gateway: effective.Enterprise}); len(r.Findings) > 0 {
+		t.Errorf("with a named gateway: got %+v; want no note", r.Findings)
+	}
 }
 
 func TestEvidenceWarnsOfBlindSpots(t *testing.T) {

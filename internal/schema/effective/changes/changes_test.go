@@ -241,3 +241,43 @@ func TestTimeoutsInEffect(t *testing.T) {
 	f(`"response_header_timeout": "300ms",`, `"extra_config": {"proxy": {"sequential": true}},`, 2, "600ms")
 	f(`"write_timeout": "200ms",`, "", 1, "200ms")
 }
+
+// wantText checks that some change between two files has a text.
+func wantText(t *testing.T, old, now, want string) {
+	t.Helper()
+	var texts []string
+	for _, c := range Between(read(t, old, effective.Community), read(t, now, effective.Community)) {
+		texts = append(texts, c.Text())
+	}
+	if got := strings.Join(texts, "\n"); !strings.Contains(got, want) {
+		t.Errorf("got:\n%s\nwant %q", got, want)
+	}
+}
+
+func TestAPolicyWithoutCommonEndpoints(t *testing.T) {
+	renamed := func(pairs ...string) string {
+		return edited(t, append(pairs, `"/open"`, `"/v2/open"`, `"/a"`, `"/v2/a"`)...)
+	}
+	wantText(t, shop, renamed(`"security/cors"`, `"@was"`), "removes security/cors at the service, so")
+	wantText(t, shop, renamed("a.test", "b.test"), "allow_origins of security/cors at the service, which was not judged")
+}
+
+func TestAnAddedEndpointThatIsNotServed(t *testing.T) {
+	wantText(t, shop, edited(t, `"POST"`, `"HEAD"`), "adds HEAD /a, but KrakenD serves only")
+}
+
+func TestTheEndOfNoOpIsNotJudged(t *testing.T) {
+	passing := read(t, edited(t, `"/open",`, `"/open", "output_encoding": "no-op",`), effective.Community)
+	got := summary(Between(passing, read(t, shop, effective.Community)))
+	if want := "changed GET /open; not_judged GET /open"; got != want {
+		t.Errorf("got %q; want %q", got, want)
+	}
+}
+
+func TestLostOriginsSayWhichPagesAreLockedOut(t *testing.T) {
+	open := edited(t, `"https://a.test"`, `"*"`)
+	wantText(t, open, shop, "allows only https://a.test in place of every origin")
+	wantText(t, open, edited(t, `"https://a.test"`, `"a", "b", "c", "d", "e"`), "only a, b, c and 2 more origins in place")
+	wantText(t, open, edited(t, `"security/cors"`, `"@was"`), "to all pages of other origins")
+	wantText(t, shop, edited(t, "a.test", "b.test"), "the origin https://a.test in security/cors for GET /open and POST /a, so browsers refuse the responses to its pages")
+}
