@@ -53,7 +53,7 @@ func TestMaintenanceWakesNobody(t *testing.T) {
 
 	l.broken.Store("/production/export", true)
 	l.broken.Store("/staging/checkout", true)
-	testkit.WaitFor(t, "the chat hears of staging", func() bool { return strings.Contains(l.got("/chat"), "shop-staging") })
+	testkit.WaitFor(t, "the chat hears of staging", func() bool { return strings.Contains(l.got("/chat"), "shop (staging)") })
 	testkit.WaitFor(t, "the incident of /export is silenced", func() bool {
 		list := must(l.client.Incidents(t.Context(), time.Time{}, time.Time{}))
 		return slices.ContainsFunc(list, func(in api.Incident) bool { return len(in.SilencedBy) > 0 && in.Severity == api.Critical })

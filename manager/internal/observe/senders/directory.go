@@ -111,7 +111,7 @@ func (s *Service) noteUnmanagedLocked(all members) {
 			all.note(deployment{id.service, one.environment}, group, one.last)
 			hasReported[id.service] = true
 		}
-		for _, environment := range one.otherEnvironments() {
+		for _, environment := range one.settledEnvironments() {
 			_, group := s.roleLocked(id, one)
 			all.note(deployment{id.service, environment}, group, one.last)
 		}

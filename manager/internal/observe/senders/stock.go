@@ -114,6 +114,13 @@ func (one *sender) otherEnvironments() (names []string) {
 	return names
 }
 
+// settledEnvironments is otherEnvironments without those that can be of a new process, whose first metrics are due.
+func (one *sender) settledEnvironments() []string {
+	return slices.DeleteFunc(one.otherEnvironments(), func(name string) bool {
+		return time.Since(one.traced[name].first) < firstMetricsWithin
+	})
+}
+
 // environmentSetting says how a version of KrakenD gets its environment into its metrics. A file can replace the
 // version by that of its service, which is then not among these.
 func environmentSetting(version string) string {
@@ -157,9 +164,7 @@ func (s *Service) stockTroubles() (lines []api.Trouble) {
 	for id, one := range s.others {
 		isSilent := time.Since(one.last) > silentAfter(s.o.Interval(id.instance), false)
 		isParted := s.groupLocked(id.service) == "" && !s.o.Grouping.Single
-		others := slices.DeleteFunc(one.otherEnvironments(), func(name string) bool {
-			return time.Since(one.traced[name].first) < firstMetricsWithin
-		})
+		others := one.settledEnvironments()
 		if len(others) > 0 && isParted && !isSilent {
 			environments[id.service] = append(environments[id.service], others...)
 			versions[id.service] = max(versions[id.service], one.version)

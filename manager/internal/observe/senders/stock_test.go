@@ -12,6 +12,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
@@ -89,6 +90,20 @@ func TestFirstSpansOfAnotherEnvironmentRaiseNoWarning(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestSpansOfARestartedStagingAreNotItsNeighbors(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := openGrouped(t, memory(t), Grouping{})
+		plain, staging := replica{"a", "shop", "", "/orders"}, replica{"b", "shop", "staging", "/orders"}
+		plain.send(t, s)
+		staging.send(t, s)
+		plain.trace(t, s, "staging", "2") // They have the name of the address until the first metrics arrive.
+		staging.send(t, s)
+		if d := s.Directory().Select(services.Named("shop", "")).Members; len(d) != 2 {
+			t.Errorf("got the services %+v; want two", d)
+		}
+	})
 }
 
 func TestAnOverflowWarnsUntilTheGatewayRestarts(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/outages"
 )
 
 // These benchmarks first play 30 days in virtual time, so run them with -benchtime 1x. They report the CPU

@@ -58,7 +58,8 @@ func withStore(t *testing.T, test func(t *testing.T, open func() *Store)) {
 			s := must(Open(t.Context(), Options{
 				Rules: func() []*rules.Group { return nil }, Account: func(api.Alert) (api.Incident, bool) { return api.Incident{}, false },
 				Services: func() services.Directory { return directory }, Known: catalog().Known,
-				State: control, History: history, Firing: func() []api.Alert { return []api.Alert{downAlert} },
+				Interval: func(binnacle.Group) time.Duration { return 0 },
+				State:    control, History: history, Firing: func() []api.Alert { return []api.Alert{downAlert} },
 				Cluster: "prod", Log: testkit.Log(t), NodeName: func(id binnacle.NodeID) string { return "gw-" + string(id) },
 			}))
 			go s.Run(t.Context())

@@ -178,14 +178,14 @@ func TestALateExportAcrossTheSwitch(t *testing.T) {
 
 func TestExpiryChangesNoValue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newSite(t, func(o *rowstore.Options) { o.Retention, o.History = 24*time.Hour, 40*24*time.Hour })
+		s := newSite(t, func(o *rowstore.Options) { o.Retention, o.History = 24*time.Hour, 68*24*time.Hour })
 		g, gone, begin := newGateway("a", 0), newGateway("gone", 0), time.Now()
 		g.serve("/idle", 200, -1000)
 		gone.serve("/gone", 200, -1000)
 		s.pass(tally.Step)
 		s.write(gone.export())
 		var sent []*gateway
-		for range 45 * 2 {
+		for range 73 * 2 {
 			for _, n := range []int{0, 0, 7} {
 				g.serveMany(n)
 				s.pass(tally.Step)
@@ -195,11 +195,11 @@ func TestExpiryChangesNoValue(t *testing.T) {
 			s.pass(12*time.Hour - 3*tally.Step)
 		}
 		s.pass(5 * time.Minute)
-		end := begin.AddDate(0, 0, 45)
+		end := begin.AddDate(0, 0, 73)
 		s.wantSamples(0, math.MaxInt64, sent[len(sent)-6:])
-		s.wantTotal(begin, end, 40*14)
+		s.wantTotal(begin, end, 68*14)
 		s.wantTotal(end.AddDate(0, 0, -30), end.AddDate(0, 0, -30).Add(time.Hour), 7)
-		for age, want := range map[int]time.Duration{1: tally.Step, 35: time.Hour, 36: 24 * time.Hour} {
+		for age, want := range map[int]time.Duration{1: tally.Step, 63: time.Hour, 64: 24 * time.Hour} {
 			if got := s.Resolution(end.AddDate(0, 0, -age)); got != want {
 				t.Errorf("%d days ago: got steps of %v; want %v", age, got, want)
 			}
@@ -217,7 +217,7 @@ func TestExpiryChangesNoValue(t *testing.T) {
 				t.Fatalf("Shrink: got %v, %v; want true", shrunk, err)
 			}
 		}
-		s.wantTotal(begin, end, 40*14) // The history goes last.
+		s.wantTotal(begin, end, 68*14) // The history goes last.
 	})
 }
 
