@@ -119,7 +119,11 @@ func (s *supervisor) noteOrdered() {
 func (s *supervisor) refuse(ref api.RevisionRef, p api.Plan, err error) {
 	s.log.Error("could not apply the desired revision; keeping the previous configuration", "revision", ref.Number, "err", err)
 	s.a.metric(`binnacle_agent_applies_total{result="refused"}`).Inc()
-	s.ledger.recordRefusal(failureOf(ref, err))
+	failure := failureOf(ref, err)
+	if failure.Missing != "" {
+		s.checkRunningReferences()
+	}
+	s.ledger.recordRefusal(failure)
 	s.refused = refusal{ref, p.Epoch, p.Serial}
 	s.markRefusedFirst()
 	s.saveLedger()

@@ -206,3 +206,22 @@ func (n secretNode) loseSecretAndWorker() {
 func reportsMissing(s api.Status, ref api.RevisionRef) bool {
 	return s.Attempted.RevisionRef == ref && strings.Contains(s.Attempted.Missing, "secret") && s.LastGood.RevisionRef == ref
 }
+
+func TestARefusalSaysWhatTheRunningRevisionLacksToo(t *testing.T) {
+	testkit.Parallel(t)
+	m := newManager(t)
+	n := withSecret(newNode(t, m))
+	n.run()
+	first := m.push(1, n.needing("one"))
+	m.proven(first)
+	if err := os.Remove(n.secret); err != nil {
+		t.Fatal(err)
+	}
+	second := m.push(2, n.needing("two"))
+	testkit.WaitFor(t, "the refusal", func() bool { s := m.last(); return s.Attempted.RevisionRef == second && s.Attempted.Missing != "" })
+	got := m.last()
+	if len(got.Refused) != 2 || got.Refused[1].RevisionRef != first || got.Refused[1].Missing != got.Attempted.Missing {
+		t.Errorf("got the refusals %+v; want both revisions with the file", got.Refused)
+	}
+	n.which("one-secret")
+}

@@ -60,6 +60,18 @@ func (s *supervisor) checkStoredReferences() {
 	}
 }
 
+// checkRunningReferences finds out what the node would lack to start the revision that it runs. The manager
+// does not hold those values against a new revision.
+func (s *supervisor) checkRunningReferences() {
+	if s.run == nil || s.run.ref.Number == 0 {
+		return
+	}
+	_, err := s.runner.prepare(s.own.raw, s.run.config)
+	if err != nil && missingOf(err) != "" {
+		s.ledger.noteRefused(failureOf(s.run.ref, err))
+	}
+}
+
 // noteChosen records that the node runs c by its own choice.
 func (s *supervisor) noteChosen(c config) {
 	held := s.ledger.held()
