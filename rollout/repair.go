@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"time"
 
@@ -85,6 +86,8 @@ func (rp *repairer) retryDrifted(ctx context.Context, at time.Time) {
 		busy := map[binnacle.NodeID]struct{}{}
 		if r := rp.db.activeLocked(g); r != nil {
 			busy = r.targets()
+			// A node that serves its former revision tries the new one again only if it is asked to.
+			maps.DeleteFunc(busy, func(id binnacle.NodeID, _ struct{}) bool { return rp.db.lackedLocked(r, id) != "" })
 		}
 		for _, id := range alive {
 			n := rp.db.nodes[id]

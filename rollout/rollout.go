@@ -131,7 +131,12 @@ func (r *rollout) observe(id binnacle.NodeID, n *node) bool {
 		return false
 	}
 	is := answerOf(r.rec.SHA256, n.ledger.Attempted, n.ledger.Applied, r.rec.Stale[id])
-	if r.markLost(id, n, is, isConfirmed) {
+	isExcused := is == answerRefused && isPending && r.lacksAsBefore(n.ledger)
+	if isExcused {
+		r.excuse(id, n.ledger.Attempted)
+		is = answerPending
+	}
+	if r.markLost(id, n, is, isConfirmed) || isExcused {
 		return true
 	}
 	switch {

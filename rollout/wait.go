@@ -25,6 +25,8 @@ type wait struct {
 	nodes  string // for people
 	action string
 	within time.Duration
+	// forValues is the whole reason of a wait for variables or files. Such a wait has no deadline.
+	forValues string
 }
 
 // waitLocked returns what r needs from its nodes. needsProof says that they must have served for a while.
@@ -36,15 +38,15 @@ func (m *memory) waitLocked(r *rollout, needsProof bool, at time.Time) wait {
 	unproven := m.unprovenLocked(r, at)
 	switch {
 	case len(pending) > 0:
-		return wait{listOf(pending), "apply the revision", answerWithin}
+		return m.waitForLocked(r, pending, "apply the revision")
 	case needsProof && len(unproven) > 0:
-		return wait{listOf(unproven), "run the revision for 10 seconds and save it", answerWithin}
+		return m.waitForLocked(r, unproven, "run the revision for 10 seconds and save it")
 	case len(confirmed) > 0:
 		return wait{}
 	case len(away) > 0:
-		return wait{listOf(sortedKeys(away)), "return", returnWithin}
+		return wait{nodes: listOf(sortedKeys(away)), action: "return", within: returnWithin}
 	}
-	return wait{"a node", "poll", returnWithin}
+	return wait{nodes: "a node", action: "poll", within: returnWithin}
 }
 
 // await notes what r waits for. It returns a reason once that takes long, and reports whether the
@@ -54,6 +56,8 @@ func (r *rollout) await(w wait, at time.Time) (reason string, late bool) {
 		r.wait, r.waitSince = w, at
 	}
 	switch waited := at.Sub(r.waitSince); {
+	case w.forValues != "":
+		return w.forValues, false
 	case w == wait{}, waited < namedAfter:
 		return "", false
 	case waited < w.within:
