@@ -18,6 +18,7 @@ type controller struct {
 	db      *store
 	fleet   *fleet
 	ledgers *ledgerKeeper
+	differ  *differ
 	log     *slog.Logger
 
 	all            strategy
@@ -25,7 +26,7 @@ type controller struct {
 }
 
 func newController(db *store, f *fleet, tr *trier, ledgers *ledgerKeeper, df *differ, t Telemetry, log *slog.Logger) *controller {
-	ct := &controller{db: db, fleet: f, ledgers: ledgers, log: log}
+	ct := &controller{db: db, fleet: f, ledgers: ledgers, differ: df, log: log}
 	checker := &collapseChecker{db: db, differ: df, telemetry: t}
 	ct.steps = &stepsStrategy{db: db, fleet: f, checker: checker, trier: tr}
 	ct.all = &allStrategy{db: db, fleet: f, checker: checker, steps: ct.steps}
@@ -216,6 +217,7 @@ func (ct *controller) advanceRollout(ctx context.Context, r *rollout, at time.Ti
 			return err
 		})
 	}
+	ct.differ.noteExposure(ctx, r)
 	return ct.strategyOf(strategy).advance(ctx, r, at)
 }
 

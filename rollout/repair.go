@@ -26,9 +26,10 @@ const (
 
 // repairer handles nodes that do not run their desired revision outside of a rollout.
 type repairer struct {
-	db    *store
-	fleet *fleet
-	log   *slog.Logger
+	db     *store
+	fleet  *fleet
+	differ *differ
+	log    *slog.Logger
 }
 
 // withdrawGivenUp withdraws the revisions that nodes have given up after their rollout
@@ -45,11 +46,22 @@ func (rp *repairer) withdrawGivenUp(ctx context.Context, at time.Time) {
 	for _, g := range sortedKeys(groups) {
 		alive := rp.fleet.alive(g)
 		rp.db.writeMu.Lock()
+		rp.noteExposure(ctx, g)
 		err := rp.db.commit(ctx, "group "+string(g), func(c *change) error { c.dropGivenUp(g, alive, at); return nil })
 		rp.db.writeMu.Unlock()
 		if err != nil && ctx.Err() == nil {
 			rp.log.Warn("could not withdraw a revision that crashes workers; retrying", "group", g, "err", err)
 		}
+	}
+}
+
+// noteExposure finds out what a rollback of group g would lose. The caller holds db.writeMu.
+func (rp *repairer) noteExposure(ctx context.Context, g binnacle.Group) {
+	rp.db.mu.Lock()
+	r := rp.db.rolloutByOrderLocked(g, rp.db.groupLocked(g).desired)
+	rp.db.mu.Unlock()
+	if r != nil {
+		rp.differ.noteExposure(ctx, r)
 	}
 }
 
@@ -235,7 +247,7 @@ func (c *change) dropGivenUp(g binnacle.Group, alive []binnacle.NodeID, at time.
 	case r != nil && err == nil && instead.Number != grp.desired.Number && c.activeLocked(g) == nil &&
 		(!kept && (before || len(gave) > 0) || len(gave) > 0 && at.Sub(r.rec.Ended) < probationPeriod):
 		c.setGroup(g, instead, stepsRecord{})
-		reason += "; " + describeRollback(instead.Number)
+		reason += "; " + r.exposure.describe(instead.Number)
 	case len(gave) > 0:
 		for _, id := range gave {
 			c.pinToFallback(id, grp, instead)

@@ -54,6 +54,8 @@ type rollout struct {
 	gone map[binnacle.NodeID]time.Time
 	// exam is nil until the rollout has come to its examples. db.writeMu guards it.
 	exam *exam
+	// exposure is what its undoing loses. It is not stored, and db.writeMu guards it.
+	exposure exposure
 	// wait is what it has needed from its nodes since waitSince. Neither is stored.
 	wait      wait
 	waitSince time.Time

@@ -61,7 +61,7 @@ func Open(ctx context.Context, o Options) (*Service, error) {
 	s.controller = newController(db, s.fleet, s.trier, s.ledgers, s.differ, o.Telemetry, log)
 	s.previewer = newPreviewer(db, s.fleet, s.revisions, log)
 	s.editor = &editor{previewer: s.previewer, db: db, revisions: s.revisions, differ: s.differ, controller: s.controller}
-	s.repairer = &repairer{db: db, fleet: s.fleet, log: log}
+	s.repairer = &repairer{db: db, fleet: s.fleet, differ: s.differ, log: log}
 	s.restorer = &restorer{db: db, fleet: s.fleet, revisions: s.revisions, log: log}
 	s.bakes = &bakeNotifier{db: db, target: o.Bakes, baking: make(map[binnacle.Group]bool)}
 	s.evaluator = &evaluator{db: db, fleet: s.fleet, differ: s.differ, strategyOf: s.controller.strategyOf, telemetry: o.Telemetry, log: log}

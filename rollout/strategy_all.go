@@ -156,7 +156,7 @@ func (s *allStrategy) advance(ctx context.Context, r *rollout, at time.Time) err
 				d.Reason += "; " + err.Error()
 			} else {
 				c.setGroup(r.rec.Group, back, stepsRecord{})
-				d.Reason += "; " + describeRollback(back.Number)
+				d.Reason += "; " + r.exposure.describe(back.Number)
 			}
 		}
 		out := c.editRollout(r, func(rec *rolloutRecord) {

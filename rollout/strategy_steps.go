@@ -452,6 +452,9 @@ func (s *stepsStrategy) rollBack(c *change, r *rollout, reason string, at time.T
 		return err
 	}
 	desired.Since = at
+	if r.exposure.exposes(desired.Number) {
+		reason += "; " + r.exposure.describe(desired.Number)
+	}
 	c.setGroup(r.rec.Group, desired, s.stillAheadLocked(r))
 	out := c.editRollout(r, func(rec *rolloutRecord) {
 		rec.Steps[rec.Step].State, rec.Steps[rec.Step].Ended = api.StepFailed, at

@@ -2,7 +2,6 @@ package rollout
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/binnacle-project/binnacle"
@@ -74,22 +73,12 @@ func (df *differ) checkWayBack(ctx context.Context, g binnacle.Group, leaves []b
 		return nil
 	}
 	for _, n := range leaves {
-		_, left, err := df.revisions.read(ctx, g, n)
+		text, err := df.lossOf(ctx, g, n, config)
 		if err != nil {
 			return err
 		}
-		var losses []string
-		for _, i := range df.effects(g, left, config) {
-			if losesProtection(i) {
-				losses = append(losses, i.Text)
-			}
-		}
-		if len(losses) == 0 {
+		if text == "" {
 			continue
-		}
-		text := losses[0]
-		if more := len(losses) - 1; more > 0 {
-			text += fmt.Sprintf(" (and %d more)", more)
 		}
 		p := conflict("group %s requires your consent, because the way back from revision %d %s: add --yes (consent)", g, n, text)
 		p.Type = api.ProblemWayBack
