@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -28,23 +29,30 @@ type asideRecord struct {
 	Pushed bool `json:"pushed,omitempty"`
 	// Refused is false until somebody has refused its rollout.
 	Refused bool `json:"refused,omitempty"`
+	// Harm is what its rollout needed consent to, if the manager has refused it for that.
+	Harm string `json:"harm,omitempty"`
 }
 
 // SetAside keeps revision n of group g out of later edits, until a rollout of it is accepted. It does
 // nothing for a revision that the group runs, or that a rollout is bringing to it.
 func (s *Service) SetAside(ctx context.Context, g binnacle.Group, n binnacle.Revision) error {
+	return s.setAside(ctx, g, n, "")
+}
+
+// setAside implements SetAside. An empty harm keeps that of an earlier refusal.
+func (s *Service) setAside(ctx context.Context, g binnacle.Group, n binnacle.Revision, harm string) error {
 	if _, err := s.revisions.byNumber(g, n); err != nil {
 		return err
 	}
 	s.db.writeMu.Lock()
 	defer s.db.writeMu.Unlock()
 	return s.db.commit(ctx, "group "+string(g), func(c *change) error {
-		c.setAside(g, n)
+		c.setAside(g, n, harm)
 		return nil
 	})
 }
 
-func (c *change) setAside(g binnacle.Group, n binnacle.Revision) {
+func (c *change) setAside(g binnacle.Group, n binnacle.Revision, harm string) {
 	rev := c.revisionLocked(g, n)
 	accepted := c.acceptedLocked(g)
 	if rev == nil || accepted == 0 || c.isAcceptedLocked(g, n) {
@@ -59,6 +67,7 @@ func (c *change) setAside(g binnacle.Group, n binnacle.Revision) {
 		aside = *rev.Aside
 	}
 	aside.Since, aside.Refused = now(), true
+	aside.Harm = cmp.Or(harm, aside.Harm)
 	c.editRevision(rev, func(r *revisionRecord) { r.Aside = &aside })
 	c.editGroup(g, func(group *groupRecord) {
 		group.Waiting = n
@@ -118,6 +127,9 @@ func (c *change) asideForPush(d *draft, n binnacle.Revision, old *storedRevision
 		return nil
 	}
 	aside := &asideRecord{Since: now(), Current: n, Instead: grp.current(), Pushed: true, Refused: wasRefused}
+	if wasRefused {
+		aside.Harm = old.Aside.Harm
+	}
 	accepted := c.acceptedLocked(d.Group)
 	if c.buildsOnLocked(d.Group, aside.Instead, n, accepted) { // It was pushed before, without a rollout.
 		aside.Instead = accepted
@@ -197,13 +209,17 @@ func (m *memory) waitingLocked(g binnacle.Group) *storedRevision {
 
 func asideTrouble(rev *storedRevision) api.Trouble {
 	why := "its rollout has not begun"
-	if rev.Aside.Refused {
+	advice := fmt.Sprintf("run `binnacle rollout start %d --group %s`", rev.Number, rev.Group)
+	switch {
+	case rev.Aside.Harm != "":
+		why = "its rollout was refused for lack of consent: it " + rev.Aside.Harm
+		advice = fmt.Sprintf("accept that with `binnacle rollout start %d --group %s --yes`", rev.Number, rev.Group)
+	case rev.Aside.Refused:
 		why = "its rollout was refused"
 	}
 	return api.Trouble{
 		Key: "set-aside/" + string(rev.Group), Severity: api.Info, Group: rev.Group, Link: "/config", Since: rev.Aside.Since,
 		Subject: fmt.Sprintf("Revision %d of group %s", rev.Number, rev.Group),
-		Text: fmt.Sprintf("is set aside and waits, because %s; edits do not build on it. Push a corrected file, or run `binnacle rollout start %d --group %s`",
-			why, rev.Number, rev.Group),
+		Text:    fmt.Sprintf("is set aside and waits, because %s; edits do not build on it. Push a corrected file, or %s", why, advice),
 	}
 }

@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 
@@ -12,6 +13,30 @@ import (
 
 // maxSkipReason bounds the reason for skipping a preview, which the audit log keeps.
 const maxSkipReason = 200
+
+// Reasons for consent while no node can preview. They continue a sentence about a change.
+const (
+	followsHarmfulPreview = "follows a preview that found harm, and no node can preview it now"
+	refusedBefore         = "was refused before, and no node can preview it now"
+)
+
+// A consentError is the refusal of a rollout that lacks consent.
+type consentError struct {
+	*api.Problem
+	// harm continues a sentence about the change.
+	harm string
+}
+
+// Unwrap returns the problem that the caller sees.
+func (e *consentError) Unwrap() error { return e.Problem }
+
+// harmOf returns what a refused rollout needs consent to, or "".
+func harmOf(err error) string {
+	if refusal, ok := errors.AsType[*consentError](err); ok {
+		return refusal.harm
+	}
+	return ""
+}
 
 // needsConsent reports whether an impact breaks something or removes a protection.
 func needsConsent(i api.Impact) bool {
@@ -104,8 +129,10 @@ func (pv *previewer) checkRequired(ctx context.Context, df *differ, rev api.Revi
 	stored := pv.db.revisionLocked(g, rev.Number)
 	pv.db.mu.Unlock()
 	// A change can carry the harm that the last preview found in other bytes, and the diff need not show it.
-	lastWasHarmful := p.SHA256 != desired.SHA256 && len(findings.Harms(api.Diff{}, p.Verdict)) > 0
-	isCurrent := p.SHA256 == rev.SHA256 && !p.Started.Before(desired.Since)
+	// That says nothing once the group has moved on.
+	isRecent := !p.Started.Before(desired.Since)
+	lastWasHarmful := isRecent && p.SHA256 != desired.SHA256 && len(findings.Harms(api.Diff{}, p.Verdict)) > 0
+	isCurrent := isRecent && p.SHA256 == rev.SHA256
 	hasPreview := isCurrent && !p.running() && slices.ContainsFunc(p.Nodes, isAble)
 	switch {
 	case hasPreview:
@@ -125,17 +152,21 @@ func (pv *previewer) checkRequired(ctx context.Context, df *differ, rev api.Revi
 	harms := findings.Harms(d, p.Verdict)
 	// An earlier preview may have found what the diff does not show.
 	wasRefused := stored != nil && stored.Aside != nil && stored.Aside.Refused
-	if wasRefused && !hasPreview {
-		harms = append(harms, "was refused before, and no node can preview it now")
-	}
-	if lastWasHarmful && !hasPreview {
-		harms = append(harms, "follows a preview that found harm, and no node can preview it now")
-	}
+	// A client answers a refusal with a preview of its own, which replaces the harmful one. The reason stays the same.
+	followsHarm := lastWasHarmful || wasRefused && stored.Aside.Harm == followsHarmfulPreview
 	switch {
-	case len(harms) == 0:
-		return need.waived, nil
-	case findings.LacksLiveCalls(&p.Preview):
-		return "", conflict("group %s requires your consent, because the change %s: compare the calls that differ with --preview (live_calls), or add --yes (consent)", g, harms[0])
+	case hasPreview:
+	case followsHarm:
+		harms = append(harms, followsHarmfulPreview)
+	case wasRefused:
+		harms = append(harms, refusedBefore)
 	}
-	return "", conflict("group %s requires your consent, because the change %s: add --yes (consent)", g, harms[0])
+	if len(harms) == 0 {
+		return need.waived, nil
+	}
+	advice := "add --yes (consent)"
+	if findings.LacksLiveCalls(&p.Preview) {
+		advice = "compare the calls that differ with --preview (live_calls), or " + advice
+	}
+	return "", &consentError{conflict("group %s requires your consent, because the change %s: %s", g, harms[0], advice), harms[0]}
 }

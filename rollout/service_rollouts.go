@@ -28,7 +28,7 @@ func (s *Service) StartRollout(ctx context.Context, g binnacle.Group, r api.NewR
 	}
 	rec.PreviewWaived, err = s.previewer.checkRequired(ctx, s.differ, rev, config, r)
 	if isConflict(err) {
-		return api.Rollout{}, cmp.Or(s.SetAside(context.WithoutCancel(ctx), g, rev.Number), err)
+		return api.Rollout{}, cmp.Or(s.setAside(context.WithoutCancel(ctx), g, rev.Number, harmOf(err)), err)
 	}
 	if err != nil {
 		return api.Rollout{}, err

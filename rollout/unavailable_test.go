@@ -3,6 +3,7 @@ package rollout_test
 import (
 	"net/http"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -123,6 +124,69 @@ func TestARollbackPlanNamesRefusals(t *testing.T) {
 		w.pass()
 		if plan, _ := w.PlanRollback(def, 0); plan.From != 2 || plan.Refusals != nil {
 			t.Errorf("after the variable is back: got %+v; want revision 2 without refusals", plan)
+		}
+	})
+}
+
+// previewHarm runs a preview that no node can start.
+func (w *world) previewHarm() {
+	p, err := w.StartPreview(w.t.Context(), def, w.nextFile().bytes(), api.PreviewOptions{}, "ann")
+	w.must(err)
+	for _, node := range p.Nodes {
+		w.must(w.ReportPreview(w.t.Context(), node.ID, def, p.ID, api.PreviewReport{State: api.PreviewNodeFailed}))
+	}
+	testkit.Step(time.Second)
+}
+
+func TestAnOldHarmfulPreviewHoldsNoRepairUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1)
+		w.previewHarm()
+		_, err := w.StartRollout(t.Context(), def, api.NewRollout{Revision: w.pushFile(w.nextFile(), true), SkipPreview: "a test"}, "ann")
+		w.must(err)
+		w.pass()
+		w.loseVariable(allNodes)
+		if _, err := w.StartRollout(t.Context(), def, api.NewRollout{Revision: w.pushFile(w.nextFile(), true)}, "ann"); err != nil {
+			t.Errorf("a harmless repair: got %v; want a rollout", err)
+		}
+	})
+}
+
+func TestASecondRefusalKeepsItsReason(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1)
+		w.previewHarm()
+		w.loseVariable(allNodes)
+		file := w.nextFile()
+		for range 2 {
+			_, err := w.StartRollout(t.Context(), def, api.NewRollout{Revision: w.pushFile(file, true)}, "ann")
+			if status(err) != http.StatusConflict || !strings.Contains(err.Error(), "follows a preview that found harm") {
+				t.Errorf("got %v; want a refusal for the harmful preview", err)
+			}
+			w.preview(file.bytes(), api.PreviewFindings{})
+		}
+	})
+}
+
+func TestTheStatusSaysWhyAWayBackWaits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1)
+		unguarded, guarded := guardedFile{change: 1, open: 1}, guardedFile{change: 2}
+		for _, f := range []guardedFile{unguarded, guarded} {
+			w.approved[f] = true
+			w.rollOut(w.pushFile(f, true), true)
+			w.pass()
+		}
+		n := w.pushFile(unguarded, true)
+		if _, err := w.StartRollout(t.Context(), def, api.NewRollout{Revision: n}, "ann"); status(err) != http.StatusConflict {
+			t.Fatalf("got %v; want a demand for consent", err)
+		}
+		w.must(w.SetAside(t.Context(), def, n)) // The command line does that too.
+		isAdvice := func(line api.Trouble) bool {
+			return strings.Contains(line.Text, "it exposes at GET /e0") && strings.HasSuffix(line.Text, "start 2 --group default --yes`")
+		}
+		if got := w.Troubles(); !slices.ContainsFunc(got, isAdvice) {
+			t.Errorf("got %+v; want the exposure, and a command that accepts it", got)
 		}
 	})
 }

@@ -82,7 +82,7 @@ func (df *differ) checkWayBack(ctx context.Context, g binnacle.Group, leaves []b
 		}
 		p := conflict("group %s requires your consent, because the way back from revision %d %s: add --yes (consent)", g, n, text)
 		p.Type = api.ProblemWayBack
-		return p
+		return &consentError{p, text}
 	}
 	return nil
 }
