@@ -1,9 +1,11 @@
 package rollout
 
 import (
+	"bytes"
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -81,4 +83,35 @@ func (m *memory) waitForLocked(r *rollout, ids []binnacle.NodeID, action string)
 	reason := fmt.Sprintf("waiting for %s, which node %s%s %s; that is no fault of revision %d, so nothing is rolled back",
 		m.lackedLocked(r, ids[0]), ids[0], andMore(len(ids)-1), words.Agree(len(ids), "lacks", "lack"), r.rec.To)
 	return wait{forValues: reason}
+}
+
+// neededValues finds references and paths in the text of a configuration. It searches once for each, because most
+// nodes of a group lack the same.
+type neededValues struct {
+	config []byte
+	known  map[string]bool
+}
+
+// among returns those of some names that the configuration has.
+func (v neededValues) among(names []string) (needed []string) {
+	for _, name := range names {
+		if _, isKnown := v.known[name]; !isKnown {
+			v.known[name] = hasName(v.config, name)
+		}
+		if v.known[name] {
+			needed = append(needed, name)
+		}
+	}
+	return needed
+}
+
+// hasName reports whether a text has a reference, or a path that is not the beginning of a longer one.
+func hasName(text []byte, name string) bool {
+	const pathEnds = "\"' \t\r\n;}"
+
+	if strings.HasPrefix(name, "${") {
+		return bytes.Contains(text, []byte(name))
+	}
+	endsWith := func(end rune) bool { return bytes.Contains(text, []byte(name+string(end))) }
+	return strings.ContainsFunc(pathEnds, endsWith)
 }

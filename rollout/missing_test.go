@@ -1,9 +1,11 @@
 package rollout_test
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -64,4 +66,36 @@ func TestAValueThatOnlyTheNewRevisionNeedsFailsSteps(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestARollbackPlanKnowsWhatAnUntriedTargetNeeds(t *testing.T) {
+	f := func(needed, lacked, want string) {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t, 1)
+			target := bytes.Replace(w.nextFile().bytes(), []byte(`"version"`), []byte(`"@comment": "`+needed+`", "version"`), 1)
+			created, err := w.CreateRevision(t.Context(), def, api.NewRevision{Config: target})
+			w.must(err)
+			_, err = w.StartRollout(t.Context(), def, api.NewRollout{Revision: created.Number, SkipPreview: "a test"}, "ann")
+			w.must(err)
+			w.pass()
+			w.pushHarmless()
+			w.pass()
+			failure := api.LedgerEntry{RevisionRef: w.GroupRevision(def), Time: time.Now(), Error: "not set", Missing: lacked}
+			w.reportFor(allNodes[:1], api.Status{Unavailable: "it lacks " + lacked, Refused: []api.LedgerEntry{failure}})
+
+			plan, err := w.PlanRollback(def, 0)
+			w.must(err)
+			got := ""
+			for _, r := range plan.Refusals {
+				got += r.Missing
+			}
+			if got != want {
+				t.Errorf("a target with %s on a node without %s: got %+v; want the lack of %q", needed, lacked, plan.Refusals, want)
+			}
+		})
+	}
+	f("${env:KEY}", "${env:A}, ${env:KEY} and ${env:Z}", "${env:KEY}")
+	f("${env:KEY2}", "${env:KEY}", "")
+	f("/etc/key", "/etc/key", "/etc/key")
+	f("/etc/key2", "/etc/key", "")
 }

@@ -1,9 +1,15 @@
 package rollout
 
 import (
+	"context"
+	"time"
+
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 )
+
+// readTargetWithin bounds the reading of a rollback's target, which may have to come from another manager.
+const readTargetWithin = 5 * time.Second
 
 // PlanRollback returns what [Service.RollbackFrom] would do now, or its error. It changes nothing.
 func (s *Service) PlanRollback(g binnacle.Group, from binnacle.Revision) (api.RollbackPlan, error) {
@@ -13,10 +19,20 @@ func (s *Service) PlanRollback(g binnacle.Group, from binnacle.Revision) (api.Ro
 	alive := s.fleet.alive(g)
 	hasNodes := len(alive)+len(s.fleet.absent(g)) > 0
 	s.db.mu.Lock()
-	defer s.db.mu.Unlock()
 	plan, err := s.db.planRollbackLocked(g, from, hasNodes)
-	plan.Refusals = s.db.refusalsLocked(g, plan.To, alive)
-	return plan, err
+	s.db.mu.Unlock()
+	if err != nil || plan.To == 0 {
+		return plan, err
+	}
+
+	ctx, cancel := context.WithTimeout(context.Background(), readTargetWithin)
+	defer cancel()
+	_, target, _ := s.revisions.read(ctx, g, plan.To) // Without its text, the plan has only what nodes have tried.
+
+	s.db.mu.Lock()
+	defer s.db.mu.Unlock()
+	plan.Refusals = s.db.refusalsLocked(plan, target, alive)
+	return plan, nil
 }
 
 // planRollbackLocked decides what a rollback does. from is the revision to leave, or 0 for any.

@@ -1,10 +1,12 @@
 package rollout
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
 // An unavailable node serves nothing, so a revision cannot harm its clients, and it has no traffic to preview or to
@@ -45,19 +47,29 @@ func withPast(nodes, revived []binnacle.NodeID) []binnacle.NodeID {
 	return slices.DeleteFunc(slices.Sorted(slices.Values(nodes)), func(id binnacle.NodeID) bool { return wasUnavailable[id] })
 }
 
-// refusalsLocked returns what some nodes have against revision n of their group.
-func (m *memory) refusalsLocked(g binnacle.Group, n binnacle.Revision, ids []binnacle.NodeID) (found []api.NodeRefusal) {
-	rev := m.revisionLocked(g, n)
+// refusalsLocked returns what some nodes have against the target of a rollback, whose text is config. The refusal
+// of a node that has not tried the target has no time.
+func (m *memory) refusalsLocked(plan api.RollbackPlan, config []byte, ids []binnacle.NodeID) (found []api.NodeRefusal) {
+	rev, left := m.revisionLocked(plan.Group, plan.To), m.revisionLocked(plan.Group, plan.From)
 	if rev == nil {
 		return nil
 	}
+	needs := neededValues{config: config, known: map[string]bool{}}
 	for _, id := range slices.Sorted(slices.Values(ids)) {
 		node := m.nodes[id]
-		if node == nil {
+		if node == nil || isRevision(node.ledger.Applied, rev.SHA256) {
 			continue
 		}
 		if e := node.ledger.refusalOf(rev.SHA256); e != nil {
 			found = append(found, api.NodeRefusal{Node: id, Name: node.name, Time: e.Time, Error: e.Summary(), Missing: e.Missing})
+			continue
+		}
+		if left == nil {
+			continue
+		}
+		if missing := words.And(needs.among(missingNames(node.ledger.refusalOf(left.SHA256)))); missing != "" {
+			why := fmt.Sprintf("it lacks %s, which revision %d needs too", missing, rev.Number)
+			found = append(found, api.NodeRefusal{Node: id, Name: node.name, Error: why, Missing: missing})
 		}
 	}
 	return found

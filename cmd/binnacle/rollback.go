@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net/http"
 	"slices"
 	"time"
@@ -109,21 +108,33 @@ func tryRollback(cmd *cobra.Command, conn *connection, c *api.Client, g binnacle
 func printRefusals(w io.Writer, plan api.RollbackPlan) {
 	const maxNamed = 3
 
-	names := map[string][]string{}
-	for _, r := range plan.Refusals {
-		cause := ": " + r.Error
-		if r.Missing != "" {
-			cause = " for lack of " + r.Missing
-		}
-		names[cause] = append(names[cause], cmp.Or(r.Name, string(r.Node)))
+	type cause struct {
+		text    string
+		isTried bool
 	}
-	for _, cause := range slices.Sorted(maps.Keys(names)) {
-		nodes := slices.Sorted(slices.Values(names[cause]))
-		verb := words.Agree(len(nodes), "has", "have")
+	names := map[cause][]string{}
+	for _, r := range plan.Refusals {
+		c := cause{": " + r.Error, !r.Time.IsZero()}
+		if r.Missing != "" {
+			c.text = " for lack of " + r.Missing
+		}
+		names[c] = append(names[c], cmp.Or(r.Name, string(r.Node)))
+	}
+	var lines []string
+	for c, nodes := range names {
+		slices.Sort(nodes)
+		verb := "would refuse"
+		if c.isTried {
+			verb = words.Agree(len(nodes), "has", "have") + " refused"
+		}
 		if more := len(nodes) - maxNamed; more > 0 {
 			nodes = append(nodes[:maxNamed], words.Plural(more, "more node"))
 		}
-		printf(w, "warning: %s %s refused %s%s\n", words.And(nodes), verb, revisionName(plan.To), cause)
+		lines = append(lines, fmt.Sprintf("%s %s %s%s", words.And(nodes), verb, revisionName(plan.To), c.text))
+	}
+	slices.Sort(lines)
+	for _, line := range lines {
+		printf(w, "warning: %s\n", line)
 	}
 	if len(names) > 0 {
 		printf(w, "a rollback does not help such a node until that is repaired; a push of a file that it can run does\n")

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/binnacle-project/binnacle/api"
 )
@@ -88,10 +89,17 @@ func TestClientsAtAManagerWithoutSummaries(t *testing.T) {
 
 func TestRollbackDryRunNamesRefusals(t *testing.T) {
 	plan := api.RollbackPlan{Group: "default", From: 3, To: 2, Refusals: []api.NodeRefusal{
-		{Node: "n1", Name: "gw-1", Missing: "${env:KEY}"}, {Node: "n2", Error: "a script is not allowed"}, {Node: "n3", Name: "gw-3", Missing: "${env:KEY}"},
+		{Node: "n1", Name: "gw-1", Time: time.Now(), Missing: "${env:KEY}"},
+		{Node: "n2", Time: time.Now(), Error: "a script is not allowed"},
+		{Node: "n3", Name: "gw-3", Time: time.Now(), Missing: "${env:KEY}"},
+		{Node: "n4", Missing: "${env:KEY}"},
 	}}
 	out, code := runAt(t, responses{"GET /v1/groups/default/rollback": plan, "GET /v1/groups/default/diff": reopens}, "rollback", "--dry-run")
-	for _, want := range []string{"gw-1 and gw-3 have refused revision 2 for lack of ${env:KEY}", "n2 has refused revision 2: a script is not allowed"} {
+	for _, want := range []string{
+		"gw-1 and gw-3 have refused revision 2 for lack of ${env:KEY}",
+		"n2 has refused revision 2: a script is not allowed",
+		"n4 would refuse revision 2 for lack of ${env:KEY}",
+	} {
 		if code != 0 || !strings.Contains(out, want) {
 			t.Errorf("got the exit code %d and %q; want %q", code, out, want)
 		}
