@@ -225,3 +225,18 @@ func TestARefusalSaysWhatTheRunningRevisionLacksToo(t *testing.T) {
 	}
 	n.which("one-secret")
 }
+
+func TestAnUnavailableNodeSaysWhyALaterRevisionIsNoFallback(t *testing.T) {
+	testkit.Parallel(t)
+	m := newManager(t)
+	n := withSecret(newNode(t, m))
+	n.run()
+	m.proven(m.push(14, n.config("later")))
+	m.proven(m.push(9, n.needing("earlier")))
+	n.loseSecretAndWorker()
+	testkit.WaitFor(t, "the report", func() bool { return m.last().Unavailable != "" })
+	const want = "which revision 9 needs; revision 14 is no fallback, because the node was ordered back from it"
+	if got := m.last().Unavailable; !strings.Contains(got, want) {
+		t.Errorf("got the cause %q; want %q", got, want)
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 )
 
@@ -209,6 +210,16 @@ func (l *ledger) fallbackOrder(held api.RevisionRef) (order []api.RevisionRef) {
 		order = append(order, api.RevisionRef{})
 	}
 	return order
+}
+
+// laterThan returns a stored revision that fallbackOrder leaves out, because it is later than the one held, or 0.
+func (l *ledger) laterThan(held api.RevisionRef) binnacle.Revision {
+	for _, ref := range l.storedRevisions() {
+		if ref.Number > held.Number {
+			return ref.Number
+		}
+	}
+	return 0
 }
 
 // storedRevisions lists the last good revisions since the node's own file, newest first.

@@ -111,6 +111,9 @@ func (s *supervisor) whyUnavailable() string {
 	if s.withheld != "" {
 		why += "; " + s.withheld
 	}
+	if later := s.ledger.laterThan(held); later != 0 {
+		why += fmt.Sprintf("; revision %d is no fallback, because the node was ordered back from it, which may have closed a leak", later)
+	}
 	return why
 }
 
