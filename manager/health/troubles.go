@@ -234,7 +234,8 @@ func nodeLines(n *api.Node, s *Seen, rollouts []api.Rollout) (out []line) {
 	if l := n.Ledger; l != nil && unavailable == nil && n.State == api.Alive && l.Desired != nil && (l.Applied == nil || l.Applied.SHA256 != l.Desired.SHA256 || l.Applied.Number == 0 && l.Desired.Number != 0) {
 		switch {
 		case l.Attempted != nil && l.Attempted.Error != "" && l.Attempted.SHA256 == l.Desired.SHA256:
-			add("revision", api.Critical, l.Attempted.Time, fmt.Sprintf("refused revision %d", l.Desired.Number), l.Attempted.Error)
+			text, cause := refusalText(l)
+			add("revision", api.Critical, l.Attempted.Time, text, cause)
 			out[len(out)-1].followsRollout = slices.ContainsFunc(rollouts, func(r api.Rollout) bool { return r.Refused[n.ID] != "" })
 		case s.Now.Sub(l.Desired.Time) > slowApply:
 			runs := "its own file"

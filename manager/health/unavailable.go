@@ -20,6 +20,21 @@ func unavailableText(n *api.Node, s *Seen) string {
 	return fmt.Sprintf("%s, and no other node of group %s serves", servesNothing, n.Group)
 }
 
+// refusalText says that a node cannot run its revision. A missing value comes first, because the node's error buries it.
+func refusalText(l *api.Ledger) (text, cause string) {
+	if l.Attempted.Missing == "" {
+		return fmt.Sprintf("refused revision %d", l.Desired.Number), l.Attempted.Error
+	}
+	text = fmt.Sprintf("lacks %s, which revision %d needs", l.Attempted.Missing, l.Desired.Number)
+	switch {
+	case l.Applied == nil:
+		return text, ""
+	case l.Applied.Number == 0:
+		return text + ", and serves its own file in its place", ""
+	}
+	return fmt.Sprintf("%s, and serves revision %d in its place", text, l.Applied.Number), ""
+}
+
 func groupServes(s *Seen, g binnacle.Group) bool {
 	for i := range s.Nodes {
 		if s.Nodes[i].Group != g {

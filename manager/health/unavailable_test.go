@@ -44,3 +44,18 @@ func TestWhatIsNotServedComesFirst(t *testing.T) {
 		}
 	}
 }
+
+func TestAStandInLeadsWithWhatTheNodeLacks(t *testing.T) {
+	standsIn := func(n *api.Node) {
+		ref := api.RevisionRef{Number: 3, SHA256: "three"}
+		n.Ledger = &api.Ledger{
+			Desired:   &api.LedgerEntry{RevisionRef: ref},
+			Attempted: &api.LedgerEntry{RevisionRef: ref, Error: "resolve references: line 34", Missing: "${env:KEY}"},
+			Applied:   &api.LedgerEntry{RevisionRef: api.RevisionRef{Number: 2, SHA256: "two"}},
+		}
+	}
+	const want = "Node a lacks ${env:KEY}, which revision 3 needs, and serves revision 2 in its place"
+	if got, _ := say(Seen{Now: now, Nodes: []api.Node{node("a", standsIn)}}); !strings.Contains(got, want) {
+		t.Errorf("got %q; want %q", got, want)
+	}
+}
