@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import type { Comparison, Rollout, RolloutStep } from "./api";
+import type { Comparison, Diff, Rollout, RolloutStep } from "./api";
 import { iso, node, NOW } from "./fixtures";
-import { byBadness, dotsOf, evalue, nextWords, promoteLabel, question, reach, share, spread, stepSize, stepsProblem, stepWords, touched } from "./rollouts";
+import { byBadness, dotsOf, evalue, isPlainWayBack, nextWords, promoteLabel, question, reach, share, spread, stepSize, stepsProblem, stepWords, touched } from "./rollouts";
 
 const step = (over: Partial<RolloutStep>): RolloutStep => ({ bake: 120, state: "waiting", ...over });
 const rollout = (over: Partial<Rollout>): Rollout => ({
@@ -62,4 +62,12 @@ test("what is wrong with steps", () => {
 test("which revision how many gateways run", () => {
   const on = (id: string, number: number) => node(id, { ledger: { desired: null, attempted: null, applied: { number, sha256: "x", time: iso(NOW) }, last_good: null } });
   expect(spread([on("a", 1), on("b", 2), on("c", 2), node("d", { group: "eu" }), node("e", { ledger: null })], "default").map((s) => [s.revision, s.nodes.length])).toEqual([[2, 2], [1, 1], [0, 1]]);
+});
+
+test("a way back whose diff is shown needs no preview", () => {
+  const diff = {} as Diff;
+  expect(isPlainWayBack(1, 1, undefined, diff)).toBe(true);
+  expect(isPlainWayBack(3, 1, undefined, diff)).toBe(false);
+  expect(isPlainWayBack(1, 1, undefined, undefined)).toBe(false);
+  expect(isPlainWayBack(1, 1, {} as Rollout, diff)).toBe(false);
 });

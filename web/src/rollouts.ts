@@ -1,7 +1,7 @@
 // What a rollout's numbers say: the path of its steps, what comes next and when,
 // and what each button would do. Pure functions.
 
-import type { Comparison, NewStep, Node, Rollout, RolloutState, RolloutStep, VerdictResult } from "./api";
+import type { Comparison, Diff, NewStep, Node, Rollout, RolloutState, RolloutStep, VerdictResult } from "./api";
 import { exact, parseTime, plural, ratio, seconds, sig3, span } from "./format";
 
 /** Whether a rollout is under way. */
@@ -104,6 +104,10 @@ export function promoteLabel(r: Rollout): string {
   const after = r.steps?.[(r.step ?? 0) + 1];
   return after ? `Promote to ${stepSize(after)}` : "Promote and complete";
 }
+
+/** A way back needs no preview. The diff must show all that the reader consents to, so no other revision may be on its way. */
+export const isPlainWayBack = (to: number, back: number | undefined, running: Rollout | undefined, diff: Diff | undefined): boolean =>
+  to === back && running === undefined && diff !== undefined;
 
 /** Nodes that have the revision, or are about to: those that a way back moves. */
 export const touched = (r: Rollout): number => new Set([...(r.confirmed ?? []), ...(r.pending ?? [])]).size;

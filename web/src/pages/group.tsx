@@ -21,7 +21,7 @@ import { bytes, exact, NONE, parseTime, plural, rate, span } from "../format";
 import { navigate } from "../navigate";
 import { groupsPath, loaded, revisionsPath, rolloutsPath, structuralDiffPath } from "../resources";
 import { diffHref, editHref, endpointsHref, groupHref, rolloutHref, uploadHref, withKey } from "../routes";
-import { DEFAULT_STEPS, reach, reaching, revisionName, spread, stepSize, stepsProblem, underWay } from "../rollouts";
+import { DEFAULT_STEPS, isPlainWayBack, reach, reaching, revisionName, spread, stepSize, stepsProblem, underWay } from "../rollouts";
 import { managerNow, type Store, useData, useStore } from "../store";
 import { RolloutList } from "./config";
 
@@ -94,7 +94,7 @@ export function GroupPage({ store, id }: { store: Store; id: string }) {
           </p>
         )}
       </section>
-      {chosen && <RolloutForm key={chosen.number} store={store} revision={chosen} desired={g.desired} required={g.require_preview ?? false} size={alive} traffic={rate(g.activity?.requests_per_second)} running={running} />}
+      {chosen && <RolloutForm key={chosen.number} store={store} revision={chosen} desired={g.desired} back={back} required={g.require_preview ?? false} size={alive} traffic={rate(g.activity?.requests_per_second)} running={running} />}
       <section aria-labelledby="revisions-title">
         <header class="bar"><h2 id="revisions-title">Revisions</h2></header>
         <Pending what="The revisions" state={revisions.state} problem={revisions.problem} has={revisions.body !== undefined}>
@@ -144,7 +144,7 @@ function RevisionTable({ store, group, revisions, desired, current, nodes }: { s
 }
 
 /** Chooses how a revision is brought to the group, and starts it. */
-function RolloutForm({ store, revision, desired, required, size, traffic, running }: { store: Store; revision: Revision; desired: number; required: boolean; size: number; traffic: string; running: Rollout | undefined }) {
+function RolloutForm({ store, revision, desired, back, required, size, traffic, running }: { store: Store; revision: Revision; desired: number; back: number | undefined; required: boolean; size: number; traffic: string; running: Rollout | undefined }) {
   const group = revision.group;
   const [strategy, setStrategy] = useState<"steps" | "all">("steps");
   const [edited, setSteps] = useState<readonly NewStep[]>();
@@ -153,9 +153,10 @@ function RolloutForm({ store, revision, desired, required, size, traffic, runnin
   const problem = strategy === "steps" ? stepsProblem(steps) : "";
   const [expected, setExpected] = useState("");
   const expect = expected.split(/[\s,]+/).filter(Boolean);
-  const previews = desired > 0 && revision.number !== desired;
+  const skipsPreview = isPlainWayBack(revision.number, back, running, diff?.body);
+  const previews = desired > 0 && revision.number !== desired && !skipsPreview;
   const [previewing, setPreviewing] = useState<Previewing>("running");
-  const action = startRollout(group, { revision: revision.number, strategy, ...(strategy === "steps" && { steps: [...steps] }), ...(expect.length > 0 && { expect }), ...(required && previewing === "shown" && { consent: true }) });
+  const action = startRollout(group, { revision: revision.number, strategy, ...(strategy === "steps" && { steps: [...steps] }), ...(expect.length > 0 && { expect }), ...(required && (skipsPreview || previewing === "shown") && { consent: true }) });
   const change = (i: number, s: NewStep): void => setSteps(steps.with(i, s));
   return (
     <section class="panel" aria-labelledby="form-title" data-testid="rollout-form">
