@@ -54,6 +54,8 @@ type rollout struct {
 	gone map[binnacle.NodeID]time.Time
 	// exam is nil until the rollout has come to its examples. db.writeMu guards it.
 	exam *exam
+	// exposure is what its undoing loses. It is not stored, and db.writeMu guards it.
+	exposure exposure
 	// wait is what it has needed from its nodes since waitSince. Neither is stored.
 	wait      wait
 	waitSince time.Time
@@ -131,7 +133,12 @@ func (r *rollout) observe(id binnacle.NodeID, n *node) bool {
 		return false
 	}
 	is := answerOf(r.rec.SHA256, n.ledger.Attempted, n.ledger.Applied, r.rec.Stale[id])
-	if r.markLost(id, n, is, isConfirmed) {
+	isExcused := is == answerRefused && isPending && r.lacksAsBefore(n.ledger)
+	if isExcused {
+		r.excuse(id, n.ledger.Attempted)
+		is = answerPending
+	}
+	if r.markLost(id, n, is, isConfirmed) || isExcused {
 		return true
 	}
 	switch {
