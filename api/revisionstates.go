@@ -68,7 +68,7 @@ type RollbackPlan struct {
 type NodeRefusal struct {
 	Node binnacle.NodeID `json:"node"`
 	Name string          `json:"name,omitempty"`
-	// Time is by the node's clock.
+	// Time is by the node's clock. It is zero if the node has not tried the revision, but lacks what that needs.
 	Time  time.Time `json:"time"`
 	Error string    `json:"error"`
 	// Missing is as in LedgerEntry.

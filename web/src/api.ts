@@ -1990,7 +1990,7 @@ export interface NodeLogs {
 export interface NodeRefusal {
   node: string;
   name?: string;
-  /** `time` is by the node's clock. */
+  /** `time` is by the node's clock. It is zero if the node has not tried the revision, but lacks what that needs. */
   time: string;
   error: string;
   /** `missing` is as in LedgerEntry. */
