@@ -107,7 +107,7 @@ type Objective struct {
 	Overrides bool `json:"overrides,omitempty"`
 	// Outage is that of its endpoints in the window. The budget can lack its harm.
 	Outage Outage `json:"outage,omitzero"`
-	// WithoutPlanned says that the budget leaves out planned harm. The burn rates do not.
+	// WithoutPlanned says that the budget and the burn rates leave out planned harm.
 	WithoutPlanned bool `json:"without_planned,omitempty"`
 }
 

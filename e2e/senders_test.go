@@ -83,7 +83,7 @@ func TestExportersAlone(t *testing.T) {
 	p.wait("Traefik is named", shows("remarks", "traefik"))
 	p.open(c.base + "/senders")
 	p.click("declare-traefik")
-	p.confirm("a group of its own")
+	p.confirm("a service of its own")
 	p.wait("it is a proxy", shows("declarations", "proxy:traefik"))
 	p.accessible("the senders")
 	p.calm("the three steps")

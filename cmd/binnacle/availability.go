@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -51,7 +52,8 @@ The default range is this calendar month. It ends before --until, so a date ther
 					return err
 				}
 				at := timesIn(within.location())
-				if err := conn.print(cmd.OutOrStdout(), list, func(w io.Writer) { printAvailability(w, list, within.location()) }); err != nil {
+				asked := api.Period{Since: since, Until: cmp.Or(until, time.Now())}
+				if err := conn.print(cmd.OutOrStdout(), list, func(w io.Writer) { printAvailability(w, list, asked, within.location()) }); err != nil {
 					return err
 				}
 				warnOfAvailability(cmd.ErrOrStderr(), list, exactSince, exactUntil, at)
@@ -98,9 +100,9 @@ func periodText(p api.Period, zone *time.Location) string {
 
 func secondsText(seconds float64) string { return (time.Duration(seconds) * time.Second).String() }
 
-func printAvailability(w io.Writer, list []api.Availability, zone *time.Location) {
+func printAvailability(w io.Writer, list []api.Availability, asked api.Period, zone *time.Location) {
 	if len(list) == 0 {
-		fmt.Fprintln(w, "No gateway has reported in this range.")
+		printf(w, "No gateway has reported in this range: %s.\n", periodText(asked, zone))
 		return
 	}
 	at := timesIn(zone)
@@ -162,7 +164,11 @@ func printWorstIncidents(w io.Writer, list []api.Availability, at func(time.Time
 				outage = in.Outage.String()
 			}
 			count := func(n uint64) string { return countText(n, in.Estimated && n > 0) }
-			printf(w, heading+"%s\t%s\t%s\t%s\t%s\t%s\t%s\n", firstOf(in.ID, dash), a.Service, at(in.Since), count(in.Failed), in.Title, count(in.Uncounted), outage)
+			uncounted := count(in.Uncounted)
+			if in.Outage.Silent > 0 {
+				uncounted = "unknown"
+			}
+			printf(w, heading+"%s\t%s\t%s\t%s\t%s\t%s\t%s\n", firstOf(in.ID, dash), a.Service, at(in.Since), count(in.Failed), in.Title, uncounted, outage)
 			heading = ""
 		}
 	}

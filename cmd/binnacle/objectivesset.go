@@ -186,7 +186,7 @@ func printTrial(w io.Writer, t *api.ObjectiveTrial) {
 			words.Count(t.Requests, "request"), goodText(t.Requests, t.Bad()), t.Failed, t.Slow, uint64(t.Allowed))
 	}
 	if t.Outage.Seconds > 0 {
-		printf(w, "It was in outage for %s. The budget lacks the requests that were abandoned, refused or missing then.\n", t.Outage.String())
+		printf(w, "It was in outage for %s. The budget can lack requests that were abandoned, refused or missing then.\n", t.Outage.String())
 	}
 	for _, note := range caveatNotes(t.Caveats, t.ObjectiveCounts, clock) {
 		printf(w, "%s\n", note)
@@ -195,7 +195,7 @@ func printTrial(w io.Writer, t *api.ObjectiveTrial) {
 		printf(w, "No gateway reported for %s, which does not count as served.\n", unreportedText(t.Unreported, t.Caveats))
 	}
 	if t.Burning {
-		fmt.Fprintln(w, "Its budget burns fast now, so saving it raises a critical alert.")
+		fmt.Fprintln(w, "Its budget burns fast now, so saving it raises a critical alert, unless an incident has told of that harm.")
 	}
 	if t.Bad() > 0 {
 		fmt.Fprintln(w, "\nDAY\tREQUESTS\tFAILED\tSLOW\tOF BUDGET")

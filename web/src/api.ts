@@ -362,7 +362,7 @@ export interface BudgetReport {
   overrides?: boolean;
   /** `outage` is that of its endpoints in the window. The budget can lack its harm. */
   outage?: Outage;
-  /** `without_planned` says that the budget leaves out planned harm. The burn rates do not. */
+  /** `without_planned` says that the budget and the burn rates leave out planned harm. */
   without_planned?: boolean;
   /** `course` has the steps of the window that had requests, the oldest first. */
   course: BudgetStep[] | null;
@@ -2093,7 +2093,7 @@ export interface Objective {
   overrides?: boolean;
   /** `outage` is that of its endpoints in the window. The budget can lack its harm. */
   outage?: Outage;
-  /** `without_planned` says that the budget leaves out planned harm. The burn rates do not. */
+  /** `without_planned` says that the budget and the burn rates leave out planned harm. */
   without_planned?: boolean;
 }
 

@@ -24,7 +24,7 @@ test("a range is a local month, or whole local days", () => {
   expect(range("")).toEqual([iso(2026, 12, 1), iso(2027, 1, 1)]);
   expect(range("month=2026-02")).toEqual([iso(2026, 2, 1), iso(2026, 3, 1)]);
   expect(range("month=soon")).toEqual(range(""));
-  expect(range("month=2026-02&since=2026-03-05&until=2026-03-31")).toEqual([iso(2026, 3, 5), iso(2026, 4, 1)]);
+  expect(range("month=2026-02&first=2026-03-05&last=2026-03-31")).toEqual([iso(2026, 3, 5), iso(2026, 4, 1)]);
 });
 
 test("the availability has its outage, its unreported time and the backends' 4xx beside it", () => {

@@ -28,10 +28,10 @@ function midnight(date: string | null, daysLater = 0, monthsLater = 0): string {
   return new Date(Number(year), Number(month) - 1 + monthsLater, Number(day) + daysLater).toISOString();
 }
 
-/** The range of a query: the local days from since up to and including until, or else a month. */
+/** The range of a query: the local days from first up to and including last, or else a month. */
 export function rangeOf(query: URLSearchParams, now: number): { since: string; until: string } {
-  const since = midnight(query.get("since"));
-  if (since) return { since, until: midnight(query.get("until"), 1) };
+  const since = midnight(query.get("first"));
+  if (since) return { since, until: midnight(query.get("last"), 1) };
   const month = midnight(query.get("month")) ? query.get("month") : (months(now)[0] ?? "");
   return { since: midnight(month), until: midnight(month, 0, 1) };
 }

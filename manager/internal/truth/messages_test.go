@@ -24,15 +24,17 @@ func TestMessagesAreTrue(t *testing.T) {
 func playTeams(t *testing.T, first, count uint64) {
 	for seed := first; seed < first+count; seed++ {
 		setup, s := drawTeam(seed)
-		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { playTeam(t, seed, setup, s) })
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			readChat(t, seed, setup, s, func(r *reading) {
+				r.checkAll()
+				r.checkReport()
+			})
+		})
 	}
 }
 
 func playTeam(t *testing.T, seed uint64, setup teamSetup, s scene) {
-	readChat(t, seed, setup, s, func(r *reading) {
-		r.checkAll()
-		r.checkReport()
-	})
+	readChat(t, seed, setup, s, (*reading).checkAll)
 }
 
 // readChat plays a scene, and checks what the chat has got.

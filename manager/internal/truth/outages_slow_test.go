@@ -63,6 +63,7 @@ func TestPlannedHarmIsToldApart(t *testing.T) {
 		for _, id := range []string{planned, long} {
 			check(c.t, c.manager.silences.End(c.t.Context(), id, "ann"))
 		}
+		c.want("the objective after planned harm", get[api.BudgetReport](c.manager, "/v1/objectives/budget?service=planned").State, api.ObjectiveMet)
 		c.passWith(12*time.Minute, all...)
 
 		checkAll := func(when string) {

@@ -2,7 +2,7 @@
 
 import { useState } from "preact/hooks";
 import type { Availability, HarmfulIncident, TrafficPeak } from "../api";
-import { availabilityPath, localZone, months, peaksPath } from "../availability";
+import { availabilityPath, localZone, months, peaksPath, rangeOf } from "../availability";
 import { exact, NONE, parseTime, plural, rate, when } from "../format";
 import { navigate } from "../navigate";
 import { caveatNotes, outageText, outageTime, rangeText, unplanned, unreportedTime } from "../report";
@@ -34,18 +34,18 @@ function RangeFields({ store, query, now }: { store: Store; query: URLSearchPara
       <label class="field">
         Month
         <select
-          value={query.get("since") ? "" : (query.get("month") ?? all[0])}
+          value={query.get("first") ? "" : (query.get("month") ?? all[0])}
           data-testid="availability-month"
-          onChange={(e) => choose({ month: e.currentTarget.value, since: "", until: "" })}
+          onChange={(e) => choose({ month: e.currentTarget.value, first: "", last: "" })}
         >
-          {query.get("since") && <option value="">{NONE}</option>}
+          {query.get("first") && <option value="">{NONE}</option>}
           {all.map((month) => (
             <option key={month}>{month}</option>
           ))}
         </select>
       </label>
-      {day("since", "Or from")}
-      {day("until", "Up to and including")}
+      {day("first", "Or from")}
+      {day("last", "Up to and including")}
     </div>
   );
 }
@@ -54,7 +54,7 @@ function RangeFields({ store, query, now }: { store: Store; query: URLSearchPara
 function ReportActions({ store, query, now }: { store: Store; query: URLSearchParams; now: number }) {
   const [copied, setCopied] = useState("");
   const copy = async (): Promise<void> => {
-    if (!query.get("since"))
+    if (!query.get("first"))
       navigate(store, withKeys(query, { month: query.get("month") ?? months(now)[0] ?? "" }), true);
     // Without HTTPS there is no clipboard.
     const written = navigator.clipboard?.writeText(location.href);
@@ -132,6 +132,8 @@ function columnsOf(list: readonly Availability[], peaks: readonly TrafficPeak[],
     {
       ...countColumn("uncounted", "Not counted", (a) => a.uncounted),
       title: "abandoned, refused or missing in an outage",
+      cell: (a) =>
+        a.outage?.silent_seconds ? (a.uncounted ? `≥ ${exact(a.uncounted)}` : "unknown") : exact(a.uncounted),
     },
     {
       key: "peak",
@@ -139,25 +141,31 @@ function columnsOf(list: readonly Availability[], peaks: readonly TrafficPeak[],
       unit: "1/s",
       title: "in the busiest minute, with rejected requests",
       num: true,
-      minor: true,
+      screenOnly: true,
       sort: peakRate,
       raw: peakRate,
       cell: peakCell,
     },
-    ...rangeColumns<Availability>(),
+    ...rangeColumns<Availability>((a) => a),
   ];
 }
 
-type Row = HarmfulIncident & { service: string };
+/** As the present, this makes a time show its whole date. A report is read later. */
+const WITH_YEAR = 0;
+
+type Row = HarmfulIncident & { of: Availability; service: string };
 
 /** Lists the incidents of each service in the manager's ranking. */
-function WorstIncidents({ list, now }: { list: readonly Availability[]; now: number }) {
+function WorstIncidents({ list }: { list: readonly Availability[] }) {
   const [sort, setSort] = useState("");
-  const rows = list.flatMap((a) => (a.worst ?? []).map((incident): Row => ({ ...incident, service: a.service })));
+  const rows = list.flatMap((a) =>
+    (a.worst ?? []).map((incident): Row => ({ ...incident, of: a, service: a.service })),
+  );
   const estimated = (key: "failed" | "uncounted", label: string): Column<Row> => ({
     ...countColumn(key, label, (r) => r[key]),
     cell: (r) => (r.estimated && r[key] > 0 ? "about " : "") + exact(r[key]),
   });
+  const uncounted = estimated("uncounted", "Not counted");
   const outageOf = (r: Row): string =>
     r.outage.seconds > 0 ? outageText(r.outage) : r.planned_failed > 0 ? "0 (planned)" : "0";
   const columns: Column<Row>[] = [
@@ -174,12 +182,19 @@ function WorstIncidents({ list, now }: { list: readonly Availability[]; now: num
       label: "Start",
       num: true,
       sort: (r) => r.since,
-      cell: (r) => <Time at={parseTime(r.since)} now={now} />,
+      cell: (r) => <Time at={parseTime(r.since)} now={WITH_YEAR} />,
     },
     { ...timeColumn("outage", "Outage", (r) => r.outage.seconds), cell: outageOf },
     { ...timeColumn("planned", "Planned outage", (r) => r.outage.planned_seconds), hidden: true },
     estimated("failed", "Failed"),
-    estimated("uncounted", "Not counted"),
+    {
+      ...uncounted,
+      raw: (r) => (r.outage.silent_seconds ? "" : r.uncounted),
+      cell: (r) => (r.outage.silent_seconds ? "unknown" : uncounted.cell(r)),
+    },
+    { ...timeColumn("silent", "Outage perhaps only of telemetry", (r) => r.outage.silent_seconds), hidden: true },
+    { key: "id", label: "Id", hidden: true, sort: (r) => r.id, cell: (r) => r.id },
+    ...rangeColumns<Row>((r) => r.of),
   ];
   if (rows.length === 0) return null;
   return (
@@ -208,15 +223,14 @@ export function AvailabilitySection({ store, now }: { store: Store; now: number 
   const peaks = useData(store, peaksPath(query, Date.now())).body?.peaks ?? [];
   const list = got.body?.items ?? [];
   const [first] = list;
+  const { since, until } = first ?? rangeOf(query, Date.now());
   return (
     <section class="report" aria-labelledby="title" data-testid="availability">
       <header class="bar">
         <h1 id="title">Availability</h1>
-        {first && (
-          <span class="aside" data-testid="report-range">
-            {rangeText(first.since, first.until)} ({localZone()})
-          </span>
-        )}
+        <span class="aside" data-testid="report-range">
+          {rangeText(since, until || new Date(now).toISOString())} ({localZone()})
+        </span>
         <ReportActions store={store} query={query} now={now} />
       </header>
       <RangeFields store={store} query={query} now={now} />
@@ -239,7 +253,7 @@ export function AvailabilitySection({ store, now }: { store: Store; now: number 
           such harm, or failures, were critical.
         </p>
         <Notes texts={notesOfAll(list, now)} isPlain />
-        <WorstIncidents list={list} now={now} />
+        <WorstIncidents list={list} />
       </Pending>
     </section>
   );

@@ -27,18 +27,13 @@ export function shareColumn<T>(key: string, label: string, of: (row: T) => [numb
   return { key, label, unit: "%", num: true, sort: share, raw: share, cell: (row) => goodShare(...of(row)) };
 }
 
-/** Gives an export the range of its rows. */
-export function rangeColumns<T extends { since: string; until: string }>(): Column<T>[] {
-  return [
-    { key: "from", label: "From", hidden: true, sort: (row) => row.since, cell: (row) => row.since },
-    {
-      key: "until",
-      label: "Up to, but not including",
-      hidden: true,
-      sort: (row) => row.until,
-      cell: (row) => row.until,
-    },
-  ];
+/** Gives an export the range of its rows, in whole seconds. */
+export function rangeColumns<T>(of: (row: T) => { since: string; until: string }): Column<T>[] {
+  const column = (key: "since" | "until", label: string): Column<T> => {
+    const time = (row: T): string => of(row)[key].replace(/\.\d+/, "");
+    return { key: `range-${key}`, label, hidden: true, sort: time, cell: time };
+  };
+  return [column("since", "From"), column("until", "Up to, but not including")];
 }
 
 /** Shows each sentence once. Plain ones are footnotes, on which nobody must act. */

@@ -29,7 +29,7 @@ function notesOf(trial: ObjectiveTrial, now: number): string[] {
   if (trial.replaces) notes.unshift(`Saving it replaces the objective of ${trial.replaces}.`);
   if (trial.outage?.seconds)
     notes.push(
-      `It was in outage for ${outageText(trial.outage)}. The budget lacks the requests that were abandoned, refused or missing then.`,
+      `It was in outage for ${outageText(trial.outage)}. The budget can lack requests that were abandoned, refused or missing then.`,
     );
   if (trial.unreported_seconds > 0) {
     notes.push(`No gateway reported for ${unreportedTime(trial.unreported_seconds, trial.caveats)}.`);
@@ -37,7 +37,10 @@ function notesOf(trial: ObjectiveTrial, now: number): string[] {
   if (trial.incomplete_since) {
     notes.push(`The counts from ${when(parseTime(trial.incomplete_since) ?? 0, now)} on have gaps.`);
   }
-  if (trial.burning) notes.push("Its budget burns fast now, so saving it raises a critical alert.");
+  if (trial.burning)
+    notes.push(
+      "Its budget burns fast now, so saving it raises a critical alert, unless an incident has told of that harm.",
+    );
   return notes;
 }
 

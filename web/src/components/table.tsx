@@ -23,6 +23,8 @@ export interface Column<T> {
   minor?: boolean;
   /** Left out a little before that. */
   least?: boolean | undefined;
+  /** Left out of a printed report. */
+  screenOnly?: boolean;
   /** Only an export has it. */
   hidden?: boolean;
   /** What to sort by; null and undefined sort last either way. */
@@ -204,7 +206,7 @@ export function FilterBox(p: { what: string; hint: string | undefined; filter: s
 }
 
 function classes<T>(c: Column<T>): string {
-  return [c.num ? "num" : "", c.wrap ? "wrap" : "", c.minor ? "minor" : "", c.least ? "least" : ""].filter(Boolean).join(" ");
+  return [c.num ? "num" : "", c.wrap ? "wrap" : "", c.minor ? "minor" : "", c.least ? "least" : "", c.screenOnly ? "screen-only" : ""].filter(Boolean).join(" ");
 }
 
 function Row<T>({ row, p }: { row: T; p: TableProps<T> }) {

@@ -91,21 +91,23 @@ function PeriodSection({ store, now }: { store: Store; now: number }) {
   };
   const standing = (b: PeriodBudget) => {
     const o = presentOf(b);
-    return o ? <><State o={o} /> <span class="aside">over {span(o.window_seconds * 1000)}</span></> : NONE;
+    return o ? <State o={o} /> : NONE;
   };
   const columns: Column<PeriodBudget>[] = [
     { key: "name", label: "Objective", wrap: true, sort: (b) => `${ownerOf(b)} ${b.name}`, cell: titleOf },
-    { key: "terms", label: "Target", wrap: true, sort: (b) => b.target, cell: targetOf },
+    { key: "terms", label: "Target", wrap: true, unit: "%", sort: (b) => b.target, raw: (b) => b.target, cell: targetOf },
     { key: "standing", label: "State", sort: rank, cell: (b) => <State o={b} /> },
-    timeColumn("outage", "Outage", (b) => b.outage?.seconds ?? 0),
+    { ...timeColumn("outage", "Outage", (b) => b.outage?.seconds ?? 0), wrap: true, cell: (b) => outageText(b.outage) },
     ...BUDGET,
-    ...rangeColumns<PeriodBudget>(),
+    { ...timeColumn("planned", "Planned outage", (b) => b.outage?.planned_seconds ?? 0), hidden: true },
+    { ...countColumn("latency", "Latency", (b) => b.latency_seconds ?? 0), unit: "s", raw: (b) => b.latency_seconds ?? "", hidden: true },
+    ...rangeColumns<PeriodBudget>((b) => b),
   ];
   if (present.length > 0) {
     const burnRate = (b: PeriodBudget) => presentOf(b)?.last_hour.rate;
     columns.push(
-      { key: "now", label: "Now", title: "in its own window", sort: (b) => rank(presentOf(b) ?? b), cell: standing },
-      { key: "burn", label: "Burn rate", title: "in the last hour", num: true, sort: burnRate, raw: burnRate, cell: (b) => burnOf(presentOf(b)) },
+      { key: "now", label: "Now", title: "in its own window", screenOnly: true, sort: (b) => rank(presentOf(b) ?? b), cell: standing },
+      { key: "burn", label: "Burn rate", title: "in the last hour", screenOnly: true, num: true, sort: burnRate, raw: burnRate, cell: (b) => burnOf(presentOf(b)) },
     );
   }
   const notes = list.flatMap((b) => caveatNotes({ ...b.caveats, data_since: "", utc_days: false }, b.requests, bad(b), now).map((note) => `${titleOf(b)}: ${note}`));

@@ -102,10 +102,14 @@ func stateOf(o *api.Objective, now time.Time, patience time.Duration) api.Object
 	switch {
 	case now.Sub(o.LastReport) > patience:
 		return api.ObjectiveUnreported
-	case isFast(o.Target, o.LastHour, minBadInHour) && isFast(o.Target, o.LastMinutes, minBadInMinutes):
+	case burnsFast(o):
 		return api.ObjectiveBurning
 	}
 	return stateOfBudget(o.Budget)
+}
+
+func burnsFast(o *api.Objective) bool {
+	return isFast(o.Target, o.LastHour, minBadInHour) && isFast(o.Target, o.LastMinutes, minBadInMinutes)
 }
 
 func stateOfBudget(b api.Budget) api.ObjectiveState {

@@ -247,16 +247,8 @@ func (s *Service) addOutagesTo(ctx context.Context, list []api.Objective) error 
 		if !o.WithoutPlanned {
 			continue
 		}
-		set := setting{Group: o.Group, Name: o.Name, Latency: o.Latency}
-		planned, err := s.plannedHarm(ctx, set.subject(), own, window)
-		if err != nil {
+		if err := s.leaveOutPlanned(ctx, o, own, now); err != nil {
 			return err
-		}
-		counts := o.ObjectiveCounts
-		o.Caveats.Planned = planned.takeFrom(&counts, window)
-		o.Budget = budgetOf(o.Target, counts)
-		if o.State == api.ObjectiveMissed || o.State == api.ObjectiveMet {
-			o.State = stateOfBudget(o.Budget)
 		}
 	}
 	return nil

@@ -1,6 +1,7 @@
 package objectives
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -62,6 +63,28 @@ func (parts plannedParts) takeFrom(c *api.ObjectiveCounts, step outages.Span) (t
 		taken += failed + slow
 	}
 	return taken
+}
+
+// leaveOutPlanned takes planned harm from the budget and the burn rates of an objective.
+func (s *Service) leaveOutPlanned(ctx context.Context, o *api.Objective, own []outages.Episode, now time.Time) (err error) {
+	subject := setting{Group: o.Group, Name: o.Name, Latency: o.Latency}.subject()
+	without := func(c api.ObjectiveCounts, since time.Time) api.ObjectiveCounts {
+		span := outages.Span{Since: since, Until: now}
+		planned, readErr := s.plannedHarm(ctx, subject, own, span)
+		err = cmp.Or(err, readErr)
+		planned.takeFrom(&c, span)
+		return c
+	}
+	bad := o.Bad()
+	o.Budget = budgetOf(o.Target, without(o.ObjectiveCounts, o.Since))
+	o.Caveats.Planned = bad - o.Bad()
+	o.LastSixHours = burnOf(o.Target, without(o.LastSixHours.ObjectiveCounts, slowWindowStart(now)))
+	o.LastHour = burnOf(o.Target, without(o.LastHour.ObjectiveCounts, now.Add(-time.Hour).Truncate(time.Minute)))
+	o.LastMinutes = burnOf(o.Target, without(o.LastMinutes.ObjectiveCounts, now.Add(-ShortWindow).Truncate(time.Minute)))
+	if o.State != api.ObjectiveUnreported && !burnsFast(o) {
+		o.State, o.BurningSince = stateOfBudget(o.Budget), time.Time{}
+	}
+	return err
 }
 
 // withOutages gives what was judged of a setting its outage, and takes planned harm from its steps if it asks for that.

@@ -35,6 +35,9 @@ func (s *Service) try(ctx context.Context, set setting, zone *time.Location) (tr
 	}
 	set.Window = time.Hour.Seconds() // A burn needs no more.
 	present, err := s.evaluateSettings(ctx, []setting{set})
+	if err == nil {
+		err = s.addOutagesTo(ctx, present)
+	}
 	trial.Burning = err == nil && present[0].State == api.ObjectiveBurning
 	return trial, err
 }
