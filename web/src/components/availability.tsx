@@ -12,7 +12,6 @@ import "../styles/report.css";
 import { Pending } from "./act";
 import { countColumn, Notes, rangeColumns, shareColumn, timeColumn } from "./budget";
 import { Days, DaysLegend } from "./days";
-import { Time } from "./marks";
 import { type Column, Table } from "./table";
 
 function RangeFields({ store, query, now }: { store: Store; query: URLSearchParams; now: number }) {
@@ -182,7 +181,7 @@ function WorstIncidents({ list }: { list: readonly Availability[] }) {
       label: "Start",
       num: true,
       sort: (r) => r.since,
-      cell: (r) => <Time at={parseTime(r.since)} now={WITH_YEAR} />,
+      cell: (r) => <time dateTime={r.since}>{when(Date.parse(r.since), WITH_YEAR)}</time>,
     },
     { ...timeColumn("outage", "Outage", (r) => r.outage.seconds), cell: outageOf },
     { ...timeColumn("planned", "Planned outage", (r) => r.outage.planned_seconds), hidden: true },

@@ -142,7 +142,8 @@ func (s *Service) addOutages(ctx context.Context, a *api.Availability, own []out
 	a.Outage = new(outages.Sum(own, within))
 	byIncident := map[string][]outages.Episode{}
 	for _, e := range own {
-		if key := e.ID + " " + e.Key; len(e.Spans.Within(within)) > 0 {
+		if len(e.Spans.Within(within)) > 0 {
+			key := e.ID + " " + e.Key
 			byIncident[key] = append(byIncident[key], e)
 		}
 	}
