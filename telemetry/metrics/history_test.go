@@ -150,7 +150,7 @@ func (q quarter) checkWarnings() {
 		"sum(rate(X_count[14m] offset 20d))":                   true,
 		"histogram_count(sum(rate(X[14m] offset 20d)))":        true,
 		"sum(increase(X_count[30m] offset 20d))":               true,
-		"sum(increase(X_count[6h] offset 60d))":                true,
+		"sum(increase(X_count[6h] offset 70d))":                true,
 		"increase(" + serverDuration + "_count[30d])":          true,
 		"max_over_time(routes[60d])":                           true,
 		"sum(increase(X_count[1h] offset 20d))":                false,
