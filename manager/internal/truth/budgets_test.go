@@ -182,7 +182,7 @@ func (c *comparison) thinned() {
 	for _, resolution := range []time.Duration{time.Hour, day} {
 		time.Sleep(5 * time.Minute) // The store finishes its hours and days.
 		c.manager.stop()
-		time.Sleep(20 * day)
+		time.Sleep(34 * day)
 		c.manager.start()
 		time.Sleep(time.Minute)
 		if got := c.manager.pipeline.Metrics.Traffic().Resolution(c.begin); got != resolution {

@@ -35,6 +35,8 @@ type incident struct {
 	isRestored bool
 
 	opened, closed time.Time
+	// hasOwnLinks says that its UserLinks come from the searches of this process.
+	hasOwnLinks bool
 }
 
 func newIncident(r history.Record) *incident { return &incident{Record: r, keys: map[string]bool{}} }
@@ -153,7 +155,9 @@ func (w *Watcher) update(ctx context.Context, now time.Time, in *incident) {
 	}
 	in.agreeOnOrigins(stored)
 	users, links := in.ReportedUsers, in.UserLinks
-	if found := w.users.of(in); found > 0 && found >= users { // A restart forgets the searches that found the others.
+	// A restart forgets the searches that found the stored users, so their links stay until it has found more.
+	if found := w.users.of(in); found > users || (found == users && in.hasOwnLinks) {
+		in.hasOwnLinks = true
 		users = found
 		links = wording.UserLinks(in.harmedRequests())
 	}

@@ -50,7 +50,7 @@ func TestCoverageOutlastsTheSteps(t *testing.T) {
 				}
 			}
 		}
-		for _, age := range []time.Duration{hour, 16 * day, 20 * day} {
+		for _, age := range []time.Duration{hour, 16 * day, 48 * day} {
 			s.pass(age)
 			s.pass(hour)
 			resolution := s.Resolution(begin)

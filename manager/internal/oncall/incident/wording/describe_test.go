@@ -44,7 +44,7 @@ func TestDescribe(t *testing.T) {
 		{
 			[]harm.Finding{failing("", "/a", 0.3, denied, nil, ""), failing("", "/b", 0.3, denied, nil, "")},
 			"About 30 % of requests to GET /a and GET /b in unmanaged gateways have been rejected since 10:20: status 403; the gateway does not report the reason.",
-			"/endpoints?group=-", "/requests?group=-&" + since + "&status=403", api.Warning,
+			"/endpoints", "/requests?" + since + "&status=403", api.Warning,
 		},
 	} {
 		in, w, _ := Describe(tt.findings, Names{Node: func(id binnacle.NodeID) string { return string(id) }, SeveralGroups: true}, "")

@@ -13,10 +13,10 @@ import (
 )
 
 // SetLinks sets the paths on the page that show an incident and its requests. It returns what selects those
-// requests at an endpoint. The paths name the group of the incident.
+// requests at an endpoint. Among several groups, all paths name that of the incident.
 func SetLinks(in *api.Incident, lead *harm.Finding, hasSeveralGroups bool) (harmed api.RequestQuery) {
 	scope := url.Values{}
-	if len(in.Groups) == 1 {
+	if len(in.Groups) == 1 && (in.Groups[0] != "" || hasSeveralGroups) {
 		scope.Set(filter.Group, filter.GroupText(in.Groups[0]))
 	}
 	if in.EndpointCount == 1 {
