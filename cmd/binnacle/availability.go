@@ -61,7 +61,7 @@ The default range is this calendar month. It ends before --until, so a date ther
 			})
 		},
 	}
-	selected.register(cmd.Flags())
+	selected.registerForObjectives(cmd.Flags())
 	period.registerCalendar(cmd.Flags())
 	within.register(cmd.Flags(), "the start of the month")
 	return conn.watchable(cmd)

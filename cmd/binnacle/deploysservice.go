@@ -23,7 +23,9 @@ type serviceFlags struct {
 	group   binnacle.Group
 }
 
-func (o *serviceFlags) register(f *pflag.FlagSet) { registerOneService(f, &o.typed) }
+func (o *serviceFlags) register(f *pflag.FlagSet) {
+	registerOneService(f, &o.typed, "`NAME` of its group")
+}
 
 // choice returns what the flags name. Here an empty value is a name too, so that a script with an unset
 // variable cannot choose all.

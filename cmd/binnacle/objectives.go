@@ -68,7 +68,7 @@ At a burn rate of 1, a budget lasts exactly for its window. With --month, it sho
 			})
 		},
 	}
-	selected.register(cmd.Flags())
+	selected.registerForObjectives(cmd.Flags())
 	cmd.Flags().StringVar(&consumer, "consumer", "", "list only the consumer with this `NAME`")
 	period.register(cmd.Flags())
 	cmd.AddCommand(newObjectiveTry(conn), newObjectiveSet(conn), newObjectiveDelete(conn))

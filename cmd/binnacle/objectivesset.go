@@ -18,6 +18,8 @@ import (
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
+const objectiveGroupUsage = "its `GROUP`"
+
 // settingFlags describe an objective in the manager.
 type settingFlags struct {
 	scope                   api.ObjectiveScope
@@ -27,7 +29,7 @@ type settingFlags struct {
 }
 
 func (o *settingFlags) register(f *pflag.FlagSet) {
-	registerOneService(f, &o.scope)
+	registerOneService(f, &o.scope, objectiveGroupUsage)
 	f.StringVar(&o.target, "target", "", "the `PERCENTAGE` of requests that should be good, such as 99.9 (required)")
 	f.StringVar(&o.latency, "latency", "", "the longest `DURATION` of a good request; it must be a bound of KrakenD's buckets, such as 500ms")
 	f.StringVar(&o.window, "window", "30d", "the `DURATION` that the budget is for, from 1h to 90d")
@@ -165,7 +167,7 @@ func newObjectiveDelete(conn *connection) *cobra.Command {
 			})
 		},
 	}
-	registerOneService(cmd.Flags(), &scope)
+	registerOneService(cmd.Flags(), &scope, objectiveGroupUsage)
 	return cmd
 }
 

@@ -40,6 +40,13 @@ func (s *selection) register(f *pflag.FlagSet) {
 	}
 }
 
+// registerForObjectives is register with the help of the commands about objectives, which refuse unknown names.
+func (s *selection) registerForObjectives(f *pflag.FlagSet) {
+	s.register(f)
+	f.Lookup(filter.Service).Usage = "only the service with this `NAME`, which must be known; may be repeated"
+	f.Lookup(filter.Environment).Usage = "only the environment with this `NAME`, which must be known; - stands for none; may be repeated"
+}
+
 // A repeatedFlag adds its values to a parameter. It skips empty ones.
 type repeatedFlag struct {
 	params url.Values
@@ -135,10 +142,10 @@ func oneGroup(groups filter.Groups) (binnacle.Group, error) {
 }
 
 // registerOneService declares the flags of a command that acts on one service.
-func registerOneService(f *pflag.FlagSet, scope *api.ObjectiveScope) {
+func registerOneService(f *pflag.FlagSet, scope *api.ObjectiveScope, groupUsage string) {
 	f.StringVar(&scope.Service, filter.Service, "", "`NAME` of the service, if there are several")
 	f.StringVar(&scope.Environment, filter.Environment, "", "`NAME` of its environment, if there are several; - stands for none")
-	f.StringVar((*string)(&scope.Group), filter.Group, "", "`NAME` of its group, in place of service and environment")
+	f.StringVar((*string)(&scope.Group), filter.Group, "", groupUsage+", in place of service and environment")
 }
 
 // refuseSeveral makes the commands below parent that act on one service refuse a second name. They would
