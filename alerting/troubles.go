@@ -132,7 +132,8 @@ func IsCovered(a api.Alert, incidents []api.Incident) bool {
 		case isOfBackend:
 			return slices.Contains(in.Backends, binnacle.MakeBackendID(address, port))
 		}
-		return in.Kind == api.IncidentFailing
+		hasFailed := func(p api.IncidentEpisode) bool { return p.Kind == api.IncidentFailing }
+		return in.Kind == api.IncidentFailing || slices.ContainsFunc(in.Episodes, hasFailed)
 	})
 }
 

@@ -29,6 +29,8 @@ type Alert struct {
 	Redundant bool `json:"redundant,omitempty"`
 	// SilencedBy has the ids of the silences that match it now.
 	SilencedBy []string `json:"silenced_by,omitempty"`
+	// OpenAt names the receivers that have heard of it, and not yet of its end.
+	OpenAt []string `json:"open_at,omitempty"`
 }
 
 // Name returns the name of the alert's rule.

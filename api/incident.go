@@ -83,6 +83,12 @@ type Incident struct {
 	Ending string `json:"ending,omitempty"`
 	// Returns counts how often the cause came back within ten minutes of its end.
 	Returns int `json:"returns,omitempty"`
+	// AllClear is when a chat was last due to hear that it is over, or only a warning. Relapsed is when it was
+	// last found to be critical after that. Each ends an acknowledgement.
+	AllClear time.Time `json:"all_clear,omitzero"`
+	Relapsed time.Time `json:"relapsed,omitzero"`
+	// CriticalBecause names the objective whose burn has made it critical while it lasts. Summary tells it too.
+	CriticalBecause string `json:"critical_because,omitempty"`
 	// Acknowledged is set while an acknowledgement holds. SilencedBy has the ids of the silences that match it now.
 	Acknowledged *Acknowledgement `json:"acknowledged,omitempty"`
 	SilencedBy   []string         `json:"silenced_by,omitempty"`
@@ -179,6 +185,14 @@ type IncidentEndpoint struct {
 // Sentence writes Summary and Change as one text; moment writes times.
 func (i *Incident) Sentence(moment func(time.Time) string) string {
 	return (&Health{Summary: slices.Concat(i.Summary, i.Change)}).Sentence(moment)
+}
+
+// WhyCritical returns the sentence of Summary that tells CriticalBecause, or "".
+func (i *Incident) WhyCritical() string {
+	if i.CriticalBecause == "" {
+		return ""
+	}
+	return "It is critical because " + i.CriticalBecause + "."
 }
 
 // Harm says in a sentence how many requests and consumers were affected. It may be empty.

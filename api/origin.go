@@ -161,5 +161,18 @@ func (o IncidentOrigin) clause() string {
 	if o.NoLongerCalls != "" {
 		text += ", and its usual call to " + o.NoLongerCalls + " is gone"
 	}
-	return fmt.Sprintf("%s (%d of %d traces)", text, o.Traces, o.Examined)
+	return text + o.support()
+}
+
+// support says how many traces show an origin. It has no number, which would be taken for the size of the harm.
+func (o IncidentOrigin) support() string {
+	switch {
+	case o.Doubt == OriginDisputed: // The sentence says "some" already.
+		return ""
+	case o.Traces >= o.Examined:
+		return " (in all traces)"
+	case 2*o.Traces > o.Examined:
+		return " (in most traces)"
+	}
+	return " (in some traces)"
 }

@@ -32,7 +32,7 @@ import (
 // out its "for" again. Prometheus has the same default.
 const outageTolerance = time.Hour
 
-// Options configure an Evaluator. All but RulesFile, PageURL and Hold are required.
+// Options configure an Evaluator. All but RulesFile, PageURL, Now and Hold are required.
 type Options struct {
 	// RulesFile is a Prometheus rule file that replaces the built-in rules.
 	RulesFile string
@@ -40,6 +40,8 @@ type Options struct {
 	Interval time.Duration
 	// PageURL is $externalURL in the templates of rules.
 	PageURL string
+	// Now returns the time of day; nil means time.Now.
+	Now func() time.Time
 
 	// Query evaluates PromQL over the fleet's telemetry. While it fails, alerts keep
 	// their state.
@@ -83,6 +85,7 @@ type Evaluator struct {
 	mu      sync.Mutex             // guards what follows, and orders the calls of Notify
 	byGroup map[string][]api.Alert // the firing alerts
 	failing map[rules.Rule]bool
+	clocks  map[string]*groupClock
 }
 
 // New reads and checks the rules. Run evaluates them.
@@ -99,6 +102,9 @@ func New(o Options) (*Evaluator, error) {
 	if err != nil {
 		return nil, fmt.Errorf("parse the page URL: %w", err)
 	}
+	if o.Now == nil {
+		o.Now = time.Now
+	}
 	o.Log = o.Log.With("component", "alerts")
 	file.warnOfSeverities(o.Log)
 	if file.skipped != nil {
@@ -107,6 +113,7 @@ func New(o Options) (*Evaluator, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	e := &Evaluator{
 		opts: o, file: file, own: own, cancel: cancel, wake: make(chan struct{}, 1), byGroup: map[string][]api.Alert{}, failing: map[rules.Rule]bool{},
+		clocks:   map[string]*groupClock{},
 		failures: o.Metrics.NewCounter("binnacle_alerts_evaluation_failures_total"),
 	}
 	e.pending.Store(&map[string][]api.Alert{})
@@ -139,7 +146,7 @@ func (e *Evaluator) Run(ctx context.Context) error {
 				case <-ctx.Done():
 					return
 				case <-e.wake:
-					e.evaluate(ctx, e.groups[i], time.Now())
+					e.evaluate(ctx, e.groups[i], time.Time{})
 				}
 			}
 		})
@@ -195,13 +202,18 @@ func (e *Evaluator) query(ctx context.Context, expr string, at time.Time) (promq
 	return e.opts.Query(ctx, expr, at)
 }
 
-// evaluate runs one group once. Each group has its own goroutine.
-func (e *Evaluator) evaluate(ctx context.Context, g *rules.Group, at time.Time) {
-	if g.Name() == alerting.ManagerGroup {
+// evaluate runs one group once. Each group has its own goroutine. It ignores the time of Prometheus's schedule,
+// which lags by up to an interval once the clock has stepped, and so could precede that of Wake.
+func (e *Evaluator) evaluate(ctx context.Context, g *rules.Group, _ time.Time) {
+	isOwn := g.Name() == alerting.ManagerGroup
+	if isOwn {
 		e.ownTurn.Lock()
 		defer e.ownTurn.Unlock()
-		e.own.scrape(at)
 		ctx = context.WithValue(ctx, readsOwn{}, true)
+	}
+	at := e.readClock(g)
+	if isOwn {
+		e.own.scrape(at)
 	}
 	rules.DefaultEvalIterationFunc(ctx, g, at)
 	if ctx.Err() == nil {
@@ -234,6 +246,7 @@ func (e *Evaluator) publish(g *rules.Group) {
 			}
 		}
 	}
+	firing = e.clocks[g.Name()].withKept(firing)
 	e.byGroup[g.Name()] = firing
 	allPending := maps.Clone(*e.pending.Load())
 	allPending[g.Name()] = pending

@@ -36,52 +36,20 @@ const (
 
 // lines lists the alerts. Alerts with the same description have it once, at their end.
 func (m message) lines() []chatLine {
-	const moment = "Jan 2 15:04 MST"
 	if m.weekly != nil {
 		return m.weekly.chatLines()
 	}
 	var lines []chatLine
 	shown := m.alerts[:min(len(m.alerts), maxChatAlerts)]
 	for i, e := range shown {
-		severity, sentence := e.says()
-		state, summary, since := string(severity), short(sentence), e.Since.UTC().Format(moment)
-		timed := alerting.IncidentOf(e.Alert) != "" || e.hasAccount // its sentence has its times, and its alert lags behind
 		if e.step == stepGroupEnd {
-			lines = append(lines, e.groupEndLines()...)
+			lines = append(lines, m.groupEndLines(e)...)
 			continue
 		}
-		if e.resolved() || e.step == stepEnd {
-			if !timed {
-				summary = fmt.Sprintf("The alert “%s” fired from %s to %s.", strings.TrimSuffix(summary, "."), since, e.Ended.UTC().Format(moment))
-			}
-			state = stateResolved
-			if e.ending() != "" {
-				state = stateClosed
-			}
-			lines = append(lines, chatLine{state, summary + " " + e.outcome(), e.Incident.ID})
+		lines = append(lines, m.lineOf(e))
+		if e.isEnd() || (e.step == stepOrigin && e.untold() != nil) {
 			continue
 		}
-		if p := e.untold(); e.step == stepOrigin && p != nil {
-			lines = append(lines, chatLine{stateOrigin, short("Incident " + e.Incident.ID + ": " + api.OriginSentence(p.Origins)), e.Incident.ID})
-			continue
-		}
-		switch {
-		case e.step == stepEscalation:
-			summary = "Escalated: " + summary
-		case e.isNews():
-			summary = "New episode: " + summary
-		case e.step == stepRecovery:
-			state, summary = stateRecovered, summary+outlasted(e.outage)
-			if e.outage.Ending != "" {
-				state = stateClosed
-			}
-		case e.step == stepReturn:
-			state = stateReturned
-		}
-		if !timed {
-			summary += " (since " + since + ")"
-		}
-		lines = append(lines, chatLine{state, summary, e.Incident.ID})
 		description := e.Annotations["description"]
 		follows := i+1 < len(shown) && !shown[i+1].resolved() && shown[i+1].Annotations["description"] == description
 		if description != "" && !follows && !alerting.IsGeneric(description) {
@@ -91,13 +59,52 @@ func (m message) lines() []chatLine {
 	if rest := m.alerts[len(shown):]; len(rest) > 0 {
 		resolved := 0
 		for _, e := range rest {
-			if e.resolved() || e.step == stepEnd {
+			if e.isEnd() {
 				resolved++
 			}
 		}
 		lines = append(lines, chatLine{text: fmt.Sprintf("Not shown: %d firing, %d resolved.", len(rest)-resolved, resolved)})
 	}
 	return lines
+}
+
+func (n notice) isEnd() bool { return n.resolved() || n.step == stepEnd }
+
+// lineOf returns the line of one alert.
+func (m message) lineOf(n notice) chatLine {
+	const moment = "Jan 2 15:04 MST"
+
+	severity, sentence := n.says()
+	state, text := string(severity), m.layOut(n, sentence)
+	since := n.Since.UTC().Format(moment)
+	hasTimes := alerting.IncidentOf(n.Alert) != "" || n.hasAccount // Its alert lags behind those of its sentence.
+	switch p := n.untold(); {
+	case n.isEnd():
+		state, text.figures = stateResolved, n.outcome()
+		if n.ending() != "" {
+			state = stateClosed
+		}
+		if !hasTimes {
+			quoted := strings.TrimSuffix(text.sentence, ".")
+			text.sentence = fmt.Sprintf("The alert “%s” fired from %s to %s.", quoted, since, n.Ended.UTC().Format(moment))
+		}
+		return chatLine{state, text.String(), n.Incident.ID}
+	case n.step == stepOrigin && p != nil:
+		text = layout{service: text.service, sentence: short(api.OriginSentence(p.Origins) + " This is incident " + n.Incident.ID + ".")}
+		return chatLine{stateOrigin, text.String(), n.Incident.ID}
+	case n.step == stepRecovery:
+		state = stateRecovered
+		text.sentence += outlasted(n.outage)
+		if n.outage.Ending != "" {
+			state = stateClosed
+		}
+	case n.step == stepReturn:
+		state = stateReturned
+	}
+	if !hasTimes {
+		text.sentence += " (since " + since + ")"
+	}
+	return chatLine{state, text.String(), n.Incident.ID}
 }
 
 // title says which cluster speaks.

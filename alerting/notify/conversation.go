@@ -17,8 +17,11 @@ type entry struct {
 	Incident api.Incident `json:"incident,omitzero"`
 	// outage is the critical episode of its incident that lasts, or else the one that ended last.
 	outage api.IncidentEpisode
-	// hasNewFault says that requests have begun to fail in another way since that outage. Its recovery is then no news.
-	hasNewFault bool
+	// recovered is the result of alerting.RecoveredAt.
+	recovered time.Time
+	// endpoints has the worst of those that its incident harms, and endpointCount counts all.
+	endpoints     []api.IncidentEndpoint
+	endpointCount int
 	// located has those of its episodes that last and have an origin.
 	located []api.IncidentEpisode
 	// returnedGroups has the episodes of the silent groups that have returned before the others, the first one first.
@@ -75,6 +78,12 @@ type told struct {
 	PagesAcknowledged int `json:"pages_acknowledged,omitempty"`
 	// Recovered is set if it has heard that only a warning is left.
 	Recovered bool `json:"recovered,omitempty"`
+	// Relapsed is that of its incident as of the last page, and ReturnPaged is when a return has last paged.
+	Relapsed    time.Time `json:"relapsed,omitzero"`
+	ReturnPaged time.Time `json:"return_paged,omitzero"`
+	// Requests and Endpoints are the counts of its incident at that message.
+	Requests  uint64 `json:"requests_told,omitempty"`
+	Endpoints int    `json:"endpoints_told,omitempty"`
 	// GroupReturned is when the last of the returned groups that it has heard of came back.
 	GroupReturned time.Time `json:"group_returned,omitzero"`
 	// Closed is set if the message was the end.
@@ -95,25 +104,22 @@ func (e entry) resolved() bool { return !e.Ended.IsZero() }
 // over reports whether the incident has ended. Its alert fires for as long as it can be reopened.
 func (e entry) over() bool { return !e.Incident.Until.IsZero() }
 
-// firstRecovery is recoveredAfter for a cause that has never returned.
-const firstRecovery = 90 * time.Second
-
-// recoveredAfter returns how long an incident must be over before a chat hears of that. A cause that flaps
-// faster makes no messages. The time doubles with each return, and stays below alerting.ReopenWithin.
-func (e entry) recoveredAfter() time.Duration {
-	const maxDoublings = 2
-
-	return firstRecovery << min(max(e.Incident.Returns, 0), maxDoublings)
+// isAllClear reports whether a chat is due to hear of some end. A zero end is never due.
+func (e entry) isAllClear(end, now time.Time) bool {
+	return !end.IsZero() && now.Sub(end) >= alerting.AllClearAfter(e.Incident.Returns)
 }
 
-// hasRecovered reports whether the critical harm is over, although a warning has outlasted it.
-func (e entry) hasRecovered(now time.Time) bool {
-	// A warning that ends within this time of the outage has ended with it.
-	const together = 20 * time.Second
+// returnPages reports whether an outage has returned after its all-clear, and should wake somebody now. The person
+// may have acknowledged it only in PagerDuty, so this does not ask for an acknowledgement.
+func (e entry) returnPages(now time.Time) bool {
+	// A cause that flaps pages once in pageEvery, unless one of its returns lasts.
+	const pageEvery, lasting = 30 * time.Minute, 5 * time.Minute
 
-	end := e.outage.Until
-	isOutlasted := !e.over() || e.Incident.Until.Sub(end) > together
-	return !end.IsZero() && now.Sub(end) >= e.recoveredAfter() && isOutlasted && !e.hasNewFault
+	relapsed := e.Incident.Relapsed
+	isUntold := relapsed.After(e.Relapsed.Add(sameNewsWithin))
+	lasts := !e.over() && e.outage.Until.IsZero()
+	isDue := now.Sub(e.ReturnPaged) >= pageEvery || now.Sub(relapsed) >= lasting
+	return e.Worst == api.Critical && isUntold && lasts && isDue
 }
 
 // A step is a kind of message. Its value is its name in a timeline.
@@ -159,7 +165,7 @@ func (e entry) next(format string, repeat time.Duration, now time.Time) step {
 	switch {
 	case isChat(format) && len(e.untoldReturns(now)) > 0:
 		return stepGroupEnd
-	case isChat(format) && e.over() && !e.isInDoubt && now.Sub(e.Incident.Until) >= e.recoveredAfter():
+	case isChat(format) && e.over() && !e.isInDoubt && e.isAllClear(e.Incident.Until, now):
 		return stepEnd
 	case forPeople(format) && !e.heldUntil.IsZero() && e.over() && !e.hasAccount && now.Sub(e.Incident.Until) < alerting.ReopenWithin:
 		return "" // a restart has ended its alert early
@@ -167,7 +173,7 @@ func (e entry) next(format string, repeat time.Duration, now time.Time) step {
 		return stepEnd
 	case format == formatAlertmanager: // it takes a pause for the end
 		repeat = alertmanagerRepeat
-	case isChat(format) && !e.Recovered && e.Worst == api.Critical && e.hasRecovered(now):
+	case isChat(format) && !e.Recovered && e.Worst == api.Critical && e.isAllClear(e.recovered, now):
 		return stepRecovery
 	case isChat(format) && e.Recovered && e.outage.Severity != "" && e.outage.Until.IsZero() && !e.muted && !e.hasNews():
 		return stepReturn
@@ -180,6 +186,8 @@ func (e entry) next(format string, repeat time.Duration, now time.Time) step {
 		return stepEpisode
 	case !e.muted && alerting.Worse(e.Severity(), e.Worst):
 		return stepEscalation
+	case format == formatPagerDuty && !e.muted && e.returnPages(now):
+		return stepReturn
 	case format == formatPagerDuty && acknowledged && !e.Acknowledged:
 		return stepAcknowledge
 	// Only a chat is sure to wake nobody who has acknowledged.
@@ -209,6 +217,14 @@ func (n notice) taken(now time.Time) told {
 	t := told{Sent: now, Worst: n.Worst, Acknowledged: n.step == stepAcknowledge, Closed: n.step == stepEnd, DedupKey: n.dedupKey()}
 	t.News, t.Pages, t.Origins = n.Incident.News().Announced, n.page(), n.originsTold()
 	t.Episodes = n.announced
+	t.Requests, t.Endpoints = n.Incident.Requests, n.endpointCount
+	t.Relapsed, t.ReturnPaged = n.Relapsed, n.ReturnPaged
+	if n.step == stepStart || n.page() > n.Pages {
+		t.Relapsed = n.Incident.Relapsed
+	}
+	if n.step == stepReturn {
+		t.ReturnPaged = now
+	}
 	t.GroupReturned = n.GroupReturned
 	if n.step == stepStart { // It has not heard of the groups that were back by then.
 		t.GroupReturned = now
@@ -246,7 +262,7 @@ func (n notice) page() int {
 	switch {
 	case n.step == stepStart:
 		return 0
-	case n.step == stepPage, n.hasPages && n.becomesCritical():
+	case n.step == stepPage, n.hasPages && (n.step == stepReturn || n.becomesCritical()):
 		return n.Pages + 1
 	case n.step == stepAcknowledge:
 		return n.Pages - n.PagesAcknowledged

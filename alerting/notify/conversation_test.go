@@ -347,7 +347,7 @@ func TestSmallerEpisodeNeverReplacesAPage(t *testing.T) {
 		outage := api.IncidentEpisode{Severity: api.Critical, Summary: says("All fail.")}
 		g.change(func(in *api.Incident) { in.Summary, in.Episodes = outage.Summary, []api.IncidentEpisode{outage} })
 		fire("All fail.")
-		wantPage(time.Minute, "All fail.")
+		wantPage(time.Minute, "All fail. Affected so far: 12 requests.")
 
 		slowness := api.IncidentEpisode{Severity: api.Warning, Summary: says("Some are slow."), Announced: time.Now()}
 		g.change(func(in *api.Incident) {
@@ -364,6 +364,6 @@ func TestSmallerEpisodeNeverReplacesAPage(t *testing.T) {
 			in.Summary, in.Episodes = slowness.Summary, []api.IncidentEpisode{outage, slowness}
 		})
 		fire("Some are slow.")
-		wantPage(g.managers[0].opts.Repeat, "All failed. A warning outlasted it.")
+		wantPage(g.managers[0].opts.Repeat, "All failed. A warning outlasted it. Affected so far: 12 requests.")
 	})
 }

@@ -50,6 +50,26 @@ func withDiscordVersion(u *url.URL) *url.URL {
 	return u
 }
 
+// isDiscordHost reports whether a URL is that of Discord itself, and not that of a relay.
+func isDiscordHost(u *url.URL) bool {
+	return hasDomain(u, "discord.com") || hasDomain(u, "discordapp.com")
+}
+
+// mayBeDiscordRelay reports whether the URL of a target gets a version that its server may not know.
+func (t target) mayBeDiscordRelay() bool {
+	typed, err := t.typedAddress()
+	if err != nil || !t.isOfDiscord(typed) {
+		return false
+	}
+	path := typed.Path
+	return !isDiscordHost(typed) && withDiscordVersion(typed).Path != path
+}
+
+// isOfDiscord reports whether a target's URL is meant for Discord, which also reads Slack's format.
+func (t target) isOfDiscord(u *url.URL) bool {
+	return t.format == formatDiscord || (t.format == formatSlack && strings.HasSuffix(u.Path, "/slack"))
+}
+
 // discordPause returns the time until a used-up rate limit allows the next request.
 func discordPause(h http.Header) time.Duration {
 	if h.Get("X-RateLimit-Remaining") != "0" {

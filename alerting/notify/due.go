@@ -91,7 +91,7 @@ func (r *receiver) due() (due []notice, soon bool) {
 		}
 		e.Incident, e.outage, e.located, e.muted = found.Incident, found.outage, found.located, found.muted
 		e.hasAccount = found.hasAccount
-		e.hasNewFault = found.hasNewFault
+		e.recovered = found.recovered
 		e.returnedGroups = found.returnedGroups
 		e.isInDoubt = found.isInDoubt
 		next := e.next(r.target.format, r.opts.Repeat, now)
@@ -178,10 +178,18 @@ func (r *receiver) lookUp(e *entry) {
 		e.muted = true
 	}
 	if silenced := r.opts.Silenced; silenced != nil {
-		// What ended during a silence is not announced after it.
+		// Harm that was last seen during a silence is not announced after it.
 		now := time.Now()
-		e.muted = e.muted || silenced(a, in, now) || silenced(a, in, cmp.Or(e.Incident.Until, e.Ended, now))
+		lastSeen := cmp.Or(e.Incident.Until, e.Ended, r.calmSince(a), now)
+		e.muted = e.muted || silenced(a, in, now) || silenced(a, in, lastSeen)
 	}
+}
+
+func (r *receiver) calmSince(a api.Alert) time.Time {
+	if r.opts.CalmSince == nil {
+		return time.Time{}
+	}
+	return r.opts.CalmSince(a)
 }
 
 // take copies from an incident what messages and silences need.
@@ -192,33 +200,24 @@ func (e *entry) take(in api.Incident) {
 	e.Incident = api.Incident{
 		ID: in.ID, Kind: in.Kind, Since: in.Since, Until: in.Until, Requests: in.Requests, ConsumerCount: in.ConsumerCount, Returns: in.Returns,
 		Groups: in.Groups, Backends: in.Backends, Nodes: in.Nodes, Acknowledged: in.Acknowledged, UsualSince: in.UsualSince, Ending: in.Ending,
-		Estimated: in.Estimated, ReportedUsers: in.ReportedUsers,
+		Estimated: in.Estimated, ReportedUsers: in.ReportedUsers, Relapsed: in.Relapsed, CriticalBecause: in.CriticalBecause,
 	}
 	if in.Kind == api.IncidentAlert {
 		e.Incident.Cause = in.Cause
 	}
-	e.outage, e.located = api.IncidentEpisode{}, nil
+	e.outage, e.located = alerting.OutageOf(&in), nil
+	e.recovered = alerting.RecoveredAt(&in)
+	e.endpoints, e.endpointCount = in.Endpoints, in.EndpointCount
 	e.returnedGroups = nil
 	e.sentence = in.Sentence(utcClock)
 	for _, p := range in.Episodes {
 		if p.Until.IsZero() && alerting.IncidentOf(e.Alert) != "" && e.hearsOriginsOf(p) {
 			e.located = append(e.located, p)
 		}
-		later := p.Until.IsZero() || !e.outage.Until.IsZero() && p.Until.After(e.outage.Until)
-		if p.Severity == api.Critical && p.Groups == nil && (e.outage.Severity == "" || later) {
-			e.outage = p
-		}
 	}
-	e.hasNewFault = slices.ContainsFunc(in.Episodes, func(p api.IncidentEpisode) bool {
-		// The last export of one fault can be the first of the next.
-		const shared = 30 * time.Second
-
-		followsOutage := p.Since.After(e.outage.Since) && p.Since.After(e.outage.Until.Add(-shared))
-		return p.Kind == api.IncidentFailing && followsOutage
-	})
 	e.takeNews(in)
 	// No rule may have seen the end or the return yet, so that the alert's sentence has the wrong tense.
-	if len(in.Summary) > 0 && (e.over() || e.Closed && alerting.IncidentOf(e.Alert) != "") {
+	if len(in.Summary) > 0 && (e.over() || (e.Closed || e.hasPages) && alerting.IncidentOf(e.Alert) != "") {
 		e.annotate("summary", in.Sentence(utcClock))
 	}
 }

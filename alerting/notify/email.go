@@ -32,8 +32,9 @@ func (n notice) mailID() string {
 	return fmt.Sprintf("binnacle.%x", sum[:16])
 }
 
-// thread returns the thread that a notice continues or begins.
-func (n notice) thread() thread {
+// thread returns the thread that a message with one notice continues or begins.
+func (m message) thread() thread {
+	n := m.alerts[0]
 	t := n.Thread
 	sameIncident := t.Incident != "" && t.Incident == n.Incident.ID
 	continues := t.ID != "" && (n.open() || sameIncident)
@@ -42,9 +43,10 @@ func (n notice) thread() thread {
 		if strings.TrimSpace(sentence) == "" {
 			sentence = n.Name()
 		}
-		title := message{alerts: []notice{n}}.title()
+		text := m.layoutOf(n.groups(), sentence)
+		text.moveRoutes(n.endpoints)
 		t.ID = n.mailID()
-		t.Subject = clip("["+title+"] "+sentence, maxSubjectBytes)
+		t.Subject = clip("["+m.title()+"] "+text.String(), maxSubjectBytes)
 	}
 	t.Incident = n.Incident.ID
 	return t
@@ -56,7 +58,7 @@ func (m message) email(from, to netmail.Address) *mail.Msg {
 		return m.weeklyEmail(from, to)
 	}
 	n := m.alerts[0]
-	t := n.thread()
+	t := m.thread()
 	domain := domainOf(from)
 
 	msg := m.newMail(from, to)

@@ -167,7 +167,7 @@ func FuzzMailKeepsText(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if want := m.alerts[0].thread().Subject; got.Subject != want || got.Header.Get("Bcc") != "" {
+		if want := m.thread().Subject; got.Subject != want || got.Header.Get("Bcc") != "" {
 			t.Errorf("got the subject %q in %v; want %q", got.Subject, got.Header, want)
 		}
 		if !strings.HasPrefix(got.Body, "CRITICAL "+short(a.Summary())) {

@@ -41,7 +41,7 @@ func (r *receiver) takeShared(e *entry, in api.Incident) {
 		delete(e.Labels, binnacle.LabelGroup)
 	}
 	e.returnedGroups = slices.DeleteFunc(slices.Clone(in.Episodes), func(p api.IncidentEpisode) bool {
-		isEarly := !p.Until.IsZero() && (in.Until.IsZero() || in.Until.Sub(p.Until) >= firstRecovery)
+		isEarly := !p.Until.IsZero() && (in.Until.IsZero() || in.Until.Sub(p.Until) >= alerting.AllClearAfter(0))
 		return p.Groups == nil || !isEarly
 	})
 	slices.SortFunc(e.returnedGroups, func(a, b api.IncidentEpisode) int { return a.Until.Compare(b.Until) })
@@ -51,7 +51,7 @@ func (r *receiver) takeShared(e *entry, in api.Incident) {
 // heard that yet.
 func (e entry) untoldReturns(now time.Time) []api.IncidentEpisode {
 	return slices.DeleteFunc(slices.Clone(e.returnedGroups), func(p api.IncidentEpisode) bool {
-		return !p.Until.After(e.GroupReturned) || now.Sub(p.Until) < firstRecovery
+		return !p.Until.After(e.GroupReturned) || now.Sub(p.Until) < alerting.AllClearAfter(0)
 	})
 }
 
@@ -97,14 +97,16 @@ func withFirstOfEachGroup(batch []notice) []notice {
 }
 
 // groupEndLines says which groups report again.
-func (n notice) groupEndLines() (lines []chatLine) {
+func (m message) groupEndLines(n notice) (lines []chatLine) {
 	for _, p := range n.returnedGroups[:min(len(n.returnedGroups), maxChatAlerts)] {
 		part := entry{Incident: api.Incident{Since: p.Since, Until: p.Until, Ending: p.Ending}}
 		state := stateResolved
 		if p.Ending != "" {
 			state = stateClosed
 		}
-		lines = append(lines, chatLine{state, short(p.Sentence(utcClock)) + " " + part.outcome(), n.Incident.ID})
+		text := m.layoutOf(p.Groups, short(p.Sentence(utcClock)))
+		text.figures = part.outcome()
+		lines = append(lines, chatLine{state, text.String(), n.Incident.ID})
 	}
 	return lines
 }

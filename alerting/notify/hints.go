@@ -11,10 +11,15 @@ const escapedAmpersandHint = "Its URL has &amp;, as it does on a web page: write
 
 func hasEscapedAmpersand(text string) bool { return strings.Contains(text, "&amp;") }
 
+// hasDomain reports whether the host of a URL is a domain, or lies within it.
+func hasDomain(u *url.URL, domain string) bool {
+	host := strings.ToLower(u.Hostname())
+	return host == domain || strings.HasSuffix(host, "."+domain)
+}
+
 // formatOfURL returns the format that the service behind a URL reads, or "" if the URL does not tell.
 func formatOfURL(u *url.URL) string {
 	host := strings.ToLower(u.Hostname())
-	hasHost := func(domain string) bool { return host == domain || strings.HasSuffix(host, "."+domain) }
 	isDiscord := discordWebhook.MatchString(u.Path)
 	switch {
 	case isDiscord && strings.HasSuffix(u.Path, "/slack"), host == "hooks.slack.com":
@@ -23,7 +28,7 @@ func formatOfURL(u *url.URL) string {
 		return formatDiscord
 	case strings.Contains(u.Path, "/bot") && strings.HasSuffix(u.Path, "/sendMessage"):
 		return formatTelegram
-	case hasHost("webhook.office.com"), hasHost("api.powerplatform.com"):
+	case hasDomain(u, "webhook.office.com"), hasDomain(u, "api.powerplatform.com"):
 		return formatTeams
 	case host == "ntfy.sh", strings.HasPrefix(host, "ntfy."), hasNtfyTemplate(u):
 		return formatNtfy

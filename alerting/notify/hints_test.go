@@ -52,7 +52,8 @@ func TestDiscordIsCalledWithAVersion(t *testing.T) {
 		"json=https://other.invalid/api/webhooks/1/a":                  "/api/webhooks/1/a",
 	} {
 		format, text := splitFormat(webhook)
-		if u, err := (target{format: format, url: text}).address(); err != nil || u.RequestURI() != want {
+		r := &receiver{target: target{format: format, url: text}}
+		if u, err := r.address(); err != nil || u.RequestURI() != want {
 			t.Errorf("%s: got %v, %v; want %s", webhook, u, err, want)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/alerting"
 )
 
@@ -48,6 +49,8 @@ type message struct {
 	alerts     []notice    // at least one; firing ones first
 	weekly     *weeklyText // takes the place of the alerts
 	now        time.Time
+	// nameOf is Options.NameOf.
+	nameOf func(binnacle.Group) (name, described string)
 }
 
 type object = map[string]any

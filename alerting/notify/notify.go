@@ -69,6 +69,12 @@ type Options struct {
 	// Continues reports whether the trouble of an alert may go on, although that alert or its incident has ended.
 	// People then do not hear of an end yet. It must not block, and may be nil.
 	Continues func(api.Alert) bool
+	// CalmSince returns when the harm of an alert was last seen, if requests have been served without it since, and
+	// otherwise zero. A silence of that time still holds the alert back. It may be nil.
+	CalmSince func(api.Alert) time.Time
+	// NameOf returns what people call a group, such as "shop (staging)", and how a sentence names it. Messages
+	// for people begin with that name. It may be nil.
+	NameOf func(binnacle.Group) (name, described string)
 
 	// PartOf returns what an incident of several groups says of some of them. It may be nil.
 	PartOf func(api.Incident, []binnacle.Group) api.Incident
@@ -201,6 +207,19 @@ func (n *Notifier) Receivers() []api.AlertReceiver {
 		list[i] = r.status()
 	}
 	return list
+}
+
+// OpenAt returns the names of the receivers that have heard of an alert, and not yet of its end.
+func (n *Notifier) OpenAt(a api.Alert) (names []string) {
+	a = n.withLabels(a)
+	for _, r := range n.receivers {
+		r.mu.Lock()
+		if e := r.queue[keyOf(a, r.target.format)]; e != nil && e.open() {
+			names = append(names, r.name)
+		}
+		r.mu.Unlock()
+	}
+	return names
 }
 
 // Test sends a test alert to each receiver, once and past queues and filters, also if this

@@ -21,14 +21,15 @@ const (
 	pagerDutyPause = 500 * time.Millisecond
 )
 
-// pagerDuty is one event. An escalation and a new page each have a key of their own. PagerDuty
+// pagerDuty is one event. An escalation, a return and a new page each have a key of their own. PagerDuty
 // notifies nobody of a trigger for an incident that was acknowledged there, and the manager does
 // not learn of such an acknowledgement.
 //
 // Source: PagerDuty's Events API v2, "Send an Alert Event", "Event Action Behavior".
 func (m message) pagerDuty() any {
 	n := m.alerts[0]
-	severity, summary := n.says()
+	severity, sentence := n.says()
+	summary := m.layOut(n, sentence)
 	action, key := "trigger", n.dedupKey()
 	if page := n.page(); page > 0 {
 		key += "/" + strconv.Itoa(page+1)
@@ -37,14 +38,14 @@ func (m message) pagerDuty() any {
 	case stepAcknowledge:
 		action = "acknowledge"
 	case stepEnd:
-		action, summary = "resolve", short(summary)+" "+n.outcome()
+		action, summary.figures = "resolve", n.outcome()
 	}
 	details := object{"description": short(n.Annotations["description"])}
 	for _, name := range slices.Sorted(maps.Keys(n.Labels))[:min(len(n.Labels), maxDetails)] {
 		details[short(name)] = short(n.Labels[name])
 	}
 	payload := object{
-		"summary": clip(summary, maxSummary), "severity": severity, "source": clip(m.title(), maxDedupKey),
+		"summary": clip(summary.String(), maxSummary), "severity": severity, "source": clip(m.title(), maxDedupKey),
 		"timestamp": n.Since.UTC().Format(time.RFC3339), "class": short(n.Name()), "custom_details": details,
 	}
 	if payload["summary"] == "" { // PagerDuty would refuse it for ever

@@ -36,8 +36,15 @@ func (r *receiver) send(ctx context.Context, m message) error {
 		return r.target.mailbox.send(ctx, m, r.opts.timeout())
 	}
 	err := r.postOnce(ctx, m)
-	if refused, ok := errors.AsType[*refusal](err); ok && refused.newChat != "" && r.target.format == formatTelegram {
+	refused, isRefused := errors.AsType[*refusal](err)
+	switch {
+	case !isRefused:
+	case refused.newChat != "" && r.target.format == formatTelegram:
 		r.followChat(refused.newChat)
+		return r.postOnce(ctx, m)
+	case refused.status == http.StatusNotFound && r.target.mayBeDiscordRelay():
+		// A relay may serve only the path that was written, or be replaced by one that serves only the other.
+		r.keepsPath.Store(!r.keepsPath.Load())
 		return r.postOnce(ctx, m)
 	}
 	return err
@@ -76,6 +83,10 @@ func (r *receiver) postOnce(ctx context.Context, m message) error {
 		explanation: secreturl.Explanation(string(body), req, m.routingKey),
 		newChat:     newChatIn(body),
 	}
+	// Without a version in its path, Discord gives all pauses but this one in milliseconds.
+	if pause := discordPause(resp.Header); r.keepsPath.Load() && pause > 0 {
+		refused.retryAfter = pause
+	}
 	if resp.StatusCode == http.StatusGatewayTimeout { // A proxy has stopped waiting for the receiver.
 		return fmt.Errorf("%w: %w", errUnconfirmed, refused)
 	}
@@ -83,7 +94,7 @@ func (r *receiver) postOnce(ctx context.Context, m message) error {
 }
 
 func (r *receiver) message(batch []notice) message {
-	return message{receiver: r.name, page: r.opts.PageURL, alerts: batch, now: time.Now().UTC()}
+	return message{receiver: r.name, page: r.opts.PageURL, alerts: batch, now: time.Now().UTC(), nameOf: r.opts.NameOf}
 }
 
 func isTimeout(err error) bool {
@@ -91,8 +102,17 @@ func isTimeout(err error) bool {
 	return ok && failure.Timeout()
 }
 
-func (r *receiver) request(ctx context.Context, m message) (*http.Request, error) {
+// address returns the URL of the next request.
+func (r *receiver) address() (*url.URL, error) {
 	u, err := r.target.address()
+	if err == nil && r.target.isOfDiscord(u) && !r.keepsPath.Load() {
+		u = withDiscordVersion(u)
+	}
+	return u, err
+}
+
+func (r *receiver) request(ctx context.Context, m message) (*http.Request, error) {
+	u, err := r.address()
 	if err != nil {
 		return nil, err
 	}

@@ -48,6 +48,8 @@ type receiver struct {
 	wake   chan struct{}
 	pace   pacer
 	move   atomic.Pointer[chatMove] // of Telegram
+	// keepsPath is set while a relay for Discord gets the path of its URL without a version.
+	keepsPath atomic.Bool
 
 	sent, failures, dropped *metrics.Counter
 
@@ -266,7 +268,7 @@ func (r *receiver) deliver(ctx context.Context, batch []notice) error {
 		if e := r.queue[keyOf(n.Alert, r.target.format)]; e != nil { // its alert may have changed since
 			e.told, e.routingKey = n.taken(r.lastDelivery), key
 			if r.target.format == formatEmail {
-				e.Thread = n.thread()
+				e.Thread = r.message([]notice{n}).thread()
 			}
 		}
 	}

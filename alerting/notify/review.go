@@ -92,6 +92,7 @@ func (e *entry) takeAccount(account api.Incident) {
 	e.Incident.Ending = account.Ending
 	e.Incident.Requests = account.Requests
 	e.Incident.Groups = account.Groups
+	e.endpoints = account.Endpoints
 	e.sentence = account.Sentence(utcClock)
 	e.hasAccount = true
 	e.annotate("summary", e.sentence)

@@ -2,6 +2,7 @@ package notify
 
 import (
 	"cmp"
+	"strings"
 	"time"
 
 	"github.com/binnacle-project/binnacle/alerting"
@@ -56,10 +57,14 @@ func outlasted(outage api.IncidentEpisode) string {
 }
 
 func (e entry) summaryWithCause() string {
-	if cause := e.Incident.Cause; cause != "" {
+	switch cause := e.Incident.Cause; {
+	case cause == "":
+		return e.Summary()
+	case strings.HasPrefix(cause, "because "):
+		return e.Summary() + ", " + cause
+	default:
 		return e.Summary() + ": " + cause
 	}
-	return e.Summary()
 }
 
 func utcClock(t time.Time) string { return t.UTC().Format("15:04 UTC") }

@@ -180,11 +180,7 @@ func (t target) address() (*url.URL, error) {
 	}
 	switch t.format {
 	case formatDiscord:
-		return confirmedByDiscord(withDiscordVersion(u)), nil
-	case formatSlack:
-		if strings.HasSuffix(u.Path, "/slack") { // Discord reads Slack's format at such a URL.
-			return withDiscordVersion(u), nil
-		}
+		return confirmedByDiscord(u), nil
 	case formatTelegram:
 		return u, checkTelegramURL(u)
 	case formatNtfy:

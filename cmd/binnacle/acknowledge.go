@@ -17,7 +17,7 @@ func newAcknowledge(conn *connection) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return conn.done(cmd, ack, "Incident %s is acknowledged. Receivers hear of it again when it ends or gets worse.\n", args[0])
+			return conn.done(cmd, ack, "Incident %s is acknowledged. Receivers hear of it again when it ends, gets worse or returns.\n", args[0])
 		}),
 	}
 	cmd.Flags().StringVar(&note, "note", "", "`TEXT` for the incident's timeline")

@@ -161,6 +161,21 @@ func isHeld(a api.Alert, h *api.Health) bool {
 	return alerting.IncidentOf(a) != "" && !lasts
 }
 
+// heldAt names the receivers that still have a held alert, or returns "".
+func heldAt(alerts []api.Alert, h *api.Health) string {
+	var names []string
+	for _, a := range alerts {
+		if isHeld(a, h) {
+			names = append(names, a.OpenAt...)
+		}
+	}
+	if names == nil {
+		return ""
+	}
+	slices.Sort(names)
+	return " It is still open at " + words.And(slices.Compact(names)) + "."
+}
+
 // printSummary prints the manager's sentence, and the alerts that it leaves out.
 func printSummary(w io.Writer, h *api.Health, unlisted []api.Alert) {
 	open := slices.DeleteFunc(slices.Clone(unlisted), func(a api.Alert) bool { return isHeld(a, h) })
@@ -174,7 +189,7 @@ func printSummary(w io.Writer, h *api.Health, unlisted []api.Alert) {
 	case held > 1:
 		sentence += fmt.Sprintf(" %d critical incidents have ended; their alerts are held for ten minutes in case they return.", held)
 	}
-	sentence = strings.TrimSpace(sentence)
+	sentence = strings.TrimSpace(sentence + heldAt(unlisted, h))
 	if len(open) == 0 {
 		if sentence != "" {
 			printf(w, "%s\n\n", sentence)

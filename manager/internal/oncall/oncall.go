@@ -123,6 +123,11 @@ func (s *Service) openNotifier() (err error) {
 	}
 	o.Review = s.review
 	o.Continues = s.continues
+	o.CalmSince = func(a api.Alert) time.Time { return s.Incidents.CalmSince(a) }
+	o.NameOf = func(g binnacle.Group) (name, described string) {
+		d := s.directory.get()
+		return d.NameOf(g), d.Describe(g)
+	}
 	o.PartOf = func(in api.Incident, groups []binnacle.Group) api.Incident { return s.Incidents.PartOf(in, groups) }
 	o.Companions = func(a api.Alert) []binnacle.Group { return s.Incidents.Companions(a) }
 	o.Sent = func(ctx context.Context, id, text string) error {
@@ -161,6 +166,7 @@ func (s *Service) openIncidents(ctx context.Context) (err error) {
 	o.Lines = func(ctx context.Context) []api.Trouble { return s.API.Attention(ctx) }
 	o.Firing = s.Rules.Firing
 	o.Alert = s.Rules.Wake
+	o.IsLooping = func(groups []binnacle.Group) bool { return s.deploys.IsLooping(groups) }
 	o.Services = s.directory.get
 	s.Incidents, err = s.o.Pipeline.OpenIncidents(ctx, s.o.Status.TraceStore, o)
 	return err

@@ -38,9 +38,7 @@ func (s *Service) review(a api.Alert, isOpen bool) (api.Incident, bool) {
 // continues is notify.Options.Continues.
 func (s *Service) continues(a api.Alert) bool {
 	if alerting.IncidentOf(a) != "" {
-		in, _ := s.Silences.Incident(a, "")
-		// Gateways that crash fall silent between their lives.
-		return s.Incidents.MayReturn(a) || (in.Kind == api.IncidentNoTraffic && s.deploys.IsLooping(in.Groups))
+		return s.Incidents.MayReturn(a)
 	}
 	if a.Labels["trouble"] == lateCountsTrouble && s.Incidents.IsUnreported(binnacle.Group(a.Labels[binnacle.LabelGroup])) {
 		return true

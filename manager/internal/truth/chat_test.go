@@ -15,7 +15,7 @@ import (
 // chatHost is that of the Slack webhook which gets all alerts.
 const chatHost = "chat.test"
 
-// inboxes are Slack and JSON webhooks without sockets.
+// inboxes are Slack and JSON webhooks, and PagerDuty, without sockets.
 type inboxes struct {
 	mu    sync.Mutex          // guards what follows
 	lines map[string][]line   // by host
@@ -30,6 +30,8 @@ type line struct {
 	state, text string
 	// rule and group are labels, which only a JSON webhook gets.
 	rule, group string
+	// key is that of an event for PagerDuty, whose action is the state.
+	key string
 }
 
 var stateAndText = regexp.MustCompile(`(?m)^\*?([A-Z]{6,})\*? (.*)$`)
@@ -43,6 +45,9 @@ func (in *inboxes) RoundTrip(req *http.Request) (*http.Response, error) {
 			Status              string
 			Labels, Annotations map[string]string
 		}
+		Action  string `json:"event_action"`
+		Key     string `json:"dedup_key"`
+		Payload struct{ Summary string }
 	}
 	if err := json.NewDecoder(req.Body).Decode(&body); err != nil {
 		return nil, err
@@ -63,6 +68,9 @@ func (in *inboxes) RoundTrip(req *http.Request) (*http.Response, error) {
 		l.rule = a.Labels["alertname"]
 		l.group = a.Labels["group"]
 		lines = append(lines, l)
+	}
+	if body.Action != "" {
+		lines = append(lines, line{at: time.Now(), message: message, state: body.Action, text: body.Payload.Summary, key: body.Key})
 	}
 	if in.lines == nil {
 		in.lines = map[string][]line{}
@@ -125,7 +133,7 @@ var (
 	claimedRestarts = regexp.MustCompile(`crash loop|restarted .*times|kept restarting|restarted again`)
 	presentTense    = regexp.MustCompile(`\b(have|has|is|are|does|take|shows?|begins?|refuses|says|waits|fails?)\b`)
 	// ofThePresent matches what a closing may say in the present tense: a quoted alert, and why it is no recovery.
-	ofThePresent = regexp.MustCompile(`“.*”|(No request has come|It has not recovered|Too few requests have|The \w+ have not returned|Its gateways no longer)[^.]*\.|may not have seen`)
+	ofThePresent = regexp.MustCompile(`“.*”|(No request has come|It has not recovered|Too few requests have|The \w+ have not returned|Its gateways no longer)[^.]*\.|may not have seen|The endpoints are`)
 )
 
 // minute returns the start of the minute that a line of the same day names.

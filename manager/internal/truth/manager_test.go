@@ -78,6 +78,8 @@ type manager struct {
 	freeBytes atomic.Uint64
 	// responseTime is how long each response to a node takes, and metricsTime one to its metrics, in ns.
 	responseTime, metricsTime atomic.Int64
+	// clockOffset is how far the time of day of its rules has stepped, in ns. The clock of a bubble cannot step.
+	clockOffset atomic.Int64
 	// fault is the first thing that it did wrong during the run.
 	fault atomic.Pointer[string]
 
@@ -253,6 +255,7 @@ func (m *manager) openOnCall(ctx context.Context, replicator *replication.Replic
 			Addresses: func() (operators, nodes string) { return "", "" },
 		},
 		Rules: evaluator.Options{
+			Now:      func() time.Time { return time.Now().Add(time.Duration(m.clockOffset.Load())) },
 			Interval: 15 * sec, WriteOwn: m.ownMetrics.WritePrometheus, Appendable: p.Metrics.RuleAppendable(), Log: m.log,
 		},
 		Receivers: notify.Options{

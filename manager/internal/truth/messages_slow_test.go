@@ -179,6 +179,9 @@ func TestMessageRegressions(t *testing.T) {
 		"the pause of an outage is long":                                     120030,
 		"an outage returns in thin traffic":                                  120102,
 		"the pause of an outage ends within a step":                          120246,
+		"the other replica has failed for another reason":                    777062,
+		"a thin outage has few failures beside usual 404s":                   777098,
+		"the manager restarts before it sees that the clients have left":     777199,
 		"usual rejections lie beside a lockout":                              120137,
 	} {
 		setup, s := drawTeam(seed)

@@ -22,12 +22,16 @@ func TestMessagesAreTrue(t *testing.T) {
 }
 
 func playTeams(t *testing.T, first, count uint64) {
+	var told repeats
+	t.Cleanup(func() { told.check(t) })
 	for seed := first; seed < first+count; seed++ {
 		setup, s := drawTeam(seed)
+		setup = drawOnCall(seed, setup, s)
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			readChat(t, seed, setup, s, func(r *reading) {
 				r.checkAll()
 				r.checkReport()
+				told.count(r)
 			})
 		})
 	}
@@ -43,6 +47,7 @@ func readChat(t *testing.T, seed uint64, setup teamSetup, s scene, check func(*r
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(10 * time.Hour)
 		w := &team{teamSetup: setup, t: t, rng: rand.New(rand.NewPCG(seed, 2)), manager: newManager(t, false)}
+		w.manager.addPagerDuty()
 		s.addTo(w)
 		w.run()
 		r := &reading{team: w, harms: w.harms(), lines: w.manager.inboxes.read(chatHost)}
@@ -80,6 +85,9 @@ func (r *reading) print() {
 	}
 	for _, l := range r.lines {
 		all = append(all, l.String())
+	}
+	for _, l := range r.manager.inboxes.read(pagerHost) {
+		all = append(all, fmt.Sprintf("%s PagerDuty %s %s", l.at.UTC().Format(time.TimeOnly), l.state, l.key))
 	}
 	r.t.Log("\n" + strings.Join(all, "\n"))
 }
@@ -138,6 +146,8 @@ func (r *reading) checkAll() {
 	for _, h := range r.harms {
 		r.checkIsTold(h)
 	}
+	r.checkPages()
+	r.checkSilence()
 	// In thinner traffic, the share can stay below the rule's threshold by chance.
 	if r.usual == turnedInto500 && r.rate >= 3 && open[ofUsual4xx] == nil {
 		r.fail("nobody is warned that usual 404s become 500")
@@ -388,7 +398,7 @@ func (r *reading) countNamed(l line, h harm, p period) (harmed, all float64) {
 	first, _ := slices.BinarySearchFunc(r.visits, p.since, func(v visit, t time.Time) int { return v.at.Compare(t) })
 	isNamed := map[*endpoint]bool{}
 	for _, e := range []*endpoint{products, getCart, postCart, checkout} {
-		isNamed[e] = l.has(e.String()+" ") || l.has(e.String()+",")
+		isNamed[e] = l.has(e.String()+" ") || l.has(e.String()+",") || l.has(e.String()+".")
 	}
 	for _, v := range r.visits[first:] {
 		if v.at.After(p.until) {
@@ -427,6 +437,12 @@ func (r *reading) checkAbsence(l line) {
 // checkIsTold wants the chat to know of critical harm in time. A manager that restarts begins anew.
 func (r *reading) checkIsTold(h harm) {
 	due := h.critical.Add(h.within)
+	if r.silence != 0 { // checkSilence has the harm that ends near the silence's end.
+		due = later(due, r.begin.Add(r.silence+r.reportingDelay()))
+		if due.After(h.until) {
+			return
+		}
+	}
 	if away := r.away(); r.restart != 0 && away.until.After(h.since.Add(-r.period)) && away.since.Before(due) {
 		due = away.until.Add(due.Sub(h.since) + r.period + r.downtime)
 		if due.After(h.until) {

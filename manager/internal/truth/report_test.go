@@ -79,7 +79,7 @@ func (r *reading) checkReport() {
 	if got < least || got > most || (paged != nil && (got == 0 || len(a.Worst) == 0)) {
 		r.fail("the availability has an outage of %v in %d incidents; want %v to %v", got, len(a.Worst), max(least, 0), most)
 	}
-	if a.Outage.Planned != 0 || a.PlannedFailed != 0 {
+	if r.silence == 0 && (a.Outage.Planned != 0 || a.PlannedFailed != 0) {
 		r.fail("the availability has planned harm without a silence: %+v", a)
 	}
 	if o, month := r.report.objectives[0].Outage, r.report.months[0].Outage; o != *a.Outage || month != *a.Outage {
@@ -88,7 +88,11 @@ func (r *reading) checkReport() {
 	if got == 0 {
 		return
 	}
-	for _, want := range []string{"In outage for " + a.Outage.String(), "beside " + a.Outage.String(), a.Worst[0].Title} {
+	wanted := []string{"In outage for " + a.Outage.String(), "beside " + a.Outage.String()}
+	if r.silence == 0 { // Planned harm is not the week's worst.
+		wanted = append(wanted, a.Worst[0].Title)
+	}
+	for _, want := range wanted {
 		if !strings.Contains(r.report.weekly, want) {
 			r.fail("the weekly message lacks %q: %s", want, r.report.weekly)
 		}

@@ -2,6 +2,7 @@ package truth
 
 import (
 	"cmp"
+	"fmt"
 	"math/rand/v2"
 	"net/http"
 	"net/netip"
@@ -27,6 +28,15 @@ type teamSetup struct {
 	warmUp time.Duration
 	// restart is how long after the scene's start the manager stops for downtime, unless it is 0.
 	restart, downtime time.Duration
+
+	// hasTwoHosts says that each backend has two, which take its calls in turn.
+	hasTwoHosts bool
+	// acknowledges says that a person acknowledges each page in the manager, and not only in PagerDuty.
+	acknowledges bool
+	// silence is how long after the scene's start a silence of the whole service ends, unless it is 0.
+	silence time.Duration
+	// clockStep is added to the manager's time of day before the scene.
+	clockStep time.Duration
 }
 
 // A usual4xx is what the gateway does with the 404s that the catalog gives to some requests all day.
@@ -125,6 +135,8 @@ type team struct {
 	visits            []visit
 	lives             []life
 	diskLow, diskFull period
+	// calls counts those of each backend.
+	calls map[binnacle.BackendID]int
 }
 
 type teamAction struct {
@@ -168,6 +180,7 @@ func (w *team) schedule() {
 		w.at(w.restart, w.stopManager)
 		w.at(w.restart+w.downtime, w.startManager)
 	}
+	w.scheduleOnCall()
 }
 
 // play sends requests and takes the steps of the scene. It stops the gateways at the end.
@@ -239,10 +252,22 @@ func (w *team) serve(v visit) {
 	e := entry{Key: tally.Key{Method: v.to.method, Route: v.to.route, Status: v.status}, took: 15 * ms}
 	g.measure(e)
 	if v.call != noCall {
-		e.Backend, e.Status = v.to.backend, v.call
+		e.Backend, e.Status = w.hostOf(v.to.backend), v.call
 		g.measure(e)
 	}
 	w.visits = append(w.visits, v)
+}
+
+// hostOf returns the host that takes the next call to a backend.
+func (w *team) hostOf(backend binnacle.BackendID) binnacle.BackendID {
+	if !w.hasTwoHosts {
+		return backend
+	}
+	if w.calls == nil {
+		w.calls = map[binnacle.BackendID]int{}
+	}
+	w.calls[backend]++
+	return backend + binnacle.BackendID(fmt.Sprint("-", 1+w.calls[backend]%2))
 }
 
 func (w *team) startReplica(i int) {

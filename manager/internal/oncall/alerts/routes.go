@@ -69,6 +69,7 @@ func (a API) getAlerts(r *http.Request) (api.Alerts, error) {
 		in, _ := a.Silences.Incident(alert, "")
 		if selected.Groups.HasAny(a.Silences.Concerned(alert, in)) {
 			alert.SilencedBy = a.Silences.Matching(alert, in, time.Now())
+			alert.OpenAt = a.Notifier.OpenAt(alert)
 			out.Firing = append(out.Firing, alert)
 		}
 	}

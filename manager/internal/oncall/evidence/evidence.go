@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
@@ -106,8 +105,11 @@ func (s Sources) Examples(ctx context.Context, in *api.Incident) ([]api.KeptRequ
 	q := link.Query()
 	query := api.RequestQuery{
 		Since: in.Since, Until: in.Until, Limit: maxExamples, Failed: q.Has("failed"), Slow: q.Has("slow"),
-		Filters: services.Encode(filter.Groups{Only: in.Groups}), Backend: binnacle.BackendID(q.Get("backend")),
-		Method: q.Get("method"), Route: q.Get("route"), Status: q.Get("status"), Reason: q.Get("reason"),
+		Filters: services.Encode(filter.Groups{Only: in.Groups}),
+		Method:  q.Get("method"), Route: q.Get("route"), Status: q.Get("status"), Reason: q.Get("reason"),
+	}
+	for _, host := range q[filter.Backend] {
+		query.Filters = query.Filters.With(filter.Backend, host)
 	}
 	query.MinDuration, _ = time.ParseDuration(q.Get("min")) // Most links have none.
 	latest, err := s.Requests(ctx, query)

@@ -191,7 +191,8 @@ func (s *Search) courseOf(steps []Step) (c Course, isStartSure bool) {
 	}
 	found = t.withEdges(steps, found, s.Blur)
 	if !s.IsWindow {
-		found = found.union(trimmed(steps, known))
+		shown := trimmedBy(steps, known, func(step *Step) float64 { return step.Unusual })
+		found = found.union(cmp.Or(shown, trimmed(steps, known)))
 	}
 	if found.isEmpty() {
 		return Course{}, true
@@ -221,11 +222,19 @@ func (s *Search) knownSpan(steps []Step) (known span) {
 
 // trimmed returns a span without the steps at its ends that have no harm.
 func trimmed(steps []Step, p span) span {
-	for !p.isEmpty() && steps[p.from].Harmed == 0 {
+	return trimmedBy(steps, p, func(step *Step) float64 { return step.Harmed })
+}
+
+// trimmedBy returns a span without the steps at its ends in which a function counts nothing. It is zero if it is empty.
+func trimmedBy(steps []Step, p span, count func(*Step) float64) span {
+	for !p.isEmpty() && count(&steps[p.from]) == 0 {
 		p.from++
 	}
-	for !p.isEmpty() && steps[p.to-1].Harmed == 0 {
+	for !p.isEmpty() && count(&steps[p.to-1]) == 0 {
 		p.to--
+	}
+	if p.isEmpty() {
+		return span{}
 	}
 	return p
 }
@@ -281,7 +290,7 @@ func (t test) stretchesAt(steps []Step, known span) (all span, calmAfter float64
 // of an outage also have the time around it.
 func (t test) withEdges(steps []Step, p span, blur time.Duration) span {
 	// Beside more frequent look-alikes, a few requests prove nothing.
-	const rareShare = 0.01
+	const rareShare, rareCount = 0.01, 0.1
 
 	if p.isEmpty() {
 		return p
@@ -290,7 +299,8 @@ func (t test) withEdges(steps []Step, p span, blur time.Duration) span {
 	near := Period{steps[p.from].Since.Add(-reach), steps[p.to-1].Until.Add(reach)}
 	for i := range steps {
 		r := steps[i].unusual()
-		hasHarm := r.Above(t.usual) >= beginEvidence || (t.usual <= rareShare && r.Share() > harm.ClearRatio*t.usual)
+		hasFewLookAlikes := t.usual <= rareShare && (t.usual-harm.BaseShare)*r.Requests <= rareCount
+		hasHarm := r.Above(t.usual) >= beginEvidence || (hasFewLookAlikes && r.Share() > harm.ClearRatio*t.usual)
 		if hasHarm && steps[i].overlaps(near) {
 			p = p.union(span{i, i + 1})
 		}

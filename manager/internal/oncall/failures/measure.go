@@ -75,10 +75,27 @@ func Measure(ctx context.Context, r tally.Reader, q Query) (Result, error) {
 		own = append(own, step)
 		reasons = append(reasons, counts[i].reasons(q.IgnoresConverted))
 	}
+	m.Harmed += q.spilled(steps, course)
 	m.IsOfAdmitted = all.Rejected > fewRejected*all.Requests
 	m.Reasons = all.reasons(q.IgnoresConverted)
 	m.Changed = changeIn(own, reasons)
 	return m, nil
+}
+
+// spilled returns the failed responses that lie just outside a course, although their calls lie within it. The
+// store spreads the two separately.
+func (q *Query) spilled(steps []Step, c Course) float64 {
+	around := Period{c.Since.Add(-q.Blur / 2), c.Until.Add(q.Blur / 2)}
+	var calls, outside float64
+	for _, step := range steps {
+		switch {
+		case step.overlaps(c.Period):
+			calls += step.Unusual
+		case step.overlaps(around):
+			outside += step.Harmed
+		}
+	}
+	return min(max(0, calls-c.Harmed), outside)
 }
 
 // Rest returns how long to wait before the same failures are measured again. A measurement takes milliseconds for a

@@ -68,6 +68,7 @@ func (w *Watcher) followBurns(ctx context.Context, now time.Time) (news bool) {
 			if in == nil {
 				in = w.startBurn(ctx, now, o)
 			} else {
+				in.CriticalBecause = describeBurn(o)
 				for _, e := range in.episodes {
 					if e.lasts() {
 						e.Severity = api.Critical
@@ -85,6 +86,27 @@ func (w *Watcher) followBurns(ctx context.Context, now time.Time) (news bool) {
 	w.endBurns(ctx, now, all)
 	return news
 }
+
+// describeBurn names an objective, and says what is left of its budget.
+func describeBurn(o *api.Objective) string {
+	text := "the objective of " + words.Number(o.Target, 6) + " %"
+	if o.Latency > 0 {
+		text += " within " + latencyOf(o).String()
+	}
+	if !o.CoversService() {
+		text += " for " + o.Name
+	}
+	text += " is burning its error budget fast"
+	switch {
+	case o.Left == nil:
+		return text
+	case *o.Left <= 0:
+		return text + ", and has none left"
+	}
+	return fmt.Sprintf("%s, and has %.0f %% of it left", text, math.Floor(100**o.Left))
+}
+
+func latencyOf(o *api.Objective) time.Duration { return time.Duration(math.Round(o.Latency * 1e9)) }
 
 // incidentOfBurn returns the lasting incident that a burn belongs to: one that has it already, or
 // else the worst that concerns it. The burns of a group share one incident.
@@ -143,7 +165,7 @@ func (w *Watcher) startBurn(ctx context.Context, now time.Time, o *api.Objective
 		}
 	}
 	if o.LastMinutes.Slow > 0 {
-		bad = fmt.Sprintf("failed or took longer than %v", time.Duration(math.Round(o.Latency*1e9)))
+		bad = fmt.Sprintf("failed or took longer than %v", latencyOf(o))
 	}
 	in.Kind = api.IncidentBurn
 	in.Severity = api.Critical

@@ -50,7 +50,7 @@ func (in *incident) findings() (all harm.Cluster) {
 }
 
 // follow gives the findings of one tick to their incidents, starts new ones and ends the others.
-// It reports whether an incident has started, become critical or gained an episode or an origin.
+// It reports whether an incident has started, become critical, gained an episode or an origin, or need no longer wait.
 func (w *Watcher) follow(ctx context.Context, now time.Time, findings []harm.Finding) (news bool) {
 	w.incidents = slices.DeleteFunc(w.incidents, func(in *incident) bool { return !in.closed.IsZero() && now.Sub(in.closed) > reopenWithin })
 	w.firstFiguresBy = time.Now().Add(firstFiguresWithin)
@@ -83,7 +83,9 @@ func (w *Watcher) follow(ctx context.Context, now time.Time, findings []harm.Fin
 		if len(in.episodes) > 0 {
 			old := in.Record
 			w.update(ctx, now, in)
-			news = news || in.Severity != old.Severity || len(in.Parts) != len(old.Parts) || in.NewOrigins(&old) != nil
+			in.noteDoubts(now)
+			isReleased := (old.IsImminent && !in.IsImminent) || (!old.CalmSince.IsZero() && in.CalmSince.IsZero())
+			news = news || isReleased || in.Severity != old.Severity || len(in.Parts) != len(old.Parts) || in.NewOrigins(&old) != nil
 		}
 	}
 	return news
@@ -190,6 +192,13 @@ func (in *incident) sumUp() {
 	r.Group = in.Group
 	r.Objectives = in.Objectives
 	r.Returns = in.Returns
+	r.AllClear = in.AllClear
+	r.Relapsed = in.Relapsed
+	r.CriticalBecause = ""
+	if r.Until.IsZero() && in.CriticalBecause != "" {
+		r.CriticalBecause = in.CriticalBecause
+		r.Summary = append(slices.Clip(r.Summary), api.Phrase{Text: " " + r.WhyCritical()})
+	}
 	r.Estimated = slices.ContainsFunc(in.episodes, func(e *episode) bool { return e.Estimated || e.isEstimated() })
 	count := r.ConsumerCount
 	r.SetHarm(all)

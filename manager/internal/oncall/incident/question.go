@@ -164,6 +164,13 @@ func (q *question) search(r tally.Reader, now time.Time) failures.Search {
 
 func (q *question) group() binnacle.Group { return q.scopes[0].Place.Group }
 
+// isOfBackend reports whether the failures at a place are those of a backend, at whichever endpoint. Each of its hosts
+// explains only a part of them, so the detector places those of several hosts at the busiest endpoint.
+func (q *question) isOfBackend(place harm.Subject) bool {
+	isOneHost := place.Backend != "" && place.Route == ""
+	return len(q.backends) > 1 || (isOneHost && q.backends != nil)
+}
+
 // failuresQuery selects the failed requests of all nodes and revisions.
 func (q *question) failuresQuery(s failures.Search) failures.Query {
 	query := failures.Query{Scope: failures.Scope{Group: q.group(), Backends: q.backends}, Search: s}
@@ -172,7 +179,7 @@ func (q *question) failuresQuery(s failures.Search) failures.Query {
 	}
 	query.IgnoresConverted = true
 	for _, scope := range q.scopes {
-		query.Spreads = query.Spreads || (scope.Place.Backend != "" && scope.Place.Route == "" && q.backends != nil)
+		query.Spreads = query.Spreads || q.isOfBackend(scope.Place)
 		query.IgnoresConverted = query.IgnoresConverted && !scope.Symptom.IsClientStatus()
 	}
 	if len(q.rivals) > 0 {

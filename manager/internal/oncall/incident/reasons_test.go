@@ -44,7 +44,7 @@ func TestTracedReasonsThatAlternateAreBothNamed(t *testing.T) {
 		r.fail = f.share(1, failure{reason: reason.NoResponse, status: 500, derived: true})
 		f.run(time.Minute)
 		in := f.only(1)
-		f.want(in.Sentence(clock), `timeout of backend \S+, as 1 of 1 traced request show\.`)
+		f.want(in.Sentence(clock), `timeout of backend \S+, as traced requests show\.`)
 		newest = reason.ConnectionRefused
 		f.run(time.Minute)
 		r.fail = nil

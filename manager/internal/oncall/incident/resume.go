@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
@@ -56,6 +57,11 @@ func (e *episode) restoreEndpoints() {
 	if len(e.Backends) > 0 && e.Wording.Traced == "" {
 		e.blamed = e.Backends
 	}
+	for _, s := range e.Scopes {
+		if e.blamed != nil && s.Place.Backend != "" {
+			e.blamed = harm.Union(e.blamed, []binnacle.BackendID{s.Place.Backend})
+		}
+	}
 	e.endpoints = map[harm.Subject]float64{}
 	for _, at := range e.Endpoints {
 		e.endpoints[harm.Subject{Group: at.Group, Method: at.Method, Route: at.Route}] = 0
@@ -65,6 +71,9 @@ func (e *episode) restoreEndpoints() {
 // episodeFrom returns the episode of a stored record.
 func episodeFrom(r history.Record, now time.Time) *episode {
 	r.Parts, r.Counted = nil, time.Time{}
+	if r.CriticalBecause != "" { // That sentence is of the incident, which adds it again.
+		r.Summarize()
+	}
 	if r.Scopes == nil { // an earlier version has counted causes that it does not list
 		for _, c := range r.Causes {
 			r.Scopes = append(r.Scopes, history.Scope{Place: c.Place, Symptom: c.Symptom, Estimated: true})

@@ -24,10 +24,11 @@ const (
 	harmShowsWithin = 2*harm.ExportInterval + 2*harm.Tick
 )
 
-// Covers reports whether the conversation of an incident stands for an alert, or may have done so before a restart.
+// Covers reports whether the conversation of an incident stands for an alert, or may have done so before a restart,
+// or is about to.
 func (w *Watcher) Covers(a api.Alert) bool {
 	if alerting.IncidentOf(a) != "" {
-		return w.isUnconfirmed(a)
+		return w.isInDoubt(a)
 	}
 	return w.coversRollout(a) || w.coversNodes(a) || (a.Redundant && alerting.IsCovered(a, w.Current()))
 }
@@ -50,7 +51,7 @@ func (w *Watcher) CauseOf(a api.Alert) string {
 		return ""
 	}
 	if found, isOfGate := strings.CutPrefix(r.Reason, api.GateFailed); isOfGate {
-		return history.Clip("its gate caught the harm and stopped it: " + found)
+		return history.Clip("because its gate found " + found)
 	}
 	return history.Clip(r.Reason)
 }

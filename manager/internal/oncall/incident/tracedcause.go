@@ -3,7 +3,6 @@ package incident
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"net/http"
 	"strconv"
 	"strings"
@@ -12,7 +11,6 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
-	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
@@ -49,7 +47,7 @@ func (w *Watcher) takeTracedCause(ctx context.Context, now time.Time, e *episode
 		return
 	}
 	if !now.Before(e.traced.next) {
-		// A cause that is known keeps its numbers, so that the sentence does not change with each search.
+		// A cause that is known keeps its words, so that the sentence does not change with each search.
 		if found := w.searchCause(ctx, e, sampledEndpoints(got)); found.reason != "" && found.reason != e.traced.reason {
 			found.earlier = w.asEarlier(e.traced)
 			e.traced = found
@@ -98,7 +96,15 @@ func (w *Watcher) describeTraced(e *episode, got *history.Record) {
 	if clientStatus := e.findings.Lead().Status; wording.IsConverted(traced, clientStatus) {
 		got.Cause += ", passed to clients as " + strconv.Itoa(clientStatus)
 	}
-	got.Cause += fmt.Sprintf(", as %d of %s show", t.n, words.Plural(t.of, "traced request"))
+	got.Cause += t.source()
+}
+
+// source says what a cause rests on. It has no number, which would be taken for the size of the harm.
+func (t tracedCause) source() string {
+	if t.n < t.of {
+		return ", as most traced requests show"
+	}
+	return ", as traced requests show"
 }
 
 // sampledEndpoints returns the endpoints whose requests show the cause. Without a backend, they need not have the same.

@@ -225,7 +225,7 @@ func (w *Watcher) reviewUnreported(now time.Time, in *incident, groups []senders
 		at := slices.IndexFunc(groups, func(r senders.Reporting) bool { return plainGroup(r.Group) == plainGroup(one.Group) })
 		isExpected := at >= 0
 		switch {
-		case isExpected && w.hearing.isBack(groups[at], now):
+		case isExpected && w.hearing.isBack(groups[at], now) && hasNewExport(one, groups[at]):
 		case isExpected && w.hearing.silentFor(groups[at], now) < detector.AcceptAfter:
 			w.wordUnreported(one, groups[at])
 			continue
@@ -240,6 +240,12 @@ func (w *Watcher) reviewUnreported(now time.Time, in *incident, groups []senders
 	if !in.Until.IsZero() {
 		in.closed = now
 	}
+}
+
+// hasNewExport reports whether a silent group has had an export since it fell silent. A clock that is set back makes
+// its last one look recent.
+func hasNewExport(one *history.Record, r senders.Reporting) bool {
+	return !r.Heard.Equal(cmp.Or(one.Returned, one.Since))
 }
 
 // wordUnreported says which gateways of a group are silent, and what the manager knows of the reason.

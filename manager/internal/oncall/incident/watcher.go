@@ -63,6 +63,8 @@ type Options struct {
 	Gateways Gateways
 	// Services returns the names of the groups.
 	Services func() services.Directory
+	// IsLooping reports whether the gateways of some groups are in a crash loop.
+	IsLooping func([]binnacle.Group) bool
 	// IsDeclared reports whether a group is that of unmanaged gateways, whose changes are not known.
 	IsDeclared func(binnacle.Group) bool
 
@@ -275,6 +277,7 @@ func (w *Watcher) detect(ctx context.Context, now time.Time) error {
 	if len(findings) > 0 || len(w.hearing.hadTraffic) > 0 {
 		w.agree(w.history.Open())
 	}
+	news = w.followAllClears(now) || news
 	w.publish()
 	if news {
 		wake(w.news)

@@ -57,7 +57,7 @@ func requestsWith(t *testing.T, lines ...string) (list []*Request) {
 func expectOrigin(t *testing.T, analyze func(Sample) []api.IncidentOrigin, healthy, harmed []string, want string) {
 	t.Helper()
 	found := analyze(Sample{Healthy: requestsWith(t, healthy...), Harmed: requestsWith(t, harmed...)})
-	if got := strings.TrimSuffix(api.OriginSentence(found), " (10 of 10 traces)."); got != want {
+	if got := strings.TrimSuffix(api.OriginSentence(found), " (in all traces)."); got != want {
 		t.Errorf("%q:\n got %s\nwant %s", harmed, got, want)
 	}
 }

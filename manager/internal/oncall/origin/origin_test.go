@@ -70,7 +70,7 @@ const (
 )
 
 func TestOrigins(t *testing.T) {
-	counts := regexp.MustCompile(` \(\d+ of \d+ traces\)`)
+	counts := regexp.MustCompile(` \(in \w+ traces\)`)
 	for name, tt := range map[string]struct{ harmed, spared, failed, want string }{
 		"two services deep":    {harmed: deadRedis, want: atRedis},
 		"some are not sampled": {harmed: deadRedis + "|>orders? 0 50 500|>orders? 0 50 500", want: atRedis},

@@ -16,12 +16,15 @@ import (
 // maxAcknowledgements is many times the incidents that can be open. Timelines keep the older ones.
 const maxAcknowledgements = 2000
 
-// acknowledgement returns that of an incident, or nil if it has none, has become worse or has had news since.
+// acknowledgement returns that of an incident. It returns nil if there is none, or if the incident has since become
+// worse, had news, had its all-clear or returned after one.
 func (s *Store) acknowledgement(in api.Incident) *api.Acknowledgement {
-	if ack, ok := s.acks.All()[in.ID]; ok && !alerting.Worse(in.Severity, ack.Severity) && !in.News().Announced.After(ack.At) {
-		return &ack
+	ack, ok := s.acks.All()[in.ID]
+	isOutdated := slices.ContainsFunc([]time.Time{in.News().Announced, in.AllClear, in.Relapsed}, ack.At.Before)
+	if !ok || isOutdated || alerting.Worse(in.Severity, ack.Severity) {
+		return nil
 	}
-	return nil
+	return &ack
 }
 
 // isOpen reports whether an incident lasts, or has ended so recently that its cause would reopen it.

@@ -26,6 +26,8 @@ type cause struct {
 	gap lateHarm
 	// mayBeClump says that it may still be one of its backend's usual bursts.
 	mayBeClump bool
+	// isImminent is that of its finding.
+	isImminent bool
 	// isDown says that an endpoint's streak has made it critical.
 	isDown bool
 	// flooder is the consumer that has used up a shared limit, or nil.
@@ -58,6 +60,8 @@ type cause struct {
 	unseen, madeUp float64
 	// earlier counts the harmed requests from before a restart.
 	earlier float64
+	// earlierSeconds is the time in which those came.
+	earlierSeconds float64
 	// all and subjects have the requests of the place, over seconds.
 	all      harm.Ratio
 	subjects map[*profile]*harm.Ratio
@@ -66,7 +70,9 @@ type cause struct {
 	heard map[*profile]time.Time
 	// lagging has the end of each node's last report among them, if that was long.
 	lagging map[*profile]time.Time
-	octaves map[*profile]harm.Ratio // sums the recent durations of slow requests, by endpoint
+	// otherFailures counts the requests of each node that have failed for another reason.
+	otherFailures map[*profile]float64
+	octaves       map[*profile]harm.Ratio // sums the recent durations of slow requests, by endpoint
 
 	step, recent  harm.Ratio
 	recentSeconds float64
@@ -101,6 +107,7 @@ func (c *cause) forget() {
 	c.subjects = map[*profile]*harm.Ratio{}
 	c.heard = map[*profile]time.Time{}
 	c.lagging = map[*profile]time.Time{}
+	c.otherFailures = map[*profile]float64{}
 	c.octaves = map[*profile]harm.Ratio{}
 	c.recovery = 0
 }
@@ -119,6 +126,9 @@ func (c *cause) count(p *report, r *row) {
 	selected, harmed := p.selects(&c.Place, r)
 	if !selected || c.ignores(p, r) {
 		return
+	}
+	if r.failsOtherwiseThan(c.symptom) {
+		c.otherFailures[p.node] += r.n
 	}
 	if harmed && c.isAnotherFailure(p, r) {
 		c.idle = 0
@@ -241,11 +251,15 @@ func (c *cause) noteUsualAt(p *profile) {
 
 // isUsualAt reports whether an endpoint or a backend in a wider place only has the 4xx that it always has.
 func (c *cause) isUsualAt(p *profile, r *harm.Ratio) bool {
+	// After a restart, usualAt has the lower share that the trackers have learned during the cause.
+	const forgottenFactor = 1.5
+
 	if c.Place.IsEndpoint() || c.Place == p.Subject {
 		return false
 	}
 	usual := c.usualAt[p]
-	return usual > c.Usual && r.Above(usual) < harm.PartEvidence/2 && r.Share() < harm.NearlyAll
+	isNoMore := r.Above(usual) < harm.PartEvidence/2 || r.Share() < forgottenFactor*usual
+	return usual > c.Usual && isNoMore && r.Share() < harm.NearlyAll
 }
 
 // concentration returns how many times the share at the harmed endpoints exceeds that of the place.
@@ -279,7 +293,7 @@ func (c *cause) isLagging(node *profile) bool {
 // are plainly spared, and otherwise 0. A place names one node at most, and a zone has several.
 func (c *cause) onSomeNodes() float64 {
 	var hit harm.Ratio
-	var otherTime harm.Ratio // of the nodes that have reported only the time before or after the harm
+	var otherTime harm.Ratio // of the nodes that have reported only the time before or after the harm, or other failures
 	var n float64
 	for p, r := range c.subjects {
 		switch {
@@ -287,7 +301,7 @@ func (c *cause) onSomeNodes() float64 {
 		case c.hits(r):
 			hit, n = hit.Plus(*r), n+1
 		case !c.last.IsZero() && !c.heard[p].Before(c.last),
-			c.isLagging(p):
+			c.isLagging(p), c.otherFailures[p] > failingShare*r.Requests:
 			otherTime = otherTime.Plus(*r)
 		}
 	}

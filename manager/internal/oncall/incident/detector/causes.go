@@ -62,6 +62,7 @@ func (d *Detector) Resume(recorded harm.Cause, harmed float64, written, now time
 	c.Usual = max(c.Usual, minUsualShare)
 	c.unseen = now.Sub(written).Seconds()
 	c.earlier = harmed
+	c.earlierSeconds = max(written.Sub(c.Onset), harm.ExportInterval).Seconds()
 	c.begin(d.judge.intern(c.Symptom), now)
 	c.recent = harm.Ratio{Requests: resumedRequests, Harmed: resumedRequests * c.Share}
 	if c.Rate == 0 { // Its harm may have ended before this start.

@@ -354,18 +354,29 @@ func (w *window) withoutBystanders(p part) part {
 }
 
 // unlike counts the requests of a wider place outside a node that do not show that they are spared: those to endpoints
-// without harm at that node, and those that fail in another way.
+// without harm at that node, and those of nodes that fail in another way. What such a node has served may be from
+// before the harm.
 func (w *window) unlike(wider, node harm.Subject) (n float64) {
 	isHarmed := map[*profile]bool{}
 	w.each(node, func(_ *report, r *row) {
 		isHarmed[r.endpoint] = isHarmed[r.endpoint] || r.symptom == w.symptom
 	})
+	otherFailures := map[*profile]harm.Ratio{} // by node
+	w.each(wider, func(p *report, r *row) {
+		add := harm.Ratio{Requests: r.n}
+		if r.failsOtherwiseThan(w.symptom) {
+			add.Harmed = r.n
+		}
+		if isHarmed[r.endpoint] {
+			otherFailures[p.node] = otherFailures[p.node].Plus(add)
+		}
+	})
 	w.each(wider, func(p *report, r *row) {
 		if isAtNode, _ := p.selects(&node, r); isAtNode || r.symptom == w.symptom {
 			return
 		}
-		failsOtherwise := r.symptom != nil && r.symptom.Class == harm.Failed && w.symptom.Class == harm.Failed
-		if failsOtherwise || !isHarmed[r.endpoint] {
+		isOfFailingNode := otherFailures[p.node].Share() >= failingShare
+		if isOfFailingNode || r.failsOtherwiseThan(w.symptom) || !isHarmed[r.endpoint] {
 			n += r.n
 		}
 	})

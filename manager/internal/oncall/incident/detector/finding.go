@@ -24,6 +24,10 @@ func (c *cause) finding(g *group) harm.Finding {
 	f.Limits = map[harm.Subject]float64{}
 	f.Harmed += (c.unseen-c.madeUp)*c.all.Excess(c.Usual)/max(c.seconds, 1) - min(c.harmed, c.all.Harmed-c.all.Excess(c.Usual))
 	f.MayBeCritical = !c.mayBeClump && c.injury(g) != nuisance
+	f.IsImminent = c.isImminent && !c.Critical
+	if c.isServedAgain() {
+		f.CalmSince = harm.Latest(c.last, c.relapse)
+	}
 	f.IsLate = c.late > harm.Majority*c.harmed
 	f.IsRestored = c.unseen > 0 && c.harmed == c.late
 	if times := c.onSomeNodes(); times > 0 {
@@ -53,8 +57,8 @@ func (c *cause) finding(g *group) harm.Finding {
 	if c.Symptom.IsClientStatus() {
 		f.Status = cmp.Or(c.statusAt(g, f.Endpoints), f.Status)
 	}
-	f.Backends = c.blamed(f.Backends)
 	f.Callees = g.sharedCallees(f.Endpoints)
+	f.Backends = c.blamed(f.Backends, f.Callees)
 	if len(f.Nodes) >= len(g.senders) {
 		f.Nodes = nil // none stands out
 	}
@@ -86,8 +90,9 @@ func (c *cause) statusAt(g *group, endpoints []harm.Hit) (worst int) {
 }
 
 // blamed returns the harmed backends that are to blame. A cause at a node, a revision or a
-// consumer shows at all their backends, and blames one only if it shows nowhere else.
-func (c *cause) blamed(backends []harm.Hit) []harm.Hit {
+// consumer shows at all their backends, and blames one only if it shows nowhere else. callees has those that all
+// harmed endpoints call.
+func (c *cause) blamed(backends []harm.Hit, callees []binnacle.BackendID) []harm.Hit {
 	if c.Place.Backend != "" && !c.Symptom.OfCredentials() {
 		return []harm.Hit{{Subject: harm.Subject{Group: c.Place.Group, Backend: c.Place.Backend}}}
 	}
@@ -96,10 +101,12 @@ func (c *cause) blamed(backends []harm.Hit) []harm.Hit {
 	for _, b := range backends {
 		blamed += b.Harmed
 	}
+	areHostsOfOne := !slices.ContainsFunc(backends, func(b harm.Hit) bool { return !slices.Contains(callees, b.Backend) })
+	isOfEverybody := c.Place.Node == "" && c.Place.Revision == 0 && c.Place.Consumer == ""
 	switch {
 	case blamed < all/2:
 		return nil
-	case c.Place.Node == "" && c.Place.Revision == 0 && c.Place.Consumer == "" && !c.Symptom.Class.MayBeStrangers(), len(backends) == 1:
+	case isOfEverybody && (areHostsOfOne || !c.Symptom.Class.MayBeStrangers()), len(backends) == 1:
 		return backends
 	}
 	return nil

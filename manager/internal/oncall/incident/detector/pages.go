@@ -53,11 +53,24 @@ func (e extent) beyond(usual float64) extent {
 }
 
 // soon adds the next requests to an outage. One that is about to be critical then begins so, and makes one message.
+// All of them will be harmed, unlike those at the start of its first report.
 func (e extent) soon() extent {
 	if e.share >= outageShare {
-		e.requests += harm.BlockLength.Seconds() * e.perSecond
+		e.requests += harm.BlockLength.Seconds() * e.perSecond / min(e.share, 1)
 	}
 	return e
+}
+
+// later returns what harm will have reached after BlockLength. mayBeOutage says that its share is only that of the
+// first report, which also has the time before it.
+func (e extent) later(mayBeOutage bool) extent {
+	if mayBeOutage && e.share > 0 {
+		e.perSecond /= min(e.share, 1)
+		e.share = 1
+	}
+	e.requests += harm.BlockLength.Seconds() * e.perSecond
+	e.lasted += harm.BlockLength
+	return e.soon()
 }
 
 // AreFailuresCritical applies the rows for failures to some requests that have failed within a time.
@@ -120,6 +133,8 @@ func (c *cause) assess(g *group) {
 	if c.Symptom.Class == harm.Failed {
 		e = e.beyond(c.Usual)
 	}
+	hasOneReport := c.last.Sub(c.firstEnd) < harm.ExportInterval
+	c.isImminent = c.injury(g).pages(e.later(hasOneReport || e.share >= harm.Majority))
 	e = e.soon()
 	c.findFlooder()
 	if c.subjects[c.flooder] != nil {

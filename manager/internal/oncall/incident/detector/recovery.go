@@ -105,7 +105,7 @@ func (c *cause) follow(g *group, now time.Time) {
 		left := max(minServedPart, 1-c.Share, min(c.least/c.before, maxServedPart))
 		c.back = max(0, c.back-(step.Requests-step.Harmed)*math.Log(left)-(1-left)*c.before*g.seconds)
 	}
-	patience := max(idleRequests*c.seconds/max(c.all.Requests, 1), minIdleSeconds)
+	patience := max(idleRequests*(c.seconds+c.earlierSeconds)/max(c.all.Requests+c.earlier, 1), minIdleSeconds)
 	if c.isDown {
 		patience = min(max(patience, maxIdleSeconds), maxDownIdleSeconds)
 	} else {
@@ -120,8 +120,23 @@ func (c *cause) follow(g *group, now time.Time) {
 	if c.idle > patience && c.spared == 0 && !hasMoved {
 		c.ending = harm.EndingIdle
 	}
+	if !c.over && c.hasOnlyUsualLeft(now, patience) {
+		c.over = true
+		if !c.isServedAgain() {
+			c.ending = harm.EndingIdle
+		}
+	}
 	isOfReplacedRevision := c.Place.Revision != 0 && c.Place.Revision != g.revision && !g.isMixed(now)
 	c.over = c.over || (isOfReplacedRevision && c.idle > harm.ReportDelay.Seconds())
+}
+
+// hasOnlyUsualLeft reports whether a cause at a whole group has long had only the 4xx that some endpoints always
+// have. They keep its share up once the clients of the harmed endpoints have left. patience is in seconds.
+func (c *cause) hasOnlyUsualLeft(now time.Time, patience float64) bool {
+	const minCalm = 2 * time.Minute
+
+	calm := now.Sub(harm.Latest(c.last, c.relapse))
+	return c.Place.IsGroup() && c.Symptom.IsClientStatus() && !c.last.IsZero() && calm > minCalm && calm.Seconds() > patience
 }
 
 // mayBeStrangers reports whether a cause's rejections can go on without harm. Those of a consumer can only

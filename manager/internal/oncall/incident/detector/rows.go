@@ -54,6 +54,11 @@ func (r *row) unrecognized() bool {
 	return r.symptom != nil && r.consumer == nil && r.symptom.OfCredentials()
 }
 
+// failsOtherwiseThan reports whether a symptom is a failure, and the requests fail for another reason.
+func (r *row) failsOtherwiseThan(s *harm.Symptom) bool {
+	return r.symptom != nil && r.symptom != s && r.symptom.Class == harm.Failed && s.Class == harm.Failed
+}
+
 // ofStrangers reports whether a row's symptom is taken for the work of strangers at present. A consumer
 // can lose service at an endpoint to which strangers have come.
 func (r *row) ofStrangers() bool {

@@ -144,3 +144,14 @@ func (c *cause) hasMoved() bool {
 	}
 	return false
 }
+
+// isServedAgain reports whether an endpoint that a cause has harmed has served a request since the latest harm. It
+// does not matter that others have had no request, because their first harmed one undoes this.
+func (c *cause) isServedAgain() bool {
+	for p := range c.harmedEndpoints {
+		if p.Served.After(harm.Latest(c.last, c.relapse)) && !c.isUsualAt(p, c.subjects[p]) {
+			return true
+		}
+	}
+	return false
+}

@@ -10,6 +10,8 @@ const (
 	// From outageShare on, a place is down. It is well below 1, because the first report of an outage
 	// also has requests from before it.
 	outageShare = 0.8
+	// Below failingShare, a node may only have its usual failures.
+	failingShare = 0.2
 	// A subject with wholeGroupShare of its group's rate stands for the group.
 	wholeGroupShare = 0.85
 )

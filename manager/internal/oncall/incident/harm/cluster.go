@@ -128,8 +128,11 @@ func (f *Finding) sharesSource(other *Finding) bool {
 	}
 	// A backend fails the endpoints that call it alone, and leaves those that merge incomplete.
 	failsAndMerges := f.Symptom.OfCall() && other.Symptom.OfCall() && f.Symptom.Class != other.Symptom.Class
-	if len(f.Backends) == 1 && len(other.Backends) == 1 {
-		return (isSame || failsAndMerges) && f.Backends[0].Subject == other.Backends[0].Subject
+	if len(f.Backends) > 0 && len(other.Backends) > 0 {
+		blamesSame := slices.Equal(slices.Sorted(slices.Values(f.suspects())), slices.Sorted(slices.Values(other.suspects())))
+		if blamesSame || len(f.Backends)+len(other.Backends) == 2 {
+			return (isSame || failsAndMerges) && blamesSame
+		}
 	}
 	// No call fails if a backend's response cannot be decoded, so the counts blame none.
 	sharesSuspect := slices.ContainsFunc(f.suspects(), func(id binnacle.BackendID) bool { return slices.Contains(other.suspects(), id) })
@@ -232,10 +235,14 @@ func (c Cluster) Endpoints() []Subject {
 }
 
 // Backends returns the backends that are to blame. If consumers are the cause, or may be, that is at most the one that
-// all findings share.
+// all findings share, with all its hosts.
 func (c Cluster) Backends() []binnacle.BackendID {
 	list := distinct(c, func(f Finding) []Hit { return f.Backends }, func(h Hit) binnacle.BackendID { return h.Backend })
-	shared := len(list) == 1 && !slices.ContainsFunc(c, func(f Finding) bool { return len(f.Backends) == 0 })
+	// The hosts of one backend are called by the same endpoints.
+	isApart := func(f Finding) bool {
+		return len(f.Backends) == 0 || (len(list) > 1 && len(Union(f.Callees, list)) > len(f.Callees))
+	}
+	shared := len(list) > 0 && !slices.ContainsFunc(c, isApart)
 	if !shared && ((c[0].Symptom.Class == Rejected && len(c) > 1) || Places(c, func(s Subject) string { return s.Consumer }) != nil) {
 		return nil
 	}

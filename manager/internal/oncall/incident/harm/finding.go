@@ -46,6 +46,10 @@ type Finding struct {
 	EndpointShare float64
 	// MayBeCritical is false for harm that never is, and while it may be one of its backend's usual bursts.
 	MayBeCritical bool
+	// IsImminent says that it is not critical, but will be within BlockLength at its present pace.
+	IsImminent bool
+	// CalmSince is the end of the latest report with harm, if a later one has served its endpoints.
+	CalmSince time.Time
 	// Reach is the part of its group's requests that it harms.
 	Reach    float64
 	Harmless bool

@@ -133,7 +133,7 @@ func plan(open map[string]Stored, current []Record, now, started time.Time) (ent
 			old.take(r)
 			entries = append(entries, entry{events.IncidentUpdated, old.Record})
 		case now.Sub(old.Written) >= countEvery && r.Requests > old.Requests+old.Requests/growthParts, r.recounts(&old.Record) && r.Since.Before(old.Since),
-			r.hasOtherOrigins(&old.Record):
+			r.hasOtherOrigins(&old.Record), r.hasLaterAllClear(&old.Record):
 			old.take(r)
 			entries = append(entries, entry{Record: old.Record})
 		}
@@ -180,10 +180,13 @@ func (s *Stored) take(r Record) {
 	}
 }
 
-// corrections returns the entries for incidents that have ended, and whose figures late reports have changed.
+// corrections returns the entries for incidents that have ended, and whose figures late reports have changed, or that
+// have had their all-clear since.
 func (h *History) corrections(current []Record) (entries []entry) {
 	for _, r := range current {
-		if s := h.Latest(r.Key); s != nil && !r.Until.IsZero() && !s.Until.IsZero() && r.Continues(&s.Record) && (r.corrects(&s.Record) || r.ReportedUsers > s.ReportedUsers) {
+		s := h.Latest(r.Key)
+		hasEnded := s != nil && !r.Until.IsZero() && !s.Until.IsZero() && r.Continues(&s.Record)
+		if hasEnded && (r.corrects(&s.Record) || r.ReportedUsers > s.ReportedUsers || r.hasLaterAllClear(&s.Record)) {
 			corrected := *s
 			corrected.take(r)
 			if r.Until.After(corrected.Until) {

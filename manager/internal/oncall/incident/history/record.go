@@ -48,6 +48,10 @@ type Record struct {
 	Selector api.RequestQuery `json:"-"`
 	// IsUnconfirmed says that it was open at a restart, and that no timely report has shown it since.
 	IsUnconfirmed bool `json:"-"`
+	// IsImminent says that it is a new warning which is about to be critical.
+	IsImminent bool `json:"-"`
+	// CalmSince is the end of its last harm, if later exports show its endpoints served without that harm.
+	CalmSince time.Time `json:"-"`
 }
 
 // A Pause lasts from a recovery until the cause returns.
@@ -210,6 +214,11 @@ func (r *Record) corrects(old *Record) bool {
 	return r.recounts(old) && (isNowInexact || hasOtherCounts || isLonger || r.rewords(old))
 }
 
+// hasLaterAllClear reports whether r has an all-clear or a relapse that an earlier record lacks.
+func (r *Record) hasLaterAllClear(old *Record) bool {
+	return r.AllClear.After(old.AllClear) || r.Relapsed.After(old.Relapsed)
+}
+
 // rewords reports whether r has another share or other endpoints than a record of the same episode.
 func (r *Record) rewords(old *Record) bool {
 	isSameHarm := len(r.Parts)+len(old.Parts) == 0 && r.Wording.Past == old.Wording.Past && r.Wording.Where == old.Wording.Where
@@ -240,6 +249,8 @@ func (r *Record) takeCounts(from *Record) {
 		}
 	}
 	r.Returns = max(r.Returns, from.Returns)
+	r.AllClear = harm.Latest(r.AllClear, from.AllClear)
+	r.Relapsed = harm.Latest(r.Relapsed, from.Relapsed)
 	if len(from.Pauses) > len(r.Pauses) {
 		r.Pauses = from.Pauses
 	}
@@ -277,6 +288,7 @@ func (r *Record) End(at time.Time) {
 		r.FormerOrigins = nil
 	}
 	r.Causes = nil
+	r.CriticalBecause = ""
 	if len(r.Parts) > 0 {
 		r.Parts = slices.Clone(r.Parts)
 		for i := range r.Parts {

@@ -58,8 +58,10 @@ func SetLinks(in *api.Incident, lead *harm.Finding, hasSeveralGroups bool) (harm
 	if in.Reason == string(reason.NoRoute) { // such requests have no route
 		scope.Del("route")
 	}
-	if in.EndpointCount != 1 && len(in.Backends) == 1 {
-		scope.Set("backend", string(in.Backends[0]))
+	if in.EndpointCount != 1 && len(in.Backends) <= harm.MaxListed {
+		for _, host := range in.Backends {
+			scope.Add("backend", string(host))
+		}
 	}
 	scope.Set("since", in.Since.UTC().Format(time.RFC3339))
 	in.Examples = withQuery("/requests", scope)

@@ -33,7 +33,7 @@ var pastTense = strings.NewReplacer(
 	"; binnacle senders says what to change", "",
 	"the objective allows ", "the objective allowed ",
 	" traced requests show", " traced requests showed",
-	" traced request show", " traced request showed",
+	" traced request show", " traced request showed", // Earlier versions have stored this.
 	"The errors begin ", "The errors began ",
 	"Errors also begin ", "Errors also began ",
 	"The delay begins ", "The delay began ",
