@@ -144,3 +144,15 @@ const SlowBurnTrouble = "objectives/slow-burn"
 func SlowBurnKey(g binnacle.Group, name string) string {
 	return "objectives/" + string(g) + "/" + name + "/slow-burn"
 }
+
+// ExpiryPrefix begins the keys of the lines about something that expires soon. A name without a slash follows.
+const ExpiryPrefix = "expiry/"
+
+// ExpiresSoon reports whether something that was made for over 30 days has less than two weeks left. People
+// remember a shorter time, and forget a longer one.
+func ExpiresSoon(made, expires, now time.Time) bool {
+	const day = 24 * time.Hour
+
+	left := expires.Sub(now)
+	return expires.Sub(made) > 30*day && left > 0 && left <= 14*day
+}

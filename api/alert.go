@@ -53,7 +53,7 @@ func (a Alert) Severity() Severity {
 
 // AlertReceiver is the state of an Alertmanager, a webhook, a mailbox or a PagerDuty service.
 type AlertReceiver struct {
-	// Name is the format and a number, such as slack-1.
+	// Name is the format and a number, such as slack-1, unless it is stored.
 	Name string `json:"name"`
 	// Host is the host of its URL. The rest of the URL is a secret.
 	Host string `json:"host"`
@@ -76,6 +76,11 @@ type AlertReceiver struct {
 	Error string `json:"error,omitempty"`
 	// Notice says what a test message lacked, such as a link. Only the outcome of a test has it.
 	Notice string `json:"notice,omitempty"`
+	// Format is that of its messages, such as slack or email.
+	Format string `json:"format,omitempty"`
+	// Flag names the flag that gives it, which may also be a variable or a key of the manager's file. It is empty for a
+	// stored receiver.
+	Flag string `json:"flag,omitempty"`
 }
 
 // Alerts calls GET /v1/alerts.

@@ -21,6 +21,8 @@ type SetupStep struct {
 	Text string `json:"text"`
 	// Setting is the flag or key to add, with an example value.
 	Setting string `json:"setting"`
+	// Form is the path on the page at which an admin takes the step without a restart, if there is one.
+	Form string `json:"form,omitempty"`
 }
 
 // SetupSteps calls GET /v1/setup.

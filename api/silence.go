@@ -197,3 +197,8 @@ func (c *Client) Unacknowledge(ctx context.Context, id string) error {
 	_, err := call[json.RawMessage](ctx, c, http.MethodDelete, "/v1/incidents/"+url.PathEscape(id)+"/acknowledgement", nil)
 	return err
 }
+
+// ReplaceSilence calls PUT /v1/silences/{id}, and returns the new silence.
+func (c *Client) ReplaceSilence(ctx context.Context, id string, r SilenceRequest) (Silence, error) {
+	return call[Silence](ctx, c, http.MethodPut, "/v1/silences/"+url.PathEscape(id), r)
+}

@@ -19,7 +19,7 @@ var kinds = []string{
 	RolloutPromoted, RolloutRollingBack, RolloutReport, RolloutCompleted, RolloutFailed, RolloutAborted,
 	RolloutSuperseded, LicenseInstalled, LicenseRefused, LicenseWarning, LicenseExpired, TokenCreated,
 	TokenRevoked, LoginFailed, MetricsSeriesLimit, OTLPIdentityConflict, OTLPSenderRefused,
-	IncidentStarted, IncidentUpdated, IncidentEnded, PreviewEnded,
+	IncidentStarted, IncidentUpdated, IncidentEnded, PreviewEnded, ReceiverRemoved, ReceiverNarrowed,
 	DeployStarted, DeployRestarted, DeployPassed, DeployFailed, DeployInconclusive, DeployUpdated,
 }
 

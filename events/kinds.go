@@ -148,6 +148,11 @@ const (
 	// LoginFailed: someone used an invalid token or an expired login link.
 	LoginFailed = "security.login_failed"
 
+	// ReceiverRemoved: a stored receiver of alerts was removed, or got another destination.
+	ReceiverRemoved = "receiver.removed"
+	// ReceiverNarrowed: a stored receiver no longer gets some alerts that it used to get.
+	ReceiverNarrowed = "receiver.narrowed"
+
 	// MetricsSeriesLimit: a sender reached a series limit, so its new series are rejected; the message names the attribute with the most values.
 	MetricsSeriesLimit = "metrics.series_limit"
 

@@ -28,6 +28,10 @@ type AlertOptions struct {
 	// Cluster is the label "cluster" of the alerts that are sent; empty means the
 	// cluster's id.
 	Cluster string
+	// FlagsOnly turns off the receivers, the heartbeat and the address for links that are set through the API.
+	FlagsOnly bool
+	// HasPageURL and HasHeartbeat say that PageURL and Options.Heartbeat win over those of the API even if they are empty.
+	HasPageURL, HasHeartbeat bool
 }
 
 func defaultAlertOptions() AlertOptions {
@@ -59,7 +63,8 @@ func (m *Manager) openOnCall(ctx context.Context, status operatorapi.Options) er
 		Receivers: notify.Options{
 			Settings: o.Settings, Dir: filepath.Join(m.opts.DataDir, "alerts"),
 			Leads: m.store.Leads, CutOffSince: m.group.CutOffSince,
-			Damaged: m.damaged, Log: m.opts.Log,
+			StoredPageURL: func() string { return m.receivers.PageURL() },
+			Damaged:       m.damaged, Log: m.opts.Log,
 		},
 		Pipeline:   m.pipeline,
 		Objectives: m.objectives,

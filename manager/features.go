@@ -23,10 +23,12 @@ func (m *Manager) features() []feature.Feature {
 		diagnostics.API{Diagnostics: m.diagnostics, Registry: m.registry}.Feature(),
 		emptygroup.API{IsLeft: m.senders.HasLeftEmptyGroup, Rules: m.ruleGroups, Silences: m.silences.List}.Feature(),
 		feature.Feature{Name: "harmful rollouts", Run: m.stopHarmfulRollouts},
-		m.heartbeatFeature(),
+		m.heart.Feature(),
 		objectives.API{Objectives: m.objectives, Resolve: m.operatorAPI.ResolveFilters}.Feature(),
 		quotas.API{Quotas: m.quotas}.Feature(),
+		m.receivers.Feature(),
 		m.setup.Feature(),
 		shares.API{Shares: m.shares}.Feature(),
+		m.tokenExpiry.Feature(),
 	}
 }

@@ -22,7 +22,7 @@ func (m *Manager) writePageURL(w io.Writer) {
 
 func (m *Manager) linkedPageURL() string {
 	own, _, _ := m.PageURL()
-	return strings.TrimSuffix(cmp.Or(m.opts.Alerts.PageURL, own), "/")
+	return strings.TrimSuffix(cmp.Or(m.receivers.PageURL(), own), "/")
 }
 
 // firstDashboard returns the address to which the page links, or "".

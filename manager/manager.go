@@ -42,10 +42,13 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/observe/diagnostics"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/pipeline"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/heartbeat"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/objectives"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/receivers"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/setup"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/silences"
+	"github.com/binnacle-project/binnacle/manager/internal/operators/tokens"
 	"github.com/binnacle-project/binnacle/manager/internal/self/clock"
 	"github.com/binnacle-project/binnacle/manager/internal/self/limits"
 	"github.com/binnacle-project/binnacle/manager/nodeapi"
@@ -109,6 +112,9 @@ type Manager struct {
 	backups     *backup.Regular
 	alerts      *evaluator.Evaluator
 	notifier    *notify.Notifier
+	receivers   *receivers.Store
+	heart       *heartbeat.Heart
+	tokenExpiry *tokens.Expiry
 	silences    *silences.Store
 	incidents   *incident.Watcher
 	self        *selfTelemetry
@@ -349,6 +355,12 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		return nil, err
 	}
 	if err := m.openSetup(ctx); err != nil {
+		return nil, err
+	}
+	m.tokenExpiry, err = tokens.OpenExpiry(ctx, tokens.ExpiryOptions{
+		State: m.store, API: m.access.List, LastUses: m.access.LastUses, Join: m.tokens.List, Log: m.log,
+	})
+	if err != nil {
 		return nil, err
 	}
 	m.operatorAPI.Add(m.features()...)

@@ -4,9 +4,10 @@ import (
 	"context"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/logs/eventsink"
 	"github.com/binnacle-project/binnacle/manager/health"
-	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/heartbeat"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/receivers"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/setup"
 )
 
@@ -20,9 +21,11 @@ type HeartbeatOptions struct {
 
 func (o HeartbeatOptions) settings() heartbeat.Settings { return heartbeat.Settings(o) }
 
-func (m *Manager) heartbeatFeature() feature.Feature {
-	return heartbeat.Feature(heartbeat.Options{
+// openSetup opens the heartbeat, what admins set through the API, and the list of what is still missing.
+func (m *Manager) openSetup(ctx context.Context) (err error) {
+	m.heart = heartbeat.New(heartbeat.Options{
 		Settings:    m.opts.Heartbeat.settings(),
+		Stored:      func() heartbeat.Stored { return m.receivers.Watchdog() },
 		Rules:       m.ruleGroups,
 		Receivers:   m.notifier.Receivers,
 		Leads:       m.store.Leads,
@@ -30,26 +33,57 @@ func (m *Manager) heartbeatFeature() feature.Feature {
 		Log:         m.opts.Log,
 		Metrics:     m.set,
 	})
-}
-
-func (m *Manager) openSetup(ctx context.Context) (err error) {
+	m.receivers, err = receivers.Open(ctx, receivers.Options{
+		State:         m.store,
+		Notifier:      m.notifier,
+		Flags:         m.alertFlags(),
+		OlderManagers: m.managersWithoutReceivers,
+		CompleteURL:   m.prefix.Complete,
+		LastHeartbeat: m.heart.Last,
+		Record:        eventsink.Sink{Events: m.events, Log: m.log}.Record,
+		Log:           m.opts.Log,
+	})
+	if err != nil {
+		return err
+	}
 	m.setup, err = setup.Open(ctx, m.store, m.setupFacts, m.log)
 	return err
 }
 
+func (m *Manager) alertFlags() receivers.Flags {
+	o, watchdog := m.opts.Alerts, m.opts.Heartbeat.settings()
+	flags := receivers.Flags{Only: o.FlagsOnly, PageURL: o.PageURL, HasPageURL: o.HasPageURL || o.PageURL != ""}
+	flags.HeartbeatHost = watchdog.Host()
+	switch {
+	case watchdog.URLFile != "":
+		flags.HeartbeatFlag = "--alert-heartbeat-url-file"
+	case watchdog.IsSet(), o.HasHeartbeat:
+		flags.HeartbeatFlag = "--alert-heartbeat-url"
+	}
+	return flags
+}
+
+func (m *Manager) managersWithoutReceivers() (names []string) {
+	for _, p := range m.group.Peers() {
+		if m.group.IgnoresReceivers(p.ID) {
+			names = append(names, p.Name)
+		}
+	}
+	return names
+}
+
 func (m *Manager) setupFacts() setup.Facts {
-	receivers := m.notifier.Receivers()
+	all := m.notifier.Receivers()
 	f := setup.Facts{
-		HasReceiver:     len(receivers) > 0,
+		HasReceiver:     len(all) > 0,
 		Unheard:         map[binnacle.Group]string{},
-		HasPageURL:      m.opts.Alerts.PageURL != "",
-		HasHeartbeat:    m.opts.Heartbeat.settings().IsSet(),
+		Settings:        m.receivers.Settings(),
 		HasManagedNodes: m.seatsHeld() > 0,
 		Prefix:          string(m.prefix),
 	}
 	directory := m.senders.Directory()
 	for _, expected := range m.senders.Reporting() {
-		if health.IsUnheard(receivers, expected.Group) {
+		if health.IsUnheard(all, expected.Group) {
 			f.Unheard[expected.Group] = directory.NameOf(expected.Group)
 		}
 	}

@@ -55,6 +55,7 @@ func Pages() []string {
 		"/{$}",
 		"/incidents",
 		"/incidents/{id}",
+		"/receivers",
 		"/deploys",
 		"/deploys/{id}",
 		"/traffic",

@@ -45,6 +45,8 @@ type entry struct {
 	queued time.Time
 	// muted is set while a silence or the receiver's filter excludes it.
 	muted bool
+	// sparedUntil is when the filter that has muted it was replaced, or zero.
+	sparedUntil time.Time
 	// routingKey is the one with which PagerDuty took the last event, and needs the next. It is a
 	// secret, so it is not stored.
 	routingKey string

@@ -170,8 +170,15 @@ func (r *receiver) lookUp(e *entry) {
 	if e.muted && !e.open() && alerting.IncidentOf(a) != "" && len(whole.Summary) > 0 {
 		e.annotate("summary", e.sentence)
 	}
-	e.muted = !e.open() && !r.filter.admits(e.Alert, in)
-	if r.target.format == formatPagerDuty && e.isSlowBurn() {
+	e.muted = !e.open() && !r.filter().admits(e.Alert, in)
+	if r.choices.Load().isRemoved || (r.target.format == formatPagerDuty && e.canWait()) {
+		e.muted = true
+	}
+	now := time.Now()
+	lastSeen := cmp.Or(e.Incident.Until, e.Ended, r.calmSince(a), now)
+	// The alert of an incident outlasts it. A receiver must not be woken for harm from before its time.
+	isOfEarlierTime := lastSeen.Before(r.added) || lastSeen.Before(e.sparedUntil)
+	if !e.open() && !lastSeen.Equal(now) && isOfEarlierTime {
 		e.muted = true
 	}
 	if forPeople(r.target.format) && !e.open() && r.isCovered(a) {
@@ -179,8 +186,6 @@ func (r *receiver) lookUp(e *entry) {
 	}
 	if silenced := r.opts.Silenced; silenced != nil {
 		// Harm that was last seen during a silence is not announced after it.
-		now := time.Now()
-		lastSeen := cmp.Or(e.Incident.Until, e.Ended, r.calmSince(a), now)
 		e.muted = e.muted || silenced(a, in, now) || silenced(a, in, lastSeen)
 	}
 }

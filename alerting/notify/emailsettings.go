@@ -42,6 +42,8 @@ type mailbox struct {
 	from, to mail.Address
 	server   url.URL // It always has a port.
 	helo     string
+	// isStored says that it was entered through the API, so its server is a stranger.
+	isStored bool
 	login    *mailLogin // All mailboxes share it. It is nil without a user.
 }
 
@@ -70,7 +72,7 @@ func (s EmailSettings) targets() ([]target, error) {
 	if s.HELO != "" && !isHELOName(s.HELO) {
 		return nil, fmt.Errorf("--alert-smtp-helo %q: want a full host name such as binnacle.example.com, or an address such as [192.0.2.1]", s.HELO)
 	}
-	login := newMailLogin(s.User, s.PasswordFile)
+	login := newMailLogin(s.User, func() (string, error) { return readPassword(s.PasswordFile) })
 	var all []target
 	for _, list := range s.To {
 		addresses, err := mail.ParseAddressList(list)
@@ -82,7 +84,7 @@ func (s EmailSettings) targets() ([]target, error) {
 				continue
 			}
 			box := mailbox{from: *from, to: *to, server: *server, helo: s.HELO, login: login}
-			all = append(all, target{format: formatEmail, mailbox: box})
+			all = append(all, target{format: formatEmail, mailbox: box, flag: "--alert-email"})
 		}
 	}
 	return all, nil
@@ -103,10 +105,12 @@ func (s EmailSettings) checkLogin(scheme string) error {
 	return nil
 }
 
+var errLoginInURL = errors.New("want no login in the URL: use --alert-smtp-user and --alert-smtp-password-file")
+
 // parseSMTPURL adds the default port. Its errors do not quote the text, which may hold a password.
 func parseSMTPURL(text string) (*url.URL, error) {
 	if strings.Contains(text, "@") {
-		return nil, errors.New("want no login in the URL: use --alert-smtp-user and --alert-smtp-password-file")
+		return nil, errLoginInURL
 	}
 	u, err := url.Parse(text)
 	isServer := err == nil && u.Hostname() != "" && u.RequestURI() == "/"

@@ -67,9 +67,22 @@ func groupsText(groups []binnacle.Group) string {
 	return strings.Join(texts, ",")
 }
 
+func (f *filter) setSeverity(text string) error {
+	f.severity = api.Severity(text)
+	if !alerting.Worse(f.severity, "") {
+		return errors.New("want the severity critical, warning or info")
+	}
+	return nil
+}
+
 // addNames adds a list with commas to a set.
 func addNames(set *namefilter.Set[string], list string) error {
-	for text := range strings.SplitSeq(list, ",") {
+	return addEach(set, strings.Split(list, ","))
+}
+
+// addEach adds names to a set.
+func addEach(set *namefilter.Set[string], names []string) error {
+	for _, text := range names {
 		name, isExcluded := strings.CutPrefix(strings.TrimSpace(text), exclusion)
 		switch {
 		case name == "":
@@ -107,7 +120,7 @@ func (s Settings) filters(targets []target) ([]filter, error) {
 	filters, names := make([]filter, len(targets)), names(targets)
 	var errs []error
 	apply := func(flag string, settings []string, set func(*filter, string) error) {
-		for _, setting := range settings {
+		for _, setting := range splitSettings(settings) {
 			name, value, _ := strings.Cut(setting, "=")
 			err := fmt.Errorf("want a receiver or its format before the \"=\"; the manager has %s", cmp.Or(strings.Join(names, ", "), "none"))
 			for i, t := range targets {
@@ -120,12 +133,7 @@ func (s Settings) filters(targets []target) ([]filter, error) {
 			}
 		}
 	}
-	apply("--alert-severity", s.Severities, func(f *filter, value string) error {
-		if f.severity = api.Severity(value); !alerting.Worse(f.severity, "") {
-			return errors.New("want the severity critical, warning or info")
-		}
-		return nil
-	})
+	apply("--alert-severity", s.Severities, (*filter).setSeverity)
 	apply("--alert-groups", s.Groups, func(f *filter, value string) error {
 		for group := range strings.SplitSeq(value, ",") {
 			if err := binnacle.CheckName("group", strings.TrimPrefix(group, dialect.ProxyPrefix)); err != nil {

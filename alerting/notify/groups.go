@@ -23,7 +23,7 @@ func groupOf(a api.Alert) binnacle.Group { return binnacle.Group(a.Labels[binnac
 func (r *receiver) partOf(in api.Incident, a api.Alert) api.Incident {
 	groups := []binnacle.Group{groupOf(a)}
 	if forPeople(r.target.format) {
-		groups = slices.DeleteFunc(slices.Clone(in.Groups), func(g binnacle.Group) bool { return !r.filter.hasGroup(g) })
+		groups = slices.DeleteFunc(slices.Clone(in.Groups), func(g binnacle.Group) bool { return !r.filter().hasGroup(g) })
 	}
 	if r.opts.PartOf == nil || len(groups) == len(in.Groups) {
 		return in
@@ -74,7 +74,7 @@ func (r *receiver) awaitedLocked(e *entry, now time.Time) []binnacle.Group {
 				return true
 			}
 		}
-		return !r.filter.hasGroup(g)
+		return !r.filter().hasGroup(g)
 	}
 	return slices.DeleteFunc(slices.Clone(e.companions), isReady)
 }

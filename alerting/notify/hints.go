@@ -2,6 +2,7 @@ package notify
 
 import (
 	"net/url"
+	"slices"
 	"strings"
 )
 
@@ -48,6 +49,8 @@ func (t target) hints() (sentences []string) {
 	}
 	switch format := formatOfURL(u); {
 	case format == "", format == t.format:
+	case t.isStored():
+		sentences = append(sentences, "Its URL seems to need the format "+format+".")
 	case format == formatNtfy && hasNtfyTemplate(u):
 		sentences = append(sentences, "It sends ntfy the alerts that are meant for programs: write ntfy= before its URL or file, and remove tpl, t and m from the URL.")
 	default:
@@ -58,12 +61,12 @@ func (t target) hints() (sentences []string) {
 
 // hints returns what an operator should change in the settings of a receiver.
 func (r *receiver) hints() []string {
-	sentences := r.target.hints()
+	sentences := slices.Concat(r.target.hints(), r.choices.Load().hints)
 	if moved := r.movedChat(); moved != "" {
 		sentences = append(sentences, moved)
 	}
-	if r.opts.CheckNames != nil && (r.filter.names.narrows() || r.filter.groups != nil) {
-		sentences = append(sentences, r.opts.CheckNames(r.filter.names, r.filter.groups)...)
+	if r.opts.CheckNames != nil && (r.filter().names.narrows() || r.filter().groups != nil) {
+		sentences = append(sentences, r.opts.CheckNames(r.filter().names, r.filter().groups)...)
 	}
 	return sentences
 }

@@ -19,7 +19,9 @@ var loginBackoff = retry.Backoff{First: 2 * time.Minute, Max: time.Hour}
 
 // mailLogin is the account at the mail server. It keeps all mailboxes from repeating a refused login.
 type mailLogin struct {
-	user, passwordFile string
+	user string
+	// read returns the present password.
+	read func() (string, error)
 	// turn has room for the one mailbox that tries a password which is not known to work.
 	turn chan struct{}
 
@@ -32,11 +34,11 @@ type mailLogin struct {
 }
 
 // newMailLogin returns nil without a user.
-func newMailLogin(user, passwordFile string) *mailLogin {
+func newMailLogin(user string, read func() (string, error)) *mailLogin {
 	if user == "" {
 		return nil
 	}
-	return &mailLogin{user: user, passwordFile: passwordFile, turn: make(chan struct{}, 1)}
+	return &mailLogin{user: user, read: read, turn: make(chan struct{}, 1)}
 }
 
 // attempt calls logIn with the current password, unless the server has refused that a short time ago.
@@ -45,7 +47,7 @@ func (l *mailLogin) attempt(ctx context.Context, logIn func(password string) err
 	if l == nil {
 		return logIn("")
 	}
-	password, err := readPassword(l.passwordFile)
+	password, err := l.read()
 	if err != nil {
 		return err
 	}

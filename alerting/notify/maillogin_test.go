@@ -45,7 +45,7 @@ func TestAllMailboxesShareOneRefusedLogin(t *testing.T) {
 
 func TestRefusedLoginIsTriedSeldom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		login := newMailLogin("ann", passwordFile(t, "s3cret"))
+		login := newMailLogin("ann", func() (string, error) { return "s3cret", nil })
 		var minutes []int
 		for minute := range 4 * 60 {
 			_ = login.attempt(t.Context(), func(string) error { // Each attempt fails.

@@ -3,6 +3,8 @@
 // with each receiver: a start, perhaps an escalation, episodes and repeats, and an end. Schedules and
 // chains of escalation are left to the receivers.
 //
+// Receivers come from flags, as Settings, or from the control state, through SetStored. Both kinds run the same code.
+//
 // Delivery is at least once. Each receiver has its own queue and goroutine, so one
 // that is down delays no other. Prometheus's own notifier is not used because it
 // does not retry and knows no webhooks.
@@ -14,8 +16,10 @@ import (
 	"log/slog"
 	"maps"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
@@ -92,20 +96,43 @@ type Options struct {
 	// WriteWeekly returns the lines of the weekly message about the week that ends at a time. Settings.Weekly needs it.
 	WriteWeekly func(ctx context.Context, to Audience, until time.Time) ([]string, error)
 
-	// Transport makes the requests; nil means http.DefaultTransport.
+	// StoredPageURL stands in for an empty Settings.PageURL. It may be nil.
+	StoredPageURL func() string
+
+	// Transport makes the requests. Nil means http.DefaultTransport, and for stored receivers one that refuses
+	// link-local addresses.
 	Transport http.RoundTripper
 	Damaged   damage.Reporter
 	Log       *slog.Logger
 	Metrics   *metrics.Set
 }
 
+func (o *Options) pageURL() string {
+	if o.PageURL != "" || o.StoredPageURL == nil {
+		return o.PageURL
+	}
+	return o.StoredPageURL()
+}
+
 // Notifier delivers alerts. It is safe for concurrent use. Without receivers it does
 // nothing.
 type Notifier struct {
-	opts      Options
-	told      *mirror.Map[entry]        // nil without a Store
-	weekly    *mirror.Map[weeklyRecord] // nil if no receiver gets that message
+	opts   Options
+	told   *mirror.Map[entry]        // nil without a Store
+	weekly *mirror.Map[weeklyRecord] // nil without a Store or WriteWeekly
+	// receivers has those of the settings, and stored those of SetStored. A slice is never changed.
 	receivers []*receiver
+	stored    atomic.Pointer[[]*receiver]
+
+	// updating orders the updates, so that a new receiver misses none.
+	updating sync.Mutex
+	firing   []api.Alert // of the last Update
+
+	mu sync.Mutex // guards what follows, and orders the calls of SetStored
+	// launch runs a receiver. It is nil unless Run runs.
+	launch func(*receiver)
+	// stops has a function for each receiver that runs. It returns when that has stopped.
+	stops map[*receiver]func()
 }
 
 // Open checks the settings and reads the queues. Run delivers.
@@ -114,7 +141,7 @@ func Open(o Options) (*Notifier, error) {
 	if err != nil {
 		return nil, err
 	}
-	filters, err := o.filters(targets)
+	chosen, err := o.choices(targets)
 	if err != nil {
 		return nil, err
 	}
@@ -122,7 +149,8 @@ func Open(o Options) (*Notifier, error) {
 		return nil, err
 	}
 	o.Email.warnOfPassword(o.Log)
-	n := &Notifier{opts: o}
+	n := &Notifier{opts: o, stops: map[*receiver]func(){}}
+	n.stored.Store(new([]*receiver))
 	if o.Store != nil {
 		// A manager that has lost the lead, or was cut off, still has to store what it sent.
 		if n.told, err = mirror.Open[entry](context.Background(), o.Store.Unfenced(), toldPrefix, o.Log); err != nil {
@@ -130,24 +158,41 @@ func Open(o Options) (*Notifier, error) {
 		}
 	}
 	for i, name := range names(targets) {
-		r := newReceiver(name, targets[i], o)
-		r.filter, r.told = filters[i], n.told
-		if r.filter.names.narrows() {
-			r.filter.admitsAlert = o.Admits
-			r.filter.leftOut = o.LeftOut
-		}
-		for _, hint := range r.target.hints() {
-			r.log.Warn("check the settings of this receiver", "hint", hint)
-		}
-		if err := r.load(); err != nil {
-			return nil, fmt.Errorf("read the alerts for %s: %w", r.name, err)
+		r, err := n.openReceiver(name, targets[i], chosen[i])
+		if err != nil {
+			return nil, err
 		}
 		n.receivers = append(n.receivers, r)
 	}
-	if err := n.openWeekly(targets); err != nil {
+	if err := n.openWeekly(); err != nil {
 		return nil, err
 	}
 	return n, nil
+}
+
+// openReceiver returns a receiver with the queue of the last run.
+func (n *Notifier) openReceiver(name string, t target, c choices) (*receiver, error) {
+	r := newReceiver(name, t, n.opts)
+	r.told = n.told
+	r.choose(c)
+	for _, hint := range slices.Concat(t.hints(), c.hints) {
+		r.log.Warn("check the settings of this receiver", "hint", hint)
+	}
+	if err := r.load(); err != nil {
+		return nil, fmt.Errorf("read the alerts for %s: %w", name, err)
+	}
+	if !c.isRemoved {
+		r.registerMetrics()
+	}
+	return r, nil
+}
+
+// all returns the receivers, with the removed ones that are still owed an end.
+func (n *Notifier) all() []*receiver { return slices.Concat(n.receivers, *n.stored.Load()) }
+
+// listed returns the receivers without those.
+func (n *Notifier) listed() []*receiver {
+	return slices.DeleteFunc(n.all(), func(r *receiver) bool { return r.choices.Load().isRemoved })
 }
 
 // Run delivers until ctx ends.
@@ -160,11 +205,30 @@ func (n *Notifier) Run(ctx context.Context) error {
 	if n.weekly != nil {
 		wg.Go(func() { n.weekly.Run(ctx) })
 	}
-	for _, r := range n.receivers {
-		wg.Go(func() { r.run(ctx) })
-		if r.weekly != nil {
-			wg.Go(func() { r.runWeekly(ctx, n.weekly) })
+	n.mu.Lock()
+	n.launch = func(r *receiver) {
+		ctx, cancel := context.WithCancel(ctx)
+		var own sync.WaitGroup
+		own.Go(func() { r.run(ctx) })
+		if n.weekly != nil && isChat(r.target.format) {
+			own.Go(func() { r.runWeekly(ctx, n.weekly) })
 		}
+		n.stops[r] = func() {
+			cancel()
+			own.Wait()
+		}
+	}
+	for _, r := range n.all() {
+		n.launch(r)
+	}
+	n.mu.Unlock()
+
+	<-ctx.Done()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.launch = nil
+	for _, stop := range n.stops {
+		stop()
 	}
 	wg.Wait()
 	return nil
@@ -177,7 +241,10 @@ func (n *Notifier) Update(firing []api.Alert) {
 	for i, a := range firing {
 		labeled[i] = n.withLabels(a)
 	}
-	for _, r := range n.receivers {
+	n.updating.Lock()
+	defer n.updating.Unlock()
+	n.firing = labeled
+	for _, r := range n.all() {
 		r.update(labeled)
 	}
 }
@@ -185,7 +252,7 @@ func (n *Notifier) Update(firing []api.Alert) {
 // Hold keeps a rule's alerts from before the restart firing at least until the given
 // time. It does not affect alerts that an Update has confirmed since.
 func (n *Notifier) Hold(rule string, until time.Time) {
-	for _, r := range n.receivers {
+	for _, r := range n.all() {
 		r.mu.Lock()
 		r.queue.hold(rule, until)
 		r.mu.Unlock()
@@ -202,9 +269,9 @@ func (n *Notifier) withLabels(a api.Alert) api.Alert {
 
 // Receivers returns the state of each receiver.
 func (n *Notifier) Receivers() []api.AlertReceiver {
-	list := make([]api.AlertReceiver, len(n.receivers))
-	for i, r := range n.receivers {
-		list[i] = r.status()
+	list := []api.AlertReceiver{}
+	for _, r := range n.listed() {
+		list = append(list, r.status())
 	}
 	return list
 }
@@ -212,7 +279,7 @@ func (n *Notifier) Receivers() []api.AlertReceiver {
 // OpenAt returns the names of the receivers that have heard of an alert, and not yet of its end.
 func (n *Notifier) OpenAt(a api.Alert) (names []string) {
 	a = n.withLabels(a)
-	for _, r := range n.receivers {
+	for _, r := range n.all() {
 		r.mu.Lock()
 		if e := r.queue[keyOf(a, r.target.format)]; e != nil && e.open() {
 			names = append(names, r.name)
@@ -225,6 +292,10 @@ func (n *Notifier) OpenAt(a api.Alert) (names []string) {
 // Test sends a test alert to each receiver, once and past queues and filters, also if this
 // manager does not lead. It returns the outcomes.
 func (n *Notifier) Test(ctx context.Context, actor string) []api.AlertReceiver {
+	return n.test(ctx, actor, n.listed())
+}
+
+func (n *Notifier) test(ctx context.Context, actor string, receivers []*receiver) []api.AlertReceiver {
 	now := time.Now().UTC()
 	test := entry{Alert: n.withLabels(api.Alert{
 		// Without the time, Alertmanager would take a second test for the first.
@@ -232,12 +303,12 @@ func (n *Notifier) Test(ctx context.Context, actor string) []api.AlertReceiver {
 		Annotations: map[string]string{"summary": "Test alert from Binnacle", "description": n.testDescription(actor)},
 		Since:       now,
 	})}
-	list := make([]api.AlertReceiver, len(n.receivers))
-	for _, r := range n.receivers {
-		r.target.mailbox.login.allowAttempt()
+	list := make([]api.AlertReceiver, len(receivers))
+	for _, r := range receivers {
+		r.choices.Load().mailbox.login.allowAttempt()
 	}
 	var wg sync.WaitGroup
-	for i, r := range n.receivers {
+	for i, r := range receivers {
 		wg.Go(func() {
 			err := r.deliver(ctx, []notice{{test, stepStart}})
 			list[i] = r.status()
@@ -251,10 +322,10 @@ func (n *Notifier) Test(ctx context.Context, actor string) []api.AlertReceiver {
 
 // testNotice says what a test message lacks, or returns "".
 func (n *Notifier) testNotice() string {
-	if n.opts.PageURL != "" {
+	if n.opts.pageURL() != "" {
 		return ""
 	}
-	return "Messages have no link to their incident: set --alert-page-url."
+	return "Messages have no link to their incident: set the address for links under Receivers, or with --alert-page-url."
 }
 
 func (n *Notifier) testDescription(actor string) string {

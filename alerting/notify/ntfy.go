@@ -29,6 +29,11 @@ var ntfyTemplates = []string{"tpl", "template", "x-template"}
 
 func hasNtfyTemplate(u *url.URL) bool { return slices.ContainsFunc(ntfyTemplates, u.Query().Has) }
 
+// ntfyPriorities has the parameters that set the priority. A header would override them.
+var ntfyPriorities = []string{"x-priority", "priority", "prio", "p"}
+
+func hasNtfyPriority(u *url.URL) bool { return slices.ContainsFunc(ntfyPriorities, u.Query().Has) }
+
 // checkNtfyURL refuses a URL without a topic. Its error does not quote the URL, because the topic is a secret.
 func checkNtfyURL(u *url.URL) error {
 	switch {

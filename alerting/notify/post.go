@@ -33,7 +33,7 @@ func (r *receiver) post(ctx context.Context, key string, batch []notice) error {
 
 func (r *receiver) send(ctx context.Context, m message) error {
 	if r.target.format == formatEmail {
-		return r.target.mailbox.send(ctx, m, r.opts.timeout())
+		return r.choices.Load().mailbox.send(ctx, m, r.opts.timeout())
 	}
 	err := r.postOnce(ctx, m)
 	refused, isRefused := errors.AsType[*refusal](err)
@@ -66,6 +66,10 @@ func (r *receiver) postOnce(ctx context.Context, m message) error {
 	if isTimeout(err) && isWritten.Load() {
 		return timeoutError(r.opts.timeout())
 	}
+	isStranger := r.target.isStored() && !isKnownService(req.URL)
+	if isStranger {
+		err = secreturl.WithoutResponse(err)
+	}
 	if err != nil {
 		return err
 	}
@@ -83,6 +87,9 @@ func (r *receiver) postOnce(ctx context.Context, m message) error {
 		explanation: secreturl.Explanation(string(body), req, m.routingKey),
 		newChat:     newChatIn(body),
 	}
+	if isStranger {
+		refused.explanation = ""
+	}
 	// Without a version in its path, Discord gives all pauses but this one in milliseconds.
 	if pause := discordPause(resp.Header); r.keepsPath.Load() && pause > 0 {
 		refused.retryAfter = pause
@@ -94,7 +101,7 @@ func (r *receiver) postOnce(ctx context.Context, m message) error {
 }
 
 func (r *receiver) message(batch []notice) message {
-	return message{receiver: r.name, page: r.opts.PageURL, alerts: batch, now: time.Now().UTC(), nameOf: r.opts.NameOf}
+	return message{receiver: r.name, page: r.opts.pageURL(), alerts: batch, now: time.Now().UTC(), nameOf: r.opts.NameOf}
 }
 
 func isTimeout(err error) bool {
@@ -140,6 +147,9 @@ func (r *receiver) request(ctx context.Context, m message) (*http.Request, error
 func (r *receiver) content(u *url.URL, m message) ([]byte, http.Header, error) {
 	if r.target.format == formatNtfy {
 		body, header := m.ntfy()
+		if hasNtfyPriority(u) {
+			header.Del("X-Priority")
+		}
 		return body, header, nil
 	}
 	content := formats[r.target.format](m)

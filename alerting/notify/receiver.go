@@ -39,8 +39,12 @@ const (
 type receiver struct {
 	name   string
 	target target
-	filter filter
-	weekly *weeklyTime        // nil if it gets no weekly message
+	// choices can be replaced while it runs.
+	choices atomic.Pointer[choices]
+	// added is when it was stored, or zero.
+	added time.Time
+	// source is that of a stored receiver. Notifier.mu guards it.
+	source Stored
 	told   *mirror.Map[entry] // of all receivers; nil without a control state
 	opts   Options
 	log    *slog.Logger
@@ -66,17 +70,78 @@ type receiver struct {
 	unconfirmed  unconfirmed
 }
 
+// choices are the settings of a receiver whose change keeps its conversations. They are never changed in place.
+type choices struct {
+	filter filter
+	weekly *weeklyTime // nil if it gets no weekly message
+	// weeklySince is when that time was chosen, or zero. No earlier message is owed.
+	weeklySince time.Time
+	// mailbox is that of the target, with its present sender and login.
+	mailbox mailbox
+	// isRemoved says that it only gets the ends of its open conversations.
+	isRemoved bool
+	// hints are sentences about settings that have no effect.
+	hints []string
+}
+
+// newReceiver returns a receiver that gets all alerts. Its metrics are not registered yet.
 func newReceiver(name string, t target, o Options) *receiver {
 	r := &receiver{
 		name: name, target: t, opts: o, log: o.Log.With("component", "alerts", "receiver", name),
 		wake: make(chan struct{}, 1), queue: queue{},
-		client:   secreturl.NewClient(o.Transport, o.timeout()),
-		sent:     o.Metrics.NewCounter(`binnacle_alerts_sent_total{receiver="` + name + `"}`),
-		failures: o.Metrics.NewCounter(`binnacle_alerts_send_failures_total{receiver="` + name + `"}`),
-		dropped:  o.Metrics.NewCounter(`binnacle_alerts_dropped_total{receiver="` + name + `"}`),
+		client: secreturl.NewClient(o.Transport, o.timeout()),
+		sent:   new(metrics.Counter), failures: new(metrics.Counter), dropped: new(metrics.Counter),
 	}
-	o.Metrics.NewGauge(`binnacle_alerts_waiting{receiver="`+name+`"}`, func() float64 { return float64(r.waiting()) })
+	if t.isStored() && o.Transport == nil {
+		r.client.Transport = guard
+	}
+	r.choices.Store(&choices{mailbox: t.mailbox})
 	return r
+}
+
+func (r *receiver) filter() *filter { return &r.choices.Load().filter }
+
+// choose replaces the choices. What the old filter has kept from the receiver, and has ended, stays untold.
+func (r *receiver) choose(c choices) {
+	if c.filter.names.narrows() {
+		c.filter.admitsAlert = r.opts.Admits
+		c.filter.leftOut = r.opts.LeftOut
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, e := range r.queue {
+		if e.muted && !e.open() {
+			e.sparedUntil = time.Now()
+		}
+	}
+	r.choices.Store(&c)
+	r.wakeUp()
+}
+
+// The names of a receiver's metrics.
+const (
+	sentMetric     = "binnacle_alerts_sent_total"
+	failuresMetric = "binnacle_alerts_send_failures_total"
+	droppedMetric  = "binnacle_alerts_dropped_total"
+	waitingMetric  = "binnacle_alerts_waiting"
+)
+
+func (r *receiver) series(metric string) string { return metric + `{receiver="` + r.name + `"}` }
+
+// registerMetrics must be called before the receiver runs.
+func (r *receiver) registerMetrics() {
+	set := r.opts.Metrics
+	r.sent = set.NewCounter(r.series(sentMetric))
+	r.failures = set.NewCounter(r.series(failuresMetric))
+	r.dropped = set.NewCounter(r.series(droppedMetric))
+	set.NewGauge(r.series(waitingMetric), func() float64 { return float64(r.waiting()) })
+}
+
+// unregisterMetrics frees the name for another receiver.
+func (r *receiver) unregisterMetrics() {
+	for _, metric := range []string{sentMetric, failuresMetric, droppedMetric, waitingMetric} {
+		r.opts.Metrics.UnregisterMetric(r.series(metric))
+	}
 }
 
 func (r *receiver) update(firing []api.Alert) {
@@ -86,6 +151,10 @@ func (r *receiver) update(firing []api.Alert) {
 		firing = r.forPeopleLocked(firing)
 	}
 	r.dropped.Add(r.queue.update(firing, r.target.format, time.Now().UTC()))
+	r.wakeUp()
+}
+
+func (r *receiver) wakeUp() {
 	select {
 	case r.wake <- struct{}{}:
 	default:
@@ -93,13 +162,14 @@ func (r *receiver) update(firing []api.Alert) {
 }
 
 func (r *receiver) status() api.AlertReceiver {
-	s := api.AlertReceiver{Name: r.name, Severity: r.filter.severity, Groups: strings.Join(r.filter.groups, ","), Waiting: r.waiting()}
-	s.Services = namesText(r.filter.names.Services)
-	s.Environments = namesText(r.filter.names.Environments)
-	if r.weekly != nil {
-		s.Weekly = r.weekly.String()
+	s := api.AlertReceiver{Name: r.name, Severity: r.filter().severity, Groups: strings.Join(r.filter().groups, ","), Waiting: r.waiting()}
+	s.Services = namesText(r.filter().names.Services)
+	s.Environments = namesText(r.filter().names.Environments)
+	s.Format, s.Flag = r.target.format, r.target.flag
+	if weekly := r.choices.Load().weekly; weekly != nil {
+		s.Weekly = weekly.String()
 	}
-	s.GroupsLeftOut = groupsText(r.filter.groupsLeftOut())
+	s.GroupsLeftOut = groupsText(r.filter().groupsLeftOut())
 	s.Hint = strings.Join(r.hints(), " ")
 	if u, err := r.target.address(); err == nil {
 		s.Host = u.Host

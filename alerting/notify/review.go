@@ -3,6 +3,7 @@ package notify
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
@@ -19,7 +20,7 @@ func (r *receiver) forPeopleLocked(firing []api.Alert) (lasting []api.Alert) {
 		e := r.queue[key]
 		isOpen := e != nil && e.open()
 		isToldOf := isOpen && groupOf(e.Alert) == groupOf(a)
-		if alerting.IsOfSilentGateways(a) && !r.filter.hasGroup(groupOf(a)) && !isToldOf {
+		if alerting.IsOfSilentGateways(a) && !r.filter().hasGroup(groupOf(a)) && !isToldOf {
 			continue // It must not stand for the alert of another group in the same incident.
 		}
 		account, isReviewed := r.review(a, isOpen)
@@ -101,12 +102,14 @@ func (e *entry) takeAccount(account api.Incident) {
 
 // isAdvice reports whether an alert only says what a team could do better. That is told once.
 func (e entry) isAdvice() bool {
-	return e.isSlowBurn() || (e.Name() == alerting.FleetErrorsRule && e.Redundant && e.Severity() == api.Warning)
+	return e.canWait() || (e.Name() == alerting.FleetErrorsRule && e.Redundant && e.Severity() == api.Warning)
 }
 
-// isSlowBurn reports whether an alert is about a budget that burns slowly. That can wait for office hours.
-func (e entry) isSlowBurn() bool {
-	return alerting.IsTroubleRule(e.Name()) && e.Labels["trouble"] == alerting.SlowBurnTrouble
+// canWait reports whether an alert is about a budget that burns slowly, or about something that expires in days.
+// That can wait for office hours.
+func (e entry) canWait() bool {
+	kind := e.Labels["trouble"]
+	return alerting.IsTroubleRule(e.Name()) && (kind == alerting.SlowBurnTrouble || strings.HasPrefix(kind, alerting.ExpiryPrefix))
 }
 
 // hasEased reports whether a trouble that people know as critical has only a milder alert left. Its conversation

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -57,11 +58,35 @@ type Settings struct {
 func (s Settings) Validate() error {
 	targets, err := s.targets()
 	if err == nil {
-		_, err = s.filters(targets)
-		_, weeklyErr := s.weeklyTimes(targets)
-		err = errors.Join(err, weeklyErr)
+		_, err = s.choices(targets)
 	}
 	return err
+}
+
+// choices returns those of each target.
+func (s Settings) choices(targets []target) ([]choices, error) {
+	all := make([]choices, len(targets))
+	filters, err := s.filters(targets)
+	for i, t := range targets {
+		all[i] = choices{filter: filters[i], mailbox: t.mailbox}
+	}
+	return all, errors.Join(err, s.setWeeklyTimes(targets, all))
+}
+
+// nextSetting matches the comma before a further RECEIVER= in one value. A variable cannot be repeated like a flag.
+var nextSetting = regexp.MustCompile(`,[,\s]*((?:alertmanager|json|slack|teams|discord|telegram|ntfy|pagerduty|email)(?:-\d+)?=)`)
+
+// splitSettings returns each RECEIVER=VALUE of some values on its own.
+func splitSettings(values []string) (settings []string) {
+	const separator = "\x00" // No argument and no variable can have it.
+
+	for _, value := range values {
+		value = nextSetting.ReplaceAllString(strings.Trim(value, ", \t\r\n"), separator+"$1")
+		for setting := range strings.SplitSeq(value, separator) {
+			settings = append(settings, strings.TrimSpace(setting))
+		}
+	}
+	return settings
 }
 
 func (s Settings) timeout() time.Duration { return cmp.Or(s.Timeout, DefaultTimeout) }
@@ -74,10 +99,18 @@ type target struct {
 	tokenFile    string
 	keyFile      string  // of PagerDuty
 	mailbox      mailbox // of e-mail, in place of the others
+	// flag is the one that gives it. A stored target has storedID instead, and key in place of keyFile.
+	flag          string
+	storedID, key string
 }
+
+func (t target) isStored() bool { return t.storedID != "" }
 
 // id names a target in files and keys, so that the order of flags may change.
 func (t target) id() string {
+	if t.isStored() {
+		return t.format + "-" + t.storedID
+	}
 	sum := sha256.Sum256([]byte(t.url + t.urlFile + t.keyFile + t.mailbox.to.Address))
 	return fmt.Sprintf("%s-%x", t.format, sum[:8])
 }
@@ -86,6 +119,9 @@ func (t target) id() string {
 func (t target) routingKey() (string, error) {
 	if t.format != formatPagerDuty {
 		return "", nil
+	}
+	if t.isStored() {
+		return t.key, nil
 	}
 	key, err := secretfile.Word(t.keyFile)
 	if err == nil && len(key) != routingKeyLength {
@@ -98,6 +134,10 @@ func (s Settings) targets() ([]target, error) {
 	var all []target
 	var errs []error
 	add := func(flag string, i int, t target) {
+		t.flag, _, _ = strings.Cut(flag, " ")
+		if t.keyFile != "" {
+			t.flag = "--alert-pagerduty-key-file"
+		}
 		if _, err := t.address(); err != nil {
 			errs = append(errs, fmt.Errorf("%s, number %d: %w", flag, i+1, err))
 		} else if !slices.Contains(all, t) {

@@ -86,7 +86,7 @@ func (n *Notifier) forgetRemoved(ctx context.Context) {
 			continue
 		}
 		if err := n.told.DeleteFunc(ctx, func(key string, e entry) bool {
-			return time.Since(e.Sent) > keepUnknown && !slices.ContainsFunc(n.receivers, func(r *receiver) bool { return strings.HasPrefix(key, r.target.id()) })
+			return time.Since(e.Sent) > keepUnknown && !slices.ContainsFunc(n.all(), func(r *receiver) bool { return strings.HasPrefix(key, r.target.id()) })
 		}); err != nil {
 			n.opts.Log.Warn("could not delete what removed receivers were told", "err", err)
 		}

@@ -31,6 +31,8 @@ type mailSession struct {
 	client   *mail.Client
 	conn     *smtp.Client
 	password string
+	// hidesReplies keeps the words of the server out of errors.
+	hidesReplies bool
 }
 
 // send delivers a message with one notice. Viewers read its errors, so they hold no password.
@@ -66,6 +68,9 @@ func (b mailbox) send(ctx context.Context, m message, timeout time.Duration) err
 
 // describe returns the text of an error without the password, which a server may quote.
 func (s mailSession) describe(err error) string {
+	if s.hidesReplies {
+		return withoutReply(err)
+	}
 	text := err.Error()
 	if password := strings.TrimSpace(s.password); password != "" {
 		text = strings.ReplaceAll(text, password, "…")
@@ -73,11 +78,34 @@ func (s mailSession) describe(err error) string {
 	return clip(text, maxSMTPErrorBytes)
 }
 
+// withoutReply says what has failed, in words that do not come from the server.
+func withoutReply(err error) string {
+	reply, isReply := errors.AsType[*textproto.Error](err)
+	failed, isOfMail := errors.AsType[*mail.SendError](err)
+	_, isOfCertificate := errors.AsType[*tls.CertificateVerificationError](err)
+	switch {
+	case isOfMail && failed.ErrorCode() != 0:
+		return fmt.Sprintf("%s failed with the code %d", failed.Reason, failed.ErrorCode())
+	case isReply:
+		return fmt.Sprintf("the server responded with the code %d", reply.Code)
+	case isOfCertificate:
+		return "the server's certificate is not valid for its name, has expired, or is of an unknown authority"
+	case strings.Contains(err.Error(), "does not support STARTTLS"):
+		return "the server does not offer STARTTLS: choose another encryption or port"
+	}
+	return "the server does not respond as a mail server with this encryption does: check the port and the encryption"
+}
+
 // connect greets the server and logs in. The connection is closed when ctx ends. The library's own would
 // outlast both the context and a failed login.
 func (b mailbox) connect(ctx context.Context, password string) (s mailSession, err error) {
 	s.password = password
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", b.server.Host)
+	s.hidesReplies = b.isStored
+	dial := new(net.Dialer).DialContext
+	if b.isStored {
+		dial = guard.DialContext
+	}
+	conn, err := dial(ctx, "tcp", b.server.Host)
 	if err != nil {
 		return s, err
 	}

@@ -67,7 +67,7 @@ type weeklyText struct {
 
 // Audience returns that of the receiver with a name.
 func (n *Notifier) Audience(receiver string) (Audience, bool) {
-	for _, r := range n.receivers {
+	for _, r := range n.listed() {
 		if r.name == receiver && isChat(r.target.format) {
 			return r.audience(), true
 		}
@@ -76,27 +76,23 @@ func (n *Notifier) Audience(receiver string) (Audience, bool) {
 }
 
 func (r *receiver) audience() Audience {
-	a := Audience{Severity: r.filter.severity, Zone: time.UTC, Environments: r.filter.names.Environments.Only, Groups: r.filter.groups}
-	if r.filter.groups != nil || r.filter.leftOut != nil {
-		a.HasGroup = r.filter.hasGroup
+	a := Audience{Severity: r.filter().severity, Zone: time.UTC, Environments: r.filter().names.Environments.Only, Groups: r.filter().groups}
+	if r.filter().groups != nil || r.filter().leftOut != nil {
+		a.HasGroup = r.filter().hasGroup
 	}
-	if r.weekly != nil {
-		a.Zone = r.weekly.zone
+	if weekly := r.choices.Load().weekly; weekly != nil {
+		a.Zone = weekly.zone
 	}
 	return a
 }
 
-// openWeekly gives the receivers their times, and reads the records if any has one.
-func (n *Notifier) openWeekly(targets []target) error {
-	times, err := n.opts.weeklyTimes(targets)
-	if err != nil || len(n.opts.Settings.Weekly) == 0 {
-		return err
-	}
+// openWeekly reads the records. Any stored receiver may come to need them.
+func (n *Notifier) openWeekly() (err error) {
 	if n.opts.Store == nil || n.opts.WriteWeekly == nil {
-		return errors.New("a weekly message needs Options.Store and Options.WriteWeekly")
-	}
-	for i, r := range n.receivers {
-		r.weekly = times[i]
+		if len(n.opts.Settings.Weekly) > 0 {
+			return errors.New("a weekly message needs Options.Store and Options.WriteWeekly")
+		}
+		return nil
 	}
 	// A manager that has lost the lead still has to store what it sent.
 	if n.weekly, err = mirror.Open[weeklyRecord](context.Background(), n.opts.Store.Unfenced(), weeklyPrefix, n.opts.Log); err != nil {
@@ -123,8 +119,8 @@ type weeklySender struct {
 func (r *receiver) runWeekly(ctx context.Context, records *mirror.Map[weeklyRecord]) {
 	s := weeklySender{receiver: r, records: records}
 	for {
-		if r.opts.role().leads {
-			s.step(ctx, time.Now())
+		if c := r.choices.Load(); c.weekly != nil && r.opts.role().leads {
+			s.step(ctx, c, time.Now())
 		}
 		if sleep.ToTick(ctx, checkEvery) != nil {
 			return
@@ -132,8 +128,8 @@ func (r *receiver) runWeekly(ctx context.Context, records *mirror.Map[weeklyReco
 	}
 }
 
-func (s *weeklySender) step(ctx context.Context, now time.Time) {
-	due := s.weekly.last(now)
+func (s *weeklySender) step(ctx context.Context, c *choices, now time.Time) {
+	due := c.weekly.last(now)
 	record, isKnown := s.records.All()[s.target.id()]
 	switch {
 	case now.Before(s.next):
@@ -141,7 +137,7 @@ func (s *weeklySender) step(ctx context.Context, now time.Time) {
 		s.finish(ctx, now)
 	case record.Until.Before(s.done):
 		s.finish(ctx, s.done)
-	case !record.Until.Before(due):
+	case !record.Until.Before(due), due.Before(c.weeklySince):
 	case now.Sub(due) > weeklyPatience:
 		s.log.Warn("a weekly message is left out, because it could not be sent within a day", "due", due)
 		s.finish(ctx, due)
@@ -242,7 +238,7 @@ func (r *receiver) weeklyParts(paragraphs []string, due time.Time) (parts []mess
 		endsParagraph[len(lines)-1] = true
 	}
 	partOf := func(lines []string) message {
-		return message{receiver: r.name, page: r.opts.PageURL, weekly: &weeklyText{lines, r.opts.Labels["cluster"], due}}
+		return message{receiver: r.name, page: r.opts.pageURL(), weekly: &weeklyText{lines, r.opts.Labels["cluster"], due}}
 	}
 	limit, isLimited := chatLimits[r.target.format]
 	for len(lines) > 0 {

@@ -64,9 +64,9 @@ func (w weeklyTime) last(now time.Time) time.Time {
 	}
 }
 
-// weeklyTimes returns the time of each target, or nil for one that gets no weekly message.
-func (s Settings) weeklyTimes(targets []target) ([]*weeklyTime, error) {
-	times, all := make([]*weeklyTime, len(targets)), names(targets)
+// setWeeklyTimes sets the time in the choices of each target that gets the weekly message.
+func (s Settings) setWeeklyTimes(targets []target, chosen []choices) error {
+	all := names(targets)
 	var chats []string
 	for i, t := range targets {
 		if isChat(t.format) {
@@ -74,13 +74,14 @@ func (s Settings) weeklyTimes(targets []target) ([]*weeklyTime, error) {
 		}
 	}
 	var errs []error
-	for _, setting := range s.Weekly {
+	for _, setting := range splitSettings(s.Weekly) {
 		name, text, _ := strings.Cut(setting, "=")
 		when, err := parseWeeklyTime(text)
 		isKnown := false
 		for i, t := range targets {
 			if slices.Contains(chats, all[i]) && (name == all[i] || name == t.format) {
-				times[i], isKnown = &when, true
+				chosen[i].setWeekly(when)
+				isKnown = true
 			}
 		}
 		if !isKnown {
@@ -90,5 +91,14 @@ func (s Settings) weeklyTimes(targets []target) ([]*weeklyTime, error) {
 			errs = append(errs, fmt.Errorf("--alert-weekly %q: %w", setting, err))
 		}
 	}
-	return times, errors.Join(errs...)
+	return errors.Join(errs...)
+}
+
+// setWeekly replaces the time of the weekly message, and leaves a hint if there was another.
+func (c *choices) setWeekly(when weeklyTime) {
+	if c.weekly != nil && c.weekly.String() != when.String() {
+		hint := fmt.Sprintf("--alert-weekly gives it two times, and %s replaces %s: a receiver gets one message a week.", when, c.weekly)
+		c.hints = append(c.hints, hint)
+	}
+	c.weekly = &when
 }

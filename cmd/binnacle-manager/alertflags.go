@@ -27,6 +27,7 @@ func addAlertFlags(f *pflag.FlagSet, o *manager.AlertOptions) {
 	f.StringArrayVar(&o.Weekly, "alert-weekly", o.Weekly, "when a chat or a mailbox gets the weekly message, as `RECEIVER=TIME`, such as 'slack-1=mon 09:00 Europe/Berlin'; repeatable")
 	f.DurationVar(&o.Repeat, "alert-repeat", o.Repeat, "`DURATION` after which an alert that is still firing is sent to webhooks and mailboxes again; 0 means never")
 	f.StringVar(&o.PageURL, "alert-page-url", o.PageURL, "external `URL` of the web UI, for links in alerts")
+	f.BoolVar(&o.FlagsOnly, "alert-flags-only", o.FlagsOnly, "ignore the receivers, the heartbeat and the address for links that admins have stored, and refuse new ones")
 	f.StringVar(&o.Cluster, "alert-cluster", o.Cluster, "`NAME` of this cluster in alerts (default its id)")
 	f.StringVar(&o.RulesFile, "alert-rules", o.RulesFile, "Prometheus rule `FILE` that replaces the built-in rules, which \"binnacle alert rules\" prints")
 	f.DurationVar(&o.Interval, "alert-interval", o.Interval, "`DURATION` between evaluations of the alert rules")

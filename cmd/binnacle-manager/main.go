@@ -76,7 +76,7 @@ the environment, which overrides the file. Durations take s, m, h, d, w and y. S
 MB and GB (powers of 1000), or MiB and GiB.
 
 An empty variable for a receiver of alerts counts as unset. Any other empty variable overrides the file.
-The variables for webhooks, Alertmanagers and PagerDuty take several values, separated by commas.
+The variables for webhooks, Alertmanagers, PagerDuty and their filters take several values, separated by commas.
 
 The first start creates the cluster key, a community license, and in --tokens-dir the files join.token,
 admin.token, reader.token and otlp.token. With --credentials-dir it creates no tokens.`,
@@ -96,6 +96,8 @@ admin.token, reader.token and otlp.token. With --credentials-dir it creates no t
 			}
 			o.Log, o.Flags = log, publicFlags(cmd.Flags())
 			o.HoldSeatOnStop = cmd.Flags().Changed("seat-hold")
+			o.Alerts.HasPageURL = cmd.Flags().Changed("alert-page-url")
+			o.Alerts.HasHeartbeat = cmd.Flags().Changed("alert-heartbeat-url") || cmd.Flags().Changed("alert-heartbeat-url-file")
 			manager.LimitMemory(o.Log)
 			return manager.Serve(cmd.Context(), o, func(m *manager.Manager) {
 				publishHealth(m, log)

@@ -54,7 +54,7 @@ func printAlerts(w io.Writer, alerts api.Alerts) {
 		printf(w, "%s\t%s\t%s\t%s\n", a.Name(), a.Severity(), clock(a.Since), summary)
 	}
 	if len(alerts.Receivers) == 0 {
-		fmt.Fprintln(w, "\nNo receivers are configured: start the manager with --alert-email, --alertmanager-url, --alert-webhook-file or --alert-pagerduty-key-file.")
+		fmt.Fprintln(w, "\nNo receivers are configured: run `binnacle receivers add`, or start the manager with --alert-email, --alertmanager-url, --alert-webhook-file or --alert-pagerduty-key-file.")
 		return
 	}
 	fmt.Fprintln(w, "\nRECEIVER\tHOST\tWAITING\tLAST DELIVERY\tPROBLEM\tGETS")

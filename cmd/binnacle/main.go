@@ -156,7 +156,7 @@ complete, or a deploy does harm; 5 no manager responded; 6 a preview found break
 		newDrain(&conn, "undrain", "Send traffic to a drained node again"))
 	group("clients", "Control client access:", newRevocation(&conn), newAPIKey(&conn), newQuota(&conn))
 	group("admin", "Administer the cluster:",
-		newManagers(&conn), newClock(&conn), newClusterKey(&conn), newLicense(&conn), newToken(&conn), newBackup(&conn), newAudit(&conn), newAlert(&conn), newSilence(&conn), newSetup(&conn), newGrafana(&conn), newDiscovery(&conn), newHealth(&conn),
+		newManagers(&conn), newClock(&conn), newClusterKey(&conn), newLicense(&conn), newToken(&conn), newBackup(&conn), newAudit(&conn), newAlert(&conn), newReceivers(&conn), newSilence(&conn), newSetup(&conn), newGrafana(&conn), newDiscovery(&conn), newHealth(&conn),
 		newSupportBundle(&conn))
 	group("this", "Local settings and tools:",
 		newContext(&conn), newWhoami(&conn), newLogin(&conn), newAPI(&conn))

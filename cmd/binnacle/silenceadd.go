@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
@@ -38,6 +39,8 @@ type silenceFlags struct {
 	weekdays                      []string
 	zone, expires                 string
 	isDryRun                      bool
+	// kept has the matchers that an edit leaves as they are.
+	kept []api.Matcher
 }
 
 func newSilenceAdd(conn *connection) *cobra.Command {
@@ -62,7 +65,12 @@ func newSilenceAdd(conn *connection) *cobra.Command {
 			})
 		},
 	}
-	f := cmd.Flags()
+	o.register(cmd.Flags())
+	cmd.Flags().BoolVar(&o.isDryRun, "dry-run", false, "only show what it would have held back; it then needs no reason and no end")
+	return cmd
+}
+
+func (o *silenceFlags) register(f *pflag.FlagSet) {
 	f.StringVar(&o.from, "from", "", "start at this `TIME`: "+timerange.FormsAhead+" (default now)")
 	f.StringVar(&o.until, "until", "", "end at this `TIME`, in the same format as --from")
 	f.StringVar(&o.duration, "for", "", "end this `DURATION` after the start, such as 2h or 1d")
@@ -70,16 +78,15 @@ func newSilenceAdd(conn *connection) *cobra.Command {
 	f.StringSliceVar(&o.weekdays, "every", nil, "repeat on these `WEEKDAYS`, such as sun, sat,sun, mon-fri or day; --from and --until are then times of day")
 	f.StringVar(&o.zone, "time-zone", "", "the `ZONE` of a silence that repeats, such as Europe/Berlin or UTC (default the local one)")
 	f.StringVar(&o.expires, "expires", "", "stop repeating at this `TIME`, such as 90d or 2027-06-30 (default in a year)")
-	f.BoolVar(&o.isDryRun, "dry-run", false, "only show what it would have held back; it then needs no reason and no end")
-	return cmd
 }
 
 func (o *silenceFlags) request(args []string) (r api.SilenceRequest, err error) {
 	hasOneEnd := (o.until == "") != (o.duration == "")
-	if len(args) == 0 || (!o.isDryRun && (o.reason == "" || !hasOneEnd)) {
+	if len(args)+len(o.kept) == 0 || (!o.isDryRun && (o.reason == "" || !hasOneEnd)) {
 		return r, errors.New("a silence needs a matcher such as service=shop, a --reason, and either --for or --until")
 	}
 	r.Reason = o.reason
+	r.Matchers = o.kept
 	for _, arg := range args {
 		m, err := api.ParseMatcher(arg)
 		if err != nil {
@@ -147,6 +154,10 @@ func addSilence(ctx context.Context, c *api.Client, conn *connection, cmd *cobra
 	if err != nil {
 		return err
 	}
+	return printNewSilence(conn, cmd, s)
+}
+
+func printNewSilence(conn *connection, cmd *cobra.Command, s api.Silence) error {
 	when := "from " + clock(s.StartsAt) + " to " + clock(s.EndsAt)
 	if s.Repeat != nil {
 		when = s.Repeat.String() + " until " + clock(s.EndsAt)
@@ -154,7 +165,7 @@ func addSilence(ctx context.Context, c *api.Client, conn *connection, cmd *cobra
 	if s.Window != nil && s.State == api.SilencePending {
 		when += ". Its first window begins on " + dayOf(s.Window.From, s.Repeat.TimeZone)
 	}
-	err = conn.done(cmd, s, "Silence %s is %s: %s %s.\n", s.ID, s.State, s.Selector(), when)
+	err := conn.done(cmd, s, "Silence %s is %s: %s %s.\n", s.ID, s.State, s.Selector(), when)
 	if s.Preview == nil {
 		return err
 	}

@@ -173,7 +173,7 @@ func heldAt(alerts []api.Alert, h *api.Health) string {
 		return ""
 	}
 	slices.Sort(names)
-	return " It is still open at " + words.And(slices.Compact(names)) + "."
+	return " Still open at: " + strings.Join(slices.Compact(names), ", ") + "."
 }
 
 // printSummary prints the manager's sentence, and the alerts that it leaves out.

@@ -13,6 +13,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -63,6 +64,8 @@ type Access struct {
 	tokens   map[string]token   // by id
 	sessions map[string]session // by hash of the cookie
 	codes    map[string]code    // by hash of the code; lost with the process
+	// used has when this manager last admitted each token that expires.
+	used map[string]time.Time
 	// ended has the keys that this manager has deleted, until the follower sees that.
 	ended map[string]bool
 	// undeleted are the keys of ended sessions that the store still has.
@@ -257,6 +260,27 @@ func (a *Access) List() []api.Token {
 	}
 	slices.SortFunc(list, func(x, y api.Token) int { return x.Created.Compare(y.Created) })
 	return list
+}
+
+// LastUses returns when this manager last admitted each token that expires, by its id.
+func (a *Access) LastUses() map[string]time.Time {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	maps.DeleteFunc(a.used, func(id string, _ time.Time) bool { return a.tokens[id].ID == "" })
+	return maps.Clone(a.used)
+}
+
+// noteUse leaves out the logins of people, who simply log in again.
+func (a *Access) noteUse(t token) {
+	if t.Expires.IsZero() || t.Person != nil {
+		return
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.used == nil {
+		a.used = map[string]time.Time{}
+	}
+	a.used[t.ID] = time.Now()
 }
 
 // IsLastAdmin reports whether no other token than this one is good for an admin.

@@ -27,6 +27,7 @@ func (a *Access) byToken(s string) (Principal, bool) {
 	if !ok || subtle.ConstantTimeCompare([]byte(hash(secret)), []byte(t.Hash)) != 1 {
 		return Principal{}, false
 	}
+	a.noteUse(t)
 	return t.principal()
 }
 

@@ -109,7 +109,7 @@ var receiverNames = map[string]string{
 
 // receiverName says where a receiver's messages go. Other chats take Slack's format too, so their hosts name them.
 func receiverName(r *api.AlertReceiver) string {
-	format, _, _ := strings.Cut(r.Name, "-")
+	format, _, _ := strings.Cut(cmp.Or(r.Format, r.Name), "-")
 	host := (&url.URL{Host: r.Host}).Hostname()
 	isSlack := host == "" || strings.HasSuffix(host, ".slack.com") || strings.HasSuffix(host, ".slack-gov.com")
 	if format == "slack" && !isSlack {

@@ -39,6 +39,8 @@ type heartbeat struct {
 	ClusterKey string `json:"cluster_key,omitempty"`
 	// Sparse says that its stores can read sparse exports.
 	Sparse bool `json:"sparse,omitempty"`
+	// Receivers says that it reads the stored receivers of alerts.
+	Receivers bool `json:"receivers,omitempty"`
 	// The rest is missing while it starts.
 	Epoch    uint64             `json:"epoch,omitempty"`
 	HTTPAddr string             `json:"http_addr,omitempty"`
@@ -71,6 +73,7 @@ type view struct {
 func (ro *roster) ownHeartbeat() heartbeat {
 	h := heartbeat{ID: ro.id.ID, Version: binnacle.Version, Commit: buildinfo.Commit(), Started: ro.started, Now: time.Now(), Members: ro.o.Join.Members}
 	h.ClusterKey, h.Sparse = ro.o.Authority.Newest().Fingerprint(), true
+	h.Receivers = true
 	local := ro.local.Load()
 	if local == nil {
 		return h
@@ -150,6 +153,12 @@ func (ro *roster) heardOf(id string) heard {
 
 // ReadsSparse reports whether the manager id has said that it can read sparse exports.
 func (ro *roster) ReadsSparse(id string) bool { return ro.heardOf(id).beat.Sparse }
+
+// IgnoresReceivers reports whether the manager id has answered as a version without stored receivers.
+func (ro *roster) IgnoresReceivers(id string) bool {
+	beat := ro.heardOf(id).beat
+	return beat.ID != "" && !beat.Receivers
+}
 
 // Reachable reports whether the manager id answered the last heartbeat.
 func (ro *roster) Reachable(id string) bool { return ro.heardOf(id).answers }

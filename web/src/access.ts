@@ -38,6 +38,7 @@ const NEEDS: Partial<Record<Page, { role: Role; right?: string }>> = {
   traces: { role: "operator", right: "traces:read" },
   trace: { role: "operator", right: "traces:read" },
   tokens: { role: "admin" },
+  receivers: { role: "admin" },
   audit: { role: "admin", right: "audit:read" },
 };
 

@@ -96,11 +96,13 @@ export interface Alert {
   redundant?: boolean;
   /** `silenced_by` has the ids of the silences that match it now. */
   silenced_by?: string[];
+  /** `open_at` names the receivers that have heard of it, and not yet of its end. */
+  open_at?: string[];
 }
 
 /** AlertReceiver is the state of an Alertmanager, a webhook, a mailbox or a PagerDuty service. */
 export interface AlertReceiver {
-  /** `name` is the format and a number, such as slack-1. */
+  /** `name` is the format and a number, such as slack-1, unless it is stored. */
   name: string;
   /** `host` is the host of its URL. The rest of the URL is a secret. */
   host: string;
@@ -125,6 +127,10 @@ export interface AlertReceiver {
   error?: string;
   /** `notice` says what a test message lacked, such as a link. Only the outcome of a test has it. */
   notice?: string;
+  /** `format` is that of its messages, such as slack or email. */
+  format?: string;
+  /** `flag` names the flag that gives it, which may also be a variable or a key of the manager's file. It is empty for a stored receiver. */
+  flag?: string;
 }
 
 /** A list of AlertReceiver objects. */
@@ -132,6 +138,33 @@ export interface AlertReceiverList {
   items: AlertReceiver[];
   /** `notices` name the services, environments and groups of the query that are unknown, or that cannot be told from others. */
   notices?: QueryNotice[];
+}
+
+/** AlertSettings are the heartbeat and the address for links. */
+export interface AlertSettings {
+  /** `page_url` is where browsers reach the web UI. Messages link to it. */
+  page_url?: string;
+  /** `heartbeat_host` is the host of the watchdog's URL, whose rest is a secret. */
+  heartbeat_host?: string;
+  /** `last_heartbeat` is when the watchdog last accepted one. `heartbeat_error` says why the last call failed. */
+  last_heartbeat?: string;
+  /** `last_heartbeat` is when the watchdog last accepted one. `heartbeat_error` says why the last call failed. */
+  heartbeat_error?: string;
+  /** `page_url_flag` and `heartbeat_flag` name the flag that decides a setting. It then cannot be changed. */
+  page_url_flag?: string;
+  /** `page_url_flag` and `heartbeat_flag` name the flag that decides a setting. It then cannot be changed. */
+  heartbeat_flag?: string;
+  /** `read_only` says why neither these settings nor receivers can be saved. It is empty if they can. */
+  read_only?: string;
+}
+
+/** AlertSettingsChange is the body of PATCH /v1/alert-settings. A field that is missing keeps its setting, and an empty one removes it. */
+export interface AlertSettingsChange {
+  page_url?: string;
+  /** `heartbeat_url` is called each minute while the manager can alert. No response has it. */
+  heartbeat_url?: string;
+  /** `heartbeat_token` is a bearer token for that URL, and is only taken together with it. */
+  heartbeat_token?: string;
 }
 
 /** Alerts is the answer of GET /v1/alerts. */
@@ -1340,6 +1373,12 @@ export interface Incident {
   ending?: string;
   /** `returns` counts how often the cause came back within ten minutes of its end. */
   returns?: number;
+  /** `all_clear` is when a chat was last due to hear that it is over, or only a warning. `relapsed` is when it was last found to be critical after that. Each ends an acknowledgement. */
+  all_clear?: string;
+  /** `all_clear` is when a chat was last due to hear that it is over, or only a warning. `relapsed` is when it was last found to be critical after that. Each ends an acknowledgement. */
+  relapsed?: string;
+  /** `critical_because` names the objective whose burn has made it critical while it lasts. `summary` tells it too. */
+  critical_because?: string;
   /** `acknowledged` is set while an acknowledgement holds. `silenced_by` has the ids of the silences that match it now. */
   acknowledged?: Acknowledgement;
   /** `acknowledged` is set while an acknowledgement holds. `silenced_by` has the ids of the silences that match it now. */
@@ -1437,6 +1476,12 @@ export interface IncidentDetail {
   ending?: string;
   /** `returns` counts how often the cause came back within ten minutes of its end. */
   returns?: number;
+  /** `all_clear` is when a chat was last due to hear that it is over, or only a warning. `relapsed` is when it was last found to be critical after that. Each ends an acknowledgement. */
+  all_clear?: string;
+  /** `all_clear` is when a chat was last due to hear that it is over, or only a warning. `relapsed` is when it was last found to be critical after that. Each ends an acknowledgement. */
+  relapsed?: string;
+  /** `critical_because` names the objective whose burn has made it critical while it lasts. `summary` tells it too. */
+  critical_because?: string;
   /** `acknowledged` is set while an acknowledgement holds. `silenced_by` has the ids of the silences that match it now. */
   acknowledged?: Acknowledgement;
   /** `acknowledged` is set while an acknowledgement holds. `silenced_by` has the ids of the silences that match it now. */
@@ -2489,6 +2534,78 @@ export interface ReasonList {
   notices?: QueryNotice[];
 }
 
+/** Receiver is a receiver with its state. */
+export interface Receiver {
+  /** `name` is the format and a number, such as slack-1, unless it is stored. */
+  name: string;
+  /** `host` is the host of its URL. The rest of the URL is a secret. */
+  host: string;
+  /** `severity` is the lowest that it gets, and `groups` are those that it hears of, with commas. Empty means all. */
+  severity?: Severity;
+  /** `severity` is the lowest that it gets, and `groups` are those that it hears of, with commas. Empty means all. */
+  groups?: string;
+  /** `services` and `environments` limit it likewise. An exclamation mark before a name excludes it. */
+  services?: string;
+  /** `services` and `environments` limit it likewise. An exclamation mark before a name excludes it. */
+  environments?: string;
+  /** `weekly` is when it gets the weekly message, such as "mon 09:00 Europe/Berlin". */
+  weekly?: string;
+  /** `groups_left_out` lists the groups that those names do not select, with commas. A hyphen stands for the unnamed one. */
+  groups_left_out?: string;
+  /** `hint` says what is probably wrong with its URL or its filters. */
+  hint?: string;
+  /** `waiting` counts the alerts that are due and not yet delivered. */
+  waiting: number;
+  last_delivery?: string;
+  /** `error` says why the last attempt failed. It is empty after a success. */
+  error?: string;
+  /** `notice` says what a test message lacked, such as a link. Only the outcome of a test has it. */
+  notice?: string;
+  /** `format` is that of its messages, such as slack or email. */
+  format?: string;
+  /** `flag` names the flag that gives it, which may also be a variable or a key of the manager's file. It is empty for a stored receiver. */
+  flag?: string;
+  /** `settings` is set for a stored receiver, and has no secrets. A receiver of flags cannot be changed. */
+  settings?: ReceiverSettings;
+}
+
+/** A list of Receiver objects. */
+export interface ReceiverList {
+  items: Receiver[];
+  /** `notices` name the services, environments and groups of the query that are unknown, or that cannot be told from others. */
+  notices?: QueryNotice[];
+}
+
+/** ReceiverSettings say where a receiver's alerts go, and which it gets. `url`, `key` and `password` are secrets, which no response has. A change that leaves one of them empty keeps the stored one, unless it also changes `format`, `server` or `user`. */
+export interface ReceiverSettings {
+  /** `name` has up to 40 lower-case letters, digits, dots, hyphens and underscores. It defaults to the format, and cannot be changed. */
+  name?: string;
+  /** `format` is slack, teams, discord, telegram, ntfy, json, pagerduty or email. If it is empty, it follows from `url`, `key` or `to`. */
+  format?: string;
+  /** `url` is that of a chat or a webhook. */
+  url?: string;
+  /** `key` is the integration key of a service in PagerDuty. */
+  key?: string;
+  /** `server` is the mail server: smtp://HOST[:PORT] for STARTTLS, smtps://HOST[:PORT] for TLS, or smtp+insecure://HOST[:PORT]. For PagerDuty it is the `url` of the Events API, which defaults to that of the US region. */
+  server?: string;
+  /** `to` is the address of a mailbox, and `from` that of the sender, which defaults to `user`. */
+  to?: string;
+  /** `to` is the address of a mailbox, and `from` that of the sender, which defaults to `user`. */
+  from?: string;
+  /** `user` and `password` are the login at the mail server, if it needs one. */
+  user?: string;
+  /** `user` and `password` are the login at the mail server, if it needs one. */
+  password?: string;
+  /** `severity` is the lowest that it gets. Empty means all. */
+  severity?: Severity;
+  /** `services` and `environments` limit it to some names. An exclamation mark before a name excludes it. */
+  services?: string[];
+  /** `services` and `environments` limit it to some names. An exclamation mark before a name excludes it. */
+  environments?: string[];
+  /** `weekly` is when a chat or a mailbox gets the weekly message, such as "mon 09:00 Europe/Berlin". */
+  weekly?: string;
+}
+
 /** RefusedSender counts the exports from one address that were refused for one reason, in whole or in part. */
 export interface RefusedSender {
   address: string;
@@ -3011,6 +3128,8 @@ export interface SetupStep {
   text: string;
   /** `setting` is the flag or key to add, with an example value. */
   setting: string;
+  /** `form` is the path on the page at which an admin takes the step without a restart, if there is one. */
+  form?: string;
 }
 
 /** A list of SetupStep objects. */

@@ -8,6 +8,7 @@ import { ManagerNotice } from "./components/managernotice";
 import { Menu, tabOf, Tabs } from "./components/menu";
 import { NoAccess } from "./components/noaccess";
 import { buildOf, span } from "./format";
+import { manualHref } from "./manual";
 import { AuditPage } from "./pages/audit";
 import { ClientsPage } from "./pages/clients";
 import { ConfigPage } from "./pages/config";
@@ -114,9 +115,11 @@ function view(store: Store, route: Route) {
     case "clients":
       return <ClientsPage store={store} />;
     case "objectives":
-      return <LaterPage store={store} view="ObjectivesPage" />;
+      return <LaterPage store={store} view="ObjectivesPage" key="objectives" />;
+    case "receivers":
+      return <LaterPage store={store} view="ReceiversPage" key="receivers" />;
     case "objective":
-      return <LaterPage store={store} view="ObjectivePage" />;
+      return <LaterPage store={store} view="ObjectivePage" key="objective" />;
     case "nodes":
       return <NodesPage store={store} />;
     case "node":
@@ -180,7 +183,7 @@ function Status({ store }: { store: Store }) {
 /** The build of the manager that serves the page. */
 function Footer({ store }: { store: Store }) {
   const cluster = useStore(store, (s) => s.overview?.cluster);
-  return cluster ? <footer class="build aside" data-testid="build">Binnacle {buildOf(cluster)}</footer> : null;
+  return cluster ? <footer class="build aside" data-testid="build">Binnacle {buildOf(cluster)} · <a href={manualHref()} rel="noreferrer" data-testid="manual">Manual</a></footer> : null;
 }
 
 /** Who is logged in, with the way out; for anonymous visitors the way in. */

@@ -25,7 +25,7 @@ const CHANGE_TIMEOUT_MS = 90_000;
 
 /** One call. A body that is a string is sent as it is, anything else as JSON. */
 export interface Call {
-  method: "GET" | "POST" | "PUT" | "DELETE";
+  method: "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
   path: string;
   body?: unknown;
   headers?: Record<string, string>;

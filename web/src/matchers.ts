@@ -23,7 +23,7 @@ export function parseMatchers(text: string): Matcher[] {
 }
 
 /** A name comes from a sender, so it must not begin another line or look like another operator. */
-function lineOf(name: string, op: string, value: string): string {
+export function lineOf(name: string, op: string, value: string): string {
   if (/[\n\r]/.test(value)) return patternLine(name, op, [value]);
   return /^$|^[\s"=~]|\s$/.test(value) ? `${name}${op}"${value}"` : name + op + value;
 }

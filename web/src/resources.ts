@@ -4,7 +4,7 @@
 
 import { lacks, may, mayReadConsumers, mayReadRequests } from "./access";
 import type {
-  Alerts, APIKeys, AuditList, AuditVerdict, BudgetReport, Clients, ConsumerList, Diff, EndpointChanges, EndpointList, EventList, Group, GroupList, GroupShares, Headline, Incident, IncidentDetail, IncidentList,
+  Alerts, AlertSettings, ReceiverList, APIKeys, AuditList, AuditVerdict, BudgetReport, Clients, ConsumerList, Diff, EndpointChanges, EndpointList, EventList, Group, GroupList, GroupShares, Headline, Incident, IncidentDetail, IncidentList,
   LastMinute, License, ManagerGroup, Me, Node, NodeLogs, ObjectiveList, Quotas, ReasonList, RequestList, RequestSummary, RevisionList, Revocations, Rollout, RolloutList, SenderList, SessionList, SetupStepList, SilenceList, TokenList, TrafficList, Trouble, Verdict,
 } from "./api";
 import { availabilityPath, peaksPath, periodPath, trialPath } from "./availability";
@@ -54,6 +54,8 @@ export const managersPath: Path<ManagerGroup> = "/v1/managers";
 export const tokensPath: Path<TokenList> = "/v1/tokens";
 export const sendersPath: Path<SenderList> = "/v1/senders";
 export const alertsPath: Path<Alerts> = "/v1/alerts";
+export const receiversPath: Path<ReceiverList> = "/v1/receivers";
+export const alertSettingsPath: Path<AlertSettings> = "/v1/alert-settings";
 export const setupPath: Path<SetupStepList> = "/v1/setup";
 export const auditPath: Path<AuditList> = "/v1/audit?limit=1000";
 export const auditVerdictPath: Path<AuditVerdict> = "/v1/audit/verify";
@@ -303,6 +305,8 @@ export function needs(s: NeedsOf): Need[] {
       return [each(scoped(sendersPath, scope), FAST), ...(Object.keys(scope).length > 0 ? [once(sendersPath)] : []), ...picker];
     case "incidents":
       return [{ ...history, path: incidentsPath(w, scope) }, each(scoped(alertsPath, scope), 5000), each(scoped(silencesPath, scope)), ...picker];
+    case "receivers":
+      return [each(receiversPath, 5000), each(alertSettingsPath, FAST), ...members];
     case "incident": {
       const incident = loaded(data, incidentPath(id)).body;
       const rollout = incidentRolloutPath(incident, me);

@@ -4,7 +4,7 @@
 import { between, windowName } from "./format";
 
 export type Page =
-  | "incidents" | "incident" | "deploys" | "deploy"
+  | "incidents" | "incident" | "receivers" | "deploys" | "deploy"
   | "overview" | "traffic" | "requests" | "clients" | "nodes" | "node" | "senders"
   | "config" | "group" | "upload" | "edit" | "groupEndpoints" | "editEndpoint" | "credentials" | "diff" | "rollout" | "objectives" | "objective"
   | "traces" | "trace" | "license" | "managers" | "tokens" | "events" | "audit";
@@ -18,6 +18,7 @@ export const PATTERNS: readonly { pattern: string; page: Page; moved?: (id: stri
   { pattern: "/{$}", page: "overview" },
   { pattern: "/incidents", page: "incidents" },
   { pattern: "/incidents/{id}", page: "incident" },
+  { pattern: "/receivers", page: "receivers" },
   { pattern: "/deploys", page: "deploys" },
   { pattern: "/deploys/{id}", page: "deploy" },
   { pattern: "/traffic", page: "traffic" },

@@ -20,6 +20,8 @@ const (
 	maxExplanationBytes = 200
 )
 
+var errNotHTTP = errors.New("the response is not valid HTTP")
+
 // Parse reads an absolute HTTP or HTTPS URL.
 func Parse(text string) (*url.URL, error) {
 	u, err := url.Parse(text)
@@ -49,7 +51,7 @@ func Do(client *http.Client, req *http.Request) (*http.Response, error) {
 	// Package http quotes a malformed response, which may repeat the request.
 	_, quoted, _ := strings.Cut(err.Error(), `"`)
 	if quotesSecret(quoted, req, "") {
-		return nil, errors.New("the response is not valid HTTP")
+		return nil, errNotHTTP
 	}
 	return nil, err
 }

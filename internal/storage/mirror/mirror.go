@@ -24,11 +24,12 @@ type Map[T any] struct {
 	log      *slog.Logger
 	follower *state.Follower
 	values   atomic.Pointer[map[string]T]
+	changed  chan struct{}
 }
 
 // Open reads the values. One that cannot be decoded is logged and left out.
 func Open[T any](ctx context.Context, store *state.Store, prefix string, log *slog.Logger) (*Map[T], error) {
-	m := &Map[T]{store: store, prefix: prefix, log: log, follower: store.Follow(prefix)}
+	m := &Map[T]{store: store, prefix: prefix, log: log, follower: store.Follow(prefix), changed: make(chan struct{}, 1)}
 	m.values.Store(&map[string]T{})
 	return m, m.apply(ctx, []state.Change{{Resync: true}})
 }
@@ -38,6 +39,9 @@ func (m *Map[T]) Run(ctx context.Context) { m.follower.Run(ctx, m.apply) }
 
 // All returns the values of one moment. They are shared and must not be changed.
 func (m *Map[T]) All() map[string]T { return *m.values.Load() }
+
+// Changed returns a channel that is ready once All has changed. It serves one reader.
+func (m *Map[T]) Changed() <-chan struct{} { return m.changed }
 
 // Write stores values, and deletes those that are nil. It returns once All has the changes.
 func (m *Map[T]) Write(ctx context.Context, changes map[string]*T) error {
@@ -103,5 +107,9 @@ func (m *Map[T]) apply(ctx context.Context, changes []state.Change) error {
 		}
 	}
 	m.values.Store(&values)
+	select {
+	case m.changed <- struct{}{}:
+	default:
+	}
 	return nil
 }

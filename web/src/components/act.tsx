@@ -13,6 +13,8 @@ export interface ActProps {
   action: Action;
   /** What the button says: what it does, with numbers. */
   label: string;
+  /** What the button of the dialog says, if that differs. */
+  confirm?: string | undefined;
   /** The question, in one line; the label where it is left out. */
   title?: string;
   /** The effect in numbers. Without it nothing is asked. */
@@ -68,7 +70,7 @@ export function Act(p: ActProps) {
           <div class="effect">{p.effect}</div>
           <div class="choices">
             <button type="button" class="button button-plain" onClick={() => dialog.current?.close()} data-testid="cancel">Cancel</button>
-            <button type="button" class={`button button-${p.danger ? "danger" : "primary"}`} onClick={() => void go()} disabled={p.incomplete} data-testid="confirm">{p.label}</button>
+            <button type="button" class={`button button-${p.danger ? "danger" : "primary"}`} onClick={() => void go()} disabled={p.incomplete} data-testid="confirm">{p.confirm ?? p.label}</button>
           </div>
         </dialog>
       )}

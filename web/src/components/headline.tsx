@@ -1,7 +1,7 @@
 // The top of the overview: a verdict, what needs doing, the services, and then what needs nobody.
 
 import { useRef } from "preact/hooks";
-import type { Headline as HeadlineBody, Incident, Overview, ServiceHeadline, Trouble } from "../api";
+import type { Alert, Headline as HeadlineBody, Incident, Overview, ServiceHeadline, Trouble } from "../api";
 import { plural } from "../format";
 import { mayReturn } from "../health";
 import { type Answer, atMomentOf } from "../question";
@@ -30,8 +30,8 @@ interface HeadlineProps {
   overview: Overview;
   services: readonly ServiceHeadline[];
   troubles: readonly Trouble[];
-  /** The number of alerts whose incidents have ended. */
-  held: number;
+  /** The alerts whose incidents have ended. */
+  held: readonly Alert[];
   past: readonly Incident[];
   answer: Answer | undefined;
 }
@@ -46,7 +46,7 @@ export function Headline({ store, overview, services, troubles, held, past, answ
   const ended = past.filter((i) => i.severity === "critical" && mayReturn(i, now) && !i.silenced_by && !isCurrent(i));
   const cards = (some: readonly Incident[]) => some.slice(0, MOST_INCIDENTS).map((i) => atMomentOf(answer, i));
   const lines = troubles.filter((t) => !t.incident);
-  const isSure = !areAlertsUnread && remarks.length + current.length + ended.length + held === 0;
+  const isSure = !areAlertsUnread && remarks.length + current.length + ended.length + held.length === 0;
   return (
     <>
       <Verdict store={store} overview={overview} services={services} troubles={troubles} isSure={isSure} />
@@ -66,7 +66,7 @@ export function Headline({ store, overview, services, troubles, held, past, answ
       <Services store={store} services={services} course={answer?.course} now={now} />
       <Notes lines={lines.filter((t) => !needsAction(t))} now={now} />
       {ended.length > 0 && <IncidentList store={store} incidents={cards(ended)} />}
-      {held > 0 && <p class="aside">{heldWords(held)}</p>}
+      {held.length > 0 && <p class="aside">{heldWords(held)}</p>}
     </>
   );
 }
@@ -96,7 +96,10 @@ function concernsService(t: Trouble, s: ServiceHeadline): boolean {
   return Boolean(t.of_service) && (t.group ?? "") === s.group;
 }
 
-function heldWords(count: number): string {
-  if (count === 1) return "1 critical incident has ended; its alert is held for ten minutes in case it returns.";
-  return `${count} critical incidents have ended; their alerts are held for ten minutes in case they return.`;
+function heldWords(held: readonly Alert[]): string {
+  const receivers = [...new Set(held.flatMap((a) => a.open_at ?? []))].toSorted();
+  const where = receivers.length > 0 ? ` Still open at: ${receivers.join(", ")}.` : "";
+  if (held.length === 1)
+    return `1 critical incident has ended; its alert is held for ten minutes in case it returns.${where}`;
+  return `${held.length} critical incidents have ended; their alerts are held for ten minutes in case they return.${where}`;
 }

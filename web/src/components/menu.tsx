@@ -17,6 +17,7 @@ const ENTRIES: Record<string, readonly [Tab, ...Tab[]]> = {
   Incidents: [
     { href: "/incidents", label: "Incidents and alerts", pages: ["incidents", "incident"] },
     { href: "/objectives", label: "Availability and objectives", pages: ["objectives", "objective"] },
+    { href: "/receivers", label: "Receivers", pages: ["receivers"] },
   ],
   Deploys: [{ href: "/deploys", label: "Deploys", pages: ["deploys", "deploy"] }],
   Traffic: [{ href: "/traffic", label: "Traffic", pages: ["traffic"] }],

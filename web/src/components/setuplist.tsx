@@ -1,9 +1,10 @@
-// What is missing until an outage reaches a phone. Each line opens to its exact setting.
+// What is missing until an outage reaches a phone. Each line leads to its form, and opens to its flag.
 
+import { may } from "../access";
 import { dismissSetupStep } from "../actions";
 import type { SetupStep } from "../api";
 import { setupPath } from "../resources";
-import { type Store, useData } from "../store";
+import { type Store, useData, useStore } from "../store";
 import { Act, Progress } from "./act";
 import { CopyBlock } from "./copyblock";
 
@@ -25,17 +26,23 @@ export function SetupList({ store }: { store: Store }) {
 
 function Step({ store, step }: { store: Store; step: SetupStep }) {
   const dismiss = dismissSetupStep(step.id);
+  const isAdmin = useStore(store, (s) => may(s.me, "admin"));
   // Code stands between backticks, so it is in every second part.
   const parts = step.text.split("`");
   return (
     <li data-testid={`setup-${step.id}`}>
       <details>
         <summary>
-          {step.title} <code>{step.setting}</code>
+          {step.title} {!step.form && <code>{step.setting}</code>}
         </summary>
         <p>{parts.map((part, i) => (i % 2 === 1 ? <code key={i}>{part}</code> : part))}</p>
         <CopyBlock text={step.setting} testid={`setting-${step.id}`} />
       </details>
+      {step.form && isAdmin && (
+        <a class="button button-primary" href={step.form} data-testid={`form-${step.id}`}>
+          Set up
+        </a>
+      )}
       <Act store={store} action={dismiss} label="Dismiss" testid={`dismiss-${step.id}`} />
       <Progress store={store} of={dismiss.key} done={() => ""} />
     </li>

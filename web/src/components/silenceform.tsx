@@ -1,11 +1,11 @@
-// The dialog that adds a silence. It shows what the silence would have held back before it is saved.
+// The dialog that adds or edits a silence. It shows what the silence would have held back before it is saved.
 
 import { useEffect, useState } from "preact/hooks";
-import { addSilence } from "../actions";
+import { addSilence, replaceSilence } from "../actions";
 import type { Silence, SilencePreview, SilenceRepeat, SilenceRequest } from "../api";
 import { send } from "../client";
 import { exact, parseTime, plural, when } from "../format";
-import { parseMatchers, type Preset, previewPath, valueIn, withValue } from "../matchers";
+import { lineOf, parseMatchers, type Preset, previewPath, valueIn, withValue } from "../matchers";
 import { optionsOf } from "../members";
 import type { Doing, Store } from "../store";
 import { Act, Progress } from "./act";
@@ -41,6 +41,26 @@ const emptyForm = (): Form => ({
   reason: "",
 });
 
+const MINUTE_MS = 60_000;
+
+/** A silence that has begun keeps its end, to the minute. One that repeats begins another year. */
+function formOf(s: Silence, now: number): Form {
+  const start = Math.max(parseTime(s.starts_at) ?? now, now);
+  const minutes = Math.ceil(((parseTime(s.ends_at) ?? start) - start) / MINUTE_MS);
+  const localStart = new Date(start - new Date(start).getTimezoneOffset() * MINUTE_MS).toISOString().slice(0, 16);
+  const times = s.repeat
+    ? {
+        repeats: true,
+        weekdays: s.repeat.weekdays ?? [],
+        from: s.repeat.from,
+        until: s.repeat.until,
+        zone: s.repeat.time_zone,
+      }
+    : { start: start > now ? localStart : "", duration: `${Math.floor(minutes / 60)}h${minutes % 60}m` };
+  const matchers = (s.matchers ?? []).map((m) => lineOf(m.name, m.op ?? "=", m.value)).join("\n");
+  return { ...emptyForm(), ...times, matchers, reason: s.reason };
+}
+
 function repeatOf(form: Form): SilenceRepeat | undefined {
   if (!form.repeats || form.weekdays.length === 0) return undefined;
   return { weekdays: form.weekdays, from: form.from, until: form.until, time_zone: form.zone.trim() };
@@ -62,15 +82,18 @@ interface Props {
   presets?: readonly Preset[];
   /** The group that it is about, if it is one. */
   group?: string | undefined;
+  /** The silence that it replaces. */
+  edited?: Silence;
 }
 
-export function SilenceButton({ store, subject, presets = [], group }: Props) {
-  const [form, setForm] = useState(emptyForm);
+export function SilenceButton({ store, subject, presets = [], group, edited }: Props) {
+  const [form, setForm] = useState(() => (edited ? formOf(edited, Date.now()) : emptyForm()));
   const change = (part: Partial<Form>): void => setForm((old) => ({ ...old, ...part }));
   const text = form.matchers ?? presets[0]?.lines.join("\n") ?? "";
   const request = requestOf(form, text);
   const lacksDay = form.repeats && !request.repeat;
-  const action = { ...addSilence(request), key: `silence/${subject ?? ""}`, ...(group === undefined ? {} : { group }) };
+  const call = edited ? replaceSilence(edited.id, request) : addSilence(request);
+  const action = { ...call, key: `silence/${subject ?? ""}`, ...(group === undefined ? {} : { group }) };
   const fields = (
     <div class="form silence-form">
       <p>A silence holds back messages to receivers. The history goes on.</p>
@@ -85,14 +108,15 @@ export function SilenceButton({ store, subject, presets = [], group }: Props) {
       <Act
         store={store}
         action={action}
-        label={subject ? "Silence" : "Add a silence"}
-        title={subject ? `Silence ${subject}` : "Add a silence"}
+        label={edited ? "Edit" : subject ? "Silence" : "Add a silence"}
+        confirm={edited && "Save"}
+        title={edited ? "Edit the silence" : subject ? `Silence ${subject}` : "Add a silence"}
         effect={fields}
         incomplete={!request.matchers?.length || lacksDay || form.reason.trim() === ""}
         after={(d) => d.state === "done" && setForm(emptyForm())}
-        testid="silence"
+        testid={edited ? "edit-silence" : "silence"}
       />
-      <Progress store={store} of={action.key} done={outcome} />
+      {!edited && <Progress store={store} of={action.key} done={outcome} />}
     </>
   );
 }

@@ -47,7 +47,18 @@ export function Silences({ store, now }: { store: Store; now: number }) {
   const got = useData(store, scoped(silencesPath, useScope(store)));
   const [sort, setSort] = useState("");
   const end = (s: Silence) =>
-    s.state !== "expired" && <Act store={store} action={endSilence(s.id)} label="End now" testid="end-silence" />;
+    s.state !== "expired" && (
+      <div class="row">
+        <SilenceButton store={store} edited={s} key={s.id} />
+        <Act
+          store={store}
+          action={endSilence(s.id)}
+          label="End now"
+          effect={s.repeat && `It repeats ${repetition(s.repeat)}. All its later windows end too.`}
+          testid="end-silence"
+        />
+      </div>
+    );
   const columns: Column<Silence>[] = [
     {
       key: "matchers",

@@ -1,6 +1,7 @@
 // The incidents, beside the alerts that fire, the silences and the receivers.
 
 import { useState } from "preact/hooks";
+import { may } from "../access";
 import { sendTestAlert } from "../actions";
 import type { Alert, AlertReceiver, AlertReceiverList } from "../api";
 import { Act, Pending, Progress } from "../components/act";
@@ -46,7 +47,7 @@ function Firing({ alert, held, now }: { alert: Alert; held: boolean; now: number
     <li data-testid="alert">
       <p>
         <Mark tone={tone} />
-        <strong>{annotations.summary || labels.alertname}</strong> <span class="aside">{labels.alertname}, since <Time at={parseTime(since)} now={now} />{held && ", held in case it returns"}{redundant && ", not sent to chats"}{silenced_by && ", silenced"}</span>
+        <strong>{annotations.summary || labels.alertname}</strong> <span class="aside">{labels.alertname}, since <Time at={parseTime(since)} now={now} />{held && `, held${alert.open_at ? ` at ${alert.open_at.join(", ")}` : ""} in case it returns`}{redundant && ", not sent to chats"}{silenced_by && ", silenced"}</span>
       </p>
       <p>{words.map((w, i) => (i % 2 === 1 ? <code key={i}>{w}</code> : w))}</p>
     </li>
@@ -54,10 +55,10 @@ function Firing({ alert, held, now }: { alert: Alert; held: boolean; now: number
 }
 
 /** Says which alerts a receiver gets. */
-function filtersOf(r: AlertReceiver): string {
+export function filtersOf(r: AlertReceiver): string {
   const limits = { services: r.services, environments: r.environments, groups: r.groups, "severity from": r.severity };
   const parts = Object.entries(limits).flatMap(([name, values]) => (values ? `${name} ${values}` : []));
-  return parts.join("; ") || "all";
+  return (parts.join("; ") || "all") + (r.weekly ? `; a weekly message on ${r.weekly}` : "");
 }
 
 function Receivers({ store, receivers, now }: { store: Store; receivers: AlertReceiver[]; now: number }) {
@@ -74,6 +75,7 @@ function Receivers({ store, receivers, now }: { store: Store; receivers: AlertRe
     <section aria-labelledby="receivers-title">
       <header class="bar">
         <h2 id="receivers-title">Receivers</h2>
+        {may(store.state.me, "admin") && <a href="/receivers">Add or change</a>}
         {receivers.length > 0 && (
           <Act store={store} action={sendTestAlert} label="Send a test alert" effect={`It goes to ${plural(receivers.length, "receiver")} and may page someone.`} testid="test-alert" />
         )}
@@ -81,7 +83,7 @@ function Receivers({ store, receivers, now }: { store: Store; receivers: AlertRe
       <Progress store={store} of={sendTestAlert.key} done={outcome} />
       <Table
         caption="Alert receivers" columns={columns} rows={receivers} id={(r) => r.name} testid={(r) => `receiver-${r.name}`} sort={sort} onSort={setSort}
-        empty="No receivers are configured. Start the manager with --alert-webhook-file, --alert-email, --alert-pagerduty-key-file or --alertmanager-url."
+        empty="No receivers are configured. An admin can add one."
       />
     </section>
   );

@@ -1,13 +1,24 @@
-// The views of availability and objectives are loaded when one of them is opened, so other views do not wait for them.
+// Some views are loaded when they are opened, so that other views do not wait for them.
 
+import type { ComponentType } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type { Store } from "../store";
 
-type Views = typeof import("./objectives");
+type View = ComponentType<{ store: Store }>;
 
-export function LaterPage({ store, view }: { store: Store; view: keyof Views }) {
-  const [code, setCode] = useState<Views | "failed">();
-  useEffect(() => void import("./objectives").then(setCode, () => setCode("failed")), []);
+const LOADERS = {
+  ObjectivesPage: async (): Promise<View> => (await import("./objectives")).ObjectivesPage,
+  ObjectivePage: async (): Promise<View> => (await import("./objectives")).ObjectivePage,
+  ReceiversPage: async (): Promise<View> => (await import("./receivers")).ReceiversPage,
+};
+
+/** Give each view a key of its own. */
+export function LaterPage({ store, view }: { store: Store; view: keyof typeof LOADERS }) {
+  const [code, setCode] = useState<{ View: View } | "failed">();
+  useEffect(() => {
+    const show = (View: View): void => setCode({ View });
+    LOADERS[view]().then(show, () => setCode("failed"));
+  }, [view]);
   if (code === undefined) return <p class="waiting">Loading the view…</p>;
   if (code === "failed") {
     return (
@@ -16,6 +27,5 @@ export function LaterPage({ store, view }: { store: Store; view: keyof Views }) 
       </p>
     );
   }
-  const View = code[view];
-  return <View store={store} />;
+  return <code.View store={store} />;
 }

@@ -54,7 +54,7 @@ export function OverviewPage({ store }: { store: Store }) {
             overview={overview}
             services={headline?.services ?? []}
             troubles={troubles}
-            held={held.length}
+            held={held}
             past={past}
             answer={got.body}
           />

@@ -79,7 +79,7 @@ func (a API) getAlerts(r *http.Request) (api.Alerts, error) {
 func (a API) testAlert(r *http.Request) ([]api.AlertReceiver, error) {
 	outcomes := a.Notifier.Test(r.Context(), feature.Caller(r.Context()).Name)
 	if len(outcomes) == 0 {
-		return nil, httpkit.Fail(http.StatusConflict, "the manager has no receiver for alerts: start it with --alert-email, --alertmanager-url, --alert-webhook, --alert-webhook-file or --alert-pagerduty-key-file")
+		return nil, httpkit.Fail(http.StatusConflict, "the manager has no receiver for alerts: add one with `binnacle receivers add`, or start it with --alert-email, --alertmanager-url, --alert-webhook, --alert-webhook-file or --alert-pagerduty-key-file")
 	}
 	return outcomes, nil
 }

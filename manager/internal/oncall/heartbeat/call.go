@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"strings"
 
 	"github.com/binnacle-project/binnacle"
@@ -28,7 +29,7 @@ type response struct {
 //
 // Gatus takes only POST. Healthchecks and Uptime Kuma take both POST and GET, but early versions of
 // Uptime Kuma take only GET.
-func (h *heart) call(ctx context.Context) error {
+func (h *Heart) call(ctx context.Context) error {
 	posted, err := h.request(ctx, http.MethodPost)
 	if err != nil {
 		return err
@@ -47,12 +48,8 @@ func (h *heart) call(ctx context.Context) error {
 	return got.err()
 }
 
-func (h *heart) request(ctx context.Context, method string) (response, error) {
-	u, err := h.opts.address()
-	if err != nil {
-		return response{}, err
-	}
-	token, err := h.opts.token()
+func (h *Heart) request(ctx context.Context, method string) (response, error) {
+	u, token, err := h.watchdog()
 	if err != nil {
 		return response{}, err
 	}
@@ -65,17 +62,37 @@ func (h *heart) request(ctx context.Context, method string) (response, error) {
 		req.Header.Set("Authorization", "Bearer "+token)
 	}
 	resp, err := secreturl.Do(h.client, req)
+	isStored := !h.opts.IsSet()
+	if isStored {
+		err = secreturl.WithoutResponse(err)
+	}
 	if err != nil {
 		return response{}, err
 	}
 	defer resp.Body.Close()
 	body, _ := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes)) // The status decides if the body is cut.
-	return response{
-		status:      resp.StatusCode,
-		isWebPage:   strings.HasPrefix(resp.Header.Get("Content-Type"), "text/html"),
-		body:        string(body),
-		explanation: secreturl.Explanation(string(body), req, ""),
-	}, nil
+	got := response{
+		status:    resp.StatusCode,
+		isWebPage: strings.HasPrefix(resp.Header.Get("Content-Type"), "text/html"),
+		body:      string(body),
+	}
+	if !isStored { // The response of any server could tell of the manager's network.
+		got.explanation = secreturl.Explanation(string(body), req, "")
+	}
+	return got, nil
+}
+
+// watchdog returns the URL to call, and its token or "".
+func (h *Heart) watchdog() (u *url.URL, token string, err error) {
+	if !h.opts.IsSet() {
+		u, err = secreturl.Parse(h.stored.URL)
+		return u, h.stored.Token, err
+	}
+	if u, err = h.opts.address(); err != nil {
+		return nil, "", err
+	}
+	token, err = h.opts.token()
+	return u, token, err
 }
 
 // err returns nil if the watchdog has recorded the heartbeat.
@@ -87,8 +104,11 @@ func (r response) err() error {
 	if r.status/100 == 3 {
 		return errors.New(text + ": redirects are not followed, so use the final URL")
 	}
-	if r.explanation != "" {
+	switch {
+	case r.explanation != "":
 		text += ": " + r.explanation
+	case r.status/100 == 2:
+		text += ", but the watchdog does not know this check"
 	}
 	return errors.New(text)
 }

@@ -78,7 +78,7 @@ func TestWatchdogs(t *testing.T) {
 		if token != "" {
 			s.TokenFile = file(t, token+"\n")
 		}
-		h := &heart{opts: Options{Settings: s}, client: secreturl.NewClient(nil, callTimeout)}
+		h := &Heart{opts: Options{Settings: s}, client: secreturl.NewClient(nil, callTimeout)}
 		err := h.call(t.Context())
 		beats := recorded.Swap(0)
 		if wantErr == "" && (err != nil || beats != 1) {

@@ -31,9 +31,11 @@ const (
 	callTimeout = 15 * time.Second
 )
 
-// Options configure the feature. All but Transport are required.
+// Options configure the feature. All but Stored and Transport are required.
 type Options struct {
 	Settings
+	// Stored returns the watchdog that takes the place of empty Settings.
+	Stored func() Stored
 	// Rules returns the groups of alert rules, and Receivers the state of each receiver.
 	Rules     func() []*rules.Group
 	Receivers func() []api.AlertReceiver
@@ -48,8 +50,8 @@ type Options struct {
 	Metrics   *metrics.Set
 }
 
-// heart sends the heartbeats of one manager.
-type heart struct {
+// A Heart sends the heartbeats of one manager.
+type Heart struct {
 	opts           Options
 	log            *slog.Logger
 	client         *http.Client
@@ -58,6 +60,7 @@ type heart struct {
 	// Only run touches these.
 	started  time.Time
 	next     time.Time // of the next call
+	stored   Stored    // as of the last check
 	backlogs backlogs
 	// forgives is set after a success. One failure is then no warning.
 	forgives bool
@@ -65,28 +68,64 @@ type heart struct {
 	mu       sync.Mutex // guards what follows
 	withheld obstacle
 	failure  error
+	// lastErr is that of the last call, and accepted is when one last succeeded.
+	lastErr  error
+	accepted time.Time
 }
 
-// Feature declares the loop and its warnings. It does nothing without a URL.
-func Feature(o Options) feature.Feature {
-	f := feature.Feature{Name: "heartbeat"}
-	if !o.IsSet() {
-		return f
-	}
-	h := &heart{
+// New returns a Heart, which does nothing while there is no watchdog.
+func New(o Options) *Heart {
+	h := &Heart{
 		opts:     o,
 		log:      o.Log.With("component", "heartbeat"),
 		client:   secreturl.NewClient(o.Transport, callTimeout),
-		sent:     o.Metrics.NewCounter("binnacle_heartbeats_sent_total"),
-		failures: o.Metrics.NewCounter("binnacle_heartbeat_failures_total"),
 		backlogs: backlogs{},
 	}
-	f.Run = h.run
-	f.Attention = h.attention
-	return f
+	switch {
+	case o.IsSet():
+		h.registerMetrics()
+	case o.Transport == nil:
+		h.client.Transport = secreturl.NewGuard()
+	}
+	return h
 }
 
-func (h *heart) run(ctx context.Context) error {
+func (h *Heart) registerMetrics() {
+	h.sent = h.opts.Metrics.GetOrCreateCounter("binnacle_heartbeats_sent_total")
+	h.failures = h.opts.Metrics.GetOrCreateCounter("binnacle_heartbeat_failures_total")
+}
+
+// Feature declares the loop and its warnings. It has neither if there can be no watchdog.
+func (h *Heart) Feature() feature.Feature {
+	if !h.opts.IsSet() && h.opts.Stored == nil {
+		return feature.Feature{Name: "heartbeat"}
+	}
+	return feature.Feature{Name: "heartbeat", Run: h.run, Attention: h.attention}
+}
+
+// Last returns when the watchdog last accepted a heartbeat, and the error of the last call.
+func (h *Heart) Last() (accepted time.Time, err error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.accepted, h.lastErr
+}
+
+// hasWatchdog reports whether there is one. A stored one that has changed gets its first heartbeat at once.
+func (h *Heart) hasWatchdog() bool {
+	if h.opts.IsSet() {
+		return true
+	}
+	if stored := h.opts.Stored(); stored != h.stored {
+		h.stored, h.next, h.forgives = stored, time.Time{}, false
+		h.registerMetrics()
+		h.mu.Lock()
+		h.failure, h.lastErr, h.accepted = nil, nil, time.Time{}
+		h.mu.Unlock()
+	}
+	return h.stored.URL != ""
+}
+
+func (h *Heart) run(ctx context.Context) error {
 	h.started = time.Now()
 	for sleep.For(ctx, checkEvery) == nil {
 		h.check(ctx, time.Now())
@@ -96,12 +135,16 @@ func (h *heart) run(ctx context.Context) error {
 
 // speaks reports whether this manager delivers the alerts of its cluster. A follower has no messages
 // to send, so its heartbeat would hide that the leader cannot deliver.
-func (h *heart) speaks() bool {
+func (h *Heart) speaks() bool {
 	return h.opts.Leads() || !h.opts.CutOffSince().IsZero()
 }
 
 // check sends a heartbeat if one is due and true.
-func (h *heart) check(ctx context.Context, now time.Time) {
+func (h *Heart) check(ctx context.Context, now time.Time) {
+	if !h.hasWatchdog() {
+		h.setWithheld(none)
+		return
+	}
 	isBlocked := h.backlogs.update(h.opts.Receivers(), now)
 	if !h.speaks() {
 		h.setWithheld(none)
@@ -124,7 +167,7 @@ func (h *heart) check(ctx context.Context, now time.Time) {
 	}
 }
 
-func (h *heart) beat(ctx context.Context, now time.Time) {
+func (h *Heart) beat(ctx context.Context, now time.Time) {
 	err := h.call(ctx)
 	if ctx.Err() != nil {
 		return
@@ -140,9 +183,15 @@ func (h *heart) beat(ctx context.Context, now time.Time) {
 		h.setFailure(err)
 	}
 	h.forgives = err == nil
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.lastErr = err
+	if err == nil {
+		h.accepted = now.UTC()
+	}
 }
 
-func (h *heart) setFailure(err error) {
+func (h *Heart) setFailure(err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if err != nil && h.failure == nil {
@@ -160,7 +209,7 @@ const (
 	receiversBlocked obstacle = "messages have waited two minutes at every receiver"
 )
 
-func (h *heart) setWithheld(reason obstacle) {
+func (h *Heart) setWithheld(reason obstacle) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	switch reason {
@@ -173,7 +222,7 @@ func (h *heart) setWithheld(reason obstacle) {
 	h.withheld = reason
 }
 
-func (h *heart) attention([]api.Node) (lines []api.Trouble) {
+func (h *Heart) attention([]api.Node) (lines []api.Trouble) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	line := api.Trouble{Severity: api.Warning, Link: "/incidents"}

@@ -17,8 +17,23 @@ type Settings struct {
 	TokenFile string
 }
 
+// A Stored is a watchdog that was entered through the API. Its URL is empty if there is none.
+type Stored struct {
+	URL   string `json:"url,omitempty"`
+	Token string `json:"token,omitempty"`
+}
+
 // IsSet reports whether there is a watchdog.
 func (s Settings) IsSet() bool { return s.URL != "" || s.URLFile != "" }
+
+// Host returns the host of the watchdog's URL, or "" if there is none or it cannot be read.
+func (s Settings) Host() string {
+	u, err := s.address()
+	if err != nil {
+		return ""
+	}
+	return u.Host
+}
 
 // Validate names the flag at fault. Its errors hold no URL.
 func (s Settings) Validate() error {

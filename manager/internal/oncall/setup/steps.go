@@ -14,7 +14,9 @@ import (
 
 // Facts are what the steps are judged by.
 type Facts struct {
-	HasReceiver, HasPageURL, HasHeartbeat bool
+	HasReceiver bool
+	// Settings has the heartbeat and the address for links, and says what the form can change.
+	Settings api.AlertSettings
 	// HasManagedNodes is set if a node has joined. Revisions name the changes of such nodes.
 	HasManagedNodes bool
 	// Unheard has the names of the services whose alerts no receiver gets, by their groups.
@@ -27,29 +29,55 @@ type Facts struct {
 
 // stepsOf returns all steps, the most important first.
 func stepsOf(f Facts) []api.SetupStep {
-	return []api.SetupStep{{
-		ID:    "receiver",
-		Done:  f.HasReceiver,
-		Title: "Nobody is alerted",
-		Text: "Put the URL of a chat's webhook into a file, and restart the manager with this flag. " +
-			"In place of `slack`, it takes `teams`, `discord`, `telegram` or `json`. " +
-			"For e-mail, set `--alert-email` and `--alert-smtp-url`; for PagerDuty, `--alert-pagerduty-key-file`. " +
-			"Then run `binnacle alert test`.",
+	return []api.SetupStep{receiverStep(f), coverageStep(f), linksStep(f), heartbeatStep(f), versionsStep(f)}
+}
+
+// formPath is that of the page on which admins set up alerts.
+const formPath = "/receivers"
+
+// withForm leads a step to its form and its command. Where nothing can be saved, or a flag decides, it leads to
+// the step's own setting.
+func (f Facts) withForm(step api.SetupStep, flag, path, command string) api.SetupStep {
+	if f.Settings.ReadOnly != "" || flag != "" {
+		step.Text += " Then restart the manager with this flag."
+		return step
+	}
+	step.Form = path
+	step.Text += " Enter it under Receivers, or run `" + command + "`. For automation, there is also this flag."
+	return step
+}
+
+func receiverStep(f Facts) api.SetupStep {
+	step := api.SetupStep{
+		ID:      "receiver",
+		Done:    f.HasReceiver,
+		Title:   "Nobody is alerted",
+		Text:    "Get the URL of a webhook for Slack, Teams, Discord, Telegram or ntfy, a key for PagerDuty, or the login at a mail server.",
 		Setting: "--alert-webhook-file slack=/etc/binnacle/slack.url",
-	}, coverageStep(f), {
+	}
+	return f.withForm(step, "", formPath+"?add=true", "binnacle receivers add")
+}
+
+func linksStep(f Facts) api.SetupStep {
+	step := api.SetupStep{
 		ID:      "links",
-		Done:    f.HasPageURL,
+		Done:    f.Settings.PageURL != "",
 		Title:   "Messages have no link",
-		Text:    "Restart the manager with the address at which your phone reaches this page.",
+		Text:    "Find the address at which your phone reaches this page.",
 		Setting: "--alert-page-url https://binnacle.example.com" + f.Prefix,
-	}, {
-		ID:    "heartbeat",
-		Done:  f.HasHeartbeat,
-		Title: "Nobody notices if this manager dies",
-		Text: "Create a check in a watchdog on another machine, such as Healthchecks, Uptime Kuma or Gatus. " +
-			"Put its URL into a file, and restart the manager with this flag.",
+	}
+	return f.withForm(step, f.Settings.PageURLFlag, formPath+"?set=links", "binnacle receivers settings --page-url URL")
+}
+
+func heartbeatStep(f Facts) api.SetupStep {
+	step := api.SetupStep{
+		ID:      "heartbeat",
+		Done:    f.Settings.HeartbeatHost != "",
+		Title:   "Nobody notices if this manager dies",
+		Text:    "Create a check in a watchdog on another machine, such as Healthchecks, Uptime Kuma or Gatus, and get its URL.",
 		Setting: "--alert-heartbeat-url-file /etc/binnacle/heartbeat.url",
-	}, versionsStep(f)}
+	}
+	return f.withForm(step, f.Settings.HeartbeatFlag, formPath+"?set=heartbeat", "binnacle receivers settings --heartbeat-url URL")
 }
 
 // coverageID is that of the step about services without a receiver.
@@ -57,14 +85,18 @@ const coverageID = "coverage"
 
 func coverageStep(f Facts) api.SetupStep {
 	names := slices.Sorted(maps.Values(f.Unheard))
-	return api.SetupStep{
+	step := api.SetupStep{
 		ID:    coverageID,
 		Done:  len(names) == 0,
 		Title: "Nobody is alerted for " + cmp.Or(services.List(names), "some services"),
-		Text: "Each receiver is limited to other services. Add these names to the `--alert-services` or `--alert-environments` of one, " +
-			"or add a receiver without a filter, and restart the manager. The environment `-` stands for gateways that report none.",
+		Text: "Each receiver is limited to other services. Add these names to the filter of one, or add a receiver without a filter. " +
+			"The environment `-` stands for gateways that report none. Receivers of flags have `--alert-services` and `--alert-environments`.",
 		Setting: "--alert-webhook slack=URL",
 	}
+	if f.Settings.ReadOnly == "" {
+		step.Form = formPath
+	}
+	return step
 }
 
 // krakendRelease matches the versions that a KrakenD reports if its file names none: its own.

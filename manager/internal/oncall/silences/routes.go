@@ -38,6 +38,11 @@ func (a API) Feature() feature.Feature {
 		Params:  previewParams,
 		Handler: feature.OK(a.previewSilence),
 	}, {
+		Pattern: "PUT /v1/silences/{id}", Role: access.Operator, Scope: a.ofSilence, Target: target, Errors: []int{http.StatusConflict},
+		ID: "replaceSilence", Tag: "events", Summary: "End a silence, and add another in its place", Command: "silence edit ID",
+		Details: "The new silence has another id. If it is refused, the old one stays.",
+		Handler: feature.OKWith(a.replaceSilence),
+	}, {
 		Pattern: "DELETE /v1/silences/{id}", Role: access.Operator, Scope: a.ofSilence, Target: target,
 		ID: "endSilence", Tag: "events", Summary: "End a silence now", Command: "silence end ID",
 		Handler: feature.Done(a.endSilence),
@@ -149,6 +154,22 @@ func (a API) createSilence(r *http.Request, body feature.Body[api.SilenceRequest
 	feature.Changed(r.Context(), "silence "+s.ID, "", silenceText(s))
 	feature.Changed(r.Context(), "reason", "", s.Reason)
 	return s, nil
+}
+
+// replaceSilence adds the new silence first, so that no alert passes between the two.
+func (a API) replaceSilence(r *http.Request, body feature.Body[api.SilenceRequest]) (api.Silence, error) {
+	old, err := a.Silences.Get(r.PathValue("id"))
+	if err != nil {
+		return api.Silence{}, err
+	}
+	if old.State == api.SilenceExpired {
+		return api.Silence{}, httpkit.Fail(http.StatusConflict, "silence %s has ended, or somebody has edited it: add a new one", old.ID)
+	}
+	s, err := a.createSilence(r, body)
+	if err != nil {
+		return api.Silence{}, err
+	}
+	return s, a.endSilence(r)
 }
 
 func silenceText(s api.Silence) string {

@@ -301,6 +301,12 @@ func (s *Store) attention([]api.Node) (lines []api.Trouble) {
 				Text: "does not work as written. " + strings.TrimSuffix(one.Warnings[0], "."),
 			})
 		}
+		if one.Repeat != nil && alerting.ExpiresSoon(one.StartsAt, one.EndsAt, time.Now()) {
+			lines = append(lines, api.Trouble{
+				Key: alerting.ExpiryPrefix + "silence-" + one.ID, Severity: api.Warning, Link: "/alerts", Subject: "Silence " + one.ID,
+				Text: fmt.Sprintf("of %s stops repeating on %s. Edit it to go on, or end it", one.Selector(), one.EndsAt.UTC().Format("Jan 2")),
+			})
+		}
 	}
 	return lines
 }

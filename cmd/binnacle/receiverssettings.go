@@ -1,0 +1,77 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"github.com/binnacle-project/binnacle/api"
+)
+
+func newReceiversSettings(conn *connection) *cobra.Command {
+	var pageURL, heartbeatURL string
+	cmd := &cobra.Command{
+		Use: "settings", Short: "Show or set the heartbeat and the address for links in messages", Args: noArgs,
+		Long: `Settings changes only what you give; an empty value removes a setting. A flag or variable of the manager for the
+same setting wins, even an empty one.`,
+		Example: `  binnacle receivers settings --page-url https://binnacle.example.com
+  binnacle receivers settings --heartbeat-url-file heartbeat.url`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			var change api.AlertSettingsChange
+			given := cmd.Flags().Changed
+			if given("page-url") {
+				change.PageURL = &pageURL
+			}
+			if given("heartbeat-url") || given("heartbeat-url-file") {
+				change.HeartbeatURL = &heartbeatURL
+			}
+			err := errors.Join(
+				readSecretFlag(cmd, "heartbeat-url-file", &heartbeatURL),
+				readSecretFlag(cmd, "heartbeat-token-file", &change.HeartbeatToken),
+			)
+			if err != nil {
+				return usageError{err}
+			}
+			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
+				s, err := changeAlertSettings(ctx, c, change)
+				if err != nil {
+					return ofOlderManager(err)
+				}
+				return conn.print(cmd.OutOrStdout(), s, func(w io.Writer) { printAlertSettings(w, s) })
+			})
+		},
+	}
+	f := cmd.Flags()
+	f.StringVar(&pageURL, "page-url", "", "`URL` at which your phone reaches the web UI")
+	f.StringVar(&heartbeatURL, "heartbeat-url", "", "`URL` of a watchdog, to call each minute while the manager can alert")
+	f.String("heartbeat-url-file", "", "`FILE` with that URL, or -")
+	f.String("heartbeat-token-file", "", "`FILE` with a bearer token for the watchdog, which Gatus needs, or -")
+	cmd.MarkFlagsMutuallyExclusive("heartbeat-url", "heartbeat-url-file")
+	return cmd
+}
+
+// changeAlertSettings only reads them if the change is empty.
+func changeAlertSettings(ctx context.Context, c *api.Client, change api.AlertSettingsChange) (api.AlertSettings, error) {
+	if change == (api.AlertSettingsChange{}) {
+		return c.AlertSettings(ctx)
+	}
+	return c.ChangeAlertSettings(ctx, change)
+}
+
+func printAlertSettings(w io.Writer, s api.AlertSettings) {
+	state := dash
+	switch {
+	case s.HeartbeatError != "":
+		state = s.HeartbeatError
+	case !s.LastHeartbeat.IsZero():
+		state = "accepted at " + clock(s.LastHeartbeat)
+	}
+	printf(w, "SETTING\tVALUE\tFROM\tSTATE\n")
+	printf(w, "links\t%s\t%s\t%s\n", firstOf(s.PageURL, dash), firstOf(s.PageURLFlag, onlyIf(s.PageURL != "", "stored"), dash), dash)
+	printf(w, "heartbeat\t%s\t%s\t%s\n", firstOf(s.HeartbeatHost, dash), firstOf(s.HeartbeatFlag, onlyIf(s.HeartbeatHost != "", "stored"), dash), state)
+	if s.ReadOnly != "" {
+		printf(w, "\nNothing can be saved, because %s.\n", s.ReadOnly)
+	}
+}

@@ -1,0 +1,334 @@
+// Package receivers keeps the receivers of alerts, the heartbeat and the address for links that admins set through the
+// API. They are control state, so they hold for all managers of a group, and return with a restore.
+//
+// Package notify checks and runs the receivers, as it does those of flags. Secrets go in, and no response, audit
+// record, event, log line or error has them.
+package receivers
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net/http"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/binnacle-project/binnacle/alerting/notify"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/words"
+	"github.com/binnacle-project/binnacle/internal/storage/mirror"
+	"github.com/binnacle-project/binnacle/manager/httpkit"
+	"github.com/binnacle-project/binnacle/state"
+)
+
+const (
+	// receiversPrefix begins the keys of the receivers, which end with their IDs. Older managers do not read them.
+	receiversPrefix = "receivers/"
+	// maxReceivers bounds the goroutines and the queues.
+	maxReceivers = 50
+	// removedFor is how long a removed PagerDuty waits for its ends at most. Its key is kept for that time.
+	removedFor = 30 * 24 * time.Hour
+	// sweepEvery is how often the leader looks for removed receivers that have had all their ends.
+	sweepEvery = time.Minute
+)
+
+// Options configure a Store. All but Flags are required.
+type Options struct {
+	State    *state.Store
+	Notifier *notify.Notifier
+	Flags    Flags
+	// OlderManagers returns the names of the group's managers that would ignore what is stored.
+	OlderManagers func() []string
+	// CompleteURL adds the manager's prefix to the address for links, if that has no path.
+	CompleteURL func(string) string
+	// LastHeartbeat returns when the watchdog last accepted one, and the error of the last call.
+	LastHeartbeat func() (time.Time, error)
+	Record        func(context.Context, api.Event)
+	Log           *slog.Logger
+}
+
+// A Store holds the receivers and the settings. It is safe for concurrent use. Only the leader can change them.
+// Errors about a request are of type *api.Problem.
+type Store struct {
+	o         Options
+	receivers *mirror.Map[notify.Stored]
+	settings  *mirror.Map[settings]
+
+	mu sync.Mutex // orders changes, and the calls of Notifier.SetStored
+}
+
+// Open reads the control state, and gives the receivers to the notifier.
+func Open(ctx context.Context, o Options) (s *Store, err error) {
+	o.Log = o.Log.With("component", "alerts")
+	s = &Store{o: o}
+	if s.receivers, err = mirror.Open[notify.Stored](ctx, o.State, receiversPrefix, o.Log); err != nil {
+		return nil, fmt.Errorf("read the stored receivers: %w", err)
+	}
+	if s.settings, err = mirror.Open[settings](ctx, o.State, settingsPrefix, o.Log); err != nil {
+		return nil, fmt.Errorf("read the stored settings of alerts: %w", err)
+	}
+	if n := len(s.present()); o.Flags.Only && n > 0 {
+		o.Log.Warn("stored receivers get no alerts, because "+onlyFlag+" is set", "receivers", n)
+	}
+	s.applyLocked()
+	return s, nil
+}
+
+// run follows the control state until ctx ends.
+func (s *Store) run(ctx context.Context) error {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() { s.receivers.Run(ctx) })
+	wg.Go(func() { s.settings.Run(ctx) })
+	sweeps := time.NewTicker(sweepEvery)
+	defer sweeps.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-s.receivers.Changed():
+			s.mu.Lock()
+			s.applyLocked()
+			s.mu.Unlock()
+		case now := <-sweeps.C:
+			s.sweep(ctx, now)
+		}
+	}
+}
+
+func (s *Store) applyLocked() {
+	if s.o.Flags.Only {
+		return
+	}
+	if err := s.o.Notifier.SetStored(s.sorted()); err != nil {
+		s.o.Log.Error("a stored receiver cannot be used; remove it, and add it again", "err", err)
+	}
+}
+
+// sweep deletes the removed receivers that are owed nothing.
+func (s *Store) sweep(ctx context.Context, now time.Time) {
+	if !s.o.State.Leads() || s.o.Flags.Only {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	err := s.receivers.DeleteFunc(ctx, func(id string, r notify.Stored) bool {
+		age := now.Sub(r.Removed) // A message that was under way at the removal has arrived within sweepEvery.
+		return !r.Removed.IsZero() && age >= sweepEvery && (age > removedFor || !s.o.Notifier.IsOwedAnEnd(id))
+	})
+	if err != nil && ctx.Err() == nil {
+		s.o.Log.Warn("could not delete a removed receiver; will retry", "err", err)
+	}
+}
+
+// sorted returns all receivers, the oldest first.
+func (s *Store) sorted() []notify.Stored {
+	return slices.SortedFunc(maps.Values(s.receivers.All()), func(a, b notify.Stored) int {
+		return cmp.Or(a.Added.Compare(b.Added), cmp.Compare(a.ID, b.ID))
+	})
+}
+
+// present returns those that are not removed.
+func (s *Store) present() []notify.Stored {
+	return slices.DeleteFunc(s.sorted(), func(r notify.Stored) bool { return !r.Removed.IsZero() })
+}
+
+func (s *Store) named(name string) (notify.Stored, bool) {
+	for _, r := range s.present() {
+		if r.Settings.Name == name {
+			return r, true
+		}
+	}
+	return notify.Stored{}, false
+}
+
+// toChange returns the stored receiver with a name.
+func (s *Store) toChange(name string) (notify.Stored, error) {
+	if r, ok := s.named(name); ok {
+		return r, nil
+	}
+	for _, r := range s.o.Notifier.Receivers() {
+		if r.Name == name {
+			return notify.Stored{}, httpkit.Fail(http.StatusConflict, "the receiver %s comes from %s: change that, and restart the manager", name, r.Flag)
+		}
+	}
+	return notify.Stored{}, httpkit.Fail(http.StatusNotFound, "no receiver has that name: `binnacle receivers` lists them")
+}
+
+// whyReadOnly says why nothing can be saved, or returns "".
+func (s *Store) whyReadOnly() string {
+	older := s.o.OlderManagers()
+	switch {
+	case s.o.Flags.Only:
+		return "the manager runs with " + onlyFlag + ", so only its flags set up alerts"
+	case len(older) > 0:
+		return "the group has an older manager, which would ignore this as its leader: first upgrade " + words.And(older)
+	}
+	return ""
+}
+
+func (s *Store) checkWritable() error {
+	if why := s.whyReadOnly(); why != "" {
+		return httpkit.Fail(http.StatusConflict, "%s", why)
+	}
+	return nil
+}
+
+var (
+	validName = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,39}$`)
+	// nameOfFlag matches the names that receivers of flags have, or would get.
+	nameOfFlag = regexp.MustCompile(`^(alertmanager|json|slack|teams|discord|telegram|ntfy|pagerduty|email)-\d+$`)
+)
+
+// withName returns new settings with a name that is free.
+func (s *Store) withName(r api.ReceiverSettings) (api.ReceiverSettings, error) {
+	_, isTaken := s.named(r.Name)
+	switch {
+	case r.Name == "":
+		r.Name = r.Format
+		for n := 2; s.hasName(r.Name); n++ {
+			r.Name = r.Format + "." + strconv.Itoa(n)
+		}
+	case !validName.MatchString(r.Name):
+		return r, httpkit.Fail(http.StatusBadRequest, "name: want up to 40 lower-case letters, digits, dots, hyphens and underscores, such as on-call")
+	case nameOfFlag.MatchString(r.Name):
+		return r, httpkit.Fail(http.StatusBadRequest, "name: a format with a hyphen and a number is kept for the receivers of flags: choose another")
+	case isTaken:
+		return r, httpkit.Fail(http.StatusConflict, "name: there is a receiver %s already", r.Name)
+	}
+	return r, nil
+}
+
+func (s *Store) hasName(name string) bool {
+	_, ok := s.named(name)
+	return ok
+}
+
+// check refuses invalid settings, and those of another receiver, which would get each message twice.
+func (s *Store) check(r api.ReceiverSettings) error {
+	if err := notify.Check(r); err != nil {
+		return httpkit.Fail(http.StatusBadRequest, "%v", err)
+	}
+	for _, other := range s.present() {
+		if other.Settings.Name != r.Name && notify.Destination(other.Settings) == notify.Destination(r) {
+			return httpkit.Fail(http.StatusConflict, "the receiver %s sends there already: change its filters instead", other.Settings.Name)
+		}
+	}
+	return nil
+}
+
+// withSecrets returns changed settings with the stored secrets that they leave out.
+func withSecrets(r, old api.ReceiverSettings) (api.ReceiverSettings, error) {
+	r.Name = old.Name
+	r.Format = cmp.Or(r.Format, old.Format)
+	if notify.SameServer(r, old) {
+		r.URL = cmp.Or(r.URL, old.URL)
+		r.Key = cmp.Or(r.Key, old.Key)
+		r.Password = cmp.Or(r.Password, old.Password)
+		return r, nil
+	}
+	needsNone := r.To != "" && r.User == ""
+	if r.URL+r.Key+r.Password == "" && !needsNone {
+		return r, httpkit.Fail(http.StatusBadRequest, "another format, server, port, encryption or user needs the URL, the key or the password again")
+	}
+	return r, nil
+}
+
+func newStored(r api.ReceiverSettings, now time.Time) notify.Stored {
+	const idLength = 16
+
+	return notify.Stored{ID: strings.ToLower(rand.Text()[:idLength]), Settings: r, Added: now, WeeklySince: now}
+}
+
+// add stores a new receiver.
+func (s *Store) add(ctx context.Context, r api.ReceiverSettings) (added notify.Stored, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err := s.checkWritable(); err != nil {
+		return added, err
+	}
+	if len(s.present()) >= maxReceivers {
+		return added, httpkit.Fail(http.StatusConflict, "%d receivers are stored, which is the limit: remove one first", maxReceivers)
+	}
+	if r, err = s.withName(notify.Tidy(r)); err != nil {
+		return added, err
+	}
+	if err := s.check(r); err != nil {
+		return added, err
+	}
+	added = newStored(r, time.Now().UTC())
+	return added, s.writeLocked(ctx, map[string]*notify.Stored{added.ID: &added})
+}
+
+// change replaces the settings of a receiver. With another destination, that is a removal and an addition.
+func (s *Store) change(ctx context.Context, name string, r api.ReceiverSettings) (old, changed notify.Stored, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err := s.checkWritable(); err != nil {
+		return old, changed, err
+	}
+	if old, err = s.toChange(name); err != nil {
+		return old, changed, err
+	}
+	if r.Name != "" && r.Name != name {
+		return old, changed, httpkit.Fail(http.StatusBadRequest, "name: it cannot be changed: remove the receiver, and add it again")
+	}
+	if r, err = withSecrets(notify.Tidy(r), old.Settings); err != nil {
+		return old, changed, err
+	}
+	if err := s.check(r); err != nil {
+		return old, changed, err
+	}
+	now := time.Now().UTC()
+	changes := map[string]*notify.Stored{}
+	changed = old
+	changed.Settings = r
+	if r.Weekly != old.Settings.Weekly {
+		changed.WeeklySince = now
+	}
+	if notify.Destination(r) != notify.Destination(old.Settings) {
+		changed = newStored(r, now)
+		changes[old.ID] = afterRemoval(old, now)
+	}
+	changes[changed.ID] = &changed
+	return old, changed, s.writeLocked(ctx, changes)
+}
+
+// remove takes a receiver away. It also works while nothing can be saved, since its secret may have leaked.
+func (s *Store) remove(ctx context.Context, name string) (notify.Stored, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	old, err := s.toChange(name)
+	if err != nil {
+		return old, err
+	}
+	rest := afterRemoval(old, time.Now().UTC())
+	if s.o.Flags.Only {
+		rest = nil
+	}
+	return old, s.writeLocked(ctx, map[string]*notify.Stored{old.ID: rest})
+}
+
+// afterRemoval returns what stays of a removed receiver, or nil.
+func afterRemoval(r notify.Stored, now time.Time) *notify.Stored {
+	if !r.OutlastsRemoval() {
+		return nil
+	}
+	r.Removed = now
+	return &r
+}
+
+func (s *Store) writeLocked(ctx context.Context, changes map[string]*notify.Stored) error {
+	if err := s.receivers.Write(ctx, changes); err != nil {
+		return err
+	}
+	s.applyLocked()
+	return nil
+}

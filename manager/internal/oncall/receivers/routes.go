@@ -1,0 +1,156 @@
+package receivers
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"time"
+
+	"github.com/binnacle-project/binnacle/alerting/notify"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/manager/access"
+	"github.com/binnacle-project/binnacle/manager/httpkit"
+	"github.com/binnacle-project/binnacle/manager/internal/feature"
+)
+
+// Feature declares the routes and the loop.
+func (s *Store) Feature() feature.Feature {
+	target := feature.Target{Kind: "receiver", Wildcard: "name", Description: "The name of a stored receiver."}
+	target.Name = func(_ context.Context, name string) string {
+		if !validName.MatchString(name) { // It may be a URL that was pasted into the wrong place.
+			return "with an invalid name"
+		}
+		return name
+	}
+	conflict := []int{http.StatusConflict}
+	return feature.Feature{Name: "receivers", Run: s.run, Routes: []feature.Route{{
+		Pattern: "GET /v1/receivers", Role: access.Admin, AtLeader: feature.Always,
+		ID: "listReceivers", Tag: "events", Summary: "List the receivers of alerts with their settings, without secrets", Command: "receivers",
+		Handler: feature.List(s.listReceivers),
+	}, {
+		Pattern: "POST /v1/receivers", Role: access.Admin, Errors: conflict,
+		ID: "addReceiver", Tag: "events", Summary: "Add a receiver, which hears of the open incidents", Command: "receivers add",
+		Handler: feature.CreatedWith(s.addReceiver),
+	}, {
+		Pattern: "POST /v1/receivers/test", Role: access.Admin, Errors: conflict,
+		ID: "testReceiver", Tag: "events", Summary: "Send a test alert with some settings, without saving them", Command: "receivers test NAME",
+		Details: "With the name of a stored receiver, a missing secret is the stored one. The field `error` says why the alert was not accepted.",
+		Handler: feature.OKWith(s.testReceiver),
+	}, {
+		Pattern: "PUT /v1/receivers/{name}", Role: access.Admin, Target: target, Errors: conflict,
+		ID: "changeReceiver", Tag: "events", Summary: "Replace the settings of a stored receiver", Command: "receivers edit NAME",
+		Details: "It keeps its conversations, unless it gets another URL, key, server or mailbox. That is a removal and an addition.",
+		Handler: feature.OKWith(s.changeReceiver),
+	}, {
+		Pattern: "DELETE /v1/receivers/{name}", Role: access.Admin, Target: target, Errors: conflict,
+		ID: "removeReceiver", Tag: "events", Summary: "Remove a stored receiver", Command: "receivers remove NAME",
+		Details: "PagerDuty still gets the ends of its open alerts.",
+		Handler: feature.Done(s.removeReceiver),
+	}, {
+		Pattern: "GET /v1/alert-settings", Role: access.Admin, AtLeader: feature.Always,
+		ID: "getAlertSettings", Tag: "events", Summary: "Get the heartbeat and the address for links", Command: "receivers settings",
+		Handler: feature.OK(func(*http.Request) (api.AlertSettings, error) { return s.Settings(), nil }),
+	}, {
+		Pattern: "PATCH /v1/alert-settings", Role: access.Admin, Errors: conflict,
+		ID: "changeAlertSettings", Tag: "events", Summary: "Set the heartbeat or the address for links", Command: "receivers settings",
+		Handler: feature.OKWith(s.patchSettings),
+	}}}
+}
+
+func (s *Store) listReceivers(*http.Request) (list []api.Receiver, _ error) {
+	for _, state := range s.o.Notifier.Receivers() {
+		shown := api.Receiver{AlertReceiver: state}
+		if r, isStored := s.named(state.Name); isStored {
+			shown.Settings = withoutSecrets(r.Settings)
+		}
+		list = append(list, shown)
+	}
+	return list, nil
+}
+
+// shown returns a receiver that has just been saved.
+func (s *Store) shown(r notify.Stored) api.Receiver {
+	shown := api.Receiver{Settings: withoutSecrets(r.Settings)}
+	for _, state := range s.o.Notifier.Receivers() {
+		if state.Name == r.Settings.Name {
+			shown.AlertReceiver = state
+		}
+	}
+	return shown
+}
+
+func (s *Store) addReceiver(r *http.Request, body feature.Body[api.ReceiverSettings]) (api.Receiver, error) {
+	settings, err := body.Read()
+	if err != nil {
+		return api.Receiver{}, err
+	}
+	added, err := s.add(r.Context(), settings)
+	if err != nil {
+		return api.Receiver{}, err
+	}
+	s.record(r.Context(), notify.Stored{}, added)
+	return s.shown(added), nil
+}
+
+func (s *Store) changeReceiver(r *http.Request, body feature.Body[api.ReceiverSettings]) (api.Receiver, error) {
+	settings, err := body.Read()
+	if err != nil {
+		return api.Receiver{}, err
+	}
+	old, changed, err := s.change(r.Context(), r.PathValue("name"), settings)
+	if err != nil {
+		return api.Receiver{}, err
+	}
+	s.record(r.Context(), old, changed)
+	return s.shown(changed), nil
+}
+
+func (s *Store) removeReceiver(r *http.Request) error {
+	old, err := s.remove(r.Context(), r.PathValue("name"))
+	if err == nil {
+		s.record(r.Context(), old, notify.Stored{})
+	}
+	return err
+}
+
+func (s *Store) testReceiver(r *http.Request, body feature.Body[api.ReceiverSettings]) (outcome api.AlertReceiver, _ error) {
+	settings, err := body.Read()
+	if err != nil {
+		return outcome, err
+	}
+	if s.o.Flags.Only {
+		return outcome, s.checkWritable()
+	}
+	settings = notify.Tidy(settings)
+	if old, isStored := s.named(settings.Name); isStored {
+		settings, err = withSecrets(settings, old.Settings)
+	} else {
+		settings, err = s.withName(settings)
+	}
+	if err != nil {
+		return outcome, err
+	}
+	outcome, err = s.o.Notifier.TestSettings(r.Context(), feature.Caller(r.Context()).Name, settings)
+	if err != nil {
+		return outcome, httpkit.Fail(http.StatusBadRequest, "%v", err)
+	}
+	feature.Changed(r.Context(), "test alert", "", settings.Format+" at "+outcome.Host+": "+cmp.Or(outcome.Error, "delivered"))
+	return outcome, nil
+}
+
+func (s *Store) patchSettings(r *http.Request, body feature.Body[api.AlertSettingsChange]) (api.AlertSettings, error) {
+	change, err := body.Read()
+	if err != nil {
+		return api.AlertSettings{}, err
+	}
+	old, changed, err := s.changeSettings(r.Context(), change)
+	if err != nil {
+		return api.AlertSettings{}, err
+	}
+	s.recordSettings(r.Context(), old, changed)
+	shown := s.Settings()
+	if old.Watchdog != changed.Watchdog { // Those are of the former watchdog.
+		shown.LastHeartbeat, shown.HeartbeatError = time.Time{}, ""
+	}
+	return shown, nil
+}

@@ -1,0 +1,126 @@
+// Who gets alerts, the heartbeat, and the address for links. Admins set them up here.
+
+import { useState } from "preact/hooks";
+import type { Action } from "../actions";
+import type { Receiver } from "../api";
+import { Act, Pending, Progress } from "../components/act";
+import { Heartbeat, Links } from "../components/alertsettings";
+import { Time } from "../components/marks";
+import { ReceiverForm } from "../components/receiverform";
+import { parseTime } from "../format";
+import { manualHref } from "../manual";
+import { kindOf } from "../receivers";
+import { alertSettingsPath, receiversPath } from "../resources";
+import { managerNow, type Store, useData } from "../store";
+import "../styles/receivers.css";
+import { filtersOf } from "./incidents";
+
+const REMOVAL = "remove-receiver";
+const removeReceiver = (name: string): Action => ({
+  key: REMOVAL,
+  role: "admin",
+  method: "DELETE",
+  path: `${receiversPath}/${encodeURIComponent(name)}`,
+});
+
+/** Stands for a new receiver, and is the name of none. */
+const NEW = "+";
+
+export function ReceiversPage({ store }: { store: Store }) {
+  const got = useData(store, receiversPath);
+  const settings = useData(store, alertSettingsPath).body;
+  const [edited, setEdited] = useState(store.state.route.query.has("add") ? NEW : undefined);
+  const now = managerNow(store.state, Date.now());
+  const receivers = got.body?.items ?? [];
+  const maySave = settings !== undefined && !settings.read_only;
+  const close = (): void => setEdited(undefined);
+  return (
+    <>
+      <header class="bar">
+        <h1>Receivers</h1>
+        <a href={manualHref("tasks/alerts.md")} rel="noreferrer">
+          How to send alerts
+        </a>
+        {maySave && edited !== NEW && (
+          <button type="button" class="button button-primary" onClick={() => setEdited(NEW)} data-testid="add-receiver">
+            Add a receiver
+          </button>
+        )}
+      </header>
+      <div class="receivers">
+        {settings?.read_only && <p class="note">Nothing can be saved, because {settings.read_only}.</p>}
+        {maySave && edited === NEW && <ReceiverForm store={store} onClose={close} />}
+        <Progress store={store} of={REMOVAL} done={() => ""} />
+        <Pending what="The receivers" state={got.state} problem={got.problem} has={got.body !== undefined}>
+          {receivers.length === 0 && edited !== NEW && <p class="calm">Nobody is alerted.</p>}
+          {receivers.map((r) =>
+            r.name === edited ? (
+              <ReceiverForm key={`form ${r.name}`} store={store} stored={r.settings} onClose={close} />
+            ) : (
+              <Card
+                key={r.name}
+                store={store}
+                receiver={r}
+                now={now}
+                onEdit={maySave ? () => setEdited(r.name) : undefined}
+              />
+            ),
+          )}
+        </Pending>
+        {settings && <Links store={store} settings={settings} now={now} />}
+        {settings && <Heartbeat store={store} settings={settings} now={now} />}
+      </div>
+    </>
+  );
+}
+
+interface CardProps {
+  store: Store;
+  receiver: Receiver;
+  now: number;
+  onEdit: (() => void) | undefined;
+}
+
+function Card({ store, receiver: r, now, onEdit }: CardProps) {
+  const ends = r.format === "pagerduty" ? " It still gets the ends of its open alerts." : "";
+  return (
+    <section class="panel receiver" aria-label={r.name} data-testid={`card-${r.name}`}>
+      <div>
+        <h2>{r.name}</h2>
+        <p>
+          {kindOf(r.format).label} {r.settings?.to ? `to ${r.settings.to} through` : "at"} {r.host}. Gets:{" "}
+          {filtersOf(r)}.
+        </p>
+        {r.last_delivery && (
+          <p class="aside">
+            Last delivery: <Time at={parseTime(r.last_delivery)} now={now} />
+          </p>
+        )}
+        {r.error && <p class="tone-warn">It did not accept its last message: {r.error}.</p>}
+        {r.hint && <p class="tone-warn">{r.hint}</p>}
+        {r.flag && (
+          <p class="aside">
+            Read-only: it comes from <code>{r.flag}</code>, as a flag, a variable or a key of the manager's file.
+          </p>
+        )}
+      </div>
+      {r.settings && (
+        <div class="row">
+          {onEdit && (
+            <button type="button" class="button button-plain" onClick={onEdit} data-testid={`edit-${r.name}`}>
+              Edit
+            </button>
+          )}
+          <Act
+            store={store}
+            action={removeReceiver(r.name)}
+            label="Remove"
+            title={`Remove ${r.name}?`}
+            effect={`It gets no new alerts.${ends}`}
+            testid={`remove-${r.name}`}
+          />
+        </div>
+      )}
+    </section>
+  );
+}

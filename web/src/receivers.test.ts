@@ -1,0 +1,52 @@
+import { expect, test } from "vitest";
+import type { ReceiverSettings } from "./api";
+import { draftOf, formatOfURL, lacking, settingsOf, toggled } from "./receivers";
+
+test.each([
+  [" https://hooks.slack.com/services/T/B/x ", "slack"],
+  ["https://discord.com/api/webhooks/1/x/slack", "slack"],
+  ["https://discord.com/api/v10/webhooks/1/x?thread_id=7", "discord"],
+  ["https://api.telegram.org/bot1:x/sendMessage?chat_id=-1", "telegram"],
+  ["https://a.b.environment.api.powerplatform.com:443/powerautomate/x", "teams"],
+  ["https://ntfy.sh/topic", "ntfy"],
+  ["https://example.com/?next=https://hooks.slack.com/", undefined],
+])("the format of %s is %s", (url, format) => {
+  expect(formatOfURL(url)).toBe(format);
+});
+
+test("saving a form that was not touched changes nothing", () => {
+  const stored: ReceiverSettings = {
+    name: "ops",
+    format: "email",
+    to: "ops@example.com",
+    from: "",
+    server: "smtps://mail.example.com:2465",
+    user: "ann",
+    severity: "critical",
+    services: ["shop", "!billing"],
+    environments: ["!staging"],
+    weekly: "fri 08:30 Asia/Tokyo",
+  };
+  expect(settingsOf(draftOf(stored, "UTC"))).toEqual({ ...stored, password: "" });
+});
+
+test("the settings lack what was typed for another format", () => {
+  const draft = { ...draftOf({}, "UTC"), url: "https://secret", key: "k", hasWeekly: true };
+  expect(settingsOf({ ...draft, format: "pagerduty" })).toEqual({
+    name: "",
+    format: "pagerduty",
+    key: "k",
+    server: "",
+    services: [],
+    environments: [],
+    weekly: "",
+  });
+});
+
+test("a choice without a name is not saved as all names", () => {
+  const draft = { ...draftOf({}, "UTC"), environments: { mode: "except" as const, names: [] } };
+  expect(lacking(draft)).toContain("environment");
+  const environments = toggled(draft.environments, "staging");
+  expect(environments.names).toEqual(["!staging"]);
+  expect(lacking({ ...draft, environments })).toBe("");
+});
