@@ -58,6 +58,7 @@ var callRulesSince = map[string][]callRule{
 	"275c3f23": callRules,
 	"02899b12": {},
 	"fd222f53": {},
+	"eb6c9972": {},
 }
 
 // callRules lead from 275c3f23 to this gateway. The last four allow any outcome, so the comparisons

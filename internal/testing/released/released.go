@@ -33,7 +33,7 @@ var Newest = time.Date(2026, 12, 31, 21, 0, 0, 0, time.UTC)
 var files embed.FS
 
 // withoutData are the releases that raised no format version, and so have only their lists.
-var withoutData = []string{"275c3f23", "02899b12", "fd222f53"}
+var withoutData = []string{"275c3f23", "02899b12", "fd222f53", "eb6c9972"}
 
 // WithData returns the releases whose stored data are recorded, oldest first.
 func WithData() []string {
