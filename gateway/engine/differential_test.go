@@ -163,7 +163,7 @@ func compareCalls(t *testing.T, commit string, rules []callRule) {
 	t.Logf("differences by rule: %v", used)
 
 	var notes []byte
-	for _, file := range []string{"../../docs/upgrading.md", "../../CHANGELOG.md"} {
+	for _, file := range []string{"../../docs/upgrading.md", "../../docs/upgrading-older.md", "../../CHANGELOG.md"} {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
