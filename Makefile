@@ -61,8 +61,8 @@ dist: web web/node_modules ## Build a release into dist/. ARCHS="amd64 arm64" an
 	$(build-release)
 
 .PHONY: publish
-publish: web web/node_modules ## Build a release, and push its images and chart to REGISTRY=HOST/PATH. KRAKEND_IMAGES=1 adds the two images with KrakenD's name.
-	$(build-release) -registry "$(or $(REGISTRY),$(error Name a registry, as in REGISTRY=registry.example.com/platform))" -krakend-images=$(or $(KRAKEND_IMAGES),0)
+publish: web web/node_modules ## Build a release, and push its images and chart to REGISTRY=HOST/PATH. KRAKEND_IMAGES=1 adds the two images with KrakenD's name. CHART=binnacle suits Docker Hub.
+	$(build-release) -registry "$(or $(REGISTRY),$(error Name a registry, as in REGISTRY=registry.example.com/platform))" -chart "$(CHART)" -krakend-images=$(or $(KRAKEND_IMAGES),0)
 
 .PHONY: manifests
 manifests: ## Render the plain Kubernetes manifests from the chart.

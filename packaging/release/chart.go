@@ -10,8 +10,11 @@ import (
 	"regexp"
 )
 
-// chartRepository is the chart's place below the registry's path. Helm wants it to end in the chart's name.
-const chartRepository = "charts/binnacle"
+const (
+	chartName = "binnacle"
+	// defaultChartRepository is the chart's place below the registry's path.
+	defaultChartRepository = "charts/" + chartName
+)
 
 var (
 	chartVersions   = regexp.MustCompile(`(?m)^(version|appVersion): .*$`)
@@ -45,7 +48,7 @@ func (r *release) writeChart() error {
 	if err != nil {
 		return err
 	}
-	if err := r.addUpload(chartRepository, chart); err != nil {
+	if err := r.addUpload(r.chartRepository, chart); err != nil {
 		return err
 	}
 	return r.writeManifests()

@@ -56,6 +56,17 @@ var images = []image{{
 	ports:   map[string]struct{}{"9897/tcp": {}, "9898/tcp": {}, "9898/udp": {}, "9899/tcp": {}, "4317/tcp": {}, "4318/tcp": {}},
 }}
 
+// title returns the name of the image's repository.
+func (spec image) title() string { return spec.name + spec.variant }
+
+// imageSpecs returns the images of the release, in the order in which they are pushed.
+func (r *release) imageSpecs() []image {
+	if r.publishes() && !r.publishesStandIns {
+		return images
+	}
+	return append(slices.Clone(images), standIn, officialStandIn)
+}
+
 // writeImages writes each image as an OCI archive of all architectures, for
 // registries, and as one archive per architecture for `docker load`.
 func (r *release) writeImages() error {
@@ -63,17 +74,10 @@ func (r *release) writeImages() error {
 	if err != nil {
 		return err
 	}
-	specs := slices.Clone(images)
-	if !r.publishes() || r.publishesStandIns {
-		specs = append(specs, standIn, officialStandIn)
-	}
-	for _, spec := range specs {
-		title, archs := spec.name+spec.variant, r.archs
+	for _, spec := range r.imageSpecs() {
+		title, archs := spec.title(), r.archs
 		if spec.variant != "" {
 			archs = r.standInArchs()
-		}
-		if r.publishes() && len(archs) < len(r.archs) {
-			return fmt.Errorf("%s lacks an architecture: publish on Debian, or without the images for KrakenD", title)
 		}
 		if len(archs) == 0 {
 			continue
@@ -170,7 +174,7 @@ func (r *release) buildImage(spec image, arch string, base v1.Layer) (v1.Image, 
 			Volumes:      map[string]struct{}{"/data": {}},
 			Healthcheck:  health,
 			Labels: map[string]string{
-				"org.opencontainers.image.title":       spec.name + spec.variant,
+				"org.opencontainers.image.title":       spec.title(),
 				"org.opencontainers.image.description": summary,
 				"org.opencontainers.image.version":     r.version,
 				commitLabel:                            r.commit,

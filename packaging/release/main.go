@@ -8,6 +8,7 @@
 package main
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"log"
@@ -39,6 +40,8 @@ type release struct {
 
 	// registry is the host and path to which the release is published, or empty.
 	registry string
+	// chartRepository is the chart's place below that path.
+	chartRepository string
 	// publishesStandIns says that a published release has the images with KrakenD's name. Any other always has them.
 	publishesStandIns bool
 	uploads           []upload
@@ -51,10 +54,12 @@ func main() {
 	flag.StringVar(&r.out, "out", "../dist", "`DIR` for the release; an earlier release in it is replaced")
 	flag.StringVar(&r.version, "version", "", "`VERSION` of the files (default from binnacle.go and git)")
 	flag.StringVar(&r.registry, "registry", "", "`HOST/PATH` to which the images and the chart are pushed (default none)")
+	chart := flag.String("chart", "", "`PATH` of the chart below -registry (default "+defaultChartRepository+")")
 	flag.BoolVar(&r.publishesStandIns, "krakend-images", false, "with -registry, keep the two images that have KrakenD's name")
 	archs := flag.String("archs", "", "`LIST` of architectures (default all)")
 	formats := flag.String("formats", "", "`LIST` of tar, deb, rpm, image and chart (default all)")
 	flag.Parse()
+	r.chartRepository = cmp.Or(*chart, defaultChartRepository)
 	if err := r.run(*archs, *formats); err != nil {
 		log.Fatalf("release: %v", err)
 	}
@@ -74,6 +79,8 @@ func (r *release) run(archList, formatList string) error {
 	if err := r.identify(); err != nil {
 		return err
 	}
+	// The folder stays, so that Go links only the programs that changed.
+	r.work = filepath.Join(r.source, "bin", "release")
 	r.registry = strings.TrimRight(r.registry, "/")
 	if r.publishes() {
 		if err := r.checkPublishing(formats); err != nil {
@@ -83,8 +90,6 @@ func (r *release) run(archList, formatList string) error {
 	if err := clearOutput(r.out); err != nil {
 		return err
 	}
-	// The folder stays, so that Go links only the programs that changed.
-	r.work = filepath.Join(r.source, "bin", "release")
 	if err := r.compile(); err != nil {
 		return err
 	}

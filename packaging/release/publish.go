@@ -5,15 +5,13 @@ import (
 	"fmt"
 	"io"
 	"log"
-	"net/http"
+	"path"
 	"slices"
 	"strings"
 
-	"github.com/google/go-containerregistry/pkg/authn"
 	"github.com/google/go-containerregistry/pkg/name"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/remote"
-	"github.com/google/go-containerregistry/pkg/v1/remote/transport"
 )
 
 // An upload is an image or the chart, with the tag that it gets in the registry.
@@ -28,9 +26,6 @@ type uploadable interface {
 	remote.Taggable
 	Digest() (v1.Hash, error)
 }
-
-// credentials are those that `docker login` or `podman login` has stored.
-var credentials = remote.WithAuthFromKeychain(authn.DefaultKeychain)
 
 // commitLabel is the label of an image that has its commit.
 const commitLabel = "org.opencontainers.image.revision"
@@ -51,48 +46,66 @@ func (r *release) checkPublishing(formats []string) error {
 	if !slices.Contains(formats, "image") || !slices.Contains(formats, "chart") {
 		return errors.New("a published release needs the formats image and chart")
 	}
-	tag, err := r.tagOf(gateway.name) // This image is pushed first.
+	if path.Base(r.chartRepository) != chartName {
+		return fmt.Errorf("CHART=%s: Helm needs a path that ends in %s", r.chartRepository, chartName)
+	}
+	for _, spec := range r.imageSpecs() {
+		if err := r.checkImage(spec); err != nil {
+			return err
+		}
+	}
+	if err := r.checkChart(); err != nil {
+		return err
+	}
+	return r.checkShells()
+}
+
+// checkImage finds a registry that refuses an image, or has its version from another commit.
+func (r *release) checkImage(spec image) error {
+	tag, err := r.tagOf(spec.title())
 	if err != nil {
 		return fmt.Errorf("registry %q: want a host and a path in lower case, without a scheme, such as registry.example.com/platform", r.registry)
 	}
-	commit, err := publishedCommit(tag)
-	switch {
-	case isNotFound(err):
-		// This opens an upload and cancels it, which a repeated run must not do.
-		err = remote.CheckPushPermission(tag, authn.DefaultKeychain, remote.DefaultTransport)
-	case err == nil && commit != r.commit:
-		return fmt.Errorf("%s is published from commit %q, but this is %s: choose a new version, or check out that commit", tag, commit, r.commit)
-	}
+	published, err := checkPushable(tag)
 	if err != nil {
-		return fmt.Errorf("cannot push to %s; check the address, and run docker login %s: %w", tag.Context(), tag.RegistryStr(), err)
+		return fmt.Errorf("cannot push to %s; check that the registry takes this name, and run docker login %s: %w", tag.Context(), tag.RegistryStr(), err)
+	}
+	if published == nil {
+		return nil
+	}
+	commit, err := commitOf(published)
+	if err != nil {
+		return fmt.Errorf("read the commit of %s: %w", tag, err)
+	}
+	if commit != r.commit {
+		return fmt.Errorf("%s is published from commit %q, but this is %s: choose a new version, or check out that commit", tag, commit, r.commit)
 	}
 	return nil
 }
 
-// publishedCommit returns the commit of a published image, which is the same for all its architectures.
-func publishedCommit(tag name.Tag) (string, error) {
-	index, err := remote.Index(tag, credentials)
+// checkChart finds a registry that takes the images, but not the deeper name of the chart.
+func (r *release) checkChart() error {
+	tag, err := r.tagOf(r.chartRepository)
 	if err != nil {
-		return "", err
+		return fmt.Errorf("CHART=%s: %w", r.chartRepository, err)
 	}
-	list, err := index.IndexManifest()
-	if err != nil || len(list.Manifests) == 0 {
-		return "", err
+	if _, err := checkPushable(tag); err != nil {
+		return fmt.Errorf("cannot push the chart to %s; if the registry allows only two levels, as Docker Hub does, add CHART=%s: %w", tag.Context(), chartName, err)
 	}
-	image, err := index.Image(list.Manifests[0].Digest)
-	if err != nil {
-		return "", err
-	}
-	file, err := image.ConfigFile()
-	if err != nil {
-		return "", err
-	}
-	return file.Config.Labels[commitLabel], nil
+	return nil
 }
 
-func isNotFound(err error) bool {
-	refusal, isRefusal := errors.AsType[*transport.Error](err)
-	return isRefusal && refusal.StatusCode == http.StatusNotFound
+// checkShells fetches the shells of the images for KrakenD, because a version cannot gain an architecture later.
+func (r *release) checkShells() error {
+	if !r.publishesStandIns {
+		return nil
+	}
+	for _, arch := range r.archs {
+		if err := r.fetchShell(arch); err != nil {
+			return fmt.Errorf("%w; or publish without KRAKEND_IMAGES", err)
+		}
+	}
+	return nil
 }
 
 // addUpload notes content for publish. Uploads keep their order.
@@ -143,7 +156,7 @@ func (r *release) publish() error {
 		missing = append(missing, u)
 	}
 	for _, u := range missing {
-		if err := remote.Push(u.tag, u.content, credentials); err != nil {
+		if err := remote.Push(u.tag, u.content, remote.WithAuthFromKeychain(credentials)); err != nil {
 			return fmt.Errorf("push %s: %w; run the same command again to push the rest", u.tag, err)
 		}
 		log.Printf("Published %s@%s.", u.tag, u.digest)
@@ -153,12 +166,10 @@ func (r *release) publish() error {
 
 // isPublished reports whether the registry has the upload. Other content under its tag is an error.
 func (u upload) isPublished() (bool, error) {
-	found, err := remote.Head(u.tag, credentials)
+	found, err := lookUp(u.tag)
 	switch {
-	case isNotFound(err):
-		return false, nil
-	case err != nil:
-		return false, fmt.Errorf("look up %s: %w", u.tag, err)
+	case found == nil:
+		return false, err
 	case found.Digest != u.digest:
 		return false, fmt.Errorf("%s is published as %s, but this build is %s: "+
 			"choose a new version, or build with the same commit, Go version and architectures", u.tag, found.Digest, u.digest)

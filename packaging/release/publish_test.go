@@ -112,7 +112,7 @@ func TestPublishedChartNamesThePublishedImages(t *testing.T) {
 		}
 	}
 
-	stored := must(remote.Image(must(r.tagOf(chartRepository))))
+	stored := must(remote.Image(must(r.tagOf(r.chartRepository))))
 	entries := must(stored.Manifest())
 	if entries.Config.MediaType != helmConfig || entries.Layers[0].MediaType != helmContent {
 		t.Errorf("got the manifest %+v; want Helm's media types", entries)
@@ -128,9 +128,9 @@ func TestPublishingChangesNothingThatIsPublished(t *testing.T) {
 	reg := startRegistry(t)
 	r := reg.pack(t, func(*release) {})
 	isOfManager := func(write string) bool { return strings.Contains(write, manager.name) }
-	isOfChart := func(write string) bool { return strings.Contains(write, chartRepository) }
+	isOfChart := func(write string) bool { return strings.Contains(write, r.chartRepository) }
 
-	writes, err := reg.publish(r, "HEAD /v2/team/platform/"+chartRepository)
+	writes, err := reg.publish(r, "GET /v2/team/platform/"+r.chartRepository)
 	if err == nil || len(writes) > 0 {
 		t.Errorf("without an answer on one tag: got %v and the writes %q; want an error and none", err, writes)
 	}
@@ -192,7 +192,7 @@ func TestCheckPublishing(t *testing.T) {
 	reg.denied = "/closed/"
 	f := func(registry, commit string, formats []string, want string) {
 		t.Helper()
-		r := release{registry: registry, commit: commit, version: "1.2.3"}
+		r := release{registry: registry, commit: commit, version: "1.2.3", chartRepository: defaultChartRepository}
 		err := r.checkPublishing(formats)
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("checkPublishing(%q, %q, %v): got %v; want %q", registry, commit, formats, err, want)

@@ -25,6 +25,7 @@ func packed(t *testing.T, umask int) *release {
 // three large ones. `make test-dist` runs a real release.
 func compiled(t *testing.T) *release {
 	r := &release{source: "../..", work: t.TempDir(), out: t.TempDir(), version: "1.2.3-rc.1", commit: "abc", time: time.Unix(1e9, 0).UTC(), archs: architectures}
+	r.chartRepository = defaultChartRepository
 	goroot, err := r.command(nil, "go", "env", "GOROOT")
 	if err != nil {
 		t.Fatal(err)

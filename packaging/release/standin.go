@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"log"
 	"os"
 	"path/filepath"
@@ -51,22 +52,30 @@ func (r *release) shell(arch string) string {
 	return ""
 }
 
-// fetchShell is a script that has apt download and verify the package. It needs no root, and
+// downloadShell is a script that has apt download and verify the package. It needs no root, and
 // leaves the machine's own lists alone. Its arguments are the architecture and the folder.
-const fetchShell = `tmp=$(mktemp -d); trap 'rm -rf "$tmp"' EXIT; cd "$tmp"; mkdir partial
+const downloadShell = `tmp=$(mktemp -d); trap 'rm -rf "$tmp"' EXIT; cd "$tmp"; mkdir partial
 apt="apt-get -qq -o Dir::State::Lists=$tmp -o Dir::State::Status=/dev/null -o Dir::Cache=$tmp -o APT::Architecture=$1 -o APT::Architectures=$1"
 $apt update; $apt download busybox-static
-dpkg-deb -x ./*.deb "$2"; dpkg-deb -f ./*.deb >"$2/control"`
+mkdir -p "$2"; dpkg-deb -x ./*.deb "$2"; dpkg-deb -f ./*.deb >"$2/control"`
+
+// fetchShell downloads BusyBox for an architecture, unless an earlier run has.
+func (r *release) fetchShell(arch string) error {
+	if r.shell(arch) != "" {
+		return nil
+	}
+	if _, err := r.command(nil, "sh", "-ec", downloadShell, "sh", arch, r.shellDir(arch)); err != nil {
+		// Apt has printed its reason, and err would only repeat the script.
+		return fmt.Errorf("apt could not fetch busybox-static for %s: build on Debian, or name Debian's sources in APT_CONFIG", arch)
+	}
+	return nil
+}
 
 // standInArchs returns the architectures that have a shell. A machine without apt still builds the other images.
 func (r *release) standInArchs() (archs []string) {
 	for _, arch := range r.archs {
-		var err error
-		if r.shell(arch) == "" {
-			_, err = r.command(nil, "sh", "-ec", fetchShell, "sh", arch, r.shellDir(arch))
-		}
-		if err != nil {
-			log.Printf("An image for KrakenD is left out for %s, because apt could not fetch busybox-static. Build it on Debian.", arch)
+		if err := r.fetchShell(arch); err != nil {
+			log.Printf("An image for KrakenD is left out, because %v.", err)
 			continue
 		}
 		archs = append(archs, arch)
