@@ -188,6 +188,7 @@ admin.token, reader.token and otlp.token. With --credentials-dir it creates no t
 	f.StringVar(&logFormat, "log-format", "text", "log `FORMAT`: text or json")
 	cli.AcceptUnits(f) // also for the commands that read the settings of run
 	cmd.SetUsageFunc(usageByTopic)
+	cli.DescribeLast(cmd)
 	return cmd
 }
 

@@ -21,7 +21,7 @@ func newAvailability(conn *connection) *cobra.Command {
 	var period periodFlags
 	var within rangeFlags
 	cmd := &cobra.Command{
-		Use: "availability", Short: "Show each service's share of good requests and its time in outage, in a month or any range", Args: noArgs,
+		Use: "availability", Short: "Show each service's good requests and time in outage, in a month or any range", Args: noArgs,
 		Long: `Availability shows the share of requests that did not fail, the time in outage, and the worst incidents. The share
 leaves out the requests that the gateway rejected, those whose clients gave up, and those that never arrived, so
 read it together with that time. Harm within a silence of at most a day that was saved before it is planned.

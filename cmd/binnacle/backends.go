@@ -17,7 +17,7 @@ func newBackends(conn *connection) *cobra.Command {
 	var selected selection
 	cmd := &cobra.Command{
 		Use:   "backends",
-		Short: "List the backends that nodes call; show one",
+		Short: "List the backends that gateways call; show one",
 		Long:  "Backends lists the backends with their calls. `binnacle incidents --backend NAME` says how often one was down.",
 		Args:  noArgs,
 		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, _ []string) error {

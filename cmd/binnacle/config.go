@@ -68,7 +68,8 @@ revision or no node gets the file at once, without steps.
 
 With -o json it prints the revision's fields, "pushed", and where they apply "diff", "preview" and "rollout".`,
 		Example: `  binnacle config push krakend.json --rollout=steps
-  binnacle config push krakend.json --rollout=steps --inconclusive=abort --keep-edits --wait-for-manager=10m`,
+  binnacle config push krakend.json --rollout=steps --inconclusive=abort --keep-edits \
+    --wait-for-manager=10m`,
 		Args: exactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			var res pushResult

@@ -97,7 +97,8 @@ another manager than the context's, the context's token is not sent there.`,
 	var t target
 	add := &cobra.Command{
 		Use: "add NAME --manager URL [--token-file FILE]", Short: "Add or change a context, and use it", Args: exactArgs(1),
-		Example: "  binnacle context add production --manager https://binnacle.example:9897 --token-file ~/.config/binnacle/production.token",
+		Example: `  binnacle context add production --manager https://binnacle.example:9897 \
+    --token-file ~/.config/binnacle/production.token`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !contextName.MatchString(args[0]) {
 				return usageError{fmt.Errorf("context name %q: want letters, digits, dots, dashes", args[0])}

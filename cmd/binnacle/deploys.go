@@ -17,7 +17,7 @@ func newDeploys(conn *connection) *cobra.Command {
 	var within rangeFlags
 	var selected selection
 	cmd := &cobra.Command{
-		Use: "deploys", Short: "List the deploys of unmanaged gateways; check a file before one, or wait for its verdict", Args: noArgs,
+		Use: "deploys", Short: "List deploys of unmanaged gateways; check a file first, or wait for a verdict", Args: noArgs,
 		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, _ []string) error {
 			since, until, err := within.times()
 			if err != nil {

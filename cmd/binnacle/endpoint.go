@@ -95,7 +95,8 @@ func newEndpointAdd(conn *connection) *cobra.Command {
 	var fields endpointFlags
 	cmd := &cobra.Command{
 		Use: "add METHOD PATH", Short: "Add an endpoint", Args: endpointArgs,
-		Example: "  binnacle endpoint add GET '/users/{id}' --backend 'http://users:8080/v1/users/{id}' --rate-limit 100 --rollout steps",
+		Example: `  binnacle endpoint add GET '/users/{id}' --backend 'http://users:8080/v1/users/{id}' \
+    --rate-limit 100 --rollout steps`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if fields.file == "" && len(fields.backends) == 0 {
 				return usageError{errors.New("an endpoint needs a backend: use --backend URL, or provide the whole endpoint with --file")}

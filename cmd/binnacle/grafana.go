@@ -78,7 +78,8 @@ existing data sources keep their token.
 A Grafana in a container does not reach 127.0.0.1. Start the manager with --http-addr :9897, and pass
 --manager-url http://host.docker.internal:9897, or the name of the manager's service as the host.`,
 		Example: `  binnacle grafana provision --url http://grafana:3000 --grafana-token-file grafana.token \
-    --manager-url http://10.0.0.5:9897 --reader-token-file /var/lib/binnacle-manager/tokens/reader.token`,
+    --manager-url http://10.0.0.5:9897 \
+    --reader-token-file /var/lib/binnacle-manager/tokens/reader.token`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			t, err := conn.target()

@@ -118,7 +118,7 @@ func newRoot() *cobra.Command {
 		Short: "Inspect and control a cluster of API gateways",
 		Example: `  binnacle status                                      # Is anything broken, and for whom?
   binnacle traffic --by endpoint --compare yesterday   # What has changed?
-  binnacle config push krakend.json --rollout steps    # Ship a change, to one node first.`,
+  binnacle deploys check krakend.json                  # Would this file harm clients?`,
 		Long: `The manager's address comes from --manager, BINNACLE_MANAGER or the current context (binnacle context),
 in that order. The default is ` + defaultManager + `. Callers from loopback have read access without a token; everything else needs one (--token-file).
 
@@ -144,40 +144,30 @@ complete, or a deploy does harm; 5 no manager responded; 6 a preview found break
 			root.AddCommand(c)
 		}
 	}
-	group("everyday", "Everyday commands:",
-		newStatus(&conn), newIncidents(&conn), newAvailability(&conn), newTraffic(&conn), newRequests(&conn), newNodes(&conn),
-		newConfig(&conn), newRollout(&conn), newRollback(&conn), newDemo(&conn))
-	group("see", "Look closer:",
-		newTop(&conn), newServices(&conn), newSenders(&conn), newDeploys(&conn), newBackends(&conn), newActivity(&conn),
-		newConsumers(&conn), newObjectives(&conn), newWeekly(&conn), newClients(&conn), newShares(&conn), newEvents(&conn), newLogs(&conn), newTraces(&conn), newQuery(&conn))
-	group("steer", "Change the cluster:",
-		newEndpoint(&conn), newTry(&conn), newRestart(&conn),
+	group("everyday", "For any gateway, such as a stock KrakenD:",
+		newStatus(&conn), newIncidents(&conn), newTraffic(&conn), newRequests(&conn), newDeploys(&conn), newAvailability(&conn), newObjectives(&conn),
+		newAlert(&conn), newSilence(&conn), newSetup(&conn), newServices(&conn), newGrafana(&conn))
+	group("see", "For any gateway, to look closer:",
+		newTop(&conn), newNodes(&conn), newSenders(&conn), newBackends(&conn), newActivity(&conn),
+		newWeekly(&conn), newClients(&conn), newEvents(&conn), newTraces(&conn), newQuery(&conn))
+	group("nodes", "Only for nodes, which are gateways that have joined the cluster:",
+		newConfig(&conn), newEndpoint(&conn), newTry(&conn), newRollout(&conn), newRollback(&conn), newRestart(&conn),
 		newDrain(&conn, "drain", "Move traffic away from a node without stopping it"),
-		newDrain(&conn, "undrain", "Send traffic to a drained node again"))
-	group("clients", "Control client access:", newRevocation(&conn), newAPIKey(&conn), newQuota(&conn))
-	group("admin", "Administer the cluster:",
-		newManagers(&conn), newClock(&conn), newClusterKey(&conn), newLicense(&conn), newToken(&conn), newBackup(&conn), newAudit(&conn), newAlert(&conn), newSilence(&conn), newSetup(&conn), newGrafana(&conn), newDiscovery(&conn), newHealth(&conn),
+		newDrain(&conn, "undrain", "Send traffic to a drained node again"),
+		newRevocation(&conn), newAPIKey(&conn), newQuota(&conn), newConsumers(&conn), newShares(&conn), newLogs(&conn), newDiscovery(&conn), newLicense(&conn))
+	group("manager", "For the manager:",
+		newManagers(&conn), newClock(&conn), newClusterKey(&conn), newToken(&conn), newLogin(&conn), newBackup(&conn), newAudit(&conn), newHealth(&conn),
 		newSupportBundle(&conn))
 	group("this", "Local settings and tools:",
-		newContext(&conn), newWhoami(&conn), newLogin(&conn), newAPI(&conn))
+		newContext(&conn), newWhoami(&conn), newAPI(&conn), newDemo(&conn))
+	root.SetHelpCommandGroupID("this")
+	root.SetCompletionCommandGroupID("this")
 	version.Add(root, "binnacle version", noArgs).GroupID = "this"
 	completions(root, &conn)
 	refuseSeveral(root)
 	unifyNouns(root)
-	putExamplesFirst(root)
+	cli.DescribeLast(root)
 	return root
-}
-
-// putExamplesFirst moves the long description of root to the end of its help.
-func putExamplesFirst(root *cobra.Command) {
-	usual := root.HelpFunc()
-	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
-		if cmd != root {
-			usual(cmd, args)
-			return
-		}
-		fmt.Fprintf(cmd.OutOrStdout(), "%s.\n\n%s\n%s\n", cmd.Short, cmd.UsageString(), cmd.Long)
-	})
 }
 
 // noArgs and exactArgs are cobra's checks as errors of usage.

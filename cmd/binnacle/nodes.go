@@ -25,7 +25,7 @@ func newNodes(conn *connection) *cobra.Command {
 	var selected selection
 	cmd := &cobra.Command{
 		Use:     "nodes",
-		Short:   "List the nodes; show, forget or revoke one",
+		Short:   "List the gateways, stock ones too; show or forget one, or revoke a node",
 		Example: "  binnacle nodes --group edge --state unreachable,down\n  binnacle nodes --name 'gw-*' --label zone=eu-1\n  binnacle nodes --short-lived=false",
 		Args:    noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

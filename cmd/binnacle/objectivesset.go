@@ -115,7 +115,8 @@ and saves it. It replaces an objective of the same name, and says so. The name l
 objective beside the one for failures. From then on, a fast burn of its budget is a critical incident.
 Only stock KrakenDs can have a latency. With one service in one environment, you need not name it.`,
 		Example: `  binnacle objectives set --service shop --environment production --target 99.9
-  binnacle objectives set latency --service shop --environment production --target 99 --latency 500ms
+  binnacle objectives set latency --service shop --environment production \
+    --target 99 --latency 500ms
   binnacle objectives set POST /checkout --service shop --target 99.5 --latency 750ms --yes`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			s, err := flags.setting(args)

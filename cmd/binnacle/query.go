@@ -28,7 +28,8 @@ func newQuery(conn *connection) *cobra.Command {
 		Short: "Run a PromQL query",
 		Long: `Query calls the manager's Prometheus HTTP API. It runs an instant query, now or at --at. With --range or
 --since it runs a range query, and shows the first, lowest, highest and last value of each series.`,
-		Example: `  binnacle query 'histogram_quantile(0.99, sum(rate(group:http_server_request_duration_seconds[5m])))'
+		Example: `  binnacle query \
+    'histogram_quantile(0.99, sum(rate(group:http_server_request_duration_seconds[5m])))'
   binnacle query --range 6h 'sum by (kind) (increase(binnacle_events_total[5m]))'`,
 		Args: exactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -48,7 +48,8 @@ func newSilenceAdd(conn *connection) *cobra.Command {
 		Example: `  binnacle silence add environment=staging --for 2h --reason "load test"
   binnacle silence add service=shop endpoint=/export kind=slow --for 30d --reason "known to be slow"
   binnacle silence add backend=billing:8080 --from 22:00 --until 02:00 --reason "database upgrade"
-  binnacle silence add service=shop --every sun --from 02:00 --until 04:00 --time-zone Europe/Berlin --reason maintenance`,
+  binnacle silence add service=shop --every sun --from 02:00 --until 04:00 \
+    --time-zone Europe/Berlin --reason maintenance`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			r, err := o.request(args)
 			if err != nil {

@@ -50,7 +50,7 @@ func newTraffic(conn *connection) *cobra.Command {
 	var flags trafficFlags
 	cmd := &cobra.Command{
 		Use:   "traffic [KEYS | endpoint METHOD ROUTE]",
-		Short: "Count served, rejected and failed requests; filter, group and compare them; find the peak rate",
+		Short: "Count, filter, group and compare requests by outcome; find the peak rate",
 		Long: `Traffic counts the requests that meet all filters, grouped as --by says. A request is served, a
 client error if its client got a backend's 4xx, rejected on purpose, or failed because the gateway or a
 backend could not do its work. With --compare, each figure is followed by its change, and the largest

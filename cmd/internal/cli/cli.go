@@ -1,5 +1,5 @@
 // Package cli gives the three programs the same conventions: a mistyped subcommand fails with a
-// suggestion, flags take units, and results can be JSON.
+// suggestion, flags take units, the help fits a terminal, and results can be JSON.
 package cli
 
 import (
@@ -14,6 +14,8 @@ import (
 // Apply gives the conventions to root and all its commands. Call it after root has its output.
 func Apply(root *cobra.Command) {
 	root.InitDefaultCompletionCmd()
+	root.SetHelpFunc(printHelp)
+	root.SetUsageFunc(printUsage)
 	apply(root)
 	refuseUnknownTopics(root)
 }

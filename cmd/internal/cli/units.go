@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/pflag"
 
@@ -13,7 +14,7 @@ import (
 )
 
 // AcceptUnits lets durations have days, weeks and years, flags named "…-bytes" have units such as
-// GB, and log levels and formats have capitals.
+// GB, and log levels and formats have capitals. The help then shows default durations as people type them.
 func AcceptUnits(flags *pflag.FlagSet) {
 	flags.VisitAll(func(f *pflag.Flag) {
 		if _, done := f.Value.(converted); done {
@@ -25,8 +26,8 @@ func AcceptUnits(flags *pflag.FlagSet) {
 				d, err := timerange.ParseDuration(text)
 				return d.String(), err
 			}}
-			if f.DefValue == "0s" {
-				f.DefValue = "0" // which the help of a custom value leaves out
+			if d, err := time.ParseDuration(f.DefValue); err == nil {
+				f.DefValue = asTyped(d)
 			}
 		case strings.HasPrefix(kind, "int") && strings.HasSuffix(f.Name, "-bytes"):
 			f.Value = converted{f.Value, plainBytes}
@@ -36,6 +37,23 @@ func AcceptUnits(flags *pflag.FlagSet) {
 			}}
 		}
 	})
+}
+
+// asTyped returns d in the largest unit that divides it, such as 400d, 36h or 90s.
+func asTyped(d time.Duration) string {
+	if d == 0 {
+		return "0" // The help of a custom value leaves this default out.
+	}
+	units := []struct {
+		name   string
+		length time.Duration
+	}{{"d", 24 * time.Hour}, {"h", time.Hour}, {"m", time.Minute}, {"s", time.Second}}
+	for _, unit := range units {
+		if d%unit.length == 0 {
+			return strconv.FormatInt(int64(d/unit.length), 10) + unit.name
+		}
+	}
+	return d.String()
 }
 
 // converted is a flag's value that rewrites its text before parsing it.

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra/doc"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/cmd/internal/cli"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
@@ -22,13 +23,14 @@ var (
 	manDir = flag.String("man", "", "write man pages into this `DIR`")
 )
 
-// Check compares docs/reference/NAME.md with root, or writes man pages on request.
+// Check compares docs/reference/NAME.md with root and checks its help, or writes man pages on request.
 // env is the prefix of the flags' environment variables, if any. replace holds pairs
 // of machine-specific text and its placeholder.
 func Check(t *testing.T, root *cobra.Command, env string, replace ...string) {
 	t.Helper()
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()
+	walk(root, func(cmd *cobra.Command) { cli.AcceptUnits(cmd.LocalFlags()) })
 	if *manDir != "" {
 		if err := os.MkdirAll(*manDir, 0o755); err != nil {
 			t.Fatal(err)
@@ -44,4 +46,5 @@ func Check(t *testing.T, root *cobra.Command, env string, replace ...string) {
 	file := filepath.Join("..", "..", "docs", "reference", root.Name()+".md")
 	got := strings.NewReplacer(replace...).Replace(Markdown(root, env))
 	testkit.Golden(t, file, got, *update)
+	checkHelp(t, root)
 }
