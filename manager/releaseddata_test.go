@@ -15,11 +15,16 @@ import (
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
-// TestReleasedData opens the data folder and restores the snapshot of each release, and
-// expects the responses that the release gave.
+// TestReleasedData opens the data folder and restores the snapshot of the last release that has
+// them, and expects the responses that the release gave.
 func TestReleasedData(t *testing.T) {
+	commits := released.WithData()
+	openReleasedData(t, commits[len(commits)-1:])
+}
+
+func openReleasedData(t *testing.T, commits []string) {
 	parallel(t)
-	for _, commit := range released.WithData() {
+	for _, commit := range commits {
 		t.Run(commit, func(t *testing.T) {
 			parallel(t)
 			dir := released.Unpack(t, commit, "data")

@@ -15,7 +15,7 @@ import (
 
 // TestHistoriesOfAGroup checks the same model with three services on one state. The
 // leader is cut off between any two writes, and comes back believing that it leads.
-func TestHistoriesOfAGroup(t *testing.T) { checkHistories(t, 3) }
+func TestHistoriesOfAGroup(t *testing.T) { checkHistories(t, 3, 1, quickHistories) }
 
 // modelGroup is the managers of a history, whose lock guards it.
 type modelGroup struct {

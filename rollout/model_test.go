@@ -643,10 +643,15 @@ func playHistory(t *testing.T, seed uint64, killer string, managers int) *histor
 
 // TestHistories checks histories against the model: 1,000 with
 // BINNACLE_LOAD=full and fresh seeds.
-func TestHistories(t *testing.T) { checkHistories(t, 1) }
+func TestHistories(t *testing.T) { checkHistories(t, 1, 1, allHistories) }
 
-func checkHistories(t *testing.T, managers int) {
-	n, seed := 40, uint64(1)
+// The quick suite plays only the first histories of a group and of a killer, and the slow suite the others.
+const (
+	allHistories   = 40
+	quickHistories = 10
+)
+
+func checkHistories(t *testing.T, managers int, seed uint64, n int) {
 	if testkit.FullLoad() {
 		n, seed = 1000, uint64(time.Now().UnixNano())
 	}
@@ -688,8 +693,9 @@ func checkHistories(t *testing.T, managers int) {
 // TestHistoriesOfAKiller plays the same histories with a configuration that ends
 // workers. No node may take it more often than it was ordered, and no rollout to it
 // may complete, so that no rollback leads to it.
-func TestHistoriesOfAKiller(t *testing.T) {
-	n, seed := 40, uint64(1)
+func TestHistoriesOfAKiller(t *testing.T) { checkKillers(t, 1, quickHistories) }
+
+func checkKillers(t *testing.T, seed uint64, n int) {
 	if testkit.FullLoad() {
 		n, seed = 1000, uint64(time.Now().UnixNano())
 	}

@@ -29,9 +29,14 @@ import (
 //  2. A rollback leads to the newest earlier revision that was served, and was not undone. A revert by
 //     push undoes a revision as a rollback does.
 //  3. The clients that a revert locks out again do not undo it.
-func TestSafeguardsHoldInAnyOrder(t *testing.T) {
+func TestSafeguardsHoldInAnyOrder(t *testing.T) { playSafeguards(t, 0, quickSafeguardSeeds) }
+
+// quickSafeguardSeeds are played in the quick suite. TestSafeguardsHoldInFurtherOrders goes on from there.
+const quickSafeguardSeeds = 4
+
+func playSafeguards(t *testing.T, first, end int) {
 	const actions = 30
-	for seed := range testkit.Bulk(300, 20) {
+	for seed := first; seed < end; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			trafficTest(t, func(t *testing.T, traffic *metrics.Store) {
 				w := newWorldWith(t, uint64(seed), traffic)

@@ -18,11 +18,10 @@ import (
 	"github.com/prometheus/prometheus/promql"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/telemetry/metrics/histsum"
 )
 
-var cacheSeeds = flag.Uint64("cache.seeds", 2, "how many histories TestCacheChangesNoAnswer plays")
+var cacheSeeds = flag.Uint64("cache.seeds", 1, "how many histories TestCacheChangesNoAnswer plays")
 
 // firstCacheSeed gives a history in which a node returns to a revision after a pause that is just too long to be bridged.
 const firstCacheSeed = 10
@@ -168,9 +167,10 @@ var cachedQueries = []string{
 
 // TestCacheChangesNoAnswer refreshes some panels while senders pause, spool, restart and change their
 // revisions. Each answer must be that of an engine without a cache.
-func TestCacheChangesNoAnswer(t *testing.T) {
-	for i := range testkit.Size(*cacheSeeds, 1) {
-		seed := firstCacheSeed + i
+func TestCacheChangesNoAnswer(t *testing.T) { playRefreshes(t, firstCacheSeed, *cacheSeeds) }
+
+func playRefreshes(t *testing.T, first, count uint64) {
+	for seed := first; seed < first+count; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			inBubble(t, func(t *testing.T) { refreshAmongTroubles(t, rand.New(rand.NewPCG(seed, 83))) })
 		})

@@ -3,6 +3,7 @@
 package truth
 
 import (
+	"flag"
 	"testing"
 	"time"
 
@@ -15,7 +16,20 @@ import (
 // TestEachTrouble plays enough further seeds for each row of the table to have its turn. Only a bulk run
 // has time for all of them; the regressions repeat most troubles for each change.
 func TestEachTrouble(t *testing.T) {
-	playSeeds(t, *firstSeed+*seedCount, uint64(testkit.Bulk(len(table), len(table)/4)))
+	end := *firstSeed + slowSeedCount() + uint64(testkit.Bulk(len(table), len(table)/4))
+	first := *firstSeed + *seedCount
+	playSeeds(t, first, end-first)
+}
+
+// slowSeedCount returns -truth.seeds if it is given, and else more seeds than the quick suite plays.
+func slowSeedCount() uint64 {
+	count := uint64(3)
+	flag.Visit(func(f *flag.Flag) {
+		if f.Name == "truth.seeds" {
+			count = *seedCount
+		}
+	})
+	return count
 }
 
 // TestFaultsAreFound spoils one export of a node, and wants the readers to differ from the log.

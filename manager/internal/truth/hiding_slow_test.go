@@ -17,7 +17,7 @@ import (
 // TestNeighborsHideNothing plays a scene to production, alone and beside staging. Each harm that is told alone must
 // be told beside staging too, as severely and at most one export later.
 func TestNeighborsHideNothing(t *testing.T) {
-	for seed := *firstSeed; seed < *firstSeed+*seedCount; seed++ {
+	for seed := *firstSeed; seed < *firstSeed+slowSeedCount(); seed++ {
 		setup, s, n := drawNeighbors(seed)
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { playNeighbors(t, seed, setup, s, n) })
 	}

@@ -21,7 +21,7 @@ import (
 // TestOrderOfServicesChangesNothing plays the scenes of production and staging twice. Each of them is once the
 // cluster's first service, which has the empty group. All that people are told must be the same.
 func TestOrderOfServicesChangesNothing(t *testing.T) {
-	for seed := *firstSeed; seed < *firstSeed+*seedCount; seed++ {
+	for seed := *firstSeed; seed < *firstSeed+slowSeedCount(); seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
 			one, other := playInOrder(t, seed, production), playInOrder(t, seed, staging)

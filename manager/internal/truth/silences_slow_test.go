@@ -133,7 +133,7 @@ func drawMaintenance(seed uint64) (teamSetup, scene, neighborhood, []maintenance
 // TestSilencesHoldBackOnlyWhatTheyName wants harm outside all silences told in the manual's time, and harm that lies
 // wholly within one told to nobody.
 func TestSilencesHoldBackOnlyWhatTheyName(t *testing.T) {
-	for seed := *firstSeed; seed < *firstSeed+*seedCount; seed++ {
+	for seed := *firstSeed; seed < *firstSeed+slowSeedCount(); seed++ {
 		setup, s, n, silences := drawMaintenance(seed)
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { playMaintenance(t, seed, setup, s, n, silences) })
 	}

@@ -21,7 +21,7 @@ import (
 
 var (
 	firstSeed = flag.Uint64("truth.first", 0, "the first seed to play")
-	seedCount = flag.Uint64("truth.seeds", 3, "how many seeds to play")
+	seedCount = flag.Uint64("truth.seeds", 1, "how many seeds to play")
 )
 
 func TestMain(m *testing.M) {

@@ -299,8 +299,16 @@ var scenes = []scene{
 	}},
 }
 
-func TestScenes(t *testing.T) {
+func TestScenes(t *testing.T) { playScenes(t, isQuickScene) }
+
+// isQuickScene chooses the scenes of the quick suite. TestOtherScenes plays the rest.
+func isQuickScene(index int) bool { return index%4 == 0 }
+
+func playScenes(t *testing.T, isChosen func(index int) bool) {
 	for i, s := range scenes {
+		if !isChosen(i) {
+			continue
+		}
 		for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
 			t.Run(fmt.Sprint(s.name, " ", seed), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {

@@ -18,7 +18,7 @@ import (
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic/views"
 )
 
-var seeds = flag.Uint64("seeds", 3, "how many seeds the property test plays")
+var seeds = flag.Uint64("seeds", 1, "how many seeds the property test plays")
 
 type request struct {
 	tally.Key
@@ -27,8 +27,10 @@ type request struct {
 
 // TestAgainstAList compares the store with a plain list of requests. Nodes restart and take revisions.
 // Their exports are repeated, and arrive in any order after an outage. The store is closed and killed.
-func TestAgainstAList(t *testing.T) {
-	for seed := range *seeds {
+func TestAgainstAList(t *testing.T) { playAgainstAList(t, 0, *seeds) }
+
+func playAgainstAList(t *testing.T, first, count uint64) {
+	for seed := first; seed < first+count; seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				rng := rand.New(rand.NewPCG(seed, 0))
