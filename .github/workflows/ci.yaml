@@ -13,7 +13,7 @@ jobs:
   make:
     name: make ${{ matrix.target }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 120 # Without a cache, test-e2e takes about an hour on two cores.
     strategy:
       fail-fast: false
       matrix:
@@ -23,10 +23,23 @@ jobs:
         with:
           fetch-depth: 0 # upgrade tests build released commits
           persist-credentials: false
-      - uses: ./.github/actions/setup
-      - if: matrix.target == 'test-e2e'
-        run: sudo .ci/install
-      - run: make ${{ matrix.target }}
+      - id: setup
+        uses: ./.github/actions/setup
+      # Each target compiles other packages or with other flags, so each has a cache of its own.
+      - uses: actions/cache@v4
+        with:
+          path: ~/.cache/go-build
+          key: go-build ${{ matrix.target }} ${{ steps.setup.outputs.go-version }} ${{ hashFiles('**/go.sum') }}
+          restore-keys: go-build ${{ matrix.target }} ${{ steps.setup.outputs.go-version }}
+      - if: startsWith(matrix.target, 'test') || matrix.target == 'race'
+        uses: ./.github/actions/test-programs
+      # Tests need root to mount small disks and to make namespaces.
+      - run: sudo env "PATH=$PATH" "GOCACHE=$HOME/.cache/go-build" TEST_STRICT=1 make ${{ matrix.target }}
+      # The later steps read the cache and the logs without root.
+      - if: always()
+        run: |
+          mkdir -p ~/.cache/go-build
+          sudo chown -R "$USER" ~/.cache/go-build .
       - if: matrix.target == 'tidy lint'
         run: scripts/page check
       - if: failure()

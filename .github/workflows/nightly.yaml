@@ -20,18 +20,14 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/setup
-      # The drills need Traefik, which .ci/install gets with micromamba.
-      - if: startsWith(matrix.target, 'drill-')
-        uses: mamba-org/setup-micromamba@v2
-      - run: |
-          sudo env "PATH=$PATH" .ci/install
-          sudo apt-get install -y iproute2 iptables debootstrap debian-archive-keyring systemd-container
+      - uses: ./.github/actions/test-programs
+      - run: sudo apt-get install -y iproute2 iptables debootstrap debian-archive-keyring systemd-container
       # The fault suites need root for network namespaces and loop devices.
-      - run: sudo env "PATH=$PATH" make ${{ matrix.target }}
+      - run: sudo env "PATH=$PATH" TEST_STRICT=1 make ${{ matrix.target }}
   krakend:
     name: make test-e2e with ${{ matrix.image }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 150
     strategy:
       fail-fast: false
       matrix:
@@ -44,17 +40,18 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/setup
+      - uses: ./.github/actions/test-programs
       # The images are Alpine's, so the program needs musl outside them.
-      - run: |
-          sudo .ci/install
-          sudo apt-get install -y musl
+      - run: sudo apt-get install -y musl
       - env:
           IMAGE: ${{ matrix.image }}
         run: |
           mkdir -p bin
           docker run --rm --entrypoint sh "$IMAGE" -c 'cat "$(command -v krakend)"' >bin/krakend
           chmod +x bin/krakend
-      - run: make test-e2e BINNACLE_KRAKEND="$PWD/bin/krakend"
+      - run: sudo env "PATH=$PATH" TEST_STRICT=1 make test-e2e BINNACLE_KRAKEND="$PWD/bin/krakend"
+      - if: failure()
+        run: sudo chown -R "$USER" bin
       - if: failure()
         uses: actions/upload-artifact@v5
         with:
@@ -70,7 +67,7 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
-      - run: sudo .ci/install
+      - uses: ./.github/actions/test-programs
       - run: make stress ALL=1
       - if: failure()
         uses: actions/upload-artifact@v5

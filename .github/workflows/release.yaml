@@ -33,6 +33,16 @@ jobs:
           if ! grep -qxF "$TAG" <<<"$tags"; then echo "missing=true" >>"$GITHUB_OUTPUT"; fi
       - if: steps.release.outputs.missing
         uses: ./.github/actions/setup
+      # The images for KrakenD have Debian's BusyBox, and the runner's own sources have no packages for arm64.
+      - if: steps.release.outputs.missing && vars.KRAKEND_IMAGES
+        run: |
+          debian=$RUNNER_TEMP/debian
+          mkdir "$debian"
+          docker run --rm --volume "$debian:/out" debian:bookworm \
+            cp /etc/apt/sources.list.d/debian.sources /usr/share/keyrings/debian-archive-keyring.gpg /out
+          sed -i "s|^Signed-By:.*|Signed-By: $debian/debian-archive-keyring.gpg|" "$debian/debian.sources"
+          printf 'Dir::Etc::SourceList "%s";\nDir::Etc::SourceParts "-";\n' "$debian/debian.sources" >"$debian/apt.conf"
+          echo "APT_CONFIG=$debian/apt.conf" >>"$GITHUB_ENV"
       - if: steps.release.outputs.missing
         env:
           TOKEN: ${{ github.token }}

@@ -64,6 +64,9 @@ func TestATargetWithoutTestsFails(t *testing.T) {
 			t.Errorf("go-test %s: got %v and\n%swant %q, and success %v", args, err, out, want, wantSuccess)
 		}
 	}
+	t.Setenv("TEST_STRICT", "1")
+	f("-v -run Passes|Skips", "a test was skipped", false)
+	t.Setenv("TEST_STRICT", "")
 	f("-v -run Passes|Skips", "--- PASS", true)
 	f("-v -run Fails|Skips", "--- FAIL", false)
 	f("-run Renamed .", "no test matches", false)
