@@ -11,7 +11,7 @@ const HelpWidth = 100
 
 // maxTextColumn is where the texts of a table begin at the latest. A longer name pushes only
 // its own text aside, so that one long flag does not squeeze all others.
-const maxTextColumn = 36
+const maxTextColumn = 43
 
 func width(text string) int { return utf8.RuneCountInString(text) }
 
