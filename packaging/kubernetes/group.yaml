@@ -311,7 +311,7 @@ spec:
         app.kubernetes.io/component: manager
         app.kubernetes.io/version: "0.9.0"
       annotations:
-        checksum/config: "77bcabefbeb731dd0bcad2d7b11ab4c1e2baba47fba21eb349aa0006747c51ef"
+        checksum/config: "fb08a2857477af1e9207afd4d98b191d7c61b21ffe53983593b3fd3ee0e47071"
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false

@@ -274,7 +274,7 @@ spec:
         app.kubernetes.io/component: manager
         app.kubernetes.io/version: "0.9.0"
       annotations:
-        checksum/config: "bf23a922e56aad113680630e5b48d08899463760476ce86ba891893270ab7bad"
+        checksum/config: "2771180daadec20263f06e680180e998b1c1c2939a418d448ab2ce69e3d549cb"
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
