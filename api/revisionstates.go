@@ -61,7 +61,7 @@ type RollbackPlan struct {
 	// Follows is the id of a rollback that is under way already. Nothing would change.
 	Follows string `json:"follows,omitempty"`
 	// Refusals are those of the live nodes that could not run To, and have not run it since.
-	Refusals []NodeRefusal `json:"refusals,omitempty"`
+	Refusals *[]NodeRefusal `json:"refusals,omitempty"`
 }
 
 // NodeRefusal says why a node could not run a revision.

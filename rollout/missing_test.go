@@ -86,11 +86,11 @@ func TestARollbackPlanKnowsWhatAnUntriedTargetNeeds(t *testing.T) {
 			plan, err := w.PlanRollback(def, 0)
 			w.must(err)
 			got := ""
-			for _, r := range plan.Refusals {
+			for _, r := range refusalsOf(plan) {
 				got += r.Missing
 			}
 			if got != want {
-				t.Errorf("a target with %s on a node without %s: got %+v; want the lack of %q", needed, lacked, plan.Refusals, want)
+				t.Errorf("a target with %s on a node without %s: got %+v; want the lack of %q", needed, lacked, refusalsOf(plan), want)
 			}
 		})
 	}

@@ -31,7 +31,9 @@ func (s *Service) PlanRollback(g binnacle.Group, from binnacle.Revision) (api.Ro
 
 	s.db.mu.Lock()
 	defer s.db.mu.Unlock()
-	plan.Refusals = s.db.refusalsLocked(plan, target, alive)
+	if refusals := s.db.refusalsLocked(plan, target, alive); len(refusals) > 0 {
+		plan.Refusals = &refusals
+	}
 	return plan, nil
 }
 

@@ -118,7 +118,7 @@ func TestARollbackPlanNamesRefusals(t *testing.T) {
 		w.loseVariable(allNodes[1:], first)
 		plan, err := w.PlanRollback(def, 0)
 		w.must(err)
-		if got := plan.Refusals; len(got) != 2 || got[0].Node != "n2" || got[1].Missing != "${env:KEY}" {
+		if got := refusalsOf(plan); len(got) != 2 || got[0].Node != "n2" || got[1].Missing != "${env:KEY}" {
 			t.Errorf("got the refusals %+v; want those of n2 and n3", got)
 		}
 		w.pass()
@@ -126,6 +126,13 @@ func TestARollbackPlanNamesRefusals(t *testing.T) {
 			t.Errorf("after the variable is back: got %+v; want revision 2 without refusals", plan)
 		}
 	})
+}
+
+func refusalsOf(plan api.RollbackPlan) []api.NodeRefusal {
+	if plan.Refusals == nil {
+		return nil
+	}
+	return *plan.Refusals
 }
 
 // previewHarm runs a preview that no node can start.

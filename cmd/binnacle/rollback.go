@@ -108,12 +108,15 @@ func tryRollback(cmd *cobra.Command, conn *connection, c *api.Client, g binnacle
 func printRefusals(w io.Writer, plan api.RollbackPlan) {
 	const maxNamed = 3
 
+	if plan.Refusals == nil {
+		return
+	}
 	type cause struct {
 		text    string
 		isTried bool
 	}
 	names := map[cause][]string{}
-	for _, r := range plan.Refusals {
+	for _, r := range *plan.Refusals {
 		c := cause{": " + r.Error, !r.Time.IsZero()}
 		if r.Missing != "" {
 			c.text = " for lack of " + r.Missing

@@ -88,7 +88,7 @@ func TestClientsAtAManagerWithoutSummaries(t *testing.T) {
 }
 
 func TestRollbackDryRunNamesRefusals(t *testing.T) {
-	plan := api.RollbackPlan{Group: "default", From: 3, To: 2, Refusals: []api.NodeRefusal{
+	plan := api.RollbackPlan{Group: "default", From: 3, To: 2, Refusals: &[]api.NodeRefusal{
 		{Node: "n1", Name: "gw-1", Time: time.Now(), Missing: "${env:KEY}"},
 		{Node: "n2", Time: time.Now(), Error: "a script is not allowed"},
 		{Node: "n3", Name: "gw-3", Time: time.Now(), Missing: "${env:KEY}"},
