@@ -94,9 +94,11 @@ func TestNodeWithoutItsSecretIsUnavailable(t *testing.T) {
 
 	n.mount()
 	n.awaitHealthy("two-secret")
-	if s := n.agent.Status().Status; s.Attempted.Error != "" || s.Applied.Number != 2 {
-		t.Errorf("after the recovery: got %+v and %+v; want revision 2 without an error", s.Attempted, s.Applied)
-	}
+	// The worker answers before the agent has recorded that it does.
+	testkit.WaitFor(t, "the status has revision 2 without an error", func() bool {
+		s := n.agent.Status().Status
+		return s.Applied != nil && s.Applied.Number == 2 && s.Attempted.Error == ""
+	})
 }
 
 func TestNodeWithoutItsSecretRunsAnEarlierRevision(t *testing.T) {
