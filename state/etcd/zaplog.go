@@ -100,6 +100,9 @@ func (c *zapCore) With(fields []zapcore.Field) zapcore.Core {
 }
 
 func (c *zapCore) Check(e zapcore.Entry, ce *zapcore.CheckedEntry) *zapcore.CheckedEntry {
+	if e.Level == zapcore.DebugLevel {
+		return ce // At this level etcd logs each value that it stores, and values hold secrets.
+	}
 	if e.Level == zapcore.WarnLevel && slices.ContainsFunc(aboutPeers, func(s string) bool { return strings.Contains(e.Message, s) }) {
 		e.Level = zapcore.DebugLevel
 	}
