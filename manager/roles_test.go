@@ -70,7 +70,7 @@ func (f fleetOfPayments) request(rt operatorapi.Route) *http.Request {
 			id = string(f.node)
 		}
 	}
-	path = strings.NewReplacer("{$}", "", "{id}", id, "{group}", "payments", "{n}", "1", "{sha256}", f.config).Replace(path)
+	path = strings.NewReplacer("{$}", "", "{id}", id, "{group}", "payments", "{n}", "1", "{sha256}", f.config, "{name}", "none").Replace(path)
 	r := httptest.NewRequest(method, path, strings.NewReader("{}"))
 	r.RemoteAddr = "192.0.2.1:1"
 	return r
@@ -98,7 +98,7 @@ var oneGroup = map[string]bool{
 	"PUT /v1/setup/{id}/dismissal": false, "DELETE /v1/setup/{id}/dismissal": false,
 	"PUT /v1/objectives": true, "DELETE /v1/objectives": true, // those of its group
 	// TestAcknowledgeAndSilence checks that these stay within its group.
-	"POST /v1/silences": true, "DELETE /v1/silences/{id}": true,
+	"POST /v1/silences": true, "PUT /v1/silences/{id}": true, "DELETE /v1/silences/{id}": true,
 	"POST /v1/incidents/{id}/acknowledgement": true, "DELETE /v1/incidents/{id}/acknowledgement": true,
 }
 
