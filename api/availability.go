@@ -33,6 +33,9 @@ type Caveats struct {
 	Lacks string `json:"lacks,omitempty"`
 	// Planned counts the bad requests that an objective leaves out because they were planned.
 	Planned uint64 `json:"planned,omitempty"`
+	// ManagerAbsent is the time in which no manager stored counts, and for which no later export has made up. It is
+	// no part of the unreported time.
+	ManagerAbsent float64 `json:"manager_absent_seconds,omitempty"`
 }
 
 // Outage is the time of a service's critical episodes of failed, abandoned, refused or missing requests, and of its
@@ -115,7 +118,7 @@ type Availability struct {
 	Failed   uint64 `json:"failed"`
 	// Good is the share of Requests that did not fail, from 0 to 1. It is null without requests.
 	Good *float64 `json:"good"`
-	// Unreported is the time in which no gateway has reported. Requests that reached no gateway are in no count.
+	// Unreported is the time in which no gateway has reported to a manager that stored counts. Requests that reached no gateway are in no count.
 	Unreported float64 `json:"unreported_seconds"`
 	Caveats    Caveats `json:"caveats"`
 	// Incidents lists the five with the most failed requests in the range. Spent is their share of Failed.

@@ -7,6 +7,9 @@
 // TestCountsEqualTheLog compares each reader with the list, for each series and step. To add a kind of
 // trouble, add a row to the table in troubles_test.go. To add a reader, add one in readers_test.go.
 //
+// TestAbsencesLoseNoCountInSilence stops the manager or fills its disk for up to months, with deploys and the turn of a
+// month meanwhile. Each request must count in its month, or its time must be marked.
+//
 // TestMessagesAreTrue plays one scene to a small team, and compares each line of its chat with what has
 // happened. To add a scene, add a row to the table in scenes_test.go.
 //

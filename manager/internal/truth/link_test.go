@@ -37,6 +37,8 @@ type link struct {
 	turn chan struct{}
 	// retries has what a full disk has refused of a stock gateway. Its exporter sends that again.
 	retries []request
+	// givesUp says that it does not, as after a minute of retries.
+	givesUp bool
 
 	mu sync.Mutex // guards what follows
 	// exports has the start of the gateway, and the times of the exports that were not lost.
@@ -125,7 +127,7 @@ func (l *link) sendStock(x export) {
 		l.retries = l.retries[1:]
 	}
 	for _, r := range fresh {
-		if l.post(r, nil) != http.StatusOK {
+		if l.post(r, nil) != http.StatusOK && !l.givesUp {
 			l.retries = append(l.retries, r)
 		}
 	}
