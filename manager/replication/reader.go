@@ -173,6 +173,9 @@ func recoverStore(err *error) {
 // all managers reject the same.
 func (rd *reader) store(ctx context.Context, e entry, written time.Time) (err error) {
 	defer recoverStore(&err)
+	if traffic := rd.r.stores.Metrics.Traffic(); traffic != nil {
+		defer traffic.NoteStoredByPeer(written) // Only the write ends the absence of a full disk.
+	}
 	switch e.kind {
 	case kindMetrics:
 		if err := rd.metrics.Read(e.body, unlimited); err != nil {

@@ -13,6 +13,9 @@ type History interface {
 	// Coverage returns the times of a range for which some gateway of a group has exported. The ends of the
 	// range must be those of stored steps.
 	Coverage(ctx context.Context, g binnacle.Group, since, until time.Time) (Coverage, error)
+	// Absences returns the parts of a range that belong to times of over two minutes in which no manager stored
+	// counts, in order. Later exports can have made up for them.
+	Absences(since, until time.Time) [][2]time.Time
 	// IncompleteSinceFunc is IncompleteSince for the groups that a function selects.
 	IncompleteSinceFunc(selects func(binnacle.Group) bool) time.Time
 	// WatchChanges returns a function that reports whether counts have changed since its last call, and from

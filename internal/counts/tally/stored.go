@@ -48,9 +48,20 @@ type Store interface {
 	// Gaps returns the lasting gaps that overlap a range, whole and in no order. AddGap adds one.
 	Gaps(since, until time.Time) []Gap
 	AddGap(Gap) error
+	// NoteStoredByPeer notes that another manager has stored telemetry at a time, which is then no absence.
+	NoteStoredByPeer(at time.Time)
 	Sync() error
 	Snapshot(dir string) error
+	// CopyHistory makes dir a store with the days and hours of this one, and with the steps of the last hour or two.
+	CopyHistory(ctx context.Context, dir string, limits CopyLimits) (CopyLacks, error)
 }
+
+// CopyLimits bound the size of a copy. It leaves out the oldest hours to stay within both, and the oldest days only to
+// stay within MaxBytes. It fails if it still exceeds one.
+type CopyLimits struct{ MaxBytes, Room int64 }
+
+// CopyLacks has the times before which a copy has left out hours and days. Each is zero if it has all.
+type CopyLacks struct{ HoursBefore, DaysBefore time.Time }
 
 // A Gap is a time whose counts are wrong for good. Its fields are those of api.UsageGap.
 type Gap struct {

@@ -6,8 +6,27 @@ import (
 	"github.com/binnacle-project/binnacle/telemetry/internal/traffic"
 )
 
-// maxShares bounds the shares of one increase. Beyond 20 minutes, a share stands for several steps.
-const maxShares = 120
+// maxShares bounds the shares of one increase. Beyond 20 minutes, a share stands for several steps. There can be
+// maxHourShares of an hour or more, so that 15 days keep their hours, and any number of days.
+const maxShares, maxHourShares = 120, 360
+
+// shareLengths lists the times for which a share can stand. Each divides a day, and shares end at multiples of
+// their length. So no share belongs to two hours or days, unless it is longer than those.
+var shareLengths = [...]int64{
+	traffic.Step, 2 * traffic.Step, 3 * traffic.Step,
+	traffic.Minute, 5 * traffic.Minute, 15 * traffic.Minute, 30 * traffic.Minute,
+	traffic.Hour, 2 * traffic.Hour, 3 * traffic.Hour, 6 * traffic.Hour, 12 * traffic.Hour,
+}
+
+// shareLength returns the time for which each share stands if all are spread over some time.
+func shareLength(whole int64) int64 {
+	for _, length := range shareLengths {
+		if whole <= length*maxShares || (length >= traffic.Hour && whole <= length*maxHourShares) {
+			return length
+		}
+	}
+	return traffic.Day
+}
 
 // SnapToStep returns the end of the step that an export of time at closes, or else at.
 func SnapToStep(at int64) int64 {
@@ -28,8 +47,8 @@ func (s *Spreader) Spread(whole *traffic.Packed, from, to int64, dither float64,
 	rest.Reset()
 	rest.Coarsen(traffic.CountScale)
 	rest.Add(whole, 1)
-	every := traffic.Ceil((to-from)/maxShares+1, traffic.Step)
-	for end := traffic.Floor(from, traffic.Step) + every; rest.Count > 0; end += every {
+	every := shareLength(to - from)
+	for end := traffic.Floor(from, every) + every; rest.Count > 0; end += every {
 		due := whole.Count
 		if end < to {
 			due = min(due, uint64(float64(whole.Count)*float64(end-from)/float64(to-from)+dither))

@@ -17,13 +17,24 @@ func (w *Writer) commit() error {
 		return w.batch.Close()
 	}
 	w.blocks = freshBlocks{list: w.blocks.list[:0]}
+	var old backfill
 	for i := range w.rows {
 		r := &w.rows[i]
 		if r.flags&^hidden == 0 {
 			continue
 		}
 		w.p.oldest = min(w.p.oldest, r.At)
-		w.blocks.add(r)
+		if !db.meta.isBeforeSteps(&r.Row) {
+			w.blocks.add(r)
+			continue
+		}
+		if old == nil {
+			old = backfill{}
+		}
+		old.add(&db.meta, r)
+	}
+	if old != nil {
+		w.storeBackfill(old)
 	}
 	for _, b := range w.blocks.list {
 		db.meta.serial++

@@ -102,7 +102,8 @@ type DB struct {
 	meta      meta
 	cutovers  cutovers
 	losses    losses
-	resumed   bool  // see noteVanishedLocked
+	absences  absences
+	resumed   bool  // see noteRefusedSinceOpeningLocked
 	refused   int64 // when an export was last refused
 	merges    merges
 	dirty     map[period]dirtyState
@@ -237,12 +238,15 @@ func (db *DB) change(f func() error) error {
 
 func (db *DB) commitLocked(b batch) error {
 	m, scratch := &db.meta, &db.writer.scratch
-	m.alive = time.Now().UnixMilli()
+	if !db.ahead.Load() { // An absence begins with the last commit before the disk has filled.
+		m.alive = time.Now().UnixMilli()
+	}
 	m.nextAttrSet = uint32(len(db.attrSets.byID))
 	m.nextProcess = uint32(len(db.processes))
 	*scratch = m.encode((*scratch)[:0])
 	b.set([]byte{keyMeta}, *scratch)
 	db.losses.store(b)
+	db.absences.store(b)
 	if err := b.Commit(pebble.NoSync); err != nil {
 		db.broken.Store(true)
 		return err

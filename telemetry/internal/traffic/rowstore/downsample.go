@@ -165,18 +165,9 @@ func (f *downsampler) compactFamily(pieces []piece) error {
 		}
 		aggregates := f.aggregates(p.band)
 		for _, r := range f.sorter.sort(f.rows) {
-			if !r.flags.has(counted) {
-				continue
+			if r.flags.has(counted) {
+				f.preaggregate(r, aggregates[r.process%ProcessesPerBand])
 			}
-			r.At = traffic.StartOf(r.At, traffic.Step) + traffic.Step
-			r.flags = r.flags & (counted | hidden)
-			ofAggregate := r
-			ofAggregate.process = aggregates[r.process%ProcessesPerBand]
-			f.endpoints.add(&ofAggregate)
-			if r.attrSet != heartbeatID {
-				r.attrSet = f.attrSets[r.attrSet].withoutEndpointID
-			}
-			f.nodes.add(&r)
 		}
 		f.putShards(b, full, p, f.rows)
 		f.put(b, byNode, p, f.nodes.take())
@@ -190,6 +181,19 @@ func (f *downsampler) compactFamily(pieces []piece) error {
 	}
 	f.putShards(b, byEndpoint, piece{family: pieces[0].family}, f.endpoints.take())
 	return b.Commit(pebble.NoSync)
+}
+
+// preaggregate adds a counted row to both pre-aggregates. aggregate is that of its process.
+func (f *downsampler) preaggregate(r Row, aggregate uint32) {
+	r.At = traffic.StartOf(r.At, traffic.Step) + traffic.Step
+	r.flags &= counted | hidden
+	ofAggregate := r
+	ofAggregate.process = aggregate
+	f.endpoints.add(&ofAggregate)
+	if r.attrSet != heartbeatID {
+		r.attrSet = f.attrSets[r.attrSet].withoutEndpointID
+	}
+	f.nodes.add(&r)
 }
 
 func (f *downsampler) aggregates(band uint32) (ids [ProcessesPerBand]uint32) {

@@ -173,6 +173,7 @@ func (db *DB) deleteBefore(from [numKept]int64) error {
 			}
 			db.expireNamesLocked(b)
 			db.losses.expire(b, kept[daysKept])
+			db.absences.expire(kept[daysKept])
 			err = db.expireMergesLocked(b)
 		}
 		if err != nil {

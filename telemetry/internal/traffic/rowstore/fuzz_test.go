@@ -29,6 +29,7 @@ func FuzzDecode(f *testing.F) {
 		_, _ = decodeProcess(b)
 		_, _ = decodePending(b)
 		_, _ = decodeMeta(b)
+		_, _ = decodeAbsences(b)
 		_ = new(losses).load(1, b)
 		_ = committedAt(b)
 		_, _ = new(merges).load(b, &meta{nextAttrSet: 1000, nextProcess: 1000})

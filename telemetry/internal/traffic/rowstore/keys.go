@@ -70,6 +70,7 @@ const (
 	keyPending          = 'g'
 	keyLoss             = 'l'
 	keyMeta             = 'm'
+	keyAbsences         = 'n'
 	keyProcess          = 'p'
 	keyMerges           = 'r'
 	keyAttrSet          = 's'

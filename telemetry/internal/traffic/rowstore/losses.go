@@ -62,9 +62,24 @@ func (ls *losses) add(l loss) {
 	if len(ls.all) > maxLosses {
 		ids := slices.SortedFunc(maps.Keys(ls.all), func(a, b uint32) int { return cmp.Compare(ls.all[a].to, ls.all[b].to) })
 		ls.set(ids[0], ls.all[ids[0]].with(ls.all[ids[1]]))
-		delete(ls.all, ids[1])
-		ls.changed[ids[1]] = true
+		ls.remove(ids[1])
 	}
+}
+
+func (ls *losses) remove(id uint32) {
+	delete(ls.all, id)
+	ls.changed[id] = true
+}
+
+// endAt shortens a loss, and removes it if nothing is left.
+func (ls *losses) endAt(id uint32, at int64) {
+	l := ls.all[id]
+	if at-l.from <= increases.ExportSkew {
+		ls.remove(id)
+		return
+	}
+	l.to = at
+	ls.set(id, l)
 }
 
 // with returns a loss that covers l and other.
@@ -129,9 +144,10 @@ func (ls *losses) expire(b batch, before int64) {
 	}
 }
 
-// storeLossesLocked commits the losses that no export has carried to disk.
+// storeLossesLocked commits the losses and absences that no export has carried to disk.
 func (db *DB) storeLossesLocked() error {
-	if len(db.losses.changed) == 0 || db.volatile() || db.ahead.Load() || db.o.Full() {
+	hasChanged := len(db.losses.changed) > 0 || db.absences.changed
+	if !hasChanged || db.volatile() || db.ahead.Load() || db.o.Full() {
 		return nil
 	}
 	return db.commitLocked(db.newBatch())
@@ -157,6 +173,8 @@ func (db *DB) Gaps(since, until time.Time) (gaps []tally.Gap) {
 		}
 	}
 	all = append(all, db.refusedSinceOpeningLocked(now)...)
+	all = append(all, db.vanishedLocked(now)...)
+	all = append(all, db.vanishedNodesLocked(now)...)
 	all = append(all, db.stopsLocked(now)...)
 	for _, l := range all {
 		from := traffic.Floor(l.from, traffic.Step)
@@ -211,43 +229,15 @@ func (w *Writer) loseEqualPoint(s *AttrSet, form increases.Form, p *increases.Po
 	w.lose(s, api.GapRefused, since)
 }
 
-// missedExportsOf reports whether p, whose last export is of one time, was running when the store closed, and
-// could not deliver its last export before it ended.
-func (db *DB) missedExportsOf(p *process, last, ended int64) bool {
-	wasRunning := last <= db.closed+increases.ExportSkew && db.closed-max(last, p.refused) < p.ExpectedWithin()
-	return wasRunning && ended > db.closed && min(ended, db.opened)-last > minLoss
-}
-
-func (p *process) isGatewayWithoutSpool() bool {
-	return !p.Managed && !p.isService() && !p.isAggregate() && p.Node != tally.Others
-}
-
-// minLoss is the shortest time for which lost exports are noted. A gateway that is killed can take the
-// requests of one default interval with it, and nobody can know.
-const minLoss = traffic.Minute
-
-// noteVanishedLocked notes the gateways without a spool that were running when the store closed, and have not
-// returned since it opened. It does so once.
-func (db *DB) noteVanishedLocked(now int64) {
-	if db.resumed || now-db.opened <= resumeWithin {
-		return
-	}
-	for _, l := range db.refusedSinceOpeningLocked(now) {
-		db.losses.add(l)
-	}
-	db.resumed = true
-	for _, p := range db.senders {
-		if p.isGatewayWithoutSpool() && db.missedExportsOf(p, p.Newest, db.opened) {
-			db.losses.add(loss{p.Newest, db.opened, api.GapMissing, p.Group, p.Node})
-		}
-	}
-}
-
-// noteEstimate notes that the requests of s in (from, to] are spread over exports that never came.
-func (w *Writer) noteEstimate(s *AttrSet, from, to int64) {
-	if s.Signal == tally.Responses && to-from > max(2*minLoss, 2*w.p.EarlierInterval) {
+// noteEstimate notes that the requests of s in (from, to] are spread over exports that never came. It reports
+// whether that time is long enough for a gap.
+func (w *Writer) noteEstimate(s *AttrSet, from, to int64) bool {
+	countsRequests := s.Signal == tally.Responses || s.Signal == tally.AllResponses
+	isEstimate := countsRequests && to-from > max(longAbsence, 2*w.p.EarlierInterval)
+	if isEstimate {
 		w.db.losses.add(loss{from, to, api.GapEstimated, w.p.Group, w.p.Node})
 	}
+	return isEstimate
 }
 
 // noteLostKeys implements pebbledir.Options.LostKeys.

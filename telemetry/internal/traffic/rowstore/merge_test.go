@@ -40,7 +40,8 @@ func TestOldPodsMergeIntoOthers(t *testing.T) {
 						s.pass(time.Second)
 						s.write(g.export())
 					}
-					s.pass(day - gateways*time.Second)
+					s.pass(2 * time.Minute) // They end before the store closes, and so owe it nothing.
+					s.pass(day - 2*time.Minute - gateways*time.Second)
 					if s.NumAttrSets() > limit || s.NumProcesses() > limit {
 						t.Fatalf("day %d: got %d attribute sets and %d processes; want at most %d", d, s.NumAttrSets(), s.NumProcesses(), limit)
 					}

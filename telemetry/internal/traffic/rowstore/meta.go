@@ -89,6 +89,7 @@ func (db *DB) clearLocked() {
 	db.meta = meta{}
 	db.cutovers = nil
 	db.losses = losses{}
+	db.absences = absences{}
 	db.merges = merges{}
 	db.attrSets = newAttrSets(0)
 	db.processes = make([]*process, 1)
@@ -116,6 +117,8 @@ func (db *DB) loadLocked() error {
 			db.addProcessLocked(p)
 		case key[0] == keyLoss && len(key) == numberedKeyLength:
 			err = db.losses.load(bigEndian.Uint32(key[1:]), stored)
+		case key[0] == keyAbsences:
+			db.absences, err = decodeAbsences(stored)
 		case key[0] == keyMerges:
 			_, err = db.merges.load(stored, &db.meta)
 		case key[0] == keyCutovers:
@@ -159,7 +162,7 @@ func (db *DB) forgetTheFutureLocked(now int64) {
 }
 
 // takeOverLocked notes the time in which traffic was stored without the store: before it was
-// created, or while an older version ran.
+// created, or while an older version ran. The rest of the time since it was closed is an absence.
 func (db *DB) takeOverLocked() {
 	m := &db.meta
 	if db.o.CountedUntil != nil {
@@ -171,4 +174,5 @@ func (db *DB) takeOverLocked() {
 	}
 	m.created = cmp.Or(m.created, db.opened)
 	db.closed = m.alive
+	db.noteAbsenceLocked(db.opened)
 }

@@ -104,6 +104,7 @@ func (db *DB) closeGapsLocked(p *process) error {
 	all := w.takeRemainders()
 	slices.SortStableFunc(all, func(a, b remainder) int { return cmp.Compare(a.head.At, b.head.At) })
 	var head increases.Point
+	var lostStart int64 // of a worker whose first exports never came
 	for _, r := range all {
 		if r.head.At > w.Time+increases.ExportSkew || r.revision != w.Revision {
 			w.settle()
@@ -114,10 +115,18 @@ func (db *DB) closeGapsLocked(p *process) error {
 		head.Start, head.Time = r.head.Start, r.head.At
 		from := p.PendingSince(&r.base, &r.head, r.previous)
 		increases.Difference(&r.base, &head, &w.diff)
-		if w.diff.Count > 0 {
-			w.count(r.attrSet, r.head.At, from, 0, w.arena.Pack(&w.diff))
-			w.noteEstimate(r.attrSet, from, r.head.At)
+		if w.diff.Count == 0 {
+			continue
 		}
+		w.count(r.attrSet, r.head.At, from, 0, w.arena.Pack(&w.diff))
+		isEstimate := w.noteEstimate(r.attrSet, from, r.head.At)
+		isSinceStart := from <= r.head.Start+increases.ExportSkew && from < p.First
+		if isEstimate && isSinceStart && p.Managed {
+			lostStart = min(cmp.Or(lostStart, from), from)
+		}
+	}
+	if lostStart != 0 {
+		db.noteLostSpoolLocked(p, lostStart)
 	}
 	w.Time = cmp.Or(w.Time, p.Newest)
 	w.update().EndsParts = p.splits()

@@ -38,6 +38,8 @@ type process struct {
 	refused int64
 	// shift is the Export.Shift of its last export. Start times before doubtedStarts show no reset; see followShift.
 	shift, doubtedStarts int64
+	// unstoredSince is the time from which it counts if it began on a full disk, and otherwise 0. It is not stored.
+	unstoredSince int64
 
 	*live // nil unless its streams are in memory
 }

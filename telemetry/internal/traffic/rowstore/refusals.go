@@ -99,3 +99,14 @@ func (db *DB) refusedSinceOpeningLocked(now int64) (all []loss) {
 	}
 	return all
 }
+
+// noteRefusedSinceOpeningLocked stores those losses once the gateways have had their time to return.
+func (db *DB) noteRefusedSinceOpeningLocked(now int64) {
+	if db.resumed || now-db.opened <= resumeWithin {
+		return
+	}
+	for _, l := range db.refusedSinceOpeningLocked(now) {
+		db.losses.add(l)
+	}
+	db.resumed = true
+}

@@ -34,13 +34,19 @@ func (db *DB) repair() bool {
 	}
 	db.mu.Lock()
 	defer db.mu.Unlock()
+	neverStored := db.neverStoredLocked()
 	err := db.guard(db.reopenLocked)
 	db.broken.Store(err != nil)
 	if err != nil {
 		db.nextOpen.Store(time.Now().UnixMilli() + reopenPause)
 		db.o.Log.Error("could not reopen the store of traffic; will retry", "dir", db.o.Dir, "err", err)
+		return false
 	}
-	return err == nil
+	db.noteAbsenceLocked(time.Now().UnixMilli())
+	for _, l := range neverStored {
+		db.losses.add(l)
+	}
+	return true
 }
 
 // reopenLocked opens and loads the database, and repairs the tables that prevent that.

@@ -101,7 +101,8 @@ func (db *DB) restoreLocked(p *process) (err error) {
 
 // releaseIdleLocked frees the streams of silent processes, and those that exports have lacked for a day.
 func (db *DB) releaseIdleLocked(now int64) error {
-	db.noteVanishedLocked(now)
+	db.noteRefusedSinceOpeningLocked(now)
+	db.settleLocked(now)
 	for p := range db.awake {
 		silence := p.silence()
 		unstored := db.volatile() || db.ahead.Load()

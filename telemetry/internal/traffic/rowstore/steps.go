@@ -21,7 +21,7 @@ const usualInterval = 90 * traffic.Second
 // after a usual interval their increases stay at the time of the export, like their samples.
 func (w *Writer) settle() {
 	w.explain()
-	from := increases.SnapToStep(max(min(w.from, w.Time), w.Time-checkpointKept, w.db.meta.kept[stepsKept]))
+	from := increases.SnapToStep(max(min(w.from, w.Time), w.earliestIncrease()))
 	to := increases.SnapToStep(w.Time)
 	lastStep := traffic.StartOf(w.Time, traffic.Step)
 	end := len(w.rows)
@@ -60,7 +60,7 @@ func (w *Writer) settle() {
 func (w *Writer) spread(r Row, from, to int64) {
 	s := w.db.attrSets.byID[r.attrSet]
 	w.spreader.Spread(&r.Packed, from, to, ditherOf(s, to), func(at int64, share *traffic.Value) {
-		w.row(s, at, counted|r.flags&hidden, w.arena.Pack(share))
+		w.rowAt(s, at, counted|r.flags&hidden, w.arena.Pack(share))
 	})
 }
 
@@ -82,7 +82,7 @@ func (w *Writer) spreadTogether(rows []Row, from, to int64) {
 	w.spreader.Spread(new(w.arena.Pack(&all)), from, to, ditherOf(byID[rows[0].attrSet], to), func(at int64, share *traffic.Value) {
 		for i, n := range share.Buckets {
 			if n > 0 {
-				w.row(byID[rows[int(share.Offset)+i].attrSet], at, counted, traffic.Packed{Count: n})
+				w.rowAt(byID[rows[int(share.Offset)+i].attrSet], at, counted, traffic.Packed{Count: n})
 			}
 		}
 	})

@@ -16,20 +16,13 @@ func (p *process) losesLastRequests() bool { return p.isKrakenD() && p.isGateway
 
 func (p *process) expectedInterval() int64 { return p.ExpectedWithin() * 2 / 3 }
 
-// unheardUntil returns the time from which the store could have got the export after one of time last.
-func (db *DB) unheardUntil(last, interval int64) int64 {
-	if wasRunning := db.closed-last < interval*3/2; wasRunning {
-		return max(last, db.opened)
-	}
-	return last
-}
-
 // noteStop notes the time in which the run before a restart may have served requests after its last export.
 func (w *Writer) noteStop() {
 	p := w.p
 	l := loss{from: w.state.Arrival.Previous, to: w.restart.at, group: p.Group, node: p.Node}
 	// Deltas show no restart, but they do show a time that none of them covers.
-	if p.losesLastRequests() && w.hasDeltas() && !p.splits() && !w.hasUnknownStart() && l.from >= p.First {
+	showsUncovered := w.hasDeltas() && !p.splits() && !w.hasUnknownStart() && l.from >= p.First
+	if showsUncovered && (p.losesLastRequests() || w.db.missedExportsOf(p, l.from, w.Start)) {
 		l.to = w.Start
 	}
 	hadFinalExport := l.to-l.from < increases.ExportSkew
@@ -40,12 +33,13 @@ func (w *Writer) noteStop() {
 		l.cause = api.GapRefused
 	case w.db.missedExportsOf(p, l.from, l.to):
 		l.cause = api.GapMissing
-		l.to = min(l.to, w.db.opened+w.formerInterval)
 	case p.losesLastRequests():
 		l.cause = api.GapStopped
-		l.to = min(l.to, w.db.unheardUntil(l.from, w.formerInterval)+w.formerInterval)
 	default:
 		return
+	}
+	if l.cause != api.GapRefused {
+		l.to = min(l.to, w.db.unheardUntil(p, l.from)+w.formerInterval)
 	}
 	w.db.losses.add(l)
 }
@@ -63,7 +57,7 @@ func (db *DB) stopsLocked(now int64) (all []loss) {
 		if !p.losesLastRequests() || p.refused > p.Newest {
 			continue
 		}
-		silentSince := db.unheardUntil(p.Newest, p.expectedInterval())
+		silentSince := db.unheardUntil(p, p.Newest)
 		if now-silentSince <= p.ExpectedWithin() {
 			continue
 		}

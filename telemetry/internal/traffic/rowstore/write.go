@@ -174,6 +174,11 @@ func (w *Writer) begin() error {
 	if p.Newest == 0 {
 		p.Newest = cmp.Or(w.Continues, w.beginning(n))
 		w.doubtBeginning(n)
+		if w.Unstored {
+			p.unstoredSince = cmp.Or(p.Newest, w.Time)
+		} else {
+			db.noteBeginningLocked(p, p.Newest)
+		}
 	}
 	n.counted = max(n.counted, w.Time)
 	if p.Newest == 0 || p.Newest < db.meta.forgotten { // This export only sets the baselines.
@@ -274,8 +279,7 @@ func (w *Writer) beginning(n *node) (from int64) {
 	}
 
 	wasIdle := n.idle > w.Start && n.idle < w.Time-increases.ExportSkew && w.Time-n.idle <= increases.MaxInterval
-	beganWhileClosed := w.db.closed != 0 && w.Start >= w.db.closed && w.Time-w.db.opened <= maxFirstInterval
-	isYoung := w.Time-w.Start <= maxFirstInterval || beganWhileClosed
+	isYoung := w.Time-w.Start <= maxFirstInterval || w.beganInAbsence()
 	// An empty export before the first of this process was that of a replica which intake cannot tell from it.
 	hasExportedBefore := n.interval != 0 && w.Time-w.Start > n.interval*3/2
 	switch {
@@ -379,6 +383,10 @@ func (w *Writer) endMetric(m *metric) {
 }
 
 func (w *Writer) row(s *AttrSet, at int64, f flags, v traffic.Packed) {
-	at = max(at, w.Time-checkpointKept, w.db.meta.kept[stepsKept]+traffic.Step)
+	w.rowAt(s, max(at, w.Time-checkpointKept, w.db.meta.kept[stepsKept]+traffic.Step), f, v)
+}
+
+// rowAt is row for a time of any age. Only a row that is merely counted may be older than the steps.
+func (w *Writer) rowAt(s *AttrSet, at int64, f flags, v traffic.Packed) {
 	w.rows = append(w.rows, newRow{Row{Slot{at, w.Revision, w.p.id}, s.id, f, v}, s.family})
 }
