@@ -21,7 +21,7 @@ type TrafficPeaks struct {
 	Notices         []QueryNotice `json:"notices,omitempty"`
 	// MinutesSince is set if only hours or days are kept before that time. A short peak can hide in those.
 	MinutesSince time.Time `json:"minutes_since,omitzero"`
-	// Peaks has one for each key with requests, the highest first.
+	// Peaks has one for each key with requests outside the estimated gaps, the highest first.
 	Peaks []TrafficPeak `json:"peaks"`
 }
 

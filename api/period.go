@@ -8,7 +8,8 @@ import (
 
 // Finality says whether the counts of a range are safe to bill.
 type Finality struct {
-	// Final says that the range is over and still kept, and that no report of it is missing.
+	// Final says that the range is over and still kept, that no report of it is missing, and that it shares no
+	// estimated gap with another range.
 	Final bool `json:"final"`
 	// Gaps lists the first 20 times that lack reports. MoreGaps counts the others.
 	Gaps     []UsageGap `json:"gaps,omitempty"`

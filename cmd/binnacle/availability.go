@@ -201,6 +201,9 @@ func caveatNotes(c api.Caveats, counts api.ObjectiveCounts, at func(time.Time) s
 	if c.UTCDays {
 		notes = append(notes, "Only whole UTC days are kept of the start of this range, so its ends have moved to the nearest ones.")
 	}
+	if c.ManagerAbsent > 0 {
+		notes = append(notes, "The manager was absent for "+secondsText(c.ManagerAbsent)+": it was stopped or its disk was full, and no later export has made up for that.")
+	}
 	if c.Planned > 0 {
 		notes = append(notes, "It leaves out "+words.Count(c.Planned, "bad request")+" of planned harm.")
 	}

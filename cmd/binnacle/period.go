@@ -156,6 +156,9 @@ func (o *periodFlags) warnings(p api.Period, since, until time.Time) (all []stri
 	case !p.IncompleteSince.IsZero():
 		all = append(all, "the counts from "+at(p.IncompleteSince)+" on are incomplete, because reports of some nodes are late or lost")
 		all = append(all, gapLines(p.Gaps, p.MoreGaps, at)...)
+	case slices.ContainsFunc(p.Gaps, func(g api.UsageGap) bool { return g.Cause == api.GapEstimated }):
+		all = append(all, "the counts are not exact, because the period shares estimated time with another")
+		all = append(all, gapLines(p.Gaps, p.MoreGaps, at)...)
 	case p.Final || o.month == "" && !o.requireFinal:
 	case time.Since(cmp.Or(p.Until, until, time.Now())) < time.Minute:
 		all = append(all, "the counts may still grow; a period is final 30 seconds after its end at the earliest")

@@ -58,6 +58,11 @@ export function caveatNotes(c: Caveats = {}, requests: number, bad: number, now:
   if (c.data_since) notes.push(`The counts begin at ${at(c.data_since)}.`);
   if (c.utc_days)
     notes.push("Only whole UTC days are kept of the start of this range, so its ends have moved to the nearest ones.");
+  if (c.manager_absent_seconds) {
+    notes.push(
+      `The manager was absent for ${span(c.manager_absent_seconds * 1000)}, and no later export has made up for that.`,
+    );
+  }
   if (c.planned) notes.push(`It leaves out ${plural(c.planned, "bad request")} of planned harm.`);
   if (c.backend_4xx) {
     const count = about(c.backend_4xx_estimated) + exact(c.backend_4xx);

@@ -81,6 +81,9 @@ function notesOf(a: Availability, now: number): string[] {
   if (a.gaps?.some((gap) => gap.cause === "stopped")) {
     notes.push("A KrakenD that has stopped did not report the requests since its last export.");
   }
+  if (a.gaps?.some((gap) => gap.cause === "estimated")) {
+    notes.push("The counts are not exact: some requests are spread evenly over a time that reaches beyond this range.");
+  }
   if (a.more_incidents)
     notes.push(`The list lacks ${plural(a.more_incidents, "lesser incident")}, which the figures include.`);
   return notes;

@@ -15,9 +15,10 @@ import (
 const maxGaps = 20
 
 // addGaps says what the range of list lacks. list.IncompleteSince has the exports that are still due.
-func (r Reader) addGaps(list *api.TrafficList, reader tally.Reader, asked *tally.Query) {
+// It reports whether the range shares estimated time with another.
+func (r Reader) addGaps(list *api.TrafficList, reader tally.Reader, asked *tally.Query) (isEstimate bool) {
 	if !r.forCaller {
-		return
+		return false
 	}
 	if first := reader.FirstExport(asked.Selects); first.Sub(list.Since) > tally.FirstExportSlack {
 		list.DataSince = first.UTC()
@@ -37,6 +38,7 @@ func (r Reader) addGaps(list *api.TrafficList, reader tally.Reader, asked *tally
 		isSummed := g.Cause == api.GapEstimated && list.Step == 0 && !g.Since.Before(list.Since) && !g.Until.After(list.Until)
 		if concerns(g, asked) && !isSummed {
 			all = append(all, g)
+			isEstimate = isEstimate || g.Cause == api.GapEstimated
 		}
 	}
 
@@ -57,10 +59,11 @@ func (r Reader) addGaps(list *api.TrafficList, reader tally.Reader, asked *tally
 	})
 	list.Gaps = all[:min(len(all), maxGaps)]
 	list.MoreGaps = len(all) - len(list.Gaps)
+	return isEstimate
 }
 
 // GapsOf says what the counts of one group lack in a range, as GET /v1/traffic does.
-// lateSince is the time from which its exports are due, or zero.
+// lateSince is the time from which its exports are due, or zero. Final says only that no gap rules that out.
 func (r Reader) GapsOf(g binnacle.Group, since, until, lateSince time.Time) api.Period {
 	list := api.TrafficList{Since: since, Until: until}
 	if lateSince.Before(until) {
@@ -69,10 +72,10 @@ func (r Reader) GapsOf(g binnacle.Group, since, until, lateSince time.Time) api.
 	var asked tally.Query
 	asked.Group = filter.OfGroup(g)
 	r.forCaller = true
-	r.addGaps(&list, tally.Reader{Metrics: r.Metrics}, &asked)
+	isEstimate := r.addGaps(&list, tally.Reader{Metrics: r.Metrics}, &asked)
 	return api.Period{
 		Since: since.UTC(), Until: until.UTC(), IncompleteSince: list.IncompleteSince.UTC(),
-		Finality: api.Finality{Gaps: list.Gaps, MoreGaps: list.MoreGaps},
+		Finality: api.Finality{Final: !isEstimate && list.IncompleteSince.IsZero(), Gaps: list.Gaps, MoreGaps: list.MoreGaps},
 	}
 }
 

@@ -32,7 +32,7 @@ func (a API) peaksRoute() feature.Route {
 	return feature.Route{
 		Pattern: "GET /v1/traffic/peaks", Role: access.Viewer,
 		ID: "getTrafficPeaks", Tag: "traffic", Summary: "Get the peak rate of requests in a time range, and its minute", Command: "traffic --peak",
-		Details: "The default range is the last seven days. It cannot select by consumer.",
+		Details: "The default range is the last seven days. It cannot select by consumer. Estimated time has no peak.",
 		Params:  peaksParams,
 		Handler: feature.OK(a.getPeaks),
 	}
@@ -83,6 +83,7 @@ func (r Reader) peaks(ctx context.Context, q api.TrafficQuery) (api.TrafficPeaks
 	first := latest(reader.Store().FirstExport(asked.Selects), reader.Store().Since())
 	edges, minutesSince := peakEdges(reader, latest(list.Since, first.Truncate(max(reader.Resolution(first), time.Minute))), list.Until)
 	busiest := map[tally.Key]*api.TrafficPeak{}
+	spread := estimatesOf(reader, &asked, list.Since, list.Until)
 	for from := 0; from < len(edges)-1; from += peakStepsPerRead {
 		some := edges[from:min(from+peakStepsPerRead+1, len(edges))]
 		steps, err := reader.ReadSteps(ctx, asked, some)
@@ -90,10 +91,11 @@ func (r Reader) peaks(ctx context.Context, q api.TrafficQuery) (api.TrafficPeaks
 			return api.TrafficPeaks{}, fmt.Errorf("read the traffic by minute: %w", err)
 		}
 		for i, t := range steps {
-			notePeaks(busiest, t, some[i], some[i+1])
+			notePeaks(busiest, t, some[i], some[i+1], spread.cutBy(some[i], some[i+1]))
 			list.IncompleteSince = t.IncompleteSince
 		}
 	}
+	list.Step = time.Minute.Seconds() // The answer lists the estimates that it has left out.
 	r.addGaps(&list, reader, &asked)
 
 	result := api.TrafficPeaks{
@@ -104,6 +106,9 @@ func (r Reader) peaks(ctx context.Context, q api.TrafficQuery) (api.TrafficPeaks
 		result.DataSince = edges[0].UTC()
 	}
 	for _, p := range busiest {
+		if p.Time.IsZero() { // All its requests are spread.
+			continue
+		}
 		p.MeanPerSecond /= list.Until.Sub(edges[0]).Seconds()
 		result.Peaks = append(result.Peaks, *p)
 	}
@@ -130,7 +135,8 @@ func peakEdges(reader tally.Reader, since, until time.Time) (edges []time.Time, 
 }
 
 // notePeaks adds the requests of a step to MeanPerSecond, and keeps the step if it is the busiest so far.
-func notePeaks(busiest map[tally.Key]*api.TrafficPeak, t tally.Tally, since, until time.Time) {
+// spread has the estimates that keep the step from being a peak.
+func notePeaks(busiest map[tally.Key]*api.TrafficPeak, t tally.Tally, since, until time.Time, spread estimates) {
 	seconds := until.Sub(since).Seconds()
 	for k, row := range t.Rows {
 		n := row.Requests()
@@ -143,6 +149,9 @@ func notePeaks(busiest map[tally.Key]*api.TrafficPeak, t tally.Tally, since, unt
 			busiest[k] = p
 		}
 		p.MeanPerSecond += n
+		if spread.concern(k) {
+			continue
+		}
 		// A few seconds at an end of the range must not outdo whole minutes by chance.
 		rateOf := func(n, seconds float64) float64 { return n / max(seconds, time.Minute.Seconds()) }
 		if rateOf(n, seconds) > rateOf(float64(p.Requests), p.Step) {

@@ -287,9 +287,11 @@ func (l *ledger) objective(set setting) api.Objective {
 	o := t.objective(set.id(), since, latest.newest.UTC(), latest.patience)
 	o.InManager = true
 	o.WithoutPlanned = set.WithoutPlanned
-	o.Unreported = unreported(of.spans, since, l.now, latest.patience).Round(time.Second).Seconds()
+	silent := r.silenceOf(set.Group, of.spans, since, l.now, latest.patience)
+	o.Unreported = silent.unreported.Seconds()
 	o.IncompleteSince = l.incompleteSince(r, set.Group)
 	o.Caveats = api.Caveats{UnreportedEstimated: of.isEstimate && o.Unreported > 0, Untimed: total.Untimed, MaybeSlow: total.MaybeSlow}
+	o.Caveats.ManagerAbsent = silent.absent.Seconds()
 	for i := len(a.steps) - 1; total.Untimed > 0 && o.Caveats.TimedSince.IsZero(); i-- {
 		if a.steps[i].Untimed > 0 {
 			o.Caveats.TimedSince = time.Unix(a.steps[i].end, 0).UTC()

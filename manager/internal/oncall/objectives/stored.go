@@ -102,6 +102,7 @@ func (r storedRange) gaps(g binnacle.Group) api.Period {
 		// The gaps of the whole cluster are there already.
 		p.Gaps = append(p.Gaps, slices.DeleteFunc(before.Gaps, func(gap api.UsageGap) bool { return gap.Group == "" && gap.Node == "" && gap.Groups == nil })...)
 		p.MoreGaps += before.MoreGaps
+		p.Final = p.Final && before.Final
 		if since := before.IncompleteSince; !since.IsZero() {
 			p.IncompleteSince = earlier(cmp.Or(p.IncompleteSince, since), since)
 		}
@@ -179,10 +180,10 @@ func (r storedRange) caveats(of reports, steps []verdicts.Counts, ends []time.Ti
 
 // judged is what a range says of one subject.
 type judged struct {
-	steps      []verdicts.Counts
-	period     api.Period
-	reports    reports
-	unreported time.Duration
+	steps   []verdicts.Counts
+	period  api.Period
+	reports reports
+	silence
 	// hasStopped says that its gateways fell silent before the end of the range, and still are.
 	hasStopped bool
 	caveats    api.Caveats
@@ -218,6 +219,7 @@ func (r storedRange) judge(ctx context.Context, subjects []verdicts.Subject, edg
 		j.steps = steps[i]
 		j.period.Gaps = slices.Clone(j.period.Gaps)
 		j.caveats = r.caveats(j.reports, j.steps, edges[1:])
+		j.caveats.ManagerAbsent = j.absent.Seconds()
 		j.caveats.Backend4xx = min(turned[i].N, verdicts.Total(j.steps).Failed)
 		j.caveats.Backend4xxEstimated = turned[i].IsEstimate
 		all[i] = j
@@ -236,14 +238,14 @@ func (r storedRange) judgeGroup(ctx context.Context, g binnacle.Group, latest de
 	if isRecent {
 		patience = latest.patience
 	}
-	j.unreported = unreported(j.reports.spans, later(r.since, j.reports.first), j.period.Until, patience).Round(time.Second)
+	j.silence = r.silenceOf(g, j.reports.spans, later(r.since, j.reports.first), j.period.Until, patience)
 	if spans := j.reports.spans; len(spans) > 0 {
 		last := later(spans[len(spans)-1].To, latest.newest)
 		j.hasStopped = j.period.Until.Sub(last) > latest.patience
 	}
 	kept := r.store.Since()
 	hasExpired := kept.After(r.store.Created()) && r.since.Before(kept) && !j.reports.first.After(kept)
-	j.period.Final = !isRecent && !hasExpired && j.period.IncompleteSince.IsZero()
+	j.period.Final = j.period.Final && !isRecent && !hasExpired && j.period.IncompleteSince.IsZero()
 	return j, nil
 }
 

@@ -84,6 +84,9 @@ func (f *facts) figures(a api.Availability) string {
 	if a.Unreported > 0 {
 		text += fmt.Sprintf(" No gateway reported for %s%v.", about(a.Caveats.UnreportedEstimated), time.Duration(a.Unreported)*time.Second)
 	}
+	if absent := a.Caveats.ManagerAbsent; absent > 0 {
+		text += fmt.Sprintf(" The manager was absent for %v.", time.Duration(absent)*time.Second)
+	}
 	if n := a.Caveats.Backend4xx; n > 0 {
 		text += fmt.Sprintf(" Of %s, %s%s had a backend's 4xx that became 500.", words.Count(a.Failed, "failure"), about(a.Caveats.Backend4xxEstimated), words.Exact(int(n)))
 	}
@@ -92,7 +95,7 @@ func (f *facts) figures(a api.Availability) string {
 	}
 	if !a.IncompleteSince.IsZero() {
 		text += " The counts have gaps."
-	} else if !before.IncompleteSince.IsZero() || before.Unreported > 0 {
+	} else if !before.IncompleteSince.IsZero() || before.Unreported > 0 || before.Caveats.ManagerAbsent > 0 {
 		text += " The week before has gaps."
 	}
 	return text
