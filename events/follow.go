@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/state"
 )
 
@@ -46,7 +45,7 @@ func (l *Log) loadFrom(ctx context.Context, first uint64) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if first == 0 && len(kvs) > 0 {
-		l.events = slices.DeleteFunc(l.events, func(e api.Event) bool {
+		l.events = slices.DeleteFunc(l.events, func(e record) bool {
 			i, stored := slices.BinarySearchFunc(kvs, key(e.ID), func(kv state.KV, key string) int { return strings.Compare(kv.Key, key) })
 			return !stored && i < len(kvs) // a newer one was appended after the read
 		})
@@ -67,7 +66,7 @@ func (l *Log) applyLocked(c state.Change) {
 	case c.Deleted:
 		l.dropLocked(id)
 	case id > l.last:
-		var e api.Event
+		var e record
 		if err := json.Unmarshal(c.Value, &e); err != nil {
 			l.log.Warn("skipped an event that could not be decoded", "id", id, "err", err)
 			l.last = id
@@ -79,12 +78,14 @@ func (l *Log) applyLocked(c state.Change) {
 }
 
 // addLocked makes a stored event visible to readers, unless it is already known.
-func (l *Log) addLocked(e api.Event) {
+func (l *Log) addLocked(e record) {
 	if e.ID <= l.last {
 		return
 	}
 	l.last = e.ID
 	l.events = append(l.events, e)
 	l.beginCountingLocked(e.Group)
-	l.publishLocked(e)
+	if len(l.subs) > 0 {
+		l.publishLocked(l.whole(e))
+	}
 }

@@ -7,12 +7,14 @@
 package events
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
 	"regexp"
+	"slices"
 	"sort"
 	"strings"
 	"sync"
@@ -72,8 +74,8 @@ type Log struct {
 
 	mu      sync.Mutex // guards what follows
 	waiting []*pending
-	events  []api.Event // the stored events, oldest first
-	last    uint64      // the highest id ever given
+	events  []record // the stored events, oldest first
+	last    uint64   // the highest id ever given
 	subs    map[chan api.Event]struct{}
 	counted map[binnacle.Group]bool // whose counters are there
 	dropped *metrics.Counter
@@ -81,9 +83,11 @@ type Log struct {
 
 type pending struct {
 	event api.Event
-	bytes []byte
-	done  chan struct{} // closed when err and event.ID are set
-	err   error
+	// stored is the event as the log keeps it, without its ID.
+	stored record
+	bytes  []byte
+	done   chan struct{} // closed when err and event.ID are set
+	err    error
 }
 
 // Open reads the log from o.Store.
@@ -132,6 +136,12 @@ var kindRE = regexp.MustCompile(`^[a-z][a-z0-9]*(\.[a-z][a-z0-9_]*)+$`)
 // Concurrent appends share one write. If ctx ends first, the event may still be
 // stored.
 func (l *Log) Append(ctx context.Context, e api.Event) (api.Event, error) {
+	return l.AppendCompressed(ctx, e, nil)
+}
+
+// AppendCompressed is Append for an event with large data, which the log keeps compressed. brief is a short form
+// of that data, for Filter.Brief and for older managers. Without it, nothing is compressed.
+func (l *Log) AppendCompressed(ctx context.Context, e api.Event, brief json.RawMessage) (api.Event, error) {
 	if !kindRE.MatchString(e.Kind) {
 		return e, fmt.Errorf("append event: kind %q is not of the form subject.what", e.Kind)
 	}
@@ -147,7 +157,10 @@ func (l *Log) Append(ctx context.Context, e api.Event) (api.Event, error) {
 	if len(b) > MaxEventBytes {
 		return e, fmt.Errorf("append event %s: it has %d bytes, the limit is %d", e.Kind, len(b), MaxEventBytes)
 	}
-	p := &pending{event: e, bytes: b, done: make(chan struct{})}
+	p := &pending{event: e, stored: record{Event: e}, bytes: b, done: make(chan struct{})}
+	if err := p.compress(brief); err != nil {
+		return e, fmt.Errorf("append event %s: %w", e.Kind, err)
+	}
 	l.mu.Lock()
 	l.waiting = append(l.waiting, p)
 	l.mu.Unlock()
@@ -181,6 +194,21 @@ func (l *Log) nameNode(e *api.Event) {
 	if e.NodeName != "" {
 		e.Message = strings.ReplaceAll(e.Message, string(e.Node), e.NodeName)
 	}
+}
+
+// compress replaces the stored data by its brief and its packed form, if those are smaller.
+func (p *pending) compress(brief json.RawMessage) error {
+	if brief == nil {
+		return nil
+	}
+	r := record{p.event, pack(p.event.Data)}
+	r.Data = brief
+	b, err := json.Marshal(r)
+	if err == nil && len(b) < len(p.bytes) {
+		p.stored = r
+		p.bytes = b
+	}
+	return err
 }
 
 func (p *pending) result() (api.Event, error) {
@@ -250,7 +278,8 @@ func (l *Log) commit(ctx context.Context, batch []*pending) error {
 		l.dropLocked(id)
 	}
 	for _, p := range batch {
-		l.addLocked(p.event)
+		p.stored.ID = p.event.ID
+		l.addLocked(p.stored)
 		l.set.GetOrCreateCounter(counterOf(p.event.Kind, p.event.Group)).Inc()
 	}
 	return nil
@@ -271,6 +300,8 @@ type Filter struct {
 	Since, Until time.Time
 	// Services selects the events of some services, unless it is nil. Unlike Group, it can name the empty group.
 	Services *filter.Groups
+	// Brief asks for the brief data of compressed events, which costs no decoding.
+	Brief bool
 }
 
 func (f Filter) match(e *api.Event) bool {
@@ -287,25 +318,49 @@ func (l *Log) List(ctx context.Context, f Filter) ([]api.Event, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
+	out := []api.Event{}
+	for _, r := range l.find(f) {
+		if f.Brief {
+			r.Packed = nil
+		}
+		out = append(out, l.whole(r))
+	}
+	return out, nil
+}
+
+func (l *Log) find(f Filter) (out []record) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	from := sort.Search(len(l.events), func(i int) bool { return l.events[i].ID > f.After })
-	out := []api.Event{}
 	if f.After > 0 || f.Limit <= 0 {
 		for i := from; i < len(l.events) && (f.Limit <= 0 || len(out) < f.Limit); i++ {
-			if f.match(&l.events[i]) {
+			if f.match(&l.events[i].Event) {
 				out = append(out, l.events[i])
 			}
 		}
-		return out, nil
+		return out
 	}
 	for i := len(l.events) - 1; i >= from && len(out) < f.Limit; i-- {
-		if f.match(&l.events[i]) {
+		if f.match(&l.events[i].Event) {
 			out = append(out, l.events[i])
 		}
 	}
-	for i, j := 0, len(out)-1; i < j; i, j = i+1, j-1 {
-		out[i], out[j] = out[j], out[i]
+	slices.Reverse(out)
+	return out
+}
+
+// Get returns the event with an ID, and whether the log has it. Its Data must not be changed.
+func (l *Log) Get(id uint64) (api.Event, bool) {
+	var r record
+	l.mu.Lock()
+	i, found := l.indexLocked(id)
+	if found {
+		r = l.events[i]
 	}
-	return out, nil
+	l.mu.Unlock()
+	return l.whole(r), found
+}
+
+func (l *Log) indexLocked(id uint64) (i int, found bool) {
+	return slices.BinarySearchFunc(l.events, id, func(r record, id uint64) int { return cmp.Compare(r.ID, id) })
 }

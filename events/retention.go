@@ -1,7 +1,6 @@
 package events
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/binnacle-project/binnacle/api"
@@ -29,13 +28,13 @@ func (l *Log) expiredLocked(batch []*pending) (ids []uint64) {
 		return &other
 	}
 	for i := range l.events {
-		*excessOf(&l.events[i])++
+		*excessOf(&l.events[i].Event)++
 	}
 	for _, p := range batch {
 		*excessOf(&p.event)++
 	}
 	for i := 0; i < len(l.events) && len(ids) < batchMax && max(turnover, other) > 0; i++ {
-		if excess := excessOf(&l.events[i]); *excess > 0 {
+		if excess := excessOf(&l.events[i].Event); *excess > 0 {
 			*excess--
 			ids = append(ids, l.events[i].ID)
 		}
@@ -45,7 +44,7 @@ func (l *Log) expiredLocked(batch []*pending) (ids []uint64) {
 
 // dropLocked removes an event from memory, if it is there.
 func (l *Log) dropLocked(id uint64) {
-	if i, ok := slices.BinarySearchFunc(l.events, id, func(e api.Event, id uint64) int { return cmp.Compare(e.ID, id) }); ok {
+	if i, ok := l.indexLocked(id); ok {
 		l.events = slices.Delete(l.events, i, i+1)
 	}
 }
