@@ -48,6 +48,18 @@ test("deploys and rollouts share one list, the newest first", () => {
   expect(html).toContain("1.4.0 → &lt;b>1.5.0");
 });
 
+test("a list that is cut says so", () => {
+  const path = deploysPath(windowOf(parseRoute("/deploys")));
+  const listOf = (length: number): string =>
+    page("/deploys", overview([]), NOW, as("viewer"), {
+      [path]: { items: Array.from({ length }, (_, id) => ({ ...failed, id })) },
+    });
+  expect(path).toMatch(/limit=250/);
+  expect(path).toMatch(/brief=true/);
+  expect(listOf(250)).toContain("Only the newest 250");
+  expect(listOf(249)).not.toContain("Only the newest");
+});
+
 test("a viewer reads neither rollouts nor requests", () => {
   const data = new Map([[deployPath("7"), { state: "ready" as const, body: failed, problem: "", status: 200 }]]);
   const paths = (path: string, role: Me["role"]): string =>

@@ -8,7 +8,11 @@ import { type Fixed, fixed, type Params, parseRoute, type Window } from "./route
 import type { Search } from "./search";
 import { admits } from "./terms";
 
-export const deploysPath = (w: Window, scope: Params = {}): Path<DeployList> => during("/v1/deploys", w, scope);
+/** The list has so many of the newest deploys, which keeps it under 200 kB. */
+export const MAX_DEPLOYS = 250;
+
+export const deploysPath = (w: Window, scope: Params = {}): Path<DeployList> =>
+  during("/v1/deploys", w, { ...scope, limit: `${MAX_DEPLOYS}`, brief: "true" });
 export const deployPath = (id: string): Path<Deploy> => `/v1/deploys/${encodeURIComponent(id)}`;
 export const deployHref = (id: number | undefined): string => `/deploys/${id}`;
 

@@ -11,7 +11,7 @@ import { RolloutMark } from "../components/steps";
 import { NamePicker, useScope } from "../components/names";
 import { type Column, Table } from "../components/table";
 import { WindowPicker } from "../components/window";
-import { changeOf, deployHref, deploysPath } from "../deploys";
+import { changeOf, deployHref, deploysPath, MAX_DEPLOYS } from "../deploys";
 import { NONE, plural } from "../format";
 import { rolloutsPath, scoped } from "../resources";
 import { revisionName } from "../rollouts";
@@ -99,6 +99,9 @@ export function DeploysPage({ store }: { store: Store }) {
           empty="No deploy in this time. One shows when a gateway reports a new service_version, or replaces another process."
         />
       </Pending>
+      {deploys.body?.items.length === MAX_DEPLOYS && (
+        <p class="aside">Only the newest {MAX_DEPLOYS} deploys are listed. Choose an earlier time for others.</p>
+      )}
       {rollouts.state === "failed" && <p class="problem">The rollouts are missing: {rollouts.problem}</p>}
       {hasNodes && me && !may(me, "operator") && (
         <p class="aside">The rollouts of managed gateways need the role operator.</p>

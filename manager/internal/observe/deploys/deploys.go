@@ -68,6 +68,7 @@ type Watcher struct {
 	pending atomic.Pointer[map[uint64]api.Deploy] // the deploys that are being judged, as of the last round
 	// returned is when this manager last began to lead, or went on after a stall.
 	returned atomic.Pointer[time.Time]
+	index    index
 
 	// Only Run uses the rest.
 	leadsSince time.Time

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -64,12 +63,27 @@ func (w *Watcher) subjectOf(d api.Deploy) string {
 func (w *Watcher) record(ctx context.Context, d api.Deploy, kind string, at time.Time, message string) error {
 	data, err := encode(d)
 	if err == nil && w.o.Leads() {
-		_, err = w.o.Events.Append(ctx, api.Event{Time: at, Kind: kind, Group: d.Group, Actor: "manager", Message: message, Data: data})
+		e := api.Event{Time: at, Kind: kind, Group: d.Group, Actor: "manager", Message: message, Data: data}
+		_, err = w.o.Events.AppendCompressed(ctx, e, briefOf(d))
 	}
 	if err != nil {
 		return fmt.Errorf("record the event %s of %s: %w", kind, d.Service, err)
 	}
 	return nil
+}
+
+// briefOf returns the data of an event without the table of endpoints, which is most of it. It returns nil if there is
+// no table. Older managers judge by the rest.
+func briefOf(d api.Deploy) []byte {
+	if d.Seen == nil || len(d.Seen.Endpoints) == 0 {
+		return nil
+	}
+	seen := *d.Seen
+	seen.MoreEndpoints += len(seen.Endpoints)
+	seen.Endpoints = nil
+	d.Seen = &seen
+	brief, _ := encode(d) // The whole has been encoded.
+	return brief
 }
 
 // encode returns the data of an event. Its lists are shortened if long names would not let it fit.
@@ -139,23 +153,4 @@ func (w *Watcher) readLatest(ctx context.Context) error {
 func (r recorded) withEarlier() []api.Deploy {
 	isOutdated := func(d api.Deploy) bool { return r.Started.Sub(d.Started) > runsWithin }
 	return append(slices.DeleteFunc(slices.Clone(r.earlier), isOutdated), r.Deploy)
-}
-
-// List returns the deploys that have started or were renewed within a range, the newest first. A zero time does
-// not bound the range.
-func (w *Watcher) List(ctx context.Context, since, until time.Time) ([]api.Deploy, error) {
-	list, err := w.o.Events.List(ctx, events.Filter{Kind: eventPrefix})
-	pending := *w.pending.Load()
-	byID := map[uint64]api.Deploy{}
-	for _, e := range list {
-		d, ok := deployOf(e)
-		if current, isPending := pending[d.ID]; isPending && isOpen(d) && isOpen(current) && d.Result == current.Result {
-			current.Decided = d.Decided
-			d = current
-		}
-		if ok && !later(d.Started, d.Renewed).Before(since) && (until.IsZero() || !d.Started.After(until)) {
-			byID[d.ID] = d
-		}
-	}
-	return slices.SortedFunc(maps.Values(byID), func(a, b api.Deploy) int { return cmp.Compare(b.ID, a.ID) }), err
 }

@@ -1,6 +1,8 @@
 package deploys
 
 import (
+	"cmp"
+	"math"
 	"net/http"
 	"strconv"
 	"time"
@@ -22,7 +24,10 @@ func (w *Watcher) Feature() feature.Feature {
 		Pattern: "GET /v1/deploys", Role: access.Viewer, AtLeader: feature.Always,
 		ID: "listDeploys", Tag: "events", Summary: "List the deploys of unmanaged gateways with their verdicts", Command: "deploys",
 		Details: "The newest is first. The range selects those that have started or were renewed within it.",
-		Params:  feature.Selecting(feature.SinceParam, feature.UntilParam),
+		Params: feature.Selecting(feature.SinceParam, feature.UntilParam,
+			spec.Query("limit", spec.Number, "Lists only so many of the newest. The default is all."),
+			spec.Query("brief", spec.Boolean, "Leaves out seen, harm, shared and excused, which GET /v1/deploys/{id} has."),
+		),
 		Handler: feature.List(w.listDeploys),
 	}, {
 		Pattern: "GET /v1/deploys/{id}", Role: access.Viewer, AtLeader: feature.Always,
@@ -48,15 +53,15 @@ func (w *Watcher) Feature() feature.Feature {
 }
 
 func (w *Watcher) getDeploy(r *http.Request) (api.Deploy, error) {
-	all, err := w.List(r.Context(), time.Time{}, time.Time{})
+	isAsked := func(h head) bool { return strconv.FormatUint(h.id, 10) == r.PathValue("id") }
+	found, err := w.list(r.Context(), selection{has: isAsked, limit: 1})
 	if err != nil {
 		return api.Deploy{}, err
 	}
-	for _, d := range all {
-		if strconv.FormatUint(d.ID, 10) == r.PathValue("id") {
-			d.DisplayName = feature.Services(r).NameIn(d.Group, d.Service)
-			return d, nil
-		}
+	if len(found) > 0 {
+		d := found[0]
+		d.DisplayName = feature.Services(r).NameIn(d.Group, d.Service)
+		return d, nil
 	}
 	return api.Deploy{}, httpkit.Fail(http.StatusNotFound, "there is no deploy %q; GET /v1/deploys lists those that the event log still has", r.PathValue("id"))
 }
@@ -99,10 +104,37 @@ func (w *Watcher) listDeploys(r *http.Request) ([]api.Deploy, error) {
 	if err != nil {
 		return nil, err
 	}
-	list, err := w.List(r.Context(), since, until)
-	list = feature.KeepSelected(r, list, func(d api.Deploy) binnacle.Group { return d.Group })
+	limit, err := httpkit.QueryInt(r, "limit", 0, 1, math.MaxInt32)
+	if err != nil {
+		return nil, err
+	}
+	brief, err := strconv.ParseBool(cmp.Or(r.URL.Query().Get("brief"), "false"))
+	if err != nil {
+		return nil, httpkit.Fail(http.StatusBadRequest, "brief is %.32q: want true or false", r.URL.Query().Get("brief"))
+	}
+	groups := feature.Selected(r).Groups
+	list, err := w.list(r.Context(), selection{since, until, func(h head) bool { return groups.Has(h.group) }, limit})
+	directory := feature.Services(r)
 	for i, d := range list {
-		list[i].DisplayName = feature.Services(r).NameIn(d.Group, d.Service)
+		if brief {
+			d = withoutEvidence(d)
+		}
+		d.DisplayName = directory.NameIn(d.Group, d.Service)
+		list[i] = d
 	}
 	return list, err
+}
+
+// withoutEvidence returns what a row of a list shows of a deploy.
+func withoutEvidence(d api.Deploy) api.Deploy {
+	d.Seen = nil
+	d.Harm = nil
+	d.Shared = nil
+	d.Excused = nil
+	d.MoreExcused = 0
+	if d.FollowUp != nil {
+		d.FollowUp = new(*d.FollowUp)
+		d.FollowUp.Harm = nil
+	}
+	return d
 }

@@ -1,0 +1,102 @@
+package deploys
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/events"
+)
+
+// This file reads deploys from the event log. A list decodes only the deploys that it returns.
+
+// A head has what is needed to select a deploy, as one of its events says.
+type head struct {
+	id, event        uint64
+	group            binnacle.Group
+	started, renewed time.Time
+}
+
+// An index remembers the head of each event. It is safe for concurrent use.
+type index struct {
+	mu      sync.Mutex
+	byEvent map[uint64]head
+}
+
+// update returns the newest head of each deploy, by its ID. list must have all events of deploys, the newest last.
+func (x *index) update(list []api.Event) map[uint64]head {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	byEvent := make(map[uint64]head, len(list))
+	byDeploy := map[uint64]head{}
+	for _, e := range list {
+		h, isKnown := x.byEvent[e.ID]
+		if !isKnown {
+			d, ok := deployOf(e)
+			if !ok {
+				continue
+			}
+			h = head{d.ID, e.ID, d.Group, d.Started, d.Renewed}
+		}
+		byEvent[e.ID] = h
+		byDeploy[h.id] = h
+	}
+	x.byEvent = byEvent
+	return byDeploy
+}
+
+// A selection chooses deploys. Its zero value chooses all.
+type selection struct {
+	// since and until choose those that have started or were renewed within them.
+	since, until time.Time
+	// has may be nil.
+	has func(head) bool
+	// limit chooses only the newest, unless it is 0.
+	limit int
+}
+
+func (s selection) chooses(h head) bool {
+	isWithin := !later(h.started, h.renewed).Before(s.since) && (s.until.IsZero() || !h.started.After(s.until))
+	return isWithin && (s.has == nil || s.has(h))
+}
+
+// List returns the deploys that have started or were renewed within a range, the newest first. A zero time does
+// not bound the range.
+func (w *Watcher) List(ctx context.Context, since, until time.Time) ([]api.Deploy, error) {
+	return w.list(ctx, selection{since: since, until: until})
+}
+
+func (w *Watcher) list(ctx context.Context, s selection) (list []api.Deploy, _ error) {
+	all, err := w.o.Events.List(ctx, events.Filter{Kind: eventPrefix, Brief: true})
+	if err != nil {
+		return nil, err
+	}
+	pending := *w.pending.Load()
+	newestFirst := func(a, b head) int { return cmp.Compare(b.id, a.id) }
+	for _, h := range slices.SortedFunc(maps.Values(w.index.update(all)), newestFirst) {
+		current, isPending := pending[h.id]
+		h.renewed = later(h.renewed, current.Renewed)
+		if !s.chooses(h) {
+			continue
+		}
+		e, isKept := w.o.Events.Get(h.event)
+		d, ok := deployOf(e)
+		if !isKept || !ok {
+			continue
+		}
+		if isPending && isOpen(d) && isOpen(current) && d.Result == current.Result {
+			current.Decided = d.Decided
+			d = current
+		}
+		list = append(list, d)
+		if len(list) == s.limit {
+			break
+		}
+	}
+	return list, nil
+}
