@@ -74,7 +74,11 @@ func TestHeadlineOfTheTraffic(t *testing.T) {
 		"an export is due":   {with(), lagging, "shop is healthy: at least " + rate + ", none failed, p95 51 ms."},
 		"a wide bucket":      {with(), coarse, "shop is healthy: " + rate + ", none failed, p95 under 10 ms."},
 		"no requests":        {with(), &api.TrafficList{}, "shop has reported no requests in the last minute."},
-		"no store":           {with(), nil, "shop has traffic that could not be read."},
+		"a full disk": {
+			Seen{Nodes: shop, StoresNothing: true}, &api.TrafficList{},
+			"shop has traffic that is not known, because the manager cannot write to its disk.",
+		},
+		"no store": {with(), nil, "shop has traffic that could not be read."},
 		"an outage": {
 			Seen{Nodes: shop, Incidents: []api.Incident{outageOf("")}}, minuteOf(840, 840, 0),
 			"shop has a critical incident: " + rate + ", all failed, p95 51 ms.",

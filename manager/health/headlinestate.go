@@ -62,7 +62,7 @@ func (s *service) isSilent() bool {
 
 // minuteOf returns the service's part of the traffic by group. It returns nil if that is not known.
 func (s *service) minuteOf(list *api.TrafficList) *api.LastMinute {
-	if list == nil || s.isLate || s.isSilent() {
+	if list == nil || s.isLate || s.isSilent() || s.seen.StoresNothing {
 		return nil
 	}
 	minute := &api.LastMinute{Until: list.Until, Partial: !list.DataSince.IsZero() || s.lacksCounts(list)}

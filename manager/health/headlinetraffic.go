@@ -34,6 +34,8 @@ func (s *service) trafficSentence(lastMinute *api.TrafficList) []api.Phrase {
 		return append(phrases, api.Phrase{Text: servesNothing, Severity: api.Critical, Link: "/nodes"}, api.Phrase{Text: ": " + s.whyUnavailable() + "."})
 	case s.isSilent():
 		return unknown("is not reporting, so its traffic is unknown", "no gateway reports its traffic")
+	case s.seen.StoresNothing:
+		return unknown("has traffic that is not known, because the manager cannot write to its disk", "the manager cannot write its counts to disk")
 	case lastMinute == nil:
 		return unknown("has traffic that could not be read", "its traffic could not be read")
 	case s.isLate:

@@ -51,6 +51,8 @@ type Seen struct {
 	SilencedUntil func(binnacle.Group) time.Time
 	// SpentBudgets returns the names of the objectives of a group that are missed. It may be nil.
 	SpentBudgets func(binnacle.Group) []string
+	// StoresNothing says that the manager cannot write counts to its disk. Only Services uses it.
+	StoresNothing bool
 
 	// Deprecated: Backends is ignored. Incidents say what is wrong with the traffic.
 	Backends []api.Backend

@@ -23,7 +23,7 @@ const deployEventPrefix = "deploy."
 func (a API) getHeadline(r *http.Request) (api.Headline, error) {
 	selected := feature.Selected(r)
 	byGroup, total := a.lastMinute(r.Context(), services.Encode(selected.Groups))
-	deploys, err := a.Events.List(r.Context(), events.Filter{Kind: deployEventPrefix})
+	deploys, err := a.Events.List(r.Context(), events.Filter{Kind: deployEventPrefix, Brief: true})
 	if err != nil {
 		return api.Headline{}, err
 	}
@@ -36,6 +36,7 @@ func (a API) getHeadline(r *http.Request) (api.Headline, error) {
 	seen.NameOf = feature.Namer(r)
 	seen.SilencedUntil = a.SilencedUntil
 	seen.SpentBudgets = a.SpentBudgets
+	seen.StoresNothing = a.Metrics != nil && a.Metrics.ReadOnly()
 	all := health.Services(seen, troubles, byGroup, deploys)
 	rows := feature.KeepSelected(r, all, func(s api.ServiceHeadline) binnacle.Group { return s.Group })
 	return api.Headline{
