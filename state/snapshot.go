@@ -3,6 +3,7 @@ package state
 import (
 	"bufio"
 	"bytes"
+	"compress/gzip"
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
@@ -31,7 +32,9 @@ import (
 //	| 0                    |  uvarint
 //	| SHA-256              |  32 bytes, of all before
 //	+----------------------+
-const snapshotMagic = "BNSTATE1"
+//
+// A compressed snapshot is "BNSTATE3", and then all of that as one member of gzip.
+const snapshotMagic, compressedMagic = "BNSTATE1", "BNSTATE3"
 
 // ErrBadSnapshot is returned for a snapshot that is cut, damaged or none at all.
 var ErrBadSnapshot = errors.New("not a complete snapshot of control state")
@@ -79,13 +82,32 @@ func (s *Store) Snapshot(ctx context.Context, w io.Writer) error {
 	return nil
 }
 
-// ReadSnapshot reads a snapshot and calls fn with each key, which owns the
+// CompressedSnapshot is Snapshot in a smaller form, which versions up to 0.8 cannot read.
+func (s *Store) CompressedSnapshot(ctx context.Context, w io.Writer) error {
+	// Nothing reaches w before the first keys do, so that a server can still report an early error.
+	buf := bufio.NewWriterSize(w, 64<<10)
+	_, _ = buf.WriteString(compressedMagic) // It fits the buffer.
+	packed := gzip.NewWriter(buf)
+	if err := s.Snapshot(ctx, packed); err != nil {
+		return err
+	}
+	if err := errors.Join(packed.Close(), buf.Flush()); err != nil {
+		return fmt.Errorf("write snapshot: %w", err)
+	}
+	return nil
+}
+
+// ReadSnapshot reads a snapshot, compressed or not, and calls fn with each key, which owns the
 // value. An error of fn ends the reading and is returned. Keys may have been
 // given to fn before the snapshot turns out to be damaged: trust none of them
 // before ReadSnapshot returned nil.
 func ReadSnapshot(r io.Reader, fn func(KV) error) (SnapshotInfo, error) {
 	d := snapshotReader{r: bufio.NewReaderSize(r, 64<<10), sum: sha256.New()}
-	info, err := d.read(fn)
+	read := d.read
+	if head, _ := d.r.Peek(len(compressedMagic)); string(head) == compressedMagic { // read reports a short one.
+		read = d.readCompressed
+	}
+	info, err := read(fn)
 	if d.bad != nil {
 		return info, fmt.Errorf("%w: after %d keys: %w", ErrBadSnapshot, info.Keys, d.bad)
 	}
@@ -96,6 +118,26 @@ type snapshotReader struct {
 	r   *bufio.Reader
 	sum hash.Hash
 	bad error // set when the input is at fault
+}
+
+// readCompressed reads no further than the end of the snapshot, as read does.
+func (d *snapshotReader) readCompressed(fn func(KV) error) (SnapshotInfo, error) {
+	_, _ = d.r.Discard(len(compressedMagic)) // It is in the buffer.
+	packed, err := gzip.NewReader(d.r)
+	if err != nil {
+		d.bad = fmt.Errorf("its compression is damaged: %w", err)
+		return SnapshotInfo{}, nil
+	}
+	packed.Multistream(false)
+	d.r = bufio.NewReaderSize(packed, 64<<10)
+	info, err := d.read(fn)
+	if err != nil || d.bad != nil {
+		return info, err
+	}
+	if _, err := d.r.ReadByte(); !errors.Is(err, io.EOF) {
+		d.bad = errors.Join(errors.New("its compression does not end with its checksum"), err)
+	}
+	return info, nil
 }
 
 func (d *snapshotReader) read(fn func(KV) error) (SnapshotInfo, error) {

@@ -396,6 +396,32 @@ func TestSnapshotRestore(t *testing.T) {
 	})
 }
 
+func TestACompressedSnapshotIsWholeOrRefused(t *testing.T) {
+	s, value := statetest.Memory(t), bytes.Repeat([]byte("value"), 1000)
+	if _, err := s.Put(t.Context(), "a", value); err != nil {
+		t.Fatal(err)
+	}
+	var snap bytes.Buffer
+	if err := s.CompressedSnapshot(t.Context(), &snap); err != nil || snap.Len() > len(value)/10 {
+		t.Fatalf("got %d bytes, %v", snap.Len(), err)
+	}
+	read := func(b []byte) (got []byte, err error) {
+		_, err = state.ReadSnapshot(bytes.NewReader(b), func(kv state.KV) error {
+			got = kv.Value
+			return nil
+		})
+		return got, err
+	}
+	if got, err := read(snap.Bytes()); err != nil || !bytes.Equal(got, value) {
+		t.Errorf("got %d bytes, %v; want the value", len(got), err)
+	}
+	for cut := range snap.Len() {
+		if _, err := read(snap.Bytes()[:cut]); !errors.Is(err, state.ErrBadSnapshot) {
+			t.Errorf("cut at %d: got %v; want ErrBadSnapshot", cut, err)
+		}
+	}
+}
+
 func FuzzReadSnapshot(f *testing.F) {
 	s := statetest.Memory(f)
 	for _, k := range []string{"a", "b/1"} {
@@ -410,10 +436,15 @@ func FuzzReadSnapshot(f *testing.F) {
 	f.Add(snap.Bytes())
 	f.Add(snap.Bytes()[:40])
 	f.Add([]byte("BNSTATE1"))
+	var compressed bytes.Buffer
+	if err := s.CompressedSnapshot(f.Context(), &compressed); err != nil {
+		f.Fatal(err)
+	}
+	f.Add(compressed.Bytes())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		last := ""
 		_, err := state.ReadSnapshot(bytes.NewReader(b), func(kv state.KV) error {
-			if kv.Key <= last || len(kv.Value) > len(b) {
+			if kv.Key <= last || len(kv.Value) > state.MaxValueBytes {
 				t.Fatalf("key %q after %q with %d bytes from %d", kv.Key, last, len(kv.Value), len(b))
 			}
 			last = kv.Key
