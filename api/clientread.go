@@ -102,11 +102,17 @@ type BackupOptions struct {
 	IncludeKey, IncludeTraffic bool
 	// WithoutUsage leaves out the usage of consumers and the budgets.
 	WithoutUsage bool
+	// Compressed compresses the control state. Versions up to 0.8 cannot restore such a backup.
+	Compressed bool
 }
 
 // BackupWith is Backup with options.
 func (c *Client) BackupWith(ctx context.Context, o BackupOptions, w io.Writer) (int64, error) {
-	return c.download(ctx, fmt.Sprintf("/v1/backup?include_key=%t&include_traffic=%t&without_usage=%t", o.IncludeKey, o.IncludeTraffic, o.WithoutUsage), "the backup", w)
+	path := fmt.Sprintf("/v1/backup?include_key=%t&include_traffic=%t&without_usage=%t", o.IncludeKey, o.IncludeTraffic, o.WithoutUsage)
+	if o.Compressed {
+		path += "&compressed=true"
+	}
+	return c.download(ctx, path, "the backup", w)
 }
 
 // download writes the body of an answer to w and returns its size. what names it

@@ -83,6 +83,18 @@ func (m usageBackup) AddTo(backup string) {
 	}
 }
 
+type trafficBackup struct{ *Manager }
+
+// CopyTraffic implements backup.TrafficSource.
+func (m trafficBackup) CopyTraffic(ctx context.Context, dir string, maxBytes, room int64) (hoursSince, daysSince time.Time, err error) {
+	traffic := m.metrics.Traffic()
+	if traffic == nil {
+		return hoursSince, daysSince, errors.New("this manager has no store of traffic")
+	}
+	lacks, err := traffic.CopyHistory(ctx, dir, tally.CopyLimits{MaxBytes: maxBytes, Room: room})
+	return lacks.HoursBefore, lacks.DaysBefore, err
+}
+
 // downloadsFolder holds the counts of the backups that are being downloaded, mostly as hard links.
 const downloadsFolder = "downloads"
 

@@ -161,6 +161,13 @@ func TestUsageIsRestoredWithoutTheErased(t *testing.T) {
 	if err != nil || list.Total.Requests != 2 || len(list.Rows) != 2 || !list.Rows[0].Others || list.Rows[1].Consumer != "acme" {
 		t.Errorf("got %+v, %v; want one request of the others, and one of acme", list, err)
 	}
+	traffic := restored.metrics.Traffic()
+	if !traffic.Created().Equal(m.metrics.Traffic().Created()) {
+		t.Error("the store of traffic is not restored")
+	}
+	if gaps := traffic.Gaps(time.Time{}, time.Now()); len(gaps) != 1 || b.Taken.Sub(gaps[0].Since) > time.Minute {
+		t.Errorf("got the gaps %v; want one from the backup on", gaps)
+	}
 }
 
 func TestADownloadedBackupHasTheUsage(t *testing.T) {
@@ -181,7 +188,7 @@ func TestADownloadedBackupHasTheUsage(t *testing.T) {
 		b, _ := io.ReadAll(resp.Body) // The restore notices an error.
 		return b
 	}
-	backups := map[uint64][]byte{2: download("include_traffic=true"), 0: download("without_usage=true")}
+	backups := map[uint64][]byte{2: download("include_traffic=true&compressed=true"), 0: download("without_usage=true")}
 	if err := m.consumers.Erase(t.Context(), m.store, "globex"); err != nil {
 		t.Fatal(err)
 	}

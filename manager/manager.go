@@ -252,7 +252,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		return nil, err
 	}
 	m.backups = backup.NewRegular(backup.Options{
-		Source: backup.Source{Store: m.store, Cluster: m.authority.Cluster(), DataDir: o.DataDir, Dir: o.backupDir(), Usage: usageBackup{m}},
+		Source: backup.Source{Store: m.store, Cluster: m.authority.Cluster(), DataDir: o.DataDir, Dir: o.backupDir(), Usage: usageBackup{m}, Traffic: trafficBackup{m}},
 		Every:  o.BackupEvery, Keep: o.BackupKeep, Log: o.Log, Metrics: m.set,
 	})
 

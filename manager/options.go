@@ -208,7 +208,7 @@ type Options struct {
 	// before it is forgotten; 0 means that only ForgetAfter applies.
 	ForgetShortLivedAfter time.Duration
 
-	// BackupDir gets a backup of control state and keys each BackupEvery; empty
+	// BackupDir gets a backup of control state, keys and counts each BackupEvery; empty
 	// means DataDir/backups, and 0 makes none. BackupKeep are kept.
 	BackupDir   string
 	BackupEvery time.Duration

@@ -23,8 +23,8 @@ func newRestore() *cobra.Command {
 		Use:   "restore --data-dir DIR --from FILE",
 		Short: "Restore the control state, the keys and the counts from a backup",
 		Long: `Restore fills --data-dir from a backup. Stop the manager first, and move the old "state" directory away
-if there is one. No state, key or count is ever overwritten. Usage and budgets are marked as incomplete
-from the backup until the next start.
+if there is one. No state, key or count is ever overwritten. Traffic, usage and budgets are marked as
+incomplete from the backup until the next start, and warnings say what else the backup lacks.
 
 The cluster key must be in the backup or in the "ca" directory of --data-dir. Restore exits with 1 if
 the key is missing, or if another manager of the cluster has a quorum. After a restore with that key, the

@@ -5,11 +5,12 @@
 //
 //	20261128T175500Z/
 //	    backup.json      what it holds: cluster, version, time, epoch
-//	    state.snapshot   control state, for binnacle-manager restore --from
+//	    state.snapshot   control state, compressed, for binnacle-manager restore --from
 //	    ca/ license/ tls/ revocations/
 //	    consumers/       the usage of consumers, in the two newest backups
+//	    traffic/         the days and hours of traffic, in the two newest backups
 //
-// It is as secret as the data directory. It leaves out telemetry, which is too
+// It is as secret as the data directory. It leaves out other telemetry, which is too
 // large, and the token files, which can be replaced. The package does not interpret
 // the snapshot or the keys. The manager imports it.
 package backup
@@ -28,6 +29,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/storage/backupfile"
 	"github.com/binnacle-project/binnacle/internal/storage/fileowner"
 	"github.com/binnacle-project/binnacle/state"
 	"github.com/binnacle-project/binnacle/state/atomicfile"
@@ -57,6 +59,11 @@ type Info struct {
 	Keys  int    `json:"keys"`
 	// Path is where the backup is now.
 	Path string `json:"-"`
+	// Traffic is zero if the backup never had the history of traffic.
+	Traffic Traffic `json:"traffic,omitzero"`
+
+	// trafficErr says why Write could not add the traffic that was due.
+	trafficErr error
 }
 
 // Source says what to back up, and where to.
@@ -67,6 +74,11 @@ type Source struct {
 	DataDir, Dir string
 	// Usage puts the folder consumers into the folder of a backup. It may be nil.
 	Usage interface{ AddTo(backup string) }
+	// Traffic may be nil. The control state is worth having without it, so Write does not fail if it does.
+	Traffic TrafficSource
+
+	// every is the time until the next backup.
+	every time.Duration
 }
 
 // Write makes a backup without blocking writers. It is complete and on disk when
@@ -106,6 +118,12 @@ func write(ctx context.Context, s Source, now time.Time) (Info, error) {
 	if s.Usage != nil {
 		s.Usage.AddTo(work)
 	}
+	if s.Traffic != nil {
+		b.Traffic, b.trafficErr = s.addTraffic(ctx, work, now)
+	}
+	if err := ctx.Err(); err != nil {
+		return Info{}, err
+	}
 	text, err := json.MarshalIndent(b, "", "  ")
 	if err != nil {
 		return Info{}, err
@@ -113,7 +131,7 @@ func write(ctx context.Context, s Source, now time.Time) (Info, error) {
 	if err := atomicfile.WriteNew(filepath.Join(work, fileManifest), append(text, '\n'), 0o600); err != nil {
 		return Info{}, err
 	}
-	if there, err := describe(b.Path); err == nil {
+	if there, err := Describe(b.Path); err == nil {
 		return there, nil // a backup from the same second will do
 	}
 	return b, atomicfile.Rename(work, b.Path)
@@ -126,7 +144,7 @@ func writeSnapshot(ctx context.Context, store *state.Store, path string) (state.
 		return state.SnapshotInfo{}, err
 	}
 	defer f.Close()
-	if err := store.Snapshot(ctx, f); err != nil {
+	if err := store.CompressedSnapshot(ctx, f); err != nil {
 		return state.SnapshotInfo{}, err
 	}
 	if err := f.Sync(); err != nil {
@@ -225,7 +243,7 @@ func List(dir string) ([]Info, error) {
 		if _, err := time.Parse(nameForm, e.Name()); err != nil || !e.IsDir() {
 			continue
 		}
-		if b, err := describe(filepath.Join(dir, e.Name())); err == nil {
+		if b, err := Describe(filepath.Join(dir, e.Name())); err == nil {
 			list = append(list, b)
 		}
 	}
@@ -269,8 +287,8 @@ func checkSnapshot(path string) error {
 	return err
 }
 
-// describe reads a backup's Info.
-func describe(path string) (Info, error) {
+// Describe reads the Info of the backup in a folder.
+func Describe(path string) (Info, error) {
 	var i Info
 	b, err := readSmall(filepath.Join(path, fileManifest))
 	if err == nil {
@@ -284,7 +302,7 @@ func describe(path string) (Info, error) {
 }
 
 // Prune deletes all but the newest keep backups in dir. Only the newest two keep the usage of
-// consumers, which is large and only grows. If the oldest backups are of another cluster, the last of
+// consumers and the traffic, which are large. If the oldest backups are of another cluster, the last of
 // those stays whole, because a manager that has lost its data founds a new cluster beside them.
 func Prune(dir string, keep int) error {
 	list, err := List(dir)
@@ -300,7 +318,12 @@ func Prune(dir string, keep int) error {
 		errs = append(errs, os.RemoveAll(b.Path))
 	}
 	for _, b := range list[:max(0, len(list)-2)] {
-		errs = append(errs, os.RemoveAll(filepath.Join(b.Path, "consumers")))
+		errs = append(errs, os.RemoveAll(filepath.Join(b.Path, backupfile.UsageFolder)))
+	}
+	// The last copy of the traffic stays if newer backups could not get one.
+	withTraffic := slices.DeleteFunc(list, func(b Info) bool { return !b.Has(backupfile.TrafficFolder) })
+	for _, b := range withTraffic[:max(0, len(withTraffic)-2)] {
+		errs = append(errs, os.RemoveAll(filepath.Join(b.Path, backupfile.TrafficFolder)))
 	}
 	return errors.Join(errs...)
 }

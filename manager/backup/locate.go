@@ -60,7 +60,7 @@ func newestOfOneCluster(dir string) (Info, error) {
 func checkPermissions(dir string) error {
 	names, _ := fs.Glob(os.DirFS(dir), "[0-9]*T*Z") // The pattern is valid.
 	for _, name := range names {
-		if _, err := describe(filepath.Join(dir, name)); errors.Is(err, fs.ErrPermission) {
+		if _, err := Describe(filepath.Join(dir, name)); errors.Is(err, fs.ErrPermission) {
 			return err
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
@@ -30,17 +31,19 @@ type Regular struct {
 	log          *slog.Logger
 	made, failed *metrics.Counter
 
-	mu   sync.Mutex // one at a time; guards last
-	last time.Time
+	mu   sync.Mutex // one at a time
+	last atomic.Pointer[Info]
 }
 
 // NewRegular reads the existing backups and returns a scheduler. Only one process
 // may use the folder.
 func NewRegular(o Options) *Regular {
+	o.every = o.Every
 	r := &Regular{
 		o: o, log: o.Log.With("component", "backup"),
 		made: o.Metrics.NewCounter("binnacle_backups_total"), failed: o.Metrics.NewCounter("binnacle_backups_failed_total"),
 	}
+	r.last.Store(&Info{})
 	if left, err := filepath.Glob(filepath.Join(o.Dir, unfinished+"*")); err == nil {
 		for _, dir := range left { // of a manager that was killed
 			_ = os.RemoveAll(dir)
@@ -49,18 +52,20 @@ func NewRegular(o Options) *Regular {
 	if list, err := List(o.Dir); err != nil {
 		r.log.Warn("could not list existing backups", "err", err)
 	} else if len(list) > 0 {
-		r.last = list[len(list)-1].Taken
+		r.last.Store(&list[len(list)-1])
 		r.warnOfOtherCluster(list)
 	}
-	o.Metrics.NewGauge("binnacle_backup_age_seconds", func() float64 {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		if r.last.IsZero() {
-			return -1
-		}
-		return time.Since(r.last).Seconds()
-	})
+	o.Metrics.NewGauge("binnacle_backup_age_seconds", func() float64 { return ageOf(r.last.Load().Taken) })
+	o.Metrics.NewGauge("binnacle_backup_traffic_age_seconds", func() float64 { return ageOf(r.last.Load().Traffic.Taken) })
 	return r
+}
+
+// ageOf returns the seconds since a time, or -1 if it is zero.
+func ageOf(t time.Time) float64 {
+	if t.IsZero() {
+		return -1
+	}
+	return time.Since(t).Seconds()
 }
 
 // warnOfOtherCluster tells an operator if all backups are of other clusters, as after a lost volume.
@@ -83,8 +88,14 @@ func (r *Regular) Now(ctx context.Context) (Info, error) {
 		return b, err
 	}
 	r.made.Inc()
-	r.last = b.Taken
+	r.last.Store(&b)
 	r.log.Info("backup created", "path", b.Path, "keys", b.Keys)
+	switch {
+	case b.trafficErr != nil:
+		r.log.Error("the backup has no history of traffic, or only an earlier copy", "path", b.Path, "err", b.trafficErr)
+	case !b.Traffic.DaysSince.IsZero():
+		r.log.Warn("the backup lacks the oldest days of traffic, which exceed its limit; `binnacle backup --include-traffic` has all", "since", b.Traffic.DaysSince)
+	}
 	if err := Prune(r.o.Dir, r.o.Keep); err != nil {
 		r.log.Warn("could not delete old backups", "err", err)
 	}
@@ -99,9 +110,7 @@ func (r *Regular) Run(ctx context.Context) error {
 	if r.o.Every == 0 {
 		return nil
 	}
-	r.mu.Lock()
-	wait := min(time.Until(r.last.Add(r.o.Every)), r.o.Every) // The clock may have been set back.
-	r.mu.Unlock()
+	wait := min(time.Until(r.last.Load().Taken.Add(r.o.Every)), r.o.Every) // The clock may have been set back.
 	for {
 		// Avoid the busy first seconds after a start.
 		timer := time.NewTimer(max(wait, min(r.o.Every, 10*time.Second)))

@@ -40,7 +40,7 @@ type Options struct {
 	// IdentityFile holds the age identity that decrypts the keys in the backup.
 	IdentityFile string
 	// KeysDir is the folder of a scheduled backup. Its keys are used if the backup has none, and its
-	// usage of consumers if the data directory has none.
+	// usage of consumers and its traffic if the data directory has none.
 	KeysDir string
 	// Join lists node ports at which other managers of the cluster may be running.
 	Join []string

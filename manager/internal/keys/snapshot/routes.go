@@ -38,6 +38,7 @@ func (a API) Feature() feature.Feature {
 			spec.Query("include_key", spec.Boolean, "Adds the cluster key, encrypted to the manager's --backup-recipient."),
 			spec.Query("include_traffic", spec.Boolean, "Adds the history of traffic."),
 			spec.Query("without_usage", spec.Boolean, "Leaves out the usage of consumers and the budgets."),
+			spec.Query("compressed", spec.Boolean, "Compresses the control state. Versions up to 0.8 cannot restore such a backup."),
 		},
 		Handler: feature.Handler{Serve: a.getBackup, Responses: spec.OKAs("application/octet-stream", spec.Binary)}, Errors: []int{409},
 	}}}
@@ -58,7 +59,10 @@ func (p patientWriter) Write(b []byte) (int, error) {
 }
 
 func optionsOf(r *http.Request) (o api.BackupOptions, err error) {
-	for name, to := range map[string]*bool{"include_key": &o.IncludeKey, "include_traffic": &o.IncludeTraffic, "without_usage": &o.WithoutUsage} {
+	params := map[string]*bool{
+		"include_key": &o.IncludeKey, "include_traffic": &o.IncludeTraffic, "without_usage": &o.WithoutUsage, "compressed": &o.Compressed,
+	}
+	for name, to := range params {
 		value := cmp.Or(r.URL.Query().Get(name), "false")
 		if *to, err = strconv.ParseBool(value); err != nil {
 			return o, httpkit.Fail(http.StatusBadRequest, "%s is %.32q: want true or false", name, value)
@@ -98,7 +102,11 @@ func (a API) getBackup(w http.ResponseWriter, r *http.Request) error {
 			return err
 		}
 	}
-	if err := a.Store.Snapshot(r.Context(), w); err != nil || counts == "" {
+	snapshot := a.Store.Snapshot
+	if o.Compressed {
+		snapshot = a.Store.CompressedSnapshot
+	}
+	if err := snapshot(r.Context(), w); err != nil || counts == "" {
 		return err
 	}
 	return backupfile.WriteCounts(patientWriter{w}, counts)
