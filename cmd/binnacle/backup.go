@@ -20,6 +20,7 @@ import (
 
 func newBackup(conn *connection) *cobra.Command {
 	var o api.BackupOptions
+	var uncompressed bool
 	cmd := &cobra.Command{
 		Use:   "backup FILE",
 		Short: "Save a backup of the cluster while the manager runs",
@@ -29,15 +30,16 @@ If FILE is -, the backup goes to standard output, and is complete only if the ex
 
 A restore also needs the cluster key. --include-key adds it, with the license issuer's key and the
 page's certificate authority. The manager encrypts these keys to its --backup-recipient.
-binnacle-manager restore reads the backup.`,
-		Example: `  binnacle backup --include-key binnacle.backup
-  binnacle backup --include-key - | gzip > binnacle.backup.gz`,
+Only --include-traffic keeps the availability of past months. binnacle-manager restore reads the backup.`,
+		Example: `  binnacle backup --include-key --include-traffic binnacle.backup
+  binnacle backup --include-key --without-usage - > secret.backup`,
 		Args: exactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			client, err := conn.client()
 			if err != nil {
 				return err
 			}
+			o.Compressed = !uncompressed
 			if args[0] == "-" {
 				if f, ok := cmd.OutOrStdout().(*os.File); ok && term.IsTerminal(int(f.Fd())) {
 					return usageError{errors.New("standard output is a terminal: redirect it, or name a file")}
@@ -74,19 +76,21 @@ binnacle-manager restore reads the backup.`,
 	cmd.Flags().BoolVar(&o.IncludeKey, "include-key", false, "include the cluster key, encrypted to the manager's --backup-recipient")
 	cmd.Flags().BoolVar(&o.IncludeTraffic, "include-traffic", false, "include the history of traffic, which may be large")
 	cmd.Flags().BoolVar(&o.WithoutUsage, "without-usage", false, "leave out usage and budgets, so that the backup fits a Kubernetes Secret")
+	cmd.Flags().BoolVar(&uncompressed, "uncompressed", false, "do not compress the control state, so that versions up to 0.8 can restore it")
 	return cmd
 }
 
 // copyBackup downloads a backup to w, verifies it on the way, and describes it.
 func copyBackup(ctx context.Context, client *api.Client, o api.BackupOptions, w, stderr io.Writer) (savedBackup, error) {
 	var counts map[string]int64
-	var info state.SnapshotInfo
+	var info backupfile.Info
+	content := stateContent{}
 	verified := make(chan error, 1)
 	r, verifier := io.Pipe()
 	go func() {
 		keys, snapshot, err := backupfile.Split(r)
 		if err == nil {
-			info, err = backupfile.Read(snapshot, func(state.KV) error { return nil }, func(archive io.Reader) (err error) {
+			info, err = backupfile.Read(snapshot, content.add, func(archive io.Reader) (err error) {
 				counts, err = tardir.Sizes(archive)
 				return err
 			})
@@ -112,21 +116,10 @@ func copyBackup(ctx context.Context, client *api.Client, o api.BackupOptions, w,
 	if !o.WithoutUsage && !withUsage {
 		printf(stderr, "warning: the backup has no usage and no budgets: the manager is too old for that, or its log says why\n")
 	}
-	warnOfSize(stderr, size, counts)
-	return savedBackup{info, size, o.IncludeKey, withUsage, withTraffic}, nil
-}
-
-// maxSecretBytes is the size of the largest Kubernetes Secret, from which the Helm chart restores.
-const maxSecretBytes = 1 << 20
-
-// warnOfSize says if a backup with usage is larger than maxSecretBytes. folders has the sizes
-// of its counts. Whoever includes the history of traffic expects a large file.
-func warnOfSize(stderr io.Writer, size int64, folders map[string]int64) {
-	_, withUsage := folders[backupfile.UsageFolder]
-	_, withTraffic := folders[backupfile.TrafficFolder]
-	if withUsage && !withTraffic && size > maxSecretBytes {
-		printf(stderr, "warning: with usage and budgets, the backup exceeds the 1 MiB of a Kubernetes Secret; to restore from a Secret, take one with --without-usage\n")
+	if !withTraffic { // Whoever includes it expects a large file.
+		warnOfSize(stderr, size, info.CountsBytes, content)
 	}
+	return savedBackup{info.SnapshotInfo, size, o.IncludeKey, withUsage, withTraffic}, nil
 }
 
 type savedBackup struct {

@@ -4,20 +4,25 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/binnacle-project/binnacle/internal/storage/backupfile"
+	"github.com/binnacle-project/binnacle/state"
 )
 
-func TestBackupWarnsIfItOutgrowsASecret(t *testing.T) {
-	f := func(size int64, folders map[string]int64, want bool) {
+func TestBackupSaysWhyItOutgrowsASecret(t *testing.T) {
+	content := stateContent{}
+	_ = content.add(state.KV{Key: "events/1", Value: []byte(`{"kind": "deploy.passed", "message": "` + strings.Repeat("x", 900) + `"}`)})
+	_ = content.add(state.KV{Key: "events/2", Value: []byte(`{"kind": "node.joined"}`)})
+	f := func(size, usageBytes int64, want string) {
 		t.Helper()
 		var stderr strings.Builder
-		warnOfSize(&stderr, size, folders)
-		if strings.Contains(stderr.String(), "--without-usage") != want {
-			t.Errorf("%d bytes with %v: got %q", size, folders, stderr.String())
+		warnOfSize(&stderr, size, usageBytes, content)
+		got := stderr.String()
+		blamesUsage := strings.Contains(got, "--without-usage")
+		if !strings.Contains(got, want) || (got == "") != (want == "") || blamesUsage != (want == "--without-usage") {
+			t.Errorf("%d bytes with %d of usage: got %q; want %q", size, usageBytes, got, want)
 		}
 	}
-	usage := map[string]int64{backupfile.UsageFolder: 1000}
-	f(1<<20, usage, false)
-	f(1<<20+1, usage, true)
-	f(1<<20+1, nil, false)
+	f(1<<20, 1000, "")
+	f(1<<20+1, 1000, "--without-usage")
+	f(2<<20+1000, 1000, "2048 KiB, and deploys are 96 %")
+	f(2<<20, 0, "deploys")
 }

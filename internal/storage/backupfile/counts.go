@@ -7,6 +7,7 @@ import (
 	"compress/gzip"
 	"fmt"
 	"io"
+	"math"
 
 	"github.com/binnacle-project/binnacle/internal/storage/tardir"
 	"github.com/binnacle-project/binnacle/state"
@@ -32,17 +33,27 @@ func WriteCounts(w io.Writer, dir string) error {
 	return packed.Close()
 }
 
+// Info describes a backup.
+type Info struct {
+	state.SnapshotInfo
+	// CountsBytes is the size of the part with the counts, or 0.
+	CountsBytes int64
+}
+
 // Read verifies what Split has left of a backup. It calls entry for the control state, and then
 // counts with their archive, if there is one. What they get is valid only if Read succeeds.
-func Read(r io.Reader, entry func(state.KV) error, counts func(archive io.Reader) error) (state.SnapshotInfo, error) {
-	buffered := bufio.NewReaderSize(r, 1<<20) // ReadSnapshot adds no buffer to a larger one, so it stops at its end.
-	info, err := state.ReadSnapshot(buffered, entry)
-	if err != nil {
+func Read(r io.Reader, entry func(state.KV) error, counts func(archive io.Reader) error) (info Info, err error) {
+	source := &io.LimitedReader{R: r, N: math.MaxInt64}
+	buffered := bufio.NewReaderSize(source, 1<<20) // ReadSnapshot adds no buffer to a larger one, so it stops at its end.
+	left := func() int64 { return source.N + int64(buffered.Buffered()) }
+	if info.SnapshotInfo, err = state.ReadSnapshot(buffered, entry); err != nil {
 		return info, err
 	}
+	afterSnapshot := left()
 	if err := readCounts(buffered, counts); err != nil {
 		return info, fmt.Errorf("read the counts in the backup: %w", err)
 	}
+	info.CountsBytes = afterSnapshot - left()
 	return info, nil
 }
 
