@@ -24,7 +24,8 @@ type historyCopy struct {
 	// it sees all keys.
 	it *pebble.Iterator
 	// meta is that of the copy.
-	meta meta
+	meta        meta
+	keptByStore [numKept]int64
 	// checkpoint and rollupCheckpoint are the times of the first checkpoints that the copy needs.
 	checkpoint, rollupCheckpoint int64
 }
@@ -46,12 +47,7 @@ func (db *DB) CopyHistory(ctx context.Context, dir string, limits tally.CopyLimi
 		if err := c.fit(limits, whole); err != nil {
 			return err
 		}
-		if kept := c.meta.kept[hoursKept]; kept > whole[hoursKept] {
-			lacks.HoursBefore = time.UnixMilli(kept).UTC()
-		}
-		if kept := c.meta.kept[daysKept]; kept > whole[daysKept] {
-			lacks.DaysBefore = time.UnixMilli(kept).UTC()
-		}
+		lacks = tally.CopyLacks{HoursBefore: c.cutAt(hoursKept, whole), DaysBefore: c.cutAt(daysKept, whole)}
 		return pebbledir.Create(db.fs, dir, tuning(), c.write)
 	})
 	return lacks, err
@@ -80,7 +76,7 @@ func (db *DB) beginCopy(ctx context.Context) (c *historyCopy, whole [numKept]int
 		return nil, whole, err
 	}
 
-	c = &historyCopy{ctx: ctx, meta: r.meta, checkpoint: base.start, rollupCheckpoint: ofRollups}
+	c = &historyCopy{ctx: ctx, meta: r.meta, keptByStore: r.meta.kept, checkpoint: base.start, rollupCheckpoint: ofRollups}
 	c.meta.kept[stepsKept] = detail
 	c.meta.kept[detailKept] = detail
 	for _, kind := range [...]int{hoursKept, daysKept} {
@@ -110,6 +106,15 @@ func (c *historyCopy) fit(limits tally.CopyLimits, whole [numKept]int64) error {
 	whole[hoursKept] = max(whole[hoursKept], c.meta.kept[daysKept])
 	_, err = c.extend(hours, hoursKept, whole, size, min(limits.MaxBytes, limits.Room))
 	return err
+}
+
+// cutAt returns the time before which the copy lacks rows of a kind, or zero. It then keeps them as long as the store.
+func (c *historyCopy) cutAt(kind int, whole [numKept]int64) time.Time {
+	if kept := c.meta.kept[kind]; kept > whole[kind] {
+		return time.UnixMilli(kept).UTC()
+	}
+	c.meta.kept[kind] = c.keptByStore[kind]
+	return time.Time{}
 }
 
 // extend lets a tier of a copy of some size begin earlier, day by day. It returns the new size.
