@@ -10,6 +10,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/binnacle-project/binnacle/state/atomicfile"
 )
@@ -85,6 +86,10 @@ func (s *Store) sweepMeta() {
 		return
 	}
 	names, _, err := q.LabelValues(context.Background(), nameLabel, nil)
+	// The names point into the mapped files of blocks, which can be deleted once the querier is closed.
+	for i, name := range names {
+		names[i] = strings.Clone(name)
+	}
 	if err = errors.Join(err, q.Close()); err != nil {
 		s.log.Warn("the names of stored metrics cannot be read", "err", err)
 		return
