@@ -180,6 +180,14 @@ func (*Store) Sync() error { return nil }
 // Snapshot fails, because s has no files.
 func (*Store) Snapshot(string) error { return errors.ErrUnsupported }
 
+// CopyHistory fails, as Snapshot does.
+func (*Store) CopyHistory(context.Context, string, tally.CopyLimits) (tally.CopyLacks, error) {
+	return tally.CopyLacks{}, errors.ErrUnsupported
+}
+
+// NoteStoredByPeer has nothing to do, because s is never absent.
+func (*Store) NoteStoredByPeer(time.Time) {}
+
 // Query finds no series.
 func (*Store) Query(context.Context, string, time.Time) (promql.Vector, error) { return nil, nil }
 
