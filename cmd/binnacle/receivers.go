@@ -59,7 +59,7 @@ format follows from a well-known URL, from a key or from --to.
 Nobody can read a URL, a key or a password back. Give them as files, or as - for the standard input, to keep them out
 of your shell's history.`,
 		Example: `  binnacle receivers add --url-file slack.url --weekly 'mon 09:00 Europe/Berlin' --test
-  binnacle receivers add on-call --key-file pagerduty.key --environments production --severity critical
+  binnacle receivers add on-call --key-file pagerduty.key --environments production
   binnacle receivers add --to ops@example.com --server smtp://mail.example.com \
     --user alerts@example.com --password-file -`,
 		RunE: func(cmd *cobra.Command, args []string) error {

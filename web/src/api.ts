@@ -243,7 +243,7 @@ export interface Availability {
   until: string;
   /** `incomplete_since` is the start of the first gap. */
   incomplete_since?: string;
-  /** `final` says that the range is over and still kept, and that no report of it is missing. */
+  /** `final` says that the range is over and still kept, that no report of it is missing, and that it shares no estimated gap with another range. */
   final: boolean;
   /** `gaps` lists the first 20 times that lack reports. `more_gaps` counts the others. */
   gaps?: UsageGap[];
@@ -254,7 +254,7 @@ export interface Availability {
   failed: number;
   /** `good` is the share of `requests` that did not fail, from 0 to 1. It is null without requests. */
   good: number | null;
-  /** `unreported_seconds` is the time in which no gateway has reported. `requests` that reached no gateway are in no count. */
+  /** `unreported_seconds` is the time in which no gateway has reported to a manager that stored counts. `requests` that reached no gateway are in no count. */
   unreported_seconds: number;
   caveats: Caveats;
   /** `incidents` lists the five with the most failed requests in the range. Spent is their share of `failed`. */
@@ -451,6 +451,8 @@ export interface Caveats {
   lacks?: string;
   /** `planned` counts the bad requests that an objective leaves out because they were planned. */
   planned?: number;
+  /** `manager_absent_seconds` is the time in which no manager stored counts, and for which no later export has made up. It is no part of the unreported time. */
+  manager_absent_seconds?: number;
 }
 
 /** Certificate describes a TLS certificate that a node has in use. */
@@ -611,7 +613,7 @@ export interface ConsumerExport {
   until: string;
   step?: number;
   incomplete_since?: string;
-  /** `final` says that the range is over and still kept, and that no report of it is missing. */
+  /** `final` says that the range is over and still kept, that no report of it is missing, and that it shares no estimated gap with another range. */
   final: boolean;
   /** `gaps` lists the first 20 times that lack reports. `more_gaps` counts the others. */
   gaps?: UsageGap[];
@@ -631,7 +633,7 @@ export interface ConsumerList {
   step?: number;
   /** `incomplete_since` is set if counts of the range are late or lost. Those before it are whole. */
   incomplete_since?: string;
-  /** `final` says that the range is over and still kept, and that no report of it is missing. */
+  /** `final` says that the range is over and still kept, that no report of it is missing, and that it shares no estimated gap with another range. */
   final: boolean;
   /** `gaps` lists the first 20 times that lack reports. `more_gaps` counts the others. */
   gaps?: UsageGap[];
@@ -2194,7 +2196,7 @@ export interface ObjectiveTrial {
   until: string;
   /** `incomplete_since` is the start of the first gap. */
   incomplete_since?: string;
-  /** `final` says that the range is over and still kept, and that no report of it is missing. */
+  /** `final` says that the range is over and still kept, that no report of it is missing, and that it shares no estimated gap with another range. */
   final: boolean;
   /** `gaps` lists the first 20 times that lack reports. `more_gaps` counts the others. */
   gaps?: UsageGap[];
@@ -2273,7 +2275,7 @@ export interface PeriodBudget {
   until: string;
   /** `incomplete_since` is the start of the first gap. */
   incomplete_since?: string;
-  /** `final` says that the range is over and still kept, and that no report of it is missing. */
+  /** `final` says that the range is over and still kept, that no report of it is missing, and that it shares no estimated gap with another range. */
   final: boolean;
   /** `gaps` lists the first 20 times that lack reports. `more_gaps` counts the others. */
   gaps?: UsageGap[];
@@ -3449,7 +3451,7 @@ export interface TrafficPeaks {
   notices?: QueryNotice[];
   /** `minutes_since` is set if only hours or days are kept before that time. A short peak can hide in those. */
   minutes_since?: string;
-  /** `peaks` has one for each key with requests, the highest first. */
+  /** `peaks` has one for each key with requests outside the estimated gaps, the highest first. */
   peaks: TrafficPeak[] | null;
 }
 
