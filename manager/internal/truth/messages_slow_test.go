@@ -26,6 +26,14 @@ func TestMessageRegressions(t *testing.T) {
 			1, teamSetup{replicas: 1, period: 30 * sec, rate: 3, usual: turnedInto500, warmUp: 12 * minute},
 			calm{},
 		},
+		"an episode ends within another that has its requests": {
+			913226, teamSetup{replicas: 2, period: 30 * sec, rate: 3, usual: turnedInto500, warmUp: 1196 * sec, restart: 400 * sec, downtime: 20 * sec},
+			outage{"cart", 123 * sec, 1, []response{unavailable, refused, refused}},
+		},
+		"the clients of a backend with two hosts leave": {
+			913015, teamSetup{replicas: 2, period: 10 * sec, rate: 0.7, usual: passedOn, warmUp: 762 * sec, hasTwoHosts: true, acknowledges: true},
+			clientsLeave{220 * sec, refused},
+		},
 		"the manager restarts after a recovery": {
 			1, teamSetup{replicas: 1, period: 10 * sec, rate: 3, warmUp: 12 * minute, restart: 6 * minute, downtime: 20 * sec},
 			outage{"cart", 3 * minute, 1, []response{refused}},

@@ -72,7 +72,7 @@ func (r *reading) checkReport() {
 		}
 		possible = append(possible, span)
 	}
-	twoExports := 2 * r.period
+	twoExports := 2*r.period + r.clockStep.Abs() // The gateways' clocks have not stepped with the manager's.
 	least := outages.Union(paged...).Length() - time.Duration(len(paged))*twoExports
 	most := outages.Union(possible...).Length() + time.Duration(len(possible))*twoExports
 	got := time.Duration(a.Outage.Seconds) * sec

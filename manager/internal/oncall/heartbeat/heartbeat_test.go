@@ -111,10 +111,10 @@ func (m *manager) start(t *testing.T, net network, webhooks ...string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m.Feature = Feature(Options{
+	m.Feature = New(Options{
 		Settings: Settings{URL: "http://watchdog/s3cret"}, Rules: rules.Groups, Receivers: notifier.Receivers,
 		Leads: leads, CutOffSince: m.cutOffSince, Transport: net, Log: log, Metrics: set,
-	})
+	}).Feature()
 	var wg sync.WaitGroup
 	for _, run := range []func(context.Context) error{notifier.Run, rules.Run, m.Run} {
 		wg.Go(func() { _ = run(t.Context()) })

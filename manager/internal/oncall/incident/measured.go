@@ -57,6 +57,9 @@ func (w *Watcher) takeFigures(ctx context.Context, e *episode) {
 	got := &e.figures
 	consumers := e.ConsumerCount
 	best, isStored := bestHarm(got.sum, e.seen)
+	if !isStored && e.isCountedByRival() {
+		best, isStored = got.sum, true
+	}
 	if got.isInexact {
 		e.MarkInexact()
 		if e.seen.Requests > best.Requests && !e.isOfFailures() { // The store has spread the rest too thin to be found.

@@ -71,6 +71,15 @@ func (q *question) isOfRival(step time.Time, k tally.Key, status int, why reason
 	})
 }
 
+// isCountedByRival reports whether an episode has ended within an earlier one that the store has counted. The
+// requests that its own count lacks are then in that one.
+func (e *episode) isCountedByRival() bool {
+	return !e.lasts() && slices.ContainsFunc(e.figures.asked.rivals, func(r rival) bool {
+		outlasts := r.of.lasts() || !r.of.Until.Before(e.Until)
+		return r.isEarlier && r.of.isMeasured && outlasts
+	})
+}
+
 // edges divides a range where rivals begin or end.
 func (q *question) edges(since, until time.Time) []time.Time {
 	var inner []time.Time

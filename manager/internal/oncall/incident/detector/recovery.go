@@ -3,6 +3,7 @@ package detector
 import (
 	"math"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
@@ -120,11 +121,9 @@ func (c *cause) follow(g *group, now time.Time) {
 	if c.idle > patience && c.spared == 0 && !hasMoved {
 		c.ending = harm.EndingIdle
 	}
-	if !c.over && c.hasOnlyUsualLeft(now, patience) {
-		c.over = true
-		if !c.isServedAgain() {
-			c.ending = harm.EndingIdle
-		}
+	c.over = c.over || c.hasOnlyUsualLeft(now, patience)
+	if c.over && c.isDeserted() {
+		c.ending = harm.EndingIdle
 	}
 	isOfReplacedRevision := c.Place.Revision != 0 && c.Place.Revision != g.revision && !g.isMixed(now)
 	c.over = c.over || (isOfReplacedRevision && c.idle > harm.ReportDelay.Seconds())
@@ -137,6 +136,14 @@ func (c *cause) hasOnlyUsualLeft(now time.Time, patience float64) bool {
 
 	calm := now.Sub(harm.Latest(c.last, c.relapse))
 	return c.Place.IsGroup() && c.Symptom.IsClientStatus() && !c.last.IsZero() && calm > minCalm && calm.Seconds() > patience
+}
+
+// isDeserted reports whether the clients of the harmed endpoints have left a cause at a whole group. The requests of
+// other endpoints then end it, but show no recovery.
+func (c *cause) isDeserted() bool {
+	hasEndpoints := len(slices.Collect(c.harmedEndpoints)) > 0
+	isOfBackends := c.Symptom.IsClientStatus() || !c.mayBeStrangers()
+	return c.Place.IsGroup() && hasEndpoints && isOfBackends && !c.isServedAgain()
 }
 
 // mayBeStrangers reports whether a cause's rejections can go on without harm. Those of a consumer can only
