@@ -270,8 +270,13 @@ func (n *Notifier) withLabels(a api.Alert) api.Alert {
 // Receivers returns the state of each receiver.
 func (n *Notifier) Receivers() []api.AlertReceiver {
 	list := []api.AlertReceiver{}
-	for _, r := range n.listed() {
-		list = append(list, r.status())
+	all := n.listed()
+	for _, r := range all {
+		status := r.status()
+		if twin := r.twinAmong(all); twin != nil {
+			status.Hint = strings.TrimSpace(status.Hint + " The receiver " + twin.name + " of " + twin.target.flag + " sends there too, so messages can arrive twice: remove one.")
+		}
+		list = append(list, status)
 	}
 	return list
 }
@@ -286,7 +291,8 @@ func (n *Notifier) OpenAt(a api.Alert) (names []string) {
 		}
 		r.mu.Unlock()
 	}
-	return names
+	slices.Sort(names)
+	return slices.Compact(names) // A replaced receiver has the name of its successor.
 }
 
 // Test sends a test alert to each receiver, once and past queues and filters, also if this

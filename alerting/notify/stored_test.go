@@ -238,3 +238,16 @@ func TestOneValueFiltersSeveralReceivers(t *testing.T) {
 		t.Errorf("got %+v, %v; want Friday with a hint, and Tuesday without", chosen, err)
 	}
 }
+
+func TestAFlagThatRepeatsAStoredReceiverDrawsAHint(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		flags := Settings{Webhooks: []string{"http://hook.invalid/a1"}}
+		n, _ := start(t, Options{Settings: flags, Dir: t.TempDir(), Transport: &chats{hooks: map[string]*hook{}}})
+		set(t, n, storedHook("a1", ""), storedHook("b1", ""))
+		for _, r := range n.Receivers() {
+			if got, want := strings.Contains(r.Hint, "sends there too"), r.Name == "team-a"; got != want {
+				t.Errorf("%s has the hint %q; want one only for the stored twin", r.Name, r.Hint)
+			}
+		}
+	})
+}

@@ -190,7 +190,7 @@ func readMailbox(s api.ReceiverSettings) (box mailbox, _ error) {
 	case s.User == "" && s.Password != "":
 		return box, errors.New("user: a password needs one")
 	case s.User != "" && server.Scheme == schemeInsecure:
-		return box, errors.New("server: a password is sent only over TLS: use smtp:// or smtps://")
+		return box, errors.New("server: a password is sent only over TLS: choose an encryption, which is smtp:// or smtps:// in a URL")
 	case s.User != "" && s.Password == "":
 		return box, errors.New("password: a user needs one")
 	}

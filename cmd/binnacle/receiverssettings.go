@@ -47,7 +47,7 @@ same setting wins, even an empty one.`,
 	f.StringVar(&pageURL, "page-url", "", "`URL` at which your phone reaches the web UI")
 	f.StringVar(&heartbeatURL, "heartbeat-url", "", "`URL` of a watchdog, to call each minute while the manager can alert")
 	f.String("heartbeat-url-file", "", "`FILE` with that URL, or -")
-	f.String("heartbeat-token-file", "", "`FILE` with a bearer token for the watchdog, which Gatus needs, or -")
+	f.String("heartbeat-token-file", "", "`FILE` with a bearer token for the watchdog, which Gatus needs, or -; repeat it with each new URL")
 	cmd.MarkFlagsMutuallyExclusive("heartbeat-url", "heartbeat-url-file")
 	return cmd
 }

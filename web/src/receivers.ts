@@ -165,6 +165,6 @@ export function settingsOf(d: Draft): ReceiverSettings {
 /** Says what is still to be filled in, or returns "". An empty choice of names would mean all of them. */
 export function lacking(d: Draft): string {
   const isEmpty = ({ mode, names }: Names): boolean => mode !== "all" && names.length === 0;
-  if (isEmpty(d.services)) return "Choose a service, or all of them.";
-  return isEmpty(d.environments) ? "Choose an environment, or all of them." : "";
+  if (isEmpty(d.services)) return "Tick or add a service, or choose all of them.";
+  return isEmpty(d.environments) ? "Tick or add an environment, or choose all of them." : "";
 }

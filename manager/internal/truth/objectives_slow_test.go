@@ -236,7 +236,7 @@ func TestWeeklyMessagesOfACompany(t *testing.T) {
 		f(chatHost, []string{
 			"to Jan 10 00:58 CET",
 			fmt.Sprintf("shop (production): %s (%d), %s %% good (96 %%), p95 ", words.Count(requests, "request"), earlier, words.GoodPercent(requests, failed)),
-			"billing (production): 540 requests (180), 100 % good (100 %)", "No gateway reported for 16",
+			"billing (production): 540 requests (180), 100 % good (100 %)", "The manager was absent for 16",
 			"Objective: 50 % for GET /orders is met", "Failed requests to GET /orders", "Got worse: GET /orders of shop (production)",
 			"1 silence in force: service=billing consumer=…",
 		}, []string{"staging", "acme", "ann", "bob"})

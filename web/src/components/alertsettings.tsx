@@ -74,7 +74,7 @@ export function Heartbeat({ store, settings, now }: Props) {
         onChange={setURL}
       />
       <TextInput
-        label="Its token, which only Gatus needs"
+        label="Its token, which only Gatus needs. It is saved with the URL, and replaces an earlier one"
         id="heartbeat-token"
         type="password"
         value={token}

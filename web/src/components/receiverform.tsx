@@ -75,7 +75,7 @@ export function ReceiverForm({ store, stored, onClose }: Props) {
     if (!got) return;
     const result = got.error
       ? `did not accept the test: ${got.error}.`
-      : "accepted the test. Check that it has arrived.";
+      : `accepted the test. Check that it has arrived${draft.format === "pagerduty" ? ", and resolve it there" : ""}.`;
     setOutcome({ text: `${got.host} ${result} ${got.hint ?? ""}`, isBad: Boolean(got.error) });
   };
   const save = async (): Promise<void> => {

@@ -1,6 +1,7 @@
 // The services of the overview: one row for each, the worst first, and below them what holds for several.
 
 import { useMemo, useState } from "preact/hooks";
+import { may } from "../access";
 import type { LastMinute, ServiceChange, ServiceHeadline, TrafficList } from "../api";
 import { exact, NONE, parseTime, plural, rate, ratio } from "../format";
 import { stoppedGroups } from "../gaps";
@@ -75,7 +76,8 @@ export function Services({ store, services, course, now }: Props) {
           </button>
         )}
         <span data-testid="receivers">
-          {receiversOf(services).join(" ")} <a href="/incidents">Receivers</a>
+          {receiversOf(services).join(" ")}{" "}
+          <a href={may(store.state.me, "admin") ? "/receivers" : "/incidents"}>Receivers</a>
         </span>
         {shown.some((s) => stopped.includes(s.group)) && <span data-testid="stops">* {STOPS}</span>}
       </p>

@@ -125,7 +125,7 @@ func (s settings) with(c api.AlertSettingsChange) (settings, error) {
 	isNoWord := func(text string) bool { return len(text) > maxSettingBytes || strings.ContainsAny(text, " \t\r\n") }
 	switch {
 	case s.PageURL != "" && (hostOf(s.PageURL) == "" || isNoWord(s.PageURL) || strings.ContainsAny(s.PageURL, "@?#<>|")):
-		return s, errors.New("page_url: want a URL without a login or a query, such as https://binnacle.example.com")
+		return s, errors.New("page_url: want a URL that begins with http:// or https:// and has no login and no query, such as https://binnacle.example.com")
 	case c.HeartbeatToken != "" && (c.HeartbeatURL == nil || s.Watchdog.URL == ""):
 		return s, errors.New("heartbeat_token: it needs heartbeat_url")
 	case isNoWord(s.Watchdog.Token):
