@@ -175,7 +175,7 @@ func TestAStoredReceiverOutlivesItsLeader(t *testing.T) {
 	g.await("one more failure", g.except(leader)...)
 	follower.must("receivers", "add", "last", "--format", "slack", "--url", box.URL+"/last")
 	box.await(t, "/last", outage)
-	time.Sleep(6 * time.Second) // Each receiver looks at its conversations within this time.
+	time.Sleep(6 * time.Second) // Real time: each receiver looks at its conversations within it, and could repeat one.
 	for _, path := range []string{"/early", "/late", "/last"} {
 		if n := box.count(path, outage); n != 1 {
 			t.Errorf("%s got %d messages about the outage; want 1", path, n)

@@ -54,6 +54,9 @@ func (m message) layOut(n notice, sentence string) layout {
 	if n.step == stepStart || n.step == stepRepeat || (isEscalation && !n.hasGrown()) {
 		l.figures = n.harmSoFar()
 	}
+	if n.isNews() { // The sentence is about one episode, and the count about the incident.
+		l.figures = strings.Replace(l.figures, "so far:", "so far, with the earlier episodes:", 1)
+	}
 	l.sentence = short(l.sentence)
 	return l
 }

@@ -151,6 +151,8 @@ func TestTextStaysText(t *testing.T) {
 		"binnacle config push": {"--yes", "--rollout=all"}, "binnacle rollout start": {"--yes"},
 		"binnacle endpoint add": {"--backend", "http://a/b"}, "binnacle endpoint set": {"--timeout", "1s"},
 		"binnacle silence add":    {"--for", "1h", "--reason", wicked},
+		"binnacle silence edit":   {"--every", "sun", "--from", "02:00", "--until", "04:00", "--time-zone", "UTC"},
+		"binnacle receivers add":  {"--format", "json", "--url", "http://a/b"},
 		"binnacle deploys wait":   {"--since", "1h"},
 		"binnacle login sso":      {"--device"},
 		"binnacle support-bundle": {filepath.Join(dir, "bundle.tar.gz")},

@@ -1,6 +1,7 @@
 // The way from an incident to its cause, and the window of time, as the views draw them.
 
 import { describe, expect, test } from "vitest";
+import { manualHref } from "./manual";
 import type { Incident, KeptRequest, Me } from "./api";
 import { parseMatchers } from "./matchers";
 import { activity, backend, iso, node, NOW, overview, reason, service, traffic, trafficRow } from "./fixtures";
@@ -195,7 +196,7 @@ test.each([
   const html = draw(path);
   expect(html).toContain("&lt;img src=x");
   expect(html).not.toMatch(/>[^<>]*<img src=x/);
-  for (const [, href] of html.matchAll(/href="([^"]*)"/g)) expect(href).toMatch(/^[/#?]/);
+  for (const [, href] of html.matchAll(/href="([^"]*)"/g)) if (href !== manualHref()) expect(href).toMatch(/^[/#?]/);
 });
 
 test("a group in YAML offers no form", () => {

@@ -3,6 +3,7 @@
 
 import { renderToString } from "preact-render-to-string";
 import { describe, expect, test, vi } from "vitest";
+import { manualHref } from "./manual";
 import { arrange, compare } from "./components/table";
 import { App } from "./app";
 import { activity, backend, iso, node, NOW, overview, reason, traffic, trafficRow } from "./fixtures";
@@ -86,7 +87,7 @@ describe("hostile names stay text", () => {
     expect(/<[^>]*\son[a-z]+=/.test(markup)).toBe(false);
   });
   test("links lead to nothing but paths of the page", () => {
-    for (const [, href] of page("/", o).matchAll(/href="([^"]*)"/g)) expect(href).toMatch(/^[/#]/);
+    for (const [, href] of page("/", o).matchAll(/href="([^"]*)"/g)) if (href !== manualHref()) expect(href).toMatch(/^[/#]/);
   });
 });
 
@@ -280,7 +281,7 @@ describe("hostile values from other parts of the API stay text", () => {
     const markup = html.replaceAll(/"[^"]*"/g, '""');
     expect(markup.includes("<img src=x")).toBe(false);
     expect(/<[^>]*\son[a-z]+=/.test(markup)).toBe(false);
-    for (const [, href] of html.matchAll(/href="([^"]*)"/g)) expect(href).toMatch(/^[/#?]/);
+    for (const [, href] of html.matchAll(/href="([^"]*)"/g)) if (href !== manualHref()) expect(href).toMatch(/^[/#?]/);
   });
 });
 
