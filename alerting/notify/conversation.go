@@ -124,6 +124,14 @@ func (e entry) returnPages(now time.Time) bool {
 	return e.Worst == api.Critical && isUntold && lasts && isDue
 }
 
+// hasNewsFor is hasNews for the receivers of a format. PagerDuty hears of no warning that follows an outage: the
+// event would repeat the outage, and page again if the person has resolved its alert.
+func (e entry) hasNewsFor(format string) bool {
+	followsOutage := e.Worst == api.Critical && !e.outage.Until.IsZero()
+	isWarning := e.Incident.News().Severity != api.Critical
+	return e.hasNews() && !(format == formatPagerDuty && followsOutage && isWarning)
+}
+
 // A step is a kind of message. Its value is its name in a timeline.
 type step string
 
@@ -180,7 +188,7 @@ func (e entry) next(format string, repeat time.Duration, now time.Time) step {
 	case isChat(format) && e.Recovered && e.outage.Severity != "" && e.outage.Until.IsZero() && !e.muted && !e.hasNews():
 		return stepReturn
 	// A program would take a warning for a page, because the labels of the alert stay critical.
-	case !e.muted && e.hasNews() && (forPeople(format) || e.Incident.News().Severity == e.Severity()):
+	case !e.muted && e.hasNewsFor(format) && (forPeople(format) || e.Incident.News().Severity == e.Severity()):
 		// PagerDuty wakes nobody for an alert that it has paged for already.
 		if format == formatPagerDuty && e.Incident.News().Severity == api.Critical && (e.Worst == api.Critical || e.Acknowledged) {
 			return stepPage

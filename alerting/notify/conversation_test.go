@@ -365,5 +365,9 @@ func TestSmallerEpisodeNeverReplacesAPage(t *testing.T) {
 		})
 		fire("Some are slow.")
 		wantPage(g.managers[0].opts.Repeat, "All failed. A warning outlasted it. Affected so far: 12 requests.")
+
+		later := api.IncidentEpisode{Severity: api.Warning, Summary: says("Others are slow."), Announced: time.Now()}
+		g.change(func(in *api.Incident) { in.Episodes = []api.IncidentEpisode{outage, slowness, later} })
+		g.want(time.Minute)
 	})
 }
