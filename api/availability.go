@@ -36,6 +36,9 @@ type Caveats struct {
 	// ManagerAbsent is the time in which no manager stored counts, and for which no later export has made up. It is
 	// no part of the unreported time.
 	ManagerAbsent float64 `json:"manager_absent_seconds,omitempty"`
+	// Spread is the rest of that absence, whose requests are counted but spread evenly. An outage in it can be missing
+	// from the time in outage.
+	Spread float64 `json:"spread_seconds,omitempty"`
 }
 
 // Outage is the time of a service's critical episodes of failed, abandoned, refused or missing requests, and of its

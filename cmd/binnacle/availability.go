@@ -204,6 +204,9 @@ func caveatNotes(c api.Caveats, counts api.ObjectiveCounts, at func(time.Time) s
 	if c.ManagerAbsent > 0 {
 		notes = append(notes, "The manager was absent for "+secondsText(c.ManagerAbsent)+": it was stopped or its disk was full, and no later export has made up for that.")
 	}
+	if c.Spread > 0 && counts.Bad() > 0 {
+		notes = append(notes, "The requests of "+secondsText(c.Spread)+" without the manager are counted but spread evenly, so the time in outage can lack an outage among them.")
+	}
 	if c.Planned > 0 {
 		notes = append(notes, "It leaves out "+words.Count(c.Planned, "bad request")+" of planned harm.")
 	}

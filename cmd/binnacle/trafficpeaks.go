@@ -33,6 +33,9 @@ func (conn *connection) showPeaks(ctx context.Context, cmd *cobra.Command, c *ap
 	if !p.MinutesSince.IsZero() {
 		printf(cmd.ErrOrStderr(), "note: only hours or days are kept before %s, and a short peak can hide in those\n", at(p.MinutesSince))
 	}
+	if slices.ContainsFunc(p.Gaps, func(g api.UsageGap) bool { return g.Cause == api.GapEstimated }) {
+		printf(cmd.ErrOrStderr(), "note: the peaks leave out the time whose requests are spread, and the means include it\n")
+	}
 	return conn.print(cmd.OutOrStdout(), p, func(w io.Writer) {
 		if len(p.Peaks) == 0 {
 			printf(w, "No requests %s.\n", rangeText(list, within.location()))

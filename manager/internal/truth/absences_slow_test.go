@@ -241,7 +241,7 @@ func (p period) query() string {
 // compareMonths wants each month to have its requests, or to say why not.
 func (w *absentWorld) compareMonths() {
 	var counted int
-	var absent float64
+	var absent, spread float64
 	for first := time.Date(2000, time.January, 1, 0, 0, 0, 0, time.UTC); first.Before(time.Now()); first = first.AddDate(0, 1, 0) {
 		month := period{first, first.AddDate(0, 1, 0)}
 		list := get[api.List[api.Availability]](w.manager, "/v1/availability?%s", month.query()).Items
@@ -252,10 +252,14 @@ func (w *absentWorld) compareMonths() {
 		a := list[0]
 		counted += int(a.Requests)
 		absent += a.Caveats.ManagerAbsent
+		spread += a.Caveats.Spread
 		isEstimated := slices.ContainsFunc(a.Gaps, func(g api.UsageGap) bool { return g.Cause == api.GapEstimated })
 		isWrong := int(a.Requests) != w.logged(month)
 		if (isWrong || isEstimated) && (a.Final || len(a.Gaps) == 0) {
 			w.t.Errorf("%v: got %d of %d requests, final=%t, and the gaps %v", first.Month(), a.Requests, w.logged(month), a.Final, a.Gaps)
+		}
+		if isEstimated && a.Caveats.Spread+a.Caveats.ManagerAbsent == 0 {
+			w.t.Errorf("%v: got the gaps %v; want a caveat about the absence", first.Month(), a.Gaps)
 		}
 		if w.losesNothing && !a.IncompleteSince.IsZero() {
 			w.t.Errorf("%v: got the gaps %v; want none that lacks requests", first.Month(), a.Gaps)
@@ -266,6 +270,10 @@ func (w *absentWorld) compareMonths() {
 	}
 	if counted > len(w.served) || (w.losesNothing && counted < len(w.served)) {
 		w.t.Errorf("all months: got %d requests; want %d", counted, len(w.served))
+	}
+
+	if got := time.Duration(spread) * time.Second; w.losesNothing && got > w.lasting+time.Minute {
+		w.t.Errorf("all months: got %v with spread requests; want at most the absence of %v", got, w.lasting)
 	}
 
 	// The last process makes up for its own time.

@@ -1,6 +1,7 @@
 package objectives
 
 import (
+	"slices"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -17,6 +18,8 @@ type silence struct {
 	unreported time.Duration
 	// absent is the part in which none would, and for which no later export has made up.
 	absent time.Duration
+	// spread is the part in which none would, and over which later exports are spread.
+	spread time.Duration
 }
 
 // silenceOf returns the silence of a group from one time to another. The last patience of it is not overdue.
@@ -32,8 +35,11 @@ func (r storedRange) silenceOf(g binnacle.Group, reported []consumers.Span, sinc
 		exports = append(exports, outages.Span{Since: s.From, Until: s.To})
 	}
 
+	// A gateway takes a while to find the manager again. Its next export makes up for that time too.
+	estimated, lacking := r.gapTimes(g, since, until)
+	madeUp := estimated.Without(lacking...)
 	var explained []consumers.Span
-	for _, s := range outages.Union(append(exports, absences...)...) {
+	for _, s := range outages.Union(slices.Concat(exports, absences, madeUp)...) {
 		// An absence begins and ends between two exports.
 		if last := len(explained) - 1; last >= 0 && s.Since.Sub(explained[last].To) <= consumers.Silence {
 			explained[last].To = s.Until
@@ -41,9 +47,13 @@ func (r storedRange) silenceOf(g binnacle.Group, reported []consumers.Span, sinc
 			explained = append(explained, consumers.Span{From: s.Since, To: s.Until})
 		}
 	}
-	estimated, lacking := r.gapTimes(g, since, until)
-	absent := outages.Union(absences...).Without(exports...).Without(estimated.Without(lacking...)...)
-	return silence{unreported(explained, since, until, patience).Round(time.Second), absent.Length().Round(time.Second)}
+	unheard := outages.Union(absences...).Without(exports...)
+	absent := unheard.Without(madeUp...).Length()
+	return silence{
+		unreported: unreported(explained, since, until, patience).Round(time.Second),
+		absent:     absent.Round(time.Second),
+		spread:     (unheard.Length() - absent).Round(time.Second),
+	}
 }
 
 // gapTimes returns when the requests of a group are spread, and when some are lost.

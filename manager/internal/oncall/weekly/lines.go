@@ -87,6 +87,9 @@ func (f *facts) figures(a api.Availability) string {
 	if absent := a.Caveats.ManagerAbsent; absent > 0 {
 		text += fmt.Sprintf(" The manager was absent for %v.", time.Duration(absent)*time.Second)
 	}
+	if spread := a.Caveats.Spread; spread > 0 && a.Failed > 0 {
+		text += fmt.Sprintf(" An outage in %v without the manager may be missing.", time.Duration(spread)*time.Second)
+	}
 	if n := a.Caveats.Backend4xx; n > 0 {
 		text += fmt.Sprintf(" Of %s, %s%s had a backend's 4xx that became 500.", words.Count(a.Failed, "failure"), about(a.Caveats.Backend4xxEstimated), words.Exact(int(n)))
 	}
