@@ -172,7 +172,7 @@ var scenes = []scene{
 	}, func(e object) {
 		e["backend"].([]object)[0]["extra_config"] = object{"qos/circuit-breaker": object{"interval": 60, "timeout": 60, "max_errors": 3}}
 	})},
-	{"slow", `GET /orders.* slow since .*: backend 127.* is slow, and they take [789]\d0 ms`, backendTurns(respondAfter(800*time.Millisecond), nil)},
+	{"slow", `GET /orders.* slow since .*: backend 127.* is slow, and they take about [789]\d0 ms`, backendTurns(respondAfter(800*time.Millisecond), nil)},
 	{"no-traffic", `No requests to GET /orders.* have arrived since`, func(s *stage) func() {
 		_, c := serveOrders(s, nil)
 		return func() { c.setRate(0) }

@@ -453,6 +453,8 @@ export interface Caveats {
   planned?: number;
   /** `manager_absent_seconds` is the time in which no manager stored counts, and for which no later export has made up. It is no part of the unreported time. */
   manager_absent_seconds?: number;
+  /** `spread_seconds` is the rest of that absence, whose requests are counted but spread evenly. An outage in it can be missing from the time in outage. */
+  spread_seconds?: number;
 }
 
 /** Certificate describes a TLS certificate that a node has in use. */

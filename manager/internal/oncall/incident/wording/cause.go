@@ -86,7 +86,8 @@ func FailureCause(s harm.Symptom, backends []binnacle.BackendID) string {
 func slowCause(f *harm.Finding, backends []binnacle.BackendID) string {
 	text := "they take more than twice the usual time"
 	if f.Took > 0 {
-		text = fmt.Sprintf("they take %s instead of %s", duration(f.Took), duration(f.Usually))
+		// The figure comes from a histogram, whose buckets can be seconds wide.
+		text = fmt.Sprintf("they take about %s instead of %s", duration(f.Took), duration(f.Usually))
 	}
 	if f.Took > 0 && len(f.Endpoints) > 1 {
 		text += " at " + f.Endpoints[0].Method + " " + f.Endpoints[0].Route
