@@ -443,7 +443,7 @@ func TestWarningBecomesUsualAfterADay(t *testing.T) {
 
 // TestSlowIncidentKeepsItsLatency lets the windows become empty or fast while the incident lasts.
 func TestSlowIncidentKeepsItsLatency(t *testing.T) {
-	slow := regexp.MustCompile(`take ([\d.]+ s|\d\d\d ms) instead of \d\d ms`)
+	slow := regexp.MustCompile(`take about ([\d.]+ s|\d\d\d ms) instead of \d\d ms`)
 	for _, rate := range []float64{0, 5} {
 		for delay := time.Duration(0); delay < time.Minute; delay += 5 * time.Second {
 			f := newFleet(t, 1, 1)
