@@ -573,7 +573,7 @@ data:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: binnacle-rollout-10ec4773
+  name: binnacle-rollout-96b16051
   namespace: "binnacle"
   labels:
     app.kubernetes.io/name: binnacle

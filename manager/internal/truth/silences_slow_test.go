@@ -200,7 +200,7 @@ func playMaintenance(t *testing.T, seed uint64, setup teamSetup, s scene, n neig
 			t.Logf("the silence %s, %s holds until %v", m.terms[0].text, m.terms[1].text, m.windowEnd(w.begin))
 		}
 		t.Logf("production has %s from %v, and its neighbor %s", literalOf(s), w.begin, literalOf(n))
-		(&reading{team: &team{t: t}, harms: both, lines: inboxes.read(chatHost)}).print()
+		(&reading{team: &team{t: t, manager: w.manager}, harms: both, lines: inboxes.read(chatHost)}).print()
 	}
 }
 
