@@ -162,7 +162,7 @@ func TestSecondObjectiveAndSlowBurn(t *testing.T) {
 				told = append(told, l.state+" "+l.text)
 			}
 		}
-		if len(told) != 1 || !strings.HasPrefix(told[0], "WARNING The error budget of service billing (production) burns") {
+		if len(told) != 1 || !strings.HasPrefix(told[0], "WARNING billing (production): The error budget burns") {
 			c.t.Errorf("got %q; want one warning about billing", told)
 		}
 	})
