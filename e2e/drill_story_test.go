@@ -32,9 +32,9 @@ func TestDrillStory(t *testing.T) {
 		t.Error("the story has ended without the all-clear of its fault")
 	}
 	for _, want := range []string{
-		`CRITICAL All requests to GET /account`, `http://\S+/incidents/1`, `begin in payments, at its call to Redis`,
+		`CRITICAL default: All requests to .*GET /account`, `http://\S+/incidents/1`, `begin in payments, at its call to Redis`,
 		`customers that it has hit: acme`, `waiting +for the overview`, `Caught: .*\n.*GET /search`,
-		`A rollout of default failed: its gate caught`, `That was the story`,
+		`A rollout of default failed, because its gate found`, `That was the story`,
 	} {
 		at := regexp.MustCompile(want).FindStringIndex(rest)
 		if at == nil {
