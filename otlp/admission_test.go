@@ -14,6 +14,9 @@ import (
 	"github.com/binnacle-project/binnacle"
 )
 
+// stall is the time of an export that has to wait long. Three of them take most of an interval.
+const stall = 3 * time.Second
+
 // slowReceiver has room for two requests, and takes some time for each export of metrics.
 func slowReceiver(each time.Duration) *Receiver {
 	return New(Options{Sink: SinkFuncs{}, MaxInFlight: 2, Sync: func() error {
@@ -63,7 +66,7 @@ func TestABurstWaitsWithinBounds(t *testing.T) {
 	}{
 		{"all may wait", 500 * time.Millisecond, 18, map[int]int{ok: 18}, false},
 		{"too many would wait", 500 * time.Millisecond, 21, map[int]int{ok: 18, busy: 3}, false},
-		{"some would wait too long", slowExport, 10, map[int]int{ok: 4, busy: 6}, true},
+		{"some would wait too long", 4 * time.Second, 10, map[int]int{ok: 4, busy: 6}, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -96,7 +99,7 @@ func TestOnlySendersWithoutASpoolCanLoseRefusedMetrics(t *testing.T) {
 
 func TestSpansWaitOnlyWithoutAnOverload(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := slowReceiver(slowExport)
+		r := slowReceiver(stall)
 		expect := func(when string, wantStatus int, wantWait time.Duration) {
 			t.Helper()
 			var burst sync.WaitGroup
@@ -109,7 +112,8 @@ func TestSpansWaitOnlyWithoutAnOverload(t *testing.T) {
 				t.Errorf("%s: got status %d after %v; want %d after %v", when, status, waited, wantStatus, wantWait)
 			}
 		}
-		expect("behind one burst", http.StatusOK, slowExport)
+		expect("behind one burst", http.StatusOK, stall)
+		postBurst(r, 1)
 		postBurst(r, 1)
 		expect("in an overload", http.StatusServiceUnavailable, 0)
 	})

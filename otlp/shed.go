@@ -3,6 +3,7 @@ package otlp
 import (
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 )
@@ -11,13 +12,17 @@ import (
 // later. If its counts would wait behind them, they are acknowledged as rejected instead.
 
 const (
-	// slowExport is the time for one export of metrics that shows an overload. It does not include the
+	// slowExport is the time from which an export of metrics counts as waiting. It does not include the
 	// reading of the body, so a slow sender cannot cause it.
-	slowExport = 3 * time.Second
+	slowExport = time.Second
+	// A fleet sends its counts at the same moment of each interval, and they wait for each other. That is an
+	// overload only if some of them wait for overloadedFor of the last interval.
+	interval      = 10 * time.Second
+	overloadedFor = 7 * time.Second
 	// A single stall makes all exports in progress slow. So an overload needs a further slow export that has
 	// begun after the first one, and within stallMemory.
 	stallMemory = 2 * time.Minute
-	// shedFor is how long an overload lasts after a slow export.
+	// shedFor is how long an overload lasts after the last export that shows it.
 	shedFor = 30 * time.Second
 )
 
@@ -26,8 +31,13 @@ type overload struct {
 	mu sync.Mutex // guards what follows
 	// firstSlow and lastSlow are the ends of the first and the last of a series of slow exports.
 	firstSlow, lastSlow time.Time
-	until               time.Time
+	// waits are the times of the last interval in which a slow export was in progress. They are in order, and
+	// do not overlap.
+	waits []period
+	until time.Time
 }
+
+type period struct{ from, to time.Time }
 
 // noteExport notes an export that ends now.
 func (o *overload) noteExport(sig signal, began time.Time) {
@@ -41,9 +51,28 @@ func (o *overload) noteExport(sig signal, began time.Time) {
 		o.firstSlow = now
 	}
 	o.lastSlow = now
-	if !began.Before(o.firstSlow) {
+	waited := o.addWaitLocked(period{began, now})
+	isOneStall := began.Before(o.firstSlow)
+	if waited >= overloadedFor && !isOneStall {
 		o.until = now.Add(shedFor)
 	}
+}
+
+// addWaitLocked adds a wait that ends now, and returns how much of the last interval all waits cover.
+func (o *overload) addWaitLocked(newest period) (covered time.Duration) {
+	since := newest.to.Add(-interval)
+	o.waits = slices.DeleteFunc(o.waits, func(p period) bool {
+		overlaps := !p.to.Before(newest.from)
+		if overlaps && p.from.Before(newest.from) {
+			newest.from = p.from
+		}
+		return overlaps || p.to.Before(since)
+	})
+	o.waits = append(o.waits, newest)
+	for _, p := range o.waits {
+		covered += min(p.to.Sub(p.from), p.to.Sub(since))
+	}
+	return covered
 }
 
 // IsOverloaded reports whether the receiver sheds spans, because exports of metrics have to wait.

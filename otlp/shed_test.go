@@ -2,6 +2,7 @@ package otlp
 
 import (
 	"context"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -22,7 +23,7 @@ func TestAnOverloadShedsSpans(t *testing.T) {
 				return Result{}, nil
 			}},
 			Sync: func() error {
-				time.Sleep(slowExport)
+				time.Sleep(overloadedFor)
 				return nil
 			},
 		})
@@ -50,5 +51,61 @@ func TestAnOverloadShedsSpans(t *testing.T) {
 		}
 		time.Sleep(shedFor)
 		expect("spans afterwards", "/v1/traces", span, false, http.StatusOK, 2)
+	})
+}
+
+func TestABurstIsNoOverload(t *testing.T) {
+	for _, c := range []struct {
+		name string
+		// For burst at the beginning of each interval, ten exports a second end after each has waited for wait.
+		burst, wait time.Duration
+		want        bool
+	}{
+		{"a burst for half of each interval", 5 * time.Second, 4 * time.Second, false},
+		{"a steady flow of short waits", interval, slowExport / 2, false},
+		{"a burst for most of each interval", 8 * time.Second, 2 * time.Second, true},
+		{"a steady flow of long waits", interval, 2 * time.Second, true},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				const gap = 100 * time.Millisecond
+
+				r := New(Options{Sink: SinkFuncs{}})
+				wasOverloaded := false
+				for elapsed := time.Duration(0); elapsed < 10*time.Minute; elapsed += gap {
+					if inBurst := elapsed % interval; inBurst <= c.burst {
+						r.overload.noteExport(metricsSignal, time.Now().Add(-min(c.wait, inBurst)))
+					}
+					wasOverloaded = wasOverloaded || r.IsOverloaded()
+					time.Sleep(gap)
+				}
+				if wasOverloaded != c.want {
+					t.Errorf("got overloaded %v; want %v", wasOverloaded, c.want)
+				}
+			})
+		})
+	}
+}
+
+// A slowBody takes a time for each of its bytes.
+type slowBody struct{ io.Reader }
+
+func (b slowBody) Read(p []byte) (int, error) {
+	time.Sleep(overloadedFor / 2)
+	return b.Reader.Read(p[:1])
+}
+
+func TestASlowSenderShedsNoSpans(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := New(Options{Sink: SinkFuncs{}})
+		for range 5 {
+			req := httptest.NewRequest(http.MethodPost, "/v1/metrics", slowBody{strings.NewReader("{}")})
+			req.Header.Set("Content-Type", mediaJSON)
+			response := httptest.NewRecorder()
+			r.HTTPHandler(anyone).ServeHTTP(response, req)
+			if response.Code != http.StatusOK || r.IsOverloaded() {
+				t.Fatalf("got status %d and overloaded %v; want 200 and false", response.Code, r.IsOverloaded())
+			}
+		}
 	})
 }
