@@ -37,6 +37,7 @@ const coverageFile = "metrics/remote.json"
 // remotes are the manager's ties to remote engines. Each is nil when it is off.
 type remotes struct {
 	forward *forward.Forwarder
+	backlog *forward.Backlog // with forward
 	metrics *remote.Metrics
 	writer  remote.Writer // with metrics
 	traces  *remote.Traces
@@ -85,7 +86,21 @@ func (m *Manager) openRemotes() (err error) {
 			Local: m.traces.Reader(), Window: o.TracesRetention, Gateways: m.senders.GatewayServices,
 		})
 	}
+	r.backlog = r.forward.Backlog(r.neededSignals()...)
 	return nil
+}
+
+// neededSignals returns the signals that must not be lost on their way to an engine: those that the manager reads
+// back, and logs, of which it keeps no copy.
+func (r *remotes) neededSignals() []string {
+	signals := []string{"logs"}
+	if r.metrics != nil {
+		signals = append(signals, "metrics")
+	}
+	if r.traces != nil {
+		signals = append(signals, "traces")
+	}
+	return signals
 }
 
 // run sends and probes until ctx ends.
@@ -152,8 +167,6 @@ func (r ruleResults) Appender(ctx context.Context) storage.Appender {
 	return tsmetrics.TapFloats(r.m.tapOnce(ctx), r.m.metrics.RuleAppendable().Appender(ctx))
 }
 
-var errCongested = otlp.Retry(errors.New("the queue to remote storage cannot be written: the manager's disk is full or too slow"), 5*time.Second)
-
 // forwarding returns the sink for what this manager receives itself: local, and
 // then the remote engines.
 func (m *Manager) forwarding(local otlp.Sink) otlp.Sink {
@@ -167,14 +180,14 @@ func (m *Manager) forwarding(local otlp.Sink) otlp.Sink {
 			if r.metrics == nil {
 				return both.WriteMetrics(ctx, o, md)
 			}
-			if congested, _ := r.forward.Congested(); congested {
-				return otlp.Result{}, errCongested
+			if err := r.backlog.Check("metrics"); err != nil {
+				return otlp.Result{}, err
 			}
 			return local.WriteMetrics(r.tap(ctx), o, md)
 		},
 		Traces: func(ctx context.Context, o binnacle.Origin, td *wire.Traces) (otlp.Result, error) {
-			if _, congested := r.forward.Congested(); congested && r.traces != nil {
-				return otlp.Result{}, errCongested
+			if err := r.backlog.Check("traces"); err != nil {
+				return otlp.Result{}, err
 			}
 			return both.WriteTraces(ctx, o, td)
 		},

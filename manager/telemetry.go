@@ -67,7 +67,11 @@ func (m *Manager) extendStores(p *pipeline.Pipeline) (pipeline.Remote, error) {
 	if err := m.openRemotes(); err != nil {
 		return pipeline.Remote{}, err
 	}
-	return pipeline.Remote{Forward: m.forwarding, Rollups: m.rollups(), Logs: m.remotes.logs(), Files: []string{coverageFile}}, nil
+	remote := pipeline.Remote{Forward: m.forwarding, Rollups: m.rollups(), Logs: m.remotes.logs(), Files: []string{coverageFile}}
+	if m.remotes.backlog != nil {
+		remote.Backlog = m.remotes.backlog
+	}
+	return remote, nil
 }
 
 func (m *Manager) clockFeature() feature.Feature {

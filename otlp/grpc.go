@@ -218,7 +218,7 @@ func (r *Receiver) serveGRPC(stream grpc.ServerStream, sig signal) (*grpcRespons
 		return nil, none, refuse(unauthenticated, "the sender was not identified")
 	}
 	defer from.done()
-	if err := r.enterReading(ctx); err != nil {
+	if err := r.enterReadingWithRoom(ctx, sig); err != nil {
 		return nil, none, err
 	}
 	defer func() { <-r.reading }()
@@ -237,6 +237,22 @@ func (r *Receiver) serveGRPC(stream grpc.ServerStream, sig signal) (*grpcRespons
 		return nil, none, err
 	}
 	return &grpcResponse{req.response}, req.res, nil
+}
+
+// enterReadingWithRoom is enterReading for a call that also needs room in the backlog. While the call waits for
+// that, it has no slot and does not count as in flight.
+func (r *Receiver) enterReadingWithRoom(ctx context.Context, sig signal) error {
+	if err := r.enterReading(ctx); err != nil || !r.isBacklogFull(sig) {
+		return err
+	}
+	<-r.reading
+	r.admission.calls.Add(-1)
+	err := r.awaitBacklog(ctx, sig, 0)
+	r.admission.calls.Add(1)
+	if err != nil {
+		return err
+	}
+	return r.enterReading(ctx)
 }
 
 // enterReading waits up to DecodeWait for a slot in r.reading. The caller must

@@ -13,6 +13,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protojson"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/sparse"
 )
 
@@ -114,11 +115,14 @@ func (h *httpHandler) serve(w http.ResponseWriter, req *http.Request, json bool)
 	}
 	mayWait := h.sig == metricsSignal || !h.r.IsOverloaded()
 	if err := h.r.admission.enter(ctx, mayWait); err != nil {
-		ref := classify(err)
-		ref.isSpooled = origin.Managed
-		return nil, none, ref
+		return nil, none, spooledBy(origin, err)
 	}
-	defer h.r.admission.leave()
+	hasTurn := true
+	defer func() {
+		if hasTurn {
+			h.r.admission.leave()
+		}
+	}()
 	sh := h.r.budget.reserve(origin.Peer)
 	defer sh.release()
 	body, err := h.r.bodies.read(ctx, w, req, h.r.o.MaxBytes, sh)
@@ -130,6 +134,13 @@ func (h *httpHandler) serve(w http.ResponseWriter, req *http.Request, json bool)
 	}
 	defer h.r.bodies.put(body)
 	defer h.r.overload.noteExport(h.sig, time.Now())
+	if h.r.isBacklogFull(h.sig) {
+		hasTurn = false
+		h.r.admission.leave()
+		if err := h.r.awaitBacklog(ctx, h.sig, sh.held); err != nil {
+			return nil, none, spooledBy(origin, err)
+		}
+	}
 	var res Result
 	var answer []byte
 	// A request takes its batch only when its turn has come. Gathered requests then share
@@ -153,6 +164,13 @@ func (h *httpHandler) serve(w http.ResponseWriter, req *http.Request, json bool)
 		return nil, none, err
 	}
 	return answer, res, nil
+}
+
+// spooledBy returns the refusal of an export that is not lost if its sender is a node.
+func spooledBy(origin binnacle.Origin, err error) error {
+	ref := classify(err)
+	ref.isSpooled = origin.Managed
+	return ref
 }
 
 func senderOf(req *http.Request) Sender {

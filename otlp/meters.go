@@ -27,6 +27,7 @@ type busyMeters struct {
 	peer     *metrics.Counter // bytes of one address
 	stalled  *metrics.Counter // the body stopped coming
 	overload *metrics.Counter // spans, while metrics wait
+	backlog  *metrics.Counter // the queue to remote storage has no room
 }
 
 func newBusyMeters(set *metrics.Set) busyMeters {
@@ -36,6 +37,7 @@ func newBusyMeters(set *metrics.Set) busyMeters {
 	return busyMeters{
 		memory: one("memory"), inFlight: one("in_flight"), reading: one("reading"),
 		decoding: one("decoding"), peer: one("peer"), stalled: one("stalled"), overload: one("overload"),
+		backlog: one("backlog"),
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net/netip"
 	"runtime/debug"
+	"sync/atomic"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
@@ -22,6 +23,8 @@ type Options struct {
 	Sink Sink
 	// Logs receives log records, under the rules of a Sink. If it is nil, logs are refused.
 	Logs func(*wire.Logs) error
+	// Backlog lets requests wait, for a second at most, while the Sink is behind. It may be nil.
+	Backlog Backlog
 	// IsNode reports whether an ID belongs to an enrolled node. Unmanaged senders that
 	// claim one are refused. It may be nil.
 	IsNode func(binnacle.NodeID) bool
@@ -131,6 +134,8 @@ type Receiver struct {
 	// reading is a semaphore for gRPC messages being read. gRPC inflates them in its
 	// own memory, which the budget cannot count.
 	reading chan struct{}
+	// parkedRequests wait for the backlog, and hold parkedBytes of the budget.
+	parkedRequests, parkedBytes atomic.Int64
 }
 
 // New makes a Receiver. It panics where Options.Sink is nil.

@@ -35,14 +35,14 @@ func (s *batchSize) grow(r record) bool {
 	return true
 }
 
-// firstBatch returns the first uncompressed records that fit into one request, and their size in bytes.
-func firstBatch(records []record) (batch []record, bytes int) {
+// firstBatch returns the first uncompressed records that fit into one request.
+func firstBatch(records []record) []record {
 	var size batchSize
 	n := 0
 	for n < len(records) && size.grow(records[n]) {
 		n++
 	}
-	return records[:n], size.bytes
+	return records[:n:n]
 }
 
 // packAll makes one compressed request of uncompressed ones.

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/VictoriaMetrics/metrics"
 
@@ -189,8 +188,8 @@ func (f *Forwarder) Logs() func(*wire.Logs) error {
 		return nil
 	}
 	return func(logs *wire.Logs) error {
-		if l.congested() {
-			return otlp.Retry(errors.New("the queue of logs cannot be written: the manager's disk is full or too slow"), 5*time.Second)
+		if err := l.check(); err != nil {
+			return err
 		}
 		l.enqueue(logs.Records(), logs.AppendRequest(nil), nil)
 		return nil
@@ -205,9 +204,10 @@ func (f *Forwarder) QueueMetrics(points int, body []byte) {
 }
 
 // Congested reports for each signal whether its queue cannot be written fast
-// enough. A manager that keeps no copy asks its senders to wait then.
+// enough. Backlog lets senders wait for that.
 func (f *Forwarder) Congested() (metrics, traces bool) {
-	return f.lanes[metricsSignal].congested(), f.lanes[tracesSignal].congested()
+	b := f.Backlog("metrics", "traces")
+	return b.IsFull("metrics"), b.IsFull("traces")
 }
 
 // Run writes to the queues at least every half second and sends from them until ctx ends. The
@@ -229,7 +229,7 @@ func (f *Forwarder) Close() error {
 	var errs []error
 	for _, l := range f.lanes {
 		if l != nil {
-			l.write()
+			l.flush()
 			l.remote.client.CloseIdleConnections()
 			errs = append(errs, l.queue.Close())
 		}

@@ -17,8 +17,6 @@ import (
 )
 
 const (
-	// maxPending limits the data in memory that awaits writing to a queue.
-	maxPending = 64 << 20
 	// writeInterval is half of the second within which data must be on disk.
 	writeInterval = 500 * time.Millisecond
 	// spanWriteInterval is that of the log between managers, which lacks the spans that only an engine keeps.
@@ -33,9 +31,9 @@ type lane struct {
 	remote remote
 	report damage.Reporter
 
-	mu           sync.Mutex // guards the pending requests
-	pending      []record
-	pendingBytes int
+	buffer     *buffer
+	pace       pace
+	isUnsynced bool // only the goroutine that writes uses it
 
 	written chan struct{} // holds one element after a write to the queue
 	meters  laneMeters
@@ -51,7 +49,7 @@ type laneMeters struct {
 	sent     *metrics.Counter
 	refused  *metrics.Counter // permanently, by the remote
 	dropped  *metrics.Counter // because the queue was full
-	overflow *metrics.Counter // the disk was slower than the senders
+	overflow *metrics.Counter // the senders were faster than the writing
 	torn     *metrics.Counter // in a part of the queue that cannot be read
 
 	retries, damaged *metrics.Counter
@@ -59,6 +57,7 @@ type laneMeters struct {
 
 func newLane(s signal, q *diskqueue.Queue, out remote, report damage.Reporter, log *slog.Logger, set *metrics.Set) *lane {
 	l := &lane{signal: s, queue: q, remote: out, report: report, log: log.With("component", "forward", "signal", s.String()), written: make(chan struct{}, 1)}
+	l.buffer = newBuffer()
 	name := func(format string) string { return fmt.Sprintf(format, s) }
 	items := func(result string) *metrics.Counter {
 		return set.GetOrCreateCounter(fmt.Sprintf("binnacle_forward_items_total{signal=%q,result=%q}", s, result))
@@ -69,11 +68,7 @@ func newLane(s signal, q *diskqueue.Queue, out remote, report damage.Reporter, l
 		damaged: set.GetOrCreateCounter(name("binnacle_forward_damaged_segments_total{signal=%q}")),
 	}
 	set.GetOrCreateGauge(name("binnacle_forward_queue_bytes{signal=%q}"), func() float64 { _, n := q.Size(); return float64(n) })
-	set.GetOrCreateGauge(name("binnacle_forward_memory_bytes{signal=%q}"), func() float64 {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		return float64(l.pendingBytes)
-	})
+	set.GetOrCreateGauge(name("binnacle_forward_memory_bytes{signal=%q}"), func() float64 { return float64(l.buffer.size()) })
 	set.GetOrCreateGauge(name("binnacle_forward_queue_items{signal=%q}"), func() float64 { n, _ := q.Size(); return float64(n) })
 	set.GetOrCreateGauge(name("binnacle_forward_lag_seconds{signal=%q}"), func() float64 { _, lag := l.status.get(); return lag.Seconds() })
 	set.GetOrCreateGauge(name("binnacle_forward_refusing{signal=%q}"), func() float64 {
@@ -85,34 +80,24 @@ func newLane(s signal, q *diskqueue.Queue, out remote, report damage.Reporter, l
 	return l
 }
 
-// congested reports whether the disk is so far behind that enqueue will soon drop
-// requests.
-func (l *lane) congested() bool {
-	if l == nil {
-		return false
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.pendingBytes > maxPending/4
-}
-
-// enqueue accepts one request. If the memory buffer is full, it drops and counts it.
+// enqueue accepts one request. If the memory buffer has no room, it drops and counts it.
 func (l *lane) enqueue(items int, body []byte, err error) {
 	if items == 0 {
 		return
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if err != nil || l.pendingBytes+len(body) > maxPending {
+	if err != nil {
 		l.meters.overflow.Add(items)
-		l.status.lost("the manager's disk is full or too slow")
+		l.status.lost("the manager could not encode the data: " + err.Error())
 		return
 	}
-	l.pending = append(l.pending, record{uint32(items), body})
-	l.pendingBytes += len(body)
+	if !l.buffer.add(record{uint32(items), body}) {
+		l.meters.overflow.Add(items)
+		l.status.lost(l.pace.cause())
+	}
 }
 
-// run writes and sends until ctx ends.
+// run writes and sends until ctx ends. It writes at an interval, and whenever a whole request has come together.
+// Only the former syncs the queue.
 func (l *lane) run(ctx context.Context) {
 	var wg sync.WaitGroup
 	l.backlogEnd.Store(new(l.queue.End()))
@@ -123,52 +108,75 @@ func (l *lane) run(ctx context.Context) {
 	}
 	tick := time.NewTicker(interval)
 	defer tick.Stop()
+	filled := l.buffer.filled
 	for ctx.Err() == nil {
 		select {
+		case <-filled:
+			if !l.writeBatch() {
+				filled = nil // A failed write is repeated at the interval.
+			}
+			continue
 		case <-tick.C:
 		case <-ctx.Done():
 		}
 		l.backlogEnd.Store(new(l.queue.End()))
-		l.write()
+		l.flush()
+		filled = l.buffer.filled
 	}
 	wg.Wait()
 }
 
-// write moves the pending requests to the queue.
-func (l *lane) write() {
-	l.mu.Lock()
-	records := l.pending
-	l.mu.Unlock()
-	if len(records) == 0 {
+// flush makes the requests durable that have been accepted so far.
+func (l *lane) flush() {
+	for end := l.buffer.end(); l.buffer.start() < end; {
+		if !l.writeBatch() {
+			break
+		}
+	}
+	if !l.isUnsynced {
 		return
 	}
-	var written, size int
-	var dropped int64
-	for written < len(records) {
-		batch, bytes := firstBatch(records[written:])
-		lost, err := l.queue.Append(packAll(batch).encode())
-		dropped += lost
-		if err != nil {
-			l.log.Error("could not write to the forwarding queue; will retry", "err", err)
-			break // the rest stays pending, within the limit of enqueue
-		}
-		written += len(batch)
-		size += bytes
+	l.isUnsynced = false
+	l.pace.begin(usingDisk)
+	err := l.queue.Sync()
+	l.pace.begin(idle)
+	if err != nil {
+		l.log.Error("could not sync the forwarding queue; a power failure would lose its newest data", "err", err)
 	}
+}
+
+// writeBatch moves the oldest requests in memory to the queue, as one record. If that fails, they stay in memory,
+// and it returns false.
+func (l *lane) writeBatch() bool {
+	batch := l.buffer.firstBatch()
+	if len(batch) == 0 {
+		return true
+	}
+	l.pace.begin(compressing)
+	packed := packAll(batch).encode()
+	l.pace.begin(usingDisk)
+	dropped, err := l.queue.Append(packed)
+	l.pace.begin(idle)
+	l.pace.noteResult(err)
 	if dropped > 0 {
 		l.meters.dropped.AddInt64(dropped)
 		l.status.lost("the queue is full; see --forward-otlp-bytes")
 		l.log.Warn("the forwarding queue is full: the oldest data was dropped", "items", dropped)
 	}
-	if err := l.queue.Sync(); err != nil {
-		l.log.Error("could not sync the forwarding queue; a power failure would lose its newest data", "err", err)
+	if err != nil {
+		l.log.Error("could not write to the forwarding queue; will retry", "err", err)
+		return false
 	}
-	l.mu.Lock()
-	clear(l.pending[:written])
-	l.pending, l.pendingBytes = l.pending[written:], l.pendingBytes-size
-	l.mu.Unlock()
+	l.isUnsynced = true
+	l.buffer.remove(len(batch))
+	notify(l.written)
+	return true
+}
+
+// notify puts an element into a channel with room for one, unless it has one.
+func notify(c chan<- struct{}) {
 	select {
-	case l.written <- struct{}{}:
+	case c <- struct{}{}:
 	default:
 	}
 }

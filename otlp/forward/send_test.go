@@ -136,7 +136,7 @@ func (b backlog) queue(t *testing.T) Options {
 			f.QueueMetrics(b.series, marshal(t, md))
 		}
 		if b.interval > 0 {
-			f.lanes[metricsSignal].write()
+			f.lanes[metricsSignal].flush()
 			testkit.Step(b.interval)
 		}
 	}

@@ -82,6 +82,7 @@ type Options struct {
 type Remote struct {
 	// Forward wraps the sink of the local stores, for what this manager has received itself.
 	Forward func(local otlp.Sink) otlp.Sink
+	Backlog otlp.Backlog
 	Rollups activity.Rollups
 	Logs    func(*wire.Logs) error
 	// Files are what a copy of the stores must include, relative to the data directory.
@@ -205,6 +206,7 @@ func (p *Pipeline) connect(remote Remote) {
 	})
 	r := p.o.Receiver
 	r.Sink = p.disk
+	r.Backlog = remote.Backlog
 	r.Logs = p.Senders.Logs(remote.Logs)
 	r.Refused = p.noteRefusal
 	r.Sync = p.Metrics.SyncTraffic
