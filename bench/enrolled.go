@@ -10,21 +10,14 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
-)
-
-// The timing of real nodes.
-const (
-	// workerBurst is the beginning of each step, in which all workers send their metrics.
-	workerBurst = 900 * time.Millisecond
-	// A worker hands over its spans in each workerBatch, and the relay sends them in each spanInterval.
-	workerBatch, spanInterval = time.Second, 5 * time.Second
+	"github.com/binnacle-project/binnacle/internal/wait/nodetiming"
 )
 
 // enrolled measures managers as users run them: with default settings and alert rules, an open
 // page, and enrolled nodes that poll and send a real gateway's telemetry over mutual TLS.
 // Prometheus gets the same metrics without TLS, and does nothing else.
 func enrolled(ctx context.Context, o options) error {
-	if o.besideSpans <= 0 || o.besideSpans%workerBatch != 0 {
+	if o.besideSpans <= 0 || o.besideSpans%nodetiming.SpanBatch != 0 {
 		return fmt.Errorf("-beside-spans is %v; want a positive number of whole seconds", o.besideSpans)
 	}
 	recorded, err := record(ctx, o)
@@ -80,30 +73,30 @@ func enrolled(ctx context.Context, o options) error {
 
 // nodeFlows returns what nodes send, with the timing of real ones.
 func nodeFlows(ctx context.Context, o options, p *replay, servers []*server) []flow {
-	workers := flow{to: servers, period: exportInterval, burst: workerBurst}
+	workers := flow{to: servers, period: exportInterval, isBurst: true}
 	workers.export = func(node int) (func(*server) error, error) {
 		if o.restarts {
 			p.restart(node)
 		}
 		body, err := p.nextMetrics(node, binnacle.ServiceGateway)
-		return func(s *server) error { return s.sendOne(node, body) }, err
+		return func(s *server) error { return s.sendCounts(node, body) }, err
 	}
 	agents := flow{to: servers, period: exportInterval}
 	agents.export = func(node int) (func(*server) error, error) {
 		body, err := p.nextMetrics(node, binnacle.ServiceAgent)
 		return func(s *server) error {
-			if err := s.sendOne(node, body); err != nil || !s.ours {
+			if err := s.sendCounts(node, body); err != nil || !s.ours {
 				return err
 			}
 			return s.agents[node].reportClients(ctx)
 		}, err
 	}
-	spans := nodeSpanFlow(p, spanInterval)
+	spans := nodeSpanFlow(p, nodetiming.SpanInterval)
 	besideSpans := nodeSpanFlow(p, o.besideSpans)
 	for _, s := range servers {
 		switch {
 		case !s.getsSpans:
-		case s.bin != "" && o.besideSpans != spanInterval:
+		case s.bin != "" && o.besideSpans != nodetiming.SpanInterval:
 			besideSpans.to = append(besideSpans.to, s)
 		default:
 			spans.to = append(spans.to, s)
@@ -114,11 +107,11 @@ func nodeFlows(ctx context.Context, o options, p *replay, servers []*server) []f
 
 // nodeSpanFlow joins a worker's batches of each period into one request, as a relay does.
 func nodeSpanFlow(p *replay, period time.Duration) flow {
-	batches := splitTraces(p.spans, int(exportInterval/workerBatch))
+	batches := splitTraces(p.spans, int(exportInterval/nodetiming.SpanBatch))
 	sent := make([]int, len(p.lives))
 	return flow{period: period, export: func(node int) (func(*server) error, error) {
 		var joined []byte
-		for range period / workerBatch {
+		for range period / nodetiming.SpanBatch {
 			sent[node]++
 			body, err := renewSpans(batches[(node+sent[node])%len(batches)], nodeName(node, p.lives[node].number))
 			if err != nil {
@@ -126,7 +119,10 @@ func nodeSpanFlow(p *replay, period time.Duration) flow {
 			}
 			joined = append(joined, body...)
 		}
-		return func(s *server) error { return s.sendSpans(node, joined) }, nil
+		return func(s *server) error {
+			s.awaitCounts(node)
+			return s.sendSpans(node, joined)
+		}, nil
 	}}
 }
 

@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"net/netip"
 	"os"
+	"sync/atomic"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
@@ -28,6 +29,8 @@ type agent struct {
 	manager *api.NodeClient
 	poll    api.PlanPoll
 	status  api.Status
+
+	countsWaitSince atomic.Pointer[time.Time] // nil unless an export of metrics is on its way
 }
 
 // enroll gives each of n nodes its own certificate and connections, over which s then gets its
@@ -55,8 +58,12 @@ func (s *server) enroll(ctx context.Context, n int, addr string, fail func(error
 			if err != nil {
 				return err
 			}
-			a := &agent{got.NodeID, api.NewNodeClient(s.nodeAddr, transport), api.PlanPoll{ETag: got.Plan.ETag(), Wait: 30 * time.Second},
-				api.Status{Version: binnacle.Version, Address: addr, Serving: true}}
+			a := &agent{
+				id:      got.NodeID,
+				manager: api.NewNodeClient(s.nodeAddr, transport),
+				poll:    api.PlanPoll{ETag: got.Plan.ETag(), Wait: 30 * time.Second},
+				status:  api.Status{Version: binnacle.Version, Address: addr, Serving: true},
+			}
 			a.noteLease(got.Lease)
 			s.nodes[i], s.agents[i] = &http.Client{Transport: transport, Timeout: s.client.Timeout}, a
 			if err := a.manager.PutStatus(ctx, a.id, a.status); err != nil {

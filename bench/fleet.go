@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
@@ -25,7 +24,6 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/agent/relay"
 	"github.com/binnacle-project/binnacle/internal/testing/fleet"
-	"github.com/binnacle-project/binnacle/internal/wait/retry"
 )
 
 // playOptions are the flags of the verb fleet.
@@ -166,16 +164,13 @@ func (p *play) run(ctx context.Context) (err error) {
 	return p.measure(ctx, nodes)
 }
 
-// agentBackoff is how an agent waits after a failed export.
-var agentBackoff = retry.Backoff{First: time.Second / 4, Max: 15 * time.Second, Jitter: 0.5}
-
 func (p *play) newRelay(node int) *relay.Relay {
 	transport := countingTransport{p, p.server.nodes[node].Transport}
 	return relay.New(relay.Options{
 		Dir: filepath.Join(p.o.dir, "spools", filepath.Base(p.dir), fmt.Sprint(node)), QueueBytes: relay.MaxQueueBytes, SpoolBytes: relay.MaxSpoolBytes,
 		Manager: func() (http.RoundTripper, string) { return transport, "https://" + p.nodeAddr },
 		Node:    func() binnacle.NodeID { return p.agents[node].id },
-		Pause:   func(n int) time.Duration { return agentBackoff.DelayAt(n, rand.Float64()) },
+		Pause:   func(n int) time.Duration { return p.retryDelay(node, n) },
 		Metrics: metrics.NewSet(), Log: slog.New(slog.DiscardHandler),
 	})
 }

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/binnacle-project/binnacle/internal/wait/nodetiming"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 )
 
@@ -15,9 +16,9 @@ import (
 type flow struct {
 	to     []*server
 	period time.Duration
-	// burst, if set, is the first part of the period, in which all nodes send. Their exports are then made
-	// during the period before, so that making them does not stretch the burst.
-	burst time.Duration
+	// isBurst says that all nodes send at the beginning of the period, as workers do. Their exports are then
+	// made during the period before, so that making them does not stretch the burst.
+	isBurst bool
 	// export makes a node's next export, and returns the function that sends it.
 	export func(node int) (func(*server) error, error)
 }
@@ -66,7 +67,7 @@ func (c *schedule) playNode(ctx context.Context, all *errgroup.Group, f flow, no
 		all.Go(func() error { return c.deliver(ctx, s, queues[i]) })
 	}
 	makeAt := f.period * time.Duration(node) / time.Duration(c.nodes)
-	if f.burst > 0 {
+	if f.isBurst {
 		makeAt -= f.period
 	}
 	for start := c.begin; start.Before(c.end); start = start.Add(f.period) {
@@ -93,16 +94,17 @@ func (c *schedule) playNode(ctx context.Context, all *errgroup.Group, f flow, no
 // phase returns when in each period a node sends to the server with the given index.
 func (f flow) phase(node, nodes, server int) time.Duration {
 	gap := f.period / time.Duration(nodes)
-	var first time.Duration
-	if f.burst > 0 {
-		gap = f.burst / time.Duration(nodes)
+	first := gap * time.Duration(node)
+	if f.isBurst {
+		gap /= 10 // A burst takes a tenth of the period.
+		first = time.Duration(nodetiming.Lag(nodeName(node, 0)) * float64(f.period))
 		if !f.to[server].ours { // A peer has no steps, so its burst need not compete with ours.
-			first = f.period / 2
+			first += f.period / 2
 		}
 	}
 	// Rotate the order, because a later server finds the processor awake.
 	turn := (server + node) % len(f.to)
-	return first + gap*time.Duration(node) + gap*time.Duration(turn)/time.Duration(len(f.to))
+	return first + gap*time.Duration(turn)/time.Duration(len(f.to))
 }
 
 func (c *schedule) deliver(ctx context.Context, s *server, queue <-chan dueExport) error {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/internal/testing/fleet"
+	"github.com/binnacle-project/binnacle/internal/wait/nodetiming"
 )
 
 // options are the flags of all verbs.
@@ -64,7 +65,7 @@ func run(ctx context.Context, args []string) (err error) {
 		o.rounds, o.settle = 2, time.Second
 	case "enrolled":
 		o.settle = time.Minute
-		f.DurationVar(&o.besideSpans, "beside-spans", spanInterval, "how often the nodes of -beside send spans; those of version 0.5 do it every 1s")
+		f.DurationVar(&o.besideSpans, "beside-spans", nodetiming.SpanInterval, "how often the nodes of -beside send spans; those of version 0.5 do it every 1s")
 	case "traces":
 		o.rounds = 5
 	case "spans":
@@ -123,7 +124,7 @@ func run(ctx context.Context, args []string) (err error) {
 func startAll(ctx context.Context, o options, cs ...contender) (all []*server, stop func(), err error) {
 	stop = func() {
 		for _, s := range all {
-			if n := s.refused.Load(); n > 0 {
+			if n := s.refused.Load(); n > 0 && !s.hasToldRefusals {
 				fmt.Printf("\n%s was busy, and refused %d exports that were then sent again\n", s.name, n)
 			}
 			s.stop()

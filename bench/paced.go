@@ -31,6 +31,9 @@ func paced(ctx context.Context, o options, servers []*server, begin time.Time, f
 			}
 			if len(marks[0]) == 0 {
 				all.Go(func() error { return saveProfiles(running, o, servers) })
+				for _, s := range servers {
+					s.refusedInWarmUp = s.refused.Load()
+				}
 			}
 			for i, s := range servers {
 				used, err := s.cpu()
@@ -47,12 +50,26 @@ func paced(ctx context.Context, o options, servers []*server, begin time.Time, f
 	}
 	fmt.Printf("%d nodes for %v, after %v of warm-up. The last export was answered %v after that.\n",
 		o.nodes, o.length, warmUp, max(time.Since(c.end), 0).Round(time.Second))
-	for _, s := range servers {
-		fmt.Printf("%s answered each export within %v of its time.\n", s.name, c.slowest[s].Round(time.Millisecond))
-	}
+	fmt.Println()
+	printAnswers(servers, c)
 	fmt.Println()
 	printPaced(servers, marks, o.pace)
 	return nil
+}
+
+// printAnswers says what each server has got, and how promptly it has taken that.
+func printAnswers(servers []*server, c *schedule) {
+	t := newTable("server", "gets spans", "refused in the warm-up", "after it", "slowest export")
+	for _, s := range servers {
+		getsSpans := "no"
+		if s.getsSpans {
+			getsSpans = "yes"
+		}
+		later := s.refused.Load() - s.refusedInWarmUp
+		t.row(s.name, getsSpans, fmt.Sprint(s.refusedInWarmUp), fmt.Sprint(later), c.slowest[s].Round(time.Millisecond).String())
+		s.hasToldRefusals = true
+	}
+	t.print()
 }
 
 // printPaced compares each server with the last one. The ranges are those of single intervals.

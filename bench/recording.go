@@ -20,6 +20,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/wait/nodetiming"
 )
 
 // The recorded node's configuration and traffic.
@@ -27,7 +28,7 @@ const (
 	recordedEndpoints = 20
 	recordedBackends  = 10
 	recordedRate      = 100 // requests a second
-	exportInterval    = 10 * time.Second
+	exportInterval    = nodetiming.ExportInterval
 )
 
 // recording is what a real node has sent for the traffic of one export interval.

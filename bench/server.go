@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"os"
@@ -51,6 +50,9 @@ type server struct {
 	background  sync.WaitGroup // stop waits for it
 	refused     atomic.Int64   // exports that got status 503 or 429
 	stockSpans  atomic.Int64   // spans that stock gateways have sent it
+
+	refusedInWarmUp int64
+	hasToldRefusals bool
 }
 
 // tokenFile returns the name of a manager's file with the join or admin token.
@@ -232,14 +234,14 @@ func (s *server) post(url string, node int, body []byte) ([]byte, error) {
 	const patience = 2 * time.Minute
 
 	began := time.Now()
-	for {
+	for failures := 0; ; failures++ {
 		answer, err := s.postOnce(url, node, body)
 		var busy *busyError
 		if !errors.As(err, &busy) || time.Since(began) > patience {
 			return answer, err
 		}
 		s.refused.Add(1)
-		time.Sleep(max(busy.pause, time.Second) + rand.N(time.Second))
+		time.Sleep(max(busy.pause, s.retryDelay(node, failures)))
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/control"
+	"github.com/binnacle-project/binnacle/internal/wait/nodetiming"
 )
 
 // refusal remembers a revision that failed, so that it is not tried again
@@ -63,7 +64,7 @@ func (s *supervisor) reconcileRevision(ctx context.Context, p api.Plan, id *iden
 			if s.retries == 0 {
 				s.log.Warn("could not fetch the desired revision; retrying", "revision", want.Number, "err", err)
 			}
-			s.retryAt = time.Now().Add(retryDelay(s.retries, 0, rand.Float64()))
+			s.retryAt = time.Now().Add(nodetiming.RetryDelay(s.retries, 0, rand.Float64()))
 			s.retries++
 			return
 		}

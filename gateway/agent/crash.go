@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/wait/nodetiming"
 )
 
 // resumeWithDesired starts a worker with the desired revision if the plan has returned to
@@ -48,7 +49,7 @@ func (s *supervisor) restartAfterCrash(ctx context.Context) {
 		s.giveUp(err)
 		return
 	}
-	s.startAt = time.Now().Add(max(restartDelay(run.crashes, time.Now()), retryBase))
+	s.startAt = time.Now().Add(max(restartDelay(run.crashes, time.Now()), nodetiming.RetryBase))
 }
 
 // handleCrash handles the unexpected end of the worker.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/auth/credentials"
+	"github.com/binnacle-project/binnacle/internal/wait/nodetiming"
 )
 
 const (
@@ -120,7 +121,7 @@ func (c *credentialList) run(ctx context.Context) {
 			if failures == 0 {
 				c.log.Warn("could not exchange revoked tokens and API keys with the manager; retrying", "err", err)
 			}
-			retry = time.After(retryDelay(failures, 0, rand.Float64()))
+			retry = time.After(nodetiming.RetryDelay(failures, 0, rand.Float64()))
 			failures++
 		}
 	}

@@ -66,26 +66,6 @@ func restartDelay(crashes []time.Time, now time.Time) time.Duration {
 	return retry.Backoff{First: 500 * time.Millisecond, Max: 10 * time.Second}.Delay(recent - 2)
 }
 
-// Backoff for requests to a manager.
-const (
-	retryBase = 250 * time.Millisecond
-	// retryCap bounds both the backoff and the phase. So nearly all nodes reconnect within
-	// 15 seconds of a manager's return, and all within about 30. With jitter, they retry
-	// at less than three times their normal polling rate.
-	retryCap = 15 * time.Second
-)
-
-// retryDelay returns the backoff before retry n, counted from 0. It doubles up to
-// retryCap. rnd, in [0, 1), then subtracts up to half as jitter. The first retry also
-// waits for the node's phase, because all nodes notice an outage at the same moment.
-func retryDelay(n int, phase time.Duration, rnd float64) time.Duration {
-	d := retry.Backoff{First: retryBase, Max: retryCap, Jitter: 0.5}.DelayAt(n, rnd)
-	if n == 0 && phase > 0 {
-		d += phase % retryCap
-	}
-	return d
-}
-
 // probeStreak tracks whether a configuration has served long enough to become last good.
 type probeStreak struct {
 	since time.Time // start of the current streak of good probes, or zero

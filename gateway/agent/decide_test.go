@@ -12,6 +12,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
+	"github.com/binnacle-project/binnacle/internal/wait/nodetiming"
 )
 
 func TestComparePlans(t *testing.T) {
@@ -73,9 +74,9 @@ func TestRetryDelayStaysWithinBounds(t *testing.T) {
 		n := rapid.IntRange(0, 1000).Draw(t, "n")
 		phase := time.Duration(rapid.Int64Range(0, int64(time.Hour)).Draw(t, "phase"))
 		rnd := rapid.Float64Range(0, 0.999).Draw(t, "rnd")
-		d := retryDelay(n, phase, rnd)
-		if d < retryBase/2 || d > 2*retryCap {
-			t.Fatalf("retryDelay(%d, %v, %v): got %v", n, phase, rnd, d)
+		d := nodetiming.RetryDelay(n, phase, rnd)
+		if d < nodetiming.RetryBase/2 || d > 2*nodetiming.RetryCap {
+			t.Fatalf("RetryDelay(%d, %v, %v): got %v", n, phase, rnd, d)
 		}
 	})
 }
@@ -85,7 +86,7 @@ func TestRetriesAreSpread(t *testing.T) {
 	perSecond := map[time.Duration]int{}
 	for i := range 1000 {
 		phase := time.Duration(i) * 30 * time.Second / 1000
-		perSecond[retryDelay(0, phase, float64(i%7)/7).Truncate(time.Second)]++
+		perSecond[nodetiming.RetryDelay(0, phase, float64(i%7)/7).Truncate(time.Second)]++
 	}
 	for second, n := range perSecond {
 		if n > 150 {
@@ -106,7 +107,7 @@ func TestReturnAfterOutage(t *testing.T) {
 		phase := time.Duration(i) * pollWait / nodes
 		at := time.Duration(0)
 		for n := 0; at < outage; n++ {
-			at += retryDelay(n, phase, rnd.Float64())
+			at += nodetiming.RetryDelay(n, phase, rnd.Float64())
 		}
 		replacer = max(replacer, at-outage)
 		for ; at < outage+4*pollWait; at += pollWait { // each poll is answered 304

@@ -13,6 +13,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/auth/declared"
 	"github.com/binnacle-project/binnacle/internal/storage/fileowner"
+	"github.com/binnacle-project/binnacle/internal/wait/nodetiming"
 	"github.com/binnacle-project/binnacle/internal/wait/retry"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 	"github.com/binnacle-project/binnacle/membership"
@@ -63,7 +64,7 @@ func (a *Agent) enroll(ctx context.Context, former *identity) (*identity, *api.E
 		} else {
 			a.log.Debug("enrollment failed again", "err", err)
 		}
-		delay := retryDelay(n, 0, rand.Float64())
+		delay := nodetiming.RetryDelay(n, 0, rand.Float64())
 		var r *api.Refusal
 		if errors.As(err, &r) && r.Status < 500 {
 			a.markTurnedAway()

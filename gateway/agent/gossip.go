@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/wait/nodetiming"
 	"github.com/binnacle-project/binnacle/membership/gossip"
 	"github.com/binnacle-project/binnacle/membership/pki"
 )
@@ -73,7 +74,7 @@ func (g *gossiper) run(ctx context.Context) {
 			if failures == 0 {
 				g.log.Warn("gossip failed; continuing with polls only", "err", err)
 			}
-			retry = time.After(retryDelay(failures, 0, 0))
+			retry = time.After(nodetiming.RetryDelay(failures, 0, 0))
 			failures++
 		} else {
 			failures = 0

@@ -10,6 +10,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/wait/nodetiming"
 )
 
 // Only a rollout changes what a node serves. A restored manager, or that of another cluster, does not
@@ -87,7 +88,7 @@ func (s *supervisor) tryReturn(ctx context.Context, epoch uint64, id *identity) 
 		s.log.Warn("could not return the revision to the restored manager; keeping it and retrying", "revision", s.run.ref.Number, "err", err)
 	}
 	s.kept = fmt.Sprintf("the restored manager has not taken back revision %d: %v", s.run.ref.Number, err)
-	s.retryAt = time.Now().Add(retryDelay(s.retries, 0, rand.Float64()))
+	s.retryAt = time.Now().Add(nodetiming.RetryDelay(s.retries, 0, rand.Float64()))
 	s.retries++
 	return false
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
+	"github.com/binnacle-project/binnacle/internal/wait/nodetiming"
 	"github.com/binnacle-project/binnacle/licensing"
 )
 
@@ -170,7 +171,7 @@ func TestAThousandReturnTogether(t *testing.T) {
 			phase := time.Duration(rnd.Float64() * span * float64(time.Second))
 			at := time.Duration(0)
 			for k := 0; at <= outage; k++ {
-				at += retryDelay(k, phase, rnd.Float64())
+				at += nodetiming.RetryDelay(k, phase, rnd.Float64())
 			}
 			s := int((at - outage) / time.Second)
 			seconds[s]++

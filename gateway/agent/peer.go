@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/wait/nodetiming"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 	"github.com/binnacle-project/binnacle/membership/bootstrap"
 )
@@ -71,7 +72,7 @@ func (p *peer) serve(ctx context.Context) {
 		if err != nil && failures == 0 {
 			a.log.Error("cannot serve bootstrap requests from new nodes; check bootstrap.listen", "err", err)
 		}
-		if sleep.For(ctx, retryDelay(failures, 0, 0)) != nil {
+		if sleep.For(ctx, nodetiming.RetryDelay(failures, 0, 0)) != nil {
 			return
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/wait/nodetiming"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 	"github.com/binnacle-project/binnacle/membership/pki"
 )
@@ -233,7 +234,7 @@ func (p *poller) backOff(ctx context.Context, l *link, cause error) error {
 	if a.managers.several() && timedOut(cause) {
 		phase = 0 // unlike a reset, a time-out reaches each node at another moment
 	}
-	longest := retryDelay(p.failures, phase, rand.Float64())
+	longest := nodetiming.RetryDelay(p.failures, phase, rand.Float64())
 	least := min(longest, pollSpacing)
 	if r, ok := errors.AsType[*api.Refusal](cause); ok {
 		if r.Status == http.StatusForbidden {
@@ -255,9 +256,9 @@ func (p *poller) backOff(ctx context.Context, l *link, cause error) error {
 // to another manager, and exports are already spread over their interval.
 func (a *Agent) exportPause(n int) time.Duration {
 	if a.managers.several() {
-		return retryDelay(n, 0, rand.Float64())
+		return nodetiming.RetryDelay(n, 0, rand.Float64())
 	}
-	return retryDelay(n, a.phase(), rand.Float64())
+	return nodetiming.RetryDelay(n, a.phase(), rand.Float64())
 }
 
 // acceptPlan judges a plan and passes a new one on.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/wait/nodetiming"
 )
 
 // reporter sends the node's status to the manager at each change, and retries with the
@@ -102,7 +103,7 @@ func (r *reporter) run(ctx context.Context) {
 				r.a.log.Warn("could not report the node's status; retrying", "err", err)
 			}
 			// The poller wakes us earlier if the manager comes back.
-			t := time.NewTimer(retryDelay(failures, r.a.phase(), rand.Float64()))
+			t := time.NewTimer(nodetiming.RetryDelay(failures, r.a.phase(), rand.Float64()))
 			failures++
 			select {
 			case <-t.C:

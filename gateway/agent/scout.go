@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/binnacle-project/binnacle/internal/wait/nodetiming"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 )
 
@@ -46,7 +47,7 @@ func (s *scout) searchIfDue(ctx context.Context, ranking []string, behind bool, 
 	s.result = result
 	ctx, s.cancel = context.WithCancel(ctx)
 	go func() {
-		if err := sleep.For(ctx, phase%retryCap); err != nil {
+		if err := sleep.For(ctx, phase%nodetiming.RetryCap); err != nil {
 			result <- reply{err: err}
 			return
 		}

@@ -4,14 +4,13 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"github.com/binnacle-project/binnacle/internal/wait/nodetiming"
 )
 
 const (
-	// spanInterval is the time between two requests with new spans, unless maxJoined bytes are waiting. A
-	// request costs the manager more than the spans of a second do.
-	spanInterval = 5 * time.Second
-	// countsDelay is the age of a waiting export of counts from which no spans are sent.
-	countsDelay = time.Second
+	spanInterval = nodetiming.SpanInterval
+	countsDelay  = nodetiming.CountsDelay
 	// backlogRest is how many times as long as a spooled request took the next one waits, at least. A
 	// manager that slows down thus gets fewer of them.
 	backlogRest = 3

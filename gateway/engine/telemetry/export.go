@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
-	"github.com/cespare/xxhash/v2"
 	"go.opentelemetry.io/otel/sdk/instrumentation"
 	sdkmetric "go.opentelemetry.io/otel/sdk/metric"
 	"go.opentelemetry.io/otel/sdk/metric/exemplar"
@@ -136,9 +135,6 @@ func newMetricPipeline(exporter sdkmetric.Exporter, reader *sdkmetric.ManualRead
 		first:    interval,
 	}
 }
-
-// lagOf spreads the sending of a fleet over a tenth of the interval.
-func lagOf(instance string) float64 { return 0.005 + float64(xxhash.Sum64String(instance)%900)/10_000 }
 
 // next returns when to collect after last. A node does that on the clock's marks, so each export
 // closes one step of the manager's counts.

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/wait/nodetiming"
 )
 
 const (
@@ -25,7 +26,7 @@ const (
 	// spanBatch is how many spans go into one export.
 	spanBatch = 1024
 	// batchTimeout is how long a span waits for its batch to fill.
-	batchTimeout = time.Second
+	batchTimeout = nodetiming.SpanBatch
 )
 
 // Field numbers around the spans of an export.

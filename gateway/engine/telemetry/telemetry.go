@@ -35,6 +35,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
 
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/wait/nodetiming"
 )
 
 // DefaultSampleRatio is the share of traces kept when nothing says otherwise:
@@ -43,7 +44,7 @@ import (
 const DefaultSampleRatio = 0.1
 
 // DefaultInterval is the time between two exports of metrics.
-const DefaultInterval = 10 * time.Second
+const DefaultInterval = nodetiming.ExportInterval
 
 // maxAttributeSets bounds the attribute sets of an instrument, at ten times what
 // the SDK takes for a limit: a configuration of 1,000 endpoints with three backends and four
@@ -243,7 +244,7 @@ func (t *Telemetry) receive(ctx context.Context, x Exporter, first bool, reader 
 		p := newMetricPipeline(e, reader, x.Interval, o.Metrics, log)
 		p.relay = relay
 		if first && t.managed {
-			p.lag = lagOf(cmp.Or(o.InstanceID, rand.Text()))
+			p.lag = nodetiming.Lag(cmp.Or(o.InstanceID, rand.Text()))
 			t.usage, t.verdicts = usage.NewCounter(), usage.NewObjectiveCounter()
 			p.usage = &usageExporter{counter: t.usage, verdicts: t.verdicts, url: x.Endpoint + usage.Path, transport: rt}
 		}
