@@ -15,6 +15,14 @@ type candidate struct {
 	Zone string
 }
 
+func idsOf(candidates []candidate) []binnacle.NodeID {
+	ids := make([]binnacle.NodeID, len(candidates))
+	for i, c := range candidates {
+		ids[i] = c.ID
+	}
+	return ids
+}
+
 // zoneLabels are the labels that give a node's zone. The first one that a node has
 // applies.
 var zoneLabels = []string{"zone", "topology.kubernetes.io/zone", "availability_zone", "region", "rack", "host"}

@@ -47,7 +47,11 @@ type trafficCheck struct {
 func (cc *collapseChecker) check(ctx context.Context, r *rollout, at time.Time) trafficCheck {
 	cc.db.mu.Lock()
 	rec := r.rec.clone()
-	some, applied := measure.Sample(rec.Confirmed), rec.Started
+	some := cc.db.groupLocked(rec.Group).watchedOf(rec.Confirmed)
+	if some == nil {
+		some = measure.Sample(rec.Confirmed)
+	}
+	applied := rec.Started
 	for _, id := range some {
 		// The node's clock may be wrong, so its time counts only within the rollout.
 		if e := cc.db.nodeLocked(id).ledger.Applied; e != nil && e.Time.After(applied) && e.Time.Before(at) {

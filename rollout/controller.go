@@ -91,7 +91,7 @@ func (ct *controller) submit(ctx context.Context, rec rolloutRecord, queue bool)
 	if err := ct.noteLateProofs(ctx); err != nil {
 		return out, err
 	}
-	alive, absent := ct.fleet.alive(g), ct.fleet.absent(g)
+	alive, absent := ct.fleet.candidates(g), ct.fleet.absent(g)
 	err = ct.db.commit(ctx, "group "+string(g), func(c *change) error {
 		if c.revisionLocked(g, rec.To) == nil && rec.Strategy != StrategyRestart {
 			return c.noRevisionLocked(g, rec.To)
@@ -140,9 +140,8 @@ func (ct *controller) preempt(ctx context.Context, rec rolloutRecord) (api.Rollo
 
 // begin activates a new or queued rollout, superseding the group's active one. alive
 // and absent are the nodes of the group.
-func (ct *controller) begin(c *change, r *rollout, alive, absent []binnacle.NodeID) (api.Rollout, error) {
+func (ct *controller) begin(c *change, r *rollout, alive []candidate, absent []binnacle.NodeID) (api.Rollout, error) {
 	g := r.rec.Group
-	slices.Sort(alive)
 	begun := &rollout{number: r.number, rec: r.rec.clone()}
 	rec, desired := &begun.rec, c.groupLocked(g).desired
 	rec.From, rec.Before, rec.State, rec.Reason, rec.Started = desired.Number, desired.Order, api.RolloutRunning, "", now()
@@ -211,7 +210,7 @@ func (ct *controller) advanceRollout(ctx context.Context, r *rollout, at time.Ti
 	case queued && !free, st.Ended(): // the failure of an earlier rollout may have just ended it
 		return nil
 	case queued:
-		alive, absent := ct.fleet.alive(g), ct.fleet.absent(g)
+		alive, absent := ct.fleet.candidates(g), ct.fleet.absent(g)
 		return ct.db.commit(ctx, "group "+string(g), func(c *change) error {
 			_, err := ct.begin(c, r, alive, absent)
 			return err

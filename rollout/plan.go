@@ -18,7 +18,7 @@ import (
 
 const (
 	// exportInterval is how often nodes export telemetry, in seconds, and
-	// fineInterval the same while a rollout in steps is under way.
+	// fineInterval the same for the nodes that a rollout watches.
 	exportInterval = 10
 	fineInterval   = 2
 	// phaseSpan is the time, in seconds, over which nodes spread their retries
@@ -91,7 +91,7 @@ func (pl *planner) planLocked(id binnacle.NodeID, n *node, g binnacle.Group, grp
 		Poll:      api.PollPlan{Phase: Phase(id) / max(pl.db.common.record.Hurry, 1)},
 	}
 	p.Credentials = from.credentials
-	if grp.desired.Fine {
+	if grp.isWatched(id, n.order.Drain) {
 		p.Telemetry.Interval = fineInterval
 	}
 	if want.Number > 0 {

@@ -116,8 +116,9 @@ type desiredRecord struct {
 	// later rollout is undone.
 	Order uint64 `json:"order,omitempty"`
 	// Fine makes the group's nodes export every two seconds, while a rollout reads their
-	// telemetry.
-	Fine bool `json:"fine,omitempty"`
+	// telemetry. Sample is nil unless that holds only for some; see watched.go.
+	Fine   bool          `json:"fine,omitempty"`
+	Sample *sampleRecord `json:"sample,omitempty"`
 	// Canary is set in the record of a node that was ahead of its group before a restore.
 	Canary bool `json:"canary,omitempty"`
 }

@@ -176,7 +176,7 @@ func (c *change) endRestoredRollouts(g binnacle.Group) {
 			continue
 		}
 		if r.active() {
-			desired.Fine = false
+			desired.endWatching()
 			ahead = stepsRecord{}
 			c.endNodeRestart(r.rec.Restart)
 		}

@@ -16,7 +16,7 @@ import (
 type strategy interface {
 	// begin completes the record of r, which is not stored yet, and sets what its group
 	// runs. alive is sorted. It returns the message of the start event.
-	begin(c *change, r *rollout, alive []binnacle.NodeID) (message string, err error)
+	begin(c *change, r *rollout, alive []candidate) (message string, err error)
 	// advance commits the next move of an active rollout, if there is one.
 	advance(ctx context.Context, r *rollout, at time.Time) error
 }

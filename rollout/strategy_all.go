@@ -11,6 +11,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/events"
 	"github.com/binnacle-project/binnacle/internal/report/words"
+	"github.com/binnacle-project/binnacle/rollout/measure"
 )
 
 // allStrategy gives the revision to all nodes at once.
@@ -22,7 +23,8 @@ type allStrategy struct {
 	steps strategy
 }
 
-func (s *allStrategy) begin(c *change, r *rollout, alive []binnacle.NodeID) (string, error) {
+func (s *allStrategy) begin(c *change, r *rollout, candidates []candidate) (string, error) {
+	alive := idsOf(candidates)
 	message := describeStart(r.rec, len(alive))
 	if c.anyRestartsLocked(alive) {
 		pace := "one at a time"
@@ -31,15 +33,17 @@ func (s *allStrategy) begin(c *change, r *rollout, alive []binnacle.NodeID) (str
 			pace, r.rec.MaxUnavailable = "a quarter at a time", 0
 		}
 		r.rec.Steps = []api.RolloutStep{{NewStep: api.NewStep{Percent: 100}, State: api.StepWaiting}}
-		_, err := s.steps.begin(c, r, alive)
+		_, err := s.steps.begin(c, r, candidates)
 		return message + ", " + pace + ", because they must restart to apply it", err
 	}
 	target, err := c.targetLocked(r, alive)
 	if err != nil {
 		return "", err
 	}
-	target.Fine = s.checker.telemetry != nil
-	r.rec.Pending = slices.Clone(alive) // observe modifies it
+	if s.checker.telemetry != nil {
+		target.beginWatching(candidates, measure.SampleSize)
+	}
+	r.rec.Pending = alive
 	c.setGroup(r.rec.Group, target, stepsRecord{})
 	return message, nil
 }
@@ -148,7 +152,7 @@ func (s *allStrategy) advance(ctx context.Context, r *rollout, at time.Time) err
 		desired := c.groupLocked(r.rec.Group).desired
 		switch {
 		case d.State.Ended() && !d.Back && desired.Fine:
-			desired.Fine = false
+			desired.endWatching()
 			c.setGroup(r.rec.Group, desired, stepsRecord{})
 		case d.Back:
 			back, err := c.previousLocked(r)

@@ -25,9 +25,9 @@ type restartStrategy struct {
 	telemetry Telemetry // may be nil
 }
 
-func (s *restartStrategy) begin(c *change, r *rollout, alive []binnacle.NodeID) (string, error) {
+func (s *restartStrategy) begin(c *change, r *rollout, alive []candidate) (string, error) {
 	desired := c.groupLocked(r.rec.Group).desired
-	desired.Fine = true
+	desired.beginWatching(alive, 0) // A large group has no gate.
 	r.rec.To, r.rec.SHA256 = desired.Number, desired.SHA256
 	c.setGroup(r.rec.Group, desired, stepsRecord{})
 	return "rolling restart of " + words.Count(len(alive), "node"), nil
@@ -196,7 +196,7 @@ func (s *restartStrategy) orderStage(c *change, t nodeRestart, next stage) {
 func (s *restartStrategy) end(c *change, r *rollout, failed string, at time.Time) {
 	failed = c.withNamesLocked(failed)
 	desired := c.groupLocked(r.rec.Group).desired
-	desired.Fine = false
+	desired.endWatching()
 	c.setGroup(r.rec.Group, desired, stepsRecord{})
 	c.endNodeRestart(r.rec.Restart)
 	out := c.editRollout(r, func(rec *rolloutRecord) {

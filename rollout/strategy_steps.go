@@ -25,13 +25,13 @@ type stepsStrategy struct {
 	trier   *trier
 }
 
-func (s *stepsStrategy) begin(c *change, r *rollout, alive []binnacle.NodeID) (string, error) {
-	target, err := c.targetLocked(r, alive)
+func (s *stepsStrategy) begin(c *change, r *rollout, alive []candidate) (string, error) {
+	target, err := c.targetLocked(r, idsOf(alive))
 	if err != nil {
 		return "", err
 	}
 	desired := c.groupLocked(r.rec.Group).desired
-	desired.Fine = true
+	desired.beginWatching(alive, watchedPerCohort)
 	r.rec.Crashes = make(map[binnacle.NodeID]uint64)
 	c.setGroup(r.rec.Group, desired, stepsRecord{Rollout: r.rec.ID, desiredRecord: target})
 	return describeStart(r.rec, len(alive)) + " in " + words.Count(len(r.rec.Steps), "step"), nil
@@ -300,6 +300,10 @@ func (s *stepsStrategy) advance(ctx context.Context, r *rollout, at time.Time) e
 // assign gives the revision to more nodes of the step.
 func (s *stepsStrategy) assign(c *change, r *rollout, ids []binnacle.NodeID, at time.Time) {
 	ahead := c.groupLocked(r.rec.Group).steps
+	replanned := ids
+	if c.groupLocked(r.rec.Group).desired.Sample != nil { // The newest nodes so far may no longer be watched.
+		replanned = slices.Concat(ahead.newest(), ids)
+	}
 	ahead.Nodes = slices.Concat(ahead.Nodes, ids)
 	crashes := make(map[binnacle.NodeID]uint64)
 	var revived []binnacle.NodeID
@@ -333,7 +337,7 @@ func (s *stepsStrategy) assign(c *change, r *rollout, ids []binnacle.NodeID, at 
 	})
 	c.setAhead(r.rec.Group, ahead)
 	c.done = append(c.done, func(int64) {
-		for _, id := range ids {
+		for _, id := range replanned {
 			c.wakeLocked(c.nodeLocked(id))
 		}
 		c.observeAllLocked(r)
@@ -556,6 +560,10 @@ func (s *stepsStrategy) experimentLocked(rec rolloutRecord, alive []binnacle.Nod
 			}
 		}
 	}
+	grp := s.db.groupLocked(rec.Group)
+	q.Canary.Watched = grp.watchedOf(q.Canary.Nodes)
+	q.Control.Watched = grp.watchedOf(q.Control.Nodes)
+	q.Baseline.Watched = grp.watchedOf(q.Baseline.Nodes)
 	q.BaselineFrom = q.BaselineTo.Add(-measure.BaselineFor)
 	return q, true
 }

@@ -30,6 +30,8 @@ type Cohort struct {
 	Group    binnacle.Group
 	Revision binnacle.Revision
 	Nodes    []binnacle.NodeID // none, or too many, selects all nodes of the revision
+	// Watched are the Nodes that export frequently. It is nil if all do.
+	Watched []binnacle.NodeID
 	// Since is when the nodes began to run the revision, if that is known. Series without a
 	// revision label are not read before it.
 	Since time.Time
@@ -37,6 +39,20 @@ type Cohort struct {
 
 // Named reports whether queries select the cohort by its nodes, not only by revision.
 func (s Cohort) Named() bool { return len(s.Nodes) > 0 && len(s.Nodes) <= maxNamedNodes }
+
+// watched returns the part of the cohort that exports frequently.
+//
+// A gate reads only that part of the control for all traffic. The rest would show a backend's outage up to ten
+// seconds after the canary, which would be blamed for it. The canary is read whole, so that no harm is left out.
+func (s Cohort) watched() Cohort {
+	if s.Watched != nil {
+		s.Nodes = s.Watched
+	}
+	return s
+}
+
+// sample returns the nodes whose own series are read.
+func (s Cohort) sample() []binnacle.NodeID { return Sample(s.watched().Nodes) }
 
 // scope selects the cohort's traffic.
 func (s Cohort) scope() tally.Scope {
@@ -145,6 +161,9 @@ func (s Cohort) query(c *api.Comparison, from, to, at time.Time) string {
 	}
 	return increaseQuery(binnacle.LabelOutcome, selector, from, to)
 }
+
+// SampleSize is the most nodes that Sample returns.
+const SampleSize = maxNamedNodes
 
 // Sample returns as many of the nodes as a query can name.
 func Sample(ids []binnacle.NodeID) []binnacle.NodeID { return ids[:min(len(ids), maxNamedNodes)] }

@@ -60,13 +60,13 @@ type Baseline struct {
 // annotate adds the nodes, windows and queries to a verdict.
 func (q Experiment) annotate(v *api.Verdict) {
 	v.From = q.From
-	v.Canaries, v.Controls = Sample(q.Canary.Nodes), Sample(q.Control.Nodes)
-	control, from, at := q.Control, q.From, time.Time{}
+	v.Canaries, v.Controls = q.Canary.sample(), q.Control.sample()
+	control, from, at := q.Control.watched(), q.From, time.Time{}
 	if q.BaselineFrom.Before(q.BaselineTo) {
 		v.BaselineFrom = q.BaselineFrom
 	}
 	if q.Before {
-		v.Controls = Sample(q.Baseline.Nodes)
+		v.Controls = q.Baseline.sample()
 		control, from, at = q.Baseline, q.BaselineFrom, q.BaselineTo
 	}
 	for i := range v.Comparisons {

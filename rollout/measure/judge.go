@@ -144,7 +144,7 @@ func (r *Reader) readCohorts(ctx context.Context, q Experiment, b Baseline, slow
 	}
 	read(q.Canary, func(s *gate.Sides) *gate.Tally { return &s.Canary })
 	if !q.Before {
-		read(q.Control, func(s *gate.Sides) *gate.Tally { return &s.Control })
+		read(q.Control.watched(), func(s *gate.Sides) *gate.Tally { return &s.Control })
 	}
 	bake := q.At.Sub(q.From)
 	l.History = b.History

@@ -69,9 +69,9 @@ func describeSaturation(s api.Saturation) string {
 }
 
 // processes selects a series of a cohort's gateway processes. In a large fleet it
-// covers 64 nodes.
+// covers a sample.
 func (s Cohort) processes(name string) string {
-	return fmt.Sprintf(`%s{group=%q,instance=~%q,job!=%q}`, name, s.Group, alternatives(Sample(s.Nodes)), binnacle.ServiceAgent)
+	return fmt.Sprintf(`%s{group=%q,instance=~%q,job!=%q}`, name, s.Group, alternatives(s.sample()), binnacle.ServiceAgent)
 }
 
 // usageQuery returns PromQL for the mean of a measure per node. fold is min_over_time
@@ -90,7 +90,7 @@ func (r *Reader) saturation(ctx context.Context, q Experiment, l gate.Look) ([]a
 	if q.At.Sub(q.From) < saturatedFor+cpuOver {
 		return nil, nil
 	}
-	control, at, over := q.Control, q.At, saturatedFor
+	control, at, over := q.Control.watched(), q.At, saturatedFor
 	requests, seconds := l.All.Control.Requests, q.At.Sub(q.From).Seconds()
 	if q.Before {
 		control, at, over = q.Baseline, q.BaselineTo, q.BaselineTo.Sub(q.BaselineFrom)
