@@ -74,26 +74,32 @@ func halve(s signal, r record) []record {
 	return []record{{first, pack(body[:middle])}, {r.items - first, pack(body[middle:])}}
 }
 
+// A packer has the memory for compressing one request.
+type packer struct {
+	*gzip.Writer
+	out bytes.Buffer
+}
+
 var packers = sync.Pool{New: func() any {
 	w, _ := gzip.NewWriterLevel(nil, gzip.BestSpeed) // the level is valid
-	return w
+	return &packer{Writer: w}
 }}
 
 // pack compresses a request. The gzip header keeps the time, so that the age of a
 // backlog is known after a restart.
 func pack(pieces ...[]byte) []byte {
-	var out bytes.Buffer
-	w := packers.Get().(*gzip.Writer)
-	defer packers.Put(w)
-	w.Reset(&out)
-	w.ModTime = time.Now()
+	p := packers.Get().(*packer)
+	defer packers.Put(p)
+	p.out.Reset()
+	p.Reset(&p.out)
+	p.ModTime = time.Now()
 	for _, b := range pieces {
-		_, _ = w.Write(b) // Close returns the error too.
+		_, _ = p.Write(b) // Close returns the error too.
 	}
-	if err := w.Close(); err != nil {
+	if err := p.Close(); err != nil {
 		panic("BUG: " + err.Error()) // writing to a buffer cannot fail
 	}
-	return out.Bytes()
+	return bytes.Clone(p.out.Bytes())
 }
 
 // unpack reverses pack. It returns nil for a request that cannot be read.

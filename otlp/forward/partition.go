@@ -1,6 +1,8 @@
 package forward
 
 import (
+	"sync"
+
 	"github.com/cespare/xxhash/v2"
 	"google.golang.org/protobuf/encoding/protowire"
 )
@@ -50,7 +52,8 @@ func attributesOfPoints(ofMetric protowire.Number) protowire.Number {
 // The resource of a sender stays whole, because engines derive series such as target_info from it. The
 // manager's own translations have an empty resource, whoever sent them, and are divided by series.
 func partition(s signal, request []byte) (parts []part) {
-	var d divider
+	d := dividers.Get().(*divider)
+	defer dividers.Put(d)
 	for f := range fieldsOf(request) {
 		resource := valueOf(f.value, fieldResource)
 		if len(resource) > 0 || s != metricsSignal {
@@ -108,6 +111,8 @@ type divider struct {
 	nameHash   uint64
 	attributes protowire.Number
 }
+
+var dividers = sync.Pool{New: func() any { return new(divider) }}
 
 // divide returns a copy of a message for each partition, with only the data points of that partition.
 // The copies are valid until the next call for the same level.

@@ -2,6 +2,8 @@ package wire
 
 import (
 	"math"
+	"slices"
+	"sync"
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 	"go.opentelemetry.io/collector/pdata/ptrace/ptraceotlp"
@@ -28,9 +30,17 @@ func TracesFromPdata(td ptrace.Traces) (*Traces, error) {
 
 // AppendRequest encodes t, with any changes, as an ExportTraceServiceRequest.
 func (t *Traces) AppendRequest(b []byte) ([]byte, error) {
+	size := 0
+	for i := range t.Resources {
+		size += len(t.Resources[i].raw) + addedBytes
+	}
+	b = slices.Grow(b, size)
+	scratch := scratches.Get().(*[]byte)
+	defer putScratch(scratch)
 	for i := range t.Resources {
 		res := &t.Resources[i]
-		whole := appendResource(nil, res.Attrs, res.desc, res.raw)
+		*scratch = appendResource((*scratch)[:0], res.Attrs, res.desc, res.raw)
+		whole := *scratch
 		if res.filtered {
 			whole = withoutReservedSpans(whole)
 		}
@@ -40,6 +50,22 @@ func (t *Traces) AppendRequest(b []byte) ([]byte, error) {
 		b = appendMessage(b, 1, whole)
 	}
 	return b, nil
+}
+
+const (
+	// addedBytes is about what attribution adds to a resource.
+	addedBytes = 256
+	// maxScratch is the size of the largest buffer that is used again.
+	maxScratch = 1 << 20
+)
+
+// scratches hold one resource while it is being encoded.
+var scratches = sync.Pool{New: func() any { return new([]byte) }}
+
+func putScratch(scratch *[]byte) {
+	if cap(*scratch) <= maxScratch {
+		scratches.Put(scratch)
+	}
 }
 
 // AppendWithoutSpans is AppendRequest for only the resources of t and the names of their scopes.

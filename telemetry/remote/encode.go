@@ -4,6 +4,7 @@ import (
 	"encoding/hex"
 	"math"
 	"slices"
+	"sync"
 
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/exemplar"
@@ -36,13 +37,17 @@ type request struct {
 	body   []byte
 }
 
+// scratches hold the requests that are being written. Growing a new buffer would allocate five times their size.
+var scratches = sync.Pool{New: func() any { return new([]byte) }}
+
 // encoder writes samples as OTLP, without building the messages first: every
 // point of the fleet passes here.
 type encoder struct {
 	message
 	classic bool
 	done    []request
-	points  int // in message
+	points  int     // in message
+	scratch *[]byte // has the memory of message
 
 	name   string // of the metric that is open
 	kind   pointKind
@@ -150,6 +155,8 @@ func (e *encoder) beginPoint(kind pointKind, ls labels.Labels, t int64, stale bo
 
 func (e *encoder) beginMetric(name string, kind pointKind) {
 	if e.points == 0 {
+		e.scratch = scratches.Get().(*[]byte)
+		e.b = (*e.scratch)[:0]
 		e.begin(1)    // resource_metrics
 		e.text(1, "") // resource
 		e.begin(2)    // scope_metrics
@@ -198,8 +205,10 @@ func (e *encoder) finish() []request {
 		for len(e.open) > 0 {
 			e.end()
 		}
-		e.done = append(e.done, request{e.points, e.b})
-		e.b, e.points = nil, 0
+		e.done = append(e.done, request{e.points, slices.Clone(e.b)})
+		*e.scratch = e.b
+		scratches.Put(e.scratch)
+		e.scratch, e.b, e.points = nil, nil, 0
 	}
 	return e.done
 }
