@@ -227,7 +227,7 @@ func TestRolloutsInALargeGroup(t *testing.T) {
 		{"a harmless revision at once", atOnce, nil, "", 15 * time.Second},
 		{"timeouts in steps", inSteps, timesOut, api.GateFailed, 20 * time.Second},
 		{"timeouts at once", atOnce, timesOut, "backend timeout", 15 * time.Second},
-		{"a hang of a minute in steps", inSteps, hangs, api.GateFailed, 80 * time.Second},
+		{"a hang of a minute in steps", inSteps, hangs, "still waiting", time.Minute + 20*time.Second},
 		{"a hang of a minute at once", atOnce, hangs, "still waiting", 15 * time.Second},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -50,3 +50,16 @@ func (r *Reader) stuck(ctx context.Context, q Experiment) (float64, error) {
 	waiting, err := read("last_over_time", 5*time.Second, q.At)
 	return max(0, waiting-usual), err
 }
+
+// noteHanging says in a failed verdict if most of the canary's requests have no response yet. The gate has then
+// seen only the quickest ones, such as rejections, and its reason alone would point to the wrong cause.
+func (r *Reader) noteHanging(ctx context.Context, q Experiment, l gate.Look, v *api.Verdict) {
+	if v.Result != api.VerdictFail || q.ByNode {
+		return
+	}
+	stuck, err := r.stuck(ctx, q) // An error must not hold back the failure.
+	if err == nil && stuck > l.All.Canary.Requests {
+		const format = "%.0f requests are still waiting for a response on the canary, more than it has answered; among the answered: %s"
+		v.Reason = fmt.Sprintf(format, stuck, v.Reason)
+	}
+}

@@ -56,6 +56,7 @@ func (r *Reader) Judge(ctx context.Context, q Experiment, g *gate.State, base *B
 	}
 	v := g.Judge(l)
 	q.annotate(&v)
+	r.noteHanging(ctx, q, l, &v)
 	found, err := r.saturation(ctx, q, l)
 	if err != nil {
 		return api.Verdict{}, nil, err
