@@ -27,11 +27,12 @@ type flow struct {
 type schedule struct {
 	nodes      int
 	begin, end time.Time
+	warm       time.Time // the end of the warm-up
 
 	making sync.Mutex // held while a flow makes an export
 
 	mu      sync.Mutex
-	slowest map[*server]time.Duration // from when an export was due until its response
+	slowest map[*server]time.Duration // from when an export was due until its response, after the warm-up
 }
 
 // play returns when all exports have been answered, or one has failed.
@@ -114,6 +115,9 @@ func (c *schedule) deliver(ctx context.Context, s *server, queue <-chan dueExpor
 		}
 		if err := e.send(s); err != nil {
 			return fmt.Errorf("%s: %w", s.name, err)
+		}
+		if e.at.Before(c.warm) {
+			continue
 		}
 		c.mu.Lock()
 		c.slowest[s] = max(c.slowest[s], time.Since(e.at))

@@ -28,6 +28,8 @@ type options struct {
 	pace   time.Duration
 	length time.Duration
 
+	recording string // directory of a real node's telemetry
+
 	healthy     bool   // ingest, churn: no request fails
 	exponential bool   // ingest: send exponential histograms
 	restarts    bool   // enrolled: each export comes from a new process
@@ -91,6 +93,7 @@ func run(ctx context.Context, args []string) (err error) {
 		return nil
 	})
 	f.StringVar(&o.dir, "dir", "", "directory for the servers' data (default a new one, removed at the end)")
+	f.StringVar(&o.recording, "recording", "bin/recording", "directory that keeps a real node's telemetry for later runs (enrolled, overload, traces, spans, distant)")
 	f.StringVar(&only, "only", "", "regular expression of contenders' names")
 	f.IntVar(&o.nodes, "nodes", o.nodes, "nodes of the fleet")
 	f.IntVar(&o.conns, "conns", 4, "connections to each server")

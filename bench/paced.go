@@ -20,7 +20,7 @@ func paced(ctx context.Context, o options, servers []*server, begin time.Time, f
 	}
 	warmUp := max(o.settle.Truncate(o.pace), o.pace)
 	o.length = o.length.Truncate(o.pace)
-	c := &schedule{nodes: o.nodes, begin: begin, end: begin.Add(warmUp + o.length)}
+	c := &schedule{nodes: o.nodes, begin: begin, warm: begin.Add(warmUp), end: begin.Add(warmUp + o.length)}
 	marks := make([][]time.Duration, len(servers)) // CPU time at the end of each interval
 	all, running := errgroup.WithContext(ctx)
 	all.Go(func() error { return c.play(running, flows) })
@@ -59,7 +59,7 @@ func paced(ctx context.Context, o options, servers []*server, begin time.Time, f
 
 // printAnswers says what each server has got, and how promptly it has taken that.
 func printAnswers(servers []*server, c *schedule) {
-	t := newTable("server", "gets spans", "refused in the warm-up", "after it", "slowest export")
+	t := newTable("server", "gets spans", "refused in the warm-up", "after it", "slowest export after it")
 	for _, s := range servers {
 		getsSpans := "no"
 		if s.getsSpans {

@@ -40,8 +40,8 @@ type recording struct {
 	spans   ptrace.Traces
 }
 
-// record runs a gateway with default telemetry. It joins a manager, which forwards what it gets.
-func record(ctx context.Context, o options) (*recording, error) {
+// recordNode runs a gateway with default telemetry. It joins a manager, which forwards what it gets.
+func recordNode(ctx context.Context, o options) (*recording, error) {
 	r := &recording{service: binnacle.ServiceGateway, metrics: map[string]pmetric.Metrics{}, spans: ptrace.NewTraces()}
 	sink := httptest.NewServer(r)
 	defer sink.Close()
