@@ -58,7 +58,7 @@ func (t *trial) report() api.Deploy {
 	if !t.isFollowUp() {
 		// A full list may have left out some harm, so no job accepts it.
 		if len(own.Harm) > 0 && len(own.Harm) < maxFindings && areAcceptable(own.Harm) {
-			own.FollowUp = &api.DeployFollowUp{Reason: "the other endpoints are still being judged"}
+			own.FollowUp = &api.DeployFollowUp{Reason: "they are still being judged"}
 		}
 		return own
 	}
