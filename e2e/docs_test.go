@@ -97,7 +97,7 @@ func TestDocs(t *testing.T) {
 
 // pages returns the paths of all documents.
 func pages(t *testing.T) (all []string) {
-	for _, pattern := range []string{"../*.md", "../bench/*.md", "../docs/*.md", "../docs/*/*.md"} {
+	for _, pattern := range []string{"../*.md", "../bench/*.md", "../docs/*.md", "../docs/*/*.md", "../*/*/DESIGN.md", "../manager/internal/*/*/DESIGN.md"} {
 		paths, err := filepath.Glob(pattern)
 		if err != nil || len(paths) == 0 {
 			t.Fatalf("no document matches %s: %v", pattern, err)
