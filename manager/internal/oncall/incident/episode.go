@@ -355,6 +355,7 @@ func (w *Watcher) splitAtChange(ctx context.Context, now time.Time, in *incident
 	end.at = e.figures.Changed
 	next := w.splitAt(ctx, now, e, end, end.at)
 	e.Scopes = end.worst.Scopes
+	e.passOnOrigins(next)
 	isKnown := func(o *episode) bool {
 		return o != e && o.isRepeatedBy(&next.findings[0]) && o.Severity == e.Severity
 	}
@@ -370,13 +371,25 @@ func (w *Watcher) splitAt(ctx context.Context, now time.Time, e *episode, end mo
 	next.Since = at.UTC()
 	next.Announced = now.UTC()
 	found, _, _ := wording.Describe(next.findings, w.names(), "")
-	next.name(w.changeBefore(ctx, &found, harm.Beginning{Since: at, Seen: at.Add(harm.ExportInterval)}))
+	next.name(w.changeBefore(ctx, &found, beginningAt(at, next.findings)))
 	e.findings = nil
 	e.worst = end.worst
 	e.seen = end.seen
 	e.past = end.seen
 	e.close(end.at)
 	return next
+}
+
+// beginningAt describes the start of an episode that has split from another. Only a finding that began then knows
+// which revisions had the harm; an older one knows that of the earlier episode.
+func beginningAt(at time.Time, findings harm.Cluster) harm.Beginning {
+	b := harm.Beginning{Since: at, Seen: at.Add(harm.ExportInterval)}
+	for _, f := range findings {
+		if f.Beginning.Since.Sub(at).Abs() <= together {
+			b.Under = harm.Union(b.Under, f.Beginning.Under)
+		}
+	}
+	return b
 }
 
 // close ends an episode with the sentence of its worst moment.

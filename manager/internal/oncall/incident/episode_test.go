@@ -89,6 +89,24 @@ func TestEpisodesTellTheStoryInOrder(t *testing.T) {
 	}
 }
 
+func TestTheNextReasonDoesNotBlameARevisionThatNobodyRuns(t *testing.T) {
+	scene(t, "aborted", func(f *fleet) {
+		f.revision = 1
+		r := f.route("/orders", 10)
+		f.rollouts = append(f.rollouts, api.Rollout{
+			ID: "r9", Group: simGroup, From: f.revision, To: f.revision + 1, Started: f.now, Confirmed: []binnacle.NodeID{"gw-1"},
+		})
+		f.run(5 * time.Minute)
+		r.fail = f.share(1, noConnection)
+		f.run(90 * time.Second)
+		r.fail = f.share(1, status(500))
+		f.run(2 * time.Minute)
+		for _, e := range f.only(2).Episodes {
+			f.want(e.Sentence(clock), "No rollout of the last hour can be the cause")
+		}
+	})
+}
+
 func TestMuchWiderHarmIsAnEpisode(t *testing.T) {
 	for _, pause := range []time.Duration{0, time.Minute} {
 		scene(t, pause.String(), func(f *fleet) {

@@ -165,6 +165,17 @@ func (e *episode) takeSighting(s sighting) {
 	e.SetOrigins(s.origins)
 }
 
+// passOnOrigins gives the next episode the origins that were first seen after its start. It takes a minute to know
+// that another reason has taken over, and the traces of that time are those of the next fault.
+func (e *episode) passOnOrigins(next *episode) {
+	if e.trail.named.Before(next.Since) {
+		return
+	}
+	next.Origins = e.Origins
+	next.trail = trail{newest: e.trail.newest, named: e.trail.named, changed: e.trail.changed}
+	e.SetOrigins(nil)
+}
+
 // handOver ends an episode where its origin ended, and returns the episode of another.
 func (w *Watcher) handOver(ctx context.Context, now time.Time, in *incident, e *episode, s sighting) *episode {
 	end := e.trail.rival

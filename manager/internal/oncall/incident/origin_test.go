@@ -88,6 +88,16 @@ func TestOrigins(t *testing.T) {
 			}
 		})
 	}
+	scene(t, "the origin of the next fault is not that of the first", func(f *fleet) {
+		r := f.route("/orders", 10)
+		f.run(time.Minute)
+		r.fail = f.share(1, noConnection)
+		f.run(90 * time.Second)
+		r.fail = f.share(1, status(500))
+		f.run(20 * time.Second)
+		f.runWithOrigin("payments", 2*time.Minute)
+		f.wantOrigins("", "payments")
+	})
 	scene(t, "a follower has the leader's", func(f *fleet) {
 		f.failInPayments()
 		f.follows = true
