@@ -381,12 +381,13 @@ func (w *Watcher) splitAt(ctx context.Context, now time.Time, e *episode, end mo
 }
 
 // beginningAt describes the start of an episode that has split from another. Only a finding that began then knows
-// which revisions had the harm; an older one knows that of the earlier episode.
+// which revisions had the harm, and how long its place had served. An older one knows that of the earlier episode.
 func beginningAt(at time.Time, findings harm.Cluster) harm.Beginning {
 	b := harm.Beginning{Since: at, Seen: at.Add(harm.ExportInterval)}
 	for _, f := range findings {
 		if f.Beginning.Since.Sub(at).Abs() <= together {
 			b.Under = harm.Union(b.Under, f.Beginning.Under)
+			b.Sound = harm.Latest(b.Sound, f.Beginning.Sound)
 		}
 	}
 	return b

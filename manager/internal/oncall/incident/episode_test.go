@@ -89,22 +89,27 @@ func TestEpisodesTellTheStoryInOrder(t *testing.T) {
 	}
 }
 
-func TestTheNextReasonDoesNotBlameARevisionThatNobodyRuns(t *testing.T) {
-	scene(t, "aborted", func(f *fleet) {
-		f.revision = 1
-		r := f.route("/orders", 10)
-		f.rollouts = append(f.rollouts, api.Rollout{
-			ID: "r9", Group: simGroup, From: f.revision, To: f.revision + 1, Started: f.now, Confirmed: []binnacle.NodeID{"gw-1"},
+func TestTheNextReasonBlamesNoRolloutThatIsCleared(t *testing.T) {
+	for name, revision := range map[string]binnacle.Revision{"the backend has served since": 1, "nobody runs it": 2} {
+		scene(t, name, func(f *fleet) {
+			f.revision = 1
+			r := f.route("/orders", 10)
+			rollout := api.Rollout{ID: "r9", Group: simGroup, From: revision - 1, To: revision, Started: f.now}
+			rollout.Confirmed = []binnacle.NodeID{"gw-1"}
+			if revision == f.revision {
+				rollout.Ended = f.now.Add(time.Second)
+			}
+			f.rollouts = append(f.rollouts, rollout)
+			f.run(5 * time.Minute)
+			r.fail = f.share(1, noConnection)
+			f.run(90 * time.Second)
+			r.fail = f.share(1, status(500))
+			f.run(2 * time.Minute)
+			for _, e := range f.only(2).Episodes {
+				f.want(e.Sentence(clock), "No rollout of the last hour can be the cause|It did not begin with a rollout")
+			}
 		})
-		f.run(5 * time.Minute)
-		r.fail = f.share(1, noConnection)
-		f.run(90 * time.Second)
-		r.fail = f.share(1, status(500))
-		f.run(2 * time.Minute)
-		for _, e := range f.only(2).Episodes {
-			f.want(e.Sentence(clock), "No rollout of the last hour can be the cause")
-		}
-	})
+	}
 }
 
 func TestMuchWiderHarmIsAnEpisode(t *testing.T) {
