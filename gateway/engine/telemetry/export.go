@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
@@ -80,6 +81,8 @@ type metricPipeline struct {
 
 	interval chan time.Duration
 	first    time.Duration
+
+	lastCollected atomic.Pointer[time.Time]
 
 	mu   sync.Mutex // one export at a time, so that points leave in order
 	data metricdata.ResourceMetrics
@@ -201,6 +204,10 @@ func (p *metricPipeline) setInterval(d time.Duration) {
 }
 
 func (p *metricPipeline) export(ctx context.Context) error {
+	// A manager keeps one value for each millisecond, and the two exports of a swap can be quicker than that.
+	if last := p.lastCollected.Load(); last != nil {
+		time.Sleep(time.Millisecond - time.Since(*last))
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return errors.Join(p.usage.export(ctx), p.exportLocked(ctx, false))
@@ -217,6 +224,7 @@ func (p *metricPipeline) exportLocked(ctx context.Context, full bool) error {
 
 func (p *metricPipeline) collectLocked(ctx context.Context) error {
 	err := p.reader.Collect(ctx, &p.data)
+	p.lastCollected.Store(new(time.Now()))
 	p.collected = err == nil && len(p.data.ScopeMetrics) > 0
 	if err != nil {
 		p.fail.Inc()

@@ -76,3 +76,32 @@ func TestExportsAreSparseWhileThatIsOffered(t *testing.T) {
 		}
 	})
 }
+
+// timingRelay notes when it gets each export of metrics.
+type timingRelay struct{ times []time.Time }
+
+func (r *timingRelay) RoundTrip(req *http.Request) (*http.Response, error) {
+	if req.URL.Path == "/v1/metrics" {
+		r.times = append(r.times, time.Now())
+	}
+	return httptest.NewRecorder().Result(), nil
+}
+
+func TestTwoFlushesHaveDifferentMilliseconds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		relay := new(timingRelay)
+		tel, err := New(Options{Endpoint: "http://agent.test", Transport: relay, Interval: time.Hour})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer tel.Shutdown(t.Context())
+		for range 2 {
+			if err := tel.Flush(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if len(relay.times) != 2 || relay.times[0].UnixMilli() == relay.times[1].UnixMilli() {
+			t.Errorf("got exports at %v; want two different milliseconds", relay.times)
+		}
+	})
+}
