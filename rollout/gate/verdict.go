@@ -86,8 +86,12 @@ func describe(c api.Comparison) string {
 	if c.Endpoint != "" {
 		where = " on " + c.Endpoint
 	}
-	return fmt.Sprintf("%s%s: %s of %.0f on the canary, %s of %.0f on the control", what, where,
-		percent(Counts(c.Canary)), c.Canary.Requests, percent(Counts(c.Control)), c.Control.Requests)
+	control := "on the control"
+	if c.What == whatHarmed {
+		control += " and before the rollout"
+	}
+	return fmt.Sprintf("%s%s: %s of %.0f on the canary, %s of %.0f %s", what, where,
+		percent(Counts(c.Canary)), c.Canary.Requests, percent(Counts(c.Control)), c.Control.Requests, control)
 }
 
 func percent(c Counts) string { return words.Number(100*c.Share(), 3) + " %" }
