@@ -24,6 +24,8 @@ type RemoteWrite struct {
 	// not help, as with a wrong token.
 	Problem  string `json:"problem,omitempty"`
 	Refusing bool   `json:"refusing,omitempty"`
+	// Unwritable says why the queue cannot be written, while that lasts. New data then waits in memory.
+	Unwritable string `json:"unwritable,omitempty"`
 	// LostAt is when items were last given up, and LostBecause is the reason.
 	LostAt      time.Time `json:"lost_at,omitzero"`
 	LostBecause string    `json:"lost_because,omitempty"`

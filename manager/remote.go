@@ -28,6 +28,7 @@ import (
 	"github.com/binnacle-project/binnacle/telemetry/activity"
 	tsmetrics "github.com/binnacle-project/binnacle/telemetry/metrics"
 	"github.com/binnacle-project/binnacle/telemetry/remote"
+	"github.com/binnacle-project/binnacle/telemetry/traces"
 	"github.com/binnacle-project/binnacle/telemetry/traces/jaegerapi"
 )
 
@@ -175,6 +176,8 @@ func (m *Manager) forwarding(local otlp.Sink) otlp.Sink {
 		return local
 	}
 	both := otlp.Fan(local, r.forward)
+	checked := r.writer
+	checked.Queue = r.backlog.QueueMetrics
 	return otlp.SinkFuncs{
 		Metrics: func(ctx context.Context, o binnacle.Origin, md *wire.Metrics) (otlp.Result, error) {
 			if r.metrics == nil {
@@ -183,13 +186,21 @@ func (m *Manager) forwarding(local otlp.Sink) otlp.Sink {
 			if err := r.backlog.Check("metrics"); err != nil {
 				return otlp.Result{}, err
 			}
-			return local.WriteMetrics(r.tap(ctx), o, md)
+			return local.WriteMetrics(tsmetrics.WithTap(ctx, checked.Tap()), o, md)
 		},
 		Traces: func(ctx context.Context, o binnacle.Origin, td *wire.Traces) (otlp.Result, error) {
 			if err := r.backlog.Check("traces"); err != nil {
 				return otlp.Result{}, err
 			}
-			return both.WriteTraces(ctx, o, td)
+			result, err := local.WriteTraces(ctx, o, td)
+			switch {
+			case errors.Is(err, traces.ErrBehind): // The spans come again in a moment, and would be forwarded twice.
+			case r.traces != nil:
+				r.backlog.QueueTraces(td)
+			default:
+				_, _ = r.forward.WriteTraces(ctx, o, td) // It never fails.
+			}
+			return result, err
 		},
 	}
 }

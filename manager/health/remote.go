@@ -32,6 +32,13 @@ func remoteTroubles(s *Seen) (out []api.Trouble) {
 		if w.Refusing {
 			add("refusing", api.Critical, w.BehindSince, "is rejecting writes: "+w.Problem)
 		}
+		if w.Unwritable != "" {
+			severity := api.Warning
+			if r.Signal == "metrics" && r.Read != nil { // The gateways' counts will be refused.
+				severity = api.Critical
+			}
+			add("unwritable", severity, time.Time{}, "gets no new "+r.Signal+", because "+w.Unwritable+": repair the disk of the folder forward/ before you restart the manager")
+		}
 		if !w.BehindSince.IsZero() {
 			add("behind", api.Warning, time.Time{}, backlog(w, s.Now))
 		}

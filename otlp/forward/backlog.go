@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/otlp"
+	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
 // refusalPause is how long a refused sender is asked to wait.
@@ -44,8 +45,20 @@ func (b *Backlog) AwaitRoom(ctx context.Context, signal string) error {
 	return l.refusal()
 }
 
-// Check returns a refusal if a request that is written now could be lost. It does not wait.
+// Check returns a refusal if the memory for a signal is used up. It does not wait.
 func (b *Backlog) Check(signal string) error { return b.lanes[signal].check() }
+
+// QueueMetrics is Forwarder.QueueMetrics for a request that has passed Check, and is then never dropped.
+// The backlog must have the signal.
+func (b *Backlog) QueueMetrics(points int, body []byte) {
+	b.lanes[metricsSignal.String()].enqueueChecked(points, body, nil)
+}
+
+// QueueTraces does the same for spans, and keeps no reference to them.
+func (b *Backlog) QueueTraces(t *wire.Traces) {
+	body, err := t.AppendRequest(nil)
+	b.lanes[tracesSignal.String()].enqueueChecked(t.Spans(), body, err)
+}
 
 // check is Backlog.Check for a lane, which may be nil.
 func (l *lane) check() error {

@@ -72,12 +72,22 @@ func TestAQueueThatCannotBeWrittenRefusesOnlyItsSignal(t *testing.T) {
 		if b.Check("traces") == nil {
 			t.Error("a decoded request is taken although the buffer is nearly full")
 		}
+		if _, status := f.Status(); !strings.Contains(status.Unwritable, "cannot write") {
+			t.Errorf("got the status %+v; want it to name the disk", status)
+		}
+		for range 30 { // These were checked before the buffer filled, and exceed dropAbove.
+			b.QueueTraces(spans(strings.Repeat("a", 1<<20), 1))
+			sent++
+		}
 
 		if err := os.Rename(queue+".away", queue); err != nil {
 			t.Fatal(err)
 		}
 		if err := awaitRoom(t, b); err != nil {
 			t.Errorf("after the repair: %v", err)
+		}
+		if _, status := f.Status(); status.Unwritable != "" {
+			t.Errorf("after the repair, the status still says %q", status.Unwritable)
 		}
 		time.Sleep(time.Second)
 		if got := items(set, tracesSignal, "sent"); got != uint64(sent) {

@@ -5,13 +5,14 @@ import (
 	"sync"
 )
 
-// These sizes of a buffer, in bytes, have room between them for the requests that are past the previous check.
+// These are sizes of a buffer, in bytes.
 const (
 	// waitAbove is where senders begin to wait, before their requests are decoded.
 	waitAbove = 16 << 20
 	// refuseAbove is where a decoded request is refused.
 	refuseAbove = 40 << 20
-	// dropAbove is where a request is lost.
+	// dropAbove is where a request is lost whose sender cannot be refused. One that has passed refuseAbove is
+	// kept, because it will be acknowledged. The receiver bounds those that are in progress.
 	dropAbove = 64 << 20
 )
 
@@ -32,11 +33,11 @@ func newBuffer() *buffer {
 	return &buffer{filled: make(chan struct{}, 1), hasRoom: make(chan struct{})}
 }
 
-// add reports false if the record does not fit.
-func (b *buffer) add(r record) bool {
+// add reports false if the buffer would exceed a limit.
+func (b *buffer) add(r record, limit int) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.bytes+len(r.body) > dropAbove {
+	if b.bytes+len(r.body) > limit {
 		return false
 	}
 	b.records = append(b.records, r)

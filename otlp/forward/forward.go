@@ -191,7 +191,7 @@ func (f *Forwarder) Logs() func(*wire.Logs) error {
 		if err := l.check(); err != nil {
 			return err
 		}
-		l.enqueue(logs.Records(), logs.AppendRequest(nil), nil)
+		l.enqueueChecked(logs.Records(), logs.AppendRequest(nil), nil)
 		return nil
 	}
 }

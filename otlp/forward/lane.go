@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"math"
 	"os"
 	"path/filepath"
 	"sync"
@@ -82,6 +83,15 @@ func newLane(s signal, q *diskqueue.Queue, out remote, report damage.Reporter, l
 
 // enqueue accepts one request. If the memory buffer has no room, it drops and counts it.
 func (l *lane) enqueue(items int, body []byte, err error) {
+	l.enqueueUpTo(dropAbove, items, body, err)
+}
+
+// enqueueChecked accepts a request that has passed check.
+func (l *lane) enqueueChecked(items int, body []byte, err error) {
+	l.enqueueUpTo(math.MaxInt, items, body, err)
+}
+
+func (l *lane) enqueueUpTo(limit, items int, body []byte, err error) {
 	if items == 0 {
 		return
 	}
@@ -90,7 +100,7 @@ func (l *lane) enqueue(items int, body []byte, err error) {
 		l.status.lost("the manager could not encode the data: " + err.Error())
 		return
 	}
-	if !l.buffer.add(record{uint32(items), body}) {
+	if !l.buffer.add(record{uint32(items), body}, limit) {
 		l.meters.overflow.Add(items)
 		l.status.lost(l.pace.cause())
 	}
@@ -157,15 +167,20 @@ func (l *lane) writeBatch() bool {
 	l.pace.begin(usingDisk)
 	dropped, err := l.queue.Append(packed)
 	l.pace.begin(idle)
-	l.pace.noteResult(err)
+	hadFailed := l.pace.noteResult(err)
 	if dropped > 0 {
 		l.meters.dropped.AddInt64(dropped)
 		l.status.lost("the queue is full; see --forward-otlp-bytes")
 		l.log.Warn("the forwarding queue is full: the oldest data was dropped", "items", dropped)
 	}
 	if err != nil {
-		l.log.Error("could not write to the forwarding queue; will retry", "err", err)
+		if !hadFailed {
+			l.log.Error("could not write to the forwarding queue; will retry", "err", err)
+		}
 		return false
+	}
+	if hadFailed {
+		l.log.Info("resumed writing to the forwarding queue")
 	}
 	l.isUnsynced = true
 	l.buffer.remove(len(batch))

@@ -49,25 +49,39 @@ func (p *pace) advanceLocked() {
 	p.since = now
 }
 
-func (p *pace) noteResult(err error) {
+// noteResult notes how a write has ended, and reports whether the one before it had failed.
+func (p *pace) noteResult(err error) (hadFailed bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	hadFailed = p.failure != nil
 	p.failure = err
+	return hadFailed
 }
 
-// cause says why the writer is behind. It names no file, because senders get it.
-func (p *pace) cause() string {
+// fault says why the last write has failed, or returns "". It names no file, because senders get it.
+func (p *pace) fault() string {
+	const cannotWrite = "the manager cannot write to its disk"
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.advanceLocked()
-	const cannotWrite = "the manager cannot write to its disk"
+	if p.failure == nil {
+		return ""
+	}
 	if ofFile, ok := errors.AsType[*fs.PathError](p.failure); ok {
 		return cannotWrite + " (" + ofFile.Err.Error() + ")"
 	}
-	switch {
-	case p.failure != nil:
-		return cannotWrite
-	case p.spent[usingDisk] > p.spent[compressing]:
+	return cannotWrite
+}
+
+// cause says why the writer is behind.
+func (p *pace) cause() string {
+	if fault := p.fault(); fault != "" {
+		return fault
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.advanceLocked()
+	if p.spent[usingDisk] > p.spent[compressing] {
 		return "the manager's disk is too slow"
 	}
 	return "the manager has too little CPU time to compress the data as fast as it arrives"

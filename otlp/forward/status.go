@@ -69,5 +69,6 @@ func (f *Forwarder) statusOf(s signal) *api.RemoteWrite {
 	w, _ := l.status.get()
 	w.Items, w.Bytes = l.queue.Size()
 	w.MaxBytes = f.share
+	w.Unwritable = l.pace.fault()
 	return &w
 }

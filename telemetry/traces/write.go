@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -30,6 +31,21 @@ type sealingBlock struct {
 	busy   bool       // someone is writing it; guarded by Store.mu
 	merged *gathering // set if the block was merged from parts
 }
+
+// hasStalled reports whether nobody writes the block, as after a failure.
+func (b *sealingBlock) hasStalled() bool { return !b.busy }
+
+// ErrBehind means that the store refuses writes until it has written the spans that it has. It matches
+// ErrReadOnly too.
+var ErrBehind error = behindError{}
+
+type behindError struct{}
+
+func (behindError) Error() string {
+	return "the trace store is behind, because spans arrive faster than the manager's CPU and disk take them"
+}
+
+func (behindError) Is(target error) bool { return target == ErrReadOnly }
 
 // WriteTraces stores the spans of t. They are readable at once and durable within
 // one second. Spans without a trace or span ID are rejected, and message says so. It
@@ -91,6 +107,8 @@ func (s *Store) append(t *wire.Traces) (full *sealingBlock, invalid int, err err
 		return nil, 0, retryable{errClosed}
 	case s.full:
 		return nil, 0, retryable{fmt.Errorf("%w: less than %d bytes are free in %s", ErrReadOnly, s.o.MinFreeBytes, s.o.Dir)}
+	case len(s.sealing) >= maxSealing && !slices.ContainsFunc(s.sealing, (*sealingBlock).hasStalled):
+		return nil, 0, retryable{ErrBehind}
 	case len(s.sealing) >= maxSealing:
 		return nil, 0, retryable{fmt.Errorf("%w: %d blocks are waiting to be written", ErrReadOnly, len(s.sealing))}
 	case s.undecidedBytes > 2*s.o.Sampling.MaxBytes:

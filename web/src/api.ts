@@ -2658,6 +2658,8 @@ export interface RemoteWrite {
   problem?: string;
   /** `problem` says why the last request failed. `refusing` means that waiting will not help, as with a wrong token. */
   refusing?: boolean;
+  /** `unwritable` says why the queue cannot be written, while that lasts. New data then waits in memory. */
+  unwritable?: string;
   /** `lost_at` is when items were last given up, and `lost_because` is the reason. */
   lost_at?: string;
   /** `lost_at` is when items were last given up, and `lost_because` is the reason. */
