@@ -78,8 +78,9 @@ func receiver(was *effective.Endpoint, all []*effective.Endpoint) (best *effecti
 		return 1
 	}
 	wanted := segments(was)
+	var own []string // It is reused, because a wide file has a million pairs of endpoints.
 	for _, e := range all {
-		own := segments(e)
+		own = slices.AppendSeq(own[:0], strings.SplitSeq(e.Identity, "/"))
 		if slices.EqualFunc(own, wanted, covers) && (best == nil || slices.CompareFunc(own, segments(best), literalFirst) < 0) {
 			best = e
 		}
