@@ -290,7 +290,7 @@ bench-query: binaries bench-peers ## Range queries over an hour beside Prometheu
 	$(GO) run ./bench rollups
 
 .PHONY: screenshots
-screenshots: build ## Take the pictures in docs/images/ from a demo cluster (about eight minutes).
+screenshots: build ## Take the pictures in docs/images/ from a demo cluster (about 13 minutes).
 	@scripts/screenshots
 
 .PHONY: bench-gates
@@ -314,7 +314,8 @@ load-%: ; $(run-test)
 bench-%: ; $(run-test)
 
 bench-gc: TEST = ./gateway/worker TestNodeGC ## CPU per request and memory of a whole gateway process by GOGC.
-bench-polls: TEST = ./e2e TestPolls ## 1,000 and 10,000 nodes that wait for a revision, over mutual TLS.
+bench-polls: export BINNACLE_RELEASES = all
+bench-polls: TEST = ./e2e TestPolls ## 1,000 and 10,000 nodes that wait for a revision, over mutual TLS, beside the first release.
 bench-preview: TEST = ./e2e TestLoadPreview ## CPU per request of a busy node with a preview running, beside the same without one.
 bench-rollback: TEST = ./e2e TestRollbackIsOrdered ## Time from the first bad point to the order to roll back, at 500 requests/s a side.
 drill-consumers: TEST = ./e2e TestDrillConsumers ## Count 10,000 consumers through a rollout, a worker restart and an outage, and print what they cost the manager; five minutes.
