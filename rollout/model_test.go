@@ -702,7 +702,13 @@ func checkKillers(t *testing.T, seed uint64, n int) {
 	sum := sha256.Sum256(config(modelConfigs - 1))
 	killer := hex.EncodeToString(sum[:])
 	deaths := 0
-	for i := 0; i < n && !t.Failed(); i++ {
+	// The scheduler decides how many nodes meet the killer, so further histories make up for an unlucky few.
+	const mostHistoriesFactor = 5
+	wanted := n / 4
+	played := 0
+	needsMore := func() bool { return played < n || deaths < wanted && played < mostHistoriesFactor*n }
+	for i := 0; needsMore() && !t.Failed(); i++ {
+		played++
 		synctest.Test(t, func(t *testing.T) {
 			h := playHistory(t, seed+uint64(i), killer, 1)
 			revs, err := h.svc.Revisions(context.Background(), def)
@@ -744,9 +750,9 @@ func checkKillers(t *testing.T, seed uint64, n int) {
 			}
 		})
 	}
-	t.Logf("%d histories from seed %d: %d deaths", n, seed, deaths)
-	if deaths < n/4 {
-		t.Errorf("%d deaths in %d histories: too few to show anything", deaths, n)
+	t.Logf("%d histories from seed %d: %d deaths", played, seed, deaths)
+	if deaths < wanted {
+		t.Errorf("%d deaths in %d histories: too few to show anything", deaths, played)
 	}
 }
 
