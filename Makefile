@@ -183,7 +183,7 @@ test-power: ## Cut the power of a manager's disk while telemetry comes in; needs
 
 .PHONY: reference
 reference: ## Rewrite what is generated from the code: docs/reference, the schema and tables of the gateway's modules, the OpenAPI description, the page's types, the dashboards and the alert rules.
-	scripts/go-test ./internal/testing/selfcheck ./alerting ./cmd/binnacle ./cmd/binnacle-manager ./cmd/binnacle-gateway ./manager ./grafana ./gateway/engine -count=1 -run 'Reference|TestGolden' -update
+	scripts/go-test ./internal/testing/selfcheck ./internal/alerting ./cmd/binnacle ./cmd/binnacle-manager ./cmd/binnacle-gateway ./manager ./grafana ./gateway/engine -count=1 -run 'Reference|TestGolden' -update
 
 .PHONY: man
 man: ## Write man pages of the three commands into bin/man/.
@@ -264,10 +264,10 @@ bench-regress: binaries ## CPU and memory of gateway and manager beside the last
 	$(GO) run ./bench fleet -for 6m -speed 5 -restart-all 1 -rollouts 2 -beside $(BIN)/$(RELEASE)
 
 .PHONY: bench-overload
-bench-overload: binaries ## The age of counts while a manager has half, and a quarter, of the CPU time that version 0.5 needs; 13 minutes.
-	@scripts/build-released 275c3f23
-	$(GO) run ./bench overload -beside $(BIN)/275c3f23 -share 0.5 $(BENCH_ARGS)
-	$(GO) run ./bench overload -beside $(BIN)/275c3f23 -share 0.25 $(BENCH_ARGS)
+bench-overload: binaries ## The age of counts while a manager has half, and a quarter, of the CPU time that the last release needs; 13 minutes.
+	@scripts/build-released $(RELEASE)
+	$(GO) run ./bench overload -beside $(BIN)/$(RELEASE) -share 0.5 $(BENCH_ARGS)
+	$(GO) run ./bench overload -beside $(BIN)/$(RELEASE) -share 0.25 $(BENCH_ARGS)
 
 .PHONY: bench-group
 bench-group: binaries ## Processor time and traffic of three managers beside a single one, for 1,000 nodes.
@@ -314,8 +314,7 @@ load-%: ; $(run-test)
 bench-%: ; $(run-test)
 
 bench-gc: TEST = ./gateway/worker TestNodeGC ## CPU per request and memory of a whole gateway process by GOGC.
-bench-polls: export BINNACLE_RELEASES = all
-bench-polls: TEST = ./e2e TestPolls ## 1,000 and 10,000 nodes that wait for a revision, over mutual TLS, beside the first release.
+bench-polls: TEST = ./e2e TestPolls ## 1,000 and 10,000 nodes that wait for a revision, over mutual TLS, beside the last release.
 bench-preview: TEST = ./e2e TestLoadPreview ## CPU per request of a busy node with a preview running, beside the same without one.
 bench-rollback: TEST = ./e2e TestRollbackIsOrdered ## Time from the first bad point to the order to roll back, at 500 requests/s a side.
 drill-consumers: TEST = ./e2e TestDrillConsumers ## Count 10,000 consumers through a rollout, a worker restart and an outage, and print what they cost the manager; five minutes.
@@ -331,7 +330,7 @@ drill-story: TEST = ./e2e TestDrillStory ## Watch the story of `make run` until 
 drill-membership: TEST = ./e2e 'TestDrill(FullLicense|FullNodeDisk|ManagerWithNewAddress|Clone|LicenseLimits|Review)' ## Watch clients through a full license, a full disk, a manager's new address, a clone and reviewed pushes; four minutes.
 drill-objectives: TEST = ./e2e TestDrillObjectives ## Compare an error budget with the counts of clients, through a rollout, restarts and an outage; two minutes.
 drill-phone: TEST = ./e2e 'TestDrill(Watchdog|Phone)' ## Time a watchdog while a manager is dead or blocked, and follow a link on a phone behind two nginx; eight minutes.
-drill-pods: TEST = ./telemetry/metrics TestDrillPods ## Play 400 days of gateways whose pods and backends change daily, and print memory, disk and the time to start; eight minutes.
+drill-pods: TEST = ./internal/telemetry/metrics TestDrillPods ## Play 400 days of gateways whose pods and backends change daily, and print memory, disk and the time to start; eight minutes.
 drill-origins: e2e/testdata/traced-service/node_modules
 drill-origins: TEST = ./e2e TestDrillOrigins ## Play 20 faults in Node.js services and Redis, and check the origin of each incident; three minutes. SEED=n varies them.
 drill-rollouts: TEST = ./e2e TestDrillRollouts ## Try seeded mistakes and harmless changes on real processes, by preview and by gates; 50 minutes. SEED=n, CHANGES=120 and FLEETS=small|wide choose them.

@@ -17,9 +17,6 @@ import (
 // page, and enrolled nodes that poll and send a real gateway's telemetry over mutual TLS.
 // Prometheus gets the same metrics without TLS, and does nothing else.
 func enrolled(ctx context.Context, o options) error {
-	if o.besideSpans <= 0 || o.besideSpans%nodetiming.SpanBatch != 0 {
-		return fmt.Errorf("-beside-spans is %v; want a positive number of whole seconds", o.besideSpans)
-	}
 	recorded, err := record(ctx, o)
 	if err != nil {
 		return err
@@ -91,22 +88,18 @@ func nodeFlows(ctx context.Context, o options, p *replay, servers []*server) []f
 			return s.agents[node].reportClients(ctx)
 		}, err
 	}
-	spans := nodeSpanFlow(p, nodetiming.SpanInterval)
-	besideSpans := nodeSpanFlow(p, o.besideSpans)
+	spans := nodeSpanFlow(p)
 	for _, s := range servers {
-		switch {
-		case !s.getsSpans:
-		case s.bin != "" && o.besideSpans != nodetiming.SpanInterval:
-			besideSpans.to = append(besideSpans.to, s)
-		default:
+		if s.getsSpans {
 			spans.to = append(spans.to, s)
 		}
 	}
-	return []flow{workers, agents, spans, besideSpans}
+	return []flow{workers, agents, spans}
 }
 
 // nodeSpanFlow joins a worker's batches of each period into one request, as a relay does.
-func nodeSpanFlow(p *replay, period time.Duration) flow {
+func nodeSpanFlow(p *replay) flow {
+	const period = nodetiming.SpanInterval
 	batches := splitTraces(p.spans, int(exportInterval/nodetiming.SpanBatch))
 	sent := make([]int, len(p.lives))
 	return flow{period: period, export: func(node int) (func(*server) error, error) {

@@ -135,8 +135,5 @@ func (a *agent) reportClients(ctx context.Context) error {
 		ranking.Items = append(ranking.Items, api.ClientCount{Address: netip.AddrFrom4([4]byte{192, 0, 2, i}), Count: uint64(20 - i)})
 	}
 	_, err := a.manager.PostDiagnostics(ctx, a.id, api.Diagnostics{Busiest: ranking})
-	if refusal, ok := errors.AsType[*api.Refusal](err); ok && refusal.Status == http.StatusNotFound {
-		return nil // an older manager
-	}
 	return err
 }

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/internal/testing/fleet"
-	"github.com/binnacle-project/binnacle/internal/wait/nodetiming"
 )
 
 // options are the flags of all verbs.
@@ -36,8 +35,7 @@ type options struct {
 	page        bool   // enrolled: a browser shows the manager's page
 	listen      string // floor-server: its address
 
-	profiles    string        // dashboards, ingest, churn, enrolled: directory for CPU profiles
-	besideSpans time.Duration // enrolled: how often the nodes of other builds send spans
+	profiles string // dashboards, ingest, churn, enrolled: directory for CPU profiles
 
 	play  playOptions
 	stock stockOptions
@@ -67,7 +65,6 @@ func run(ctx context.Context, args []string) (err error) {
 		o.rounds, o.settle = 2, time.Second
 	case "enrolled":
 		o.settle = time.Minute
-		f.DurationVar(&o.besideSpans, "beside-spans", nodetiming.SpanInterval, "how often the nodes of -beside send spans; those of version 0.5 do it every 1s")
 	case "traces":
 		o.rounds = 5
 	case "spans":

@@ -74,7 +74,7 @@ func overload(ctx context.Context, o options) error {
 }
 
 // A surge is the run of one manager. Without a limit it ends at throttleAt, and each export is a request of
-// its own, as with the relay of version 0.5.
+// its own.
 type surge struct {
 	play
 	recorded *recording

@@ -11,7 +11,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/telemetry/metrics"
+	"github.com/binnacle-project/binnacle/internal/telemetry/metrics"
 )
 
 // rollupStep is the interval at which the manager writes roll-ups.

@@ -32,8 +32,6 @@ import (
 const (
 	// browserConnections is how many requests a browser sends at once over HTTP/1.1.
 	browserConnections = 6
-	// formerInterval is the scrape interval of the data source up to 0.5.0, whose panels state none.
-	formerInterval = "10s"
 )
 
 // loadDashboard returns a dashboard of the build that s is. A peer gets that of -bin.
@@ -81,9 +79,6 @@ func requestsOf(d grafana.Dashboard, at time.Time, allRows bool) (all []panelReq
 				continue
 			}
 			q := panelsteps.Query{Range: panelsteps.Duration(cmp.Or(p.TimeFrom, d.Time.From)), MaxDataPoints: p.MaxDataPoints, PanelInterval: p.Interval, Interval: t.Interval}
-			if p.Interval == "" {
-				q.Interval = cmp.Or(q.Interval, formerInterval)
-			}
 			expr := variable.ReplaceAllStringFunc(q.Fill(t.Expr), func(name string) string { return fmt.Sprint(cmp.Or(values[name], any(name))) })
 			start, end := q.Ends(at)
 			r := panelRequest{p.Title, "query_range", url.Values{"query": {expr}, "start": {fmt.Sprint(start.Unix())}, "end": {fmt.Sprint(end.Unix())}, "step": {fmt.Sprint(q.Step().Seconds())}}}

@@ -14,7 +14,6 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/testing/released"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
@@ -244,38 +243,4 @@ func TestKeyRotationInGroup(t *testing.T) {
 	g.await("any one may fail", "a", "b", "c")
 	c.awaitNotMoved()
 	c.rollOut(backend, "after the second rotation")
-}
-
-func TestKeyRotationWithReleased(t *testing.T) {
-	testkit.Parallel(t)
-	old := released.Build(t, "a075f30") // the last release that cannot change keys
-	a, backend := startManager(t, "--name", "a"), startBackends(t).healthy.URL
-	g, b := newManagerGroup(a), prepareManager(t)
-	b.programs = old
-	g.add("b", b, "--join", a.nodeAPI, "--invitation-file", textFile(t, a.must("managers", "invite")))
-	g.await("copy. Add a third", "a", "b") // both versions say this
-	a.refuses("too old to change keys: b", "cluster-key", "rotate")
-	b.manager.stop(t)
-	b.programs = ""
-	b.runManager()
-	g.await("b is a non-voting copy", "a", "b")
-
-	a.programs = old
-	n := a.addNode("old", strictConfig(backend))
-	a.waitStates(testkit.Timeout, map[string]api.NodeState{"old": api.Alive})
-	a.must("cluster-key", "rotate")
-	a.awaitNotMoved("old too_old")
-	n.stop(t)
-	a.runNode(n)
-	a.waitStates(testkit.Timeout, map[string]api.NodeState{"old": api.Alive})
-	a.rollOut(backend, "during the rotation")
-
-	n.stop(t)
-	a.programs = ""
-	a.runNode(n)
-	a.awaitNotMoved()
-	a.must("cluster-key", "end-old")
-	a.rollOut(backend, "after the rotation")
-	a.manager.stop(t)
-	startCommand(t, "downgraded", filepath.Join(old, "binnacle-manager"), a.args...).endsWith(t, "written by a newer version")
 }

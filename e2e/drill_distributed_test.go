@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/telemetry/traces/jaegerapi"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
-	"github.com/binnacle-project/binnacle/telemetry/traces/jaegerapi"
 )
 
 // TestDrillDistributed is `make drill-distributed`. It kills the leader of three managers and one of

@@ -11,8 +11,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/binnacle-project/binnacle/internal/telemetry/remote/remotetest"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
-	"github.com/binnacle-project/binnacle/telemetry/remote/remotetest"
 )
 
 // remoteEngine is a running engine for one signal. All listen on loopback only.

@@ -24,11 +24,11 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/telemetry/metrics"
+	"github.com/binnacle-project/binnacle/internal/telemetry/remote"
+	"github.com/binnacle-project/binnacle/internal/telemetry/remote/dialect"
+	"github.com/binnacle-project/binnacle/internal/telemetry/traces/jaegerapi"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
-	"github.com/binnacle-project/binnacle/telemetry/metrics"
-	"github.com/binnacle-project/binnacle/telemetry/remote"
-	"github.com/binnacle-project/binnacle/telemetry/remote/dialect"
-	"github.com/binnacle-project/binnacle/telemetry/traces/jaegerapi"
 )
 
 // TestRemoteOutage kills the engines under load and restarts the manager while

@@ -431,14 +431,6 @@ func largeConfig(name string) []byte {
 	return b
 }
 
-// pollsBaseline is the release with which `make bench-polls` compares. Times differ too much between machines for
-// a target in seconds. The ratios are those between that release's own targets and its published results.
-const (
-	pollsBaseline    = "b3688dc"
-	pollsTimeRatio   = 1.4
-	pollsMemoryRatio = 1.25
-)
-
 // TestPolls has nodes that wait for a revision get and confirm one of 200 kB, over
 // mutual TLS from one manager: 200 of them, or with BINNACLE_LOAD=full 1,000
 // and 10,000, which then also stay idle for a minute and come back after the
@@ -457,14 +449,14 @@ func TestPolls(t *testing.T) {
 	const rounds = 3
 	for _, nodes := range []int{1000, 10_000} {
 		var old pushCost
-		t.Run(fmt.Sprint(nodes, " at ", pollsBaseline), func(t *testing.T) {
-			_, _, old = pushToPolls(t, released.Build(t, pollsBaseline), nodes, rounds)
+		t.Run(fmt.Sprint(nodes, " at ", released.Last), func(t *testing.T) {
+			_, _, old = pushToPolls(t, released.Build(t), nodes, rounds)
 		})
 		t.Run(strconv.Itoa(nodes), func(t *testing.T) {
 			c, f, got := pushToPolls(t, bin, nodes, rounds)
 			if old.p99 > 0 {
-				t.Logf("%d nodes, as a ratio to %s: p99 %.2f (target %v), peak memory %.2f (target %v)", nodes, pollsBaseline,
-					got.p99.Seconds()/old.p99.Seconds(), pollsTimeRatio, got.peakMiB/old.peakMiB, pollsMemoryRatio)
+				t.Logf("%d nodes, as a ratio to the last release: p99 %.2f, peak memory %.2f", nodes,
+					got.p99.Seconds()/old.p99.Seconds(), got.peakMiB/old.peakMiB)
 			}
 			idle(t, c, f, time.Minute)
 			failover(t, c, f, outage(t, c, f))

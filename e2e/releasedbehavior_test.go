@@ -74,7 +74,7 @@ func TestReleasedBehavior(t *testing.T) {
 	returns(204, "DELETE", "/v1/tokens/"+other.ID, admin, nil)
 	returns(204, "DELETE", "/v1/tokens/"+own.ID, own.Secret, nil)
 	returns(204, "POST", "/v1/nodes/"+id+"/drain", admin, nil)
-	returns(200, "POST", "/v1/nodes/"+id+"/revoke", admin, nil) // b3688dc returned 204
+	returns(200, "POST", "/v1/nodes/"+id+"/revoke", admin, nil)
 
 	c.manager.stop(t)
 	exits(5, "status")

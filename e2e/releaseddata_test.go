@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/testing/released"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
@@ -48,7 +49,7 @@ func storedManager(t *testing.T, dir, data string, port int, flags ...string) *c
 	return &cluster{t: t, dir: dir, base: "http://" + httpAddr, nodeAPI: nodeAddr, args: append([]string{
 		"run", "--data-dir", filepath.Join(dir, data), "--tokens-dir", filepath.Join(dir, "tokens"),
 		"--http-addr", httpAddr, "--node-addr", nodeAddr, "--gossip-addr=off", "--otlp-grpc-addr=", "--otlp-http-addr=",
-		"--forget-after=0", "--metrics-retention=876000h", "--traces-retention=876000h",
+		"--forget-after=0", "--metrics-retention=876000h", "--traces-retention=876000h", "--traffic-retention=876000h",
 	}, flags...)}
 }
 
@@ -62,25 +63,25 @@ func (c *cluster) runStoredNode(name string, port int, path string) *node {
 }
 
 // awaitRecorded waits until the manager returns what the release did.
-func (c *cluster) awaitRecorded(commit string, sections ...string) {
+func (c *cluster) awaitRecorded(a released.Archive, sections ...string) {
 	c.t.Helper()
-	want := released.Recorded(c.t, commit, sections...)
+	want := a.Recorded(c.t, sections...)
 	testkit.WaitFor(c.t, fmt.Sprintf("the manager has %q", sections), func() error { return want.Compare(c.base, c.dir) })
 }
 
-// TestReleasedNodes resumes the stopped cluster of each release. TestReleasedData in
+// TestReleasedNodes resumes the stopped cluster of each release up to 0.4. TestReleasedData in
 // package manager compares the manager's own data.
 func TestReleasedNodes(t *testing.T) {
 	testkit.Parallel(t)
-	for _, commit := range released.WithData() {
-		t.Run(commit, func(t *testing.T) {
+	for _, a := range released.Archives(t, "spooled") {
+		t.Run(a.String(), func(t *testing.T) {
 			testkit.Parallel(t)
-			inOwnNetwork(t, func() { testReleasedNodes(t, commit) })
+			inOwnNetwork(t, func() { testReleasedNodes(t, a) })
 		})
 	}
 }
 
-func testReleasedNodes(t *testing.T, commit string) {
+func testReleasedNodes(t *testing.T, a released.Archive) {
 	// One server is both the backend of /orders and the remote engine.
 	var forwarded testkit.Buffer
 	server := &httptest.Server{Listener: must(net.Listen("tcp", "127.0.0.1:34061")), Config: &http.Server{
@@ -95,7 +96,7 @@ func testReleasedNodes(t *testing.T, commit string) {
 	}}
 	server.Start()
 	t.Cleanup(server.Close)
-	dir := released.Unpack(t, commit, "data")
+	dir := a.Unpack(t)
 	queued := must(filepath.Glob(filepath.Join(dir, "manager/forward/metrics/*.queue")))
 	c := storedManager(t, dir, "manager", 34000, "--license-keys", filepath.Join(dir, "license/issuer.key.pub"), "--forward-otlp", server.URL)
 	members := []string{"gw-1", "gw-2", "edge-1"}
@@ -128,11 +129,43 @@ func testReleasedNodes(t *testing.T, commit string) {
 		}
 		return err
 	})
-	c.awaitRecorded(commit, "state", "spooled")
+	c.awaitRecorded(a, "state", "spooled")
 	c.must("config", "push", "--rollout=all", "--yes", filepath.Join(dir, "revisions/default-1.json"))
 	c.must("rollback")
 	c.must("endpoint", "set", "GET", "/orders/{id}", "--group=edge", "--timeout=9s")
 	c.must("audit", "verify")
+}
+
+// TestReleasedSpools starts a node of each release from 0.5 on. It must return as who it was, and deliver
+// the counts that it had spooled.
+func TestReleasedSpools(t *testing.T) {
+	testkit.Parallel(t)
+	for _, a := range released.Archives(t, "delivered") {
+		t.Run(a.String(), func(t *testing.T) {
+			testkit.Parallel(t)
+			inOwnNetwork(t, func() { testReleasedSpool(t, a) })
+		})
+	}
+}
+
+func testReleasedSpool(t *testing.T, a released.Archive) {
+	dir := a.Unpack(t)
+	c := storedManager(t, dir, "manager", 34000)
+	c.runManager()
+	if err := os.Remove(filepath.Join(dir, "tokens/join.token")); err != nil { // the node must not need it
+		t.Fatal(err)
+	}
+	c.runStoredNode("shop-1", 34011, "/__health")
+	c.awaitRecorded(a, "delivered")
+	testkit.WaitFor(t, "the node reports this version", func() error {
+		nodes, err := c.client.Nodes(t.Context())
+		for _, n := range nodes {
+			if n.Managed && (n.State != api.Alive || n.Version != binnacle.Version) {
+				return fmt.Errorf("got %+v", n)
+			}
+		}
+		return err
+	})
 }
 
 // checkStoredCredentials starts the nodes of the group guard, and wants their own copies of the
@@ -162,14 +195,14 @@ func (c *cluster) checkStoredCredentials() {
 func TestReleasedGroup(t *testing.T) {
 	testkit.Parallel(t)
 	inOwnNetwork(t, func() {
-		for _, commit := range released.WithData()[1:] { // the first release had no groups
-			t.Run(commit, func(t *testing.T) { testReleasedGroup(t, commit) })
+		for _, a := range released.Archives(t, "audit a") {
+			t.Run(a.String(), func(t *testing.T) { testReleasedGroup(t, a) })
 		}
 	})
 }
 
-func testReleasedGroup(t *testing.T, commit string) {
-	dir, g := released.Unpack(t, commit, "group"), &managerGroup{t, map[string]*cluster{}}
+func testReleasedGroup(t *testing.T, a released.Archive) {
+	dir, g := a.Unpack(t), &managerGroup{t, map[string]*cluster{}}
 	for i, name := range []string{"a", "b", "c"} {
 		c := storedManager(t, dir, name, 34030+10*i, "--name", name)
 		c.manager = c.start(nil, name, "binnacle-manager", append(c.args, "--advertise-addr", c.nodeAPI)...)
@@ -178,7 +211,7 @@ func testReleasedGroup(t *testing.T, commit string) {
 	}
 	g.await("any one may fail", g.except()...)
 	for name, c := range g.by {
-		c.awaitRecorded(commit, "group state", "group metrics", "group traces", "group audit "+name)
+		c.awaitRecorded(a, "state", "metrics", "traces", "audit "+name)
 	}
 
 	g.by["a"].manager.stop(t) // the only manager that the node's file names
@@ -191,5 +224,5 @@ func testReleasedGroup(t *testing.T, commit string) {
 	n.stop(t)
 
 	g.by["b"].manager.stop(t) // now c cannot pass a query on
-	c.awaitRecorded(commit, "group traces")
+	c.awaitRecorded(a, "traces")
 }

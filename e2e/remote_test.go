@@ -15,8 +15,8 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/telemetry/traces/jaegerapi"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
-	"github.com/binnacle-project/binnacle/telemetry/traces/jaegerapi"
 )
 
 // TestThePast runs one suite of the features that read the past, with the same

@@ -37,7 +37,7 @@ func testRemoteSpans(t *testing.T, isMixed bool) {
 	flags := newRemoteEngine("traces", jaeger.write, read).flags
 	a := prepareManager(t, append(flags, "--name", "a")...)
 	if isMixed {
-		a.programs = released.Build(t, released.Commits[len(released.Commits)-1])
+		a.programs = released.Build(t)
 	}
 	a.runManager()
 	g := newManagerGroup(a)

@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -30,20 +29,12 @@ func mustRun(t *testing.T, name string, args ...string) string {
 	return string(out)
 }
 
-// TestMixedVersions takes the manager from each release to this version and
+// TestMixedVersions takes the manager from the last release to this version and
 // back, on one data folder. Under each, nodes of both versions poll, apply a
 // revision and deliver telemetry, and a node of the other version enrolls.
 func TestMixedVersions(t *testing.T) {
 	testkit.Parallel(t)
-	// These small clusters only wait for timers, so together they count as one parallel test.
-	var wg sync.WaitGroup
-	for _, commit := range released.Commits {
-		wg.Go(func() { t.Run(commit, func(t *testing.T) { testMixedVersions(t, released.Build(t, commit)) }) })
-	}
-	wg.Wait()
-}
-
-func testMixedVersions(t *testing.T, old string) {
+	old := released.Build(t)
 	b, c := startBackends(t), prepareManager(t)
 	alive := map[string]api.NodeState{}
 	for i, step := range []struct{ name, manager, newNode string }{
@@ -85,7 +76,7 @@ func testMixedVersions(t *testing.T, old string) {
 // leads, and every manager takes changes and has all earlier state and telemetry.
 func TestRollingUpgrade(t *testing.T) {
 	testkit.Parallel(t)
-	old, backend := released.Build(t, released.Commits[len(released.Commits)-1]), startBackends(t).healthy.URL
+	old, backend := released.Build(t), startBackends(t).healthy.URL
 	a := prepareManager(t, "--name", "a")
 	a.programs = old
 	a.runManager()
@@ -152,7 +143,7 @@ func TestRollingUpgrade(t *testing.T) {
 // led by an older one if there is any. It returns the leader's name.
 func (g *managerGroup) awaitOldestLeader() (leader string) {
 	g.t.Helper()
-	current, mixed := map[string]bool{}, false // the last release has this version until it is raised
+	current, mixed := map[string]bool{}, false
 	for name, c := range g.by {
 		current[name] = slices.Contains(strings.Fields(mustRun(g.t, filepath.Join(c.programs, "binnacle-manager"), "--version")), binnacle.Version)
 		mixed = mixed || !current[name]
@@ -172,52 +163,6 @@ func (g *managerGroup) awaitOldestLeader() (leader string) {
 
 // jsonFile returns a new file that holds v.
 func jsonFile(t *testing.T, v any) string { return textFile(t, string(must(json.Marshal(v)))) }
-
-// TestUpgradeWithExemptRevision starts from a revision of the first release that names a
-// Lua file, which nodes now have to allow.
-func TestUpgradeWithExemptRevision(t *testing.T) {
-	testkit.Parallel(t)
-	c, backend := prepareManager(t), startBackends(t).healthy.URL
-	c.programs = released.Build(t, released.Commits[0])
-	c.runManager()
-	old := c.addNode("old", strictConfig(backend))
-	c.waitStates(testkit.Timeout, map[string]api.NodeState{"old": api.Alive})
-	script, endpoint := textFile(t, "function nothing() end"), passThrough("GET", "/lua", backend)
-	endpoint["extra_config"] = map[string]any{"modifier/lua-proxy": map[string]any{"sources": []string{script}, "pre": "nothing()"}}
-	c.must("config", "push", "--rollout=all", "--yes", jsonFile(t, map[string]any{"version": 3, "endpoints": []any{endpoint}}))
-	old.stop(t)
-	c.manager.stop(t)
-
-	c.programs = bin
-	c.runManager()
-	c.runNode(old)
-	added := c.addNode("added", strictConfig(backend))
-	awaitStatus := func(words ...string) {
-		t.Helper()
-		testkit.WaitFor(t, fmt.Sprintf("status says %q", words), func() error {
-			if out := c.must("status"); slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(out, w) }) {
-				return errors.New(out)
-			}
-			return nil
-		})
-	}
-	awaitStatus("1 of 2 nodes serving", "1 running only by exemption")
-	if err := once(defaultClient, "http://"+added.addr+"/__health"); err == nil || !strings.Contains(err.Error(), "503") {
-		t.Errorf("the health check of the added node: got %v; want 503", err)
-	}
-	if err := once(defaultClient, "http://"+old.addr+"/lua"); err != nil {
-		t.Errorf("the upgraded node: %v", err)
-	}
-
-	for _, n := range []*node{old, added} {
-		n.stop(t)
-		n = c.addNodeWith(n.name, strictConfig(backend), func(block map[string]any) { block["allow"] = map[string]any{"files": []string{script}} })
-		testkit.WaitFor(t, n.name+" is ready with allow.files", func() error {
-			return errors.Join(once(defaultClient, "http://"+n.addr+"/lua"), once(defaultClient, "http://"+n.addr+"/__health"))
-		})
-	}
-	awaitStatus("All 2 nodes are serving", "Nothing needs attention")
-}
 
 // TestBuildIdentity expects the same version and commit from all programs, the API and
 // the metrics.

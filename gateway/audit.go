@@ -8,7 +8,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/gateway/advice"
 	"github.com/binnacle-project/binnacle/gateway/engine/configfile"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // Audit says what a configuration that runs could do better.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
-	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
 // A file in YAML, rendered from a template, is checked as what it becomes.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/gateway/engine"
 	"github.com/binnacle-project/binnacle/internal/healthfile"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // publishHealth tells the health check of a container where the gateway serves its own file, raw.

@@ -12,7 +12,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/engine/configfile"
 	"github.com/binnacle-project/binnacle/internal/auth/redact"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // allowKey stands in the extra_config of a standalone gateway, and lists the references that it fills in.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/binnacle-project/binnacle/internal/auth/redact"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 func TestStandaloneFillsInAllowedReferences(t *testing.T) {

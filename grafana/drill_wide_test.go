@@ -24,11 +24,11 @@ import (
 	"github.com/prometheus/common/model"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/telemetry/activity"
+	"github.com/binnacle-project/binnacle/internal/telemetry/metrics"
 	reference "github.com/binnacle-project/binnacle/internal/testing/fleet"
 	"github.com/binnacle-project/binnacle/otlp"
 	"github.com/binnacle-project/binnacle/otlp/wire"
-	"github.com/binnacle-project/binnacle/telemetry/activity"
-	"github.com/binnacle-project/binnacle/telemetry/metrics"
 )
 
 var (

@@ -6,8 +6,8 @@ import (
 
 	"github.com/prometheus/prometheus/promql/parser"
 
-	"github.com/binnacle-project/binnacle/telemetry/metrics"
-	"github.com/binnacle-project/binnacle/telemetry/remote/dialect"
+	"github.com/binnacle-project/binnacle/internal/telemetry/metrics"
+	"github.com/binnacle-project/binnacle/internal/telemetry/remote/dialect"
 )
 
 // TestPanelsSuitRemoteEngines wants each query to survive the rewriting for both forms of histograms.

@@ -31,12 +31,12 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/telemetry/activity"
+	"github.com/binnacle-project/binnacle/internal/telemetry/metrics"
 	reference "github.com/binnacle-project/binnacle/internal/testing/fleet"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/otlp"
 	"github.com/binnacle-project/binnacle/otlp/wire"
-	"github.com/binnacle-project/binnacle/telemetry/activity"
-	"github.com/binnacle-project/binnacle/telemetry/metrics"
 )
 
 // A receiver is the telemetry of a manager.
@@ -227,7 +227,7 @@ func allQueries(t *testing.T) []string {
 	var rules struct {
 		Groups []struct{ Rules []struct{ Expr string } }
 	}
-	text, err := os.ReadFile("../alerting/rules/prometheus.yaml")
+	text, err := os.ReadFile("../packaging/alerts/prometheus.yaml")
 	if err := cmp.Or(err, yaml.Unmarshal(text, &rules)); err != nil {
 		t.Fatal(err)
 	}

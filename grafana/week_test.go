@@ -14,7 +14,7 @@ import (
 	"github.com/prometheus/prometheus/promql/parser"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/telemetry/metrics"
+	"github.com/binnacle-project/binnacle/internal/telemetry/metrics"
 )
 
 // week is the past of a small, steady cluster, written into a real store. The

@@ -11,7 +11,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/binnacle-project/binnacle/state/atomicfile"
+	"github.com/binnacle-project/binnacle/internal/storage/atomicfile"
 )
 
 // IssuerKey signs licenses. It belongs to their issuer, and need not be on a manager's

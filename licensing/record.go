@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/binnacle-project/binnacle/state"
+	"github.com/binnacle-project/binnacle/internal/storage/state"
 )
 
 // Keys in control state.

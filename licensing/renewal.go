@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/binnacle-project/binnacle/events"
-	"github.com/binnacle-project/binnacle/state"
+	"github.com/binnacle-project/binnacle/internal/logs/events"
+	"github.com/binnacle-project/binnacle/internal/storage/state"
 )
 
 // saveRenewal stores a verified license that starts later, in place of any other such. The caller holds mu.

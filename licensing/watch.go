@@ -10,9 +10,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/logs/events"
+	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
-	"github.com/binnacle-project/binnacle/state"
 )
 
 // watched is a file that is polled for changes. Time, size and inode are compared

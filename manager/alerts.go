@@ -12,8 +12,8 @@ import (
 
 	"github.com/prometheus/prometheus/rules"
 
-	"github.com/binnacle-project/binnacle/alerting/evaluator"
-	"github.com/binnacle-project/binnacle/alerting/notify"
+	"github.com/binnacle-project/binnacle/internal/alerting/evaluator"
+	"github.com/binnacle-project/binnacle/internal/alerting/notify"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall"
 	"github.com/binnacle-project/binnacle/manager/operatorapi"
 )

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/audit"
+	"github.com/binnacle-project/binnacle/internal/logs/audit"
+	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
-	"github.com/binnacle-project/binnacle/state"
 )
 
 // keyAuditHead holds the newest record of the audit log that the control state

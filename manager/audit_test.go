@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/audit"
+	"github.com/binnacle-project/binnacle/internal/logs/audit"
 )
 
 // auditRecords returns the audit log as its admin reads it, oldest first.

@@ -7,11 +7,11 @@ import (
 	"fmt"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/logs/events"
+	"github.com/binnacle-project/binnacle/internal/storage/damage"
+	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/manager/backup"
 	"github.com/binnacle-project/binnacle/manager/peering"
-	"github.com/binnacle-project/binnacle/state"
-	"github.com/binnacle-project/binnacle/state/damage"
 )
 
 // damaged records that a store found a damaged file and goes on without it.

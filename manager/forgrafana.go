@@ -9,8 +9,8 @@ import (
 
 	"github.com/prometheus/common/model"
 
+	tsmetrics "github.com/binnacle-project/binnacle/internal/telemetry/metrics"
 	"github.com/binnacle-project/binnacle/manager/internal/self/exposition"
-	tsmetrics "github.com/binnacle-project/binnacle/telemetry/metrics"
 )
 
 // This file writes what only dashboards need into the manager's own store.

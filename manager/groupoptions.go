@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/storage/state/etcd"
 	"github.com/binnacle-project/binnacle/manager/peering"
-	"github.com/binnacle-project/binnacle/state/etcd"
 )
 
 func (o Options) validateGroup() error {

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/logs/events"
 	"github.com/binnacle-project/binnacle/manager/backup"
 )
 

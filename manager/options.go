@@ -19,6 +19,8 @@ import (
 
 	"github.com/binnacle-project/binnacle/internal/auth/redact"
 	"github.com/binnacle-project/binnacle/internal/paths/urlprefix"
+	"github.com/binnacle-project/binnacle/internal/storage/state/etcd"
+	"github.com/binnacle-project/binnacle/internal/telemetry/traces"
 	"github.com/binnacle-project/binnacle/licensing"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
@@ -28,8 +30,6 @@ import (
 	"github.com/binnacle-project/binnacle/manager/sso"
 	"github.com/binnacle-project/binnacle/membership"
 	"github.com/binnacle-project/binnacle/otlp/forward"
-	"github.com/binnacle-project/binnacle/state/etcd"
-	"github.com/binnacle-project/binnacle/telemetry/traces"
 )
 
 // Options of a manager. DefaultOptions is the one home of defaults; cmd fills

@@ -10,51 +10,57 @@ import (
 	"testing"
 	"time"
 
-	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/logs/events"
 	"github.com/binnacle-project/binnacle/internal/testing/released"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
-// TestReleasedData opens the data folder and restores the snapshot of the last release that has
-// them, and expects the responses that the release gave.
+// TestReleasedData opens the data folders and restores the backups of the last release, and expects
+// the responses that the release gave.
 func TestReleasedData(t *testing.T) {
-	commits := released.WithData()
-	openReleasedData(t, commits[len(commits)-1:])
+	openReleasedManagers(t, func(a released.Archive) bool { return a.Commit == released.Last })
 }
 
-func openReleasedData(t *testing.T, commits []string) {
+func openReleasedManagers(t *testing.T, isChosen func(released.Archive) bool) {
 	parallel(t)
-	for _, commit := range commits {
-		t.Run(commit, func(t *testing.T) {
+	for _, a := range released.Archives(t, "manager") {
+		if !isChosen(a) {
+			continue
+		}
+		t.Run(a.String(), func(t *testing.T) {
 			parallel(t)
-			dir := released.Unpack(t, commit, "data")
-			compareReleased(t, dir, "manager", released.Recorded(t, commit, "state", "metrics", "traces"))
-
-			for _, name := range []string{"ca", "revocations"} { // as in a backup; b3688dc has no revocations
-				err := os.CopyFS(filepath.Join(dir, "restored", name), os.DirFS(filepath.Join(dir, "manager", name)))
-				if err != nil && !errors.Is(err, fs.ErrNotExist) {
-					t.Fatal(err)
-				}
-			}
-			snapshot, err := os.ReadFile(filepath.Join(dir, "binnacle.snapshot"))
-			if err != nil {
-				t.Fatal(err)
-			}
-			// Force keeps the restore from contacting the recorded members.
-			o := RestoreOptions{DataDir: filepath.Join(dir, "restored"), Force: true, Log: testkit.Log(t)}
-			if _, err := RestoreBackup(t.Context(), bytes.NewReader(snapshot), o); err != nil {
-				t.Fatal(err)
-			}
-			compareReleased(t, dir, "restored", released.Recorded(t, commit, "restored"))
-
-			if streamed, err := os.ReadFile(filepath.Join(dir, "streamed.backup")); err == nil { // it holds its keys
-				o.DataDir, o.IdentityFile = filepath.Join(dir, "streamed"), filepath.Join(dir, "backup.key")
-				if _, err := RestoreBackup(t.Context(), bytes.NewReader(streamed), o); err != nil {
-					t.Fatal(err)
-				}
-				compareReleased(t, dir, "streamed", released.Recorded(t, commit, "streamed"))
+			dir := a.Unpack(t)
+			compareReleased(t, dir, "manager", a.Recorded(t, "manager"))
+			if a.Has(t, "backup") {
+				copyReleasedKeys(t, dir, "restored")
+				restoreReleased(t, dir, "traffic.backup", RestoreOptions{DataDir: filepath.Join(dir, "restored")})
+				compareReleased(t, dir, "restored", a.Recorded(t, "backup"))
 			}
 		})
+	}
+}
+
+// copyReleasedKeys gives a new data folder what a plain backup lacks. The first release has no revocations.
+func copyReleasedKeys(t *testing.T, dir, data string) {
+	t.Helper()
+	for _, name := range []string{"ca", "revocations"} {
+		err := os.CopyFS(filepath.Join(dir, data, name), os.DirFS(filepath.Join(dir, "manager", name)))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			t.Fatal(err)
+		}
+	}
+}
+
+func restoreReleased(t *testing.T, dir, file string, o RestoreOptions) {
+	t.Helper()
+	backup, err := os.ReadFile(filepath.Join(dir, file))
+	if err != nil {
+		t.Fatal(err)
+	}
+	o.Force = true // keeps the restore from contacting the recorded members
+	o.Log = testkit.Log(t)
+	if _, err := RestoreBackup(t.Context(), bytes.NewReader(backup), o); err != nil {
+		t.Fatal(err)
 	}
 }
 
@@ -64,9 +70,14 @@ func compareReleased(t *testing.T, dir, data string, want released.Responses) {
 	t.Helper()
 	const century = 100 * 365 * 24 * time.Hour
 	o := DefaultOptions()
-	o.DataDir, o.TokensDir, o.LicenseKeys = filepath.Join(dir, data), filepath.Join(dir, "tokens"), filepath.Join(dir, "license/issuer.key.pub")
+	o.DataDir, o.TokensDir = filepath.Join(dir, data), filepath.Join(dir, "tokens")
+	issuer := filepath.Join(dir, "license/issuer.key.pub")
+	if _, err := os.Stat(issuer); err == nil {
+		o.LicenseKeys = issuer
+	}
 	o.HTTPAddr, o.NodeAddr, o.GossipAddr, o.OTLPGRPCAddr, o.OTLPHTTPAddr = "127.0.0.1:0", "127.0.0.1:0", GossipOff, "", ""
 	o.MetricsRetention, o.TracesRetention, o.ForgetAfter = century, century, 0
+	o.TrafficRetention, o.ConsumersRetention = century, century
 	m, err := New(o)
 	if err != nil {
 		t.Fatal(err)

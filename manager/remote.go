@@ -18,6 +18,11 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/krakend"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/telemetry/activity"
+	tsmetrics "github.com/binnacle-project/binnacle/internal/telemetry/metrics"
+	"github.com/binnacle-project/binnacle/internal/telemetry/remote"
+	"github.com/binnacle-project/binnacle/internal/telemetry/traces"
+	"github.com/binnacle-project/binnacle/internal/telemetry/traces/jaegerapi"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/traffic"
 	"github.com/binnacle-project/binnacle/manager/peering"
@@ -25,11 +30,6 @@ import (
 	"github.com/binnacle-project/binnacle/otlp/forward"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 	"github.com/binnacle-project/binnacle/rollout"
-	"github.com/binnacle-project/binnacle/telemetry/activity"
-	tsmetrics "github.com/binnacle-project/binnacle/telemetry/metrics"
-	"github.com/binnacle-project/binnacle/telemetry/remote"
-	"github.com/binnacle-project/binnacle/telemetry/traces"
-	"github.com/binnacle-project/binnacle/telemetry/traces/jaegerapi"
 )
 
 // coverageFile records since when the store and the remote engine have been written.

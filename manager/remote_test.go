@@ -10,9 +10,9 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/sparse"
+	"github.com/binnacle-project/binnacle/internal/telemetry/remote/remotetest"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/otlp/forward"
-	"github.com/binnacle-project/binnacle/telemetry/remote/remotetest"
 )
 
 func TestRefusingRemoteIsAnAlert(t *testing.T) {

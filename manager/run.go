@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/logs/events"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/operatorapi"
 	"github.com/binnacle-project/binnacle/manager/peering"

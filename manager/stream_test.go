@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/logs/events"
 )
 
 // TestActivityStream reads the stream as the page does, and sees it end when

@@ -6,15 +6,15 @@ import (
 	"runtime/debug"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/storage/diskspace"
+	tsmetrics "github.com/binnacle-project/binnacle/internal/telemetry/metrics"
+	"github.com/binnacle-project/binnacle/internal/telemetry/traces"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/manager/internal/keys/restore"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/pipeline"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
 	"github.com/binnacle-project/binnacle/manager/internal/self/clock"
 	"github.com/binnacle-project/binnacle/otlp"
-	"github.com/binnacle-project/binnacle/state/diskspace"
-	tsmetrics "github.com/binnacle-project/binnacle/telemetry/metrics"
-	"github.com/binnacle-project/binnacle/telemetry/traces"
 )
 
 // openTelemetry opens the stores of telemetry and their receiver, with the limits of the options.

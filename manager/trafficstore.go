@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
-	"github.com/binnacle-project/binnacle/state/damage"
+	"github.com/binnacle-project/binnacle/internal/storage/damage"
 )
 
 // trafficHistory returns how long the store of traffic keeps counts.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/membership/pki"
-	"github.com/binnacle-project/binnacle/state"
 )
 
 // Certificates issues all that a node needs to prove itself, for an enrollment or a renewal. A node

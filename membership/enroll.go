@@ -18,11 +18,11 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/events"
 	"github.com/binnacle-project/binnacle/internal/auth/loginlimit"
+	"github.com/binnacle-project/binnacle/internal/logs/events"
 	"github.com/binnacle-project/binnacle/internal/logs/eventsink"
+	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/membership/pki"
-	"github.com/binnacle-project/binnacle/state"
 )
 
 // maxConflicts limits the retries of an enrollment after a write conflict. Conflicts

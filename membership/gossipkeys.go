@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/logs/events"
+	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/membership/gossip"
-	"github.com/binnacle-project/binnacle/state"
 )
 
 // keyGossip is where the keyring is kept.

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/logs/events"
+	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/membership/gossip"
-	"github.com/binnacle-project/binnacle/state/statetest"
 )
 
 func TestRingAdvances(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/state/statetest"
+	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
 )
 
 func (r *Registry) lastProbe(id binnacle.NodeID) time.Time {

@@ -7,8 +7,8 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/membership/gossip"
-	"github.com/binnacle-project/binnacle/state"
 )
 
 // nodeTable holds the registered nodes in memory, and wakes those who wait for a change.

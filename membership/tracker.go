@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/state"
+	"github.com/binnacle-project/binnacle/internal/storage/state"
 )
 
 // tracker turns enrollments, polls and reports into signs of life, and numbers them for

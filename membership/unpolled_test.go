@@ -8,8 +8,8 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
 	"github.com/binnacle-project/binnacle/membership/gossip"
-	"github.com/binnacle-project/binnacle/state/statetest"
 )
 
 func TestNodeThatOnlyGossipsStaysListed(t *testing.T) {

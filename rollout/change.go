@@ -7,8 +7,8 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/events"
-	"github.com/binnacle-project/binnacle/state"
+	"github.com/binnacle-project/binnacle/internal/logs/events"
+	"github.com/binnacle-project/binnacle/internal/storage/state"
 )
 
 // change collects the writes of one transaction and the resulting updates to memory. It

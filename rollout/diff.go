@@ -14,7 +14,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/auth/credentials"
 	"github.com/binnacle-project/binnacle/internal/counts/route"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 	"github.com/binnacle-project/binnacle/rollout/configdiff"
 	"github.com/binnacle-project/binnacle/rollout/gate"
 	"github.com/binnacle-project/binnacle/rollout/measure"

@@ -8,10 +8,10 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/logs/events"
+	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/rollout"
-	"github.com/binnacle-project/binnacle/state/statetest"
 )
 
 const diedOfIt = api.WorkerDied + ", which was rolled back: worker: exit status 2: panic: boom\n\ngoroutine 1 [running]:\nmain.main()"

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/state/statetest"
+	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
 )
 
 func TestIncidentFailsItsRollout(t *testing.T) {

@@ -10,9 +10,9 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/logs/events"
 	"github.com/binnacle-project/binnacle/internal/report/words"
-	"github.com/binnacle-project/binnacle/state"
+	"github.com/binnacle-project/binnacle/internal/storage/state"
 )
 
 // flushBatch and flushBytes bound the ledgers stored in one transaction.

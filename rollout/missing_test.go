@@ -10,8 +10,8 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/telemetry/metrics"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
-	"github.com/binnacle-project/binnacle/telemetry/metrics"
 )
 
 // refuseForLack has the nodes without the canary stop serving for lack of ${env:KEY}, and then refuse the new

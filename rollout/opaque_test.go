@@ -8,7 +8,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/state/statetest"
+	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
 )
 
 // TestOpaqueGroup pushes what is no JSON: the group's first revision settles

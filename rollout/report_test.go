@@ -13,12 +13,12 @@ import (
 	"go.opentelemetry.io/collector/pdata/pmetric"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
+	"github.com/binnacle-project/binnacle/internal/telemetry/activity"
+	"github.com/binnacle-project/binnacle/internal/telemetry/metrics"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 	"github.com/binnacle-project/binnacle/rollout"
-	"github.com/binnacle-project/binnacle/state/statetest"
-	"github.com/binnacle-project/binnacle/telemetry/activity"
-	"github.com/binnacle-project/binnacle/telemetry/metrics"
 )
 
 // TestReportAddsUp uses the real roll-ups, because they are written with different

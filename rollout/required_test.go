@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
 	"github.com/binnacle-project/binnacle/rollout"
-	"github.com/binnacle-project/binnacle/state/statetest"
 )
 
 func TestRequiredPreview(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
-	"github.com/binnacle-project/binnacle/state/statetest"
 )
 
 // restored returns a manager from a backup with revision 1, and the orders for revisions 1 to 3.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/events"
-	"github.com/binnacle-project/binnacle/state"
+	"github.com/binnacle-project/binnacle/internal/logs/events"
+	"github.com/binnacle-project/binnacle/internal/storage/state"
 )
 
 // Plan returns what node id of group g should do now. The caller must not change

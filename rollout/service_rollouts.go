@@ -7,7 +7,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/logs/events"
 )
 
 // StartRollout starts a rollout of a revision to group g. When it returns, the rollout

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/state/statetest"
+	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
 )
 
 // Only binnacle-gateway still reads the oldest name of the block for rate limits.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/telemetry/metrics"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
-	"github.com/binnacle-project/binnacle/telemetry/metrics"
 )
 
 // loseVariable reports that some nodes serve nothing, because the revisions of their plans and those in stored lack a variable.

@@ -16,12 +16,12 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
+	"github.com/binnacle-project/binnacle/internal/telemetry/metrics"
 	reference "github.com/binnacle-project/binnacle/internal/testing/fleet"
 	"github.com/binnacle-project/binnacle/otlp"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 	"github.com/binnacle-project/binnacle/rollout"
-	"github.com/binnacle-project/binnacle/state/statetest"
-	"github.com/binnacle-project/binnacle/telemetry/metrics"
 )
 
 var largeNodes = flag.Int("large.nodes", 240, "nodes of the group in TestRolloutsInALargeGroup")

@@ -11,7 +11,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
-	"github.com/binnacle-project/binnacle/telemetry/metrics"
+	"github.com/binnacle-project/binnacle/internal/telemetry/metrics"
 )
 
 // leak leaves the group with revision 3, which has lost two validators of revision 2.

@@ -13,7 +13,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [test-e2e BINNACLE_RELEASES=all BINNACLE_BULK=1, race BINNACLE_BULK=1, test-truth, test-group, test-net, test-power, test-remote, drill-distributed drill-regions, dist test-dist, sim, fuzz, vulncheck]
+        target: [test-e2e BINNACLE_BULK=1, race BINNACLE_BULK=1, test-truth, test-group, test-net, test-power, test-remote, drill-distributed drill-regions, dist test-dist, sim, fuzz, vulncheck]
     steps:
       - uses: actions/checkout@v5
         with:

@@ -28,8 +28,8 @@ import (
 	"github.com/binnacle-project/binnacle/gateway"
 	"github.com/binnacle-project/binnacle/gateway/agent"
 	"github.com/binnacle-project/binnacle/gateway/worker"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 	"github.com/binnacle-project/binnacle/internal/storage/fileowner"
-	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
 // Exit codes.

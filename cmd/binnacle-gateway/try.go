@@ -10,7 +10,7 @@ import (
 	"github.com/binnacle-project/binnacle/cmd/internal/cli"
 	"github.com/binnacle-project/binnacle/cmd/internal/trying"
 	"github.com/binnacle-project/binnacle/gateway"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 func newTry() *cobra.Command {

@@ -8,9 +8,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/binnacle-project/binnacle/cmd/internal/cli"
+	"github.com/binnacle-project/binnacle/internal/storage/state/etcd"
 	"github.com/binnacle-project/binnacle/manager"
 	"github.com/binnacle-project/binnacle/manager/peering"
-	"github.com/binnacle-project/binnacle/state/etcd"
 )
 
 func groupFlags(f *pflag.FlagSet, o *manager.Options) {

@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 	"go.yaml.in/yaml/v3"
 
-	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/alerting"
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
@@ -138,10 +138,11 @@ them, pass an edited file to its --alert-rules.`,
 		Example: `  binnacle alert rules > /etc/prometheus/rules/binnacle.yaml
   binnacle alert rules --format grafana > /etc/grafana/provisioning/alerting/binnacle.yaml`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if format != "prometheus" && format != "grafana" {
+			file := map[string]func() ([]byte, error){"prometheus": alerting.PrometheusFile, "grafana": alerting.GrafanaFile}[format]
+			if file == nil {
 				return usageError{fmt.Errorf("--format %q: want prometheus or grafana", format)}
 			}
-			b, err := alerting.Files.ReadFile("rules/" + format + ".yaml")
+			b, err := file()
 			if err != nil {
 				return err
 			}

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/audit"
+	"github.com/binnacle-project/binnacle/internal/logs/audit"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 

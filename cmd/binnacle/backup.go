@@ -14,8 +14,8 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/storage/backupfile"
 	"github.com/binnacle-project/binnacle/internal/storage/fileowner"
+	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/internal/storage/tardir"
-	"github.com/binnacle-project/binnacle/state"
 )
 
 func newBackup(conn *connection) *cobra.Command {

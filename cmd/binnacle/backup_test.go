@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/binnacle-project/binnacle/state"
+	"github.com/binnacle-project/binnacle/internal/storage/state"
 )
 
 func TestBackupSaysWhyItOutgrowsASecret(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/binnacle-project/binnacle/state"
+	"github.com/binnacle-project/binnacle/internal/storage/state"
 )
 
 // maxSecretBytes is the size of the largest Kubernetes Secret, from which the Helm chart restores.

@@ -20,7 +20,7 @@ import (
 	"github.com/binnacle-project/binnacle/api/configschema"
 	"github.com/binnacle-project/binnacle/gateway/engine/configfile"
 	"github.com/binnacle-project/binnacle/internal/report/words"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 func newConfig(conn *connection) *cobra.Command {

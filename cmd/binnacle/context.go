@@ -12,9 +12,10 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/binnacle-project/binnacle/state/atomicfile"
 	"github.com/spf13/cobra"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/binnacle-project/binnacle/internal/storage/atomicfile"
 )
 
 // contexts is the file that names the clusters a person works with. It holds

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/binnacle-project/binnacle/demo"
+	"github.com/binnacle-project/binnacle/cmd/internal/demo"
 )
 
 func newDemo(conn *connection) *cobra.Command {

@@ -13,9 +13,9 @@ import (
 
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/schema/exactjson"
-	"github.com/binnacle-project/binnacle/krakendfile"
-	"github.com/binnacle-project/binnacle/krakendfile/endpoints"
-	"github.com/binnacle-project/binnacle/krakendfile/jsonedit"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile/endpoints"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile/jsonedit"
 )
 
 type object = map[string]any

@@ -17,7 +17,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/binnacle-project/binnacle/state/atomicfile"
+	"github.com/binnacle-project/binnacle/internal/storage/atomicfile"
 )
 
 // Options say which service becomes a node of which cluster.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // TestRules has each rule apply to one configuration and not to another.

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/binnacle-project/binnacle/gateway/engine"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // checkExemption finds out whether the running revision needs a permission that this

@@ -14,7 +14,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/gateway/agent/program"
 	"github.com/binnacle-project/binnacle/gateway/agent/relay"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 	"github.com/binnacle-project/binnacle/licensing"
 )
 

@@ -15,7 +15,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/agent/process"
 	"github.com/binnacle-project/binnacle/gateway/control"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 const (

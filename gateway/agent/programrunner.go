@@ -9,7 +9,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/agent/process"
 	"github.com/binnacle-project/binnacle/gateway/agent/program"
 	"github.com/binnacle-project/binnacle/gateway/engine"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // maxUnhealthy is the number of consecutive failed probes, one a second, after which a

@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	"github.com/binnacle-project/binnacle/internal/auth/redact"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // redactor remembers the values of ${env:…} and ${file:…} of the latest configurations, and masks

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // mark sets every text of v to text, also those behind pointers and in lists.

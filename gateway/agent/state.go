@@ -14,8 +14,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/binnacle-project/binnacle/internal/storage/atomicfile"
 	"github.com/binnacle-project/binnacle/internal/storage/filelock"
-	"github.com/binnacle-project/binnacle/state/atomicfile"
 )
 
 // stateDir is the node's persistent state. Each file is

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 const someValidator = `"auth/validator": {"alg": "RS256", "jwk_url": "https://a"}`

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
-	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
 // trustedPeer trusts the address that httptest gives its requests.

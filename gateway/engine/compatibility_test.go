@@ -17,7 +17,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/describe"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 var update = flag.Bool("update", false, "rewrite the files that are generated from the table")

@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-// This file generates the endpoints and the requests of TestCallsDifferOnlyByNamedRules.
+// This file generates the endpoints and the requests of TestCallsAreThoseOfTheLastRelease.
 
 // These placeholders get the generated value. All others get a plain one.
 const (
@@ -53,7 +53,7 @@ var pathChecks = map[string][2]string{
 	"prefix":     {"", `"modifier/lua-backend": {"pre": "local r = request.load(); r:url('$HOST/v2' .. r:path())"}`},
 }
 
-// A generatedRequest is a request, with what the rules need to know about its endpoint.
+// A generatedRequest is a request, with what a failure shows of its endpoint.
 type generatedRequest struct {
 	endpoint, pattern string
 	varied, value     string // the placeholder, and its value as JSON

@@ -22,9 +22,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
-const defaultCallSeed = 1
-
-var callSeed = flag.Uint64("call-seed", defaultCallSeed, "the seed of TestCallsDifferOnlyByNamedRules")
+var callSeed = flag.Uint64("call-seed", 1, "the seed of TestCallsAreThoseOfTheLastRelease")
 
 // A callOutcome is what the last backend and the client got for one request.
 type callOutcome struct {
@@ -76,9 +74,9 @@ func (c *callRecorder) play(t *testing.T, r *http.Request) callOutcome {
 	return outcome
 }
 
-// startReleasedGateway runs the gateway of a released commit, and returns its URL.
-func startReleasedGateway(t *testing.T, commit string, config []byte) string {
-	program := filepath.Join(released.Build(t, commit), "binnacle-gateway")
+// startReleasedGateway runs the gateway of the last release, and returns its URL.
+func startReleasedGateway(t *testing.T, config []byte) string {
+	program := filepath.Join(released.Build(t), "binnacle-gateway")
 	file, port := filepath.Join(t.TempDir(), "krakend.json"), testkit.FreePort(t)
 	if err := os.WriteFile(file, fmt.Appendf(nil, `{"listen_ip": "127.0.0.1", "port": %d, %s`, port, config[1:]), 0o600); err != nil {
 		t.Fatal(err)
@@ -89,7 +87,7 @@ func startReleasedGateway(t *testing.T, commit string, config []byte) string {
 	}
 	t.Cleanup(func() { _ = cmd.Wait() })
 	base := fmt.Sprint("http://127.0.0.1:", port)
-	testkit.WaitFor(t, "the gateway of "+commit, func() bool {
+	testkit.WaitFor(t, "the released gateway", func() bool {
 		resp, err := http.Get(base + "/__health")
 		return err == nil && resp.Body.Close() == nil
 	})
@@ -103,19 +101,9 @@ func startCurrentGateway(t *testing.T, config []byte) string {
 	return server.URL
 }
 
-// TestCallsDifferOnlyByNamedRules sends generated requests to this gateway and to released ones.
-// Their backend calls and responses must be equal, except where a named rule says otherwise.
-// Each release is compared with this gateway, so a break that the last one brought is found too.
-func TestCallsDifferOnlyByNamedRules(t *testing.T) {
-	if last := released.Commits[len(released.Commits)-1]; callRulesSince[last] == nil {
-		t.Errorf("callRulesSince lacks the release %s", last)
-	}
-	for _, commit := range slices.Sorted(maps.Keys(callRulesSince)) {
-		t.Run(commit, func(t *testing.T) { compareCalls(t, commit, callRulesSince[commit]) })
-	}
-}
-
-func compareCalls(t *testing.T, commit string, rules []callRule) {
+// TestCallsAreThoseOfTheLastRelease sends generated requests to this gateway and to the released one.
+// Their backend calls and responses must be equal.
+func TestCallsAreThoseOfTheLastRelease(t *testing.T) {
 	const patterns = 150
 	random := rand.New(rand.NewPCG(*callSeed, 0))
 	var endpoints []string
@@ -141,12 +129,11 @@ func compareCalls(t *testing.T, commit string, rules []callRule) {
 	recorder := new(callRecorder)
 	host := mockURL(t, recorder.ServeHTTP)
 
-	used := map[string]int{}
 	const service = `"@allow_references": {"env": ["SHOP_*"]}, "router": {"return_error_msg": true, "disable_path_decoding": %t},
 		"@comment": "${env:SHOP_AUDIENCE} ${env:SHOP_ORIGIN} ${env:SHOP_ACCOUNT}"`
 	for _, undecoded := range []bool{false, true} {
 		config := withService(host, fmt.Sprintf(service, undecoded), strings.ReplaceAll(strings.Join(endpoints, ","), "$HOST", host))
-		old := startReleasedGateway(t, commit, config)
+		old := startReleasedGateway(t, config)
 		current := startCurrentGateway(t, config)
 		for _, r := range requests {
 			if undecoded && r.varied != variedParameter { // the setting concerns only parameters
@@ -154,42 +141,9 @@ func compareCalls(t *testing.T, commit string, rules []callRule) {
 			}
 			now := recorder.play(t, r.to(t, current))
 			was := recorder.play(t, r.to(t, old))
-			used["requests"]++
-			if !explains(rules, r, was, now, used) {
-				t.Errorf("seed %d: %+v:\n%s: %+v\n     now: %+v", *callSeed, r, commit, was, now)
+			if now != was {
+				t.Errorf("seed %d: %+v:\nwas: %+v\nnow: %+v", *callSeed, r, was, now)
 			}
 		}
 	}
-	t.Logf("differences by rule: %v", used)
-
-	var notes []byte
-	for _, file := range []string{"../../docs/upgrading.md", "../../docs/upgrading-older.md", "../../CHANGELOG.md"} {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		notes = append(notes, text...)
-	}
-	for _, rule := range rules {
-		if !strings.Contains(string(notes), "| "+rule.name+" |") {
-			t.Errorf("the upgrade notes lack the rule %q", rule.name)
-		}
-		if used[rule.name] == 0 && *callSeed == defaultCallSeed {
-			t.Errorf("no request falls under the rule %q", rule.name)
-		}
-	}
-}
-
-// explains reports whether rules turn the outcome was into is. It counts the rules that take part.
-func explains(rules []callRule, r generatedRequest, was, is callOutcome, used map[string]int) bool {
-	for _, rule := range rules {
-		if was == is {
-			break
-		}
-		if next := rule.apply(r, was, is); next != was {
-			was = next
-			used[rule.name]++
-		}
-	}
-	return was == is
 }

@@ -1,7 +1,5 @@
 package engine
 
-import "github.com/binnacle-project/binnacle/gateway/engine/internal/modules/ratelimit"
-
 import (
 	"context"
 	"errors"
@@ -18,9 +16,10 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/ratelimit"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/wsproxy"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // defaultBuildTimeout is generous: builds take milliseconds, but a module may

@@ -17,8 +17,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
-	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
 func TestPathChoices(t *testing.T) {

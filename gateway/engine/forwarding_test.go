@@ -17,8 +17,8 @@ import (
 	"testing"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/urlpattern"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
-	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
 func TestTruncatedResponsesFail(t *testing.T) {

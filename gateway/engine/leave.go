@@ -8,7 +8,7 @@ import (
 	"github.com/luraproject/lura/v2/transport/http/server"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/node"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // Leave holds the permissions on this machine of a configuration written by others. The

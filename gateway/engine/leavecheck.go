@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // Violations returns the faults that a merged and resolved revision has on this machine

@@ -24,7 +24,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/try"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/paths/routing"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // This file connects package preview to the engine: Sample is the worker's side, and Preview that

@@ -6,7 +6,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/otel"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/proxyblock"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // AllowList says which references a node's owner allows revisions to use.

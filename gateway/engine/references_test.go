@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/binnacle-project/binnacle/internal/auth/redact"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // TestReferencesInBackends: what nodes fill in is no fault, and what stands in the

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
-	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
 // The marked value stands for a secret: in a text, and in an address.

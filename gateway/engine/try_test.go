@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // trialConfig returns a configuration with one endpoint. $HOST stands for the backend.

@@ -24,7 +24,7 @@ import (
 // TestCorpusAgainstTheLastRelease plays the corpus on this version and on the last release. A
 // request whose response or backend calls differ must quote its upgrade note.
 func TestCorpusAgainstTheLastRelease(t *testing.T) {
-	program := filepath.Join(released.Build(t, released.Commits[len(released.Commits)-1]), "binnacle-gateway")
+	program := filepath.Join(released.Build(t), "binnacle-gateway")
 	changelog, err := os.ReadFile("../../CHANGELOG.md")
 	if err != nil {
 		t.Fatal(err)

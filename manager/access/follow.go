@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
-	"github.com/binnacle-project/binnacle/state"
 )
 
 const prefixAll = "access/"

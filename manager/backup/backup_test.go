@@ -14,9 +14,9 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
+	"github.com/binnacle-project/binnacle/internal/storage/state"
+	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
-	"github.com/binnacle-project/binnacle/state"
-	"github.com/binnacle-project/binnacle/state/statetest"
 )
 
 // source is a data directory with some keys, and a state with some more.

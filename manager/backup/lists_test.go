@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/binnacle-project/binnacle/state"
+	"github.com/binnacle-project/binnacle/internal/storage/state"
 )
 
 func TestBackupHoldsCredentialLists(t *testing.T) {

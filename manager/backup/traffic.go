@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/internal/storage/backupfile"
-	"github.com/binnacle-project/binnacle/state/damage"
-	"github.com/binnacle-project/binnacle/state/diskspace"
+	"github.com/binnacle-project/binnacle/internal/storage/damage"
+	"github.com/binnacle-project/binnacle/internal/storage/diskspace"
 )
 
 const (

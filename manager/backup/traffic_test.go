@@ -13,7 +13,7 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
-	"github.com/binnacle-project/binnacle/state/statetest"
+	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
 )
 
 // sparseTraffic stands for a history of any size, which takes no disk.

@@ -3,8 +3,8 @@ package health
 import (
 	"strings"
 
-	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/alerting"
 )
 
 const alertsLink = "/alerts"

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/alerting"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
+	"github.com/binnacle-project/binnacle/internal/logs/events"
 )
 
 func sentence(phrases []api.Phrase) string {

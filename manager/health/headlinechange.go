@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/logs/events"
 )
 
 // badDeployKey marks the trouble of a service that runs a failed deploy. It is in no list of troubles, because

@@ -8,7 +8,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/logs/events"
 )
 
 func inStaging(n *api.Node) { n.Managed, n.Group, n.Version = false, "shop-staging", "1.4.0" }

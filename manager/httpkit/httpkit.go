@@ -12,7 +12,7 @@ import (
 	"strconv"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/state"
+	"github.com/binnacle-project/binnacle/internal/storage/state"
 )
 
 // HandlerFunc is a handler that returns its error to the one adapter that

@@ -12,10 +12,15 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/alerting/notify"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/audit"
-	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/alerting/notify"
+	"github.com/binnacle-project/binnacle/internal/logs/audit"
+	"github.com/binnacle-project/binnacle/internal/logs/events"
+	"github.com/binnacle-project/binnacle/internal/storage/state"
+	"github.com/binnacle-project/binnacle/internal/telemetry/activity"
+	"github.com/binnacle-project/binnacle/internal/telemetry/metrics"
+	"github.com/binnacle-project/binnacle/internal/telemetry/traces"
+	"github.com/binnacle-project/binnacle/internal/telemetry/traces/jaegerapi"
 	"github.com/binnacle-project/binnacle/licensing"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
@@ -36,11 +41,6 @@ import (
 	"github.com/binnacle-project/binnacle/manager/sso"
 	"github.com/binnacle-project/binnacle/membership"
 	"github.com/binnacle-project/binnacle/rollout"
-	"github.com/binnacle-project/binnacle/state"
-	"github.com/binnacle-project/binnacle/telemetry/activity"
-	"github.com/binnacle-project/binnacle/telemetry/metrics"
-	"github.com/binnacle-project/binnacle/telemetry/traces"
-	"github.com/binnacle-project/binnacle/telemetry/traces/jaegerapi"
 )
 
 // Options of New. All are needed unless their comment says otherwise. They do not grow with

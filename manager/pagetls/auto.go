@@ -21,7 +21,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/binnacle-project/binnacle/state/atomicfile"
+	"github.com/binnacle-project/binnacle/internal/storage/atomicfile"
 )
 
 // Files of the authority within its folder.

@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/binnacle-project/binnacle/state/atomicfile"
-	"github.com/binnacle-project/binnacle/state/etcd"
+	"github.com/binnacle-project/binnacle/internal/storage/atomicfile"
+	"github.com/binnacle-project/binnacle/internal/storage/state/etcd"
 )
 
 const (

@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
-	"github.com/binnacle-project/binnacle/state"
 )
 
 // Headers that tell the leader how a forwarded request first arrived.

@@ -16,8 +16,8 @@ import (
 	"strings"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/storage/atomicfile"
 	"github.com/binnacle-project/binnacle/membership/pki"
-	"github.com/binnacle-project/binnacle/state/atomicfile"
 )
 
 // Files below the data directory. The identity lies with the control state, so a

@@ -15,10 +15,10 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/auth/declared"
+	"github.com/binnacle-project/binnacle/internal/storage/atomicfile"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 	"github.com/binnacle-project/binnacle/membership"
 	"github.com/binnacle-project/binnacle/membership/pki"
-	"github.com/binnacle-project/binnacle/state/atomicfile"
 )
 
 const (

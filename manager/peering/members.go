@@ -9,10 +9,10 @@ import (
 	"slices"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/logs/events"
+	"github.com/binnacle-project/binnacle/internal/storage/state"
+	"github.com/binnacle-project/binnacle/internal/storage/state/etcd"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
-	"github.com/binnacle-project/binnacle/state"
-	"github.com/binnacle-project/binnacle/state/etcd"
 )
 
 const prefixMembers = "managers/members/"

@@ -12,10 +12,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/binnacle-project/binnacle/internal/storage/state"
+	"github.com/binnacle-project/binnacle/internal/storage/state/etcd"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 	"github.com/binnacle-project/binnacle/membership/pki"
-	"github.com/binnacle-project/binnacle/state"
-	"github.com/binnacle-project/binnacle/state/etcd"
 )
 
 // keyCluster names the cluster whose state an external etcd holds.

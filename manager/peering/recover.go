@@ -10,10 +10,10 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/binnacle-project/binnacle/internal/storage/atomicfile"
+	"github.com/binnacle-project/binnacle/internal/storage/state"
+	"github.com/binnacle-project/binnacle/internal/storage/state/etcd"
 	"github.com/binnacle-project/binnacle/membership/pki"
-	"github.com/binnacle-project/binnacle/state"
-	"github.com/binnacle-project/binnacle/state/atomicfile"
-	"github.com/binnacle-project/binnacle/state/etcd"
 )
 
 // Recover makes the stopped manager of dataDir a group of one, from its own copy of

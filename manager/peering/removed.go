@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
-	"github.com/binnacle-project/binnacle/state"
 )
 
 // prefixRemoved has a key for the id of each removed manager. A list of members would not

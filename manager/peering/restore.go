@@ -15,9 +15,9 @@ import (
 	"sync"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/storage/atomicfile"
+	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/membership/pki"
-	"github.com/binnacle-project/binnacle/state"
-	"github.com/binnacle-project/binnacle/state/atomicfile"
 )
 
 // keyOwner names the cluster whose key was last used with this state. Unlike keyCluster, it

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/binnacle-project/binnacle/state"
-	"github.com/binnacle-project/binnacle/state/etcd"
-	"github.com/binnacle-project/binnacle/state/statetest"
+	"github.com/binnacle-project/binnacle/internal/storage/state"
+	"github.com/binnacle-project/binnacle/internal/storage/state/etcd"
+	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
 )
 
 // The clock stands still in this test, so a loop that polls would miss each change.

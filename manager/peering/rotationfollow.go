@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/binnacle-project/binnacle/state"
-	"github.com/binnacle-project/binnacle/state/etcd"
+	"github.com/binnacle-project/binnacle/internal/storage/state"
+	"github.com/binnacle-project/binnacle/internal/storage/state/etcd"
 )
 
 // settleFor is how long managers still accept each other by the old key after all have the new

@@ -24,16 +24,16 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/storage/damage"
+	"github.com/binnacle-project/binnacle/internal/telemetry/activity"
+	tsmetrics "github.com/binnacle-project/binnacle/internal/telemetry/metrics"
+	"github.com/binnacle-project/binnacle/internal/telemetry/traces"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
 	"github.com/binnacle-project/binnacle/manager/peering"
 	"github.com/binnacle-project/binnacle/otlp"
 	"github.com/binnacle-project/binnacle/otlp/wire"
-	"github.com/binnacle-project/binnacle/state/damage"
-	"github.com/binnacle-project/binnacle/telemetry/activity"
-	tsmetrics "github.com/binnacle-project/binnacle/telemetry/metrics"
-	"github.com/binnacle-project/binnacle/telemetry/traces"
 )
 
 // cluster is a group of Replicators with real stores, and five nodes that send to them.

@@ -13,12 +13,12 @@ import (
 	"sync"
 	"time"
 
+	"github.com/binnacle-project/binnacle/internal/storage/atomicfile"
+	"github.com/binnacle-project/binnacle/internal/storage/damage"
 	"github.com/binnacle-project/binnacle/internal/storage/tardir"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/peering"
-	"github.com/binnacle-project/binnacle/state/atomicfile"
-	"github.com/binnacle-project/binnacle/state/damage"
 )
 
 // A copy is a tar archive of the stores' folders and the progress file. While its

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/state/diskqueue"
+	"github.com/binnacle-project/binnacle/internal/storage/diskqueue"
 )
 
 var testEntry = entry{kindTraces, binnacle.Origin{Managed: true, Cluster: "c", Node: "n", Group: "g", Revision: 7, Peer: netip.MustParseAddr("2001:db8::1")}, []byte("body")}

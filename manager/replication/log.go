@@ -14,8 +14,8 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/storage/diskqueue"
 	"github.com/binnacle-project/binnacle/manager/peering"
-	"github.com/binnacle-project/binnacle/state/diskqueue"
 )
 
 var logFormat = diskqueue.Format{Suffix: ".frames", Magic: "binnacle-replication v1\n", Order: binary.BigEndian, Cursor: "cursor", CursorChecksum: true}

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/binnacle-project/binnacle/state/diskqueue"
+	"github.com/binnacle-project/binnacle/internal/storage/diskqueue"
 )
 
 // page is the answer to one read of a log:

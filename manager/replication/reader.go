@@ -11,12 +11,12 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/binnacle-project/binnacle/internal/storage/diskqueue"
+	"github.com/binnacle-project/binnacle/internal/telemetry/traces"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 	"github.com/binnacle-project/binnacle/manager/peering"
 	"github.com/binnacle-project/binnacle/otlp"
 	"github.com/binnacle-project/binnacle/otlp/wire"
-	"github.com/binnacle-project/binnacle/state/diskqueue"
-	"github.com/binnacle-project/binnacle/telemetry/traces"
 )
 
 const (

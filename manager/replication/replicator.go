@@ -23,14 +23,14 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
+	"github.com/binnacle-project/binnacle/internal/storage/damage"
+	"github.com/binnacle-project/binnacle/internal/storage/format"
+	"github.com/binnacle-project/binnacle/internal/telemetry/activity"
+	tsmetrics "github.com/binnacle-project/binnacle/internal/telemetry/metrics"
+	"github.com/binnacle-project/binnacle/internal/telemetry/traces"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 	"github.com/binnacle-project/binnacle/manager/peering"
 	"github.com/binnacle-project/binnacle/otlp"
-	"github.com/binnacle-project/binnacle/state/damage"
-	"github.com/binnacle-project/binnacle/state/format"
-	"github.com/binnacle-project/binnacle/telemetry/activity"
-	tsmetrics "github.com/binnacle-project/binnacle/telemetry/metrics"
-	"github.com/binnacle-project/binnacle/telemetry/traces"
 )
 
 // Group is what replication uses of a *peering.Group.

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/binnacle-project/binnacle/state/damage"
+	"github.com/binnacle-project/binnacle/internal/storage/damage"
 )
 
 // restore fills empty stores from a peer and loads the progress. Where it is unknown

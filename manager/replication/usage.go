@@ -6,8 +6,8 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/internal/storage/diskqueue"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
-	"github.com/binnacle-project/binnacle/state/diskqueue"
 )
 
 // Usage is the store of the count by consumer. It takes reports in any order, and more than once.

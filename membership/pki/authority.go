@@ -21,7 +21,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/state/atomicfile"
+	"github.com/binnacle-project/binnacle/internal/storage/atomicfile"
 )
 
 // Lifetimes of certificates.

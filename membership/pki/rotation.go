@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/binnacle-project/binnacle/state/atomicfile"
+	"github.com/binnacle-project/binnacle/internal/storage/atomicfile"
 )
 
 // keyringFile takes precedence over caKeyFile and caCertFile from the first rotation on. Being one file, it

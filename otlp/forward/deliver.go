@@ -11,8 +11,8 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/storage/diskqueue"
 	"github.com/binnacle-project/binnacle/internal/wait/retry"
-	"github.com/binnacle-project/binnacle/state/diskqueue"
 )
 
 const (

@@ -13,8 +13,8 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
-	"github.com/binnacle-project/binnacle/state/damage"
-	"github.com/binnacle-project/binnacle/state/diskqueue"
+	"github.com/binnacle-project/binnacle/internal/storage/damage"
+	"github.com/binnacle-project/binnacle/internal/storage/diskqueue"
 )
 
 const (

@@ -3,7 +3,7 @@ package forward
 import (
 	"encoding/binary"
 
-	"github.com/binnacle-project/binnacle/state/diskqueue"
+	"github.com/binnacle-project/binnacle/internal/storage/diskqueue"
 )
 
 // record is one request on its way. In the queue it is stored as

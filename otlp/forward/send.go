@@ -6,8 +6,8 @@ import (
 	"io"
 	"time"
 
+	"github.com/binnacle-project/binnacle/internal/storage/diskqueue"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
-	"github.com/binnacle-project/binnacle/state/diskqueue"
 )
 
 // stopGrace is how long a stop waits for the records that are partly sent. The next start would repeat them.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/binnacle-project/binnacle/state/diskqueue"
+	"github.com/binnacle-project/binnacle/internal/storage/diskqueue"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/schema/effective"
 	"github.com/binnacle-project/binnacle/internal/schema/effective/changes"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // effectKinds lists the changes that a diff names. It shows all others as fields.

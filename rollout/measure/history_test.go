@@ -12,9 +12,9 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/telemetry/metrics"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/rollout/gate"
-	"github.com/binnacle-project/binnacle/telemetry/metrics"
 )
 
 // TestHistory writes the roll-ups of two nodes into a store, for five hours. For ten

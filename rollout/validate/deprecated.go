@@ -1,6 +1,6 @@
 package validate
 
-import "github.com/binnacle-project/binnacle/krakendfile"
+import "github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 
 // StageParse is the stage of a fault in the syntax or the types.
 //

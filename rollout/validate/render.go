@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // renderOutput has room for the 16 MiB that a template may render to, in base64.

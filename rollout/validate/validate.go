@@ -6,7 +6,7 @@ import (
 	"context"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // Validator checks configurations. It is safe for concurrent use.

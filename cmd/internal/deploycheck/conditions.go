@@ -11,7 +11,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/schema/blocks"
 	"github.com/binnacle-project/binnacle/internal/schema/effective"
 	"github.com/binnacle-project/binnacle/internal/schema/effective/changes"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // This file compiles the conditions of a file as binnacle-gateway does. KrakenD starts with one that does not compile,

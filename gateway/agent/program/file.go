@@ -11,8 +11,8 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/binnacle-project/binnacle/krakendfile"
-	"github.com/binnacle-project/binnacle/state/atomicfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/storage/atomicfile"
 )
 
 // changedByHand returns the file's content and whether somebody else wrote it.

@@ -11,7 +11,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/state/diskqueue"
+	"github.com/binnacle-project/binnacle/internal/storage/diskqueue"
 )
 
 // spool keeps exports on disk while the manager is away, one in each record of a queue

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // Flexible is KrakenD's flexible configuration: a file that is a Go template,

@@ -12,7 +12,7 @@ import (
 	"text/template"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // RenderSources renders a flexible configuration from its sources alone. It reads

@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/martian/v3/parse"
 
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // Fault is what is wrong with a block.

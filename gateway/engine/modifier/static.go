@@ -13,7 +13,7 @@ import (
 	"github.com/google/martian/v3/parse"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/node"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // files is static.Modifier: it responds with files instead of the backend.

@@ -12,7 +12,7 @@ import (
 	"slices"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/state/atomicfile"
+	"github.com/binnacle-project/binnacle/internal/storage/atomicfile"
 )
 
 // Journal keeps a list in a file. Changes are appended, and the file is rewritten when most of

@@ -16,7 +16,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/paths/doors"
 	"github.com/binnacle-project/binnacle/internal/schema/blocks"
 	"github.com/binnacle-project/binnacle/internal/schema/exactjson"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // Settings are those of the service, an endpoint or a backend, with references as they are written.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/internal/schema/blocks"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // The kinds of limits, as sentences name them.

@@ -8,7 +8,7 @@ import (
 	"github.com/luraproject/lura/v2/encoding"
 
 	"github.com/binnacle-project/binnacle/internal/paths/routing"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // This file follows a backend's response to the client, as far as the file decides its status and its body.

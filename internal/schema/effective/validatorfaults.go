@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // This file finds the settings under which no token passes, in the order in which krakend-jose meets them.

@@ -9,8 +9,8 @@ import (
 	"io"
 	"math"
 
+	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/internal/storage/tardir"
-	"github.com/binnacle-project/binnacle/state"
 )
 
 const countsMagic = "BNCOUNT1"

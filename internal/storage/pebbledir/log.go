@@ -12,7 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/record"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/binnacle-project/binnacle/state/recordlog"
+	"github.com/binnacle-project/binnacle/internal/storage/recordlog"
 )
 
 // repairLogs rewrites each damaged log with its intact records, because Pebble

@@ -13,7 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/binnacle-project/binnacle/state/damage"
+	"github.com/binnacle-project/binnacle/internal/storage/damage"
 )
 
 // pebbleFormat is pinned, so that upgrading Pebble never changes stored data by

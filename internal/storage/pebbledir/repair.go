@@ -10,7 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/binnacle-project/binnacle/state/damage"
+	"github.com/binnacle-project/binnacle/internal/storage/damage"
 )
 
 // corruptions carries reports of corrupt files from Pebble's goroutines to

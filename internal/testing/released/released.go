@@ -1,6 +1,6 @@
-// Package released gives tests the record of each release: lists of its public names,
-// data that it stored, and what its API returned for these data. README.md describes
-// the files. Only tests import the package.
+// Package released gives tests the record of the releases: the documented names of the last one, the
+// data that each one stored, and what its API returned for these data. README.md describes the files.
+// Only tests import the package.
 package released
 
 import (
@@ -9,6 +9,7 @@ import (
 	"embed"
 	"errors"
 	"io"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -26,38 +27,54 @@ var commitList string
 // Commits are the releases, oldest first.
 var Commits = strings.Fields(commitList)
 
+// Last is the release whose programs and names this version works with.
+var Last = Commits[len(Commits)-1]
+
 // Newest is a time shortly after the last data were recorded.
-var Newest = time.Date(2026, 12, 31, 21, 0, 0, 0, time.UTC)
+var Newest = time.Date(2027, 1, 5, 6, 33, 0, 0, time.UTC)
 
 //go:embed testdata
 var files embed.FS
 
-// withoutData are the releases that raised no format version, and so have only their lists.
-var withoutData = []string{"275c3f23", "02899b12", "fd222f53", "eb6c9972"}
-
-// WithData returns the releases whose stored data are recorded, oldest first.
-func WithData() []string {
-	return slices.DeleteFunc(slices.Clone(Commits), func(commit string) bool { return slices.Contains(withoutData, commit) })
+// An Archive holds what the programs of a release have stored.
+type Archive struct {
+	// Commit is that of the release, and Name that of the file without its extension.
+	Commit, Name string
 }
 
-func read(t testing.TB, commit, name string) []byte {
+func (a Archive) String() string { return a.Commit + "-" + a.Name }
+
+// Archives returns the archives of all releases that have responses for a part, such as "manager", oldest first.
+func Archives(t testing.TB, part string) (list []Archive) {
 	t.Helper()
-	b, err := files.ReadFile(path.Join("testdata", commit, name))
+	for _, commit := range Commits {
+		for _, section := range slices.Sorted(maps.Keys(sectionsOf(t, commit))) {
+			name, hasPart := strings.CutSuffix(section, " "+part)
+			if hasPart {
+				list = append(list, Archive{commit, name})
+			}
+		}
+	}
+	if len(list) == 0 {
+		t.Fatalf("no archive has the part %q", part)
+	}
+	return list
+}
+
+func read(t testing.TB, folder, name string) []byte {
+	t.Helper()
+	b, err := files.ReadFile(path.Join("testdata", folder, name))
 	if err != nil {
 		t.Fatal(err)
 	}
 	return b
 }
 
-// List returns the entries of a list, such as "routes", of all releases.
-func List(t testing.TB, name string) (entries []string) {
+// List returns the entries of a list of the last release's names, such as "routes".
+func List(t testing.TB, name string) []string {
 	t.Helper()
-	for _, commit := range Commits {
-		for line := range strings.Lines(string(read(t, commit, name+".txt"))) {
-			entries = append(entries, strings.TrimSpace(line))
-		}
-	}
-	return entries
+	text := string(read(t, "names", name+".txt"))
+	return strings.Split(strings.TrimSpace(text), "\n")
 }
 
 // Require fails the test for each entry of a list that is not present.
@@ -65,16 +82,16 @@ func Require(t testing.TB, list string, present func(entry string) bool) {
 	t.Helper()
 	for _, entry := range List(t, list) {
 		if !present(entry) {
-			t.Errorf("%s: %q was released, and is missing or has changed; restore it and add the new form beside it", list, entry)
+			t.Errorf("%s: %q was released, and is missing or has changed; CONTRIBUTING.md says when it may", list, entry)
 		}
 	}
 }
 
-// Unpack extracts the archive "data" or "group" of a release into a temporary folder.
-func Unpack(t testing.TB, commit, archive string) (dir string) {
+// Unpack extracts the archive into a temporary folder.
+func (a Archive) Unpack(t testing.TB) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
-	z, err := zstd.NewReader(bytes.NewReader(read(t, commit, archive+".tar.zst")))
+	z, err := zstd.NewReader(bytes.NewReader(read(t, a.Commit, a.Name+".tar.zst")))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -88,7 +105,7 @@ func Unpack(t testing.TB, commit, archive string) (dir string) {
 			err = extract(filepath.Join(dir, h.Name), h.FileInfo().Mode(), r)
 		}
 		if err != nil {
-			t.Fatalf("unpack %s of %s: %v", archive, commit, err)
+			t.Fatalf("unpack %s: %v", a, err)
 		}
 	}
 }

@@ -33,19 +33,35 @@ type response struct {
 // Responses are recorded responses of a release.
 type Responses []response
 
-// Recorded returns sections of a release's responses.json.gz.
-func Recorded(t testing.TB, commit string, sections ...string) (list Responses) {
+// sectionsOf reads the responses of a release. A section's name is that of an archive and that of a part.
+func sectionsOf(t testing.TB, commit string) (sections map[string]Responses) {
 	t.Helper()
-	var all map[string]Responses
 	z, err := gzip.NewReader(bytes.NewReader(read(t, commit, "responses.json.gz")))
 	if err == nil {
-		err = json.NewDecoder(z).Decode(&all)
+		err = json.NewDecoder(z).Decode(&sections)
 	}
-	for _, name := range sections {
-		if err != nil || len(all[name]) == 0 {
-			t.Fatalf("%s has no responses for %q: %v", commit, name, err)
+	if err != nil {
+		t.Fatalf("read the responses of %s: %v", commit, err)
+	}
+	return sections
+}
+
+// Has reports whether there are responses for a part of the archive.
+func (a Archive) Has(t testing.TB, part string) bool {
+	t.Helper()
+	return len(sectionsOf(t, a.Commit)[a.Name+" "+part]) > 0
+}
+
+// Recorded returns what the release returned for parts of the archive.
+func (a Archive) Recorded(t testing.TB, parts ...string) (list Responses) {
+	t.Helper()
+	sections := sectionsOf(t, a.Commit)
+	for _, part := range parts {
+		responses := sections[a.Name+" "+part]
+		if len(responses) == 0 {
+			t.Fatalf("%s has no responses for %q", a, part)
 		}
-		list = append(list, all[name]...)
+		list = append(list, responses...)
 	}
 	return list
 }

@@ -28,23 +28,34 @@ const module = "github.com/binnacle-project/binnacle"
 var layers = [][]string{
 	{"cmd", "e2e", "bench"},
 	{"internal/testing/fleet"},
-	{"manager", "gateway", "demo"},
-	{"otlp", "telemetry/metrics", "telemetry/traces", "telemetry/activity", "telemetry/remote", "membership", "licensing", "rollout", "audit", "alerting", "grafana", "web"},
-	{"events", "internal/schema/effective", "internal/wait/deploywait", "telemetry/internal/traffic", "internal/storage/backupfile", "internal/logs/eventsink"},
-	{"krakendfile", "internal/logs/nodelog", "internal/counts/topclients", "internal/report/findings", "internal/auth/credentials", "internal/schema/openapi", "internal/counts/sparse", "internal/counts/services", "internal/report/postmortem", "internal/report/results", "internal/report/sheet", "internal/storage/mirror", "internal/storage/pebbledir", "internal/counts/meaning", "internal/counts/krakend", "internal/storage/tardir"},
-	{"api", "state", "otlp/wire"},
+	{"manager", "gateway", "cmd/internal/demo"},
+	{
+		"otlp", "membership", "licensing", "rollout", "grafana", "web", "internal/alerting", "internal/logs/audit",
+		"internal/telemetry/metrics", "internal/telemetry/traces", "internal/telemetry/activity", "internal/telemetry/remote",
+	},
+	{
+		"internal/logs/events", "internal/logs/eventsink", "internal/schema/effective", "internal/storage/backupfile",
+		"internal/telemetry/internal/traffic", "internal/wait/deploywait",
+	},
+	{
+		"internal/auth/credentials", "internal/counts/krakend", "internal/counts/meaning", "internal/counts/services",
+		"internal/counts/sparse", "internal/counts/topclients", "internal/logs/nodelog", "internal/report/findings",
+		"internal/report/postmortem", "internal/report/results", "internal/report/sheet", "internal/schema/krakendfile",
+		"internal/schema/openapi", "internal/storage/mirror",
+	},
+	{"api", "internal/storage/state", "otlp/wire"},
 	{"internal"}, // shared helpers; one that needs more than the root is listed in a higher layer
 	{""},         // the root package
 }
 
 // allowed are the imports within a layer that are wanted.
 var allowed = map[[2]string]string{
-	{"telemetry/activity", "telemetry/metrics"}:  "activity follows the store of traffic, which the metrics store owns",
-	{"telemetry/remote", "telemetry/metrics"}:    "a remote engine extends the metrics store",
-	{"telemetry/remote", "telemetry/traces"}:     "a remote engine extends the trace store",
-	{"telemetry/remote", "telemetry/activity"}:   "roll-ups go to the remote engine too",
-	{"internal/auth/credentials", "krakendfile"}: "an API key of a revision can be a reference",
-	{"alerting", "grafana"}:                      "the rules for Grafana ask its provisioned data source",
+	{"internal/telemetry/activity", "internal/telemetry/metrics"}: "activity follows the store of traffic, which the metrics store owns",
+	{"internal/telemetry/remote", "internal/telemetry/metrics"}:   "a remote engine extends the metrics store",
+	{"internal/telemetry/remote", "internal/telemetry/traces"}:    "a remote engine extends the trace store",
+	{"internal/telemetry/remote", "internal/telemetry/activity"}:  "roll-ups go to the remote engine too",
+	{"internal/auth/credentials", "internal/schema/krakendfile"}:  "an API key of a revision can be a reference",
+	{"internal/alerting", "grafana"}:                              "the rules for Grafana ask its provisioned data source",
 }
 
 func folderOf(pkg string) string {
@@ -116,28 +127,22 @@ func TestImportsRunOneWay(t *testing.T) {
 	}
 }
 
-// publicPackages can be imported by other modules, so each of their exported names is a
-// promise. Add a package only if it is meant for users. Of those here, api, gateway and
-// manager are; most others stay because they were released.
-var publicPackages = []string{
-	".", "audit", "demo", "events", "grafana", "licensing", "web",
-	"alerting", "alerting/evaluator", "alerting/notify",
-	"api", "api/configschema",
+// promisedPackages are those that the manual offers to other programs.
+var promisedPackages = []string{".", "api"}
+
+// importableParts are parts of the programs that other modules could import. Nothing is promised of them.
+var importableParts = []string{
+	"api/configschema", "grafana", "licensing", "web",
 	"gateway", "gateway/adopt", "gateway/advice", "gateway/agent", "gateway/agent/process", "gateway/agent/program",
 	"gateway/agent/relay", "gateway/control", "gateway/engine", "gateway/engine/broker", "gateway/engine/condition",
 	"gateway/engine/configfile", "gateway/engine/direct", "gateway/engine/lambda", "gateway/engine/modifier",
 	"gateway/engine/pubsub", "gateway/engine/rawjson", "gateway/engine/script", "gateway/engine/telemetry", "gateway/krakendtest",
 	"gateway/systemd", "gateway/worker",
-	"krakendfile", "krakendfile/endpoints", "krakendfile/jsonedit",
 	"manager", "manager/access", "manager/backup", "manager/health", "manager/httpkit", "manager/nodeapi", "manager/operatorapi",
 	"manager/pagetls", "manager/peering", "manager/replication", "manager/revocations", "manager/sso", "manager/sso/ssotest",
 	"membership", "membership/bootstrap", "membership/gossip", "membership/pki",
 	"otlp", "otlp/forward", "otlp/wire",
 	"rollout", "rollout/blob", "rollout/configdiff", "rollout/gate", "rollout/measure", "rollout/validate",
-	"state", "state/atomicfile", "state/damage", "state/diskqueue", "state/diskspace", "state/etcd", "state/format",
-	"state/recordlog", "state/statetest",
-	"telemetry/activity", "telemetry/metrics", "telemetry/metrics/histsum", "telemetry/metrics/promapi", "telemetry/remote",
-	"telemetry/remote/dialect", "telemetry/remote/remotetest", "telemetry/traces", "telemetry/traces/jaegerapi",
 }
 
 func TestNewPackagesAreInternal(t *testing.T) {
@@ -147,8 +152,10 @@ func TestNewPackagesAreInternal(t *testing.T) {
 		}
 		dir := path.Clean("." + strings.TrimPrefix(pkg, module))
 		folders := strings.Split(dir, "/")
-		if !slices.Contains(publicPackages, dir) && !slices.Contains(folders, "internal") && folders[0] != "e2e" && !slices.Contains(folders, "node_modules") {
-			t.Errorf("%s is a new public package: move it under an internal/ folder, or add it to publicPackages if it is meant for users", dir)
+		isListed := slices.Contains(promisedPackages, dir) || slices.Contains(importableParts, dir)
+		isHidden := slices.Contains(folders, "internal") || folders[0] == "e2e" || slices.Contains(folders, "node_modules")
+		if !isListed && !isHidden {
+			t.Errorf("%s is a new public package: move it under an internal/ folder", dir)
 		}
 	}
 }

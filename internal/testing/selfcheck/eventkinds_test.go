@@ -15,7 +15,7 @@ import (
 // the code: each is made somewhere, and none is made that is not among them.
 func TestEventKinds(t *testing.T) {
 	kinds := map[string]bool{} // whether it is made
-	file, err := parser.ParseFile(token.NewFileSet(), "events/kinds.go", nil, 0)
+	file, err := parser.ParseFile(token.NewFileSet(), "internal/logs/events/kinds.go", nil, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -25,7 +25,7 @@ func TestEventKinds(t *testing.T) {
 		}
 	}
 	if len(kinds) < 40 {
-		t.Fatalf("events/kinds.go has %d kinds; want all of them", len(kinds))
+		t.Fatalf("internal/logs/events/kinds.go has %d kinds; want all of them", len(kinds))
 	}
 	for _, dir := range []string{"gateway", "licensing", "manager", "membership", "otlp", "rollout", "telemetry"} {
 		err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
@@ -39,7 +39,7 @@ func TestEventKinds(t *testing.T) {
 			}
 			for _, made := range kindsMade(f) {
 				if _, ok := kinds[made]; !ok {
-					t.Errorf("%s makes an event of kind %s, which events/kinds.go does not have", path, made)
+					t.Errorf("%s makes an event of kind %s, which internal/logs/events/kinds.go does not have", path, made)
 				}
 				kinds[made] = true
 			}

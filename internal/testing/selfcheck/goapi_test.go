@@ -1,7 +1,6 @@
 package selfcheck
 
 import (
-	"cmp"
 	"fmt"
 	"go/importer"
 	"go/token"
@@ -12,92 +11,42 @@ import (
 	"os/exec"
 	"path"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/binnacle-project/binnacle/internal/testing/released"
+	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
-// TestGoAPI makes each new exported name a deliberate step. `make reference` leaves the
-// list alone for that reason.
-func TestGoAPI(t *testing.T) {
-	const file = "internal/testing/selfcheck/testdata/go-api.txt"
-	api := currentGoAPI(t)
-	lines := slices.Sorted(maps.Keys(api))
-	if *update {
-		if err := os.WriteFile(file, []byte(strings.Join(lines, "\n")+"\n"), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	text, err := os.ReadFile(file)
+// TestReleasedGoNames requires the names of the promised packages. A field may get a JSON key.
+// With -update it records the names of this checkout, which is a step of a release.
+func TestReleasedGoNames(t *testing.T) {
+	api, err := loadGoAPI()
 	if err != nil {
 		t.Fatal(err)
 	}
-	listed := map[string]bool{}
-	for line := range strings.SplitSeq(strings.TrimSpace(string(text)), "\n") {
-		listed[line] = true
-		if !api[line] {
-			t.Errorf("- %s", line)
-		}
+	if *update {
+		text := strings.Join(slices.Sorted(maps.Keys(api)), "\n") + "\n"
+		testkit.Golden(t, "internal/testing/released/testdata/names/go.txt", text, true)
+		return
 	}
-	for _, line := range lines {
-		if !listed[line] {
-			t.Errorf("+ %s", line)
-		}
-	}
-	if t.Failed() {
-		t.Errorf("the exported names differ from %s. A released name stays forever, so unexport what users do not need, "+
-			"or move it under internal/. Then run: go test ./internal/testing/selfcheck -run TestGoAPI -update", file)
-	}
-}
-
-// A type may move and leave an alias, and a field may get a JSON key.
-func TestReleasedGoNames(t *testing.T) {
-	api, aliases := currentGoAPI(t), map[string]string{}
-	for line := range api {
-		if name, target, ok := strings.Cut(line, " alias "); ok {
-			aliases[name] = target
-		}
-	}
-	typeName := regexp.MustCompile(`binnacle[\w/]*\.\w+`)
-	canonical := func(line string) string {
-		name, rest, _ := strings.Cut(strings.ReplaceAll(line, "interface{}", "any"), " ")
-		return name + " " + typeName.ReplaceAllStringFunc(rest, func(s string) string {
-			s = cmp.Or(aliases[s], s)
-			if own := path.Ext(s); !token.IsExported(own[1:]) || strings.Contains(s, "/internal/") { // no user can name its package
-				return own
-			}
-			return s
-		})
-	}
-	present := map[string]bool{}
+	present := maps.Clone(api)
 	for line := range api {
 		untagged, _, _ := strings.Cut(line, " json:")
-		present[canonical(line)], present[canonical(untagged)] = true, true
+		present[untagged] = true
 	}
-	released.Require(t, "go", func(entry string) bool { return present[canonical(entry)] })
+	released.Require(t, "go", func(entry string) bool { return present[entry] })
 }
 
 // goAPI has one line for each fact that another module can rely on.
 type goAPI map[string]bool
 
-func currentGoAPI(t *testing.T) goAPI {
-	t.Helper()
-	api, err := loadGoAPI()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return api
-}
-
 // loadGoAPI reads the compiler's export data. It keeps the settings of the environment,
 // so that it shares the build cache of the tests.
-var loadGoAPI = sync.OnceValues(func() (goAPI, error) {
+func loadGoAPI() (goAPI, error) {
 	var paths []string
-	for _, dir := range publicPackages {
+	for _, dir := range promisedPackages {
 		paths = append(paths, path.Join(module, dir))
 	}
 	list := exec.Command("go", append([]string{"list", "-export", "-f", "{{.ImportPath}} {{.Export}}"}, paths...)...)
@@ -125,7 +74,7 @@ var loadGoAPI = sync.OnceValues(func() (goAPI, error) {
 		}
 	}
 	return api, nil
-})
+}
 
 func (api goAPI) add(words ...string) { api[strings.Join(words, " ")] = true }
 

@@ -31,12 +31,12 @@ func golden(t *testing.T, name, got string) {
 // TestEventReference writes docs/reference/events.md from the constants of
 // package events and their comments.
 func TestEventReference(t *testing.T) {
-	f, err := parser.ParseFile(token.NewFileSet(), "events/kinds.go", nil, parser.ParseComments)
+	f, err := parser.ParseFile(token.NewFileSet(), "internal/logs/events/kinds.go", nil, parser.ParseComments)
 	if err != nil {
 		t.Fatal(err)
 	}
 	var b strings.Builder
-	b.WriteString("# Events\n\nMade from `events/kinds.go` by `make reference`; do not edit.\n\n" +
+	b.WriteString("# Events\n\nMade from `internal/logs/events/kinds.go` by `make reference`; do not edit.\n\n" +
 		"Events are listed by `binnacle events` and `GET /v1/events`, and counted in `binnacle_events_total{kind,group}`, so that alerts and\n" +
 		"the annotations of the dashboards can select them. A kind keeps its name once it is released.\n\n| kind | what happened |\n|---|---|\n")
 	n := 0
@@ -60,7 +60,7 @@ func TestEventReference(t *testing.T) {
 		}
 	}
 	if n < 30 {
-		t.Errorf("events/kinds.go has %d kinds; the reference misses some", n)
+		t.Errorf("internal/logs/events/kinds.go has %d kinds; the reference misses some", n)
 	}
 	golden(t, "events.md", b.String())
 }

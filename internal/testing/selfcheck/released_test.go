@@ -61,7 +61,7 @@ func TestReleasedTables(t *testing.T) {
 	}
 	released.Require(t, "tables", func(header string) bool {
 		columns := regexp.QuoteMeta(strings.ReplaceAll(header, " | ", `\t`))
-		return regexp.MustCompile(`"(\\t)?` + columns + `["\\]`).MatchString(code.String())
+		return regexp.MustCompile(`"(\\[nt])?` + columns + `["\\]`).MatchString(code.String())
 	})
 }
 

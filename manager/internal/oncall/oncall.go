@@ -17,9 +17,10 @@ import (
 	"github.com/prometheus/prometheus/promql"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/alerting/evaluator"
-	"github.com/binnacle-project/binnacle/alerting/notify"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/alerting/evaluator"
+	"github.com/binnacle-project/binnacle/internal/alerting/notify"
+	"github.com/binnacle-project/binnacle/internal/telemetry/metrics"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/deploys"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/filters"
@@ -30,7 +31,6 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/silences"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/weekly"
 	"github.com/binnacle-project/binnacle/manager/operatorapi"
-	"github.com/binnacle-project/binnacle/telemetry/metrics"
 )
 
 // Options configure a Service. All are required.

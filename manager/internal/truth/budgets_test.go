@@ -10,9 +10,9 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/internal/testing/fleet"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/verdicts"
-	"github.com/binnacle-project/binnacle/state"
 )
 
 // This file compares availability, budgets and peaks with the log.

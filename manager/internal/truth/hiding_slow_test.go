@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/alerting"
+	"github.com/binnacle-project/binnacle/internal/alerting"
 )
 
 // TestNeighborsHideNothing plays a scene to production, alone and beside staging. Each harm that is told alone must

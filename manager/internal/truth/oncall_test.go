@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/alerting"
 )
 
 // This file plays the person on call, and checks when that person is woken.

@@ -4,7 +4,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/binnacle-project/binnacle/telemetry/activity"
+	"github.com/binnacle-project/binnacle/internal/telemetry/activity"
 )
 
 // A scenario says what happens in one run.

@@ -12,8 +12,8 @@ import (
 	_ "time/tzdata"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/alerting"
 )
 
 // This file plays faults to production and staging under drawn silences. The world's log alone says which harm

@@ -8,8 +8,6 @@ image:
   registry: ""
   # The default is the chart's appVersion.
   tag: ""
-  # The version of Binnacle in the images. Set it only for 0.1, if tag does not begin with it.
-  version: ""
   # Pins each image, as "sha256:...".
   digest:
     manager: ""

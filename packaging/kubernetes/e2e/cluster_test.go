@@ -19,10 +19,14 @@ import (
 const (
 	// outsideID is the unprivileged user and group of the cluster's root.
 	outsideID = 700000
-	// released is the commit whose chart and programs are upgraded.
-	released = "a075f30"
-	checkout = "../../.."
+	checkout  = "../../.."
 )
+
+// released is the commit of the last release, whose chart and programs are upgraded.
+func released() string {
+	commits := strings.Fields(string(must(os.ReadFile(checkout + "/internal/testing/released/commits.txt"))))
+	return commits[len(commits)-1]
+}
 
 // TestMain also makes this binary the cluster's DNS server, and the process that holds
 // the namespaces of a pod.
@@ -84,12 +88,13 @@ func prepare(t *testing.T, dir string) {
 	self := must(os.Executable())
 	run(t, "sh", "-ec", `mkdir -p "$0"; chmod 755 "$0"; rm -rf "$0"/chart "$0"/released "$0"/bin; mkdir "$0"/released "$0"/bin
 		cp -rL cluster.sh ../chart ../*.yaml "$1"/docs/tasks/check-deploy.md "$0"; cp "$1"/bin/binnacle "$0"/bin; cp -f "$2" "$0"/test; cp -f "$2" "$0"/dns; cp -f "$2" "$0"/pause
-		git -C "$1" archive "$3":packaging/kubernetes/chart | tar -x -C "$0"/released --exclude files`, dir, checkout, self, released)
+		source=$(mktemp -d); git -C "$1" archive "$3" | tar -x -C "$source"
+		cp -rL "$source"/packaging/kubernetes/chart/. "$0"/released; rm -r "$source"`, dir, checkout, self, released())
 	programs := []string{"binnacle", "binnacle-manager", "binnacle-gateway"}
 	writeImage(t, dir+"/pause.tar", dir, []string{"pause"}, "test")
 	writeImage(t, dir+"/current.tar", checkout+"/bin", programs, "test")
 	writeImage(t, dir+"/stock.tar", checkout+"/bin", []string{"stockgateway"}, "test")
-	writeImage(t, dir+"/released.tar", checkout+"/bin/"+released, programs, released)
+	writeImage(t, dir+"/released.tar", checkout+"/bin/"+released(), programs, "released")
 	run(t, "sh", "-ec", `cd "$0"; chown "$1:$1" . *.tar; chown -R "$1:$1" cluster.sh chart released bin test dns *.yaml`, dir, strconv.Itoa(outsideID))
 }
 

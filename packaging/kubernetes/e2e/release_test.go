@@ -26,8 +26,7 @@ type release struct {
 	// endpoints holds the backend's path for each endpoint.
 	endpoints map[string]string
 	// set holds more values, as for --set.
-	set   []string
-	token string
+	set []string
 }
 
 // newRelease creates a namespace with volumes, and removes it at the end of the test.
@@ -99,13 +98,13 @@ func (r *release) host(service string) string {
 	return "binnacle-" + service + "." + r.namespace + ".svc.cluster.local"
 }
 
-// adminToken returns the token that was set, or else that of the credentials.
+// adminToken returns the token in the credentials, or nothing if they cannot be read.
 func (r *release) adminToken() string {
 	var secret core.Secret
-	if r.token == "" && get("/api/v1/namespaces/"+r.namespace+"/secrets/binnacle-credentials", &secret) == nil {
+	if get("/api/v1/namespaces/"+r.namespace+"/secrets/binnacle-credentials", &secret) == nil {
 		return string(secret.Data["admin"])
 	}
-	return r.token
+	return ""
 }
 
 // replaceAdminToken puts a new admin token into the credentials, and returns it.

@@ -3,58 +3,31 @@
 package e2e
 
 import (
-	"fmt"
-	"os"
-	"strings"
 	"testing"
-
-	core "k8s.io/api/core/v1"
 )
 
-// installReleased installs the released chart and images, with a join token made by hand.
+// installReleased installs the chart and the images of the last release.
 func installReleased(t *testing.T, name string, managers int) *release {
 	r := newRelease(t, name)
-	r.chart, r.tag, r.managers = "./released", released, managers
+	r.chart, r.tag, r.managers = "./released", "released", managers
 	r.helm(t, "install")
-	// That release keeps its admin token only on the first volume.
-	var claim core.PersistentVolumeClaim
-	if err := get("/api/v1/namespaces/"+r.namespace+"/persistentvolumeclaims/data-binnacle-manager-0", &claim); err != nil {
-		t.Fatal(err)
-	}
-	r.token = strings.TrimSpace(string(must(os.ReadFile("volumes/" + claim.Spec.VolumeName + "/manager/tokens/admin.token"))))
-	r.clusterID(t)
-	r.kubectl(t, "create", "secret", "generic", "binnacle-join-token", "--from-literal=token="+r.binnacle(t, "token", "create", "--group=default"))
-	// A change of a pod makes the kubelet update its Secrets at once.
-	r.kubectl(t, "annotate", "pods", "--all", "example.com/token=created")
-	eventually(t, func() error {
-		nodes, err := r.nodes()
-		if err == nil && len(nodes) != r.gateways {
-			return fmt.Errorf("%d nodes have joined", len(nodes))
-		}
-		return err
-	})
+	r.settle(t)
 	return r
 }
 
-// upgradeFromReleased upgrades chart and images with the same values. The old admin token
-// and the generated one must both work afterwards.
+// upgradeFromReleased upgrades chart and images with the same values.
 func (r *release) upgradeFromReleased(t *testing.T) {
 	r.keepsCluster(t, func() {
 		r.chart, r.tag = "./chart", "test"
 		r.helm(t, "upgrade")
 		r.settle(t)
 	})
-	r.token = ""
-	r.clusterID(t)
 }
 
 func upgradeEdited(t *testing.T) {
 	r := installReleased(t, "edited", 3)
-	r.binnacle(t, "config", "push", "--rollout=all", write(t, "krakend.json", object{"version": 3, "endpoints": []object{
-		{"endpoint": "/orders", "backend": []object{{"host": []string{backendURL}, "url_pattern": "/ok"}}},
-	}}))
 	r.binnacle(t, "endpoint", "add", "GET", "/edited", "--backend="+backendURL+"/ok", "--rollout=all", "--wait")
-	r.step(t, "upgrade from "+released+": three managers, edited on the page", func() {
+	r.step(t, "upgrade from the last release: three managers, edited on the page", func() {
 		r.upgradeFromReleased(t)
 		r.serves(t, "/orders", "/edited")
 	})
@@ -72,7 +45,7 @@ func upgradeEdited(t *testing.T) {
 
 func upgradeUnedited(t *testing.T) {
 	r := installReleased(t, "unedited", 1)
-	r.step(t, "upgrade from "+released+": one manager, no revision yet", func() {
+	r.step(t, "upgrade from the last release: one manager", func() {
 		r.upgradeFromReleased(t)
 		r.serves(t, "/orders")
 	})

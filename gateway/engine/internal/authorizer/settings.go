@@ -9,7 +9,7 @@ import (
 	"github.com/luraproject/lura/v2/config"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // Settings are the keys that the blocks of all authorizers have.

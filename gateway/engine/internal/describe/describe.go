@@ -12,7 +12,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules"
 	"github.com/binnacle-project/binnacle/internal/schema/blocks"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // Blocks returns what package blocks and the page know of the table.

@@ -12,7 +12,7 @@ import (
 	"github.com/binnacle-project/binnacle/api/configschema"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // Schema returns the JSON Schema of configurations.

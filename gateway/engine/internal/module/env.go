@@ -34,7 +34,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
 	"github.com/binnacle-project/binnacle/internal/auth/credentials"
 	"github.com/binnacle-project/binnacle/internal/auth/redact"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // Env is what the modules of one build work with. A check, a preview and real traffic differ only

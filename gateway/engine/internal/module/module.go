@@ -19,7 +19,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/node"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // A Module is one feature. All its parts are optional.

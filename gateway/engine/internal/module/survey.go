@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // A Survey goes through the extra_config blocks of a configuration. It refuses what

@@ -13,7 +13,7 @@ import (
 
 	"github.com/luraproject/lura/v2/config"
 
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // Text that was meant to be replaced, such as ${SHOP_KEY}, is no secret. This file keeps it from

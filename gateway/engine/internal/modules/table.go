@@ -42,7 +42,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/scrape"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/staticfiles"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/websocket"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // Table has everything that an extra_config can hold. Within a phase, modules run in this order.

@@ -11,7 +11,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/proxyblock"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/urlpattern"
 	"github.com/binnacle-project/binnacle/internal/paths/routing"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // whyMissing says why the file leaves a claim or a field without a value, or returns "".

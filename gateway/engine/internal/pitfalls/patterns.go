@@ -11,7 +11,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/callrules"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/urlpattern"
 	"github.com/binnacle-project/binnacle/internal/paths/spelling"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // pathClaim matches the names of claims that often have slashes.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
 	"github.com/binnacle-project/binnacle/internal/paths/routing"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // AdviseOnEndpoint gives the advice that does not concern a single url_pattern.

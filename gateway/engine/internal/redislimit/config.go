@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // Config is the service's redis block.

@@ -21,8 +21,8 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/examples"
 	"github.com/binnacle-project/binnacle/internal/paths/doors"
 	"github.com/binnacle-project/binnacle/internal/paths/routing"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
-	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
 // maxName bounds the name of an example, because previews store it.

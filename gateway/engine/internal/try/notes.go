@@ -18,7 +18,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
 	"github.com/binnacle-project/binnacle/internal/paths/routing"
 	"github.com/binnacle-project/binnacle/internal/paths/spelling"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // dropped.go finds what went in and did not come out. This file asks of each setting whether it did anything.

@@ -10,7 +10,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/internal/schema/blocks"
 	"github.com/binnacle-project/binnacle/internal/schema/effective"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // This file compares who gets in.

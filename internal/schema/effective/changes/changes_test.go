@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/binnacle-project/binnacle/internal/schema/effective"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // shop has an open and a guarded endpoint on the same host.

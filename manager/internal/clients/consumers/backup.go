@@ -11,8 +11,8 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/state/atomicfile"
-	"github.com/binnacle-project/binnacle/state/damage"
+	"github.com/binnacle-project/binnacle/internal/storage/atomicfile"
+	"github.com/binnacle-project/binnacle/internal/storage/damage"
 )
 
 // lossesFile lists the gaps that concern all nodes, as JSON. One without an end lasts until the next start.

@@ -19,8 +19,8 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
-	"github.com/binnacle-project/binnacle/state"
 )
 
 const (

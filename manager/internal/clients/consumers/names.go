@@ -16,7 +16,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
-	"github.com/binnacle-project/binnacle/state/atomicfile"
+	"github.com/binnacle-project/binnacle/internal/storage/atomicfile"
 )
 
 const (

@@ -42,12 +42,12 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/internal/storage/atomicfile"
+	"github.com/binnacle-project/binnacle/internal/storage/damage"
+	"github.com/binnacle-project/binnacle/internal/storage/diskspace"
+	"github.com/binnacle-project/binnacle/internal/storage/format"
 	"github.com/binnacle-project/binnacle/internal/storage/pebbledir"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
-	"github.com/binnacle-project/binnacle/state/atomicfile"
-	"github.com/binnacle-project/binnacle/state/damage"
-	"github.com/binnacle-project/binnacle/state/diskspace"
-	"github.com/binnacle-project/binnacle/state/format"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
-	"github.com/binnacle-project/binnacle/telemetry/traces/jaegerapi"
+	"github.com/binnacle-project/binnacle/internal/telemetry/traces/jaegerapi"
 )
 
 const userAttribute = "http.request.header.x-user"

@@ -15,9 +15,9 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/telemetry/activity"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/manager/peering"
-	"github.com/binnacle-project/binnacle/telemetry/activity"
 )
 
 type demands = map[binnacle.NodeID]float64

@@ -11,9 +11,9 @@ import (
 	"net/http"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile/jsonedit"
 	"github.com/binnacle-project/binnacle/internal/schema/openapi/spec"
-	"github.com/binnacle-project/binnacle/krakendfile"
-	"github.com/binnacle-project/binnacle/krakendfile/jsonedit"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 )
 

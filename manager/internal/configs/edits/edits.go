@@ -12,8 +12,8 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/krakendfile"
-	"github.com/binnacle-project/binnacle/krakendfile/jsonedit"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile/jsonedit"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/internal/configs/configbody"
 	"github.com/binnacle-project/binnacle/manager/internal/configs/previews"

@@ -7,13 +7,13 @@ import (
 	"net/http"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/krakendfile"
-	"github.com/binnacle-project/binnacle/krakendfile/endpoints"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile/endpoints"
+	"github.com/binnacle-project/binnacle/internal/telemetry/activity"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/internal/configs/configbody"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/rollout"
-	"github.com/binnacle-project/binnacle/telemetry/activity"
 )
 
 func (a API) listEndpoints(r *http.Request) (api.EndpointList, error) {

@@ -10,12 +10,12 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/audit"
-	"github.com/binnacle-project/binnacle/events"
 	"github.com/binnacle-project/binnacle/internal/auth/declared"
+	"github.com/binnacle-project/binnacle/internal/logs/audit"
+	"github.com/binnacle-project/binnacle/internal/logs/events"
+	"github.com/binnacle-project/binnacle/internal/storage/atomicfile"
 	"github.com/binnacle-project/binnacle/internal/storage/fileowner"
 	"github.com/binnacle-project/binnacle/manager/access"
-	"github.com/binnacle-project/binnacle/state/atomicfile"
 )
 
 // withKeyFile is empty, and exists from a restore with the backup's cluster key until the next start.

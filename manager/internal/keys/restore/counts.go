@@ -12,9 +12,9 @@ import (
 
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/storage/backupfile"
+	"github.com/binnacle-project/binnacle/internal/storage/damage"
 	"github.com/binnacle-project/binnacle/manager/backup"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
-	"github.com/binnacle-project/binnacle/state/damage"
 )
 
 // countsFolder holds the counts of a backup in the data directory, until all of it is verified.

@@ -10,12 +10,12 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/logs/events"
+	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/credentiallists"
 	"github.com/binnacle-project/binnacle/manager/revocations"
 	"github.com/binnacle-project/binnacle/membership"
-	"github.com/binnacle-project/binnacle/state"
 )
 
 // keyEpoch holds the epoch of the last start. A backup carries it along, so that

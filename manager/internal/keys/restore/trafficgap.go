@@ -10,7 +10,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
-	"github.com/binnacle-project/binnacle/state/atomicfile"
+	"github.com/binnacle-project/binnacle/internal/storage/atomicfile"
 )
 
 // trafficGapFile has the time from which a restore lacks the traffic, as RFC 3339, until the next start.

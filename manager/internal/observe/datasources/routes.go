@@ -9,11 +9,11 @@ import (
 
 	"github.com/binnacle-project/binnacle/grafana"
 	"github.com/binnacle-project/binnacle/internal/schema/openapi/spec"
+	"github.com/binnacle-project/binnacle/internal/telemetry/metrics"
+	"github.com/binnacle-project/binnacle/internal/telemetry/traces/jaegerapi"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/manager/replication"
-	"github.com/binnacle-project/binnacle/telemetry/metrics"
-	"github.com/binnacle-project/binnacle/telemetry/traces/jaegerapi"
 )
 
 // API serves the query APIs of other projects.

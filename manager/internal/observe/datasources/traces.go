@@ -5,11 +5,11 @@ import (
 	"strings"
 
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/internal/telemetry/traces/jaegerapi"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/grouptraces"
-	"github.com/binnacle-project/binnacle/telemetry/traces/jaegerapi"
 )
 
 // paramNoConsumers hides the consumers in traces. Unlike a caller's rights, it is passed on to

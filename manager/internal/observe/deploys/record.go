@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/logs/events"
 )
 
 // eventPrefix begins the kinds of all events of deploys. Their data is an api.Deploy.

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/logs/events"
 )
 
 func TestAThinVerdictSaysWhatItSaw(t *testing.T) {

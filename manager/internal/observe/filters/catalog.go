@@ -13,7 +13,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
-	"github.com/binnacle-project/binnacle/krakendfile/endpoints"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile/endpoints"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/credentiallists"
 )

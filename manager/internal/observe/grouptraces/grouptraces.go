@@ -19,7 +19,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/telemetry/traces/jaegerapi"
+	"github.com/binnacle-project/binnacle/internal/telemetry/traces/jaegerapi"
 )
 
 const (

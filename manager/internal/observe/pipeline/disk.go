@@ -10,9 +10,9 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
+	"github.com/binnacle-project/binnacle/internal/telemetry/traces"
 	"github.com/binnacle-project/binnacle/otlp"
 	"github.com/binnacle-project/binnacle/otlp/wire"
-	"github.com/binnacle-project/binnacle/telemetry/traces"
 )
 
 // A disk that fills up takes counts last. Spans and the metrics of other services are refused while a reserve

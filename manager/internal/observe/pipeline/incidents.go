@@ -9,9 +9,9 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/internal/telemetry/traces/jaegerapi"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/requests"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident"
-	"github.com/binnacle-project/binnacle/telemetry/traces/jaegerapi"
 )
 
 // OpenIncidents adds the last part, which needs rollouts and alert rules, and so opens after them. It fills in

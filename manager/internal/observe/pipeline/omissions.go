@@ -8,7 +8,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/internal/counts/conventions"
 	"github.com/binnacle-project/binnacle/internal/counts/krakend"
-	"github.com/binnacle-project/binnacle/telemetry/traces/jaegerapi"
+	"github.com/binnacle-project/binnacle/internal/telemetry/traces/jaegerapi"
 )
 
 // recallConditions reads from the stored spans which endpoints have conditions. After a restart, a gateway's counts

@@ -20,9 +20,14 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/events"
 	"github.com/binnacle-project/binnacle/internal/counts/krakend"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/logs/events"
+	"github.com/binnacle-project/binnacle/internal/storage/damage"
+	"github.com/binnacle-project/binnacle/internal/storage/state"
+	"github.com/binnacle-project/binnacle/internal/telemetry/activity"
+	"github.com/binnacle-project/binnacle/internal/telemetry/metrics"
+	"github.com/binnacle-project/binnacle/internal/telemetry/traces"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/intake"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
@@ -31,11 +36,6 @@ import (
 	"github.com/binnacle-project/binnacle/membership"
 	"github.com/binnacle-project/binnacle/otlp"
 	"github.com/binnacle-project/binnacle/otlp/wire"
-	"github.com/binnacle-project/binnacle/state"
-	"github.com/binnacle-project/binnacle/state/damage"
-	"github.com/binnacle-project/binnacle/telemetry/activity"
-	"github.com/binnacle-project/binnacle/telemetry/metrics"
-	"github.com/binnacle-project/binnacle/telemetry/traces"
 )
 
 // senderNamesFile lies with the metrics, because their series have these names.

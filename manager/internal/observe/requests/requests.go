@@ -25,7 +25,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
-	"github.com/binnacle-project/binnacle/telemetry/traces/jaegerapi"
+	"github.com/binnacle-project/binnacle/internal/telemetry/traces/jaegerapi"
 )
 
 const (

@@ -15,10 +15,10 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/telemetry/traces"
+	"github.com/binnacle-project/binnacle/internal/telemetry/traces/jaegerapi"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/grouptraces"
 	"github.com/binnacle-project/binnacle/otlp/wire"
-	"github.com/binnacle-project/binnacle/telemetry/traces"
-	"github.com/binnacle-project/binnacle/telemetry/traces/jaegerapi"
 )
 
 var begin = time.Now().Add(-time.Hour)

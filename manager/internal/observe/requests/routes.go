@@ -14,6 +14,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/schema/openapi/spec"
+	"github.com/binnacle-project/binnacle/internal/telemetry/traces/jaegerapi"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
@@ -21,7 +22,6 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/observe/filters"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/grouptraces"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
-	"github.com/binnacle-project/binnacle/telemetry/traces/jaegerapi"
 )
 
 // API serves the search for requests.

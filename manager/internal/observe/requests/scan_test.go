@@ -9,7 +9,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/telemetry/traces/jaegerapi"
+	"github.com/binnacle-project/binnacle/internal/telemetry/traces/jaegerapi"
 )
 
 // endless has a trace of some size for each second, and counts the spans that it returns.

@@ -16,11 +16,11 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/addresses"
 	"github.com/binnacle-project/binnacle/internal/counts/krakend"
+	"github.com/binnacle-project/binnacle/internal/storage/state"
+	"github.com/binnacle-project/binnacle/internal/telemetry/activity"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/otlp"
 	"github.com/binnacle-project/binnacle/otlp/wire"
-	"github.com/binnacle-project/binnacle/state"
-	"github.com/binnacle-project/binnacle/telemetry/activity"
 )
 
 var replicaHost = netip.MustParseAddr("192.0.2.1")

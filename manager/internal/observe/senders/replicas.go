@@ -7,7 +7,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
-	"github.com/binnacle-project/binnacle/telemetry/activity"
+	"github.com/binnacle-project/binnacle/internal/telemetry/activity"
 )
 
 // missedFor is how long a replica that nothing has replaced is shown as down, while others of its group report.

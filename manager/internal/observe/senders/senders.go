@@ -20,8 +20,8 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/addresses"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 	"github.com/binnacle-project/binnacle/internal/storage/mirror"
-	"github.com/binnacle-project/binnacle/state"
-	"github.com/binnacle-project/binnacle/telemetry/activity"
+	"github.com/binnacle-project/binnacle/internal/storage/state"
+	"github.com/binnacle-project/binnacle/internal/telemetry/activity"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/report/words"
-	"github.com/binnacle-project/binnacle/telemetry/activity"
+	"github.com/binnacle-project/binnacle/internal/telemetry/activity"
 )
 
 // Versions before 0.6.0 counted all undeclared gateways in the empty group, and rules and silences select

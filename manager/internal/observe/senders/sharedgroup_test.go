@@ -5,8 +5,8 @@ import (
 	"testing/synctest"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/state"
-	"github.com/binnacle-project/binnacle/telemetry/activity"
+	"github.com/binnacle-project/binnacle/internal/storage/state"
+	"github.com/binnacle-project/binnacle/internal/telemetry/activity"
 )
 
 var admin = replica{"c", "admin", "", "/users"}

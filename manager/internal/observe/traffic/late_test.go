@@ -18,12 +18,12 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/telemetry/activity"
+	"github.com/binnacle-project/binnacle/internal/telemetry/metrics"
+	"github.com/binnacle-project/binnacle/internal/telemetry/remote"
 	"github.com/binnacle-project/binnacle/internal/testing/fleet"
 	"github.com/binnacle-project/binnacle/otlp"
 	"github.com/binnacle-project/binnacle/otlp/wire"
-	"github.com/binnacle-project/binnacle/telemetry/activity"
-	"github.com/binnacle-project/binnacle/telemetry/metrics"
-	"github.com/binnacle-project/binnacle/telemetry/remote"
 )
 
 // A site is the telemetry of a manager that can be away, and the spools of its nodes.

@@ -21,8 +21,8 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/telemetry/metrics"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
-	"github.com/binnacle-project/binnacle/telemetry/metrics"
 )
 
 // ErrQuery is wrapped by the errors of queries that make no sense.

@@ -24,11 +24,11 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/telemetry/metrics"
+	"github.com/binnacle-project/binnacle/internal/telemetry/remote"
+	"github.com/binnacle-project/binnacle/internal/telemetry/remote/remotetest"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/rollout/measure"
-	"github.com/binnacle-project/binnacle/telemetry/metrics"
-	"github.com/binnacle-project/binnacle/telemetry/remote"
-	"github.com/binnacle-project/binnacle/telemetry/remote/remotetest"
 )
 
 // TestRead asks the same of the embedded store, of Prometheus with native histograms, and of one

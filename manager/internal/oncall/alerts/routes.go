@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/binnacle-project/binnacle/alerting/notify"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/alerting/notify"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"

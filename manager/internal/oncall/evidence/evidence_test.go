@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/logs/events"
 )
 
 func TestManagersStartIsNoChangeBeforeFailedRequests(t *testing.T) {

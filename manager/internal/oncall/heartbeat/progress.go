@@ -5,7 +5,7 @@ import (
 
 	"github.com/prometheus/prometheus/rules"
 
-	"github.com/binnacle-project/binnacle/alerting"
+	"github.com/binnacle-project/binnacle/internal/alerting"
 )
 
 // progress says whether the alert rules are evaluated.

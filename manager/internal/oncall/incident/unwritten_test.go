@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/binnacle-project/binnacle/state"
-	"github.com/binnacle-project/binnacle/state/statetest"
+	"github.com/binnacle-project/binnacle/internal/storage/state"
+	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
 )
 
 func TestAnIncidentIsRecordedOnceTheStateTakesWrites(t *testing.T) {

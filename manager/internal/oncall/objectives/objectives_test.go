@@ -14,8 +14,8 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
-	"github.com/binnacle-project/binnacle/state"
 )
 
 // A lab is one worker and its manager, from midnight on.

@@ -20,12 +20,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/binnacle-project/binnacle/alerting/notify"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/alerting/notify"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/internal/storage/mirror"
+	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
-	"github.com/binnacle-project/binnacle/state"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/alerting"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 )
 

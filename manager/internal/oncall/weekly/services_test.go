@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/binnacle-project/binnacle/alerting/notify"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/alerting/notify"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
 )
 

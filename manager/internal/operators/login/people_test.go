@@ -7,11 +7,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/sso"
 	"github.com/binnacle-project/binnacle/manager/sso/ssotest"
-	"github.com/binnacle-project/binnacle/state"
 )
 
 // TestLoginsEndWithTheProvidersSession: a role that the provider took away is gone

@@ -9,10 +9,10 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/schema/openapi/spec"
+	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/manager/sso"
-	"github.com/binnacle-project/binnacle/state"
 	"github.com/binnacle-project/binnacle/web"
 )
 

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
-	"github.com/binnacle-project/binnacle/state/statetest"
 )
 
 func TestOnlyLongLivedTokensInUseWarn(t *testing.T) {

@@ -16,8 +16,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/binnacle-project/binnacle/state/atomicfile"
-	"github.com/binnacle-project/binnacle/state/format"
+	"github.com/binnacle-project/binnacle/internal/storage/atomicfile"
+	"github.com/binnacle-project/binnacle/internal/storage/format"
 )
 
 const (

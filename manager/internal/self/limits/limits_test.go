@@ -15,12 +15,12 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/storage/diskspace"
+	"github.com/binnacle-project/binnacle/internal/telemetry/activity"
+	"github.com/binnacle-project/binnacle/internal/telemetry/metrics"
 	"github.com/binnacle-project/binnacle/internal/testing/fleet"
 	"github.com/binnacle-project/binnacle/otlp"
 	"github.com/binnacle-project/binnacle/otlp/wire"
-	"github.com/binnacle-project/binnacle/state/diskspace"
-	"github.com/binnacle-project/binnacle/telemetry/activity"
-	"github.com/binnacle-project/binnacle/telemetry/metrics"
 )
 
 // play sends a minute of the small fleet to stores with these limits.

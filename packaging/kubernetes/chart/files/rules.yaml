@@ -1,1 +1,1 @@
-../../../../alerting/rules/prometheus.yaml
+../../../alerts/prometheus.yaml

@@ -8,7 +8,7 @@
 {{- if and (not $url) (eq (toString $rollout.enabled) "true") }}
 {{- fail "set gateway.rollout.manager to the URL of the API: the manager has TLS or is outside this release" }}
 {{- end }}
-{{- if and .Values.gateway.enabled $rollout.enabled (not (include "binnacle.oldImages" .)) }}{{ $url }}{{ end -}}
+{{- if and .Values.gateway.enabled $rollout.enabled }}{{ $url }}{{ end -}}
 {{- end }}
 
 {{/* What the Job pushes: gateway.config without the keys that belong to the node. */}}

@@ -18,7 +18,7 @@ needs none, so nobody has to prepare it where it cannot be generated.
 {{- define "binnacle.joinSecret" -}}
 {{- $values := .Values.manager }}
 {{- if $values.joinSecret.name }}{{ $values.joinSecret.name }}
-{{- else if and $values.joinSecret.create (or (gt (int $values.replicas) 1) (include "binnacle.connected" .) (include "binnacle.oldImages" .)) }}{{ include "binnacle.name" . }}-manager-group
+{{- else if and $values.joinSecret.create (or (gt (int $values.replicas) 1) (include "binnacle.connected" .)) }}{{ include "binnacle.name" . }}-manager-group
 {{- end -}}
 {{- end }}
 
@@ -30,7 +30,7 @@ credentials. A Secret with the default name was made by a person and stays in us
 {{- define "binnacle.token" -}}
 {{- $root := first . }}
 {{- $default := print (include "binnacle.name" $root) (index . 2) }}
-{{- $declared := and (or $root.Values.manager.enabled $root.Values.credentials.existingSecret) (not (include "binnacle.oldImages" $root)) }}
+{{- $declared := or $root.Values.manager.enabled $root.Values.credentials.existingSecret }}
 {{- if or (index . 1) (not $declared) (lookup "v1" "Secret" $root.Release.Namespace $default) }}
 {{- dict "name" (index . 1 | default $default) "key" "token" | toJson }}
 {{- else }}

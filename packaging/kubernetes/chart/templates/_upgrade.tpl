@@ -18,17 +18,3 @@ Other missing keys stay missing, because that is how Helm passes on a null.
 {{- end }}
 {{- end }}
 {{- end }}
-
-{{/*
-"true" if the images are of version 0.1. Their programs know no declared credentials, no
-list of members and no unattended push, so they get the objects of the chart 0.1.
-*/}}
-{{- define "binnacle.oldImages" -}}
-{{- if regexMatch "^v?0\\.1($|[^0-9])" (.Values.image.version | default .Values.image.tag | default "") }}
-{{- $used := dict "credentials.existingSecret" .Values.credentials.existingSecret "manager.restore" .Values.manager.restore.volume "manager.recover" .Values.manager.recover.label "gateway.rollout" (or .Values.gateway.rollout.manager (eq (toString .Values.gateway.rollout.enabled) "true")) }}
-{{- range $name, $value := $used }}
-{{- if $value }}{{ fail (printf "%s needs images of 0.2.0 or later: remove it, or raise image.tag" $name) }}{{ end }}
-{{- end -}}
-true
-{{- end }}
-{{- end }}

@@ -11,9 +11,7 @@
 {{- fail "gateway.terminationGracePeriodSeconds must exceed gateway.preStopSeconds, or no time is left to drain" }}
 {{- end }}
 {{- $rollout := include "binnacle.rollout" . }}
-{{- $old := include "binnacle.oldImages" . }}
 {{- $wait := ne (toString $values.waitForRevision) "false" }}
-{{- if and $old $values.config.endpoints (eq (toString $values.waitForRevision) "auto") }}{{ $wait = false }}{{ end }}
 {{- $node := include "binnacle.nodeFile" . | fromJson }}
 {{- $config := ternary $node (mergeOverwrite (deepCopy $values.config) $node) (and $wait (not (empty $rollout))) }}
 {{- $token := include "binnacle.joinToken" . | fromJson }}
@@ -73,11 +71,9 @@ spec:
             - run
             - --config=/etc/binnacle/krakend.json
             - --log-format=json
-            {{- if not $old }}
             # Rollouts spread their steps over zones, or else over machines.
             - --label=topology.kubernetes.io/zone=$(POD_ZONE)
             - --label=host=$(POD_HOST)
-            {{- end }}
             {{- with include "binnacle.allowLabel" . }}
             - --label={{ . }}
             {{- end }}

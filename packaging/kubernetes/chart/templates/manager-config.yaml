@@ -42,14 +42,9 @@ data:
     data-dir: /data/manager
     http-addr: ":9897"
     advertise-addr: {{ $address }}
-    {{- if not (include "binnacle.oldImages" $) }}
     credentials-dir: /run/secrets/credentials
     members:
       {{- toYaml $members | nindent 6 }}
-    {{- else if rest $members }}
-    join: {{ without $members $address | join "," }}
-    join-or-create: {{ eq $i 0 }}
-    {{- end }}
     {{- if $secret }}
     join-secret-file: /run/secrets/binnacle/secret
     {{- end }}

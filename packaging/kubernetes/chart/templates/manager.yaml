@@ -4,7 +4,6 @@
 {{- $component := list . "manager" }}
 {{- $values := .Values.manager }}
 {{- $secret := include "binnacle.joinSecret" . }}
-{{- $old := include "binnacle.oldImages" . }}
 {{- $scheme := include "binnacle.managerScheme" . | upper }}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -46,7 +45,7 @@ spec:
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
             # These are for the command line under "kubectl exec".
             - {name: BINNACLE_MANAGER, value: "{{ lower $scheme }}://localhost:9897"}
-            - {name: BINNACLE_TOKEN_FILE, value: {{ if $old }}/data/manager/tokens/admin.token{{ else }}/run/secrets/credentials/admin{{ end }}}
+            - {name: BINNACLE_TOKEN_FILE, value: /run/secrets/credentials/admin}
             {{- if $values.config.tls }}
             - {name: BINNACLE_CA_FILE, value: /data/manager/tls/ca.pem}
             {{- end }}
@@ -83,9 +82,7 @@ spec:
             {{- if $secret }}
             - {name: join-secret, mountPath: /run/secrets/binnacle, readOnly: true}
             {{- end }}
-            {{- if not $old }}
             - {name: credentials, mountPath: /run/secrets/credentials, readOnly: true}
-            {{- end }}
             {{- if $values.restore.volume }}
             - {name: restore, mountPath: /run/restore, readOnly: true}
             - {name: restore-identity, mountPath: /run/secrets/restore, readOnly: true}
@@ -101,7 +98,6 @@ spec:
         - name: join-secret
           secret: {secretName: {{ quote $secret }}, defaultMode: 288} # 0440
         {{- end }}
-        {{- if not $old }}
         - name: credentials
           secret:
             secretName: {{ include "binnacle.credentials" . | quote }}
@@ -110,7 +106,6 @@ spec:
             # Until it is created, an upgraded manager works with the tokens that it has stored.
             optional: true
             {{- end }}
-        {{- end }}
         {{- with $values.restore.volume }}
         - name: restore
           {{- toYaml . | nindent 10 }}

@@ -10,8 +10,7 @@ takes a list of the name and the keys.
 
 {{- include "binnacle.addDefaults" . }}
 {{- $connected := include "binnacle.connected" . }}
-{{- $old := include "binnacle.oldImages" . }}
-{{- if and .Values.manager.enabled (not .Values.credentials.existingSecret) (not $old) }}
+{{- if and .Values.manager.enabled (not .Values.credentials.existingSecret) }}
 {{- $name := include "binnacle.credentials" . }}
 {{- $keys := list "admin" "admin.rollout" "reader" (include "binnacle.joinKey" .) }}
 {{- if not .Values.gateway.enabled }}{{ $keys = append $keys "otlp" }}{{ end }}
@@ -42,7 +41,7 @@ data:
 {{- $name := include "binnacle.joinSecret" . }}
 {{- if and .Values.manager.enabled $name (not .Values.manager.joinSecret.name) }}
 {{- $existing := lookup "v1" "Secret" .Release.Namespace $name }}
-{{- if not (or $connected $old) }}
+{{- if not $connected }}
 {{- include "binnacle.askForSecret" (list $name (list "secret")) }}
 {{- else if or (not $existing) (eq (dig "metadata" "annotations" "meta.helm.sh/release-name" "" $existing) .Release.Name) }}
 ---

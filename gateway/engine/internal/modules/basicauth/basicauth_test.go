@@ -22,9 +22,9 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/basicauth"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/schema/blocks"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile/endpoints"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
-	"github.com/binnacle-project/binnacle/krakendfile"
-	"github.com/binnacle-project/binnacle/krakendfile/endpoints"
 	"github.com/binnacle-project/binnacle/rollout/configdiff"
 )
 

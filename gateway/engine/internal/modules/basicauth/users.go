@@ -12,7 +12,7 @@ import (
 	"unicode/utf16"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // bcryptHash matches a hash with a cost up to 17, the highest of htpasswd. Each further step would

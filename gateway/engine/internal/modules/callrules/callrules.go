@@ -12,7 +12,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/urlpattern"
 	"github.com/binnacle-project/binnacle/internal/paths/routing"
 	"github.com/binnacle-project/binnacle/internal/paths/spelling"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 const (

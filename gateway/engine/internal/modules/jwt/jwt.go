@@ -17,7 +17,7 @@ import (
 	"github.com/go-jose/go-jose/v3/jwt"
 	revokerconfig "github.com/krakend/bloomfilter/v2/krakend"
 	"github.com/krakend/go-auth0/v2"
-	"github.com/krakend/krakend-jose/v2"
+	jose "github.com/krakend/krakend-jose/v2"
 	"github.com/luraproject/lura/v2/config"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/condition"
@@ -35,7 +35,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/auth/credentials"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/paths/spelling"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // Module is the row of the table.

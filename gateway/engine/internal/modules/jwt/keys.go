@@ -8,14 +8,14 @@ import (
 	"time"
 
 	gojose "github.com/go-jose/go-jose/v3"
-	"github.com/krakend/krakend-jose/v2"
+	jose "github.com/krakend/krakend-jose/v2"
 	josesecrets "github.com/krakend/krakend-jose/v2/secrets"
 	"github.com/luraproject/lura/v2/config"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/jwt/jwks"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/node"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // decryptTimeout bounds the call of the key service in secret_url, for which a build waits.

@@ -8,12 +8,12 @@ import (
 	gojose "github.com/go-jose/go-jose/v3"
 	josejwt "github.com/go-jose/go-jose/v3/jwt"
 	"github.com/golang-jwt/jwt/v5"
-	"github.com/krakend/krakend-jose/v2"
+	jose "github.com/krakend/krakend-jose/v2"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/consumer"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/jwt/jwks"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // The cache is bounded only if no token holds more than its estimate.

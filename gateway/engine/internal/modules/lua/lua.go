@@ -27,7 +27,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/script"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/paths/spelling"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // Module is the row of the table.

@@ -16,7 +16,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
 	"github.com/binnacle-project/binnacle/internal/paths/routing"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 const (

@@ -16,7 +16,7 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/consumer"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
 	"github.com/binnacle-project/binnacle/internal/lru"
-	"github.com/binnacle-project/binnacle/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // allows reports whether a store with n clients may add one. Each store can always have

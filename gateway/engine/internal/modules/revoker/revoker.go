@@ -21,8 +21,8 @@ import (
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
 	"github.com/binnacle-project/binnacle/internal/auth/credentials"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 	"github.com/binnacle-project/binnacle/internal/wait/retry"
-	"github.com/binnacle-project/binnacle/krakendfile"
 )
 
 // Module is the row of the table.

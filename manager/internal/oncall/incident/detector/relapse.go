@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/binnacle-project/binnacle/alerting"
+	"github.com/binnacle-project/binnacle/internal/alerting"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/logs/events"
 )
 
 // GroupSuffix ends the key of a group's incident if another group has the same cause.

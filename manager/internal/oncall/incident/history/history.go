@@ -13,12 +13,12 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/binnacle-project/binnacle/alerting"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/alerting"
+	"github.com/binnacle-project/binnacle/internal/logs/events"
 	"github.com/binnacle-project/binnacle/internal/report/words"
+	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
-	"github.com/binnacle-project/binnacle/state"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"strconv"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/events"
-	"github.com/binnacle-project/binnacle/state"
+	"github.com/binnacle-project/binnacle/internal/logs/events"
+	"github.com/binnacle-project/binnacle/internal/storage/state"
 )
 
 // migratedKey exists once the archive has the incidents that earlier versions kept only as events.

@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
-	"github.com/binnacle-project/binnacle/state"
 )
 
 // maxEntries bounds the manager's entries in a timeline, and again those of people.

@@ -3,7 +3,7 @@ package history
 import (
 	"slices"
 
-	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/logs/events"
 )
 
 // An incident can begin and end while the control state takes no writes, as on a full disk. The history gets it afterwards.

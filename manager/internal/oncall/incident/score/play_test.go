@@ -18,13 +18,13 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/events"
+	"github.com/binnacle-project/binnacle/internal/logs/events"
+	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
+	"github.com/binnacle-project/binnacle/internal/telemetry/activity"
 	"github.com/binnacle-project/binnacle/internal/testing/fleet"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident"
 	"github.com/binnacle-project/binnacle/otlp"
 	"github.com/binnacle-project/binnacle/otlp/wire"
-	"github.com/binnacle-project/binnacle/state/statetest"
-	"github.com/binnacle-project/binnacle/telemetry/activity"
 )
 
 // The ways in which requests reach the Watcher.

@@ -1,0 +1,244 @@
+package notify
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/alerting"
+)
+
+const (
+	// leaderLostWithin is how long a leader can be gone before that is noticed.
+	leaderLostWithin = 15 * time.Second
+	// settle is how long a new leader leaves conversations open or closed as it finds them. Its rules
+	// may be one evaluation behind those of the last leader.
+	settle = 30 * time.Second
+	// handover is how long a follower keeps a resolved alert of which the receiver knows nothing. The
+	// leader may have died while it sent the start.
+	handover = time.Minute
+	// idWithin is how long a first message waits for the id of its incident.
+	idWithin = 6 * time.Second
+	// storeTimeout is how long the control state may delay the next message.
+	storeTimeout = 2 * time.Second
+)
+
+// role is a manager's place in its group at one moment.
+type role struct {
+	leads  bool
+	cutOff time.Time
+}
+
+func (o *Options) role() role {
+	ro := role{leads: o.Leads == nil || o.Leads()}
+	if o.CutOffSince != nil {
+		ro.cutOff = o.CutOffSince()
+	}
+	return ro
+}
+
+// private reports whether a conversation is this manager's alone, whether it leads or not.
+func (r *receiver) private(e *entry) bool {
+	if forPeople(r.target.format) && alerting.IsOfDisk(e.Alert) { // Only some alerts of that topic name their manager.
+		return true
+	}
+	return r.target.format == formatAlertmanager || r.opts.Instance != "" && e.Labels[binnacle.LabelInstance] == r.opts.Instance
+}
+
+// speaks reports whether this manager sends the messages of a conversation. One that is cut off
+// leaves earlier alerts alone: missing data would resolve them falsely.
+func (r *receiver) speaks(ro role, e *entry) bool {
+	return ro.leads || r.private(e) || !ro.cutOff.IsZero() && !e.Shared && e.Since.After(ro.cutOff.Add(-leaderLostWithin))
+}
+
+// waiting counts the conversations that have a message to send.
+func (r *receiver) waiting() (n int) {
+	ro, now := r.opts.role(), time.Now()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, e := range r.queue {
+		if r.speaks(ro, e) && e.next(r.target.format, r.opts.Repeat, now) != "" {
+			n++
+		}
+	}
+	return n
+}
+
+// due returns the messages to send now, firing alerts first, and forgets the conversations that are
+// finished. soon is set if another message waits for its id, or for the incident of another group.
+func (r *receiver) due() (due []notice, soon bool) {
+	ro := r.opts.role() // first, since a manager that leads has all that its predecessor stored
+	stored, entries := r.merged()
+	for _, e := range entries {
+		r.lookUp(e)
+	}
+	now := time.Now()
+	if !ro.leads {
+		r.followed = now
+	}
+	if !ro.cutOff.IsZero() {
+		r.leaderless = now
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for key, found := range entries {
+		e := r.queue[key]
+		if e == nil || e.resolved() != found.resolved() || e.Severity() != found.Severity() {
+			continue // the update that changed it has asked for another round
+		}
+		e.Incident, e.outage, e.located, e.muted = found.Incident, found.outage, found.located, found.muted
+		e.hasAccount = found.hasAccount
+		e.recovered = found.recovered
+		e.returnedGroups = found.returnedGroups
+		e.isInDoubt = found.isInDoubt
+		next := e.next(r.target.format, r.opts.Repeat, now)
+		_, isStored := stored[key]
+		takesOver := ro.leads && !r.private(e) && now.Sub(r.followed) < settle
+		switch {
+		case next == "":
+			if e.resolved() && !isStored {
+				delete(r.queue, key)
+			}
+		case !r.speaks(ro, e):
+			if in := alerting.IncidentOf(e.Alert); r.opts.Over != nil && in != "" && next == stepStart && r.opts.Over(in) {
+				e.told = notice{*e, next}.taken(now)
+			}
+			if e.resolved() && !e.open() && min(now.Sub(e.Ended), now.Sub(r.leaderless)) > handover {
+				delete(r.queue, key)
+			}
+		case takesOver && (next == stepEnd || e.Closed):
+		case next == stepStart && (ro.leads || ro.cutOff.IsZero() && alerting.IncidentOf(e.Alert) != "") &&
+			r.opts.Incident != nil && !e.Redundant && e.Incident.ID == "" && now.Sub(e.queued) < idWithin:
+			soon = true
+		case next == stepGroupEnd:
+			found.returnedGroups = found.untoldReturns(now)
+			due = append(due, notice{*found, next})
+		default:
+			due = append(due, notice{*found, next})
+		}
+	}
+	// The incidents of all entries must be up to date for this.
+	due = slices.DeleteFunc(due, func(n notice) bool {
+		waits := n.step == stepStart && len(r.awaitedLocked(&n.entry, now)) > 0
+		soon = soon || waits
+		return waits
+	})
+	slices.SortFunc(due, func(a, b notice) int { return cmp.Or(a.Ended.Compare(b.Ended), alerting.Compare(a.Alert, b.Alert)) })
+	if forPeople(r.target.format) {
+		slices.SortStableFunc(due, func(a, b notice) int { return cmp.Compare(b.urgency(), a.urgency()) })
+	}
+	return due, soon
+}
+
+// lookUp adds to the copy of an entry what the history and the silences say of it.
+func (r *receiver) lookUp(e *entry) {
+	e.keepsState = !isChat(r.target.format)
+	e.hasPages = r.target.format == formatPagerDuty
+	a := r.asRaised(e.Alert) // Its labels are its key.
+	var whole api.Incident
+	if r.opts.Incident != nil {
+		var id string
+		if e.resolved() || !e.heldUntil.IsZero() {
+			id = e.Incident.ID
+		}
+		var ok bool
+		switch whole, ok = r.opts.Incident(a, id); {
+		case ok && len(whole.Groups) > 1 && alerting.IncidentOf(a) != "":
+			r.takeShared(e, whole)
+		case ok:
+			e.take(whole)
+		}
+	}
+	if isChat(r.target.format) && e.Sent.IsZero() && r.opts.Companions != nil && time.Since(e.queued) < companionsWithin {
+		e.companions = r.opts.Companions(a)
+	}
+	if forPeople(r.target.format) {
+		account, _ := r.review(a, e.open())
+		e.takeAccount(account)
+		e.isInDoubt = e.open() && e.over() && alerting.IncidentOf(a) != "" && r.continues(a)
+	}
+	// An entry is stored, and so lacks the long parts of its incident.
+	in := e.Incident
+	in.Key = whole.Key
+	in.Endpoints = whole.Endpoints
+	in.EndpointCount = whole.EndpointCount
+	in.Episodes = whole.Episodes
+	// The alert's sentence is that of the last evaluation, and may lack the harm that has just outgrown a silence.
+	if e.muted && !e.open() && alerting.IncidentOf(a) != "" && len(whole.Summary) > 0 {
+		e.annotate("summary", e.sentence)
+	}
+	e.muted = !e.open() && !r.filter().admits(e.Alert, in)
+	if r.choices.Load().isRemoved || (r.target.format == formatPagerDuty && e.canWait()) {
+		e.muted = true
+	}
+	now := time.Now()
+	lastSeen := cmp.Or(e.Incident.Until, e.Ended, r.calmSince(a), now)
+	// The alert of an incident outlasts it. A receiver must not be woken for harm from before its time.
+	isOfEarlierTime := lastSeen.Before(r.added) || lastSeen.Before(e.sparedUntil)
+	if !e.open() && !lastSeen.Equal(now) && isOfEarlierTime {
+		e.muted = true
+	}
+	if forPeople(r.target.format) && !e.open() && r.isCovered(a) {
+		e.muted = true
+	}
+	if silenced := r.opts.Silenced; silenced != nil {
+		// Harm that was last seen during a silence is not announced after it.
+		e.muted = e.muted || silenced(a, in, now) || silenced(a, in, lastSeen)
+	}
+}
+
+func (r *receiver) calmSince(a api.Alert) time.Time {
+	if r.opts.CalmSince == nil {
+		return time.Time{}
+	}
+	return r.opts.CalmSince(a)
+}
+
+// take copies from an incident what messages and silences need.
+func (e *entry) take(in api.Incident) {
+	if in.Kind == api.IncidentAlert || in.Kind == api.IncidentOther { // the alert has its own times
+		in.Since, in.Until = time.Time{}, time.Time{}
+	}
+	e.Incident = api.Incident{
+		ID: in.ID, Kind: in.Kind, Since: in.Since, Until: in.Until, Requests: in.Requests, ConsumerCount: in.ConsumerCount, Returns: in.Returns,
+		Groups: in.Groups, Backends: in.Backends, Nodes: in.Nodes, Acknowledged: in.Acknowledged, UsualSince: in.UsualSince, Ending: in.Ending,
+		Estimated: in.Estimated, ReportedUsers: in.ReportedUsers, Relapsed: in.Relapsed, CriticalBecause: in.CriticalBecause,
+	}
+	if in.Kind == api.IncidentAlert {
+		e.Incident.Cause = in.Cause
+	}
+	e.outage, e.located = alerting.OutageOf(&in), nil
+	e.recovered = alerting.RecoveredAt(&in)
+	e.endpoints, e.endpointCount = in.Endpoints, in.EndpointCount
+	e.returnedGroups = nil
+	e.sentence = in.Sentence(utcClock)
+	for _, p := range in.Episodes {
+		if p.Until.IsZero() && alerting.IncidentOf(e.Alert) != "" && e.hearsOriginsOf(p) {
+			e.located = append(e.located, p)
+		}
+	}
+	e.takeNews(in)
+	// No rule may have seen the end or the return yet, so that the alert's sentence has the wrong tense.
+	if len(in.Summary) > 0 && (e.over() || (e.Closed || e.hasPages) && alerting.IncidentOf(e.Alert) != "") {
+		e.annotate("summary", in.Sentence(utcClock))
+	}
+}
+
+// annotate sets an annotation in a copy of the map, which alerts share.
+func (e *entry) annotate(name, value string) {
+	all := map[string]string{}
+	maps.Copy(all, e.Annotations)
+	all[name] = value
+	e.Annotations = all
+}
+
+// isCovered reports whether an incident stands for an alert. Without Options.Covered, one is assumed for each redundant alert.
+func (r *receiver) isCovered(a api.Alert) bool {
+	if r.opts.Covered == nil {
+		return a.Redundant
+	}
+	return r.opts.Covered(a)
+}

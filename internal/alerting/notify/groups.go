@@ -1,0 +1,112 @@
+package notify
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/alerting"
+)
+
+// This file keeps the messages about one group from hiding those about another.
+
+// companionsWithin is how long a chat's first message about an incident waits for other groups with the same symptom.
+// Their exports arrive at other moments of the same interval.
+const companionsWithin = 9 * time.Second
+
+func groupOf(a api.Alert) binnacle.Group { return binnacle.Group(a.Labels[binnacle.LabelGroup]) }
+
+// partOf returns what a receiver hears of an incident that several groups share. A program gets an alert for each
+// group, and people get the groups that their filter admits.
+func (r *receiver) partOf(in api.Incident, a api.Alert) api.Incident {
+	groups := []binnacle.Group{groupOf(a)}
+	if forPeople(r.target.format) {
+		groups = slices.DeleteFunc(slices.Clone(in.Groups), func(g binnacle.Group) bool { return !r.filter().hasGroup(g) })
+	}
+	if r.opts.PartOf == nil || len(groups) == len(in.Groups) {
+		return in
+	}
+	return r.opts.PartOf(in, groups)
+}
+
+// takeShared is take for an incident of several groups. Its alerts each have only one of them.
+func (r *receiver) takeShared(e *entry, in api.Incident) {
+	in = r.partOf(in, e.Alert)
+	e.take(in)
+	e.annotate("summary", e.sentence)
+	if forPeople(r.target.format) && len(in.Groups) > 1 {
+		e.Labels = maps.Clone(e.Labels)
+		delete(e.Labels, binnacle.LabelGroup)
+	}
+	e.returnedGroups = slices.DeleteFunc(slices.Clone(in.Episodes), func(p api.IncidentEpisode) bool {
+		isEarly := !p.Until.IsZero() && (in.Until.IsZero() || in.Until.Sub(p.Until) >= alerting.AllClearAfter(0))
+		return p.Groups == nil || !isEarly
+	})
+	slices.SortFunc(e.returnedGroups, func(a, b api.IncidentEpisode) int { return a.Until.Compare(b.Until) })
+}
+
+// untoldReturns returns the groups that report again, unlike others of their incident, and of which a chat has not
+// heard that yet.
+func (e entry) untoldReturns(now time.Time) []api.IncidentEpisode {
+	return slices.DeleteFunc(slices.Clone(e.returnedGroups), func(p api.IncidentEpisode) bool {
+		return !p.Until.After(e.GroupReturned) || now.Sub(p.Until) < alerting.AllClearAfter(0)
+	})
+}
+
+// isSucceededBy reports whether the label "incident" of an open conversation has passed to another group. groups has
+// those whose alerts have it now. The conversation must end before that of the other group can begin.
+func (e entry) isSucceededBy(groups []binnacle.Group) bool {
+	return e.open() && alerting.IncidentOf(e.Alert) != "" && !alerting.IsOfSilentGateways(e.Alert) &&
+		!slices.Contains(groups, groupOf(e.Alert))
+}
+
+// awaitedLocked returns the other groups whose incidents the first message of a conversation waits for.
+func (r *receiver) awaitedLocked(e *entry, now time.Time) []binnacle.Group {
+	if now.Sub(e.queued) >= companionsWithin {
+		return nil
+	}
+	isReady := func(g binnacle.Group) bool {
+		for _, other := range r.queue {
+			hasIncident := alerting.IncidentOf(other.Alert) != "" && other.Incident.ID != "" && !other.over()
+			if hasIncident && groupOf(other.Alert) == g {
+				return true
+			}
+		}
+		return !r.filter().hasGroup(g)
+	}
+	return slices.DeleteFunc(slices.Clone(e.companions), isReady)
+}
+
+// withFirstOfEachGroup leaves those notices to the next message that this one would only count, although it names no
+// other alert of their group.
+func withFirstOfEachGroup(batch []notice) []notice {
+	if len(batch) <= maxChatAlerts {
+		return batch
+	}
+	shown := batch[:maxChatAlerts:maxChatAlerts]
+	counted := slices.DeleteFunc(slices.Clone(batch[maxChatAlerts:]), func(n notice) bool {
+		isOfIncident := alerting.IncidentOf(n.Alert) != "" || n.hasAccount
+		isToldAsWell := slices.ContainsFunc(shown, func(other notice) bool {
+			return groupOf(other.Alert) == groupOf(n.Alert) && other.Name() == n.Name()
+		})
+		return isOfIncident && !isToldAsWell
+	})
+	return append(shown, counted...)
+}
+
+// groupEndLines says which groups report again.
+func (m message) groupEndLines(n notice) (lines []chatLine) {
+	for _, p := range n.returnedGroups[:min(len(n.returnedGroups), maxChatAlerts)] {
+		part := entry{Incident: api.Incident{Since: p.Since, Until: p.Until, Ending: p.Ending}}
+		state := stateResolved
+		if p.Ending != "" {
+			state = stateClosed
+		}
+		text := m.layoutOf(p.Groups, short(p.Sentence(utcClock)))
+		text.figures = part.outcome()
+		lines = append(lines, chatLine{state, text.String(), n.Incident.ID})
+	}
+	return lines
+}

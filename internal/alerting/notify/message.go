@@ -1,0 +1,152 @@
+package notify
+
+import (
+	"cmp"
+	"maps"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/alerting"
+)
+
+// The formats of receivers.
+const (
+	formatAlertmanager = "alertmanager"
+	formatJSON         = "json"
+	formatSlack        = "slack"
+	formatTeams        = "teams"
+	formatPagerDuty    = "pagerduty"
+	formatEmail        = "email"
+)
+
+// forPeople reports whether a format tells of each cause once. The others are read by programs, which
+// get every alert by its labels.
+func forPeople(format string) bool { return format != formatAlertmanager && format != formatJSON }
+
+// isChat reports whether a format shows each message beside the earlier ones, as a mailbox does too.
+func isChat(format string) bool {
+	return forPeople(format) && format != formatPagerDuty
+}
+
+// formats make the JSON body of a request.
+var formats = map[string]func(message) any{
+	formatAlertmanager: message.alertmanager,
+	formatJSON:         message.json,
+	formatSlack:        message.slack,
+	formatTeams:        message.teams,
+	formatPagerDuty:    message.pagerDuty,
+	formatDiscord:      message.discord,
+	formatTelegram:     message.telegram,
+}
+
+// message is what one request tells.
+type message struct {
+	receiver   string
+	routingKey string      // of PagerDuty
+	page       string      // the manager's page; may be empty
+	alerts     []notice    // at least one; firing ones first
+	weekly     *weeklyText // takes the place of the alerts
+	now        time.Time
+	// nameOf is Options.NameOf.
+	nameOf func(binnacle.Group) (name, described string)
+}
+
+type object = map[string]any
+
+// link returns the address of an incident on the page, or that of all alerts if id is empty. It
+// returns "" if the page's address is not known.
+func (m message) link(id string) string {
+	switch page := strings.TrimRight(m.page, "/"); {
+	case page == "":
+		return ""
+	case id == "":
+		return page + "/alerts"
+	default:
+		return page + "/incidents/" + url.PathEscape(id)
+	}
+}
+
+// outcome says how long a resolved alert has lasted, and what harm its incident has done.
+func (e entry) outcome() string {
+	lasted := cmp.Or(e.Incident.Until, e.Ended).Sub(cmp.Or(e.Incident.Since, e.Since))
+	text := "It lasted " + max(lasted.Round(time.Second), time.Second).String()
+	if e.Incident.Returns > 0 {
+		text += ", with pauses"
+	}
+	return strings.Join(strings.Fields(text+". "+e.ending()+" "+e.Incident.Harm()), " ")
+}
+
+// ending says why the incident has ended, if nothing shows a recovery. Earlier versions have stored only that its level is usual.
+func (e entry) ending() string {
+	if e.Incident.Ending == "" && !e.Incident.UsualSince.IsZero() && e.over() {
+		return "This level now counts as usual."
+	}
+	return e.Incident.Ending
+}
+
+const (
+	// Alertmanager keeps alerts in memory only and expects to hear of them again and
+	// again. It resolves an alert by itself when its lifetime has passed.
+	alertmanagerRepeat   = time.Minute
+	alertmanagerLifetime = 4 * alertmanagerRepeat
+)
+
+type wireAlert struct {
+	Status       string            `json:"status,omitempty"`
+	Labels       map[string]string `json:"labels"`
+	Annotations  map[string]string `json:"annotations"`
+	StartsAt     time.Time         `json:"startsAt"`
+	EndsAt       time.Time         `json:"endsAt"`
+	GeneratorURL string            `json:"generatorURL,omitempty"`
+	Fingerprint  string            `json:"fingerprint,omitempty"`
+}
+
+func (m message) wire(e notice) wireAlert {
+	if e.resolved() && e.over() {
+		e.annotate("outcome", e.outcome())
+	}
+	if alerting.IncidentOf(e.Alert) != "" {
+		_, summary := e.says()
+		e.annotate("summary", summary)
+	}
+	return wireAlert{Labels: e.Labels, Annotations: e.Annotations, StartsAt: e.Since, EndsAt: e.Ended, GeneratorURL: m.link(e.Incident.ID)}
+}
+
+// alertmanager is the body of POST /api/v2/alerts.
+func (m message) alertmanager() any {
+	var list []wireAlert
+	for _, e := range m.alerts {
+		a := m.wire(e)
+		if !e.resolved() {
+			a.EndsAt = m.now.Add(alertmanagerLifetime)
+		}
+		if a.EndsAt.Before(a.StartsAt) { // the clock was set back; Alertmanager would refuse it for ever
+			a.StartsAt = a.EndsAt
+		}
+		list = append(list, a)
+	}
+	return list
+}
+
+// json has the shape of Alertmanager's own webhooks, version 4, which many services
+// read already.
+func (m message) json() any {
+	var list []wireAlert
+	labels, annotations := maps.Clone(m.alerts[0].Labels), maps.Clone(m.alerts[0].Annotations)
+	for _, e := range m.alerts {
+		a := m.wire(e)
+		a.Status, a.Fingerprint = "firing", fingerprint(e.Labels)
+		if e.resolved() {
+			a.Status = "resolved"
+		}
+		list = append(list, a)
+		maps.DeleteFunc(labels, func(k, v string) bool { return e.Labels[k] != v })
+		maps.DeleteFunc(annotations, func(k, v string) bool { return e.Annotations[k] != v })
+	}
+	return object{
+		"version": "4", "receiver": m.receiver, "status": list[0].Status, "alerts": list,
+		"groupLabels": object{}, "commonLabels": labels, "commonAnnotations": annotations, "externalURL": m.page,
+	}
+}
