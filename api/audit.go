@@ -46,7 +46,7 @@ type AuditRecord struct {
 type AuditList struct {
 	Items []AuditRecord `json:"items"`
 	// OtherLogs names the managers of the group whose records are left out, such as
-	// "a (leader), c". Managers of older versions do not share theirs.
+	// "a (leader), c".
 	OtherLogs string `json:"other_logs,omitempty"`
 }
 

@@ -126,7 +126,7 @@ type Availability struct {
 	Caveats    Caveats `json:"caveats"`
 	// Incidents lists the five with the most failed requests in the range. Spent is their share of Failed.
 	Incidents []BudgetExpense `json:"incidents"`
-	// Outage is missing in the answers of managers up to version 0.8.
+	// Outage is the time in outage.
 	Outage *Outage `json:"outage,omitempty"`
 	// Uncounted adds up that of all outages.
 	Uncounted uint64 `json:"uncounted"`

@@ -90,7 +90,7 @@ func (c *Client) Backup(ctx context.Context, w io.Writer) (int64, error) {
 }
 
 // BackupWithKey is Backup with the cluster key, which the manager encrypts to the recipients
-// that it is configured with. A manager before 0.2.0 sends a backup without the key.
+// that it is configured with.
 func (c *Client) BackupWithKey(ctx context.Context, w io.Writer) (int64, error) {
 	return c.download(ctx, "/v1/backup?include_key=true", "the backup", w)
 }
@@ -207,7 +207,7 @@ func (c *Client) send(req *http.Request) (*http.Response, error) {
 	resp, err := c.http.Do(req)
 	if err == nil && c.selection.isIgnoredIn(resp) {
 		resp.Body.Close()
-		return nil, fmt.Errorf("%w: it cannot select services at %s", ErrOlderManager, req.URL.Path)
+		return nil, errFiltersIgnored
 	}
 	if err == nil {
 		return resp, nil
@@ -218,6 +218,9 @@ func (c *Client) send(req *http.Request) (*http.Response, error) {
 	}
 	if ctx := req.Context(); ctx.Err() != nil {
 		return nil, context.Cause(ctx)
+	}
+	if errors.Is(err, ErrOlderManager) { // The transport has refused it.
+		return nil, err
 	}
 	return nil, &unreachable{c.base, err}
 }

@@ -27,7 +27,7 @@ type Cluster struct {
 	Grafana string `json:"grafana,omitempty"`
 	// Notice is the text of the manager's --notice, which the page shows above every view.
 	Notice string `json:"notice,omitempty"`
-	// Commit identifies the source of the manager's build. Version 0.1.0 reports none.
+	// Commit identifies the source of the manager's build.
 	Commit string `json:"commit,omitempty"`
 }
 

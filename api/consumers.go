@@ -162,7 +162,7 @@ func (c *Client) ExportConsumers(ctx context.Context, q ConsumerQuery, format st
 	return p.IncompleteSince, err
 }
 
-// ExportPeriod is ExportConsumers, and returns what the export covers. An older manager tells only IncompleteSince.
+// ExportPeriod is ExportConsumers, and returns what the export covers.
 func (c *Client) ExportPeriod(ctx context.Context, q ConsumerQuery, format string, w io.Writer) (p Period, err error) {
 	var h http.Header
 	_, err = c.download(ctx, "/v1/consumers/export?format="+url.QueryEscape(format)+"&"+q.encode(), "the usage", w, &h)

@@ -198,7 +198,7 @@ type UnverifiedRevocation struct {
 type RevocationReview struct {
 	// Items are sorted newest first.
 	Items []UnverifiedRevocation `json:"items"`
-	// OldNodes names the nodes whose version cannot return revocations.
+	// OldNodes is always empty.
 	OldNodes []string `json:"old_nodes"`
 }
 

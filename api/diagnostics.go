@@ -88,7 +88,7 @@ type DiagnosticsReceipt struct {
 	Clients int `json:"clients"`
 }
 
-// PostDiagnostics sends the node's diagnostics. An older manager responds with 404.
+// PostDiagnostics sends the node's diagnostics.
 func (c *NodeClient) PostDiagnostics(ctx context.Context, id binnacle.NodeID, d Diagnostics) (DiagnosticsReceipt, error) {
 	var out DiagnosticsReceipt
 	err := c.call(ctx, http.MethodPost, "/v1/nodes/"+url.PathEscape(string(id))+"/diagnostics", nil, d, &out)

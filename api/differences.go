@@ -13,7 +13,7 @@ type TrafficDifferences struct {
 	Until  time.Time `json:"until"`
 	// Items has the counts that have changed by more than chance.
 	Items []TrafficDifference `json:"items"`
-	// Notices name the values that were interpreted or are unknown. It is absent only from the answers of older managers.
+	// Notices name the values that were interpreted or are unknown.
 	Notices []QueryNotice `json:"notices,omitzero"`
 }
 

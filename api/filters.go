@@ -4,10 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -72,8 +70,10 @@ func (q RequestQuery) FilterParams() (url.Values, error) {
 	})
 }
 
-// ErrOlderManager is wrapped by the error of a query that the manager is too old to answer correctly.
-var ErrOlderManager = errors.New("the manager is too old for this query")
+// ErrOlderManager is wrapped by the error of a call that the manager is too old to answer correctly.
+var ErrOlderManager = errors.New("the manager is too old")
+
+var errFiltersIgnored = fmt.Errorf("%w: it has ignored the filters of this query. Upgrade it", ErrOlderManager)
 
 // filtered is the answer to a query with filters.
 type filtered interface{ notices() []QueryNotice }
@@ -82,25 +82,15 @@ func (l TrafficList) notices() []QueryNotice        { return l.Notices }
 func (d TrafficDifferences) notices() []QueryNotice { return d.Notices }
 func (l RequestList) notices() []QueryNotice        { return l.Notices }
 
-// callFiltered gets a path, which has a query, with further parameters. An older manager ignores those that
-// it does not know, and so answers another question. That answer has no list of notices, and is refused.
+// callFiltered gets a path, which has a query, with the parameters of filters. A manager that applies
+// them answers with a list of notices. Any other answer is refused.
 func callFiltered[T filtered](ctx context.Context, c *Client, path string, params url.Values) (none T, _ error) {
-	if len(params) > 0 {
-		path += "&" + params.Encode()
+	if len(params) == 0 {
+		return call[T](ctx, c, http.MethodGet, path, nil)
 	}
-	answer, err := call[T](ctx, c, http.MethodGet, path, nil)
-	if err != nil || answer.notices() != nil {
-		return answer, err
+	answer, err := call[T](ctx, c, http.MethodGet, path+"&"+params.Encode(), nil)
+	if err == nil && answer.notices() == nil {
+		return none, errFiltersIgnored
 	}
-	for _, name := range slices.Sorted(maps.Keys(params)) {
-		switch {
-		case name == "top", name == filter.RoutePrefix, strings.HasPrefix(name, filter.Not):
-			return none, fmt.Errorf("%w: it ignores %s; upgrade it", ErrOlderManager, name)
-		case len(params[name]) > 1:
-			return none, fmt.Errorf("%w: it takes only one %s; upgrade it", ErrOlderManager, name)
-		case name == filter.Route && filter.ParseEndpoint(params.Get(name), false).Method != "":
-			return none, fmt.Errorf("%w: it takes no method within a route; upgrade it", ErrOlderManager)
-		}
-	}
-	return answer, nil
+	return answer, err
 }

@@ -54,7 +54,7 @@ type Trouble struct {
 	OfService bool `json:"of_service,omitempty"`
 	// Since is when it began, if that is known.
 	Since time.Time `json:"since,omitzero"`
-	// Longer is set only by older managers, if it may have begun before Since.
+	// Longer is never set.
 	Longer bool `json:"longer,omitempty"`
 	// Incident is set if the trouble was found in the traffic. Its Summary and Change
 	// then say the same as Subject, Text and Since, with links.

@@ -25,7 +25,7 @@ type Manager struct {
 	// Clock is by how many seconds its clock is ahead of the group's.
 	Clock   float64        `json:"clock,omitempty"`
 	History ManagerHistory `json:"history,omitzero"`
-	// Commit identifies the source of the manager's build. Version 0.1.0 reports none.
+	// Commit identifies the source of the manager's build.
 	Commit string `json:"commit,omitempty"`
 }
 

@@ -81,7 +81,7 @@ type Node struct {
 	// how many it may have now. Unmanaged senders share a limit, so theirs moves.
 	Series      int `json:"series,omitempty"`
 	SeriesLimit int `json:"series_limit,omitempty"`
-	// Commit identifies the source of the agent's build. Version 0.1.0 reports none.
+	// Commit identifies the source of the agent's build.
 	Commit string `json:"commit,omitempty"`
 	// Certificates are those of the node's last report. The one that expires first comes first.
 	Certificates []Certificate `json:"certificates,omitempty"`
@@ -164,7 +164,7 @@ type Status struct {
 	Process string `json:"process,omitempty"`
 	// Leaving is set in the last status before a clean stop.
 	Leaving bool `json:"leaving,omitempty"`
-	// Commit identifies the source of the agent's build. Version 0.1.0 reports none.
+	// Commit identifies the source of the agent's build.
 	Commit string `json:"commit,omitempty"`
 	// NotReady is set by a new node that has no routes yet, or has refused its group's revision, and by a
 	// node that is unavailable. It then fails its health check,

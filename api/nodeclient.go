@@ -190,12 +190,13 @@ func (c *NodeClient) Config(ctx context.Context, sha256 string) ([]byte, error) 
 
 // PutStatus reports the node's status.
 func (c *NodeClient) PutStatus(ctx context.Context, id binnacle.NodeID, s Status) error {
-	return c.putStatus(ctx, id, nil, s)
+	return c.call(ctx, http.MethodPut, statusPath(id), nil, s, nil)
 }
 
 // PutNumberedStatus is PutStatus for report n of one run of an agent; see HeaderReport.
 func (c *NodeClient) PutNumberedStatus(ctx context.Context, id binnacle.NodeID, s Status, run string, n uint64) error {
-	return c.putStatus(ctx, id, http.Header{HeaderReport: {fmt.Sprintf("%s.%d", run, n)}}, s)
+	order := http.Header{HeaderReport: {fmt.Sprintf("%s.%d", run, n)}}
+	return c.call(ctx, http.MethodPut, statusPath(id), order, s, nil)
 }
 
 func statusPath(id binnacle.NodeID) string {

@@ -29,7 +29,7 @@ type EnrollRequest struct {
 	GossipAddress string `json:"gossip_address,omitempty"`
 	Version       string `json:"version"`
 	// CanRotate says that the node can use a cluster key other than the first. It is sent as
-	// HeaderCanRotate, because the first release refuses unknown fields.
+	// HeaderCanRotate, which managers up to 0.9.0 require.
 	CanRotate bool `json:"-"`
 }
 

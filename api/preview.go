@@ -214,7 +214,7 @@ type PreviewDifference struct {
 	Text string `json:"text,omitempty"`
 }
 
-// StartPreview calls POST /v1/groups/{g}/previews. An older manager responds with 404.
+// StartPreview calls POST /v1/groups/{g}/previews.
 func (c *Client) StartPreview(ctx context.Context, g binnacle.Group, config []byte, o PreviewOptions) (Preview, error) {
 	q := url.Values{}
 	if o.Duration != 0 {
@@ -239,7 +239,7 @@ func (c *Client) StopPreview(ctx context.Context, g binnacle.Group, id string) (
 	return call[Preview](ctx, c, http.MethodPost, groupPath(g, "/previews/"+url.PathEscape(id)+"/stop"), nil)
 }
 
-// The values of Status.Previews. An older node reports none.
+// The values of Status.Previews.
 const (
 	PreviewsSupported  = "supported"
 	PreviewsSupervised = "supervised"

@@ -57,7 +57,7 @@ type RequestList struct {
 	Items []KeptRequest `json:"items"`
 	// Warnings say what the search left out, or why a request may not have been kept.
 	Warnings []string `json:"warnings,omitempty"`
-	// Notices name the values that were interpreted or are unknown. It is absent only from the answers of older managers.
+	// Notices name the values that were interpreted or are unknown.
 	Notices []QueryNotice `json:"notices,omitzero"`
 }
 

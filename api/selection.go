@@ -7,7 +7,6 @@ import (
 )
 
 // HeaderSelected is set on the responses of routes that select by the parameters service, environment and group.
-// An older manager ignores some of those, and so answers another question.
 const HeaderSelected = "Binnacle-Selected"
 
 // Selecting returns a client whose calls list only what belongs to some services. f has the parameters service,
@@ -35,12 +34,7 @@ func (s *selection) addTo(req *http.Request) {
 }
 
 func (s *selection) isIgnoredIn(resp *http.Response) bool {
-	if s == nil || resp.Header.Get(HeaderSelected) != "" {
-		return false
-	}
-	// An older manager can also refuse the hyphen that stands for no environment.
-	hasHyphen := strings.Contains("&"+string(s.filters)+"&", "&environment=-&")
-	return resp.StatusCode < http.StatusBadRequest || (resp.StatusCode == http.StatusBadRequest && hasHyphen)
+	return s != nil && resp.StatusCode < http.StatusBadRequest && resp.Header.Get(HeaderSelected) == ""
 }
 
 func (s *selection) reportNotices(body []byte) {

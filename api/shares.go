@@ -58,7 +58,7 @@ type Share struct {
 	Fraction float64 `json:"fraction"`
 }
 
-// Shares asks for the node's shares. An older manager responds with 404.
+// Shares asks for the node's shares.
 func (c *NodeClient) Shares(ctx context.Context, id binnacle.NodeID, r ShareRequest) (Shares, error) {
 	var out Shares
 	err := c.call(ctx, http.MethodPost, "/v1/nodes/"+url.PathEscape(string(id))+"/shares", nil, r, &out)

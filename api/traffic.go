@@ -80,7 +80,7 @@ type TrafficList struct {
 	Total *TrafficRow `json:"total,omitempty"`
 	// RestKeys counts the keys that a query with top has summed into the rest.
 	RestKeys int `json:"rest_keys,omitempty"`
-	// Notices name the values that were interpreted or are unknown. It is absent only from the answers of older managers.
+	// Notices name the values that were interpreted or are unknown.
 	Notices []QueryNotice `json:"notices,omitzero"`
 }
 

@@ -209,7 +209,7 @@ type TryNote struct {
 	Place
 }
 
-// Try calls POST /v1/groups/{g}/tries. An older manager responds with 404.
+// Try calls POST /v1/groups/{g}/tries.
 func (c *Client) Try(ctx context.Context, g binnacle.Group, t NewTry) (TryResult, error) {
 	return call[TryResult](ctx, c, http.MethodPost, groupPath(g, "/tries"), t)
 }

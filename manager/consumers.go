@@ -28,9 +28,8 @@ func (m *Manager) openConsumers(ctx context.Context) (err error) {
 	}
 	if m.consumers, err = consumers.Open(consumers.Options{
 		Dir: filepath.Join(o.DataDir, consumers.Folder), Retention: o.ConsumersRetention, Backups: o.backupDir(),
-		Undelivered: func(g binnacle.Group) time.Time { return m.activity.IncompleteSince(g) },
-		Erasures:    filepath.Join(o.DataDir, revocations.Folder, "consumers", "erased.json"),
-		HasPeers:    func() bool { return len(m.group.Peers()) > 0 },
+		Erasures: filepath.Join(o.DataDir, revocations.Folder, "consumers", "erased.json"),
+		HasPeers: func() bool { return len(m.group.Peers()) > 0 },
 		Node: func(id binnacle.NodeID) (string, bool) {
 			n, ok := m.registry.Get(id, time.Now())
 			return n.Name, !ok || n.State == api.Left

@@ -25,7 +25,6 @@ import (
 	"github.com/binnacle-project/binnacle/internal/telemetry/traces/jaegerapi"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/traffic"
-	"github.com/binnacle-project/binnacle/manager/peering"
 	"github.com/binnacle-project/binnacle/otlp"
 	"github.com/binnacle-project/binnacle/otlp/forward"
 	"github.com/binnacle-project/binnacle/otlp/wire"
@@ -206,9 +205,9 @@ func (m *Manager) forwarding(local otlp.Sink) otlp.Sink {
 }
 
 // takesSparse reports whether all who get the nodes' metrics can do without unchanged points.
-// A remote engine cannot, nor can a released manager of the group.
+// A remote engine cannot.
 func (m *Manager) takesSparse() bool {
-	return !m.remotes.getMetrics && !slices.ContainsFunc(m.group.Peers(), func(p peering.Peer) bool { return !m.group.ReadsSparse(p.ID) })
+	return !m.remotes.getMetrics
 }
 
 // rollups returns where the live activity writes its roll-ups. The embedded store computes its own.

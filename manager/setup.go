@@ -37,7 +37,6 @@ func (m *Manager) openSetup(ctx context.Context) (err error) {
 		State:         m.store,
 		Notifier:      m.notifier,
 		Flags:         m.alertFlags(),
-		OlderManagers: m.managersWithoutReceivers,
 		CompleteURL:   m.prefix.Complete,
 		LastHeartbeat: m.heart.Last,
 		Record:        eventsink.Sink{Events: m.events, Log: m.log}.Record,
@@ -61,15 +60,6 @@ func (m *Manager) alertFlags() receivers.Flags {
 		flags.HeartbeatFlag = "--alert-heartbeat-url"
 	}
 	return flags
-}
-
-func (m *Manager) managersWithoutReceivers() (names []string) {
-	for _, p := range m.group.Peers() {
-		if m.group.IgnoresReceivers(p.ID) {
-			names = append(names, p.Name)
-		}
-	}
-	return names
 }
 
 func (m *Manager) setupFacts() setup.Facts {

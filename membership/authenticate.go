@@ -44,7 +44,7 @@ func (r *Registry) Authenticate(cs *tls.ConnectionState, allowExpired bool) (Rec
 	case r.o.Authority.Rotated() && r.o.Authority.IssuerOf(cert) == nil:
 		r.count.refused("expired").Inc()
 		return Record{}, problem(http.StatusGone, "The node was left behind by a rotation of the cluster key",
-			"the certificate of %s is signed by a key that has been ended: upgrade the node if it is older than the manager, and give it a new join token", rec.ID)
+			"the certificate of %s is signed by a key that has been ended: give the node a new join token", rec.ID)
 	case !allowExpired && time.Now().After(cert.NotAfter):
 		r.count.refused("expired").Inc()
 		return Record{}, problem(http.StatusUnauthorized, "The node's certificate has expired",

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"net/http"
 	"slices"
 	"time"
 
@@ -14,14 +13,12 @@ import (
 	"github.com/binnacle-project/binnacle/membership/pki"
 )
 
-// Certificates issues all that a node needs to prove itself, for an enrollment or a renewal. A node
-// that can rotate gets the newest cluster key, and another one the cluster's first.
-func (r *Registry) Certificates(rec Record, canRotate bool) (api.RenewResponse, error) {
+// Certificates issues all that a node needs to prove itself, for an enrollment or a renewal. It gets the newest
+// cluster key.
+func (r *Registry) Certificates(rec Record) (api.RenewResponse, error) {
 	var out api.RenewResponse
 	signing, issuer := r.o.Authority.Keys()
-	if !canRotate {
-		issuer = signing
-	} else if signing.Fingerprint() != issuer.Fingerprint() {
+	if signing.Fingerprint() != issuer.Fingerprint() {
 		out.OldKey = api.OldKey{CA: string(signing.CAPEM()), MembershipCert: encodeCert(signing.MembershipCert(rec.ID, rec.PublicKey))}
 	}
 	cert, err := issuer.IssueNodeFor(rec.PublicKey, rec.ID)
@@ -30,14 +27,11 @@ func (r *Registry) Certificates(rec Record, canRotate bool) (api.RenewResponse, 
 }
 
 // keyForEnrollment returns Record.ClusterKey for a node that enrolls now.
-func keyForEnrollment(a *pki.Authority, canRotate bool) (string, error) {
-	switch signing, newest := a.Keys(); {
-	case !canRotate && signing.Rotated():
-		return "", problem(http.StatusForbidden, "The node is too old", "the cluster key has been rotated, and this version of the node knows only a cluster's first key: upgrade it")
-	case canRotate && newest.Rotated():
-		return newest.Fingerprint(), nil
+func keyForEnrollment(a *pki.Authority) string {
+	if newest := a.Newest(); newest.Rotated() {
+		return newest.Fingerprint()
 	}
-	return "", nil
+	return ""
 }
 
 func (n *node) hasKey(fingerprint string) bool {
@@ -66,8 +60,6 @@ func (r *Registry) KeyProgress(now time.Time) api.KeyProgress {
 			continue
 		case signing.Fingerprint() == newest.Fingerprint():
 			reason = api.NotMovedLeftBehind
-		case n.reportsKey(""):
-			reason = api.NotMovedTooOld
 		case state != api.Alive:
 			reason = api.NotMovedAway
 		}

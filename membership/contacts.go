@@ -28,7 +28,7 @@ const (
 // Report is a status with its position in its agent's sequence of reports.
 type Report struct {
 	Status api.Status `json:"status"`
-	// Order is the header api.HeaderReport. Older agents send none.
+	// Order is the header api.HeaderReport.
 	Order string `json:"order,omitempty"`
 }
 

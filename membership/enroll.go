@@ -168,10 +168,7 @@ func (e *enroller) admit(ctx context.Context, q api.EnrollRequest, u use, back *
 			return Record{}, err
 		}
 	}
-	clusterKey, err := keyForEnrollment(e.authority, q.CanRotate)
-	if err != nil {
-		return Record{}, err
-	}
+	clusterKey := keyForEnrollment(e.authority)
 	if err := e.admitSeat(keyFP, now); err != nil {
 		return Record{}, err
 	}

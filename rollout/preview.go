@@ -232,7 +232,7 @@ func whyNoPreview(l ledgerRecord) string {
 	case l.Previews == api.PreviewsSupervised:
 		return "it supervises another gateway"
 	case l.Previews != api.PreviewsSupported:
-		return "its version is too old; upgrade it"
+		return "it offers no previews"
 	}
 	return ""
 }

@@ -133,7 +133,7 @@ func (tr *trier) choose(g binnacle.Group, wanted string) (binnacle.NodeID, error
 			l = n.ledger
 		}
 		if !l.Tries {
-			why = "one cannot, because " + cmp.Or(whyNoPreview(l), "its version is too old; upgrade it")
+			why = "one cannot, because " + cmp.Or(whyNoPreview(l), "it offers no tries")
 			continue
 		}
 		cost := len(tr.waiting[id])

@@ -75,8 +75,7 @@ func (m *memory) refusalsLocked(plan api.RollbackPlan, config []byte, ids []binn
 	return found
 }
 
-// refusalOf returns the node's last failure with a configuration that it does not run, or nil. Nodes of
-// version 0.7 report only their last attempt.
+// refusalOf returns the node's last failure with a configuration that it does not run, or nil.
 func (l ledgerRecord) refusalOf(sha string) *api.LedgerEntry {
 	if isRevision(l.Applied, sha) {
 		return nil

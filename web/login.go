@@ -54,13 +54,6 @@ func WithLoginForm(r *http.Request, form LoginForm) *http.Request {
 	return r.WithContext(context.WithValue(r.Context(), formKey{}, form))
 }
 
-// OfferSSO returns r so that the login page offers single sign-on, or does not.
-//
-// Deprecated: Use WithLoginForm.
-func OfferSSO(r *http.Request, offer bool) *http.Request {
-	return WithLoginForm(r, LoginForm{SSO: offer})
-}
-
 // serveLogin writes the login page. The query's "next" comes back with the form:
 // whoever takes the form must check that it is a path of this host.
 func serveLogin(w http.ResponseWriter, r *http.Request, files fs.FS) {

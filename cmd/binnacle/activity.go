@@ -13,8 +13,6 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/counts/filter"
-	"github.com/binnacle-project/binnacle/internal/counts/services"
 )
 
 // activityBy are the keys of the listing, with the headings of their columns.
@@ -71,18 +69,12 @@ distinguishes a broken backend (all nodes fail) from a network problem (one node
 	return conn.watchable(cmd)
 }
 
-// showLive runs show, which prints a sliding window. It prints the traffic instead for a range, and with a manager
-// that is too old to select services in its windows.
+// showLive runs show, which prints a sliding window. It prints the traffic instead for a range.
 func (conn *connection) showLive(ctx context.Context, cmd *cobra.Command, c *api.Client, selected *selection, by api.ActivityBy, within rangeFlags, show func(*api.Client) error) error {
 	if within.given() {
 		return conn.listTraffic(ctx, cmd, c, api.TrafficQuery{By: by, Filters: selected.filters()}, within)
 	}
-	return selected.call(ctx, c, cmd, show, func(groups filter.Groups) error {
-		if groups.Only != nil && len(groups.Only) == 0 { // A notice has said why.
-			return conn.print(cmd.OutOrStdout(), api.TrafficList{Rows: []api.TrafficRow{}}, func(io.Writer) {})
-		}
-		return conn.listTraffic(ctx, cmd, c, api.TrafficQuery{By: by, Filters: services.Encode(groups)}, within)
-	})
+	return show(selected.of(c, cmd))
 }
 
 func printActivity(w io.Writer, list api.ActivityList, heading string, names nodeNames) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"time"
 
@@ -13,7 +12,6 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/alerting"
-	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
@@ -22,13 +20,7 @@ func newAlert(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "alert", Short: "List firing alerts and their receivers; send a test alert; print the rules", Args: noArgs,
 		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, _ []string) error {
-			read := func(c *api.Client) (api.Alerts, error) { return c.Alerts(ctx) }
-			alerts, err := readSelected(ctx, c, cmd, &selected, read, func(alerts *api.Alerts, groups filter.Groups) {
-				alerts.Firing = slices.DeleteFunc(alerts.Firing, func(a api.Alert) bool {
-					g, isOfGroup := alerting.GroupOf(a)
-					return !isOfGroup || !groups.Has(g)
-				})
-			})
+			alerts, err := selected.of(c, cmd).Alerts(ctx)
 			if err != nil {
 				return err
 			}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/report/words"
@@ -44,10 +43,7 @@ The default range is this calendar month. It ends before --until, so a date ther
 					since = startOfMonth(until, within.location())
 					exactSince = since
 				}
-				read := func(c *api.Client) ([]api.Availability, error) {
-					return c.Availability(ctx, api.ObjectiveScope{}, since, until)
-				}
-				list, err := listSelected(ctx, c, cmd, &selected, read, func(a api.Availability) []binnacle.Group { return only(a.Group) })
+				list, err := selected.of(c, cmd).Availability(ctx, api.ObjectiveScope{}, since, until)
 				if err != nil {
 					return err
 				}
@@ -131,10 +127,7 @@ func printAvailability(w io.Writer, list []api.Availability, asked api.Period, z
 }
 
 func availabilityNotes(a api.Availability, at func(time.Time) string) (notes []string) {
-	switch {
-	case a.Outage == nil:
-		notes = append(notes, "This manager is too old to report outages, which the share can lack. `binnacle incidents` lists them.")
-	case a.Outage.Silent > 0:
+	if a.Outage != nil && a.Outage.Silent > 0 {
 		notes = append(notes, "For "+secondsText(a.Outage.Silent)+" of the outage no gateway reported, so perhaps only the telemetry was out.")
 	}
 	if a.Uncounted > 0 {
@@ -153,11 +146,6 @@ func availabilityNotes(a api.Availability, at func(time.Time) string) (notes []s
 func printWorstIncidents(w io.Writer, list []api.Availability, at func(time.Time) string) {
 	heading := "\nINCIDENT\tSERVICE\tSTART\tFAILED\tWHAT\tNOT COUNTED\tOUTAGE\n"
 	for _, a := range list {
-		if a.Outage == nil { // An older manager lists only the costliest.
-			for _, e := range a.Incidents {
-				a.Worst = append(a.Worst, api.HarmfulIncident{ID: e.ID, Title: e.Title, Since: e.Since, Failed: e.Bad, Estimated: e.Estimated})
-			}
-		}
 		for _, in := range a.Worst {
 			outage := dash + onlyIf(in.IsPlanned(), " (planned)")
 			if in.Outage.Seconds > 0 {

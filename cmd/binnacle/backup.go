@@ -98,7 +98,7 @@ func copyBackup(ctx context.Context, client *api.Client, o api.BackupOptions, w,
 		if err != nil {
 			err = fmt.Errorf("the backup is damaged: %w", err)
 		} else if o.IncludeKey && keys == nil {
-			err = errors.New("the backup lacks the cluster key: --include-key needs a manager of version 0.2.0 or later")
+			err = errors.New("the backup lacks the cluster key")
 		}
 		_, _ = io.Copy(io.Discard, r) // lets the download end
 		verified <- err
@@ -111,10 +111,10 @@ func copyBackup(ctx context.Context, client *api.Client, o api.BackupOptions, w,
 	_, withUsage := counts[backupfile.UsageFolder]
 	_, withTraffic := counts[backupfile.TrafficFolder]
 	if o.IncludeTraffic && !withTraffic {
-		return savedBackup{}, errors.New("the backup lacks the history of traffic: the manager is too old for --include-traffic, or stores no traffic")
+		return savedBackup{}, errors.New("the backup lacks the history of traffic: the manager stores none, or its log says why")
 	}
 	if !o.WithoutUsage && !withUsage {
-		printf(stderr, "warning: the backup has no usage and no budgets: the manager is too old for that, or its log says why\n")
+		printf(stderr, "warning: the backup has no usage and no budgets: the manager's log says why\n")
 	}
 	if !withTraffic { // Whoever includes it expects a large file.
 		warnOfSize(stderr, size, info.CountsBytes, content)

@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/binnacle-project/binnacle/api"
-	namefilter "github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
@@ -36,17 +35,7 @@ Only nodes count their clients. Those of other gateways come from traced request
 					return err
 				}
 			}
-			var clients topClients
-			err = selected.call(ctx, c, cmd, func(selecting *api.Client) (err error) {
-				clients, err = readClients(ctx, selecting, filter)
-				return err
-			}, func(groups namefilter.Groups) (err error) {
-				ofGroup := filter
-				if ofGroup.Group, err = oneGroup(groups); err == nil {
-					clients, err = readClients(ctx, c, ofGroup)
-				}
-				return err
-			})
+			clients, err := readClients(ctx, selected.of(c, cmd), filter)
 			if err != nil {
 				return err
 			}
@@ -75,11 +64,8 @@ func readClients(ctx context.Context, c *api.Client, filter api.ClientFilter) (t
 	const period = 5 * time.Minute
 
 	nodes, _ := c.Nodes(ctx) // A caller who may not list them gets only the clients of nodes.
-	isOfGroup := func(n api.Node) bool {
-		return filter.Group == "" || n.Group == namefilter.ParseGroup(string(filter.Group))
-	}
 	hasUnmanaged := slices.ContainsFunc(nodes, func(n api.Node) bool {
-		return !n.Managed && isOfGroup(n) && (filter.Node == "" || n.ID == filter.Node)
+		return !n.Managed && (filter.Node == "" || n.ID == filter.Node)
 	})
 	if !hasUnmanaged || filter.Node == "" {
 		top.Clients, err = c.Clients(ctx, filter)
@@ -91,15 +77,7 @@ func readClients(ctx context.Context, c *api.Client, filter api.ClientFilter) (t
 		top.warnings = []string{"These are only the clients of nodes. For those of an unmanaged gateway, name its --service, --group or --node."}
 		return top, nil
 	}
-	traced, err := c.RequestSummary(ctx, api.RequestQuery{Since: time.Now().Add(-period), Group: filter.Group, Node: filter.Node, Limit: filter.Limit})
-	if lacksRoute(err) {
-		top.warnings = []string{"These are only the clients of nodes. For those of unmanaged gateways, upgrade the manager."}
-		if filter.Node != "" {
-			top.Clients, err = c.Clients(ctx, filter)
-			return top, err
-		}
-		return top, nil
-	}
+	traced, err := c.RequestSummary(ctx, api.RequestQuery{Since: time.Now().Add(-period), Node: filter.Node, Limit: filter.Limit})
 	top.Traced = &traced
 	top.warnings = traced.Warnings
 	return top, err

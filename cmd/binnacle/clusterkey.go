@@ -52,7 +52,7 @@ func newRotateKey(conn *connection) *cobra.Command {
 		Long: `Rotate adds a new cluster key. It waits briefly for the managers and nodes that are in contact,
 and names the others. These move when they return. The old key stays valid until "end-old".
 
-It exits with 3 if a rotation is open, a manager is too old, or a removed manager knows the join secret.`,
+It exits with 3 if a rotation is open, or a removed manager knows the join secret.`,
 		Example: "  binnacle cluster-key rotate",
 		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, _ []string) error {
 			k, err := c.RotateClusterKey(ctx, change)
@@ -144,8 +144,6 @@ func whyNotMoved(n api.NotMoved) string {
 		return "it is about to move"
 	case n.Reason == api.NotMovedAway:
 		return "it is offline, and moves when it returns"
-	case n.Reason == api.NotMovedTooOld:
-		return "its version cannot change keys: upgrade it"
 	case n.Reason == api.NotMovedLeftBehind && n.Node == "":
 		return "it was left behind: remove it, and join it again with an empty data directory"
 	case n.Reason == api.NotMovedLeftBehind:

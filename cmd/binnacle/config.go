@@ -457,7 +457,7 @@ func newConfigHistory(conn *connection) *cobra.Command {
 			return conn.print(cmd.OutOrStdout(), revs, func(w io.Writer) {
 				fmt.Fprintln(w, "REVISION\tRUNS ON\tSHA256\tCREATED\tAUTHOR\tBYTES\tMESSAGE\tSTATE")
 				for _, r := range revs {
-					state := strings.ReplaceAll(string(r.State), "_", " ") // An older manager gives none.
+					state := strings.ReplaceAll(string(r.State), "_", " ")
 					printf(w, "%d\t%s\t%.12s\t%s\t%s\t%d\t%s\t%s\n", r.Number, firstOf(runs[r.Number], dash), r.SHA256, r.Created.Local().Format(time.DateTime),
 						r.Author, r.Bytes, firstOf(messageWithCommit(r), dash), firstOf(state, dash))
 				}
@@ -577,8 +577,7 @@ func newConfigGroups(conn *connection) *cobra.Command {
 	cmd = conn.watchable(&cobra.Command{
 		Use: "groups", Short: "List the groups: sets of nodes that share a configuration", Args: noArgs,
 		RunE: printing(conn, func(ctx context.Context, c *api.Client, _ []string) ([]api.Group, error) {
-			read := func(c *api.Client) ([]api.Group, error) { return c.Groups(ctx) }
-			return listSelected(ctx, c, cmd, &selected, read, func(g api.Group) []binnacle.Group { return only(g.Name) })
+			return selected.of(c, cmd).Groups(ctx)
 		}, func(w io.Writer, gs []api.Group) {
 			fmt.Fprintln(w, "GROUP\tFORMAT\tDESIRED\tREVISIONS\tNODES\tREQUESTS\tERRORS\tP99\tCURRENT\tPREVIEW")
 			for _, g := range gs {

@@ -31,9 +31,6 @@ They stay in the history, and "binnacle rollout start" can still roll them out.`
 			if err != nil {
 				return err
 			}
-			if g.Current == n { // An older manager ignores a revision that is no draft.
-				return conn.done(cmd, result{"group": group, "current": g.Current}, "revision %d is no draft, and stays the current one\n", n)
-			}
 			return conn.done(cmd, result{"group": group, "set_aside": n, "current": g.Current},
 				"revision %d is set aside: the next edit builds on revision %d\n", n, g.Current)
 		}),

@@ -175,9 +175,6 @@ func (f *previewFlags) start(ctx context.Context, progress io.Writer, c *api.Cli
 	for pause := time.Second; ; pause = min(2*pause, previewRetry) {
 		started, err := c.StartPreview(ctx, g, conf, api.PreviewOptions{Duration: f.duration, Samples: f.samples, NoLiveCalls: !f.liveCalls})
 		p, refused := errors.AsType[*api.Problem](err)
-		if refused && p.Status == http.StatusNotFound && strings.Contains(p.Detail, "/previews") {
-			p.Detail = "this manager is too old for previews; upgrade it"
-		}
 		if !refused || p.Status != http.StatusConflict || time.Until(end) <= 0 {
 			return started, err
 		}

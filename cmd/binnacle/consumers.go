@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/report/results"
 	"github.com/binnacle-project/binnacle/internal/report/words"
@@ -139,20 +138,15 @@ func showConsumers(ctx context.Context, cmd *cobra.Command, conn *connection, c 
 		}
 	}
 	var p api.Period
-	read := func(from *api.Client) (err error) {
-		if o.export != "" { // It may take longer than ctx allows.
-			p, err = from.ExportPeriod(cmd.Context(), q, o.export, cmd.OutOrStdout())
-		} else if list, err = from.Consumers(ctx, q); err == nil && from == c { // Another client has printed the notices.
-			printNotices(cmd.ErrOrStderr(), list.Notices, false)
-		}
-		return err
+	from := o.selected.of(c, cmd)
+	if o.export != "" { // It may take longer than ctx allows.
+		p, err = from.ExportPeriod(cmd.Context(), q, o.export, cmd.OutOrStdout())
+	} else {
+		list, err = from.Consumers(ctx, q)
 	}
-	err = o.selected.call(ctx, c, cmd, read, func(groups filter.Groups) (err error) {
-		if q.Group, err = oneGroup(groups); err != nil {
-			return err
-		}
-		return read(c)
-	})
+	if from == c { // Another client has printed the notices.
+		printNotices(cmd.ErrOrStderr(), list.Notices)
+	}
 	if err == nil && o.export == "" {
 		p = api.Period{Since: list.Since, Until: list.Until, IncompleteSince: list.IncompleteSince, Finality: list.Finality}
 		err = conn.print(cmd.OutOrStdout(), list, func(w io.Writer) { printConsumers(w, q, list, namesOfNodes(ctx, c)) })

@@ -8,7 +8,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
@@ -23,8 +22,7 @@ func newDeploys(conn *connection) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			read := func(c *api.Client) ([]api.Deploy, error) { return c.Deploys(ctx, since, until) }
-			list, err := listSelected(ctx, c, cmd, &selected, read, func(d api.Deploy) []binnacle.Group { return only(d.Group) })
+			list, err := selected.of(c, cmd).Deploys(ctx, since, until)
 			if err != nil {
 				return err
 			}
@@ -90,7 +88,7 @@ func printDeployFindings(w io.Writer, d api.Deploy) {
 	}
 	excused := d.Excused
 	if len(excused) == 0 {
-		excused = d.Shared // An older manager has only these.
+		excused = d.Shared // Earlier versions have stored only these.
 	}
 	if len(harm)+len(excused) == 0 {
 		return

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"net/http"
 	"os"
 	"slices"
 	"strings"
@@ -200,9 +199,6 @@ func (o deployCheck) addTraffic(ctx context.Context, c *api.Client, cmd *cobra.C
 		return err
 	}
 	in.History, err = c.UseHistory(ctx, o.group)
-	if lacksRoute(err) {
-		return errors.New("the manager is too old for this check: upgrade it")
-	}
 	groups := groupChoices(senders.Items)
 	isUnknown := in.History.Days == 0 && len(groups) > 0 && !slices.Contains(groups, groupChoice(o.group))
 	if err == nil && isUnknown {
@@ -250,12 +246,6 @@ func groupChoices(senders []api.Sender) (flags []string) {
 	}
 	slices.Sort(flags)
 	return slices.Compact(flags)
-}
-
-// lacksRoute reports whether an error is that of a manager which is older than the call.
-func lacksRoute(err error) bool {
-	p, ok := errors.AsType[*api.Problem](err)
-	return ok && p.Status == http.StatusNotFound
 }
 
 func (o deployCheck) print(w io.Writer, conn *connection, r deploycheck.Report) error {

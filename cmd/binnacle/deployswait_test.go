@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"net/http"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -63,9 +62,6 @@ func TestWaitForGatewaysThatStayAway(t *testing.T) {
 			}
 			return api.Presence{State: api.PresenceGone}, nil
 		}, api.VerdictFail, nil)
-		f("older manager", nil, func(time.Duration) (api.Presence, error) {
-			return api.Presence{}, &api.Problem{Status: http.StatusNotFound}
-		}, "", errNoDeploy)
 	})
 }
 

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -14,8 +13,6 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	namefilter "github.com/binnacle-project/binnacle/internal/counts/filter"
-	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 )
 
@@ -51,7 +48,7 @@ func newEvents(conn *connection) *cobra.Command {
 					filter.Node = id
 				}
 				var err error
-				if list, err = findEvents(ctx, c, cmd, &selected, filter); err != nil || followOn {
+				if list, err = selected.of(c, cmd).FindEvents(ctx, filter); err != nil || followOn {
 					return err
 				}
 				if within.since != "" && len(list) == filter.Limit {
@@ -73,26 +70,6 @@ func newEvents(conn *connection) *cobra.Command {
 	f.StringVar(&node, "node", "", "only events of this `NODE`, by name or id")
 	f.BoolVarP(&followOn, "follow", "f", false, "stream new events until Ctrl-C")
 	return cmd
-}
-
-// findEvents returns the events of the selected services.
-func findEvents(ctx context.Context, c *api.Client, cmd *cobra.Command, selected *selection, f api.EventFilter) (list []api.Event, _ error) {
-	// mostEvents is the greatest limit that a manager takes.
-	const mostEvents = 1000
-
-	err := selected.call(ctx, c, cmd, func(c *api.Client) (err error) {
-		list, err = c.FindEvents(ctx, f)
-		return err
-	}, func(groups namefilter.Groups) (err error) {
-		wide := f
-		wide.Group = groups.Single()
-		wide.Limit = mostEvents
-		list, err = c.FindEvents(ctx, wide)
-		list = keep(list, groups, services.OfEvent)
-		list = list[max(0, len(list)-cmp.Or(f.Limit, mostEvents)):]
-		return err
-	})
-	return list, err
 }
 
 // followEvents prints past events, then those to come, each once.
@@ -121,26 +98,24 @@ func (c *connection) followEvents(cmd *cobra.Command, past []api.Event, selected
 			return err
 		}
 	}
-	stream := func(client *api.Client, groups namefilter.Groups) error {
-		return client.Stream(cmd.Context(), "/v1/events/stream", func(data []byte) error {
+	stream := func() error {
+		return selected.of(client, cmd).Stream(cmd.Context(), "/v1/events/stream", func(data []byte) error {
 			var e api.Event
 			if err := json.Unmarshal(data, &e); err != nil {
 				return fmt.Errorf("decode an event: %w", err)
 			}
-			if !strings.HasPrefix(e.Kind, filter.Kind) || !groups.HasAny(services.OfEvent(e)) || filter.Node != "" && e.Node != filter.Node {
+			if !strings.HasPrefix(e.Kind, filter.Kind) || filter.Node != "" && e.Node != filter.Node {
 				return nil
 			}
 			return show(e)
 		})
 	}
 	for {
-		err := selected.call(cmd.Context(), client, cmd,
-			func(selecting *api.Client) error { return stream(selecting, namefilter.Groups{}) },
-			func(groups namefilter.Groups) error { return stream(client, groups) })
+		err := stream()
 		var p *api.Problem
 		if cmd.Context().Err() != nil {
 			return nil
-		} else if errors.As(err, &p) {
+		} else if errors.As(err, &p) || errors.Is(err, api.ErrOlderManager) {
 			return err
 		}
 		printf(cmd.ErrOrStderr(), "binnacle: %v; retrying\n", err)
@@ -151,7 +126,7 @@ func (c *connection) followEvents(cmd *cobra.Command, past []api.Event, selected
 		missed := filter
 		missed.After, missed.Limit = last, 1000
 		ctx, cancel := context.WithTimeout(cmd.Context(), callTimeout)
-		list, err := findEvents(ctx, client, cmd, selected, missed)
+		list, err := selected.of(client, cmd).FindEvents(ctx, missed)
 		cancel()
 		if err != nil {
 			continue

@@ -71,16 +71,10 @@ func (flags filterFlags) params(endpoints ...string) (url.Values, error) {
 		for _, text := range texts {
 			e := filter.ParseEndpoint(text, false)
 			e.Method = cmp.Or(e.Method, http.MethodGet)
-			isOnlyEndpoint := not == "" && len(texts) == 1 && !params.Has(filter.RoutePrefix)
-			switch {
-			case route.Template(e.Route) == "" && !strings.Contains(e.Route, "://"):
+			if route.Template(e.Route) == "" && !strings.Contains(e.Route, "://") {
 				return nil, usageError{fmt.Errorf("endpoint %q: want a method and a route, such as 'GET /users/{id}'", text)}
-			case isOnlyEndpoint: // Older managers understand this form too.
-				params.Set(filter.Method, e.Method)
-				params.Set(filter.Route, e.Route)
-			default:
-				params.Add(not+filter.Route, e.String())
 			}
+			params.Add(not+filter.Route, e.String())
 		}
 	}
 	if flags.has(endpointFlag) && (len(endpoints) > 0 || flags.has(filter.Method) || flags.has(filter.Route)) {
@@ -118,11 +112,8 @@ func resolveName(ctx context.Context, c *api.Client, name, value string) (string
 	return value, nil
 }
 
-// printNotices says how the manager has read the filters. foundNothing says that they have selected nothing.
-func printNotices(stderr io.Writer, notices []api.QueryNotice, foundNothing bool) {
-	if notices == nil && foundNothing {
-		printf(stderr, "warning: this manager is too old to name unknown values, or to find the endpoint of a path; check the filters\n")
-	}
+// printNotices says how the manager has read the filters.
+func printNotices(stderr io.Writer, notices []api.QueryNotice) {
 	for _, n := range notices {
 		level := "warning"
 		if n.Kind == api.NoticeInterpreted {

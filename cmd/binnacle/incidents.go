@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/report/postmortem"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
@@ -42,8 +41,7 @@ if you may see them. With --backend, it says how often and for how long that bac
 				since = since.Add(-defaultIncidentRange(backend))
 			}
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				read := func(c *api.Client) ([]api.Incident, error) { return c.Incidents(ctx, since, until) }
-				list, err := listSelected(ctx, c, cmd, &selected, read, services.OfIncident)
+				list, err := selected.of(c, cmd).Incidents(ctx, since, until)
 				if err != nil {
 					return err
 				}

@@ -33,7 +33,7 @@ func newNodes(conn *connection) *cobra.Command {
 				return usageError{err}
 			}
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				nodes, err := listSelected(ctx, c, cmd, &selected, func(c *api.Client) ([]api.Node, error) { return c.Nodes(ctx) }, groupsOfNode)
+				nodes, err := selected.of(c, cmd).Nodes(ctx)
 				if err != nil {
 					return err
 				}
@@ -192,8 +192,6 @@ func printCalls(w io.Writer, id binnacle.NodeID, calls api.ActivityList) {
 		}
 	}
 }
-
-func groupsOfNode(n api.Node) []binnacle.Group { return only(n.Group) }
 
 func serviceOfNode(n api.Node) (binnacle.Group, string) { return n.Group, n.Service }
 

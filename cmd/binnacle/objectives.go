@@ -58,8 +58,7 @@ At a burn rate of 1, a budget lasts exactly for its window. With --month, it sho
 					defer warnOfGaps(cmd.ErrOrStderr(), r.Objective)
 					return conn.print(cmd.OutOrStdout(), r, func(w io.Writer) { printBudget(w, &r, consumer) })
 				}
-				read := func(c *api.Client) ([]api.Objective, error) { return c.Objectives(ctx) }
-				list, err := listSelected(ctx, c, cmd, &selected, read, func(o api.Objective) []binnacle.Group { return only(o.Group) })
+				list, err := selected.of(c, cmd).Objectives(ctx)
 				if err != nil {
 					return err
 				}
@@ -104,8 +103,7 @@ func showMonthBudgets(ctx context.Context, cmd *cobra.Command, conn *connection,
 	if err != nil {
 		return err
 	}
-	read := func(c *api.Client) ([]api.PeriodBudget, error) { return c.PeriodBudgets(ctx, since, until) }
-	list, err := listSelected(ctx, c, cmd, selected, read, func(b api.PeriodBudget) []binnacle.Group { return only(b.Group) })
+	list, err := selected.of(c, cmd).PeriodBudgets(ctx, since, until)
 	if err != nil {
 		return err
 	}

@@ -67,9 +67,6 @@ const howToKeepBoth = " A service can keep one for failures, and have another fo
 // try makes the trial. The local zone has no name that the manager would know, so its offset stands for it.
 func (o *settingFlags) try(ctx context.Context, cmd *cobra.Command, c *api.Client, s api.ObjectiveSetting) (api.ObjectiveTrial, error) {
 	trial, err := c.TryObjective(ctx, s, cmp.Or(o.period.zone, time.Now().Format("Z07:00")))
-	if err == nil && s.WithoutPlanned && !trial.WithoutPlanned {
-		return trial, fmt.Errorf("--without-planned: %w", api.ErrOlderManager)
-	}
 	if trial.Replaces != "" {
 		printf(cmd.ErrOrStderr(), "note: this replaces the objective of %s.%s\n", trial.Replaces, onlyIf(trial.Name == api.ServiceObjective, howToKeepBoth))
 	}

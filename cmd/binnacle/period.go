@@ -163,7 +163,7 @@ func (o *periodFlags) warnings(p api.Period, since, until time.Time) (all []stri
 	case time.Since(cmp.Or(p.Until, until, time.Now())) < time.Minute:
 		all = append(all, "the counts may still grow; a period is final 30 seconds after its end at the earliest")
 	default:
-		all = append(all, "the period begins before the counts that are kept, or the manager is too old to call it final")
+		all = append(all, "the period begins before the counts that are kept")
 	}
 	return all
 }

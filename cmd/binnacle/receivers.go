@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -19,20 +18,11 @@ func newReceivers(conn *connection) *cobra.Command {
 		Long: `Receivers lists who gets alerts. Those that you add are stored in the manager, and need no restart. Those of the
 manager's flags are listed too, and cannot be changed here. All subcommands need the role admin.`,
 		RunE: printing(conn, func(ctx context.Context, c *api.Client, _ []string) ([]api.Receiver, error) {
-			list, err := c.Receivers(ctx)
-			return list, ofOlderManager(err)
+			return c.Receivers(ctx)
 		}, printReceivers),
 	}
 	cmd.AddCommand(newReceiversAdd(conn), newReceiversEdit(conn), newReceiversTest(conn), newReceiversRemove(conn), newReceiversSettings(conn))
 	return cmd
-}
-
-// ofOlderManager explains the error of a manager that lacks the routes of receivers.
-func ofOlderManager(err error) error {
-	if lacksRoute(err) && !strings.Contains(err.Error(), "no receiver has") {
-		return errors.New("the manager is too old for stored receivers: upgrade it, or use its flags")
-	}
-	return err
 }
 
 func printReceivers(w io.Writer, list []api.Receiver) {
@@ -110,7 +100,7 @@ func storedSettings(conn *connection, cmd *cobra.Command, name string) (s api.Re
 		i := slices.IndexFunc(list, func(r api.Receiver) bool { return r.Name == name })
 		switch {
 		case err != nil:
-			return ofOlderManager(err)
+			return err
 		case i < 0:
 			return errors.New("no receiver has that name: `binnacle receivers` lists them")
 		case list[i].Settings == nil:
@@ -135,7 +125,7 @@ func (f *receiverFlags) save(
 	return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
 		r, err := store(c, ctx, s)
 		if err != nil {
-			return ofOlderManager(err)
+			return err
 		}
 		printReceiverHints(cmd.ErrOrStderr(), []api.AlertReceiver{r.AlertReceiver})
 		return conn.done(cmd, r, "The receiver %s (%s at %s) gets: %s.\n", r.Name, r.Format, r.Host, filtersOfReceiver(r.AlertReceiver))
@@ -148,7 +138,7 @@ func testReceiver(conn *connection, cmd *cobra.Command, s api.ReceiverSettings) 
 		ctx, cancel := context.WithTimeout(cmd.Context(), testAlertTimeout)
 		defer cancel()
 		outcome, err = c.TestReceiver(ctx, s)
-		return ofOlderManager(err)
+		return err
 	})
 	if err == nil && outcome.Error != "" {
 		printReceiverHints(cmd.ErrOrStderr(), []api.AlertReceiver{outcome})
@@ -179,7 +169,7 @@ func newReceiversRemove(conn *connection) *cobra.Command {
 		Use: "remove NAME", Short: "Remove a stored receiver; PagerDuty still gets the ends of its open alerts", Args: exactArgs(1),
 		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, args []string) error {
 			if err := c.RemoveReceiver(ctx, args[0]); err != nil {
-				return ofOlderManager(err)
+				return err
 			}
 			return conn.done(cmd, map[string]any{"name": args[0], "removed": true}, "The receiver %s is removed.\n", args[0])
 		}),

@@ -37,7 +37,7 @@ same setting wins, even an empty one.`,
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
 				s, err := changeAlertSettings(ctx, c, change)
 				if err != nil {
-					return ofOlderManager(err)
+					return err
 				}
 				return conn.print(cmd.OutOrStdout(), s, func(w io.Writer) { printAlertSettings(w, s) })
 			})

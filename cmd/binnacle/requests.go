@@ -50,7 +50,7 @@ its calls to backends. A stock KrakenD records all requests by default.
 			if err != nil {
 				return err
 			}
-			printNotices(cmd.ErrOrStderr(), list.Notices, q.Filters != "" && len(list.Items) == 0)
+			printNotices(cmd.ErrOrStderr(), list.Notices)
 			err = conn.print(cmd.OutOrStdout(), list.Items, func(w io.Writer) { printRequests(w, list.Items, namesOfNodes(ctx, c)) })
 			printWarnings(cmd.ErrOrStderr(), list.Warnings)
 			return err

@@ -16,7 +16,7 @@ func (conn *connection) showRequestSummary(ctx context.Context, cmd *cobra.Comma
 	if err != nil {
 		return err
 	}
-	printNotices(cmd.ErrOrStderr(), s.Notices, false)
+	printNotices(cmd.ErrOrStderr(), s.Notices)
 	err = conn.print(cmd.OutOrStdout(), s, func(w io.Writer) { printRequestSummary(w, s) })
 	printWarnings(cmd.ErrOrStderr(), s.Warnings)
 	return err

@@ -108,10 +108,6 @@ func (r *review) ofEdit(send sendEdit, o api.EditOptions) error {
 	return r.run(*tried.Diff, func() (api.Preview, error) {
 		o.Diff, o.Preview, o.LiveCalls = false, true, r.allowsLiveCalls(ctx)
 		tried, err := send(ctx, r.c, o)
-		if p, ok := errors.AsType[*api.Problem](err); ok && p.Status == http.StatusBadRequest {
-			printf(r.cmd.ErrOrStderr(), "warning: this manager is too old to preview an edit without live calls\n")
-			err = nil
-		}
 		return *cmp.Or(tried.Preview, &api.Preview{}), err
 	})
 }
@@ -244,7 +240,7 @@ host needs no consent.`,
 				return usageError{errors.New("specify --off or --live-calls, not both")}
 			}
 			if liveCalls {
-				if err := requireLivePreview(ctx, c, group); err != nil {
+				if err := c.RequireLivePreview(ctx, group); err != nil {
 					return err
 				}
 				return conn.done(cmd, result{"group": group, "require_preview": true, "preview_live_calls": true}, "group %s requires a preview with live calls before each rollout\n", group)
@@ -263,16 +259,4 @@ host needs no consent.`,
 	cmd.Flags().BoolVar(&off, "off", false, "allow rollouts without a preview again")
 	cmd.Flags().BoolVar(&liveCalls, "live-calls", false, "let the required preview send a GET or HEAD to a backend if its call differs from the running revision's")
 	return cmd
-}
-
-// requireLivePreview checks the result, because an older manager ignores the parameter.
-func requireLivePreview(ctx context.Context, c *api.Client, group binnacle.Group) error {
-	if err := c.RequireLivePreview(ctx, group); err != nil {
-		return err
-	}
-	g, err := findGroup(ctx, c, group)
-	if err == nil && !g.PreviewLiveCalls {
-		return fmt.Errorf("group %s requires previews, but this manager is too old for --live-calls; upgrade it", group)
-	}
-	return err
 }

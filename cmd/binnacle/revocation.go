@@ -277,7 +277,7 @@ func newRevocationReview(conn *connection, group *string) *cobra.Command {
 		Use: "review", Short: "Decide on the revocations that a restore has lost", Args: exactArgs(0),
 		Long: `After a restore, nodes return the revocations of JWTs and API keys that the manager has lost. Those
 with a valid signature apply again by themselves. Review lists the others, which a node could have
-made up, and the nodes that are too old to return any. Either flag ends the warning about them.`,
+made up. Either flag ends the warning about them.`,
 		Example: "  binnacle revocation review\n  binnacle revocation review --accept",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if accept && dismiss {
@@ -313,9 +313,6 @@ made up, and the nodes that are too old to return any. Either flag ends the warn
 }
 
 func printReview(w io.Writer, review api.RevocationReview) {
-	if len(review.OldNodes) > 0 {
-		printf(w, "too old to return revocations: %s\nupgrade them, or repeat the revocations since the backup and then use --dismiss\n", strings.Join(review.OldNodes, ", "))
-	}
 	if len(review.Items) == 0 {
 		fmt.Fprintln(w, "no revocation needs a decision")
 		return

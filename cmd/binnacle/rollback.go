@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"slices"
 	"time"
 
@@ -83,9 +82,6 @@ func tryRollback(cmd *cobra.Command, conn *connection, c *api.Client, g binnacle
 	ctx, cancel := context.WithTimeout(cmd.Context(), callTimeout)
 	defer cancel()
 	plan, err := c.RollbackPlan(ctx, g, from)
-	if lacksRoute(err) || lacksMethod(err) {
-		plan, err = inferRollbackPlan(ctx, c, g, from)
-	}
 	if err != nil {
 		return err
 	}
@@ -142,39 +138,6 @@ func printRefusals(w io.Writer, plan api.RollbackPlan) {
 	if len(names) > 0 {
 		printf(w, "a rollback does not help such a node until that is repaired; a push of a file that it can run does\n")
 	}
-}
-
-// lacksMethod reports whether an error is that of an older manager, which has a path only for another method.
-func lacksMethod(err error) bool {
-	p, refused := errors.AsType[*api.Problem](err)
-	return refused && p.Status == http.StatusMethodNotAllowed
-}
-
-// inferRollbackPlan stands in for the route that older managers lack. Their lists do not say whether
-// they wait for nodes after a restore, or whether a rollout in steps is a rollback.
-func inferRollbackPlan(ctx context.Context, c *api.Client, name binnacle.Group, from binnacle.Revision) (api.RollbackPlan, error) {
-	g, err := findGroup(ctx, c, name)
-	if err != nil {
-		return api.RollbackPlan{}, err
-	}
-	rollouts, err := c.Rollouts(ctx)
-	if err != nil {
-		return api.RollbackPlan{}, err
-	}
-	plan := api.RollbackPlan{Group: name, From: g.Desired, To: g.RollbackTo}
-	for _, r := range rollouts {
-		isUnderWay := r.State == api.RolloutRunning || r.State == api.RolloutPaused
-		if r.Group == name && r.Strategy == "steps" && isUnderWay {
-			plan.From, plan.To, plan.Aborts = r.To, r.From, r.ID
-		}
-	}
-	switch {
-	case from != 0 && from != plan.From:
-		return plan, &api.Problem{Status: http.StatusConflict, Detail: fmt.Sprintf("group %s is on revision %d, not on %d", name, plan.From, from)}
-	case plan.To == 0 && plan.Aborts == "":
-		return plan, &api.Problem{Status: http.StatusConflict, Detail: fmt.Sprintf("group %s has no earlier revision that completed a rollout", name)}
-	}
-	return plan, nil
 }
 
 // rollbackEffects is a rollback with what it changes. It is also the result of a dry run.

@@ -57,33 +57,13 @@ func TestNoDiffHoldsARollbackUp(t *testing.T) {
 
 func TestRollbackDryRunOnlyReads(t *testing.T) {
 	var writes atomic.Int32
-	older := responses{
+	out, code := runAt(t, responses{
 		"POST /v1/groups/default/rollback": func(http.ResponseWriter, *http.Request) { writes.Add(1) },
-		"GET /v1/groups":                   api.List[api.Group]{Items: []api.Group{{Name: "default", Desired: 3, RollbackTo: 2}}},
-		"GET /v1/rollouts":                 api.List[api.Rollout]{},
+		"GET /v1/groups/default/rollback":  api.RollbackPlan{Group: "default", From: 3, To: 2},
 		"GET /v1/groups/default/diff":      reopens,
-	}
-	newer := responses{"GET /v1/groups/default/rollback": api.RollbackPlan{Group: "default", From: 3, To: 2}, "GET /v1/groups/default/diff": reopens}
-	for _, manager := range []responses{older, newer} {
-		out, code := runAt(t, manager, "rollback", "--dry-run")
-		if code != 0 || writes.Load() > 0 || !strings.Contains(out, "from revision 3 to revision 2") || !strings.Contains(out, "exposes at") {
-			t.Errorf("got the exit code %d, %d writes and %q; want the target and its effects", code, writes.Load(), out)
-		}
-	}
-	if out, code := runAt(t, older, "rollback", "--dry-run", "--from", "2"); code != exitRefused {
-		t.Errorf("from another revision: got the exit code %d and %q; want a refusal", code, out)
-	}
-}
-
-func TestClientsAtAManagerWithoutSummaries(t *testing.T) {
-	manager := responses{
-		"GET /v1/nodes":   api.List[api.Node]{Items: []api.Node{{ID: "stock", Name: "stock"}}},
-		"GET /v1/clients": api.Clients{},
-	}
-	for _, args := range [][]string{{"clients"}, {"clients", "--node", "stock"}} {
-		if out, code := runAt(t, manager, args...); code != 0 || !strings.Contains(out, "only the clients of nodes") {
-			t.Errorf("%v: got the exit code %d and %q; want the clients of nodes", args, code, out)
-		}
+	}, "rollback", "--dry-run")
+	if code != 0 || writes.Load() > 0 || !strings.Contains(out, "from revision 3 to revision 2") || !strings.Contains(out, "exposes at") {
+		t.Errorf("got the exit code %d, %d writes and %q; want the target and its effects", code, writes.Load(), out)
 	}
 }
 

@@ -85,8 +85,7 @@ func newRollout(conn *connection) *cobra.Command {
 				}
 				return nil
 			}
-			read := func(c *api.Client) ([]api.Rollout, error) { return c.Rollouts(ctx) }
-			ros, err := listSelected(ctx, c, cmd, &selected, read, func(r api.Rollout) []binnacle.Group { return only(r.Group) })
+			ros, err := selected.of(c, cmd).Rollouts(ctx)
 			if err != nil {
 				return err
 			}

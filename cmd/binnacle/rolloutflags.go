@@ -112,7 +112,7 @@ func (r *rolloutFlags) startReviewed(ctx context.Context, w io.Writer, c *api.Cl
 	if d.RemovesTraffic && !r.yes && !r.review.consented {
 		return api.Rollout{}, errNeedsYes
 	}
-	// Consent is sent only on demand, because older managers refuse unknown fields.
+	// The first try has no consent, so that the manager says what needs it.
 	ro, err := c.StartRollout(ctx, g, req)
 	if isWayBack(err) {
 		if err := r.review.ofWayBack(err); err != nil {

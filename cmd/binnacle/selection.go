@@ -2,8 +2,6 @@ package main
 
 import (
 	"cmp"
-	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/url"
@@ -16,7 +14,6 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
-	"github.com/binnacle-project/binnacle/internal/counts/services"
 )
 
 // This file has the flags that choose services, for all commands.
@@ -71,27 +68,9 @@ func (r repeatedFlag) Set(value string) error {
 
 func (s *selection) filters() api.Filters { return api.Filters(s.params.Encode()) }
 
-// call runs read with a client whose answers have only the selected services. A manager that is too old for that
-// gets older instead, with the groups that the flags stand for.
-func (s *selection) call(ctx context.Context, c *api.Client, cmd *cobra.Command, read func(*api.Client) error, older func(filter.Groups) error) error {
-	report := reportOnce(cmd.ErrOrStderr())
-	err := read(c.Selecting(s.filters(), report))
-	if s.filters() == "" || !errors.Is(err, api.ErrOlderManager) {
-		return err
-	}
-	choice := services.ChoiceOf(s.params)
-	var d services.Directory
-	if choice.HasNames() {
-		members, err := listServices(ctx, c)
-		if err != nil {
-			return err
-		}
-		for _, m := range members {
-			d = append(d, services.Member{Service: m.Service, Environment: m.Environment, Group: m.Group, IsGone: m.Gone})
-		}
-	}
-	report(d.Notices(choice))
-	return older(d.Resolve(choice))
+// of returns a client like c, whose answers have only the selected services. It prints the manager's notices about them.
+func (s *selection) of(c *api.Client, cmd *cobra.Command) *api.Client {
+	return c.Selecting(s.filters(), reportOnce(cmd.ErrOrStderr()))
 }
 
 // reportOnce returns a function that prints the notices which it has not printed yet.
@@ -100,45 +79,11 @@ func reportOnce(stderr io.Writer) func([]api.QueryNotice) {
 	return func(notices []api.QueryNotice) {
 		for _, n := range notices {
 			if !printed[n.Text] {
-				printNotices(stderr, []api.QueryNotice{n}, false)
+				printNotices(stderr, []api.QueryNotice{n})
 			}
 			printed[n.Text] = true
 		}
 	}
-}
-
-// readSelected returns what read gets for the selected services. With an older manager, it reads all and lets
-// narrow remove the others.
-func readSelected[T any](ctx context.Context, c *api.Client, cmd *cobra.Command, s *selection, read func(*api.Client) (T, error), narrow func(*T, filter.Groups)) (result T, _ error) {
-	err := s.call(ctx, c, cmd, func(c *api.Client) (err error) {
-		result, err = read(c)
-		return err
-	}, func(groups filter.Groups) (err error) {
-		result, err = read(c)
-		narrow(&result, groups)
-		return err
-	})
-	return result, err
-}
-
-// listSelected is readSelected for a list whose items know their groups.
-func listSelected[T any](ctx context.Context, c *api.Client, cmd *cobra.Command, s *selection, read func(*api.Client) ([]T, error), groupsOf func(T) []binnacle.Group) ([]T, error) {
-	return readSelected(ctx, c, cmd, s, read, func(list *[]T, groups filter.Groups) { *list = keep(*list, groups, groupsOf) })
-}
-
-func keep[T any](list []T, groups filter.Groups, groupsOf func(T) []binnacle.Group) []T {
-	return slices.DeleteFunc(list, func(item T) bool { return !groups.HasAny(groupsOf(item)) })
-}
-
-// only is the result of a groupsOf for an item of one group.
-func only(g binnacle.Group) []binnacle.Group { return []binnacle.Group{g} }
-
-// oneGroup returns the group for a route at which an older manager takes one, and sums up the rest.
-func oneGroup(groups filter.Groups) (binnacle.Group, error) {
-	if len(groups.Only) != 1 {
-		return "", usageError{errors.New("this manager takes exactly one service here: name one that `binnacle services` lists, or upgrade the manager")}
-	}
-	return binnacle.Group(filter.GroupText(groups.Only[0])), nil
 }
 
 // registerOneService declares the flags of a command that acts on one service.
@@ -178,7 +123,7 @@ func (f *singleFlag) Set(value string) error {
 }
 
 // A serviceColumn ends a table with the names of its services. It is false if those only repeat their groups,
-// as for most nodes, or if the manager is too old to send them.
+// as for most nodes.
 type serviceColumn bool
 
 func serviceColumnOf[T any](rows []T, namesOf func(T) (binnacle.Group, string)) serviceColumn {

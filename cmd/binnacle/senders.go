@@ -12,8 +12,6 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
-	"github.com/binnacle-project/binnacle/internal/counts/filter"
-	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
@@ -23,10 +21,7 @@ func newSenders(conn *connection) *cobra.Command {
 		Use: "senders", Short: "List who sends telemetry and who is refused; declare a service a gateway", Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				read := func(c *api.Client) (api.SenderList, error) { return c.Senders(ctx) }
-				list, err := readSelected(ctx, c, cmd, &selected, read, func(list *api.SenderList, groups filter.Groups) {
-					list.Items = keep(list.Items, groups, services.OfSender)
-				})
+				list, err := selected.of(c, cmd).Senders(ctx)
 				if err != nil {
 					return err
 				}

@@ -2,13 +2,11 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 
 	"github.com/spf13/cobra"
 
-	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 )
 
@@ -20,25 +18,15 @@ func newServices(conn *connection) *cobra.Command {
 The environment - stands for gateways that report none.
 The group is the label of a service's series and alerts. That of the first service is empty.`,
 		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, _ []string) error {
-			list, err := listSelected(ctx, c, cmd, &selected, func(c *api.Client) ([]api.ServiceMember, error) {
-				return listServices(ctx, c)
-			}, func(m api.ServiceMember) []binnacle.Group { return only(m.Group) })
+			list, err := selected.of(c, cmd).Services(ctx, "")
 			if err != nil {
 				return err
 			}
-			return conn.print(cmd.OutOrStdout(), list, func(w io.Writer) { printServices(w, list) })
+			return conn.print(cmd.OutOrStdout(), list.Items, func(w io.Writer) { printServices(w, list.Items) })
 		}),
 	}
 	selected.register(cmd.Flags())
 	return conn.watchable(cmd)
-}
-
-func listServices(ctx context.Context, c *api.Client) ([]api.ServiceMember, error) {
-	list, err := c.Services(ctx, "")
-	if lacksRoute(err) {
-		return nil, errors.New("the manager is too old to know services by name: upgrade it")
-	}
-	return list.Items, err
 }
 
 func printServices(w io.Writer, list []api.ServiceMember) {

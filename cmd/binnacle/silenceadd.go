@@ -149,9 +149,6 @@ func localZoneName() string {
 
 func addSilence(ctx context.Context, c *api.Client, conn *connection, cmd *cobra.Command, r api.SilenceRequest) error {
 	s, err := c.CreateSilence(ctx, r)
-	if p, isProblem := errors.AsType[*api.Problem](err); isProblem && r.Repeat != nil && strings.Contains(p.Error(), `unknown field "repeat"`) {
-		return errors.New("the manager is too old for a silence that repeats: upgrade it")
-	}
 	if err != nil {
 		return err
 	}
@@ -182,9 +179,6 @@ func printNewSilence(conn *connection, cmd *cobra.Command, s api.Silence) error 
 
 func previewSilence(ctx context.Context, c *api.Client, conn *connection, cmd *cobra.Command, r api.SilenceRequest) error {
 	p, err := c.PreviewSilence(ctx, r)
-	if lacksRoute(err) {
-		return errors.New("the manager is too old for --dry-run: upgrade it")
-	}
 	if err != nil {
 		return err
 	}

@@ -33,9 +33,6 @@ has another id, and begins before the old one ends.`,
 			}
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
 				s, err := c.ReplaceSilence(ctx, old.ID, r)
-				if lacksMethod(err) {
-					return errors.New("the manager is too old to edit a silence: add a new one, and end this one")
-				}
 				if err != nil {
 					return err
 				}

@@ -63,13 +63,9 @@ func newStatus(conn *connection) *cobra.Command {
 }
 
 // readHeadline returns the headline of the selected services, and removes the problems of others from h. Without a
-// selection it ignores errors, because health checks run this command, also against a manager without headlines.
+// selection it ignores errors, because health checks run this command.
 func readHeadline(ctx context.Context, c *api.Client, cmd *cobra.Command, selected *selection, h *api.Health) (api.Headline, error) {
-	read := func(c *api.Client) (api.Headline, error) { return c.Headline(ctx) }
-	headline, err := readSelected(ctx, c, cmd, selected, read, func(headline *api.Headline, groups filter.Groups) {
-		headline.Services = keep(headline.Services, groups, func(s api.ServiceHeadline) []binnacle.Group { return only(s.Group) })
-		headline.News = nil // An older manager's are about all services.
-	})
+	headline, err := selected.of(c, cmd).Headline(ctx)
 	if selected.filters() == "" {
 		return headline, nil
 	}
@@ -78,7 +74,7 @@ func readHeadline(ctx context.Context, c *api.Client, cmd *cobra.Command, select
 		shown.Only = append(shown.Only, s.Group)
 	}
 	if h != nil {
-		h.Incidents = keep(h.Incidents, shown, services.OfIncident)
+		h.Incidents = slices.DeleteFunc(h.Incidents, func(in api.Incident) bool { return !shown.HasAny(services.OfIncident(in)) })
 		h.Attention = services.WithoutOthers(h.Attention, shown)
 		h.Summary = headline.News
 	}
@@ -86,8 +82,7 @@ func readHeadline(ctx context.Context, c *api.Client, cmd *cobra.Command, select
 }
 
 // printHeadline prints the sentences about each service, and the incidents that last. It returns the health with
-// the summary that is left to print. That stays whole if there are nodes, because scripts look for their count,
-// and if the manager is too old to have a headline.
+// the summary that is left to print. That stays whole if there are nodes, because scripts look for their count.
 func printHeadline(w io.Writer, headline api.Headline, cl *api.Cluster) *api.Health {
 	const most = 10
 

@@ -242,7 +242,7 @@ func withRange(q api.TrafficQuery, within rangeFlags) (_ api.TrafficQuery, err e
 
 // printLimits says how an answer differs from what was asked for, and whether its counts are whole.
 func printLimits(stderr io.Writer, q api.TrafficQuery, list api.TrafficList, within rangeFlags) {
-	printNotices(stderr, list.Notices, q.Filters != "" && len(list.Rows) == 0)
+	printNotices(stderr, list.Notices)
 	at := func(t time.Time) string { return t.In(within.location()).Format(time.DateTime) }
 	since, until := within.exactTimes()
 	warnings := coverage(api.Period{Since: list.Since, Until: list.Until}, since, until, usage.Step, timesIn(within.location()))
@@ -267,7 +267,7 @@ func printLimits(stderr io.Writer, q api.TrafficQuery, list api.TrafficList, wit
 }
 
 // readReasons is readTraffic for a command that shows more than traffic. Unless the user named a
-// range, a failure is only a warning and gives nil: the manager may be older, or its remote engine away.
+// range, a failure is only a warning and gives nil: the manager's remote engine may be away.
 func readReasons(ctx context.Context, cmd *cobra.Command, c *api.Client, q api.TrafficQuery, within rangeFlags) (*api.TrafficList, error) {
 	list, err := readTraffic(ctx, cmd, c, q, within)
 	if err != nil && !within.given() {

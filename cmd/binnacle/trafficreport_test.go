@@ -13,7 +13,7 @@ import (
 )
 
 // steadyManager answers as a manager does that has kept only steps of some length, with one request a
-// second. It sends no notices, like an older one.
+// second.
 func steadyManager(t *testing.T, stored time.Duration) string {
 	manager := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		at := func(name string) time.Time {
@@ -71,21 +71,6 @@ func TestReportCountsEachRequestOnce(t *testing.T) {
 			end, _ = time.Parse(time.RFC3339, cells[1])
 			if !follows || cells[12] != fmt.Sprint(end.Sub(start).Seconds()) || cells[3] != `"'=1+1"` {
 				t.Errorf("%s: got %s; want it to follow the row before, with a request a second and its group as text", c.args, row)
-			}
-		}
-	}
-}
-
-func TestOlderManagerGivesNoWrongAnswer(t *testing.T) {
-	manager := steadyManager(t, time.Hour)
-	for args, refused := range map[string]bool{
-		"--group a": false, "--endpoint /a": false,
-		"--group a --group b": true, "--not-status 404": true, "--route-prefix /a": true, "--endpoint /a --endpoint /b": true,
-	} {
-		for _, command := range []string{"traffic ", "requests "} {
-			code, out := commandLine(t, manager, command+args)
-			if (code != 0) != refused || strings.Contains(out, api.ErrOlderManager.Error()) != refused {
-				t.Errorf("%s%s: got %d, %q; want refused: %t", command, args, code, out, refused)
 			}
 		}
 	}

@@ -14,9 +14,8 @@ type feed struct {
 	client *control.Client
 	wake   chan struct{}
 
-	queue       []api.Credential
-	confirmed   api.CredentialPosition
-	unsupported bool
+	queue     []api.Credential
+	confirmed api.CredentialPosition
 }
 
 // add queues entries. The queue of a worker that hangs stays about as long as the list.
@@ -55,7 +54,7 @@ func (c *credentialList) attach(client *control.Client) (fed <-chan struct{}) {
 	return done
 }
 
-// flush sends a feed's queue. A call fails only if the worker has ended or is of an older version.
+// flush sends a feed's queue. A call fails only if the worker has ended.
 func (c *credentialList) flush(f *feed) {
 	c.mu.Lock()
 	entries, at := f.queue, c.position
@@ -71,9 +70,7 @@ func (c *credentialList) flush(f *feed) {
 		}
 	}
 	c.mu.Lock()
-	if err != nil {
-		f.unsupported = control.HasCode(err, control.CodeUnknown)
-	} else {
+	if err == nil {
 		f.confirmed = at
 	}
 	c.mu.Unlock()

@@ -72,7 +72,7 @@ func newCredentialList(a *Agent) *credentialList {
 	return c
 }
 
-// want notes the position in a plan. An older manager names none.
+// want notes the position in a plan.
 func (c *credentialList) want(at api.CredentialPosition) {
 	c.mu.Lock()
 	c.wanted = at
@@ -240,9 +240,6 @@ func (c *credentialList) status() *api.CredentialStatus {
 		st.Unsaved, st.UnsavedSince = c.unsaved.Error(), c.failedAt
 	}
 	for f := range c.feeds {
-		if f.unsupported {
-			st.Unsupported = "its worker's version cannot enforce revocations or API keys; upgrade it"
-		}
 		if f.confirmed.List != c.saved.List {
 			st.Position.Serial = 0
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
-	"net/http"
 	"slices"
 	"sync"
 	"time"
@@ -23,8 +22,6 @@ const (
 	collectInterval = time.Second
 	// diagnosticsInterval is how often the manager gets them, if there are any.
 	diagnosticsInterval = 10 * time.Second
-	// olderManagerPause is the pause after a manager has turned out not to know diagnostics.
-	olderManagerPause = 10 * time.Minute
 	// keptClients is the length of a ranking in the agent. It sends as many as the manager
 	// asks for, but at least minSentClients.
 	keptClients, minSentClients = 512, 32
@@ -41,7 +38,6 @@ type diagnostics struct {
 	sent              []api.LogLine // as the manager has them
 	busiest, rejected api.ClientRanking
 	wantedClients     int // by the manager
-	pausedUntil       time.Time
 }
 
 func newDiagnostics(r *redactor) *diagnostics {
@@ -64,8 +60,7 @@ func (d *diagnostics) add(from api.Diagnostics) {
 	}
 }
 
-// follow collects from a process until its connection ends. It gives up on a process of an
-// older version.
+// follow collects from a process until its connection ends.
 func (d *diagnostics) follow(c *control.Client) {
 	tick := time.NewTicker(collectInterval)
 	defer tick.Stop()
@@ -104,7 +99,7 @@ func (d *diagnostics) followOutput(dir string, p *process.Process) {
 func (d *diagnostics) resend() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.sent, d.pausedUntil = nil, time.Time{}
+	d.sent = nil
 }
 
 // send passes what is new to post. Lines are repeated after a failure. Rankings are not,
@@ -123,9 +118,6 @@ func (d *diagnostics) send(post func(api.Diagnostics) (api.DiagnosticsReceipt, e
 		return nil
 	}
 	d.sent = nil
-	if api.RefusedWith(err) == http.StatusNotFound {
-		d.pausedUntil = time.Now().Add(olderManagerPause)
-	}
 	return err
 }
 
@@ -136,9 +128,6 @@ func (d *diagnostics) take() api.Diagnostics {
 	limit := max(d.wantedClients, minSentClients)
 	out := api.Diagnostics{Busiest: topclients.Merge(limit, d.busiest), Rejected: topclients.Merge(limit, d.rejected)}
 	d.busiest, d.rejected = api.ClientRanking{}, api.ClientRanking{}
-	if time.Now().Before(d.pausedUntil) {
-		return api.Diagnostics{}
-	}
 	out.Logs = slices.DeleteFunc(d.log.Lines(), func(l api.LogLine) bool { return slices.Contains(d.sent, l) })
 	d.sent = d.log.Lines()
 	return out

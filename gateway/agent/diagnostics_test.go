@@ -3,7 +3,6 @@ package agent
 import (
 	"errors"
 	"fmt"
-	"net/http"
 	"net/netip"
 	"slices"
 	"testing"
@@ -49,10 +48,6 @@ func TestDiagnosticsAreSentOnce(t *testing.T) {
 		f(nil, "0 requests, 2 b")
 
 		d.resend()
-		f(&api.Refusal{Problem: &api.Problem{Status: http.StatusNotFound}}, "0 requests, "+a+", 2 b")
-		request()
-		f(nil, "")
-		testkit.Step(olderManagerPause)
 		f(nil, "0 requests, "+a+", 2 b")
 	})
 }

@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"fmt"
-	"net/http"
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
@@ -43,8 +42,6 @@ func learnFingerprint(ctx context.Context, managers []string, tok membership.Joi
 			return v.Fingerprint, nil
 		case err == nil:
 			err = fmt.Errorf("the server at %s did not prove that it knows the join secret", addr)
-		case api.RefusedWith(err) == http.StatusNotFound:
-			err = fmt.Errorf("the manager at %s is too old for join secrets; upgrade it, or use a join token: %w", addr, err)
 		}
 		if failed == nil || outcomeRank(err) > outcomeRank(failed) {
 			failed = err

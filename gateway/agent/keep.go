@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"net/http"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -78,8 +77,7 @@ func (s *supervisor) tryReturn(ctx context.Context, epoch uint64, id *identity) 
 		return false
 	}
 	got, err := s.returnRevision(ctx, id)
-	isOlderManager := api.RefusedWith(err) == http.StatusNotFound
-	if err == nil || isOlderManager {
+	if err == nil {
 		s.receipt = receipt{epoch, got.Serial}
 		s.retryAt, s.retries = time.Time{}, 0
 		return true

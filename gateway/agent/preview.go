@@ -171,8 +171,6 @@ func (r *previewRun) compare(ctx context.Context) (state string, err error) {
 	r.job.Keys = slices.DeleteFunc(r.a.credentials.list.Entries(), func(c api.Credential) bool { return c.Kind != api.CredentialKey })
 	files, err := r.worker.CallFiles(ctx, control.MethodSample, nil, nil)
 	switch {
-	case control.HasCode(err, control.CodeUnknown):
-		return api.PreviewNodeUnable, errors.New("its worker is too old; restart it")
 	case err != nil:
 		return api.PreviewNodeUnable, fmt.Errorf("ask the worker for samples: %w", err)
 	case len(files) != 1:

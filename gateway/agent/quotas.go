@@ -3,7 +3,6 @@ package agent
 import (
 	"context"
 	"errors"
-	"net/http"
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
@@ -29,8 +28,6 @@ func (a *Agent) serveQuotas(ctx context.Context) {
 		cancel()
 		last, pause = api.QuotaResult{}, max(time.Duration(order.PauseSeconds*float64(time.Second)), 100*time.Millisecond)
 		switch {
-		case api.RefusedWith(err) == http.StatusNotFound:
-			pause = time.Minute // the leader is of an older version
 		case err != nil:
 			a.log.Debug("could not poll for orders about quotas", "err", err)
 			pause = quotaRetry

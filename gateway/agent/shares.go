@@ -7,7 +7,6 @@ import (
 	"maps"
 	"math"
 	"math/rand/v2"
-	"net/http"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -103,7 +102,7 @@ func (s *shares) send(ctx context.Context, p *process.Process) (limits []api.Gro
 		s.levels = state.Levels
 	}
 	s.mu.Unlock()
-	// After other errors the worker has ended, or is older.
+	// After other errors the worker has ended.
 	return state.Limits, len(state.Limits) > 0 || errors.Is(err, context.DeadlineExceeded)
 }
 
@@ -215,7 +214,7 @@ func (s *shares) fetch(ctx context.Context, limits []api.GroupLimit) {
 		}
 		s.answered, s.stale = time.Now(), false
 		next = mergeShares(limits, next, answer)
-	case !s.stale && (time.Since(s.answered) > sharesStaleAfter || api.RefusedWith(err) == http.StatusNotFound):
+	case !s.stale && time.Since(s.answered) > sharesStaleAfter:
 		s.stale = true
 		next = atLeastEqual(next)
 		s.a.log.Warn("no manager is assigning shares of the group's rate limits; this node keeps its last shares, but at least an equal share",

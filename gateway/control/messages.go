@@ -62,12 +62,12 @@ type Apply struct {
 	// Config is the effective configuration: merged with the node's own file
 	// and resolved.
 	Config []byte `json:"config"`
-	// Substitutions are those of engine.Config. An older agent sends none.
+	// Substitutions are those of engine.Config.
 	Substitutions map[string]string `json:"substitutions,omitempty"`
 	// Leave limits what a pushed configuration may access on this machine. It is nil
 	// for the node's own file, which has no limits.
 	Leave *Leave `json:"leave,omitempty"`
-	// Unavailable is that of engine.Config. An older worker ignores it, so Config must have no routes.
+	// Unavailable is that of engine.Config. Config has no routes then.
 	Unavailable bool `json:"unavailable,omitempty"`
 }
 

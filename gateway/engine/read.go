@@ -9,23 +9,6 @@ import (
 	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
-// AllowList says which references a node's owner allows revisions to use.
-//
-// Deprecated: use krakendfile.AllowList.
-type AllowList = krakendfile.AllowList
-
-// Resolve replaces references by their values on this node.
-//
-// Deprecated: use krakendfile.Resolve.
-func Resolve(raw []byte, allow AllowList) ([]byte, error) { return krakendfile.Resolve(raw, allow) }
-
-// Merge lays the node's own keys over a revision.
-//
-// Deprecated: use krakendfile.Merge.
-func Merge(own, revision []byte) (effective []byte, overridden []string, err error) {
-	return krakendfile.Merge(own, revision)
-}
-
 // read reads and initializes a configuration, with the names of blocks that the
 // modules look for.
 func read(s *krakendfile.Source, use krakendfile.Use) *krakendfile.File {

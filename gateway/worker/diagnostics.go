@@ -40,12 +40,9 @@ func (d *diagnostics) take() api.Diagnostics {
 	return api.Diagnostics{Logs: d.lines.Take(), Busiest: d.busiest.Take(rankedClients), Rejected: d.rejected.Take(rankedClients)}
 }
 
-// serveLines offers a program's lines to the agent at socket, until stop is called. An older
-// agent names no socket. Without one, the output is still copied.
+// serveLines offers a program's lines to the agent at socket, until stop is called. If that
+// cannot be opened, the output is still copied.
 func serveLines(socket string, lines *nodelog.Capture) (stop func()) {
-	if socket == "" {
-		return func() {}
-	}
 	log := slog.New(slog.NewTextHandler(os.Stderr, nil))
 	ln, err := control.Listen(filepath.Dir(socket), filepath.Base(socket))
 	if err != nil {

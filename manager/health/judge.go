@@ -1,11 +1,7 @@
 package health
 
 import (
-	"context"
 	"slices"
-	"time"
-
-	"github.com/prometheus/prometheus/promql"
 
 	"github.com/binnacle-project/binnacle/api"
 )
@@ -20,19 +16,4 @@ func Of(s *Seen) *api.Health {
 	}
 	slices.SortStableFunc(incidents, func(a, b api.Incident) int { return place(a) - place(b) })
 	return &api.Health{Summary: Summary(s, troubles), Attention: troubles, Incidents: incidents}
-}
-
-// Judge says how the cluster is.
-//
-// Deprecated: use Of.
-type Judge struct{}
-
-// Of returns Of(s). It does not use the store, and does not fail.
-func (*Judge) Of(_ context.Context, _ Store, s *Seen) (*api.Health, error) { return Of(s), nil }
-
-// Store is a metrics store.
-//
-// Deprecated: Of needs none.
-type Store interface {
-	QueryRange(ctx context.Context, expr string, start, end time.Time, step time.Duration) (promql.Matrix, error)
 }

@@ -53,11 +53,6 @@ type Seen struct {
 	SpentBudgets func(binnacle.Group) []string
 	// StoresNothing says that the manager cannot write counts to its disk. Only Services uses it.
 	StoresNothing bool
-
-	// Deprecated: Backends is ignored. Incidents say what is wrong with the traffic.
-	Backends []api.Backend
-	// Deprecated: Activity is ignored, as Backends is.
-	Activity *api.Activity
 }
 
 // Troubles lists what needs attention, the worst first: nodes that serve nothing and rollouts that failed, because
@@ -207,6 +202,9 @@ func nodeLines(n *api.Node, s *Seen, rollouts []api.Rollout) (out []line) {
 		add("state", api.Critical, n.StateSince, "is not responding", n.StateCause)
 	case n.State == api.Suspect:
 		add("state", api.Warning, n.StateSince, "is suspected to be down", n.StateCause)
+	}
+	if text := tooOld(n); text != "" {
+		add("version", api.Warning, time.Time{}, text, "")
 	}
 	unavailable := condition(n, api.CondUnavailable)
 	if unavailable != nil {

@@ -112,13 +112,12 @@ func (a *API) handleEnroll(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	req.CanRotate = r.Header.Get(api.HeaderCanRotate) == "true"
 	rec, _, err := a.registry.Enroll(r.Context(), req, peerOf(r).Addr())
 	a.recordEnrollment(r, req, rec, err)
 	if err != nil {
 		return err
 	}
-	certs, err := a.registry.Certificates(rec, req.CanRotate)
+	certs, err := a.registry.Certificates(rec)
 	if err != nil {
 		return err
 	}
@@ -160,12 +159,11 @@ func (a *API) handleRenew(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	req.CanRotate = r.Header.Get(api.HeaderCanRotate) == "true"
 	rec, _, err := a.registry.Renew(r.Context(), r.TLS, []byte(req.CSR))
 	if err != nil {
 		return err
 	}
-	certs, err := a.registry.Certificates(rec, req.CanRotate)
+	certs, err := a.registry.Certificates(rec)
 	if err != nil {
 		return err
 	}
@@ -308,7 +306,7 @@ func (a *API) identifyNode(_ context.Context, s otlp.Sender) (binnacle.Origin, e
 	}, nil
 }
 
-// identifySpans is identifyNode for spans, which nodes up to version 0.5 queue with their counts.
+// identifySpans is identifyNode for spans. A spool that a version up to 0.5 has written has them among its counts.
 func (a *API) identifySpans(ctx context.Context, s otlp.Sender) (binnacle.Origin, error) {
 	origin, err := a.identifyNode(ctx, s)
 	origin.SharesQueue = s.Header(binnacle.HeaderSpanQueue) == ""

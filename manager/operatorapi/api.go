@@ -25,11 +25,8 @@ import (
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/credentiallists"
-	"github.com/binnacle-project/binnacle/manager/internal/clients/quotas"
-	"github.com/binnacle-project/binnacle/manager/internal/clients/shares"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/manager/internal/fleet/overview"
-	"github.com/binnacle-project/binnacle/manager/internal/observe/diagnostics"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/filters"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/traffic"
@@ -61,16 +58,10 @@ type Options struct {
 	Notifier *notify.Notifier
 	// Telemetry answers the queries behind /v1/traffic; nil means Metrics.
 	Telemetry rollout.Telemetry
-	// Deprecated: It is not used. The manager adds this feature with API.Add.
-	Diagnostics *diagnostics.Service
 	// Consumers has the names of consumers that filters know. It may be nil.
 	Consumers *consumers.Store
 	// Objectives has the spent budgets for the rows of services. It may be nil.
 	Objectives *objectives.Service
-	// Deprecated: It is not used. The manager adds this feature with API.Add.
-	Shares *shares.Service
-	// Deprecated: It is not used. The manager adds this feature with API.Add.
-	Quotas *quotas.Desk
 	// Credentials has the names of API keys that filters know. It may be nil.
 	Credentials *credentiallists.Lists
 	// Senders has the declared gateways; nil means that there are none.
@@ -115,8 +106,6 @@ type Options struct {
 	Cluster binnacle.ClusterID
 	Name    string
 	Started time.Time
-	// Deprecated: It is not used. Only the routes of Credentials needed it.
-	Restored bool
 	// Flags is what GET /v1/settings shows.
 	Flags map[string]string
 	// Addresses returns where the operator API and the node API listen.

@@ -129,7 +129,7 @@ func (j Join) othersAreEmpty(ctx context.Context, c *http.Client, log *slog.Logg
 		for _, addr := range j.Addrs {
 			s, err := askStanding(ctx, c, addr, "")
 			switch {
-			case errors.As(err, new(*api.Problem)), err == nil && !s.Empty: // an older manager lacks the route
+			case errors.As(err, new(*api.Problem)), err == nil && !s.Empty: // a manager that refuses is running, and so has a cluster
 				return false, nil
 			case errors.Is(err, pki.ErrOtherSecret):
 				return false, fmt.Errorf("--members %s: %w", addr, err)

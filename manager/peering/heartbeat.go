@@ -35,11 +35,11 @@ type heartbeat struct {
 	Now     time.Time `json:"now"`
 	// Members is its Join.Members.
 	Members []string `json:"members,omitempty"`
-	// ClusterKey is the fingerprint of its newest key. Versions that cannot rotate send none.
+	// ClusterKey is the fingerprint of its newest key.
 	ClusterKey string `json:"cluster_key,omitempty"`
-	// Sparse says that its stores can read sparse exports.
-	Sparse bool `json:"sparse,omitempty"`
-	// Receivers says that it reads the stored receivers of alerts.
+	// Sparse and Receivers are always set. Managers of 0.9.0 take a member without them for one that reads
+	// neither sparse exports nor stored receivers.
+	Sparse    bool `json:"sparse,omitempty"`
 	Receivers bool `json:"receivers,omitempty"`
 	// The rest is missing while it starts.
 	Epoch    uint64             `json:"epoch,omitempty"`
@@ -149,15 +149,6 @@ func (ro *roster) heardOf(id string) heard {
 	ro.mu.Lock()
 	defer ro.mu.Unlock()
 	return ro.heard[id]
-}
-
-// ReadsSparse reports whether the manager id has said that it can read sparse exports.
-func (ro *roster) ReadsSparse(id string) bool { return ro.heardOf(id).beat.Sparse }
-
-// IgnoresReceivers reports whether the manager id has answered as a version without stored receivers.
-func (ro *roster) IgnoresReceivers(id string) bool {
-	beat := ro.heardOf(id).beat
-	return beat.ID != "" && !beat.Receivers
 }
 
 // Reachable reports whether the manager id answered the last heartbeat.

@@ -40,7 +40,8 @@ type invitation struct {
 
 type keyRequest struct {
 	Invitation string `json:"invitation,omitempty"`
-	CanRotate  bool   `json:"can_rotate,omitempty"`
+	// CanRotate is always set. Managers of 0.9.0 give no rotated key without it.
+	CanRotate bool `json:"can_rotate,omitempty"`
 }
 
 // clusterKey is what makes a manager one of the cluster, as PEM.
@@ -96,9 +97,7 @@ func (i invitations) sweepInvitations(ctx context.Context) error {
 // proved the shared secret in the handshake.
 func (i invitations) handleKey(w http.ResponseWriter, r *http.Request) error {
 	q, err := readRequest[keyRequest](w, r)
-	if err == nil && !q.CanRotate && i.o.Authority.Rotated() {
-		err = httpkit.Fail(http.StatusForbidden, "the cluster key has been rotated, and this version knows only a cluster's first key: upgrade it")
-	} else if err == nil && r.TLS.ServerName != pki.SecretServerName {
+	if err == nil && r.TLS.ServerName != pki.SecretServerName {
 		err = i.redeem(r.Context(), q.Invitation)
 	} else if exposed := i.local.Load().SecretExposed; exposed != nil && exposed() {
 		err = httpkit.Fail(http.StatusForbidden, "the secret of --join-secret-file is also in a file of --credentials-dir: replace both with different secrets")

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"strings"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -48,15 +47,6 @@ func (k *rotator) StartRotation(ctx context.Context, force bool) error {
 	r := k.lastRotation()
 	if r.open() || k.o.Authority.Rotating() {
 		return httpkit.Fail(http.StatusConflict, "a rotation is already open: `binnacle cluster-key` shows it, and `binnacle cluster-key end-old` completes it")
-	}
-	var tooOld []string
-	for _, p := range k.Peers() {
-		if k.heardOf(p.ID).cannotRotate() {
-			tooOld = append(tooOld, p.Name)
-		}
-	}
-	if len(tooOld) > 0 {
-		return httpkit.Fail(http.StatusConflict, "these managers are too old to change keys: %s. Upgrade or remove them first", strings.Join(tooOld, ", "))
 	}
 	if err := k.checkSecret(ctx, force); err != nil {
 		return err
@@ -119,13 +109,11 @@ func (k *rotator) ClusterKey() api.ClusterKey {
 	for _, p := range k.Peers() {
 		reason := api.NotMovedPending
 		switch h := k.heardOf(p.ID); {
-		case !newest.Rotated() || k.hasKey(p.ID, key.Fingerprint) && !h.cannotRotate():
+		case !newest.Rotated() || k.hasKey(p.ID, key.Fingerprint):
 			key.Managers.Moved++
 			continue
 		case key.Old == "":
 			reason = api.NotMovedLeftBehind
-		case h.cannotRotate():
-			reason = api.NotMovedTooOld
 		case !h.answers:
 			reason = api.NotMovedAway
 		}
@@ -142,9 +130,6 @@ func (k *rotator) hasKey(id, fingerprint string) bool {
 	m, _ := k.member(id)
 	return m.ClusterKey == fingerprint
 }
-
-// cannotRotate reports whether the manager's last heartbeat came from a version without rotation.
-func (h heard) cannotRotate() bool { return h.beat.ID != "" && h.beat.ClusterKey == "" }
 
 // newKeyOnly refuses a caller that shows only the old key of a rotation. A leaked key must not
 // become a member, because members are given the new one.

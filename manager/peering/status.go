@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/buildinfo"
 )
 
 // quorum counts the managers that vote.
@@ -140,6 +141,10 @@ func troubles(v view, silentSince time.Time, writable bool, self string, setting
 	if !v.answers {
 		add("silent", "is not responding at %s", v.Addr)
 		return out
+	}
+	if buildinfo.IsTooOld(v.beat.Version) {
+		add("version", "reports version %s, which is too old for this group, and can ignore its receivers and settings: upgrade it to %s, and then further",
+			v.beat.Version, buildinfo.OldestPeer)
 	}
 	if writable && v.beat.Ready && !v.beat.Quorum {
 		add("quorum", "responds, but cannot reach a quorum: check its outgoing connections")

@@ -61,7 +61,6 @@ func (f *follower) compareUsage(ctx context.Context, store comparedUsage, live <
 		}
 		answers := f.status != nil
 		f.r.mu.Unlock()
-		// An older manager lacks the routes, like one that is starting.
 		failed := err != nil && answers && ctx.Err() == nil && !errors.Is(err, errStarting)
 		if failed && !failing {
 			f.r.log.Warn("could not compare the usage with that of another manager; will retry", "peer", f.peer.Name, "err", err)

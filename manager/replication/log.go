@@ -53,7 +53,7 @@ type frameLog struct {
 type readerPosition struct {
 	From diskqueue.Position `json:"from"` // what it reads next
 	Keep diskqueue.Position `json:"keep"` // what it would read after a crash
-	// DropsSpans says that it needs only the senders of spans. Older managers never say so.
+	// DropsSpans says that it needs only the senders of spans.
 	DropsSpans bool `json:"drops_spans,omitempty"`
 }
 

@@ -120,15 +120,7 @@ type Point struct {
 
 	Exemplars []Exemplar
 	Quantiles []Quantile // of summaries
-
-	// Deprecated: Nothing sets or reads Cell.
-	Cell *Cell
 }
-
-// A Cell is the type of Point.Cell.
-//
-// Deprecated: Nothing sets or reads a Cell.
-type Cell struct{ Of any }
 
 // Buckets is one side of an exponential histogram.
 type Buckets struct {

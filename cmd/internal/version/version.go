@@ -48,7 +48,7 @@ func Add(root *cobra.Command, prefix string, noArgs cobra.PositionalArgs) *cobra
 }
 
 // printText keeps standard output to one line that ends with the version, which is what
-// scripts written for 0.1.0 parse.
+// scripts parse.
 func printText(cmd *cobra.Command) error {
 	_, err := fmt.Fprintln(cmd.OutOrStdout(), cmd.Root().Annotations[prefixKey], binnacle.Version)
 	cmd.PrintErrf("commit %s, %s %s/%s\n", buildinfo.Commit(), runtime.Version(), runtime.GOOS, runtime.GOARCH)

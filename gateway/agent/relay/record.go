@@ -21,7 +21,7 @@ const offsetParameter = "; clock-offset="
 // appendRecord appends the payload of an export: path, content type, encoding,
 // revision and node, each with its length as a uvarint, the time of receipt in
 // Unix milliseconds as a varint, and the body. A clock offset is a parameter of the
-// content type, which older versions send along without harm.
+// content type.
 func appendRecord(b []byte, e export, node binnacle.NodeID) []byte {
 	if e.clockOffset != "" {
 		e.contentType += offsetParameter + e.clockOffset

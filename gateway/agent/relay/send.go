@@ -11,7 +11,6 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/sparse"
-	"github.com/binnacle-project/binnacle/internal/counts/usage"
 	"github.com/binnacle-project/binnacle/internal/wait/retry"
 )
 
@@ -75,9 +74,6 @@ func (r *Relay) send(ctx context.Context, e export) (wait time.Duration, err err
 	io.CopyN(io.Discard, resp.Body, 1<<20) //nolint:errcheck // only for reuse of the connection
 	if e.path == metricsPath && resp.StatusCode < http.StatusInternalServerError {
 		r.offer.Store(new(resp.Header.Get(sparse.HeaderOffer)))
-	}
-	if e.path == usage.Path && resp.StatusCode == http.StatusNotFound {
-		return 0, nil // This manager does not count consumers.
 	}
 	switch resp.StatusCode {
 	case http.StatusOK, http.StatusAccepted, http.StatusNoContent:

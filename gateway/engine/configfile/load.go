@@ -118,18 +118,6 @@ func readFile(path string) ([]byte, error) {
 	return raw, nil
 }
 
-// ToJSON converts raw, in the form that the extension of name tells. JSON is
-// returned as it is.
-//
-// Deprecated: use krakendfile.NewSource.
-func ToJSON(name string, raw []byte) (out []byte, err error) {
-	s, err := krakendfile.NewSource(name, raw)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
-	}
-	return s.JSON, nil
-}
-
 // scalars are the top-level keys that the environment can override.
 var scalars = strings.Fields(`name port listen_ip version timeout cache_ttl output_encoding max_header_bytes
 	read_timeout write_timeout idle_timeout read_header_timeout idle_connection_timeout response_header_timeout

@@ -10,6 +10,8 @@ import (
 
 	koanf "github.com/krakend/krakend-koanf"
 	"github.com/luraproject/lura/v2/config"
+
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // The same configuration three times.
@@ -186,7 +188,7 @@ func TestLoadErrors(t *testing.T) {
 	}
 }
 
-func FuzzToJSON(f *testing.F) {
+func FuzzConversion(f *testing.F) {
 	for name, content := range forms {
 		f.Add(filepath.Ext(name), []byte(content))
 	}
@@ -196,13 +198,13 @@ func FuzzToJSON(f *testing.F) {
 		if ext != ".yaml" && ext != ".toml" {
 			return
 		}
-		out, err := ToJSON("f"+ext, raw)
+		s, err := krakendfile.NewSource("f"+ext, raw)
 		if err != nil {
 			return // refusing is fine
 		}
 		var doc map[string]any
-		if err := json.Unmarshal(out, &doc); err != nil {
-			t.Fatalf("ToJSON(%q): %v in %q", raw, err, out)
+		if err := json.Unmarshal(s.JSON, &doc); err != nil {
+			t.Fatalf("NewSource(%q): %v in %q", raw, err, s.JSON)
 		}
 	})
 }

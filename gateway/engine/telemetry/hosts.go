@@ -40,14 +40,7 @@ func newHostMetrics() *hostMetrics {
 	}
 }
 
-// SetHosts names the function that each export asks for the hosts of the running revision.
-//
-// Deprecated: use Scope.SetHosts.
-func (t *Telemetry) SetHosts(r binnacle.Revision, states func() []HostState) {
-	t.hosts.source.Store(&hostSource{revision: r, states: states})
-}
-
-// SetHosts is Telemetry.SetHosts for the revision of s, and masks the references in their names.
+// SetHosts names the function that each export asks for the hosts of the revision. The references in their names are masked.
 func (s *Scope) SetHosts(states func() []HostState) {
 	s.t.hosts.source.Store(&hostSource{s.o.Revision, states, s.mask})
 }

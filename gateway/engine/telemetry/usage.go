@@ -98,7 +98,7 @@ func (x *usageExporter) send(ctx context.Context, report []byte) error {
 		return err
 	}
 	defer resp.Body.Close()
-	if resp.StatusCode/100 != 2 && resp.StatusCode != http.StatusNotFound { // An older agent does not know the path.
+	if resp.StatusCode/100 != 2 {
 		return fmt.Errorf("status %d", resp.StatusCode)
 	}
 	return nil

@@ -65,7 +65,7 @@ func Fetch(ctx context.Context, dir, process, target string, w io.Writer) error 
 	}
 	socket := newest(dir, process)
 	if socket == "" {
-		return fmt.Errorf("no %s serves profiles in %s: it is not running, it is older than 0.2.0, or the node supervises another program", process, dir)
+		return fmt.Errorf("no %s serves profiles in %s: it is not running, or the node supervises another program", process, dir)
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+process+"/debug/pprof/"+target, nil)
 	if err != nil {

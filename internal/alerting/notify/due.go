@@ -103,9 +103,6 @@ func (r *receiver) due() (due []notice, soon bool) {
 				delete(r.queue, key)
 			}
 		case !r.speaks(ro, e):
-			if in := alerting.IncidentOf(e.Alert); r.opts.Over != nil && in != "" && next == stepStart && r.opts.Over(in) {
-				e.told = notice{*e, next}.taken(now)
-			}
 			if e.resolved() && !e.open() && min(now.Sub(e.Ended), now.Sub(r.leaderless)) > handover {
 				delete(r.queue, key)
 			}

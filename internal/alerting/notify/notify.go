@@ -52,10 +52,6 @@ type Options struct {
 	// Instance, if set, makes one exception: alerts with this value in their label
 	// "instance" are about this manager alone, and go out whether it leads or not.
 	Instance string
-	// Over reports whether the incident with a label has ended. A follower then assumes that it was announced.
-	//
-	// Deprecated: Set Store. A new leader then knows which incidents were announced.
-	Over func(incident string) bool
 
 	// Incident returns the incident with an id, or that of the alert if id is empty. Sent adds a
 	// sentence to its timeline. Silenced reports whether a silence matches at some time. Each may be nil.

@@ -279,26 +279,6 @@ func TestOnlyTheLeaderCallsWebhooks(t *testing.T) {
 	})
 }
 
-func TestNewLeaderDoesNotAnnounceAnIncidentThatIsOver(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		h := &hook{}
-		var leads atomic.Bool
-		o := h.options(t)
-		o.Leads, o.Over = leads.Load, func(incident string) bool { return incident == "over" }
-		n, _ := start(t, o)
-		alerts := down("lasting", "over")
-		for i, name := range []string{"lasting", "over"} {
-			alerts[i].Labels["alertname"], alerts[i].Labels["incident"] = alerting.IncidentRule, name
-		}
-		n.Update(alerts)
-		h.want(t, checkEvery)
-		leads.Store(true)
-		h.want(t, checkEvery, "firing lasting")
-		n.Update(alerts[:1])
-		h.want(t, settle, "resolved over")
-	})
-}
-
 func TestQueueIsBounded(t *testing.T) {
 	var nodes []string
 	for i := range maxQueued + 5 {

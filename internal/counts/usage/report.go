@@ -45,7 +45,7 @@ type State uint8
 
 // The states. Their numbers are sent and stored.
 const (
-	// Unstated is the state of an older worker, which reports only when it has counted something.
+	// Unstated promises no further report. It is the state before Counter.Open, and that of all that versions up to 0.4 have stored.
 	Unstated State = iota
 	// Open promises a report for each step, until one is Closed.
 	Open
@@ -60,8 +60,7 @@ const (
 //	counts    [status, reason, requests], [latency bucket, requests]
 //
 // Numbers are uvarints, and times are in Unix milliseconds. Lists and strings begin with their length.
-// The state is the number of empty consumers that end the list and have no row. Older managers
-// accept those, and pass them on to their peers.
+// The state is the number of empty consumers that end the list and have no row.
 type Report struct {
 	// Objectives says that the report has verdicts in place of statuses, also for requests without
 	// a consumer. Such reports have a Process of their own.

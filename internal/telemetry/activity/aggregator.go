@@ -95,10 +95,5 @@ func (a *Aggregator) incompleteSince(selects func(binnacle.Group) bool) time.Tim
 	return since
 }
 
-// OverdueSince returns the time from which the store lacks exports of a group, or the zero time.
-//
-// Deprecated: IncompleteSince includes it.
-func (a *Aggregator) OverdueSince(g binnacle.Group) time.Time { return a.db.IncompleteSince(g) }
-
 // CountedSince returns the time from which the roll-ups count by reason.
 func (a *Aggregator) CountedSince() time.Time { return time.Unix(0, a.countedSince) }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/buildinfo"
 	"github.com/binnacle-project/binnacle/internal/testing/released"
 )
 
@@ -29,6 +30,9 @@ func TestVersionsAgree(t *testing.T) {
 		}
 		if versions[0] != binnacle.Version || slices.Contains(versions[1:], binnacle.Version) {
 			t.Errorf("got the sections %v; want %s as the first, and only there", versions, binnacle.Version)
+		}
+		if versions[1] != buildinfo.OldestPeer {
+			t.Errorf("got %s as buildinfo.OldestPeer; want the last release, %s", buildinfo.OldestPeer, versions[1])
 		}
 	})
 

@@ -22,7 +22,7 @@ func (w Wait) forJob(d api.Deploy) api.Deploy {
 func (w Wait) afterAcceptedHarm(d api.Deploy) (_ api.VerdictResult, reason string) {
 	rest := d.FollowUp
 	switch {
-	case rest == nil: // An older manager ends with the verdict.
+	case rest == nil: // Earlier versions have stored no follow-up.
 		return api.VerdictInconclusive, "the only harm so far was accepted: " + d.Reason
 	case rest.Result == api.VerdictFail || !w.accepts(rest.Harm):
 		return api.VerdictFail, rest.Reason + "; accepted: " + d.Reason

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"time"
 
@@ -118,9 +117,7 @@ func (w Wait) poll(ctx context.Context, manager Manager, isDue bool) (_ api.Depl
 	if isDue {
 		presence, err = manager.Presence(ctx, w.Group, w.Service, w.Since)
 	}
-	problem, isProblem := errors.AsType[*api.Problem](err)
-	isOlderManager := isProblem && problem.Status == http.StatusNotFound
-	if err != nil && !isOlderManager {
+	if err != nil {
 		return api.Deploy{}, presence, err
 	}
 	// By the manager's clock, Since may be in the future.

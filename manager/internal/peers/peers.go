@@ -22,8 +22,7 @@ type Group interface {
 	Get(ctx context.Context, addr, path string, out any) error
 }
 
-// Ask queries all other managers at once, and names those that fail. That includes
-// managers of an older version, whose nodes are indeed missing.
+// Ask queries all other managers at once, and names those that fail.
 func Ask[T any](ctx context.Context, group Group, path string, q url.Values) (answers []T, unreachable []string) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

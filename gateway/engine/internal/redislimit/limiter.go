@@ -112,15 +112,15 @@ func (c *Conn) Limiter(name string, total, client Bucket) *Limiter {
 	return &Limiter{newCaller(c), name, total, client}
 }
 
-// Take takes a token from the total and from the bucket of each name of a client, or from none, in one
+// Take takes a token from the total and from the bucket of a client, or from neither, in one
 // round trip. namespace separates the services that use one Redis. It returns within the connection's timeout.
-func (l *Limiter) Take(namespace string, client ...string) (Verdict, error) {
+func (l *Limiter) Take(namespace, client string) (Verdict, error) {
 	// The braces put the keys of a limit on one shard of a cluster, as a script needs. Clients
 	// are hashed because their names may be tokens.
 	key := "binnacle:ratelimit:{" + digest(namespace, l.name) + "}"
-	keys, args, verdicts := make([]string, 0, 3), make([]any, 0, 6), append(make([]Verdict, 0, 4), Allowed)
-	for i := 0; i < len(client) && l.client.Rate > 0; i++ {
-		keys, args, verdicts = append(keys, key+":"+digest(key, client[i])), append(args, l.client.Rate, l.client.Capacity), append(verdicts, OverClientRate)
+	keys, args, verdicts := make([]string, 0, 2), make([]any, 0, 4), append(make([]Verdict, 0, 3), Allowed)
+	if l.client.Rate > 0 {
+		keys, args, verdicts = append(keys, key+":"+digest(key, client)), append(args, l.client.Rate, l.client.Capacity), append(verdicts, OverClientRate)
 	}
 	if l.total.Rate > 0 {
 		keys, args, verdicts = append(keys, key), append(args, l.total.Rate, l.total.Capacity), append(verdicts, OverTotalRate)

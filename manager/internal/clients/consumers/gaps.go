@@ -20,9 +20,6 @@ const maxGaps = 20
 
 // noteLocked keeps in memory the processes that have a gap, or may get one by falling silent.
 func (s *Store) noteLocked(key []byte, p process) {
-	if p.State == usage.Unstated {
-		s.unstated[p.group] = later(s.unstated[p.group], p.Time)
-	}
 	if p.State == usage.Open || p.Sequence > p.runs[0].last || !p.givenUp.To.IsZero() {
 		s.unsettled[string(key)] = p
 	} else {
@@ -118,20 +115,11 @@ func (s *Store) gaps(kind byte, q *tally.UsageQuery, since, until time.Time) (al
 		}
 	}
 	now := time.Now()
-	var undelivered time.Time
-	if s.o.Undelivered != nil {
-		undelivered = s.o.Undelivered(q.Group.Single())
-	}
 	if s.o.Unreplicated != nil {
 		add(api.UsageGap{Cause: api.GapUnreplicated, Since: s.o.Unreplicated(since, until), Until: until})
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for group, last := range s.unstated { // Only their metrics show that older workers are late.
-		if selectsGroup(q, group) && undelivered.Sub(last) < day {
-			add(api.UsageGap{Cause: api.GapLate, Since: undelivered, Until: now, Group: group})
-		}
-	}
 	for _, g := range s.losses {
 		add(g)
 	}

@@ -99,8 +99,6 @@ type Options struct {
 	Node func(binnacle.NodeID) (name string, gone bool)
 	// HasPeers reports whether other managers may ask for reports. It may be nil.
 	HasPeers func() bool
-	// Undelivered returns the time since which nodes of a group owe telemetry, or zero. It may be nil.
-	Undelivered func(binnacle.Group) time.Time
 	// Unreplicated returns the first time of a range from which reports that other managers have
 	// taken are missing, or zero. It may be nil.
 	Unreplicated func(since, until time.Time) time.Time
@@ -131,7 +129,6 @@ type Store struct {
 	erased map[digest]time.Time
 
 	unsettled map[string]process            // by key; see noteLocked
-	unstated  map[binnacle.Group]time.Time  // the last report of an older worker
 	heard     map[binnacle.NodeID]time.Time // since the last endSilent
 	losses    []api.UsageGap
 
@@ -174,7 +171,7 @@ func Open(o Options) (*Store, error) {
 	}
 	s := &Store{
 		o: o, erased: map[digest]time.Time{}, objectives: map[api.ObjectiveID]Objective{},
-		unsettled: map[string]process{}, unstated: map[binnacle.Group]time.Time{}, heard: map[binnacle.NodeID]time.Time{},
+		unsettled: map[string]process{}, heard: map[binnacle.NodeID]time.Time{},
 		changed: map[string]time.Time{}, changedSince: time.Now(),
 	}
 	s.closing, s.close = context.WithCancel(context.Background())

@@ -38,7 +38,7 @@ func missing(n membership.NodeReport, at api.CredentialPosition) (cause string, 
 	if n.Status != nil {
 		switch st := n.Status.Credentials; {
 		case st == nil:
-			return "its version cannot enforce revocations or API keys; upgrade it", false
+			return "it does not say which revocations and API keys it enforces", false
 		case st.Unsupported != "":
 			return st.Unsupported, false
 		case st.Position.Covers(at):

@@ -28,17 +28,7 @@ func (a API) awaitsNodes(g binnacle.Group) (pending bool) {
 
 // revocationReview returns what a restore has left for a person to decide in group g.
 func (a API) revocationReview(g binnacle.Group) api.RevocationReview {
-	review := api.RevocationReview{Items: a.Credentials.Pending(g), OldNodes: []string{}}
-	if !a.Credentials.Unreviewed(g) {
-		return review
-	}
-	for _, n := range a.Registry.Reports(g) {
-		if n.Status != nil && n.Status.Credentials != nil && !n.Status.Credentials.Returns && n.Status.Credentials.Unsupported == "" {
-			review.OldNodes = append(review.OldNodes, n.Name)
-		}
-	}
-	slices.Sort(review.OldNodes)
-	return review
+	return api.RevocationReview{Items: a.Credentials.Pending(g), OldNodes: []string{}}
 }
 
 func (a API) getRevocationReview(r *http.Request) (api.RevocationReview, error) {
@@ -85,8 +75,6 @@ func (a API) reviewTroubles(nodes []api.Node) (out []api.Trouble) {
 		switch review := a.revocationReview(g); {
 		case len(review.Items) > 0:
 			t.Text = "has lost " + words.Plural(len(review.Items), "revocation") + " in a restore"
-		case len(review.OldNodes) > 0:
-			t.Text = "may have lost revocations in a restore, which older nodes cannot return"
 		case a.awaitsNodes(g):
 			t.Text = "may lack revocations until its nodes have reconnected after the restore"
 			out = append(out, t)

@@ -14,8 +14,8 @@ import (
 // This file corrects the clocks of gateways.
 //
 // A node states with each export how far its clock was off when it made that export, as measured by its
-// polls. So a repeated or spooled export gets the same times on every manager. For other gateways and older
-// nodes, only the lag of their exports shows the offset. A late export has a lag too, so the lag must be steady.
+// polls. So a repeated or spooled export gets the same times on every manager. For other gateways,
+// only the lag of their exports shows the offset. A late export has a lag too, so the lag must be steady.
 
 const (
 	// toleratedLag is left alone. Collectors hold exports for some seconds, and incidents take exports up to 30 s old.

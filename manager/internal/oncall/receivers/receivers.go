@@ -22,7 +22,6 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/alerting/notify"
-	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/internal/storage/mirror"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
@@ -44,8 +43,6 @@ type Options struct {
 	State    *state.Store
 	Notifier *notify.Notifier
 	Flags    Flags
-	// OlderManagers returns the names of the group's managers that would ignore what is stored.
-	OlderManagers func() []string
 	// CompleteURL adds the manager's prefix to the address for links, if that has no path.
 	CompleteURL func(string) string
 	// LastHeartbeat returns when the watchdog last accepted one, and the error of the last call.
@@ -164,12 +161,8 @@ func (s *Store) toChange(name string) (notify.Stored, error) {
 
 // whyReadOnly says why nothing can be saved, or returns "".
 func (s *Store) whyReadOnly() string {
-	older := s.o.OlderManagers()
-	switch {
-	case s.o.Flags.Only:
+	if s.o.Flags.Only {
 		return "the manager runs with " + onlyFlag + ", so only its flags set up alerts"
-	case len(older) > 0:
-		return "the group has an older manager, which would ignore this as its leader: first upgrade " + words.And(older)
 	}
 	return ""
 }

@@ -21,7 +21,6 @@ import (
 // A lab is a Store with its notifier. No alert fires, so nothing is sent.
 type lab struct {
 	*Store
-	older  []string
 	events []string
 }
 
@@ -34,7 +33,6 @@ func openLab(t *testing.T, store *state.Store, flags Flags) *lab {
 	}
 	l.Store, err = Open(t.Context(), Options{
 		State: store, Notifier: n, Flags: flags, Log: testkit.Log(t),
-		OlderManagers: func() []string { return l.older },
 		CompleteURL:   func(address string) string { return address },
 		LastHeartbeat: func() (time.Time, error) { return time.Time{}, nil },
 		Record:        func(_ context.Context, e api.Event) { l.events = append(l.events, e.Kind) },
@@ -150,17 +148,13 @@ func TestNarrowsNames(t *testing.T) {
 	f("!a", "", false)
 }
 
-func TestFlagsAndOlderManagersWin(t *testing.T) {
+func TestFlagsWin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := statetest.Memory(t)
 		l := openLab(t, store, Flags{})
 		chat := api.ReceiverSettings{URL: "https://ntfy.sh/topic"}
 		both := api.AlertSettingsChange{PageURL: new("https://page.example.com"), HeartbeatURL: new("https://watchdog.invalid/s3cret")}
-		l.older = []string{"m2"}
 		_, err := l.add(t.Context(), chat)
-		wantError(t, err, "first upgrade m2")
-		l.older = nil
-		_, err = l.add(t.Context(), chat)
 		wantError(t, err, "")
 		_, _, err = l.changeSettings(t.Context(), both)
 		wantError(t, err, "")

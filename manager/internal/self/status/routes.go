@@ -64,8 +64,9 @@ func (a API) Feature() feature.Feature {
 	}}}
 }
 
+// getHealth states the version, so that a command can check it with any token.
 func (a API) getHealth(*http.Request) (map[string]string, error) {
-	return map[string]string{"status": "ok"}, nil
+	return map[string]string{"status": "ok", "version": binnacle.Version}, nil
 }
 
 // getReadiness responds with 200 while load balancers should use this manager.

@@ -148,17 +148,13 @@ func redisLimitStep(env *module.Env, path, place string, block any) limitStep {
 	}
 	limiter := r.Conn.Limiter(place, l.bucket(l.MaxRate, l.Capacity), l.bucket(l.ClientMaxRate, l.ClientCapacity))
 	return func(c *gin.Context) bool {
-		client := make([]string, 1, 2)
+		var client string
 		if identifier.Of != nil {
-			if client[0] = identifier.Of(c); client[0] == "" {
+			if client = identifier.Of(c); client == "" {
 				return refuse(c, http.StatusTooManyRequests, ratelimit.ErrLimited)
 			}
 		}
-		// Older nodes count a credential as it is spelled. Sharing that bucket keeps a limit exact in an upgrade.
-		if spelled := c.GetHeader(identifier.Header); spelled != "" && spelled != client[0] {
-			client = append(client, spelled)
-		}
-		verdict, err := limiter.Take(r.Namespace(), client...)
+		verdict, err := limiter.Take(r.Namespace(), client)
 		switch {
 		case err != nil:
 			r.Failures.Inc()
