@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
+
+	"github.com/binnacle-project/binnacle/internal/storage/textfile"
 )
 
 // maxToken limits the size of a license or lease before parsing.
@@ -188,14 +190,14 @@ func (plain) GetIssuer() (string, error)                   { return "", nil }
 func (plain) GetSubject() (string, error)                  { return "", nil }
 func (plain) GetAudience() (jwt.ClaimStrings, error)       { return nil, nil }
 
-// readCapped reads a file of at most limit bytes.
+// readCapped reads a text of at most limit bytes.
 func readCapped(path string, limit int64) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	b, err := io.ReadAll(io.LimitReader(f, limit+1))
+	b, err := io.ReadAll(io.LimitReader(textfile.NewReader(f), limit+1))
 	if err != nil {
 		return nil, err
 	}

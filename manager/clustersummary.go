@@ -12,6 +12,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/manager/internal/fleet/nodes"
+	"github.com/binnacle-project/binnacle/manager/internal/self/exposition"
 )
 
 // sendSummary gives the remote engine the state of the whole cluster, for the dashboard that shows
@@ -34,7 +35,7 @@ func (m *Manager) sendSummary(ctx context.Context, at time.Time) error {
 // summaryText includes counts of 0, because an engine would go on showing the last value of a series that ended.
 func summaryText(at time.Time, pageURL string, gateways map[api.NodeState]int, incidents []api.Incident) []byte {
 	var text bytes.Buffer
-	fmt.Fprintf(&text, `binnacle_cluster_report_timestamp_seconds{url="%s"} %d`+"\n", escape.Replace(pageURL), at.Unix())
+	fmt.Fprintf(&text, `binnacle_cluster_report_timestamp_seconds{url="%s"} %d`+"\n", exposition.Escape(pageURL), at.Unix())
 	for _, state := range []api.NodeState{api.Alive, api.Suspect, api.Unreachable, api.Down, api.Left} {
 		fmt.Fprintf(&text, `binnacle_cluster_gateways{state="%s"} %d`+"\n", state, gateways[state])
 	}

@@ -17,7 +17,7 @@ import (
 
 // writePageURL tells dashboards where their links to the page lead.
 func (m *Manager) writePageURL(w io.Writer) {
-	fmt.Fprintf(w, `binnacle_page_info{url="%s"} 1`+"\n", escape.Replace(m.linkedPageURL()))
+	fmt.Fprintf(w, `binnacle_page_info{url="%s"} 1`+"\n", exposition.Escape(m.linkedPageURL()))
 }
 
 func (m *Manager) linkedPageURL() string {

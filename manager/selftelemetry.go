@@ -141,9 +141,6 @@ func (m *Manager) writeMetrics(w io.Writer) {
 	metrics.WriteProcessMetrics(w)
 }
 
-// escape writes a label's value as Prometheus's text form has it.
-var escape = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
-
 // ownMetricsCopier returns the loop that copies the manager's own counters into its
 // store. Their values of now go in too, because queries see an event only if its
 // counter was stored at 0. They wait for the first tick, so that an empty store can

@@ -9,6 +9,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/membership/gossip"
 )
 
@@ -182,8 +183,8 @@ func (r *Registry) Merge(from string, c Contact, asked time.Time) (newest bool) 
 				p.ask() // if the node is still here, its next poll says so
 			}
 		}
-		s.LastPoll = latest(s.LastPoll, was.LastPoll)
-		if !s.LastPoll.After(latest(was.LostBefore, was.DownBefore)) { // an old contact does not revive a node
+		s.LastPoll = timerange.Later(s.LastPoll, was.LastPoll)
+		if !s.LastPoll.After(timerange.Later(was.LostBefore, was.DownBefore)) { // an old contact does not revive a node
 			s.LostBefore, s.DownBefore = was.LostBefore, was.DownBefore
 		}
 	})
@@ -227,7 +228,7 @@ func (r *Registry) Rejoined() {
 	for _, n := range r.nodes {
 		s := &n.signs
 		if n.presentForLeader() {
-			s.Resumed, s.PollBroken = latest(s.Resumed, now), time.Time{}
+			s.Resumed, s.PollBroken = timerange.Later(s.Resumed, now), time.Time{}
 			if s.Gossip == gossip.Dead || s.Gossip == gossip.Suspect {
 				s.Gossip = ""
 			}

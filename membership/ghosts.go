@@ -7,6 +7,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
 // Ghosts returns, in order, the nodes that have been in the state left or down for at
@@ -26,7 +27,7 @@ func (r *Registry) Ghosts(now time.Time, after time.Duration) []binnacle.NodeID 
 // isGhost reports whether a node has been gone for the given time. A node that still
 // polls is no ghost: it may have left because its lease ended.
 func isGhost(n api.Node, now time.Time, after time.Duration) bool {
-	return (n.State == api.Left || n.State == api.Down) && now.Sub(latest(n.StateSince, n.LastPoll)) >= after
+	return (n.State == api.Left || n.State == api.Down) && now.Sub(timerange.Later(n.StateSince, n.LastPoll)) >= after
 }
 
 // ForgetGhost forgets a node that Ghosts returned, unless it has come back, and

@@ -7,6 +7,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
 // departure is a short-lived node that is due to be forgotten.
@@ -48,7 +49,7 @@ func (t *nodeTable) departures(now time.Time, after time.Duration, p Periods) (g
 	defer t.mu.RUnlock()
 	heard := make(map[binnacle.Group]time.Time)
 	for _, n := range t.nodes {
-		heard[n.rec.Group] = latest(heard[n.rec.Group], n.signs.LastPoll)
+		heard[n.rec.Group] = timerange.Later(heard[n.rec.Group], n.signs.LastPoll)
 	}
 	for id, n := range t.nodes {
 		if !n.rec.ShortLived || !n.rec.Revoked.IsZero() {
@@ -64,11 +65,11 @@ func (t *nodeTable) departures(now time.Time, after time.Duration, p Periods) (g
 			if at, _ := lostAt(s, now, p); v.State == api.Down && !at.IsZero() && at.Before(since) {
 				since = at
 			}
-			since = latest(since, s.LastPoll)
+			since = timerange.Later(since, s.LastPoll)
 			if !refuses(s) && !heard[n.rec.Group].After(since) {
 				continue
 			}
-			since = latest(since, s.Resumed) // time without a manager does not count
+			since = timerange.Later(since, s.Resumed) // time without a manager does not count
 		}
 		if now.Sub(since) >= after {
 			gone = append(gone, departure{id, s.LastPoll, lost})

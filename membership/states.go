@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/membership/gossip"
 )
 
@@ -149,7 +150,7 @@ func lifeOf(s Signs, now time.Time, p Periods) Verdict {
 	if !s.LeaseEnded.IsZero() {
 		return Verdict{
 			State: api.Left, Since: s.LeaseEnded, Cause: "its lease expired",
-			ServesOn: s.PollBroken.IsZero() && now.Sub(latest(s.LastPoll, s.Resumed)) < p.PollWithin,
+			ServesOn: s.PollBroken.IsZero() && now.Sub(timerange.Later(s.LastPoll, s.Resumed)) < p.PollWithin,
 		}
 	}
 	if !s.DownBefore.IsZero() && !s.LastPoll.After(s.DownBefore) {
@@ -158,7 +159,7 @@ func lifeOf(s Signs, now time.Time, p Periods) Verdict {
 	if lost, cause := lostAt(s, now, p); !lost.IsZero() {
 		// Time without a manager counts, but each new manager first allows the node the
 		// time of one poll.
-		if down := latest(lost.Add(p.DownAfter), s.Resumed.Add(p.PollWithin)); !now.Before(down) {
+		if down := timerange.Later(lost.Add(p.DownAfter), s.Resumed.Add(p.PollWithin)); !now.Before(down) {
 			return Verdict{State: api.Down, Since: down, Cause: cause}
 		}
 		return Verdict{State: api.Unreachable, Since: lost, Cause: cause}
@@ -195,7 +196,7 @@ func lostAt(s Signs, now time.Time, p Periods) (time.Time, string) {
 		}
 		return at, cause
 	}
-	if at := latest(s.LastPoll, s.Resumed).Add(p.PollWithin); !now.Before(at) {
+	if at := timerange.Later(s.LastPoll, s.Resumed).Add(p.PollWithin); !now.Before(at) {
 		return at, fmt.Sprintf("it has not polled for %v", p.PollWithin)
 	}
 	return time.Time{}, ""
@@ -209,7 +210,7 @@ func brokenUntil(s Signs, p Periods) (time.Time, string) {
 	case refuses(s):
 		return s.PollBroken.Add(p.BrokenLost), "its poll was disconnected, and it refuses new connections"
 	case s.Answered.After(s.PollBroken):
-		return latest(silent, s.LastPoll.Add(p.PollWithin)), "its poll was disconnected and it has not polled since, although it accepts connections"
+		return timerange.Later(silent, s.LastPoll.Add(p.PollWithin)), "its poll was disconnected and it has not polled since, although it accepts connections"
 	}
 	return silent, "its poll was disconnected, and it has not polled since"
 }
@@ -272,7 +273,7 @@ func gossipConflict(s Signs, now time.Time, p Periods) (time.Time, string) {
 	case s.Gossip == gossip.Dead && hintsWrong(s, now, p):
 		return s.GossipWrongSince, "it polls, but gossip reports it as dead: its gossip port (UDP and TCP) is unreachable"
 	case s.GossipExpected && s.Gossip != gossip.Alive && s.Gossip != gossip.Suspect:
-		if at := latest(latest(s.AliveSince, s.GossipAt), s.Resumed).Add(p.GossipGrace); !now.Before(at) {
+		if at := timerange.Later(timerange.Later(s.AliveSince, s.GossipAt), s.Resumed).Add(p.GossipGrace); !now.Before(at) {
 			return at, "it polls but is not seen in gossip: its gossip port or the manager's (UDP and TCP) is unreachable"
 		}
 	}
@@ -296,10 +297,3 @@ const copiedFor = 2 * time.Minute
 
 // isPresent reports whether a node in that state takes part in the cluster.
 func isPresent(s api.NodeState) bool { return s == api.Alive || s == api.Suspect }
-
-func latest(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
-}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
 // A node is stranded if it may be serving although it has left or was revoked. It then gets
@@ -40,7 +41,7 @@ func (n *node) departure(now time.Time) time.Time {
 // wantsDepartedReach reports whether the probe of a node that has left or was revoked is due.
 func (n *node) wantsDepartedReach(now time.Time) bool {
 	at := n.departure(now)
-	return !at.IsZero() && !n.reach.trying && now.Sub(latest(n.reach.tried, n.signs.LeftAt)) >= min(max(now.Sub(at)/20, departedProbeMin), departedProbeMax)
+	return !at.IsZero() && !n.reach.trying && now.Sub(timerange.Later(n.reach.tried, n.signs.LeftAt)) >= min(max(now.Sub(at)/20, departedProbeMin), departedProbeMax)
 }
 
 // recordDepartedReach notes whether the listener of a node that has left or was revoked is open.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/membership/pki"
 )
@@ -82,7 +83,7 @@ func (r *Registry) MergeUnknown(nodes []UnknownNode, asked time.Time) {
 		if u.Group == "" && old.Group != "" { // not every call says who makes it
 			u.Name, u.Group = old.Name, old.Group
 		}
-		u.calledAt = latest(old.calledAt, asked.Add(-time.Duration(u.Called)))
+		u.calledAt = timerange.Later(old.calledAt, asked.Add(-time.Duration(u.Called)))
 		r.unknown[u.KeyFP] = u
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"text/template"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/binnacle-project/binnacle/cmd/internal/cli"
 	"github.com/binnacle-project/binnacle/gateway"
 	"github.com/binnacle-project/binnacle/gateway/advice"
+	"github.com/binnacle-project/binnacle/internal/storage/textfile"
 )
 
 // errAdvised ends an audit whose findings are already printed.
@@ -46,7 +46,7 @@ func newAudit() *cobra.Command {
 		}
 		rules := strings.FieldsFunc(*ignore, isSeparator)
 		if *ignoreFile != "" {
-			b, err := os.ReadFile(*ignoreFile)
+			b, err := textfile.Read(*ignoreFile)
 			if err != nil {
 				return usageError{fmt.Errorf("--ignore-file: %w", err)}
 			}

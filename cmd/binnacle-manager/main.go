@@ -25,6 +25,7 @@ import (
 	"github.com/binnacle-project/binnacle/cmd/internal/version"
 	"github.com/binnacle-project/binnacle/internal/logs/jsonlog"
 	"github.com/binnacle-project/binnacle/internal/storage/fileowner"
+	"github.com/binnacle-project/binnacle/internal/storage/textfile"
 	"github.com/binnacle-project/binnacle/manager"
 )
 
@@ -202,7 +203,7 @@ func fillFlags(flags *pflag.FlagSet, file string, env func(string) (string, bool
 	}
 	values := map[string]any{}
 	if file != "" {
-		b, err := os.ReadFile(file)
+		b, err := textfile.Read(file)
 		if errors.Is(err, fs.ErrNotExist) {
 			return emptyVariables{}, fmt.Errorf("--config %s: no such file", file)
 		} else if err != nil {

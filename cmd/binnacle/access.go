@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -22,7 +23,7 @@ func newWhoami(conn *connection) *cobra.Command {
 		RunE: printing(conn, func(ctx context.Context, c *api.Client, _ []string) (api.Me, error) {
 			return c.Me(ctx)
 		}, func(w io.Writer, me api.Me) {
-			printf(w, "manager\t%s\nname\t%s\nrole\t%s\nrights\t%s\n", conn.managers.current(), me.Name, me.Role, firstOf(strings.Join(me.Rights, ", "), dash))
+			printf(w, "manager\t%s\nname\t%s\nrole\t%s\nrights\t%s\n", conn.managers.current(), me.Name, me.Role, cmp.Or(strings.Join(me.Rights, ", "), dash))
 		}),
 	}
 }
@@ -44,8 +45,8 @@ func newLogin(conn *connection) *cobra.Command {
 		}, func(w io.Writer, sessions []api.Session) {
 			fmt.Fprintln(w, "ID\tNAME\tMAY\tTOKEN\tFROM\tSINCE\tUNTIL")
 			for _, s := range sessions {
-				printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", s.ID, s.Name, may(s.Role, s.Rights), firstOf(s.Token, dash),
-					firstOf(s.Address, dash), s.Created.Local().Format(time.DateTime), s.Expires.Local().Format(time.DateTime))
+				printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", s.ID, s.Name, may(s.Role, s.Rights), cmp.Or(s.Token, dash),
+					cmp.Or(s.Address, dash), s.Created.Local().Format(time.DateTime), s.Expires.Local().Format(time.DateTime))
 			}
 		}),
 	}

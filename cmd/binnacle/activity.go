@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -104,7 +105,7 @@ func printActivity(w io.Writer, list api.ActivityList, heading string, names nod
 		case api.ByNodeBackend:
 			printf(w, "%s\t%s\t", names.of(r.Node), r.Backend)
 		case api.ByEndpoint:
-			printf(w, "%s\t%s\t%s\t", r.Group, r.Method, firstOf(r.Route, "(no route)"))
+			printf(w, "%s\t%s\t%s\t", r.Group, r.Method, cmp.Or(r.Route, "(no route)"))
 		case api.ByRevision:
 			number := dash
 			if r.Revision != nil {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -55,7 +56,7 @@ func printAlerts(w io.Writer, alerts api.Alerts) {
 		if !r.LastDelivery.IsZero() {
 			last = clock(r.LastDelivery)
 		}
-		printf(w, "%s\t%s\t%d\t%s\t%s\t%s\n", r.Name, r.Host, r.Waiting, last, firstOf(r.Error, dash), filtersOfReceiver(r))
+		printf(w, "%s\t%s\t%d\t%s\t%s\t%s\n", r.Name, r.Host, r.Waiting, last, cmp.Or(r.Error, dash), filtersOfReceiver(r))
 	}
 	printReceiverHints(w, alerts.Receivers)
 }
@@ -68,7 +69,7 @@ func filtersOfReceiver(r api.AlertReceiver) string {
 			parts = append(parts, f[0]+" "+f[1])
 		}
 	}
-	return firstOf(strings.Join(parts, "; "), "all") + onlyIf(r.Weekly != "", "; a weekly message on "+r.Weekly)
+	return cmp.Or(strings.Join(parts, "; "), "all") + onlyIf(r.Weekly != "", "; a weekly message on "+r.Weekly)
 }
 
 func printReceiverHints(w io.Writer, receivers []api.AlertReceiver) {
@@ -97,7 +98,7 @@ limits and the silences. It fails if one of them does not accept it.`,
 			if err := conn.print(cmd.OutOrStdout(), outcomes, func(w io.Writer) {
 				fmt.Fprintln(w, "RECEIVER\tHOST\tRESULT")
 				for _, r := range outcomes {
-					printf(w, "%s\t%s\t%s\n", r.Name, r.Host, firstOf(r.Error, "delivered"))
+					printf(w, "%s\t%s\t%s\n", r.Name, r.Host, cmp.Or(r.Error, "delivered"))
 				}
 				printReceiverHints(w, outcomes)
 				if len(outcomes) > 0 && outcomes[0].Notice != "" {

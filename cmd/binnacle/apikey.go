@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -62,7 +63,7 @@ func newAPIKeyList(conn *connection, group *string) *cobra.Command {
 				if k.Revoked {
 					state = "revoked"
 				}
-				printf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", k.Name, firstOf(strings.Join(k.Roles, ", "), dash), source, state, dateTime(k.Changed), dateTime(k.Expires))
+				printf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", k.Name, cmp.Or(strings.Join(k.Roles, ", "), dash), source, state, dateTime(k.Changed), dateTime(k.Expires))
 			}
 		}),
 	}

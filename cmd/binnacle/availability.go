@@ -156,7 +156,7 @@ func printWorstIncidents(w io.Writer, list []api.Availability, at func(time.Time
 			if in.Outage.Silent > 0 {
 				uncounted = "unknown"
 			}
-			printf(w, heading+"%s\t%s\t%s\t%s\t%s\t%s\t%s\n", firstOf(in.ID, dash), a.Service, at(in.Since), count(in.Failed), in.Title, uncounted, outage)
+			printf(w, heading+"%s\t%s\t%s\t%s\t%s\t%s\t%s\n", cmp.Or(in.ID, dash), a.Service, at(in.Since), count(in.Failed), in.Title, uncounted, outage)
 			heading = ""
 		}
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -46,7 +47,7 @@ func printBackends(w io.Writer, bs []api.Backend) {
 	for _, b := range bs {
 		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%d", b.ID, rate(b.Activity), ratio(b.Activity), quantile(b.Activity, 50), p99(b.Activity), total(b.Activity), b.Callers)
 		if named {
-			printf(w, "\t%s", firstOf(b.Service, dash))
+			printf(w, "\t%s", cmp.Or(b.Service, dash))
 		}
 		fmt.Fprintln(w)
 	}
@@ -103,7 +104,7 @@ func printBackend(w io.Writer, b api.Backend, past *api.TrafficList, names nodeN
 	if past == nil {
 		printf(w, "activity\t%s, %s errors, p50 %s, p99 %s, %s in total\n", rate(b.Activity), ratio(b.Activity), quantile(b.Activity, 50), p99(b.Activity), total(b.Activity))
 	}
-	printf(w, "endpoints\t%s\n\n", firstOf(strings.Join(b.Endpoints, ", "), dash))
+	printf(w, "endpoints\t%s\n\n", cmp.Or(strings.Join(b.Endpoints, ", "), dash))
 	if past != nil {
 		printTraffic(w, *past, names)
 		return

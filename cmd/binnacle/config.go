@@ -458,8 +458,8 @@ func newConfigHistory(conn *connection) *cobra.Command {
 				fmt.Fprintln(w, "REVISION\tRUNS ON\tSHA256\tCREATED\tAUTHOR\tBYTES\tMESSAGE\tSTATE")
 				for _, r := range revs {
 					state := strings.ReplaceAll(string(r.State), "_", " ")
-					printf(w, "%d\t%s\t%.12s\t%s\t%s\t%d\t%s\t%s\n", r.Number, firstOf(runs[r.Number], dash), r.SHA256, r.Created.Local().Format(time.DateTime),
-						r.Author, r.Bytes, firstOf(messageWithCommit(r), dash), firstOf(state, dash))
+					printf(w, "%d\t%s\t%.12s\t%s\t%s\t%d\t%s\t%s\n", r.Number, cmp.Or(runs[r.Number], dash), r.SHA256, r.Created.Local().Format(time.DateTime),
+						r.Author, r.Bytes, cmp.Or(messageWithCommit(r), dash), cmp.Or(state, dash))
 				}
 			})
 		}),
@@ -472,7 +472,7 @@ func messageWithCommit(r api.Revision) string {
 	if r.Commit == "" {
 		return r.Message
 	}
-	return fmt.Sprintf("%s (commit %.12s)", firstOf(r.Message, dash), r.Commit)
+	return fmt.Sprintf("%s (commit %.12s)", cmp.Or(r.Message, dash), r.Commit)
 }
 
 // running says of the revisions of a group how many nodes run them, and which one
@@ -498,7 +498,7 @@ func running(ctx context.Context, c *api.Client, g binnacle.Group) (map[binnacle
 	}
 	for _, group := range groups {
 		if group.Name == g && group.Desired > 0 {
-			out[group.Desired] = firstOf(out[group.Desired], "0 nodes") + ", desired"
+			out[group.Desired] = cmp.Or(out[group.Desired], "0 nodes") + ", desired"
 		}
 	}
 	return out, nil
@@ -532,7 +532,7 @@ prints the configuration itself, byte for byte.`,
 			}
 			return conn.print(cmd.OutOrStdout(), r, func(w io.Writer) {
 				printf(w, "revision\t%d of group %s\nsha256\t%s\ncreated\t%s by %s\nmessage\t%s\nbytes\t%d\n", r.Number, r.Group, r.SHA256,
-					r.Created.Local().Format(time.DateTime), firstOf(r.Author, dash), firstOf(r.Message, dash), r.Bytes)
+					r.Created.Local().Format(time.DateTime), cmp.Or(r.Author, dash), cmp.Or(r.Message, dash), r.Bytes)
 				if r.Commit != "" {
 					printf(w, "commit\t%s %s\n", r.Commit, r.CommitURL)
 				}

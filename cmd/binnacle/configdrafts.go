@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"slices"
@@ -50,7 +51,7 @@ func printDrafts(w io.Writer, drafts []api.Draft) {
 	}
 	for i, d := range drafts {
 		if i >= earlier {
-			printf(w, "the edit carries revision %d, a draft by %s: %s\n", d.Revision, firstOf(d.Author, "somebody"), firstOf(d.Message, "no message"))
+			printf(w, "the edit carries revision %d, a draft by %s: %s\n", d.Revision, cmp.Or(d.Author, "somebody"), cmp.Or(d.Message, "no message"))
 		}
 		for _, harm := range d.Harms {
 			printf(w, "! revision %d %s\n", d.Revision, harm)

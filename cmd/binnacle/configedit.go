@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -57,7 +58,7 @@ For a flexible configuration SOURCE names the file to edit, such as settings/ser
 			if err != nil {
 				return err
 			}
-			s := &editSession{cmd: cmd, client: c, flags: &edit, source: firstOf(args...), answers: bufio.NewReader(cmd.InOrStdin())}
+			s := &editSession{cmd: cmd, client: c, flags: &edit, source: cmp.Or(args...), answers: bufio.NewReader(cmd.InOrStdin())}
 			edited, err := s.run()
 			if err != nil {
 				return err
@@ -90,7 +91,7 @@ func (s *editSession) run() (edited api.Edited, err error) {
 	if err != nil {
 		return edited, err
 	}
-	s.draft = filepath.Join(dir, path.Base(firstOf(s.source, "krakend."+firstOf(s.revision.Source, "json"))))
+	s.draft = filepath.Join(dir, path.Base(cmp.Or(s.source, "krakend."+cmp.Or(s.revision.Source, "json"))))
 	defer func() {
 		if text, unread := os.ReadFile(s.draft); (err != nil || s.flags.DryRun) && unread == nil && !bytes.Equal(text, s.base) {
 			printf(s.cmd.ErrOrStderr(), "your draft is kept in %s\n", s.draft)
@@ -148,7 +149,7 @@ func (s *editSession) load() error {
 
 // openEditor runs the editor by the shell, as git does: it may have arguments.
 func (s *editSession) openEditor() error {
-	editor := firstOf(os.Getenv("VISUAL"), os.Getenv("EDITOR"), "vi")
+	editor := cmp.Or(os.Getenv("VISUAL"), os.Getenv("EDITOR"), "vi")
 	cmd := exec.Command("sh", "-c", editor+` "$@"`, editor, s.draft)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 	if err := cmd.Run(); err != nil {

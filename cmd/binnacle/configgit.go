@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -100,7 +101,7 @@ func newConfigGit(conn *connection) *cobra.Command {
 		Long: `A group that is managed in git accepts pushes, rollouts and rollbacks, but rejects edits. The web UI
 shows its configuration with a link to URL, the web address where it is changed.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			address := firstOf(args...)
+			address := cmp.Or(args...)
 			if off && address != "" {
 				return usageError{errors.New("specify either URL or --off")}
 			}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -99,7 +100,7 @@ func decision(r api.Rollout, n binnacle.Revision) string {
 	if r.To == n {
 		return fmt.Sprintf("its rollout %s was %s", r.ID, binnacle.Line(r.Reason))
 	}
-	return fmt.Sprintf("%s has replaced it with revision %d in rollout %s", firstOf(r.Author, "somebody else"), r.To, r.ID)
+	return fmt.Sprintf("%s has replaced it with revision %d in rollout %s", cmp.Or(r.Author, "somebody else"), r.To, r.ID)
 }
 
 // sameConfig reports whether a file says the same as a stored revision, in whatever language,

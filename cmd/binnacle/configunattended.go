@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -165,7 +166,7 @@ func checkEdits(ctx context.Context, w io.Writer, c *api.Client, g api.Group, me
 		return true, true, nil
 	}
 	edited := fmt.Sprintf("group %s has revision %d by %s. To keep it, update your file with `binnacle config pull`; to overwrite it, push without --keep-edits",
-		g.Name, g.Current, firstOf(current.Author, "somebody else"))
+		g.Name, g.Current, cmp.Or(current.Author, "somebody else"))
 	switch {
 	case mine.Number == 0: // remember the file, so that its next change is noticed
 		push.KeepCurrent = true

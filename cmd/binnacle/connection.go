@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -17,6 +18,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/auth/declared"
 	"github.com/binnacle-project/binnacle/internal/storage/fileowner"
+	"github.com/binnacle-project/binnacle/internal/storage/textfile"
 )
 
 // defaultManager is asked when neither flag nor environment nor context name
@@ -57,8 +59,8 @@ type target struct {
 // token is not sent there.
 func (c *connection) target() (target, error) {
 	var t target
-	name := firstOf(c.context, os.Getenv("BINNACLE_CONTEXT"))
-	manager := firstOf(c.manager, os.Getenv("BINNACLE_MANAGER"))
+	name := cmp.Or(c.context, os.Getenv("BINNACLE_CONTEXT"))
+	manager := cmp.Or(c.manager, os.Getenv("BINNACLE_MANAGER"))
 	if name != "" || manager == "" {
 		file, err := readContexts()
 		if err != nil {
@@ -78,19 +80,10 @@ func (c *connection) target() (target, error) {
 	if manager != "" && manager != t.Manager {
 		t = target{Manager: manager}
 	}
-	t.Manager = firstOf(t.Manager, defaultManager)
-	t.TokenFile = firstOf(c.tokenFile, os.Getenv("BINNACLE_TOKEN_FILE"), t.TokenFile)
-	t.CAFile = firstOf(c.caFile, os.Getenv("BINNACLE_CA_FILE"), t.CAFile)
+	t.Manager = cmp.Or(t.Manager, defaultManager)
+	t.TokenFile = cmp.Or(c.tokenFile, os.Getenv("BINNACLE_TOKEN_FILE"), t.TokenFile)
+	t.CAFile = cmp.Or(c.caFile, os.Getenv("BINNACLE_CA_FILE"), t.CAFile)
 	return t, nil
-}
-
-func firstOf(values ...string) string {
-	for _, v := range values {
-		if v != "" {
-			return v
-		}
-	}
-	return ""
 }
 
 // client returns a client for the flags.
@@ -144,7 +137,7 @@ func trusting(caFile string) (*http.Client, error) {
 	if caFile == "" {
 		return nil, nil
 	}
-	b, err := os.ReadFile(caFile)
+	b, err := textfile.Read(caFile)
 	if err != nil {
 		return nil, err
 	}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -16,6 +17,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/binnacle-project/binnacle/internal/storage/atomicfile"
+	"github.com/binnacle-project/binnacle/internal/storage/textfile"
 )
 
 // contexts is the file that names the clusters a person works with. It holds
@@ -46,7 +48,7 @@ func readContexts() (contexts, error) {
 	if err != nil {
 		return c, nil
 	}
-	b, err := os.ReadFile(file)
+	b, err := textfile.Read(file)
 	if errors.Is(err, fs.ErrNotExist) {
 		return c, nil
 	} else if err != nil {
@@ -171,7 +173,7 @@ another manager than the context's, the context's token is not sent there.`,
 			rows := []row{}
 			for _, name := range slices.Sorted(maps.Keys(c.Contexts)) {
 				t := c.Contexts[name]
-				rows = append(rows, row{name, name == firstOf(os.Getenv("BINNACLE_CONTEXT"), c.Current), t.Manager, t.TokenFile, t.CAFile})
+				rows = append(rows, row{name, name == cmp.Or(os.Getenv("BINNACLE_CONTEXT"), c.Current), t.Manager, t.TokenFile, t.CAFile})
 			}
 			return conn.print(cmd.OutOrStdout(), rows, func(w io.Writer) {
 				fmt.Fprintln(w, "\tNAME\tMANAGER\tTOKEN FILE")
@@ -180,7 +182,7 @@ another manager than the context's, the context's token is not sent there.`,
 					if r.Current {
 						mark = "*"
 					}
-					printf(w, "%s\t%s\t%s\t%s\n", mark, r.Name, r.Manager, firstOf(r.TokenFile, dash))
+					printf(w, "%s\t%s\t%s\t%s\n", mark, r.Name, r.Manager, cmp.Or(r.TokenFile, dash))
 				}
 			})
 		},

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -42,8 +43,8 @@ func printDeploys(w io.Writer, list []api.Deploy) {
 	}
 	fmt.Fprintln(w, "STARTED\tSERVICE\tGROUP\tCHANGE\tVERDICT\tREASON\tNAME")
 	for _, d := range list {
-		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", clock(d.Started), d.Service, firstOf(string(d.Group), dash), changeOfDeploy(d),
-			firstOf(string(d.Result), "pending"), firstOf(reasonOfDeploy(d), dash), firstOf(d.DisplayName, d.Service))
+		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", clock(d.Started), d.Service, cmp.Or(string(d.Group), dash), changeOfDeploy(d),
+			cmp.Or(string(d.Result), "pending"), cmp.Or(reasonOfDeploy(d), dash), cmp.Or(d.DisplayName, d.Service))
 	}
 }
 
@@ -66,7 +67,7 @@ func changeOfDeploy(d api.Deploy) string {
 	if d.Version == d.PreviousVersion {
 		return "restart"
 	}
-	return "deploy from " + firstOf(d.PreviousVersion, "no version") + " to " + firstOf(d.Version, "no version")
+	return "deploy from " + cmp.Or(d.PreviousVersion, "no version") + " to " + cmp.Or(d.Version, "no version")
 }
 
 func printDeploy(w io.Writer, d api.Deploy) {
@@ -100,8 +101,8 @@ func printDeployFindings(w io.Writer, d api.Deploy) {
 			if f.Threshold > 0 {
 				what += ", over " + duration(f.Threshold)
 			}
-			printf(w, "%s\t%s\t%.0f of %.0f\t%.0f of %.0f\t%s\t%s\n", firstOf(f.Endpoint, "all"), what,
-				f.New.Bad, f.New.Requests, f.Old.Bad, f.Old.Requests, blamed, firstOf(f.Why, dash))
+			printf(w, "%s\t%s\t%.0f of %.0f\t%.0f of %.0f\t%s\t%s\n", cmp.Or(f.Endpoint, "all"), what,
+				f.New.Bad, f.New.Requests, f.Old.Bad, f.Old.Requests, blamed, cmp.Or(f.Why, dash))
 		}
 	}
 	printRows(harm, "yes")

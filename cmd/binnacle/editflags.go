@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -53,7 +54,7 @@ func (e *editFlags) register(cmd *cobra.Command) *cobra.Command {
 		if e.Rollout == "" && e.preview {
 			return usageError{errors.New("--preview requires --rollout")}
 		}
-		_, err := (&rolloutFlags{strategy: firstOf(e.Rollout, "all"), steps: e.Steps}).request(0)
+		_, err := (&rolloutFlags{strategy: cmp.Or(e.Rollout, "all"), steps: e.Steps}).request(0)
 		return err
 	}
 	return cmd

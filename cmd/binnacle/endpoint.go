@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -60,7 +61,7 @@ func newEndpointList(conn *connection) *cobra.Command {
 						backends = append(backends, strings.Join(b.Hosts, ",")+b.URLPattern)
 					}
 					printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", e.Method, e.Path, rate(e.Activity), ratio(e.Activity), p99(e.Activity),
-						firstOf(e.RateLimit, dash), e.Access, strings.Join(backends, " "))
+						cmp.Or(e.RateLimit, dash), e.Access, strings.Join(backends, " "))
 				}
 			})
 		}),

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -95,7 +96,7 @@ func (e *endpointFlags) apply(cmd *cobra.Command, text []byte, path string) (_ [
 		text, _ = krakendfile.Written(e.content)
 	}
 	if fault := krakendfile.CheckSyntax(text); fault != nil {
-		return nil, usageError{fmt.Errorf("%s: %s", firstOf(e.file, "the endpoint"), fault)}
+		return nil, usageError{fmt.Errorf("%s: %s", cmp.Or(e.file, "the endpoint"), fault)}
 	}
 	var endpoint object
 	if err := exactjson.Unmarshal(text, &endpoint); err != nil {

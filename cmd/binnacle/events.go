@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -152,7 +153,7 @@ func eventText(e api.Event) string {
 }
 
 // nodeOf names the node of an event.
-func nodeOf(e api.Event) string { return firstOf(e.NodeName, string(e.Node)) }
+func nodeOf(e api.Event) string { return cmp.Or(e.NodeName, string(e.Node)) }
 
 // actorOf names who did it: a token, a node or the manager.
 func actorOf(e api.Event) string {

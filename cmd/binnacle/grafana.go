@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -11,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/binnacle-project/binnacle/grafana"
+	"github.com/binnacle-project/binnacle/internal/storage/textfile"
 )
 
 func newGrafana(conn *connection) *cobra.Command {
@@ -40,7 +42,7 @@ func (g *grafanaLogin) complete(conn *connection, cmd *cobra.Command) error {
 	if err := readFlagFile("--grafana-token-file", g.tokenFile, &g.Token); err != nil {
 		return err
 	}
-	g.Token = firstOf(g.Token, os.Getenv("GRAFANA_TOKEN"))
+	g.Token = cmp.Or(g.Token, os.Getenv("GRAFANA_TOKEN"))
 	if g.Token == "" {
 		return usageError{errors.New("a Grafana token is required: set --grafana-token-file, --token or GRAFANA_TOKEN")}
 	}
@@ -53,7 +55,7 @@ func readFlagFile(flag, file string, value *string) error {
 	if file == "" {
 		return nil
 	}
-	b, err := os.ReadFile(file)
+	b, err := textfile.Read(file)
 	if err != nil {
 		return usageError{fmt.Errorf("%s: %w", flag, err)}
 	}
@@ -86,7 +88,7 @@ A Grafana in a container does not reach 127.0.0.1. Start the manager with --http
 			if err != nil {
 				return err
 			}
-			in.ManagerURL = firstOf(in.ManagerURL, splitManagers(t.Manager)[0])
+			in.ManagerURL = cmp.Or(in.ManagerURL, splitManagers(t.Manager)[0])
 			if err := in.complete(conn, cmd); err != nil {
 				return err
 			}

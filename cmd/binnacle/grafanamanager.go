@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -30,8 +31,8 @@ func identifyCluster(ctx context.Context, conn *connection, in grafana.Installer
 		token := in.ReaderToken
 		trusted := caFile
 		if slices.Contains(splitManagers(own.Manager), address) {
-			token = firstOf(token, ownToken)
-			trusted = firstOf(own.CAFile, caFile)
+			token = cmp.Or(token, ownToken)
+			trusted = cmp.Or(own.CAFile, caFile)
 		}
 		hc, err := trusting(trusted)
 		if err != nil {

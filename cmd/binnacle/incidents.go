@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -129,7 +130,7 @@ func printIncidents(w io.Writer, list []api.Incident, since, until time.Time) {
 		if in.Requests > 0 {
 			requests = strconv.FormatUint(in.Requests, 10)
 		}
-		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", firstOf(in.ID, dash), clock(in.Since), lasted, in.Severity, requests, strings.TrimSpace(in.Sentence(clock)+" "+harm(&in)))
+		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", cmp.Or(in.ID, dash), clock(in.Since), lasted, in.Severity, requests, strings.TrimSpace(in.Sentence(clock)+" "+harm(&in)))
 	}
 }
 

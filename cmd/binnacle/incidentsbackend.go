@@ -13,6 +13,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
@@ -92,7 +93,7 @@ func outagesOf(list []api.Incident, since, until time.Time) (o outages) {
 			o.returns += in.Returns
 		}
 		start := slices.MaxFunc([]time.Time{in.Since, since, reached}, time.Time.Compare)
-		end := slices.MinFunc([]time.Time{cmp.Or(in.Until, until), until}, time.Time.Compare)
+		end := timerange.Earlier(cmp.Or(in.Until, until), until)
 		if end.After(start) {
 			o.lasted += end.Sub(start)
 			reached = end

@@ -15,6 +15,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/report/words"
+	"github.com/binnacle-project/binnacle/internal/storage/textfile"
 	"github.com/binnacle-project/binnacle/licensing"
 )
 
@@ -180,7 +181,7 @@ func newLicenseInspect(conn *connection) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			token := strings.TrimSpace(string(b))
+			token := strings.TrimSpace(string(textfile.Decode(b)))
 			l, err := licensing.InspectLicense(token)
 			if err != nil {
 				return err
@@ -239,7 +240,7 @@ func newLicenseInstall(conn *connection) *cobra.Command {
 				return err
 			}
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				l, err := c.InstallLicense(ctx, strings.TrimSpace(string(b)))
+				l, err := c.InstallLicense(ctx, strings.TrimSpace(string(textfile.Decode(b))))
 				if err != nil {
 					return err
 				}

@@ -153,7 +153,7 @@ func printNode(w io.Writer, n api.Node) {
 		printf(w, "commit\t%s\n", n.Commit)
 	}
 	for _, c := range n.Certificates {
-		printf(w, "certificate\t%s (%s): %s, serial %s, issued by %s, expires %s\n", c.File, c.Use, firstOf(strings.Join(c.Names, " "), "no name"), c.Serial, c.Issuer, when(c.Expires))
+		printf(w, "certificate\t%s (%s): %s, serial %s, issued by %s, expires %s\n", c.File, c.Use, cmp.Or(strings.Join(c.Names, " "), "no name"), c.Serial, c.Issuer, when(c.Expires))
 		if c.Problem != "" {
 			printf(w, "\tthe files are ignored: %s\n", c.Problem)
 		}
@@ -206,7 +206,7 @@ func printNodes(w io.Writer, nodes []api.Node) {
 		state := stateText(n)
 		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s", n.Name, n.ID, n.Group, state, leaseText(n.Lease), n.Address,
 			entry(desired), entry(applied), entry(good), rate(n.Activity), ratio(n.Activity), p99(n.Activity), total(n.Activity),
-			firstOf(n.Version, dash), certificatesText(n.Certificates), conditions(n.Conditions))
+			cmp.Or(n.Version, dash), certificatesText(n.Certificates), conditions(n.Conditions))
 		column.endRow(w, cmp.Or(n.Service, string(n.Group)))
 	}
 }

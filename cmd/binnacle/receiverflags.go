@@ -94,6 +94,5 @@ func readSecretText(stdin io.Reader, path string) (string, error) {
 	if path != "-" {
 		return secretfile.Read(path)
 	}
-	b, err := io.ReadAll(io.LimitReader(stdin, secretfile.MaxBytes))
-	return string(b), err
+	return secretfile.ReadFrom(stdin)
 }

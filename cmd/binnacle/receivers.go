@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,7 +34,7 @@ func printReceivers(w io.Writer, list []api.Receiver) {
 	fmt.Fprintln(w, "RECEIVER\tFORMAT\tHOST\tFROM\tPROBLEM\tGETS")
 	var states []api.AlertReceiver
 	for _, r := range list {
-		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", r.Name, r.Format, r.Host, firstOf(r.Flag, "stored"), firstOf(r.Error, dash), filtersOfReceiver(r.AlertReceiver))
+		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", r.Name, r.Format, r.Host, cmp.Or(r.Flag, "stored"), cmp.Or(r.Error, dash), filtersOfReceiver(r.AlertReceiver))
 		states = append(states, r.AlertReceiver)
 	}
 	printReceiverHints(w, states)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -69,8 +70,8 @@ func printAlertSettings(w io.Writer, s api.AlertSettings) {
 		state = "accepted at " + clock(s.LastHeartbeat)
 	}
 	printf(w, "SETTING\tVALUE\tFROM\tSTATE\n")
-	printf(w, "links\t%s\t%s\t%s\n", firstOf(s.PageURL, dash), firstOf(s.PageURLFlag, onlyIf(s.PageURL != "", "stored"), dash), dash)
-	printf(w, "heartbeat\t%s\t%s\t%s\n", firstOf(s.HeartbeatHost, dash), firstOf(s.HeartbeatFlag, onlyIf(s.HeartbeatHost != "", "stored"), dash), state)
+	printf(w, "links\t%s\t%s\t%s\n", cmp.Or(s.PageURL, dash), cmp.Or(s.PageURLFlag, onlyIf(s.PageURL != "", "stored"), dash), dash)
+	printf(w, "heartbeat\t%s\t%s\t%s\n", cmp.Or(s.HeartbeatHost, dash), cmp.Or(s.HeartbeatFlag, onlyIf(s.HeartbeatHost != "", "stored"), dash), state)
 	if s.ReadOnly != "" {
 		printf(w, "\nNothing can be saved, because %s.\n", s.ReadOnly)
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -98,13 +99,13 @@ func printRequests(w io.Writer, list []api.KeptRequest, names nodeNames) {
 		if why == "" && r.Slow {
 			why = "slow"
 		}
-		client := firstOf(r.Client, dash)
+		client := cmp.Or(r.Client, dash)
 		if r.ConsumerIsReported {
 			client += " (" + r.Consumer + ", reported)"
 		} else if r.Consumer != "" {
 			client += " (" + r.Consumer + ")"
 		}
 		printf(w, "%s\t%s\t%s\t%s\t%s %.80s\t%d\t%s\t%s\n", r.Time.Local().Format("01-02 15:04:05.000"), r.TraceID, names.of(r.Node), client,
-			r.Method, r.Path, r.Status, duration(r.Duration), firstOf(why, dash))
+			r.Method, r.Path, r.Status, duration(r.Duration), cmp.Or(why, dash))
 	}
 }

@@ -13,11 +13,10 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/storage/textfile"
 )
 
 const (
@@ -115,7 +114,7 @@ func readLines(cmd *cobra.Command, file string) (lines []string, err error) {
 		defer f.Close()
 		in = f
 	}
-	text, err := io.ReadAll(io.LimitReader(transform.NewReader(in, unicode.BOMOverride(transform.Nop)), maxValuesFile))
+	text, err := io.ReadAll(io.LimitReader(textfile.NewReader(in), maxValuesFile))
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", file, err)
 	}

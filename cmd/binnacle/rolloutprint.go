@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -226,7 +227,7 @@ func namesOfNodes(ctx context.Context, c *api.Client) nodeNames {
 	return names
 }
 
-func (n nodeNames) of(id binnacle.NodeID) string { return firstOf(n[id], string(id)) }
+func (n nodeNames) of(id binnacle.NodeID) string { return cmp.Or(n[id], string(id)) }
 
 // list names some of the nodes and counts the rest.
 func (n nodeNames) list(ids []binnacle.NodeID) string {

@@ -138,7 +138,7 @@ func (has serviceColumn) heading() string { return onlyIf(bool(has), "\tSERVICE"
 // endRow writes the last cell of a row, if the table has that column, and ends the line.
 func (has serviceColumn) endRow(w io.Writer, name string) {
 	if has {
-		printf(w, "\t%s", firstOf(name, dash))
+		printf(w, "\t%s", cmp.Or(name, dash))
 	}
 	fmt.Fprintln(w)
 }

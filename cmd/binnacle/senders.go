@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -55,13 +56,13 @@ func senderKinds(s api.SenderCounts) string {
 	if s.Refused > 0 {
 		kinds = append(kinds, words.Exact(s.Refused)+" refused")
 	}
-	return firstOf(strings.Join(kinds, ", "), "none")
+	return cmp.Or(strings.Join(kinds, ", "), "none")
 }
 
 func printSenders(w io.Writer, list api.SenderList) {
 	if len(list.Items) == 0 {
 		printf(w, "No telemetry has arrived. The manager receives OTLP over HTTP at %s, and over gRPC at %s.\n",
-			firstOf(list.Receiver.HTTP, "no address"), firstOf(list.Receiver.GRPC, "no address"))
+			cmp.Or(list.Receiver.HTTP, "no address"), cmp.Or(list.Receiver.GRPC, "no address"))
 	} else {
 		fmt.Fprintln(w, "NAME\tSERVICE\tROLE\tGROUP\tCOUNTED\tSIGNALS\tLAST SEEN\tADDRESS\tENVIRONMENT")
 	}
@@ -72,8 +73,8 @@ func printSenders(w io.Writer, list api.SenderList) {
 		} else if s.Counted {
 			counted = "in its group"
 		}
-		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s ago\t%s\t%s\n", s.Name, firstOf(s.Service, dash), s.Role, firstOf(string(s.Group), dash), counted,
-			strings.Join(slices.Sorted(maps.Keys(s.Signals)), ", "), since(s.LastSeen), firstOf(s.Address, dash), firstOf(s.Environment, dash))
+		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s ago\t%s\t%s\n", s.Name, cmp.Or(s.Service, dash), s.Role, cmp.Or(string(s.Group), dash), counted,
+			strings.Join(slices.Sorted(maps.Keys(s.Signals)), ", "), since(s.LastSeen), cmp.Or(s.Address, dash), cmp.Or(s.Environment, dash))
 	}
 	advised := map[string]bool{}
 	for _, s := range list.Items {
@@ -97,7 +98,7 @@ func printSenders(w io.Writer, list api.SenderList) {
 		if r.UserAgent != "" {
 			from += " (" + r.UserAgent + ")"
 		}
-		printf(w, "\nRefused %s from %s, %d in all, the last %s ago:\n  %s\n", firstOf(r.Signal, "telemetry"), from, r.Count, since(r.LastSeen), r.Message)
+		printf(w, "\nRefused %s from %s, %d in all, the last %s ago:\n  %s\n", cmp.Or(r.Signal, "telemetry"), from, r.Count, since(r.LastSeen), r.Message)
 	}
 	if list.Truncated {
 		fmt.Fprintln(w, "\nThere are more senders or refusals than this list holds.")

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -43,6 +44,6 @@ func printServices(w io.Writer, list []api.ServiceMember) {
 		if m.RenamedTo != nil {
 			last = "before its rename"
 		}
-		printf(w, "%s\t%s\t%s\t%s\n", m.Service, firstOf(m.Environment, dash), firstOf(string(m.Group), dash), last)
+		printf(w, "%s\t%s\t%s\t%s\n", m.Service, cmp.Or(m.Environment, dash), cmp.Or(string(m.Group), dash), last)
 	}
 }

@@ -206,7 +206,7 @@ func printSilencePreview(w io.Writer, p *api.SilencePreview) {
 		printf(w, "ID\tSTART\tSEVERITY\tWHAT\n")
 	}
 	for _, in := range p.Incidents {
-		printf(w, "%s\t%s\t%s\t%s\n", firstOf(in.ID, dash), clock(in.Since), in.Severity, in.Title)
+		printf(w, "%s\t%s\t%s\t%s\n", cmp.Or(in.ID, dash), clock(in.Since), in.Severity, in.Title)
 	}
 }
 

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -39,7 +40,7 @@ func newStatus(conn *connection) *cobra.Command {
 					health := printHeadline(w, headline, &cl)
 					printSummary(w, health, unlistedAlerts(ctx, c.Selecting(selected.filters(), reportOnce(io.Discard)), cl.Health))
 					printAttention(w, cl.Health)
-					printf(w, "cluster\t%s\tmanager %s, up %s, commit %s\n", cl.ID, cl.Version, since(cl.Started), firstOf(cl.Commit, "unknown"))
+					printf(w, "cluster\t%s\tmanager %s, up %s, commit %s\n", cl.ID, cl.Version, since(cl.Started), cmp.Or(cl.Commit, "unknown"))
 					printGateways(w, &cl)
 					if s := cl.Senders; s != nil && (*s != api.SenderCounts{} || cl.License.SeatsUsed == 0) {
 						printf(w, "senders\t%s\tbesides nodes; see `binnacle senders`\n", senderKinds(*s))
@@ -232,7 +233,7 @@ func printHarm(w io.Writer, h *api.Health) {
 		return
 	}
 	for _, in := range h.Incidents {
-		title, start := firstOf(in.Title, in.Cause), in.Since
+		title, start := cmp.Or(in.Title, in.Cause), in.Since
 		for _, e := range in.Episodes {
 			if e.Title != "" { // An earlier episode can have had another cause.
 				title, start = e.Title, e.Since

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"net/http"
@@ -188,7 +189,7 @@ func TestTextStaysText(t *testing.T) {
 					if word != strings.ToUpper(word) || strings.HasPrefix(word, "[") {
 						break
 					}
-					args = append(args, firstOf(arguments[word], wicked))
+					args = append(args, cmp.Or(arguments[word], wicked))
 				}
 				var stdout, stderr bytes.Buffer
 				ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)

@@ -251,7 +251,7 @@ func jaeger(ctx context.Context, c *api.Client, path string, out any) error {
 
 func printTraces(w io.Writer, ts []trace, service string) {
 	if len(ts) == 0 {
-		printf(w, "no trace of %s matches: `binnacle traces services` lists the services that sent spans\n", firstOf(service, "any service"))
+		printf(w, "no trace of %s matches: `binnacle traces services` lists the services that sent spans\n", cmp.Or(service, "any service"))
 		return
 	}
 	fmt.Fprintln(w, "TRACE\tSTART\tOPERATION\tDURATION\tSPANS\tERRORS")
@@ -300,9 +300,9 @@ func printTrace(w io.Writer, t trace, names nodeNames) {
 					node = names.of(binnacle.NodeID(fmt.Sprint(tag.Value)))
 				}
 			}
-			status := firstOf(s.tag("http.response.status_code"), s.tag("http.status_code"))
+			status := cmp.Or(s.tag("http.response.status_code"), s.tag("http.status_code"))
 			if s.failed() {
-				cause := firstOf(s.tag("error.type"), s.tag("otel.status_description"))
+				cause := cmp.Or(s.tag("error.type"), s.tag("otel.status_description"))
 				if cause == status { // error.type is the status if nothing else is known
 					cause = ""
 				}
@@ -327,14 +327,14 @@ func printTrace(w io.Writer, t trace, names nodeNames) {
 
 // printCause says why a request failed, or what error a call or another span had.
 func printCause(w io.Writer, s span) {
-	why, detail := "", firstOf(s.tag(reason.AttributeError), s.tag("otel.status_description"))
+	why, detail := "", cmp.Or(s.tag(reason.AttributeError), s.tag("otel.status_description"))
 	if r := s.tag(reason.Attribute); r != "" {
 		why = reason.Reason(r).Describe().Text
 	}
 	if why == "" && (detail == "" || !s.failed()) {
 		return
 	}
-	printf(w, "\n%s span %s\n", firstOf(s.tag("span.kind"), "internal"), s.OperationName)
+	printf(w, "\n%s span %s\n", cmp.Or(s.tag("span.kind"), "internal"), s.OperationName)
 	for _, line := range [][2]string{{"reason", why}, {"backend", s.tag(reason.AttributeBackend)}, {"error", (redact.Masker{}).Line(detail, maxErrorText)}} {
 		if line[1] != "" {
 			printf(w, "  %s\t%s\n", line[0], line[1])

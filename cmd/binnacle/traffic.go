@@ -338,7 +338,7 @@ func topReasons(reasons []api.ReasonCount) string {
 	if len(reasons) > most {
 		parts = append(parts, words.Count(len(reasons)-most, "more reason"))
 	}
-	return firstOf(strings.Join(parts, ", "), dash)
+	return cmp.Or(strings.Join(parts, ", "), dash)
 }
 
 // withClientErrorsApart gives the client errors of each reason an entry of their own. The most frequent come first.
@@ -411,7 +411,7 @@ func printReasonTable(w io.Writer, row api.TrafficRow, names nodeNames) {
 		for i, b := range r.Backends {
 			backends[i] = string(b)
 		}
-		printf(w, "%s\t%s\t%d\t%s\t%s\t%s\n", reasonText(r.Text, r.Derived), r.Reason.Reason, r.Count, shareOf(r.Count, row.Requests), nodes, firstOf(strings.Join(backends, ", "), dash))
+		printf(w, "%s\t%s\t%d\t%s\t%s\t%s\n", reasonText(r.Text, r.Derived), r.Reason.Reason, r.Count, shareOf(r.Count, row.Requests), nodes, cmp.Or(strings.Join(backends, ", "), dash))
 	}
 }
 
@@ -421,5 +421,5 @@ func statusesText(statuses map[int]uint64) string {
 	for _, code := range slices.Sorted(maps.Keys(statuses)) {
 		parts = append(parts, fmt.Sprintf("%d: %d", code, statuses[code]))
 	}
-	return firstOf(strings.Join(parts, ", "), dash)
+	return cmp.Or(strings.Join(parts, ", "), dash)
 }

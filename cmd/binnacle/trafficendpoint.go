@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -80,7 +81,7 @@ func noteLeftOut(cmd *cobra.Command, what string, err error) {
 }
 
 func printEndpointTraffic(w io.Writer, e endpointTraffic, during string, names nodeNames) {
-	printf(w, "endpoint\t%s %s\ngroup\t%s\n", e.Method, e.Route, firstOf(string(e.Group), dash))
+	printf(w, "endpoint\t%s %s\ngroup\t%s\n", e.Method, e.Route, cmp.Or(string(e.Group), dash))
 	printf(w, "requests\t%d %s, %s\n", e.Requests, during, perSecondText(e.RequestsPerSecond))
 	printf(w, "failures\t%d, %s\nstatus codes\t%s\n", e.Failures, shareOf(e.Failures, e.Requests), statusesText(e.Statuses))
 	printf(w, "results\t%s\n", resultsText(e.Reasons))

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -84,21 +85,21 @@ func (k trafficKey) cell(column string, names nodeNames) string {
 	case "TIME":
 		return k.step.Format(time.DateTime + " MST")
 	case "GROUP":
-		return firstOf(string(k.group), dash)
+		return cmp.Or(string(k.group), dash)
 	case "SERVICE":
-		return firstOf(k.service, dash)
+		return cmp.Or(k.service, dash)
 	case "NODE":
 		return names.of(k.node)
 	case "BACKEND":
-		return firstOf(string(k.backend), dash)
+		return cmp.Or(string(k.backend), dash)
 	case "METHOD":
 		return k.method
 	case "ENDPOINT":
-		return firstOf(k.route, "(no route)")
+		return cmp.Or(k.route, "(no route)")
 	case "CONSUMER":
-		return firstOf(k.consumer, "(others)")
+		return cmp.Or(k.consumer, "(others)")
 	case "REASON":
-		return firstOf(k.reason, "(served)")
+		return cmp.Or(k.reason, "(served)")
 	case "REVISION":
 		if k.revision == 0 {
 			return "(own file)"

@@ -160,8 +160,8 @@ func (r *report) placeRows() {
 	step := time.Duration(r.Step * float64(time.Second))
 	for i := 0; step > 0 && i < len(r.Rows); i++ {
 		row := &r.Rows[i]
-		end := slices.MinFunc([]time.Time{row.Time.Truncate(step).Add(step), r.Until}, time.Time.Compare)
-		row.Time = slices.MaxFunc([]time.Time{row.Time, r.Since}, time.Time.Compare).In(r.zone)
+		end := timerange.Earlier(row.Time.Truncate(step).Add(step), r.Until)
+		row.Time = timerange.Later(row.Time, r.Since).In(r.zone)
 		r.ends[row.Time.Unix()] = end
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/alerting"
 	"github.com/binnacle-project/binnacle/internal/report/words"
+	"github.com/binnacle-project/binnacle/manager/internal/self/exposition"
 )
 
 // outOfMemoryFor is how long a node needs attention after it ran out of memory.
@@ -85,7 +86,5 @@ func sentenceOf(alike []line) string {
 	return text
 }
 
-var labelValue = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
-
 // label returns a text as the value of a label.
-func label(text string) string { return labelValue.Replace(binnacle.Line(text)) }
+func label(text string) string { return exposition.Escape(binnacle.Line(text)) }

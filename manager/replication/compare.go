@@ -158,8 +158,8 @@ func (r *Replicator) UsageMissingSince(since, until time.Time) time.Time {
 	}
 	// Metrics also have holes where they only came too late, which does not matter to usage.
 	for _, hole := range r.status().missing(Traces, since, until, time.Now()) {
-		if len(compared) == 0 || slices.ContainsFunc(compared, hole.To.After) {
-			return hole.From.UTC()
+		if len(compared) == 0 || slices.ContainsFunc(compared, hole.Until.After) {
+			return hole.Since.UTC()
 		}
 	}
 	return time.Time{}

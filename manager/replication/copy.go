@@ -128,7 +128,7 @@ func (r *Replicator) peersToCopy(ctx context.Context) (peers []peering.Peer) {
 	lacks := map[string]time.Duration{}
 	for _, p := range r.o.Group.Peers() {
 		if s, err := r.fetchStatus(ctx, p); err == nil && !s.CatchingUp {
-			peers, lacks[p.ID] = append(peers, p), s.Holes[Metrics].total()+s.Holes[Traces].total()+s.Lag
+			peers, lacks[p.ID] = append(peers, p), s.Holes[Metrics].Length()+s.Holes[Traces].Length()+s.Lag
 		}
 	}
 	slices.SortFunc(peers, func(a, b peering.Peer) int { return cmp.Compare(lacks[a.ID], lacks[b.ID]) })

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/storage/diskqueue"
 )
 
@@ -82,11 +83,12 @@ func TestTimeOfQuery(t *testing.T) {
 }
 
 func TestRangesStayBounded(t *testing.T) {
-	var rs ranges
-	for i := range int64(3 * maxRanges) {
-		rs = rs.with(time.Unix(10*i+1, 0), time.Unix(10*i+3, 0)).with(time.Unix(10*i, 0), time.Unix(10*i+2, 0))
+	var rs timerange.Spans
+	for i := range int64(3 * maxHoles) {
+		rs = withHole(rs, time.Unix(10*i+1, 0), time.Unix(10*i+3, 0))
+		rs = withHole(rs, time.Unix(10*i, 0), time.Unix(10*i+2, 0))
 	}
-	if len(rs) != maxRanges || rs[0].From.Unix() != 0 || rs[1:].total() != (maxRanges-1)*3*time.Second {
-		t.Errorf("got %v; want %d ranges from 0 on, all but the first of 3 s", rs, maxRanges)
+	if len(rs) != maxHoles || rs[0].Since.Unix() != 0 || rs[1:].Length() != (maxHoles-1)*3*time.Second {
+		t.Errorf("got %v; want %d ranges from 0 on, all but the first of 3 s", rs, maxHoles)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/peering"
 )
 
@@ -21,67 +22,41 @@ const (
 func (s Signal) String() string { return [numSignals]string{"metrics", "traces"}[s] }
 
 // holes are the times of which a manager lacks telemetry that a peer may have.
-type holes [numSignals]ranges
+type holes [numSignals]timerange.Spans
 
-// ranges are ordered and do not touch. Methods return new slices.
-type ranges []api.TimeRange
+// maxHoles bounds the holes of a signal; beyond it the oldest two become one.
+const maxHoles = 64
 
-// maxRanges bounds ranges; beyond it the oldest two become one.
-const maxRanges = 64
-
-func (rs ranges) with(from, to time.Time) ranges {
-	if !from.Before(to) {
-		return rs
+// withHole returns a copy of some holes that has a further one.
+func withHole(known timerange.Spans, since, until time.Time) timerange.Spans {
+	all := timerange.Union(append(slices.Clone(known), inUTC(since, until))...)
+	if len(all) > maxHoles {
+		all[1].Since = all[0].Since
+		all = all[1:]
 	}
-	all := append(slices.Clone(rs), api.TimeRange{From: from.UTC(), To: to.UTC()})
-	slices.SortFunc(all, func(a, b api.TimeRange) int { return a.From.Compare(b.From) })
-	out := all[:1]
-	for _, r := range all[1:] {
-		if last := &out[len(out)-1]; r.From.After(last.To) {
-			out = append(out, r)
-		} else if r.To.After(last.To) {
-			last.To = r.To
-		}
-	}
-	if len(out) > maxRanges {
-		out[1].From = out[0].From
-		out = out[1:]
-	}
-	return out
+	return all
 }
 
-// within returns the parts between from and to.
-func (rs ranges) within(from, to time.Time) (out ranges) {
-	for _, r := range rs {
-		if r.From.Before(from) {
-			r.From = from.UTC()
-		}
-		if r.To.After(to) {
-			r.To = to.UTC()
-		}
-		if r.From.Before(r.To) {
-			out = append(out, r)
-		}
-	}
-	return out
+func inUTC(since, until time.Time) timerange.Span {
+	return timerange.Span{Since: since.UTC(), Until: until.UTC()}
 }
 
-func (rs ranges) total() (d time.Duration) {
-	for _, r := range rs {
-		d += r.To.Sub(r.From)
+func asRanges(spans timerange.Spans) (ranges []api.TimeRange) {
+	for _, s := range spans {
+		ranges = append(ranges, api.TimeRange{From: s.Since, To: s.Until})
 	}
-	return d
+	return ranges
 }
 
 // addHole notes that telemetry of a peer is missing for good.
 func (r *Replicator) addHole(from, to time.Time, of peering.Peer, why error, signals ...Signal) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if from.Before(to) && len(r.progress.Holes[signals[0]].within(from, to)) == 0 {
+	if from.Before(to) && len(r.progress.Holes[signals[0]].Within(inUTC(from, to))) == 0 {
 		r.log.Warn("this manager is missing telemetry from another manager; queries for that time are forwarded to a peer", "peer", of.Name, "from", from.UTC(), "to", to.UTC(), "err", why)
 	}
 	for _, s := range signals {
-		r.progress.Holes[s] = r.progress.Holes[s].with(from, to)
+		r.progress.Holes[s] = withHole(r.progress.Holes[s], from, to)
 	}
 }
 
@@ -92,7 +67,7 @@ func (r *Replicator) retained(h holes, ofMetrics time.Duration) holes {
 		now = r.o.Aged()
 	}
 	for s, retention := range [numSignals]time.Duration{ofMetrics, r.o.TracesRetention} {
-		h[s] = slices.DeleteFunc(slices.Clone(h[s]), func(hole api.TimeRange) bool { return now.Sub(hole.To) > retention })
+		h[s] = slices.DeleteFunc(slices.Clone(h[s]), func(hole timerange.Span) bool { return now.Sub(hole.Until) > retention })
 	}
 	return h
 }

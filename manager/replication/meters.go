@@ -23,5 +23,5 @@ func (r *Replicator) registerGauges() {
 	set := r.o.Metrics
 	set.GetOrCreateGauge("binnacle_replication_log_bytes", func() float64 { return float64(r.own.bytes()) })
 	set.GetOrCreateGauge("binnacle_replication_lag_seconds", func() float64 { return r.History().Lag })
-	set.GetOrCreateGauge("binnacle_replication_hole_seconds", func() float64 { return ranges(r.History().Holes).total().Seconds() })
+	set.GetOrCreateGauge("binnacle_replication_hole_seconds", func() float64 { return r.status().allHoles().Length().Seconds() })
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/peering"
@@ -43,9 +44,9 @@ func (r *Replicator) MissingCounts(since, until time.Time) []api.TimeRange {
 	older := r.progress.Holes[Metrics] // The status has only those of the samples.
 	r.mu.Unlock()
 	for _, hole := range older {
-		s.Holes[Metrics] = s.Holes[Metrics].with(hole.From, hole.To)
+		s.Holes[Metrics] = withHole(s.Holes[Metrics], hole.Since, hole.Until)
 	}
-	return s.missing(Metrics, since, until, time.Now())
+	return asRanges(s.missing(Metrics, since, until, time.Now()))
 }
 
 // Queries wraps the Prometheus or Jaeger API of this manager. A query that touches a
@@ -89,7 +90,7 @@ func (r *Replicator) passOn(signal Signal, w http.ResponseWriter, req *http.Requ
 	}
 	from, to := timeOfQuery(signal, req, body, now)
 	lacks := own.missing(signal, from, to, now)
-	for _, c := range r.betterPeers(signal, from, to, now, lacks.total()) {
+	for _, c := range r.betterPeers(signal, from, to, now, lacks.Length()) {
 		if r.ask(c, signal, w, req, body) {
 			return true
 		}
@@ -101,7 +102,7 @@ func (r *Replicator) passOn(signal Signal, w http.ResponseWriter, req *http.Requ
 // candidate is a peer with what it lacks of a query's time.
 type candidate struct {
 	peer  peering.Peer
-	lacks ranges
+	lacks timerange.Spans
 }
 
 // betterPeers returns the peers that lack less than own of a time, the best first.
@@ -112,12 +113,12 @@ func (r *Replicator) betterPeers(signal Signal, from, to, now time.Time, own tim
 		if f.status == nil {
 			continue
 		}
-		if lacks := f.status.missing(signal, from, to, now); lacks.total() < own {
+		if lacks := f.status.missing(signal, from, to, now); lacks.Length() < own {
 			better = append(better, candidate{f.peer, lacks})
 		}
 	}
 	slices.SortFunc(better, func(a, b candidate) int {
-		return cmp.Or(cmp.Compare(a.lacks.total(), b.lacks.total()), cmp.Compare(a.peer.ID, b.peer.ID))
+		return cmp.Or(cmp.Compare(a.lacks.Length(), b.lacks.Length()), cmp.Compare(a.peer.ID, b.peer.ID))
 	})
 	return better
 }
@@ -157,11 +158,11 @@ func (r *Replicator) ask(c candidate, signal Signal, w http.ResponseWriter, req 
 	return true
 }
 
-func (r *Replicator) noteIncomplete(w http.ResponseWriter, lacks ranges) {
+func (r *Replicator) noteIncomplete(w http.ResponseWriter, lacks timerange.Spans) {
 	if len(lacks) > 0 {
 		r.meters.incomplete.Inc()
 	}
 	for _, h := range lacks {
-		w.Header().Add(headerIncomplete, h.From.Format(time.RFC3339)+"/"+h.To.Format(time.RFC3339))
+		w.Header().Add(headerIncomplete, h.Since.Format(time.RFC3339)+"/"+h.Until.Format(time.RFC3339))
 	}
 }

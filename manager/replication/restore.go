@@ -55,7 +55,7 @@ func (r *Replicator) restore(ctx context.Context) error {
 	if !unknown {
 		return nil
 	}
-	r.progress.Holes = holes{ranges{}.with(now.Add(-r.countsRetention()), now), ranges{}.with(now.Add(-r.o.TracesRetention), now)}
+	r.progress.Holes = holes{withHole(nil, now.Add(-r.countsRetention()), now), withHole(nil, now.Add(-r.o.TracesRetention), now)}
 	if err := os.MkdirAll(r.dir, 0o700); err != nil {
 		return err
 	}

@@ -1,9 +1,11 @@
 package replication
 
 import (
+	"slices"
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
 // behindAfter is the lag from which a manager passes on queries about the present.
@@ -18,12 +20,12 @@ type status struct {
 }
 
 // missing returns what the manager lacks of a time, for good or for now.
-func (s *status) missing(signal Signal, from, to, now time.Time) ranges {
+func (s *status) missing(signal Signal, from, to, now time.Time) timerange.Spans {
 	lacks := s.Holes[signal]
 	if s.CatchingUp || s.Lag > behindAfter {
-		lacks = lacks.with(now.Add(-s.Lag), now.Add(time.Second))
+		lacks = withHole(lacks, now.Add(-s.Lag), now.Add(time.Second))
 	}
-	return lacks.within(from, to)
+	return lacks.Within(inUTC(from, to))
 }
 
 func (r *Replicator) status() *status {
@@ -47,7 +49,7 @@ func (r *Replicator) status() *status {
 			s.Lag = max(s.Lag, time.Since(c.current))
 		case !reachable[id] && c.Known.Frame > c.Frame && c.Known.Through.Sub(c.Through) > tolerated:
 			for signal := range numSignals { // until that manager returns
-				s.Holes[signal] = s.Holes[signal].with(c.Through, c.Known.Through)
+				s.Holes[signal] = withHole(s.Holes[signal], c.Through, c.Known.Through)
 			}
 		}
 	}
@@ -59,9 +61,10 @@ func (r *Replicator) status() *status {
 // nothing to the lag.
 func (r *Replicator) History() api.ManagerHistory {
 	s := r.status()
-	all := s.Holes[Metrics]
-	for _, h := range s.Holes[Traces] {
-		all = all.with(h.From, h.To)
-	}
-	return api.ManagerHistory{Lag: s.Lag.Seconds(), CatchingUp: s.CatchingUp, Holes: all}
+	return api.ManagerHistory{Lag: s.Lag.Seconds(), CatchingUp: s.CatchingUp, Holes: asRanges(s.allHoles())}
+}
+
+// allHoles returns the times that any signal lacks.
+func (s *status) allHoles() timerange.Spans {
+	return timerange.Union(slices.Concat(s.Holes[:]...)...)
 }

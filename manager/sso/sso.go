@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -21,6 +20,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"github.com/binnacle-project/binnacle/internal/paths/urlprefix"
+	"github.com/binnacle-project/binnacle/internal/storage/textfile"
 	"github.com/binnacle-project/binnacle/manager/access"
 )
 
@@ -127,7 +127,7 @@ func New(o Options) (*Provider, error) {
 	}
 	p := &Provider{options: o, rules: rules, client: &http.Client{Timeout: providerTimeout}}
 	if o.ClientSecretFile != "" {
-		b, err := os.ReadFile(o.ClientSecretFile)
+		b, err := textfile.Read(o.ClientSecretFile)
 		if err != nil {
 			return nil, fmt.Errorf("--oidc-client-secret-file: %w", err)
 		}

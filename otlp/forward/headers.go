@@ -4,12 +4,11 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"os"
 	"strings"
 
 	"golang.org/x/net/http/httpguts"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
+
+	"github.com/binnacle-project/binnacle/internal/storage/textfile"
 )
 
 // Target is an engine's URL with the files that hold its credentials.
@@ -26,11 +25,11 @@ type Target struct {
 // each time, so that they can be replaced without a restart.
 func (t Target) Authorize(h http.Header) error {
 	if t.TokenFile != "" {
-		token, err := readText(t.TokenFile)
+		token, err := textfile.Read(t.TokenFile)
 		if err != nil {
 			return fmt.Errorf("read the token for the remote: %w", err)
 		}
-		h.Set("Authorization", "Bearer "+strings.TrimSpace(token))
+		h.Set("Authorization", "Bearer "+strings.TrimSpace(string(token)))
 	}
 	given, err := parseHeaders("headers", t.Headers)
 	if err != nil {
@@ -47,17 +46,6 @@ func (t Target) Authorize(h http.Header) error {
 	return nil
 }
 
-// readText reads a text file as UTF-8, unless a byte order mark names another
-// encoding.
-func readText(path string) (string, error) {
-	b, err := os.ReadFile(path)
-	if err != nil {
-		return "", err
-	}
-	b, _, err = transform.Bytes(unicode.BOMOverride(transform.Nop), b)
-	return string(b), err
-}
-
 // reserved lists the headers that describe the request itself, which operators may not
 // override.
 var reserved = map[string]bool{"Content-Type": true, "Content-Encoding": true, "Content-Length": true, "Transfer-Encoding": true, "Host": true}
@@ -65,11 +53,11 @@ var reserved = map[string]bool{"Content-Type": true, "Content-Encoding": true, "
 // readHeaders reads a file with one "Name: value" per line. It skips empty lines and
 // those that begin with #. Errors never quote a value, which may be a secret.
 func readHeaders(path string) (http.Header, error) {
-	b, err := readText(path)
+	b, err := textfile.Read(path)
 	if err != nil {
 		return nil, fmt.Errorf("read the headers for the remote: %w", err)
 	}
-	return parseHeaders(path, b)
+	return parseHeaders(path, string(b))
 }
 
 func parseHeaders(source, text string) (http.Header, error) {

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/rollout/gate"
 )
 
@@ -52,7 +52,7 @@ func EndpointTraffic(ctx context.Context, tel Telemetry, g binnacle.Group, from,
 		last, err := r.LastRequests(ctx, tally.Query{Scope: tally.OfGroup(g), Since: to}, tally.Tally{})
 		for k, at := range last {
 			if t, ok := out[k.Method+" "+k.Route]; ok {
-				t.LastSeen = slices.MaxFunc([]time.Time{at, from}, time.Time.Compare).UTC()
+				t.LastSeen = timerange.Later(at, from).UTC()
 				out[k.Method+" "+k.Route] = t
 			}
 		}

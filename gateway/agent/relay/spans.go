@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/wait/nodetiming"
 )
 
@@ -33,18 +34,10 @@ func (r *Relay) sendSpans(ctx context.Context) {
 		now := time.Now()
 		until := r.sendNextSpans(ctx, &d, now)
 		r.trimSpanSpools()
-		until = earliest(until, r.failedSpans.syncIfDue(now))
-		until = earliest(until, r.otherSpans.syncIfDue(now))
+		until = timerange.EarlierSet(until, r.failedSpans.syncIfDue(now))
+		until = timerange.EarlierSet(until, r.otherSpans.syncIfDue(now))
 		waitUntil(ctx, until, r.spans.filled)
 	}
-}
-
-// earliest returns the earlier of two times, of which the zero time stands for never.
-func earliest(a, b time.Time) time.Time {
-	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
-		return b
-	}
-	return a
 }
 
 // sendNextSpans makes at most one request. It returns when to call it again, or the zero time if only a new
@@ -84,9 +77,9 @@ func (r *Relay) sendNextSpans(ctx context.Context, d *spanDelivery, now time.Tim
 	case !ok:
 		return until
 	case spooledCounts > 0 || r.Node() == "":
-		return earliest(until, now.Add(countsDelay))
+		return timerange.EarlierSet(until, now.Add(countsDelay))
 	case now.Before(d.paceAt):
-		return earliest(until, d.paceAt)
+		return timerange.EarlierSet(until, d.paceAt)
 	case old.node != r.Node(): // as in sendCounts
 		r.refused.Inc()
 		from.done(old)

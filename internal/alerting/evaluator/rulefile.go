@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"os"
 	"slices"
 	"strings"
 
@@ -19,6 +18,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/alerting"
+	"github.com/binnacle-project/binnacle/internal/storage/textfile"
 )
 
 // ruleFile is a checked rule file. It is the rule engine's rules.GroupLoader.
@@ -36,7 +36,7 @@ func readRules(path string) (*ruleFile, error) {
 	text, err := alerting.PrometheusFile()
 	if path != "" {
 		name = path
-		text, err = os.ReadFile(path)
+		text, err = textfile.Read(path)
 	}
 	if err != nil {
 		return nil, err

@@ -76,27 +76,11 @@ func (r *receiver) twinAmong(all []*receiver) *receiver {
 	if !r.target.isStored() {
 		return nil
 	}
-	own := r.target.place()
+	own := r.target.destination()
 	for _, other := range all {
-		if !other.target.isStored() && own != "" && other.target.place() == own {
+		if !other.target.isStored() && own != "" && other.target.destination() == own {
 			return other
 		}
 	}
 	return nil
-}
-
-// place returns what tells where the messages of a target go, or "" if its files cannot be read. It holds a secret.
-func (t target) place() string {
-	switch t.format {
-	case formatEmail:
-		return t.mailbox.to.Address
-	case formatPagerDuty:
-		key, _ := t.routingKey() // A delivery reports the error.
-		return key
-	}
-	u, err := t.typedAddress()
-	if err != nil {
-		return ""
-	}
-	return u.String()
 }

@@ -76,10 +76,25 @@ func Check(s api.ReceiverSettings) error {
 // OutlastsRemoval reports whether a receiver keeps a state for each alert, which only an end closes.
 func (s Stored) OutlastsRemoval() bool { return s.Settings.Format == formatPagerDuty }
 
-// Destination returns what tells the place to which the messages of some valid settings go. It holds their secret.
+// Destination is the destination of a receiver with some valid settings.
 func Destination(s api.ReceiverSettings) string {
 	t, _, _ := Stored{Settings: s}.read() // The caller has checked them.
-	return strings.Join([]string{t.format, t.url, t.key, t.mailbox.server.String(), t.mailbox.to.Address}, " ")
+	return t.destination()
+}
+
+// destination returns a text that is equal for targets whose messages go to the same place, or "" if its files
+// cannot be read. It holds a secret.
+func (t target) destination() string {
+	address, addressErr := t.typedAddress()
+	key, keyErr := t.routingKey()
+	if addressErr != nil || keyErr != nil { // A delivery reports the error.
+		return ""
+	}
+	server := address.String()
+	if t.format == formatEmail { // Only a flag has the login in its address.
+		server = address.Scheme + "://" + address.Host
+	}
+	return strings.Join([]string{t.format, server, key, t.mailbox.to.Address}, " ")
 }
 
 // SameServer reports whether the secret of some settings may be used for others. A password that followed a change

@@ -16,6 +16,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/binnacle-project/binnacle/internal/storage/textfile"
 )
 
 // WatchInterval is how often Watch reads the files.
@@ -106,8 +108,7 @@ func (c content) parse() (*tls.Certificate, error) {
 	if c.err != nil {
 		return nil, c.err
 	}
-	const bom = "\uFEFF"
-	cert, err := tls.X509KeyPair(bytes.TrimPrefix(c.cert, []byte(bom)), bytes.TrimPrefix(c.key, []byte(bom)))
+	cert, err := tls.X509KeyPair(textfile.Decode(c.cert), textfile.Decode(c.key))
 	if err == nil && cert.Leaf == nil { // GODEBUG can turn it off
 		cert.Leaf, err = x509.ParseCertificate(cert.Certificate[0])
 	}

@@ -17,10 +17,8 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
-
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/storage/textfile"
 )
 
 // Kind says what a credential allows. It is the first part of its file's name.
@@ -126,7 +124,7 @@ func ReadText(path string) (string, error) {
 		return "", err
 	}
 	defer f.Close()
-	b, err := io.ReadAll(transform.NewReader(io.LimitReader(f, 4*maxLength), unicode.BOMOverride(transform.Nop)))
+	b, err := io.ReadAll(textfile.NewReader(io.LimitReader(f, 4*maxLength)))
 	return strings.TrimSpace(string(b)), err
 }
 

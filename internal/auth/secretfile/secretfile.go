@@ -10,10 +10,8 @@ import (
 	"regexp"
 	"strings"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
-
 	"github.com/binnacle-project/binnacle/internal/storage/fileowner"
+	"github.com/binnacle-project/binnacle/internal/storage/textfile"
 )
 
 // MaxBytes is far more than any URL or token needs.
@@ -48,7 +46,11 @@ func Read(path string) (string, error) {
 		return "", fileowner.Explain(err)
 	}
 	defer f.Close()
-	decoded := transform.NewReader(f, unicode.BOMOverride(transform.Nop))
-	b, err := io.ReadAll(io.LimitReader(decoded, MaxBytes))
+	return ReadFrom(f)
+}
+
+// ReadFrom is Read for a file that is open, such as the standard input.
+func ReadFrom(r io.Reader) (string, error) {
+	b, err := io.ReadAll(io.LimitReader(textfile.NewReader(r), MaxBytes))
 	return string(b), err
 }

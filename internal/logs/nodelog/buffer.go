@@ -13,6 +13,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
 // Sources of lines.
@@ -55,7 +56,7 @@ func (b *Buffer) Fold(lines []api.LogLine) {
 		k := keyOf(l)
 		if i, ok := newest[k]; ok && l.First.Sub(b.lines[i].Last) <= foldWithin {
 			b.lines[i].Count += l.Count
-			b.lines[i].Last = later(b.lines[i].Last, l.Last)
+			b.lines[i].Last = timerange.Later(b.lines[i].Last, l.Last)
 			continue
 		}
 		newest[k] = len(b.lines)
@@ -164,10 +165,3 @@ func clean(l api.LogLine) api.LogLine {
 }
 
 const ellipsis = "…"
-
-func later(a, b time.Time) time.Time {
-	if b.After(a) {
-		return b
-	}
-	return a
-}

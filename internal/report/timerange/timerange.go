@@ -1,6 +1,7 @@
 // Package timerange parses the "since" and "until" of commands and routes. Each is a
 // Duration before now, a time of day, a date, or a time in RFC 3339. Callers choose the
 // defaults and the time zone. All other durations of commands and routes are also parsed here.
+// It has the arithmetic of times, spans and sets of spans too.
 package timerange
 
 import (

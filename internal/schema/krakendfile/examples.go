@@ -94,7 +94,7 @@ func AddExample(name string, text []byte, endpoint string, example []byte) ([]by
 
 // appendJSON makes item the last member or item of the value at a pointer. It returns nil if there is none.
 func appendJSON(text []byte, at, item string) []byte {
-	body := bytes.TrimPrefix(text, []byte("\xef\xbb\xbf"))
+	body := text[max(0, bytes.IndexByte(text, '{')):] // What stands before it stays as it is.
 	s, ok := spansOf(body, func(pointer string) bool { return pointer == at })[at]
 	if !ok || s.end-s.start < 2 {
 		return nil

@@ -13,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/storage/textfile"
 )
 
 // Bounds of Resolve, so that a revision cannot fill a node's memory.
@@ -165,10 +166,11 @@ func (a AllowList) file(path string) (string, error) {
 	if len(b) > maxSecretBytes {
 		return "", fmt.Errorf("larger than %d MiB", maxSecretBytes>>20)
 	}
+	b = textfile.Decode(b)
 	if !utf8.Valid(b) {
 		return "", errors.New("its content is not UTF-8")
 	}
-	return strings.TrimRight(strings.TrimPrefix(string(b), "\uFEFF"), " \t\r\n"), nil
+	return strings.TrimRight(string(b), " \t\r\n"), nil
 }
 
 // FindFile follows the links of an allowed path, of a file or a folder, to

@@ -4,13 +4,13 @@ import (
 	"bytes"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"unicode/utf8"
 
-	"golang.org/x/text/encoding/unicode"
-
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/storage/textfile"
 )
 
 // Source is the text of a configuration as somebody wrote it: JSON, YAML or
@@ -92,14 +92,7 @@ func (s *Source) Place(pointer string) (line, column int) {
 
 // toUTF8 returns text in UTF-8 without a byte order mark.
 func toUTF8(text []byte) ([]byte, *api.Fault) {
-	utf16 := func(e unicode.Endianness) { text, _ = unicode.UTF16(e, unicode.UseBOM).NewDecoder().Bytes(text) } // what is wrong shows below
-	switch {
-	case bytes.HasPrefix(text, []byte("\xff\xfe")), len(text) > 1 && text[0] != 0 && text[1] == 0:
-		utf16(unicode.LittleEndian)
-	case bytes.HasPrefix(text, []byte("\xfe\xff")), len(text) > 1 && text[0] == 0 && text[1] != 0:
-		utf16(unicode.BigEndian)
-	}
-	text = bytes.TrimPrefix(text, []byte("\xef\xbb\xbf"))
+	text = textfile.Decode(withUTF16Mark(text))
 	if utf8.Valid(text) {
 		return text, nil
 	}
@@ -112,6 +105,18 @@ func toUTF8(text []byte) ([]byte, *api.Fault) {
 		i += n
 	}
 	return text, nil
+}
+
+// withUTF16Mark adds the byte order mark to UTF-16 that has none, which the manual allows. Each form
+// begins with an ASCII character, so one of its first two bytes is zero.
+func withUTF16Mark(text []byte) []byte {
+	switch {
+	case len(text) < 2 || (text[0] == 0) == (text[1] == 0):
+		return text
+	case text[0] == 0:
+		return slices.Concat([]byte{0xfe, 0xff}, text)
+	}
+	return slices.Concat([]byte{0xff, 0xfe}, text)
 }
 
 // The forms of a text.

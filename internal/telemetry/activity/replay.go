@@ -3,6 +3,8 @@ package activity
 import (
 	"context"
 	"time"
+
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
 // replayIdle is how long ticks go on without telemetry. All roll-ups of nodes have ended by then, and the clock jumps.
@@ -24,7 +26,7 @@ func (a *Aggregator) Replay(context.Context) *Replay {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.restored != 0 {
-		a.started = earlier(time.Unix(0, a.restored), a.started)
+		a.started = timerange.Earlier(time.Unix(0, a.restored), a.started)
 		r.now, r.ticked = a.started, a.started
 	}
 	a.now = func() time.Time { return r.now }
@@ -39,7 +41,7 @@ func (r *Replay) Advance(to time.Time) time.Time {
 	}
 	const step = refreshSeconds * time.Second
 	if !r.ticked.IsZero() {
-		end := earlier(to, r.ticked.Add(replayIdle))
+		end := timerange.Earlier(to, r.ticked.Add(replayIdle))
 		for at := r.ticked.Truncate(step).Add(step); !at.After(end); at = at.Add(step) {
 			r.a.tick(at, false)
 		}
@@ -58,11 +60,4 @@ func (r *Replay) End() {
 	r.a.mu.Lock()
 	defer r.a.mu.Unlock()
 	r.a.now = time.Now
-}
-
-func earlier(a, b time.Time) time.Time {
-	if b.Before(a) {
-		return b
-	}
-	return a
 }

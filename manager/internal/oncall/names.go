@@ -19,6 +19,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/alerting/notify"
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
+	"github.com/binnacle-project/binnacle/manager/internal/self/exposition"
 )
 
 // This file says what a receiver that is limited to some services or environments gets.
@@ -51,7 +52,7 @@ const nameSeries = "binnacle_service_name_info"
 func (s *Service) writeNames(w io.Writer) {
 	d := s.directory.get()
 	for _, g := range d.Select(services.Choice{}).Groups {
-		fmt.Fprintf(w, "binnacle_service_name_info{group=%q,name=\"%s\"} 1\n", g, labelValue.Replace(d.Describe(g)))
+		fmt.Fprintf(w, "binnacle_service_name_info{group=%q,name=\"%s\"} 1\n", g, exposition.Escape(d.Describe(g)))
 	}
 }
 
@@ -66,9 +67,6 @@ func (s *Service) queryName(expr string, at time.Time) promql.Vector {
 	name := s.directory.get().Describe(binnacle.Group(group))
 	return promql.Vector{{T: at.UnixMilli(), F: 1, Metric: labels.FromStrings(binnacle.LabelGroup, group, "name", name)}}
 }
-
-// labelValue escapes a text of one line.
-var labelValue = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 
 // choiceOf reads the names of a receiver as those of a query are read.
 func choiceOf(names notify.Names) services.Choice {

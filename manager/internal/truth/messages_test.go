@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
 // TestMessagesAreTrue plays scenes to small teams, and compares each message with the log of their world.
@@ -376,7 +378,7 @@ func (r *reading) checkShare(l line, h harm) {
 	}
 	least, most := 1.0, 0.0
 	for until := l.at.Add(-r.reportingDelay()); !until.After(l.at); until = until.Add(sec) {
-		p := period{h.since.Add(-precision), slices.MinFunc([]time.Time{until, h.until}, time.Time.Compare)}
+		p := period{h.since.Add(-precision), timerange.Earlier(until, h.until)}
 		harmed, all := r.countNamed(l, h, p)
 		if harmed == 0 {
 			continue
@@ -438,7 +440,7 @@ func (r *reading) checkAbsence(l line) {
 func (r *reading) checkIsTold(h harm) {
 	due := h.critical.Add(h.within)
 	if r.silence != 0 { // checkSilence has the harm that ends near the silence's end.
-		due = later(due, r.begin.Add(r.silence+r.reportingDelay()))
+		due = timerange.Later(due, r.begin.Add(r.silence+r.reportingDelay()))
 		if due.After(h.until) {
 			return
 		}

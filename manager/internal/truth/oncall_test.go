@@ -75,10 +75,6 @@ func (w *team) acknowledge() {
 	}
 }
 
-func later(a, b time.Time) time.Time {
-	return slices.MaxFunc([]time.Time{a, b}, time.Time.Compare)
-}
-
 // checkPages wants a page for the first return of each critical harm, and an end for each page but not before.
 func (r *reading) checkPages() {
 	// The receivers look at an incident at different moments.

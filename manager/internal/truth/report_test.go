@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
-	"github.com/binnacle-project/binnacle/manager/internal/oncall/outages"
 )
 
 // This file holds what a team would hand on after a scene against its log.
@@ -61,20 +61,20 @@ func (r *reading) checkReport() {
 	}
 	a := r.report.availability[0]
 	// Harm that has not paged may still be a part of an outage.
-	var paged, possible []outages.Span
+	var paged, possible []timerange.Span
 	for _, h := range r.harms {
 		if h.topic != ofRequests && h.topic != ofSilence {
 			continue
 		}
-		span := outages.Span{Since: h.since, Until: h.until}
+		span := timerange.Span{Since: h.since, Until: h.until}
 		if r.hasPaged(h) && !h.critical.IsZero() {
 			paged = append(paged, span)
 		}
 		possible = append(possible, span)
 	}
 	twoExports := 2*r.period + r.clockStep.Abs() // The gateways' clocks have not stepped with the manager's.
-	least := outages.Union(paged...).Length() - time.Duration(len(paged))*twoExports
-	most := outages.Union(possible...).Length() + time.Duration(len(possible))*twoExports
+	least := timerange.Union(paged...).Length() - time.Duration(len(paged))*twoExports
+	most := timerange.Union(possible...).Length() + time.Duration(len(possible))*twoExports
 	got := time.Duration(a.Outage.Seconds) * sec
 	if got < least || got > most || (paged != nil && (got == 0 || len(a.Worst) == 0)) {
 		r.fail("the availability has an outage of %v in %d incidents; want %v to %v", got, len(a.Worst), max(least, 0), most)

@@ -15,6 +15,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
 var service = &usage.Endpoint{Revision: 1, Objective: usage.Objective{Target: 99, Window: usage.MaxWindow}}
@@ -133,7 +134,7 @@ func (y *season) tend() {
 				y.compared[i][j], err = s.Compare(y.t.Context(), peer, y.compared[i][j])
 				must(y.t, err)
 			}
-			released = slices.MinFunc([]time.Time{released, y.compared[j][i]}, time.Time.Compare)
+			released = timerange.Earlier(released, y.compared[j][i])
 		}
 		s.Release(released)
 		must(y.t, errors.Join(s.endSilent(time.Now()), s.expire(time.Now())))
@@ -270,7 +271,7 @@ func TestAdjacentRangesShareNoRequest(t *testing.T) {
 		s = stopFor(t, s, 60*day+9*time.Hour)
 		someTime := func() time.Time {
 			turn := began.AddDate(0, rng.IntN(3), 0)
-			return earlier(turn.Add(time.Duration(rng.Int64N(int64(3*day)))-36*time.Hour), time.Now().Add(-time.Second))
+			return timerange.EarlierSet(turn.Add(time.Duration(rng.Int64N(int64(3*day)))-36*time.Hour), time.Now().Add(-time.Second))
 		}
 		const requests = 600
 		for range requests {

@@ -15,6 +15,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/report/sheet"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
 // Export is all rows of a query.
@@ -69,7 +70,7 @@ func (e *Export) WriteCSV(ctx context.Context, to io.Writer) error {
 func (e *Export) record(r api.ConsumerRow) []string {
 	since, until, revision := e.Since, e.Until, ""
 	if e.Every > 0 {
-		since, until = later(since, r.Time), earlier(r.Time.Add(e.Every), later(until, r.Time))
+		since, until = timerange.Later(since, r.Time), timerange.EarlierSet(r.Time.Add(e.Every), timerange.Later(until, r.Time))
 	}
 	if e.query.By&tally.ByRevision != 0 {
 		revision = r.Revision.String()

@@ -19,6 +19,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 )
@@ -72,7 +73,7 @@ func (s *Store) LoadErasures(ctx context.Context, control *state.Store) error {
 		var until time.Time
 		err = errors.Join(err, until.UnmarshalJSON(bytes.TrimSpace(kv.Value)))
 		d := digest(strings.TrimPrefix(kv.Key, erasures))
-		s.erased[d] = later(s.erased[d], until)
+		s.erased[d] = timerange.Later(s.erased[d], until)
 	}
 	s.names.forget(s.erasedEntryLocked)
 	return err
@@ -192,7 +193,7 @@ func (s *Store) expire(now time.Time) error {
 		oldest := now.Add(-s.o.Retention)
 		lastSeen := map[consumerID]time.Time{}
 		err = errors.Join(err, s.expireVerdicts(b, now), s.expireJournal(db, b, now), eachSeen(db, func(key []byte, id consumerID, _ string, seen sum) {
-			lastSeen[id] = later(lastSeen[id], seen.last)
+			lastSeen[id] = timerange.Later(lastSeen[id], seen.last)
 			if seen.last.Before(oldest.Truncate(day)) {
 				_ = b.Delete(key, nil) // Only indexed batches fail.
 			}
@@ -219,7 +220,7 @@ func (s *Store) expire(now time.Time) error {
 }
 
 func (s *Store) expired(kind byte, t Tail, now time.Time) bool {
-	return later(t.Time, t.Ended).Before(now.Add(-s.retention(kind)).Truncate(day))
+	return timerange.Later(t.Time, t.Ended).Before(now.Add(-s.retention(kind)).Truncate(day))
 }
 
 // expire forgets the names that were last seen before oldest. If the table is still full, it also

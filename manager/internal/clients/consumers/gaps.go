@@ -13,6 +13,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
 // maxGaps bounds the gaps that a period lists.
@@ -54,7 +55,7 @@ func (p *process) eachGap(now time.Time, f func(api.GapCause, Span)) {
 func (s *Store) Heard(node binnacle.NodeID, at time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.heard[node] = later(s.heard[node], at)
+	s.heard[node] = timerange.Later(s.heard[node], at)
 }
 
 // endSilent ends the gap of each overdue process whose node is gone, or goes on without it. A node
@@ -95,7 +96,7 @@ func endOf(p process, node binnacle.NodeID, others map[string]process, now time.
 	for key, other := range others {
 		began := other.runs[0].from
 		if key[nodeOffset:] == string(node) && began.After(p.Time) {
-			end = earlier(end, began.Add(Silence))
+			end = timerange.EarlierSet(end, began.Add(Silence))
 		}
 	}
 	return end.UTC()
@@ -108,9 +109,9 @@ func (s *Store) gaps(kind byte, q *tally.UsageQuery, since, until time.Time) (al
 			return
 		}
 		// Reports have whole steps, and a clock may have been set back between two.
-		from, to := earlier(g.Since, g.Until).Truncate(usage.Step), later(g.Since, g.Until).Truncate(usage.Step).Add(usage.Step)
+		from, to := timerange.EarlierSet(g.Since, g.Until).Truncate(usage.Step), timerange.Later(g.Since, g.Until).Truncate(usage.Step).Add(usage.Step)
 		if from.Before(until) && to.After(since) {
-			g.Since, g.Until = later(from, since).UTC(), earlier(to, until).UTC()
+			g.Since, g.Until = timerange.Later(from, since).UTC(), timerange.EarlierSet(to, until).UTC()
 			all = append(all, g)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
 // The journal keeps whole reports until all peers have compared their counts with this store,
@@ -61,9 +62,9 @@ func (s *Store) Release(before time.Time) {
 
 func (s *Store) expireJournal(db *pebble.DB, b *pebble.Batch, now time.Time) error {
 	s.mu.Lock()
-	s.changedSince = later(s.changedSince, now.Add(-expireEvery))
+	s.changedSince = timerange.Later(s.changedSince, now.Add(-expireEvery))
 	maps.DeleteFunc(s.changed, func(_ string, at time.Time) bool { return at.Before(s.changedSince) })
-	needed := later(s.peersHave.Add(-grace), now.Add(-journal.keep)).Truncate(journal.step)
+	needed := timerange.Later(s.peersHave.Add(-grace), now.Add(-journal.keep)).Truncate(journal.step)
 	s.mu.Unlock()
 	hours, err := journalHours(db)
 	for _, hour := range slices.Backward(hours) {

@@ -10,6 +10,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
 // sliceTier divides the last and the first UTC day of a month wherever a time zone has its
@@ -94,7 +95,7 @@ func (s *Store) VerdictsIn(o Objective, since, until time.Time) (c api.Objective
 		from, head := end(since)
 		to, tail := end(until)
 		p = s.period(kindVerdictProcess, &tally.UsageQuery{Scope: tally.OfGroup(o.ID.Group)}, from, to)
-		p.Final = p.Final && !later(from, o.Reported[0].From).Before(o.KeptSince)
+		p.Final = p.Final && !timerange.Later(from, o.Reported[0].From).Before(o.KeptSince)
 		c = count(Hours, since, until)
 		c.Requests += tail.Requests - head.Requests
 		c.Failed += tail.Failed - head.Failed

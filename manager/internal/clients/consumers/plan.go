@@ -10,6 +10,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
 // plan is the range of a query in stored steps. Both ends move back by the same rule, so adjacent
@@ -32,7 +33,7 @@ func (s *Store) plan(q tally.UsageQuery, now time.Time) (p plan, err error) {
 	if q.Since.After(q.Until) || q.Every < 0 {
 		return p, fmt.Errorf("%w: since is not before until", tally.ErrUsageQuery)
 	}
-	q.Since = later(q.Since, earlier(earlier(now, s.aged()).Add(-s.o.Retention-day), q.Until))
+	q.Since = timerange.Later(q.Since, timerange.EarlierSet(timerange.EarlierSet(now, s.aged()).Add(-s.o.Retention-day), q.Until))
 	finest := finestAt(q.Since, now)
 	if q.By&(tally.ByNode|tally.ByRevision) != 0 || q.Node.Narrows() || q.Revision.Narrows() {
 		p.tiers = tiers[:1]
@@ -54,7 +55,7 @@ func (s *Store) plan(q tally.UsageQuery, now time.Time) (p plan, err error) {
 		}
 	}
 	err = s.use(false, func(*pebble.DB) error { return nil }) // finds the gaps
-	p.Period = s.period(kindProcess, &q, q.Since, earlier(p.end, now))
+	p.Period = s.period(kindProcess, &q, q.Since, timerange.EarlierSet(p.end, now))
 	return p, err
 }
 
@@ -97,7 +98,7 @@ func (p *plan) pieces(from, to time.Time) (all []piece) {
 	open := to.After(p.now.Add(maxAhead)) // Nothing is stored after it.
 	fits := func(c piece) bool { return c.from.Equal(from) && (open || !c.to.After(to)) }
 	for from.Before(to) {
-		next := piece{tiers[0], from, earlier(from.Truncate(tiers[1].step).Add(tiers[1].step), to)}
+		next := piece{tiers[0], from, timerange.EarlierSet(from.Truncate(tiers[1].step).Add(tiers[1].step), to)}
 		for _, t := range p.tiers[1:] {
 			if step := (piece{t, from.Truncate(t.step), from.Add(t.step)}); fits(step) {
 				next = step

@@ -12,6 +12,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
 // maxRuns bounds the runs of a process. Beyond it, the reports of the oldest gap are given up.
@@ -44,7 +45,7 @@ func (t *Tail) learn(o Tail) bool {
 	if o.Sequence > t.Sequence {
 		*t = o
 	} else if o.Sequence == t.Sequence {
-		t.State, t.Ended = max(t.State, o.State), earlier(t.Ended, o.Ended)
+		t.State, t.Ended = max(t.State, o.State), timerange.EarlierSet(t.Ended, o.Ended)
 	}
 	t.NodeName = cmp.Or(was.NodeName, o.NodeName)
 	return *t != was
@@ -85,7 +86,7 @@ func (p *process) add(sequence uint64, at time.Time) bool {
 	for j := len(p.runs) - 1; j > 0; j-- {
 		if a, b := &p.runs[j-1], p.runs[j]; a.last+1 == b.first || j == 1 && len(p.runs) > maxRuns {
 			if a.last+1 != b.first {
-				p.givenUp = Span{earlier(p.givenUp.From, a.to), b.from}
+				p.givenUp = Span{timerange.EarlierSet(p.givenUp.From, a.to), b.from}
 			}
 			a.last, a.to = b.last, b.to
 			p.runs = slices.Delete(p.runs, j, j+1)
@@ -170,7 +171,7 @@ func readProcess(db *pebble.DB, key []byte, started time.Time) (process, error) 
 	id := key[:nodeOffset:nodeOffset]
 	err = eachBetween(db, id, append(id, 0xff), func(key, value []byte) error {
 		former, err := decodeProcess(db, key, value)
-		started = later(started, former.Time)
+		started = timerange.Later(started, former.Time)
 		return err
 	})
 	return process{runs: []run{{from: started, to: started}}}, err
@@ -183,19 +184,4 @@ func eachProcess(db *pebble.DB, f func(key []byte, p process)) error {
 		return err
 	}
 	return errors.Join(each(db, kindProcess, decode), each(db, kindVerdictProcess, decode))
-}
-
-// earlier ignores a zero time.
-func earlier(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
-		return b
-	}
-	return a
-}
-
-func later(a, b time.Time) time.Time {
-	if b.After(a) {
-		return b
-	}
-	return a
 }

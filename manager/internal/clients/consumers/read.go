@@ -13,6 +13,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
 const (
@@ -73,12 +74,12 @@ func (s *Store) scan(ctx context.Context, q tally.UsageQuery, p plan, yield func
 		if found, err := s.prepare(db, sc); !found {
 			return err
 		}
-		for from := p.firstStep(); later(from, p.Since).Before(p.end) && err == nil; {
+		for from := p.firstStep(); timerange.Later(from, p.Since).Before(p.end) && err == nil; {
 			to := p.end
 			if p.Every > 0 {
-				sc.time, to = from, earlier(from.Add(p.Every), to)
+				sc.time, to = from, timerange.EarlierSet(from.Add(p.Every), to)
 			}
-			err, from = sc.readPart(ctx, p.pieces(later(from, p.Since), to), 0, 1), to
+			err, from = sc.readPart(ctx, p.pieces(timerange.Later(from, p.Since), to), 0, 1), to
 		}
 		return err
 	})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
 const (
@@ -35,7 +36,7 @@ func (s *Store) Write(from binnacle.Origin, report []byte) error {
 	defer s.mu.Unlock()
 	if why, failed := errors.AsType[unavailable](err); !failed || why == errClosed {
 		s.failingSince = time.Time{}
-	} else if s.failingSince = earlier(s.failingSince, time.Now()); time.Since(s.failingSince) > patience {
+	} else if s.failingSince = timerange.EarlierSet(s.failingSince, time.Now()); time.Since(s.failingSince) > patience {
 		return errors.New(string(why))
 	}
 	return err
@@ -132,7 +133,7 @@ func (s sum) append(b []byte) []byte {
 }
 
 func (s *sum) cover(first, last time.Time) {
-	s.first, s.last = earlier(s.first, first), later(s.last, last)
+	s.first, s.last = timerange.EarlierSet(s.first, first), timerange.Later(s.last, last)
 }
 
 // sums lets a write add to a sum without reading it.

@@ -16,10 +16,9 @@ import (
 	"strings"
 
 	"filippo.io/age"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 
 	"github.com/binnacle-project/binnacle/internal/storage/atomicfile"
+	"github.com/binnacle-project/binnacle/internal/storage/textfile"
 )
 
 // folders are the folders of keys below a data directory.
@@ -106,7 +105,7 @@ func Decrypt(encrypted []byte, identityFile string) (Set, error) {
 		return nil, err
 	}
 	defer f.Close()
-	identities, err := age.ParseIdentities(transform.NewReader(f, unicode.BOMOverride(transform.Nop)))
+	identities, err := age.ParseIdentities(textfile.NewReader(f))
 	if err != nil { // it may quote a secret
 		return nil, fmt.Errorf("%s is not an age identity file: want a line that begins with AGE-SECRET-KEY-, as age-keygen writes it", identityFile)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/alerting"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
 // This file tells of crash loops. Each manager derives them from the processes that it knows.
@@ -189,7 +190,7 @@ func (w *Watcher) accountAfterRestart(of service, f *fleet, alerted time.Time) (
 	if f.now.Sub(last.Start) < loopWithin {
 		return api.Incident{}, true
 	}
-	in := api.Incident{Kind: api.IncidentOther, Groups: []binnacle.Group{of.group}, Since: alerted, Until: later(last.Start, alerted).UTC()}
+	in := api.Incident{Kind: api.IncidentOther, Groups: []binnacle.Group{of.group}, Since: alerted, Until: timerange.Later(last.Start, alerted).UTC()}
 	in.Summary = []api.Phrase{
 		{Text: w.titleOf(of) + " restarted again and again until "}, {Time: last.Start.UTC()},
 		{Text: "." + inexactAfterRestart},

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
 // A deploy that the next one has cut short was never cleared. If the next one were compared with it, harm that both
@@ -38,7 +39,7 @@ func (r recorded) baseline() baseline {
 	}
 	for i, d := range r.earlier[:first] {
 		b.deploy = d.ID
-		b.began = later(d.Started, d.Renewed)
+		b.began = timerange.Later(d.Started, d.Renewed)
 		b.hasFailed = d.Result == api.VerdictFail
 		if i > 0 && isSuspect(r.earlier[i-1]) {
 			b.soundSince = d.Started
@@ -78,7 +79,7 @@ func undoes(d, earlier api.Deploy) bool {
 // withoutSkipping returns the baseline of the processes that d has replaced.
 func (b baseline) withoutSkipping(d api.Deploy) baseline {
 	previous := b.skipped[len(b.skipped)-1]
-	return baseline{successor: d, deploy: previous.ID, began: later(previous.Started, previous.Renewed), soundSince: previous.Started}
+	return baseline{successor: d, deploy: previous.ID, began: timerange.Later(previous.Started, previous.Renewed), soundSince: previous.Started}
 }
 
 // isEarlier reports whether a process is from before the successor, or has gone on with an old version beside it.
@@ -113,7 +114,7 @@ func (b baseline) lastOnes(f *fleet, all []*process) []*process {
 	d := b.successor
 	var lastServed time.Time
 	for _, p := range all {
-		lastServed = later(lastServed, p.Newest)
+		lastServed = timerange.Later(lastServed, p.Newest)
 	}
 	if lastServed.After(d.Started) {
 		lastServed = d.Started

@@ -3,6 +3,8 @@ package deploys
 import (
 	"slices"
 	"time"
+
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
 const (
@@ -102,7 +104,7 @@ func (f *fleet) isCertain(c change) bool {
 	if c.bringsVersion {
 		return true
 	}
-	reportsSteadily := c.new.Newest.Sub(later(c.new.First, c.new.Resumed)) >= lastLooks*c.new.Interval
+	reportsSteadily := c.new.Newest.Sub(timerange.Later(c.new.First, c.new.Resumed)) >= lastLooks*c.new.Interval
 	if !c.new.hasOutlived(c.old) || (f.isResuming && !reportsSteadily) {
 		return false
 	}

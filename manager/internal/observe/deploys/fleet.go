@@ -7,6 +7,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
@@ -70,7 +71,7 @@ func newFleet(runs []tally.Run, now, watchedSince time.Time) *fleet {
 	f := &fleet{now: now, watchedSince: watchedSince, interval: usualInterval(runs)}
 	resumed := watchedSince
 	for _, r := range runs {
-		resumed = later(resumed, r.Resumed)
+		resumed = timerange.Later(resumed, r.Resumed)
 	}
 	f.isResuming = now.Sub(resumed) < tally.LateAfter(f.interval, false)
 	for _, r := range runs {
@@ -130,10 +131,3 @@ func (f *fleet) where(keep func(*process) bool) (found []*process) {
 }
 
 func (f *fleet) has(match func(*process) bool) bool { return slices.ContainsFunc(f.processes, match) }
-
-func later(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
-}

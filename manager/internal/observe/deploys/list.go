@@ -11,6 +11,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/logs/events"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
 // This file reads deploys from the event log. A list decodes only the deploys that it returns.
@@ -61,7 +62,7 @@ type selection struct {
 }
 
 func (s selection) chooses(h head) bool {
-	isWithin := !later(h.started, h.renewed).Before(s.since) && (s.until.IsZero() || !h.started.After(s.until))
+	isWithin := !timerange.Later(h.started, h.renewed).Before(s.since) && (s.until.IsZero() || !h.started.After(s.until))
 	return isWithin && (s.has == nil || s.has(h))
 }
 
@@ -80,7 +81,7 @@ func (w *Watcher) list(ctx context.Context, s selection) (list []api.Deploy, _ e
 	newestFirst := func(a, b head) int { return cmp.Compare(b.id, a.id) }
 	for _, h := range slices.SortedFunc(maps.Values(w.index.update(all)), newestFirst) {
 		current, isPending := pending[h.id]
-		h.renewed = later(h.renewed, current.Renewed)
+		h.renewed = timerange.Later(h.renewed, current.Renewed)
 		if !s.chooses(h) {
 			continue
 		}

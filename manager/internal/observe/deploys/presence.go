@@ -8,6 +8,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
 )
 
@@ -28,7 +29,7 @@ func (w *Watcher) Presence(g binnacle.Group, name string, since time.Time) api.P
 	runs := renamed.byService(w.o.Runs(since.Add(-runsWithin)))[of]
 	interval := usualInterval(runs)
 	for _, r := range runs {
-		p.LastExport = later(p.LastExport, r.Heard.UTC())
+		p.LastExport = timerange.Later(p.LastExport, r.Heard.UTC())
 	}
 	last := process{Run: tally.Run{Newest: p.LastExport, Interval: interval}}
 	goneAfter := tally.LateAfter(interval, false)

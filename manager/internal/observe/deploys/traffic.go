@@ -13,6 +13,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/krakend"
 	"github.com/binnacle-project/binnacle/internal/counts/route"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/rollout/measure"
 )
 
@@ -197,7 +198,7 @@ func (t *trial) readBaseline(ctx context.Context, r tally.Reader, f *fleet) ([]l
 	end := base.successor.Started.Truncate(tally.Step)
 	var lastServed time.Time
 	for _, p := range old {
-		lastServed = later(lastServed, p.Newest)
+		lastServed = timerange.Later(lastServed, p.Newest)
 		t.servedVersion = p.Version
 	}
 	followsOutage := len(old) > 0 && len(heirs) == 0 && end.Sub(lastServed) > handover+t.look

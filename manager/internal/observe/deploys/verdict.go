@@ -9,6 +9,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/rollout/gate"
 )
 
@@ -51,7 +52,7 @@ func (t *trial) advance(ctx context.Context, r tally.Reader, f *fleet, c course)
 			t.judge(f, c)
 		}
 	}
-	isOver := !t.read.Before(deadline) || f.now.Sub(later(deadline, f.watchedSince)) > lastingLooks*t.look
+	isOver := !t.read.Before(deadline) || f.now.Sub(timerange.Later(deadline, f.watchedSince)) > lastingLooks*t.look
 	switch {
 	case d.Result != "":
 	case c.renewals >= loopRenewals:
@@ -151,7 +152,7 @@ func (t *trial) judge(f *fleet, c course) {
 	}
 	requests := sum(t.new).routed().requests
 	hasOld := f.has(func(p *process) bool { return isOld(p, t.since) && !p.hasEnded })
-	isRolling := hasOld && t.read.Sub(later(c.lastStep, c.since)) <= longestPause
+	isRolling := hasOld && t.read.Sub(timerange.Later(c.lastStep, c.since)) <= longestPause
 	isWarm := t.read.Sub(t.since) >= warmUp+lastingLooks*t.look
 	switch {
 	case len(d.Harm) > 0:

@@ -16,6 +16,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/logs/events"
 	"github.com/binnacle-project/binnacle/manager/internal/fleet/nodes"
+	"github.com/binnacle-project/binnacle/manager/internal/self/exposition"
 )
 
 const (
@@ -29,9 +30,6 @@ const (
 // markedKinds are the beginnings of the kinds that annotations can show.
 var markedKinds = []string{"rollout.", "deploy.", "node.", "license.", "manager.", "state.", events.IncidentStarted, events.IncidentEnded}
 
-// escape writes a label's value as Prometheus's text form has it.
-var escape = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`).Replace
-
 // Write writes all series in Prometheus's text form. view needs only Registry, Senders and Activity.
 func Write(w io.Writer, view nodes.View, log *events.Log) {
 	now := time.Now()
@@ -43,7 +41,7 @@ func Write(w io.Writer, view nodes.View, log *events.Log) {
 // writeNames writes the names of nodes, by which dashboards call them, and marks the senders that are no gateways.
 func writeNames(w io.Writer, view nodes.View, now time.Time) {
 	name := func(id binnacle.NodeID, name string, g binnacle.Group) {
-		fmt.Fprintf(w, `binnacle_node_info{instance="%s",node="%s",group="%s"} 1`+"\n", escape(string(id)), escape(cmp.Or(name, string(id))), escape(string(g)))
+		fmt.Fprintf(w, `binnacle_node_info{instance="%s",node="%s",group="%s"} 1`+"\n", exposition.Escape(string(id)), exposition.Escape(cmp.Or(name, string(id))), exposition.Escape(string(g)))
 	}
 	for _, n := range view.Registry.Nodes(now) {
 		name(n.ID, n.Name, n.Group)
@@ -54,7 +52,7 @@ func writeNames(w io.Writer, view nodes.View, now time.Time) {
 		if s.Gateway {
 			isService = 0 // a series that merely ended would linger for five minutes
 		}
-		fmt.Fprintf(w, `binnacle_service_info{instance="%s"} %d`+"\n", escape(string(s.ID)), isService)
+		fmt.Fprintf(w, `binnacle_service_info{instance="%s"} %d`+"\n", exposition.Escape(string(s.ID)), isService)
 	}
 }
 
@@ -102,7 +100,7 @@ func recordedAt(e api.Event) time.Time {
 func writeMark(w io.Writer, id string, e api.Event) {
 	text := fmt.Sprintf("%.*s", maxMarkText, markText(e))
 	fmt.Fprintf(w, `binnacle_event_timestamp_seconds{id="%s",kind="%s",group="%s",text="%s"} %.3f`+"\n",
-		escape(id), e.Kind, escape(string(e.Group)), escape(text), float64(markTime(e).UnixMilli())/1000)
+		exposition.Escape(id), e.Kind, exposition.Escape(string(e.Group)), exposition.Escape(text), float64(markTime(e).UnixMilli())/1000)
 }
 
 // markTime returns the time of an event. An incident has begun or ended some time before its event.

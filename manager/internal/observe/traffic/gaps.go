@@ -9,6 +9,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
 // maxGaps bounds the gaps that an answer lists.
@@ -44,13 +45,13 @@ func (r Reader) addGaps(list *api.TrafficList, reader tally.Reader, asked *tally
 
 	for i := range all {
 		g := &all[i]
-		g.Since = latest(g.Since, list.Since).UTC()
-		g.Until = earliest(g.Until, list.Until).UTC()
+		g.Since = timerange.Later(g.Since, list.Since).UTC()
+		g.Until = timerange.Earlier(g.Until, list.Until).UTC()
 		if r.NodeName != nil {
 			g.NodeName = r.NodeName(g.Node)
 		}
 		if g.Cause != api.GapEstimated && g.Cause != api.GapStopped {
-			list.IncompleteSince = earliest(cmp.Or(list.IncompleteSince, g.Since), g.Since)
+			list.IncompleteSince = timerange.Earlier(cmp.Or(list.IncompleteSince, g.Since), g.Since)
 		}
 	}
 	all = joinStops(all)
@@ -95,8 +96,8 @@ func joinStops(all []api.UsageGap) (joined []api.UsageGap) {
 	one := api.UsageGap{Since: stops[0].Since, Cause: api.GapStopped, Stops: len(stops)}
 	var groups []binnacle.Group
 	for _, g := range stops {
-		one.Since = earliest(one.Since, g.Since)
-		one.Until = latest(one.Until, g.Until)
+		one.Since = timerange.Earlier(one.Since, g.Since)
+		one.Until = timerange.Later(one.Until, g.Until)
 		groups = append(groups, g.Group)
 	}
 	slices.Sort(groups)
@@ -111,6 +112,3 @@ func concerns(g api.UsageGap, asked *tally.Query) bool {
 	}
 	return g.Group == "" || asked.Group.Has(g.Group)
 }
-
-func earliest(a, b time.Time) time.Time { return slices.MinFunc([]time.Time{a, b}, time.Time.Compare) }
-func latest(a, b time.Time) time.Time   { return slices.MaxFunc([]time.Time{a, b}, time.Time.Compare) }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/schema/openapi/spec"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
@@ -80,8 +81,8 @@ func (r Reader) peaks(ctx context.Context, q api.TrafficQuery) (api.TrafficPeaks
 	}
 
 	// Other stores would need several queries for each minute.
-	first := latest(reader.Store().FirstExport(asked.Selects), reader.Store().Since())
-	edges, minutesSince := peakEdges(reader, latest(list.Since, first.Truncate(max(reader.Resolution(first), time.Minute))), list.Until)
+	first := timerange.Later(reader.Store().FirstExport(asked.Selects), reader.Store().Since())
+	edges, minutesSince := peakEdges(reader, timerange.Later(list.Since, first.Truncate(max(reader.Resolution(first), time.Minute))), list.Until)
 	busiest := map[tally.Key]*api.TrafficPeak{}
 	spread := estimatesOf(reader, &asked, list.Since, list.Until)
 	for from := 0; from < len(edges)-1; from += peakStepsPerRead {
@@ -125,7 +126,7 @@ func peakEdges(reader tally.Reader, since, until time.Time) (edges []time.Time, 
 	edges = []time.Time{since}
 	for edge := since; edge.Before(until); {
 		length := max(reader.Resolution(edge), time.Minute)
-		edge = earliest(edge.Truncate(length).Add(length), until)
+		edge = timerange.Earlier(edge.Truncate(length).Add(length), until)
 		edges = append(edges, edge)
 		if length > time.Minute {
 			minutesSince = edge

@@ -8,6 +8,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
 const (
@@ -25,7 +26,7 @@ func (r Reader) plan(list *api.TrafficList, q api.TrafficQuery, reader tally.Rea
 	now := time.Now()
 	newest := now.Add(-writeTime).Truncate(step)
 	length := r.slidingLength(q, now)
-	until := earliest(r.align(earliest(cmp.Or(q.Until, now), now), step), newest)
+	until := timerange.Earlier(r.align(timerange.Earlier(cmp.Or(q.Until, now), now), step), newest)
 	since := q.Since.Truncate(step)
 	var whole, shown time.Time
 	if store := reader.Store(); store != nil {
@@ -33,7 +34,7 @@ func (r Reader) plan(list *api.TrafficList, q api.TrafficQuery, reader tally.Rea
 	}
 	if length != 0 {
 		if q.Until.IsZero() && length <= liveLength && !shown.IsZero() {
-			until = earliest(until, shown)
+			until = timerange.Earlier(until, shown)
 		}
 		since = until.Add(-length)
 	}
@@ -46,7 +47,7 @@ func (r Reader) plan(list *api.TrafficList, q api.TrafficQuery, reader tally.Rea
 
 	resolution := reader.Resolution(since)
 	since = since.Truncate(resolution)
-	until = latest(r.align(until, reader.Resolution(until)), since.Add(resolution)) // A range within one step stands for it.
+	until = timerange.Later(r.align(until, reader.Resolution(until)), since.Add(resolution)) // A range within one step stands for it.
 	list.Since, list.Until = since, until
 	edges := []time.Time{since}
 	if q.Step > 0 {
@@ -77,7 +78,7 @@ func (r Reader) slidingLength(q api.TrafficQuery, now time.Time) time.Duration {
 	length := q.Last
 	reachesThePresent := q.Until.IsZero() || q.Until.After(now.Add(-writeTime).Truncate(step))
 	if !r.forCaller && reachesThePresent {
-		length = earliest(cmp.Or(q.Until, now), now).Sub(q.Since).Round(time.Second)
+		length = timerange.Earlier(cmp.Or(q.Until, now), now).Sub(q.Since).Round(time.Second)
 	}
 	if length%step != 0 {
 		return 0

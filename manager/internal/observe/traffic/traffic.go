@@ -21,6 +21,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/telemetry/metrics"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
 )
@@ -204,7 +205,7 @@ func (r Reader) readRequests(ctx context.Context, q api.TrafficQuery, asked tall
 	}
 	r.addGaps(&list.TrafficList, reader, &asked)
 	if since := excluded.IncompleteSince; !since.IsZero() {
-		list.IncompleteSince = earliest(cmp.Or(list.IncompleteSince, since), since)
+		list.IncompleteSince = timerange.Earlier(cmp.Or(list.IncompleteSince, since), since)
 	}
 	if q.Step != 0 && asked.By == 0 {
 		total := tally.Total(steps)

@@ -16,6 +16,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/logs/events"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
@@ -57,7 +58,7 @@ func (s Sources) Gather(ctx context.Context, in *api.Incident, now time.Time) (e
 	list, err := s.Events(ctx, events.Filter{Since: in.Since.Add(-time.Hour), Until: end})
 	warn("events", err)
 	e.Changes, e.Timeline = around(in, list)
-	e.Chart, err = s.chart(ctx, in, slices.MinFunc([]time.Time{end, now}, time.Time.Compare))
+	e.Chart, err = s.chart(ctx, in, timerange.Earlier(end, now))
 	warn("traffic", err)
 	e.ExampleRequests, err = s.Examples(ctx, in)
 	warn("requests", err)

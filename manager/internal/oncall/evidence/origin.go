@@ -10,6 +10,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/origin"
 )
 
@@ -53,7 +54,7 @@ func (s Sources) Origins(ctx context.Context, in Inquiry, now time.Time) (found 
 	r := sampler{traces: s.Traces, until: now.Add(-origin.SpansWithin), size: max(sampleSize/len(in.Harms), 2*origin.MinTraces)}
 	var sample origin.Sample
 	for _, h := range in.Harms {
-		harmed := r.read(ctx, h, slices.MaxFunc([]time.Time{in.Since, now.Add(-recently)}, time.Time.Compare), r.until)
+		harmed := r.read(ctx, h, timerange.Later(in.Since, now.Add(-recently)), r.until)
 		if len(harmed) == 0 {
 			continue
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
@@ -97,7 +98,7 @@ func Trace(ctx context.Context, s Search, read func(context.Context, []time.Time
 		if isStartSure || hasLookedFar || c.Since.IsZero() || !edges[0].After(s.Bounds.Since) {
 			break
 		}
-		around, look = harm.Earliest(c.Since, around), furtherLook
+		around, look = timerange.Earlier(c.Since, around), furtherLook
 	}
 	return c, nil
 }
@@ -111,7 +112,7 @@ func (s *Search) edges(start time.Time, look time.Duration) (edges []time.Time) 
 		afterStart, beforeEnd, beforeEndOfWindow = 90 * time.Second, 150 * time.Second, 10 * time.Minute
 	)
 
-	first := harm.Latest(start.Add(-look), s.Bounds.Since).Truncate(tally.Step)
+	first := timerange.Later(start.Add(-look), s.Bounds.Since).Truncate(tally.Step)
 	last := ceil(s.Bounds.Until)
 	middle := Period{start.Add(afterStart), cmp.Or(s.Known.Until, last).Add(-beforeEnd)}
 	if s.IsWindow {
@@ -127,7 +128,7 @@ func (s *Search) edges(start time.Time, look time.Duration) (edges []time.Time) 
 		next := t.Add(long)
 		for _, p := range exact {
 			if p.overlaps(Period{t, next}) {
-				next = harm.Latest(p.Since.Truncate(tally.Step), t.Add(tally.Step))
+				next = timerange.Later(p.Since.Truncate(tally.Step), t.Add(tally.Step))
 			}
 		}
 		t = next

@@ -10,6 +10,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/failures"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
@@ -156,7 +157,7 @@ func (v *review) findHarm(ctx context.Context, recent failures.Traffic) (_ findi
 	if err != nil || !isHarm {
 		return found, false, err
 	}
-	floor := harm.Latest(v.now.Add(-2*lookBack), v.account.Until)
+	floor := timerange.Later(v.now.Add(-2*lookBack), v.account.Until)
 	err = v.measure(ctx, &found, v.until().Add(-window), floor)
 	m := &found.failures
 	if err != nil || m.Harmed == 0 || m.MayHaveEnded() {
@@ -242,7 +243,7 @@ func (v *review) locate(ctx context.Context, t failures.Traffic) (found findings
 // measure measures the failures of an account that lie in the time since a start, or lead up to that from a floor.
 func (v *review) measure(ctx context.Context, f *findings, since, floor time.Time) error {
 	q := f.query
-	q.Known = failures.Period{Since: harm.Latest(since, floor)}
+	q.Known = failures.Period{Since: timerange.Later(since, floor)}
 	q.IsWindow = true
 	q.Bounds = failures.Period{Since: floor, Until: v.until()}
 	q.Blur = failures.Blur(v.reader(), q.Group)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/alerting"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
@@ -26,7 +27,7 @@ func (w *Watcher) followAllClears(now time.Time) (hasRelapse bool) {
 		}
 		isOutage := shown.Until.IsZero() && shown.Severity == api.Critical
 		if isOutage && in.Relapsed.Before(in.AllClear) {
-			in.Relapsed = harm.Latest(now.UTC(), in.AllClear)
+			in.Relapsed = timerange.Later(now.UTC(), in.AllClear)
 			hasRelapse = true
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
@@ -151,7 +152,7 @@ func (w *Watcher) startBurn(ctx context.Context, now time.Time, o *api.Objective
 		change := w.changeBefore(ctx, &in.Incident, harm.Beginning{Seen: in.Since.Add(time.Minute)})
 		in.Change = change.Phrases
 		in.Rollout = change.Rollout
-		in.Since = harm.Latest(in.Since, change.At.UTC())
+		in.Since = timerange.Later(in.Since, change.At.UTC())
 		w.incidents = append(w.incidents, in)
 	}
 	subject := w.groupNames().GroupNames([]binnacle.Group{o.Group})

@@ -6,6 +6,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/alerting"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
@@ -51,7 +52,7 @@ func (in *incident) noteDoubts(now time.Time) {
 			in.CalmSince = time.Time{}
 			return
 		}
-		in.CalmSince = harm.Latest(in.CalmSince, f.CalmSince)
+		in.CalmSince = timerange.Later(in.CalmSince, f.CalmSince)
 	}
 }
 

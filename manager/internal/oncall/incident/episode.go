@@ -10,6 +10,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
@@ -154,7 +155,7 @@ func (in *incident) episodeOf(f *harm.Finding, now time.Time) *episode {
 			e.floor = old.Until
 		}
 	}
-	e.Since = harm.Latest(f.Beginning.Since, e.floor).UTC()
+	e.Since = timerange.Later(f.Beginning.Since, e.floor).UTC()
 	e.name(f.Change)
 	if in.isBurn() {
 		e.Since, e.Severity = in.Since, in.Severity
@@ -168,7 +169,7 @@ func (e *episode) name(c harm.Change) {
 	e.change = c
 	e.Change = c.Phrases
 	e.Rollout = c.Rollout
-	e.Since = harm.Latest(e.Since, c.At.UTC())
+	e.Since = timerange.Later(e.Since, c.At.UTC())
 }
 
 // add takes the latest finding of a cause.
@@ -181,13 +182,13 @@ func (e *episode) add(f harm.Finding) {
 			e.Rollout = c.Rollout
 		}
 		// The same symptom may now have another origin.
-		e.trail = trail{pause: moment{e.Until, e.worst, e.seen}, resumed: harm.Latest(f.Beginning.Since, e.Until)}
+		e.trail = trail{pause: moment{e.Until, e.worst, e.seen}, resumed: timerange.Later(f.Beginning.Since, e.Until)}
 		if former := api.CertainOrigins(e.Origins); len(former) > 0 {
 			e.Origins, e.FormerOrigins = nil, former
 		}
 		if f.Until.After(e.Until) && !e.hasLatePart(&f) { // Otherwise it is a late report of the same time.
 			e.Returns++
-			e.Returned = harm.Latest(f.Beginning.Since, e.Until).UTC()
+			e.Returned = timerange.Later(f.Beginning.Since, e.Until).UTC()
 			e.NotePause(history.Pause{Since: e.Until, Until: e.Returned})
 		}
 		e.reached = e.Until
@@ -283,7 +284,7 @@ func (w *Watcher) advance(ctx context.Context, now time.Time, in *incident, e *e
 	e.findings = slices.DeleteFunc(e.findings, func(f harm.Finding) bool { return f.Over })
 	e.past = e.past.Plus(over)
 	for _, f := range over {
-		e.reached = harm.Latest(e.reached, f.Until)
+		e.reached = timerange.Later(e.reached, f.Until)
 	}
 	if len(e.findings) == 0 {
 		last := slices.MaxFunc(over, func(a, b harm.Finding) int { return a.Until.Compare(b.Until) })
@@ -339,7 +340,7 @@ func (w *Watcher) split(ctx context.Context, now time.Time, e *episode) *episode
 	at := e.narrow.at
 	for _, f := range e.findings {
 		if f.Spread.After(e.detected) && at.Sub(f.Spread) < time.Minute {
-			at = harm.Earliest(at, f.Spread.Truncate(harm.ExportInterval))
+			at = timerange.Earlier(at, f.Spread.Truncate(harm.ExportInterval))
 		}
 	}
 	return w.splitAt(ctx, now, e, moment{at, e.narrow.worst, e.narrow.seen}, at)
@@ -387,7 +388,7 @@ func beginningAt(at time.Time, findings harm.Cluster) harm.Beginning {
 	for _, f := range findings {
 		if f.Beginning.Since.Sub(at).Abs() <= together {
 			b.Under = harm.Union(b.Under, f.Beginning.Under)
-			b.Sound = harm.Latest(b.Sound, f.Beginning.Sound)
+			b.Sound = timerange.Later(b.Sound, f.Beginning.Sound)
 		}
 	}
 	return b

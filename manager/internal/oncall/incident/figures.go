@@ -10,6 +10,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/failures"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
@@ -112,8 +113,8 @@ func (w *Watcher) answer(ctx context.Context, q question, now time.Time) (figure
 	maps.Copy(endpoints, q.endpoints)
 	q.endpoints = endpoints
 	since, until := q.steps()
-	since = harm.Earliest(since, cmp.Or(got.Since, since))
-	until = harm.Latest(cmp.Or(until, now.Truncate(tally.Step)), got.Until)
+	since = timerange.Earlier(since, cmp.Or(got.Since, since))
+	until = timerange.Later(cmp.Or(until, now.Truncate(tally.Step)), got.Until)
 	edges := q.edges(since, until)
 	for i := range len(edges) - 1 {
 		part, err := w.readHarm(ctx, q, edges[i], edges[i+1], now)
@@ -160,11 +161,11 @@ func (got *figures) measureFailures(ctx context.Context, r tally.Reader, query f
 // hasInexactEdge reports whether the first or the last step of an episode has requests of other times.
 func (q *question) hasInexactEdge(r tally.Reader, found failures.Period) bool {
 	since, until := q.steps()
-	since = harm.Earliest(since, cmp.Or(found.Since, since))
+	since = timerange.Earlier(since, cmp.Or(found.Since, since))
 	if len(q.inexactGaps(r, since, since.Add(tally.Step))) > 0 {
 		return true
 	}
-	last := harm.Latest(until, found.Until)
+	last := timerange.Later(until, found.Until)
 	return !until.IsZero() && len(q.inexactGaps(r, last.Add(-tally.Step), last)) > 0
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/alerting"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
@@ -172,7 +173,7 @@ func (w *Watcher) update(ctx context.Context, now time.Time, in *incident) {
 }
 
 // found returns when an episode was known at the latest. A restart does not change that.
-func (e *episode) found() time.Time { return harm.Latest(e.Since, e.Announced) }
+func (e *episode) found() time.Time { return timerange.Later(e.Since, e.Announced) }
 
 // sumUp makes the record of an incident from its episodes.
 func (in *incident) sumUp() {

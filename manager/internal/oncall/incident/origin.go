@@ -12,6 +12,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/evidence"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
@@ -52,7 +53,7 @@ func (in *incident) inquire(inquiries map[*episode]evidence.Inquiry) {
 		if len(e.findings) == 0 {
 			continue
 		}
-		q := evidence.Inquiry{Since: harm.Latest(e.Since, e.trail.resumed), HealthyUntil: in.Since}
+		q := evidence.Inquiry{Since: timerange.Later(e.Since, e.trail.resumed), HealthyUntil: in.Since}
 		deciding := e.findings.Deciding()
 		for rank := range evidence.MaxHarms { // the findings take turns
 			for i := range deciding {
@@ -122,7 +123,7 @@ func (w *Watcher) trace(ctx context.Context, now time.Time) (err error) {
 // keep leading elsewhere.
 func (w *Watcher) locate(ctx context.Context, now time.Time, in *incident, e *episode) *episode {
 	got, t := (*w.sightings.Load())[e], &e.trail
-	if len(got.origins) == 0 || !got.newest.After(harm.Latest(t.newest, t.resumed)) {
+	if len(got.origins) == 0 || !got.newest.After(timerange.Later(t.newest, t.resumed)) {
 		return nil
 	}
 	t.newest = got.newest
@@ -179,7 +180,7 @@ func (e *episode) passOnOrigins(next *episode) {
 // handOver ends an episode where its origin ended, and returns the episode of another.
 func (w *Watcher) handOver(ctx context.Context, now time.Time, in *incident, e *episode, s sighting) *episode {
 	end := e.trail.rival
-	end.at = harm.Latest(end.at.Truncate(harm.ExportInterval), e.Since.Add(harm.ExportInterval))
+	end.at = timerange.Later(end.at.Truncate(harm.ExportInterval), e.Since.Add(harm.ExportInterval))
 	since := end.at
 	if e.FormerOrigins != nil && !e.trail.resumed.IsZero() { // it only seemed to return
 		end, since = e.trail.pause, e.trail.resumed

@@ -5,13 +5,14 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/outages"
 )
 
 // Episodes returns those of the incidents of the traffic that overlap a range. It leaves out gateways that are only
 // silent because the manager refuses their exports.
-func (w *Watcher) Episodes(within outages.Span) (list []outages.Episode) {
+func (w *Watcher) Episodes(within timerange.Span) (list []outages.Episode) {
 	for r := range w.records(within.Since, within.Until) {
 		if !r.OfTraffic() {
 			continue
@@ -46,13 +47,13 @@ func outageEpisode(r, part *history.Record, g binnacle.Group) outages.Episode {
 		e.Title = part.MakeTitle()
 	}
 
-	var pauses []outages.Span
+	var pauses []timerange.Span
 	for _, p := range part.Pauses {
-		pauses = append(pauses, outages.Span(p))
+		pauses = append(pauses, timerange.Span(p))
 	}
-	e.Spans = outages.Union(outages.Span{Since: part.Since, Until: cmp.Or(until, time.Now())}).Without(pauses...)
+	e.Spans = timerange.Union(timerange.Span{Since: part.Since, Until: cmp.Or(until, time.Now())}).Without(pauses...)
 	if len(e.Spans) == 0 { // A burst can begin and end at one time.
-		e.Spans = outages.Spans{{Since: part.Since, Until: part.Since.Add(time.Second)}}
+		e.Spans = timerange.Spans{{Since: part.Since, Until: part.Since.Add(time.Second)}}
 	}
 	return e
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/failures"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
@@ -109,7 +110,7 @@ func (w *Watcher) questions() (list []question) {
 func (w *Watcher) questionOf(in *incident, e *episode) question {
 	q := question{
 		of: e, in: in, scopes: e.Scopes, endpoints: e.endpoints, flooder: e.Flooder, resumed: e.resumed,
-		floor: e.floor, since: harm.Latest(e.Since, e.floor), until: e.Until, ceiling: w.ceilingOf(in, e),
+		floor: e.floor, since: timerange.Later(e.Since, e.floor), until: e.Until, ceiling: w.ceilingOf(in, e),
 		isOfFailures: e.isOfFailures(), backends: e.blamed, only: confinementOf(&e.Incident),
 	}
 	for _, p := range e.Pauses {
@@ -134,11 +135,11 @@ func (w *Watcher) ceilingOf(in *incident, e *episode) time.Time {
 	case e.lasts() || isFollowed || !isOver:
 		return e.Until
 	case e.isResumed() || w.lastLate.Load() > e.Until.UnixNano():
-		return harm.Latest(e.recovered, e.Until).Add(lateTail)
+		return timerange.Later(e.recovered, e.Until).Add(lateTail)
 	case e.isOfFailures():
 		// The detector can see the recovery before another replica has exported its last failures.
 		oneExport := e.figures.blur / 2
-		return harm.Latest(e.recovered, e.Until.Add(oneExport))
+		return timerange.Later(e.recovered, e.Until.Add(oneExport))
 	}
 	return e.Until
 }

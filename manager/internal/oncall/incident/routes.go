@@ -15,11 +15,11 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/report/postmortem"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/schema/openapi/spec"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
-	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 )
 
@@ -126,7 +126,7 @@ func (a API) listIncidents(r *http.Request) ([]api.Incident, error) {
 	if isWatcher && recount && len(list) > 0 {
 		list, err = feature.Search(r, func(ctx context.Context) ([]api.Incident, error) {
 			now := time.Now()
-			return list, w.Recount(ctx, list, since, harm.Earliest(cmp.Or(until, now), now))
+			return list, w.Recount(ctx, list, since, timerange.Earlier(cmp.Or(until, now), now))
 		})
 		if err != nil {
 			return nil, feature.SearchProblem(err, nil)

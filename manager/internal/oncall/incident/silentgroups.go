@@ -8,7 +8,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/alerting"
-	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 )
 
@@ -49,7 +49,7 @@ func (w *Watcher) sumUpSilent(r *history.Record) {
 	r.Severity = ""
 	for _, one := range r.SilentGroups {
 		r.Groups = append(r.Groups, one.Group)
-		until = harm.Latest(until, one.Until)
+		until = timerange.Later(until, one.Until)
 		if alerting.Worse(one.Severity, r.Severity) {
 			r.Severity = one.Severity
 		}
@@ -75,7 +75,7 @@ func (w *Watcher) sumUpSilent(r *history.Record) {
 		groups = append(groups, one.Group)
 		gateways = append(gateways, one.Gateways...)
 		r.Returns = max(r.Returns, one.Returns)
-		r.Returned = harm.Latest(r.Returned, one.Returned)
+		r.Returned = timerange.Later(r.Returned, one.Returned)
 		r.Ending = cmp.Or(r.Ending, one.Ending)
 	}
 	r.Wording.Subject = w.silentSubject(groups)

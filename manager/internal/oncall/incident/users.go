@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
@@ -151,7 +152,7 @@ func (u *reportedUsers) search(ctx context.Context, set *userSet, q api.RequestQ
 	key := q
 	key.Until = time.Time{}
 	set.read[key] = earlier[key]
-	q.Since = harm.Latest(q.Since, earlier[key])
+	q.Since = timerange.Later(q.Since, earlier[key])
 	q.Until = cmp.Or(q.Until, now)
 	q.Limit = usersPage
 	end := q.Until
@@ -170,6 +171,6 @@ func (u *reportedUsers) search(ctx context.Context, set *userSet, q api.RequestQ
 			break
 		}
 	}
-	set.read[key] = harm.Earliest(end, now.Add(-spanDelay))
+	set.read[key] = timerange.Earlier(end, now.Add(-spanDelay))
 	return nil
 }

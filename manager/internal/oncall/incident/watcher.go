@@ -26,6 +26,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
+	"github.com/binnacle-project/binnacle/manager/internal/self/exposition"
 )
 
 // Options configure a Watcher. Those from Store on are required.
@@ -333,12 +334,10 @@ func (w *Watcher) keep(ctx context.Context, now, started time.Time) error {
 	return err
 }
 
-var labelValue = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
-
 // writeMetrics writes the gauge that the alert rules read. An incident stays in it for as long as it
 // can be reopened, so a cause that returns fires no second alert. It has a series for each of its groups.
 func (w *Watcher) writeMetrics(out io.Writer) {
-	label := func(s string) string { return labelValue.Replace(binnacle.Line(s)) }
+	label := func(s string) string { return exposition.Escape(binnacle.Line(s)) }
 	for _, r := range *w.current.Load() {
 		if r.Severity == api.Info {
 			continue

@@ -6,8 +6,8 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
-	"github.com/binnacle-project/binnacle/manager/internal/oncall/outages"
 )
 
 // No gateway can report while no manager stores counts. This file tells that time from the silence of gateways.
@@ -24,22 +24,22 @@ type silence struct {
 
 // silenceOf returns the silence of a group from one time to another. The last patience of it is not overdue.
 func (r storedRange) silenceOf(g binnacle.Group, reported []consumers.Span, since, until time.Time, patience time.Duration) silence {
-	var absences, exports []outages.Span
+	var absences, exports []timerange.Span
 	for _, a := range r.store.Absences(since, until) {
-		absences = append(absences, outages.Span{Since: a[0], Until: a[1]})
+		absences = append(absences, timerange.Span{Since: a[0], Until: a[1]})
 	}
 	if len(absences) == 0 {
 		return silence{unreported: unreported(reported, since, until, patience).Round(time.Second)}
 	}
 	for _, s := range reported {
-		exports = append(exports, outages.Span{Since: s.From, Until: s.To})
+		exports = append(exports, timerange.Span{Since: s.From, Until: s.To})
 	}
 
 	// A gateway takes a while to find the manager again. Its next export makes up for that time too.
 	estimated, lacking := r.gapTimes(g, since, until)
 	madeUp := estimated.Without(lacking...)
 	var explained []consumers.Span
-	for _, s := range outages.Union(slices.Concat(exports, absences, madeUp)...) {
+	for _, s := range timerange.Union(slices.Concat(exports, absences, madeUp)...) {
 		// An absence begins and ends between two exports.
 		if last := len(explained) - 1; last >= 0 && s.Since.Sub(explained[last].To) <= consumers.Silence {
 			explained[last].To = s.Until
@@ -47,7 +47,7 @@ func (r storedRange) silenceOf(g binnacle.Group, reported []consumers.Span, sinc
 			explained = append(explained, consumers.Span{From: s.Since, To: s.Until})
 		}
 	}
-	unheard := outages.Union(absences...).Without(exports...)
+	unheard := timerange.Union(absences...).Without(exports...)
 	absent := unheard.Without(madeUp...).Length()
 	return silence{
 		unreported: unreported(explained, since, until, patience).Round(time.Second),
@@ -57,9 +57,9 @@ func (r storedRange) silenceOf(g binnacle.Group, reported []consumers.Span, sinc
 }
 
 // gapTimes returns when the requests of a group are spread, and when some are lost.
-func (r storedRange) gapTimes(g binnacle.Group, since, until time.Time) (estimated, lacking outages.Spans) {
+func (r storedRange) gapTimes(g binnacle.Group, since, until time.Time) (estimated, lacking timerange.Spans) {
 	for _, gap := range r.store.Gaps(since, until) {
-		span := outages.Span{Since: gap.Since, Until: gap.Until}
+		span := timerange.Span{Since: gap.Since, Until: gap.Until}
 		switch {
 		case r.store.heirs.Of(gap.Group) != g:
 		case gap.Cause == string(api.GapEstimated):
@@ -68,5 +68,5 @@ func (r storedRange) gapTimes(g binnacle.Group, since, until time.Time) (estimat
 			lacking = append(lacking, span)
 		}
 	}
-	return outages.Union(estimated...), outages.Union(lacking...)
+	return timerange.Union(estimated...), timerange.Union(lacking...)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/verdicts"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/outages"
 )
@@ -29,7 +30,7 @@ func (s *Service) Availability(ctx context.Context, chosen filter.Groups, since,
 
 // availabilityByDay is Availability with the days of a zone, unless that is nil.
 func (s *Service) availabilityByDay(ctx context.Context, chosen filter.Groups, since, until time.Time, zone *time.Location) ([]api.Availability, error) {
-	list, err := s.availability(ctx, chosen, since, earlier(until, time.Now()), zone)
+	list, err := s.availability(ctx, chosen, since, timerange.Earlier(until, time.Now()), zone)
 	if err != nil {
 		return nil, fmt.Errorf("read the availability: %w", err)
 	}
@@ -100,7 +101,7 @@ func (s *Service) availability(ctx context.Context, chosen filter.Groups, since,
 // availabilityDays returns the days from a service's first export on. The edges must be midnights.
 func availabilityDays(j judged, own []outages.Episode, edges []time.Time, zone *time.Location) (days []api.AvailabilityDay) {
 	for i, c := range j.steps {
-		span := outages.Span{Since: edges[i].UTC(), Until: earlier(edges[i+1], j.period.Until).UTC()}
+		span := timerange.Span{Since: edges[i].UTC(), Until: timerange.Earlier(edges[i+1], j.period.Until).UTC()}
 		if c.Requests == 0 && !span.Until.After(j.reports.first) {
 			continue
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
 )
 
@@ -93,7 +94,7 @@ func (t *standing) objective(id api.ObjectiveID, since, lastReport time.Time, pa
 		LastSixHours: burnOf(target, t.sixHours),
 	}
 	if o.State = stateOf(&o, t.now, patience); o.State == api.ObjectiveBurning {
-		o.BurningSince = later(t.first, since)
+		o.BurningSince = timerange.Later(t.first, since)
 	}
 	return o
 }

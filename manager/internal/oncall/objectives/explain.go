@@ -10,6 +10,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
 )
 
@@ -62,7 +63,7 @@ func suspectRollout(ro *api.Rollout, rollouts []api.Rollout, incidents []api.Inc
 		if in.Rollout != ro.ID || outlived && !slices.ContainsFunc(rollouts, replaces) {
 			continue
 		}
-		named, x.To, x.size, x.doubted = true, later(x.To, span.To), x.size+in.Requests, x.doubted && in.Revision != ro.To
+		named, x.To, x.size, x.doubted = true, timerange.Later(x.To, span.To), x.size+in.Requests, x.doubted && in.Revision != ro.To
 	}
 	if x.failed {
 		// A gate also fails a harmless revision during an outage.
@@ -185,7 +186,7 @@ func (s *Service) charge(ctx context.Context, r storedRange, set setting, whole 
 	list := []api.BudgetExpense{}
 	for _, x := range all[:min(len(all), most)] {
 		// The span includes the step that begins at its end.
-		x.Bad, err = s.badBetween(ctx, set.subject(), later(x.From, r.since), earlier(x.To.Add(usage.Step), r.until))
+		x.Bad, err = s.badBetween(ctx, set.subject(), timerange.Later(x.From, r.since), timerange.Earlier(x.To.Add(usage.Step), r.until))
 		if err != nil {
 			return nil, err
 		}

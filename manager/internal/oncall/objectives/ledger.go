@@ -9,6 +9,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/verdicts"
 )
@@ -160,7 +161,7 @@ func (l *ledger) update(ctx context.Context, r storedRange, now time.Time) error
 		a.steps = slices.Delete(a.steps, 0, a.from(start))
 		from := a.staleSince(changed, hasChanged, minutesSince)
 		if from.Before(minutesSince) {
-			from = r.align(later(from.Truncate(time.Hour), start))
+			from = r.align(timerange.Later(from.Truncate(time.Hour), start))
 			a.settledSince = time.Time{}
 		}
 		if from.Before(now) {
@@ -197,7 +198,7 @@ func (a *account) staleSince(changed time.Time, hasChanged bool, minutesSince ti
 		from = changed.Truncate(time.Minute)
 	}
 	if !a.minutesSince.Equal(minutesSince) { // It is new, or its oldest minutes become an hour.
-		from = earlier(from, earlier(a.minutesSince, minutesSince))
+		from = timerange.Earlier(from, timerange.Earlier(a.minutesSince, minutesSince))
 	}
 	return from
 }
@@ -241,7 +242,7 @@ func (l *ledger) updateReports(ctx context.Context, g binnacle.Group, since time
 			return nil
 		}
 		if n := len(known.spans); n > 0 && latest.newest.Sub(known.spans[n-1].To) <= latest.patience/2 {
-			known.spans[n-1].To = later(known.spans[n-1].To, latest.newest)
+			known.spans[n-1].To = timerange.Later(known.spans[n-1].To, latest.newest)
 			return nil
 		}
 	}
@@ -283,7 +284,7 @@ func (l *ledger) objective(set setting) api.Objective {
 	if n := len(of.spans); n > 0 && latest.newest.IsZero() {
 		latest.newest = of.spans[n-1].To
 	}
-	since := later(r.since, of.first).UTC()
+	since := timerange.Later(r.since, of.first).UTC()
 	o := t.objective(set.id(), since, latest.newest.UTC(), latest.patience)
 	o.InManager = true
 	o.WithoutPlanned = set.WithoutPlanned

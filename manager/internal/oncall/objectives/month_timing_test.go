@@ -14,6 +14,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/outages"
 )
 
@@ -88,14 +89,14 @@ func (s *shop) playMonth(rng *rand.Rand, endpoints int) {
 		}
 	}
 	s.SetHistory(History{
-		Episodes: func(outages.Span) (all []outages.Episode) {
+		Episodes: func(timerange.Span) (all []outages.Episode) {
 			for i, in := range s.incidents {
 				in.ID, in.Severity = fmt.Sprint(i), api.Critical
-				all = append(all, outages.Episode{Incident: in, Spans: outages.Spans{{Since: in.Since, Until: in.Until}}})
+				all = append(all, outages.Episode{Incident: in, Spans: timerange.Spans{{Since: in.Since, Until: in.Until}}})
 			}
 			return all
 		},
-		Planned: func(*outages.Episode) outages.Spans { return nil },
+		Planned: func(*outages.Episode) timerange.Spans { return nil },
 	})
 	s.o.Store = s.ofNodes
 	s.pass(3 * time.Minute)

@@ -16,7 +16,6 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -26,11 +25,13 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/storage/mirror"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/traffic"
+	"github.com/binnacle-project/binnacle/manager/internal/self/exposition"
 )
 
 // overdue is the age from which a report says nothing about the present.
@@ -96,9 +97,9 @@ func (s *Service) Observe(group binnacle.Group, id binnacle.NodeID, at time.Time
 	n, known := s.nodes[id]
 	n.group = group
 	if ofObjectives || !known {
-		n.counted = later(n.counted, at)
+		n.counted = timerange.Later(n.counted, at)
 	}
-	n.exported = later(n.exported, at)
+	n.exported = timerange.Later(n.exported, at)
 	s.nodes[id] = n
 }
 
@@ -110,25 +111,11 @@ func (s *Service) fleet(g binnacle.Group) (exported time.Time, uncounted int) {
 		if n.group != g {
 			continue
 		}
-		if exported = later(exported, n.exported); n.exported.Sub(n.counted) > consumers.Silence {
+		if exported = timerange.Later(exported, n.exported); n.exported.Sub(n.counted) > consumers.Silence {
 			uncounted++
 		}
 	}
 	return exported, uncounted
-}
-
-func later(a, b time.Time) time.Time {
-	if b.After(a) {
-		return b
-	}
-	return a
-}
-
-func earlier(a, b time.Time) time.Time {
-	if b.Before(a) {
-		return b
-	}
-	return a
 }
 
 // Run keeps Current and the metrics up to date until ctx ends.
@@ -260,7 +247,7 @@ func windowStart(window time.Duration, now time.Time) time.Time {
 // evaluate returns how an objective of nodes stands, and yields the hours of its window.
 func (s *Service) evaluate(ctx context.Context, d consumers.Objective, yield func(consumers.Verdicts)) (api.Objective, error) {
 	now := time.Now()
-	since := later(windowStart(d.Window, now), d.Reported[0].From).UTC()
+	since := timerange.Later(windowStart(d.Window, now), d.Reported[0].From).UTC()
 	t := standing{terms: d.Objective, now: now}
 	err := errors.Join(s.o.Store.ScanVerdicts(ctx, d.ID, consumers.Hours, since, func(v consumers.Verdicts) {
 		add(&t.window, v.ObjectiveCounts)
@@ -277,8 +264,6 @@ func (s *Service) evaluate(ctx context.Context, d consumers.Objective, yield fun
 	return o, err
 }
 
-var labelValue = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
-
 // writeMetrics leaves out what is not known.
 func (s *Service) writeMetrics(w io.Writer) {
 	list := s.Current()
@@ -293,7 +278,7 @@ func (s *Service) writeMetrics(w io.Writer) {
 	} {
 		for _, o := range list {
 			if v := gauge.value(o); v != nil {
-				fmt.Fprintf(w, `%s{group="%s",objective="%s"} %g`+"\n", gauge.name, labelValue.Replace(string(o.Group)), labelValue.Replace(o.Name), *v)
+				fmt.Fprintf(w, `%s{group="%s",objective="%s"} %g`+"\n", gauge.name, exposition.Escape(string(o.Group)), exposition.Escape(o.Name), *v)
 			}
 		}
 	}

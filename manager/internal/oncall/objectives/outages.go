@@ -11,6 +11,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/verdicts"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/outages"
 )
@@ -22,9 +23,9 @@ const maxCounted = 100
 
 // A History has what incidents and silences know; see incident.Watcher and silences.Store.
 type History struct {
-	Episodes func(within outages.Span) []outages.Episode
-	Planned  func(*outages.Episode) outages.Spans
-	Held     func(harm *api.Incident, within outages.Span) outages.Spans
+	Episodes func(within timerange.Span) []outages.Episode
+	Planned  func(*outages.Episode) timerange.Spans
+	Held     func(harm *api.Incident, within timerange.Span) timerange.Spans
 }
 
 // SetHistory must be called before Run. Incidents need a Service first, so Open cannot take it.
@@ -33,7 +34,7 @@ func (s *Service) SetHistory(h History) { s.history = h }
 // episodes has some episodes by the present groups of their services.
 type episodes map[binnacle.Group][]outages.Episode
 
-func (s *Service) episodesIn(within outages.Span) episodes {
+func (s *Service) episodesIn(within timerange.Span) episodes {
 	if s.history.Episodes == nil {
 		return nil
 	}
@@ -72,7 +73,7 @@ func isUnjudged(e *outages.Episode) bool {
 }
 
 // estimateHarm divides the requests of an episode by time, and judges them by its reason.
-func estimateHarm(e *outages.Episode, within outages.Spans) harm {
+func estimateHarm(e *outages.Episode, within timerange.Spans) harm {
 	part := float64(e.Spans.Within(within...).Length()) / float64(e.Spans.Length())
 	share := func(n uint64) uint64 { return uint64(math.Round(part * float64(n))) }
 	h := harm{isEstimate: e.Estimated || part < 1 || e.Kind == api.IncidentNoTraffic}
@@ -89,7 +90,7 @@ func estimateHarm(e *outages.Episode, within outages.Spans) harm {
 
 // countHarm returns what an episode has done to a subject within some spans. The store says how its requests were
 // judged, and the episode how many were its own.
-func (s *Service) countHarm(ctx context.Context, subject verdicts.Subject, e *outages.Episode, within outages.Spans) (harm, error) {
+func (s *Service) countHarm(ctx context.Context, subject verdicts.Subject, e *outages.Episode, within timerange.Spans) (harm, error) {
 	h := estimateHarm(e, within)
 	if e.Kind == api.IncidentNoTraffic {
 		return h, nil
@@ -138,7 +139,7 @@ func (s *Service) countHarm(ctx context.Context, subject verdicts.Subject, e *ou
 
 // addOutages gives the availability of a service its outages, its planned harm and its worst incidents.
 func (s *Service) addOutages(ctx context.Context, a *api.Availability, own []outages.Episode) error {
-	within := outages.Span{Since: a.Since, Until: a.Until}
+	within := timerange.Span{Since: a.Since, Until: a.Until}
 	a.Outage = new(outages.Sum(own, within))
 	byIncident := map[string][]outages.Episode{}
 	for _, e := range own {
@@ -177,10 +178,10 @@ func (s *Service) addOutages(ctx context.Context, a *api.Availability, own []out
 }
 
 // harmOf adds up the episodes of one incident. It only estimates their requests unless readsStore is set.
-func (s *Service) harmOf(ctx context.Context, parts []outages.Episode, within outages.Span, readsStore bool) (api.HarmfulIncident, error) {
+func (s *Service) harmOf(ctx context.Context, parts []outages.Episode, within timerange.Span, readsStore bool) (api.HarmfulIncident, error) {
 	first := &parts[0]
 	in := api.HarmfulIncident{ID: first.ID, Title: first.Title, Since: first.Spans[0].Since, Outage: outages.Sum(parts, within)}
-	count := func(e *outages.Episode, spans outages.Spans) (harm, error) {
+	count := func(e *outages.Episode, spans timerange.Spans) (harm, error) {
 		if readsStore && len(spans) > 0 {
 			return s.countHarm(ctx, verdicts.Subject{Group: e.Group}, e, spans)
 		}
@@ -190,7 +191,7 @@ func (s *Service) harmOf(ctx context.Context, parts []outages.Episode, within ou
 	}
 	for i := range parts {
 		e := &parts[i]
-		all, err := count(e, outages.Spans{within})
+		all, err := count(e, timerange.Spans{within})
 		if err != nil {
 			return in, err
 		}
@@ -200,7 +201,7 @@ func (s *Service) harmOf(ctx context.Context, parts []outages.Episode, within ou
 				return in, err
 			}
 		}
-		in.Since = earlier(in.Since, e.Spans[0].Since)
+		in.Since = timerange.Earlier(in.Since, e.Spans[0].Since)
 		in.Failed += all.Failed
 		in.PlannedFailed += min(planned.Failed, all.Failed)
 		in.Estimated = in.Estimated || all.isEstimate || planned.isEstimate
@@ -235,15 +236,15 @@ func (s *Service) addOutagesTo(ctx context.Context, list []api.Objective) error 
 	now := time.Now()
 	oldest := now
 	for _, o := range list {
-		oldest = earlier(oldest, o.Since)
+		oldest = timerange.Earlier(oldest, o.Since)
 	}
 	if len(list) == 0 {
 		return nil
 	}
-	all := s.episodesIn(outages.Span{Since: oldest, Until: now})
+	all := s.episodesIn(timerange.Span{Since: oldest, Until: now})
 	for i := range list {
 		o := &list[i]
-		own, window := all.at(o.ObjectiveID), outages.Span{Since: o.Since, Until: now}
+		own, window := all.at(o.ObjectiveID), timerange.Span{Since: o.Since, Until: now}
 		o.Outage = outages.Sum(own, window)
 		if !o.WithoutPlanned {
 			continue

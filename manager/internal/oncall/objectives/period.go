@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/outages"
 )
@@ -20,7 +21,7 @@ func (s *Service) Period(ctx context.Context, since, until time.Time) ([]api.Per
 	}
 	list := []api.PeriodBudget{}
 	// The ends of the range can move by half a day.
-	episodes := s.episodesIn(outages.Span{Since: since, Until: until}.Widened(day))
+	episodes := s.episodesIn(timerange.Span{Since: since, Until: until}.Widened(day))
 	var ofNodes []consumers.Objective
 	for _, d := range declared {
 		if !d.Reported[0].From.Before(until) || d.Retired && d.LastReport().Before(since) {
@@ -37,10 +38,10 @@ func (s *Service) Period(ctx context.Context, since, until time.Time) ([]api.Per
 		}
 		b := api.PeriodBudget{
 			ObjectiveID: d.ID, Target: d.Target, Latency: d.Latency.Seconds(), Period: p, Budget: budgetOf(d.Target, counts),
-			Unreported: unreported(d.Reported, later(p.Since, d.Reported[0].From), p.Until, overdue).Round(time.Second).Seconds(),
+			Unreported: unreported(d.Reported, timerange.Later(p.Since, d.Reported[0].From), p.Until, overdue).Round(time.Second).Seconds(),
 		}
 		b.State = stateOfBudget(b.Budget)
-		b.Outage = outages.Sum(episodes.at(d.ID), outages.Span{Since: p.Since, Until: p.Until})
+		b.Outage = outages.Sum(episodes.at(d.ID), timerange.Span{Since: p.Since, Until: p.Until})
 		list = append(list, b)
 	}
 	own, err := s.periodOfSettings(ctx, s.settingsBeside(ofNodes), episodes, since, until)

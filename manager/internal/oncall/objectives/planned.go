@@ -8,6 +8,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/verdicts"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/outages"
 )
@@ -17,14 +18,14 @@ import (
 // A plannedPart has the planned bad requests of one episode.
 type plannedPart struct {
 	incident     string
-	span         outages.Span
+	span         timerange.Span
 	failed, slow uint64
 }
 
 type plannedParts []plannedPart
 
 // plannedHarm returns the planned bad requests of a subject within a range.
-func (s *Service) plannedHarm(ctx context.Context, subject verdicts.Subject, own []outages.Episode, within outages.Span) (parts plannedParts, _ error) {
+func (s *Service) plannedHarm(ctx context.Context, subject verdicts.Subject, own []outages.Episode, within timerange.Span) (parts plannedParts, _ error) {
 	for i := range own {
 		e := &own[i]
 		spans := e.Planned.Within(within)
@@ -32,7 +33,7 @@ func (s *Service) plannedHarm(ctx context.Context, subject verdicts.Subject, own
 			continue
 		}
 		if len(e.Spans.Within(within).Without(spans...)) == 0 { // The availability counts it in the same way.
-			spans = outages.Spans{within}
+			spans = timerange.Spans{within}
 		}
 		spans = spans.Within(e.Spans.Hull().Widened(2 * tally.Step))
 		key := plannedKey{subject, spans.Hull().Since.Unix(), spans.Hull().Until.Unix(), e.Requests}
@@ -50,7 +51,7 @@ func (s *Service) plannedHarm(ctx context.Context, subject verdicts.Subject, own
 }
 
 // takeFrom removes from the counts of a step what is left of the parts that overlap it, and returns how much that is.
-func (parts plannedParts) takeFrom(c *api.ObjectiveCounts, step outages.Span) (taken uint64) {
+func (parts plannedParts) takeFrom(c *api.ObjectiveCounts, step timerange.Span) (taken uint64) {
 	for i := range parts {
 		p := &parts[i]
 		if !p.span.Since.Before(step.Until) || !p.span.Until.After(step.Since) {
@@ -69,7 +70,7 @@ func (parts plannedParts) takeFrom(c *api.ObjectiveCounts, step outages.Span) (t
 func (s *Service) leaveOutPlanned(ctx context.Context, o *api.Objective, own []outages.Episode, now time.Time) (err error) {
 	subject := setting{Group: o.Group, Name: o.Name, Latency: o.Latency}.subject()
 	without := func(c api.ObjectiveCounts, since time.Time) api.ObjectiveCounts {
-		span := outages.Span{Since: since, Until: now}
+		span := timerange.Span{Since: since, Until: now}
 		planned, readErr := s.plannedHarm(ctx, subject, own, span)
 		err = cmp.Or(err, readErr)
 		planned.takeFrom(&c, span)
@@ -89,14 +90,14 @@ func (s *Service) leaveOutPlanned(ctx context.Context, o *api.Objective, own []o
 
 // withOutages gives what was judged of a setting its outage, and takes planned harm from its steps if it asks for that.
 func (s *Service) withOutages(ctx context.Context, j *judged, set setting, own []outages.Episode, edges []time.Time) error {
-	within := outages.Span{Since: j.period.Since, Until: j.period.Until}
+	within := timerange.Span{Since: j.period.Since, Until: j.period.Until}
 	j.outage = outages.Sum(own, within)
 	if !set.WithoutPlanned {
 		return nil
 	}
 	planned, err := s.plannedHarm(ctx, set.subject(), own, within)
 	for i := range j.steps {
-		j.caveats.Planned += planned.takeFrom(&j.steps[i].ObjectiveCounts, outages.Span{Since: edges[i], Until: edges[i+1]})
+		j.caveats.Planned += planned.takeFrom(&j.steps[i].ObjectiveCounts, timerange.Span{Since: edges[i], Until: edges[i+1]})
 	}
 	return err
 }

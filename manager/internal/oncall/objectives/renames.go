@@ -11,6 +11,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
 // A renamed service counts in a new group. This file gives that group the settings and the traffic of its former
@@ -133,7 +134,7 @@ func (h inheritedHistory) Coverage(ctx context.Context, g binnacle.Group, since,
 	slices.SortFunc(spans, func(a, b [2]time.Time) int { return a[0].Compare(b[0]) })
 	for _, span := range spans {
 		if last := len(all.Spans) - 1; last >= 0 && !span[0].After(all.Spans[last][1]) {
-			all.Spans[last][1] = later(all.Spans[last][1], span[1])
+			all.Spans[last][1] = timerange.Later(all.Spans[last][1], span[1])
 		} else {
 			all.Spans = append(all.Spans, span)
 		}

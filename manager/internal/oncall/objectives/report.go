@@ -9,9 +9,9 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/verdicts"
-	"github.com/binnacle-project/binnacle/manager/internal/oncall/outages"
 )
 
 // maxListed bounds each list of a report.
@@ -94,7 +94,7 @@ func (s *Service) reportOfSetting(ctx context.Context, set setting) (api.BudgetR
 	}
 	for i := range report.Course {
 		step := &report.Course[i]
-		planned.takeFrom(&step.ObjectiveCounts, outages.Span{Since: step.Time, Until: step.Time.Add(durationOf(report.Step))})
+		planned.takeFrom(&step.ObjectiveCounts, timerange.Span{Since: step.Time, Until: step.Time.Add(durationOf(report.Step))})
 	}
 	turned, err := verdicts.Backend4xxs(ctx, r.store, []verdicts.Subject{set.subject()}, r.since, r.until)
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/alerting"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/outages"
@@ -35,7 +36,7 @@ func slowWindowStart(now time.Time) time.Time { return now.Add(-slowWindow).Trun
 // slowBurns returns a line for each objective that burns slowly. before has the last ones.
 func (s *Service) slowBurns(ctx context.Context, list []api.Objective, before []api.Trouble) (lines []api.Trouble, _ error) {
 	now := time.Now()
-	window := outages.Span{Since: slowWindowStart(now), Until: now}
+	window := timerange.Span{Since: slowWindowStart(now), Until: now}
 	var all episodes
 	for i := range list {
 		o := &list[i]
@@ -71,8 +72,8 @@ func (s *Service) slowBurns(ctx context.Context, list []api.Objective, before []
 }
 
 // unexplainedTime returns the part of a window in which neither an incident nor a silence explains bad requests.
-func (s *Service) unexplainedTime(o *api.Objective, own []outages.Episode, window outages.Span) outages.Spans {
-	explained := []outages.Span{{Since: window.Until.Add(-explainedWithin), Until: window.Until}}
+func (s *Service) unexplainedTime(o *api.Objective, own []outages.Episode, window timerange.Span) timerange.Spans {
+	explained := []timerange.Span{{Since: window.Until.Add(-explainedWithin), Until: window.Until}}
 	for _, e := range own {
 		if e.Kind != api.IncidentNoTraffic {
 			explained = append(explained, e.Spans.Hull().Widened(time.Minute))
@@ -91,14 +92,14 @@ func (s *Service) unexplainedTime(o *api.Objective, own []outages.Episode, windo
 		harm.Kind = api.IncidentBurn
 		explained = append(explained, s.history.Held(&harm, window)...)
 	}
-	return outages.Spans{window}.Without(explained...)
+	return timerange.Spans{window}.Without(explained...)
 }
 
 // badWithin counts the bad requests of an objective in some spans.
-func (s *Service) badWithin(ctx context.Context, o *api.Objective, spans outages.Spans) (n uint64, _ error) {
+func (s *Service) badWithin(ctx context.Context, o *api.Objective, spans timerange.Spans) (n uint64, _ error) {
 	if !o.InManager {
 		err := s.o.Store.ScanVerdicts(ctx, o.ObjectiveID, consumers.BadSteps, cmp.Or(spans.Hull().Since, time.Now()), func(v consumers.Verdicts) {
-			if len(spans.Within(outages.Span{Since: v.Time, Until: v.Time.Add(usage.Step)})) > 0 {
+			if len(spans.Within(timerange.Span{Since: v.Time, Until: v.Time.Add(usage.Step)})) > 0 {
 				n += v.Bad()
 			}
 		})

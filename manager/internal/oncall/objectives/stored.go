@@ -10,10 +10,10 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/traffic"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/verdicts"
-	"github.com/binnacle-project/binnacle/manager/internal/oncall/outages"
 )
 
 // This file reads verdicts from the store of traffic, with all that they lack.
@@ -38,8 +38,8 @@ func (s *Service) storedRange(since, until time.Time) (storedRange, error) {
 	}
 	r.store = inheritedHistory{store, s.o.Services().Heirs()}
 	r.since = r.align(since)
-	r.until = r.align(earlier(until, time.Now().Add(tally.Step)))
-	r.until = later(r.until, r.since.Add(store.Resolution(r.since))) // A range within one step stands for it.
+	r.until = r.align(timerange.Earlier(until, time.Now().Add(tally.Step)))
+	r.until = timerange.Later(r.until, r.since.Add(store.Resolution(r.since))) // A range within one step stands for it.
 	return r, nil
 }
 
@@ -50,7 +50,7 @@ func (s *Service) reportedRange(since, until time.Time) (storedRange, error) {
 	if err != nil {
 		return r, err
 	}
-	from, to := r.nearest(since), r.nearest(earlier(until, time.Now().Add(tally.Step)))
+	from, to := r.nearest(since), r.nearest(timerange.Earlier(until, time.Now().Add(tally.Step)))
 	if from.Before(to) {
 		r.since, r.until = from, to
 		r.hasUTCDays = r.store.Resolution(since) >= day && from.After(since)
@@ -65,14 +65,14 @@ func (r storedRange) nearest(t time.Time) time.Time {
 	return r.align(t)
 }
 
-func (r storedRange) span() outages.Span { return outages.Span{Since: r.since, Until: r.until} }
+func (r storedRange) span() timerange.Span { return timerange.Span{Since: r.since, Until: r.until} }
 
 func (r storedRange) align(t time.Time) time.Time { return t.Truncate(r.store.Resolution(t)) }
 
 // hours returns the edges of the range's hours, or of its days where only those are kept.
 func (r storedRange) hours() []time.Time {
 	edges := []time.Time{r.since}
-	edge := later(r.since, r.store.Since().Truncate(day).Add(-day)) // A range may begin in 1970.
+	edge := timerange.Later(r.since, r.store.Since().Truncate(day).Add(-day)) // A range may begin in 1970.
 	for {
 		length := max(r.store.Resolution(edge), time.Hour)
 		edge = edge.Truncate(length).Add(length)
@@ -96,7 +96,7 @@ func (r storedRange) hasBegun(g binnacle.Group) bool {
 // gaps says what the counts of a group lack.
 func (r storedRange) gaps(g binnacle.Group) api.Period {
 	late := r.store.IncompleteSinceFunc(func(own binnacle.Group) bool { return own == g })
-	p := r.reader.GapsOf(g, r.since, earlier(r.until, time.Now()), late)
+	p := r.reader.GapsOf(g, r.since, timerange.Earlier(r.until, time.Now()), late)
 	for _, former := range r.store.formerOf(g) {
 		before := r.reader.GapsOf(former, r.since, p.Until, time.Time{})
 		// The gaps of the whole cluster are there already.
@@ -104,11 +104,11 @@ func (r storedRange) gaps(g binnacle.Group) api.Period {
 		p.MoreGaps += before.MoreGaps
 		p.Final = p.Final && before.Final
 		if since := before.IncompleteSince; !since.IsZero() {
-			p.IncompleteSince = earlier(cmp.Or(p.IncompleteSince, since), since)
+			p.IncompleteSince = timerange.Earlier(cmp.Or(p.IncompleteSince, since), since)
 		}
 	}
 	// An older version has counted these times elsewhere.
-	for _, part := range r.store.Elsewhere(later(r.since, r.firstExport(g)), r.until) {
+	for _, part := range r.store.Elsewhere(timerange.Later(r.since, r.firstExport(g)), r.until) {
 		p.Gaps = append(p.Gaps, api.UsageGap{Since: part[0].UTC(), Until: part[1].UTC(), Cause: api.GapMissing, Group: g})
 		if p.IncompleteSince.IsZero() || part[0].Before(p.IncompleteSince) {
 			p.IncompleteSince = part[0].UTC()
@@ -126,14 +126,14 @@ type reports struct {
 }
 
 func (r storedRange) reports(ctx context.Context, g binnacle.Group) (reports, error) {
-	coverage, err := r.store.Coverage(ctx, g, later(r.since, r.align(r.store.Since().Add(-day))), r.until)
+	coverage, err := r.store.Coverage(ctx, g, timerange.Later(r.since, r.align(r.store.Since().Add(-day))), r.until)
 	all := reports{isEstimate: coverage.IsEstimate, first: r.firstExport(g)}
 	for _, span := range coverage.Spans {
 		all.spans = append(all.spans, consumers.Span{From: span[0], To: span[1]})
 	}
 	// The first export also has the time since its gateway started.
 	if len(all.spans) > 0 && all.spans[0].From.Sub(all.first) <= tally.FirstExportSlack {
-		all.spans[0].From = earlier(all.spans[0].From, all.first)
+		all.spans[0].From = timerange.Earlier(all.spans[0].From, all.first)
 	}
 	return all, err
 }
@@ -164,7 +164,7 @@ func (all deliveries) of(g binnacle.Group) delivery {
 // caveats returns those that follow from the range, and from the verdicts of the steps that end at some edges.
 func (r storedRange) caveats(of reports, steps []verdicts.Counts, ends []time.Time) api.Caveats {
 	c := api.Caveats{UnreportedEstimated: of.isEstimate}
-	c.UTCDays = r.hasUTCDays || r.store.Resolution(later(r.since, of.first)) >= day
+	c.UTCDays = r.hasUTCDays || r.store.Resolution(timerange.Later(r.since, of.first)) >= day
 	if of.first.Sub(r.since) > tally.FirstExportSlack {
 		c.DataSince = of.first.UTC()
 	}
@@ -239,9 +239,9 @@ func (r storedRange) judgeGroup(ctx context.Context, g binnacle.Group, latest de
 	if isRecent {
 		patience = latest.patience
 	}
-	j.silence = r.silenceOf(g, j.reports.spans, later(r.since, j.reports.first), j.period.Until, patience)
+	j.silence = r.silenceOf(g, j.reports.spans, timerange.Later(r.since, j.reports.first), j.period.Until, patience)
 	if spans := j.reports.spans; len(spans) > 0 {
-		last := later(spans[len(spans)-1].To, latest.newest)
+		last := timerange.Later(spans[len(spans)-1].To, latest.newest)
 		j.hasStopped = j.period.Until.Sub(last) > latest.patience
 	}
 	kept := r.store.Since()

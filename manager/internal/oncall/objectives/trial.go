@@ -44,9 +44,9 @@ func (s *Service) try(ctx context.Context, set setting, zone *time.Location) (tr
 
 // withMidnights adds to some edges the stored ones that are nearest to each midnight of a zone.
 func (r storedRange) withMidnights(edges []time.Time, zone *time.Location) []time.Time {
-	first := later(r.since, r.store.Since().Add(-2*day)) // A range may begin in 1970.
+	first := timerange.Later(r.since, r.store.Since().Add(-2*day)) // A range may begin in 1970.
 	for midnight := timerange.EndOfStep(first.In(zone), day); midnight.Before(r.until); midnight = timerange.EndOfStep(midnight, day) {
-		edges = append(edges, earlier(later(r.nearest(midnight), r.since), r.until))
+		edges = append(edges, timerange.Earlier(timerange.Later(r.nearest(midnight), r.since), r.until))
 	}
 	slices.SortFunc(edges, time.Time.Compare)
 	return slices.CompactFunc(edges, time.Time.Equal)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
 // An Episode is harm with one cause in one group.
@@ -16,13 +17,13 @@ type Episode struct {
 	api.Incident
 	Group binnacle.Group
 	// Spans has its time without its pauses. It is not empty.
-	Spans Spans
+	Spans timerange.Spans
 	// Slow is the part of Requests that was only served late.
 	Slow uint64
 	// IsSilent says that no gateway has reported, and IsLasting that it has not ended.
 	IsSilent, IsLasting bool
 	// Planned has the windows in which it was planned. They can reach beyond it.
-	Planned Spans
+	Planned timerange.Spans
 }
 
 // IsOutage reports whether requests have failed, were abandoned or refused, or did not arrive, and that was critical.
@@ -32,8 +33,8 @@ func (e *Episode) IsOutage() bool {
 
 // Sum returns the time in outage of some episodes within a range. Overlaps count once, and as unplanned if any of
 // them is.
-func Sum(episodes []Episode, within Span) api.Outage {
-	var all, unplanned, seen []Span
+func Sum(episodes []Episode, within timerange.Span) api.Outage {
+	var all, unplanned, seen []timerange.Span
 	for i := range episodes {
 		e := &episodes[i]
 		if !e.IsOutage() {
@@ -47,8 +48,8 @@ func Sum(episodes []Episode, within Span) api.Outage {
 		}
 	}
 	// Any outage must show, however short it was.
-	seconds := func(spans []Span) float64 {
-		return (Union(spans...).Length() + time.Second - 1).Truncate(time.Second).Seconds()
+	seconds := func(spans []timerange.Span) float64 {
+		return (timerange.Union(spans...).Length() + time.Second - 1).Truncate(time.Second).Seconds()
 	}
 	total := seconds(all)
 	return api.Outage{Seconds: total, Planned: total - seconds(unplanned), Silent: total - seconds(seen)}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
 // TestSumAgreesWithCountingSeconds draws episodes that overlap, pause and outlast their plans.
@@ -15,15 +16,15 @@ func TestSumAgreesWithCountingSeconds(t *testing.T) {
 
 	rng := rand.New(rand.NewPCG(1, 2))
 	at := func(second int) time.Time { return time.Unix(int64(1e9+second), 0) }
-	draw := func(most int) (spans []Span) {
+	draw := func(most int) (spans []timerange.Span) {
 		for range rng.IntN(most + 1) {
 			start := rng.IntN(seconds)
-			spans = append(spans, Span{at(start), at(start + rng.IntN(60))})
+			spans = append(spans, timerange.Span{Since: at(start), Until: at(start + rng.IntN(60))})
 		}
 		return spans
 	}
-	has := func(spans []Span, second int) bool {
-		return slices.ContainsFunc(spans, func(s Span) bool { return !at(second).Before(s.Since) && at(second).Before(s.Until) })
+	has := func(spans []timerange.Span, second int) bool {
+		return slices.ContainsFunc(spans, func(s timerange.Span) bool { return !at(second).Before(s.Since) && at(second).Before(s.Until) })
 	}
 	for range 500 {
 		episodes := make([]Episode, rng.IntN(5))
@@ -32,7 +33,7 @@ func TestSumAgreesWithCountingSeconds(t *testing.T) {
 			e.Kind = []api.IncidentKind{api.IncidentFailing, api.IncidentNoTraffic, api.IncidentSlow}[rng.IntN(3)]
 			e.Severity = []api.Severity{api.Critical, api.Critical, api.Warning}[rng.IntN(3)]
 			e.IsSilent = e.Kind == api.IncidentNoTraffic && rng.IntN(2) == 0
-			e.Spans, e.Planned = Union(draw(3)...), Union(draw(2)...)
+			e.Spans, e.Planned = timerange.Union(draw(3)...), timerange.Union(draw(2)...)
 		}
 		var want api.Outage
 		for second := 20; second < seconds; second++ {
@@ -48,7 +49,7 @@ func TestSumAgreesWithCountingSeconds(t *testing.T) {
 				}
 			}
 		}
-		if got := Sum(episodes, Span{at(20), at(seconds)}); got != want {
+		if got := Sum(episodes, timerange.Span{Since: at(20), Until: at(seconds)}); got != want {
 			t.Fatalf("got %v; want %v for %+v", got, want, episodes)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/outages"
 )
 
@@ -67,21 +68,21 @@ func (p saved) precedes(in *api.Incident) bool {
 func (p saved) blur() time.Duration { return max(p.Interval, tally.Step) }
 
 // windows returns those that overlap a range.
-func (s *silence) windows(within outages.Span) (all []outages.Span) {
+func (s *silence) windows(within timerange.Span) (all []timerange.Span) {
 	for at := within.Since; ; {
 		w, isLeft := s.window(at)
 		if !isLeft || !w.From.Before(within.Until) {
 			return all
 		}
-		all = append(all, outages.Span{Since: w.From, Until: w.Until})
+		all = append(all, timerange.Span{Since: w.From, Until: w.Until})
 		at = w.Until
 	}
 }
 
 // Planned returns the windows in which an episode was planned.
-func (s *Store) Planned(e *outages.Episode) outages.Spans {
+func (s *Store) Planned(e *outages.Episode) timerange.Spans {
 	harm := e.Spans.Hull()
-	var planned []outages.Span
+	var planned []timerange.Span
 	add := func(one silence) {
 		p := one.asSaved()
 		if p.IsLong || !harm.Since.Before(one.EndsAt) || !p.precedes(&e.Incident) {
@@ -109,18 +110,18 @@ func (s *Store) Planned(e *outages.Episode) outages.Spans {
 	for _, one := range s.pastPlans.All() {
 		add(one)
 	}
-	return outages.Union(planned...)
+	return timerange.Union(planned...)
 }
 
 // Held returns the times of a range in which any silence fits some harm.
-func (s *Store) Held(harm *api.Incident, within outages.Span) outages.Spans {
-	var held []outages.Span
+func (s *Store) Held(harm *api.Incident, within timerange.Span) timerange.Spans {
+	var held []timerange.Span
 	for one := range s.all {
 		if windows := one.windows(within); windows != nil && s.fits(&one, subjectOfHarm(harm)) {
 			held = append(held, windows...)
 		}
 	}
-	return outages.Union(held...)
+	return timerange.Union(held...)
 }
 
 // subjectOfHarm returns a subject that has only what in says, and so stays the same after the incident has ended.

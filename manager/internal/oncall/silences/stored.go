@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/storage/mirror"
 )
 
@@ -56,7 +57,7 @@ func (s *silence) compile() (err error) {
 func (s *silence) window(t time.Time) (api.SilenceWindow, bool) {
 	w := api.SilenceWindow{From: s.StartsAt, Until: s.EndsAt}
 	if s.schedule != nil {
-		next := s.schedule.next(slices.MaxFunc([]time.Time{t, s.StartsAt}, time.Time.Compare))
+		next := s.schedule.next(timerange.Later(t, s.StartsAt))
 		if next.From.After(w.From) {
 			w.From = next.From
 		}

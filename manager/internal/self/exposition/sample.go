@@ -53,6 +53,9 @@ func (s sample) label(name string) string {
 	return ""
 }
 
+// Escape returns the value of a label as it stands between quotes in the text format.
+func Escape(value string) string { return valueEscaper.Replace(strings.ToValidUTF8(value, "\uFFFD")) }
+
 var valueEscaper = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
 
 // String returns the line in the text format.
@@ -62,7 +65,7 @@ func (s sample) String() string {
 	}
 	pairs := make([]string, len(s.labels))
 	for i, l := range s.labels {
-		pairs[i] = l.name + `="` + valueEscaper.Replace(strings.ToValidUTF8(l.value, "\uFFFD")) + `"`
+		pairs[i] = l.name + `="` + Escape(l.value) + `"`
 	}
 	return s.name + "{" + strings.Join(pairs, ",") + "} " + s.value + "\n"
 }

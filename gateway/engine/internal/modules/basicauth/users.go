@@ -1,18 +1,16 @@
 package basicauth
 
 import (
-	"bytes"
 	"cmp"
-	"encoding/binary"
 	"maps"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"unicode/utf16"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
 	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
+	"github.com/binnacle-project/binnacle/internal/storage/textfile"
 )
 
 // bcryptHash matches a hash with a cost up to 17, the highest of htpasswd. Each further step would
@@ -53,8 +51,9 @@ func readUsers(env *module.Env, path string, c shape) map[string]string {
 // As in Apache and nginx, a third field is a comment, and the first line of a user counts.
 func parseHtpasswd(text []byte) (hashes map[string]string, badLine int) {
 	hashes = map[string]string{}
-	for i, line := range strings.Split(decode(text), "\n") {
-		if line = strings.Trim(line, " \t\r\ufeff"); line == "" || line[0] == '#' {
+	for i, line := range strings.Split(string(textfile.Decode(text)), "\n") {
+		line = strings.TrimSpace(line)
+		if line == "" || line[0] == '#' {
 			continue
 		}
 		who, hash, _ := strings.Cut(line, ":")
@@ -67,16 +66,4 @@ func parseHtpasswd(text []byte) (hashes map[string]string, badLine int) {
 		hashes[who] = cmp.Or(hashes[who], hash)
 	}
 	return hashes, 0
-}
-
-// decode converts the UTF-16 that a redirection in Windows PowerShell writes.
-func decode(text []byte) string {
-	if !bytes.HasPrefix(text, []byte{0xff, 0xfe}) {
-		return string(text)
-	}
-	units := make([]uint16, len(text)/2)
-	for i := range units {
-		units[i] = binary.LittleEndian.Uint16(text[2*i:])
-	}
-	return string(utf16.Decode(units))
 }

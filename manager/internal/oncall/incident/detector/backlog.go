@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
@@ -16,8 +17,8 @@ type lateHarm struct{ first, last time.Time }
 
 // with returns h extended by a report. One that makes up for lost reports stands for all their intervals.
 func (h lateHarm) with(p *report) lateHarm {
-	first := harm.Earliest(p.since.Add(harm.ExportInterval), p.until)
-	return lateHarm{harm.Earliest(cmp.Or(h.first, first), first), harm.Latest(h.last, p.until)}
+	first := timerange.Earlier(p.since.Add(harm.ExportInterval), p.until)
+	return lateHarm{timerange.Earlier(cmp.Or(h.first, first), first), timerange.Later(h.last, p.until)}
 }
 
 func (h lateHarm) hasEndOf(p *report) bool { return !p.until.Before(h.first) && !p.until.After(h.last) }

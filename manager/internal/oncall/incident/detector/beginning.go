@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
@@ -39,7 +40,7 @@ func (w *window) beginningAt(p part) (b harm.Beginning) {
 		if r.Share() <= p.usual {
 			continue
 		}
-		b.Since = harm.Earliest(cmp.Or(b.Since, report.since), report.since)
+		b.Since = timerange.Earlier(cmp.Or(b.Since, report.since), report.since)
 		r = r.Plus(sums[report.revision])
 		sums[report.revision] = r
 		if r.Harmed < minReportHarmed || r.Above(p.usual) < harm.PartEvidence/2 || r.Share() < p.Share()/maxDilution {

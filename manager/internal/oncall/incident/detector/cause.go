@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
@@ -95,7 +96,7 @@ func (c *cause) begin(s *harm.Symptom, now time.Time) {
 	c.statuses = map[*profile]int{}
 	c.usualAt = map[*profile]float64{}
 	c.beginning.Since = cmp.Or(c.beginning.Since, c.Onset.Add(-harm.ReportDelay))
-	c.beginning.Seen = harm.Latest(c.beginning.Seen, c.Onset)
+	c.beginning.Seen = timerange.Later(c.beginning.Seen, c.Onset)
 	c.spread = c.beginning.Since
 	c.forget()
 }
@@ -159,7 +160,7 @@ func (c *cause) count(p *report, r *row) {
 		case p.since.Before(c.until) || c.recovery == 0: // later ones are the usual failures
 			c.noteHarm(p)
 		default:
-			c.relapse = harm.Latest(c.relapse, p.until)
+			c.relapse = timerange.Later(c.relapse, p.until)
 		}
 		if c.Symptom.Class == harm.Slow {
 			c.octaves[r.endpoint] = c.octaves[r.endpoint].Times(octaveDecay).Plus(harm.Ratio{Requests: r.n, Harmed: r.n * float64(r.octave)})
@@ -167,7 +168,7 @@ func (c *cause) count(p *report, r *row) {
 	}
 	c.step = c.step.Plus(add)
 	c.all = c.all.Plus(add)
-	c.heard[p.node] = harm.Earliest(cmp.Or(c.heard[p.node], p.since), p.since)
+	c.heard[p.node] = timerange.Earlier(cmp.Or(c.heard[p.node], p.since), p.since)
 	if p.isLong() {
 		c.lagging[p.node] = p.until
 	}
@@ -220,8 +221,8 @@ func (c *cause) noteHarm(p *report) {
 	if p.isLate {
 		c.madeUp = min(max(c.madeUp, p.until.Sub(p.since).Seconds()), c.unseen)
 	}
-	c.firstEnd = harm.Earliest(cmp.Or(c.firstEnd, p.until), p.until)
-	c.last = harm.Latest(c.last, p.until)
+	c.firstEnd = timerange.Earlier(cmp.Or(c.firstEnd, p.until), p.until)
+	c.last = timerange.Later(c.last, p.until)
 }
 
 // hits reports whether a subject has a fair part of the harm, and not only its usual failures.

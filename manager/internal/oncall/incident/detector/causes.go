@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
@@ -21,7 +22,7 @@ func (d *Detector) IsRevoked(f *harm.Finding, now time.Time) bool {
 		d.mu.Lock()
 		if p := d.judge.group(group).profiles[harm.Subject{Group: group, Consumer: digest}]; p != nil {
 			name = p.name
-			since = harm.Earliest(since, p.Admitted) // it may have been revoked in a pause
+			since = timerange.Earlier(since, p.Admitted) // it may have been revoked in a pause
 		}
 		d.mu.Unlock()
 		if name == "" || !d.o.Revoked(group, name, since.Add(-established)) {
@@ -66,7 +67,7 @@ func (d *Detector) Resume(recorded harm.Cause, harmed float64, written, now time
 	c.begin(d.judge.intern(c.Symptom), now)
 	c.recent = harm.Ratio{Requests: resumedRequests, Harmed: resumedRequests * c.Share}
 	if c.Rate == 0 { // Its harm may have ended before this start.
-		c.last = cmp.Or(c.IdleSince, harm.Latest(c.Onset, written.Add(-harm.ReportDelay)))
+		c.last = cmp.Or(c.IdleSince, timerange.Later(c.Onset, written.Add(-harm.ReportDelay)))
 	}
 	if c.Rate > 0 {
 		c.recent = harm.Ratio{Requests: resumedRequests * (1 - c.Share), Harmed: resumedRequests}

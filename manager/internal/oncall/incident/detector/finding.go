@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
@@ -26,7 +27,7 @@ func (c *cause) finding(g *group) harm.Finding {
 	f.MayBeCritical = !c.mayBeClump && c.injury(g) != nuisance
 	f.IsImminent = c.isImminent && !c.Critical
 	if c.isServedAgain() {
-		f.CalmSince = harm.Latest(c.last, c.relapse)
+		f.CalmSince = timerange.Later(c.last, c.relapse)
 	}
 	f.IsLate = c.late > harm.Majority*c.harmed
 	f.IsRestored = c.unseen > 0 && c.harmed == c.late

@@ -9,6 +9,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
@@ -229,7 +230,7 @@ func (j *judge) observe(x *tally.Export, now time.Time) {
 	j.splitter.holdLatency()
 	g.round.reports = append(g.round.reports, p)
 
-	seconds := max(0, x.Until.Sub(harm.Latest(x.Since, s.until)).Seconds())
+	seconds := max(0, x.Until.Sub(timerange.Later(x.Since, s.until)).Seconds())
 	// The export after a gap covers no time. Its requests follow, from a spool or once the store has waited for one.
 	fillsGap := wasOvertaken || x.Until.Equal(s.gapEnd)
 	if !x.Until.After(x.Since) {
@@ -240,7 +241,7 @@ func (j *judge) observe(x *tally.Export, now time.Time) {
 	} else if s.until.Sub(x.Until) > time.Minute { // its clock was set back
 		s.until = x.Until
 	}
-	s.until = harm.Latest(s.until, x.Until)
+	s.until = timerange.Later(s.until, x.Until)
 	s.heard = now
 	s.usage = nil
 	if p.node != nil {

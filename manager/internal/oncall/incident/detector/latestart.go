@@ -7,6 +7,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
@@ -46,7 +47,7 @@ func (g *group) countIdle() {
 // findLateStart begins an absence in a group that is idle, although earlier days were busy all through the last lateAfter.
 func (d *Detector) findLateStart(ctx context.Context, g *group, now time.Time) error {
 	d.mu.Lock()
-	idle, began := g.idle, harm.Latest(g.First, g.Changed)
+	idle, began := g.idle, timerange.Later(g.First, g.Changed)
 	isDue := idle.Seconds >= lateAfter.Seconds() && now.Sub(idle.compared) >= startStep
 	if isDue {
 		g.idle.compared = now
@@ -74,7 +75,7 @@ func (d *Detector) earlierRate(ctx context.Context, g *group, began, now time.Ti
 	for ago := 1; ago <= lookBack && len(rates) < likeDays; ago++ {
 		end := now.AddDate(0, 0, -ago).Truncate(startStep)
 		start := end.Add(-lateAfter)
-		if !sameKind(end, now) || start.Before(harm.Latest(began, store.Since())) || store.Resolution(start) > startStep {
+		if !sameKind(end, now) || start.Before(timerange.Later(began, store.Since())) || store.Resolution(start) > startStep {
 			continue
 		}
 		edges := []time.Time{start, start.Add(startStep), end.Add(-startStep), end}

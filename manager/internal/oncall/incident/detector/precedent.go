@@ -9,6 +9,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
@@ -83,7 +84,7 @@ func (d *Detector) recursAt(ctx context.Context, f *harm.Finding, place harm.Hit
 	if class != harm.Missing && place.Requests < minRate { // the last ones may have too few requests to tell
 		hoursBack = thinLookBack
 	}
-	edges := []time.Time{harm.Latest(now.Add(-(lookBack+1)*harm.Day).Truncate(harm.Day), store.Since())}
+	edges := []time.Time{timerange.Later(now.Add(-(lookBack+1)*harm.Day).Truncate(harm.Day), store.Since())}
 	all := occasions(f.Onset, now, hoursBack)
 	for i := range all {
 		o := &all[i]

@@ -7,6 +7,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
@@ -66,12 +67,12 @@ func (d *Detector) recall(ctx context.Context, g *group, now time.Time) error {
 	var week tally.Tally
 	var err error
 	if isNew && g.First.IsZero() {
-		q.Since = harm.Latest(hour.Add(-daysPerWeek*harm.Day), store.Since())
+		q.Since = timerange.Later(hour.Add(-daysPerWeek*harm.Day), store.Since())
 		q.Until = now.Add(-harm.BlockLength)
 		q.Reasons = true
 		q.Latency = true
 		for _, c := range g.causes { // those that a restart has continued
-			q.Until = harm.Earliest(q.Until, c.beginning.Since)
+			q.Until = timerange.Earlier(q.Until, c.beginning.Since)
 		}
 		week, err = d.reader().Read(ctx, q)
 	}
@@ -153,7 +154,7 @@ type hourRate struct {
 func (p *profile) earlierOf(hour time.Time, days []map[harm.Subject]float64, starts []time.Time) hourRate {
 	var rates []float64
 	for i, start := range starts {
-		if !p.First.IsZero() && !start.Before(harm.Latest(p.First, p.Changed)) {
+		if !p.First.IsZero() && !start.Before(timerange.Later(p.First, p.Changed)) {
 			rates = append(rates, days[i][p.Subject])
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
@@ -35,7 +36,7 @@ func (c *cause) hasRecoveredInThinTraffic(now time.Time) bool {
 	const maxShare = 0.96
 
 	evidence := -c.spared * math.Log(1-min(c.Share, maxShare))
-	return c.Share >= harm.Majority && evidence >= recoveryEvidence && now.Sub(harm.Latest(c.until, c.last)) >= time.Minute
+	return c.Share >= harm.Majority && evidence >= recoveryEvidence && now.Sub(timerange.Later(c.until, c.last)) >= time.Minute
 }
 
 // follow takes the requests since the last tick, and ends the cause after enough that went well.
@@ -98,7 +99,7 @@ func (c *cause) follow(g *group, now time.Time) {
 	harmful = max(harmful, c.Usual+(1-c.Usual)/headroomParts)
 	if c.recovery = max(0, c.recovery+step.Evidence(c.Usual, harmful)); c.recovery == 0 && step.Requests > 0 {
 		c.until = now
-		c.last = harm.Latest(c.last, c.relapse)
+		c.last = timerange.Later(c.last, c.relapse)
 		c.assess(g)
 	}
 	// Strangers may go on being rejected when the clients are back.
@@ -134,7 +135,7 @@ func (c *cause) follow(g *group, now time.Time) {
 func (c *cause) hasOnlyUsualLeft(now time.Time, patience float64) bool {
 	const minCalm = 2 * time.Minute
 
-	calm := now.Sub(harm.Latest(c.last, c.relapse))
+	calm := now.Sub(timerange.Later(c.last, c.relapse))
 	return c.Place.IsGroup() && c.Symptom.IsClientStatus() && !c.last.IsZero() && calm > minCalm && calm.Seconds() > patience
 }
 

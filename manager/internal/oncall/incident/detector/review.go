@@ -3,6 +3,7 @@ package detector
 import (
 	"time"
 
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
@@ -17,7 +18,7 @@ func (j *judge) review(g *group, c *cause, now time.Time) {
 		return // a silence has no requests to explain
 	}
 	enough := time.Duration(float64(now.Sub(c.Onset)) * min(1, reviewedHarm/max(c.all.Harmed, 1)))
-	w := j.window(g, c.symptom, harm.Latest(c.Onset, now.Add(-max(harm.BlockLength, enough))))
+	w := j.window(g, c.symptom, timerange.Later(c.Onset, now.Add(-max(harm.BlockLength, enough))))
 	all, _ := w.requests(c.Place)
 	current := harm.Ratio{Requests: all, Harmed: w.sum(c.Place, anyRow)}
 	if c.mayBeStrangers() && w.hasShrunk(c, current) {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
@@ -48,7 +49,7 @@ func (j *judge) closeRound(g *group, now time.Time) bool {
 	for j.rows > maxRows {
 		j.dropReport(j.largestGroup())
 	}
-	*r = round{mark: harm.Latest(r.mark, now.Add(-harm.Tick).Truncate(harm.ExportInterval)).Add(harm.ExportInterval)}
+	*r = round{mark: timerange.Later(r.mark, now.Add(-harm.Tick).Truncate(harm.ExportInterval)).Add(harm.ExportInterval)}
 	return true
 }
 

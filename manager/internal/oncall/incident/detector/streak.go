@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
@@ -39,7 +40,7 @@ type streak struct {
 func (p *profile) noteResult(of *report, r *row) {
 	switch s := r.symptom; {
 	case s == nil || s.IsServed():
-		p.Served = harm.Latest(p.Served, of.until)
+		p.Served = timerange.Later(p.Served, of.until)
 		p.Streak.interrupt(of)
 	case s.Class == harm.Failed:
 		p.Streak.add(of, r)
@@ -58,7 +59,7 @@ func (s *streak) add(p *report, r *row) {
 	}
 	s.Failures += r.n
 	s.newest += r.n
-	s.Until = harm.Latest(s.Until, p.until)
+	s.Until = timerange.Later(s.Until, p.until)
 	s.symptom = r.symptom
 }
 
@@ -149,7 +150,7 @@ func (c *cause) hasMoved() bool {
 // does not matter that others have had no request, because their first harmed one undoes this.
 func (c *cause) isServedAgain() bool {
 	for p := range c.harmedEndpoints {
-		if p.Served.After(harm.Latest(c.last, c.relapse)) && !c.isUsualAt(p, c.subjects[p]) {
+		if p.Served.After(timerange.Later(c.last, c.relapse)) && !c.isUsualAt(p, c.subjects[p]) {
 			return true
 		}
 	}

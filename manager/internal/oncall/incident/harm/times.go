@@ -16,19 +16,3 @@ const (
 	// BlockLength is the time within which requests are not taken to be independent.
 	BlockLength = 30 * time.Second
 )
-
-// Latest returns the later of two times.
-func Latest(a, b time.Time) time.Time {
-	if b.After(a) {
-		return b
-	}
-	return a
-}
-
-// Earliest returns the earlier of two times.
-func Earliest(a, b time.Time) time.Time {
-	if b.Before(a) {
-		return b
-	}
-	return a
-}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
@@ -88,7 +89,7 @@ func (r *Record) Continues(old *Record) bool {
 func (r *Record) succeed(last *Record) *Record {
 	if !r.Continues(last) {
 		if r.Group == last.Group {
-			r.Since = harm.Latest(r.Since, last.Until) // a line can come back with the start that it had
+			r.Since = timerange.Later(r.Since, last.Until) // a line can come back with the start that it had
 		}
 		return nil
 	}
@@ -249,8 +250,8 @@ func (r *Record) takeCounts(from *Record) {
 		}
 	}
 	r.Returns = max(r.Returns, from.Returns)
-	r.AllClear = harm.Latest(r.AllClear, from.AllClear)
-	r.Relapsed = harm.Latest(r.Relapsed, from.Relapsed)
+	r.AllClear = timerange.Later(r.AllClear, from.AllClear)
+	r.Relapsed = timerange.Later(r.Relapsed, from.Relapsed)
 	if len(from.Pauses) > len(r.Pauses) {
 		r.Pauses = from.Pauses
 	}
@@ -282,7 +283,7 @@ func (r *Record) Subjects() []string {
 
 // End sets the end of an incident, and puts its sentence into the past.
 func (r *Record) End(at time.Time) {
-	r.Until = harm.Latest(at.UTC(), r.Since.Add(time.Second))
+	r.Until = timerange.Later(at.UTC(), r.Since.Add(time.Second))
 	if r.FormerOrigins != nil {
 		r.Origins = r.FormerOrigins
 		r.FormerOrigins = nil

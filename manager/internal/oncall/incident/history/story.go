@@ -8,6 +8,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/alerting"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
 )
@@ -51,8 +52,8 @@ func Combine(parts []Record) Record {
 		r.Summary = append(slices.Clip(r.Summary), api.Phrase{Text: " Also: " + strings.Join(others, "; ") + "."})
 	}
 	for _, p := range parts {
-		r.Since = harm.Earliest(r.Since, p.Since)
-		r.Counted = harm.Latest(r.Counted, p.Counted)
+		r.Since = timerange.Earlier(r.Since, p.Since)
+		r.Counted = timerange.Later(r.Counted, p.Counted)
 		r.Groups = harm.Union(r.Groups, p.Groups)
 		if alerting.Worse(p.Severity, r.Severity) {
 			r.Severity = p.Severity

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
@@ -46,7 +47,7 @@ func observations(old, r *Record, now time.Time) (list []api.TimelineEntry) {
 	case !r.Until.IsZero():
 		add(r.Until, "ended", strings.TrimSpace("The incident ended. "+r.Ending))
 	case old == nil:
-		add(harm.Latest(now, r.Since), "detected", "Detected with the severity "+string(r.Severity)+". "+what)
+		add(timerange.Later(now, r.Since), "detected", "Detected with the severity "+string(r.Severity)+". "+what)
 	case len(r.Parts) > known:
 	case !old.Until.IsZero():
 		add(now, "reopened", "The cause returned. "+what)

@@ -1,12 +1,15 @@
-package outages
+package timerange
 
 import (
 	"slices"
 	"time"
 )
 
-// A Span is the time from Since up to Until.
-type Span struct{ Since, Until time.Time }
+// A Span is the time from Since up to Until. Its JSON is stored, and is that of an api.TimeRange.
+type Span struct {
+	Since time.Time `json:"from"`
+	Until time.Time `json:"to"`
+}
 
 // Widened returns a span that begins earlier and ends later by some time.
 func (s Span) Widened(by time.Duration) Span { return Span{s.Since.Add(-by), s.Until.Add(by)} }
@@ -35,14 +38,9 @@ func (spans Spans) Within(other ...Span) Spans {
 	var common []Span
 	for _, a := range spans {
 		for _, b := range other {
-			if a.Since.After(b.Since) {
-				b.Since = a.Since
-			}
-			if a.Until.Before(b.Until) {
-				b.Until = a.Until
-			}
-			if b.Since.Before(b.Until) {
-				common = append(common, b)
+			both := Span{Later(a.Since, b.Since), Earlier(a.Until, b.Until)}
+			if both.Since.Before(both.Until) {
+				common = append(common, both)
 			}
 		}
 	}
