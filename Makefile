@@ -129,7 +129,7 @@ test-group: binaries ## Five faults of one manager in three, RUNS times each (de
 	BINNACLE_NET=1 scripts/go-test -tags nomsgpack,slow,e2e,drill -count=1 -timeout 120m -run '^TestGroupFaults$$' -v ./e2e
 
 .PHONY: lint
-lint: web/node_modules ## gofmt, go vet, staticcheck, actionlint, and the page's type check, linter and formatter.
+lint: web/node_modules ## gofmt, go vet, staticcheck, deadcode, actionlint, and the page's type check, linter and formatter.
 	@scripts/lint
 
 .PHONY: cross

@@ -95,8 +95,7 @@ func (c *Client) BackupWithKey(ctx context.Context, w io.Writer) (int64, error) 
 	return c.download(ctx, "/v1/backup?include_key=true", "the backup", w)
 }
 
-// BackupOptions select what a backup has besides the control state. An older manager ignores
-// those that it does not know.
+// BackupOptions select what a backup has besides the control state.
 type BackupOptions struct {
 	// IncludeKey adds the cluster key, and IncludeTraffic the history of traffic.
 	IncludeKey, IncludeTraffic bool

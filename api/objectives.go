@@ -96,7 +96,7 @@ type Objective struct {
 	// IncompleteSince is set if reports of the window are late or lost.
 	IncompleteSince time.Time `json:"incomplete_since,omitzero"`
 	// UncountedNodes is the number of the group's nodes that send telemetry, but count no objectives.
-	// They run an older version, another program or another file.
+	// They run another program or another file.
 	UncountedNodes int `json:"uncounted_nodes,omitempty"`
 	// Service names the services of the group with their environments, such as "shop (production)".
 	Service string `json:"service,omitempty"`

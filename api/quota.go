@@ -78,8 +78,7 @@ type QuotaResult struct {
 // QuotaPollWait is the longest that a manager holds PollQuotaOrder.
 const QuotaPollWait = 5 * time.Second
 
-// PollQuotaOrder sends the result of the last order, if any, and waits for the next. An older manager
-// responds with 404.
+// PollQuotaOrder sends the result of the last order, if any, and waits for the next.
 func (c *NodeClient) PollQuotaOrder(ctx context.Context, id binnacle.NodeID, last QuotaResult) (QuotaOrder, error) {
 	var out QuotaOrder
 	err := c.call(ctx, http.MethodPost, "/v1/nodes/"+url.PathEscape(string(id))+"/quotas", nil, last, &out)

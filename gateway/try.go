@@ -20,6 +20,7 @@ func Try(ctx context.Context, file string, r api.TryRequest) (api.TryResult, err
 	if err != nil {
 		return api.TryResult{}, err
 	}
+	defer t.Close()
 	result, err := t.Try(ctx, r)
 	for _, a := range append(referenceAdvice(source), emptyReferences(source)...) {
 		if !strings.HasPrefix(a.Path, "/endpoints/") || result.Endpoint != nil && strings.HasPrefix(a.Path, result.Endpoint.Path+"/") {
@@ -36,6 +37,7 @@ func RunExamples(ctx context.Context, file string, liveCalls bool) ([]api.Exampl
 	if err != nil {
 		return nil, err
 	}
+	defer t.Close()
 	results := t.Examples(ctx, engine.ExampleOptions{LiveCalls: liveCalls})
 	for i := range results {
 		results[i].Line, _ = source.Place(results[i].Path)

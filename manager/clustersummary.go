@@ -29,7 +29,7 @@ func (m *Manager) sendSummary(ctx context.Context, at time.Time) error {
 	view := nodes.View{Senders: m.senders, Registry: m.registry, Activity: m.activity}
 	text := summaryText(at, m.linkedPageURL(), view.States(at), incidents)
 	write := func(w io.Writer) { _, _ = w.Write(text) }
-	return m.replication.ScrapeFrom(m.remotes.tap(ctx), write, labels.FromStrings(binnacle.LabelJob, binnacle.ServiceManager), at)
+	return m.replication.Scrape(m.remotes.tap(ctx), write, labels.FromStrings(binnacle.LabelJob, binnacle.ServiceManager), at)
 }
 
 // summaryText includes counts of 0, because an engine would go on showing the last value of a series that ended.

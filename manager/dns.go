@@ -24,11 +24,3 @@ func (m *Manager) listenDNS() error {
 	m.onStop("DNS", func(context.Context) error { return d.Close() })
 	return nil
 }
-
-// DNSAddr returns the address of discovery by DNS, "" when it is off.
-func (m *Manager) DNSAddr() string {
-	if m.dns == nil {
-		return ""
-	}
-	return m.dns.Addr()
-}

@@ -66,7 +66,7 @@ func TestStoredFormats(t *testing.T) {
 				t.Fatal(err)
 			}
 
-			m, err := New(o)
+			m, err := Open(t.Context(), o)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -21,7 +21,7 @@ func TestDamagedKeys(t *testing.T) {
 	o.DataDir, o.TLS, o.GossipAddr = dir, TLSAuto, GossipOff
 	o.HTTPAddr, o.NodeAddr, o.OTLPGRPCAddr, o.OTLPHTTPAddr = "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0"
 	start := func() *Manager {
-		m, err := New(o)
+		m, err := Open(t.Context(), o)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -52,7 +52,7 @@ func TestDamagedKeys(t *testing.T) {
 			}
 			folder := filepath.Dir(file)
 			if folder == "ca" && !withBackup {
-				if _, err := New(o); err == nil || !strings.Contains(err.Error(), "cluster key") {
+				if _, err := Open(t.Context(), o); err == nil || !strings.Contains(err.Error(), "cluster key") {
 					t.Errorf("the start with a damaged cluster key: %v; want it named", err)
 				}
 				continue

@@ -71,7 +71,7 @@ import (
 	"github.com/binnacle-project/binnacle/rollout"
 )
 
-// Manager is one running manager. New opens it, Run serves.
+// Manager is one running manager. Open opens it, Run serves.
 type Manager struct {
 	opts     Options
 	log      *slog.Logger
@@ -157,11 +157,8 @@ func (m *Manager) onStop(what string, do func(context.Context) error) {
 	m.stops = append(m.stops, stop{what, do})
 }
 
-// New opens the disks and the sockets of a manager and wires its parts. On an
-// error everything that was opened is closed again.
-func New(o Options) (*Manager, error) { return Open(context.Background(), o) }
-
-// Open is New, but ends early with ctx. Joining a manager group may take minutes.
+// Open opens the disks and the sockets of a manager and wires its parts. On an error everything that was opened
+// is closed again. It ends early with ctx, because joining a manager group may take minutes.
 //
 // It is one straight story, in the order of need: state, identity, rights,
 // stores, the features over them, and the listeners last, so that no request
@@ -376,7 +373,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 	return m, m.listen()
 }
 
-// Stop closes everything, last opened first. It is safe twice, and after a New
+// Stop closes everything, last opened first. It is safe twice, and after an Open
 // that failed.
 func (m *Manager) Stop(ctx context.Context) error {
 	m.stopOnce.Do(func() {

@@ -18,7 +18,9 @@ func TestDescribedResponses(t *testing.T) {
 	defer receiver.Close()
 	m := startTest(t, func(o *Options) { o.Alerts.Webhooks = []string{receiver.URL} })
 	f, admin := newFleetOfPayments(t, m), newAPIToken(t, m, "admin")
-	logIn(t, httptest.NewRequest("GET", "/", nil), func(w http.ResponseWriter, r *http.Request) error { return m.access.LoginWithToken(w, r, admin.Secret) })
+	logIn(t, httptest.NewRequest("GET", "/", nil), func(w http.ResponseWriter, r *http.Request) error {
+		return m.access.LoginWithToken(w, r, admin.Secret, false)
+	})
 	fill := strings.NewReplacer("GROUP", "/v1/groups/payments", "NODE", "/v1/nodes/"+string(f.node), "SESSION", m.access.Sessions()[0].ID)
 	const sources = `{"main": "main.tmpl", "files": {"main.tmpl": "{\"version\": 3}"}}`
 	for _, c := range []struct{ call, body, mediaType string }{

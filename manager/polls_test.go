@@ -183,7 +183,7 @@ func TestStopAnswersPolls(t *testing.T) {
 	o := DefaultOptions()
 	o.DataDir = t.TempDir()
 	o.HTTPAddr, o.NodeAddr, o.GossipAddr, o.OTLPGRPCAddr, o.OTLPHTTPAddr = "127.0.0.1:0", "127.0.0.1:0", GossipOff, "", ""
-	m, err := New(o)
+	m, err := Open(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
 	}

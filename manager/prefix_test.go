@@ -217,7 +217,7 @@ func TestPrefixOfARouteIsRefused(t *testing.T) {
 	o := DefaultOptions()
 	o.DataDir, o.GossipAddr, o.HTTPPrefix = t.TempDir(), GossipOff, "/alerts"
 	o.HTTPAddr, o.NodeAddr, o.OTLPGRPCAddr, o.OTLPHTTPAddr = "127.0.0.1:0", "127.0.0.1:0", "", ""
-	if _, err := New(o); err == nil || !strings.Contains(err.Error(), "--http-prefix") {
+	if _, err := Open(t.Context(), o); err == nil || !strings.Contains(err.Error(), "--http-prefix") {
 		t.Errorf("got %v; want an error that names the flag", err)
 	}
 }

@@ -26,8 +26,8 @@ says otherwise.
     npx oazapfts openapi.json client.ts
 
 Go programs can use the package [~api~](../../api/example_test.go), which has no dependencies.
-Only it and the root package, which has its value types such as ~NodeID~, are meant for users. The other packages are parts of the three programs:
-their released names keep working, but they are not designed as libraries.
+Only it and the root package, which has its value types such as ~NodeID~, are [promised](../upgrading.md#what-is-promised): a program that follows the manual
+of the last release keeps working. The other packages are parts of the three programs, and can change or move in any version.
 `
 
 // TestAPIReference keeps the OpenAPI description, the page's types and the manual's list of calls

@@ -78,7 +78,7 @@ func compareReleased(t *testing.T, dir, data string, want released.Responses) {
 	o.HTTPAddr, o.NodeAddr, o.GossipAddr, o.OTLPGRPCAddr, o.OTLPHTTPAddr = "127.0.0.1:0", "127.0.0.1:0", GossipOff, "", ""
 	o.MetricsRetention, o.TracesRetention, o.ForgetAfter = century, century, 0
 	o.TrafficRetention, o.ConsumersRetention = century, century
-	m, err := New(o)
+	m, err := Open(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/manager/access"
-	"github.com/binnacle-project/binnacle/manager/operatorapi"
+	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/membership"
 	"github.com/binnacle-project/binnacle/membership/pki"
 )
@@ -61,7 +61,7 @@ func newFleetOfPayments(t *testing.T, m *Manager) (f fleetOfPayments) {
 }
 
 // request asks for a route. What only admins may do is aimed at what is not there.
-func (f fleetOfPayments) request(rt operatorapi.Route) *http.Request {
+func (f fleetOfPayments) request(rt feature.Route) *http.Request {
 	method, path, _ := strings.Cut(rt.Pattern, " ")
 	id := "none"
 	if rt.Role == access.Operator {
@@ -111,7 +111,7 @@ type caller struct {
 	prove func(*http.Request)
 }
 
-func (c caller) may(t *testing.T, rt operatorapi.Route) bool {
+func (c caller) may(t *testing.T, rt feature.Route) bool {
 	if c.role >= rt.Role {
 		return true
 	}
@@ -156,7 +156,9 @@ func callers(t *testing.T, m *Manager) []caller {
 		list = append(list,
 			caller{n.Name + " by token", role, string(n.Group), bearer},
 			caller{n.Name + " by session", role, string(n.Group), func(r *http.Request) {
-				logIn(t, r, func(w http.ResponseWriter, r *http.Request) error { return m.access.LoginWithToken(w, r, token.Secret) })
+				logIn(t, r, func(w http.ResponseWriter, r *http.Request) error {
+					return m.access.LoginWithToken(w, r, token.Secret, false)
+				})
 			}},
 			caller{n.Name + " by login code", role, string(n.Group), func(r *http.Request) {
 				who := httptest.NewRequest("GET", "/", nil)

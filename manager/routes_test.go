@@ -26,7 +26,7 @@ func startTest(t *testing.T, change func(*Options)) *Manager {
 	if change != nil {
 		change(&o)
 	}
-	m, err := New(o)
+	m, err := Open(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -164,12 +164,12 @@ func TestPortInUse(t *testing.T) {
 	o.DataDir = t.TempDir()
 	o.HTTPAddr, o.NodeAddr, o.GossipAddr = "127.0.0.1:0", m.NodeAddr(), GossipOff
 	o.OTLPGRPCAddr, o.OTLPHTTPAddr = "", ""
-	_, err := New(o)
+	_, err := Open(t.Context(), o)
 	if err == nil || !strings.Contains(err.Error(), m.NodeAddr()) || !strings.Contains(err.Error(), "--node-addr") {
 		t.Fatalf("got %v; want the address and the flag", err)
 	}
 	o.NodeAddr = "127.0.0.1:0" // the state's lock is free again
-	again, err := New(o)
+	again, err := Open(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
 	}

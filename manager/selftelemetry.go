@@ -177,7 +177,7 @@ func (m *Manager) ownMetricsCopier() func(context.Context) error {
 
 func (m *Manager) copyOwnMetrics(ctx context.Context, text []byte, at time.Time) {
 	lbls := labels.FromStrings(binnacle.LabelJob, binnacle.ServiceManager, binnacle.LabelInstance, m.name)
-	if err := m.replication.ScrapeFrom(m.remotes.tap(ctx), func(w io.Writer) { _, _ = w.Write(text) }, lbls, at); err != nil {
+	if err := m.replication.Scrape(m.remotes.tap(ctx), func(w io.Writer) { _, _ = w.Write(text) }, lbls, at); err != nil {
 		m.log.Warn("could not store the manager's own metrics", "err", err)
 	}
 }
@@ -186,7 +186,7 @@ func (m *Manager) copyNamesAndMarks(ctx context.Context, at time.Time) {
 	view := nodes.View{Senders: m.senders, Registry: m.registry, Activity: m.activity}
 	write := func(w io.Writer) { marks.Write(w, view, m.events) }
 	// All managers write the same series; samples of the same time count once.
-	if err := m.replication.ScrapeFrom(m.tapOnce(ctx), write, labels.FromStrings(binnacle.LabelJob, binnacle.ServiceManager), at.Truncate(ownInterval)); err != nil {
+	if err := m.replication.Scrape(m.tapOnce(ctx), write, labels.FromStrings(binnacle.LabelJob, binnacle.ServiceManager), at.Truncate(ownInterval)); err != nil {
 		m.log.Warn("could not store the names of nodes", "err", err)
 	}
 }

@@ -12,16 +12,10 @@ import (
 	"github.com/binnacle-project/binnacle/membership/pki"
 )
 
-// BootstrapBundle authorizes a node to hand its group's revision to new nodes while
-// no manager answers. It names the tokens of exactly that group that have no limit of
-// uses, because peers cannot count uses.
-func (r *Registry) BootstrapBundle(ctx context.Context, peer Record, revision api.RevisionRef) (bootstrap.Signed, error) {
-	return r.BootstrapBundleBy(ctx, r.o.Authority, peer, revision)
-}
-
-// BootstrapBundleBy is BootstrapBundle with a choice of the signer. During a rotation that must be
-// the key that issued the peer's certificate.
-func (r *Registry) BootstrapBundleBy(ctx context.Context, signer *pki.Authority, peer Record, revision api.RevisionRef) (bootstrap.Signed, error) {
+// BootstrapBundle authorizes a node to hand its group's revision to new nodes while no manager answers. It names
+// the tokens of exactly that group that have no limit of uses, because peers cannot count uses. During a rotation,
+// signer must be the key that issued the peer's certificate.
+func (r *Registry) BootstrapBundle(ctx context.Context, signer *pki.Authority, peer Record, revision api.RevisionRef) (bootstrap.Signed, error) {
 	tokens, err := state.ListJSON[storedToken](ctx, r.o.Store, PrefixTokens)
 	if err != nil {
 		return bootstrap.Signed{}, fmt.Errorf("list join tokens: %w", err)

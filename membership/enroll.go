@@ -313,9 +313,3 @@ func (r *Registry) Renew(_ context.Context, cs *tls.ConnectionState, csrPEM []by
 	r.log.Info("node certificate renewed", "node", rec.ID)
 	return rec, certPEM, nil
 }
-
-// MembershipCert returns the membership certificate of a node in the form that
-// answers carry it: base64.
-func (r *Registry) MembershipCert(rec Record) string {
-	return encodeCert(r.o.Authority.MembershipCert(rec.ID, rec.PublicKey))
-}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/ed25519"
 	"crypto/tls"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"io"
@@ -88,7 +89,7 @@ func certOf(r *Registry, rec Record, err error) string {
 	if err != nil {
 		return ""
 	}
-	return r.MembershipCert(rec)
+	return encodeCert(r.o.Authority.MembershipCert(rec.ID, rec.PublicKey))
 }
 
 // call posts v, or gets when v is nil, and decodes a success into out.
@@ -137,7 +138,7 @@ func TestNodeOverTLS(t *testing.T) {
 	if err != nil || clusterID != c.authority.Cluster() {
 		t.Fatalf("CA of the answer: %s, %v", clusterID, err)
 	}
-	mc, err := DecodeMembershipCert(er.MembershipCert)
+	mc, err := base64.StdEncoding.DecodeString(er.MembershipCert)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -22,16 +22,6 @@ func (r *Registry) Record(id binnacle.NodeID) (Record, bool) {
 	return Record{}, false
 }
 
-// GroupOf returns a node's group, empty if it is not registered.
-func (r *Registry) GroupOf(id binnacle.NodeID) binnacle.Group {
-	r.mu.RLock()
-	defer r.mu.RUnlock()
-	if n := r.nodes[id]; n != nil {
-		return n.rec.Group
-	}
-	return ""
-}
-
 // Nodes returns all nodes, ordered by name and ID. Other packages add lease, ledger
 // and activity. The caller owns the slice; labels are shared.
 func (r *Registry) Nodes(now time.Time) []api.Node {

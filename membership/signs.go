@@ -144,7 +144,3 @@ func (n *node) applyStatus(st api.Status, now time.Time) {
 }
 
 func encodeCert(b []byte) string { return base64.StdEncoding.EncodeToString(b) }
-
-// DecodeMembershipCert reads the form of a membership certificate that answers
-// carry.
-func DecodeMembershipCert(s string) ([]byte, error) { return base64.StdEncoding.DecodeString(s) }

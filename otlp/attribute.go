@@ -25,9 +25,8 @@ const (
 
 // attribution applies one sender's identity to a request.
 type attribution struct {
-	origin  binnacle.Origin
-	trusted bool // the process itself
-	isNode  func(binnacle.NodeID) bool
+	origin binnacle.Origin
+	isNode func(binnacle.NodeID) bool
 	// writers detects two senders with one identity, and may be nil. conflicts
 	// collects its findings.
 	writers   *writers
@@ -37,14 +36,10 @@ type attribution struct {
 // resource sets the identity of one resource. If it refuses the resource, it leaves
 // it unchanged and returns the reason.
 func (a *attribution) resource(attrs attributes) (refused string) {
-	switch {
-	case a.trusted:
-		a.trustedResource(attrs)
-	case a.origin.Managed:
-		a.managedResource(attrs)
-	default:
+	if !a.origin.Managed {
 		return a.unmanagedResource(attrs)
 	}
+	a.managedResource(attrs)
 	return ""
 }
 
@@ -59,18 +54,6 @@ func (a *attribution) managedResource(attrs attributes) {
 	attrs.put(attrServiceInstance, node)
 	attrs.put(binnacle.AttrCluster, string(a.origin.Cluster))
 	attrs.put(binnacle.AttrGroup, string(a.origin.Group))
-}
-
-// trustedResource adds the origin's identity to the manager's own data.
-func (a *attribution) trustedResource(attrs attributes) {
-	set := func(key, value string) {
-		if value != "" {
-			attrs.put(key, value)
-		}
-	}
-	set(attrServiceInstance, string(a.origin.Node))
-	set(binnacle.AttrCluster, string(a.origin.Cluster))
-	set(binnacle.AttrGroup, string(a.origin.Group))
 }
 
 // unmanagedResource derives a missing service.instance.id from service.name and the
@@ -132,7 +115,7 @@ func (a attributes) reserved() string {
 
 // metrics attributes all resources of m and removes what is refused.
 func (a *attribution) metrics(m *wire.Metrics) (r Result) {
-	unmanaged := !a.trusted && !a.origin.Managed
+	unmanaged := !a.origin.Managed
 	m.RemoveResources(func(res *wire.Resource) bool {
 		statedID, _ := attributes{&res.Attrs}.get(attrServiceInstance)
 		why := a.resource(attributes{&res.Attrs})
@@ -173,7 +156,7 @@ func (a *attribution) points(res *wire.Resource, r *Result) {
 
 // traces attributes all resources of t and removes what is refused.
 func (a *attribution) traces(t *wire.Traces) (r Result) {
-	unmanaged := !a.trusted && !a.origin.Managed
+	unmanaged := !a.origin.Managed
 	t.RemoveResources(func(res *wire.ResourceSpans) bool {
 		why := a.resource(attributes{&res.Attrs})
 		if why != "" {
@@ -200,5 +183,5 @@ func (r *Result) refuse(n int, why string) {
 // measured nothing yet. Its first counts can then be dated.
 func (a *attribution) isIdleSender(b batch) bool {
 	metrics, ok := b.(*metricsBatch)
-	return ok && len(metrics.m.Resources) > 0 && !a.trusted && !a.origin.Managed
+	return ok && len(metrics.m.Resources) > 0 && !a.origin.Managed
 }

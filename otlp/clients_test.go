@@ -120,7 +120,6 @@ func TestGoSDKRetries(t *testing.T) {
 			fails string // part of the error, "" for success
 		}{
 			{"retryable", Retry(errors.New("disk is full"), time.Second), 2, ""},
-			{"permanent", Permanent(errors.New("bad")), 1, "bad"},
 			{"internal", errors.New("broken"), 1, "see its log"},
 		} {
 			t.Run(string(via)+"/"+tt.name, func(t *testing.T) {

@@ -97,7 +97,7 @@ func TestCollectorExporters(t *testing.T) {
 			calls int64
 		}{
 			{"retryable", Retry(errors.New("disk is full"), time.Second), 2},
-			{"permanent", Permanent(errors.New("bad")), 1},
+			{"internal", errors.New("broken"), 1},
 		} {
 			t.Run(string(via)+"/"+tt.name, func(t *testing.T) {
 				t.Parallel()

@@ -19,11 +19,6 @@ var ErrForbidden = errors.New("the sender may not send telemetry")
 // this package.
 func Retry(err error, after time.Duration) error { return &retryError{err, after} }
 
-// Permanent marks err as the batch's own fault: it is answered with 400 or
-// INVALID_ARGUMENT, and sending it again would not help. Any error with a
-// method Permanent() bool that returns true means the same.
-func Permanent(err error) error { return &permanentError{err} }
-
 type retryError struct {
 	error
 	after time.Duration
@@ -31,11 +26,6 @@ type retryError struct {
 
 func (e *retryError) Unwrap() error             { return e.error }
 func (e *retryError) RetryAfter() time.Duration { return e.after }
-
-type permanentError struct{ error }
-
-func (e *permanentError) Unwrap() error { return e.error }
-func (*permanentError) Permanent() bool { return true }
 
 // retryAfter returns how long to wait before a retry, at least a second, or 0
 // where err is not retryable.
@@ -47,12 +37,4 @@ func retryAfter(err error) time.Duration {
 		return max(r.RetryAfter(), time.Second)
 	}
 	return 0
-}
-
-func isPermanent(err error) bool {
-	p, ok := errors.AsType[interface {
-		error
-		Permanent() bool
-	}](err)
-	return ok && p.Permanent()
 }

@@ -10,8 +10,6 @@ import (
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
-	"go.opentelemetry.io/collector/pdata/pmetric"
-	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/otlp/wire"
@@ -164,25 +162,6 @@ func New(o Options) *Receiver {
 	r.gather = newGatherer(o.Gather, func() bool { return r.budget.used.Load() > r.budget.size/2 })
 	r.meters.registerGauges(r)
 	return r
-}
-
-// ReceiveMetrics accepts the process's own metrics, without a socket. It trusts the
-// origin, sets its cluster, node and group if present, and refuses nothing.
-func (r *Receiver) ReceiveMetrics(ctx context.Context, o binnacle.Origin, md pmetric.Metrics) (Result, error) {
-	m, err := wire.FromPdata(md)
-	if err != nil {
-		return Result{}, fmt.Errorf("read own metrics: %w", err)
-	}
-	return r.store(ctx, metricsSignal, &attribution{origin: o, trusted: true}, &metricsBatch{m: *m})
-}
-
-// ReceiveTraces takes the process's own spans, as ReceiveMetrics does metrics.
-func (r *Receiver) ReceiveTraces(ctx context.Context, o binnacle.Origin, td ptrace.Traces) (Result, error) {
-	t, err := wire.TracesFromPdata(td)
-	if err != nil {
-		return Result{}, fmt.Errorf("read own spans: %w", err)
-	}
-	return r.store(ctx, tracesSignal, &attribution{origin: o, trusted: true}, &tracesBatch{t: *t})
 }
 
 // receive decodes, attributes and stores the inflated body of one request. sh

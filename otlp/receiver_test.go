@@ -199,7 +199,6 @@ func TestAnswers(t *testing.T) {
 			http: 200, rejected: 4, message: "enrolled node"},
 		{name: "store retryable", td: many(1), err: fmt.Errorf("append: %w", Retry(errors.New("disk is full"), 7*time.Second)),
 			code: codes.Unavailable, http: 503, retry: 7 * time.Second, message: "disk is full"},
-		{name: "store permanent", td: many(1), err: Permanent(errors.New("bad span")), code: codes.InvalidArgument, http: 400, message: "bad span"},
 		{name: "store internal", td: many(1), err: errors.New("secret path /x"), code: codes.Internal, http: 500, message: "see its log"},
 		{name: "unauthenticated", td: many(1), identify: func(context.Context, Sender) (binnacle.Origin, error) {
 			return binnacle.Origin{}, errors.New("send a bearer token")
@@ -486,7 +485,7 @@ func TestPanicOfAStoreIsAnAnswer(t *testing.T) {
 
 func TestFan(t *testing.T) {
 	soon := Retry(errors.New("soon"), time.Second)
-	never := Permanent(errors.New("never"))
+	never := errors.New("never")
 	tests := []struct {
 		name  string
 		sinks []*memSink
@@ -515,25 +514,6 @@ func TestFan(t *testing.T) {
 				}
 			}
 		})
-	}
-}
-
-func TestInProcess(t *testing.T) {
-	r := newRig(t, Options{}, anyone)
-	md := sampleMetrics("service.name", "binnacle-manager", "service.instance.id", "m1", "binnacle.x", "kept")
-	res, err := r.ReceiveMetrics(t.Context(), binnacle.Origin{Cluster: "c1"}, md)
-	if err != nil || res != (Result{}) {
-		t.Fatalf("ReceiveMetrics: got %+v, %v", res, err)
-	}
-	attrs := r.sink.metrics[0].ResourceMetrics().At(0).Resource().Attributes().AsRaw()
-	if attrs["binnacle.cluster"] != "c1" || attrs["service.instance.id"] != "m1" || attrs["binnacle.x"] != "kept" {
-		t.Errorf("attributes are %v", attrs)
-	}
-	if _, err := r.ReceiveTraces(t.Context(), binnacle.Origin{}, sampleTraces(2)); err != nil {
-		t.Fatal(err)
-	}
-	if points, spans := r.sink.counts(); points != 10 || spans != 2 {
-		t.Errorf("the sink got %d points, %d spans; want 10, 2", points, spans)
 	}
 }
 

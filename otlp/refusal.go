@@ -83,8 +83,6 @@ func classify(err error) *refusal {
 	switch after := retryAfter(err); {
 	case after > 0:
 		return &refusal{reason: busy, retry: after, err: err}
-	case isPermanent(err):
-		return &refusal{reason: badRequest, err: err}
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		return &refusal{reason: gone, retry: time.Second, err: err}
 	}

@@ -14,9 +14,8 @@ import (
 // keeps. Even strings point into the request's buffer, which is reused. Calls may be
 // concurrent.
 //
-// A nil error acknowledges the batch, except for Result.Rejected items. Retry and
-// Permanent classify errors. Any other error is internal, and the sender will not
-// resend.
+// A nil error acknowledges the batch, except for Result.Rejected items. An error of Retry
+// asks the sender to resend. Any other error is internal, and the sender will not resend.
 type Sink interface {
 	WriteMetrics(ctx context.Context, o binnacle.Origin, m *wire.Metrics) (Result, error)
 	WriteTraces(ctx context.Context, o binnacle.Origin, t *wire.Traces) (Result, error)

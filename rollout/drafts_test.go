@@ -64,7 +64,7 @@ func TestEachDraftHasItsOwnHarm(t *testing.T) {
 		_, err := w.Edit(t.Context(), def, last)
 		wantBlocked(t, err, "revision 3 exposes at GET /e0", "revision 5 exposes at GET /e1", "rollout start 5", "config drop 3")
 
-		_, err = w.RequirePreview(t.Context(), def, false)
+		_, err = w.SetRequirement(t.Context(), def, rollout.Requirement{Preview: false})
 		w.must(err)
 		edited, err := w.Edit(t.Context(), def, last)
 		if got := harmsByDraft(edited.Drafts); err != nil || got != "2:0 3:1 4:0 5:1" || edited.Rollout == nil {

@@ -24,6 +24,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/logs/events"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
+	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/rollout"
 )
@@ -289,7 +290,7 @@ type history struct {
 	group *modelGroup // nil for a single manager
 
 	mu      sync.Mutex // guards what follows
-	store   *state.Store
+	store   *statetest.Killable
 	svc     *rollout.Service
 	stop    func()
 	life    int
@@ -315,20 +316,12 @@ func (h *history) live() {
 		return
 	}
 	if h.store == nil {
-		s, err := state.OpenMemory(context.Background(), state.Options{})
-		if err != nil {
-			h.t.Fatal(err)
-		}
-		h.store = s
+		h.store = statetest.NewKillable(h.t)
 	} else {
-		s, err := state.OpenMemoryAgain(context.Background(), state.Options{}, h.store)
-		if err != nil {
-			h.t.Fatal(err)
-		}
-		h.store = s
+		h.store = h.store.Reopen(h.t)
 		h.kills++
 	}
-	h.svc, h.stop = h.open(h.store)
+	h.svc, h.stop = h.open(h.store.Store)
 	h.life++
 }
 

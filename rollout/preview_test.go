@@ -105,7 +105,7 @@ func TestPreviewWithoutAbleNodes(t *testing.T) {
 	b := open(t, statetest.Memory(t), nil)
 	b.joinForPreview(t, api.PreviewsSupervised, "")
 	p := b.startPreview(t)
-	if p.Ended.IsZero() || p.Verdict != api.PreviewInconclusive || !strings.Contains(p.Nodes[0].Detail, "supervises") || !strings.Contains(p.Nodes[1].Detail, "too old") {
+	if p.Ended.IsZero() || p.Verdict != api.PreviewInconclusive || !strings.Contains(p.Nodes[0].Detail, "supervises") || !strings.Contains(p.Nodes[1].Detail, "no previews") {
 		t.Errorf("got %+v; want it inconclusive at once, with both reasons", p)
 	}
 }

@@ -13,7 +13,7 @@ func TestRequiredPreview(t *testing.T) {
 	b := open(t, statetest.Memory(t), nil)
 	ctx := t.Context()
 	node := b.joinForPreview(t, api.PreviewsSupported)[0]
-	if _, err := b.RequirePreview(ctx, def, true); err != nil {
+	if _, err := b.SetRequirement(ctx, def, rollout.Requirement{Preview: true}); err != nil {
 		t.Fatal(err)
 	}
 	for n := range 5 {
@@ -63,7 +63,7 @@ func TestHarmfulPreviewHoldsWhileNodesAreAway(t *testing.T) {
 	for n := range 3 {
 		b.push(t, def, n+1)
 	}
-	if _, err := b.RequirePreview(ctx, def, true); err != nil {
+	if _, err := b.SetRequirement(ctx, def, rollout.Requirement{Preview: true}); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := b.StartRollout(ctx, def, api.NewRollout{Revision: 1}, "ann"); err != nil {

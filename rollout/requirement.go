@@ -18,12 +18,6 @@ type Requirement struct {
 	LiveCalls bool
 }
 
-// RequirePreview sets whether the rollouts of group g need a preview, and returns the previous setting.
-func (s *Service) RequirePreview(ctx context.Context, g binnacle.Group, on bool) (before bool, err error) {
-	was, err := s.SetRequirement(ctx, g, Requirement{Preview: on})
-	return was.Preview, err
-}
-
 // SetRequirement sets the requirement of group g, and returns the previous one.
 func (s *Service) SetRequirement(ctx context.Context, g binnacle.Group, r Requirement) (before Requirement, err error) {
 	if err := s.fleet.checkGroup(g); err != nil {

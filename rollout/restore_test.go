@@ -13,6 +13,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
+	"github.com/binnacle-project/binnacle/rollout"
 )
 
 // restored returns a manager from a backup with revision 1, and the orders for revisions 1 to 3.
@@ -168,7 +169,7 @@ func TestARestoreNamesALostRequirement(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t, 1)
 			require := func(on bool) {
-				_, err := w.RequirePreview(t.Context(), def, on)
+				_, err := w.SetRequirement(t.Context(), def, rollout.Requirement{Preview: on})
 				w.must(err)
 				w.pass()
 			}

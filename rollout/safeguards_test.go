@@ -146,7 +146,7 @@ func newWorldWith(t *testing.T, seed uint64, traffic *metrics.Store) *world {
 	w.pass()
 	w.rollOut(w.pushFile(guardedFile{}, true), false)
 	w.pass()
-	_, err := w.RequirePreview(t.Context(), def, true)
+	_, err := w.SetRequirement(t.Context(), def, rollout.Requirement{Preview: true})
 	w.must(err)
 	w.takeBackup()
 	return w
@@ -468,16 +468,11 @@ func (w *world) restore() {
 
 // restoreStore opens a snapshot under a new epoch.
 func restoreStore(t *testing.T, snapshot []byte) *state.Store {
-	empty := statetest.Memory(t)
+	empty := statetest.NewKillable(t)
 	if _, err := empty.LoadSnapshot(t.Context(), bytes.NewReader(snapshot)); err != nil {
 		t.Fatal(err)
 	}
-	store, err := state.OpenMemoryAgain(t.Context(), state.Options{}, empty)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = store.Close() })
-	return store
+	return empty.Reopen(t).Store
 }
 
 // moveNodes sends all nodes away, or brings all back, or changes one.

@@ -148,25 +148,6 @@ func newHandler(files fs.FS) http.Handler {
 	return mux
 }
 
-// NoView answers a path that no view has: with 404, and the page, which says so and
-// leads back.
-func NoView(w http.ResponseWriter) {
-	files, built := Assets()
-	if !built {
-		http.Error(w, "there is no such view", http.StatusNotFound)
-		return
-	}
-	body, err := fs.ReadFile(files, "index.html")
-	if err != nil { // embedded files do not fail to read
-		http.Error(w, "the page's files cannot be read", http.StatusInternalServerError)
-		return
-	}
-	w.Header().Set("Content-Type", contentType("index.html"))
-	w.Header().Set("Cache-Control", "no-store")
-	w.WriteHeader(http.StatusNotFound)
-	_, _ = w.Write(body) // a browser that has left is no fault
-}
-
 // asset is one file, ready to be sent.
 type asset struct {
 	name string

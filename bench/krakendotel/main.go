@@ -25,7 +25,6 @@ import (
 	"github.com/luraproject/lura/v2/logging"
 	"github.com/luraproject/lura/v2/proxy"
 
-	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/engine"
 	"github.com/binnacle-project/binnacle/gateway/worker"
 )
@@ -57,7 +56,7 @@ func run(file, sink string, sample float64, every time.Duration) error {
 		return err
 	}
 	t := worker.NewTraffic(worker.TrafficOptions{Log: slog.New(slog.DiscardHandler), Instrumentation: wired()}, []net.Listener{ln})
-	if err := t.Apply(ctx, raw, api.RevisionRef{Number: 1}); err != nil {
+	if err := t.ApplyFile(ctx, raw, nil); err != nil {
 		return err
 	}
 	fmt.Println(ln.Addr())

@@ -31,8 +31,8 @@ the key is missing, or if another manager of the cluster has a quorum. After a r
 next start writes a new admin.token, unless that file is valid or the manager has --credentials-dir.
 
 Nodes keep the revisions that they serve, and return them to the manager. "binnacle status" says where
-they differ from the backup. Nodes of 0.5.0 and older go back to the backup's revision. Other changes
-made after the backup are lost. Nodes that enrolled since then enroll again with their join token.
+they differ from the backup. Other changes made after the backup are lost. Nodes that enrolled since
+then enroll again with their join token.
 Nodes return the revocations of JWTs and API keys. To keep those of tokens and nodes, and the erasures
 of consumers, copy your newest "revocations" directory into --data-dir.`,
 		Example: `  binnacle-manager restore --data-dir data --from binnacle.backup --identity-file backup.key

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -9,6 +10,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 )
 
@@ -20,6 +22,10 @@ func TestFailover(t *testing.T) {
 		var got, addrs []string
 		for _, kind := range kinds {
 			s := httptest.NewServer(http.StripPrefix("/"+kind, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if r.URL.Path == "/healthz" {
+					fmt.Fprintf(w, `{"version": %q}`, binnacle.Version)
+					return
+				}
 				if r.URL.Path != "/readyz" {
 					if body, _ := io.ReadAll(r.Body); string(body) != "{}" || r.URL.EscapedPath() != "/v1/a%2Fb" {
 						t.Errorf("%s got %s with the body %q", kind, r.URL, body)

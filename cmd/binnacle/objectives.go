@@ -249,6 +249,6 @@ func warnOfGaps(w io.Writer, list ...api.Objective) {
 		warn(o.Overrides, "nodes have the objective "+o.Name+" in their configuration, so the one in the manager has no effect")
 		printNotes(w, cmp.Or(o.Service, string(o.Group))+", "+o.Name, caveatNotes(o.Caveats, o.ObjectiveCounts, clock))
 		warn(!o.IncompleteSince.IsZero(), "the counts from "+clock(o.IncompleteSince)+" on are incomplete, because reports are late or lost")
-		warn(o.UncountedNodes > 0, "the requests of "+words.Count(o.UncountedNodes, "node")+" with an older version or manager, another program or another file are not counted")
+		warn(o.UncountedNodes > 0, "the requests of "+words.Count(o.UncountedNodes, "node")+" with another program or another file are not counted")
 	}
 }

@@ -33,7 +33,7 @@ func TestRequireFinal(t *testing.T) {
 		"cover 2024-10-31 01:00:00 CET": {Since: since.Truncate(24 * time.Hour), Until: until, Finality: api.Finality{Final: true}},
 		"gw-1: reports are late":        {IncompleteSince: since, Finality: api.Finality{Gaps: []api.UsageGap{{Node: "n-1", NodeName: "gw-1", Cause: api.GapLate}}}},
 		"cover 2024-10-31 23:59:57 CET": {Since: since.Add(-3 * time.Second), Until: until, Finality: api.Finality{Final: true}},
-		"too old":                       {},
+		"begins before the counts":      {},
 	} {
 		var stderr strings.Builder
 		if err := o.conclude(&stderr, o.warnings(p, since, until)); (err == nil) != (want == "") || !strings.Contains(stderr.String(), want) {

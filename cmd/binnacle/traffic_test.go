@@ -29,7 +29,7 @@ func TestTraffic(t *testing.T) {
 	}
 	manager := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		q := r.URL.Query()
-		list := api.TrafficList{By: api.ActivityBy(q.Get("by"))}
+		list := api.TrafficList{By: api.ActivityBy(q.Get("by")), Notices: []api.QueryNotice{}}
 		list.Since, _ = time.Parse(time.RFC3339, q.Get("since"))
 		list.Until, _ = time.Parse(time.RFC3339, q.Get("until"))
 		switch back := noon.Sub(list.Since); {

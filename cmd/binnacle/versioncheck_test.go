@@ -14,7 +14,7 @@ import (
 func TestNoCommandReachesTooOldAManager(t *testing.T) {
 	for _, command := range []string{
 		"status", "nodes", "nodes --service shop", "traffic --not-status 404", "availability", "events --follow",
-		"rollback", "rollback --dry-run", "config require-preview --live-calls", "receivers", "deploys wait",
+		"rollback", "rollback --dry-run", "config require-preview --live-calls", "receivers", "deploys wait --since now",
 	} {
 		var reached atomic.Int32
 		out, code := runAt(t, responses{

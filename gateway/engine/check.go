@@ -12,38 +12,6 @@ import (
 	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
-// Check says every reason why raw would be refused: it parses with positions,
-// initializes and builds completely, without opening a port. nil means that
-// Apply would take it. It never panics and leaves nothing running.
-//
-// References (${env:NAME}, ${file:PATH}) count as present: their values are
-// known on the nodes only.
-func Check(ctx context.Context, raw []byte) []api.Fault {
-	faults, _ := check(ctx, raw)
-	return faults
-}
-
-// Warnings lists the accepted settings that have no effect or a surprising one. It is
-// empty for what does not parse.
-func Warnings(raw []byte) []api.Fault {
-	s, err := krakendfile.NewSource("", raw)
-	if err != nil {
-		return nil
-	}
-	f := read(s, krakendfile.ToCheck)
-	table.Survey(f, false)
-	f.Sort()
-	return f.Warnings
-}
-
-func check(ctx context.Context, raw []byte) (faults, warnings []api.Fault) {
-	s, err := krakendfile.NewSource("", raw)
-	if err != nil {
-		return FaultsOf(err), nil
-	}
-	return Inspect(ctx, s, false)
-}
-
 // Inspect returns a configuration's faults, and warnings about settings with no effect
 // or a surprising one. Both are in file order. It is the one judge of configurations:
 // Apply refuses what has faults here.

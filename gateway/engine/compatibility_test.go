@@ -76,17 +76,17 @@ func TestStepsFollowTheChain(t *testing.T) {
 
 // namesBlocks are the folders that may name the blocks of modules, with the reason.
 var namesBlocks = map[string]string{
-	"bench":                              "it writes configurations",
-	"demo":                               "it writes configurations",
-	"internal/testing/fleet":             "it writes configurations",
-	"gateway/krakendtest":                "it stands in for KrakenD",
-	"e2e/stockgateway":                   "it stands in for KrakenD",
-	"otlp":                               "its advice quotes the block of KrakenD's exporter",
-	"gateway/advice":                     "each of KrakenD's numbered rules is about one block",
-	"krakendfile/endpoints":              "the flags of an endpoint edit its limits and its validator",
-	"internal/schema/effective":          "it knows which blocks KrakenD runs, and what their settings mean there",
-	"internal/auth/credentials":          "the manager lists the API keys of a revision",
-	"manager/internal/oncall/fixedrules": "a warning tells the team of a stock KrakenD where a setting belongs",
+	"bench":                                 "it writes configurations",
+	"cmd/internal/demo":                     "it writes configurations",
+	"internal/testing/fleet":                "it writes configurations",
+	"gateway/krakendtest":                   "it stands in for KrakenD",
+	"e2e/stockgateway":                      "it stands in for KrakenD",
+	"otlp":                                  "its advice quotes the block of KrakenD's exporter",
+	"gateway/advice":                        "each of KrakenD's numbered rules is about one block",
+	"internal/schema/krakendfile/endpoints": "the flags of an endpoint edit its limits and its validator",
+	"internal/schema/effective":             "it knows which blocks KrakenD runs, and what their settings mean there",
+	"internal/auth/credentials":             "the manager lists the API keys of a revision",
+	"manager/internal/oncall/fixedrules":    "a warning tells the team of a stock KrakenD where a setting belongs",
 }
 
 // Whoever needs to know something about a block asks its descriptor, not its name.

@@ -12,7 +12,6 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/logs"
-	"github.com/binnacle-project/binnacle/gateway/engine/internal/redislimit"
 	"github.com/binnacle-project/binnacle/internal/auth/credentials"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
@@ -135,17 +134,5 @@ func TestLimitsCountTheCredential(t *testing.T) {
 		f("/key", "Bearer k1", "bearer k1", "Bearer  k1", "k1", basic("k1:"), basic("k1:x"), "k2")
 		f("/basic", basic("ada:pw"), "bAsIc"+basic("ada:pw")[5:], "BASIC"+basic("ada:pw")[5:])
 		f("/token", "Bearer "+token, token, "bearer  "+token, token+"=", asJSON, bearer(t, "azp", "app", "sub", "bob"))
-	}
-
-	// An older node takes from the bucket of the header's text.
-	conn := redislimit.Open(redislimit.Server{Addresses: []string{redis}, Settings: redislimit.Settings{Timeout: redislimit.Duration(testkit.Timeout)}}, nil, testkit.Log(t))
-	defer conn.Close()
-	older := conn.Limiter("GET /key", redislimit.Bucket{}, redislimit.Bucket{Rate: 2.0 / 86400, Capacity: 2})
-	e := newEngine(t, withCallers(t, redisAt(redis, patient)+",", `"qos/ratelimit/router/redis": {"connection_name": "r", `+twice+`},`))
-	for _, want := range []string{"0 <nil> 200", "1 <nil> 429"} {
-		verdict, err := older.Take("standalone/", "Bearer k3")
-		if got := fmt.Sprint(verdict, err, callEngine(e, "GET", "/key", "", "Authorization", "Bearer k3").Code); got != want {
-			t.Errorf("an older node and this one: got %s; want %s", got, want)
-		}
 	}
 }

@@ -166,21 +166,10 @@ func generateScript(random *rand.Rand, path, literal string) (endpoint string, r
 	return endpoint, requests
 }
 
-// allowsEmptyClaim reports whether the request has an empty claim that its endpoint allows.
-func (g generatedRequest) allowsEmptyClaim() bool {
-	return g.optional && g.inQuery() && (g.value == `""` || g.value == "[]")
-}
-
 // text returns the value if it is a text.
 func (g generatedRequest) text() (text string) {
 	_ = json.Unmarshal([]byte(g.value), &text)
 	return text
-}
-
-// inQuery reports whether the varied placeholder stands in the query.
-func (g generatedRequest) inQuery() bool {
-	_, query, _ := strings.Cut(g.pattern, "?")
-	return g.varied != "" && strings.Contains(query, g.varied)
 }
 
 func (g generatedRequest) to(t *testing.T, base string) *http.Request {

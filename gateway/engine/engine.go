@@ -133,28 +133,18 @@ func New(o Options) *Engine {
 // Server settings (port, TLS, timeouts) of raw do not take effect here: see
 // ServerSettings.Changed.
 //
-// raw may reach all that this process can: see ApplyWithin.
+// raw may reach all that this process can: see ApplyConfig.
 func (e *Engine) Apply(ctx context.Context, raw []byte, ref api.RevisionRef) error {
-	return e.apply(ctx, raw, ref, nil)
-}
-
-// ApplyWithin is Apply for a configuration written by others. It may access only what
-// the Leave permits on this machine, and is refused if it names other files.
-func (e *Engine) ApplyWithin(ctx context.Context, raw []byte, ref api.RevisionRef, leave Leave) error {
-	return e.apply(ctx, raw, ref, &leave)
-}
-
-func (e *Engine) apply(ctx context.Context, raw []byte, ref api.RevisionRef, leave *Leave) error {
 	c, err := Parse(raw)
 	if err != nil {
 		e.refused.Inc()
 		return fmt.Errorf("apply revision %d: %w", ref.Number, err)
 	}
-	return e.ApplyConfig(ctx, c, ref, leave)
+	return e.ApplyConfig(ctx, c, ref, nil)
 }
 
-// ApplyConfig is Apply, or with a leave ApplyWithin, for a caller that has parsed the
-// configuration to read its settings.
+// ApplyConfig is Apply for a caller that has parsed the configuration to read its settings. With a leave,
+// the configuration may access only what that permits on this machine, and is refused if it names other files.
 func (e *Engine) ApplyConfig(ctx context.Context, c *Config, ref api.RevisionRef, leave *Leave) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -314,9 +304,6 @@ func (e *Engine) Quiet() time.Duration {
 	}
 	return time.Since(time.Unix(0, e.asked.Load()))
 }
-
-// Draining reports whether SetDraining is on.
-func (e *Engine) Draining() bool { return e.draining.Load() }
 
 // Close releases the current generation and waits until its last request has
 // ended, or ctx has. The handler answers 503 from then on. It is safe to call

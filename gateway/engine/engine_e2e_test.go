@@ -52,7 +52,7 @@ func TestDrain(t *testing.T) {
 	defer cancel()
 	began := time.Now()
 	go func() { drained <- srv.Drain(ctx) }()
-	testkit.WaitFor(t, "the drain to begin", e.Draining)
+	testkit.WaitFor(t, "the drain to begin", e.draining.Load)
 
 	// The idle connection is still served, and told to close.
 	resp, err = idle.Get(base + "/fast")

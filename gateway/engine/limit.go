@@ -114,14 +114,3 @@ func (e *Engine) SetLimit(rate *float64) {
 		e.log.Info("the node has no valid lease from a manager, so the fallback rate limit is in effect", "requests_per_second", l.rate)
 	}
 }
-
-// Limit returns the fallback rate in force; nil is none.
-func (e *Engine) Limit() *float64 {
-	e.entry.Lock()
-	defer e.entry.Unlock()
-	if e.limit == nil {
-		return nil
-	}
-	rate := e.limit.rate
-	return &rate
-}

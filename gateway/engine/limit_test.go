@@ -204,9 +204,6 @@ func TestSetLimit(t *testing.T) {
 	if w := ask("/__health"); w.Code != http.StatusOK {
 		t.Errorf("the health page answers %d while limited", w.Code)
 	}
-	if got := e.Limit(); got == nil || *got != 2 {
-		t.Errorf("Limit() = %v; want 2", got)
-	}
 	var text strings.Builder
 	set.WritePrometheus(&text)
 	if !strings.Contains(text.String(), "binnacle_gateway_limited_total ") || strings.Contains(text.String(), "binnacle_gateway_limited_total 0") {
@@ -215,9 +212,6 @@ func TestSetLimit(t *testing.T) {
 	e.SetLimit(nil)
 	if ok, limited := statuses(20); ok != 20 || limited != 0 {
 		t.Errorf("without a limit: %d served, %d limited", ok, limited)
-	}
-	if e.Limit() != nil {
-		t.Error("Limit() is not nil")
 	}
 	// Without a limit the way in is the router's own.
 	if _, bare := e.current.Load().entry.(*gin.Engine); !bare {

@@ -128,14 +128,3 @@ type TelemetrySettings = otel.Settings
 // TelemetryProcess holds the process-wide telemetry settings. Changing them takes a new
 // worker, not just a swap.
 type TelemetryProcess = otel.TelemetryProcess
-
-// TelemetrySettingsOf reads the telemetry settings of a configuration without
-// building it.
-func TelemetrySettingsOf(raw []byte) (TelemetrySettings, error) {
-	cfg, err := readService(raw)
-	if err != nil {
-		return TelemetrySettings{}, fmt.Errorf("read the telemetry settings: %w", err)
-	}
-	s, _, err := otel.Read(cfg.ExtraConfig)
-	return s, err
-}

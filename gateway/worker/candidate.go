@@ -81,6 +81,7 @@ func compareSamples(ctx context.Context, stdin io.Reader, samples *os.File, budg
 	if err != nil {
 		return err
 	}
+	defer p.Close()
 	p.RunExamples(ctx, job.Order)
 	runtime.GC() // the garbage of the builds must not count against the first samples
 	budget.start()

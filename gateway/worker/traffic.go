@@ -83,30 +83,18 @@ func NewTraffic(o TrafficOptions, listeners []net.Listener) *Traffic {
 	return t
 }
 
-// ErrStopping is returned by Apply once Stop was called.
+// ErrStopping is returned for a configuration that arrives after Stop was called.
 var ErrStopping = errors.New("the worker is stopping")
 
-// Apply brings a configuration to serve and returns when it does. The first
-// one opens the listeners for traffic.
-//
-// Errors: a *control.Error with CodeRefused when the configuration cannot be
-// built, with CodeRestart when only another process can run it; what served
-// before goes on serving.
-func (t *Traffic) Apply(ctx context.Context, raw []byte, ref api.RevisionRef) error {
-	return t.ApplyWithin(ctx, raw, ref, nil)
-}
-
-// ApplyFile is Apply for the file of a standalone gateway. substitutions are those of engine.Config.
+// ApplyFile brings the file of a standalone gateway to serve. substitutions are those of engine.Config.
 func (t *Traffic) ApplyFile(ctx context.Context, raw []byte, substitutions map[string]string) error {
 	return t.apply(ctx, control.Apply{Config: raw, Substitutions: substitutions})
 }
 
-// ApplyWithin is Apply for a pushed revision, which may use only the files, credentials
-// and Lua libraries in leave. A nil leave allows all.
-func (t *Traffic) ApplyWithin(ctx context.Context, raw []byte, ref api.RevisionRef, leave *engine.Leave) error {
-	return t.apply(ctx, control.Apply{Ref: ref, Config: raw, Leave: (*control.Leave)(leave)})
-}
-
+// apply brings a configuration to serve and returns when it does. The first one opens the listeners for traffic.
+//
+// Errors: a *control.Error with CodeRefused when the configuration cannot be built, with CodeRestart when only
+// another process can run it; what served before goes on serving.
 func (t *Traffic) apply(ctx context.Context, order control.Apply) error {
 	ref, leave := order.Ref, (*engine.Leave)(order.Leave)
 	t.applying.Lock()

@@ -195,3 +195,8 @@ func TestLastWords(t *testing.T) {
 	long := strings.Repeat("x", 1<<20)
 	f(long+"\nend\n", long[:maxLine]+"; end")
 }
+
+// Apply brings a configuration to serve that may use everything.
+func (t *Traffic) Apply(ctx context.Context, raw []byte, ref api.RevisionRef) error {
+	return t.apply(ctx, control.Apply{Ref: ref, Config: raw})
+}

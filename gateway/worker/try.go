@@ -43,6 +43,7 @@ func try(ctx context.Context, job control.Try) api.TryReport {
 		_, refused := errors.AsType[*engine.BuildError](err)
 		return api.TryReport{Invalid: refused, Error: err.Error()}
 	}
+	defer t.Close()
 	ctx, cancel := context.WithTimeout(ctx, api.TryTimeout)
 	defer cancel()
 	if job.Request == nil {

@@ -97,13 +97,6 @@ func Main() int {
 	return 0
 }
 
-// Run serves until a stop call, the end of ctx, or, with DieWithParent, the
-// loss of the agent.
-func Run(ctx context.Context, l control.Launch, log *slog.Logger) error {
-	_, err := run(ctx, l, log, metrics.NewSet())
-	return err
-}
-
 // run implements Run, and reports whether the stop aborted requests.
 func run(ctx context.Context, l control.Launch, log *slog.Logger, set *metrics.Set) (cut bool, err error) {
 	ctl, listeners, err := inherit(l)

@@ -12,18 +12,14 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/storage/state"
+	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )
 
 func open(t *testing.T, o Options) *Access {
 	t.Helper()
 	if o.Store == nil {
-		s, err := state.OpenMemory(t.Context(), state.Options{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { s.Close() })
+		s := statetest.Memory(t)
 		o.Store = s
 	}
 	if o.TokensDir == "" {
@@ -51,11 +47,7 @@ func fileToken(t *testing.T, dir, name string) string {
 
 func TestFirstTokens(t *testing.T) {
 	dir := t.TempDir()
-	s, err := state.OpenMemory(t.Context(), state.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.Close()
+	s := statetest.Memory(t)
 	a := open(t, Options{Store: s, TokensDir: dir})
 	for _, c := range []struct {
 		file string
@@ -164,11 +156,7 @@ func TestTokens(t *testing.T) {
 }
 
 func TestLoginCodeWorksOnce(t *testing.T) {
-	s, err := state.OpenMemory(t.Context(), state.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.Close()
+	s := statetest.Memory(t)
 	dir := t.TempDir()
 	a := open(t, Options{Store: s, TokensDir: dir})
 	c := a.NewCode(Principal{Name: "admin", Role: Admin})
@@ -212,7 +200,7 @@ func TestLoginsEnd(t *testing.T) {
 		code := a.NewCode(Principal{Role: Admin})
 		w := httptest.NewRecorder()
 		r := httptest.NewRequest("GET", "/", nil)
-		if err := a.LoginWithToken(w, r, c.Secret); err != nil {
+		if err := a.LoginWithToken(w, r, c.Secret, false); err != nil {
 			t.Fatal(err)
 		}
 		req := httptest.NewRequest("GET", "/", nil)
@@ -250,25 +238,25 @@ func TestLoginsAreLimited(t *testing.T) {
 	r := httptest.NewRequest("POST", "/login", nil)
 	r.RemoteAddr = "192.0.2.1:999"
 	for i := range loginBurst {
-		if err := a.LoginWithToken(httptest.NewRecorder(), r, "t.guess"); err != ErrBadToken {
+		if err := a.LoginWithToken(httptest.NewRecorder(), r, "t.guess", false); err != ErrBadToken {
 			t.Fatalf("guess %d: got %v; want ErrBadToken", i, err)
 		}
 	}
-	if err := a.LoginWithToken(httptest.NewRecorder(), r, "t.guess"); err != ErrTooManyLogins {
+	if err := a.LoginWithToken(httptest.NewRecorder(), r, "t.guess", false); err != ErrTooManyLogins {
 		t.Errorf("guess %d: got %v; want ErrTooManyLogins", loginBurst, err)
 	}
 	r.RemoteAddr = "192.0.2.2:999"
-	if err := a.LoginWithToken(httptest.NewRecorder(), r, "t.guess"); err != ErrBadToken {
+	if err := a.LoginWithToken(httptest.NewRecorder(), r, "t.guess", false); err != ErrBadToken {
 		t.Errorf("from another address: got %v; want ErrBadToken", err)
 	}
 	for i := range loginBurst {
 		r.RemoteAddr = fmt.Sprintf("[2001:db8::%x]:999", i+1)
-		if err := a.LoginWithToken(httptest.NewRecorder(), r, "t.guess"); err != ErrBadToken {
+		if err := a.LoginWithToken(httptest.NewRecorder(), r, "t.guess", false); err != ErrBadToken {
 			t.Fatalf("IPv6 guess %d: got %v; want ErrBadToken", i, err)
 		}
 	}
 	r.RemoteAddr = "[2001:db8::ffff]:999"
-	if err := a.LoginWithToken(httptest.NewRecorder(), r, "t.guess"); err != ErrTooManyLogins {
+	if err := a.LoginWithToken(httptest.NewRecorder(), r, "t.guess", false); err != ErrTooManyLogins {
 		t.Errorf("from one more address of the same /64: got %v; want ErrTooManyLogins", err)
 	}
 }

@@ -39,7 +39,7 @@ func TestTokensAndSessionsOfAnotherManager(t *testing.T) {
 			w := httptest.NewRecorder()
 			apart(func() error {
 				made, err := a.Create(t.Context(), api.NewToken{Name: "ann", Role: "admin"})
-				return errors.Join(err, a.LoginWithToken(w, httptest.NewRequest(http.MethodPost, "/login", nil), made.Secret))
+				return errors.Join(err, a.LoginWithToken(w, httptest.NewRequest(http.MethodPost, "/login", nil), made.Secret, false))
 			})
 			p, ok := b.Opened(w.Header())
 			if !ok || p.Role != Admin {

@@ -81,11 +81,6 @@ func (a *Access) LoginWithCode(w http.ResponseWriter, r *http.Request, c string)
 	return a.OpenSession(w, r, got.maker)
 }
 
-// LoginWithToken opens a session for the holder of an API token.
-func (a *Access) LoginWithToken(w http.ResponseWriter, r *http.Request, t string) error {
-	return a.LoginAndRemember(w, r, t, false)
-}
-
 // Logout ends the session of a request.
 func (a *Access) Logout(w http.ResponseWriter, r *http.Request) error {
 	http.SetCookie(w, a.cookie(r, "", -1))

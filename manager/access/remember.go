@@ -19,9 +19,9 @@ func (a *Access) SessionLifeFor(remember bool) time.Duration {
 	return SessionLife
 }
 
-// LoginAndRemember is LoginWithToken for a person who may have chosen to stay logged in. The choice
+// LoginWithToken opens a session for the holder of an API token. The choice to stay logged in
 // counts only if Options.Remember allows it.
-func (a *Access) LoginAndRemember(w http.ResponseWriter, r *http.Request, token string, remember bool) error {
+func (a *Access) LoginWithToken(w http.ResponseWriter, r *http.Request, token string, remember bool) error {
 	if !a.limiter.allow(r) {
 		return ErrTooManyLogins
 	}

@@ -31,7 +31,7 @@ func TestRememberedLogin(t *testing.T) {
 					t.Fatal(err)
 				}
 				b := loginWith(t, func(w http.ResponseWriter, r *http.Request) error {
-					return a.LoginAndRemember(w, r, token.Secret, c.chosen)
+					return a.LoginWithToken(w, r, token.Secret, c.chosen)
 				})
 				a = open(t, Options{Store: a.store, Remember: c.afterRestart})
 				testkit.Step(c.want - time.Second)

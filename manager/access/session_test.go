@@ -11,6 +11,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
+	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
 )
 
 // browser keeps the cookie of its login.
@@ -59,7 +60,9 @@ func TestAllEndsWithTheToken(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				first := loginWith(t, func(w http.ResponseWriter, r *http.Request) error { return a.LoginWithToken(w, r, token.Secret) })
+				first := loginWith(t, func(w http.ResponseWriter, r *http.Request) error {
+					return a.LoginWithToken(w, r, token.Secret, false)
+				})
 				second := loginWith(t, first.code(t, a))
 				out := second.code(t, a)
 				call, cancel := second.who(t, a).While(context.Background())
@@ -92,17 +95,15 @@ func TestAllEndsWithTheToken(t *testing.T) {
 // A session that is ended takes along what it let in, also after a restart; others
 // of the same token stay.
 func TestEndSession(t *testing.T) {
-	s, err := state.OpenMemory(t.Context(), state.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.Close()
+	s := statetest.Memory(t)
 	a := open(t, Options{Store: s})
 	token, err := a.Create(t.Context(), api.NewToken{Name: "ann", Role: "operator"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	login := func(w http.ResponseWriter, r *http.Request) error { return a.LoginWithToken(w, r, token.Secret) }
+	login := func(w http.ResponseWriter, r *http.Request) error {
+		return a.LoginWithToken(w, r, token.Secret, false)
+	}
 	stays, ends := loginWith(t, login), loginWith(t, login)
 	opened := loginWith(t, ends.code(t, a))
 	a = open(t, Options{Store: s})
@@ -125,11 +126,7 @@ func TestEndSession(t *testing.T) {
 // Sessions of the first format name no token. They go on with the one token that
 // they can be of, and end with it.
 func TestSessionsOfFirstFormat(t *testing.T) {
-	s, err := state.OpenMemory(t.Context(), state.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.Close()
+	s := statetest.Memory(t)
 	open(t, Options{Store: s}) // makes the first tokens
 	old := func(cookie, name string, role Role) browser {
 		h := hash(cookie)

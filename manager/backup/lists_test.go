@@ -7,15 +7,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/binnacle-project/binnacle/internal/storage/state"
+	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
 )
 
 func TestBackupHoldsCredentialLists(t *testing.T) {
-	store, err := state.OpenMemory(t.Context(), state.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer store.Close()
+	store := statetest.Memory(t)
 	const name = "revocations/groups/edge.log"
 	data, list := t.TempDir(), make([]byte, maxKeyFile+1)
 	if err := os.MkdirAll(filepath.Dir(filepath.Join(data, name)), 0o700); err != nil {

@@ -96,13 +96,6 @@ func WriteJSONStatus(w http.ResponseWriter, status int, v any) error {
 	return err
 }
 
-func WriteList[T any](w http.ResponseWriter, items []T) error {
-	if items == nil {
-		items = []T{}
-	}
-	return WriteJSON(w, api.List[T]{Items: items})
-}
-
 // ReadJSON decodes a bounded body, and refuses unknown fields as typing errors.
 func ReadJSON[T any](w http.ResponseWriter, r *http.Request) (T, error) {
 	return readJSON[T](w, r, true)

@@ -12,7 +12,7 @@ import (
 // group while no manager answers.
 func (a *API) handleBootstrap(w http.ResponseWriter, r *http.Request, n membership.Record) error {
 	signer := cmp.Or(a.authority.IssuerOf(r.TLS.PeerCertificates[0]), a.authority)
-	bundle, err := a.registry.BootstrapBundleBy(r.Context(), signer, n, a.rollout.GroupRevision(n.Group))
+	bundle, err := a.registry.BootstrapBundle(r.Context(), signer, n, a.rollout.GroupRevision(n.Group))
 	if err != nil {
 		return err
 	}

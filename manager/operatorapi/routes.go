@@ -9,31 +9,10 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 )
 
-// Route says who may make a call of :9897. A request is let through when its caller has the
-// role, or the single right where one is named; role Nobody means open to all.
-type Route struct {
-	Pattern string // http.ServeMux pattern, with its method
-	Role    access.Role
-	Right   string
-	// Scope decides for operators of some groups, who lack the role elsewhere.
-	Scope Scope
-}
-
-// Scope decides whether an operator of some groups may make a call that needs the
-// role operator. Others never get that far: their role decides.
-type Scope func(a *API, r *http.Request, p access.Principal) (bool, error)
-
 // Routes lists the routes of all features. Any other request is refused.
-func (a *API) Routes() (routes []Route) {
+func (a *API) Routes() (routes []feature.Route) {
 	for _, f := range a.features {
-		for _, rt := range f.Routes {
-			routes = append(routes, Route{rt.Pattern, rt.Role, rt.Right, func(_ *API, r *http.Request, p access.Principal) (bool, error) {
-				if rt.Scope == nil {
-					return false, nil
-				}
-				return rt.Scope(r, p)
-			}})
-		}
+		routes = append(routes, f.Routes...)
 	}
 	return routes
 }

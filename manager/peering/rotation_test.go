@@ -126,10 +126,6 @@ func TestRotationIsRefused(t *testing.T) {
 	}
 	refused("no rotation is open", a.EndRotation(ctx))
 
-	a.members, a.heard["m-b"] = []member{{Peer: Peer{ID: "m-b", Name: "b"}}}, heard{beat: heartbeat{ID: "m-b"}}
-	refused("too old to change keys: b", a.StartRotation(ctx, true))
-	a.members = nil
-
 	a.o.Join.SecretFile = filepath.Join(t.TempDir(), "secret")
 	useSecret := func(secret string) (err error) {
 		noError(t, os.WriteFile(a.o.Join.SecretFile, []byte(strings.Repeat(secret, minSecretLength)), 0o600))

@@ -46,7 +46,7 @@ const (
 	kindTraces                      // likewise; it lacks the spans if no manager stores them
 	kindScrape                      // a scrape as JSON
 	kindUsage                       // a usage.Report
-	kindVerdicts                    // a usage.Report of objectives, which older peers skip
+	kindVerdicts                    // a usage.Report of objectives
 	kindClockOffset                 // the Origin.ClockOffset of the next entry, in ns as a u64
 )
 

@@ -26,14 +26,6 @@ const (
 	maxQueryBytes = 1 << 20
 )
 
-// MetricsMissingSince returns the first time of a range whose metrics this manager lacks, or zero. r may be nil.
-func (r *Replicator) MetricsMissingSince(since, until time.Time) time.Time {
-	if holes := r.MissingCounts(since, until); len(holes) > 0 {
-		return holes[0].From
-	}
-	return time.Time{}
-}
-
 // MissingCounts returns the times of a range whose traffic this manager lacks, in order. r may be nil.
 func (r *Replicator) MissingCounts(since, until time.Time) []api.TimeRange {
 	if r == nil {

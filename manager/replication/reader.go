@@ -203,7 +203,7 @@ func (rd *reader) store(ctx context.Context, e entry, written time.Time) (err er
 		if err := json.Unmarshal(e.body, &s); err != nil {
 			return err
 		}
-		if err := rd.r.stores.Metrics.ScrapeFrom(ctx, s.writeText, s.Labels, s.Time); retryable(err) {
+		if err := rd.r.stores.Metrics.Scrape(ctx, s.writeText, s.Labels, s.Time); retryable(err) {
 			return err
 		}
 	}

@@ -104,7 +104,7 @@ func TestGroupGrowsFromASingleManager(t *testing.T) {
 		if !exists(filepath.Join(d.dataDir, "metrics/note")) {
 			t.Error("the copy lacks Stores.Files")
 		}
-		c.must(b.ScrapeFrom(t.Context(), func(w io.Writer) { fmt.Fprintln(w, "own_total 77") }, labels.FromStrings("instance", "b"), time.Now()))
+		c.must(b.Scrape(t.Context(), func(w io.Writer) { fmt.Fprintln(w, "own_total 77") }, labels.FromStrings("instance", "b"), time.Now()))
 		settle(2 * time.Minute)
 		b.wantSameAs(a)
 		d.wantSameAs(a)

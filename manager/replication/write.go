@@ -39,8 +39,8 @@ type scrape struct {
 
 func (s scrape) writeText(w io.Writer) { _, _ = io.WriteString(w, s.Text) }
 
-// ScrapeFrom is the method of that name of the metrics store, for the whole group.
-func (r *Replicator) ScrapeFrom(ctx context.Context, write func(io.Writer), lbls labels.Labels, at time.Time) error {
+// Scrape is the method of that name of the metrics store, for the whole group.
+func (r *Replicator) Scrape(ctx context.Context, write func(io.Writer), lbls labels.Labels, at time.Time) error {
 	var text strings.Builder
 	write(&text)
 	s := scrape{lbls, at, text.String()}
@@ -51,7 +51,7 @@ func (r *Replicator) ScrapeFrom(ctx context.Context, write func(io.Writer), lbls
 	// Peers get it also if the store here refuses it: it tells them of the full disk.
 	var refused error
 	_, err := r.write(kindScrape, binnacle.Origin{}, encode, func() (otlp.Result, error) {
-		refused = r.stores.Metrics.ScrapeFrom(ctx, s.writeText, lbls, at)
+		refused = r.stores.Metrics.Scrape(ctx, s.writeText, lbls, at)
 		return otlp.Result{}, nil
 	})
 	return errors.Join(refused, err)

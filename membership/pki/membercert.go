@@ -6,7 +6,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/binnacle-project/binnacle"
 )
@@ -39,9 +38,6 @@ type Identity struct {
 	Key  ed25519.PrivateKey
 	Cert []byte // a membership certificate for ID and Key
 }
-
-// Manager reports whether the identity is a manager's.
-func (i Identity) Manager() bool { return strings.HasPrefix(string(i.ID), ManagerPrefix) }
 
 // MembershipCert issues the membership certificate of a node.
 func (a *Authority) MembershipCert(id binnacle.NodeID, pub ed25519.PublicKey) []byte {

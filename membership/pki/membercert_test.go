@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/ed25519"
 	"errors"
+	"strings"
 	"testing"
 )
 
@@ -35,8 +36,9 @@ func TestMembershipCert(t *testing.T) {
 			t.Errorf("cut at %d: accepted", i)
 		}
 	}
-	if m, err := a.ManagerIdentity("host-1"); err != nil || !m.Manager() || id.Manager() {
-		t.Errorf("ManagerIdentity: %s is a manager: %v, %v; %s: %v", m.ID, m.Manager(), err, id.ID, id.Manager())
+	isManager := func(i Identity) bool { return strings.HasPrefix(string(i.ID), ManagerPrefix) }
+	if m, err := a.ManagerIdentity("host-1"); err != nil || !isManager(m) || isManager(id) {
+		t.Errorf("ManagerIdentity: got %s and %v beside the node %s; want only the first to be a manager's", m.ID, err, id.ID)
 	}
 }
 

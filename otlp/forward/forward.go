@@ -203,13 +203,6 @@ func (f *Forwarder) QueueMetrics(points int, body []byte) {
 	}
 }
 
-// Congested reports for each signal whether its queue cannot be written fast
-// enough. Backlog lets senders wait for that.
-func (f *Forwarder) Congested() (metrics, traces bool) {
-	b := f.Backlog("metrics", "traces")
-	return b.IsFull("metrics"), b.IsFull("traces")
-}
-
 // Run writes to the queues at least every half second and sends from them until ctx ends. The
 // remainder is sent after the next start.
 func (f *Forwarder) Run(ctx context.Context) error {

@@ -40,6 +40,8 @@ type engine struct {
 	auth     string
 	names    []string
 	requests []time.Time
+	// sawMalformed says that the request in progress is at fault itself, and gets the status 400.
+	sawMalformed bool
 }
 
 func newEngine() *engine {
@@ -85,7 +87,8 @@ func (e *engine) keep(names []string) (otlp.Result, error) {
 	defer e.mu.Unlock()
 	switch {
 	case slices.Contains(names, "malformed"):
-		return otlp.Result{}, otlp.Permanent(errors.New("malformed"))
+		e.sawMalformed = true
+		return otlp.Result{}, errors.New("malformed")
 	case slices.Contains(names, "poison"):
 		return otlp.Result{}, errors.New("crashed")
 	}
@@ -108,8 +111,26 @@ func (e *engine) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 		w.WriteHeader(status)
 		return
 	}
-	e.receiver.ServeHTTP(w, req)
+	e.receiver.ServeHTTP(blamingWriter{w, e}, req)
 }
+
+// A blamingWriter gives a malformed request the status that the receiver has only for what it cannot decode.
+type blamingWriter struct {
+	http.ResponseWriter
+	engine *engine
+}
+
+func (w blamingWriter) WriteHeader(status int) {
+	w.engine.mu.Lock()
+	defer w.engine.mu.Unlock()
+	if w.engine.sawMalformed && status == http.StatusInternalServerError {
+		status = http.StatusBadRequest
+		w.engine.sawMalformed = false
+	}
+	w.ResponseWriter.WriteHeader(status)
+}
+
+func (w blamingWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 // RoundTrip makes the engine its own network, for time that is not real.
 func (e *engine) RoundTrip(req *http.Request) (*http.Response, error) {

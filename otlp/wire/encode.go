@@ -1,9 +1,6 @@
 package wire
 
 import (
-	"math"
-
-	"go.opentelemetry.io/collector/pdata/pmetric"
 	"go.opentelemetry.io/collector/pdata/pmetric/pmetricotlp"
 	"google.golang.org/protobuf/encoding/protowire"
 )
@@ -16,16 +13,6 @@ func Normal(b []byte) ([]byte, error) {
 		return nil, err
 	}
 	return req.MarshalProto()
-}
-
-// FromPdata converts md, without applying limits.
-func FromPdata(md pmetric.Metrics) (*Metrics, error) {
-	b, err := pmetricotlp.NewExportRequestFromMetrics(md).MarshalProto()
-	if err != nil {
-		return nil, err
-	}
-	m := new(Metrics)
-	return m, m.Read(b, Limits{Elements: math.MaxInt, Attributes: math.MaxInt, Depth: math.MaxInt})
 }
 
 // AppendRequest encodes m, with any changes, as an ExportMetricsServiceRequest.

@@ -1,11 +1,9 @@
 package wire
 
 import (
-	"math"
 	"slices"
 	"sync"
 
-	"go.opentelemetry.io/collector/pdata/ptrace"
 	"go.opentelemetry.io/collector/pdata/ptrace/ptraceotlp"
 )
 
@@ -16,16 +14,6 @@ func NormalTraces(b []byte) ([]byte, error) {
 		return nil, err
 	}
 	return req.MarshalProto()
-}
-
-// TracesFromPdata converts td, without applying limits.
-func TracesFromPdata(td ptrace.Traces) (*Traces, error) {
-	b, err := ptraceotlp.NewExportRequestFromTraces(td).MarshalProto()
-	if err != nil {
-		return nil, err
-	}
-	t := new(Traces)
-	return t, t.Read(b, Limits{Elements: math.MaxInt, Attributes: math.MaxInt, Events: math.MaxInt, Depth: math.MaxInt})
 }
 
 // AppendRequest encodes t, with any changes, as an ExportTraceServiceRequest.

@@ -311,7 +311,7 @@ spec:
         app.kubernetes.io/component: manager
         app.kubernetes.io/version: "0.10.0"
       annotations:
-        checksum/config: "fb08a2857477af1e9207afd4d98b191d7c61b21ffe53983593b3fd3ee0e47071"
+        checksum/config: "8b8b0ab05b93c93184a6a23f93b925acf700a7e8842e74458b80168026ee2d39"
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -573,7 +573,7 @@ data:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: binnacle-rollout-96b16051
+  name: binnacle-rollout-f2aa8a5b
   namespace: "binnacle"
   labels:
     app.kubernetes.io/name: binnacle

@@ -274,7 +274,7 @@ spec:
         app.kubernetes.io/component: manager
         app.kubernetes.io/version: "0.10.0"
       annotations:
-        checksum/config: "2771180daadec20263f06e680180e998b1c1c2939a418d448ab2ce69e3d549cb"
+        checksum/config: "5e169c1b8a04450580173921d8deecc43571c34d67e9ca2c6f8a0bbefe0e780d"
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -515,7 +515,7 @@ data:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: binnacle-rollout-96b16051
+  name: binnacle-rollout-f2aa8a5b
   namespace: "binnacle"
   labels:
     app.kubernetes.io/name: binnacle

@@ -26,18 +26,6 @@ func ShorterTimeouts(before, after []byte) (shorter []Timeout) {
 	return shorter
 }
 
-// Timeouts returns those of all endpoints of a configuration.
-func Timeouts(raw []byte) (all []Timeout) {
-	f := read(raw)
-	if f == nil {
-		return nil
-	}
-	for _, e := range f.Endpoints {
-		all = append(all, timeoutOf(e))
-	}
-	return all
-}
-
 // CutsOffTooMany reports whether a timeout that some of all requests have exceeded is too short.
 func CutsOffTooMany(slower, all float64) bool {
 	// Cutting off rare outliers is what a timeout is for.

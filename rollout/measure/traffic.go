@@ -10,13 +10,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
-	"github.com/binnacle-project/binnacle/rollout/gate"
 )
-
-// Tally counts the requests that a cohort served in a window.
-func Tally(ctx context.Context, t Telemetry, c Cohort, from, to time.Time) (gate.Tally, error) {
-	return NewReader(t).tally(ctx, c, from, to, [2]float64{}, nil)
-}
 
 // NodeRequests returns a counter of the requests of a node at the given time. It may begin anew at any hour.
 func NodeRequests(ctx context.Context, t Telemetry, g binnacle.Group, id binnacle.NodeID, at time.Time) (float64, error) {

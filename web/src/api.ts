@@ -179,7 +179,7 @@ export interface Alerts {
 /** AuditList is the response to GET /v1/audit. */
 export interface AuditList {
   items: AuditRecord[];
-  /** `other_logs` names the managers of the group whose records are left out, such as "a (leader), c". Managers of older versions do not share theirs. */
+  /** `other_logs` names the managers of the group whose records are left out, such as "a (leader), c". */
   other_logs?: string;
 }
 
@@ -259,7 +259,7 @@ export interface Availability {
   caveats: Caveats;
   /** `incidents` lists the five with the most failed requests in the range. Spent is their share of `failed`. */
   incidents: BudgetExpense[] | null;
-  /** `outage` is missing in the answers of managers up to version 0.8. */
+  /** `outage` is the time in outage. */
   outage?: Outage;
   /** `uncounted` adds up that of all outages. */
   uncounted: number;
@@ -383,7 +383,7 @@ export interface BudgetReport {
   unreported_seconds: number;
   /** `incomplete_since` is set if reports of the window are late or lost. */
   incomplete_since?: string;
-  /** `uncounted_nodes` is the number of the group's nodes that send telemetry, but count no objectives. They run an older version, another program or another file. */
+  /** `uncounted_nodes` is the number of the group's nodes that send telemetry, but count no objectives. They run another program or another file. */
   uncounted_nodes?: number;
   /** `service` names the services of the group with their environments, such as "shop (production)". */
   service?: string;
@@ -527,7 +527,7 @@ export interface Cluster {
   grafana?: string;
   /** `notice` is the text of the manager's --notice, which the page shows above every view. */
   notice?: string;
-  /** `commit` identifies the source of the manager's build. Version 0.1.0 reports none. */
+  /** `commit` identifies the source of the manager's build. */
   commit?: string;
 }
 
@@ -1851,7 +1851,7 @@ export interface Manager {
   /** `clock` is by how many seconds its clock is ahead of the group's. */
   clock?: number;
   history?: ManagerHistory;
-  /** `commit` identifies the source of the manager's build. Version 0.1.0 reports none. */
+  /** `commit` identifies the source of the manager's build. */
   commit?: string;
 }
 
@@ -2010,7 +2010,7 @@ export interface Node {
   series?: number;
   /** `series` is how many series of its metrics the manager has in memory, `series_limit` how many it may have now. Unmanaged senders share a limit, so theirs moves. */
   series_limit?: number;
-  /** `commit` identifies the source of the agent's build. Version 0.1.0 reports none. */
+  /** `commit` identifies the source of the agent's build. */
   commit?: string;
   /** `certificates` are those of the node's last report. The one that expires first comes first. */
   certificates?: Certificate[];
@@ -2130,7 +2130,7 @@ export interface Objective {
   unreported_seconds: number;
   /** `incomplete_since` is set if reports of the window are late or lost. */
   incomplete_since?: string;
-  /** `uncounted_nodes` is the number of the group's nodes that send telemetry, but count no objectives. They run an older version, another program or another file. */
+  /** `uncounted_nodes` is the number of the group's nodes that send telemetry, but count no objectives. They run another program or another file. */
   uncounted_nodes?: number;
   /** `service` names the services of the group with their environments, such as "shop (production)". */
   service?: string;
@@ -2698,7 +2698,7 @@ export interface RequestList {
   items: KeptRequest[] | null;
   /** `warnings` say what the search left out, or why a request may not have been kept. */
   warnings?: string[];
-  /** `notices` name the values that were interpreted or are unknown. It is absent only from the answers of older managers. */
+  /** `notices` name the values that were interpreted or are unknown. */
   notices?: QueryNotice[];
 }
 
@@ -2787,7 +2787,7 @@ export interface Revocation {
 export interface RevocationReview {
   /** `items` are sorted newest first. */
   items: UnverifiedRevocation[] | null;
-  /** `old_nodes` names the nodes whose version cannot return revocations. */
+  /** `old_nodes` is always empty. */
   old_nodes: string[] | null;
 }
 
@@ -3388,7 +3388,7 @@ export interface TrafficDifferences {
   until: string;
   /** `items` has the counts that have changed by more than chance. */
   items: TrafficDifference[] | null;
-  /** `notices` name the values that were interpreted or are unknown. It is absent only from the answers of older managers. */
+  /** `notices` name the values that were interpreted or are unknown. */
   notices?: QueryNotice[];
 }
 
@@ -3419,7 +3419,7 @@ export interface TrafficList {
   total?: TrafficRow;
   /** `rest_keys` counts the keys that a query with top has summed into the rest. */
   rest_keys?: number;
-  /** `notices` name the values that were interpreted or are unknown. It is absent only from the answers of older managers. */
+  /** `notices` name the values that were interpreted or are unknown. */
   notices?: QueryNotice[];
 }
 
@@ -3519,7 +3519,7 @@ export interface Trouble {
   of_service?: boolean;
   /** `since` is when it began, if that is known. */
   since?: string;
-  /** `longer` is set only by older managers, if it may have begun before `since`. */
+  /** `longer` is never set. */
   longer?: boolean;
   /** `incident` is set if the trouble was found in the traffic. Its Summary and Change then say the same as `subject`, `text` and `since`, with links. */
   incident?: Incident;

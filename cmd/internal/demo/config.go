@@ -39,12 +39,6 @@ func writeNodeConfig(o Options, l layout, i int) (path string, err error) {
 	return path, nil
 }
 
-// Config returns a revision for the demo, without port or cluster block. backends
-// maps names to host:port.
-func Config(backends map[string]string) map[string]any {
-	return config(backends, backends["billing"])
-}
-
 // config is Config with the signing keys at another host:port.
 func config(backends map[string]string, keysAddr string) map[string]any {
 	be := func(name, pattern string, more ...func(map[string]any)) map[string]any {

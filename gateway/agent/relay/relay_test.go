@@ -250,17 +250,3 @@ func TestSparseOfferChangesWhenAnExportMayBeMissing(t *testing.T) {
 		t.Errorf("the offer is %q, though the manager makes none", offer)
 	}
 }
-
-// TestAManagerWithoutUsageIsNoLoss has the response of the managers that do not count consumers.
-func TestAManagerWithoutUsageIsNoLoss(t *testing.T) {
-	srv := httptest.NewServer(http.NotFoundHandler())
-	defer srv.Close()
-	r := testRelay(t, MaxQueueBytes, func() (http.RoundTripper, string) { return http.DefaultTransport, srv.URL })
-	r.Put(usage.Path, usage.MediaType, []byte("report"))
-	if err := r.Flush(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	if i := r.Info(); i.Waiting+i.Spooled > 0 || i.Refused > 0 {
-		t.Errorf("got %+v; want nothing pending or refused", i)
-	}
-}

@@ -75,12 +75,6 @@ type Agent struct {
 	log              *slog.Logger
 }
 
-// NewAgent returns an agent that calls next, with a subscription of its own.
-func NewAgent(c AgentConfig, a *config.AsyncAgent, next proxy.Proxy, log *slog.Logger) *Agent {
-	s := NewSubscription(c, a, log)
-	return s.Agent(a, next, s.Close, log)
-}
-
 // Agent returns an agent that passes the messages of s to next. It calls release when it
 // has finished its last message.
 func (s *Subscription) Agent(a *config.AsyncAgent, next proxy.Proxy, release func(), log *slog.Logger) *Agent {

@@ -25,7 +25,7 @@ func (n nacks) Nack(_ uint64, _, requeue bool) error {
 
 func TestFailedMessagesPauseLonger(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := NewAgent(AgentConfig{}, &config.AsyncAgent{}, func(context.Context, *proxy.Request) (*proxy.Response, error) {
+		a := newAgent(AgentConfig{}, &config.AsyncAgent{}, func(context.Context, *proxy.Request) (*proxy.Response, error) {
 			return &proxy.Response{Metadata: proxy.Metadata{StatusCode: 500}}, nil
 		}, slog.New(slog.DiscardHandler))
 		broker := nacks{requeued: make(chan bool, 1)}
@@ -39,4 +39,10 @@ func TestFailedMessagesPauseLonger(t *testing.T) {
 			}
 		}
 	})
+}
+
+// newAgent returns an agent that calls next, with a subscription of its own.
+func newAgent(c AgentConfig, a *config.AsyncAgent, next proxy.Proxy, log *slog.Logger) *Agent {
+	s := NewSubscription(c, a, log)
+	return s.Agent(a, next, s.Close, log)
 }

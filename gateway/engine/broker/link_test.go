@@ -45,7 +45,7 @@ func TestMaxRetries(t *testing.T) {
 	limited, ofLimited := producer(2)
 	_, ofUnlimited := producer(0)
 	host, ofAgent := deadBroker(t)
-	agent := NewAgent(AgentConfig{Host: host}, &config.AsyncAgent{Connection: config.Connection{MaxRetries: 4}, Consumer: config.Consumer{Workers: 1}}, nil, testkit.Log(t))
+	agent := newAgent(AgentConfig{Host: host}, &config.AsyncAgent{Connection: config.Connection{MaxRetries: 4}, Consumer: config.Consumer{Workers: 1}}, nil, testkit.Log(t))
 	agent.consumer.link.pause = noPause
 	wg.Go(func() { agent.Run(t.Context()) })
 

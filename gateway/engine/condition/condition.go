@@ -153,11 +153,8 @@ func OfValue(text string) (holds func(value string) bool, err error) {
 	}, err
 }
 
-// Proxy checks the requests to next and its responses.
-func (s *Set) Proxy(next proxy.Proxy) proxy.Proxy { return s.ProxyKeeping(spelling.Kept{}, next) }
-
-// ProxyKeeping is Proxy for backends that are known to take some spellings of a path literally.
-func (s *Set) ProxyKeeping(known spelling.Kept, next proxy.Proxy) proxy.Proxy {
+// Proxy checks the requests to next and its responses. Its backends are known to take some spellings of a path literally.
+func (s *Set) Proxy(known spelling.Kept, next proxy.Proxy) proxy.Proxy {
 	if len(s.request)+len(s.answer) == 0 {
 		return next
 	}

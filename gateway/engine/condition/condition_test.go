@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/luraproject/lura/v2/proxy"
+
+	"github.com/binnacle-project/binnacle/internal/paths/spelling"
 )
 
 func TestAddSaysWhatIsWrong(t *testing.T) {
@@ -38,7 +40,7 @@ func TestEndsWithItsRequest(t *testing.T) {
 		list[i] = i
 	}
 	ctx, cancel := context.WithCancel(t.Context())
-	p := s.Proxy(func(context.Context, *proxy.Request) (*proxy.Response, error) {
+	p := s.Proxy(spelling.Kept{}, func(context.Context, *proxy.Request) (*proxy.Response, error) {
 		cancel()
 		return &proxy.Response{Data: map[string]any{"l": list}}, nil
 	})
@@ -53,10 +55,10 @@ func TestNoAnswer(t *testing.T) {
 		t.Fatal(err)
 	}
 	away := errors.New("away")
-	if _, err := s.Proxy(func(context.Context, *proxy.Request) (*proxy.Response, error) { return nil, away })(t.Context(), &proxy.Request{}); err != away {
+	if _, err := s.Proxy(spelling.Kept{}, func(context.Context, *proxy.Request) (*proxy.Response, error) { return nil, away })(t.Context(), &proxy.Request{}); err != away {
 		t.Errorf("got %v; want %v", err, away)
 	}
-	if _, err := s.Proxy(func(context.Context, *proxy.Request) (*proxy.Response, error) { return nil, nil })(t.Context(), &proxy.Request{}); err == nil {
+	if _, err := s.Proxy(spelling.Kept{}, func(context.Context, *proxy.Request) (*proxy.Response, error) { return nil, nil })(t.Context(), &proxy.Request{}); err == nil {
 		t.Error("no answer passed")
 	}
 }

@@ -34,15 +34,9 @@ type Flexible struct {
 // errTooLarge ends a template that renders without end.
 var errTooLarge = fmt.Errorf("the rendered configuration exceeds %d MiB", maxBytes>>20)
 
-// Render returns what file renders to.
-func (f Flexible) Render(file string) ([]byte, error) {
-	out, _, err := f.RenderWithSources(file)
-	return out, err
-}
-
-// RenderWithSources is Render that also returns what it has read: the file, the
+// Render returns what file renders to, and what it has read: the file, the
 // settings, the templates, and those partials and variables that were asked for.
-func (f Flexible) RenderWithSources(file string) ([]byte, api.Sources, error) {
+func (f Flexible) Render(file string) ([]byte, api.Sources, error) {
 	s := api.Sources{Main: filepath.Base(file), Files: map[string]string{}, Env: map[string]string{}}
 	if err := readFolder(s.Files, f.Settings, api.SettingsFolder, ".json"); err != nil {
 		return nil, s, fmt.Errorf("flexible configuration: settings: %w", err)

@@ -85,7 +85,7 @@ func TestFlexibleErrors(t *testing.T) {
 		"repeats too often":   {Flexible{}, `{{ repeat 99999999 "x" }}`, "too large"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if _, err := c.f.Render(write(t, t.TempDir(), "f", c.text)); err == nil || !strings.Contains(err.Error(), c.want) {
+			if _, _, err := c.f.Render(write(t, t.TempDir(), "f", c.text)); err == nil || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("Render(%s): error %v; want one with %q", c.text, err, c.want)
 			}
 		})
@@ -120,7 +120,7 @@ func TestFunctions(t *testing.T) {
 		`{{ $d := dict "c" 3 "a" 1 "d" 4 "b" 2 }}{{ keys $d }}{{ values $d }}`:                                        "[a b c d][1 2 3 4]",
 		`{{ kindOf 1 }}{{ kindIs "map" (dict) }}`:                                                                     "inttrue",
 	} {
-		raw, err := f.Render(write(t, t.TempDir(), "f", in))
+		raw, _, err := f.Render(write(t, t.TempDir(), "f", in))
 		if err != nil || string(raw) != want {
 			t.Errorf("%s: got %q, %v; want %q", in, raw, err, want)
 		}
@@ -135,7 +135,7 @@ func TestTemplatesSavedOnWindows(t *testing.T) {
 	for _, c := range `{ {{- include "version" }}, {{ template "port.tmpl" -}} }` {
 		utf16 += string(c) + "\x00"
 	}
-	got, err := Flexible{Partials: dir, Templates: dir}.Render(write(t, dir, "main", utf16))
+	got, _, err := Flexible{Partials: dir, Templates: dir}.Render(write(t, dir, "main", utf16))
 	if want := `{"version": 3, "port": 80}`; err != nil || string(got) != want {
 		t.Errorf("got %q, %v; want %q", got, err, want)
 	}

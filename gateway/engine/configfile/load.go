@@ -88,7 +88,7 @@ func TextWithSources(file string, environ []string) (text []byte, _ *api.Sources
 		Settings: env["FC_SETTINGS"], Partials: env["FC_PARTIALS"], Templates: env["FC_TEMPLATES"], Out: env["FC_OUT"],
 		Env: func(name string) string { return env[name] },
 	}
-	text, sources, err := f.RenderWithSources(file)
+	text, sources, err := f.Render(file)
 	return text, &sources, err
 }
 

@@ -22,7 +22,7 @@ func (l Limits) Run(c *gin.Context, conf *krakendlua.Config, timeout time.Durati
 	outer := c.Request.Context()
 	own := c.Copy()
 	own.Writer = c.Writer
-	defer l.Enter(own, timeout)()
+	defer l.enter(own, timeout)()
 	defer func() {
 		c.Params = own.Params
 		c.Request = own.Request.WithContext(outer)

@@ -42,9 +42,6 @@ type scope struct {
 	limits  Limits
 	account *budget.Account
 	bodyErr error // why a body could not be read
-	// outer and cancel are of handlers only.
-	outer  context.Context
-	cancel context.CancelFunc
 }
 
 func newScope(ctx context.Context, l Limits) *scope {
@@ -77,27 +74,17 @@ func (l Limits) Proxy(p proxy.Proxy) proxy.Proxy {
 	}
 }
 
-// Enter begins the time of a script that luagin runs among the handlers of c.
-// It ends with Leave, which comes next, or with end, when all is over.
-func (l Limits) Enter(c *gin.Context, timeout time.Duration) (end func()) {
+// enter starts the time limit of a script that luagin runs among the handlers of c.
+// The caller must call end.
+func (l Limits) enter(c *gin.Context, timeout time.Duration) (end func()) {
 	setUp()
-	outer := c.Request.Context()
-	ctx, cancel := context.WithTimeout(outer, timeout)
+	ctx, cancel := context.WithTimeout(c.Request.Context(), timeout)
 	s := newScope(ctx, l)
-	s.outer, s.cancel = outer, cancel
 	if w, ok := c.Writer.(interface{ Account() *budget.Account }); ok {
 		s.account = w.Account()
 	}
 	c.Request = c.Request.WithContext(s)
 	return cancel
-}
-
-// Leave gives c the context that it had before Enter.
-func Leave(c *gin.Context) {
-	if s, ok := c.Request.Context().(*scope); ok {
-		s.cancel()
-		c.Request = c.Request.WithContext(s.outer)
-	}
 }
 
 // setUp has both modules tell of each Lua state that they make.

@@ -45,7 +45,7 @@ func TestCountClient(t *testing.T) {
 
 func TestCountClientAllocatesNothing(t *testing.T) {
 	counter, rec := topclients.NewCounter(), new(recorder)
-	s, r := behindProxy(func(client netip.Addr, _ bool) { counter.Add(client) })
+	s, r := behindProxy(func(client netip.Addr, _ bool) { counter.AddKey("", client) })
 	if n := testing.AllocsPerRun(1000, func() { s.countClient(rec, r) }); n != 0 {
 		t.Errorf("got %v allocations; want 0", n)
 	}
@@ -54,7 +54,7 @@ func TestCountClientAllocatesNothing(t *testing.T) {
 // BenchmarkCountClient is all that counting clients adds to a successful request.
 func BenchmarkCountClient(b *testing.B) {
 	counter, rec := topclients.NewCounter(), new(recorder)
-	s, r := behindProxy(func(client netip.Addr, _ bool) { counter.Add(client) })
+	s, r := behindProxy(func(client netip.Addr, _ bool) { counter.AddKey("", client) })
 	b.ReportAllocs()
 	for b.Loop() {
 		s.countClient(rec, r)

@@ -18,6 +18,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/alerting"
 	"github.com/binnacle-project/binnacle/internal/auth/secreturl"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
+	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit/pagerduty"
 )
@@ -43,16 +44,15 @@ func (g *trio) RoundTrip(r *http.Request) (*http.Response, error) {
 func withTrio(t *testing.T, s Settings, test func(*trio)) {
 	synctest.Test(t, func(t *testing.T) {
 		s.Repeat, s.PagerDutyURL, s.PagerDutyKeyFiles = time.Hour, hookURL, []string{filepath.Join(t.TempDir(), "key")}
-		store, err := state.OpenMemory(t.Context(), state.Options{})
-		if err != nil || os.WriteFile(s.PagerDutyKeyFiles[0], []byte(pagerduty.Key), 0o600) != nil {
+		if err := os.WriteFile(s.PagerDutyKeyFiles[0], []byte(pagerduty.Key), 0o600); err != nil {
 			t.Fatal("could not set up", err)
 		}
-		g := &trio{t: t, store: store}
+		g := &trio{t: t, store: statetest.Memory(t)}
 		g.incident.Store(&api.Incident{ID: "7", Since: time.Now(), Requests: 12})
 		g.quiet.Store(&time.Time{})
 		for i := range int32(3) {
 			n, _ := start(t, Options{
-				Settings: s, Dir: t.TempDir(), Transport: g, Store: store, Labels: map[string]string{"cluster": "prod"},
+				Settings: s, Dir: t.TempDir(), Transport: g, Store: g.store, Labels: map[string]string{"cluster": "prod"},
 				Leads: func() bool { return g.leader.Load() == i },
 				Incident: func(a api.Alert, _ string) (api.Incident, bool) {
 					return *g.incident.Load(), alerting.IsIncidentRule(a.Name())

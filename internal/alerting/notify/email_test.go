@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/storage/state"
+	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit/mailserver"
 )
@@ -69,10 +69,7 @@ func TestMailDelivery(t *testing.T) {
 
 func TestIncidentIsOneThread(t *testing.T) {
 	o, server := mailOptions(t, schemeSTARTTLS)
-	store, err := state.OpenMemory(t.Context(), state.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	store := statetest.Memory(t)
 	var incident atomic.Pointer[api.Incident]
 	o.Store = store
 	o.Incident = func(api.Alert, string) (api.Incident, bool) { return *incident.Load(), true }

@@ -78,7 +78,7 @@ func (s Stored) OutlastsRemoval() bool { return s.Settings.Format == formatPager
 
 // Destination is the destination of a receiver with some valid settings.
 func Destination(s api.ReceiverSettings) string {
-	t, _, _ := Stored{Settings: s}.read() // The caller has checked them.
+	t, _, _ := Stored{ID: "any", Settings: s}.read() // The caller has checked them.
 	return t.destination()
 }
 

@@ -52,9 +52,6 @@ func NewCounter() *Counter {
 	return &Counter{seed: maphash.MakeSeed(), shards: make([]shard, min(2*runtime.GOMAXPROCS(0), maxShards))}
 }
 
-// Add counts one request by its address. It does not allocate.
-func (c *Counter) Add(client netip.Addr) { c.AddKey("", client) }
-
 // AddKey counts one request by the name of its API key, if that is not empty.
 func (c *Counter) AddKey(key string, client netip.Addr) {
 	address := client.As16()

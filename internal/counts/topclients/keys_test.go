@@ -10,7 +10,7 @@ func TestKeyIsOneClient(t *testing.T) {
 	a, b := NewCounter(), NewCounter()
 	a.AddKey("acme", here)
 	a.AddKey("acme", there)
-	a.Add(here)
+	a.AddKey("", here)
 	b.AddKey("acme", there)
 	got := Merge(10, a.Take(10), b.Take(10)).Items
 	if len(got) != 2 || got[0].Key != "acme" || got[0].Count != 3 || !got[0].Address.IsValid() || got[1].Key != "" || got[1].Count != 1 {

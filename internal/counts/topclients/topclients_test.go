@@ -63,7 +63,7 @@ func TestBounds(t *testing.T) {
 				for range 10_000 {
 					client := address(c.next())
 					truth[client]++
-					counter.Add(client)
+					counter.AddKey("", client)
 				}
 				all = Merge(20, all, counter.Take(64))
 			}
@@ -83,7 +83,7 @@ func TestTakeLosesNothing(t *testing.T) {
 	for n := range uint64(4) {
 		wg.Go(func() {
 			for range 10_000 {
-				counter.Add(address(n))
+				counter.AddKey("", address(n))
 			}
 		})
 	}
@@ -98,7 +98,7 @@ func TestTakeLosesNothing(t *testing.T) {
 func TestOneClientHasOneSpelling(t *testing.T) {
 	counter := NewCounter()
 	for _, s := range []string{"192.0.2.1", "::ffff:192.0.2.1", "fe80::1%eth0", "fe80::1", "fe80::1"} {
-		counter.Add(netip.MustParseAddr(s))
+		counter.AddKey("", netip.MustParseAddr(s))
 	}
 	want := []api.ClientCount{{Address: netip.MustParseAddr("fe80::1"), Count: 3}, {Address: netip.MustParseAddr("192.0.2.1"), Count: 2}}
 	if got := counter.Take(10).Items; !slices.Equal(got, want) {
@@ -108,7 +108,7 @@ func TestOneClientHasOneSpelling(t *testing.T) {
 
 func TestAddAllocatesNothing(t *testing.T) {
 	counter, n := NewCounter(), uint64(0)
-	if allocs := testing.AllocsPerRun(10_000, func() { n++; counter.Add(address(n)) }); allocs != 0 {
+	if allocs := testing.AllocsPerRun(10_000, func() { n++; counter.AddKey("", address(n)) }); allocs != 0 {
 		t.Errorf("got %v allocations; want 0", allocs)
 	}
 }
@@ -120,7 +120,7 @@ func BenchmarkAdd(b *testing.B) {
 			b.ReportAllocs()
 			b.RunParallel(func(pb *testing.PB) {
 				for n := rand.Uint64(); pb.Next(); n++ {
-					counter.Add(address(n & mask))
+					counter.AddKey("", address(n&mask))
 				}
 			})
 		})
@@ -131,7 +131,7 @@ func BenchmarkAdd(b *testing.B) {
 func BenchmarkTake(b *testing.B) {
 	full, counter := NewCounter(), NewCounter()
 	for n := range uint64(1e5) {
-		full.Add(address(n))
+		full.AddKey("", address(n))
 	}
 	for b.Loop() {
 		for i := range counter.shards {

@@ -140,7 +140,7 @@ func (l *Log) Append(ctx context.Context, e api.Event) (api.Event, error) {
 }
 
 // AppendCompressed is Append for an event with large data, which the log keeps compressed. brief is a short form
-// of that data, for Filter.Brief and for older managers. Without it, nothing is compressed.
+// of that data, for Filter.Brief. Without it, nothing is compressed.
 func (l *Log) AppendCompressed(ctx context.Context, e api.Event, brief json.RawMessage) (api.Event, error) {
 	if !kindRE.MatchString(e.Kind) {
 		return e, fmt.Errorf("append event: kind %q is not of the form subject.what", e.Kind)

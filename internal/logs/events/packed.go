@@ -11,7 +11,7 @@ import (
 )
 
 // A record is an event as it is stored. If it has Packed, that is its whole data in DEFLATE, and Data is only
-// a brief form. Managers up to version 0.8 read the brief form.
+// a brief form.
 type record struct {
 	api.Event
 	Packed []byte `json:"packed_data,omitempty"`

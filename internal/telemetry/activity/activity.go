@@ -55,12 +55,6 @@ type Readmissions interface {
 	ReadmittedAt(binnacle.NodeID) time.Time
 }
 
-// NodeBackend keys the node x backend matrix.
-type NodeBackend struct {
-	Node    binnacle.NodeID
-	Backend binnacle.BackendID
-}
-
 // Endpoint keys the endpoints of a group. Route is the template in KrakenD's
 // form, "/users/{id}"; it is empty for requests that matched none.
 type Endpoint struct {

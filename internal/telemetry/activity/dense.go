@@ -34,16 +34,6 @@ func (d *dense) addIncrease(inc *increase) {
 	}
 }
 
-// list appends the buckets that are filled, in order.
-func (d *dense) list(to []bucket) []bucket {
-	for p := d.lo; p <= d.hi; p++ {
-		if d.n[p] > 0 {
-			to = append(to, bucket{p + minIndex, d.n[p]})
-		}
-	}
-	return to
-}
-
 func (d *dense) count() uint64 {
 	c := d.zero
 	for p := d.lo; p <= d.hi; p++ {

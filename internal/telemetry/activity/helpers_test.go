@@ -414,3 +414,13 @@ func onWire(t testing.TB, md pmetric.Metrics) (*wire.Metrics, []byte) {
 func (k *key) activity() *api.Activity {
 	return new(row).fill(k, new(k.slots.sumOf(window{0, math.MaxInt64}, new(dense))), time.Hour, time.Hour.Seconds())
 }
+
+// list appends the buckets that are filled, in order.
+func (d *dense) list(to []bucket) []bucket {
+	for p := d.lo; p <= d.hi; p++ {
+		if d.n[p] > 0 {
+			to = append(to, bucket{p + minIndex, d.n[p]})
+		}
+	}
+	return to
+}

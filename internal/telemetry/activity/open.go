@@ -19,15 +19,6 @@ import (
 	"github.com/binnacle-project/binnacle/internal/telemetry/metrics"
 )
 
-// Open returns an Aggregator that counts what WriteMetrics gets. If Options.Rollups is a result of
-// OnStore, it is OpenOn with that store.
-func Open(o Options) (*Aggregator, error) {
-	if on, ok := o.Rollups.(*onStore); ok {
-		return OpenOn(on.s, o)
-	}
-	return OpenOn(nil, o)
-}
-
 // OpenOn returns an Aggregator that follows the store of traffic of s. Call it before anything is
 // written to s. If s is nil or has no such store, the Aggregator
 // keeps the counts of the last hours in Options.Dir.

@@ -61,16 +61,6 @@ func (b *Batch) AppendHistogram(s *Series, t int64, h *histogram.Histogram) erro
 	return nil
 }
 
-// AppendZero adds an empty histogram at t, laid out like h, before the first
-// real sample of a new series, so that its first increase is counted. Where
-// the series has a newer sample already it does nothing.
-func (b *Batch) AppendZero(s *Series, t int64, like *histogram.Histogram) error {
-	if err := s.appendZero(b.next(), t, new(histogram.Histogram), like); err != nil {
-		return fmt.Errorf("append zero to %s: %w", s.lbls, err)
-	}
-	return nil
-}
-
 // Len returns how many samples the batch holds.
 func (b *Batch) Len() int { return b.n }
 

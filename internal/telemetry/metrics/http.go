@@ -44,7 +44,7 @@ func (s *Store) Handler(prefix string) http.Handler {
 	prefix = "/" + strings.Trim(prefix, "/")
 	v := s.view()
 	api := promapi.Handler(prefix, promapi.Options{
-		Engine: watermarkEngine{v.Engine, s}, Parser: s.parser, Lookback: lookback, Queryable: v.Queryable, Exemplars: v.Exemplars,
+		Engine: v.Engine, Parser: s.parser, Lookback: lookback, Queryable: v.Queryable, Exemplars: v.Exemplars,
 		DB: s.db, Registry: s.reg, Started: s.started, Retention: s.opts.Retention, Rules: s.opts.Rules, Log: s.log,
 	})
 	h := &handler{s: s, prefix: prefix + "/", api: api, places: newQuerySlots(s.opts.Query.Concurrency, s.opts.Query.Timeout)}

@@ -10,31 +10,16 @@ import (
 	"sync"
 	"time"
 
-	vm "github.com/VictoriaMetrics/metrics"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/storage"
 )
 
-// Scrape copies the values of sets into the store, each series with lbls added,
-// so that the manager's own counters can be queried like everything else. A
-// label that the counter has itself wins over one of lbls.
+// Scrape stores the Prometheus text that write produces, each series with lbls added, so that the manager's
+// own counters can be queried like everything else. A label that the counter has itself wins over one of lbls.
 //
-// Senders' limits do not apply. It is safe for concurrent use, but calls that are out
-// of time order may lose samples.
-func (s *Store) Scrape(ctx context.Context, sets []*vm.Set, lbls labels.Labels, at time.Time) error {
-	if err := ctx.Err(); err != nil {
-		return err
-	}
-	return s.ScrapeFrom(ctx, func(w io.Writer) {
-		for _, set := range sets {
-			set.WritePrometheus(w)
-		}
-	}, lbls, at)
-}
-
-// ScrapeFrom is like Scrape, but stores the Prometheus text that write produces.
-func (s *Store) ScrapeFrom(ctx context.Context, write func(io.Writer), lbls labels.Labels, at time.Time) error {
+// Senders' limits do not apply. It is safe for concurrent use, but calls that are out of time order may lose samples.
+func (s *Store) Scrape(ctx context.Context, write func(io.Writer), lbls labels.Labels, at time.Time) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}

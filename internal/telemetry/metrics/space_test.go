@@ -2,6 +2,7 @@ package metrics
 
 import (
 	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -67,7 +68,7 @@ func TestFullDisk(t *testing.T) {
 	if err := b.Commit(); !errors.Is(err, ErrReadOnly) {
 		t.Errorf("a batch on a full disk: %v", err)
 	}
-	if err := s.Scrape(t.Context(), nil, labels.FromStrings("job", "m"), now); !errors.Is(err, ErrReadOnly) {
+	if err := s.Scrape(t.Context(), func(io.Writer) {}, labels.FromStrings("job", "m"), now); !errors.Is(err, ErrReadOnly) {
 		t.Errorf("own metrics on a full disk: %v", err)
 	}
 	at := now.Add(10 * time.Second)

@@ -80,8 +80,6 @@ type Store struct {
 	space      *space
 	started    time.Time
 
-	watermark atomic.Pointer[watermark]
-
 	closeOnce sync.Once
 	closeErr  error
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -168,7 +169,7 @@ func TestBatch(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	must(b.AppendZero(h, now.Add(-10*time.Second).UnixMilli(), sample(1)))
+	must(h.appendZero(b.next(), now.Add(-10*time.Second).UnixMilli(), new(histogram.Histogram), sample(1)))
 	must(b.AppendHistogram(h, now.UnixMilli(), sample(7)))
 	bad := sample(3)
 	bad.Count = 99
@@ -182,8 +183,8 @@ func TestBatch(t *testing.T) {
 	wantQuery(t, s, `histogram_count(increase(group:http_server_request_duration_seconds[10001ms]))`, now, `{group="g", outcome="ok", revision="1"} 7`)
 
 	b = s.Batch()
-	must(b.AppendZero(h, now.Add(-time.Second).UnixMilli(), sample(1))) // older than the newest: nothing
-	must(b.AppendHistogram(h, now.UnixMilli(), sample(7)))              // sent twice
+	must(h.appendZero(b.next(), now.Add(-time.Second).UnixMilli(), new(histogram.Histogram), sample(1))) // older than the newest: nothing
+	must(b.AppendHistogram(h, now.UnixMilli(), sample(7)))                                               // sent twice
 	must(b.Commit())
 	b = s.Batch()
 	must(b.AppendHistogram(h, now.Add(time.Second).UnixMilli(), sample(8)))
@@ -253,7 +254,11 @@ func TestScrape(t *testing.T) {
 	set.NewGauge(`binnacle_gauge{job="own"}`, func() float64 { return -1.5 })
 	lbls := labels.FromStrings("job", "binnacle-manager", "instance", "m-1")
 	for i := range 2 {
-		if err := s.Scrape(t.Context(), []*vm.Set{set, s.opts.Metrics}, lbls, now.Add(time.Duration(i)*time.Second)); err != nil {
+		write := func(w io.Writer) {
+			set.WritePrometheus(w)
+			s.opts.Metrics.WritePrometheus(w)
+		}
+		if err := s.Scrape(t.Context(), write, lbls, now.Add(time.Duration(i)*time.Second)); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -32,7 +32,7 @@ type Tap interface {
 
 type tapKey struct{}
 
-// WithTap returns a context for one call of WriteMetrics or ScrapeFrom, whose
+// WithTap returns a context for one call of WriteMetrics or Scrape, whose
 // samples then go to t as well.
 func WithTap(ctx context.Context, t Tap) context.Context { return context.WithValue(ctx, tapKey{}, t) }
 

@@ -27,12 +27,6 @@ const (
 // errNothingFound answers a search that gave up before it found anything.
 var errNothingFound = fmt.Errorf("nothing found in the newest %d spans: %w", maxScan, jaegerapi.ErrTooMuch)
 
-// Search returns whole traces, the newest first by their newest matching span.
-func (s *Store) Search(ctx context.Context, q Query) ([]ptrace.Traces, error) {
-	found, _, err := s.search(ctx, q)
-	return found, err
-}
-
 // truncation says what an answer leaves out.
 type truncation struct {
 	scan  bool // spans older than the newest maxScan

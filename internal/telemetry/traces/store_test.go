@@ -640,3 +640,9 @@ func TestBoundsCoverAllBlocksOfABatch(t *testing.T) {
 		t.Errorf("search for the early span: got %d traces, %v; want 1", len(found), err)
 	}
 }
+
+// Search returns whole traces, the newest first by their newest matching span.
+func (s *Store) Search(ctx context.Context, q Query) ([]ptrace.Traces, error) {
+	found, _, err := s.search(ctx, q)
+	return found, err
+}

@@ -101,7 +101,7 @@ func (n *node) origin(header string) (binnacle.Origin, error) {
 // takeUsage hands the node's usage reports to take, which may be nil, and all else to next.
 func (n *node) takeUsage(take func(binnacle.Origin, *usage.Report), next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if take == nil || r.URL.Path != usage.Path {
+		if r.URL.Path != usage.Path {
 			next.ServeHTTP(w, r)
 			return
 		}
@@ -112,7 +112,9 @@ func (n *node) takeUsage(take func(binnacle.Origin, *usage.Report), next http.Ha
 			http.Error(w, err.Error(), http.StatusBadRequest)
 			return
 		}
-		take(from, &report)
+		if take != nil {
+			take(from, &report)
+		}
 	})
 }
 

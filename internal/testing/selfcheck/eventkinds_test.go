@@ -27,7 +27,7 @@ func TestEventKinds(t *testing.T) {
 	if len(kinds) < 40 {
 		t.Fatalf("internal/logs/events/kinds.go has %d kinds; want all of them", len(kinds))
 	}
-	for _, dir := range []string{"gateway", "licensing", "manager", "membership", "otlp", "rollout", "telemetry"} {
+	for _, dir := range []string{"gateway", "licensing", "manager", "membership", "otlp", "rollout", "internal/telemetry"} {
 		err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 			if err != nil || d.IsDir() || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 				return err

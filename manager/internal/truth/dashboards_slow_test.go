@@ -212,7 +212,7 @@ func (w *world) pollAndCopy(ctx context.Context) {
 			}
 		}
 		if seconds%15 == 0 {
-			w.check(m.view.Metrics.ScrapeFrom(ctx, write, labels.FromStrings(binnacle.LabelJob, binnacle.ServiceManager), time.Now()))
+			w.check(m.view.Metrics.Scrape(ctx, write, labels.FromStrings(binnacle.LabelJob, binnacle.ServiceManager), time.Now()))
 		}
 		time.Sleep(time.Second)
 	}

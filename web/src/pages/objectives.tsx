@@ -60,7 +60,7 @@ function faultsOf(o: Objective, now: number): string[] {
   const lastReport = parseTime(o.last_report);
   return [
     o.state === "unreported" && lastReport !== undefined && `The objectives of ${ownerOf(o)} have covered no traffic since ${when(lastReport, now)}.`,
-    o.uncounted_nodes && `Group ${o.group} has ${plural(o.uncounted_nodes, "gateway")} with an older version or manager, another program or another file, whose requests are not counted.`,
+    o.uncounted_nodes && `Group ${o.group} has ${plural(o.uncounted_nodes, "gateway")} with another program or another file, whose requests are not counted.`,
     o.overrides && `The configuration of group ${o.group} has the objective “${o.name}”, so the one in the manager has no effect.`,
   ].filter((text): text is string => Boolean(text));
 }

@@ -41,10 +41,5 @@ func Open(t testing.TB, dir string) *state.Store {
 // works inside a synctest bubble.
 func Memory(t testing.TB) *state.Store {
 	t.Helper()
-	s, err := state.OpenMemory(t.Context(), state.Options{})
-	if err != nil {
-		t.Fatalf("state.OpenMemory: %v", err)
-	}
-	t.Cleanup(func() { _ = s.Close() })
-	return s
+	return NewKillable(t).Store
 }

@@ -28,7 +28,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
 	"github.com/binnacle-project/binnacle/internal/storage/damage"
-	"github.com/binnacle-project/binnacle/internal/storage/state"
+	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
 )
 
 var (
@@ -325,9 +325,7 @@ func filesWith(t *testing.T, dir, text string) (paths []string) {
 
 func TestErase(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		control, err := state.OpenMemory(t.Context(), state.Options{})
-		must(t, err)
-		defer control.Close()
+		control := statetest.Memory(t)
 		root, elsewhere := t.TempDir(), t.TempDir()
 		s := openStore(t, Options{Dir: filepath.Join(root, Folder), Backups: filepath.Join(root, "backups")})
 		call(t, s, "acme")
@@ -359,9 +357,7 @@ func TestErase(t *testing.T) {
 
 func TestOtherManagersFollowAnErasure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		control, err := state.OpenMemory(t.Context(), state.Options{})
-		must(t, err)
-		defer control.Close()
+		control := statetest.Memory(t)
 		peer := openStore(t, Options{})
 		call(t, peer, "acme", "globex")
 		ctx, cancel := context.WithCancel(t.Context())

@@ -16,6 +16,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/auth/credentials"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
+	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/membership"
@@ -29,7 +30,7 @@ func must[T any](v T, err error) T {
 }
 
 func newStore(t *testing.T) *state.Store {
-	store := must(state.OpenMemory(t.Context(), state.Options{}))
+	store := statetest.Memory(t)
 	t.Cleanup(func() { store.Close() })
 	return store
 }
@@ -240,12 +241,12 @@ func TestCoverage(t *testing.T) {
 	nodes := []membership.NodeReport{
 		node("current", api.Alive, &api.CredentialStatus{Position: at}),
 		node("left", api.Left, nil),
-		node("old", api.Alive, nil),
+		node("mute", api.Alive, nil),
 		node("supervised", api.Alive, &api.CredentialStatus{Position: at, Unsupported: "it supervises"}),
 		node("away", api.Down, &api.CredentialStatus{Position: api.CredentialPosition{List: "before a restore", Serial: 9}}),
 	}
 	c, pending := CoverageOf(nodes, at)
-	if got, want := fmt.Sprint(c, c.Missing, pending), "1 of 4 nodes [{ away it is down; forget it if it is gone for good} { old its version cannot enforce revocations or API keys; upgrade it} { supervised it supervises}] false"; got != want {
+	if got, want := fmt.Sprint(c, c.Missing, pending), "1 of 4 nodes [{ away it is down; forget it if it is gone for good} { mute it does not say which revocations and API keys it enforces} { supervised it supervises}] false"; got != want {
 		t.Errorf("got %s; want %s", got, want)
 	}
 	for _, n := range []membership.NodeReport{{State: api.Left, Stranded: "why"}, node("full", api.Alive, &api.CredentialStatus{Unsaved: "why"})} {

@@ -14,6 +14,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/auth/credentials"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
+	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
 )
 
 func snapshotOf(t *testing.T, store *state.Store) *bytes.Buffer {
@@ -25,11 +26,9 @@ func snapshotOf(t *testing.T, store *state.Store) *bytes.Buffer {
 }
 
 func restoredStore(t *testing.T, snapshot *bytes.Buffer) *state.Store {
-	store := newStore(t)
+	store := statetest.NewKillable(t)
 	must(store.LoadSnapshot(t.Context(), snapshot))
-	store = must(state.OpenMemoryAgain(t.Context(), state.Options{}, store))
-	t.Cleanup(func() { store.Close() })
-	return store
+	return store.Reopen(t).Store
 }
 
 // backUp returns a function that restores the present state of s, without the copies.

@@ -73,7 +73,7 @@ func (w *Watcher) record(ctx context.Context, d api.Deploy, kind string, at time
 }
 
 // briefOf returns the data of an event without the table of endpoints, which is most of it. It returns nil if there is
-// no table. Older managers judge by the rest.
+// no table.
 func briefOf(d api.Deploy) []byte {
 	if d.Seen == nil || len(d.Seen.Endpoints) == 0 {
 		return nil

@@ -14,7 +14,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
-	"github.com/binnacle-project/binnacle/internal/storage/state"
+	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
 )
 
@@ -59,8 +59,7 @@ func (l *lab) restartAfter(d time.Duration) {
 	l.want(err, nil)
 	ctx, cancel := context.WithTimeout(l.t.Context(), time.Millisecond)
 	defer cancel()
-	control, err := state.OpenMemory(l.t.Context(), state.Options{})
-	l.want(err, nil)
+	control := statetest.Memory(l.t)
 	defer control.Close()
 	l.want(s.Run(ctx, control), nil)
 	l.Service, err = Open(l.t.Context(), Options{

@@ -23,7 +23,7 @@ import (
 // This file keeps the objectives that are set in the manager.
 
 const (
-	// settingsPrefix begins their keys in the control state. Older managers do not read it.
+	// settingsPrefix begins their keys in the control state.
 	settingsPrefix = "objectives/"
 	// maxSettings bounds the memory of the ledger, at about 100 KB for each.
 	maxSettings   = 500
@@ -41,7 +41,7 @@ type setting struct {
 	Target  float64        `json:"target"`
 	Latency float64        `json:"latency_seconds,omitempty"`
 	Window  float64        `json:"window_seconds"`
-	// WithoutPlanned is ignored by managers up to version 0.8.
+
 	WithoutPlanned bool `json:"without_planned,omitempty"`
 }
 

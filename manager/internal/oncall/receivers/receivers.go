@@ -28,7 +28,7 @@ import (
 )
 
 const (
-	// receiversPrefix begins the keys of the receivers, which end with their IDs. Older managers do not read them.
+	// receiversPrefix begins the keys of the receivers, which end with their IDs.
 	receiversPrefix = "receivers/"
 	// maxReceivers bounds the goroutines and the queues.
 	maxReceivers = 50

@@ -16,7 +16,7 @@ import (
 // This file keeps the heartbeat and the address for links.
 
 const (
-	// settingsPrefix and settingsKey make their key. Older managers do not read it.
+	// settingsPrefix and settingsKey make their key.
 	settingsPrefix, settingsKey = "alert-settings/", "cluster"
 	// maxSettingBytes bounds a URL or a token.
 	maxSettingBytes = 2000

@@ -9,7 +9,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/storage/state"
+	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 )
 
@@ -30,11 +30,7 @@ func TestVersionsStep(t *testing.T) {
 
 func TestCoverageStepReturnsForAnotherService(t *testing.T) {
 	facts := Facts{Unheard: map[binnacle.Group]string{"": "shop (production)"}}
-	store, err := state.OpenMemory(t.Context(), state.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer store.Close()
+	store := statetest.Memory(t)
 	a, err := Open(t.Context(), store, func() Facts { return facts }, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)

@@ -17,7 +17,7 @@ import (
 // keeps them for reports after their silences have left the list.
 
 const (
-	// pastPlansPrefix begins the keys of those that have left it. Older managers do not read it.
+	// pastPlansPrefix begins the keys of those that have left it.
 	pastPlansPrefix = "planned-silences/"
 	// They are kept as long as incidents, within a bound.
 	keepPlansMonths, maxPastPlans = 13, 3000

@@ -16,7 +16,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
-	"github.com/binnacle-project/binnacle/internal/storage/state"
+	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 )
@@ -52,7 +52,7 @@ func (h *nodeDown) Append(_ context.Context, _ string, e api.TimelineEntry) erro
 // withStore runs a test in virtual time. Each call of open is a start on the same control state.
 func withStore(t *testing.T, test func(t *testing.T, open func() *Store)) {
 	synctest.Test(t, func(t *testing.T) {
-		control := must(state.OpenMemory(t.Context(), state.Options{}))
+		control := statetest.Memory(t)
 		history := &nodeDown{}
 		test(t, func() *Store {
 			s := must(Open(t.Context(), Options{

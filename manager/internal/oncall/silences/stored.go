@@ -11,8 +11,8 @@ import (
 	"github.com/binnacle-project/binnacle/internal/storage/mirror"
 )
 
-// Older managers read every silence below plainPrefix as a continuous one, and each matcher as a label. The silences
-// that would then hold back too much are below extendedPrefix, where those managers do not look.
+// The stored format has two places for silences, and all members of a group must choose the same one.
+// Store.mapOf does so.
 const (
 	plainPrefix    = "silences/"
 	extendedPrefix = "extended-silences/"

@@ -21,7 +21,7 @@ func (a API) logIn(w http.ResponseWriter, r *http.Request) error {
 	}
 	next := localPath(r.PostFormValue("next"))
 	token := strings.TrimSpace(r.PostFormValue("token"))
-	err := a.Access.LoginAndRemember(w, r, token, isChosen(r.PostFormValue("remember")))
+	err := a.Access.LoginWithToken(w, r, token, isChosen(r.PostFormValue("remember")))
 	feature.CallOf(r.Context()).Refuse(err)
 	switch {
 	case errors.Is(err, access.ErrBadToken):

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/binnacle-project/binnacle/internal/storage/state"
+	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/sso"
@@ -27,11 +27,7 @@ func TestLoginsEndWithTheProvidersSession(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	store, err := state.OpenMemory(t.Context(), state.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer store.Close()
+	store := statetest.Memory(t)
 	acc, err := access.Open(t.Context(), access.Options{Store: store, TokensDir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)

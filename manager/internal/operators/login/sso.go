@@ -109,7 +109,7 @@ func (a API) finishSingleSignOn(w http.ResponseWriter, r *http.Request) error {
 		http.Redirect(w, r, fmt.Sprintf("http://127.0.0.1:%d/?code=%s", at.Port, url.QueryEscape(code)), http.StatusSeeOther)
 		return nil
 	}
-	if err := a.Access.LoginAndRemember(w, r, t.Secret, at.Remember); err != nil {
+	if err := a.Access.LoginWithToken(w, r, t.Secret, at.Remember); err != nil {
 		return err
 	}
 	// A redirect would still count as coming from the provider, and the browser

@@ -21,7 +21,7 @@ import (
 // This file warns of the tokens that are in use, and expire soon.
 
 const (
-	// usesPrefix begins the keys of the last uses, which end with the id of a token. Older managers do not read them.
+	// usesPrefix begins the keys of the last uses, which end with the id of a token.
 	usesPrefix = "token-uses/"
 	// inUseWithin covers a job that runs once a month.
 	inUseWithin = 32 * 24 * time.Hour

@@ -235,7 +235,11 @@ func TestFaultsQuoteNoPassword(t *testing.T) {
 		}
 	}
 	raw := file("http://127.0.0.1:10", `{"htpasswd_path": "/on/each/node", "users": {"@comment": "ops", "ann": "${env:HASH}"}}`, endpoint("/a", `{}`))
-	if faults := engine.Check(t.Context(), raw); faults != nil {
+	source, err := krakendfile.NewSource("", raw)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if faults, _ := engine.Inspect(t.Context(), source, false); faults != nil {
 		t.Errorf("a revision with a file and a reference: %v", faults)
 	}
 }

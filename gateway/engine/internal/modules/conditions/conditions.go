@@ -101,10 +101,10 @@ func Of(env *module.Env, e *config.EndpointConfig) *condition.Set {
 func forEndpoint(env *module.Env, e *config.EndpointConfig, next proxy.Proxy) proxy.Proxy {
 	s := compile(env, e, e, env.Table.Has(e.ExtraConfig, module.AtEndpoint, module.HasClaims))
 	module.Once(env, newByEndpoint)[e] = s
-	return s.ProxyKeeping(callrules.Kept(env, e), next)
+	return s.Proxy(callrules.Kept(env, e), next)
 }
 
 func forBackend(env *module.Env, remote *config.Backend, next proxy.Proxy) proxy.Proxy {
 	e := env.EndpointOf(remote)
-	return compile(env, e, remote, false).ProxyKeeping(callrules.Kept(env, e), next)
+	return compile(env, e, remote, false).Proxy(callrules.Kept(env, e), next)
 }

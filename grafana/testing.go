@@ -2,6 +2,8 @@ package grafana
 
 import "strings"
 
+// This file has what only the tests of other packages call.
+
 // Substitute fills Grafana's variables in a query, so that it can be run
 // outside of Grafana.
 func Substitute(expr string) string {
