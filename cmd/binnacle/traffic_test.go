@@ -33,7 +33,7 @@ func TestTraffic(t *testing.T) {
 		list.Since, _ = time.Parse(time.RFC3339, q.Get("since"))
 		list.Until, _ = time.Parse(time.RFC3339, q.Get("until"))
 		switch back := noon.Sub(list.Since); {
-		case q.Get("consumer") == "acme" && q.Get("status") == "401" && q.Get("revision") == "2" && q.Get("reason") == "role" && q.Get("route") == "/a":
+		case q.Get("consumer") == "acme" && q.Get("status") == "401" && q.Get("revision") == "2" && q.Get("reason") == "role" && q.Get("route") == "GET /a":
 			list.Rows = []api.TrafficRow{row("/a", 3, 3, "role", "rejected")}
 		case q.Get("route") == "/orders":
 			list.Rows = []api.TrafficRow{row("/orders", 20, 9, "backend_status", "failed")}

@@ -163,7 +163,7 @@ func TestSimulationMatchesAnEngine(t *testing.T) {
 	defer f.Serve()()
 
 	real, simulated, n := new(points), new(points), &node{id: f.Nodes[0]}
-	receiver := httptest.NewServer(otlp.New(otlp.Options{Sink: real.sink()}).HTTPHandler(n.identify))
+	receiver := httptest.NewServer(n.takeUsage(nil, otlp.New(otlp.Options{Sink: real.sink()}).HTTPHandler(n.identify)))
 	defer receiver.Close()
 	measures, err := telemetry.New(telemetry.Options{Endpoint: receiver.URL, Managed: true})
 	if err != nil {
