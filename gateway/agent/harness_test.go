@@ -118,6 +118,9 @@ func (m *fakeManager) start() {
 	mux.HandleFunc("PUT /v1/nodes/{id}/status", m.putStatus)
 	mux.HandleFunc("GET /v1/configs/{sha}", m.getConfig)
 	mux.HandleFunc("POST /v1/nodes/{id}/shares", m.getShares)
+	mux.HandleFunc("POST /v1/nodes/{id}/revision", func(w http.ResponseWriter, _ *http.Request) {
+		_ = json.NewEncoder(w).Encode(api.ServedReceipt{}) // The node may follow any plan of the new epoch.
+	})
 	mux.HandleFunc("POST /v1/metrics", m.otlp)
 	mux.HandleFunc("POST /v1/traces", m.otlp)
 	srv := &http.Server{Handler: mux, TLSConfig: tc, ErrorLog: log.New(io.Discard, "", 0)}
