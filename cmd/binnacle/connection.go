@@ -126,9 +126,8 @@ func (c *connection) connect(t target, token string) (*api.Client, error) {
 	if c.managers, err = newFailover(t.Manager, hc); err != nil {
 		return nil, err
 	}
-	base := c.managers.current()
-	checked := &versionCheck{next: c.managers, base: base, token: token}
-	return api.NewClient(base, token, warningOfStale(&http.Client{Transport: checked}, os.Stderr))
+	c.managers.next = &versionCheck{next: c.managers.next, managers: c.managers.managers, token: token}
+	return api.NewClient(c.managers.current(), token, warningOfStale(&http.Client{Transport: c.managers}, os.Stderr))
 }
 
 // trusting returns an HTTP client that trusts the authorities in a PEM file and

@@ -94,7 +94,8 @@ func (f *failover) RoundTrip(req *http.Request) (*http.Response, error) {
 			return resp, nil
 		}
 		op, ok := errors.AsType[*net.OpError](err)
-		if unsent := ok && op.Op == "dial"; !reads && !unsent {
+		isUnsent := (ok && op.Op == "dial") || errors.Is(err, api.ErrOlderManager)
+		if !reads && !isUnsent {
 			return nil, fmt.Errorf("the connection to %s failed, and the change may have taken effect: %w", to.Redacted(), err)
 		}
 		if len(left) == 0 {

@@ -169,8 +169,9 @@ func collectBundle(ctx context.Context, clients map[string]*api.Client, cpu, tim
 func uselessBundle(files []bundleFile) error {
 	var refusal error
 	for _, f := range files {
-		if p, ok := errors.AsType[*api.Problem](f.err); ok && refusal == nil {
-			refusal = p
+		_, isProblem := errors.AsType[*api.Problem](f.err)
+		if isProblem || errors.Is(f.err, api.ErrOlderManager) {
+			refusal = cmp.Or(refusal, f.err)
 		} else if f.err == nil && !strings.HasSuffix(f.Name, "/ready.json") { // which needs no token
 			return nil
 		}
