@@ -67,7 +67,7 @@ func serviceFaults(written *File, f *effective.File) (found []fault) {
 		add("a max_age of "+effective.CORSBlock+" that is no text", `write a duration such as "12h"`)
 	}
 	if written.isMarked {
-		add("its settings with a byte order mark or in UTF-16", "save the file as plain UTF-8")
+		add("its settings with a byte order mark or in UTF-16", "save and send the file as plain UTF-8")
 	}
 	return found
 }

@@ -205,3 +205,16 @@ func TestAWildcardThatRunsShowsEnterprise(t *testing.T) {
 	f(Input{}, 1)
 	f(Input{Old: file(t, endpoint("/a/{id}", "")), History: used}, 1)
 }
+
+func TestStandardInputKeepsItsByteOrderMark(t *testing.T) {
+	for mark, wantFaults := range map[string]int{"": 0, "\ufeff": 1} {
+		file, err := Read("-", []byte(mark+withBackend("", "")))
+		if err != nil {
+			t.Fatal(err)
+		}
+		report := Check(Input{New: file, Gateway: effective.Community, MinDays: 1})
+		if got := faultsIn(report, Harm); len(got) != wantFaults {
+			t.Errorf("with the mark %q: got %+v; want %d faults", mark, got, wantFaults)
+		}
+	}
+}

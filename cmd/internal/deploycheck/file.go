@@ -47,8 +47,7 @@ func Read(name string, text []byte) (*File, error) {
 	decoded, language := krakendfile.Written(text)
 	switch {
 	case len(f.Faults) == 0:
-		// A shell can add the mark to what it pipes.
-		return &File{f, name != "-" && language == "json" && !bytes.Equal(decoded, text)}, nil
+		return &File{f, language == "json" && !bytes.Equal(decoded, text)}, nil
 	case !isJSON && templateAction.Match(text), hasActionAt(source.JSON, f.Faults):
 		return nil, errTemplate
 	case len(f.Faults) > maxFaults:
