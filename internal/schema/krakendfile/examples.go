@@ -15,12 +15,6 @@ import (
 // filled in when they run, so a missing one keeps no configuration from running.
 const Examples = "@examples"
 
-// EscapeReferences gives each reference a second dollar. In an example that changes nothing, except
-// that a node of an earlier release leaves the reference alone.
-func EscapeReferences(text []byte) []byte {
-	return reference.ReplaceAll(text, []byte("$$$${$1:$2}"))
-}
-
 // UnescapeReferences leaves each reference with one dollar.
 func UnescapeReferences(text []byte) []byte {
 	return reference.ReplaceAll(text, []byte("$${$1:$2}"))

@@ -57,7 +57,7 @@ func (x *exchange) exampleOf(written api.TryRequest, r api.TryResult) (text stri
 		e.Expect.Present = present[:min(len(present), maxFields)]
 		e.Expect.Absent = x.filteredFields()
 	}
-	return string(krakendfile.EscapeReferences(encode(e))), slices.Compact(slices.Sorted(slices.Values(s.variables)))
+	return string(encode(e)), slices.Compact(slices.Sorted(slices.Values(s.variables)))
 }
 
 // fieldsOf returns the paths of the fields of an object, or of those that all items of a list have.
