@@ -12,8 +12,8 @@
 //	| counts         |  folders of the data directory (see package tardir), in gzip
 //	+----------------+
 //
-// The first and the last part are optional. The
-// package does not decrypt anything, so the command line can verify a backup.
+// The first and the last part are optional. The package does not decrypt anything,
+// so the command line can verify a backup.
 package backupfile
 
 import (

@@ -42,7 +42,7 @@ func openKillable(t testing.TB, contents func(state.Feed) *memory) *Killable {
 	return &Killable{store, engine}
 }
 
-// killable fails every read and write with state.ErrClosedClosed once it is dead. It is safe for concurrent use.
+// killable fails every read and write with state.ErrClosed once it is dead. It is safe for concurrent use.
 type killable struct {
 	*memory
 
