@@ -33,11 +33,12 @@ type ruleFile struct {
 // readRules reads the file at path, or the built-in rules if path is empty.
 func readRules(path string) (*ruleFile, error) {
 	name := "built-in"
-	text, err := alerting.PrometheusFile()
+	read := alerting.PrometheusFile
 	if path != "" {
 		name = path
-		text, err = textfile.Read(path)
+		read = func() ([]byte, error) { return textfile.Read(path) }
 	}
+	text, err := read()
 	if err != nil {
 		return nil, err
 	}
