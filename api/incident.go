@@ -62,6 +62,8 @@ type Incident struct {
 	// Requests counts the requests that were affected. For IncidentNoTraffic it
 	// estimates those that did not arrive.
 	Requests uint64 `json:"requests,omitempty"`
+	// Counts has those requests by what has happened to them.
+	Counts HarmCounts `json:"counts,omitempty"`
 	// Estimated says that Requests is an estimate, because the count has the affected requests among usual ones.
 	Estimated bool `json:"estimated,omitempty"`
 	// ReportedUsers counts the users that the traced requests name, if gateways report them. More can be affected.
@@ -139,6 +141,7 @@ type IncidentEpisode struct {
 	Groups []binnacle.Group `json:"groups,omitempty"`
 
 	Origins []IncidentOrigin `json:"origins,omitempty"`
+	Counts  HarmCounts       `json:"counts,omitempty"`
 	// Failed counts the requests that were not served in full, and Slow those that were served late.
 	// Missing estimates those that did not arrive.
 	Failed  uint64 `json:"failed"`

@@ -149,22 +149,25 @@ func (s *Simulation) Run(ctx context.Context, length time.Duration, changes ...C
 	var changing sync.WaitGroup
 	var err error
 	changing.Go(func() { err = s.change(ctx, changes) })
-	counts := s.fleet.play(ctx, length, s.o.Speed, func(r *Request) Key {
-		n := s.nodes[r.Node]
-		n.mu.Lock()
-		w, g := n.worker, n.generation
-		w.requests.Add(1)
-		n.mu.Unlock()
-		defer w.requests.Done()
-		g.serve(r)
-		return r.Key()
-	})
+	counts := s.fleet.play(ctx, length, s.o.Speed, s.Serve)
 	changing.Wait()
 	for _, n := range s.nodes {
 		w, _ := n.current()
 		err = errors.Join(err, w.flush(context.WithoutCancel(ctx)))
 	}
 	return counts, err
+}
+
+// Serve has a node measure one request, and takes as long as that does.
+func (s *Simulation) Serve(r *Request) Key {
+	n := s.nodes[r.Node]
+	n.mu.Lock()
+	w, g := n.worker, n.generation
+	w.requests.Add(1)
+	n.mu.Unlock()
+	defer w.requests.Done()
+	g.serve(r)
+	return r.Key()
 }
 
 func (s *Simulation) change(ctx context.Context, changes []Change) (err error) {

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/binnacle-project/binnacle/api"
 )
 
 // chatHost is that of the Slack webhook which gets all alerts.
@@ -31,7 +33,8 @@ type line struct {
 	// rule and group are labels, which only a JSON webhook gets.
 	rule, group string
 	// key is that of an event for PagerDuty, whose action is the state.
-	key string
+	key      string
+	severity api.Severity
 }
 
 var stateAndText = regexp.MustCompile(`(?m)^\*?([A-Z]{6,})\*? (.*)$`)
@@ -47,7 +50,10 @@ func (in *inboxes) RoundTrip(req *http.Request) (*http.Response, error) {
 		}
 		Action  string `json:"event_action"`
 		Key     string `json:"dedup_key"`
-		Payload struct{ Summary string }
+		Payload struct {
+			Summary  string
+			Severity api.Severity
+		}
 	}
 	if err := json.NewDecoder(req.Body).Decode(&body); err != nil {
 		return nil, err
@@ -70,7 +76,7 @@ func (in *inboxes) RoundTrip(req *http.Request) (*http.Response, error) {
 		lines = append(lines, l)
 	}
 	if body.Action != "" {
-		lines = append(lines, line{at: time.Now(), message: message, state: body.Action, text: body.Payload.Summary, key: body.Key})
+		lines = append(lines, line{at: time.Now(), message: message, state: body.Action, text: body.Payload.Summary, key: body.Key, severity: body.Payload.Severity})
 	}
 	if in.lines == nil {
 		in.lines = map[string][]line{}

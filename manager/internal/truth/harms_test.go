@@ -1,6 +1,7 @@
 package truth
 
 import (
+	"fmt"
 	"net/http"
 	"slices"
 	"time"
@@ -22,7 +23,16 @@ type harm struct {
 
 // looksUsualAtFirst reports whether the first and last few requests of a harm could be chance, or expired tokens.
 func (h harm) looksUsualAtFirst() bool {
-	return h.visits[0].fault.share < 1 || h.visits[0].response == lockedOut
+	f := h.visits[0].fault
+	return f.share < 1 || f.host != 0 || h.visits[0].response == lockedOut
+}
+
+func (h harm) describe() string {
+	if len(h.visits) == 0 {
+		return "no requests"
+	}
+	v := h.visits[0]
+	return fmt.Sprintf("%d requests to %s (only %v, host %d) got %v", len(h.visits), v.fault.backend, v.fault.only, v.fault.host, v.response)
 }
 
 func (w *team) harms() []harm {
@@ -54,8 +64,11 @@ func (w *team) harmedRequests() (all []harm) {
 func criticalAt(f *fault, visits []visit) time.Time {
 	const thinEnough, thinFor = 5, 5 * minute
 
+	if f.took > 0 {
+		return time.Time{}
+	}
 	enough := 20
-	if visits[0].response == lockedOut { // Rejections must be told from those of a scanner.
+	if visits[0].call == noCall { // Rejections must be told from those of a scanner.
 		enough *= 2
 	}
 	isFailure := visits[0].call == 0 || visits[0].call >= http.StatusInternalServerError
@@ -63,7 +76,7 @@ func criticalAt(f *fault, visits []visit) time.Time {
 	for i, v := range visits {
 		own := append(byEndpoint[v.to], v)
 		byEndpoint[v.to] = own
-		isThinOutage := isFailure && f.share == 1 && len(own) >= thinEnough && v.at.Sub(own[0].at) >= thinFor
+		isThinOutage := isFailure && f.share == 1 && f.host == 0 && len(own) >= thinEnough && v.at.Sub(own[0].at) >= thinFor
 		if i+1 >= enough || isThinOutage {
 			return v.at
 		}

@@ -204,7 +204,7 @@ type steadyFault struct {
 }
 
 func (s steadyFault) addTo(w *team) {
-	w.faults = append(w.faults, &fault{-time.Hour, 0, products.backend, s.share, []response{s.response}})
+	w.faults = append(w.faults, newFault(-time.Hour, 0, products.backend, s.share, []response{s.response}))
 }
 
 // TestOnlyUsual4xxAreWarnings wants one conversation for other failures that a fixed rule finds. It is critical, and

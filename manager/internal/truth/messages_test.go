@@ -27,6 +27,10 @@ func playTeams(t *testing.T, first, count uint64) {
 	var told repeats
 	t.Cleanup(func() { told.check(t) })
 	for seed := first; seed < first+count; seed++ {
+		if hasSeveralFaults(seed) {
+			t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { playSeveral(t, seed) })
+			continue
+		}
 		setup, s := drawTeam(seed)
 		setup = drawOnCall(seed, setup, s)
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
@@ -37,6 +41,11 @@ func playTeams(t *testing.T, first, count uint64) {
 			})
 		})
 	}
+}
+
+func playSeveral(t *testing.T, seed uint64) {
+	setup, s := drawSeveral(seed)
+	readChat(t, seed, setup, s, func(r *reading) { r.checkAccounts(s) })
 }
 
 func playTeam(t *testing.T, seed uint64, setup teamSetup, s scene) {
@@ -80,11 +89,12 @@ func (r *reading) fail(format string, args ...any) {
 func (r *reading) print() {
 	var all []string
 	for _, h := range r.harms {
-		all = append(all, fmt.Sprintf("%s in %v: %d requests, critical at %s", h.topic, h.period, len(h.visits), h.critical.UTC().Format(time.TimeOnly)))
+		all = append(all, fmt.Sprintf("%s in %v: %s, critical at %s", h.topic, h.period, h.describe(), h.critical.UTC().Format(time.TimeOnly)))
 	}
 	if r.restart != 0 {
 		all = append(all, fmt.Sprint("the manager was away in ", r.away()))
 	}
+	all = append(all, r.printIncidents()...)
 	for _, l := range r.lines {
 		all = append(all, l.String())
 	}

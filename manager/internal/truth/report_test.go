@@ -22,6 +22,9 @@ type report struct {
 	objectives   []api.Objective
 	months       []api.PeriodBudget
 	weekly       string
+	// incidents is the list, and pages has each of them by its id.
+	incidents []api.Incident
+	pages     map[string]api.Incident
 }
 
 // put sets an objective as an operator, and returns the response.
@@ -38,7 +41,16 @@ func (m *manager) put(s api.ObjectiveSetting) string {
 // readReport sets its objective only now, so that no burn changes the messages of a scene.
 func (m *manager) readReport() report {
 	m.put(api.ObjectiveSetting{Target: 50})
+	incidents := get[api.List[api.Incident]](m, "/v1/incidents").Items
+	pages := map[string]api.Incident{}
+	for _, in := range incidents {
+		page, err := m.incidents.Detail(m.t.Context(), in.ID)
+		check(m.t, err)
+		pages[in.ID] = page.Incident
+	}
 	return report{
+		incidents:    incidents,
+		pages:        pages,
 		availability: get[api.List[api.Availability]](m, "/v1/availability").Items,
 		objectives:   get[api.List[api.Objective]](m, "/v1/objectives").Items,
 		months:       get[api.List[api.PeriodBudget]](m, "/v1/objectives/period").Items,

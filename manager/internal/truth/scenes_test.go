@@ -77,7 +77,7 @@ type outage struct {
 }
 
 func (s outage) addTo(w *team) {
-	w.faults = append(w.faults, &fault{0, s.lasting, s.backend, s.share, s.responses})
+	w.faults = append(w.faults, newFault(0, s.lasting, s.backend, s.share, s.responses))
 	w.lasting = s.lasting
 }
 
@@ -85,7 +85,7 @@ type returningOutage struct{ lasting, pause time.Duration }
 
 func (s returningOutage) addTo(w *team) {
 	for _, from := range []time.Duration{0, s.lasting + s.pause} {
-		w.faults = append(w.faults, &fault{from, from + s.lasting, "cart", 1, []response{refused}})
+		w.faults = append(w.faults, newFault(from, from+s.lasting, "cart", 1, []response{refused}))
 	}
 	w.lasting = 2*s.lasting + s.pause
 }
@@ -97,7 +97,7 @@ type clientsLeave struct {
 }
 
 func (s clientsLeave) addTo(w *team) {
-	w.faults = append(w.faults, &fault{0, s.after, "cart", 1, []response{s.response}})
+	w.faults = append(w.faults, newFault(0, s.after, "cart", 1, []response{s.response}))
 	w.leaves = s.after
 	w.lasting = max(s.after, w.restart) + 5*minute // A restart makes the manager wait anew for a request.
 }

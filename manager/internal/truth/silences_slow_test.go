@@ -96,7 +96,7 @@ type spreadingOutage struct{ first, second binnacle.BackendID }
 
 func (s spreadingOutage) addTo(w *team) {
 	w.lasting = 5 * minute
-	w.faults = append(w.faults, &fault{0, w.lasting, s.first, 1, []response{refused}}, &fault{2 * minute, w.lasting, s.second, 1, []response{refused}})
+	w.faults = append(w.faults, newFault(0, w.lasting, s.first, 1, []response{refused}), newFault(2*minute, w.lasting, s.second, 1, []response{refused}))
 }
 
 // restart stops all gateways for some time.

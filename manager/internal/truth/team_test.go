@@ -13,6 +13,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/testing/fleet"
 )
 
 // This file plays a small team's fleet of stock gateways behind a load balancer.
@@ -31,6 +32,8 @@ type teamSetup struct {
 
 	// hasTwoHosts says that each backend has two, which take its calls in turn.
 	hasTwoHosts bool
+	// hasNodes says that a group of nodes serves as many requests again.
+	hasNodes bool
 	// acknowledges says that a person acknowledges each page in the manager, and not only in PagerDuty.
 	acknowledges bool
 	// silence is how long after the scene's start a silence of the whole service ends, unless it is 0.
@@ -85,6 +88,15 @@ type fault struct {
 	backend     binnacle.BackendID
 	share       float64
 	responses   []response
+	// only is the one endpoint that it hits, or nil. host is 1 or 2 if it hits only that one of two.
+	only *endpoint
+	host int
+	// took is the duration of its requests, if they are slow.
+	took time.Duration
+}
+
+func newFault(from, until time.Duration, backend binnacle.BackendID, share float64, responses []response) *fault {
+	return &fault{from: from, until: until, backend: backend, share: share, responses: responses}
 }
 
 // A visit is a line of the clients' log.
@@ -94,6 +106,15 @@ type visit struct {
 	response
 	// fault is nil for a request that has got what it usually would.
 	fault *fault
+	// group is empty for the stock gateways.
+	group binnacle.Group
+}
+
+func (v visit) took() time.Duration {
+	if v.fault != nil && v.fault.took > 0 {
+		return v.fault.took
+	}
+	return 15 * ms
 }
 
 // A life is the time for which a process has run. Its end is zero while it runs.
@@ -129,14 +150,15 @@ type team struct {
 	mu       sync.Mutex // guards running
 	gateways []*stockGateway
 	running  []*stockGateway
+	nodes    *teamNodes
 
 	// The log of the world has the requests that have reached a gateway, the processes, and the times in which the
 	// disk was low and full.
 	visits            []visit
 	lives             []life
 	diskLow, diskFull period
-	// calls counts those of each backend.
-	calls map[binnacle.BackendID]int
+	// calls counts those of each group to each backend.
+	calls map[tally.Key]int
 }
 
 type teamAction struct {
@@ -153,6 +175,9 @@ const aftermath = 13 * time.Minute
 func (w *team) run() {
 	w.manager.start()
 	w.startGateways()
+	if w.hasNodes {
+		w.startNodes()
+	}
 	w.schedule()
 	w.play()
 	w.report = w.manager.readReport()
@@ -196,6 +221,9 @@ func (w *team) play() {
 	for _, g := range w.running {
 		g.stop()
 	}
+	if w.hasNodes {
+		w.stopNodes()
+	}
 }
 
 // sendRequests sends requests at random times.
@@ -208,14 +236,17 @@ func (w *team) sendRequests() {
 		if w.rng.Float64() < checkoutRate/rate {
 			to = checkout
 		}
-		w.send(to)
+		w.send(to, "")
+		if w.hasNodes {
+			w.send(to, fleet.Group)
+		}
 	}
 }
 
-func (w *team) send(to *endpoint) {
+func (w *team) send(to *endpoint, g binnacle.Group) {
 	const usualShare, expiredShare = 0.16, 0.02
 
-	v := visit{at: time.Now(), to: to, response: served}
+	v := visit{at: time.Now(), to: to, response: served, group: g}
 	switch chance := w.rng.Float64(); {
 	case to == products && w.usual == passedOn && chance < usualShare:
 		v.response = notFound
@@ -226,7 +257,8 @@ func (w *team) send(to *endpoint) {
 	}
 	now := time.Since(w.begin)
 	for _, f := range w.faults {
-		if f.backend != to.backend {
+		isOfOtherHost := f.host != 0 && f.host != w.nextHost(v)
+		if f.backend != to.backend || (f.only != nil && f.only != to) || isOfOtherHost {
 			continue
 		}
 		if w.leaves != 0 && now >= w.leaves {
@@ -237,7 +269,11 @@ func (w *team) send(to *endpoint) {
 			v.fault = f
 		}
 	}
-	w.serve(v)
+	if g == "" {
+		w.serve(v)
+	} else {
+		w.serveOnNode(v)
+	}
 }
 
 // serve gives a request to a replica. Without one, the load balancer responds, and no telemetry can show that.
@@ -249,25 +285,31 @@ func (w *team) serve(v visit) {
 		return
 	}
 	g := w.running[turn%len(w.running)]
-	e := entry{Key: tally.Key{Method: v.to.method, Route: v.to.route, Status: v.status}, took: 15 * ms}
+	e := entry{Key: tally.Key{Method: v.to.method, Route: v.to.route, Status: v.status}, took: v.took()}
 	g.measure(e)
 	if v.call != noCall {
-		e.Backend, e.Status = w.hostOf(v.to.backend), v.call
+		e.Backend, e.Status = w.hostOf(v), v.call
 		g.measure(e)
 	}
 	w.visits = append(w.visits, v)
 }
 
-// hostOf returns the host that takes the next call to a backend.
-func (w *team) hostOf(backend binnacle.BackendID) binnacle.BackendID {
+// nextHost returns which of two hosts would take the call of a request.
+func (w *team) nextHost(v visit) int {
+	return 2 - w.calls[tally.Key{Group: v.group, Backend: v.to.backend}]%2
+}
+
+// hostOf returns the host that takes the call of a request.
+func (w *team) hostOf(v visit) binnacle.BackendID {
 	if !w.hasTwoHosts {
-		return backend
+		return v.to.backend
 	}
 	if w.calls == nil {
-		w.calls = map[binnacle.BackendID]int{}
+		w.calls = map[tally.Key]int{}
 	}
-	w.calls[backend]++
-	return backend + binnacle.BackendID(fmt.Sprint("-", 1+w.calls[backend]%2))
+	host := w.nextHost(v)
+	w.calls[tally.Key{Group: v.group, Backend: v.to.backend}]++
+	return v.to.backend + binnacle.BackendID(fmt.Sprint("-", host))
 }
 
 func (w *team) startReplica(i int) {
@@ -292,24 +334,30 @@ func (w *team) killReplica(i int) {
 	w.lives[last].until = time.Now()
 }
 
-// allGateways returns those of the team and of its neighbor.
-func (w *team) allGateways() []*stockGateway {
-	if w.neighbor == nil {
-		return w.gateways
+// allLinks returns those of the team and of its neighbor.
+func (w *team) allLinks() (links []*link) {
+	for _, g := range w.gateways {
+		links = append(links, g.link)
 	}
-	return slices.Concat(w.gateways, w.neighbor.gateways)
+	if w.hasNodes {
+		links = append(links, w.nodes.links...)
+	}
+	if w.neighbor != nil {
+		links = append(links, w.neighbor.allLinks()...)
+	}
+	return links
 }
 
 func (w *team) stopManager() {
-	for _, g := range w.allGateways() {
-		g.link.cuts.Add(1)
+	for _, l := range w.allLinks() {
+		l.cuts.Add(1)
 	}
 	w.manager.stop()
 }
 
 func (w *team) startManager() {
 	w.manager.start()
-	for _, g := range w.allGateways() {
-		g.link.cuts.Add(-1)
+	for _, l := range w.allLinks() {
+		l.cuts.Add(-1)
 	}
 }
