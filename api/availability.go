@@ -1,7 +1,9 @@
 package api
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"net/http"
 	"strings"
 	"time"
@@ -93,6 +95,24 @@ type HarmfulIncident struct {
 	Estimated bool `json:"estimated,omitempty"`
 }
 
+// UsualAbsence is an incident of missing traffic that somebody has declared usual.
+type UsualAbsence struct {
+	ID    string    `json:"id"`
+	Title string    `json:"title"`
+	Since time.Time `json:"since"`
+	// Seconds is the time that would otherwise be in outage.
+	Seconds float64 `json:"seconds"`
+	// By is empty if a version up to 0.9 has stored the incident. Its timeline then has the name.
+	By string `json:"by,omitempty"`
+}
+
+// String returns a sentence for a report.
+func (u UsualAbsence) String() string {
+	const form = "Incident %s (%s, %v) is no outage, because %s has declared it usual."
+
+	return fmt.Sprintf(form, u.ID, u.Title, time.Duration(u.Seconds)*time.Second, cmp.Or(u.By, "an operator"))
+}
+
 // IsPlanned reports whether all its harm was planned.
 func (h HarmfulIncident) IsPlanned() bool {
 	hasPlannedHarm := h.Outage.Planned > 0 || h.PlannedFailed > 0
@@ -137,6 +157,8 @@ type Availability struct {
 	// comes first, and then what has failed most requests. MoreIncidents counts those that it lacks.
 	Worst         []HarmfulIncident `json:"worst"`
 	MoreIncidents int               `json:"more_incidents,omitempty"`
+	// DeclaredUsual lists the missing traffic that is no outage, because somebody has declared it usual.
+	DeclaredUsual []UsualAbsence `json:"declared_usual,omitempty"`
 	// Days is set if the query asks for it. It begins with the service's first export.
 	Days []AvailabilityDay `json:"days,omitempty"`
 }

@@ -1,8 +1,10 @@
 package api
 
 import (
+	"cmp"
 	"slices"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
@@ -43,16 +45,83 @@ func (c HarmCounts) Total() (n uint64) {
 	return n
 }
 
-// String returns a text such as "140 failed requests and 234 slow requests".
-func (c HarmCounts) String() string {
-	nouns := map[HarmKind]string{HarmClientError: "client error", HarmEmpty: "empty response", HarmIncomplete: "incomplete response"}
-	var parts []string
-	for _, kind := range slices.DeleteFunc(slices.Clone(harmKinds), func(k HarmKind) bool { return c[k] == 0 }) {
-		noun, isSpecial := nouns[kind]
-		if !isSpecial {
-			noun = string(kind) + " request"
+// Plus returns the sum of two counts. It is nil if both are empty.
+func (c HarmCounts) Plus(other HarmCounts) (sum HarmCounts) {
+	for _, kind := range harmKinds {
+		if n := c[kind] + other[kind]; n > 0 {
+			if sum == nil {
+				sum = HarmCounts{}
+			}
+			sum[kind] = n
 		}
-		parts = append(parts, words.Count(c[kind], noun))
 	}
-	return words.And(parts)
+	return sum
+}
+
+// String returns a text such as "140 failed requests and 234 slow requests".
+func (c HarmCounts) String() string { return words.And(c.phrases("")) }
+
+// phrases returns one for each kind. All but that of missing requests begin with a qualifier, such as "about ".
+func (c HarmCounts) phrases(qualifier string) (list []string) {
+	nouns := map[HarmKind]string{HarmClientError: "client error", HarmEmpty: "empty response", HarmIncomplete: "incomplete response"}
+	for _, kind := range harmKinds {
+		text := words.Count(c[kind], cmp.Or(nouns[kind], string(kind)+" request"))
+		switch {
+		case c[kind] == 0:
+		case kind == HarmMissing:
+			list = append(list, "about "+text)
+		default:
+			list = append(list, qualifier+text)
+		}
+	}
+	return list
+}
+
+// AllBackends returns those that any episode of an incident blames.
+func (i *Incident) AllBackends() []binnacle.BackendID {
+	all := slices.Clone(i.Backends)
+	for _, e := range i.Episodes {
+		all = append(all, e.Backends...)
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+// affected counts the requests of an incident. It names their kinds, unless its one episode has said that already.
+func (i *Incident) affected() []string {
+	var qualifier string
+	switch {
+	case i.Estimated:
+		qualifier = "about "
+	case i.AtLeast:
+		qualifier = "at least "
+	}
+	switch {
+	case len(i.Counts) > 1, len(i.Episodes) > 1 && len(i.Counts) > 0:
+		return i.Counts.phrases(qualifier)
+	case i.Requests == 0:
+		return nil
+	case i.Kind == IncidentNoTraffic:
+		return HarmCounts{HarmMissing: i.Requests}.phrases("")
+	}
+	return []string{qualifier + words.Count(i.Requests, "request")}
+}
+
+// HarmedRequests returns a text such as "455 requests" or "at least 140 failed requests and at least 234 slow
+// requests". It is empty if there are none.
+func (i *Incident) HarmedRequests() string { return words.And(i.affected()) }
+
+// Harm says in a sentence how many requests and consumers were affected. It may be empty.
+func (i *Incident) Harm() string {
+	counts := i.affected()
+	if i.ReportedUsers > 0 {
+		counts = append(counts, "at least "+words.Count(i.ReportedUsers, "reported user"))
+	}
+	if i.ConsumerCount > 0 {
+		counts = append(counts, words.Count(i.ConsumerCount, "consumer"))
+	}
+	if len(counts) == 0 {
+		return ""
+	}
+	return "Affected: " + words.And(counts) + "."
 }

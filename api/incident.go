@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
 // IncidentKind says what an incident is about.
@@ -30,8 +29,8 @@ const (
 	IncidentOther IncidentKind = "other"
 )
 
-// Incident is one problem, now or in the past. If it has several episodes, its sentence and its cause are
-// those of the worst that lasts, or of the worst of all after its end.
+// Incident is one problem, now or in the past. If it has several episodes, its title and its cause are those of
+// the worst that lasts, or of the worst of all after its end. Its summary begins with that one.
 type Incident struct {
 	// ID is the same on all managers, and stays when the incident is reopened. It is empty until
 	// the leader has stored the incident.
@@ -66,6 +65,8 @@ type Incident struct {
 	Counts HarmCounts `json:"counts,omitempty"`
 	// Estimated says that Requests is an estimate, because the count has the affected requests among usual ones.
 	Estimated bool `json:"estimated,omitempty"`
+	// AtLeast says that the counts lack requests, because a gateway's last export was lost.
+	AtLeast bool `json:"at_least,omitempty"`
 	// ReportedUsers counts the users that the traced requests name, if gateways report them. More can be affected.
 	ReportedUsers int `json:"reported_users,omitempty"`
 	// UserLinks are the paths on the page that list those users, without a range. The users of slow
@@ -81,6 +82,8 @@ type Incident struct {
 	Episodes []IncidentEpisode `json:"episodes,omitempty"`
 	// UsualSince is set if it has ended because its level became usual, and not by a recovery.
 	UsualSince time.Time `json:"usual_since,omitzero"`
+	// Declared says who has declared its level usual, while it lasted or afterwards.
+	Declared *IncidentDeclaration `json:"declared,omitempty"`
 	// Ending is a sentence that says why it has ended, if nothing shows a recovery.
 	Ending string `json:"ending,omitempty"`
 	// Returns counts how often the cause came back within ten minutes of its end.
@@ -121,6 +124,24 @@ type Incident struct {
 	Examples string `json:"examples,omitempty"`
 	// DisplayNames has what people call each of Groups, such as "shop (staging)". It is set in responses, and is not stored.
 	DisplayNames []string `json:"display_names,omitempty"`
+	// Card has the texts that lists show beside Title. It is set in responses, and is not stored.
+	Card IncidentCard `json:"card,omitzero"`
+}
+
+// IncidentCard has the parts of what an incident says, for a list.
+type IncidentCard struct {
+	// Cause is that of the incident, after the nodes or the revision to which it is confined.
+	Cause string `json:"cause,omitempty"`
+	// Findings has the further sentences of Summary: about the origin, other episodes, and what to do.
+	Findings []Phrase `json:"findings,omitempty"`
+	// Requests counts those of each kind, as in "140 failed requests and 234 slow requests".
+	Requests string `json:"requests,omitempty"`
+}
+
+// IncidentDeclaration says that somebody has declared the level of an incident usual.
+type IncidentDeclaration struct {
+	By string    `json:"by"`
+	At time.Time `json:"at"`
 }
 
 // IncidentEpisode is a part of an incident with one cause and one extent. Episodes can overlap.
@@ -141,7 +162,9 @@ type IncidentEpisode struct {
 	Groups []binnacle.Group `json:"groups,omitempty"`
 
 	Origins []IncidentOrigin `json:"origins,omitempty"`
-	Counts  HarmCounts       `json:"counts,omitempty"`
+	// Backends has those that are to blame.
+	Backends []binnacle.BackendID `json:"backends,omitempty"`
+	Counts   HarmCounts           `json:"counts,omitempty"`
 	// Failed counts the requests that were not served in full, and Slow those that were served late.
 	// Missing estimates those that did not arrive.
 	Failed  uint64 `json:"failed"`
@@ -196,30 +219,6 @@ func (i *Incident) WhyCritical() string {
 		return ""
 	}
 	return "It is critical because " + i.CriticalBecause + "."
-}
-
-// Harm says in a sentence how many requests and consumers were affected. It may be empty.
-func (i *Incident) Harm() string {
-	var counts []string
-	switch {
-	case i.Requests == 0:
-	case i.Kind == IncidentNoTraffic:
-		counts = append(counts, "about "+words.Count(i.Requests, "missing request"))
-	case i.Estimated:
-		counts = append(counts, "about "+words.Count(i.Requests, "request"))
-	default:
-		counts = append(counts, words.Count(i.Requests, "request"))
-	}
-	if i.ReportedUsers > 0 {
-		counts = append(counts, "at least "+words.Count(i.ReportedUsers, "reported user"))
-	}
-	if i.ConsumerCount > 0 {
-		counts = append(counts, words.Count(i.ConsumerCount, "consumer"))
-	}
-	if len(counts) == 0 {
-		return ""
-	}
-	return "Affected: " + words.And(counts) + "."
 }
 
 // Incidents calls GET /v1/incidents. It lists the incidents that overlap the time range,

@@ -133,6 +133,9 @@ func availabilityNotes(a api.Availability, at func(time.Time) string) (notes []s
 	if a.Uncounted > 0 {
 		notes = append(notes, "Outages harmed "+words.Count(a.Uncounted, "request")+" that the share does not count as failed, such as abandoned, refused or missing ones.")
 	}
+	for _, u := range a.DeclaredUsual {
+		notes = append(notes, u.String())
+	}
 	notes = append(notes, caveatNotes(a.Caveats, api.ObjectiveCounts{Requests: a.Requests, Failed: a.Failed}, at)...)
 	if a.Unreported > 0 {
 		notes = append(notes, "Requests that reached no gateway in the unreported time are in no count.")

@@ -101,13 +101,15 @@ func newIncidentUsual(conn *connection) *cobra.Command {
 	return &cobra.Command{
 		Use: "usual ID", Short: "Declare the present level of an incident usual, which ends it", Args: exactArgs(1),
 		Long: `Usual ends an incident whose change is meant to stay, such as a slower backend, less traffic or a retired
-endpoint. The manager compares with the new level from then on. That most requests fail is never usual.`,
+endpoint. The manager compares with the new level from then on. That most requests fail is never usual.
+
+Missing traffic that is declared usual is no time in outage. That can also be declared after its end.`,
 		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, args []string) error {
 			entry, err := c.DeclareUsual(ctx, args[0])
 			if err != nil {
 				return err
 			}
-			return conn.done(cmd, entry, "The level of incident %s now counts as usual. It ends within seconds.\n", args[0])
+			return conn.done(cmd, entry, "The level of incident %s now counts as usual. If it still lasts, it ends within seconds.\n", args[0])
 		}),
 	}
 }
@@ -154,6 +156,9 @@ func harm(in *api.Incident) string {
 		sentences = append(sentences, in.Ending)
 	} else if !in.UsualSince.IsZero() {
 		sentences = append(sentences, "This level now counts as usual.")
+	}
+	if in.Declared != nil {
+		sentences = append(sentences, "It was declared usual by "+in.Declared.By+".")
 	}
 	if in.Returns > 0 {
 		sentences = append(sentences, "The cause returned "+words.Agree(in.Returns, "once", words.Count(in.Returns, "time"))+".")

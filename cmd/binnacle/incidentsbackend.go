@@ -54,11 +54,10 @@ func (conn *connection) showOutages(ctx context.Context, cmd *cobra.Command, c *
 			ofBackend = append(ofBackend, row)
 		}
 	}
-	list = slices.DeleteFunc(list, func(in api.Incident) bool {
-		return !slices.ContainsFunc(in.Backends, func(id binnacle.BackendID) bool {
-			return isMeant(id) || slices.ContainsFunc(ofBackend, func(row api.TrafficRow) bool { return row.Backend == id })
-		})
-	})
+	isBackend := func(id binnacle.BackendID) bool {
+		return isMeant(id) || slices.ContainsFunc(ofBackend, func(row api.TrafficRow) bool { return row.Backend == id })
+	}
+	list = slices.DeleteFunc(list, func(in api.Incident) bool { return !slices.ContainsFunc(in.AllBackends(), isBackend) })
 	if len(list) == 0 && len(ofBackend) == 0 { // No incidents would look like good news.
 		const mostNames = 10
 		return usageError{fmt.Errorf("no gateway has called the backend %q in this range; the busiest are: %s", typed, cmp.Or(words.And(known[:min(len(known), mostNames)]), "none"))}
@@ -68,7 +67,7 @@ func (conn *connection) showOutages(ctx context.Context, cmd *cobra.Command, c *
 		if calls.DataSince.After(since) {
 			since = calls.DataSince
 		}
-		printf(w, "From %s to %s, the backend %s %s\n", clock(since), clock(end), typed, outagesOf(list, since, end))
+		printf(w, "From %s to %s, the backend %s %s\n", clock(since), clock(end), typed, outagesOf(episodesAt(list, isBackend), since, end))
 		printFailedCalls(w, ofBackend)
 		if len(list) > 0 {
 			fmt.Fprintln(w)
@@ -126,4 +125,21 @@ func printFailedCalls(w io.Writer, rows []api.TrafficRow) {
 	if calls > 0 {
 		printf(w, "Of its %s, %d got a 5xx status or no response.\n", words.Count(calls, "call"), failed)
 	}
+}
+
+// episodesAt returns the episodes of some incidents in the form of incidents, apart from those of other backends.
+func episodesAt(list []api.Incident, isBackend func(binnacle.BackendID) bool) (own []api.Incident) {
+	for _, in := range list {
+		if len(in.Episodes) <= 1 {
+			own = append(own, in)
+			continue
+		}
+		for _, e := range in.Episodes {
+			if slices.ContainsFunc(e.Backends, isBackend) {
+				own = append(own, api.Incident{Kind: e.Kind, Reason: e.Reason, Since: e.Since, Until: e.Until, Returns: in.Returns})
+				in.Returns = 0
+			}
+		}
+	}
+	return own
 }

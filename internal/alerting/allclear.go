@@ -1,10 +1,10 @@
 package alerting
 
 import (
-	"slices"
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
 // An all-clear tells people that an incident is over, or that only a warning is left of it. This file says when one
@@ -29,24 +29,25 @@ func OutageOf(in *api.Incident) (outage api.IncidentEpisode) {
 	return outage
 }
 
-// RecoveredAt returns the end of an incident's outage if a warning has outlasted it, and otherwise zero. It also
-// returns zero if requests have begun to fail in another way since.
-func RecoveredAt(in *api.Incident) time.Time {
-	const (
-		// A warning that ends within this time of the outage has ended with it.
-		together = 20 * time.Second
-		// The last export of one fault can be the first of the next.
-		shared = 30 * time.Second
-	)
-
+// AllClearOf returns the end of an incident, or else that of its outage if only slow or missing requests are left. It
+// also returns when the all-clear for that is due. Both are zero if there is no such end.
+func AllClearOf(in *api.Incident) (end, due time.Time) {
+	end = in.Until
 	outage := OutageOf(in)
-	isOutlasted := in.Until.IsZero() || in.Until.Sub(outage.Until) > together
-	hasNewFault := slices.ContainsFunc(in.Episodes, func(p api.IncidentEpisode) bool {
-		followsOutage := p.Since.After(outage.Since) && p.Since.After(outage.Until.Add(-shared))
-		return p.Kind == api.IncidentFailing && followsOutage
-	})
-	if !isOutlasted || hasNewFault {
-		return time.Time{}
+	if end.IsZero() && !outage.Until.IsZero() {
+		end = outage.Until
+		for _, p := range in.Episodes {
+			isFurtherFault := p.Kind == api.IncidentFailing && p.Since.After(outage.Since)
+			if isFurtherFault && p.Until.IsZero() {
+				return time.Time{}, time.Time{}
+			}
+			if isFurtherFault {
+				end = timerange.Later(end, p.Until)
+			}
+		}
 	}
-	return outage.Until
+	if end.IsZero() {
+		return end, end
+	}
+	return end, end.Add(AllClearAfter(in.Returns))
 }

@@ -130,7 +130,7 @@ func IsCovered(a api.Alert, incidents []api.Incident) bool {
 		case in.Severity == api.Info, !isOfGroup && a.Name() != BackendErrorsRule:
 			return false
 		case isOfBackend:
-			return slices.Contains(in.Backends, binnacle.MakeBackendID(address, port))
+			return slices.Contains(in.AllBackends(), binnacle.MakeBackendID(address, port))
 		}
 		hasFailed := func(p api.IncidentEpisode) bool { return p.Kind == api.IncidentFailing }
 		return in.Kind == api.IncidentFailing || slices.ContainsFunc(in.Episodes, hasFailed)

@@ -271,6 +271,8 @@ export interface Availability {
   worst: HarmfulIncident[] | null;
   /** `worst` lists up to 100 outages and planned incidents, and those of `incidents`. The longest unplanned outage comes first, and then what has failed most requests. `more_incidents` counts those that it lacks. */
   more_incidents?: number;
+  /** `declared_usual` lists the missing traffic that is no outage, because somebody has declared it usual. */
+  declared_usual?: UsualAbsence[];
   /** `days` is set if the query asks for it. It begins with the service's first export. */
   days?: AvailabilityDay[];
 }
@@ -1329,7 +1331,7 @@ export interface Impact {
   needs_consent?: boolean;
 }
 
-/** Incident is one problem, now or in the past. If it has several episodes, its sentence and its cause are those of the worst that lasts, or of the worst of all after its end. */
+/** Incident is one problem, now or in the past. If it has several episodes, its title and its cause are those of the worst that lasts, or of the worst of all after its end. Its summary begins with that one. */
 export interface Incident {
   /** `id` is the same on all managers, and stays when the incident is reopened. It is empty until the leader has stored the incident. */
   id?: string;
@@ -1357,8 +1359,12 @@ export interface Incident {
   origins?: IncidentOrigin[];
   /** `requests` counts the requests that were affected. For "no_traffic" it estimates those that did not arrive. */
   requests?: number;
+  /** `counts` has those requests by what has happened to them. */
+  counts?: Record<string, number>;
   /** `estimated` says that `requests` is an estimate, because the count has the affected requests among usual ones. */
   estimated?: boolean;
+  /** `at_least` says that the counts lack requests, because a gateway's last export was lost. */
+  at_least?: boolean;
   /** `reported_users` counts the users that the traced requests name, if gateways report them. More can be affected. */
   reported_users?: number;
   /** `user_links` are the paths on the page that list those users, without a range. The users of slow requests have a path of their own, which comes last. */
@@ -1373,6 +1379,8 @@ export interface Incident {
   episodes?: IncidentEpisode[];
   /** `usual_since` is set if it has ended because its level became usual, and not by a recovery. */
   usual_since?: string;
+  /** `declared` says who has declared its level usual, while it lasted or afterwards. */
+  declared?: IncidentDeclaration;
   /** `ending` is a sentence that says why it has ended, if nothing shows a recovery. */
   ending?: string;
   /** `returns` counts how often the cause came back within ten minutes of its end. */
@@ -1413,6 +1421,18 @@ export interface Incident {
   examples?: string;
   /** `display_names` has what people call each of `groups`, such as "shop (staging)". It is set in responses, and is not stored. */
   display_names?: string[];
+  /** `card` has the texts that lists show beside `title`. It is set in responses, and is not stored. */
+  card?: IncidentCard;
+}
+
+/** IncidentCard has the parts of what an incident says, for a list. */
+export interface IncidentCard {
+  /** `cause` is that of the incident, after the nodes or the revision to which it is confined. */
+  cause?: string;
+  /** `findings` has the further sentences of Summary: about the origin, other episodes, and what to do. */
+  findings?: Phrase[];
+  /** `requests` counts those of each kind, as in "140 failed requests and 234 slow requests". */
+  requests?: string;
 }
 
 /** IncidentChart is the traffic that an incident concerns, from before its start to after its end. */
@@ -1430,6 +1450,12 @@ export interface IncidentConsumer {
   requests: number;
   /** `estimated` says that `requests` may follow from the consumer's usual rate, because requests that are missing or have an unknown credential carry no name. */
   estimated?: boolean;
+}
+
+/** IncidentDeclaration says that somebody has declared the level of an incident usual. */
+export interface IncidentDeclaration {
+  by: string;
+  at: string;
 }
 
 /** IncidentDetail answers GET /v1/incidents/{id}. */
@@ -1460,8 +1486,12 @@ export interface IncidentDetail {
   origins?: IncidentOrigin[];
   /** `requests` counts the requests that were affected. For "no_traffic" it estimates those that did not arrive. */
   requests?: number;
+  /** `counts` has those requests by what has happened to them. */
+  counts?: Record<string, number>;
   /** `estimated` says that `requests` is an estimate, because the count has the affected requests among usual ones. */
   estimated?: boolean;
+  /** `at_least` says that the counts lack requests, because a gateway's last export was lost. */
+  at_least?: boolean;
   /** `reported_users` counts the users that the traced requests name, if gateways report them. More can be affected. */
   reported_users?: number;
   /** `user_links` are the paths on the page that list those users, without a range. The users of slow requests have a path of their own, which comes last. */
@@ -1476,6 +1506,8 @@ export interface IncidentDetail {
   episodes?: IncidentEpisode[];
   /** `usual_since` is set if it has ended because its level became usual, and not by a recovery. */
   usual_since?: string;
+  /** `declared` says who has declared its level usual, while it lasted or afterwards. */
+  declared?: IncidentDeclaration;
   /** `ending` is a sentence that says why it has ended, if nothing shows a recovery. */
   ending?: string;
   /** `returns` counts how often the cause came back within ten minutes of its end. */
@@ -1516,6 +1548,8 @@ export interface IncidentDetail {
   examples?: string;
   /** `display_names` has what people call each of `groups`, such as "shop (staging)". It is set in responses, and is not stored. */
   display_names?: string[];
+  /** `card` has the texts that lists show beside `title`. It is set in responses, and is not stored. */
+  card?: IncidentCard;
   chart?: IncidentChart;
   /** `example_requests` has up to five affected requests, for readers who may see requests. Those whose traces have expired lack ids, client and consumer, and their path is the route. */
   example_requests?: KeptRequest[];
@@ -1549,6 +1583,9 @@ export interface IncidentEpisode {
   /** `groups` is set only if the gateways of several groups have fallen silent together. Each group then has an episode. */
   groups?: string[];
   origins?: IncidentOrigin[];
+  /** `backends` has those that are to blame. */
+  backends?: string[];
+  counts?: Record<string, number>;
   /** `failed` counts the requests that were not served in full, and `slow` those that were served late. `missing` estimates those that did not arrive. */
   failed: number;
   /** `failed` counts the requests that were not served in full, and `slow` those that were served late. `missing` estimates those that did not arrive. */
@@ -3684,6 +3721,17 @@ export interface UseHistory {
   endpoints: EndpointUse[] | null;
   /** `unnamed` counts the requests whose endpoints the store has merged at its limit. */
   unnamed?: number;
+}
+
+/** UsualAbsence is an incident of missing traffic that somebody has declared usual. */
+export interface UsualAbsence {
+  id: string;
+  title: string;
+  since: string;
+  /** `seconds` is the time that would otherwise be in outage. */
+  seconds: number;
+  /** `by` is empty if a version up to 0.9 has stored the incident. Its timeline then has the name. */
+  by?: string;
 }
 
 /** Verdict is what a gate found, with its evidence. */

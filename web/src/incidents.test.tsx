@@ -6,7 +6,7 @@ import type { Incident, KeptRequest, Me } from "./api";
 import { parseMatchers } from "./matchers";
 import { activity, backend, iso, node, NOW, overview, reason, service, traffic, trafficRow } from "./fixtures";
 import { answered, page, tag } from "./fixtures.render";
-import { asCard, oncePerIncident } from "./recap";
+import { oncePerIncident } from "./recap";
 import { headlineNeed, needs } from "./resources";
 import { parseRoute } from "./routes";
 
@@ -207,13 +207,4 @@ test("a group in YAML offers no form", () => {
   });
   const offered = (source: string): boolean => tag(page("/config/eu/endpoints", o, NOW, admin, data(source)), "add-endpoint") !== "";
   expect(["template", "yaml", "toml"].map(offered)).toEqual([true, false, false]);
-});
-
-test("a card takes title, start and counts from one episode", () => {
-  const episode = { kind: "failing" as const, severity: "critical" as const, summary, slow: 0 };
-  const ended = { ...episode, since: incident.since, until: iso(NOW - 40_000), failed: 1200 };
-  const lasting = { ...episode, since: iso(NOW - 20_000), failed: 34, title: "Timeouts" };
-  const card = asCard({ ...incident, episodes: [ended, lasting] });
-  expect(card).toMatchObject({ title: "Timeouts", since: lasting.since, requests: 34, others: 1 });
-  expect(card.consumer_count).toBeUndefined();
 });

@@ -109,7 +109,8 @@ export function atMomentOf<T extends Incident>(answer: Answer | undefined, i: T)
   if (!answer?.incidents) return i;
   const then = answer.incidents.find((other) => (other.id ? other.id === i.id : other.key === i.key));
   const episodes = then?.episodes?.length === i.episodes?.length ? then?.episodes : i.episodes;
-  return { ...i, requests: then?.requests, consumers: then?.consumers ?? i.consumers, episodes };
+  const card = { ...i.card, requests: then?.card?.requests };
+  return { ...i, requests: then?.requests, counts: then?.counts, card, consumers: then?.consumers ?? i.consumers, episodes };
 }
 
 /** Makes the calls of a question at the same time. */

@@ -13,6 +13,7 @@ import (
 	"log/slog"
 	"maps"
 	"net/url"
+	"regexp"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -166,6 +167,16 @@ func (e *Evaluator) Wake() {
 
 // Groups returns the rules with their state, for the Prometheus HTTP API.
 func (e *Evaluator) Groups() []*rules.Group { return e.manager.RuleGroups() }
+
+// copiesSummary matches a template that only repeats the label "summary" of a gauge.
+var copiesSummary = regexp.MustCompile(`^{{ with .* query }}{{ \. \| first \| label "summary" }}{{ else }}.*{{ end }}$`)
+
+// HasOwnSummary reports whether the rules with a name have other words than the gauge that they read.
+func (e *Evaluator) HasOwnSummary(name string) bool {
+	return slices.ContainsFunc(e.manager.AlertingRules(), func(r *rules.AlertingRule) bool {
+		return r.Name() == name && !copiesSummary.MatchString(r.Annotations().Get("summary"))
+	})
+}
 
 // Firing returns the alerts that fire, the most severe first. Their maps are
 // shared and must not be changed.

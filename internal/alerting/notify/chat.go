@@ -94,7 +94,7 @@ func (m message) lineOf(n notice) chatLine {
 		return chatLine{stateOrigin, text.String(), n.Incident.ID}
 	case n.step == stepRecovery:
 		state = stateRecovered
-		text.sentence += outlasted(n.outage)
+		text.figures = n.harmSoFar()
 		if n.outage.Ending != "" {
 			state = stateClosed
 		}

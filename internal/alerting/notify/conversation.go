@@ -17,8 +17,8 @@ type entry struct {
 	Incident api.Incident `json:"incident,omitzero"`
 	// outage is the critical episode of its incident that lasts, or else the one that ended last.
 	outage api.IncidentEpisode
-	// recovered is the result of alerting.RecoveredAt.
-	recovered time.Time
+	// allClear is when a chat is due to hear that its incident or its outage is over, or zero.
+	allClear time.Time
 	// endpoints has the worst of those that its incident harms, and endpointCount counts all.
 	endpoints     []api.IncidentEndpoint
 	endpointCount int
@@ -26,17 +26,18 @@ type entry struct {
 	located []api.IncidentEpisode
 	// returnedGroups has the episodes of the silent groups that have returned before the others, the first one first.
 	returnedGroups []api.IncidentEpisode
-	// companions is the result of Options.Companions, while a chat has had no message.
+	// companions are those of its story, while a chat has had no message.
 	companions []binnacle.Group
 	// announced counts the episodes of its incident that have been announced.
 	announced int
-	// sentence is that of its incident at present, and keepsState is set unless the receiver is a chat.
-	sentence   string
+	// sentence is that of its incident at present, and lasting that of its latest episode that lasts.
+	sentence, lasting string
+	// keepsState is set unless the receiver is a chat.
 	keepsState bool
 	// hasPages is set if the receiver is PagerDuty.
 	hasPages bool
-	// hasAccount says that its sentence is that of Options.Review, and isInDoubt that its incident may not be over.
-	hasAccount, isInDoubt bool
+	// hasAccount says that its sentence is that of Options.Review.
+	hasAccount bool
 	told
 
 	// heldUntil keeps an alert of the last run, or of another manager, firing until a rule confirms it.
@@ -106,10 +107,7 @@ func (e entry) resolved() bool { return !e.Ended.IsZero() }
 // over reports whether the incident has ended. Its alert fires for as long as it can be reopened.
 func (e entry) over() bool { return !e.Incident.Until.IsZero() }
 
-// isAllClear reports whether a chat is due to hear of some end. A zero end is never due.
-func (e entry) isAllClear(end, now time.Time) bool {
-	return !end.IsZero() && now.Sub(end) >= alerting.AllClearAfter(e.Incident.Returns)
-}
+func (e entry) isAllClear(now time.Time) bool { return !e.allClear.IsZero() && !now.Before(e.allClear) }
 
 // returnPages reports whether an outage has returned after its all-clear, and should wake somebody now. The person
 // may have acknowledged it only in PagerDuty, so this does not ask for an acknowledgement.
@@ -175,7 +173,7 @@ func (e entry) next(format string, repeat time.Duration, now time.Time) step {
 	switch {
 	case isChat(format) && len(e.untoldReturns(now)) > 0:
 		return stepGroupEnd
-	case isChat(format) && e.over() && !e.isInDoubt && e.isAllClear(e.Incident.Until, now):
+	case isChat(format) && e.over() && e.isAllClear(now):
 		return stepEnd
 	case forPeople(format) && !e.heldUntil.IsZero() && e.over() && !e.hasAccount && now.Sub(e.Incident.Until) < alerting.ReopenWithin:
 		return "" // a restart has ended its alert early
@@ -183,7 +181,7 @@ func (e entry) next(format string, repeat time.Duration, now time.Time) step {
 		return stepEnd
 	case format == formatAlertmanager: // it takes a pause for the end
 		repeat = alertmanagerRepeat
-	case isChat(format) && !e.Recovered && e.Worst == api.Critical && e.isAllClear(e.recovered, now):
+	case isChat(format) && !e.Recovered && e.Worst == api.Critical && !e.over() && e.isAllClear(now):
 		return stepRecovery
 	case isChat(format) && e.Recovered && e.outage.Severity != "" && e.outage.Until.IsZero() && !e.muted && !e.hasNews():
 		return stepReturn

@@ -54,9 +54,12 @@ func withTrio(t *testing.T, s Settings, test func(*trio)) {
 			n, _ := start(t, Options{
 				Settings: s, Dir: t.TempDir(), Transport: g, Store: g.store, Labels: map[string]string{"cluster": "prod"},
 				Leads: func() bool { return g.leader.Load() == i },
-				Incident: func(a api.Alert, _ string) (api.Incident, bool) {
-					return *g.incident.Load(), alerting.IsIncidentRule(a.Name())
-				},
+				Story: storyOf(func(a api.Alert) api.Incident {
+					if !alerting.IsIncidentRule(a.Name()) {
+						return api.Incident{}
+					}
+					return *g.incident.Load()
+				}),
 				Silenced: func(_ api.Alert, _ api.Incident, at time.Time) bool { return at.Before(*g.quiet.Load()) },
 			})
 			g.managers = append(g.managers, n)
@@ -281,7 +284,7 @@ func TestEscalationByAnEpisodePagesOnce(t *testing.T) {
 
 func TestPeopleHearTheCauseOfAnAlert(t *testing.T) {
 	e := entry{Alert: critical}
-	e.take(api.Incident{Kind: api.IncidentAlert, Cause: "the canary fails"})
+	e.take(alerting.Story{Incident: api.Incident{Kind: api.IncidentAlert, Cause: "the canary fails"}})
 	if _, got := (notice{e, stepStart}).says(); got != critical.Summary()+": the canary fails" {
 		t.Errorf("got %q; want the summary and the cause", got)
 	}
@@ -293,7 +296,7 @@ func TestChatHearsOfRecoveries(t *testing.T) {
 		f := func(change func(*api.Incident), after time.Duration, want string) {
 			t.Helper()
 			change(&e.Incident)
-			e.take(e.Incident)
+			e.take(alerting.Story{Incident: e.Incident})
 			time.Sleep(after)
 			var got string
 			if n := (notice{e, e.next(formatSlack, 0, time.Now())}); n.step != "" {
@@ -351,9 +354,9 @@ func TestSmallerEpisodeNeverReplacesAPage(t *testing.T) {
 
 		slowness := api.IncidentEpisode{Severity: api.Warning, Summary: says("Some are slow."), Announced: time.Now()}
 		g.change(func(in *api.Incident) {
-			in.Summary, in.Episodes = says("All fail. Also: slow."), []api.IncidentEpisode{outage, slowness}
+			in.Summary, in.Episodes = says("All fail. Some are slow."), []api.IncidentEpisode{outage, slowness}
 		})
-		wantPage(time.Minute, "All fail. Also: slow.")
+		wantPage(time.Minute, "All fail. Some are slow.")
 
 		slowness.Origins = []api.IncidentOrigin{{Service: "stock"}}
 		g.change(func(in *api.Incident) { in.Episodes = []api.IncidentEpisode{outage, slowness} })
@@ -364,7 +367,7 @@ func TestSmallerEpisodeNeverReplacesAPage(t *testing.T) {
 			in.Summary, in.Episodes = slowness.Summary, []api.IncidentEpisode{outage, slowness}
 		})
 		fire("Some are slow.")
-		wantPage(g.managers[0].opts.Repeat, "All failed. A warning outlasted it. Affected so far: 12 requests.")
+		wantPage(g.managers[0].opts.Repeat, "All failed. Some are slow. Affected so far: 12 requests.")
 
 		later := api.IncidentEpisode{Severity: api.Warning, Summary: says("Others are slow."), Announced: time.Now()}
 		g.change(func(in *api.Incident) { in.Episodes = []api.IncidentEpisode{outage, slowness, later} })

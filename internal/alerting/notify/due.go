@@ -91,9 +91,8 @@ func (r *receiver) due() (due []notice, soon bool) {
 		}
 		e.Incident, e.outage, e.located, e.muted = found.Incident, found.outage, found.located, found.muted
 		e.hasAccount = found.hasAccount
-		e.recovered = found.recovered
+		e.allClear = found.allClear
 		e.returnedGroups = found.returnedGroups
-		e.isInDoubt = found.isInDoubt
 		next := e.next(r.target.format, r.opts.Repeat, now)
 		_, isStored := stored[key]
 		takesOver := ro.leads && !r.private(e) && now.Sub(r.followed) < settle
@@ -108,7 +107,7 @@ func (r *receiver) due() (due []notice, soon bool) {
 			}
 		case takesOver && (next == stepEnd || e.Closed):
 		case next == stepStart && (ro.leads || ro.cutOff.IsZero() && alerting.IncidentOf(e.Alert) != "") &&
-			r.opts.Incident != nil && !e.Redundant && e.Incident.ID == "" && now.Sub(e.queued) < idWithin:
+			r.opts.Story != nil && !e.Redundant && e.Incident.ID == "" && now.Sub(e.queued) < idWithin:
 			soon = true
 		case next == stepGroupEnd:
 			found.returnedGroups = found.untoldReturns(now)
@@ -135,27 +134,19 @@ func (r *receiver) lookUp(e *entry) {
 	e.keepsState = !isChat(r.target.format)
 	e.hasPages = r.target.format == formatPagerDuty
 	a := r.asRaised(e.Alert) // Its labels are its key.
-	var whole api.Incident
-	if r.opts.Incident != nil {
-		var id string
-		if e.resolved() || !e.heldUntil.IsZero() {
-			id = e.Incident.ID
-		}
-		var ok bool
-		switch whole, ok = r.opts.Incident(a, id); {
-		case ok && len(whole.Groups) > 1 && alerting.IncidentOf(a) != "":
-			r.takeShared(e, whole)
-		case ok:
-			e.take(whole)
-		}
+	whole := r.storyOf(a, e)
+	if whole.Kind != "" || whole.ID != "" {
+		e.take(whole)
 	}
-	if isChat(r.target.format) && e.Sent.IsZero() && r.opts.Companions != nil && time.Since(e.queued) < companionsWithin {
-		e.companions = r.opts.Companions(a)
+	if whole.IsShared {
+		r.takeShared(e, whole.Incident)
+	}
+	if isChat(r.target.format) && e.Sent.IsZero() {
+		e.companions = whole.Companions
 	}
 	if forPeople(r.target.format) {
 		account, _ := r.review(a, e.open())
 		e.takeAccount(account)
-		e.isInDoubt = e.open() && e.over() && alerting.IncidentOf(a) != "" && r.continues(a)
 	}
 	// An entry is stored, and so lacks the long parts of its incident.
 	in := e.Incident
@@ -163,22 +154,18 @@ func (r *receiver) lookUp(e *entry) {
 	in.Endpoints = whole.Endpoints
 	in.EndpointCount = whole.EndpointCount
 	in.Episodes = whole.Episodes
-	// The alert's sentence is that of the last evaluation, and may lack the harm that has just outgrown a silence.
-	if e.muted && !e.open() && alerting.IncidentOf(a) != "" && len(whole.Summary) > 0 {
-		e.annotate("summary", e.sentence)
-	}
 	e.muted = !e.open() && !r.filter().admits(e.Alert, in)
 	if r.choices.Load().isRemoved || (r.target.format == formatPagerDuty && e.canWait()) {
 		e.muted = true
 	}
 	now := time.Now()
-	lastSeen := cmp.Or(e.Incident.Until, e.Ended, r.calmSince(a), now)
+	lastSeen := cmp.Or(e.Incident.Until, e.Ended, whole.CalmSince, now)
 	// The alert of an incident outlasts it. A receiver must not be woken for harm from before its time.
 	isOfEarlierTime := lastSeen.Before(r.added) || lastSeen.Before(e.sparedUntil)
 	if !e.open() && !lastSeen.Equal(now) && isOfEarlierTime {
 		e.muted = true
 	}
-	if forPeople(r.target.format) && !e.open() && r.isCovered(a) {
+	if forPeople(r.target.format) && !e.open() && whole.IsCovered {
 		e.muted = true
 	}
 	if silenced := r.opts.Silenced; silenced != nil {
@@ -187,15 +174,27 @@ func (r *receiver) lookUp(e *entry) {
 	}
 }
 
-func (r *receiver) calmSince(a api.Alert) time.Time {
-	if r.opts.CalmSince == nil {
-		return time.Time{}
+// storyOf returns what a receiver learns of the alert of an entry. A program gets an alert for each group of an
+// incident, and people get the groups that their filter admits.
+func (r *receiver) storyOf(a api.Alert, e *entry) alerting.Story {
+	if r.opts.Story == nil {
+		return alerting.Story{IsCovered: a.Redundant}
 	}
-	return r.opts.CalmSince(a)
+	var id string
+	if e.resolved() || !e.heldUntil.IsZero() {
+		id = e.Incident.ID
+	}
+	return r.opts.Story(a, id, func(g binnacle.Group) bool {
+		if forPeople(r.target.format) {
+			return r.filter().hasGroup(g)
+		}
+		return g == groupOf(a)
+	})
 }
 
-// take copies from an incident what messages and silences need.
-func (e *entry) take(in api.Incident) {
+// take copies from a story what messages and silences need.
+func (e *entry) take(s alerting.Story) {
+	in := s.Incident
 	if in.Kind == api.IncidentAlert || in.Kind == api.IncidentOther { // the alert has its own times
 		in.Since, in.Until = time.Time{}, time.Time{}
 	}
@@ -203,24 +202,32 @@ func (e *entry) take(in api.Incident) {
 		ID: in.ID, Kind: in.Kind, Since: in.Since, Until: in.Until, Requests: in.Requests, ConsumerCount: in.ConsumerCount, Returns: in.Returns,
 		Groups: in.Groups, Backends: in.Backends, Nodes: in.Nodes, Acknowledged: in.Acknowledged, UsualSince: in.UsualSince, Ending: in.Ending,
 		Estimated: in.Estimated, ReportedUsers: in.ReportedUsers, Relapsed: in.Relapsed, CriticalBecause: in.CriticalBecause,
+		Counts: in.Counts, AtLeast: in.AtLeast,
 	}
 	if in.Kind == api.IncidentAlert {
 		e.Incident.Cause = in.Cause
 	}
 	e.outage, e.located = alerting.OutageOf(&in), nil
-	e.recovered = alerting.RecoveredAt(&in)
+	_, e.allClear = alerting.AllClearOf(&in)
+	if s.IsHeld {
+		e.allClear = time.Time{}
+	}
 	e.endpoints, e.endpointCount = in.Endpoints, in.EndpointCount
 	e.returnedGroups = nil
 	e.sentence = in.Sentence(utcClock)
 	for _, p := range in.Episodes {
+		if p.Until.IsZero() {
+			e.lasting = p.Sentence(utcClock)
+		}
 		if p.Until.IsZero() && alerting.IncidentOf(e.Alert) != "" && e.hearsOriginsOf(p) {
 			e.located = append(e.located, p)
 		}
 	}
 	e.takeNews(in)
-	// No rule may have seen the end or the return yet, so that the alert's sentence has the wrong tense.
-	if len(in.Summary) > 0 && (e.over() || (e.Closed || e.hasPages) && alerting.IncidentOf(e.Alert) != "") {
-		e.annotate("summary", in.Sentence(utcClock))
+	// The alert has the sentence of the last evaluation, with older figures and perhaps the wrong tense.
+	isStale := e.over() || e.Closed || e.hasPages || e.muted || s.IsShared
+	if len(in.Summary) > 0 && (e.over() || alerting.IncidentOf(e.Alert) != "") && (isStale || !s.HasOwnSummary) {
+		e.annotate("summary", e.sentence)
 	}
 }
 
@@ -230,12 +237,4 @@ func (e *entry) annotate(name, value string) {
 	maps.Copy(all, e.Annotations)
 	all[name] = value
 	e.Annotations = all
-}
-
-// isCovered reports whether an incident stands for an alert. Without Options.Covered, one is assumed for each redundant alert.
-func (r *receiver) isCovered(a api.Alert) bool {
-	if r.opts.Covered == nil {
-		return a.Redundant
-	}
-	return r.opts.Covered(a)
 }

@@ -72,7 +72,7 @@ func TestIncidentIsOneThread(t *testing.T) {
 	store := statetest.Memory(t)
 	var incident atomic.Pointer[api.Incident]
 	o.Store = store
-	o.Incident = func(api.Alert, string) (api.Incident, bool) { return *incident.Load(), true }
+	o.Story = storyOf(func(api.Alert) api.Incident { return *incident.Load() })
 	n, stop := start(t, o)
 	next := func(a api.Alert, in api.Incident, state string) mailserver.Mail {
 		t.Helper()

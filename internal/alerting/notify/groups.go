@@ -18,24 +18,8 @@ const companionsWithin = 9 * time.Second
 
 func groupOf(a api.Alert) binnacle.Group { return binnacle.Group(a.Labels[binnacle.LabelGroup]) }
 
-// partOf returns what a receiver hears of an incident that several groups share. A program gets an alert for each
-// group, and people get the groups that their filter admits.
-func (r *receiver) partOf(in api.Incident, a api.Alert) api.Incident {
-	groups := []binnacle.Group{groupOf(a)}
-	if forPeople(r.target.format) {
-		groups = slices.DeleteFunc(slices.Clone(in.Groups), func(g binnacle.Group) bool { return !r.filter().hasGroup(g) })
-	}
-	if r.opts.PartOf == nil || len(groups) == len(in.Groups) {
-		return in
-	}
-	return r.opts.PartOf(in, groups)
-}
-
-// takeShared is take for an incident of several groups. Its alerts each have only one of them.
+// takeShared follows take for an incident of several groups. Its alerts each have only one of them.
 func (r *receiver) takeShared(e *entry, in api.Incident) {
-	in = r.partOf(in, e.Alert)
-	e.take(in)
-	e.annotate("summary", e.sentence)
 	if forPeople(r.target.format) && len(in.Groups) > 1 {
 		e.Labels = maps.Clone(e.Labels)
 		delete(e.Labels, binnacle.LabelGroup)

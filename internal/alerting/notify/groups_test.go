@@ -50,16 +50,25 @@ func outageOf(group, label string) api.Alert {
 	}
 }
 
+func incidentOfGroup(a api.Alert) api.Incident {
+	return api.Incident{ID: a.Labels["group"], Groups: []binnacle.Group{groupOf(a)}}
+}
+
+// storyOf returns an Options.Story that knows only incidents.
+func storyOf(incidentOf func(api.Alert) api.Incident) func(api.Alert, string, func(binnacle.Group) bool) alerting.Story {
+	return func(a api.Alert, _ string, _ func(binnacle.Group) bool) alerting.Story {
+		return alerting.Story{Incident: incidentOf(a), IsCovered: a.Redundant}
+	}
+}
+
 func inRoom(t *testing.T, o Options, test func(*Notifier, *room)) {
 	synctest.Test(t, func(t *testing.T) {
 		r := new(room)
 		o.Webhooks = []string{"slack=" + hookURL}
 		o.Dir = t.TempDir()
 		o.Transport = r
-		if o.Incident == nil {
-			o.Incident = func(a api.Alert, _ string) (api.Incident, bool) {
-				return api.Incident{ID: a.Labels["group"], Groups: []binnacle.Group{groupOf(a)}}, true
-			}
+		if o.Story == nil {
+			o.Story = storyOf(incidentOfGroup)
 		}
 		n, _ := start(t, o)
 		test(n, r)
@@ -73,8 +82,11 @@ func TestGroupsThatFailTogetherShareAMessage(t *testing.T) {
 		}
 		return nil
 	}
+	story := func(a api.Alert, _ string, _ func(binnacle.Group) bool) alerting.Story {
+		return alerting.Story{Incident: incidentOfGroup(a), Companions: companions(a)}
+	}
 	for later, want := range map[time.Duration]int{6 * time.Second: 1, companionsWithin + time.Second: 2} {
-		inRoom(t, Options{Companions: companions}, func(n *Notifier, r *room) {
+		inRoom(t, Options{Story: story}, func(n *Notifier, r *room) {
 			n.Update([]api.Alert{outageOf("staging", "a")})
 			testkit.Step(later)
 			n.Update([]api.Alert{outageOf("staging", "a"), outageOf("production", "b")})
@@ -125,11 +137,11 @@ func TestNewFaultIsFollowedByNoRecovery(t *testing.T) {
 			defer mu.Unlock()
 			f()
 		}
-		lookUp := func(api.Alert, string) (now api.Incident, _ bool) {
+		lookUp := func(api.Alert) (now api.Incident) {
 			change(func() { now = in })
-			return now, true
+			return now
 		}
-		inRoom(t, Options{Incident: lookUp}, func(n *Notifier, r *room) {
+		inRoom(t, Options{Story: storyOf(lookUp)}, func(n *Notifier, r *room) {
 			outage := api.IncidentEpisode{Kind: api.IncidentFailing, Severity: api.Critical, Since: time.Now()}
 			change(func() { in = api.Incident{ID: "1", Episodes: []api.IncidentEpisode{outage}} })
 			n.Update([]api.Alert{outageOf("shop", "orders")})

@@ -26,6 +26,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/alerting"
 	"github.com/binnacle-project/binnacle/internal/storage/damage"
 	"github.com/binnacle-project/binnacle/internal/storage/format"
 	"github.com/binnacle-project/binnacle/internal/storage/mirror"
@@ -53,34 +54,20 @@ type Options struct {
 	// "instance" are about this manager alone, and go out whether it leads or not.
 	Instance string
 
-	// Incident returns the incident with an id, or that of the alert if id is empty. Sent adds a
-	// sentence to its timeline. Silenced reports whether a silence matches at some time. Each may be nil.
-	Incident func(a api.Alert, id string) (api.Incident, bool)
+	// Story returns that of an alert, with the incident that has an id, or with its present one if id is empty. The
+	// receiver hears of the groups that the function admits. Sent adds a sentence to the timeline of an incident.
+	// Silenced reports whether a silence matches at some time. Each may be nil.
+	Story    func(a api.Alert, id string, admits func(binnacle.Group) bool) alerting.Story
 	Sent     func(ctx context.Context, id, text string) error
 	Silenced func(a api.Alert, in api.Incident, at time.Time) bool
-	// Covered reports whether the conversation of an incident stands for an alert. People then do not
-	// get the alert. It may be nil.
-	Covered func(api.Alert) bool
 	// Review returns the account that people get in place of an alert's own words, severity and times. It reports
-	// false if the alert needs none. An account without a summary is not ready, and one with an end ends the
+	// false if the alert needs none. An account without a summary only keeps what is open, and one with an end ends the
 	// conversation. isOpen says that the receiver is owed an end, and the alert need then no longer fire.
 	// Review must not block, and may be nil.
 	Review func(a api.Alert, isOpen bool) (api.Incident, bool)
-	// Continues reports whether the trouble of an alert may go on, although that alert or its incident has ended.
-	// People then do not hear of an end yet. It must not block, and may be nil.
-	Continues func(api.Alert) bool
-	// CalmSince returns when the harm of an alert was last seen, if requests have been served without it since, and
-	// otherwise zero. A silence of that time still holds the alert back. It may be nil.
-	CalmSince func(api.Alert) time.Time
 	// NameOf returns what people call a group, such as "shop (staging)", and how a sentence names it. Messages
 	// for people begin with that name. It may be nil.
 	NameOf func(binnacle.Group) (name, described string)
-
-	// PartOf returns what an incident of several groups says of some of them. It may be nil.
-	PartOf func(api.Incident, []binnacle.Group) api.Incident
-	// Companions returns the other groups that show the symptom of an alert's incident. A chat waits a few seconds
-	// for their incidents, so that it gets all in one message. It may be nil.
-	Companions func(api.Alert) []binnacle.Group
 
 	// Admits reports whether a receiver that is limited to some services or environments gets an alert. LeftOut
 	// returns the groups of which it hears nothing. Without them, such a receiver gets all alerts.

@@ -10,7 +10,7 @@ import (
 )
 
 // Programs get each alert for as long as its rule fires. People are told of a trouble for as long as it lasts, which
-// Options.Review and Options.Continues know better than a rule does.
+// Options.Review knows better than a rule does.
 
 // forPeopleLocked returns the alerts whose troubles last, given those that fire.
 func (r *receiver) forPeopleLocked(firing []api.Alert) (lasting []api.Alert) {
@@ -38,12 +38,8 @@ func (r *receiver) forPeopleLocked(firing []api.Alert) (lasting []api.Alert) {
 		if fires || !e.open() || e.resolved() || alerting.IncidentOf(e.Alert) != "" {
 			continue
 		}
-		account, isReviewed := r.review(e.Alert, true)
-		switch {
-		case isReviewed && lasts(account, true):
+		if account, isReviewed := r.review(e.Alert, true); isReviewed && lasts(account, true) {
 			lasting = append(lasting, asTold(e.Alert, account))
-		case !isReviewed && r.continues(e.Alert):
-			lasting = append(lasting, e.Alert)
 		}
 	}
 	return lasting
@@ -70,10 +66,6 @@ func (r *receiver) review(a api.Alert, isOpen bool) (api.Incident, bool) {
 	return r.opts.Review(r.asRaised(a), isOpen)
 }
 
-func (r *receiver) continues(a api.Alert) bool {
-	return r.opts.Continues != nil && r.opts.Continues(r.asRaised(a))
-}
-
 // asRaised returns an alert without the labels that the Notifier has added.
 func (r *receiver) asRaised(a api.Alert) api.Alert {
 	a.Labels = maps.Clone(a.Labels)
@@ -91,7 +83,9 @@ func (e *entry) takeAccount(account api.Incident) {
 	e.Incident.Since = account.Since
 	e.Incident.Until = account.Until
 	e.Incident.Ending = account.Ending
+	_, e.allClear = alerting.AllClearOf(&account)
 	e.Incident.Requests = account.Requests
+	e.Incident.Counts = account.Counts
 	e.Incident.Groups = account.Groups
 	e.endpoints = account.Endpoints
 	e.sentence = account.Sentence(utcClock)

@@ -79,19 +79,19 @@ func TestEpisodesOfOneMomentAreAllTold(t *testing.T) {
 		episode("Down.", api.Critical, now),
 	}}
 	e := entry{Alert: critical}
-	e.take(in)
+	e.take(alerting.Story{Incident: in})
 	n := notice{e, stepEpisode}
 	if severity, text := n.says(); severity != api.Critical || text != "Down. Slow." {
 		t.Errorf("got %s %q; want both new episodes, the critical one first", severity, text)
 	}
 
 	e.told = n.taken(now)
-	e.take(in)
+	e.take(alerting.Story{Incident: in})
 	if e.hasNews() {
 		t.Error("the same episodes are news again")
 	}
 	in.Episodes = append(in.Episodes, episode("Also down.", api.Critical, now.Add(2*time.Second)))
-	e.take(in)
+	e.take(alerting.Story{Incident: in})
 	if _, text := (notice{e, stepEpisode}).says(); !e.hasNews() || text != "Also down." {
 		t.Errorf("two seconds later: got the news %t with %q; want the further episode", e.hasNews(), text)
 	}

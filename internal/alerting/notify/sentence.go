@@ -24,7 +24,10 @@ func (n notice) says() (api.Severity, string) {
 	if e := n.untold(); n.step == stepOrigin && e != nil {
 		return cmp.Or(n.Worst, n.Severity()), e.Sentence(utcClock)
 	}
-	if n.step == stepRecovery || n.step == stepReturn && n.Recovered && n.open() {
+	if n.step == stepRecovery {
+		return n.outage.Severity, n.recovery()
+	}
+	if n.step == stepReturn && n.Recovered && n.open() {
 		return n.outage.Severity, n.outage.Sentence(utcClock)
 	}
 	return n.Severity(), n.summaryWithCause()
@@ -41,19 +44,16 @@ func (n notice) state() (api.Severity, string) {
 	}
 	switch {
 	case severity == api.Critical && !n.outage.Until.IsZero() && !n.over():
-		return severity, n.outage.Sentence(utcClock) + outlasted(n.outage)
+		return severity, n.recovery()
 	case n.sentence != "" && (n.isNews() || n.step == stepOrigin):
 		return severity, n.sentence
 	}
 	return severity, n.summaryWithCause()
 }
 
-// outlasted returns what follows the sentence of an outage that has left a warning behind.
-func outlasted(outage api.IncidentEpisode) string {
-	if outage.Ending != "" {
-		return " " + outage.Ending + " A warning outlasted it."
-	}
-	return " A warning outlasted it."
+// recovery returns the sentence of an outage that has ended, and those of the episodes that last.
+func (e entry) recovery() string {
+	return strings.Join(strings.Fields(e.outage.Sentence(utcClock)+" "+e.outage.Ending+" "+e.lasting), " ")
 }
 
 func (e entry) summaryWithCause() string {

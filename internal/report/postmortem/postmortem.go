@@ -52,8 +52,8 @@ func (doc *document) incident(d *api.IncidentDetail, now time.Time) {
 	}
 	doc.origins(d.Origins)
 	if len(d.Episodes) > 1 {
-		doc.table("Episodes", []string{"Start", "Severity", "Not served", "Slow", "What"}, rows(d.Episodes, func(e api.IncidentEpisode) []string {
-			return []string{doc.time(e.Since), string(e.Severity), words.Exact(int(e.Failed)), words.Exact(int(e.Slow)), e.Sentence(clock)}
+		doc.table("Episodes", []string{"Start", "Severity", "Affected", "What"}, rows(d.Episodes, func(e api.IncidentEpisode) []string {
+			return []string{doc.time(e.Since), string(e.Severity), e.Counts.String(), e.Sentence(clock)}
 		}))
 	}
 	for _, warning := range d.Warnings {

@@ -110,26 +110,21 @@ func (s *Service) openNotifier() (err error) {
 	o.Labels = map[string]string{"cluster": s.o.Cluster}
 	o.Instance = s.o.Status.Name
 	o.Metrics = s.o.Metrics
-	o.Incident = s.incidentOf
+	o.Story = s.story
 	o.Silenced = func(a api.Alert, in api.Incident, at time.Time) bool {
 		return s.Silences.Matching(a, in, at) != nil
 	}
 	o.Admits = s.admits
 	o.LeftOut = s.leftOut
 	o.CheckNames = s.checkNames
-	o.Covered = func(a api.Alert) bool { return s.Incidents.Covers(a) || s.fixed.Covers(a) }
 	o.WriteWeekly = func(ctx context.Context, to notify.Audience, until time.Time) ([]string, error) {
 		return s.weeklyWriter().Write(ctx, to, until)
 	}
 	o.Review = s.review
-	o.Continues = s.continues
-	o.CalmSince = func(a api.Alert) time.Time { return s.Incidents.CalmSince(a) }
 	o.NameOf = func(g binnacle.Group) (name, described string) {
 		d := s.directory.get()
 		return d.NameOf(g), d.Describe(g)
 	}
-	o.PartOf = func(in api.Incident, groups []binnacle.Group) api.Incident { return s.Incidents.PartOf(in, groups) }
-	o.Companions = func(a api.Alert) []binnacle.Group { return s.Incidents.Companions(a) }
 	o.Sent = func(ctx context.Context, id, text string) error {
 		return s.Incidents.Append(ctx, id, api.TimelineEntry{Kind: "notified", Text: text})
 	}
@@ -142,12 +137,15 @@ func (s *Service) openRules() (err error) {
 	o.Query = s.query
 	o.Queryable = s.o.Pipeline.Metrics.Queryable()
 	o.OwnLabels = labels.FromStrings(binnacle.LabelJob, binnacle.ServiceManager, binnacle.LabelInstance, s.o.Status.Name)
-	o.Notify = s.Notifier.Update
+	o.Notify = func(firing []api.Alert) { s.Notifier.Update(s.fixed.Lasting(firing)) }
 	o.Hold = s.Notifier.Hold
 	o.Metrics = s.o.Metrics
 	s.Rules, err = evaluator.New(o)
 	return err
 }
+
+// firing returns the alerts that fire, apart from those of fixed rules whose failures have ended.
+func (s *Service) firing() []api.Alert { return s.fixed.Lasting(s.Rules.Firing()) }
 
 // query fails while the store takes nothing. The missing data would resolve every alert about traffic otherwise.
 func (s *Service) query(ctx context.Context, expr string, at time.Time) (promql.Vector, error) {
@@ -176,7 +174,7 @@ func (s *Service) openSilences(ctx context.Context) (err error) {
 	s.Silences, err = silences.Open(ctx, silences.Options{
 		State:    s.o.Status.Store,
 		History:  s.Incidents,
-		Firing:   s.Rules.Firing,
+		Firing:   s.firing,
 		Rules:    s.Rules.Groups,
 		Account:  func(a api.Alert) (api.Incident, bool) { return s.fixed.Places(a) },
 		Services: s.directory.get,
@@ -211,7 +209,7 @@ func (s *Service) openStatus() {
 	o.Notifier = s.Notifier
 	o.Silences = s.Silences
 	o.Objectives = s.o.Objectives
-	o.Firing = s.Rules.Firing
+	o.Firing = s.firing
 	o.Incidents = s.Incidents
 	o.History = s.Incidents
 	s.API = operatorapi.New(o)

@@ -14,31 +14,33 @@ import (
 // lateCountsTrouble is the label "trouble" of the alerts about counts that do not arrive.
 const lateCountsTrouble = "counts/late"
 
-// incidentOf is notify.Options.Incident.
-func (s *Service) incidentOf(a api.Alert, id string) (api.Incident, bool) {
-	in, ok := s.Silences.Incident(a, id)
-	cause := s.Incidents.CauseOf(a)
-	if cause != "" && id == "" { // The history may not have the alert yet.
-		in.Kind = api.IncidentAlert
-		in.Cause = cause
-		return in, true
+// story is notify.Options.Story.
+func (s *Service) story(a api.Alert, id string, admits func(binnacle.Group) bool) alerting.Story {
+	in, isKnown := s.Silences.Incident(a, id)
+	if !isKnown {
+		in = api.Incident{}
 	}
-	return in, ok
+	story := s.Incidents.Story(a, in, admits)
+	story.IsCovered = story.IsCovered || s.fixed.Covers(a)
+	story.HasOwnSummary = s.Rules.HasOwnSummary(a.Name())
+	return story
 }
 
 // review is notify.Options.Review.
 func (s *Service) review(a api.Alert, isOpen bool) (api.Incident, bool) {
-	account, isReviewed := s.fixed.Review(a, isOpen)
-	if isReviewed {
+	if account, isReviewed := s.fixed.Review(a, isOpen); isReviewed {
 		return account, true
 	}
-	return s.deploys.Review(a, isOpen)
+	if account, isReviewed := s.deploys.Review(a, isOpen); isReviewed {
+		return account, true
+	}
+	return api.Incident{}, isOpen && s.continues(a)
 }
 
-// continues is notify.Options.Continues.
+// continues reports whether the trouble of an alert may go on, although that alert has ended.
 func (s *Service) continues(a api.Alert) bool {
 	if alerting.IncidentOf(a) != "" {
-		return s.Incidents.MayReturn(a)
+		return false
 	}
 	if a.Labels["trouble"] == lateCountsTrouble && s.Incidents.IsUnreported(binnacle.Group(a.Labels[binnacle.LabelGroup])) {
 		return true

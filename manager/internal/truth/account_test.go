@@ -136,7 +136,11 @@ func covers(in *api.Incident, v visit, margin time.Duration) bool {
 }
 
 func (a *account) checkIncident(in *api.Incident) {
-	if in.Until.IsZero() || in.Ending != "" {
+	isRejected := func(h harm) bool {
+		return h.result() == api.HarmRejected && h.since.Sub(in.Until).Abs() <= a.slackOf(h)
+	}
+	wasHidden := strings.Contains(in.Ending, "were all rejected") && slices.ContainsFunc(a.harms, isRejected)
+	if in.Until.IsZero() || (in.Ending != "" && !wasHidden) {
 		a.fail("incident %s has not recovered: %s", in.ID, in.Ending)
 		return
 	}
@@ -176,7 +180,7 @@ func (a *account) checkEpisode(in *api.Incident, e api.IncidentEpisode) {
 		}
 	}
 	m := claimedShare.FindStringSubmatch(subject)
-	if m == nil || in.Returns > 0 {
+	if m == nil || in.Returns > 0 || strings.Contains(e.Sentence(time.Time.String), "intermittently") {
 		return
 	}
 	number := func(i int) float64 {
@@ -204,7 +208,8 @@ func (a *account) checkEpisode(in *api.Incident, e api.IncidentEpisode) {
 				}
 			}
 		}
-		if widest = all; all > 0 {
+		widest = all
+		if all > 0 {
 			least = min(least, harmed/all-roundingError-edgeRequests/all)
 			most = max(most, harmed/all+roundingError+edgeRequests/all)
 		}

@@ -132,10 +132,10 @@ func (l line) topic() topic {
 var (
 	// claimedTimes matches the start and the end in a sentence. The time of a deploy follows another verb.
 	claimedTimes    = regexp.MustCompile(`(?:since|from|at|until) (\d\d:\d\d) UTC(?: to (\d\d:\d\d) UTC)?`)
-	claimedWhole    = regexp.MustCompile(`The whole incident ran from (\d\d:\d\d) UTC to (\d\d:\d\d) UTC`)
 	claimedLength   = regexp.MustCompile(`It lasted (\w+)`)
-	claimedRequests = regexp.MustCompile(`Affected: (?:about )?([\d,]+) request`)
+	claimedRequests = regexp.MustCompile(`Affected: (?:about )?([\d,]+) (?:\w+ )?request`)
 	claimedPercent  = regexp.MustCompile(`(About|At least) (\d+) % of`)
+	claimedPart     = regexp.MustCompile(`(\d+) of (\d+) (?:admitted )?requests`)
 	claimedRestarts = regexp.MustCompile(`crash loop|restarted .*times|kept restarting|restarted again`)
 	presentTense    = regexp.MustCompile(`\b(have|has|is|are|does|take|shows?|begins?|refuses|says|waits|fails?)\b`)
 	// ofThePresent matches what a closing may say in the present tense: a quoted alert, and why it is no recovery.

@@ -265,31 +265,29 @@ func (r *reading) checkTimes(l line, harms []harm) {
 		minute := l.minute(claimed)
 		return actual.After(minute.Add(-slack)) && actual.Before(minute.Add(time.Minute+slack))
 	}
-	m := claimedWhole.FindStringSubmatch(l.text)
-	isOfAll := m != nil && isWithin(m[1], harms[0].since)
-	if m == nil {
-		m = claimedTimes.FindStringSubmatch(l.text)
-	}
+	m := claimedTimes.FindStringSubmatch(l.text)
 	if m == nil {
 		r.untrue(l, "has no time")
 		return
 	}
 	// A sentence about several stretches has to say so.
 	first := last
-	if isOfAll || l.has("intermittently") {
+	times := claimedTimes.FindAllStringSubmatch(l.text, -1)
+	beginsWithFirst := func(m []string) bool { return isWithin(m[1], harms[0].since) }
+	if (len(times) > 1 && slices.ContainsFunc(times, beginsWithFirst)) || l.has("intermittently") {
 		first = harms[0]
 	}
-	if !isWithin(m[1], first.since) {
+	if !slices.ContainsFunc(times, func(m []string) bool { return isWithin(m[1], first.since) }) {
 		r.untrue(l, "has another start than %v", first.period)
 	}
 	if !l.isEnd() {
 		return
 	}
-	if m[2] != "" && !isWithin(m[2], last.until) {
+	if m[2] != "" && !slices.ContainsFunc(times, func(m []string) bool { return isWithin(m[2], last.until) }) {
 		r.untrue(l, "has another end than %v", last.period)
 	}
 	lasted := claimedLength.FindStringSubmatch(l.text)
-	if l.has("A warning outlasted it") { // The incident goes on, so it has no length or count yet.
+	if l.has("Affected so far") { // The incident goes on, so it has no length yet.
 		return
 	}
 	if lasted == nil {
@@ -385,6 +383,11 @@ func (r *reading) checkShare(l line, h harm) {
 		isLowerBound = m[1] == "At least"
 		percent, _ := strconv.ParseFloat(m[2], 64) // The pattern has only digits.
 		share = percent / 100
+	}
+	if m := claimedPart.FindStringSubmatch(l.text); m != nil { // Its requests are those of whole exports.
+		harmed, _ := strconv.ParseFloat(m[1], 64)
+		all, _ := strconv.ParseFloat(m[2], 64)
+		share, isLowerBound = harmed/all, true
 	}
 	least, most := 1.0, 0.0
 	for until := l.at.Add(-r.reportingDelay()); !until.After(l.at); until = until.Add(sec) {

@@ -157,6 +157,15 @@ const WITH_YEAR = 0;
 
 type Row = HarmfulIncident & { of: Availability; service: string };
 
+/** Names the missing traffic that is no outage, and who has declared it usual. */
+function declaredUsual(a: Availability): string[] {
+  return (a.declared_usual ?? []).map((u) => {
+    const time = outageText({ seconds: u.seconds, planned_seconds: 0, silent_seconds: 0 });
+    const who = u.by ?? "an operator";
+    return `${a.service}: Incident ${u.id} (${u.title}, ${time}) is no outage, because ${who} has declared it usual.`;
+  });
+}
+
 /** Lists the incidents of each service in the manager's ranking. */
 function WorstIncidents({ list }: { list: readonly Availability[] }) {
   const [sort, setSort] = useState("");
@@ -255,6 +264,7 @@ export function AvailabilitySection({ store, now }: { store: Store; now: number 
           such harm, or failures, were critical.
         </p>
         <Notes texts={notesOfAll(list, now)} isPlain />
+        <Notes texts={list.flatMap(declaredUsual)} isPlain />
         <WorstIncidents list={list} />
       </Pending>
     </section>

@@ -5,7 +5,6 @@ import type { Incident, Phrase } from "../api";
 import { and, exact, parseTime, plural, span, when } from "../format";
 import { mayReturn, TONES, worstOf } from "../health";
 import { type Answer, atMomentOf } from "../question";
-import { asCard, causeOf, findingsOf } from "../recap";
 import { examplePath, incidentsPath } from "../resources";
 import { consumerHref, incidentHref, requestHref, windowLabel } from "../routes";
 import type { Search } from "../search";
@@ -37,9 +36,6 @@ export function useIncidents(store: Store, ended = false): readonly Incident[] {
   return useMemo(() => (w.kind === "fixed" || ended ? (past ?? []).filter((i) => i.severity !== "info") : (current ?? [])), [w.kind, current, past]);
 }
 
-const requestsOf = (i: Incident): string =>
-  !i.requests ? "" : i.kind === "no_traffic" ? `about ${plural(i.requests, "missing request")}` : (i.estimated ? "about " : "") + plural(i.requests, "request");
-
 export const lasted = (i: Incident, now: number): string => span((parseTime(i.until) ?? now) - (parseTime(i.since) ?? now));
 
 /** Names the consumers that were hit worst, and counts the others. */
@@ -67,9 +63,14 @@ function Status({ incident: i, now }: { incident: Incident; now: number }) {
 
 /** The origin, and the change before the start. The card is a link, so they have none. */
 function Findings({ incident, now }: { incident: Incident; now: number }) {
-  const [found, change] = [findingsOf(incident), (incident.change ?? []).map((p) => ({ ...p, link: "" }))];
-  if (!found && change.length === 0) return null;
-  return <span class="findings" data-testid="findings"><b>{found}</b><Phrases phrases={change} now={now} /></span>;
+  const plain = (phrases: readonly Phrase[] = []): Phrase[] => phrases.map(({ link: _link, severity: _severity, ...p }) => p);
+  const [found, change] = [plain(incident.card?.findings), plain(incident.change)];
+  if (found.length + change.length === 0) return null;
+  return (
+    <span class="findings" data-testid="findings">
+      <b><Phrases phrases={found} now={now} /></b><Phrases phrases={change} now={now} />
+    </span>
+  );
 }
 
 /** Incidents as rows, each a link to its page. cards adds what was found out about each. */
@@ -77,13 +78,13 @@ export function IncidentList({ store, incidents, cards }: { store: Store; incide
   const now = managerNow(store.state, useNow());
   return (
     <ul class="incidents">
-      {incidents.map(asCard).map((i) => (
+      {incidents.map((i) => (
         <li key={i.key + i.since}>
           <a href={incidentHref(i)} class={i.until ? undefined : `lasts lasts-${TONES[i.severity]}`} data-testid="incident">
-            <span>{i.until && <span class="ended">{endingOf(i)}: </span>}<strong>{i.title}</strong><small>{causeOf(i)}</small></span>
+            <span>{i.until && <span class="ended">{endingOf(i)}: </span>}<strong>{i.title}</strong><small>{i.card?.cause}</small></span>
             <Status incident={i} now={now} />
             <span>{lasted(i, now)}<small>{i.until ? "from" : "since"} <Time at={parseTime(i.since)} now={now} /></small></span>
-            <span>{whom(i)}<small data-testid="affected">{requestsOf(i)}{i.others > 0 && `, in one of ${i.others + 1} episodes`}</small></span>
+            <span>{whom(i)}<small data-testid="affected">{i.card?.requests}</small></span>
             {cards && <Findings incident={i} now={now} />}
           </a>
         </li>
@@ -94,7 +95,7 @@ export function IncidentList({ store, incidents, cards }: { store: Store; incide
 
 /** Says how many requests and consumers an incident has harmed, who was hit worst, and how often it returned. */
 function Harm({ incident: i }: { incident: Incident }) {
-  const counts = [requestsOf(i), i.reported_users && `at least ${plural(i.reported_users, "reported user")}`, i.consumer_count && plural(i.consumer_count, "consumer")].filter(Boolean).join(" and ");
+  const counts = [i.card?.requests, i.reported_users && `at least ${plural(i.reported_users, "reported user")}`, i.consumer_count && plural(i.consumer_count, "consumer")].filter(Boolean).join(" and ");
   if (!counts && !i.returns) return null;
   return (
     <p class="harm" data-testid="harm">

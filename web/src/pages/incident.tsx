@@ -60,11 +60,12 @@ function Report({ store, incident, now }: { store: Store; incident: IncidentDeta
           <Fact name="Start"><Time at={since} now={now} exact /></Fact>
           <Fact name="End" testid="incident-end">{until ? <Time at={until} now={now} exact /> : "ongoing"}</Fact>
           <Fact name="Duration">{lasted(i, now)}</Fact>
-          {i.requests && <Fact name={i.kind === "no_traffic" ? "Missing requests, about" : i.estimated ? "Affected requests, about" : "Affected requests"} testid="affected">{exact(i.requests)}</Fact>}
+          <Affected i={i} />
           {i.reported_users && <Fact name="Reported users, at least" testid="users">{listsUsers ? <UserLinks store={store} incident={i} label={exact(i.reported_users)} /> : exact(i.reported_users)}</Fact>}
           {i.consumer_count && <Fact name="Consumers">{consumers ? <a href={consumers} data-testid="all-consumers">{exact(i.consumer_count)}</a> : exact(i.consumer_count)}</Fact>}
           {i.caused_by && <Fact name="Caused by"><a href={then(consumerHref(i.caused_by))}><bdi>{i.caused_by}</bdi></a></Fact>}
           {i.usual_since && <Fact name="Usual since"><Time at={parseTime(i.usual_since)} now={now} exact /></Fact>}
+          {i.declared && <Fact name="Declared usual by" testid="declared"><bdi>{i.declared.by}</bdi></Fact>}
           {i.returns && <Fact name="Reopened">{plural(i.returns, "time")}</Fact>}
           {i.objectives?.map((o) => <Fact key={objectiveHref(o)} name="Burned the budget of"><a href={objectiveHref(o)}>{o.name}</a></Fact>)}
         </Facts>
@@ -104,6 +105,36 @@ function Report({ store, incident, now }: { store: Store; incident: IncidentDeta
   );
 }
 
+/** The kinds of harm, in the order in which the manager tells them. */
+const KINDS = {
+  failed: "Failed requests",
+  incomplete: "Incomplete responses",
+  unanswered: "Unanswered requests",
+  rejected: "Rejected requests",
+  client_error: "Client errors",
+  redirected: "Redirected requests",
+  empty: "Empty responses",
+  slow: "Slow requests",
+  missing: "Missing requests",
+};
+
+/** The name and the count of each kind that some counts have. */
+function byKind(counts: Incident["counts"]): { kind: string; name: string; n: number }[] {
+  return Object.entries(KINDS).map(([kind, name]) => ({ kind, name, n: counts?.[kind] ?? 0 })).filter(({ n }) => n > 0);
+}
+
+/** Counts each kind of harm apart. */
+function Affected({ i }: { i: Incident }) {
+  const doubt = i.estimated ? ", about" : i.at_least ? ", at least" : "";
+  return (
+    <>
+      {byKind(i.counts).map(({ kind, name, n }) => (
+        <Fact key={kind} name={name + (kind === "missing" ? ", about" : doubt)} testid="affected">{exact(n)}</Fact>
+      ))}
+    </>
+  );
+}
+
 /** The consumers of an incident's endpoints in its time. Unless it was slow, only those are shown who were not always served. */
 function consumersHref(i: Incident, filters: Search, now: number): string {
   const from = Math.floor(Date.parse(i.since) / 1000);
@@ -122,7 +153,7 @@ function Part({ title, timed, more, children }: { title: string; timed?: boolean
 }
 
 function Episode({ e, now }: { e: IncidentEpisode; now: number }) {
-  const counts = [e.failed && `${exact(e.failed)} not served`, e.slow && `${exact(e.slow)} slow`, e.missing && `about ${exact(e.missing)} missing`];
+  const counts = byKind(e.counts).map(({ kind, name, n }) => `${name.toLowerCase()}: ${kind === "missing" ? "about " : ""}${exact(n)}`);
   return (
     <li data-testid="episode">
       <Time at={parseTime(e.since)} now={now} exact />
@@ -158,6 +189,7 @@ function Respond({ store, i, now }: { store: Store; i: Incident; now: number }) 
   const id = i.id ?? "";
   const mayOperate = groupsOf(i).every((g) => may(me, "operator", "", g));
   const acts = (!i.until || mayReturn(i, now)) && mayOperate;
+  const wasMissing = Boolean(i.counts?.missing) && !i.declared;
   // What an incident was about can be silenced also when it is over.
   const presets = presetsOfIncident(useMembers(store), i).slice(acts && !i.silenced_by ? 0 : 1);
   return (
@@ -168,6 +200,10 @@ function Respond({ store, i, now }: { store: Store; i: Incident; now: number }) 
         {acts && !i.until && i.episodes && (
           <Act store={store} action={declareUsual(id)} label="Declare usual" title="Declare this level usual?" testid="usual"
             effect="The incident ends. From now on, only traffic that is worse than this opens another." />
+        )}
+        {mayOperate && i.until && wasMissing && (
+          <Act store={store} action={declareUsual(id)} label="Declare usual" title="Declare this missing traffic usual?" testid="usual"
+            effect="It no longer counts as time in outage. The availability lists it apart, with your name." />
         )}
         {rollout && <TakeBack store={store} r={rollout} />}
         <a class="button button-plain" href={`${incidentPath(id)}/report`} download data-testid="report">Download report</a>

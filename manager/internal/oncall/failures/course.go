@@ -2,7 +2,6 @@ package failures
 
 import (
 	"cmp"
-	"context"
 	"time"
 
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
@@ -22,7 +21,8 @@ const (
 // A Period is the time (Since, Until].
 type Period struct{ Since, Until time.Time }
 
-func (p Period) overlaps(o Period) bool { return p.Since.Before(o.Until) && o.Since.Before(p.Until) }
+// Overlaps reports whether two periods share some time.
+func (p Period) Overlaps(o Period) bool { return p.Since.Before(o.Until) && o.Since.Before(p.Until) }
 
 func (p Period) length() time.Duration { return p.Until.Sub(p.Since) }
 
@@ -40,6 +40,9 @@ type Search struct {
 	Pauses []Period
 	// Blur is the result of the function Blur.
 	Blur time.Duration
+	// IgnoresConverted says that a backend's 4xx is not what has gone wrong. A 500 that stands for one still counts
+	// as failed, but shows neither the start, the end nor a reason.
+	IgnoresConverted bool
 }
 
 // A Step has the requests of a short time.
@@ -55,14 +58,15 @@ type Course struct {
 	// Period ends with the last harmed step, even if the harm lasts. It is zero if a window has no harm.
 	Period
 	harm.Ratio
-	// Share is the harmed part of the requests, apart from the exports that also have the time around the harm.
-	// IsLowerBound says that all its exports may be such.
+	// Part has its requests without those of the pauses, and Share is their harmed part. IsLowerBound says that the
+	// exports at its ends can have made that much too low.
+	Part         harm.Ratio
 	Share        float64
 	IsLowerBound bool
 	// Unusual and UnusualShare are Harmed and Share without the requests that show nothing; see Step.
 	Unusual, UnusualShare float64
-	// HasBeginning says that requests were served well before it.
-	HasBeginning bool
+	// HasBeginning says that requests were served well before it, and IsStartSure that those prove it.
+	HasBeginning, IsStartSure bool
 
 	// calm is the evidence that it has ended.
 	calm float64
@@ -74,60 +78,46 @@ func (c *Course) HasEnded() bool { return c.calm >= endEvidence }
 // MayHaveEnded reports whether the last requests suggest that.
 func (c *Course) MayHaveEnded() bool { return c.calm >= doubtEvidence }
 
-// Trace finds the course of any harm. read returns a step between each two edges; Trace fills in their periods.
-func Trace(ctx context.Context, s Search, read func(context.Context, []time.Time) ([]Step, error)) (c Course, _ error) {
-	// The search goes back for firstLook. While it finds no calm before the start, it goes furtherLook before that.
-	const firstLook, furtherLook, maxLooks = 2 * time.Minute, 12 * time.Minute, 4
+// The search for a start goes back for FirstLook. While it finds no calm, it goes FurtherLook before the start.
+const FirstLook, FurtherLook = 2 * time.Minute, 12 * time.Minute
 
-	around, look := s.Known.Since, firstLook
-	for range maxLooks {
-		edges := s.edges(around, look)
-		if len(edges) < 2 {
-			break
-		}
-		steps, err := read(ctx, edges)
-		if err != nil {
-			return c, err
-		}
-		for i := range steps {
-			steps[i].Period = Period{edges[i], edges[i+1]}
-		}
-		var isStartSure bool
-		c, isStartSure = s.courseOf(steps)
-		hasLookedFar := look == furtherLook && !c.Since.Before(around)
-		if isStartSure || hasLookedFar || c.Since.IsZero() || !edges[0].After(s.Bounds.Since) {
-			break
-		}
-		around, look = timerange.Earlier(c.Since, around), furtherLook
-	}
-	return c, nil
-}
-
-// edges divides the time from some while before a start. Only the steps near that start, the last pauses and the end
-// are short, which bounds their number.
-func (s *Search) edges(start time.Time, look time.Duration) (edges []time.Time) {
+// Exact returns the times in which a search needs short steps: from some while before the start until shortly after
+// it, around the last pauses, and at the end.
+func (s *Search) Exact(look time.Duration) []Period {
 	const (
-		longSteps, exactPauses = 12, 8
+		exactPauses = 8
 		// A change of the leading reason must fit into the short steps at the end, and so must a window.
 		afterStart, beforeEnd, beforeEndOfWindow = 90 * time.Second, 150 * time.Second, 10 * time.Minute
 	)
 
-	first := timerange.Later(start.Add(-look), s.Bounds.Since).Truncate(tally.Step)
-	last := ceil(s.Bounds.Until)
-	middle := Period{start.Add(afterStart), cmp.Or(s.Known.Until, last).Add(-beforeEnd)}
+	start := Period{timerange.Later(s.Known.Since.Add(-look), s.Bounds.Since), timerange.Earlier(s.Known.Since.Add(afterStart), s.Bounds.Until)}
+	end := Period{cmp.Or(s.Known.Until, s.Bounds.Until).Add(-beforeEnd), s.Bounds.Until}
 	if s.IsWindow {
-		middle.Until = last.Add(-beforeEndOfWindow)
+		end.Since = s.Bounds.Until.Add(-beforeEndOfWindow)
 	}
-	exact := []Period{{first, middle.Since}, {middle.Until, last}}
+	end.Since = timerange.Later(end.Since, start.Since)
+	exact := []Period{start, end}
 	for _, p := range s.Pauses[max(0, len(s.Pauses)-exactPauses):] {
 		exact = append(exact, Period{p.Since.Add(-s.Blur), p.Since.Add(tally.Step)}, Period{p.Until, p.Until.Add(s.Blur)})
 	}
-	long := max(middle.length()/longSteps, tally.Step).Truncate(tally.Step)
-	for t := first; t.Before(last); {
+	return exact
+}
+
+// Edges divides a time into steps that are short only within some periods, which bounds their number. The edges of the
+// long steps stay the same as the time grows.
+func Edges(all Period, exact []Period) (edges []time.Time) {
+	const maxLongSteps = 24
+
+	long := tally.Step
+	for all.length() > maxLongSteps*long {
+		long *= 2
+	}
+	last := ceil(all.Until)
+	for t := all.Since.Truncate(tally.Step); t.Before(last); {
 		edges = append(edges, t)
-		next := t.Add(long)
+		next := t.Truncate(long).Add(long)
 		for _, p := range exact {
-			if p.overlaps(Period{t, next}) {
+			if p.Overlaps(Period{t, next}) {
 				next = timerange.Later(p.Since.Truncate(tally.Step), t.Add(tally.Step))
 			}
 		}
@@ -171,8 +161,8 @@ func unusualOf(steps []Step) (sum harm.Ratio) {
 	return sum
 }
 
-// courseOf finds the harm in some steps, and reports whether enough calm precedes it.
-func (s *Search) courseOf(steps []Step) (c Course, isStartSure bool) {
+// CourseOf finds the harm in some steps.
+func (s *Search) CourseOf(steps []Step) (c Course) {
 	const (
 		// The share of the harm and its bounds depend on each other, and settle within a few rounds.
 		rounds = 3
@@ -196,25 +186,25 @@ func (s *Search) courseOf(steps []Step) (c Course, isStartSure bool) {
 		found = found.union(cmp.Or(shown, trimmed(steps, known)))
 	}
 	if found.isEmpty() {
-		return Course{}, true
+		return Course{IsStartSure: true}
 	}
 
 	c.Period = Period{steps[found.from].Since, steps[found.to-1].Until}
 	c.Ratio = sumOf(steps[found.from:found.to])
-	c.Share, c.IsLowerBound = s.shareOf(steps[found.from:found.to])
+	c.Part, c.Share, c.IsLowerBound = s.shareOf(steps[found.from:found.to])
 	c.Unusual = min(c.Harmed, unusualOf(steps[found.from:found.to]).Harmed)
 	c.UnusualShare = c.Share * c.Unusual / max(c.Harmed, 1)
 	earlier := unusualOf(steps[:found.from])
-	isStartSure = -t.evidence(earlier) >= endEvidence
-	c.HasBeginning = isStartSure || earlier.Requests >= minEarlier
-	return c, isStartSure
+	c.IsStartSure = -t.evidence(earlier) >= endEvidence
+	c.HasBeginning = c.IsStartSure || earlier.Requests >= minEarlier
+	return c
 }
 
 // knownSpan returns the steps that overlap the known time.
 func (s *Search) knownSpan(steps []Step) (known span) {
 	p := Period{s.Known.Since, cmp.Or(s.Known.Until, steps[len(steps)-1].Until)}
 	for i := range steps {
-		if steps[i].overlaps(p) {
+		if steps[i].Overlaps(p) {
 			known = known.union(span{i, i + 1})
 		}
 	}
@@ -302,7 +292,7 @@ func (t test) withEdges(steps []Step, p span, blur time.Duration) span {
 		r := steps[i].unusual()
 		hasFewLookAlikes := t.usual <= rareShare && (t.usual-harm.BaseShare)*r.Requests <= rareCount
 		hasHarm := r.Above(t.usual) >= beginEvidence || (hasFewLookAlikes && r.Share() > harm.ClearRatio*t.usual)
-		if hasHarm && steps[i].overlaps(near) {
+		if hasHarm && steps[i].Overlaps(near) {
 			p = p.union(span{i, i + 1})
 		}
 	}

@@ -1,23 +1,20 @@
 package failures
 
 import (
+	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
-	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 )
 
 // A Query says which failures to measure.
 type Query struct {
 	Scope
 	Search
-	// IgnoresConverted says that a backend's 4xx is not what has gone wrong. A 500 that stands for one still counts
-	// as failed, but shows neither the start, the end nor a reason.
-	IgnoresConverted bool
 }
 
 // A Result describes failed requests. It is zero if the store has none.
@@ -33,29 +30,46 @@ type Result struct {
 	Changed time.Time
 }
 
-// Measure measures the failed requests of a scope.
-func Measure(ctx context.Context, r tally.Reader, q Query) (Result, error) {
+// Measure reads and measures the failed requests of a scope.
+func Measure(ctx context.Context, r tally.Reader, q Query) (m Result, _ error) {
+	const maxLooks = 4
+
+	wider, look := q.Search, FirstLook
+	for range maxLooks {
+		exact := wider.Exact(look)
+		edges := Edges(Period{exact[0].Since, q.Bounds.Until}, exact)
+		if len(edges) < 2 {
+			break
+		}
+		samples, err := q.Read(ctx, r, edges)
+		if err != nil {
+			return Result{}, err
+		}
+		endpoints := q.harmedEndpoints(samples, edges)
+		counts := make([]Counts, len(samples))
+		for i, s := range samples {
+			counts[i] = s.sum(endpoints)
+		}
+		m = q.Describe(edges, counts)
+		m.Endpoints = endpoints
+		hasLookedFar := look == FurtherLook && !m.Since.Before(wider.Known.Since)
+		if m.IsStartSure || hasLookedFar || m.Since.IsZero() || !edges[0].After(q.Bounds.Since) {
+			break
+		}
+		wider.Known.Since, look = timerange.Earlier(m.Since, wider.Known.Since), FurtherLook
+	}
+	return m, nil
+}
+
+// Describe measures the failed requests of the counts between each two edges. It leaves out their endpoints.
+func (q *Search) Describe(edges []time.Time, counts []Counts) (m Result) {
 	// Fewer rejections than this part of the requests do not change what a share says.
 	const fewRejected = 0.1
 
-	var m Result
-	var steps []Step
-	var counts []Counts
-	course, err := Trace(ctx, q.Search, func(ctx context.Context, edges []time.Time) ([]Step, error) {
-		samples, err := q.read(ctx, r, edges)
-		if err != nil {
-			return nil, err
-		}
-		m.Endpoints = q.harmedEndpoints(samples, edges)
-		counts = make([]Counts, len(samples))
-		for i, s := range samples {
-			counts[i] = s.sum(m.Endpoints)
-		}
-		steps = q.stepsOf(counts)
-		return steps, nil
-	})
-	if err != nil || course.Harmed == 0 {
-		return Result{}, err
+	steps := q.StepsOf(edges, counts)
+	course := q.CourseOf(steps)
+	if course.Harmed == 0 {
+		return Result{}
 	}
 
 	m.Course = course
@@ -63,7 +77,7 @@ func Measure(ctx context.Context, r tally.Reader, q Query) (Result, error) {
 	var own []Step
 	var reasons [][]Reason
 	for i, step := range steps {
-		if !step.overlaps(course.Period) {
+		if !step.Overlaps(course.Period) {
 			continue
 		}
 		isAtEdge := step.Since.Sub(course.Since) < q.Blur/2 || course.Until.Sub(step.Until) < q.Blur/2
@@ -76,22 +90,23 @@ func Measure(ctx context.Context, r tally.Reader, q Query) (Result, error) {
 		reasons = append(reasons, counts[i].reasons(q.IgnoresConverted))
 	}
 	m.Harmed += q.spilled(steps, course)
+	m.Part.Harmed = min(m.Part.Requests, max(0, m.Part.Harmed+m.Harmed-course.Harmed))
 	m.IsOfAdmitted = all.Rejected > fewRejected*all.Requests
 	m.Reasons = all.reasons(q.IgnoresConverted)
 	m.Changed = changeIn(own, reasons)
-	return m, nil
+	return m
 }
 
 // spilled returns the failed responses that lie just outside a course, although their calls lie within it. The
 // store spreads the two separately.
-func (q *Query) spilled(steps []Step, c Course) float64 {
+func (q *Search) spilled(steps []Step, c Course) float64 {
 	around := Period{c.Since.Add(-q.Blur / 2), c.Until.Add(q.Blur / 2)}
 	var calls, outside float64
 	for _, step := range steps {
 		switch {
-		case step.overlaps(c.Period):
+		case step.Overlaps(c.Period):
 			calls += step.Unusual
-		case step.overlaps(around):
+		case step.Overlaps(around):
 			outside += step.Harmed
 		}
 	}
@@ -110,13 +125,13 @@ func hasConverted(counts []Counts) bool {
 	return slices.ContainsFunc(counts, func(c Counts) bool { return c.Converted > 0 })
 }
 
-// stepsOf returns the steps of some counts, without their periods.
-func (q *Query) stepsOf(counts []Counts) []Step {
+// StepsOf returns the steps of the counts between each two edges.
+func (q *Search) StepsOf(edges []time.Time, counts []Counts) []Step {
 	countsCalls := q.IgnoresConverted && hasConverted(counts)
 	steps := make([]Step, len(counts))
 	for i := range counts {
 		c := &counts[i]
-		steps[i] = Step{Ratio: c.Ratio(), Unusual: c.Failed}
+		steps[i] = Step{Period: Period{edges[i], edges[i+1]}, Ratio: c.Ratio(), Unusual: c.Failed}
 		if countsCalls {
 			steps[i].Unusual = c.unconverted()
 		}
@@ -125,47 +140,17 @@ func (q *Query) stepsOf(counts []Counts) []Step {
 }
 
 // harmedEndpoints returns the endpoints of a scope that have failures in the known time, the worst first.
-func (q *Query) harmedEndpoints(samples []sample, edges []time.Time) []api.IncidentEndpoint {
-	known := q.Known
-	if known.Until.IsZero() {
-		known.Until = edges[len(edges)-1]
-	}
+func (q *Query) harmedEndpoints(samples []Sample, edges []time.Time) []api.IncidentEndpoint {
+	known := Period{q.Known.Since, cmp.Or(q.Known.Until, edges[len(edges)-1])}
 	sums := Traffic{}
-	// blamed counts the failures that name a backend of the scope.
-	blamed := map[api.IncidentEndpoint]float64{}
 	for i, s := range samples {
-		if !known.overlaps(Period{edges[i], edges[i+1]}) {
-			continue
-		}
 		for e, c := range s.Traffic {
-			if sums[e] == nil {
-				sums[e] = new(Counts)
-			}
-			sums[e].Requests += c.Requests
-			sums[e].Failed += c.Failed
-			for _, r := range c.responses {
-				if r.Backend != "" {
-					blamed[e] += r.N
-				}
-			}
-			if q.IgnoresConverted {
-				blamed[e] -= c.Converted
+			isOfScope := q.Endpoints == nil || q.OfCalls || slices.Contains(q.Endpoints, e)
+			if isOfScope && known.Overlaps(Period{edges[i], edges[i+1]}) {
+				sums[e] = cmp.Or(sums[e], new(Counts))
+				sums[e].Failed += c.Failed
 			}
 		}
 	}
-
-	isListed := map[api.IncidentEndpoint]bool{}
-	var listed harm.Ratio
-	for _, e := range q.Endpoints {
-		isListed[e] = true
-		if c := sums[e]; c != nil {
-			listed = listed.Plus(c.Ratio())
-		}
-	}
-	fairShare := listed.Share() / harm.ClearRatio
-	maps.DeleteFunc(sums, func(e api.IncidentEndpoint, c *Counts) bool {
-		hasSpread := q.Spreads && blamed[e] > 0 && blamed[e] >= fairShare*c.Requests
-		return q.Endpoints != nil && !q.OfCalls && !isListed[e] && !hasSpread
-	})
 	return sums.Worst(0, func(_ api.IncidentEndpoint, c *Counts) float64 { return c.Failed })
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // An export has no times of single requests, so the store spreads them evenly over its interval. The first and the
-// last export of an outage then dilute its share. This file leaves their steps out.
+// last export of some harm then dilute its share.
 
 // Blur returns for how long the steps at each end of a group's harm can have requests from outside it. Nodes export
 // at the end of each step. Other gateways each do so at moments of their own.
@@ -31,25 +31,33 @@ func Blur(r tally.Reader, g binnacle.Group) time.Duration {
 	return blur
 }
 
-// shareOf returns the share of the steps of some harm, and reports whether all of them may be diluted.
-func (s *Search) shareOf(steps []Step) (_ float64, isLowerBound bool) {
-	// A higher share is told as nearly all requests, which no dilution would change.
-	const nearlyAll = 0.95
+// shareOf returns the requests of some harm outside its pauses, and their harmed share. That is 1 for an outage.
+func (s *Search) shareOf(steps []Step) (sum harm.Ratio, share float64, isLowerBound bool) {
+	const (
+		// So many harmed requests in a row are an outage, if they are most of the harm.
+		outageRequests = 10
+		// A share that can be lower by less is still about right.
+		tolerance = 0.1
+	)
 
-	var sum harm.Ratio
-	var longest time.Duration
+	var length, diluted time.Duration
+	var inRow float64
+	isOutage := true
 	for _, stretch := range s.betweenPauses(steps) {
-		sum = sum.Plus(undiluted(stretch, s.Blur))
-		longest = max(longest, stretch[len(stretch)-1].Until.Sub(stretch[0].Since))
+		sum = sum.Plus(sumOf(stretch))
+		length += stretch[len(stretch)-1].Until.Sub(stretch[0].Since)
+		diluted += s.Blur
+		n := unbroken(stretch, s.Blur)
+		inRow += n
+		isOutage = isOutage && n > 0
 	}
 	if sum.Harmed == 0 {
-		sum = sumOf(steps)
+		return sumOf(steps), sumOf(steps).Share(), false
 	}
-	diluted := s.Blur
-	if !s.Known.Until.IsZero() {
-		diluted = 2*s.Blur - tally.Step
+	if isOutage && inRow >= max(outageRequests, sum.Harmed/2) {
+		return sum, 1, false
 	}
-	return sum.Share(), longest <= diluted && sum.Share() < nearlyAll
+	return sum, sum.Share(), sum.Share()*diluted.Seconds() > tolerance*length.Seconds()
 }
 
 // betweenPauses returns the runs of steps outside the pauses, without calm steps at their ends.
@@ -71,38 +79,15 @@ func (s *Search) betweenPauses(steps []Step) (stretches [][]Step) {
 	return stretches
 }
 
-// undiluted returns the requests of some steps, without those near both ends whose share is clearly lower.
-func undiluted(steps []Step, blur time.Duration) harm.Ratio {
-	// So many harmed requests in a row are an outage, if they are one of outageParts of all. The steps of a second
-	// export have about that much when its first message is due.
-	const outageRequests, outageParts = 5, 5
-	// The ends are known to be diluted in most cases, so that needs little evidence.
-	const dilutionEvidence = 2
-
-	// Further in, only the exports of other replicas still dilute a step, and by little. That matters for telling an
-	// outage. A partial fault differs more by chance there, and cutting its calm steps would raise its share.
-	oneExport := (blur + tally.Step) / 2
-
-	whole := sumOf(steps)
+// unbroken counts the requests of some steps if all are harmed, apart from those of the exports at both ends.
+func unbroken(steps []Step, blur time.Duration) (most float64) {
 	since, until := steps[0].Since, steps[len(steps)-1].Until
-	best, bestEvidence := whole, float64(dilutionEvidence)
-	var outage harm.Ratio
 	for from := 0; from < len(steps) && steps[from].Since.Sub(since) <= blur; from++ {
 		for to := len(steps); to > from && until.Sub(steps[to-1].Until) <= blur; to-- {
-			inner := sumOf(steps[from:to])
-			isOutage := inner.Share() >= harm.AllShare && inner.Harmed >= max(outageRequests, whole.Harmed/outageParts)
-			if isOutage && inner.Harmed > outage.Harmed {
-				outage = inner
-			}
-			hasMost := inner.Harmed >= whole.Harmed/2
-			cutsOneExport := steps[from].Since.Sub(since) <= oneExport && until.Sub(steps[to-1].Until) <= oneExport
-			if evidence := inner.Differs(whole.Minus(inner)); hasMost && cutsOneExport && evidence > bestEvidence {
-				best, bestEvidence = inner, evidence
+			if inner := sumOf(steps[from:to]); inner.Share() >= harm.AllShare {
+				most = max(most, inner.Harmed)
 			}
 		}
 	}
-	if outage.Harmed > 0 {
-		return outage
-	}
-	return best
+	return most
 }

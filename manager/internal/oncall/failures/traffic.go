@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/prometheus/prometheus/model/histogram"
+
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/filter"
@@ -23,17 +25,21 @@ type Scope struct {
 	Revision  binnacle.Revision
 	// Backends leaves out the failures that are blamed on other backends.
 	Backends []binnacle.BackendID
-	// Spreads adds the endpoints at which those backends fail about as often as at Endpoints.
-	Spreads bool
 	// OfCalls counts the calls to Backends in place of requests. Calls have no endpoints.
 	OfCalls bool
-	// IsOfOther reports whether the failures with a key, in the step that begins at a time, belong to another
-	// measurement. It may be nil.
-	IsOfOther func(time.Time, tally.Key) bool
+	// HasDurations reads Counts.Durations. HasSuccesses reads empty responses and redirects, in place of the blame
+	// for times that only the roll-ups have.
+	HasDurations, HasSuccesses bool
 }
 
-// Is reports whether a response with a status and a reason has failed.
-func Is(status int, why reason.Reason) bool {
+// A Cell counts harmed requests that are alike.
+type Cell struct {
+	tally.Count
+	Kind api.HarmKind
+}
+
+// is reports whether a response with a status and a reason has failed.
+func is(status int, why reason.Reason) bool {
 	return status >= http.StatusInternalServerError || why == reason.Truncated
 }
 
@@ -49,6 +55,12 @@ type Counts struct {
 	// Converted is the part of Failed that is a 500 for a backend's 4xx.
 	Converted float64
 
+	// All counts the requests, whatever they have got. Harmed has those that were not served in full, and Durations
+	// those of the successful ones. All three are set only for one endpoint.
+	All       float64
+	Harmed    []Cell
+	Durations []*histogram.FloatHistogram
+
 	// responses has the failed ones, and calls the failed calls of the route.
 	responses, calls []tally.Count
 }
@@ -63,21 +75,36 @@ func (c *Counts) add(o *Counts) {
 	c.responses = append(c.responses, o.responses...)
 }
 
+// Slower counts the successful requests that took longer than a limit in seconds. A step can have a fraction of one.
+func (c *Counts) Slower(limit float64) (n float64) {
+	// A limit is a bound of a bucket, apart from rounding.
+	const rounding = 1.01
+
+	for _, h := range c.Durations {
+		for it := h.PositiveBucketIterator(); it.Next(); {
+			if b := it.At(); b.Upper > rounding*limit {
+				n += b.Count
+			}
+		}
+	}
+	return n
+}
+
 // Ratio returns the requests, and those of them that have failed.
 func (c *Counts) Ratio() harm.Ratio { return harm.Ratio{Requests: c.Requests, Harmed: c.Failed} }
 
 // Traffic has the counts of some time by endpoint.
 type Traffic map[api.IncidentEndpoint]*Counts
 
-// A sample is the traffic of one step.
-type sample struct {
+// A Sample is the traffic of one step.
+type Sample struct {
 	Traffic
 	// calls has the failed calls by route.
 	calls map[string][]tally.Count
 }
 
 // sum adds up some endpoints.
-func (s sample) sum(endpoints []api.IncidentEndpoint) (sum Counts) {
+func (s Sample) sum(endpoints []api.IncidentEndpoint) (sum Counts) {
 	isAdded := map[string]bool{}
 	for _, e := range endpoints {
 		if c := s.Traffic[e]; c != nil {
@@ -91,9 +118,39 @@ func (s sample) sum(endpoints []api.IncidentEndpoint) (sum Counts) {
 	return sum
 }
 
+// Of adds up some endpoints as if only some of their cells, and only those of one kind, had failed.
+func (s Sample) Of(endpoints []api.IncidentEndpoint, cells map[api.IncidentEndpoint][]Cell, kind api.HarmKind) (sum Counts) {
+	isAdded := map[string]bool{}
+	for _, e := range endpoints {
+		c := cmp.Or(s.Traffic[e], &noCounts)
+		part := Counts{Requests: c.All}
+		for _, cell := range cells[e] {
+			if cell.Kind == kind {
+				part.Failed += cell.N
+				part.responses = append(part.responses, cell.Count)
+			}
+		}
+		if kind == api.HarmFailed {
+			part.Requests = max(c.Requests, part.Failed)
+			part.Rejected = c.Rejected
+			part.Converted = min(c.Converted, part.Failed)
+		}
+		sum.add(&part)
+		// The calls can also be those of the failures that were left out.
+		if kind == api.HarmFailed && (part.Failed > 0 || c.Failed == 0) && !isAdded[e.Route] {
+			isAdded[e.Route] = true
+			sum.calls = append(sum.calls, s.calls[e.Route]...)
+		}
+	}
+	return sum
+}
+
+// noCounts are those of an endpoint without requests.
+var noCounts Counts
+
 // Survey returns the traffic of a scope between each two edges. The ranges must be long enough to hold several exports.
 func Survey(ctx context.Context, r tally.Reader, s Scope, edges ...time.Time) ([]Traffic, error) {
-	samples, err := s.read(ctx, r, edges)
+	samples, err := s.Read(ctx, r, edges)
 	all := make([]Traffic, len(samples))
 	for i, one := range samples {
 		all[i] = one.Traffic
@@ -108,12 +165,12 @@ func Survey(ctx context.Context, r tally.Reader, s Scope, edges ...time.Time) ([
 
 // query returns the narrowest query that has the requests of a scope.
 func (s *Scope) query() tally.Query {
-	q := tally.Query{By: tally.ByEndpoint, Blame: true, Brief: true}
+	q := tally.Query{By: tally.ByEndpoint, Reasons: s.HasSuccesses, Blame: !s.HasSuccesses, Brief: true}
 	q.Group = filter.OfGroup(s.Group)
 	q.Node.Only = s.Nodes
 	q.Revision = filter.Is(s.Revision)
 	hasUnmatched := slices.ContainsFunc(s.Endpoints, func(e api.IncidentEndpoint) bool { return e.Route == "" })
-	if len(s.Endpoints) <= harm.MaxListed && !s.Spreads && !s.OfCalls && !hasUnmatched {
+	if len(s.Endpoints) <= harm.MaxListed && !s.OfCalls && !hasUnmatched {
 		for _, e := range s.Endpoints {
 			q.Route.Only = append(q.Route.Only, filter.Endpoint{Route: e.Route})
 		}
@@ -121,14 +178,14 @@ func (s *Scope) query() tally.Query {
 	return q
 }
 
-// read returns the traffic between each two edges.
-func (s *Scope) read(ctx context.Context, r tally.Reader, edges []time.Time) ([]sample, error) {
+// Read returns the traffic between each two edges.
+func (s *Scope) Read(ctx context.Context, r tally.Reader, edges []time.Time) ([]Sample, error) {
 	ofCalls := s.query()
 	ofCalls.Calls = true
-	ofCalls.Blame = false
+	ofCalls.Blame, ofCalls.Reasons = false, false
 	ofCalls.Backend.Only = s.Backends
 	ofCalls.By |= tally.ByBackend | tally.ByStatus
-	samples := make([]sample, len(edges)-1)
+	samples := make([]Sample, len(edges)-1)
 	if s.OfCalls {
 		calls, err := r.ReadSteps(ctx, ofCalls, edges)
 		for i, t := range calls {
@@ -145,13 +202,16 @@ func (s *Scope) read(ctx context.Context, r tally.Reader, edges []time.Time) ([]
 	for i, t := range requests {
 		samples[i].Traffic = make(Traffic, len(t.Rows))
 		for k, row := range t.Rows {
-			c := s.countRequests(edges[i], k, row)
+			c := s.countRequests(k, row)
 			samples[i].Traffic[api.IncidentEndpoint{Group: s.Group, Method: k.Method, Route: k.Route}] = c
 			needsCalls = needsCalls || slices.ContainsFunc(c.responses, tally.IsExplainedByCalls)
 		}
 	}
-	if !needsCalls {
-		return samples, nil
+	if s.HasDurations {
+		err = s.addDurations(ctx, r, edges, samples)
+	}
+	if err != nil || !needsCalls {
+		return samples, err
 	}
 	calls, err := r.ReadSteps(ctx, ofCalls, edges)
 	for i, t := range calls {
@@ -164,16 +224,43 @@ func (s *Scope) read(ctx context.Context, r tally.Reader, edges []time.Time) ([]
 	return samples, err
 }
 
-// countRequests counts the row of an endpoint in the step that begins at a time.
-func (s *Scope) countRequests(at time.Time, endpoint tally.Key, row *tally.Row) *Counts {
-	c := &Counts{Served: row.Outcomes[binnacle.OK]}
+// addDurations gives some samples the durations of their successful requests.
+func (s *Scope) addDurations(ctx context.Context, r tally.Reader, edges []time.Time, samples []Sample) error {
+	q := s.query()
+	q.By |= tally.ByStatus
+	q.Reasons, q.Blame, q.Latency = false, false, true
+	steps, err := r.ReadSteps(ctx, q, edges)
+	for i, t := range steps {
+		for k, row := range t.Rows {
+			// A WebSocket lasts for as long as its client likes.
+			if row.Latency == nil || k.Status >= http.StatusBadRequest || k.Status == http.StatusSwitchingProtocols {
+				continue
+			}
+			if c := samples[i].Traffic[api.IncidentEndpoint{Group: s.Group, Method: k.Method, Route: k.Route}]; c != nil {
+				c.Durations = append(c.Durations, row.Latency)
+			}
+		}
+	}
+	return err
+}
+
+// countRequests counts the row of an endpoint.
+func (s *Scope) countRequests(endpoint tally.Key, row *tally.Row) *Counts {
+	c := &Counts{Served: row.Outcomes[binnacle.OK], All: row.Requests()}
 	c.Requests = c.Served
+	for kind, n := range map[api.HarmKind]float64{api.HarmEmpty: row.Empty, api.HarmRedirected: row.Redirects} {
+		if n > 0 {
+			c.Harmed = append(c.Harmed, Cell{tally.Count{N: n}, kind})
+		}
+	}
 	for _, f := range row.Failures {
+		f.Key = tally.Key{Method: endpoint.Method, Route: endpoint.Route, Backend: f.Backend, Status: f.Status, Reason: f.Reason, Derived: f.Derived}
+		c.Harmed = append(c.Harmed, Cell{f, harm.KindOf(f.Status, f.Reason)})
+		isOfOtherBackend := s.Backends != nil && f.Backend != "" && !slices.Contains(s.Backends, f.Backend)
 		switch result := f.Reason.Result(f.Status); {
-		case Is(f.Status, f.Reason):
+		case is(f.Status, f.Reason):
 			c.Requests += f.N
-			f.Method, f.Route = endpoint.Method, endpoint.Route
-			if s.has(at, f.Key) {
+			if !isOfOtherBackend {
 				c.Failed += f.N
 				c.responses = append(c.responses, f)
 			}
@@ -184,12 +271,6 @@ func (s *Scope) countRequests(at time.Time, endpoint tally.Key, row *tally.Row) 
 		}
 	}
 	return c
-}
-
-// has reports whether some failures belong to a scope.
-func (s *Scope) has(at time.Time, k tally.Key) bool {
-	isOfOtherBackend := s.Backends != nil && k.Backend != "" && !slices.Contains(s.Backends, k.Backend)
-	return !isOfOtherBackend && (s.IsOfOther == nil || !s.IsOfOther(at, k))
 }
 
 func countCalls(calls tally.Tally) *Counts {

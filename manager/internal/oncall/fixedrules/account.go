@@ -115,6 +115,32 @@ func (v *review) next(ctx context.Context) (findings, error) {
 	return v.advise(ctx, recent[0], isAdvice || isResumed)
 }
 
+// haveFailuresEnded reports whether only the window of its rule keeps an alert up. It counts what the rule does, and
+// takes a copy of the review, in which it chooses a group.
+func (v review) haveFailuresEnded(ctx context.Context) (bool, error) {
+	const calmFor = time.Minute
+
+	since := v.until().Add(-window - calmFor)
+	if !v.raised.Equal(v.now) {
+		return false, nil
+	}
+	if err := v.chooseGroup(ctx, since); err != nil {
+		return false, err
+	}
+	var f findings
+	f.query.Scope = v.scope(nil)
+	f.query.OfCalls = v.backend != ""
+	last, err := failures.Survey(ctx, v.reader(), f.query.Scope, v.until().Add(-calmFor), v.until())
+	if err != nil || last[0].Sum(nil, failedOf).Share() > threshold {
+		return false, err
+	}
+	if v.isOver {
+		return true, nil
+	}
+	err = v.measure(ctx, &f, since, since)
+	return f.failures.HasEnded(), err
+}
+
 func (v *review) reader() tally.Reader { return tally.Reader{Metrics: v.Traffic, Recent: v.recent} }
 
 // scope selects what the alert is about, at some endpoints or at all.
@@ -230,7 +256,7 @@ func (v *review) locate(ctx context.Context, t failures.Traffic) (found findings
 		return found, false, nil
 	}
 
-	found.query = failures.Query{Scope: scope, IgnoresConverted: true}
+	found.query = failures.Query{Scope: scope, Search: failures.Search{IgnoresConverted: true}}
 	for _, e := range scope.Endpoints {
 		if share, isUnusual := unusual[e]; isUnusual {
 			found.query.IgnoresConverted = false

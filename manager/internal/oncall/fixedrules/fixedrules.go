@@ -2,7 +2,8 @@
 //
 // These rules find steady failures, which the detector of incidents takes for usual. But they know neither endpoints
 // nor causes, and they fire for minutes after a recovery. So a Reviewer reads the stored traffic, and gives each such
-// alert an account in the form of an incident. People and the status get the account, and programs get the alert.
+// alert an account in the form of an incident. People and the status get the account, and programs get the alert
+// until its failures have ended.
 //
 // Package failures measures that traffic. account.go decides what people hear of it, and usual.go what they hear
 // of a backend's usual 4xx.
@@ -73,6 +74,9 @@ type alertCase struct {
 	alert api.Alert
 	// fired is when the alert last fired, and asked when a receiver last had it open.
 	fired, asked time.Time
+	// raised is when it last fired or was pending. isOver says that its failures had ended by then.
+	raised time.Time
+	isOver bool
 	findings
 }
 
@@ -117,6 +121,16 @@ func (r *Reviewer) Review(a api.Alert, isOpen bool) (api.Incident, bool) {
 		c.asked = time.Now()
 	}
 	return c.account, !c.isUnread || len(c.account.Summary) > 0
+}
+
+// Lasting returns some alerts without those whose failures have ended.
+func (r *Reviewer) Lasting(alerts []api.Alert) []api.Alert {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(alerts), func(a api.Alert) bool {
+		s, isFixed := subjectOf(a)
+		return isFixed && r.cases[s] != nil && r.cases[s].isOver
+	})
 }
 
 // Places returns the account of an alert with its endpoints and backends. It reports false if there is none.
@@ -252,20 +266,24 @@ func (r *Reviewer) reviewAll(ctx context.Context) (err error) {
 	recent := new(tally.Recent)
 	var hasNews bool
 	for s, c := range cases {
-		if isResting && c.canWait(now) {
-			continue
-		}
 		v := review{Options: &r.o, subject: s, alertCase: c, now: now, recent: recent}
 		v.isCovered = alerting.IsCovered(c.alert, incidents) || yields(s, cases, alerts)
+		if isResting && (c.canWait(now) || v.isCovered) {
+			continue
+		}
+		var isOver bool
 		found, readErr := v.next(ctx)
+		if goesOn := found.lasts() || (now.Before(found.leftUntil) && !v.isCovered); readErr == nil && !goesOn {
+			isOver, readErr = v.haveFailuresEnded(ctx)
+		}
 		if readErr != nil {
 			found = c.findings
 			err = errors.Join(err, readErr)
 		}
 		found.isUnread = readErr != nil
-		hasNews = hasNews || found.lasts() != c.lasts() || found.account.Severity != c.account.Severity
+		hasNews = hasNews || isOver != c.isOver || found.lasts() != c.lasts() || found.account.Severity != c.account.Severity
 		r.mu.Lock()
-		r.cases[s].findings = found
+		r.cases[s].findings, r.cases[s].isOver = found, isOver
 		r.mu.Unlock()
 	}
 	if !isResting {
@@ -280,20 +298,23 @@ func (r *Reviewer) reviewAll(ctx context.Context) (err error) {
 
 // dueCases notes the alerts that fire, forgets the cases that nobody needs, and returns copies of the others.
 func (r *Reviewer) dueCases(now time.Time) map[subject]alertCase {
-	firing := slices.DeleteFunc(r.o.Firing(), func(a api.Alert) bool { return !a.Redundant })
+	pending := r.o.Pending()
+	raised := slices.Concat(pending, r.o.Firing())
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, a := range firing {
+	for i, a := range raised {
 		s, isFixed := subjectOf(a)
-		if !isFixed {
+		if !isFixed || r.caseLocked(s, a) == nil {
 			continue
 		}
-		if c := r.caseLocked(s, a); c != nil {
+		c := r.cases[s]
+		c.raised = now
+		if i >= len(pending) {
 			c.alert, c.fired = a, now
 		}
 	}
 	maps.DeleteFunc(r.cases, func(_ subject, c *alertCase) bool {
-		return !c.lasts() && now.Sub(c.fired) > keptFor && now.Sub(c.asked) > keptFor
+		return !c.lasts() && now.Sub(c.raised) > keptFor && now.Sub(c.asked) > keptFor
 	})
 	copies := map[subject]alertCase{}
 	for s, c := range r.cases {

@@ -10,10 +10,40 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
+// habitAfter is long enough for traffic to be missed.
+const habitAfter = 62 * time.Minute
+
+func TestOnlyHabitualTrafficIsMissedCritically(t *testing.T) {
+	for name, tt := range map[string]struct {
+		before func(*fleet)
+		want   api.Severity
+	}{
+		"a trial":      {func(f *fleet) { f.run(50 * time.Minute) }, api.Warning},
+		"for an hour":  {func(f *fleet) { f.run(habitAfter) }, api.Critical},
+		"with restart": {func(f *fleet) { f.run(habitAfter / 2); f.restart(); f.run(habitAfter / 2) }, api.Critical},
+		"at this hour yesterday": {func(f *fleet) {
+			f.run(2 * time.Hour)
+			f.stop()
+			f.skip(harm.Day - 75*time.Minute)
+			f.restart()
+			f.run(12 * time.Minute)
+		}, api.Critical},
+	} {
+		scene(t, name, func(f *fleet) {
+			r := f.route("/a", 10)
+			tt.before(f)
+			r.rate = 0
+			if got := f.worst(3 * time.Minute); got != tt.want {
+				f.t.Errorf("got %s, %q; want %s", got, f.lines(), tt.want)
+			}
+		})
+	}
+}
+
 func TestLostTrafficStaysOpenForADay(t *testing.T) {
 	scene(t, "seed", func(f *fleet) {
 		r := f.route("/a", 3)
-		f.hold(0, 7*time.Minute)
+		f.hold(0, habitAfter)
 		r.rate = 0
 		f.await(1, time.Minute)
 		f.hold(1, 70*time.Minute)
@@ -39,7 +69,7 @@ func TestLossOfNineTenths(t *testing.T) {
 	} {
 		scene(t, name, func(f *fleet) {
 			r := f.route("/a", tt.before)
-			f.hold(0, 12*time.Minute)
+			f.hold(0, habitAfter)
 			r.rate = tt.after
 			f.await(1, 2*time.Minute)
 			if got := f.worst(3 * time.Minute); got != tt.want {
@@ -59,7 +89,7 @@ func TestLossOfNineTenths(t *testing.T) {
 func TestOpenLossHidesNoOutage(t *testing.T) {
 	scene(t, "seed", func(f *fleet) {
 		retired, rest := f.route("/a", 10), f.route("/b", 6)
-		f.hold(0, 12*time.Minute)
+		f.hold(0, habitAfter)
 		retired.rate = 0
 		f.await(1, time.Minute)
 		if got := f.worst(30 * time.Minute); got != api.Warning {

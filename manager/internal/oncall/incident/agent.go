@@ -7,10 +7,10 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/episodes"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 )
@@ -23,60 +23,36 @@ const (
 	agentSample, agentEndpoints = 200, 3
 )
 
-// agents finds the user agent that an incident's requests share. The count has none, so it compares the
-// requests that gateways kept: the harmed ones, and the sample of those that were served. It is safe for
-// concurrent use.
-type agents struct {
-	find func(context.Context, api.RequestQuery) (api.RequestList, error)
+// findRequests searches the requests that gateways have kept.
+type findRequests = func(context.Context, api.RequestQuery) (api.RequestList, error)
 
-	mu    sync.Mutex
-	byKey map[string]agent
-}
+// findAgents returns the user agent that the requests of each incident share. The count has none, so it compares the
+// requests that gateways kept: the harmed ones, and the sample of those that were served.
+func (t *tracer) findAgents(ctx context.Context, find findRequests, incidents []*episodes.Incident, now time.Time) (found map[int]string, err error) {
+	// The search repeats less often as the incident ages, because its answer seldom changes.
+	const searchesPerAge, maxSearchPause = 8, 5 * time.Minute
 
-type agent struct {
-	name string // empty if there is none
-	next time.Time
-}
-
-// of returns the user agent of an incident, or "".
-func (a *agents) of(key string) string {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.byKey[key].name
-}
-
-// update searches for the user agents of the incidents that are due, and forgets all others.
-func (a *agents) update(ctx context.Context, records []history.Record, now time.Time) (err error) {
-	const (
-		// The search repeats less often as the incident ages, because its answer seldom changes.
-		searchesPerAge = 8
-		maxSearchPause = 5 * time.Minute
-	)
-
-	a.mu.Lock()
-	old := a.byKey
-	a.mu.Unlock()
-	found := map[string]agent{}
-	for _, r := range records {
-		if !r.Until.IsZero() || r.Selector == (api.RequestQuery{}) {
+	found = map[int]string{}
+	next := map[int]time.Time{}
+	for _, in := range incidents {
+		if !in.Until.IsZero() || in.Selector == (api.RequestQuery{}) {
 			continue
 		}
-		got := old[r.Key]
-		if !now.Before(got.next) {
-			name, searchErr := a.search(ctx, &r, got.name)
-			got = agent{name, now.Add(min(now.Sub(r.Since)/searchesPerAge, maxSearchPause))}
+		id := in.Serial
+		found[id], next[id] = t.agents[id], t.nextAgent[id]
+		if !now.Before(next[id]) {
+			var searchErr error
+			found[id], searchErr = searchAgent(ctx, find, &in.Record, found[id])
+			next[id] = now.Add(min(max(now.Sub(in.Since)/searchesPerAge, agentsEvery), maxSearchPause))
 			err = errors.Join(err, searchErr)
 		}
-		found[r.Key] = got
 	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.byKey = found
-	return err
+	t.nextAgent = next
+	return found, err
 }
 
-// search compares the requests at an incident's worst endpoints. It returns last if it cannot read them.
-func (a *agents) search(ctx context.Context, r *history.Record, last string) (string, error) {
+// searchAgent compares the requests at an incident's worst endpoints. It returns last if it cannot read them.
+func searchAgent(ctx context.Context, find findRequests, r *history.Record, last string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, agentsEvery)
 	defer cancel()
 	var harmed, served []api.KeptRequest
@@ -86,11 +62,11 @@ func (a *agents) search(ctx context.Context, r *history.Record, last string) (st
 		q.Route = e.Route
 		q.Since = r.Since.Add(harm.ReportDelay)
 		q.Limit = agentSample
-		found, err := a.find(ctx, q)
+		found, err := find(ctx, q)
 		if err != nil {
 			return last, err
 		}
-		all, err := a.find(ctx, api.RequestQuery{Group: q.Group, Method: q.Method, Route: q.Route, Since: q.Since, Limit: q.Limit})
+		all, err := find(ctx, api.RequestQuery{Group: q.Group, Method: q.Method, Route: q.Route, Since: q.Since, Limit: q.Limit})
 		if err != nil {
 			return last, err
 		}

@@ -45,7 +45,7 @@ func TestSharedAgent(t *testing.T) {
 func TestIncidentNamesItsUserAgent(t *testing.T) {
 	f := newFleet(t, 1, 2)
 	r := f.route("/orders", 10)
-	f.watcher.agents.find = func(_ context.Context, q api.RequestQuery) (api.RequestList, error) {
+	f.watcher.o.Requests = func(_ context.Context, q api.RequestQuery) (api.RequestList, error) {
 		if q.Route != r.path || q.Reason != "" && q.Status != "500" {
 			t.Errorf("got the query %+v", q)
 		}
@@ -59,7 +59,7 @@ func TestIncidentNamesItsUserAgent(t *testing.T) {
 		if second == 60 {
 			r.fail = f.share(0.3, scriptError)
 		}
-		if err := f.watcher.agents.update(t.Context(), *f.watcher.current.Load(), f.now); err != nil {
+		if err := f.watcher.trace(t.Context(), f.now); err != nil {
 			t.Fatal(err)
 		}
 	}

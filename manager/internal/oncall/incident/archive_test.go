@@ -37,7 +37,7 @@ func TestIncidentOutlivesItsSources(t *testing.T) {
 	f.watcher.o.Requests = func(context.Context, api.RequestQuery) (api.RequestList, error) {
 		return api.RequestList{Items: []api.KeptRequest{{Path: "/a/7", Consumer: "acme", Client: "192.0.2.1", Error: "acme: http://orders/item/7"}}}, nil
 	}
-	if err := errors.Join(f.watcher.Append(t.Context(), "1", api.TimelineEntry{Time: f.now, Kind: "note", Actor: "admin"}), f.watcher.tidy(t.Context(), f.now)); err != nil {
+	if err := errors.Join(f.watcher.Append(t.Context(), "1", api.TimelineEntry{Time: f.now, Kind: "note", Actor: "admin"}), f.watcher.keeper.tidy(t.Context(), f.now)); err != nil {
 		t.Fatal(err)
 	}
 

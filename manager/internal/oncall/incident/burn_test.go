@@ -1,7 +1,6 @@
 package incident
 
 import (
-	"context"
 	"fmt"
 	"testing"
 	"time"
@@ -25,7 +24,7 @@ func (b *budgets) Current() (all []api.Objective) {
 	return all
 }
 
-func (*budgets) BadSince(context.Context, api.ObjectiveID, time.Time) (uint64, error) { return 50, nil }
+const burnPatience = 30 * time.Second
 
 func TestABurnHidesNoLaterOutage(t *testing.T) {
 	f := newFleet(t, 1, 2)
@@ -52,7 +51,8 @@ func TestABurnIsOneIncident(t *testing.T) {
 			f.want(got, "^"+string(want)+" critical 2 true false\n$")
 		})
 	}
-	play("alone, through a restart, silence and a return", api.IncidentBurn, func(f *fleet, _ *route) {
+	play("alone, through a restart, silence and a return", api.IncidentBurn, func(f *fleet, r *route) {
+		r.fail = f.share(0.005, noConnection) // too few for the detector
 		f.hold(0, burnPatience)
 		f.await(1, 10*time.Second)
 		f.restart()
@@ -76,7 +76,7 @@ func TestABurnIsOneIncident(t *testing.T) {
 		r.fail = f.share(0.5, noConnection)
 		f.await(1, time.Minute)
 		f.hold(1, 2*time.Minute)
-		f.want(f.history()[0].Key, burnKey(simGroup))
+		f.want(f.history()[0].Key, "incident/burn/"+simGroup)
 	})
 	play("beside a warning", api.IncidentSlow, func(f *fleet, r *route) {
 		r.latency = time.Second

@@ -57,9 +57,6 @@ func (w *Watcher) changeBefore(ctx context.Context, in *api.Incident, b harm.Beg
 // incident on some nodes, or one of missing traffic, a later change of a node takes its place.
 // nodeEvents is in order of time. spares reports whether a rollout leaves the harmed endpoints alone.
 func changeBefore(in *api.Incident, b harm.Beginning, rollouts []api.Rollout, nodeEvents []api.Event, spares func(*api.Rollout) bool) harm.Change {
-	// In thin traffic, the first harmed request can come a few gaps between requests after the change.
-	const promptGaps = 3
-
 	c := harm.Change{Phrases: []api.Phrase{{Text: " No rollout in the last hour."}}}
 	seen := b.Seen
 	for i := range rollouts {
@@ -82,7 +79,7 @@ func changeBefore(in *api.Incident, b harm.Beginning, rollouts []api.Rollout, no
 			}
 			continue
 		}
-		prompt := r.From != r.To && !at.Equal(r.Ended) && b.Since.Sub(at) < together+promptGaps*b.Gap
+		prompt := r.From != r.To && !at.Equal(r.Ended) && b.IsPrompt(at)
 		what := fmt.Sprintf("Revision %d", r.To)
 		verb := " was rolled out at "
 		if r.Strategy == "restart" {

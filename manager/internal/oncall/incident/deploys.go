@@ -10,6 +10,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/logs/events"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
 )
@@ -49,6 +50,7 @@ func (w *Watcher) deployBefore(ctx context.Context, in *api.Incident, b harm.Beg
 		}
 		link := fmt.Sprintf("/deploys/%d", e.ID)
 		c = harm.Change{At: e.Time, Phrases: []api.Phrase{{Text: " "}, {Text: what, Link: link}, {Text: verb}, {Time: e.Time}, {Text: end}}}
+		c.Prompt = e.Kind == events.DeployStarted && b.IsPrompt(timerange.Later(e.Time, d.Detected))
 	}
 	return c
 }

@@ -2,7 +2,6 @@ package incident
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -10,15 +9,6 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/evidence"
-	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
-	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
-)
-
-const (
-	// tidyEvery is how often the leader expires incidents, and saves the evidence of up to savesAtOnce.
-	tidyEvery, savesAtOnce = time.Minute, 20
-	// patience is how long after an end a store that fails is asked again for evidence.
-	patience = harm.Day
 )
 
 // Detail returns an incident with its evidence and its timeline. An unknown id is a state.ErrNotFound.
@@ -56,32 +46,4 @@ func (w *Watcher) Detail(ctx context.Context, id string) (d api.IncidentDetail, 
 
 func (w *Watcher) sources() evidence.Sources {
 	return evidence.Sources{Metrics: w.o.Traffic, Requests: w.o.Requests, Traces: w.o.Traces, Events: w.o.Events.List}
-}
-
-// tidy saves the evidence of the incidents that have ended and expires old ones, if this manager leads.
-func (w *Watcher) tidy(ctx context.Context, now time.Time) (err error) {
-	if !w.o.Leads() || !w.o.Ready() {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, tidyEvery)
-	defer cancel()
-	due := slices.DeleteFunc(w.history.All(), func(s *history.Stored) bool {
-		return s.HasEvidence || !s.IsWritten() || s.Until.IsZero() || now.Sub(s.Until) < evidence.CompleteAfter
-	})
-	for _, s := range due[:min(len(due), savesAtOnce)] {
-		err = errors.Join(err, w.saveEvidence(ctx, *s, now))
-	}
-	if w.o.Aged != nil {
-		now = w.o.Aged()
-	}
-	return errors.Join(err, w.history.Expire(ctx, now))
-}
-
-func (w *Watcher) saveEvidence(ctx context.Context, s history.Stored, now time.Time) error {
-	e := w.sources().Gather(ctx, &s.Incident, now)
-	if len(e.Warnings) > 0 && now.Sub(s.Until) < patience {
-		return fmt.Errorf("incident %s: %s", s.ID, e.Warnings[0])
-	}
-	e.ExampleRequests = evidence.WithoutCallers(e.ExampleRequests)
-	return w.history.SaveEvidence(ctx, s, e)
 }

@@ -52,41 +52,60 @@ func (f *fleet) rollOut() {
 }
 
 func TestEpisodesTellTheStoryInOrder(t *testing.T) {
-	for _, pause := range []time.Duration{0, time.Minute} {
-		scene(t, pause.String(), func(f *fleet) {
-			routes := f.manyRoutes(4, 4)
-			var failed [2]uint64
-			f.hold(0, 63*time.Second)
-			routes[0].fail = counting(&failed[0], status(500))
-			f.run(time.Minute)
-			routes[0].fail = nil
-			f.run(pause)
-			failAll(routes, counting(&failed[1], noConnection))()
-			f.run(time.Minute)
-			first := f.only(2).Episodes[0]
-			f.restart()
-			f.run(time.Minute)
-			failAll(routes, nil)()
-			f.run(pause)
-			routes[1].latency = time.Second
-			f.run(time.Minute)
-			if f.only(3).Severity != api.Warning {
-				f.t.Error("the slowness is critical")
-			}
-			routes[1].latency = routes[0].latency
-			f.run(time.Minute)
-			f.restart()
-			in := f.only(3)
-			e := in.Episodes
-			f.want(in.Sentence(clock), `^All requests to 4 endpoints failed .*connection refused.* Also: status 500 .* was slow`)
-			if e[0].Failed != failed[0] || e[1].Failed != failed[1] || e[2].Slow < 180 || e[2].Failed > 0 || in.Requests != failed[0]+failed[1]+e[2].Slow {
-				f.t.Errorf("got %d, %d and %d of %d; want %v and the slow ones", e[0].Failed, e[1].Failed, e[2].Slow, in.Requests, failed)
-			}
-			if e[0].Sentence(clock) != first.Sentence(clock) || !e[0].Announced.IsZero() || e[1].Announced.IsZero() || in.Severity != api.Critical {
-				f.t.Errorf("got %+v; want the first episode as it was, and the second announced", e)
-			}
-		})
-	}
+	scene(t, "seed", func(f *fleet) {
+		routes := f.manyRoutes(4, 4)
+		var failed [2]uint64
+		f.hold(0, 63*time.Second)
+		routes[0].fail = counting(&failed[0], status(500))
+		f.run(time.Minute)
+		routes[0].fail = nil
+		failAll(routes, counting(&failed[1], noConnection))()
+		f.run(time.Minute)
+		first := f.only(2).Episodes[0]
+		f.restart()
+		f.run(time.Minute)
+		failAll(routes, nil)()
+		routes[1].latency = time.Second
+		f.run(time.Minute)
+		if f.only(3).Severity != api.Warning {
+			f.t.Error("the slowness is critical")
+		}
+		routes[1].latency = routes[0].latency
+		f.run(time.Minute)
+		f.restart()
+		in := f.only(3)
+		e := in.Episodes
+		f.want(in.Sentence(clock), `^All requests to 4 endpoints failed .*connection refused.* GET /e0 failed .* status 500 .* was slow`)
+		if e[0].Failed != failed[0] || e[1].Failed != failed[1] || e[2].Slow < 180 || e[2].Failed > 0 || in.Requests != failed[0]+failed[1]+e[2].Slow {
+			f.t.Errorf("got %d, %d and %d of %d; want %v and the slow ones", e[0].Failed, e[1].Failed, e[2].Slow, in.Requests, failed)
+		}
+		if e[0].Sentence(clock) != first.Sentence(clock) || !e[0].Announced.IsZero() || e[1].Announced.IsZero() || in.Severity != api.Critical {
+			f.t.Errorf("got %+v; want the first episode as it was, and the second announced", e)
+		}
+	})
+}
+
+func TestAnotherCauseAfterTheEndIsAnotherIncident(t *testing.T) {
+	scene(t, "before the all-clear", func(f *fleet) {
+		routes := f.manyRoutes(4, 4)
+		var failed [2]uint64
+		f.hold(0, 63*time.Second)
+		routes[0].fail = counting(&failed[0], status(500))
+		f.run(time.Minute)
+		routes[0].fail = nil
+		f.run(time.Minute)
+		failAll(routes, counting(&failed[1], noConnection))()
+		f.run(3 * time.Minute)
+		first := f.history()[1]
+		if !f.watcher.withKey(first.Key).IsHeld || !first.AllClear.IsZero() {
+			f.t.Error("the first incident has its all-clear while its endpoint fails")
+		}
+		failAll(routes, nil)()
+		f.run(3 * time.Minute)
+		if h := f.history(); len(h) != 2 || h[1].Requests != failed[0] || h[0].Requests != failed[1] || h[1].AllClear.IsZero() {
+			f.t.Errorf("got %d and %d requests, and the all-clear at %v; want %v", h[1].Requests, h[0].Requests, h[1].AllClear, failed)
+		}
+	})
 }
 
 func TestTheNextReasonBlamesNoRolloutThatIsCleared(t *testing.T) {
@@ -127,7 +146,8 @@ func TestMuchWiderHarmIsAnEpisode(t *testing.T) {
 			f.run(time.Minute)
 			in := f.only(2)
 			f.want(in.Episodes[0].Sentence(clock), "^All requests to GET /e0 failed")
-			f.want(in.News().Sentence(clock), "requests to 5 endpoints failed")
+			// Without a pause, the first endpoint keeps its own start.
+			f.want(in.News().Sentence(clock), fmt.Sprintf("requests to %d endpoints failed", 4+pause/time.Minute))
 			if in.Requests != failed {
 				f.t.Errorf("got %d requests; want %d", in.Requests, failed)
 			}
@@ -201,7 +221,7 @@ func TestBadRolloutIsOneIncident(t *testing.T) {
 		f.watcher.o.Firing = func() []api.Alert { return []api.Alert{alert} }
 		f.watcher.o.Lines = func(context.Context) []api.Trouble { return []api.Trouble{{Key: "rollout/r2", Severity: api.Critical}} }
 		f.run(12 * time.Minute)
-		if in := f.only(3); in.Rollout != "r2" || !in.News().Announced.IsZero() || !f.watcher.Covers(alert) {
+		if in := f.only(3); in.Rollout != "r2" || !in.News().Announced.IsZero() || !f.watcher.covers(alert) {
 			f.t.Errorf("got %+v; want one message that names the rollout", in)
 		}
 	})

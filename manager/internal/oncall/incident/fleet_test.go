@@ -185,10 +185,10 @@ func (f *fleet) second() {
 	if f.watcher == nil || f.now.Unix()%2 != 0 {
 		return
 	}
-	if err := errors.Join(f.watcher.detect(f.t.Context(), f.now), f.watcher.recount(f.t.Context(), f.now), f.watcher.detector.ReadEndpoints(f.t.Context())); err != nil {
+	if err := errors.Join(f.watcher.detect(f.t.Context(), f.now), f.watcher.count(f.t.Context(), f.now)); err != nil {
 		f.t.Fatal(err)
 	}
-	if err := f.watcher.keep(f.t.Context(), f.now, f.started); err != nil && !errors.Is(err, f.expectedErr) {
+	if err := f.watcher.keeper.keep(f.t.Context(), f.now, f.started); err != nil && !errors.Is(err, f.expectedErr) {
 		f.t.Fatal(err)
 	}
 }
@@ -249,6 +249,9 @@ func (f *fleet) run(d time.Duration) {
 		f.second()
 	}
 }
+
+// covers reports whether people do not hear of an alert.
+func (w *Watcher) covers(a api.Alert) bool { return w.Story(a, api.Incident{}, nil).IsCovered }
 
 func clock(t time.Time) string { return t.Format("15:04") }
 

@@ -5,23 +5,18 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/counts/reason"
-	"github.com/binnacle-project/binnacle/internal/counts/tally"
-	"github.com/binnacle-project/binnacle/manager/internal/oncall/evidence"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/episodes"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
 
 // runWithOrigin lets time pass in which all traces lead to a service.
 func (f *fleet) runWithOrigin(service string, d time.Duration) {
 	for range d / time.Second {
-		inquiries, all := map[*episode]evidence.Inquiry{}, map[*episode]sighting{}
-		for _, in := range f.watcher.incidents {
-			in.inquire(inquiries)
+		all := map[int]episodes.Sighting{}
+		for id := range f.watcher.state.Load().Inquiries() {
+			all[id] = episodes.Sighting{Origins: []api.IncidentOrigin{{Service: service}}, Newest: f.now}
 		}
-		for e := range inquiries {
-			all[e] = sighting{origins: []api.IncidentOrigin{{Service: service}}, newest: f.now}
-		}
-		f.watcher.sightings.Store(&all)
+		f.watcher.tracer.sightings = all
 		f.second()
 	}
 }
@@ -59,7 +54,7 @@ func (f *fleet) failInPayments() *route {
 func TestOrigins(t *testing.T) {
 	scene(t, "only one that lasts begins an episode", func(f *fleet) {
 		r := f.failInPayments()
-		f.runWithOrigin("stock", rivalAfter/2)
+		f.runWithOrigin("stock", 7*time.Second)
 		f.runWithOrigin("payments", 20*time.Second)
 		f.restart()
 		f.run(30 * time.Second)
@@ -101,25 +96,9 @@ func TestOrigins(t *testing.T) {
 	scene(t, "a follower has the leader's", func(f *fleet) {
 		f.failInPayments()
 		f.follows = true
-		f.watcher.incidents[0].episodes[0].SetOrigins(nil)
-		f.watcher.sightings.Store(new(map[*episode]sighting))
+		f.watcher.state.Store(new(episodes.State))
+		f.watcher.tracer.sightings = nil
 		f.run(2 * harm.Tick)
 		f.wantOrigins("payments")
 	})
-}
-
-func TestIncompleteResponsesAreSelectedByTheirCall(t *testing.T) {
-	harmOf := func(call tally.Key) evidence.Harm {
-		var f harm.Finding
-		f.Symptom = harm.SymptomOf(tally.Key{Reason: reason.Incomplete, Status: 200}, call)
-		f.Endpoints = []harm.Hit{{}}
-		h, _ := harmAt(&f, 0)
-		return h
-	}
-	if h := harmOf(tally.Key{Reason: reason.ConnectionRefused}); !h.NoCallStatus {
-		t.Errorf("got %+v; want calls without a status", h)
-	}
-	if h := harmOf(tally.Key{Reason: reason.BackendStatus, Status: 503}); h.CallStatus != 503 || h.NoCallStatus {
-		t.Errorf("got %+v; want calls with status 503", h)
-	}
 }

@@ -5,7 +5,9 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/outages"
 )
@@ -19,7 +21,7 @@ func (w *Watcher) Episodes(within timerange.Span) (list []outages.Episode) {
 		}
 		parts := r.AllParts()
 		if r.IsUnreported() {
-			parts = withSilentGroups(*r).SilentGroups
+			parts = r.SilentParts()
 		}
 		for i := range parts {
 			part := &parts[i]
@@ -36,11 +38,14 @@ func (w *Watcher) Episodes(within timerange.Span) (list []outages.Episode) {
 
 func outageEpisode(r, part *history.Record, g binnacle.Group) outages.Episode {
 	until := cmp.Or(part.Until, r.Until)
-	e := outages.Episode{Incident: part.Incident, Group: g, Slow: min(part.Slow, part.Requests)}
+	e := outages.Episode{Incident: part.Incident, Group: g, AtEndpoints: part.AtEndpoints}
+	e.Counts, e.Declared = part.CountsByKind(), r.Declared
 	e.ID, e.Key, e.Since, e.Until = r.ID, r.Key, r.Since, r.Until
 	e.Groups = []binnacle.Group{g}
 	e.Objectives = r.Objectives
 	e.IsSilent = r.IsUnreported()
+	isDeclared := part.Ending == harm.EndingDeclared || (r.Declared != nil && part.Since.Before(r.Declared.At))
+	e.IsUsual = isDeclared && part.Kind == api.IncidentNoTraffic && !e.IsSilent
 	e.IsLasting = until.IsZero()
 	e.Title = r.MakeTitle()
 	if e.IsSilent { // The incident's title can name other services.

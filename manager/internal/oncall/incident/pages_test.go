@@ -84,7 +84,7 @@ func TestWhatPages(t *testing.T) {
 		change func(*fleet, []*route)
 		want   api.Severity
 	}{
-		{"a stop", func(_ *fleet, c []*route) { setRates(c, 0) }, api.Critical},
+		{"a stop", func(f *fleet, c []*route) { f.run(habitAfter); setRates(c, 0) }, api.Critical},
 		{"a lull", func(_ *fleet, c []*route) { setRates(c, 0.3) }, api.Warning},
 		{"a third fails", all(1./3, status(503)), api.Critical},
 		{"a login page", all(1, failure{status: 302}), api.Critical},

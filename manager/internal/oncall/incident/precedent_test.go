@@ -34,7 +34,7 @@ func TestWhatRecursIsQuiet(t *testing.T) {
 	}{
 		{"an hourly job, at last worse", time.Hour, slowly, []api.Severity{warning, warning, none, warning}},
 		{"a nightly job, at last worse", harm.Day, slowly, []api.Severity{warning, none, none, warning}},
-		{"closing time", harm.Day, func(_ *fleet, r *route, _ bool) { r.rate = 0 }, []api.Severity{critical, none, none}},
+		{"closing time", harm.Day, func(_ *fleet, r *route, _ bool) { r.rate = 0 }, []api.Severity{warning, none, none}},
 		{"failures", time.Hour, func(f *fleet, r *route, _ bool) { r.fail = f.share(1, noConnection) }, []api.Severity{critical, critical, critical}},
 	} {
 		f := newFleet(t, 1, 1)

@@ -1,12 +1,14 @@
 package incident
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
@@ -42,11 +44,8 @@ func (w *Watcher) records(since, until time.Time) iter.Seq[*history.Record] {
 		listed := map[string]bool{}
 		all := w.history.All() // first, so that none is stored between the two reads and listed twice
 		for _, r := range w.live() {
-			if !r.Until.IsZero() || !overlaps(&r) {
-				continue
-			}
 			listed[r.ID] = true
-			if !yield(&r) {
+			if (r.ID != "" || r.Until.IsZero()) && overlaps(&r) && !yield(&r) {
 				return
 			}
 		}
@@ -64,27 +63,24 @@ func (w *Watcher) Get(id string) (api.Incident, bool) { return w.freshest(w.hist
 // Latest returns the latest incident with a key, among those that have an id.
 func (w *Watcher) Latest(key string) (api.Incident, bool) { return w.freshest(w.history.Latest(key)) }
 
-// freshest returns a stored incident as the detector sees it, if it lasts. s may be nil.
+// freshest returns a stored incident as this manager knows it at present. s may be nil.
 func (w *Watcher) freshest(s *history.Stored) (api.Incident, bool) {
 	if s == nil {
 		return api.Incident{}, false
 	}
 	for _, r := range w.live() {
-		if r.ID == s.ID && r.Until.IsZero() {
+		if r.ID == s.ID {
 			return w.show(r), true
 		}
 	}
 	return w.show(s.Record), true
 }
 
-// live returns the detector's records, with the ids and starts of those that are stored.
-func (w *Watcher) live() []history.Record {
-	records := slices.Clone(*w.current.Load())
-	for i := range records {
-		r := &records[i]
-		r.ID = ""
-		if s := w.history.Latest(r.Key); s != nil && r.Continues(&s.Record) {
-			r.ID, r.Since = s.ID, s.Since
+// live returns the incidents that have an alert. Each has the id of its stored record, and what only that knows.
+func (w *Watcher) live() (records []history.Record) {
+	for _, in := range w.state.Load().Incidents {
+		if !in.IsPast {
+			records = append(records, w.history.Complete(in.Record))
 		}
 	}
 	return records
@@ -95,6 +91,7 @@ func (w *Watcher) show(r history.Record) api.Incident {
 	r.Groups = services.OfIncident(r.Incident)
 	r.Title = r.MakeTitle()
 	r.SetEpisodes()
+	r.Card = r.MakeCard()
 	if why := r.Wording.Traced; why != "" {
 		r.TracedCause = why.Describe().Text
 	}
@@ -153,4 +150,28 @@ func (w *Watcher) Append(ctx context.Context, id string, e api.TimelineEntry) er
 // Describe gives some failures the sentence of an incident. in has their times, groups, endpoints and backends.
 func (w *Watcher) Describe(in api.Incident, f wording.Failures) api.Incident {
 	return w.groupNames().DescribeFailures(in, f)
+}
+
+func (w *Watcher) names() wording.Names {
+	names := w.groupNames()
+	names.SeveralGroups = w.groups > 1
+	return names
+}
+
+func (w *Watcher) groupNames() wording.Names {
+	return wording.Names{
+		Services: w.services(),
+		Node: func(id binnacle.NodeID) string {
+			n, _ := w.o.Node(id)
+			return cmp.Or(n.Name, string(id))
+		},
+		Service: w.o.ServiceAt,
+	}
+}
+
+func (w *Watcher) services() services.Directory {
+	if w.o.Services == nil {
+		return nil
+	}
+	return w.o.Services()
 }

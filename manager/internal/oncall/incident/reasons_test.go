@@ -44,13 +44,13 @@ func TestTracedReasonsThatAlternateAreBothNamed(t *testing.T) {
 		r.fail = f.share(1, failure{reason: reason.NoResponse, status: 500, derived: true})
 		f.run(time.Minute)
 		in := f.only(1)
-		f.want(in.Sentence(clock), `timeout of backend \S+, as traced requests show\.`)
+		f.want(in.Sentence(clock), `timeout of backend \S+\.`)
 		newest = reason.ConnectionRefused
 		f.run(time.Minute)
 		r.fail = nil
 		f.run(time.Minute)
 		in = f.only(1)
-		f.want(in.Sentence(clock), `failed from .*: connection refused .* showed; earlier also timeout of backend b:80\.`)
+		f.want(in.Sentence(clock), `failed from .*: connection refused .*; earlier also timeout of backend b:80\.`)
 	})
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/alerting"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 )
@@ -24,15 +23,6 @@ const (
 	harmShowsWithin = 2*harm.ExportInterval + 2*harm.Tick
 )
 
-// Covers reports whether the conversation of an incident stands for an alert, or may have done so before a restart,
-// or is about to.
-func (w *Watcher) Covers(a api.Alert) bool {
-	if alerting.IncidentOf(a) != "" {
-		return w.isInDoubt(a)
-	}
-	return w.coversRollout(a) || w.coversNodes(a) || (a.Redundant && alerting.IsCovered(a, w.Current()))
-}
-
 // coversRollout reports whether an alert only says that a rollout has failed, whose harm has an incident or may
 // yet get one.
 func (w *Watcher) coversRollout(a api.Alert) bool {
@@ -44,8 +34,8 @@ func (w *Watcher) coversRollout(a api.Alert) bool {
 	return w.hasIncident(r) || (hasServed && time.Since(a.Since) < harmShowsWithin)
 }
 
-// CauseOf returns why the rollout of an alert has failed, or "" for any other alert.
-func (w *Watcher) CauseOf(a api.Alert) string {
+// causeOf returns why the rollout of an alert has failed, or "" for any other alert.
+func (w *Watcher) causeOf(a api.Alert) string {
 	r := w.failedRollout(a)
 	if r == nil {
 		return ""
@@ -77,7 +67,7 @@ func (w *Watcher) hasIncident(r *api.Rollout) bool {
 	names := func(in history.Record) bool {
 		return in.OfTraffic() && slices.ContainsFunc(in.AllParts(), func(p history.Record) bool { return p.Rollout == r.ID && (r.Ended.IsZero() || p.Since.Before(r.Ended)) })
 	}
-	return slices.ContainsFunc(*w.current.Load(), names) || slices.ContainsFunc(w.history.All(), func(s *history.Stored) bool { return s.Written.After(r.Started) && names(s.Record) })
+	return slices.ContainsFunc(w.live(), names) || slices.ContainsFunc(w.history.All(), func(s *history.Stored) bool { return s.Written.After(r.Started) && names(s.Record) })
 }
 
 // oncePerRollout returns the lines and alerts that need a record. The alert of a failed rollout stands

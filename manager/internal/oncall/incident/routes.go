@@ -46,7 +46,7 @@ func (a API) Feature() feature.Feature {
 		ID: "listIncidents", Tag: "events", Summary: "List current and past incidents", Command: "incidents",
 		Params: feature.Selecting(
 			feature.SinceParam, feature.UntilParam,
-			spec.Query("recount", spec.Boolean, "Counts the requests of incidents that last up to the end of the range, as GET /v1/traffic does. It applies to ten incidents that began within the range."),
+			spec.Query("recount", spec.Boolean, "Counts the requests of incidents that last up to the end of the range, as GET /v1/traffic does. It applies to the incidents that began within the range."),
 		),
 		Handler: feature.List(a.listIncidents),
 	}, {

@@ -90,7 +90,7 @@ func TestIncidentsAreNamed(t *testing.T) {
 				}
 				return unknownKey
 			})
-		}, `^About [78]\d % of requests to GET /e0 have been rejected since 10:0[23]: unknown signing key\.`},
+		}, `^At least [67]\d % of requests to GET /e0 have been rejected since 10:0[23]: unknown signing key\.`},
 		{"a dead backend behind four endpoints", short, promise, func(f *fleet) func() {
 			return failAll(f.manyRoutes(4, 2), f.share(1, noConnection))
 		}, `^All requests to 4 endpoints have failed since 10:00: connection refused \(backend orders:80\)\.`},
@@ -123,7 +123,7 @@ func TestIncidentsAreNamed(t *testing.T) {
 		}, `^About \d+ % of requests to GET /e0 have failed`},
 		{"half of the tokens have expired", harm.BlockLength, promise, func(f *fleet) func() {
 			return failAll(f.manyRoutes(1, 20), f.share(0.5, failure{reason: reason.TokenExpired, status: 401}))
-		}, `^About [456]\d % of requests to GET /e0 have been rejected since 10:00: token expired`},
+		}, `^At least [45]\d % of requests to GET /e0 have been rejected since 10:00: token expired`},
 		{"all tokens are missing", short, promise, func(f *fleet) func() {
 			return failAll(f.manyRoutes(1, 5), f.share(1, tokenMissing))
 		}, `^All requests to GET /e0 have been rejected since 10:00: token missing`},
@@ -336,7 +336,7 @@ func TestIncidentEndsBesideABotThatCameLater(t *testing.T) {
 func TestStoppedTrafficOutlastsARestart(t *testing.T) {
 	simulate(t, "seed", func(f *fleet) {
 		r := f.route("/a", 3)
-		f.hold(0, 11*time.Minute)
+		f.hold(0, habitAfter)
 		r.rate = 0
 		f.await(1, 30*time.Second)
 		f.hold(1, time.Minute)
@@ -397,7 +397,7 @@ func TestTwoCausesAreTwoLines(t *testing.T) {
 	})
 }
 
-func TestAnotherCauseIsAnotherIncident(t *testing.T) {
+func TestAnotherCauseWithoutAPauseIsAnEpisode(t *testing.T) {
 	simulate(t, "seed", func(f *fleet) {
 		r := f.route("/a", 5)
 		r.fail = f.share(1, noConnection)
@@ -406,9 +406,9 @@ func TestAnotherCauseIsAnotherIncident(t *testing.T) {
 		changed := f.now
 		r.fail = f.share(1, scriptError)
 		f.run(90 * time.Second)
-		h := f.history()
-		if len(h) != 2 || h[0].Reason != string(reason.ScriptError) || h[0].Since.Sub(changed).Abs() > 30*time.Second || h[1].Until.IsZero() {
-			f.t.Errorf("got %+v; want one incident that ended, and one since about %v", h, changed)
+		e := f.only(2).Episodes
+		if e[1].Reason != string(reason.ScriptError) || e[1].Since.Sub(changed).Abs() > 30*time.Second || e[0].Until.IsZero() || e[1].Announced.IsZero() {
+			f.t.Errorf("got %+v; want one episode that ended, and news of one since about %v", e, changed)
 		}
 	})
 }
@@ -506,7 +506,7 @@ func TestCauseThatReturnsReopensItsIncident(t *testing.T) {
 			h[0].ConsumerCount != 1 || len(h[0].Consumers) != 1 || h[0].Consumers[0].Name != "acme" {
 			f.t.Fatalf("got %+v; want one incident that returned twice, with about %d requests of acme", h, failed)
 		}
-		f.want(h[0].Sentence(clock), `^About [45]\d % of requests to GET /a failed intermittently from 10:0[12] to 10:(09|10)`)
+		f.want(h[0].Sentence(clock), `^At least [45]\d % of requests to GET /a failed intermittently from 10:0[12] to 10:(09|10)`)
 		for _, e := range f.events {
 			if strings.Contains(string(e.Data)+e.Message, "acme") {
 				f.t.Errorf("an event names the consumer: %s", e.Data)

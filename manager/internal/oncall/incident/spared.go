@@ -1,12 +1,13 @@
 package incident
 
 import (
+	"cmp"
 	"context"
-	"slices"
+	"time"
 
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/failures"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
-	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 )
 
 // sparedOtherNodes reports whether the store shows that late harm was confined to the nodes of its finding. The
@@ -15,21 +16,35 @@ func (w *Watcher) sparedOtherNodes(ctx context.Context, f *harm.Finding) (bool, 
 	if w.o.Traffic == nil || !f.IsLate || f.Place.Node != "" || f.Place.Revision != 0 || len(f.Nodes) == 0 {
 		return false, nil
 	}
-	q := question{scopes: []history.Scope{scopeOf(f)}, endpoints: f.Limits, since: f.Beginning.Since, until: f.Until}
-	query := q.query()
-	query.By |= tally.ByNode
-	query.Since, query.Until = q.steps()
-	t, err := w.reader().Read(ctx, query)
+	scope := failures.Scope{Group: f.Place.Group, HasDurations: f.Symptom.Class == harm.Slow}
+	edges := []time.Time{f.Beginning.Since.Truncate(tally.Step), f.Until.Truncate(tally.Step).Add(tally.Step)}
+	all, err := scope.Read(ctx, w.reader(), edges)
 	if err != nil {
 		return false, err
 	}
-	var named, others harm.Ratio
-	for k, row := range t.Rows {
-		sum := &others
-		if slices.ContainsFunc(f.Nodes, func(h harm.Hit) bool { return h.Node == k.Node }) {
-			sum = &named
-		}
-		*sum = sum.Plus(q.ratioOf(query.Since, k, row))
+	for _, h := range f.Nodes {
+		scope.Nodes = append(scope.Nodes, h.Node)
 	}
-	return named.Spares(others), nil
+	onNodes, err := scope.Read(ctx, w.reader(), edges)
+	if err != nil {
+		return false, err
+	}
+	named := ratioOf(f, onNodes[0].Traffic)
+	return named.Spares(ratioOf(f, all[0].Traffic).Minus(named)), nil
 }
+
+// ratioOf returns the requests at the endpoints of a finding, and those that have its symptom.
+func ratioOf(f *harm.Finding, t failures.Traffic) (r harm.Ratio) {
+	for _, h := range f.Endpoints {
+		c := cmp.Or(t[h.Endpoint()], new(failures.Counts))
+		r = r.Plus(harm.Ratio{Requests: c.All, Harmed: c.Slower(f.Limits[h.Subject])})
+		for _, cell := range c.Harmed {
+			if f.Symptom.Matches(cell.Status, cell.Reason) {
+				r.Harmed += cell.N
+			}
+		}
+	}
+	return r
+}
+
+func (w *Watcher) reader() tally.Reader { return tally.Reader{Metrics: w.o.Traffic} }

@@ -232,7 +232,7 @@ func TestGroupsThatFallSilentTogetherAreOneIncident(t *testing.T) {
 		clear(s.exporters)
 		s.want(2*time.Minute, `critical No gateway of group partners and group shop has reported since .*`)
 		covers := func(rule, group string) bool {
-			return s.watcher.Covers(api.Alert{Labels: map[string]string{"alertname": rule, "group": group}})
+			return s.watcher.covers(api.Alert{Labels: map[string]string{"alertname": rule, "group": group}})
 		}
 		if !covers(nodeDownRule, "shop") || !covers(noReadyNodeRule, "") || covers(nodeDownRule, "other") {
 			s.t.Error("want the incident to stand for the alerts of its nodes, and for no others")

@@ -4,12 +4,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/binnacle-project/binnacle/internal/alerting"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
 )
 
 func TestAnIncidentIsRecordedOnceTheStateTakesWrites(t *testing.T) {
-	for _, later := range []time.Duration{time.Minute, 2 * reopenWithin} {
+	for _, later := range []time.Duration{time.Minute, 2 * alerting.ReopenWithin} {
 		t.Run(later.String(), func(t *testing.T) {
 			f := newFleet(t, 1, 2)
 			replica := statetest.Replicas(t, 1, 0)[0]

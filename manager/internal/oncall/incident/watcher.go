@@ -1,6 +1,7 @@
 package incident
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/alerting"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
@@ -23,6 +25,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/evidence"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/detector"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/episodes"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
@@ -59,7 +62,7 @@ type Options struct {
 	// Spares reports whether a rollout is known to change nothing for some endpoints.
 	Spares func(context.Context, *api.Rollout, []api.IncidentEndpoint) bool
 	// Budgets tells which objectives burn fast.
-	Budgets Budgets
+	Budgets interface{ Current() []api.Objective }
 	// Gateways tells which groups are expected to report.
 	Gateways Gateways
 	// Services returns the names of the groups.
@@ -99,60 +102,36 @@ type Node struct {
 
 // A Watcher finds incidents and keeps their history. It is safe for concurrent use.
 type Watcher struct {
-	o       Options
-	current atomic.Pointer[[]history.Record] // the oldest first
-	skipped *metrics.Counter
+	o        Options
+	state    atomic.Pointer[episodes.State]
+	lastLate atomic.Int64 // when a late export last came, in Unix ns
 
-	// detect asks, and recount answers.
-	asking   atomic.Pointer[[]question]
-	figures  atomic.Pointer[map[*episode]figures]
-	asked    chan struct{} // wakes recount
-	lastLate atomic.Int64  // when a late export last came, in Unix ns
-
-	// countables has the incidents that last, by key.
-	countables atomic.Pointer[map[string]countable]
-
-	harmed atomic.Pointer[harmedByKey]
-
-	// detect asks, and trace answers. The episodes serve only as names.
-	inquiries atomic.Pointer[map[*episode]evidence.Inquiry]
-	sightings atomic.Pointer[map[*episode]sighting]
-
-	agents   agents
-	users    reportedUsers
-	counted  countedNames
 	detector *detector.Detector
+	counter  counter
+	tracer   tracer
+	keeper   *keeper
 	history  *history.History
-	news     chan struct{} // wakes keep
+	counted  countedNames
 
 	// Only detect uses these.
-	incidents []*incident
-	screened  map[int]screening // by cause
-	burns     burns
-	hearing   hearing // others read only its field opened
-	// firstFiguresBy is the deadline of measureFirst in this tick.
-	firstFiguresBy time.Time
-	groups         int // with gateways that report, or should
+	screened map[int]screening // by cause
+	burning  map[api.ObjectiveID]time.Time
+	causes   map[int]tracedCause // by episode
+	hearing  hearing             // others read only its field opened
+	groups   int                 // with gateways that report, or should
 }
 
 // Open reads from the history which incidents lasted when the manager stopped. Run continues them.
 func Open(ctx context.Context, o Options) (*Watcher, error) { return open(ctx, time.Now(), o) }
 
-func open(ctx context.Context, now time.Time, o Options) (*Watcher, error) {
+func open(ctx context.Context, now time.Time, o Options) (w *Watcher, err error) {
 	o.Log = o.Log.With("component", "incidents")
-	w := &Watcher{
-		o: o, agents: agents{find: o.Requests}, news: make(chan struct{}, 1),
-		screened: map[int]screening{}, asked: make(chan struct{}, 1),
-		skipped: o.Metrics.NewCounter("binnacle_incident_records_skipped_total"),
-	}
-	if o.HasReportedUsers {
-		w.users.find = o.Requests
-	}
-	w.figures.Store(new(map[*episode]figures))
-	w.sightings.Store(new(map[*episode]sighting))
-	w.history = history.New(o.Store, o.Events, o.Log)
-	var err error
-	w.detector, err = detector.Open(now, detector.Options{Dir: o.Dir, Secret: o.Secret, Traffic: o.Traffic, Revoked: o.Revoked, Endpoints: o.Endpoints, Log: o.Log})
+	w = &Watcher{o: o, screened: map[int]screening{}, history: history.New(o.Store, o.Events, o.Log)}
+	w.counter = counter{traffic: o.Traffic, secret: o.Secret, asked: make(chan struct{}, 1), latest: map[binnacle.Group]answer{}}
+	w.keeper = newKeeper(w)
+	w.detector, err = detector.Open(now, detector.Options{
+		Dir: o.Dir, Secret: o.Secret, Traffic: o.Traffic, Revoked: o.Revoked, Endpoints: o.Endpoints, Log: o.Log,
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -160,54 +139,25 @@ func open(ctx context.Context, now time.Time, o Options) (*Watcher, error) {
 	if err := w.history.Migrate(ctx, false); err != nil {
 		return nil, fmt.Errorf("read the open incidents: %w", err)
 	}
-	for _, s := range w.history.Open() {
-		if s.OfTraffic() {
-			w.resume(s, now)
-		}
-	}
-	w.publish()
+	stored := slices.DeleteFunc(w.history.LatestOfEach(), func(s *history.Stored) bool { return s.IsUnreported() && o.Gateways == nil })
+	w.state.Store(new(episodes.Resume(stored, now, func(c harm.Cause, harmed float64, written time.Time) harm.Finding {
+		f := w.detector.Resume(c, harmed, written, now)
+		w.screened[f.ID] = screening{passed: true}
+		return f
+	})))
 	o.Metrics.RegisterMetricsWriter(w.writeMetrics)
 	return w, nil
 }
 
-// Run watches until ctx ends. It may be called once. A slow control state does not delay detection.
+// Run watches until ctx ends. It may be called once. Neither slow stores nor a slow control state delay detection.
 func (w *Watcher) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
-	started := time.Now()
-	wg.Go(func() { w.history.Follow(ctx) })
+	wg.Go(func() { w.keeper.run(ctx) })
 	wg.Go(func() {
-		w.every(ctx, tidyEvery, nil, "the evidence of incidents is not saved, or old ones are not removed", func(now time.Time) error { return w.tidy(ctx, now) })
+		every(ctx, time.Minute, w.counter.asked, w.o.Log, "the figures of incidents are estimates", w.count)
 	})
-	wg.Go(func() {
-		w.every(ctx, recordEvery, w.news, "incidents are not recorded", func(now time.Time) error { return w.keep(ctx, now, started) })
-	})
-	wg.Go(func() { w.every(ctx, saveEvery, nil, "what is usual for the traffic is not saved", w.detector.Save) })
-	if w.o.Endpoints != nil {
-		wg.Go(func() {
-			w.every(ctx, harm.Tick, nil, "the endpoints of a revision are not known", func(time.Time) error { return w.detector.ReadEndpoints(ctx) })
-		})
-	}
-	if w.o.Requests != nil {
-		wg.Go(func() {
-			w.every(ctx, agentsEvery, nil, "the user agents of incidents are not known", func(now time.Time) error { return w.agents.update(ctx, *w.current.Load(), now) })
-		})
-	}
-	if w.users.find != nil {
-		wg.Go(func() {
-			w.every(ctx, usersEvery, nil, "the users of incidents are not counted", func(now time.Time) error { return w.users.update(ctx, now) })
-		})
-	}
-	if w.o.Traces != nil {
-		wg.Go(func() {
-			w.every(ctx, harm.Tick, nil, "the origins of incidents are not known", func(now time.Time) error { return w.trace(ctx, now) })
-		})
-	}
-	if w.o.Traffic != nil {
-		wg.Go(func() {
-			w.every(ctx, tidyEvery, w.asked, "the figures of incidents are estimates, because the traffic cannot be read", func(now time.Time) error { return w.recount(ctx, now.Add(-harm.Tick)) })
-		})
-	}
-	w.every(ctx, harm.Tick, nil, "only recent traffic says what is usual, because the stored traffic cannot be read", func(now time.Time) error { return w.detect(ctx, now) })
+	wg.Go(func() { every(ctx, harm.Tick, nil, w.o.Log, "the traces of incidents cannot be read", w.trace) })
+	every(ctx, harm.Tick, nil, w.o.Log, "only recent traffic says what is usual, because the stored traffic cannot be read", w.detect)
 	wg.Wait()
 	if err := w.detector.Save(time.Now()); err != nil {
 		w.o.Log.Warn("what is usual for the traffic is not saved", "err", err)
@@ -233,7 +183,7 @@ func (w *Watcher) ObserveUsage(from binnacle.Origin, r *usage.Report) {
 }
 
 // every calls do at each multiple of the interval, and when it is woken. It logs the first of a series of errors.
-func (w *Watcher) every(ctx context.Context, interval time.Duration, wake <-chan struct{}, warning string, do func(now time.Time) error) {
+func every(ctx context.Context, interval time.Duration, wake <-chan struct{}, log *slog.Logger, warning string, do func(context.Context, time.Time) error) {
 	for failing := false; ; {
 		var now time.Time
 		select {
@@ -244,47 +194,12 @@ func (w *Watcher) every(ctx context.Context, interval time.Duration, wake <-chan
 		case <-time.After(time.Until(time.Now().Truncate(interval).Add(interval + harm.TickDelay))):
 			now = time.Now().Truncate(interval)
 		}
-		err := do(now)
+		err := do(ctx, now)
 		if err != nil && !failing && ctx.Err() == nil {
-			w.o.Log.Warn(warning, "err", err)
+			log.Warn(warning, "err", err)
 		}
 		failing = err != nil
 	}
-}
-
-// detect takes one tick, also if it returns an error of the store.
-func (w *Watcher) detect(ctx context.Context, now time.Time) error {
-	seesAll := w.o.Ready() && !w.o.CutOff()
-	var expected []senders.Reporting
-	if w.o.Gateways != nil {
-		expected = w.o.Gateways.Reporting()
-	}
-	isWhole := func(g binnacle.Group) bool { return seesAll && w.o.Incomplete(g).IsZero() }
-	isExpected := func(g binnacle.Group) bool {
-		return slices.ContainsFunc(expected, func(r senders.Reporting) bool { return r.Group == g })
-	}
-	findings, err := w.detector.Tick(ctx, now, isWhole, isExpected)
-	w.groups = max(w.detector.Reporting(), len(expected))
-
-	findings, screenErr := w.screen(ctx, now, findings)
-	news := w.follow(ctx, now, findings)
-	news = w.followBurns(ctx, now) || news
-	if seesAll {
-		w.hearing.tick(now)
-		began, retireErr := w.followUnreported(ctx, now, expected)
-		news = news || began
-		err = errors.Join(err, retireErr)
-	}
-	if len(findings) > 0 || len(w.hearing.hadTraffic) > 0 {
-		w.agree(w.history.Open())
-	}
-	news = w.followAllClears(now) || news
-	w.publish()
-	if news {
-		wake(w.news)
-		w.o.Alert()
-	}
-	return errors.Join(err, screenErr)
 }
 
 func wake(loop chan<- struct{}) {
@@ -294,57 +209,140 @@ func wake(loop chan<- struct{}) {
 	}
 }
 
-func (w *Watcher) publish() {
-	records := make([]history.Record, len(w.incidents))
-	questions := w.questions()
-	countables := map[string]countable{}
-	inquiries := map[*episode]evidence.Inquiry{}
-	for i, in := range w.incidents {
-		records[i] = in.Record
-		records[i].SilentGroups = slices.Clone(in.SilentGroups)
-		records[i].IsUnconfirmed = in.isRestored
-		isCounted := slices.ContainsFunc(questions, func(q question) bool { return q.in == in })
-		if isCounted && in.Until.IsZero() {
-			countables[in.Key] = in.countable(questions)
-		}
-		if w.o.Traces != nil {
-			in.inquire(inquiries)
-		}
+// detect takes one tick, also if it returns an error of the store.
+func (w *Watcher) detect(ctx context.Context, now time.Time) error {
+	before := w.state.Load()
+	w.detector.Accept(harm.EndingDeclared, before.Declared(w.stored(before))...)
+	facts, err := w.gather(ctx, now, before)
+	state := w.settle(ctx, episodes.Make(*before, facts), facts)
+	w.state.Store(&state)
+	wake(w.counter.asked)
+	if state.HasNews(before) {
+		wake(w.keeper.news)
+		w.o.Alert()
 	}
-	w.users.ask(w.incidents)
-	w.inquiries.Store(&inquiries)
-	w.publishHarmed()
-	w.current.Store(&records)
-	w.asking.Store(&questions)
-	w.countables.Store(&countables)
-	if len(questions) > 0 {
-		wake(w.asked)
-	}
+	return err
 }
 
-// keep brings the history up to date, if this manager leads.
-func (w *Watcher) keep(ctx context.Context, now, started time.Time) error {
-	if err := w.history.Migrate(ctx, w.o.Leads()); err != nil || !w.history.IsMigrated() || !w.o.Leads() || !w.o.Ready() {
-		w.history.Pause()
-		return err
+// gather returns the findings of a tick, and the answers that the other loops have found.
+func (w *Watcher) gather(ctx context.Context, now time.Time, before *episodes.State) (episodes.Facts, error) {
+	facts := w.standingFacts(now, before)
+	facts.HearsAll = w.o.Ready() && !w.o.CutOff()
+	var expected []senders.Reporting
+	if w.o.Gateways != nil {
+		expected = w.o.Gateways.Reporting()
 	}
-	lines, alerts := w.oncePerRollout(w.o.Lines(ctx), w.o.Firing())
-	skipped, err := w.history.Update(ctx, *w.current.Load(), lines, alerts, now, started)
-	w.skipped.Add(skipped)
-	return err
+	isWhole := func(g binnacle.Group) bool { return facts.HearsAll && w.o.Incomplete(g).IsZero() }
+	isExpected := func(g binnacle.Group) bool {
+		return slices.ContainsFunc(expected, func(r senders.Reporting) bool { return r.Group == g })
+	}
+	findings, err := w.detector.Tick(ctx, now, isWhole, isExpected)
+	w.groups = max(w.detector.Reporting(), len(expected))
+	facts.Names = w.names()
+
+	var screenErr, retireErr error
+	facts.Findings, screenErr = w.screen(ctx, now, findings)
+	for _, f := range facts.Findings {
+		facts.Unmanaged[f.Place.Group] = w.isUnmanaged(f.Place.Group)
+	}
+	facts.Burns = w.burns(now)
+	if facts.HearsAll {
+		facts.Gateways, retireErr = w.gateways(ctx, now, expected)
+	}
+	return facts, errors.Join(err, screenErr, retireErr)
+}
+
+// standingFacts returns those that are no findings. Any goroutine may call it.
+func (w *Watcher) standingFacts(now time.Time, s *episodes.State) episodes.Facts {
+	facts := episodes.Facts{
+		Now: now, Counted: w.counter.answers(), LastLate: time.Unix(0, w.lastLate.Load()), Stored: w.stored(s), Names: w.groupNames(),
+		Unmanaged: map[binnacle.Group]bool{}, Looping: map[binnacle.Group]bool{},
+	}
+	facts.Sightings, facts.Agents, facts.Users = w.tracer.answers()
+	for _, in := range s.Incidents {
+		for _, g := range in.Groups {
+			facts.Unmanaged[g] = w.isUnmanaged(g)
+			facts.Looping[g] = w.o.IsLooping != nil && w.o.IsLooping([]binnacle.Group{g})
+		}
+	}
+	return facts
+}
+
+// stored returns the latest record of each key that is open in the history, or that a state has.
+func (w *Watcher) stored(s *episodes.State) map[string]history.Record {
+	all := map[string]history.Record{}
+	for key, open := range w.history.Open() {
+		all[key] = open.Record
+	}
+	for _, in := range s.Incidents {
+		if latest := w.history.Latest(in.Key); latest != nil {
+			all[in.Key] = latest.Record
+		}
+	}
+	return all
+}
+
+// settle answers what a state asks about its new episodes, so that their first message has its figures and its cause.
+// An answer can show a further episode, which asks again.
+func (w *Watcher) settle(ctx context.Context, s episodes.State, facts episodes.Facts) episodes.State {
+	const maxRounds, countWithin = 4, 500 * time.Millisecond
+
+	hurried, cancel := context.WithTimeout(ctx, countWithin)
+	defer cancel()
+	facts.Findings = nil
+	for range maxRounds {
+		hasCounts := w.counter.answerNews(hurried, s.Questions(facts.Now, facts.LastLate), facts.Now)
+		facts.Counted = w.counter.answers()
+		facts.Causes = w.searchCauses(ctx, s.CauseSearches(), facts.Now)
+		facts.Changes = map[int]harm.Change{}
+		for id, l := range s.Lookups() {
+			facts.Changes[id] = w.changeBefore(ctx, &l.Incident, l.Beginning)
+		}
+		if !hasCounts && len(facts.Changes)+len(facts.Causes) == 0 {
+			break
+		}
+		s = episodes.Make(s, facts)
+	}
+	return s
+}
+
+// count answers the questions about the traffic that are due, and reads the endpoints of new revisions.
+func (w *Watcher) count(ctx context.Context, now time.Time) (err error) {
+	if w.o.Endpoints != nil {
+		err = w.detector.ReadEndpoints(ctx)
+	}
+	questions := w.state.Load().Questions(now, time.Unix(0, w.lastLate.Load()))
+	return errors.Join(err, w.counter.answerDue(ctx, questions, now))
+}
+
+// burns returns the budgets that burn fast. A group that falls silent has not recovered, for as long as its last hour
+// has bad requests.
+func (w *Watcher) burns(now time.Time) (all []episodes.Burn) {
+	if w.o.Budgets == nil {
+		return nil
+	}
+	burning := map[api.ObjectiveID]time.Time{}
+	for _, o := range w.o.Budgets.Current() {
+		if o.State == api.ObjectiveBurning || (o.State == api.ObjectiveUnreported && o.LastHour.Bad() > 0) {
+			burning[o.ObjectiveID] = cmp.Or(w.burning[o.ObjectiveID], now)
+			all = append(all, episodes.Burn{Objective: o, Seen: burning[o.ObjectiveID]})
+		}
+	}
+	w.burning = burning
+	return all
 }
 
 // writeMetrics writes the gauge that the alert rules read. An incident stays in it for as long as it
 // can be reopened, so a cause that returns fires no second alert. It has a series for each of its groups.
 func (w *Watcher) writeMetrics(out io.Writer) {
 	label := func(s string) string { return exposition.Escape(binnacle.Line(s)) }
-	for _, r := range *w.current.Load() {
-		if r.Severity == api.Info {
+	for _, r := range w.state.Load().Incidents {
+		if r.IsPast {
 			continue
 		}
 		name := label(strings.TrimPrefix(r.Key, history.KeyPrefix))
 		for _, one := range r.ByGroup() {
-			hasExpired := len(r.SilentGroups) > 1 && !one.Until.IsZero() && time.Since(one.Until) > reopenWithin
+			hasExpired := len(r.SilentGroups) > 1 && !one.Until.IsZero() && time.Since(one.Until) > alerting.ReopenWithin
 			if hasExpired {
 				continue
 			}
@@ -358,13 +356,3 @@ func (w *Watcher) writeMetrics(out io.Writer) {
 		fmt.Fprintf(out, `binnacle_incident_ended{incident="%s"} %d`+"\n", name, hasEnded)
 	}
 }
-
-const (
-	// saveEvery is how often what is usual is written to disk.
-	saveEvery = 5 * time.Minute
-)
-
-const (
-	// recordEvery is how often the history takes the other lines of the summary and the alerts.
-	recordEvery = 5 * time.Second
-)

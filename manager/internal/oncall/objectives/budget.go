@@ -1,6 +1,7 @@
 package objectives
 
 import (
+	"cmp"
 	"math"
 	"net/url"
 	"slices"
@@ -138,8 +139,20 @@ func unreported(reported []consumers.Span, since, now time.Time, patience time.D
 
 // Concerns reports whether an incident's harm is of a kind and at a place that can spend the budget of o.
 func Concerns(in *api.Incident, o *api.Objective) bool {
-	spends := in.Kind == api.IncidentSlow && o.Latency > 0 || in.Kind == api.IncidentFailing && reason.Reason(in.Reason).Describe().Kind != reason.Rejected
-	return slices.Contains(in.Objectives, o.ObjectiveID) || spends && isAt(in, o.ObjectiveID)
+	return slices.Contains(in.Objectives, o.ObjectiveID) || badOf(in, o) > 0 && isAt(in, o.ObjectiveID)
+}
+
+// badOf counts the requests of an incident whose kind can spend the budget of o. Without counts, its reason decides.
+func badOf(in *api.Incident, o *api.Objective) uint64 {
+	switch isRejection := reason.Reason(in.Reason).Describe().Kind == reason.Rejected; {
+	case len(in.Counts) > 0 && o.Latency > 0:
+		return failedOf(in.Counts) + in.Counts[api.HarmSlow] + in.Counts[api.HarmUnanswered]
+	case len(in.Counts) > 0:
+		return failedOf(in.Counts)
+	case in.Kind == api.IncidentSlow && o.Latency > 0, in.Kind == api.IncidentFailing && !isRejection:
+		return cmp.Or(in.Requests, math.MaxUint64)
+	}
+	return 0
 }
 
 // isAt reports whether an incident can have harmed the endpoints of an objective.

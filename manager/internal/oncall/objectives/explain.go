@@ -80,7 +80,8 @@ func suspectRollout(ro *api.Rollout, rollouts []api.Rollout, incidents []api.Inc
 func suspects(r *api.BudgetReport, incidents []api.Incident, rollouts []api.Rollout, now time.Time) (all []*suspect) {
 	incidents = slices.DeleteFunc(slices.Clone(incidents), func(in api.Incident) bool { return !Concerns(&in, &r.Objective) })
 	for _, in := range incidents {
-		all = append(all, &suspect{BudgetExpense: api.BudgetExpense{ID: in.ID, Title: in.Title, Since: in.Since}, Span: spanOf(&in, now), size: in.Requests, list: &r.Incidents})
+		expense := api.BudgetExpense{ID: in.ID, Title: in.Title, Since: in.Since}
+		all = append(all, &suspect{BudgetExpense: expense, Span: spanOf(&in, now), size: badOf(&in, &r.Objective), list: &r.Incidents})
 	}
 	for _, ro := range rollouts {
 		if ro.Group != r.Group {

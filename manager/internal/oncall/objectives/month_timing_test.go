@@ -96,7 +96,7 @@ func (s *shop) playMonth(rng *rand.Rand, endpoints int) {
 			}
 			return all
 		},
-		Planned: func(*outages.Episode) timerange.Spans { return nil },
+		Planned: func(e outages.Episode) []outages.Episode { return []outages.Episode{e} },
 	})
 	s.o.Store = s.ofNodes
 	s.pass(3 * time.Minute)

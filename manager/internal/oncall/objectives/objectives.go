@@ -220,16 +220,6 @@ func compareIDs(a, b api.ObjectiveID) int {
 	return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Name, b.Name))
 }
 
-// BadSince counts the bad requests of an objective from some time on.
-func (s *Service) BadSince(ctx context.Context, id api.ObjectiveID, since time.Time) (n uint64, err error) {
-	isOfManager := func(o api.Objective) bool { return o.ObjectiveID == id && o.InManager }
-	if set, isSet := s.settingOf(id); isSet && slices.ContainsFunc(s.Current(), isOfManager) {
-		return s.badBetween(ctx, set.subject(), since, time.Now())
-	}
-	err = s.o.Store.ScanVerdicts(ctx, id, consumers.BadSteps, since, func(v consumers.Verdicts) { n += v.Bad() })
-	return n, err
-}
-
 // byConsumer returns the finest series by consumer that covers a window. The window begins with a
 // whole step of it, so that the consumers add up to the total.
 func byConsumer(window time.Duration) consumers.Series {

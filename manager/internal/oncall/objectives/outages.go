@@ -9,7 +9,6 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/verdicts"
@@ -24,7 +23,7 @@ const maxCounted = 100
 // A History has what incidents and silences know; see incident.Watcher and silences.Store.
 type History struct {
 	Episodes func(within timerange.Span) []outages.Episode
-	Planned  func(*outages.Episode) timerange.Spans
+	Planned  func(outages.Episode) []outages.Episode
 	Held     func(harm *api.Incident, within timerange.Span) timerange.Spans
 }
 
@@ -40,11 +39,12 @@ func (s *Service) episodesIn(within timerange.Span) episodes {
 	}
 	heirs := s.o.Services().Heirs()
 	all := episodes{}
-	for _, e := range s.history.Episodes(within) {
-		e.Planned = s.history.Planned(&e)
-		e.Incident = heirs.Incident(e.Incident)
-		e.Group = heirs.Of(e.Group)
-		all[e.Group] = append(all[e.Group], e)
+	for _, whole := range s.history.Episodes(within) {
+		for _, e := range s.history.Planned(whole) {
+			e.Incident = heirs.Incident(e.Incident)
+			e.Group = heirs.Of(e.Group)
+			all[e.Group] = append(all[e.Group], e)
+		}
 	}
 	return all
 }
@@ -66,30 +66,21 @@ type harm struct {
 	isEstimate bool
 }
 
-// isUnjudged reports whether the requests of an episode count as neither good nor bad.
-func isUnjudged(e *outages.Episode) bool {
-	kind := reason.Reason(e.Reason).Describe().Kind
-	return kind == reason.Rejected || kind == reason.Abandoned
-}
+// failedOf counts the harmed requests that the share takes for failed.
+func failedOf(c api.HarmCounts) uint64 { return c[api.HarmFailed] + c[api.HarmIncomplete] }
 
-// estimateHarm divides the requests of an episode by time, and judges them by its reason.
+// estimateHarm divides the requests of an episode by time.
 func estimateHarm(e *outages.Episode, within timerange.Spans) harm {
 	part := float64(e.Spans.Within(within...).Length()) / float64(e.Spans.Length())
 	share := func(n uint64) uint64 { return uint64(math.Round(part * float64(n))) }
 	h := harm{isEstimate: e.Estimated || part < 1 || e.Kind == api.IncidentNoTraffic}
-	switch {
-	case e.Kind == api.IncidentSlow:
-		h.Slow = share(e.Requests)
-	case e.Kind == api.IncidentNoTraffic, isUnjudged(e):
-		h.Slow, h.uncounted = share(e.Slow), share(e.Requests-e.Slow)
-	default:
-		h.Slow, h.Failed = share(e.Slow), share(e.Requests-e.Slow)
-	}
+	failed, slow := failedOf(e.Counts), e.Counts[api.HarmSlow]
+	h.Failed, h.Slow, h.uncounted = share(failed), share(slow), share(e.Counts.Total()-failed-slow)
 	return h
 }
 
-// countHarm returns what an episode has done to a subject within some spans. The store says how its requests were
-// judged, and the episode how many were its own.
+// countHarm returns what an episode has done to a subject within some spans. The store says how the requests at its
+// endpoints were judged, and the episode how many were its own.
 func (s *Service) countHarm(ctx context.Context, subject verdicts.Subject, e *outages.Episode, within timerange.Spans) (harm, error) {
 	h := estimateHarm(e, within)
 	if e.Kind == api.IncidentNoTraffic {
@@ -97,44 +88,42 @@ func (s *Service) countHarm(ctx context.Context, subject verdicts.Subject, e *ou
 	}
 	var stored verdicts.Counts
 	hasDetail := true
-	for _, span := range within.Within(e.Spans.Hull().Widened(2 * tally.Step)) {
-		counts, resolution, err := s.countsBetween(ctx, subject, span.Since, span.Until)
-		if err != nil {
-			return h, err
+	for _, at := range placesOf(e, subject) {
+		for _, span := range within.Within(e.Spans.Hull().Widened(2 * tally.Step)) {
+			counts, resolution, err := s.countsBetween(ctx, at, span.Since, span.Until)
+			if err != nil {
+				return h, err
+			}
+			stored.Add(counts)
+			hasDetail = hasDetail && resolution == tally.Step
 		}
-		stored.Add(counts)
-		hasDetail = hasDetail && resolution == tally.Step
 	}
-	size := h.Failed + h.uncounted + h.Slow
+	most := h
 	if hasDetail { // The counts divide it better than the time does.
+		most = estimateHarm(e, e.Spans)
 		h.isEstimate = e.Estimated
-		size = e.Requests
 	}
-	if hasDetail && e.IsLasting { // Its own count lags behind.
-		size = max(size, stored.Bad())
+	if hasDetail && e.IsLasting && most.Failed > 0 { // Its own count lags behind.
+		most.Failed = stored.Failed
 	}
-	take := func(n uint64) uint64 {
-		n = min(n, size)
-		size -= n
-		return n
+	if hasDetail && e.IsLasting && most.Slow > 0 {
+		most.Slow = stored.Slow
 	}
-	isClientError := !isUnjudged(e) && stored.Failed == 0 && stored.Unjudged < h.Failed/2
-	switch {
-	case e.Kind == api.IncidentSlow:
-		h.Slow = take(stored.Slow)
-	case isUnjudged(e):
-		h.uncounted = take(stored.Unjudged)
-		h.Failed = take(stored.Failed)
-		h.Slow = min(stored.Slow, h.uncounted) // An abandoned request can be slow.
-	case isClientError && e.Kind == api.IncidentFailing: // They count as good, as do empty responses.
-		h.uncounted, h.Failed, h.Slow = h.Failed, 0, 0
-	default:
-		h.Failed = take(stored.Failed)
-		h.Slow = take(stored.Slow)
-		size -= min(size, e.Slow-min(e.Slow, h.Slow))
-		h.uncounted = take(stored.Unjudged)
-	}
+	h.Failed = min(stored.Failed, most.Failed)
+	h.Slow = min(stored.Slow, most.Slow+e.Counts[api.HarmUnanswered]) // An abandoned request can be slow.
 	return h, nil
+}
+
+// placesOf returns the parts of a subject that an episode has harmed.
+func placesOf(e *outages.Episode, subject verdicts.Subject) (places []verdicts.Subject) {
+	if subject.Route != "" || len(e.Endpoints) == 0 || len(e.Endpoints) < e.EndpointCount {
+		return []verdicts.Subject{subject}
+	}
+	for _, at := range e.Endpoints {
+		subject.Method, subject.Route = at.Method, at.Route
+		places = append(places, subject)
+	}
+	return places
 }
 
 // addOutages gives the availability of a service its outages, its planned harm and its worst incidents.
@@ -150,6 +139,9 @@ func (s *Service) addOutages(ctx context.Context, a *api.Availability, own []out
 	}
 	var listed [][]outages.Episode
 	for _, parts := range byIncident {
+		if u := usualAbsence(parts, within); u.Seconds > 0 {
+			a.DeclaredUsual = append(a.DeclaredUsual, u)
+		}
 		isOutageOrPlanned := func(e outages.Episode) bool { return e.IsOutage() || len(e.Planned) > 0 }
 		if slices.ContainsFunc(parts, isOutageOrPlanned) {
 			listed = append(listed, parts)
@@ -158,6 +150,10 @@ func (s *Service) addOutages(ctx context.Context, a *api.Availability, own []out
 	slices.SortFunc(listed, func(a, b []outages.Episode) int {
 		return cmp.Or(cmp.Compare(b[0].Requests, a[0].Requests), a[0].Since.Compare(b[0].Since))
 	})
+	slices.SortFunc(a.DeclaredUsual, func(a, b api.UsualAbsence) int {
+		return cmp.Or(cmp.Compare(b.Seconds, a.Seconds), a.Since.Compare(b.Since))
+	})
+	a.DeclaredUsual = a.DeclaredUsual[:min(len(a.DeclaredUsual), maxListed)]
 	a.Worst = []api.HarmfulIncident{}
 	for i, parts := range listed {
 		in, err := s.harmOf(ctx, parts, within, i < maxCounted)
@@ -177,16 +173,35 @@ func (s *Service) addOutages(ctx context.Context, a *api.Availability, own []out
 	return nil
 }
 
+// usualAbsence returns the time in outage that a declaration has taken from the episodes of one incident.
+func usualAbsence(parts []outages.Episode, within timerange.Span) api.UsualAbsence {
+	first := &parts[0]
+	u := api.UsualAbsence{ID: first.ID, Title: first.Title, Since: first.Since}
+	var undeclared []outages.Episode
+	for _, e := range parts {
+		if e.IsUsual {
+			e.IsUsual = false
+			undeclared = append(undeclared, e)
+		}
+	}
+	u.Seconds = outages.Sum(undeclared, within).Seconds
+	if first.Declared != nil {
+		u.By = first.Declared.By
+	}
+	return u
+}
+
 // harmOf adds up the episodes of one incident. It only estimates their requests unless readsStore is set.
 func (s *Service) harmOf(ctx context.Context, parts []outages.Episode, within timerange.Span, readsStore bool) (api.HarmfulIncident, error) {
 	first := &parts[0]
 	in := api.HarmfulIncident{ID: first.ID, Title: first.Title, Since: first.Spans[0].Since, Outage: outages.Sum(parts, within)}
 	count := func(e *outages.Episode, spans timerange.Spans) (harm, error) {
-		if readsStore && len(spans) > 0 {
+		isCounted := e.AtEndpoints != nil && len(e.Spans.Without(spans...)) == 0
+		if readsStore && len(spans) > 0 && !isCounted {
 			return s.countHarm(ctx, verdicts.Subject{Group: e.Group}, e, spans)
 		}
 		h := estimateHarm(e, spans)
-		h.isEstimate = len(spans) > 0
+		h.isEstimate = len(spans) > 0 && (e.Estimated || !isCounted)
 		return h, nil
 	}
 	for i := range parts {

@@ -36,7 +36,7 @@ func (s *Service) plannedHarm(ctx context.Context, subject verdicts.Subject, own
 			spans = timerange.Spans{within}
 		}
 		spans = spans.Within(e.Spans.Hull().Widened(2 * tally.Step))
-		key := plannedKey{subject, spans.Hull().Since.Unix(), spans.Hull().Until.Unix(), e.Requests}
+		key := plannedKey{subject, spans.Hull().Since.Unix(), spans.Hull().Until.Unix(), e.Requests, cmp.Or(e.Endpoints...)}
 		h, isKnown := s.planned.get(key)
 		if !isKnown {
 			var err error
@@ -125,6 +125,7 @@ type plannedKey struct {
 	verdicts.Subject
 	since, until int64
 	requests     uint64
+	first        api.IncidentEndpoint
 }
 
 // A plannedCache spares the loop a read for each past window, every ten seconds.

@@ -4,6 +4,8 @@ package outages
 
 import (
 	"cmp"
+	"maps"
+	"math"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
@@ -18,17 +20,50 @@ type Episode struct {
 	Group binnacle.Group
 	// Spans has its time without its pauses. It is not empty.
 	Spans timerange.Spans
-	// Slow is the part of Requests that was only served late.
-	Slow uint64
+	// AtEndpoints counts its requests at each of Endpoints. It is nil unless the store has counted them.
+	AtEndpoints []uint64
 	// IsSilent says that no gateway has reported, and IsLasting that it has not ended.
 	IsSilent, IsLasting bool
+	// IsUsual says that it is missing traffic which somebody has declared usual.
+	IsUsual bool
 	// Planned has the windows in which it was planned. They can reach beyond it.
 	Planned timerange.Spans
 }
 
 // IsOutage reports whether requests have failed, were abandoned or refused, or did not arrive, and that was critical.
 func (e *Episode) IsOutage() bool {
-	return e.Severity == api.Critical && (e.Kind == api.IncidentFailing || e.Kind == api.IncidentNoTraffic)
+	return e.Severity == api.Critical && (e.Kind == api.IncidentFailing || e.Kind == api.IncidentNoTraffic) && !e.IsUsual
+}
+
+// ByEndpoint returns a part of an episode for each endpoint, and one for all that it does not list. Without counts by
+// endpoint, the episode is the only part.
+func (e Episode) ByEndpoint() (parts []Episode) {
+	if len(e.AtEndpoints) != len(e.Endpoints) || e.EndpointCount <= 1 {
+		return []Episode{e}
+	}
+	rest := e
+	rest.Endpoints, rest.AtEndpoints, rest.EndpointCount = nil, []uint64{}, e.EndpointCount-len(e.Endpoints)
+	rest.Counts = maps.Clone(e.Counts)
+	for i, n := range e.AtEndpoints {
+		part := e
+		part.Endpoints, part.AtEndpoints, part.EndpointCount = e.Endpoints[i:i+1], e.AtEndpoints[i:i+1], 1
+		part.Counts = api.HarmCounts{}
+		share := min(float64(n)/float64(max(rest.Counts.Total(), 1)), 1)
+		if i == len(e.Endpoints)-1 && rest.EndpointCount <= 0 {
+			share = 1
+		}
+		for kind, left := range rest.Counts {
+			part.Counts[kind] = uint64(math.Round(share * float64(left)))
+			rest.Counts[kind] -= part.Counts[kind]
+		}
+		part.Requests = part.Counts.Total()
+		parts = append(parts, part)
+	}
+	rest.Requests = rest.Counts.Total()
+	if rest.EndpointCount > 0 {
+		parts = append(parts, rest)
+	}
+	return parts
 }
 
 // Sum returns the time in outage of some episodes within a range. Overlaps count once, and as unplanned if any of

@@ -79,8 +79,25 @@ func (s *silence) windows(within timerange.Span) (all []timerange.Span) {
 	}
 }
 
-// Planned returns the windows in which an episode was planned.
-func (s *Store) Planned(e *outages.Episode) timerange.Spans {
+// Planned returns an episode with the windows in which it was planned. It returns a part for each endpoint if those
+// differ between its endpoints.
+func (s *Store) Planned(e outages.Episode) []outages.Episode {
+	var hasOthers bool
+	if e.Planned, hasOthers = s.plansOf(&e); !hasOthers {
+		return []outages.Episode{e}
+	}
+	parts := e.ByEndpoint()
+	for i := range parts {
+		parts[i].Planned, _ = s.plansOf(&parts[i])
+	}
+	if !slices.ContainsFunc(parts, func(part outages.Episode) bool { return !slices.Equal(part.Planned, e.Planned) }) {
+		return []outages.Episode{e}
+	}
+	return parts
+}
+
+// plansOf returns the windows in which all of an episode was planned. It also reports whether other plans have its time.
+func (s *Store) plansOf(e *outages.Episode) (_ timerange.Spans, hasOthers bool) {
 	harm := e.Spans.Hull()
 	var planned []timerange.Span
 	add := func(one silence) {
@@ -90,6 +107,7 @@ func (s *Store) Planned(e *outages.Episode) timerange.Spans {
 		}
 		windows := one.windows(harm)
 		if len(windows) == 0 || !s.fits(&one, subjectOfHarm(&e.Incident)) {
+			hasOthers = hasOthers || len(windows) > 0
 			return
 		}
 		for _, w := range windows {
@@ -110,7 +128,7 @@ func (s *Store) Planned(e *outages.Episode) timerange.Spans {
 	for _, one := range s.pastPlans.All() {
 		add(one)
 	}
-	return timerange.Union(planned...)
+	return timerange.Union(planned...), hasOthers
 }
 
 // Held returns the times of a range in which any silence fits some harm.

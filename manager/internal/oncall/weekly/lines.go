@@ -106,6 +106,8 @@ func (f *facts) figures(a api.Availability) string {
 
 // outageOf says what the shares of two weeks leave out.
 func outageOf(a, before api.Availability) (text string) {
+	const maxDeclared = 2
+
 	now, earlier := *cmp.Or(a.Outage, new(api.Outage)), *cmp.Or(before.Outage, new(api.Outage))
 	switch {
 	case now.Seconds > 0 && earlier.Seconds > 0:
@@ -117,6 +119,9 @@ func outageOf(a, before api.Availability) (text string) {
 	}
 	if a.Uncounted > 0 {
 		text += " Outages harmed " + words.Count(a.Uncounted, "request") + " that the share does not count as failed."
+	}
+	for _, u := range a.DeclaredUsual[:min(len(a.DeclaredUsual), maxDeclared)] {
+		text += " " + u.String()
 	}
 	if unplanned := a.Requests - a.PlannedFailed; a.PlannedFailed > 0 && unplanned > 0 {
 		text += fmt.Sprintf(" Without %s, %s %% were good.", words.Count(a.PlannedFailed, "planned failure"), words.GoodPercent(unplanned, a.Failed-a.PlannedFailed))

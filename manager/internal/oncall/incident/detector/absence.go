@@ -159,7 +159,13 @@ func (c *cause) isOfPart(g *group) bool {
 	if c.absence.isRebased {
 		return c.absence.isPartial
 	}
-	return c.Rate < wholeGroupShare*g.Volume.expected() || c.Onset.Sub(g.First) < harm.BlockLength
+	lost := c.Rate
+	for _, earlier := range g.causes { // The group still expects the requests of other places that it has lost.
+		if earlier.isAbsence() && !earlier.absence.isRebased && c.Onset.Sub(earlier.Onset) > harm.Together && earlier.Place != c.Place {
+			lost += earlier.Rate * earlier.Share
+		}
+	}
+	return lost < wholeGroupShare*g.Volume.expected() || c.Onset.Sub(g.First) < harm.BlockLength
 }
 
 // forgetEarlierDays keeps the days before an accepted absence from saying what is usual at its place.

@@ -110,18 +110,6 @@ func (d *Detector) LastRequest(name binnacle.Group) time.Time {
 	return time.Time{}
 }
 
-// IsFailing reports whether the latest requests to an endpoint have failed, and have come after some time.
-func (d *Detector) IsFailing(e api.IncidentEndpoint, after time.Time) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	g := d.judge.groups[e.Group]
-	if g == nil {
-		return false
-	}
-	p := g.endpoint(e.Method, e.Route)
-	return p != nil && p.isFailing() && p.Streak.Until.After(after)
-}
-
 // NameOf returns the name of a consumer that has called one of some groups lately, or "".
 func (d *Detector) NameOf(groups []binnacle.Group, digest string) string {
 	d.mu.Lock()

@@ -22,10 +22,11 @@ func (c *cause) finding(g *group) harm.Finding {
 		return f
 	}
 	f.Reach = harm.Ratio{Requests: c.around, Harmed: c.recent.Harmed}.Share()
-	f.Limits = map[harm.Subject]float64{}
 	f.Harmed += (c.unseen-c.madeUp)*c.all.Excess(c.Usual)/max(c.seconds, 1) - min(c.harmed, c.all.Harmed-c.all.Excess(c.Usual))
 	f.MayBeCritical = !c.mayBeClump && c.injury(g) != nuisance
+	c.isReported = true
 	f.IsImminent = c.isImminent && !c.Critical
+	f.IsOnCourse = c.isOnCourse && f.MayBeCritical
 	if c.isServedAgain() {
 		f.CalmSince = timerange.Later(c.last, c.relapse)
 	}
@@ -43,7 +44,6 @@ func (c *cause) finding(g *group) harm.Finding {
 		switch {
 		case h.IsEndpoint():
 			f.Endpoints = append(f.Endpoints, h)
-			f.Limits[h.Subject] = p.Latency.Limit
 		case h.Backend != "":
 			f.Backends = append(f.Backends, h)
 		case h.Node != "":
@@ -60,6 +60,7 @@ func (c *cause) finding(g *group) harm.Finding {
 	}
 	f.Callees = g.sharedCallees(f.Endpoints)
 	f.Backends = c.blamed(f.Backends, f.Callees)
+	f.Limits = c.limitsOf(g, f.Backends)
 	if len(f.Nodes) >= len(g.senders) {
 		f.Nodes = nil // none stands out
 	}
@@ -76,6 +77,31 @@ func (c *cause) finding(g *group) harm.Finding {
 		}
 	}
 	return f
+}
+
+// limitsOf returns the endpoints of a cause's place, and those that call some backends. The rare ones have too few
+// requests to show the harm here.
+func (c *cause) limitsOf(g *group, backends []harm.Hit) map[harm.Subject]float64 {
+	limits := map[harm.Subject]float64{}
+	isBlamed := func(called callee) bool {
+		return slices.ContainsFunc(backends, func(b harm.Hit) bool { return b.Backend == called.backend.Subject.Backend })
+	}
+	for _, r := range g.routes {
+		callsBlamed := slices.ContainsFunc(r.callees, isBlamed)
+		for _, p := range r.endpoints {
+			own := c.subjects[p]
+			switch {
+			case own == nil && !callsBlamed:
+			case c.Symptom.Class != harm.Slow:
+				limits[p.Subject] = 0
+			case own != nil && c.hits(own):
+				limits[p.Subject] = p.Latency.Limit
+			default:
+				limits[p.Subject] = p.Latency.likelyLimit()
+			}
+		}
+	}
+	return limits
 }
 
 // statusAt returns the worst status that clients get for a backend's 4xx at the harmed endpoints, or 0. Other

@@ -81,8 +81,8 @@ type sender struct {
 	revision     binnacle.Revision
 	rate         pace
 	usage        []*usage.Report // waits for its export
-	// gapEnd is the time of its last export that has covered no time.
-	gapEnd time.Time
+	// covered is the end of its last export that has covered any time.
+	covered time.Time
 }
 
 func (s *sender) weight() float64 {
@@ -230,16 +230,19 @@ func (j *judge) observe(x *tally.Export, now time.Time) {
 	j.splitter.holdLatency()
 	g.round.reports = append(g.round.reports, p)
 
-	seconds := max(0, x.Until.Sub(timerange.Later(x.Since, s.until)).Seconds())
-	// The export after a gap covers no time. Its requests follow, from a spool or once the store has waited for one.
-	fillsGap := wasOvertaken || x.Until.Equal(s.gapEnd)
-	if !x.Until.After(x.Since) {
-		s.gapEnd = x.Until
+	// The exports after a gap cover no time. Their requests follow, from a spool or once the store takes them.
+	from := s.until
+	switch {
+	case wasOvertaken:
+		from = x.Since
+	case s.until.Sub(x.Until) > time.Minute: // its clock was set back
+		s.until, s.covered = x.Until, x.Until
+	case requests > 0 || x.Until.Equal(s.until):
+		from = s.covered
 	}
-	if fillsGap {
-		seconds = x.Until.Sub(x.Since).Seconds()
-	} else if s.until.Sub(x.Until) > time.Minute { // its clock was set back
-		s.until = x.Until
+	seconds := max(0, x.Until.Sub(timerange.Later(x.Since, from)).Seconds())
+	if x.Until.After(x.Since) {
+		s.covered = timerange.Later(s.covered, x.Until)
 	}
 	s.until = timerange.Later(s.until, x.Until)
 	s.heard = now
@@ -364,6 +367,7 @@ func (g *group) test(now time.Time, whole bool) (alarms []alarm) {
 	bursts := g.findBursts()
 	for _, p := range g.all {
 		if p.step.requests > 0 {
+			p.noteFlow(now)
 			p.First, p.Last = cmp.Or(p.First, now), now
 		} else if p.First.IsZero() {
 			p.seconds = 0

@@ -15,6 +15,10 @@ const (
 	slots, slotsPerOctave, firstOctave = 64, 4, -10
 	// latencyMemory is about how many requests a latency holds.
 	latencyMemory = 200_000
+	// A limit is firm from firmRequests on.
+	firmRequests = 100
+	// The usual duration is the median, which a few slow requests do not move.
+	medianQuantile = 0.5
 )
 
 // A histogram counts durations by slot.
@@ -95,9 +99,8 @@ func (l *latency) tentative() bool {
 	const (
 		// The slot that ends at the limit is not above it, whatever the rounding.
 		limitRounding = 1.01
-		// A limit is firm from firmRequests on. Before that, a mix of fast and slow requests looks like two
-		// kinds, and mostly slow ones like an incident.
-		firmRequests     = 100
+		// Before a limit is firm, a mix of fast and slow requests looks like two kinds, and mostly slow ones like
+		// an incident.
 		minHeldRequests  = 5
 		maxSlowKindShare = 0.7
 	)
@@ -119,8 +122,6 @@ func (l *latency) learn() {
 		minLimitRequests = 10
 		// The limit is computed again when the requests have grown by this factor.
 		limitGrowth = 1.1
-		// The usual duration is the median, which a few slow requests do not move.
-		medianQuantile = 0.5
 	)
 
 	for i, n := range l.held {
@@ -140,11 +141,28 @@ func (l *latency) learn() {
 	if l.Requests > latencyMemory {
 		l.keep(latencyMemory / 2)
 	}
-	l.Median = upTo(l.Counts.quantile(medianQuantile)) * math.Exp2(-harm.BucketMiddle/slotsPerOctave)
+	l.Median = l.Counts.median()
 	l.limitAt = l.Requests
 	l.first = nil
-	least := max(2*l.Median, l.Median+minSlowdown)
-	l.Limit = max(upTo(l.Counts.quantile(slowQuantile)), math.Exp2(math.Round(math.Log2(least)*slotsPerOctave)/slotsPerOctave))
+	l.Limit = max(upTo(l.Counts.quantile(slowQuantile)), leastLimit(l.Median))
+}
+
+func leastLimit(median float64) float64 {
+	least := max(2*median, median+minSlowdown)
+	return math.Exp2(math.Round(math.Log2(least)*slotsPerOctave) / slotsPerOctave)
+}
+
+// likelyLimit returns the limit of an endpoint whose backend is slow, or 0 if it has had no request. A limit that is
+// not firm has learned the first slow requests, which the median has not.
+func (l *latency) likelyLimit() float64 {
+	if l.Requests >= firmRequests || l.Requests == 0 {
+		return l.Limit
+	}
+	return leastLimit(l.Counts.median())
+}
+
+func (h *histogram) median() float64 {
+	return upTo(h.quantile(medianQuantile)) * math.Exp2(-harm.BucketMiddle/slotsPerOctave)
 }
 
 // keep scales the counts down to a number of requests.

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 )
@@ -17,7 +18,7 @@ const (
 	denials   injury = "Denials"
 	redirects injury = "Redirects"
 	absence   injury = "Missing requests"
-	// nuisance never pages: slowness, one consumer's mistakes, and the limits of single clients.
+	// nuisance never pages: slowness, and one consumer's mistakes or limit.
 	nuisance injury = ""
 )
 
@@ -73,10 +74,13 @@ func (e extent) later(mayBeOutage bool) extent {
 	return e.soon()
 }
 
-// AreFailuresCritical applies the rows for failures to some requests that have failed within a time.
-func AreFailuresCritical(share, usual, requests float64, lasted time.Duration) bool {
+// IsCritical applies the rows for failures or for denials to some requests that were harmed within a time.
+func IsCritical(kind api.HarmKind, share, usual, requests float64, lasted time.Duration) bool {
 	e := extent{share, requests, requests / max(lasted, harm.ExportInterval).Seconds(), lasted}
-	return failures.pages(e.beyond(usual).soon())
+	if kind == api.HarmFailed {
+		return failures.pages(e.beyond(usual).soon())
+	}
+	return denials.pages(e.soon())
 }
 
 func (i injury) pages(e extent) bool {
@@ -94,7 +98,7 @@ func (c *cause) injury(g *group) injury {
 	ownMistake := s.MayBeMistake() && c.isOfOneConsumer() && c.Place.Revision == 0 && c.Place.Node == "" &&
 		(c.Place.Consumer != "" || len(g.consumers) > 1 || s.Status == http.StatusConflict || s.Status == http.StatusUnprocessableEntity)
 	switch {
-	case s.Class == harm.Slow, s.IsEarned(), ownMistake:
+	case s.Class == harm.Slow, c.isEarned(), ownMistake:
 		return nuisance
 	case s.Class == harm.Failed:
 		return failures
@@ -120,6 +124,12 @@ func (c *cause) isHarmless() bool {
 	if c.flooder != nil {
 		return c.harmed-c.consumers[c.flooder] < leastHarmed/2
 	}
+	return c.isEarned()
+}
+
+// isEarned reports whether the rejected clients are revoked, or one consumer over its limit. A stock gateway does not
+// say whose limit a 429 is of.
+func (c *cause) isEarned() bool {
 	return c.Symptom.Reason == reason.TokenRevoked || (c.Symptom.IsEarned() && c.isOfOneConsumer())
 }
 
@@ -135,6 +145,7 @@ func (c *cause) assess(g *group) {
 	}
 	hasOneReport := c.last.Sub(c.firstEnd) < harm.ExportInterval
 	c.isImminent = c.injury(g).pages(e.later(hasOneReport || e.share >= harm.Majority))
+	c.isOnCourse = c.isImminent && !hasOneReport
 	e = e.soon()
 	c.findFlooder()
 	if c.subjects[c.flooder] != nil {
@@ -193,8 +204,29 @@ func (c *cause) assessSilence(g *group) {
 	e.requests += c.earlier
 	// After an hour, the rate before says little about this time of the day. A further loss is a cause of its own.
 	isOutdated := c.absence.isRebased && e.lasted > time.Hour
-	if c.isAbsence() && (c.isOfPart(g) || c.NeverBegan || isOutdated) {
+	if c.isAbsence() && (c.isOfPart(g) || c.NeverBegan || isOutdated || !c.wasHabitual(g)) {
 		return
 	}
 	c.Critical = c.Critical || c.injury(g).pages(e)
+}
+
+// wasHabitual reports whether the traffic that an absence lacks had flowed for an hour, or at this hour on earlier days.
+// The end of a test has done neither.
+func (c *cause) wasHabitual(g *group) bool {
+	// Earlier days with less than this part of the rate have had only tests or probes.
+	const leastEarlier = 0.1
+
+	return g.Flowed >= time.Hour || g.Volume.usual >= leastEarlier*c.Rate
+}
+
+// noteFlow adds the time since the last request to that in which the traffic has flowed.
+func (p *profile) noteFlow(now time.Time) {
+	// Longer pauses do not count, and the traffic after an idle hour is new.
+	const longestPause, newAfter = 2 * time.Minute, time.Hour
+
+	pause := now.Sub(p.Last).Abs()
+	p.Flowed += min(pause, longestPause)
+	if pause > newAfter {
+		p.Flowed = 1 // 0 is left to the files of earlier versions.
+	}
 }

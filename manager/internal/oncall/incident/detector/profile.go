@@ -17,6 +17,8 @@ type profile struct {
 	Latency  *latency // of an endpoint
 	// First and Last are the times of the first and the latest request, and Admitted that of the latest that got in.
 	First, Last, Admitted time.Time
+	// Flowed is for how long its traffic has flowed since its last idle hour.
+	Flowed time.Duration
 	// Changed is the onset of the last loss that was accepted. The days before it do not show what is usual.
 	Changed time.Time
 	// Served is the end of the latest report in which an endpoint has served a request.

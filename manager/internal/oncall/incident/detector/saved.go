@@ -2,6 +2,7 @@ package detector
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/gob"
 	"errors"
 	"io/fs"
@@ -55,6 +56,7 @@ func (j *judge) decode(b []byte, now time.Time) error {
 			t.symptom = j.intern(t.Symptom)
 		}
 		p.blockStart = now
+		p.Flowed = cmp.Or(p.Flowed, p.Last.Sub(p.First))
 		p.Streak.restore(now.Sub(all.Time))
 		if now.Sub(all.Time) > time.Hour { // the rate may be that of another time of day
 			p.Volume = volume{Busy: p.Volume.Busy}

@@ -84,16 +84,20 @@ func (s *streak) restore(age time.Duration) {
 // isFailing reports whether all requests of an endpoint's latest report have failed.
 func (p *profile) isFailing() bool { return p.Streak.Until.After(p.Served) }
 
-func (p *profile) isDown() bool {
+func (p *profile) isDownFor(d time.Duration) bool {
 	s := &p.Streak
 	isSeen := s.symptom != nil // A restored streak needs one more failure.
-	return isSeen && s.Failures >= downRequests && s.Until.Sub(s.Since) >= downAfter && !p.Served.IsZero() && p.isFailing()
+	return isSeen && s.Failures >= downRequests && s.Until.Sub(s.Since) >= d && !p.Served.IsZero() && p.isFailing()
 }
 
 // findDown gives each endpoint that is down a critical cause, once.
 func (j *judge) findDown(g *group, now time.Time) {
 	for _, p := range g.all {
-		if p.Streak.hasCause || !p.isDown() {
+		if p.Streak.hasCause || !p.isDownFor(downAfter-time.Minute) {
+			continue
+		}
+		// A new warning would be followed by a page within a minute.
+		if c := g.failingAt(p); !p.isDownFor(downAfter) && (c == nil || c.isReported) {
 			continue
 		}
 		if g.failingAt(p) == nil && len(g.causes) < maxCauses {

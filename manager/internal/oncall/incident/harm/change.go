@@ -13,10 +13,23 @@ type Change struct {
 	At      time.Time // zero if nothing did
 	Rollout string
 	Phrases []api.Phrase
-	// Prompt says that the rollout brought a new revision, and the harm followed at once.
+	// Prompt says that it brought a new revision or version, and the harm followed at once.
 	Prompt bool
 	// IsLate says that it is a deploy that was noticed after the harm.
 	IsLate bool
+}
+
+// IsSame reports whether two harms have both followed one change at once.
+func (c Change) IsSame(o Change) bool {
+	return c.Prompt && o.Prompt && c.Rollout == o.Rollout && (c.Rollout != "" || c.At.Equal(o.At))
+}
+
+// IsPrompt reports whether harm has followed a change at some time at once.
+func (b Beginning) IsPrompt(at time.Time) bool {
+	// In thin traffic, the first harmed request can come a few gaps between requests after the change.
+	const promptGaps = 3
+
+	return b.Since.Sub(at) < Together+promptGaps*b.Gap
 }
 
 // A Beginning says when and under what a cause began.

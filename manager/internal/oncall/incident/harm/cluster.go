@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"slices"
 	"strconv"
-	"strings"
-	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
@@ -16,7 +14,7 @@ import (
 // More are likely to have one cause, such as DNS or the network.
 const MaxSeparate = 3
 
-// A Cluster holds the findings of one incident, in the order of byWeight.
+// A Cluster holds the findings of one episode, in the order of ByWeight.
 type Cluster []Finding
 
 // Kind returns that of an incident which the finding leads.
@@ -56,125 +54,46 @@ func (f *Finding) what() string {
 	return string(f.Symptom.Class)
 }
 
-// Keys names what a cause is about. Findings that share a key belong to one incident.
-func (f *Finding) Keys() (keys []string) {
-	group := "group/" + string(f.Place.Group)
-	switch p := f.Place; {
-	case p.Revision != 0:
-		return []string{group + "/revision/" + strconv.FormatUint(uint64(p.Revision), 10)}
-	case p.Consumer != "" && f.Rate == 0 && !f.Symptom.OfSharedLimit():
-		return []string{group + "/consumer/" + p.Consumer}
-	case p.Node != "":
-		return []string{"node/" + string(p.Node)}
-	case len(f.Backends) > 0 && len(f.Backends) <= MaxSeparate:
-		for _, b := range f.Backends {
-			keys = append(keys, "backend/"+string(b.Backend))
-		}
-		return keys
-	case f.Symptom.Reason.Is(reason.IdentityProvider):
-		return []string{f.what()}
-	}
-	return []string{strings.TrimSuffix(group+"/"+cmp.Or(f.what(), string(f.Kind())), "/")}
-}
-
 // Name returns the key of an incident that begins with a finding. It does not tell a consumer.
 func (f *Finding) Name() string {
-	key := strings.TrimSuffix(slices.Min(f.Keys()), "/"+cmp.Or(f.Place.Consumer, string(f.Kind())))
-	return string(f.Kind()) + "/" + key
+	name := "group/" + string(f.Place.Group)
+	switch p := f.Place; {
+	case p.Revision != 0:
+		name += "/revision/" + strconv.FormatUint(uint64(p.Revision), 10)
+	case p.Consumer != "" && f.Rate == 0 && !f.Symptom.OfSharedLimit():
+		name += "/consumer"
+	case p.Node != "":
+		name = "node/" + string(p.Node)
+	case len(f.Backends) > 0 && len(f.Backends) <= MaxSeparate:
+		name = "backend/" + string(slices.Min(Cluster{*f}.Backends()))
+	case f.Symptom.Reason.Is(reason.IdentityProvider):
+		name = f.what()
+	case f.what() != "":
+		name += "/" + f.what()
+	}
+	return string(f.Kind()) + "/" + name
 }
 
-// Includes reports whether a finding is another side of the cluster's cause: it is at the same
-// endpoints, and is either what follows from failures, or the same symptom at another host or node.
-func (c Cluster) Includes(f *Finding) bool {
-	return slices.ContainsFunc(c, func(other Finding) bool { return f.belongsTo(&other) })
-}
-
-func (f *Finding) belongsTo(other *Finding) bool {
-	// Findings with one symptom belong together if they share this much of their endpoints.
-	const sameOverlap = 0.8
-
-	if f.Place.Group != other.Place.Group {
-		return false
-	}
-	if f.sharesSource(other) {
-		return true
-	}
-	if f.Place.Node != other.Place.Node || f.Place.Consumer != other.Place.Consumer {
-		return false
-	}
-	least, most := f.Within(other), other.Within(f)
-	least, most = min(least, most), max(least, most)
-	switch {
-	case f.Symptom == other.Symptom:
-		return f.Place.IsGroup() || other.Place.IsGroup() || least >= sameOverlap
-	case f.follows() || other.follows():
-		blamesNone := len(f.Backends)+len(other.Backends) == 0
-		return least >= Majority || (blamesNone && most >= NearlyAll)
-	}
-	return f.AlternatesWith(other) && len(f.Backends)+len(other.Backends) == 0
-}
-
-// sharesSource reports whether two findings have one source, whatever their endpoints are.
-func (f *Finding) sharesSource(other *Finding) bool {
-	const together = 2 * time.Minute
-
-	isSame := f.Symptom == other.Symptom
-	beganTogether := f.Onset.Sub(other.Onset).Abs() < together
-	areOnNodes := f.Place.Node != "" && other.Place.Node != "" && f.Place.Backend == other.Place.Backend
-	areOfConsumers := f.Place.Consumer != "" && other.Place.Consumer != ""
-	isOfClient := f.Symptom.Class == Rejected && f.Place.Consumer+other.Place.Consumer != "" // as with one release of it
-	if isSame && beganTogether && (areOnNodes || areOfConsumers || isOfClient) {
-		return true
-	}
-	// A backend fails the endpoints that call it alone, and leaves those that merge incomplete.
-	failsAndMerges := f.Symptom.OfCall() && other.Symptom.OfCall() && f.Symptom.Class != other.Symptom.Class
-	if len(f.Backends) > 0 && len(other.Backends) > 0 {
-		blamesSame := slices.Equal(slices.Sorted(slices.Values(f.suspects())), slices.Sorted(slices.Values(other.suspects())))
-		if blamesSame || len(f.Backends)+len(other.Backends) == 2 {
-			return (isSame || failsAndMerges) && blamesSame
-		}
-	}
-	// No call fails if a backend's response cannot be decoded, so the counts blame none.
-	sharesSuspect := slices.ContainsFunc(f.suspects(), func(id binnacle.BackendID) bool { return slices.Contains(other.suspects(), id) })
-	return failsAndMerges && beganTogether && sharesSuspect
-}
-
-// suspects returns the backends that are to blame, or else those that can be.
-func (f *Finding) suspects() []binnacle.BackendID {
-	if len(f.Backends) == 0 {
-		return f.Callees
-	}
-	return Cluster{*f}.Backends()
-}
-
-// AlternatesWith reports whether two findings are failures at the same endpoints, and blame no different backends.
-func (f *Finding) AlternatesWith(other *Finding) bool {
-	bothFail := f.Symptom.Class == Failed && other.Symptom.Class == Failed
-	sharesBackend := len(f.Backends) == 0 || len(other.Backends) == 0 || slices.ContainsFunc(f.Backends, func(h Hit) bool {
-		return slices.ContainsFunc(other.Backends, func(o Hit) bool { return o.Backend == h.Backend })
-	})
-	return bothFail && sharesBackend && max(f.Within(other), other.Within(f)) >= Majority
-}
-
-// follows reports whether a symptom often comes with another one.
-func (f *Finding) follows() bool {
-	return f.Kind() != api.IncidentFailing || f.Symptom.Class == Abandoned || f.Symptom.Reason == reason.BreakerOpen
-}
-
-// Within returns the part of a finding's harm that is at the endpoints of another.
-func (f *Finding) Within(other *Finding) float64 {
-	known := map[Subject]bool{}
-	for _, e := range other.Endpoints {
-		known[e.Subject] = true
-	}
+// Within returns the part of a finding's harm that is at the endpoints that a function selects.
+func (f *Finding) Within(selects func(Subject) bool) float64 {
 	var r Ratio
 	for _, e := range f.Endpoints {
 		r.Requests += e.Harmed
-		if known[e.Subject] {
+		if selects(e.Subject) {
 			r.Harmed += e.Harmed
 		}
 	}
 	return r.Share()
+}
+
+// At returns that part as a finding.
+func (f Finding) At(selects func(Subject) bool) Finding {
+	part := f.Within(selects)
+	f.Endpoints = slices.DeleteFunc(slices.Clone(f.Endpoints), func(h Hit) bool { return !selects(h.Subject) })
+	f.Harmed *= part
+	f.Reach *= part
+	f.Consumers = Sum{}.And(Sum{Consumers: f.Consumers}, part).Consumers
+	return f
 }
 
 // Lead returns the finding that gives the incident its sentence. A consumer that is locked out

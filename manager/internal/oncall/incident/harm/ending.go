@@ -7,6 +7,7 @@ const (
 	EndingMild     = "It has not recovered: the rise is small and has lasted, so this level now counts as usual."
 	EndingUsual    = "The requests have not returned, but earlier days show that this level is usual at this time."
 	EndingIdle     = "No request has come since, so nothing shows that it has recovered."
+	EndingRejected = "The next requests were all rejected, so nothing showed that it had recovered."
 	// EndingUnseen is for harm in a group that is no longer expected to report.
 	EndingUnseen     = "Its gateways no longer report, so nothing shows that it has recovered."
 	EndingRetired    = "The gateways have not returned: they were retired."

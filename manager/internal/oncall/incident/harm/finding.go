@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 )
 
@@ -48,6 +49,8 @@ type Finding struct {
 	MayBeCritical bool
 	// IsImminent says that it is not critical, but will be within BlockLength at its present pace.
 	IsImminent bool
+	// IsOnCourse says that several reports show that.
+	IsOnCourse bool
 	// CalmSince is the end of the latest report with harm, if a later one has served its endpoints.
 	CalmSince time.Time
 	// Reach is the part of its group's requests that it harms.
@@ -61,7 +64,7 @@ type Finding struct {
 	IsRestored bool
 	// Flood is the digest of the flooder, if there is one.
 	Flood string
-	// Limits has the durations from which the requests to the harmed endpoints are slow.
+	// Limits has the endpoints that it can harm, with the durations from which their requests are slow.
 	Limits map[Subject]float64
 	// Change is set after the detector has returned it.
 	Change Change
@@ -82,13 +85,6 @@ type Hit struct {
 	Ratio
 }
 
-// MayRepeat reports whether a finding can reopen the incident of a cause with its key. Rejected
-// credentials at another endpoint do not.
-func (f *Finding) MayRepeat(c Cause) bool {
-	elsewhere := f.Symptom.OfCredentials() && f.Place.IsEndpoint() && c.Place.IsEndpoint() && f.Place.Route != c.Place.Route && f.Place.Consumer == ""
-	return !elsewhere
-}
-
 // SlowFrom returns a duration between the usual one of a slow finding and its present one.
 func (f *Finding) SlowFrom() time.Duration {
 	const shortest = 50 * time.Millisecond
@@ -97,9 +93,29 @@ func (f *Finding) SlowFrom() time.Duration {
 	return max(between.Round(time.Millisecond), shortest)
 }
 
-// Result returns what the clients of a finding have got.
-func (f *Finding) Result() reason.Kind {
-	return f.Symptom.Reason.Result(cmp.Or(f.Status, f.Symptom.Status))
+// HarmKind returns what the clients of a finding have got.
+func (f *Finding) HarmKind() api.HarmKind {
+	switch s := f.Symptom; s.Class {
+	case Failed, Slow, Missing, Empty, Redirected: // Their names are those of their kinds.
+		return api.HarmKind(s.Class)
+	default:
+		return KindOf(cmp.Or(f.Status, s.Status), s.Reason)
+	}
+}
+
+// KindOf returns what the client of a response with a status and a reason has got.
+func KindOf(status int, why reason.Reason) api.HarmKind {
+	switch result := why.Result(status); {
+	case why == reason.Incomplete:
+		return api.HarmIncomplete
+	case result == reason.Abandoned:
+		return api.HarmUnanswered
+	case result == reason.Rejected:
+		return api.HarmRejected
+	case result == reason.ClientError:
+		return api.HarmClientError
+	}
+	return api.HarmFailed
 }
 
 // BeganAsPartialLoss reports whether too many requests have arrived during a silence to say that none did.

@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 )
 
@@ -46,6 +47,11 @@ func (s Subject) Compare(o Subject) int {
 // EndpointOf returns the endpoint of a key of the count.
 func EndpointOf(k tally.Key) Subject {
 	return Subject{Group: k.Group, Method: k.Method, Route: k.Route}
+}
+
+// Endpoint returns the endpoint that s selects.
+func (s Subject) Endpoint() api.IncidentEndpoint {
+	return api.IncidentEndpoint{Group: s.Group, Method: s.Method, Route: s.Route}
 }
 
 // DigestOf returns what stands for a consumer's name in all that is stored.

@@ -4,55 +4,70 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+
+	"github.com/binnacle-project/binnacle/api"
 )
 
-// Sum is what findings have done to requests and consumers.
+// Sum is what has happened to requests and consumers. Its maps are never changed.
 type Sum struct {
-	Requests, Slow float64            // the slow ones are among the requests
-	Consumers      map[string]float64 // by digest
+	Kinds     map[api.HarmKind]float64
+	Consumers map[string]float64 // by digest
+}
+
+// Requests adds up all kinds.
+func (h Sum) Requests() (n float64) {
+	for _, count := range h.Kinds {
+		n += max(count, 0)
+	}
+	return n
 }
 
 // Plus returns h with the findings added. A silence and the rejections that it has become are the
 // same requests.
 func (h Sum) Plus(c Cluster) Sum {
-	if len(c) == 0 {
-		return h
-	}
-	sum := Sum{h.Requests, h.Slow, map[string]float64{}}
-	var silent, other float64
-	now := map[string]float64{}
+	added := Sum{map[api.HarmKind]float64{}, map[string]float64{}}
+	silent := map[api.HarmKind]float64{}
 	for _, f := range c {
 		if f.Rate > 0 {
-			silent += f.Harmed
+			silent[f.HarmKind()] += f.Harmed
 		} else {
-			other += f.Harmed
-		}
-		if f.Symptom.Class == Slow {
-			sum.Slow += f.Harmed
+			added.Kinds[f.HarmKind()] += f.Harmed
 		}
 		for digest, n := range f.Consumers {
 			if f.Symptom.OfCredentials() {
-				n -= min(n, now[digest])
+				n -= min(n, added.Consumers[digest])
 			}
-			now[digest] += n
+			added.Consumers[digest] += n
 		}
 	}
-	maps.Copy(sum.Consumers, h.Consumers)
-	for digest, n := range now {
-		sum.Consumers[digest] += n
+	for kind, n := range silent {
+		added.Kinds[kind] = max(added.Kinds[kind], n)
 	}
-	sum.Requests += max(silent, other)
-	return sum
+	return h.And(added, 1)
 }
 
 // And returns h with a multiple of other harm.
 func (h Sum) And(o Sum, times float64) Sum {
-	sum := Sum{h.Requests + times*o.Requests, h.Slow + times*o.Slow, map[string]float64{}}
-	maps.Copy(sum.Consumers, h.Consumers)
-	for digest, n := range o.Consumers {
-		sum.Consumers[digest] += times * n
+	return Sum{plus(h.Kinds, o.Kinds, times), plus(h.Consumers, o.Consumers, times)}
+}
+
+func plus[K comparable](a, b map[K]float64, times float64) map[K]float64 {
+	sum := make(map[K]float64, len(a))
+	maps.Copy(sum, a)
+	for key, n := range b {
+		sum[key] += times * n
 	}
 	return sum
+}
+
+// Counts rounds the requests of each kind.
+func (h Sum) Counts() (counts api.HarmCounts) {
+	for kind, n := range h.Kinds {
+		if n >= HalfRequest {
+			counts = counts.Plus(api.HarmCounts{kind: uint64(n + HalfRequest)})
+		}
+	}
+	return counts
 }
 
 // A Victim is a consumer with its harmed requests.
@@ -63,8 +78,9 @@ type Victim struct {
 
 // Victims returns the consumers, the worst hit first.
 func (h Sum) Victims() (list []Victim) {
+	all := h.Requests()
 	for digest, n := range h.Consumers {
-		if n = min(n, h.Requests); n >= HalfRequest {
+		if n = min(n, all); n >= HalfRequest {
 			list = append(list, Victim{digest, uint64(n + HalfRequest)})
 		}
 	}

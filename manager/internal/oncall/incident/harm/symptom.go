@@ -95,7 +95,7 @@ func (s *Symptom) LacksCredentials() bool {
 	return s.Reason == reason.TokenMissing || s.Reason == reason.APIKeyMissing || s.Reason == reason.CredentialsMissing
 }
 
-// IsEarned reports whether a client is meant to be rejected: it is revoked, or over its own limit.
+// IsEarned reports whether a client may be meant to be rejected: it is revoked, or over a limit.
 func (s *Symptom) IsEarned() bool {
 	return s.Class == Rejected && (s.Reason == reason.TokenRevoked || s.Reason == reason.QuotaExceeded || s.Status == http.StatusTooManyRequests)
 }

@@ -11,6 +11,8 @@ const (
 	ExportInterval = 10 * time.Second
 	// ReportDelay is how long before a tick the requests may lie that it sees first.
 	ReportDelay = ExportInterval + Tick
+	// Together is how far apart the symptoms of one event may begin.
+	Together = 15 * time.Second
 	// Day ignores changes of the clock.
 	Day = 24 * time.Hour
 	// BlockLength is the time within which requests are not taken to be independent.

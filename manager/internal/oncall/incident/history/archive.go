@@ -151,6 +151,13 @@ func (a *archive) Open() map[string]Stored {
 	return open
 }
 
+// LatestOfEach returns the latest incident of each key, the oldest first.
+func (a *archive) LatestOfEach() []*Stored {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return slices.SortedFunc(maps.Values(a.byKey), func(x, y *Stored) int { return x.serial - y.serial })
+}
+
 func (a *archive) nextID() string {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -29,6 +29,20 @@ func (r *Record) ByGroup() []Record {
 	return records
 }
 
+// SilentParts returns a record for each group of an incident of silent gateways. Versions up to 0.7 have stored none.
+func (r *Record) SilentParts() (parts []Record) {
+	if r.SilentGroups != nil {
+		return r.SilentGroups
+	}
+	for _, g := range r.Groups {
+		one := *r
+		one.Group = g
+		one.Groups = []binnacle.Group{g}
+		parts = append(parts, one)
+	}
+	return parts
+}
+
 // hasOtherSilentGroups reports whether a group has fallen silent or has returned since an earlier record.
 func (r *Record) hasOtherSilentGroups(old *Record) bool {
 	isSame := func(a, b Record) bool { return a.Until.IsZero() == b.Until.IsZero() }

@@ -1,7 +1,6 @@
 package history
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -33,8 +32,9 @@ const (
 	startGrace = 2 * time.Minute
 	// renewEvery is how often a lasting incident is recorded again, with its counts.
 	renewEvery = 6 * time.Hour
-	// countEvery is how often counts that have grown by a twentieth are stored, so that a restart keeps them.
-	countEvery = 15 * time.Second
+	// New counts are stored so that a restart keeps them: at most every countEvery, and countsPerAge times in the age
+	// of their incident.
+	countEvery, countsPerAge = 15 * time.Second, 20
 	// maxText bounds a text from outside in a record.
 	maxText = 1000
 )
@@ -95,30 +95,46 @@ func (h *History) Update(ctx context.Context, traffic []Record, lines []api.Trou
 	return skipped, err
 }
 
+// Complete returns a record with the id of the stored one that it continues, and with what only that has. If both have
+// ended, and another manager has seen more episodes, it returns the stored one.
+func (h *History) Complete(r Record) Record {
+	r.ID = ""
+	s := h.Latest(r.Key)
+	switch {
+	case s == nil || !r.Continues(&s.Record):
+	case !r.Until.IsZero() && !s.Until.IsZero() && len(r.Parts) < len(s.Parts):
+		return s.Record
+	default:
+		r.succeed(&s.Record)
+	}
+	return r
+}
+
 // An entry is a record to store, with the kind of its event. New counts have none.
 type entry struct {
 	kind string
 	Record
 }
 
+// isUrgent reports whether an entry may use the room that a full disk has left for revocations. Those are the starts
+// and the ends of the traffic's incidents, which the budgets bound.
+func (e entry) isUrgent() bool { return e.OfTraffic() && (e.kind != "" || !e.Until.IsZero()) }
+
 // plan returns the entries that bring the archive up to date. current has the incidents that last and
 // those that have just ended, the oldest first. An open record that it lacks ends now, but one from
 // before the manager started has startGrace to come back.
 func plan(open map[string]Stored, current []Record, now, started time.Time) (entries []entry) {
-	// A count is written again when it has grown by one such part, which spares the control state.
-	const growthParts = 20
-
 	open = maps.Clone(open)
 	present := map[string]bool{}
 	for _, r := range current {
 		old, isOpen := open[r.Key]
+		isUrgent := r.AllClear.After(old.AllClear) || r.Relapsed.After(old.Relapsed) || r.hasOtherOrigins(&old.Record) ||
+			r.Since.Before(old.Since)
+		isDue := isUrgent || now.Sub(old.Written) >= max(countEvery, now.Sub(r.Since)/countsPerAge)
 		switch {
 		case !r.Until.IsZero():
 			if isOpen && old.Since.Before(r.Until) {
-				old.take(r)
-				old.Ending = r.Ending
-				old.End(r.Until)
-				entries = append(entries, entry{events.IncidentEnded, old.Record})
+				entries = append(entries, entry{events.IncidentEnded, r})
 				delete(open, r.Key)
 			}
 			continue
@@ -126,16 +142,15 @@ func plan(open map[string]Stored, current []Record, now, started time.Time) (ent
 			entries = append(entries, entry{events.IncidentUpdated, r})
 		case !isOpen:
 			entries = append(entries, entry{events.IncidentStarted, r})
-		case r.Replaces(&old.Record):
-			r.takeStart(&old.Record) // another manager may have seen it first
+		case r.Replaces(&old.Record), r.hasOtherOrigins(&old.Record) && r.NewOrigins(&old.Record) != nil:
 			entries = append(entries, entry{events.IncidentUpdated, r})
-		case now.Sub(old.Written) >= renewEvery, r.hasOtherOrigins(&old.Record) && r.NewOrigins(&old.Record) != nil:
-			old.take(r)
-			entries = append(entries, entry{events.IncidentUpdated, old.Record})
-		case now.Sub(old.Written) >= countEvery && r.Requests > old.Requests+old.Requests/growthParts, r.recounts(&old.Record) && r.Since.Before(old.Since),
-			r.hasOtherOrigins(&old.Record), r.hasLaterAllClear(&old.Record):
-			old.take(r)
-			entries = append(entries, entry{Record: old.Record})
+		case now.Sub(old.Written) >= renewEvery:
+			if !r.OfTraffic() { // A line keeps the words of its worst moment.
+				r = old.Record
+			}
+			entries = append(entries, entry{events.IncidentUpdated, r})
+		case r.OfTraffic() && isDue && r.differsFrom(old.Record):
+			entries = append(entries, entry{Record: r})
 		}
 		present[r.Key] = true
 	}
@@ -148,51 +163,14 @@ func plan(open map[string]Stored, current []Record, now, started time.Time) (ent
 	return entries
 }
 
-// take brings a stored record up to date. It keeps the cause of the worst moment.
-func (s *Stored) take(r Record) {
-	r.takeStart(&s.Record)
-	if len(r.Parts) == 0 && r.hasOtherOrigins(&s.Record) {
-		s.FormerOrigins = r.FormerOrigins
-		s.SetOrigins(r.Origins)
-	}
-	if !r.Counted.IsZero() && !r.Until.IsZero() && r.rewords(&s.Record) {
-		s.Wording.Subject = r.Wording.Subject
-		s.Endpoints = r.Endpoints
-		s.EndpointCount = r.EndpointCount
-		s.Size = r.Size
-		s.Summarize()
-	}
-	s.takeCounts(&r)
-	if r.Replaces(&s.Record) || (len(r.Parts) > 0 && len(r.Parts) == len(s.Parts)) {
-		r.takeCounts(&s.Record)
-		s.Record = r
-	} else {
-		if r.Wording.Inexact && len(s.Parts) == 0 {
-			s.MarkInexact()
-		}
-		s.UsualSince = cmp.Or(s.UsualSince, r.UsualSince)
-		if r.Since.Before(s.Since) && len(s.Parts) == 0 {
-			s.Since = r.Since
-			s.Change = r.Change
-			s.Rollout = r.Rollout
-			s.Summarize()
-		}
-	}
-}
-
 // corrections returns the entries for incidents that have ended, and whose figures late reports have changed, or that
 // have had their all-clear since.
 func (h *History) corrections(current []Record) (entries []entry) {
 	for _, r := range current {
 		s := h.Latest(r.Key)
 		hasEnded := s != nil && !r.Until.IsZero() && !s.Until.IsZero() && r.Continues(&s.Record)
-		if hasEnded && (r.corrects(&s.Record) || r.ReportedUsers > s.ReportedUsers || r.hasLaterAllClear(&s.Record)) {
-			corrected := *s
-			corrected.take(r)
-			if r.Until.After(corrected.Until) {
-				corrected.End(r.Until)
-			}
-			entries = append(entries, entry{Record: corrected.Record})
+		if hasEnded && len(r.Parts) >= len(s.Parts) && r.differsFrom(s.Record) {
+			entries = append(entries, entry{Record: r})
 		}
 	}
 	return entries
@@ -201,6 +179,9 @@ func (h *History) corrections(current []Record) (entries []entry) {
 // write stores the entries that the budgets allow. Ends, counts and a group's first incident need none.
 // It returns how many it left out.
 func (h *History) write(ctx context.Context, now time.Time, entries []entry) (skipped int, err error) {
+	// On a full disk, the first write that is not urgent fails.
+	urgent := slices.DeleteFunc(slices.Clone(entries), func(e entry) bool { return !e.isUrgent() })
+	entries = append(urgent, slices.DeleteFunc(entries, entry.isUrgent)...)
 	for _, e := range entries {
 		budget := h.lineBudget
 		if e.OfTraffic() {
@@ -211,6 +192,10 @@ func (h *History) write(ctx context.Context, now time.Time, entries []entry) (sk
 			skipped++
 			continue
 		}
+		ctx := ctx
+		if e.isUrgent() {
+			ctx = state.Urgent(ctx)
+		}
 		if err := h.record(ctx, &e.Record, now); err != nil {
 			return skipped, err
 		}
@@ -220,6 +205,7 @@ func (h *History) write(ctx context.Context, now time.Time, entries []entry) (sk
 		e.Parts = nil
 		e.SilentGroups = nil
 		e.Scopes = nil
+		e.AtEndpoints = nil
 		e.Origins = nil
 		e.FormerOrigins = nil // an event is small
 		data, err := json.Marshal(e.Record)

@@ -33,7 +33,7 @@ func TestPlan(t *testing.T) {
 		{"new", nil, []Record{rec(1, nil)}, 60, "started 09:59"},
 		{"unchanged", open(9, 9), []Record{rec(9, nil)}, 60, ""},
 		{"better", open(9, 9), []Record{rec(9, func(r *Record) { r.Size = harm.Size{Endpoints: 1, Share: 0.2} })}, 60, ""},
-		{"critical, and seen later by this leader", open(9, 9), []Record{rec(8, func(r *Record) { r.Severity = api.Critical })}, 60, "updated 09:51"},
+		{"critical, and seen later by this leader", open(9, 9), []Record{rec(8, func(r *Record) { r.Severity = api.Critical })}, 60, "updated 09:52"},
 		{"more endpoints", open(9, 9), []Record{rec(9, func(r *Record) { r.Size.Endpoints = 3 })}, 60, "updated 09:51"},
 		{"lasts for hours", open(400, 400), []Record{rec(400, nil)}, 500, "updated 03:20"},
 		{"ended", open(9, 9), []Record{rec(9, ended)}, 60, "ended 09:51"},

@@ -1,13 +1,16 @@
 package history
 
 import (
+	"bytes"
 	"cmp"
+	"encoding/json"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/alerting"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
@@ -24,8 +27,8 @@ type Record struct {
 	Size     harm.Size      `json:"size,omitzero"`
 	WorstHit []harm.Victim  `json:"worst_hit,omitempty"`
 	Causes   []harm.Cause   `json:"causes,omitempty"`
-	// Width is the width of an episode when it had settled.
-	Width harm.Width `json:"width,omitzero"`
+	// AtEndpoints counts the harmed requests at each of Endpoints. It is nil unless the store has counted them.
+	AtEndpoints []uint64 `json:"at_endpoints,omitempty"`
 	// Slow counts the harmed requests that were only slow. Flooder is the digest of CausedBy.
 	Slow    uint64 `json:"slow,omitempty"`
 	Flooder string `json:"flooder,omitempty"`
@@ -47,12 +50,6 @@ type Record struct {
 
 	// Selector finds its requests at any endpoint. It is zero if a user agent cannot be its cause.
 	Selector api.RequestQuery `json:"-"`
-	// IsUnconfirmed says that it was open at a restart, and that no timely report has shown it since.
-	IsUnconfirmed bool `json:"-"`
-	// IsImminent says that it is a new warning which is about to be critical.
-	IsImminent bool `json:"-"`
-	// CalmSince is the end of its last harm, if later exports show its endpoints served without that harm.
-	CalmSince time.Time `json:"-"`
 }
 
 // A Pause lasts from a recovery until the cause returns.
@@ -94,19 +91,34 @@ func (r *Record) succeed(last *Record) *Record {
 		return nil
 	}
 	r.ID = last.ID
-	r.takeStart(last)
-	r.takeCounts(last)
-	if last.Until.IsZero() {
-		r.UsualSince = cmp.Or(r.UsualSince, last.UsualSince)
-	}
+	r.takeOver(last)
 	return last
 }
 
-// takeStart keeps the start that is stored, unless the count has shown an earlier one.
-func (r *Record) takeStart(old *Record) {
-	if r.Counted.IsZero() || old.Since.Before(r.Since) {
+// takeOver adds what only an earlier record of an incident has: what people have declared, and what another manager
+// has seen.
+func (r *Record) takeOver(old *Record) {
+	if r.Counted.IsZero() || old.Since.Before(r.Since) { // Only the count can show an earlier start.
 		r.Since = old.Since
 	}
+	if r.Counted.IsZero() && old.Requests > r.Requests {
+		r.Requests, r.Slow, r.Counts = old.Requests, old.Slow, old.Counts
+		r.WorstHit, r.ConsumerCount = old.WorstHit, max(r.ConsumerCount, old.ConsumerCount)
+	}
+	if old.ReportedUsers > r.ReportedUsers {
+		r.ReportedUsers, r.UserLinks = old.ReportedUsers, old.UserLinks
+	}
+	if old.Until.IsZero() {
+		r.UsualSince = cmp.Or(r.UsualSince, old.UsualSince)
+	}
+	if r.OfTraffic() && alerting.Worse(old.Severity, r.Severity) {
+		r.Severity = old.Severity
+	}
+	r.Declared = cmp.Or(old.Declared, r.Declared)
+	r.Objectives = harm.Union(old.Objectives, r.Objectives)
+	r.Returns = max(r.Returns, old.Returns)
+	r.AllClear = timerange.Later(r.AllClear, old.AllClear)
+	r.Relapsed = timerange.Later(r.Relapsed, old.Relapsed)
 }
 
 // DescribeAs takes from another record what is wrong and where.
@@ -124,6 +136,7 @@ func (r *Record) DescribeAs(o *Record) {
 	r.UserAgent = o.UserAgent
 	r.Endpoints = o.Endpoints
 	r.EndpointCount = o.EndpointCount
+	r.AtEndpoints = o.AtEndpoints
 	r.Wording = o.Wording
 	r.Size = o.Size
 	r.Causes = o.Causes
@@ -134,10 +147,26 @@ func (r *Record) DescribeAs(o *Record) {
 // SetHarm sets the counts.
 func (r *Record) SetHarm(h harm.Sum) {
 	victims := h.Victims()
-	r.Requests = uint64(max(0, h.Requests) + harm.HalfRequest)
-	r.Slow = uint64(max(0, h.Slow) + harm.HalfRequest)
+	r.Counts = h.Counts()
+	r.Requests = r.Counts.Total()
+	r.Slow = r.Counts[api.HarmSlow]
 	r.ConsumerCount = len(victims)
 	r.WorstHit = slices.Clone(victims[:min(len(victims), maxWorstHit)])
+}
+
+// CountsByKind returns Counts. Versions up to 0.9 have stored only how many of all requests were slow.
+func (r *Record) CountsByKind() (counts api.HarmCounts) {
+	if r.Counts != nil {
+		return r.Counts
+	}
+	for i := range r.Parts {
+		counts = counts.Plus(r.Parts[i].CountsByKind())
+	}
+	if len(r.Parts) > 0 {
+		return counts
+	}
+	slow := min(r.Slow, r.Requests)
+	return api.HarmCounts{api.HarmSlow: slow}.Plus(api.HarmCounts{r.Wording.HarmKind(r.Kind): r.Requests - slow})
 }
 
 // MakeTitle says what is wrong and where, in words that stay true after the end.
@@ -207,78 +236,20 @@ func (r *Record) HasMoved(old *Record) bool {
 		r.UserAgent != old.UserAgent || !slices.Equal(r.Backends, old.Backends) || !slices.Equal(r.Nodes, old.Nodes)
 }
 
-// corrects reports whether r has counted all of an earlier record again, with another result.
-func (r *Record) corrects(old *Record) bool {
-	isNowInexact := r.Wording.Inexact && !old.Wording.Inexact && len(old.Parts) == 0
-	hasOtherCounts := r.Requests != old.Requests || !slices.Equal(r.WorstHit, old.WorstHit)
-	isLonger := r.Since.Before(old.Since) || r.Until.After(old.Until)
-	return r.recounts(old) && (isNowInexact || hasOtherCounts || isLonger || r.rewords(old))
-}
-
-// hasLaterAllClear reports whether r has an all-clear or a relapse that an earlier record lacks.
-func (r *Record) hasLaterAllClear(old *Record) bool {
-	return r.AllClear.After(old.AllClear) || r.Relapsed.After(old.Relapsed)
-}
-
-// rewords reports whether r has another share or other endpoints than a record of the same episode.
-func (r *Record) rewords(old *Record) bool {
-	isSameHarm := len(r.Parts)+len(old.Parts) == 0 && r.Wording.Past == old.Wording.Past && r.Wording.Where == old.Wording.Where
-	return isSameHarm && r.Kind == api.IncidentFailing && r.Wording.Subject != old.Wording.Subject
-}
-
-func (r *Record) recounts(old *Record) bool {
-	return r.Counted.After(old.Counted) && r.Since.Sub(old.Since) < harm.ExportInterval && len(r.Parts) >= len(old.Parts)
-}
-
-// takeCounts copies the figures of a later count, and otherwise those that are higher.
-func (r *Record) takeCounts(from *Record) {
-	isEstimated := r.Estimated || from.Estimated
-	if from.recounts(r) {
-		isEstimated = from.Estimated
-	} else if r.recounts(from) {
-		isEstimated = r.Estimated
-	}
-	if recounts := from.recounts(r); recounts || (from.Requests >= r.Requests && !r.recounts(from)) {
-		r.Requests = from.Requests
-		r.Slow = from.Slow
-		r.WorstHit = from.WorstHit
-		r.Counted = from.Counted
-		r.ConsumerCount = max(r.ConsumerCount, from.ConsumerCount)
-		if recounts {
-			r.ConsumerCount = from.ConsumerCount
-			r.Scopes = from.Scopes
+// differsFrom reports whether r would be stored otherwise than an earlier record of its incident, and not only for
+// having been counted again.
+func (r Record) differsFrom(old Record) bool {
+	r.takeOver(&old)
+	encode := func(r Record) []byte {
+		r.ID, r.Title, r.Counted = "", "", time.Time{}
+		r.Parts = slices.Clone(r.Parts)
+		for i := range r.Parts {
+			r.Parts[i].Counted = time.Time{}
 		}
+		encoded, _ := json.Marshal(r) // The write reports an error.
+		return encoded
 	}
-	r.Returns = max(r.Returns, from.Returns)
-	r.AllClear = timerange.Later(r.AllClear, from.AllClear)
-	r.Relapsed = timerange.Later(r.Relapsed, from.Relapsed)
-	if len(from.Pauses) > len(r.Pauses) {
-		r.Pauses = from.Pauses
-	}
-	r.Estimated = isEstimated
-	if from.ReportedUsers > r.ReportedUsers {
-		r.ReportedUsers = from.ReportedUsers
-		r.UserLinks = from.UserLinks
-	}
-	if from.Width.Reach > r.Width.Reach {
-		r.Width = from.Width
-	}
-	if len(from.Objectives) > len(r.Objectives) {
-		r.Objectives = from.Objectives
-	}
-}
-
-// Subjects returns those keys of its findings that a record still shows.
-func (r *Record) Subjects() []string {
-	_, first, _ := strings.Cut(strings.TrimPrefix(r.Key, KeyPrefix), "/")
-	first = strings.TrimSuffix(first, GroupSuffix(r.Group))
-	keys := []string{first}
-	if strings.HasPrefix(first, "backend/") && len(r.Backends) <= harm.MaxSeparate {
-		for _, b := range r.Backends {
-			keys = append(keys, "backend/"+string(b))
-		}
-	}
-	return keys
+	return !bytes.Equal(encode(r), encode(old))
 }
 
 // End sets the end of an incident, and puts its sentence into the past.

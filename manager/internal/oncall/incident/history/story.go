@@ -9,8 +9,8 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/alerting"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
+	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
-	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
 )
 
 // This file has what records say of their episodes. A record with one episode is that episode, as are
@@ -24,20 +24,30 @@ func (r *Record) AllParts() []Record {
 	return []Record{*r}
 }
 
-// Combine returns the record of some episodes, without counts. It speaks of those that last, or else of
-// all. The worst of them gives it its sentence, and the others add their causes.
+// Combine returns the record of some episodes, without counts. Its fields are those of the episodes that last, or else
+// of all, and the worst of those leads. Its summary has a sentence for each episode.
 func Combine(parts []Record) Record {
-	told := toldOf(parts)
-	r := told[0]
-	var others []string
-	for _, p := range told[1:] {
-		if p.Cause != r.Cause && len(others) < harm.MaxNamed {
-			others = harm.Union(others, []string{wording.InTense(p.Cause, &p.Incident) + elsewhere(&p, &told[0])})
+	all := ranked(parts)
+	r := all[0]
+	for i, p := range all[1:] {
+		if i+1 < harm.MaxNamed {
+			r.Summary = slices.Concat(r.Summary, []api.Phrase{{Text: " "}}, p.Summary)
+		}
+		r.Since = timerange.Earlier(r.Since, p.Since)
+		r.Counted = timerange.Later(r.Counted, p.Counted)
+		r.Groups = harm.Union(r.Groups, p.Groups)
+		r.Estimated = r.Estimated || (p.Estimated && p.Kind != api.IncidentNoTraffic && p.Requests > 0)
+		r.AtLeast = r.AtLeast || p.AtLeast
+		if alerting.Worse(p.Severity, r.Severity) {
+			r.Severity = p.Severity
+		}
+		if p.Until.IsZero() != all[0].Until.IsZero() {
+			continue
 		}
 		if p.Until.After(r.Until) {
 			r.Until, r.UsualSince = p.Until, p.UsualSince
 		}
-		if p.Severity == r.Severity { // a lesser episode does not undo the recovery of the worst
+		if p.Severity == all[0].Severity { // a lesser episode does not undo the recovery of the worst
 			r.Ending = cmp.Or(r.Ending, p.Ending)
 		}
 		if p.Until.IsZero() { // a silence must fit all that lasts
@@ -48,55 +58,27 @@ func Combine(parts []Record) Record {
 		r.Endpoints = endpoints[:min(len(endpoints), harm.MaxListed)]
 		r.EndpointCount = max(r.EndpointCount, p.EndpointCount, len(endpoints))
 	}
-	if others != nil {
-		r.Summary = append(slices.Clip(r.Summary), api.Phrase{Text: " Also: " + strings.Join(others, "; ") + "."})
+	if more := len(all) - harm.MaxNamed; more > 0 {
+		r.Summary = append(r.Summary, api.Phrase{Text: " Its page lists " + words.Plural(more, "further episode") + "."})
 	}
-	for _, p := range parts {
-		r.Since = timerange.Earlier(r.Since, p.Since)
-		r.Counted = timerange.Later(r.Counted, p.Counted)
-		r.Groups = harm.Union(r.Groups, p.Groups)
-		if alerting.Worse(p.Severity, r.Severity) {
-			r.Severity = p.Severity
-		}
-	}
-	isLonger := r.Until.Truncate(time.Minute).After(told[0].Until) || told[0].Since.Truncate(time.Minute).After(r.Since)
-	if isLonger && !r.Until.IsZero() { // Times are shown in minutes.
-		whole := []api.Phrase{{Text: " The whole incident ran from "}, {Time: r.Since}, {Text: " to "}, {Time: r.Until}, {Text: "."}}
-		r.Summary = slices.Concat(r.Summary, whole)
-	}
-	r.Announced, r.Scopes = time.Time{}, nil
+	r.Announced, r.Scopes, r.AtEndpoints = time.Time{}, nil, nil
 	return r
 }
 
-// toldOf returns the episodes that last, or else all. The worst comes first.
-func toldOf(parts []Record) []Record {
-	told := slices.DeleteFunc(slices.Clone(parts), func(p Record) bool { return !p.Until.IsZero() })
-	if len(told) == 0 {
-		told = slices.Clone(parts)
-	}
-	slices.SortStableFunc(told, func(a, b Record) int {
-		if a.Severity != b.Severity {
+// ranked returns the episodes that last, and then the others. The worst of each come first.
+func ranked(parts []Record) []Record {
+	return slices.SortedStableFunc(slices.Values(parts), func(a, b Record) int {
+		lasts := a.Until.IsZero()
+		switch {
+		case lasts != b.Until.IsZero():
+			return a.Until.Compare(b.Until)
+		case a.Severity != b.Severity:
 			return cmp.Compare(a.Severity, b.Severity) // critical sorts before warning
-		}
-		if a.Until.IsZero() {
+		case lasts:
 			return cmp.Or(cmp.Compare(harm.RankOf(a.Kind), harm.RankOf(b.Kind)), b.Announced.Compare(a.Announced))
 		}
 		return cmp.Or(cmp.Compare(harm.RankOf(a.Kind), harm.RankOf(b.Kind)), cmp.Compare(b.Requests, a.Requests))
 	})
-	return told
-}
-
-// elsewhere names the first endpoint of an episode, if another episode has none of its endpoints.
-func elsewhere(p, lead *Record) string {
-	isShared := slices.ContainsFunc(p.Endpoints, func(e api.IncidentEndpoint) bool { return slices.Contains(lead.Endpoints, e) })
-	if isShared || len(p.Endpoints) == 0 || len(lead.Endpoints) == 0 {
-		return ""
-	}
-	text := ", at " + p.Endpoints[0].Method + " " + p.Endpoints[0].Route
-	if p.EndpointCount > 1 {
-		text += " and others"
-	}
-	return text
 }
 
 // confinedTo joins two lists of places, of which an empty one stands for all.
@@ -126,20 +108,16 @@ func (r *Record) SetEpisodes() {
 	}
 	var present api.Severity
 	r.Episodes = nil
-	lead := toldOf(r.AllParts())[0]
+	r.Counts = r.CountsByKind()
+	lead := ranked(r.AllParts())[0]
 	for _, p := range r.AllParts() {
 		e := api.IncidentEpisode{
 			Kind: p.Kind, Severity: p.Severity, Summary: p.Summary, Change: p.Change, Since: p.Since, Until: p.Until,
-			Cause: p.Cause, Reason: p.Reason, Origins: p.Origins, Rollout: p.Rollout, Ending: p.Ending, Announced: p.Announced, Slow: min(p.Slow, p.Requests),
+			Cause: p.Cause, Reason: p.Reason, Origins: p.Origins, Rollout: p.Rollout, Ending: p.Ending, Announced: p.Announced,
+			Backends: p.Backends, Counts: p.CountsByKind(),
 		}
-		switch rest := p.Requests - e.Slow; {
-		case p.Kind == api.IncidentNoTraffic:
-			e.Missing = rest
-		case p.Kind == api.IncidentSlow:
-			e.Slow = p.Requests
-		default:
-			e.Failed = rest
-		}
+		e.Slow, e.Missing = e.Counts[api.HarmSlow], e.Counts[api.HarmMissing]
+		e.Failed = e.Counts.Total() - e.Slow - e.Missing
 		isLead := p.Since.Equal(lead.Since) && p.Kind == lead.Kind && p.Cause == lead.Cause
 		if isLead && len(r.Parts) > 1 {
 			e.Title = p.MakeTitle()
@@ -150,4 +128,17 @@ func (r *Record) SetEpisodes() {
 		}
 	}
 	r.Severity = cmp.Or(present, r.Severity)
+}
+
+// MakeCard returns the texts that a list shows of a record with its episodes.
+func (r *Record) MakeCard() api.IncidentCard {
+	card := api.IncidentCard{Cause: r.Cause, Requests: r.HarmedRequests()}
+	// The first sentence ends with the place and a colon, the cause, and a period.
+	const causeAndPeriod = 2
+	at := slices.IndexFunc(r.Summary, func(p api.Phrase) bool { return strings.HasSuffix(p.Text, ": ") })
+	if r.OfTraffic() && at >= 0 && at+causeAndPeriod < len(r.Summary) {
+		card.Cause = strings.TrimLeft(r.Summary[at].Text, ",: ") + r.Summary[at+1].Text
+		card.Findings = r.Summary[at+causeAndPeriod+1:]
+	}
+	return card
 }

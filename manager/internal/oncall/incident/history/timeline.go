@@ -53,7 +53,7 @@ func observations(old, r *Record, now time.Time) (list []api.TimelineEntry) {
 		add(now, "reopened", "The cause returned. "+what)
 	case r.Severity != old.Severity:
 		add(now, "escalated", "The severity rose to "+string(r.Severity)+". "+what)
-	case r.Wording != old.Wording || r.Cause != old.Cause:
+	case r.Replaces(old) && (r.Wording != old.Wording || r.Cause != old.Cause):
 		add(now, "updated", what)
 	}
 	for _, text := range r.NewOrigins(old) {
@@ -100,7 +100,8 @@ func (a *archive) Timeline(ctx context.Context, id string, entries ...api.Timeli
 	return extend(timeline, entries...)
 }
 
-// DeclareUsual stores that the present level of an incident is usual. Each manager then ends it.
+// DeclareUsual stores that the level of an incident is usual. Each manager then ends it. Missing traffic can also be
+// declared after its end, which takes it out of the time in outage.
 func (h *History) DeclareUsual(ctx context.Context, id string, e api.TimelineEntry) error {
 	h.writing.Lock()
 	defer h.writing.Unlock()
@@ -108,10 +109,11 @@ func (h *History) DeclareUsual(ctx context.Context, id string, e api.TimelineEnt
 	isOutage := func(p Record) bool {
 		return slices.ContainsFunc(p.Causes, func(c harm.Cause) bool { return c.Symptom.Class == harm.Failed && c.Share > harm.Majority })
 	}
+	isMissing := func(p Record) bool { return p.Kind == api.IncidentNoTraffic }
 	switch {
 	case s == nil || !s.IsWritten():
 		return fmt.Errorf("incident %s: %w", id, state.ErrNotFound)
-	case !s.Until.IsZero():
+	case !s.Until.IsZero() && (s.IsUnreported() || !slices.ContainsFunc(s.AllParts(), isMissing)):
 		return httpkit.Fail(http.StatusConflict, "incident %s has ended, so it has no level to declare usual", id)
 	case !s.OfTraffic() || s.Kind == api.IncidentBurn:
 		return httpkit.Fail(http.StatusConflict, "incident %s does not compare traffic with what is usual; silence it instead", id)
@@ -123,7 +125,10 @@ func (h *History) DeclareUsual(ctx context.Context, id string, e api.TimelineEnt
 		return err
 	}
 	declared := *s
-	declared.UsualSince = e.Time
+	declared.Declared = &api.IncidentDeclaration{By: e.Actor, At: e.Time}
+	if s.Until.IsZero() {
+		declared.UsualSince = e.Time
+	}
 	return h.put(ctx, declared, timelinesPrefix, timeline)
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
-	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
@@ -57,7 +56,7 @@ func Describe(all harm.Cluster, n Names, agent string) (api.Incident, Parts, har
 	endpoints := c.Endpoints()
 	in := api.Incident{Kind: lead.Kind(), Severity: api.Warning, Groups: all.Groups(), Backends: c.Backends(), Nodes: c.Nodes(), EndpointCount: len(endpoints)}
 	for _, e := range endpoints[:min(len(endpoints), harm.MaxListed)] {
-		in.Endpoints = append(in.Endpoints, api.IncidentEndpoint{Group: e.Group, Method: e.Method, Route: e.Route})
+		in.Endpoints = append(in.Endpoints, e.Endpoint())
 	}
 	if revisions := harm.Places(c, func(s harm.Subject) binnacle.Revision { return s.Revision }); len(revisions) == 1 {
 		in.Revision = revisions[0]
@@ -85,8 +84,7 @@ func Describe(all harm.Cluster, n Names, agent string) (api.Incident, Parts, har
 	switch in.Kind {
 	case api.IncidentSlow:
 		w.Subject = "Requests " + target
-		w.Present = "have been slow"
-		w.Past = "were slow"
+		w.Present, w.Past = verbsOf(api.HarmSlow)
 		if s.Share < harm.Majority {
 			w.Subject = quantity(s.Share) + " " + target
 		}
@@ -95,7 +93,7 @@ func Describe(all harm.Cluster, n Names, agent string) (api.Incident, Parts, har
 		w, in.Cause = silenceWording(c, s.Share, target)
 	default:
 		w.Subject = quantity(s.Share) + " " + target
-		w.Present, w.Past = verbs(lead)
+		w.Present, w.Past = verbsOf(lead.HarmKind())
 		w.Others = describeOthers(others, endpoints)
 		in.Cause = describeCause(lead, backends)
 	}
@@ -129,7 +127,7 @@ func describeOthers(others harm.Cluster, named []harm.Subject) Clause {
 		alike := slices.DeleteFunc(slices.Clone(others), func(f harm.Finding) bool { return f.Symptom.Class != others[i].Symptom.Class })
 		endpoints := slices.DeleteFunc(alike.Endpoints(), func(e harm.Subject) bool { return slices.Contains(named, e) })
 		if len(endpoints) > 0 {
-			present, past := verbs(&others[i])
+			present, past := verbsOf(others[i].HarmKind())
 			return Clause{"Requests to " + endpointNames(endpoints), present, past}
 		}
 	}
@@ -165,18 +163,21 @@ func (n Names) to(endpoints []harm.Subject, groups []binnacle.Group) string {
 	return "to " + endpointNames(endpoints)
 }
 
+// ofTo is to for the requests of some consumers, or of all for 0.
+func (n Names) ofTo(consumers int, endpoints []harm.Subject, groups []binnacle.Group) string {
+	whose := "of " + words.Agree(consumers, "one consumer", words.Plural(consumers, "consumer"))
+	switch {
+	case consumers == 0:
+		return n.to(endpoints, groups)
+	case len(endpoints) == 0 && !n.SeveralGroups: // The requests of a consumer that is locked out have no endpoints.
+		return whose
+	}
+	return whose + " " + n.to(endpoints, groups)
+}
+
 // target names the requests that a share is one of. where follows the time.
 func (n Names) target(c harm.Cluster, in *api.Incident, endpoints []harm.Subject) (target, where string) {
-	target = n.to(endpoints, in.Groups)
-	if consumers := len(harm.Places(c, func(s harm.Subject) string { return s.Consumer })); consumers > 0 {
-		whose := "of " + words.Agree(consumers, "one consumer", words.Plural(consumers, "consumer"))
-		// The requests of a consumer that is locked out have no endpoints.
-		if len(endpoints) == 0 && !n.SeveralGroups {
-			target = whose
-		} else {
-			target = whose + " " + target
-		}
-	}
+	target = n.ofTo(len(harm.Places(c, func(s harm.Subject) string { return s.Consumer })), endpoints, in.Groups)
 	var only []string
 	if in.Revision != 0 {
 		only = append(only, fmt.Sprintf("with revision %d", in.Revision))
@@ -225,27 +226,34 @@ func silenceWording(c harm.Cluster, share float64, target string) (w Parts, caus
 	return w, "there were about " + twoDigits(rate) + " per second before, and the gateways are still reporting"
 }
 
-// verbs say what clients have got. The class of a symptom only says how it is judged.
-func verbs(lead *harm.Finding) (present, past string) {
-	verb := lead.Symptom.Class
-	isDenial := verb == harm.Rejected || verb == harm.Refused
-	switch {
-	case verb == harm.Failed:
-		return "have " + Failed, Failed
-	case isDenial && lead.Symptom.Reason == reason.Incomplete:
-		verb = harm.Incomplete
-	case isDenial && lead.Result() == reason.Failed:
-		return "have " + Failed, Failed
-	case isDenial && lead.Result() == reason.ClientError:
-		return "have " + HadClientErrors, HadClientErrors
-	case verb == harm.Abandoned:
-		return "have gone unanswered", "went unanswered"
-	case verb == harm.Empty:
-		return "have had empty responses", "had empty responses"
-	case verb == harm.Refused:
-		verb = harm.Rejected
+// verbs has what happens to requests, in the present and the past, by the kind of their harm.
+var verbs = map[api.HarmKind][2]string{
+	api.HarmFailed:      {"have " + Failed, Failed},
+	api.HarmIncomplete:  {"have been incomplete", "were incomplete"},
+	api.HarmUnanswered:  {"have gone unanswered", "went unanswered"},
+	api.HarmRejected:    {"have been rejected", "were rejected"},
+	api.HarmClientError: {"have " + HadClientErrors, HadClientErrors},
+	api.HarmRedirected:  {"have been redirected", "were redirected"},
+	api.HarmEmpty:       {"have had empty responses", "had empty responses"},
+	api.HarmSlow:        {"have been slow", "were slow"},
+}
+
+func verbsOf(kind api.HarmKind) (present, past string) { return verbs[kind][0], verbs[kind][1] }
+
+// HarmKind returns the one that the sentence of an incident of some kind is about.
+func (w Parts) HarmKind(of api.IncidentKind) api.HarmKind {
+	switch of {
+	case api.IncidentNoTraffic:
+		return api.HarmMissing
+	case api.IncidentSlow:
+		return api.HarmSlow
 	}
-	return "have been " + string(verb), "were " + string(verb)
+	for kind, verb := range verbs {
+		if verb[1] == w.Past {
+			return kind
+		}
+	}
+	return api.HarmFailed
 }
 
 // Named lists up to maxNamed items in order of their names, and counts more.

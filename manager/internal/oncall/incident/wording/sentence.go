@@ -32,8 +32,6 @@ var pastTense = strings.NewReplacer(
 	"the manager refuses ", "the manager refused ",
 	"; binnacle senders says what to change", "",
 	"the objective allows ", "the objective allowed ",
-	" traced requests show", " traced requests showed",
-	" traced request show", " traced request showed", // Earlier versions have stored this.
 	"The errors begin ", "The errors began ",
 	"Errors also begin ", "Errors also began ",
 	"The delay begins ", "The delay began ",
@@ -47,8 +45,8 @@ var pastTense = strings.NewReplacer(
 	" waits for ", " waited for ",
 )
 
-// InTense returns a cause, or another part of a sentence, in the past tense if its incident has ended.
-func InTense(text string, in *api.Incident) string {
+// inTense returns a cause, or another part of a sentence, in the past tense if its incident has ended.
+func inTense(text string, in *api.Incident) string {
 	if in.Until.IsZero() {
 		return text
 	}
@@ -92,8 +90,8 @@ func (w Parts) Phrases(in *api.Incident, returned time.Time) []api.Phrase {
 	default:
 		list = append(list, api.Phrase{Text: " " + w.Past + " from "}, api.Phrase{Time: in.Since}, api.Phrase{Text: " to "}, api.Phrase{Time: in.Until})
 	}
-	cause := api.Phrase{Text: InTense(in.Cause, in), Link: in.Examples}
-	list = append(list, api.Phrase{Text: InTense(w.Where, in) + ": "}, cause, api.Phrase{Text: "."})
+	cause := api.Phrase{Text: inTense(in.Cause, in), Link: in.Examples}
+	list = append(list, api.Phrase{Text: inTense(w.Where, in) + ": "}, cause, api.Phrase{Text: "."})
 	if w.Others.Subject != "" {
 		verb := w.Others.Past
 		if in.Until.IsZero() {
@@ -105,7 +103,7 @@ func (w Parts) Phrases(in *api.Incident, returned time.Time) []api.Phrase {
 		list = append(list, api.Phrase{Text: " It first happened at "}, api.Phrase{Time: in.Since}, api.Phrase{Text: "."})
 	}
 	if text := api.OriginSentence(in.Origins); text != "" {
-		list = append(list, api.Phrase{Text: " " + InTense(text, in)})
+		list = append(list, api.Phrase{Text: " " + inTense(text, in)})
 	}
 	if w.Inexact {
 		list = append(list, api.Phrase{Text: " The times and figures may be inexact, because exports were lost or misdated."})

@@ -45,16 +45,26 @@ func quantity(share float64) string {
 	return fmt.Sprintf("About %.0f %% of requests", percentStep*math.Round(share*(100/percentStep)))
 }
 
-// Measured returns the subject of a sentence about some failures in some groups.
-func (n Names) Measured(m *failures.Result, groups []binnacle.Group) string {
+// Measured returns the subject of a sentence about some counted harm in some groups. consumers counts those to which
+// it is confined, and is 0 for all.
+func (n Names) Measured(m *failures.Result, kind api.HarmKind, consumers int, groups []binnacle.Group) string {
+	// A percentage of fewer requests would claim more than they show.
+	const fewRequests = 100
+
 	share := quantity(m.Share)
-	if m.IsLowerBound {
+	switch {
+	case kind == api.HarmSlow && m.Share >= harm.Majority:
+		share = "Requests"
+	case m.Share >= harm.AllShare:
+	case m.Part.Requests < fewRequests:
+		share = fmt.Sprintf("%.0f of %.0f requests", m.Part.Harmed, m.Part.Requests)
+	case m.IsLowerBound:
 		share = leastQuantity(m.Share)
 	}
 	if m.IsOfAdmitted {
 		share = strings.Replace(share, "requests", "admitted requests", 1)
 	}
-	return share + " " + n.to(subjectsOf(m.Endpoints), groups)
+	return share + " " + n.ofTo(consumers, subjectsOf(m.Endpoints), groups)
 }
 
 // subjectsOf leaves out the requests that have no route.
@@ -68,25 +78,11 @@ func subjectsOf(endpoints []api.IncidentEndpoint) (list []harm.Subject) {
 }
 
 // Estimated returns a subject for a share that the store has not confirmed.
-func Estimated(subject string, share float64) string {
-	if share >= nearlyAllWording {
-		return withQuantity(subject, "About 100 % of requests")
+func Estimated(subject string) string {
+	for _, certain := range []string{"All requests", "Nearly all requests"} {
+		if rest, isCertain := strings.CutPrefix(subject, certain); isCertain {
+			return "About 100 % of requests" + rest
+		}
 	}
-	return withQuantity(subject, quantity(share))
-}
-
-// WithShare returns a subject with another share.
-func WithShare(subject string, share float64, isLowerBound bool) string {
-	if isLowerBound {
-		return withQuantity(subject, leastQuantity(share))
-	}
-	return withQuantity(subject, quantity(share))
-}
-
-func withQuantity(subject, quantity string) string {
-	_, target, hasQuantity := strings.Cut(subject, " requests ")
-	if !hasQuantity {
-		return subject
-	}
-	return quantity + " " + target
+	return subject
 }

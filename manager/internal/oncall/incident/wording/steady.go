@@ -31,7 +31,7 @@ func (n Names) DescribeFailures(in api.Incident, f Failures) api.Incident {
 			backends = append(backends, r.Backend)
 		}
 	}
-	w := Parts{Subject: n.Measured(&f.Result, in.Groups), Present: "have " + Failed, Past: Failed, Advice: f.Advice}
+	w := Parts{Subject: n.Measured(&f.Result, api.HarmFailed, 0, in.Groups), Present: "have " + Failed, Past: Failed, Advice: f.Advice}
 	if f.OfCalls {
 		w.Subject = strings.Replace(w.Subject, "requests to", "backend calls of", 1)
 	}

@@ -1,10 +1,7 @@
-package incident
+package episodes
 
 import (
 	"cmp"
-	"context"
-	"errors"
-	"maps"
 	"net/http"
 	"slices"
 	"strconv"
@@ -18,43 +15,36 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 )
 
-// Traces are read in a loop of their own, so neither detection nor the first message waits for them.
-
 const (
-	// The pause between two analyses of an episode grows with its age, within these bounds.
-	leastPause, longestPause = 4 * time.Second, 30 * time.Second
-	// tracedAtOnce bounds the analyses of one tick, and traceWithin the time of each.
-	tracedAtOnce, traceWithin = 8, 20 * time.Second
 	// rivalAfter is how long traces must lead to another origin before it begins an episode.
 	rivalAfter = 15 * time.Second
+	// settleWithin is how long after the first origin another may still be of the same event.
+	settleWithin = 15 * time.Second
 )
 
-// A sighting is the result of one analysis.
-type sighting struct {
-	origins []api.IncidentOrigin
-	// newest is the time of its latest request, and next is when another analysis is due.
-	newest, next time.Time
+// A Sighting is the result of one analysis of traces.
+type Sighting struct {
+	Origins []api.IncidentOrigin
+	// Newest is the time of its latest request.
+	Newest time.Time
 }
 
-// A trail is what an episode remembers of its sightings.
+// A trail is what an episode remembers of its Sightings.
 type trail struct {
 	// newest, named and changed are the times of the last sighting, of the first origin and of the last change.
 	newest, named, changed time.Time
 	// rival is when the traces began to lead elsewhere, or zero.
-	rival moment
-	// pause is its last end, and resumed the return of its cause after that.
-	pause   moment
-	resumed time.Time
+	rival time.Time
+	// paused is its last end, and resumed the return of its cause after that.
+	paused, resumed time.Time
 }
 
-// inquire adds the inquiries about those episodes that can begin behind the gateway.
-func (in *incident) inquire(inquiries map[*episode]evidence.Inquiry) {
-	for _, e := range in.episodes {
-		if len(e.findings) == 0 {
-			continue
-		}
+// Inquiries returns those about the episodes that can begin behind the gateway, by their IDs.
+func (s *State) Inquiries() map[int]evidence.Inquiry {
+	inquiries := map[int]evidence.Inquiry{}
+	for in, e := range s.lasting() {
 		q := evidence.Inquiry{Since: timerange.Later(e.Since, e.trail.resumed), HealthyUntil: in.Since}
-		deciding := e.findings.Deciding()
+		deciding := e.own(e.findings).Deciding()
 		for rank := range evidence.MaxHarms { // the findings take turns
 			for i := range deciding {
 				if h, ok := harmAt(&deciding[i], rank); ok && len(q.Harms) < evidence.MaxHarms && !slices.Contains(q.Harms, h) {
@@ -63,9 +53,10 @@ func (in *incident) inquire(inquiries map[*episode]evidence.Inquiry) {
 			}
 		}
 		if len(q.Harms) > 0 {
-			inquiries[e] = q
+			inquiries[e.id] = q
 		}
 	}
+	return inquiries
 }
 
 // harmAt selects the requests of a finding at one of its endpoints, if backends can have harmed them.
@@ -95,75 +86,50 @@ func harmAt(f *harm.Finding, rank int) (h evidence.Harm, ok bool) {
 	return h, s.OfCall() || s.Class == harm.Abandoned || s.Reason == reason.BackendStatus
 }
 
-// trace answers the inquiries that have been due longest.
-func (w *Watcher) trace(ctx context.Context, now time.Time) (err error) {
-	// Traces are read less often as the episode ages, because its origin seldom changes.
-	const tracesPerAge = 15
-
-	inquiries := *w.inquiries.Load()
-	old := *w.sightings.Load()
-	all := map[*episode]sighting{}
-	for i, e := range slices.SortedFunc(maps.Keys(inquiries), func(a, b *episode) int { return old[a].next.Compare(old[b].next) }) {
-		all[e] = old[e]
-		if i >= tracedAtOnce || now.Before(old[e].next) {
-			continue
-		}
-		ctx, cancel := context.WithTimeout(ctx, traceWithin)
-		origins, newest, readErr := w.sources().Origins(ctx, inquiries[e], now)
-		cancel()
-		pause := min(max(now.Sub(inquiries[e].Since)/tracesPerAge, leastPause), longestPause)
-		all[e] = sighting{origins, newest, now.Add(pause)}
-		err = errors.Join(err, readErr)
-	}
-	w.sightings.Store(&all)
-	return err
-}
-
-// locate gives an episode the origins of its latest sighting. It returns the next episode if the traces
+// locate gives an episode the origins of its latest sighting. It begins the next episode if the traces
 // keep leading elsewhere.
-func (w *Watcher) locate(ctx context.Context, now time.Time, in *incident, e *episode) *episode {
-	got, t := (*w.sightings.Load())[e], &e.trail
-	if len(got.origins) == 0 || !got.newest.After(timerange.Later(t.newest, t.resumed)) {
-		return nil
+func (m *maker) locate(in *Incident, e *episode) {
+	got, t := m.Sightings[e.id], &e.trail
+	if len(got.Origins) == 0 || !got.Newest.After(timerange.Later(t.newest, t.resumed)) {
+		return
 	}
-	t.newest = got.newest
+	t.newest = got.Newest
 	had := api.CertainOrigins(e.Origins)
-	found := api.CertainOrigins(got.origins)
+	found := api.CertainOrigins(got.Origins)
 	known := slices.Concat(had, e.FormerOrigins)
-	young := got.newest.Sub(t.named) <= settleWithin
+	young := got.Newest.Sub(t.named) <= settleWithin
 	// Of two faults that began together, one may show a moment later.
 	if len(known) > 0 && !history.CoversOrigins(known, found) && (!young || !history.CoversOrigins(found, known)) {
-		if t.rival.at.IsZero() {
-			t.rival = moment{got.newest, e.worst, e.seen}
+		if t.rival.IsZero() {
+			t.rival = got.Newest
 		}
 		switch {
-		case got.newest.Sub(t.rival.at) < rivalAfter:
+		case got.Newest.Sub(t.rival) < rivalAfter:
 		case len(in.episodes) < maxEpisodes:
-			return w.handOver(ctx, now, in, e, got)
+			m.handOver(in, e, got)
 		default:
 			e.takeSighting(got)
 		}
-		return nil
+		return
 	}
-	t.rival = moment{}
-	switch settled := got.newest.Sub(t.changed) >= rewordEvery; {
+	t.rival = time.Time{}
+	switch settled := got.Newest.Sub(t.changed) >= rewordEvery; {
 	case len(had) == 0 && (len(found) > 0 || len(e.Origins) == 0):
-		t.named = got.newest
+		t.named = got.Newest
 		e.takeSighting(got)
 	case !history.CoversOrigins(found, had): // what is left after one has ended is no better explanation
-	case young, confined(found) > confined(had), settled && !slices.EqualFunc(got.origins, e.Origins, saysTheSame):
+	case young, confined(found) > confined(had), settled && !slices.EqualFunc(got.Origins, e.Origins, saysTheSame):
 		e.takeSighting(got)
 	}
-	return nil
 }
 
-func (e *episode) takeSighting(s sighting) {
-	if len(api.CertainOrigins(s.origins)) > 0 {
+func (e *episode) takeSighting(s Sighting) {
+	if len(api.CertainOrigins(s.Origins)) > 0 {
 		e.FormerOrigins = nil
 	}
-	e.trail.changed = s.newest
-	e.trail.rival = moment{}
-	e.SetOrigins(s.origins)
+	e.trail.changed = s.Newest
+	e.trail.rival = time.Time{}
+	e.SetOrigins(s.Origins)
 }
 
 // passOnOrigins gives the next episode the origins that were first seen after its start. It takes a minute to know
@@ -177,30 +143,30 @@ func (e *episode) passOnOrigins(next *episode) {
 	e.SetOrigins(nil)
 }
 
-// handOver ends an episode where its origin ended, and returns the episode of another.
-func (w *Watcher) handOver(ctx context.Context, now time.Time, in *incident, e *episode, s sighting) *episode {
-	end := e.trail.rival
-	end.at = timerange.Later(end.at.Truncate(harm.ExportInterval), e.Since.Add(harm.ExportInterval))
-	since := end.at
+// handOver ends an episode where its origin ended, and begins that of another.
+func (m *maker) handOver(in *Incident, e *episode, s Sighting) {
+	until := timerange.Later(e.trail.rival.Truncate(harm.ExportInterval), e.Since.Add(harm.ExportInterval))
+	since := until
 	if e.FormerOrigins != nil && !e.trail.resumed.IsZero() { // it only seemed to return
-		end, since = e.trail.pause, e.trail.resumed
+		until, since = e.trail.paused, e.trail.resumed
 		e.Returns--
+		e.Pauses = e.Pauses[:max(len(e.Pauses)-1, 0)]
 	}
-	next := w.splitAt(ctx, now, e, end, since)
-	next.Origins = s.origins
-	next.trail = trail{newest: s.newest, named: s.newest, changed: s.newest}
-	if slices.ContainsFunc(in.episodes, func(o *episode) bool {
-		return history.CoversOrigins(api.CertainOrigins(o.Origins), api.CertainOrigins(s.origins))
-	}) {
-		next.Announced = time.Time{}
-	}
-	return next
+	next := m.cut(in, e, until, since)
+	next.isNews = !slices.ContainsFunc(in.episodes, func(o *episode) bool {
+		return o != next && history.CoversOrigins(api.CertainOrigins(o.Origins), api.CertainOrigins(s.Origins))
+	})
+	next.trail = trail{newest: s.Newest, named: s.Newest, changed: s.Newest}
+	next.SetOrigins(s.Origins)
 }
 
 // agreeOnOrigins takes from the leader's record what this manager has not found, or found later.
 // A change of leader then repeats no message.
-func (in *incident) agreeOnOrigins(s *history.Stored) {
-	if s == nil || !s.Until.IsZero() || max(1, len(s.Parts)) != len(in.episodes) {
+func (in *Incident) agreeOnOrigins(s *history.Record) {
+	// Managers analyze the traces of an episode at least this often.
+	const longestPause = 30 * time.Second
+
+	if max(1, len(s.Parts)) != len(in.episodes) {
 		return
 	}
 	for i, p := range s.AllParts() {
