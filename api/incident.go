@@ -163,8 +163,10 @@ type IncidentEpisode struct {
 
 	Origins []IncidentOrigin `json:"origins,omitempty"`
 	// Backends has those that are to blame.
-	Backends []binnacle.BackendID `json:"backends,omitempty"`
-	Counts   HarmCounts           `json:"counts,omitempty"`
+	Backends      []binnacle.BackendID `json:"backends,omitempty"`
+	Endpoints     []IncidentEndpoint   `json:"endpoints,omitempty"`
+	EndpointCount int                  `json:"endpoint_count,omitempty"`
+	Counts        HarmCounts           `json:"counts,omitempty"`
 	// Failed counts the requests that were not served in full, and Slow those that were served late.
 	// Missing estimates those that did not arrive.
 	Failed  uint64 `json:"failed"`

@@ -15,6 +15,11 @@ func TestEachScene(t *testing.T) {
 	}
 }
 
+// TestSeveralFaults plays the first seeds that draw two or three.
+func TestSeveralFaults(t *testing.T) {
+	playTeams(t, uint64(len(scenes)), uint64(len(scenes)))
+}
+
 // TestMessageRegressions plays scenes that once had an untrue message.
 func TestMessageRegressions(t *testing.T) {
 	for name, c := range map[string]struct {

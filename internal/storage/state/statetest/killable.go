@@ -46,7 +46,7 @@ func openKillable(t testing.TB, contents func(state.Feed) *memory) *Killable {
 type killable struct {
 	*memory
 
-	dead atomic.Bool
+	dead, isFull atomic.Bool
 
 	commits    sync.Mutex // serializes commits and guards what follows
 	writesLeft int        // including the fatal one; 0 means no kill is planned
@@ -96,6 +96,9 @@ func (e *killable) Commit(ctx context.Context, conds []state.Cond, ops []state.O
 	if e.dead.Load() {
 		return 0, state.ErrClosed
 	}
+	if e.isFull.Load() && !state.IsUrgent(ctx) {
+		return 0, state.ErrReadOnly
+	}
 	version, err := e.memory.Commit(ctx, conds, ops)
 	if err != nil || e.writesLeft == 0 {
 		return version, err
@@ -106,3 +109,6 @@ func (e *killable) Commit(ctx context.Context, conds []state.Cond, ops []state.O
 	}
 	return version, nil
 }
+
+// FillDisk has the store refuse all writes that are not urgent.
+func (k *Killable) FillDisk() { k.engine.isFull.Store(true) }

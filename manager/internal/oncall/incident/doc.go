@@ -3,13 +3,11 @@
 //
 // A Watcher joins three packages, which share the types of package harm:
 //
-//  1. Package detector finds the causes of harm. screen.go leaves out those that are harmless or usual.
-//     unreported.go adds gateways that stop reporting, and burn.go objectives that burn fast.
-//  2. incident.go joins the causes that belong together, and episode.go puts them in order. Package wording writes
-//     their sentences. change.go adds the change before them, agent.go their user agent, and origin.go where their
-//     traces lead. figures.go reads their counts, times and shares from the store, with package failures.
-//  3. Package history records starts and ends in the control state, and detail.go adds their evidence. resume.go
-//     continues what it has as open.
+//  1. Package detector finds the causes of harm. screen.go leaves out those that are harmless or usual, and change.go
+//     adds the change before them. unreported.go finds gateways that stop reporting.
+//  2. Package episodes makes incidents of those findings. counter.go, tracer.go and tracedcause.go answer what it
+//     asks about traffic and traces. read.go, story.go and outages.go give its result to all who show it.
+//  3. Package history records starts and ends in the control state. keeper.go drives it, and detail.go adds evidence.
 //
 // Every manager of a group takes the first two steps. Only the leader takes the last.
 package incident

@@ -38,3 +38,25 @@ func TestAnIncidentIsRecordedOnceTheStateTakesWrites(t *testing.T) {
 		})
 	}
 }
+
+func TestAnIncidentThatEndsOnAFullDiskSurvivesARestart(t *testing.T) {
+	f := newFleet(t, 1, 2)
+	disk := statetest.NewKillable(t)
+	f.store = disk.Store
+	f.restart()
+	orders := f.route("/orders", 5)
+	f.hold(0, 2*time.Minute)
+
+	disk.FillDisk()
+	f.expectedErr = state.ErrReadOnly
+	var failed uint64
+	orders.fail = counting(&failed, status(500))
+	f.run(time.Minute)
+	orders.fail = nil
+	f.run(time.Minute)
+	f.restart()
+	f.hold(0, time.Minute)
+	if in := f.only(1); in.Requests != failed || in.Until.IsZero() || in.Ending != "" {
+		t.Errorf("got %+v; want a recovery after %d requests", in, failed)
+	}
+}

@@ -1,6 +1,7 @@
 package outages
 
 import (
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -51,6 +52,28 @@ func TestSumAgreesWithCountingSeconds(t *testing.T) {
 		}
 		if got := Sum(episodes, timerange.Span{Since: at(20), Until: at(seconds)}); got != want {
 			t.Fatalf("got %v; want %v for %+v", got, want, episodes)
+		}
+	}
+}
+
+func TestThePartsOfAnEpisodeHaveEachRequestOnce(t *testing.T) {
+	rng := rand.New(rand.NewPCG(3, 4))
+	for range 500 {
+		var e Episode
+		e.Counts = api.HarmCounts{api.HarmFailed: 1 + rng.Uint64N(300), api.HarmIncomplete: 1 + rng.Uint64N(9)}
+		left := e.Counts.Total()
+		for range 1 + rng.IntN(4) {
+			n := rng.Uint64N(left + 1)
+			left -= n
+			e.Endpoints, e.AtEndpoints = append(e.Endpoints, api.IncidentEndpoint{}), append(e.AtEndpoints, n)
+		}
+		e.EndpointCount = len(e.Endpoints) + rng.IntN(2)
+		var sum api.HarmCounts
+		for _, part := range e.ByEndpoint() {
+			sum = sum.Plus(part.Counts)
+		}
+		if !maps.Equal(sum, e.Counts) {
+			t.Fatalf("got %v from the parts; want %v", sum, e.Counts)
 		}
 	}
 }

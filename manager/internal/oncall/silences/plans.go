@@ -1,6 +1,7 @@
 package silences
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -140,6 +141,24 @@ func (s *Store) Held(harm *api.Incident, within timerange.Span) timerange.Spans 
 		}
 	}
 	return timerange.Union(held...)
+}
+
+// WithoutHeldNews returns the episodes of an incident. Those that a silence fits by themselves are no news for as
+// long as it holds, although it does not fit all of the incident.
+func (s *Store) WithoutHeldNews(in api.Incident) []api.IncidentEpisode {
+	episodes := slices.Clone(in.Episodes)
+	for i, e := range episodes {
+		if e.Announced.IsZero() || e.Groups != nil {
+			continue
+		}
+		in.Kind, in.Severity, in.Backends = e.Kind, e.Severity, e.Backends
+		in.Endpoints, in.EndpointCount = e.Endpoints, e.EndpointCount
+		lastSeen := cmp.Or(e.Until, time.Now())
+		if len(s.Held(&in, timerange.Span{Since: lastSeen, Until: lastSeen.Add(1)})) > 0 {
+			episodes[i].Announced = time.Time{}
+		}
+	}
+	return episodes
 }
 
 // subjectOfHarm returns a subject that has only what in says, and so stays the same after the incident has ended.

@@ -27,8 +27,8 @@ type cause struct {
 	gap lateHarm
 	// mayBeClump says that it may still be one of its backend's usual bursts.
 	mayBeClump bool
-	// These two are those of its finding. isReported says that it has had one.
-	isImminent, isOnCourse, isReported bool
+	// isImminent is that of its finding, and isReported says that it has had one.
+	isImminent, isReported bool
 	// isDown says that an endpoint's streak has made it critical.
 	isDown bool
 	// flooder is the consumer that has used up a shared limit, or nil.

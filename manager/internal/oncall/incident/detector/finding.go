@@ -26,7 +26,6 @@ func (c *cause) finding(g *group) harm.Finding {
 	f.MayBeCritical = !c.mayBeClump && c.injury(g) != nuisance
 	c.isReported = true
 	f.IsImminent = c.isImminent && !c.Critical
-	f.IsOnCourse = c.isOnCourse && f.MayBeCritical
 	if c.isServedAgain() {
 		f.CalmSince = timerange.Later(c.last, c.relapse)
 	}

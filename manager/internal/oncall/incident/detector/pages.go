@@ -145,7 +145,6 @@ func (c *cause) assess(g *group) {
 	}
 	hasOneReport := c.last.Sub(c.firstEnd) < harm.ExportInterval
 	c.isImminent = c.injury(g).pages(e.later(hasOneReport || e.share >= harm.Majority))
-	c.isOnCourse = c.isImminent && !hasOneReport
 	e = e.soon()
 	c.findFlooder()
 	if c.subjects[c.flooder] != nil {

@@ -101,8 +101,8 @@ func (m *maker) begin(in *Incident, f *harm.Finding) *episode {
 	}
 	e := &episode{id: m.nextID(), detected: m.Now}
 	for other, old := range m.all {
-		if other.Group == in.Group && old.hasSymptom(f) && old.isAt(f) && old.Until.Before(f.Until) {
-			e.floor = timerange.Later(e.floor, old.Until)
+		if other.Group == in.Group && old.hasSymptom(f) && old.isAt(f) && !old.lasts() && old.reached.Before(f.Until) {
+			e.floor = timerange.Later(e.floor, old.reached)
 		}
 	}
 	e.Since = timerange.Later(f.Beginning.Since, e.floor).UTC()

@@ -31,12 +31,7 @@ func (m *maker) describe(in *Incident, e *episode) {
 		got.Wording.Subject = wording.Estimated(got.Wording.Subject)
 	}
 	m.takeShare(e, &got)
-	got.Severity = e.severityAfter(got.Severity)
-	// Its first message has waited in vain, and would be followed by another in a moment.
-	hasWaited := in.IsImminent && m.Now.Sub(e.detected) >= imminentWithin
-	if hasWaited && slices.ContainsFunc(findings, func(f harm.Finding) bool { return f.IsOnCourse }) {
-		got.Severity = api.Critical
-	}
+	got.Severity = e.severityAfter(got.Severity, in.released.IsZero() || in.released.Equal(m.Now))
 	unknown := len(got.Endpoints) == 0 && len(e.Endpoints) > 0 && !e.worded.IsZero() // as after a restart
 	isWorse := got.Severity != e.Severity || got.Size.Exceeds(e.Size)
 	isDue := m.Now.Sub(e.worded) >= rewordEvery || m.Now.Equal(e.worded) || got.HasMoved(&e.Record) || got.Wording.Others != e.Wording.Others
@@ -84,11 +79,19 @@ func (e *episode) noteWorst(now time.Time) {
 // severityAfter returns the severity of an episode whose findings have some. It never falls, because that would
 // resolve its alert and fire another. The counts apply the table of critical harm to all its failures, of which each
 // finding has only a part, and to its own part of a finding that it shares.
-func (e *episode) severityAfter(found api.Severity) api.Severity {
+func (e *episode) severityAfter(found api.Severity, isUntold bool) api.Severity {
+	// Harm that has kept its pace for this long is judged by its next minute, if that saves a second message.
+	const steadyAfter = 50 * time.Second
+
 	got := &e.figures
+	requests, lasted := got.Unusual, got.Until.Sub(got.Since)
+	if isUntold && lasted >= steadyAfter && !got.MayHaveEnded() {
+		requests *= float64(lasted+time.Minute) / float64(lasted)
+		lasted += time.Minute
+	}
 	isFailure := e.kind() == api.HarmFailed
 	mayBeCritical := slices.ContainsFunc(e.findings, func(f harm.Finding) bool { return f.MayBeCritical && f.HarmKind() == api.HarmFailed })
-	isOverTable := e.isMeasured && detector.IsCritical(e.kind(), got.UnusualShare, got.usual, got.Unusual, got.Until.Sub(got.Since))
+	isOverTable := e.isMeasured && detector.IsCritical(e.kind(), got.UnusualShare, got.usual, requests, lasted)
 	isOwn := slices.ContainsFunc(e.findings, func(f harm.Finding) bool { return f.Critical && (!e.isShared || f.Within(e.has) == 1) })
 	if e.Severity == api.Critical || isOwn || (isOverTable && (found == api.Critical || (isFailure && mayBeCritical))) {
 		return api.Critical

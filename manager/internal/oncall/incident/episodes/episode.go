@@ -47,6 +47,8 @@ type episode struct {
 	figures figures
 	// isMeasured says that the figures have its requests, and isSettled that they are those of the history.
 	isMeasured, isSettled bool
+	// isUnproven says that its findings have ended without a recovery.
+	isUnproven bool
 	// isNews says that people are still to hear of it.
 	isNews bool
 	worded time.Time
@@ -234,7 +236,7 @@ func (m *maker) follow(in *Incident, e *episode) {
 	last := slices.MaxFunc(over, func(a, b harm.Finding) int { return a.Until.Compare(b.Until) })
 	e.close(e.reached)
 	e.recovered = m.Now
-	e.Ending = last.Ending
+	e.Ending, e.isUnproven = last.Ending, last.Ending != ""
 	if last.Accepted {
 		e.UsualSince = m.Now.UTC()
 	}

@@ -48,9 +48,9 @@ type Incident struct {
 	CalmSince time.Time
 
 	episodes []*episode
-	// closed is when it was found to have ended, or zero.
-	closed    time.Time
-	isExpired bool
+	// released is when its first message no longer had to wait, and closed when it was found to have ended.
+	released, closed time.Time
+	isExpired        bool
 	// hasOwnLinks says that its UserLinks come from the searches of this process.
 	hasOwnLinks bool
 }
@@ -84,7 +84,6 @@ func Make(before State, facts Facts) State {
 	for _, in := range m.Incidents {
 		m.followAllClear(in)
 	}
-	m.debug()
 	return m.State
 }
 

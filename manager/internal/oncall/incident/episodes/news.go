@@ -57,6 +57,9 @@ func (in *Incident) noteDoubts(now time.Time) {
 	isYoung := now.Sub(in.episodes[0].detected) < imminentWithin
 	in.IsImminent = isYoung && in.Severity == api.Warning &&
 		slices.ContainsFunc(findings, func(f harm.Finding) bool { return f.IsImminent })
+	if in.released.IsZero() && !in.IsImminent {
+		in.released = now
+	}
 	in.CalmSince = time.Time{}
 	for _, f := range findings {
 		if f.CalmSince.IsZero() {

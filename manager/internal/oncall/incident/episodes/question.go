@@ -215,7 +215,7 @@ func (e *episode) ceiling(now, lastLate time.Time) time.Time {
 	const lateTail = 2 * time.Minute
 
 	// After a restart, the detector has not seen the last harm, even if no request has followed it.
-	isOver := (e.Ending == "" || !e.resumed.IsZero()) && e.UsualSince.IsZero()
+	isOver := (!e.isUnproven || !e.resumed.IsZero()) && e.UsualSince.IsZero()
 	end := e.reachedIfEnded()
 	switch {
 	case e.lasts():

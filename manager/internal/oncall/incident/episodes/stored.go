@@ -21,7 +21,7 @@ func Resume(stored []*history.Stored, now time.Time, resume func(c harm.Cause, h
 		if !r.OfTraffic() || !isKnown || (!lasts && now.Sub(r.Until) > keptFor) {
 			continue
 		}
-		in := &Incident{Record: r.Record, Worst: r.Record, Serial: s.nextID(), IsPast: !lasts, closed: r.Until}
+		in := &Incident{Record: r.Record, Worst: r.Record, Serial: s.nextID(), IsPast: !lasts, released: r.Since, closed: r.Until}
 		in.IsUnconfirmed = len(r.Causes) > 0
 		s.Incidents = append(s.Incidents, in)
 		parts := r.AllParts()

@@ -49,8 +49,6 @@ type Finding struct {
 	MayBeCritical bool
 	// IsImminent says that it is not critical, but will be within BlockLength at its present pace.
 	IsImminent bool
-	// IsOnCourse says that several reports show that.
-	IsOnCourse bool
 	// CalmSince is the end of the latest report with harm, if a later one has served its endpoints.
 	CalmSince time.Time
 	// Reach is the part of its group's requests that it harms.

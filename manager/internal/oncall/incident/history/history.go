@@ -118,7 +118,9 @@ type entry struct {
 
 // isUrgent reports whether an entry may use the room that a full disk has left for revocations. Those are the starts
 // and the ends of the traffic's incidents, which the budgets bound.
-func (e entry) isUrgent() bool { return e.OfTraffic() && (e.kind != "" || !e.Until.IsZero()) }
+func (e entry) isUrgent() bool {
+	return e.OfTraffic() && (e.kind == events.IncidentStarted || !e.Until.IsZero())
+}
 
 // plan returns the entries that bring the archive up to date. current has the incidents that last and
 // those that have just ended, the oldest first. An open record that it lacks ends now, but one from

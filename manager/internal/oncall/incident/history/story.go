@@ -114,7 +114,7 @@ func (r *Record) SetEpisodes() {
 		e := api.IncidentEpisode{
 			Kind: p.Kind, Severity: p.Severity, Summary: p.Summary, Change: p.Change, Since: p.Since, Until: p.Until,
 			Cause: p.Cause, Reason: p.Reason, Origins: p.Origins, Rollout: p.Rollout, Ending: p.Ending, Announced: p.Announced,
-			Backends: p.Backends, Counts: p.CountsByKind(),
+			Backends: p.Backends, Endpoints: p.Endpoints, EndpointCount: p.EndpointCount, Counts: p.CountsByKind(),
 		}
 		e.Slow, e.Missing = e.Counts[api.HarmSlow], e.Counts[api.HarmMissing]
 		e.Failed = e.Counts.Total() - e.Slow - e.Missing
