@@ -36,6 +36,8 @@ type Search struct {
 	Bounds Period
 	// Usual is the share of the requests that look harmed at other times too.
 	Usual float64
+	// HasStrays says that a few requests well outside an outage can be those of a bot.
+	HasStrays bool
 	// Pauses are left out of the share, unless they have all of the harm.
 	Pauses []Period
 	// Blur is the result of the function Blur.
@@ -168,6 +170,8 @@ func (s *Search) CourseOf(steps []Step) (c Course) {
 		rounds = 3
 		// So many requests show that an endpoint was sound, however small the share of the harm is.
 		minEarlier = 20
+		// Strays are at most so many requests, or such a part of the harm.
+		maxStrays, strayShare = 3, 0.01
 	)
 
 	known := s.knownSpan(steps)
@@ -183,7 +187,13 @@ func (s *Search) CourseOf(steps []Step) (c Course) {
 	found = t.withEdges(steps, found, s.Blur)
 	if !s.IsWindow {
 		shown := trimmedBy(steps, known, func(step *Step) float64 { return step.Unusual })
-		found = found.union(cmp.Or(shown, trimmed(steps, known)))
+		all := found.union(cmp.Or(shown, trimmed(steps, known)))
+		stretch := unusualOf(steps[found.from:found.to])
+		outside := unusualOf(steps[all.from:all.to]).Harmed - stretch.Harmed
+		areStrays := stretch.Share() >= harm.Majority && outside <= max(maxStrays, strayShare*stretch.Harmed)
+		if !s.HasStrays || !areStrays {
+			found = all
+		}
 	}
 	if found.isEmpty() {
 		return Course{IsStartSure: true}

@@ -2,11 +2,13 @@ package episodes
 
 import (
 	"slices"
+	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/failures"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 )
@@ -128,16 +130,19 @@ func (m *maker) takeFigures(e *episode) {
 // takeBounds gives an episode the start and the end that the counts show, if those lie in further steps.
 func (m *maker) takeBounds(e *episode) {
 	got := &e.figures
+	// Findings can have begun or ended with a request that only looks like the harm.
+	isWhole := !got.lacksExports && e.resumed.IsZero() && e.isMeasured
+	isFarInside := func(by time.Duration) bool { return isWhole && by > got.blur/2+tally.Step && by <= failures.FirstLook }
 	end := e.reachedIfEnded()
 	if !e.lasts() {
-		if got.Until.After(end.Add(tally.Step - 1).Truncate(tally.Step)) {
+		if got.Until.After(end.Add(tally.Step-1).Truncate(tally.Step)) || (isFarInside(end.Sub(got.Until)) && e.Ending == "") {
 			end = got.Until
 		}
 		if !end.Equal(e.Until) {
 			e.End(end)
 		}
 	}
-	if !got.Since.Before(e.Since.Truncate(tally.Step)) {
+	if !got.Since.Before(e.Since.Truncate(tally.Step)) && !isFarInside(got.Since.Sub(e.Since)) {
 		return
 	}
 	e.Since = timerange.Later(got.Since, e.floor).UTC()

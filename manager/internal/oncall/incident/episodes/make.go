@@ -27,6 +27,8 @@ type State struct {
 	// Incidents has the oldest first.
 	Incidents []*Incident
 	lastID    int
+	// started is when the manager did.
+	started time.Time
 }
 
 // An Incident has the episodes that belong together.

@@ -85,7 +85,8 @@ func (m *maker) measure(cl *claim, c *Counted) figures {
 	got.isInexact = e.hasInexactEdge(c, during) || e.hasEndedUnseen()
 	got.lacksExports = len(e.gapsIn(c, failures.Period{Since: during.Since.Add(tally.Step), Until: during.Until.Add(tally.Step)}, losesRequests)) > 0
 	if e.lasts() {
-		v.findSplits(e, &got)
+		// One export makes up for the time in which the manager was away.
+		v.findSplits(e, &got, append(s.Pauses, failures.Period{Until: m.started.Add(c.Blur / 2)}))
 	} else {
 		v.lookBeyond(&s, &got, during.Until)
 	}

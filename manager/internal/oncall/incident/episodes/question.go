@@ -191,8 +191,12 @@ func (e *episode) search(now, lastLate time.Time) failures.Search {
 		Bounds:           failures.Period{Since: e.floor, Until: timerange.Earlier(e.ceiling(now, lastLate), now)},
 		Blur:             e.figures.blur,
 		IgnoresConverted: e.kind() == api.HarmFailed,
+		HasStrays:        e.hasClass(harm.Rejected) && e.kind() != api.HarmFailed && e.Returns == 0,
 	}
 	s.Bounds.Since = timerange.Later(e.floor, timerange.Earlier(e.Since, e.detected.Add(-longestLook)))
+	if lastExport := s.Known.Until.Add(s.Blur/2 + tally.Step); !e.lasts() && !e.Until.After(lastExport) {
+		s.Known.Until = timerange.Later(s.Known.Until, e.Until)
+	}
 	for _, p := range e.Pauses {
 		s.Pauses = append(s.Pauses, failures.Period(p))
 	}

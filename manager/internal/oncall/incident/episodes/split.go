@@ -23,8 +23,9 @@ type spread struct {
 	endpoints []api.IncidentEndpoint
 }
 
-// findSplits looks for a spread, and for a lasting rise of the share, since the last return of an episode.
-func (v view) findSplits(e *episode, got *figures) {
+// findSplits looks for a spread, and for a lasting rise of the share, since the last return of an episode and
+// the last time whose requests are spread evenly.
+func (v view) findSplits(e *episode, got *figures, pauses []failures.Period) {
 	const (
 		// Endpoints were spared if their share was this many times lower, and harm has risen with muchMore.
 		spared, muchMore = 10, 2.5
@@ -35,7 +36,10 @@ func (v view) findSplits(e *episode, got *figures) {
 	if got.Harmed == 0 || got.isInexact {
 		return
 	}
-	began := timerange.Later(got.Since, e.Returned)
+	began := got.Since
+	for _, p := range pauses {
+		began = timerange.Later(began, p.Until)
+	}
 	from, to := v.within(failures.Period{Since: began.Add(got.blur / 2), Until: got.Until})
 	hit := v.sumByEndpoint(failures.Period{Since: began, Until: got.Until}, "")
 	late := map[api.IncidentEndpoint]time.Time{}

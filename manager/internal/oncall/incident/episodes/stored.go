@@ -13,6 +13,7 @@ import (
 // Resume returns the state of a manager that starts, from the latest records of the history, the oldest first. resume
 // has the detector continue a cause that had harmed some requests when its record was written.
 func Resume(stored []*history.Stored, now time.Time, resume func(c harm.Cause, harmed float64, written time.Time) harm.Finding) (s State) {
+	s.started = now
 	resumed := map[history.Scope]harm.Finding{} // Episodes can share a cause.
 	for _, r := range stored {
 		lasts := r.Until.IsZero()

@@ -13,6 +13,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/alerting"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/report/words"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/failures"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
 )
@@ -98,7 +99,7 @@ func (r *Record) succeed(last *Record) *Record {
 // takeOver adds what only an earlier record of an incident has: what people have declared, and what another manager
 // has seen.
 func (r *Record) takeOver(old *Record) {
-	if r.Counted.IsZero() || old.Since.Before(r.Since) { // Only the count can show an earlier start.
+	if r.Counted.IsZero() || r.Since.Sub(old.Since) > failures.FirstLook { // Only the count can correct the start.
 		r.Since = old.Since
 	}
 	if r.Counted.IsZero() && old.Requests > r.Requests {
