@@ -1585,6 +1585,8 @@ export interface IncidentEpisode {
   origins?: IncidentOrigin[];
   /** `backends` has those that are to blame. */
   backends?: string[];
+  endpoints?: IncidentEndpoint[];
+  endpoint_count?: number;
   counts?: Record<string, number>;
   /** `failed` counts the requests that were not served in full, and `slow` those that were served late. `missing` estimates those that did not arrive. */
   failed: number;

@@ -18,6 +18,7 @@ const PAST = "from=1795300000&to=1795303600";
 
 const incident: Incident = {
   id: "7", title: evil, groups: ["default"], key: "k", kind: "failing", severity: "critical", summary: [{ text: evil, link: ENDPOINT }], since: iso(NOW - 60_000), cause: evil, requests: 1234,
+  counts: { failed: 1234 }, card: { cause: evil, requests: "1,234 requests" },
   consumer_count: 7, consumers: [{ name: evil, requests: 900 }], returns: 2,
   endpoints: [{ group: "default", method: "GET", route: "/account" }], backends: ["b:1"], nodes: ["n-1"],
   link: ENDPOINT, examples: "/requests?reason=unknown_key",
@@ -88,7 +89,8 @@ describe("during an incident", () => {
   test("its card has the origin, and nothing is said twice", () => {
     const sentence = ["All requests", " have failed", " on gw-1: ", "timeout", ".", " The errors begin in payments."].map((text) => ({ text }));
     const change = [{ text: " It began with a rollout." }];
-    const incidents = [{ ...incident, cause: "timeout", summary: sentence, change }];
+    const card = { cause: "on gw-1: timeout", findings: sentence.slice(-1) };
+    const incidents = [{ ...incident, cause: "timeout", summary: sentence, change, card }];
     const html = page("/", overview([node("n-1")], [], { health: { summary: [...sentence, ...change, ...summary], attention: [], incidents } }), NOW, admin);
     expect(html).toMatch(/on gw-1: timeout.*begin in payments.*with a rollout/);
     for (const text of ["timeout", "begin in payments", "with a rollout"]) expect(html.split(text)).toHaveLength(2);
@@ -96,7 +98,7 @@ describe("during an incident", () => {
     expect(oncePerIncident(events).map((e) => e.id)).toEqual([0, 1]);
   });
   test.each(["/", ENDPOINT])("%s has the count of the chart's moment", (path) => {
-    const data = Object.entries(answered(path, traffic(row))).map(([key, answer]) => [key, { ...(answer as object), incidents: [{ ...incident, requests: 700 }] }]);
+    const data = Object.entries(answered(path, traffic(row))).map(([key, answer]) => [key, { ...(answer as object), incidents: [{ ...incident, card: { requests: "700 requests" } }] }]);
     const html = page(path, o, NOW, admin, Object.fromEntries(data));
     expect(html).toMatch(/700\srequests/);
     expect(html).not.toContain("1,234");
@@ -107,12 +109,22 @@ describe("during an incident", () => {
     expect(offered({ ...viewer, rights: ["operator@other"] })).toEqual(["report"]);
   });
   test("its episodes are told in order, and its operators can declare it usual", () => {
-    const first = { kind: "failing", severity: "critical", summary: [{ text: evil }], since: iso(NOW - 60_000), failed: 177, slow: 0 };
-    const data = { "/v1/incidents/7": { ...incident, episodes: [first, { ...first, since: iso(NOW), severity: "warning", failed: 0, slow: 40 }] } };
+    const first = { kind: "failing", severity: "critical", summary: [{ text: evil }], since: iso(NOW - 60_000), counts: { failed: 177 } };
+    const data = { "/v1/incidents/7": { ...incident, episodes: [first, { ...first, since: iso(NOW), severity: "warning", counts: { slow: 40 } }] } };
     const html = page("/incidents/7", o, NOW, admin, data);
-    expect(html).toMatch(/data-testid="usual".*critical, 177 not served<.*warning, 40 slow</);
+    expect(html).toMatch(/data-testid="usual".*critical, failed requests: 177<.*warning, slow requests: 40</);
     expect(html).not.toContain("<img src=x");
     expect(tag(page("/incidents/7", o, NOW, viewer, data), "usual")).toBe("");
+  });
+  test("its page counts each kind apart", () => {
+    const data = { "/v1/incidents/7": { ...incident, counts: { slow: 160, failed: 80 }, at_least: true } };
+    expect(page("/incidents/7", o, NOW, admin, data)).toMatch(/Failed requests, at least.*>80<.*Slow requests, at least.*>160</);
+  });
+  test("missing traffic can be declared usual after its end, once", () => {
+    const ended = { ...incident, until: iso(NOW), counts: { missing: 900 } };
+    const offer = (i: object) => tag(page("/incidents/7", o, NOW, admin, { "/v1/incidents/7": i }), "usual") !== "";
+    const declared = { ...ended, declared: { by: "admin", at: iso(NOW) } };
+    expect([ended, declared, { ...ended, counts: { failed: 1 } }].map(offer)).toEqual([true, false, false]);
   });
   test("a mistyped matcher does not widen a silence", () => {
     expect(parseMatchers('group = "a b"\nnode!~gw.*\n')).toEqual([{ name: "group", op: "=", value: "a b" }, { name: "node", op: "!~", value: "gw.*" }]);

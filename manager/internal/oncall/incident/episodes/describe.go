@@ -34,7 +34,8 @@ func (m *maker) describe(in *Incident, e *episode) {
 	got.Severity = e.severityAfter(got.Severity, in.released.IsZero() || in.released.Equal(m.Now))
 	unknown := len(got.Endpoints) == 0 && len(e.Endpoints) > 0 && !e.worded.IsZero() // as after a restart
 	isWorse := got.Severity != e.Severity || got.Size.Exceeds(e.Size)
-	isDue := m.Now.Sub(e.worded) >= rewordEvery || m.Now.Equal(e.worded) || got.HasMoved(&e.Record) || got.Wording.Others != e.Wording.Others
+	hasMoved := got.HasMoved(&e.Record) || got.Wording.Others != e.Wording.Others
+	isDue := m.Now.Sub(e.worded) >= rewordEvery || m.Now.Equal(e.worded) || hasMoved
 	if !isWorse && (!isDue || unknown) {
 		return
 	}
@@ -63,7 +64,8 @@ func (e *episode) noteWorst(now time.Time) {
 	// What is left after some causes have ended is no better explanation.
 	isWhole := e.past.Requests() <= 0 || e.Size.Endpoints >= e.worst.Size.Endpoints || e.Severity != e.worst.Severity
 	// The leading reason is that of all its failures so far.
-	hasOtherReason := len(e.figures.Reasons) > 0 && e.Cause != e.worst.Cause && e.kind() == api.HarmFailed && e.Wording.Where == e.worst.Wording.Where
+	hasReasons := len(e.figures.Reasons) > 0 && e.kind() == api.HarmFailed
+	hasOtherReason := hasReasons && e.Cause != e.worst.Cause && e.Wording.Where == e.worst.Wording.Where
 	isSameMoment := len(e.former) > 0 && e.former[len(e.former)-1].at.Equal(now)
 	if !isSameMoment && !((e.Replaces(&e.worst) || hasOtherReason) && isWhole) {
 		return

@@ -155,6 +155,7 @@ func (m *maker) takeBounds(e *episode) {
 // hasShare reports whether the figures of an episode describe the requests that its sentence is about.
 func (e *episode) hasShare() bool {
 	got := &e.figures
-	hasAllEndpoints := got.shape.endpoints == len(e.endpoints) || e.isFinal(got.at) || !slices.ContainsFunc(e.endpoints.sorted(), func(at api.IncidentEndpoint) bool { return got.atEndpoints[at] == 0 })
+	isLeftOut := func(at api.IncidentEndpoint) bool { return got.atEndpoints[at] == 0 }
+	hasAllEndpoints := got.shape.endpoints == len(e.endpoints) || e.isFinal(got.at) || !slices.ContainsFunc(e.endpoints.sorted(), isLeftOut)
 	return e.isMeasured && got.Part.Harmed > 0 && got.shape.kind == e.kind() && hasAllEndpoints && e.Flooder == ""
 }

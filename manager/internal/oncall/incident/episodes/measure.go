@@ -83,7 +83,8 @@ func (m *maker) measure(cl *claim, c *Counted) figures {
 	}
 	e.countConsumers(&got, c)
 	got.isInexact = e.hasInexactEdge(c, during) || e.hasEndedUnseen()
-	got.lacksExports = len(e.gapsIn(c, failures.Period{Since: during.Since.Add(tally.Step), Until: during.Until.Add(tally.Step)}, losesRequests)) > 0
+	stepLater := failures.Period{Since: during.Since.Add(tally.Step), Until: during.Until.Add(tally.Step)}
+	got.lacksExports = len(e.gapsIn(c, stepLater, losesRequests)) > 0
 	if e.lasts() {
 		// One export makes up for the time in which the manager was away.
 		v.findSplits(e, &got, append(s.Pauses, failures.Period{Until: m.started.Add(c.Blur / 2)}))

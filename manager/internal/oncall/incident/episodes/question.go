@@ -41,7 +41,11 @@ type shape struct {
 }
 
 func (e *episode) shape() shape {
-	return shape{e.Since, e.reachedIfEnded(), len(e.endpoints), len(e.suspects), len(e.Scopes), e.kind(), e.confinement().name(), e.figures.looksFar}
+	return shape{
+		since: e.Since, until: e.reachedIfEnded(),
+		endpoints: len(e.endpoints), suspects: len(e.suspects), scopes: len(e.Scopes),
+		kind: e.kind(), confinement: e.confinement().name(), looksFar: e.figures.looksFar,
+	}
 }
 
 // IsSameAs reports whether an answer to an earlier question lacks only the requests that have come since.
@@ -134,11 +138,11 @@ func (q *Question) add(e *episode, until time.Time) {
 
 // answers reports whether the counted traffic has all that an episode needs.
 func (c *Counted) answers(e *episode) bool {
-	isAsked := func(at api.IncidentEndpoint) bool {
+	isLeftOut := func(at api.IncidentEndpoint) bool {
 		_, isFound := slices.BinarySearchFunc(c.Endpoints, at, compareEndpoints)
-		return isFound
+		return !isFound
 	}
-	hasEndpoints := c.Endpoints == nil || (!e.isEverywhere() && !slices.ContainsFunc(e.endpoints.sorted(), func(at api.IncidentEndpoint) bool { return !isAsked(at) }))
+	hasEndpoints := c.Endpoints == nil || (!e.isEverywhere() && !slices.ContainsFunc(e.endpoints.sorted(), isLeftOut))
 	hasKinds := (c.HasDurations || !e.hasClass(harm.Slow)) && (c.HasSuccesses || !(e.hasClass(harm.Empty) || e.hasClass(harm.Redirected)))
 	name := e.confinement().name()
 	return len(c.Steps) > 0 && !c.Edges[0].After(e.Since) && hasEndpoints && hasKinds && (name == "" || c.ConfinedSteps[name] != nil)
@@ -187,16 +191,13 @@ func (e *episode) search(now, lastLate time.Time) failures.Search {
 	const longestLook = 40 * time.Minute
 
 	s := failures.Search{
-		Known:            failures.Period{Since: e.Since, Until: e.reachedIfEnded()},
+		Known:            failures.Period{Since: e.Since, Until: timerange.Later(e.reachedIfEnded(), e.Until)},
 		Bounds:           failures.Period{Since: e.floor, Until: timerange.Earlier(e.ceiling(now, lastLate), now)},
 		Blur:             e.figures.blur,
 		IgnoresConverted: e.kind() == api.HarmFailed,
 		HasStrays:        e.hasClass(harm.Rejected) && e.kind() != api.HarmFailed && e.Returns == 0,
 	}
 	s.Bounds.Since = timerange.Later(e.floor, timerange.Earlier(e.Since, e.detected.Add(-longestLook)))
-	if lastExport := s.Known.Until.Add(s.Blur/2 + tally.Step); !e.lasts() && !e.Until.After(lastExport) {
-		s.Known.Until = timerange.Later(s.Known.Until, e.Until)
-	}
 	for _, p := range e.Pauses {
 		s.Pauses = append(s.Pauses, failures.Period(p))
 	}

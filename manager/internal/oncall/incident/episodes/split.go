@@ -67,7 +67,8 @@ func (v view) findSplits(e *episode, got *figures, pauses []failures.Period) {
 	maps.DeleteFunc(late, func(_ api.IncidentEndpoint, since time.Time) bool {
 		return since.Sub(began) <= harm.Together+got.blur/2
 	})
-	if staysSome := slices.ContainsFunc(got.Endpoints, func(at api.IncidentEndpoint) bool { return late[at].IsZero() }); staysSome && len(late) > 0 {
+	staysSome := slices.ContainsFunc(got.Endpoints, func(at api.IncidentEndpoint) bool { return late[at].IsZero() })
+	if staysSome && len(late) > 0 {
 		got.spread.since = slices.MinFunc(slices.Collect(maps.Values(late)), time.Time.Compare)
 		maps.DeleteFunc(late, func(_ api.IncidentEndpoint, since time.Time) bool { return since.Sub(got.spread.since) > got.blur })
 		got.spread.endpoints = slices.SortedFunc(maps.Keys(late), compareEndpoints)

@@ -123,9 +123,9 @@ func (m *maker) adoptKey(in *Incident) {
 			if r.IsUnreported() {
 				return silentGroup(r.SilentParts(), e.Group) != nil
 			}
-			isShared := func(at api.IncidentEndpoint) bool { return e.endpoints.has(at) }
 			hasSymptom := func(c harm.Cause) bool { return e.hasSymptom(&harm.Finding{Cause: c}) }
-			return r.Group == in.Group && (slices.ContainsFunc(r.Endpoints, isShared) || (len(r.Endpoints) == 0 && slices.ContainsFunc(r.Causes, hasSymptom)))
+			isAlike := len(r.Endpoints) == 0 && slices.ContainsFunc(r.Causes, hasSymptom)
+			return r.Group == in.Group && (isAlike || slices.ContainsFunc(r.Endpoints, e.endpoints.has))
 		})
 		if isSame && r.OfTraffic() && r.Until.IsZero() && r.IsUnreported() == in.IsUnreported() && !m.hasKey(key) {
 			in.Key, in.Group = key, r.Group
