@@ -28,8 +28,8 @@ type entry struct {
 	returnedGroups []api.IncidentEpisode
 	// companions are those of its story, while a chat has had no message.
 	companions []binnacle.Group
-	// announced counts the episodes of its incident that have been announced.
-	announced int
+	// episodes counts those of its incident, and announced those that have been announced.
+	episodes, announced int
 	// sentence is that of its incident at present, and lasting that of its latest episode that lasts.
 	sentence, lasting string
 	// keepsState is set unless the receiver is a chat.
@@ -42,6 +42,8 @@ type entry struct {
 
 	// heldUntil keeps an alert of the last run, or of another manager, firing until a rule confirms it.
 	heldUntil time.Time
+	// isReplaced says that another incident has the labels of its alert, and waits for its end.
+	isReplaced bool
 	// queued is when this manager first saw it fire.
 	queued time.Time
 	// muted is set while a silence or the receiver's filter excludes it.
@@ -73,6 +75,9 @@ type told struct {
 	News time.Time `json:"news,omitzero"`
 	// Episodes counts the announced episodes that it has heard of. Earlier versions have left it 0.
 	Episodes int `json:"episodes_told,omitempty"`
+	// Listed counts the episodes that a critical first message has had, and ListedAt is its time.
+	Listed   int       `json:"listed,omitempty"`
+	ListedAt time.Time `json:"listed_at,omitzero"`
 	// Origins has a line for the place of each origin that it has heard of since then.
 	Origins string `json:"origins,omitempty"`
 	// Pages counts the further alerts that an escalation and episodes have opened in PagerDuty.
@@ -236,6 +241,10 @@ func (n notice) taken(now time.Time) told {
 	t.GroupReturned = n.GroupReturned
 	if n.step == stepStart { // It has not heard of the groups that were back by then.
 		t.GroupReturned = now
+	}
+	t.Listed, t.ListedAt = n.Listed, n.ListedAt
+	if n.step == stepStart && !n.isNews() && n.Severity() == api.Critical {
+		t.Listed, t.ListedAt = n.episodes, now
 	}
 	severity, _ := n.says()
 	if n.step == stepStart || n.step == stepEscalation {

@@ -32,6 +32,7 @@ type trio struct {
 	managers []*Notifier
 	leader   atomic.Int32 // -1 is nobody
 	incident atomic.Pointer[api.Incident]
+	earlier  atomic.Pointer[api.Incident]
 	quiet    atomic.Pointer[time.Time] // the end of a silence
 }
 
@@ -53,19 +54,24 @@ func withTrio(t *testing.T, s Settings, test func(*trio)) {
 		for i := range int32(3) {
 			n, _ := start(t, Options{
 				Settings: s, Dir: t.TempDir(), Transport: g, Store: g.store, Labels: map[string]string{"cluster": "prod"},
-				Leads: func() bool { return g.leader.Load() == i },
-				Story: storyOf(func(a api.Alert) api.Incident {
-					if !alerting.IsIncidentRule(a.Name()) {
-						return api.Incident{}
-					}
-					return *g.incident.Load()
-				}),
+				Leads:    func() bool { return g.leader.Load() == i },
+				Story:    g.story,
 				Silenced: func(_ api.Alert, _ api.Incident, at time.Time) bool { return at.Before(*g.quiet.Load()) },
 			})
 			g.managers = append(g.managers, n)
 		}
 		test(g)
 	})
+}
+
+func (g *trio) story(a api.Alert, id string, _ func(binnacle.Group) bool) alerting.Story {
+	switch earlier := g.earlier.Load(); {
+	case !alerting.IsIncidentRule(a.Name()):
+		return alerting.Story{IsCovered: a.Redundant}
+	case earlier != nil && earlier.ID == id:
+		return alerting.Story{Incident: *earlier}
+	}
+	return alerting.Story{Incident: *g.incident.Load()}
 }
 
 func incidentAlert(rule, severity string) api.Alert {
@@ -371,6 +377,41 @@ func TestSmallerEpisodeNeverReplacesAPage(t *testing.T) {
 
 		later := api.IncidentEpisode{Severity: api.Warning, Summary: says("Others are slow."), Announced: time.Now()}
 		g.change(func(in *api.Incident) { in.Episodes = []api.IncidentEpisode{outage, slowness, later} })
+		g.want(time.Minute)
+	})
+}
+
+func TestAnEpisodeOfTheFirstPageDoesNotPageAgain(t *testing.T) {
+	withTrio(t, Settings{}, func(g *trio) {
+		episodes := []api.IncidentEpisode{{Severity: api.Critical}, {Severity: api.Warning}}
+		g.change(func(in *api.Incident) { in.Episodes = episodes })
+		g.fire(critical)
+		g.want(30*time.Second, "trigger critical")
+
+		worse := []api.IncidentEpisode{episodes[0], {Severity: api.Critical, Announced: time.Now()}}
+		g.change(func(in *api.Incident) { in.Episodes = worse })
+		g.want(30 * time.Second)
+
+		further := append(slices.Clip(worse), api.IncidentEpisode{Severity: api.Critical, Announced: time.Now()})
+		g.change(func(in *api.Incident) { in.Episodes = further })
+		g.want(30*time.Second, "/2trigger critical")
+	})
+}
+
+// After a restart, the next incident can have the labels of an alert whose end is still owed.
+func TestAnIncidentWithTheLabelsOfAnEarlierOnePages(t *testing.T) {
+	withTrio(t, Settings{}, func(g *trio) {
+		g.fire(critical)
+		g.want(time.Minute, "trigger critical")
+		g.change(ends)
+		g.want(10 * time.Minute)
+
+		g.earlier.Store(g.incident.Load())
+		g.incident.Store(&api.Incident{ID: "8", Since: time.Now()})
+		g.want(checkEvery+time.Second, "resolve critical")
+		g.fire(critical)
+		g.want(time.Minute, "prod/8trigger critical")
+		g.fire(critical)
 		g.want(time.Minute)
 	})
 }

@@ -86,6 +86,9 @@ func (r *receiver) due() (due []notice, soon bool) {
 	defer r.mu.Unlock()
 	for key, found := range entries {
 		e := r.queue[key]
+		if e != nil && found.isReplaced && e.open() {
+			e.Ended, e.isReplaced = cmp.Or(e.Ended, found.Ended), true
+		}
 		if e == nil || e.resolved() != found.resolved() || e.Severity() != found.Severity() {
 			continue // the update that changed it has asked for another round
 		}
@@ -135,6 +138,13 @@ func (r *receiver) lookUp(e *entry) {
 	e.hasPages = r.target.format == formatPagerDuty
 	a := r.asRaised(e.Alert) // Its labels are its key.
 	whole := r.storyOf(a, e)
+	if e.open() && alerting.IncidentOf(a) != "" && e.Incident.ID != "" && whole.ID != e.Incident.ID && r.opts.Story != nil {
+		ended := *e
+		ended.Ended, ended.isReplaced = time.Now(), true
+		if told := r.storyOf(a, &ended); !told.Until.IsZero() && whole.Since.After(told.Until) {
+			*e, whole = ended, told
+		}
+	}
 	if whole.Kind != "" || whole.ID != "" {
 		e.take(whole)
 	}

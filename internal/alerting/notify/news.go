@@ -22,8 +22,17 @@ func (e entry) hasNews() bool {
 // takeNews keeps the latest episode of an incident. It joins to that all others which last, and which the receiver
 // has not heard of, the worst first.
 func (e *entry) takeNews(in api.Incident) {
+	// An episode of the first message can be announced, or become critical, this much later.
+	const settlesWithin = 2 * time.Minute
+
+	in.Episodes = slices.Clone(in.Episodes)
+	for i := range min(e.Listed, len(in.Episodes)) {
+		if p := &in.Episodes[i]; p.Announced.Sub(e.ListedAt) < settlesWithin && p.Groups == nil {
+			p.Announced = time.Time{}
+		}
+	}
 	news := in.News()
-	e.announced = 0
+	e.episodes, e.announced = len(in.Episodes), 0
 	var untold []api.IncidentEpisode
 	for _, p := range in.Episodes {
 		if !p.Announced.IsZero() {

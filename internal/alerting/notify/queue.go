@@ -51,7 +51,7 @@ func (q queue) update(alerts []api.Alert, format string, now time.Time) (dropped
 	var resolved []string
 	for key, e := range q {
 		a, fires := firing[key]
-		fires = fires && !e.hasEased(a) && !e.isSucceededBy(groups[key])
+		fires = fires && !e.hasEased(a) && !e.isSucceededBy(groups[key]) && !(e.isReplaced && e.open())
 		switch {
 		case fires && !e.open() && !slices.Contains(groups[key], groupOf(e.Alert)): // What it was told is of another group.
 			*e = entry{Alert: a, told: told{Sent: e.Sent, Closed: e.Closed, Shared: e.Shared}, queued: now}

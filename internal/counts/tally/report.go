@@ -124,7 +124,9 @@ func (r *Report) Explain(sent Signals, calls func(binnacle.BackendID, string) bo
 		c.Reason, c.Derived = reason.OfResponse(c.Status, c.ErrorType, c.Route != ""), true
 		if derive && c.Reason != "" {
 			c.Reason = cmp.Or(r.likeliestCause(c, calls), c.Reason)
-			r.blame(c, calls)
+			if !r.blameEachCall(c) {
+				r.blame(c, calls)
+			}
 		}
 	}
 	for _, c := range r.counts[Incomplete] {
@@ -240,6 +242,28 @@ func (r *Report) likeliestCause(f Count, called func(binnacle.BackendID, string)
 		}
 	}
 	return best
+}
+
+// blameEachCall gives each of the failed responses f the reason of a call among the suspects of likeliestCause. It
+// reports false, and adds nothing, unless those have several reasons and are exactly as many.
+func (r *Report) blameEachCall(f Count) bool {
+	r.suspects = slices.DeleteFunc(r.suspects, func(c Count) bool {
+		return c.Reason == reason.ClientGaveUp || !reason.Explains(c.Status, f.Status)
+	})
+	var all float64
+	var hasOtherReason bool
+	for _, c := range r.suspects {
+		all += c.N
+		hasOtherReason = hasOtherReason || c.Reason != f.Reason
+	}
+	if !hasOtherReason || all != f.N {
+		return false
+	}
+	for _, c := range r.suspects {
+		f.Reason, f.Backend, f.N = c.Reason, c.Backend, c.N
+		r.Irregular = append(r.Irregular, f)
+	}
+	return true
 }
 
 // blame adds f to the results, divided among the backends whose calls failed for its reason.

@@ -30,3 +30,21 @@ func TestEachFailureIsBlamedOnce(t *testing.T) {
 		t.Errorf("got %v; want 100 failures, shared by the route's two backends", blamed)
 	}
 }
+
+func TestTwoHostsKeepTheirOwnReasons(t *testing.T) {
+	var r Report
+	hanging := Key{Route: "/a", Backend: "a", Outcome: binnacle.Error}
+	r.Add(Responses, Count{Key{Route: "/a", Status: 500, Outcome: binnacle.Error}, 25})
+	r.Add(Calls, Count{hanging, 15})
+	r.Add(StockTimeouts, Count{hanging, 15})
+	r.Add(Calls, Count{Key{Route: "/a", Backend: "b", Outcome: binnacle.Error}, 10})
+	r.Explain(0, func(binnacle.BackendID, string) bool { return true })
+	got := map[Key]float64{}
+	for _, c := range r.Irregular {
+		got[Key{Backend: c.Backend, Reason: c.Reason}] += c.N
+	}
+	want := map[Key]float64{{Backend: "a", Reason: reason.BackendTimeout}: 15, {Backend: "b", Reason: reason.NoResponse}: 10}
+	if !maps.Equal(got, want) {
+		t.Errorf("got %v; want %v", got, want)
+	}
+}

@@ -143,22 +143,35 @@ func (s *Store) Held(harm *api.Incident, within timerange.Span) timerange.Spans 
 	return timerange.Union(held...)
 }
 
-// WithoutHeldNews returns the episodes of an incident. Those that a silence fits by themselves are no news for as
-// long as it holds, although it does not fit all of the incident.
-func (s *Store) WithoutHeldNews(in api.Incident) []api.IncidentEpisode {
-	episodes := slices.Clone(in.Episodes)
-	for i, e := range episodes {
-		if e.Announced.IsZero() || e.Groups != nil {
-			continue
-		}
+// MarkHeld returns an incident for the receivers. Its episodes that a silence fits are no news, although the silence
+// does not fit all of it. If others last, its summary begins with those.
+func (s *Store) MarkHeld(whole api.Incident) api.Incident {
+	if len(whole.Episodes) <= 1 || whole.Episodes[0].Groups != nil {
+		return whole
+	}
+	var told, held []api.Phrase
+	whole.Episodes = slices.Clone(whole.Episodes)
+	for i, e := range whole.Episodes {
+		in := whole
 		in.Kind, in.Severity, in.Backends = e.Kind, e.Severity, e.Backends
 		in.Endpoints, in.EndpointCount = e.Endpoints, e.EndpointCount
 		lastSeen := cmp.Or(e.Until, time.Now())
-		if len(s.Held(&in, timerange.Span{Since: lastSeen, Until: lastSeen.Add(1)})) > 0 {
-			episodes[i].Announced = time.Time{}
+		isHeld := len(s.Held(&in, timerange.Span{Since: lastSeen, Until: lastSeen.Add(1)})) > 0
+		if isHeld {
+			whole.Episodes[i].Announced = time.Time{}
+		}
+		switch {
+		case !e.Until.IsZero():
+		case isHeld:
+			held = slices.Concat(held, []api.Phrase{{Text: " Silenced: "}}, e.Summary)
+		default:
+			told = slices.Concat(told, []api.Phrase{{Text: " "}}, e.Summary)
 		}
 	}
-	return episodes
+	if told != nil && held != nil {
+		whole.Summary = slices.Concat(told[1:], held)
+	}
+	return whole
 }
 
 // subjectOfHarm returns a subject that has only what in says, and so stays the same after the incident has ended.
