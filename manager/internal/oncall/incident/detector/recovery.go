@@ -1,6 +1,7 @@
 package detector
 
 import (
+	"cmp"
 	"math"
 	"net/http"
 	"slices"
@@ -124,7 +125,7 @@ func (c *cause) follow(g *group, now time.Time) {
 	}
 	c.over = c.over || c.hasOnlyUsualLeft(now, patience)
 	if c.over && c.isDeserted() {
-		c.ending = harm.EndingIdle
+		c.ending = cmp.Or(c.ending, harm.EndingUnproven)
 	}
 	isOfReplacedRevision := c.Place.Revision != 0 && c.Place.Revision != g.revision && !g.isMixed(now)
 	c.over = c.over || (isOfReplacedRevision && c.idle > harm.ReportDelay.Seconds())

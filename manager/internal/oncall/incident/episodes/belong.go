@@ -114,7 +114,8 @@ func (m *maker) begin(in *Incident, f *harm.Finding) *episode {
 	// People hear of one event once, unless another program turns out to be harmed after their message.
 	e.isNews = len(in.episodes) > 0 && !slices.ContainsFunc(in.episodes, func(old *episode) bool {
 		isOtherProgram := old.blamesHostOf(f) && !old.blames(f) && !old.isAt(f) && !f.Change.IsSame(old.change)
-		return old.beganWith(f) && (!isOtherProgram || old.detected.Equal(m.Now))
+		isToldAlone := (old.isNews || !old.Announced.IsZero()) && !old.isAt(f) && !f.Change.IsSame(old.change)
+		return old.beganWith(f) && !isToldAlone && (!isOtherProgram || old.detected.Equal(m.Now))
 	})
 	in.episodes = append(in.episodes, e)
 	return e

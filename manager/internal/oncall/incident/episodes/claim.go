@@ -28,8 +28,8 @@ type claim struct {
 const (
 	isInItsTime = 1 << (6 - iota)
 	isAtItsEndpoint
-	hasItsSymptom
 	hasItsKind
+	hasItsSymptom
 	hasItsBackend
 	hasCause // A burn has none.
 	mayHaveThem

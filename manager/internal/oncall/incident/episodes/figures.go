@@ -109,11 +109,14 @@ func (m *maker) takeFigures(e *episode) {
 	e.ConsumerCount = max(e.ConsumerCount, consumers)
 	e.Estimated = !e.isMeasured && e.Kind != api.IncidentBurn
 	e.AtLeast = got.lacksExports
-	switch isIdle := e.Ending == harm.EndingIdle || e.Ending == harm.EndingRejected; {
-	case isIdle && got.hasLaterRequests:
+	switch isIdle := slices.Contains([]string{harm.EndingIdle, harm.EndingRejected, harm.EndingUnproven}, e.Ending); {
+	case !isIdle:
+	case got.hasLaterRequests:
 		e.Ending = ""
-	case isIdle && got.hasLaterRejections:
+	case got.hasLaterRejections:
 		e.Ending = harm.EndingRejected
+	case e.isMeasured:
+		e.Ending = harm.EndingIdle
 	}
 	// Inexact steps cannot correct the times that the detector has seen.
 	if got.Harmed > 0 && !got.isInexact && got.shape.until.Equal(e.reachedIfEnded()) {

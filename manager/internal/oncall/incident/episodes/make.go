@@ -8,6 +8,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/alerting"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/wording"
@@ -138,7 +139,7 @@ func (s *State) lasting() iter.Seq2[*Incident, *episode] {
 // expire ends the alerts of the incidents that can no longer be reopened, and later forgets them.
 func (m *maker) expire() {
 	m.Incidents = slices.DeleteFunc(m.Incidents, func(in *Incident) bool {
-		if !in.isExpired && !in.closed.IsZero() && m.Now.Sub(in.closed) > reopenWithin && !m.isContinued(in) {
+		if !in.isExpired && !in.closed.IsZero() && m.Now.Sub(timerange.Later(in.closed, in.Until)) > reopenWithin && !m.isContinued(in) {
 			in.IsPast, in.isExpired = true, true
 			in.closed = m.Now.Add(-reopenWithin)
 		}

@@ -255,7 +255,7 @@ func (v view) lookBeyond(s *failures.Search, got *figures, end time.Time) {
 		if step.Since.Before(end) {
 			return
 		}
-		got.hasLaterRequests = got.hasLaterRequests || step.Requests > 0
+		got.hasLaterRequests = got.hasLaterRequests || step.Requests > step.Harmed
 		latest = latest.Plus(harm.Ratio{Requests: max(step.Requests, step.Unusual), Harmed: step.Unusual})
 		isOld := v.edges[len(v.edges)-1].Sub(step.Since) > goesOnWithin
 		if got.hasLaterRequests && (isOld || -latest.Evidence(min(got.Share, highestShare), usual) >= calmEvidence) {

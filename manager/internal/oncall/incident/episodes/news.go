@@ -98,7 +98,7 @@ func (m *maker) isContinued(in *Incident) bool {
 		isSameHarm := func(ended *episode) bool {
 			isAlike := e.kind() == api.HarmFailed || (e.kind() == ended.kind() && e.consumers() == ended.consumers())
 			isEarlier := !ended.lasts() && (e.lasts() || e.Until.After(ended.Until))
-			return isAlike && isEarlier && ended.Kind == api.IncidentFailing && ended.sharesEndpoint(e)
+			return isAlike && isEarlier && ended.Kind != api.IncidentNoTraffic && ended.sharesEndpoint(e)
 		}
 		if slices.ContainsFunc(in.episodes, isSameHarm) {
 			return true

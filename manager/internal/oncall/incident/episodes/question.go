@@ -216,7 +216,7 @@ func (e *episode) search(now, lastLate time.Time) failures.Search {
 // ceiling returns the latest end that the counts may give an episode. Its last requests can have a reason that the
 // detector has not followed, or arrive out of order.
 func (e *episode) ceiling(now, lastLate time.Time) time.Time {
-	// Those, and exports that arrive late, can move the end this far beyond the recovery that the detector has seen.
+	// Those, and exports that arrive late, can move the end this far at a time. So it follows failures that go on.
 	const lateTail = 2 * time.Minute
 
 	// After a restart, the detector has not seen the last harm, even if no request has followed it.
@@ -228,7 +228,7 @@ func (e *episode) ceiling(now, lastLate time.Time) time.Time {
 	case !isOver || e.recovered.IsZero():
 		return end
 	case !e.resumed.IsZero() || lastLate.After(end) || e.kind() == api.HarmFailed:
-		return timerange.Later(e.recovered, end).Add(lateTail)
+		return timerange.Later(e.recovered, e.Until).Add(lateTail)
 	}
 	// The detector can see the recovery before another replica has exported its last failures.
 	return timerange.Later(e.recovered, end.Add(e.figures.blur/2))

@@ -23,8 +23,8 @@ type spread struct {
 	endpoints []api.IncidentEndpoint
 }
 
-// findSplits looks for a spread, and for a lasting rise of the share, since the last return of an episode and
-// the last time whose requests are spread evenly.
+// findSplits looks for a spread, and for a lasting rise of the share, since the last return of an episode.
+// A rise must also follow some pauses, in which the store has spread the requests evenly.
 func (v view) findSplits(e *episode, got *figures, pauses []failures.Period) {
 	const (
 		// Endpoints were spared if their share was this many times lower, and harm has risen with muchMore.
@@ -36,10 +36,7 @@ func (v view) findSplits(e *episode, got *figures, pauses []failures.Period) {
 	if got.Harmed == 0 || got.isInexact {
 		return
 	}
-	began := got.Since
-	for _, p := range pauses {
-		began = timerange.Later(began, p.Until)
-	}
+	began := timerange.Later(got.Since, e.Returned)
 	from, to := v.within(failures.Period{Since: began.Add(got.blur / 2), Until: got.Until})
 	hit := v.sumByEndpoint(failures.Period{Since: began, Until: got.Until}, "")
 	late := map[api.IncidentEndpoint]time.Time{}
@@ -73,6 +70,10 @@ func (v view) findSplits(e *episode, got *figures, pauses []failures.Period) {
 		maps.DeleteFunc(late, func(_ api.IncidentEndpoint, since time.Time) bool { return since.Sub(got.spread.since) > got.blur })
 		got.spread.endpoints = slices.SortedFunc(maps.Keys(late), compareEndpoints)
 	}
+	for _, p := range pauses {
+		began = timerange.Later(began, p.Until)
+	}
+	clear(whole[:min(max(stepAt(v.edges, began.Add(got.blur/2))-from, 0), len(whole))])
 	// Failures come in clumps, so a rise needs twice the evidence of an alarm.
 	if i, _ := riseIn(whole, muchMore, 2*harm.AlarmEvidence); i > 0 {
 		if at := v.edges[from+i]; at.Sub(began) >= got.blur+harm.Together && got.Until.Sub(at) >= failures.LastingChange {

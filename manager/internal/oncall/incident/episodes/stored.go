@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/alerting"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/harm"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident/history"
 )
@@ -24,6 +25,9 @@ func Resume(stored []*history.Stored, now time.Time, resume func(c harm.Cause, h
 		}
 		in := &Incident{Record: r.Record, Worst: r.Record, Serial: s.nextID(), IsPast: !lasts, released: r.Since, closed: r.Until}
 		in.IsUnconfirmed = len(r.Causes) > 0
+		// Its failures may have gone on, and its all-clear must then wait.
+		isInDoubt := !lasts && r.AllClear.Before(r.Until) && r.Ending == "" && now.Sub(r.Until) < alerting.AllClearAfter(0)
+		in.IsPast = in.IsPast && !isInDoubt
 		s.Incidents = append(s.Incidents, in)
 		parts := r.AllParts()
 		if r.IsUnreported() {
@@ -32,6 +36,9 @@ func Resume(stored []*history.Stored, now time.Time, resume func(c harm.Cause, h
 		for _, p := range parts {
 			e := s.episodeFrom(p, r.Written)
 			in.episodes = append(in.episodes, e)
+			if isInDoubt && e.Until.Equal(r.Until) && e.kind() == api.HarmFailed && len(e.Endpoints) == e.EndpointCount {
+				e.isSettled, e.recovered = false, now
+			}
 			if !e.lasts() || r.IsUnreported() || r.Kind == api.IncidentBurn {
 				continue
 			}

@@ -8,6 +8,8 @@ const (
 	EndingUsual    = "The requests have not returned, but earlier days show that this level is usual at this time."
 	EndingIdle     = "No request has come since, so nothing shows that it has recovered."
 	EndingRejected = "The next requests were all rejected, so nothing showed that it had recovered."
+	// EndingUnproven is for harm whose endpoints may have had requests since.
+	EndingUnproven = "Nothing showed that its endpoints had recovered."
 	// EndingUnseen is for harm in a group that is no longer expected to report.
 	EndingUnseen     = "Its gateways no longer report, so nothing shows that it has recovered."
 	EndingRetired    = "The gateways have not returned: they were retired."
