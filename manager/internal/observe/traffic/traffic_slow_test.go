@@ -169,10 +169,10 @@ func checkFleet(t *testing.T, r Reader, begin time.Time) {
 			"edge GET /users/{id}: 180 0 0 map[200:180]"},
 		{"from before the first data", api.TrafficQuery{By: api.ByGroup}, -600, 840, `
 			edge: 984 96 120 map[401:120 500:96]; 120 unknown_key 401 [new] []; 96 connection_refused 500 [new] [orders:81]; 48 incomplete 200 [new] [orders:81]
-			: 756 252 84 map[401:84 500:252]; 252 ~backend_timeout 500 [stock] [items]; 84 ~token_invalid 401 [stock] []
+			: 756 252 84 map[401:84 500:252]; 168 ~backend_timeout 500 [stock] [items]; 84 ~no_response 500 [stock] [items]; 84 ~token_invalid 401 [stock] []
 			legacy: 84 84 0 map[500:84]; 84 ~tls 500 [old] [bank:81]`},
 		{"a KrakenD that restarts twice", api.TrafficQuery{By: api.ByEndpoint, Node: "stock", Method: "GET", Route: "/items/{id}"}, 300, 600,
-			"GET /items/{id}: 270 90 30 map[200:150 401:30 500:90]; 90 ~backend_timeout 500 [stock] [items]; 30 ~token_invalid 401 [stock] []"},
+			"GET /items/{id}: 270 90 30 map[200:150 401:30 500:90]; 60 ~backend_timeout 500 [stock] [items]; 30 ~no_response 500 [stock] [items]; 30 ~token_invalid 401 [stock] []"},
 		{"backends", api.TrafficQuery{By: api.ByBackend}, 240, 300, `
 			users:81: 66 0 0 map[]
 			items: 18 18 0 map[0:18]; 12 ~backend_timeout 0 [stock] [items]; 6 ~no_response 0 [stock] [items]
