@@ -2,6 +2,7 @@ package failures
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
@@ -298,11 +299,14 @@ func (t test) withEdges(steps []Step, p span, blur time.Duration) span {
 	}
 	reach := max(blur/2, tally.Step)
 	near := Period{steps[p.from].Since.Add(-reach), steps[p.to-1].Until.Add(reach)}
+	// A young manager has only guessed the usual share. Earlier steps can show that there are no look-alikes.
+	earlier := unusualOf(steps[:slices.IndexFunc(steps, func(step Step) bool { return step.Overlaps(near) })])
+	hasNoLookAlikes := t.usual <= rareShare && earlier.Harmed == 0 && earlier.Requests*rareShare >= 1
 	for i := range steps {
 		r := steps[i].unusual()
 		hasFewLookAlikes := t.usual <= rareShare && (t.usual-harm.BaseShare)*r.Requests <= rareCount
 		hasHarm := r.Above(t.usual) >= beginEvidence || (hasFewLookAlikes && r.Share() > harm.ClearRatio*t.usual)
-		if hasHarm && steps[i].Overlaps(near) {
+		if (hasHarm || (hasNoLookAlikes && r.Harmed > 0 && i < p.from)) && steps[i].Overlaps(near) {
 			p = p.union(span{i, i + 1})
 		}
 	}
