@@ -109,7 +109,7 @@ test-truth: ## Compare every count with the clients' log on fresh seeds: some te
 	scripts/go-test -count=1 -timeout 0 -skip TestMessagesAreTrue ./manager/internal/truth -truth.first $${SEED:-$$(date +%s)} -truth.seeds $(or $(SEEDS),200)
 
 .PHONY: test-messages
-test-messages: ## Compare every chat message with the clients' log on fresh seeds, as test-truth does. About one in a hundred fails, so no workflow has it.
+test-messages: ## Compare every chat message with the clients' log on fresh seeds, as test-truth does. A few in a hundred fail, so no workflow has it.
 	scripts/go-test -count=1 -timeout 0 -run TestMessagesAreTrue ./manager/internal/truth -truth.first $${SEED:-$$(date +%s)} -truth.seeds $(or $(SEEDS),200)
 
 .PHONY: test-neighbors
