@@ -17,8 +17,8 @@ type cause struct {
 
 	beginning harm.Beginning
 	absence   absenceState
-	// spread is when its harm began at its present place, and last is the end of the latest report with some.
-	spread, last time.Time
+	// last is the end of the latest report with its harm.
+	last time.Time
 	// relapse is the end of the latest report with harm during a recovery. It counts if it undoes the recovery.
 	relapse time.Time
 	// firstEnd is the end of the first report with harm.
@@ -97,7 +97,6 @@ func (c *cause) begin(s *harm.Symptom, now time.Time) {
 	c.usualAt = map[*profile]float64{}
 	c.beginning.Since = cmp.Or(c.beginning.Since, c.Onset.Add(-harm.ReportDelay))
 	c.beginning.Seen = timerange.Later(c.beginning.Seen, c.Onset)
-	c.spread = c.beginning.Since
 	c.forget()
 }
 

@@ -246,7 +246,6 @@ func (j *judge) blame(w *window, p part, onset, now time.Time) {
 	const unownedParts = 4
 
 	if heir := w.takeOver(p, now); heir != nil {
-		heir.spread = w.beginningAt(p).Since
 		return
 	}
 	if w.sum(p.place, withoutOwner) < w.sum(p.place, anyRow)/unownedParts {

@@ -12,7 +12,7 @@ import (
 
 func (c *cause) finding(g *group) harm.Finding {
 	f := harm.Finding{
-		Cause: c.Cause, ID: c.id, Beginning: c.beginning, Spread: c.spread, Until: cmp.Or(c.last, c.until),
+		Cause: c.Cause, ID: c.id, Beginning: c.beginning, Until: cmp.Or(c.last, c.until),
 		Harmed: c.harmed, Over: c.over, Accepted: c.accepted, Ending: c.ending,
 		EndpointShare: min(1, c.Share*c.concentration()), Consumers: map[string]float64{}, Status: c.status, Harmless: c.isHarmless(),
 	}

@@ -35,8 +35,8 @@ type Finding struct {
 	// ID tells its cause from all others of this process.
 	ID        int
 	Beginning Beginning
-	// Spread is when its harm began at its present place, and Until the end of the latest report with some.
-	Spread, Until time.Time
+	// Until is the end of the latest report with its harm.
+	Until time.Time
 	// Harmed counts its requests. Arrived counts those that have come during a silence.
 	Harmed, Arrived float64
 	// Over says that it has ended, and Accepted that it has done so by becoming usual.
