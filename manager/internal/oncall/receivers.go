@@ -22,8 +22,10 @@ func (s *Service) story(a api.Alert, id string, admits func(binnacle.Group) bool
 	}
 	story := s.Incidents.Story(a, in, admits)
 	story.IsCovered = story.IsCovered || s.fixed.Covers(a)
-	story.Incident = s.Silences.MarkHeld(story.Incident)
-	story.HasOwnSummary = s.Rules.HasOwnSummary(a.Name())
+	if alerting.IncidentOf(a) != "" {
+		story.Incident = s.Silences.MarkHeld(story.Incident)
+		story.HasOwnSummary = s.Rules.HasOwnSummary(a.Name())
+	}
 	return story
 }
 

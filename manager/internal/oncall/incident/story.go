@@ -53,7 +53,7 @@ func (w *Watcher) withKey(key string) *episodes.Incident {
 
 // partOf returns what an incident says of some groups. Only one of silent gateways can have other groups too.
 func (w *Watcher) partOf(in api.Incident, groups []binnacle.Group) api.Incident {
-	if len(groups) == len(in.Groups) {
+	if len(in.Groups) <= 1 || len(groups) == len(in.Groups) {
 		return in
 	}
 	for r := range w.records(in.Since, time.Time{}) {

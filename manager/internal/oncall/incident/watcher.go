@@ -212,8 +212,9 @@ func wake(loop chan<- struct{}) {
 // detect takes one tick, also if it returns an error of the store.
 func (w *Watcher) detect(ctx context.Context, now time.Time) error {
 	before := w.state.Load()
-	w.detector.Accept(harm.EndingDeclared, before.Declared(w.stored(before))...)
-	facts, err := w.gather(ctx, now, before)
+	facts := w.standingFacts(now, before)
+	w.detector.Accept(harm.EndingDeclared, before.Declared(facts.Stored)...)
+	err := w.addFindings(ctx, &facts)
 	state := w.settle(ctx, episodes.Make(*before, facts), facts)
 	w.state.Store(&state)
 	wake(w.counter.asked)
@@ -224,9 +225,9 @@ func (w *Watcher) detect(ctx context.Context, now time.Time) error {
 	return err
 }
 
-// gather returns the findings of a tick, and the answers that the other loops have found.
-func (w *Watcher) gather(ctx context.Context, now time.Time, before *episodes.State) (episodes.Facts, error) {
-	facts := w.standingFacts(now, before)
+// addFindings adds those of the detector, the budgets and the gateways to the facts of a tick.
+func (w *Watcher) addFindings(ctx context.Context, facts *episodes.Facts) error {
+	now := facts.Now
 	facts.HearsAll = w.o.Ready() && !w.o.CutOff()
 	var expected []senders.Reporting
 	if w.o.Gateways != nil {
@@ -249,13 +250,13 @@ func (w *Watcher) gather(ctx context.Context, now time.Time, before *episodes.St
 	if facts.HearsAll {
 		facts.Gateways, retireErr = w.gateways(ctx, now, expected)
 	}
-	return facts, errors.Join(err, screenErr, retireErr)
+	return errors.Join(err, screenErr, retireErr)
 }
 
-// standingFacts returns those that are no findings. Any goroutine may call it.
+// standingFacts returns those that are no findings: the history, and the answers that the other loops have found.
 func (w *Watcher) standingFacts(now time.Time, s *episodes.State) episodes.Facts {
 	facts := episodes.Facts{
-		Now: now, Counted: w.counter.answers(), LastLate: time.Unix(0, w.lastLate.Load()), Stored: w.stored(s), Names: w.groupNames(),
+		Now: now, Counted: w.counter.answers(), LastLate: time.Unix(0, w.lastLate.Load()), Stored: w.stored(s),
 		Unmanaged: map[binnacle.Group]bool{}, Looping: map[binnacle.Group]bool{},
 	}
 	facts.Sightings, facts.Agents, facts.Users = w.tracer.answers()
