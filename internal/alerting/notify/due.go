@@ -71,8 +71,8 @@ func (r *receiver) waiting() (n int) {
 // finished. soon is set if another message waits for its id, or for the incident of another group.
 func (r *receiver) due() (due []notice, soon bool) {
 	ro := r.opts.role() // first, since a manager that leads has all that its predecessor stored
-	stored, entries := r.merged()
-	for _, e := range entries {
+	v := r.merged()
+	for _, e := range v.entries {
 		r.lookUp(e)
 	}
 	now := time.Now()
@@ -84,7 +84,7 @@ func (r *receiver) due() (due []notice, soon bool) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for key, found := range entries {
+	for key, found := range v.entries {
 		e := r.queue[key]
 		if e != nil && found.isReplaced && e.open() {
 			e.Ended, e.isReplaced = cmp.Or(e.Ended, found.Ended), true
@@ -97,7 +97,7 @@ func (r *receiver) due() (due []notice, soon bool) {
 		e.allClear = found.allClear
 		e.returnedGroups = found.returnedGroups
 		next := e.next(r.target.format, r.opts.Repeat, now)
-		_, isStored := stored[key]
+		_, isStored := v.stored[key]
 		takesOver := ro.leads && !r.private(e) && now.Sub(r.followed) < settle
 		switch {
 		case next == "":

@@ -16,23 +16,31 @@ const (
 	keepUnknown = 7 * 24 * time.Hour
 )
 
-// merged brings the queue up to date with the control state. It returns the receiver's conversations
-// there, and a copy of the queue.
-func (r *receiver) merged() (stored map[string]entry, copied queue) {
-	stored, copied = map[string]entry{}, queue{}
-	for _, e := range r.storedEntries() {
-		key := keyOf(e.Alert, r.target.format)
-		if !r.private(&e) && !e.Sent.Before(stored[key].Sent) {
-			stored[key] = e
-		}
-	}
+// A view has a receiver's conversations, as the control state and its queue had them at one moment.
+type view struct {
+	// records are those of storedEntries, and stored has the latest of them by the keys of the queue.
+	records, stored map[string]entry
+	// entries is a copy of the queue.
+	entries queue
+}
+
+// merged brings the queue up to date with the control state, which it reads once. A follower that compared its queue
+// with a later state would delete what the leader has stored in between, and the leader would tell it again.
+func (r *receiver) merged() view {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.queue.merge(stored, time.Now())
-	for key, e := range r.queue {
-		copied[key] = new(*e)
+	v := view{records: r.storedEntries(), stored: map[string]entry{}, entries: queue{}}
+	for _, e := range v.records {
+		key := keyOf(e.Alert, r.target.format)
+		if !r.private(&e) && !e.Sent.Before(v.stored[key].Sent) {
+			v.stored[key] = e
+		}
 	}
-	return stored, copied
+	r.queue.merge(v.stored, time.Now())
+	for key, e := range r.queue {
+		v.entries[key] = new(*e)
+	}
+	return v
 }
 
 // storedEntries returns the receiver's conversations by their keys in the control state. Earlier versions have given
@@ -56,15 +64,15 @@ func (r *receiver) share(ctx context.Context) {
 	if r.told == nil {
 		return
 	}
-	_, entries := r.merged()
+	v := r.merged()
 	changes := map[string]*entry{}
-	for key, old := range r.storedEntries() {
-		e := entries[keyOf(old.Alert, r.target.format)]
+	for key, old := range v.records {
+		e := v.entries[keyOf(old.Alert, r.target.format)]
 		if e != nil && !e.Shared && (!r.private(e) || r.opts.role().leads) {
 			changes[key] = nil
 		}
 	}
-	for key, e := range entries {
+	for key, e := range v.entries {
 		if e.open() && !e.Shared && !r.private(e) {
 			changes[r.target.id()+"/"+key] = e
 		}

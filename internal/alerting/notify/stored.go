@@ -104,8 +104,7 @@ func (n *Notifier) IsOwedAnEnd(id string) bool {
 	if r == nil {
 		return false
 	}
-	_, entries := r.merged()
-	for _, e := range entries {
+	for _, e := range r.merged().entries {
 		if e.open() {
 			return true
 		}
