@@ -2,7 +2,6 @@ package manager
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"slices"
 
@@ -16,9 +15,8 @@ import (
 
 // incidentOptions connects the watcher to the traffic, the rollouts and the consumers.
 func (m *Manager) incidentOptions() incident.Options {
-	secret := sha256.Sum256(append([]byte("binnacle incidents "), m.authority.Key().Seed()...))
 	return incident.Options{
-		Secret: secret[:], Erased: m.consumers.Erased, Consumers: m.consumers.Names, Traffic: m.evidence(),
+		Secret: m.secretFor("incidents"), Erased: m.consumers.Erased, Consumers: m.consumers.Names, Traffic: m.evidence(),
 		Endpoints: func(ctx context.Context, g binnacle.Group, n binnacle.Revision) ([]api.Endpoint, error) {
 			_, config, err := m.rollout.Revision(ctx, g, n)
 			if err != nil {

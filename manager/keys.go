@@ -2,6 +2,7 @@ package manager
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"path/filepath"
 
@@ -46,4 +47,10 @@ func (o Options) keyEncrypter() func() ([]byte, error) {
 		}
 		return keys.Encrypt(recipients)
 	}
+}
+
+// secretFor derives a secret for one purpose from the cluster key, so all managers of a group have the same.
+func (m *Manager) secretFor(purpose string) []byte {
+	secret := sha256.Sum256(append([]byte("binnacle "+purpose+" "), m.authority.Key().Seed()...))
+	return secret[:]
 }

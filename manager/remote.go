@@ -258,5 +258,5 @@ func (m *Manager) traceStore() jaegerapi.Store {
 	if m.remotes.traces != nil {
 		shown.Store = m.remotes.traces
 	}
-	return shown
+	return m.pipeline.MaskedTraces(shown)
 }

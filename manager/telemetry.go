@@ -43,6 +43,7 @@ func (m *Manager) openTelemetry(ctx context.Context) error {
 		},
 		Receiver:      otlp.Options{MaxBytes: o.MaxRequestBytes, NodeOf: m.nodeOfProgram},
 		DiscardsSpans: o.TracesRetention == 0, KeepsCredentials: o.TracesKeepCredentials, UserHeader: o.UserHeader,
+		Secret:   m.secretFor("masked series"),
 		Grouping: senders.Grouping{Single: o.SingleUnmanagedGroup, Split: o.SplitUnmanagedGroup, Ephemeral: o.EphemeralEnvironments},
 
 		OpenRemote: m.extendStores, Observe: m.observeExport, Usage: m.consumers, Damaged: m.damaged,

@@ -6,10 +6,14 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// Fields of a Span and of its Status.
+// Fields of a Span, of its events and of its Status.
 const (
+	spanNameField      = 5
 	spanAttrsField     = 9
+	spanEventsField    = 11
 	spanStatusField    = 15
+	eventNameField     = 2
+	eventAttrsField    = 3
 	statusMessageField = 2
 	statusCodeField    = 3
 )
@@ -27,51 +31,46 @@ func (s *Span) AddAttrs(more ...Attr) {
 	}
 }
 
-// ReplaceAttrs gives s a copy of its attributes in which f has replaced values, and reports whether it has.
-// See ResourceSpans.Edited.
-func (s *Span) ReplaceAttrs(f func(Attr) (value string, replaces bool)) (changed bool) {
-	edited := make(PointAttrs, 0, len(s.Attrs))
-	for a := range s.Attrs.All() {
-		if value, replaces := f(a); replaces {
-			a = Attr{Key: a.Key, Value: StrValue(value)}
-			changed = true
-		}
-		edited = appendMessage(edited, spanAttrsField, a.message())
-	}
-	if changed {
-		s.Attrs = edited
-	}
-	return changed
-}
-
-// withEditedSpans returns a ResourceSpans message with the attributes and statuses of the scopes that were read from it.
+// withEditedSpans returns a ResourceSpans message with the names, attributes, events and statuses of the scopes that
+// were read from it.
 func withEditedSpans(resource []byte, scopes []ScopeSpans) []byte {
 	const childrenField = 2 // scope_spans, and spans
 
-	var c checker
-	var scope, span []byte
-	out := appendFieldsExcept(make([]byte, 0, len(resource)), resource, childrenField)
-	for w := (walk{b: resource}); len(scopes) > 0 && c.nextMessage(&w, childrenField); scopes = scopes[1:] {
-		scope = appendFieldsExcept(scope[:0], w.v, childrenField)
-		spans := scopes[0].Spans
-		for inner := (walk{b: w.v}); len(spans) > 0 && c.nextMessage(&inner, childrenField); spans = spans[1:] {
-			span = appendEditedSpan(span[:0], inner.v, &spans[0])
-			scope = appendMessage(scope, childrenField, span)
-		}
-		out = appendMessage(out, childrenField, scope)
-	}
-	return out
+	return appendWithChildren(make([]byte, 0, len(resource)), resource, childrenField, func(b, scope []byte) []byte {
+		spans := shift(&scopes).Spans
+		return appendWithChildren(b, scope, childrenField, func(b, span []byte) []byte {
+			return appendEditedSpan(b, span, shift(&spans))
+		})
+	})
 }
 
 func appendEditedSpan(b, raw []byte, s *Span) []byte {
 	var c checker
+	var event []byte
+	events := s.Events
 	for w := (walk{b: raw}); c.next(&w); {
-		if field := w.tag >> 3; field != spanAttrsField && field != spanStatusField {
+		switch w.tag >> 3 {
+		case spanNameField, spanAttrsField, spanStatusField:
+		case spanEventsField:
+			event = appendEditedEvent(event[:0], w.v, shift(&events))
+			b = appendMessage(b, spanEventsField, event)
+		default:
 			b = append(b, w.field()...)
 		}
 	}
+	b = appendMessage(b, spanNameField, []byte(s.Name))
 	status := appendMessage(nil, statusMessageField, []byte(s.Message))
 	status = protowire.AppendTag(status, statusCodeField, protowire.VarintType)
 	status = protowire.AppendVarint(status, uint64(s.Status))
 	return appendMessage(append(b, s.Attrs...), spanStatusField, status)
+}
+
+func appendEditedEvent(b, raw []byte, e *Event) []byte {
+	var c checker
+	for w := (walk{b: raw}); c.next(&w); {
+		if field := w.tag >> 3; field != eventNameField && field != eventAttrsField {
+			b = append(b, w.field()...)
+		}
+	}
+	return append(appendMessage(b, eventNameField, []byte(e.Name)), e.Attrs...)
 }

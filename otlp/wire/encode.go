@@ -23,6 +23,9 @@ func (m *Metrics) AppendRequest(b []byte) ([]byte, error) {
 		if res.filtered {
 			whole = withoutReservedPoints(whole)
 		}
+		if res.Edited {
+			whole = withEditedPoints(whole, res.Metrics)
+		}
 		b = appendMessage(b, 1, whole)
 	}
 	return b, nil
@@ -45,10 +48,14 @@ func (a *Attr) message() []byte {
 	if a.raw != nil {
 		return a.raw
 	}
-	value := protowire.AppendString(protowire.AppendTag(nil, 1, protowire.BytesType), a.Value.data)
-	if a.Value.Type == Bool {
-		const boolField = 2
-		value = protowire.AppendVarint(protowire.AppendTag(nil, boolField, protowire.VarintType), a.Value.num)
+	var value []byte
+	switch a.Value.Type {
+	case Bool:
+		value = protowire.AppendVarint([]byte{tagBool}, a.Value.num)
+	case Array:
+		value = []byte(a.Value.data)
+	default:
+		value = protowire.AppendString([]byte{tagString}, a.Value.data)
 	}
 	kv := protowire.AppendString(protowire.AppendTag(nil, 1, protowire.BytesType), a.Key)
 	return appendMessage(kv, 2, value)

@@ -26,7 +26,7 @@ type ResourceSpans struct {
 	desc []byte // of the Resource message in it
 	// filtered says that spans were taken out by RemoveReserved.
 	filtered bool
-	// Edited must be set by whoever changes the attributes or the status of a span, so that they are encoded.
+	// Edited must be set by whoever changes the name, attributes, events or status of a span, so that they are encoded.
 	Edited bool
 }
 

@@ -67,6 +67,8 @@ type Resource struct {
 	// empty until then.
 	Role  string
 	Group binnacle.Group
+	// Edited must be set by whoever changes the attributes of a point or an exemplar, so that they are encoded.
+	Edited bool
 
 	raw  []byte // of the ResourceMetrics message
 	desc []byte // of the Resource message in it

@@ -77,7 +77,7 @@ func (r rule) apply(text string) string {
 const minGenerated, minHyphenated = 20, 24
 
 // announcesID matches the end of a text that an id or a hash follows.
-var announcesID = regexp.MustCompile(`\b(?:id|(?:trace|span|node|request)_id|sha256|fingerprint|cluster_key|old_key|commit|commit_url)"?[=: ] ?"?$`)
+var announcesID = regexp.MustCompile(`\b(?:id|(?i:(?:trace|span|node|request)_?id)|sha256|fingerprint|cluster_key|old_key|commit|commit_url)"?[=: ] ?"?$`)
 
 // maskGenerated masks long words with digits, apart from ids and the names in references.
 func maskGenerated(text string) string {

@@ -97,12 +97,17 @@ func (m Masker) Text(text string) string { return m.Member("", text) }
 
 // Member is Text for the value of a JSON member. It keeps an id or a hash that the name announces.
 func (m Masker) Member(name, text string) string {
-	text = m.urls(m.Path(text))
-	text = applyRules(textRules, text, strings.ToLower(text))
+	text = m.quoted(text)
 	if announcesID.MatchString(name + "=") {
 		return text
 	}
 	return maskGenerated(text)
+}
+
+// quoted masks the secrets that a text has in a known form or under a telling name.
+func (m Masker) quoted(text string) string {
+	text = m.urls(m.Path(text))
+	return applyRules(textRules, text, strings.ToLower(text))
 }
 
 // Line is Text on one line of at most limit bytes, and an ellipsis if it was longer.

@@ -8,6 +8,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/ptrace"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/auth/redact"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/otlp/wire"
@@ -82,6 +83,7 @@ func (h *Hosts) Observe(res *wire.ResourceSpans) {
 
 func (h *Hosts) noteLocked(service string, call span) {
 	name := Host(call.address)
+	call.route = redact.Pattern(call.route) // as its label is, even if spans keep their credentials
 	known := h.hosts.get(serviceTarget{service, target{call.endpoint, call.route}})
 	if name == "" || name == known.name {
 		return

@@ -113,7 +113,7 @@ func (s *Store) resumeDelta(lbls labels.Labels, first *wire.Point, number bool) 
 // newestSample returns the time of a series' newest sample from a time on, or 0 if it has none.
 // The value of a histogram is 0.
 func (s *Store) newestSample(lbls labels.Labels, from int64) (t int64, v float64, err error) {
-	q, err := s.db.Querier(from, math.MaxInt64)
+	q, err := s.masked.Querier(from, math.MaxInt64)
 	if err != nil {
 		return 0, 0, err
 	}

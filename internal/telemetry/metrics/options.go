@@ -13,6 +13,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 	"github.com/binnacle-project/binnacle/internal/storage/damage"
 	"github.com/binnacle-project/binnacle/internal/storage/diskspace"
+	"github.com/binnacle-project/binnacle/internal/telemetry/masking"
 )
 
 // Forms in which explicit-bucket histograms are stored. Exponential histograms
@@ -42,6 +43,8 @@ type Options struct {
 	History time.Duration
 	// Declared names the services that count as gateways. It may be nil.
 	Declared dialect.Declared
+	// Masking masks the labels that earlier versions have stored. It may be nil.
+	Masking *masking.Series
 
 	// Discard makes WriteMetrics translate and check samples for a Tap, and store
 	// none. MaxSeries does not apply then; the limits of senders do.

@@ -36,7 +36,7 @@ func (q *queryable) Watch(ctx context.Context) (context.Context, querycache.Watc
 	if !tally.ReadsStore(ctx) {
 		return ctx, nil
 	}
-	w := &watch{q: q, appends: q.s.appends.Version(), blocks: blockIDs(q.db)}
+	w := &watch{q: q, appends: q.s.appends.Version(), blocks: blockIDs(q.s.db)}
 	if q.traffic != nil {
 		w.traffic = q.traffic.Store().Version()
 	}
@@ -54,7 +54,7 @@ func blockIDs(db *tsdb.DB) (all []ulid.ULID) {
 // changedFrom returns the oldest time that has changed in each store.
 func (w *watch) changedFrom() (inTSDB, inTraffic int64) {
 	inTSDB, inTraffic = w.q.s.appends.Since(w.appends), changes.None
-	if !slices.Equal(blockIDs(w.q.db), w.blocks) {
+	if !slices.Equal(blockIDs(w.q.s.db), w.blocks) {
 		inTSDB = changes.All
 	}
 	if w.q.traffic != nil {

@@ -11,7 +11,6 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
-	"github.com/prometheus/prometheus/tsdb"
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 	"github.com/prometheus/prometheus/util/annotations"
 
@@ -24,14 +23,14 @@ import (
 // hides the mark series. A selector that matches no mark goes straight to the TSDB.
 type repeatQuerier struct {
 	storage.Querier
-	db         *tsdb.DB
+	db         *maskedDB
 	mint, maxt int64
 
 	mu   sync.Mutex
 	wide storage.Querier // begins at earlier(mint); nil until it is needed
 }
 
-func newRepeatQuerier(db *tsdb.DB, mint, maxt int64) (*repeatQuerier, error) {
+func newRepeatQuerier(db *maskedDB, mint, maxt int64) (*repeatQuerier, error) {
 	inner, err := db.Querier(mint, maxt)
 	return &repeatQuerier{Querier: inner, db: db, mint: mint, maxt: maxt}, err
 }

@@ -49,6 +49,7 @@ type Store struct {
 	log       *slog.Logger
 	lock      *filelock.Lock
 	db        *tsdb.DB
+	masked    *maskedDB      // for all reads of series
 	traffic   *rowstore.DB   // nil without Options.History
 	views     *views.Querier // nil unless traffic has the gateways' series
 	attrSets  attrSetCache
@@ -115,6 +116,9 @@ func Open(o Options) (*Store, error) {
 	}
 	if err := s.leaveTheFuture(); err != nil {
 		return nil, errors.Join(fmt.Errorf("set aside the samples from the future in %s: %w", o.Dir, err), s.lock.Close())
+	}
+	if s.masked, err = newMaskedDB(s.db, o.Masking); err != nil {
+		return nil, errors.Join(fmt.Errorf("read the labels in %s: %w", o.Dir, err), s.db.Close(), s.lock.Close())
 	}
 	s.table.head = s.db.Head()
 	if s.db.Head().NumSeries() > 0 {

@@ -37,6 +37,7 @@ func (s *Store) openTraffic() (err error) {
 		Dir: filepath.Join(o.Dir, tally.StoreFolder), Retention: countedDetail, History: o.History,
 		MaxNames: countedNames, MaxExemplars: o.MaxExemplars, MaxSamples: o.Query.MaxSamples,
 		Rollups: views.Checkpointer{}, Aged: o.Aged, Damaged: o.Damaged, Log: s.log, Omissions: &s.omissions, Hosts: &s.hosts,
+		Masking: o.Masking,
 		Full: func() bool {
 			s.space.refresh()
 			return s.space.full.Load()

@@ -24,7 +24,7 @@ import (
 
 // eachLastChunk calls f with the newest chunk of each matching series from a time on.
 func (s *Store) eachLastChunk(from int64, matchers []*labels.Matcher, f func(labels.Labels, chunks.Meta)) {
-	q, err := s.db.ChunkQuerier(from, math.MaxInt64)
+	q, err := s.masked.ChunkQuerier(from, math.MaxInt64)
 	if err == nil {
 		set := q.Select(context.Background(), false, &storage.SelectHints{Start: from, End: math.MaxInt64, DisableTrimming: true}, matchers...)
 		for set.Next() {

@@ -130,9 +130,9 @@ func (q *queryable) Cutovers() [][2]int64 {
 // newest returns the time of the newest sample.
 func (q *queryable) newest() int64 {
 	if q.traffic == nil {
-		return q.db.Head().MaxTime()
+		return q.s.db.Head().MaxTime()
 	}
-	return max(q.db.Head().MaxTime(), q.traffic.Store().Newest()+time.Second.Milliseconds())
+	return max(q.s.db.Head().MaxTime(), q.traffic.Store().Newest()+time.Second.Milliseconds())
 }
 
 // trafficBounds adds the le values of the matching histograms of traffic to seen.

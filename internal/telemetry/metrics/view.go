@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/storage"
 )
@@ -44,6 +45,9 @@ func Complete(res *promql.Result) *promql.Result {
 	}
 	return res
 }
+
+// Masked returns the labels of a series in a remote engine as this store would show them.
+func (s *Store) Masked(ls labels.Labels) labels.Labels { return s.opts.Masking.Labels(ls) }
 
 // Oldest returns the time of the oldest sample, or the zero time without one.
 func (s *Store) Oldest() time.Time {

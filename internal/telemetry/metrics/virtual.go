@@ -9,7 +9,6 @@ import (
 
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
-	"github.com/prometheus/prometheus/tsdb"
 	"github.com/prometheus/prometheus/util/annotations"
 
 	"github.com/binnacle-project/binnacle/internal/telemetry/internal/traffic/views"
@@ -28,7 +27,7 @@ import (
 // queryable serves the store with virtual classic series.
 type queryable struct {
 	s       *Store
-	db      *tsdb.DB
+	db      *maskedDB
 	traffic *views.Querier // may be nil
 	meta    *metaStore
 	// cells bounds the bucket values that one selector may hold in memory.
@@ -36,7 +35,7 @@ type queryable struct {
 }
 
 func (s *Store) queryable() storage.SampleAndChunkQueryable {
-	return &queryable{s: s, db: s.db, traffic: s.views, meta: s.meta, cells: s.opts.Query.MaxSamples}
+	return &queryable{s: s, db: s.masked, traffic: s.views, meta: s.meta, cells: s.opts.Query.MaxSamples}
 }
 
 // Querier returns a querier over both kinds of series.

@@ -10,7 +10,6 @@ import (
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
-	"github.com/prometheus/prometheus/tsdb"
 	"github.com/prometheus/prometheus/tsdb/chunkenc"
 
 	"github.com/binnacle-project/binnacle/internal/telemetry/internal/traffic/rowstore"
@@ -20,13 +19,13 @@ import (
 // exemplarQueryable serves the exemplars of native histograms under the classic
 // names too.
 type exemplarQueryable struct {
-	db      *tsdb.DB
+	db      *maskedDB
 	traffic *views.Querier
 	meta    *metaStore
 }
 
 func (s *Store) exemplarQueryable() storage.ExemplarQueryable {
-	return exemplarQueryable{s.db, s.views, s.meta}
+	return exemplarQueryable{s.masked, s.views, s.meta}
 }
 
 // ExemplarQuerier returns a querier of the ring of exemplars.
@@ -45,7 +44,7 @@ func (q exemplarQueryable) ExemplarQuerier(ctx context.Context) (storage.Exempla
 type exemplarQuerier struct {
 	ctx     context.Context
 	inner   storage.ExemplarQuerier
-	db      *tsdb.DB
+	db      *maskedDB
 	traffic *views.Querier
 	meta    *metaStore
 }

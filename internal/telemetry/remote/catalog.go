@@ -14,6 +14,8 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/util/annotations"
+
+	"github.com/binnacle-project/binnacle/internal/telemetry/masking"
 )
 
 // holds reports whether the embedded store has everything from a time (Unix ms) on.
@@ -92,7 +94,12 @@ func (l lister) LabelNames(ctx context.Context, hints *storage.LabelHints, match
 
 func (l lister) LabelValues(ctx context.Context, name string, hints *storage.LabelHints, matchers ...*labels.Matcher) ([]string, annotations.Annotations, error) {
 	// The escaped name has no dot or slash, so it cannot lead to another path.
-	return l.names(ctx, "api/v1/label/"+model.EscapeName(name, model.ValueEncodingEscaping)+"/values", hints, matchers)
+	values, warnings, err := l.names(ctx, "api/v1/label/"+model.EscapeName(name, model.ValueEncodingEscaping)+"/values", hints, matchers)
+	for i, value := range values {
+		values[i] = masking.Label(name, value)
+	}
+	slices.Sort(values)
+	return slices.Compact(values), warnings, err
 }
 
 func (l lister) Select(ctx context.Context, _ bool, hints *storage.SelectHints, matchers ...*labels.Matcher) storage.SeriesSet {
@@ -105,7 +112,7 @@ func (l lister) Select(ctx context.Context, _ bool, hints *storage.SelectHints, 
 	}
 	set := &labelSets{warnings: warnings}
 	for _, ls := range found {
-		b := labels.NewBuilder(labelsOf(ls)).Del(termLabel)
+		b := labels.NewBuilder(l.m.o.Store.Masked(labelsOf(ls))).Del(termLabel)
 		for _, m := range matchers {
 			if m.Name == model.MetricNameLabel && m.Type == labels.MatchEqual {
 				b.Set(m.Name, m.Value) // it may have been found in its other form
@@ -174,7 +181,7 @@ func (e exemplars) Select(start, end int64, selectors ...[]*labels.Matcher) ([]e
 		}
 	}](e.ctx, e.m.client, "api/v1/query_exemplars", form)
 	for _, s := range found {
-		r := exemplar.QueryResult{SeriesLabels: labelsOf(s.SeriesLabels)}
+		r := exemplar.QueryResult{SeriesLabels: e.m.o.Store.Masked(labelsOf(s.SeriesLabels))}
 		for _, x := range s.Exemplars {
 			r.Exemplars = append(r.Exemplars, exemplar.Exemplar{Labels: labelsOf(x.Labels), Value: float64(x.Value), Ts: int64(x.Timestamp), HasTs: true})
 		}

@@ -136,7 +136,22 @@ func (m *Metrics) fetch(ctx context.Context, query string, s steps) *promql.Resu
 	if err != nil {
 		return &promql.Result{Err: fmt.Errorf("%w: %w", ErrUnavailable, err)}
 	}
+	m.mask(v)
 	return &promql.Result{Value: v, Warnings: warnings}
+}
+
+// mask masks the labels that earlier versions have forwarded.
+func (m *Metrics) mask(v parser.Value) {
+	switch v := v.(type) {
+	case promql.Vector:
+		for i := range v {
+			v[i].Metric = m.o.Store.Masked(v[i].Metric)
+		}
+	case promql.Matrix:
+		for i := range v {
+			v[i].Metric = m.o.Store.Masked(v[i].Metric)
+		}
+	}
 }
 
 func seconds(ms int64) string { return strconv.FormatFloat(float64(ms)/1e3, 'f', -1, 64) }

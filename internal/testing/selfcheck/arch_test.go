@@ -41,7 +41,7 @@ var layers = [][]string{
 		"internal/auth/credentials", "internal/counts/krakend", "internal/counts/meaning", "internal/counts/services",
 		"internal/counts/sparse", "internal/counts/topclients", "internal/logs/nodelog", "internal/report/findings",
 		"internal/report/postmortem", "internal/report/results", "internal/report/sheet", "internal/schema/krakendfile",
-		"internal/schema/openapi", "internal/storage/mirror",
+		"internal/schema/openapi", "internal/storage/mirror", "internal/telemetry/masking",
 	},
 	{"api", "internal/storage/state", "otlp/wire"},
 	{"internal"}, // shared helpers; one that needs more than the root is listed in a higher layer

@@ -17,6 +17,7 @@ import (
 	"os"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -35,6 +36,7 @@ import (
 	v1 "github.com/prometheus/prometheus/web/api/v1"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/telemetry/masking"
 )
 
 // Options holds the API's data sources.
@@ -137,7 +139,15 @@ func (a adminStats) Delete(context.Context, int64, int64, ...*labels.Matcher) er
 }
 func (a adminStats) Snapshot(string, bool) error { return errNoAdmin }
 func (a adminStats) Stats(byLabel string, limit int) (*tsdb.Stats, error) {
-	return a.db.Head().Stats(byLabel, limit), nil
+	stats := a.db.Head().Stats(byLabel, limit)
+	postings := *stats.IndexPostingStats // The TSDB caches it.
+	postings.LabelValuePairsStats = slices.Clone(postings.LabelValuePairsStats)
+	for i, pair := range postings.LabelValuePairsStats {
+		name, value, _ := strings.Cut(pair.Name, "=")
+		postings.LabelValuePairsStats[i].Name = name + "=" + masking.Label(name, value)
+	}
+	stats.IndexPostingStats = &postings
+	return stats, nil
 }
 func (a adminStats) WALReplayStatus() (tsdb.WALReplayStatus, error) {
 	return tsdb.WALReplayStatus{}, nil // the store answers only after the replay

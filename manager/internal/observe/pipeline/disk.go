@@ -76,6 +76,7 @@ func newDiskGuard(p *Pipeline) *diskGuard {
 // WriteMetrics implements otlp.Sink. It rejects the points of other services for good, because a Collector
 // that retried them would hold up the counts in its queue.
 func (g *diskGuard) WriteMetrics(ctx context.Context, o binnacle.Origin, md *wire.Metrics) (otlp.Result, error) {
+	g.p.series.Metrics(md)
 	next := g.p.o.Replication
 	isOwn := !o.Peer.IsValid()
 	if o.Managed || isOwn || !g.metrics.isLow() || g.p.Metrics.ReadOnly() {

@@ -1,7 +1,7 @@
 // Package pipeline assembles the way of telemetry through a manager, for package manager and for the test that
 // compares all counts with the clients' log:
 //
-//	receiver → disk.go → spans.go → replication → intake → senders → stores → live activity → incidents
+//	receiver → disk.go → masking and spans.go → replication → intake → senders → stores → live activity → incidents
 //
 // It also says how fresh the counts are (freshness.go). Listeners, tokens and remote engines are left to its caller.
 package pipeline
@@ -26,6 +26,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/storage/damage"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/internal/telemetry/activity"
+	"github.com/binnacle-project/binnacle/internal/telemetry/masking"
 	"github.com/binnacle-project/binnacle/internal/telemetry/metrics"
 	"github.com/binnacle-project/binnacle/internal/telemetry/traces"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
@@ -56,6 +57,8 @@ type Options struct {
 	DiscardsSpans bool
 	// KeepsCredentials turns the masking of spans off.
 	KeepsCredentials bool
+	// Secret is the first key for masked series. The managers of a group need the same.
+	Secret []byte
 	// UserHeader names the user of a stock KrakenD's request, or is empty.
 	UserHeader string
 	Grouping   senders.Grouping
@@ -102,6 +105,7 @@ type Pipeline struct {
 	opened     time.Time
 	resumed    map[binnacle.NodeID]activity.Sender // as they were when it opened
 	disk       *diskGuard
+	series     *masking.Series
 	stockSpans krakend.Spans
 	incidents  atomic.Pointer[incident.Watcher] // nil until OpenIncidents
 	closers    []func() error
@@ -115,6 +119,9 @@ func Open(ctx context.Context, o Options) (_ *Pipeline, err error) {
 			err = errors.Join(err, p.Close())
 		}
 	}()
+	if err := p.openMasking(ctx); err != nil {
+		return nil, err
+	}
 	if err := p.openStores(); err != nil {
 		return nil, err
 	}
@@ -168,6 +175,7 @@ func Open(ctx context.Context, o Options) (_ *Pipeline, err error) {
 func (p *Pipeline) openStores() (err error) {
 	m := &p.o.MetricsStore
 	m.Dir = filepath.Join(p.o.DataDir, "metrics")
+	m.Masking = p.series
 	m.DiskUsage = p.o.DiskUsage
 	m.Events = p.o.Events
 	m.ReadmittedAt = p.o.Registry.ReadmittedAt
@@ -200,14 +208,14 @@ func (p *Pipeline) connect(remote Remote) {
 		own = remote.Forward(local)
 	}
 	p.o.Replication.Attach(replication.Stores{
-		Own: p.Intake.Sink(own), Local: p.Intake.Sink(local),
+		Own: p.Intake.Sink(own), Local: p.maskingFirst(p.Intake.Sink(local)),
 		Metrics: p.Metrics, Traces: p.Traces, Activity: p.Activity, Usage: p.o.Usage,
 		Files: append(remote.Files, senderNamesFile),
 	})
 	r := p.o.Receiver
 	r.Sink = p.disk
 	r.Backlog = remote.Backlog
-	r.Logs = p.Senders.Logs(remote.Logs)
+	r.Logs = p.Senders.Logs(maskingLogs(remote.Logs))
 	r.Refused = p.noteRefusal
 	r.Sync = p.Metrics.SyncTraffic
 	r.IsNode = p.o.Registry.IsNode

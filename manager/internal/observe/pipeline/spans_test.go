@@ -11,6 +11,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/internal/counts/krakend"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/telemetry/masking"
 	"github.com/binnacle-project/binnacle/otlp/wire"
 )
 
@@ -41,7 +42,7 @@ func edited(t *testing.T, spans *krakend.Spans, body []byte) []byte {
 		return nil
 	}
 	for i := range batch.Resources {
-		maskCredentials(&batch.Resources[i], spans.UserAttribute)
+		masking.Spans(&batch.Resources[i], spans.UserAttribute)
 		spans.Translate(&batch.Resources[i])
 		maskUser(&batch.Resources[i], spans.UserAttribute)
 	}

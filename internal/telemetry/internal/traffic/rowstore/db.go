@@ -27,6 +27,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/storage/pebbledir"
 	"github.com/binnacle-project/binnacle/internal/telemetry/internal/traffic"
 	"github.com/binnacle-project/binnacle/internal/telemetry/internal/traffic/changes"
+	"github.com/binnacle-project/binnacle/internal/telemetry/masking"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 )
 
@@ -61,6 +62,8 @@ type Options struct {
 	// Omissions and Hosts have what the spans of stock gateways show. They may be nil.
 	Omissions *krakend.Omissions
 	Hosts     *krakend.Hosts
+	// Masking masks the attribute sets that earlier versions have stored. It may be nil.
+	Masking *masking.Series
 
 	Damaged damage.Reporter
 	Log     *slog.Logger

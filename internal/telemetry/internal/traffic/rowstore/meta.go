@@ -126,6 +126,7 @@ func (db *DB) loadLocked() error {
 		case key[0] == keyAttrSet && len(key) == numberedKeyLength:
 			var s *AttrSet
 			s, err = decodeAttrSet(stored)
+			s.mask(db.o.Masking)
 			s.number(bigEndian.Uint32(key[1:]))
 			db.attrSets.add(s)
 		}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/auth/redact"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
 )
 
@@ -222,6 +223,10 @@ func (s *Stored) IsWritten() bool { return s.version != 0 }
 // SavedEvidence returns the evidence of an incident that has some.
 func (a *archive) SavedEvidence(ctx context.Context, id string) (api.IncidentEvidence, error) {
 	e, _, err := state.GetJSON[api.IncidentEvidence](ctx, a.store, keyOf(evidencePrefix, id))
+	for i := range e.ExampleRequests { // Earlier versions have masked less.
+		r := &e.ExampleRequests[i]
+		r.Error = redact.Masker{}.Text(r.Error)
+	}
 	return e, err
 }
 

@@ -1,0 +1,162 @@
+package masking
+
+import (
+	"bytes"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/binnacle-project/binnacle/internal/auth/redact"
+	"github.com/binnacle-project/binnacle/otlp/wire"
+)
+
+// Variant is the attribute that tells masked series apart, and LabelVariant its label. Its value is a keyed digest of
+// the values that were masked.
+const Variant, LabelVariant = "masked.variant", "masked_variant"
+
+const (
+	// variantBytes make a collision unlikely among the thousands of series that can share all other labels.
+	variantBytes = 5
+	// The memory of masked attributes begins anew at maxKnownBytes.
+	maxKnownBytes = 4 << 20
+)
+
+// Series masks the attributes of metrics. It is safe for concurrent use.
+type Series struct {
+	key []byte
+
+	mu sync.Mutex // guards what follows
+	// known has the result for attributes that have needed a closer look. Each export repeats them.
+	known      map[string]wire.PointAttrs
+	knownBytes int
+}
+
+// NewSeries returns a Series whose variants are digests under key. A series goes on only for as long as all managers
+// that get its points have the same key.
+func NewSeries(key []byte) *Series { return &Series{key: key} }
+
+// Metrics masks arriving metrics.
+func (s *Series) Metrics(md *wire.Metrics) {
+	var p pass
+	for i := range md.Resources {
+		res := &md.Resources[i]
+		p.resource(res.Attrs)
+		for _, m := range res.Metrics {
+			if masksItself(m.Scope) {
+				continue
+			}
+			for j := range m.Points {
+				if s.point(&p, &m.Points[j]) {
+					res.Edited = true
+				}
+			}
+		}
+	}
+}
+
+// point reports whether it has changed dp.
+func (s *Series) point(p *pass, dp *wire.Point) (hasChanged bool) {
+	for i := range dp.Exemplars {
+		if p.wireAttrs(&dp.Exemplars[i].Attrs, false) {
+			hasChanged = true
+		}
+	}
+	if !mayHaveSecrets(dp.Key) {
+		return hasChanged
+	}
+	masked := s.attrs(dp.Key)
+	if masked == nil {
+		return hasChanged
+	}
+	dp.Key = masked
+	return true
+}
+
+// hints are short parts of what the rules find in a label: a query, a user, a JWT, an issued key, and the name of
+// a header.
+var hints = [][]byte{[]byte("?"), []byte("@"), []byte("="), []byte("yJ"), []byte("k_"), []byte("header.")}
+
+// mayHaveSecrets spares most points the reading of their attributes.
+func mayHaveSecrets(attrs wire.PointAttrs) bool {
+	return slices.ContainsFunc(hints, func(hint []byte) bool { return bytes.Contains(attrs, hint) })
+}
+
+// attrs returns the masked attributes of a point, or nil if they need no masking. The result is shared.
+func (s *Series) attrs(sent wire.PointAttrs) wire.PointAttrs {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	masked, isKnown := s.known[string(sent)]
+	if isKnown {
+		return masked
+	}
+	var p pass
+	var secrets []string
+	masked = sent
+	masked.Replace(func(a wire.Attr) (wire.Value, bool) {
+		v, hasChanged := p.wireValue(a, false)
+		if hasChanged {
+			secrets = append(secrets, a.Value.View())
+		}
+		return v, hasChanged
+	})
+	if secrets == nil {
+		masked = nil
+	} else {
+		masked = slices.Clip(masked.With(wire.Attr{Key: Variant, Value: wire.StrValue(s.variantOf(secrets))}))
+	}
+	if s.known == nil || s.knownBytes > maxKnownBytes {
+		s.known = map[string]wire.PointAttrs{}
+		s.knownBytes = 0
+	}
+	s.known[string(sent)] = masked
+	s.knownBytes += len(sent) + len(masked)
+	return masked
+}
+
+// Labels returns the labels that a stored series would have if its points arrived now. s may be nil, and then masks
+// nothing.
+func (s *Series) Labels(stored labels.Labels) labels.Labels {
+	if s == nil {
+		return stored
+	}
+	var secrets []string
+	var b *labels.Builder
+	stored.Range(func(l labels.Label) {
+		masked := Label(l.Name, l.Value)
+		if masked == l.Value {
+			return
+		}
+		if b == nil {
+			b = labels.NewBuilder(stored)
+		}
+		b.Set(l.Name, masked)
+		secrets = append(secrets, l.Value)
+	})
+	if b == nil {
+		return stored
+	}
+	return b.Set(LabelVariant, s.variantOf(secrets)).Labels()
+}
+
+// Label masks the value of one label.
+func Label(name, value string) string {
+	if !mayHaveSecrets([]byte(value)) && !strings.Contains(name, "header_") {
+		return value
+	}
+	return redact.PlaceOf(name).Mask(value)
+}
+
+// variantOf depends neither on the names of the attributes nor on their order, since labels have others.
+func (s *Series) variantOf(secrets []string) string {
+	slices.Sort(secrets)
+	mac := hmac.New(sha256.New, s.key)
+	for _, secret := range slices.Compact(secrets) {
+		mac.Write(append([]byte(secret), 0))
+	}
+	return hex.EncodeToString(mac.Sum(nil)[:variantBytes])
+}
