@@ -60,6 +60,10 @@ func PlaceOf(name string) Place {
 	if place, isKnown := places[name]; isKnown {
 		return place
 	}
+	const shortestPrefix = len("http.request.header.")
+	if len(name) <= shortestPrefix || name[0] != 'h' && name[0] != 'r' { // Most names end here.
+		return other
+	}
 	for _, prefix := range headerPrefixes {
 		header, isHeader := strings.CutPrefix(name, prefix)
 		if isHeader && SecretHeader(strings.ToLower(header)) {
@@ -121,6 +125,20 @@ func (p Place) MaskCall(value string) string {
 		return maskURL(value, withoutValues)
 	}
 	return p.Mask(value)
+}
+
+// CutCall cuts the quoted call from the beginning of an error of net/http, as in `Get "URL": CAUSE`, and masks it. During
+// an outage each request has another URL, which needs few rules, and the same cause. call is "" for any other text.
+func CutCall(text string) (call, cause string) {
+	call, cause, isQuoted := strings.Cut(text, `": `)
+	method, url, _ := strings.Cut(call, ` "`)
+	path, _, _ := strings.Cut(url, "?")
+	isPlain := len(method) <= len("Options") && strings.HasPrefix(url, "http") && !strings.ContainsAny(url, "\"\n ") && !strings.ContainsAny(path, "=#")
+	if !isQuoted || !isPlain {
+		return "", text
+	}
+	var m Masker
+	return m.CallError(m.Path(text[:len(call)+len(`": `)])), cause
 }
 
 // Pattern masks a route, which for the call of a stock KrakenD is its url_pattern. The query loses its values.

@@ -8,6 +8,8 @@
 package masking
 
 import (
+	"strings"
+
 	"github.com/binnacle-project/binnacle/internal/auth/redact"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
 	"github.com/binnacle-project/binnacle/otlp/wire"
@@ -41,16 +43,19 @@ func (p *pass) mask(place redact.Place, isCall bool, text string) string {
 	case !place.IsText():
 		return place.Mask(text)
 	}
-	masked, isKnown := p.texts[placedText{place, text}]
-	if isKnown {
-		return masked
+	call, cause := redact.CutCall(text)
+	masked, isKnown := p.texts[placedText{place, cause}]
+	if !isKnown {
+		if p.texts == nil {
+			p.texts = map[placedText]string{}
+		}
+		masked = place.Mask(cause)
+		p.texts[placedText{place, cause}] = masked
 	}
-	if p.texts == nil {
-		p.texts = map[placedText]string{}
+	if masked == cause && strings.HasPrefix(text, call) {
+		return text
 	}
-	masked = place.Mask(text)
-	p.texts[placedText{place, text}] = masked
-	return masked
+	return call + masked
 }
 
 // wireValue masks the value of an attribute, and reports whether that has changed it. Headers are lists of texts.

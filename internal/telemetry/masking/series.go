@@ -79,11 +79,16 @@ func (s *Series) point(p *pass, dp *wire.Point) (hasChanged bool) {
 
 // hints are short parts of what the rules find in a label: a query, a user, a JWT, an issued key, and the name of
 // a header.
-var hints = [][]byte{[]byte("?"), []byte("@"), []byte("="), []byte("yJ"), []byte("k_"), []byte("header.")}
+var hints = [][]byte{[]byte("?"), []byte("@"), []byte("="), []byte("yJ"), []byte("k_"), []byte("header")}
 
 // mayHaveSecrets spares most points the reading of their attributes.
 func mayHaveSecrets(attrs wire.PointAttrs) bool {
 	return slices.ContainsFunc(hints, func(hint []byte) bool { return bytes.Contains(attrs, hint) })
+}
+
+// isSuspect is mayHaveSecrets for one attribute or label. Both must be masked alike, or a stored series would not go on.
+func isSuspect(name, value string) bool {
+	return mayHaveSecrets([]byte(value)) || strings.Contains(name, "header")
 }
 
 // attrs returns the masked attributes of a point, or nil if they need no masking. The result is shared.
@@ -98,6 +103,9 @@ func (s *Series) attrs(sent wire.PointAttrs) wire.PointAttrs {
 	var secrets []string
 	masked = sent
 	masked.Replace(func(a wire.Attr) (wire.Value, bool) {
+		if !isSuspect(a.Key, a.Value.View()) {
+			return wire.Value{}, false
+		}
 		v, hasChanged := p.wireValue(a, false)
 		if hasChanged {
 			secrets = append(secrets, a.Value.View())
@@ -145,7 +153,7 @@ func (s *Series) Labels(stored labels.Labels) labels.Labels {
 
 // Label masks the value of one label.
 func Label(name, value string) string {
-	if !mayHaveSecrets([]byte(value)) && !strings.Contains(name, "header_") {
+	if !isSuspect(name, value) {
 		return value
 	}
 	return redact.PlaceOf(name).Mask(value)

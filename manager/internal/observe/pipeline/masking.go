@@ -24,9 +24,9 @@ const maskingKey = "masking-key"
 func (p *Pipeline) openMasking(ctx context.Context) error {
 	const storeWithin = 2 * time.Second
 
-	stored, err := p.o.State.Get(ctx, maskingKey)
+	stored, _, err := state.GetJSON[[]byte](ctx, p.o.State, maskingKey)
 	if err == nil {
-		p.series = masking.NewSeries(stored.Value)
+		p.series = masking.NewSeries(stored)
 		return nil
 	}
 	if !errors.Is(err, state.ErrNotFound) {
@@ -35,7 +35,7 @@ func (p *Pipeline) openMasking(ctx context.Context) error {
 	p.series = masking.NewSeries(p.o.Secret)
 	ctx, cancel := context.WithTimeout(ctx, storeWithin)
 	defer cancel()
-	if err := p.o.State.Unfenced().Create(ctx, maskingKey, p.o.Secret); err != nil {
+	if err := state.CreateJSON(ctx, p.o.State.Unfenced(), maskingKey, p.o.Secret); err != nil {
 		p.o.Log.Debug("could not store the key for masked series; the next start will", "err", err)
 	}
 	return nil

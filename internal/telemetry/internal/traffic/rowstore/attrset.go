@@ -15,7 +15,6 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/telemetry/internal/traffic"
-	"github.com/binnacle-project/binnacle/internal/telemetry/masking"
 )
 
 // Kind is the type of a metric. It is stored, so only append.
@@ -160,15 +159,6 @@ func decodeAttrSet(b []byte) (*AttrSet, error) {
 		in.Fail()
 	}
 	return s, in.Err()
-}
-
-// mask gives a stored attribute set the names that it would get today. Its streams then go on with masked points.
-func (s *AttrSet) mask(with *masking.Series) {
-	masked := with.Labels(s.Labels)
-	if !labels.Equal(masked, s.Labels) {
-		s.Labels = masked
-		s.Key.Route = masking.Label(tally.LabelRoute, s.Key.Route)
-	}
 }
 
 // attrSets numbers the attribute sets. Its slices are only appended to, so readers may keep them.

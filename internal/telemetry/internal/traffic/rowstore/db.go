@@ -101,24 +101,26 @@ type DB struct {
 	repaired bool
 	repairs  []loss // what the last repair has lost, until it is stored
 
-	mu        sync.Mutex // guards what follows, and orders the writes
-	meta      meta
-	cutovers  cutovers
-	losses    losses
-	absences  absences
-	resumed   bool  // see noteRefusedSinceOpeningLocked
-	refused   int64 // when an export was last refused
-	merges    merges
-	dirty     map[period]dirtyState
-	attrSets  attrSets
-	explained map[Meaning]*AttrSet // a cache
-	processes []*process           // by ID
-	senders   map[string]*process
-	awake     map[*process]bool
-	nodes     map[binnacle.NodeID]*node
-	mayServe  func(binnacle.NodeID) bool
-	writer    Writer
-	changes   changes.Log
+	mu       sync.Mutex // guards what follows, and orders the writes
+	meta     meta
+	cutovers cutovers
+	losses   losses
+	absences absences
+	resumed  bool  // see noteRefusedSinceOpeningLocked
+	refused  int64 // when an export was last refused
+	merges   merges
+	dirty    map[period]dirtyState
+	attrSets attrSets
+	// newlyMasked has those whose masked names are not stored yet.
+	newlyMasked []*AttrSet
+	explained   map[Meaning]*AttrSet // a cache
+	processes   []*process           // by ID
+	senders     map[string]*process
+	awake       map[*process]bool
+	nodes       map[binnacle.NodeID]*node
+	mayServe    func(binnacle.NodeID) bool
+	writer      Writer
+	changes     changes.Log
 
 	unexpected   uint64 // see Unexpected
 	pendingBytes int    // in the caches of all processes
@@ -177,7 +179,7 @@ func Open(o Options) (_ *DB, err error) {
 	if err == nil {
 		db.takeOverLocked()
 		db.restoreNodesLocked()
-		err = cmp.Or(db.NoteAlive(), db.CutOver(context.Background()), db.Sync())
+		err = cmp.Or(db.NoteAlive(), db.CutOver(context.Background()), db.storeMasked(context.Background()), db.Sync())
 	}
 	if err != nil {
 		db.close()

@@ -13,7 +13,6 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/storage/pebbledir"
 	"github.com/binnacle-project/binnacle/internal/telemetry/internal/traffic"
-	"github.com/binnacle-project/binnacle/internal/telemetry/masking"
 )
 
 // This file copies the store for a scheduled backup. The copy is the store as it would be with a shorter
@@ -21,8 +20,7 @@ import (
 
 // A historyCopy chooses the keys of a copy, as of one moment.
 type historyCopy struct {
-	masking *masking.Series
-	ctx     context.Context
+	ctx context.Context
 	// it sees all keys.
 	it *pebble.Iterator
 	// meta is that of the copy.
@@ -78,7 +76,7 @@ func (db *DB) beginCopy(ctx context.Context) (c *historyCopy, whole [numKept]int
 		return nil, whole, err
 	}
 
-	c = &historyCopy{ctx: ctx, masking: db.o.Masking, meta: r.meta, keptByStore: r.meta.kept, checkpoint: base.start, rollupCheckpoint: ofRollups}
+	c = &historyCopy{ctx: ctx, meta: r.meta, keptByStore: r.meta.kept, checkpoint: base.start, rollupCheckpoint: ofRollups}
 	c.meta.kept[stepsKept] = detail
 	c.meta.kept[detailKept] = detail
 	for _, kind := range [...]int{hoursKept, daysKept} {
@@ -191,14 +189,6 @@ func (c *historyCopy) write(set func(key, value []byte) error) error {
 	return c.each(c.ranges(), func(key, value []byte) error {
 		if bytes.Equal(key, []byte{keyMeta}) {
 			value = c.meta.encode(nil)
-		}
-		if key[0] == keyAttrSet && len(key) == numberedKeyLength {
-			s, err := decodeAttrSet(value)
-			if err != nil {
-				return err
-			}
-			s.mask(c.masking)
-			value = s.encode()
 		}
 		return set(key, value)
 	})

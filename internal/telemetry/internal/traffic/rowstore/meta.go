@@ -102,6 +102,7 @@ func (db *DB) clearLocked() {
 // loadLocked reads all that is kept in memory, but for the streams.
 func (db *DB) loadLocked() error {
 	db.clearLocked()
+	db.newlyMasked = nil
 	load := func(key, stored []byte) (err error) {
 		switch {
 		case key[0] == keyDirty && len(key) == dirtyKeyLength && key[1] < byte(numTiers):
@@ -126,7 +127,7 @@ func (db *DB) loadLocked() error {
 		case key[0] == keyAttrSet && len(key) == numberedKeyLength:
 			var s *AttrSet
 			s, err = decodeAttrSet(stored)
-			s.mask(db.o.Masking)
+			db.maskLocked(s)
 			s.number(bigEndian.Uint32(key[1:]))
 			db.attrSets.add(s)
 		}
