@@ -10,11 +10,13 @@ import (
 	"github.com/gin-gonic/gin"
 	gelf "github.com/krakend/krakend-gelf/v2"
 	gologging "github.com/krakend/krakend-gologging/v2"
+	"golang.org/x/term"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/routerblock"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
+	"github.com/binnacle-project/binnacle/internal/auth/redact"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 )
 
@@ -35,7 +37,7 @@ func logAccess(env *module.Env, r *gin.Engine) {
 		r.Use(jsonAccessLog(w, router.LoggerSkipPaths, router.ServedHealthPaths(env)))
 		return
 	}
-	if _, ok := w.(*os.File); !ok { // gin writes colors to a terminal
+	if f, ok := w.(*os.File); !ok || !term.IsTerminal(int(f.Fd())) { // gin writes colors to a terminal
 		r.Use(textAccessLog(w, router.LoggerSkipPaths))
 		return
 	}
@@ -45,6 +47,9 @@ func logAccess(env *module.Env, r *gin.Engine) {
 		Skip:            isUnlogged,
 	}))
 }
+
+// withoutTokens masks JWTs and issued keys. The search for the hashed keys of a file would cost too much for each request.
+func withoutTokens(text string) string { return redact.Masker{}.Path(text) }
 
 // isUnlogged reports whether a request is the node's own.
 func isUnlogged(c *gin.Context) bool { return request.IsProbe(c) || request.IsRecheck(c) }
@@ -96,8 +101,8 @@ func jsonAccessLog(w io.Writer, skipped, health []string) gin.HandlerFunc {
 		t, now, id := request.Of(c), time.Now(), c.GetHeader("X-Request-Id")
 		line := AccessLine{
 			Time: now, Level: "INFO", Message: "request", Status: t.Status(), Seconds: now.Sub(start).Seconds(),
-			Client: loggedClient(c), Consumer: t.Consumer, Method: c.Request.Method, Path: path,
-			TraceID: telemetry.TraceID(t), RequestID: id[:min(len(id), maxLoggedRequestID)],
+			Client: loggedClient(c), Consumer: t.Consumer, Method: c.Request.Method, Path: withoutTokens(path),
+			TraceID: telemetry.TraceID(t), RequestID: withoutTokens(id[:min(len(id), maxLoggedRequestID)]),
 		}
 		if !slices.Contains(health, path) { // its 503 during a drain is no failure
 			f := t.Conclusion(c)

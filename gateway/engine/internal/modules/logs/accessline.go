@@ -25,7 +25,7 @@ func textAccessLog(w io.Writer, skipped []string) gin.HandlerFunc {
 		}
 		buf := lineBuffers.Get().(*[512]byte)
 		defer lineBuffers.Put(buf)
-		_, _ = w.Write(appendAccessLine(buf[:0], c, path, start)) // a log that fails must not fail the request
+		_, _ = w.Write(appendAccessLine(buf[:0], c, withoutTokens(path), start)) // a log that fails must not fail the request
 	}
 }
 

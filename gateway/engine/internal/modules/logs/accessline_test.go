@@ -32,3 +32,13 @@ func TestAccessLineIsGins(t *testing.T) {
 		}
 	})
 }
+
+func TestTheAccessLogHasNoTokens(t *testing.T) {
+	var got strings.Builder
+	r := gin.New()
+	r.Use(textAccessLog(&got, nil))
+	r.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/reset/eyJhbGciOiJIUzI1NiJ9.e30.c2ln/bnk_abcdefgh12", nil))
+	if want := `"/reset/REDACTED/bnk_REDACTED"`; !strings.Contains(got.String(), want) {
+		t.Errorf("got %q; want %s", got.String(), want)
+	}
+}
