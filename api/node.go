@@ -22,7 +22,8 @@ const (
 type Condition struct {
 	// Kind is draining, flapping, gossip_conflict, identity_conflict, udp_blocked,
 	// lease_ended, over_seats, drifted, series_limit, not_ready, exempt, stranded,
-	// not_polling, revision_kept, state_unsaved, revocations_unsaved or unavailable.
+	// not_polling, revision_kept, state_unsaved, revocations_unsaved, unavailable,
+	// trusts_every_peer or proxy_not_listed.
 	Kind  string    `json:"kind"`
 	Cause string    `json:"cause"`
 	Since time.Time `json:"since"`
@@ -54,7 +55,18 @@ const (
 	CondUnavailable = "unavailable"
 	// CondNotPolling: the node takes no orders, but its gossip says that it serves.
 	CondNotPolling = "not_polling"
+	// CondTrustsEveryPeer and CondProxyNotListed: see ProxyStatus.
+	CondTrustsEveryPeer = "trusts_every_peer"
+	CondProxyNotListed  = "proxy_not_listed"
 )
+
+// ProxyStatus says why a node whose configuration lists no trusted_proxies may take the wrong address for a client's.
+type ProxyStatus struct {
+	// TrustsEveryPeer is set if it runs a revision from before version 0.10, in which any client can choose its address.
+	TrustsEveryPeer bool `json:"trusts_every_peer,omitempty"`
+	// UnlistedProxy is a sentence about the public proxy through which most requests come, if they do.
+	UnlistedProxy string `json:"unlisted_proxy,omitempty"`
+}
 
 // Node is one entry of GET /v1/nodes.
 type Node struct {
@@ -177,6 +189,7 @@ type Status struct {
 	// Exemption says why the node's allow block would refuse the running revision, if
 	// that runs only because it is older than the rule.
 	Exemption string `json:"exemption,omitempty"`
+	ProxyStatus
 	// Kept says why the node keeps a revision that its plan does not name, if it does.
 	Kept string `json:"kept,omitempty"`
 	// Unsaved is the error of a write to the state folder that has failed since UnsavedSince.

@@ -121,6 +121,9 @@ type PlanRevision struct {
 	// Since is when somebody ordered it. What failed is tried again by a newer
 	// order, where a try costs traffic.
 	Since time.Time `json:"since,omitzero"`
+	// PrivateProxies says that without trusted_proxies, only peers in private networks may name the client. It is
+	// not set for revisions that were stored before version 0.10, in which every peer may.
+	PrivateProxies bool `json:"private_proxies,omitempty"`
 
 	// A node only keeps the following fields, and returns them to a restored manager.
 

@@ -56,7 +56,7 @@ const (
 func (r Report) bounded() *Report {
 	st := &r.Status
 	st.Overridden = nil // no manager keeps it
-	texts := []*string{&r.Order, &st.Process, &st.GossipKeyID, &st.RestartDone, &st.Commit, &st.Exemption, &st.ClusterKey, &st.Kept, &st.Unsaved}
+	texts := []*string{&r.Order, &st.Process, &st.GossipKeyID, &st.RestartDone, &st.Commit, &st.Exemption, &st.ClusterKey, &st.Kept, &st.Unsaved, &st.UnlistedProxy}
 	for _, e := range []**api.LedgerEntry{&st.Attempted, &st.Applied, &st.LastGood} {
 		if *e != nil {
 			*e = new(**e)

@@ -102,6 +102,13 @@ func reportedConditions(st api.Status) (conds []api.Condition) {
 		conds = append(conds, api.Condition{Kind: api.CondExempt, Since: st.Applied.Time,
 			Cause: "a new node with the same allow block would refuse revision " + st.Applied.Number.String() + " at " + st.Exemption})
 	}
+	if st.TrustsEveryPeer && st.Applied != nil {
+		conds = append(conds, api.Condition{Kind: api.CondTrustsEveryPeer, Since: st.Applied.Time,
+			Cause: "revision " + st.Applied.Number.String() + " keeps the rule from before version 0.10: list your proxies in trusted_proxies of the router block"})
+	}
+	if st.UnlistedProxy != "" {
+		conds = append(conds, api.Condition{Kind: api.CondProxyNotListed, Cause: st.UnlistedProxy})
+	}
 	if st.Kept != "" {
 		conds = append(conds, api.Condition{Kind: api.CondRevisionKept, Cause: st.Kept})
 	}

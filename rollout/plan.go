@@ -97,6 +97,7 @@ func (pl *planner) planLocked(id binnacle.NodeID, n *node, g binnacle.Group, grp
 	if want.Number > 0 {
 		p.Revision = &api.PlanRevision{RevisionRef: want.RevisionRef, Signature: want.Signature, Since: want.Since}
 		p.Revision.Canary = steps != 0 || want.Canary
+		p.Revision.PrivateProxies = pl.db.hasPrivateProxiesLocked(g, want.Number)
 		p.Revision.PreviewRequired = grp.rec.requiredSince()
 	}
 	if n.order.Restart != "" {

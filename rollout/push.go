@@ -214,6 +214,7 @@ func (rs *revisionStore) add(ctx context.Context, d *draft, with func(*change, b
 			c.ops = append(c.ops, state.OpDelete(revisionKey(g, r.Number)))
 		}
 		record := revisionRecord{Revision: rev, Signature: api.SignRevision(rs.key, rs.cluster, g, rev.RevisionRef), Blob: ref, SourceBlob: source, Aside: aside}
+		record.PrivateProxies = true
 		c.put(groupKey(g), grp.version, group, func(version int64) { grp.rec, grp.version = group, version })
 		c.put(revisionKey(g, rev.Number), 0, record, func(version int64) {
 			grp.revisions = slices.DeleteFunc(grp.revisions, func(r *storedRevision) bool { return slices.Contains(old, r) })

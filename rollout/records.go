@@ -137,6 +137,8 @@ type revisionRecord struct {
 	Blob      blob.Ref `json:"blob"`
 	// SourceBlob holds what the configuration was made from, if Source is set.
 	SourceBlob blob.Ref `json:"source_blob,omitzero"`
+	// PrivateProxies is that of api.PlanRevision.
+	PrivateProxies bool `json:"private_proxies,omitempty"`
 	// Aside is set from a refusal until a rollout of the revision is accepted.
 	Aside *asideRecord `json:"aside,omitempty"`
 	// Served is set if nodes have returned the revision after a restore.

@@ -42,6 +42,7 @@ func (rs *revisionStore) addReturned(ctx context.Context, from binnacle.NodeID, 
 	format := formatOf(d.config)
 	rev := &storedRevision{revisionRecord: revisionRecord{Revision: d.Revision, Signature: served.Signature, Blob: ref}}
 	rev.Number = served.Number
+	rev.PrivateProxies = served.PrivateProxies
 	return rev, rs.db.commit(ctx, "group "+string(g), func(c *change) error {
 		grp := c.groupLocked(g)
 		if c.revisionLocked(g, rev.Number) != nil {

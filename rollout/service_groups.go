@@ -75,6 +75,18 @@ func (s *Service) GroupRevision(g binnacle.Group) api.RevisionRef {
 	return s.db.groupLocked(g).desired.RevisionRef
 }
 
+// HasPrivateProxies returns api.PlanRevision.PrivateProxies for revision n of group g.
+func (s *Service) HasPrivateProxies(g binnacle.Group, n binnacle.Revision) bool {
+	s.db.mu.Lock()
+	defer s.db.mu.Unlock()
+	return s.db.hasPrivateProxiesLocked(g, n)
+}
+
+func (m *memory) hasPrivateProxiesLocked(g binnacle.Group, n binnacle.Revision) bool {
+	rev := m.revisionLocked(g, n)
+	return rev != nil && rev.PrivateProxies
+}
+
 // SetGit marks group g as managed in git at a web address: it then accepts pushes and
 // refuses edits. An empty address removes the mark. It returns the previous address.
 func (s *Service) SetGit(ctx context.Context, g binnacle.Group, address string) (before string, err error) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
@@ -37,6 +38,9 @@ func (s *supervisor) reconcileRevision(ctx context.Context, p api.Plan, id *iden
 	}
 	defer s.recordMandate(p, id)
 	want := s.desired(p)
+	if hasPrivateProxies(p) {
+		s.adoptPrivateProxies(ctx, want)
+	}
 	if want == s.run.ref {
 		if s.runsStandIn {
 			s.noteOrdered()
@@ -192,7 +196,7 @@ func (a *Agent) download(ctx context.Context, sha string) ([]byte, error) {
 // one otherwise or if renew is set. On error the previous configuration keeps serving,
 // or restartAfterCrash starts it again.
 func (s *supervisor) apply(ctx context.Context, c config, renew bool) error {
-	next, err := s.runner.prepare(s.own.raw, c)
+	next, err := s.prepare(c)
 	if err != nil {
 		return err
 	}
@@ -264,4 +268,28 @@ func (s *supervisor) recordApplied(next *prepared) {
 	}
 	s.report() // first, so that a slow disk does not delay the report
 	s.saveLedger()
+}
+
+// prepare makes c ready to serve on this node.
+func (s *supervisor) prepare(c config) (*prepared, error) {
+	next, err := s.runner.prepare(s.own.raw, c)
+	if next != nil {
+		next.privateProxies = slices.Contains(s.ledger.PrivateProxies, c.ref)
+	}
+	return next, err
+}
+
+// adoptPrivateProxies notes that rule for a revision. An earlier version of the agent may have applied the revision
+// without it. It is then applied again, so that all nodes of the group find the same clients.
+func (s *supervisor) adoptPrivateProxies(ctx context.Context, ref api.RevisionRef) {
+	if !s.ledger.notePrivateProxies(ref) {
+		return
+	}
+	s.saveLedger()
+	if ref != s.run.ref || s.worker == nil || s.a.opts.Program != nil {
+		return
+	}
+	if err := s.apply(ctx, s.run.config, false); err != nil {
+		s.log.Warn("could not apply the revision again; it trusts every peer until the next start", "revision", ref.Number, "err", err)
+	}
 }

@@ -36,6 +36,9 @@ func (a *Agent) fetchFromPeers(ctx context.Context) error {
 func (s *supervisor) reconcileBootstrap(ctx context.Context) {
 	if got := s.a.fromPeer.Load(); got != nil && !s.triedFromPeer {
 		s.triedFromPeer = true
+		if got.PrivateProxies {
+			s.ledger.notePrivateProxies(got.Revision)
+		}
 		s.attempt(ctx, config{ref: got.Revision, raw: got.Config}, api.Plan{})
 	}
 }

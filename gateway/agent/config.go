@@ -24,6 +24,8 @@ type prepared struct {
 	overridden []string // keys of the revision that the own file overrides
 	// substitutions mask the values of its references; see redact.Substitutions.
 	substitutions map[string]string
+	// privateProxies is that of api.PlanRevision.
+	privateProxies bool
 
 	applied time.Time
 	crashes []time.Time // of workers that ran it

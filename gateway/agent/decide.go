@@ -23,9 +23,13 @@ func comparePlans(held *api.Plan, got api.Plan) planOrder {
 		return planNew
 	case held.Newer(got):
 		return planOlder
+	case hasPrivateProxies(got) && !hasPrivateProxies(*held): // An agent of the last release has saved it without that field.
+		return planNew
 	}
 	return planSame
 }
+
+func hasPrivateProxies(p api.Plan) bool { return p.Revision != nil && p.Revision.PrivateProxies }
 
 // Thresholds for detecting a crash loop.
 const (

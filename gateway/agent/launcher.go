@@ -215,7 +215,9 @@ func (c *prepared) applyTo(ctx context.Context, p *process.Process) error {
 	}
 	substitutions := maps.Clone(c.substitutions)
 	maps.DeleteFunc(substitutions, func(text, _ string) bool { return len(text) > maxSubstituted })
-	return worker.apply(ctx, control.Apply{Ref: c.ref, Config: c.effective, Substitutions: substitutions, Unavailable: c.unavailable})
+	return worker.apply(ctx, control.Apply{
+		Ref: c.ref, Config: c.effective, Substitutions: substitutions, Unavailable: c.unavailable, PrivateProxies: c.privateProxies,
+	})
 }
 
 func (c workerConductor) Probe(ctx context.Context) error {

@@ -37,6 +37,22 @@ type ledger struct {
 	Mandate mandate `json:"mandate,omitzero"`
 	// Former is the last mandate for another revision that has become last good.
 	Former mandate `json:"former_mandate,omitzero"`
+	// PrivateProxies has the revisions whose plans had that field set, as long as the node may start them by itself.
+	PrivateProxies []api.RevisionRef `json:"private_proxies,omitempty"`
+}
+
+// notePrivateProxies adds a revision to PrivateProxies, and reports whether it was missing.
+func (l *ledger) notePrivateProxies(ref api.RevisionRef) bool {
+	if slices.Contains(l.PrivateProxies, ref) {
+		return false
+	}
+	mayStart := []api.RevisionRef{l.Pending, value(l.Applied).RevisionRef}
+	for _, e := range l.LastGood {
+		mayStart = append(mayStart, e.RevisionRef)
+	}
+	l.PrivateProxies = slices.DeleteFunc(l.PrivateProxies, func(old api.RevisionRef) bool { return !slices.Contains(mayStart, old) })
+	l.PrivateProxies = append(l.PrivateProxies, ref)
+	return true
 }
 
 // stoppedFor reports whether the revision of p has already interrupted a working program

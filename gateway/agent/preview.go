@@ -74,8 +74,8 @@ func (s *supervisor) reconcilePreview(ctx context.Context, order *api.PreviewOrd
 		job: control.Preview{
 			Order:     *order,
 			Allow:     s.a.referencesAllowed(),
-			Running:   control.Apply{Ref: s.run.ref, Config: s.run.effective, Leave: s.a.permissionsOf(s.run.ref)},
-			Candidate: control.Apply{Ref: candidate, Leave: s.a.permissionsOf(candidate)},
+			Running:   control.Apply{Ref: s.run.ref, Config: s.run.effective, Leave: s.a.permissionsOf(s.run.ref), PrivateProxies: s.run.privateProxies},
+			Candidate: control.Apply{Ref: candidate, Leave: s.a.permissionsOf(candidate), PrivateProxies: true},
 		},
 		report: api.PreviewReport{State: api.PreviewNodeStarting},
 	}

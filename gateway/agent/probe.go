@@ -14,8 +14,9 @@ type probeResult struct {
 	worker *process.Process
 	ok     bool
 	err    error
-	// certificates are those of our own worker, if it has answered.
+	// certificates and proxies are those of our own worker, if it has answered.
 	certificates []api.Certificate
+	proxies      api.ProxyStatus
 }
 
 // probe starts a health check of the worker in the background.
@@ -35,7 +36,7 @@ func (s *supervisor) probe() {
 		} else {
 			err = p.Probe(ctx)
 		}
-		s.probed <- probeResult{p, err == nil, err, status.Certificates} // never blocks, because one probe runs at a time
+		s.probed <- probeResult{p, err == nil, err, status.Certificates, status.ProxyStatus} // never blocks, because one probe runs at a time
 	}()
 }
 
@@ -49,6 +50,7 @@ func (s *supervisor) recordProbe(r probeResult) {
 	s.healthy = r.ok
 	if r.ok {
 		s.certificates = r.certificates
+		s.proxies = r.proxies
 	}
 	s.killIfUnhealthy(r)
 	if s.awaitsRevision() || !s.run.streak.record(r.ok, time.Now(), s.a.opts.ServedAfter) {

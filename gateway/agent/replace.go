@@ -122,7 +122,7 @@ func (s *supervisor) activate(ctx context.Context, p *process.Process, next *pre
 // counted.
 func (s *supervisor) respawn(ctx context.Context) error {
 	run := s.run
-	next, err := s.runner.prepare(s.own.raw, run.config)
+	next, err := s.prepare(run.config)
 	if err != nil {
 		return err
 	}

@@ -54,6 +54,7 @@ type supervisor struct {
 	previews     previews
 	tries        tries
 	certificates []api.Certificate // of the last probe that was answered
+	proxies      api.ProxyStatus
 
 	receipt receipt
 	kept    string // see api.Status.Kept
@@ -194,6 +195,7 @@ func (s *supervisor) report() {
 		Crashes: s.a.metric("binnacle_agent_worker_crashes_total").Get(), Previews: s.previewSupport(), Certificates: s.certificates,
 	}
 	st.Kept = s.kept
+	st.ProxyStatus = s.proxies
 	st.Unavailable, st.Refused = s.whyUnavailable(), s.ledger.Refused
 	st.Unsaved, st.UnsavedSince = s.a.state.writes.problem()
 	st.Tries = st.Previews == api.PreviewsSupported

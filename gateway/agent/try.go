@@ -47,8 +47,8 @@ func (s *supervisor) reconcileTries(ctx context.Context, id string) {
 	s.tries.id = id
 	s.tries.basis.Store(&tryBasis{
 		command: runner.launcher.command, own: s.own.raw,
-		running:   control.Apply{Ref: s.run.ref, Config: s.run.effective, Substitutions: s.run.substitutions, Leave: s.a.permissionsOf(s.run.ref)},
-		candidate: control.Apply{Ref: candidate, Leave: s.a.permissionsOf(candidate)},
+		running:   control.Apply{Ref: s.run.ref, Config: s.run.effective, Substitutions: s.run.substitutions, Leave: s.a.permissionsOf(s.run.ref), PrivateProxies: s.run.privateProxies},
+		candidate: control.Apply{Ref: candidate, Leave: s.a.permissionsOf(candidate), PrivateProxies: true},
 	})
 	if s.tries.ring == nil {
 		s.tries.ring = make(chan struct{}, 1)

@@ -69,7 +69,12 @@ type Apply struct {
 	Leave *Leave `json:"leave,omitempty"`
 	// Unavailable is that of engine.Config. Config has no routes then.
 	Unavailable bool `json:"unavailable,omitempty"`
+	// PrivateProxies is that of api.PlanRevision.
+	PrivateProxies bool `json:"private_proxies,omitempty"`
 }
+
+// TrustsEveryPeer is that of engine.Config.
+func (a Apply) TrustsEveryPeer() bool { return a.Ref.Number != 0 && !a.PrivateProxies }
 
 // Preview is the job of a candidate; see Launch.Candidate.
 type Preview struct {
@@ -137,6 +142,8 @@ type WorkerStatus struct {
 	Relay string `json:"relay,omitempty"`
 	// Certificates are the TLS certificates in use.
 	Certificates []api.Certificate `json:"certificates,omitempty"`
+	// ProxyStatus is reported to the manager.
+	api.ProxyStatus
 }
 
 // Interval sets how often telemetry is exported.

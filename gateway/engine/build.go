@@ -88,6 +88,8 @@ type buildOptions struct {
 	file *krakendfile.File
 	// substitutions are those of Config.
 	substitutions map[string]string
+	// trustsEveryPeer is that of Config.
+	trustsEveryPeer bool
 }
 
 // sharedResources holds the resources that outlive a generation if its successor
@@ -138,6 +140,7 @@ func newBuilder(o buildOptions) *builder {
 	ctx, cancel := context.WithCancel(context.Background())
 	g.OnRelease(cancel)
 	env.Generation, env.Context, env.Revision = g, ctx, o.ref.Number
+	env.TrustsEveryPeer = o.trustsEveryPeer
 	env.Log, env.Lura, env.AccessLog = o.log, luralog.New(o.log.With("source", "lura")), o.accessLog
 	_, env.LogIsJSON = nodelog.Output(o.log).(*slog.JSONHandler)
 	env.Metrics, env.Memory, env.Group = cmp.Or(o.metrics, metrics.NewSet()), cmp.Or(o.memory, newMemory()), &shared.group
@@ -274,7 +277,7 @@ func (b *builder) settings() {
 	if b.telemetry != nil {
 		o := telemetry.ScopeOptions{
 			Revision: b.Revision, SkipPaths: slices.Concat(ts.SkipPaths, b.router.HealthPaths()),
-			Server: ts.Server, Headers: ts.ServerHeaders, Proxies: b.router.Proxies(), KeepRate: ts.KeepRate, BoostRate: ts.BoostRate,
+			Server: ts.Server, Headers: ts.ServerHeaders, Proxies: b.router.ClientProxies(b.Env), KeepRate: ts.KeepRate, BoostRate: ts.BoostRate,
 			Secrets: b.Hidden.Secrets, SecretHeaders: b.Hidden.SecretHeaders, SecretParams: b.Hidden.SecretParams,
 		}
 		b.Scope = b.telemetry.NewScope(o)

@@ -40,7 +40,7 @@ func TestBackendsSeeTheClientWithoutItsPort(t *testing.T) {
 	f(trustedPeer, "[2001:db8::7], 192.0.2.9", "2001:db8::7")
 	f(trustedPeer, "2001:db8::7:443", "2001:db8::7:443")
 	f(trustedPeer, "example.com:80", "192.0.2.1")
-	f(``, "203.0.113.7:51234", "203.0.113.7")
+	f(``, "203.0.113.7:51234", "192.0.2.1")
 	f(`"router": {"trusted_proxies": ["10.0.0.0/8"]}`, "203.0.113.7:51234", "192.0.2.1")
 	f(`"router": {"forwarded_by_client_ip": false}`, "203.0.113.7:51234", "192.0.2.1")
 }

@@ -156,6 +156,7 @@ func (e *Engine) ApplyConfig(ctx context.Context, c *Config, ref api.RevisionRef
 	g, err := build(bctx, buildOptions{
 		file: c.file, substitutions: c.Substitutions, memory: e.memory, sockets: e.sockets, metrics: e.opts.Metrics, recheckSockets: e.recheckSockets,
 		log: e.log, telemetry: e.opts.Telemetry, other: e.opts.Instrumentation, accessLog: e.opts.AccessLog, draining: &e.draining, ref: ref, shared: &e.shared, leave: leave,
+		trustsEveryPeer: c.TrustsEveryPeer,
 	})
 	if err != nil {
 		e.refused.Inc()

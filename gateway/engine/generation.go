@@ -29,6 +29,9 @@ type generation struct {
 	// sampleRatio is that of the configuration; negative when it has none.
 	sampleRatio float64
 	warnings    []string
+	// Without a list of proxies, either trustsEveryPeer is set or proxyWatch is.
+	trustsEveryPeer bool
+	proxyWatch      *proxyWatch
 	// router serves the endpoints; outer wraps it in what comes before routing.
 	router http.Handler
 	outer  func(http.Handler) http.Handler

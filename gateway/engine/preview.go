@@ -150,6 +150,8 @@ type PreviewConfig struct {
 	// Allow permits the references of tried requests and examples. Substitutions are those of Config.
 	Allow         krakendfile.AllowList
 	Substitutions map[string]string
+	// TrustsEveryPeer is that of Config.
+	TrustsEveryPeer bool
 }
 
 // Preview compares a candidate with the running configuration, on the requests that an engine
@@ -217,6 +219,7 @@ func buildForPreview(ctx context.Context, c PreviewConfig, parsed *Config, o bui
 		}
 	}
 	o.log, o.file, o.ref, o.leave, o.substitutions = discard, parsed.file, c.Ref, c.Leave, c.Substitutions
+	o.trustsEveryPeer = c.TrustsEveryPeer
 	ctx, cancel := context.WithTimeout(ctx, defaultBuildTimeout)
 	defer cancel()
 	g, err := build(ctx, o)

@@ -30,6 +30,9 @@ type Config struct {
 	Substitutions map[string]string
 	// Unavailable makes the engine answer every request with 503, whatever the configuration's routes.
 	Unavailable bool
+	// TrustsEveryPeer lets any peer name the client unless the router lists its proxies, as in KrakenD. It is for
+	// revisions that were stored under that rule.
+	TrustsEveryPeer bool
 
 	file *krakendfile.File
 }

@@ -51,8 +51,14 @@ func (b *builder) newRouter() *gin.Engine {
 			r.RemoteIPHeaders = append(r.RemoteIPHeaders, textproto.CanonicalMIMEHeaderKey(h))
 		}
 	}
-	if ps := b.router.TrustedProxies; len(ps) > 0 {
-		if err := r.SetTrustedProxies(ps); err != nil {
+	trusted := b.router.TrustedProxies
+	if len(trusted) == 0 {
+		for _, network := range b.router.ClientProxies(b.Env).Trusted {
+			trusted = append(trusted, network.String())
+		}
+	}
+	if len(trusted) > 0 {
+		if err := r.SetTrustedProxies(trusted); err != nil {
 			b.Fault("/extra_config/router/trusted_proxies", "want IP addresses or CIDR ranges: %v", err)
 		}
 	}
@@ -330,7 +336,11 @@ func (w *versionHider) WriteHeader(code int) {
 
 // observing returns the telemetry around the router, and what decides what it sees.
 func (b *builder) observing(*module.Env) func(http.Handler) http.Handler {
-	proxies := b.router.Proxies()
+	proxies := b.router.ClientProxies(b.Env)
+	b.gen.trustsEveryPeer = b.router.UsesDefaultProxies() && b.TrustsEveryPeer
+	if b.router.UsesDefaultProxies() && !b.TrustsEveryPeer {
+		b.gen.proxyWatch = &proxyWatch{log: b.Log}
+	}
 	return func(h http.Handler) http.Handler {
 		if b.router.HideVersionHeader {
 			h = hideVersion(h)
@@ -340,6 +350,9 @@ func (b *builder) observing(*module.Env) func(http.Handler) http.Handler {
 		}
 		if b.Scope != nil {
 			h = b.Scope.Handler(h)
+		}
+		if watch := b.gen.proxyWatch; watch != nil {
+			h = watch.around(b.router.HealthPaths(), h)
 		}
 		return removingPorts(proxies, h)
 	}

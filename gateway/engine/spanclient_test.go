@@ -7,7 +7,8 @@ import (
 
 func TestSpanNamesTheClient(t *testing.T) {
 	for router, c := range map[string]struct{ address, scheme string }{
-		`{}`: {"192.0.2.1", "https"},
+		`{}`:                                 {"203.0.113.9", "https"},
+		`{"trusted_proxies": ["0.0.0.0/0"]}`: {"192.0.2.1", "https"},
 		`{"trusted_proxies": ["127.0.0.1", "10.0.0.0/8"]}`: {"203.0.113.9", "https"},
 		`{"trusted_proxies": ["10.0.0.0/8"]}`:              {"127.0.0.1", "http"},
 		`{"forwarded_by_client_ip": false}`:                {"127.0.0.1", "http"},

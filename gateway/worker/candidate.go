@@ -35,7 +35,10 @@ func confine() *candidateBudget {
 }
 
 func previewConfig(a control.Apply, allow control.Allow) engine.PreviewConfig {
-	return engine.PreviewConfig{Raw: a.Config, Ref: a.Ref, Leave: (*engine.Leave)(a.Leave), Allow: krakendfile.AllowList(allow), Substitutions: a.Substitutions}
+	return engine.PreviewConfig{
+		Raw: a.Config, Ref: a.Ref, Leave: (*engine.Leave)(a.Leave), Allow: krakendfile.AllowList(allow), Substitutions: a.Substitutions,
+		TrustsEveryPeer: a.TrustsEveryPeer(),
+	}
 }
 
 // runCandidate is the whole life of a preview's process; see control.Launch.Candidate. It returns

@@ -108,6 +108,7 @@ func (t *Traffic) apply(ctx context.Context, order control.Apply) error {
 	}
 	conf.Substitutions = order.Substitutions
 	conf.Unavailable = order.Unavailable
+	conf.TrustsEveryPeer = order.TrustsEveryPeer()
 	conf.RestrictExporters(leave, t.opts.Log)
 	t.mu.Lock()
 	eng, stopping := t.engine, t.stopping
@@ -252,6 +253,7 @@ func (t *Traffic) Status() control.WorkerStatus {
 	s.Connections = int64(t.server.Connections())
 	s.LongestTimeoutSeconds = t.engine.LongestTimeout().Seconds()
 	s.Certificates = t.engine.Certificates()
+	s.ProxyStatus = api.ProxyStatus{TrustsEveryPeer: t.engine.TrustsEveryPeer(), UnlistedProxy: t.engine.UnlistedProxy()}
 	s.QuietSeconds = t.engine.Quiet().Seconds()
 	return s
 }

@@ -169,6 +169,8 @@ var conditionWords = map[string]struct {
 	api.CondOverSeats:          {api.Critical, "exceeds the license's seat limit"},
 	api.CondNotReady:           {api.Warning, "is not ready"},
 	api.CondExempt:             {api.Warning, "runs its revision only by exemption"},
+	api.CondTrustsEveryPeer:    {api.Info, "lets clients choose their address"},
+	api.CondProxyNotListed:     {api.Warning, "takes a proxy for its clients"},
 	api.CondRevisionKept:       {api.Warning, "keeps a revision that the manager does not have"},
 	api.CondStateUnsaved:       {api.Warning, "has been unable to write to its state folder"},
 	api.CondNotPolling:         {api.Critical, "serves, but has not polled"},

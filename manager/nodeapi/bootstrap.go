@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/http"
 
+	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/membership"
 )
@@ -12,7 +13,9 @@ import (
 // group while no manager answers.
 func (a *API) handleBootstrap(w http.ResponseWriter, r *http.Request, n membership.Record) error {
 	signer := cmp.Or(a.authority.IssuerOf(r.TLS.PeerCertificates[0]), a.authority)
-	bundle, err := a.registry.BootstrapBundle(r.Context(), signer, n, a.rollout.GroupRevision(n.Group))
+	revision := api.PlanRevision{RevisionRef: a.rollout.GroupRevision(n.Group)}
+	revision.PrivateProxies = a.rollout.HasPrivateProxies(n.Group, revision.Number)
+	bundle, err := a.registry.BootstrapBundle(r.Context(), signer, n, revision)
 	if err != nil {
 		return err
 	}

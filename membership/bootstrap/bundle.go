@@ -30,12 +30,15 @@ type Bundle struct {
 	Group binnacle.Group `json:"group"`
 	// Revision is the group's current revision, never a canary. Its number is 0 if
 	// there is none.
-	Revision api.RevisionRef   `json:"revision"`
-	Peer     binnacle.NodeID   `json:"peer"`
-	PeerKey  ed25519.PublicKey `json:"peer_key"`
-	Tokens   []Token           `json:"tokens"`
-	Issued   time.Time         `json:"issued"`
-	Expires  time.Time         `json:"expires"`
+	Revision api.RevisionRef `json:"revision"`
+	// PrivateProxies is that of api.PlanRevision.
+	PrivateProxies bool `json:"private_proxies,omitempty"`
+
+	Peer    binnacle.NodeID   `json:"peer"`
+	PeerKey ed25519.PublicKey `json:"peer_key"`
+	Tokens  []Token           `json:"tokens"`
+	Issued  time.Time         `json:"issued"`
+	Expires time.Time         `json:"expires"`
 }
 
 // Token is a join token as peers know it.

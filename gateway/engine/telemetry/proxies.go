@@ -3,8 +3,9 @@ package telemetry
 import (
 	"net/http"
 	"net/netip"
-	"slices"
 	"strings"
+
+	"github.com/binnacle-project/binnacle/internal/auth/private"
 )
 
 // Proxies say whom the gateway believes about the client. They follow the router, so
@@ -19,7 +20,14 @@ type Proxies struct {
 
 // Trusts reports whether a is the address of a trusted proxy.
 func (p Proxies) Trusts(a netip.Addr) bool {
-	return len(p.Trusted) == 0 || slices.ContainsFunc(p.Trusted, func(n netip.Prefix) bool { return n.Contains(a.Unmap()) })
+	return len(p.Trusted) == 0 || private.In(p.Trusted, a)
+}
+
+// Client returns the address of the original client of a request.
+func (p Proxies) Client(r *http.Request) string {
+	peer, _ := splitHostPort(r.RemoteAddr)
+	address, _ := p.client(r.Header, peer, "")
+	return address
 }
 
 // client returns the address and scheme of the original client, given those of the

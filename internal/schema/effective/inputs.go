@@ -127,11 +127,19 @@ func (f *File) HealthPath() string {
 // AnswersOptions reports whether the gateway has a route with the method OPTIONS for each path.
 func (f *File) AnswersOptions() bool { return f.router.AutoOptions }
 
-// TrustsEveryPeer reports whether any client can name its own address in a header, as it can by default.
+// TrustsEveryPeer reports whether any client can name its own address in a header, as it can by default in KrakenD.
 func (f *File) TrustsEveryPeer() bool {
 	r := f.router
 	if r.ReadsHeaders != nil && !*r.ReadsHeaders {
 		return false
 	}
-	return len(r.TrustedProxies) == 0 || slices.Contains(r.TrustedProxies, "0.0.0.0/0") || slices.Contains(r.TrustedProxies, "::/0")
+	byDefault := len(r.TrustedProxies) == 0 && f.Gateway != Binnacle
+	return byDefault || slices.Contains(r.TrustedProxies, "0.0.0.0/0") || slices.Contains(r.TrustedProxies, "::/0")
+}
+
+// TrustsPrivatePeers reports whether the peers in all private networks can name the client, as they can by default
+// in binnacle-gateway.
+func (f *File) TrustsPrivatePeers() bool {
+	r := f.router
+	return f.Gateway == Binnacle && len(r.TrustedProxies) == 0 && (r.ReadsHeaders == nil || *r.ReadsHeaders)
 }

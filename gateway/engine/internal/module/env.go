@@ -47,6 +47,8 @@ type Env struct {
 	Context context.Context
 	// Revision is 0 for a file. A revision was accepted earlier, and must keep running under stricter rules.
 	Revision binnacle.Revision
+	// TrustsEveryPeer is that of engine.Config.
+	TrustsEveryPeer bool
 
 	Log       *slog.Logger
 	LogIsJSON bool

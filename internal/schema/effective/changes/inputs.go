@@ -20,6 +20,9 @@ func (c *comparison) inputs() {
 		c.add(nil, api.ImpactCheckLost, "trusted_proxies", text)
 	case was && !is:
 		c.add(nil, Changed, "", phrase("makes the router of @ trust fewer peers, so clients behind any other proxy share its address"))
+	case c.now.TrustsPrivatePeers() && !c.old.TrustsPrivatePeers():
+		text := phrase("makes the router of @ trust the peers in all private networks, and no public proxy, as it lists no trusted_proxies")
+		c.add(nil, api.ImpactCheckLost, "trusted_proxies", text)
 	}
 	identities := identityHeaders(c.old, c.now)
 	for _, p := range c.pairs {

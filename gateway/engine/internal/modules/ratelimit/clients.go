@@ -14,6 +14,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/consumer"
+	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/routerblock"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
 	"github.com/binnacle-project/binnacle/internal/lru"
 	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
@@ -114,7 +115,7 @@ var strategies = []string{"ip", "header", "param", "consumer"}
 func NewIdentifier(env *module.Env, path, strategy, key string, ipv6Prefix int) Identifier {
 	switch strings.ToLower(strategy) {
 	case "ip":
-		return Identifier{Of: byAddress(key, ipv6Prefix)}
+		return Identifier{Of: byAddress(env, key, ipv6Prefix)}
 	case "header":
 		adviseOnCallers(env, path, key)
 		return Identifier{Of: byHeader(http.CanonicalHeaderKey(key)), Header: key}
@@ -183,10 +184,16 @@ func byConsumer(c *gin.Context) string {
 	return t.Consumer
 }
 
+func isForwardedFor(header string) bool { return strings.EqualFold(header, "X-Forwarded-For") }
+
 // byAddress reads IPv6 from the header in key, unlike krakend-ratelimit.
-func byAddress(key string, prefix int) func(*gin.Context) string {
+func byAddress(env *module.Env, key string, prefix int) func(*gin.Context) string {
 	address := (*gin.Context).ClientIP
-	if key != "" {
+	if isForwardedFor(key) && !env.TrustsEveryPeer { // Proxies append to this header, so a client writes its beginning.
+		listed := routerblock.Config{TrustedProxies: routerblock.Of(env.Config.ExtraConfig).TrustedProxies, RemoteIPHeaders: []string{key}}
+		proxies := listed.ClientProxies(env)
+		address = func(c *gin.Context) string { return proxies.Client(c.Request) }
+	} else if key != "" {
 		address = func(c *gin.Context) string {
 			first, _, _ := strings.Cut(c.GetHeader(key), ",")
 			if first = strings.TrimSpace(first); strings.Contains(first, ":") {

@@ -54,13 +54,19 @@ func addressPitfalls(s *module.Survey, path string, c routerLimitShape, block an
 	}
 }
 
-// AdviseOnAddresses says if clients can choose the address by which the limit at path counts them.
+// AdviseOnAddresses says if the limit at path may count other addresses than those of its clients.
 func AdviseOnAddresses(s *module.Survey, path, key string) {
-	switch r := routerblock.Of(s.Config.ExtraConfig); {
+	r := routerblock.Of(s.Config.ExtraConfig)
+	restsOnDefault := r.UsesDefaultProxies() || isForwardedFor(key) && len(r.TrustedProxies) == 0
+	switch {
+	case key != "" && !isForwardedFor(key):
+		if s.First("addresses") {
+			s.Advise(path+"/key", "the first address in this header names the client, so clients can avoid the limit unless a proxy replaces the header; remove key, and set trusted_proxies and remote_ip_headers in the router block")
+		}
+	case restsOnDefault && s.First("addresses"):
+		s.Advise(path+"/strategy", "without trusted_proxies, this limit believes X-Forwarded-For from private addresses only, so the clients of a CDN or another public proxy share one limit; list your proxies in trusted_proxies of the router block, or set forwarded_by_client_ip to false if there are none")
 	case key != "" && s.First("addresses"):
-		s.Advise(path+"/key", "the first address in this header names the client, so clients can avoid the limit unless a proxy replaces the header; remove key, and set trusted_proxies and remote_ip_headers in the router block")
-	case len(r.TrustedProxies) == 0 && (r.ForwardedByClientIP == nil || *r.ForwardedByClientIP) && s.First("addresses"):
-		s.Advise(path+"/strategy", "without trusted_proxies, clients can avoid a limit by address by sending X-Forwarded-For; list your proxies in the router block, or set forwarded_by_client_ip to false if there are none")
+		s.Advise(path+"/key", "the last address in this header that is not in trusted_proxies names the client, where KrakenD takes the first; list all your proxies there, and remove key")
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
+	"github.com/binnacle-project/binnacle/internal/auth/private"
 	"github.com/binnacle-project/binnacle/internal/schema/exactjson"
 )
 
@@ -103,8 +104,24 @@ func Read(e config.ExtraConfig) (r Config, err error) {
 	return r, err
 }
 
-// Proxies returns the router's trusted proxies, from which spans derive the client's
-// address. The engine reports the entries that are neither an address nor a network.
+// UsesDefaultProxies reports whether the router reads the client's address from headers, but lists no proxies.
+func (r Config) UsesDefaultProxies() bool {
+	readsHeaders := r.ForwardedByClientIP == nil || *r.ForwardedByClientIP
+	return readsHeaders && len(r.TrustedProxies) == 0
+}
+
+// ClientProxies returns whom a build believes about the client's address. That is Proxies, and by default the peers
+// in private networks.
+func (r Config) ClientProxies(env *module.Env) telemetry.Proxies {
+	p := r.Proxies()
+	if r.UsesDefaultProxies() && !env.TrustsEveryPeer {
+		p.Trusted = private.Networks
+	}
+	return p
+}
+
+// Proxies returns the proxies that the router lists. The engine reports the entries that are neither an address nor
+// a network.
 func (r Config) Proxies() telemetry.Proxies {
 	if f := r.ForwardedByClientIP; f != nil && !*f {
 		return telemetry.Proxies{}
