@@ -3,6 +3,7 @@ package api
 import (
 	"net/url"
 	"strconv"
+	"strings"
 
 	"github.com/binnacle-project/binnacle"
 )
@@ -72,7 +73,9 @@ type EditOptions struct {
 	Preview bool
 	// LiveCalls lets that preview repeat reads against backends.
 	LiveCalls bool
-	// Consent and SkipPreview are as in NewRollout. They do not cover the drafts that the edit carries.
+	// Accept has the items of NewRollout.Accept, one on each line.
+	Accept string
+	// Consent and SkipPreview are as in NewRollout. In a group that requires previews, they do not cover the drafts that the edit carries.
 	Consent     bool
 	SkipPreview string
 }
@@ -88,6 +91,9 @@ func (o EditOptions) query() url.Values {
 		if on {
 			q.Set(key, "true")
 		}
+	}
+	if o.Accept != "" {
+		q["accept"] = strings.Split(o.Accept, "\n")
 	}
 	if o.Preview {
 		q.Set("preview", "true")

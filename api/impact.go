@@ -48,6 +48,7 @@ type Impact struct {
 	// Text says all that in words, and begins with a verb.
 	Text string `json:"text"`
 	// NeedsConsent is set if a terminal, the page and a group that requires previews ask before the rollout.
+	// Every group needs consent to ImpactProtectionLost and ImpactCheckLost.
 	NeedsConsent bool `json:"needs_consent,omitempty"`
 }
 

@@ -46,9 +46,11 @@ type Draft struct {
 // ProblemHarmfulDraft is the Type of the Problem that refuses an edit for the harm of a draft.
 const ProblemHarmfulDraft = "urn:binnacle:problem:harmful-draft"
 
-// ProblemWayBack is the Type of the Problem that refuses a way back which loses a protection or a check. Its
-// rollout needs consent, but no preview.
-const ProblemWayBack = "urn:binnacle:problem:way-back"
+// ProblemLostProtection is the Type of the Problem that refuses a rollout which loses a protection or a check.
+const ProblemLostProtection = "urn:binnacle:problem:way-back"
+
+// ProblemWayBack is ProblemLostProtection, which a way back gets too. It needs consent, but no preview.
+const ProblemWayBack = ProblemLostProtection
 
 // RollbackPlan says what a rollback would do now.
 type RollbackPlan struct {

@@ -24,7 +24,9 @@ type NewRollout struct {
 	// Expect lists intended effects of the revision, such as "rate_limit" or
 	// ExpectAuthentication. They do not fail the rollout.
 	Expect []string `json:"expect,omitempty"`
-	// Consent accepts what the revision's preview has found, in a group that requires previews.
+	// Accept gives consent to lose protections or checks. An item is the Kind of an Impact, or KIND:SUBJECT for one of them.
+	Accept []string `json:"accept,omitempty"`
+	// Consent accepts all such losses, and in a group that requires previews also what the revision's preview has found.
 	Consent bool `json:"consent,omitempty"`
 	// SkipPreview is a reason for rolling out without a required preview. The audit log keeps it.
 	SkipPreview string `json:"skip_preview,omitempty"`

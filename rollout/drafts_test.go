@@ -66,6 +66,7 @@ func TestEachDraftHasItsOwnHarm(t *testing.T) {
 
 		_, err = w.SetRequirement(t.Context(), def, rollout.Requirement{Preview: false})
 		w.must(err)
+		last.Rollout = &api.NewRollout{Consent: true}
 		edited, err := w.Edit(t.Context(), def, last)
 		if got := harmsByDraft(edited.Drafts); err != nil || got != "2:0 3:1 4:0 5:1" || edited.Rollout == nil {
 			t.Errorf("without the requirement: got the harms %q, %v; want a rollout, and one harm each of 3 and 5", got, err)

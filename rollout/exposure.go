@@ -2,9 +2,9 @@ package rollout
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/report/findings"
 )
 
 // A rollback that the manager makes by itself needs no consent, so its reason says which protections it loses.
@@ -33,31 +33,9 @@ func (df *differ) noteExposure(ctx context.Context, r *rollout) {
 	if err != nil {
 		return // The rollback does not depend on it, and the next call tries again.
 	}
-	if text, err := df.lossOf(ctx, g, from, config); err == nil {
-		r.exposure = exposure{back.Number, text}
+	if losses, err := df.lossesOf(ctx, g, from, config); err == nil {
+		r.exposure = exposure{back.Number, findings.DescribeLosses(losses)}
 	}
-}
-
-// lossOf names the first protection or check that config loses of revision n, and counts the others.
-// It returns "" if there is none.
-func (df *differ) lossOf(ctx context.Context, g binnacle.Group, n binnacle.Revision, config []byte) (string, error) {
-	_, left, err := df.revisions.read(ctx, g, n)
-	if err != nil {
-		return "", err
-	}
-	var losses []string
-	for _, i := range df.effects(g, left, config) {
-		if losesProtection(i) {
-			losses = append(losses, i.Text)
-		}
-	}
-	switch len(losses) {
-	case 0:
-		return "", nil
-	case 1:
-		return losses[0], nil
-	}
-	return fmt.Sprintf("%s (and %d more)", losses[0], len(losses)-1), nil
 }
 
 // exposes reports whether going back to revision n is known to lose something.

@@ -69,8 +69,11 @@ func (df *differ) impacts(ctx context.Context, g binnacle.Group, before, after [
 	for i := range all {
 		all[i].NeedsConsent = needsConsent(all[i])
 	}
-	if i := slices.IndexFunc(all, needsConsent); i >= maxImpacts { // a long list must not hide the question
-		all[maxImpacts-1] = all[i]
+	if len(all) > maxImpacts { // A long list must not hide the questions.
+		others := slices.DeleteFunc(slices.Clone(all), needsConsent)
+		all = slices.DeleteFunc(all, func(i api.Impact) bool { return !i.NeedsConsent })
+		shown := min(len(others), max(maxImpacts-len(all), 0))
+		all = slices.Concat(others[:shown], all, others[shown:])
 	}
 	return api.ImpactList{Impacts: all[:min(len(all), maxImpacts)], MoreImpacts: max(len(all)-maxImpacts, 0)}
 }

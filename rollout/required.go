@@ -41,7 +41,7 @@ func harmOf(err error) string {
 // needsConsent reports whether an impact breaks something or removes a protection.
 func needsConsent(i api.Impact) bool {
 	switch i.Kind {
-	case api.ImpactProtectionLost, api.ImpactForwardingLost, api.ImpactOriginLost, api.ImpactTimeoutExceeded, api.ImpactOtherGroup:
+	case api.ImpactProtectionLost, api.ImpactCheckLost, api.ImpactForwardingLost, api.ImpactOriginLost, api.ImpactTimeoutExceeded, api.ImpactOtherGroup:
 		return true
 	case api.ImpactKeyRemoved, api.ImpactKeyRestricted:
 		return i.Requests > 0
@@ -54,8 +54,10 @@ type demand struct {
 	preview, consent bool
 	// waived says why a group that requires previews demands none.
 	waived string
-	// leaves has the revisions that a way back takes from nodes. It needs consent only to lose their protections.
+	// leaves has the revisions whose protections it needs consent to lose, whatever the group requires.
 	leaves []binnacle.Revision
+	// isWayBack says that it needs nothing else.
+	isWayBack bool
 }
 
 // demandOf returns what a rollout of the configuration with this hash needs.
@@ -65,27 +67,44 @@ func (pv *previewer) demandOf(g binnacle.Group, sha string) demand {
 	isRequired, desired := grp.rec.RequirePreview, grp.desired
 	back := pv.db.revisionLocked(g, pv.db.rollbackToLocked(g))
 	leaves := pv.db.leftByLocked(g, sha)
+	accepted := pv.db.acceptedLocked(g)
 	couldPreview := pv.db.couldPreviewLocked(g)
 	pv.db.mu.Unlock()
+
+	undoesRollouts := desired.SHA256 == sha // those that have yet to complete
+	need := demand{isWayBack: undoesRollouts || back != nil && back.SHA256 == sha}
+	switch {
+	case need.isWayBack:
+		need.leaves = leaves
+	case len(leaves) > 0 && accepted != 0: // What the rollouts before it lose has had their consent.
+		need.leaves = []binnacle.Revision{accepted}
+	}
 	switch {
 	case !isRequired:
-		return demand{}
-	case desired.SHA256 == sha: // It undoes the rollouts that have yet to complete.
-		return demand{consent: len(leaves) > 0, leaves: leaves}
+	case undoesRollouts:
+		need.consent = len(leaves) > 0
 	case desired.Number == 0:
-		return demand{waived: "it is the group's first revision"}
-	case back != nil && back.SHA256 == sha:
-		return demand{consent: len(leaves) > 0, leaves: leaves, waived: "a rollback leads to this revision"}
+		need.waived = "it is the group's first revision"
+	case need.isWayBack:
+		need.consent = len(leaves) > 0
+		need.waived = "a rollback leads to this revision"
+	default:
+		need.preview, need.consent, need.waived = demandOfNodes(pv.chooseNodes(g), couldPreview)
 	}
-	switch nodes := pv.chooseNodes(g); {
+	return need
+}
+
+// demandOfNodes returns what a group that requires previews can demand with its present nodes.
+func demandOfNodes(nodes []api.PreviewNode, couldPreview bool) (preview, consent bool, waived string) {
+	switch {
 	case slices.ContainsFunc(nodes, isAble):
-		return demand{preview: true, consent: true}
+		return true, true, ""
 	case slices.ContainsFunc(nodes, func(n api.PreviewNode) bool { return n.Detail == servesNothing }):
-		return demand{consent: true, waived: "the nodes that can preview serve nothing"}
+		return false, true, "the nodes that can preview serve nothing"
 	case couldPreview:
-		return demand{consent: true, waived: "the nodes that can preview are away"}
+		return false, true, "the nodes that can preview are away"
 	}
-	return demand{waived: "no node of the group can preview"}
+	return false, false, "no node of the group can preview"
 }
 
 // couldPreviewLocked reports whether a group has had a node that can preview.
@@ -107,20 +126,28 @@ func (c *change) rememberPreviews(id binnacle.NodeID) {
 
 func isAble(n api.PreviewNode) bool { return n.State != api.PreviewNodeUnable }
 
-// checkRequired refuses a rollout that lacks the preview or the consent that its group requires.
+// checkRequired refuses a rollout that lacks the preview or the consent that it needs.
 // Otherwise it returns why a required preview is waived, or "".
-func (pv *previewer) checkRequired(ctx context.Context, df *differ, rev api.Revision, config []byte, asked api.NewRollout) (waived string, _ error) {
-	g := rev.Group
+func (pv *previewer) checkRequired(ctx context.Context, df *differ, rev api.Revision, config []byte, asked api.NewRollout) (waived string, err error) {
 	if len(asked.SkipPreview) > maxSkipReason {
 		return "", invalid("the reason for skipping the preview is %d bytes long; the limit is %d", len(asked.SkipPreview), maxSkipReason)
 	}
-	need := pv.demandOf(g, rev.SHA256)
-	if !need.consent {
-		return need.waived, nil
+	if err := findings.CheckAcceptances(asked.Accept); err != nil {
+		return "", invalid("accept: %v", err)
 	}
-	if len(need.leaves) > 0 { // It has no preview to skip, so only consent lets it pass.
-		return need.waived, df.checkWayBack(ctx, g, need.leaves, config, asked.Consent)
+	need := pv.demandOf(rev.Group, rev.SHA256)
+	waived = need.waived
+	if need.consent && !need.isWayBack {
+		if waived, err = pv.checkReviewed(ctx, df, rev, config, asked, need); err != nil {
+			return "", err
+		}
 	}
+	return waived, df.checkLosses(ctx, rev.Group, need.leaves, config, asked)
+}
+
+// checkReviewed is the part of checkRequired for a group that requires previews.
+func (pv *previewer) checkReviewed(ctx context.Context, df *differ, rev api.Revision, config []byte, asked api.NewRollout, need demand) (waived string, _ error) {
+	g := rev.Group
 	if strings.TrimSpace(asked.SkipPreview) != "" {
 		return "the caller has skipped it", nil
 	}
@@ -149,6 +176,7 @@ func (pv *previewer) checkRequired(ctx context.Context, df *differ, rev api.Revi
 	if err != nil {
 		return "", err
 	}
+	d.Impacts = findings.Unaccepted(d.Impacts, asked.Accept)
 	harms := findings.Harms(d, p.Verdict)
 	// An earlier preview may have found what the diff does not show.
 	wasRefused := stored != nil && stored.Aside != nil && stored.Aside.Refused

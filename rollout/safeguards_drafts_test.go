@@ -44,10 +44,10 @@ func (w *world) storeDraft() {
 	w.stage(f)
 }
 
-// edit rolls an edit out, as --yes or --skip-preview does.
+// edit rolls an edit out, as --yes does, or --skip-preview with --accept.
 func (w *world) edit() {
 	f, opened := w.nextEdit()
-	asked := &api.NewRollout{SkipPreview: "only my change"}
+	asked := &api.NewRollout{SkipPreview: "only my change", Accept: []string{api.ImpactProtectionLost}}
 	if w.dice.IntN(2) == 0 {
 		w.preview(f.bytes(), api.PreviewFindings{})
 		asked = &api.NewRollout{Consent: true}

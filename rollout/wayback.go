@@ -6,13 +6,14 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/findings"
 	"github.com/binnacle-project/binnacle/rollout/configdiff"
 	"github.com/binnacle-project/binnacle/rollout/measure"
 )
 
 // A way back is a rollout of the content that a rollback would choose, as after a revert in git. It
 // often closes a leak, so the clients that it refuses do not count against it. All other checks stay.
-// It can also be an old job that runs again, so it needs consent to lose a protection.
+// It can also be an old job that runs again, so it needs consent to lose a protection of any revision that it leaves.
 
 // isWayBackLocked reports whether a rollout of revision n that begins now is a way back.
 func (m *memory) isWayBackLocked(g binnacle.Group, n binnacle.Revision, hasNodes bool) bool {
@@ -38,14 +39,10 @@ func (s *Service) safeOriginOf(ctx context.Context, g binnacle.Group, n binnacle
 		return 0
 	}
 	_, left, err := s.revisions.read(ctx, g, origin)
-	if err != nil || slices.ContainsFunc(configdiff.Effects(config, left), losesProtection) {
+	if err != nil || slices.ContainsFunc(configdiff.Effects(config, left), findings.IsLoss) {
 		return 0
 	}
 	return origin
-}
-
-func losesProtection(i api.Impact) bool {
-	return i.Kind == api.ImpactProtectionLost || i.Kind == api.ImpactCheckLost
 }
 
 // leftByLocked returns the revisions that a rollout of the content with this hash takes from a group: the one that it
@@ -64,27 +61,7 @@ func (m *memory) leftByLocked(g binnacle.Group, sha string) []binnacle.Revision 
 			left = append(left, r.rec.To)
 		}
 	}
-	return slices.DeleteFunc(left, hasContent)
-}
-
-// checkWayBack refuses a way back to config that lacks consent, and loses a protection or a check of a revision that it leaves.
-func (df *differ) checkWayBack(ctx context.Context, g binnacle.Group, leaves []binnacle.Revision, config []byte, hasConsent bool) error {
-	if hasConsent {
-		return nil
-	}
-	for _, n := range leaves {
-		text, err := df.lossOf(ctx, g, n, config)
-		if err != nil {
-			return err
-		}
-		if text == "" {
-			continue
-		}
-		p := conflict("group %s requires your consent, because the way back from revision %d %s: add --yes (consent)", g, n, text)
-		p.Type = api.ProblemWayBack
-		return &consentError{p, text}
-	}
-	return nil
+	return slices.DeleteFunc(left, func(n binnacle.Revision) bool { return n == 0 || hasContent(n) })
 }
 
 // safeOriginLocked returns the revision that a way back has left for the group's present one, if that is

@@ -162,10 +162,11 @@ func TestAWayBackNeedsConsentToLoseAProtection(t *testing.T) {
 						asked.Revision = created.Number
 						return w.StartRollout(t.Context(), def, asked, "ann")
 					}
-					_, err := push(c.old, *skipsPreview)
+					_, err := push(c.old, api.NewRollout{SkipPreview: "to set up", Consent: true})
 					w.must(err)
 					w.pass()
 					forward := *skipsPreview
+					forward.Consent = true
 					if isUnderWay {
 						forward.Strategy = "steps"
 					}

@@ -19,6 +19,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/api/configschema"
 	"github.com/binnacle-project/binnacle/gateway/engine/configfile"
+	"github.com/binnacle-project/binnacle/internal/report/findings"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
@@ -54,6 +55,7 @@ if it does not complete.
 
 In a terminal, a rollout previews first, without live calls, and asks before it breaks something or removes
 a protection. --yes or CI=true skips both, unless the group requires previews. --timeout bounds the question.
+A script that would remove a protection or a check exits with 3, unless it has --accept or --yes.
 A revision whose rollout is refused is set aside: edits do not build on it.
 
 With --preview the file is first tried on copies of live requests, as by "binnacle config preview".
@@ -83,6 +85,12 @@ With -o json it prints the revision's fields, "pushed", and where they apply "di
 			if err != nil {
 				return err
 			}
+			// --accept takes both the losses of the rollout and the endpoints of the preview.
+			flags.accept = slices.DeleteFunc(slices.Clone(previews.accept), func(text string) bool { return preview && !findings.AcceptsLosses(text) })
+			previews.accept = slices.DeleteFunc(previews.accept, findings.AcceptsLosses)
+			if !preview && len(previews.accept) > 0 {
+				return usageError{fmt.Errorf("--accept %q requires --preview; a rollout accepts a loss, such as 'protection_lost:GET /orders'", previews.accept[0])}
+			}
 			if flags.strategy != "" {
 				if _, err := flags.request(0); err != nil {
 					return err
@@ -92,7 +100,7 @@ With -o json it prints the revision's fields, "pushed", and where they apply "di
 			if err != nil {
 				return err
 			}
-			for _, name := range []string{"preview-duration", "preview-samples", "preview-wait", "live-calls", "accept", "fail-on", "markdown"} {
+			for _, name := range []string{"preview-duration", "preview-samples", "preview-wait", "live-calls", "fail-on", "markdown"} {
 				if !preview && cmd.Flags().Changed(name) {
 					return usageError{fmt.Errorf("--%s requires --preview", name)}
 				}
@@ -179,6 +187,7 @@ With -o json it prints the revision's fields, "pushed", and where they apply "di
 	f.BoolVar(&dryRun, "dry-run", false, "validate and compare, but store nothing")
 	f.BoolVar(&preview, "preview", false, "first try the file on copies of live requests, and stop if fields are lost or new failures appear")
 	previews.register(f, "preview-")
+	f.Lookup("accept").Usage = "accept a lost protection or check, such as 'protection_lost:GET /orders'; with --preview, also the breaking differences of this `ENDPOINT`, such as 'GET /orders', or all for any result; repeatable"
 	unattended.register(f)
 	flags.register(f)
 	return cmd

@@ -20,10 +20,10 @@ const editTimeout = 5 * time.Minute
 // editFlags are the flags of all commands that edit the current revision.
 type editFlags struct {
 	api.EditOptions
-	group     binnacle.Group
-	expect    []string
-	yes, wait bool
-	preview   bool
+	group          binnacle.Group
+	expect, accept []string
+	yes, wait      bool
+	preview        bool
 }
 
 func groupFlag(cmd *cobra.Command, g *binnacle.Group) {
@@ -41,6 +41,7 @@ func (e *editFlags) register(cmd *cobra.Command) *cobra.Command {
 	f.BoolVar(&e.SkipQueue, "skip-queue", false, "in an emergency: edit the revision that the group runs, and roll it out now, replacing running and queued rollouts")
 	f.BoolVar(&e.wait, "wait", false, "wait for the rollout to finish")
 	f.BoolVarP(&e.yes, "yes", "y", false, yesUsage)
+	f.StringArrayVar(&e.accept, "accept", nil, acceptUsage)
 	f.StringVar(&e.SkipPreview, "skip-preview", "", skipPreviewUsage)
 	f.BoolVar(&e.preview, "preview", false, previewUsage)
 	cmd.PreRunE = func(*cobra.Command, []string) error {
@@ -51,10 +52,14 @@ func (e *editFlags) register(cmd *cobra.Command) *cobra.Command {
 		if e.Rollout == "" && (e.Steps != "" || e.wait) {
 			return usageError{errors.New("--steps and --wait require --rollout")}
 		}
+		e.Accept = strings.Join(e.accept, "\n")
+		if e.Rollout == "" && e.Accept != "" {
+			return usageError{errors.New("--accept requires --rollout")}
+		}
 		if e.Rollout == "" && e.preview {
 			return usageError{errors.New("--preview requires --rollout")}
 		}
-		_, err := (&rolloutFlags{strategy: cmp.Or(e.Rollout, "all"), steps: e.Steps}).request(0)
+		_, err := (&rolloutFlags{strategy: cmp.Or(e.Rollout, "all"), steps: e.Steps, accept: e.accept}).request(0)
 		return err
 	}
 	return cmd
@@ -78,7 +83,7 @@ func (e *editFlags) run(cmd *cobra.Command, conn *connection, send sendEdit) err
 
 // submit makes an edit, after the review of its rollout if one is due.
 func (e *editFlags) submit(cmd *cobra.Command, c *api.Client, send sendEdit) (api.Edited, error) {
-	r := &review{cmd: cmd, c: c, group: e.group, yes: e.yes, timeout: editTimeout, liveCalls: e.preview, skip: e.SkipPreview != ""}
+	r := &review{cmd: cmd, c: c, group: e.group, yes: e.yes, timeout: editTimeout, liveCalls: e.preview, skip: e.SkipPreview != "", accepted: e.accept}
 	rollsOut := e.Rollout != "" && !e.DryRun
 	if rollsOut && (e.preview || !e.SkipQueue && r.isAttended()) {
 		if err := r.ofEdit(send, e.EditOptions); err != nil {
@@ -88,8 +93,8 @@ func (e *editFlags) submit(cmd *cobra.Command, c *api.Client, send sendEdit) (ap
 	reviewed := *e
 	reviewed.yes = e.yes || r.consented
 	edited, err := reviewed.sendChecked(cmd, c, send)
-	if isWayBack(err) {
-		if err := r.ofWayBack(err); err != nil {
+	if refusal := lostProtection(err); refusal != nil {
+		if err := r.ofLosses(refusal); err != nil {
 			return api.Edited{}, err
 		}
 		reviewed.Consent = true

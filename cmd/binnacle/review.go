@@ -17,7 +17,8 @@ import (
 )
 
 const (
-	yesUsage         = "roll out without a question, even if an endpoint that has traffic is removed or a required preview finds harm"
+	yesUsage         = "roll out without a question, even if a protection is lost, an endpoint that has traffic is removed, or a required preview finds harm"
+	acceptUsage      = "accept this `LOSS` of a protection or a check, such as 'protection_lost:GET /orders', or all of one kind; repeatable"
 	previewUsage     = "first try the change on copies of live requests, and repeat the reads that differ against backends"
 	skipPreviewUsage = "roll out without a preview, even if the group requires one; the audit log keeps this `TEXT` as the reason"
 )
@@ -39,8 +40,8 @@ type review struct {
 	liveCalls bool
 	// demanded is set once the manager has refused the rollout. consented is set once harm was accepted.
 	demanded, consented bool
-	// losesCheck is set if the change loses a check. The question does not name that, but a way back needs consent to it.
-	losesCheck bool
+	// accepted has the acceptances of losses, from --accept and from the answers to questions.
+	accepted []string
 }
 
 // isAttended reports whether a person can see and answer a question.
@@ -125,7 +126,7 @@ func (r *review) run(d api.Diff, start func() (api.Preview, error)) (err error) 
 		}
 		r.skip = true
 	}
-	r.losesCheck = slices.ContainsFunc(d.Impacts, func(i api.Impact) bool { return i.Kind == api.ImpactCheckLost && !i.NeedsConsent })
+	d.Impacts = findings.Unaccepted(d.Impacts, r.accepted)
 	harms := findings.Harms(d, p.Verdict)
 	if len(harms) == 0 || r.yes || r.consented {
 		r.consented = r.consented || len(harms) > 0
@@ -137,47 +138,62 @@ func (r *review) run(d api.Diff, start func() (api.Preview, error)) (err error) 
 	if findings.LacksLiveCalls(&p) {
 		printf(r.cmd.ErrOrStderr(), "Calls that differ were not sent. With --preview, the reads among them are sent and compared. `binnacle config require-preview --live-calls` allows that for the group.\n")
 	}
+	losses := slices.DeleteFunc(d.Impacts, func(i api.Impact) bool { return !findings.IsLoss(i) })
 	if !r.isAttended() {
-		return r.refusal(p)
+		return r.refusal(p, losses, len(harms))
 	}
-	return r.ask()
-}
-
-// ask returns nil once the operator has consented.
-func (r *review) ask() error {
-	ask := func() error { return confirm(r.cmd, "Roll it out to group "+string(r.group)+"?") }
-	if err := awaitConsent(r.cmd.Context(), r.timeout, ask); err != nil {
+	if err := r.ask(losses); err != nil {
 		return err
 	}
 	r.consented = true
 	return nil
 }
 
-// isWayBack reports whether err is the refusal of a way back, which needs consent but no preview.
-func isWayBack(err error) bool {
-	p, refused := errors.AsType[*api.Problem](err)
-	return refused && p.Type == api.ProblemWayBack
+// ask returns nil once the operator has consented to what was printed, which includes some losses.
+func (r *review) ask(losses []api.Impact) error {
+	ask := func() error { return confirm(r.cmd, "Roll it out to group "+string(r.group)+"?") }
+	if err := awaitConsent(r.cmd.Context(), r.timeout, ask); err != nil {
+		return err
+	}
+	r.accepted = append(r.accepted, findings.Acceptances(losses)...)
+	return nil
 }
 
-// ofWayBack returns nil if the way back that the manager has refused has the operator's consent.
-func (r *review) ofWayBack(refusal error) error {
-	if r.yes || r.consented && !r.losesCheck {
+// lostProtection returns the problem in err if the manager has refused a rollout for its losses, and otherwise nil.
+func lostProtection(err error) *api.Problem {
+	if p, refused := errors.AsType[*api.Problem](err); refused && p.Type == api.ProblemLostProtection {
+		return p
+	}
+	return nil
+}
+
+// ofLosses returns nil if all the losses that the manager has refused have the operator's consent.
+func (r *review) ofLosses(refusal *api.Problem) error {
+	isAnswered := len(refusal.Losses) > 0 && len(findings.Unaccepted(refusal.Losses, r.accepted)) == 0
+	switch {
+	case r.yes || isAnswered:
 		return nil
-	}
-	if !r.isAttended() {
+	case !r.isAttended():
 		return fmt.Errorf("%w: %s", errNoConsent, refusal.Error())
+	case len(refusal.Losses) == 0: // A manager of the last release does not list them.
+		printf(r.cmd.ErrOrStderr(), "! %v\n", refusal)
 	}
-	printf(r.cmd.ErrOrStderr(), "! %v\n", refusal)
-	return r.ask()
+	for _, loss := range refusal.Losses {
+		printf(r.cmd.ErrOrStderr(), "! the change %s\n", loss.Text)
+	}
+	return r.ask(refusal.Losses)
 }
 
-// refusal returns the error for harm that nobody can be asked about.
-func (r *review) refusal(p api.Preview) error {
+// refusal returns the error for a number of harms that nobody can be asked about. Some of them are losses.
+func (r *review) refusal(p api.Preview, losses []api.Impact, harms int) error {
 	why := "the change needs consent"
 	if r.demanded {
 		why = fmt.Sprintf("group %s requires consent to that", r.group)
 	}
-	if findings.LacksLiveCalls(&p) {
+	switch {
+	case len(losses) == harms:
+		return fmt.Errorf("%w, because %s; if it is intended, add %s", errNoConsent, why, findings.AcceptFlags(losses))
+	case findings.LacksLiveCalls(&p):
 		return fmt.Errorf("%w, because %s; to compare the calls that differ, add --preview; to accept the change untested, add --yes", errNoConsent, why)
 	}
 	return fmt.Errorf("%w, because %s; if it is intended, add --yes", errNoConsent, why)
@@ -226,8 +242,8 @@ func newConfigRequirePreview(conn *connection) *cobra.Command {
 	var off, liveCalls bool
 	cmd := &cobra.Command{
 		Use: "require-preview", Short: "Require a preview before each rollout of a group", Args: noArgs,
-		Long: `Require-preview makes the manager refuse a rollout that had no preview, or that breaks something or removes
-a protection without consent. Pushes and edits then run the preview by themselves, also in scripts, where
+		Long: `Require-preview makes the manager refuse a rollout that had no preview, or that breaks something
+without consent. Pushes and edits then run the preview by themselves, also in scripts, where
 --yes gives the consent. That of an edit does not cover the drafts that the edit carries. While the nodes
 are away or serve nothing, the preview is waived, but consent is not. A push of what a rollback would choose
 needs no preview, and consent only if it loses a protection or a check. Rollbacks, first revisions and groups

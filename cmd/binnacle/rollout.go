@@ -56,6 +56,7 @@ func newRollout(conn *connection) *cobra.Command {
 		},
 	}
 	start.Flags().StringVar(&group, "group", string(binnacle.DefaultGroup), "`GROUP` to roll out to")
+	start.Flags().StringArrayVar(&flags.accept, "accept", nil, acceptUsage)
 	start.Flags().StringVar(&flags.strategy, "strategy", "all", "`STRATEGY`: all or steps")
 	start.Flags().StringVar(&flags.strategy, "rollout", "all", "the same as --strategy")
 	start.Flags().BoolVar(&preview, "preview", false, previewUsage)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/findings"
 )
 
 // rolloutFlags are the flags of commands that start a rollout.
@@ -20,7 +21,7 @@ type rolloutFlags struct {
 	strategy       string
 	steps          string
 	maxUnavailable int
-	expect         []string
+	expect, accept []string
 	queue          bool
 	yes            bool
 	timeout        time.Duration
@@ -63,6 +64,10 @@ func (r *rolloutFlags) waitFor(cmd *cobra.Command) time.Duration {
 // request is what the flags ask for.
 func (r *rolloutFlags) request(n binnacle.Revision) (api.NewRollout, error) {
 	req := api.NewRollout{Revision: n, Strategy: r.strategy, MaxUnavailable: r.maxUnavailable, Expect: r.expect, SkipPreview: r.skipPreview}
+	req.Accept = r.accept
+	if err := findings.CheckAcceptances(r.accept); err != nil {
+		return req, usageError{fmt.Errorf("--accept: %w", err)}
+	}
 	if r.queue {
 		req.WhenBusy = "queue"
 	}
@@ -87,7 +92,7 @@ func (r *rolloutFlags) request(n binnacle.Revision) (api.NewRollout, error) {
 
 // prepareReview must be called before start.
 func (r *rolloutFlags) prepareReview(cmd *cobra.Command, c *api.Client, g binnacle.Group) {
-	r.review = &review{cmd: cmd, c: c, group: g, yes: r.yes, timeout: r.waitFor(cmd), skip: r.skipPreview != ""}
+	r.review = &review{cmd: cmd, c: c, group: g, yes: r.yes, timeout: r.waitFor(cmd), skip: r.skipPreview != "", accepted: r.accept}
 }
 
 // start shows what changes, and starts the rollout. It sets a revision aside if it refuses it.
@@ -114,8 +119,8 @@ func (r *rolloutFlags) startReviewed(ctx context.Context, w io.Writer, c *api.Cl
 	}
 	// The first try has no consent, so that the manager says what needs it.
 	ro, err := c.StartRollout(ctx, g, req)
-	if isWayBack(err) {
-		if err := r.review.ofWayBack(err); err != nil {
+	if refusal := lostProtection(err); refusal != nil {
+		if err := r.review.ofLosses(refusal); err != nil {
 			return ro, err
 		}
 		req.Consent = true

@@ -139,7 +139,8 @@ gateway:
     gitURL: ""
     # The commit that is shown with the revision.
     commit: ""
-    # More flags of "binnacle config push", such as --yes or --expect=rate_limit.
+    # More flags of "binnacle config push", such as --expect=rate_limit. A change that loses a protection fails
+    # the Job, whose log has the flag that accepts it, such as "--accept=protection_lost:GET /orders".
     args: []
     # The URL of the API, for a manager with TLS or outside this release.
     manager: ""

@@ -12,7 +12,7 @@ export function Impacts({ of: d }: { of: Diff }) {
   if (!d.impacts?.length) return null;
   return (
     <ul class="impacts" data-testid="impacts">
-      {d.impacts.map((i) => <li key={i.text} class={i.requests > 0 ? "tone-bad" : undefined}>The change <Sentence text={i.text} />.</li>)}
+      {d.impacts.map((i) => <li key={i.text} class={i.requests > 0 || i.needs_consent ? "tone-bad" : undefined}>The change <Sentence text={i.text} />.</li>)}
       {d.more_impacts ? <li>It has {exact(d.more_impacts)} more effects on endpoints, origins or keys.</li> : null}
     </ul>
   );

@@ -156,7 +156,9 @@ function RolloutForm({ store, revision, desired, back, required, size, traffic, 
   const skipsPreview = isPlainWayBack(revision.number, back, running, diff?.body);
   const previews = desired > 0 && revision.number !== desired && !skipsPreview;
   const [previewing, setPreviewing] = useState<Previewing>("running");
-  const action = startRollout(group, { revision: revision.number, strategy, ...(strategy === "steps" && { steps: [...steps] }), ...(expect.length > 0 && { expect }), ...(required && (skipsPreview || previewing === "shown") && { consent: true }) });
+  // The dialog shows all that the reader consents to.
+  const consent = required ? skipsPreview || previewing === "shown" : diff?.body?.impacts?.some((i) => i.needs_consent);
+  const action = startRollout(group, { revision: revision.number, strategy, ...(strategy === "steps" && { steps: [...steps] }), ...(expect.length > 0 && { expect }), ...(consent && { consent }) });
   const change = (i: number, s: NewStep): void => setSteps(steps.with(i, s));
   return (
     <section class="panel" aria-labelledby="form-title" data-testid="rollout-form">
@@ -213,7 +215,7 @@ function RolloutForm({ store, revision, desired, back, required, size, traffic, 
             effect={
               <>
                 <p>
-                  {strategy === "steps" ? <><strong>{steps[0] ? plural(reach(steps[0], size), "gateway") : ""}</strong> of {exact(size)} {reach(steps[0] ?? { bake: 0 }, size) === 1 ? "gets" : "get"} revision {revision.number} first</> : <><strong>{plural(size, "gateway")}</strong> get revision {revision.number} now</>}, in place of {revisionName(desired)}. The group serves <strong>{traffic}</strong>.
+                  {strategy === "steps" ? <><strong>{steps[0] ? plural(reach(steps[0], size), "gateway") : ""}</strong> of {exact(size)} {reach(steps[0] ?? { bake: 0 }, size) === 1 ? "gets" : "get"} revision {revision.number} first</> : <><strong>{plural(size, "gateway")}</strong> {size === 1 ? "gets" : "get"} revision {revision.number} now</>}, in place of {revisionName(desired)}. The group serves <strong>{traffic}</strong>.
                 </p>
                 {diff?.body?.removes_traffic && <p class="tone-bad">{removed(diff.body)}</p>}
                 {diff?.body && <Impacts of={diff.body} />}

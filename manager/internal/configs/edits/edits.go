@@ -191,6 +191,8 @@ func editOf(r *http.Request) (e rollout.Edit, err error) {
 			liveCalls, err = strconv.ParseBool(value)
 		case "consent":
 			ro.Consent, err = strconv.ParseBool(value)
+		case "accept":
+			ro.Accept = q[key]
 		case "skip_preview":
 			ro.SkipPreview = value
 		case "rollout":
@@ -204,7 +206,7 @@ func editOf(r *http.Request) (e rollout.Edit, err error) {
 				return e, httpkit.Fail(http.StatusBadRequest, "steps: %v", err)
 			}
 		default:
-			return e, httpkit.Fail(http.StatusBadRequest, "an edit accepts message, dry_run, diff, preview, live_calls, rollout, steps, expect, consent, skip_preview and skip_queue, but not %.40q", key)
+			return e, httpkit.Fail(http.StatusBadRequest, "an edit accepts message, dry_run, diff, preview, live_calls, rollout, steps, expect, accept, consent, skip_preview and skip_queue, but not %.40q", key)
 		}
 		if err != nil {
 			return e, httpkit.Fail(http.StatusBadRequest, "%s must be true or false", key)

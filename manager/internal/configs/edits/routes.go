@@ -105,7 +105,8 @@ func editParams(more ...spec.Param) []spec.Param {
 		spec.Query("steps", spec.Text, "The steps of the rollout with their bake times, such as 1/2m,50%/2m,100%/5m."),
 		spec.Query("expect", spec.Text, "Intended effects that must not fail the rollout, separated by commas."),
 		spec.Query("live_calls", &spec.Schema{Type: "boolean", Default: true}, "With preview, lets the candidate call backends."),
-		spec.Query("consent", spec.Boolean, "Accepts what a required preview has found, except for the harm of drafts that the edit carries."),
+		spec.Query("accept", spec.Text, "Accepts a lost protection or check, as protection_lost:GET /orders does, or all of one kind. It can be repeated."),
+		spec.Query("consent", spec.Boolean, "Accepts all lost protections and checks, and what a required preview has found, except for the harm of drafts that the edit carries."),
 		spec.Query("skip_preview", spec.Text, "A reason for rolling out without a required preview. The audit log keeps it."),
 		spec.Query("skip_queue", spec.Boolean, "For emergencies: edits the revision that the group runs, and replaces its running and queued rollouts."),
 	}, more...)

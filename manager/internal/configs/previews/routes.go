@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"strconv"
+	"strings"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
@@ -113,6 +114,7 @@ func Audit(r *http.Request, p api.Preview) {
 func AuditConsent(r *http.Request, asked api.NewRollout, started api.Rollout) {
 	feature.Changed(r.Context(), "preview_waived", "", started.PreviewWaived)
 	feature.Changed(r.Context(), "skip_preview", "", asked.SkipPreview)
+	feature.Changed(r.Context(), "accept", "", strings.Join(asked.Accept, ", "))
 	if asked.Consent {
 		feature.Changed(r.Context(), "consent", "", "true")
 	}
