@@ -40,6 +40,7 @@ func (r *Registry) Authenticate(cs *tls.ConnectionState, allowExpired bool) (Rec
 			"this manager does not know the key of node %.60q, because the node was forgotten, or the manager was restored from an earlier backup; enroll it again with a join token", cert.Subject.CommonName)
 	case !rec.Revoked.IsZero():
 		r.count.refused("revoked").Inc()
+		r.sign(rec.ID, func(n *node) { n.noteRevokedCall(time.Now()) })
 		return Record{}, errRevoked(rec)
 	case r.o.Authority.Rotated() && r.o.Authority.IssuerOf(cert) == nil:
 		r.count.refused("expired").Inc()

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -47,7 +48,14 @@ type reach struct {
 	// These concern a node that has left or was revoked.
 	openSince time.Time // since when all probes have succeeded
 	gone      bool      // one has failed since it was revoked
+	// called is the last call of a revoked node, and returned its first after a pause.
+	called, returned time.Time
+	// storedPeer is the machine that it had called from before this manager started.
+	storedPeer netip.Addr
 }
+
+// lastPeer returns the machine that a node has last called from, if any manager has noted that.
+func (n *node) lastPeer() netip.Addr { return cmp.Or(n.peer, n.rec.RevokedPeer, n.reach.storedPeer) }
 
 // forgetReach resets the probe results after a node's address changes.
 func (n *node) forgetReach() {
@@ -88,7 +96,7 @@ func (p *prober) reachNodes(ctx context.Context, now time.Time) {
 		}
 		if n.wantsReach(now, p.periods) || n.wantsDepartedReach(now) {
 			n.reach.trying = true
-			targets = append(targets, target{id, n.address, n.peer})
+			targets = append(targets, target{id, n.address, n.lastPeer()})
 		}
 	}
 	p.reaching += len(targets)

@@ -53,6 +53,10 @@ type Record struct {
 	// Revoked is when the node was barred for good, zero for members.
 	Revoked   time.Time `json:"revoked,omitzero"`
 	RevokedBy string    `json:"revoked_by,omitempty"`
+	// RevokedPeer is the machine that it had last called from, which decides where probes may go.
+	RevokedPeer netip.Addr `json:"revoked_peer,omitzero"`
+	// Dismissed is set once an operator has said that the address of a revoked node is another program's.
+	Dismissed bool `json:"dismissed,omitempty"`
 }
 
 // life is a node's stored liveness. It is written when state or readiness changes, so
@@ -73,6 +77,7 @@ type life struct {
 	Address       string        `json:"address"`
 	GossipAddress string        `json:"gossip_address,omitempty"`
 	Version       string        `json:"version"`
+	Peer          netip.Addr    `json:"peer,omitzero"`
 }
 
 // Limits on the fields that a node reports.

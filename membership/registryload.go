@@ -96,6 +96,7 @@ func (n *node) restore(rec Record, l life, now time.Time) {
 		return
 	}
 	n.observed, n.serving = l.State, l.Serving
+	n.reach.storedPeer = l.Peer
 	n.joined, n.announced = l.Joined, l.Joined
 	n.address, n.gossipAddress, n.versionName = l.Address, l.GossipAddress, l.Version
 	n.signs.AliveSince, n.signs.LastPoll = l.AliveSince, l.LastPoll

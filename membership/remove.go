@@ -20,6 +20,27 @@ func (r *Registry) Forget(ctx context.Context, id binnacle.NodeID, actor string)
 	return r.forget(ctx, id, actor, "", false)
 }
 
+// DismissRevoked ends the probes of a revoked node, whose key stays banned. It reports whether id names one.
+func (r *Registry) DismissRevoked(ctx context.Context, id binnacle.NodeID) (bool, error) {
+	r.mu.RLock()
+	n := r.nodes[id]
+	isRevoked := n != nil && !n.rec.Revoked.IsZero()
+	r.mu.RUnlock()
+	if !isRevoked {
+		return false, nil
+	}
+	key := PrefixNodes + string(id)
+	rec, version, err := state.GetJSON[Record](ctx, r.o.Store, key)
+	if err == nil {
+		rec.Dismissed = true
+		_, err = state.UpdateJSON(ctx, r.o.Store, key, rec, version)
+	}
+	if err != nil {
+		return true, fmt.Errorf("forget the revoked node %s: %w", id, err)
+	}
+	return true, r.reload(ctx, id)
+}
+
 // forget is Forget with the manager's reason, which is empty if a person asks. If readmit is set,
 // the node may enroll again with its old token.
 func (r *Registry) forget(ctx context.Context, id binnacle.NodeID, actor, why string, readmit bool) error {
@@ -111,6 +132,11 @@ func (r *Registry) revoke(ctx context.Context, id binnacle.NodeID, o RevokeOptio
 	}
 	now := time.Now().UTC()
 	rec.Revoked, rec.RevokedBy = now, o.Actor
+	r.mu.RLock()
+	if n := r.nodes[id]; n != nil {
+		rec.RevokedPeer = n.lastPeer()
+	}
+	r.mu.RUnlock()
 	b, err := json.Marshal(rec)
 	if err != nil {
 		return rec, done, err

@@ -1,7 +1,9 @@
 package membership
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -18,9 +20,10 @@ import (
 const (
 	// A node that has left is probed often at first, because most restarts follow soon.
 	departedProbeMin, departedProbeMax = 2 * time.Second, time.Minute
-	// revokedProbeFor bounds the probes of a revoked node. Nobody can forget such a node if
-	// another program takes its address.
+	// revokedProbeFor bounds the probes of a revoked node that does not call, since another program may take its address.
 	revokedProbeFor = 7 * 24 * time.Hour
+	// revokedCallsWithin is how long a revoked node counts as running after a call. It calls once a minute.
+	revokedCallsWithin = 150 * time.Second
 )
 
 // departure returns when a node that is worth probing has left or was revoked, or the zero time.
@@ -28,8 +31,10 @@ const (
 func (n *node) departure(now time.Time) time.Time {
 	switch {
 	case !n.rec.Revoked.IsZero():
-		if n.signs.LeftAt.IsZero() && n.serving && !n.reach.gone && now.Sub(n.rec.Revoked) < revokedProbeFor {
-			return n.rec.Revoked
+		since := timerange.Later(n.rec.Revoked, n.reach.returned)
+		isAddressLost := n.rec.Dismissed || n.rec.ShortLived && n.reach.gone
+		if n.callsThoughRevoked(now) || !isAddressLost && now.Sub(since) < revokedProbeFor {
+			return since
 		}
 		return time.Time{}
 	case n.rec.ShortLived:
@@ -49,9 +54,37 @@ func (n *node) recordDepartedReach(now time.Time, open bool) {
 	switch {
 	case !open:
 		n.reach.openSince, n.reach.gone = time.Time{}, !n.rec.Revoked.IsZero()
+		if n.reach.reached { // The probes get through, so the node has stopped since its last call.
+			n.reach.called = time.Time{}
+		}
 	case !n.reach.openSince.After(n.signs.LeftAt):
-		n.reach.openSince = now
+		n.reach.openSince, n.reach.reached = now, true
 	}
+}
+
+// noteRevokedCall notes that a revoked node has called, as it does when it starts.
+func (n *node) noteRevokedCall(now time.Time) {
+	if !n.callsThoughRevoked(now) {
+		n.reach.returned = now
+	}
+	n.reach.called = now
+}
+
+func (n *node) callsThoughRevoked(now time.Time) bool {
+	return now.Sub(n.reach.called) < revokedCallsWithin
+}
+
+// whyRevokedServesLocked says why a revoked node may be serving, or returns "".
+func (r *Registry) whyRevokedServesLocked(n *node, now time.Time) string {
+	if n.callsThoughRevoked(now) {
+		return "it was revoked, but still runs and calls the manager; stop it"
+	}
+	isUnprobed := n.signs.LeftAt.IsZero() && n.serving && !n.reach.gone
+	isOpen := isUnprobed || n.reach.openSince.After(n.signs.LeftAt)
+	if r.o.Reach == nil || !isOpen || n.departure(now).IsZero() || r.addressInUseLocked(n.address) {
+		return ""
+	}
+	return "it was revoked, but " + n.address + " still accepts connections; stop it, or if another program listens there, run `binnacle nodes forget --revoked " + string(n.rec.ID) + "`"
 }
 
 // addressInUseLocked reports whether a member that has not left serves at this address.
@@ -71,8 +104,8 @@ func (r *Registry) strandedLocked(n *node, v Verdict, now time.Time) *api.Condit
 	}
 	switch {
 	case !n.rec.Revoked.IsZero():
-		if r.o.Reach != nil && !n.departure(now).IsZero() && !r.addressInUseLocked(n.address) {
-			return stranded(n.rec.Revoked, "it was revoked, but still accepts connections at "+n.address+"; stop it")
+		if cause := r.whyRevokedServesLocked(n, now); cause != "" {
+			return stranded(n.rec.Revoked, cause)
 		}
 	case v.State != api.Left || n.departure(now).IsZero():
 	case r.leftBehind(n):
@@ -89,15 +122,15 @@ func (n *node) listensCause() string {
 	return "it has left, but " + n.address + " accepts connections; let it reach a manager, or forget it"
 }
 
-// ProbeLeft probes the nodes of a group that have left, so that Reports includes those that have
+// ProbeLeft probes the nodes of a group that have left or were revoked, so that Reports includes those that have
 // started since their last probe. It takes at most reachTimeout.
 func (r *Registry) ProbeLeft(ctx context.Context, g binnacle.Group) {
 	var targets []target
 	now := time.Now()
 	r.mu.RLock()
 	for id, n := range r.nodes {
-		if r.o.Reach != nil && n.rec.Group == g && n.rec.Revoked.IsZero() && !n.departure(now).IsZero() {
-			targets = append(targets, target{id, n.address, n.peer})
+		if r.o.Reach != nil && n.rec.Group == g && !n.departure(now).IsZero() {
+			targets = append(targets, target{id, n.address, n.lastPeer()})
 		}
 	}
 	r.mu.RUnlock()
@@ -114,6 +147,23 @@ func (r *Registry) ProbeLeft(ctx context.Context, g binnacle.Group) {
 		})
 	}
 	_ = probes.Wait() // none fails
+}
+
+// RevokedServing returns the revoked nodes that may be serving, ordered by name. No list of nodes has them.
+func (r *Registry) RevokedServing() (reports []NodeReport) {
+	now := time.Now()
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	for id, n := range r.nodes {
+		if n.rec.Revoked.IsZero() {
+			continue
+		}
+		if cause := r.whyRevokedServesLocked(n, now); cause != "" {
+			reports = append(reports, NodeReport{ID: id, Name: n.rec.Name, State: api.Left, Stranded: cause})
+		}
+	}
+	slices.SortFunc(reports, func(a, b NodeReport) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID)) })
+	return reports
 }
 
 // leftBehind reports whether the cluster key that a node has was ended.

@@ -24,6 +24,12 @@ func TestStrandedNodes(t *testing.T) {
 			c.t.Fatal(err)
 		}
 	}
+	reopen := func(l *listener) {
+		l.closed.Store(true)
+		time.Sleep(time.Hour)
+		l.closed.Store(false)
+		time.Sleep(departedProbeMax)
+	}
 	for name, tt := range map[string]struct {
 		play                func(*cluster, binnacle.NodeID, *listener)
 		stranded, condition bool
@@ -65,7 +71,31 @@ func TestStrandedNodes(t *testing.T) {
 			time.Sleep(time.Minute)
 		}, true, false},
 		"it is revoked and serves": {func(c *cluster, id binnacle.NodeID, _ *listener) { revoke(c, id) }, true, false},
-		"it is revoked and gone":   {func(c *cluster, id binnacle.NodeID, l *listener) { revoke(c, id); l.closed.Store(true) }, false, false},
+		"it is revoked, and serves again": {func(c *cluster, id binnacle.NodeID, l *listener) {
+			revoke(c, id)
+			reopen(l)
+		}, true, false},
+		"it is revoked after its stop, and serves again": {func(c *cluster, id binnacle.NodeID, l *listener) {
+			leave(c, id)
+			revoke(c, id)
+			reopen(l)
+		}, true, false},
+		"it is revoked, and another program has its address": {func(c *cluster, id binnacle.NodeID, l *listener) {
+			revoke(c, id)
+			reopen(l)
+			if isRevoked, err := c.reg.DismissRevoked(c.t.Context(), id); !isRevoked || err != nil {
+				c.t.Fatal("could not dismiss it", err)
+			}
+		}, false, false},
+		"it is revoked, and calls after a month": {func(c *cluster, id binnacle.NodeID, _ *listener) {
+			revoke(c, id)
+			c.reg.sign(id, func(n *node) {
+				n.rec.Revoked = n.rec.Revoked.AddDate(0, -1, 0)
+				n.noteRevokedCall(time.Now())
+			})
+			time.Sleep(2 * revokedCallsWithin)
+		}, true, false},
+		"it is revoked and gone": {func(c *cluster, id binnacle.NodeID, l *listener) { revoke(c, id); l.closed.Store(true) }, false, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

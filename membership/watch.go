@@ -190,6 +190,7 @@ func (n *node) life(v Verdict) life {
 		State: v.State, AliveSince: n.signs.AliveSince, LastPoll: n.signs.LastPoll,
 		LeftAt: n.signs.LeftAt, LeaseEnded: n.signs.LeaseEnded, SeatSince: n.seatSince, DrainingSince: n.signs.DrainingSince, Losses: slices.Clone(n.signs.Losses),
 		Joined: n.joined, Serving: n.serving, Address: n.address, GossipAddress: n.gossipAddress, Version: n.versionName,
+		Peer: n.lastPeer(),
 	}
 	switch v.State {
 	case api.Suspect:

@@ -21,7 +21,7 @@ type forgottenNode struct {
 }
 
 func newNodesForget(conn *connection) *cobra.Command {
-	var down bool
+	var down, revoked bool
 	var group string
 	cmd := &cobra.Command{
 		Use: "forget NODE...", Short: "Forget nodes; a valid join token enrolls them again", Args: cobra.ArbitraryArgs,
@@ -35,6 +35,13 @@ code is 2. If the manager fails, the command stops, lists the nodes forgotten so
 				return usageError{errors.New("name the nodes to forget, or use --down without names")}
 			case group != "" && !down:
 				return usageError{errors.New("--group needs --down")}
+			}
+			if revoked { // No list has them.
+				var chosen []forgottenNode
+				for _, id := range args {
+					chosen = append(chosen, forgottenNode{binnacle.NodeID(id), id, id})
+				}
+				return forgetNodes(cmd, conn, chosen)
 			}
 			var nodes []api.Node
 			if err := conn.call(cmd, func(ctx context.Context, c *api.Client) (err error) {
@@ -51,6 +58,8 @@ code is 2. If the manager fails, the command stops, lists the nodes forgotten so
 		},
 	}
 	cmd.Flags().BoolVar(&down, "down", false, "forget all nodes that are down")
+	cmd.Flags().BoolVar(&revoked, "revoked", false, "the arguments are the ids of revoked nodes whose addresses other programs have taken; their keys stay banned")
+	cmd.MarkFlagsMutuallyExclusive("down", "revoked")
 	cmd.Flags().StringVar(&group, "group", "", "with --down, only the nodes of this `GROUP`")
 	return cmd
 }

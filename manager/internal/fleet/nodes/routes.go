@@ -119,6 +119,9 @@ func (a API) restartNode(r *http.Request) (api.RestartOrder, error) {
 
 func (a API) forgetNode(r *http.Request) error {
 	id := binnacle.NodeID(r.PathValue("id"))
+	if isRevoked, err := a.Registry.DismissRevoked(r.Context(), id); isRevoked {
+		return err
+	}
 	if slices.ContainsFunc(a.unmanaged(time.Now(), nil), func(n api.Node) bool { return n.ID == id && n.State == api.Down }) {
 		a.Activity.Forget(id)
 		a.Senders.Forget(id)

@@ -138,8 +138,13 @@ func failingOnly(list []api.Backend) []api.Backend {
 	return list
 }
 
-// unknownTroubles names the nodes that call, but that the manager does not know.
+// unknownTroubles names the nodes that call, but that the manager does not know, and the revoked ones that still serve.
 func (a API) unknownTroubles() (out []api.Trouble) {
+	for _, n := range a.Registry.RevokedServing() {
+		out = append(out, api.Trouble{
+			Key: "revoked/" + string(n.ID), Severity: api.Warning, Subject: "Node " + n.Name, Link: "/nodes", Text: "gets no revocations: " + n.Stranded,
+		})
+	}
 	for _, n := range a.Registry.Unknown() {
 		t := api.Trouble{Key: "unknown/" + string(n.ID), Severity: api.Warning, Subject: "Node " + n.Name, Link: "/nodes",
 			Text: "at " + n.Peer.String() + " is unknown to the manager and gets no revocations: give it a new join token"}
