@@ -87,8 +87,9 @@ type Token struct {
 	Kind string `json:"kind"` // "join" or "api"
 	Name string `json:"name,omitempty"`
 	// Role and Rights are set for API tokens.
-	Role    string         `json:"role,omitempty"`
-	Rights  []string       `json:"rights,omitempty"`
+	Role   string   `json:"role,omitempty"`
+	Rights []string `json:"rights,omitempty"`
+	// Group is the one that a join token admits to. Without one, it admits to all groups.
 	Group   binnacle.Group `json:"group,omitempty"`
 	Created time.Time      `json:"created"`
 	Expires time.Time      `json:"expires,omitzero"`
@@ -107,11 +108,13 @@ type Token struct {
 
 // NewToken is the body of POST /v1/tokens.
 type NewToken struct {
-	Kind   string         `json:"kind"`
-	Name   string         `json:"name,omitempty"`
-	Role   string         `json:"role,omitempty"`
-	Rights []string       `json:"rights,omitempty"`
-	Group  binnacle.Group `json:"group,omitempty"`
+	Kind   string   `json:"kind"`
+	Name   string   `json:"name,omitempty"`
+	Role   string   `json:"role,omitempty"`
+	Rights []string `json:"rights,omitempty"`
+	// Group is the one that a join token admits to; the default is the group default. AllGroups lets each node choose.
+	Group     binnacle.Group `json:"group,omitempty"`
+	AllGroups bool           `json:"all_groups,omitempty"`
 	// ExpiresIn is in seconds; 0 means never.
 	ExpiresIn float64 `json:"expires_in,omitempty"`
 	UsesMax   int     `json:"uses_max,omitempty"`

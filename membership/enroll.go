@@ -249,7 +249,7 @@ func chooseGroup(requested, token, old binnacle.Group) (binnacle.Group, error) {
 	switch {
 	case token != "" && requested != "" && token != requested:
 		return "", problem(http.StatusForbidden, "The join token is for another group",
-			"the token is for group %q but the node requested %q: use a token of that group, or omit the group", token, requested)
+			"the token is for group %q but the node requested %q: create one with `binnacle token create --group %[2]s`, or omit the group", token, requested)
 	case token != "":
 		return token, nil
 	case requested != "":

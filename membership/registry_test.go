@@ -919,7 +919,7 @@ func TestMoveToAnotherGroupUsesTheToken(t *testing.T) {
 			rec, _, err := c.reg.Enroll(ctx, q, testPeer)
 			return rec, err
 		}
-		once := c.newToken(api.NewToken{Kind: KindJoin, UsesMax: 1})
+		once := c.newToken(api.NewToken{Kind: KindJoin, AllGroups: true, UsesMax: 1})
 		if _, err := enroll(once, "edge"); err != nil {
 			t.Fatal(err)
 		}

@@ -84,6 +84,9 @@ func (t *Tokens) Create(ctx context.Context, n api.NewToken) (api.CreatedToken, 
 	if err := checkNewToken(n); err != nil {
 		return api.CreatedToken{}, err
 	}
+	if n.Group == "" && !n.AllGroups {
+		n.Group = binnacle.DefaultGroup
+	}
 	secret := make([]byte, 32)
 	rand.Read(secret) // never fails
 	id := make([]byte, 5)
@@ -120,7 +123,7 @@ const keyFirstToken = "membership/first_token"
 // nameFirstToken is the name of that token in lists.
 const nameFirstToken = "first start"
 
-// EnsureFile makes the join token of a manager's first start, for any group,
+// EnsureFile makes the join token of a manager's first start, for the group default,
 // without expiry and limit, and writes it to the file at path, mode 0600. It does
 // so once: neither a deleted file nor a revoked token comes back.
 func (t *Tokens) EnsureFile(ctx context.Context, path string) error {
@@ -190,6 +193,8 @@ func checkNewToken(n api.NewToken) error {
 		return bad("kind %q is not valid for a join token; use %q", n.Kind, KindJoin)
 	case n.Role != "" || len(n.Rights) > 0:
 		return bad("a join token has no role and no rights; leave them out")
+	case n.AllGroups && n.Group != "":
+		return bad("a join token is for one group or for all; leave out group or all_groups")
 	case len(n.Name) > 100:
 		return bad("the name has %d characters; at most 100", len(n.Name))
 	case n.UsesMax < 0:

@@ -113,6 +113,9 @@ func (c *connection) credentials() (target, string, error) {
 		if token, err = declared.ReadText(t.TokenFile); err != nil {
 			return target{}, "", usageError{fmt.Errorf("--token-file: %w", fileowner.ExplainToPerson(err))}
 		}
+		if token == "" {
+			return target{}, "", usageError{fmt.Errorf("--token-file: %s is empty: want a file with one token", t.TokenFile)}
+		}
 	}
 	return t, token, nil
 }

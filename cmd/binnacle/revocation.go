@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/base64"
@@ -50,7 +51,7 @@ func newRevocation(conn *connection) *cobra.Command {
 }
 
 func newRevocationAdd(conn *connection, group *string) *cobra.Command {
-	var valuesFile, jwtFile string
+	var valuesFile, column, jwtFile string
 	var life time.Duration
 	cmd := &cobra.Command{
 		Use: "add CLAIM [VALUE...]", Short: "Revoke all tokens whose claim has one of the values", Args: cobra.ArbitraryArgs,
@@ -61,16 +62,24 @@ The revocation must last until those tokens have expired: give --expires-in, or 
 		Example: `  binnacle revocation add jti 5f0c2a --expires-in 1h
   binnacle revocation add sub alice --expires-in 24h --group edge
   binnacle revocation add jti --from-file ids.txt --expires-in 24h
+  binnacle revocation add sub --from-file users.csv --column user_id --expires-in 24h
   binnacle revocation add jti --jwt stolen.jwt`,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if len(args) == 0 || len(args) == 1 && valuesFile == "" && jwtFile == "" {
 				return usageError{fmt.Errorf("want a claim and its values, --from-file or --jwt (see '%s --help')", cmd.CommandPath())}
 			}
 			r := api.NewRevocations{Claim: args[0], Values: args[1:], ExpiresIn: life.Seconds()}
+			if column != "" && valuesFile == "" {
+				return usageError{errors.New("--column requires --from-file")}
+			}
 			if valuesFile != "" {
-				values, err := readLines(cmd, valuesFile)
+				text, err := readText(cmd, valuesFile)
 				if err != nil {
 					return err
+				}
+				values, err := valuesOf(text, column)
+				if err != nil {
+					return usageError{fmt.Errorf("%s: %w", valuesFile, err)}
 				}
 				r.Values = append(r.Values, values...)
 			}
@@ -99,34 +108,41 @@ The revocation must last until those tokens have expired: give --expires-in, or 
 	f := cmd.Flags()
 	f.DurationVar(&life, "expires-in", 0, "how long the revocation lasts (`DURATION`); it must outlast the tokens that it revokes")
 	f.StringVar(&valuesFile, "from-file", "", "`FILE` with one value per line; - is standard input")
+	f.StringVar(&column, "column", "", "read --from-file as CSV, and take the `COLUMN` with this name in the first row, or with this number from 1")
 	f.StringVar(&jwtFile, "jwt", "", "`FILE` with one whole token per line, from which value and expiry are read; - is standard input")
 	return cmd
 }
 
-// readLines returns the lines of a file in UTF-8 or UTF-16, trimmed and without the empty ones.
-func readLines(cmd *cobra.Command, file string) (lines []string, err error) {
+// readText returns a file in UTF-8 or UTF-16 that is not empty.
+func readText(cmd *cobra.Command, file string) (string, error) {
 	in := cmd.InOrStdin()
 	if file != "-" {
 		f, err := os.Open(file)
 		if err != nil {
-			return nil, err
+			return "", err
 		}
 		defer f.Close()
 		in = f
 	}
 	text, err := io.ReadAll(io.LimitReader(textfile.NewReader(in), maxValuesFile))
 	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", file, err)
+		return "", fmt.Errorf("read %s: %w", file, err)
 	}
-	for line := range strings.Lines(string(text)) {
+	if len(bytes.TrimSpace(text)) == 0 || len(text) == maxValuesFile {
+		return "", usageError{fmt.Errorf("%s is empty, or has more than %d MiB", file, maxValuesFile>>20)}
+	}
+	return string(text), nil
+}
+
+// readLines returns the lines of a file as readText reads it, trimmed and without the empty ones.
+func readLines(cmd *cobra.Command, file string) (lines []string, _ error) {
+	text, err := readText(cmd, file)
+	for line := range strings.Lines(text) {
 		if line = strings.TrimSpace(line); line != "" {
 			lines = append(lines, line)
 		}
 	}
-	if len(lines) == 0 || len(text) == maxValuesFile {
-		return nil, usageError{fmt.Errorf("%s is empty, or has more than %d MiB", file, maxValuesFile>>20)}
-	}
-	return lines, nil
+	return lines, err
 }
 
 // revocationOfTokens fills in r from the tokens in a file. It does not verify them.

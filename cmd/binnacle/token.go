@@ -36,6 +36,9 @@ func newToken(conn *connection) *cobra.Command {
 				t.Kind, t.Role = "api", "nobody"
 			}
 			t.Group = binnacle.Group(group)
+			if t.Kind == "join" && t.Group == "" && !t.AllGroups { // A manager of the last release would open all groups.
+				t.Group = binnacle.DefaultGroup
+			}
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
 				created, err := c.CreateToken(ctx, t)
 				if err != nil {
@@ -50,7 +53,8 @@ func newToken(conn *connection) *cobra.Command {
 	f.StringVar(&t.Name, "name", "", "`NAME` shown in lists and as the author of changes")
 	f.StringVar(&t.Role, "role", "", "`ROLE` of an API token: viewer, operator or admin")
 	f.StringSliceVar(&t.Rights, "right", nil, "`RIGHT` to grant in addition to the role: traces:read, consumers:read, otlp:write, audit:read, jwt:revoke, jwt:revoke@GROUP, or operator@GROUP for one more group")
-	f.StringVar(&group, "group", "", "`GROUP` that the token enrolls nodes into; with --role operator, the only group that it may change")
+	f.StringVar(&group, "group", "", "`GROUP` that a join token enrolls nodes into, by default the group default; with --role operator, the only group that it may change")
+	f.BoolVar(&t.AllGroups, "all-groups", false, "let a join token enroll nodes into any group, so that its holder can read all configurations")
 	f.DurationVar(&expires, "expires-in", 0, "`DURATION` until the token expires; 0 means never")
 	f.IntVar(&t.UsesMax, "uses", 0, "maximum `NUMBER` of nodes that may enroll with the token; 0 means no limit")
 	f.BoolVar(&t.ShortLived, "short-lived", false, "forget its nodes soon after they leave or become unreachable, as for pods and autoscaled machines")
@@ -69,11 +73,15 @@ func newToken(conn *connection) *cobra.Command {
 				if t.ShortLived {
 					kind += " (short-lived)"
 				}
+				group := string(t.Group)
+				if t.Kind == "join" && group == "" {
+					group = "all groups"
+				}
 				uses := strconv.Itoa(t.Uses)
 				if t.Declared {
 					uses, exp = dash, "with its file"
 				}
-				printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", t.ID, kind, t.Name, may(t.Role, t.Rights), t.Group, uses, t.Created.Local().Format(time.DateTime), exp)
+				printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", t.ID, kind, t.Name, may(t.Role, t.Rights), group, uses, t.Created.Local().Format(time.DateTime), exp)
 			}
 		}),
 	}

@@ -29,7 +29,11 @@ func (t Target) Authorize(h http.Header) error {
 		if err != nil {
 			return fmt.Errorf("read the token for the remote: %w", err)
 		}
-		h.Set("Authorization", "Bearer "+strings.TrimSpace(string(token)))
+		bearer := strings.TrimSpace(string(token))
+		if bearer == "" {
+			return fmt.Errorf("read the token for the remote: %s is empty", t.TokenFile)
+		}
+		h.Set("Authorization", "Bearer "+bearer)
 	}
 	given, err := parseHeaders("headers", t.Headers)
 	if err != nil {

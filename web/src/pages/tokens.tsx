@@ -27,7 +27,7 @@ export function TokensPage({ store }: { store: Store }) {
   const columns: Column<Token>[] = [
     { key: "name", label: "Token", sort: (t) => t.name || t.id, cell: (t) => t.name || t.id },
     { key: "kind", label: "Kind", sort: (t) => t.kind, cell: (t) => t.kind },
-    { key: "role", label: "May", sort: (t) => t.role, cell: (t) => (t.kind === "join" ? `join ${t.group || "default"}${t.short_lived ? ", short-lived" : ""}` : mayDo(t)) },
+    { key: "role", label: "May", sort: (t) => t.role, cell: (t) => (t.kind === "join" ? `join ${t.group || "all groups"}${t.short_lived ? ", short-lived" : ""}` : mayDo(t)) },
     { key: "uses", label: "Uses", num: true, sort: (t) => t.uses, raw: (t) => t.uses, cell: (t) => (t.kind === "join" && !t.declared ? (t.uses_max > 0 ? `${exact(t.uses)} of ${exact(t.uses_max)}` : exact(t.uses)) : NONE) },
     { key: "created", label: "Created", sort: (t) => parseTime(t.created), cell: (t) => <Time at={parseTime(t.created)} now={now} /> },
     { key: "expires", label: "Expires", sort: (t) => parseTime(t.expires), cell: (t) => (t.declared ? "with its file" : ends(t, now)) },

@@ -86,6 +86,13 @@ func (a API) createToken(r *http.Request, body feature.Body[api.NewToken]) (api.
 		return api.CreatedToken{}, err
 	}
 	n.CreatedBy = feature.Caller(r.Context()).Token
+	joinTokens, err := a.Tokens.List(r.Context())
+	if err != nil {
+		return api.CreatedToken{}, err
+	}
+	if err := a.Access.CheckName(n, joinTokens); err != nil {
+		return api.CreatedToken{}, err
+	}
 	var created api.CreatedToken
 	switch n.Kind {
 	case "join":
@@ -93,6 +100,9 @@ func (a API) createToken(r *http.Request, body feature.Body[api.NewToken]) (api.
 	case "api":
 		if n.ShortLived {
 			return api.CreatedToken{}, httpkit.Fail(http.StatusBadRequest, "short_lived applies only to join tokens; for an API token, set expires_in")
+		}
+		if n.AllGroups {
+			return api.CreatedToken{}, httpkit.Fail(http.StatusBadRequest, "all_groups applies only to join tokens; an API token without a group has all")
 		}
 		created, err = a.Access.Create(r.Context(), n)
 	default:
@@ -106,6 +116,9 @@ func (a API) createToken(r *http.Request, body feature.Body[api.NewToken]) (api.
 		"group": string(created.Group),
 	} {
 		feature.Changed(r.Context(), what, "", value)
+	}
+	if n.AllGroups {
+		feature.Changed(r.Context(), "group", "", "all groups")
 	}
 	if created.ShortLived {
 		feature.Changed(r.Context(), "short-lived", "", "true")
