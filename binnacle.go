@@ -129,6 +129,8 @@ type Origin struct {
 	StatesClockOffset bool
 	// SharesQueue says that the sender's counts would wait behind these spans if they had to be sent again.
 	SharesQueue bool
+	// IsExposed says that the sender's token has come in clear text from a public address.
+	IsExposed bool
 }
 
 // nameRE is deliberately narrow: names stand in paths, labels, file names and

@@ -90,6 +90,8 @@ type OTLPReceiver struct {
 	API string `json:"api,omitempty"`
 	// Anonymous is true if no sender needs a token.
 	Anonymous bool `json:"anonymous,omitempty"`
+	// Warning names the services whose token crosses the internet in clear text, and says what to do.
+	Warning string `json:"warning,omitempty"`
 	// TokenFile is the path of otlp.token on the manager's machine, if it has made one.
 	TokenFile string `json:"token_file,omitempty"`
 }
@@ -130,5 +132,11 @@ func (c *Client) DeclareGateway(ctx context.Context, service string, r Declarati
 // UndeclareGateway calls DELETE /v1/senders/declarations/{service}.
 func (c *Client) UndeclareGateway(ctx context.Context, service string) error {
 	_, err := call[json.RawMessage](ctx, c, http.MethodDelete, "/v1/senders/declarations/"+url.PathEscape(service), nil)
+	return err
+}
+
+// RefuseClearText calls DELETE /v1/senders/clear-text.
+func (c *Client) RefuseClearText(ctx context.Context) error {
+	_, err := call[json.RawMessage](ctx, c, http.MethodDelete, "/v1/senders/clear-text", nil)
 	return err
 }

@@ -165,7 +165,7 @@ func TestRefusedSenderIsAnEvent(t *testing.T) {
 	parallel(t)
 	m := startTest(t, nil)
 	proxy := otlp.Sender{Peer: netip.MustParseAddrPort("127.0.0.1:1"), Header: http.Header{"Via": {"1.1 proxy"}}.Get}
-	if _, err := m.identifyUnmanaged(t.Context(), proxy); err == nil {
+	if _, err := m.identifyUnmanaged(proxy, false); err == nil {
 		t.Fatal("a proxy without a token was accepted")
 	}
 	h, token := m.handler, newAPIToken(t, m, "viewer")

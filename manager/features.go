@@ -18,6 +18,7 @@ func (m *Manager) features() []feature.Feature {
 	return []feature.Feature{
 		(&backendnames.Learner{Traces: m.scanner(), Backends: m.activity.Backends, Publish: m.senders.NameBackends, Log: m.log}).Feature(),
 		m.clockFeature(),
+		m.clearText.Feature(),
 		consumers.API{Consumers: m.consumers, Store: m.store, Resolve: m.operatorAPI.ResolveFilters, Log: m.log}.Feature(),
 		credentiallists.API{Credentials: m.credentials, Store: m.store, Registry: m.registry, Rollout: m.rollout, Started: m.started, Restored: m.restored}.Feature(),
 		diagnostics.API{Diagnostics: m.diagnostics, Registry: m.registry}.Feature(),

@@ -54,6 +54,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/receivers"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/setup"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/silences"
+	"github.com/binnacle-project/binnacle/manager/internal/operators/cleartext"
 	"github.com/binnacle-project/binnacle/manager/internal/operators/tokens"
 	"github.com/binnacle-project/binnacle/manager/internal/self/clock"
 	"github.com/binnacle-project/binnacle/manager/internal/self/limits"
@@ -105,6 +106,7 @@ type Manager struct {
 	remotes     remotes
 	replication *replication.Replicator
 	receiver    *otlp.Receiver
+	clearText   *cleartext.Guard
 	audit       *audit.Log
 	auditLogs   *audit.Logs
 	auditKnown  audit.Head // what the control state knows of it

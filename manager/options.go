@@ -17,6 +17,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 
+	"github.com/binnacle-project/binnacle/internal/auth/private"
 	"github.com/binnacle-project/binnacle/internal/auth/redact"
 	"github.com/binnacle-project/binnacle/internal/paths/urlprefix"
 	"github.com/binnacle-project/binnacle/internal/storage/state/etcd"
@@ -107,6 +108,8 @@ type Options struct {
 	// OTLPAnonymous lets senders without a token use the OTLP ports from
 	// anywhere, not only from loopback.
 	OTLPAnonymous bool
+	// OTLPClearTextFrom has public addresses or networks from which a token may come without TLS.
+	OTLPClearTextFrom []string
 	// TracesKeepCredentials stores the headers and query parameters of spans as they arrive.
 	TracesKeepCredentials bool
 	// UserHeader is the header that names the user in the proxy spans of a stock KrakenD. It may be empty.
@@ -355,6 +358,9 @@ func (o Options) Validate() error {
 	}
 	if _, err := access.ParseTrustedProxies(o.TrustedProxies); err != nil {
 		errs = append(errs, err)
+	}
+	if _, err := private.ParseNetworks(o.OTLPClearTextFrom); err != nil {
+		bad("--otlp-clear-text-from %w", err)
 	}
 	if _, err := urlprefix.Parse(o.HTTPPrefix); err != nil {
 		bad("--http-prefix: %w", err)

@@ -81,13 +81,13 @@ func (m *Manager) Run(ctx context.Context) (err error) {
 	servers := []*http.Server{operator, nodes}
 	grpcLn, otlpLn := m.encryptOTLP()
 	if otlpLn != nil {
-		s := m.receiver.HTTPServer(m.identifyUnmanaged)
+		s := m.receiver.HTTPServer(m.identifierOf(m.opts.OTLPHTTPTLS))
 		servers = append(servers, s)
 		run("OTLP over HTTP", serving(s, m.receiver.LimitConnections(otlpLn, "http")))
 	}
 	var grpcServer *grpc.Server
 	if grpcLn != nil {
-		grpcServer = m.receiver.GRPCServer(m.identifyUnmanaged)
+		grpcServer = m.receiver.GRPCServer(m.identifierOf(m.opts.OTLPGRPCTLS))
 		run("OTLP over gRPC", func(context.Context) error { return grpcServer.Serve(m.receiver.LimitConnections(grpcLn, "grpc")) })
 	}
 	run("own metrics", m.ownMetricsCopier())

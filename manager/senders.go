@@ -4,14 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/auth/private"
 	"github.com/binnacle-project/binnacle/internal/logs/events"
 	"github.com/binnacle-project/binnacle/manager/access"
+	"github.com/binnacle-project/binnacle/manager/internal/operators/cleartext"
 	"github.com/binnacle-project/binnacle/otlp"
 )
 
@@ -26,6 +29,7 @@ func (m *Manager) otlpReceiver() api.OTLPReceiver {
 	r.GRPCTLS = m.opts.OTLPGRPCTLS
 	r.HTTPTLS = m.opts.OTLPHTTPTLS
 	r.API = m.HTTPAddr()
+	r.Warning = m.clearText.Warning()
 	file, _ := filepath.Abs(filepath.Join(m.opts.tokensDir(), "otlp.token")) // Stat fails if this does
 	if _, err := os.Stat(file); err == nil {
 		r.TokenFile = file
@@ -33,10 +37,35 @@ func (m *Manager) otlpReceiver() api.OTLPReceiver {
 	return r
 }
 
-// identifyUnmanaged is the otlp.Identify of the OTLP ports.
-func (m *Manager) identifyUnmanaged(_ context.Context, s otlp.Sender) (binnacle.Origin, error) {
+// openClearText needs the stores of telemetry as they were before the first export.
+func (m *Manager) openClearText(ctx context.Context) error {
+	networks, err := private.ParseNetworks(m.opts.OTLPClearTextFrom)
+	if err != nil {
+		return fmt.Errorf("--otlp-clear-text-from %w", err)
+	}
+	m.clearText, err = cleartext.Open(ctx, cleartext.Options{
+		State: m.store, Networks: networks, Known: func() map[string][]netip.Addr { return m.pipeline.KnownServices(ctx) }, Log: m.log,
+	})
+	return err
+}
+
+func (m *Manager) admitExposed(peer netip.Addr, services []string) error {
+	return m.clearText.Admit(peer, services)
+}
+
+// identifierOf returns the otlp.Identify of an OTLP port. Its requests do not show that its listener has TLS.
+func (m *Manager) identifierOf(hasTLS bool) otlp.Identify {
+	return func(_ context.Context, s otlp.Sender) (binnacle.Origin, error) { return m.identifyUnmanaged(s, hasTLS) }
+}
+
+func (m *Manager) identifyUnmanaged(s otlp.Sender, hasTLS bool) (binnacle.Origin, error) {
 	origin := binnacle.Origin{Peer: s.Peer.Addr().Unmap()}
+	isOpen := !hasTLS && m.clearText.IsPublic(origin.Peer)
+	origin.IsExposed = isOpen && s.Header("Authorization") != ""
 	err := m.checkSender(s)
+	if err != nil && isOpen {
+		err = fmt.Errorf("%w; from this public address, a token also needs TLS or --otlp-clear-text-from", err)
+	}
 	if err != nil {
 		select {
 		case m.refusedSenders <- fmt.Sprintf("telemetry from %s was refused: %v", origin.Peer, err):

@@ -41,7 +41,7 @@ func (m *Manager) openTelemetry(ctx context.Context) error {
 			Queries: o.QueryConcurrency, CacheBytes: traceCache(memory), Aged: m.date.Aged,
 			Sampling: traces.Sampling{Rules: rules, Window: o.TracesSampleWindow, MaxBytes: o.TracesSampleBytes},
 		},
-		Receiver:      otlp.Options{MaxBytes: o.MaxRequestBytes, NodeOf: m.nodeOfProgram},
+		Receiver:      otlp.Options{MaxBytes: o.MaxRequestBytes, NodeOf: m.nodeOfProgram, AdmitExposed: m.admitExposed},
 		DiscardsSpans: o.TracesRetention == 0, KeepsCredentials: o.TracesKeepCredentials, UserHeader: o.UserHeader,
 		Secret:   m.secretFor("masked series"),
 		Grouping: senders.Grouping{Single: o.SingleUnmanagedGroup, Split: o.SplitUnmanagedGroup, Ephemeral: o.EphemeralEnvironments},
@@ -57,6 +57,9 @@ func (m *Manager) openTelemetry(ctx context.Context) error {
 	m.activity = m.pipeline.Activity
 	m.receiver = m.pipeline.Receiver
 	m.describeMetrics()
+	if err := m.openClearText(ctx); err != nil {
+		return err
+	}
 	return restore.NoteTrafficGap(o.DataDir, m.metrics.Traffic())
 }
 

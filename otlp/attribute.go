@@ -31,11 +31,17 @@ type attribution struct {
 	// collects its findings.
 	writers   *writers
 	conflicts []string
+	// exposed has the service of each resource, if the origin is exposed.
+	exposed []string
 }
 
 // resource sets the identity of one resource. If it refuses the resource, it leaves
 // it unchanged and returns the reason.
 func (a *attribution) resource(attrs attributes) (refused string) {
+	if a.origin.IsExposed {
+		service, _ := attrs.get(attrServiceName)
+		a.exposed = append(a.exposed, service)
+	}
 	if !a.origin.Managed {
 		return a.unmanagedResource(attrs)
 	}

@@ -32,6 +32,10 @@ type Options struct {
 	// instead of through its agent. It may be nil.
 	NodeOf func(process string, peer netip.Addr) (binnacle.Origin, bool)
 
+	// AdmitExposed decides about a request whose Origin.IsExposed is set, by the names of its services. Its error is
+	// the refusal, as that of an Identify is. It is required if any origin is exposed.
+	AdmitExposed func(peer netip.Addr, services []string) error
+
 	// MaxBytes limits a request, both before and after inflating. Default 16 MiB.
 	// Raising it lets one request take more memory: decoded data take about seven
 	// times their size.
@@ -180,6 +184,7 @@ func (r *Receiver) receive(ctx context.Context, sig signal, o binnacle.Origin, b
 	}
 	if !o.Managed && r.o.NodeOf != nil {
 		if node, ok := r.o.NodeOf(b.instance(), o.Peer); ok {
+			node.IsExposed = o.IsExposed
 			o = node
 		}
 	}
@@ -217,6 +222,11 @@ func (r *Receiver) store(ctx context.Context, sig signal, a *attribution, b batc
 	}()
 	total := b.items()
 	refused := b.attribute(a)
+	if len(a.exposed) > 0 {
+		if err := r.o.AdmitExposed(a.origin.Peer, a.exposed); err != nil {
+			return Result{}, classifyIdentity(err)
+		}
+	}
 	r.recordConflicts(ctx, a.conflicts)
 	if total > refused.Rejected || (total == 0 && a.isIdleSender(b)) {
 		kept, err := b.write(ctx, r.o.Sink, a.origin)

@@ -142,6 +142,7 @@ admin.token, reader.token and otlp.token. With --credentials-dir it creates no t
 	f.StringSliceVar(&o.EphemeralEnvironments, "ephemeral-environments", o.EphemeralEnvironments, "`NAMES` of environments whose unmanaged gateways may vanish without an incident, such as staging,preview-*")
 	f.BoolVar(&o.TracesKeepCredentials, "traces-keep-credentials", o.TracesKeepCredentials, "do not mask headers such as Authorization, and query parameters such as access_token, in arriving spans")
 	f.StringVar(&o.UserHeader, "user-header", o.UserHeader, "`NAME` of the header that carries the user in the spans of a stock KrakenD, such as a propagated claim")
+	f.StringSliceVar(&o.OTLPClearTextFrom, "otlp-clear-text-from", o.OTLPClearTextFrom, "public IP address or `NETWORK` from which OTLP may bring a token without TLS, as it may from private ones and those of this machine; repeatable")
 	f.BoolVar(&o.OTLPAnonymous, "otlp-anonymous", o.OTLPAnonymous, "accept OTLP without a token from any address, not only from loopback")
 	f.StringVar(&o.TLSCert, "tls-cert", o.TLSCert, "PEM `FILE` with the TLS certificate for the web UI and the API")
 	f.StringVar(&o.TLSKey, "tls-key", o.TLSKey, "PEM `FILE` with the private key of the TLS certificate")

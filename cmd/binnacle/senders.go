@@ -37,7 +37,7 @@ func newSenders(conn *connection) *cobra.Command {
 		},
 	}
 	selected.register(cmd.Flags())
-	cmd.AddCommand(newSendersDeclare(conn), newSendersUndeclare(conn))
+	cmd.AddCommand(newSendersDeclare(conn), newSendersUndeclare(conn), newSendersRefuseClearText(conn))
 	return conn.watchable(cmd)
 }
 
@@ -75,6 +75,9 @@ func printSenders(w io.Writer, list api.SenderList) {
 		}
 		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s ago\t%s\t%s\n", s.Name, cmp.Or(s.Service, dash), s.Role, cmp.Or(string(s.Group), dash), counted,
 			strings.Join(slices.Sorted(maps.Keys(s.Signals)), ", "), since(s.LastSeen), cmp.Or(s.Address, dash), cmp.Or(s.Environment, dash))
+	}
+	if list.Receiver.Warning != "" {
+		printf(w, "\n%s\n", list.Receiver.Warning)
 	}
 	advised := map[string]bool{}
 	for _, s := range list.Items {
@@ -153,5 +156,19 @@ func newSendersUndeclare(conn *connection) *cobra.Command {
 				return conn.done(cmd, result{"service": args[0]}, "%s is no longer declared. What was counted stays.\n", args[0])
 			})
 		},
+	}
+}
+
+func newSendersRefuseClearText(conn *connection) *cobra.Command {
+	return &cobra.Command{
+		Use: "refuse-clear-text", Short: "Refuse tokens in clear text from public addresses, also of earlier services", Args: noArgs,
+		Long: `The manager refuses OTLP that brings a token without TLS from a public address. The services that it knew
+before its upgrade to 0.10 are exempt, with a warning. Refuse-clear-text ends that exemption for good.`,
+		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, _ []string) error {
+			if err := c.RefuseClearText(ctx); err != nil {
+				return err
+			}
+			return conn.done(cmd, result{"clear_text": "refused"}, "No service may send a token in clear text from a public address. `binnacle senders` lists the refusals.\n")
+		}),
 	}
 }

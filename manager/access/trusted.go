@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"github.com/binnacle-project/binnacle/internal/auth/private"
 )
 
 // TrustedProxies are the networks whose X-Forwarded-For header is believed.
@@ -13,16 +15,9 @@ type TrustedProxies []netip.Prefix
 
 // ParseTrustedProxies reads IP addresses and networks in CIDR notation.
 func ParseTrustedProxies(texts []string) (TrustedProxies, error) {
-	var all TrustedProxies
-	for _, text := range texts {
-		text = strings.TrimSpace(text)
-		if network, err := netip.ParsePrefix(text); err == nil {
-			all = append(all, network)
-		} else if addr, err := netip.ParseAddr(text); err == nil {
-			all = append(all, netip.PrefixFrom(addr.Unmap(), addr.Unmap().BitLen()))
-		} else {
-			return nil, fmt.Errorf("--trusted-proxy %q: want an IP address or a network, such as 10.0.0.0/24", text)
-		}
+	all, err := private.ParseNetworks(texts)
+	if err != nil {
+		return nil, fmt.Errorf("--trusted-proxy %w", err)
 	}
 	return all, nil
 }

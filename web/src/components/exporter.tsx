@@ -89,7 +89,7 @@ function HostAdvice({ place, isLocal }: { place: Place; isLocal: boolean }) {
   if (place === "machine")
     return (
       <>
-        On another machine, put the manager's address into <code>host</code>.
+        On another machine, put the manager's address into <code>host</code>. Use a private network, or TLS.
       </>
     );
   if (place === "kubernetes")

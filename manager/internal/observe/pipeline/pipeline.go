@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/netip"
 	"path/filepath"
 	"slices"
 	"sync/atomic"
@@ -235,6 +236,27 @@ func (p *Pipeline) Features() []feature.Feature {
 		{Name: "intake", Run: p.Intake.Run, Attention: p.Attention},
 		senders.API{Senders: p.Senders}.Feature(),
 	}
+}
+
+// KnownServices returns the services that the stores have heard of, apart from nodes. Those that have sent only spans
+// have no address.
+func (p *Pipeline) KnownServices(ctx context.Context) map[string][]netip.Addr {
+	known := map[string][]netip.Addr{}
+	traced, _ := p.Traces.Services(ctx) // It reads only memory.
+	for _, service := range traced {
+		known[service] = nil
+	}
+	for _, s := range p.resumed {
+		addresses := known[s.Service]
+		if a, err := netip.ParseAddr(s.Peer); err == nil {
+			addresses = append(addresses, a)
+		}
+		known[s.Service] = addresses
+	}
+	for service, addresses := range p.Senders.ExpectedAddresses() {
+		known[service] = append(known[service], addresses...)
+	}
+	return known
 }
 
 // Close closes the parts, the last opened first. Their loops and all writes must have ended.

@@ -42,6 +42,19 @@ func (s *Service) restoreSources() {
 	}
 }
 
+// ExpectedAddresses returns the stored addresses of the gateways that are not nodes, by service.
+func (s *Service) ExpectedAddresses() map[string][]netip.Addr {
+	all := map[string][]netip.Addr{}
+	for _, stored := range s.expected.All() {
+		for _, g := range stored.Gateways {
+			if a, err := netip.ParseAddr(g.Address); err == nil && !stored.isManaged() {
+				all[stored.Service] = append(all[stored.Service], a)
+			}
+		}
+	}
+	return all
+}
+
 // storeSources keeps the control state up to date until ctx ends, while this manager leads.
 func (s *Service) storeSources(ctx context.Context) {
 	failing := false
