@@ -586,7 +586,7 @@ export interface Comparison {
 
 /** Condition is a notable fact about a node, in addition to its state. */
 export interface Condition {
-  /** `kind` is draining, flapping, gossip_conflict, identity_conflict, udp_blocked, lease_ended, over_seats, drifted, series_limit, not_ready, exempt, stranded, not_polling, revision_kept, state_unsaved, revocations_unsaved or unavailable. */
+  /** `kind` is draining, flapping, gossip_conflict, identity_conflict, udp_blocked, lease_ended, over_seats, drifted, series_limit, not_ready, exempt, stranded, not_polling, revision_kept, state_unsaved, revocations_unsaved, unavailable, trusts_every_peer or proxy_not_listed. */
   kind: string;
   cause: string;
   since: string;
@@ -773,6 +773,7 @@ export interface CreatedToken {
   role?: string;
   /** `role` and `rights` are set for API tokens. */
   rights?: string[];
+  /** `group` is the one that a join token admits to. Without one, it admits to all groups. */
   group?: string;
   created: string;
   expires?: string;
@@ -1327,7 +1328,7 @@ export interface Impact {
   names?: string[];
   /** `text` says all that in words, and begins with a verb. */
   text: string;
-  /** `needs_consent` is set if a terminal, the page and a group that requires previews ask before the rollout. */
+  /** `needs_consent` is set if a terminal, the page and a group that requires previews ask before the rollout. Every group needs consent to "protection_lost" and "check_lost". */
   needs_consent?: boolean;
 }
 
@@ -1977,7 +1978,9 @@ export interface NewRollout {
   when_busy?: string;
   /** `expect` lists intended effects of the revision, such as "rate_limit" or "authentication". They do not fail the rollout. */
   expect?: string[];
-  /** `consent` accepts what the revision's preview has found, in a group that requires previews. */
+  /** `accept` gives consent to lose protections or checks. An item is the Kind of an Impact, or KIND:SUBJECT for one of them. */
+  accept?: string[];
+  /** `consent` accepts all such losses, and in a group that requires previews also what the revision's preview has found. */
   consent?: boolean;
   /** `skip_preview` is a reason for rolling out without a required preview. The audit log keeps it. */
   skip_preview?: string;
@@ -1999,7 +2002,10 @@ export interface NewToken {
   name?: string;
   role?: string;
   rights?: string[];
+  /** `group` is the one that a join token admits to; the default is the group default. `all_groups` lets each node choose. */
   group?: string;
+  /** `group` is the one that a join token admits to; the default is the group default. `all_groups` lets each node choose. */
+  all_groups?: boolean;
   /** `expires_in` is in seconds; 0 means never. */
   expires_in?: number;
   uses_max?: number;
@@ -2132,6 +2138,8 @@ export interface OTLPReceiver {
   api?: string;
   /** `anonymous` is true if no sender needs a token. */
   anonymous?: boolean;
+  /** `warning` names the services whose token crosses the internet in clear text, and says what to do. */
+  warning?: string;
   /** `token_file` is the path of otlp.token on the manager's machine, if it has made one. */
   token_file?: string;
 }
@@ -2483,6 +2491,8 @@ export interface Problem {
   faults?: Fault[];
   /** `warnings` are the warnings about that configuration. */
   warnings?: Fault[];
+  /** `losses` lists what a rollout needs consent to, if `type` is "urn:binnacle:problem:way-back". */
+  losses?: Impact[];
 }
 
 /** QueryNotice says that a query may not select what its author meant. */
@@ -3362,6 +3372,7 @@ export interface Token {
   role?: string;
   /** `role` and `rights` are set for API tokens. */
   rights?: string[];
+  /** `group` is the one that a join token admits to. Without one, it admits to all groups. */
   group?: string;
   created: string;
   expires?: string;
