@@ -56,7 +56,7 @@ func TestNewNodeStartsFromAPeer(t *testing.T) {
 		"a revoked token":          c.must("token", "create", "--group", "edge", "--name", "lost"),
 		"a token of another group": c.must("token", "create", "--group", "payments"),
 		"a token for one use":      c.must("token", "create", "--group", "edge", "--uses", "1"),
-		"a token without a group":  c.token("join.token"),
+		"a token for all groups":   c.must("token", "create", "--all-groups"),
 	}
 
 	old := add("old", "listen", peerAddr)

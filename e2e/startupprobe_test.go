@@ -37,5 +37,5 @@ func TestStartupProbe(t *testing.T) {
 	f("no-token", "token_file", "missing", "has not joined")
 	f("refusing", "allow", nil, "has not applied revision 1")
 	f("applying", "allow", map[string]any{"env": []string{"TEST_NAME"}}, "ready")
-	f("no-revision", "group", "other", "ready")
+	f("no-revision", "token_file", textFile(t, c.must("token", "create", "--group", "other")), "ready")
 }

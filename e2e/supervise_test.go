@@ -114,7 +114,7 @@ func (s *supervised) conflicting() string {
 // supervise starts the agent of a node.
 func (s *supervised) supervise(n *node) {
 	n.process = startCommand(s.t, n.name, "/usr/bin/env", "GATEWAY_IP="+s.ip(n), filepath.Join(bin, "binnacle-gateway"), "supervise",
-		"--manager", s.nodeAPI, "--token-file", filepath.Join(s.dir, "tokens", "join.token"), "--group", "edge", "--name", n.name,
+		"--manager", s.nodeAPI, "--token-file", textFile(s.t, s.must("token", "create", "--group", "edge")), "--group", "edge", "--name", n.name,
 		"--state-dir", filepath.Join(s.dir, n.name), "--gossip", "off", "--allow-env", "GATEWAY_IP", "--advertise", n.addr,
 		"--config-file", n.conf, "--check", s.krakend+" check -c {}", "--health", "http://"+n.addr+"/__health",
 		"--", s.krakend, "run", "-c", n.conf)
