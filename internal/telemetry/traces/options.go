@@ -22,6 +22,9 @@ type Options struct {
 	// MaxBytes limits the size on disk by dropping the oldest hours. 0 means no
 	// limit.
 	MaxBytes int64
+	// Room returns the free bytes of the disk beyond those below which the caller refuses spans. It is negative if the
+	// caller does. Without MaxBytes, the oldest hours are dropped before that happens. It may be nil.
+	Room func() int64
 	// MinFreeBytes is the space left on the disk below which writes are
 	// refused as retryable. Default 64 MiB; negative turns the check off.
 	MinFreeBytes int64

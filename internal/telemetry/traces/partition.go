@@ -3,6 +3,7 @@ package traces
 import (
 	"cmp"
 	"encoding/binary"
+	"maps"
 	"math"
 	"slices"
 	"sync"
@@ -115,17 +116,23 @@ func (s *Store) applyRetention() {
 	if s.o.MaxBytes <= 0 {
 		return
 	}
-	all = s.partitions.newestFirst(0, math.MaxUint64)
-	size := map[partition]uint64{}
-	for _, p := range all {
+	size, _ := s.sizes()
+	s.dropAll(oversized(slices.Collect(maps.Keys(size)), size, uint64(s.o.MaxBytes)), "size")
+}
+
+// sizes returns the bytes of each partition on disk, and their sum. It returns none after an error.
+func (s *Store) sizes() (size map[partition]uint64, sum uint64) {
+	size = map[partition]uint64{}
+	for _, p := range s.partitions.newestFirst(0, math.MaxUint64) {
 		n, err := s.db.EstimateDiskUsage(key(p, 0), key(p, kindAfterAll))
 		if err != nil {
 			s.log.Warn("could not determine the size of a trace partition", "hour", p.time(), "err", err)
-			return
+			return nil, 0
 		}
 		size[p] = n
+		sum += n
 	}
-	s.dropAll(oversized(all, size, uint64(s.o.MaxBytes)), "size")
+	return size, sum
 }
 
 func (s *Store) dropAll(ps []partition, why string) {

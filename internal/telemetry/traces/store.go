@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -41,6 +42,9 @@ type Store struct {
 	closing chan struct{} // closed when Close begins
 
 	sealers sync.WaitGroup // of senders
+
+	soughtRoom time.Time    // only Run uses it
+	shortened  atomic.Int64 // in Unix milliseconds
 
 	life sync.RWMutex // held for reading by queries and writes, for writing by Close
 
@@ -131,6 +135,7 @@ func (s *Store) Run(ctx context.Context) error {
 			if err := errors.Join(s.flush(), s.decide()); err != nil {
 				s.log.Error("could not write spans; will retry", "err", err)
 			}
+			s.makeRoom(ctx)
 			s.checkSpace()
 			s.repairTables()
 		case <-retain.C:

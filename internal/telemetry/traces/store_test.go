@@ -329,6 +329,36 @@ func TestRetention(t *testing.T) {
 	}
 }
 
+func TestTheOldestHoursMakeRoomForTheNewest(t *testing.T) {
+	f := func(name string, maxBytes int64, roomOf func(hour int64) int64, wantHours int) {
+		t.Helper()
+		s, now := newStore(t)
+		for i := range byte(4) {
+			write(t, s, makeTraces(spec{service: "s", name: "x", trace: i + 1, id: 1, at: time.Duration(i) * time.Hour}))
+			flush(t, s)
+			if err := s.db.Flush(); err != nil {
+				t.Fatal(err)
+			}
+			*now = now.Add(time.Hour)
+		}
+		_, before := s.sizes()
+		s.o.MaxBytes = maxBytes
+		s.o.Room = func() int64 { return roomOf(int64(before) / 4) }
+		s.makeRoom(t.Context())
+		left, _ := s.sizes()
+		_, err := s.Trace(t.Context(), traceID(4))
+		isTold := s.Shortened().After(base.AddDate(-10, 0, 0))
+		if len(left) != wantHours || err != nil || isTold != (wantHours < 4) {
+			t.Errorf("%s: got %d hours, %v for the newest, and told=%t; want %d", name, len(left), err, isTold, wantHours)
+		}
+	}
+	f("with room", 0, func(int64) int64 { return roomAhead }, 4)
+	f("shortly before a refusal", 0, func(hour int64) int64 { return roomAhead - hour/2 }, 3)
+	f("at a refusal", 0, func(hour int64) int64 { return -hour }, 1)
+	f("on a disk that others fill", 0, func(hour int64) int64 { return -10 * hour }, 4)
+	f("with a limit", 1<<30, func(hour int64) int64 { return -hour }, 4)
+}
+
 func TestOversized(t *testing.T) {
 	size := map[partition]uint64{1: 10, 2: 20, 3: 30}
 	f := func(maxBytes uint64, want ...partition) {

@@ -48,7 +48,7 @@ type Route struct {
 	AtLeader func(*http.Request) bool
 	// Audited writes calls into the audit log although they are no changes.
 	Audited bool
-	// Urgent marks a change that shuts somebody out. It works on a full disk.
+	// Urgent marks a change that cannot wait, such as a revocation or a silence. It works on a full disk.
 	Urgent bool
 	// Secret marks a response with configurations or the control state. A manager that is cut
 	// off refuses it, because the caller's token may have been revoked since.

@@ -31,6 +31,8 @@ type guard struct {
 	low  bool
 	// reserve is nil unless it is open. It counts as free.
 	reserve *reserve
+	// keepsStartRoom is set once the room for the next start is taken. That does not count as free.
+	keepsStartRoom bool
 }
 
 // urgentRoom is the room that an urgent write needs beyond its own size: for the pages of the
@@ -66,6 +68,9 @@ func (g *guard) check() error {
 			free += uint64(g.reserve.size)
 			if want := int64(min(g.min/4, maxReserve)); free >= g.min && g.reserve.size < want {
 				_ = g.reserve.resize(want) // the next check tries again
+			}
+			if room := min(g.min/3, startBytes); !g.keepsStartRoom && free >= g.min+room {
+				g.keepsStartRoom = keepStartRoom(g.dir, int64(room)) == nil
 			}
 		}
 		g.at, g.free = now, free
@@ -127,11 +132,16 @@ func (g *guard) close() (err error) {
 // MakeRoom serves state.Store.MakeRoom.
 func (e *engine) MakeRoom() error { return e.guard.makeRoom(0) }
 
-// checkStart refuses a start that would end in a panic for lack of room.
+// checkStart frees the room that the last run has kept, and refuses a start that would end in a panic for lack of it.
 func (g *guard) checkStart() error {
+	_ = os.Remove(filepath.Join(g.dir, startRoomFile)) // Without it, the rest of the disk decides.
+	need := uint64(startBytes)
+	if Exists(g.dir) { // It has its first segment.
+		need -= walSegmentBytes
+	}
 	free, err := diskspace.Free(g.dir)
-	if err == nil && free < startBytes {
-		return fmt.Errorf("open control state: the disk of %s has %d MiB free and the start needs %d: free some space or grow the disk", g.dir, free>>20, startBytes>>20)
+	if err == nil && free < need {
+		return fmt.Errorf("open control state: the disk of %s has %d MiB free and the start needs %d: free some space or grow the disk", g.dir, free>>20, need>>20)
 	}
 	return nil
 }

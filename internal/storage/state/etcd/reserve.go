@@ -12,7 +12,7 @@ import (
 
 // reserve holds blocks of the disk for urgent writes. A margin of free space is not enough,
 // because other programs can fill it. The file has no name, so it is in no copy of the
-// directory, and leaves its room to the next start. A reserve is not safe for concurrent use.
+// directory. A reserve is not safe for concurrent use.
 type reserve struct {
 	file *os.File
 	size int64
@@ -27,6 +27,18 @@ func openReserve(dir string) (*reserve, error) {
 		return nil, errors.Join(err, f.Close())
 	}
 	return &reserve{file: f}, nil
+}
+
+// startRoomFile holds the blocks for the next start. Unlike a reserve it outlasts the process, so a program that fills
+// the disk cannot take them meanwhile. Its length is 0, so a copy of it takes no room.
+const startRoomFile = "start-room"
+
+func keepStartRoom(dir string, size int64) error {
+	f, err := os.OpenFile(filepath.Join(dir, startRoomFile), os.O_WRONLY|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	return errors.Join(allocate(f, size), f.Close())
 }
 
 // allocate gives the first size bytes of f their blocks, and leaves its length as it is.

@@ -3,6 +3,7 @@ package pipeline
 import (
 	"context"
 	"fmt"
+	"math"
 	"sync"
 	"time"
 
@@ -16,7 +17,7 @@ import (
 )
 
 // A disk that fills up takes counts last. Spans and the metrics of other services are refused while a reserve
-// is still free, and only the metrics of gateways and managers may use that up. Nothing is deleted for it.
+// is still free, and only the metrics of gateways and managers may use that up. Before that, the oldest traces go.
 
 const (
 	// storeReserve is the free space below which the stores refuse everything.
@@ -41,20 +42,26 @@ type volume struct {
 
 	mu       sync.Mutex // guards what follows
 	measured time.Time
-	low      bool
+	lastRoom int64
+}
+
+// room returns the free bytes beyond the reserve for counts. It is negative once that is in use.
+func (v *volume) room() int64 {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if time.Since(v.measured) < measureEvery {
+		return v.lastRoom
+	}
+	v.measured = time.Now()
+	v.lastRoom = math.MaxInt64
+	if free, size, err := v.usage(v.dir); err == nil { // The stores log an error.
+		v.lastRoom = int64(free) - int64(storeReserve+min(size/countsReserveParts, maxCountsReserve))
+	}
+	return v.lastRoom
 }
 
 // isLow reports whether only the reserve for counts is left.
-func (v *volume) isLow() bool {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	if time.Since(v.measured) >= measureEvery {
-		free, size, err := v.usage(v.dir) // The stores log an error.
-		v.low = err == nil && free < storeReserve+min(size/countsReserveParts, maxCountsReserve)
-		v.measured = time.Now()
-	}
-	return v.low
-}
+func (v *volume) isLow() bool { return v.room() < 0 }
 
 // A diskGuard is the first sink. What it refuses reaches neither a store nor a queue on disk.
 type diskGuard struct {

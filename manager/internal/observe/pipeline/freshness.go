@@ -36,8 +36,17 @@ func (p *Pipeline) Attention(nodes []api.Node) []api.Trouble {
 			Text: "refuses " + refused + ", because the rest of its disk is kept for counts: free some space",
 		})
 	}
+	if now.Sub(p.Traces.Shortened()) < shortenedFor {
+		lines = append(lines, api.Trouble{
+			Key: "telemetry/traces-shortened", Severity: api.Warning, Subject: "The manager", Link: "/managers",
+			Text: "deletes its oldest traces early, because its disk is almost full: free some space, or set --traces-max-bytes",
+		})
+	}
 	return lines
 }
+
+// shortenedFor is how long the status tells of traces that were deleted early. On a small disk an hour goes each hour.
+const shortenedFor = 3 * time.Hour
 
 // refusedForSpace names what a disk refuses that still takes counts, or returns "".
 func (p *Pipeline) refusedForSpace() string {

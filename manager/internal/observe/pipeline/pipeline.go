@@ -190,6 +190,7 @@ func (p *Pipeline) openStores() (err error) {
 
 	t := &p.o.TraceStore
 	t.Dir = filepath.Join(p.o.DataDir, "traces")
+	t.Room = func() int64 { return p.disk.traces.room() }
 	t.Damaged = p.o.Damaged
 	t.Log = p.o.Log
 	t.Metrics = p.o.Metrics

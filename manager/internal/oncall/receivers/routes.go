@@ -42,7 +42,7 @@ func (s *Store) Feature() feature.Feature {
 		Details: "It keeps its conversations, unless it gets another URL, key, server or mailbox. That is a removal and an addition.",
 		Handler: feature.OKWith(s.changeReceiver),
 	}, {
-		Pattern: "DELETE /v1/receivers/{name}", Role: access.Admin, Target: target, Errors: conflict,
+		Pattern: "DELETE /v1/receivers/{name}", Role: access.Admin, Urgent: true, Target: target, Errors: conflict,
 		ID: "removeReceiver", Tag: "events", Summary: "Remove a stored receiver", Command: "receivers remove NAME",
 		Details: "PagerDuty still gets the ends of its open alerts.",
 		Handler: feature.Done(s.removeReceiver),

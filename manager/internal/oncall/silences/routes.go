@@ -29,7 +29,7 @@ func (a API) Feature() feature.Feature {
 		Params:  feature.SelectionParams,
 		Handler: feature.List(a.listSilences),
 	}, {
-		Pattern: "POST /v1/silences", Role: access.Operator, Scope: feature.AnyGroup,
+		Pattern: "POST /v1/silences", Role: access.Operator, Urgent: true, Scope: feature.AnyGroup,
 		ID: "createSilence", Tag: "events", Summary: "Silence alerts and incidents for a time", Command: "silence add MATCHER",
 		Handler: feature.CreatedWith(a.createSilence),
 	}, {
@@ -38,16 +38,16 @@ func (a API) Feature() feature.Feature {
 		Params:  previewParams,
 		Handler: feature.OK(a.previewSilence),
 	}, {
-		Pattern: "PUT /v1/silences/{id}", Role: access.Operator, Scope: a.ofSilence, Target: target, Errors: []int{http.StatusConflict},
+		Pattern: "PUT /v1/silences/{id}", Role: access.Operator, Urgent: true, Scope: a.ofSilence, Target: target, Errors: []int{http.StatusConflict},
 		ID: "replaceSilence", Tag: "events", Summary: "End a silence, and add another in its place", Command: "silence edit ID",
 		Details: "The new silence has another id. If it is refused, the old one stays.",
 		Handler: feature.OKWith(a.replaceSilence),
 	}, {
-		Pattern: "DELETE /v1/silences/{id}", Role: access.Operator, Scope: a.ofSilence, Target: target,
+		Pattern: "DELETE /v1/silences/{id}", Role: access.Operator, Urgent: true, Scope: a.ofSilence, Target: target,
 		ID: "endSilence", Tag: "events", Summary: "End a silence now", Command: "silence end ID",
 		Handler: feature.Done(a.endSilence),
 	}, {
-		Pattern: "POST /v1/incidents/{id}/acknowledgement", Role: access.Operator, Scope: a.ofIncident, Target: feature.Incident,
+		Pattern: "POST /v1/incidents/{id}/acknowledgement", Role: access.Operator, Urgent: true, Scope: a.ofIncident, Target: feature.Incident,
 		ID: "acknowledgeIncident", Tag: "events", Summary: "Acknowledge an incident", Command: "incidents ack ID",
 		Handler: feature.OKWith(a.acknowledgeIncident),
 	}, {
