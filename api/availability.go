@@ -35,10 +35,12 @@ type Caveats struct {
 	Lacks string `json:"lacks,omitempty"`
 	// Planned counts the bad requests that an objective leaves out because they were planned.
 	Planned uint64 `json:"planned,omitempty"`
-	// ManagerAbsent is the time in which no manager stored counts, and for which no later export has made up. It is
+	// ManagerAbsent is the time in which no manager ran, and for which no later export has made up. It is
 	// no part of the unreported time.
 	ManagerAbsent float64 `json:"manager_absent_seconds,omitempty"`
-	// Spread is the rest of that absence, whose requests are counted but spread evenly. An outage in it can be missing
+	// Unstored is the same for the time in which the manager ran with a full disk.
+	Unstored float64 `json:"unstored_seconds,omitempty"`
+	// Spread is the rest of those times, whose requests are counted but spread evenly. An outage in it can be missing
 	// from the time in outage.
 	Spread float64 `json:"spread_seconds,omitempty"`
 }
@@ -163,8 +165,21 @@ type Availability struct {
 	Days []AvailabilityDay `json:"days,omitempty"`
 }
 
-// Availability calls GET /v1/availability.
+// AvailabilityList is the response to GET /v1/availability.
+type AvailabilityList struct {
+	Items []Availability `json:"items"`
+	// Lost has the parts of the range whose counts a restore or damage has lost. A service that reported only then
+	// has no item.
+	Lost []UsageGap `json:"lost,omitempty"`
+}
+
+// AvailabilityList calls GET /v1/availability.
+func (c *Client) AvailabilityList(ctx context.Context, of ObjectiveScope, since, until time.Time) (AvailabilityList, error) {
+	return call[AvailabilityList](ctx, c, http.MethodGet, "/v1/availability?"+rangeQuery(since, until, of.params()), nil)
+}
+
+// Availability returns the items of AvailabilityList.
 func (c *Client) Availability(ctx context.Context, of ObjectiveScope, since, until time.Time) ([]Availability, error) {
-	list, err := call[List[Availability]](ctx, c, http.MethodGet, "/v1/availability?"+rangeQuery(since, until, of.params()), nil)
+	list, err := c.AvailabilityList(ctx, of, since, until)
 	return list.Items, err
 }

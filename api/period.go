@@ -58,7 +58,13 @@ const (
 	GapEstimated GapCause = "estimated"
 	// GapStopped is the time after the last export of a stock KrakenD, which sends none when it stops.
 	GapStopped GapCause = "stopped"
+	// GapUnstored is the time in which the manager ran with a full disk. The requests that arrived later are counted, and
+	// those that did not have a further gap.
+	GapUnstored GapCause = "unstored"
 )
+
+// ErasesHistory reports whether the gap can have taken all that is known of a gateway in its time.
+func (c GapCause) ErasesHistory() bool { return c == GapRestored || c == GapDamaged }
 
 // Period is the range that some counts cover.
 type Period struct {

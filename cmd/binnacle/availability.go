@@ -43,13 +43,13 @@ The default range is this calendar month. It ends before --until, so a date ther
 					since = startOfMonth(until, within.location())
 					exactSince = since
 				}
-				list, err := selected.of(c, cmd).Availability(ctx, api.ObjectiveScope{}, since, until)
+				list, err := selected.of(c, cmd).AvailabilityList(ctx, api.ObjectiveScope{}, since, until)
 				if err != nil {
 					return err
 				}
 				at := timesIn(within.location())
 				asked := api.Period{Since: since, Until: cmp.Or(until, time.Now())}
-				if err := conn.print(cmd.OutOrStdout(), list, func(w io.Writer) { printAvailability(w, list, asked, within.location()) }); err != nil {
+				if err := conn.print(cmd.OutOrStdout(), list.Items, func(w io.Writer) { printAvailability(w, list, asked, within.location()) }); err != nil {
 					return err
 				}
 				warnOfAvailability(cmd.ErrOrStderr(), list, exactSince, exactUntil, at)
@@ -96,8 +96,13 @@ func periodText(p api.Period, zone *time.Location) string {
 
 func secondsText(seconds float64) string { return (time.Duration(seconds) * time.Second).String() }
 
-func printAvailability(w io.Writer, list []api.Availability, asked api.Period, zone *time.Location) {
-	if len(list) == 0 {
+func printAvailability(w io.Writer, all api.AvailabilityList, asked api.Period, zone *time.Location) {
+	list := all.Items
+	switch {
+	case len(list) == 0 && len(all.Lost) > 0:
+		printf(w, "This range has no counts, because %s: %s.\n", gapTexts[all.Lost[0].Cause], periodText(asked, zone))
+		return
+	case len(list) == 0:
 		printf(w, "No gateway has reported in this range: %s.\n", periodText(asked, zone))
 		return
 	}
@@ -166,10 +171,15 @@ func printWorstIncidents(w io.Writer, list []api.Availability, at func(time.Time
 }
 
 // warnOfAvailability says what the counts lack. A zero end of the range is not compared.
-func warnOfAvailability(w io.Writer, list []api.Availability, since, until time.Time, at func(time.Time) string) {
+func warnOfAvailability(w io.Writer, list api.AvailabilityList, since, until time.Time, at func(time.Time) string) {
 	const storedStep = 10 * time.Second
 
-	for i, a := range list {
+	if len(list.Items) == 0 { // Otherwise each service has these gaps.
+		for _, text := range gapLines(list.Lost, 0, at) {
+			printf(w, "warning: %s\n", text)
+		}
+	}
+	for i, a := range list.Items {
 		for _, text := range coverage(a.Period, since, until, storedStep, at) {
 			if i == 0 { // All have the same range.
 				printf(w, "warning: %s\n", text)
@@ -193,7 +203,10 @@ func caveatNotes(c api.Caveats, counts api.ObjectiveCounts, at func(time.Time) s
 		notes = append(notes, "Only whole UTC days are kept of the start of this range, so its ends have moved to the nearest ones.")
 	}
 	if c.ManagerAbsent > 0 {
-		notes = append(notes, "The manager was absent for "+secondsText(c.ManagerAbsent)+": it was stopped or its disk was full, and no later export has made up for that.")
+		notes = append(notes, "The manager was absent for "+secondsText(c.ManagerAbsent)+": it was stopped or suspended, and no later export has made up for that.")
+	}
+	if c.Unstored > 0 {
+		notes = append(notes, "The manager's disk was full for "+secondsText(c.Unstored)+", and no later export has made up for that.")
 	}
 	if c.Spread > 0 && counts.Bad() > 0 {
 		notes = append(notes, "The requests of "+secondsText(c.Spread)+" without the manager are counted but spread evenly, so the time in outage can lack an outage among them.")

@@ -49,6 +49,9 @@ if you may see them. With --backend, it says how often and for how long that bac
 				if backend != "" {
 					return conn.showOutages(ctx, cmd, c, backend, selected.filters(), list, since, until)
 				}
+				if len(list) == 0 {
+					warnOfRestore(ctx, cmd.ErrOrStderr(), c, since, until)
+				}
 				return conn.print(cmd.OutOrStdout(), list, func(w io.Writer) { printIncidents(w, list, since, until) })
 			})
 		},
@@ -58,6 +61,15 @@ if you may see them. With --backend, it says how often and for how long that bac
 	selected.register(cmd.Flags())
 	cmd.AddCommand(newIncidentShow(conn), newIncidentReport(conn), newIncidentNote(conn), newIncidentUsual(conn), newAcknowledge(conn), newUnacknowledge(conn))
 	return conn.watchable(cmd)
+}
+
+// warnOfRestore names the parts of a range that a restore has lost, because no incidents would look like good news.
+func warnOfRestore(ctx context.Context, w io.Writer, c *api.Client, since, until time.Time) {
+	list, _ := c.AvailabilityList(ctx, api.ObjectiveScope{}, since, until) // The incidents are worth having without it.
+	restored := slices.DeleteFunc(list.Lost, func(g api.UsageGap) bool { return g.Cause != api.GapRestored })
+	for _, text := range gapLines(restored, 0, timesIn(time.Local)) {
+		printf(w, "warning: %s\n", text)
+	}
 }
 
 func newIncidentShow(conn *connection) *cobra.Command {

@@ -107,6 +107,7 @@ var gapTexts = map[api.GapCause]string{
 	api.GapUndated:      "requests of unknown times are not counted",
 	api.GapClock:        "a clock was wrong, so the requests count at other times",
 	api.GapEstimated:    "exports were lost, so the requests are spread evenly",
+	api.GapUnstored:     "the manager's disk was full, so only the requests that arrived later are counted",
 	api.GapStopped:      "a KrakenD that stops does not report the requests since its last export",
 }
 

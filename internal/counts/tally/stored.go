@@ -28,6 +28,9 @@ type Store interface {
 	SeenSenders() iter.Seq[Key]
 	SeenKeys(...Signal) iter.Seq[Key]
 	Created() time.Time
+	// Damage returns when it was last repaired, and the earliest time of which a repair has lost counts. Both are
+	// zero if none has.
+	Damage() (repaired, since time.Time)
 	// FirstExport returns the time of the first stored export of some gateways, or zero.
 	FirstExport(selects func(binnacle.Group, binnacle.NodeID) bool) time.Time
 	Since() time.Time

@@ -185,6 +185,9 @@ func (*Store) CopyHistory(context.Context, string, tally.CopyLimits) (tally.Copy
 	return tally.CopyLacks{}, errors.ErrUnsupported
 }
 
+// Damage returns zeros, because s is never damaged.
+func (*Store) Damage() (repaired, since time.Time) { return repaired, since }
+
 // NoteStoredByPeer has nothing to do, because s is never absent.
 func (*Store) NoteStoredByPeer(time.Time) {}
 

@@ -251,7 +251,7 @@ func (w *absentWorld) compareMonths() {
 		}
 		a := list[0]
 		counted += int(a.Requests)
-		absent += a.Caveats.ManagerAbsent
+		absent += a.Caveats.ManagerAbsent + a.Caveats.Unstored
 		spread += a.Caveats.Spread
 		isEstimated := slices.ContainsFunc(a.Gaps, func(g api.UsageGap) bool { return g.Cause == api.GapEstimated })
 		isWrong := int(a.Requests) != w.logged(month)
@@ -264,7 +264,7 @@ func (w *absentWorld) compareMonths() {
 		if w.losesNothing && !a.IncompleteSince.IsZero() {
 			w.t.Errorf("%v: got the gaps %v; want none that lacks requests", first.Month(), a.Gaps)
 		}
-		if w.lasting > 2*time.Minute && a.Unreported > time.Minute.Seconds() {
+		if a.Unreported > time.Minute.Seconds() {
 			w.t.Errorf("%v: got %v s in which no gateway reported; it was the manager that was away", first.Month(), a.Unreported)
 		}
 	}
@@ -279,7 +279,7 @@ func (w *absentWorld) compareMonths() {
 	// The last process makes up for its own time.
 	var uncovered time.Duration
 	switch {
-	case w.losesNothing, w.lasting <= 2*time.Minute:
+	case w.losesNothing:
 	case len(w.deploys) > 0:
 		uncovered = slices.Max(w.deploys)
 	default:
@@ -310,7 +310,7 @@ func (w *absentWorld) compareTimes() {
 			got += int(row.Requests)
 		}
 		want := w.logged(p)
-		isMarked := slices.ContainsFunc(list.Gaps, func(g api.UsageGap) bool { return g.Cause != api.GapEstimated })
+		isMarked := slices.ContainsFunc(list.Gaps, func(g api.UsageGap) bool { return g.Cause != api.GapEstimated && g.Cause != api.GapUnstored })
 		if got > want+rounding || (got < want-rounding && !isMarked) {
 			w.t.Errorf("%v from %v on: got %d requests, and the gaps %v; want %d", length, since.UTC(), got, list.Gaps, want)
 			return

@@ -8,7 +8,7 @@
 // knownharm.go remembers the failures of failed deploys, and lostbackends.go tells their return from an outage.
 // quiet.go judges the endpoints that have too few earlier requests for the gate.
 // preflights.go and denials.go look at what browsers and strangers get, and seen.go sums up the evidence.
-// presence.go says whether a service has come back, and renames.go follows it to another name.
+// gaps.go finds the times that the store lacks. presence.go says whether a service has come back, and renames.go follows it to another name.
 // history.go reads the traffic for the check of a file.
 // crashloop.go finds processes that keep restarting, and attention.go tells of them.
 //

@@ -83,6 +83,10 @@ func (t *trial) advance(ctx context.Context, r tally.Reader, f *fleet, c course)
 			return err
 		}
 	}
+	if gap := t.describeGap(r); gap != "" && d.Result == api.VerdictPass {
+		d.Result = api.VerdictInconclusive
+		d.Reason += ", but " + gap
+	}
 	if d.Result != api.VerdictFail {
 		d.Reason += describeExcused(d.Excused, d.MoreExcused)
 	}

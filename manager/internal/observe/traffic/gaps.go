@@ -50,7 +50,7 @@ func (r Reader) addGaps(list *api.TrafficList, reader tally.Reader, asked *tally
 		if r.NodeName != nil {
 			g.NodeName = r.NodeName(g.Node)
 		}
-		if g.Cause != api.GapEstimated && g.Cause != api.GapStopped {
+		if g.Cause != api.GapEstimated && g.Cause != api.GapStopped && g.Cause != api.GapUnstored {
 			list.IncompleteSince = timerange.Earlier(cmp.Or(list.IncompleteSince, g.Since), g.Since)
 		}
 	}

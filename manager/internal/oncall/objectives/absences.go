@@ -6,6 +6,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
 )
@@ -16,9 +17,10 @@ import (
 type silence struct {
 	// unreported is the part in which a manager would have stored them.
 	unreported time.Duration
-	// absent is the part in which none would, and for which no later export has made up.
-	absent time.Duration
-	// spread is the part in which none would, and over which later exports are spread.
+	// absent is the part in which none ran, and for which no later export has made up. unstored is the same for a
+	// manager that ran with a full disk.
+	absent, unstored time.Duration
+	// spread is the part in which none would have stored them, and over which later exports are spread.
 	spread time.Duration
 }
 
@@ -36,8 +38,8 @@ func (r storedRange) silenceOf(g binnacle.Group, reported []consumers.Span, sinc
 	}
 
 	// A gateway takes a while to find the manager again. Its next export makes up for that time too.
-	estimated, lacking := r.gapTimes(g, since, until)
-	madeUp := estimated.Without(lacking...)
+	gaps := r.gapTimes(g, since, until)
+	madeUp := timerange.Union(slices.Concat(gaps[api.GapEstimated], bridged(exports, absences))...).Without(gaps[api.GapMissing]...)
 	var explained []consumers.Span
 	for _, s := range timerange.Union(slices.Concat(exports, absences, madeUp)...) {
 		// An absence begins and ends between two exports.
@@ -48,25 +50,42 @@ func (r storedRange) silenceOf(g binnacle.Group, reported []consumers.Span, sinc
 		}
 	}
 	unheard := timerange.Union(absences...).Without(exports...)
-	absent := unheard.Without(madeUp...).Length()
+	lost := unheard.Without(madeUp...)
+	absent := lost.Without(gaps[api.GapUnstored]...).Length()
 	return silence{
 		unreported: unreported(explained, since, until, patience).Round(time.Second),
 		absent:     absent.Round(time.Second),
-		spread:     (unheard.Length() - absent).Round(time.Second),
+		unstored:   (lost.Length() - absent).Round(time.Second),
+		spread:     (unheard.Length() - lost.Length()).Round(time.Second),
 	}
 }
 
-// gapTimes returns when the requests of a group are spread, and when some are lost.
-func (r storedRange) gapTimes(g binnacle.Group, since, until time.Time) (estimated, lacking timerange.Spans) {
-	for _, gap := range r.store.Gaps(since, until) {
-		span := timerange.Span{Since: gap.Since, Until: gap.Until}
-		switch {
-		case r.store.heirs.Of(gap.Group) != g:
-		case gap.Cause == string(api.GapEstimated):
-			estimated = append(estimated, span)
-		case gap.Cause == string(api.GapMissing):
-			lacking = append(lacking, span)
+// bridged returns the short times between two exports that began with an absence. The store spreads the later export
+// over such a time, and notes no gap.
+func bridged(exports, absences []timerange.Span) (spans []timerange.Span) {
+	for i := 1; i < len(exports); i++ {
+		between := timerange.Span{Since: exports[i-1].Until, Until: exports[i].Since}
+		explains := func(a timerange.Span) bool {
+			return a.Until.After(between.Since) && a.Since.Sub(between.Since) <= consumers.Silence
+		}
+		if between.Until.Sub(between.Since) <= tally.LongAbsence && slices.ContainsFunc(absences, explains) {
+			spans = append(spans, between)
 		}
 	}
-	return timerange.Union(estimated...), timerange.Union(lacking...)
+	return spans
+}
+
+// gapTimes returns the times of a group's gaps by their cause.
+func (r storedRange) gapTimes(g binnacle.Group, since, until time.Time) map[api.GapCause][]timerange.Span {
+	times := map[api.GapCause][]timerange.Span{}
+	for _, gap := range r.store.Gaps(since, until) {
+		cause := api.GapCause(gap.Cause)
+		if r.store.heirs.Of(gap.Group) == g || cause == api.GapUnstored {
+			times[cause] = append(times[cause], timerange.Span{Since: gap.Since, Until: gap.Until})
+		}
+	}
+	for cause, spans := range times {
+		times[cause] = timerange.Union(spans...)
+	}
+	return times
 }

@@ -98,6 +98,17 @@ func (s *Service) availability(ctx context.Context, chosen filter.Groups, since,
 	return list, nil
 }
 
+// Lost returns the parts of a range whose counts a restore or damage has lost, in order.
+func (s *Service) Lost(since, until time.Time) (lost []api.UsageGap) {
+	for _, g := range (tally.Reader{Metrics: s.o.Traffic().Metrics}).Gaps(since, until) {
+		if cause := api.GapCause(g.Cause); cause.ErasesHistory() {
+			lost = append(lost, api.UsageGap{Since: timerange.Later(g.Since, since).UTC(), Until: timerange.Earlier(g.Until, until).UTC(), Cause: cause})
+		}
+	}
+	slices.SortFunc(lost, func(a, b api.UsageGap) int { return a.Since.Compare(b.Since) })
+	return lost
+}
+
 // availabilityDays returns the days from a service's first export on. The edges must be midnights.
 func availabilityDays(j judged, own []outages.Episode, edges []time.Time, zone *time.Location) (days []api.AvailabilityDay) {
 	for i, c := range j.steps {

@@ -53,7 +53,7 @@ func (a API) Feature() feature.Feature {
 		Params: append([]spec.Param{
 			feature.SinceParam, feature.UntilParam, spec.Query("days", spec.Boolean, "Adds the days of each service."), feature.ZoneParam,
 		}, scopeParams...),
-		Handler: feature.List(a.listAvailability),
+		Handler: feature.OK(a.listAvailability),
 	}, {
 		Pattern: "GET /v1/objectives/period", Role: access.Viewer,
 		ID: "listPeriodBudgets", Tag: "traffic", Summary: "List the error budgets of a time range, such as a month", Command: "objectives --month 2026-11",
@@ -98,28 +98,29 @@ func (a API) listPeriodBudgets(r *http.Request) ([]api.PeriodBudget, error) {
 	return slices.DeleteFunc(list, func(b api.PeriodBudget) bool { return !chosen.Has(b.Group) }), err
 }
 
-func (a API) listAvailability(r *http.Request) ([]api.Availability, error) {
+func (a API) listAvailability(r *http.Request) (none api.AvailabilityList, _ error) {
 	since, until, err := feature.Range(r, defaultWindow)
 	if err != nil {
-		return nil, err
+		return none, err
 	}
 	chosen, err := groupsOf(r)
 	if err != nil {
-		return nil, err
+		return none, err
 	}
 	zone, err := feature.Zone(r)
 	if err != nil {
-		return nil, err
+		return none, err
 	}
 	hasDays, err := flagOf(r, "days")
 	if err != nil {
-		return nil, err
+		return none, err
 	}
 	if !hasDays {
 		zone = nil
 	}
-	return feature.Search(r, func(ctx context.Context) ([]api.Availability, error) {
-		return a.Objectives.availabilityByDay(ctx, chosen, since, until, zone)
+	return feature.Search(r, func(ctx context.Context) (api.AvailabilityList, error) {
+		items, err := a.Objectives.availabilityByDay(ctx, chosen, since, until, zone)
+		return api.AvailabilityList{Items: items, Lost: a.Objectives.Lost(since, until)}, err
 	})
 }
 

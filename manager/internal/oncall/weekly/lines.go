@@ -29,9 +29,15 @@ func (f *facts) lines() []string {
 		events := slices.Concat(f.objectivesOf(a.Group), f.incidentsOf(a), f.deploysOf(a.Group))
 		lines = append(lines, f.figures(a)+"\n"+strings.Join(events, " "))
 	}
-	if len(f.now.services) == 0 {
+	switch {
+	case f.now.lost == api.GapRestored:
+		lines = append(lines, "The manager was restored from a backup that lacks counts of this week.")
+	case f.now.lost != "":
+		lines = append(lines, "Damage to the store has lost counts of this week.")
+	case len(f.now.services) == 0:
 		lines = append(lines, "No gateway has reported.")
-	} else {
+	}
+	if len(f.now.services) > 0 {
 		lines = append(lines, f.worseEndpoints())
 	}
 	return append(lines, f.silencesInForce())
@@ -86,6 +92,9 @@ func (f *facts) figures(a api.Availability) string {
 	}
 	if absent := a.Caveats.ManagerAbsent; absent > 0 {
 		text += fmt.Sprintf(" The manager was absent for %v.", time.Duration(absent)*time.Second)
+	}
+	if unstored := a.Caveats.Unstored; unstored > 0 {
+		text += fmt.Sprintf(" A full disk has lost the counts of %v.", time.Duration(unstored)*time.Second)
 	}
 	if spread := a.Caveats.Spread; spread > 0 && a.Failed > 0 {
 		text += fmt.Sprintf(" An outage in %v without the manager may be missing.", time.Duration(spread)*time.Second)

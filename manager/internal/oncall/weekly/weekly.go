@@ -41,8 +41,10 @@ type Writer struct {
 type week struct {
 	since, until time.Time
 	services     []api.Availability
-	groups       []api.TrafficRow
-	endpoints    []api.TrafficRow
+	// lost is a cause for which a part of it has no counts at all, or "".
+	lost      api.GapCause
+	groups    []api.TrafficRow
+	endpoints []api.TrafficRow
 }
 
 // facts are all that a message says. They have only what its audience admits.
@@ -121,6 +123,9 @@ func (w Writer) readWeek(ctx context.Context, admits func(binnacle.Group) bool, 
 		list, err := w.Traffic(ctx, api.TrafficQuery{By: by, Since: since, Until: until, Brief: true})
 		if err != nil {
 			return wk, err
+		}
+		if i := slices.IndexFunc(list.Gaps, func(g api.UsageGap) bool { return g.Cause.ErasesHistory() }); i >= 0 {
+			wk.lost = list.Gaps[i].Cause
 		}
 		*rows = slices.DeleteFunc(list.Rows, func(r api.TrafficRow) bool { return !admits(r.Group) })
 	}

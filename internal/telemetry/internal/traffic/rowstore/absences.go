@@ -5,12 +5,13 @@ import (
 	"sort"
 	"time"
 
+	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/telemetry/internal/traffic"
-	"github.com/binnacle-project/binnacle/internal/telemetry/internal/traffic/increases"
 )
 
-// This file records the times in which the store took no exports, because it was closed or its disk was full.
-// missing.go says which requests they have cost.
+// This file records the times in which the store took no exports, because it was closed, its process was suspended
+// or its disk was full.
+// presence.go finds them, and missing.go says which requests they have cost.
 
 // An absence is such a time (from, to].
 type absence struct {
@@ -22,8 +23,8 @@ type absence struct {
 }
 
 const (
-	// longAbsence is the length beyond which reports name an absence. Shorter ones only explain losses.
-	longAbsence = 2 * traffic.Minute
+	// longAbsence is the length beyond which the requests of an absence are marked as estimated.
+	longAbsence = int64(tally.LongAbsence / time.Millisecond)
 	// maxAbsences is room for a restart in each ten hours of 400 days. Beyond it, short ones go first.
 	maxAbsences = 1024
 )
@@ -43,7 +44,7 @@ func (as *absences) add(a absence) {
 	as.changed = true
 	if n := len(as.all); n > 0 {
 		last := &as.all[n-1]
-		if last.serial == a.serial && a.from-last.to <= increases.MaxInterval {
+		if last.serial == a.serial && a.from-last.to <= shortestSilence {
 			last.to = a.to
 			last.settled = false
 			return
@@ -96,11 +97,12 @@ func (as *absences) interrupting(p *process, last int64) (absence, bool) {
 	return a, true
 }
 
-// exclude takes the time up to a moment out of its absence. What comes long before that moment stays.
-func (as *absences) exclude(at int64) {
+// exclude takes the time up to a moment out of its absence, and reports whether it has one. What comes long before
+// that moment stays.
+func (as *absences) exclude(at int64) bool {
 	a, found := as.around(at)
 	if !found {
-		return
+		return false
 	}
 	i := len(as.all) - len(as.endingAfter(at))
 	as.all[i].from = at
@@ -109,6 +111,16 @@ func (as *absences) exclude(at int64) {
 	if a.isLong() && len(as.all) < maxAbsences {
 		as.all = slices.Insert(as.all, i, a)
 	}
+	return true
+}
+
+// forgetAfter drops what a clock that was ahead has left of the time after the present.
+func (as *absences) forgetAfter(now int64) {
+	if len(as.endingAfter(now+maxAhead)) == 0 {
+		return
+	}
+	as.all = as.all[:len(as.all)-len(as.endingAfter(now))]
+	as.changed = true
 }
 
 // expire forgets the absences that end before a time.
@@ -153,20 +165,23 @@ func (db *DB) noteAbsenceLocked(until int64) {
 func (db *DB) NoteStoredByPeer(at time.Time) {
 	db.mu.Lock()
 	defer db.mu.Unlock()
-	db.absences.exclude(at.UnixMilli())
+	if db.absences.exclude(at.UnixMilli()) {
+		db.excludeUnstoredLocked(at.UnixMilli())
+	}
 }
 
 // Absences implements tally.History.
 func (db *DB) Absences(since, until time.Time) (spans [][2]time.Time) {
 	db.mu.Lock()
 	defer db.mu.Unlock()
+	db.noticePauseLocked(time.Now().UnixMilli())
 	all := absences{all: slices.Clone(db.absences.endingAfter(since.UnixMilli()))}
 	if db.ahead.Load() {
 		all.add(absence{from: db.meta.alive, to: time.Now().UnixMilli(), serial: db.meta.serial})
 	}
 	for _, a := range all.all {
 		from, to := max(a.from, since.UnixMilli()), min(a.to, until.UnixMilli())
-		if a.isLong() && from < to {
+		if from < to {
 			spans = append(spans, [2]time.Time{time.UnixMilli(from), time.UnixMilli(to)})
 		}
 	}

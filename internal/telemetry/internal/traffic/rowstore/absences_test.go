@@ -57,7 +57,7 @@ func TestAnAbsenceLeavesOutWhatPeersHaveStored(t *testing.T) {
 		}
 		s.pass(time.Minute)
 		s.crash(100)
-		got := s.Absences(begin, time.Now())
+		got := s.Absences(begin, begin.Add(3*time.Hour-tally.Step)) // The peer has stored nothing later.
 		if len(got) != 1 || !got[0][0].Equal(begin.Add(time.Hour)) || !got[0][1].Equal(begin.Add(2*time.Hour)) {
 			t.Errorf("got the absences %v; want the second hour after %v", got, begin)
 		}
@@ -101,6 +101,31 @@ func TestDeltasOfAnAbsenceAreMissing(t *testing.T) {
 		next()
 		if !s.hasGap(api.GapMissing, since, until) {
 			t.Errorf("got the gaps %v; want the absence", s.Gaps(since, until))
+		}
+	})
+}
+
+func TestASuspendedProcessIsAbsent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, g := newSite(t), newStockGateway("stock")
+		for range 3 {
+			s.tick(g, 1)
+		}
+		// It is replaced meanwhile, and the export of its successor comes before the next pulse.
+		s.Pulse()
+		suspended := time.Now()
+		time.Sleep(140 * time.Second)
+		successor := newStockGateway("stock")
+		time.Sleep(tally.Step)
+		successor.serveMany(1)
+		s.write(successor.export())
+		s.Pulse()
+		s.crash(100)
+		if got := s.Absences(suspended.Add(-time.Hour), time.Now()); len(got) != 1 || !got[0][0].Equal(suspended) || !got[0][1].Equal(time.Now()) {
+			t.Errorf("got the absences %v; want the time since %v", got, suspended)
+		}
+		if !s.hasGap(api.GapMissing, suspended.Add(tally.Step), suspended.Add(2*time.Minute)) {
+			t.Errorf("got the gaps %v; want one for the requests of the first process", s.Gaps(suspended, time.Now()))
 		}
 	})
 }

@@ -108,6 +108,7 @@ type DB struct {
 	absences absences
 	resumed  bool  // see noteRefusedSinceOpeningLocked
 	refused  int64 // when an export was last refused
+	pulsed   int64 // when the process was last seen to run; 0 unless Run runs
 	merges   merges
 	dirty    map[period]dirtyState
 	attrSets attrSets
@@ -128,6 +129,8 @@ type DB struct {
 	follower   Follower
 	saved      uint64 // the serial up to which its saved state has the exports
 	aheadSince int64
+	// lastUnstored is when an export was last refused for want of room.
+	lastUnstored int64
 	// unstored has what it has got and the disk has not, by the hash of the sender. Those times
 	// move to notified when the store reloads itself, and so forgets them.
 	unstored, notified map[uint64]*unstoredCounts
@@ -177,6 +180,7 @@ func Open(o Options) (_ *DB, err error) {
 		err = db.guard(db.reopenLocked)
 	}
 	if err == nil {
+		db.noteUnstoredBeforeOpeningLocked()
 		db.takeOverLocked()
 		db.restoreNodesLocked()
 		err = cmp.Or(db.NoteAlive(), db.CutOver(context.Background()), db.storeMasked(context.Background()), db.Sync())
@@ -281,6 +285,9 @@ const retryPause = 10 * time.Second
 
 // Run calls Maintain each second until ctx ends.
 func (db *DB) Run(ctx context.Context) {
+	var pulse sync.WaitGroup
+	defer pulse.Wait()
+	pulse.Go(func() { db.pulse(ctx) }) // Maintenance can take longer than a pause.
 	for sleep.ToTick(ctx, time.Second) == nil {
 		if err := db.Maintain(ctx); err != nil && ctx.Err() == nil {
 			db.o.Log.Error("could not maintain the store of traffic; will retry", "err", err)
@@ -305,7 +312,7 @@ func (db *DB) Maintain(ctx context.Context) error {
 	if err != nil || !isDue(&db.expired, now, traffic.Step) {
 		return err
 	}
-	err = db.change(func() error { return db.releaseIdleLocked(now) })
+	err = cmp.Or(db.stayAlive(now), db.change(func() error { return db.releaseIdleLocked(now) }))
 	if isDue(&db.merged, now, traffic.Minute) {
 		err = cmp.Or(err, db.mergeNames(now))
 	}

@@ -55,3 +55,6 @@ func (db *DB) StartFlush() error {
 	_, err := db.pebble.AsyncFlush()
 	return err
 }
+
+// Pulse is one second of Run. A bubble cannot suspend that.
+func (db *DB) Pulse() { db.pulseOnce() }

@@ -172,6 +172,9 @@ func (db *DB) Gaps(since, until time.Time) (gaps []tally.Gap) {
 			all = append(all, l)
 		}
 	}
+	if db.ahead.Load() {
+		all = append(all, db.unstoredLocked(now))
+	}
 	all = append(all, db.refusedSinceOpeningLocked(now)...)
 	all = append(all, db.vanishedLocked(now)...)
 	all = append(all, db.vanishedNodesLocked(now)...)
@@ -290,4 +293,20 @@ func (db *DB) noteRepairLocked() {
 		db.losses.add(l)
 	}
 	db.repairs = nil
+}
+
+// Damage implements tally.Store.
+func (db *DB) Damage() (repaired, since time.Time) {
+	db.mu.Lock()
+	defer db.mu.Unlock()
+	if db.meta.damaged == 0 {
+		return repaired, since
+	}
+	for _, l := range db.losses.all {
+		from := time.UnixMilli(l.from).UTC()
+		if l.cause == api.GapDamaged && (since.IsZero() || from.Before(since)) {
+			repaired, since = time.UnixMilli(db.meta.damaged).UTC(), from
+		}
+	}
+	return repaired, since
 }

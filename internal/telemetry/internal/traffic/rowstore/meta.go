@@ -158,6 +158,7 @@ func (db *DB) forgetTheFutureLocked(now int64) {
 			*t = now
 		}
 	}
+	db.absences.forgetAfter(now)
 	if m.forgotten > now {
 		m.forgotten = now - checkpointKept
 	}

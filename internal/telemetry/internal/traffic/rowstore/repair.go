@@ -35,6 +35,9 @@ func (db *DB) repair() bool {
 	db.mu.Lock()
 	defer db.mu.Unlock()
 	neverStored := db.neverStoredLocked()
+	if db.ahead.Load() {
+		neverStored = append(neverStored, db.unstoredLocked(time.Now().UnixMilli()))
+	}
 	err := db.guard(db.reopenLocked)
 	db.broken.Store(err != nil)
 	if err != nil {

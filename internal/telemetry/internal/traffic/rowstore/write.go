@@ -98,10 +98,13 @@ func (db *DB) Write(x Export, add func(*Writer)) error {
 	}
 	x.Budget = cmp.Or(x.Budget, Budget(unlimited{}))
 	return db.change(func() error {
+		now := time.Now().UnixMilli()
+		db.noticePauseLocked(now)
 		switch {
 		case db.volatile():
 			x.Unstored = true
 		case x.Unstored:
+			db.lastUnstored = now
 			if !db.ahead.Swap(true) {
 				db.aheadSince = db.storedUntilLocked()
 			}

@@ -15,7 +15,8 @@ func movesRequests(cause api.GapCause) bool {
 	return cause == api.GapEstimated || cause == api.GapClock
 }
 
-func losesRequests(cause api.GapCause) bool { return !movesRequests(cause) }
+// losesRequests is false for a full disk, because what that has lost has a further gap.
+func losesRequests(cause api.GapCause) bool { return !movesRequests(cause) && cause != api.GapUnstored }
 
 // gapsIn returns the gaps of an episode's gateways that overlap a period, and whose cause fits.
 func (e *episode) gapsIn(c *Counted, p failures.Period, fits func(api.GapCause) bool) []tally.Gap {
