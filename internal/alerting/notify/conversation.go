@@ -50,6 +50,8 @@ type entry struct {
 	muted bool
 	// sparedUntil is when the filter that has muted it was replaced, or zero.
 	sparedUntil time.Time
+	// mark is that of the manager's Voice.
+	mark string
 	// routingKey is the one with which PagerDuty took the last event, and needs the next. It is a
 	// secret, so it is not stored.
 	routingKey string
@@ -98,6 +100,8 @@ type told struct {
 	Closed bool `json:"closed,omitempty"`
 	// DedupKey is the name under which PagerDuty knows the conversation.
 	DedupKey string `json:"dedup_key,omitempty"`
+	// PageMarks has the marks of the further alerts that restored managers have opened in an inherited conversation.
+	PageMarks map[int]string `json:"page_marks,omitempty"`
 	// Thread is the one that a mailbox has for the conversation.
 	Thread thread `json:"thread,omitzero"`
 	// Shared is set once the message has been seen in the control state.
@@ -229,6 +233,7 @@ func (n notice) taken(now time.Time) told {
 	}
 	t := told{Sent: now, Worst: n.Worst, Acknowledged: n.step == stepAcknowledge, Closed: n.step == stepEnd, DedupKey: n.dedupKey()}
 	t.News, t.Pages, t.Origins = n.Incident.News().Announced, n.page(), n.originsTold()
+	t.PageMarks = n.pageMarks()
 	t.Episodes = n.announced
 	t.Requests, t.Endpoints = n.Incident.Requests, n.endpointCount
 	t.Relapsed, t.ReturnPaged = n.Relapsed, n.ReturnPaged
@@ -296,10 +301,10 @@ func (n notice) becomesCritical() bool {
 	return severity == api.Critical && n.Worst != api.Critical
 }
 
-// dedupKey is the cluster and the id of the incident. It stays the same while the conversation is open.
+// dedupKey is the cluster, the id of the incident and the manager's mark. It stays the same while the conversation is open.
 func (e entry) dedupKey() string {
 	if e.open() && e.DedupKey != "" {
 		return e.DedupKey
 	}
-	return clip(e.Labels["cluster"], maxDedupKey/2) + "/" + cmp.Or(e.Incident.ID, keyOf(e.Alert, formatPagerDuty))
+	return withMark(clip(e.Labels["cluster"], maxDedupKey/2)+"/"+cmp.Or(e.Incident.ID, keyOf(e.Alert, formatPagerDuty)), e.mark)
 }

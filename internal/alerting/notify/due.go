@@ -30,10 +30,11 @@ const (
 type role struct {
 	leads  bool
 	cutOff time.Time
+	voice  Voice
 }
 
 func (o *Options) role() role {
-	ro := role{leads: o.Leads == nil || o.Leads()}
+	ro := role{leads: o.Leads == nil || o.Leads(), voice: o.voice()}
 	if o.CutOffSince != nil {
 		ro.cutOff = o.CutOffSince()
 	}
@@ -51,6 +52,9 @@ func (r *receiver) private(e *entry) bool {
 // speaks reports whether this manager sends the messages of a conversation. One that is cut off
 // leaves earlier alerts alone: missing data would resolve them falsely.
 func (r *receiver) speaks(ro role, e *entry) bool {
+	if ro.voice.IsSilent {
+		return false
+	}
 	return ro.leads || r.private(e) || !ro.cutOff.IsZero() && !e.Shared && e.Since.After(ro.cutOff.Add(-leaderLostWithin))
 }
 
@@ -93,6 +97,11 @@ func (r *receiver) due() (due []notice, soon bool) {
 			continue // the update that changed it has asked for another round
 		}
 		e.Incident, e.outage, e.located, e.muted = found.Incident, found.outage, found.located, found.muted
+		e.mark = found.mark
+		if found.hasPages && e.hasReusedKey() {
+			e.abandon()
+			continue
+		}
 		e.hasAccount = found.hasAccount
 		e.allClear = found.allClear
 		e.returnedGroups = found.returnedGroups
@@ -136,6 +145,8 @@ func (r *receiver) due() (due []notice, soon bool) {
 func (r *receiver) lookUp(e *entry) {
 	e.keepsState = !isChat(r.target.format)
 	e.hasPages = r.target.format == formatPagerDuty
+	voice := r.opts.voice()
+	e.mark = voice.Mark
 	a := r.asRaised(e.Alert) // Its labels are its key.
 	whole := r.storyOf(a, e)
 	if e.open() && alerting.IncidentOf(a) != "" && e.Incident.ID != "" && whole.ID != e.Incident.ID && r.opts.Story != nil {
@@ -171,7 +182,7 @@ func (r *receiver) lookUp(e *entry) {
 	now := time.Now()
 	lastSeen := cmp.Or(e.Incident.Until, e.Ended, whole.CalmSince, now)
 	// The alert of an incident outlasts it. A receiver must not be woken for harm from before its time.
-	isOfEarlierTime := lastSeen.Before(r.added) || lastSeen.Before(e.sparedUntil)
+	isOfEarlierTime := lastSeen.Before(r.added) || lastSeen.Before(e.sparedUntil) || lastSeen.Before(voice.Since)
 	if !e.open() && !lastSeen.Equal(now) && isOfEarlierTime {
 		e.muted = true
 	}

@@ -50,6 +50,8 @@ type Options struct {
 	// CutOffSince returns since when this manager has had no leader, or the zero time. It
 	// then calls webhooks for the alerts that began in that time. It may be nil.
 	CutOffSince func() time.Time
+	// Voice may be nil, unless the manager can have been restored.
+	Voice func() Voice
 	// Instance, if set, makes one exception: alerts with this value in their label
 	// "instance" are about this manager alone, and go out whether it leads or not.
 	Instance string
@@ -311,10 +313,13 @@ func (n *Notifier) test(ctx context.Context, actor string, receivers []*receiver
 
 // testNotice says what a test message lacks, or returns "".
 func (n *Notifier) testNotice() string {
-	if n.opts.pageURL() != "" {
-		return ""
+	switch {
+	case n.opts.voice().IsSilent:
+		return "This manager was restored from a backup, and sends only tests until it is confirmed."
+	case n.opts.pageURL() == "":
+		return "Messages have no link to their incident: set the address for links under Receivers, or with --alert-page-url."
 	}
-	return "Messages have no link to their incident: set the address for links under Receivers, or with --alert-page-url."
+	return ""
 }
 
 func (n *Notifier) testDescription(actor string) string {

@@ -3,7 +3,6 @@ package notify
 import (
 	"maps"
 	"slices"
-	"strconv"
 	"time"
 )
 
@@ -30,10 +29,7 @@ func (m message) pagerDuty() any {
 	n := m.alerts[0]
 	severity, sentence := n.says()
 	summary := m.layOut(n, sentence)
-	action, key := "trigger", n.dedupKey()
-	if page := n.page(); page > 0 {
-		key += "/" + strconv.Itoa(page+1)
-	}
+	action, key := "trigger", n.pageKey()
 	switch n.step {
 	case stepAcknowledge:
 		action = "acknowledge"

@@ -119,7 +119,8 @@ type weeklySender struct {
 func (r *receiver) runWeekly(ctx context.Context, records *mirror.Map[weeklyRecord]) {
 	s := weeklySender{receiver: r, records: records}
 	for {
-		if c := r.choices.Load(); c.weekly != nil && r.opts.role().leads {
+		c, ro := r.choices.Load(), r.opts.role()
+		if c.weekly != nil && ro.leads && !ro.voice.IsSilent {
 			s.step(ctx, c, time.Now())
 		}
 		if sleep.ToTick(ctx, checkEvery) != nil {
