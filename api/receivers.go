@@ -63,6 +63,9 @@ type AlertSettings struct {
 	HeartbeatFlag string `json:"heartbeat_flag,omitempty"`
 	// ReadOnly says why neither these settings nor receivers can be saved. It is empty if they can.
 	ReadOnly string `json:"read_only,omitempty"`
+	// Silent says why a restored manager sends no alerts and no heartbeats, as the rest of a sentence that begins with
+	// "This manager". It is empty if it does send them.
+	Silent string `json:"silent,omitempty"`
 }
 
 // AlertSettingsChange is the body of PATCH /v1/alert-settings. A field that is missing keeps its setting, and an

@@ -27,7 +27,7 @@ func onSmallDisk(t *testing.T) *cluster {
 
 // fillDisk returns a file that takes all free space of the manager's disk.
 func (c *cluster) fillDisk() *os.File {
-	filler := must(os.Create(filepath.Join(c.dataDir(), "filler")))
+	filler := must(os.CreateTemp(c.dataDir(), "filler"))
 	c.t.Cleanup(func() { filler.Close() })
 	for _, err := filler.Write(make([]byte, 1<<20)); err == nil; {
 		_, err = filler.Write(make([]byte, 1<<20))
@@ -94,5 +94,28 @@ func TestFullDisksTakeRevocations(t *testing.T) {
 		if !strings.Contains(audit, action) {
 			t.Errorf("the audit log lacks %s", action)
 		}
+	}
+}
+
+func TestAFullDiskLeavesTheOperatorAbleToAct(t *testing.T) {
+	testkit.Parallel(t)
+	c := onSmallDisk(t)
+	c.runManager()
+	must(c.client.AddReceiver(t.Context(), api.ReceiverSettings{Name: "leaked", Format: "slack", URL: c.base + "/no-such-hook"}))
+	c.fillDisk()
+	c.awaitTrouble("/disk", true)
+	c.must("silence", "add", "alertname=BinnacleNeedsAttention", "--for", "1h", "--reason", "the disk is known")
+	c.must("receivers", "remove", "leaked")
+	if _, warnings, code := c.cli("backup", filepath.Join(t.TempDir(), "nightly")); code != 0 || !strings.Contains(warnings, "too full") {
+		t.Errorf("a backup: got exit code %d and %q; want 0, and why it lacks the traffic", code, warnings)
+	}
+
+	// Another program takes all that the killed manager has freed.
+	c.manager.kill(t)
+	c.fillDisk()
+	c.runManager()
+	c.awaitCLI(0, "the disk is known", "silence")
+	if got := c.must("receivers"); strings.Contains(got, "leaked") {
+		t.Errorf("got %s; want no receiver", got)
 	}
 }

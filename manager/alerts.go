@@ -68,6 +68,7 @@ func (m *Manager) openOnCall(ctx context.Context, status operatorapi.Options) er
 		},
 		Pipeline:   m.pipeline,
 		Objectives: m.objectives,
+		DataDir:    m.opts.DataDir,
 		Cluster:    cmp.Or(o.Cluster, string(m.authority.Cluster())),
 		Metrics:    m.set,
 	})
@@ -79,6 +80,7 @@ func (m *Manager) openOnCall(ctx context.Context, status operatorapi.Options) er
 	m.alerts = s.Rules
 	m.notifier = s.Notifier
 	m.silences = s.Silences
+	m.standby = s.Standby
 	m.set.RegisterMetricsWriter(m.writeCertificateExpiry)
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"time"
@@ -14,6 +15,8 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
 	"github.com/binnacle-project/binnacle/internal/storage/backupfile"
+	"github.com/binnacle-project/binnacle/manager/backup"
+	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/traffic"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/objectives"
@@ -94,11 +97,24 @@ func (m trafficBackup) CopyTraffic(ctx context.Context, dir string, maxBytes, ro
 	return lacks.HoursBefore, lacks.DaysBefore, err
 }
 
+// Losses implements backup.TrafficSource.
+func (m trafficBackup) Losses() backup.Losses {
+	traffic := m.metrics.Traffic()
+	if traffic == nil {
+		return backup.Losses{}
+	}
+	repaired, since := traffic.Damage()
+	return backup.Losses{Created: traffic.Created().UTC(), Damaged: repaired, DamagedSince: since}
+}
+
 // downloadsFolder holds the counts of the backups that are being downloaded, mostly as hard links.
 const downloadsFolder = "downloads"
 
 // backupCounts copies the counts that a download asks for into a new folder.
 func (m *Manager) backupCounts(o api.BackupOptions) (dir string, err error) {
+	if m.metrics.ReadOnly() { // The stores would wait for room.
+		return "", httpkit.Fail(http.StatusInsufficientStorage, "the manager's disk is too full to copy the counts")
+	}
 	parent := filepath.Join(m.opts.DataDir, downloadsFolder)
 	if err = os.MkdirAll(parent, 0o700); err == nil {
 		dir, err = os.MkdirTemp(parent, "")
@@ -106,12 +122,12 @@ func (m *Manager) backupCounts(o api.BackupOptions) (dir string, err error) {
 	if traffic := m.metrics.Traffic(); err == nil && traffic != nil && o.IncludeTraffic {
 		err = traffic.Snapshot(filepath.Join(dir, backupfile.TrafficFolder))
 	}
-	if err == nil && !o.WithoutUsage {
-		err = m.consumers.Snapshot(filepath.Join(dir, backupfile.UsageFolder))
-	}
 	if err != nil {
 		m.log.Error("could not copy the counts for a backup", "err", errors.Join(err, os.RemoveAll(dir)))
 		return "", fmt.Errorf("copy the counts: %w", err)
+	}
+	if !o.WithoutUsage {
+		usageBackup{m}.AddTo(dir)
 	}
 	return dir, nil
 }

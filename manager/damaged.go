@@ -36,6 +36,6 @@ func (o Options) wayBack(err error) error {
 	if backupErr != nil {
 		return fmt.Errorf("%w. There is no complete backup in %s (%w)", err, o.backupDir(), backupErr)
 	}
-	return fmt.Errorf("%w. The newest complete backup is from %s:\n  mv %s/state %s/state.damaged\n  binnacle-manager restore --data-dir %s --from %s",
+	return fmt.Errorf("%w. The newest complete backup is from %s:\n  mv %s/state %s/state.damaged\n  binnacle-manager restore --confirm --data-dir %s --from %s",
 		err, newest.Taken.Format("2006-01-02 15:04 MST"), o.DataDir, o.DataDir, o.DataDir, newest.Snapshot())
 }

@@ -28,6 +28,7 @@ func (m *Manager) features() []feature.Feature {
 		objectives.API{Objectives: m.objectives, Resolve: m.operatorAPI.ResolveFilters}.Feature(),
 		quotas.API{Quotas: m.quotas}.Feature(),
 		m.receivers.Feature(),
+		m.safekeeping.Feature(),
 		m.setup.Feature(),
 		shares.API{Shares: m.shares}.Feature(),
 		m.tokenExpiry.Feature(),

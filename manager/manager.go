@@ -45,6 +45,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/clients/shares"
 	"github.com/binnacle-project/binnacle/manager/internal/keys/keyrotation"
 	"github.com/binnacle-project/binnacle/manager/internal/keys/restore"
+	"github.com/binnacle-project/binnacle/manager/internal/keys/safekeeping"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/diagnostics"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/pipeline"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/senders"
@@ -54,6 +55,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/receivers"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/setup"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/silences"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/standby"
 	"github.com/binnacle-project/binnacle/manager/internal/operators/cleartext"
 	"github.com/binnacle-project/binnacle/manager/internal/operators/tokens"
 	"github.com/binnacle-project/binnacle/manager/internal/self/clock"
@@ -112,6 +114,8 @@ type Manager struct {
 	auditKnown  audit.Head // what the control state knows of it
 	refusals    *audit.Refusals
 	backups     *backup.Regular
+	safekeeping *safekeeping.Keeper
+	standby     *standby.Standby
 	alerts      *evaluator.Evaluator
 	notifier    *notify.Notifier
 	receivers   *receivers.Store
@@ -256,10 +260,13 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 	if err := o.shareTokens(); err != nil {
 		return nil, err
 	}
-	m.backups = backup.NewRegular(backup.Options{
+	m.safekeeping, m.backups, err = safekeeping.Open(ctx, backup.Options{
 		Source: backup.Source{Store: m.store, Cluster: m.authority.Cluster(), DataDir: o.DataDir, Dir: o.backupDir(), Usage: usageBackup{m}, Traffic: trafficBackup{m}},
 		Every:  o.BackupEvery, Keep: o.BackupKeep, Log: o.Log, Metrics: m.set,
 	})
+	if err != nil {
+		return nil, err
+	}
 
 	// The license, and the registry that asks it for seats.
 	if m.keeper, err = licensing.OpenKeeper(ctx, licensing.KeeperOptions{
@@ -347,7 +354,7 @@ func Open(ctx context.Context, o Options) (_ *Manager, err error) {
 		Cluster: m.authority.Cluster(), Name: m.name, Started: m.started, Flags: o.Flags,
 		Addresses: func() (string, string) { return m.HTTPAddr(), m.NodeAddr() },
 		Ready:     m.readyForQueries, Abandoned: m.abandoned, AuditLogs: m.auditLogs, Lease: m.nodeAPI.Lease, Drop: m.drop, WriteMetrics: m.writeMetrics,
-		EncryptedKeys: o.keyEncrypter(), BackupCounts: m.backupCounts,
+		EncryptedKeys: o.keyEncrypter(), BackupCounts: m.backupCounts, BackupDownloaded: m.safekeeping.NoteDownload,
 		Grafana: o.firstDashboard(), Notice: o.Notice, StrictTransport: o.TLSCert != "", Log: m.log,
 	})
 	if err != nil {

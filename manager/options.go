@@ -72,6 +72,8 @@ type Options struct {
 	// RestoreFrom is a backup from which the cluster is founded, in place of a new one. It is
 	// ignored once the cluster exists. RestoreIdentityFile decrypts the keys in it.
 	RestoreFrom, RestoreIdentityFile string
+	// RestoreConfirm says that the manager of that backup is gone, so that this one need not stay silent.
+	RestoreConfirm bool
 	// RecoverOnce makes this manager a group of one before it starts, once for each value.
 	RecoverOnce string
 	// shrunk says that Serve has just recovered the state, because the other members left.
@@ -472,6 +474,19 @@ func (o Options) backupDir() string {
 		return o.BackupDir
 	}
 	return filepath.Join(o.DataDir, "backups")
+}
+
+// backsUpElsewhere reports whether scheduled backups would outlast the data directory.
+func (o Options) backsUpElsewhere() bool {
+	resolve := func(dir string) string {
+		if target, err := filepath.EvalSymlinks(dir); err == nil {
+			dir = target
+		}
+		dir, _ = filepath.Abs(dir) // Without a working directory, Rel fails too.
+		return dir
+	}
+	path, err := filepath.Rel(resolve(o.DataDir), resolve(o.backupDir()))
+	return o.BackupEvery > 0 && err == nil && !filepath.IsLocal(path)
 }
 
 func (o Options) tokensDir() string {

@@ -70,7 +70,7 @@ func TestRestoreAfterALostVolume(t *testing.T) {
 	})
 	with(restored, backups, wantNoTokenFile)
 
-	// Without the cluster key, a start names no flag of restore, and a restore gives no token.
+	// Without the cluster key, a start names no flag of restore, and a restore gives a token too.
 	_, err := openRestoring(t, t.TempDir(), newest.Snapshot())
 	if err == nil || strings.Contains(err.Error(), "--new-cluster") {
 		t.Errorf("a start without the key: got %v; want a refusal without --new-cluster", err)
@@ -82,7 +82,8 @@ func TestRestoreAfterALostVolume(t *testing.T) {
 	_, err = RestoreBackup(t.Context(), snapshot, RestoreOptions{DataDir: keyless, NewCluster: true})
 	check(err)
 	with(keyless, "", func(m *Manager) {
-		wantNoTokenFile(m)
+		_, err := m.access.TokenOf("Bearer " + adminSecret(t, m))
+		check(err)
 		save(m, 0)
 	})
 

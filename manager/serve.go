@@ -87,8 +87,8 @@ func (m *Manager) findCluster(ctx context.Context) (err error) {
 func (m *Manager) restoreFirst(ctx context.Context) error {
 	o := m.opts
 	// All declared members are empty, so there is no group at their addresses that this could end.
-	options := restore.Options{DataDir: o.DataDir, State: o.State, IdentityFile: o.RestoreIdentityFile, Force: len(o.Join.Members) > 0, Log: o.Log}
-	from, folder, err := backup.Locate(o.RestoreFrom)
+	options := restore.Options{DataDir: o.DataDir, State: o.State, IdentityFile: o.RestoreIdentityFile, Force: len(o.Join.Members) > 0, Confirm: o.RestoreConfirm, Log: o.Log}
+	from, folder, err := backup.Locate(o.RestoreFrom, m.log)
 	if err != nil {
 		return err
 	}

@@ -28,6 +28,7 @@ func (m *Manager) openSetup(ctx context.Context) (err error) {
 		Stored:      func() heartbeat.Stored { return m.receivers.Watchdog() },
 		Rules:       m.ruleGroups,
 		Receivers:   m.notifier.Receivers,
+		IsSilent:    m.standby.IsSilent,
 		Leads:       m.store.Leads,
 		CutOffSince: m.group.CutOffSince,
 		Log:         m.opts.Log,
@@ -39,6 +40,7 @@ func (m *Manager) openSetup(ctx context.Context) (err error) {
 		Flags:         m.alertFlags(),
 		CompleteURL:   m.prefix.Complete,
 		LastHeartbeat: m.heart.Last,
+		Silence:       m.standby.Explain,
 		Record:        eventsink.Sink{Events: m.events, Log: m.log}.Record,
 		Log:           m.opts.Log,
 	})
@@ -69,6 +71,7 @@ func (m *Manager) setupFacts() setup.Facts {
 		Unheard:         map[binnacle.Group]string{},
 		Settings:        m.receivers.Settings(),
 		HasManagedNodes: m.seatsHeld() > 0,
+		HasBackup:       m.opts.backsUpElsewhere() || m.safekeeping.WasDownloaded(),
 		Prefix:          string(m.prefix),
 	}
 	directory := m.senders.Directory()

@@ -43,14 +43,14 @@ func TestSetupStepsCanBeDismissed(t *testing.T) {
 	parallel(t)
 	m := startTest(t, nil)
 	c := adminClientOf(t, m)
-	wantMissingSteps(t, c, "receiver", "links", "heartbeat", "versions")
+	wantMissingSteps(t, c, "receiver", "links", "heartbeat", "backups", "versions")
 	if err := errors.Join(c.DismissSetupStep(t.Context(), "links"), c.DismissSetupStep(t.Context(), "versions")); err != nil {
 		t.Fatal(err)
 	}
 	if err := c.RestoreSetupStep(t.Context(), "versions"); err != nil {
 		t.Fatal(err)
 	}
-	wantMissingSteps(t, c, "receiver", "heartbeat", "versions")
+	wantMissingSteps(t, c, "receiver", "heartbeat", "backups", "versions")
 	if p, ok := errors.AsType[*api.Problem](c.DismissSetupStep(t.Context(), "other")); !ok || p.Status != http.StatusNotFound {
 		t.Errorf("an unknown step: got %v; want 404", p)
 	}
@@ -64,7 +64,7 @@ func TestManagerCallsItsWatchdog(t *testing.T) {
 		o.Heartbeat.URL = services.URL + "/s3cret"
 		o.Alerts.Webhooks, o.Alerts.PageURL, o.Alerts.Interval = []string{services.URL}, services.URL, minAlertInterval
 	})
-	wantMissingSteps(t, adminClientOf(t, m), "versions")
+	wantMissingSteps(t, adminClientOf(t, m), "backups", "versions")
 	testkit.WaitFor(t, "the watchdog's refusal is a warning", func() error {
 		lines := m.operatorAPI.Attention(t.Context())
 		isWarning := func(l api.Trouble) bool {

@@ -22,6 +22,7 @@ func groupFlags(f *pflag.FlagSet, o *manager.Options) {
 	f.BoolVar(&o.Join.OrCreate, "join-or-create", false, "create a new cluster if no manager in --join responds; set it on one manager only")
 	f.StringSliceVar(&o.Join.Members, "members", nil, "`HOST[:PORT]` of each manager's --advertise-addr; use the same list on all managers; the first creates the cluster if none has data, and unlisted managers are removed")
 	f.StringVar(&o.RestoreFrom, "restore-from", "", "create the cluster from this backup, a `FILE`, a scheduled backup, or the folder of those for the newest; ignored once the cluster exists")
+	f.BoolVar(&o.RestoreConfirm, "restore-confirm", false, "confirm that the manager of --restore-from is gone, so that this one sends alerts and heartbeats at once")
 	f.StringVar(&o.RestoreIdentityFile, "restore-identity-file", "", "`FILE` with the age identity that decrypts the cluster key in the backup to restore")
 	f.StringVar(&o.RecoverOnce, "recover-once", "", "run \"recover\" before starting, once per `LABEL`, unless the group has a quorum; set it only on the surviving manager")
 	f.Int64Var(&o.ReplicationMaxBytes, "replication-max-bytes", o.ReplicationMaxBytes, "maximum disk space for telemetry that other managers have not fetched yet; the oldest is dropped first (`BYTES`)")

@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
+	"path/filepath"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
@@ -19,19 +21,20 @@ import (
 )
 
 func newBackup(conn *connection) *cobra.Command {
-	var o api.BackupOptions
+	var o backupRequest
 	var uncompressed bool
 	cmd := &cobra.Command{
 		Use:   "backup FILE",
 		Short: "Save a backup of the cluster while the manager runs",
-		Long: `Backup saves nodes, tokens, revisions, rollouts, the license, events, usage and budgets. It verifies
-the backup before it replaces FILE. It has secrets and the names of consumers, so the file has mode 0600.
+		Long: `Backup saves nodes, tokens, revisions, rollouts, the license, events, incidents, receivers, objectives, usage, budgets
+and the history of traffic. If the manager cannot copy the traffic or the usage, it saves the rest and warns.
+It verifies the backup before it replaces FILE. It has secrets and the names of consumers, so the file has mode 0600.
 If FILE is -, the backup goes to standard output, and is complete only if the exit code is 0.
 
-A restore also needs the cluster key. --include-key adds it, with the license issuer's key and the
-page's certificate authority. The manager encrypts these keys to its --backup-recipient.
-Only --include-traffic keeps the availability of past months. binnacle-manager restore reads the backup.`,
-		Example: `  binnacle backup --include-key --include-traffic binnacle.backup
+Without the cluster key, nodes must enroll again after a restore. --include-key adds it, with the license issuer's
+key and the page's certificate authority. The manager encrypts these keys to its --backup-recipient.
+binnacle-manager restore reads the backup.`,
+		Example: `  binnacle backup binnacle.backup
   binnacle backup --include-key --without-usage - > secret.backup`,
 		Args: exactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -40,6 +43,10 @@ Only --include-traffic keeps the availability of past months. binnacle-manager r
 				return err
 			}
 			o.Compressed = !uncompressed
+			if !cmd.Flags().Changed("include-traffic") {
+				o.IncludeTraffic = !o.WithoutUsage
+				o.mayLackTraffic = true
+			}
 			if args[0] == "-" {
 				if f, ok := cmd.OutOrStdout().(*os.File); ok && term.IsTerminal(int(f.Fd())) {
 					return usageError{errors.New("standard output is a terminal: redirect it, or name a file")}
@@ -50,12 +57,11 @@ Only --include-traffic keeps the availability of past months. binnacle-manager r
 				}
 				return err
 			}
-			next := args[0] + ".part"
-			f, err := os.OpenFile(next, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+			f, err := os.CreateTemp(filepath.Dir(args[0]), filepath.Base(args[0])+".*.part")
 			if err != nil {
 				return usageError{fmt.Errorf("%w; `binnacle backup -` needs no file, and writes to standard output", fileowner.ExplainToPerson(err))}
 			}
-			defer os.Remove(next)
+			defer os.Remove(f.Name())
 			defer f.Close()
 			saved, err := copyBackup(cmd.Context(), client, o, f, cmd.ErrOrStderr())
 			if err != nil {
@@ -64,7 +70,7 @@ Only --include-traffic keeps the availability of past months. binnacle-manager r
 			if err := errors.Join(f.Sync(), f.Close()); err != nil {
 				return err
 			}
-			if err := os.Rename(next, args[0]); err != nil {
+			if err := os.Rename(f.Name(), args[0]); err != nil {
 				return err
 			}
 			return conn.done(cmd, result{
@@ -74,14 +80,34 @@ Only --include-traffic keeps the availability of past months. binnacle-manager r
 		},
 	}
 	cmd.Flags().BoolVar(&o.IncludeKey, "include-key", false, "include the cluster key, encrypted to the manager's --backup-recipient")
-	cmd.Flags().BoolVar(&o.IncludeTraffic, "include-traffic", false, "include the history of traffic, which may be large")
-	cmd.Flags().BoolVar(&o.WithoutUsage, "without-usage", false, "leave out usage and budgets, so that the backup fits a Kubernetes Secret")
+	cmd.Flags().BoolVar(&o.IncludeTraffic, "include-traffic", false, "fail if the history of traffic cannot be included; =false leaves it out")
+	cmd.Flags().BoolVar(&o.WithoutUsage, "without-usage", false, "leave out usage, budgets and traffic, so that the backup fits a Kubernetes Secret")
 	cmd.Flags().BoolVar(&uncompressed, "uncompressed", false, "do not compress the control state, so that versions up to 0.8 can restore it")
 	return cmd
 }
 
-// copyBackup downloads a backup to w, verifies it on the way, and describes it.
-func copyBackup(ctx context.Context, client *api.Client, o api.BackupOptions, w, stderr io.Writer) (savedBackup, error) {
+// A backupRequest says what to download.
+type backupRequest struct {
+	api.BackupOptions
+	// mayLackTraffic is set unless the user has asked for the traffic by name.
+	mayLackTraffic bool
+}
+
+// download writes a backup to w. If the manager cannot copy the traffic, it takes one without, and lack says why.
+func (o backupRequest) download(ctx context.Context, client *api.Client, w io.Writer) (size int64, lack, err error) {
+	size, err = client.BackupWith(ctx, o.BackupOptions, w)
+	problem, isProblem := errors.AsType[*api.Problem](err)
+	hasFailedToCopy := isProblem && problem.Status >= http.StatusInternalServerError && size == 0
+	if !hasFailedToCopy || !o.IncludeTraffic || !o.mayLackTraffic {
+		return size, nil, err
+	}
+	o.IncludeTraffic = false
+	size, err = client.BackupWith(ctx, o.BackupOptions, w)
+	return size, problem, err
+}
+
+// copyBackup downloads a backup to w, verifies it on the way, and describes it. It says what the backup lacks.
+func copyBackup(ctx context.Context, client *api.Client, o backupRequest, w, stderr io.Writer) (savedBackup, error) {
 	var counts map[string]int64
 	var info backupfile.Info
 	content := stateContent{}
@@ -103,24 +129,37 @@ func copyBackup(ctx context.Context, client *api.Client, o api.BackupOptions, w,
 		_, _ = io.Copy(io.Discard, r) // lets the download end
 		verified <- err
 	}()
-	size, err := client.BackupWith(ctx, o, io.MultiWriter(w, verifier))
+	size, lack, err := o.download(ctx, client, io.MultiWriter(w, verifier))
 	verifier.Close()
 	if err := cmp.Or(err, <-verified); err != nil {
 		return savedBackup{}, err
 	}
 	_, withUsage := counts[backupfile.UsageFolder]
 	_, withTraffic := counts[backupfile.TrafficFolder]
-	if o.IncludeTraffic && !withTraffic {
-		return savedBackup{}, errors.New("the backup lacks the history of traffic: the manager stores none, or its log says why")
+	lack = cmp.Or(lack, errors.New("the manager stores none, or its log says why"))
+	switch {
+	case withTraffic:
+	case !o.IncludeTraffic:
+		printf(stderr, "note: the backup has no history of traffic, so a restore will have no past months\n")
+	case o.mayLackTraffic:
+		printf(stderr, "warning: the backup lacks the history of traffic, so a restore will have no past months: %v\n", lack)
+	default:
+		return savedBackup{}, fmt.Errorf("the backup lacks the history of traffic: %w", lack)
 	}
 	if !o.WithoutUsage && !withUsage {
 		printf(stderr, "warning: the backup has no usage and no budgets: the manager's log says why\n")
 	}
-	if !withTraffic { // Whoever includes it expects a large file.
+	if !o.IncludeKey {
+		printf(stderr, "%s\n", lacksKeyNote)
+	}
+	if !o.IncludeTraffic { // Whoever includes it expects a large file.
 		warnOfSize(stderr, size, info.CountsBytes, content)
 	}
 	return savedBackup{info.SnapshotInfo, size, o.IncludeKey, withUsage, withTraffic}, nil
 }
+
+const lacksKeyNote = "note: the backup lacks the cluster key, which --include-key adds. A restore needs a copy of the manager's folder ca, " +
+	"or else --new-cluster. That keeps the history, and nodes must enroll again."
 
 type savedBackup struct {
 	state.SnapshotInfo

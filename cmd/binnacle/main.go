@@ -156,7 +156,7 @@ complete, or a deploy does harm; 5 no manager responded; 6 a preview found break
 		newDrain(&conn, "undrain", "Send traffic to a drained node again"),
 		newRevocation(&conn), newAPIKey(&conn), newQuota(&conn), newConsumers(&conn), newShares(&conn), newLogs(&conn), newDiscovery(&conn), newLicense(&conn))
 	group("manager", "For the manager:",
-		newManagers(&conn), newClock(&conn), newClusterKey(&conn), newToken(&conn), newLogin(&conn), newBackup(&conn), newAudit(&conn), newHealth(&conn),
+		newManagers(&conn), newClock(&conn), newClusterKey(&conn), newToken(&conn), newLogin(&conn), newBackup(&conn), newBackups(&conn), newRestore(&conn), newAudit(&conn), newHealth(&conn),
 		newSupportBundle(&conn))
 	group("this", "Local settings and tools:",
 		newContext(&conn), newWhoami(&conn), newAPI(&conn), newDemo(&conn))

@@ -72,6 +72,9 @@ func printAlertSettings(w io.Writer, s api.AlertSettings) {
 	printf(w, "SETTING\tVALUE\tFROM\tSTATE\n")
 	printf(w, "links\t%s\t%s\t%s\n", cmp.Or(s.PageURL, dash), cmp.Or(s.PageURLFlag, onlyIf(s.PageURL != "", "stored"), dash), dash)
 	printf(w, "heartbeat\t%s\t%s\t%s\n", cmp.Or(s.HeartbeatHost, dash), cmp.Or(s.HeartbeatFlag, onlyIf(s.HeartbeatHost != "", "stored"), dash), state)
+	if s.Silent != "" {
+		printf(w, "\nThis manager %s.\n", s.Silent)
+	}
 	if s.ReadOnly != "" {
 		printf(w, "\nNothing can be saved, because %s.\n", s.ReadOnly)
 	}

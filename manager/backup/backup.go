@@ -9,6 +9,7 @@
 //	    ca/ license/ tls/ revocations/
 //	    consumers/       the usage of consumers, in the two newest backups
 //	    traffic/         the days and hours of traffic, in the two newest backups
+//	    SHA256SUMS       checksums; consumers/ and traffic/ have their own
 //
 // It is as secret as the data directory. It leaves out other telemetry, which is too
 // large, and the token files, which can be replaced. The package does not interpret
@@ -30,7 +31,6 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/storage/atomicfile"
-	"github.com/binnacle-project/binnacle/internal/storage/backupfile"
 	"github.com/binnacle-project/binnacle/internal/storage/fileowner"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
 )
@@ -61,6 +61,8 @@ type Info struct {
 	Path string `json:"-"`
 	// Traffic is zero if the backup never had the history of traffic.
 	Traffic Traffic `json:"traffic,omitzero"`
+	// HasChecksums is false for the backups of versions up to 0.9.
+	HasChecksums bool `json:"checksums,omitempty"`
 
 	// trafficErr says why Write could not add the traffic that was due.
 	trafficErr error
@@ -101,7 +103,7 @@ func write(ctx context.Context, s Source, now time.Time) (Info, error) {
 	}
 	defer os.RemoveAll(work)
 
-	b := Info{Version: binnacle.Version, Cluster: s.Cluster, Taken: now, Path: filepath.Join(s.Dir, now.Format(nameForm))}
+	b := Info{Version: binnacle.Version, Cluster: s.Cluster, Taken: now, Path: filepath.Join(s.Dir, now.Format(nameForm)), HasChecksums: true}
 	snapshot, err := writeSnapshot(ctx, s.Store, filepath.Join(work, fileSnapshot))
 	if err != nil {
 		return Info{}, err
@@ -129,6 +131,9 @@ func write(ctx context.Context, s Source, now time.Time) (Info, error) {
 		return Info{}, err
 	}
 	if err := atomicfile.WriteNew(filepath.Join(work, fileManifest), append(text, '\n'), 0o600); err != nil {
+		return Info{}, err
+	}
+	if err := writeChecksums(work); err != nil {
 		return Info{}, err
 	}
 	if there, err := Describe(b.Path); err == nil {
@@ -259,32 +264,21 @@ func List(dir string) ([]Info, error) {
 // Snapshot is the file of control state in the backup.
 func (i Info) Snapshot() string { return filepath.Join(i.Path, fileSnapshot) }
 
-// Newest returns the newest backup in dir whose control state can be read to its
-// end.
+// Newest returns the newest backup in dir that passes Verify.
 func Newest(dir string) (Info, error) {
 	list, err := List(dir)
 	if err != nil {
 		return Info{}, err
 	}
-	errs := []error{errors.New("none can be read")}
+	errs := []error{errors.New("no backup is whole")}
 	for _, b := range slices.Backward(list) {
-		err := checkSnapshot(b.Snapshot())
+		err := b.Verify()
 		if err == nil {
 			return b, nil
 		}
-		errs = append(errs, fmt.Errorf("%s: %w", b.Path, err))
+		errs = append(errs, err)
 	}
 	return Info{}, errors.Join(errs...)
-}
-
-func checkSnapshot(path string) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	_, err = state.ReadSnapshot(f, func(state.KV) error { return nil })
-	return err
 }
 
 // Describe reads the Info of the backup in a folder.
@@ -299,31 +293,4 @@ func Describe(path string) (Info, error) {
 	}
 	i.Path = path
 	return i, nil
-}
-
-// Prune deletes all but the newest keep backups in dir. Only the newest two keep the usage of
-// consumers and the traffic, which are large. If the oldest backups are of another cluster, the last of
-// those stays whole, because a manager that has lost its data founds a new cluster beside them.
-func Prune(dir string, keep int) error {
-	list, err := List(dir)
-	if err != nil {
-		return err
-	}
-	last := slices.IndexFunc(list, func(b Info) bool { return b.Cluster != list[0].Cluster }) - 1
-	if last >= 0 && list[last].Cluster != list[len(list)-1].Cluster {
-		list = slices.Delete(list, last, last+1)
-	}
-	var errs []error
-	for _, b := range list[:max(0, len(list)-keep)] {
-		errs = append(errs, os.RemoveAll(b.Path))
-	}
-	for _, b := range list[:max(0, len(list)-2)] {
-		errs = append(errs, os.RemoveAll(filepath.Join(b.Path, backupfile.UsageFolder)))
-	}
-	// The last copy of the traffic stays if newer backups could not get one.
-	withTraffic := slices.DeleteFunc(list, func(b Info) bool { return !b.Has(backupfile.TrafficFolder) })
-	for _, b := range withTraffic[:max(0, len(withTraffic)-2)] {
-		errs = append(errs, os.RemoveAll(filepath.Join(b.Path, backupfile.TrafficFolder)))
-	}
-	return errors.Join(errs...)
 }

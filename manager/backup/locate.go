@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"maps"
 	"os"
 	"path/filepath"
@@ -14,9 +15,9 @@ import (
 )
 
 // Locate finds what to restore at path, which is a file, a scheduled backup, or a folder of
-// scheduled backups. Of those it takes the newest intact one. It returns the file to read,
+// scheduled backups. Of those it takes the newest intact one, and warns of newer ones. It returns the file to read,
 // and the folder of the scheduled backup, if it is one.
-func Locate(path string) (file, folder string, err error) {
+func Locate(path string, log *slog.Logger) (file, folder string, err error) {
 	entries, err := os.ReadDir(path)
 	if errors.Is(err, fs.ErrPermission) {
 		return "", "", err
@@ -25,11 +26,36 @@ func Locate(path string) (file, folder string, err error) {
 		return path, "", nil // Opening the file reports any fault.
 	}
 	b := Info{Path: filepath.Clean(path)}
-	isOneBackup := slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == fileSnapshot })
-	if !isOneBackup {
-		b, err = newestOfOneCluster(b.Path)
+	isOneBackup := slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == fileSnapshot || e.Name() == fileManifest })
+	if isOneBackup {
+		return b.Snapshot(), b.Path, nil
 	}
-	return b.Snapshot(), b.Path, err
+	if b, err = newestOfOneCluster(b.Path); err != nil {
+		return "", "", err
+	}
+	warnOfNewer(b, log)
+	return b.Snapshot(), b.Path, nil
+}
+
+// backupNames matches the names of the folders of backups.
+const backupNames = "[0-9]*T*Z"
+
+// warnOfNewer names the damaged backups that follow the one that is taken.
+func warnOfNewer(taken Info, log *slog.Logger) {
+	dir := filepath.Dir(taken.Path)
+	names, _ := fs.Glob(os.DirFS(dir), backupNames) // The pattern is valid.
+	for _, name := range names {
+		if name <= filepath.Base(taken.Path) {
+			continue
+		}
+		b, err := Describe(filepath.Join(dir, name))
+		if err == nil {
+			err = b.Verify()
+		}
+		if err != nil {
+			log.Warn("took an older backup, because a newer one is damaged", "backup", taken.Path, "err", err)
+		}
+	}
 }
 
 // newestOfOneCluster is Newest, but does not guess. A manager that has lost its data founds a new
@@ -58,7 +84,7 @@ func newestOfOneCluster(dir string) (Info, error) {
 
 // checkPermissions fails for a backup in dir that this user may not read, which List would skip.
 func checkPermissions(dir string) error {
-	names, _ := fs.Glob(os.DirFS(dir), "[0-9]*T*Z") // The pattern is valid.
+	names, _ := fs.Glob(os.DirFS(dir), backupNames) // The pattern is valid.
 	for _, name := range names {
 		if _, err := Describe(filepath.Join(dir, name)); errors.Is(err, fs.ErrPermission) {
 			return err

@@ -20,6 +20,8 @@ type Options struct {
 	// are kept.
 	Every time.Duration
 	Keep  int
+	// Dropped returns the time up to which admins have given up lost history. It may be nil.
+	Dropped func() time.Time
 
 	Log     *slog.Logger
 	Metrics *metrics.Set
@@ -33,6 +35,8 @@ type Regular struct {
 
 	mu   sync.Mutex // one at a time
 	last atomic.Pointer[Info]
+	// copies has the backups with traffic, as of the last change.
+	copies atomic.Pointer[[]Info]
 }
 
 // NewRegular reads the existing backups and returns a scheduler. Only one process
@@ -44,6 +48,7 @@ func NewRegular(o Options) *Regular {
 		made: o.Metrics.NewCounter("binnacle_backups_total"), failed: o.Metrics.NewCounter("binnacle_backups_failed_total"),
 	}
 	r.last.Store(&Info{})
+	r.copies.Store(new(o.copies()))
 	if left, err := filepath.Glob(filepath.Join(o.Dir, unfinished+"*")); err == nil {
 		for _, dir := range left { // of a manager that was killed
 			_ = os.RemoveAll(dir)
@@ -94,12 +99,43 @@ func (r *Regular) Now(ctx context.Context) (Info, error) {
 	case b.trafficErr != nil:
 		r.log.Error("the backup has no history of traffic, or only an earlier copy", "path", b.Path, "err", b.trafficErr)
 	case !b.Traffic.DaysSince.IsZero():
-		r.log.Warn("the backup lacks the oldest days of traffic, which exceed its limit; `binnacle backup --include-traffic` has all", "since", b.Traffic.DaysSince)
+		r.log.Warn("the backup lacks the oldest days of traffic, which exceed its limit; `binnacle backup` has all", "since", b.Traffic.DaysSince)
 	}
-	if err := Prune(r.o.Dir, r.o.Keep); err != nil {
+	r.pruneLocked()
+	return b, nil
+}
+
+// Prune deletes the backups beyond Keep, apart from the last one before each loss of history that was not dropped.
+func (r *Regular) Prune() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.pruneLocked()
+}
+
+func (r *Regular) pruneLocked() {
+	if err := prune(r.o.Dir, r.o.Keep, r.beforeLosses(r.o.copies())); err != nil {
 		r.log.Warn("could not delete old backups", "err", err)
 	}
-	return b, nil
+	r.copies.Store(new(r.o.copies()))
+}
+
+func (r *Regular) beforeLosses(copies []Info) []Kept {
+	if r.o.Traffic == nil {
+		return nil
+	}
+	var dropped time.Time
+	if r.o.Dropped != nil {
+		dropped = r.o.Dropped()
+	}
+	return beforeLosses(copies, r.o.Traffic.Losses(), dropped)
+}
+
+// Kept returns the backups that stay because the store lacks some of their history.
+func (r *Regular) Kept() []Kept {
+	return slices.DeleteFunc(r.beforeLosses(*r.copies.Load()), func(k Kept) bool {
+		isBack := r.o.Traffic.Losses().after(k.Traffic).IsZero()
+		return isBack
+	})
 }
 
 // retryDelay is the pause after a backup that failed.

@@ -45,7 +45,7 @@ func TestPruneKeepsTheLastBackupOfALostCluster(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := Prune(dir, 1); err != nil {
+	if err := prune(dir, 1, nil); err != nil {
 		t.Fatal(err)
 	}
 	left, err := fs.Glob(os.DirFS(dir), "*")

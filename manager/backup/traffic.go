@@ -32,6 +32,8 @@ type TrafficSource interface {
 	// CopyTraffic writes the days and hours to a new folder. It leaves out the oldest hours to stay within room, and also
 	// the oldest days to stay within maxBytes. It returns the times before which it has done so, or zero.
 	CopyTraffic(ctx context.Context, dir string, maxBytes, room int64) (hoursSince, daysSince time.Time, err error)
+	// Losses says which history it has lost until now.
+	Losses() Losses
 }
 
 // Traffic describes the history of traffic in a backup.
@@ -42,6 +44,8 @@ type Traffic struct {
 	// HoursSince and DaysSince are set if it lacks the hours or the days before them for want of room.
 	HoursSince time.Time `json:"hours_since,omitzero"`
 	DaysSince  time.Time `json:"days_since,omitzero"`
+	// Losses are those of the store when it was copied.
+	Losses Losses `json:"losses,omitzero"`
 }
 
 // addTraffic puts the history of traffic into the folder of a backup. If it cannot make a copy that is due, it returns
@@ -69,15 +73,19 @@ func (s Source) addTraffic(ctx context.Context, backup string, now time.Time) (T
 	return last.Traffic, copyErr
 }
 
-// lastWithTraffic returns the newest backup of the cluster that has traffic.
+// copies returns the backups of the cluster that have traffic, the oldest first.
+func (s Source) copies() []Info {
+	list, _ := List(s.Dir) // Without one, there is nothing to share or to keep.
+	return slices.DeleteFunc(list, func(b Info) bool { return b.Cluster != s.Cluster || !b.Has(backupfile.TrafficFolder) })
+}
+
+// lastWithTraffic returns the newest of those.
 func (s Source) lastWithTraffic() (Info, bool) {
-	list, _ := List(s.Dir) // Without one, there is nothing to share.
-	for _, b := range slices.Backward(list) {
-		if b.Cluster == s.Cluster && b.Has(backupfile.TrafficFolder) {
-			return b, true
-		}
+	copies := s.copies()
+	if len(copies) == 0 {
+		return Info{}, false
 	}
-	return Info{}, false
+	return copies[len(copies)-1], true
 }
 
 func (s Source) copyTraffic(ctx context.Context, dir string, now time.Time) (t Traffic, err error) {
@@ -85,12 +93,8 @@ func (s Source) copyTraffic(ctx context.Context, dir string, now time.Time) (t T
 	if t.HoursSince, t.DaysSince, err = s.Traffic.CopyTraffic(ctx, dir, maxTrafficBytes, s.room()); err != nil {
 		return t, err
 	}
-	files, err := os.ReadDir(dir)
-	for _, f := range files {
-		if info, err := f.Info(); err == nil {
-			t.Bytes += info.Size()
-		}
-	}
+	t.Losses = s.Traffic.Losses() // Before the copy, it could miss a loss that the copy has.
+	t.Bytes, err = sizeOf(dir)
 	return t, err
 }
 

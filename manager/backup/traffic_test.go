@@ -21,6 +21,7 @@ type sparseTraffic struct {
 	bytes  int64
 	copies int
 	err    error
+	losses Losses
 }
 
 func (s *sparseTraffic) CopyTraffic(_ context.Context, dir string, _, _ int64) (hoursSince, daysSince time.Time, _ error) {
@@ -28,6 +29,8 @@ func (s *sparseTraffic) CopyTraffic(_ context.Context, dir string, _, _ int64) (
 	path := filepath.Join(dir, "table")
 	return hoursSince, daysSince, errors.Join(os.Mkdir(dir, 0o700), os.WriteFile(path, nil, 0o600), os.Truncate(path, s.bytes), s.err)
 }
+
+func (s *sparseTraffic) Losses() Losses { return s.losses }
 
 func TestTheNewestBackupHasTrafficOfTheLastDay(t *testing.T) {
 	const hours = 50

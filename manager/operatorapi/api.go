@@ -130,6 +130,8 @@ type Options struct {
 	EncryptedKeys func() ([]byte, error)
 	// BackupCounts copies the counts for a backup into a new folder. It may be nil.
 	BackupCounts func(api.BackupOptions) (dir string, err error)
+	// BackupDownloaded is called after each whole download. It may be nil.
+	BackupDownloaded func(context.Context)
 
 	Log *slog.Logger
 }

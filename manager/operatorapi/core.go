@@ -81,7 +81,7 @@ func (a *API) addCore() {
 		incidents.Feature(),
 		group.Feature(),
 		keyrotation.API{ClusterKey: a.ClusterKey}.Feature(),
-		snapshot.API{Store: a.Store, Name: a.Name, EncryptedKeys: a.EncryptedKeys, Counts: a.BackupCounts}.Feature(),
+		snapshot.API{Store: a.Store, Name: a.Name, EncryptedKeys: a.EncryptedKeys, Counts: a.BackupCounts, Downloaded: a.BackupDownloaded}.Feature(),
 	)
 }
 

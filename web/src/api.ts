@@ -156,6 +156,8 @@ export interface AlertSettings {
   heartbeat_flag?: string;
   /** `read_only` says why neither these settings nor receivers can be saved. It is empty if they can. */
   read_only?: string;
+  /** `silent` says why a restored manager sends no alerts and no heartbeats, as the rest of a sentence that begins with "This manager". It is empty if it does send them. */
+  silent?: string;
 }
 
 /** AlertSettingsChange is the body of PATCH /v1/alert-settings. A field that is missing keeps its setting, and an empty one removes it. */
@@ -290,11 +292,11 @@ export interface AvailabilityDay {
   outage?: Outage;
 }
 
-/** A list of Availability objects. */
+/** AvailabilityList is the response to GET /v1/availability. */
 export interface AvailabilityList {
-  items: Availability[];
-  /** `notices` name the services, environments and groups of the query that are unknown, or that cannot be told from others. */
-  notices?: QueryNotice[];
+  items: Availability[] | null;
+  /** `lost` has the parts of the range whose counts a restore or damage has lost. A service that reported only then has no item. */
+  lost?: UsageGap[];
 }
 
 /** Backend is a service that nodes call. */
@@ -453,9 +455,11 @@ export interface Caveats {
   lacks?: string;
   /** `planned` counts the bad requests that an objective leaves out because they were planned. */
   planned?: number;
-  /** `manager_absent_seconds` is the time in which no manager stored counts, and for which no later export has made up. It is no part of the unreported time. */
+  /** `manager_absent_seconds` is the time in which no manager ran, and for which no later export has made up. It is no part of the unreported time. */
   manager_absent_seconds?: number;
-  /** `spread_seconds` is the rest of that absence, whose requests are counted but spread evenly. An outage in it can be missing from the time in outage. */
+  /** `unstored_seconds` is the same for the time in which the manager ran with a full disk. */
+  unstored_seconds?: number;
+  /** `spread_seconds` is the rest of those times, whose requests are counted but spread evenly. An outage in it can be missing from the time in outage. */
   spread_seconds?: number;
 }
 
@@ -1210,7 +1214,7 @@ export interface FieldDiff {
 }
 
 /** GapCause says why reports are missing. */
-export type GapCause = "late" | "unclosed" | "missing" | "unreplicated" | "restored" | "damaged" | "refused" | "undated" | "clock" | "estimated" | "stopped";
+export type GapCause = "late" | "unclosed" | "missing" | "unreplicated" | "restored" | "damaged" | "refused" | "undated" | "clock" | "estimated" | "stopped" | "unstored";
 
 /** GitLink is the body of PUT /v1/groups/{g}/git. */
 export interface GitLink {

@@ -63,6 +63,11 @@ export function caveatNotes(c: Caveats = {}, requests: number, bad: number, now:
       `The manager was absent for ${span(c.manager_absent_seconds * 1000)}, and no later export has made up for that.`,
     );
   }
+  if (c.unstored_seconds) {
+    notes.push(
+      `The manager's disk was full for ${span(c.unstored_seconds * 1000)}, and no later export has made up for that.`,
+    );
+  }
   if (c.spread_seconds && bad > 0) {
     notes.push(
       `The requests of ${span(c.spread_seconds * 1000)} without the manager are counted but spread evenly, so the time in outage can lack an outage among them.`,

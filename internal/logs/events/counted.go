@@ -9,7 +9,7 @@ import (
 // kinds are all kinds, for the counters that begin at 0.
 var kinds = []string{
 	ManagerStarted, ManagerStopped, ManagerJoined, ManagerRemoved, ManagerElected,
-	StateRestored, RevocationsRecovered, StorageDamaged, NodeEnrolled, NodeRefused, NodeJoined,
+	StateRestored, StateConfirmed, RevocationsRecovered, StorageDamaged, NodeEnrolled, NodeRefused, NodeJoined,
 	NodeAlive, NodeSuspect, NodeUnreachable, NodeDown, NodeLeft, NodeFlapping, NodeIdentityConflict,
 	NodeForgotten, NodeRevoked, NodeDrained, NodeUndrained, NodeRestartOrdered, NodeRestarted, NodeDrifted,
 	NodeOutOfMemory, NodeRequestsCut,

@@ -15,6 +15,8 @@ const (
 	ManagerElected = "manager.elected"
 	// StateRestored: the control state was restored from a backup; the epoch rose.
 	StateRestored = "state.restored"
+	// StateConfirmed: a restored manager has ended its silence, and sends alerts and heartbeats.
+	StateConfirmed = "state.confirmed"
 	// RevocationsRecovered: a node returned revocations of JWTs or API keys that a restore
 	// had lost.
 	RevocationsRecovered = "revocations.recovered"

@@ -20,6 +20,8 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/alerting/evaluator"
 	"github.com/binnacle-project/binnacle/internal/alerting/notify"
+	"github.com/binnacle-project/binnacle/internal/logs/events"
+	"github.com/binnacle-project/binnacle/internal/logs/eventsink"
 	"github.com/binnacle-project/binnacle/internal/telemetry/metrics"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/deploys"
@@ -29,6 +31,7 @@ import (
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/incident"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/objectives"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/silences"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/standby"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/weekly"
 	"github.com/binnacle-project/binnacle/manager/operatorapi"
 )
@@ -44,6 +47,7 @@ type Options struct {
 
 	Pipeline   *pipeline.Pipeline
 	Objectives *objectives.Service
+	DataDir    string
 	// Cluster is the label "cluster" of the alerts that are sent.
 	Cluster string
 	Metrics *vm.Set
@@ -57,6 +61,7 @@ type Service struct {
 	Rules    *evaluator.Evaluator
 	Notifier *notify.Notifier
 	Silences *silences.Store
+	Standby  *standby.Standby
 
 	o         Options
 	deploys   *deploys.Watcher
@@ -77,6 +82,9 @@ func Open(ctx context.Context, o Options) (*Service, error) {
 		return nil, err
 	}
 	if err := s.openSilences(ctx); err != nil {
+		return nil, err
+	}
+	if err := s.openStandby(ctx); err != nil {
 		return nil, err
 	}
 	o.Objectives.SetHistory(objectives.History{Episodes: s.Incidents.Episodes, Planned: s.Silences.Planned, Held: s.Silences.Held})
@@ -112,8 +120,9 @@ func (s *Service) openNotifier() (err error) {
 	o.Metrics = s.o.Metrics
 	o.Story = s.story
 	o.Silenced = func(a api.Alert, in api.Incident, at time.Time) bool {
-		return s.Silences.Matching(a, in, at) != nil
+		return standby.IsAbout(a) || s.Silences.Matching(a, in, at) != nil
 	}
+	o.Voice = func() notify.Voice { return s.Standby.Voice() }
 	o.Admits = s.admits
 	o.LeftOut = s.leftOut
 	o.CheckNames = s.checkNames
@@ -190,6 +199,22 @@ func (s *Service) openSilences(ctx context.Context) (err error) {
 	return err
 }
 
+func (s *Service) openStandby(ctx context.Context) (err error) {
+	log := s.o.Receivers.Log.With("component", "alerts")
+	s.Standby, err = standby.Open(ctx, standby.Options{
+		State:        s.o.Status.Store,
+		DataDir:      s.o.DataDir,
+		Reporting:    s.o.Pipeline.Senders.Reporting,
+		IsUnreported: s.Incidents.IsUnreported,
+		Services:     s.directory.get,
+		Record: func(ctx context.Context, actor, message string) {
+			eventsink.Sink{Events: s.o.Status.Events, Log: log}.Record(ctx, api.Event{Kind: events.StateConfirmed, Actor: actor, Message: message})
+		},
+		Log: log,
+	})
+	return err
+}
+
 func (s *Service) intervalOf(g binnacle.Group) time.Duration {
 	for _, r := range s.o.Pipeline.Senders.Reporting() {
 		if r.Group == g {
@@ -218,6 +243,7 @@ func (s *Service) openStatus() {
 		s.deploys.Feature(),
 		s.fixed.Feature(),
 		s.Incidents.Feature(),
+		s.Standby.Feature(),
 		weekly.API{Writer: s.weeklyWriter(), Audience: s.Notifier.Audience}.Feature(),
 		silences.API{Silences: s.Silences, History: s.Incidents}.Feature(),
 		feature.Feature{Name: "incidents", Run: s.Incidents.Run},

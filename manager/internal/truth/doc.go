@@ -10,6 +10,8 @@
 // TestAbsencesLoseNoCountInSilence stops the manager or fills its disk for up to months, with deploys and the turn of a
 // month meanwhile. Each request must count in its month, or its time must be marked.
 //
+// TestACopySpeaksForNobody runs a restored manager beside its original through an outage.
+//
 // TestMessagesAreTrue plays one scene to a small team, and compares each line of its chat with what has
 // happened. To add a scene, add a row to the table in scenes_test.go. Half of its seeds draw two or three faults, and
 // also compare the list, the pages and the month. The incidents must count each harmed request once.

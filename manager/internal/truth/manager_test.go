@@ -92,6 +92,7 @@ type manager struct {
 	pipeline  *pipeline.Pipeline
 	nodePort  http.Handler
 	telemetry tally.Metrics
+	oncall    *oncall.Service
 	incidents *incident.Watcher
 	api       *operatorapi.API
 	routes    *http.ServeMux
@@ -106,7 +107,13 @@ type manager struct {
 }
 
 func newManager(t *testing.T, discardsSamples bool) *manager {
-	m := &manager{t: t, dir: t.TempDir(), log: testkit.LogAt(t, slog.LevelError), discardsSamples: discardsSamples, state: statetest.Memory(t)}
+	m := newManagerOn(t, t.TempDir(), statetest.Memory(t))
+	m.discardsSamples = discardsSamples
+	return m
+}
+
+func newManagerOn(t *testing.T, dir string, store *state.Store) *manager {
+	m := &manager{t: t, dir: dir, log: testkit.LogAt(t, slog.LevelError), state: store}
 	ctx := t.Context()
 	ca, err := pki.OpenAuthority(filepath.Join(m.dir, "ca"))
 	check(t, err)
@@ -264,10 +271,12 @@ func (m *manager) openOnCall(ctx context.Context, replicator *replication.Replic
 		},
 		Pipeline:   p,
 		Objectives: m.objectives.Objectives,
+		DataDir:    m.dir,
 		Cluster:    "truth",
 		Metrics:    m.ownMetrics,
 	})
 	check(m.t, err)
+	m.oncall = s
 	m.incidents = s.Incidents
 	m.silences = s.Silences
 	m.api = s.API

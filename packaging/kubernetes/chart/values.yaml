@@ -63,6 +63,8 @@ manager:
     file: binnacle.backup
     # The Secret with the age identity for the backup, under the key "identity".
     identitySecret: ""
+    # Confirms that the original is gone. Otherwise the managers send no alerts until all services report to them.
+    confirm: false
   # Lets one pod go on alone after the quorum is lost for good. It acts once for each label.
   recover:
     label: ""

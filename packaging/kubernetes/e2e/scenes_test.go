@@ -269,7 +269,7 @@ func (r *release) restore(t *testing.T, identity *age.X25519Identity) {
 
 	restored := newRelease(t, "restored")
 	restored.endpoints = r.endpoints
-	restored.set = append(r.set, "manager.recover.label=", "manager.restore.volume.secret.secretName=backup", "manager.restore.identitySecret=backup")
+	restored.set = append(r.set, "manager.recover.label=", "manager.restore.volume.secret.secretName=backup", "manager.restore.identitySecret=backup", "manager.restore.confirm=true")
 	restored.kubectl(t, "create", "secret", "generic", "backup", "--from-file=binnacle.backup", "--from-literal=identity="+identity.String())
 	restored.step(t, "restore into an empty namespace", func() {
 		restored.helm(t, "install")

@@ -12,6 +12,7 @@ import "../styles/report.css";
 import { Pending } from "./act";
 import { countColumn, Notes, rangeColumns, shareColumn, timeColumn } from "./budget";
 import { Days, DaysLegend } from "./days";
+import { sentenceOf } from "./gaps";
 import { type Column, Table } from "./table";
 
 function RangeFields({ store, query, now }: { store: Store; query: URLSearchParams; now: number }) {
@@ -233,6 +234,7 @@ export function AvailabilitySection({ store, now }: { store: Store; now: number 
   const got = useData(store, availabilityPath(query, Date.now()));
   const peaks = useData(store, peaksPath(query, Date.now())).body?.peaks ?? [];
   const list = got.body?.items ?? [];
+  const lost = got.body?.lost?.map((gap) => sentenceOf(gap, now)).join("");
   const [first] = list;
   const { since, until } = first ?? rangeOf(query, Date.now());
   return (
@@ -256,7 +258,7 @@ export function AvailabilitySection({ store, now }: { store: Store; now: number 
           onSort={setSort}
           id={(a) => a.group}
           testid={(a) => `availability-of-${a.service}`}
-          empty="No gateway has reported in this range."
+          empty={lost ? `This range has no counts.${lost}` : "No gateway has reported in this range."}
         />
         {first && <DaysLegend />}
         <p class="aside below">

@@ -15,13 +15,14 @@ const GAP_TEXTS: Record<GapCause, string> = {
   refused: "the manager has refused exports",
   undated: "requests of unknown times are not counted",
   clock: "a clock was wrong, so the requests count at other times",
+  unstored: "the manager's disk was full, so only the requests that arrived later are counted",
   estimated: "exports were lost, so the requests are spread evenly",
   stopped: "a KrakenD that stops does not report the requests since its last export",
 };
 
 const SHOWN_GAPS = 3;
 
-function sentenceOf(g: UsageGap, now: number): string {
+export function sentenceOf(g: UsageGap, now: number): string {
   const stops = g.stops ? ` at ${plural(g.stops, "stop")}` : "";
   const where = g.node ? ` of ${g.node_name ?? g.node}` : stops;
   return ` Traffic${where}, ${between(Date.parse(g.since), Date.parse(g.until), now)}: ${GAP_TEXTS[g.cause]}.`;
@@ -63,7 +64,8 @@ function Warning({ list, gaps, now }: { list: TrafficList; gaps: readonly UsageG
   const since = parseTime(list.incomplete_since);
   if (since === undefined && gaps.length === 0) return null;
   const more = gaps.length - SHOWN_GAPS + (list.more_gaps ?? 0);
-  const lesser = gaps.every(isStop) ? "A gateway has stopped reporting." : "Some counts are estimates.";
+  const doubt = gaps.some((g) => g.cause === "unstored") ? "Some counts came late." : "Some counts are estimates.";
+  const lesser = gaps.every(isStop) ? "A gateway has stopped reporting." : doubt;
   return (
     <p class="note" role="status" data-testid="incomplete">
       <strong>{since === undefined ? lesser : `Counts since ${when(since, now, true)} are incomplete.`}</strong>

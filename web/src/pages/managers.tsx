@@ -32,7 +32,7 @@ export function ManagersPage({ store }: { store: Store }) {
       </section>
       <section aria-labelledby="events-title">
         <header class="bar"><h2 id="events-title">Events</h2></header>
-        <EventList store={store} keep={(e) => e.kind.startsWith("manager.") || e.kind === "state.restored"} />
+        <EventList store={store} keep={(e) => e.kind.startsWith("manager.") || e.kind.startsWith("state.")} />
       </section>
     </>
   );

@@ -5,6 +5,7 @@ import type { Action } from "../actions";
 import type { Receiver } from "../api";
 import { Act, Pending, Progress } from "../components/act";
 import { Heartbeat, Links } from "../components/alertsettings";
+import { Sentence } from "../components/impacts";
 import { Time } from "../components/marks";
 import { ReceiverForm } from "../components/receiverform";
 import { parseTime } from "../format";
@@ -22,6 +23,8 @@ const removeReceiver = (name: string): Action => ({
   method: "DELETE",
   path: `${receiversPath}/${encodeURIComponent(name)}`,
 });
+
+const CONFIRM_RESTORE: Action = { key: "confirm-restore", role: "admin", method: "POST", path: "/v1/restore/confirm" };
 
 /** Stands for a new receiver, and is the name of none. */
 const NEW = "+";
@@ -48,6 +51,8 @@ export function ReceiversPage({ store }: { store: Store }) {
         )}
       </header>
       <div class="receivers">
+        {settings?.silent && <Silent store={store} why={settings.silent} />}
+        <Progress store={store} of={CONFIRM_RESTORE.key} done={() => "The manager sends alerts and heartbeats."} />
         {settings?.read_only && <p class="note">Nothing can be saved, because {settings.read_only}.</p>}
         {maySave && edited === NEW && <ReceiverForm store={store} onClose={close} />}
         <Progress store={store} of={REMOVAL} done={() => ""} />
@@ -71,6 +76,26 @@ export function ReceiversPage({ store }: { store: Store }) {
         {settings && <Heartbeat store={store} settings={settings} now={now} />}
       </div>
     </>
+  );
+}
+
+function Silent({ store, why }: { store: Store; why: string }) {
+  return (
+    <section class="panel receiver" aria-label="Restore" data-testid="silent">
+      <p class="tone-warn">
+        This manager <Sentence text={why} />.
+      </p>
+      <div class="row">
+        <Act
+          store={store}
+          action={CONFIRM_RESTORE}
+          label="Confirm"
+          title="Is the original manager gone?"
+          effect="This one then sends alerts and heartbeats. Beside the original, it would page for healthy services."
+          testid="confirm-restore"
+        />
+      </div>
+    </section>
   );
 }
 

@@ -20,6 +20,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
+	"github.com/binnacle-project/binnacle/internal/storage/checksums"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 )
@@ -127,10 +128,14 @@ func (s *Store) eraseFromFiles() error {
 	for _, b := range backups {
 		dir := filepath.Join(s.o.Backups, b.Name(), Folder)
 		n, _ := readNames(dir) // What cannot be read cannot be restored either.
+		before := len(n.byName)
 		s.mu.Lock()
 		n.forget(s.erasedEntryLocked)
 		s.mu.Unlock()
 		err = errors.Join(err, n.tidy(dir))
+		if len(n.byName) < before {
+			err = errors.Join(err, checksums.Renew(dir, namesFile))
+		}
 	}
 	if err != nil {
 		return fmt.Errorf("remove erased names from the disk: %w", err)

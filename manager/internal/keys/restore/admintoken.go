@@ -18,14 +18,14 @@ import (
 	"github.com/binnacle-project/binnacle/manager/access"
 )
 
-// withKeyFile is empty, and exists from a restore with the backup's cluster key until the next start.
-const withKeyFile = "restored-with-key"
+// tokenWantedFile is empty, and exists from a restore until the next start.
+const tokenWantedFile = "restored-with-key"
 
-func noteRestoreWithKey(dataDir string) error {
-	return atomicfile.Write(filepath.Join(dataDir, withKeyFile), nil, 0o600)
+func askForAdminToken(dataDir string) error {
+	return atomicfile.Write(filepath.Join(dataDir, tokenWantedFile), nil, 0o600)
 }
 
-// AdminToken gives a login to whoever has restored a backup with its cluster key, because no
+// AdminToken gives a login to whoever has restored a backup, because no
 // backup has the files of tokens. That grants nothing new: the holder of the data directory
 // also gets an admin's login by starting the manager in a terminal.
 type AdminToken struct {
@@ -36,10 +36,10 @@ type AdminToken struct {
 	Audit  *audit.Log
 }
 
-// ProvideAdminToken writes a new token into the file at the first start after such a restore,
+// ProvideAdminToken writes a new token into the file at the first start after a restore,
 // unless the file has a valid one. After a failure the manager serves, and its next start tries again.
 func (s Start) ProvideAdminToken(ctx context.Context, t AdminToken) {
-	mark := filepath.Join(t.DataDir, withKeyFile)
+	mark := filepath.Join(t.DataDir, tokenWantedFile)
 	if !exists(mark) {
 		return
 	}
@@ -82,6 +82,6 @@ func (s Start) createAdminToken(ctx context.Context, t AdminToken) error {
 		return errors.Join(err, t.Access.Revoke(ctx, token.ID))
 	}
 	s.Log.Info("created an admin token, because the restored manager had none in its file", "file", t.File, "token", token.ID)
-	s.Record(ctx, api.Event{Kind: events.TokenCreated, Actor: "manager", Message: "created the admin " + target + " after a restore with the cluster key"})
+	s.Record(ctx, api.Event{Kind: events.TokenCreated, Actor: "manager", Message: "created the admin " + target + " after a restore"})
 	return nil
 }

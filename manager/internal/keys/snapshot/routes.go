@@ -4,6 +4,7 @@ package snapshot
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"net/http"
 	"os"
@@ -26,6 +27,8 @@ type API struct {
 	EncryptedKeys func() ([]byte, error) // nil if the keys have no recipient
 	// Counts copies the selected stores into a new folder, which the caller removes. It may be nil.
 	Counts func(api.BackupOptions) (dir string, err error)
+	// Downloaded is called after each whole download. It may be nil.
+	Downloaded func(context.Context)
 }
 
 // Feature declares the routes.
@@ -106,10 +109,14 @@ func (a API) getBackup(w http.ResponseWriter, r *http.Request) error {
 	if o.Compressed {
 		snapshot = a.Store.CompressedSnapshot
 	}
-	if err := snapshot(r.Context(), w); err != nil || counts == "" {
-		return err
+	err = snapshot(r.Context(), w)
+	if err == nil && counts != "" {
+		err = backupfile.WriteCounts(patientWriter{w}, counts)
 	}
-	return backupfile.WriteCounts(patientWriter{w}, counts)
+	if err == nil && a.Downloaded != nil {
+		a.Downloaded(r.Context())
+	}
+	return err
 }
 
 // backupHeader returns the encrypted keys that precede the snapshot, if the request asks for

@@ -31,7 +31,7 @@ const (
 	callTimeout = 15 * time.Second
 )
 
-// Options configure the feature. All but Stored and Transport are required.
+// Options configure the feature. All but Stored, IsSilent and Transport are required.
 type Options struct {
 	Settings
 	// Stored returns the watchdog that takes the place of empty Settings.
@@ -39,6 +39,8 @@ type Options struct {
 	// Rules returns the groups of alert rules, and Receivers the state of each receiver.
 	Rules     func() []*rules.Group
 	Receivers func() []api.AlertReceiver
+	// IsSilent reports whether this manager may be a copy, whose heartbeat would hide the end of the original.
+	IsSilent func() bool
 	// Leads reports whether this manager leads its group. CutOffSince returns since when it has had no
 	// leader, or the zero time.
 	Leads       func() bool
@@ -136,6 +138,9 @@ func (h *Heart) run(ctx context.Context) error {
 // speaks reports whether this manager delivers the alerts of its cluster. A follower has no messages
 // to send, so its heartbeat would hide that the leader cannot deliver.
 func (h *Heart) speaks() bool {
+	if h.opts.IsSilent != nil && h.opts.IsSilent() {
+		return false
+	}
 	return h.opts.Leads() || !h.opts.CutOffSince().IsZero()
 }
 

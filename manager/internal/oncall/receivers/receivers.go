@@ -38,7 +38,7 @@ const (
 	sweepEvery = time.Minute
 )
 
-// Options configure a Store. All but Flags are required.
+// Options configure a Store. All but Flags and Silence are required.
 type Options struct {
 	State    *state.Store
 	Notifier *notify.Notifier
@@ -47,8 +47,10 @@ type Options struct {
 	CompleteURL func(string) string
 	// LastHeartbeat returns when the watchdog last accepted one, and the error of the last call.
 	LastHeartbeat func() (time.Time, error)
-	Record        func(context.Context, api.Event)
-	Log           *slog.Logger
+	// Silence says why a restored manager uses no receiver, or returns "".
+	Silence func() string
+	Record  func(context.Context, api.Event)
+	Log     *slog.Logger
 }
 
 // A Store holds the receivers and the settings. It is safe for concurrent use. Only the leader can change them.

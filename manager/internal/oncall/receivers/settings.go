@@ -71,6 +71,9 @@ func (s *Store) Settings() api.AlertSettings {
 		HeartbeatFlag: s.o.Flags.HeartbeatFlag,
 		ReadOnly:      s.whyReadOnly(),
 	}
+	if s.o.Silence != nil {
+		shown.Silent = s.o.Silence()
+	}
 	if s.o.Flags.HasPageURL {
 		shown.PageURLFlag = "--alert-page-url"
 	}

@@ -1,4 +1,4 @@
-// Package setup lists what a new cluster lacks until an outage reaches a phone. Its steps are advice:
+// Package setup lists what a new cluster lacks until an outage reaches a phone, and its history is safe. Its steps are advice:
 // they need no attention and cause no alert. It changes no setting, and stores only which steps were dismissed.
 package setup
 

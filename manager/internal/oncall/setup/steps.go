@@ -19,6 +19,8 @@ type Facts struct {
 	Settings api.AlertSettings
 	// HasManagedNodes is set if a node has joined. Revisions name the changes of such nodes.
 	HasManagedNodes bool
+	// HasBackup is set if scheduled backups lie outside the data directory, or one was downloaded.
+	HasBackup bool
 	// Unheard has the names of the services whose alerts no receiver gets, by their groups.
 	Unheard map[binnacle.Group]string
 	// Versions has the service.version of each unmanaged gateway.
@@ -29,7 +31,7 @@ type Facts struct {
 
 // stepsOf returns all steps, the most important first.
 func stepsOf(f Facts) []api.SetupStep {
-	return []api.SetupStep{receiverStep(f), coverageStep(f), linksStep(f), heartbeatStep(f), versionsStep(f)}
+	return []api.SetupStep{receiverStep(f), coverageStep(f), linksStep(f), heartbeatStep(f), backupStep(f), versionsStep(f)}
 }
 
 // formPath is that of the page on which admins set up alerts.
@@ -78,6 +80,17 @@ func heartbeatStep(f Facts) api.SetupStep {
 		Setting: "--alert-heartbeat-url-file /etc/binnacle/heartbeat.url",
 	}
 	return f.withForm(step, f.Settings.HeartbeatFlag, formPath+"?set=heartbeat", "binnacle receivers settings --heartbeat-url URL")
+}
+
+func backupStep(f Facts) api.SetupStep {
+	return api.SetupStep{
+		ID:    "backups",
+		Done:  f.HasBackup,
+		Title: "No backup would outlast the data directory",
+		Text: "Run `binnacle backup FILE` each night, and keep the file on another machine. " +
+			"Or put the hourly backups on another disk: restart the manager with this flag.",
+		Setting: "--backup-dir /mnt/backups",
+	}
 }
 
 // coverageID is that of the step about services without a receiver.

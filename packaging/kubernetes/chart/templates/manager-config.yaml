@@ -24,7 +24,7 @@
 {{- if and $values.recover.label (ge (int $values.recover.ordinal) (len $members)) }}
 {{- fail "manager.recover.ordinal must be less than manager.replicas" }}
 {{- end }}
-{{- range list "name" "data-dir" "http-addr" "node-addr" "advertise" "advertise-addr" "join" "join-or-create" "join-secret-file" "members" "credentials-dir" "restore-from" "restore-identity-file" "recover-once" }}
+{{- range list "name" "data-dir" "http-addr" "node-addr" "advertise" "advertise-addr" "join" "join-or-create" "join-secret-file" "members" "credentials-dir" "restore-from" "restore-confirm" "restore-identity-file" "recover-once" }}
 {{- if hasKey $values.config . }}{{ fail (printf "remove manager.config.%s: the chart sets it" .) }}{{ end }}
 {{- end }}
 {{- $flags := .Files.Get "files/binnacle-manager.md" | splitList "## binnacle-manager run" | last | splitList "\n## " | first }}
@@ -51,6 +51,9 @@ data:
     {{- if $values.restore.volume }}
     restore-from: {{ print "/run/restore/" $values.restore.file | quote }}
     restore-identity-file: /run/secrets/restore/identity
+    {{- if $values.restore.confirm }}
+    restore-confirm: true
+    {{- end }}
     {{- end }}
     {{- if and $values.recover.label (eq $i (int $values.recover.ordinal)) }}
     recover-once: {{ quote $values.recover.label }}
