@@ -38,7 +38,7 @@ type trafficCheck struct {
 	Undecided bool
 	// Untested lists the changed endpoints without requests.
 	Untested []string
-	// Note says why the traffic could not be checked.
+	// Note says why the traffic could not be checked, or what is still in doubt.
 	Note string
 }
 
@@ -82,7 +82,7 @@ func (cc *collapseChecker) check(ctx context.Context, r *rollout, at time.Time) 
 	}
 	// Only programs that restart for a revision report at an interval of their own.
 	undecided := found.Suspected || found.Silent && rec.Guarded
-	return trafficCheck{Undecided: undecided && at.Sub(applied) < collapsePatience, Untested: found.Untested}
+	return trafficCheck{Undecided: undecided && at.Sub(applied) < collapsePatience, Untested: found.Untested, Note: found.Doubt}
 }
 
 // needsCheck reports whether the traffic must be checked before move m of a guarded rollout.

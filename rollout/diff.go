@@ -149,6 +149,8 @@ func (df *differ) changes(ctx context.Context, g binnacle.Group, from, to binnac
 			out.Added = append(out.Added, e.Endpoint)
 		case configdiff.Changed:
 			out.Changed = append(out.Changed, e.Endpoint)
+		case configdiff.Removed:
+			out.Removed = append(out.Removed, e.Endpoint)
 		}
 	}
 	out.Confined = !slices.ContainsFunc(service, func(f api.FieldDiff) bool { return !onlyNames.MatchString(f.Path) })

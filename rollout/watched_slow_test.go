@@ -38,8 +38,6 @@ type largeGroup struct {
 	store *metrics.Store
 
 	revisions []atomic.Uint64
-	// harm changes the calls of revision 2, and may be nil.
-	harm func(*reference.Call)
 
 	applied  []*api.LedgerEntry
 	isProven []bool
@@ -47,14 +45,19 @@ type largeGroup struct {
 	stopTraffic func() reference.Counts
 }
 
-func newLargeGroup(t *testing.T, store *metrics.Store, harm func(*reference.Call)) *largeGroup {
-	n := *largeNodes
-	g := &largeGroup{t: t, store: store, harm: harm}
+// A disturbance changes a request that a node with some revision takes.
+type disturbance func(r *reference.Request, revision uint64)
+
+func newLargeGroup(t *testing.T, store *metrics.Store, n int, disturb disturbance) *largeGroup {
+	g := &largeGroup{t: t, store: store}
 	g.revisions = make([]atomic.Uint64, n)
 	g.applied = make([]*api.LedgerEntry, n)
 	g.isProven = make([]bool, n)
 	g.fleet = reference.New(1, reference.Size{Nodes: n, Endpoints: 2, Backends: 2, Callers: 1, Rate: 2 * float64(n)})
-	g.fleet.Disturb = g.disturb
+	g.fleet.Disturb = func(r *reference.Request) bool {
+		disturb(r, g.revisions[r.Node].Load())
+		return true
+	}
 	g.bench = open(t, statetest.Memory(t), nil, func(o *rollout.Options) { o.Telemetry = store })
 	g.bench.fleet.set(def, g.fleet.Nodes...)
 	g.run(t)
@@ -75,13 +78,15 @@ func (g *largeGroup) write(ctx context.Context, o binnacle.Origin, m *wire.Metri
 	return otlp.Result{Rejected: rejected, Message: message}, err
 }
 
-func (g *largeGroup) disturb(r *reference.Request) bool {
-	if g.harm != nil && g.revisions[r.Node].Load() == 2 {
+// harming changes the calls of revision 2, unless harm is nil.
+func harming(harm func(*reference.Call)) disturbance {
+	return func(r *reference.Request, revision uint64) {
 		for i := range r.Calls {
-			g.harm(&r.Calls[i])
+			if harm != nil && revision == 2 {
+				harm(&r.Calls[i])
+			}
 		}
 	}
-	return true
 }
 
 func (g *largeGroup) startTraffic() {
@@ -227,12 +232,12 @@ func TestRolloutsInALargeGroup(t *testing.T) {
 		{"a harmless revision at once", atOnce, nil, "", 15 * time.Second},
 		{"timeouts in steps", inSteps, timesOut, api.GateFailed, 20 * time.Second},
 		{"timeouts at once", atOnce, timesOut, "backend timeout", 15 * time.Second},
-		{"a hang of a minute in steps", inSteps, hangs, "still waiting", time.Minute + 20*time.Second},
+		{"a hang of a minute in steps", inSteps, hangs, "wait for a response", 30 * time.Second},
 		{"a hang of a minute at once", atOnce, hangs, "still waiting", 15 * time.Second},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			trafficTest(t, func(t *testing.T, store *metrics.Store) {
-				g := newLargeGroup(t, store, c.harm)
+				g := newLargeGroup(t, store, *largeNodes, harming(c.harm))
 				r := g.rollOut(2, c.how)
 				took := r.Ended.Sub(r.Started)
 				t.Logf("%s after %v: %s", r.State, took, r.Reason)

@@ -184,10 +184,10 @@ func (e *Engine) swap(ctx context.Context, g *generation) {
 	t := e.opts.Telemetry
 	old := e.current.Load()
 	if t != nil && old != nil {
-		e.flush(ctx, "before")
+		e.flush(ctx, "before", t.EndRevision)
 	}
 	if t != nil {
-		t.SetRevision(g.ref.Number)
+		g.scope.Serve()
 		g.scope.SetHosts(g.hostStates)
 		t.SetSampleRatio(g.sampleRatio)
 	}
@@ -205,7 +205,7 @@ func (e *Engine) swap(ctx context.Context, g *generation) {
 		go e.recheckSockets()
 	}
 	if t != nil && old != nil {
-		e.flush(ctx, "after")
+		e.flush(ctx, "after", t.FlushAtSwap)
 	}
 	e.log.Info("configuration applied", "revision", g.ref.Number, "sha256", g.ref.SHA256)
 }
@@ -216,10 +216,10 @@ func (e *Engine) retire(g *generation) {
 	g.retire()
 }
 
-func (e *Engine) flush(ctx context.Context, when string) {
+func (e *Engine) flush(ctx context.Context, when string, export func(context.Context) error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), e.flushTimeout)
 	defer cancel()
-	if err := e.opts.Telemetry.FlushAtSwap(ctx); err != nil {
+	if err := export(ctx); err != nil {
 		e.log.Warn("could not export telemetry during a configuration swap", "when", when, "err", err)
 	}
 }

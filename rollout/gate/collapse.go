@@ -18,6 +18,8 @@ type Collapse struct {
 	Reason string
 	// Suspected is set if most requests fail, but they are too few to be sure.
 	Suspected bool
+	// Doubt describes an endpoint that may hang, if that is the suspicion.
+	Doubt string
 	// Silent is set if requests were expected, but hardly any have been reported.
 	Silent bool
 	// Untested lists the changed endpoints without requests.

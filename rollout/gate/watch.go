@@ -26,8 +26,8 @@ const (
 
 // Changes is what a revision changes. The zero value means that it is not known.
 type Changes struct {
-	// Added and Changed are sorted names of endpoints, such as "GET /users/{id}".
-	Added, Changed []string
+	// Added, Changed and Removed are sorted names of endpoints, such as "GET /users/{id}".
+	Added, Changed, Removed []string
 	// Confined is set if nothing else changes that could affect requests.
 	Confined bool
 	// Renamed maps the old names of endpoints to their new ones, and RenamedKeys those of API keys.

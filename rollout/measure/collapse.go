@@ -26,11 +26,17 @@ func FindCollapse(ctx context.Context, t Telemetry, q Experiment) (gate.Collapse
 	if err != nil {
 		return gate.Collapse{}, err
 	}
-	return gate.FindCollapse(l, stuck, q.At.Sub(q.From).Seconds()/q.BaselineTo.Sub(q.BaselineFrom).Seconds()), nil
+	queues, err := r.queues(ctx, q, b, l)
+	if err != nil {
+		return gate.Collapse{}, err
+	}
+	found := gate.FindCollapse(l, stuck, q.At.Sub(q.From).Seconds()/q.BaselineTo.Sub(q.BaselineFrom).Seconds())
+	found.JudgeQueues(queues)
+	return found, nil
 }
 
-// stuck returns how many more requests wait for their response than at any time of the baseline.
-// A backend that hangs shows nowhere else until its timeout.
+// stuck returns how many more requests wait for their response than at any time of the baseline, at
+// all endpoints together. That includes new and quiet ones, which have no queue.
 func (r *Reader) stuck(ctx context.Context, q Experiment) (float64, error) {
 	if len(q.Canary.Nodes) == 0 || q.Intent.has(api.ExpectSlow) {
 		return 0, nil
@@ -49,17 +55,4 @@ func (r *Reader) stuck(ctx context.Context, q Experiment) (float64, error) {
 	}
 	waiting, err := read("last_over_time", 5*time.Second, q.At)
 	return max(0, waiting-usual), err
-}
-
-// noteHanging says in a failed verdict if most of the canary's requests have no response yet. The gate has then
-// seen only the quickest ones, such as rejections, and its reason alone would point to the wrong cause.
-func (r *Reader) noteHanging(ctx context.Context, q Experiment, l gate.Look, v *api.Verdict) {
-	if v.Result != api.VerdictFail || q.ByNode {
-		return
-	}
-	stuck, err := r.stuck(ctx, q) // An error must not hold back the failure.
-	if err == nil && stuck > l.All.Canary.Requests {
-		const format = "%.0f requests are still waiting for a response on the canary, more than it has answered; among the answered: %s"
-		v.Reason = fmt.Sprintf(format, stuck, v.Reason)
-	}
 }

@@ -19,6 +19,9 @@ const (
 	// freshFor is how long a sample stands for the present. Nodes export every ten seconds.
 	freshFor = 25 * time.Second
 
+	// labelOwnRevision is that of the series to which a worker gives its revision itself.
+	labelOwnRevision = "binnacle_revision"
+
 	labelScheme  = "url_scheme"
 	labelAddress = "server_address"
 	labelPort    = "server_port"
@@ -26,7 +29,7 @@ const (
 
 // hosts selects the states of the hosts that the cohort's revision has.
 func (s Cohort) hosts() string {
-	return fmt.Sprintf(`%s{group=%q,binnacle_revision="%d"}`, reason.SeriesEjected, s.Group, s.Revision)
+	return fmt.Sprintf(`%s{group=%q,%s="%d"}`, reason.SeriesEjected, s.Group, labelOwnRevision, s.Revision)
 }
 
 func backendOf(l labels.Labels) binnacle.BackendID {

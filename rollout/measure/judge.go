@@ -56,7 +56,11 @@ func (r *Reader) Judge(ctx context.Context, q Experiment, g *gate.State, base *B
 	}
 	v := g.Judge(l)
 	q.annotate(&v)
-	r.noteHanging(ctx, q, l, &v)
+	queues, err := r.queues(ctx, q, *base, l)
+	if err != nil {
+		return api.Verdict{}, nil, err
+	}
+	gate.JudgeQueues(&v, queues)
 	found, err := r.saturation(ctx, q, l)
 	if err != nil {
 		return api.Verdict{}, nil, err

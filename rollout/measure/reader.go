@@ -44,6 +44,8 @@ type Reader struct {
 	// baseline and its thresholds outlast a first verdict that runs out of time.
 	baseline *Baseline
 	slow     map[string][2]float64
+	// usual is nil until an endpoint may hang.
+	usual *usualEndpoints
 }
 
 // NewReader returns a Reader that queries t.

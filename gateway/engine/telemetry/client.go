@@ -254,7 +254,7 @@ func (x *exchange) finish(err error) {
 	}
 	x.judge()
 	if x.reason != "" {
-		x.b.scope.t.failedCalls.add(callFailure{x.target.address, x.target.port, x.reason})
+		x.b.scope.countFailure(callFailure{x.target.address, x.target.port, x.reason})
 	}
 	r := x.target.table.row(outcome{method: x.method, status: x.status, errorType: x.errorType})
 	if x.gaveUp {
@@ -264,7 +264,7 @@ func (x *exchange) finish(err error) {
 		if x.span != nil {
 			sc = x.span.sc
 		}
-		r.series.record(x.took.Seconds(), sc)
+		x.b.scope.record(r.series, x.took, sc)
 	}
 	if x.status != 0 {
 		sizes := x.target.sized

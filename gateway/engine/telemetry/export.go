@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -24,7 +23,10 @@ import (
 // exportTimeout bounds one export; the receiver is usually on loopback.
 const exportTimeout = 10 * time.Second
 
-// revisionMarker says with each export which revision was running.
+// revisionKey holds the revision of an export in its context, if that need not be the running one.
+type revisionKey struct{}
+
+// revisionMarker says with each export to which revision it belongs.
 type revisionMarker struct {
 	t    *Telemetry
 	base http.RoundTripper
@@ -33,8 +35,12 @@ type revisionMarker struct {
 // RoundTrip adds the header to a copy of the request.
 func (m *revisionMarker) RoundTrip(r *http.Request) (*http.Response, error) {
 	if m.t.managed {
+		revision, isSet := r.Context().Value(revisionKey{}).(binnacle.Revision)
+		if !isSet {
+			revision = binnacle.Revision(m.t.revision.Load())
+		}
 		r = r.Clone(r.Context())
-		r.Header.Set(binnacle.HeaderRevision, binnacle.Revision(m.t.revision.Load()).String())
+		r.Header.Set(binnacle.HeaderRevision, revision.String())
 	}
 	return m.base.RoundTrip(r)
 }
@@ -82,18 +88,34 @@ type metricPipeline struct {
 	interval chan time.Duration
 	first    time.Duration
 
-	lastCollected atomic.Pointer[time.Time]
+	// ledger and revision are nil unless its exports have a revision.
+	ledger   *ledger
+	revision *atomic.Uint64
 
-	mu   sync.Mutex // one export at a time, so that points leave in order
-	data metricdata.ResourceMetrics
+	mu            turn // one export at a time, so that points leave in order
+	data          metricdata.ResourceMetrics
+	lastCollected time.Time
+	// unsent has data if that has not been sent, and then the exports for earlier revisions.
+	unsent []collection
 	// relay is the exporter's transport if that leads to the agent, and nil otherwise.
 	relay *sparseTransport
 	usage *usageExporter // nil unless relay leads to an agent
 	// lag is the share of the interval by which a node sends its exports after it has collected them.
-	lag       float64
-	collected bool // data has not been sent
-	failed    bool // the last export did, so the receiver may lack its changes
+	lag    float64
+	failed bool // the last export did, so the receiver may lack its changes
 }
+
+// A collection is the values of one moment. What they add belongs to one revision.
+type collection struct {
+	data     *metricdata.ResourceMetrics
+	revision binnacle.Revision
+}
+
+// A turn is a mutex whose holder may sleep, also in a bubble of package synctest.
+type turn chan struct{}
+
+func (t turn) Lock()   { t <- struct{}{} }
+func (t turn) Unlock() { <-t }
 
 // newMeterProvider returns a provider for what the process says of itself, and
 // the reader that all pipelines share, which also reads producer.
@@ -118,6 +140,9 @@ func (t *Telemetry) Produce(context.Context) ([]metricdata.ScopeMetrics, error) 
 	now := time.Now()
 	all := t.failedCalls.appendTo(t.failedRequests.appendTo(t.own.metrics(now)))
 	all = t.hosts.appendTo(all, t.managed, now)
+	if s := t.scope.Load(); s != nil {
+		all = append(all, s.waiting.metric(s.o.Revision, now))
+	}
 	for _, in := range []*instrument{t.sent, t.read, t.phases, t.stages} {
 		if in.count() > 0 {
 			all = append(all, in.metric(now))
@@ -135,6 +160,7 @@ func newMetricPipeline(exporter sdkmetric.Exporter, reader *sdkmetric.ManualRead
 		ok:       set.GetOrCreateCounter(`binnacle_gateway_exports_total{signal="metrics",result="ok"}`),
 		fail:     set.GetOrCreateCounter(`binnacle_gateway_exports_total{signal="metrics",result="failed"}`),
 		interval: make(chan time.Duration, 1),
+		mu:       make(turn, 1),
 		first:    interval,
 	}
 }
@@ -204,10 +230,6 @@ func (p *metricPipeline) setInterval(d time.Duration) {
 }
 
 func (p *metricPipeline) export(ctx context.Context) error {
-	// A manager keeps one value for each millisecond, and the two exports of a swap can be quicker than that.
-	if last := p.lastCollected.Load(); last != nil {
-		time.Sleep(time.Millisecond - time.Since(*last))
-	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return errors.Join(p.usage.export(ctx), p.exportLocked(ctx, false))
@@ -222,32 +244,71 @@ func (p *metricPipeline) exportLocked(ctx context.Context, full bool) error {
 	return p.sendLocked(ctx, full || p.failed)
 }
 
+// switchLedger changes the revision whose counts are recorded, but not amid an export.
+func (p *metricPipeline) switchLedger(r binnacle.Revision) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.ledger.switchTo(r)
+	if r != closed {
+		p.revision.Store(uint64(r))
+	}
+}
+
+// collectLocked takes the values of now. Those of each earlier revision whose requests have ended meanwhile follow.
 func (p *metricPipeline) collectLocked(ctx context.Context) error {
-	err := p.reader.Collect(ctx, &p.data)
-	p.lastCollected.Store(new(time.Now()))
-	p.collected = err == nil && len(p.data.ScopeMetrics) > 0
+	var running binnacle.Revision
+	if p.revision != nil {
+		running = binnacle.Revision(p.revision.Load())
+	}
+	// An export that is replaced would leave its counts to the next, which can be of another revision.
+	if len(p.unsent) > 1 {
+		_ = p.sendLocked(ctx, p.failed)
+	}
+	p.unsent = nil
+	earlier := p.ledger.waiting()
+	if len(earlier) > 0 {
+		defer p.ledger.switchTo(p.ledger.switchTo(closed))
+	}
+	err := p.collectIntoLocked(ctx, collection{&p.data, running})
+	for _, r := range earlier {
+		p.ledger.switchTo(r)
+		p.ledger.switchTo(closed)
+		err = errors.Join(err, p.collectIntoLocked(ctx, collection{new(metricdata.ResourceMetrics), r}))
+	}
+	return err
+}
+
+func (p *metricPipeline) collectIntoLocked(ctx context.Context, c collection) error {
+	// A manager keeps one value for each millisecond, and two exports can be quicker than that.
+	time.Sleep(time.Millisecond - time.Since(p.lastCollected))
+	err := p.reader.Collect(ctx, c.data)
+	p.lastCollected = time.Now()
 	if err != nil {
 		p.fail.Inc()
 		return fmt.Errorf("collect metrics: %w", err)
 	}
+	if len(c.data.ScopeMetrics) > 0 {
+		p.unsent = append(p.unsent, c)
+	}
 	return nil
 }
 
-func (p *metricPipeline) sendLocked(ctx context.Context, full bool) error {
-	if !p.collected {
-		return nil
+func (p *metricPipeline) sendLocked(ctx context.Context, full bool) (err error) {
+	unsent := p.unsent
+	p.unsent = nil
+	for _, c := range unsent {
+		if p.relay != nil {
+			p.relay.prepare(c.data, full || p.failed)
+		}
+		err = p.exporter.Export(context.WithValue(ctx, revisionKey{}, c.revision), c.data)
+		if p.failed = err != nil; p.failed {
+			p.fail.Inc()
+			err = fmt.Errorf("export metrics: %w", err)
+			continue
+		}
+		p.ok.Inc()
 	}
-	p.collected = false
-	if p.relay != nil {
-		p.relay.prepare(&p.data, full)
-	}
-	err := p.exporter.Export(ctx, &p.data)
-	if p.failed = err != nil; p.failed {
-		p.fail.Inc()
-		return fmt.Errorf("export metrics: %w", err)
-	}
-	p.ok.Inc()
-	return nil
+	return err
 }
 
 // shutdown makes the last export, and stops. That export is full, because no later one could

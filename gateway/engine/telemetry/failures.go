@@ -36,8 +36,12 @@ func SetFailure(w http.ResponseWriter, f failure.Failure) {
 func (s *Scope) CountFailedCall(backend string, r reason.Reason) {
 	if s != nil {
 		address, port := splitHostPort(backend)
-		s.t.failedCalls.add(callFailure{s.mask.Address(address, port), port, r})
+		s.countFailure(callFailure{s.mask.Address(address, port), port, r})
 	}
+}
+
+func (s *Scope) countFailure(f callFailure) {
+	count(s, (*failureCounter[callFailure]).add, s.t.failedCalls, f)
 }
 
 // BackendName returns the host:port under which calls to u are counted.

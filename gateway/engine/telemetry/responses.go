@@ -95,7 +95,7 @@ func (s *Scope) countResponse(rec *recorder) {
 	}
 	c.bytes.Add(rec.written)
 	if rec.written <= maxEmptyBody && rec.status == http.StatusOK && rec.route.method == http.MethodGet && rec.failure.Reason == "" {
-		c.empty.Add(1)
+		s.increment(&c.empty)
 	}
 	s.sent.record(float64(rec.written), trace.SpanContext{})
 	if rec.route.Merges && rec.flight != nil && rec.failure.Reason != reason.ClientGaveUp {
@@ -106,6 +106,6 @@ func (s *Scope) countResponse(rec *recorder) {
 	}
 	c.merged.Store(true)
 	if v := rec.Header()["X-Krakend-Completed"]; len(v) > 0 && v[0] == "false" {
-		c.incomplete.Add(1)
+		s.increment(&c.incomplete)
 	}
 }

@@ -42,6 +42,7 @@ type Scope struct {
 	// objectives has all of the configuration, including ofService.
 	objectives, ofService Objectives
 	hasConsumers          bool // see ExpectConsumers
+	waiting               waitingRequests
 }
 
 // ScopeOptions say how one configuration is measured.
@@ -112,6 +113,7 @@ type Route struct {
 	table     table
 	responses *responseCounters // nil for requests without a route
 	span      []byte            // attributes of all its server spans
+	queue     queue
 }
 
 // NewRoute returns the instruments of one endpoint. template is http.route; the
@@ -121,6 +123,7 @@ func (s *Scope) NewRoute(method, template string, own StaticAttributes) *Route {
 	rt.Template, rt.method, rt.responses = template, method, s.t.responses.of(method, template)
 	rt.endpoint.Method, rt.endpoint.Route = method, template
 	rt.table.fixed = append(rt.table.fixed, keyRoute.String(template))
+	s.waiting.add(rt)
 	return rt
 }
 
@@ -138,6 +141,11 @@ func (s *Scope) newRoute(own StaticAttributes) *Route {
 func (rt *Route) Enter(w http.ResponseWriter) {
 	if rec := recorderOf(w); rec != nil {
 		rec.route = rt
+		if rt.scope.t.managed && rec.status == 0 {
+			rec.leaveQueue()
+			rec.queue = &rt.queue
+			rec.queue.entered.Add(1)
+		}
 		// A caller's decision stands.
 		if !rec.sc.IsSampled() && !rec.parent.remote && rt.scope.boosts(rt) {
 			rec.sc = rec.sc.WithTraceFlags(trace.FlagsSampled)
@@ -223,6 +231,7 @@ func (s *Scope) serve(next http.Handler, w http.ResponseWriter, r *http.Request)
 	// A panic, also the deliberate http.ErrAbortHandler, still counts.
 	defer func() {
 		s.t.responses.active.Add(-1)
+		rec.leaveQueue()
 		s.finish(rec, r, start)
 		s.countClient(rec, r)
 		*rec = recorder{} // keep nothing alive from the pool
@@ -258,7 +267,7 @@ func (s *Scope) finish(rec *recorder, r *http.Request, start time.Time) {
 		rec.sc = rec.sc.WithTraceFlags(trace.FlagsSampled)
 		rec.flight.writeCalls(rec.identity)
 	}
-	rec.route.table.row(o).series.record(took.Seconds(), rec.sc)
+	s.record(rec.route.table.row(o).series, took, rec.sc)
 	s.countResponse(rec)
 	s.countConsumer(rec, o, took, end)
 	if s.objectives != nil && s.t.verdicts != nil {
@@ -278,7 +287,8 @@ func (s *Scope) judge(rec *recorder, o outcome, took time.Duration, end time.Tim
 		f.Reason = failure.OfStatus(o.status)
 	}
 	if f.Reason != "" {
-		s.t.failedRequests.add(requestFailure{o.method, rec.route.Template, o.status, f.Reason})
+		failed := requestFailure{o.method, rec.route.Template, o.status, f.Reason}
+		count(s, (*failureCounter[requestFailure]).add, s.t.failedRequests, failed)
 	}
 	if c := rec.route.responses; c != nil {
 		rec.slow = c.usual.IsSlow(took)
@@ -351,6 +361,7 @@ func (s *Scope) writeSpan(rec *recorder, r *http.Request, o outcome, start, now 
 type recorder struct {
 	http.ResponseWriter
 	route     *Route
+	queue     *queue // nil unless the request waits for its response
 	status    int
 	written   int64  // bytes of the body
 	errorType string // what the gateway itself says, see SetErrorType
@@ -383,7 +394,7 @@ func (w *recorder) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 // WriteHeader notes the first final status.
 func (w *recorder) WriteHeader(code int) {
 	if w.status == 0 && (code >= 200 || code == http.StatusSwitchingProtocols) {
-		w.status = code
+		w.answer(code)
 		// Set, not Add: a backend's own header would name another trace.
 		w.Header()["Traceresponse"] = w.tell()
 	}
@@ -421,7 +432,7 @@ func (w *recorder) Flush() {
 func (w *recorder) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	c, rw, err := http.NewResponseController(w.ResponseWriter).Hijack()
 	if err == nil && w.status == 0 {
-		w.status = http.StatusSwitchingProtocols
+		w.answer(http.StatusSwitchingProtocols)
 	}
 	return c, rw, err
 }

@@ -115,6 +115,9 @@ type Telemetry struct {
 
 	sample   atomic.Uint64 // math.Float64bits of the ratio in force
 	revision atomic.Uint64
+	// ledger is nil unless exports have a revision. So is scope until there is one.
+	ledger *ledger
+	scope  atomic.Pointer[Scope]
 
 	server, client *instrument
 	sent, read     *instrument // sizes of bodies
@@ -244,6 +247,8 @@ func (t *Telemetry) receive(ctx context.Context, x Exporter, first bool, reader 
 		p := newMetricPipeline(e, reader, x.Interval, o.Metrics, log)
 		p.relay = relay
 		if first && t.managed {
+			t.ledger = new(ledger)
+			p.ledger, p.revision = t.ledger, &t.revision
 			p.lag = nodetiming.Lag(cmp.Or(o.InstanceID, rand.Text()))
 			t.usage, t.verdicts = usage.NewCounter(), usage.NewObjectiveCounter()
 			p.usage = &usageExporter{counter: t.usage, verdicts: t.verdicts, url: x.Endpoint + usage.Path, transport: rt}
@@ -354,9 +359,25 @@ func (t *Telemetry) SetInterval(d time.Duration) {
 	}
 }
 
-// SetRevision changes the revision that exports are marked with. The engine
-// calls it at each swap.
-func (t *Telemetry) SetRevision(r binnacle.Revision) { t.revision.Store(uint64(r)) }
+// EndRevision is FlushAtSwap before a swap. The requests that end from then on wait for an export of their own, so
+// Serve must follow.
+func (t *Telemetry) EndRevision(ctx context.Context) error {
+	if t.ledger != nil {
+		t.metrics[0].switchLedger(closed)
+	}
+	return t.FlushAtSwap(ctx)
+}
+
+// Serve says that new requests belong to a scope, and marks the exports with its revision. The engine calls it at each swap.
+func (s *Scope) Serve() {
+	t := s.t
+	if t.ledger == nil {
+		t.revision.Store(uint64(s.o.Revision))
+		return
+	}
+	t.scope.Store(s)
+	t.metrics[0].switchLedger(s.o.Revision)
+}
 
 // SetSampleRatio changes the share of new traces that are kept; negative goes
 // back to Options.SampleRatio. The engine calls it at each swap.

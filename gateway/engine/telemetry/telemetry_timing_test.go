@@ -74,6 +74,12 @@ func benchPath(s *Scope) http.Handler {
 	return h
 }
 
+func servingScope(t testing.TB, ratio float64) *Scope {
+	s := benchTelemetry(t, ratio).NewScope(ScopeOptions{Revision: 1})
+	s.Serve()
+	return s
+}
+
 // BenchmarkPath is one request with one backend call through all instruments,
 // without the gateway around them.
 func BenchmarkPath(b *testing.B) {
@@ -84,7 +90,7 @@ func BenchmarkPath(b *testing.B) {
 		b.Run(c.name, func(b *testing.B) {
 			var s *Scope
 			if c.ratio >= 0 {
-				s = benchTelemetry(b, c.ratio).NewScope(ScopeOptions{Revision: 1})
+				s = servingScope(b, c.ratio)
 			}
 			h := benchPath(s)
 			r := httptest.NewRequest("GET", "/users/7", nil)
@@ -124,7 +130,7 @@ func TestPathAllocations(t *testing.T) {
 			h.ServeHTTP(w, r)
 		})
 	}
-	off, on := count(nil), count(benchTelemetry(t, 0).NewScope(ScopeOptions{Revision: 1}))
+	off, on := count(nil), count(servingScope(t, 0))
 	if on > off {
 		t.Errorf("with instruments %v allocations, without %v; want no more", on, off)
 	}

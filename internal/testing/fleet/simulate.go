@@ -153,7 +153,7 @@ func (s *Simulation) Run(ctx context.Context, length time.Duration, changes ...C
 	changing.Wait()
 	for _, n := range s.nodes {
 		w, _ := n.current()
-		err = errors.Join(err, w.flush(context.WithoutCancel(ctx)))
+		err = errors.Join(err, w.flush(context.WithoutCancel(ctx), (*telemetry.Telemetry).Flush))
 	}
 	return counts, err
 }
@@ -236,11 +236,11 @@ func (s *Simulation) Apply(ctx context.Context, node int, revision binnacle.Revi
 	n.changing.Lock()
 	defer n.changing.Unlock()
 	w, _ := n.current()
-	err := w.flush(ctx)
+	err := w.flush(ctx, (*telemetry.Telemetry).EndRevision)
 	n.mu.Lock()
 	n.generation = w.newGeneration(revision)
 	n.mu.Unlock()
-	return errors.Join(err, w.flush(ctx))
+	return errors.Join(err, w.flush(ctx, (*telemetry.Telemetry).Flush))
 }
 
 // SetInterval changes the time between a node's exports, as a plan does.

@@ -40,12 +40,12 @@ func awaitExport() {
 	}
 }
 
-func (w *worker) flush(ctx context.Context) error {
+func (w *worker) flush(ctx context.Context, export func(*telemetry.Telemetry, context.Context) error) error {
 	if w.stopped.Load() {
 		return nil
 	}
 	awaitExport()
-	return w.telemetry.Flush(ctx)
+	return export(w.telemetry, ctx)
 }
 
 func (w *worker) stop(ctx context.Context) error {
@@ -70,8 +70,9 @@ type route struct {
 }
 
 func (w *worker) newGeneration(revision binnacle.Revision) *generation {
-	w.telemetry.SetRevision(revision)
-	return &generation{revision: revision, scope: w.telemetry.NewScope(telemetry.ScopeOptions{Revision: revision})}
+	scope := w.telemetry.NewScope(telemetry.ScopeOptions{Revision: revision})
+	scope.Serve()
+	return &generation{revision: revision, scope: scope}
 }
 
 // route makes the instruments of e at its first request, which keeps a wide fleet small.

@@ -52,10 +52,10 @@ func (g *gateway) logRequest(begin time.Time, r *fleet.Request) {
 	add("", r.Outcome(), longest)
 }
 
-// logRevision gives a revision to the entries that end after a swap.
+// logRevision gives a revision to the entries that begin after a swap. A request begins with its calls.
 func (g *gateway) logRevision(swapped time.Time, revision binnacle.Revision) {
 	for i := range g.log {
-		if g.log[i].ended.After(swapped) {
+		if g.log[i].ended.Add(-g.log[i].took).After(swapped) {
 			g.log[i].Revision = revision
 		}
 	}

@@ -31,7 +31,8 @@ type evidence struct {
 	// canary and control are copies of new and old, and usual is the sum of before.
 	canary, control []traffic
 	usual           traffic
-	vanished        map[string]bool
+	// vanished has the endpoints whose requests now find no route, and removed those of which that has been reported.
+	vanished, removed map[string]bool
 	// mayHaveVanished says that it is too early to tell that of some endpoint.
 	mayHaveVanished bool
 	shared          []api.DeployFinding
@@ -58,7 +59,7 @@ func (t *trial) weigh() *evidence {
 	}
 	e.isBeside = sum(last(t.old, 1)).routed().requests > minControl*sum(last(t.new, 1)).routed().requests
 	all := sum(t.new)
-	removed := e.excuseReported(all)
+	e.removed = e.excuseReported(all)
 	oldLooks := t.lastOldLooks()
 	for endpoint, c := range all {
 		for s := range symptoms {
@@ -82,7 +83,7 @@ func (t *trial) weigh() *evidence {
 		}
 	}
 	e.forgetRepaired(all)
-	e.findVanished(all, removed)
+	e.findVanished(all)
 	return e
 }
 
@@ -186,7 +187,7 @@ func (e *evidence) excuse(endpoint string, s symptom, why string) {
 // findVanished gives the additional requests without a route to the steady endpoints that have lost all of
 // theirs. Any others are those of scanners, and do not count. Neither do those of the endpoints whose removal
 // has been reported.
-func (e *evidence) findVanished(all traffic, removed map[string]bool) {
+func (e *evidence) findVanished(all traffic) {
 	usualTotal, total := e.usual.everything(), all.everything()
 	if usualTotal == 0 {
 		return
@@ -199,7 +200,7 @@ func (e *evidence) findVanished(all traffic, removed map[string]bool) {
 		if !isEndpoint(endpoint) || all[endpoint].requests > 0 || excess < max(expected/2, minBad) {
 			continue
 		}
-		if removed[endpoint] {
+		if e.removed[endpoint] {
 			lost += c.requests
 			continue
 		}

@@ -6,7 +6,7 @@
 // baseline.go chooses the version to compare with, past.go reads what happened before the deploy, and outage.go finds
 // the outages in it. followup.go judges on after harm that may have been meant, and excuses.go says what did not count.
 // knownharm.go remembers the failures of failed deploys, and lostbackends.go tells their return from an outage.
-// quiet.go judges the endpoints that have too few earlier requests for the gate.
+// unanswered.go finds the endpoints that may hang. quiet.go judges the endpoints that have too few earlier requests for the gate.
 // preflights.go and denials.go look at what browsers and strangers get, and seen.go sums up the evidence.
 // gaps.go finds the times that the store lacks. presence.go says whether a service has come back, and renames.go follows it to another name.
 // history.go reads the traffic for the check of a file.

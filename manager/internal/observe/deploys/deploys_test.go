@@ -37,6 +37,15 @@ var (
 	v1, v2 = build{version: "v1"}, build{version: "v2"}
 )
 
+// hangs makes the checkout fail after a timeout.
+func hangs(timeout time.Duration) fault {
+	return atCheckout(func(r *request) { r.status, r.seconds = http.StatusInternalServerError, timeout.Seconds() })
+}
+
+const timesOut = "v2 " + failing + ", POST /checkout slow"
+
+var longPolls = atCheckout(func(r *request) { r.seconds = 45 })
+
 const failing = "fail, POST /checkout failing"
 
 // A scene begins after three replicas of v1 have served for two minutes.
@@ -126,6 +135,10 @@ var scenes = []scene{
 	{name: "removed rolling", want: "restart fail, POST /checkout vanished", play: rolling(build{"v1", removes}), isPrompt: true},
 	{name: "rejecting", want: "v2 fail, POST /checkout rejecting", play: rolling(build{"v2", rejects}), isPrompt: true},
 	{name: "slow", want: "v2 fail, POST /checkout slow", play: atOnce(build{"v2", delays}), isPrompt: true},
+	{name: "hanging at once", want: timesOut, play: atOnce(build{"v2", hangs(6 * time.Minute)})},
+	{name: "hanging rolling", want: "v2 " + failing, play: rolling(build{"v2", hangs(2 * time.Minute)})},
+	{name: "hanging for longer than a job waits", want: "v2 inconclusive", play: atOnce(build{"v2", hangs(time.Hour)})},
+	{name: "long poll", want: "v2 pass", prepare: func(w *world) { w.outside = longPolls }, play: atOnce(v2), isPrompt: true},
 	{name: "slow roll", want: "restart " + failing, play: func(w *world) { w.roll(build{"v1", breaks}, 50) }},
 	{name: "canary", want: "v2 " + failing, play: func(w *world) { w.add(1, build{"v2", breaks}) }},
 	{name: "blue and green", want: "restart pass", play: func(w *world) {

@@ -127,6 +127,8 @@ type trial struct {
 	opinion          api.VerdictResult     // as of the last look
 	// hasOutage says that only an earlier outage excuses some failures, as of the last look.
 	hasOutage bool
+	// lastUnanswered is the end of the last look in which a steady endpoint had still no answer.
+	lastUnanswered time.Time
 	// isConcluded says that the verdict is complete, and only waits to be recorded.
 	isConcluded bool
 	// served and serving are the sums of before and of new, with their latencies.

@@ -28,9 +28,8 @@ const (
 // advance reads the looks that have become whole, and sets the result of the deploy once that is final.
 func (t *trial) advance(ctx context.Context, r tally.Reader, f *fleet, c course) error {
 	d := &t.deploy
-	deadline := t.since.Add(max(judgedFor, judgedLooks*t.look))
 	whole := t.wholeUntil(f, c)
-	for d.Result == "" && !t.read.Add(t.look).After(whole) && t.read.Before(deadline) {
+	for d.Result == "" && !t.read.Add(t.look).After(whole) && t.read.Before(t.deadline()) {
 		if t.before == nil {
 			if err := t.readBefore(ctx, r, f); err != nil {
 				return err
@@ -52,6 +51,7 @@ func (t *trial) advance(ctx context.Context, r tally.Reader, f *fleet, c course)
 			t.judge(f, c)
 		}
 	}
+	deadline := t.deadline()
 	isOver := !t.read.Before(deadline) || f.now.Sub(timerange.Later(deadline, f.watchedSince)) > lastingLooks*t.look
 	switch {
 	case d.Result != "":
@@ -94,6 +94,12 @@ func (t *trial) advance(ctx context.Context, r tally.Reader, f *fleet, c course)
 	d.Notices = t.stoppedDenials()
 	d.Seen = t.seen()
 	return nil
+}
+
+// deadline returns the time up to which the trial reads looks.
+func (t *trial) deadline() time.Time {
+	usual := t.since.Add(max(judgedFor, judgedLooks*t.look))
+	return timerange.Later(usual, timerange.Earlier(t.lastUnanswered.Add(judgedAfterAnswer), t.since.Add(awaitedFor)))
 }
 
 // isGone reports whether no process of the service has reported for longer than a restart takes, or until the trial is over.
@@ -151,7 +157,11 @@ func (t *trial) judge(f *fleet, c course) {
 	d.Excused, d.MoreExcused = e.excused(d.Harm)
 	t.hasOutage = e.hasOutage
 	t.opinion = v.Result
-	if e.mayHaveVanished || mayBeLost || e.hasDoubtfulFailures() {
+	unanswered := e.unanswered()
+	if len(unanswered) > 0 {
+		t.lastUnanswered = t.read
+	}
+	if e.mayHaveVanished || mayBeLost || e.hasDoubtfulFailures() || len(unanswered) > 0 {
 		t.opinion = api.VerdictInconclusive
 	}
 	requests := sum(t.new).routed().requests
@@ -162,6 +172,8 @@ func (t *trial) judge(f *fleet, c course) {
 	case len(d.Harm) > 0:
 		d.Result = api.VerdictFail
 		d.Reason = describeEach(d.Harm, e.describeHarm) + e.describeReturn(f, d.Harm)
+	case len(unanswered) > 0:
+		d.Reason = describeUnanswered(unanswered)
 	case requests < gate.EnoughRequests:
 		d.Reason = fmt.Sprintf("too little traffic: the new processes have served %.0f of the %d requests that are needed", requests, gate.EnoughRequests)
 	case len(e.undecided) > 0:

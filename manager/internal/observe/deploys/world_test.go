@@ -101,6 +101,7 @@ type replica struct {
 	build
 	started, due time.Time
 	isUnready    bool
+	waiting      []waiting
 	reader       *sdk.ManualReader
 	exporter     sdk.Exporter
 	durations    metric.Float64Histogram
@@ -282,6 +283,7 @@ func (w *world) play(seconds int) {
 
 func (w *world) export(r *replica) {
 	r.due = r.due.Add(w.period)
+	w.endWaiting(r)
 	var points metricdata.ResourceMetrics
 	w.check(r.reader.Collect(w.t.Context(), &points))
 	if w.exported != nil {
@@ -301,6 +303,32 @@ func (w *world) serve(r *replica, req request) {
 			change(&req)
 		}
 	}
+	if req.seconds >= longRequest {
+		r.waiting = append(r.waiting, waiting{req, time.Now().Add(time.Duration(req.seconds) * time.Second)})
+		return
+	}
+	w.count(r, req)
+}
+
+// longRequest is the length in seconds from which a request is counted when it ends, and not at once.
+const longRequest = 20
+
+type waiting struct {
+	request
+	until time.Time
+}
+
+func (w *world) endWaiting(r *replica) {
+	r.waiting = slices.DeleteFunc(r.waiting, func(one waiting) bool {
+		hasEnded := !one.until.After(time.Now())
+		if hasEnded {
+			w.count(r, one.request)
+		}
+		return hasEnded
+	})
+}
+
+func (w *world) count(r *replica, req request) {
 	method, route, hasRoute := strings.Cut(req.endpoint, " ")
 	switch {
 	case req.endpoint == preflights:

@@ -197,13 +197,16 @@ func (j *judge) observeUsage(from binnacle.Origin, u *usage.Report, now time.Tim
 func (j *judge) observe(x *tally.Export, now time.Time) {
 	// The rate of a sender rests on at least this many requests.
 	const minRateRequests = 20
+	const formerWithin = 200 * time.Millisecond
 
 	g := j.group(x.Group)
 	s := g.sender(x.Node, now)
 	p := &report{at: now, group: g, node: j.profile(g, harm.Subject{Node: x.Node}), isLate: x.IsLate}
 	p.since, p.until = covered(x, now)
 	wasOvertaken := x.IsLate && !x.Until.After(s.until)
-	if !wasOvertaken {
+	// The requests that have outlasted their revision come right after an export of the one that runs.
+	mayBeOfFormer := x.Until.Sub(s.until) <= formerWithin
+	if !wasOvertaken && !mayBeOfFormer {
 		if x.Revision != s.revision && !s.until.IsZero() {
 			g.revision, g.revised = x.Revision, now
 		}
