@@ -13,6 +13,8 @@ type Alerts struct {
 	// Firing lists the alerts that fire now, the most severe first.
 	Firing    []Alert         `json:"firing"`
 	Receivers []AlertReceiver `json:"receivers"`
+	// Silent says that a restored manager sends nothing to the receivers yet.
+	Silent bool `json:"silent,omitempty"`
 	// Notices name the services, environments and groups of the query that are unknown, or that cannot be told from others.
 	Notices []QueryNotice `json:"notices,omitempty"`
 }

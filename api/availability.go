@@ -40,6 +40,8 @@ type Caveats struct {
 	ManagerAbsent float64 `json:"manager_absent_seconds,omitempty"`
 	// Unstored is the same for the time in which the manager ran with a full disk.
 	Unstored float64 `json:"unstored_seconds,omitempty"`
+	// Lost is the time whose counts a restore or damage has lost.
+	Lost float64 `json:"lost_seconds,omitempty"`
 	// Spread is the rest of those times, whose requests are counted but spread evenly. An outage in it can be missing
 	// from the time in outage.
 	Spread float64 `json:"spread_seconds,omitempty"`

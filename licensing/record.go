@@ -70,7 +70,9 @@ func (k *Keeper) loadStored(ctx context.Context) error {
 	k.license.accepted = rec.FileHash
 	l, err := ParseLicense(rec.Token, k.trusted(), k.o.ClusterFingerprint, time.Now())
 	if err != nil && !IsExpired(err) {
-		k.log.Error("the stored license is no longer valid", "err", err)
+		if isReissued := l.Plan == PlanCommunity && k.o.KeysFile == "" && k.o.LicenseFile == ""; !isReissued {
+			k.log.Error("the stored license is no longer valid", "err", err)
+		}
 		k.set(&inForce{problem: "the stored license is no longer valid: " + err.Error()})
 		return nil
 	}

@@ -40,17 +40,24 @@ func must[T any](v T, err error) T {
 // exportRequests sends the first export of a gateway that has served some requests.
 func exportRequests(t *testing.T, m *Manager, instance string, requests uint64) {
 	t.Helper()
+	now := time.Now()
+	exportTotal(t, m, "service.instance.id", instance, now.Add(-25*time.Second), now.Add(-15*time.Second), requests)
+}
+
+// exportTotal sends the requests of a process since its start. One attribute tells it from others.
+func exportTotal(t *testing.T, m *Manager, key, value string, start, at time.Time, requests uint64) {
+	t.Helper()
 	md := pmetric.NewMetrics()
 	rm := md.ResourceMetrics().AppendEmpty()
 	rm.Resource().Attributes().PutStr("service.name", binnacle.ServiceGateway)
-	rm.Resource().Attributes().PutStr("service.instance.id", instance)
+	rm.Resource().Attributes().PutStr(key, value)
 	metric := rm.ScopeMetrics().AppendEmpty().Metrics().AppendEmpty()
 	metric.SetName(binnacle.MetricServerDuration)
 	metric.SetUnit("s")
 	metric.SetEmptyHistogram().SetAggregationTemporality(pmetric.AggregationTemporalityCumulative)
 	p := metric.Histogram().DataPoints().AppendEmpty()
-	p.SetStartTimestamp(pcommon.NewTimestampFromTime(time.Now().Add(-25 * time.Second)))
-	p.SetTimestamp(pcommon.NewTimestampFromTime(time.Now().Add(-15 * time.Second)))
+	p.SetStartTimestamp(pcommon.NewTimestampFromTime(start))
+	p.SetTimestamp(pcommon.NewTimestampFromTime(at))
 	p.Attributes().PutStr("http.route", "/orders")
 	p.Attributes().PutStr("http.request.method", http.MethodGet)
 	p.Attributes().PutInt("http.response.status_code", http.StatusOK)
@@ -59,6 +66,17 @@ func exportRequests(t *testing.T, m *Manager, instance string, requests uint64) 
 	if rejected := sendMetrics(t, m, way{encoding: "json"}, md); rejected > 0 {
 		t.Fatalf("%d points were rejected", rejected)
 	}
+}
+
+// awaitCount waits for the end of the step of the last export, with which a report has its requests.
+func awaitCount(t *testing.T, m *Manager, want uint64) {
+	t.Helper()
+	testkit.WaitFor(t, "the requests to be counted", func() error {
+		if got, _ := monthOf(t, m); got != want {
+			return fmt.Errorf("got %d; want %d", got, want)
+		}
+		return nil
+	})
 }
 
 // monthOf returns the requests that a manager has, and the causes of what it has lost.
@@ -138,6 +156,7 @@ func TestADamagedBackupIsNeverRestoredInSilence(t *testing.T) {
 	exportRequests(t, m, "gw-1", early)
 	backUpAnew(t, m)
 	exportRequests(t, m, "gw-2", late)
+	awaitCount(t, m, early+late)
 	newest := filepath.Base(backUpAnew(t, m).Path)
 	var downloaded bytes.Buffer
 	must(adminClientOf(t, m).BackupWith(t.Context(), api.BackupOptions{IncludeTraffic: true, Compressed: true}, &downloaded))
@@ -210,6 +229,32 @@ func TestABackupWithoutChecksumsIsVerifiedByItsSize(t *testing.T) {
 	}
 }
 
+func TestSendersAtOneAddressKeepTheirCountsThroughARestore(t *testing.T) {
+	parallel(t)
+	start := time.Now().Add(-5 * time.Second)
+	export := func(m *Manager, environment string, requests uint64) {
+		exportTotal(t, m, "deployment.environment", environment, start.Add(time.Duration(len(environment))), time.Now(), requests)
+	}
+	m := startTest(t, func(o *Options) { o.BackupEvery = 0 })
+	export(m, "production", 100)
+	export(m, "staging", 10)
+	var downloaded bytes.Buffer
+	must(adminClientOf(t, m).BackupWith(t.Context(), api.BackupOptions{IncludeTraffic: true, Compressed: true}, &downloaded))
+	file := filepath.Join(t.TempDir(), "backup")
+	if err := os.WriteFile(file, downloaded.Bytes(), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	for _, from := range []string{backUpAnew(t, m).Path, file} {
+		dataDir := t.TempDir()
+		must(restoreFrom(t, from, RestoreOptions{DataDir: dataDir, NewCluster: from == file}))
+		restored := startTest(t, func(o *Options) { o.DataDir = dataDir })
+		export(restored, "staging", 12)
+		export(restored, "production", 105)
+		awaitCount(t, restored, 117)
+	}
+}
+
 func TestLostHistoryComesBackFromTheKeptBackup(t *testing.T) {
 	parallel(t)
 	dataDir := t.TempDir()
@@ -244,6 +289,7 @@ func TestLostHistoryComesBackFromTheKeptBackup(t *testing.T) {
 	}
 	run("before", func(t *testing.T, m *Manager) {
 		exportRequests(t, m, "gw-1", 100)
+		awaitCount(t, m, 100)
 		good = backUpAnew(t, m)
 	})
 	zeroTables()

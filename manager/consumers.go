@@ -94,7 +94,15 @@ func (m trafficBackup) CopyTraffic(ctx context.Context, dir string, maxBytes, ro
 		return hoursSince, daysSince, errors.New("this manager has no store of traffic")
 	}
 	lacks, err := traffic.CopyHistory(ctx, dir, tally.CopyLimits{MaxBytes: maxBytes, Room: room})
+	if err == nil {
+		err = m.copyNames(dir)
+	}
 	return lacks.HoursBefore, lacks.DaysBefore, err
+}
+
+// copyNames completes a copy of the traffic. Without the names, two senders at one address could swap their counts.
+func (m *Manager) copyNames(trafficDir string) error {
+	return m.pipeline.Intake.CopyNames(filepath.Join(trafficDir, backupfile.NamesFile))
 }
 
 // Losses implements backup.TrafficSource.
@@ -120,7 +128,10 @@ func (m *Manager) backupCounts(o api.BackupOptions) (dir string, err error) {
 		dir, err = os.MkdirTemp(parent, "")
 	}
 	if traffic := m.metrics.Traffic(); err == nil && traffic != nil && o.IncludeTraffic {
-		err = traffic.Snapshot(filepath.Join(dir, backupfile.TrafficFolder))
+		trafficDir := filepath.Join(dir, backupfile.TrafficFolder)
+		if err = traffic.Snapshot(trafficDir); err == nil {
+			err = m.copyNames(trafficDir)
+		}
 	}
 	if err != nil {
 		m.log.Error("could not copy the counts for a backup", "err", errors.Join(err, os.RemoveAll(dir)))

@@ -90,7 +90,7 @@ If the original is gone, start it and run "binnacle restore confirm".
 
 // setUpAgain lists what depends on the cluster key.
 var setUpAgain = []string{
-	"nodes: enroll each with a new join token; stock gateways keep their OTLP tokens",
+	"nodes: restart each with a new join token, because their requests are not counted until then; stock gateways keep their OTLP tokens",
 	"other managers: empty their data directories, and let them join",
 	"a license that is bound to the cluster: get one for the new cluster",
 	"browsers and clients that trust the certificate of --tls=auto: give them the new one",
@@ -114,5 +114,6 @@ func printRestored(cmd *cobra.Command, output *cli.Output, done manager.Restored
 	if !o.Confirm {
 		text += silentNotice
 	}
+	text += "If the original has paged since the backup, resolve those pages by hand once it is gone: this manager cannot.\n"
 	return output.Print(cmd, result, "%s", text)
 }

@@ -208,6 +208,9 @@ func caveatNotes(c api.Caveats, counts api.ObjectiveCounts, at func(time.Time) s
 	if c.Unstored > 0 {
 		notes = append(notes, "The manager's disk was full for "+secondsText(c.Unstored)+", and no later export has made up for that.")
 	}
+	if c.Lost > 0 {
+		notes = append(notes, "A restore or damage has lost the counts of "+secondsText(c.Lost)+".")
+	}
 	if c.Spread > 0 && counts.Bad() > 0 {
 		notes = append(notes, "The requests of "+secondsText(c.Spread)+" without the manager are counted but spread evenly, so the time in outage can lack an outage among them.")
 	}

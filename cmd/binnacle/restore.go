@@ -35,7 +35,7 @@ says how to get the history back. This command lets all managers delete such bac
 			if err := c.DropKeptBackups(ctx); err != nil {
 				return err
 			}
-			return conn.done(cmd, map[string]any{"dropped": true}, "No backup is kept for an earlier loss of history.\n")
+			return conn.done(cmd, map[string]any{"dropped": true}, "Dropped the backups that were kept for a loss of history, if there were any.\n")
 		}),
 	})
 	return cmd

@@ -162,6 +162,8 @@ func (s *service) alertsClause() []api.Phrase {
 		}
 	}
 	switch {
+	case s.seen.Alerts.Silent:
+		return []api.Phrase{{Text: "nobody is alerted", Severity: api.Warning, Link: alertsLink}, {Text: ", because this restored manager is silent"}}
 	case s.isUnheard():
 		return []api.Phrase{
 			{Text: "nobody is alerted", Severity: api.Warning, Link: alertsLink},

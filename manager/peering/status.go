@@ -61,7 +61,7 @@ func (ro *roster) Status(nodes map[string]int) api.ManagerGroup {
 		} else if v.beat.DiskFull {
 			s.Attention = append(s.Attention, api.Trouble{
 				Key: "managers/" + v.Name + "/disk", Severity: api.Critical, Link: "/managers",
-				Subject: "Manager " + v.Name, Text: "has a nearly full disk and refuses all changes but revocations: free some space",
+				Subject: "Manager " + v.Name, Text: "has a nearly full disk and refuses all but urgent changes, such as revocations and silences: free some space",
 			})
 		}
 	}

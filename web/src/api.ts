@@ -174,6 +174,8 @@ export interface Alerts {
   /** `firing` lists the alerts that fire now, the most severe first. */
   firing: Alert[];
   receivers: AlertReceiver[];
+  /** `silent` says that a restored manager sends nothing to the receivers yet. */
+  silent?: boolean;
   /** `notices` name the services, environments and groups of the query that are unknown, or that cannot be told from others. */
   notices?: QueryNotice[];
 }
@@ -459,6 +461,8 @@ export interface Caveats {
   manager_absent_seconds?: number;
   /** `unstored_seconds` is the same for the time in which the manager ran with a full disk. */
   unstored_seconds?: number;
+  /** `lost_seconds` is the time whose counts a restore or damage has lost. */
+  lost_seconds?: number;
   /** `spread_seconds` is the rest of those times, whose requests are counted but spread evenly. An outage in it can be missing from the time in outage. */
   spread_seconds?: number;
 }

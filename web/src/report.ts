@@ -63,6 +63,7 @@ export function caveatNotes(c: Caveats = {}, requests: number, bad: number, now:
       `The manager was absent for ${span(c.manager_absent_seconds * 1000)}, and no later export has made up for that.`,
     );
   }
+  if (c.lost_seconds) notes.push(`A restore or damage has lost the counts of ${span(c.lost_seconds * 1000)}.`);
   if (c.unstored_seconds) {
     notes.push(
       `The manager's disk was full for ${span(c.unstored_seconds * 1000)}, and no later export has made up for that.`,

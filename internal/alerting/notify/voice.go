@@ -18,6 +18,9 @@ type Voice struct {
 	Mark string
 }
 
+// IsSilent reports whether only test messages are sent.
+func (n *Notifier) IsSilent() bool { return n.opts.voice().IsSilent }
+
 func (o *Options) voice() Voice {
 	if o.Voice == nil {
 		return Voice{}

@@ -21,6 +21,9 @@ const (
 	TrafficFolder = "traffic"
 )
 
+// NamesFile lies in TrafficFolder, and says which sender has which name in it. A manager keeps it beside that folder.
+const NamesFile = "sender-names.json"
+
 // WriteCounts writes the part that follows the snapshot, from the folders in dir.
 func WriteCounts(w io.Writer, dir string) error {
 	if _, err := io.WriteString(w, countsMagic); err != nil {

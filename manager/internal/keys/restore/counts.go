@@ -178,5 +178,20 @@ func (c *counts) installTraffic() error {
 	if err := writeTrafficGap(c.DataDir, lacksFrom); err != nil {
 		return err
 	}
+	if err := damage.Move(from, to); err != nil {
+		return err
+	}
+	return installNames(to)
+}
+
+// installNames moves the names of senders out of a restored store of traffic. Those of the data directory are newer.
+func installNames(trafficDir string) error {
+	from, to := filepath.Join(trafficDir, backupfile.NamesFile), filepath.Join(filepath.Dir(trafficDir), backupfile.NamesFile)
+	switch {
+	case !exists(from):
+		return nil
+	case exists(to):
+		return os.Remove(from)
+	}
 	return damage.Move(from, to)
 }

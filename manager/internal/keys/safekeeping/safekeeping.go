@@ -108,7 +108,8 @@ func (k *Keeper) attention([]api.Node) (lines []api.Trouble) {
 			Key: "backup/" + b.Taken.Format(time.RFC3339) + "/kept", Severity: api.Warning, Since: b.Lost, Link: "/managers",
 			Subject: "The store of traffic",
 			Text: fmt.Sprintf("has lost history, which a backup of %s still has. To get it back in place of the traffic since then, stop the manager "+
-				"and run `binnacle-manager restore --only-traffic --data-dir %s --from %s`. To give it up, run `binnacle backups drop-kept`",
+				"and run `binnacle-manager restore --only-traffic --data-dir %s --from %s`. To give it up, run `binnacle backups drop-kept`. "+
+				"That backup has been kept",
 				b.Traffic.Taken.Format(minute), k.dataDir, b.Path),
 		})
 	}

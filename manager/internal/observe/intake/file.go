@@ -78,7 +78,22 @@ func (in *Intake) save(always bool) error {
 		return nil
 	}
 	n.changed = false
+	n.mu.Unlock()
+
+	err := in.CopyNames(in.o.Path)
+	if err != nil {
+		n.mu.Lock()
+		n.changed = true
+		n.mu.Unlock()
+	}
+	return err
+}
+
+// CopyNames writes the names to a file that can take the place of Options.Path.
+func (in *Intake) CopyNames(path string) error {
+	n := in.names
 	file := namesFile{Version: formatVersion}
+	n.mu.Lock()
 	for _, p := range n.all {
 		saved := savedProcess{*p, n.addresses.OfMetrics(p.addressKey())}
 		saved.Starts = slices.Clone(p.Starts[:min(len(p.Starts), savedStarts)])
@@ -88,13 +103,8 @@ func (in *Intake) save(always bool) error {
 	n.mu.Unlock()
 
 	data, err := json.Marshal(file)
-	if err == nil {
-		err = atomicfile.Write(in.o.Path, data, 0o600)
-	}
 	if err != nil {
-		n.mu.Lock()
-		n.changed = true
-		n.mu.Unlock()
+		return err
 	}
-	return err
+	return atomicfile.Write(path, data, 0o600)
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/krakend"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/logs/events"
+	"github.com/binnacle-project/binnacle/internal/storage/backupfile"
 	"github.com/binnacle-project/binnacle/internal/storage/damage"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/internal/telemetry/activity"
@@ -41,7 +42,7 @@ import (
 )
 
 // senderNamesFile lies with the metrics, because their series have these names.
-const senderNamesFile = "metrics/sender-names.json"
+const senderNamesFile = "metrics/" + backupfile.NamesFile
 
 // gatherTelemetry is how long exports of a fleet wait for each other. At most five times a second
 // the manager wakes for them then, however many nodes there are; exporters give a

@@ -53,7 +53,7 @@ func (a API) hints([]api.Node) (lines []api.Trouble) {
 
 // Current returns the alerts that fire and the state of their receivers.
 func (a API) Current() api.Alerts {
-	return api.Alerts{Firing: a.Firing(), Receivers: a.Notifier.Receivers()}
+	return api.Alerts{Firing: a.Firing(), Receivers: a.Notifier.Receivers(), Silent: a.Notifier.IsSilent()}
 }
 
 func (a API) getAlerts(r *http.Request) (api.Alerts, error) {

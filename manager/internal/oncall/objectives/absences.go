@@ -22,6 +22,8 @@ type silence struct {
 	absent, unstored time.Duration
 	// spread is the part in which none would have stored them, and over which later exports are spread.
 	spread time.Duration
+	// erased is the part whose counts a restore or damage has lost, while a manager ran.
+	erased time.Duration
 }
 
 // silenceOf returns the silence of a group from one time to another. The last patience of it is not overdue.
@@ -30,7 +32,13 @@ func (r storedRange) silenceOf(g binnacle.Group, reported []consumers.Span, sinc
 	for _, a := range r.store.Absences(since, until) {
 		absences = append(absences, timerange.Span{Since: a[0], Until: a[1]})
 	}
-	if len(absences) == 0 {
+	var erased []timerange.Span
+	for _, gap := range r.store.Gaps(since, until) {
+		if api.GapCause(gap.Cause).ErasesHistory() {
+			erased = append(erased, timerange.Span{Since: timerange.Later(gap.Since, since), Until: timerange.Earlier(gap.Until, until)})
+		}
+	}
+	if len(absences)+len(erased) == 0 {
 		return silence{unreported: unreported(reported, since, until, patience).Round(time.Second)}
 	}
 	for _, s := range reported {
@@ -41,7 +49,7 @@ func (r storedRange) silenceOf(g binnacle.Group, reported []consumers.Span, sinc
 	gaps := r.gapTimes(g, since, until)
 	madeUp := timerange.Union(slices.Concat(gaps[api.GapEstimated], bridged(exports, absences))...).Without(gaps[api.GapMissing]...)
 	var explained []consumers.Span
-	for _, s := range timerange.Union(slices.Concat(exports, absences, madeUp)...) {
+	for _, s := range timerange.Union(slices.Concat(exports, absences, madeUp, erased)...) {
 		// An absence begins and ends between two exports.
 		if last := len(explained) - 1; last >= 0 && s.Since.Sub(explained[last].To) <= consumers.Silence {
 			explained[last].To = s.Until
@@ -56,6 +64,7 @@ func (r storedRange) silenceOf(g binnacle.Group, reported []consumers.Span, sinc
 		unreported: unreported(explained, since, until, patience).Round(time.Second),
 		absent:     absent.Round(time.Second),
 		unstored:   (lost.Length() - absent).Round(time.Second),
+		erased:     timerange.Union(erased...).Without(exports...).Without(absences...).Length().Round(time.Second),
 		spread:     (unheard.Length() - lost.Length()).Round(time.Second),
 	}
 }

@@ -294,6 +294,7 @@ func (l *ledger) objective(set setting) api.Objective {
 	o.Caveats = api.Caveats{UnreportedEstimated: of.isEstimate && o.Unreported > 0, Untimed: total.Untimed, MaybeSlow: total.MaybeSlow}
 	o.Caveats.ManagerAbsent = silent.absent.Seconds()
 	o.Caveats.Unstored = silent.unstored.Seconds()
+	o.Caveats.Lost = silent.erased.Seconds()
 	o.Caveats.Spread = silent.spread.Seconds()
 	for i := len(a.steps) - 1; total.Untimed > 0 && o.Caveats.TimedSince.IsZero(); i-- {
 		if a.steps[i].Untimed > 0 {

@@ -221,6 +221,7 @@ func (r storedRange) judge(ctx context.Context, subjects []verdicts.Subject, edg
 		j.caveats = r.caveats(j.reports, j.steps, edges[1:])
 		j.caveats.ManagerAbsent = j.absent.Seconds()
 		j.caveats.Unstored = j.unstored.Seconds()
+		j.caveats.Lost = j.erased.Seconds()
 		j.caveats.Spread = j.spread.Seconds()
 		j.caveats.Backend4xx = min(turned[i].N, verdicts.Total(j.steps).Failed)
 		j.caveats.Backend4xxEstimated = turned[i].IsEstimate

@@ -96,6 +96,9 @@ func (f *facts) figures(a api.Availability) string {
 	if unstored := a.Caveats.Unstored; unstored > 0 {
 		text += fmt.Sprintf(" A full disk has lost the counts of %v.", time.Duration(unstored)*time.Second)
 	}
+	if lost := a.Caveats.Lost; lost > 0 {
+		text += fmt.Sprintf(" A restore or damage has lost the counts of %v.", time.Duration(lost)*time.Second)
+	}
 	if spread := a.Caveats.Spread; spread > 0 && a.Failed > 0 {
 		text += fmt.Sprintf(" An outage in %v without the manager may be missing.", time.Duration(spread)*time.Second)
 	}

@@ -94,9 +94,13 @@ func diskLimit(folders map[string]int64, free, size int64) limit {
 	if free >= max(own, ample) {
 		return limit{}
 	}
+	remedy := "free some space"
+	if own > (size-free)/2 {
+		remedy += ", or lower --metrics-max-bytes and --traces-max-bytes"
+	}
 	return limit{
 		key: "disk", subject: "The manager's disk", link: "/managers", used: size - free, max: max(size-reserve, 1), name: gigabytes(size - reserve), severity: api.Critical,
-		effect: "changes and telemetry are refused", remedy: "free some space, or lower --metrics-max-bytes and --traces-max-bytes",
+		effect: "changes and telemetry are refused", remedy: remedy,
 		user: func() string {
 			return fmt.Sprintf("the manager uses %s, and %s of that is in %s/", gigabytes(own), gigabytes(folders[largest]), largest)
 		},
