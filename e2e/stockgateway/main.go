@@ -20,6 +20,7 @@ import (
 	"slices"
 	"syscall"
 
+	koanf "github.com/krakend/krakend-koanf"
 	kotel "github.com/krakend/krakend-otel"
 	"github.com/luraproject/lura/v2/config"
 	"github.com/luraproject/lura/v2/logging"
@@ -56,7 +57,7 @@ func run(args []string) error {
 		return fmt.Errorf("got the arguments %q; want run -c FILE [--as VERSION], check [-t] -c FILE, or version", args)
 	}
 	config.ExtraConfigAlias = namespaces
-	service, err := config.NewParser().Parse(args[2])
+	service, err := koanf.New().Parse(args[2])
 	if err != nil {
 		return fmt.Errorf("parsing the configuration file: %w", err)
 	}

@@ -16,8 +16,8 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/proxyblock"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/pitfalls"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
-	"github.com/binnacle-project/binnacle/gateway/engine/internal/urlpattern"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/paths/urlpattern"
 )
 
 // This file connects package urlpattern to the path of a request. It takes the place of Lura's

@@ -35,12 +35,14 @@ func inspectSource(ctx context.Context, s *krakendfile.Source, here bool) kraken
 	if f.Document == nil {
 		return krakendfile.Report{Faults: f.Faults}
 	}
+	found := mistakesIn(f)
 	g, err := build(ctx, buildOptions{log: discard, dry: true, here: here, file: f})
 	if err == nil {
 		g.release()
 	} else if ctx.Err() != nil { // the build may still be at work on f
 		return krakendfile.Report{Faults: FaultsOf(err)}
 	}
+	warnOf(f, found)
 	f.Sort()
 	return f.Report
 }

@@ -85,6 +85,7 @@ var namesBlocks = map[string]string{
 	"gateway/advice":                        "each of KrakenD's numbered rules is about one block",
 	"internal/schema/krakendfile/endpoints": "the flags of an endpoint edit its limits and its validator",
 	"internal/schema/effective":             "it knows which blocks KrakenD runs, and what their settings mean there",
+	"internal/schema/mistakes":              "its rules hold for KrakenD too",
 	"internal/auth/credentials":             "the manager lists the API keys of a revision",
 	"manager/internal/oncall/fixedrules":    "a warning tells the team of a stock KrakenD where a setting belongs",
 }

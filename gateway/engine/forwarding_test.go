@@ -16,7 +16,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/binnacle-project/binnacle/gateway/engine/internal/urlpattern"
+	"github.com/binnacle-project/binnacle/internal/paths/urlpattern"
 	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
 )

@@ -14,9 +14,9 @@ import (
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
-	"github.com/binnacle-project/binnacle/gateway/engine/internal/urlpattern"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/paths/spelling"
+	"github.com/binnacle-project/binnacle/internal/paths/urlpattern"
 )
 
 // checkParams refuses path parameters that are still encoded once decoded:

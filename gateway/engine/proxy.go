@@ -16,8 +16,8 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/httpbackend"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/proxyblock"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
-	"github.com/binnacle-project/binnacle/gateway/engine/internal/urlpattern"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/paths/urlpattern"
 	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 

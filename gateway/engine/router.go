@@ -110,7 +110,6 @@ func (b *builder) endpoints(r *gin.Engine) {
 		path := b.Path(e)
 		method := strings.ToUpper(e.Method)
 		if method == http.MethodHead || method == http.MethodOptions {
-			b.Warn(path+"/method", "an endpoint with the method %s is not served, as in KrakenD; security/cors and auto_options answer OPTIONS", krakendfile.Known(method))
 			continue
 		}
 		b.checkEndpoint(path, e)
@@ -172,7 +171,7 @@ func (b *builder) checkEndpoint(path string, e *config.EndpointConfig) {
 	for j, remote := range e.Backend {
 		b.checkBackend(fmt.Sprintf("%s/backend/%d", path, j), e, remote)
 	}
-	pitfalls.AdviseOnEndpoint(b.Env, e)
+	pitfalls.AdviseOnOptional(b.Env, e)
 }
 
 func (b *builder) checkBackend(at string, e *config.EndpointConfig, remote *config.Backend) {

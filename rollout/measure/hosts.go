@@ -20,7 +20,7 @@ const (
 	freshFor = 25 * time.Second
 
 	// labelOwnRevision is that of the series to which a worker gives its revision itself.
-	labelOwnRevision = "binnacle_revision"
+	labelOwnRevision = "binnacle_" + binnacle.LabelRevision
 
 	labelScheme  = "url_scheme"
 	labelAddress = "server_address"

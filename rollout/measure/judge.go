@@ -54,6 +54,9 @@ func (r *Reader) Judge(ctx context.Context, q Experiment, g *gate.State, base *B
 			g.Slow = map[string][2]float64{"": s}
 		}
 	}
+	if err := r.addSlowRequests(ctx, q, &l); err != nil {
+		return api.Verdict{}, nil, err
+	}
 	v := g.Judge(l)
 	q.annotate(&v)
 	queues, err := r.queues(ctx, q, *base, l)

@@ -37,6 +37,21 @@ func (r *Reader) waiting(ctx context.Context, s Cohort, from, at time.Time) (map
 	return waiting, err
 }
 
+// addSlowRequests counts the canary's waiting requests as served, if that is meant. The quick ones, such as
+// rejections, would otherwise be all that the gate sees.
+func (r *Reader) addSlowRequests(ctx context.Context, q Experiment, l *gate.Look) error {
+	if q.ByNode || !q.Intent.has(api.ExpectSlow) {
+		return nil
+	}
+	waiting, err := r.waiting(ctx, q.Canary, q.From, q.At)
+	for name, sides := range l.Endpoints {
+		sides.Canary.Requests += waiting[name]
+		l.Endpoints[name] = sides
+		l.All.Canary.Requests += waiting[name]
+	}
+	return err
+}
+
 // queues returns the endpoints with steady requests that may have stopped answering on the canary. Usually there are
 // none, which takes one query.
 func (r *Reader) queues(ctx context.Context, q Experiment, b Baseline, l gate.Look) ([]gate.Queue, error) {

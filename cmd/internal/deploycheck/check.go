@@ -5,6 +5,7 @@ package deploycheck
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/internal/schema/effective"
 	"github.com/binnacle-project/binnacle/internal/schema/effective/changes"
+	"github.com/binnacle-project/binnacle/internal/schema/mistakes"
 )
 
 // MaxDays is the length of the history.
@@ -115,7 +117,7 @@ func (c *check) edition() effective.Gateway {
 	running := cmp.Or(c.Old, c.New).File
 	provesEnterprise := func(e *effective.Endpoint) bool {
 		hasRun := c.Old != nil || c.uses.of(e.Name).Requests > 0
-		return hasRun && e.IsRegistered() && enterpriseRouting(e) != ""
+		return hasRun && e.IsRegistered() && mistakes.EnterpriseRouting(e) != ""
 	}
 	if effective.HasEnterpriseBlocks(running) || slices.ContainsFunc(effective.Read(running, effective.Enterprise).Endpoints, provesEnterprise) {
 		return effective.Enterprise
@@ -130,7 +132,7 @@ func (c *check) assumptions() (found []Finding) {
 		return nil
 	}
 	for _, e := range c.now.Endpoints {
-		feature := enterpriseRouting(e)
+		feature := mistakes.EnterpriseRouting(e)
 		if feature == "" || !e.IsRegistered() {
 			continue
 		}
@@ -168,6 +170,12 @@ func Check(in Input) Report {
 	})
 
 	harms, unknowns := r.count(Harm), r.count(Unknown)
+	unjudged := c.describeUnjudged(&r)
+	r.Result = api.VerdictPass
+	r.Reason = "no harm was found"
+	if unjudged != "" {
+		r.Reason = "what could be judged is harmless"
+	}
 	switch {
 	case harms > 0:
 		r.Result = api.VerdictFail
@@ -177,18 +185,46 @@ func Check(in Input) Report {
 		r.Reason = "the stored traffic cannot clear " + words.Plural(unknowns, "change")
 	case in.Old == nil && !in.hasEnoughHistory():
 		r.Result = api.VerdictInconclusive
-		r.Reason = "no harm was found, but there is too little history to know all endpoints that are in use"
+		r.Reason += ", but there is too little history to know all endpoints that are in use"
 	case r.count(Accepted) > 0:
-		r.Result = api.VerdictPass
-		r.Reason = "no harm was found besides what was accepted"
-	default:
-		r.Result = api.VerdictPass
-		r.Reason = "no harm was found"
+		r.Reason += " besides what was accepted"
 	}
-	if n := r.countLines(func(l Line) bool { return l.Kind == changes.NotJudged }); n > 0 {
-		r.Reason += "; " + words.Plural(n, "change") + words.Agree(n, " was", " were") + " not judged"
-	}
+	r.Reason += unjudged
 	return r
+}
+
+// isUnjudged reports whether the check cannot tell what a finding does to clients. No traffic shows which of them
+// have the credentials for a stricter check, or how many requests they send at once.
+func isUnjudged(level Level, kind string) bool {
+	return level == Note && slices.Contains([]string{changes.NotJudged, changes.BlockRemoved, api.ImpactEndpointRestricted}, kind)
+}
+
+// describeUnjudged returns the end of the reason, or "" if all was judged.
+func (c *check) describeUnjudged(r *Report) string {
+	n := r.countLines(func(l Line) bool { return isUnjudged(l.Level, l.Kind) })
+	if n == 0 {
+		return ""
+	}
+	reached, reachesAll := map[string]bool{}, false
+	for _, f := range r.Findings {
+		if !isUnjudged(f.Level, f.Kind) {
+			continue
+		}
+		reachesAll = reachesAll || len(f.Endpoints) == 0
+		for _, name := range f.Endpoints {
+			reached[name] = true
+		}
+	}
+	var endpoints int
+	var requests uint64
+	for _, e := range c.now.Endpoints {
+		if reachesAll || reached[e.Name] {
+			endpoints++
+			requests += c.uses.of(e.Name).Requests
+		}
+	}
+	return fmt.Sprintf("; %s not judged, and %s %s with %s in the stored traffic",
+		words.Plural(n, "change")+words.Agree(n, " was", " were"), words.Agree(n, "reaches", "reach"), words.Plural(endpoints, "endpoint"), plural(requests, "request"))
 }
 
 func (r *Report) count(level Level) int {

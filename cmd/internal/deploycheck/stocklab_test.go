@@ -122,16 +122,33 @@ type lab struct {
 func startLab(t *testing.T, program string, file object) (_ *lab, stop func()) {
 	l := &lab{calls: map[string]map[string]*http.Request{}}
 	backend := httptest.NewServer(l)
+	url, stopGateway := startGateway(t, program, withCopies(file), backend.URL)
+	stop = func() {
+		stopGateway()
+		backend.Close()
+	}
+	t.Cleanup(stop)
+	if url == "" {
+		return nil, stop
+	}
+	l.url = url
+	return l, stop
+}
+
+// startGateway returns no URL if the gateway does not start with the file.
+func startGateway(t *testing.T, program string, file object, backendURL string) (url string, stop func()) {
 	port := testkit.FreePort(t)
-	file = withCopies(file)
+	file = clone(file)
 	file["port"] = port
 	file["listen_ip"] = "127.0.0.1"
 	name := filepath.Join(t.TempDir(), "krakend.json")
-	if err := os.WriteFile(name, bytes.ReplaceAll(encode(file), []byte(upstream), []byte(backend.URL)), 0o600); err != nil {
+	if err := os.WriteFile(name, bytes.ReplaceAll(encode(file), []byte(upstream), []byte(backendURL)), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	gateway := exec.Command(program, "run", "-c", name)
 	gateway.Env = append(os.Environ(), "GOGC=800") // It lives for a second, and hundreds are started.
+	// An edit can name any host. Calls to those beyond loopback end at a closed port.
+	gateway.Env = append(gateway.Env, "HTTP_PROXY=http://127.0.0.1:10", "HTTPS_PROXY=http://127.0.0.1:10", "NO_PROXY=", "no_proxy=")
 	if err := gateway.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -143,7 +160,6 @@ func startLab(t *testing.T, program string, file object) (_ *lab, stop func()) {
 	stop = sync.OnceFunc(func() {
 		_ = gateway.Process.Kill()
 		<-exited
-		backend.Close()
 	})
 	t.Cleanup(stop)
 	address := fmt.Sprint("127.0.0.1:", port)
@@ -162,10 +178,9 @@ func startLab(t *testing.T, program string, file object) (_ *lab, stop func()) {
 		return conn.Close()
 	})
 	if hasExited {
-		return nil, stop
+		return "", stop
 	}
-	l.url = "http://" + address
-	return l, stop
+	return "http://" + address, stop
 }
 
 // ServeHTTP serves /keys/…, and /NAME/ID. The beginning of the ID makes a call fail, or slows the main backend.

@@ -9,6 +9,7 @@ import (
 	"github.com/binnacle-project/binnacle/internal/counts/route"
 	"github.com/binnacle-project/binnacle/internal/schema/effective"
 	"github.com/binnacle-project/binnacle/internal/schema/effective/changes"
+	"github.com/binnacle-project/binnacle/internal/schema/mistakes"
 	"github.com/binnacle-project/binnacle/rollout/configdiff"
 )
 
@@ -137,14 +138,14 @@ func (c *check) timeouts() (found []Finding) {
 	isShorter := map[*effective.Endpoint]bool{}
 	for _, p := range shorter {
 		isShorter[p.Is] = true
-		if !lacksTime(p.Is) { // That is a fault, whatever the traffic is.
+		if !mistakes.LacksTime(p.Is) { // That is a fault, whatever the traffic is.
 			found = append(found, c.shorterTimeout(p, slices.Contains(skipped, p.Was.Name))...)
 		}
 	}
 	for _, e := range c.now.Endpoints {
 		use := c.uses.of(e.Name)
 		certain, _ := slowerThan(e.Timeout().Limit, use)
-		if isShorter[e] || certain == 0 || lacksTime(e) {
+		if isShorter[e] || certain == 0 || mistakes.LacksTime(e) {
 			continue
 		}
 		f := exceeded(e, use)

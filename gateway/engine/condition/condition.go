@@ -94,6 +94,9 @@ func (n Number) value() ref.Val {
 // interruptEvery is the number of loop steps between checks for a canceled request.
 const interruptEvery = 1000
 
+// Check returns the error that Add would.
+func Check(text string) error { return new(Set).Add(text) }
+
 // Add compiles a condition. Its variables decide whether it is evaluated on the
 // request, the response or the token. A condition that uses two of these is evaluated
 // twice, each time without the other's values. One that uses none is never evaluated.

@@ -6,6 +6,7 @@ package effective
 
 import (
 	"encoding/json"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -29,6 +30,18 @@ type Settings struct {
 	Ignored map[string]IgnoredBlock
 	// OldNames lists the blocks that run, and are written with a name of KrakenD 1.
 	OldNames []string
+	// Pointer is the JSON pointer of the owner.
+	Pointer string
+
+	gateway Gateway
+}
+
+// PointerTo returns the JSON pointer of a block, by the name that the file gives it.
+func (s Settings) PointerTo(block string) string {
+	if i := slices.IndexFunc(s.OldNames, func(old string) bool { return currentName(old) == block }); i >= 0 {
+		block = s.OldNames[i]
+	}
+	return s.Pointer + "/extra_config/" + krakendfile.EscapePointer(block)
 }
 
 // An IgnoredBlock is one that has no effect.
@@ -81,16 +94,20 @@ func Read(source *krakendfile.File, g Gateway) *File {
 	exactjson.Narrow(document)
 
 	f := &File{Settings: g.settings(document, atService), Gateway: g, service: source.Config, hosts: map[*config.Backend][]string{}}
-	decodeBlock(f.Blocks[RouterBlock], &f.router)
+	if !decodeBlock(f.Blocks[RouterBlock], &f.router) && g != Binnacle && !HasReference(f.Blocks[RouterBlock]) {
+		f.router.ReadsHeaders, f.router.TrustedProxies = nil, nil // Lura applies these only if it can decode all.
+	}
 	hosts := source.WrittenHosts()
 	for i, parsed := range source.Config.Endpoints {
 		e := &Endpoint{Settings: g.settings(itemOf(f.Keys["endpoints"], source.Endpoints[i]), atEndpoint), Config: new(*parsed), file: f}
+		e.Pointer = fmt.Sprint("/endpoints/", source.Endpoints[i])
 		e.Name = nameOf(parsed, e.Keys["endpoint"])
 		e.Identity = route.Identity(e.Name)
 		e.Config.ExtraConfig = e.Blocks
 		e.Config.Backend = nil
 		for j, backend := range parsed.Backend {
 			c := &Call{Settings: g.settings(itemOf(e.Keys["backend"], j), atBackend), Config: new(*backend), Hosts: hosts[backend]}
+			c.Pointer = fmt.Sprint(e.Pointer, "/backend/", j)
 			c.Config.ExtraConfig = c.Blocks
 			f.hosts[c.Config] = c.Hosts
 			e.Config.Backend = append(e.Config.Backend, c.Config)
@@ -102,6 +119,9 @@ func Read(source *krakendfile.File, g Gateway) *File {
 	}
 	return f
 }
+
+// Service returns the settings of the service as Lura has them.
+func (f *File) Service() *config.ServiceConfig { return &f.service }
 
 // nameOf prefers the written path, because Lura's no longer tells /items:search from /items{search}.
 func nameOf(e *config.EndpointConfig, written any) string {
@@ -122,7 +142,7 @@ func itemOf(list any, i int) map[string]any {
 }
 
 func (g Gateway) settings(owner map[string]any, at level) Settings {
-	s := Settings{Keys: map[string]any{}, Blocks: map[string]any{}, Ignored: map[string]IgnoredBlock{}}
+	s := Settings{Keys: map[string]any{}, Blocks: map[string]any{}, Ignored: map[string]IgnoredBlock{}, gateway: g}
 	for key, value := range owner {
 		s.Keys[strings.ToLower(key)] = value
 	}

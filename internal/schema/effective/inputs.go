@@ -43,7 +43,7 @@ func (e *Endpoint) Headers(c *Call) Names {
 	listed := e.Config.HeadersToPass
 	switch {
 	case len(listed) > 0:
-	case e.isCatchAll():
+	case e.IsCatchAll():
 		listed = []string{Unlisted}
 	default:
 		listed = []string{ContentType}
@@ -64,7 +64,7 @@ func (e *Endpoint) Headers(c *Call) Names {
 // Parameters returns those of the query that reach a backend.
 func (e *Endpoint) Parameters(c *Call) Names {
 	listed := e.Config.QueryString
-	if len(listed) == 0 && e.isCatchAll() {
+	if len(listed) == 0 && e.IsCatchAll() {
 		listed = []string{Unlisted}
 	}
 	return narrow(namesOf(listed...), c.Config.QueryStringsToPass)
@@ -84,7 +84,22 @@ func narrow(passed Names, list []string) Names {
 	return narrowed
 }
 
-func (e *Endpoint) isCatchAll() bool {
+// HasParameter reports whether the path of the endpoint has a parameter.
+func (e *Endpoint) HasParameter(name string) bool {
+	return slices.Contains(strings.Split(routing.GinPath(e.Config.Endpoint), "/"), ":"+name) || HasReference(e.Keys["endpoint"])
+}
+
+// IsSequence reports whether the endpoint calls each backend with the responses of the earlier ones.
+func (e *Endpoint) IsSequence() bool {
+	setting := routing.ProxySetting(e.Blocks, "sequential")
+	if strategy, _ := routing.ProxySetting(e.Blocks, "strategy").(string); strategy != "" && e.file.Gateway != Community {
+		return strategy == "sequential" || HasReference(strategy)
+	}
+	return isOn(setting)
+}
+
+// IsCatchAll reports whether the endpoint gets the requests that no other matches.
+func (e *Endpoint) IsCatchAll() bool {
 	return e.file.Gateway != Community && routing.IsCatchAll(e.Config)
 }
 

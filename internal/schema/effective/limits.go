@@ -1,7 +1,6 @@
 package effective
 
 import (
-	"cmp"
 	"maps"
 	"math"
 	"net/http"
@@ -24,6 +23,8 @@ const (
 type Limit struct {
 	// PerSecond is infinite if the rate is not known, as for tiers, quotas and references.
 	PerSecond float64
+	// Burst is how many requests get through at once, or 0 if that is not known.
+	Burst float64
 	// Strategy and Key tell the clients apart.
 	Strategy, Key string
 }
@@ -51,9 +52,14 @@ func (s Settings) Limits() map[string]Limit {
 			found[ClientLimit] = Limit{PerSecond: unknownRate}
 		case strings.HasPrefix(name, "qos/ratelimit/"):
 			if rate := rateOf(settings, "max_rate"); rate > 0 {
-				found[TotalLimit] = Limit{PerSecond: rate}
+				found[TotalLimit] = Limit{PerSecond: rate, Burst: burstOf(settings["capacity"], rate)}
 			}
-			client := clientLimitOf(settings)
+			client := ClientLimitOf(settings)
+			usual := client.PerSecond
+			if s.gateway != Binnacle && rateOf(settings, "max_rate") < 1 { // krakend-ratelimit tests the wrong rate.
+				usual = 1
+			}
+			client.Burst = burstOf(settings["client_capacity"], usual)
 			if client.PerSecond > 0 && client.hasStrategy() && name != BackendLimitBlock {
 				found[ClientLimit] = client
 			}
@@ -65,11 +71,23 @@ func (s Settings) Limits() map[string]Limit {
 // LacksStrategy reports whether an endpoint has a rate for each client that the gateway skips.
 func (s Settings) LacksStrategy() bool {
 	settings, _ := s.Blocks[EndpointLimitBlock].(map[string]any)
-	client := clientLimitOf(settings)
+	client := ClientLimitOf(settings)
 	return client.PerSecond > 0 && !client.hasStrategy()
 }
 
-func clientLimitOf(settings map[string]any) Limit {
+// burstOf returns a capacity, or else the requests of one second.
+func burstOf(capacity any, perSecond float64) float64 {
+	switch n, _ := capacity.(float64); {
+	case n >= 1:
+		return math.Floor(n)
+	case HasReference(capacity), perSecond == unknownRate:
+		return 0
+	}
+	return max(math.Floor(perSecond), 1)
+}
+
+// ClientLimitOf returns the limit for each client that a block asks for, without its burst.
+func ClientLimitOf(settings map[string]any) Limit {
 	strategy, _ := settings["strategy"].(string)
 	key, _ := settings["key"].(string)
 	return Limit{PerSecond: rateOf(settings, "client_max_rate"), Strategy: strings.ToLower(strategy), Key: key}
@@ -87,5 +105,5 @@ func rateOf(settings map[string]any, key string) float64 {
 	rate, _ := settings[key].(float64)
 	text, _ := settings["every"].(string)
 	every, _ := time.ParseDuration(text) // The library takes one second for what it cannot parse.
-	return rate / cmp.Or(every.Abs(), time.Second).Seconds()
+	return rate / max(every, time.Second).Seconds()
 }

@@ -31,7 +31,7 @@ func (e *Endpoint) Output() string {
 	written := e.Config.OutputEncoding
 	isStream := e.file.Gateway != Community && slices.Contains(streamEncodings, written)
 	switch {
-	case isStream, e.isCatchAll():
+	case isStream, e.IsCatchAll():
 		return encoding.NOOP
 	case slices.Contains(renders, written):
 		return written

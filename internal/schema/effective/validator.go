@@ -21,11 +21,19 @@ type Validator struct {
 	KeySource string
 }
 
+// Roles returns the demand for those.
+func (v *Validator) Roles() Demand { return v.Demands[0] }
+
+// Scopes returns the demand for those.
+func (v *Validator) Scopes() Demand { return v.Demands[1] }
+
 // A Demand is what one claim of a token must hold.
 type Demand struct {
 	// Key is the setting with the values.
 	Key   string
 	Claim string
+	// IsNested says that the dots in Claim separate the names of nested claims.
+	IsNested bool
 	// Values is empty if every token passes.
 	Values []string
 	// NeedsAll is set if one of the values is not enough.
@@ -104,9 +112,7 @@ func readValidator(block any, g Gateway) *Validator {
 func (s validatorSettings) demands() []Demand {
 	sorted := func(values []string) []string { return slices.Compact(slices.Sorted(slices.Values(values))) }
 	roles := Demand{Key: "roles", Claim: cmp.Or(s.RolesKey, "roles"), Values: sorted(s.Roles)}
-	if s.RolesNested && strings.Contains(roles.Claim, ".") && !strings.HasPrefix(roles.Claim, "http") {
-		roles.Claim += " (nested)"
-	}
+	roles.IsNested = s.RolesNested && strings.Contains(roles.Claim, ".") && !strings.HasPrefix(roles.Claim, "http")
 	scopes := Demand{Key: "scopes", Claim: s.ScopesKey, Values: sorted(s.Scopes), NeedsAll: s.ScopesMatcher == "all"}
 	if s.ScopesKey == "" && len(s.Scopes) > 0 {
 		scopes = Demand{Key: "scopes", Obstacle: "they have no scopes_key"}
@@ -116,6 +122,11 @@ func (s validatorSettings) demands() []Demand {
 		issuer.Values = []string{s.Issuer}
 	}
 	return []Demand{roles, scopes, {Key: "audience", Claim: "aud", Values: sorted(s.Audience), NeedsAll: true}, issuer}
+}
+
+// HasClaims reports whether the endpoint validates a token with claims.
+func (e *Endpoint) HasClaims() bool {
+	return e.Validator != nil || (e.Blocks[introspectionBlock] != nil && e.file.Gateway != Community)
 }
 
 // ClaimHeaders returns the claims that the endpoint puts into headers, by the names of these. A client cannot forge them.

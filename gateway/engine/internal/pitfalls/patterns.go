@@ -1,3 +1,5 @@
+// Package pitfalls gives advice on the calls that binnacle-gateway builds otherwise than KrakenD, and on the keys
+// that choose between both ways. Package mistakes has the rules for what is wrong in a file.
 package pitfalls
 
 import (
@@ -9,8 +11,8 @@ import (
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/callrules"
-	"github.com/binnacle-project/binnacle/gateway/engine/internal/urlpattern"
 	"github.com/binnacle-project/binnacle/internal/paths/spelling"
+	"github.com/binnacle-project/binnacle/internal/paths/urlpattern"
 	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
@@ -25,8 +27,7 @@ type patternAdvisor struct {
 	options  urlpattern.Options
 }
 
-// AdviseOnPattern names the placeholders of a backend that cannot be filled in, and those whose
-// calls differ from KrakenD's in a way on which a file may rely.
+// AdviseOnPattern names the placeholders of a backend whose calls differ from KrakenD's in a way on which a file may rely.
 func AdviseOnPattern(env *module.Env, remote *config.Backend, calls *urlpattern.Builder, options urlpattern.Options) {
 	a := patternAdvisor{env, env.EndpointOf(remote), remote, options}
 	if a.endpoint == nil {
@@ -36,9 +37,7 @@ func AdviseOnPattern(env *module.Env, remote *config.Backend, calls *urlpattern.
 		if p.Source == urlpattern.Parameter || p.Place == urlpattern.InFragment {
 			continue
 		}
-		if why := a.whyMissing(p); why != "" {
-			a.advise("this placeholder gets no value, so the call fails: %s: found {%s}", why, p)
-		} else if advice := a.adviceOn(p); advice != "" && (p.Place == urlpattern.InQuery || env.First(string(advice)+p.Key)) {
+		if advice := a.adviceOn(p); advice != "" && (p.Place == urlpattern.InQuery || env.First(string(advice)+p.Key)) {
 			a.advise("%s: found {%s}", advice, p)
 		}
 	}
@@ -80,7 +79,7 @@ func (a patternAdvisor) adviseOnLinks(calls *urlpattern.Builder) {
 func (a patternAdvisor) adviseOnRepeats(calls *urlpattern.Builder) {
 	constant, filled := a.env.Pattern(a.remote).QueryNames()
 	forwarded := func(name string) bool {
-		return forwards(a.endpoint.QueryString, a.remote.QueryStringsToPass, name, spelling.SameQueryName)
+		return forwards(a.endpoint.QueryString, a.remote.QueryStringsToPass, name)
 	}
 	for _, name := range filled {
 		if forwarded(name) && calls.Reserves(name) {
@@ -139,8 +138,8 @@ func (a patternAdvisor) adviceInQuery(p *urlpattern.Placeholder) krakendfile.Kno
 	return ""
 }
 
-// adviseOnOptional names the items of @optional that have no effect.
-func adviseOnOptional(env *module.Env, e *config.EndpointConfig) {
+// AdviseOnOptional names the items of @optional that have no effect.
+func AdviseOnOptional(env *module.Env, e *config.EndpointConfig) {
 	var all []*urlpattern.Placeholder
 	for _, remote := range e.Backend {
 		all = append(all, env.Pattern(remote).Placeholders...)
@@ -150,4 +149,10 @@ func adviseOnOptional(env *module.Env, e *config.EndpointConfig) {
 			env.Advise(env.Path(e)+"/extra_config/@optional", "this item has no effect: only a claim or a field of an earlier response can be optional, and only in the query of a url_pattern: found %q", name)
 		}
 	}
+}
+
+// forwards reports whether a name passes the list of an endpoint and that of its backend.
+func forwards(ofEndpoint, ofBackend []string, name string) bool {
+	matches := func(listed string) bool { return listed == "*" || spelling.SameQueryName(listed, name) }
+	return slices.ContainsFunc(ofEndpoint, matches) && (len(ofBackend) == 0 || slices.ContainsFunc(ofBackend, matches))
 }

@@ -3,7 +3,7 @@ package request
 import (
 	"context"
 
-	"github.com/binnacle-project/binnacle/gateway/engine/internal/urlpattern"
+	"github.com/binnacle-project/binnacle/internal/paths/urlpattern"
 )
 
 type typesKey struct{}

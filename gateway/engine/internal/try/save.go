@@ -15,9 +15,9 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/examples"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/httpbackend"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/preview"
-	"github.com/binnacle-project/binnacle/gateway/engine/internal/urlpattern"
 	"github.com/binnacle-project/binnacle/internal/auth/redact"
 	"github.com/binnacle-project/binnacle/internal/paths/spelling"
+	"github.com/binnacle-project/binnacle/internal/paths/urlpattern"
 	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 

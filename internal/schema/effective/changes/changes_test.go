@@ -118,7 +118,7 @@ func TestBetween(t *testing.T) {
 	f(stock, "error_hidden GET /open; not_judged GET /open", `"/open",`, `"/open", "extra_config": {"proxy": {"static": {"strategy": "errored", "data": {}}}},`)
 	f(stock, "not_judged GET /open", `"/open",`, `"/open", "extra_config": {"proxy": {"static": {"strategy": "success", "data": {}}}},`)
 	f(stock, "error_hidden POST /a; body_lost POST /a", `"/2"`, `"/2", "encoding": "no-op"`)
-	f(stock, "changed GET /open; changed GET /open", `"/open",`, `"/open", "output_encoding": "no-op",`)
+	f(stock, "changed GET /open; not_judged GET /open", `"/open",`, `"/open", "output_encoding": "no-op",`)
 	f(stock, "not_judged GET /open", open, open+`, "encoding": "xml"`)
 
 	// What reaches nobody.

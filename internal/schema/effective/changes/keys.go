@@ -31,8 +31,8 @@ var judged = map[string]map[area][]string{
 		browsers: strings.Fields(`allow_origins allow_methods allow_headers expose_headers allow_credentials allow_private_network
 			options_passthrough options_success_status`),
 	},
-	effective.EndpointLimitBlock: {limits: {"max_rate", "client_max_rate", "every", "strategy", "key"}},
-	effective.BackendLimitBlock:  {limits: {"max_rate", "every"}},
+	effective.EndpointLimitBlock: {limits: {"max_rate", "capacity", "client_max_rate", "client_capacity", "every", "strategy", "key"}},
+	effective.BackendLimitBlock:  {limits: {"max_rate", "capacity", "every"}},
 }
 
 // judgedBlocks has the areas of the blocks whose arrival or removal is compared.

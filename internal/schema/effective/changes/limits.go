@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/internal/schema/effective"
 )
 
@@ -63,12 +64,20 @@ func (c *comparison) compareLimit(e *effective.Endpoint, name string, was, is ef
 	}
 	switch {
 	case was.PerSecond == 0:
-		c.add(e, stricter, "", phrase("adds a %s to @, which refuses requests beyond %s", name, describeRate(is)))
+		c.add(e, stricter, "", phrase("adds a %s to @, which refuses requests beyond %s%s", name, describeRate(is), describeBurst(name, is)))
 		return
 	case is.PerSecond > was.PerSecond:
-		c.add(e, Widened, "", phrase("raises the %s from %s to %s at @", name, describeRate(was), describeRate(is)))
+		c.add(e, Widened, "", phrase("raises the %s from %s to %s at @%s", name, describeRate(was), describeRate(is), describeBurst(name, is)))
 	case is.PerSecond < was.PerSecond:
-		c.add(e, stricter, "", phrase("lowers the %s from %s to %s at @, so more requests can be refused", name, describeRate(was), describeRate(is)))
+		c.add(e, stricter, "", phrase("lowers the %s from %s to %s at @, so more requests can be refused%s", name, describeRate(was), describeRate(is), describeBurst(name, is)))
+	}
+	isSameRate := is.PerSecond == was.PerSecond
+	switch {
+	case is.Burst == 0 || was.Burst == 0:
+	case is.Burst < was.Burst && is.PerSecond >= was.PerSecond:
+		c.add(e, stricter, "", phrase("lowers the burst of the %s from %.0f to %.0f at @, so more simultaneous requests are refused", name, was.Burst, is.Burst))
+	case is.Burst > was.Burst && isSameRate:
+		c.add(e, Widened, "", phrase("raises the burst of the %s from %.0f to %.0f at @", name, was.Burst, is.Burst))
 	}
 	wasForgeable := was.ReadsForwardedFor() || (was.Strategy == "ip" && c.old.TrustsEveryPeer())
 	isForgeable := is.ReadsForwardedFor() || (is.Strategy == "ip" && c.now.TrustsEveryPeer())
@@ -80,6 +89,16 @@ func (c *comparison) compareLimit(e *effective.Endpoint, name string, was, is ef
 	default:
 		c.add(e, stricter, "", phrase("counts the %s at @ by %s in place of %s, so other requests can be refused", name, describeKey(is), describeKey(was)))
 	}
+}
+
+func describeBurst(name string, l effective.Limit) string {
+	switch {
+	case l.Burst == 0:
+		return ""
+	case l.Burst == 1 && l.PerSecond >= 2 && name == effective.ClientLimit:
+		return "; it allows only 1 request at once, unless client_capacity says more"
+	}
+	return "; it allows " + words.Plural(int(min(l.Burst, math.MaxInt32)), "request") + " at once"
 }
 
 func describeKey(l effective.Limit) string {

@@ -52,6 +52,17 @@ func describeFailure(f effective.Failure) string {
 	return "500"
 }
 
+// effectOf says what clients receive with each output_encoding.
+var effectOf = map[string]string{
+	encoding.JSON:     "clients get a JSON object",
+	encoding.STRING:   "clients get only the field content, as plain text",
+	encoding.NOOP:     "clients get the backend's status, headers and body, without allow, deny, mapping, target and group",
+	"json-collection": "clients get a JSON list in place of an object",
+	"xml":             "clients get XML",
+	"yaml":            "clients get YAML",
+	"negotiate":       "clients get YAML or XML if their Accept header names text/plain or application/xml first",
+}
+
 // bodies compares the encodings. Whether a backend sends what is expected of it cannot be judged.
 func (c *comparison) bodies(p Pair) {
 	was, is := p.Was.Output(), p.Is.Output()
@@ -62,7 +73,8 @@ func (c *comparison) bodies(p Pair) {
 			"and a status other than 200 or 201 is an error; whether clients need those was not judged"
 		c.add(p.Is, NotJudged, "", phrase(text))
 	case is != was:
-		c.add(p.Is, Changed, "", phrase("changes the output_encoding from %s to %s at @", was, is))
+		// No file shows what clients can read, or which of a backend's fields they get besides.
+		c.add(p.Is, NotJudged, "", phrase("changes the output_encoding from %s to %s at @, so %s; whether they can read that was not judged", was, is, effectOf[is]))
 	}
 	for _, call := range p.calls() {
 		before, after := call.was.Encoding(), call.is.Encoding()
@@ -71,8 +83,10 @@ func (c *comparison) bodies(p Pair) {
 		case why != "" && p.Was.Drops(call.was) == "":
 			c.add(p.Is, BodyLost, "encoding", phrase("drops the responses of a backend of @, because %s", why))
 		case before == after, isPassedOn, before == encoding.JSON && after == encoding.SAFE_JSON:
+		case after == encoding.STRING:
+			c.add(p.Is, NotJudged, "", phrase("reads a backend of @ as string in place of %s, so clients get its body as one text named content; whether they can read that was not judged", before))
 		default:
-			c.add(p.Is, NotJudged, "", phrase("reads a backend of @ as %s in place of %s, which was not judged", after, before))
+			c.add(p.Is, NotJudged, "", phrase("reads a backend of @ as %s in place of %s, so each call fails unless it sends that, which was not judged", after, before))
 		}
 	}
 }

@@ -72,10 +72,17 @@ func (c *comparison) demands(e *effective.Endpoint, was, is effective.Demand) {
 	case is.Obstacle != was.Obstacle && is.Obstacle != "":
 		c.add(e, Changed, "", phrase("lists %s in auth/validator at @ without effect, because %s", is.Key, is.Obstacle))
 	}
-	if was.Claim != is.Claim && len(was.Values) > 0 && len(is.Values) > 0 {
-		text := phrase("reads the %s from the claim %s in place of %s at @, so other tokens may pass", is.Key, shown(is.Claim), shown(was.Claim))
+	if describeClaim(was) != describeClaim(is) && len(was.Values) > 0 && len(is.Values) > 0 {
+		text := phrase("reads the %s from the claim %s in place of %s at @, so tokens without that claim get 403", is.Key, describeClaim(is), describeClaim(was))
 		c.add(e, api.ImpactEndpointRestricted, "", text)
 	}
+}
+
+func describeClaim(d effective.Demand) string {
+	if d.IsNested {
+		return shown(d.Claim) + " (nested)"
+	}
+	return shown(d.Claim)
 }
 
 func describeDemand(d effective.Demand) string {

@@ -20,8 +20,8 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/failover"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/failover/hostpool"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
-	"github.com/binnacle-project/binnacle/gateway/engine/internal/urlpattern"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
+	"github.com/binnacle-project/binnacle/internal/paths/urlpattern"
 )
 
 // Module is the row of the table.

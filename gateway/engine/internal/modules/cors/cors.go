@@ -4,7 +4,6 @@ package cors
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"net/http"
 	"net/url"
@@ -21,7 +20,6 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/routerblock"
 	"github.com/binnacle-project/binnacle/internal/paths/routing"
-	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // Module is the row of the table.
@@ -30,7 +28,7 @@ var Module = module.Module{
 		Name: "security/cors", Library: krakendcors.Namespace, Levels: module.AtService | module.AtEndpoint, TightenedAt: module.AtEndpoint, Shape: shape{}, Exact: true,
 		Note:    "an endpoint's block replaces the service's, also in the preflights that ask about its method and path. A `no-op` backend's own `Access-Control-Allow-Origin` reaches the origins that the block does not allow. `debug` has no effect",
 		Preview: module.Contained, Traits: module.Fast | module.ForBrowsers,
-		Untried: preflightSettings, Check: checkOrigins,
+		Untried: preflightSettings,
 	}},
 	Steps: []module.Step{
 		{Phase: module.Origins, Server: crossOrigin},
@@ -73,7 +71,6 @@ func isPreflight(r *http.Request) bool {
 func endpointCORS(env *module.Env, e *config.EndpointConfig) gin.HandlerFunc {
 	var policy corsPolicy
 	env.Tightened(func() { policy = policyOf(env, e) })
-	warnOfMethod(env, e)
 	if policy == nil {
 		return nil
 	}
@@ -104,28 +101,6 @@ func settingsOf(env *module.Env, e *config.EndpointConfig) (c shape, path string
 		c.AllowMethods = []string{http.MethodGet, http.MethodPost, http.MethodHead}
 	}
 	return c, path, ok
-}
-
-// warnOfMethod gives advice if the policy that covers e does not allow its method. Only servers may call e.
-func warnOfMethod(env *module.Env, e *config.EndpointConfig) {
-	c, path, ok := settingsOf(env, e)
-	method := strings.ToUpper(e.Method)
-	allows := func(m string) bool { return strings.EqualFold(m, method) || env.Unresolved(m) }
-	if ok && !routing.IsCatchAll(e) && !slices.ContainsFunc(c.AllowMethods, allows) && env.First(path+method) {
-		env.Advise(env.Path(e), "browsers on other origins cannot call this endpoint, because allow_methods of security/cors lacks %s", krakendfile.Known(method))
-	}
-}
-
-// checkOrigins finds the entries that no browser sends.
-func checkOrigins(s *module.Survey, path string, _ module.Level, block any) {
-	var c shape
-	_ = module.Decode(block, &c) // the survey reports wrong types
-	for i, origin := range c.AllowOrigins {
-		_, host, hasScheme := strings.Cut(origin, "://")
-		if strings.Contains(host, "/") || !hasScheme && !strings.Contains(origin, "*") && origin != "null" && !module.IsReference(origin) {
-			s.Advise(fmt.Sprintf("%s/allow_origins/%d", path, i), "this entry of allow_origins matches nothing; an origin has a scheme and a host, and no path or trailing slash: found %q", origin)
-		}
-	}
 }
 
 // oneOrigin drops a backend's own copy of the headers that the policy has set, and that browsers take only once.

@@ -70,12 +70,6 @@ func PassRedirects(remote *config.Backend) {
 	}
 }
 
-// DecidesRedirects reports whether a backend sets no_redirect, to either value.
-func DecidesRedirects(remote *config.Backend) bool {
-	block, _ := remote.ExtraConfig[clientName].(map[string]any)
-	return block["no_redirect"] != nil
-}
-
 // KeepsBodies reports whether Lura copies a request's body, to send it again after a redirect.
 func KeepsBodies(remote *config.Backend) bool {
 	block, _ := remote.ExtraConfig[clientName].(map[string]any)

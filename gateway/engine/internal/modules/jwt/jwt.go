@@ -30,11 +30,11 @@ import (
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/routerblock"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/request"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/tokencache"
-	"github.com/binnacle-project/binnacle/gateway/engine/internal/urlpattern"
 	"github.com/binnacle-project/binnacle/gateway/engine/telemetry"
 	"github.com/binnacle-project/binnacle/internal/auth/credentials"
 	"github.com/binnacle-project/binnacle/internal/counts/reason"
 	"github.com/binnacle-project/binnacle/internal/paths/spelling"
+	"github.com/binnacle-project/binnacle/internal/paths/urlpattern"
 	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
@@ -521,17 +521,7 @@ func validatorPitfalls(s *module.Survey, path string, l module.Level, block any)
 		}
 		return
 	}
-	if len(c.Scopes) > 0 && c.ScopesKey == "" {
-		s.Warn(path+"/scopes", "scopes are not checked without scopes_key, as in KrakenD; set it to the claim that holds them")
-	}
 	if leeway, _ := time.ParseDuration(c.Leeway); leeway > credentials.Retention {
 		s.Warn(path+"/leeway", "with a leeway over 15 minutes, a revoked token can be accepted after its exp; extend revocations by the leeway")
-	}
-	start, _, _ := strings.Cut(strings.ToLower(c.URI), "/")
-	if c.URI != "" && c.LocalPath == "" && start != "http:" && start != "https:" && !module.IsReference(start) {
-		s.Warn(path+"/jwk_url", "every token is rejected, because jwk_url does not begin with https:// or http://")
-	}
-	if c.URI == "" && c.LocalPath == "" && c.DisableJWKSecurity {
-		s.Warn(path, "every token is rejected, because there are no keys; set jwk_url or jwk_local_path")
 	}
 }

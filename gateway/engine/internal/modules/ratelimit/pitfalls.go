@@ -2,7 +2,6 @@ package ratelimit
 
 import (
 	"strings"
-	"time"
 
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/module"
 	"github.com/binnacle-project/binnacle/gateway/engine/internal/modules/routerblock"
@@ -30,17 +29,7 @@ func checkLimit(s *module.Survey, path, name string, block any) {
 	if name == nsProxyLimit || module.Decode(block, &c) != nil {
 		return
 	}
-	if every, _ := time.ParseDuration(c.Every); every > 0 && every < time.Second && !onRedis {
-		s.Warn(path+"/every", "a period below a second counts as a second, as in KrakenD; raise the rate instead")
-	}
 	addressPitfalls(s, path, c, block)
-	switch strategy := strings.ToLower(c.Strategy); {
-	case c.ClientMaxRate <= 0:
-	case strategy == "" && !onRedis: // where it is a fault
-		s.Warn(path+"/client_max_rate", "client_max_rate has no effect without a strategy, as in KrakenD; set strategy to ip, header, param or consumer")
-	case c.Key == "" && (strategy == "header" || strategy == "param"):
-		s.Warn(path+"/strategy", "this strategy cannot identify any client without a key; set key to the name of the header or parameter")
-	}
 }
 
 // addressPitfalls reports a limit by address that counts other clients than it seems to.

@@ -183,7 +183,7 @@ func localLimits(env *module.Env, path, place string, e *config.EndpointConfig, 
 			return bucket.Allow() || refuse(c, http.StatusServiceUnavailable, ratelimit.ErrLimited)
 		}
 	}
-	if c.ClientMaxRate <= 0 || c.Strategy == "" { // the survey warns of a missing strategy
+	if c.ClientMaxRate <= 0 || c.Strategy == "" { // package mistakes warns of a missing strategy
 		return steps
 	}
 	identifier := NewIdentifier(env, path, c.Strategy, c.Key, IPv6Prefix(block))

@@ -1,4 +1,4 @@
-package deploycheck
+package mistakes
 
 import (
 	"errors"
@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/binnacle-project/binnacle/gateway/engine/condition"
 	"github.com/binnacle-project/binnacle/internal/schema/blocks"
 	"github.com/binnacle-project/binnacle/internal/schema/effective"
 	"github.com/binnacle-project/binnacle/internal/schema/effective/changes"
@@ -17,25 +16,25 @@ import (
 // This file compiles the conditions of a file as binnacle-gateway does. KrakenD starts with one that does not compile,
 // and goes without it. A syntax error also turns off the others of its block.
 
-func conditionFaults(e *effective.Endpoint, g effective.Gateway) []fault {
-	found := faultsOfBlock(e, e.Blocks[effective.ConditionsBlock], "at ", g)
+func (f *finder) conditions(e *effective.Endpoint) {
+	f.conditionsOf(e, e.Settings, "at ")
 	for _, c := range e.Calls {
-		found = append(found, faultsOfBlock(e, c.Blocks[effective.ConditionsBlock], "at a backend of ", g)...)
+		f.conditionsOf(e, c.Settings, "at a backend of ")
 	}
-	return found
 }
 
-// faultsOfBlock shows no part of an expression, because a template can have put a secret there.
-func faultsOfBlock(e *effective.Endpoint, block any, place string, g effective.Gateway) (found []fault) {
+// conditionsOf shows no part of an expression, because a template can have put a secret there.
+func (f *finder) conditionsOf(e *effective.Endpoint, owner effective.Settings, place string) {
 	const failsOpen = ", so requests that it should refuse get in"
 
 	add := func(what any, subject, problem, consequence string) {
-		if g == effective.Binnacle {
+		if f.File.Gateway == effective.Binnacle {
 			consequence = doesNotStart
 		}
 		p := changes.Phrase{Before: "has " + subject + " " + place, After: " that " + problem + consequence}
-		found = append(found, fault{e, fmt.Sprint(effective.ConditionsBlock, what), p})
+		f.broken(e, owner.PointerTo(effective.ConditionsBlock), fmt.Sprint(effective.ConditionsBlock, what), p)
 	}
+	block := owner.Blocks[effective.ConditionsBlock]
 	list, isList := block.([]any)
 	if !isList && !krakendfile.MeansOff(block) && !effective.HasReference(block) {
 		add(nil, "a "+effective.ConditionsBlock, "is no list", failsOpen)
@@ -50,7 +49,7 @@ func faultsOfBlock(e *effective.Endpoint, block any, place string, g effective.G
 			add(item, subject, "has no text in check_expr", failsOpen)
 			continue
 		}
-		err := new(condition.Set).Add(expression)
+		err := f.Compile(expression)
 		if _, isNoBoolean := errors.AsType[krakendfile.Known](err); isNoBoolean {
 			add(expression, subject, "is no boolean", ", so no request can meet it")
 		} else if err != nil {
@@ -58,7 +57,6 @@ func faultsOfBlock(e *effective.Endpoint, block any, place string, g effective.G
 			add(expression, subject, "does not compile ("+position+")", failsOpen)
 		}
 	}
-	return found
 }
 
 // expressionOf returns the check_expr of an item. isMeant is false for an item that is not meant to check anything.

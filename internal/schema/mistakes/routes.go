@@ -1,4 +1,4 @@
-package deploycheck
+package mistakes
 
 import (
 	"net/http"
@@ -21,21 +21,27 @@ type ginRoute struct {
 	endpoint *effective.Endpoint
 }
 
-// methodFaults returns the fault of an endpoint that the router does not get.
-func methodFaults(e *effective.Endpoint, g effective.Gateway) []fault {
-	// Many files that work have such endpoints beside security/cors or auto_options, and all gateways start with them.
-	isTolerated := e.Method() == http.MethodOptions || e.Method() == http.MethodHead
-	// How Enterprise routes is not public.
-	isUncertain := g == effective.Enterprise || effective.HasReference(e.Keys["method"])
-	if isTolerated || isUncertain {
-		return nil
-	}
+// methods finds the endpoints that the router does not get.
+func (f *finder) methods() {
+	const remedy = "; write one endpoint for each of GET, POST, PUT, PATCH and DELETE that clients use"
+
 	consequence := ", so no request reaches it"
-	if g == effective.Binnacle {
+	if f.File.Gateway == effective.Binnacle {
 		consequence = doesNotStart
 	}
-	const remedy = "; write one endpoint for each of GET, POST, PUT, PATCH and DELETE that clients use"
-	return []fault{{e, "method", changes.Phrase{Before: "has an unknown method at ", After: consequence + remedy}}}
+	for _, e := range f.File.Endpoints {
+		// Many files that work have such endpoints beside security/cors or auto_options, and all gateways start with them.
+		isTolerated := e.Method() == http.MethodOptions || e.Method() == http.MethodHead
+		// How Enterprise routes is not public.
+		isUncertain := f.File.Gateway == effective.Enterprise || effective.HasReference(e.Keys["method"])
+		switch {
+		case e.IsRegistered(), isUncertain:
+		case isTolerated:
+			f.say(Suspect, e, e.Pointer+"/method", "an endpoint with the method %s is not served, as in KrakenD; security/cors and auto_options answer OPTIONS", e.Method())
+		default:
+			f.broken(e, e.Pointer+"/method", "method", changes.Phrase{Before: "has an unknown method at ", After: consequence + remedy})
+		}
+	}
 }
 
 // routesOf returns the routes in the order in which a gateway registers them.
@@ -83,35 +89,34 @@ func (r *router) takes(one ginRoute) (ok bool) {
 	return true
 }
 
-// routeFaults returns the endpoints at which the gateway stops its start.
-func routeFaults(f *effective.File) (found []fault) {
+// routes finds the endpoints at which the gateway stops its start.
+func (f *finder) routes() {
 	// Each refusal costs a new router, and one fails the file.
 	const maxRefused = 100
 
 	isRefused := map[*effective.Endpoint]bool{}
-	for _, e := range f.Endpoints {
-		if feature := enterpriseRouting(e); feature != "" && f.Gateway == effective.Community && e.IsRegistered() {
+	for _, e := range f.File.Endpoints {
+		if feature := EnterpriseRouting(e); feature != "" && f.File.Gateway == effective.Community && e.IsRegistered() {
 			isRefused[e] = true
 			p := changes.Phrase{Before: "has " + feature + " at ", After: ", with which the Community Edition does not start; if Enterprise runs the file, give --gateway enterprise"}
-			found = append(found, fault{e, feature, p})
+			f.broken(e, e.Pointer, feature, p)
 		}
 	}
 	var taken []ginRoute
 	r := routerWith()
-	for _, one := range routesOf(f) {
+	for _, one := range routesOf(f.File) {
 		switch {
-		case isRefused[one.endpoint], len(found) >= maxRefused:
+		case isRefused[one.endpoint], len(isRefused) >= maxRefused:
 		case r.takes(one):
 			taken = append(taken, one)
 		default:
 			if one.endpoint != nil {
 				isRefused[one.endpoint] = true
-				found = append(found, fault{one.endpoint, "route", describeRefusal(one, taken)})
+				f.broken(one.endpoint, one.endpoint.Pointer, "route", describeRefusal(one, taken))
 			}
 			r = routerWith(taken...)
 		}
 	}
-	return found
 }
 
 func describeRefusal(refused ginRoute, taken []ginRoute) changes.Phrase {
@@ -135,8 +140,8 @@ func describeRefusal(refused ginRoute, taken []ginRoute) changes.Phrase {
 
 const sameNames = "; parameters in the same place need the same name"
 
-// enterpriseRouting names the way of routing by which an endpoint needs KrakenD Enterprise, or returns "".
-func enterpriseRouting(e *effective.Endpoint) string {
+// EnterpriseRouting names the way of routing by which an endpoint needs KrakenD Enterprise, or returns "".
+func EnterpriseRouting(e *effective.Endpoint) string {
 	isDynamic := func(c *effective.Call) bool {
 		return strings.Contains(c.Config.URLPattern, "-input_headers.") || strings.Contains(c.Config.URLPattern, "-input_query_strings.")
 	}

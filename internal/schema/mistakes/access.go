@@ -1,0 +1,93 @@
+package mistakes
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/binnacle-project/binnacle/internal/schema/effective"
+	"github.com/binnacle-project/binnacle/internal/schema/effective/changes"
+	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
+)
+
+// This file finds the validators and the limits that refuse every request, or that check less than they seem to.
+
+func (f *finder) tokens(e *effective.Endpoint) {
+	refusesAll := func(block, why string) {
+		f.broken(e, e.PointerTo(block), block, changes.Phrase{Before: "makes " + block + " refuse every request to ", After: ", because " + why})
+	}
+	switch v := e.Validator; {
+	case v == nil || v.Fault == "":
+	case v.StopsStart:
+		p := changes.Phrase{Before: "has an " + effective.ValidatorBlock + " at ", After: " with which the gateway does not start, because " + v.Fault}
+		f.broken(e, e.PointerTo(effective.ValidatorBlock), v.Fault, p)
+	default:
+		refusesAll(effective.ValidatorBlock, v.Fault)
+	}
+	if why := e.SignerFault(); why != "" {
+		refusesAll(effective.SignerBlock, why)
+	}
+}
+
+// claims finds the roles and the scopes that the validator does not look for where they are.
+func (f *finder) claims(e *effective.Endpoint) {
+	if e.Validator == nil || e.Validator.Fault != "" {
+		return
+	}
+	pointer, settings := e.PointerTo(effective.ValidatorBlock), settingsOf(e.Settings, effective.ValidatorBlock)
+	if e.Validator.Scopes().Obstacle != "" {
+		f.say(Suspect, e, pointer+"/scopes", "scopes are not checked without scopes_key, as in KrakenD; set it to the claim that holds them")
+	}
+	is := e.Validator.Roles()
+	if len(is.Values) == 0 || effective.HasReference([]any{settings["roles_key"], settings["roles_key_is_nested"]}) {
+		return
+	}
+	// The tokens that pass today show where the roles are.
+	var was effective.Demand
+	if earlier := f.earlier[e.Identity]; earlier != nil && earlier.Validator != nil && !earlier.RefusesAll() {
+		was = earlier.Validator.Roles()
+	}
+	const lockout = "the roles can no longer be found, so each token that passes today gets 403: "
+	isKnown := len(was.Values) > 0
+	lostKey := krakendfile.MeansOff(settings["roles_key"]) && settings["roles_key_is_nested"] == true
+	switch {
+	case isKnown && was.Claim == is.Claim && was.IsNested && !is.IsNested:
+		f.say(Broken, e, pointer, lockout+"roles_key leads to a nested claim only with roles_key_is_nested")
+	case isKnown && was.Claim == is.Claim && !was.IsNested && is.IsNested:
+		f.say(Suspect, e, pointer, "roles_key_is_nested makes roles_key a path, so tokens whose claim has the dot in its name get 403")
+	case isKnown && was.IsNested && lostKey:
+		f.say(Broken, e, pointer, lockout+"roles_key_is_nested is left, but roles_key is gone")
+	case !is.IsNested && strings.Contains(is.Claim, ".") && !strings.ContainsAny(is.Claim, ":/"):
+		f.say(Advice, e, pointer+"/roles_key", "unless the claim's own name has the dot, each token gets 403; set roles_key_is_nested")
+	}
+}
+
+func (f *finder) serviceLimits() { f.limitsOf(nil, f.File.Settings) }
+
+func (f *finder) limits(e *effective.Endpoint) { f.limitsOf(e, e.Settings) }
+
+func (f *finder) limitsOf(e *effective.Endpoint, owner effective.Settings) {
+	for _, name := range slices.Sorted(maps.Keys(owner.Blocks)) {
+		if !strings.HasPrefix(name, "qos/ratelimit/") || name == effective.BackendLimitBlock {
+			continue
+		}
+		pointer, settings := owner.PointerTo(name), settingsOf(owner, name)
+		// binnacle-gateway refuses these on Redis, or has other rules there.
+		onRedis := strings.HasSuffix(name, "/redis")
+		text, _ := settings["every"].(string)
+		if every, _ := time.ParseDuration(text); every > 0 && every < time.Second && !onRedis {
+			f.say(Suspect, e, pointer+"/every", "a period below a second counts as a second, as in KrakenD; raise the rate instead")
+		}
+		const refusesAll = "%s refuses every request with 429, because "
+		switch l := effective.ClientLimitOf(settings); {
+		case l.PerSecond <= 0, effective.HasReference([]string{l.Strategy, l.Key}):
+		case l.Strategy == "" && !onRedis:
+			f.say(Suspect, e, pointer+"/client_max_rate", "client_max_rate has no effect without a strategy, as in KrakenD; set strategy to ip, header or param")
+		case l.Key == "" && (l.Strategy == "header" || l.Strategy == "param"):
+			f.say(Broken, e, pointer+"/strategy", refusesAll+"its strategy cannot identify any client without a key; set key to the name of the header or parameter", name)
+		case l.Strategy == "param" && e != nil && !e.HasParameter(l.Key):
+			f.say(Broken, e, pointer+"/key", refusesAll+"its key names no parameter of the endpoint's path", name)
+		}
+	}
+}
