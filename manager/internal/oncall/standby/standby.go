@@ -67,7 +67,7 @@ type Options struct {
 	Reporting func() []senders.Reporting
 	// IsUnreported reports whether the silence of a group is an open incident.
 	IsUnreported func(binnacle.Group) bool
-	Services   func() services.Directory
+	Services     func() services.Directory
 	// Record adds a sentence by an actor to the event log.
 	Record func(ctx context.Context, actor, message string)
 	Log    *slog.Logger
