@@ -333,8 +333,13 @@ func (c comparison) browserHarms(oldFile object) (found []string) {
 }
 
 func (c comparison) limitHarms() (found []string) {
-	if c.is.other["refuses a new client"] == "true" {
-		return nil // The limit refuses everybody, so no burst gets through.
+	const refusesAll = "refuses a new client"
+
+	switch {
+	case c.is.other[refusesAll] == "true" && c.was.other[refusesAll] != "true":
+		return []string{"has a limit that refuses everybody"}
+	case c.is.other[refusesAll] == "true":
+		return nil
 	}
 	for _, limit := range missing(c.was.limits, c.is.limits) {
 		found = append(found, "loses the limit "+limit)

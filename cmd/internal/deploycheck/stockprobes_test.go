@@ -66,7 +66,7 @@ var callers = func() []caller {
 		all = append(all, caller{name: fmt.Sprint(what, held), claims: claims, holds: held})
 	}
 	for _, held := range [][]string{{}, {"admin"}, {"staff"}, {"guest"}} {
-		add("roles", held, object{"roles": held, "groups": held, "realm": object{"roles": held}, "realm.roles": held})
+		add("roles", held, object{"roles": held, "groups": held, "realm": object{"roles": held}})
 	}
 	for _, held := range [][]string{{}, {"shop"}, {"billing"}} {
 		add("audience", held, object{"aud": held})
@@ -86,7 +86,7 @@ func (i issuer) token(c caller) string {
 	roles := []string{"admin", "staff", "guest"}
 	claims := object{
 		"iss": i.name, "exp": 4e9, "aud": []string{"shop", "billing"}, "sub": "claimed-user", "email": "claimed-email", "org": "claimed-org",
-		"roles": roles, "groups": roles, "realm": object{"roles": roles}, "realm.roles": roles,
+		"roles": roles, "groups": roles, "realm": object{"roles": roles},
 		"scope": "read write erase", "scp": "read write erase",
 	}
 	maps.Copy(claims, c.claims)
@@ -342,7 +342,7 @@ func (p *prober) tryBursts(b *behavior) {
 	})
 	b.limits["of all clients"] = isCutShort(func(n int) bool {
 		id := p.newID("id")
-		r := p.request(manyClients, id, "X-Tenant", id, "X-Forwarded-For", fmt.Sprint("203.0.113.", n+1))
+		r := p.request(manyClients, id, "X-Tenant", id, "Id", id, "X-Forwarded-For", fmt.Sprint("203.0.113.", n+1))
 		status := p.send(clientAt(n+2), r, "").status
 		b.other["refuses a new client"] = fmt.Sprint(status == http.StatusTooManyRequests)
 		return status == http.StatusServiceUnavailable

@@ -22,7 +22,7 @@ import (
 
 // This file draws edits from the schema of configurations, and not from a list of the mistakes that somebody knows.
 
-var schemaEdits = flag.Int("schema-edits", 0, "number of edits of TestEditsFromTheSchema (default 40, and 200 in a bulk run); there are about 2,000")
+var schemaEdits = flag.Int("schema-edits", 0, "number of edits of TestEditsFromTheSchema (default 40, and 200 in a bulk run); there are about 1,300")
 
 // stockBlocks are those whose libraries the stock gateway has.
 var stockBlocks = []string{
@@ -148,7 +148,8 @@ func editsFromSchema(file object) (all []keyEdit) {
 			isExtra := len(at) > 0 && at[len(at)-1] == "extra_config"
 			for _, key := range slices.Sorted(maps.Keys(properties)) {
 				isRead := !strings.HasPrefix(key, "@") && (!isExtra || slices.Contains(stockBlocks, key))
-				if inner, _ := properties[key].(object); isRead && (len(at) > 0 || !slices.Contains(untried, key)) {
+				if isRead && (len(at) > 0 || !slices.Contains(untried, key)) {
+					inner, _ := properties[key].(object)
 					all = append(all, editsOfKey(file, at, outer, key, inner)...)
 					walk(at.with(key), at, inner)
 				}

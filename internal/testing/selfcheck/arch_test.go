@@ -34,7 +34,7 @@ var layers = [][]string{
 		"internal/telemetry/metrics", "internal/telemetry/traces", "internal/telemetry/activity", "internal/telemetry/remote",
 	},
 	{
-		"internal/logs/events", "internal/logs/eventsink", "internal/schema/effective", "internal/storage/backupfile",
+		"internal/logs/events", "internal/logs/eventsink", "internal/schema/effective", "internal/schema/mistakes", "internal/storage/backupfile",
 		"internal/telemetry/internal/traffic", "internal/wait/deploywait",
 	},
 	{
