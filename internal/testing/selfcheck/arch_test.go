@@ -30,11 +30,11 @@ var layers = [][]string{
 	{"internal/testing/fleet"},
 	{"manager", "gateway", "cmd/internal/demo"},
 	{
-		"otlp", "membership", "licensing", "rollout", "grafana", "web", "internal/alerting", "internal/logs/audit",
+		"otlp", "membership", "licensing", "rollout", "grafana", "web", "internal/alerting", "internal/logs/audit", "internal/schema/mistakes",
 		"internal/telemetry/metrics", "internal/telemetry/traces", "internal/telemetry/activity", "internal/telemetry/remote",
 	},
 	{
-		"internal/logs/events", "internal/logs/eventsink", "internal/schema/effective", "internal/schema/mistakes", "internal/storage/backupfile",
+		"internal/logs/events", "internal/logs/eventsink", "internal/schema/effective", "internal/storage/backupfile",
 		"internal/telemetry/internal/traffic", "internal/wait/deploywait",
 	},
 	{
