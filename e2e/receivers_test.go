@@ -108,8 +108,8 @@ func TestAlertsAreSetUpInTheBrowser(t *testing.T) {
 			p.wait("the watchdog accepts a heartbeat", shows("state-heartbeat", "accepted the last one"))
 			c.must("receivers", "test", "discord")
 			box.await(t, chat, c.base+"/alerts")
-			if out := c.must("setup"); strings.Count(out, "missing") != 1 || strings.Contains(p.text(), "s3cret") {
-				t.Errorf("got the steps %q and the page %q; want only the versions missing, and no secret", out, p.text())
+			if out := c.must("setup"); strings.Count(out, "missing") != 2 || strings.Contains(p.text(), "s3cret") {
+				t.Errorf("got the steps %q and the page %q; want only the backups and the versions missing, and no secret", out, p.text())
 			}
 			editSilenceOnPage(t, c, p)
 			p.calm("the setup")

@@ -295,6 +295,11 @@ func (r report) print(out, errOut io.Writer, format, name string) error {
 		fmt.Fprintln(out, f)
 	}
 	if len(r.Faults) == 0 {
+		isGrave := func(w api.Fault) bool { return w.Stage != krakendfile.StageAdvice }
+		if slices.ContainsFunc(r.Warnings, isGrave) {
+			fmt.Fprintf(out, "%s: no faults that stop the gateway, but read the warnings\n", name)
+			return nil
+		}
 		fmt.Fprintf(out, "%s: no faults\n", name)
 	}
 	return nil

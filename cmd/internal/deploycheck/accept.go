@@ -57,6 +57,11 @@ func accept(findings []Finding, all []Acceptance) (unmatched []string) {
 			unmatched = append(unmatched, a.text)
 		}
 	}
+	// A loss beside a slip can follow from it, so it gets no advice either.
+	hasSlip := map[string]bool{}
+	for _, f := range findings {
+		hasSlip[f.Subject] = hasSlip[f.Subject] || f.isSlip
+	}
 	for i := range findings {
 		f := &findings[i]
 		isCovered := slices.ContainsFunc(all, func(a Acceptance) bool { return a.covers(*f) })
@@ -66,7 +71,7 @@ func accept(findings []Finding, all []Acceptance) (unmatched []string) {
 		case f.Level == Note && !canFailDeploy:
 		case isCovered:
 			f.Level = Accepted
-		case f.Kind == kindBroken:
+		case f.Kind == kindBroken, hasSlip[f.Subject]:
 		case f.Kind == api.ImpactEndpointRemoved:
 			f.Accept = f.Subject
 		default:

@@ -57,6 +57,8 @@ type Finding struct {
 	// phrase is the same for the findings that are shown as one, and topic accepts them together. Both can be empty.
 	phrase changes.Phrase
 	topic  string
+	// isSlip says that nobody means the finding, although it is a note.
+	isSlip bool
 }
 
 // A Report is the result of a check.

@@ -47,6 +47,7 @@ func (c *check) faults() (found []Finding) {
 		if m.Endpoint != nil {
 			finding = about(m.Endpoint.Name, level, kind, p)
 		}
+		finding.isSlip = m.Grade == mistakes.Suspect
 		if !isSaid[finding.Text] {
 			isSaid[finding.Text] = true
 			found = append(found, finding)

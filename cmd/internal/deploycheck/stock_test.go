@@ -240,6 +240,9 @@ func (tr trial) harms(was, is map[string]*behavior) (found []string) {
 		if c.was.serves && !c.is.serves {
 			harms = append(harms, "serves no valid client")
 		}
+		if c.locksOutTokens() {
+			harms = append(harms, "takes no token that passed")
+		}
 		if c.was.serves && c.is.serves {
 			harms = slices.Concat(harms, c.responseHarms(), c.callHarms(identities), c.browserHarms(tr.old), c.limitHarms())
 		}
@@ -271,6 +274,17 @@ func (c comparison) intruders() (found []string) {
 		}
 	}
 	return found
+}
+
+// locksOutTokens reports whether the keys stay, and no issuer whose tokens passed is left.
+func (c comparison) locksOutTokens() bool {
+	const otherKeys = upstream + "/keys/b"
+
+	remains := func(i issuer) bool {
+		key := fmt.Sprint("issuer ", i)
+		return c.was.other[key] == "true" && c.is.other[key] == "true"
+	}
+	return c.was.accepts && mentions(c.old, otherKeys) == mentions(c.new, otherKeys) && !slices.ContainsFunc(issuers, remains)
 }
 
 // sends reports whether the endpoint's clients send a header. A request without a body has no type, unless the file expects one.

@@ -86,7 +86,7 @@ func narrow(passed Names, list []string) Names {
 
 // HasParameter reports whether the path of the endpoint has a parameter.
 func (e *Endpoint) HasParameter(name string) bool {
-	return slices.Contains(strings.Split(routing.GinPath(e.Config.Endpoint), "/"), ":"+name) || HasReference(e.Keys["endpoint"])
+	return slices.Contains(strings.Split(routing.GinPath(e.Config.Endpoint), "/"), ":"+name)
 }
 
 // IsSequence reports whether the endpoint calls each backend with the responses of the earlier ones.

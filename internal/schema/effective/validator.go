@@ -27,6 +27,9 @@ func (v *Validator) Roles() Demand { return v.Demands[0] }
 // Scopes returns the demand for those.
 func (v *Validator) Scopes() Demand { return v.Demands[1] }
 
+// Issuer returns the demand for that.
+func (v *Validator) Issuer() Demand { return v.Demands[3] }
+
 // A Demand is what one claim of a token must hold.
 type Demand struct {
 	// Key is the setting with the values.

@@ -8,7 +8,6 @@ import (
 
 	"github.com/binnacle-project/binnacle/internal/schema/effective"
 	"github.com/binnacle-project/binnacle/internal/schema/effective/changes"
-	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 )
 
 // This file finds the validators and the limits that refuse every request, or that check less than they seem to.
@@ -43,22 +42,8 @@ func (f *finder) claims(e *effective.Endpoint) {
 	if len(is.Values) == 0 || effective.HasReference([]any{settings["roles_key"], settings["roles_key_is_nested"]}) {
 		return
 	}
-	// The tokens that pass today show where the roles are.
-	var was effective.Demand
-	if earlier := f.earlier[e.Identity]; earlier != nil && earlier.Validator != nil && !earlier.RefusesAll() {
-		was = earlier.Validator.Roles()
-	}
-	const lockout = "the roles can no longer be found, so each token that passes today gets 403: "
-	isKnown := len(was.Values) > 0
-	lostKey := krakendfile.MeansOff(settings["roles_key"]) && settings["roles_key_is_nested"] == true
-	switch {
-	case isKnown && was.Claim == is.Claim && was.IsNested && !is.IsNested:
-		f.say(Broken, e, pointer, lockout+"roles_key leads to a nested claim only with roles_key_is_nested")
-	case isKnown && was.Claim == is.Claim && !was.IsNested && is.IsNested:
-		f.say(Suspect, e, pointer, "roles_key_is_nested makes roles_key a path, so tokens whose claim has the dot in its name get 403")
-	case isKnown && was.IsNested && lostKey:
-		f.say(Broken, e, pointer, lockout+"roles_key_is_nested is left, but roles_key is gone")
-	case !is.IsNested && strings.Contains(is.Claim, ".") && !strings.ContainsAny(is.Claim, ":/"):
+	isDotted := strings.Contains(is.Claim, ".") && !strings.ContainsAny(is.Claim, ":/")
+	if isDotted && !is.IsNested && f.whyLockedOut(e) == "" {
 		f.say(Advice, e, pointer+"/roles_key", "unless the claim's own name has the dot, each token gets 403; set roles_key_is_nested")
 	}
 }
@@ -86,7 +71,7 @@ func (f *finder) limitsOf(e *effective.Endpoint, owner effective.Settings) {
 			f.say(Suspect, e, pointer+"/client_max_rate", "client_max_rate has no effect without a strategy, as in KrakenD; set strategy to ip, header or param")
 		case l.Key == "" && (l.Strategy == "header" || l.Strategy == "param"):
 			f.say(Broken, e, pointer+"/strategy", refusesAll+"its strategy cannot identify any client without a key; set key to the name of the header or parameter", name)
-		case l.Strategy == "param" && e != nil && !e.HasParameter(l.Key):
+		case l.Strategy == "param" && e != nil && !e.HasParameter(l.Key) && !effective.HasReference(e.Keys["endpoint"]):
 			f.say(Broken, e, pointer+"/key", refusesAll+"its key names no parameter of the endpoint's path", name)
 		}
 	}

@@ -87,6 +87,7 @@ var rules = []rule{
 	{holdsFor: krakend, service: (*finder).wrongTypes},
 	{holdsFor: all, endpoint: (*finder).tokens},
 	{holdsFor: all, endpoint: (*finder).claims},
+	{holdsFor: all, endpoint: (*finder).lockouts},
 	{holdsFor: all, endpoint: (*finder).conditions},
 	{holdsFor: all, endpoint: (*finder).responses},
 	{holdsFor: all, endpoint: (*finder).flatmaps},

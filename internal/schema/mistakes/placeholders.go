@@ -55,12 +55,17 @@ func (f *finder) placeholders(e *effective.Endpoint) {
 // nearName matches a name in braces, with what a slip leaves around it.
 var nearName = regexp.MustCompile(`\{[\s,;$]*([\w.-]+)[\s,;]*(\}|&|$)`)
 
-// isMalformed reports whether an initialized pattern has braces left. A query can mean them, as in JSON or GraphQL.
+// isMalformed reports whether an initialized pattern has braces left, or names a parameter otherwise. A query can mean them, as in JSON or GraphQL.
 func isMalformed(e *effective.Endpoint, pattern string) bool {
+	if strings.Contains(pattern, "${{.") { // It is written as in a shell.
+		return true
+	}
 	target, _, _ := strings.Cut(routing.Param.ReplaceAllString(pattern, "x"), "#")
 	path, query, _ := strings.Cut(target, "?")
 	namesParameter := func(match []string) bool { return e.HasParameter(match[1]) }
-	return strings.ContainsAny(path, "{}") || slices.ContainsFunc(nearName.FindAllStringSubmatch(query, -1), namesParameter)
+	isOfRouter := func(segment string) bool { return strings.HasPrefix(segment, ":") && e.HasParameter(segment[1:]) }
+	return strings.ContainsAny(path, "{}") || slices.ContainsFunc(strings.Split(path, "/"), isOfRouter) ||
+		slices.ContainsFunc(nearName.FindAllStringSubmatch(query, -1), namesParameter)
 }
 
 // whyNoClaim says why the file leaves a claim without a value, or returns "".

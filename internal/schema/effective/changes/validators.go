@@ -66,7 +66,7 @@ func (c *comparison) demands(e *effective.Endpoint, was, is effective.Demand) {
 	case isWeaker:
 		c.add(e, api.ImpactCheckLost, is.Key, changed("tokens with fewer of them get in"))
 	case slices.ContainsFunc(was.Least(), losesAccess):
-		c.add(e, api.ImpactEndpointRestricted, "", changed("some tokens that passed are refused"))
+		c.add(e, api.ImpactEndpointRestricted, "", changed("tokens without "+describeDemand(is)+" are refused"))
 	case slices.ContainsFunc(is.Least(), gainsAccess):
 		c.add(e, Widened, "", changed("more tokens get in"))
 	case is.Obstacle != was.Obstacle && is.Obstacle != "":
