@@ -10,6 +10,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/internal/testing/fleet"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/verdicts"
@@ -107,7 +108,8 @@ func (c *comparison) availability() {
 	}
 }
 
-// silenceOf returns for how many nanoseconds the manager has got no export of a group during the run.
+// silenceOf returns for how many nanoseconds the manager has run, and got no export of a group. An export that makes up
+// for its absence can make up for the time around that too.
 func (c *comparison) silenceOf(group binnacle.Group) (silence bounds) {
 	const ignored = 30 * time.Second
 
@@ -124,6 +126,11 @@ func (c *comparison) silenceOf(group binnacle.Group) (silence bounds) {
 	slices.SortFunc(exports, time.Time.Compare)
 	for i := 1; i < len(exports); i++ {
 		uncovered := exports[i].Sub(exports[i-1]) - interval
+		away := timerange.Earlier(exports[i], c.begin.Add(c.downAt+c.downtime)).Sub(timerange.Later(exports[i-1], c.begin.Add(c.downAt)))
+		if away > 0 {
+			silence.most += float64(max(exports[i].Sub(exports[i-1])-away, 0) + step)
+			continue
+		}
 		if uncovered > ignored+step {
 			silence.least += float64(uncovered - step)
 		}

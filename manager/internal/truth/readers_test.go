@@ -177,8 +177,16 @@ func (c *comparison) compareGaps(q question, p period, list api.TrafficList) {
 	isPast := func(g api.UsageGap) bool {
 		return g.Cause == api.GapUndated && c.stockRoute.past != noPast && !g.Until.After(c.begin)
 	}
+	// The store learns of both ends with the exports that follow.
+	isFullDisk := func(g api.UsageGap) bool {
+		since, until := c.begin.Add(c.fullAt-2*step), c.begin.Add(c.fullAt+c.fullFor+3*step)
+		return g.Cause == api.GapUnstored && c.fullFor > 0 && !g.Since.Before(since) && !g.Until.After(until)
+	}
+	if c.fullFor > 0 && p == c.whole && !slices.ContainsFunc(list.Gaps, isFullDisk) {
+		c.differs("by=%s in %v: got the gaps %v; want one for the full disk", q.by, p, list.Gaps)
+	}
 	hasPast := slices.ContainsFunc(list.Gaps, isPast)
-	hasOther := slices.ContainsFunc(list.Gaps, func(g api.UsageGap) bool { return !isEstimate(g) && !isPast(g) })
+	hasOther := slices.ContainsFunc(list.Gaps, func(g api.UsageGap) bool { return !isEstimate(g) && !isPast(g) && !isFullDisk(g) })
 	if hasOther || list.IncompleteSince.IsZero() == hasPast {
 		c.differs("by=%s in %v: got incomplete since %v, and the gaps %v; want whole counts", q.by, p, list.IncompleteSince, list.Gaps)
 	}

@@ -19,6 +19,8 @@ type scenario struct {
 	windows []time.Duration
 	// downtime is how long the manager is away, and refusal how long it refuses the stock gateway.
 	downtime, refusal time.Duration
+	// downAt is when the manager leaves. Its disk is full from fullAt on, for fullFor.
+	downAt, fullAt, fullFor time.Duration
 	// maxStockSeries limits the series of all stock gateways, unless it is 0.
 	maxStockSeries int
 	// discardsSamples says that only a remote engine would have the series.

@@ -61,7 +61,7 @@ type managerRestart struct{ at, lasting time.Duration }
 func (t managerRestart) addTo(s *scenario) {
 	s.outages++
 	s.holdsCounts = true
-	s.downtime = t.lasting
+	s.downAt, s.downtime = t.at, t.lasting
 	s.at(t.at, (*world).stopManager)
 	s.at(t.at+t.lasting, (*world).startManager)
 }
@@ -184,6 +184,7 @@ func (t fullDisk) addTo(s *scenario) {
 	s.outages++
 	s.hasSpans = true
 	s.holdsCounts = true
+	s.fullAt, s.fullFor = t.at, t.lasting
 	s.at(t.at-30*sec, func(w *world) { w.manager.freeBytes.Store(lowDisk) })
 	s.at(t.at, func(w *world) { w.manager.freeBytes.Store(0) })
 	s.at(outageUntil-sec/2, (*world).expectOutageIsSeen)

@@ -136,7 +136,7 @@ var scenes = []scene{
 	{name: "rejecting", want: "v2 fail, POST /checkout rejecting", play: rolling(build{"v2", rejects}), isPrompt: true},
 	{name: "slow", want: "v2 fail, POST /checkout slow", play: atOnce(build{"v2", delays}), isPrompt: true},
 	{name: "hanging at once", want: timesOut, play: atOnce(build{"v2", hangs(6 * time.Minute)})},
-	{name: "hanging rolling", want: "v2 " + failing, play: rolling(build{"v2", hangs(2 * time.Minute)})},
+	{name: "hanging rolling", want: timesOut, play: rolling(build{"v2", hangs(2 * time.Minute)})},
 	{name: "hanging for longer than a job waits", want: "v2 inconclusive", play: atOnce(build{"v2", hangs(time.Hour)})},
 	{name: "long poll", want: "v2 pass", prepare: func(w *world) { w.outside = longPolls }, play: atOnce(v2), isPrompt: true},
 	{name: "slow roll", want: "restart " + failing, play: func(w *world) { w.roll(build{"v1", breaks}, 50) }},
