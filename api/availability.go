@@ -173,6 +173,8 @@ type AvailabilityList struct {
 	// Lost has the parts of the range whose counts a restore or damage has lost. A service that reported only then
 	// has no item.
 	Lost []UsageGap `json:"lost,omitempty"`
+	// Notices name the services, environments and groups of the query that are unknown, or that cannot be told from others.
+	Notices []QueryNotice `json:"notices,omitempty"`
 }
 
 // AvailabilityList calls GET /v1/availability.

@@ -299,6 +299,8 @@ export interface AvailabilityList {
   items: Availability[] | null;
   /** `lost` has the parts of the range whose counts a restore or damage has lost. A service that reported only then has no item. */
   lost?: UsageGap[];
+  /** `notices` name the services, environments and groups of the query that are unknown, or that cannot be told from others. */
+  notices?: QueryNotice[];
 }
 
 /** Backend is a service that nodes call. */

@@ -48,7 +48,7 @@ func TestDamage(t *testing.T) {
 		},
 	}
 	err = fs.WalkDir(os.DirFS(whole), ".", func(file string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() || d.Name() == "lock" || strings.HasSuffix(file, ".tmp") {
+		if err != nil || d.IsDir() || d.Name() == "lock" || d.Name() == startRoomFile || strings.HasSuffix(file, ".tmp") { // They have no content.
 			return err
 		}
 		for name, do := range damages {

@@ -120,7 +120,7 @@ func (a API) listAvailability(r *http.Request) (none api.AvailabilityList, _ err
 	}
 	return feature.Search(r, func(ctx context.Context) (api.AvailabilityList, error) {
 		items, err := a.Objectives.availabilityByDay(ctx, chosen, since, until, zone)
-		return api.AvailabilityList{Items: items, Lost: a.Objectives.Lost(since, until)}, err
+		return api.AvailabilityList{Items: items, Lost: a.Objectives.Lost(since, until), Notices: feature.Selected(r).Notices}, err
 	})
 }
 
