@@ -106,9 +106,14 @@ func TestAFullDiskLeavesTheOperatorAbleToAct(t *testing.T) {
 	c.awaitTrouble("/disk", true)
 	c.must("silence", "add", "alertname=BinnacleNeedsAttention", "--for", "1h", "--reason", "the disk is known")
 	c.must("receivers", "remove", "leaked")
-	if _, warnings, code := c.cli("backup", filepath.Join(t.TempDir(), "nightly")); code != 0 || !strings.Contains(warnings, "too full") {
-		t.Errorf("a backup: got exit code %d and %q; want 0, and why it lacks the traffic", code, warnings)
-	}
+	// The store of counts checks the disk on its own. Until it has stopped, a backup still gets the traffic.
+	testkit.WaitFor(t, "a backup to say why it lacks the traffic", func() bool {
+		_, warnings, code := c.cli("backup", filepath.Join(t.TempDir(), "nightly"))
+		if code != 0 {
+			t.Fatalf("a backup: got exit code %d and %q; want 0", code, warnings)
+		}
+		return strings.Contains(warnings, "too full")
+	})
 
 	// Another program takes all that the killed manager has freed.
 	c.manager.kill(t)
