@@ -182,13 +182,20 @@ func TestCredentialsStayWithTheEngine(t *testing.T) {
 
 func TestLoginPageIsNoDelivery(t *testing.T) {
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path != "/login" {
+		switch r.URL.Path {
+		case "/redirects/v1/metrics":
 			http.Redirect(w, r, "/login", http.StatusFound)
+		case "/refuses/v1/metrics":
+			_, _ = io.WriteString(w, `{"status":"error","error":"no tenant"}`)
+		default:
+			_, _ = io.WriteString(w, "<!doctype html><title>Sign in</title>")
 		}
 	}))
 	defer srv.Close()
-	if a := (remote{Target{URL: srv.URL}, newClient()}).post(t.Context(), metricsSignal, probe(metricsSignal)); a.verdict != denied {
-		t.Errorf("got %+v; want the request kept", a)
+	for _, path := range []string{"/redirects", "/refuses", "/shows-its-page"} {
+		if a := (remote{Target{URL: srv.URL + path}, newClient()}).post(t.Context(), metricsSignal, probe(metricsSignal)); a.verdict != denied {
+			t.Errorf("%s: got %+v; want the request kept", path, a)
+		}
 	}
 }
 

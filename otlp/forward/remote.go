@@ -19,6 +19,7 @@ import (
 	"go.opentelemetry.io/collector/pdata/pmetric/pmetricotlp"
 	"go.opentelemetry.io/collector/pdata/ptrace/ptraceotlp"
 
+	"github.com/binnacle-project/binnacle/internal/report/reply"
 	"github.com/binnacle-project/binnacle/internal/wait/retry"
 )
 
@@ -117,6 +118,9 @@ func (m remote) post(ctx context.Context, s signal, body []byte) answer {
 	got, readErr := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
 	a := answer{verdict: judge(resp.StatusCode)}
 	if a.verdict == accepted {
+		if r := reply.Read(resp.StatusCode, got); r.IsRefusal || r.IsWebPage {
+			return answer{verdict: denied, err: errors.New(r.Explain(func(words string) string { return fmt.Sprintf("%.200q", words) }))}
+		}
 		a.rejected, a.message = partial(s, got)
 		return a
 	}

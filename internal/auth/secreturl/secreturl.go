@@ -8,16 +8,6 @@ import (
 	"net/url"
 	"strings"
 	"time"
-
-	"github.com/binnacle-project/binnacle"
-	"github.com/binnacle-project/binnacle/internal/auth/redact"
-)
-
-const (
-	// minSecretBytes is the length from which a part of a URL counts as a secret.
-	minSecretBytes = 6
-	// maxExplanationBytes bounds what is shown of a response.
-	maxExplanationBytes = 200
 )
 
 var errNotHTTP = errors.New("the response is not valid HTTP")
@@ -50,7 +40,7 @@ func Do(client *http.Client, req *http.Request) (*http.Response, error) {
 	err = WithoutURL(err)
 	// Package http quotes a malformed response, which may repeat the request.
 	_, quoted, _ := strings.Cut(err.Error(), `"`)
-	if quotesSecret(quoted, req, "") {
+	if hasAny(quoted, secretsOf(req, "")) {
 		return nil, errNotHTTP
 	}
 	return nil, err
@@ -62,25 +52,4 @@ func WithoutURL(err error) error {
 		return e.Err
 	}
 	return err
-}
-
-// Explanation returns what a server says about its refusal, such as channel_is_archived. It returns ""
-// for a web page, and for a text that quotes a part of the URL, a credential or the further secret key.
-func Explanation(body string, req *http.Request, key string) string {
-	if quotesSecret(body, req, key) || strings.ContainsAny(body, "</") {
-		return ""
-	}
-	body = strings.Join(strings.Fields(body), " ")
-	return binnacle.Line(redact.Masker{}.Line(body, maxExplanationBytes))
-}
-
-func quotesSecret(text string, req *http.Request, key string) bool {
-	sent := []string{req.URL.User.String(), req.URL.Path, req.URL.RequestURI(), req.Header.Get("Authorization"), key}
-	isSeparator := func(r rune) bool { return strings.ContainsRune(" /?&=:%", r) }
-	for part := range strings.FieldsFuncSeq(strings.Join(sent, " "), isSeparator) {
-		if len(part) >= minSecretBytes && strings.Contains(text, part) {
-			return true
-		}
-	}
-	return false
 }
