@@ -72,7 +72,10 @@ type AlertReceiver struct {
 	// Hint says what is probably wrong with its URL or its filters.
 	Hint string `json:"hint,omitempty"`
 	// Waiting counts the alerts that are due and not yet delivered.
-	Waiting      int       `json:"waiting"`
+	Waiting int `json:"waiting"`
+	// Unreached counts the critical ones among them that no receiver has taken for two minutes. They stop the heartbeat.
+	Unreached int `json:"unreached,omitempty"`
+	// LastDelivery is when its present address last accepted a message or a test. If Error is empty too, no call was made.
 	LastDelivery time.Time `json:"last_delivery,omitzero"`
 	// Error says why the last attempt failed. It is empty after a success.
 	Error string `json:"error,omitempty"`

@@ -16,7 +16,7 @@ type ReceiverSettings struct {
 	// Name has up to 40 lower-case letters, digits, dots, hyphens and underscores. It defaults to the format, and
 	// cannot be changed.
 	Name string `json:"name,omitempty"`
-	// Format is slack, teams, discord, telegram, ntfy, json, pagerduty or email. If it is empty, it follows from
+	// Format is slack, teams, discord, telegram, googlechat, ntfy, json, pagerduty or email. If it is empty, it follows from
 	// URL, Key or To.
 	Format string `json:"format,omitempty"`
 	// URL is that of a chat or a webhook.

@@ -19,7 +19,7 @@ type SetupStep struct {
 	Title string `json:"title"`
 	// Text says what to do. Code stands between backticks.
 	Text string `json:"text"`
-	// Setting is the flag or key to add, with an example value.
+	// Setting is the flag or key to add, with an example value, or the command to run.
 	Setting string `json:"setting"`
 	// Form is the path on the page at which an admin takes the step without a restart, if there is one.
 	Form string `json:"form,omitempty"`

@@ -5,11 +5,13 @@ package manager
 import (
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"sync"
 	"testing"
@@ -22,7 +24,7 @@ import (
 // inbox takes the JSON webhooks of the manager and those of Alertmanager alike.
 type inbox struct {
 	url string
-	got sync.Map // by "status cluster: summary"
+	got sync.Map // whole requests, by "status cluster: summary"
 }
 
 func newInbox(t *testing.T) *inbox {
@@ -34,9 +36,10 @@ func newInbox(t *testing.T) *inbox {
 				Status string
 			}
 		}
-		if json.NewDecoder(r.Body).Decode(&body) == nil {
+		text, _ := io.ReadAll(r.Body) // A body that is cut is no JSON.
+		if json.Unmarshal(text, &body) == nil {
 			for _, a := range body.Alerts {
-				in.got.Store(a.Status+" "+a.Labels["cluster"]+": "+a.Summary(), true)
+				in.got.Store(a.Status+" "+a.Labels["cluster"]+": "+a.Summary(), text)
 			}
 		}
 	}))
@@ -45,9 +48,30 @@ func newInbox(t *testing.T) *inbox {
 	return in
 }
 
-func (in *inbox) await(t *testing.T, message string) {
+// await returns the request that has a message.
+func (in *inbox) await(t *testing.T, message string) (request map[string]any) {
 	t.Helper()
-	testkit.WaitFor(t, message, func() bool { _, ok := in.got.Load(message); return ok })
+	testkit.WaitFor(t, message, func() bool {
+		text, ok := in.got.Load(message)
+		return ok && json.Unmarshal(text.([]byte), &request) == nil
+	})
+	return request
+}
+
+// wantAlike compares the manager's request with Alertmanager's. Its key and its common summary each have an ending.
+func wantAlike(t *testing.T, own, peer map[string]any) {
+	t.Helper()
+	for _, name := range []string{"version", "status", "groupLabels", "commonLabels", "truncatedAlerts"} {
+		if !reflect.DeepEqual(own[name], peer[name]) {
+			t.Errorf("%s: got %v; want %v", name, own[name], peer[name])
+		}
+	}
+	summaryOf := func(request map[string]any) any { return request["commonAnnotations"].(map[string]any)["summary"] }
+	for _, pair := range [][2]any{{own["groupKey"], peer["groupKey"]}, {summaryOf(own), summaryOf(peer)}} {
+		if !strings.HasPrefix(pair[0].(string), pair[1].(string)) {
+			t.Errorf("got %q; want it to begin with %q", pair[0], pair[1])
+		}
+	}
 }
 
 // startAlertmanager runs the real one at addr, and has it pass each alert on to in.
@@ -82,7 +106,7 @@ func TestAlertsReachPeople(t *testing.T) {
 	})
 	expiry := m.set.NewGauge("binnacle_certificate_expiry_timestamp_seconds", nil)
 	summary := "The certificate of the manager " + m.name + " has expired or expires within two weeks"
-	direct.await(t, "firing prod: "+summary)
+	opening := direct.await(t, "firing prod: "+summary)
 
 	for _, c := range [][2]string{
 		{"/v1/alerts", summary},
@@ -100,15 +124,15 @@ func TestAlertsReachPeople(t *testing.T) {
 	}
 
 	startAlertmanager(t, addr, routed)
-	routed.await(t, "firing prod: "+summary)
+	wantAlike(t, opening, routed.await(t, "firing prod: "+summary))
 	expiry.Set(float64(time.Now().AddDate(1, 0, 0).Unix()))
 	resp, err := http.Post("http://"+m.HTTPAddr()+"/v1/alerts/test", "application/json", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	resp.Body.Close()
+	wantAlike(t, direct.await(t, "resolved prod: "+summary), routed.await(t, "resolved prod: "+summary))
 	for _, in := range []*inbox{direct, routed} {
-		in.await(t, "resolved prod: "+summary)
 		in.await(t, "firing prod: Test alert from Binnacle")
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/logs/eventsink"
 	"github.com/binnacle-project/binnacle/manager/health"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/heartbeat"
@@ -28,6 +29,7 @@ func (m *Manager) openSetup(ctx context.Context) (err error) {
 		Stored:      func() heartbeat.Stored { return m.receivers.Watchdog() },
 		Rules:       m.ruleGroups,
 		Receivers:   m.notifier.Receivers,
+		Calls:       m.notifier.Calls(),
 		IsSilent:    m.standby.IsSilent,
 		Leads:       m.store.Leads,
 		CutOffSince: m.group.CutOffSince,
@@ -40,6 +42,7 @@ func (m *Manager) openSetup(ctx context.Context) (err error) {
 		Flags:         m.alertFlags(),
 		CompleteURL:   m.prefix.Complete,
 		LastHeartbeat: m.heart.Last,
+		Managers:      func() []api.Manager { return m.group.Status(nil).Managers },
 		Silence:       m.standby.Explain,
 		Record:        eventsink.Sink{Events: m.events, Log: m.log}.Record,
 		Log:           m.opts.Log,
@@ -67,7 +70,7 @@ func (m *Manager) alertFlags() receivers.Flags {
 func (m *Manager) setupFacts() setup.Facts {
 	all := m.notifier.Receivers()
 	f := setup.Facts{
-		HasReceiver:     len(all) > 0,
+		Receivers:       all,
 		Unheard:         map[binnacle.Group]string{},
 		Settings:        m.receivers.Settings(),
 		HasManagedNodes: m.seatsHeld() > 0,

@@ -9,7 +9,7 @@ import (
 func addAlertFlags(f *pflag.FlagSet, o *manager.AlertOptions) {
 	f.StringArrayVar(&o.Alertmanagers, "alertmanager-url", o.Alertmanagers, "base `URL` of an Alertmanager to send alerts to; repeat it for each member of its cluster")
 	f.StringVar(&o.AlertmanagerTokenFile, "alertmanager-token-file", o.AlertmanagerTokenFile, "`FILE` with a bearer token for the Alertmanagers")
-	f.StringArrayVar(&o.Webhooks, "alert-webhook", o.Webhooks, "webhook to send alerts to, as `[FORMAT=]URL`; FORMAT is slack, teams, discord, telegram, ntfy or json (the default); repeatable")
+	f.StringArrayVar(&o.Webhooks, "alert-webhook", o.Webhooks, "webhook to send alerts to, as `[FORMAT=]URL`; FORMAT is slack, teams, discord, telegram, googlechat, ntfy or json (the default); repeatable")
 	f.StringArrayVar(&o.WebhookFiles, "alert-webhook-file", o.WebhookFiles, "webhook whose secret URL is in a file, as `[FORMAT=]FILE`; repeatable")
 	f.StringArrayVar(&o.PagerDutyKeyFiles, "alert-pagerduty-key-file", o.PagerDutyKeyFiles, "`FILE` with the integration key of a PagerDuty service to send alerts to; repeatable")
 	f.StringVar(&o.PagerDutyURL, "alert-pagerduty-url", o.PagerDutyURL, "`URL` of PagerDuty's Events API v2")

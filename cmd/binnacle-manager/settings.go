@@ -56,7 +56,7 @@ func originOf(text string) string {
 
 // formatOf returns the "FORMAT=" before the URL of a webhook, or "".
 func formatOf(text string) string {
-	for _, format := range []string{"slack=", "teams=", "discord=", "telegram=", "ntfy=", "json="} {
+	for _, format := range []string{"slack=", "teams=", "discord=", "telegram=", "googlechat=", "ntfy=", "json="} {
 		if strings.HasPrefix(text, format) {
 			return format
 		}

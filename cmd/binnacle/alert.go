@@ -52,13 +52,22 @@ func printAlerts(w io.Writer, alerts api.Alerts) {
 	}
 	fmt.Fprintln(w, "\nRECEIVER\tHOST\tWAITING\tLAST DELIVERY\tPROBLEM\tGETS")
 	for _, r := range alerts.Receivers {
-		last := dash
-		if !r.LastDelivery.IsZero() {
-			last = clock(r.LastDelivery)
-		}
-		printf(w, "%s\t%s\t%d\t%s\t%s\t%s\n", r.Name, r.Host, r.Waiting, last, cmp.Or(r.Error, dash), filtersOfReceiver(r))
+		printf(w, "%s\t%s\t%d\t%s\t%s\t%s\n", r.Name, r.Host, r.Waiting, lastDeliveryOf(r), cmp.Or(r.Error, dash), filtersOfReceiver(r))
 	}
 	printReceiverHints(w, alerts.Receivers)
+}
+
+// notCalled is the state of an address before the first call.
+const notCalled = "not called yet"
+
+func lastDeliveryOf(r api.AlertReceiver) string {
+	switch {
+	case !r.LastDelivery.IsZero():
+		return clock(r.LastDelivery)
+	case r.Error != "":
+		return "none"
+	}
+	return notCalled
 }
 
 // filtersOfReceiver says which alerts a receiver gets.

@@ -22,7 +22,7 @@ type receiverFlags struct {
 }
 
 func (o *receiverFlags) register(f *pflag.FlagSet) {
-	f.StringVar(&o.Format, "format", "", "`FORMAT` of its messages: slack, teams, discord, telegram, ntfy, json, pagerduty or email")
+	f.StringVar(&o.Format, "format", "", "`FORMAT` of its messages: slack, teams, discord, telegram, googlechat, ntfy, json, pagerduty or email")
 	f.StringVar(&o.URL, "url", "", "`URL` of a chat's webhook, a topic of ntfy or a webhook of your own")
 	f.StringVar(&o.urlFile, "url-file", "", "`FILE` with that URL, or -")
 	f.StringVar(&o.keyFile, "key-file", "", "`FILE` with the integration key of a PagerDuty service, or -")

@@ -34,7 +34,8 @@ func printReceivers(w io.Writer, list []api.Receiver) {
 	fmt.Fprintln(w, "RECEIVER\tFORMAT\tHOST\tFROM\tPROBLEM\tGETS")
 	var states []api.AlertReceiver
 	for _, r := range list {
-		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", r.Name, r.Format, r.Host, cmp.Or(r.Flag, "stored"), cmp.Or(r.Error, dash), filtersOfReceiver(r.AlertReceiver))
+		problem := cmp.Or(r.Error, onlyIf(r.LastDelivery.IsZero(), notCalled), dash)
+		printf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", r.Name, r.Format, r.Host, cmp.Or(r.Flag, "stored"), problem, filtersOfReceiver(r.AlertReceiver))
 		states = append(states, r.AlertReceiver)
 	}
 	printReceiverHints(w, states)

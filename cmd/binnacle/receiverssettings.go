@@ -68,6 +68,8 @@ func printAlertSettings(w io.Writer, s api.AlertSettings) {
 		state = s.HeartbeatError
 	case !s.LastHeartbeat.IsZero():
 		state = "accepted at " + clock(s.LastHeartbeat)
+	case s.HeartbeatHost != "":
+		state = notCalled
 	}
 	printf(w, "SETTING\tVALUE\tFROM\tSTATE\n")
 	printf(w, "links\t%s\t%s\t%s\n", cmp.Or(s.PageURL, dash), cmp.Or(s.PageURLFlag, onlyIf(s.PageURL != "", "stored"), dash), dash)

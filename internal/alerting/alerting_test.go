@@ -132,11 +132,13 @@ var situations = map[string]struct{ fires, quiet string }{
 		`binnacle_certificate_expiry_timestamp_seconds{job="binnacle-manager",instance="m"} 864000x90`,
 		`binnacle_certificate_expiry_timestamp_seconds{job="binnacle-manager",instance="m"} 864000x80 8640000x9`, // renewed
 	},
-	"BinnacleAlertsUndelivered": {`
-		binnacle_alerts_waiting{receiver="slack-1",job="binnacle-manager",instance="m"} 0x70 1x19
-		binnacle_alerts_send_failures_total{receiver="slack-1",job="binnacle-manager",instance="m"} 0x70 1+1x19`, `
-		binnacle_alerts_waiting{receiver="slack-1",job="binnacle-manager",instance="m"} 0x75 1 0x13
-		binnacle_alerts_send_failures_total{receiver="slack-1",job="binnacle-manager",instance="m"} 0x75 1x14`,
+	"BinnacleAlertsUndelivered": {
+		`binnacle_alerts_receiver_failing{receiver="slack-1",job="binnacle-manager",instance="m"} 0x80 1x9`,
+		`binnacle_alerts_receiver_failing{receiver="slack-1",job="binnacle-manager",instance="m"} 1x80 0x9`,
+	},
+	"BinnacleAlertReachesNobody": {
+		`binnacle_alerts_unreached{receiver="slack-1",job="binnacle-manager",instance="m"} 0x80 2x9`,
+		`binnacle_alerts_unreached{receiver="slack-1",job="binnacle-manager",instance="m"} 2x80 0x9`,
 	},
 	"BinnacleNodeCertificateEnds": {
 		`binnacle_node_certificate_expiry_timestamp_seconds{job="binnacle-manager",group="default",node="gw",file="cert.pem"} 864000x89`,

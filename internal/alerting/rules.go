@@ -162,10 +162,14 @@ func Rules() []Rule {
 			Description: "It still uses the previous certificate, but a new worker may fail to start. Run `binnacle nodes show` to see what is wrong with the files.",
 		},
 		{
-			Name: "BinnacleAlertsUndelivered", For: 10 * time.Minute, Severity: Warning,
-			Expr:        `binnacle_alerts_waiting > 0 and increase(binnacle_alerts_send_failures_total[15m]) > 0`,
-			Summary:     "The manager {{ $labels.instance }} cannot deliver alerts to {{ $labels.receiver }}",
+			Name: UndeliveredRule, Expr: `binnacle_alerts_receiver_failing > 0`, Severity: Warning, // It has failed for two minutes already.
+			Summary:     "The manager {{ $labels.instance }} cannot deliver alerts to the receiver {{ $labels.receiver }}",
 			Description: "Delivery is being retried. Run `binnacle alert` to see the error.",
+		},
+		{
+			Name: UnreachedRule, Expr: `binnacle_alerts_unreached > 0`, Severity: Critical,
+			Summary:     "A critical alert has reached nobody: the manager {{ $labels.instance }} cannot deliver it to the receiver {{ $labels.receiver }}",
+			Description: "No other receiver has taken it within two minutes. Run `binnacle alert` to see the alert, and why it is not delivered.",
 		},
 		{
 			Name: "BinnacleTelemetryLate", For: 5 * time.Minute, Severity: Warning,

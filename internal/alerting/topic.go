@@ -15,6 +15,20 @@ const (
 	FleetErrorsRule        = "BinnacleFleetErrors"
 )
 
+// The rules that tell of a receiver: it keeps failing, or a critical alert that it is owed has reached nobody.
+const (
+	UndeliveredRule = "BinnacleAlertsUndelivered"
+	UnreachedRule   = "BinnacleAlertReachesNobody"
+)
+
+// ReceiverOf returns the name of the receiver that an alert of those rules is about, or "".
+func ReceiverOf(a api.Alert) string {
+	if a.Name() != UndeliveredRule && a.Name() != UnreachedRule {
+		return ""
+	}
+	return a.Labels["receiver"]
+}
+
 // These rules and kinds of lines tell of the steps in which a manager's disk fills up.
 var (
 	diskRules    = []string{"BinnacleDiskLow", "BinnacleReadOnly"}
@@ -39,6 +53,8 @@ func TopicOf(a api.Alert) map[string]string {
 		return map[string]string{"trouble": "disk"}
 	case IsTroubleRule(name):
 		return withRule(a.Labels, TroubleWarningRule, Warning)
+	case name == UnreachedRule:
+		return withRule(a.Labels, UndeliveredRule, Warning)
 	case name == FleetErrorsRule, name == BackendErrorsRule, name == GroupBackendErrorsRule:
 		return withRule(a.Labels, name, Critical)
 	}

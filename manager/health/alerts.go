@@ -1,10 +1,12 @@
 package health
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/alerting"
+	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
 const alertsLink = "/alerts"
@@ -28,13 +30,22 @@ func alertTroubles(s *Seen, known []api.Trouble) (out []api.Trouble) {
 		out = append(out, t)
 	}
 	for _, r := range s.Alerts.Receivers {
-		if r.Error != "" && r.Waiting > 0 {
-			out = append(out, api.Trouble{
-				Key: "receiver/" + r.Name, Severity: api.Warning, Subject: "Receiver " + r.Name, Text: "is not accepting alerts: " + r.Error, Link: alertsLink,
-			})
+		if r.Unreached > 0 || (r.Error != "" && r.Waiting > 0) {
+			out = append(out, receiverTrouble(&r))
 		}
 	}
 	return out
+}
+
+// receiverTrouble names no service, because the other receivers hear of it whatever their filters.
+func receiverTrouble(r *api.AlertReceiver) api.Trouble {
+	t := api.Trouble{Key: "receiver/" + r.Name, Severity: api.Warning, Subject: "Receiver " + r.Name, Text: "is not accepting alerts", Link: alertsLink}
+	if r.Unreached > 0 {
+		t.Severity = api.Critical
+		t.Text += ", so " + words.Plural(r.Unreached, "critical alert") + words.Agree(r.Unreached, " has", " have") + " reached nobody"
+	}
+	t.Text += ": " + cmp.Or(r.Error, "it takes too long")
+	return t
 }
 
 // StandsFor reports whether an incident is the trouble that the summary shows in place of an alert.

@@ -100,6 +100,7 @@ var receiverNames = map[string]string{
 	"alertmanager": "Alertmanager",
 	"discord":      "Discord",
 	"email":        "e-mail",
+	"googlechat":   "Google Chat",
 	"json":         "a webhook",
 	"pagerduty":    "PagerDuty",
 	"slack":        "Slack",

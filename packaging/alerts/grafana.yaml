@@ -429,14 +429,14 @@ groups:
       - uid: binnacle-alerts-undelivered
         title: BinnacleAlertsUndelivered
         condition: fires
-        for: 10m
+        for: 0s
         noDataState: OK
         execErrState: Error
         labels:
           severity: warning
         annotations:
           description: Delivery is being retried. Run `binnacle alert` to see the error.
-          summary: The manager {{ $labels.instance }} cannot deliver alerts to {{ $labels.receiver }}
+          summary: The manager {{ $labels.instance }} cannot deliver alerts to the receiver {{ $labels.receiver }}
         data:
           - refId: situation
             datasourceUid: binnacle-metrics
@@ -444,7 +444,42 @@ groups:
               from: 600
               to: 0
             model:
-              expr: (binnacle_alerts_waiting > 0 and increase(binnacle_alerts_send_failures_total[15m]) > 0) ^ 0
+              expr: (binnacle_alerts_receiver_failing > 0) ^ 0
+              instant: true
+              refId: situation
+          - refId: fires
+            datasourceUid: __expr__
+            relativeTimeRange:
+              from: 600
+              to: 0
+            model:
+              conditions:
+                - evaluator:
+                    params:
+                      - 0
+                    type: gt
+              expression: situation
+              refId: fires
+              type: threshold
+      - uid: binnacle-alert-reaches-nobody
+        title: BinnacleAlertReachesNobody
+        condition: fires
+        for: 0s
+        noDataState: OK
+        execErrState: Error
+        labels:
+          severity: critical
+        annotations:
+          description: No other receiver has taken it within two minutes. Run `binnacle alert` to see the alert, and why it is not delivered.
+          summary: 'A critical alert has reached nobody: the manager {{ $labels.instance }} cannot deliver it to the receiver {{ $labels.receiver }}'
+        data:
+          - refId: situation
+            datasourceUid: binnacle-metrics
+            relativeTimeRange:
+              from: 600
+              to: 0
+            model:
+              expr: (binnacle_alerts_unreached > 0) ^ 0
               instant: true
               refId: situation
           - refId: fires

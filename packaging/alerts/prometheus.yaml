@@ -98,13 +98,19 @@ groups:
           description: It still uses the previous certificate, but a new worker may fail to start. Run `binnacle nodes show` to see what is wrong with the files.
           summary: Node {{ $labels.node }} cannot reload its certificate {{ $labels.file }}
       - alert: BinnacleAlertsUndelivered
-        expr: binnacle_alerts_waiting > 0 and increase(binnacle_alerts_send_failures_total[15m]) > 0
-        for: 10m
+        expr: binnacle_alerts_receiver_failing > 0
         labels:
           severity: warning
         annotations:
           description: Delivery is being retried. Run `binnacle alert` to see the error.
-          summary: The manager {{ $labels.instance }} cannot deliver alerts to {{ $labels.receiver }}
+          summary: The manager {{ $labels.instance }} cannot deliver alerts to the receiver {{ $labels.receiver }}
+      - alert: BinnacleAlertReachesNobody
+        expr: binnacle_alerts_unreached > 0
+        labels:
+          severity: critical
+        annotations:
+          description: No other receiver has taken it within two minutes. Run `binnacle alert` to see the alert, and why it is not delivered.
+          summary: 'A critical alert has reached nobody: the manager {{ $labels.instance }} cannot deliver it to the receiver {{ $labels.receiver }}'
       - alert: BinnacleTelemetryLate
         expr: time() - binnacle_metrics_log_last_sync_timestamp_seconds > 30 and on (job, instance) increase(binnacle_metrics_points_total[2m]) > 0
         for: 5m

@@ -122,6 +122,9 @@ export interface AlertReceiver {
   hint?: string;
   /** `waiting` counts the alerts that are due and not yet delivered. */
   waiting: number;
+  /** `unreached` counts the critical ones among them that no receiver has taken for two minutes. They stop the heartbeat. */
+  unreached?: number;
+  /** `last_delivery` is when its present address last accepted a message or a test. If `error` is empty too, no call was made. */
   last_delivery?: string;
   /** `error` says why the last attempt failed. It is empty after a success. */
   error?: string;
@@ -2619,6 +2622,9 @@ export interface Receiver {
   hint?: string;
   /** `waiting` counts the alerts that are due and not yet delivered. */
   waiting: number;
+  /** `unreached` counts the critical ones among them that no receiver has taken for two minutes. They stop the heartbeat. */
+  unreached?: number;
+  /** `last_delivery` is when its present address last accepted a message or a test. If `error` is empty too, no call was made. */
   last_delivery?: string;
   /** `error` says why the last attempt failed. It is empty after a success. */
   error?: string;
@@ -2643,7 +2649,7 @@ export interface ReceiverList {
 export interface ReceiverSettings {
   /** `name` has up to 40 lower-case letters, digits, dots, hyphens and underscores. It defaults to the format, and cannot be changed. */
   name?: string;
-  /** `format` is slack, teams, discord, telegram, ntfy, json, pagerduty or email. If it is empty, it follows from `url`, `key` or `to`. */
+  /** `format` is slack, teams, discord, telegram, googlechat, ntfy, json, pagerduty or email. If it is empty, it follows from `url`, `key` or `to`. */
   format?: string;
   /** `url` is that of a chat or a webhook. */
   url?: string;
@@ -3191,7 +3197,7 @@ export interface SetupStep {
   title: string;
   /** `text` says what to do. Code stands between backticks. */
   text: string;
-  /** `setting` is the flag or key to add, with an example value. */
+  /** `setting` is the flag or key to add, with an example value, or the command to run. */
   setting: string;
   /** `form` is the path on the page at which an admin takes the step without a restart, if there is one. */
   form?: string;

@@ -6,6 +6,7 @@ test.each([
   [" https://hooks.slack.com/services/T/B/x ", "slack"],
   ["https://discord.com/api/webhooks/1/x/slack", "slack"],
   ["https://discord.com/api/v10/webhooks/1/x?thread_id=7", "discord"],
+  ["https://chat.googleapis.com/v1/spaces/A/messages?key=k&token=t", "googlechat"],
   ["https://api.telegram.org/bot1:x/sendMessage?chat_id=-1", "telegram"],
   ["https://a.b.environment.api.powerplatform.com:443/powerautomate/x", "teams"],
   ["https://ntfy.sh/topic", "ntfy"],

@@ -31,6 +31,11 @@ export const KINDS = {
     help: "Ask @BotFather for a bot, add it to your group, and write to it there. api.telegram.org/botTOKEN/getUpdates then shows the id of the chat.",
     example: "https://api.telegram.org/botTOKEN/sendMessage?chat_id=CHAT",
   },
+  googlechat: {
+    label: "Google Chat",
+    help: "In the space's menu, open Apps & integrations, add a webhook, and copy its link.",
+    example: "https://chat.googleapis.com/v1/spaces/…",
+  },
   ntfy: {
     label: "ntfy",
     help: "Subscribe to a topic in ntfy's app. Choose a long name, because it is the only secret.",
@@ -46,7 +51,7 @@ export const KINDS = {
   },
   json: {
     label: "Webhook",
-    help: "Your program gets the JSON of Alertmanager's webhooks.",
+    help: "Your program or pager gets the JSON of Alertmanager's webhooks. In GoAlert or Grafana OnCall, add an integration for Alertmanager.",
     example: "https://example.com/alerts",
   },
 } satisfies Record<string, Kind>;
@@ -62,6 +67,7 @@ const KNOWN_URLS: readonly [RegExp, Format][] = [
   [/\/api(\/v\d+)?\/webhooks\/\d+\/./, "discord"],
   [/\/bot[^/]*\/sendMessage(\?|$)/, "telegram"],
   [/^https?:\/\/[^/]*\b(webhook\.office|api\.powerplatform)\.com[:/]/i, "teams"],
+  [/^https?:\/\/chat\.googleapis\.com[:/]/i, "googlechat"],
   [/^https?:\/\/ntfy\./i, "ntfy"],
 ];
 

@@ -39,6 +39,8 @@ type entry struct {
 	// hasAccount says that its sentence is that of Options.Review.
 	hasAccount bool
 	told
+	// Failed is when the receiver first failed while a message of the conversation was due. Any delivery clears it.
+	Failed time.Time `json:"failed,omitzero"`
 
 	// heldUntil keeps an alert of the last run, or of another manager, firing until a rule confirms it.
 	heldUntil time.Time
@@ -48,6 +50,8 @@ type entry struct {
 	queued time.Time
 	// muted is set while a silence or the receiver's filter excludes it.
 	muted bool
+	// isCovered is set if it is muted only because of its story.
+	isCovered bool
 	// sparedUntil is when the filter that has muted it was replaced, or zero.
 	sparedUntil time.Time
 	// mark is that of the manager's Voice.
@@ -102,6 +106,8 @@ type told struct {
 	DedupKey string `json:"dedup_key,omitempty"`
 	// PageMarks has the marks of the further alerts that restored managers have opened in an inherited conversation.
 	PageMarks map[int]string `json:"page_marks,omitempty"`
+	// Page is the one that a webhook has for the conversation. It is set before the first message.
+	Page page `json:"page,omitzero"`
 	// Thread is the one that a mailbox has for the conversation.
 	Thread thread `json:"thread,omitzero"`
 	// Shared is set once the message has been seen in the control state.
@@ -210,7 +216,7 @@ func (e entry) next(format string, repeat time.Duration, now time.Time) step {
 	// Only a chat is sure to wake nobody who has acknowledged.
 	case !e.muted && e.untold() != nil && (isChat(format) || !acknowledged):
 		return stepOrigin
-	case e.muted, acknowledged, e.over(), e.isAdvice():
+	case e.muted, acknowledged, e.over(), e.isAdvice(), isChat(format) && alerting.ReceiverOf(e.Alert) != "":
 		return ""
 	}
 	if repeat > 0 && now.Sub(e.Sent) >= repeat {
@@ -234,6 +240,9 @@ func (n notice) taken(now time.Time) told {
 	t := told{Sent: now, Worst: n.Worst, Acknowledged: n.step == stepAcknowledge, Closed: n.step == stepEnd, DedupKey: n.dedupKey()}
 	t.News, t.Pages, t.Origins = n.Incident.News().Announced, n.page(), n.originsTold()
 	t.PageMarks = n.pageMarks()
+	if !t.Closed {
+		t.Page = n.Page
+	}
 	t.Episodes = n.announced
 	t.Requests, t.Endpoints = n.Incident.Requests, n.endpointCount
 	t.Relapsed, t.ReturnPaged = n.Relapsed, n.ReturnPaged

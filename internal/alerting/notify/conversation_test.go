@@ -16,7 +16,6 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/alerting"
-	"github.com/binnacle-project/binnacle/internal/auth/secreturl"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
 	"github.com/binnacle-project/binnacle/internal/testing/testkit"
@@ -236,15 +235,6 @@ func TestPagerDutyAcrossKeys(t *testing.T) {
 			g.t.Errorf("got %d invalid events; want each of two once", n)
 		}
 	})
-}
-
-func TestExplanationQuotesNoSecret(t *testing.T) {
-	req := httptest.NewRequest(http.MethodPost, "https://chat.test/hooks/hidden?sig=signed", nil)
-	for body, want := range map[string]string{"channel_is_archived\n": "channel_is_archived", "no hook hidden": "", "bad: signed": "", "unknown routed": "", "<html>": ""} {
-		if got := secreturl.Explanation(body, req, "routed"); got != want {
-			t.Errorf("%q: got %q; want %q", body, got, want)
-		}
-	}
 }
 
 func announce(severity api.Severity) func(*api.Incident) {

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/binnacle-project/binnacle/internal/auth/secreturl"
 )
 
 const formatDiscord = "discord"
@@ -52,7 +54,7 @@ func withDiscordVersion(u *url.URL) *url.URL {
 
 // isDiscordHost reports whether a URL is that of Discord itself, and not that of a relay.
 func isDiscordHost(u *url.URL) bool {
-	return hasDomain(u, "discord.com") || hasDomain(u, "discordapp.com")
+	return secreturl.HasDomain(u, "discord.com", "discordapp.com")
 }
 
 // mayBeDiscordRelay reports whether the URL of a target gets a version that its server may not know.

@@ -98,7 +98,7 @@ func (r *receiver) due() (due []notice, soon bool) {
 		}
 		e.Incident, e.outage, e.located, e.muted = found.Incident, found.outage, found.located, found.muted
 		e.mark = found.mark
-		if found.hasPages && e.hasReusedKey() {
+		if (found.hasPages || r.target.format == formatJSON) && e.hasReusedKey() {
 			e.abandon()
 			continue
 		}
@@ -175,7 +175,7 @@ func (r *receiver) lookUp(e *entry) {
 	in.Endpoints = whole.Endpoints
 	in.EndpointCount = whole.EndpointCount
 	in.Episodes = whole.Episodes
-	e.muted = !e.open() && !r.filter().admits(e.Alert, in)
+	e.muted = !e.open() && !r.selects(e.Alert, in)
 	if r.choices.Load().isRemoved || (r.target.format == formatPagerDuty && e.canWait()) {
 		e.muted = true
 	}
@@ -186,13 +186,12 @@ func (r *receiver) lookUp(e *entry) {
 	if !e.open() && !lastSeen.Equal(now) && isOfEarlierTime {
 		e.muted = true
 	}
-	if forPeople(r.target.format) && !e.open() && whole.IsCovered {
-		e.muted = true
-	}
 	if silenced := r.opts.Silenced; silenced != nil {
 		// Harm that was last seen during a silence is not announced after it.
 		e.muted = e.muted || silenced(a, in, now) || silenced(a, in, lastSeen)
 	}
+	e.isCovered = forPeople(r.target.format) && !e.open() && whole.IsCovered && !e.muted
+	e.muted = e.muted || e.isCovered
 }
 
 // storyOf returns what a receiver learns of the alert of an entry. A program gets an alert for each group of an

@@ -67,6 +67,19 @@ func TestMailDelivery(t *testing.T) {
 	}
 }
 
+func TestAServerWithoutAUsableLoginIsNamed(t *testing.T) {
+	o, server := mailOptions(t, schemeSTARTTLS)
+	n, _ := start(t, o)
+	stored := api.ReceiverSettings{Format: formatEmail, Server: server.URL, To: "ops@example.com", User: mailserver.User, Password: mailserver.Password}
+	for want, mechanisms := range map[string][]string{"offers no login with this port": nil, "only others such as OAuth": {"XOAUTH2"}} {
+		server.Mechanisms.Store(&mechanisms)
+		ofForm, err := n.TestSettings(t.Context(), "ann", stored)
+		if ofFlag := n.Test(t.Context(), "ann")[0]; err != nil || !strings.Contains(ofForm.Error, want) || !strings.Contains(ofFlag.Error, want) {
+			t.Errorf("%v: got %q, %q and %v; want %q", mechanisms, ofForm.Error, ofFlag.Error, err, want)
+		}
+	}
+}
+
 func TestIncidentIsOneThread(t *testing.T) {
 	o, server := mailOptions(t, schemeSTARTTLS)
 	store := statetest.Memory(t)

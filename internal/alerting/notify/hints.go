@@ -4,6 +4,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"github.com/binnacle-project/binnacle/internal/auth/secreturl"
 )
 
 // This file finds the settings of a receiver that are valid, but are hardly what was meant.
@@ -11,12 +13,6 @@ import (
 const escapedAmpersandHint = "Its URL has &amp;, as it does on a web page: write & in its place."
 
 func hasEscapedAmpersand(text string) bool { return strings.Contains(text, "&amp;") }
-
-// hasDomain reports whether the host of a URL is a domain, or lies within it.
-func hasDomain(u *url.URL, domain string) bool {
-	host := strings.ToLower(u.Hostname())
-	return host == domain || strings.HasSuffix(host, "."+domain)
-}
 
 // formatOfURL returns the format that the service behind a URL reads, or "" if the URL does not tell.
 func formatOfURL(u *url.URL) string {
@@ -29,8 +25,10 @@ func formatOfURL(u *url.URL) string {
 		return formatDiscord
 	case strings.Contains(u.Path, "/bot") && strings.HasSuffix(u.Path, "/sendMessage"):
 		return formatTelegram
-	case hasDomain(u, "webhook.office.com"), hasDomain(u, "api.powerplatform.com"):
+	case secreturl.HasDomain(u, "webhook.office.com", "api.powerplatform.com"):
 		return formatTeams
+	case host == "chat.googleapis.com":
+		return formatGoogleChat
 	case host == "ntfy.sh", strings.HasPrefix(host, "ntfy."), hasNtfyTemplate(u):
 		return formatNtfy
 	}

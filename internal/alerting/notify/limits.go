@@ -20,9 +20,10 @@ type chatLimit struct {
 
 // chatLimits has the formats whose messages are short. They get many alerts in several messages.
 var chatLimits = map[string]chatLimit{
-	formatDiscord:  {pause: discordInterval, fits: message.fitsDiscord},
-	formatTelegram: {pause: telegramInterval, fits: message.fitsTelegram},
-	formatNtfy:     {pause: ntfyInterval, fits: message.fitsNtfy},
+	formatDiscord:    {pause: discordInterval, fits: message.fitsDiscord},
+	formatTelegram:   {pause: telegramInterval, fits: message.fitsTelegram},
+	formatGoogleChat: {pause: googleChatInterval, fits: message.fitsGoogleChat},
+	formatNtfy:       {pause: ntfyInterval, fits: message.fitsNtfy},
 }
 
 // fitting returns the first notices of a batch that fit into one message. It returns at least one.

@@ -189,7 +189,7 @@ func FuzzShortChatsKeepText(f *testing.F) {
 			_, address := splitFormat(s.webhook())
 			o := Options{Transport: s, Log: slog.New(slog.DiscardHandler), Metrics: metrics.NewSet()}
 			o.PageURL = "https://page.invalid"
-			r := newReceiver(format, target{format: format, url: address}, o)
+			r := (&Notifier{opts: o}).newReceiver(format, target{format: format, url: address})
 			if err := r.post(t.Context(), "", []notice{{entry{Alert: a}, stepStart}}); err != nil {
 				t.Fatalf("%s: %v: %q", format, err, s.violations)
 			}

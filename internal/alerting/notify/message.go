@@ -2,7 +2,6 @@ package notify
 
 import (
 	"cmp"
-	"maps"
 	"net/url"
 	"strings"
 	"time"
@@ -39,6 +38,7 @@ var formats = map[string]func(message) any{
 	formatPagerDuty:    message.pagerDuty,
 	formatDiscord:      message.discord,
 	formatTelegram:     message.telegram,
+	formatGoogleChat:   message.googleChat,
 }
 
 // message is what one request tells.
@@ -128,25 +128,4 @@ func (m message) alertmanager() any {
 		list = append(list, a)
 	}
 	return list
-}
-
-// json has the shape of Alertmanager's own webhooks, version 4, which many services
-// read already.
-func (m message) json() any {
-	var list []wireAlert
-	labels, annotations := maps.Clone(m.alerts[0].Labels), maps.Clone(m.alerts[0].Annotations)
-	for _, e := range m.alerts {
-		a := m.wire(e)
-		a.Status, a.Fingerprint = "firing", fingerprint(e.Labels)
-		if e.resolved() {
-			a.Status = "resolved"
-		}
-		list = append(list, a)
-		maps.DeleteFunc(labels, func(k, v string) bool { return e.Labels[k] != v })
-		maps.DeleteFunc(annotations, func(k, v string) bool { return e.Annotations[k] != v })
-	}
-	return object{
-		"version": "4", "receiver": m.receiver, "status": list[0].Status, "alerts": list,
-		"groupLabels": object{}, "commonLabels": labels, "commonAnnotations": annotations, "externalURL": m.page,
-	}
 }

@@ -1,5 +1,5 @@
 // Package notify delivers alerts to Alertmanagers, to PagerDuty, to mailboxes, and to webhooks for Slack,
-// Teams, Discord, Telegram, ntfy and plain JSON. It is told which alerts fire, and holds a conversation about each
+// Teams, Discord, Telegram, Google Chat, ntfy and plain JSON. It is told which alerts fire, and holds a conversation about each
 // with each receiver: a start, perhaps an escalation, episodes and repeats, and an end. Schedules and
 // chains of escalation are left to the receivers.
 //
@@ -27,6 +27,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/alerting"
+	"github.com/binnacle-project/binnacle/internal/alerting/lastcall"
 	"github.com/binnacle-project/binnacle/internal/storage/damage"
 	"github.com/binnacle-project/binnacle/internal/storage/format"
 	"github.com/binnacle-project/binnacle/internal/storage/mirror"
@@ -105,6 +106,7 @@ type Notifier struct {
 	opts   Options
 	told   *mirror.Map[entry]        // nil without a Store
 	weekly *mirror.Map[weeklyRecord] // nil without a Store or WriteWeekly
+	calls  *lastcall.Log
 	// receivers has those of the settings, and stored those of SetStored. A slice is never changed.
 	receivers []*receiver
 	stored    atomic.Pointer[[]*receiver]
@@ -136,6 +138,9 @@ func Open(o Options) (*Notifier, error) {
 	o.Email.warnOfPassword(o.Log)
 	n := &Notifier{opts: o, stops: map[*receiver]func(){}}
 	n.stored.Store(new([]*receiver))
+	if n.calls, err = lastcall.Open(context.Background(), o.Store, o.Log); err != nil {
+		return nil, err
+	}
 	if o.Store != nil {
 		// A manager that has lost the lead, or was cut off, still has to store what it sent.
 		if n.told, err = mirror.Open[entry](context.Background(), o.Store.Unfenced(), toldPrefix, o.Log); err != nil {
@@ -157,7 +162,7 @@ func Open(o Options) (*Notifier, error) {
 
 // openReceiver returns a receiver with the queue of the last run.
 func (n *Notifier) openReceiver(name string, t target, c choices) (*receiver, error) {
-	r := newReceiver(name, t, n.opts)
+	r := n.newReceiver(name, t)
 	r.told = n.told
 	r.choose(c)
 	for _, hint := range slices.Concat(t.hints(), c.hints) {
@@ -183,6 +188,8 @@ func (n *Notifier) listed() []*receiver {
 // Run delivers until ctx ends.
 func (n *Notifier) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
+	wg.Go(func() { n.calls.Run(ctx) })
+	wg.Go(func() { n.judgeDeliveries(ctx) })
 	if n.told != nil {
 		wg.Go(func() { n.told.Run(ctx) })
 		wg.Go(func() { n.forgetRemoved(ctx) })
@@ -265,6 +272,9 @@ func (n *Notifier) Receivers() []api.AlertReceiver {
 	}
 	return list
 }
+
+// Calls returns the outcomes of the last calls. The heartbeat keeps its own there too.
+func (n *Notifier) Calls() *lastcall.Log { return n.calls }
 
 // OpenAt returns the names of the receivers that have heard of an alert, and not yet of its end.
 func (n *Notifier) OpenAt(a api.Alert) (names []string) {

@@ -11,17 +11,17 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
-	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/internal/auth/secretfile"
 	"github.com/binnacle-project/binnacle/internal/auth/secreturl"
+	"github.com/binnacle-project/binnacle/internal/report/reply"
 	"github.com/binnacle-project/binnacle/internal/wait/retry"
 )
 
-// maxResponseBytes bounds what is read of a response. Its status decides.
+// maxResponseBytes bounds what is read of a response.
 const maxResponseBytes = 4 << 10
 
 // post sends one message. Viewers read its errors, so they hold no URL and no key.
@@ -66,7 +66,7 @@ func (r *receiver) postOnce(ctx context.Context, m message) error {
 	if isTimeout(err) && isWritten.Load() {
 		return timeoutError(r.opts.timeout())
 	}
-	isStranger := r.target.isStored() && !isKnownService(req.URL)
+	isStranger := r.target.isStored() && !secreturl.IsPublicService(req.URL)
 	if isStranger {
 		err = secreturl.WithoutResponse(err)
 	}
@@ -78,17 +78,20 @@ func (r *receiver) postOnce(ctx context.Context, m message) error {
 	if r.target.format == formatDiscord {
 		r.pace.delay(discordPause(resp.Header))
 	}
-	if resp.StatusCode/100 == 2 {
+	got := reply.Read(resp.StatusCode, body)
+	// A program of the operator's may answer with a page. Before a chat, a page is that of a proxy.
+	if !got.IsRefusal && !(got.IsWebPage && forPeople(r.target.format)) {
 		return nil
 	}
-	refused := &refusal{
-		status:      resp.StatusCode,
-		retryAfter:  max(retry.After(resp.Header, maxRetryAfter), retryAfterIn(body)),
-		explanation: secreturl.Explanation(string(body), req, m.routingKey),
-		newChat:     newChatIn(body),
-	}
+	quote := func(words string) string { return secreturl.Quote(words, req, m.routingKey) }
 	if isStranger {
-		refused.explanation = ""
+		quote = nil
+	}
+	refused := &refusal{
+		status:      got.StatedStatus,
+		retryAfter:  max(retry.After(resp.Header, maxRetryAfter), retryAfterIn(body)),
+		explanation: got.Explain(quote),
+		newChat:     newChatIn(body),
 	}
 	// Without a version in its path, Discord gives all pauses but this one in milliseconds.
 	if pause := discordPause(resp.Header); r.keepsPath.Load() && pause > 0 {
@@ -160,7 +163,7 @@ func (r *receiver) content(u *url.URL, m message) ([]byte, http.Header, error) {
 	return body, http.Header{"Content-Type": {"application/json"}}, err
 }
 
-// refusal is an answer other than 2xx.
+// refusal is a response that says that a message was not taken.
 type refusal struct {
 	status      int
 	retryAfter  time.Duration
@@ -169,6 +172,4 @@ type refusal struct {
 	newChat string
 }
 
-func (r *refusal) Error() string {
-	return strings.TrimSuffix(fmt.Sprintf("the response was %d %s: %s", r.status, http.StatusText(r.status), r.explanation), ": ")
-}
+func (r *refusal) Error() string { return r.explanation }

@@ -56,7 +56,7 @@ func (q queue) update(alerts []api.Alert, format string, now time.Time) (dropped
 		case fires && !e.open() && !slices.Contains(groups[key], groupOf(e.Alert)): // What it was told is of another group.
 			*e = entry{Alert: a, told: told{Sent: e.Sent, Closed: e.Closed, Shared: e.Shared}, queued: now}
 		case fires && e.resolved():
-			*e = entry{Alert: a, told: e.told, queued: now, routingKey: e.routingKey}
+			*e = entry{Alert: a, told: e.told, Failed: e.Failed, queued: now, routingKey: e.routingKey}
 		case fires:
 			a.Since = e.Since // it stays the same over a restart
 			e.Alert, e.heldUntil = a, time.Time{}

@@ -15,6 +15,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/alerting/lastcall"
 	"github.com/binnacle-project/binnacle/internal/auth/secreturl"
 	"github.com/binnacle-project/binnacle/internal/storage/mirror"
 	"github.com/binnacle-project/binnacle/internal/wait/retry"
@@ -24,6 +25,8 @@ import (
 const (
 	// maxBatch bounds the alerts of one request to a few hundred KB.
 	maxBatch = 500
+	// maxRound is how long a webhook gets one alert after another, before the next ones are chosen.
+	maxRound = time.Second
 	// The pause after a failure doubles from firstPause up to maxPause. A receiver may
 	// ask for more with Retry-After, up to maxRetryAfter.
 	firstPause    = time.Second
@@ -46,6 +49,7 @@ type receiver struct {
 	// source is that of a stored receiver. Notifier.mu guards it.
 	source Stored
 	told   *mirror.Map[entry] // of all receivers; nil without a control state
+	calls  *lastcall.Log      // of all receivers
 	opts   Options
 	log    *slog.Logger
 	client *http.Client
@@ -56,6 +60,10 @@ type receiver struct {
 	keepsPath atomic.Bool
 
 	sent, failures, dropped *metrics.Counter
+	// unreached counts the critical alerts that it is owed, and that have reached nobody for too long. isFailing says
+	// that its attempts have failed for that long. The judge sets both.
+	unreached atomic.Int64
+	isFailing atomic.Bool
 
 	// Only run touches these.
 	saved             []byte // what the queue's file holds
@@ -63,11 +71,9 @@ type receiver struct {
 	// When this manager last was a follower, and last had no leader.
 	followed, leaderless time.Time
 
-	mu           sync.Mutex // guards what follows
-	queue        queue
-	lastDelivery time.Time
-	lastErr      error
-	unconfirmed  unconfirmed
+	mu          sync.Mutex // guards what follows
+	queue       queue
+	unconfirmed unconfirmed
 }
 
 // choices are the settings of a receiver whose change keeps its conversations. They are never changed in place.
@@ -85,9 +91,10 @@ type choices struct {
 }
 
 // newReceiver returns a receiver that gets all alerts. Its metrics are not registered yet.
-func newReceiver(name string, t target, o Options) *receiver {
+func (n *Notifier) newReceiver(name string, t target) *receiver {
+	o := n.opts
 	r := &receiver{
-		name: name, target: t, opts: o, log: o.Log.With("component", "alerts", "receiver", name),
+		name: name, target: t, opts: o, calls: n.calls, log: o.Log.With("component", "alerts", "receiver", name),
 		wake: make(chan struct{}, 1), queue: queue{},
 		client: secreturl.NewClient(o.Transport, o.timeout()),
 		sent:   new(metrics.Counter), failures: new(metrics.Counter), dropped: new(metrics.Counter),
@@ -120,10 +127,12 @@ func (r *receiver) choose(c choices) {
 
 // The names of a receiver's metrics.
 const (
-	sentMetric     = "binnacle_alerts_sent_total"
-	failuresMetric = "binnacle_alerts_send_failures_total"
-	droppedMetric  = "binnacle_alerts_dropped_total"
-	waitingMetric  = "binnacle_alerts_waiting"
+	sentMetric      = "binnacle_alerts_sent_total"
+	failuresMetric  = "binnacle_alerts_send_failures_total"
+	droppedMetric   = "binnacle_alerts_dropped_total"
+	waitingMetric   = "binnacle_alerts_waiting"
+	failingMetric   = "binnacle_alerts_receiver_failing"
+	unreachedMetric = "binnacle_alerts_unreached"
 )
 
 func (r *receiver) series(metric string) string { return metric + `{receiver="` + r.name + `"}` }
@@ -135,11 +144,18 @@ func (r *receiver) registerMetrics() {
 	r.failures = set.NewCounter(r.series(failuresMetric))
 	r.dropped = set.NewCounter(r.series(droppedMetric))
 	set.NewGauge(r.series(waitingMetric), func() float64 { return float64(r.waiting()) })
+	set.NewGauge(r.series(unreachedMetric), func() float64 { return float64(r.unreached.Load()) })
+	set.NewGauge(r.series(failingMetric), func() float64 {
+		if r.isFailing.Load() {
+			return 1
+		}
+		return 0
+	})
 }
 
 // unregisterMetrics frees the name for another receiver.
 func (r *receiver) unregisterMetrics() {
-	for _, metric := range []string{sentMetric, failuresMetric, droppedMetric, waitingMetric} {
+	for _, metric := range []string{sentMetric, failuresMetric, droppedMetric, waitingMetric, failingMetric, unreachedMetric} {
 		r.opts.Metrics.UnregisterMetric(r.series(metric))
 	}
 }
@@ -174,10 +190,37 @@ func (r *receiver) status() api.AlertReceiver {
 	if u, err := r.target.address(); err == nil {
 		s.Host = u.Host
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	s.LastDelivery, s.Error = r.lastDelivery, errorText(r.lastErr)
+	s.Unreached = int(r.unreached.Load())
+	last := r.calls.Last(r.callAddress())
+	s.LastDelivery, s.Error = last.Accepted, last.Error
 	return s
+}
+
+// callAddress stands for the present destination, and for the login that is stored with it. Each manager has its own
+// way to an Alertmanager, because all of them send there.
+func (r *receiver) callAddress() lastcall.Address {
+	parts := []string{r.target.flag, cmp.Or(r.target.destination(), r.target.id())}
+	if box := r.choices.Load().mailbox; box.isStored && box.login != nil {
+		password, _ := box.login.read() // A stored one needs no file.
+		parts = append(parts, box.login.user, password)
+	}
+	if r.target.format == formatAlertmanager {
+		parts = append(parts, r.opts.Instance)
+	}
+	return lastcall.AddressOf(parts...)
+}
+
+// noteCall records the outcome of a call to an address.
+func (r *receiver) noteCall(address lastcall.Address, err error) {
+	switch hasFailed := r.calls.Note(address, err).Error != ""; {
+	case err != nil && !hasFailed:
+		r.log.Warn("alerts cannot be delivered", "err", err)
+	case err == nil && hasFailed:
+		r.log.Info("alert delivery has recovered")
+	}
+	if err != nil {
+		r.failures.Inc()
+	}
 }
 
 func errorText(err error) string {
@@ -225,7 +268,7 @@ func (r *receiver) flush(ctx context.Context) (soon bool, err error) {
 		size, pause = 1, pagerDutyPause
 	case formatEmail:
 		size, pause = 1, mailPause
-	case formatDiscord, formatTelegram, formatNtfy:
+	case formatDiscord, formatTelegram, formatGoogleChat, formatNtfy:
 		size, pause = maxChatAlerts, chatLimits[r.target.format].pause
 	}
 	// A mail whose content is rejected lets the others pass, and is tried again in the next round.
@@ -243,7 +286,14 @@ func (r *receiver) flush(ctx context.Context) (soon bool, err error) {
 			return soon, rejection
 		}
 		batch := r.fitting(due[:min(len(due), size)])
-		err := r.deliver(ctx, batch)
+		if r.target.format == formatJSON {
+			batch, err = r.deliverEach(ctx, batch)
+		} else {
+			err = r.deliver(ctx, batch)
+		}
+		if err != nil && ctx.Err() == nil {
+			r.noteFailure(due)
+		}
 		refused, isRefused := errors.AsType[*refusal](err)
 		if isRefused && refused.status == http.StatusRequestEntityTooLarge && len(batch) > 1 {
 			size = len(batch) / 2
@@ -265,6 +315,23 @@ func (r *receiver) flush(ctx context.Context) (soon bool, err error) {
 			return false, err
 		}
 	}
+}
+
+// deliverEach gives a webhook some alerts of a batch, each in its own request. It returns those that were taken, or
+// the one that has failed. A round costs as much as the queue is long, so it must not end after each.
+func (r *receiver) deliverEach(ctx context.Context, batch []notice) ([]notice, error) {
+	r.namePages(batch)
+	began := time.Now()
+	for i := range batch {
+		if err := r.deliver(ctx, batch[i:i+1]); err != nil {
+			r.report(ctx, batch[:i])
+			return batch[i : i+1], err
+		}
+		if time.Since(began) >= maxRound {
+			return batch[:i+1], nil
+		}
+	}
+	return batch, nil
 }
 
 // putAside keeps an event that PagerDuty has called invalid from holding up the others. It is sent
@@ -308,6 +375,7 @@ func (r *receiver) report(ctx context.Context, batch []notice) {
 
 // deliver makes one attempt and records its outcome.
 func (r *receiver) deliver(ctx context.Context, batch []notice) error {
+	address := r.callAddress()
 	key, err := r.target.routingKey()
 	if batch[0].open() {
 		key = cmp.Or(batch[0].routingKey, key)
@@ -320,23 +388,18 @@ func (r *receiver) deliver(ctx context.Context, batch []notice) error {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	switch {
-	case err != nil && r.lastErr == nil:
-		r.log.Warn("alerts cannot be delivered", "err", err)
-	case err == nil && r.lastErr != nil:
-		r.log.Info("alert delivery has recovered")
-	}
-	r.lastErr = err
+	r.noteCall(address, err)
 	r.noteOutcomeLocked(batch, err)
 	if err != nil {
-		r.failures.Inc()
 		return err
 	}
 	r.sent.Add(len(batch))
-	r.lastDelivery = time.Now().UTC()
+	for _, e := range r.queue {
+		e.Failed = time.Time{}
+	}
 	for _, n := range batch {
 		if e := r.queue[keyOf(n.Alert, r.target.format)]; e != nil { // its alert may have changed since
-			e.told, e.routingKey = n.taken(r.lastDelivery), key
+			e.told, e.routingKey = n.taken(time.Now().UTC()), key
 			if r.target.format == formatEmail {
 				e.Thread = r.message([]notice{n}).thread()
 			}

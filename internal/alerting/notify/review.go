@@ -23,6 +23,9 @@ func (r *receiver) forPeopleLocked(firing []api.Alert) (lasting []api.Alert) {
 		if alerting.IsOfSilentGateways(a) && !r.filter().hasGroup(groupOf(a)) && !isToldOf {
 			continue // It must not stand for the alert of another group in the same incident.
 		}
+		if r.target.format == formatPagerDuty && a.Name() == alerting.UndeliveredRule {
+			continue // Nobody is woken for a receiver while others take its critical alerts.
+		}
 		account, isReviewed := r.review(a, isOpen)
 		if isReviewed && !lasts(account, isOpen) {
 			continue
@@ -107,10 +110,11 @@ func (e entry) canWait() bool {
 }
 
 // hasEased reports whether a trouble that people know as critical has only a milder alert left. Its conversation
-// then ends, and that of the milder alert follows. An incident tells of a recovery by itself.
+// then ends, and that of the milder alert follows. An incident tells of a recovery by itself, and a receiver that
+// still fails is no news.
 func (e entry) hasEased(a api.Alert) bool {
 	wasCritical := e.open() && e.Worst == api.Critical && e.Severity() == api.Critical
-	return wasCritical && a.Severity() != api.Critical && alerting.IncidentOf(a) == ""
+	return wasCritical && a.Severity() != api.Critical && alerting.IncidentOf(a) == "" && alerting.ReceiverOf(a) == ""
 }
 
 // urgency orders the notices for people. A phone shows only the first line of a message.

@@ -31,7 +31,7 @@ type Settings struct {
 	Alertmanagers         []string
 	AlertmanagerTokenFile string
 	// Webhooks have the form [FORMAT=]URL, and WebhookFiles [FORMAT=]FILE, where the
-	// file holds the URL. FORMAT is slack, teams, discord, telegram, ntfy or json, the default.
+	// file holds the URL. FORMAT is slack, teams, discord, telegram, googlechat, ntfy or json, the default.
 	Webhooks, WebhookFiles []string
 	// PagerDutyKeyFiles each hold the integration key of a service. They need PagerDutyURL.
 	PagerDutyKeyFiles []string
@@ -74,7 +74,7 @@ func (s Settings) choices(targets []target) ([]choices, error) {
 }
 
 // nextSetting matches the comma before a further RECEIVER= in one value. A variable cannot be repeated like a flag.
-var nextSetting = regexp.MustCompile(`,[,\s]*((?:alertmanager|json|slack|teams|discord|telegram|ntfy|pagerduty|email)(?:-\d+)?=)`)
+var nextSetting = regexp.MustCompile(`,[,\s]*((?:alertmanager|json|slack|teams|discord|telegram|googlechat|ntfy|pagerduty|email)(?:-\d+)?=)`)
 
 // splitSettings returns each RECEIVER=VALUE of some values on its own.
 func splitSettings(values []string) (settings []string) {
@@ -149,11 +149,11 @@ func (s Settings) targets() ([]target, error) {
 	}
 	for i, w := range s.Webhooks {
 		format, u := splitFormat(w)
-		add("--alert-webhook [discord=|telegram=|ntfy=|slack=|teams=|json=]URL", i, target{format: format, url: u})
+		add("--alert-webhook [discord=|telegram=|googlechat=|ntfy=|slack=|teams=|json=]URL", i, target{format: format, url: u})
 	}
 	for i, w := range s.WebhookFiles {
 		format, file := splitFormat(w)
-		add("--alert-webhook-file [discord=|telegram=|ntfy=|slack=|teams=|json=]FILE", i, target{format: format, urlFile: file})
+		add("--alert-webhook-file [discord=|telegram=|googlechat=|ntfy=|slack=|teams=|json=]FILE", i, target{format: format, urlFile: file})
 	}
 	for i, file := range s.PagerDutyKeyFiles {
 		t := target{format: formatPagerDuty, url: s.PagerDutyURL, keyFile: file}
@@ -187,7 +187,7 @@ func (s Settings) targets() ([]target, error) {
 func splitFormat(s string) (format, rest string) {
 	format, rest, _ = strings.Cut(s, "=")
 	switch format = strings.ToLower(format); format {
-	case formatSlack, formatTeams, formatDiscord, formatTelegram, formatNtfy, formatJSON:
+	case formatSlack, formatTeams, formatDiscord, formatTelegram, formatGoogleChat, formatNtfy, formatJSON:
 		return format, rest
 	}
 	return formatJSON, s

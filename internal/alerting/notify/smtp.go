@@ -14,6 +14,8 @@ import (
 
 	"github.com/wneessen/go-mail"
 	"github.com/wneessen/go-mail/smtp"
+
+	"github.com/binnacle-project/binnacle/internal/auth/secreturl"
 )
 
 const (
@@ -68,6 +70,9 @@ func (b mailbox) send(ctx context.Context, m message, timeout time.Duration) err
 
 // describe returns the text of an error without the password, which a server may quote.
 func (s mailSession) describe(err error) string {
+	if advice := loginAdvice(err); advice != "" {
+		return advice
+	}
 	if s.hidesReplies {
 		return withoutReply(err)
 	}
@@ -76,6 +81,22 @@ func (s mailSession) describe(err error) string {
 		text = strings.ReplaceAll(text, password, "…")
 	}
 	return clip(text, maxSMTPErrorBytes)
+}
+
+// loginAdvice says that a server has no login that can be used, or wants one. It returns "" for other errors.
+func loginAdvice(err error) string {
+	const loginRequired = 530
+
+	failed, isOfMail := errors.AsType[*mail.SendError](err)
+	switch {
+	case strings.Contains(err.Error(), "does not support SMTP AUTH"): // The library has no value for it.
+		return "the server offers no login with this port and encryption: remove the user, or choose another port"
+	case errors.Is(err, mail.ErrNoSupportedAuthDiscovered), errors.Is(err, mail.ErrPlainAuthNotSupported):
+		return "the server offers no login with a password, only others such as OAuth: allow passwords for SMTP, or use another relay"
+	case isOfMail && failed.ErrorCode() == loginRequired:
+		return "the server wants a login or encryption first (530): give a user and a password, and choose an encryption"
+	}
+	return ""
 }
 
 // withoutReply says what has failed, in words that do not come from the server.
@@ -96,11 +117,18 @@ func withoutReply(err error) string {
 	return "the server does not respond as a mail server with this encryption does: check the port and the encryption"
 }
 
+// isPublicService reports whether the server is a known one on the internet, as its certificate must prove.
+func (b mailbox) isPublicService() bool {
+	return b.server.Scheme != schemeInsecure && secreturl.HasDomain(&b.server,
+		"smtp.gmail.com", "smtp-relay.gmail.com", "smtp.office365.com", "mail.protection.outlook.com", "smtp.mail.me.com",
+		"smtp.fastmail.com", "smtp.sendgrid.net", "mailgun.org", "smtp.postmarkapp.com", "smtp-relay.brevo.com")
+}
+
 // connect greets the server and logs in. The connection is closed when ctx ends. The library's own would
 // outlast both the context and a failed login.
 func (b mailbox) connect(ctx context.Context, password string) (s mailSession, err error) {
 	s.password = password
-	s.hidesReplies = b.isStored
+	s.hidesReplies = b.isStored && !b.isPublicService()
 	dial := new(net.Dialer).DialContext
 	if b.isStored {
 		dial = guard.DialContext

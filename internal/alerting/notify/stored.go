@@ -119,7 +119,7 @@ func (n *Notifier) TestSettings(ctx context.Context, actor string, s api.Receive
 	if err != nil {
 		return api.AlertReceiver{}, err
 	}
-	r := newReceiver(s.Name, t, n.opts)
+	r := n.newReceiver(s.Name, t)
 	r.choose(c)
 	return n.test(ctx, actor, []*receiver{r})[0], nil
 }

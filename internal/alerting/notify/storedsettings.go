@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/mail"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -31,20 +30,10 @@ type Stored struct {
 }
 
 // storedFormats has those that a stored receiver can have.
-var storedFormats = []string{formatSlack, formatTeams, formatDiscord, formatTelegram, formatNtfy, formatJSON, formatPagerDuty, formatEmail}
+var storedFormats = []string{formatSlack, formatTeams, formatDiscord, formatTelegram, formatGoogleChat, formatNtfy, formatJSON, formatPagerDuty, formatEmail}
 
 // guard makes the connections of all stored receivers.
 var guard = secreturl.NewGuard()
-
-// isKnownService reports whether a URL is that of a public service, whose refusals say what to correct. The response
-// of any other server could tell of the manager's network.
-func isKnownService(u *url.URL) bool {
-	domains := []string{
-		"slack.com", "slack-gov.com", "discord.com", "discordapp.com", "api.telegram.org", "ntfy.sh",
-		"webhook.office.com", "api.powerplatform.com", "pagerduty.com",
-	}
-	return u.Scheme == "https" && slices.ContainsFunc(domains, func(domain string) bool { return hasDomain(u, domain) })
-}
 
 // Tidy returns settings without the spaces that copying adds, and with the format that follows from them if they
 // have none. It leaves the password as it is.
@@ -75,6 +64,9 @@ func Check(s api.ReceiverSettings) error {
 
 // OutlastsRemoval reports whether a receiver keeps a state for each alert, which only an end closes.
 func (s Stored) OutlastsRemoval() bool { return s.Settings.Format == formatPagerDuty }
+
+// IsNewFormat reports whether a manager of 0.9.0 cannot send to a stored receiver with some settings.
+func IsNewFormat(s api.ReceiverSettings) bool { return s.Format == formatGoogleChat }
 
 // Destination is the destination of a receiver with some valid settings.
 func Destination(s api.ReceiverSettings) string {

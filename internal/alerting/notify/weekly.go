@@ -186,18 +186,14 @@ func (s *weeklySender) write(ctx context.Context) error {
 func (s *weeklySender) deliverPart(ctx context.Context) error {
 	m := s.parts[0]
 	m.now = time.Now().UTC()
+	address := s.callAddress()
 	err := s.send(ctx, m)
 	if err != nil && ctx.Err() != nil {
 		return err
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.lastErr = err
+	s.noteCall(address, err)
 	if err == nil {
 		s.sent.Inc()
-		s.lastDelivery = time.Now().UTC()
-	} else {
-		s.receiver.failures.Inc()
 	}
 	if errors.Is(err, errUnconfirmed) {
 		s.copies++

@@ -56,7 +56,7 @@ func (r *restored) start() {
 	heart := heartbeat.New(heartbeat.Options{
 		Settings: heartbeat.Settings{URL: "http://watchdog.test"}, Transport: r, Log: r.log, Metrics: r.ownMetrics,
 		Rules: r.oncall.Rules.Groups, Receivers: r.oncall.Notifier.Receivers, IsSilent: r.oncall.Standby.IsSilent,
-		Leads: r.state.Leads, CutOffSince: func() time.Time { return time.Time{} },
+		Calls: r.oncall.Notifier.Calls(), Leads: r.state.Leads, CutOffSince: func() time.Time { return time.Time{} },
 	})
 	ctx, cancel := context.WithCancel(r.t.Context())
 	var beating sync.WaitGroup

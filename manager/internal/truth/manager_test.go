@@ -1,6 +1,7 @@
 package truth
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"encoding/json"
@@ -102,6 +103,9 @@ type manager struct {
 	// receivers has the settings for the inboxes, which get the messages.
 	receivers notify.Settings
 	inboxes   inboxes
+	// network takes the place of the inboxes, and openMore adds features at each start. Both may be nil.
+	network  http.RoundTripper
+	openMore func(context.Context)
 
 	ownMetrics *vm.Set
 }
@@ -192,6 +196,9 @@ func (m *manager) start() {
 	verdicts := m.openObjectives(ctx)
 	m.openOnCall(ctx, replicator)
 	m.api.Add(m.objectives.Feature())
+	if m.openMore != nil {
+		m.openMore(ctx)
+	}
 	m.addRoutes()
 	nodePort := http.NewServeMux()
 	nodeapi.New(nodeapi.Options{
@@ -267,7 +274,7 @@ func (m *manager) openOnCall(ctx context.Context, replicator *replication.Replic
 		},
 		Receivers: notify.Options{
 			Settings:  m.receivers,
-			Transport: &m.inboxes, Dir: filepath.Join(m.dir, "alerts"), Log: m.log,
+			Transport: cmp.Or[http.RoundTripper](m.network, &m.inboxes), Dir: filepath.Join(m.dir, "alerts"), Log: m.log,
 		},
 		Pipeline:   p,
 		Objectives: m.objectives.Objectives,

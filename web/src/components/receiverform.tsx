@@ -54,6 +54,8 @@ export function ReceiverForm({ store, stored, onClose }: Props) {
   const [outcome, setOutcome] = useState<{ text: string; isBad: boolean }>();
   const [isBusy, setBusy] = useState(false);
   const form = useRef<HTMLFormElement>(null);
+  const latest = useRef(draft);
+  latest.current = draft;
   useEffect(() => form.current?.querySelector("select")?.focus(), []);
   const change = (part: Partial<Draft>): void => {
     setDraft((old) => ({ ...old, ...part }));
@@ -72,7 +74,7 @@ export function ReceiverForm({ store, stored, onClose }: Props) {
   };
   const test = async (): Promise<void> => {
     const got = (await call("POST", `${receiversPath}/test`))?.body as AlertReceiver | undefined;
-    if (!got) return;
+    if (!got || latest.current !== draft) return; // The outcome is of settings that have changed since.
     const result = got.error
       ? `did not accept the test: ${got.error}.`
       : `accepted the test. Check that it has arrived${draft.format === "pagerduty" ? ", and resolve it there" : ""}.`;

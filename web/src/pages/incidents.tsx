@@ -61,6 +61,11 @@ export function filtersOf(r: AlertReceiver): string {
   return (parts.join("; ") || "all") + (r.weekly ? `; a weekly message on ${r.weekly}` : "");
 }
 
+export function LastDelivery({ receiver: r, now }: { receiver: AlertReceiver; now: number }) {
+  if (r.last_delivery) return <Time at={parseTime(r.last_delivery)} now={now} />;
+  return <>{r.error ? "none" : "not called yet"}</>;
+}
+
 function Receivers({ store, receivers, now }: { store: Store; receivers: AlertReceiver[]; now: number }) {
   const [sort, setSort] = useState("");
   const columns: Column<AlertReceiver>[] = [
@@ -68,7 +73,7 @@ function Receivers({ store, receivers, now }: { store: Store; receivers: AlertRe
     { key: "host", label: "Host", sort: (r) => r.host, cell: (r) => r.host },
     { key: "gets", label: "Gets", wrap: true, sort: filtersOf, cell: filtersOf },
     { key: "waiting", label: "Waiting", num: true, sort: (r) => r.waiting, cell: (r) => exact(r.waiting) },
-    { key: "last", label: "Last delivery", sort: (r) => r.last_delivery, cell: (r) => <Time at={parseTime(r.last_delivery)} now={now} /> },
+    { key: "last", label: "Last delivery", sort: (r) => r.last_delivery, cell: (r) => <LastDelivery receiver={r} now={now} /> },
     { key: "error", label: "Problem", wrap: true, sort: (r) => r.error, cell: (r) => <span class="tone-warn">{[r.error, r.hint].filter(Boolean).join(". ")}</span> },
   ];
   return (

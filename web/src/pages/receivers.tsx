@@ -6,15 +6,13 @@ import type { Receiver } from "../api";
 import { Act, Pending, Progress } from "../components/act";
 import { Heartbeat, Links } from "../components/alertsettings";
 import { Sentence } from "../components/impacts";
-import { Time } from "../components/marks";
 import { ReceiverForm } from "../components/receiverform";
-import { parseTime } from "../format";
 import { manualHref } from "../manual";
 import { kindOf } from "../receivers";
 import { alertSettingsPath, receiversPath } from "../resources";
 import { managerNow, type Store, useData } from "../store";
 import "../styles/receivers.css";
-import { filtersOf } from "./incidents";
+import { filtersOf, LastDelivery } from "./incidents";
 
 const REMOVAL = "remove-receiver";
 const removeReceiver = (name: string): Action => ({
@@ -116,11 +114,9 @@ function Card({ store, receiver: r, now, onEdit }: CardProps) {
           {kindOf(r.format).label} {r.settings?.to ? `to ${r.settings.to} through` : "at"} {r.host}. Gets:{" "}
           {filtersOf(r)}.
         </p>
-        {r.last_delivery && (
-          <p class="aside">
-            Last delivery: <Time at={parseTime(r.last_delivery)} now={now} />
-          </p>
-        )}
+        <p class="aside">
+          Last delivery: <LastDelivery receiver={r} now={now} />
+        </p>
         {r.error && <p class="tone-warn">It did not accept its last message: {r.error}.</p>}
         {r.hint && <p class="tone-warn">{r.hint}</p>}
         {r.flag && (

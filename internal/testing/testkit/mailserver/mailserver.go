@@ -37,6 +37,8 @@ type Server struct {
 	Mails  <-chan Mail
 	// Logins counts the attempts to log in.
 	Logins *atomic.Int64
+	// Mechanisms has those that it offers for the login.
+	Mechanisms *atomic.Pointer[[]string]
 }
 
 // Mail is a mail whose subject and body are decoded.
@@ -93,13 +95,15 @@ func Serve(t testing.TB, scheme string, ln net.Listener) *Server {
 
 	mails := make(chan Mail, 100)
 	logins := new(atomic.Int64)
+	mechanisms := new(atomic.Pointer[[]string])
+	mechanisms.Store(&[]string{sasl.Plain})
 	isRelay := scheme == "smtp+insecure"
 	server := smtp.NewServer(smtp.BackendFunc(func(c *smtp.Conn) (smtp.Session, error) {
 		// Postfix does the same with reject_non_fqdn_helo_hostname.
 		if !strings.ContainsAny(c.Hostname(), ".[") {
 			return nil, &smtp.SMTPError{Code: 504, Message: "need a fully qualified host name"}
 		}
-		return &session{mails: mails, logins: logins, helo: c.Hostname(), admitted: isRelay}, nil
+		return &session{mails: mails, logins: logins, mechanisms: *mechanisms.Load(), helo: c.Hostname(), admitted: isRelay}, nil
 	}))
 	if !isRelay {
 		server.TLSConfig = &tls.Config{Certificates: lender.TLS.Certificates}
@@ -109,18 +113,19 @@ func Serve(t testing.TB, scheme string, ln net.Listener) *Server {
 	}
 	go func() { _ = server.Serve(ln) }() // It ends with Close.
 	t.Cleanup(func() { _ = server.Close() })
-	return &Server{URL: scheme + "://" + ln.Addr().String(), CAFile: caFile, Mails: mails, Logins: logins}
+	return &Server{URL: scheme + "://" + ln.Addr().String(), CAFile: caFile, Mails: mails, Logins: logins, Mechanisms: mechanisms}
 }
 
 // session implements smtp.AuthSession.
 type session struct {
-	mails    chan<- Mail
-	logins   *atomic.Int64
-	helo     string
-	admitted bool
+	mails      chan<- Mail
+	logins     *atomic.Int64
+	mechanisms []string
+	helo       string
+	admitted   bool
 }
 
-func (s *session) AuthMechanisms() []string { return []string{sasl.Plain} }
+func (s *session) AuthMechanisms() []string { return s.mechanisms }
 
 func (s *session) Auth(string) (sasl.Server, error) {
 	return sasl.NewPlainServer(func(_, user, password string) error {

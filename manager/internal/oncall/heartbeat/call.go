@@ -2,16 +2,16 @@ package heartbeat
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
-	"net/url"
+	"strconv"
 	"strings"
 
 	"github.com/binnacle-project/binnacle"
+	"github.com/binnacle-project/binnacle/internal/alerting/lastcall"
 	"github.com/binnacle-project/binnacle/internal/auth/secreturl"
+	"github.com/binnacle-project/binnacle/internal/report/reply"
 )
 
 // maxResponseBytes bounds what is read of a response.
@@ -19,51 +19,48 @@ const maxResponseBytes = 4 << 10
 
 // response is what a watchdog has answered.
 type response struct {
-	status      int
-	isWebPage   bool
-	body        string
-	explanation string // holds no secret
+	reply.Reply
+	// isHTML is set if it says so. A short page is no document.
+	isHTML bool
+	// quote is nil if its words must stay hidden.
+	quote func(words string) string
 }
 
 // call sends one heartbeat. Viewers read its errors, so they hold no URL and no token.
 //
 // Gatus takes only POST. Healthchecks and Uptime Kuma take both POST and GET, but early versions of
 // Uptime Kuma take only GET.
-func (h *Heart) call(ctx context.Context) error {
-	posted, err := h.request(ctx, http.MethodPost)
+func (h *Heart) call(ctx context.Context, w watchdog) error {
+	posted, err := h.request(ctx, w, http.MethodPost)
 	if err != nil {
 		return err
 	}
-	mayNeedGET := posted.status == http.StatusMethodNotAllowed || posted.status == http.StatusNotFound && posted.isWebPage
+	mayNeedGET := posted.Status == http.StatusMethodNotAllowed || posted.Status == http.StatusNotFound && posted.isHTML
 	if !mayNeedGET {
 		return posted.err()
 	}
-	got, err := h.request(ctx, http.MethodGet)
+	got, err := h.request(ctx, w, http.MethodGet)
 	if err != nil {
 		return err
 	}
-	if got.isWebPage { // A watchdog's own page answers for any wrong path.
+	if got.isHTML { // A watchdog's own page answers for any wrong path.
 		return posted.err()
 	}
 	return got.err()
 }
 
-func (h *Heart) request(ctx context.Context, method string) (response, error) {
-	u, token, err := h.watchdog()
-	if err != nil {
-		return response{}, err
-	}
-	req, err := http.NewRequestWithContext(ctx, method, u.String(), nil)
+func (h *Heart) request(ctx context.Context, w watchdog, method string) (response, error) {
+	req, err := http.NewRequestWithContext(ctx, method, w.url, nil)
 	if err != nil {
 		return response{}, secreturl.WithoutURL(err)
 	}
 	req.Header.Set("User-Agent", "binnacle/"+binnacle.Version)
-	if token != "" {
-		req.Header.Set("Authorization", "Bearer "+token)
+	if w.token != "" {
+		req.Header.Set("Authorization", "Bearer "+w.token)
 	}
 	resp, err := secreturl.Do(h.client, req)
-	isStored := !h.opts.IsSet()
-	if isStored {
+	isStranger := w.isStored && !secreturl.IsPublicService(req.URL)
+	if isStranger {
 		err = secreturl.WithoutResponse(err)
 	}
 	if err != nil {
@@ -71,56 +68,41 @@ func (h *Heart) request(ctx context.Context, method string) (response, error) {
 	}
 	defer resp.Body.Close()
 	body, _ := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes)) // The status decides if the body is cut.
-	got := response{
-		status:    resp.StatusCode,
-		isWebPage: strings.HasPrefix(resp.Header.Get("Content-Type"), "text/html"),
-		body:      string(body),
-	}
-	if !isStored { // The response of any server could tell of the manager's network.
-		got.explanation = secreturl.Explanation(string(body), req, "")
+	got := response{Reply: reply.Read(resp.StatusCode, body), isHTML: strings.HasPrefix(resp.Header.Get("Content-Type"), "text/html")}
+	if !isStranger {
+		got.quote = func(words string) string { return secreturl.Quote(words, req, "") }
 	}
 	return got, nil
 }
 
-// watchdog returns the URL to call, and its token or "".
-func (h *Heart) watchdog() (u *url.URL, token string, err error) {
-	if !h.opts.IsSet() {
-		u, err = secreturl.Parse(h.stored.URL)
-		return u, h.stored.Token, err
-	}
-	if u, err = h.opts.address(); err != nil {
-		return nil, "", err
-	}
-	token, err = h.opts.token()
-	return u, token, err
-}
-
 // err returns nil if the watchdog has recorded the heartbeat.
 func (r response) err() error {
-	if r.status/100 == 2 && !deniesSuccess(r.body) {
+	if !r.IsRefusal {
 		return nil
 	}
-	text := fmt.Sprintf("the response was %d %s", r.status, http.StatusText(r.status))
-	if r.status/100 == 3 {
-		return errors.New(text + ": redirects are not followed, so use the final URL")
-	}
-	switch {
-	case r.explanation != "":
-		text += ": " + r.explanation
-	case r.status/100 == 2:
-		text += ", but the watchdog does not know this check"
-	}
-	return errors.New(text)
+	return errors.New(r.Explain(r.quote))
 }
 
-// deniesSuccess reports whether the body of a successful response says that nothing was recorded.
-// Healthchecks does that for an unknown check, and Uptime Kuma says so in JSON.
-func deniesSuccess(body string) bool {
-	var result struct {
-		OK *bool `json:"ok"`
+// A watchdog is where a heartbeat goes.
+type watchdog struct {
+	url, token string
+	isStored   bool
+}
+
+// watchdog returns the present one. With an error, it has what could be read.
+func (h *Heart) watchdog() (watchdog, error) {
+	if !h.opts.IsSet() {
+		stored := h.opts.Stored()
+		return watchdog{url: stored.URL, token: stored.Token, isStored: true}, nil
 	}
-	if json.Unmarshal([]byte(body), &result) == nil && result.OK != nil {
-		return !*result.OK
+	u, err := h.opts.address()
+	if err != nil {
+		return watchdog{}, err
 	}
-	return strings.HasPrefix(body, "OK (not found)")
+	token, err := h.opts.token()
+	return watchdog{url: u.String(), token: token}, err
+}
+
+func (w watchdog) address() lastcall.Address {
+	return lastcall.AddressOf("heartbeat", w.url, w.token, strconv.FormatBool(w.isStored))
 }

@@ -79,7 +79,10 @@ func TestWatchdogs(t *testing.T) {
 			s.TokenFile = file(t, token+"\n")
 		}
 		h := &Heart{opts: Options{Settings: s}, client: secreturl.NewClient(nil, callTimeout)}
-		err := h.call(t.Context())
+		w, err := h.watchdog()
+		if err == nil {
+			err = h.call(t.Context(), w)
+		}
 		beats := recorded.Swap(0)
 		if wantErr == "" && (err != nil || beats != 1) {
 			t.Errorf("%s: got %d heartbeats and %v; want one", path, beats, err)
@@ -115,14 +118,4 @@ func TestBadSettings(t *testing.T) {
 			t.Errorf("%+v: got %v; want %q and no secret", s, err, want)
 		}
 	}
-}
-
-func FuzzResponse(f *testing.F) {
-	f.Add(200, `{"ok":null}`)
-	f.Add(404, `{"ok":true}`)
-	f.Fuzz(func(t *testing.T, status int, body string) {
-		if err := (response{status: status, body: body}).err(); err == nil && status/100 != 2 {
-			t.Errorf("status %d with %q counts as a heartbeat", status, body)
-		}
-	})
 }

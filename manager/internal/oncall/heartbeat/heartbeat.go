@@ -8,6 +8,7 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/prometheus/prometheus/rules"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/alerting/lastcall"
 	"github.com/binnacle-project/binnacle/internal/auth/secreturl"
 	"github.com/binnacle-project/binnacle/internal/wait/sleep"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
@@ -39,6 +41,8 @@ type Options struct {
 	// Rules returns the groups of alert rules, and Receivers the state of each receiver.
 	Rules     func() []*rules.Group
 	Receivers func() []api.AlertReceiver
+	// Calls keeps the outcome of the last one.
+	Calls *lastcall.Log
 	// IsSilent reports whether this manager may be a copy, whose heartbeat would hide the end of the original.
 	IsSilent func() bool
 	// Leads reports whether this manager leads its group. CutOffSince returns since when it has had no
@@ -70,9 +74,6 @@ type Heart struct {
 	mu       sync.Mutex // guards what follows
 	withheld obstacle
 	failure  error
-	// lastErr is that of the last call, and accepted is when one last succeeded.
-	lastErr  error
-	accepted time.Time
 }
 
 // New returns a Heart, which does nothing while there is no watchdog.
@@ -105,11 +106,10 @@ func (h *Heart) Feature() feature.Feature {
 	return feature.Feature{Name: "heartbeat", Run: h.run, Attention: h.attention}
 }
 
-// Last returns when the watchdog last accepted a heartbeat, and the error of the last call.
-func (h *Heart) Last() (accepted time.Time, err error) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.accepted, h.lastErr
+// Last returns the outcome of the last call to the present watchdog.
+func (h *Heart) Last() lastcall.Outcome {
+	w, _ := h.watchdog() // The next call reports that.
+	return h.opts.Calls.Last(w.address())
 }
 
 // hasWatchdog reports whether there is one. A stored one that has changed gets its first heartbeat at once.
@@ -120,9 +120,7 @@ func (h *Heart) hasWatchdog() bool {
 	if stored := h.opts.Stored(); stored != h.stored {
 		h.stored, h.next, h.forgives = stored, time.Time{}, false
 		h.registerMetrics()
-		h.mu.Lock()
-		h.failure, h.lastErr, h.accepted = nil, nil, time.Time{}
-		h.mu.Unlock()
+		h.setFailure(nil)
 	}
 	return h.stored.URL != ""
 }
@@ -150,7 +148,8 @@ func (h *Heart) check(ctx context.Context, now time.Time) {
 		h.setWithheld(none)
 		return
 	}
-	isBlocked := h.backlogs.update(h.opts.Receivers(), now)
+	receivers := h.opts.Receivers()
+	isBlocked := h.backlogs.update(receivers, now)
 	if !h.speaks() {
 		h.setWithheld(none)
 		h.setFailure(nil)
@@ -165,6 +164,9 @@ func (h *Heart) check(ctx context.Context, now time.Time) {
 	case isBlocked:
 		h.setWithheld(receiversBlocked)
 		return
+	case slices.ContainsFunc(receivers, func(r api.AlertReceiver) bool { return r.Unreached > 0 }):
+		h.setWithheld(alertUnreached)
+		return
 	}
 	h.setWithheld(none)
 	if !now.Before(h.next) {
@@ -173,10 +175,14 @@ func (h *Heart) check(ctx context.Context, now time.Time) {
 }
 
 func (h *Heart) beat(ctx context.Context, now time.Time) {
-	err := h.call(ctx)
+	w, err := h.watchdog()
+	if err == nil {
+		err = h.call(ctx, w)
+	}
 	if ctx.Err() != nil {
 		return
 	}
+	h.opts.Calls.Note(w.address(), err)
 	if err == nil {
 		h.sent.Inc()
 		h.next = now.Add(interval)
@@ -188,12 +194,6 @@ func (h *Heart) beat(ctx context.Context, now time.Time) {
 		h.setFailure(err)
 	}
 	h.forgives = err == nil
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.lastErr = err
-	if err == nil {
-		h.accepted = now.UTC()
-	}
 }
 
 func (h *Heart) setFailure(err error) {
@@ -212,6 +212,7 @@ const (
 	none             obstacle = ""
 	rulesStalled     obstacle = "alert rules are not evaluated"
 	receiversBlocked obstacle = "messages have waited two minutes at every receiver"
+	alertUnreached   obstacle = "a critical alert has reached nobody for two minutes"
 )
 
 func (h *Heart) setWithheld(reason obstacle) {
@@ -242,7 +243,7 @@ func (h *Heart) attention([]api.Node) (lines []api.Trouble) {
 		line.Key = "heartbeat/withheld"
 		line.Subject = "The heartbeat"
 		line.Text = "is withheld, because " + string(h.withheld)
-		if h.withheld == receiversBlocked { // Each receiver has its own warning.
+		if h.withheld != rulesStalled { // Each receiver has its own line.
 			line.Severity = api.Info
 		}
 		lines = append(lines, line)

@@ -112,7 +112,7 @@ func (m *manager) start(t *testing.T, net network, webhooks ...string) {
 		t.Fatal(err)
 	}
 	m.Feature = New(Options{
-		Settings: Settings{URL: "http://watchdog/s3cret"}, Rules: rules.Groups, Receivers: notifier.Receivers,
+		Settings: Settings{URL: "http://watchdog/s3cret"}, Rules: rules.Groups, Receivers: notifier.Receivers, Calls: notifier.Calls(),
 		Leads: leads, CutOffSince: m.cutOffSince, Transport: net, Log: log, Metrics: set,
 	}).Feature()
 	var wg sync.WaitGroup

@@ -21,7 +21,9 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/alerting/lastcall"
 	"github.com/binnacle-project/binnacle/internal/alerting/notify"
+	"github.com/binnacle-project/binnacle/internal/buildinfo"
 	"github.com/binnacle-project/binnacle/internal/storage/mirror"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
@@ -45,8 +47,10 @@ type Options struct {
 	Flags    Flags
 	// CompleteURL adds the manager's prefix to the address for links, if that has no path.
 	CompleteURL func(string) string
-	// LastHeartbeat returns when the watchdog last accepted one, and the error of the last call.
-	LastHeartbeat func() (time.Time, error)
+	// LastHeartbeat returns the outcome of the last call to the present watchdog.
+	LastHeartbeat func() lastcall.Outcome
+	// Managers returns those of the group.
+	Managers func() []api.Manager
 	// Silence says why a restored manager uses no receiver, or returns "".
 	Silence func() string
 	Record  func(context.Context, api.Event)
@@ -179,7 +183,7 @@ func (s *Store) checkWritable() error {
 var (
 	validName = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,39}$`)
 	// nameOfFlag matches the names that receivers of flags have, or would get.
-	nameOfFlag = regexp.MustCompile(`^(alertmanager|json|slack|teams|discord|telegram|ntfy|pagerduty|email)-\d+$`)
+	nameOfFlag = regexp.MustCompile(`^(alertmanager|json|slack|teams|discord|telegram|googlechat|ntfy|pagerduty|email)-\d+$`)
 )
 
 // withName returns new settings with a name that is free.
@@ -214,6 +218,24 @@ func (s *Store) check(r api.ReceiverSettings) error {
 	for _, other := range s.present() {
 		if other.Settings.Name != r.Name && notify.Destination(other.Settings) == notify.Destination(r) {
 			return httpkit.Fail(http.StatusConflict, "the receiver %s sends there already: change its filters instead", other.Settings.Name)
+		}
+	}
+	if notify.IsNewFormat(r) {
+		return s.checkManagers(r.Format)
+	}
+	return nil
+}
+
+// checkManagers refuses a format that a manager of the group may not know. As the leader, that would alert nobody.
+func (s *Store) checkManagers(format string) error {
+	const refusal = "format: %s needs all managers of the group to be newer than " + buildinfo.OldestPeer + ", and %s %s"
+
+	for _, m := range s.o.Managers() {
+		switch m.Version {
+		case "":
+			return httpkit.Fail(http.StatusConflict, refusal, format, m.Name, "has not said its version: start it, or remove it from the group")
+		case buildinfo.OldestPeer:
+			return httpkit.Fail(http.StatusConflict, refusal, format, m.Name, "is not: upgrade it first")
 		}
 	}
 	return nil

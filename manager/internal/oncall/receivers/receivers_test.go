@@ -11,7 +11,9 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
+	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/alerting/lastcall"
 	"github.com/binnacle-project/binnacle/internal/alerting/notify"
 	"github.com/binnacle-project/binnacle/internal/storage/state"
 	"github.com/binnacle-project/binnacle/internal/storage/state/statetest"
@@ -21,7 +23,8 @@ import (
 // A lab is a Store with its notifier. No alert fires, so nothing is sent.
 type lab struct {
 	*Store
-	events []string
+	events   []string
+	managers []api.Manager
 }
 
 func openLab(t *testing.T, store *state.Store, flags Flags) *lab {
@@ -34,7 +37,8 @@ func openLab(t *testing.T, store *state.Store, flags Flags) *lab {
 	l.Store, err = Open(t.Context(), Options{
 		State: store, Notifier: n, Flags: flags, Log: testkit.Log(t),
 		CompleteURL:   func(address string) string { return address },
-		LastHeartbeat: func() (time.Time, error) { return time.Time{}, nil },
+		LastHeartbeat: func() lastcall.Outcome { return lastcall.Outcome{} },
+		Managers:      func() []api.Manager { return l.managers },
 		Record:        func(_ context.Context, e api.Event) { l.events = append(l.events, e.Kind) },
 	})
 	if err != nil {
@@ -174,4 +178,19 @@ func TestFlagsWin(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestGoogleChatWaitsForAllManagers(t *testing.T) {
+	l := openLab(t, statetest.Memory(t), Flags{})
+	chat := api.ReceiverSettings{URL: "https://chat.googleapis.com/v1/spaces/A/messages?key=k&token=t"}
+	for version, want := range map[string]string{"0.9.0": "b is not: upgrade it", "": "b has not said its version"} {
+		l.managers = []api.Manager{{Name: "a", Version: binnacle.Version}, {Name: "b", Version: version}}
+		if _, err := l.add(t.Context(), chat); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("beside the version %q: got %v; want %q", version, err, want)
+		}
+	}
+	l.managers[1].Version = binnacle.Version
+	if added, err := l.add(t.Context(), chat); err != nil || added.Settings.Format != "googlechat" {
+		t.Errorf("after the upgrade: got %+v, %v; want a receiver for Google Chat", added, err)
+	}
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"net/http"
-	"time"
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/alerting/notify"
@@ -148,9 +147,5 @@ func (s *Store) patchSettings(r *http.Request, body feature.Body[api.AlertSettin
 		return api.AlertSettings{}, err
 	}
 	s.recordSettings(r.Context(), old, changed)
-	shown := s.Settings()
-	if old.Watchdog != changed.Watchdog { // Those are of the former watchdog.
-		shown.LastHeartbeat, shown.HeartbeatError = time.Time{}, ""
-	}
-	return shown, nil
+	return s.Settings(), nil
 }

@@ -77,12 +77,9 @@ func (s *Store) Settings() api.AlertSettings {
 	if s.o.Flags.HasPageURL {
 		shown.PageURLFlag = "--alert-page-url"
 	}
-	accepted, err := s.o.LastHeartbeat()
 	if shown.HeartbeatHost != "" {
-		shown.LastHeartbeat = accepted
-	}
-	if shown.HeartbeatHost != "" && err != nil {
-		shown.HeartbeatError = err.Error()
+		last := s.o.LastHeartbeat()
+		shown.LastHeartbeat, shown.HeartbeatError = last.Accepted, last.Error
 	}
 	return shown
 }

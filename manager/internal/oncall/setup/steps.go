@@ -10,11 +10,12 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/services"
+	"github.com/binnacle-project/binnacle/internal/report/words"
 )
 
 // Facts are what the steps are judged by.
 type Facts struct {
-	HasReceiver bool
+	Receivers []api.AlertReceiver
 	// Settings has the heartbeat and the address for links, and says what the form can change.
 	Settings api.AlertSettings
 	// HasManagedNodes is set if a node has joined. Revisions name the changes of such nodes.
@@ -52,12 +53,33 @@ func (f Facts) withForm(step api.SetupStep, flag, path, command string) api.Setu
 func receiverStep(f Facts) api.SetupStep {
 	step := api.SetupStep{
 		ID:      "receiver",
-		Done:    f.HasReceiver,
 		Title:   "Nobody is alerted",
-		Text:    "Get the URL of a webhook for Slack, Teams, Discord, Telegram or ntfy, a key for PagerDuty, or the login at a mail server.",
+		Text:    "Get the URL of a webhook for Slack, Teams, Discord, Telegram, Google Chat or ntfy, a key for PagerDuty, or the login at a mail server.",
 		Setting: "--alert-webhook-file slack=/etc/binnacle/slack.url",
 	}
-	return f.withForm(step, "", formPath+"?add=true", "binnacle receivers add")
+	if len(f.Receivers) == 0 {
+		return f.withForm(step, "", formPath+"?add=true", "binnacle receivers add")
+	}
+	step.Form, step.Setting = formPath, "binnacle alert test"
+	var untried, failing []string
+	for _, r := range f.Receivers {
+		if r.Error != "" {
+			failing = append(failing, r.Name)
+		} else if r.LastDelivery.IsZero() {
+			untried = append(untried, r.Name)
+		}
+	}
+	step.Text = "Send a test under Receivers, or with this command, and check that it has arrived."
+	switch {
+	case len(failing) > 0:
+		step.Title = "The last message to " + words.And(failing) + " was not accepted"
+		step.Text = "`binnacle alert` shows why. " + step.Text
+	case len(untried) > 0:
+		step.Title = "No message has been sent to " + words.And(untried)
+	default:
+		step.Done = true
+	}
+	return step
 }
 
 func linksStep(f Facts) api.SetupStep {
@@ -74,10 +96,22 @@ func linksStep(f Facts) api.SetupStep {
 func heartbeatStep(f Facts) api.SetupStep {
 	step := api.SetupStep{
 		ID:      "heartbeat",
-		Done:    f.Settings.HeartbeatHost != "",
 		Title:   "Nobody notices if this manager dies",
 		Text:    "Create a check in a watchdog on another machine, such as Healthchecks, Uptime Kuma or Gatus, and get its URL.",
 		Setting: "--alert-heartbeat-url-file /etc/binnacle/heartbeat.url",
+	}
+	switch s := f.Settings; {
+	case s.HeartbeatHost == "":
+	case s.HeartbeatError != "":
+		step.Title = "The last heartbeat to " + s.HeartbeatHost + " was not accepted"
+		step.Text = "`binnacle receivers settings` shows why. Check the URL of the watchdog."
+	case s.LastHeartbeat.IsZero():
+		step.Title = "No heartbeat has been sent to " + s.HeartbeatHost
+		step.Text = "The first one follows within a minute, unless `binnacle status` says why it is withheld."
+		step.Setting = "binnacle receivers settings"
+		return step
+	default:
+		step.Done = true
 	}
 	return f.withForm(step, f.Settings.HeartbeatFlag, formPath+"?set=heartbeat", "binnacle receivers settings --heartbeat-url URL")
 }

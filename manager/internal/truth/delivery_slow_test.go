@@ -1,0 +1,267 @@
+//go:build slow && !race
+
+package truth
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/manager/access"
+	"github.com/binnacle-project/binnacle/manager/internal/feature"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/heartbeat"
+	"github.com/binnacle-project/binnacle/manager/internal/oncall/receivers"
+)
+
+// onInternet gives a manager stored receivers and a heartbeat, in site of its inboxes.
+func onInternet(n *internet) func(*manager) {
+	return func(m *manager) {
+		m.receivers.Webhooks, m.network = nil, n
+		m.openMore = func(ctx context.Context) {
+			var store *receivers.Store
+			heart := heartbeat.New(heartbeat.Options{
+				Stored: func() heartbeat.Stored { return store.Watchdog() }, Transport: n, Log: m.log, Metrics: m.ownMetrics,
+				Rules: m.oncall.Rules.Groups, Receivers: m.oncall.Notifier.Receivers, Calls: m.oncall.Notifier.Calls(),
+				Leads: m.state.Leads, CutOffSince: func() time.Time { return time.Time{} },
+			})
+			store, err := receivers.Open(ctx, receivers.Options{
+				State: m.state, Notifier: m.oncall.Notifier, LastHeartbeat: heart.Last, Log: m.log,
+				CompleteURL: func(address string) string { return address },
+				Managers:    func() []api.Manager { return nil },
+				Record:      func(context.Context, api.Event) {},
+			})
+			check(m.t, err)
+			m.api.Add(heart.Feature(), store.Feature())
+		}
+	}
+}
+
+// call sends a body to the route with an ID, as an admin.
+func call[T any](m *manager, id string, body any) (answer T) {
+	m.t.Helper()
+	text, err := json.Marshal(body)
+	check(m.t, err)
+	ctx := feature.WithCall(m.t.Context(), &feature.Call{Caller: access.Principal{Name: "test", Role: access.Admin}})
+	req, w := httptest.NewRequestWithContext(ctx, http.MethodPost, "/", bytes.NewReader(text)), httptest.NewRecorder()
+	req.Header.Set("Content-Type", "application/json")
+	for _, f := range m.api.Features() {
+		if i := slices.IndexFunc(f.Routes, func(r feature.Route) bool { return r.ID == id }); i >= 0 {
+			check(m.t, f.Routes[i].Handler.Serve(w, req))
+		}
+	}
+	check(m.t, json.Unmarshal(w.Body.Bytes(), &answer))
+	return answer
+}
+
+func (c *company) setHeartbeat() {
+	call[api.AlertSettings](c.manager, "changeAlertSettings", api.AlertSettingsChange{HeartbeatURL: new(watchdogURL)})
+}
+
+func (c *company) stateOf(s *standIn) api.AlertReceiver {
+	return only(c.manager.oncall.Notifier.Receivers(), func(r api.AlertReceiver) bool { return r.Name == s.name })[0]
+}
+
+func (c *company) restart() {
+	c.manager.stop()
+	c.manager.start()
+}
+
+func statesOf(lines []line) (states []string) {
+	for _, l := range lines {
+		states = append(states, l.state)
+	}
+	return states
+}
+
+// The kinds of mail need sockets, and so have an end-to-end test.
+func TestEachKindFromItsCreationToTheAllClear(t *testing.T) {
+	n := new(internet)
+	for format := range kinds {
+		n.add(format)
+	}
+	inCompany(t, onInternet(n), func(c *company) {
+		for _, s := range n.standIns {
+			added := call[api.Receiver](c.manager, "addReceiver", s.settings())
+			c.want(s.format+" when it is new", []any{added.Format, added.LastDelivery.IsZero(), added.Error}, []any{s.format, true, ""})
+			s.set(func() { s.throttles = 2 })
+		}
+		c.serveFor(10*time.Minute, c.billing)
+		c.failFor(2*time.Minute, unavailable, slices.Repeat([]*stockGateway{c.billing}, 6)...)
+		delivered := c.stateOf(n.standIns[0]).LastDelivery
+		c.restart()
+		c.want("the last delivery after a restart", c.stateOf(n.standIns[0]).LastDelivery, delivered)
+		c.failFor(time.Minute, unavailable, slices.Repeat([]*stockGateway{c.billing}, 6)...)
+		for _, s := range n.standIns {
+			c.want(s.format+" has a page", len(s.openPages()) > 0, s.format == "pagerduty" || s.format == "json")
+		}
+		c.serveFor(12*time.Minute, c.billing)
+
+		for _, s := range n.standIns {
+			told := statesOf(s.heard("/parcels"))
+			if s.format == "json" { // It gets each alert, and so the warning before the outage.
+				told = slices.Compact(only(told, func(state string) bool { return state != "WARNING" }))
+			}
+			c.want(s.format, []any{told, s.openPages(), s.faults}, []any{[]string{"CRITICAL", "RESOLVED"}, []string{}, []string{}})
+
+			s.set(func() { s.isRemoved = true })
+			refusal := call[api.AlertReceiver](c.manager, "testReceiver", api.ReceiverSettings{Name: s.name, Server: s.settings().Server}).Error
+			if !strings.Contains(refusal, kinds[s.format].reason) || strings.Contains(refusal, "s3cret") || strings.Contains(refusal, "internal") {
+				t.Errorf("%s: got %q; want %q, and no secret", s.format, refusal, kinds[s.format].reason)
+			}
+			c.want("the state of "+s.format, c.stateOf(s).Error, refusal)
+		}
+	})
+}
+
+// A site is a service in an environment.
+type site struct {
+	service, environment string
+	gateway              *stockGateway
+}
+
+func (p site) name() string { return p.service + " (" + p.environment + ")" }
+
+func selects(s api.ReceiverSettings, p site) bool {
+	return (s.Services == nil || s.Services[0] == p.service) && (s.Environments == nil || s.Environments[0] == p.environment)
+}
+
+func TestACriticalAlertIsTakenOrTheHeartbeatStops(t *testing.T) {
+	const seeds = 16
+
+	for seed := range uint64(seeds) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { playDeliveries(t, rand.New(rand.NewPCG(seed, 147))) })
+	}
+}
+
+func playDeliveries(t *testing.T, rng *rand.Rand) {
+	const lasting = 8 * time.Minute
+
+	n := new(internet)
+	settings := map[*standIn]api.ReceiverSettings{}
+	for range 1 + rng.IntN(4) {
+		s := n.add(pick(rng, slices.Sorted(maps.Keys(kinds))...))
+		s.isRemoved = rng.IntN(2) == 0
+		r := s.settings()
+		r.Services = pick(rng, nil, nil, []string{"shop"}, []string{"billing"})
+		r.Environments = pick(rng, nil, []string{"production"}, []string{"staging"})
+		r.Severity = pick(rng, "", api.Critical)
+		settings[s] = r
+		t.Logf("%s is %s, removed: %v, for %v %v %v", s.name, s.format, s.isRemoved, r.Services, r.Environments, r.Severity)
+	}
+	inCompany(t, onInternet(n), func(c *company) {
+		sites := []site{{"shop", "production", c.production}, {"shop", "staging", c.staging}, {"billing", "production", c.billing}}
+		rng.Shuffle(len(sites), func(i, j int) { sites[i], sites[j] = sites[j], sites[i] })
+		failing := sites[:1+rng.IntN(2)]
+		var gateways []*stockGateway
+		for _, p := range failing {
+			t.Log(p.name(), "fails")
+			gateways = append(gateways, p.gateway)
+		}
+		for _, s := range n.standIns {
+			call[api.Receiver](c.manager, "addReceiver", settings[s])
+		}
+		c.setHeartbeat()
+		c.serveFor(5*time.Minute, gateways...)
+		began := time.Now()
+		c.failFor(lasting/2, unavailable, slices.Repeat(gateways, 6)...)
+		if rng.IntN(3) == 0 {
+			t.Log("the manager restarts")
+			c.restart()
+		}
+		c.failFor(lasting/2, unavailable, slices.Repeat(gateways, 6)...)
+		ended := time.Now()
+		c.serveFor(4*time.Minute, gateways...)
+
+		// unreached has the receivers that are owed an outage which no other can take.
+		called, unreached := map[*standIn]bool{}, map[*standIn]bool{}
+		for _, p := range failing {
+			selecting := only(n.standIns, func(s *standIn) bool { return selects(settings[s], p) })
+			isTaken := slices.ContainsFunc(selecting, func(s *standIn) bool { return !s.isRemoved })
+			for _, s := range selecting {
+				called[s], unreached[s] = true, unreached[s] || !isTaken
+				c.want(s.name+" hears of "+p.name(), slices.Contains(statesOf(s.heard(p.name())), "CRITICAL"), !s.isRemoved)
+			}
+		}
+		isUnreached := slices.Contains(slices.Collect(maps.Values(unreached)), true)
+		isBlocked := !slices.ContainsFunc(n.standIns, func(s *standIn) bool { return !s.isRemoved })
+		beats := n.beatsIn(began.Add(3*time.Minute), ended)
+		if isUnreached && beats > 0 || !isUnreached && beats < 5 {
+			t.Errorf("got %d heartbeats in the last five minutes of the outage; a critical alert has reached nobody: %v", beats, isUnreached)
+		}
+		c.want("the heartbeat after the outage", n.beatsIn(ended.Add(3*time.Minute), time.Now()) > 0, !isBlocked || !isUnreached)
+
+		for _, s := range only(n.standIns, func(s *standIn) bool { return !s.isRemoved }) {
+			for _, p := range sites {
+				if !selects(settings[s], p) {
+					c.want(s.name+" on "+p.name(), s.heard(p.name()), []line{})
+				}
+			}
+			for _, dead := range only(n.standIns, func(s *standIn) bool { return s.isRemoved && called[s] }) {
+				checkWordOfReceiver(c, s, dead, unreached[dead])
+			}
+			c.want("the faults of "+s.name, s.faults, []string{})
+		}
+	})
+}
+
+// checkWordOfReceiver checks what a receiver that works has heard of one that does not.
+func checkWordOfReceiver(c *company, s, dead *standIn, isUnreached bool) {
+	got := statesOf(s.heard("eceiver " + dead.name))
+	what := s.name + " on " + dead.name
+	switch isPager := s.format == "pagerduty"; {
+	case s.format == "json": // It gets the warning as its filter says.
+		c.want(what, slices.Contains(got, "CRITICAL"), isUnreached)
+	case isPager && isUnreached:
+		c.want(what, got, []string{"CRITICAL", "RESOLVED"})
+	case isPager:
+		c.want(what, got, []string{})
+	case isUnreached:
+		c.want(what, got, []string{"CRITICAL"})
+	default:
+		c.want(what, got, []string{"WARNING"})
+	}
+}
+
+func TestTheHeartbeatResumes(t *testing.T) {
+	for how, remedy := range map[string]func(*company, *internet){
+		"taken":        func(_ *company, n *internet) { n.standIns[0].set(func() { n.standIns[0].isRemoved = false }) },
+		"rerouted":     func(c *company, n *internet) { call[api.Receiver](c.manager, "addReceiver", n.standIns[2].settings()) },
+		"silenced":     func(c *company, _ *internet) { c.silence("billing", "1h") },
+		"acknowledged": func(c *company, _ *internet) { (&team{t: c.t, manager: c.manager}).acknowledge() },
+	} {
+		t.Run(how, func(t *testing.T) {
+			n := new(internet)
+			dead, other, _ := n.add("slack"), n.add("discord"), n.add("ntfy")
+			dead.isRemoved = true
+			inCompany(t, onInternet(n), func(c *company) {
+				ofStaging := other.settings()
+				ofStaging.Environments = []string{"staging"}
+				call[api.Receiver](c.manager, "addReceiver", dead.settings())
+				call[api.Receiver](c.manager, "addReceiver", ofStaging)
+				c.setHeartbeat()
+				c.serveFor(5*time.Minute, c.billing)
+				fail := func(d time.Duration) (beats int) {
+					from := time.Now()
+					c.failFor(d, unavailable, slices.Repeat([]*stockGateway{c.billing}, 6)...)
+					return n.beatsIn(from, time.Now())
+				}
+				fail(3 * time.Minute)
+				c.want("the heartbeats before", fail(2*time.Minute), 0)
+				c.want("the critical alerts that have reached nobody", c.stateOf(dead).Unreached, 1)
+				remedy(c, n)
+				fail(80 * sec)
+				c.want("the heartbeats after", fail(3*time.Minute), 3)
+			})
+		})
+	}
+}
