@@ -20,11 +20,17 @@ func TestStoredMailboxesHearOfAnOutageAndItsEnd(t *testing.T) {
 	c := prepareManager(t)
 	c.env = append(c.env, "SSL_CERT_FILE="+servers["tls"].CAFile)
 	c.runManager()
+	refuses := func(reason string, args ...string) {
+		t.Helper()
+		if _, got, code := c.cli(args...); code != 1 || !strings.Contains(got, reason) {
+			t.Errorf("%v: got exit code %d and %q; want 1 and %q", args, code, got, reason)
+		}
+	}
 	for name, server := range servers {
 		add := []string{"receivers", "add", name, "--server", server.URL, "--from", mailserver.User, "--test", "--to"}
 		login := []string{"--user", mailserver.User, "--password-file", textFile(t, mailserver.Password)}
-		c.refuses("wants a login", append(add, "ops@example.com")...)
-		c.refuses("550", append(append(add, mailserver.Rejected+"@example.com"), login...)...)
+		refuses("wants a login", append(add, "ops@example.com")...)
+		refuses("550", append(append(add, mailserver.Rejected+"@example.com"), login...)...)
 		c.must(append(append(add, "ops@example.com"), login...)...)
 		testkit.Receive(t, server.Mails)
 	}

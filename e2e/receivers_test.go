@@ -106,7 +106,8 @@ func TestAlertsAreSetUpInTheBrowser(t *testing.T) {
 			p.typeInto("receiver-heartbeat-url", box.URL+"/watchdog")
 			p.click("save-heartbeat")
 			p.wait("the watchdog accepts a heartbeat", shows("state-heartbeat", "accepted the last one"))
-			c.must("receivers", "test", "discord")
+			c.awaitCLI(0, "No message has been sent to pagerduty", "setup")
+			c.must("alert", "test")
 			box.await(t, chat, c.base+"/alerts")
 			if out := c.must("setup"); strings.Count(out, "missing") != 2 || strings.Contains(p.text(), "s3cret") {
 				t.Errorf("got the steps %q and the page %q; want only the backups and the versions missing, and no secret", out, p.text())

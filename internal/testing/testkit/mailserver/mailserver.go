@@ -140,7 +140,7 @@ func (s *session) Auth(string) (sasl.Server, error) {
 
 func (s *session) Mail(string, *smtp.MailOptions) error {
 	if !s.admitted {
-		return smtp.ErrAuthRequired
+		return &smtp.SMTPError{Code: 530, Message: "authentication required"} // as in RFC 4954
 	}
 	return nil
 }
