@@ -26,6 +26,8 @@ type Client struct {
 	http  *http.Client
 	// selection is nil unless the client is from Selecting.
 	selection *selection
+	// ifMatch is empty unless the client is from IfMatch.
+	ifMatch string
 }
 
 // NewClient returns a client of the manager at base, e.g.
@@ -328,6 +330,9 @@ func (c *Client) request(ctx context.Context, method, path string, body any) (*h
 		return nil, err
 	}
 	c.selection.addTo(req)
+	if c.ifMatch != "" && method != http.MethodGet {
+		req.Header.Set("If-Match", c.ifMatch)
+	}
 	req.Header.Set("Accept", "application/json")
 	if body != nil {
 		req.Header.Set("Content-Type", "application/json")

@@ -61,6 +61,8 @@ type Group struct {
 	// Git is the web address of a group that is managed in git. Such a group takes
 	// pushes and refuses edits.
 	Git string `json:"git,omitempty"`
+	// GitVersion changes with that address. Send it as If-Match.
+	GitVersion string `json:"git_version,omitempty"`
 	// RequirePreview is set if each rollout needs a preview, and consent to any harm that it finds.
 	RequirePreview bool `json:"require_preview,omitempty"`
 	// PreviewLiveCalls is set if the required preview may repeat reads against backends.

@@ -47,6 +47,8 @@ type License struct {
 	FallbackRate *float64 `json:"fallback_rate"`
 	// Problem says why the newest license file was rejected, if it was.
 	Problem string `json:"problem,omitempty"`
+	// Version changes with the license that is installed. Send it as If-Match.
+	Version string `json:"version,omitempty"`
 }
 
 // InstallLicense is the body of PUT /v1/license.

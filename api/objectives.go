@@ -109,6 +109,8 @@ type Objective struct {
 	Outage Outage `json:"outage,omitzero"`
 	// WithoutPlanned says that the budget and the burn rates leave out planned harm.
 	WithoutPlanned bool `json:"without_planned,omitempty"`
+	// Version changes with the terms of an objective that is set in the manager. Send it as If-Match.
+	Version string `json:"version,omitempty"`
 }
 
 // BudgetReport says what has spent the budget of an objective.

@@ -57,6 +57,8 @@ type ObjectiveTrial struct {
 	Replaces string `json:"replaces,omitempty"`
 	// Notices say how the endpoint was read, or that it is unknown.
 	Notices []QueryNotice `json:"notices,omitempty"`
+	// Version is that of the objective which saving it would replace. Send it as If-Match.
+	Version string `json:"version,omitempty"`
 }
 
 // BudgetDay is what one day has spent.

@@ -16,6 +16,8 @@ type Problem struct {
 	Faults []Fault `json:"faults,omitempty"`
 	// Warnings are the warnings about that configuration.
 	Warnings []Fault `json:"warnings,omitempty"`
+	// Version is the present one of an object, if If-Match has named another.
+	Version string `json:"version,omitempty"`
 	// Losses lists what a rollout needs consent to, if Type is ProblemLostProtection.
 	Losses []Impact `json:"losses,omitempty"`
 }

@@ -47,6 +47,8 @@ type Receiver struct {
 	AlertReceiver
 	// Settings is set for a stored receiver, and has no secrets. A receiver of flags cannot be changed.
 	Settings *ReceiverSettings `json:"settings,omitempty"`
+	// Version changes with the settings of a stored receiver. Send it as If-Match.
+	Version string `json:"version,omitempty"`
 }
 
 // AlertSettings are the heartbeat and the address for links.
@@ -66,6 +68,8 @@ type AlertSettings struct {
 	// Silent says why a restored manager sends no alerts and no heartbeats, as the rest of a sentence that begins with
 	// "This manager". It is empty if it does send them.
 	Silent string `json:"silent,omitempty"`
+	// Version changes with what is stored. Send it as If-Match.
+	Version string `json:"version,omitempty"`
 }
 
 // AlertSettingsChange is the body of PATCH /v1/alert-settings. A field that is missing keeps its setting, and an

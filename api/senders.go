@@ -105,6 +105,8 @@ type Declaration struct {
 	Since    time.Time      `json:"since"`
 	// Environment is set only for a group that the manager has derived. Its Position is PositionDerived.
 	Environment string `json:"environment,omitempty"`
+	// Version changes with the group and the position that were declared. Send it as If-Match.
+	Version string `json:"version,omitempty"`
 }
 
 // PositionDerived is the Declaration.Position of a service that is a gateway without a declaration.

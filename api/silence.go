@@ -29,8 +29,13 @@ type Silence struct {
 	Window *SilenceWindow `json:"window,omitempty"`
 	// Warnings name the matchers that can match nothing at present.
 	Warnings []string `json:"warnings,omitempty"`
-	// Preview is set only in the answer to its creation.
+	// Preview is set only in the answer to its creation or its edit.
 	Preview *SilencePreview `json:"preview,omitempty"`
+	// EditedBy and EditedAt are those of the last edit.
+	EditedBy string    `json:"edited_by,omitempty"`
+	EditedAt time.Time `json:"edited_at,omitzero"`
+	// Version changes with its matchers, its times and its reason. Send it as If-Match.
+	Version string `json:"version,omitempty"`
 }
 
 // SilenceRepeat has the weekly windows of a silence.
@@ -127,15 +132,16 @@ func ParseMatcher(text string) (Matcher, error) {
 	return Matcher{Name: parts[1], Op: parts[2], Value: parts[3]}, nil
 }
 
-// SilenceRequest is the body of POST /v1/silences.
+// SilenceRequest is the body of POST /v1/silences, and of an edit. An edit keeps what it leaves out.
 type SilenceRequest struct {
-	Matchers []Matcher `json:"matchers"`
-	// StartsAt is now if it is not given or has passed.
+	Matchers []Matcher `json:"matchers,omitzero"`
+	// StartsAt is now if it is not given. If it has passed, the silence still covers nothing before the save.
 	StartsAt time.Time `json:"starts_at,omitzero"`
-	// EndsAt or Duration is required. Duration counts from the start, and has a form such as 2h or 1d.
+	// EndsAt or Duration is required. Duration has a form such as 2h or 1d. It counts from StartsAt, or else from the
+	// save or a later start.
 	EndsAt   time.Time `json:"ends_at,omitzero"`
 	Duration string    `json:"duration,omitempty"`
-	Reason   string    `json:"reason"`
+	Reason   string    `json:"reason,omitempty"`
 	// Repeat limits it to weekly windows. It then needs no end, and lasts for a year.
 	Repeat *SilenceRepeat `json:"repeat,omitempty"`
 }
@@ -148,6 +154,8 @@ type Acknowledgement struct {
 	// Severity is that of the incident at the time. A higher one ends the acknowledgement, and so does
 	// an episode that is announced later.
 	Severity Severity `json:"severity"`
+	// Version changes with each acknowledgement. Send it as If-Match.
+	Version string `json:"version,omitempty"`
 }
 
 // AcknowledgementRequest is the body of POST /v1/incidents/{id}/acknowledgement.
@@ -198,7 +206,7 @@ func (c *Client) Unacknowledge(ctx context.Context, id string) error {
 	return err
 }
 
-// ReplaceSilence calls PUT /v1/silences/{id}, and returns the new silence.
+// ReplaceSilence calls PUT /v1/silences/{id}, which changes a silence in place.
 func (c *Client) ReplaceSilence(ctx context.Context, id string, r SilenceRequest) (Silence, error) {
 	return call[Silence](ctx, c, http.MethodPut, "/v1/silences/"+url.PathEscape(id), r)
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/etag"
 )
 
 // Groups returns all groups by name, the default one always among them, without
@@ -29,6 +30,7 @@ func (s *Service) Groups(ctx context.Context) ([]api.Group, error) {
 			Desired:          grp.desired.Number,
 			Current:          grp.current(),
 			Git:              grp.rec.Git,
+			GitVersion:       gitVersion(grp.rec.Git),
 			RequirePreview:   grp.rec.RequirePreview,
 			PreviewLiveCalls: grp.rec.PreviewLiveCalls,
 			SetAside:         waiting,
@@ -103,4 +105,21 @@ func (s *Service) SetGit(ctx context.Context, g binnacle.Group, address string) 
 		return nil
 	})
 	return before, err
+}
+
+// GitVersion returns the api.Group.GitVersion of a group.
+func (s *Service) GitVersion(g binnacle.Group) string {
+	s.db.mu.Lock()
+	defer s.db.mu.Unlock()
+	if group := s.db.groups[g]; group != nil {
+		return gitVersion(group.rec.Git)
+	}
+	return ""
+}
+
+func gitVersion(address string) string {
+	if address == "" {
+		return ""
+	}
+	return etag.Of(address)
 }

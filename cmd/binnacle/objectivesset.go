@@ -120,8 +120,9 @@ Only stock KrakenDs can have a latency. With one service in one environment, you
 			if err != nil {
 				return err
 			}
-			err = conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				trial, err := flags.try(ctx, cmd, c, s)
+			var trial api.ObjectiveTrial
+			err = conn.call(cmd, func(ctx context.Context, c *api.Client) (err error) {
+				trial, err = flags.try(ctx, cmd, c, s)
 				if err != nil || conn.output != "table" {
 					return err
 				}
@@ -134,7 +135,7 @@ Only stock KrakenDs can have a latency. With one service in one environment, you
 				return err
 			}
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				o, err := c.SetObjective(ctx, s)
+				o, err := c.IfMatch(trial.Version).SetObjective(ctx, s)
 				if err != nil {
 					return err
 				}

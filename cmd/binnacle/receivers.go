@@ -81,22 +81,24 @@ unless it gets another URL, key, server or mailbox. Another server, port, encryp
 		Example: `  binnacle receivers edit on-call --environments '!staging'
   binnacle receivers edit slack --weekly ''`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			s, err := storedSettings(conn, cmd, args[0])
+			old, err := storedReceiver(conn, cmd, args[0])
 			if err != nil {
 				return err
 			}
-			if err := flags.apply(cmd, &s); err != nil {
+			if err := flags.apply(cmd, old.Settings); err != nil {
 				return usageError{err}
 			}
-			return flags.save(conn, cmd, s, (*api.Client).ChangeReceiver)
+			return flags.save(conn, cmd, *old.Settings, func(c *api.Client, ctx context.Context, s api.ReceiverSettings) (api.Receiver, error) {
+				return c.IfMatch(old.Version).ChangeReceiver(ctx, s)
+			})
 		},
 	}
 	flags.register(cmd.Flags())
 	return cmd
 }
 
-// storedSettings returns those of a stored receiver, without its secret.
-func storedSettings(conn *connection, cmd *cobra.Command, name string) (s api.ReceiverSettings, _ error) {
+// storedReceiver returns one with its settings, which lack its secret.
+func storedReceiver(conn *connection, cmd *cobra.Command, name string) (r api.Receiver, _ error) {
 	err := conn.call(cmd, func(ctx context.Context, c *api.Client) error {
 		list, err := c.Receivers(ctx)
 		i := slices.IndexFunc(list, func(r api.Receiver) bool { return r.Name == name })
@@ -108,10 +110,10 @@ func storedSettings(conn *connection, cmd *cobra.Command, name string) (s api.Re
 		case list[i].Settings == nil:
 			return fmt.Errorf("the receiver %s comes from the manager's %s, and is not stored; `binnacle alert test` tests it", name, list[i].Flag)
 		}
-		s = *list[i].Settings
+		r = list[i]
 		return nil
 	})
-	return s, err
+	return r, err
 }
 
 // save sends a test if that is asked for, and then stores the settings.
@@ -153,11 +155,11 @@ func newReceiversTest(conn *connection) *cobra.Command {
 	return &cobra.Command{
 		Use: "test NAME", Short: "Send a test alert to one stored receiver", Args: exactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			s, err := storedSettings(conn, cmd, args[0])
+			r, err := storedReceiver(conn, cmd, args[0])
 			if err != nil {
 				return err
 			}
-			outcome, err := testReceiver(conn, cmd, s)
+			outcome, err := testReceiver(conn, cmd, *r.Settings)
 			if err != nil {
 				return err
 			}

@@ -14,9 +14,9 @@ import (
 func newSilenceEdit(conn *connection) *cobra.Command {
 	var o silenceFlags
 	cmd := &cobra.Command{
-		Use: "edit ID [MATCHER...]", Short: "End a silence, and add a changed one in its place", Args: cobra.ArbitraryArgs,
-		Long: `Edit takes the flags of add, and keeps what you do not give. Matchers replace all of the old ones. The new silence
-has another id, and begins before the old one ends.`,
+		Use: "edit ID [MATCHER...]", Short: "Change a silence", Args: cobra.ArbitraryArgs,
+		Long: `Edit takes the flags of add, and keeps what you do not give. Matchers replace all of the old ones, and --for
+counts from now once the silence has begun. What an edit adds excuses no harm that began before it.`,
 		Example: `  binnacle silence edit k3v7q2m4xa --for 4h
   binnacle silence edit k3v7q2m4xa --every sat,sun --expires 365d`,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -32,7 +32,7 @@ has another id, and begins before the old one ends.`,
 				return usageError{err}
 			}
 			return conn.call(cmd, func(ctx context.Context, c *api.Client) error {
-				s, err := c.ReplaceSilence(ctx, old.ID, r)
+				s, err := c.IfMatch(old.Version).ReplaceSilence(ctx, old.ID, r)
 				if err != nil {
 					return err
 				}
@@ -48,7 +48,8 @@ has another id, and begins before the old one ends.`,
 func (o *silenceFlags) requestFrom(old api.Silence, matchers []string) (api.SilenceRequest, error) {
 	hasEnd := o.until != "" || o.duration != ""
 	o.reason = cmp.Or(o.reason, old.Reason)
-	keepsExpiry := old.Repeat != nil && o.expires == ""
+	keepsEnd := old.Repeat != nil && o.expires == ""
+	var keepsStart bool
 	switch {
 	case old.Repeat != nil:
 		o.from = cmp.Or(o.from, old.Repeat.From)
@@ -60,10 +61,10 @@ func (o *silenceFlags) requestFrom(old api.Silence, matchers []string) (api.Sile
 			o.until = old.Repeat.Until
 		}
 	case o.weekdays == nil:
-		if old.State == api.SilencePending {
-			o.from = cmp.Or(o.from, old.StartsAt.Format(time.RFC3339))
+		if keepsStart = old.State == api.SilencePending && o.from == ""; keepsStart {
+			o.from = old.StartsAt.Format(time.RFC3339)
 		}
-		if !hasEnd {
+		if keepsEnd = !hasEnd; keepsEnd {
 			o.until = old.EndsAt.Format(time.RFC3339)
 		}
 	}
@@ -71,7 +72,10 @@ func (o *silenceFlags) requestFrom(old api.Silence, matchers []string) (api.Sile
 		o.kept = old.Matchers
 	}
 	r, err := o.request(matchers)
-	if keepsExpiry {
+	if keepsStart { // The flags have only whole seconds.
+		r.StartsAt = old.StartsAt
+	}
+	if keepsEnd {
 		r.EndsAt = old.EndsAt
 	}
 	return r, err

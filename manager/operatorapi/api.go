@@ -171,6 +171,7 @@ type API struct {
 	counts   traffic.API
 	stopping chan struct{} // closed when open streams are to end
 	searches chan struct{} // see feature.Call
+	locks    objectLocks
 }
 
 // New returns the operator API over the parts of a manager.

@@ -1,6 +1,7 @@
 package operatorapi
 
 import (
+	"cmp"
 	"net/http"
 	"net/netip"
 
@@ -26,14 +27,20 @@ func (a *API) audited(rt feature.Route, next httpkit.HandlerFunc) httpkit.Handle
 		if changes || rt.Open { // people log in where all may call
 			w = answer
 		}
-		err := next(w, r.WithContext(feature.WithCall(r.Context(), c)))
+		ctx, claimed := feature.WithCall(r.Context(), c), &claim{api: a, ifMatch: r.Header.Values("If-Match")}
+		if rt.Versioned {
+			c.Versions = claimed
+			defer claimed.release()
+		}
+		err := next(w, r.WithContext(ctx))
+		claimed.noteChange(ctx)
 		if p, ok := a.Access.Opened(w.Header()); ok {
 			c.Caller, changes = p, true
 		}
 		from, _ := netip.ParseAddrPort(r.RemoteAddr)
 		rec := api.AuditRecord{
 			Actor: c.Caller.Name, Role: c.Caller.Role.String(), Token: c.Caller.Token, Session: c.Caller.Session,
-			From: from.Addr().Unmap().String(), Action: rt.Pattern, Target: target,
+			From: from.Addr().Unmap().String(), Action: rt.Pattern, Target: cmp.Or(claimed.object, target),
 			Status: answer.Status, Reason: c.Refused, Before: c.Before, After: c.After,
 		}
 		if err != nil {

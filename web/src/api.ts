@@ -33,6 +33,8 @@ export interface Acknowledgement {
   note?: string;
   /** `severity` is that of the incident at the time. A higher one ends the acknowledgement, and so does an episode that is announced later. */
   severity: Severity;
+  /** `version` changes with each acknowledgement. Send it as If-Match. */
+  version?: string;
 }
 
 /** AcknowledgementRequest is the body of POST /v1/incidents/{id}/acknowledgement. */
@@ -161,6 +163,8 @@ export interface AlertSettings {
   read_only?: string;
   /** `silent` says why a restored manager sends no alerts and no heartbeats, as the rest of a sentence that begins with "This manager". It is empty if it does send them. */
   silent?: string;
+  /** `version` changes with what is stored. Send it as If-Match. */
+  version?: string;
 }
 
 /** AlertSettingsChange is the body of PATCH /v1/alert-settings. A field that is missing keeps its setting, and an empty one removes it. */
@@ -408,6 +412,8 @@ export interface BudgetReport {
   outage?: Outage;
   /** `without_planned` says that the budget and the burn rates leave out planned harm. */
   without_planned?: boolean;
+  /** `version` changes with the terms of an objective that is set in the manager. Send it as If-Match. */
+  version?: string;
   /** `course` has the steps of the window that had requests, the oldest first. */
   course: BudgetStep[] | null;
   step_seconds: number;
@@ -820,6 +826,8 @@ export interface Declaration {
   since: string;
   /** `environment` is set only for a group that the manager has derived. Its `position` is "derived". */
   environment?: string;
+  /** `version` changes with the group and the position that were declared. Send it as If-Match. */
+  version?: string;
 }
 
 /** DeclarationRequest is the body of PUT /v1/senders/declarations/{service}. */
@@ -1242,6 +1250,8 @@ export interface Group {
   current?: number;
   /** `git` is the web address of a group that is managed in git. Such a group takes pushes and refuses edits. */
   git?: string;
+  /** `git_version` changes with that address. Send it as If-Match. */
+  git_version?: string;
   /** `require_preview` is set if each rollout needs a preview, and consent to any harm that it finds. */
   require_preview?: boolean;
   /** `preview_live_calls` is set if the required preview may repeat reads against backends. */
@@ -1840,6 +1850,8 @@ export interface License {
   fallback_rate: number | null;
   /** `problem` says why the newest license file was rejected, if it was. */
   problem?: string;
+  /** `version` changes with the license that is installed. Send it as If-Match. */
+  version?: string;
 }
 
 /** LicenseSummary is the short form shown with the cluster. */
@@ -2204,6 +2216,8 @@ export interface Objective {
   outage?: Outage;
   /** `without_planned` says that the budget and the burn rates leave out planned harm. */
   without_planned?: boolean;
+  /** `version` changes with the terms of an objective that is set in the manager. Send it as If-Match. */
+  version?: string;
 }
 
 /** ObjectiveID names an objective. */
@@ -2294,6 +2308,8 @@ export interface ObjectiveTrial {
   replaces?: string;
   /** `notices` say how the endpoint was read, or that it is unknown. */
   notices?: QueryNotice[];
+  /** `version` is that of the objective which saving it would replace. Send it as If-Match. */
+  version?: string;
 }
 
 /** Outage is the time of a service's critical episodes of failed, abandoned, refused or missing requests, and of its silent gateways. It leaves out pauses, and has overlaps once. */
@@ -2504,6 +2520,8 @@ export interface Problem {
   faults?: Fault[];
   /** `warnings` are the warnings about that configuration. */
   warnings?: Fault[];
+  /** `version` is the present one of an object, if If-Match has named another. */
+  version?: string;
   /** `losses` lists what a rollout needs consent to, if `type` is "urn:binnacle:problem:way-back". */
   losses?: Impact[];
 }
@@ -2636,6 +2654,8 @@ export interface Receiver {
   flag?: string;
   /** `settings` is set for a stored receiver, and has no secrets. A receiver of flags cannot be changed. */
   settings?: ReceiverSettings;
+  /** `version` changes with the settings of a stored receiver. Send it as If-Match. */
+  version?: string;
 }
 
 /** A list of Receiver objects. */
@@ -3230,8 +3250,14 @@ export interface Silence {
   window?: SilenceWindow;
   /** `warnings` name the matchers that can match nothing at present. */
   warnings?: string[];
-  /** `preview` is set only in the answer to its creation. */
+  /** `preview` is set only in the answer to its creation or its edit. */
   preview?: SilencePreview;
+  /** `edited_by` and `edited_at` are those of the last edit. */
+  edited_by?: string;
+  /** `edited_by` and `edited_at` are those of the last edit. */
+  edited_at?: string;
+  /** `version` changes with its matchers, its times and its reason. Send it as If-Match. */
+  version?: string;
 }
 
 /** A list of Silence objects. */
@@ -3271,16 +3297,16 @@ export interface SilenceRepeat {
   time_zone: string;
 }
 
-/** SilenceRequest is the body of POST /v1/silences. */
+/** SilenceRequest is the body of POST /v1/silences, and of an edit. An edit keeps what it leaves out. */
 export interface SilenceRequest {
-  matchers: Matcher[] | null;
-  /** `starts_at` is now if it is not given or has passed. */
+  matchers?: Matcher[];
+  /** `starts_at` is now if it is not given. If it has passed, the silence still covers nothing before the save. */
   starts_at?: string;
-  /** `ends_at` or `duration` is required. `duration` counts from the start, and has a form such as 2h or 1d. */
+  /** `ends_at` or `duration` is required. `duration` has a form such as 2h or 1d. It counts from `starts_at`, or else from the save or a later start. */
   ends_at?: string;
-  /** `ends_at` or `duration` is required. `duration` counts from the start, and has a form such as 2h or 1d. */
+  /** `ends_at` or `duration` is required. `duration` has a form such as 2h or 1d. It counts from `starts_at`, or else from the save or a later start. */
   duration?: string;
-  reason: string;
+  reason?: string;
   /** `repeat` limits it to weekly windows. It then needs no end, and lasts for a year. */
   repeat?: SilenceRepeat;
 }

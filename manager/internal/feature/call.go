@@ -15,6 +15,9 @@ type Call struct {
 	Unchanged     bool   // keeps a dry run or a repetition out of the audit log
 	Before, After map[string]string
 
+	// Versions is nil unless the route is Versioned.
+	Versions Versions
+
 	// Selection and Services are read by Selected and Services.
 	Selection Selection
 	Services  func() services.Directory

@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/binnacle-project/binnacle/api"
@@ -50,6 +51,8 @@ type Route struct {
 	Audited bool
 	// Urgent marks a change that cannot wait, such as a revocation or a silence. It works on a full disk.
 	Urgent bool
+	// Versioned marks a change that replaces or deletes a stored object. Its handler calls Claim.
+	Versioned bool
 	// Secret marks a response with configurations or the control state. A manager that is cut
 	// off refuses it, because the caller's token may have been revoked since.
 	Secret bool
@@ -93,6 +96,10 @@ func (rt Route) Operation() spec.Operation {
 	op := spec.Operation{
 		Pattern: rt.Pattern, Right: rt.Right, ID: rt.ID, Tag: rt.Tag, Summary: rt.Summary, Command: rt.Command, Details: rt.Details,
 		Params: rt.Params, Body: rt.Handler.Body, Responses: rt.Handler.Responses, Errors: rt.Errors,
+	}
+	if rt.Versioned {
+		op.Params = append(slices.Clip(op.Params), ifMatch)
+		op.Errors = append(slices.Clip(op.Errors), http.StatusPreconditionFailed)
 	}
 	if !rt.Open {
 		op.Role = rt.Role.String()

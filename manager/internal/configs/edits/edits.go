@@ -127,6 +127,9 @@ func (a API) unsetGit(r *http.Request) error {
 
 // linkGit marks a group as managed in git. An empty url removes the mark.
 func (a API) linkGit(ctx context.Context, g binnacle.Group, url string) error {
+	if err := feature.Claim(ctx, "group "+string(g), func() string { return a.Rollout.GitVersion(g) }); err != nil {
+		return err
+	}
 	before, err := a.Rollout.SetGit(ctx, g, url)
 	if err == nil {
 		feature.Changed(ctx, "git", before, url)

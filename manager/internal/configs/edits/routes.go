@@ -85,11 +85,11 @@ func (a API) Feature() feature.Feature {
 		Params:  editParams(methodParam, pathParam, ifMatch),
 		Handler: feature.Handler{Serve: a.removeEndpoint, Responses: edited}, Errors: []int{412},
 	}, {
-		Pattern: "PUT /v1/groups/{group}/git", Role: access.Operator, Scope: feature.OfGroup, Target: feature.Group,
+		Pattern: "PUT /v1/groups/{group}/git", Role: access.Operator, Scope: feature.OfGroup, Target: feature.Group, Versioned: true,
 		ID: "setGit", Tag: "edits", Summary: "Mark a group as managed in git, so that it accepts pushes and refuses edits", Command: "config git URL",
 		Handler: feature.DoneWith(a.setGit),
 	}, {
-		Pattern: "DELETE /v1/groups/{group}/git", Role: access.Operator, Scope: feature.OfGroup, Target: feature.Group,
+		Pattern: "DELETE /v1/groups/{group}/git", Role: access.Operator, Scope: feature.OfGroup, Target: feature.Group, Versioned: true,
 		ID: "unsetGit", Tag: "edits", Summary: "Allow edits of a group again", Command: "config git --off",
 		Handler: feature.Done(a.unsetGit),
 	}}}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
+	"github.com/binnacle-project/binnacle/internal/etag"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/schema/openapi/spec"
 	"github.com/binnacle-project/binnacle/licensing"
@@ -43,7 +44,7 @@ func (a API) Feature() feature.Feature {
 		},
 		Handler: feature.OK(a.simulateLicense),
 	}, {
-		Pattern: "PUT /v1/license", Role: access.Admin,
+		Pattern: "PUT /v1/license", Role: access.Admin, Versioned: true,
 		ID: "installLicense", Tag: "license", Summary: "Install a license", Command: "license install FILE",
 		Handler: feature.OKWith(a.installLicense),
 	}}}
@@ -68,6 +69,9 @@ func (a API) installLicense(r *http.Request, body feature.Body[api.InstallLicens
 	if err != nil {
 		return api.License{}, err
 	}
+	if err := feature.Claim(r.Context(), "the license", func() string { return a.license().Version }); err != nil {
+		return api.License{}, err
+	}
 	before := a.license()
 	if err := a.Keeper.Install(r.Context(), in.License, feature.Caller(r.Context()).Name); err != nil {
 		return api.License{}, err
@@ -83,6 +87,7 @@ func (a API) installLicense(r *http.Request, body feature.Body[api.InstallLicens
 // license answers GET /v1/license.
 func (a API) license() api.License {
 	l := a.Keeper.License()
+	l.Version = etag.Of(l.ID, l.NotBefore, l.RenewalBegins)
 	l.Leases = map[string]int{}
 	for _, n := range a.Nodes.All(time.Now(), feature.ShortWindow) {
 		if n.Lease != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/dialect"
+	"github.com/binnacle-project/binnacle/internal/etag"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 )
 
@@ -78,8 +79,12 @@ func (s *Service) Declarations() []api.Declaration {
 }
 
 func (s *Service) declaration(service string) api.Declaration {
-	d := s.declarations.All()[service]
-	return api.Declaration{Service: service, Group: s.Group(service), Position: d.Position, Since: d.Since}
+	d, isDeclared := s.declarations.All()[service]
+	shown := api.Declaration{Service: service, Group: s.Group(service), Position: d.Position, Since: d.Since}
+	if isDeclared {
+		shown.Version = etag.Of(d.Group, d.Position)
+	}
+	return shown
 }
 
 var notInGroup = regexp.MustCompile(`[^a-z0-9._-]+`)

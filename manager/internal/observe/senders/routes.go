@@ -26,11 +26,11 @@ func (a API) Feature() feature.Feature {
 		Params:  feature.SelectionParams,
 		Handler: feature.OK(a.listSenders),
 	}, {
-		Pattern: "PUT /v1/senders/declarations/{service}", Role: access.Operator, Scope: feature.WholeCluster, Target: target,
+		Pattern: "PUT /v1/senders/declarations/{service}", Role: access.Operator, Scope: feature.WholeCluster, Target: target, Versioned: true,
 		ID: "declareGateway", Tag: "nodes", Summary: "Count a service as a gateway", Command: "senders declare SERVICE",
 		Handler: feature.OKWith(a.declareGateway),
 	}, {
-		Pattern: "DELETE /v1/senders/declarations/{service}", Role: access.Operator, Scope: feature.WholeCluster, Target: target,
+		Pattern: "DELETE /v1/senders/declarations/{service}", Role: access.Operator, Scope: feature.WholeCluster, Target: target, Versioned: true,
 		ID: "undeclareGateway", Tag: "nodes", Summary: "Stop counting a service as a gateway", Command: "senders undeclare SERVICE",
 		Handler: feature.Done(a.undeclareGateway),
 	}}}
@@ -55,14 +55,27 @@ func (a API) declareGateway(r *http.Request, body feature.Body[api.DeclarationRe
 		return api.Declaration{}, err
 	}
 	service := r.PathValue("service")
-	before := a.Senders.Group(service)
+	if err := a.claim(r); err != nil {
+		return api.Declaration{}, err
+	}
+	group, position := a.Senders.Group(service), a.Senders.declaration(service).Position
 	d, err := a.Senders.Declare(r.Context(), service, req)
 	if err == nil {
-		feature.Changed(r.Context(), "group", string(before), string(d.Group))
+		feature.Changed(r.Context(), "group", string(group), string(d.Group))
+		feature.Changed(r.Context(), "position", position, d.Position)
 	}
 	return d, err
 }
 
 func (a API) undeclareGateway(r *http.Request) error {
+	if err := a.claim(r); err != nil {
+		return err
+	}
 	return a.Senders.Undeclare(r.Context(), r.PathValue("service"))
+}
+
+// claim claims the declaration of {service}.
+func (a API) claim(r *http.Request) error {
+	service := r.PathValue("service")
+	return feature.Claim(r.Context(), "service "+service, func() string { return a.Senders.declaration(service).Version })
 }

@@ -286,7 +286,7 @@ func (l *ledger) objective(set setting) api.Objective {
 	}
 	since := timerange.Later(r.since, of.first).UTC()
 	o := t.objective(set.id(), since, latest.newest.UTC(), latest.patience)
-	o.InManager = true
+	o.InManager, o.Version = true, set.version()
 	o.WithoutPlanned = set.WithoutPlanned
 	silent := r.silenceOf(set.Group, of.spans, since, l.now, latest.patience)
 	o.Unreported = silent.unreported.Seconds()

@@ -31,12 +31,12 @@ func (a API) Feature() feature.Feature {
 		Params:  scopeParams,
 		Handler: feature.List(a.listObjectives),
 	}, {
-		Pattern: "PUT /v1/objectives", Role: access.Operator, Scope: feature.AnyGroup,
+		Pattern: "PUT /v1/objectives", Role: access.Operator, Scope: feature.AnyGroup, Versioned: true,
 		ID: "setObjective", Tag: "traffic", Summary: "Set an objective in the manager, or change it", Command: "objectives set",
 		Details: "The caller must operate the objective's group. An objective that nodes have in their configuration gets 409.",
 		Handler: feature.OKWith(a.setObjective), Errors: []int{409},
 	}, {
-		Pattern: "DELETE /v1/objectives", Role: access.Operator, Scope: feature.AnyGroup,
+		Pattern: "DELETE /v1/objectives", Role: access.Operator, Scope: feature.AnyGroup, Versioned: true,
 		ID: "deleteObjective", Tag: "traffic", Summary: "Delete an objective that is set in the manager", Command: "objectives delete service",
 		Params:  append([]spec.Param{nameParam}, scopeParams...),
 		Handler: feature.Done(a.deleteObjective), Errors: []int{404},

@@ -130,7 +130,7 @@ func (a API) tryObjective(r *http.Request) (trial api.ObjectiveTrial, err error)
 			return trial, err
 		}
 		trial, err := a.Objectives.try(ctx, set, zone)
-		trial.Notices = notices
+		trial.Notices, trial.Version = notices, a.Objectives.versionOf(set.id())
 		if old, isSet := a.Objectives.settingOf(set.id()); isSet && old != set {
 			trial.Replaces = old.String()
 		}
@@ -147,6 +147,18 @@ func (a API) mayChange(p access.Principal, id api.ObjectiveID) error {
 		}
 	}
 	return nil
+}
+
+// versionOf returns "" for an objective that is not set in the manager.
+func (s *Service) versionOf(id api.ObjectiveID) string {
+	if set, isSet := s.settingOf(id); isSet {
+		return set.version()
+	}
+	return ""
+}
+
+func (s *Service) claim(ctx context.Context, id api.ObjectiveID) error {
+	return feature.Claim(ctx, "objective "+id.Name+" of "+s.describe(id.Group), func() string { return s.versionOf(id) })
 }
 
 func (a API) setObjective(r *http.Request, body feature.Body[api.ObjectiveSetting]) (api.Objective, error) {
@@ -175,6 +187,9 @@ func (a API) setObjective(r *http.Request, body feature.Body[api.ObjectiveSettin
 		if err != nil {
 			return api.Objective{}, err
 		}
+		if err := s.claim(ctx, set.id()); err != nil {
+			return api.Objective{}, err
+		}
 		before, err := s.store(ctx, set)
 		if errors.Is(err, errTooMany) {
 			err = httpkit.Fail(http.StatusConflict, "%v", err)
@@ -182,7 +197,7 @@ func (a API) setObjective(r *http.Request, body feature.Body[api.ObjectiveSettin
 		if err != nil {
 			return api.Objective{}, err
 		}
-		feature.Changed(ctx, "objective "+set.Name+" of "+s.describe(set.Group), before, set.String())
+		feature.Changed(ctx, "objective", before, set.String())
 		list[0].Service = s.o.Services().NameOf(set.Group)
 		return list[0], nil
 	})
@@ -206,9 +221,12 @@ func (a API) deleteObjective(r *http.Request) error {
 	if err := a.mayChange(feature.Caller(r.Context()), id); err != nil {
 		return err
 	}
+	if err := s.claim(r.Context(), id); err != nil {
+		return err
+	}
 	if err := s.settings.Write(r.Context(), s.removalOf(id)); err != nil {
 		return err
 	}
-	feature.Changed(r.Context(), "objective "+id.Name+" of "+s.describe(id.Group), set.String(), "")
+	feature.Changed(r.Context(), "objective", set.String(), "")
 	return nil
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/counts/tally"
 	"github.com/binnacle-project/binnacle/internal/counts/usage"
+	"github.com/binnacle-project/binnacle/internal/etag"
 	"github.com/binnacle-project/binnacle/internal/report/words"
 	"github.com/binnacle-project/binnacle/manager/internal/clients/consumers"
 	"github.com/binnacle-project/binnacle/manager/internal/observe/verdicts"
@@ -46,6 +47,10 @@ type setting struct {
 }
 
 func (set setting) id() api.ObjectiveID { return api.ObjectiveID{Group: set.Group, Name: set.Name} }
+
+func (set setting) version() string {
+	return etag.Of(set.Target, set.Latency, set.Window, set.WithoutPlanned)
+}
 
 func keyOf(id api.ObjectiveID) string {
 	return url.PathEscape(string(id.Group)) + "/" + url.PathEscape(id.Name)

@@ -104,4 +104,7 @@ func (s *Store) recordSettings(ctx context.Context, old, changed settings) {
 	if old.Watchdog != changed.Watchdog {
 		feature.Changed(ctx, "heartbeat", hostOf(old.Watchdog.URL), hostOf(changed.Watchdog.URL))
 	}
+	if old.Watchdog != changed.Watchdog && hostOf(old.Watchdog.URL) == hostOf(changed.Watchdog.URL) {
+		feature.Changed(ctx, "secret", "", "replaced")
+	}
 }

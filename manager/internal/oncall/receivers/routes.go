@@ -7,20 +7,24 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/alerting/notify"
+	"github.com/binnacle-project/binnacle/internal/etag"
 	"github.com/binnacle-project/binnacle/manager/access"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/internal/feature"
 )
 
-// Feature declares the routes and the loop.
-func (s *Store) Feature() feature.Feature {
-	target := feature.Target{Kind: "receiver", Wildcard: "name", Description: "The name of a stored receiver."}
-	target.Name = func(_ context.Context, name string) string {
+var target = feature.Target{
+	Kind: "receiver", Wildcard: "name", Description: "The name of a stored receiver.",
+	Name: func(_ context.Context, name string) string {
 		if !validName.MatchString(name) { // It may be a URL that was pasted into the wrong place.
 			return "with an invalid name"
 		}
 		return name
-	}
+	},
+}
+
+// Feature declares the routes and the loop.
+func (s *Store) Feature() feature.Feature {
 	conflict := []int{http.StatusConflict}
 	return feature.Feature{Name: "receivers", Run: s.run, Routes: []feature.Route{{
 		Pattern: "GET /v1/receivers", Role: access.Admin, AtLeader: feature.Always,
@@ -36,12 +40,12 @@ func (s *Store) Feature() feature.Feature {
 		Details: "With the name of a stored receiver, a missing secret is the stored one. The field `error` says why the alert was not accepted.",
 		Handler: feature.OKWith(s.testReceiver),
 	}, {
-		Pattern: "PUT /v1/receivers/{name}", Role: access.Admin, Target: target, Errors: conflict,
+		Pattern: "PUT /v1/receivers/{name}", Role: access.Admin, Target: target, Errors: conflict, Versioned: true,
 		ID: "changeReceiver", Tag: "events", Summary: "Replace the settings of a stored receiver", Command: "receivers edit NAME",
 		Details: "It keeps its conversations, unless it gets another URL, key, server or mailbox. That is a removal and an addition.",
 		Handler: feature.OKWith(s.changeReceiver),
 	}, {
-		Pattern: "DELETE /v1/receivers/{name}", Role: access.Admin, Urgent: true, Target: target, Errors: conflict,
+		Pattern: "DELETE /v1/receivers/{name}", Role: access.Admin, Urgent: true, Target: target, Errors: conflict, Versioned: true,
 		ID: "removeReceiver", Tag: "events", Summary: "Remove a stored receiver", Command: "receivers remove NAME",
 		Details: "PagerDuty still gets the ends of its open alerts.",
 		Handler: feature.Done(s.removeReceiver),
@@ -50,7 +54,7 @@ func (s *Store) Feature() feature.Feature {
 		ID: "getAlertSettings", Tag: "events", Summary: "Get the heartbeat and the address for links", Command: "receivers settings",
 		Handler: feature.OK(func(*http.Request) (api.AlertSettings, error) { return s.Settings(), nil }),
 	}, {
-		Pattern: "PATCH /v1/alert-settings", Role: access.Admin, Errors: conflict,
+		Pattern: "PATCH /v1/alert-settings", Role: access.Admin, Errors: conflict, Versioned: true,
 		ID: "changeAlertSettings", Tag: "events", Summary: "Set the heartbeat or the address for links", Command: "receivers settings",
 		Handler: feature.OKWith(s.patchSettings),
 	}}}
@@ -60,16 +64,29 @@ func (s *Store) listReceivers(*http.Request) (list []api.Receiver, _ error) {
 	for _, state := range s.o.Notifier.Receivers() {
 		shown := api.Receiver{AlertReceiver: state}
 		if r, isStored := s.named(state.Name); isStored {
-			shown.Settings = withoutSecrets(r.Settings)
+			shown.Settings, shown.Version = withoutSecrets(r.Settings), versionOf(r)
 		}
 		list = append(list, shown)
 	}
 	return list, nil
 }
 
+// versionOf covers the secrets too. The ID is random and is never shown, so no guess at one can be checked.
+func versionOf(r notify.Stored) string { return etag.Of(r.ID, r.Settings) }
+
+// claim claims the receiver {name}.
+func (s *Store) claim(r *http.Request) error {
+	return feature.Claim(r.Context(), target.Of(r), func() string {
+		if stored, isStored := s.named(r.PathValue("name")); isStored {
+			return versionOf(stored)
+		}
+		return ""
+	})
+}
+
 // shown returns a receiver that has just been saved.
 func (s *Store) shown(r notify.Stored) api.Receiver {
-	shown := api.Receiver{Settings: withoutSecrets(r.Settings)}
+	shown := api.Receiver{Settings: withoutSecrets(r.Settings), Version: versionOf(r)}
 	for _, state := range s.o.Notifier.Receivers() {
 		if state.Name == r.Settings.Name {
 			shown.AlertReceiver = state
@@ -96,6 +113,9 @@ func (s *Store) changeReceiver(r *http.Request, body feature.Body[api.ReceiverSe
 	if err != nil {
 		return api.Receiver{}, err
 	}
+	if err := s.claim(r); err != nil {
+		return api.Receiver{}, err
+	}
 	old, changed, err := s.change(r.Context(), r.PathValue("name"), settings)
 	if err != nil {
 		return api.Receiver{}, err
@@ -105,6 +125,9 @@ func (s *Store) changeReceiver(r *http.Request, body feature.Body[api.ReceiverSe
 }
 
 func (s *Store) removeReceiver(r *http.Request) error {
+	if err := s.claim(r); err != nil {
+		return err
+	}
 	old, err := s.remove(r.Context(), r.PathValue("name"))
 	if err == nil {
 		s.record(r.Context(), old, notify.Stored{})
@@ -140,6 +163,9 @@ func (s *Store) testReceiver(r *http.Request, body feature.Body[api.ReceiverSett
 func (s *Store) patchSettings(r *http.Request, body feature.Body[api.AlertSettingsChange]) (api.AlertSettings, error) {
 	change, err := body.Read()
 	if err != nil {
+		return api.AlertSettings{}, err
+	}
+	if err := feature.Claim(r.Context(), "the setup of alerts", s.settingsVersion); err != nil {
 		return api.AlertSettings{}, err
 	}
 	old, changed, err := s.changeSettings(r.Context(), change)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/auth/secreturl"
+	"github.com/binnacle-project/binnacle/internal/etag"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 	"github.com/binnacle-project/binnacle/manager/internal/oncall/heartbeat"
 )
@@ -70,6 +71,7 @@ func (s *Store) Settings() api.AlertSettings {
 		HeartbeatHost: cmp.Or(s.o.Flags.HeartbeatHost, hostOf(s.Watchdog().URL)),
 		HeartbeatFlag: s.o.Flags.HeartbeatFlag,
 		ReadOnly:      s.whyReadOnly(),
+		Version:       s.settingsVersion(),
 	}
 	if s.o.Silence != nil {
 		shown.Silent = s.o.Silence()
@@ -83,6 +85,9 @@ func (s *Store) Settings() api.AlertSettings {
 	}
 	return shown
 }
+
+// settingsVersion covers the secrets too. Only admins read it, who can take those from a backup.
+func (s *Store) settingsVersion() string { return etag.Of(s.stored()) }
 
 // hostOf returns the part of a URL that is no secret, or "".
 func hostOf(text string) string {

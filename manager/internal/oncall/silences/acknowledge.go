@@ -10,6 +10,7 @@ import (
 
 	"github.com/binnacle-project/binnacle/api"
 	"github.com/binnacle-project/binnacle/internal/alerting"
+	"github.com/binnacle-project/binnacle/internal/etag"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
 )
 
@@ -24,7 +25,12 @@ func (s *Store) acknowledgement(in api.Incident) *api.Acknowledgement {
 	if !ok || isOutdated || alerting.Worse(in.Severity, ack.Severity) {
 		return nil
 	}
-	return &ack
+	return new(withVersion(ack))
+}
+
+func withVersion(ack api.Acknowledgement) api.Acknowledgement {
+	ack.Version = etag.Of(ack.By, ack.At)
+	return ack
 }
 
 // isOpen reports whether an incident lasts, or has ended so recently that its cause would reopen it.
@@ -52,7 +58,7 @@ func (s *Store) Acknowledge(ctx context.Context, in api.Incident, by, note strin
 	if err == nil {
 		s.note(ctx, in.ID, "acknowledged", by, strings.TrimSpace("Acknowledged. "+ack.Note))
 	}
-	return ack, err
+	return withVersion(ack), err
 }
 
 // Unacknowledge withdraws the acknowledgement of an incident, if it has one.

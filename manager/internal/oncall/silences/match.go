@@ -62,7 +62,7 @@ func (s *silence) fitsAnyLabels() bool {
 // place hides no harm in another.
 func (s *Store) Matching(a api.Alert, in api.Incident, at time.Time) (ids []string) {
 	var sub *subject
-	for one := range s.all {
+	for one := range s.allInForce {
 		// A fixed rule fires for less than this time after a recovery.
 		if at.Before(one.StartsAt) || at.Sub(one.EndsAt) > alerting.ReopenWithin {
 			continue
@@ -77,7 +77,7 @@ func (s *Store) Matching(a api.Alert, in api.Incident, at time.Time) (ids []stri
 		}
 	}
 	slices.Sort(ids)
-	return ids
+	return slices.Compact(ids)
 }
 
 // fits reports whether all matchers of a silence fit a subject, at whatever time.

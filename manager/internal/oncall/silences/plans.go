@@ -101,16 +101,31 @@ func (s *Store) Planned(e outages.Episode) []outages.Episode {
 func (s *Store) plansOf(e *outages.Episode) (_ timerange.Spans, hasOthers bool) {
 	harm := e.Spans.Hull()
 	var planned []timerange.Span
+	// windowsOf returns those of some terms that the episode fits.
+	windowsOf := func(terms []silence) timerange.Spans {
+		var fitting []timerange.Span
+		for i := range terms {
+			windows := terms[i].windows(harm)
+			if len(windows) > 0 && s.fits(&terms[i], subjectOfHarm(&e.Incident)) {
+				fitting = append(fitting, windows...)
+			} else if len(windows) > 0 {
+				hasOthers = true
+			}
+		}
+		return timerange.Union(fitting...)
+	}
 	add := func(one silence) {
+		if !harm.Since.Before(one.EndsAt) {
+			return
+		}
+		// Harm is planned where terms that are older than it have announced it, unless an edit has taken that back.
+		windows := windowsOf(slices.DeleteFunc(one.terms(), func(t silence) bool {
+			return t.asSaved().IsLong || !t.asSaved().precedes(&e.Incident)
+		}))
+		if one.Former != nil {
+			windows = windows.Within(windowsOf(one.inForce())...)
+		}
 		p := one.asSaved()
-		if p.IsLong || !harm.Since.Before(one.EndsAt) || !p.precedes(&e.Incident) {
-			return
-		}
-		windows := one.windows(harm)
-		if len(windows) == 0 || !s.fits(&one, subjectOfHarm(&e.Incident)) {
-			hasOthers = hasOthers || len(windows) > 0
-			return
-		}
 		for _, w := range windows {
 			// An end of the harm that is known no better belongs to the window.
 			blurred := w.Widened(p.blur())
@@ -135,7 +150,7 @@ func (s *Store) plansOf(e *outages.Episode) (_ timerange.Spans, hasOthers bool) 
 // Held returns the times of a range in which any silence fits some harm.
 func (s *Store) Held(harm *api.Incident, within timerange.Span) timerange.Spans {
 	var held []timerange.Span
-	for one := range s.all {
+	for one := range s.allInForce {
 		if windows := one.windows(within); windows != nil && s.fits(&one, subjectOfHarm(harm)) {
 			held = append(held, windows...)
 		}
@@ -189,10 +204,11 @@ func subjectOfHarm(in *api.Incident) *subject {
 
 // keepPlans copies the plans among some expired silences, and deletes the oldest copies.
 func (s *Store) keepPlans(ctx context.Context, ids []string) error {
+	isShort := func(terms silence) bool { return !terms.asSaved().IsLong }
 	changes := map[string]*silence{}
 	for _, id := range ids {
-		if one, isStored := s.stored(id); isStored && !one.asSaved().IsLong {
-			one.Author, one.Reason, one.Noted = "", "", nil
+		if one, isStored := s.stored(id); isStored && slices.ContainsFunc(one.terms(), isShort) {
+			one.Author, one.EditedBy, one.Reason, one.Noted = "", "", "", nil
 			changes[id] = &one
 		}
 	}

@@ -19,9 +19,10 @@ type API struct {
 	History  feature.History
 }
 
+var silenceTarget = feature.Target{Kind: "silence", Wildcard: "id", Description: "The id of a silence."}
+
 // Feature declares the routes and the loop.
 func (a API) Feature() feature.Feature {
-	target := feature.Target{Kind: "silence", Wildcard: "id", Description: "The id of a silence."}
 	return feature.Feature{Name: "silences", Run: a.Silences.Run, Attention: a.Silences.attention, Routes: []feature.Route{{
 		Pattern: "GET /v1/silences", Role: access.Viewer,
 		ID: "listSilences", Tag: "events", Summary: "List silences", Command: "silence",
@@ -38,20 +39,21 @@ func (a API) Feature() feature.Feature {
 		Params:  previewParams,
 		Handler: feature.OK(a.previewSilence),
 	}, {
-		Pattern: "PUT /v1/silences/{id}", Role: access.Operator, Urgent: true, Scope: a.ofSilence, Target: target, Errors: []int{http.StatusConflict},
-		ID: "replaceSilence", Tag: "events", Summary: "End a silence, and add another in its place", Command: "silence edit ID",
-		Details: "The new silence has another id. If it is refused, the old one stays.",
+		Pattern: "PUT /v1/silences/{id}", Role: access.Operator, Urgent: true, Scope: a.ofSilence, Target: silenceTarget, Errors: []int{http.StatusConflict}, Versioned: true,
+		ID: "replaceSilence", Tag: "events", Summary: "Change a silence", Command: "silence edit ID",
+		Details: "It keeps its id, and all that the request leaves out. Only a request with matchers, a reason and an end ends its repetition. " +
+			"What an edit adds excuses no harm that began before it.",
 		Handler: feature.OKWith(a.replaceSilence),
 	}, {
-		Pattern: "DELETE /v1/silences/{id}", Role: access.Operator, Urgent: true, Scope: a.ofSilence, Target: target,
+		Pattern: "DELETE /v1/silences/{id}", Role: access.Operator, Urgent: true, Scope: a.ofSilence, Target: silenceTarget,
 		ID: "endSilence", Tag: "events", Summary: "End a silence now", Command: "silence end ID",
 		Handler: feature.Done(a.endSilence),
 	}, {
-		Pattern: "POST /v1/incidents/{id}/acknowledgement", Role: access.Operator, Urgent: true, Scope: a.ofIncident, Target: feature.Incident,
+		Pattern: "POST /v1/incidents/{id}/acknowledgement", Role: access.Operator, Urgent: true, Scope: a.ofIncident, Target: feature.Incident, Versioned: true,
 		ID: "acknowledgeIncident", Tag: "events", Summary: "Acknowledge an incident", Command: "incidents ack ID",
 		Handler: feature.OKWith(a.acknowledgeIncident),
 	}, {
-		Pattern: "DELETE /v1/incidents/{id}/acknowledgement", Role: access.Operator, Scope: a.ofIncident, Target: feature.Incident,
+		Pattern: "DELETE /v1/incidents/{id}/acknowledgement", Role: access.Operator, Scope: a.ofIncident, Target: feature.Incident, Versioned: true,
 		ID: "unacknowledgeIncident", Tag: "events", Summary: "Withdraw an acknowledgement", Command: "incidents unack ID",
 		Handler: feature.Done(a.unacknowledgeIncident),
 	}}}
@@ -118,8 +120,12 @@ func (a API) ofIncident(r *http.Request, p access.Principal) (bool, error) {
 // ofSilence is the scope of calls on the silence {id}.
 func (a API) ofSilence(r *http.Request, p access.Principal) (bool, error) {
 	s, err := a.Silences.Get(r.PathValue("id"))
+	return a.isOwn(p, s), err
+}
+
+func (a API) isOwn(p access.Principal, s api.Silence) bool {
 	groups, _ := a.confinedTo(p, s.Matchers)
-	return groups != nil, err
+	return groups != nil
 }
 
 func (a API) listSilences(r *http.Request) ([]api.Silence, error) {
@@ -137,15 +143,8 @@ func (a API) createSilence(r *http.Request, body feature.Body[api.SilenceRequest
 		return api.Silence{}, err
 	}
 	p := feature.Caller(r.Context())
-	if groups, _ := a.confinedTo(p, req.Matchers); p.Role < access.Operator && groups == nil {
-		req.Matchers = a.Silences.withGroupOfService(req.Matchers)
-	}
-	switch groups, by := a.confinedTo(p, req.Matchers); {
-	case p.Role >= access.Operator, len(req.Matchers) == 0: // Create refuses the latter
-	case groups == nil:
-		return api.Silence{}, httpkit.Fail(http.StatusForbidden, "%s operates only some groups: add a matcher group=NAME for one of them", p.Name)
-	case by == LabelIncidentID: // the incident may spread to the groups of others
-		req.Matchers = append(req.Matchers, matcherOf(groups))
+	if req.Matchers, err = a.withinRights(p, req.Matchers); err != nil {
+		return api.Silence{}, err
 	}
 	s, err := a.Silences.Create(r.Context(), req, p.Name)
 	if err != nil {
@@ -156,20 +155,59 @@ func (a API) createSilence(r *http.Request, body feature.Body[api.SilenceRequest
 	return s, nil
 }
 
-// replaceSilence adds the new silence first, so that no alert passes between the two.
+// withinRights confines the matchers of an operator of some groups to those, or refuses them.
+func (a API) withinRights(p access.Principal, matchers []api.Matcher) ([]api.Matcher, error) {
+	if p.Role >= access.Operator || len(matchers) == 0 { // The store refuses the latter.
+		return matchers, nil
+	}
+	if groups, _ := a.confinedTo(p, matchers); groups == nil {
+		matchers = a.Silences.withGroupOfService(matchers)
+	}
+	switch groups, by := a.confinedTo(p, matchers); {
+	case groups == nil:
+		return nil, httpkit.Fail(http.StatusForbidden, "%s operates only some groups: add a matcher group=NAME for one of them", p.Name)
+	case by == LabelIncidentID && !slices.Contains(matchers, matcherOf(groups)): // the incident may spread to the groups of others
+		return append(matchers, matcherOf(groups)), nil
+	}
+	return matchers, nil
+}
+
+// claimSilence claims the silence {id}, and returns it.
+func (a API) claimSilence(r *http.Request) (api.Silence, error) {
+	id := r.PathValue("id")
+	err := feature.Claim(r.Context(), silenceTarget.Of(r), func() string {
+		s, _ := a.Silences.Get(id) // It has no version if it does not exist.
+		return s.Version
+	})
+	if err != nil {
+		return api.Silence{}, err
+	}
+	return a.Silences.Get(id)
+}
+
 func (a API) replaceSilence(r *http.Request, body feature.Body[api.SilenceRequest]) (api.Silence, error) {
-	old, err := a.Silences.Get(r.PathValue("id"))
+	req, err := body.Read()
 	if err != nil {
 		return api.Silence{}, err
 	}
-	if old.State == api.SilenceExpired {
-		return api.Silence{}, httpkit.Fail(http.StatusConflict, "silence %s has ended, or somebody has edited it: add a new one", old.ID)
-	}
-	s, err := a.createSilence(r, body)
+	old, err := a.claimSilence(r)
 	if err != nil {
 		return api.Silence{}, err
 	}
-	return s, a.endSilence(r)
+	p := feature.Caller(r.Context())
+	if p.Role < access.Operator && !a.isOwn(p, old) { // Somebody may have widened it since the guard has looked.
+		return api.Silence{}, httpkit.Fail(http.StatusForbidden, "%s operates only some groups, and silence %s now has others", p.Name, old.ID)
+	}
+	if req.Matchers, err = a.withinRights(p, req.Matchers); err != nil {
+		return api.Silence{}, err
+	}
+	s, err := a.Silences.Edit(r.Context(), old.ID, req, p.Name)
+	if err != nil {
+		return api.Silence{}, err
+	}
+	feature.Changed(r.Context(), "silence", silenceText(old), silenceText(s))
+	feature.Changed(r.Context(), "reason", old.Reason, s.Reason)
+	return s, nil
 }
 
 func silenceText(s api.Silence) string {
@@ -201,10 +239,14 @@ func (a API) acknowledgeIncident(r *http.Request, body feature.Body[api.Acknowle
 	if err != nil {
 		return api.Acknowledgement{}, err
 	}
+	if err := a.claimAcknowledgement(r, in); err != nil {
+		return api.Acknowledgement{}, err
+	}
 	ack, err := a.Silences.Acknowledge(r.Context(), in, feature.Caller(r.Context()).Name, req.Note)
 	if err != nil {
 		return api.Acknowledgement{}, err
 	}
+	feature.Changed(r.Context(), "acknowledged by", "", ack.By)
 	feature.Changed(r.Context(), "note", "", ack.Note)
 	return ack, nil
 }
@@ -214,5 +256,17 @@ func (a API) unacknowledgeIncident(r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	if err := a.claimAcknowledgement(r, in); err != nil {
+		return err
+	}
 	return a.Silences.Unacknowledge(r.Context(), in, feature.Caller(r.Context()).Name)
+}
+
+func (a API) claimAcknowledgement(r *http.Request, in api.Incident) error {
+	return feature.Claim(r.Context(), "incident "+in.ID, func() string {
+		if ack := a.Silences.acknowledgement(in); ack != nil {
+			return ack.Version
+		}
+		return ""
+	})
 }

@@ -142,31 +142,40 @@ func (s *Store) Get(id string) (api.Silence, error) {
 func (s *Store) Create(ctx context.Context, r api.SilenceRequest, author string) (api.Silence, error) {
 	now := time.Now().UTC()
 	r.Matchers = s.confined(r.Matchers)
-	created, err := newSilence(r, now)
-	if err != nil {
-		return api.Silence{}, httpkit.Fail(http.StatusBadRequest, "%v", err)
-	}
-	for _, m := range created.Matchers {
-		if _, ok := s.o.History.Get(m.Value); !ok && m.Name == LabelIncidentID && m.Op == "=" { // it would silence a later incident
-			return api.Silence{}, httpkit.Fail(http.StatusBadRequest, "there is no incident %.40q; `binnacle incidents` lists their ids", m.Value)
-		}
-	}
-	created.ID, created.Author = strings.ToLower(rand.Text()[:10]), author
-	preview, err := s.preview(ctx, &created)
-	if err == nil {
-		s.noteSaved(&created, now)
-		err = s.add(ctx, &created)
-	}
+	created, preview, err := s.prepare(ctx, r, now)
 	if err != nil {
 		return api.Silence{}, err
 	}
+	created.ID, created.Author = strings.ToLower(rand.Text()[:10]), author
+	if err := s.add(ctx, &created); err != nil {
+		return api.Silence{}, err
+	}
+	return s.shownAfterSave(ctx, &created, &preview), nil
+}
+
+// prepare checks a request, and returns it as a silence that is saved now.
+func (s *Store) prepare(ctx context.Context, r api.SilenceRequest, now time.Time) (one silence, preview api.SilencePreview, err error) {
+	if one, err = newSilence(r, now); err != nil {
+		return one, preview, httpkit.Fail(http.StatusBadRequest, "%v", err)
+	}
+	for _, m := range one.Matchers {
+		if _, ok := s.o.History.Get(m.Value); !ok && m.Name == LabelIncidentID && m.Op == "=" { // it would silence a later incident
+			return one, preview, httpkit.Fail(http.StatusBadRequest, "there is no incident %.40q; `binnacle incidents` lists their ids", m.Value)
+		}
+	}
+	preview, err = s.preview(ctx, &one)
+	s.noteSaved(&one, now)
+	return one, preview, err
+}
+
+func (s *Store) shownAfterSave(ctx context.Context, one *silence, preview *api.SilencePreview) api.Silence {
 	s.checkStored(ctx)
-	shown := created.at(now)
+	shown := one.at(time.Now())
 	if feature.Caller(ctx).Role >= access.Viewer {
 		shown.Warnings = preview.Warnings
-		shown.Preview = &preview
+		shown.Preview = preview
 	}
-	return shown, nil
+	return shown
 }
 
 func (s *Store) add(ctx context.Context, created *silence) error {
@@ -208,11 +217,13 @@ func newSilence(r api.SilenceRequest, now time.Time) (s silence, err error) {
 		if !ok {
 			return s, fmt.Errorf("duration %.40q: want one such as 30m, 2h or 1d", r.Duration)
 		}
-		s.EndsAt = s.StartsAt.Add(d)
+		s.EndsAt = cmp.Or(r.StartsAt.UTC(), now).Add(d)
 	}
 	switch end := s.EndsAt.Format(time.RFC3339); {
 	case r.EndsAt.IsZero() == (r.Duration == ""):
 		return s, errors.New("a silence needs one end: give either ends_at or duration")
+	case !s.EndsAt.After(now):
+		return s, fmt.Errorf("the end %s has passed, and a silence covers nothing before it is saved", end)
 	case !s.EndsAt.After(s.StartsAt):
 		return s, fmt.Errorf("the end %s is not after the start %s", end, s.StartsAt.Format(time.RFC3339))
 	case s.EndsAt.Sub(now) > maxAhead:

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/etag"
 	"github.com/binnacle-project/binnacle/internal/report/timerange"
 	"github.com/binnacle-project/binnacle/internal/storage/mirror"
 )
@@ -29,6 +30,8 @@ type silence struct {
 	Routes map[string][]string `json:"routes,omitempty"`
 	// Saved is nil if a version up to 0.8 has stored it.
 	Saved *saved `json:"saved,omitempty"`
+	// Former has the terms that edits have replaced, the oldest first.
+	Former []silence `json:"former,omitempty"`
 
 	matchers []*matcher
 	// schedule is nil unless it repeats.
@@ -76,6 +79,7 @@ func (s *silence) holds(t time.Time) bool {
 // at returns the silence with its state at some time.
 func (s *silence) at(t time.Time) api.Silence {
 	shown := s.Silence
+	shown.Version = etag.Of(s.Matchers, s.StartsAt, s.EndsAt, s.Repeat, s.Reason)
 	w, isLeft := s.window(t)
 	switch {
 	case !isLeft:

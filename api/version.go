@@ -1,0 +1,14 @@
+package api
+
+import "cmp"
+
+// NoVersion is the version of an object that does not exist. Such an object has no field version.
+const NoVersion = "none"
+
+// IfMatch returns a client whose changes fail with status 412 unless their object still has a version. An empty one
+// stands for NoVersion. Managers up to 0.9.0 state no versions, and ignore this.
+func (c *Client) IfMatch(version string) *Client {
+	conditional := *c
+	conditional.ifMatch = `"` + cmp.Or(version, NoVersion) + `"`
+	return &conditional
+}
