@@ -150,3 +150,16 @@ func complete(n Name, endpoint []byte) ([]byte, Name, error) {
 	}
 	return endpoint, n, err
 }
+
+// Rebase makes the change from before to after in a configuration, as [jsonedit.Rebase] does. It knows
+// an endpoint by its name, wherever it stands.
+func Rebase(config, before, after []byte) ([]byte, error) {
+	return jsonedit.Rebase(config, before, after, func(path []string, element []byte) string {
+		var e naming
+		isEndpoint := len(path) == 1 && strings.EqualFold(path[0], "endpoints")
+		if !isEndpoint || json.Unmarshal(element, &e) != nil {
+			return ""
+		}
+		return NewName(e.Method, e.Path).String()
+	})
+}
