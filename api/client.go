@@ -122,15 +122,25 @@ func (c *Client) CreateRevision(ctx context.Context, g binnacle.Group, r NewRevi
 		q.Set("commit_url", r.CommitURL)
 	}
 	path := groupPath(g, "/revisions?"+q.Encode())
-	if r.Sources != nil {
-		return callWith[CreatedRevision](ctx, c, http.MethodPost, path, Rendered{string(r.Config), *r.Sources}, http.Header{"Content-Type": {RenderedType}})
+	header := http.Header{}
+	if r.IfMatch != "" {
+		header.Set("If-Match", r.IfMatch)
 	}
-	return call[CreatedRevision](ctx, c, http.MethodPost, path, raw(r.Config))
+	var body any = raw(r.Config)
+	if r.Sources != nil {
+		body = Rendered{string(r.Config), *r.Sources}
+		header.Set("Content-Type", RenderedType)
+	}
+	return callWith[CreatedRevision](ctx, c, http.MethodPost, path, body, header)
 }
 
 // StartRollout calls POST /v1/groups/{g}/rollouts.
 func (c *Client) StartRollout(ctx context.Context, g binnacle.Group, r NewRollout) (Rollout, error) {
-	return call[Rollout](ctx, c, http.MethodPost, "/v1/groups/"+url.PathEscape(string(g))+"/rollouts", r)
+	path := groupPath(g, "/rollouts")
+	if r.From != nil {
+		path += "?from=" + r.From.String()
+	}
+	return call[Rollout](ctx, c, http.MethodPost, path, r)
 }
 
 // Rollouts calls GET /v1/rollouts.
@@ -162,6 +172,11 @@ func (c *Client) ResumeRollout(ctx context.Context, id string) (Rollout, error) 
 // without its gate.
 func (c *Client) PromoteRollout(ctx context.Context, id string) (Rollout, error) {
 	return call[Rollout](ctx, c, http.MethodPost, "/v1/rollouts/"+url.PathEscape(id)+"/promote", nil)
+}
+
+// PromoteStep is PromoteRollout, but fails with status 409 unless the given step is under way. Steps count from 1.
+func (c *Client) PromoteStep(ctx context.Context, id string, step int) (Rollout, error) {
+	return call[Rollout](ctx, c, http.MethodPost, fmt.Sprintf("/v1/rollouts/%s/promote?step=%d", url.PathEscape(id), step), nil)
 }
 
 // RestartGroup calls POST /v1/groups/{g}/restart.

@@ -31,6 +31,10 @@ type Revision struct {
 	CommitURL string `json:"commit_url,omitempty"`
 	// State is set only in the list of a group's revisions.
 	State RevisionState `json:"state,omitempty"`
+	// LeftOutBy names what has left the revision out, such as "the rollback r4 by ann". Base is the revision from which
+	// its own change leads. Both are set only in that list, for a draft that is left out.
+	LeftOutBy string            `json:"left_out_by,omitempty"`
+	Base      binnacle.Revision `json:"base,omitempty"`
 }
 
 // NewRevision is what POST /v1/groups/{g}/revisions takes. Config is the request
@@ -59,6 +63,9 @@ type NewRevision struct {
 	ForRollout bool
 	// KeepCurrent stores the revision without making it the one that the next edit changes.
 	KeepCurrent bool
+	// IfMatch is the RevisionETag of the current revision, which is 0 in a group without one. The push
+	// is refused with status 412 if another revision is the current one, unless that has the same content.
+	IfMatch string
 }
 
 // Fault is one reason why a configuration is refused.
@@ -103,6 +110,11 @@ func (f Fault) String() string {
 type CreatedRevision struct {
 	Revision
 	Existing bool `json:"existing"`
+	// Replaces is the revision that was the current one, or is it after a dry run.
+	Replaces binnacle.Revision `json:"replaces,omitempty"`
+	// LeftOut lists the drafts whose changes the file lacks, oldest first. A push for a rollout leaves
+	// them out once that is accepted.
+	LeftOut []LeftOutDraft `json:"left_out,omitempty"`
 	// ImpactList compares it with what the group should run. A dry run has none.
 	ImpactList
 }

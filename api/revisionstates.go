@@ -20,6 +20,8 @@ const (
 	RevisionRollingOut RevisionState = "rolling_out"
 	// RevisionDraft was stored without a rollout, and the next edit carries it.
 	RevisionDraft RevisionState = "draft"
+	// RevisionLeftOut was a draft until a push or a rollout went on without it. It waits to be applied again or dropped.
+	RevisionLeftOut RevisionState = "left_out"
 	// RevisionSetAside was refused or dropped, or is an edit of such a revision. Edits do not build on it.
 	RevisionSetAside RevisionState = "set_aside"
 	// RevisionFailed has failed its last rollout.
@@ -43,6 +45,18 @@ type Draft struct {
 	Blocks bool `json:"blocks,omitempty"`
 }
 
+// LeftOutDraft is a draft whose change the current revision of its group lacks after a push, a rollout or a rollback.
+type LeftOutDraft struct {
+	Revision binnacle.Revision `json:"revision"`
+	Author   string            `json:"author,omitempty"`
+	Message  string            `json:"message,omitempty"`
+	// Own is set in the response to a push if the caller is the draft's author.
+	Own bool `json:"own,omitempty"`
+}
+
+// ProblemOtherRevision is the Type of the Problem that refuses a rollout which would replace another revision than NewRollout.From.
+const ProblemOtherRevision = "urn:binnacle:problem:other-revision"
+
 // ProblemHarmfulDraft is the Type of the Problem that refuses an edit for the harm of a draft.
 const ProblemHarmfulDraft = "urn:binnacle:problem:harmful-draft"
 
@@ -64,6 +78,8 @@ type RollbackPlan struct {
 	Follows string `json:"follows,omitempty"`
 	// Refusals are those of the live nodes that could not run To, and have not run it since.
 	Refusals *[]NodeRefusal `json:"refusals,omitempty"`
+	// LeftOut lists the drafts that it would leave out, oldest first.
+	LeftOut *[]LeftOutDraft `json:"left_out,omitempty"`
 }
 
 // NodeRefusal says why a node could not run a revision.
@@ -81,6 +97,12 @@ type NodeRefusal struct {
 // 0.7 and before lack the route.
 func (c *Client) RollbackPlan(ctx context.Context, g binnacle.Group, from binnacle.Revision) (RollbackPlan, error) {
 	return call[RollbackPlan](ctx, c, http.MethodGet, groupPath(g, "/rollback?from="+from.String()), nil)
+}
+
+// ApplyDraft makes the own change of a draft that was left out in the current revision. Managers of
+// version 0.9 and before lack the route.
+func (c *Client) ApplyDraft(ctx context.Context, g binnacle.Group, n binnacle.Revision, o EditOptions) (Edited, error) {
+	return c.edit(ctx, http.MethodPost, groupPath(g, "/revisions/"+n.String()+"/apply"), nil, o)
 }
 
 // DropDraft sets a draft aside with the edits on top of it, and keeps the drafts before it. Managers of

@@ -30,6 +30,9 @@ type NewRollout struct {
 	Consent bool `json:"consent,omitempty"`
 	// SkipPreview is a reason for rolling out without a required preview. The audit log keeps it.
 	SkipPreview string `json:"skip_preview,omitempty"`
+	// From, unless nil, is the Target of the group as the sender has seen it. The rollout is refused with status 409
+	// if it would replace another revision. It travels as a query parameter, which managers of version 0.9 ignore.
+	From *binnacle.Revision `json:"-"`
 }
 
 // NewStep is one step of a rollout: how much of the group has the revision when
@@ -111,6 +114,9 @@ type Rollout struct {
 	// WayBack is set if it has the content that a rollback would have chosen. Responses with the status 401
 	// or 403 then do not fail it, and the revision that it leaves counts as rolled back.
 	WayBack bool `json:"way_back,omitempty"`
+	// LeftOut lists the drafts that its start, abort or failure has left out, until they are applied again or
+	// dropped. The list of rollouts lacks it.
+	LeftOut []LeftOutDraft `json:"left_out,omitempty"`
 	// Report compares before and after; it is written when a rollout ends.
 	Report *RolloutReport `json:"report,omitempty"`
 }

@@ -73,6 +73,8 @@ func (c *change) setAside(g binnacle.Group, n binnacle.Revision, harm string) {
 		group.Waiting = n
 		if isInCurrent {
 			group.Current = accepted
+			by := fmt.Sprintf("the refusal of revision %d", n)
+			c.noteMove(g, group, currentMove{by: by, endangered: c.draftWorkLocked(g), spared: []binnacle.Revision{n}})
 		}
 	})
 }
@@ -137,17 +139,31 @@ func (c *change) asideForPush(d *draft, n binnacle.Revision, old *storedRevision
 	return aside
 }
 
-// notePush records a push of revision n, with the result of asideForPush.
-func (group *groupRecord) notePush(n binnacle.Revision, aside *asideRecord) {
+// notePush records in group that d was pushed as revision n, with the result of asideForPush.
+func (c *change) notePush(group *groupRecord, d *draft, n binnacle.Revision, aside *asideRecord) {
+	move := c.pushMoveLocked(d, n)
 	if aside != nil {
 		group.Current, group.Waiting = aside.Instead, n
-		return
+	} else {
+		group.Current, group.Pushed, group.Waiting = n, n, 0
+		group.unlist(move.spared...)
 	}
-	group.Current, group.Pushed, group.Waiting = n, n, 0
+	c.noteMove(d.Group, group, move)
 }
 
-// takeUp undoes the setting aside of a revision whose rollout is accepted. The caller holds db.writeMu.
-func (rs *revisionStore) takeUp(ctx context.Context, g binnacle.Group, n binnacle.Revision) error {
+// pushMoveLocked describes the push of d as revision n.
+func (m *memory) pushMoveLocked(d *draft, n binnacle.Revision) currentMove {
+	return currentMove{
+		by:         fmt.Sprintf("the push of revision %d by %s", n, authorName(d.Author)),
+		endangered: m.draftWorkLocked(d.Group),
+		spared:     append(numbersOf(d.includes), n),
+		pusher:     &d.Author,
+	}
+}
+
+// takeUp undoes the setting aside of the revision of a rollout that is accepted, and submitted next. The caller holds db.writeMu.
+func (rs *revisionStore) takeUp(ctx context.Context, accepted rolloutRecord) error {
+	g, n := accepted.Group, accepted.To
 	return rs.db.commit(ctx, "group "+string(g), func(c *change) error {
 		rev := c.revisionLocked(g, n)
 		if rev == nil || rev.Aside == nil {
@@ -158,9 +174,15 @@ func (rs *revisionStore) takeUp(ctx context.Context, g binnacle.Group, n binnacl
 		if isEditedSince || c.revisionLocked(g, current) == nil { // Such edits lack the revision.
 			current = n
 		}
+		next := &c.newRolloutLocked(accepted).rec
+		move := currentMove{by: describeChange(next), rollout: next.ID, endangered: c.draftWorkLocked(g)}
+		if rev.Aside.Pushed {
+			move.pusher = &accepted.Author
+		}
 		c.editRevision(rev, func(r *revisionRecord) { r.Aside = nil })
 		c.editGroup(g, func(group *groupRecord) {
 			group.Current = c.withoutAsideLocked(g, current, n)
+			c.noteMove(g, group, move)
 			if rev.Aside.Pushed {
 				group.Pushed = n
 			}

@@ -163,7 +163,13 @@ func (c *change) moveCurrent(was api.RolloutState, rec rolloutRecord) {
 	if was == api.RolloutRollingBack || rec.Strategy == StrategyRestart {
 		return
 	}
-	set := func(n binnacle.Revision) { c.editGroup(rec.Group, func(g *groupRecord) { g.Current = n }) }
+	set := func(n binnacle.Revision) {
+		move := currentMove{by: describeChange(&rec), rollout: rec.ID, endangered: c.unfinishedWorkLocked(rec.Group)}
+		c.editGroup(rec.Group, func(group *groupRecord) {
+			group.Current = n
+			c.noteMove(rec.Group, group, move)
+		})
+	}
 	switch rec.State {
 	case api.RolloutRunning:
 		if was == api.RolloutRunning || was == api.RolloutPaused || !rec.GathersUntil.IsZero() {
@@ -178,7 +184,7 @@ func (c *change) moveCurrent(was api.RolloutState, rec rolloutRecord) {
 		// A rollout can fail on some nodes while its group keeps the revision. The group
 		// may still go back later, when the rollout has failed already.
 		if goesBack := c.desired != nil && c.desired.Number != rec.To; goesBack && was != api.RolloutQueued {
-			set(cmp.Or(c.desired.Number, c.lastPush(rec.Group)))
+			set(cmp.Or(c.desired.Number, c.lastPushLocked(rec.Group)))
 			reason := fmt.Sprintf("its edits are based on revision %d, which %s rolled back", rec.To, rec.ID)
 			c.endGathering(rec.Group, api.RolloutAborted, reason, func(binnacle.Revision) bool { return true })
 		}
@@ -196,11 +202,11 @@ func (c *change) keepsEdits(rec rolloutRecord) bool {
 	return rec.From == rec.To || rec.From < rec.To && rec.To < c.groupLocked(rec.Group).current()
 }
 
-// lastPush returns the revision that was pushed last, or the oldest one if the
+// lastPushLocked returns the revision that was pushed last, or the oldest one if the
 // history lacks it. Edits start from it again when the nodes go back to their own files.
-func (c *change) lastPush(g binnacle.Group) binnacle.Revision {
-	grp := c.groupLocked(g)
-	if c.revisionLocked(g, grp.rec.Pushed) == nil && len(grp.revisions) > 0 {
+func (m *memory) lastPushLocked(g binnacle.Group) binnacle.Revision {
+	grp := m.groupLocked(g)
+	if m.revisionLocked(g, grp.rec.Pushed) == nil && len(grp.revisions) > 0 {
 		return grp.revisions[0].Number
 	}
 	return grp.rec.Pushed

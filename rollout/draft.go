@@ -22,6 +22,10 @@ type draft struct {
 	source       []byte // YAML, TOML, or api.Sources as JSON; nil if there is none
 	keepCurrent  bool   // it does not become the current revision
 	forRollout   bool   // it does so only when its rollout is accepted
+	ifMatch      string // as in api.NewRevision
+	skipsQueue   bool   // it is an edit of what the group runs, and not of the current revision
+	// includes is that of its revisionRecord.
+	includes []draftRef
 	// warnings include details, unlike the public ones in Revision.
 	warnings []api.Fault
 }
@@ -38,7 +42,7 @@ func newDraft(g binnacle.Group, format string, r api.NewRevision) (*draft, error
 	if err := checkCommit(r.Commit, r.CommitURL); err != nil {
 		return nil, err
 	}
-	d := &draft{format: format, text: r.Config, config: r.Config, keepCurrent: r.KeepCurrent, forRollout: r.ForRollout, Revision: api.Revision{
+	d := &draft{format: format, text: r.Config, config: r.Config, keepCurrent: r.KeepCurrent, forRollout: r.ForRollout, ifMatch: r.IfMatch, Revision: api.Revision{
 		Group: g, Author: r.Author, Message: r.Message, Created: now(), Commit: r.Commit, CommitURL: r.CommitURL,
 	}}
 	if format == formatKrakenD { // nodes always get JSON

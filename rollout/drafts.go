@@ -14,26 +14,32 @@ import (
 // a group lead from the revision that it has accepted to its current one.
 
 // draftsLocked returns the drafts of a group, oldest first.
-func (m *memory) draftsLocked(g binnacle.Group) (drafts []*storedRevision) {
+func (m *memory) draftsLocked(g binnacle.Group) []*storedRevision {
+	isAccepted := func(n binnacle.Revision) bool { return m.isAcceptedLocked(g, n) }
+	return m.chainLocked(g, m.groupLocked(g).current(), m.acceptedLocked(g), isAccepted)
+}
+
+// chainLocked returns revision top and those that it carries, oldest first. The chain lies on the revision
+// accepted, and ends above one that is settled.
+func (m *memory) chainLocked(g binnacle.Group, top, accepted binnacle.Revision, isSettled func(binnacle.Revision) bool) (chain []*storedRevision) {
 	grp := m.groupLocked(g)
-	accepted := m.acceptedLocked(g)
-	rev := m.revisionLocked(g, grp.current())
-	for rev != nil && !m.isAcceptedLocked(g, rev.Number) {
-		drafts = append(drafts, rev)
+	rev := m.revisionLocked(g, top)
+	for rev != nil && !isSettled(rev.Number) {
+		chain = append(chain, rev)
 		// A push replaces the whole file, so it carries nothing. Its revision may be older than the accepted one.
-		isPush := rev.Number == grp.rec.Pushed
+		isPush := rev.IsPush || rev.Number == grp.rec.Pushed
 		parentMayWait := rev.Parent > accepted || rev.Parent == grp.rec.Pushed
 		if isPush || !parentMayWait || rev.Parent >= rev.Number {
 			break
 		}
 		rev = m.revisionLocked(g, rev.Parent)
 	}
-	slices.Reverse(drafts)
-	return drafts
+	slices.Reverse(chain)
+	return chain
 }
 
 // DropDraft sets draft n of group g aside with the edits on top of it. The drafts before it stay. For a
-// revision that is set aside already, it only ends the line of the status.
+// revision that is left out or set aside already, it only ends the line of the status.
 func (s *Service) DropDraft(ctx context.Context, g binnacle.Group, n binnacle.Revision) error {
 	if _, err := s.revisions.byNumber(g, n); err != nil {
 		return err
@@ -46,7 +52,8 @@ func (s *Service) DropDraft(ctx context.Context, g binnacle.Group, n binnacle.Re
 func (c *change) dropDraft(g binnacle.Group, n binnacle.Revision) error {
 	drafts := c.draftsLocked(g)
 	i := slices.IndexFunc(drafts, func(rev *storedRevision) bool { return rev.Number == n })
-	if i < 0 && c.statesLocked(g)[n] != api.RevisionSetAside {
+	_, isLeftOut := c.groupLocked(g).rec.findLeftOut(n)
+	if i < 0 && !isLeftOut && c.statesLocked(g)[n] != api.RevisionSetAside {
 		return conflict("revision %d of group %s is no draft, so no edit carries it: see `binnacle config history --group %[2]s`", n, g)
 	}
 	current := c.groupLocked(g).current()
@@ -65,6 +72,7 @@ func (c *change) dropDraft(g binnacle.Group, n binnacle.Revision) error {
 	}
 	c.editGroup(g, func(group *groupRecord) {
 		group.Current = instead
+		group.unlist(n)
 		if group.Waiting == n {
 			group.Waiting = 0
 		}

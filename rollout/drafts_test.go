@@ -195,12 +195,16 @@ func TestRevisionStates(t *testing.T) {
 		w.stage(guardedFile{change: 54})
 
 		for state, want := range map[api.RevisionState][]binnacle.Revision{
-			api.RevisionReplaced: {1, 2}, api.RevisionRolledBack: {3}, api.RevisionFailed: {4}, api.RevisionStored: {5},
+			api.RevisionReplaced: {1, 2}, api.RevisionRolledBack: {3}, api.RevisionFailed: {4}, api.RevisionLeftOut: {5},
 			api.RevisionDesired: {6}, api.RevisionSetAside: {7, 8}, api.RevisionRollingOut: {9}, api.RevisionDraft: {10},
 		} {
 			if got := w.inState(state); !slices.Equal(got, want) {
 				t.Errorf("%s: got the revisions %v; want %v", state, got, want)
 			}
+		}
+		w.must(w.DropDraft(t.Context(), def, 5))
+		if got := w.inState(api.RevisionStored); !slices.Equal(got, []binnacle.Revision{5}) {
+			t.Errorf("stored: got the revisions %v; want the dropped 5", got)
 		}
 		if err := w.DropDraft(t.Context(), def, 6); status(err) != http.StatusConflict {
 			t.Errorf("dropping the desired revision: got %v; want a conflict", err)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
@@ -29,6 +30,9 @@ type Edit struct {
 	SkipQueue bool
 	// Preview, unless nil, starts a preview of the result of a dry run.
 	Preview *api.PreviewOptions
+
+	// applies has the draft that Change applies again. [Service.Reapplying] sets it.
+	applies []draftRef
 }
 
 // editor applies edits one at a time, each to the result of the previous one.
@@ -133,7 +137,7 @@ func (ed *editor) editedDraft(ctx context.Context, current Document, e Edit) (*d
 	}
 	d, err := newDraft(current.Group, format, api.NewRevision{Config: text, Sources: sources, Author: e.Author, Message: e.Message})
 	if err == nil {
-		d.Parent = current.Number
+		d.Parent, d.skipsQueue, d.includes = current.Number, e.SkipQueue, e.applies
 	}
 	return d, err
 }
@@ -152,6 +156,7 @@ func (ed *editor) storeEdit(ctx context.Context, current Document, d *draft, e E
 	}
 	if out.Unchanged {
 		err = ed.db.commit(ctx, "group "+string(d.Group), func(c *change) error {
+			c.editGroup(d.Group, func(group *groupRecord) { group.unlist(numbersOf(e.applies)...) })
 			rollOut(c, current.Number)
 			return nil
 		})
@@ -163,9 +168,18 @@ func (ed *editor) storeEdit(ctx context.Context, current Document, d *draft, e E
 	}
 	rec := *asked
 	rec.To = out.Number
-	started, err := ed.controller.preempt(ctx, rec)
+	started, err := ed.db.withLeftOut(ed.controller.preempt(ctx, rec))
 	out.Rollout = &started
 	return err
+}
+
+// skipMoveLocked describes an edit that skips the queue, and whose rollout is submitted next.
+func (m *memory) skipMoveLocked(d *draft) currentMove {
+	return currentMove{
+		by:         fmt.Sprintf("an edit by %s that skipped the queue", authorName(d.Author)),
+		rollout:    m.newRolloutLocked(rolloutRecord{}).rec.ID,
+		endangered: m.unfinishedWorkLocked(d.Group),
+	}
 }
 
 // baseLocked returns the revision that e changes, or 0 if the group has none.
@@ -180,12 +194,18 @@ func (ed *editor) baseLocked(g binnacle.Group, e Edit) binnacle.Revision {
 	return grp.current()
 }
 
-// checkEditable returns an error if the group is managed in git, or if d is no longer
-// the revision that e changes.
+// checkEditable returns an error if the group is managed in git, if d is no longer
+// the revision that e changes, or if somebody has decided about the draft that e applies.
 func (ed *editor) checkEditable(d Document, e Edit) error {
 	ed.db.mu.Lock()
 	defer ed.db.mu.Unlock()
-	switch grp := ed.db.groupLocked(d.Group); {
+	grp := ed.db.groupLocked(d.Group)
+	for _, ref := range e.applies {
+		if _, isListed := grp.rec.findLeftOut(ref.Revision); !isListed {
+			return notLeftOut(d.Group, ref.Revision)
+		}
+	}
+	switch {
 	case grp.rec.Git != "":
 		return conflict("group %s is managed in git: change it at %s and push it, or remove the mark with `binnacle config git --off --group %[1]s`", d.Group, grp.rec.Git)
 	case ed.baseLocked(d.Group, e) != d.Number:

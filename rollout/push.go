@@ -36,6 +36,9 @@ func (rs *revisionStore) create(ctx context.Context, g binnacle.Group, r api.New
 		message := fmt.Sprintf("the file's %s block names the group %s, but it is pushed to the group %s; check --group", binnacle.ConfigBlock, named, g)
 		groupWarnings = append(groupWarnings, api.Fault{Stage: krakendfile.StageSchema, Message: message})
 	}
+	if err := rs.checkIfMatch(ctx, d); err != nil {
+		return api.CreatedRevision{}, err
+	}
 	old := rs.byHash(g, d.SHA256)
 	if old != nil {
 		// A stored revision stays valid under stricter rules, but it gets today's warnings.
@@ -45,11 +48,12 @@ func (rs *revisionStore) create(ctx context.Context, g binnacle.Group, r api.New
 	} else if err := rs.validate(ctx, d, r.DryRun); err != nil {
 		return api.CreatedRevision{}, err
 	}
-	created := api.CreatedRevision{Revision: d.Revision}
-	if !r.DryRun {
+	d.includes = rs.includedIn(ctx, g, d.config)
+	var created api.CreatedRevision
+	if r.DryRun {
+		created = rs.planPush(d, old)
+	} else {
 		created, err = rs.push(ctx, d)
-	} else if old != nil {
-		created = api.CreatedRevision{Revision: old.Revision, Existing: true}
 	}
 	created.Warnings = append(groupWarnings, d.warnings...)
 	if err == nil && created.Existing && !r.DryRun {
@@ -131,18 +135,38 @@ func (rs *revisionStore) validate(ctx context.Context, d *draft, dryRun bool) (e
 	return p
 }
 
+// planPush says what a push of d would do now. old is the revision that has its bytes, or nil.
+func (rs *revisionStore) planPush(d *draft, old *storedRevision) api.CreatedRevision {
+	plan := api.CreatedRevision{Revision: d.Revision}
+	if old != nil {
+		plan = api.CreatedRevision{Revision: old.Revision, Existing: true}
+	}
+	rs.db.mu.Lock()
+	defer rs.db.mu.Unlock()
+	if grp := rs.db.groups[d.Group]; grp != nil && !d.keepCurrent {
+		lost := rs.db.lostByLocked(d.Group, plan.Number, rs.db.pushMoveLocked(d, plan.Number))
+		plan.Replaces = grp.current()
+		plan.LeftOut = rs.db.nameLocked(d.Group, lost, d.Author)
+	}
+	return plan
+}
+
 // push makes d the current revision, unless it is set aside: a new one, or the one that has its bytes.
-func (rs *revisionStore) push(ctx context.Context, d *draft) (api.CreatedRevision, error) {
+func (rs *revisionStore) push(ctx context.Context, d *draft) (created api.CreatedRevision, err error) {
 	rs.db.writeMu.Lock()
 	defer rs.db.writeMu.Unlock()
-	if old := rs.byHash(d.Group, d.SHA256); old != nil && d.keepCurrent {
-		return api.CreatedRevision{Revision: old.Revision, Existing: true}, nil
-	} else if old != nil {
-		rev, err := rs.pushAgain(ctx, old, d)
-		return api.CreatedRevision{Revision: rev, Existing: true}, err
+	if err := rs.checkIfMatch(ctx, d); err != nil { // The validation has taken time.
+		return created, err
 	}
-	rev, err := rs.add(ctx, d, nil)
-	return api.CreatedRevision{Revision: rev}, err
+	old := rs.byHash(d.Group, d.SHA256)
+	created = rs.planPush(d, old)
+	switch {
+	case old == nil:
+		created.Revision, err = rs.add(ctx, d, nil)
+	case !d.keepCurrent:
+		created.Revision, err = rs.pushAgain(ctx, old, d)
+	}
+	return created, err
 }
 
 // pushAgain makes old the current revision again. It adopts the source and commit of d
@@ -161,8 +185,14 @@ func (rs *revisionStore) pushAgain(ctx context.Context, old *storedRevision, d *
 	}
 	err = rs.db.commit(ctx, "group "+string(g), func(c *change) error {
 		record.Aside = c.asideForPush(d, old.Number, old)
-		c.editGroup(g, func(group *groupRecord) { group.notePush(old.Number, record.Aside) })
-		if record.SourceBlob != old.SourceBlob || record.Commit != old.Commit || record.Aside != old.Aside {
+		c.editGroup(g, func(group *groupRecord) { c.notePush(group, d, old.Number, record.Aside) })
+		for _, ref := range d.includes {
+			if ref.Revision != old.Number && record.IsPush && !slices.Contains(record.Includes, ref) {
+				record.Includes = append(slices.Clip(record.Includes), ref)
+			}
+		}
+		includesMore := len(record.Includes) > len(old.Includes)
+		if record.SourceBlob != old.SourceBlob || record.Commit != old.Commit || record.Aside != old.Aside || includesMore {
 			c.editRevision(old, func(r *revisionRecord) { *r = record })
 		}
 		return nil
@@ -196,25 +226,32 @@ func (rs *revisionStore) add(ctx context.Context, d *draft, with func(*change, b
 		group.Format = d.format
 		group.Last++
 		var aside *asideRecord
+		isPush := d.Parent == 0 // Only an edit comes with a parent.
 		switch {
 		case d.keepCurrent:
 			group.Current = grp.current()
-		case d.Parent == 0: // only an edit comes with a parent
+		case isPush:
 			aside = c.asideForPush(d, group.Last, nil)
-			group.notePush(group.Last, aside)
+			c.notePush(&group, d, group.Last, aside)
+		case d.skipsQueue:
+			group.Current = d.Parent // It has all that the edit builds on.
+			c.noteMove(g, &group, c.skipMoveLocked(d))
+			fallthrough
 		default:
 			group.Current = group.Last
+			group.unlist(numbersOf(d.includes)...)
 		}
 		rev.Number, rev.Parent = group.Last, cmp.Or(rev.Parent, grp.desired.Number)
 		if rev.Parent == 0 && len(grp.revisions) > 0 {
 			rev.Parent = grp.revisions[len(grp.revisions)-1].Number
 		}
-		old = rs.beyondHistoryLocked(g, grp, group.Current)
+		old = rs.beyondHistoryLocked(g, grp, &group)
 		for _, r := range old {
 			c.ops = append(c.ops, state.OpDelete(revisionKey(g, r.Number)))
 		}
 		record := revisionRecord{Revision: rev, Signature: api.SignRevision(rs.key, rs.cluster, g, rev.RevisionRef), Blob: ref, SourceBlob: source, Aside: aside}
 		record.PrivateProxies = true
+		record.IsPush, record.Includes = isPush, d.includes
 		c.put(groupKey(g), grp.version, group, func(version int64) { grp.rec, grp.version = group, version })
 		c.put(revisionKey(g, rev.Number), 0, record, func(version int64) {
 			grp.revisions = slices.DeleteFunc(grp.revisions, func(r *storedRevision) bool { return slices.Contains(old, r) })
@@ -247,13 +284,16 @@ func (rs *revisionStore) putSource(ctx context.Context, d *draft) (blob.Ref, err
 }
 
 // beyondHistoryLocked returns the oldest unreferenced revisions that must go to make
-// room for a new one. current is the group's current revision with it.
-func (rs *revisionStore) beyondHistoryLocked(g binnacle.Group, grp *groupState, current binnacle.Revision) []*storedRevision {
+// room for a new one. group is the group's record with it.
+func (rs *revisionStore) beyondHistoryLocked(g binnacle.Group, grp *groupState, group *groupRecord) []*storedRevision {
 	excess := len(grp.revisions) + 1 - rs.keep
 	if excess <= 0 {
 		return nil
 	}
-	inUse := map[binnacle.Revision]bool{grp.desired.Number: true, current: true, rs.db.rollbackToLocked(g): true}
+	inUse := map[binnacle.Revision]bool{grp.desired.Number: true, group.Current: true, rs.db.rollbackToLocked(g): true}
+	for _, record := range group.leftOut() {
+		inUse[record.Revision], inUse[record.Base] = true, true
+	}
 	for _, r := range rs.db.rollouts {
 		if r.rec.Group == g {
 			inUse[r.rec.From], inUse[r.rec.To] = true, true

@@ -102,6 +102,9 @@ type groupRecord struct {
 	CouldPreview bool `json:"could_preview,omitempty"`
 	// Waiting is the revision that was set aside last, until it or another push is accepted.
 	Waiting binnacle.Revision `json:"waiting,omitempty"`
+	// LeftOut lists the drafts that wait to be applied again or dropped. It is replaced, never modified, and is a
+	// pointer so that records stay comparable.
+	LeftOut *[]leftOutRecord `json:"left_out,omitempty"`
 	// Restore is set once a node has returned its revision to a restored manager.
 	Restore restoreRecord `json:"restore,omitzero"`
 }
@@ -141,6 +144,10 @@ type revisionRecord struct {
 	PrivateProxies bool `json:"private_proxies,omitempty"`
 	// Aside is set from a refusal until a rollout of the revision is accepted.
 	Aside *asideRecord `json:"aside,omitempty"`
+	// IsPush is set if a push has made the revision, which then need not build on its Parent. Older records lack it.
+	IsPush bool `json:"is_push,omitempty"`
+	// Includes has the drafts whose changes a pushed file had in it, or the draft that an edit applies again.
+	Includes []draftRef `json:"includes,omitempty"`
 	// Served is set if nodes have returned the revision after a restore.
 	Served *servedRecord `json:"served,omitempty"`
 }

@@ -83,7 +83,7 @@ func TestRestoreKeepsWhatIsServed(t *testing.T) {
 				}
 				b.start(t, def, 1)
 				b.giveBack(t, orders[c.served[0]], "n1") // too late to count
-				isOfPush := func(line api.Trouble) bool { return line.Key == "drafts/"+string(def) }
+				isOfPush := func(line api.Trouble) bool { return line.Key == "drafts/default" || line.Key == "left-out/default" }
 				if got := b.on(1); got != "n1 n2 n3 n4 n5" || len(slices.DeleteFunc(b.Troubles(), isOfPush)) > 0 {
 					t.Errorf("after a rollout, %q have its revision, with the troubles %v", got, b.Troubles())
 				}

@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -20,6 +21,13 @@ func (s *Service) PlanRollback(g binnacle.Group, from binnacle.Revision) (api.Ro
 	hasNodes := len(alive)+len(s.fleet.absent(g)) > 0
 	s.db.mu.Lock()
 	plan, err := s.db.planRollbackLocked(g, from, hasNodes)
+	if err == nil && plan.Follows == "" {
+		to := cmp.Or(plan.To, s.db.lastPushLocked(g))
+		lost := s.db.lostByLocked(g, to, currentMove{endangered: s.db.unfinishedWorkLocked(g)})
+		if named := s.db.nameLocked(g, lost, ""); len(named) > 0 {
+			plan.LeftOut = &named
+		}
+	}
 	s.db.mu.Unlock()
 	if err != nil || plan.To == 0 {
 		return plan, err
@@ -55,7 +63,7 @@ func (m *memory) planRollbackLocked(g binnacle.Group, from binnacle.Revision, ha
 	}
 	switch {
 	case from != 0 && from != plan.From:
-		return api.RollbackPlan{}, conflict("group %s is on revision %d, not on %d: nothing was rolled back", g, plan.From, from)
+		return api.RollbackPlan{}, conflict("group %s is on revision %d, not on %d%s: nothing was rolled back", g, plan.From, from, m.sinceLocked(g))
 	case plan.Follows != "" || plan.Aborts != "":
 	case hasNodes && m.awaitsReturnsLocked(g):
 		return api.RollbackPlan{}, conflict("the manager was restored, and does not know yet what the nodes of group %s serve: try again when they have reconnected, or start a rollout to the revision you want", g)

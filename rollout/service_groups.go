@@ -29,6 +29,7 @@ func (s *Service) Groups(ctx context.Context) ([]api.Group, error) {
 			Format:           grp.rec.Format,
 			Desired:          grp.desired.Number,
 			Current:          grp.current(),
+			Target:           new(s.db.acceptedLocked(g)),
 			Git:              grp.rec.Git,
 			GitVersion:       gitVersion(grp.rec.Git),
 			RequirePreview:   grp.rec.RequirePreview,
@@ -41,7 +42,7 @@ func (s *Service) Groups(ctx context.Context) ([]api.Group, error) {
 	return out, nil
 }
 
-// Troubles returns the lines of the status about restores, drafts and revisions that are set aside.
+// Troubles returns the lines of the status about restores, drafts, and revisions that are set aside or left out.
 func (s *Service) Troubles() (lines []api.Trouble) {
 	s.db.mu.Lock()
 	defer s.db.mu.Unlock()
@@ -57,6 +58,9 @@ func (s *Service) Troubles() (lines []api.Trouble) {
 			lines = append(lines, asideTrouble(rev))
 		}
 		if line, found := s.db.draftsTroubleLocked(g); found {
+			lines = append(lines, line)
+		}
+		if line, found := s.db.leftOutTroubleLocked(g); found {
 			lines = append(lines, line)
 		}
 	}

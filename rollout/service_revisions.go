@@ -60,6 +60,9 @@ func (s *Service) Revisions(ctx context.Context, g binnacle.Group) ([]api.Revisi
 		for _, r := range grp.revisions {
 			listed := r.Revision
 			listed.State = states[r.Number]
+			if record, isListed := grp.rec.findLeftOut(r.Number); isListed {
+				listed.LeftOutBy, listed.Base = record.By, record.Base
+			}
 			out = append(out, listed)
 		}
 	}

@@ -26,6 +26,9 @@ func (s *Service) StartRollout(ctx context.Context, g binnacle.Group, r api.NewR
 	if err != nil {
 		return api.Rollout{}, err
 	}
+	if err := s.db.checkReplaced(g, r); err != nil { // before a refusal can set the revision aside
+		return api.Rollout{}, err
+	}
 	rec.PreviewWaived, err = s.previewer.checkRequired(ctx, s.differ, rev, config, r)
 	if isConflict(err) {
 		return api.Rollout{}, cmp.Or(s.setAside(context.WithoutCancel(ctx), g, rev.Number, harmOf(err)), err)
@@ -35,11 +38,14 @@ func (s *Service) StartRollout(ctx context.Context, g binnacle.Group, r api.NewR
 	}
 	s.db.writeMu.Lock()
 	defer s.db.writeMu.Unlock()
-	if err := s.revisions.takeUp(ctx, g, rev.Number); err != nil {
+	if err := s.db.checkReplaced(g, r); err != nil {
+		return api.Rollout{}, err
+	}
+	if err := s.revisions.takeUp(ctx, rec); err != nil {
 		return api.Rollout{}, err
 	}
 	rec.SafeOrigin = s.safeOriginOf(ctx, g, rev.Number, config)
-	return s.controller.submit(ctx, rec, r.WhenBusy == WhenBusyQueue)
+	return s.db.withLeftOut(s.controller.submit(ctx, rec, r.WhenBusy == WhenBusyQueue))
 }
 
 // RestartGroup restarts the nodes of a group one after the other. It waits for the
@@ -85,7 +91,8 @@ func (s *Service) RollbackFrom(ctx context.Context, g binnacle.Group, from binna
 	case plan.Aborts != "":
 		return s.abort(ctx, plan.Aborts, author)
 	}
-	return s.controller.submit(ctx, rolloutRecord{Rollout: api.Rollout{Group: g, To: plan.To, Strategy: StrategyAll, Author: author}, Rollback: true}, false)
+	rec := rolloutRecord{Rollout: api.Rollout{Group: g, To: plan.To, Strategy: StrategyAll, Author: author}, Rollback: true}
+	return s.db.withLeftOut(s.controller.submit(ctx, rec, false))
 }
 
 // Abort ends a rollout that is under way and returns the group to its previous revision.
@@ -131,7 +138,7 @@ func (s *Service) abort(ctx context.Context, id, actor string) (out api.Rollout,
 		c.record(events.RolloutAborted, out, actor, out.Reason)
 		return nil
 	})
-	return out, err
+	return s.db.withLeftOut(out, err)
 }
 
 // Pause suspends a rollout until Resume. Nodes keep their revisions, and a gate that
@@ -158,13 +165,17 @@ func (s *Service) Resume(ctx context.Context, id, actor string) (api.Rollout, er
 }
 
 // Promote lets the step under way pass without its gate, as soon as its nodes have
-// confirmed. It cannot override a failed gate.
-func (s *Service) Promote(ctx context.Context, id, actor string) (api.Rollout, error) {
+// confirmed. It cannot override a failed gate. It fails unless that step is the given one,
+// counted from 1. 0 stands for any step.
+func (s *Service) Promote(ctx context.Context, id string, step int, actor string) (api.Rollout, error) {
 	return s.applyCommand(ctx, id, "promoted", events.RolloutPromoted, actor, func(rec *rolloutRecord) error {
 		if rec.Strategy != StrategySteps || rec.State != api.RolloutRunning && rec.State != api.RolloutPaused {
 			return conflict("rollout %s is %s, with strategy %q: only a stepped rollout in progress can be promoted", id, rec.State, rec.Strategy)
 		}
-		rec.Steps[rec.Step].PromotedBy = actor
+		if err := checkStep(rec, step); err != nil {
+			return err
+		}
+		rec.Steps[rec.Step].PromotedBy = cmp.Or(rec.Steps[rec.Step].PromotedBy, actor)
 		if rec.State == api.RolloutPaused {
 			rec.State, rec.Reason = api.RolloutRunning, ""
 		}
@@ -231,7 +242,7 @@ func (s *Service) Rollout(ctx context.Context, id string) (api.Rollout, error) {
 		defer s.db.mu.Unlock()
 		return api.Rollout{}, s.db.noRolloutLocked(id)
 	}
-	ro := r.rec.clone().Rollout
+	ro := s.db.withLeftOutLocked(r.rec.clone().Rollout)
 	s.db.mu.Unlock()
 	s.differ.nameLockouts(ctx, &ro)
 	return ro, nil

@@ -29,6 +29,9 @@ func (m *memory) statesLocked(g binnacle.Group) revisionStates {
 			m.noteAsideLocked(states, rev)
 		}
 	}
+	for _, record := range grp.rec.leftOut() {
+		states[record.Revision] = api.RevisionLeftOut
+	}
 	for _, rev := range m.draftsLocked(g) {
 		states[rev.Number] = api.RevisionDraft
 	}

@@ -270,7 +270,7 @@ func TestThinTrafficAsks(t *testing.T) {
 		if r = b.rollout(t, r.ID); r.Steps[0].State != api.StepAsking || b.on(2) != "n1" {
 			t.Errorf("after the extensions: %s on %s; want it to ask", r.Steps[0].State, b.on(2))
 		}
-		if _, err := b.Promote(t.Context(), r.ID, "bob"); err != nil {
+		if _, err := b.Promote(t.Context(), r.ID, 0, "bob"); err != nil {
 			t.Fatal(err)
 		}
 		b.live(t, 2*time.Second)
@@ -312,7 +312,8 @@ func TestPauseAndAbort(t *testing.T) {
 		if got := b.on(1); got != "n1 n2 n3 n4 n5" {
 			t.Errorf("aborted: %s have revision 1; want all", got)
 		}
-		for _, call := range []func(context.Context, string, string) (api.Rollout, error){b.Pause, b.Resume, b.Promote, b.Abort} {
+		promote := func(ctx context.Context, id, actor string) (api.Rollout, error) { return b.Promote(ctx, id, 0, actor) }
+		for _, call := range []func(context.Context, string, string) (api.Rollout, error){b.Pause, b.Resume, promote, b.Abort} {
 			if _, err := call(ctx, r.ID, "bob"); status(err) != 409 {
 				t.Errorf("after the end: %v; want 409", err)
 			}

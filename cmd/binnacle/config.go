@@ -26,17 +26,18 @@ import (
 
 func newConfig(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{Use: "config", Short: "Push and edit configurations, and show their history"}
-	cmd.AddCommand(newConfigPush(conn), newConfigPreview(conn), newConfigPull(conn), newConfigEdit(conn), newConfigPatch(conn), newConfigDrop(conn), newConfigGit(conn),
+	cmd.AddCommand(newConfigPush(conn), newConfigPreview(conn), newConfigPull(conn), newConfigEdit(conn), newConfigPatch(conn), newConfigApply(conn), newConfigDrop(conn), newConfigGit(conn),
 		newConfigDiff(conn), newConfigHistory(conn), newConfigShow(conn), newConfigGroups(conn), newConfigRequirePreview(conn), newConfigSchema())
 	return cmd
 }
 
 func newConfigPush(conn *connection) *cobra.Command {
-	var group, message, format, commit, commitURL string
+	var group, message, format, commit, commitURL, ifMatch string
 	var dryRun, noSources, preview bool
 	var flags rolloutFlags
 	var previews previewFlags
 	var unattended unattendedFlags
+	var drafts draftChoice
 	cmd := &cobra.Command{
 		Use:   "push FILE",
 		Short: "Validate a configuration and store it as a revision; with --rollout, deploy it",
@@ -57,6 +58,9 @@ In a terminal, a rollout previews first, without live calls, and asks before it 
 a protection. --yes or CI=true skips both, unless the group requires previews. --timeout bounds the question.
 A script that would remove a protection or a check exits with 3, unless it has --accept or --yes.
 A revision whose rollout is refused is set aside: edits do not build on it.
+
+Push names the drafts whose changes the file lacks. In a terminal it asks before it leaves out somebody
+else's. --keep-drafts applies them again on top of the file, where they stay drafts.
 
 With --preview the file is first tried on copies of live requests, as by "binnacle config preview".
 Nothing is pushed if that finds breaking differences (exit code 6) or has no evidence (7), unless you
@@ -106,6 +110,7 @@ With -o json it prints the revision's fields, "pushed", and where they apply "di
 				}
 			}
 			push := api.NewRevision{Config: conf, Message: message, DryRun: dryRun, Format: format, Commit: commit, CommitURL: commitURL, ForRollout: flags.strategy != ""}
+			push.IfMatch = ifMatch
 			if sources != nil {
 				for _, advice := range configfile.EmptyVariables(*sources, conf) {
 					printf(cmd.ErrOrStderr(), "warning: %s\n", advice.String())
@@ -128,14 +133,23 @@ With -o json it prints the revision's fields, "pushed", and where they apply "di
 					return err
 				}
 			}
+			flags.prepareReview(cmd, client, g)
+			isAsked := !dryRun && !unattended.isSet() && flags.review.isAttended()
+			if isAsked || preview {
+				flags.review.noteTarget(cmd.Context())
+			}
+			if isAsked && !drafts.keep {
+				if err := drafts.ask(flags.review, &push); err != nil {
+					return err
+				}
+			}
 			if preview {
 				if res.Preview, err = previews.beforePush(cmd, out, client, g, conf, sources != nil); err != nil {
 					return err
 				}
 			}
-			flags.prepareReview(cmd, client, g)
 			flags.review.skip = flags.review.skip || preview
-			if flags.strategy != "" && !dryRun && !unattended.isSet() && flags.review.isAttended() {
+			if flags.strategy != "" && isAsked {
 				if err := flags.review.ofConfig(conf); err != nil {
 					return err
 				}
@@ -152,9 +166,14 @@ With -o json it prints the revision's fields, "pushed", and where they apply "di
 				if a.first && flags.strategy != "" {
 					rollout.strategy, rollout.steps = "all", ""
 				}
-				started, err = res.pushAndStart(ctx, cmd, out, client, g, args[0], sources != nil, push, rollout, a.confirms)
+				admitted := push
+				admitted.IfMatch = cmp.Or(push.IfMatch, a.ifMatch)
+				started, err = res.pushAndStart(ctx, cmd, out, client, g, args[0], sources != nil, admitted, rollout, a.confirms)
 				return err
 			})
+			if err == nil && res.Pushed {
+				drafts.settle(ctx, out, client, *res.CreatedRevision)
+			}
 			switch {
 			case err != nil || started.ID == "":
 			case flags.follows():
@@ -181,6 +200,8 @@ With -o json it prints the revision's fields, "pushed", and where they apply "di
 	f.StringVar(&format, "format", "", "`FORMAT` of a new group: krakend, or opaque for programs under supervise; --rollout needs it to create a group")
 	f.StringVar(&commit, "commit", "", "the `COMMIT` that the file is from, shown with the revision")
 	f.StringVar(&commitURL, "commit-url", "", "the web address of that commit (`URL`)")
+	f.StringVar(&ifMatch, "if-match", "", "fail unless this `REVISION` is still the current one")
+	f.BoolVar(&drafts.keep, "keep-drafts", false, "apply the drafts that the file lacks again, on top of it")
 	f.BoolVar(&noSources, "no-sources", false, "send only the rendered flexible configuration, without its sources")
 	f.StringVar(&flags.strategy, "rollout", "", "also start a rollout: `STRATEGY` all or steps")
 	f.StringVar(&flags.strategy, "strategy", "", "the same as --rollout")
@@ -219,6 +240,7 @@ func (res *pushResult) pushAndStart(ctx context.Context, cmd *cobra.Command, out
 			res.Diff = &d
 			printDiff(out, d)
 		}
+		printLeftOut(out, "the push would leave out", rev.LeftOut)
 		printf(out, "%s is valid (sha256 %.12s…); nothing was stored\n", file, rev.SHA256)
 		return none, nil
 	}
@@ -227,6 +249,8 @@ func (res *pushResult) pushAndStart(ctx context.Context, cmd *cobra.Command, out
 	} else {
 		printf(out, "revision %d of group %s (sha256 %.12s…)\n", rev.Number, rev.Group, rev.SHA256)
 	}
+	printLeftOut(out, "the push leaves out", rev.LeftOut)
+	flags.named = rev.LeftOut
 	if flags.strategy == "" { // otherwise the diff has them
 		printImpacts(out, rev.ImpactList)
 		printf(out, "no node was changed: start a rollout with `binnacle rollout start %d --group %s`\n", rev.Number, g)

@@ -19,7 +19,9 @@ func newConfigDrop(conn *connection) *cobra.Command {
 		Use: "drop REVISION", Short: "Keep a draft out of later edits", Args: exactArgs(1),
 		Long: `A draft is a revision that was stored without a rollout, and that the next edit carries. Drop sets it
 aside together with the edits on top of it, so that the next edit builds on the revision before it.
-They stay in the history, and "binnacle rollout start" can still roll them out.`,
+They stay in the history, and "binnacle rollout start" can still roll them out.
+
+Drop also takes a draft that was left out off the status.`,
 		RunE: conn.calling(func(ctx context.Context, c *api.Client, cmd *cobra.Command, args []string) error {
 			n, err := parseRevision(args[0])
 			if err != nil {
@@ -38,6 +40,26 @@ They stay in the history, and "binnacle rollout start" can still roll them out.`
 	}
 	groupFlag(cmd, &group)
 	return cmd
+}
+
+func newConfigApply(conn *connection) *cobra.Command {
+	var edit editFlags
+	cmd := &cobra.Command{
+		Use: "apply REVISION", Short: "Apply a draft again that a push or a rollback has left out", Args: exactArgs(1),
+		Long: `Apply makes the draft's own change in the current revision, without the changes of the revisions that
+the draft was based on. It is an edit like any other, and its rollout needs consent anew. If both
+have changed the same value, nothing is stored.`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			n, err := parseRevision(args[0])
+			if err != nil {
+				return err
+			}
+			return edit.run(cmd, conn, func(ctx context.Context, c *api.Client, o api.EditOptions) (api.Edited, error) {
+				return c.ApplyDraft(ctx, edit.group, n, o)
+			})
+		},
+	}
+	return edit.register(cmd)
 }
 
 // maxHarmlessDrafts is how many of the newest drafts an edit names even if they are harmless.

@@ -52,6 +52,8 @@ type admission struct {
 	// confirms is set if somebody else has taken the group back, or has made its current revision. A
 	// file that it runs already then gets a rollout too, which records that the pipeline has followed.
 	confirms bool
+	// ifMatch is the ETag of the current revision if the decision rests on it.
+	ifMatch string
 }
 
 // admits decides whether the push should go ahead.
@@ -90,6 +92,7 @@ func (u unattendedFlags) admits(ctx context.Context, w io.Writer, c *api.Client,
 			return a, nil
 		}
 		me, a.confirms = caller.Name, o.wentBack
+		a.ifMatch = api.RevisionETag(g.Current)
 	}
 	// New nodes may be waiting for the first revision, and old ones stay until then.
 	if len(u.labels) > 0 && !a.first {

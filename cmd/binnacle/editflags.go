@@ -157,6 +157,7 @@ func (e *editFlags) report(cmd *cobra.Command, conn *connection, c *api.Client, 
 	}
 	if edited.Rollout != nil {
 		printWaiver(out, *edited.Rollout)
+		printLeftOutBy(conn.progress(cmd), *edited.Rollout, nil)
 	}
 	switch ro := edited.Rollout; {
 	case ro != nil && e.wait:

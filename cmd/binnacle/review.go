@@ -42,6 +42,20 @@ type review struct {
 	demanded, consented bool
 	// accepted has the acceptances of losses, from --accept and from the answers to questions.
 	accepted []string
+	// target is the revision that the rollout is meant to replace. It is nil until it is known.
+	target *binnacle.Revision
+}
+
+// noteTarget reads what a rollout would replace now, unless that is known. It is called before anything is
+// compared, so that the manager refuses the rollout if somebody else starts one meanwhile.
+func (r *review) noteTarget(ctx context.Context) {
+	if r.target != nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	g, _ := findGroup(ctx, r.c, r.group) // The group may be new. The calls that follow report any other failure.
+	r.target = g.Target
 }
 
 // isAttended reports whether a person can see and answer a question.
@@ -55,7 +69,7 @@ func (r *review) isWanted() bool { return r.liveCalls || r.isAttended() }
 // isDemanded reports whether err may be the refusal of a group that requires a review.
 func (r *review) isDemanded(ctx context.Context, err error) bool {
 	p, refused := errors.AsType[*api.Problem](err)
-	if !refused || p.Status != http.StatusConflict || p.Type == api.ProblemHarmfulDraft {
+	if !refused || p.Status != http.StatusConflict || p.Type == api.ProblemHarmfulDraft || p.Type == api.ProblemOtherRevision {
 		return false
 	}
 	g, err := findGroup(ctx, r.c, r.group)

@@ -27,8 +27,8 @@ func newRollback(conn *connection) *cobra.Command {
 		Use: "rollback", Short: "Roll back a group to the last revision that completed a rollout", Args: noArgs,
 		Long: `Rollback returns a group to the newest revision that completed a rollout, and neither failed nor was
 rolled back. During a rollout in steps, it aborts that rollout. It starts at once and asks nothing, and
-prints what changes while the nodes go back. --dry-run only prints that, and names the nodes that have
-refused the revision.`,
+prints what changes and which drafts it leaves out while the nodes go back. --dry-run only prints that,
+and names the nodes that have refused the revision.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			client, err := conn.client()
 			if err != nil {
@@ -59,9 +59,10 @@ func rollBack(cmd *cobra.Command, conn *connection, c *api.Client, g binnacle.Gr
 	if ro.State == api.RolloutAborted { // A rollout in steps was under way.
 		plan.From, plan.To, plan.Aborts = ro.To, ro.From, ro.ID
 	}
+	out := conn.progress(cmd)
+	printLeftOutBy(out, ro, nil)
 	compared := make(chan rollbackEffects, 1)
 	go func() { compared <- effectsOf(ctx, c, plan) }()
-	out := conn.progress(cmd)
 	select {
 	case effects := <-compared:
 		effects.print(out)
@@ -95,6 +96,9 @@ func tryRollback(cmd *cobra.Command, conn *connection, c *api.Client, g binnacle
 		printf(out, "a rollback would take group %s from %s to %s\n", g, revisionName(plan.From), revisionName(plan.To))
 	}
 	printRefusals(out, plan)
+	if plan.LeftOut != nil {
+		printLeftOut(out, "it would leave out", *plan.LeftOut)
+	}
 	effects := effectsOf(ctx, c, plan)
 	effects.print(out)
 	return conn.done(cmd, effects, "nothing was changed\n")

@@ -20,6 +20,7 @@ func newRollout(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{Use: "rollout", Short: "Start, watch and control rollouts"}
 	var group string
 	var preview bool
+	var from binnacle.Revision
 	var flags rolloutFlags
 	start := &cobra.Command{
 		Use: "start REVISION", Short: "Roll out a revision to a group", Args: exactArgs(1),
@@ -37,6 +38,10 @@ func newRollout(conn *connection) *cobra.Command {
 			}
 			flags.prepareReview(cmd, client, binnacle.Group(group))
 			flags.review.liveCalls = preview
+			if cmd.Flags().Changed("from") {
+				flags.review.target = &from
+			}
+			flags.review.noteTarget(cmd.Context())
 			if flags.review.isWanted() {
 				if err := flags.review.ofRevision(n); err != nil {
 					return flags.review.setAside(n, err)
@@ -60,7 +65,9 @@ func newRollout(conn *connection) *cobra.Command {
 	start.Flags().StringVar(&flags.strategy, "strategy", "all", "`STRATEGY`: all or steps")
 	start.Flags().StringVar(&flags.strategy, "rollout", "all", "the same as --strategy")
 	start.Flags().BoolVar(&preview, "preview", false, previewUsage)
+	start.Flags().Uint64Var((*uint64)(&from), "from", 0, "start only if the rollout replaces this `REVISION` (default: the one that the command finds)")
 	flags.register(start.Flags())
+	start.MarkFlagsMutuallyExclusive("from", "queue")
 	var evidence bool
 	var selected selection
 	status := &cobra.Command{
@@ -115,13 +122,14 @@ func newRollout(conn *connection) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			printLeftOutBy(conn.progress(cmd), ro, nil)
 			return conn.follow(cmd.Context(), cmd, client, follower{}, ro)
 		},
 	}
 	cmd.AddCommand(start, status, watch,
 		steer(conn, "pause", "Pause a rollout; its gates keep running", (*api.Client).PauseRollout),
 		steer(conn, "resume", "Resume a paused rollout", (*api.Client).ResumeRollout),
-		steer(conn, "promote", "Skip the gate of the current step", (*api.Client).PromoteRollout),
+		newPromote(conn),
 		steer(conn, "abort", "Stop a rollout and roll back its nodes", (*api.Client).AbortRollout),
 	)
 	return cmd
@@ -136,6 +144,7 @@ func steer(conn *connection, word, short string, call func(*api.Client, context.
 			if err != nil {
 				return err
 			}
+			printLeftOutBy(conn.progress(cmd), ro, nil)
 			return conn.done(cmd, ro, "rollout %s is %s\n", ro.ID, ro.State)
 		}),
 	}

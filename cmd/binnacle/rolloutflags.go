@@ -30,6 +30,8 @@ type rolloutFlags struct {
 	skipPreview    string
 
 	review *review // set by prepareReview
+	// named has the left-out drafts that the command has named already.
+	named []api.LeftOutDraft
 }
 
 const expectUsage = "intended effects that must not fail the rollout (`LIST`): authentication, a reason such as rate_limit, empty, redirects, slow, failed_calls or anything"
@@ -99,6 +101,7 @@ func (r *rolloutFlags) prepareReview(cmd *cobra.Command, c *api.Client, g binnac
 func (r *rolloutFlags) start(ctx context.Context, w io.Writer, c *api.Client, g binnacle.Group, n binnacle.Revision) (api.Rollout, error) {
 	ro, err := r.startReviewed(ctx, w, c, g, n)
 	printWaiver(w, ro)
+	printLeftOutBy(w, ro, r.named)
 	return ro, r.review.setAside(n, err)
 }
 
@@ -106,6 +109,10 @@ func (r *rolloutFlags) startReviewed(ctx context.Context, w io.Writer, c *api.Cl
 	req, err := r.request(n)
 	if err != nil {
 		return api.Rollout{}, err
+	}
+	r.review.noteTarget(ctx)
+	if !r.queue { // A rollout that queues is meant to follow whatever comes before it.
+		req.From = r.review.target
 	}
 	d, err := c.Diff(ctx, g, 0, n)
 	if err != nil {

@@ -26,7 +26,8 @@ type follower struct {
 // next returns the rollout's next state, after deciding a gate that asks.
 func (f follower) next(ctx context.Context, w io.Writer, c *api.Client, id string) (api.Rollout, error) {
 	ro, err := c.Rollout(ctx, id)
-	decide := map[string]func(context.Context, string) (api.Rollout, error){"promote": c.PromoteRollout, "abort": c.AbortRollout}[f.inconclusive]
+	promote := func(ctx context.Context, id string) (api.Rollout, error) { return c.PromoteStep(ctx, id, ro.Step+1) }
+	decide := map[string]func(context.Context, string) (api.Rollout, error){"promote": promote, "abort": c.AbortRollout}[f.inconclusive]
 	if err != nil || decide == nil || ro.State != api.RolloutRunning || len(ro.Steps) == 0 || ro.Steps[ro.Step].State != api.StepAsking {
 		return ro, err
 	}
@@ -39,11 +40,13 @@ func (f follower) next(ctx context.Context, w io.Writer, c *api.Client, id strin
 }
 
 // follow prints a line per change of a rollout until it ends. It returns the last state that it saw.
+// The caller has named the drafts that ro has left out so far.
 func (f follower) follow(ctx context.Context, w io.Writer, c *api.Client, ro api.Rollout) (api.Rollout, error) {
 	began := time.Now()
 	tick := time.NewTicker(200 * time.Millisecond)
 	defer tick.Stop()
 	var last string
+	named := ro.LeftOut
 	for {
 		if line := progress(ro); line != last {
 			printf(w, "%6.1f s  rollout %s: %s\n", time.Since(began).Seconds(), ro.ID, line)
@@ -64,6 +67,7 @@ func (f follower) follow(ctx context.Context, w io.Writer, c *api.Client, ro api
 		ro = next
 	}
 	printFindings(w, ro)
+	printLeftOutBy(w, ro, named)
 	if len(ro.Refused) > 0 {
 		names := namesOfNodes(ctx, c)
 		for _, id := range slices.Sorted(maps.Keys(ro.Refused)) {
@@ -191,6 +195,7 @@ func printRollout(w io.Writer, ro api.Rollout, names nodeNames) {
 		printf(w, "expected: %s\n", strings.Join(ro.Expect, ", "))
 	}
 	printFindings(w, ro)
+	printLeftOutBy(w, ro, nil)
 	for _, id := range slices.Sorted(maps.Keys(ro.Refused)) {
 		printf(w, "%s: %s\n", names.of(id), ro.Refused[id])
 	}

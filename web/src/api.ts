@@ -776,7 +776,15 @@ export interface CreatedRevision {
   commit_url?: string;
   /** `state` is set only in the list of a group's revisions. */
   state?: RevisionState;
+  /** `left_out_by` names what has left the revision out, such as "the rollback r4 by ann". `base` is the revision from which its own change leads. Both are set only in that list, for a draft that is left out. */
+  left_out_by?: string;
+  /** `left_out_by` names what has left the revision out, such as "the rollback r4 by ann". `base` is the revision from which its own change leads. Both are set only in that list, for a draft that is left out. */
+  base?: number;
   existing: boolean;
+  /** `replaces` is the revision that was the current one, or is it after a dry run. */
+  replaces?: number;
+  /** `left_out` lists the drafts whose changes the file lacks, oldest first. A push for a rollout leaves them out once that is accepted. */
+  left_out?: LeftOutDraft[];
   impacts?: Impact[];
   /** `more_impacts` counts those that did not fit into the list. */
   more_impacts?: number;
@@ -1058,6 +1066,10 @@ export interface Edited {
   commit_url?: string;
   /** `state` is set only in the list of a group's revisions. */
   state?: RevisionState;
+  /** `left_out_by` names what has left the revision out, such as "the rollback r4 by ann". `base` is the revision from which its own change leads. Both are set only in that list, for a draft that is left out. */
+  left_out_by?: string;
+  /** `left_out_by` names what has left the revision out, such as "the rollback r4 by ann". `base` is the revision from which its own change leads. Both are set only in that list, for a draft that is left out. */
+  base?: number;
   /** `unchanged` says that the edit changed nothing. Revision is the current one then. */
   unchanged: boolean;
   impacts?: Impact[];
@@ -1248,6 +1260,8 @@ export interface Group {
   desired: number;
   /** `current` is the revision that the next edit changes; 0 if there is none. */
   current?: number;
+  /** `target` is what the group runs once its rollouts have completed, and what a new rollout replaces. Managers of version 0.9 leave it out. */
+  target?: number;
   /** `git` is the web address of a group that is managed in git. Such a group takes pushes and refuses edits. */
   git?: string;
   /** `git_version` changes with that address. Send it as If-Match. */
@@ -1814,6 +1828,15 @@ export interface LedgerEntry {
   error?: string;
   /** `missing` names the variables and files that the node lacks, if that is the cause of `error`. */
   missing?: string;
+}
+
+/** LeftOutDraft is a draft whose change the current revision of its group lacks after a push, a rollout or a rollback. */
+export interface LeftOutDraft {
+  revision: number;
+  author?: string;
+  message?: string;
+  /** `own` is set in the response to a push if the caller is the draft's author. */
+  own?: boolean;
 }
 
 /** License answers GET /v1/license. */
@@ -2846,6 +2869,10 @@ export interface Revision {
   commit_url?: string;
   /** `state` is set only in the list of a group's revisions. */
   state?: RevisionState;
+  /** `left_out_by` names what has left the revision out, such as "the rollback r4 by ann". `base` is the revision from which its own change leads. Both are set only in that list, for a draft that is left out. */
+  left_out_by?: string;
+  /** `left_out_by` names what has left the revision out, such as "the rollback r4 by ann". `base` is the revision from which its own change leads. Both are set only in that list, for a draft that is left out. */
+  base?: number;
 }
 
 /** A list of Revision objects. */
@@ -2856,7 +2883,7 @@ export interface RevisionList {
 }
 
 /** RevisionState says what has become of a revision. */
-export type RevisionState = "desired" | "rolling_out" | "draft" | "set_aside" | "failed" | "rolled_back" | "replaced" | "stored";
+export type RevisionState = "desired" | "rolling_out" | "draft" | "left_out" | "set_aside" | "failed" | "rolled_back" | "replaced" | "stored";
 
 /** Revocation is one revoked value of a claim. */
 export interface Revocation {
@@ -2913,6 +2940,8 @@ export interface RollbackPlan {
   follows?: string;
   /** `refusals` are those of the live nodes that could not run `to`, and have not run it since. */
   refusals?: NodeRefusal[];
+  /** `left_out` lists the drafts that it would leave out, oldest first. */
+  left_out?: LeftOutDraft[];
 }
 
 /** Rollout brings a group from one revision to another, or restarts its nodes one after the other (strategy "restart"). */
@@ -2951,6 +2980,8 @@ export interface Rollout {
   preview_waived?: string;
   /** `way_back` is set if it has the content that a rollback would have chosen. Responses with the status 401 or 403 then do not fail it, and the revision that it leaves counts as rolled back. */
   way_back?: boolean;
+  /** `left_out` lists the drafts that its start, abort or failure has left out, until they are applied again or dropped. The list of rollouts lacks it. */
+  left_out?: LeftOutDraft[];
   /** `report` compares before and after; it is written when a rollout ends. */
   report?: RolloutReport;
 }

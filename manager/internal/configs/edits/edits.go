@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -62,7 +61,7 @@ func (a API) replaceConfig(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	return a.edit(w, r, "edit the configuration", func(d rollout.Document) ([]byte, *api.Sources, error) {
-		return text, nil, cmp.Or(checkRevision(r, d), checkNotRendered(d))
+		return text, nil, cmp.Or(a.checkRevision(r, d), checkNotRendered(d))
 	})
 }
 
@@ -72,7 +71,7 @@ func (a API) patchConfig(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	return a.edit(w, r, "patch the configuration", func(d rollout.Document) ([]byte, *api.Sources, error) {
-		if err := cmp.Or(checkRevision(r, d), checkWrittenAsJSON(d)); err != nil {
+		if err := cmp.Or(a.checkRevision(r, d), checkWrittenAsJSON(d)); err != nil {
 			return nil, nil, err
 		}
 		text, err := apply(d.Text)
@@ -98,7 +97,7 @@ func (a API) replaceSources(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	return a.edit(w, r, "edit the sources", func(d rollout.Document) ([]byte, *api.Sources, error) {
-		return nil, &sources, checkRevision(r, d)
+		return nil, &sources, a.checkRevision(r, d)
 	})
 }
 
@@ -137,18 +136,43 @@ func (a API) linkGit(ctx context.Context, g binnacle.Group, url string) error {
 	return err
 }
 
-// edit changes the current revision of {group} as the query says, and answers.
-// message is for callers who give none.
-func (a API) edit(w http.ResponseWriter, r *http.Request, message string, change func(rollout.Document) ([]byte, *api.Sources, error)) error {
+func (a API) applyDraft(w http.ResponseWriter, r *http.Request) error {
 	g, err := feature.PathGroup(r)
 	if err != nil {
 		return err
 	}
-	e, err := editOf(r)
+	n, err := strconv.ParseUint(r.PathValue("n"), 10, 64)
+	if err != nil {
+		return httpkit.Fail(http.StatusBadRequest, "the path must have the number of a revision, not %.40q", r.PathValue("n"))
+	}
+	e, err := a.Rollout.Reapplying(r.Context(), g, binnacle.Revision(n))
 	if err != nil {
 		return err
 	}
-	e.Change, e.Message = change, cmp.Or(e.Message, message)
+	reapply := e.Change
+	e.Change = func(d rollout.Document) ([]byte, *api.Sources, error) {
+		if err := a.checkRevision(r, d); err != nil {
+			return nil, nil, err
+		}
+		return reapply(d)
+	}
+	return a.submit(w, r, e)
+}
+
+// edit is submit for a change. message is for callers who give none.
+func (a API) edit(w http.ResponseWriter, r *http.Request, message string, change func(rollout.Document) ([]byte, *api.Sources, error)) error {
+	return a.submit(w, r, rollout.Edit{Change: change, Message: message})
+}
+
+// submit changes the current revision of {group} as the query says, and answers.
+func (a API) submit(w http.ResponseWriter, r *http.Request, e rollout.Edit) error {
+	g, err := feature.PathGroup(r)
+	if err != nil {
+		return err
+	}
+	if e, err = withOptions(e, r); err != nil {
+		return err
+	}
 	feature.CallOf(r.Context()).Unchanged = e.DryRun // also if it finds faults
 	out, err := a.Rollout.Edit(r.Context(), g, e)
 	if err != nil {
@@ -170,9 +194,9 @@ func (a API) edit(w http.ResponseWriter, r *http.Request, message string, change
 	return httpkit.WriteJSONStatus(w, http.StatusCreated, out)
 }
 
-// editOf reads the parameters that all edits have. It refuses others, so that a
+// withOptions adds to e the parameters that all edits have. It refuses others, so that a
 // mistyped dry run changes nothing.
-func editOf(r *http.Request) (e rollout.Edit, err error) {
+func withOptions(e rollout.Edit, r *http.Request) (_ rollout.Edit, err error) {
 	q := r.URL.Query()
 	e.Author = feature.Caller(r.Context()).Name
 	var ro api.NewRollout
@@ -180,7 +204,7 @@ func editOf(r *http.Request) (e rollout.Edit, err error) {
 	for key := range q {
 		switch value := q.Get(key); key {
 		case "message":
-			e.Message = value
+			e.Message = cmp.Or(value, e.Message)
 		case "dry_run":
 			e.DryRun, err = strconv.ParseBool(value)
 		case "diff":
@@ -226,26 +250,19 @@ func editOf(r *http.Request) (e rollout.Edit, err error) {
 	return e, nil
 }
 
-// matches reports whether a conditional header names one of etags. It takes weak
-// tags too, because proxies that compress make them so.
+// matches reports whether a conditional header names one of etags.
 func matches(r *http.Request, header string, etags ...string) bool {
-	for tag := range strings.SplitSeq(strings.Join(r.Header.Values(header), ","), ",") {
-		tag = strings.TrimPrefix(strings.TrimSpace(tag), "W/")
-		if tag == "*" || slices.Contains(etags, `"`+strings.Trim(tag, `"`)+`"`) {
-			return true
-		}
-	}
-	return false
+	return rollout.Matches(strings.Join(r.Header.Values(header), ","), etags...)
 }
 
 // checkRevision evaluates If-Match for an edit of the whole document. A PUT must
 // have one: it would undo every change that its sender has not seen.
-func checkRevision(r *http.Request, d rollout.Document) error {
+func (a API) checkRevision(r *http.Request, d rollout.Document) error {
 	switch given := r.Header.Values("If-Match") != nil; {
 	case !given && r.Method == http.MethodPut:
 		return httpkit.Fail(http.StatusPreconditionRequired, "send If-Match with the ETag that you read, so that nobody's change is overwritten")
 	case given && !matches(r, "If-Match", api.RevisionETag(d.Number)):
-		return httpkit.Fail(http.StatusPreconditionFailed, "group %s is now at revision %d by %s: read it again and repeat your change", d.Group, d.Number, d.Author)
+		return a.Rollout.Outdated(r.Context(), d, r.Header.Get("If-Match"), "it")
 	}
 	return nil
 }

@@ -97,7 +97,7 @@ func (a API) editEndpoint(w http.ResponseWriter, r *http.Request, verb string, c
 		}
 		doc, err := endpoints.Parse(d.Text)
 		if err == nil {
-			err = checkEndpoint(r, d, doc)
+			err = a.checkEndpoint(r, d, doc)
 		}
 		if err != nil {
 			return nil, nil, textProblem(err)
@@ -117,7 +117,7 @@ func endpointETag(text []byte) string { return fmt.Sprintf(`"%.12x"`, sha256.Sum
 
 // checkEndpoint evaluates If-Match and If-None-Match. If-Match may name the
 // endpoint's ETag or that of the whole revision.
-func checkEndpoint(r *http.Request, d rollout.Document, doc *endpoints.Document) error {
+func (a API) checkEndpoint(r *http.Request, d rollout.Document, doc *endpoints.Document) error {
 	name := pathEndpoint(r)
 	text, err := doc.Get(name)
 	if err != nil && !errors.Is(err, endpoints.ErrNotFound) {
@@ -129,7 +129,7 @@ func checkEndpoint(r *http.Request, d rollout.Document, doc *endpoints.Document)
 	}
 	holds := matches(r, "If-Match", endpointETag(text), api.RevisionETag(d.Number)) && (exists || r.Header.Get("If-Match") != "*")
 	if r.Header.Values("If-Match") != nil && !holds {
-		return httpkit.Fail(http.StatusPreconditionFailed, "group %s is now at revision %d by %s: read %.200s again and repeat your change", d.Group, d.Number, d.Author, name)
+		return a.Rollout.Outdated(r.Context(), d, r.Header.Get("If-Match"), fmt.Sprintf("%.200s", name))
 	}
 	return nil
 }

@@ -85,6 +85,12 @@ func (a API) Feature() feature.Feature {
 		Params:  editParams(methodParam, pathParam, ifMatch),
 		Handler: feature.Handler{Serve: a.removeEndpoint, Responses: edited}, Errors: []int{412},
 	}, {
+		Pattern: "POST /v1/groups/{group}/revisions/{n}/apply", Role: access.Operator, Scope: feature.OfGroup, Target: feature.Group,
+		ID: "applyDraft", Tag: "edits", Summary: "Apply a draft again that was left out", Command: "config apply REVISION",
+		Details: "This is an edit of the current revision, which makes only the draft's own change. It gets status 409 if both have changed the same value.",
+		Params:  editParams(spec.Path("n", spec.Number, "The number of a revision."), ifMatch),
+		Handler: feature.Handler{Serve: a.applyDraft, Responses: edited}, Errors: []int{409, 412, 422},
+	}, {
 		Pattern: "PUT /v1/groups/{group}/git", Role: access.Operator, Scope: feature.OfGroup, Target: feature.Group, Versioned: true,
 		ID: "setGit", Tag: "edits", Summary: "Mark a group as managed in git, so that it accepts pushes and refuses edits", Command: "config git URL",
 		Handler: feature.DoneWith(a.setGit),

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
@@ -56,11 +57,12 @@ func (a API) Feature() feature.Feature {
 			spec.Query("commit_url", spec.Text, "The web address of that commit."),
 			spec.Query("keep_current", spec.Boolean, "Stores the revision without making it the one that the next edit changes."),
 			spec.Query("for_rollout", spec.Boolean, "Refuses an unknown group as a likely typo, unless format is set or the configuration names the group. The revision becomes the current one only when its rollout is accepted."),
+			spec.Header("If-Match", "The ETag of the group's configuration as you read it. The push is refused if another revision is the current one."),
 		},
 		Handler: feature.Handler{Serve: a.createRevision, Body: configbody.Pushed, Responses: []spec.Response{
 			{Status: 200, Text: "This was a dry run, or the revision already exists.", Content: spec.JSON(api.CreatedRevision{})},
 			{Status: 201, Text: "Created.", Content: spec.JSON(api.CreatedRevision{})},
-		}},
+		}}, Errors: []int{412},
 	}, {
 		Pattern: "GET /v1/groups/{group}/revisions/{n}", Role: access.Operator, Scope: feature.OfGroup, Target: feature.Group, Secret: true,
 		ID: "getRevision", Tag: "revisions", Summary: "Get a revision, without its configuration", Command: "config show REVISION",
@@ -133,7 +135,7 @@ func (a API) createRevision(w http.ResponseWriter, r *http.Request) error {
 	rev := api.NewRevision{
 		Message: q.Get("message"), Author: feature.Caller(r.Context()).Name, DryRun: q.Get("dry_run") == "true", Format: q.Get("format"),
 		Commit: q.Get("commit"), CommitURL: q.Get("commit_url"), ForRollout: q.Get("for_rollout") == "true",
-		KeepCurrent: q.Get("keep_current") == "true",
+		KeepCurrent: q.Get("keep_current") == "true", IfMatch: strings.Join(r.Header.Values("If-Match"), ","),
 	}
 	if rev.Config, rev.Sources, err = configbody.ReadPush(w, r); err != nil {
 		return err

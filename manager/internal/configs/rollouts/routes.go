@@ -5,6 +5,7 @@ package rollouts
 import (
 	"cmp"
 	"context"
+	"math"
 	"net/http"
 	"slices"
 	"strconv"
@@ -33,6 +34,7 @@ func (a API) Feature() feature.Feature {
 	return feature.Feature{Name: "rollouts", Attention: attention, Routes: []feature.Route{{
 		Pattern: "POST /v1/groups/{group}/rollouts", Role: access.Operator, Scope: feature.OfGroup, Target: feature.Group,
 		ID: "startRollout", Tag: "rollouts", Summary: "Roll out a revision", Command: "rollout start REVISION",
+		Params:  []spec.Param{spec.Query("from", spec.Number, "The target of the group as you read it. The rollout is refused if it would replace another revision.")},
 		Handler: feature.CreatedWith(a.startRollout),
 	}, {
 		Pattern: "POST /v1/groups/{group}/revisions/{n}/set-aside", Role: access.Operator, Scope: feature.OfGroup, Target: feature.Group,
@@ -80,7 +82,8 @@ func (a API) Feature() feature.Feature {
 	}, {
 		Pattern: "POST /v1/rollouts/{id}/promote", Role: access.Operator, Scope: a.ofRollout, Target: target,
 		ID: "promoteRollout", Tag: "rollouts", Summary: "Pass the current step without waiting for its gate", Command: "rollout promote ROLLOUT",
-		Handler: feature.OK(a.steerRollout(a.Rollout.Promote)),
+		Params:  []spec.Param{spec.Query("step", spec.Number, "The step to pass, counted from 1. The promotion is refused if another one is under way.")},
+		Handler: feature.OK(a.promote),
 	}}}
 }
 
@@ -98,6 +101,13 @@ func (a API) startRollout(r *http.Request, body feature.Body[api.NewRollout]) (a
 	n, err := body.Read()
 	if err != nil {
 		return api.Rollout{}, err
+	}
+	if r.URL.Query().Has("from") {
+		from, err := fromOf(r)
+		if err != nil {
+			return api.Rollout{}, err
+		}
+		n.From = &from
 	}
 	ro, err := a.Rollout.StartRollout(r.Context(), g, n, feature.Caller(r.Context()).Name)
 	if err != nil {
@@ -137,12 +147,18 @@ func rollbackOf(r *http.Request) (binnacle.Group, binnacle.Revision, error) {
 	if err != nil {
 		return "", 0, err
 	}
+	from, err := fromOf(r)
+	return g, from, err
+}
+
+// fromOf returns the revision that the parameter from names, or 0.
+func fromOf(r *http.Request) (binnacle.Revision, error) {
 	text := cmp.Or(r.URL.Query().Get("from"), "0")
 	from, err := strconv.ParseUint(text, 10, 64)
 	if err != nil {
-		return "", 0, httpkit.Fail(http.StatusBadRequest, "from must be the number of a revision, not %.40q", text)
+		return 0, httpkit.Fail(http.StatusBadRequest, "from must be the number of a revision, not %.40q", text)
 	}
-	return g, binnacle.Revision(from), nil
+	return binnacle.Revision(from), nil
 }
 
 func (a API) planRollback(r *http.Request) (api.RollbackPlan, error) {
@@ -189,6 +205,17 @@ func (a API) listRollouts(r *http.Request) ([]api.Rollout, error) {
 
 func (a API) getRollout(r *http.Request) (api.Rollout, error) {
 	return a.Rollout.Rollout(r.Context(), r.PathValue("id"))
+}
+
+func (a API) promote(r *http.Request) (api.Rollout, error) {
+	step, err := httpkit.QueryInt(r, "step", 0, 1, math.MaxInt32)
+	if err != nil {
+		return api.Rollout{}, err
+	}
+	promoteStep := func(ctx context.Context, id, actor string) (api.Rollout, error) {
+		return a.Rollout.Promote(ctx, id, step, actor)
+	}
+	return a.steerRollout(promoteStep)(r)
 }
 
 // steerRollout adapts pause, resume, promote and abort.
