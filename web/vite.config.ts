@@ -81,6 +81,8 @@ export default defineConfig({
           asset.names.includes("login.css") ? "login.css" : "assets/[name]-[hash][extname]",
         entryFileNames: "assets/[name]-[hash].js",
         chunkFileNames: "assets/[name]-[hash].js",
+        // The first load stays one script, which compresses better than the parts that later views share.
+        codeSplitting: { groups: [{ name: "index", tags: ["$initial"], test: /\.(tsx?|m?js)$/ }] },
       },
     },
   },

@@ -31,15 +31,18 @@ export const revokeNode = (id: string): Action => ({ ...post(`forget/${id}`, `/v
 export const restartGroup = (group: string): Action => change(group, `restart-group/${group}`, `/v1/groups/${esc(group)}/restart`);
 /** The manager refuses it if the group has left the revision `from`. */
 export const rollBack = (group: string, from: number): Action => change(group, `rollback/${group}`, `/v1/groups/${esc(group)}/rollback?from=${from}`);
-export const startRollout = (group: string, r: NewRollout): Action => change(group, `rollout/${group}`, `/v1/groups/${esc(group)}/rollouts`, r);
-export const steerRollout = ({ id, group }: Pick<Rollout, "id" | "group">, verb: "pause" | "resume" | "promote" | "abort"): Action => change(group, `steer/${id}`, `/v1/rollouts/${esc(id)}/${verb}`);
-export const pushRevision = (group: string, text: string, message: string, dryRun: boolean, format = ""): Action => {
-  const q = new URLSearchParams();
-  if (format) q.set("format", format);
-  if (message) q.set("message", message);
-  if (dryRun) q.set("dry_run", "true");
-  return change(group, `${dryRun ? "check" : "push"}/${group}`, `/v1/groups/${esc(group)}/revisions?${q}`, text);
+/** The manager refuses it if it would replace another revision than `from`. */
+export const startRollout = (group: string, r: NewRollout, from?: number): Action => change(group, `rollout/${group}`, `/v1/groups/${esc(group)}/rollouts${from === undefined ? "" : `?from=${from}`}`, r);
+export const steerRollout = ({ id, group }: Pick<Rollout, "id" | "group">, verb: "pause" | "resume" | "abort"): Action => change(group, `steer/${id}`, `/v1/rollouts/${esc(id)}/${verb}`);
+/** The manager refuses it if the rollout has left the step that `r` is at. */
+export const promoteStep = (r: Rollout): Action => change(r.group, `steer/${r.id}`, `/v1/rollouts/${esc(r.id)}/promote?step=${r.step + 1}`);
+/** The manager refuses it unless `replaces` is the current revision. */
+export const pushRevision = (group: string, text: string, o: { message: string; dryRun: boolean; format: string; replaces: number }): Action => {
+  const q = new URLSearchParams({ format: o.format, message: o.message, dry_run: String(o.dryRun) });
+  return { ...change(group, `push/${group}`, `/v1/groups/${esc(group)}/revisions?${q}`, text), headers: { "if-match": `"${o.replaces}"` } };
 };
+export const applyDraft = (group: string, n: number): Action => change(group, `apply/${group}`, `/v1/groups/${esc(group)}/revisions/${n}/apply`);
+export const dropDraft = (group: string, n: number): Action => change(group, `drop/${group}`, `/v1/groups/${esc(group)}/revisions/${n}/set-aside?drop=true`);
 export const removeEndpoint = (group: string, method: string, path: string, etag: string): Action =>
   ({ ...change(group, `remove/${group}/${method}${path}`, endpointPath(group, method, path)), method: "DELETE", headers: { "if-match": etag } });
 export const revokeJWTs = (group: string, r: NewRevocations): Action => change(group, `revoke-jwts/${group}`, `/v1/groups/${esc(group)}/revocations`, r);

@@ -34,7 +34,6 @@ import { SendersPage } from "./pages/senders";
 import { TokensPage } from "./pages/tokens";
 import { TracePage } from "./pages/trace";
 import { TrafficPage } from "./pages/traffic";
-import { UploadPage } from "./pages/upload";
 import { loginHref, type Route } from "./routes";
 import { staleFor, type Store, useNow, useStore } from "./store";
 
@@ -131,7 +130,7 @@ function view(store: Store, route: Route) {
     case "group":
       return <GroupPage store={store} id={route.id} key={route.id} />;
     case "upload":
-      return <UploadPage store={store} id={route.id} key={route.id} />;
+      return <LaterPage store={store} view="UploadPage" key={`upload ${route.id}`} />;
     case "groupEndpoints":
       return <GroupEndpointsPage store={store} id={route.id} key={route.id} />;
     case "edit":

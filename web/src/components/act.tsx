@@ -25,6 +25,8 @@ export interface ActProps {
   disabled?: boolean;
   /** A field in the effect is still to be filled in. */
   incomplete?: boolean;
+  /** The path names the state that the action builds on. It stays as it was when the question opened. */
+  pinned?: boolean;
   /** What to say when it is done; empty for nothing. */
   done?: (d: Doing) => ComponentChildren;
   after?: (d: Doing) => void;
@@ -37,13 +39,15 @@ export function Act(p: ActProps) {
   const dialog = useRef<HTMLDialogElement>(null);
   const [asking, setAsking] = useState(false);
   const opening = useRef(false); // drawn, and about to be shown
+  const askedPath = useRef("");
   if (!may(me, p.action.role, "", p.action.group)) return null;
   const go = async (): Promise<void> => {
     dialog.current?.close();
-    const d = await perform(p.store, p.action);
+    const d = await perform(p.store, p.pinned ? { ...p.action, path: askedPath.current } : p.action);
     p.after?.(d);
   };
   const ask = (): void => {
+    askedPath.current = p.action.path;
     if (p.effect === undefined) {
       void go();
       return;

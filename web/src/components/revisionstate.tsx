@@ -1,6 +1,6 @@
 // What has become of a revision, and the drafts that an edit carries.
 
-import type { Draft, RevisionState } from "../api";
+import type { Draft, LeftOutDraft, RevisionState } from "../api";
 import { NONE } from "../format";
 import { Sentence } from "./impacts";
 
@@ -8,6 +8,7 @@ const MEANINGS: Record<RevisionState, string> = {
   desired: "The gateways should run it.",
   rolling_out: "A rollout of it is under way or queued.",
   draft: "It was stored without a rollout, and the next edit carries it.",
+  left_out: "It was a draft, and waits to be applied again or dropped.",
   set_aside: "It was refused or dropped, and edits do not build on it.",
   failed: "Its last rollout failed.",
   rolled_back: "A rollback, a revert or an abort has left it.",
@@ -21,6 +22,28 @@ export function RevisionStateMark({ state }: { state: RevisionState | undefined 
     <span title={MEANINGS[state]} data-testid="revision-state">
       {state.replace("_", " ")}
     </span>
+  );
+}
+
+export function DraftName({ draft }: { draft: LeftOutDraft }) {
+  return (
+    <>
+      Revision {draft.revision} by {draft.author || "somebody"}
+      {draft.message && ` (${draft.message})`}
+    </>
+  );
+}
+
+export function LeftOutDrafts({ drafts, verb }: { drafts: readonly LeftOutDraft[] | null | undefined; verb: string }) {
+  if (!drafts?.length) return null;
+  return (
+    <ul class="impacts" data-testid="left-out">
+      {drafts.map((d) => (
+        <li key={d.revision}>
+          <DraftName draft={d} /> {verb}.
+        </li>
+      ))}
+    </ul>
   );
 }
 

@@ -3,13 +3,14 @@
 
 import { useEffect, useRef } from "preact/hooks";
 import { CarriedDrafts } from "../components/revisionstate";
+import { FINDING_OUT } from "../lostsave";
 import { navigate } from "../navigate";
 import { SideBySide, Structure } from "../pages/diff";
 import { revisionName } from "../rollouts";
 import { endpointsHref, groupHref } from "../routes";
 import type { Store } from "../store";
 import { PreviewResult } from "./preview";
-import { changedFiles, type Session } from "./session";
+import { changedFiles, hasConflict, type Session } from "./session";
 import type { Files, Snapshot } from "./subject";
 
 function FileChanges({ base, files, name }: { base: Snapshot; files: Files; name: string }) {
@@ -27,7 +28,7 @@ function FileChanges({ base, files, name }: { base: Snapshot; files: Files; name
 }
 
 export function Review({ store, group, session, base }: { store: Store; group: string; session: Session; base: Snapshot }) {
-  const { review, files, message, saving, preview, previewProblem } = session.state;
+  const { review, renewed, files, message, saving, lost, preview, previewProblem } = session.state;
   const result = typeof preview === "object" ? preview : undefined;
   const title = useRef<HTMLHeadingElement>(null);
   useEffect(() => {
@@ -43,6 +44,7 @@ export function Review({ store, group, session, base }: { store: Store; group: s
   return (
     <section class="panel form review" aria-labelledby="review-title" data-testid="review-panel">
       <h2 id="review-title" ref={title} tabIndex={-1}>Changes from {revisionName(review?.diff?.from ?? 0)}, which the group should be running now</h2>
+      {renewed && <p class="note" role="alert" data-testid="renewed">Revision {base.revision} by {base.about?.author || "somebody else"} has become the current revision. This review now builds on it.</p>}
       <CarriedDrafts drafts={review?.drafts} />
       {review?.diff && <Structure d={review.diff} />}
       <FileChanges base={base} files={files} name="Your draft" />
@@ -60,13 +62,14 @@ export function Review({ store, group, session, base }: { store: Store; group: s
       <div class="row">
         <button type="button" class="button button-primary" disabled={saving} onClick={() => void save(true)} data-testid="keep-and-roll-out">Save and roll out…</button>
         <button type="button" class="button" disabled={saving} onClick={() => void save(false)} data-testid="keep">Save as a revision</button>
-        <span class="aside">Gateways receive it when you roll out this revision or a later edit.</span>
+        <span class="aside" role="status" data-testid="saving">{lost ? FINDING_OUT : "Gateways receive it when you roll out this revision or a later edit."}</span>
       </div>
     </section>
   );
 }
 
 export function Newer({ session, base, newer }: { session: Session; base: Snapshot; newer: Snapshot }) {
+  const isBlocked = hasConflict(session.state);
   const gone = changedFiles(session.state).filter((file) => !(file in newer.files));
   return (
     <section class="panel form" aria-label="Another revision" data-testid="newer">
@@ -76,7 +79,7 @@ export function Newer({ session, base, newer }: { session: Session; base: Snapsh
       <FileChanges base={base} files={newer.files} name={`Revision ${newer.revision}`} />
       {gone.length > 0
         ? <p>It has no {gone.join(", ")}, so it cannot be merged. Copy what you need from your draft, and discard it.</p>
-        : <p><button type="button" class="button button-primary" onClick={() => session.merge()} data-testid="merge">Merge it into my draft</button></p>}
+        : <p><button type="button" class="button button-primary" disabled={isBlocked} onClick={() => session.merge()} data-testid="merge">Merge it into my draft</button>{isBlocked && " Resolve the open conflict in your draft first."}</p>}
     </section>
   );
 }

@@ -56,8 +56,10 @@ test("saving in one tab keeps the draft of another", async () => {
   const [one, two] = [await visit(), await visit()];
   one.type("one");
   two.type("two");
+  await one.session.review();
   await one.session.save();
   expect((await visit()).text()).toBe("two");
+  await two.session.review();
   await two.session.save();
   expect(Object.keys(localStorage)).toEqual([]);
 });
@@ -76,4 +78,16 @@ test("discarding a draft whose revision is gone keeps what was typed since", asy
   type("new");
   session.discardOrphan();
   expect(session.state).toMatchObject({ orphan: "", files: { a: "new" } });
+});
+
+test("a merge waits until the conflict of the one before is resolved", async () => {
+  const { session, type, text } = await visit();
+  type("mine");
+  for (const revision of [2, 3]) {
+    revisions[revision] = { a: `theirs ${revision}` };
+    await session.follow(revision);
+    session.merge();
+  }
+  expect(text()).toBe("<<<<<<< your draft\nmine\n=======\ntheirs 2\n>>>>>>> revision 2");
+  expect(session.state.newer?.revision).toBe(3);
 });

@@ -1,12 +1,13 @@
 // One visit of the editor: the draft, the revision that it builds on, and every
 // call to the manager. Components draw its state and call its methods.
 
-import type { Edited, Fault, NewTry, Preview, TryResult } from "../api";
-import { CallError, send } from "../client";
+import type { Edited, Fault, NewTry, Preview, Revision, TryResult } from "../api";
+import { type Call, CallError, send } from "../client";
+import { save } from "../lostsave";
 import { groupPath } from "../resources";
 import { draftOf, DraftSlot, restore, typedLines } from "./drafts";
 import { type Finding, ownFindings, withFaults } from "./findings";
-import { merge } from "./merge";
+import { firstConflict, merge } from "./merge";
 import type { Schema } from "./schema";
 import { type Files, mapFiles, type Snapshot, type Subject } from "./subject";
 import type { Tried } from "./trying";
@@ -30,10 +31,14 @@ export interface SessionState {
   verdict: "unknown" | "checking" | "valid" | "refused";
   /** The answer to review(), until the draft changes. */
   review: Edited | undefined;
+  /** The open review was made again, because the current revision has changed. */
+  renewed: boolean;
   /** The preview of the reviewed draft, and what went wrong with its last call. */
   preview: Preview | "starting" | undefined;
   previewProblem: string;
   saving: boolean;
+  /** No response to save() came, and the manager is asked whether it has the revision. */
+  lost: boolean;
   /** What went wrong with the last call, other than faults of the draft. */
   problem: string;
   /** The browser did not store the draft. */
@@ -46,12 +51,18 @@ const same = (a: Files, b: Files): boolean => Object.keys({ ...a, ...b }).every(
 
 export const changedFiles = ({ base, files }: SessionState): string[] => Object.keys(files).filter((name) => files[name] !== base?.files[name]);
 
+/** Whether a conflict of an earlier merge is open. Another merge would put marks between its marks. */
+export const hasConflict = ({ files }: SessionState): boolean => Object.values(files).some((text) => firstConflict(text) >= 0);
+
 const words = (err: unknown): string => (err instanceof Error ? err.message : String(err));
+
+/** The revision that a review has applied the draft to. */
+const reviewedOn = (review: Edited): number => (review.unchanged ? review.number : review.parent);
 
 const previewPath = (p: Preview): string => `${groupPath(p.group)}/previews/${encodeURIComponent(p.id)}`;
 
 export class Session {
-  state: SessionState = { base: undefined, files: {}, message: "", newer: undefined, schema: undefined, findings: [], verdict: "unknown", review: undefined, preview: undefined, previewProblem: "", saving: false, problem: "", unstored: false, orphan: "" };
+  state: SessionState = { base: undefined, files: {}, message: "", newer: undefined, schema: undefined, findings: [], verdict: "unknown", review: undefined, renewed: false, preview: undefined, previewProblem: "", saving: false, lost: false, problem: "", unstored: false, orphan: "" };
   readonly #subject: Subject;
   /** Undefined for a visit that only reads. */
   readonly #slot: DraftSlot | undefined;
@@ -99,13 +110,19 @@ export class Session {
       const { base, files, review } = this.state;
       if (!base || same(base.files, files)) this.#change({ base: current, files: current.files, newer: undefined }, false);
       else if (!same(base.files, current.files)) this.#change({ newer: current }, false);
-      else if (review) this.#set({ base: current });
+      else if (review) await this.#renewReview(current, review);
       else this.#change({ base: current, newer: undefined });
     } catch (err) {
       if (signal.aborted) return;
       this.#set({ problem: words(err) });
       setTimeout(() => signal.aborted || void this.follow(revision), RETRY_MS);
     }
+  }
+
+  /** The draft's files fit the current revision, but the rest of what Save stores may have changed. */
+  async #renewReview(current: Snapshot, review: Edited): Promise<void> {
+    this.#set({ base: current });
+    if (reviewedOn(review) !== current.revision) await this.review(true);
   }
 
   async #restore(current: Snapshot, signal: AbortSignal): Promise<void> {
@@ -134,7 +151,7 @@ export class Session {
   /** Puts the draft on top of the newer revision. */
   merge(): void {
     const { base, files, newer } = this.state;
-    if (!base || !newer) return;
+    if (!base || !newer || hasConflict(this.state)) return;
     this.#change({ base: newer, newer: undefined, files: mapFiles(newer.files, (theirs, name) => merge(base.files[name] ?? "", files[name] ?? "", theirs, `revision ${newer.revision}`)) });
   }
 
@@ -149,9 +166,12 @@ export class Session {
   }
 
   /** Has the manager check the draft and compare it with what the group runs. */
-  async review(): Promise<void> {
+  async review(renewed = false): Promise<void> {
     this.#stopChecking();
-    if (this.#checkHere()) this.#set({ review: await this.#send({ dry_run: "true", diff: "true" }, this.#checking.signal) });
+    const { signal } = this.#checking;
+    if (!this.#checkHere()) return;
+    const review = await this.#send({ dry_run: "true", diff: "true" }, signal, (call) => send<Edited>(call, signal));
+    if (!signal.aborted) this.#set({ review, renewed });
   }
 
   /** Tries the draft on live traffic, and follows the result. A change of the draft ends the preview. */
@@ -213,14 +233,22 @@ export class Session {
     return { root, files, result: await send<TryResult>({ method: "POST", path: `${groupPath(group)}/tries`, body: { ...request, ...candidate } }, signal) };
   }
 
-  /** Makes the draft a revision. If that fails, the draft stays. */
-  async save(): Promise<Edited | undefined> {
+  /** Makes the reviewed draft a revision, unless the result would differ from the review. If that fails, the draft stays. */
+  async save(): Promise<Revision | undefined> {
+    const { review, message } = this.state;
+    if (!review) return undefined;
     this.#stopChecking();
     this.#store();
     this.#set({ saving: true });
-    const made = await this.#send({ message: this.state.message }, new AbortController().signal);
+    const parent = reviewedOn(review);
+    const made = await this.#send({ message }, new AbortController().signal, (call) => save({
+      group: review.group,
+      call: { ...call, headers: { ...call.headers, "if-match": `"${parent}"` } },
+      isResult: (r) => r.sha256 === review.sha256 && r.parent === parent,
+      onLost: () => this.#set({ lost: true }),
+    }, this.#closed.signal));
     if (made && this.#slot) this.#slot.store(undefined);
-    else this.#set({ saving: false, review: undefined });
+    else this.#set({ saving: false, lost: false, review: undefined });
     return made;
   }
 
@@ -236,7 +264,8 @@ export class Session {
     this.#set({ ...patch, verdict: "unknown", review: undefined, problem: "" });
     this.#timer = window.setTimeout(() => {
       if (!this.#checkHere() || changedFiles(this.state).length === 0 || this.state.newer) return;
-      this.#timer = window.setTimeout(() => void this.#send({ dry_run: "true" }, this.#checking.signal), LONG_PAUSE_MS - PAUSE_MS);
+      const { signal } = this.#checking;
+      this.#timer = window.setTimeout(() => void this.#send({ dry_run: "true" }, signal, (call) => send<Edited>(call, signal)), LONG_PAUSE_MS - PAUSE_MS);
     }, PAUSE_MS);
   }
 
@@ -264,14 +293,15 @@ export class Session {
     return sound;
   }
 
-  async #send(query: Record<string, string>, signal: AbortSignal): Promise<Edited | undefined> {
+  /** Has deliver send the draft, and shows the manager's findings unless signal is aborted by then. */
+  async #send<T extends Revision>(query: Record<string, string>, signal: AbortSignal, deliver: (call: Call) => Promise<T>): Promise<T | undefined> {
     const { base, files } = this.state;
     if (!base) return undefined;
     const findings = (faults: readonly Fault[]): Finding[] => withFaults(this.#own, base, files, [...new Map(faults.flatMap((f) => this.#subject.place(f, files) ?? []).map((f) => [JSON.stringify(f), f])).values()]);
     const call = base.write(files);
     this.#set({ verdict: "checking", problem: "" });
     try {
-      const answer = await send<Edited>({ ...call, path: `${call.path}?${new URLSearchParams(query)}` }, signal);
+      const answer = await deliver({ ...call, path: `${call.path}?${new URLSearchParams(query)}` });
       if (signal.aborted) return undefined;
       this.#set({ verdict: "valid", findings: findings((answer.warnings ?? []).map((w) => ({ ...w, stage: w.stage === "advice" ? w.stage : "warning" }))) });
       return answer;

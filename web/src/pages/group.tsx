@@ -24,6 +24,7 @@ import { diffHref, editHref, endpointsHref, groupHref, rolloutHref, uploadHref, 
 import { DEFAULT_STEPS, isPlainWayBack, reach, reaching, revisionName, spread, stepSize, stepsProblem, underWay } from "../rollouts";
 import { managerNow, type Store, useData, useStore } from "../store";
 import { RolloutList } from "./config";
+import { LaterPage } from "./later";
 
 const NO_NODES: Node[] = [];
 
@@ -67,7 +68,7 @@ export function GroupPage({ store, id }: { store: Store; id: string }) {
               <More label={back === undefined ? "Restart" : "Roll back or restart"} testid="actions">
                 {back !== undefined && (
                   <Act
-                    store={store} action={rollBack(id, g.desired)} label={`Roll back to ${back}`} danger testid="rollback"
+                    store={store} action={rollBack(id, g.desired)} pinned label={`Roll back to ${back}`} danger testid="rollback"
                     effect={
                       <>
                         <p><strong>{plural(alive, "gateway")}</strong> of {id} will roll back from revision {g.desired} to <strong>{back}</strong>, the last working revision. The group serves {rate(g.activity?.requests_per_second)}.</p>
@@ -94,7 +95,8 @@ export function GroupPage({ store, id }: { store: Store; id: string }) {
           </p>
         )}
       </section>
-      {chosen && <RolloutForm key={chosen.number} store={store} revision={chosen} desired={g.desired} back={back} required={g.require_preview ?? false} size={alive} traffic={rate(g.activity?.requests_per_second)} running={running} />}
+      {chosen && <RolloutForm key={chosen.number} store={store} revision={chosen} desired={g.desired} target={g.target ?? undefined} back={back} required={g.require_preview ?? false} size={alive} traffic={rate(g.activity?.requests_per_second)} running={running} />}
+      {revisions.body?.items?.some((r) => r.state === "draft" || r.state === "left_out") && <LaterPage store={store} view="Drafts" />}
       <section aria-labelledby="revisions-title">
         <header class="bar"><h2 id="revisions-title">Revisions</h2></header>
         <Pending what="The revisions" state={revisions.state} problem={revisions.problem} has={revisions.body !== undefined}>
@@ -144,7 +146,7 @@ function RevisionTable({ store, group, revisions, desired, current, nodes }: { s
 }
 
 /** Chooses how a revision is brought to the group, and starts it. */
-function RolloutForm({ store, revision, desired, back, required, size, traffic, running }: { store: Store; revision: Revision; desired: number; back: number | undefined; required: boolean; size: number; traffic: string; running: Rollout | undefined }) {
+function RolloutForm({ store, revision, desired, target, back, required, size, traffic, running }: { store: Store; revision: Revision; desired: number; target: number | undefined; back: number | undefined; required: boolean; size: number; traffic: string; running: Rollout | undefined }) {
   const group = revision.group;
   const [strategy, setStrategy] = useState<"steps" | "all">("steps");
   const [edited, setSteps] = useState<readonly NewStep[]>();
@@ -158,7 +160,7 @@ function RolloutForm({ store, revision, desired, back, required, size, traffic, 
   const [previewing, setPreviewing] = useState<Previewing>("running");
   // The dialog shows all that the reader consents to.
   const consent = required ? skipsPreview || previewing === "shown" : diff?.body?.impacts?.some((i) => i.needs_consent);
-  const action = startRollout(group, { revision: revision.number, strategy, ...(strategy === "steps" && { steps: [...steps] }), ...(expect.length > 0 && { expect }), ...(consent && { consent }) });
+  const action = startRollout(group, { revision: revision.number, strategy, ...(strategy === "steps" && { steps: [...steps] }), ...(expect.length > 0 && { expect }), ...(consent && { consent }) }, target);
   const change = (i: number, s: NewStep): void => setSteps(steps.with(i, s));
   return (
     <section class="panel" aria-labelledby="form-title" data-testid="rollout-form">
@@ -209,7 +211,7 @@ function RolloutForm({ store, revision, desired, back, required, size, traffic, 
       <div class="actions">
         <div class="row">
           <Act
-            store={store} action={action} primary disabled={problem !== "" || size === 0 || (revision.number !== desired && diff !== undefined && diff.body === undefined && diff.state !== "failed")} testid="start-rollout"
+            store={store} action={action} pinned primary disabled={problem !== "" || size === 0 || (revision.number !== desired && diff !== undefined && diff.body === undefined && diff.state !== "failed")} testid="start-rollout"
             incomplete={previews && previewing === "running"}
             label={strategy === "steps" ? `Start with ${steps[0] ? stepSize(steps[0]) : ""}` : `Roll out to ${plural(size, "gateway")}`} title={`Roll out revision ${revision.number} to ${group}?`}
             effect={

@@ -7,9 +7,11 @@ import type { Store } from "../store";
 type View = ComponentType<{ store: Store }>;
 
 const LOADERS = {
+  Drafts: async (): Promise<View> => (await import("./drafts")).Drafts,
   ObjectivesPage: async (): Promise<View> => (await import("./objectives")).ObjectivesPage,
   ObjectivePage: async (): Promise<View> => (await import("./objectives")).ObjectivePage,
   ReceiversPage: async (): Promise<View> => (await import("./receivers")).ReceiversPage,
+  UploadPage: async (): Promise<View> => (await import("./upload")).UploadPage,
 };
 
 /** Give each view a key of its own. */

@@ -3,14 +3,15 @@
 
 import { useMemo, useState } from "preact/hooks";
 import { may } from "../access";
-import { rollBack, startRollout, steerRollout } from "../actions";
+import { promoteStep, rollBack, startRollout, steerRollout } from "../actions";
 import type { Comparison, ExactTest, History, Rollout, RolloutReport, Saturation, TrafficList, Verdict } from "../api";
 import { Act, Pending, Progress } from "../components/act";
 import { axisOf, Chart, Marks, middleOf, useMarks } from "../components/charts";
 import { Fact, Facts, Gone } from "../components/facts";
 import { Time } from "../components/marks";
 import { type Line, Plot } from "../components/plot";
-import { RollbackEffects } from "../components/rollbackeffects";
+import { LeftOutDrafts } from "../components/revisionstate";
+import { DraftsAtStake, RollbackEffects } from "../components/rollbackeffects";
 import { isOpen, RolloutMark, StepPath, VerdictMark } from "../components/steps";
 import { PlainTable } from "../components/table";
 import { and, bytes, exact, NONE, parseTime, plural, rate, ratio, seconds, sig3, span } from "../format";
@@ -50,6 +51,7 @@ export function RolloutPage({ store, id }: { store: Store; id: string }) {
         {isAverted(r) && <p class="cause" data-testid="averted"><strong>The gate caught this change at {plural(r.returned?.length ?? 0, "gateway")}, and it was rolled back.</strong></p>}
         {r.reason && <p class={isAverted(r) ? "note good" : r.state === "failed" || r.state === "rolling_back" ? "problem bad" : "note"} data-testid="rollout-reason">{sentenceOf(r.reason)}</p>}
         {r.untested && <p class="note" data-testid="untested">Changed, but not tested by any request: {and(r.untested)}.</p>}
+        <LeftOutDrafts drafts={r.left_out} verb="was left out, and waits on the group's page" />
         <Facts>
           <Fact name="Started"><Time at={parseTime(r.started)} now={now} exact /></Fact>
           {parseTime(r.ended) !== undefined && <Fact name="Ended"><Time at={parseTime(r.ended)} now={now} exact /></Fact>}
@@ -101,7 +103,7 @@ function Steer({ store, r }: { store: Store; r: Rollout }) {
       <div class="row">
         {steered && (
           <Act
-            store={store} action={steerRollout(r, "promote")} label={promoteLabel(r)} primary={r.steps?.[r.step ?? 0]?.state === "asking"} testid="promote"
+            store={store} action={promoteStep(r)} pinned label={promoteLabel(r)} primary={r.steps?.[r.step ?? 0]?.state === "asking"} testid="promote"
             effect={
               <>
                 <p>This skips the step's gate and is recorded under your name. {after ? <><strong>{plural(more, "more gateway")}</strong> {more === 1 ? "gets" : "get"} revision {r.to}: {exact(Math.min(group.length, count + more))} of {exact(group.length)} will then have it.</> : <>All {exact(group.length)} gateways keep revision {r.to}.</>}</p>
@@ -135,6 +137,8 @@ export function TakeBack({ store, r, follow = false }: { store: Store; r: Rollou
   const { group, traffic } = useGroup(store, r);
   const now = useData(store, groupsPath).body?.items?.find((g) => g.name === r.group);
   const back = now?.desired === r.to ? now.rollback_to : undefined;
+  // The manager plans a rollback only where there is a way back.
+  const isPlanned = r.state !== "queued" && (r.strategy === "steps" || r.from > 0);
   const count = touched(r);
   return (
     <>
@@ -142,7 +146,7 @@ export function TakeBack({ store, r, follow = false }: { store: Store; r: Rollou
         <Act
           store={store} action={steerRollout(r, "abort")} danger testid="abort"
           label={r.strategy === "restart" ? "Stop restarting" : count === 0 ? "Abort" : `Roll back ${plural(count, "gateway")} to ${r.from === 0 ? "own files" : r.from}`}
-          effect={r.strategy === "restart" ? <p>The remaining gateways will not be restarted.</p> : <p>The rollout ends, and <strong>{plural(count, "gateway")}</strong> will roll back to {revisionName(r.from)}. The group serves {traffic}.</p>}
+          effect={r.strategy === "restart" ? <p>The remaining gateways will not be restarted.</p> : <><p>The rollout ends, and <strong>{plural(count, "gateway")}</strong> will roll back to {revisionName(r.from)}. The group serves {traffic}.</p>{isPlanned && <DraftsAtStake group={r.group} />}</>}
         />
       )}
       {r.state === "completed" && r.strategy !== "restart" && back !== undefined && (
