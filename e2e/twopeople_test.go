@@ -29,6 +29,7 @@ func TestTwoPeopleChangeAGroup(t *testing.T) {
 	token := must(c.client.CreateToken(t.Context(), api.NewToken{Kind: "api", Name: "ann", Role: "operator"}))
 	p := pair{tab: newTab(t, browser, c), c: c, ann: must(api.NewClient(c.base, token.Secret, nil)), file: shopConfig(b)}
 	c.addNode("gw-1", b.config())
+	c.addNode("gw-2", b.config()) // A step that adds no node has no gate.
 	c.must("config", "push", "--rollout=all", "--yes", textFile(t, p.file))
 
 	p.uploadAnOlderCopy()
@@ -106,7 +107,7 @@ func (p pair) decideAboutDrafts() {
 	p.c.shell(0, "is a draft by ann that was left out by the push of revision 5", "binnacle status || true")
 	p.open(p.c.base + "/config/default")
 	p.wait("the draft waits", shows("draft-2", "by ann (set GET /refunds) was left out by the push of revision 5"))
-	p.inspect("drafts")
+	p.accessible("the drafts")
 	p.click("apply-2")
 	p.wait("it is applied", shows("drafts", "Revision 6 has the change again")+" && "+shows("draft-6", "the next edit carries it"))
 	p.wantStored("/refunds", "market")
@@ -185,6 +186,7 @@ func (p pair) pushInATerminal() {
 func (p pair) steerBesideAnn() {
 	ctx := p.t.Context()
 	first, second := p.annAdds("/one"), p.annAdds("/two")
+	p.c.waitStates(testkit.Timeout, map[string]api.NodeState{"gw-1": api.Alive, "gw-2": api.Alive})
 	p.open(fmt.Sprintf("%s/config/default?rollout=%d", p.c.base, first))
 	p.click("start-rollout")
 	p.endPreview()

@@ -73,6 +73,11 @@ func (c *change) dropDraft(g binnacle.Group, n binnacle.Revision) error {
 	c.editGroup(g, func(group *groupRecord) {
 		group.Current = instead
 		group.unlist(n)
+		if i >= 0 && drafts[i].IsPush { // Only the file is dropped, and not the drafts that it had in it.
+			by := fmt.Sprintf("the drop of revision %d", n)
+			included := c.workInLocked(drafts[i:i+1], instead)
+			c.noteMove(g, group, currentMove{by: by, endangered: included, spared: []binnacle.Revision{n}})
+		}
 		if group.Waiting == n {
 			group.Waiting = 0
 		}

@@ -168,6 +168,15 @@ func TestADraftThatWasKeptKeepsItsAuthor(t *testing.T) {
 	})
 }
 
+func TestDroppingAFileLeavesOutTheDraftsInIt(t *testing.T) {
+	teamTest(t, func(t *testing.T, tm team) {
+		tm.editAs("ann", "a", "b")
+		pushed := tm.pushAs("bob", api.NewRevision{Config: withEndpoints("a", "b", "z")})
+		tm.must(tm.DropDraft(t.Context(), def, pushed.Number))
+		tm.wantListed("2 ann")
+	})
+}
+
 func TestARollbackNamesLaterDrafts(t *testing.T) {
 	teamTest(t, func(t *testing.T, tm team) {
 		tm.deploy("a", "bad")
