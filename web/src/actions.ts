@@ -4,7 +4,8 @@
 import type { NewAPIKey, NewRevocations, NewRollout, ObjectiveSetting, Rollout, SilenceRequest } from "./api";
 import { groupValue, UNNAMED_GROUP } from "./members";
 import type { Role } from "./access";
-import { type Call, CallError, send } from "./client";
+import { type Call, CallError } from "./client";
+import { type Lookup, sendChange } from "./lookup";
 import { endpointPath, incidentPath } from "./resources";
 import type { Doing, Store } from "./store";
 
@@ -14,6 +15,8 @@ export interface Action extends Call {
   role: Role;
   /** The group that it changes, if it is one: its own operators may, and those of other groups may not. */
   group?: string;
+  /** Finds out whether the change was stored, if its response is lost. */
+  lookup?: Lookup;
 }
 
 /** No group has this name, so operators of some groups are not offered the action. */
@@ -58,7 +61,7 @@ export const acknowledge = (id: string): Action => post(`acknowledge/${id}`, `${
 export const unacknowledge = (id: string): Action => ({ ...post(`acknowledge/${id}`, `${incidentPath(id)}/acknowledgement`), method: "DELETE" });
 export const declareUsual = (id: string): Action => post(`usual/${id}`, `${incidentPath(id)}/usual`);
 export const addSilence = (s: SilenceRequest): Action => post("silence", "/v1/silences", s);
-export const replaceSilence = (id: string, s: SilenceRequest): Action => ({ ...post("silence", `/v1/silences/${esc(id)}`, s), method: "PUT" });
+export const editSilence = (id: string, s: Partial<SilenceRequest>): Action => ({ ...post("silence", `/v1/silences/${esc(id)}`, s), method: "PUT" });
 export const endSilence = (id: string): Action => ({ ...post("silence", `/v1/silences/${esc(id)}`), method: "DELETE" });
 export const setObjective = (o: ObjectiveSetting): Action => ({ ...change(o.group && o.group !== UNNAMED_GROUP ? o.group : WHOLE_CLUSTER, "objective", "/v1/objectives", o), method: "PUT" });
 export const deleteObjective = ({ group, name }: { group: string; name: string }): Action =>
@@ -78,10 +81,11 @@ export async function perform(store: Store, a: Action): Promise<Doing> {
   store.progress(a.key, begun);
   let end: Doing;
   try {
-    end = { ...begun, state: "done", body: await send<unknown>(a, new AbortController().signal) };
+    end = { ...begun, state: "done", body: await sendChange(a, a.lookup) };
   } catch (err) {
     const problem = err instanceof Error ? err.message : String(err);
     end = { ...begun, state: "failed", problem, faults: err instanceof CallError ? err.faults : [] };
+    if (err instanceof CallError) end.conflict = err.conflict;
   }
   store.progress(a.key, end);
   store.readAgain();

@@ -12,7 +12,6 @@ import { manualHref } from "./manual";
 import { AuditPage } from "./pages/audit";
 import { ClientsPage } from "./pages/clients";
 import { ConfigPage } from "./pages/config";
-import { CredentialsPage } from "./pages/credentials";
 import { DeployPage } from "./pages/deploy";
 import { DeploysPage } from "./pages/deploys";
 import { DiffPage } from "./pages/diff";
@@ -22,7 +21,6 @@ import { GroupPage } from "./pages/group";
 import { GroupEndpointsPage } from "./pages/groupendpoints";
 import { IncidentPage } from "./pages/incident";
 import { IncidentsPage } from "./pages/incidents";
-import { LicensePage } from "./pages/license";
 import { ManagersPage } from "./pages/managers";
 import { LaterPage } from "./pages/later";
 import { NodePage } from "./pages/node";
@@ -31,7 +29,6 @@ import { OverviewPage } from "./pages/overview";
 import { RequestsPage } from "./pages/requests";
 import { RolloutPage } from "./pages/rollout";
 import { SendersPage } from "./pages/senders";
-import { TokensPage } from "./pages/tokens";
 import { TracePage } from "./pages/trace";
 import { TrafficPage } from "./pages/traffic";
 import { loginHref, type Route } from "./routes";
@@ -137,7 +134,7 @@ function view(store: Store, route: Route) {
     case "editEndpoint":
       return <EditPage store={store} id={route.id} key={route.id} />;
     case "credentials":
-      return <CredentialsPage store={store} id={route.id} key={route.id} />;
+      return <LaterPage store={store} view="CredentialsPage" id={route.id} key={`credentials/${route.id}`} />;
     case "diff":
       return <DiffPage store={store} id={route.id} />;
     case "rollout":
@@ -147,9 +144,9 @@ function view(store: Store, route: Route) {
     case "managers":
       return <ManagersPage store={store} />;
     case "license":
-      return <LicensePage store={store} />;
+      return <LaterPage store={store} view="LicensePage" key="license" />;
     case "tokens":
-      return <TokensPage store={store} />;
+      return <LaterPage store={store} view="TokensPage" key="tokens" />;
     case "events":
       return <EventsPage store={store} />;
     case "audit":

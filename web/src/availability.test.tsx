@@ -27,6 +27,18 @@ test("a range is a local month, or whole local days", () => {
   expect(range("month=2026-02&first=2026-03-05&last=2026-03-31")).toEqual([iso(2026, 3, 5), iso(2026, 4, 1)]);
 });
 
+test.each([
+  ["last=2026-03-05", "Choose the first day too."],
+  ["first=2026-03-06&last=2026-03-05", "Choose a day that is not before the first."],
+])("the range %s gets a hint, and is not sent", (query, hint) => {
+  expect(textOf(page(`/objectives?${query}`, "viewer", {}))).toContain(hint);
+  expect(availabilityPath(new URLSearchParams(query), Date.now())).not.toContain("until=2026-03");
+});
+
+test("a window of 0 days is an error", () => {
+  expect(textOf(page("/objectives?window=0d", "operator", {}))).toContain("Enter whole hours from 1h to 90d.");
+});
+
 test("the availability has its outage, its unreported time and the backends' 4xx beside it", () => {
   const shop: Availability = {
     group: "",

@@ -1,11 +1,18 @@
 // What the view of availability and objectives reads.
 
-import type { AvailabilityList, ObjectiveSetting, ObjectiveTrial, PeriodBudgetList, TrafficPeaks } from "./api";
+import type {
+  AvailabilityList,
+  Objective,
+  ObjectiveSetting,
+  ObjectiveTrial,
+  PeriodBudgetList,
+  TrafficPeaks,
+} from "./api";
 import { groupValue, scopeOf } from "./members";
 import type { Path } from "./need";
-import { withParams } from "./routes";
+import { formatLength, withParams } from "./routes";
+import { parseDuration } from "./timetext";
 
-const DAY_SECONDS = 86_400;
 /** The store keeps 400 days. */
 const MONTHS_KEPT = 14;
 
@@ -28,10 +35,18 @@ function midnight(date: string | null, daysLater = 0, monthsLater = 0): string {
   return new Date(Number(year), Number(month) - 1 + monthsLater, Number(day) + daysLater).toISOString();
 }
 
+/** Says why the last day of a query does not count, or returns undefined. */
+export function lastDayProblem(query: URLSearchParams): string | undefined {
+  const first = midnight(query.get("first"));
+  const last = midnight(query.get("last"));
+  if (last && !first) return "Choose the first day too.";
+  return last && last < first ? "Choose a day that is not before the first." : undefined;
+}
+
 /** The range of a query: the local days from first up to and including last, or else a month. */
 export function rangeOf(query: URLSearchParams, now: number): { since: string; until: string } {
   const since = midnight(query.get("first"));
-  if (since) return { since, until: midnight(query.get("last"), 1) };
+  if (since) return { since, until: lastDayProblem(query) ? "" : midnight(query.get("last"), 1) };
   const month = midnight(query.get("month")) ? query.get("month") : (months(now)[0] ?? "");
   return { since: midnight(month), until: midnight(month, 0, 1) };
 }
@@ -48,7 +63,7 @@ export const peaksPath = (query: URLSearchParams, now: number): Path<TrafficPeak
   withParams("/v1/traffic/peaks", rangeOf(query, now));
 
 /** The fields of the form that sets an objective. They are also keys of the view's query. */
-export type Draft = Record<"of" | "name" | "target" | "ms" | "days" | "planned", string>;
+export type Draft = Record<"of" | "name" | "target" | "ms" | "window" | "planned", string>;
 
 export function draftOf(query: URLSearchParams): Draft {
   const get = (key: keyof Draft): string => query.get(key) ?? "";
@@ -57,8 +72,19 @@ export function draftOf(query: URLSearchParams): Draft {
     name: get("name"),
     target: get("target"),
     ms: get("ms"),
-    days: get("days") || "30",
+    window: get("window") || `${query.get("days") || 30}d`, // Links of earlier versions have days.
     planned: get("planned"),
+  };
+}
+
+export function draftOfObjective(o: Objective): Draft {
+  return {
+    of: o.group,
+    name: o.name === "service" ? "" : o.name,
+    target: String(o.target),
+    ms: o.latency_seconds ? String(Math.round(o.latency_seconds * 1000)) : "",
+    window: formatLength(o.window_seconds),
+    planned: o.without_planned ? "out" : "",
   };
 }
 
@@ -68,7 +94,7 @@ export function settingOf(draft: Draft): ObjectiveSetting {
     name: draft.name,
     target: Number(draft.target),
     latency_seconds: Number(draft.ms) / 1000,
-    window_seconds: Math.round(Number(draft.days) * DAY_SECONDS),
+    window_seconds: Math.round(parseDuration(draft.window.trim()) ?? 0),
     ...(draft.planned ? { without_planned: true } : {}),
   };
 }

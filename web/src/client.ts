@@ -10,6 +10,8 @@ export class CallError extends Error {
   readonly status: number;
   /** Every reason why a configuration was refused. */
   readonly faults: readonly Fault[];
+  /** The present version of an object that somebody else has changed. */
+  conflict: string | undefined;
   constructor(status: number, message: string, faults: readonly Fault[] = []) {
     super(message);
     this.name = "CallError";
@@ -23,12 +25,19 @@ const TIMEOUT_MS = 15_000;
 /** What changes something may take longer: a configuration is built before it is taken. */
 const CHANGE_TIMEOUT_MS = 90_000;
 
+const PRECONDITION_FAILED = 412;
+
+/** Returns the version of a stored object. One that does not exist has the version "none". */
+export const versionOf = (stored: { version?: string } | undefined): string => stored?.version ?? "none";
+
 /** One call. A body that is a string is sent as it is, anything else as JSON. */
 export interface Call {
   method: "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
   path: string;
   body?: unknown;
   headers?: Record<string, string>;
+  /** The version of the object that it replaces or deletes. */
+  version?: string | undefined;
   /** The answer is text and not JSON. */
   text?: boolean;
 }
@@ -36,20 +45,22 @@ export interface Call {
 async function call<T>(c: Call, signal: AbortSignal): Promise<{ body: T; headers: Headers }> {
   const bound = c.method === "GET" ? TIMEOUT_MS : CHANGE_TIMEOUT_MS;
   const headers: Record<string, string> = { accept: "application/json", ...c.headers };
+  if (c.version !== undefined) headers["if-match"] = `"${c.version}"`;
   const init: RequestInit = { method: c.method, headers, signal: AbortSignal.any([signal, AbortSignal.timeout(bound)]) };
   if (c.body !== undefined) {
     headers["content-type"] = "application/json";
     init.body = typeof c.body === "string" ? c.body : JSON.stringify(c.body);
   }
   let answer: Response;
+  let text: string;
   try {
     answer = await fetch(withPrefix(c.path), init);
+    text = await answer.text();
   } catch (err) {
     if (signal.aborted) throw err;
     const late = err instanceof DOMException && err.name === "TimeoutError";
     throw new CallError(0, late ? `the manager did not respond within ${bound / 1000} s` : "the manager cannot be reached");
   }
-  const text = await answer.text();
   if (answer.ok && c.text) return { body: text as T, headers: answer.headers };
   let body: unknown;
   try {
@@ -57,8 +68,10 @@ async function call<T>(c: Call, signal: AbortSignal): Promise<{ body: T; headers
   } catch {
     if (answer.ok) throw new CallError(answer.status, "the manager's response is not valid JSON");
   }
-  if (!answer.ok) throw new CallError(answer.status, problemText(answer.status, body), faultsOf(body));
-  return { body: body as T, headers: answer.headers };
+  if (answer.ok) return { body: body as T, headers: answer.headers };
+  const refusal = new CallError(answer.status, problemText(answer.status, body), faultsOf(body));
+  if (answer.status === PRECONDITION_FAILED) refusal.conflict = (body as Partial<Problem> | undefined)?.version;
+  throw refusal;
 }
 
 /** The sentence of a problem document, of a Prometheus or Jaeger error, or of the status alone. */

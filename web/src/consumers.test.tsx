@@ -19,7 +19,7 @@ test.each(["..", "a/b", "<b>x</b>", 'a"&b=c#?+%2F', "🚀"])("the name %s stays 
 
 test("requests without a consumer make the table add up", () => {
   const html = draw("/consumers", me("operator"), answered("/consumers", { ...traffic(trafficRow({ consumer: "acme", requests: 5 })), total: trafficRow({ requests: 12 }) }));
-  expect(html).toMatch(/no verified consumer<\/em><\/td><td[^>]*data-value="7"/);
+  expect(html).toMatch(/no verified consumer<\/em><\/span><\/td><td[^>]*data-value="7"/);
 });
 
 test("only those with the right see consumers", () => {

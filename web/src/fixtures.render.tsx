@@ -8,13 +8,13 @@ import { answerNeed, questionOf } from "./question";
 import { parseRoute } from "./routes";
 import { Store } from "./store";
 
-export function page(path: string, o?: Overview, now = NOW, me?: Me, data: Record<string, unknown> = {}): string {
+export function page(path: string, o?: Overview, now = NOW, me?: Me, data: Record<string, unknown> = {}, View = App): string {
   const store = new Store(path, now);
   if (o) store.takeOverview(o, now);
   if (me) store.set({ me });
   for (const [p, body] of Object.entries(data)) store.takeData(p, { state: "ready", body, problem: "", status: 200 });
   Object.assign(globalThis, { location: { pathname: path, search: "", hostname: "manager.example" }, matchMedia: () => ({ matches: false }) });
-  return renderToString(<App store={store} />);
+  return renderToString(<View store={store} />);
 }
 
 /** The data of a view whose chart and tables all got one list. Its first row is the total, unless it has one. */

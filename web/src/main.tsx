@@ -9,6 +9,7 @@ import { withOwnWindow } from "./routes";
 import { Store } from "./store";
 import "./styles/tokens.css";
 import "./styles/page.css";
+import "./styles/form.css";
 import "./styles/overview.css";
 import "./styles/silences.css";
 

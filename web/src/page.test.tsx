@@ -9,6 +9,8 @@ import { App } from "./app";
 import { activity, backend, iso, node, NOW, overview, reason, traffic, trafficRow } from "./fixtures";
 import { answered, page, tag } from "./fixtures.render";
 import { retryDelay } from "./live";
+import { LicensePage } from "./pages/license";
+import { TokensPage } from "./pages/tokens";
 import { joinBlock, managerAddress } from "./components/setup";
 import { Store } from "./store";
 import type { Me } from "./api";
@@ -276,7 +278,8 @@ describe("hostile values from other parts of the API stay text", () => {
     "/v1/tokens": { items: [{ id: evil, kind: "api", name: evil, role: evil, rights: [evil], created: iso(NOW), uses: 0, uses_max: 0 }] },
   };
   test.each(["/matrix", "/config", "/config/eu", "/config/eu?rollout=2", "/config/eu/upload", "/config/eu/diff?from=1&to=2", "/rollouts/r1", "/traces", "/traces/t1", "/license", "/managers", "/tokens"])("on %s", (path) => {
-    const html = page(path, o, NOW, admin, data);
+    const loadedLater = { "/license": LicensePage, "/tokens": TokensPage }[path];
+    const html = page(path, o, NOW, admin, data, loadedLater);
     expect(html).toContain("&lt;img src=x");
     const markup = html.replaceAll(/"[^"]*"/g, '""');
     expect(markup.includes("<img src=x")).toBe(false);

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import type { ReceiverSettings } from "./api";
-import { draftOf, formatOfURL, lacking, settingsOf, toggled } from "./receivers";
+import { filtersOf } from "./pages/incidents";
+import { draftOf, formatOfURL, isStoredAs, settingsOf } from "./receivers";
 
 test.each([
   [" https://hooks.slack.com/services/T/B/x ", "slack"],
@@ -32,7 +33,7 @@ test("saving a form that was not touched changes nothing", () => {
 });
 
 test("the settings lack what was typed for another format", () => {
-  const draft = { ...draftOf({}, "UTC"), url: "https://secret", key: "k", hasWeekly: true };
+  const draft = { ...draftOf({}, "UTC"), url: "https://secret", key: "k", weekly: true };
   expect(settingsOf({ ...draft, format: "pagerduty" })).toEqual({
     name: "",
     format: "pagerduty",
@@ -44,10 +45,24 @@ test("the settings lack what was typed for another format", () => {
   });
 });
 
-test("a choice without a name is not saved as all names", () => {
-  const draft = { ...draftOf({}, "UTC"), environments: { mode: "except" as const, names: [] } };
-  expect(lacking(draft)).toContain("environment");
-  const environments = toggled(draft.environments, "staging");
-  expect(environments.names).toEqual(["!staging"]);
-  expect(lacking({ ...draft, environments })).toBe("");
+test("a name that is typed but not yet added is saved too", () => {
+  const draft = draftOf({ environments: ["!staging"] }, "UTC");
+  const environments = { ...draft.environments, other: " test " };
+  expect(settingsOf({ ...draft, environments }).environments).toEqual(["!staging", "!test"]);
+});
+
+test("a draft is recognized in stored settings, which have no secret", () => {
+  const draft = { ...draftOf({ services: ["shop"] }, "UTC"), url: "https://secret" };
+  expect(isStoredAs(draft, { name: "slack", format: "slack", services: ["shop"] })).toBe(true);
+  expect(isStoredAs(draft, { name: "slack", format: "slack" })).toBe(false);
+});
+
+test.each([
+  [{ environments: "!staging" }, "all environments except staging"],
+  [
+    { services: "shop,blog,!billing", severity: "critical" },
+    "services shop and blog except billing; severity from critical",
+  ],
+] as const)("the filters %j are told in words", (filters, words) => {
+  expect(filtersOf({ name: "ops", host: "", waiting: 0, ...filters })).toBe(words);
 });

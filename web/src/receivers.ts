@@ -76,10 +76,13 @@ export const formatOfURL = (url: string): Format | undefined =>
 
 export const ENCRYPTIONS = { smtp: "STARTTLS (port 587)", smtps: "TLS (port 465)", "smtp+insecure": "None (port 25)" };
 
-/** Which services or environments a receiver gets. names has an exclamation mark before those that it is spared. */
+/** Which services or environments a receiver gets. Only the list of the chosen mode counts. */
 export interface Names {
   mode: "all" | "only" | "except";
-  names: string[];
+  only: string[];
+  except: string[];
+  /** A name that is typed but not yet added. It counts too. */
+  other: string;
 }
 
 export interface Draft {
@@ -99,24 +102,26 @@ export interface Draft {
   severity: string;
   services: Names;
   environments: Names;
-  hasWeekly: boolean;
+  weekly: boolean;
   weekday: string;
   time: string;
   zone: string;
 }
 
-function namesOf(names: string[] | null | undefined): Names {
-  if (!names?.length) return { mode: "all", names: [] };
-  return { mode: names.every((name) => name.startsWith("!")) ? "except" : "only", names };
+/** In settings, an exclamation mark stands before the names that a receiver is spared. */
+function namesOf(entries: string[] = []): Names {
+  const all: Names = { mode: "all", only: [], except: [], other: "" };
+  if (entries.length === 0) return all;
+  if (entries.some((entry) => !entry.startsWith("!"))) return { ...all, mode: "only", only: entries };
+  return { ...all, mode: "except", except: entries.map((entry) => entry.slice(1)) };
 }
 
-/** Adds a name to a choice, or takes it out. */
-export function toggled({ mode, names }: Names, name: string): Names {
-  const entry = entryOf(mode, name);
-  return { mode, names: names.includes(entry) ? names.filter((n) => n !== entry) : [...names, entry] };
+/** The names of the chosen mode, with the one that is being typed. */
+export function chosenNames(names: Names): string[] {
+  return names.mode === "all" ? [] : [...new Set([...names[names.mode], names.other.trim()])].filter(Boolean);
 }
 
-export const entryOf = (mode: Names["mode"], name: string): string => (mode === "except" ? `!${name}` : name);
+const entriesOf = (names: Names): string[] => chosenNames(names).map((n) => (names.mode === "except" ? `!${n}` : n));
 
 /** The draft of a stored receiver, which has no secret, or of a new one. */
 export function draftOf(s: ReceiverSettings, ownZone: string): Draft {
@@ -138,7 +143,7 @@ export function draftOf(s: ReceiverSettings, ownZone: string): Draft {
     severity: s.severity ?? "",
     services: namesOf(s.services),
     environments: namesOf(s.environments),
-    hasWeekly: Boolean(s.weekly),
+    weekly: Boolean(s.weekly),
     weekday: weekday.slice(0, 3).toLowerCase(),
     time: time.padStart(5, "0"),
     zone,
@@ -162,15 +167,15 @@ export function settingsOf(d: Draft): ReceiverSettings {
     format: d.format,
     ...destinationOf(d),
     ...(d.severity ? { severity: d.severity as Severity } : {}),
-    services: d.services.names,
-    environments: d.environments.names,
-    weekly: d.hasWeekly && takesWeekly(d.format) ? `${d.weekday} ${d.time} ${d.zone}` : "",
+    services: entriesOf(d.services),
+    environments: entriesOf(d.environments),
+    weekly: d.weekly && takesWeekly(d.format) ? `${d.weekday} ${d.time} ${d.zone}` : "",
   };
 }
 
-/** Says what is still to be filled in, or returns "". An empty choice of names would mean all of them. */
-export function lacking(d: Draft): string {
-  const isEmpty = ({ mode, names }: Names): boolean => mode !== "all" && names.length === 0;
-  if (isEmpty(d.services)) return "Tick or add a service, or choose all of them.";
-  return isEmpty(d.environments) ? "Tick or add an environment, or choose all of them." : "";
+/** Reports whether stored settings are those of a draft, apart from the name and the secrets. */
+export function isStoredAs(draft: Draft, stored: ReceiverSettings): boolean {
+  const visible = (d: Draft): string =>
+    JSON.stringify(settingsOf({ ...d, name: "", url: "", key: "", password: "" })).replaceAll(" ", "");
+  return visible(draft) === visible(draftOf(stored, draft.zone));
 }

@@ -172,7 +172,8 @@ export function examplePath({ examples }: Incident): Path<RequestList> | undefin
 }
 
 export const changesPath = (group: string, { method = "", route = "" }: Search): Path<EndpointChanges> => withParams(`${groupPath(group)}/changes`, { method, route });
-export const objectivesPath = (q: URLSearchParams): Path<ObjectiveList> => withParams("/v1/objectives", scopeOf(q));
+export const allObjectivesPath: Path<ObjectiveList> = "/v1/objectives";
+export const objectivesPath = (q: URLSearchParams): Path<ObjectiveList> => withParams(allObjectivesPath, scopeOf(q));
 export const budgetPath = (q: URLSearchParams): Path<BudgetReport> => withParams("/v1/objectives/budget", { ...scopeOf(q), unnamed: q.get("unnamed") ?? "", name: q.get("name") ?? "" });
 export const quotasPath = (group: string, consumer: string): Path<Quotas> => withParams(`${groupPath(group)}/quotas`, { consumer });
 /** All that is stored of a consumer, by group. */
@@ -344,7 +345,7 @@ export function needs(s: NeedsOf): Need[] {
     case "objectives": {
       const [trial, now] = [trialPath(query), Date.now()];
       const peaks = { ...costly(peaksPath(query, now), 300_000), minor: true as const };
-      return [costly(availabilityPath(query, now), 30_000), costly(periodPath(query, now), 30_000), costly(objectivesPath(query), SLOW), ...picker, ...(trial ? [once(trial)] : []), peaks];
+      return [costly(availabilityPath(query, now), 30_000), costly(periodPath(query, now), 30_000), ...(trial ? [once(trial), once(allObjectivesPath)] : []), costly(objectivesPath(query), SLOW), ...picker, peaks];
     }
     case "objective":
       return [costly(budgetPath(query), SLOW)];

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import type { Comparison, Diff, Rollout, RolloutStep } from "./api";
 import { iso, node, NOW } from "./fixtures";
-import { byBadness, dotsOf, evalue, isPlainWayBack, nextWords, promoteLabel, question, reach, share, spread, stepSize, stepsProblem, stepWords, touched } from "./rollouts";
+import { byBadness, dotsOf, evalue, isPlainWayBack, nextWords, promoteLabel, question, reach, share, spread, stepSize, stepWords, touched } from "./rollouts";
 
 const step = (over: Partial<RolloutStep>): RolloutStep => ({ bake: 120, state: "waiting", ...over });
 const rollout = (over: Partial<Rollout>): Rollout => ({
@@ -49,14 +49,6 @@ test("comparisons", () => {
   expect(byBadness(list).map(question)).toEqual(["404 answers", "x", "slower than the control's p99 (500\u00a0ms)", "failed requests"]);
   expect([share(list[0]?.canary), share(list[0]?.control)]).toEqual(["3\u00a0% (3 of 100)", "no requests"]);
   expect([evalue(0.0737), evalue(971.4), evalue(50_000), evalue(3.2e7), evalue(Infinity)]).toEqual(["0.0737", "971", "50,000", "10⁷", "∞"]);
-});
-
-test("what is wrong with steps", () => {
-  expect(stepsProblem([{ nodes: 1, bake: 60 }, { percent: 100, bake: 0 }])).toBe("");
-  expect(stepsProblem([])).toContain("at least one");
-  expect(stepsProblem([{ bake: 1 }])).toBe("Step 1 needs a number of gateways or a percentage.");
-  expect(stepsProblem([{ percent: 100, bake: Number.NaN }])).toContain("bake time");
-  expect(stepsProblem([{ percent: 50, bake: 1 }])).toBe("The last step must be 100 %.");
 });
 
 test("which revision how many gateways run", () => {

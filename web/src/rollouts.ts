@@ -177,18 +177,6 @@ export function reaching(steps: readonly NewStep[], size: number): NewStep[] {
   });
 }
 
-/** What is wrong with steps, in one sentence; empty when nothing is. */
-export function stepsProblem(steps: readonly NewStep[]): string {
-  if (steps.length === 0) return "Add at least one step.";
-  for (const [i, s] of steps.entries()) {
-    if (!((s.nodes ?? 0) > 0 !== (s.percent ?? 0) > 0)) return `Step ${i + 1} needs a number of gateways or a percentage.`;
-    if ((s.percent ?? 0) > 100) return `Step ${i + 1}: at most 100 %.`;
-    if (!(s.bake >= 0)) return `Step ${i + 1} needs a bake time; use 0 for none.`;
-  }
-  const last = steps[steps.length - 1];
-  return last?.percent === 100 ? "" : "The last step must be 100 %.";
-}
-
 /** How many nodes of a group run each revision, by what they confirmed. */
 export function spread(nodes: readonly Node[], group: string): { revision: number; nodes: Node[] }[] {
   const by = new Map<number, Node[]>();

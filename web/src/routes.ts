@@ -2,6 +2,7 @@
 // window of time, filters and sorting. Every view can be shared by its URL.
 
 import { between, windowName } from "./format";
+import { parseDuration } from "./timetext";
 
 export type Page =
   | "incidents" | "incident" | "receivers" | "deploys" | "deploy"
@@ -145,15 +146,9 @@ const UNITS: Record<string, number> = { s: 1, m: 60, h: 3600, d: 86400, w: 7 * 8
 /** Live windows are between a minute and this long, in seconds. */
 const LONGEST = 400 * 86400;
 
-/** Reads a duration such as 90s or 1h30m, in seconds; undefined for anything else. */
-function parseDuration(text: string): number | undefined {
-  if (!/^(\d{1,7}[smhdw])+$/.test(text)) return undefined;
-  return [...text.matchAll(/(\d+)(\w)/g)].reduce((sum, m) => sum + Number(m[1]) * (UNITS[m[2] ?? ""] ?? 0), 0);
-}
-
 /** Reads the length of a live window, such as 15m, 6h or 7d, in seconds; undefined for anything else. */
 export function parseLength(text: string): number | undefined {
-  const seconds = parseDuration(text.trim()) ?? 0;
+  const seconds = Math.round(parseDuration(text.trim()) ?? 0);
   return seconds >= 60 && seconds <= LONGEST ? seconds : undefined;
 }
 

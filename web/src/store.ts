@@ -27,6 +27,8 @@ export interface Doing {
   body: unknown;
   problem: string;
   faults: readonly Fault[];
+  /** The present version, if the action named an older one. */
+  conflict?: string | undefined;
 }
 
 export interface State {

@@ -2,9 +2,11 @@
 // and shows how it goes where it was started.
 
 import type { ComponentChildren } from "preact";
-import { useRef, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { may } from "../access";
 import { type Action, perform } from "../actions";
+import { Dialog, useDialog } from "../form/form";
+import { type FormControl, useForm } from "../form/state";
 import { clock } from "../format";
 import { type Doing, type Store, useNow, useStore } from "../store";
 
@@ -27,8 +29,8 @@ export interface ActProps {
   incomplete?: boolean;
   /** The path names the state that the action builds on. It stays as it was when the question opened. */
   pinned?: boolean;
-  /** What to say when it is done; empty for nothing. */
-  done?: (d: Doing) => ComponentChildren;
+  /** The form that it submits. It acts only if the fields of that form are valid. */
+  form?: FormControl;
   after?: (d: Doing) => void;
   testid?: string;
 }
@@ -36,69 +38,102 @@ export interface ActProps {
 export function Act(p: ActProps) {
   const me = useStore(p.store, (s) => s.me);
   const doing = useStore(p.store, (s) => s.doing.get(p.action.key));
-  const dialog = useRef<HTMLDialogElement>(null);
-  const [asking, setAsking] = useState(false);
-  const opening = useRef(false); // drawn, and about to be shown
-  const askedPath = useRef("");
+  const dialog = useDialog();
   if (!may(me, p.action.role, "", p.action.group)) return null;
-  const go = async (): Promise<void> => {
-    dialog.current?.close();
-    const d = await perform(p.store, p.pinned ? { ...p.action, path: askedPath.current } : p.action);
-    p.after?.(d);
-  };
-  const ask = (): void => {
-    askedPath.current = p.action.path;
-    if (p.effect === undefined) {
-      void go();
-      return;
-    }
-    opening.current = true;
-    setAsking(true);
-    // Drawn first, then shown: what is hidden costs nothing.
-    requestAnimationFrame(() => {
-      opening.current = false;
-      dialog.current?.closest("details")?.setAttribute("open", ""); // A closed menu would hide it.
-      dialog.current?.showModal();
-    });
+  const press = (): void => {
+    if (p.form && !p.form.check()) return;
+    if (p.effect === undefined) void perform(p.store, p.action).then(p.after);
+    else dialog.open();
   };
   const kind = p.danger ? "danger" : p.primary ? "primary" : "plain";
   return (
     <span class="act">
-      <button type="button" class={`button button-${kind}`} onClick={ask} disabled={p.disabled || doing?.state === "running"} data-testid={p.testid}>
+      <button
+        type={p.form ? "submit" : "button"}
+        class={`button button-${kind}`}
+        onClick={press}
+        disabled={p.disabled || doing?.state === "running"}
+        data-testid={p.testid}
+      >
         {p.label}
       </button>
-      {asking && (
-        // A close is told late: by then it may have been asked for again.
-        <dialog ref={dialog} class="ask" onClose={() => setAsking(opening.current || (dialog.current?.open ?? false))} aria-label={p.title ?? p.label} data-testid="ask">
-          <h2>{p.title ?? `${p.label}?`}</h2>
-          <div class="effect">{p.effect}</div>
-          <div class="choices">
-            <button type="button" class="button button-plain" onClick={() => dialog.current?.close()} data-testid="cancel">Cancel</button>
-            <button type="button" class={`button button-${p.danger ? "danger" : "primary"}`} onClick={() => void go()} disabled={p.incomplete} data-testid="confirm">{p.confirm ?? p.label}</button>
-          </div>
-        </dialog>
-      )}
+      {dialog.key > 0 && <Question {...p} key={dialog.key} onClose={dialog.close} />}
     </span>
   );
 }
 
+/** It stays until the action has succeeded, and holds the version that the action had when it was asked. */
+function Question(p: ActProps & { onClose: () => void }) {
+  const form = useForm(p.store, "ask", { values: {}, version: p.action.version });
+  const [askedPath] = useState(p.action.path);
+  const submit = { label: p.confirm ?? p.label, testid: "confirm", isDanger: p.danger, isDisabled: p.incomplete };
+  return (
+    <Dialog
+      form={form}
+      title={p.title ?? `${p.label}?`}
+      submit={submit}
+      action={p.pinned ? { ...p.action, path: askedPath } : p.action}
+      after={p.after}
+      onClose={p.onClose}
+    >
+      <div class="effect">{p.effect}</div>
+    </Dialog>
+  );
+}
+
 /** How an action goes; nothing when it was not started, or long ago. */
-export function Progress({ store, of, done }: { store: Store; of: string; done?: ((d: Doing) => ComponentChildren) | undefined }) {
+export function Progress({
+  store,
+  of,
+  done,
+}: {
+  store: Store;
+  of: string;
+  done?: ((d: Doing) => ComponentChildren) | undefined;
+}) {
   const d = useStore(store, (s) => s.doing.get(of));
   const now = useNow();
   if (!d || (d.state === "done" && now - d.at > SHOWN_MS)) return null;
-  if (d.state === "failed") return <p class="problem" role="alert" data-testid={`progress-${of}`}>Failed: {d.problem}</p>;
-  const words = d.state === "running" ? `waiting for the manager… ${now - d.at > 2000 ? `${Math.floor((now - d.at) / 1000)} s` : ""}` : (done?.(d) ?? `done at ${clock(d.at, true)}`);
-  return words === "" ? null : <p class="going" role="status" data-testid={`progress-${of}`}>{words}</p>;
+  if (d.state === "failed")
+    return (
+      <p class="problem" role="alert" data-testid={`progress-${of}`}>
+        Failed: {d.problem}
+      </p>
+    );
+  const words =
+    d.state === "running"
+      ? `waiting for the manager… ${now - d.at > 2000 ? `${Math.floor((now - d.at) / 1000)} s` : ""}`
+      : (done?.(d) ?? `done at ${clock(d.at, true)}`);
+  return words === "" ? null : (
+    <p class="going" role="status" data-testid={`progress-${of}`}>
+      {words}
+    </p>
+  );
 }
 
 const SHOWN_MS = 120_000;
 
 /** Where a view's data are loading, failed or old, says so; else draws them. */
-export function Pending({ what, state, problem, has, children }: { what: string; state: "loading" | "ready" | "failed"; problem: string; has: boolean; children: ComponentChildren }) {
+export function Pending({
+  what,
+  state,
+  problem,
+  has,
+  children,
+}: {
+  what: string;
+  state: "loading" | "ready" | "failed";
+  problem: string;
+  has: boolean;
+  children: ComponentChildren;
+}) {
   return (
     <>
-      {state === "failed" && <p class="problem" role="status">{what} could not be loaded: {problem}.{has ? " Showing the last loaded data." : ""}</p>}
+      {state === "failed" && (
+        <p class="problem" role="status">
+          {what} could not be loaded: {problem}.{has ? " Showing the last loaded data." : ""}
+        </p>
+      )}
       {has ? children : state === "loading" ? <p class="waiting">Reading {what.toLowerCase()}…</p> : null}
     </>
   );

@@ -1,16 +1,20 @@
 // The forms of the heartbeat and of the address for links.
 
 import type { ComponentChildren } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
-import { perform } from "../actions";
+import type { Action } from "../actions";
 import type { AlertSettings, AlertSettingsChange } from "../api";
+import { versionOf } from "../client";
+import { webAddress } from "../form/checks";
+import { Input } from "../form/fields";
+import { Form, type FormProps } from "../form/form";
+import { useForm } from "../form/state";
 import { parseTime } from "../format";
+import { lookup } from "../lookup";
 import { PREFIX } from "../prefix";
 import { alertSettingsPath } from "../resources";
 import { type Store, useStore } from "../store";
-import { Act, Progress } from "./act";
+import { Act } from "./act";
 import { Time } from "./marks";
-import { TextInput } from "./textinput";
 
 interface Props {
   store: Store;
@@ -19,66 +23,45 @@ interface Props {
 }
 
 export function Links({ store, settings }: Props) {
-  const [typed, setTyped] = useState<string>();
-  const url = typed ?? settings.page_url ?? location.origin + PREFIX;
+  const values = { url: settings.page_url ?? location.origin + PREFIX };
+  const form = useForm(store, "links", { values, version: versionOf(settings) }, { isStanding: true });
   return (
     <Setting
-      store={store}
-      id="links"
+      {...{ store, settings, form }}
       title="Links in messages"
       flag={settings.page_url_flag}
-      isReadOnly={Boolean(settings.read_only)}
       state={settings.page_url ? `Messages link to ${settings.page_url}.` : "Messages have no link."}
-      change={{ page_url: url }}
+      change={{ page_url: form.value.url.trim() }}
       removal={settings.page_url ? { page_url: "" } : undefined}
-      onSaved={() => setTyped(undefined)}
     >
-      <TextInput
-        label="The address at which your phone reaches this page"
-        id="page-url"
-        value={url}
-        onChange={setTyped}
-      />
+      <Input of={form.field("url")} label="The address at which your phone reaches this page" check={webAddress} />
     </Setting>
   );
 }
 
 export function Heartbeat({ store, settings, now }: Props) {
-  const [url, setURL] = useState("");
-  const [token, setToken] = useState("");
-  const clear = (): void => {
-    setURL("");
-    setToken("");
-  };
+  const values = { url: "", token: "" };
+  const form = useForm(store, "heartbeat", { values, version: versionOf(settings) }, { isStanding: true });
   return (
     <Setting
-      store={store}
-      id="heartbeat"
+      {...{ store, settings, form }}
       title="Heartbeat"
       flag={settings.heartbeat_flag}
-      isReadOnly={Boolean(settings.read_only)}
       state={<HeartbeatState settings={settings} now={now} />}
-      change={url.trim() === "" ? undefined : { heartbeat_url: url, heartbeat_token: token }}
+      change={{ heartbeat_url: form.value.url.trim(), heartbeat_token: form.value.token }}
       removal={settings.heartbeat_host ? { heartbeat_url: "" } : undefined}
-      onSaved={clear}
     >
       <p class="aside">
         Create a check with a period of one minute in a watchdog on another machine, such as Healthchecks, Uptime Kuma
         or Gatus. It raises its alarm when this manager can no longer alert.
       </p>
-      <TextInput
-        label="The URL of the check"
-        id="heartbeat-url"
-        value={url}
-        hint="https://hc-ping.com/…"
-        onChange={setURL}
-      />
-      <TextInput
-        label="Its token, which only Gatus needs. It is saved with the URL, and replaces an earlier one"
-        id="heartbeat-token"
+      <Input of={form.field("url")} label="The URL of the check" example="https://hc-ping.com/…" check={webAddress} />
+      <Input
+        of={form.field("token")}
+        label="Its token, which only Gatus needs"
         type="password"
-        value={token}
-        onChange={setToken}
+        ifEmpty="no token"
+        note="It is saved with the URL. An earlier token does not stay."
       />
     </Setting>
   );
@@ -96,68 +79,55 @@ function HeartbeatState({ settings: s, now }: Omit<Props, "store">) {
   );
 }
 
-interface SettingProps {
-  store: Store;
-  id: string;
-  title: string;
+interface SettingProps extends Omit<Props, "now">, Pick<FormProps, "form" | "title" | "children"> {
   /** The flag that decides it. */
   flag: string | undefined;
-  isReadOnly: boolean;
   state: ComponentChildren;
-  /** What saving sends, once the form is filled in, and what removing sends, if it is set. */
-  change: AlertSettingsChange | undefined;
+  /** What saving sends, and what removing sends, if it is set. */
+  change: AlertSettingsChange;
   removal: AlertSettingsChange | undefined;
-  onSaved: () => void;
-  children: ComponentChildren;
 }
 
-function Setting(p: SettingProps) {
-  const form = useRef<HTMLFormElement>(null);
-  const isWanted = useStore(p.store, (s) => s.route.query.get("set") === p.id);
-  useEffect(() => void (isWanted && form.current?.querySelector("input")?.focus()), [isWanted]);
-  const action = { key: `alert-settings/${p.id}`, role: "admin", method: "PATCH", path: alertSettingsPath } as const;
-  const save = async (): Promise<void> => {
-    const d = await perform(p.store, { ...action, body: p.change });
-    if (d.state === "done") p.onSaved();
-  };
+/** Reports whether settings show a change. Of the heartbeat's URL, they have only the host. */
+function shows(s: AlertSettings, { page_url, heartbeat_url = "" }: AlertSettingsChange): boolean {
+  const bare = (url = ""): string => url.replace(/\/+$/, "");
+  if (page_url !== undefined) return bare(s.page_url) === bare(page_url);
+  return s.heartbeat_host ? heartbeat_url.includes(s.heartbeat_host) : heartbeat_url === "";
+}
+
+function Setting({ store, settings, form, title, flag, state, change, removal, children }: SettingProps) {
+  const isWanted = useStore(store, (s) => s.route.query.get("set") === form.id);
+  const isEditable = !flag && !settings.read_only;
+  const patch = (body: AlertSettingsChange): Action => ({
+    key: `alert-settings/${form.id}`,
+    role: "admin",
+    method: "PATCH",
+    path: alertSettingsPath,
+    body,
+    version: versionOf(settings),
+    lookup: lookup(alertSettingsPath, (s) => s.version !== settings.version && shows(s, body)),
+  });
   return (
-    <form
-      ref={form}
-      class="panel form receiver-form"
-      aria-label={p.title}
-      data-testid={`settings-${p.id}`}
-      onSubmit={(e) => {
-        e.preventDefault();
-        void save();
-      }}
+    <Form
+      form={form}
+      title={title}
+      testid={`settings-${form.id}`}
+      isOpened={isWanted}
+      done={() => "Saved."}
+      {...(isEditable && { submit: { label: "Save", testid: `save-${form.id}` }, action: patch(change) })}
+      buttons={
+        removal && (
+          <Act store={store} action={patch(removal)} label="Remove" title={`Remove: ${title}?`} effect={state} />
+        )
+      }
     >
-      <h2>{p.title}</h2>
-      <p data-testid={`state-${p.id}`}>{p.state}</p>
-      {p.flag && (
+      <p data-testid={`state-${form.id}`}>{state}</p>
+      {flag && (
         <p class="aside">
-          The manager runs with <code>{p.flag}</code>, which wins even if it is empty.
+          The manager runs with <code>{flag}</code>, which wins even if it is empty.
         </p>
       )}
-      {!p.flag && !p.isReadOnly && (
-        <>
-          {p.children}
-          <div class="row">
-            <button type="submit" class="button button-primary" disabled={!p.change} data-testid={`save-${p.id}`}>
-              Save
-            </button>
-            {p.removal && (
-              <Act
-                store={p.store}
-                action={{ ...action, body: p.removal }}
-                label="Remove"
-                title={`Remove: ${p.title}?`}
-                effect={p.state}
-              />
-            )}
-          </div>
-          <Progress store={p.store} of={action.key} done={() => "Saved."} />
-        </>
-      )}
-    </form>
+      {isEditable && children}
+    </Form>
   );
 }

@@ -2,11 +2,13 @@
 
 import { useState } from "preact/hooks";
 import type { Availability, HarmfulIncident, TrafficPeak } from "../api";
-import { availabilityPath, localZone, months, peaksPath, rangeOf } from "../availability";
+import { availabilityPath, lastDayProblem, localZone, months, peaksPath, rangeOf } from "../availability";
+import { Input, named, Select } from "../form/fields";
+import { fieldOf } from "../form/state";
 import { exact, NONE, parseTime, plural, rate, when } from "../format";
 import { navigate } from "../navigate";
 import { caveatNotes, outageText, outageTime, rangeText, unplanned, unreportedTime } from "../report";
-import { type Params, withKeys } from "../routes";
+import { withKeys } from "../routes";
 import { type Store, useData, useStore } from "../store";
 import "../styles/report.css";
 import { Pending } from "./act";
@@ -16,36 +18,26 @@ import { sentenceOf } from "./gaps";
 import { type Column, Table } from "./table";
 
 function RangeFields({ store, query, now }: { store: Store; query: URLSearchParams; now: number }) {
-  const choose = (values: Params): void => navigate(store, withKeys(query, values));
   const all = months(now);
-  const day = (key: string, label: string) => (
-    <label class="field">
-      {label}
-      <input
-        type="date"
-        value={query.get(key) ?? ""}
-        data-testid={`availability-${key}`}
-        onChange={(e) => choose({ [key]: e.currentTarget.value })}
-      />
-    </label>
-  );
+  const first = query.get("first") ?? "";
+  const value = { month: first ? "" : (query.get("month") ?? all[0] ?? ""), first, last: query.get("last") ?? "" };
+  const update = (change: (old: typeof value) => typeof value): void => {
+    const next = change(value);
+    navigate(store, withKeys(query, next.month === value.month ? next : { ...next, first: "", last: "" }));
+  };
+  const { field } = fieldOf({ id: "availability", value, update, isTried: true });
+  const options = { ...(first && { "": NONE }), ...named(all) };
   return (
     <div class="fieldrow screen-only">
-      <label class="field">
-        Month
-        <select
-          value={query.get("first") ? "" : (query.get("month") ?? all[0])}
-          data-testid="availability-month"
-          onChange={(e) => choose({ month: e.currentTarget.value, first: "", last: "" })}
-        >
-          {query.get("first") && <option value="">{NONE}</option>}
-          {all.map((month) => (
-            <option key={month}>{month}</option>
-          ))}
-        </select>
-      </label>
-      {day("first", "Or from")}
-      {day("last", "Up to and including")}
+      <Select of={field("month")} label="Month" options={options} />
+      <Input of={field("first")} label="Or from" type="date" ifEmpty="" />
+      <Input
+        of={field("last")}
+        label="Up to and including"
+        type="date"
+        ifEmpty=""
+        check={() => lastDayProblem(query)}
+      />
     </div>
   );
 }

@@ -56,7 +56,7 @@ function nodeColumns(now: number, incidents: readonly Incident[], traffic: Colum
     },
     { key: "group", label: "Service", sort: (n) => n.service || n.group, cell: (n) => n.service || n.group || NONE },
     { key: "revision", label: "Revision", sort: (n) => n.ledger?.applied?.number, raw: (n) => n.ledger?.applied?.number, cell: (n) => <span class={revisionOf(n).off ? "tone-warn" : undefined}>{revisionOf(n).text}</span> },
-    { key: "address", label: "Address", minor: true, sort: (n) => n.address, cell: (n) => n.address || NONE },
+    { key: "address", label: "Address", minor: true, least: true, sort: (n) => n.address, cell: (n) => n.address || NONE },
     ...traffic,
     {
       key: "last_seen", label: "Data", title: "newest telemetry", num: true, sort: (n) => parseTime(n.activity?.last_seen), minor: true,
@@ -72,7 +72,7 @@ function nodeColumns(now: number, incidents: readonly Incident[], traffic: Colum
 function withInventory(columns: Column<Node>[], nodes: readonly Node[], now: number): Column<Node>[] {
   const version: Column<Node> = { key: "version", label: "Version", minor: true, sort: (n) => n.version, cell: (n) => <span title={buildOf(n)}>{n.version || NONE}</span> };
   if (!nodes.some((n) => n.certificates?.length)) return [...columns, version];
-  return [...columns.map((c) => (c.key === "address" ? { ...c, least: true } : c)), version, {
+  return [...columns, version, {
     key: "certificate", label: "Certificate", title: "time until the first certificate expires", sort: (n) => parseTime(n.certificates?.[0]?.expires),
     cell: ({ certificates: all = [] }) => (all[0] ? <><Expiry certificate={all[0]} now={now} />{all.some((c) => c.problem) && <span class="tag" title="the gateway could not reload its certificate files">ignored</span>}</> : NONE),
   }];

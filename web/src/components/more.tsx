@@ -18,7 +18,8 @@ export function More({ label, testid, children }: { label: string; testid: strin
       if (!details.current?.contains(e.target as Node) || (e.type === "click" && (e.target as Element).closest("a"))) close();
     };
     for (const type of ["click", "focusin"]) document.addEventListener(type, leave, options);
-    for (const type of ["close", "submit"]) details.current?.addEventListener(type, close, options);
+    details.current?.addEventListener("close", close, options);
+    details.current?.addEventListener("submit", () => details.current?.querySelector("[data-invalid]") ?? close(), options);
     return () => listening.abort();
   }, []);
   return (

@@ -1,15 +1,23 @@
 // The form that tries an objective on the last 30 days. Only what has been tried can be saved.
 
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { may } from "../access";
-import { setObjective } from "../actions";
-import type { BudgetDay, ObjectiveTrial } from "../api";
-import { type Draft, draftOf, settingOf, trialPath } from "../availability";
+import { type Action, setObjective } from "../actions";
+import type { BudgetDay, Objective, ObjectiveTrial } from "../api";
+import { type Draft, draftOf, draftOfObjective, settingOf, trialPath } from "../availability";
+import { versionOf } from "../client";
+import { duration, number } from "../form/checks";
+import { Input, Select } from "../form/fields";
+import { Button, Form } from "../form/form";
+import { isSame } from "../form/merge";
+import { type FormState, useForm } from "../form/state";
 import { exact, parseTime, plural, seconds, when } from "../format";
+import { lookup } from "../lookup";
 import { navigate } from "../navigate";
 import { caveatNotes, goodShare, LATENCIES, outageText, unreportedTime } from "../report";
+import { allObjectivesPath } from "../resources";
 import { objectiveHref, withKeys } from "../routes";
-import { type Store, useData, useStore } from "../store";
+import { type Doing, type Store, useData, useStore } from "../store";
 import { Act, Progress } from "./act";
 import { Expenses, Notes, percent } from "./budget";
 import { useMembers } from "./names";
@@ -79,94 +87,81 @@ function Trial({ trial, now }: { trial: ObjectiveTrial; now: number }) {
   );
 }
 
-/** Returns the names of the services by their groups, without their former names. */
-function useGroups(store: Store): Map<string, string | undefined> {
-  const present = useMembers(store).filter((m) => m.renamed_to === undefined);
-  return new Map(present.map((m) => [m.group, m.display_name]));
-}
+const HOUR = 3600;
+const LONGEST_WINDOW = 90 * 24 * HOUR;
+const checkWindow = duration((s) => s > 0 && s % HOUR === 0 && s <= LONGEST_WINDOW, "whole hours from 1h to 90d");
+const checkTarget = number((n) => n >= 50 && n < 100, "a percentage from 50 to below 100");
+const LATENCY_OPTIONS = { "": "any", ...Object.fromEntries(LATENCIES.map((ms) => [ms, seconds(ms / 1000)])) };
 
+const MOVE = "move-objective";
+
+const isSameObjective = (a: Draft, b: Draft): boolean => a.of === b.of && a.name === b.name;
+
+/** The query has the values that were tried. With a version, it is the change of a stored objective. */
 export function ObjectiveForm({ store, now }: { store: Store; now: number }) {
   const query = useStore(store, (s) => s.route.query);
-  const me = useStore(store, (s) => s.me);
-  const tried = draftOf(query);
-  const [typed, setTyped] = useState(tried);
   const got = useData(store, trialPath(query));
-  const groups = useGroups(store);
-  const draft = groups.has(typed.of) ? typed : { ...typed, of: [...groups.keys()][0] ?? typed.of };
-  const isTried = tried.target !== "" && JSON.stringify(draft) === JSON.stringify(tried);
+  const all = useData(store, allObjectivesPath).body?.items;
+  const services = useMembers(store).filter((m) => m.renamed_to === undefined);
+  const tried = draftOf(query);
+  const [opened] = useState({ values: tried, version: query.get("version") ?? undefined });
+  const isChange = opened.version !== undefined;
+  const changed = all?.find((o) => isSameObjective(draftOfObjective(o), opened.values));
+  const latest =
+    isChange && all
+      ? { values: changed ? draftOfObjective(changed) : opened.values, version: versionOf(changed) }
+      : opened;
+  const form = useForm(store, "objective", latest, { opened });
+  const isKnown = services.some((m) => m.group === form.value.of);
+  const draft = isKnown ? form.value : { ...form.value, of: services[0]?.group ?? form.value.of };
+  const isOfChanged = isChange && isSameObjective(draft, opened.values);
+  const isTried = tried.target !== "" && isSame(draft, tried);
   const trial = isTried && got.state === "ready" ? got.body : undefined;
-  const action = setObjective(settingOf(draft));
-  const field = (key: keyof Draft) => ({
-    value: draft[key],
-    "data-testid": `objective-${key}-field`,
-    onInput: (e: { currentTarget: { value: string } }) => setTyped({ ...draft, [key]: e.currentTarget.value }),
-  });
-  const submit = (e: Event): void => {
-    e.preventDefault();
-    navigate(store, withKeys(query, draft));
+  const queryOf = (d: Draft): string =>
+    withKeys(query, { ...d, version: isSameObjective(d, opened.values) ? (form.seen.version ?? "") : "" });
+  const tryOut = (d: Draft): void => {
+    form.update(() => d);
+    navigate(store, queryOf(d));
   };
-  const keepBoth = (): void => {
-    const second = { ...draft, name: "latency" };
-    setTyped(second);
-    navigate(store, withKeys(query, second));
-  };
+  // After a conflict, the fields have the other person's changes too, and those are yet to be tried.
+  useEffect(
+    () => void (form.seen.version !== opened.version && navigate(store, queryOf(draft), true)),
+    [form.seen.version],
+  );
+  const { field } = form;
   return (
     <section class="screen-only" aria-labelledby="set-title">
       <header class="bar">
         <h2 id="set-title">Set an objective</h2>
       </header>
-      <form class="fieldrow" onSubmit={submit}>
-        <label class="field">
-          Service
-          <select {...field("of")}>
-            {[...groups].map(([group, name]) => (
-              <option key={group} value={group}>
-                {name}
-              </option>
-            ))}
-          </select>
-        </label>
-        <label class="field">
-          Endpoint, if only one
-          <input placeholder="GET /orders/{id}" {...field("name")} />
-        </label>
-        <label class="field">
-          Target in %
-          <input type="number" step="any" required {...field("target")} />
-        </label>
-        <label class="field">
-          Latency
-          <select {...field("ms")}>
-            <option value="">any</option>
-            {LATENCIES.map((ms) => (
-              <option key={ms} value={ms}>
-                {seconds(ms / 1000)}
-              </option>
-            ))}
-          </select>
-        </label>
-        <label class="field">
-          Window in days
-          <input type="number" step="any" required {...field("days")} />
-        </label>
-        <label class="field">
-          Planned harm
-          <select {...field("planned")}>
-            <option value="">counts</option>
-            <option value="out">is left out</option>
-          </select>
-        </label>
-        <button type="submit" class="button button-plain" data-testid="try-objective">
-          Try on the last 30 days
-        </button>
-      </form>
-      {trial?.replaces && trial.name === "service" && draft.ms && (
-        <p class="below">
-          <button type="button" class="button button-plain" onClick={keepBoth} data-testid="keep-both">
-            Keep that one, and try this as a second objective for the latency
-          </button>
-        </p>
-      )}
+      <Form
+        form={form}
+        title="The terms of the objective"
+        isUntitled
+        class=""
+        isOpened={isChange}
+        testid="objective-form"
+        submit={{ label: "Try on the last 30 days", testid: "try-objective" }}
+        action={() => tryOut(draft)}
+      >
+        <div class="beside">
+          <Select
+            of={{ ...field("of"), value: draft.of }}
+            label="Service"
+            options={Object.fromEntries(services.map((m) => [m.group, m.display_name]))}
+          />
+          <Input
+            of={field("name")}
+            label="Endpoint, such as GET /orders/{id}"
+            ifEmpty="the whole service"
+            testid="objective-endpoint"
+          />
+          <Input of={field("target")} label="Target in %" example="99.9" check={checkTarget} />
+          <Select of={field("ms")} label="Latency" options={LATENCY_OPTIONS} />
+          <Input of={field("window")} label="Window" example="30d" check={checkWindow} />
+          <Select of={field("planned")} label="Planned harm" options={{ "": "counts", out: "is left out" }} />
+        </div>
+      </Form>
       {isTried && got.state === "loading" && <p class="waiting">Reading the last 30 days…</p>}
       {isTried && got.state === "failed" && (
         <p class="problem" role="alert" data-testid="trial-problem">
@@ -175,23 +170,90 @@ export function ObjectiveForm({ store, now }: { store: Store; now: number }) {
       )}
       {trial && <Trial trial={trial} now={now} />}
       {trial && (
-        <div class="actions">
-          <Act
-            store={store}
-            action={action}
-            label="Save the objective"
-            primary
-            testid="save-objective"
-            after={(d) => d.state === "done" && navigate(store, objectiveHref(trial))}
-          />
-          <p class="aside below">
-            {may(me, action.role, "", action.group)
-              ? "From then on, a fast burn of its budget is a critical incident."
-              : "Saving it needs the role operator."}
-          </p>
-          <Progress store={store} of={action.key} done={() => ""} />
-        </div>
+        <Save
+          key={trialPath(query)}
+          {...{ store, trial, draft, all, tryOut }}
+          change={isOfChanged ? form : undefined}
+        />
       )}
     </section>
+  );
+}
+
+/** Returns the call that sets an objective. id is what the manager calls it. */
+function saving(draft: Draft, id: Pick<Objective, "group" | "name">): Action {
+  const terms = (d: Draft) => settingOf({ ...d, of: "", name: "" });
+  const isStored = (o: Objective): boolean =>
+    o.group === id.group && o.name === id.name && isSame(terms(draftOfObjective(o)), terms(draft));
+  return { ...setObjective(settingOf(draft)), lookup: lookup(allObjectivesPath, (list) => list.items?.some(isStored)) };
+}
+
+interface SaveProps {
+  store: Store;
+  trial: ObjectiveTrial;
+  draft: Draft;
+  all: Objective[] | null | undefined;
+  /** The form, if it changes a stored objective and so has the version. Otherwise the trial has it. */
+  change: FormState<Draft> | undefined;
+  tryOut: (draft: Draft) => void;
+}
+
+function Save({ store, trial, draft, all, change, tryOut }: SaveProps) {
+  const me = useStore(store, (s) => s.me);
+  const own = useForm(store, "trial", { values: {}, version: versionOf(trial) });
+  const form = change ?? own;
+  const action = saving(draft, trial);
+  const show = (d: Doing): void => void (d.state === "done" && navigate(store, objectiveHref(trial)));
+  const save = (): void => void form.save(action).then(show);
+  const maySave = may(me, action.role, "", action.group);
+
+  // A service can have a second objective, which is named "latency" whichever of the two came first.
+  const named = (name: string) => all?.find((o) => o.group === trial.group && o.name === name);
+  const replaced = trial.replaces && trial.name === "service" ? named("service") : undefined;
+  const canMoveOld =
+    replaced?.latency_seconds && !draft.ms && !named("latency") && replaced.version === form.seen.version;
+  const move =
+    canMoveOld && saving({ ...draftOfObjective(replaced), name: "latency" }, { ...replaced, name: "latency" });
+  const keepBoth = (
+    <>
+      {replaced && draft.ms && (
+        <Button
+          label="Keep that one, and try this as a second objective for the latency"
+          onClick={() => tryOut({ ...draft, name: "latency" })}
+          testid="keep-both"
+        />
+      )}
+      {move && (
+        <Act
+          store={store}
+          action={{ ...move, key: MOVE, version: versionOf(undefined) }}
+          label="Keep that one as a second objective for the latency, and save this"
+          after={(d) => d.state === "done" && save()}
+          testid="keep-both"
+        />
+      )}
+    </>
+  );
+  const submit = { label: "Save the objective", testid: "save-objective", isDisabled: form.doing?.state === "running" };
+  if (!maySave)
+    return (
+      <div class="actions">
+        {keepBoth}
+        <p class="aside below">Saving it needs the role operator.</p>
+      </div>
+    );
+  return (
+    <Form
+      form={own}
+      title="Save the objective"
+      isUntitled
+      class="actions"
+      submit={submit}
+      action={save}
+      buttons={keepBoth}
+    >
+      <p class="aside">Once it is saved, a fast burn of its budget is a critical incident.</p>
+      <Progress store={store} of={MOVE} done={() => ""} />
+    </Form>
   );
 }

@@ -16,7 +16,7 @@ import { countsOf, shareOf, type Step } from "../traffic";
 import { trendsOf } from "../trends";
 import { Shape, Time } from "./marks";
 import { useMembers } from "./names";
-import { SilenceButton } from "./silenceform";
+import { SilenceButton } from "./silencebutton";
 import { LATENCY, REQUESTS, Sparkline } from "./sparkline";
 
 /** More rows than this are folded. */

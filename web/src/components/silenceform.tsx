@@ -1,80 +1,30 @@
 // The dialog that adds or edits a silence. It shows what the silence would have held back before it is saved.
 
 import { useEffect, useState } from "preact/hooks";
-import { addSilence, replaceSilence } from "../actions";
-import type { Silence, SilencePreview, SilenceRepeat, SilenceRequest } from "../api";
-import { send } from "../client";
+import { addSilence, editSilence } from "../actions";
+import type { Silence, SilencePreview, SilenceRequest } from "../api";
+import { localZone } from "../availability";
+import { send, versionOf } from "../client";
+import { duration, timeZone } from "../form/checks";
+import { Checkbox, Checkboxes, Input, type Options, Radios, Select } from "../form/fields";
+import { Dialog } from "../form/form";
+import { type Field, fieldOf, useForm } from "../form/state";
 import { exact, parseTime, plural, when } from "../format";
-import { lineOf, parseMatchers, type Preset, previewPath, valueIn, withValue } from "../matchers";
+import { isSince, lookup } from "../lookup";
+import { parseMatchers, type Preset, previewPath, valueIn, withValue } from "../matchers";
 import { optionsOf } from "../members";
-import type { Doing, Store } from "../store";
-import { Act, Progress } from "./act";
+import { silencesPath } from "../resources";
+import { changeOf, type Draft, draftOf, isStoredAs, newDraft, requestOf, startOf, WEEKDAYS } from "../silences";
+import { managerNow, type Store, useNow } from "../store";
+import { parseAhead, parseDuration } from "../timetext";
 import { useMembers } from "./names";
 
-const WEEKDAYS = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
 const KINDS = { failing: "failed or rejected requests", slow: "slow requests", no_traffic: "no traffic or no gateway" };
 /** The preview is read when nothing has been typed for so many milliseconds. */
 const TYPING_MS = 300;
 const MOST_LISTED = 5;
 
-interface Form {
-  /** It is undefined until the visitor changes the first preset. */
-  matchers?: string;
-  repeats: boolean;
-  start: string;
-  duration: string;
-  weekdays: string[];
-  from: string;
-  until: string;
-  zone: string;
-  reason: string;
-}
-
-const emptyForm = (): Form => ({
-  repeats: false,
-  start: "",
-  duration: "2h",
-  weekdays: [],
-  from: "02:00",
-  until: "04:00",
-  zone: Intl.DateTimeFormat().resolvedOptions().timeZone,
-  reason: "",
-});
-
-const MINUTE_MS = 60_000;
-
-/** A silence that has begun keeps its end, to the minute. One that repeats begins another year. */
-function formOf(s: Silence, now: number): Form {
-  const start = Math.max(parseTime(s.starts_at) ?? now, now);
-  const minutes = Math.ceil(((parseTime(s.ends_at) ?? start) - start) / MINUTE_MS);
-  const localStart = new Date(start - new Date(start).getTimezoneOffset() * MINUTE_MS).toISOString().slice(0, 16);
-  const times = s.repeat
-    ? {
-        repeats: true,
-        weekdays: s.repeat.weekdays ?? [],
-        from: s.repeat.from,
-        until: s.repeat.until,
-        zone: s.repeat.time_zone,
-      }
-    : { start: start > now ? localStart : "", duration: `${Math.floor(minutes / 60)}h${minutes % 60}m` };
-  const matchers = (s.matchers ?? []).map((m) => lineOf(m.name, m.op ?? "=", m.value)).join("\n");
-  return { ...emptyForm(), ...times, matchers, reason: s.reason };
-}
-
-function repeatOf(form: Form): SilenceRepeat | undefined {
-  if (!form.repeats || form.weekdays.length === 0) return undefined;
-  return { weekdays: form.weekdays, from: form.from, until: form.until, time_zone: form.zone.trim() };
-}
-
-function requestOf(form: Form, text: string): SilenceRequest {
-  const request = { matchers: parseMatchers(text), reason: form.reason };
-  const repeat = repeatOf(form);
-  if (repeat) return { ...request, repeat };
-  const start = parseTime(form.start);
-  return { ...request, duration: form.duration, ...(start ? { starts_at: new Date(start).toISOString() } : {}) };
-}
-
-interface Props {
+export interface SilenceProps {
   store: Store;
   /** What is silenced, such as "incident 7". Without it, the visitor chooses. */
   subject?: string;
@@ -82,206 +32,140 @@ interface Props {
   presets?: readonly Preset[];
   /** The group that it is about, if it is one. */
   group?: string | undefined;
-  /** The silence that it replaces. */
-  edited?: Silence;
+  /** The silence that it edits, as it was when the dialog was opened and as it was last read. */
+  edited?: { opened: Silence; latest: Silence };
+  /** The key under which the store keeps how the save goes. */
+  progress: string;
+  onClose: () => void;
 }
 
-export function SilenceButton({ store, subject, presets = [], group, edited }: Props) {
-  const [form, setForm] = useState(() => (edited ? formOf(edited, Date.now()) : emptyForm()));
-  const change = (part: Partial<Form>): void => setForm((old) => ({ ...old, ...part }));
-  const text = form.matchers ?? presets[0]?.lines.join("\n") ?? "";
-  const request = requestOf(form, text);
-  const lacksDay = form.repeats && !request.repeat;
-  const call = edited ? replaceSilence(edited.id, request) : addSilence(request);
-  const action = { ...call, key: `silence/${subject ?? ""}`, ...(group === undefined ? {} : { group }) };
-  const fields = (
-    <div class="form silence-form">
+const storedOf = (s: Silence) => ({ values: draftOf(s, localZone()), version: versionOf(s) });
+
+export function SilenceForm({ store, subject, presets = [], edited, progress, onClose }: SilenceProps) {
+  const [opened] = useState(() =>
+    edited ? storedOf(edited.opened) : { values: newDraft(presets[0]?.lines ?? [], localZone()) },
+  );
+  const form = useForm(store, "silence", edited ? storedOf(edited.latest) : opened, { opened });
+  const now = managerNow(store.state, useNow());
+  const { value: draft, seen } = form;
+  const old = edited?.latest;
+  const request = requestOf(draft, now);
+  const action = old ? editSilence(old.id, changeOf(seen.values, draft, now)) : addSilence(request);
+  const isResult = (s: Silence): boolean =>
+    old ? s.id === old.id && s.version !== seen.version : s.state !== "expired" && isSince(s.starts_at, now);
+  const saved = lookup(silencesPath, (list) => list.items?.find((s) => isResult(s) && isStoredAs(draft, s)));
+  return (
+    <Dialog
+      form={form}
+      title={old ? "Edit the silence" : subject ? `Silence ${subject}` : "Add a silence"}
+      submit={{ label: old ? "Save" : "Silence", testid: "confirm" }}
+      action={{ ...action, key: progress, lookup: saved }}
+      onClose={onClose}
+    >
       <p>A silence holds back messages to receivers. The history goes on.</p>
-      <Matchers store={store} text={text} presets={presets} onChange={(matchers) => change({ matchers })} />
-      <Times form={form} change={change} />
-      <TextField label="Reason (required)" name="reason" form={form} change={change} />
-      <Preview request={request} isTyped={text.trim() !== ""} />
-    </div>
-  );
-  return (
-    <>
-      <Act
-        store={store}
-        action={action}
-        label={edited ? "Edit" : subject ? "Silence" : "Add a silence"}
-        confirm={edited && "Save"}
-        title={edited ? "Edit the silence" : subject ? `Silence ${subject}` : "Add a silence"}
-        effect={fields}
-        incomplete={!request.matchers?.length || lacksDay || form.reason.trim() === ""}
-        after={(d) => d.state === "done" && setForm(emptyForm())}
-        testid={edited ? "edit-silence" : "silence"}
-      />
-      {!edited && <Progress store={store} of={action.key} done={outcome} />}
-    </>
+      <Matchers store={store} of={form.field("matchers")} presets={presets} />
+      <Checkbox of={form.field("repeats")} label="Repeat each week, for a year" />
+      {draft.repeats ? <Windows {...form} /> : <Period of={form} old={old?.repeat ? undefined : old} now={now} />}
+      <Input of={form.field("reason")} label="Reason" />
+      <Preview request={request} />
+    </Dialog>
   );
 }
 
-function outcome(d: Doing) {
-  const s = d.body as Silence;
-  const start = parseTime(s.window?.from ?? s.starts_at) ?? 0;
-  return (
-    <>
-      <a href="/incidents">The silence</a> {s.state === "active" ? "is active" : `begins ${when(start, d.at)}`}.{" "}
-      {s.warnings?.join(" ")}
-    </>
-  );
-}
-
-interface MatchersProps {
-  store: Store;
-  text: string;
-  presets: readonly Preset[];
-  onChange: (text: string) => void;
-}
+const checkMatchers = (text: string) =>
+  parseMatchers(text).length > 0 ? undefined : "Each line needs the form name=value.";
 
 /** The lines decide. Each list only changes one of them. */
-function Matchers({ store, text, presets, onChange }: MatchersProps) {
+function Matchers({ store, of, presets }: { store: Store; of: Field<string>; presets: readonly Preset[] }) {
   const members = useMembers(store);
-  const list = (label: string, name: string, options: Record<string, string>) => {
-    const chosen = valueIn(text, name);
-    const all = { "": "any", ...(chosen ? { [chosen]: chosen } : {}), ...options };
-    return (
-      <label class="field">
-        {label}
-        <select
-          value={chosen}
-          onChange={(e) => onChange(withValue(text, name, e.currentTarget.value))}
-          data-testid={`silence-${name}`}
-        >
-          {Object.entries(all).map(([value, shown]) => (
-            <option key={value} value={value}>
-              {shown}
-            </option>
-          ))}
-        </select>
-      </label>
-    );
+  const list = (label: string, name: string, options: Options) => {
+    const value = valueIn(of.value, name);
+    const update = (change: (old: string) => string): void => of.update((text) => withValue(text, name, change(value)));
+    const line = fieldOf({ ...of, id: `silence-${name}`, value, update });
+    return <Select of={line} label={label} options={{ "": "any", ...(value && { [value]: value }), ...options }} />;
   };
-  const known = (key: "service" | "environment") => optionsOf(members, key);
   return (
     <>
       {presets.length > 1 && (
-        <fieldset class="field">
-          <legend>For</legend>
-          <div class="choice">
-            {presets.map((p) => (
-              <label key={p.label}>
-                <input
-                  type="radio"
-                  checked={text === p.lines.join("\n")}
-                  onChange={() => onChange(p.lines.join("\n"))}
-                />{" "}
-                {p.label}
-              </label>
-            ))}
-          </div>
-        </fieldset>
+        <Radios of={of} label="For" options={Object.fromEntries(presets.map((p) => [p.lines.join("\n"), p.label]))} />
       )}
-      {!valueIn(text, "incident_id") && (
+      {!valueIn(of.value, "incident_id") && (
         <>
           <div class="beside">
-            {list("Service", "service", known("service"))}
-            {members.some((m) => m.environment) && list("Environment", "environment", known("environment"))}
+            {list("Service", "service", optionsOf(members, "service"))}
+            {members.some((m) => m.environment) &&
+              list("Environment", "environment", optionsOf(members, "environment"))}
             {list("Kind of harm", "kind", KINDS)}
           </div>
-          <label class="field">
-            Matchers, one on each line
-            <textarea
-              rows={3}
-              value={text}
-              placeholder={"endpoint=POST /checkout\nbackend=billing"}
-              spellcheck={false}
-              onInput={(e) => onChange(e.currentTarget.value)}
-              data-testid="silence-matchers"
-            />
-          </label>
+          <Input
+            of={of}
+            label="Matchers, one on each line"
+            rows={3}
+            example={"endpoint=POST /checkout\nbackend=billing"}
+            check={checkMatchers}
+          />
         </>
       )}
     </>
   );
 }
 
-interface FieldsProps {
-  form: Form;
-  change: (part: Partial<Form>) => void;
-}
-
-interface TextFieldProps extends FieldsProps {
-  label: string;
-  name: "start" | "duration" | "from" | "until" | "zone" | "reason";
-  type?: "time" | "datetime-local";
-}
-
-function TextField({ label, name, type, form, change }: TextFieldProps) {
-  return (
-    <label class="field">
-      {label}
-      <input
-        {...(type ? { type } : {})}
-        value={form[name]}
-        onInput={(e) => change({ [name]: e.currentTarget.value })}
-        data-testid={`silence-${name}`}
-      />
-    </label>
-  );
-}
-
-function Times(fields: FieldsProps) {
-  const { form, change } = fields;
-  const toggle = (day: string): void =>
-    change({ weekdays: WEEKDAYS.filter((d) => form.weekdays.includes(d) !== (d === day)) });
+function Windows({ field, value: draft }: Field<Draft>) {
   return (
     <>
-      <label>
-        <input
-          type="checkbox"
-          checked={form.repeats}
-          onChange={() => change({ repeats: !form.repeats })}
-          data-testid="silence-repeats"
-        />{" "}
-        Repeat each week, for a year
-      </label>
-      {form.repeats ? (
-        <>
-          <fieldset class="field">
-            <legend>A window begins on</legend>
-            <div class="choice">
-              {WEEKDAYS.map((day) => (
-                <label key={day} class="weekday">
-                  <input
-                    type="checkbox"
-                    checked={form.weekdays.includes(day)}
-                    onChange={() => toggle(day)}
-                    data-testid={`silence-${day}`}
-                  />{" "}
-                  {day}
-                </label>
-              ))}
-            </div>
-          </fieldset>
-          <div class="beside">
-            <TextField label="From" name="from" type="time" {...fields} />
-            <TextField label="Until" name="until" type="time" {...fields} />
-            <TextField label="Time zone" name="zone" {...fields} />
-          </div>
-        </>
-      ) : (
-        <div class="beside">
-          <TextField label="Duration, such as 30m or 2h" name="duration" {...fields} />
-          <TextField label="Start, if not now" name="start" type="datetime-local" {...fields} />
-        </div>
-      )}
+      <Checkboxes
+        of={field("weekdays")}
+        label="A window begins on"
+        options={WEEKDAYS}
+        problem={draft.weekdays.length === 0 && "Tick a day."}
+        testid="silence"
+      />
+      <div class="beside">
+        <Input of={field("from")} label="From" type="time" />
+        <Input of={field("until")} label="Until" type="time" />
+        <Input of={field("zone")} label="Time zone" check={timeZone} />
+      </div>
     </>
+  );
+}
+
+/** old is the silence whose times stay unless they are changed. */
+function Period({ of, old, now }: { of: Field<Draft>; old: Silence | undefined; now: number }) {
+  const start = startOf(of.value, now);
+  const endAfter = (seconds: number): number => start + seconds * 1000;
+  const seconds = parseDuration(of.value.duration.trim());
+  const end = seconds === undefined ? parseTime(old?.ends_at) : endAfter(seconds);
+  const hasBegun = old !== undefined && old.state !== "pending";
+  const checkStart = (text: string) =>
+    parseAhead(text, now) === undefined ? "Enter a time such as 2h, 22:00 or 2030-01-02 22:00." : undefined;
+  return (
+    <div class="beside">
+      <Input
+        of={of.field("duration")}
+        label={hasBegun ? "Duration from now" : "Duration"}
+        ifEmpty={old && "the end stays"}
+        example="30m, 2h or 1d"
+        check={duration(
+          (s) => endAfter(s) > Math.max(start, now),
+          "a duration that ends after the start, and after now",
+        )}
+        note={end !== undefined && `It ends at ${when(end, now)}.`}
+      />
+      {!hasBegun && (
+        <Input
+          of={of.field("start")}
+          label="Start"
+          ifEmpty="now"
+          check={checkStart}
+          note={start < now && "It covers nothing before it is saved."}
+        />
+      )}
+    </div>
   );
 }
 
 /** It is drawn, and so read, only while the dialog is open. */
-function Preview({ request, isTyped }: { request: SilenceRequest; isTyped: boolean }) {
+function Preview({ request }: { request: SilenceRequest }) {
   const path = request.matchers?.length ? previewPath(request.matchers, request.repeat) : undefined;
   const [got, setGot] = useState<SilencePreview | Error>();
   useEffect(() => {
@@ -297,11 +181,9 @@ function Preview({ request, isTyped }: { request: SilenceRequest; isTyped: boole
       changed.abort();
     };
   }, [path]);
-  const problem = path ? got instanceof Error && got.message : isTyped && "Each line needs the form name=value.";
   return (
-    <div class="preview" role="status" data-testid="silence-preview">
-      {problem && <p class="note">{problem}</p>}
-      {path && got && !(got instanceof Error) && <Past preview={got} />}
+    <div class="effect silence-preview" role="status" data-testid="silence-preview">
+      {path && got && (got instanceof Error ? <p class="note">{got.message}</p> : <Past preview={got} />)}
     </div>
   );
 }

@@ -1,15 +1,18 @@
 // The list of silences.
 
 import { useState } from "preact/hooks";
+import { may } from "../access";
 import { endSilence } from "../actions";
 import type { Silence, SilenceRepeat } from "../api";
+import { Button, useDialog } from "../form/form";
 import { parseTime } from "../format";
+import { lookup } from "../lookup";
 import { scoped, silencesPath } from "../resources";
 import { type Store, useData } from "../store";
 import { Act, Pending, Progress } from "./act";
 import { Time } from "./marks";
 import { useScope } from "./names";
-import { SilenceButton } from "./silenceform";
+import { SilenceButton, SilenceDialog } from "./silencebutton";
 import { type Column, Table } from "./table";
 
 const WEEK = 7;
@@ -39,6 +42,22 @@ function Selection({ silence: s, now }: { silence: Silence; now: number }) {
   );
 }
 
+function Author({ silence: s, now }: { silence: Silence; now: number }) {
+  return (
+    <>
+      {s.author}
+      {s.edited_by && (
+        <div class="aside">
+          edited by <bdi>{s.edited_by}</bdi>, <Time at={parseTime(s.edited_at)} now={now} />
+        </div>
+      )}
+    </>
+  );
+}
+
+const hasEnded = ({ id }: Silence) =>
+  lookup(silencesPath, (list) => list.items?.some((s) => s.id === id && s.state === "expired"));
+
 /** A silence that repeats shows its present window, or else the next. */
 const startOf = (s: Silence): string => s.window?.from ?? s.starts_at;
 const endOf = (s: Silence): string => s.window?.until ?? s.ends_at;
@@ -46,13 +65,22 @@ const endOf = (s: Silence): string => s.window?.until ?? s.ends_at;
 export function Silences({ store, now }: { store: Store; now: number }) {
   const got = useData(store, scoped(silencesPath, useScope(store)));
   const [sort, setSort] = useState("");
+  // The dialog stands outside the table, so that it outlasts the buttons of a silence that ends.
+  const dialog = useDialog();
+  const [opened, setOpened] = useState<Silence>();
+  const latest = got.body?.items?.find((s) => s.id === opened?.id);
+  const edit = (s: Silence): void => {
+    setOpened(s);
+    dialog.open();
+  };
   const end = (s: Silence) =>
-    s.state !== "expired" && (
+    s.state !== "expired" &&
+    may(store.state.me, endSilence(s.id).role) && (
       <div class="row">
-        <SilenceButton store={store} edited={s} key={s.id} />
+        <Button label="Edit" onClick={() => edit(s)} testid="edit-silence" />
         <Act
           store={store}
-          action={endSilence(s.id)}
+          action={{ ...endSilence(s.id), lookup: hasEnded(s) }}
           label="End now"
           effect={s.repeat && `It repeats ${repetition(s.repeat)}. All its later windows end too.`}
           testid="end-silence"
@@ -71,7 +99,7 @@ export function Silences({ store, now }: { store: Store; now: number }) {
     { key: "start", label: "Start", sort: startOf, cell: (s) => <Time at={parseTime(startOf(s))} now={now} /> },
     { key: "end", label: "End", sort: endOf, cell: (s) => <Time at={parseTime(endOf(s))} now={now} /> },
     { key: "why", label: "Reason", wrap: true, sort: (s) => s.reason, cell: (s) => s.reason },
-    { key: "author", label: "Author", sort: (s) => s.author, cell: (s) => s.author },
+    { key: "author", label: "Author", sort: (s) => s.author, cell: (s) => <Author silence={s} now={now} /> },
     { key: "act", label: "Action", sort: (s) => s.state, cell: end },
   ];
   return (
@@ -80,6 +108,15 @@ export function Silences({ store, now }: { store: Store; now: number }) {
         <h2 id="silences-title">Silences</h2>
         <SilenceButton store={store} />
       </header>
+      {opened && dialog.key > 0 && (
+        <SilenceDialog
+          key={dialog.key}
+          store={store}
+          edited={{ opened, latest: latest ?? opened }}
+          progress="edit-silence"
+          onClose={dialog.close}
+        />
+      )}
       <Progress store={store} of={endSilence("").key} done={() => ""} />
       <Pending what="The silences" state={got.state} problem={got.problem} has={got.body !== undefined}>
         <Table

@@ -216,10 +216,10 @@ function Row<T>({ row, p }: { row: T; p: TableProps<T> }) {
       {p.columns.map((c, i) => {
         if (c.hidden) return null;
         const raw = c.raw?.(row);
-        const cell = c.cell(row);
+        const cell = i === 0 && href ? <a href={href}>{c.cell(row)}</a> : c.cell(row);
         return (
           <td key={c.key} class={classes(c)} data-col={c.key} data-label={c.label} data-value={raw ?? undefined}>
-            {i === 0 && href ? <a href={href}>{cell}</a> : cell}
+            {i === 0 && !c.wrap ? <span class="name">{cell}</span> : cell}
           </td>
         );
       })}

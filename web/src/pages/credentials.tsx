@@ -1,25 +1,32 @@
 // A group's revoked tokens and API keys, and the nodes that enforce them.
 
 import { useState } from "preact/hooks";
+import { may } from "../access";
 import { createAPIKey, liftRevocation, revokeAPIKey, revokeJWTs } from "../actions";
 import type { APIKey, Coverage, CreatedAPIKey, CredentialChange, Revocation } from "../api";
 import { Act, Pending, Progress } from "../components/act";
 import { Time } from "../components/marks";
 import { More } from "../components/more";
+import { Secret } from "../components/secret";
 import { type Column, Table } from "../components/table";
+import { Input, Select } from "../form/fields";
+import { Form } from "../form/form";
+import { useForm } from "../form/state";
 import { exact, NONE, parseTime, plural, span } from "../format";
+import { isSince, lookup } from "../lookup";
 import { navigate } from "../navigate";
 import { apiKeysPath, revocationsPath } from "../resources";
 import { groupHref, nodeHref, withKey } from "../routes";
 import { type Doing, managerNow, type Store, useData, useStore } from "../store";
-import { CopyBlock } from "../components/copyblock";
+import { parseDuration } from "../timetext";
 
 interface Props {
   store: Store;
   group: string;
 }
 
-const LIVES: readonly (readonly [string, number])[] = [["1 hour", 3600], ["1 day", 86400], ["7 days", 7 * 86400], ["90 days", 90 * 86400], ["1 year", 365 * 86400]];
+const LIVES = { "1h": "1 hour", "1d": "1 day", "7d": "7 days", "90d": "90 days", "1y": "1 year" };
+const secondsOf = (life: string): number => parseDuration(life) ?? 0;
 
 const onNodes = (c: Coverage): string => `on ${exact(c.confirmed)} of ${plural(c.nodes, "gateway")}`;
 const outcome = (verb: string) => (d: Doing) => `${verb} ${onNodes((d.body as CredentialChange).coverage)}`;
@@ -103,30 +110,28 @@ function Revocations({ store, group }: Props) {
 }
 
 function NewRevocation({ store, group, nodes }: Props & { nodes: number }) {
-  const [claim, setClaim] = useState("jti");
-  const [text, setText] = useState("");
-  const [life, setLife] = useState(86400);
-  const values = itemsOf(text, "\n");
-  const action = revokeJWTs(group, { claim: claim.trim(), values, expires_in: life });
+  const form = useForm(store, "revoke", { values: { claim: "jti", values: "", life: "1d" } });
+  const claim = form.value.claim.trim();
+  const values = itemsOf(form.value.values, "\n");
+  const life = secondsOf(form.value.life);
+  const now = managerNow(store.state, Date.now());
+  const isNew = (r: Revocation): boolean => r.claim === claim && isSince(r.revoked, now);
+  const saved = lookup(revocationsPath(group, values[0] ?? ""), (list) => list.items?.some(isNew) && list);
+  const action = { ...revokeJWTs(group, { claim, values, expires_in: life }), lookup: saved };
   return (
-    <div class="panel form">
-      <div class="row fields">
-        <label class="field short">Claim <input type="text" value={claim} onInput={(e) => setClaim(e.currentTarget.value)} data-testid="revoke-claim" /></label>
-        <label class="field">Values, one per line <textarea rows={2} cols={40} value={text} onInput={(e) => setText(e.currentTarget.value)} spellcheck={false} data-testid="revoke-values" /></label>
-        <label class="field short">The tokens expire within
-          <select value={life} onChange={(e) => setLife(Number(e.currentTarget.value))}>{LIVES.map(([words, s]) => <option key={s} value={s}>{words}</option>)}</select>
-        </label>
+    <Form form={form} title="New revocation" isUntitled>
+      <div class="beside">
+        <Input of={form.field("claim")} label="Claim" />
+        <Input of={form.field("values")} label="Values, one per line" rows={2} />
+        <Select of={form.field("life")} label="The tokens expire within" options={LIVES} />
       </div>
-      <div class="actions">
-        <div class="row">
-          <Act
-            store={store} action={action} label="Revoke" danger disabled={claim.trim() === "" || values.length === 0} title={`Revoke ${plural(values.length, "value")} of ${claim}?`} testid="revoke-jwts"
-            effect={<p>For {span(life)}, {plural(nodes, "gateway")} will reject every token with one of these values, including tokens issued later.</p>} after={(d) => d.state === "done" && setText("")}
-          />
-        </div>
-        <Progress store={store} of={action.key} done={outcome("Revoked")} />
-      </div>
-    </div>
+      <Act
+        store={store} form={form} action={action} label="Revoke" danger title={`Revoke ${plural(values.length, "value")} of ${claim}?`} testid="revoke-jwts"
+        effect={<p>For {span(life * 1000)}, {plural(nodes, "gateway")} will reject every token with one of these values, including tokens issued later.</p>}
+        after={(d) => d.state === "done" && form.reset()}
+      />
+      <Progress store={store} of={action.key} done={outcome("Revoked")} />
+    </Form>
   );
 }
 
@@ -179,34 +184,25 @@ function APIKeys({ store, group }: Props) {
 }
 
 function NewAPIKey({ store, group }: Props) {
-  const [name, setName] = useState("");
-  const [roles, setRoles] = useState("");
-  const [life, setLife] = useState(0);
-  const action = createAPIKey(group, { name: name.trim(), roles: itemsOf(roles, ","), expires_in: life });
+  const form = useForm(store, "key", { values: { name: "", roles: "", life: "0s" } });
+  const name = form.value.name.trim();
+  const now = managerNow(store.state, Date.now());
+  const isNew = (k: APIKey): boolean => k.name === name && !k.revoked && isSince(k.changed, now);
+  const saved = lookup(apiKeysPath(group), (list) => list.items?.some(isNew) && { name, coverage: list.coverage });
+  const action = { ...createAPIKey(group, { name, roles: itemsOf(form.value.roles, ","), expires_in: secondsOf(form.value.life) }), lookup: saved };
   const doing = useStore(store, (s) => s.doing.get(action.key));
+  if (!may(store.state.me, action.role, "", group)) return <p class="aside">That needs the role operator.</p>;
   if (doing?.state === "done") {
     const created = doing.body as CreatedAPIKey;
-    return (
-      <div class="panel form" data-testid="issued-key">
-        <p><strong>This is shown only once.</strong> The key {created.name} is valid {onNodes(created.coverage)}.</p>
-        <CopyBlock text={created.secret} />
-        <div class="row"><button type="button" class="button button-plain" onClick={() => store.progress(action.key, undefined)}>I have saved it</button></div>
-      </div>
-    );
+    return <Secret secret={created.secret} testid="issued-key" onClose={() => store.progress(action.key, undefined)}>The key {created.name} is valid {onNodes(created.coverage)}.</Secret>;
   }
   return (
-    <div class="panel form">
-      <div class="row fields">
-        <label class="field short">Name <input type="text" value={name} maxLength={64} onInput={(e) => setName(e.currentTarget.value)} data-testid="key-name" /></label>
-        <label class="field short">Roles <input type="text" value={roles} onInput={(e) => setRoles(e.currentTarget.value)} placeholder="user, admin" data-testid="key-roles" /></label>
-        <label class="field short">Expires after
-          <select value={life} onChange={(e) => setLife(Number(e.currentTarget.value))}>{[["never", 0] as const, ...LIVES].map(([words, s]) => <option key={s} value={s}>{words}</option>)}</select>
-        </label>
+    <Form form={form} title="New API key" isUntitled submit={{ label: "Issue", testid: "issue-key" }} action={action}>
+      <div class="beside">
+        <Input of={form.field("name")} label="Name" maxLength={64} />
+        <Input of={form.field("roles")} label="Roles, with commas between them" ifEmpty="none" />
+        <Select of={form.field("life")} label="Expires after" options={{ "0s": "never", ...LIVES }} />
       </div>
-      <div class="actions">
-        <div class="row"><Act store={store} action={action} label="Issue" primary disabled={name.trim() === ""} testid="issue-key" after={(d) => d.state === "done" && setName("")} /></div>
-        <Progress store={store} of={action.key} />
-      </div>
-    </div>
+    </Form>
   );
 }

@@ -3,7 +3,7 @@
 import { useState } from "preact/hooks";
 import { may } from "../access";
 import { restartGroup, rollBack, startRollout } from "../actions";
-import type { Diff, NewStep, Node, Revision, Rollout } from "../api";
+import type { Diff, Node, Revision, Rollout } from "../api";
 import { Act, Pending, Progress } from "../components/act";
 import { Course, useAnswer } from "../components/course";
 import { Fact, Facts, Gone } from "../components/facts";
@@ -14,14 +14,18 @@ import { Commit, GitNote } from "../components/revision";
 import { RevisionStateMark } from "../components/revisionstate";
 import { RollbackEffects } from "../components/rollbackeffects";
 import { type Previewing, RolloutPreview } from "../components/rolloutpreview";
+import { draftOfStep, StepFields, stepOf } from "../components/rolloutsteps";
 import { RolloutMark, RolloutProgress } from "../components/steps";
 import { type Column, Table } from "../components/table";
 import { WindowPicker } from "../components/window";
-import { bytes, exact, NONE, parseTime, plural, rate, span } from "../format";
+import { Input, Radios } from "../form/fields";
+import { Form } from "../form/form";
+import { useForm } from "../form/state";
+import { bytes, exact, NONE, parseTime, plural, rate } from "../format";
 import { navigate } from "../navigate";
 import { groupsPath, loaded, revisionsPath, rolloutsPath, structuralDiffPath } from "../resources";
 import { diffHref, editHref, endpointsHref, groupHref, rolloutHref, uploadHref, withKey } from "../routes";
-import { DEFAULT_STEPS, isPlainWayBack, reach, reaching, revisionName, spread, stepSize, stepsProblem, underWay } from "../rollouts";
+import { DEFAULT_STEPS, isPlainWayBack, reach, reaching, revisionName, spread, stepSize, underWay } from "../rollouts";
 import { managerNow, type Store, useData, useStore } from "../store";
 import { RolloutList } from "./config";
 import { LaterPage } from "./later";
@@ -148,12 +152,10 @@ function RevisionTable({ store, group, revisions, desired, current, nodes }: { s
 /** Chooses how a revision is brought to the group, and starts it. */
 function RolloutForm({ store, revision, desired, target, back, required, size, traffic, running }: { store: Store; revision: Revision; desired: number; target: number | undefined; back: number | undefined; required: boolean; size: number; traffic: string; running: Rollout | undefined }) {
   const group = revision.group;
-  const [strategy, setStrategy] = useState<"steps" | "all">("steps");
-  const [edited, setSteps] = useState<readonly NewStep[]>();
-  const steps = edited ?? reaching(DEFAULT_STEPS, size);
+  const form = useForm(store, "rollout", { values: { strategy: "steps" as "steps" | "all", steps: reaching(DEFAULT_STEPS, size).map(draftOfStep), expected: "" } });
+  const { strategy, expected } = form.value;
+  const steps = form.value.steps.map(stepOf);
   const diff = useStore(store, (s) => (desired > 0 ? loaded(s.data, structuralDiffPath(group, desired, revision.number)) : undefined));
-  const problem = strategy === "steps" ? stepsProblem(steps) : "";
-  const [expected, setExpected] = useState("");
   const expect = expected.split(/[\s,]+/).filter(Boolean);
   const skipsPreview = isPlainWayBack(revision.number, back, running, diff?.body);
   const previews = desired > 0 && revision.number !== desired && !skipsPreview;
@@ -161,57 +163,29 @@ function RolloutForm({ store, revision, desired, target, back, required, size, t
   // The dialog shows all that the reader consents to.
   const consent = required ? skipsPreview || previewing === "shown" : diff?.body?.impacts?.some((i) => i.needs_consent);
   const action = startRollout(group, { revision: revision.number, strategy, ...(strategy === "steps" && { steps: [...steps] }), ...(expect.length > 0 && { expect }), ...(consent && { consent }) }, target);
-  const change = (i: number, s: NewStep): void => setSteps(steps.with(i, s));
   return (
-    <section class="panel" aria-labelledby="form-title" data-testid="rollout-form">
+    <Form form={form} title={`Roll out revision ${revision.number}`} isUntitled isOpened testid="rollout-form">
       <header class="bar">
-        <h2 id="form-title">Roll out revision {revision.number}{revision.message ? `: ${revision.message}` : ""}</h2>
+        <h2>Roll out revision {revision.number}{revision.message ? `: ${revision.message}` : ""}</h2>
         <a class="close" href={groupHref(group)}>Close</a>
       </header>
       {diff && <DiffSummary group={group} diff={diff.body} problem={diff.state === "failed" ? diff.problem : ""} from={desired} to={revision.number} />}
       {diff?.body && <Impacts of={diff.body} />}
-      <fieldset class="choice">
-        <legend class="sr">Strategy</legend>
-        <label><input type="radio" name="strategy" checked={strategy === "steps"} onChange={() => setStrategy("steps")} data-testid="strategy-steps" /> In steps, with gates</label>
-        <label><input type="radio" name="strategy" checked={strategy === "all"} onChange={() => setStrategy("all")} data-testid="strategy-all" /> To all {plural(size, "gateway")} at once</label>
-      </fieldset>
+      <Radios of={form.field("strategy")} label="Strategy" options={{ steps: "In steps, with gates", all: `To all ${plural(size, "gateway")} at once` }} testid="strategy" />
       {strategy === "steps" ? (
         <>
           <p class="aside">After each step, a gate compares the telemetry of the updated gateways with that of the others. If the gate fails, all updated gateways roll back. If there are too few requests, the rollout waits.</p>
-          <table class="steplist">
-            <thead><tr><th scope="col">Step</th><th scope="col" colSpan={2}>Size</th><th scope="col">Bake time (seconds)</th><th scope="col">Gateways</th><td /></tr></thead>
-            <tbody>
-              {steps.map((s, i) => (
-                <tr key={i}>
-                  <th scope="row">{i + 1}</th>
-                  <td><input type="number" min={1} aria-label={`Step ${i + 1} reaches`} value={s.nodes ?? s.percent ?? ""} onInput={(e) => change(i, s.nodes !== undefined ? { nodes: Number(e.currentTarget.value), bake: s.bake } : { percent: Number(e.currentTarget.value), bake: s.bake })} /></td>
-                  <td>
-                    <select aria-label={`Unit of step ${i + 1}`} value={s.nodes !== undefined ? "nodes" : "percent"} onChange={(e) => change(i, e.currentTarget.value === "nodes" ? { nodes: s.percent ?? 1, bake: s.bake } : { percent: s.nodes ?? 100, bake: s.bake })}>
-                      <option value="nodes">gateways</option>
-                      <option value="percent">%</option>
-                    </select>
-                  </td>
-                  <td><input type="number" min={0} aria-label={`Bake time of step ${i + 1} in seconds`} value={s.bake} onInput={(e) => change(i, { ...s, bake: Number(e.currentTarget.value) })} data-testid={`bake-${i}`} /></td>
-                  <td class="aside">{span(s.bake * 1000)}, {exact(reach(s, size))} of {exact(size)}</td>
-                  <td>{steps.length > 1 && <button type="button" class="linkish" onClick={() => setSteps(steps.filter((_, k) => k !== i))} aria-label={`Remove step ${i + 1}`}>Remove</button>}</td>
-                </tr>
-              ))}
-            </tbody>
-          </table>
-          <button type="button" class="linkish" onClick={() => setSteps([...steps.slice(0, -1), { percent: 50, bake: 120 }, ...steps.slice(-1)])}>Add a step</button>
+          <StepFields of={form.field("steps")} nodes={size} />
         </>
       ) : (
         <p class="note">All gateways are updated at once, without a gate. The revision is rolled back only if it crashes workers or most requests fail. Gateways refuse a revision that they cannot build.</p>
       )}
-      <label class="field">Expected effects, which do not fail the rollout
-        <input type="text" value={expected} placeholder="none" onInput={(e) => setExpected(e.currentTarget.value)} data-testid="expect" />
-      </label>
+      <Input of={form.field("expected")} label="Expected effects, which do not fail the rollout" ifEmpty="none" testid="expect" />
       <p class="aside">List reasons such as rate_limit, or authentication, empty, redirects, slow, failed_calls or anything. A failed rollout names the value that would have accepted it.</p>
-      {problem && <p class="problem" role="status">{problem}</p>}
       <div class="actions">
         <div class="row">
           <Act
-            store={store} action={action} pinned primary disabled={problem !== "" || size === 0 || (revision.number !== desired && diff !== undefined && diff.body === undefined && diff.state !== "failed")} testid="start-rollout"
+            store={store} form={form} action={action} pinned primary disabled={size === 0 || (revision.number !== desired && diff !== undefined && diff.body === undefined && diff.state !== "failed")} testid="start-rollout"
             incomplete={previews && previewing === "running"}
             label={strategy === "steps" ? `Start with ${steps[0] ? stepSize(steps[0]) : ""}` : `Roll out to ${plural(size, "gateway")}`} title={`Roll out revision ${revision.number} to ${group}?`}
             effect={
@@ -232,7 +206,7 @@ function RolloutForm({ store, revision, desired, target, back, required, size, t
         </div>
         <Progress store={store} of={action.key} />
       </div>
-    </section>
+    </Form>
   );
 }
 

@@ -1,10 +1,10 @@
 // One incident in the order of its report.
 
 import type { ComponentChildren } from "preact";
-import { useState } from "preact/hooks";
 import { may, mayReadConsumers } from "../access";
-import { acknowledge, addNote, declareUsual, unacknowledge } from "../actions";
+import { acknowledge, type Action, addNote, declareUsual, unacknowledge } from "../actions";
 import type { Incident, IncidentDetail, IncidentEpisode, TimelineEntry } from "../api";
+import { versionOf } from "../client";
 import { Act, Pending, Progress } from "../components/act";
 import { useAnswer } from "../components/course";
 import { BeganWithDeploy, useDeployBehind } from "../components/deploys";
@@ -15,11 +15,15 @@ import { endingOf, lasted, Phrases, sentenceOf } from "../components/incidents";
 import { Shape, Time } from "../components/marks";
 import { Origins } from "../components/origins";
 import { useMembers } from "../components/names";
-import { SilenceButton } from "../components/silenceform";
+import { SilenceButton } from "../components/silencebutton";
 import { presetsOfIncident } from "../matchers";
 import { groupValue } from "../members";
 import { UserLinks, useUserHrefs } from "../components/userlinks";
+import { Input } from "../form/fields";
+import { Form } from "../form/form";
+import { useForm } from "../form/state";
 import { exact, parseTime, plural } from "../format";
+import { isSince, lookup } from "../lookup";
 import { mayReturn, TONES } from "../health";
 import { atMomentOf, questionAbout } from "../question";
 import { incidentPath, incidentRolloutPath } from "../resources";
@@ -195,7 +199,7 @@ function Respond({ store, i, now }: { store: Store; i: Incident; now: number }) 
   return (
     <div class="respond">
       <div class="row">
-        {acts && <Act store={store} action={(i.acknowledged ? unacknowledge : acknowledge)(id)} label={i.acknowledged ? "Unacknowledge" : "Acknowledge"} primary={!i.acknowledged} testid="acknowledge" />}
+        {acts && <Act store={store} action={acknowledgement(i)} label={i.acknowledged ? "Unacknowledge" : "Acknowledge"} primary={!i.acknowledged} testid="acknowledge" />}
         {mayOperate && presets.length > 0 && <SilenceButton store={store} subject={`incident ${id}`} presets={presets} />}
         {acts && !i.until && i.episodes && (
           <Act store={store} action={declareUsual(id)} label="Declare usual" title="Declare this level usual?" testid="usual"
@@ -217,18 +221,21 @@ function Respond({ store, i, now }: { store: Store; i: Incident; now: number }) 
   );
 }
 
+/** Acknowledges an incident, or takes that back. */
+function acknowledgement({ id = "", acknowledged }: Incident): Action {
+  const isDone = lookup(incidentPath(id), (i) => Boolean(i.acknowledged) !== Boolean(acknowledged));
+  return { ...(acknowledged ? unacknowledge : acknowledge)(id), version: versionOf(acknowledged), lookup: isDone };
+}
+
 function NoteForm({ store, i }: { store: Store; i: Incident }) {
-  const [text, setText] = useState("");
-  const action = addNote(i.id ?? "", text);
+  const form = useForm(store, "note", { values: "" });
   if (!groupsOf(i).some((g) => may(store.state.me, "operator", "", g))) return null;
+  const now = managerNow(store.state, Date.now());
+  const isNew = (e: TimelineEntry): boolean => e.text === form.value.trim() && isSince(e.time, now);
+  const saved = lookup(incidentPath(i.id ?? ""), (detail) => detail.timeline?.some(isNew));
   return (
-    <div class="form">
-      <label class="field">
-        A note for the timeline, which every viewer can read
-        <textarea rows={2} maxLength={2000} value={text} onInput={(e) => setText(e.currentTarget.value)} data-testid="note" />
-      </label>
-      <Act store={store} action={action} label="Add note" disabled={text.trim() === ""} after={(d) => d.state === "done" && setText("")} testid="add-note" />
-      <Progress store={store} of={action.key} done={() => ""} />
-    </div>
+    <Form form={form} title="Add a note" isUntitled class="" submit={{ label: "Add note", testid: "add-note" }} action={{ ...addNote(i.id ?? "", form.value), lookup: saved }}>
+      <Input of={form} label="A note for the timeline, which every viewer can read" rows={2} maxLength={2000} />
+    </Form>
   );
 }

@@ -11,7 +11,7 @@ import { NamePicker, useScope } from "../components/names";
 import { Silences } from "../components/silences";
 import { type Column, Table } from "../components/table";
 import { WindowPicker } from "../components/window";
-import { exact, parseTime, plural } from "../format";
+import { and, exact, parseTime, plural } from "../format";
 import { isHeld, severityOf, TONES } from "../health";
 import { alertsPath, scoped } from "../resources";
 import { type Doing, managerNow, type Store, useData, useStore } from "../store";
@@ -54,10 +54,20 @@ function Firing({ alert, held, now }: { alert: Alert; held: boolean; now: number
   );
 }
 
+/** Words a list such as "shop,!billing", in which an exclamation mark leaves a name out. */
+function namesInWords(kind: string, list: string): string {
+  const entries = list.split(",").map((entry) => entry.trim());
+  const chosen = entries.filter((entry) => !entry.startsWith("!"));
+  const spared = entries.filter((entry) => entry.startsWith("!")).map((entry) => entry.slice(1));
+  const all = chosen.length > 0 ? `${kind} ${and(chosen)}` : `all ${kind}`;
+  return spared.length > 0 ? `${all} except ${and(spared)}` : all;
+}
+
 /** Says which alerts a receiver gets. */
 export function filtersOf(r: AlertReceiver): string {
-  const limits = { services: r.services, environments: r.environments, groups: r.groups, "severity from": r.severity };
-  const parts = Object.entries(limits).flatMap(([name, values]) => (values ? `${name} ${values}` : []));
+  const lists = { services: r.services, environments: r.environments, groups: r.groups };
+  const parts = Object.entries(lists).flatMap(([kind, list]) => (list ? namesInWords(kind, list) : []));
+  if (r.severity) parts.push(`severity from ${r.severity}`);
   return (parts.join("; ") || "all") + (r.weekly ? `; a weekly message on ${r.weekly}` : "");
 }
 

@@ -1,14 +1,18 @@
 // The license: what it allows, what is used, when it ends, and for admins the
 // place to install another.
 
-import { useState } from "preact/hooks";
 import { may } from "../access";
 import { installLicense } from "../actions";
 import type { License } from "../api";
+import { versionOf } from "../client";
 import { Act, Pending, Progress } from "../components/act";
 import { Fact, Facts } from "../components/facts";
 import { Shape, Time } from "../components/marks";
+import { Input } from "../form/fields";
+import { Form } from "../form/form";
+import { useForm } from "../form/state";
 import { exact, NONE, parseTime, plural, rate, span } from "../format";
+import { lookup } from "../lookup";
 import { licensePath } from "../resources";
 import { managerNow, type Store, useData, useStore } from "../store";
 import { EventList } from "./events";
@@ -28,7 +32,7 @@ export function LicensePage({ store }: { store: Store }) {
         </header>
         <Pending what="The license" state={got.state} problem={got.problem} has={l !== undefined}>{l && <About store={store} l={l} />}</Pending>
       </section>
-      {may(me, "admin") && <Install store={store} />}
+      {may(me, "admin") && l && <Install store={store} current={l} />}
       <section aria-labelledby="events-title">
         <header class="bar"><h2 id="events-title">Events</h2></header>
         <EventList store={store} keep={(e) => e.kind.startsWith("license.")} />
@@ -65,21 +69,31 @@ function About({ store, l }: { store: Store; l: License }) {
   );
 }
 
-function Install({ store }: { store: Store }) {
-  const [text, setText] = useState("");
-  const action = installLicense(text.trim());
+/** Returns the id that a license claims to have. */
+function idOf(license: string): unknown {
+  try {
+    return JSON.parse(atob(license.split(".")[1]?.replaceAll("-", "+").replaceAll("_", "/") ?? "")).jti;
+  } catch {
+    return undefined;
+  }
+}
+
+function Install({ store, current }: { store: Store; current: License }) {
+  const form = useForm(store, "license", { values: { text: "" } });
+  const text = form.value.text.trim();
+  const saved = lookup(licensePath, (l) => l.version !== current.version && l.id === idOf(text));
+  const action = { ...installLicense(text), version: versionOf(current), lookup: saved };
   return (
     <section aria-labelledby="install-title">
       <header class="bar"><h2 id="install-title">Install a new license</h2></header>
-      <div class="panel form">
-        <label class="field">License
-          <textarea class="code" rows={4} spellcheck={false} value={text} onInput={(e) => setText(e.currentTarget.value)} placeholder="eyJ…" data-testid="license-text" />
-        </label>
-        <div class="actions">
-          <div class="row"><Act store={store} action={action} label="Install the license" primary disabled={text.trim() === ""} testid="license-install" effect={<p>If its signature is valid, it replaces the current license on all managed gateways immediately. Existing leases stay valid until they expire.</p>} after={(d) => d.state === "done" && setText("")} /></div>
-          <Progress store={store} of={action.key} done={() => "Installed."} />
-        </div>
-      </div>
+      <Form form={form} title="New license" isUntitled>
+        <Input of={form.field("text")} label="License" rows={4} example="eyJ…" />
+        <Act
+          store={store} form={form} action={action} label="Install the license" primary testid="license-install" after={(d) => d.state === "done" && form.reset()}
+          effect={<p>If its signature is valid, it replaces the current license on all managed gateways immediately. Existing leases stay valid until they expire.</p>}
+        />
+        <Progress store={store} of={action.key} done={() => "Installed."} />
+      </Form>
     </section>
   );
 }

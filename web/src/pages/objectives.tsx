@@ -4,7 +4,8 @@ import { useMemo, useState } from "preact/hooks";
 import { may, mayReadConsumers } from "../access";
 import { deleteObjective } from "../actions";
 import type { BudgetReport, ConsumerBudget, Objective, PeriodBudget } from "../api";
-import { periodPath, rangeOf } from "../availability";
+import { draftOfObjective, periodPath, rangeOf } from "../availability";
+import { versionOf } from "../client";
 import { Act, Pending, Progress } from "../components/act";
 import { AvailabilitySection } from "../components/availability";
 import { countColumn, Expenses, Notes, percent, rangeColumns, shareColumn, timeColumn } from "../components/budget";
@@ -17,9 +18,10 @@ import { ObjectiveForm } from "../components/objectiveform";
 import { type Column, Table } from "../components/table";
 import { NoAccess } from "../components/noaccess";
 import { exact, NONE, parseTime, plural, seconds, short, sig3, span, when } from "../format";
+import { lookup } from "../lookup";
 import { navigate } from "../navigate";
 import { caveatNotes, goodShare, outageText, unreportedTime } from "../report";
-import { budgetPath, objectivesPath } from "../resources";
+import { allObjectivesPath, budgetPath, objectivesPath } from "../resources";
 import { consumerHref, objectiveHref, withParams } from "../routes";
 import { managerNow, type Store, useData, useStore } from "../store";
 
@@ -146,12 +148,9 @@ export function ObjectivesPage({ store }: { store: Store }) {
 /** Changes or deletes an objective that is set in the manager. */
 function Changes({ store, o }: { store: Store; o: Objective }) {
   const me = useStore(store, (s) => s.me);
-  const action = deleteObjective(o);
-  const draft = {
-    of: o.group, name: o.name === "service" ? "" : o.name, target: String(o.target),
-    ms: o.latency_seconds ? String(Math.round(o.latency_seconds * 1000)) : "", days: String(o.window_seconds / 86_400),
-    planned: o.without_planned ? "out" : "",
-  };
+  const isGone = lookup(allObjectivesPath, (list) => !list.items?.some((x) => x.group === o.group && x.name === o.name));
+  const action = { ...deleteObjective(o), version: versionOf(o), lookup: isGone };
+  const draft = { ...draftOfObjective(o), version: action.version };
   return !may(me, action.role, "", action.group) ? null : (
     <div class="actions">
       <a class="button button-plain" href={withParams("/objectives", draft)} data-testid="change-objective">Change</a>{" "}

@@ -3,10 +3,12 @@
 import { useState } from "preact/hooks";
 import type { Action } from "../actions";
 import type { Receiver } from "../api";
+import { versionOf } from "../client";
 import { Act, Pending, Progress } from "../components/act";
 import { Heartbeat, Links } from "../components/alertsettings";
 import { Sentence } from "../components/impacts";
 import { ReceiverForm } from "../components/receiverform";
+import { lookup } from "../lookup";
 import { manualHref } from "../manual";
 import { kindOf } from "../receivers";
 import { alertSettingsPath, receiversPath } from "../resources";
@@ -15,24 +17,29 @@ import "../styles/receivers.css";
 import { filtersOf, LastDelivery } from "./incidents";
 
 const REMOVAL = "remove-receiver";
-const removeReceiver = (name: string): Action => ({
+const removeReceiver = (r: Receiver): Action => ({
   key: REMOVAL,
   role: "admin",
   method: "DELETE",
-  path: `${receiversPath}/${encodeURIComponent(name)}`,
+  path: `${receiversPath}/${encodeURIComponent(r.name)}`,
+  version: versionOf(r),
+  lookup: lookup(receiversPath, (list) => !list.items?.some(({ name }) => name === r.name)),
 });
 
 const CONFIRM_RESTORE: Action = { key: "confirm-restore", role: "admin", method: "POST", path: "/v1/restore/confirm" };
 
-/** Stands for a new receiver, and is the name of none. */
-const NEW = "+";
-
 export function ReceiversPage({ store }: { store: Store }) {
   const got = useData(store, receiversPath);
   const settings = useData(store, alertSettingsPath).body;
-  const [edited, setEdited] = useState(store.state.route.query.has("add") ? NEW : undefined);
+  const [edited, setEdited] = useState<Receiver | "new" | undefined>(
+    store.state.route.query.has("add") ? "new" : undefined,
+  );
   const now = managerNow(store.state, Date.now());
-  const receivers = got.body?.items ?? [];
+  const stored = got.body?.items ?? [];
+  const changed = edited === "new" ? undefined : edited;
+  // The form stays, with what was typed, if somebody removes its receiver.
+  const isRemoved = changed && !stored.some((r) => r.name === changed.name);
+  const receivers = isRemoved ? [...stored, changed] : stored;
   const maySave = settings !== undefined && !settings.read_only;
   const close = (): void => setEdited(undefined);
   return (
@@ -42,8 +49,13 @@ export function ReceiversPage({ store }: { store: Store }) {
         <a href={manualHref("tasks/alerts.md")} rel="noreferrer">
           How to send alerts
         </a>
-        {maySave && edited !== NEW && (
-          <button type="button" class="button button-primary" onClick={() => setEdited(NEW)} data-testid="add-receiver">
+        {maySave && edited !== "new" && (
+          <button
+            type="button"
+            class="button button-primary"
+            onClick={() => setEdited("new")}
+            data-testid="add-receiver"
+          >
             Add a receiver
           </button>
         )}
@@ -52,20 +64,20 @@ export function ReceiversPage({ store }: { store: Store }) {
         {settings?.silent && <Silent store={store} why={settings.silent} />}
         <Progress store={store} of={CONFIRM_RESTORE.key} done={() => "The manager sends alerts and heartbeats."} />
         {settings?.read_only && <p class="note">Nothing can be saved, because {settings.read_only}.</p>}
-        {maySave && edited === NEW && <ReceiverForm store={store} onClose={close} />}
+        {maySave && edited === "new" && <ReceiverForm store={store} onClose={close} />}
         <Progress store={store} of={REMOVAL} done={() => ""} />
         <Pending what="The receivers" state={got.state} problem={got.problem} has={got.body !== undefined}>
-          {receivers.length === 0 && edited !== NEW && <p class="calm">Nobody is alerted.</p>}
+          {receivers.length === 0 && edited !== "new" && <p class="calm">Nobody is alerted.</p>}
           {receivers.map((r) =>
-            r.name === edited ? (
-              <ReceiverForm key={`form ${r.name}`} store={store} stored={r.settings} onClose={close} />
+            r.name === changed?.name ? (
+              <ReceiverForm key={`form ${r.name}`} store={store} edited={changed} onClose={close} />
             ) : (
               <Card
                 key={r.name}
                 store={store}
                 receiver={r}
                 now={now}
-                onEdit={maySave ? () => setEdited(r.name) : undefined}
+                onEdit={maySave ? () => setEdited(r) : undefined}
               />
             ),
           )}
@@ -134,7 +146,7 @@ function Card({ store, receiver: r, now, onEdit }: CardProps) {
           )}
           <Act
             store={store}
-            action={removeReceiver(r.name)}
+            action={removeReceiver(r)}
             label="Remove"
             title={`Remove ${r.name}?`}
             effect={`It gets no new alerts.${ends}`}

@@ -3,12 +3,16 @@
 import { useState } from "preact/hooks";
 import { may } from "../access";
 import { declareGateway, undeclareGateway } from "../actions";
-import type { Declaration, RefusedSender, Sender } from "../api";
+import type { Declaration, RefusedSender, Sender, SenderList } from "../api";
+import { versionOf } from "../client";
 import { Act, Pending, Progress } from "../components/act";
 import { NamePicker, useScope } from "../components/names";
 import { Setup } from "../components/setup";
 import { type Column, Table } from "../components/table";
+import { Select } from "../form/fields";
+import { useForm } from "../form/state";
 import { ago, exact, NONE, parseTime } from "../format";
+import { lookup } from "../lookup";
 import { scoped, sendersPath } from "../resources";
 import { loginHref, nodeHref } from "../routes";
 import { managerNow, type Store, useData, useNow, useStore } from "../store";
@@ -43,7 +47,7 @@ export function Senders({ store }: { store: Store }) {
     { key: "role", label: "Role", sort: (s) => s.role, cell: (s) => s.role },
     { key: "signals", label: "Last sent", wrap: true, sort: (s) => s.last_seen, cell: signals },
     { key: "counted", label: "Counted", wrap: true, sort: counted, cell: (s) => <span class={s.advice ? "tone-warn" : undefined}>{counted(s)}</span> },
-    { key: "act", label: "", title: "Action", sort: () => null, cell: (s) => s.role === "service" && s.service && <Declare store={store} service={s.service} known={!!s.product} /> },
+    { key: "act", label: "", title: "Action", sort: () => null, cell: (s) => s.role === "service" && s.service && <Declare store={store} service={s.service} known={!!s.product} declared={declarationOf(list, s.service)} /> },
   ];
   const refused: Column<RefusedSender>[] = [
     { key: "from", label: "From", sort: (r) => r.address, cell: (r) => r.address },
@@ -53,8 +57,9 @@ export function Senders({ store }: { store: Store }) {
     { key: "count", label: "Exports", num: true, sort: (r) => r.count, cell: (r) => exact(r.count) },
     { key: "last", label: "Last", sort: (r) => r.last_seen, cell: (r) => age(r.last_seen) },
   ];
+  const removal = (d: Declaration) => ({ ...undeclareGateway(d.service), version: versionOf(d), lookup: lookup(sendersPath, (all) => !declarationOf(all, d.service)) });
   const undeclare = (d: Declaration) => (
-    <Act store={store} action={undeclareGateway(d.service)} label="Undeclare" title={`Stop counting ${d.service}?`} effect={<p>Its telemetry is still stored, and what was counted stays.</p>} testid="undeclare" />
+    <Act store={store} action={removal(d)} label="Undeclare" title={`Stop counting ${d.service}?`} effect={<p>Its telemetry is still stored, and what was counted stays.</p>} testid="undeclare" />
   );
   const declared: Column<Declaration>[] = [
     { key: "service", label: "Service", sort: (d) => d.service, cell: (d) => d.service },
@@ -95,20 +100,20 @@ const POSITIONS: Record<string, string> = {
   beside: "Beside them, with traffic of its own",
 };
 
-function Declare({ store, service, known }: { store: Store; service: string; known: boolean }) {
+const declarationOf = (list: SenderList | undefined, service: string) => list?.declarations?.find((d) => d.service === service);
+
+function Declare({ store, service, known, declared }: { store: Store; service: string; known: boolean; declared: Declaration | undefined }) {
   const me = useStore(store, (s) => s.me);
-  const [position, setPosition] = useState("auto");
+  const form = useForm(store, "declare", { values: { position: declared?.position ?? "auto" } });
   if (!may(me, "operator")) return known ? <a href={loginHref("/senders")}>Log in to declare it</a> : null;
+  const { position } = form.value;
+  const saved = lookup(sendersPath, (list) => declarationOf(list, service)?.position === position);
+  const action = { ...declareGateway(service, position), version: versionOf(declared), lookup: saved };
   const effect = (
-    <div class="form">
+    <>
       <p>Its requests count from its next export on, as a service of its own. The cluster's total leaves out a proxy in front of other gateways, so that no request counts twice.</p>
-      <label class="field">
-        Position
-        <select value={position} onChange={(e) => setPosition(e.currentTarget.value)}>
-          {Object.entries(POSITIONS).map(([value, text]) => <option key={value} value={value}>{text}</option>)}
-        </select>
-      </label>
-    </div>
+      <Select of={form.field("position")} label="Position" options={POSITIONS} />
+    </>
   );
-  return <Act store={store} action={declareGateway(service, position)} label="Declare a gateway" title={`Count ${service} as a gateway?`} effect={effect} primary={known} testid={`declare-${service}`} />;
+  return <Act store={store} action={action} label="Declare a gateway" title={`Count ${service} as a gateway?`} effect={effect} primary={known} testid={`declare-${service}`} />;
 }

@@ -8,13 +8,19 @@ import type { CreatedToken, Session, Token } from "../api";
 import { Act, Pending, Progress } from "../components/act";
 import { Time } from "../components/marks";
 import { More } from "../components/more";
+import { Secret } from "../components/secret";
 import { type Column, Table } from "../components/table";
+import { number } from "../form/checks";
+import { Checkboxes, Input, named, Radios, Select } from "../form/fields";
+import { Form } from "../form/form";
+import { useForm } from "../form/state";
 import { exact, NONE, parseTime, span } from "../format";
+import { lookup } from "../lookup";
 import { navigate } from "../navigate";
 import { groupsPath, sessionsPath, tokensPath } from "../resources";
 import { withKey } from "../routes";
 import { managerNow, type Store, useData, useManaged, useStore } from "../store";
-import { CopyBlock } from "../components/copyblock";
+import { parseDuration } from "../timetext";
 
 const FIELDS = ["kind", "name", "role", "group", "id"] as const;
 
@@ -59,7 +65,7 @@ export function TokensPage({ store }: { store: Store }) {
           />
         </Pending>
       </section>
-      <NewToken store={store} />
+      <NewToken store={store} old={got.body?.items ?? []} />
       <Sessions store={store} now={now} />
     </>
   );
@@ -121,21 +127,25 @@ function ends(t: Token, now: number) {
   return at < now ? <span class="tone-warn">ended {span(now - at)} ago</span> : <span>in {span(at - now)}</span>;
 }
 
-const LIVES: readonly (readonly [string, number])[] = [["1 hour", 3600], ["1 day", 86400], ["30 days", 30 * 86400], ["1 year", 365 * 86400], ["never", 0]];
+const KINDS = { join: "Managed gateways that join", api: "The API and the page" };
+const LIVES = { "1h": "1 hour", "1d": "1 day", "30d": "30 days", "1y": "1 year", "0s": "never" };
+const ROLES = ["nobody", "viewer", "operator", "admin"];
+const RIGHTS = ["traces:read", "consumers:read", "otlp:write", "jwt:revoke"];
+const NEW_TOKEN = {
+  name: "", life: "1d",
+  group: "", uses: "1", nodes: "long",
+  role: "viewer", operates: "", rights: [] as string[],
+};
 
-function NewToken({ store }: { store: Store }) {
+function NewToken({ store, old }: { store: Store; old: readonly Token[] }) {
   const groups = useData(store, groupsPath);
-  const [kind, setKind] = useState<"join" | "api">(useManaged(store) ? "join" : "api");
-  const [name, setName] = useState("");
-  const [role, setRole] = useState("viewer");
-  const [rights, setRights] = useState<readonly string[]>([]);
-  const [group, setGroup] = useState("default");
-  const [operates, setOperates] = useState(""); // the one group of an operator; all where it is empty
-  const [life, setLife] = useState(86400);
-  const [uses, setUses] = useState(1);
-  const [shortLived, setShortLived] = useState(false);
-  const body = kind === "join" ? { kind, name, group, expires_in: life, uses_max: uses, ...(shortLived && { short_lived: true }) } : { kind, name, role, rights, expires_in: life, ...(role === "operator" && operates !== "" && { group: operates }) };
-  const action = createToken(body);
+  const form = useForm(store, "token", { values: { ...NEW_TOKEN, kind: useManaged(store) ? "join" : "api" } });
+  const { field, value: t } = form;
+  const common = { kind: t.kind, name: t.name.trim(), expires_in: parseDuration(t.life) };
+  const join = { group: t.group.trim(), uses_max: Number(t.uses), ...(t.nodes === "short" && { short_lived: true }) };
+  const api = { role: t.role, rights: t.rights, ...(t.role === "operator" && t.operates !== "" && { group: t.operates }) };
+  const isNew = (x: Token): boolean => (x.name ?? "") === common.name && !old.some(({ id }) => id === x.id);
+  const action = { ...createToken({ ...common, ...(t.kind === "join" ? join : api) }), lookup: lookup(tokensPath, (list) => list.items?.find(isNew)) };
   const doing = useStore(store, (s) => s.doing.get(action.key));
   const made = doing?.state === "done" ? (doing.body as CreatedToken) : undefined;
   const known = [...new Set(["default", ...(groups.body?.items ?? []).map((g) => g.name)])];
@@ -143,61 +153,30 @@ function NewToken({ store }: { store: Store }) {
     <section aria-labelledby="new-title">
       <header class="bar"><h2 id="new-title">Create a token</h2></header>
       {made ? (
-        <div class="panel form" data-testid="made-token">
-          <p><strong>This is shown once.</strong> {made.kind === "join" ? <>Save it in a file on the gateway with mode 0600, and set <code>token_file</code> in the <code>@cluster</code> block to that path.</> : <>Send it as <code>Authorization: Bearer …</code>, or log in with it.</>}</p>
-          <CopyBlock text={made.secret} />
-          <div class="row"><button type="button" class="button button-plain" onClick={() => store.progress(action.key, undefined)}>I have saved it</button></div>
-        </div>
+        <Secret secret={made.secret} testid="made-token" onClose={() => store.progress(action.key, undefined)}>
+          {made.kind === "join" ? <>Save it in a file on the gateway with mode 0600, and set <code>token_file</code> in the <code>@cluster</code> block to that path.</> : <>Send it as <code>Authorization: Bearer …</code>, or log in with it.</>}
+        </Secret>
       ) : (
-        <div class="panel form">
-          <fieldset class="choice">
-            <legend class="sr">Kind</legend>
-            <label><input type="radio" name="kind" checked={kind === "join"} onChange={() => setKind("join")} /> For managed gateways to join</label>
-            <label><input type="radio" name="kind" checked={kind === "api"} onChange={() => setKind("api")} data-testid="kind-api" /> For the API and the page</label>
-          </fieldset>
-          <div class="row fields">
-            <label class="field short">Name <input type="text" value={name} maxLength={80} onInput={(e) => setName(e.currentTarget.value)} placeholder={kind === "api" ? "shown as the author of its changes" : "optional"} data-testid="token-name" /></label>
-            {kind === "join" ? (
+        <Form form={form} title="New token" isUntitled submit={{ label: "Create token", testid: "make-token" }} action={action}>
+          <Radios of={field("kind")} label="It is for" options={KINDS} testid="kind" />
+          <div class="beside">
+            <Input of={field("name")} label="Name" maxLength={80} ifEmpty={t.kind === "join" ? "none" : undefined} example="shown as the author of its changes" />
+            {t.kind === "join" ? (
               <>
-                <label class="field short">Group <input list="groups" value={group} onInput={(e) => setGroup(e.currentTarget.value)} /></label>
-                <datalist id="groups">{known.map((g) => <option key={g} value={g} />)}</datalist>
-                <label class="field short">Uses <input type="number" min={0} value={uses} onInput={(e) => setUses(Math.max(0, Math.floor(Number(e.currentTarget.value))))} title="0 means no limit" /></label>
-                <label class="field short" title="Short-lived gateways, such as pods, are forgotten soon after they leave or become unreachable.">Gateways
-                  <select value={shortLived ? "short" : "long"} onChange={(e) => setShortLived(e.currentTarget.value === "short")} data-testid="token-nodes">
-                    <option value="long">long-lived</option>
-                    <option value="short">short-lived</option>
-                  </select>
-                </label>
+                <Input of={field("group")} label="Group" ifEmpty="default" suggestions={known} />
+                <Input of={field("uses")} label="Uses" check={number(Number.isInteger, "a whole number")} note={Number(t.uses) === 0 && "0 lets any number of gateways join."} />
+                <Select of={field("nodes")} label="Gateways" options={{ long: "long-lived", short: "short-lived, forgotten soon after they are gone" }} />
               </>
             ) : (
               <>
-                <label class="field short">Role
-                  <select value={role} onChange={(e) => setRole(e.currentTarget.value)} data-testid="token-role">
-                    {["nobody", "viewer", "operator", "admin"].map((r) => <option key={r} value={r}>{r}</option>)}
-                  </select>
-                </label>
-                {role === "operator" && (
-                  <label class="field short">Group
-                    <select value={operates} onChange={(e) => setOperates(e.currentTarget.value)} data-testid="token-group">
-                      <option value="">all groups</option>
-                      {known.map((g) => <option key={g} value={g}>{g}</option>)}
-                    </select>
-                  </label>
-                )}
-                <fieldset class="field short"><legend>Additional permissions</legend>
-                  {["traces:read", "consumers:read", "otlp:write", "jwt:revoke"].map((r) => <label key={r}><input type="checkbox" checked={rights.includes(r)} onChange={(e) => setRights(e.currentTarget.checked ? [...rights, r] : rights.filter((x) => x !== r))} /> <code>{r}</code></label>)}
-                </fieldset>
+                <Select of={field("role")} label="Role" options={named(ROLES)} />
+                {t.role === "operator" && <Select of={field("operates")} label="Group" options={{ "": "all groups", ...named(known) }} testid="token-group" />}
               </>
             )}
-            <label class="field short">Expires after
-              <select value={life} onChange={(e) => setLife(Number(e.currentTarget.value))}>{LIVES.map(([words, s]) => <option key={s} value={s}>{words}</option>)}</select>
-            </label>
+            <Select of={field("life")} label="Expires after" options={LIVES} />
           </div>
-          <div class="actions">
-            <div class="row"><Act store={store} action={action} label="Create token" primary disabled={kind === "api" && name.trim() === ""} testid="make-token" /></div>
-            <Progress store={store} of={action.key} done={() => ""} />
-          </div>
-        </div>
+          {t.kind === "api" && <Checkboxes of={field("rights")} label="Additional permissions" options={named(RIGHTS)} />}
+        </Form>
       )}
     </section>
   );

@@ -14,7 +14,7 @@ import { Concerns } from "../components/incidents";
 import { useMembers } from "../components/names";
 import { NoAccess } from "../components/noaccess";
 import { Notices } from "../components/notices";
-import { SilenceButton } from "../components/silenceform";
+import { SilenceButton } from "../components/silencebutton";
 import { WindowPicker } from "../components/window";
 import { between, exact } from "../format";
 import { concerns } from "../health";

@@ -1,0 +1,75 @@
+// What the form of a silence holds, and the requests that follow from it. Pure functions.
+
+import type { Silence, SilenceRepeat, SilenceRequest } from "./api";
+import { isSame } from "./form/merge";
+import { lineOf, parseMatchers } from "./matchers";
+import { localText, parseAhead } from "./timetext";
+
+export const WEEKDAYS = { mon: "Mon", tue: "Tue", wed: "Wed", thu: "Thu", fri: "Fri", sat: "Sat", sun: "Sun" };
+const YEAR_MS = 365 * 86_400_000;
+
+export interface Draft {
+  matchers: string;
+  reason: string;
+  /** It is empty for now, and for a silence that has begun. */
+  start: string;
+  /** It is empty while an edit keeps the end. */
+  duration: string;
+  repeats: boolean;
+  weekdays: string[];
+  from: string;
+  until: string;
+  zone: string;
+}
+
+export function newDraft(matchers: readonly string[], zone: string): Draft {
+  const window = { weekdays: [], from: "02:00", until: "04:00", zone };
+  return { matchers: matchers.join("\n"), reason: "", start: "", duration: "2h", repeats: false, ...window };
+}
+
+/** The draft of a stored silence. Nothing in it depends on the clock. */
+export function draftOf(s: Silence, ownZone: string): Draft {
+  const lines = s.matchers.map((m) => lineOf(m.name, m.op ?? "=", m.value));
+  const draft = { ...newDraft(lines, ownZone), reason: s.reason };
+  if (!s.repeat)
+    return { ...draft, duration: "", start: s.state === "pending" ? localText(Date.parse(s.starts_at)) : "" };
+  const { weekdays, from, until, time_zone } = s.repeat;
+  return { ...draft, repeats: true, weekdays: weekdays ?? [], from, until, zone: time_zone };
+}
+
+export function repeatOf(d: Draft): SilenceRepeat | undefined {
+  const weekdays = Object.keys(WEEKDAYS).filter((day) => d.weekdays.includes(day));
+  if (!d.repeats || weekdays.length === 0) return undefined;
+  return { weekdays, from: d.from, until: d.until, time_zone: d.zone.trim() };
+}
+
+export const startOf = (d: Draft, now: number): number => parseAhead(d.start.trim(), now) ?? now;
+
+/** The whole request for a draft. */
+export function requestOf(d: Draft, now: number): SilenceRequest {
+  const request = { matchers: parseMatchers(d.matchers), reason: d.reason.trim() };
+  const repeat = repeatOf(d);
+  if (repeat) return { ...request, repeat };
+  const start = d.start.trim() === "" ? {} : { starts_at: new Date(startOf(d, now)).toISOString() };
+  return { ...request, ...start, duration: d.duration.trim() };
+}
+
+/** The request for an edit. It has only what differs from the stored draft, so that the rest stays. */
+export function changeOf(stored: Draft, d: Draft, now: number): Partial<SilenceRequest> {
+  const whole = requestOf(d, now);
+  if (stored.repeats && !d.repeats) return whole; // Only a whole request ends a repetition.
+  const change: Partial<SilenceRequest> = {};
+  if (d.matchers !== stored.matchers) change.matchers = whole.matchers;
+  if (d.reason !== stored.reason) change.reason = whole.reason;
+  if (whole.repeat && !isSame(whole.repeat, repeatOf(stored))) change.repeat = whole.repeat;
+  if (d.repeats && !stored.repeats) change.ends_at = new Date(now + YEAR_MS).toISOString();
+  if (!d.repeats && d.start !== stored.start) change.starts_at = new Date(startOf(d, now)).toISOString();
+  if (whole.duration) change.duration = whole.duration;
+  return change;
+}
+
+/** Reports whether a silence has the matchers, the reason and the repetition of a draft. */
+export function isStoredAs(d: Draft, s: Silence): boolean {
+  const terms = (of: Draft) => [parseMatchers(of.matchers), of.reason.trim(), repeatOf(of)];
+  return isSame(terms(d), terms(draftOf(s, d.zone)));
+}
