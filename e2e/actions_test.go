@@ -121,7 +121,13 @@ func uploadAndRollOut(p *tab, c *cluster, b *backends) {
 		}
 	}
 	p.click("to-rollout")
-	p.wait("the form is there", shows("rollout-form", "Roll out revision 3"))
+	p.wait("the form is there", shows("rollout-form", "Roll out revision 3")+" && "+inView("rollout-form"))
+	p.typeInto("bake-0", "")
+	p.click("start-rollout")
+	p.wait("an empty bake time is an error", shows("bake-0-remark", "Fill in this field.")+" && "+lacks("ask"))
+	p.typeInto("bake-0", "0")
+	p.wait("a zero says what it does", shows("bake-0-remark", "removes the gate"))
+	p.typeInto("bake-0", "2m")
 	p.click("start-rollout")
 	p.endPreview()
 	p.confirm("gets revision 3 first")
@@ -191,7 +197,7 @@ func tokensAndLicense(p *tab, c *cluster) {
 	p.typeInto("license-text", "eyJhbGciOiJub25lIn0.e30.")
 	p.click("license-install")
 	p.confirm("replaces the current license")
-	p.wait("a forged one is refused", `document.querySelector('[data-testid="progress-license"]')?.textContent.startsWith('Failed')`)
+	p.wait("a forged one is refused", shows("ask-outcome", "Failed"))
 	p.forgive() // the refusal is an answer of 4xx
 
 	p.open(c.base + "/tokens")

@@ -190,7 +190,7 @@ func (l *maintenanceLab) setAndDeleteObjective(p *tab) {
 	count := func() int { return len(must(l.client.Objectives(l.t.Context()))) }
 	p.open(l.base + "/objectives")
 	p.wait("both environments have their availability", shows("availability", "shop (production)")+" && "+shows("availability", "shop (staging)"))
-	p.typeInto("objective-target-field", "99.5")
+	p.typeInto("objective-target", "99.5")
 	p.click("try-objective")
 	p.click("save-objective")
 	testkit.WaitFor(l.t, "the objective is saved", func() bool { return count() == 1 })

@@ -103,6 +103,7 @@ func TestAlertsAreSetUpInTheBrowser(t *testing.T) {
 			p.wait("the chat gets the weekly message", shows("card-discord", "fri 09:00 Europe/Berlin"))
 
 			p.click("save-links")
+			p.wait("messages have links", shows("state-links", "Messages link to"))
 			p.typeInto("receiver-heartbeat-url", box.URL+"/watchdog")
 			p.click("save-heartbeat")
 			p.wait("the watchdog accepts a heartbeat", shows("state-heartbeat", "accepted the last one"))
@@ -123,20 +124,19 @@ func editSilenceOnPage(t *testing.T, c *cluster, p *tab) {
 	c.must("silence", "add", "backend=db", "--every", "sun", "--from", "02:00", "--until", "04:00", "--time-zone", "UTC", "--reason", "first")
 	first := must(c.client.Silences(t.Context()))[0]
 	c.must("silence", "edit", first.ID, "--every", "sat,sun")
-	c.refuses("has ended", "silence", "edit", first.ID, "--expires", "90d")
 	p.open(c.base + "/incidents")
 	p.click("edit-silence")
 	p.typeInto("silence-reason", "second")
 	p.confirm("Edit the silence")
-	testkit.WaitFor(t, "the second edit is saved", func() bool { return len(must(c.client.Silences(t.Context()))) == 3 })
-	got := must(c.client.Silences(t.Context()))[0]
-	if got.Reason != "second" || got.Selector() != first.Selector() || got.Repeat == nil || len(got.Repeat.Weekdays) != 2 {
+	p.wait("the second edit is saved", shows("silence-row-"+first.ID, "second"))
+	got := must(c.client.Silences(t.Context()))
+	if len(got) != 1 || got[0].Selector() != first.Selector() || got[0].Repeat == nil || len(got[0].Repeat.Weekdays) != 2 {
 		t.Errorf("got %+v; want the first silence with both changes", got)
 	}
-	p.wait("only the new silence can be ended", fmt.Sprintf("document.querySelector(%q)", testid("silence-row-"+got.ID)+" "+testid("end-silence")))
 	p.click("end-silence")
 	p.confirm("later windows")
 	testkit.WaitFor(t, "it has ended", func() bool { return must(c.client.Silences(t.Context()))[0].State == api.SilenceExpired })
+	c.refuses("has ended", "silence", "edit", first.ID, "--expires", "90d")
 }
 
 // TestAStoredReceiverOutlivesItsLeader counts the messages of one outage, during which a receiver is added and the

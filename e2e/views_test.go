@@ -222,7 +222,8 @@ func checkViews(p *tab, c *cluster, b *backends, ids map[string]string, rollout 
 		{"/clients", shows("Busiest", "127.0.0.1")},
 		{"/objectives", `document.body.textContent.includes('No objective is set')`},
 		{"/consumers", shows("consumer-row-rest", "no verified consumer")},
-		{"/nodes", `document.querySelectorAll('[data-testid^="node-row-"]').length === 4 && document.querySelector('.spark') !== null`},
+		{"/nodes", `document.querySelectorAll('[data-testid^="node-row-"]').length === 4 && document.querySelector('.spark') !== null && ` +
+			`(table => table.scrollWidth <= table.clientWidth)(document.querySelector('.scroll'))`},
 		{at("nodes", ids["gw-1"]), `document.querySelector('[data-testid="ribbon"]') !== null && ` + shows("lease", "expires in 4")},
 		{at("nodes", hostile), shows("unmanaged", "krakend.json")},
 		{"/backends", `document.querySelectorAll('[data-testid^="backend-row-"]').length >= 4`},

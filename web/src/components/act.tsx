@@ -66,13 +66,14 @@ export function Act(p: ActProps) {
 function Question(p: ActProps & { onClose: () => void }) {
   const form = useForm(p.store, "ask", { values: {}, version: p.action.version });
   const [askedPath] = useState(p.action.path);
+  const action = p.pinned ? { ...p.action, path: askedPath } : p.action;
   const submit = { label: p.confirm ?? p.label, testid: "confirm", isDanger: p.danger, isDisabled: p.incomplete };
   return (
     <Dialog
       form={form}
       title={p.title ?? `${p.label}?`}
       submit={submit}
-      action={p.pinned ? { ...p.action, path: askedPath } : p.action}
+      action={action}
       after={p.after}
       onClose={p.onClose}
     >
