@@ -111,7 +111,7 @@ function Setting({ store, settings, form, title, flag, state, change, removal, c
     <Form
       form={form}
       title={title}
-      testid={`settings-${form.id}`}
+
       isOpened={isWanted}
       done={() => "Saved."}
       {...(isEditable && { submit: { label: "Save", testid: `save-${form.id}` }, action: patch(change) })}

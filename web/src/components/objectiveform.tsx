@@ -140,7 +140,7 @@ export function ObjectiveForm({ store, now }: { store: Store; now: number }) {
         isUntitled
         class=""
         isOpened={isChange}
-        testid="objective-form"
+
         submit={{ label: "Try on the last 30 days", testid: "try-objective" }}
         action={() => tryOut(draft)}
       >

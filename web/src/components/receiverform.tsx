@@ -65,7 +65,7 @@ export function ReceiverForm({ store, edited, onClose }: { store: Store; edited?
     <Form
       form={form}
       title={edited ? `Change ${edited.name}` : "Add a receiver"}
-      testid="receiver-form"
+
       isOpened
       submit={{ label: "Save", testid: "receiver-save" }}
       action={{ ...save, lookup: saved }}

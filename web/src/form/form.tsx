@@ -12,7 +12,6 @@ export interface FormProps {
   /** The view has the title already. */
   isUntitled?: boolean;
   class?: string;
-  testid?: string;
   /** Somebody has just opened it, so it comes into view. */
   isOpened?: boolean;
   /** The button that submits it. Without one, an Act among the children does. */
@@ -49,7 +48,7 @@ export function Form(p: FormProps) {
       aria-label={p.title}
       noValidate
       onSubmit={(e) => void onSubmit(e)}
-      data-testid={p.testid}
+      data-testid={`${form.id}-form`}
     >
       {!p.isUntitled && <h2>{p.title}</h2>}
       {p.children}

@@ -164,7 +164,7 @@ function RolloutForm({ store, revision, desired, target, back, required, size, t
   const consent = required ? skipsPreview || previewing === "shown" : diff?.body?.impacts?.some((i) => i.needs_consent);
   const action = startRollout(group, { revision: revision.number, strategy, ...(strategy === "steps" && { steps: [...steps] }), ...(expect.length > 0 && { expect }), ...(consent && { consent }) }, target);
   return (
-    <Form form={form} title={`Roll out revision ${revision.number}`} isUntitled isOpened testid="rollout-form">
+    <Form form={form} title={`Roll out revision ${revision.number}`} isUntitled isOpened>
       <header class="bar">
         <h2>Roll out revision {revision.number}{revision.message ? `: ${revision.message}` : ""}</h2>
         <a class="close" href={groupHref(group)}>Close</a>
