@@ -64,7 +64,7 @@ func TestManagerCallsItsWatchdog(t *testing.T) {
 		o.Heartbeat.URL = services.URL + "/s3cret"
 		o.Alerts.Webhooks, o.Alerts.PageURL, o.Alerts.Interval = []string{services.URL}, services.URL, minAlertInterval
 	})
-	wantMissingSteps(t, adminClientOf(t, m), "backups", "versions")
+	wantMissingSteps(t, adminClientOf(t, m), "receiver", "heartbeat", "backups", "versions") // No call has succeeded.
 	testkit.WaitFor(t, "the watchdog's refusal is a warning", func() error {
 		lines := m.operatorAPI.Attention(t.Context())
 		isWarning := func(l api.Trouble) bool {
