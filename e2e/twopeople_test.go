@@ -139,7 +139,7 @@ func (p pair) reviewBesideAnEdit() {
 	p.click("review")
 	p.onSave(loseRequest)
 	p.click("keep")
-	p.wait("a lost request is told", `document.querySelector('main .problem')?.textContent.includes('the manager has no such revision. Your draft is kept')`)
+	p.wait("a lost request is told", `document.querySelector('main .problem')?.textContent.includes('the manager has not stored the change. Your draft is kept')`)
 	p.wantStored("-7s")
 
 	p.click("review")

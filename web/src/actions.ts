@@ -61,7 +61,7 @@ export const acknowledge = (id: string): Action => post(`acknowledge/${id}`, `${
 export const unacknowledge = (id: string): Action => ({ ...post(`acknowledge/${id}`, `${incidentPath(id)}/acknowledgement`), method: "DELETE" });
 export const declareUsual = (id: string): Action => post(`usual/${id}`, `${incidentPath(id)}/usual`);
 export const addSilence = (s: SilenceRequest): Action => post("silence", "/v1/silences", s);
-export const editSilence = (id: string, s: Partial<SilenceRequest>): Action => ({ ...post("silence", `/v1/silences/${esc(id)}`, s), method: "PUT" });
+export const editSilence = (id: string, s: SilenceRequest): Action => ({ ...post("silence", `/v1/silences/${esc(id)}`, s), method: "PUT" });
 export const endSilence = (id: string): Action => ({ ...post("silence", `/v1/silences/${esc(id)}`), method: "DELETE" });
 export const setObjective = (o: ObjectiveSetting): Action => ({ ...change(o.group && o.group !== UNNAMED_GROUP ? o.group : WHOLE_CLUSTER, "objective", "/v1/objectives", o), method: "PUT" });
 export const deleteObjective = ({ group, name }: { group: string; name: string }): Action =>

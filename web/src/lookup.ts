@@ -6,7 +6,7 @@ import type { Path } from "./need";
 /** Reads the manager. If the change is stored, it returns what stands in for the response, and else nothing. */
 export type Lookup = () => Promise<unknown>;
 
-const call = <T>(c: Call): Promise<T> => send<T>(c, new AbortController().signal);
+export const call = <T>(c: Call): Promise<T> => send<T>(c, new AbortController().signal);
 
 /** Returns the lookup that reads a path, and lets find search the response for the change. */
 export function lookup<T>(path: Path<T>, find: (body: T) => unknown): Lookup {
@@ -19,13 +19,14 @@ const LOST_STATUSES = [0, 502, 504];
 const READINGS = 3;
 const PAUSE_MS = 1000;
 
-/** Makes a call that changes something. If the response is lost, it asks isStored. */
-export async function sendChange(change: Call, isStored: Lookup | undefined): Promise<unknown> {
+/** Makes a call that changes something. If the response is lost, it calls onLost, and asks isStored. */
+export async function sendChange(change: Call, isStored: Lookup | undefined, onLost?: () => void): Promise<unknown> {
   try {
     return await call(change);
   } catch (err) {
     const isLost = err instanceof CallError && LOST_STATUSES.includes(err.status);
     if (!isLost || !isStored) throw err;
+    onLost?.();
     return recover(err, isStored);
   }
 }

@@ -45,8 +45,10 @@ export function repeatOf(d: Draft): SilenceRepeat | undefined {
 
 export const startOf = (d: Draft, now: number): number => parseAhead(d.start.trim(), now) ?? now;
 
+type Whole = SilenceRequest & Required<Pick<SilenceRequest, "matchers" | "reason">>;
+
 /** The whole request for a draft. */
-export function requestOf(d: Draft, now: number): SilenceRequest {
+export function requestOf(d: Draft, now: number): Whole {
   const request = { matchers: parseMatchers(d.matchers), reason: d.reason.trim() };
   const repeat = repeatOf(d);
   if (repeat) return { ...request, repeat };
@@ -55,10 +57,10 @@ export function requestOf(d: Draft, now: number): SilenceRequest {
 }
 
 /** The request for an edit. It has only what differs from the stored draft, so that the rest stays. */
-export function changeOf(stored: Draft, d: Draft, now: number): Partial<SilenceRequest> {
+export function changeOf(stored: Draft, d: Draft, now: number): SilenceRequest {
   const whole = requestOf(d, now);
   if (stored.repeats && !d.repeats) return whole; // Only a whole request ends a repetition.
-  const change: Partial<SilenceRequest> = {};
+  const change: SilenceRequest = {};
   if (d.matchers !== stored.matchers) change.matchers = whole.matchers;
   if (d.reason !== stored.reason) change.reason = whole.reason;
   if (whole.repeat && !isSame(whole.repeat, repeatOf(stored))) change.repeat = whole.repeat;

@@ -2,8 +2,9 @@
 
 import { applyDraft, pushRevision } from "./actions";
 import type { CreatedRevision, Edited, Fault, Revision } from "./api";
-import { type Call, CallError, send } from "./client";
-import { isOutdated, readCurrent, save } from "./lostsave";
+import { type Call, CallError } from "./client";
+import { call } from "./lookup";
+import { isOutdated, readCurrent, save } from "./saverevision";
 
 /** What the last click has led to. */
 export type Outcome =
@@ -31,8 +32,6 @@ export interface UploadState {
 
 const words = (err: unknown): string => (err instanceof Error ? err.message : String(err));
 
-const never = new AbortController().signal;
-
 export class Upload {
   /** A file holds secrets, so an unsaved one outlives its view only in memory. */
   static readonly #unsaved = new Map<string, Upload>();
@@ -49,7 +48,7 @@ export class Upload {
 
   private constructor(group: string) {
     this.#group = group;
-    this.#seen = readCurrent(this.#group, never).catch(() => undefined);
+    this.#seen = readCurrent(this.#group).catch(() => undefined);
   }
 
   get isBusy(): boolean {
@@ -95,7 +94,7 @@ export class Upload {
       return { kind: "refused", problem: words(err), faults: err instanceof CallError ? err.faults : [] };
     }
     const from = (await this.#seen) ?? 0;
-    this.#seen = readCurrent(this.#group, never).catch(() => from);
+    this.#seen = readCurrent(this.#group).catch(() => from);
     return { kind: "outdated", problem: words(err), from, to: (await this.#seen) ?? from };
   }
 
@@ -105,21 +104,18 @@ export class Upload {
   }
 
   async #plan(): Promise<CreatedRevision> {
-    const seen = (await this.#seen) ?? (await readCurrent(this.#group, never));
-    return send(this.#call(seen, true), never);
+    const seen = (await this.#seen) ?? (await readCurrent(this.#group));
+    return call(this.#call(seen, true));
   }
 
   async #store(plan: CreatedRevision, keepsDrafts: boolean): Promise<Outcome> {
-    const made = await save<CreatedRevision>(
-      {
-        group: this.#group,
-        call: this.#call(plan.replaces ?? (await this.#seen) ?? 0, false),
-        // A revision that existed before proves nothing, unless it has become the current one.
-        isResult: (r, current) => r.sha256 === plan.sha256 && (!plan.existing || r.number === current),
-        onLost: () => this.#set({ outcome: { kind: "lost" } }),
-      },
-      never,
-    );
+    const made = await save<CreatedRevision>({
+      group: this.#group,
+      call: this.#call(plan.replaces ?? (await this.#seen) ?? 0, false),
+      // A revision that existed before proves nothing, unless it has become the current one.
+      isResult: (r, current) => r.sha256 === plan.sha256 && (!plan.existing || r.number === current),
+      onLost: () => this.#set({ outcome: { kind: "lost" } }),
+    });
     Upload.#unsaved.delete(this.#group);
     const kept: Kept[] = [];
     for (const draft of keepsDrafts ? (plan.left_out ?? []) : []) kept.push(await this.#keep(draft.revision));
@@ -129,7 +125,7 @@ export class Upload {
 
   async #keep(draft: number): Promise<Kept> {
     try {
-      return { draft, revision: (await send<Edited>(applyDraft(this.#group, draft), never)).number };
+      return { draft, revision: (await call<Edited>(applyDraft(this.#group, draft))).number };
     } catch (err) {
       return { draft, problem: words(err) };
     }

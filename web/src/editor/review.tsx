@@ -3,7 +3,7 @@
 
 import { useEffect, useRef } from "preact/hooks";
 import { CarriedDrafts } from "../components/revisionstate";
-import { FINDING_OUT } from "../lostsave";
+import { FINDING_OUT } from "../saverevision";
 import { navigate } from "../navigate";
 import { SideBySide, Structure } from "../pages/diff";
 import { revisionName } from "../rollouts";

@@ -3,7 +3,7 @@
 
 import type { Edited, Fault, NewTry, Preview, Revision, TryResult } from "../api";
 import { type Call, CallError, send } from "../client";
-import { save } from "../lostsave";
+import { save } from "../saverevision";
 import { groupPath } from "../resources";
 import { draftOf, DraftSlot, restore, typedLines } from "./drafts";
 import { type Finding, ownFindings, withFaults } from "./findings";
@@ -246,7 +246,7 @@ export class Session {
       call: { ...call, headers: { ...call.headers, "if-match": `"${parent}"` } },
       isResult: (r) => r.sha256 === review.sha256 && r.parent === parent,
       onLost: () => this.#set({ lost: true }),
-    }, this.#closed.signal));
+    }));
     if (made && this.#slot) this.#slot.store(undefined);
     else this.#set({ saving: false, lost: false, review: undefined });
     return made;

@@ -100,7 +100,7 @@ function Outcome({ doing, done, testid }: { doing: Doing | undefined; done: Form
 
 function failureOf({ problem, conflict }: Doing): string {
   if (conflict === undefined) return `Failed: ${problem}`;
-  return `Not saved: ${problem.replace(/\.$/, "")}. Check your change against that one, and submit it again.`;
+  return `Not saved: ${problem}.`;
 }
 
 /** Parts of a view above a form can arrive so much later, and push it out of view. */

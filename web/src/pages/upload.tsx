@@ -7,7 +7,7 @@ import type { CreatedRevision, Fault } from "../api";
 import { GitNote } from "../components/revision";
 import { LeftOutDrafts } from "../components/revisionstate";
 import { bytes, exact, plural } from "../format";
-import { FINDING_OUT } from "../lostsave";
+import { FINDING_OUT } from "../saverevision";
 import { groupsPath, revisionsPath } from "../resources";
 import { diffHref, groupHref } from "../routes";
 import { type Store, useData, useStore } from "../store";
