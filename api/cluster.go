@@ -64,12 +64,12 @@ type Group struct {
 	// Git is the web address of a group that is managed in git. Such a group takes
 	// pushes and refuses edits.
 	Git string `json:"git,omitempty"`
-	// GitVersion changes with that address. Send it as If-Match.
-	GitVersion string `json:"git_version,omitempty"`
 	// RequirePreview is set if each rollout needs a preview, and consent to any harm that it finds.
 	RequirePreview bool `json:"require_preview,omitempty"`
 	// PreviewLiveCalls is set if the required preview may repeat reads against backends.
 	PreviewLiveCalls bool `json:"preview_live_calls,omitempty"`
+	// SettingsVersion changes with Git, RequirePreview and PreviewLiveCalls. Send it as If-Match when you set one of those.
+	SettingsVersion string `json:"settings_version,omitempty"`
 	// SetAside is a revision whose rollout was refused, and which waits for a decision; 0 if there is none.
 	SetAside binnacle.Revision `json:"set_aside,omitempty"`
 	// RollbackTo is the revision that a rollback leads to; 0 if there is none.

@@ -1,6 +1,9 @@
 package api
 
-import "cmp"
+import (
+	"cmp"
+	"strconv"
+)
 
 // NoVersion is the version of an object that does not exist. Such an object has no field version.
 const NoVersion = "none"
@@ -9,6 +12,6 @@ const NoVersion = "none"
 // stands for NoVersion. Managers up to 0.9.0 state no versions, and ignore this.
 func (c *Client) IfMatch(version string) *Client {
 	conditional := *c
-	conditional.ifMatch = `"` + cmp.Or(version, NoVersion) + `"`
+	conditional.ifMatch = strconv.QuoteToASCII(cmp.Or(version, NoVersion))
 	return &conditional
 }

@@ -42,7 +42,7 @@ func TestAnObjectiveNeedsItsOperatorAndIsAuditedAndBackedUp(t *testing.T) {
 
 	const subject = "objective service of group payments"
 	if !slices.ContainsFunc(auditRecords(t, m), func(r api.AuditRecord) bool {
-		return r.Actor == "ann of payments" && r.Before[subject] == "99 % over 30d" && r.After[subject] == "99.9 % over 7d"
+		return r.Actor == "ann of payments" && r.Target == subject && r.Before["objective"] == "99 % over 30d" && r.After["objective"] == "99.9 % over 7d"
 	}) {
 		t.Errorf("got the audit log %+v; want the change of the target", auditRecords(t, m))
 	}

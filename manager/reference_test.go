@@ -28,6 +28,14 @@ says otherwise.
 Go programs can use the package [~api~](../../api/example_test.go), which has no dependencies.
 Only it and the root package, which has its value types such as ~NodeID~, are [promised](../upgrading.md#what-is-promised): a program that follows the manual
 of the last release keeps working. The other packages are parts of the three programs, and can change or move in any version.
+
+## Versions
+
+A call that replaces or deletes a stored object takes ~If-Match~, so that it undoes nobody's work. Send the ~version~ that you have read, or ~none~ if the object had none.
+For a group's settings that is its ~settings_version~, and for [its configuration](editing.md#by-api) the ~ETag~. The web UI always sends it, and so does each command that reads before it writes.
+
+If the object has changed since, the call gets 412 and changes nothing. The problem says who has changed what, without secrets, and has the present ~version~.
+A call without the header replaces whatever is there. An abort, a revocation and the end of a silence ignore it.
 `
 
 // TestAPIReference keeps the OpenAPI description, the page's types and the manual's list of calls

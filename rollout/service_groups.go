@@ -31,7 +31,7 @@ func (s *Service) Groups(ctx context.Context) ([]api.Group, error) {
 			Current:          grp.current(),
 			Target:           new(s.db.acceptedLocked(g)),
 			Git:              grp.rec.Git,
-			GitVersion:       gitVersion(grp.rec.Git),
+			SettingsVersion:  grp.rec.settingsVersion(),
 			RequirePreview:   grp.rec.RequirePreview,
 			PreviewLiveCalls: grp.rec.PreviewLiveCalls,
 			SetAside:         waiting,
@@ -111,19 +111,20 @@ func (s *Service) SetGit(ctx context.Context, g binnacle.Group, address string) 
 	return before, err
 }
 
-// GitVersion returns the api.Group.GitVersion of a group.
-func (s *Service) GitVersion(g binnacle.Group) string {
+// SettingsVersion returns that of an api.Group.
+func (s *Service) SettingsVersion(g binnacle.Group) string {
 	s.db.mu.Lock()
 	defer s.db.mu.Unlock()
 	if group := s.db.groups[g]; group != nil {
-		return gitVersion(group.rec.Git)
+		return group.rec.settingsVersion()
 	}
 	return ""
 }
 
-func gitVersion(address string) string {
-	if address == "" {
+// settingsVersion returns "" while nothing is set.
+func (group *groupRecord) settingsVersion() string {
+	if group.Git == "" && !group.RequirePreview {
 		return ""
 	}
-	return etag.Of(address)
+	return etag.Of(group.Git, group.RequirePreview, group.PreviewLiveCalls)
 }

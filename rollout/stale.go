@@ -6,31 +6,15 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/etag"
 	"github.com/binnacle-project/binnacle/rollout/configdiff"
 )
 
 // This file refuses requests whose senders have seen an earlier state of a group, and tells them what has
 // changed. It quotes no value of a configuration, because the audit log keeps these texts.
-
-// Matches reports whether the value of a conditional header names one of etags. It takes weak
-// tags too, because proxies that compress make them so.
-func Matches(condition string, etags ...string) bool {
-	for tag := range strings.SplitSeq(condition, ",") {
-		tag = bareTag(tag)
-		if tag == "*" || slices.Contains(etags, `"`+tag+`"`) {
-			return true
-		}
-	}
-	return false
-}
-
-func bareTag(etag string) string {
-	return strings.Trim(strings.TrimPrefix(strings.TrimSpace(etag), "W/"), `"`)
-}
 
 // Outdated returns the refusal of a write whose If-Match does not name current. subject is what its sender should read again.
 func (s *Service) Outdated(ctx context.Context, current Document, ifMatch, subject string) error {
@@ -40,7 +24,7 @@ func (s *Service) Outdated(ctx context.Context, current Document, ifMatch, subje
 func (rs *revisionStore) outdated(ctx context.Context, current Document, ifMatch, subject string) error {
 	g := current.Group
 	detail := fmt.Sprintf("group %s is now at revision %d by %s", g, current.Number, authorName(current.Author))
-	if number, err := strconv.ParseUint(bareTag(ifMatch), 10, 64); err == nil {
+	if number, err := strconv.ParseUint(etag.Parse(ifMatch)[0], 10, 64); err == nil {
 		seen := binnacle.Revision(number)
 		rs.db.mu.Lock()
 		if r := rs.db.lastChangeLocked(g); r != nil && seen > current.Number {
@@ -74,7 +58,7 @@ func (rs *revisionStore) placesChanged(ctx context.Context, seen binnacle.Revisi
 // revision undoes nothing, so it may be repeated. A group without revisions has the ETag of revision 0.
 func (rs *revisionStore) checkIfMatch(ctx context.Context, d *draft) error {
 	n := rs.currentNumber(d.Group)
-	if d.ifMatch == "" || Matches(d.ifMatch, api.RevisionETag(n)) {
+	if d.ifMatch == "" || etag.Matches(d.ifMatch, api.RevisionETag(n)) {
 		return nil
 	}
 	if n == 0 {

@@ -61,7 +61,7 @@ func (c *claim) Claim(object string, version func() string) error {
 	if c.ifMatch == nil || (etag.Matches(header, c.found) && !lacksObject) {
 		return nil
 	}
-	p := httpkit.Fail(http.StatusPreconditionFailed, "somebody has changed %s since you read it%s. Nothing was saved: check that change, and repeat yours",
+	p := httpkit.Fail(http.StatusPreconditionFailed, "somebody has changed %s since you read it%s. Check that change, and repeat yours",
 		object, c.api.changesSince(object, etag.Parse(header)))
 	p.Version = c.found
 	return p
@@ -112,7 +112,7 @@ func (a *API) changesSince(object string, read []string) string {
 
 // describeChange has no secret, because the audit log has none.
 func describeChange(r *api.AuditRecord) string {
-	who := fmt.Sprintf("at %s, %s", r.Time.UTC().Format(time.TimeOnly+" UTC"), r.Actor)
+	who := fmt.Sprintf("at %s, %s", r.Time.UTC().Format(time.DateTime+" UTC"), r.Actor)
 	if r.After[versionField] == api.NoVersion {
 		return who + " removed it"
 	}

@@ -1264,12 +1264,12 @@ export interface Group {
   target?: number;
   /** `git` is the web address of a group that is managed in git. Such a group takes pushes and refuses edits. */
   git?: string;
-  /** `git_version` changes with that address. Send it as If-Match. */
-  git_version?: string;
   /** `require_preview` is set if each rollout needs a preview, and consent to any harm that it finds. */
   require_preview?: boolean;
   /** `preview_live_calls` is set if the required preview may repeat reads against backends. */
   preview_live_calls?: boolean;
+  /** `settings_version` changes with `git`, `require_preview` and `preview_live_calls`. Send it as If-Match when you set one of those. */
+  settings_version?: string;
   /** `set_aside` is a revision whose rollout was refused, and which waits for a decision; 0 if there is none. */
   set_aside?: number;
   /** `rollback_to` is the revision that a rollback leads to; 0 if there is none. */

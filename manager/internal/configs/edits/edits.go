@@ -11,6 +11,7 @@ import (
 
 	"github.com/binnacle-project/binnacle"
 	"github.com/binnacle-project/binnacle/api"
+	"github.com/binnacle-project/binnacle/internal/etag"
 	"github.com/binnacle-project/binnacle/internal/schema/krakendfile"
 	"github.com/binnacle-project/binnacle/internal/schema/krakendfile/jsonedit"
 	"github.com/binnacle-project/binnacle/manager/httpkit"
@@ -126,7 +127,7 @@ func (a API) unsetGit(r *http.Request) error {
 
 // linkGit marks a group as managed in git. An empty url removes the mark.
 func (a API) linkGit(ctx context.Context, g binnacle.Group, url string) error {
-	if err := feature.Claim(ctx, "group "+string(g), func() string { return a.Rollout.GitVersion(g) }); err != nil {
+	if err := feature.Claim(ctx, "group "+string(g), func() string { return a.Rollout.SettingsVersion(g) }); err != nil {
 		return err
 	}
 	before, err := a.Rollout.SetGit(ctx, g, url)
@@ -252,7 +253,7 @@ func withOptions(e rollout.Edit, r *http.Request) (_ rollout.Edit, err error) {
 
 // matches reports whether a conditional header names one of etags.
 func matches(r *http.Request, header string, etags ...string) bool {
-	return rollout.Matches(strings.Join(r.Header.Values(header), ","), etags...)
+	return etag.Matches(strings.Join(r.Header.Values(header), ","), etags...)
 }
 
 // checkRevision evaluates If-Match for an edit of the whole document. A PUT must

@@ -49,12 +49,12 @@ func (a API) Feature() feature.Feature {
 		Params:  []spec.Param{idParam},
 		Handler: feature.OK(a.stopPreview),
 	}, {
-		Pattern: "PUT /v1/groups/{group}/require-preview", Role: access.Admin, Target: feature.Group,
+		Pattern: "PUT /v1/groups/{group}/require-preview", Role: access.Admin, Target: feature.Group, Versioned: true,
 		ID: "requirePreview", Tag: "revisions", Summary: "Require a preview before each rollout of a group", Command: "config require-preview",
 		Params:  []spec.Param{spec.Query("live_calls", &spec.Schema{Type: "boolean", Default: false}, "Lets that preview repeat reads against backends.")},
 		Handler: feature.Done(a.setRequired),
 	}, {
-		Pattern: "DELETE /v1/groups/{group}/require-preview", Role: access.Admin, Target: feature.Group,
+		Pattern: "DELETE /v1/groups/{group}/require-preview", Role: access.Admin, Target: feature.Group, Versioned: true,
 		ID: "unrequirePreview", Tag: "revisions", Summary: "Allow rollouts without a preview again", Command: "config require-preview --off",
 		Handler: feature.Done(a.setRequired),
 	}, {
@@ -130,6 +130,9 @@ func (a API) setRequired(r *http.Request) error {
 		if want.LiveCalls, err = strconv.ParseBool(text); err != nil {
 			return httpkit.Fail(http.StatusBadRequest, "live_calls=%.40q: want true or false", text)
 		}
+	}
+	if err := feature.Claim(r.Context(), "group "+string(g), func() string { return a.Rollout.SettingsVersion(g) }); err != nil {
+		return err
 	}
 	before, err := a.Rollout.SetRequirement(r.Context(), g, want)
 	if err != nil {

@@ -78,6 +78,7 @@ func (a API) installLicense(r *http.Request, body feature.Body[api.InstallLicens
 	}
 	after := a.license()
 	feature.Changed(r.Context(), "license", before.ID, after.ID)
+	feature.Changed(r.Context(), "plan", before.Plan, after.Plan)
 	if !after.RenewalBegins.IsZero() {
 		feature.Changed(r.Context(), "renewal_begins", "", after.RenewalBegins.UTC().Format(time.RFC3339))
 	}

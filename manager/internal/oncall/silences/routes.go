@@ -175,6 +175,9 @@ func (a API) withinRights(p access.Principal, matchers []api.Matcher) ([]api.Mat
 // claimSilence claims the silence {id}, and returns it.
 func (a API) claimSilence(r *http.Request) (api.Silence, error) {
 	id := r.PathValue("id")
+	if _, err := a.Silences.toEdit(id); err != nil { // Its end is the news, whatever version the caller has.
+		return api.Silence{}, err
+	}
 	err := feature.Claim(r.Context(), silenceTarget.Of(r), func() string {
 		s, _ := a.Silences.Get(id) // It has no version if it does not exist.
 		return s.Version
